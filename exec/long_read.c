@@ -393,7 +393,7 @@ is_in_the_way(struct cmd *c, unsigned written)
     for (unsigned slot = next_reader(e, 0); slot < SHM_SLOTS_MAX; slot = next_reader(e, slot + 1)) {
         struct long_read_sh *l = read_by(e->control, slot);
         uint32_t other = l->written;
-        if (key &&
+        if (written != NONE &&
             refuses(e, l, c->db, key->position, cmd_arg(c, (int)key->arg),
                 cmd_arg_len(c, (int)key->arg)))
             return true;
