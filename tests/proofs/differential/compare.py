@@ -256,6 +256,8 @@ def idle_time(argv, a, b, ctx):
 
 
 def shared_or_not(argv, a, b, ctx):
+    if a == (":", b"1") and b[0] == ":" and ctx.get("in_exec"):
+        return int(b[1]) > 1  # in Redis the queued commands refer to the value, too
     return {a, b} == {(":", b"1"), (":", b"2147483647")}
 
 
@@ -281,7 +283,7 @@ BEHIND = {b"debug|digest", b"debug|digest-value"}
 
 def each_alone(argv, a, b, ctx):
     """The replies in a transaction's are compared as those of their commands."""
-    inner = dict(ctx)
+    inner = dict(ctx, in_exec=True)
 
     def same(command, x, y):
         name = rule_name(command)
