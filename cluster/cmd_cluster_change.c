@@ -314,12 +314,13 @@ is_port(int64_t port)
     return port > 0 && port <= PORT_MAX;
 }
 
+/* It needs no map: a node that does not find its cluster has none, and this command helps it. */
 void
 cmd_cluster_meet(struct cmd *c)
 {
     char ip[CLUSTER_IP_MAX];
     int64_t port, bus;
-    if (!begin(c))
+    if (cluster_tasks_wait(c) || !cluster_is_on(c))
         return;
     if (c->argc > 5) {
         cmd_error_subcommand(c);

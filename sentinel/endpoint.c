@@ -19,16 +19,21 @@ static struct known {
     int64_t until_ms;
 } known[KEPT];
 
+/* Writes the first address as text, and frees all. */
 static bool
-ask(const char *host, int flags, char ip[INET6_ADDRSTRLEN])
+take_first(struct addrinfo *found, char ip[INET6_ADDRSTRLEN])
 {
-    struct addrinfo *found, hints = {.ai_socktype = SOCK_STREAM, .ai_flags = flags};
-    if (getaddrinfo(host, NULL, &hints, &found) != 0)
-        return false;
     bool ok = getnameinfo(found->ai_addr, found->ai_addrlen, ip, INET6_ADDRSTRLEN, NULL, 0,
                   NI_NUMERICHOST) == 0;
     freeaddrinfo(found);
     return ok;
+}
+
+static bool
+ask(const char *host, int flags, char ip[INET6_ADDRSTRLEN])
+{
+    struct addrinfo *found, hints = {.ai_socktype = SOCK_STREAM, .ai_flags = flags};
+    return getaddrinfo(host, NULL, &hints, &found) == 0 && take_first(found, ip);
 }
 
 /* The place of the name, or the one whose answer is the oldest. */
@@ -102,6 +107,29 @@ endpoint_renew(struct endpoint *e)
 }
 
 bool
+endpoint_renew_async(struct endpoint *e)
+{
+    /* A thread of the C library uses these until it has the answer, so they outlive the caller's. */
+    static const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
+    static char host[ENDPOINT_HOST]; /* "": no lookup is under way */
+    static struct gaicb lookup;
+    char ip[INET6_ADDRSTRLEN];
+    if (!host[0]) {
+        lookup = (struct gaicb){.ar_name = host, .ar_request = &hints};
+        memcpy(host, e->host, sizeof host);
+        if (getaddrinfo_a(GAI_NOWAIT, (struct gaicb *[]){&lookup}, 1, NULL) == 0)
+            return false;
+    } else if (gai_error(&lookup) == EAI_INPROGRESS) {
+        return false;
+    }
+    bool is_wanted = strcmp(host, e->host) == 0;
+    if (lookup.ar_result && take_first(lookup.ar_result, ip) && is_wanted)
+        memcpy(e->ip, ip, sizeof ip);
+    host[0] = '\0';
+    return is_wanted;
+}
+
+bool
 endpoint_is_same(const struct endpoint *a, const struct endpoint *b)
 {
     return a->port == b->port &&
@@ -128,4 +156,13 @@ endpoint_text(const struct endpoint *e, bool names, char text[ENDPOINT_TEXT])
 {
     const char *host = endpoint_shown(e, names);
     snprintf(text, ENDPOINT_TEXT, strchr(host, ':') ? "[%s]:%d" : "%s:%d", host, e->port);
+}
+
+void
+endpoint_host_of(const char *text, char ip[INET6_ADDRSTRLEN])
+{
+    bool wide = *text == '[';
+    const char *end = wide ? strchr(text, ']') : strrchr(text, ':');
+    text += wide;
+    snprintf(ip, INET6_ADDRSTRLEN, "%.*s", (int)(end ? end - text : 0), text);
 }

@@ -32,6 +32,9 @@ enum endpoint_wrong {
 enum endpoint_wrong endpoint_set(struct endpoint *e, const char *host, int64_t port, bool names);
 /* Looks the name up again, though an answer may be some seconds old; keeps the old address if nobody knows it. */
 void endpoint_renew(struct endpoint *e);
+/* The same without waiting: call it again with the same name until it returns true. A process
+ * looks up one name at a time, and drops the answer for a name that the caller has given up. */
+bool endpoint_renew_async(struct endpoint *e);
 /* The same port, and the same address or name. */
 bool endpoint_is_same(const struct endpoint *a, const struct endpoint *b);
 /* Is this the host, by address or by name? */
@@ -40,5 +43,7 @@ bool endpoint_is_host(const struct endpoint *e, const char *host, bool names);
 const char *endpoint_shown(const struct endpoint *e, bool names);
 /* "10.0.0.1:6379", "[::1]:6379". */
 void endpoint_text(const struct endpoint *e, bool names, char text[ENDPOINT_TEXT]);
+/* The address alone of such a text. */
+void endpoint_host_of(const char *text, char ip[INET6_ADDRSTRLEN]);
 
 #endif

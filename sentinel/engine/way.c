@@ -217,6 +217,17 @@ places_of(const struct sentinel *s, const struct way *w, struct endpoint places[
     return n;
 }
 
+unsigned
+way_places(const struct sentinel *s, struct endpoint places[], unsigned most)
+{
+    const struct ways *all = engine_of(s)->ways;
+    unsigned n = 0;
+    for (const struct way *w = all ? all->first : NULL; w && n + RELAY_PLACES <= most; w = w->next)
+        if (strcmp(w->id, s->id) != 0)
+            n += places_of(s, w, places + n);
+    return n;
+}
+
 /* What an administrator can do about it; "": the reason says enough. */
 static const char *
 remedy(const char *why)

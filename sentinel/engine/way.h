@@ -33,6 +33,8 @@ bool way_is_known(const struct sentinel *s, const char *id);
 unsigned way_lost(const struct sentinel *s, int64_t before_ms, int64_t most_ms, unsigned *others);
 /* Where the sentinel said itself that it is; it counts if it has a member. */
 void way_heard(struct sentinel *s, const char *id, const char *host, int port);
+/* Fills in up to `most` addresses where the sentinels of the other members may be; returns how many. */
+unsigned way_places(const struct sentinel *s, struct endpoint places[], unsigned most);
 /* Each turn. */
 void way_turn(struct sentinel *s);
 /* The folder is about to get another name, or this process ends. */

@@ -15,6 +15,7 @@
 #include "sentinel/engine/others.h"
 #include "sentinel/engine/way.h"
 #include "sentinel/node/closing.h"
+#include "sentinel/node/discovery.h"
 #include "sentinel/node/home.h"
 #include "sentinel/node/mesh.h"
 #include "sentinel/node/moves.h"
@@ -152,6 +153,7 @@ take_answer(void *arg, const struct resp_value *v)
             refuse(s, "it does not tell where its engine is");
     } else if (engine_is_same(s, v)) {
         way_read(s, others_text(v, "ways")); /* to the engine's members */
+        discovery_add(s, m->at.host, m->at.port);
         finish(s, NULL);
     } else {
         compare(s);
@@ -237,16 +239,6 @@ meet_close(struct sentinel *s)
 
 /* ---- SENTINEL NODE --------------------------------------------------------------------------- */
 
-/* "10.0.0.1:17000", "[::1]:17000": the address alone. */
-static void
-host_of(const char *text, char ip[INET6_ADDRSTRLEN])
-{
-    bool wide = *text == '[';
-    const char *end = wide ? strchr(text, ']') : strrchr(text, ':');
-    text += wide;
-    snprintf(ip, INET6_ADDRSTRLEN, "%.*s", (int)(end ? end - text : 0), text);
-}
-
 static void
 tell_engine(struct client *c, const struct request *q, const char *id)
 {
@@ -275,14 +267,16 @@ answer_meet(struct client *c, const struct request *q)
     struct node *n = s->node;
     const char *id = q->argv[3];
     char ip[INET6_ADDRSTRLEN];
-    host_of(c->peer, ip);
+    const char *asker = q->argv[4][0] ? q->argv[4] : ip;
+    endpoint_host_of(c->peer, ip);
     node_learn(s, ip);
     if (strcmp(id, s->id) == 0) {
         resp_out_ok(&c->out); /* it was told its own address */
     } else if (n->state != NODE_ALONE) {
+        discovery_add(s, asker, atoi(q->argv[5]));
         tell_engine(c, q, id);
     } else if (atoi(q->argv[6]) > 0) {
-        join_asker(c, q->argv[4][0] ? q->argv[4] : ip, atoi(q->argv[5]));
+        join_asker(c, asker, atoi(q->argv[5]));
     } else if (n->meeting->is_on && strcmp(id, s->id) < 0) {
         resp_out_simple(&c->out, "WAIT");
     } else if (engine_begin(s)) {
@@ -396,7 +390,8 @@ cmd_node(struct client *c, const struct request *q)
     } says[] = {{"meet", 7, answer_meet}, {"come", 5, answer_come}, {"yield", 5, answer_yield},
         {"close", 4, answer_close}, {"knows", 3, answer_knows}, {"offer", 7, answer_offer},
         {"changed", 4, answer_changed}, {"roster", 6, answer_roster},
-        {"take", 6, moves_answer_take}, {"leaves", 4, moves_answer_leaves}};
+        {"take", 6, moves_answer_take}, {"leaves", 4, moves_answer_leaves},
+        {"where", 5, discovery_answer}};
     if (!c->sentinel->node) {
         resp_out_error(&c->out, "ERR This sentinel is no agent of a cluster's node");
         return;
@@ -410,5 +405,5 @@ cmd_node(struct client *c, const struct request *q)
     resp_out_error(&c->out,
         "ERR Write: SENTINEL NODE MEET id ip port nodes | COME id nodes | YIELD slot group | "
         "CLOSE slot | KNOWS | OFFER slot group strikes record | CHANGED revision | "
-        "ROSTER engine revision roster | TAKE move source slots | LEAVES line");
+        "ROSTER engine revision roster | TAKE move source slots | LEAVES line | WHERE ip port");
 }

@@ -20,6 +20,7 @@
 #include "sentinel/sentinel.h"
 
 struct away;
+struct discovery;
 struct home;
 struct import;
 struct leading;
@@ -51,7 +52,6 @@ struct node {
     bool invited;          /* it was told to meet somebody: so it may come back */
     struct endpoint meets; /* whom it still has to meet, as a client was promised; port 0: nobody */
     bool enters;           /* a change that enters it is under way */
-    bool is_apart;         /* the log was told that it does not reach its cluster */
     int64_t leaves_ms;     /* since when it is about to start anew, alone; 0: it is not */
     bool has_heirs;        /* the engine that it leaves has other nodes */
     struct edit *waits;    /* changes that wait for the one under way, or for the engine; */
@@ -90,6 +90,7 @@ struct node {
     struct away *away;
     struct task *task;
     struct meeting *meeting;
+    struct discovery *discovery;
     struct ask ask;
     struct offer offer;
     struct drain *drain;

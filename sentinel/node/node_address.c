@@ -55,6 +55,17 @@ node_learn(struct sentinel *s, const char *other_ip)
     home_touch(s);
 }
 
+void
+node_relearn(struct sentinel *s, const char *other_ip)
+{
+    const char *own = s->node->self.ip;
+    char ip[INET6_ADDRSTRLEN];
+    bool has_own = look_for_address(own, ip) && strcmp(ip, own) == 0;
+    bool is_loopback = strncmp(other_ip, "127.", 4) == 0 || strcmp(other_ip, "::1") == 0;
+    if (!has_own && !is_loopback)
+        node_learn(s, other_ip);
+}
+
 /* The machine may have got another address. */
 void
 node_address_turn(struct sentinel *s)

@@ -12,6 +12,9 @@
 
 /* Learns the own address from the way to another node, unless one is announced. */
 void node_learn(struct sentinel *s, const char *other_ip);
+/* The same only if this machine has lost the address that the node had. A node that was reached
+ * by a name may lie in another network of this machine, and must not draw the cluster there. */
+void node_relearn(struct sentinel *s, const char *other_ip);
 /* Each turn. */
 void node_address_turn(struct sentinel *s);
 

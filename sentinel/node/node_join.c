@@ -17,7 +17,6 @@
 #include "sentinel/node/nodes_conf.h"
 
 #define LEAVE_LAST_MS 1500 /* they look each second */
-#define APART_MS 10000     /* most outages are over by then */
 #define FORGOTTEN "this node was told to leave the cluster"
 
 /* A node whose address another one has now is not there any more. */
@@ -103,25 +102,10 @@ entered(struct sentinel *s, void *arg, const char *wrong)
     }
 }
 
-/* The nodes know each other's addresses from the engine, and it is reached at these. */
-static void
-look_whether_apart(struct sentinel *s)
-{
-    struct node *n = s->node;
-    bool apart = n->state != NODE_ALONE && !agree_is_fresh(s);
-    if (apart && !n->is_apart && agree_silent_ms(s) < APART_MS)
-        return;
-    if (apart && !n->is_apart)
-        log_warning("this node does not reach enough others of its cluster: start them. If all "
-                    "have got new addresses at once, they need the old ones to find each other");
-    n->is_apart = apart;
-}
-
 void
 node_join_turn(struct sentinel *s)
 {
     struct node *n = s->node;
-    look_whether_apart(s);
     if (n->state != NODE_JOINS || n->enters || !engine_store(s) || !agree_is_fresh(s))
         return;
     n->enters = true;

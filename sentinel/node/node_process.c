@@ -8,6 +8,7 @@
 #include "sentinel/groups/agree.h"
 #include "sentinel/node/away.h"
 #include "sentinel/node/closing.h"
+#include "sentinel/node/discovery.h"
 #include "sentinel/node/drain.h"
 #include "sentinel/node/emptied.h"
 #include "sentinel/engine/engine.h"
@@ -153,6 +154,7 @@ node_turn(struct sentinel *s)
     }
     facts_turn(s);
     node_change_turn(s);
+    discovery_turn(s);
     node_join_turn(s);
     if (n->state == NODE_MEMBER)
         node_group_turn(s);
@@ -190,6 +192,7 @@ node_start(struct sentinel *s)
     drain_open(s);
     moves_open(s);
     meet_open(s);
+    discovery_open(s);
     away_open(s);
     tasks_open(s);
     if (engine_of(s)->store)
@@ -206,6 +209,7 @@ node_close(struct sentinel *s)
     mesh_close(s);
     imports_close(s);
     moves_close(s);
+    discovery_close(s);
     meet_close(s);
     drain_close(s);
     closing_close(s);

@@ -69,6 +69,16 @@ nodes_conf_write(const struct sentinel *s, const struct roster *r, struct buf *t
 
 /* ---- reading --------------------------------------------------------------------------------- */
 
+/* Takes the words before the slots off the line; returns how many it has. */
+static unsigned
+split(char **line, char *words[WORDS])
+{
+    unsigned n = 0;
+    while (n < WORDS && (words[n] = strsep(line, " ")))
+        n++;
+    return n;
+}
+
 /* "10.0.0.1:7000@17000,name": the address alone. */
 static void
 take_address(struct roster_node *n, const char *word)
@@ -136,9 +146,7 @@ nodes_conf_read(struct sentinel *s, const char *path, char *why, size_t size)
     if (!good)
         snprintf(why, size, "%s", error);
     for (unsigned number = 1; good && (line = strsep(&rest, "\r\n")); number++) {
-        unsigned i = 0;
-        while (i < WORDS && (words[i] = strsep(&line, " ")))
-            i++;
+        unsigned i = split(&line, words);
         if (i > 2 && strcmp(words[0], "vars") == 0 && strcmp(words[1], "currentEpoch") == 0)
             s->epoch = strtoull(words[2], NULL, 10);
         if (i > 4 && strcmp(words[0], "vars") == 0 && strcmp(words[1], "meetIp") == 0)
@@ -161,6 +169,25 @@ nodes_conf_read(struct sentinel *s, const char *path, char *why, size_t size)
         return false;
     }
     return good;
+}
+
+void
+nodes_conf_tell_others(
+    struct sentinel *s, void (*take)(struct sentinel *s, const char *host, int port))
+{
+    char error[CONF_ERROR_MAX], *words[WORDS];
+    size_t n;
+    char *text = conf_load(s->node->map_file, &n, error), *rest = text, *line;
+    while ((line = strsep(&rest, "\r\n"))) {
+        struct roster_node other = {0};
+        if (split(&line, words) < WORDS || strstr(words[2], "myself"))
+            continue;
+        take_address(&other, words[1]);
+        sscanf(words[1], "%*[^@]@%5d,%255[^,]", &other.bus, other.host);
+        take(s, other.ip, other.bus);
+        take(s, other.host, other.bus);
+    }
+    free(text);
 }
 
 /* ---- the file of this node --------------------------------------------------------------------- */

@@ -14,6 +14,10 @@ void nodes_conf_write(const struct sentinel *s, const struct roster *r, struct b
 /* Sets the id and the roster of a node that is alone. True without a file. False: it is damaged: *why
  * has the line. */
 bool nodes_conf_read(struct sentinel *s, const char *path, char *why, size_t size);
+/* Calls `take` with the address, and again with the name, that cluster-config-file has for the
+ * agent of each other node; either may be "". Passes over what it cannot read. */
+void nodes_conf_tell_others(
+    struct sentinel *s, void (*take)(struct sentinel *s, const char *host, int port));
 
 /* Writes cluster-config-file. */
 bool nodes_conf_save(struct sentinel *s);

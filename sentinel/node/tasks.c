@@ -125,6 +125,12 @@ tasks_succeed(struct sentinel *s)
 }
 
 void
+tasks_succeed_now(struct sentinel *s)
+{
+    answer(s, "done");
+}
+
+void
 tasks_edited(struct sentinel *s, void *arg, const char *wrong)
 {
     (void)arg;

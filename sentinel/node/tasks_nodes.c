@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "sentinel/engine/grow.h"
+#include "sentinel/groups/agree.h"
 #include "sentinel/groups/change.h"
 #include "sentinel/groups/groups.h"
 #include "sentinel/names.h"
@@ -14,10 +15,15 @@
 
 #define FORCE_MS 8000 /* a master that has just died is not known to be down yet */
 
+/* A node that looks for its cluster gets a map only when it has met enough others. */
 static void
 met(struct sentinel *s, const char *wrong)
 {
-    tasks_edited(s, NULL, wrong);
+    const struct node *n = s->node;
+    if (!wrong && n->state != NODE_ALONE && !n->invited && !agree_is_fresh(s))
+        tasks_succeed_now(s);
+    else
+        tasks_edited(s, NULL, wrong);
 }
 
 void

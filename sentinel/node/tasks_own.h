@@ -8,7 +8,7 @@
  *     away.c           the server ends, or gets another program
  *
  * A function for an order runs when the order comes, and again in each turn while the step is
- * STEP_ASKS. It ends with tasks_succeed or tasks_fail.
+ * STEP_ASKS. It ends with tasks_succeed, tasks_succeed_now or tasks_fail.
  *
  * Process: sentinel, as a cluster's node.
  */
@@ -63,6 +63,8 @@ struct task {
 
 /* It is through; the answer waits for the server's new map. */
 void tasks_succeed(struct sentinel *s);
+/* It is through, and has changed nothing in the map. */
+void tasks_succeed_now(struct sentinel *s);
 void tasks_fail(struct sentinel *s, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* Has the edit change the roster, with the order's words; then the order is done. */
 void tasks_change(struct sentinel *s, node_edit *edit);

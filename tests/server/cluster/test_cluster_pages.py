@@ -1,11 +1,12 @@
 #!/usr/bin/python3
 """test_cluster_pages.py - what docs/maintenance.md says of clusters: a backup is restored, and all
 nodes are upgraded, and restarted, one after the other. Then, as docs/recovery.md says, nodes that
-have all got new addresses at once serve again at the old ones. Needs root.
+have all got new addresses at once find each other. Needs root.
 
     EARLIER=FOLDER test_cluster_pages.py     from the programs of an earlier version
 """
 import os
+import re
 import sys
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
@@ -22,14 +23,15 @@ masterauth PASSWORD
 requirepass PASSWORD
 daemonize yes
 cluster-enabled yes
+cluster-announce-hostname %s
 """
 
 
 def set_up(machines):
-    for m in machines.values():
+    for name, m in machines.items():
         m.environment["REDISCLI_AUTH"] = "PASSWORD"
         for port in PORTS:
-            m.write("/etc/kvstash/%d.conf" % port, FILE % (m.address, port, port, port))
+            m.write("/etc/kvstash/%d.conf" % port, FILE % (m.address, port, port, port, name))
             m.run("mkdir /var/lib/kvstash/%d; kvstash /etc/kvstash/%d.conf" % (port, port))
     nodes = " ".join("%s:%d" % (m.address, port) for port in PORTS for m in machines.values())
     any_one(machines).run(
@@ -122,27 +124,55 @@ def restarts(machines):
     harness.wait_for("the cluster's data", lambda: has(machines, "new"))
 
 
-def restart_at(machines, net):
-    """All machines get addresses in this network at once."""
+def restart_at(machines, addresses, with_names=False):
+    """All machines get these addresses at once."""
     for m in machines.values():
         for port in PORTS:
             m.run("redis-cli -p %d shutdown now" % port, may_fail=True)
     harness.wait_for("all have ended", lambda: not any(m.processes() for m in machines.values()))
-    for m in machines.values():
-        m.place.move(net + m.address[-1])
+    hosts = "".join("%s %s\n" % pair for pair in zip(addresses, machines)) if with_names else ""
+    for m, address in zip(machines.values(), addresses):
+        m.place.move(address)
+        m.write("/etc/hosts", hosts)
+    for m, address in zip(machines.values(), addresses):
         for port in PORTS:
-            m.run("sed -i 's/^bind [^ ]*/bind %s/' /etc/kvstash/%d.conf" % (m.place.address, port))
+            m.run("sed -i 's/^bind [^ ]*/bind %s/' /etc/kvstash/%d.conf" % (address, port))
             m.run("kvstash /etc/kvstash/%d.conf" % port)
 
 
+def is_whole(machines):
+    """Each node knows the addresses of all, and three replicas follow their masters."""
+    nodes = [(m, port) for m in machines.values() for port in PORTS]
+    roles = [m.run("redis-cli -p %d role" % port, may_fail=True).split() for m, port in nodes]
+    wanted = sorted("%s:%d" % (m.place.address, port) for m, port in nodes)
+    for m, port in nodes:
+        said = m.run("redis-cli -p %d cluster nodes" % port, may_fail=True)
+        if sorted(re.findall(r" (\S+)@", said)) != wanted or "fail" in said:
+            return False
+    return sum("connected" in role for role in roles) == 3
+
+
+def serves_again(machines, before, after):
+    harness.wait_for("all nodes have found each other", lambda: is_whole(machines))
+    harness.wait_for("the cluster's data", lambda: has(machines, before))
+    harness.wait_for("the cluster serves", lambda: write(machines, after))
+
+
 def new_addresses(machines):
-    restart_at(machines, "10.0.0.1")
-    hint = "grep 'they need the old ones' /var/log/kvstash/%d.log"
+    restart_at(machines, ["10.0.0.11", "10.0.0.12", "10.0.0.13"])
+    hint = "grep 'say CLUSTER MEET' /var/log/kvstash/%d.log"
     for m in machines.values():
         for port in PORTS:
             harness.wait_for("the hint", lambda m=m, p=port: m.answers(hint % p))
-    restart_at(machines, "10.0.0.")
-    harness.wait_for("the cluster's data", lambda: has(machines, "new"))
+    ((name, command),) = administrator.commands("recovery.md", "New addresses of a cluster")
+    answers = machines[name].run(command)
+    assert answers.split() == ["OK"] * 6, answers
+    serves_again(machines, "new", "met")
+    # each node finds one of another group where its master or replica was
+    restart_at(machines, ["10.0.0.12", "10.0.0.13", "10.0.0.11"])
+    serves_again(machines, "met", "exchanged")
+    restart_at(machines, ["10.0.0.21", "10.0.0.22", "10.0.0.23"], with_names=True)
+    serves_again(machines, "exchanged", "named")
 
 
 def main():

@@ -132,3 +132,36 @@ Test(nodes_conf, a_redis_servers_file_gives_id_and_slots)
     unlink(path);
     roster_clear(&n.roster);
 }
+
+static char places[256];
+
+static void
+note_place(struct sentinel *s, const char *host, int port)
+{
+    size_t n = strlen(places);
+    (void)s;
+    snprintf(places + n, sizeof places - n, "<%s %d>", host, port);
+}
+
+/* Lines of Redis 7.0, of 7.2 with and without a name, of a node without an address, and a cut one. */
+Test(nodes_conf, the_file_tells_where_other_nodes_were)
+{
+    static const char *const addresses[] = {"10.0.0.2:7001@17001", "10.0.0.3:7002@17002,db3",
+        "::2:7003@17003,,tls-port=0", "10.0.0.4:7004@17004,db4,shard-id=" B, ":0@0"};
+    char path[] = "/tmp/kvstash-nodes-XXXXXX";
+    static struct node n;
+    static struct sentinel s = {.node = &n};
+    int fd = mkstemp(path);
+    dprintf(fd, A " 10.0.0.1:7000@17000,db1 myself,master - 0 0 3 connected 0-5459\r\n");
+    for (size_t i = 0; i < sizeof addresses / sizeof *addresses; i++)
+        dprintf(fd, B " %s master - 0 0 2 connected\r\n", addresses[i]);
+    dprintf(fd, "vars currentEpoch 3 lastVoteEpoch 0\n" B " 10.0.0.9:70");
+    close(fd);
+    n.map_file = path;
+    nodes_conf_tell_others(&s, note_place);
+    unlink(path);
+    nodes_conf_tell_others(&s, note_place); /* a missing file names nobody */
+    cr_assert_str_eq(places,
+        "<10.0.0.2 17001>< 17001><10.0.0.3 17002><db3 17002><::2 17003>< 17003>"
+        "<10.0.0.4 17004><db4 17004>< 0>< 0>");
+}
