@@ -110,20 +110,22 @@ def agent_rests(c):
 
 
 def import_without_engine(c):
-    """The new master takes keys at once, and the engine learns of it later."""
-    source, target = c.nodes[:2]
-    slot = min(source.slots())
-    mark = "[%d-<-%s]" % (slot, source.id())
+    """The new master takes keys at once; the engine learns of it when the old one is told."""
+    source = next(n for n in c.nodes if SLOT in n.slots())
+    target = next(n for n in c.nodes if n is not source)
+    mark = "[%d-<-%s]" % (SLOT, source.id())
     with standing(c.nodes):
-        assert target.command("CLUSTER", "SETSLOT", slot, "IMPORTING", source.id()) == "OK"
+        assert target.command("CLUSTER", "SETSLOT", SLOT, "IMPORTING", source.id()) == "OK"
         assert mark in target.nodes()[target.id()]
 
     def is_marked():
         marks = roster(target)[0]["marks"]
-        return any(m["imports"] and key.startswith("%d " % slot) for key, m in marks.items())
+        return any(m["imports"] and key.startswith("%d " % SLOT) for key, m in marks.items())
 
-    harness.wait_for("the engine has the mark", is_marked)
-    assert target.command("CLUSTER", "SETSLOT", slot, "STABLE") == "OK"
+    say(source, "MIGRATING", target.id())
+    assert is_marked()
+    for node in source, target:
+        say(node, "STABLE")
     assert mark not in target.nodes()[target.id()] and not is_marked()
 
 
