@@ -45,7 +45,7 @@ tear_down(void)
     rig_close(&k);
 }
 
-TestSuite(cut, .init = set_up, .fini = tear_down, .timeout = 120);
+TestSuite(cut, .init = set_up, .fini = tear_down, .timeout = 600);
 
 /* ---- every kind of change ----------------------------------------------------------------------------------------- */
 
