@@ -3,6 +3,7 @@
 
 Needs root: it reserves huge pages and mounts a hugetlbfs of its own, and puts both back.
 """
+import ctypes
 import os
 import signal
 import subprocess
@@ -13,6 +14,7 @@ sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
 
 POOL = "/sys/kernel/mm/hugepages/hugepages-2048kB/nr_hugepages"
+PR_SET_THP_DISABLE = 41  # prctl(2)
 REGION = 256 << 20
 PAGES = REGION // (2 << 20) + 8
 
@@ -68,11 +70,12 @@ def serves_on_huge_pages(mount):
 
 
 def refuses_without():
-    """`always` where the directory lies on a disk, whose pages are small."""
+    """`always` without reserved pages and without transparent ones, which newer kernels have for files on disks too."""
     with tempfile.TemporaryDirectory() as d:
         region = os.path.join(d, "region")
         r = subprocess.run([harness.KVSTASH, "--port", str(harness.free_port()), "--dir", os.path.join(d, "data"), "--region", region,
-                            "--region-size", str(REGION), "--hugepages", "always"], capture_output=True, text=True, timeout=harness.START_S)
+                            "--region-size", str(REGION), "--hugepages", "always"], capture_output=True, text=True, timeout=harness.START_S,
+                           preexec_fn=lambda: ctypes.CDLL(None).prctl(PR_SET_THP_DISABLE, *map(ctypes.c_ulong, (1, 0, 0, 0))))
         assert r.returncode != 0, r.stdout
         assert "hugepages is 'always'" in r.stdout + r.stderr, r.stdout + r.stderr
         assert not os.path.exists(region)
