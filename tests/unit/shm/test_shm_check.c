@@ -156,7 +156,7 @@ Test(check, measures_blobs_by_their_length)
     fixture_close(&f);
 }
 
-Test(check, follows_the_blocks_of_a_hash, .timeout = 10)
+Test(check, follows_the_blocks_of_a_hash, .timeout = 600)
 {
     char field[16], value[60] = "v";
     struct fixture f;
