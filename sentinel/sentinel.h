@@ -232,8 +232,8 @@ struct group {
     uint64_t stays_epoch;     /* the last change that failed, */
     char stays[OUTCOME_TEXT]; /* and why */
     struct past past;         /* changes of its leader (past.h) */
-    bool is_bleak;            /* the log was told that nobody could take the leader's place, */
-    int64_t bleak_ms;         /* and since when that is no longer so, or the other way round */
+    uint64_t outlook_crc;     /* of the reason that the log has (outlook.h); 0: all is well, */
+    int64_t outlook_ms;       /* and since when that is outdated; 0: it is not */
     int64_t owned_ms;         /* since when its servers belong to this engine; 0: they do not */
     int64_t found_ms;         /* when a follower was last found */
     bool is_reset;            /* SENTINEL RESET has made it forget servers that are away */

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "base/crc.h"
 #include "base/log.h"
 #include "sentinel/groups/agree.h"
 #include "sentinel/groups/groups.h"
@@ -160,15 +161,17 @@ look(struct group *g)
     char text[OUTLOOK_TEXT];
     int64_t now = clock_ms();
     bool bad = !outlook_is_good(g, text);
-    if (bad == g->is_bleak) {
-        g->bleak_ms = 0;
+    uint64_t crc = crc64(0, text, strlen(text));
+    if (crc == g->outlook_crc) {
+        g->outlook_ms = 0;
         return;
     }
-    if (!g->bleak_ms)
-        g->bleak_ms = now;
-    if (now - g->bleak_ms < LASTS_MS)
+    if (!g->outlook_ms)
+        g->outlook_ms = now;
+    if (now - g->outlook_ms < LASTS_MS)
         return;
-    g->is_bleak = bad;
+    g->outlook_crc = crc;
+    g->outlook_ms = 0;
     if (bad)
         log_warning("%s: nobody could take the leader's place. %s", g->name, text);
     else

@@ -2,7 +2,6 @@
 """test_failover_orders.py - each rule of KVSTASH ROLE, LEASE and ENGINE, with two servers."""
 import contextlib
 import os
-import re
 import sys
 import time
 
@@ -144,12 +143,13 @@ def another_engine_gets_them(a, b):
         ask(m, "GROUP", "lost", names, "", NAME, SHORT_MS, "127.0.0.1:%d" % harness.silent_port())
     sentinel = Sentinel(a, own=True)
     try:
-        says = "to each server, .*: KVSTASH ROLE (.*) free"
-        harness.wait_for("it says what to do", lambda: re.search(says, sentinel.log()))
-        token = re.search(says, sentinel.log())[1]
+        says = "to each server, the leader first: KVSTASH ROLE %d free"
+        harness.wait_for("it says what to do", lambda: says % 8 in sentinel.log())
+        order(b, 9, "hold", NAME)
+        harness.wait_for("it says what to do now", lambda: says % 9 in sentinel.log())
         assert [state(m)["engine"] for m in (a, b)] == ["lost"] * 2
         for m in a, b:
-            assert order(m, token, "free")["managed"] == "0", "with the same token"
+            assert order(m, 9, "free")["managed"] == "0", "with the same token"
         harness.wait_for(
             "another engine", lambda: not {state(m)["engine"] for m in (a, b)} & {"lost", ""}
         )
