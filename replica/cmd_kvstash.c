@@ -126,10 +126,10 @@ read_group(struct cmd *c, int at, struct managed_order *by)
         cmd_error(c, "ERR A group's name has letters, digits and . _ - only");
         return false;
     }
-    if (!managed_on(c->engine) || !m->group[0] || strcmp(by->group, m->group) == 0)
+    if (!managed_is_foreign(c->engine, by->group, n))
         return true;
     if (n > 0)
-        cmd_error(c, "ERR This server belongs to the group '%s'", m->group);
+        cmd_error(c, MANAGED_OTHER_GROUP " '%s'", m->group);
     else
         memcpy(by->group, m->group, sizeof by->group);
     return n == 0;

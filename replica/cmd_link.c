@@ -21,9 +21,10 @@
 /* What the follower has said of itself. */
 struct link {
     struct passage passage;
-    bool goes;      /* to the replicator, when the worker is done with it */
-    uint64_t token; /* that it holds for (votes.h) */
-    bool is_own;    /* the follower is this server itself */
+    bool goes;       /* to the replicator, when the worker is done with it */
+    uint64_t token;  /* that it holds for (votes.h) */
+    bool is_own;     /* the follower is this server itself */
+    bool is_foreign; /* it belongs to another group, whose leader had this address before */
 };
 
 static void
@@ -92,6 +93,10 @@ swap_tokens(struct cmd *c, struct link *l, bool copies)
     struct replica_ids ids;
     char text[176];
     int64_t token;
+    if (l->is_foreign) { /* it would lose its data, and its token could end this server's lead */
+        cmd_error(c, MANAGED_OTHER_GROUP " '%s'", managed_shared(e->control)->group);
+        return;
+    }
     if (!cmd_arg_int_range(
             c, 2, 0, INT64_MAX, &token, "ERR value is not an integer or out of range"))
         return;
@@ -185,6 +190,8 @@ take_option(struct cmd *c, struct link *l, int i)
         return true; /* the copy is the same for all */
     } else if (cmd_arg_is(c, i, "kvstash-server")) {
         l->is_own = cmd_arg_is(c, i + 1, c->engine->control->run_id);
+    } else if (cmd_arg_is(c, i, "kvstash-group")) {
+        l->is_foreign = managed_is_foreign(c->engine, cmd_arg(c, i + 1), cmd_arg_len(c, i + 1));
     } else {
         cmd_error(
             c, "ERR Unrecognized REPLCONF option: %.*s", (int)cmd_arg_len(c, i), cmd_arg(c, i));

@@ -59,6 +59,13 @@ const struct part part_managed = {.name = "managed",
     .start = start};
 
 bool
+managed_is_foreign(const struct engine *e, const char *group, size_t n)
+{
+    const char *own = managed_shared(e->control)->group;
+    return managed_on(e) && own[0] && (strlen(own) != n || memcmp(own, group, n) != 0);
+}
+
+bool
 managed_refuses(struct cmd *c)
 {
     if (!managed_on(c->engine))

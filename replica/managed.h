@@ -84,6 +84,11 @@ managed_on(const struct engine *e)
     return atomic_load_explicit(&e->control->managed, memory_order_relaxed) != 0 && !votes_on(e);
 }
 
+/* The error for an order or a follower of another group; the own group's name follows. */
+#define MANAGED_OTHER_GROUP "ERR This server belongs to the group"
+/* Do sentinels manage this server under another name than these n bytes? */
+bool managed_is_foreign(const struct engine *e, const char *group, size_t n);
+
 /* Nobody else gives it a role. True: an error was replied, which says who does. */
 bool managed_refuses(struct cmd *c);
 

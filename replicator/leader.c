@@ -253,6 +253,8 @@ introduce(struct leader *l)
     conf(l, "version", VALKEY_VERSION);
     if (!l->copies) /* which is perhaps this one: somebody named its own address */
         conf(l, "kvstash-server", e->control->run_id);
+    if (managed_on(e) && managed_shared(e->control)->group[0])
+        conf(l, "kvstash-group", managed_shared(e->control)->group);
     if (votes_needs_lease(e)) { /* the last one: take_token reads its answer */
         snprintf(token, sizeof token, "%lu",
             (unsigned long)atomic_load(&votes_shared(e->control)->promised));
@@ -463,7 +465,9 @@ take_token(struct leader *l, const char *line)
     if (!votes_needs_lease(&l->r->engine))
         return true;
     if (!terms_read(t, l->r, line)) {
-        if (managed_on(&l->r->engine))
+        if (strstr(line, MANAGED_OTHER_GROUP))
+            fail(l, "another group's server has its address: %.200s", line + 1);
+        else if (managed_on(&l->r->engine))
             fail(l, "kvstash-sentinel does not manage it yet");
         else
             refuse(l, "it has no vote, and cannot lead a group of quorum-members");

@@ -50,6 +50,24 @@ def refuses_others(a, b):
     assert is_refused("STALE", lease, b, 1), "it follows"
 
 
+def refuses_foreign_followers(leader):
+    """Another group's follower finds it at the old address of its own leader. Whether its token is
+    lower or higher: it keeps its data, and the leader its role."""
+    stranger = Member("kvstash")
+    try:
+        stranger.start()
+        assert stranger.command("SET", "own", 1) == "OK"
+        for token in 1, 9:
+            before = len(stranger.server.read_log())
+            order(stranger, token, "hold", "another")
+            order(stranger, token, "follow", "127.0.0.1", leader.port, "another")
+            stranger.server.expect_logged("belongs to the group 'm'", before)
+            assert b"db0:keys=1," in stranger.command("INFO", "keyspace")
+            assert (state(stranger)["link"], state(leader)["leads"]) == ("down", "1")
+    finally:
+        stranger.end()
+
+
 def another_leads(old, new, token, ms=LONG_MS):
     """By the orders of a failover."""
     assert order(old, token, "hold")["role"] == "alone"
@@ -180,6 +198,7 @@ def main():
         harness.wait_for("the link", lambda: follows(b, a))
         begins_without_closing_anybody(a, b)
         refuses_others(a, b)
+        refuses_foreign_followers(a)
         another_leads(a, b, 2)
         ends_with_its_lease(a, b)
         goes_on_without_sentinels(a, b)
