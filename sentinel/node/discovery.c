@@ -39,6 +39,7 @@ struct discovery {
     struct candidate *first;
     unsigned count;
     struct candidate *looks_up; /* the name server is asked for it; NULL: for none */
+    int64_t added_ms;           /* when the node last heard of a place */
     bool is_on, has_warned;
 };
 
@@ -48,6 +49,7 @@ discovery_add(struct sentinel *s, const char *host, int port)
     struct discovery *d = s->node->discovery;
     struct endpoint at;
     bool is_name = endpoint_set(&at, host, port, false) != ENDPOINT_RIGHT;
+    d->added_ms = clock_ms();
     if (!at.host[0] || port == 0 || d->count == CANDIDATES_MAX)
         return;
     for (const struct candidate *c = d->first; c; c = c->next)
@@ -176,7 +178,9 @@ discovery_turn(struct sentinel *s)
 {
     struct discovery *d = s->node->discovery;
     if (s->node->state == NODE_ALONE || agree_is_fresh(s)) {
-        forget_all(d);
+        /* the engine counts as fresh for seconds after the addresses have changed */
+        if (agree_silent_ms(s) < clock_ms() - d->added_ms)
+            forget_all(d);
         return;
     }
     if (!d->has_warned && agree_silent_ms(s) >= WARN_MS) {

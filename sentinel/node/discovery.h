@@ -35,7 +35,7 @@ void discovery_close(struct sentinel *s);
 void discovery_turn(struct sentinel *s);
 
 /* Another node's agent may listen there. host: an address or a name. The node forgets all of them
- * when its engine answers. */
+ * when its engine answers the next time. */
 void discovery_add(struct sentinel *s, const char *host, int port);
 /* SENTINEL NODE WHERE */
 void discovery_answer(struct client *c, const struct request *q);
