@@ -61,6 +61,7 @@ struct member {
     enum role role;      /* the one that it should have */
     struct endpoint at;
     char name[ENDPOINT_TEXT];
+    char former[ENDPOINT_TEXT]; /* its last address, which only a cluster knows; "": none */
 
     /* ---- connections ---- */
     struct peer *commands, *hello; /* for questions; for what sentinels tell each other */
@@ -197,6 +198,7 @@ struct past {
 struct beat {
     int64_t revision, seen_ms; /* since when it has that */
     int64_t lasts_ms;          /* from then on: no lease that was given up to there lasts longer */
+    uint64_t token;            /* of the leader that got it; 0: an earlier version wrote the key */
     int64_t clock_ns; /* the leader's, for the last one: no lease comes of it a second time */
     int64_t tried_ms; /* when the record of members was last written */
     bool asks;        /* a renewal is under way */

@@ -33,12 +33,13 @@ held(void *arg, const struct resp_value *v)
         log_warning("%s does not hold: %s", m->name, v->text);
 }
 
-/* Did it lead last? It may have another address since, which the record does not know. */
-static bool
-led_last(const struct member *m)
+bool
+elect_led_last(const struct member *m)
 {
     const struct group *g = m->group;
-    return m == g->leader || (m->orders.led != 0 && m->orders.led == g->epoch && RULE(MOVED));
+    /* a sentinel that begins to watch during a change finds only that change's token in the record */
+    uint64_t token = g->epoch ? g->epoch : g->beat.token;
+    return m == g->leader || (m->orders.led != 0 && m->orders.led == token && RULE(MOVED));
 }
 
 /* May it lead by the engine's record, perhaps under an address that it had before? */
@@ -56,7 +57,8 @@ is_candidate(const struct member *m)
 {
     const struct group *g = m->group;
     return m->speaks && (m->orders.priority > 0 || !RULE(PRIORITY)) && owner_has(m) &&
-        !member_declines(m) && (led_last(m) ? !g->change.forced : is_listed(m) || !RULE(KNOWN));
+        !member_declines(m) &&
+        (elect_led_last(m) ? !g->change.forced : is_listed(m) || !RULE(KNOWN));
 }
 
 /* Has it had a leader since it was started, and data? Else it may have lost them, or gets a new copy. */

@@ -120,7 +120,7 @@ member_is_in(char *const *list, const struct member *m)
 {
     char name[ENDPOINT_TEXT];
     member_address(m, name);
-    return names_have(list, name);
+    return names_have(list, name) || (m->former[0] && names_have(list, m->former));
 }
 
 struct member *

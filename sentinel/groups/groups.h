@@ -42,6 +42,7 @@ struct member *member_add(struct group *g, const char *host, int64_t port, const
 struct member *member_find(const struct group *g, const struct endpoint *at);
 /* Its address, as lists in the engine have it. */
 void member_address(const struct member *m, char name[ENDPOINT_TEXT]);
+/* Has such a list its address, or the one before? */
 bool member_is_in(char *const *list, const struct member *m);
 /* Are these one process? It may have got another address. */
 bool member_is_same(const struct member *a, const struct member *b);

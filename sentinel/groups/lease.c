@@ -97,6 +97,7 @@ lease_beat(struct group *g, const json_t *value, int64_t revision)
     g->beat.revision = revision;
     g->beat.seen_ms = clock_ms();
     g->beat.lasts_ms = json_integer_value(json_object_get(value, "ms"));
+    g->beat.token = (uint64_t)json_integer_value(json_object_get(value, "token"));
     g->beat.begins = json_is_true(json_object_get(value, "begins"));
     names_read(&g->beat.linked, json_object_get(value, "linked"));
 }
@@ -214,8 +215,8 @@ lease_renew(struct group *g)
     beat_key(g, key);
     store_if(t, key, g->beat.revision); /* else it may know less of other leases */
     store_put(t, key,
-        needed(json_pack("{s:s, s:I, s:b, s:o}", "by", s->id, "ms", lease_time_longest(g), "begins",
-            new, "linked", linked_names(g))));
+        needed(json_pack("{s:s, s:I, s:I, s:b, s:o}", "by", s->id, "ms", lease_time_longest(g),
+            "token", (json_int_t)r->epoch, "begins", new, "linked", linked_names(g))));
     store_read(t, key, 0);
     g->beat.asks = true;
     g->beat.clock_ns = o->clock_ns;

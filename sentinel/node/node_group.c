@@ -40,7 +40,7 @@ static bool
 has_files_only(const struct member *m)
 {
     const struct group *g = m->group;
-    return m != g->leader && g->beat.revision && m->orders.at_ms && !m->orders.complete &&
+    return !elect_led_last(m) && g->beat.revision && m->orders.at_ms && !m->orders.complete &&
         !g->leader->orders.at_ms && !elect_is_new(m) && !lease_was_linked(m);
 }
 
@@ -169,6 +169,19 @@ begin_group(struct sentinel *s, const struct roster_node *own)
     return g;
 }
 
+/* The group's record lists the replicas that may lead by their addresses, and only a leader renews
+ * it. So a replica that has moved keeps the place of its old address there, unless another node of
+ * the group has that now: then the leader could still get acknowledgements from it. */
+static void
+note_former(const struct roster_node *n, struct member *m)
+{
+    struct endpoint at;
+    m->former[0] = '\0';
+    if (endpoint_set(&at, n->former_ip, m->at.port, false) == ENDPOINT_RIGHT &&
+        !admits(m->group, at.ip, at.port))
+        endpoint_text(&at, false, m->former);
+}
+
 /* The group has the members that the roster has. */
 static void
 keep_members(struct sentinel *s, struct group *g)
@@ -180,8 +193,11 @@ keep_members(struct sentinel *s, struct group *g)
         if (strcmp(r->nodes[i].group, g->name) != 0)
             continue;
         node_endpoint(s, &r->nodes[i], &at);
-        if (at.ip[0] && !endpoint_is_same(&g->leader->at, &at) && !member_find(g, &at))
-            member_add(g, at.host, at.port, &wrong);
+        if (!at.ip[0] || endpoint_is_same(&g->leader->at, &at))
+            continue;
+        struct member *m = member_find(g, &at) ?: member_add(g, at.host, at.port, &wrong);
+        if (m)
+            note_former(&r->nodes[i], m);
     }
     for (struct member *m = g->followers, *next; m && g->change.state == CHANGE_NONE; m = next) {
         next = m->next;

@@ -26,6 +26,7 @@ clear_address(struct roster *r, const struct roster_node *own)
     for (unsigned i = 0; i < r->count && own->ip[0]; i++) {
         struct roster_node *n = &r->nodes[i];
         if (strcmp(n->id, own->id) != 0 && strcmp(n->ip, own->ip) == 0 && n->bus == own->bus) {
+            memcpy(n->former_ip, n->ip, sizeof n->ip);
             n->ip[0] = '\0';
             n->port = n->tls_port = n->bus = 0;
         }
@@ -70,6 +71,10 @@ node_enter(struct sentinel *s, struct roster *r, void *arg)
     }
     const struct roster_node *known = roster_find(r, s->id);
     memcpy(own.group, known ? known->group : s->id, sizeof own.group);
+    if (known) {
+        bool moved = known->ip[0] && strcmp(known->ip, own.ip) != 0;
+        memcpy(own.former_ip, moved ? known->ip : known->former_ip, sizeof own.former_ip);
+    }
     clear_address(r, &own);
     if (!known && r->count == ROSTER_NODES_MAX)
         return "the cluster has 1000 nodes, and takes no more";

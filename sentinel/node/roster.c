@@ -362,9 +362,10 @@ roster_json(const struct roster *r)
     for (unsigned i = 0; i < r->count; i++) {
         const struct roster_node *n = &r->nodes[i];
         json_object_set_new(nodes, n->id,
-            needed(json_pack("{s:s, s:s, s:s, s:i, s:i, s:i, s:b, s:b}", "group", n->group, "ip",
-                n->ip, "host", n->host, "port", n->port, "tls", n->tls_port, "bus", n->bus,
-                "no-failover", n->no_failover, "copies", n->copies)));
+            needed(json_pack("{s:s, s:s, s:s, s:i, s:i, s:i, s:b, s:b, s:s*}", "group", n->group,
+                "ip", n->ip, "host", n->host, "port", n->port, "tls", n->tls_port, "bus", n->bus,
+                "no-failover", n->no_failover, "copies", n->copies, "former-ip",
+                n->former_ip[0] ? n->former_ip : NULL)));
     }
     for (unsigned i = 0; i < r->marked; i++) {
         const struct roster_mark *m = &r->marks[i];
@@ -398,6 +399,8 @@ take_node(struct roster *r, const char *id, const json_t *value)
     snprintf(n.group, sizeof n.group, "%s", group);
     snprintf(n.ip, sizeof n.ip, "%s", ip);
     snprintf(n.host, sizeof n.host, "%s", host);
+    snprintf(n.former_ip, sizeof n.former_ip, "%s",
+        json_string_value(json_object_get(value, "former-ip")) ?: "");
     n.no_failover = json_is_true(json_object_get(value, "no-failover"));
     n.copies = json_is_true(json_object_get(value, "copies"));
     roster_put(r, &n);

@@ -25,10 +25,11 @@
 
 struct roster_node {
     char id[SENTINEL_ID + 1], group[SENTINEL_ID + 1];
-    char ip[INET6_ADDRSTRLEN]; /* "": not known */
-    char host[ROSTER_HOST];    /* a name that clients may be told; "": none */
-    int port, tls_port, bus;   /* 0: none */
-    bool no_failover, copies;  /* see facts.h */
+    char ip[INET6_ADDRSTRLEN];        /* "": not known */
+    char former_ip[INET6_ADDRSTRLEN]; /* the one before it; "": none */
+    char host[ROSTER_HOST];           /* a name that clients may be told; "": none */
+    int port, tls_port, bus;          /* 0: none */
+    bool no_failover, copies;         /* see facts.h */
 };
 
 /* A slot moves key by key: both sides are marked until one of them has it whole. Agents of an earlier version mark

@@ -128,9 +128,7 @@ tasks_replicate(struct sentinel *s)
 bool
 tasks_leader_knows(const struct member *m)
 {
-    char name[ENDPOINT_TEXT];
-    endpoint_text(&m->at, false, name);
-    return names_have(m->group->record.members, name);
+    return member_is_in(m->group->record.members, m);
 }
 
 /* FORCE and TAKEOVER need the engine's consent as well: it is what keeps an old master from

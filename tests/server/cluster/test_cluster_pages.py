@@ -124,20 +124,34 @@ def restarts(machines):
     harness.wait_for("the cluster's data", lambda: has(machines, "new"))
 
 
-def restart_at(machines, addresses, with_names=False):
-    """All machines get these addresses at once."""
+def shut_down(machines):
     for m in machines.values():
         for port in PORTS:
             m.run("redis-cli -p %d shutdown now" % port, may_fail=True)
     harness.wait_for("all have ended", lambda: not any(m.processes() for m in machines.values()))
+
+
+def cut_power(machines):
+    """Masters and replicas are left with snapshots, which do not tell whether they lack writes."""
+    for m in machines.values():
+        for port in PORTS:
+            assert m.run("redis-cli -p %d save" % port) == "OK"
+    for m in machines.values():
+        m.lose_power()
+
+
+def start_at(machines, addresses, with_names=False, without=None):
+    """The machines have got these addresses. without: machine and port of a node that is lost."""
     hosts = "".join("%s %s\n" % pair for pair in zip(addresses, machines)) if with_names else ""
     for m, address in zip(machines.values(), addresses):
         m.place.move(address)
         m.write("/etc/hosts", hosts)
+        m.run("ip neigh flush all")
     for m, address in zip(machines.values(), addresses):
         for port in PORTS:
             m.run("sed -i 's/^bind [^ ]*/bind %s/' /etc/kvstash/%d.conf" % (address, port))
-            m.run("kvstash /etc/kvstash/%d.conf" % port)
+            if (m, port) != without:
+                m.run("kvstash /etc/kvstash/%d.conf" % port)
 
 
 def is_whole(machines):
@@ -159,7 +173,8 @@ def serves_again(machines, before, after):
 
 
 def new_addresses(machines):
-    restart_at(machines, ["10.0.0.11", "10.0.0.12", "10.0.0.13"])
+    shut_down(machines)
+    start_at(machines, ["10.0.0.11", "10.0.0.12", "10.0.0.13"])
     hint = "grep 'say CLUSTER MEET' /var/log/kvstash/%d.log"
     for m in machines.values():
         for port in PORTS:
@@ -169,10 +184,29 @@ def new_addresses(machines):
     assert answers.split() == ["OK"] * 6, answers
     serves_again(machines, "new", "met")
     # each node finds one of another group where its master or replica was
-    restart_at(machines, ["10.0.0.12", "10.0.0.13", "10.0.0.11"])
+    shut_down(machines)
+    start_at(machines, ["10.0.0.12", "10.0.0.13", "10.0.0.11"])
     serves_again(machines, "met", "exchanged")
-    restart_at(machines, ["10.0.0.21", "10.0.0.22", "10.0.0.23"], with_names=True)
+    cut_power(machines)
+    start_at(machines, ["10.0.0.21", "10.0.0.22", "10.0.0.23"], with_names=True)
     serves_again(machines, "exchanged", "named")
+
+
+def a_master_stays_away(machines):
+    """Its replica leads from an address that the master has never seen."""
+    _, *others = [(m, port) for m in machines.values() for port in PORTS]  # clients ask the first
+
+    def say(node, command):
+        return node[0].run("redis-cli -p %d %s" % (node[1], command), may_fail=True)
+
+    # a master that has handed over has all data, and may lead next
+    master = next(node for node in others if say(node, "role").startswith("slave"))
+    harness.wait_for("it is told to lead", lambda: say(master, "cluster failover") == "OK")
+    harness.wait_for("it leads", lambda: say(master, "role").startswith("master"))
+    harness.wait_for("the old one follows", lambda: is_whole(machines))
+    shut_down(machines)
+    start_at(machines, ["10.0.0.31", "10.0.0.32", "10.0.0.33"], with_names=True, without=master)
+    harness.wait_for("the cluster's data", lambda: has(machines, "named"))
 
 
 def main():
@@ -187,6 +221,7 @@ def main():
         a_new_version(machines, earlier)
         restarts(machines)
         new_addresses(machines)
+        a_master_stays_away(machines)
 
 
 harness.run(main)

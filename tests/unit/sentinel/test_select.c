@@ -2,6 +2,7 @@
 #include <criterion/criterion.h>
 
 #include "base/clock.h"
+#include "sentinel/groups/elect.h"
 #include "sentinel/groups/groups.h"
 #include "sentinel/groups/select.h"
 
@@ -75,4 +76,19 @@ Test(select, a_fault_makes_nobody_lead_who_declines, .init = begin)
     old = &other;
     newest.info = "quorum_fault:masterauth does not log in\r\n";
     cr_expect_eq(select_best(&g), &newest);
+}
+
+/* A sentinel that begins to watch during a change has no token of a leader but that of the lease. */
+Test(select, the_last_leader_is_known_at_another_address)
+{
+    begin();
+    add(&newest, 0);
+    add(&other, 0);
+    newest.orders.led = 18;
+    other.orders.led = 16;
+    g.beat.token = 18;
+    cr_assert(elect_led_last(&newest) && !elect_led_last(&other));
+    g.beat.token = 16;
+    g.epoch = 18; /* it has had no lease under this token yet */
+    cr_assert(elect_led_last(&newest) && !elect_led_last(&other));
 }
