@@ -8,7 +8,6 @@
 
 #include <errno.h>
 #include <openssl/err.h>
-#include <openssl/x509_vfy.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,6 +16,7 @@
 
 #include "base/buf.h"
 #include "base/fd.h"
+#include "base/tls_session.h"
 #include "server/conn_table.h"
 
 #define PIECE (64u << 10)
@@ -38,35 +38,17 @@ struct tls_relay {
     bool deaf;                     /* the peer hears nothing more */
     bool moved;                    /* it has taken something since the last look */
     unsigned looks;                /* so far, while the handshake lasts */
-    char fault[256];
+    char fault[TLS_SESSION_WHY];
     tls_relay_over *over;
     void *arg;
 };
 
 /* ---- what OpenSSL says ----------------------------------------------------------------------- */
 
-static bool
-is_about_certificate(int alert)
-{
-    return (alert >= SSL_AD_BAD_CERTIFICATE && alert <= SSL_AD_CERTIFICATE_UNKNOWN) ||
-        alert == SSL_AD_UNKNOWN_CA || alert == TLS13_AD_CERTIFICATE_REQUIRED;
-}
-
 static void
 note_fault(struct tls_relay *t)
 {
-    unsigned long error = ERR_peek_last_error();
-    int reason = ERR_GET_REASON(error);
-    const char *text = ERR_reason_error_string(error), *what = "TLS fails";
-    if (reason == SSL_R_CERTIFICATE_VERIFY_FAILED) {
-        what = "its certificate is not trusted";
-        text = X509_verify_cert_error_string(SSL_get_verify_result(t->ssl));
-    } else if (is_about_certificate(reason - SSL_AD_REASON_OFFSET)) { /* an alert of the peer's */
-        what = "it does not take this server's certificate";
-    } else if (reason == SSL_R_WRONG_VERSION_NUMBER && !SSL_is_init_finished(t->ssl)) {
-        what = "it does not speak TLS on this port";
-    }
-    snprintf(t->fault, sizeof t->fault, "%s: %s", what, text ? text : "no reason is known");
+    tls_session_fault(t->ssl, t->fault);
     t->in_ended = t->deaf = true;
 }
 
