@@ -8,6 +8,10 @@
  *
  * Two clients do not send a key at the same time (exec/departure.h): the later one waits, and then finds it gone.
  *
+ * The cluster's map tells whether a node's port has TLS: clients are told the ports of their own kind
+ * (cluster/cluster_address.h), so redis-cli names either. With tls-cluster any other server gets TLS,
+ * unless its port answers in the clear.
+ *
  * The pieces of work are commands of their own, run like a client's (migrate_pieces.h).
  *
  * A script can be undone and run again here, but not what it has sent. So one that calls MIGRATE begins anew with
@@ -34,6 +38,8 @@
 #include "exec/exec_tx.h"
 #include "exec/long_read.h"
 #include "lua/script_run.h"
+#include "server/config.h"
+#include "server/control.h"
 #include "server/errand.h"
 #include "server/part.h"
 #include "server/remote.h"
@@ -299,6 +305,19 @@ fail(struct cmd *c, const char *doing)
     cmd_error(c, "IOERR error or timeout %s", doing);
 }
 
+/* The connection has failed, or the other server is silent. */
+static void
+fail_remote(struct cmd *c, const struct migration *m, bool sending)
+{
+    const char *fault = remote_tls_fault(&m->remote);
+    if (!fault) {
+        fail(c, sending ? "writing to target instance" : "reading to target instance");
+        return;
+    }
+    cmd_error(c, "IOERR error or timeout in TLS with target instance: %s", fault);
+    cmd_migrate_end(c->session);
+}
+
 /* The first of a name's addresses that can be had. False with c->again: it is still looked up. */
 static bool
 connect_by_name(struct cmd *c, struct migration *m, const char *host, const char *port)
@@ -395,21 +414,39 @@ take_keys(struct cmd *c, struct migration *m, const struct options *o)
     return false;
 }
 
-static uint64_t
-find_node(const struct cmd *c)
+/* NULL: the cluster has none with this address, or there is no cluster. */
+static const struct cluster_node_sh *
+find_node(const struct cluster_map_sh *m, const char *host, int64_t port)
 {
-    const struct cluster_map_sh *m = c->engine->map;
+    for (unsigned i = 0; m && port > 0 && i < m->nodes; i++) {
+        const struct cluster_node_sh *n = &m->node[i];
+        if ((port == n->port || port == n->tls_port) &&
+            (strcmp(host, n->ip) == 0 || strcmp(host, n->host) == 0))
+            return n;
+    }
+    return NULL;
+}
+
+/* n: the node that has this port; NULL: none. A node that announces one number for both of its
+ * ports tells nothing by it. */
+static enum remote_transport
+transport_to(const struct engine *e, const struct cluster_node_sh *n, int64_t port)
+{
+    if (n && n->port != n->tls_port)
+        return port == n->tls_port ? REMOTE_TLS : REMOTE_PLAIN;
+    return config_yes(e, PARAM_TLS_CLUSTER) ? REMOTE_EITHER : REMOTE_PLAIN;
+}
+
+static void
+choose_target(const struct cmd *c, struct migration *m)
+{
     int64_t port = 0;
     char host[NI_MAXHOST];
     snprintf(host, sizeof host, "%.*s", (int)cmd_arg_len(c, 1), cmd_arg(c, 1));
     decimal_read(cmd_arg(c, 2), cmd_arg_len(c, 2), &port);
-    for (unsigned i = 0; m && i < m->nodes; i++) {
-        const struct cluster_node_sh *n = &m->node[i];
-        if ((port == n->port || port == n->tls_port) &&
-            (strcmp(host, n->ip) == 0 || strcmp(host, n->host) == 0))
-            return migrate_node(n);
-    }
-    return 0;
+    const struct cluster_node_sh *n = find_node(c->engine->map, host, port);
+    m->node = n ? migrate_node(n) : 0;
+    remote_secure(&m->remote, transport_to(c->engine, n, port), c->engine->tls, host);
 }
 
 /* False: an error was replied. */
@@ -423,8 +460,8 @@ begin(struct cmd *c, const struct options *o)
         return false;
     }
     m->engine = c->engine;
-    m->node = find_node(c);
     remote_init(&m->remote);
+    choose_target(c, m);
     m->last_ns = clock_ns();
     queue_greeting(c, m, o);
     return true;
@@ -536,7 +573,7 @@ go_on(struct cmd *c)
         c->tx->final = c->inside;
         bool sending = buf_pending(&m->remote.out) > 0;
         if (!remote_move(&m->remote, &moved) || is_late(m, &o)) {
-            fail(c, sending ? "writing to target instance" : "reading to target instance");
+            fail_remote(c, m, sending);
             return;
         }
         if (moved)

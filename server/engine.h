@@ -21,6 +21,7 @@ struct evict;
 struct session;
 struct shm_entry_sh;
 struct string_view;
+struct tls_vault;
 
 /* What the process around the commands does for them; members may be NULL where a process cannot. */
 struct engine_hooks {
@@ -70,6 +71,7 @@ struct engine {
     struct engine_hooks hooks;
     const int *hangups; /* hangup.c's: by worker; NULL: nobody is asked who has left */
     int passage; /* where the replicator is given connections (replica/passage.h); -1: it cannot be */
+    const struct tls_vault *tls; /* certificates for MIGRATE; NULL: there are none */
     const char *_Atomic *
         doing; /* the name of the command under way, where it outlives the process; NULL: there is none */
     const char *_Atomic doing_own; /* that place, unless the process gives another one */

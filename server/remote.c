@@ -5,7 +5,9 @@
 #include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <openssl/err.h>
 #include <poll.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -15,6 +17,8 @@
 
 #define RECEIVE 16384u
 #define INHERITED_MAX 64u
+#define RECORD 16384u    /* bytes of text in a record of TLS */
+#define MOVE_RECORDS 16u /* in each direction, before the worker does something else */
 
 static struct {
     int fd[INHERITED_MAX];
@@ -27,6 +31,33 @@ remote_init(struct remote *r)
     *r = (struct remote){.fd = -1};
 }
 
+void
+remote_secure(struct remote *r, enum remote_transport transport, const struct tls_vault *vault,
+    const char *host)
+{
+    r->transport = transport;
+    r->vault = vault;
+    snprintf(r->host, sizeof r->host, "%s", host);
+}
+
+static bool
+open_socket(struct remote *r)
+{
+    const struct sockaddr *to = (const struct sockaddr *)&r->address;
+    r->connected = false;
+    r->fd = socket(to->sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    conn_table_own(r->fd);
+    if (r->fd >= 0 && connect(r->fd, to, r->address_len) != 0 && errno != EINPROGRESS) {
+        int error = errno;
+        conn_table_close(r->fd);
+        r->fd = -1; /* what is to be sent stays, for another address */
+        errno = error;
+    }
+    if (r->fd >= 0)
+        setsockopt(r->fd, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
+    return r->fd >= 0;
+}
+
 bool
 remote_open(struct remote *r, const char *address, const char *port)
 {
@@ -36,24 +67,22 @@ remote_open(struct remote *r, const char *address, const char *port)
         errno = EINVAL;
         return false;
     }
-    r->fd = socket(a->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    conn_table_own(r->fd);
-    if (r->fd >= 0 && connect(r->fd, a->ai_addr, a->ai_addrlen) != 0 && errno != EINPROGRESS) {
-        int error = errno;
-        conn_table_close(r->fd);
-        r->fd = -1; /* what is to be sent stays, for another address */
-        errno = error;
-    }
+    memcpy(&r->address, a->ai_addr, a->ai_addrlen);
+    r->address_len = a->ai_addrlen;
     freeaddrinfo(a);
-    if (r->fd >= 0)
-        setsockopt(r->fd, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
-    return r->fd >= 0;
+    return open_socket(r);
 }
 
 void
 remote_close(struct remote *r)
 {
     int error = errno;
+    if (r->ssl) {
+        if (!r->ended && SSL_is_init_finished(r->ssl))
+            SSL_shutdown(r->ssl); /* says goodbye, as far as the socket takes it */
+        ERR_clear_error();
+        SSL_free(r->ssl);
+    }
     if (r->fd >= 0)
         conn_table_close(r->fd);
     buf_destroy(&r->out);
@@ -82,17 +111,12 @@ would_wait(ssize_t n)
     return n < 0 && (errno == EAGAIN || errno == EINTR);
 }
 
-bool
-remote_move(struct remote *r, bool *moved)
+/* ---- in the clear ---------------------------------------------------------------------------- */
+
+static bool
+receive_plain(struct remote *r, bool *moved)
 {
     ssize_t n;
-    *moved = false;
-    if (!is_connected(r))
-        return errno == 0;
-    size_t pending = buf_pending(&r->out);
-    if (!fd_send(r->fd, &r->out))
-        return false;
-    *moved = buf_pending(&r->out) != pending;
     do {
         if (!buf_reserve(&r->in, RECEIVE)) {
             errno = ENOMEM;
@@ -109,10 +133,157 @@ remote_move(struct remote *r, bool *moved)
     return n > 0 || would_wait(n);
 }
 
+static bool
+move_plain(struct remote *r, bool *moved)
+{
+    size_t pending = buf_pending(&r->out);
+    if (!fd_send(r->fd, &r->out))
+        return false;
+    *moved = buf_pending(&r->out) != pending;
+    return receive_plain(r, moved);
+}
+
+/* Finds out which transport the port has. */
+static bool
+probe(struct remote *r, bool *moved)
+{
+    static const char ping[] = "*1\r\n$4\r\nPING\r\n";
+    char answer[2];
+    if (!r->pinged) { /* a new socket has room for it */
+        *moved = r->pinged = true;
+        return send(r->fd, ping, sizeof ping - 1, MSG_NOSIGNAL) == (ssize_t)sizeof ping - 1;
+    }
+    bool open = receive_plain(r, moved), heard = buf_pending(&r->in) > 0;
+    if (heard && (buf_head(&r->in)[0] == '+' || buf_head(&r->in)[0] == '-')) {
+        if (remote_line(r, answer, sizeof answer))
+            r->transport = REMOTE_PLAIN;
+        return open;
+    }
+    if (open && !heard)
+        return true;
+    conn_table_close(r->fd); /* the other server has closed it, or has sent an alert */
+    buf_destroy(&r->in);
+    r->transport = REMOTE_TLS;
+    *moved = true;
+    return open_socket(r);
+}
+
+/* ---- over TLS -------------------------------------------------------------------------------- */
+
+static bool
+begin_tls(struct remote *r)
+{
+    r->ssl = tls_session_begin(r->vault, r->host, r->why);
+    if (!r->ssl)
+        return false;
+    SSL_set_options(r->ssl, SSL_OP_IGNORE_UNEXPECTED_EOF); /* the caller misses its answers */
+    r->ended = SSL_set_fd(r->ssl, r->fd) != 1;
+    return !r->ended;
+}
+
+/* OpenSSL has returned this. Has it done what it was asked? If it never will, the session ends. */
+static bool
+has_done(struct remote *r, int result)
+{
+    int error = SSL_get_error(r->ssl, result);
+    if (error == SSL_ERROR_SSL)
+        tls_session_fault(r->ssl, r->why);
+    if (error != SSL_ERROR_NONE && error != SSL_ERROR_WANT_READ && error != SSL_ERROR_WANT_WRITE)
+        r->ended = true;
+    ERR_clear_error(); /* else OpenSSL takes it for the next call's */
+    return error == SSL_ERROR_NONE;
+}
+
+/* If the socket is full, OpenSSL keeps the encrypted record, and gets the same bytes again. */
+static void
+send_tls(struct remote *r)
+{
+    for (unsigned i = 0; i < MOVE_RECORDS && buf_pending(&r->out) > 0; i++) {
+        size_t n = buf_pending(&r->out) < RECORD ? buf_pending(&r->out) : RECORD;
+        int sent = SSL_write(r->ssl, buf_head(&r->out), (int)n);
+        if (!has_done(r, sent))
+            return;
+        buf_consume(&r->out, (size_t)sent);
+    }
+}
+
+static void
+receive_tls(struct remote *r)
+{
+    for (unsigned i = 0; i < MOVE_RECORDS && buf_reserve(&r->in, RECORD); i++) {
+        int n = SSL_read(r->ssl, r->in.data + r->in.len, RECORD);
+        if (!has_done(r, n))
+            return;
+        r->in.len += (size_t)n;
+    }
+    r->ended |= buf_failed(&r->in);
+}
+
+/* It grows with each step, also of a handshake, and of a record that is not whole yet. */
+static uint64_t
+progress_of(const struct remote *r)
+{
+    return BIO_number_read(SSL_get_rbio(r->ssl)) + BIO_number_written(SSL_get_wbio(r->ssl)) +
+        r->in.len;
+}
+
+static bool
+move_tls(struct remote *r, bool *moved)
+{
+    if (r->ended || (!r->ssl && !begin_tls(r))) {
+        errno = EPROTO;
+        return false;
+    }
+    uint64_t before = progress_of(r);
+    ERR_clear_error();
+    if (SSL_is_init_finished(r->ssl) || has_done(r, SSL_do_handshake(r->ssl))) {
+        send_tls(r);
+        if (!r->why[0]) /* a server that has closed may have said why: that can still be read */
+            receive_tls(r);
+    }
+    /* the next call fails, so the caller first takes the answers that came before the end */
+    *moved = r->ended || progress_of(r) != before;
+    return true;
+}
+
+const char *
+remote_tls_fault(const struct remote *r)
+{
+    if (r->why[0])
+        return r->why;
+    if (!r->ssl || SSL_is_init_finished(r->ssl))
+        return NULL;
+    return r->ended ? "it closes the connection in the handshake"
+                    : "it does not answer in the handshake";
+}
+
+/* ---- both ------------------------------------------------------------------------------------ */
+
+bool
+remote_move(struct remote *r, bool *moved)
+{
+    *moved = false;
+    if (!is_connected(r))
+        return errno == 0;
+    if (r->transport == REMOTE_EITHER)
+        return probe(r, moved);
+    return r->transport == REMOTE_TLS ? move_tls(r, moved) : move_plain(r, moved);
+}
+
+static bool
+wants_to_send(const struct remote *r)
+{
+    if (r->transport == REMOTE_EITHER)
+        return !r->pinged;
+    if (r->ssl && !SSL_is_init_finished(r->ssl))
+        return SSL_want_write(r->ssl);
+    return buf_pending(&r->out) > 0;
+}
+
 void
 remote_wait(const struct remote *r, int wait_ms)
 {
-    bool sends = !r->connected || buf_pending(&r->out) > 0;
+    bool sends = !r->connected || wants_to_send(r);
     struct pollfd p = {.fd = r->fd, .events = (short)(POLLIN | (sends ? POLLOUT : 0))};
     poll(&p, 1, wait_ms); /* of a negative descriptor nothing comes */
 }

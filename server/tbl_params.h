@@ -517,7 +517,7 @@ PARAM_TEXT(TLS_CLIENT_KEY_FILE, "tls-client-key-file", NULL, STRING, "", 0, TLS,
 PARAM_TEXT(TLS_CLIENT_KEY_FILE_PASS, "tls-client-key-file-pass", NULL, STRING, "", SECRET, TLS,
     "Password of that key.")
 PARAM_TEXT(TLS_CA_CERT_FILE, "tls-ca-cert-file", NULL, STRING, "", 0, TLS,
-    "Certificates of those who sign clients' and leaders' certificates.")
+    "Certificates of those who sign clients' and other servers' certificates.")
 PARAM_TEXT(
     TLS_CA_CERT_DIR, "tls-ca-cert-dir", NULL, STRING, "", 0, TLS, "Directory of such certificates.")
 PARAM_TEXT(TLS_DH_PARAMS_FILE, "tls-dh-params-file", NULL, STRING, "", 0, TLS,
@@ -538,7 +538,8 @@ PARAM_NUMBER(TLS_SESSION_CACHE_TIMEOUT, "tls-session-cache-timeout", NULL,
     INT(0, INT32_MAX, "seconds"), "300", 0, TLS, "How long they are remembered.")
 PARAM_NUMBER(
     TLS_REPLICATION, "tls-replication", NULL, BOOL, "no", 0, TLS, "Follow the leader over TLS.")
-PARAM_NUMBER(TLS_CLUSTER, "tls-cluster", NULL, BOOL, "no", 0, TLS, "Use TLS on the cluster's bus.")
+PARAM_NUMBER(TLS_CLUSTER, "tls-cluster", NULL, BOOL, "no", 0, TLS,
+    "Use TLS on the cluster's bus, and for MIGRATE unless it names a plain port.")
 
 /* ---- cluster ------------------------------------------------------------------------------------------------------------ */
 

@@ -162,7 +162,7 @@ tls_start(struct worker *w)
     if (!t)
         return false;
     w->tls = t;
-    t->vault = w->heritage->tls;
+    w->engine.tls = t->vault = w->heritage->tls;
     tls_vault_protect(t->vault);
     t->wire = BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "batch");
     if (!t->wire)

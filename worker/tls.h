@@ -20,7 +20,8 @@
 #include "base/tls_socket.h"
 #include "worker/conn.h"
 
-/* Makes the context. False: there is a TLS port, and no memory for its context. */
+/* Makes the context, and gives commands the vault. False: there is a TLS port, and no memory for its
+ * context. */
 bool tls_start(struct worker *w);
 /* A new turn of the loop: some handshakes may be made in it. */
 void tls_turn(struct worker *w);

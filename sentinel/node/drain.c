@@ -17,7 +17,6 @@
 #define MIGRATE_MS "2000" /* without an answer */
 #define LEFT_MS 1000      /* nobody asks for it any more */
 #define DIGITS 16
-#define NO_TLS "MIGRATE has no TLS: use CLUSTER MIGRATION IMPORT, which moves slots with their keys"
 
 enum step { IDLE, MARKS, LEARNS, MOVES, DONE, FAILED };
 
@@ -90,7 +89,8 @@ migrate(struct drain *d, const struct roster_node *to, const struct resp_value *
     const char *words[WORDS] = {"MIGRATE", to->ip, NULL, "", "0", MIGRATE_MS, "REPLACE"};
     size_t len[WORDS], count = 7;
     char port[DIGITS];
-    snprintf(port, sizeof port, "%d", to->port);
+    bool tls = to->tls_port && (d->sentinel->settings.tls_links || !to->port);
+    snprintf(port, sizeof port, "%d", tls ? to->tls_port : to->port);
     words[2] = port;
     if (n->password)
         words[count++] = n->user ? "AUTH2" : "AUTH";
@@ -118,8 +118,6 @@ listed(void *arg, const struct resp_value *v)
         end(d, FAILED, v->type == RESP_ERROR ? v->text : "the new master has gone");
     else if (v->count == 0)
         end(d, DONE, "");
-    else if (to->port == 0)
-        end(d, FAILED, NO_TLS);
     else
         migrate(d, to, v);
 }
@@ -162,15 +160,11 @@ marked(struct sentinel *s, void *arg, const char *wrong)
 static void
 begin(struct sentinel *s, struct drain *d, int slot, const char *to)
 {
-    const struct roster_node *leader = node_leader(s, to);
     d->slot = slot;
     snprintf(d->to, sizeof d->to, "%s", to);
     d->moved = 0;
     d->step = MARKS;
-    if (leader && leader->port == 0)
-        end(d, FAILED, NO_TLS);
-    else
-        node_change_led(s, node_own_group(s), mark, marked, d);
+    node_change_led(s, node_own_group(s), mark, marked, d);
 }
 
 /* ---- who asks -------------------------------------------------------------------------------- */

@@ -109,14 +109,52 @@ def move(c, client):
         assert client.ask("GET", "{tag}%d" % n) == str(n).encode()
 
 
-def refuse_keys(c):
-    """MIGRATE cannot reach nodes that have only a port for TLS; nothing is marked for it."""
-    masters = [n for n in c.nodes if n.leads()]
-    source = next(n for n in masters if SLOT in n.slots())
-    target = next(n for n in masters if n is not source)
-    said = target.command("CLUSTER", "SETSLOT", SLOT, "NODE", target.id())
-    assert "use CLUSTER MIGRATION IMPORT" in said.text, said
-    assert b"->-" not in source.command("CLUSTER", "NODES")
+def settled_owner(connections, slot):
+    """The id of the slot's master. None: the nodes disagree about a slot, or one has the mark of a
+    move; then redis-cli moves nothing."""
+    maps = set()
+    for x in connections:
+        lines = [line.split() for line in x.command("CLUSTER", "NODES").decode().splitlines()]
+        maps.add(frozenset((words[0], part) for words in lines for part in words[8:]))
+    parts = maps.pop()
+    if maps or any(part[0] == "[" for _, part in parts):
+        return None
+    ranges = ((owner, part.split("-")) for owner, part in parts)
+    return next((owner for owner, r in ranges if int(r[0]) <= slot <= int(r[-1])), None)
+
+
+def reshard(c, source, target, _):
+    words = "--cluster-from", source.id(), "--cluster-to", target.id(), "--cluster-slots", 1
+    c.cli("reshard", source.at, *words, "--cluster-yes")
+
+
+def reshard_plain(c, source, target, _):
+    """Without --tls redis-cli names plain ports to MIGRATE, whatever tls-cluster says."""
+    words = "--cluster-from", source.id(), "--cluster-to", target.id(), "--cluster-slots", 1
+    secure, c.login = c.login, ("-a", PASSWORD, "--no-auth-warning")
+    c.cli("reshard", "127.0.0.1:%d" % source.plain, *words, "--cluster-yes")
+    c.login = secure
+
+
+def take_slot(_c, _source, target, slot):
+    """The old master's agent sends the keys."""
+    assert target.ask("CLUSTER", "SETSLOT", slot, "NODE", target.id()) == "OK"
+
+
+def move_keys(c, *ways):
+    """Each way moves a master's first slot, which has keys, by MIGRATE."""
+    source, target = [n for n in c.nodes if n.leads()][:2]
+    with contextlib.ExitStack() as stack:
+        to = {n: stack.enter_context(n.connect()) for n in c.nodes}
+        heir = target.id()
+        harness.wait_for("no slot moves", lambda: settled_owner(to.values(), SLOT))
+        for way, slot in zip(ways, sorted(source.slots())):
+            tag = next(n for n in range(1 << 20) if cluster.slot_of(str(n)) == slot)
+            keys = [b"{%d}%d" % (tag, n) for n in range(20)]
+            assert to[source].pipeline([("SET", key, key) for key in keys]) == ["OK"] * len(keys)
+            way(c, source, target, slot)
+            harness.wait_for("its new master", lambda s=slot: settled_owner(to.values(), s) == heir)
+            assert to[target].command("MGET", *keys) == keys
 
 
 def change_login(c):
@@ -181,8 +219,7 @@ def check(ca, plain, *options):
         harness.wait_for("all agree", lambda: c.agrees() and has_replicas(c))
         check_ports(c)
         move(c, client)
-        if not plain:
-            refuse_keys(c)
+        harness.case(move_keys, c, reshard, take_slot, *[reshard_plain] * plain)
         fail_over(c, client)
         if plain:
             change_login(c)

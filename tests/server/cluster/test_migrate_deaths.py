@@ -14,6 +14,7 @@ import select
 import signal
 import socket
 import sys
+import tempfile
 import threading
 import time
 
@@ -21,6 +22,7 @@ sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import cluster_agent  # noqa: E402
 import harness  # noqa: E402
 import successor  # noqa: E402
+import tls_parts  # noqa: E402
 import workers  # noqa: E402
 
 harness.KVSTASH = os.path.join(  # only a build for tests can die where it is told
@@ -31,13 +33,16 @@ LATE_S = 0.02
 EARLY_S = 0.3  # an answer that nobody should get yet would have come,
 UPGRADE_S = 1  # or another program would serve
 LONG = 20000  # members that are sent by an offload worker
+HANDSHAKE = 6000  # bytes: more than a handshake of TLS and some small requests take
 
 
 class Road:
     """Whatever is sent to a server waits here until the gate opens. What a dead process has sent
-    arrives late then: a new connection would be faster."""
+    arrives late then: a new connection would be faster. The first `free` bytes of each connection
+    do not wait."""
 
-    def __init__(self, port):
+    def __init__(self, port, free=0):
+        self.free = free
         self.to, self.gate, self.came = port, threading.Event(), b""
         self.ended = 0  # connections of which all has arrived
         self.listener = socket.create_server(("127.0.0.1", 0))
@@ -56,13 +61,16 @@ class Road:
                     threading.Thread(target=way, args=(a, b), daemon=True).start()
 
     def forth(self, a, b):
-        while data := a.recv(1 << 16):
-            self.came += data
-            if not self.gate.is_set():
-                self.gate.wait()
-                time.sleep(LATE_S)
-            b.sendall(data)
-        b.shutdown(socket.SHUT_WR)
+        count = 0
+        with contextlib.suppress(ConnectionResetError):  # it has not waited for the goodbye of TLS
+            while data := a.recv(1 << 16):
+                self.came += data
+                count += len(data)
+                if count > self.free and not self.gate.is_set():
+                    self.gate.wait()
+                    time.sleep(LATE_S)
+                b.sendall(data)
+            b.shutdown(socket.SHUT_WR)
 
     def back(self, a, b):
         with contextlib.suppress(OSError):  # nobody hears it any more
@@ -172,6 +180,34 @@ def another_goes_on(cluster):
     road.close()
 
 
+def dies_over_tls(cluster):
+    """The successor cannot decrypt the dead worker's connection, and still waits for its end. Its
+    own requests are small, and would pass the gate before the old copies."""
+    one, two = cluster.nodes
+    for node in one, two:
+        port = harness.free_port()
+        assert node.server.command("CONFIG", "SET", "tls-port", port) == "OK"
+    road = Road(port, free=HANDSHAKE)
+    two.tls_port = road.port
+    begin_anew(cluster)
+    with workers.connect_to(one.server, 0) as mover, workers.connect_to(one.server, 1) as other:
+        assert other.command("SET", DELETED, os.urandom(HANDSHAKE)) == "OK"
+        mover.send("MIGRATE", "127.0.0.1", road.port, "", 0, 60000, "KEYS", *KEYS)
+        harness.wait_for("copies on the way", lambda: len(road.came) > HANDSHAKE)
+        assert other.pipeline([("DEL", DELETED), ("SET", CHANGED, "new")]) == [1, "OK"]
+        workers.end(other, 0)
+        assert not select.select([mover.sock], [], [], EARLY_S)[0]
+        road.gate.set()
+        assert mover.read() == "OK"
+        assert other.command("DBSIZE") == 0
+    with two.server.connect() as c:
+        got = [c.pipeline([("ASKING",), ("GET", key)])[1] for key in KEYS]
+    assert got == [None, b"new", b"old"], got
+    assert b"RESTORE" not in road.came and b"PING\r\n" not in road.came
+    two.tls_port = 0
+    road.close()
+
+
 def others_keys_stay():
     """Without REPLACE the other server's own keys are not replaced, nor deleted."""
     with harness.Kvstash(workers=2) as source, harness.Kvstash() as target:
@@ -215,7 +251,11 @@ def an_upgrade_waits(cluster):
 
 def main():
     step = int(sys.argv[1]) if len(sys.argv) > 1 else 10
-    with cluster_agent.started(2) as cluster:
+    with contextlib.ExitStack() as stack:
+        directory = stack.enter_context(tempfile.TemporaryDirectory(prefix="kvstash-test-"))
+        ca = tls_parts.Authority(directory)
+        ca.issue("server")
+        cluster = stack.enter_context(cluster_agent.started(2, *ca.options(0)))
         one = cluster.nodes[0]
         if isinstance(one.server.command("DEBUG", "CRASH-POINT", 0), harness.Error):
             raise harness.Skip("%s has no DEBUG CRASH-POINT" % harness.KVSTASH)
@@ -226,6 +266,7 @@ def main():
         print("%d deaths at stores of MIGRATE" % dies_at_stores(cluster, step))
         an_upgrade_waits(cluster)
         print("%d at those of a successor" % dies_at_stores(cluster, step, "SUCCESSOR"))
+        harness.case(dies_over_tls, cluster)
 
 
 harness.run(main)

@@ -1,6 +1,8 @@
 #!/usr/bin/python3
 """MIGRATE between kvstash and redis-server, both ways, and to targets that refuse, are slow, silent
-or gone: no key is lost, none changes hands half, and the worker serves others meanwhile."""
+or gone: no key is lost, none changes hands half, and the worker serves others meanwhile. The same
+over TLS."""
+import functools
 import os
 import signal
 import socket
@@ -9,6 +11,8 @@ import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
+import replica_tls  # noqa: E402
+import tls_parts  # noqa: E402
 from harness import Error  # noqa: E402
 
 HOST = "127.0.0.1"
@@ -295,6 +299,91 @@ def scripts_wait(server):
         other.command("CONFIG", "SET", "busy-reply-threshold", 5000, "script-kill-rollback", "no")
 
 
+# ---- over TLS ----------------------------------------------------------------------------------
+
+IN_TLS = "IOERR error or timeout in TLS with target instance: "
+LONG_MS = 60000  # no target is so slow
+
+
+def sends(source, target, port, value=b"v", host=HOST):
+    assert source.command("SET", "k", value) == "OK"
+    assert source.command("MIGRATE", host, port, "k", 0, LONG_MS, "REPLACE") == "OK"
+    assert source.command("EXISTS", "k") == 0
+    assert target.command("GET", "k") == value
+
+
+def keeps(source, target, reason):
+    target.command("DEL", "k")
+    source.command("SET", "k", "v")
+    said = source.command("MIGRATE", HOST, target.tls_port, "k", 0, LONG_MS)
+    assert said.text.startswith(IN_TLS + reason), said
+    assert source.command("GET", "k") == b"v" and target.command("EXISTS", "k") == 0
+
+
+def both_ports(source, target):
+    """The large value fills the socket. A plain port gets keys whatever tls-cluster says, also if
+    it wants a password first."""
+    sends(source, target, target.tls_port, os.urandom(16 << 20))
+    sends(source, target, target.tls_port, host="localhost")
+    sends(source, target, target.port)
+    script = "return redis.call('MIGRATE', unpack(ARGV))"
+    with target.connect() as b:
+        assert b.command("CONFIG", "SET", "requirepass", "secret") == "OK"
+        for port in target.tls_port, target.port:
+            source.command("SET", "k", port)
+            words = HOST, port, "k", 0, LONG_MS, "REPLACE", "AUTH", "secret"
+            assert source.command("EVAL", script, 0, *words) == "OK"
+            assert b.command("GET", "k") == b"%d" % port
+        assert b.command("CONFIG", "SET", "requirepass", "") == "OK"
+
+
+def handshake_breaks_off(server):
+    """Neither password nor key leaves before it, and the worker serves others meanwhile."""
+    with server.connect() as a, server.connect() as other, Target() as target:
+        a.command("SET", "k", "v")
+        a.send("MIGRATE", HOST, target.port, "k", 0, LONG_MS, "AUTH", "secret")
+        assert target.wait_for(b"PING\r\n") == harness.encode("PING")
+        target.peer.close()
+        target.peer = None
+        assert target.wait_for(b"\x16\x03").startswith(b"\x16\x03")  # a record of the handshake
+        assert other.command("GET", "k") == b"v"
+        target.peer.close()
+        assert a.read() == Error(IN_TLS + "it closes the connection in the handshake")
+        assert other.command("GET", "k") == b"v"
+
+
+def other_certificates(servers, source, target):
+    """Each side refuses a stranger. New files count from the next MIGRATE on."""
+    stranger = tls_parts.Authority(os.path.join(servers.dir, "stranger"))
+    stranger.issue("both")
+    cert, key, ca = map(stranger.path, ("both.crt", "both.key", "ca.crt"))
+
+    def change(server, *words):
+        assert server.command("CONFIG", "SET", *words) == "OK"
+
+    change(source, "tls-client-cert-file", cert, "tls-client-key-file", key)
+    keeps(source, target, "it does not take this server's certificate")
+    change(target, "tls-ca-cert-file", ca)
+    sends(source, target, target.tls_port)
+    change(target, "tls-cert-file", cert, "tls-key-file", key)
+    keeps(source, target, "its certificate is not trusted")
+    change(source, "tls-cert-file", cert, "tls-key-file", key, "tls-ca-cert-file", ca)
+    sends(source, target, target.tls_port)
+
+
+def over_tls():
+    with replica_tls.Servers() as servers:
+        source = servers.start(
+            functools.partial(harness.Kvstash, workers=1), ("--tls-cluster", "yes"))
+        theirs = servers.redis()
+        for target in servers.kvstash(), theirs:
+            harness.case(both_ports, source, target)
+        with harness.settings({"tls-protocols": "TLSv1.2"}, theirs):
+            sends(source, theirs, theirs.tls_port)
+        harness.case(handshake_breaks_off, source)
+        harness.case(other_certificates, servers, source, theirs)
+
+
 def main():
     with harness.Kvstash() as ours, harness.Kvstash() as second, harness.Redis() as theirs:
         for source, target in ((ours, second), (ours, theirs), (theirs, ours)):
@@ -305,6 +394,7 @@ def main():
         for test in (scripts_wait, changed_meanwhile, gone_meanwhile, refused_for_now,
                      expires_meanwhile, two_send, silent_targets, client_killed, slow_lookup):
             test(ours)
+    over_tls()
 
 
 harness.run(main)
