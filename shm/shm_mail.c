@@ -716,6 +716,9 @@ void
 shm_mail_amend(struct shm_region *r, unsigned slot, uint64_t at, size_t from, const void *bytes, size_t n)
 {
     struct letter_sh head;
+    uint64_t front = shm_mail_front(r, slot);
+    if ((uint32_t)(at - front) >= shm_mail_end(r, slot) - front)
+        return; /* the message has left the box, and others may use its spans */
     ring_read(box_of(r, slot), at, &head, sizeof head);
     if (head.spill)
         memcpy(shm_spill_at(r, head.spill, from), bytes, n);

@@ -101,7 +101,7 @@ bool shm_mail_is_left(const struct shm_region *r, unsigned slot);
 void shm_mail_left(
     const struct shm_region *r, unsigned slot, void (*fn)(void *arg, const struct shm_letter *letter, const char *bytes), void *arg);
 /* Overwrites n <= 8 bytes of a message in the box, from this one on, none of them behind a multiple of 8. Of its position the lower
- * half is enough. */
+ * half is enough. Does nothing if the message has left the box. */
 void shm_mail_amend(struct shm_region *r, unsigned slot, uint64_t at, size_t from, const void *bytes, size_t n);
 /* The same by the owner at its end: what lies in the box is freed. */
 void shm_mail_close(struct shm_region *r, unsigned slot);

@@ -469,6 +469,26 @@ Test(mail, can_be_changed_where_it_lies)
     fixture_close(&f);
 }
 
+/* A successor that opens the box anew frees the messages before it has put back what they bring. */
+Test(mail, is_not_changed_when_it_has_left_the_box)
+{
+    struct fixture f;
+    struct shm_letter gone, letter;
+    fill_long();
+    fixture_open(&f, 24);
+    cr_assert(send_one(&f.tx, open_receiver(&f, RECEIVER), LONG_KIND, long_bytes, LONG_BYTES));
+    cr_assert(shm_mail_next(&f.region, RECEIVER, &gone));
+    shm_mail_open(&f.region, RECEIVER);
+    struct shm_mail_address to = shm_mail_address(&f.region, RECEIVER);
+    cr_assert(send_one(&f.tx, to, LONG_KIND, long_bytes, LONG_BYTES));
+    cr_assert(shm_mail_next(&f.region, RECEIVER, &letter));
+    cr_assert_eq(letter.spill, gone.spill, "the new message has the same span");
+    shm_mail_amend(&f.region, RECEIVER, gone.at, 16, "changed", 8);
+    expect(&f.region, RECEIVER, LONG_KIND, long_bytes, LONG_BYTES);
+    fixture_check(&f);
+    fixture_close(&f);
+}
+
 static void
 count_left(void *arg, const struct shm_letter *letter, const char *bytes)
 {
