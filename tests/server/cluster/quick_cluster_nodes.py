@@ -73,6 +73,8 @@ def dies_while_it_joins(late, nodes):
 
 def agents_die(one, other):
     """The first is told to meet a node whose agent does not get a turn."""
+    for n in one, other:
+        n.expect_logged("serves on port")  # a server is ready before its agent
     dead = [cluster_nodes.process_of(n, "kvstash-sentinel") for n in (one, other)]
     os.kill(dead[1], signal.SIGSTOP)
     assert one.command(*order_to_meet(other)) == "OK"

@@ -157,6 +157,12 @@ def move_keys(c, *ways):
             assert to[target].command("MGET", *keys) == keys
 
 
+def replace_agent(node, pid):
+    since = len(node.read_log())
+    os.kill(pid, signal.SIGKILL)
+    node.expect_logged("serves on port", since)
+
+
 def change_login(c):
     """All nodes get another password at once. No agent ends for that: three of them run the engine,
     without which masters cease to lead."""
@@ -165,9 +171,7 @@ def change_login(c):
                   ("ACL", "SETUSER", "link", "<" + LINK)):
         for n in c.nodes:
             assert n.command(*words) == "OK"
-    os.kill(agents[0], signal.SIGKILL)  # the next one logs in everywhere
-    port = c.nodes[0].options[c.nodes[0].options.index("--cluster-port") + 1]
-    harness.wait_for("it serves", lambda: c.nodes[0].read_log().count("port %s" % port) == 2)
+    replace_agent(c.nodes[0], agents[0])  # the next one logs in everywhere
     harness.wait_for("all agree", c.agrees)
     assert [process_of(n, "kvstash-sentinel") for n in c.nodes[1:]] == agents[1:]
 
@@ -183,9 +187,7 @@ def change_certificates(c, ca):
         n.process.send_signal(signal.SIGHUP)
         harness.wait_for(
             "it is read", lambda n=n: "cluster: TLS: certificate and key were" in n.read_log())
-    os.kill(agents[0], signal.SIGKILL)
-    port = c.nodes[0].options[c.nodes[0].options.index("--cluster-port") + 1]
-    harness.wait_for("it serves", lambda: c.nodes[0].read_log().count("port %s" % port) == 2)
+    replace_agent(c.nodes[0], agents[0])
     harness.wait_for("all agree", c.agrees)
     assert [process_of(n, "kvstash-sentinel") for n in c.nodes[1:]] == agents[1:]
 
