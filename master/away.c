@@ -2,6 +2,7 @@
 #include "master/away.h"
 
 #include "base/clock.h"
+#include "base/log.h"
 #include "server/order.h"
 
 void
@@ -24,9 +25,11 @@ away_may(struct away *a, const struct control_sh *c, enum control_away why, int6
         a->order = order_give(c, ORDER_AWAY, why);
         a->until_ns = clock_ns() + patience_ms * 1000000;
     }
-    if (asks && clock_ns() < a->until_ns &&
-        !order_is_done(order_of(c, ORDER_AWAY), a->order, &answer))
+    bool waits = asks && !order_is_done(order_of(c, ORDER_AWAY), a->order, &answer);
+    if (waits && clock_ns() < a->until_ns)
         return false;
+    if (waits)
+        log_notice("this node waits no longer until its cluster can do without it");
     away_end(a, c);
     return true;
 }

@@ -7,15 +7,12 @@ import contextlib
 import os
 import signal
 import sys
-import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
 from cluster_nodes import (  # noqa: E402
     follow, forget, grown, meet, members, reset, started,
 )  # fmt: skip
-
-PATIENCE_S = 30  # the server itself waits for five seconds more (master/upgrade.c)
 
 
 def agents(node):
@@ -111,11 +108,10 @@ def upgraded():
         grown((a, b, c))
         c.kill_everything()
         b.expect_logged("cannot reach the engine's member", 0)
-        since, begun = len(b.read_log()), time.monotonic()
+        since = len(b.read_log())
         b.process.send_signal(signal.SIGUSR2)
         b.expect_logged("took over from the program before", since)
-        took_s = time.monotonic() - begun
-        assert took_s < PATIENCE_S, "it waited for %d s" % took_s
+        assert "waits no longer until its cluster" not in b.read_log(), "its agent never agreed"
         takes_changes(a)
 
 
