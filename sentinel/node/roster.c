@@ -230,6 +230,8 @@ roster_open(struct roster *r, int slot, const char *to)
 {
     const char *owner = roster_owner(r, slot);
     roster_unmark(r, slot, owner);
+    if (strcmp(to, owner) == 0)
+        return;
     roster_mark(r, slot, owner, to, false);
     if (!roster_has_leftover(r, to, slot))
         roster_mark(r, slot, to, owner, true);

@@ -85,7 +85,7 @@ void roster_give(struct roster *r, int slot, const char *group);
 unsigned roster_count_slots(const struct roster *r, const char *group);
 void roster_mark(struct roster *r, int slot, const char *group, const char *other, bool imports);
 /* The slot begins to leave its owner for that group, which takes keys unless old copies are to be deleted there
- * first. */
+ * first. If that group is the owner, the slot stays without a mark. */
 void roster_open(struct roster *r, int slot, const char *to);
 /* The group neither gives nor takes keys of the slot any more. slot: -1: of any. group: NULL: nobody does. */
 void roster_unmark(struct roster *r, int slot, const char *group);

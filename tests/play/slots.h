@@ -132,6 +132,9 @@ void tools_import(int slot, int at, int from);
 void tools_move(int slot, int from, int to);
 /* Both send all keys to the other at the same time. */
 void tools_cross(int slot, int one, int other);
+/* CLUSTER SETSLOT with this word; other: a node, or NOBODY. It does not wait for the answer. */
+void tools_say(const char *word, int slot, int at, int other);
+bool tools_wait(void);       /* does that order still wait for its answer? */
 void tools_stop(int one_in); /* each of them is killed with that chance */
 bool tools_see_open_slots(void);
 bool tools_fix(void); /* does fix run? */

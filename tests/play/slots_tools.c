@@ -15,6 +15,11 @@
 #define PIPELINE 2 /* keys in one MIGRATE */
 
 enum what { STABLE, IMPORTING, MIGRATING, MOVE, NODE };
+static const char *const how[] = {[STABLE] = "STABLE",
+    [IMPORTING] = "IMPORTING",
+    [MIGRATING] = "MIGRATING",
+    [MOVE] = "",
+    [NODE] = "NODE"};
 
 static struct tool {
     struct order {
@@ -256,8 +261,6 @@ ask_keys(struct tool *t)
 static void
 go_on(struct tool *t)
 {
-    static const char *const how[] = {
-        [STABLE] = "STABLE", [IMPORTING] = "IMPORTING", [MIGRATING] = "MIGRATING", [NODE] = "NODE"};
     const struct order *o = &t->plan[t->next];
     char slot[12];
     snprintf(slot, sizeof slot, "%d", o->slot);
@@ -299,6 +302,22 @@ tools_cross(int slot, int one, int other)
     go_on(&tools[1]);
     while (tools[0].orders || tools[1].orders)
         play_run_ms(1);
+}
+
+void
+tools_say(const char *word, int slot, int at, int other)
+{
+    enum what what = STABLE;
+    while (what < NODE && strcmp(how[what], word) != 0)
+        what++;
+    plan(&tools[0], what, slot, at, other);
+    go_on(&tools[0]);
+}
+
+bool
+tools_wait(void)
+{
+    return tools[0].orders > 0;
 }
 
 void

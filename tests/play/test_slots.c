@@ -357,3 +357,24 @@ Test(slots, keys_stay_when_the_slot_is_marked_at_the_other_master_alone)
         expect_fixed();
     }
 }
+
+/* CLUSTER SETSLOT for slot 0, until it has an answer. */
+static void
+say(const char *word, int at, int other)
+{
+    for (tools_say(word, 0, at, other); tools_wait();)
+        play_run_ms(1);
+}
+
+/* A server refuses each map in which it imports a slot that it owns. */
+Test(slots, a_slot_that_is_to_leave_for_its_owner_stays)
+{
+    uint64_t first = first_seed(), last = first + SEEDS;
+    for (seed = first; seed < last; seed++) {
+        begin();
+        run(1000, REST);
+        say("MIGRATING", leader[0], leader[0]);
+        run(1000, REST);
+        cr_assert(!tools_see_open_slots(), "seed %lu: the slot is open", (unsigned long)seed);
+    }
+}
