@@ -13,6 +13,7 @@ struct import {
     int slot;
     char from[SENTINEL_ID + 1];
     char owner[SENTINEL_ID + 1]; /* of the slot; "": nobody */
+    char group[SENTINEL_ID + 1]; /* that takes the keys: the own one at that time */
 };
 
 static const char *
@@ -25,11 +26,14 @@ owner_of(const struct sentinel *s, int slot)
 void
 imports_note(struct sentinel *s, int slot, const char *from)
 {
-    struct import *i = need(sizeof *i);
     imports_drop(s, slot);
+    if (roster_is_owner(&s->node->roster, slot, node_own_group(s)))
+        return; /* it has come meanwhile */
+    struct import *i = need(sizeof *i);
     *i = (struct import){.next = s->node->imports, .slot = slot};
     snprintf(i->from, sizeof i->from, "%s", from);
     snprintf(i->owner, sizeof i->owner, "%s", owner_of(s, slot));
+    snprintf(i->group, sizeof i->group, "%s", node_own_group(s));
     s->node->imports = i;
 }
 
@@ -79,7 +83,7 @@ imports_look(struct sentinel *s)
 {
     for (const struct import *i = s->node->imports, *next; i; i = next) {
         next = i->next;
-        if (strcmp(i->owner, owner_of(s, i->slot)) != 0)
+        if (strcmp(i->owner, owner_of(s, i->slot)) != 0 || strcmp(i->group, node_own_group(s)) != 0)
             imports_drop(s, i->slot);
     }
 }

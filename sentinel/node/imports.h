@@ -15,7 +15,8 @@
 
 #include "sentinel/node/node.h"
 
-/* The own group takes keys of this slot from that other one, until the slot has another owner. */
+/* The own group takes keys of this slot from that other one, until the slot has another owner, or
+ * this node another group. */
 void imports_note(struct sentinel *s, int slot, const char *from);
 /* It does not any more. */
 void imports_drop(struct sentinel *s, int slot);

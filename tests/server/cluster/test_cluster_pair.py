@@ -160,6 +160,8 @@ def main():
         harness.case(silent_for_a_moment, first, second)
         assert second.command("CLUSTER", "ADDSLOTSRANGE", 0, SLOTS - 1) == "OK"
         harness.case(another_port, first, second)
+        # a move that somebody began and gave up is over when the first one leads that group
+        assert first.ask("CLUSTER", "SETSLOT", 0, "IMPORTING", second.id()) == "OK"
         follow(first, second)
         harness.case(transaction_cut_off, first, second)
         harness.case(nothing_that_replicas_lack, first, second)
