@@ -102,6 +102,8 @@ static void
 unmarked(struct sentinel *s, void *arg, const char *wrong)
 {
     struct closing *c = arg;
+    if (!wrong)
+        imports_drop(s, c->slot);
     c->unsure = wrong != NULL;
     c->step = wrong ? REFUSES : TELLS;
     c->revision = s->node->roster.revision;
@@ -206,7 +208,6 @@ closing_here(struct sentinel *s, int slot)
         return c->keys;
     }
     if (c->step == IDLE || c->step == ENDED) {
-        imports_drop(s, slot);
         c->slot = slot;
         c->step = REFUSES;
         c->unsure = false;

@@ -286,6 +286,8 @@ marked(struct sentinel *s, void *arg, const char *wrong)
     slot_set_add(&slots, (unsigned)slot);
     if (!wrong && other && strcmp(words[2], "IMPORTING") == 0)
         imports_note(s, slot, other);
+    if (!wrong && !words[3]) /* STABLE; for a slot without an owner no closing has done it */
+        imports_drop(s, slot);
     if (!wrong && now->offer != OFFER_NONE) /* it is void now */
         release_keep(s, &slots);
     bool taken = other && now->offer != OFFER_NONE &&

@@ -378,3 +378,20 @@ Test(slots, a_slot_that_is_to_leave_for_its_owner_stays)
         cr_assert(!tools_see_open_slots(), "seed %lu: the slot is open", (unsigned long)seed);
     }
 }
+
+/* The key has come without MIGRATING, as from an owner of an earlier version. Only the mark tells
+ * redis-cli --cluster fix of it. */
+Test(slots, a_master_that_has_keys_goes_on_importing)
+{
+    uint64_t first = first_seed(), last = first + SEEDS;
+    for (seed = first; seed < last; seed++) {
+        begin();
+        run(1000, REST);
+        while (!tools_see_open_slots())
+            say("IMPORTING", leader[1], leader[0]);
+        keys_copy(0, 0, 0, 1);
+        say("STABLE", leader[1], NOBODY);
+        play_run_ms(SERVED_MS);
+        cr_assert(tools_see_open_slots(), "seed %lu: the key is hidden", (unsigned long)seed);
+    }
+}

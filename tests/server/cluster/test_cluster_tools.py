@@ -399,6 +399,9 @@ def slot_without_owner(c, first, others):
             assert k.pipeline([("ASKING",), ("SET", key, 1)]) == ["OK"] * 2
     assert first.command("CLUSTER", "DELSLOTS", SLOT) == "OK"
     harness.wait_for("nobody owns it", lambda: all(is_unowned(n) for n in nodes))
+    say(first, "IMPORTING", others[0].id())
+    say(first, "STABLE")
+    assert b"-<-" not in first.command("CLUSTER", "NODES")
     stay(nodes, [400, 300, 200])
     c.cli("fix", first.at)
     assert sorted(counts(nodes)) == [0, 0, len(MANY)], counts(nodes)
