@@ -243,8 +243,9 @@ roster_unmark(struct roster *r, int slot, const char *group)
     unsigned left = 0;
     for (unsigned i = 0; i < r->marked; i++) {
         const struct roster_mark *m = &r->marks[i];
-        if ((slot >= 0 && m->slot != slot) ||
-            (group && strcmp(m->group, group) != 0 && strcmp(m->other, group) != 0))
+        bool ends = !group || strcmp(m->group, group) == 0 ||
+            (!m->imports && strcmp(m->other, group) == 0);
+        if ((slot >= 0 && m->slot != slot) || !ends)
             r->marks[left++] = *m;
     }
     r->marked = left;

@@ -87,7 +87,8 @@ void roster_mark(struct roster *r, int slot, const char *group, const char *othe
 /* The slot begins to leave its owner for that group, which takes keys unless old copies are to be deleted there
  * first. If that group is the owner, the slot stays without a mark. */
 void roster_open(struct roster *r, int slot, const char *to);
-/* The group neither gives nor takes keys of the slot any more. slot: -1: of any. group: NULL: nobody does. */
+/* The group neither gives nor takes keys of the slot any more. A group that took keys from it keeps
+ * its mark, as it may have some. slot: -1: of any. group: NULL: nobody does. */
 void roster_unmark(struct roster *r, int slot, const char *group);
 /* NULL: none. */
 const struct roster_mark *roster_marked(const struct roster *r, int slot, const char *group);

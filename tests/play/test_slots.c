@@ -395,3 +395,22 @@ Test(slots, a_master_that_has_keys_goes_on_importing)
         cr_assert(tools_see_open_slots(), "seed %lu: the key is hidden", (unsigned long)seed);
     }
 }
+
+/* The owner cannot ask the other master for its keys, and closes its own side. */
+Test(slots, a_master_that_was_down_shows_that_it_imports)
+{
+    uint64_t first = first_seed(), last = first + SEEDS;
+    for (seed = first; seed < last; seed++) {
+        begin();
+        run(1000, REST);
+        while (servers[leader[0]].other[0] == NOBODY)
+            say("MIGRATING", leader[0], leader[1]);
+        keys_leave(0, 0, 0, 1);
+        agent_end(leader[1]);
+        while (servers[leader[0]].other[0] != NOBODY)
+            say("STABLE", leader[0], NOBODY);
+        agent_start(leader[1]);
+        play_run_ms(SERVED_MS);
+        cr_assert(tools_see_open_slots(), "seed %lu: the key is hidden", (unsigned long)seed);
+    }
+}
