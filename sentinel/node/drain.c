@@ -179,7 +179,8 @@ drain_slot(struct sentinel *s, int slot, const char *to, const char **why)
     if (other)
         end(d, IDLE, "");
     d->asked_ms = clock_ms();
-    if (d->step == IDLE)
+    /* STABLE may have taken the mark away since, and the new master takes no key without it */
+    if (d->step == IDLE || (d->step == LEARNS && !roster_leaves(&s->node->roster, slot)))
         begin(s, d, slot, to);
     if (d->step == LEARNS && home_knows(s, d->version)) {
         d->step = MOVES;

@@ -414,3 +414,24 @@ Test(slots, a_master_that_was_down_shows_that_it_imports)
         cr_assert(tools_see_open_slots(), "seed %lu: the key is hidden", (unsigned long)seed);
     }
 }
+
+/* The first order ends when the owner has marked the slot, and before a key has gone. */
+Test(slots, a_slot_is_given_away_after_an_attempt_that_broke_off)
+{
+    uint64_t first = first_seed(), last = first + SEEDS;
+    for (seed = first; seed < last; seed++) {
+        begin();
+        run(1000, REST);
+        tools_say("NODE", 0, leader[1], leader[1]);
+        await_open_slot();
+        agent_end(leader[1]);
+        while (tools_wait())
+            play_run_ms(1);
+        agent_start(leader[1]);
+        say("STABLE", leader[0], NOBODY);
+        for (int tries = 0; servers[leader[1]].owner[0] != leader[1]; tries++) {
+            cr_assert(tries < ROUNDS, "seed %lu: the slot does not move", (unsigned long)seed);
+            say("NODE", leader[1], leader[1]);
+        }
+    }
+}
