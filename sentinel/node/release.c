@@ -138,6 +138,14 @@ release_one(struct sentinel *s, int slot, const char *to)
     return release(s, &slots, to);
 }
 
+/* A change under way may be a strike, behind which the server serves the slots again. Other nodes
+ * can read it before this one has the answer, and would take a consent for newer than that. */
+static bool
+is_ready(const struct release *r)
+{
+    return r->step == READY && !r->sentinel->node->writes;
+}
+
 enum asked
 release_slot(struct sentinel *s, int slot, const char *to, const char **why)
 {
@@ -149,7 +157,7 @@ release_slot(struct sentinel *s, int slot, const char *to, const char **why)
             return result;
         r->step = r->marked ? READY : SERVED; /* once more, without keys */
     }
-    return !r ? ASKED_REFUSED : r->step == READY ? ASKED_DONE : ASKED_WAITS;
+    return !r ? ASKED_REFUSED : is_ready(r) ? ASKED_DONE : ASKED_WAITS;
 }
 
 enum asked

@@ -290,6 +290,22 @@ agent_obey(int i, struct question *q)
     question_answer(q);
 }
 
+bool
+agent_releases(int i, int slot, int group)
+{
+    const char *why;
+    play_actor = i;
+    return !play_hangs(i) &&
+        release_slot(&agents[i].sentinel, slot, node_id(group), &why) == ASKED_DONE;
+}
+
+int64_t
+agents_strikes(void)
+{
+    int64_t revision;
+    return json_integer_value(json_object_get(etcd_get(etcd, NODE_MAP_KEY, &revision), "strikes"));
+}
+
 /* ---- who lives (sentinel/groups/agree.h) ------------------------------------------------------ */
 
 int64_t

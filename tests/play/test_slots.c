@@ -435,3 +435,27 @@ Test(slots, a_slot_is_given_away_after_an_attempt_that_broke_off)
         }
     }
 }
+
+/* Group 2 asks for the empty slot 0 again and again, and does not take it. The owner may serve the
+ * slot again only when a strike has made the last consent void. */
+static void
+expect_consents_kept(int64_t ms)
+{
+    for (int64_t until = play_now + ms * MS, consent = -1; play_now < until; play_run_ms(1)) {
+        if (agent_releases(leader[0], 0, 2))
+            consent = agents_strikes();
+        cr_assert(servers[leader[0]].hands[0] || consent != agents_strikes(),
+            "seed %lu, %.3f s: the owner serves a slot that another master may take",
+            (unsigned long)seed, play_seconds());
+    }
+}
+
+/* The etcd has the strike, and the owner's agent has not heard of that yet. */
+Test(slots, no_consent_comes_between_a_strike_and_its_answer)
+{
+    uint64_t first = first_seed(), last = first + SEEDS;
+    for (seed = first; seed < last; seed++) {
+        begin();
+        expect_consents_kept(7000);
+    }
+}
