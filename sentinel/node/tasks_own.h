@@ -53,7 +53,6 @@ struct task {
         bool looked;   /* the newest roster was read for it */
         bool silent;   /* whoever may have keys of a slot that is to stay (closing.h) */
         bool outdated; /* others have changed the slot since this node asked about it */
-        bool unsure;   /* the new master may be about to take the slot: that must fail */
     } now;
     const char *how;     /* "done" or "failed", */
     char text[TEXT_MAX]; /* and what is said of it; "": nothing */

@@ -265,7 +265,7 @@ set_mark(struct sentinel *s, struct roster *r, void *arg)
     now->outdated = comes && roster_has_leftover(r, own, slot);
     if (now->outdated)
         return tasks_refuse(s, "TRYAGAIN Old keys of slot %d are deleted first", slot);
-    r->strikes += now->unsure;
+    r->strikes += now->offer != OFFER_NONE; /* the server will serve it again: see marked */
     if (!other)
         roster_unmark(r, slot, own);
     else if (!comes)
@@ -328,7 +328,6 @@ offer(struct sentinel *s)
     bool late = clock_ms() - t->since_ms > OFFER_MS;
     enum asked result = to && !late ? release_empty(s, slot, to) : ASKED_REFUSED;
     if (result == ASKED_DONE) {
-        now->unsure = true;
         snprintf(strikes, sizeof strikes, "%" PRId64, now->consent.strikes);
         snprintf(record, sizeof record, "%" PRId64, now->consent.record);
         result = ask_agent(s, node_leader(s, to), "OFFER", slot,

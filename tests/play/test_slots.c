@@ -459,3 +459,15 @@ Test(slots, no_consent_comes_between_a_strike_and_its_answer)
         expect_consents_kept(7000);
     }
 }
+
+/* MIGRATING finds the slot free, but the agent releases it to a third master before it obeys. */
+Test(slots, an_offer_that_fails_ends_no_other_consent_without_a_strike)
+{
+    uint64_t first = first_seed(), last = first + SEEDS;
+    for (seed = first; seed < last; seed++) {
+        begin();
+        tools_say("MIGRATING", 0, leader[0], leader[1]);
+        play_run_ms(3);
+        expect_consents_kept(2000);
+    }
+}
