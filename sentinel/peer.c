@@ -7,7 +7,10 @@
 #include <string.h>
 #include <sys/socket.h>
 
+#include "base/clock.h"
 #include "sentinel/need.h"
+
+#define LOGIN_MS 100 /* at least, from one attempt to the next */
 
 struct waiting {
     peer_answer *answer;
@@ -21,7 +24,27 @@ struct peer {
     unsigned first, end, room;
     struct peer_callbacks callbacks;
     bool *closed; /* set while answers are given out */
+    peer_login *log_in;
+    void *login_arg;
+    int64_t login_ms; /* when that was last called */
 };
+
+void
+peer_keep_login(struct peer *p, peer_login *log_in, void *arg)
+{
+    p->log_in = log_in;
+    p->login_arg = arg;
+}
+
+static void
+log_in_again(struct peer *p, const struct resp_value *reply)
+{
+    if (!p->log_in || reply->type != RESP_ERROR || strncmp(reply->text, "NOAUTH", 6) != 0 ||
+        clock_ms() - p->login_ms < LOGIN_MS)
+        return;
+    p->login_ms = clock_ms();
+    p->log_in(p->login_arg, p);
+}
 
 static void
 give(struct peer *p, const struct resp_value *reply)
@@ -31,6 +54,7 @@ give(struct peer *p, const struct resp_value *reply)
         w = p->waiting[p->first++];
     if (p->first == p->end)
         p->first = p->end = 0;
+    log_in_again(p, reply);
     if (w.answer)
         w.answer(w.arg, reply);
 }

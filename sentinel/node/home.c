@@ -120,17 +120,30 @@ logged_in(void *arg, const struct resp_value *v)
             v->text);
 }
 
+static void
+log_in(const struct node *n, struct peer *p, peer_answer *answer)
+{
+    if (n->password && n->user)
+        peer_ask(p, answer, NULL, "AUTH", n->user, n->password, NULL);
+    else if (n->password)
+        peer_ask(p, answer, NULL, "AUTH", n->password, NULL);
+}
+
+/* The log has the first refusal. */
+static void
+log_in_quietly(void *arg, struct peer *p)
+{
+    log_in(arg, p, NULL);
+}
+
 struct peer *
 home_connect(
     struct sentinel *s, const struct endpoint *to, bool tls, const struct peer_callbacks *callbacks)
 {
-    const struct node *n = s->node;
     const char *source = s->settings.source ? s->settings.source : "";
     struct peer *p = peer_open(s->loop, to, source, tls ? tls_any(s) : NULL, callbacks);
-    if (n->password && n->user)
-        peer_ask(p, logged_in, NULL, "AUTH", n->user, n->password, NULL);
-    else if (n->password)
-        peer_ask(p, logged_in, NULL, "AUTH", n->password, NULL);
+    log_in(s->node, p, logged_in);
+    peer_keep_login(p, log_in_quietly, s->node);
     return p;
 }
 

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """quick_cluster_settings.py - a node begins with the largest settings that the server takes, passes
-over what it does not know, and begins late if its file cannot be written at first."""
+over what it does not know, and begins late if its file cannot be written at first. Its agent logs
+in when a wrong password has been corrected."""
 import os
 import sys
 
@@ -35,6 +36,16 @@ def goes_on(node, file):
     node.expect_logged("'colour blue'")
 
 
+def logs_in_later(node):
+    """Its agent has connected while masterauth was wrong."""
+    with node.connect() as c:
+        assert c.command("CONFIG", "SET", "masterauth", "wrong", "requirepass", "right") == "OK"
+        assert c.command("CLIENT", "KILL", "TYPE", "normal") > 0
+        node.expect_logged("hands no CLUSTER commands over: NOAUTH")
+        assert c.command("CONFIG", "SET", "masterauth", "right") == "OK"
+        harness.wait_for("its agent obeys", lambda: c.command("CLUSTER", "SAVECONFIG") == "OK")
+
+
 def main():
     options = "--cluster-announce-hostname", HOST, "--cluster-node-timeout", TIMEOUT_MS
     node = Node(*options)
@@ -47,6 +58,7 @@ def main():
         # valkey-cli asks before it moves slots, and stops without an answer
         databases = node.command("CONFIG", "GET", "cluster-databases")
         assert databases == [b"cluster-databases", b"1"], databases
+        logs_in_later(node)
         node.stop()
     finally:
         node.discard()
