@@ -107,6 +107,8 @@ begin(struct cmd *c)
 {
     struct key_ref ref;
     bool there = keyspace_write(c, 0, &ref);
+    if (c->tx->want != SHM_WANT_NOTHING)
+        return; /* it comes again, and no undo would take the key out of the departures */
     resp_out_int(c->out, set_out(c->engine, key_of(c)->position, there));
 }
 

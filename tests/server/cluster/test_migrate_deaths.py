@@ -34,6 +34,11 @@ EARLY_S = 0.3  # an answer that nobody should get yet would have come,
 UPGRADE_S = 1  # or another program would serve
 LONG = 20000  # members that are sent by an offload worker
 HANDSHAKE = 6000  # bytes: more than a handshake of TLS and some small requests take
+# It declares a key of another slot: with one of the open slot it would keep its locks.
+READS = """
+    local function ms() local t = redis.call('TIME') return t[1] * 1000 + t[2] / 1000 end
+    local last = ms() + 700
+    while ms() < last do redis.call('GET', ARGV[1]) end"""
 
 
 class Road:
@@ -157,6 +162,26 @@ def grows_meanwhile(cluster):
     road.close()
 
 
+def read_meanwhile(cluster):
+    """A long script reads the key, so the successor has to wait before it takes the key over."""
+    one, two = cluster.nodes
+    begin_anew(cluster)
+    road = Road(two.server.port)
+    with workers.connect_to(one.server, 0) as mover, workers.connect_to(one.server, 1) as other:
+        other.command("EVAL", READS, 1, "a", STAYS)  # starts an offload worker
+        pid = workers.of(other, 0)[0]
+        mover.send("MIGRATE", "127.0.0.1", road.port, STAYS, 0, 60000)
+        harness.wait_for("a copy on the way", lambda: b"RESTORE" in road.came)
+        other.send("EVAL", READS, 1, "a", STAYS)
+        select.select([other.sock], [], [], EARLY_S)
+        os.kill(pid, signal.SIGKILL)
+        road.gate.set()
+        said = mover.read()
+        assert said == "OK", said
+        other.read()
+    road.close()
+
+
 def another_goes_on(cluster):
     """The client of the dead worker is gone, too, and one of another worker sends the key, on a
     faster way. When the old copy arrives, it does not bring back what clients have deleted."""
@@ -262,6 +287,7 @@ def main():
         cluster.deal(one)
         others_keys_stay()
         grows_meanwhile(cluster)
+        read_meanwhile(cluster)
         another_goes_on(cluster)
         print("%d deaths at stores of MIGRATE" % dies_at_stores(cluster, step))
         an_upgrade_waits(cluster)
