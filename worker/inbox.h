@@ -13,9 +13,11 @@
  *     reads on from it, before a request runs. Messages that came meanwhile follow in their order.
  * What was taken for a client that waits for data stays, too, until the client's record has it. If the
  * client has gone, it stays until it is put back: the commit that does so notes the place in the box,
- * where the message is then marked (CMD_POPPED_IS_BACK). Only what is found while a request is under way
- * leaves the box before, and a death in the same turn loses it. What concerns caches does not stay: after a
- * death they are told to forget everything.
+ * where the message is then marked (CMD_POPPED_IS_BACK). In three cases only the worker's own memory
+ * has the data for a while, and its death loses them: the worker finds the message while a request
+ * is under way; it cannot put the data back at once, because the shard is busy or memory is short;
+ * or it opens the box anew, after an upgrade or the death of all processes. What concerns caches
+ * does not stay: after a death they are told to forget everything.
  *
  * Process: worker. Locks: none held between calls. Crash: as told. Fails: without private memory for a
  * message the clients that it may concern are closed.
