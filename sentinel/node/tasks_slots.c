@@ -159,7 +159,7 @@ refuse_mark(struct sentinel *s, const struct roster *r, char *const *words)
     bool owns = roster_is_owner(r, slot, node_group_in(s, r));
     if (strcmp(how, "STABLE") == 0)
         return NULL;
-    if (!tasks_named_group(s, r, words[3]))
+    if (!words[3] || !tasks_named_group(s, r, words[3]))
         return "ERR Target node is not a master";
     if (strcmp(how, "IMPORTING") == 0 && owns)
         return tasks_refuse(s, "ERR I'm already the owner of hash slot %d", slot);
