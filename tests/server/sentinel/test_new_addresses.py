@@ -9,6 +9,7 @@ quorum-members, nobody types anything.
     test_new_addresses.py [CASE]
 """
 import contextlib
+import json
 import os
 import re
 import shutil
@@ -16,7 +17,7 @@ import sys
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
-from cases_owners import takes_writes  # noqa: E402
+from cases_owners import knows_group, takes_writes  # noqa: E402
 from machines import Network  # noqa: E402
 from replica_group import Member  # noqa: E402
 from sentinels import NAME, Sentinel, settle  # noqa: E402
@@ -40,6 +41,14 @@ def name_all(places):
             f.writelines(lines)
 
 
+def remembers_all(sentinel, sentinels):
+    """Its next start knows which sentinels run a member of the engine. It writes a new member into
+    its file some time after that one has got its vote."""
+    with open(sentinel.folder() + "engine.json", encoding="utf-8") as f:
+        ways = json.load(f)["ways"]
+    return all(s.command("SENTINEL", "MYID").decode() in ways for s in sentinels)
+
+
 def begin(places, more, lines):
     """Three servers and three sentinels, which all run a member of the engine. more(n): lines of
     the n-th sentinel's file. lines: of each server's."""
@@ -52,6 +61,9 @@ def begin(places, more, lines):
         sentinels.append(Sentinel(members[0], place=p, own=True, more=more(n)))
     harness.wait_for("a group", lambda: all(s.can_change("3") for s in sentinels))
     harness.wait_for("three members vote", lambda: all(s.votes() for s in sentinels))
+    harness.wait_for("all know them", lambda: all(remembers_all(s, sentinels) for s in sentinels))
+    harness.wait_for("the servers know their group", lambda: all(
+        knows_group(m, members, sentinels) for m in members))
     return members, sentinels
 
 
@@ -87,7 +99,7 @@ def lose_all_addresses(places, more, helps=lambda members, sentinels: None, line
         assert settle(members, sentinels).command("SET", "k", 1) == "OK"
         restart_elsewhere(places, members, sentinels)
         helps(members, sentinels)
-        harness.wait_for("the group is back", lambda: any(takes_writes(m) for m in members), 60)
+        harness.wait_for("the group is back", lambda: any(takes_writes(m) for m in members))
         assert settle(members, sentinels).command("GET", "k") == b"1"
     finally:
         for x in sentinels + members:
