@@ -4,7 +4,7 @@ did. A server that returns at another address counts once."""
 import signal
 
 import harness
-from replica_group import Member, follow, leads, led, vote
+from replica_group import Member, facts_of, follow, is_told, leads, led, vote
 from sentinels import NAME, Sentinel
 
 VOTERS = "Without the leader 1 of 3 servers would be left"  # that of redis has no vote
@@ -49,7 +49,9 @@ def is_told_again(sentinel, group):
     b.kill()
     b.start(a)
     c.freeze(signal.SIGCONT)
-    harness.wait_for("a leader", lambda: leads(b) or leads(c))
+    # with each of its orders the sentinel has a server close its clients
+    harness.wait_for("both have their orders", lambda: "+failover-end" in sentinel.log())
+    assert leads(b)
 
 
 def returns_elsewhere(sentinel, group):
@@ -77,8 +79,9 @@ def passes_over_a_wrong_login(sentinel, group):
     sentinel.fail_over()
     assert leads(other)
     login = "masteruser", "", "masterauth", "", "replica-priority", 100
-    assert wrong.command("CONFIG", "SET", *login) == "OK"
-    assert wrong.info()["quorum_fault"] == ""
+    # the order to follow the new leader may come now, and has it close its clients
+    harness.wait_for("it takes the login", lambda: is_told(wrong, "CONFIG", "SET", *login))
+    harness.wait_for("its fault is over", lambda: facts_of(wrong).get("quorum_fault") == "")
     harness.wait_for("another one could lead", lambda: sentinel.can_change(1))
 
 

@@ -1,0 +1,43 @@
+/* test_candidacy.c - when a member that nobody has told whom to follow follows the leader. */
+#include <criterion/criterion.h>
+
+#include "topology/candidacy.h"
+
+#define TOKEN 7
+#define BEGIN_MS 1000000
+#define WAIT_MS 3000 /* for a sentinel or an administrator to name the leader */
+#define ROUND_MS 10
+
+/* For how long the first member of three hears that the second one leads, until it follows. */
+static int64_t
+follows_after_ms(struct candidacy_now now)
+{
+    struct candidacy c = {.alive = 2, .leader = 1, .leads = TOKEN};
+    election_by_vote(&c.election, 7, 2, false);
+    for (now.ms = BEGIN_MS; now.ms < BEGIN_MS + 10 * WAIT_MS; now.ms += ROUND_MS)
+        if (candidacy_turn(&c, &now) == CANDIDACY_FOLLOW)
+            return now.ms - BEGIN_MS;
+    return INT64_MAX;
+}
+
+static void
+expect_one_wait(struct candidacy_now now)
+{
+    int64_t ms = follows_after_ms(now);
+    cr_expect(ms >= WAIT_MS && ms < WAIT_MS * 3 / 2, "it follows after %ld ms", (long)ms);
+}
+
+Test(candidacy, a_member_that_missed_the_election_waits_once)
+{
+    expect_one_wait((struct candidacy_now){.promised = TOKEN - 1});
+}
+
+Test(candidacy, a_member_that_has_just_held_for_the_leader_waits_once)
+{
+    expect_one_wait((struct candidacy_now){.promised = TOKEN, .held_ms = BEGIN_MS});
+}
+
+Test(candidacy, a_member_that_follows_a_silent_leader_waits_once)
+{
+    expect_one_wait((struct candidacy_now){.promised = TOKEN, .held_ms = BEGIN_MS, .looks = true});
+}
