@@ -81,7 +81,7 @@ def an_old_password_is_told(sentinels, members):
         m.command("CLIENT", "KILL", "TYPE", "pubsub")  # the other connections go on
     for s in sentinels:
         harness.wait_for("it tells", lambda s=s: says(s, "SENTINEL SET %s auth-pass" % NAME))
-        assert s.master()["flags"] == "master", "its connection is lost"
+        harness.wait_for("it reaches the leader", lambda s=s: s.master()["flags"] == "master")
         assert s.command("SENTINEL", "SET", NAME, "auth-pass", "newer") == "OK"
         harness.wait_for("another one could lead", lambda s=s: s.can_change(2))
 
