@@ -33,7 +33,7 @@
 #define CATCH_MS 1000    /* a follower gets so long to catch up, */
 #define SYNC_MS 2000     /* or so long, if writes that it lacks would be lost, */
 #define ORDER_MS 2000    /* an order to change the leader costs no more, if no follower holds */
-#define PAUSE_MS "3000"  /* and the leader's writers wait at most so long */
+#define PAUSE_MS "3000"  /* and the leader's writers wait so long behind each pause */
 #define REPEAT_MS 300    /* an order without an answer */
 #define SIMULATED 99
 
@@ -121,6 +121,20 @@ stop_writers(struct group *g)
     g->change.paused_ms = clock_ms();
     pause_writers(g, take_pause);
     peer_ask(m->commands, take_end, g, group_command(g, "INFO"), "replication", NULL);
+}
+
+/* The chosen one is silent, and may read its order to lead at any moment: it would lack what the
+ * leader took until then. If it answers and does not lead, the pause ends by itself. */
+static void
+prolong_pause(struct group *g)
+{
+    struct change *c = &g->change;
+    int64_t now = clock_ms();
+    if (!c->paused_ms || !is_unguarded(g) || now - c->paused_ms <= ASK_AGAIN_MS ||
+        now - c->chosen->info_ms <= ASK_AGAIN_MS)
+        return;
+    c->paused_ms = now;
+    pause_writers(g, NULL);
 }
 
 static void
@@ -509,10 +523,12 @@ turn(struct group *g)
         hold(g);
         break;
     case CHANGE_PROMOTES:
-        if (took_too_long(g) || is_in_vain(g))
+        if (took_too_long(g) || is_in_vain(g)) {
             give_up(g, "-failover-abort-slave-timeout");
-        else
+        } else {
+            prolong_pause(g);
             order(g);
+        }
         break;
     case CHANGE_RECORDS:
         if (again) {

@@ -79,6 +79,31 @@ Test(groups_mixed, redis_servers_lose_no_write_when_their_leader_is_changed_by_o
     }
 }
 
+/* It has caught up, and gets the order to lead later than the first pause of the writers ends. */
+Test(groups_mixed, redis_servers_lose_no_write_when_the_next_leader_stands_still)
+{
+    while (next_group(true, 0)) {
+        struct group *g = sentinels[0].groups;
+        servers[0].redis = servers[1].redis = true;
+        for (int i = 0; i < USUAL; i++)
+            sentinels[i].groups->down_after_ms = 30000;
+        play_run_ms(BEGIN_MS);
+        play_actor = 0;
+        cr_assert(change_order(g, NULL) == NULL);
+        while (g->change.state != CHANGE_PROMOTES && g->change.state != CHANGE_NONE)
+            play_run_ms(1);
+        cr_assert(g->change.chosen != NULL, "seed %lu: nobody is chosen", (unsigned long)seed);
+        int next = server_at(g->change.chosen->at.port);
+        servers[next].stopped = true;
+        play_run_ms(play_between(3500, 8000));
+        servers[next].stopped = false;
+        play_run_ms(5000);
+        cr_assert(servers[next].content == DATA_FIRST,
+            "seed %lu: writes of the last leader are lost", (unsigned long)seed);
+        cr_assert(world_leader() == next, "seed %lu: it does not lead", (unsigned long)seed);
+    }
+}
+
 Test(groups_mixed, a_redis_server_follows_whoever_leads)
 {
     while (next_group(true, BEGIN_MS)) {
