@@ -49,6 +49,7 @@ struct engine {
     int64_t revision;  /* of that */
     char learner[24];  /* etcd's number for this member until it votes; "": it does */
     int64_t added_ms;  /* when it got that, or this process began */
+    bool is_late;      /* it has had no vote for too long */
     int64_t relays_ms; /* since when all sentinels are asked over relays; 0: not yet */
     bool reaches;      /* all members have answered since */
     bool busy;         /* a question is under way, */

@@ -384,6 +384,7 @@ added(void *arg, long status, const json_t *answer, const char *why)
     e->etcd.joins = true;
     e->member = true;
     e->added_ms = clock_ms();
+    e->is_late = false;
     way_add(s, s->id, e->etcd.client);
     engine_remember(e);
     log_notice("joins the engine: etcd at %s, its data in %s", e->etcd.client, e->etcd.dir);
@@ -487,9 +488,16 @@ begin_anew(struct sentinel *s, const json_t *list)
 static void
 note_delay(struct sentinel *s)
 {
-    const struct engine *e = engine_of(s);
-    if (clock_ms() - e->added_ms > JOIN_MS * (e->vain + 1))
-        list_members(s, begin_anew);
+    struct engine *e = engine_of(s);
+    e->is_late = clock_ms() - e->added_ms > JOIN_MS * (e->vain + 1);
+}
+
+/* Has the own member no vote yet, and is it to begin anew? */
+static bool
+joins_in_vain(const struct engine *e)
+{
+    bool ended = !e->etcd.pid && e->etcd.began_ms >= e->added_ms;
+    return e->member && e->learner[0] && (ended || e->is_late);
 }
 
 static void
@@ -724,7 +732,7 @@ grow_turn(struct sentinel *s)
         return; /* for good */
     } else if (e->record && strcmp(leaver(e), s->id) == 0) {
         write_record(s, without(e, ""), joins(e), ""); /* it stays */
-    } else if (e->member && e->learner[0] && !e->etcd.pid && e->etcd.began_ms >= e->added_ms) {
+    } else if (joins_in_vain(e)) {
         list_members(s, begin_anew);
     } else if (e->member && e->learner[0]) {
         e->busy = true;
