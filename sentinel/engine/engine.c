@@ -399,7 +399,8 @@ leave(struct sentinel *s, const char *why)
     e->record = NULL;
     e->revision = 0;
     e->voters = 0;
-    e->spare = e->store; /* answers are still on their way to it */
+    http_void(e->http);
+    e->spare = e->store; /* questions that are under way still use it */
     e->store = NULL;
     e->since_ms = clock_ms();
     if (e->left[0] && make_dir(e))

@@ -40,7 +40,8 @@ struct question {
     CURL *one;
     char *text;
     struct buf answer;
-    bool local; /* it goes over a socket */
+    bool local;   /* it goes over a socket */
+    bool is_void; /* its answer does not count (http_void) */
     char error[CURL_ERROR_SIZE];
     http_done *done;
     void *arg;
@@ -91,7 +92,10 @@ finish(struct http *h, struct question *q, CURLcode result)
         : q->error[0]                                             ? q->error
                                                                   : curl_easy_strerror(result);
     curl_easy_getinfo(q->one, CURLINFO_RESPONSE_CODE, &status);
-    if (result == CURLE_OK) {
+    if (q->is_void) {
+        status = 0;
+        why = "this sentinel has given it up";
+    } else if (result == CURLE_OK) {
         answer = json_loadb(q->answer.data ? q->answer.data : "", q->answer.len, 0, &wrong);
         why = status != STATUS_OK ? refusal(q, status, answer)
             : answer              ? ""
@@ -244,6 +248,13 @@ http_open(struct ev_loop *loop)
     curl_multi_setopt(h->many, CURLMOPT_TIMERFUNCTION, set_timer);
     curl_multi_setopt(h->many, CURLMOPT_TIMERDATA, h);
     return h;
+}
+
+void
+http_void(struct http *h)
+{
+    for (struct question *q = h->questions; q; q = q->next)
+        q->is_void = true;
 }
 
 void

@@ -22,6 +22,8 @@ struct http_keys {
 typedef void http_done(void *arg, long status, const json_t *answer, const char *why);
 
 struct http *http_open(struct ev_loop *loop);
+/* The questions that are under way get no answer when they end, whatever the server says. */
+void http_void(struct http *h);
 /* What is still under way ends without an answer; nothing may be asked then. */
 void http_close(struct http *h);
 /* Questions to this URL go over this unix socket in the clear; if there is none, to the URL `port`,

@@ -1,0 +1,128 @@
+/* test_engine.c - when a sentinel gives its engine up, and what it does with that one's answers.
+ *
+ * A socket of the test stands for the engine.
+ */
+#include <arpa/inet.h>
+#include <criterion/criterion.h>
+#include <ev.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "sentinel/engine/engine.h"
+#include "sentinel/engine/part.h"
+#include "sentinel/groups/agree.h"
+
+#define PORT 26379 /* nobody listens there: it names the engine's folder */
+#define LONG_MS 11000
+
+/* The key /kvstash/engine, with {"members":[{"id":"x","client":"http://127.0.0.1:1"}]}. */
+static const char record[] =
+    "{\"header\":{\"cluster_id\":\"1\",\"revision\":\"5\"},\"succeeded\":true,\"responses\":[{"
+    "\"response_range\":{\"kvs\":[{\"key\":\"L2t2c3Rhc2gvZW5naW5l\",\"mod_revision\":\"5\","
+    "\"value\":\"eyJtZW1iZXJzIjpbeyJpZCI6IngiLCJjbGllbnQiOiJodHRwOi8vMTI3LjAuMC4xOjEifV19\"}]}}]}";
+
+static char dir[] = "/tmp/kvstash-test-XXXXXX";
+static struct sentinel s = {.settings = {.port = PORT}};
+static struct engine *e;
+static int listener, asker = -1;
+
+/* Returns the port. */
+static int
+listen_somewhere(void)
+{
+    struct sockaddr_in a = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    listener = socket(AF_INET, SOCK_STREAM, 0);
+    cr_assert(bind(listener, (struct sockaddr *)&a, sizeof a) == 0 && listen(listener, 1) == 0);
+    cr_assert(getsockname(listener, (struct sockaddr *)&a, &(socklen_t){sizeof a}) == 0);
+    return ntohs(a.sin_port);
+}
+
+/* The sentinel has used the engine before, and has no member of it. */
+static void
+begin(void)
+{
+    char path[128];
+    cr_assert(mkdtemp(dir));
+    snprintf(s.settings.file, sizeof s.settings.file, "%s/sentinel.conf", dir);
+    snprintf(path, sizeof path, "%s/kvstash-sentinel-%d", dir, PORT);
+    cr_assert(mkdir(path, 0700) == 0);
+    snprintf(path, sizeof path, "%s/kvstash-sentinel-%d/engine.json", dir, PORT);
+    FILE *f = fopen(path, "we");
+    cr_assert(f);
+    fprintf(f, "{\"urls\":\"http://127.0.0.1:%d\"}", listen_somewhere());
+    fclose(f);
+    s.loop = ev_loop_new(0);
+    agree_open(&s);
+    e = engine_of(&s);
+    e->is_good = true; /* so nobody asks for its version */
+}
+
+static void
+end(void)
+{
+    agree_close(&s);
+    ev_loop_destroy(s.loop);
+    close(listener);
+    if (asker >= 0)
+        close(asker);
+    etcd_delete(dir);
+}
+
+TestSuite(engine, .init = begin, .fini = end);
+
+static void
+answer(struct ev_loop *loop, ev_io *io, int events)
+{
+    (void)loop;
+    (void)io;
+    (void)events;
+    asker = accept(listener, NULL, NULL);
+    dprintf(asker, "HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: %zu\r\n\r\n%s",
+        strlen(record), record);
+}
+
+/* Until the sentinel's question has ended. */
+static void
+let_engine_answer(void)
+{
+    ev_io io;
+    ev_io_init(&io, answer, listener, EV_READ);
+    ev_io_start(s.loop, &io);
+    ev_unref(s.loop);
+    ev_run(s.loop, 0);
+    ev_ref(s.loop);
+    ev_io_stop(s.loop, &io);
+}
+
+Test(engine, an_answer_of_an_engine_that_was_given_up_does_not_count)
+{
+    agree_turn(&s); /* it asks */
+    e->has_twin = true;
+    agree_turn(&s);
+    cr_assert_null(e->store);
+    let_engine_answer();
+    cr_expect_null(e->record);
+    cr_expect_not(agree_is_fresh(&s));
+}
+
+/* A copy of this sentinel speaks, from a lower address. */
+static void
+hear_twin(void)
+{
+    s.settings.announce_ip = (char[]){"127.0.0.2"};
+    part_hear_twin(&s, "127.0.0.1", PORT);
+    s.settings.announce_ip = NULL;
+}
+
+Test(engine, of_two_twins_that_both_stay_the_one_with_the_higher_address_yields)
+{
+    hear_twin();
+    cr_expect_not(e->has_twin);
+    e->twin_ms -= LONG_MS;
+    hear_twin();
+    cr_expect(e->has_twin);
+}
