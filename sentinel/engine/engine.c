@@ -552,7 +552,7 @@ take_new_id(struct sentinel *s)
     e->etcd.name[0] = '\0';
     e->has_twin = false;
     e->before[0] = '\0';
-    e->twin_ms = 0;
+    e->twin_heard_ms = 0;
     e->voters = 0; /* the other one's member lives: the engine does not end here */
     if (!e->given && e->store)
         leave(s, "what this sentinel had of the engine belongs to another one");

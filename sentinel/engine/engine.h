@@ -66,7 +66,8 @@ struct engine {
     unsigned vain;          /* attempts to join in a row that brought no vote */
     int64_t unfit_until_ms; /* until then another sentinel is to have the member */
     bool is_barred;         /* its own files cannot be written, as on a full disk */
-    int64_t twin_ms;        /* when a sentinel with the same ID was first heard; 0: never */
+    int64_t twin_ms;        /* since when a sentinel with the same ID is heard, */
+    int64_t twin_heard_ms;  /* and when it last was; 0: never */
     bool has_twin;          /* this one is to take a new ID (part.c) */
     char before[320];       /* etcd.client until this machine moved; "": it has not */
 

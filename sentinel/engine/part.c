@@ -56,7 +56,9 @@ part_hear_twin(const struct sentinel *s, const char *ip, int port)
     int own_port = 0;
     hello_own_address(s, own, &own_port);
     snprintf(url, sizeof url, strchr(ip, ':') ? "https://[%s]:" : "https://%s:", ip);
-    e->twin_ms = e->twin_ms ? e->twin_ms : clock_ms();
+    if (!e->twin_heard_ms || clock_ms() - e->twin_heard_ms > TWIN_MS)
+        e->twin_ms = clock_ms(); /* the last twin has yielded: this is another one */
+    e->twin_heard_ms = clock_ms();
     e->has_twin |= !e->store || e->is_new || strncmp(e->before, url, strlen(url)) == 0 ||
         (clock_ms() - e->twin_ms > TWIN_MS && (strcmp(ip, own) ?: port - own_port) < 0);
 }

@@ -126,3 +126,13 @@ Test(engine, of_two_twins_that_both_stay_the_one_with_the_higher_address_yields)
     hear_twin();
     cr_expect(e->has_twin);
 }
+
+/* The first copy has taken a new ID long ago, and the next one is about to. */
+Test(engine, each_copy_gets_its_time_to_yield)
+{
+    hear_twin();
+    e->twin_ms -= LONG_MS;
+    e->twin_heard_ms -= LONG_MS;
+    hear_twin();
+    cr_expect_not(e->has_twin);
+}
