@@ -229,6 +229,8 @@ look_at_group(const struct group *g, json_t *all)
                 "%s: %s had %lu writes that no other server has; they are in lost-TOKEN.aof there",
                 g->name, m->name, (unsigned long)told_lost(m));
     }
+    if (!g->followers) /* else cmd_can_change tells what they lack */
+        ring(all, "%s: there is no follower that could take the leader's place", g->name);
     if (rival)
         ring(all, "%s: %s belongs to another engine, so this sentinel changes nothing", g->name,
             rival->name);

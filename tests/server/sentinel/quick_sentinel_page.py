@@ -175,7 +175,7 @@ def tells_what_a_server_answers(sentinel, follower):
         shutil.rmtree(place)
     follower.command("BGSAVE")
     harness.wait_for("another one could lead", lambda: sentinel.can_change(1))
-    assert sentinel.status()["alarms"] == []
+    harness.wait_for("no alarm", lambda: sentinel.status()["alarms"] == [])
 
 
 def tells_why_nobody_follows(sentinel, leader, follower):
@@ -261,6 +261,19 @@ def draws(sentinel, leader, follower):
     assert sentinel.command("SENTINEL", "REMOVE", MARKUP) == "OK"
 
 
+def tells_that_nobody_follows(sentinel):
+    """CKQUORUM says OK for a server that never had a follower, as that of redis-sentinel does."""
+    alone = Member("redis-server")
+    try:
+        alone.start()
+        assert sentinel.command("SENTINEL", "MONITOR", "alone", *alone.at, 1) == "OK"
+        harness.wait_for("an alarm", lambda: any(
+            "alone: there is no follower" in alarm for alarm in sentinel.status()["alarms"]))
+        assert sentinel.command("SENTINEL", "REMOVE", "alone") == "OK"
+    finally:
+        alone.end()
+
+
 def refuses_mistakes(sentinel):
     """An address that cannot be, and one that somebody has."""
     path = os.path.join(sentinel.dir, "wrong.conf")
@@ -329,6 +342,7 @@ def main():
         is_documented(sentinel)
         is_like_redis_exporter(sentinel)
         draws(sentinel, *members)
+        tells_that_nobody_follows(sentinel)
         refuses_mistakes(sentinel)
         speaks_tls(sentinel.dir)
     finally:
