@@ -26,6 +26,7 @@ struct drain {
     enum step step;
     int slot;
     char to[SENTINEL_ID + 1];
+    bool knows_tls;   /* the own server's MIGRATE */
     uint64_t version; /* of the map that has the mark */
     int64_t asked_ms; /* when somebody asked for it last */
     unsigned moved;   /* keys; */
@@ -89,7 +90,7 @@ migrate(struct drain *d, const struct roster_node *to, const struct resp_value *
     const char *words[WORDS] = {"MIGRATE", to->ip, NULL, "", "0", MIGRATE_MS, "REPLACE"};
     size_t len[WORDS], count = 7;
     char port[DIGITS];
-    bool tls = to->tls_port && (d->sentinel->settings.tls_links || !to->port);
+    bool tls = to->tls_port && ((d->sentinel->settings.tls_links && d->knows_tls) || !to->port);
     snprintf(port, sizeof port, "%d", tls ? to->tls_port : to->port);
     words[2] = port;
     if (n->password)
@@ -170,7 +171,7 @@ begin(struct sentinel *s, struct drain *d, int slot, const char *to)
 /* ---- who asks -------------------------------------------------------------------------------- */
 
 enum asked
-drain_slot(struct sentinel *s, int slot, const char *to, const char **why)
+drain_slot(struct sentinel *s, int slot, const char *to, bool knows_tls, const char **why)
 {
     struct drain *d = s->node->drain;
     bool other = d->step != IDLE && (d->slot != slot || strcmp(d->to, to) != 0);
@@ -179,6 +180,7 @@ drain_slot(struct sentinel *s, int slot, const char *to, const char **why)
     if (other)
         end(d, IDLE, "");
     d->asked_ms = clock_ms();
+    d->knows_tls = knows_tls;
     /* STABLE may have taken the mark away since, and the new master takes no key without it */
     if (d->step == IDLE || (d->step == LEARNS && !roster_leaves(&s->node->roster, slot)))
         begin(s, d, slot, to);

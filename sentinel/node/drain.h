@@ -22,7 +22,9 @@
 
 void drain_open(struct sentinel *s);
 void drain_close(struct sentinel *s);
-/* To be called until it is done, or refused: *why. One slot at a time: others wait. */
-enum asked drain_slot(struct sentinel *s, int slot, const char *to, const char **why);
+/* To be called until it is done, or refused: *why. One slot at a time: others wait. knows_tls:
+ * the own server's MIGRATE does; that of 6b70a199 does not. */
+enum asked drain_slot(
+    struct sentinel *s, int slot, const char *to, bool knows_tls, const char **why);
 
 #endif

@@ -152,7 +152,7 @@ release_slot(struct sentinel *s, int slot, const char *to, const char **why)
     struct release *r = release_one(s, slot, to);
     *why = "it is not its own, or goes to another node";
     if (r && r->step == DRAINS) {
-        enum asked result = drain_slot(s, slot, to, why);
+        enum asked result = drain_slot(s, slot, to, !r->marked, why);
         if (result != ASKED_DONE)
             return result;
         r->step = r->marked ? READY : SERVED; /* once more, without keys */
@@ -167,7 +167,7 @@ release_empty(struct sentinel *s, int slot, const char *to)
     bool has_keys = r && r->step == DRAINS;
     if (has_keys)
         r->step = SERVED;
-    return !r || has_keys ? ASKED_REFUSED : r->step == READY ? ASKED_DONE : ASKED_WAITS;
+    return !r || has_keys ? ASKED_REFUSED : is_ready(r) ? ASKED_DONE : ASKED_WAITS;
 }
 
 bool

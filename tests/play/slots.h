@@ -74,8 +74,9 @@ void agent_hang(int i, int64_t ms);
 bool agent_runs(int i);
 unsigned agent_life(int i);
 void agent_obey(int i, struct question *q);
-/* Asks as SENTINEL NODE YIELD does. True: the agent consents that the slot goes to that group. */
-bool agent_releases(int i, int slot, int group);
+/* Asks as SENTINEL NODE YIELD does, or as the agent does before it offers an empty slot. True: the
+ * agent consents that the slot goes to that group. */
+bool agent_releases(int i, int slot, int group, bool offers);
 int64_t agents_strikes(void); /* of the etcd's roster */
 /* Writes who leads the group. Returns its token. */
 uint64_t agents_told(int group, int leads);

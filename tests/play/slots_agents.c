@@ -291,12 +291,15 @@ agent_obey(int i, struct question *q)
 }
 
 bool
-agent_releases(int i, int slot, int group)
+agent_releases(int i, int slot, int group, bool offers)
 {
     const char *why;
     play_actor = i;
-    return !play_hangs(i) &&
-        release_slot(&agents[i].sentinel, slot, node_id(group), &why) == ASKED_DONE;
+    if (play_hangs(i))
+        return false;
+    struct sentinel *s = &agents[i].sentinel;
+    const char *to = node_id(group);
+    return (offers ? release_empty(s, slot, to) : release_slot(s, slot, to, &why)) == ASKED_DONE;
 }
 
 int64_t

@@ -442,7 +442,7 @@ static void
 expect_consents_kept(int64_t ms)
 {
     for (int64_t until = play_now + ms * MS, consent = -1; play_now < until; play_run_ms(1)) {
-        if (agent_releases(leader[0], 0, 2))
+        if (agent_releases(leader[0], 0, 2, seed % 2))
             consent = agents_strikes();
         cr_assert(servers[leader[0]].hands[0] || consent != agents_strikes(),
             "seed %lu, %.3f s: the owner serves a slot that another master may take",
