@@ -324,7 +324,10 @@ def both_ports(source, target):
     """The large value fills the socket. A plain port gets keys whatever tls-cluster says, also if
     it wants a password first."""
     sends(source, target, target.tls_port, os.urandom(16 << 20))
-    sends(source, target, target.tls_port, host="localhost")
+    if socket.getaddrinfo("localhost", None)[0][4][0] == HOST:
+        sends(source, target, target.tls_port, host="localhost")
+    else:
+        print("not tried by name: MIGRATE takes localhost's first address, which is not " + HOST)
     sends(source, target, target.port)
     script = "return redis.call('MIGRATE', unpack(ARGV))"
     with target.connect() as b:
