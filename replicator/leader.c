@@ -466,7 +466,11 @@ take_token(struct leader *l, const char *line)
         return true;
     if (!terms_read(t, l->r, line)) {
         if (strstr(line, MANAGED_OTHER_GROUP))
-            fail(l, "another group's server has its address: %.200s", line + 1);
+            fail(l,
+                "it is no server of this one's group: %.140s; if the group has a new name, say "
+                "KVSTASH ROLE %lu free here",
+                line + 1,
+                (unsigned long)atomic_load(&votes_shared(l->r->engine.control)->promised));
         else if (managed_on(&l->r->engine))
             fail(l, "kvstash-sentinel does not manage it yet");
         else

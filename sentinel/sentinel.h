@@ -40,6 +40,7 @@ struct orders {
     uint64_t token, leads, led, data, offset;
     int64_t priority, lease_ms, lasts_ms, clock_ns;
     bool complete, managed, is_leader;
+    bool is_foreign;       /* a server of another group of the cluster has its address now */
     uint64_t held;         /* the token that it promised to hold for, by this sentinel's order */
     uint64_t extended;     /* the token under which it last took a lease from this sentinel */
     int64_t complained_ms; /* when the log was last told what it refuses */
@@ -61,7 +62,7 @@ struct member {
     enum role role;      /* the one that it should have */
     struct endpoint at;
     char name[ENDPOINT_TEXT];
-    char former[ENDPOINT_TEXT]; /* its last address, which only a cluster knows; "": none */
+    char former[ENDPOINT_TEXT]; /* its previous address, which only a cluster knows; "": none */
 
     /* ---- connections ---- */
     struct peer *commands, *hello; /* for questions; for what sentinels tell each other */

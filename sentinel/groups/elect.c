@@ -33,15 +33,6 @@ held(void *arg, const struct resp_value *v)
         log_warning("%s does not hold: %s", m->name, v->text);
 }
 
-bool
-elect_led_last(const struct member *m)
-{
-    const struct group *g = m->group;
-    /* a sentinel that begins to watch during a change finds only that change's token in the record */
-    uint64_t token = g->epoch ? g->epoch : g->beat.token;
-    return m == g->leader || (m->orders.led != 0 && m->orders.led == token && RULE(MOVED));
-}
-
 /* May it lead by the engine's record, perhaps under an address that it had before? */
 static bool
 is_listed(const struct member *m)
@@ -50,6 +41,17 @@ is_listed(const struct member *m)
         if (member_is_same(x, m) && member_is_in(m->group->record.members, x))
             return true;
     return false;
+}
+
+/* The record's token may be newer than the last lease: the leader has not heard of it, or a change
+ * is open. Then the server that got that lease is still the last one that answered clients. */
+bool
+elect_led_last(const struct member *m)
+{
+    const struct group *g = m->group;
+    uint64_t led = m->orders.led;
+    return m == g->leader ||
+        (led != 0 && (led == g->epoch || (led == g->beat.token && !is_listed(m))) && RULE(MOVED));
 }
 
 static bool

@@ -21,6 +21,18 @@
 
 /* ---- what a server says ---------------------------------------------------------------------- */
 
+/* Its tokens may equal this group's by chance: it must get no lease, and is no leader here. */
+static bool
+is_foreign(const struct member *m, const char *state)
+{
+    const struct group *g = m->group;
+    const struct node_hooks *hooks = g->sentinel->hooks;
+    char name[GROUP_NAME_MAX + 1];
+    lines_copy(state, "group", name, sizeof name);
+    return hooks && name[0] && strcmp(name, g->name) != 0 &&
+        !hooks->admits(g, m->at.ip, m->at.port);
+}
+
 bool
 orders_take(struct member *m, const struct resp_value *v)
 {
@@ -28,6 +40,11 @@ orders_take(struct member *m, const struct resp_value *v)
     o->asked_ms = 0;
     if (v->type != RESP_BULK && v->type != RESP_VERBATIM)
         return false;
+    if (is_foreign(m, v->text)) {
+        *o = (struct orders){.is_foreign = true};
+        return false;
+    }
+    o->is_foreign = false;
     o->at_ms = clock_ms();
     o->token = lines_number(v->text, "token");
     o->leads = lines_number(v->text, "leads");

@@ -21,7 +21,7 @@ orders_are_blank(const struct orders *o)
 
 /* Asks for the server's state, if the last one is older than that. */
 void orders_ask(struct member *m, int64_t period);
-/* A server has answered KVSTASH. False: with an error. */
+/* A server has answered KVSTASH. False: with an error, or it is foreign (struct orders). */
 bool orders_take(struct member *m, const struct resp_value *v);
 /* The same, for peer_ask; an error needs no word, since the next state tells. arg: the member. */
 void orders_heard(void *arg, const struct resp_value *v);

@@ -217,7 +217,7 @@ judge(struct member *m)
         now - m->reported_ms > g->down_after_ms + 2 * FAST_INFO_MS;
     bool reboots = m->reboot_ms && now - m->reboot_ms > g->reboot_after_ms;
     bool down = silent > g->down_after_ms || deposed || reboots || heirs_leader_is_blank(m) ||
-        (hooks ? hooks->is_idle(m) : begin_is_idle(m) && RULE(IDLE));
+        m->orders.is_foreign || (hooks ? hooks->is_idle(m) : begin_is_idle(m) && RULE(IDLE));
     if (down == m->down)
         return;
     m->down = down;

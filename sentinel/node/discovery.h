@@ -1,9 +1,9 @@
 /* discovery.h - how a node finds the engine's members when all of them have new addresses.
  *
  * Nodes read each other's addresses in the engine, and need these addresses to reach the engine.
- * One node that moves breaks no such circle, but a restart of all pods or containers does. So a
- * node that reaches neither the engine nor one of its members asks every second at each address
- * where another node may be:
+ * If one node moves, it still reaches the others. If all move, as pods and containers do when they
+ * restart, nobody reaches anybody. So a node that misses the engine and one of its members asks
+ * every second at each address where another node may be:
  *
  *     the addresses in cluster-config-file         another node may have got one of them
  *     the names there (cluster-announce-hostname)  the name server has the new addresses

@@ -48,12 +48,12 @@ static unsigned
 count_for(const struct sentinel *s, const char *id)
 {
     const struct node *n = s->node;
-    unsigned guests = 1;
+    unsigned guests = 1, known = n->unread_nodes ? n->unread_nodes + 1 : n->roster.count;
     if (n->state == NODE_ALONE)
         return 0;
     for (char **g = n->guests; g && *g; g++)
         guests += strcmp(*g, id) != 0;
-    return guests > n->roster.count ? guests : n->roster.count;
+    return guests > known ? guests : known;
 }
 
 /* ---- the own question ------------------------------------------------------------------------ */
@@ -70,7 +70,9 @@ static void
 promise(struct sentinel *s, const struct endpoint *at)
 {
     s->node->meets = *at;
-    nodes_conf_save(s);
+    if (s->node->unread_nodes ==
+        0) /* else the file would lose them, and the node needs them more */
+        nodes_conf_save(s);
 }
 
 static void

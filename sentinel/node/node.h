@@ -44,6 +44,8 @@ struct node {
     int64_t timeout_ms; /* cluster-node-timeout */
     int64_t validity;   /* cluster-replica-validity-factor; 0: data are never too old */
     struct roster roster;
+    unsigned
+        unread_nodes; /* others in cluster-config-file, until the engine has given the roster */
     struct leading *leading;
     uint64_t epoch;        /* while it is alone, as CLUSTER SET-CONFIG-EPOCH said */
     int64_t member_ms;     /* since when it is one */

@@ -171,7 +171,7 @@ begin_group(struct sentinel *s, const struct roster_node *own)
 
 /* The group's record lists the replicas that may lead by their addresses, and only a leader renews
  * it. So a replica that has moved keeps the place of its old address there, unless another node of
- * the group has that now: then the leader could still get acknowledgements from it. */
+ * the group has that now: then the leader could still get that node's acknowledgements. */
 static void
 note_former(const struct roster_node *n, struct member *m)
 {

@@ -82,6 +82,7 @@ node_enter(struct sentinel *s, struct roster *r, void *arg)
     r->strikes++; /* else that would be a change of its own, of which all nodes hear, too */
     home_strikes(s);
     roster_put(r, &own);
+    roster_claim_address(r, &own);
     if (comes)
         bring_slots(s, r);
     return NULL;
@@ -103,6 +104,7 @@ entered(struct sentinel *s, void *arg, const char *wrong)
         n->state = NODE_MEMBER;
         n->member_ms = clock_ms();
         n->invited = false;
+        n->unread_nodes = 0;
         home_touch(s);
     }
 }

@@ -197,6 +197,8 @@ node_start(struct sentinel *s)
     tasks_open(s);
     if (engine_of(s)->store)
         n->state = NODE_JOINS;
+    else
+        n->unread_nodes = 0; /* it is in no cluster with them */
 }
 
 void

@@ -163,6 +163,7 @@ nodes_conf_read(struct sentinel *s, const char *path, char *why, size_t size)
                 path, number);
     }
     free(text);
+    s->node->unread_nodes = others;
     if (good && old && others > 0) {
         snprintf(
             why, size, "this node is in a cluster with the port %d: set cluster-port %d", old, old);

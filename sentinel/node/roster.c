@@ -119,8 +119,20 @@ roster_move(struct roster *r, const char *id, const char *group)
 {
     struct roster_node n = *roster_find(r, id);
     snprintf(n.group, sizeof n.group, "%s", group);
+    n.former_ip[0] = '\0';
     roster_remove(r, id); /* an old group without members is no more */
     roster_put(r, &n);
+    roster_claim_address(r, &n);
+}
+
+void
+roster_claim_address(struct roster *r, const struct roster_node *by)
+{
+    for (struct roster_node *n = r->nodes; n < r->nodes + r->count; n++) {
+        bool has_port = !n->ip[0] || (n->port == by->port && n->tls_port == by->tls_port);
+        if (has_port && strcmp(n->group, by->group) == 0 && strcmp(n->former_ip, by->ip) == 0)
+            n->former_ip[0] = '\0';
+    }
 }
 
 void

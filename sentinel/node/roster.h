@@ -72,6 +72,9 @@ void roster_put(struct roster *r, const struct roster_node *n);
 void roster_remove(struct roster *r, const char *id);
 /* It becomes a member of another group, which there is. */
 void roster_move(struct roster *r, const char *id, const char *group);
+/* The node has come to its address or its group. From now on the group's record means this node by
+ * that address, so no other member keeps it as its previous one. */
+void roster_claim_address(struct roster *r, const struct roster_node *by);
 unsigned roster_members(const struct roster *r, const char *group);
 /* It was told to leave; or it may come back. */
 void roster_forget(struct roster *r, const char *id);

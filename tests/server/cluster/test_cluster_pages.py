@@ -5,9 +5,11 @@ have all got new addresses at once find each other. Needs root.
 
     EARLIER=FOLDER test_cluster_pages.py     from the programs of an earlier version
 """
+import contextlib
 import os
 import re
 import sys
+import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import administrator  # noqa: E402
@@ -156,6 +158,7 @@ def start_at(machines, addresses, with_names=False, without=None):
 
 def is_whole(machines):
     """Each node knows the addresses of all, and three replicas follow their masters."""
+    time.sleep(0.5)  # each look starts a dozen programs
     nodes = [(m, port) for m in machines.values() for port in PORTS]
     roles = [m.run("redis-cli -p %d role" % port, may_fail=True).split() for m, port in nodes]
     wanted = sorted("%s:%d" % (m.place.address, port) for m, port in nodes)
@@ -172,6 +175,24 @@ def serves_again(machines, before, after):
     harness.wait_for("the cluster serves", lambda: write(machines, after))
 
 
+def stays_in_its_cluster(machine):
+    """An address in the list may belong to another cluster, to which the node must not go over."""
+    ports = 6390, 6391
+    for port in ports:
+        machine.write("/etc/kvstash/%d.conf" % port,
+                      FILE % (machine.place.address, port, port, port, "stranger"))
+        machine.run("mkdir /var/lib/kvstash/%d; kvstash /etc/kvstash/%d.conf" % (port, port))
+    meet = "redis-cli -p %%d cluster meet %s %%d" % machine.place.address
+    machine.run(meet % ports)
+    harness.wait_for("the other cluster", lambda: all(
+        "cluster_known_nodes:2" in machine.run("redis-cli -p %d cluster info" % p) for p in ports))
+    for pair in (PORTS[0], ports[0]), (ports[0], PORTS[0]):
+        said = machine.run(meet % pair)
+        assert "Both nodes are in clusters of several nodes" in said, said
+    for port in ports:
+        machine.run("redis-cli -p %d shutdown nosave now" % port)
+
+
 def new_addresses(machines):
     shut_down(machines)
     start_at(machines, ["10.0.0.11", "10.0.0.12", "10.0.0.13"])
@@ -179,6 +200,7 @@ def new_addresses(machines):
     for m in machines.values():
         for port in PORTS:
             harness.wait_for("the hint", lambda m=m, p=port: m.answers(hint % p))
+    stays_in_its_cluster(any_one(machines))
     ((name, command),) = administrator.commands("recovery.md", "New addresses of a cluster")
     answers = machines[name].run(command)
     assert answers.split() == ["OK"] * 6, answers
@@ -209,9 +231,21 @@ def a_master_stays_away(machines):
     harness.wait_for("the cluster's data", lambda: has(machines, "named"))
 
 
+@contextlib.contextmanager
+def logs_on_failure(machines):
+    """They end with the machines."""
+    try:
+        yield
+    except AssertionError:
+        for m in machines.values():
+            print(m.run("tail -n 60 /var/log/kvstash/*.log", may_fail=True))
+        print(client(machines, "cluster nodes"))
+        raise
+
+
 def main():
     earlier = os.environ.get("EARLIER")
-    with administrator.machines() as machines:
+    with administrator.machines() as machines, logs_on_failure(machines):
         for m in machines.values() if earlier else ():
             m.install(earlier)
         set_up(machines)

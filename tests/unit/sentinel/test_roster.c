@@ -165,3 +165,23 @@ Test(nodes_conf, the_file_tells_where_other_nodes_were)
         "<10.0.0.2 17001>< 17001><10.0.0.3 17002><db3 17002><::2 17003>< 17003>"
         "<10.0.0.4 17004><db4 17004>< 0>< 0>");
 }
+
+/* Else it would pass for the other one in the list of replicas that may lead. */
+Test(roster, a_node_loses_its_previous_address_to_another_one_of_its_group)
+{
+    static struct roster r, copy;
+    struct roster_node moved = {.id = A, .group = A, .ip = "::2", .former_ip = "::1", .port = 7};
+    struct roster_node next = {.id = B, .group = B, .ip = "::1", .former_ip = "::3", .port = 7};
+    roster_put(&r, &moved);
+    roster_put(&r, &next);
+    roster_claim_address(&r, &next);
+    json_t *value = roster_json(&r);
+    cr_assert(roster_take(&copy, value, 1));
+    cr_assert_str_eq(roster_find(&copy, A)->former_ip, "::1", "another group's node has it");
+    roster_move(&copy, B, A);
+    cr_assert_str_eq(roster_find(&copy, A)->former_ip, "");
+    cr_assert_str_eq(roster_find(&copy, B)->former_ip, "");
+    json_decref(value);
+    roster_clear(&r);
+    roster_clear(&copy);
+}

@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "sentinel/groups/elect.h"
 #include "sentinel/groups/groups.h"
+#include "sentinel/groups/orders.h"
 #include "sentinel/groups/select.h"
 
 static struct sentinel s = {.periods = {.info = 10000, .ping = 1000}};
@@ -78,17 +79,41 @@ Test(select, a_fault_makes_nobody_lead_who_declines, .init = begin)
     cr_expect_eq(select_best(&g), &newest);
 }
 
-/* A sentinel that begins to watch during a change has no token of a leader but that of the lease. */
+/* The record's token is not known during a change, and new to a leader that has just ended. */
 Test(select, the_last_leader_is_known_at_another_address)
 {
     begin();
-    add(&newest, 0);
-    add(&other, 0);
     newest.orders.led = 18;
     other.orders.led = 16;
     g.beat.token = 18;
     cr_assert(elect_led_last(&newest) && !elect_led_last(&other));
-    g.beat.token = 16;
+    g.epoch = 21;
+    cr_assert(elect_led_last(&newest) && !elect_led_last(&other));
+    g.beat.token = 17;
     g.epoch = 18; /* it has had no lease under this token yet */
     cr_assert(elect_led_last(&newest) && !elect_led_last(&other));
+}
+
+static bool
+admits(const struct group *group, const char *host, int port)
+{
+    (void)group;
+    (void)host;
+    return port == 1;
+}
+
+/* A node that has just changed its group still names the old one for a moment. */
+Test(select, another_groups_leader_at_the_old_address_does_not_count)
+{
+    static const struct node_hooks cluster = {.admits = admits};
+    char state[] =
+        "server:1\r\nmanaged:1\r\ngroup:other\r\ntoken:16\r\nleads:16\r\nrole:leader\r\n";
+    const struct resp_value answer = {.type = RESP_BULK, .text = state};
+    s.hooks = &cluster;
+    g.name = "own";
+    leader.at.port = 1;
+    cr_assert(orders_take(&leader, &answer) && leader.orders.leads == 16);
+    leader.at.port = 2;
+    cr_assert(!orders_take(&leader, &answer) && leader.orders.is_foreign);
+    cr_assert(leader.orders.leads == 0 && !leader.orders.is_leader);
 }
