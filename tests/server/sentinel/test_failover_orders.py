@@ -145,6 +145,7 @@ def outlives_its_processes(a, b):
 def is_given_back(a, b):
     for m in (a, b):
         assert order(m, 6, "free")["managed"] == "0"
+        assert state(m)["led"] == "0", "it would pass for the last leader of its next group"
     assert a.command("SET", "free", 1) == "OK"
     assert b.command("REPLICAOF", "NO", "ONE") == "OK"
     assert b.command("SET", "free", 1) == "OK"
