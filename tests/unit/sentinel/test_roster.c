@@ -147,7 +147,7 @@ note_place(struct sentinel *s, const char *host, int port)
 Test(nodes_conf, the_file_tells_where_other_nodes_were)
 {
     static const char *const addresses[] = {"10.0.0.2:7001@17001", "10.0.0.3:7002@17002,db3",
-        "::2:7003@17003,,tls-port=0", "10.0.0.4:7004@17004,db4,shard-id=" B, ":0@0"};
+        "::2:7003@17003,,tls-port=0", "10.0.0.4:7004@17004,db4,tls-port=0", ":0@0"};
     char path[] = "/tmp/kvstash-nodes-XXXXXX";
     static struct node n;
     static struct sentinel s = {.node = &n};
