@@ -18,7 +18,7 @@ from harness import TOP  # noqa: E402
 
 DEATHS = os.path.join(TOP, os.environ.get("KVSTASH_CHECK", "build-check"),
                       "tests/proofs/crash/upgrade_deaths")
-BUILD_S = 3600  # scripts/test has the compiler give way to all other tests
+BUILD_S = 4800  # scripts/test has the compiler give way to all other tests
 FILL = [
     ["SET", "int", "12345"], ["SET", "short", "value"], ["SET", "raw", "x" * 300],
     ["SET", "blob", "y" * 100000], ["SETRANGE", "holes", "5000000", "end"],
