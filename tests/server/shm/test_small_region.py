@@ -89,10 +89,12 @@ def nothing_may_go(c):
 def impossible_writes_empty_nothing(c):
     """What EXEC and scripts write shows only while they run: what never fits takes few keys."""
     too_much = 2 * REGION
+    # string.rep copies byte by byte: on a busy machine the watchdog takes that for a hang
+    script = """local v = 'v' while #v < tonumber(ARGV[1]) do v = v .. v end
+                redis.call('set', KEYS[1], v)"""
     impossible = {
         "EXEC": lambda: c.pipeline([["MULTI"], ["SET", "big", "v" * too_much], ["EXEC"]])[2],
-        "EVAL": lambda: c.command("EVAL", "redis.call('set', KEYS[1], string.rep('v', ARGV[1]))",
-                                  1, "big", too_much)}
+        "EVAL": lambda: c.command("EVAL", script, 1, "big", too_much)}
     for name, write_it in impossible.items():
         empty(c)
         c.command("CONFIG", "SET", "maxmemory-policy", "allkeys-lru", "maxmemory", 0)
