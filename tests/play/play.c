@@ -129,6 +129,8 @@ look_for_leader(void)
     for (int k = 0; k < group.n; k++)
         if (group.server[k].role == LEADS && is_seen(k))
             led_at = now;
+    if (chosen >= 0 && group.server[chosen].role == LEADS)
+        chosen = -1; /* this change has ended, whatever others tell that server later */
     if (now - led_at < DOWN_AFTER || now - ordered_at < DOWN_AFTER || !voter_runs(i) ||
         !is_member(i) || !is_here(i) || is_awaited() || (no_orders && can_choose()))
         return;
