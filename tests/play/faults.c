@@ -168,6 +168,8 @@ faults_restore_backup(void)
     while (play_leader() < 0 && play_copies())
         play_run(SECOND);
     play_run(SECOND);
+    if (play_leader() < 0) /* an order that was open may change the leader just now */
+        play_run(SECOND);
     int leader = play_leader();
     if (leader < 0)
         judge_wrong(&tally.nobody, "nobody leads with the backup");
