@@ -80,8 +80,13 @@ def known(path):
 
 def takes_changes(node):
     """Each needs the engine's majority."""
-    for word in "ADDSLOTS", "DELSLOTS":
-        harness.wait_for(word, lambda w=word: node.command("CLUSTER", w, 1) == "OK")
+
+    def is_done(word, has):
+        node.command("CLUSTER", word, 1)  # an order that was answered "too late" may take effect
+        return (1 in node.slots()) == has
+
+    harness.wait_for("ADDSLOTS", lambda: is_done("ADDSLOTS", True))
+    harness.wait_for("DELSLOTS", lambda: is_done("DELSLOTS", False))
 
 
 def has_joined(node, other):
