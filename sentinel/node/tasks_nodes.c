@@ -138,6 +138,8 @@ tasks_failover(struct sentinel *s)
 {
     struct task *t = s->node->task;
     t->step = STEP_ASKS;
+    if (s->node->state == NODE_JOINS)
+        return; /* an agent that has just started knows only itself, and would seem to lead */
     struct group *g = s->groups;
     struct endpoint at;
     const struct roster_node *own = roster_find(&s->node->roster, s->id);
