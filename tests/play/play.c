@@ -424,7 +424,8 @@ static void
 split_during_copy(void)
 {
     int leader = play_leader(), copies = (leader + 1) % group.n, looks = (leader + 2) % group.n;
-    if (!group.unguided || group.n != 3 || !is_healthy(leader) || (int)list_quorum() == group.n)
+    if (!group.unguided || group.n != 3 || leader < 0 || !is_healthy(leader) ||
+        (int)list_quorum() == group.n)
         return;
     tally.faults += 3;
     voter_end(copies, WITH_NOTHING);
