@@ -70,8 +70,8 @@ static void
 promise(struct sentinel *s, const struct endpoint *at)
 {
     s->node->meets = *at;
-    if (s->node->unread_nodes ==
-        0) /* else the file would lose them, and the node needs them more */
+    /* Until the engine has given the roster, saving would drop the other nodes from the file. */
+    if (s->node->unread_nodes == 0)
         nodes_conf_save(s);
 }
 
