@@ -137,8 +137,17 @@ def clients_of_new_places(hanging):
         server.process.send_signal(signal.SIGUSR2)
         server.says("found and recovered")  # its listeners are open
         clients = [server.connect() for _ in range(50)]
-        workers = [c.command("CLIENT", "INFO").decode().split("worker=")[1][0] for c in clients]
-        assert "2" in workers, workers
+
+        def last_worker_gets_a_client():
+            """Until it has started, the other workers accept for it."""
+            clients.append(server.connect())
+            if b"worker=2" in clients[-1].command("CLIENT", "INFO"):
+                return True
+            clients.pop().close()
+            return False
+
+        assert all(c.command("PING") == "PONG" for c in clients)
+        harness.wait_for("the third worker has a client", last_worker_gets_a_client)
         server.process.send_signal(signal.SIGSEGV)
         server.says(WENT_ON)
         for i, c in enumerate(clients):
