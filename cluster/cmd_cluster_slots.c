@@ -136,7 +136,7 @@ static void
 put_shard(struct cmd *c, const struct cluster_map_sh *m, unsigned node)
 {
     const struct cluster_node_sh *master = &m->node[node];
-    struct cluster_range range;
+    struct cluster_range range = {0};
     size_t n = 0;
     resp_out_map(c->out, 2);
     resp_out_bulk_str(c->out, "slots");

@@ -130,7 +130,7 @@ bool
 conn_table_is_busy(void)
 {
     for (int fd = 0; fd <= conn_table_highest() && table.head; fd++) {
-        const struct conn_sh *c = conn_table_at(fd);
+        const struct conn_sh *c = conn_table_of(fd);
         uint32_t once = atomic_load(&c->once), done = (uint32_t)atomic_load(&c->place);
         if (conn_owner_state(atomic_load(&c->owner)) == CONN_OPEN && once &&
             (int32_t)(once - done) > 0)
@@ -203,6 +203,14 @@ struct conn_sh *
 conn_table_at(int fd)
 {
     return table.head && fd >= 0 && (unsigned)fd < table.head->conns ? &table.conn[fd] : NULL;
+}
+
+struct conn_sh *
+conn_table_of(int fd)
+{
+    struct conn_sh *c = conn_table_at(fd);
+    xassert(c);
+    return c;
 }
 
 struct conn_session_sh *
@@ -360,7 +368,7 @@ conn_table_close(int fd)
 void
 conn_table_pass(int fd, unsigned slot)
 {
-    struct conn_sh *c = conn_table_at(fd);
+    struct conn_sh *c = conn_table_of(fd);
     uint32_t tls = atomic_load_explicit(&c->owner, memory_order_relaxed) & CONN_TLS;
     atomic_store_explicit(&c->owner, owner_word(CONN_PASSED, slot, tls), memory_order_release);
     SHM_POINT();
@@ -387,7 +395,7 @@ conn_table_receive(int fd, bool *tls)
 void
 conn_table_move(int fd, unsigned slot)
 {
-    struct conn_sh *c = conn_table_at(fd);
+    struct conn_sh *c = conn_table_of(fd);
     uint32_t tls = atomic_load_explicit(&c->owner, memory_order_relaxed) & CONN_TLS;
     atomic_store_explicit(&c->owner, owner_word(CONN_MOVED, slot, tls), memory_order_release);
     SHM_POINT();

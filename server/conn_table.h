@@ -238,6 +238,8 @@ bool conn_table_noted(void *bytes, size_t n);
 struct conn_table_sh *conn_table(void);
 /* NULL: there is none for this number. */
 struct conn_sh *conn_table_at(int fd);
+/* The same for a number that has a record, such as one up to conn_table_highest. Never NULL. */
+struct conn_sh *conn_table_of(int fd);
 struct conn_session_sh *conn_table_session(int fd, unsigned which);
 /* NULL: there is none, or this process has no worker's slot. */
 struct conn_tls_sh *conn_table_tls(int fd);

@@ -145,9 +145,10 @@ give_given_back(struct giving *g, uint64_t group)
     bool ok = all.count == 0 || emit(g, RDB_PIECE_CONSUMER);
     for (uint64_t i = 0; ok && i < all.count; i++) {
         g->piece.id = type_stream_owned_at(g->s, all.first + i);
-        ok = type_stream_pending_find(g->s, group, g->piece.id, &p);
+        if (!type_stream_pending_find(g->s, group, g->piece.id, &p))
+            return false;
         g->piece.count = p.deliveries;
-        ok = ok && emit(g, RDB_PIECE_PENDING);
+        ok = emit(g, RDB_PIECE_PENDING);
     }
     return ok;
 }

@@ -242,7 +242,7 @@ take_handed(struct worker *w, unsigned slot)
 {
     unsigned waiting = handed_waiting(w->heritage, slot), most = waiting < ACCEPTS_A_TURN ? waiting : ACCEPTS_A_TURN;
     for (unsigned i = 0; i < most && !wait_for_room(w); i++) {
-        bool tls;
+        bool tls = false;
         int fd = handed_take(w->heritage, slot, &tls);
         if (fd < 0) {
             none_came(w, errno);

@@ -22,7 +22,7 @@ cookie_of(int fd)
 static bool
 is_half_closed(const struct worker *w, int fd)
 {
-    uint32_t owner = atomic_load(&conn_table_at(fd)->owner);
+    uint32_t owner = atomic_load(&conn_table_of(fd)->owner);
     return conn_owner_state(owner) == CONN_CLOSING && conn_owner_slot(owner) == w->engine.slot;
 }
 

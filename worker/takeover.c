@@ -70,14 +70,14 @@ struct takeover {
 static struct conn_session_sh *
 session_of(int fd)
 {
-    return conn_table_session(fd, atomic_load(&conn_table_at(fd)->session));
+    return conn_table_session(fd, atomic_load(&conn_table_of(fd)->session));
 }
 
 /* Needs its counts. */
 static uint64_t
 place_of(int fd)
 {
-    struct conn_sh *c = conn_table_at(fd);
+    struct conn_sh *c = conn_table_of(fd);
     return conn_newest(
         atomic_load(&c->place), session_of(fd)->place, (uint32_t)atomic_load(&c->counted));
 }
@@ -119,7 +119,7 @@ count_tcp(int fd, uint32_t *read, uint32_t *sent)
 static bool
 count(int fd, uint32_t *read, uint32_t *sent)
 {
-    struct conn_sh *c = conn_table_at(fd);
+    struct conn_sh *c = conn_table_of(fd);
     uint64_t counted = atomic_load(&c->counted);
     if (!(session_of(fd)->flags & SESSION_UNIX)) {
         bool tls = session_of(fd)->flags & SESSION_TLS;
@@ -195,7 +195,7 @@ cut_letter(const struct worker *w, unsigned slot)
 {
     uint32_t letter = conn_letter(shm_mail_front(w->heritage->region, slot)), read, sent;
     for (int fd = 0; fd <= conn_table_highest(); fd++) {
-        struct conn_sh *c = conn_table_at(fd);
+        struct conn_sh *c = conn_table_of(fd);
         uint32_t owner = atomic_load(&c->owner);
         uint64_t heard = atomic_load(&c->heard);
         if (heard >> 32 != letter || conn_owner_state(owner) != CONN_OPEN ||
@@ -223,7 +223,7 @@ count_out(struct worker *w)
 static bool
 is_deadly(struct takeover *t, int fd, bool unfinished)
 {
-    struct conn_sh *c = conn_table_at(fd);
+    struct conn_sh *c = conn_table_of(fd);
     uint32_t done = (uint32_t)place_of(fd), deaths = atomic_load(&c->deaths);
     if (t->crashed)
         return unfinished && (t->running == fd || t->running < 0); /* or in reading what it says */
@@ -264,7 +264,7 @@ keep_records(struct takeover *t, int fd)
 static bool
 can_go_on(struct takeover *t, int fd)
 {
-    const struct conn_sh *c = conn_table_at(fd);
+    const struct conn_sh *c = conn_table_of(fd);
     const struct conn_session_sh *s = session_of(fd);
     uint32_t read, sent, once = atomic_load(&c->once);
     if (t->none || s->ends || atomic_load(&c->killed) == (uint32_t)s->id ||
@@ -484,7 +484,7 @@ static bool
 in_transit(int fd)
 {
     const struct conn_tls_sh *tls = conn_table_tls(fd);
-    return transit_has(atomic_load(&conn_table_at(fd)->in)) || session_of(fd)->piece == TRANSIT ||
+    return transit_has(atomic_load(&conn_table_of(fd)->in)) || session_of(fd)->piece == TRANSIT ||
         ((session_of(fd)->flags & SESSION_TLS) && tls && transit_has(atomic_load(&tls->came)));
 }
 
@@ -545,7 +545,7 @@ takeover_was_answered(unsigned slot, uint64_t wait, bool again)
 {
     uint32_t read, sent;
     for (int fd = 0; fd <= conn_table_highest() && conn_table(); fd++) {
-        uint32_t owner = atomic_load(&conn_table_at(fd)->owner);
+        uint32_t owner = atomic_load(&conn_table_of(fd)->owner);
         if (conn_owner_state(owner) == CONN_OPEN && conn_owner_slot(owner) == slot &&
             session_of(fd)->wait == wait) {
             count(fd, &read, &sent);
@@ -562,7 +562,7 @@ takeover_count(unsigned slot)
 {
     unsigned n = 0;
     for (int fd = 0; fd <= conn_table_highest() && conn_table(); fd++) {
-        uint32_t owner = atomic_load(&conn_table_at(fd)->owner);
+        uint32_t owner = atomic_load(&conn_table_of(fd)->owner);
         n += conn_owner_state(owner) == CONN_OPEN && conn_owner_slot(owner) == slot;
     }
     return n;
@@ -575,7 +575,7 @@ static void
 close_own(unsigned slot)
 {
     for (int fd = 0; fd <= conn_table_highest(); fd++) {
-        uint32_t owner = atomic_load(&conn_table_at(fd)->owner);
+        uint32_t owner = atomic_load(&conn_table_of(fd)->owner);
         if (conn_owner_state(owner) == CONN_OWN && conn_owner_slot(owner) == slot)
             remote_inherit(fd);
     }
@@ -640,7 +640,7 @@ each(struct takeover *t, enum conn_state state,
 {
     unsigned slot = t->worker->engine.slot;
     for (int fd = 0; fd <= conn_table_highest(); fd++) {
-        uint32_t owner = atomic_load(&conn_table_at(fd)->owner);
+        uint32_t owner = atomic_load(&conn_table_of(fd)->owner);
         if (conn_owner_state(owner) == state &&
             (conn_owner_slot(owner) == slot ||
                 ((state == CONN_PASSED || state == CONN_MOVED) && conn_owner_to(owner) == slot)))
@@ -696,7 +696,7 @@ void
 takeover_one(struct worker *w, int fd)
 {
     struct takeover t = {.worker = w};
-    if (atomic_load(&conn_table_at(fd)->killed) != (uint32_t)session_of(fd)->id) {
+    if (atomic_load(&conn_table_of(fd)->killed) != (uint32_t)session_of(fd)->id) {
         go_on(&t, fd);
         return;
     }

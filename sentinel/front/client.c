@@ -177,7 +177,7 @@ static void
 read_requests(struct wire *w)
 {
     struct client *c = (struct client *)w;
-    struct resp_request r;
+    struct resp_request r = {0};
     enum resp_parse_result result;
     bool closed = false;
     c->closed = &closed;
