@@ -12,8 +12,7 @@
 #include "exec/stored.h"
 #include "types/type_zset.h"
 
-#define PROGRESS_EVERY 4096u /* members */
-#define COMPARED_EVERY 65536u
+#define PROGRESS_EVERY 4096u /* members, or comparisons */
 #define PLACES_MIN 64u
 #define NAME_ESTIMATE 16u /* bytes */
 
@@ -162,7 +161,7 @@ compare(const void *a, const void *b, void *arg)
     const struct zset_member *x = a, *y = b;
     struct sorting *s = arg;
     size_t n = x->len < y->len ? x->len : y->len;
-    if (++s->compared % COMPARED_EVERY == 0)
+    if (++s->compared % PROGRESS_EVERY == 0)
         cmd_progress(s->result->c);
     if (x->score != y->score)
         return x->score < y->score ? -1 : 1;

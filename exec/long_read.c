@@ -11,7 +11,7 @@
 #include "shm/shm_table.h"
 #include "types/type_string.h"
 
-#define STEPS 8u /* looks at the clock are so many steps apart */
+#define STEPS 8u /* looks at the clock are at most so many small steps apart */
 /* How long the locks are held if nobody sleeps for one. Who has not waited long enough to sleep
  * tries again each millisecond. */
 #define MOST_NS 1000000
@@ -335,8 +335,9 @@ rest(void *arg)
 {
     struct engine *e = arg;
     struct exec_state *x = &e->exec;
-    if (!e->tx.reading || ++x->long_steps % STEPS != 0)
+    if (!e->tx.reading || x->long_steps-- > 0)
         return;
+    x->long_steps = STEPS - 1;
     int64_t now_ns = clock_ns(), held_ns = now_ns - x->long_since_ns;
     if (held_ns < x->long_without_ns || (held_ns < MOST_NS && !is_awaited(&e->tx)))
         return;

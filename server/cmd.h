@@ -190,8 +190,10 @@ cmd_progress(const struct cmd *c)
 {
     atomic_fetch_add_explicit(
         &c->engine->region->slots[c->engine->slot].progress, 1, memory_order_relaxed);
-    if (__builtin_expect(c->engine->region->rest != NULL, 0))
+    if (__builtin_expect(c->engine->region->rest != NULL, 0)) {
+        c->engine->exec.long_steps = 0; /* thousands of elements lie between two calls */
         c->engine->region->rest(c->engine->region->rest_arg);
+    }
 }
 
 /* Logs this instead of the command as it came; may be called several times (MULTI ... EXEC in the log). */

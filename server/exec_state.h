@@ -131,7 +131,7 @@ struct exec_state {
     struct shm_apart *stores; /* stored.c's: what the command under way builds; NULL: nothing */
     bool reads_long;          /* this process's long commands let others have their locks, */
     bool long_reads;          /* as the one under way does, */
-    unsigned long_steps;      /* which has gone so many steps */
+    unsigned long_steps;      /* which looks at the clock after so many more small steps */
     int64_t long_since_ns;    /* and has the locks since then, */
     int64_t long_without_ns;  /* behind so long a time without them */
     /* keys that somebody waits for, and that the command under way has changed */
