@@ -3,6 +3,8 @@
 #include <pthread.h>
 #include <sched.h>
 #include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
@@ -12,6 +14,7 @@
 #include "base/clock.h"
 #include "base/crc.h"
 #include "base/keyslot.h"
+#include "base/large.h"
 #include "base/murmur.h"
 #include "base/slice.h"
 #include "base/t_digest.h"
@@ -278,4 +281,19 @@ Test(t_digest, keeps_all_observations)
     check_digest(100, 100003, false);
     check_digest(10, 20011, false);
     check_digest(5000, 100003, true); /* also quickly */
+}
+
+/* Else realloc cannot move it by mremap, and copies hundreds of megabytes while others wait. */
+Test(large, stays_one_mapping)
+{
+    const size_t n = (64u << 20) + 5;
+    char *p = large_realloc(NULL, n), line[512];
+    unsigned long from = 0, to = 0;
+    FILE *maps = fopen("/proc/self/maps", "r");
+    cr_assert(p && maps);
+    while (to <= (uintptr_t)p && fgets(line, sizeof line, maps))
+        cr_assert_eq(sscanf(line, "%lx-%lx", &from, &to), 2);
+    cr_assert(from <= (uintptr_t)p && (uintptr_t)p + n <= to, "%lx-%lx", from, to);
+    fclose(maps);
+    free(p);
 }
