@@ -6,7 +6,7 @@ in a process of its own. What else the machine does makes them wait as well: so 
 just before, too, while nobody runs anything long, and that wait is taken off before the goal is
 judged. A command near the goal runs three times, and the medians count. Some of the commands run
 again in a transaction, with the append-only file, with a follower, whose clients are asked too, and
-while the process that runs them is killed."""
+while the process that runs them is killed. KVSTASH_ELEMENTS chooses another size."""
 import contextlib
 import multiprocessing
 import os
@@ -28,7 +28,7 @@ QUIET_S = 0.1  # the others are looked at for so long at least while nothing run
 OTHERS = 256  # keys of others: some lie in each shard
 AT_ONCE = 8  # requests of a client, so that it soon comes to each shard
 
-SIZE = 500000
+SIZE = int(os.environ.get("KVSTASH_ELEMENTS", 500000))
 MOST = "400000"
 # What is sent; the first words of some change data that are made for them.
 REQUESTS = {
@@ -118,6 +118,7 @@ def long_commands():
 
 def fill(both, size):
     """The same data for each server."""
+    text = min(size // 50, 10000)  # LCS needs memory for the product of two lengths
     with contextlib.ExitStack() as stack:
         connections = [stack.enter_context(server.connect(timeout=600)) for server in both]
 
@@ -136,8 +137,9 @@ def fill(both, size):
                   ["HSET", "hash{a}", *pairs], ["ZADD", "zset{a}", *pairs],
                   ["MSET", *(x for i in some for x in ("key:%d" % i, "v"))],
                   *(["XADD", "stream{a}", "%d-1" % (i + 1), "f", "v"] for i in some)])
-        send([["SADD", "few{a}", "x"], ["SETRANGE", "string{a}", size * 200, "x"],
-              ["SET", "text1{a}", "1" * (size // 50)], ["SET", "text2{a}", "2" * (size // 50)],
+        send([["SADD", "few{a}", "x"],
+              ["SETRANGE", "string{a}", min(size * 200, 500000000), "x"],
+              ["SET", "text1{a}", "1" * text], ["SET", "text2{a}", "2" * text],
               ["JSON.SET", "doc{a}", "$", '{"items":[%s]}' % ",".join(
                   ITEM % i for i in range(size // 10))]])
         for begin in range(0, size // 20, 1000):
@@ -325,7 +327,9 @@ def run(out, short):
     out.note(
         "One client runs each command that can be long, over %d elements; the slowest GET or SET "
         "of others meanwhile, one worker" % size)
-    with servers.Kvstash(cores="0,1") as ours, servers.Redis(cores="0,1") as theirs:
+    region = max(4 << 30, size * 2000)
+    with servers.Kvstash(cores="0,1", region_size=region) as ours, \
+            servers.Redis(cores="0,1") as theirs:
         fill((ours, theirs), size)
         with Others(ours) as others, Others(theirs) as peers:
             table = Table(out)
