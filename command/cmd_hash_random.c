@@ -77,6 +77,7 @@ static bool
 pick(struct hrand *r, struct pair *p)
 {
     struct rand *random = &r->c->engine->exec.random;
+    shm_region_rest(r->c->engine->region);
     if (r->gathered) {
         *p = r->gathered[rand_below(random, r->shown)];
         return true;

@@ -137,11 +137,19 @@ take_if_in_no_other(void *arg, const struct string_view *member)
     return bytes && (asked(a, 1, a->n, false, bytes, member->len) || found(a, member, bytes));
 }
 
+static void
+progress(void *c)
+{
+    cmd_progress(c);
+}
+
 /* Notes a member: 1 it is new for sure, 0 another had the same fingerprint, -1 no private
  * memory. */
 static int
 note(struct algebra *a, const char *bytes, size_t n)
 {
+    a->seen.progress = progress;
+    a->seen.arg = a->c;
     switch (rdb_seen_add(&a->seen, bytes, n)) {
     case RDB_SEEN_NEW:
         return 1;

@@ -15,6 +15,7 @@
 #include "base/real.h"
 #include "command/cmd_zset.h"
 #include "command/zset_result.h"
+#include "exec/cmd_enter.h"
 #include "exec/keyspace.h"
 #include "server/redis_version.h"
 #include "types/type_set.h"
@@ -340,7 +341,10 @@ answer(struct combination *u, enum kind kind)
         [UNION] = "zunionstore", [INTER] = "zinterstore", [DIFF] = "zdiffstore"};
     if (kind == STORE) {
         zset_result_store(u->c, 0, &u->result, event[u->operation]);
-    } else if (kind == COUNT) {
+        return;
+    }
+    cmd_leave_read(u->c);
+    if (kind == COUNT) {
         resp_out_int(u->c->out, (int64_t)u->result.count);
     } else {
         zset_result_sort(&u->result);

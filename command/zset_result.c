@@ -12,7 +12,7 @@
 #include "exec/stored.h"
 #include "types/type_zset.h"
 
-#define PROGRESS_EVERY 4096u /* members, or comparisons */
+#define PROGRESS_EVERY 1024u /* members, or comparisons */
 #define PLACES_MIN 64u
 #define NAME_ESTIMATE 16u /* bytes */
 

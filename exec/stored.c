@@ -7,6 +7,7 @@
 #include "exec/exec_keys.h"
 #include "exec/exec_tx.h"
 #include "exec/long_read.h"
+#include "shm/shm_alloc.h"
 #include "types/type_value.h"
 
 /* ---- in the command's transaction ------------------------------------------------------------ */
@@ -109,7 +110,7 @@ stored_changed(struct cmd *c, struct key_ref *ref, const struct type_at *v)
     bool found;
     if (!apart)
         return true;
-    if (c->tx->want != SHM_WANT_NOTHING ||
+    if (c->tx->want != SHM_WANT_NOTHING || !shm_alloc_settle_apart(&apart->tx, true) ||
         !begin_transaction(c, (unsigned)c->row->stores(c, UINT64_MAX), ref, &found))
         return false;
     int64_t expiry_ms = found ? shm_entry_expiry(ref->place.entry) : -1;

@@ -10,6 +10,7 @@
 
 #define ROOM_FIRST 64u
 #define ROOM_KEPT 4096u
+#define PROGRESS_EVERY 4096u /* places */
 
 /* The mark's place, or the free one where it belongs. */
 static struct rdb_mark *
@@ -26,13 +27,17 @@ find(const struct rdb_seen *s, struct rdb_mark m)
 static bool
 grow(struct rdb_seen *s)
 {
-    struct rdb_seen larger = {.room = s->room ? 2 * s->room : ROOM_FIRST, .used = s->used};
+    struct rdb_seen larger = *s;
+    larger.room = s->room ? 2 * s->room : ROOM_FIRST;
     larger.marks = calloc(larger.room, sizeof *larger.marks);
     if (!larger.marks)
         return false;
-    for (size_t i = 0; i < s->room; i++)
+    for (size_t i = 0; i < s->room; i++) {
         if (s->marks[i].high)
             *find(&larger, s->marks[i]) = s->marks[i];
+        if (s->progress && (i + 1) % PROGRESS_EVERY == 0)
+            s->progress(s->arg);
+    }
     free(s->marks);
     *s = larger;
     return true;

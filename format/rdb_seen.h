@@ -19,6 +19,9 @@ struct rdb_mark {
 struct rdb_seen {
     struct rdb_mark *marks; /* open addressing, at most half full */
     size_t room, used;      /* room: a power of two, or 0 */
+    /* Called now and then while the table grows, which takes a second for ten million strings. May be NULL. */
+    void (*progress)(void *arg);
+    void *arg;
 };
 
 enum rdb_seen_result { RDB_SEEN_NEW, RDB_SEEN_BEFORE, RDB_SEEN_NO_MEMORY };

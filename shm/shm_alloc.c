@@ -522,13 +522,22 @@ adopt_claims(struct shm_tx *tx, struct shm_tx *from)
 }
 
 bool
+shm_alloc_settle_apart(struct shm_tx *apart, bool rests)
+{
+    while (apart->nfreed > 0) {
+        if (!free_block(apart, apart->freed[--apart->nfreed]))
+            return false;
+        if (rests)
+            shm_region_rest(apart->region);
+    }
+    return true;
+}
+
+bool
 shm_alloc_adopt(struct shm_tx *tx, struct shm_tx *from, unsigned shard)
 {
     xassert(tx->active && shm_tx_holds(tx, shard));
-    while (from->nfreed > 0)
-        if (!free_block(from, from->freed[--from->nfreed]))
-            return false;
-    if (!adopt_claims(tx, from))
+    if (!shm_alloc_settle_apart(from, false) || !adopt_claims(tx, from))
         return false;
     tx->used_delta[shard] += from->used_delta[shard];
     tx->resized = true;

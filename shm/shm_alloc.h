@@ -17,6 +17,9 @@ enum shm_want shm_alloc_want(const struct shm_region *r);
 bool shm_alloc_claimed(struct shm_tx *tx, uint64_t span, uint64_t word, uint16_t owner, uint8_t class);
 /* Gives all claims but the first `keep` back. */
 void shm_alloc_release_claims(struct shm_tx *tx, size_t keep);
+/* Frees the blocks that were let go of in a value that is built apart (shm_apart.h); there may be millions. rests: others may get
+ * the caller's locks meanwhile (shm_region_rest). False: apart->want. */
+bool shm_alloc_settle_apart(struct shm_tx *apart, bool rests);
 /* The spans and blocks of `from`, which was built apart (shm_apart.h), are tx's and the shard's. False: tx->want. */
 bool shm_alloc_adopt(struct shm_tx *tx, struct shm_tx *from, unsigned shard);
 /* Housekeeper: gives back the spans that a shard keeps although no block of them is in use, one of each class at most. False: tx->want.

@@ -81,6 +81,17 @@ type_bitmap_get(const struct string_view *v, uint64_t bit)
     return byte_at(v, bit / 8) >> (7 - bit % 8) & 1;
 }
 
+/* The bytes from `at` on that lie together, up to before `end`. A long command lets others have its locks here. */
+static const char *
+next_piece(const struct string_view *v, size_t at, size_t end, size_t *n)
+{
+    if (v->region)
+        shm_region_rest(v->region);
+    const char *p = type_string_piece(v, at, n);
+    *n = *n < end - at ? *n : end - at;
+    return p;
+}
+
 uint64_t
 type_bitmap_count(const struct string_view *v, uint64_t first, uint64_t last)
 {
@@ -90,8 +101,7 @@ type_bitmap_count(const struct string_view *v, uint64_t first, uint64_t last)
     uint64_t sum = (uint64_t)__builtin_popcount(byte_at(v, at) & mask(first % 8, 7));
     for (at++; at < end;) {
         size_t n;
-        const char *p = type_string_piece(v, at, &n);
-        n = n < end - at ? n : end - at;
+        const char *p = next_piece(v, at, end, &n);
         sum += count_bytes(p, n);
         at += n;
     }
@@ -115,8 +125,7 @@ type_bitmap_find(const struct string_view *v, bool set, uint64_t first, uint64_t
         return (int64_t)(at * 8 + in);
     for (at++; at < end;) {
         size_t n;
-        const char *p = type_string_piece(v, at, &n);
-        n = n < end - at ? n : end - at;
+        const char *p = next_piece(v, at, end, &n);
         size_t skipped = skip_bytes(p, n, set ? 0 : 0xFF);
         if (skipped < n)
             return (int64_t)((at + skipped) * 8 + find_in_byte((unsigned char)p[skipped], set, 0xFF));

@@ -615,3 +615,23 @@ Test(rdb_value, random_damage, .timeout = 600)
     }
     cr_assert(good > 1000 && bad > 1000, "%u %u", good, bad);
 }
+
+static void
+count_call(void *calls)
+{
+    ++*(unsigned *)calls;
+}
+
+Test(rdb_seen, shows_progress_while_it_grows)
+{
+    unsigned calls = 0;
+    struct rdb_seen seen = {.progress = count_call, .arg = &calls};
+    for (uint32_t i = 0; i < 100000; i++) {
+        size_t room = seen.room;
+        calls = 0;
+        cr_assert_eq(rdb_seen_add(&seen, &i, sizeof i), RDB_SEEN_NEW);
+        cr_assert(seen.room == room || calls >= room / 8192, "%u calls for %zu places", calls, room);
+    }
+    cr_assert_eq(rdb_seen_add(&seen, &(uint32_t){7}, sizeof(uint32_t)), RDB_SEEN_BEFORE);
+    rdb_seen_free(&seen);
+}
