@@ -10,6 +10,7 @@
 
 #include "command/json_call.h"
 #include "command/json_reply.h"
+#include "exec/exec_offload.h"
 #include "types/type_value.h"
 
 /* ---- what tells of values -------------------------------------------------------------------- */
@@ -23,6 +24,7 @@ struct teller {
     uint8_t no_key, no_key_old, no_path; /* enum missing */
     const char *wanted;                  /* of another kind: "expected ..."; NULL: as no_path */
     const char *or_not;                  /* " or not an array" */
+    bool walks;                          /* the reply looks at all that lies inside a value */
 };
 
 #define ANY_KIND UINT32_MAX
@@ -71,6 +73,20 @@ tell_first(struct json_call *j, const struct teller *t)
         json_call_no_path(j, t->or_not);
 }
 
+/* The tokens inside the values that get a reply, as far as it takes to call the command a long one. */
+static uint64_t
+tokens_inside(struct json_call *j)
+{
+    struct json_at at;
+    uint64_t tokens = 0;
+    uint32_t n = j->path->old && j->found->n > 0 ? 1 : j->found->n;
+    for (uint32_t i = 0; i < n && tokens < EXEC_LONG_ELEMENTS; i++) {
+        json_call_go(j, i, &at);
+        tokens += json_token_below(json_at_token(&at));
+    }
+    return tokens;
+}
+
 static void
 tell(struct cmd *c, int path, const struct teller *t)
 {
@@ -82,7 +98,7 @@ tell(struct cmd *c, int path, const struct teller *t)
         tell_missing(&j, j.path->old ? t->no_key_old : t->no_key, "");
         return;
     }
-    if (!json_call_match(&j))
+    if (!json_call_match(&j) || (t->walks && exec_offload_large(c, tokens_inside(&j))))
         return;
     if (j.path->old) {
         tell_first(&j, t);
@@ -198,8 +214,11 @@ cmd_json_objkeys(struct cmd *c)
 void
 cmd_json_resp(struct cmd *c)
 {
-    static const struct teller teller = {
-        .kinds = ANY_KIND, .reply = json_reply_resp, .no_path = SAYS_NO_PATH, .or_not = ""};
+    static const struct teller teller = {.kinds = ANY_KIND,
+        .reply = json_reply_resp,
+        .walks = true,
+        .no_path = SAYS_NO_PATH,
+        .or_not = ""};
     tell(c, 2, &teller);
 }
 
@@ -225,8 +244,11 @@ reply_memory(struct json_call *j, const struct json_at *value)
 void
 cmd_json_debug_memory(struct cmd *c)
 {
-    static const struct teller teller = {
-        .kinds = ANY_KIND, .reply = reply_memory, .no_path = SAYS_NO_PATH, .or_not = ""};
+    static const struct teller teller = {.kinds = ANY_KIND,
+        .reply = reply_memory,
+        .walks = true,
+        .no_path = SAYS_NO_PATH,
+        .or_not = ""};
     tell(c, 3, &teller);
 }
 
@@ -265,6 +287,7 @@ cmd_json_arrindex(struct cmd *c)
 {
     static const struct teller teller = {.kinds = ONE(JSON_ARRAY),
         .reply = reply_index,
+        .walks = true,
         .no_key = SAYS_NO_PATH,
         .no_key_old = SAYS_NO_PATH,
         .no_path = SAYS_NO_PATH,

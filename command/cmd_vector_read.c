@@ -321,6 +321,7 @@ struct bound {
 };
 
 struct range {
+    const struct shm_region *region;
     struct bound from, to;
     struct string_view *found; /* some of the least, at most 2 * count */
     size_t n, count, room;
@@ -347,8 +348,9 @@ compare_views(const struct string_view *a, const struct string_view *b)
 }
 
 static int
-compare_names(const void *a, const void *b)
+compare_names(const void *a, const void *b, void *range)
 {
+    shm_region_rest(((const struct range *)range)->region);
     return compare_views(a, b);
 }
 
@@ -358,7 +360,7 @@ cut(struct range *r)
 {
     if (r->n == 0)
         return;
-    qsort(r->found, r->n, sizeof *r->found, compare_names);
+    qsort_r(r->found, r->n, sizeof *r->found, compare_names, r); /* GNU */
     r->n = r->n < r->count ? r->n : r->count;
 }
 
@@ -412,7 +414,7 @@ cmd_vrange(struct cmd *c)
     struct key_ref ref;
     struct type_at at;
     struct type_vectors s;
-    struct range r = {0};
+    struct range r = {.region = c->engine->region};
     int64_t count = -1;
     bool wrong, turned = is_other_end(c, 2, '+') || is_other_end(c, 3, '-');
     if (c->argc > 5) {
@@ -436,8 +438,10 @@ cmd_vrange(struct cmd *c)
             vector_error_memory(c);
         } else {
             resp_out_array(c->out, r.n);
-            for (size_t i = 0; i < r.n; i++)
+            for (size_t i = 0; i < r.n; i++) {
+                shm_region_rest(r.region);
                 cmd_out_view(c, &r.found[i]);
+            }
         }
         free(r.found);
     }
