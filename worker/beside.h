@@ -3,7 +3,8 @@
  * The worker's loop is run once more inside the script (libev allows that): sockets are read and requests
  * run as ever (turn.h), only that exec refuses nearly all of them (exec/exec_beside.h). What needs the
  * region waits for the script's end: mail, timers of clients that wait for data, regular work. So does
- * the closing of a connection, whose client is cut off at once all the same.
+ * the closing of a connection, whose client is cut off at once all the same. A connection that comes from
+ * another worker is taken and answered: its session is made anew without a transaction (takeover.c).
  *
  * Process: worker. Locks: the script's are held. Crash: as conn.h.
  */

@@ -25,6 +25,7 @@
 #include "clients/waiting.h"
 #include "clients/watch.h"
 #include "exec/exec.h"
+#include "exec/exec_keys.h"
 #include "exec/multi.h"
 #include "server/panic.h"
 #include "server/part.h"
@@ -284,14 +285,12 @@ can_go_on(struct takeover *t, int fd)
 
 /* ---- sessions ----------------------------------------------------------------------------------------- */
 
-/* Runs a request that makes a part of the session anew. */
+/* MULTI keeps the command, or it changes the session and nothing else. So it runs without the process's
+ * transaction, in the midst of which a script may be (beside.h). */
 static bool
-run_saved(struct conn *c, const struct resp_request *request)
+run_command(struct conn *c, const struct resp_request *request)
 {
     struct engine *e = &c->worker->engine;
-    enum saved_result taken = c->session.multi ? SAVED_OTHER : saved_take(e, &c->session, request);
-    if (taken != SAVED_OTHER)
-        return taken == SAVED_TAKEN;
     struct buf reply;
     struct resp_out out = {.buf = &reply, .version = 2};
     struct cmd cmd;
@@ -301,9 +300,23 @@ run_saved(struct conn *c, const struct resp_request *request)
     if (multi_queues(&c->session, cmd.row))
         return multi_add(c->session.multi, cmd.row, request->argc, request->argv);
     buf_init(&reply);
-    bool ok = exec_replay(&cmd) == EXEC_DONE && buf_pending(&reply) > 0 &&
-        buf_head(&reply)[0] != '-';
+    cmd.row->run(&cmd);
+    bool ok = buf_pending(&reply) > 0 && buf_head(&reply)[0] != '-';
     buf_destroy(&reply);
+    return ok;
+}
+
+/* Runs a request that makes a part of the session anew. */
+static bool
+run_saved(struct conn *c, const struct resp_request *request)
+{
+    struct engine *e = &c->worker->engine;
+    enum saved_result taken = c->session.multi ? SAVED_OTHER : saved_take(e, &c->session, request);
+    if (taken != SAVED_OTHER)
+        return taken == SAVED_TAKEN;
+    struct exec_keys outer = exec_keys_enter(&e->exec); /* a script may be using the room */
+    bool ok = run_command(c, request);
+    exec_keys_leave(&e->exec, outer);
     return ok;
 }
 

@@ -1,0 +1,93 @@
+#!/usr/bin/python3
+"""quick_offload_moves.py - a connection that goes to an offload worker and back keeps its requests
+and its session, can be closed on its way, and does not disturb what the worker is running."""
+import contextlib
+import os
+import select
+import signal
+import sys
+
+sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import harness  # noqa: E402
+import workers  # noqa: E402
+
+ELEMENTS = 12000
+LONG = ("LPOS", "list", "none")
+TRIES = 5  # to reach a state that a busy machine may let pass
+
+
+@contextlib.contextmanager
+def stopped(pid):
+    """Between two turns. The master may end it meanwhile: then a successor does its work."""
+    harness.wait_for("it sleeps", lambda: harness.state_of(pid) in "SZX")
+    with contextlib.suppress(ProcessLookupError):
+        os.kill(pid, signal.SIGSTOP)
+    try:
+        harness.wait_for("it stands still",
+                         lambda: harness.is_gone(pid) or harness.state_of(pid) == "T")
+        yield
+    finally:
+        with contextlib.suppress(ProcessLookupError):
+            os.kill(pid, signal.SIGCONT)
+
+
+def has_answer(c):
+    return bool(select.select([c.sock], [], [], 0)[0])
+
+
+@contextlib.contextmanager
+def on_its_way(server, c, number, *requests):
+    """The client sends a long command, and the offload worker does not take it yet."""
+    with server.connect() as asker:
+        workers.have_offload_worker(server, 1, *LONG)
+        with stopped(workers.of(asker, 1)[0]):
+            c.send_raw(b"".join(harness.encode(*request) for request in requests))
+            harness.wait_for("it has left", lambda: has_answer(c) or
+                             not asker.command("CLIENT", "LIST", "ID", number))
+            yield
+
+
+def is_busy(reply):
+    return isinstance(reply, harness.Error) and reply.text.startswith("BUSY ")
+
+
+def begin_script(script, other):
+    """It has written, and runs on in the worker of both: who watches a key does not move."""
+    assert script.command("WATCH", "watched") == "OK"
+    script.send("EVAL", "redis.call('SET', KEYS[1], 1) while true do end", 1, "half")
+    harness.wait_for("the script", lambda: is_busy(other.command("PING")))
+
+
+def undo_script(script, other):
+    assert other.command("SCRIPT", "KILL") == "OK"
+    assert "Script killed" in script.read().text
+    assert script.command("GET", "half") is None
+
+
+def comes_back_beside_a_script(server):
+    """Its session is made anew in the midst of the script's transaction, which stays open. An
+    offload worker keeps the connection if it sees that the worker is busy."""
+    assert server.command("CONFIG", "SET", "busy-reply-threshold", 1) == "OK"
+    for _ in range(TRIES):
+        with server.connect() as c, server.connect() as script, server.connect() as other:
+            assert c.command("CLIENT", "SETINFO", "LIB-NAME", "mine") == "OK"
+            assert c.command("CLIENT", "CAPA", "redirect") == "OK"
+            with on_its_way(server, c, c.command("CLIENT", "ID"), LONG):
+                begin_script(script, other)
+            c.read()  # BUSY if the script has the list's shard
+            came_back = is_busy(c.command("PING"))
+            undo_script(script, other)
+            assert b" lib-name=mine " in c.command("CLIENT", "INFO")
+        if came_back:
+            break
+    assert server.command("CONFIG", "SET", "busy-reply-threshold", 5000) == "OK"
+
+
+def main():
+    with harness.Kvstash("--offload-workers", "1", "--script-kill-rollback", "yes",
+                         workers=1) as server:
+        assert server.command("RPUSH", "list", *range(ELEMENTS)) == ELEMENTS
+        harness.case(comes_back_beside_a_script, server)
+
+
+harness.run(main)
