@@ -188,9 +188,8 @@ exec_may_run(struct engine *e, struct session *s, const struct command_row **row
     x->passed = NULL;
     q.row = *row = row_of(*row, argc, argv, s, out);
     s->last_command = q.row ? q.row->name : NULL;
-    if (s->multi && s->multi->committed) /* EXEC, which only waits */
-        return true;
-    if (s->awaits) { /* so does this, and has acted: what would refuse it now comes too late */
+    /* it has acted, and only waits: what would refuse it now comes too late */
+    if (s->awaits || (s->multi && s->multi->committed)) {
         *result = EXEC_AGAIN;
         return !x->busy;
     }

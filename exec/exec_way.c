@@ -351,6 +351,7 @@ run_free(struct cmd *c)
 {
     size_t mark = c->out->buf->len;
     bool once = runs_once(c->row);
+    xassert(!c->engine->exec.busy); /* it would commit a script's transaction (exec_beside.h) */
     conn_mark.changed |= once || !(c->row->flags & CMD_SAYS_ONLY);
     if (once) /* the worker notes behind the command that it has run */
         conn_mark_once();

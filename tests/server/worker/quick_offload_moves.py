@@ -83,11 +83,30 @@ def comes_back_beside_a_script(server):
     assert server.command("CONFIG", "SET", "busy-reply-threshold", 5000) == "OK"
 
 
+def exec_waits_beside_a_script(server):
+    """ACL DELUSER waits for all workers. Its EXEC comes again when the script has ended."""
+    assert server.command("CONFIG", "SET", "busy-reply-threshold", 1) == "OK"
+    with server.connect() as c, server.connect() as script, server.connect() as other:
+        assert c.command("ACL", "SETUSER", "brief") == "OK"
+        workers.have_offload_worker(server, 1, *LONG)
+        with stopped(workers.of(other, 1)[0]):
+            assert c.pipeline([["MULTI"], ["ACL", "DELUSER", "brief"]]) == ["OK", "QUEUED"]
+            c.send("EXEC")
+            harness.wait_for("it has acted", lambda: b"brief" not in other.command("ACL", "USERS"))
+            begin_script(script, other)
+            for _ in range(20):  # each is a turn of the loop, in which EXEC may be tried
+                assert is_busy(other.command("PING"))
+            undo_script(script, other)
+        assert c.read() == [1]
+    assert server.command("CONFIG", "SET", "busy-reply-threshold", 5000) == "OK"
+
+
 def main():
     with harness.Kvstash("--offload-workers", "1", "--script-kill-rollback", "yes",
                          workers=1) as server:
         assert server.command("RPUSH", "list", *range(ELEMENTS)) == ELEMENTS
         harness.case(comes_back_beside_a_script, server)
+        harness.case(exec_waits_beside_a_script, server)
 
 
 harness.run(main)
