@@ -619,12 +619,11 @@ conn_settle(struct conn *c)
 {
     struct worker *w = c->worker;
     note_input(c);
-    if (buf_pending(&c->in) == 0) {
-        progress_read_all(c);
+    progress_consumed(c);
+    if (buf_pending(&c->in) == 0)
         rooms_give(&w->inputs, &c->in);
-    } else if (!c->in.lent && c->in.cap > LARGE_ROOM && buf_pending(&c->in) < c->in.cap / 8 && c->parser.wanted < READ_BYTES) {
+    else if (!c->in.lent && c->in.cap > LARGE_ROOM && buf_pending(&c->in) < c->in.cap / 8 && c->parser.wanted < READ_BYTES)
         move_out(c);
-    }
 }
 
 static void

@@ -262,6 +262,24 @@ progress_ends(struct conn *c)
         conn_table_session(c->session.fd, atomic_load(&c->record->session))->ends = 1;
 }
 
+/* A successor takes a place behind the session's for a request that has run since: the one that waited,
+ * EXEC, or the one whose reply was to be skipped. So where the two are the same, they stay so. */
+void
+progress_pass_over(struct conn *c)
+{
+    uint64_t before = progress_place(c);
+    c->done = c->came - (uint32_t)buf_pending(&c->in);
+    if (!c->record)
+        return;
+    struct conn_session_sh *s = conn_table_session(c->session.fd, atomic_load(&c->record->session));
+    if (s->place == before)
+        s->place = progress_place(c);
+    else if (c->session.multi)
+        progress_session(c, NULL);
+    SHM_POINT();
+    progress_note(c);
+}
+
 void
 progress_hears(struct conn *c)
 {

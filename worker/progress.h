@@ -29,6 +29,8 @@ void progress_session(struct conn *c, const struct resp_request *request);
 void progress_wait(struct conn *c, const struct resp_request *request);
 /* What was read is no request: nobody else is to read it again. */
 void progress_ends(struct conn *c);
+/* Bytes before its input were no request: they count as done (progress_consumed). */
+void progress_pass_over(struct conn *c);
 /* The connection closes, */
 void progress_close(struct conn *c);
 /* or another worker goes on with it. */
@@ -83,17 +85,12 @@ progress_input(struct conn *c)
             memory_order_release);
 }
 
-/* All that was read is dealt with, also what was no request (empty lines). */
+/* All that has left its input is dealt with, also what was no request (empty lines). */
 static inline void
-progress_read_all(struct conn *c)
+progress_consumed(struct conn *c)
 {
-    if (c->done == c->came)
-        return;
-    c->done = c->came;
-    if (c->session.multi) /* whose end a successor would see in a request behind it */
-        progress_session(c, NULL);
-    else
-        progress_note(c);
+    if (__builtin_expect(c->came - c->done > buf_pending(&c->in), 0))
+        progress_pass_over(c);
 }
 
 /* The client is about to be given so many bytes that it did not ask for. What is given of a letter that

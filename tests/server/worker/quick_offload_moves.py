@@ -101,12 +101,48 @@ def exec_waits_beside_a_script(server):
     assert server.command("CONFIG", "SET", "busy-reply-threshold", 5000) == "OK"
 
 
+def empty_lines_are_passed_over(server):
+    """Also where a read ends with them and the beginning of a request. Otherwise the next worker
+    begins so many bytes too early, and takes the end of a value for a command."""
+    request = harness.encode("SET", "text", "INCR z")
+    workers.have_offload_worker(server, 1, *LONG)
+    with server.connect() as asker:
+        for dies in False, True:
+            with server.connect() as c:
+                c.send_raw(b"PING\r\n" + b"\r\n" * 4 + request[:1])
+                assert c.read() == "PONG"
+                c.send_raw(request[1:] + (b"EC" if dies else harness.encode(*LONG) + b"EC"))
+                assert c.read() == "OK"
+                if dies:
+                    workers.end(asker, 0)
+                else:
+                    assert c.read() is None
+                c.send_raw(b"HO end\r\n")
+                assert c.read() == b"end"
+            assert asker.command("GET", "z") is None
+
+
+def empty_lines_answer_nothing(server):
+    """A client that has sent some behind BLPOP still waits when its worker has died."""
+    with server.connect() as c, server.connect() as other:
+        for rest in b"", b"PI":
+            c.send_raw(harness.encode("BLPOP", "queue", 0) + b"\r\n" + rest)
+            harness.wait_for("it waits", lambda: server.info("clients")["blocked_clients"] == "1")
+            workers.end(other, 0)
+            assert other.command("RPUSH", "queue", "x") == 1
+            assert c.read() == [b"queue", b"x"]
+        c.send_raw(b"NG\r\n")
+        assert c.read() == "PONG"
+
+
 def main():
     with harness.Kvstash("--offload-workers", "1", "--script-kill-rollback", "yes",
                          workers=1) as server:
         assert server.command("RPUSH", "list", *range(ELEMENTS)) == ELEMENTS
         harness.case(comes_back_beside_a_script, server)
         harness.case(exec_waits_beside_a_script, server)
+        harness.case(empty_lines_are_passed_over, server)
+        harness.case(empty_lines_answer_nothing, server)
 
 
 harness.run(main)
