@@ -299,13 +299,19 @@ give_back(struct conn *c)
         buf_clear(&c->out, 0);
 }
 
-/* So many bytes have gone. */
 static void
-sent(struct conn *c, struct buf *out, size_t n)
+consume(struct conn *c, struct buf *out, size_t n)
 {
     buf_consume(out, n);
     c->went += c->tls ? 0 : (uint32_t)n; /* over TLS they have gone when they are sealed */
     progress_moves(c, false);
+}
+
+/* So many bytes have gone. */
+static void
+sent(struct conn *c, struct buf *out, size_t n)
+{
+    consume(c, out, n);
     c->active = ev_now(c->worker->loop);
     count(&slot_of(c)->writes, 1);
     count(&slot_of(c)->bytes_out, n);
@@ -343,6 +349,14 @@ is_lost(struct conn *c)
     return true;
 }
 
+/* A send has failed. Has the client gone for good, and left requests that are yet to run? Then its replies are dropped, and the next read
+ * finds its end. Nothing is to be taken for one that waits for data. */
+static bool
+leaves_requests(const struct conn *c, int error)
+{
+    return (error == EPIPE || error == ECONNRESET) && buf_pending(&c->in) > 0 && !c->closing && !(c->session.flags & SESSION_WAITS);
+}
+
 bool
 conn_flush(struct conn *c)
 {
@@ -363,6 +377,10 @@ conn_flush(struct conn *c)
             progress_moves(c, false);
         if (n < 0 && errno == EINTR)
             continue;
+        if (n < 0 && leaves_requests(c, errno)) {
+            consume(c, out, buf_pending(out));
+            continue;
+        }
         if (n < 0 && errno != EAGAIN) {
             conn_close(c);
             return false;

@@ -135,6 +135,24 @@ def empty_lines_answer_nothing(server):
         assert c.read() == "PONG"
 
 
+def all_that_was_read_runs(server):
+    """The client has closed, so replies cannot be sent: between long commands, and between the
+    parts of a long pipeline."""
+    count = ("INCR", "count")
+    workers.have_offload_worker(server, 1, *LONG)
+    with server.connect() as other:
+        for requests in [count, LONG, count], [LONG, LONG, LONG, count], [count] * 1000:
+            assert other.command("SET", "count", 0) == "OK"
+            with server.connect() as c:
+                assert c.command("PING") == "PONG"
+                with stopped(workers.of(other, 0)[0]):
+                    c.send_raw(b"".join(harness.encode(*request) for request in requests))
+                    c.close()
+            harness.wait_for("its last request", lambda all_=requests.count(count):
+                             int(other.command("GET", "count")) == all_)
+        harness.wait_for("its end", lambda: b"connected_clients:1\r" in other.command("INFO"))
+
+
 def main():
     with harness.Kvstash("--offload-workers", "1", "--script-kill-rollback", "yes",
                          workers=1) as server:
@@ -143,6 +161,7 @@ def main():
         harness.case(exec_waits_beside_a_script, server)
         harness.case(empty_lines_are_passed_over, server)
         harness.case(empty_lines_answer_nothing, server)
+        harness.case(all_that_was_read_runs, server)
 
 
 harness.run(main)
