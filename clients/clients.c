@@ -232,6 +232,7 @@ copy_record(
 struct views {
     struct client_view *view;
     size_t n, cap;
+    uint64_t only; /* the id that is looked for; 0: all are */
 };
 
 static bool
@@ -264,6 +265,8 @@ add_span(struct engine *e, struct views *v, unsigned slot, shm_off off, uint64_t
     *next = atomic_load(&span->own.next);
     for (size_t i = 0; i < CLIENTS_PER_SPAN; i++) {
         struct client_sh copy;
+        if (v->only && atomic_load(&span->client[i].id) != v->only)
+            continue;
         if (copy_record(e, slot, &span->client[i], &copy) &&
             !add_view(v, &copy, &span->client[i], slot))
             return false;
@@ -338,15 +341,24 @@ clients_some(struct engine *e, struct clients_place *at, size_t *n)
 }
 
 bool
-clients_kill(struct engine *e, const struct client_view *v)
+clients_one(struct engine *e, unsigned slot, uint64_t id, struct client_view *v)
 {
-    if (atomic_load(&v->record->id) != v->copy.id)
+    struct views found = {.only = id, .view = malloc(sizeof *v), .cap = 1};
+    bool is = found.view && slot < e->control->workers && add_slot(e, &found, slot) && found.n > 0;
+    if (is)
+        *v = found.view[0];
+    free(found.view);
+    return is;
+}
+
+/* False: the client is not in that place any more. */
+static bool
+mark_record(struct engine *e, const struct client_view *v)
+{
+    if (!v->record || atomic_load(&v->record->id) != v->copy.id)
         return false;
     /* Another client's record by now, or, if its worker died, memory of some key? Then ~id does not stand there, and nothing happens. */
     uint64_t alive = ~v->copy.id;
-    struct conn_sh *c = conn_table_at((int)v->copy.fd);
-    if (c) /* its worker may die before it looks, and memory of the region with it */
-        atomic_store(&c->killed, (uint32_t)v->copy.id);
     if (!atomic_compare_exchange_strong(&v->record->kill, &alive, v->copy.id) &&
         alive != v->copy.id)
         return false;
@@ -354,6 +366,34 @@ clients_kill(struct engine *e, const struct client_view *v)
     if (e->hooks.wake)
         e->hooks.wake(e->hooks.arg, v->worker, SHM_PROC_WANTED_KILLS);
     return true;
+}
+
+/* The mark in the table of connections outlives the worker, and goes along with a move. NULL: the client is not there. */
+static const struct conn_sh *
+mark_table(const struct client_view *v)
+{
+    int fd = (int)v->copy.fd;
+    struct conn_sh *c = conn_table_at(fd);
+    enum conn_state state = c ? conn_owner_state(atomic_load(&c->owner)) : CONN_FREE;
+    if ((state != CONN_OPEN && state != CONN_MOVED) ||
+        conn_table_session(fd, atomic_load(&c->session))->id != v->copy.id)
+        return NULL;
+    atomic_store(&c->killed, (uint32_t)v->copy.id);
+    return c;
+}
+
+/* A worker that takes a client lists it, and then looks at the table's mark (worker/takeover.c). So it sees that
+ * mark, or the client is found in its list here. */
+bool
+clients_kill(struct engine *e, const struct client_view *v)
+{
+    struct client_view now;
+    const struct conn_sh *c = mark_table(v);
+    if (mark_record(e, v))
+        return true;
+    if (c && clients_one(e, conn_owner_slot(atomic_load(&c->owner)), v->copy.id, &now))
+        mark_record(e, &now);
+    return c != NULL;
 }
 
 void

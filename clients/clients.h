@@ -73,12 +73,14 @@ struct session *clients_find(const struct engine *e, uint64_t id);
 /* A copy of a record and where it stands. */
 struct client_view {
     struct client_sh copy;
-    struct client_sh *record;
+    struct client_sh *record; /* NULL: it is between two workers (moving.h) */
     unsigned worker;
 };
 /* Copies of all clients of all workers, and of the replicator, that are not marked to be closed, in order of ids; *n how many. Owned
  * by the caller (free); NULL: no private memory. */
 struct client_view *clients_all(struct engine *e, size_t *n);
+/* The same of one client of a slot. False: it is not there. */
+bool clients_one(struct engine *e, unsigned slot, uint64_t id, struct client_view *v);
 /* Where a walk over all clients is; zeroed: at the beginning. */
 struct clients_place {
     unsigned slot;
@@ -88,7 +90,8 @@ struct clients_place {
 /* Copies of the next clients, those of one span, as above; there may be none. The place goes on, and behind the last
  * client it is zero again. */
 struct client_view *clients_some(struct engine *e, struct clients_place *at, size_t *n);
-/* Marks a client to be closed and wakes its worker. False if it has gone meanwhile. */
+/* Marks a client to be closed and wakes its worker. A worker's mark also reaches one that has moved since. False if it
+ * has gone meanwhile. */
 bool clients_kill(struct engine *e, const struct client_view *v);
 
 /* Letters for what is special about a client, as CLIENT LIST shows them. */

@@ -10,6 +10,7 @@
 #include "base/clock.h"
 #include "base/decimal.h"
 #include "clients/client_filter.h"
+#include "clients/moving.h"
 #include "clients/waiting.h"
 #include "exec/cmd_enter.h"
 #include "observe/admin_log.h"
@@ -137,7 +138,7 @@ kill_matching(struct cmd *c, const struct client_filter *f, const struct resp_ar
 {
     size_t n = 0;
     int64_t killed = 0;
-    struct client_view *all = clients_all(c->engine, &n);
+    struct client_view *all = moving_and_all(c->engine, &n);
     for (size_t i = 0; all && i < n; i++) {
         const char *peer = all[i].copy.peer;
         if (f ? !client_filter_fits(f, &all[i])

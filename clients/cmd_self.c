@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "clients/clients.h"
+#include "resp/resp_parse.h"
 #include "server/cmd.h"
 #include "server/part.h"
 
@@ -23,14 +24,19 @@ struct self {
 };
 
 static size_t
+tell_self(const struct self *self, char *to, size_t room)
+{
+    int n = snprintf(to, room, " lib-name=%s lib-ver=%s%s", self->library, self->version,
+        self->redirected ? " capa=r" : "");
+    return (size_t)n < room ? (size_t)n : room - 1;
+}
+
+static size_t
 tell(const struct session *s, char *to, size_t room)
 {
     static const struct self nothing;
     const struct self *self = part_session_look(s, PART_self);
-    self = self ? self : &nothing;
-    int n = snprintf(to, room, " lib-name=%s lib-ver=%s%s", self->library, self->version,
-        self->redirected ? " capa=r" : "");
-    return (size_t)n < room ? (size_t)n : room - 1;
+    return tell_self(self ? self : &nothing, to, room);
 }
 
 static void
@@ -75,6 +81,41 @@ cmd_self_save(const struct session *s, struct resp_out *out)
     resp_out_bulk_str(out, "CLIENT");
     resp_out_bulk_str(out, "WRITE-QUORUM");
     resp_out_bulk_int(out, s->quorum);
+}
+
+static bool
+says(const struct resp_request *r, int i, const char *word)
+{
+    return i < r->argc && r->argv[i].len == strlen(word) &&
+        memcmp(r->argv[i].data, word, r->argv[i].len) == 0;
+}
+
+bool
+cmd_self_tell_saved(const char *requests, size_t n, char *to, size_t room)
+{
+    const struct resp_limits limits = {.bulk_max = INT64_MAX};
+    struct self self = {0};
+    struct resp_parser parser;
+    struct resp_request r;
+    struct buf b;
+    bool only = true;
+    buf_init(&b);
+    buf_append(&b, requests, n);
+    resp_parser_init(&parser);
+    while (only && resp_parse(&parser, &b, &limits, &r) == RESP_PARSE_REQUEST &&
+        !says(&r, 0, "MULTI")) {
+        only = says(&r, 0, "CLIENT");
+        self.redirected |= says(&r, 1, "CAPA");
+        if (says(&r, 1, "SETINFO") && r.argc == 4)
+            snprintf(says(&r, 2, "LIB-NAME") ? self.library : self.version, TEXT_MAX, "%.*s",
+                (int)r.argv[3].len, r.argv[3].data);
+        resp_parser_release(&parser, &b);
+    }
+    only = only && !buf_failed(&b);
+    resp_parser_destroy(&parser);
+    buf_destroy(&b);
+    tell_self(&self, to, room);
+    return only;
 }
 
 static void

@@ -13,5 +13,8 @@ bool cmd_self_is_redirected(const struct session *s);
 /* Writes requests that make anew, in a new session, what this one has said with these commands but for
  * its flags. */
 void cmd_self_save(const struct session *s, struct resp_out *out);
+/* What a client's line in CLIENT LIST has of them, by the saved requests of its session (saved.h). False:
+ * before MULTI there are others than CLIENT's, or there is no private memory. */
+bool cmd_self_tell_saved(const char *requests, size_t n, char *to, size_t room);
 
 #endif

@@ -17,6 +17,7 @@
 
 #include "clients/clients.h"
 #include "clients/cmd_client.h"
+#include "clients/moving.h"
 #include "cluster/cluster.h"
 #include "exec/cmd_enter.h"
 
@@ -41,7 +42,7 @@ end_earlier(struct cmd *c, const char *name)
 {
     size_t n = 0;
     bool some = false;
-    struct client_view *all = clients_all(c->engine, &n);
+    struct client_view *all = moving_and_all(c->engine, &n);
     for (size_t i = 0; all && i < n; i++)
         if (all[i].copy.id < c->session->id && strcmp(all[i].copy.name, name) == 0)
             some |= clients_kill(c->engine, &all[i]);

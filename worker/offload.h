@@ -31,8 +31,8 @@
  * A command runs where it is, and the worker's other clients wait for it, if its connection cannot
  * move: it listens to channels, tracks keys (CLIENT TRACKING), watches keys, is a follower's, or
  * talks over TLS before 1.3; or if there is no offload worker. MULTI moves with what it has kept.
- * Clients that wait for data do not run commands. CLIENT LIST and CLIENT KILL find the client where
- * it is; for the moment of its way it is in neither list, as with every move. CLIENT REPLY goes along.
+ * Clients that wait for data do not run commands. CLIENT LIST finds the client where it is, and not on
+ * its way; CLIENT KILL finds it there too (clients/moving.h). CLIENT REPLY OFF goes along.
  *
  * So many long commands run at a time as there are offload workers; further ones wait for them,
  * parked with their worker, for some seconds at most. Then they run where they are, as does one whose

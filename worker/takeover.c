@@ -220,6 +220,12 @@ count_out(struct worker *w)
 
 /* ---- who goes on ------------------------------------------------------------------------------------ */
 
+static bool
+is_killed(int fd)
+{
+    return atomic_load(&conn_table_of(fd)->killed) == (uint32_t)session_of(fd)->id;
+}
+
 /* Is its request to blame for the death? */
 static bool
 is_deadly(struct takeover *t, int fd, bool unfinished)
@@ -268,8 +274,7 @@ can_go_on(struct takeover *t, int fd)
     const struct conn_sh *c = conn_table_of(fd);
     const struct conn_session_sh *s = session_of(fd);
     uint32_t read, sent, once = atomic_load(&c->once);
-    if (t->none || s->ends || atomic_load(&c->killed) == (uint32_t)s->id ||
-        !count(fd, &read, &sent))
+    if (t->none || s->ends || is_killed(fd) || !count(fd, &read, &sent))
         return false;
     uint64_t place = place_of(fd);
     uint32_t done = (uint32_t)place, made = (uint32_t)(place >> 32);
@@ -531,7 +536,9 @@ go_on(struct takeover *t, int fd)
         return;
     }
     atomic_store(&c->record->heard, 0); /* it was cut, or is a letter to another worker */
-    if (!take_bytes(c, place_of(fd)) || !restore(c, s)) {
+    /* it is listed before the look at its mark; pairs with clients_kill */
+    atomic_thread_fence(memory_order_seq_cst);
+    if (is_killed(fd) || !take_bytes(c, place_of(fd)) || !restore(c, s)) {
         if (travels)
             drop_transit(fd);
         conn_close(c);
@@ -709,7 +716,7 @@ void
 takeover_one(struct worker *w, int fd)
 {
     struct takeover t = {.worker = w};
-    if (atomic_load(&conn_table_of(fd)->killed) != (uint32_t)session_of(fd)->id) {
+    if (!is_killed(fd)) {
         go_on(&t, fd);
         return;
     }

@@ -153,6 +153,38 @@ def all_that_was_read_runs(server):
         harness.wait_for("its end", lambda: b"connected_clients:1\r" in other.command("INFO"))
 
 
+def killed_on_its_way(server):
+    """Each filter finds it, and only it. In MULTI its session lies in another place."""
+    assert server.command("ACL", "SETUSER", "u", "on", "nopass", "~*", "+@all") == "OK"
+    for in_multi in False, True:
+        for word in "ID", "ADDR", "USER", "NAME", "LIB-NAME", "TYPE":
+            with server.connect() as c, server.connect() as admin, server.connect() as other:
+                assert c.pipeline([["AUTH", "u", "x"], ["CLIENT", "SETNAME", "me"],
+                                   ["CLIENT", "SETINFO", "LIB-NAME", "mine"]]) == ["OK"] * 3
+                number = c.command("CLIENT", "ID")
+                if in_multi:
+                    assert c.pipeline([["MULTI"], LONG]) == ["OK", "QUEUED"]
+                value = {"ID": [number], "ADDR": ["%s:%d" % c.sock.getsockname()], "USER": ["u"],
+                         "NAME": ["me"], "LIB-NAME": ["mine"], "TYPE": ["normal", "ID", number]}
+                with on_its_way(server, c, number, ("EXEC",) if in_multi else LONG):
+                    assert admin.command("CLIENT", "KILL", "ID", number, "NAME", "another") == 0
+                    admin.send("CLIENT", "KILL", word, *value[word])  # may wait for all workers
+                    assert other.command("PING") == other.command("PING") == "PONG"
+                assert admin.read() == 1, (word, in_multi)
+                c.read_to_end()
+
+
+def loses_its_user_on_its_way(server):
+    assert server.command("ACL", "SETUSER", "u", "on", "nopass", "~*", "+@all") == "OK"
+    with server.connect() as c, server.connect() as admin, server.connect() as other:
+        assert c.command("AUTH", "u", "x") == "OK"
+        with on_its_way(server, c, c.command("CLIENT", "ID"), LONG):
+            admin.send("ACL", "DELUSER", "u")
+            harness.wait_for("he is gone", lambda: b"u" not in other.command("ACL", "USERS"))
+        assert admin.read() == 1
+        c.read_to_end()
+
+
 def main():
     with harness.Kvstash("--offload-workers", "1", "--script-kill-rollback", "yes",
                          workers=1) as server:
@@ -162,6 +194,8 @@ def main():
         harness.case(empty_lines_are_passed_over, server)
         harness.case(empty_lines_answer_nothing, server)
         harness.case(all_that_was_read_runs, server)
+        harness.case(killed_on_its_way, server)
+        harness.case(loses_its_user_on_its_way, server)
 
 
 harness.run(main)
