@@ -1,16 +1,34 @@
 /* saved.c - see saved.h. */
 #include "clients/saved.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "clients/cmd_self.h"
 #include "clients/subscriptions.h"
 #include "clients/tracking.h"
 
+static void
+save_trace(const struct request_next *next, struct resp_out *out)
+{
+    char id[TRACEPARENT_ID_TEXT], span[TRACEPARENT_SPAN_TEXT], text[sizeof id + sizeof span + 8];
+    if (next->trace.span == 0)
+        return;
+    traceparent_id_text(&next->trace, id);
+    traceparent_span_text(next->trace.span, span);
+    snprintf(text, sizeof text, "00-%s-%s-%02x", id, span, next->trace.flags);
+    resp_out_array(out, 4);
+    resp_out_bulk_str(out, "CLIENT");
+    resp_out_bulk_str(out, "TRACE");
+    resp_out_bulk_str(out, next->once ? "NEXT" : "CONNECTION");
+    resp_out_bulk_str(out, text);
+}
+
 void
 saved_write(const struct engine *e, const struct session *s, struct resp_out *out)
 {
     cmd_self_save(s, out);
+    save_trace(&s->next, out);
     if (s->flags & SESSION_TRACKING)
         tracking_save(e, s, out);
     subscriptions_save(s, out);

@@ -2,6 +2,7 @@
  * that goes on with the client when this one dies (worker/progress.h, worker/takeover.h).
  *
  *     CLIENT SETINFO ..., CLIENT WRITE-QUORUM ...      as the client has said them
+ *     CLIENT TRACE ...                                 likewise
  *     TRACKING flags redirect slot address prefix ...  what CLIENT TRACKING has made of it
  *     SUBSCRIBE channel ...                            and its kin
  *

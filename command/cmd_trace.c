@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "server/cmd.h"
+#include "server/conn_mark.h"
 
 static void
 take(struct cmd *c, bool once)
@@ -24,6 +25,7 @@ void
 cmd_client_trace(struct cmd *c)
 {
     c->engine->exec.request.now.notes &= ~(uint32_t)REQUEST_TRACED; /* it belongs to none */
+    conn_mark.renamed |= conn_mark.out != NULL; /* another worker is to know it (clients/saved.h) */
     if (c->argc == 4 && cmd_arg_is(c, 2, "next")) {
         take(c, true);
     } else if (c->argc == 4 && cmd_arg_is(c, 2, "connection")) {

@@ -490,6 +490,8 @@ restore(struct conn *c, struct conn_session_sh *s)
     if (!take_words(c, s) || !take_transaction(c, s) || !subscriptions_are_told(&c->session) ||
         !may_listen(c))
         return false;
+    if (c->session.next.once && c->done != (uint32_t)s->place) /* that request has run */
+        memset(&c->session.next, 0, sizeof c->session.next);
     tracking_redirect_forget(&c->worker->engine, &c->session);
     hold_again(c);
     c->closing = s->flags & SESSION_CLOSE_AFTER_REPLY;

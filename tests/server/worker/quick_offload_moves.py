@@ -185,6 +185,28 @@ def loses_its_user_on_its_way(server):
         c.read_to_end()
 
 
+def traces_go_along(server):
+    """CLIENT TRACE holds for the same requests as without a move. The slow log tells."""
+    def trace(how, number):
+        return "CLIENT", "TRACE", how, "00-%032x-00f067aa0ba902b7-01" % number
+
+    def long(name):
+        return "LPOS", "list", name
+
+    requests = [trace("CONNECTION", 1), long("a"), ("GET", "b"), trace("CONNECTION", 2), long("c"),
+                ("CLIENT", "TRACE", "OFF"), long("d"), trace("NEXT", 3), long("e"), ("GET", "f"),
+                trace("NEXT", 4), ("GET", "g"), long("h")]
+    workers.have_offload_worker(server, 1, *LONG)
+    with server.connect() as c:
+        c.pipeline([["CONFIG", "SET", "slowlog-log-slower-than", 0], ["SLOWLOG", "RESET"]])
+        c.pipeline(requests)
+        traces = {entry[3][-1].decode(): int(entry[7] or b"0", 16)
+                  for entry in c.command("SLOWLOG", "GET", -1, "TRACE")
+                  if entry[3][0] in (b"GET", b"LPOS")}
+        assert traces == {"a": 1, "b": 1, "c": 2, "d": 0, "e": 3, "f": 0, "g": 4, "h": 0}, traces
+        assert c.command("CONFIG", "SET", "slowlog-log-slower-than", 10000) == "OK"
+
+
 def main():
     with harness.Kvstash("--offload-workers", "1", "--script-kill-rollback", "yes",
                          workers=1) as server:
@@ -196,6 +218,7 @@ def main():
         harness.case(all_that_was_read_runs, server)
         harness.case(killed_on_its_way, server)
         harness.case(loses_its_user_on_its_way, server)
+        harness.case(traces_go_along, server)
 
 
 harness.run(main)
