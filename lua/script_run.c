@@ -211,6 +211,23 @@ undo(struct cmd *c, const struct begin *begin)
     functions_undone(c->engine);
 }
 
+/* What its commands have found and not found, which no transaction takes back. */
+struct looks {
+    uint64_t hits, misses;
+    size_t late;
+};
+
+static void
+forget_looks(struct engine *e, const struct looks *before)
+{
+    if (e->exec.hits > before->hits) /* else they were published meanwhile */
+        e->exec.hits = before->hits;
+    if (e->exec.misses > before->misses)
+        e->exec.misses = before->misses;
+    if (e->late.len > before->late)
+        buf_truncate(&e->late, before->late);
+}
+
 /* In a cluster: the keys of a call may be another node's, or not the script's. */
 static const char *
 refuses(struct exec_block *b, struct cmd *c)
@@ -230,6 +247,7 @@ run_block(struct cmd *c, struct script_engine *s, const struct script_what *what
 {
     struct script_run r = {.what = what, .resp = 2, .over_limit = c->engine->exec.no_room};
     struct begin begin; /* its savepoint is large, and written only where it is needed */
+    const struct looks looks = {c->engine->exec.hits, c->engine->exec.misses, c->engine->late.len};
     begin.dirty = c->dirty;
     size_t said = s->log.len, outer_calls = s->calls.own, called = s->calls.notes.len;
     if (what->vm->random == 0) /* workers draw different numbers */
@@ -275,6 +293,8 @@ run_block(struct cmd *c, struct script_engine *s, const struct script_what *what
     what->vm->random = random;
     if (r.killed)
         undo(c, &begin);
+    else
+        forget_looks(c->engine, &looks);
     return false;
 }
 

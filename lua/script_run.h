@@ -6,6 +6,8 @@
  * The shards of the declared keys are taken at once. A command that needs another one takes it if that
  * goes in order; else everything is undone and run again with that shard as well, so that nothing of the
  * first run shows: not in the data, the log, the statistics, or what the script sees of time and chance.
+ * So it is when it begins anew in an offload worker. Only what the ACL refuses it counts in each run: in
+ * ACL LOG, and in INFO's acl_access_denied_*.
  *
  * A script that fails keeps what its commands have changed, as with redis-server. One that cannot go on
  * for other reasons (tx->want), or is killed, is stopped at its next instruction, whatever it catches.

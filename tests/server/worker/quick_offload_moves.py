@@ -207,6 +207,35 @@ def traces_go_along(server):
         assert c.command("CONFIG", "SET", "slowlog-log-slower-than", 10000) == "OK"
 
 
+def counts_after_replies(server, c):
+    """An offload worker publishes its counts behind a reply, and before the next request."""
+    assert c.command("PING") == "PONG"
+    stats = server.info("stats")
+    return int(stats["keyspace_hits"]), int(stats["keyspace_misses"])
+
+
+def a_script_counts_once(server):
+    """It begins anew in the offload worker, and there again for keys that it has not named."""
+    script = """redis.call('GET', 'text') redis.call('GET', 'none')
+                redis.call('LPOS', 'list', 'none')
+                for i = 1, 8 do redis.call('SET', 'key' .. i, 1) end"""
+    workers.have_offload_worker(server, 1, *LONG)
+    with server.connect() as c, server.connect() as listener:
+        c.pipeline([["SET", "text", 1], ["CONFIG", "SET", "notify-keyspace-events", "Em"]])
+        listener.command("SUBSCRIBE", "__keyevent@0__:keymiss")
+        assert c.command(*LONG) is None
+        before = counts_after_replies(server, c)
+        assert c.command("EVAL", script, 0) is None
+        assert c.command("GET", "last") is None
+        missed = []
+        while b"last" not in missed:
+            missed.append(listener.read()[2])
+        assert missed == [b"none", b"last"], missed
+        after = counts_after_replies(server, c)
+        assert after == (before[0] + 2, before[1] + 2), (before, after)
+        assert c.command("CONFIG", "SET", "notify-keyspace-events", "") == "OK"
+
+
 def main():
     with harness.Kvstash("--offload-workers", "1", "--script-kill-rollback", "yes",
                          workers=1) as server:
@@ -219,6 +248,7 @@ def main():
         harness.case(killed_on_its_way, server)
         harness.case(loses_its_user_on_its_way, server)
         harness.case(traces_go_along, server)
+        harness.case(a_script_counts_once, server)
 
 
 harness.run(main)
