@@ -30,7 +30,9 @@
  *
  * A command runs where it is, and the worker's other clients wait for it, if its connection cannot
  * move: it listens to channels, tracks keys (CLIENT TRACKING), watches keys, is a follower's, or
- * talks over TLS before 1.3; or if there is no offload worker. MULTI moves with what it has kept.
+ * talks over TLS before 1.3; if the command follows CLIENT REPLY SKIP or ASKING; or if no offload
+ * worker starts within a second. A script that is long by its own running time also stays if it has
+ * much to undo, or has reached busy-reply-threshold (lua/script_run.c). MULTI moves with what it has kept.
  * Clients that wait for data do not run commands. CLIENT LIST finds the client where it is, and not on
  * its way; CLIENT KILL finds it there too (clients/moving.h). CLIENT REPLY OFF goes along.
  *
