@@ -370,14 +370,14 @@ reread_turn(struct reread *r)
         return false;
     if (r->step == IDLE)
         begin(r);
-    if ((r->step == WRITING || r->step == SAVED) && long_read_any(&r->p->engine))
-        return true; /* the data are to stay until it has ended */
     if (r->step == SAVES || r->step == WRITING)
         free_leavings(r);
-    if (r->step == WRITING)
-        wait_for_log(r);
     if (r->step == SAVES)
         wait_for_save(r);
+    if ((r->step == WRITING || r->step == SAVED) && long_read_any(&r->p->engine))
+        return true; /* the data are to stay until it has ended */
+    if (r->step == WRITING)
+        wait_for_log(r);
     if (r->step == SAVED)
         after_save(r);
     return r->step != LOST;
