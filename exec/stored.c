@@ -145,9 +145,10 @@ stored_may_wait(struct cmd *c, uint64_t elements)
     bool short_of_memory = c->session->short_ns != 0; /* a copy would take what is freed for it */
     const struct exec_state *x = &c->engine->exec;
     bool in_time = c->inside ? c->tx->reading && !x->stores : c->tx->active && !x->needs_more;
-    if (in_place || short_of_memory || !in_time || !c->row->stores ||
+    bool writes = (c->row->flags & CMD_WRITE) && !c->reads_only; /* all JSON rows tell `stores` */
+    if (in_place || short_of_memory || !in_time || !writes || !c->row->stores ||
         c->row->stores(c, elements) < 0 || c->runs_others || c->nkeys == 0 ||
-        c->nkeys > LONG_READ_KEYS || c->reads_only)
+        c->nkeys > LONG_READ_KEYS)
         return false;
     for (unsigned k = 0; k < c->nkeys; k++)
         if (has_expired(c, k))

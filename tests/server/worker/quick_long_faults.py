@@ -7,7 +7,9 @@ import signal
 import sys
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+sys.path.insert(0, os.path.abspath(__file__ + "/../../../bench"))
 import harness  # noqa: E402
+import long  # noqa: E402
 import workers  # noqa: E402
 
 ELEMENTS = 10100  # just enough for a long command
@@ -15,6 +17,13 @@ LONG = ("SINTERCARD", 2, "set", "set")
 # Its first command takes it to the offload worker. It ends only if it misses a member.
 ENDLESS = ("redis.call('SINTERCARD', 2, KEYS[1], KEYS[1]) "
            "while redis.call('SISMEMBER', KEYS[1], 1) == 1 do end")
+TOKENS = 66000  # just enough for a long search of a document
+REQUESTS = {**long.REQUESTS, "json.get with a path": "JSON.GET doc{a} $..tags",
+            "json.mget with a path": "JSON.MGET doc{a} $..tags",
+            "json.resp with a path": "JSON.RESP doc{a} $..tags"}
+BY_CHANCE = ("srandmember", "hrandfield", "zrandmember", "vrandmember")
+# They tell how a value is laid out.
+BY_LAYOUT = ("dump",)
 
 
 def with_offload_worker():
@@ -59,8 +68,60 @@ def reload_waits():
         assert c.command(*LONG) == ELEMENTS
 
 
+def fill(both):
+    long.fill(both, ELEMENTS)
+    items = ",".join(long.ITEM % i for i in range(10))
+    document = '{"items":[%s],"zeros":[%s]}' % (items, ",".join("0" * TOKENS))
+    for server in both:
+        with server.connect() as c:
+            c.command("SETRANGE", "string{a}", ELEMENTS * 1024, "x")
+            c.command("JSON.SET", "doc{a}", "$", document)
+
+
+def answer(c, request, way):
+    """Unparsed, which is much quicker."""
+    long.prepare(c, request)
+    words = request.split()
+    if way == "in MULTI":
+        c.pipeline([["MULTI"], words])
+        words = ["EXEC"]
+    elif way == "in a script":
+        words = ["EVAL", "return redis.call(unpack(ARGV))", 1, long.key_of(request), *words]
+    c.send_raw(harness.encode(*words) + harness.encode("ECHO", "the end"))
+    got = bytearray()
+    while not got.endswith(b"the end\r\n"):
+        more = c.sock.recv(1 << 20)
+        assert more, "the connection was closed"
+        got += more
+    return bytes(got)
+
+
+def are_alike(name, a, b):
+    """Each server has its own order of members."""
+    if name in BY_LAYOUT:
+        return a.count(b"-ERR") == b.count(b"-ERR") and a[:1] == b[:1]
+    if name in BY_CHANCE:
+        return a.count(b"\n") == b.count(b"\n")
+    return a == b or sorted(a.split(b"\r\n")) == sorted(b.split(b"\r\n"))
+
+
+def all_end():
+    """Each command that can be long answers as it does without offload workers."""
+    with with_offload_worker() as server, \
+            harness.Kvstash("--offload-workers", "0", workers=1) as plain, \
+            server.connect() as c, plain.connect() as p:
+        fill((server, plain))
+        workers.have_offload_worker(server, 1, "SMEMBERS", "set{a}")
+        for name, request in REQUESTS.items():
+            for way in "alone", "in MULTI", "in a script":
+                harness.remarks.append("%s %s" % (request, way))
+                ours, theirs = answer(c, request, way), answer(p, request, way)
+                assert are_alike(name, ours, theirs), (ours[:200], theirs[:200])
+
+
 def main():
     harness.case(reload_waits)
+    harness.case(all_end)
 
 
 harness.run(main)
