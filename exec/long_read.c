@@ -100,6 +100,15 @@ inherit(struct engine *e)
     set_reader(e, false);
 }
 
+/* All processes may have died, and the slot of an offload worker stays vacant until one is
+ * needed. */
+static void
+start_part(struct control_sh *c)
+{
+    for (unsigned i = 0; i < SLOT_WORDS; i++)
+        atomic_store(&readers_of(c)[i], 0);
+}
+
 static bool
 open_part(struct engine *e)
 {
@@ -638,6 +647,7 @@ long_read_end(struct engine *e)
 const struct part part_long_read = {.name = "long_read",
     .shared = sizeof(struct shared),
     .each = sizeof(struct long_read_sh),
+    .start = start_part,
     .open = open_part,
     .inherit = inherit,
     .request_end = request_end,

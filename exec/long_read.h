@@ -51,7 +51,8 @@
  * looks, who then takes a key for marked at worst, and comes again.
  *
  * Process: offload workers mark, and the replicator; all look. Locks: those of the command's keys. Crash: the marks of
- * a dead process bind nobody (its life lock tells), and its successor removes them.
+ * a dead process bind nobody (its life lock tells), and its successor removes them, or the
+ * next start of the server.
  */
 #ifndef KVSTASH_EXEC_LONG_READ_H
 #define KVSTASH_EXEC_LONG_READ_H

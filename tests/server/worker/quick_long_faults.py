@@ -119,9 +119,23 @@ def all_end():
                 assert are_alike(name, ours, theirs), (ours[:200], theirs[:200])
 
 
+def marks_end_with_the_server():
+    """All processes die while a script reads. The next server starts no offload worker by itself,
+    and nobody waits for one."""
+    with with_offload_worker() as server:
+        with server.connect() as c, server.connect() as reader:
+            begin_endless(server, c, reader)
+            server.kill_everything()
+        server.start()
+        server.check_region()
+        assert server.command("DEBUG", "RELOAD") == "OK"
+        assert server.command("SCARD", "set") == ELEMENTS
+
+
 def main():
     harness.case(reload_waits)
     harness.case(all_end)
+    harness.case(marks_end_with_the_server)
 
 
 harness.run(main)
