@@ -281,7 +281,8 @@ exec_way_end(struct cmd *c, size_t mark)
 
 static enum exec_result run_writing(struct cmd *c);
 
-/* Memory is short: it runs under its locks after all, which may even free some. */
+/* It runs under its locks after all: one of its keys has expired, or memory is short, and that may
+ * even free some. */
 static enum exec_result
 run_in_place(struct cmd *c, size_t mark)
 {
@@ -306,11 +307,12 @@ run_storing(struct cmd *c, size_t mark)
     c->stores_apart = false;
     c->dirty = 0;
     enter_patiently(c);
-    if (tx->want == SHM_WANT_NOTHING && stored_enter(c))
+    bool expired = tx->want == SHM_WANT_NOTHING && stored_has_expired(c); /* others had the locks */
+    if (tx->want == SHM_WANT_NOTHING && !expired && stored_enter(c))
         c->row->run(c);
     stored_built(c->engine);
     cmd_leave_read(c);
-    if (tx->want == SHM_WANT_POOL || tx->want == SHM_WANT_LIMIT)
+    if (expired || tx->want == SHM_WANT_POOL || tx->want == SHM_WANT_LIMIT)
         return run_in_place(c, mark);
     bool refused = !tx->active && tx->want == SHM_WANT_NOTHING; /* with an error */
     enum exec_result result = refused ? EXEC_DONE : exec_way_end(c, mark);

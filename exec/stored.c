@@ -131,6 +131,15 @@ has_expired(struct cmd *c, unsigned k)
         cmd_now(c) >= shm_entry_expiry(ref.place.entry);
 }
 
+bool
+stored_has_expired(struct cmd *c)
+{
+    for (unsigned k = 0; k < c->nkeys; k++)
+        if (has_expired(c, k))
+            return true;
+    return false;
+}
+
 static bool in_place; /* the command under way */
 
 void
@@ -150,10 +159,7 @@ stored_may_wait(struct cmd *c, uint64_t elements)
         c->row->stores(c, elements) < 0 || c->runs_others || c->nkeys == 0 ||
         c->nkeys > LONG_READ_KEYS)
         return false;
-    for (unsigned k = 0; k < c->nkeys; k++)
-        if (has_expired(c, k))
-            return false;
-    return true;
+    return !stored_has_expired(c);
 }
 
 bool

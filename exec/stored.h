@@ -62,6 +62,9 @@ bool stored_changed(struct cmd *c, struct key_ref *ref, const struct type_at *v)
 /* The locks are held, in a transaction that has changed nothing, or for a block that only reads so far.
  * Is the command to begin anew, or to begin, in the second way, as it touches so many elements? */
 bool stored_may_wait(struct cmd *c, uint64_t elements);
+/* Is the time of one of its keys over? Then it has to run in its transaction. Needs their locks,
+ * and holds only as long as it has them. */
+bool stored_has_expired(struct cmd *c);
 /* It begins so, with the locks held for reading. False: others come first (tx->want). */
 bool stored_enter(struct cmd *c);
 /* The command has run: what building the value lacked stands in tx->want. */

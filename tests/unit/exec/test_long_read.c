@@ -32,6 +32,21 @@ __wrap_clock_ms(void)
     return still_ms ? still_ms : __real_clock_ms();
 }
 
+static void (*behind_abort)(void); /* runs once, when the next transaction has been undone */
+
+void __real_shm_tx_abort(struct shm_tx *tx);
+void __wrap_shm_tx_abort(struct shm_tx *tx);
+
+void
+__wrap_shm_tx_abort(struct shm_tx *tx)
+{
+    void (*once)(void) = behind_abort;
+    behind_abort = NULL;
+    __real_shm_tx_abort(tx);
+    if (once)
+        once();
+}
+
 static void
 set_up(void)
 {
@@ -278,6 +293,36 @@ Test(long_read, writers_come_first_whatever_is_read)
     comes_first("SADD set x", "SMEMBERS set");
     comes_first("MSET @pairs:new:0:5000", "KEYS *");
     comes_first("FLUSHALL", "KEYS *");
+}
+
+/* Runs the lines in this process. Do their replies end so? */
+static bool
+answers(const char *lines, const char *end)
+{
+    size_t n = strlen(end);
+    buf_clear(&reply, SIZE_MAX);
+    rig_do(&k, lines, &reply);
+    return reply.len >= n && memcmp(reply.data + reply.len - n, end, n) == 0;
+}
+
+static void
+let_few_expire(void)
+{
+    cr_assert(goes_on("PEXPIRE few 1"));
+    atomic_fetch_add(&k.page->clock_ms, 10);
+}
+
+/* A source expires while a command has no locks, before it begins to build its value. Its deletion
+ * is in the command's record of the log, not in one behind it. */
+Test(long_read, the_log_is_told_of_expired_sources)
+{
+    rig_log_on(&k);
+    behind_abort = let_few_expire;
+    cr_expect(answers("SUNIONSTORE to set few", ":20000\r\n"));
+    rig_drain_log(&k);
+    cr_expect(k.records[RIG_BYSTANDER] == 1);
+    cr_expect(k.records[RIG_OWN] == 1);
+    cr_expect(k.engine.exec.expired == 1);
 }
 
 /* Others work under the lock for long. Then the reader has it for as long. */
