@@ -64,8 +64,12 @@ reads_on(struct exec_block *b, struct cmd *c, bool only_reads)
 {
     const struct shm_tx *tx = b->outer->tx;
     shm_region_rest(tx->region);
-    return !tx->reading || (only_reads && long_read_add(c)) ||
-        (tx->want == SHM_WANT_NOTHING && exec_tx_change_block(b->outer, b->shards));
+    if (!tx->reading || (only_reads && long_read_add(c)))
+        return true;
+    if (tx->want != SHM_WANT_NOTHING || !exec_tx_change_block(b->outer, b->shards))
+        return false;
+    c->time_ms = b->outer->time_ms;
+    return true;
 }
 
 /* The same if c is a long command that makes a value of others: the block gets its transaction when that
@@ -167,6 +171,7 @@ exec_block_run(struct exec_block *b, struct cmd *c)
     tx->urgent = !(c->row->flags & CMD_DENYOOM);
     if (!exec_offload(c))
         c->row->run(c);
+    b->outer->time_ms = c->time_ms; /* it may have begun the transaction (exec_tx_change) */
     if (apart)
         end_apart(c);
     if (tx->want == SHM_WANT_NOTHING) {

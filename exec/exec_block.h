@@ -6,9 +6,12 @@
  *     cmd_leave_read      the locks go, if nothing was changed (cmd_enter.h)
  *     exec_way_end        commits, or has everything run again (exec_way.h)
  *
- * The clock stands still from the first command to the last. A command that fails alone, for want of
- * memory, leaves the others' work: it is undone up to its own savepoint. One that needs a shard which
- * nobody expected has the whole undone and run again with that shard as well (exec_tx_need_shard).
+ * The clock stands still from the first command to the last; but in a block that begins without a
+ * transaction (long_read.h) it moves on once, at the first change.
+ *
+ * A command that fails alone, for want of memory, leaves the others' work: it is undone up to its
+ * own savepoint. One that needs a shard which nobody expected has the whole undone and run again
+ * with that shard as well (exec_tx_need_shard).
  *
  * What must not happen twice or under locks has no place in a block: see cmd_multi.c.
  *

@@ -1,6 +1,7 @@
 /* exec_tx.c - see exec_tx.h. */
 #include "exec/exec_tx.h"
 
+#include "base/clock.h"
 #include "exec/exec_keys.h"
 #include "exec/long_read.h"
 #include "exec/serve.h"
@@ -56,8 +57,9 @@ enter_at_last(struct engine *e, const uint16_t *ids, unsigned n)
 }
 
 bool
-exec_tx_change(struct engine *e, const uint64_t set[EXEC_SHARD_WORDS])
+exec_tx_change(struct cmd *c, const uint64_t set[EXEC_SHARD_WORDS])
 {
+    struct engine *e = c->engine;
     uint16_t ids[SHM_SHARDS_MAX];
     uint64_t all[EXEC_SHARD_WORDS];
     memcpy(all, set, sizeof all);
@@ -68,6 +70,7 @@ exec_tx_change(struct engine *e, const uint64_t set[EXEC_SHARD_WORDS])
     if (!exec_tx_begin(e))
         return false;
     enter_at_last(e, ids, exec_list_shards(all, e->exec.more_shards, ids));
+    c->time_ms = clock_wall_ms(); /* before it is asked what has expired */
     if (e->tx.want == SHM_WANT_NOTHING && long_read_is_outdated(e))
         e->tx.want = SHM_WANT_LOCK;
     return e->tx.want == SHM_WANT_NOTHING;
@@ -77,7 +80,7 @@ bool
 exec_tx_change_block(struct cmd *c, const uint64_t set[EXEC_SHARD_WORDS])
 {
     long_read_may_change(c);
-    if (!exec_tx_change(c->engine, set))
+    if (!exec_tx_change(c, set))
         return false;
     long_read_end(c->engine);
     return true;

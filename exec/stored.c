@@ -53,7 +53,7 @@ begin_transaction(struct cmd *c, unsigned k, struct key_ref *ref, bool *found)
 {
     uint64_t set[EXEC_SHARD_WORDS] = {0};
     exec_add_shards(c, set);
-    if (!exec_tx_change(c->engine, set))
+    if (!exec_tx_change(c, set))
         return false;
     *found = keyspace_write(c, k, ref);
     return c->tx->want == SHM_WANT_NOTHING;

@@ -32,6 +32,30 @@ __wrap_clock_ms(void)
     return still_ms ? still_ms : __real_clock_ms();
 }
 
+/* The wall clock moves on by so much, once, when a long command has found a key. */
+static int64_t passes_ms;
+static uint64_t hits_before;
+
+int64_t __real_clock_ns(void);
+int64_t __wrap_clock_ns(void);
+
+int64_t
+__wrap_clock_ns(void)
+{
+    if (passes_ms && k.engine.exec.long_reads && k.engine.exec.hits > hits_before) {
+        atomic_fetch_add(&k.page->clock_ms, passes_ms);
+        passes_ms = 0;
+    }
+    return __real_clock_ns();
+}
+
+static void
+let_time_pass(int64_t ms)
+{
+    hits_before = k.engine.exec.hits;
+    passes_ms = ms;
+}
+
 static void (*behind_abort)(void); /* runs once, when the next transaction has been undone */
 
 void __real_shm_tx_abort(struct shm_tx *tx);
@@ -323,6 +347,24 @@ Test(long_read, the_log_is_told_of_expired_sources)
     cr_expect(k.records[RIG_BYSTANDER] == 1);
     cr_expect(k.records[RIG_OWN] == 1);
     cr_expect(k.engine.exec.expired == 1);
+}
+
+/* A key expires while a block reads others. Somebody may have seen that, so the block does not find
+ * the key in or behind its first change, whichever command that is. */
+Test(long_read, changes_have_a_new_clock)
+{
+    static const char *const blocks[] = {
+        "!talk MULTI | SINTERCARD 2 set set | PERSIST brief | EXEC",
+        "!talk MULTI | SINTERCARD 2 set set | SET string y | PERSIST brief | EXEC",
+        "!talk MULTI | SUNIONSTORE to set few | PERSIST brief | EXEC",
+        "!talk MULTI | SINTERCARD 2 set set | SORT_RO few BY w* | PERSIST brief | EXEC",
+        "EVAL redis.call('SINTERCARD',2,'set','set')return(redis.call('PERSIST','brief')) 0"};
+    for (unsigned i = 0; i < sizeof blocks / sizeof blocks[0]; i++) {
+        rig_do(&k, "SET brief x PX 1000", NULL);
+        let_time_pass(2000);
+        cr_expect(answers(blocks[i], ":0\r\n"), "%s", blocks[i]);
+        cr_expect(passes_ms == 0, "%s was not long", blocks[i]);
+    }
 }
 
 /* Others work under the lock for long. Then the reader has it for as long. */
