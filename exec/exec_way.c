@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "base/apart.h"
+#include "base/clock.h"
 #include "exec/cmd_enter.h"
 #include "exec/evict_full.h"
 #include "exec/exec_copy.h"
@@ -21,6 +22,7 @@
 #include "exec/exec_tx.h"
 #include "exec/half_life.h"
 #include "exec/late.h"
+#include "exec/long_read.h"
 #include "exec/multi.h"
 #include "exec/script_busy.h"
 #include "exec/serve.h"
@@ -291,6 +293,7 @@ run_in_place(struct cmd *c, size_t mark)
     c->tx->want = SHM_WANT_NOTHING;
     buf_truncate(c->out->buf, mark);
     stored_leave(c->engine);
+    c->time_ms = clock_wall_ms(); /* others may have seen its keys expire */
     stored_stay_in_place(true);
     enum exec_result result = run_writing(c);
     stored_stay_in_place(false);
@@ -311,6 +314,8 @@ run_storing(struct cmd *c, size_t mark)
     if (tx->want == SHM_WANT_NOTHING && !expired && stored_enter(c))
         c->row->run(c);
     stored_built(c->engine);
+    /* another try might be outdated again, as long as somebody renews the key */
+    expired |= tx->want == SHM_WANT_LOCK && long_read_is_outdated(c->engine);
     cmd_leave_read(c);
     if (expired || tx->want == SHM_WANT_POOL || tx->want == SHM_WANT_LIMIT)
         return run_in_place(c, mark);

@@ -367,6 +367,16 @@ Test(long_read, changes_have_a_new_clock)
     }
 }
 
+/* Else it would build its value again and again while somebody renews a source that is brief. */
+Test(long_read, an_outdated_value_is_made_in_place)
+{
+    rig_do(&k, "PEXPIRE few 1000", NULL);
+    rig_tries = 1;
+    let_time_pass(2000);
+    cr_expect(answers("SUNIONSTORE to set few", ":20000\r\n"));
+    cr_expect(passes_ms == 0);
+}
+
 /* Others work under the lock for long. Then the reader has it for as long. */
 Test(long_read, readers_have_half_of_the_time)
 {
