@@ -39,8 +39,10 @@ bool
 exec_block_begin(struct cmd *outer)
 {
     const struct shm_tx *tx = outer->tx;
-    return tx->active || tx->reading || long_read_begin_block(outer) ||
-        exec_tx_begin(outer->engine);
+    if (tx->active || tx->reading)
+        return true;
+    return !long_read_block_gives_way(outer) &&
+        (long_read_begin_block(outer) || exec_tx_begin(outer->engine));
 }
 
 bool

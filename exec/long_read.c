@@ -520,6 +520,21 @@ long_read_may_change(struct cmd *c)
     c->session->returns = true;
 }
 
+/* Its keys are not known yet. But to begin would remove the note of who waited for this process's
+ * last command, before gives_way has seen it. */
+bool
+long_read_block_gives_way(struct cmd *outer)
+{
+    const struct engine *e = outer->engine;
+    if (!e->exec.reads_long || e->exec.applies || e->exec.needs_more)
+        return false;
+    int64_t awaited_ms = atomic_load(&read_by(e->control, e->slot)->awaited_ms);
+    if (awaited_ms == 0 || clock_ms() - awaited_ms > GIVE_WAY_MS)
+        return false;
+    outer->tx->want = SHM_WANT_LOCK;
+    return true;
+}
+
 bool
 long_read_begin_block(struct cmd *outer)
 {

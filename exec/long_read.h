@@ -68,6 +68,8 @@ bool long_read_begin(struct cmd *c);
 /* The same for several commands (exec_block.h), as long as they change nothing. False: they need a
  * transaction. */
 bool long_read_begin_block(struct cmd *outer);
+/* Before that. True: writers come first (tx->want). */
+bool long_read_block_gives_way(struct cmd *outer);
 /* The block's next command is about to read its keys, or the block itself will read those that it
  * declares. False: it cannot let others have the locks any more; or it is to come again, if tx->want
  * says so, as writers come first. */

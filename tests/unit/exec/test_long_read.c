@@ -377,6 +377,28 @@ Test(long_read, an_outdated_value_is_made_in_place)
     cr_expect(passes_ms == 0);
 }
 
+/* Transactions and scripts let the writer come first, too. */
+Test(long_read, writers_come_before_blocks)
+{
+    static const struct {
+        const char *before, *line;
+    } blocks[] = {{"MULTI; SINTERCARD 2 set set", "EXEC"},
+        {"PING", "EVAL return(redis.call('SINTERCARD',2,KEYS[1],KEYS[1])) 1 set"}};
+    still_ms = clock_ms();
+    for (unsigned i = 0; i < sizeof blocks / sizeof blocks[0]; i++) {
+        struct rig_line l = {0};
+        rig_line_parse(&k, &l, blocks[i].line);
+        begin("SMEMBERS set");
+        cr_expect(!goes_on("SREM set x"));
+        long_read_end(&k.engine);
+        rig_do(&k, blocks[i].before, NULL);
+        cr_assert(!rig_line_run(&k, &l, &reply), "%s came first", blocks[i].line);
+        still_ms += 50;
+        cr_expect(answers(blocks[i].line, ":20000\r\n"));
+        rig_line_free(&l);
+    }
+}
+
 /* Others work under the lock for long. Then the reader has it for as long. */
 Test(long_read, readers_have_half_of_the_time)
 {
