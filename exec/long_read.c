@@ -423,7 +423,9 @@ can_share(const struct cmd *c)
         c->nkeys <= LONG_READ_KEYS;
 }
 
-/* The marks keep a key whose time is over, but others do not see it any more. */
+/* The marks keep a key whose time is over, but others do not see it any more. If a field has
+ * expired and is still there, the entry does not tell when the next one does: it is outdated at
+ * once. */
 static void
 note_end(struct cmd *c, unsigned k)
 {
@@ -433,8 +435,9 @@ note_end(struct cmd *c, unsigned k)
     struct shm_tree t = shm_tree_of_db(c->engine->region, key->shard, c->db);
     if (!shm_table_find(&t, key->position, name->data, name->len, &place))
         return;
-    int64_t end_ms = shm_entry_earliest(place.entry);
-    if (end_ms >= cmd_now(c) && end_ms < ends_ms)
+    int64_t own_ms = shm_entry_expiry(place.entry), end_ms = shm_entry_earliest(place.entry);
+    bool is_over = cmd_now(c) > own_ms && own_ms >= 0;
+    if (!is_over && end_ms >= 0 && end_ms < ends_ms)
         ends_ms = end_ms;
 }
 

@@ -399,6 +399,24 @@ Test(long_read, writers_come_before_blocks)
     }
 }
 
+/* A field has expired and is not removed yet. Then the hash expires, or another field, behind the
+ * block's look at it. */
+Test(long_read, expired_fields_hide_no_later_end)
+{
+    static const char *const ends[] = {"PEXPIRE hash 1000", "HPEXPIRE hash 1000 FIELDS 1 b"};
+    for (unsigned i = 0; i < sizeof ends / sizeof ends[0]; i++) {
+        rig_do(&k, "DEL hash; HSET hash a 1 b 1 c 1; HPEXPIRE hash 1 FIELDS 1 a", NULL);
+        rig_do(&k, ends[i], NULL);
+        rig_do(&k, "!clock 10", NULL);
+        let_time_pass(2000);
+        bool saw = answers("!talk MULTI | HEXISTS hash b | SINTERCARD 2 set set | SCARD few | EXEC",
+            ":1\r\n:20000\r\n:2\r\n");
+        bool let_others = passes_ms == 0;
+        cr_expect(saw != let_others, "%s", ends[i]);
+        passes_ms = 0;
+    }
+}
+
 /* Others work under the lock for long. Then the reader has it for as long. */
 Test(long_read, readers_have_half_of_the_time)
 {
