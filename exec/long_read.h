@@ -30,7 +30,8 @@
  *
  * KEYS reads no values, and nobody waits for it: who creates or deletes a key notes its position.
  * With all locks in hand at the end, KEYS looks at these positions again. So its answer is the state
- * of that moment.
+ * of that moment, with one exception: it judges expiry by the clock of its start. A key that
+ * expires meanwhile is listed, unless somebody has deleted it by then.
  *
  * SORT with BY or GET reads a key for each element. It marks the beginning of their names when it has
  * all shards: long_read_add_names. If another long command stores such a key, SORT keeps the locks
