@@ -119,6 +119,17 @@ def all_end():
                 assert are_alike(name, ours, theirs), (ours[:200], theirs[:200])
 
 
+def walks_are_long():
+    """These find one value, and look at all that lies inside it. No offload worker starts before
+    somebody needs one."""
+    for request in ("JSON.RESP doc", "JSON.ARRINDEX doc $ 1", "JSON.DEBUG MEMORY doc $"):
+        with with_offload_worker() as server, server.connect() as c:
+            assert c.command("JSON.SET", "doc", "$", [0] * ELEMENTS) == "OK"
+            assert "worker1" not in server.info("processes")
+            assert not isinstance(c.command(*request.split()), harness.Error)
+            harness.wait_for(request, lambda: "worker1" in server.info("processes"), 30)
+
+
 def marks_end_with_the_server():
     """All processes die while a script reads. The next server starts no offload worker by itself,
     and nobody waits for one."""
@@ -135,6 +146,7 @@ def marks_end_with_the_server():
 def main():
     harness.case(reload_waits)
     harness.case(all_end)
+    harness.case(walks_are_long)
     harness.case(marks_end_with_the_server)
 
 
