@@ -44,6 +44,7 @@ WAIT_S = 180
 STOP_S = 60
 REPLY_S = 120
 READY = "Ready to accept connections"
+BULK = ord("$")
 STARTS = 3  # attempts: another program may take the port between finding it and binding it
 
 servers = []  # all that were started, for the logs of a failed test
@@ -91,6 +92,28 @@ def state_of(pid):
 def is_gone(pid):
     """Of a zombie nothing is left but its number."""
     return state_of(pid) in "ZX"
+
+
+EPOLL_WAITS = {"x86_64": ("232", "281"), "aarch64": ("22",)}  # numbers of system calls
+
+
+def stop_at_rest(pid):
+    """SIGSTOP between two turns of its loop, where it has no lock and no epoch that others would
+    wait for. A process whose reply has just come may still be in its turn."""
+
+    def stands_in_its_wait():
+        os.kill(pid, signal.SIGSTOP)
+        wait_for("process %d stands still" % pid, lambda: state_of(pid) == "T")
+        try:
+            with open("/proc/%d/syscall" % pid, encoding="ascii") as f:
+                if f.read().split()[0] in EPOLL_WAITS[os.uname().machine]:
+                    return True
+        except (FileNotFoundError, PermissionError, KeyError):  # it cannot be known here
+            return True
+        os.kill(pid, signal.SIGCONT)
+        return False
+
+    wait_for("process %d is at rest" % pid, stands_in_its_wait)
 
 
 def children_of(pid):
@@ -230,6 +253,19 @@ class Connection:
             self._more()
         return bytes(self.have[at:at + n]), at + n + 2
 
+    def _items(self, at, count):
+        """There may be millions, so strings that have come already are taken without a call."""
+        items, have = [], self.have
+        for _ in range(count):
+            end = have.find(b"\r\n", at)
+            size = int(have[at + 1:end]) if end > 0 and have[at] == BULK else -1
+            if 0 <= size <= len(have) - end - 4:
+                item, at = bytes(have[end + 2:end + 2 + size]), end + 4 + size
+            else:
+                item, at = self._parse(at)
+            items.append(item)
+        return items, at
+
     def _parse(self, at):
         line, at = self._line(at)
         kind, rest = line[:1], line[1:]
@@ -253,10 +289,7 @@ class Connection:
         if kind in b"*~>%":
             if int(rest) < 0:
                 return None, at
-            items = []
-            for _ in range(int(rest) * (2 if kind == b"%" else 1)):
-                item, at = self._parse(at)
-                items.append(item)
+            items, at = self._items(at, int(rest) * (2 if kind == b"%" else 1))
             if kind != b"%":
                 return items, at
             pairs = list(zip(items[::2], items[1::2]))
@@ -275,6 +308,22 @@ class Connection:
         _, end = self._parse(0)
         raw = bytes(self.have[:end])
         del self.have[:end]
+        return raw
+
+    def read_huge(self):
+        """The bytes of the only reply that is due, without a step for each element; the reply to an
+        ECHO marks its end. Its arrays must have the lengths that they announce, which is seen by
+        how lines begin: so it is for RESP2, and strings that begin with none of `$*:+`."""
+        if self._line(0)[0][:1] != b"*":
+            return self.read_raw()
+        end = b"$12\r\nend of reply\r\n"
+        self.send("ECHO", "end of reply")
+        while not self.have.endswith(end):
+            self._more()
+        raw, self.have = bytes(self.have[:-len(end)]), bytearray()
+        announced = sum(map(int, re.findall(rb"\n\*(\d+)", b"\n" + raw)))
+        found = sum(raw.count(b"\n%c" % kind) for kind in b"$*:+")
+        assert found == announced, "%d elements instead of %d" % (found, announced)
         return raw
 
     def read_to_end(self):
@@ -464,16 +513,16 @@ class Kvstash(Server):
 
     def connect_all(self, **more):
         """One connection on each worker, in order of workers."""
-        found, spare = {}, []
-        for _ in range(100 * self.workers):
+        found, spare, end = {}, [], time.monotonic() + START_S
+        while len(found) < self.workers and time.monotonic() < end:
+            if len(spare) > 20 * self.workers:  # one is late, or has no successor yet
+                time.sleep(0.1)
             c = self.connect(**more)
             worker = self.worker_of(c)
             if worker in found:
                 spare.append(c)  # kept open meanwhile, so that the next one goes elsewhere
             else:
                 found[worker] = c
-            if len(found) == self.workers:
-                break
         for c in spare:
             c.close()
         assert len(found) == self.workers, "connections only on workers %s" % sorted(found)
@@ -482,6 +531,13 @@ class Kvstash(Server):
     def busy_s(self):
         """Processor time that its processes have used so far."""
         return busy_s(children_of(self.process.pid))
+
+    def wait_alone(self, *connections):
+        """Until these are its only clients: one that was closed counts until its worker has seen
+        that."""
+        line = b"\nconnected_clients:%d\r" % len(connections)
+        wait_for("other clients are gone",
+                 lambda: line in connections[0].command("INFO", "clients"))
 
     def check_region(self):
         reply = self.command("DEBUG", "CHECK-REGION")
