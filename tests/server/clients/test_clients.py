@@ -17,6 +17,7 @@ def listed(c, *args):
 
 def clients_of_all_workers(server):
     a, b = server.connect_all()
+    server.wait_alone(a, b)
     ids = [a.command("CLIENT", "ID"), b.command("CLIENT", "ID")]
     assert [int(x["id"]) for x in listed(a)] == sorted(ids) and {x["worker"] for x in listed(b)} == {"0", "1"}
     b.command("CLIENT", "SETNAME", "other")

@@ -109,6 +109,7 @@ def own_messages_come_before_the_reply(server):
         listen(c, "c")
         c.send_raw(harness.encode("PUBLISH", "c", "x") + harness.encode("ECHO", "y"))
         assert [c.read(), c.read(), c.read()] == [[b"message", b"c", b"x"], 1, b"y"]
+        c.end()  # later cases count who listens to this channel
 
 
 def long_transactions_say_all_once(server):
@@ -172,6 +173,7 @@ def slow_listener_is_closed(server):
             sent += 1
         assert heard == 1 and sent < 1000
         assert speaker.command("CONFIG", "SET", limit, "pubsub 32mb 8mb 60") == "OK"
+        quick.end()
 
 
 def main():

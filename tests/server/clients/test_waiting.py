@@ -167,8 +167,7 @@ def pid_of(server, worker):
 
 def stop(pid):
     """The worker is busy with something until it gets SIGCONT."""
-    os.kill(pid, signal.SIGSTOP)
-    harness.wait_for("it stands still", lambda: harness.state_of(pid) == "T")
+    harness.stop_at_rest(pid)
 
 
 def leave_all(waiting, how, writer):
@@ -425,6 +424,7 @@ def death_of_who_waits(server):
     pid = pid_of(server, 0)
     os.kill(pid, signal.SIGKILL)
     harness.wait_for("its successor", lambda: pid_of(server, 0) != pid)
+    harness.wait_for("it serves", lambda: ",state=up," in server.info("processes")["worker0"])
     wait_for_waiting(server, len(clients))
     with server.connect() as writer:
         writer.command("RPUSH", "l", "1", "2", "3")
