@@ -14,7 +14,7 @@ import harness  # noqa: E402
 import workers  # noqa: E402
 
 ELEMENTS = 60000
-ENOUGH = 20  # answers to others while a long command runs; without offload workers at most two
+ENOUGH = 20  # answers to others before a long command's; without offload workers at most two
 STEP = 7  # stores from one death to the next, unless DEATHS asks for more of them
 LONG = {
     "SORT": ("SORT", "set", "LIMIT", 0, 1),
@@ -36,20 +36,31 @@ def has_answer(connection):
     return bool(select.select([connection.sock], [], [], 0)[0])
 
 
-def others_go_on(connect, in_multi):
-    """One worker has both clients."""
-    with connect() as client, connect() as other:
+def offload_workers(server):
+    """Their processes."""
+    return [int(facts.split("pid=")[1].split(",")[0])
+            for name, facts in server.info("processes").items()
+            if name.startswith("worker") and name != "worker0"]
+
+
+def others_go_on(server, in_multi):
+    """One worker has both clients. The offload workers stand still at first, so that the command
+    cannot end before the other client has had its turns, unless it runs where it is."""
+    with server.connect() as client, server.connect() as other:
         for name, command in LONG.items():
-            answers = 0
             if in_multi:
                 assert client.command("MULTI") == "OK" and client.command(*command) == "QUEUED"
+            stopped = offload_workers(server)
+            for pid in stopped:
+                harness.stop_at_rest(pid)
             client.send(*(("EXEC",) if in_multi else command))
-            while not has_answer(client):
+            for answers in range(ENOUGH):
                 assert other.command("PING") == "PONG"
-                answers += 1
+                assert not has_answer(client), (name, answers)
+            for pid in stopped:
+                os.kill(pid, signal.SIGCONT)
             reply = client.read()
             assert not isinstance(reply, harness.Error), (name, reply)
-            assert answers >= ENOUGH, (name, answers)
 
 
 # Requests that are sent at once, and their answers; ABSENT: there is none.
@@ -177,6 +188,9 @@ def a_client_can_be_found(server):
         client.send("EVAL", "while true do end", 0)
         harness.wait_for("the offload worker", lambda: b" worker=" in (
             line := other.command("CLIENT", "LIST", "ID", number)) and b" worker=0" not in line)
+        pid = workers.of(other, worker_of(other, number))[0]
+        before = harness.busy_s([pid])
+        harness.wait_for("the script runs", lambda: harness.busy_s([pid]) > before + 0.025)
         assert other.command("CLIENT", "KILL", "ID", number).text.startswith("BUSY ")
         assert other.command("SCRIPT", "KILL") == "OK"
         client.read_to_end()  # it ends, with what the script has answered or without
@@ -236,8 +250,8 @@ def main():
         administration_goes_on(server)
         fill(server)
         workers.have_offload_worker(server, 1, *LONG["SORT"])
-        others_go_on(server.connect, False)
-        others_go_on(server.connect, True)
+        others_go_on(server, False)
+        others_go_on(server, True)
         requests_keep_their_order(server.connect)
         some_stay(server)
         held_back_stay(server)
