@@ -13,6 +13,7 @@ import time
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
 import replica_pair as pair  # noqa: E402
+import workers  # noqa: E402
 
 STEP = 4  # stores from one death to the next, at most
 DEATHS = 5  # more than one request may cause
@@ -48,9 +49,7 @@ def killed_client_is_closed(server):
     """Though his worker had no time to do it."""
     admin, client = connect_two(server, False)
     number, worker = client.command("CLIENT", "ID"), server.worker_of(client)
-    pid = pid_of(server, worker)  # if it stops in the middle of a turn, CLIENT KILL waits for that
-    harness.wait_for("a worker at rest", lambda: harness.state_of(pid) == "S")
-    os.kill(pid, signal.SIGSTOP)
+    harness.stop_at_rest(pid_of(server, worker))  # CLIENT KILL waits for the end of a turn
     assert admin.command("CLIENT", "KILL", "ID", number) == 1
     end_worker(server, worker)
     assert client.read_to_end() == b""
@@ -89,7 +88,7 @@ def unconfirmed_reply_is_not_sent(server):
     worker = server.worker_of(client)
     client.send("SET", "unconfirmed", 1)
     harness.wait_for("the write", lambda: admin.command("EXISTS", "unconfirmed") == 1)
-    os.kill(pid_of(server, worker), signal.SIGSTOP)
+    harness.stop_at_rest(pid_of(server, worker))
     assert admin.command("REPLICAOF", "127.0.0.1", 1) == "OK"
     end_worker(server, worker)
     assert client.read_to_end() == b""
@@ -105,7 +104,7 @@ def waiting_client_asks_for_no_other_data(server):
     client.send("BLMOVE", "from", "to", "LEFT", "LEFT", 0)
     follower.send("XREAD", "BLOCK", 0, "STREAMS", "stream", "$")
     harness.wait_for("both", lambda: server.info("clients")["blocked_clients"] == "2")
-    os.kill(pid_of(server, worker), signal.SIGSTOP)
+    harness.stop_at_rest(pid_of(server, worker))
     assert admin.command("RPUSH", "from", "first", "second") == 2
     end_worker(server, worker)
     assert client.read_to_end() == b""
@@ -129,7 +128,8 @@ def sessions_are_what_requests_made_them(server):
         point += rng.randint(1, STEP)
         server.command("FLUSHALL")
         c = server.connect()
-        pid = pid_of(server, server.worker_of(c))
+        worker = server.worker_of(c)
+        before = workers.of(c, worker)
         assert c.command("DEBUG", "CRASH-POINT", point) == "OK"
         c.send_raw(b"".join(harness.encode(*request) for request in BATCH))
         try:
@@ -139,7 +139,7 @@ def sessions_are_what_requests_made_them(server):
         except (EOFError, ConnectionError):
             closed += 1
         with contextlib.suppress(EOFError, ConnectionError):  # it may die at this command
-            if c.command("DEBUG", "CRASH-POINT", 0) == "OK" and not harness.is_gone(pid):
+            if c.command("DEBUG", "CRASH-POINT", 0) == "OK" and workers.of(c, worker) == before:
                 break
         deaths += 1
     print("%d deaths at stores, %d connections closed" % (deaths, closed))

@@ -135,6 +135,7 @@ def sizes(c):
 def a_limit_holds_at_once(server):
     """Who reads that maxmemory-clients is set finds as many closed as were too many, and no more."""
     with server.connect() as c, contextlib.ExitStack() as stack:
+        server.wait_alone(c)
         c.command("CLIENT", "SETNAME", "own")
         for i in range(6):
             x = stack.enter_context(server.connect())
@@ -195,7 +196,7 @@ def is_closed_now(c):
 def as_many_as_allowed(server):
     """maxclients is one number for all workers."""
     with server.connect() as c:
-        harness.wait_for("earlier connections are closed", lambda: b"\nconnected_clients:1\r" in c.command("INFO", "clients"))
+        server.wait_alone(c)
         c.command("CONFIG", "SET", "maxclients", "12")
         more = [server.connect() for _ in range(11)]
         for m in more:
@@ -238,6 +239,7 @@ def out_of_descriptors(server):
     pids = [int(server.info("processes")["worker%d" % w].split("pid=")[1].split(",")[0]) for w in range(2)]
     old = resource.prlimit(pids[0], resource.RLIMIT_NOFILE)
     first, second = server.connect_all()
+    server.wait_alone(first, second)
     for pid in pids:
         used = len(os.listdir("/proc/%d/fd" % pid))
         resource.prlimit(pid, resource.RLIMIT_NOFILE, (used + 2, old[1]))

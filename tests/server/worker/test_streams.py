@@ -23,23 +23,17 @@ def half_closed(server):
     server.command("FLUSHALL")
 
 
-def connected(c):
-    """Asked over one connection: each new one would count until its worker has closed it."""
-    return int(c.command("INFO", "clients").split(b"connected_clients:")[1].split()[0])
-
-
 def left_while_paused(server):
     """A write whose client gave up does not come after a newer one, and counts as no client for long."""
     with server.connect() as c:
-        clients = connected(c)
         assert c.command("CLIENT", "PAUSE", "600000", "WRITE") == "OK"
         gone = [server.connect() for _ in range(20)]
         for g in gone:
             g.send("SET", "a", "old")
-        time.sleep(0.1)
+        harness.wait_for("they wait", lambda: server.info("clients")["blocked_clients"] == "20")
         for g in gone:
             g.close()
-        harness.wait_for("they are gone", lambda: connected(c) <= clients)
+        server.wait_alone(c)
         assert c.command("CLIENT", "UNPAUSE") == "OK"
         assert c.command("SET", "a", "new") == "OK"
         time.sleep(0.1)

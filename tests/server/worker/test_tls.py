@@ -170,9 +170,12 @@ def resumed(port, ca):
 
 def strangers(server, port, ca):
     """Those who do not get in, and what the log says of them."""
-    assert "Error" in ca.cli(port, "ping", client=None)
-    server.expect_logged("no TLS with a client: peer did not return a certificate addr=127.0.0.1:")
+    lacks = "no TLS with a client: peer did not return a certificate addr=127.0.0.1:"
     told = "no TLS with a client: it speaks in the clear, to the port for TLS"
+
+    def without_certificate():
+        assert "Error" in ca.cli(port, "ping", client=None)
+        return lacks in server.read_log()
 
     def in_the_clear():
         with harness.Connection(port) as c:
@@ -180,6 +183,7 @@ def strangers(server, port, ca):
             assert c.read_to_end() == b""
         return told in server.read_log()  # a worker writes one such line a second, of whatever kind
 
+    harness.wait_for(lacks, without_certificate)
     harness.wait_for(told, in_the_clear)
 
 
@@ -209,13 +213,18 @@ def nonsense(server, port, ca):
     assert all("restarts=0" in processes["worker%d" % i] for i in range(2)), processes
 
 
-def silent_are_closed(server, silent):
+def silent_are_closed(server, port, silent):
     """They stopped in the handshake while others were served; whatever they had begun."""
     for s in silent:
         s.settimeout(harness.WAIT_S)
         assert s.recv(1) == b""
         s.close()
-    server.expect_logged("no TLS with a client: it stopped in the handshake")
+    told = "no TLS with a client: it stopped in the handshake"
+    # they were only counted if a line about another client had come in the second before
+    if told not in server.read_log():
+        with harness.Connection(port) as c:
+            assert c.read_to_end() == b""
+    server.expect_logged(told)
     harness.wait_for("nobody is left", lambda: server.info("clients")["connected_clients"] == "1")
 
 
@@ -344,7 +353,7 @@ def main():
             resumed(port, ca)
             strangers(server, port, ca)
             nonsense(server, port, ca)
-            silent_are_closed(server, silent)
+            silent_are_closed(server, port, silent)
         alone(ca)
         refused(ca)
 
