@@ -112,6 +112,8 @@ def same_places(top, authority, daemonize, directory, options=()):
         told[0] = os.path.relpath(told[0].decode(), place)
         if program == harness.KVSTASH:
             read_anew(server)
+            harness.wait_for("the files of its log", lambda s=server: (
+                b"kvstash_aof_state:on" in s.command("INFO", "persistence")))
         assert server.command("ACL", "SAVE") == "OK"
         found[program] = (told, tree(place))
         server.end()

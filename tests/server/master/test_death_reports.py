@@ -2,6 +2,7 @@
 """A process that dies is named in the log: which it was, what it ran, who serves in its place, how
 many clients it had. One that crashes leaves the command and a stack with names of
 functions, whatever the signal; crash-log-enabled no: no stack."""
+import contextlib
 import os
 import re
 import signal
@@ -16,6 +17,25 @@ SIGNALS = ["SIGSEGV", "SIGBUS", "SIGILL", "SIGFPE", "SIGABRT"]
 
 def pid_of(server, name):
     return int(re.search(r"pid=(\d+)", server.info("processes")[name]).group(1))
+
+
+def wait_for_standby(server):
+    """The line of a death waits only a second for the heir, and a process may take longer to
+    start."""
+
+    def is_standby(pid):
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+            with open("/proc/%d/cmdline" % pid, "rb") as f:
+                return b"standby" in f.read()
+        return False
+
+    harness.wait_for(
+        "a standby", lambda: any(map(is_standby, harness.children_of(server.process.pid))))
+
+
+def kill(server, pid, number):
+    wait_for_standby(server)
+    os.kill(pid, number)
 
 
 def death_of(server, pid):
@@ -37,12 +57,12 @@ def killed(server):
     }
     for name, told in names.items():
         pid = pid_of(server, name)
-        os.kill(pid, signal.SIGKILL)
+        kill(server, pid, signal.SIGKILL)
         line = death_of(server, pid)
         assert "signal 9 (SIGKILL)" in line and ": %s" % told in line, line
         heir = re.search(r"process (\d+) serves in its place", line)
         assert heir and int(heir.group(1)) == pid_of(server, name), line
-    clients = [server.connect() for _ in range(CLIENTS)]
+    clients = server.connect_all() + [server.connect() for _ in range(CLIENTS)]
     mine = [x for x in clients if server.worker_of(x) == 0]
     pid = pid_of(server, "worker0")
 
@@ -51,8 +71,9 @@ def killed(server):
         return re.search(r"worker0:.*clients=%d\r" % len(mine), shown)
 
     harness.wait_for("who asked before has gone", alone)
-    harness.time.sleep(1)  # a turn of its loop notes the count
-    os.kill(pid, signal.SIGKILL)
+    for _ in range(2):  # the end of a turn of its loop notes the count
+        assert mine[0].command("PING") == "PONG"
+    kill(server, pid, signal.SIGKILL)
     line = death_of(server, pid)
     told = r"; %d clients? (was|were) connected to it" % len(mine)
     assert re.search(told, line), (len(mine), line)
@@ -64,7 +85,7 @@ def signals(server):
     """Each fatal signal, sent to a worker."""
     for name in SIGNALS:
         pid, number = pid_of(server, "worker0"), getattr(signal, name)
-        os.kill(pid, number)
+        kill(server, pid, number)
         assert "signal %d (%s)" % (number, name) in death_of(server, pid)
         log = server.read_log()
         told = "crashed by signal: %d (%s), sent by process %d; process %d, worker 0"
@@ -82,6 +103,7 @@ def commands(server):
         since = len(server.read_log())
         with server.connect() as c:
             pid = pid_of(server, "worker%d" % server.worker_of(c))
+            wait_for_standby(server)
             c.send("debug", what)
             assert c.read_to_end() == b""
         assert "which ran debug" in death_of(server, pid)

@@ -68,7 +68,10 @@ def gives_ports_back():
                 assert c.command("CONFIG", "SET", "port", server.port) == "OK"
                 harness.wait_for("port %d is free" % left, lambda: is_free(left))  # noqa: B023
                 shown = server.info("processes")["housekeeper"]
-                os.kill(int(shown.split("pid=")[1].split(",")[0]), signal.SIGKILL)
+                pid = int(shown.split("pid=")[1].split(",")[0])
+                os.kill(pid, signal.SIGKILL)
+                harness.wait_for("its successor", lambda dead=pid: (
+                    "pid=%d," % dead not in server.info("processes")["housekeeper"]))
 
 
 def heirs_serve(server):
