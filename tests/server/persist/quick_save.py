@@ -109,6 +109,7 @@ def replies():
         assert sorted(f for f in os.listdir(server.dir) if f.endswith(".rdb")) == []
         # SAVE lets others go on, and has what was written before it
         c.pipeline([("SET", "k%d" % i, i) for i in range(100)])
+        c.command("CONFIG", "SET", "rdb-key-save-delay", 100000)
         c.send("SAVE")
         harness.wait_for("SAVE", lambda: persistence(server)["current_save_keys_total"] == "100")
         assert other.command("SET", "k1", "changed") == "OK"

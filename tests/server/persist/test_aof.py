@@ -151,16 +151,21 @@ def replies_wait():
         with server.connect() as a, server.connect() as b, contextlib.ExitStack() as stack:
             others = [stack.enter_context(server.connect()) for _ in range(3)]  # a key of each: one may share the shard of k, not all
             others[0].command("SET", "quiet", "1")
+            wait_for("the first base", lambda: rewritten(server))
             server.tap.set_sync(300000, real=True)
-            spans = []
+            spans, persister = [], persister_pid(server)
             for i in range(5):
+                ticket = server.info("persistence")["kvstash_log_ticket"]
+                harness.stop_at_rest(persister)  # until others have been answered
                 sent = time.monotonic_ns()
                 a.send("SET", "k", i)
-                time.sleep(0.02)
+                wait_for("its record", lambda t=ticket: server.info("persistence")["kvstash_log_ticket"] != t)
                 b.send("GET", "k")
                 for n, other in enumerate(others):
                     other.send("GET", "nothing %d %d" % (i, n))
-                assert select.select([other.sock for other in others], [], [], 0.25)[0], "others wait too"
+                assert select.select([other.sock for other in others], [], [], harness.REPLY_S)[0]
+                assert harness.state_of(persister) == "T", "others waited until the persister was replaced"
+                os.kill(persister, signal.SIGCONT)
                 assert a.read() == "OK"
                 spans.append((sent, time.monotonic_ns()))
                 assert b.read() == b"%d" % i

@@ -15,18 +15,22 @@ from harness import wait_for  # noqa: E402
 from aof_server import ON, Tapped, judge, loads_alone, persister_pid, rewritten, state, written  # noqa: E402
 
 
+def last_ticket(server):
+    return int(server.info("persistence")["kvstash_log_ticket"])
+
+
 def disk_fails(policy, ops, error):
     """Writes are refused with Redis's words, reads and what was acknowledged stay, and it ends when the disk is well again."""
     with Tapped(*ON, "--appendfsync", policy) as server:
         with server.connect() as c:
             for i in range(200):
                 assert c.command("SET", "before%d" % i, i) == "OK"
-            persister, ticket = persister_pid(server), int(server.info("persistence")["kvstash_log_ticket"])
-            os.kill(persister, signal.SIGSTOP)  # else what is still to be written of `before` could fail, and the next be refused at once
+            persister, ticket = persister_pid(server), last_ticket(server)
+            harness.stop_at_rest(persister)  # else what is still to be written of `before` could fail, and the next be refused at once
             server.tap.arm(ops, error=error, match="appendonlydir/*")
             with server.connect() as writer:
                 writer.send("SET", "held", "1")  # always: its reply waits until it is on the disk
-                wait_for("a record", lambda: int(server.info("persistence")["kvstash_log_ticket"]) > ticket)
+                wait_for("a record", lambda: last_ticket(server) > ticket)
                 os.kill(persister, signal.SIGCONT)
                 refusal = harness.Error("MISCONF Errors writing to the AOF file: " + os.strerror(error))
                 wait_for("a refusal", lambda: c.command("PING") == refusal)
@@ -54,7 +58,7 @@ def all_wait_for_the_disk():
                    "a script with another's": [["EVAL", "return redis.call('SET', 'd', 1)", 1, "e"]]}
         clients = {how: server.connect() for how in changes}
         persister = persister_pid(server)
-        os.kill(persister, signal.SIGSTOP)
+        harness.stop_at_rest(persister)
         for how, commands in changes.items():
             clients[how].send_raw(b"".join(harness.encode(*c) for c in commands))
         time.sleep(0.2)
@@ -72,7 +76,9 @@ def ends_with_failing_disk(policy, ops):
         assert server.command("SET", "a", "1") == "OK"
         server.tap.arm(ops, error=errno.ENOSPC, match="appendonlydir/*")
         with server.connect() as c:
+            ticket = last_ticket(server)
             c.send("SET", "b", "2")
+            wait_for("its record, or its refusal", lambda: last_ticket(server) > ticket or select.select([c.sock], [], [], 0)[0])
             server.process.send_signal(signal.SIGTERM)
             assert server.wait_end() == 1
         server.expect_logged("does not hold all that was answered: the region %s stays" % server.region)
@@ -144,14 +150,21 @@ def base_fails_early():
         judge(server)
 
 
+def rewriting_has_begun(server, before):
+    """A short one may be over before anybody has seen it run. before: aof_rewrites."""
+    info = server.info("persistence")
+    return info["aof_rewrite_in_progress"] == "1" or info["aof_rewrites"] != before
+
+
 def base_alone_gives_way():
     """BGREWRITEAOF with the log off, and the log switched on meanwhile: the base that goes with it is another one."""
     with harness.Kvstash("--auto-aof-rewrite-percentage", "0") as server:
         assert server.command("DEBUG", "POPULATE", "2000") == "OK"
         for delay_us in (0, 10, 1000):
             assert server.command("CONFIG", "SET", "rdb-key-save-delay", delay_us) == "OK"
+            before = server.info("persistence")["aof_rewrites"]
             assert server.command("BGREWRITEAOF") == "Background append only file rewriting started"
-            wait_for("the base", lambda: delay_us == 0 or server.info("persistence")["aof_rewrite_in_progress"] == "1")
+            wait_for("the base", lambda: delay_us == 0 or rewriting_has_begun(server, before))
             assert server.command("CONFIG", "SET", "appendonly", "yes") == "OK"
             assert server.command("CONFIG", "SET", "rdb-key-save-delay", 0) == "OK"
             assert server.command("INCR", "n") > 0
@@ -208,8 +221,9 @@ def copy_comes_while_the_disk_works():
         persister = persister_pid(server)
         server.tap.set_sync(1000000, real=True, alike=True)
         with server.connect() as writer:
+            ticket = last_ticket(server)
             writer.send("SET", "own", 2)
-            wait_for("a sync", lambda: not written(server))
+            wait_for("its record", lambda: last_ticket(server) > ticket)
             assert server.command("REPLICAOF", "127.0.0.1", leader.port) == "OK"
             wait_for("the copy", lambda: server.command("GET", "of") == b"the leader")
         server.tap.set_sync(0, real=True)

@@ -32,7 +32,7 @@ def persister_dies_when_it_is_switched_off():
         assert server.command("SET", "a", "1") == "OK"
         wait_for("the log is written", lambda: written(server))
         pid = persister_pid(server)
-        os.kill(pid, signal.SIGSTOP)
+        harness.stop_at_rest(pid)
         assert server.command("CONFIG", "SET", "appendonly", "no") == "OK"
         os.kill(pid, signal.SIGKILL)
         wait_for("its successor has switched it off", lambda: persister_pid(server) != pid and "append-only file is off" in server.read_log())
