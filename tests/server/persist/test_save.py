@@ -49,7 +49,7 @@ class Writer(threading.Thread):
         super().__init__()
         self.server, self.number, self.ending = server, number, False
         self.random = random.Random(number)
-        self.moved, self.error = 0, None
+        self.moved, self.error, self.moves = 0, None, threading.Event()
         self.balance = {kind: [BALANCE] * ACCOUNTS for kind in "kf"}
 
     def name(self, kind, i):
@@ -66,7 +66,7 @@ class Writer(threading.Thread):
     def run(self):
         try:
             with self.server.connect() as c:
-                while not self.ending:
+                while self.moves.wait() and not self.ending:
                     replies = c.pipeline([self.transfer("kf"[i % 2]) for i in range(20)])
                     assert replies == ["OK", 0] * 10, replies
                     self.moved += 20
@@ -96,18 +96,23 @@ def exact():
             w.start()
         try:
             for image in range(IMAGES):
-                before = sum(w.moved for w in writers)
+                before = [w.moved for w in writers]
+                for w in writers:
+                    w.moves.set()
+                harness.wait_for("all of them move", lambda b=before: all(w.error or w.moved > n for w, n in zip(writers, b)))
                 save_in_background(server, c)
                 wait_saved(server)
+                for w in writers:  # they rest while the image is looked at
+                    w.moves.clear()
                 path = os.path.join(server.dir, "dump.rdb")
                 saved.check(path)
                 with saved.loaded(path) as redis:
                     whole = WRITERS * ACCOUNTS * BALANCE
                     assert sums(redis) == (whole, whole), "image %d: %r" % (image, sums(redis))
-                assert sum(w.moved for w in writers) > before, "nothing moved meanwhile"
         finally:
             for w in writers:
                 w.ending = True
+                w.moves.set()
             for w in writers:
                 w.join()
         assert not [w.error for w in writers if w.error], [w.error for w in writers]
@@ -170,8 +175,9 @@ def movement():
                 # what the image must be: the same commands, before anything moves
                 with before.connect() as r:
                     fill_like(c, r)
-                c.command("CONFIG", "SET", "rdb-key-save-delay", 50)
+                c.command("CONFIG", "SET", "rdb-key-save-delay", 500)
                 save_in_background(server, c)
+                harness.wait_for("a part", lambda: int(persistence(server)["current_save_keys_processed"]) > 500)
                 move(c)
                 assert persistence(server)["rdb_bgsave_in_progress"] == "1", "%s came too late" % move.__name__
                 c.command("CONFIG", "SET", "rdb-key-save-delay", 0)
@@ -210,8 +216,8 @@ def killed():
         fill(c)
         assert c.command("SAVE") == "OK"
         c.command("SET", "after", "the first")
-        c.command("CONFIG", "SET", "rdb-key-save-delay", 100)
         for times in range(3):
+            c.command("CONFIG", "SET", "rdb-key-save-delay", 1000)
             with open(path, "rb") as f:
                 old = f.read()
             used = int(server.info("memory")["used_memory_dataset"])
@@ -230,8 +236,6 @@ def killed():
             assert not [f for f in os.listdir(server.dir) if f.startswith("temp-")]
             harness.wait_for("memory as before", lambda: int(server.info("memory")["used_memory_dataset"]) < used * 1.02 + 100000)
             server.check_region()
-            c.command("CONFIG", "SET", "rdb-key-save-delay", 100)
-        c.command("CONFIG", "SET", "rdb-key-save-delay", 0)
         assert c.command("SAVE") == "OK"
         saved.expect(server, path)
 
