@@ -167,8 +167,7 @@ def outlive_all(server):
         assert c.command("DEBUG", "RELOAD") == "OK", "a snapshot"
         functions_work(server)
         assert c.command("CONFIG", "SET", "appendonly", "yes") == "OK"
-        harness.wait_for(
-            "the log", lambda: server.info("persistence")["aof_rewrite_in_progress"] == "0")
+        harness.wait_for("the log", lambda: server.info("persistence")["kvstash_aof_state"] == "on")
         assert c.command("FUNCTION", "DELETE", "new") == "OK"
         load(c)
         assert c.command("DEBUG", "LOADAOF") == "OK", "the log"

@@ -14,6 +14,10 @@ THRESHOLD_MS = 50
 BUSY = "BUSY Redis is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE."
 ENDLESS = "redis.call('get', KEYS[1]) while true do end"
 KILLED = "Script killed by user with SCRIPT KILL..."
+# Runs until the server has answered with so many errors.
+UNTIL_ERRORS = """
+    repeat for i = 1, 1e5 do end
+    until redis.call('info', 'stats'):match('total_error_replies:(%d+)') + 0 >= ARGV[1] + 0"""
 
 
 def begin(server, c, script=ENDLESS, *args):
@@ -124,15 +128,16 @@ def waits_and_watches(server):
 
 def writes(server, killer, slow, free):
     """A script that has written is killed only where that undoes it. free: a key."""
-    write = "for i = 1, 50 do redis.call('set', 'w' .. i, i) end for i = 1, %s do end"
+    write = "for i = 1, 50 do redis.call('set', 'w' .. i, i) end "
     killer.command("CONFIG", "SET", "script-kill-rollback", "no")
     killer.command("SET", free, "old")
-    begin(server, slow, write % "5e7", "0")
+    errors = int(server.info("stats")["total_error_replies"])
+    begin(server, slow, write + UNTIL_ERRORS, "0", errors + 2)
     assert killer.command("SCRIPT", "KILL").text.startswith("UNKILLABLE Sorry the script already")
     refused(killer, "CONFIG", "SET", "script-kill-rollback", "yes")
     assert slow.read() is None and killer.command("DEL", "w1", "w50") == 2
     assert killer.command("CONFIG", "SET", "script-kill-rollback", "yes") == "OK"
-    begin(server, slow, write % "1e18", "0")
+    begin(server, slow, write + "while true do end", "0")
     end(killer, slow)
     assert killer.command("EXISTS", "w1", "w50") == 0
     begin(server, slow, "redis.call('append', '%s', 'new') while true do end" % free, "0")
