@@ -5,13 +5,13 @@ import contextlib
 import os
 import random
 import shutil
-import signal
 import sys
 import threading
 import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
+import workers  # noqa: E402
 
 VALUE = "x" * 200
 ROOM = 600000  # bytes above what the empty server uses
@@ -151,18 +151,26 @@ def clocks(server, redis, c):
             ours, other = c.command(*command), theirs.command(*command)
             assert ours == other, (command, ours, other)
             return ours
+
+        def same_idle_time(since):
+            """But for the seconds of their clocks that have begun since then."""
+            idle = [x.command("OBJECT", "IDLETIME", "foo") for x in (c, theirs)]
+            slack = 1 + time.monotonic() - since
+            assert idle[0] == idle[1] or abs(idle[0] - idle[1]) <= slack, (policy, idle)
+
+        same("CONFIG", "SET", "lfu-decay-time", 0)  # else a count falls when a minute begins
         for policy in POLICIES + ("noeviction",):
+            begun = time.monotonic()
             same("CONFIG", "SET", "maxmemory-policy", policy)
             same("DEL", "foo")  # what a clock said before means nothing now
             same("SET", "foo", "bar")
             same("OBJECT", "FREQ", "foo")
-            same("OBJECT", "IDLETIME", "foo")
+            same_idle_time(begun)
             dump = theirs.command("DUMP", "foo")
             for option in (["IDLETIME", 1000], ["FREQ", 77]):
                 same("RESTORE", "foo", 0, dump, "REPLACE", *option)
                 same("OBJECT", "FREQ", "foo")
-                idle = [x.command("OBJECT", "IDLETIME", "foo") for x in (c, theirs)]
-                assert idle[0] == idle[1] or abs(idle[0] - idle[1]) <= 1, (policy, option, idle)
+                same_idle_time(begun)
             same("OBJECT", "FREQ", "none")
         same("CONFIG", "SET", "maxmemory-policy", "allkeys-lfu", "lfu-log-factor", 0)
         same("DEL", "n")
@@ -170,7 +178,7 @@ def clocks(server, redis, c):
         for _ in range(20):
             same("GET", "n")
         same("OBJECT", "FREQ", "n")
-        same("CONFIG", "SET", "lfu-log-factor", 10)
+        same("CONFIG", "SET", "lfu-log-factor", 10, "lfu-decay-time", 1)
 
 
 def saved_clocks(server, c):
@@ -253,9 +261,7 @@ def under_deaths(server, c):
         w.start()
     for i in range(10):
         time.sleep(0.1)
-        os.kill(int(server.info("processes")["worker%d" % (i % 2)].split("pid=")[1].split(",")[0]),
-                signal.SIGKILL)
-        harness.wait_for("its successor serves", lambda: server.info() is not None)
+        workers.end(c, i % 2)
     stop.set()
     for w in writers:
         w.join()
