@@ -30,11 +30,12 @@ SET k 10 IFDEQ B6ACB9D84A38FF74 -> +OK
 # an integer is compared as its text
 SET k 11 IFEQ 010 -> nil
 SET k 11 IFEQ 10 -> +OK
-SET k 12 EX 100 IFEQ 11 -> +OK
+# the last two digits of a time to live fall while the test runs
+SET k 12 EX 123499 IFEQ 11 -> +OK
 SET k 13 IFEQ 0 -> nil
-TTL k -> 100
+TTL k -> 1234...
 SET k 14 KEEPTTL IFEQ 12 -> +OK
-TTL k -> 100
+TTL k -> 1234...
 SET k 15 IFEQ 14 -> +OK
 TTL k -> -1
 # large values lie in pieces
@@ -60,14 +61,14 @@ DELIFEQ lock you -> 0
 DELIFEQ lock me -> 1
 DELIFEQ lock me -> 0
 
-MSETEX 2 a 1 b 2 EX 100 -> 1
-TTL b -> 100
+MSETEX 2 a 1 b 2 EX 123499 -> 1
+TTL b -> 1234...
 MSETEX 2 a 3 c 3 NX -> 0
 MSETEX 2 a 3 c 3 XX -> 0
 EXISTS c -> 0
 MSETEX 2 a 3 b 3 XX KEEPTTL -> 1
 MGET a b -> ["3" "3"]
-TTL a -> 100
+TTL a -> 1234...
 MSETEX 2 a 4 a 5 -> 1
 GET a -> "5"
 TTL a -> -1
@@ -84,16 +85,16 @@ EXISTS a b -> 0
 COMMAND GETKEYS MSETEX 2 a 1 b 2 EX 10 -> ["a" "b"]
 
 INCREX n -> [1 1]
-INCREX n BYINT 5 UBOUND 8 EX 100 -> [6 5]
+INCREX n BYINT 5 UBOUND 8 EX 123499 -> [6 5]
 INCREX n BYINT 5 UBOUND 8 PERSIST -> [6 0]
-TTL n -> 100
+TTL n -> 1234...
 INCREX n BYINT 5 UBOUND 8 SATURATE EX 200 ENX -> [8 2]
-TTL n -> 100
+TTL n -> 1234...
 INCREX n BYINT -20 LBOUND 0 -> [8 0]
 INCREX n BYINT -20 LBOUND 0 SATURATE PERSIST -> [0 -8]
 TTL n -> -1
-INCREX n EX 100 ENX -> [1 1]
-TTL n -> 100
+INCREX n EX 123499 ENX -> [1 1]
+TTL n -> 1234...
 INCREX n BYFLOAT 0.5 -> ["1.5" "0.5"] / [,1.5 ,0.5]
 INCREX n -> -ERR value is not an integer or out of range
 INCREX n BYFLOAT 3 UBOUND 2.25 -> ["1.5" "0"] / [,1.5 ,0]
@@ -101,8 +102,8 @@ INCREX n BYFLOAT 3 UBOUND 2.25 SATURATE -> ["2.25" "0.75"] / [,2.25 ,0.75]
 INCREX none BYINT 5 UBOUND 2 -> [0 0]
 INCREX none BYFLOAT 5 UBOUND 2 -> ["0" "0"] / [,0 ,0]
 EXISTS none -> 0
-INCREX none BYFLOAT 0 EX 60 -> ["0" "0"] / [,0 ,0]
-TTL none -> 60
+INCREX none BYFLOAT 0 EX 567899 -> ["0" "0"] / [,0 ,0]
+TTL none -> 5678...
 SET n 9223372036854775807
 INCREX n -> [9223372036854775807 0]
 INCREX n BYINT -9223372036854775808 -> [-1 -9223372036854775808]

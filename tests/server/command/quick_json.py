@@ -100,9 +100,9 @@ JSON.GET text -> -WRONGTYPE Operation against a key holding the wrong kind of va
 JSON.TYPE text -> -WRONGTYPE Operation against a key holding the wrong kind of value
 JSON.SET text $ 1 -> -WRONGTYPE Operation against a key holding the wrong kind of value
 JSON.SET e $ 5
-EXPIRE e 1000
+EXPIREAT e 4000000000
 JSON.SET e $ '{"a":1}'
-TTL e -> 1000
+EXPIRETIME e -> 4000000000
 JSON.DEBUG MEMORY none -> nil
 """
 

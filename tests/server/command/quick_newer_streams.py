@@ -61,7 +61,7 @@ XREADGROUP GROUP g d CLAIM 99999999 COUNT 1 STREAMS s > -> [["s" [["4-0" ["f" "4
 [["4-0" ["f" "4"] 0 0]]}
 XREADGROUP GROUP g d CLAIM 99999999 STREAMS s > -> nil*
 # those given back first, in that order; then the longest idle
-XCLAIM s g c 0 3 IDLE 50000 JUSTID
+XCLAIM s g c 0 3 IDLE 5000000 JUSTID
 XNACK s g FAIL IDS 2 2 1
 XREADGROUP GROUP g d CLAIM 50000 COUNT 1 STREAMS s > -> [["s" [["2-0" ["f" "2"] ... / {"s" \
 [["2-0" ["f" "2"] ...
@@ -353,7 +353,7 @@ def waiting_clients_get_what_is_given_back(server):
         c.command("XCLAIM", "s", "g", "c", "0", "1", "2", "3")
         ask("BLOCK", "0", "CLAIM", "300")
         assert len(waits.read()[0][1]) == 3
-        assert time.monotonic() - began >= 0.3
+        assert time.monotonic() - began >= 0.299  # the server counts whole milliseconds
         ask("BLOCK", "200", "CLAIM", "1000000")
         assert waits.read() is None
 

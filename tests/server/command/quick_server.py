@@ -132,8 +132,10 @@ def slow_commands_of_all_workers(ours):
         c.command("CLIENT", "SETNAME", "w%d" % ours.worker_of(c))
         c.pipeline([("PING",), ("DEBUG", "SLEEP", "0.01"), ("PING",)])
     entries = first.command("SLOWLOG", "GET", "-1")
+    assert all(e[0] == entries[0][0] - i and e[2] >= 5000 for i, e in enumerate(entries)), entries
+    entries = [e for e in entries if e[3][0] == b"DEBUG"]  # a busy machine makes any command slow
     assert [e[3] for e in entries] == [[b"DEBUG", b"SLEEP", b"0.01"]] * 2, entries
-    assert [e[5] for e in entries] == [b"w1", b"w0"] and entries[0][0] == entries[1][0] + 1, entries
+    assert [e[5] for e in entries] == [b"w1", b"w0"], entries
     assert all(10000 <= e[2] < 1000000 for e in entries), entries
     assert first.command("CONFIG", "SET", "slowlog-log-slower-than", "0") == "OK"
     first.command("SLOWLOG", "RESET")
@@ -192,6 +194,7 @@ def memory_is_told(ours, redis):
 def statistics_of_all_workers(ours):
     connections = ours.connect_all()
     first = connections[0]
+    ours.wait_alone(*connections)
     first.command("CONFIG", "RESETSTAT")
     for c in connections:
         c.pipeline([("SET", "stat", "x")] * 50 + [("GET", "stat")] * 100 + [("INCR", "stat"), ("GET",), ("NOSUCH",), ("HGET", "stat", "f")])

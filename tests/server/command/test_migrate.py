@@ -16,6 +16,7 @@ import tls_parts  # noqa: E402
 from harness import Error  # noqa: E402
 
 HOST = "127.0.0.1"
+LONG_MS = 60000  # no target is so slow
 
 
 class Target:
@@ -51,11 +52,11 @@ def moves_values(source, target):
     with source.connect() as a, target.connect() as b:
         a.command("FLUSHALL"), b.command("FLUSHALL")
         to = ["MIGRATE", HOST, target.port]
-        assert a.command(*to, "k", 0, 1000) == "NOKEY"
+        assert a.command(*to, "k", 0, LONG_MS) == "NOKEY"
         a.pipeline([["SET", "k", "v"], ["PEXPIRE", "k", "100000"], ["SET", "large", "x" * 300000],
                     ["HSET", "h", "f", "1"], ["SET", "", "empty"]])
-        assert a.command(*to, "k", 3, 1000) == "OK"
-        assert a.command(*to, "", 3, 1000, "KEYS", "large", "none", "h", "") == "OK"
+        assert a.command(*to, "k", 3, LONG_MS) == "OK"
+        assert a.command(*to, "", 3, LONG_MS, "KEYS", "large", "none", "h", "") == "OK"
         assert a.command("DBSIZE") == 0
         b.command("SELECT", "3")
         assert b.command("GET", "k") == b"v" and 90000 < b.command("PTTL", "k") <= 100000
@@ -69,16 +70,16 @@ def options_and_errors(source, target):
         to = ["MIGRATE", HOST, target.port]
         a.pipeline([["SET", "k", "new"], ["SET", "other", "x"]])
         b.command("SET", "k", "old")
-        busy = a.command(*to, "", 0, 1000, "KEYS", "k", "other")
+        busy = a.command(*to, "", 0, LONG_MS, "KEYS", "k", "other")
         assert busy == Error("ERR Target instance replied with error: "
                              "BUSYKEY Target key name already exists."), busy
         assert a.command("MGET", "k", "other") == [b"new", None]
         assert b.command("GET", "other") == b"x"
-        assert a.command(*to, "k", 0, 1000, "COPY", "REPLACE") == "OK"
+        assert a.command(*to, "k", 0, LONG_MS, "COPY", "REPLACE") == "OK"
         assert a.command("GET", "k") == b.command("GET", "k") == b"new"
-        assert "DB index is out of range" in a.command(*to, "k", 99, 1000).text
-        assert "without any password" in a.command(*to, "k", 0, 1000, "AUTH", "x").text
-        assert a.command(*to, "k", 0, 1000, "AUTH2", "x") == Error("ERR syntax error")
+        assert "DB index is out of range" in a.command(*to, "k", 99, LONG_MS).text
+        assert "without any password" in a.command(*to, "k", 0, LONG_MS, "AUTH", "x").text
+        assert a.command(*to, "k", 0, LONG_MS, "AUTH2", "x") == Error("ERR syntax error")
         assert a.command("GET", "k") == b"new"
 
 
@@ -86,7 +87,7 @@ def changed_meanwhile(server):
     """The target has one value, a client writes another before the answer comes: that goes too."""
     with server.connect() as a, server.connect() as other, Target() as target:
         a.command("SET", "k", "first")
-        a.send("MIGRATE", HOST, target.port, "k", 0, 5000)
+        a.send("MIGRATE", HOST, target.port, "k", 0, LONG_MS)
         assert b"first" in target.wait_for(b"first")
         assert other.command("APPEND", "k", "second") == 11
         target.answer(b"+OK", b"+OK")
@@ -103,7 +104,7 @@ def gone_meanwhile(server):
     with server.connect() as a, server.connect() as other, Target() as target:
         for again in None, "v", "again":
             a.command("SET", "k", "v")
-            a.send("MIGRATE", HOST, target.port, "k", 0, 5000)
+            a.send("MIGRATE", HOST, target.port, "k", 0, LONG_MS)
             target.wait_for(b"RESTORE")
             assert other.command("DEL", "k") == 1
             target.answer(b"+OK", b"+OK")
@@ -141,7 +142,7 @@ def expires_meanwhile(server):
     """A new time to live counts as a change."""
     with server.connect() as a, server.connect() as other, Target() as target:
         a.command("SET", "k", "v")
-        a.send("MIGRATE", HOST, target.port, "k", 0, 5000)
+        a.send("MIGRATE", HOST, target.port, "k", 0, LONG_MS)
         target.wait_for(b"RESTORE")
         assert other.command("PEXPIRE", "k", 100000) == 1
         target.answer(b"+OK", b"+OK")
@@ -156,9 +157,9 @@ def two_send(server):
     for arrives in True, False:
         with server.connect() as a, server.connect() as b, Target() as one, Target() as two:
             a.command("MSET", "k", "v", "other", "v")
-            a.send("MIGRATE", HOST, one.port, "k", 0, 5000)
+            a.send("MIGRATE", HOST, one.port, "k", 0, LONG_MS)
             one.wait_for(b"RESTORE")
-            words = "MIGRATE", HOST, two.port, "", 0, 5000, "REPLACE", "KEYS", "other", "k"
+            words = "MIGRATE", HOST, two.port, "", 0, LONG_MS, "REPLACE", "KEYS", "other", "k"
             b.send(*words)
             assert b"$1\r\nk\r\n" not in two.wait_for(b"REPLACE")
             two.answer(b"+OK", b"+OK")
@@ -187,7 +188,7 @@ def many_keys(source, target):
         a.command("FLUSHALL"), b.command("FLUSHALL")
         names = ["many:%d" % n for n in range(1000)]
         a.pipeline([["SET", name, name] for name in names])
-        words = "MIGRATE", HOST, target.port, "", 0, 5000, "KEYS"
+        words = "MIGRATE", HOST, target.port, "", 0, LONG_MS, "KEYS"
         assert a.command(*words, *names) == "OK" and a.command(*words, *names) == "NOKEY"
         assert a.command("DBSIZE") == 0
         assert b.command("MGET", *names) == [name.encode() for name in names]
@@ -204,7 +205,7 @@ def silent_targets(server):
             assert other.command("GET", "k") == b"v"
         assert a.read() == reading and time.monotonic() > begin + 0.29
         target.wait_for(b"RESTORE")
-        a.send("MIGRATE", HOST, target.port, "k", 0, 5000)
+        a.send("MIGRATE", HOST, target.port, "k", 0, LONG_MS)
         target.peer.close()
         target.peer = None
         target.wait_for(b"RESTORE")
@@ -247,7 +248,7 @@ def slow_lookup(server):
 SEND = """
 redis.call('INCR', 'begun')
 redis.call('SET', KEYS[1], ARGV[3])
-local sent = redis.call('MIGRATE', ARGV[1], ARGV[2], KEYS[1], 0, 2000)
+local sent = redis.call('MIGRATE', ARGV[1], ARGV[2], KEYS[1], 0, ARGV[4] or 60000)
 redis.call('INCR', 'ended')
 return {sent.ok, redis.call('EXISTS', KEYS[1])}
 """
@@ -272,7 +273,7 @@ def scripts_send(source, target):
         more = ("redis.call(unpack(ARGV)); "
                 "for i = 1, 20000 do redis.call('SET', 'more:' .. i, string.rep('x', 3000)) end")
         a.command("MSET", "a", "1", "b", "2")
-        assert a.command("EVAL", more, 0, "MIGRATE", HOST, target.port, "", 0, 2000,
+        assert a.command("EVAL", more, 0, "MIGRATE", HOST, target.port, "", 0, LONG_MS,
                          "KEYS", "a", "b", "c") is None
         assert restores_of(target) == before + 22 and a.command("DBSIZE") == 20002
         refused = a.command("EVAL", SEND, 1, "a", HOST, target.port, "new")
@@ -293,7 +294,7 @@ def scripts_wait(server):
         assert other.command("SCRIPT", "KILL").text.startswith("UNKILLABLE")
         target.answer(b"+OK", b"+OK")
         assert a.read() == [b"OK", 0]
-        a.send("EVAL", SEND, 1, "k", HOST, target.port, "v")
+        a.send("EVAL", SEND, 1, "k", HOST, target.port, "v", 2000)
         assert "IOERR error or timeout reading" in a.read().text
         assert other.command("GET", "k") == b"v"
         other.command("CONFIG", "SET", "busy-reply-threshold", 5000, "script-kill-rollback", "no")
@@ -302,7 +303,6 @@ def scripts_wait(server):
 # ---- over TLS ----------------------------------------------------------------------------------
 
 IN_TLS = "IOERR error or timeout in TLS with target instance: "
-LONG_MS = 60000  # no target is so slow
 
 
 def sends(source, target, port, value=b"v", host=HOST):
