@@ -39,9 +39,11 @@ def load(server):
 
 def told(server):
     """What the page is told: all of it, and only what is new."""
+    assert server.ask("/health")[0] == 200  # samples count what comes after the exporter's start
     load(server)
     begun = ask_status(server)
-    harness.wait_for("three samples", lambda: ask_status(server)["history"]["next"] >= 3)
+    least = max(3, begun["history"]["next"] + 1)
+    harness.wait_for("the load's sample", lambda: ask_status(server)["history"]["next"] >= least)
     harness.wait_for("a whole walk over the keys", lambda: ask_status(server)["big"]["complete"])
     now = ask_status(server)
     history = now["history"]
@@ -85,10 +87,14 @@ def prefixes_and_clients(server):
 
         def by_prefix():
             return {p["prefix"]: p for p in ask_status(server)["big"]["prefixes"]}
-        harness.wait_for("a walk with the new keys",
-                         lambda: by_prefix().get("user:", {"keys": 0})["keys"] == 3000)
+
+        def has_all():
+            """A walk that began while they came has only a part of them."""
+            found = by_prefix()
+            return [found.get(p, {}).get("keys") for p in ("user:", "<b>:")] == [3000, 2000]
+        harness.wait_for("a walk with the new keys", has_all)
         found = by_prefix()
-        assert list(found)[:1] == ["user:"] and found["<b>:"]["keys"] == 2000, found
+        assert list(found)[:1] == ["user:"], found
         assert 3000000 < found["user:"]["bytes"] < 5000000, found
         assert found[None]["keys"] >= 2500 and len(found) <= 11, found
         harness.wait_for("the large client", lambda: ask_status(server)["clients"][:1] and
@@ -108,9 +114,13 @@ def refused():
         assert all(r.text.startswith("OOM ") for r in errors), errors
         harness.wait_for("the alarm",
                          lambda: told_of("maxmemory (1 MB) is in use; raise it"))
-        place = ask_status(server)["history"]["names"].index("refused")
-        harness.wait_for("the chart has them", lambda: 40 < sum(  # a second's
-            s[place] for s in ask_status(server)["history"]["samples"]) < 60)
+        since = ask_status(server)["history"]["next"]
+        harness.wait_for("two samples", lambda: ask_status(server)["history"]["next"] > since + 1)
+        history = ask_status(server)["history"]
+        chart = dict(zip(history["names"], zip(*history["samples"])))
+        # 50 divided by the time between two samples, a second if the exporter is not late
+        assert 5 < sum(chart["refused"]) < 5000 and chart["refused"][-1] == 0, chart["refused"]
+        assert 0.8 < sum(chart["refused"]) / sum(chart["errors"]) < 1.2, chart
         values, _ = server.metrics()
         assert values["kvstash_refused_writes_total", (("limit", "memory"),)] == 50
         assert values["kvstash_refused_writes_total", (("limit", "disk"),)] == 0

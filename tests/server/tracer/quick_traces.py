@@ -63,6 +63,7 @@ def found_again(collector, server, c):
     slow = [e for e in c.command("SLOWLOG", "GET", "-1", "TRACE") if e[7] == b"%032x" % 0xabc1]
     assert [e[3][:2] for e in slow] == [[b"SET", b"greeting"]], slow
     assert slow[0][6].decode() == root["spanId"], slow
+    server.expect_logged("%032x" % 0xabc1)
     with open(server.log_path, encoding="utf-8") as f:
         logged = [r for r in map(json.loads, f) if r.get("trace") == "%032x" % 0xabc1]
     assert [r["msg"] for r in logged] == ["command: SET greeting hello"], logged
