@@ -57,10 +57,10 @@ class Rights(threading.Thread):
             self.error = e
 
     def end(self):
+        harness.wait_for("more changes than deaths", lambda: self.error or self.taken > DEATHS)
         self.stop.set()
         self.join(harness.REPLY_S)
         assert not self.is_alive() and self.error is None, self.error
-        assert self.taken > DEATHS, self.taken
 
 
 class Client(threading.Thread):

@@ -230,9 +230,13 @@ def held_replies_stay_held():
         worker, persister = (
             int(processes[name].split("pid=")[1].split(",")[0]) for name in ("worker0", "persister")
         )
-        os.kill(persister, signal.SIGSTOP)
+        harness.stop_at_rest(persister)
+        ticket = server.info("persistence")["kvstash_log_ticket"]
         c.send("INCR", "a")
-        time.sleep(0.3)
+        harness.wait_for(
+            "its record", lambda: server.info("persistence")["kvstash_log_ticket"] != ticket
+        )
+        harness.stop_at_rest(worker)  # it is done with those who asked
         os.kill(worker, signal.SIGKILL)
         server.expect_logged("1 of them in the midst of requests or replies")
         assert not select.select([c.sock], [], [], 0.5)[0], "it left before the disk had it"
