@@ -14,22 +14,32 @@ sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
 
 BATCH = 2000
+NAME = b"key:%07d"
 VALUE = "v" * 100
 
 
-def is_refused(reply):
-    return isinstance(reply, harness.Error) and reply.text.startswith("OOM ")
+def ask_each(c, command, keys, *rest):
+    """The command for each key, all at once; the replies' lines. There are millions of them, so
+    they are not made and read one by one."""
+    before, behind = harness.encode(command, NAME % 0, *rest).split(NAME % 0)
+    c.send_raw(before + (behind + before).join(keys) + behind)
+    text = b""
+    while text.count(b"\n") < len(keys):
+        data = c.sock.recv(1 << 18)
+        assert data, "connection closed by the server"
+        text += data
+    return text.splitlines()
 
 
 def fill(c, *options):
     """Sets keys until the server refuses; their names."""
     keys = []
     for first in itertools.count(0, BATCH):
-        names = ["key:%07d" % (first + i) for i in range(BATCH)]
-        replies = c.pipeline([["SET", n, VALUE, *options] for n in names])
-        assert all(r == "OK" or is_refused(r) for r in replies), [r for r in replies if r != "OK"][:3]
-        keys += [n for n, r in zip(names, replies) if r == "OK"]
-        if sum(map(is_refused, replies)) > BATCH // 2:
+        names = [NAME % i for i in range(first, first + BATCH)]
+        replies = ask_each(c, "SET", names, VALUE, *options)
+        assert all(r == b"+OK" or r.startswith(b"-OOM ") for r in set(replies)), set(replies)
+        keys += [n for n, r in zip(names, replies) if r == b"+OK"]
+        if replies.count(b"+OK") < BATCH // 2:
             return keys
 
 
@@ -57,8 +67,8 @@ def clients_come_after_a_death(server):
 def all_can_be_deleted(c, keys):
     random.Random(1).shuffle(keys)
     for i in range(0, len(keys), BATCH):
-        replies = c.pipeline([["DEL", k] for k in keys[i:i + BATCH]])
-        assert all(isinstance(r, int) for r in replies), [r for r in replies if not isinstance(r, int)][:3]
+        replies = set(ask_each(c, "DEL", keys[i:i + BATCH]))
+        assert replies <= {b":0", b":1"}, replies
     c.command("DEL", "other")
     assert c.command("DBSIZE") == 0
 
@@ -74,8 +84,8 @@ def memory_is_back(server):
 def all_expire(c):
     keys = fill(c, "EX", 1000)
     for i in range(0, len(keys), BATCH):
-        replies = c.pipeline([["PEXPIRE", k, 1] for k in keys[i:i + BATCH]])
-        assert set(replies) == {1}, [r for r in replies if r != 1][:3]
+        replies = set(ask_each(c, "PEXPIRE", keys[i:i + BATCH], 1))
+        assert replies == {b":1"}, replies
     harness.wait_for("all keys expired", lambda: c.command("DBSIZE") == 0)
     assert c.command("SET", "a", VALUE) == "OK"
 
