@@ -29,6 +29,8 @@ GREW = 24  # bytes an element: the command has made a large value
 QUIET_NS = 3e5
 BYTES = 64  # of a string, for each element
 SHA = hashlib.sha1(b"return(#KEYS)").hexdigest()
+# Their replies are several, or have binary strings.
+READ_IN_FULL = ("SSUBSCRIBE", "SUNSUBSCRIBE", "BF.SCANDUMP", "CF.SCANDUMP")
 VERBOSE = "GROWTH_VERBOSE" in os.environ
 
 # A line for each case: a command, '=', the requests that it needs before, and at last the one that
@@ -525,9 +527,10 @@ class Server:
                 data, times = self.request(text, n, name)
                 memory, before = self.memory(), self.used_ns() if text is requests[-1] else 0
                 c.send_raw(data)
+                read = c.read_raw if times > 1 or text.split()[0] in READ_IN_FULL else c.read_huge
                 for _ in range(times):
-                    reply = c.read()
-                    if isinstance(reply, harness.Error):
+                    reply = read()
+                    if reply.startswith(b"-"):
                         raise Refused("%.200s: %r" % (text, reply))
             return self.used_ns() - before, self.memory() - memory
 

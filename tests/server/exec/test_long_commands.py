@@ -54,10 +54,11 @@ def main():
         assert c.command("CONFIG", "SET", "worker-timeout", TIMEOUT_MS) == "OK"
         for command in LONG:
             try:
-                reply = c.command(*command)
+                c.send(*command)
+                reply = c.read_huge()
             except EOFError as end:
                 raise AssertionError("the worker died in %r" % (command[:9],)) from end
-            assert not isinstance(reply, harness.Error), (command[:3], reply)
+            assert not reply.startswith(b"-"), (command[:3], reply)
         assert c.command("CONFIG", "SET", "worker-timeout", 5000) == "OK"
         killed = [line for line in server.read_log().splitlines() if "made no progress" in line]
         assert not [line for line in killed if "housekeeper" not in line], killed
