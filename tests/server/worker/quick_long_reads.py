@@ -3,6 +3,7 @@
 same shard. Who changes that value waits, and its reader gets the state of one moment."""
 import contextlib
 import os
+import re
 import select
 import signal
 import sys
@@ -65,6 +66,16 @@ def has_answer(connection):
     return bool(select.select([connection.sock], [], [], 0)[0])
 
 
+def read_count(connection):
+    """The length of the array that is its next reply, or the number that is."""
+    return int(connection.read_huge().split(b"\r\n", 1)[0][1:])
+
+
+def read_ids(connection):
+    """Those of the entries in its next reply."""
+    return re.findall(rb"\n(\d+-\d+)\r", connection.read_huge())
+
+
 def begin(server, reader, *command, in_multi=False):
     """Sends it, and waits until its client is in an offload worker, where it is about to run."""
     number = reader.command("CLIENT", "ID")
@@ -87,7 +98,8 @@ def others_write(server, commands, in_multi=False):
             while not has_answer(reader):
                 assert other.command("SET", "other", writes) == "OK"
                 writes += 1
-            assert not isinstance(reader.read(), harness.Error), command
+            reply = reader.read_huge()
+            assert not reply.startswith(b"-"), (command, reply)
         assert writes >= ENOUGH * len(commands), writes
         assert other.command("DEBUG", "CHECK-REGION") == "OK"
 
@@ -107,14 +119,17 @@ def reads_one_moment(server):
 def sorts_by_keys_of_one_moment(server):
     """Two keys that do not belong to the command change together."""
     def count(c, turn):
-        assert c.command("MSET", "n:1", turn, "n:%d" % (ELEMENTS - 1), turn) == "OK"
+        assert c.command("MSET", "n:1", turn + 1, "n:%d" % (ELEMENTS - 1), turn + 1) == "OK"
 
     with server.connect(timeout=120) as reader:
+        count(reader, 0)  # from the start they weigh more than keys that are missing
         with harness.Beside(server, count):
             for _ in range(5):
-                found = reader.command("SORT", "set", "BY", "weight:*", "GET", "n:*")
-                numbers = [number for number in found if number is not None]
-                assert len(found) == ELEMENTS and len(set(numbers)) <= 1, numbers
+                reader.send("SORT", "set", "BY", "weight:*", "GET", "n:*")
+                found = reader.read_huge()
+                numbers = re.findall(rb"\n(\d+)\r", found)
+                assert found.startswith(b"*%d\r\n" % ELEMENTS), found[:100]
+                assert len(numbers) == 2 and numbers[0] == numbers[1], numbers
                 last = reader.command("SORT", "set", "BY", "n:*", "DESC", "GET", "#", "LIMIT", 0, 2)
                 assert set(last) == {b"1", b"%d" % (ELEMENTS - 1)}, last
         reader.command("DEL", "n:1", "n:%d" % (ELEMENTS - 1))
@@ -264,9 +279,10 @@ def claim_what_is_pending(server):
         for options in (["CLAIM", 0, "GROUP", "left", "two"], ["GROUP", "left", "two", "CLAIM", 0]):
             assert c.command("XGROUP", "CREATE", "stream", "left", 0) == "OK"
             c.command("XREADGROUP", "GROUP", "left", "one", "COUNT", 5, "STREAMS", "stream", ">")
-            got = c.command("XREADGROUP", *options, "STREAMS", "stream", ">")[0][1]
+            c.send("XREADGROUP", *options, "STREAMS", "stream", ">")
+            got = read_ids(c)
             assert len(got) == c.command("XLEN", "stream"), options
-            assert [entry[0] for entry in got[:6]] == [b"%d-1" % (i + 1) for i in range(6)]
+            assert got[:6] == [b"%d-1" % (i + 1) for i in range(6)]
             assert c.command("XPENDING", "stream", "left")[0] == len(got)
             assert c.command("XGROUP", "DESTROY", "stream", "left") == 1
 
@@ -286,7 +302,8 @@ def keys_of_one_moment(server):
             for _ in range(5):
                 names = [name for name in c.command("KEYS", "*name")]
                 assert len(names) == 1, names
-                assert len(c.command("KEYS", "key*")) == ELEMENTS
+                c.send("KEYS", "key*")
+                assert read_count(c) == ELEMENTS
         assert sum(others_create_keys(server, c) for _ in range(5)) > 5 * ENOUGH
         c.command("DEL", *c.command("KEYS", "key*"))
 
@@ -300,7 +317,7 @@ def others_create_keys(server, reader):
             assert other.command("SET", "new", changes) == "OK"
             assert other.command("DEL", "new") == 1
             changes += 1
-        assert len(reader.read()) == ELEMENTS
+        assert read_count(reader) == ELEMENTS
         return changes
 
 
@@ -344,8 +361,7 @@ def log_and_follower_have_the_same(server):
         harness.wait_for("the follower", lambda: c.command("WAIT", 1, 100) == 1)
         followers_clients_go_on(c, follower)
         assert c.command("CONFIG", "SET", "appendonly", "yes") == "OK"
-        harness.wait_for("the log", lambda: server.info("persistence")["aof_enabled"] == "1" and
-                         server.info("persistence")["aof_rewrite_in_progress"] == "0")
+        harness.wait_for("the log", lambda: server.info("persistence")["kvstash_aof_state"] == "on")
         with harness.Beside(server, change):
             for i in range(4):
                 assert c.command("SDIFFSTORE", "rest%d" % i, "set", "few") > ELEMENTS / 2
@@ -353,8 +369,8 @@ def log_and_follower_have_the_same(server):
             assert c.command("EVAL", SCRIPT + "return redis.call('SET', 'first', first)", 1,
                              "set") == "OK"
             assert c.command("XGROUP", "CREATE", "stream", "logged", 0) == "OK"
-            assert len(c.command("XREADGROUP", "GROUP", "logged", "one", "STREAMS", "stream",
-                                 ">")[0][1]) >= ELEMENTS
+            c.send("XREADGROUP", "GROUP", "logged", "one", "STREAMS", "stream", ">")
+            assert len(read_ids(c)) >= ELEMENTS
         assert c.command("SET", "last", "x") == "OK"  # WAIT is for a client's own writes
         digest = c.command("DEBUG", "DIGEST")
         assert c.command("WAIT", 1, 0) == 1
@@ -395,15 +411,17 @@ def all_may_change(server):
                ["EVAL", "redis.call('DEL', 'set')", 0]]
     whole = 0
     with server.connect(timeout=120) as reader, server.connect(timeout=120) as other:
+        other.command("FLUSHALL")
+        fill(other, "set")
+        payload = other.command("DUMP", "set")
         for change in changes:
-            other.pipeline([["FLUSHALL"], ["SELECT", 0]])
-            fill(other, "set")
+            assert other.pipeline([["FLUSHALL"], ["RESTORE", "set", 0, payload]]) == ["OK", "OK"]
             begin(server, reader, "SMEMBERS", "set")
             if change == ["MULTI"]:
                 assert other.pipeline([["MULTI"], ["DEL", "set"], ["EXEC"]])[2] == [1]
             else:
                 other.command(*change)
-            members = len(reader.read())
+            members = read_count(reader)
             assert members in (0, ELEMENTS), (change, members)
             whole += members > 0
     assert whole > len(changes) / 2, "the change came first, mostly"
@@ -416,7 +434,7 @@ def expires_later(server):
         other.command("SET", "brief", "x", "PX", 1)
         assert other.command("PEXPIRE", "set", 100) == 1
         begin(server, reader, "SORT", "set")
-        assert len(reader.read()) in (0, ELEMENTS)
+        assert read_count(reader) in (0, ELEMENTS)
         harness.wait_for("its expiry", lambda: other.command("DBSIZE") == 1)
 
 
@@ -440,8 +458,7 @@ def nobody_waits_for_the_dead(server):
             time.sleep(0.01 * i)
             kill_offload_workers(server)
             assert other.command("SADD", "set", "new%d" % i) == 1
-            reply = reader.read()
-            elements = reply - 1 if i % 3 == 1 else len(reply)  # with what `few` has
+            elements = read_count(reader) - (i % 3 == 1)  # with what `few` has
             assert elements in (ELEMENTS + i, ELEMENTS + i + 1), elements
         assert other.command("GET", "runs") == b"3"
 
