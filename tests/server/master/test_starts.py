@@ -21,9 +21,11 @@ import harness  # noqa: E402
 DATABASES = 3
 LOADED_KEYS = 300000
 LOADS_TRIED = 10
+KEYS, FEW_KEYS = 400, 80  # in each database: where the forms of files are tested, and elsewhere
+WIDE = [word for j in range(600) for word in ("f%d" % j, str(j))]  # too many fields for a listpack
 
 
-def fill(c, seed, keys=400):
+def fill(c, seed, keys=FEW_KEYS):
     """Keys of every encoding that strings and hashes have, in several databases, with and without expiry."""
     rnd = random.Random(seed)
     for db in range(DATABASES):
@@ -41,7 +43,7 @@ def fill(c, seed, keys=400):
             elif kind == 6:
                 batch.append(("HSET", key, *sum((["f%d" % j, "v" * rnd.randrange(90)] for j in range(rnd.randrange(1, 30))), [])))
             elif kind == 7:
-                batch.append(("HSET", key, *sum((["f%d" % j, str(j)] for j in range(600)), [])))
+                batch.append(("HSET", key, *WIDE))
             else:
                 batch.append(("SET", "long" * 600 + str(i), "v"))
             if rnd.randrange(3) == 0:
@@ -88,10 +90,10 @@ def rewritten(info, before):
 class Files:
     """What redis-server wrote into its directory, and the state it was in."""
 
-    def __init__(self, *options, seed=1, changes=True, log=True):
+    def __init__(self, *options, seed=1, changes=True, log=True, keys=FEW_KEYS):
         with harness.Redis(*(("--appendonly", "yes") if log else ()), *options) as redis:
             with redis.connect() as c:
-                fill(c, seed)
+                fill(c, seed, keys)
                 if log:
                     before = redis.info("persistence")["aof_rewrites"]
                     c.command("BGREWRITEAOF")
@@ -153,7 +155,7 @@ def refused(server, *parts):
 
 def snapshots():
     for options in ((), ("--rdbcompression", "no"), ("--rdbchecksum", "no"), ("--hash-max-listpack-entries", "4")):
-        with Files(*options, log=False, changes=False, seed=len(options)) as files:
+        with Files(*options, log=False, changes=False, seed=len(options), keys=KEYS) as files:
             loads_equal(files, said="loaded in")
 
 
@@ -180,7 +182,7 @@ def index_made_at_once():
 
 def logs():
     for i, options in enumerate(((), ("--aof-use-rdb-preamble", "no"), ("--aof-timestamp-enabled", "yes"))):
-        with Files(*options, seed=10 + i) as files:
+        with Files(*options, seed=10 + i, keys=KEYS) as files:
             loads_equal(files, "--appendonly", "yes", said="appendonlydir/appendonly.aof.manifest loaded")
             loads_equal(files, "--restore-from", files.path("appendonlydir"), said="--restore-from names it")
             loads_equal(files, "--restore-from", files.path("appendonlydir", "appendonly.aof.manifest"), said="--restore-from names it")
