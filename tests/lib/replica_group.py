@@ -86,6 +86,7 @@ class Member:
     def start(self, leader=None, *options):
         follow = ["--replicaof", leader.address, str(leader.port)] if leader else []
         enter = self.place.enter if self.place else []
+        begun = len(self.server.read_log())
         with open(os.path.join(self.dir, "out"), "ab") as out:
             self.process = subprocess.Popen(
                 [*enter, self.program, self.file, *follow, *options],
@@ -93,6 +94,8 @@ class Member:
                 stderr=out,
                 cwd=self.dir,
             )
+        # workers may answer before the replicator has read kvstash.token
+        harness.wait_for("it is ready", lambda: harness.READY in self.server.read_log()[begun:])
         harness.wait_for("%s answers" % self.kind, self.answers)
 
     def connect(self, **more):
