@@ -177,11 +177,18 @@ def is_told(member, *command):
     return False
 
 
+def wait_for_lease(leader):
+    """A link is up before its follower has acknowledged anything. A client waits for that for 0.7 s
+    only, and then gets MASTERDOWN. A server without quorum-members is not waited for."""
+    harness.wait_for("a lease", lambda: facts_of(leader).get("quorum_answers") != "0")
+
+
 def follow(leader, *members):
     for m in members:
         order = "REPLICAOF", "127.0.0.1", leader.port
         harness.wait_for("%d takes orders" % m.port, lambda m=m, o=order: is_told(m, *o))
         harness.wait_for("%d follows" % m.port, lambda m=m: follows(m, leader))
+    wait_for_lease(leader)
 
 
 def lead(member):
@@ -217,6 +224,7 @@ def make_group(n, *more):
         m.start(members[0])
     harness.wait_for("a leader", lambda: leads(members[0]))
     harness.wait_for("its followers", lambda: all(follows(m, members[0]) for m in members[1:]))
+    wait_for_lease(members[0])
     return members
 
 

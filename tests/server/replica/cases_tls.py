@@ -11,7 +11,7 @@ import harness
 import replica_pair as pair
 import replica_tls as tls
 import tls_parts
-from replica_group import expect_greeting, is_told, lead
+from replica_group import expect_greeting, is_told, lead, wait_for_lease
 
 
 CUTS = 6  # of each link
@@ -109,16 +109,13 @@ def voters(s):
     TLS, and has what a client was told. It also greets sentinels over TLS."""
     group = s.made.group()
     for leader in group[0], group[1], group[2]:
-        if leader is not group[0]:
-            lead(leader)
+        lead(leader)  # at first any of them may have been elected
         for other in group:
             if other is not leader:
                 order = "REPLICAOF", "127.0.0.1", leader.tls_port
                 harness.wait_for("it is told", lambda m=other, o=order: is_told(m, *o))
-        harness.wait_for(
-            "a leader", lambda of=leader: of.info("replication")["quorum_leads"] == "1"
-        )
         harness.wait_for("its followers", lambda of=leader: len(tls.links(of)) == 2)
+        wait_for_lease(leader)
         assert leader.command("INCR", "told") == group.index(leader) + 1
     sentinel = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     sentinel.load_cert_chain(s.made.ca.path("server.crt"), s.made.ca.path("server.key"))

@@ -4,7 +4,7 @@ with three servers that have no files."""
 import signal
 
 import harness
-from replica_group import follow, follows, lead, leads, led
+from replica_group import follow, follows, lead, leads, led, wait_for_lease
 
 LARGE = "x" * (4 << 20)
 JOBS = 20
@@ -32,6 +32,7 @@ def first_leader(group):
     c.start(a)
     harness.wait_for("a leader", lambda: leads(a))
     harness.wait_for("its followers", lambda: follows(b, a) and follows(c, a))
+    wait_for_lease(a)
     assert a.command("SET", "first", 1) == "OK"
 
 

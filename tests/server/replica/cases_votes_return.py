@@ -10,6 +10,7 @@ import time
 
 import harness
 from replica_group import Member, follow, follows, is_told, lead, leads, led, make_group
+from replica_group import wait_for_lease
 
 
 def end(member):
@@ -169,7 +170,9 @@ def followers_find_the_leader(group):
         return leads(leader) and all(follows(m, leader) for m in group if m is not leader)
 
     harness.wait_for("all follow one of them", lambda: any(map(led_by, group)))
-    assert next(filter(leads, group)).command("GET", "k") == b"before"
+    leader = next(filter(leads, group))
+    wait_for_lease(leader)
+    assert leader.command("GET", "k") == b"before"
 
 
 def the_last_leader_does_not_return(group):
