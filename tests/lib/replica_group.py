@@ -193,8 +193,16 @@ def follow(leader, *members):
 
 def lead(member):
     """On a busy machine the answer comes before the copy of what it lacks; it leads then, too."""
-    told = member.command("REPLICAOF", "NO", "ONE")
-    assert told == "OK" or "It will as soon as it can" in told.text, told
+
+    def takes_order():
+        """False: it has stood for election by itself, and loads a copy."""
+        told = member.command("REPLICAOF", "NO", "ONE")
+        if told != "OK" and told.text.startswith("LOADING"):
+            return False
+        assert told == "OK" or "It will as soon as it can" in told.text, told
+        return True
+
+    harness.wait_for("it takes the order", takes_order)
     harness.wait_for("it leads", lambda: leads(member))
 
 
