@@ -139,6 +139,17 @@ def wait_for_all(follower, leader):
     harness.wait_for("%s to have what %s has" % (follower.name, leader.name), has_it)
 
 
+@contextlib.contextmanager
+def at_rest(leader, *followers):
+    """Within it they have all of the leader's stream, which gets no pings and no deletions of
+    expired keys. So any of them may lead, and the others need no full copy."""
+    assert leader.command("CLIENT", "PAUSE", 1000 * harness.WAIT_S, "WRITE") == "OK"
+    harness.wait_for("equal offsets", lambda: len(
+        {s.info("replication")["master_repl_offset"] for s in (leader, *followers)}) == 1)
+    yield
+    assert leader.command("CLIENT", "UNPAUSE") == "OK"
+
+
 def same_data(a, b):
     """Also when the leader has deleted what has expired."""
     try:
@@ -197,8 +208,6 @@ def replicator(server):
 def cut_again_and_again(follower, leader, port, rng, times):
     """The link to this port of the leader breaks anywhere while clients write: nothing is lost, or
     copied a second time."""
-    # however late a busy machine lets it come back
-    assert leader.command("CONFIG", "SET", "repl-backlog-size", "100mb") == "OK"
     proxy = Proxy(port)
     follower.command("REPLICAOF", "127.0.0.1", proxy.listener.getsockname()[1])
     wait_for_all(follower, leader)

@@ -6,14 +6,18 @@ import harness
 import replica_tls
 
 ALL = ("FLUSHALL",), ("FUNCTION", "FLUSH"), ("CONFIG", "RESETSTAT")
+# Cases count full copies. A follower needs none, however late a busy machine lets it come back;
+BACKLOG = "--repl-backlog-size", "100mb"
+# nor does a redis-server that changes places with it: CLIENT PAUSE does not stop its pings.
+NO_PINGS = "--repl-ping-replica-period", 3600
 
 
 class Servers(contextlib.ExitStack):
     def __init__(self):
         super().__init__()
         made = self.made = self.enter_context(replica_tls.Servers())
-        self.ours, self.second = made.kvstash(), made.kvstash()
-        self.redis, self.other, self.third = made.redis(), made.redis(), made.redis()
+        self.ours, self.second = (made.kvstash(*BACKLOG) for _ in range(2))
+        self.redis, self.other, self.third = (made.redis(*BACKLOG, *NO_PINGS) for _ in range(3))
         self.all = self.ours, self.second, self.redis, self.other, self.third
         for s in self.all:
             assert s.command("CONFIG", "SET", "tls-replication", "no") == "OK"

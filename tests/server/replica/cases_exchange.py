@@ -67,8 +67,8 @@ def without_clients(s):
         pair.wait_for_all(follower, leader)
         pair.same_data(leader, follower)
         refuses(follower)
-        follower.command("REPLICAOF", "NO", "ONE")
-        pair.follow(leader, follower)
+        exchange(leader, follower)
+        pair.wait_for_all(leader, follower)
         leader, follower = follower, leader
     assert pair.full_copies(ours) == 1, "the first copy is the only one"
     assert pair.full_copies(redis) == 0
@@ -104,11 +104,9 @@ def offset(server):
 
 def exchange(leader, follower):
     """No write is under way: the follower has all that was told."""
-    leader.command("CLIENT", "PAUSE", PAUSE_MS, "WRITE")
-    harness.wait_for("the follower to have everything", lambda: offset(leader) == offset(follower))
-    assert follower.command("REPLICAOF", "NO", "ONE") == "OK"
-    assert leader.command("REPLICAOF", "127.0.0.1", follower.port) == "OK"
-    leader.command("CLIENT", "UNPAUSE")
+    with pair.at_rest(leader, follower):
+        assert follower.command("REPLICAOF", "NO", "ONE") == "OK"
+        assert leader.command("REPLICAOF", "127.0.0.1", follower.port) == "OK"
 
 
 def write_to_both(a, b):

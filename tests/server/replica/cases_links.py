@@ -20,8 +20,7 @@ CUTS = 8  # of one link
 def cut_links(s):
     """In the middle of a command, of a transaction, of a value."""
     leader, follower = s.begin_anew().ours, s.second
-    with harness.settings({"repl-backlog-size": "100mb"}, leader):
-        pair.cut_again_and_again(follower, leader, leader.port, random.Random(CUTS), CUTS)
+    pair.cut_again_and_again(follower, leader, leader.port, random.Random(CUTS), CUTS)
 
 
 def follow_once(follower, leader):

@@ -27,7 +27,7 @@ def cut_links(s):
     rng = random.Random(CUTS)
     for leader, follower in (s.ours, s.second), (s.ours, s.redis), (s.redis, s.ours):
         s.begin_anew()
-        with s.over_tls(), harness.settings({"repl-backlog-size": "100mb"}, leader):
+        with s.over_tls():
             pair.cut_again_and_again(follower, leader, leader.tls_port, rng, CUTS)
 
 
@@ -261,9 +261,12 @@ def under_writes(s):
         pair.wait_for_all(follower, leader)
         pair.same_data(follower, leader)
     assert pair.full_copies(leader) == 2, "%d full copies" % pair.full_copies(leader)
-    assert redis.command("REPLICAOF", "NO", "ONE") == "OK"
+    with pair.at_rest(leader, ours, redis):
+        assert redis.command("REPLICAOF", "NO", "ONE") == "OK"
+        for follower in ours, leader:
+            tls.point(follower, redis)
     for follower in ours, leader:
-        tls.follow(follower, redis)
+        pair.wait_for_all(follower, redis)
         pair.same_data(follower, redis)
     assert pair.full_copies(redis) == 0, "%d full copies" % pair.full_copies(redis)
 

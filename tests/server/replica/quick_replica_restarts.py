@@ -8,6 +8,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 import harness  # noqa: E402
 import replica_pair as pair  # noqa: E402
+from replica_set import BACKLOG  # noqa: E402
 
 KEEP = ("--region-keep", "yes")
 REST_S = 0.01
@@ -17,7 +18,7 @@ class Again(harness.Kvstash):
     """Starts again on the same port."""
 
     def __init__(self, *options, **more):
-        super().__init__(*options, **more)
+        super().__init__(*BACKLOG, *options, **more)
         self.fixed = harness.free_port()
 
     def arguments(self):
