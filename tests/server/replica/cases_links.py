@@ -68,7 +68,8 @@ def cut_copy(s):
     proxy.after = 1000000
     follower.command("REPLICAOF", "127.0.0.1", proxy.listener.getsockname()[1])
     harness.wait_for("a cut", lambda: proxy.cuts == 1)
-    assert follower.command("GET", "old") in (b"data", None)
+    old = follower.command("GET", "old")  # the next copy may have come by now
+    assert old in (b"data", None) or old.text.startswith("LOADING"), old
     pair.wait_for_all(follower, leader)
     pair.same_data(leader, follower)
     follower.command("REPLICAOF", "NO", "ONE")
@@ -87,6 +88,7 @@ def slow_follower(_):
     limits = ("--maxmemory", 40 << 20, "--client-output-buffer-limit", "replica 16mb 16mb 60")
     with harness.Kvstash(*limits, region_size=64 << 20) as server:
         slow, most = ask_for_copy(server), 0
+        harness.wait_for("its copy", lambda: b"FULLRESYNC" in slow.sock.recv(4096, socket.MSG_PEEK))
         with server.connect() as c:
             for turn in range(30):
                 replies = c.pipeline([("SET", "k%d" % i, "%d" % turn * 10000) for i in range(300)])
@@ -213,6 +215,18 @@ def foreign_leaders(s):
         errors_stop(follower, s.redis)
 
 
+def link_error(follower):
+    """Why its link is down. With each new try it is up for a moment."""
+    seen = {}
+
+    def is_down():
+        seen.update(follower.info("replication"))
+        return seen["master_link_status"] == "down"
+
+    harness.wait_for("a broken link", is_down)
+    return seen["master_link_error"]
+
+
 def more_databases(follower, leader):
     """The copy can be loaded, and the stream goes where this server has nothing."""
     pair.follow(follower, leader)
@@ -220,9 +234,7 @@ def more_databases(follower, leader):
         c.command("SELECT", 9)
         c.command("SET", "far", "away")
     follower.expect_logged("what it sends cannot be run: 'SELECT'")
-    harness.wait_for(
-        "a broken link", lambda: follower.info("replication")["master_link_status"] == "down"
-    )
+    link_error(follower)
     assert follower.command("GET", "far") is None
     follower.command("REPLICAOF", "NO", "ONE")
 
@@ -247,7 +259,7 @@ def errors_stop(follower, leader):
     follower.expect_logged("'EXEC' was answered with an error: ERR DB index is out of range")
     time.sleep(2)
     assert follower.command("MGET", "k", "j", "later") == [b"old", None, None]
-    assert follower.info("replication")["master_link_status"] == "down"
+    assert link_error(follower)
     leader.command("FLUSHALL")
     follower.command("REPLICAOF", "NO", "ONE")
     pair.follow(follower, leader)
@@ -264,7 +276,7 @@ def errors_stop(follower, leader):
     follower.expect_logged("there was a full copy for that reason already")
     time.sleep(2)
     assert follower.command("MGET", "n", "later") == [b"own", None]
-    assert "'INCR' was answered" in follower.info("replication")["master_link_error"]
+    assert "'INCR' was answered" in link_error(follower)
     assert pair.full_copies(leader) == copies + 1
     follower.command("REPLICAOF", "NO", "ONE")
     pair.follow(follower, leader)
@@ -381,7 +393,7 @@ def no_place_for_files(s):
         assert leader.tap.failed, "the copy found a place"
         leader.tap.disarm()
         pair.same_data(leader, follower)
-        assert "(in memory)" in leader.read_log()
+        leader.expect_logged("(in memory)")
         follower.command("REPLICAOF", "NO", "ONE")
 
 

@@ -16,8 +16,10 @@ def bytes_are_counted(s):
     pair.follow(follower, leader)
     leader.command("SET", "streamed", "x" * SIZE)
     pair.wait_for_all(follower, leader)
+    harness.wait_for(  # they are counted after they were sent
+        "the bytes", lambda: int(leader.info("stats")["total_net_repl_output_bytes"]) > SIZE
+    )
     sent, got = leader.info("stats"), follower.info("stats")
-    assert int(sent["total_net_repl_output_bytes"]) > SIZE, sent
     assert int(got["total_net_repl_input_bytes"]) > SIZE, got
     assert int(got["total_net_input_bytes"]) > int(got["total_net_repl_input_bytes"]), got
     assert sent["total_net_repl_input_bytes"] == got["total_net_repl_output_bytes"] == "0"

@@ -43,8 +43,14 @@ def one_vote_each(group):
         again.command("REPLCONF", "listening-port", b.port)
         again.command("REPLCONF", "kvstash-token", a.info()["quorum_token"])
         again.send("PSYNC", "?", -1)
-        harness.wait_for("its second link", lambda: "it has come again" in a.log())
-        links = [v for k, v in a.info().items() if "port=%d," % b.port in v]
+        a.expect_logged("it has come again")
+        links = []
+
+        def has_link():  # the old one is closed before the new one is listed
+            links[:] = [v for v in a.info().values() if "port=%d," % b.port in v]
+            return links
+
+        harness.wait_for("a link", has_link)
         assert len(links) == 1, links
     harness.wait_for("the link", lambda: follows(b, a))
 

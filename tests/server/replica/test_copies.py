@@ -82,9 +82,8 @@ def is_up(follower):
     return False
 
 
-def forget(leader):
+def forget(leader, name):
     """Nobody has followed for repl-backlog-ttl: the next stream begins while clients write."""
-    name = leader.info("replication")["master_replid"]
     harness.wait_for(
         "the stream's end", lambda: leader.info("replication")["master_replid"] != name
     )
@@ -93,9 +92,10 @@ def forget(leader):
 def copy_once(leader, follower, port, rng):
     """The follower has data of its own before, which must go."""
     if follower.info("replication")["role"] == "slave":
+        name = leader.info("replication")["master_replid"]
         assert follower.command("REPLICAOF", "NO", "ONE") == "OK"
         if rng.random() < 0.5:
-            forget(leader)
+            forget(leader, name)
     follower.command("INCR", "n%d" % rng.randrange(2000))
     with Load(leader), Stops((leader, follower), rng):
         time.sleep(rng.random() / 10)
