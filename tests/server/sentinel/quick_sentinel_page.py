@@ -88,10 +88,12 @@ def rests(sentinel, leader, follower):
     harness.wait_for("the engine's member answers",
                      lambda: [m["up"] for m in sentinel.status()["engine"]["members"]] == [True])
     assert sentinel.value("kvstash_sentinel_leader_up") == 1
-    assert sentinel.value("kvstash_sentinel_can_change") == 1
+    harness.wait_for(
+        "another one could lead", lambda: sentinel.value("kvstash_sentinel_can_change") == 1)
     assert 0 < sentinel.value("kvstash_sentinel_lease_seconds") <= 0.8 * DOWN_MS / 1000
     follows = {"follower": "127.0.0.1:%d" % follower.port}
-    assert sentinel.value("kvstash_sentinel_follower_up", **follows) == 1
+    harness.wait_for(
+        "its link", lambda: sentinel.value("kvstash_sentinel_follower_up", **follows) == 1)
 
     def is_close():
         """It connects anew when the sentinel takes the group over."""
@@ -135,10 +137,13 @@ def nobody_waits(sentinel):
 
 def fails_over(sentinel, old, new):
     """The reason is told, and for how long nobody led."""
+    quorum = "SENTINEL", "SET", NAME, "quorum"
+    assert sentinel.command(*quorum, 2) == "OK"  # the alarm ends when another one leads
     old.kill()
     harness.wait_for("an alarm", lambda: any(
         "the leader 127.0.0.1:%d does not answer" % old.port in alarm
         for alarm in sentinel.status()["alarms"]))
+    assert sentinel.command(*quorum, 1) == "OK"
     harness.wait_for("another one leads", lambda: sentinel.names(new))
     harness.wait_for(
         "no other one could", lambda: sentinel.value("kvstash_sentinel_can_change") == 0)
@@ -199,8 +204,16 @@ def hands_over(sentinel, old, new):
     assert "reason=order" in told and "reason=silent" in told, told
 
 
+def changes_in_engine(sentinel):
+    """How many it has. The sentinel tells them before that."""
+    everything = {"key": "AA==", "range_end": "AA==", "keys_only": True}
+    items = sentinel.ask_etcd("/v3/kv/range", everything).get("kvs", [])
+    return sum(b"/past/" in base64.b64decode(item["key"]) for item in items)
+
+
 def remembers(sentinel):
     past = sentinel.status()["past"]
+    harness.wait_for("the engine has them", lambda: changes_in_engine(sentinel) == len(past))
     sentinel.kill()
     sentinel.start()
     harness.wait_for("it is back", sentinel.is_ready)
@@ -237,11 +250,11 @@ def is_like_redis_exporter(sentinel):
         def wrong():
             ours = {(n, tuple(sorted(labels))): v for (n, labels), v in sentinel.metrics().items()}
             return {k: (v, ours.get(k)) for k, v in told().items() if ours.get(k) != v}
+        seen = []
         with contextlib.suppress(AssertionError):  # a number may change between the two readings
-            harness.wait_for("the same numbers", lambda: not wrong())
-        different = wrong()
+            harness.wait_for("the same numbers", lambda: seen.append(wrong()) or not seen[-1])
         theirs.kill()
-    assert not different, "redis_exporter's value, ours: %r" % different
+    assert not seen[-1], "redis_exporter's value, ours: %r" % seen[-1]
 
 
 def draws(sentinel, leader, follower):
