@@ -19,7 +19,7 @@ import time
 sys.path.insert(0, os.path.abspath(__file__ + "/../../lib"))
 import harness  # noqa: E402
 from replica_group import Member, follows  # noqa: E402
-from sentinels import NAME, Sentinel  # noqa: E402
+from sentinels import NAME, Sentinel, name_another  # noqa: E402
 
 HERE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "failover")
 PROGRAMS = {  # what runs it, whether it is there, its file
@@ -50,9 +50,15 @@ def install(names, folder):
 
 
 def written(leader, names):
-    """What each has written last."""
-    with leader.connect(timeout=2) as c:
-        return [int(n or 0) for n in c.command("MGET", *names)]
+    """What each has written last. Sentinels may name a leader before it has its lease."""
+    told = []
+
+    def answers():
+        told.append(leader.command("MGET", *names))
+        return not (isinstance(told[-1], harness.Error) and told[-1].text.startswith("MASTERDOWN"))
+
+    harness.wait_for("a lease", answers)
+    return [int(n or 0) for n in told[-1]]
 
 
 def wait_for_all(what, leader, names, begun):
@@ -72,8 +78,7 @@ def wait_for_all(what, leader, names, begun):
 
 
 def leader_of(members, sentinels, old):
-    harness.wait_for(
-        "another leader", lambda: all(s.leader() not in (old.at, None) for s in sentinels))
+    harness.wait_for("another leader", lambda: name_another(sentinels, old))
     return next(m for m in members if m.at == sentinels[0].leader())
 
 

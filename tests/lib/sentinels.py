@@ -287,6 +287,8 @@ def settle(members, sentinels, old=None):
 def lost(writers, leader):
     """Numbers that were acknowledged, and that the leader has not. They are forgotten."""
     told = [n for w in writers for n in list(w.acknowledged)]
+    # its followers are connected before it has a lease
+    harness.wait_for("it answers", lambda: isinstance(leader.command("SCARD", "numbers"), int))
     with leader.connect() as c:
         have = {int(x) for x in c.command("SMEMBERS", "numbers")}
     missing = [n for n in told if n not in have]

@@ -15,8 +15,9 @@ def takes_writes(member):
 
 
 def leader_of(members):
-    harness.wait_for("one leads", lambda: any(takes_writes(m) for m in members))
-    return next(m for m in members if takes_writes(m))
+    found = []  # of one look: a moment later it may be without a lease
+    harness.wait_for("one leads", lambda: found.extend(filter(takes_writes, members)) or found)
+    return found[0]
 
 
 def wait_for_managed(members, wanted):

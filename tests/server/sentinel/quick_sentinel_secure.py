@@ -51,6 +51,14 @@ def knows(sentinel, others, port):
     return got == (str(others), "1", str(port), "master")
 
 
+def is_follower(member):
+    """The order that makes it one also has it close its clients."""
+    try:
+        return member.command("ROLE")[0] == b"slave"
+    except (EOFError, ConnectionError):
+        return False
+
+
 def needs_the_right_to_pause(sentinel, members):
     """A leader whose writers the sentinel may not stop is not replaced by order: writes could be
     lost. The answer names the right."""
@@ -193,6 +201,7 @@ def main():
         harness.wait_for(
             "the other one leads", lambda: all(knows(s, 1, ports[1]) for s in sentinels))
         assert members[1].command("ROLE")[0] == b"master"
+        harness.wait_for("the first one follows", lambda: is_follower(members[0]))
         needs_the_right_to_pause(sentinels[0], members)
         a_relay_ends_with_its_right(next(s for s in sentinels if "founds an engine" in s.log()))
         take_another_password(sentinels)
