@@ -113,6 +113,7 @@ def goes_on_without_sentinels(a, b):
     end = time.monotonic() + 2 * SHORT_MS / 1000
     while time.monotonic() < end:
         assert a.command("SET", "k", 1) == "OK"
+        time.sleep(0.05)
     b.kill()
     harness.wait_for("it to stop", lambda: is_alone(a))
     b.start()
