@@ -10,7 +10,7 @@ import time
 
 import harness
 from replica_group import Member, follow, follows, is_told, lead, leads, led, make_group
-from replica_group import wait_for_lease
+from replica_group import facts_of, wait_for_lease
 
 
 def end(member):
@@ -26,6 +26,17 @@ def cut_power(member):
     member.forget()
 
 
+def elect(*members):
+    """They have just started, and choose a leader by themselves. An order to lead could overtake a
+    candidate that copies another one's data, and from then on that one counts as lacking writes."""
+    def answers(member):
+        return facts_of(member).get("quorum_answers") == "1"
+
+    found = []
+    harness.wait_for("a leader", lambda: found.extend(filter(answers, members)) or found)
+    assert found[0].info()["quorum_may_lack_writes"] == "0", "nothing can be missing"
+
+
 def after_an_orderly_end(group):
     """The one that is away led."""
     a, b, c = led(group)
@@ -35,10 +46,10 @@ def after_an_orderly_end(group):
         end(m)
     b.start(a)
     c.start(a)
+    elect(b, c)
     lead(b)
     follow(b, c)
     assert b.command("GET", "n") == b"100", "what a client was told is lost"
-    assert b.info()["quorum_may_lack_writes"] == "0", "nothing can be missing"
     a.start(b)
     follow(b, a)
 
@@ -73,6 +84,14 @@ def rests(member):
     return os.stat(token).st_mtime_ns == before
 
 
+def has_noted_its_end(member, token):
+    """Its kvstash.token says how far its log reaches with this leader's data. One that has just
+    begun to lead or to follow writes that a moment later, and clients do not wait for it."""
+    with open(os.path.join(member.dir, "kvstash.token"), encoding="ascii") as f:
+        text = f.read()
+    return "\ndata %s " % token in text and "\nwhole " in text
+
+
 def with_each_write_on_the_disk(group):
     """appendfsync always: a power cut takes nothing, and nobody is waited for. Each of the three is
     away once, so also the one that led, or the only follower that has the last writes."""
@@ -83,6 +102,9 @@ def with_each_write_on_the_disk(group):
     for away in a, b, c:
         leader = next(m for m in group if leads(m))
         late = next(m for m in group if m is not leader)
+        token = leader.info()["quorum_token"]
+        for m in group:
+            harness.wait_for("the end of its log", lambda m=m, t=token: has_noted_its_end(m, t))
         for _ in range(10):
             told += 1
             assert leader.command("INCR", "n") == told
@@ -95,8 +117,8 @@ def with_each_write_on_the_disk(group):
         first, second = (m for m in group if m is not away)
         for m in first, second:
             m.start(None if m is leader else leader)
+        elect(first, second)
         lead(first)
-        assert first.info()["quorum_may_lack_writes"] == "0", "nothing can be missing"
         follow(first, second)
         assert first.command("GET", "n") == b"%d" % told, "what a client was told is lost"
         away.start(first)
