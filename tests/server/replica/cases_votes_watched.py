@@ -82,6 +82,9 @@ def passes_over_a_wrong_login(sentinel, group):
     # the order to follow the new leader may come now, and has it close its clients
     harness.wait_for("it takes the login", lambda: is_told(wrong, "CONFIG", "SET", *login))
     harness.wait_for("its fault is over", lambda: facts_of(wrong).get("quorum_fault") == "")
+    harness.wait_for("the failover's end", lambda: "failover-state" not in sentinel.master())
+    # that order may have written the wrong login into its file, with which it starts next
+    harness.wait_for("its file", lambda: is_told(wrong, "CONFIG", "REWRITE"))
     harness.wait_for("another one could lead", lambda: sentinel.can_change(1))
 
 
