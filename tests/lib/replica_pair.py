@@ -211,11 +211,13 @@ def cut_again_and_again(follower, leader, port, rng, times):
     proxy = Proxy(port)
     follower.command("REPLICAOF", "127.0.0.1", proxy.listener.getsockname()[1])
     wait_for_all(follower, leader)
-    with Load(leader):
+    with Load(leader, rest_s=0.01):
         for n in range(times):
             proxy.after = rng.randrange(1, 50000)
-            leader.command("SET", "large", "v" * 100000)
+            if n % 2:
+                leader.command("SET", "large", "v" * 100000)
             harness.wait_for("a cut", lambda n=n: proxy.cuts > n)
+            wait_for_all(follower, leader)  # else the next cut is in the same large value
     wait_for_all(follower, leader)
     same_data(leader, follower)
     assert full_copies(leader) == 1, "%d full copies" % full_copies(leader)
