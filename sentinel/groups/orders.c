@@ -116,16 +116,25 @@ stated(void *arg, const struct resp_value *v)
 
 /* ---- orders ---------------------------------------------------------------------------------- */
 
+/* While this sentinel tells followers of the next leader, another one may take a server into the record, with a
+ * higher token. A leader that first hears of that one from a follower steps down. */
+static uint64_t
+token_of_order(const struct group *g, bool follows)
+{
+    const struct change *c = &g->change;
+    bool early = follows && c->state == CHANGE_FOLLOWS &&
+        group_leading(g)->orders.leads < g->record.epoch;
+    return early || c->state == CHANGE_HOLDS || c->state == CHANGE_PROMOTES ? c->epoch
+                                                                            : g->record.epoch;
+}
+
 void
 orders_give(struct member *m, const char *role, const struct endpoint *leader, peer_answer *answer)
 {
     const struct group *g = m->group;
     const char *name = group_name_for_servers(g);
     char token[DIGITS], port[DIGITS];
-    uint64_t epoch = g->change.state == CHANGE_HOLDS || g->change.state == CHANGE_PROMOTES
-        ? g->change.epoch
-        : g->record.epoch;
-    snprintf(token, sizeof token, "%" PRIu64, epoch);
+    snprintf(token, sizeof token, "%" PRIu64, token_of_order(g, leader != NULL));
     m->orders.ordered_ms = clock_ms();
     if (leader) {
         snprintf(port, sizeof port, "%d", leader->port);

@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "sentinel/groups/change.h"
+#include "sentinel/groups/follow.h"
 #include "sentinel/groups/groups.h"
 #include "tests/play/groups.h"
 
@@ -135,6 +136,38 @@ PLAY(a_leader_restarts_and_is_replaced_once)
     play_run_ms(20000);
     cr_assert(world_leader() == leader && servers[leader].leads == token,
         "seed %lu: server %d led, and then %d", (unsigned long)seed, leader, world_leader());
+}
+
+/* The sentinel that tells followers of the next leader; -1: none does. */
+static int
+who_tells_followers(void)
+{
+    for (int i = 0; i < USUAL; i++)
+        if (sentinels[i].groups->change.state == CHANGE_FOLLOWS)
+            return i;
+    return -1;
+}
+
+/* As when another sentinel takes a server into the record. A real leader would step down for a follower with a
+ * higher token than its own. */
+PLAY(the_record_gets_a_new_token_before_a_follower_is_told)
+{
+    for (int i = 0; i < USUAL; i++)
+        sentinels[i].groups->parallel_syncs = 0; /* none is told yet */
+    server_end(0);
+    while (who_tells_followers() < 0)
+        play_run_ms(1);
+    play_actor = who_tells_followers();
+    struct group *g = sentinels[play_actor].groups;
+    int leader = server_at(g->change.chosen->at.port), other = leader == 1 ? 2 : 1;
+    g->record.epoch++;
+    g->parallel_syncs = 1;
+    follow_new(g);
+    for (int ms = 0; ms < SOON_MS && servers[other].role != leader; ms++)
+        play_run_ms(1);
+    cr_assert(servers[other].role == leader && servers[other].disk.token <= servers[leader].leads,
+        "seed %lu: the follower was not told, or with a token that its leader lacks",
+        (unsigned long)seed);
 }
 
 PLAY(the_last_server_goes_on)
