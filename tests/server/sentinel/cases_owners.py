@@ -65,9 +65,9 @@ def has_new_addresses(members, sentinels):
     for m in members:
         m.move()
         m.start()
-    leader = leader_of(members)
-    for s in sentinels:
-        harness.wait_for("clients find it", lambda s=s: s.names(leader))
+    leader_of(members)
+    leader = settle(members, sentinels)  # the first one may take writes before the others follow
+    harness.wait_for("clients find it", lambda: takes_writes(leader))
 
 
 def lines_of(path):
