@@ -213,6 +213,18 @@ def vote(members, host="127.0.0.1"):
         m.append("quorum-members %s" % names)
 
 
+def elected(*members):
+    """The one that they choose by themselves after their start. Until a majority follows it,
+    another candidate may replace it."""
+
+    def answers(member):
+        return facts_of(member).get("quorum_answers") == "1"
+
+    found = []
+    harness.wait_for("a leader", lambda: found.extend(filter(answers, members)) or found)
+    return found[0]
+
+
 def led(group):
     """Its members, the leader first, whom the others follow."""
     harness.wait_for("a leader", lambda: any(leads(m) for m in group))

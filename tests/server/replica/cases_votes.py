@@ -4,7 +4,7 @@ with three servers that have no files."""
 import signal
 
 import harness
-from replica_group import follow, follows, lead, leads, led, wait_for_lease
+from replica_group import elected, follow, follows, lead, leads, led, wait_for_lease
 
 LARGE = "x" * (4 << 20)
 JOBS = 20
@@ -124,7 +124,7 @@ def all_power_is_lost(group):
     a.start()
     b.start(a)
     c.start(a)
-    leader = led(group)[0]  # any: whom the others were to follow counts at their first start only
+    leader = elected(*group)  # any: whom the others were to follow counts at their first start
     assert int(leader.info()["quorum_token"]) > token, "a token was given twice"
 
 

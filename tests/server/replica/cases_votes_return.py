@@ -10,7 +10,7 @@ import time
 
 import harness
 from replica_group import Member, follow, follows, is_told, lead, leads, led, make_group
-from replica_group import facts_of, wait_for_lease
+from replica_group import elected, wait_for_lease
 
 
 def end(member):
@@ -26,15 +26,10 @@ def cut_power(member):
     member.forget()
 
 
-def elect(*members):
+def elect_without_loss(*members):
     """They have just started, and choose a leader by themselves. An order to lead could overtake a
     candidate that copies another one's data, and from then on that one counts as lacking writes."""
-    def answers(member):
-        return facts_of(member).get("quorum_answers") == "1"
-
-    found = []
-    harness.wait_for("a leader", lambda: found.extend(filter(answers, members)) or found)
-    assert found[0].info()["quorum_may_lack_writes"] == "0", "nothing can be missing"
+    assert elected(*members).info()["quorum_may_lack_writes"] == "0", "nothing can be missing"
 
 
 def after_an_orderly_end(group):
@@ -46,7 +41,7 @@ def after_an_orderly_end(group):
         end(m)
     b.start(a)
     c.start(a)
-    elect(b, c)
+    elect_without_loss(b, c)
     lead(b)
     follow(b, c)
     assert b.command("GET", "n") == b"100", "what a client was told is lost"
@@ -117,7 +112,7 @@ def with_each_write_on_the_disk(group):
         first, second = (m for m in group if m is not away)
         for m in first, second:
             m.start(None if m is leader else leader)
-        elect(first, second)
+        elect_without_loss(first, second)
         lead(first)
         follow(first, second)
         assert first.command("GET", "n") == b"%d" % told, "what a client was told is lost"
@@ -208,7 +203,7 @@ def the_last_leader_does_not_return(group):
     for m in others:
         m.start()
         m.write(m.lines)  # for its next start
-    harness.wait_for("one of them leads", lambda: any(leads(m) for m in others))
+    elected(*others)
     leader.start()
     assert led(group)[0].command("GET", "k") == b"before"
 
@@ -343,9 +338,7 @@ def a_backup_in_a_living_group(group):
         cut_power(m)
     c.start()
     b.start()
-    harness.wait_for("a leader", lambda: leads(b) or leads(c))
-    leader = b if leads(b) else c
-    follow(leader, c if leads(b) else b)
+    leader = elected(b, c)
     assert leader.command("GET", "state") == b"new", "the backup comes back"
     a.start(leader)
     follow(leader, a)
