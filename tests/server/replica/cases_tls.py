@@ -11,7 +11,7 @@ import harness
 import replica_pair as pair
 import replica_tls as tls
 import tls_parts
-from replica_group import expect_greeting, is_told, lead, wait_for_lease
+from replica_group import expect_greeting, facts_of, is_told, lead, wait_for_lease
 
 
 CUTS = 6  # of each link
@@ -156,9 +156,8 @@ def watched(s):
             "a failover", lambda: sentinel.command("SENTINEL", "FAILOVER", "m") == "OK"
         )
         harness.wait_for("a new leader", lambda: sentinel.leader() == follower.tls_port)
-        harness.wait_for(
-            "the old leader to follow", lambda: leader.info("replication")["role"] == "slave"
-        )
+        # with that order the sentinel has it close its clients
+        harness.wait_for("the old one to follow", lambda: facts_of(leader).get("role") == "slave")
         pair.wait_for_all(leader, follower)
 
 
