@@ -179,6 +179,12 @@ def power_everywhere(group):
 
 def the_right_data(group):
     """The backup is one of db2; somebody deletes everything."""
+    def has_all():
+        """The other two may have confirmed the last write without it."""
+        said = group["db2"].run("redis-cli get writes", may_fail=True)
+        return said.isdigit() and int(said) >= group.writes
+
+    harness.wait_for("db2 has every write", has_all)
     group.type("maintenance.md", "Backups")
     saved = group.writes
     copy = group["db2"].run("base64 /var/backups/kvstash/dump.rdb")
