@@ -18,9 +18,11 @@ TOOK_OVER = "took over from the program before"  # a server's log says it
 VERSION, NEXT = b"0.1.0", b"0.1.1"
 BUILD_ID = struct.pack("<III", 4, 20, 3) + b"GNU\0"  # the head of the note, elf(5)
 
+PAUSES = b"\xb8\x22\x00\x00\x00\x0f\x05\xeb\xf7"  # pause(2) in a loop: others need the processors
+
 # What a function does instead.
 WORDS = {
-    "x86_64": {"crash": b"\x0f\x0b", "hang": b"\xeb\xfe", "no": b"\x31\xc0\xc3"},
+    "x86_64": {"crash": b"\x0f\x0b", "hang": PAUSES, "no": b"\x31\xc0\xc3"},
     "aarch64": {
         "crash": b"\x00\x00\x20\xd4",
         "hang": b"\x00\x00\x00\x14",
