@@ -136,18 +136,15 @@ def clients_of_new_places(hanging):
         server.replace(hanging)
         server.process.send_signal(signal.SIGUSR2)
         server.says("found and recovered")  # its listeners are open
-        clients = [server.connect() for _ in range(50)]
+        clients, workers = [], set()
 
-        def last_worker_gets_a_client():
-            """Until it has started, the other workers accept for it."""
+        def all_workers_have_clients():
+            """Until one has started, the others accept for it. Then it has the fewest."""
             clients.append(server.connect())
-            if b"worker=2" in clients[-1].command("CLIENT", "INFO"):
-                return True
-            clients.pop().close()
-            return False
+            workers.add(server.worker_of(clients[-1]))
+            return len(clients) >= 50 and workers == {0, 1, 2}
 
-        assert all(c.command("PING") == "PONG" for c in clients)
-        harness.wait_for("the third worker has a client", last_worker_gets_a_client)
+        harness.wait_for("clients at all workers", all_workers_have_clients)
         server.process.send_signal(signal.SIGSEGV)
         server.says(WENT_ON)
         for i, c in enumerate(clients):
