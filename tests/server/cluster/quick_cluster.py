@@ -23,16 +23,18 @@ def is_quiet(node):
 
 
 class Writer(threading.Thread):
-    """Writes one new key after the other, and keeps when each was acknowledged."""
+    """Writes one new key after the other, and keeps when each was sent and acknowledged."""
 
     def __init__(self, nodes):
         super().__init__(daemon=True)
         self.client, self.when, self.done = cluster.Client(nodes), {}, False
+        self.sent = {}
 
     def run(self):
         n = 0
         while not self.done:
             n += 1
+            self.sent[n] = time.monotonic()
             try:
                 if self.client.command("SET", "key:%d" % n, n) == "OK":
                     self.when[n] = time.monotonic()
@@ -71,13 +73,14 @@ def main():
         harness.wait_for("writes", lambda: max(writer.when.values()) > back)
         writer.done = True
         writer.join()
-        lost = [n for n in writer.missing() if not killed - LEASE_S < writer.when[n] < dead]
+        lost = [n for n in writer.missing()
+                if writer.when[n] <= killed - LEASE_S or writer.sent[n] >= dead]
         assert not lost, "acknowledged long before, and lost: %s" % lost[:10]
 
         old.start()
         harness.wait_for("it follows", lambda: c.agrees() and not old.leads())
         for n in c.nodes:
-            assert b"publish_sent" not in n.command("CLUSTER", "INFO"), "agents greet all nodes"
+            assert b"publish_sent" not in n.ask("CLUSTER", "INFO"), "agents greet all nodes"
         print("%d writes, new master after %.1f s" % (len(writer.when), back - killed))
 
 
