@@ -70,11 +70,15 @@ class Listener:
 
 @contextlib.contextmanager
 def listeners(nodes):
+    """In the end their nodes count them no more: later cases look at what PUBLISH answers."""
     with contextlib.ExitStack() as stack:
-        yield [
+        heard = [
             [Listener(stack.enter_context(c), pattern)
              for pattern in (False, True) for c in node.server.connect_all()]
             for node in nodes]
+        yield heard
+        for listener in sum(heard, []):
+            listener.c.end()
 
 
 def everywhere(cluster):
