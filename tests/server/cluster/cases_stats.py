@@ -46,10 +46,12 @@ def counted(c):
     script = len(harness.encode("EVAL", "return redis.call('GET', KEYS[1])", 1, one))
     assert more_in - bytes_in == 11 * len(harness.encode("GET", one)) + script
     assert more_out - bytes_out == 12 * len("$5\r\n12345\r\n")
-    c.pipeline([("SET", two, 1)] * 100)  # some microseconds in all
-    for metric in NAMES[1:]:
+    c.pipeline([("SET", two, 1)] * 100)  # they take longer if the worker loses its processor
+    costs = {s: usage(c, s) for s in (slot, key_slot(two))}
+    for i, metric in enumerate(NAMES[1:]):
         reply = c.command("CLUSTER", "SLOT-STATS", "ORDERBY", metric, "LIMIT", 2)
-        assert [r[0] for r in reply] == [slot, key_slot(two)], reply
+        order = sorted((-cost[i], s) for s, cost in costs.items())
+        assert [r[0] for r in reply] == [s for _, s in order], (reply, costs)
     assert c.command("CONFIG", "RESETSTAT") == "OK"
     assert usage(c, slot) == [0, 0, 0]
     assert c.command("CONFIG", "SET", "cluster-slot-stats-enabled", "no") == "OK"
