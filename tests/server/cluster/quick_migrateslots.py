@@ -18,6 +18,7 @@ RANGE = "ERR Invalid or out of range slot"
 NONE = "ERR No migrations ongoing"
 NO_MOVE = "ERR It is no name of a move, or these are no slots"
 NO_LINE = "ERR It is no line about a move of slots"
+MEMBER = "is a member of a cluster"  # until then a new agent takes no slots
 NOBODY = "0123456789" * 4
 PROGRAMS = "kvstash", "kvstash-sentinel", "kvstash-cli"
 LATE = """#!/bin/sh
@@ -198,8 +199,11 @@ def is_agent(pid):
 
 
 def kill_agent(node):
+    """Returns where the log goes on with the next one."""
     [agent] = [p for p in harness.children_of(node.process.pid) if is_agent(p)]
+    since = len(node.read_log())
     os.kill(agent, 9)
+    return since
 
 
 def broken_off(one, two):
@@ -217,11 +221,12 @@ def broken_off(one, two):
         assert c.command(*begin) == "OK"
         harness.wait_for("a key", lambda: counts()[1])
         assert d.command("CLIENT", "PAUSE", 600_000, "WRITE") == "OK"
-        kill_agent(two)
+        since = kill_agent(two)
         there = counts()[1]
         assert d.command("DBSIZE") == seen or there == keys  # it was faster, and has the slot
         assert d.command("CLIENT", "UNPAUSE") == "OK"
         harness.wait_for("one copy", lambda: sorted(counts()) == [0, keys])
+    two.expect_logged(MEMBER, since)
 
 
 def silent(one, two):
@@ -229,10 +234,11 @@ def silent(one, two):
     assert two.command("CLIENT", "PAUSE", 600_000, "WRITE") == "OK"
     begin = ("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", 2000, 2000, "NODE", two.id())
     assert one.command(*begin) == "OK"
-    kill_agent(two)
+    since = kill_agent(two)
     harness.wait_for("its end", lambda: moves(one)[0]["state"] == "failed")
     assert moves(one)[0]["message"], moves(one)[0]
     assert two.command("CLIENT", "UNPAUSE") == "OK"
+    two.expect_logged(MEMBER, since)
 
 
 def late(one, two, folder):
