@@ -158,7 +158,8 @@ def rewritten_file(master, replica):
 def main():
     with started(2, FiledNode) as (first, second):  # the first one has the engine
         harness.case(silent_for_a_moment, first, second)
-        assert second.command("CLUSTER", "ADDSLOTSRANGE", 0, SLOTS - 1) == "OK"
+        every = "CLUSTER", "ADDSLOTSRANGE", 0, SLOTS - 1  # by its map slot 1 may still be taken
+        harness.wait_for("all slots", lambda: second.command(*every) == "OK")
         harness.case(another_port, first, second)
         # a move that somebody began and gave up is over when the first one leads that group
         assert first.ask("CLUSTER", "SETSLOT", 0, "IMPORTING", second.id()) == "OK"
