@@ -47,8 +47,9 @@ def leads_by_order_alone(other, replica):
 
 
 def without_a_copy(other, master, replica):
-    """The master dies as soon as it has got its first replica. That one may have no copy yet."""
+    """The master dies as soon as it has got its first replica. That one has no copy yet."""
     name, keys = master.id(), master.command("DBSIZE")
+    os.kill(process_of(master, "kvstash replicator"), signal.SIGSTOP)  # it would send one
     words = "CLUSTER", "REPLICATE", name
     harness.wait_for("the order", lambda: replica.command(*words) == "OK")
     master.kill_everything()
@@ -95,6 +96,7 @@ def files_are_the_newest(other, master):
 def no_failover(other, master, replica):
     """cluster-replica-no-failover"""
     own = replica.id()
+    wait_for_heirs(replica)  # else no order makes it lead
     replica.command("CONFIG", "SET", "cluster-replica-no-failover", "yes")
     shown = "slave,nofailover"
     harness.wait_for(
