@@ -49,6 +49,14 @@ def replicas(nodes, master):
     return [n for n in nodes if n.is_running() and lines[n.id()][2] == master.id()]
 
 
+def configure(node, other, name, value):
+    """Its agent has read it when another node is told the host name that was set with it."""
+    host = "%s-%s" % (name, value)
+    got = node.command("CONFIG", "SET", name, value, "cluster-announce-hostname", host)
+    assert got == "OK", got
+    harness.wait_for("the name", lambda: other.nodes()[node.id()][0].endswith("," + host))
+
+
 def master_without_replicas(rich, poor, stays, late, dies):
     """It gets one from a master with two, unless cluster-migration-barrier or
     cluster-allow-replica-migration keeps it. Returns that one."""
@@ -60,7 +68,7 @@ def master_without_replicas(rich, poor, stays, late, dies):
     time.sleep(DELAY_S)
     assert replicas(nodes, rich) == [stays], "a master has given its only replica away"
     for replica in stays, late:
-        replica.command("CONFIG", "SET", "cluster-migration-barrier", 2)
+        configure(replica, rich, "cluster-migration-barrier", 2)
     with late.connect() as client:
         follow(late, rich)
         assert client.command("PING") == "PONG"  # redis-cli, for example, goes on
@@ -92,14 +100,10 @@ def goes(node, master):
     harness.wait_for("both keys", lambda: node.command("DBSIZE") == 2)
 
 
-def allow(node, other):
-    """Its agent has read it when other nodes are told the name that was set with it."""
-    got = node.command(
-        *("CONFIG", "SET", "cluster-allow-replica-migration", "yes"),
-        *("cluster-announce-hostname", "allowed"),
-    )
-    assert got == "OK", got
-    harness.wait_for("the name", lambda: b"allowed" in other.command("CLUSTER", "NODES"))
+def take(node, owner):
+    """The slot's last owner hears of it a little later."""
+    assert node.command("CLUSTER", "SETSLOT", SLOT, "NODE", node.id()) == "OK"
+    harness.wait_for("its last owner knows it", lambda: SLOT not in owner.slots())
 
 
 def last_slot(small, large, replica):
@@ -114,7 +118,7 @@ def last_slot(small, large, replica):
     small.command("CONFIG", "SET", "cluster-allow-replica-migration", "no")
     import_slots(large, SLOT, SLOT)
     stays(small, replica)
-    allow(small, large)
+    configure(small, large, "cluster-allow-replica-migration", "yes")
     import_slots(small, SLOT, SLOT)
 
     assert small.command("CLUSTER", "DELSLOTS", SLOT) == "OK"
@@ -123,14 +127,14 @@ def last_slot(small, large, replica):
     assert large.command("CLUSTER", "DELSLOTS", SLOT) == "OK"
     harness.wait_for("its turn", lambda: small.command("CLUSTER", "ADDSLOTS", SLOT) == "OK")
 
-    assert large.command("CLUSTER", "SETSLOT", SLOT, "NODE", large.id()) == "OK"
+    take(large, small)
     assert large.command("GET", KEY) == b"1"  # it has come along
     assert small.command("CLUSTER", "SETSLOT", SLOT, "IMPORTING", large.id()) == "OK"
     with small.connect() as client:
         assert client.pipeline([("ASKING",), ("SET", LEFT, 1)]) == ["OK"] * 2
     assert small.command("CLUSTER", "SETSLOT", SLOT, "STABLE") == "OK"
     stays(small, replica)  # nobody else has that key
-    assert small.command("CLUSTER", "SETSLOT", SLOT, "NODE", small.id()) == "OK"
+    take(small, large)
     assert small.command("GET", KEY) == b"1" and small.command("DEL", LEFT) == 1
 
     import_slots(large, SLOT, SLOT)
