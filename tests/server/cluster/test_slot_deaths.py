@@ -26,6 +26,7 @@ import harness  # noqa: E402
 
 KEYS = ["{moves}%d" % n for n in range(12)]
 SLOT = cluster.slot_of("{moves}")
+REST_S = 0.01  # before a node that is starting is asked again
 
 
 def kill_agent(node):
@@ -48,6 +49,7 @@ def order(node, *words):
                 said = c.command(*words)
         except (OSError, EOFError) as e:
             said = e
+            time.sleep(REST_S)
     return said
 
 
@@ -93,6 +95,7 @@ def command(client, *words):
         except (OSError, EOFError) as e:
             got = e
         assert time.monotonic() < end, (words, got)
+        time.sleep(REST_S)
 
 
 def use(client, written):
