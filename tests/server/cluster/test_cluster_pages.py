@@ -249,6 +249,8 @@ def main():
         for m in machines.values() if earlier else ():
             m.install(earlier)
         set_up(machines)
+        # redis-cli's backup ends at a replica that loads its copy
+        harness.wait_for("replicas have copies", lambda: is_whole(machines))
         harness.wait_for("the cluster serves", lambda: write(machines, "old"))
         if not earlier:
             a_backup(machines)
