@@ -93,7 +93,8 @@ def standing(nodes):
         yield
     finally:
         for pid in etcds:
-            os.kill(pid, signal.SIGCONT)
+            with contextlib.suppress(ProcessLookupError):  # it has ended with its agent
+                os.kill(pid, signal.SIGCONT)
 
 
 def agent_rests(c):
@@ -159,7 +160,7 @@ def serve_without_engine(c):
     """Its members are away for a while, as when all nodes are upgraded: no node is dead, and none
     says that the cluster is down; nor when an agent is restarted."""
     agents = [cluster_nodes.process_of(n, "kvstash-sentinel") for n in c.nodes]
-    agent = next(a for a in agents if not harness.children_of(a))
+    agent = min(agents, key=lambda a: len(harness.children_of(a)))  # mostly one without a member
     with harness.settings({"cluster-node-timeout": TIMEOUT_MS}, *c.nodes), standing(c.nodes):
         stay_up(c.nodes, SILENT_S)
         os.kill(agent, signal.SIGKILL)
@@ -190,9 +191,11 @@ def give_to_and_fro(c, client):
     machine may need longer than the nodes wait for each other: then the slot is marked like any
     other, and SETSLOT NODE moves it."""
     a, b = c.nodes[:2]
-    keys = [k for k in map("to and fro {%d}".__mod__, range(10000))
-            if cluster.slot_of(k) in a.slots()
+    own = a.slots()
+    keys = [k for k in map("to and fro {%d}".__mod__, range(200))
+            if cluster.slot_of(k) in own
             and a.command("CLUSTER", "COUNTKEYSINSLOT", cluster.slot_of(k)) == 0][:10]
+    assert len(keys) == 10, keys
 
     def mark(slot, source, target):
         assert target.command("CLUSTER", "SETSLOT", slot, "IMPORTING", source.id()) == "OK"
@@ -236,6 +239,8 @@ def fix_reshard(c, client, keys):
     ) as reshard:
         harness.wait_for("it moves", lambda: len(source.slots()) < slots - 5)
         reshard.kill()
+    for n in c.nodes:  # an agent does this behind redis-cli's last order, which may still be open
+        assert n.ask("CLUSTER", "SAVECONFIG") == "OK"
     harness.wait_for("all know how far it came", c.agrees)
     c.cli("fix", c.nodes[0].at)
     check(c, client, keys)
@@ -246,6 +251,7 @@ def fix_uncovered(c, client, keys):
     for slot in SLOT, 100, 101, 102:
         owner = next(n for n in c.nodes if slot in n.slots())
         assert owner.command("CLUSTER", "DELSLOTS", slot) == "OK"
+    harness.wait_for("all know it", lambda: all(unowned(n) == 4 for n in c.nodes))
     said = c.cli("check", c.nodes[0].at, ok=False)
     assert "Not all 16384 slots are covered" in said, said
     c.cli("fix", c.nodes[0].at)
@@ -265,7 +271,8 @@ def fix_dead_master(c, client, keys):
     words = "--cluster-from", "all", "--cluster-to", lost.id(), "--cluster-slots", 10
     c.cli("reshard", c.nodes[0].at, *words, "--cluster-yes")
     harness.wait_for("all know its slots", c.agrees)
-    keys = [k for k in keys if cluster.slot_of(k) not in lost.slots()]
+    slots = lost.slots()
+    keys = [k for k in keys if cluster.slot_of(k) not in slots]
     lost.kill_everything()
     c.nodes.remove(lost)
     harness.wait_for("all know that", lambda: all(not is_whole(n) for n in c.nodes))
@@ -325,6 +332,7 @@ def set_timeout(c, client):
     end = time.monotonic() + 5
     while time.monotonic() < end:
         assert isinstance(client.command("INCR", "counter"), int)
+        time.sleep(0.005)
     for n in c.nodes:
         assert n.command("CONFIG", "GET", "cluster-node-timeout")[1] == b"3000"
         with open(os.path.join(n.dir, "server.conf"), encoding="utf-8") as f:
@@ -355,8 +363,9 @@ def stay(nodes, expected):
     assert counts(nodes) == expected, counts(nodes)
 
 
-def is_unowned(node):
-    return b"cluster_slots_assigned:%d\r" % (cluster.SLOTS - 1) in node.command("CLUSTER", "INFO")
+def unowned(node):
+    """How many slots are nobody's."""
+    return cluster.SLOTS - int(cluster_nodes.info(node)["cluster_slots_assigned"])
 
 
 def is_agent(pid):
@@ -398,7 +407,7 @@ def slot_without_owner(c, first, others):
             assert first.command("DEL", key) == 1
             assert k.pipeline([("ASKING",), ("SET", key, 1)]) == ["OK"] * 2
     assert first.command("CLUSTER", "DELSLOTS", SLOT) == "OK"
-    harness.wait_for("nobody owns it", lambda: all(is_unowned(n) for n in nodes))
+    harness.wait_for("nobody owns it", lambda: all(unowned(n) == 1 for n in nodes))
     say(first, "IMPORTING", others[0].id())
     say(first, "STABLE")
     assert b"-<-" not in first.command("CLUSTER", "NODES")
