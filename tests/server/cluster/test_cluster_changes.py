@@ -68,6 +68,12 @@ def add_and_remove(c):
     harness.wait_for("it is alone", lambda: len(new.nodes()) == 1)
 
 
+def is_patient(node):
+    """A master's agent has read the longer timeout, and has given it a lease by that."""
+    lease_ms = int(node.info("replication").get("sentinel_lease_ms", 0))
+    return lease_ms > cluster.TIMEOUT_MS or not node.leads()
+
+
 @contextlib.contextmanager
 def written_to(c, name):
     """With timeouts that no node exceeds nobody leads because another one is late."""
@@ -75,6 +81,7 @@ def written_to(c, name):
         for option, (value, _) in PATIENT.items():
             assert n.command("CONFIG", "SET", option, value) == "OK"
             n.options += ["--" + option, str(value)]
+    harness.wait_for("long leases", lambda: all(map(is_patient, c.nodes)))
     writer = slot_writers.Writer(c.nodes, name, slot_writers.tags(0, cluster.SLOTS - 1, 6))
     writer.start()
     yield
@@ -104,6 +111,7 @@ def upgrade(c):
             n.process.send_signal(signal.SIGUSR2)
         for n in c.nodes:
             n.expect_logged("took over from the program before", since[n])
+            n.expect_logged("serves on port", since[n])  # its agent begins later
     assert {n.at for n in c.nodes if n.leads()} == masters
     spans = []
     for n in c.nodes:
@@ -138,10 +146,23 @@ def restart_each(c):
             n.start()
 
 
+def has_all(replica, nodes):
+    facts = replica.info("replication")
+    if facts.get("master_link_status") != "up":
+        return False
+    master = next(n for n in nodes if str(n.port) == facts["master_port"])
+    return facts["slave_repl_offset"] == master.info("replication")["master_repl_offset"]
+
+
+def wait_for_copies(c):
+    harness.wait_for("copies", lambda: all(n.leads() or has_all(n, c.nodes) for n in c.nodes))
+
+
 def power_cut(c):
     """One master does not return: its replica leads with what its files have."""
     replicas = [n for n in c.nodes if not n.leads()]
     wait_for_heirs(*replicas)
+    wait_for_copies(c)  # the engine's record may be older than their last start
     heir = replicas[0]
     gone = next(n for n in c.nodes if n.id() == heir.nodes()[heir.id()][2])
     time.sleep(2)  # appendfsync everysec
@@ -169,11 +190,23 @@ def restart(c):
 # ---- the engine is lost --------------------------------------------------------------------------
 
 
+def with_etcds(c):
+    return [n for n in c.nodes if os.path.isdir(directory(n) + "data")]
+
+
+def have_master_with_etcd(c):
+    """The nodes' ids decide which ones have etcds, and all of these may be replicas by now."""
+    has = with_etcds(c)
+    if not any(n.leads() for n in has):
+        harness.wait_for("the order", lambda: has[0].command("CLUSTER", "FAILOVER") == "OK")
+        harness.wait_for("it leads", lambda: has[0].leads() and c.agrees())
+
+
 def choose_lost(c):
     """Two nodes with etcds, of which none replicates the other; at least one master."""
     nodes = c.nodes[0].nodes()
     masters = {n: nodes[n.id()][2].replace("-", n.id()) for n in c.nodes}
-    has = [n for n in c.nodes if os.path.isdir(directory(n) + "data")]
+    has = with_etcds(c)
     pairs = [(a, b) for a in has for b in has if masters[a] != masters[b] and a.leads()]
     return pairs[0], masters
 
@@ -188,19 +221,13 @@ def begin_anew(node):
     node.start()
 
 
-def has_all(replica, nodes):
-    facts = replica.info("replication")
-    master = next(n for n in nodes if str(n.port) == facts["master_port"])
-    offset = master.info("replication")["master_repl_offset"]
-    return facts["master_link_status"] == "up" and facts["slave_repl_offset"] == offset
-
-
 def salvage(c):
     client = cluster.Client(c.nodes)
     written = {"key:%d" % n: client.ask("GET", "key:%d" % n) for n in range(KEYS)}
     client.close()
     three_vote(c.nodes)
-    harness.wait_for("copies", lambda: all(n.leads() or has_all(n, c.nodes) for n in c.nodes))
+    have_master_with_etcd(c)
+    wait_for_copies(c)
     lost, masters = choose_lost(c)
     slots = {n.id(): n.nodes()[n.id()][7:] for n in lost if n.leads()}
     heirs = {masters[n]: n for n in c.nodes if n not in lost and masters[n] in slots}
