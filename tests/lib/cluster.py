@@ -231,6 +231,19 @@ class Cluster(contextlib.ExitStack):
         assert not ok or done.returncode == 0, said
         return said
 
+    def wait_for_leases(self):
+        """redis-cli may end before the masters' agents have taken them over. A move of slots fails
+        if its nodes learn of a master's first epoch in the middle of it."""
+
+        def has_lease(node):
+            return int(node.info("replication").get("sentinel_lease_ms", 0)) > 0
+
+        def epochs(node):
+            return frozenset((i, words[5]) for i, words in node.nodes().items())
+
+        harness.wait_for("leases", lambda: all(has_lease(n) or not n.leads() for n in self.nodes))
+        harness.wait_for("all know the epochs", lambda: len(set(map(epochs, self.nodes))) == 1)
+
     def living(self):
         return [n for n in self.nodes if n.is_running()]
 

@@ -271,6 +271,7 @@ def main():
         harness.KVSTASH = folder + "/kvstash"
         with cluster.Cluster(3) as c:
             one, two, three = c.nodes
+            c.wait_for_leases()
             refusals(one, two, three)
             agents(one, three)
             export(one, two, three)

@@ -221,6 +221,7 @@ def main():
     pauses, steps = [], {}
     node = (lambda: cluster.Node("--write-quorum", 2)) if REPLICAS else cluster.Node
     with cluster.Cluster(6 if REPLICAS else 3, replicas=REPLICAS, node=node) as c:
+        c.wait_for_leases()
         names = slot_writers.tags(FIRST, LAST, 3)
         others = slot_writers.tags(LAST + 1, cluster.SLOTS - 1, 1)
         fill(c, names[0])
