@@ -104,6 +104,7 @@ def upgrade(c):
     """All at once. Each one keeps its role, and the engine its majority: of the nodes with an etcd
     one waits until the last one is back."""
     three_vote(c.nodes)
+    wait_for_copies(c)
     masters = {n.at for n in c.nodes if n.leads()}
     since = {n: len(n.read_log()) for n in c.nodes}
     with written_to(c, "upgrade"):
@@ -180,6 +181,7 @@ def power_cut(c):
 
 
 def restart(c):
+    three_vote(c.nodes)
     for n in c.nodes:
         n.kill_everything()
     for n in c.nodes:
@@ -261,7 +263,8 @@ def main():
     with cluster.Cluster(6, replicas=1, node=Node) as c:
         check(c)
         for _ in range(ROUNDS):
-            for step in add_and_remove, upgrade, restart_each, restart, power_cut:
+            # behind the long leases of the last two, power_cut's replica would wait for a minute
+            for step in add_and_remove, restart, power_cut, upgrade, restart_each:
                 harness.case(step, c)
                 check(c)
         said = c.cli("check", c.nodes[0].at)
