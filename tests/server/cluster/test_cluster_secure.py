@@ -2,6 +2,7 @@
 """test_cluster_secure.py - a cluster with certificates and passwords: its nodes, their agents and
 clients reach each other over TLS alone, or clients in the clear too."""
 import contextlib
+import functools
 import os
 import shutil
 import signal
@@ -38,8 +39,14 @@ class Node(cluster.Node):
         return connect(self.ca, self.port, **more)
 
 
+@functools.cache
+def context(ca):
+    """To make one takes longer than a handshake, and the test has thousands of connections."""
+    return ca.context("client")
+
+
 def connect(ca, port, **more):
-    c = tls_parts.Connection(port, ca.context("client"), **more)
+    c = tls_parts.Connection(port, context(ca), **more)
     assert c.command("AUTH", PASSWORD) == "OK"
     return c
 
@@ -182,6 +189,7 @@ def change_certificates(c, ca):
     ca.renew()
     ca.issue("server")
     ca.issue("client")
+    context.cache_clear()
     agents = [process_of(n, "kvstash-sentinel") for n in c.nodes]
     for n in c.nodes:
         n.process.send_signal(signal.SIGHUP)

@@ -35,7 +35,7 @@ class Client(threading.Thread):
     def __init__(self, nodes, seed):
         super().__init__(daemon=True)
         self.nodes, self.rng, self.done = nodes, random.Random(seed), False
-        self.slots, self.connections = {}, {}
+        self.ranges, self.connections = [], {}
         self.phase = ORDERED
         self.errors, self.examples = collections.Counter(), {}
         self.longest, self.writes = collections.Counter(), 0
@@ -77,11 +77,12 @@ class Client(threading.Thread):
     def refresh(self):
         found = self.ask(self.any_port(), lambda c, words: c.command(*words), ("CLUSTER", "SLOTS"))
         if isinstance(found, list):
-            self.slots = {s: r[2][1] for r in found for s in range(r[0], r[1] + 1)}
+            self.ranges = found
 
     def write(self, key):
         """Until it is done, or an error says that it is not."""
-        port, way = self.slots.get(cluster.slot_of(key)), []
+        slot, way = cluster.slot_of(key), []
+        port = next((r[2][1] for r in self.ranges if r[0] <= slot <= r[1]), None)
         if port is None or self.rng.random() < ANY_NODE:
             port = self.any_port()
         while True:
