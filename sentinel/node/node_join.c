@@ -15,6 +15,7 @@
 #include "sentinel/node/home.h"
 #include "sentinel/node/node_change.h"
 #include "sentinel/node/nodes_conf.h"
+#include "sentinel/node/tasks.h"
 
 #define LEAVE_LAST_MS 1500 /* they look each second */
 #define FORGOTTEN "this node was told to leave the cluster"
@@ -156,7 +157,7 @@ start_anew(struct sentinel *s)
 {
     log_notice("this node is in no cluster any more, and begins anew");
     engine_drop(s);
-    close_range(3, ~0U, 0);
+    tasks_close_others(s);
     execl("/proc/self/exe", "kvstash-sentinel", "--node", s->settings.file, (char *)NULL);
     log_warning("cannot begin anew: %s", strerror(errno));
     _exit(1); /* the server's agent starts another one */

@@ -302,6 +302,21 @@ listen_to_server(struct sentinel *s)
 }
 
 void
+tasks_close_others(struct sentinel *s)
+{
+    const ev_io *wake = &s->node->task->wake;
+    unsigned first = STDERR_FILENO + 1;
+    if (ev_is_active(wake) && fcntl(wake->fd, F_SETFD, 0) == 0) {
+        for (; (int)first < wake->fd; first++)
+            close((int)first);
+        first += (int)first == wake->fd;
+    } else {
+        unsetenv(WAKE); /* its number will be another file's */
+    }
+    close_range(first, ~0U, 0);
+}
+
+void
 tasks_open(struct sentinel *s)
 {
     struct task *t = s->node->task = need(sizeof *t);

@@ -23,5 +23,8 @@ void tasks_open(struct sentinel *s);
 void tasks_close(struct sentinel *s);
 /* Goes on with the task, if something has changed that it may wait for. */
 void tasks_turn(struct sentinel *s);
+/* Before this process becomes the next one: closes all descriptors but the standard ones and the
+ * server's eventfd, which the environment names to that one, too. */
+void tasks_close_others(struct sentinel *s);
 
 #endif

@@ -54,6 +54,7 @@ def comes_back(a, b, c):
         assert len(c.nodes()) == 1
         meet(c, a)
         harness.wait_for("all know all", lambda: [len(n.nodes()) for n in (a, b, c)] == [3] * 3)
+    assert "it is started again" not in c.read_log(), "an agent that began anew has died"
 
 
 def asked_meanwhile():
