@@ -131,8 +131,17 @@ tasks_leader_knows(const struct member *m)
     return member_is_in(m->group->record.members, m);
 }
 
+/* The engine refuses a change of the master if the group's record has just been written anew, as
+ * when another replica has come or gone. True: it has refused, and nobody else changes the
+ * master. */
+static bool
+was_refused(const struct group *g)
+{
+    return g->change.state == CHANGE_NONE && !g->record.changing;
+}
+
 /* FORCE and TAKEOVER need the engine's consent as well: it is what keeps an old master from
- * answering. */
+ * answering. The answer waits for that consent. */
 void
 tasks_failover(struct sentinel *s)
 {
@@ -148,6 +157,11 @@ tasks_failover(struct sentinel *s)
         node_endpoint(s, own, &at);
     if (g && own)
         m = member_find(g, &at);
+    if (m && t->now.claims && !was_refused(g)) {
+        if (g->change.state != CHANGE_CLAIMS)
+            tasks_succeed(s);
+        return;
+    }
     if (m && m != g->leader && !tasks_leader_knows(m))
         return;
     const char *wrong = m ? change_order(g, m)
@@ -160,5 +174,5 @@ tasks_failover(struct sentinel *s)
     else if (wrong)
         tasks_fail(s, "%s", wrong);
     else
-        tasks_succeed(s);
+        t->now.claims = true;
 }

@@ -51,6 +51,7 @@ struct task {
         enum { OFFER_NONE, OFFER_GOES, OFFER_ENDED } offer; /* of a slot without keys (offers.h) */
         bool begun;    /* with the newest roster of which this node had heard */
         bool looked;   /* the newest roster was read for it */
+        bool claims;   /* a change of the master was begun, of which the engine is to know */
         bool silent;   /* whoever may have keys of a slot that is to stay (closing.h) */
         bool outdated; /* others have changed the slot since this node asked about it */
     } now;

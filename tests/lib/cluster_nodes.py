@@ -36,13 +36,17 @@ def has_copy(replica, master):
     return facts.items() <= replica.info("replication").items()
 
 
+def record_of(node):
+    """Where the engine has the record of its group, as cluster_engine's functions want it."""
+    state = node.command("KVSTASH", "STATE").decode().split("\r\n")
+    group = next(line for line in state if line.startswith("group:"))[6:]
+    return directory(node), engine(node)["urls"].split(",")[0], "group/" + group
+
+
 def may_lead(replica):
     """Its master has been told of it: if that one dies, it leads."""
     with contextlib.suppress(OSError, EOFError, http.client.HTTPException):
-        state = replica.command("KVSTASH", "STATE").decode().split("\r\n")
-        group = next(line for line in state if line.startswith("group:"))[6:]
-        url = engine(replica)["urls"].split(",")[0]
-        record = cluster_engine.read(directory(replica), url, "group/" + group)
+        record = cluster_engine.read(*record_of(replica))
         return bool(record) and not record["changing"] and replica.at in record["members"]
     return False
 

@@ -1,16 +1,18 @@
 #!/usr/bin/python3
 """test_cluster_pair.py - a master and its replica, and what clients see of them. Case by case, with
 the same two nodes."""
+import base64
 import os
 import signal
 import sys
 import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import cluster_engine  # noqa: E402
 import harness  # noqa: E402
 from cluster import SLOTS, FiledNode, agent_port, slot_of  # noqa: E402
 from cluster_nodes import (  # noqa: E402
-    bus, follow, has_copy, info, process_of, started, wait_for_heirs,
+    bus, follow, has_copy, info, process_of, record_of, started, wait_for_heirs,
 )  # fmt: skip
 from replica_group import is_held  # noqa: E402
 
@@ -155,6 +157,21 @@ def rewritten_file(master, replica):
     harness.wait_for("it follows", lambda: has_copy(replica, master))
 
 
+def record_written_anew(replica):
+    """As when another replica has come or gone. The engine refuses a change of the master by the
+    old record; a replica that has answered OK leads all the same."""
+
+    def is_ordered():
+        folder, url, key = record_of(replica)
+        put = {"key": base64.b64encode(b"/kvstash/" + key.encode()).decode(), "ignore_value": True}
+        assert "header" in cluster_engine.ask(folder, url, "/v3/kv/put", put)
+        return replica.command("CLUSTER", "FAILOVER") == "OK"
+
+    wait_for_heirs(replica)
+    harness.wait_for("the order", is_ordered)
+    harness.wait_for("it leads", replica.leads)
+
+
 def main():
     with started(2, FiledNode) as (first, second):  # the first one has the engine
         harness.case(silent_for_a_moment, first, second)
@@ -168,6 +185,7 @@ def main():
         harness.case(nothing_that_replicas_lack, first, second)
         harness.case(reads_go_on, first, second)
         harness.case(rewritten_file, first, second)
+        harness.case(record_written_anew, second)
 
 
 harness.run(main)
