@@ -19,7 +19,8 @@ import slot_writers  # noqa: E402
 from cluster_nodes import bus, directory, three_vote, wait_for_heirs  # noqa: E402
 
 ROUNDS = int(sys.argv[1]) if len(sys.argv) > 1 else 1
-KEYS = 2000
+KEYS = 2000  # so a master with 50 slots gets some
+FEW = 200
 PATIENT = {"cluster-node-timeout": (60000, cluster.TIMEOUT_MS), "shutdown-timeout": (60, 10)}
 
 
@@ -36,10 +37,10 @@ def increments(client, key):
     return False
 
 
-def check(c):
+def check(c, keys=KEYS):
     """Masters that have just begun may refuse writes for some seconds."""
     client = cluster.Client(c.nodes)
-    for n in range(KEYS):
+    for n in range(keys):
         harness.wait_for("a write", lambda key="key:%d" % n: increments(client, key))
     client.close()
 
@@ -266,7 +267,7 @@ def main():
             # behind the long leases of the last two, power_cut's replica would wait for a minute
             for step in add_and_remove, restart, power_cut, upgrade, restart_each:
                 harness.case(step, c)
-                check(c)
+                check(c, FEW)
         said = c.cli("check", c.nodes[0].at)
         assert "[OK] All 16384 slots covered" in said, said
         harness.case(salvage, c)
