@@ -1,6 +1,7 @@
 #!/usr/bin/python3
-"""A region that is full to its last span: what grows is refused, all else goes on: deletions in any order, expiry, snapshots, new clients
-after a worker's death. And what was deleted can be filled again."""
+"""A region that is full to its last span: what grows is refused, all else goes on: deletions in
+any order, expiry, snapshots, new clients after a worker's death. And what was deleted can be filled
+again."""
 import contextlib
 import errno
 import itertools
@@ -46,10 +47,12 @@ def fill(c, *options):
 def others_go_on(server, c, keys):
     assert c.command("SAVE") == "OK"
     assert c.command("BGSAVE") == "Background saving started"
-    harness.wait_for("the snapshot", lambda: server.info("persistence")["rdb_bgsave_in_progress"] == "0")
+    harness.wait_for("the snapshot",
+                     lambda: server.info("persistence")["rdb_bgsave_in_progress"] == "0")
     assert server.info("persistence")["rdb_last_bgsave_status"] == "ok"
     assert c.command("EXPIRE", keys[0], 1000) == 1 and c.command("RENAME", keys[1], "other") == "OK"
-    assert c.command("DEL", *keys[2:5002]) == 5000  # its undo log is longer than what a process has for itself
+    # its undo log is longer than what a process has for itself
+    assert c.command("DEL", *keys[2:5002]) == 5000
 
 
 def clients_come_after_a_death(server):
@@ -57,7 +60,9 @@ def clients_come_after_a_death(server):
     connections[0].send("DEBUG", "SEGFAULT")
     with contextlib.suppress(OSError):
         connections[0].read_to_end()
-    harness.wait_for("another worker", lambda: ",state=up," in server.info("processes")["worker0"] and server.info()["process_restarts"] != "0")
+    harness.wait_for("another worker",
+                     lambda: ",state=up," in server.info("processes")["worker0"] and
+                     server.info()["process_restarts"] != "0")
     more = [server.connect() for _ in range(60)]
     assert all(m.command("PING") == "PONG" for m in more)
     for m in connections + more:
@@ -74,7 +79,8 @@ def all_can_be_deleted(c, keys):
 
 
 def memory_is_back(server):
-    """Spans that fell empty wait until no reader without a lock can be in them; till then a full region refuses what grows."""
+    """Spans that fell empty wait until no reader without a lock can be in them; till then a full
+    region refuses what grows."""
     def most_is_free():
         told = server.info("memory")
         return int(told["allocator_active"]) < 0.4 * int(told["region_limit_bytes"])
@@ -103,7 +109,8 @@ def fill_up(path):
 
 
 def first_times(server, small):
-    """What is done for the first time finds no memory for its counts and lists. Nobody dies of that."""
+    """What is done for the first time finds no memory for its counts and lists. Nobody dies of
+    that."""
     clients = server.connect_all()
     for c in clients:  # each worker has had a waiting client
         c.send("BLPOP", "l", "0")
