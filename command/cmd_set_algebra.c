@@ -40,11 +40,19 @@ struct algebra {
 
 /* ---- sources --------------------------------------------------------------------------------- */
 
+static void
+progress(void *c)
+{
+    cmd_progress(c);
+}
+
 /* Opens the keys from number `first` on. False: a reply was written, or tx->want. */
 static bool
 open_sets(struct algebra *a, unsigned first)
 {
     struct cmd *c = a->c;
+    a->seen.progress = progress;
+    a->seen.arg = c;
     a->n = c->nkeys - first;
     a->sets = a->n <= STACK_SETS ? a->stack : calloc(a->n, sizeof *a->sets);
     if (!a->sets) {
@@ -137,19 +145,11 @@ take_if_in_no_other(void *arg, const struct string_view *member)
     return bytes && (asked(a, 1, a->n, false, bytes, member->len) || found(a, member, bytes));
 }
 
-static void
-progress(void *c)
-{
-    cmd_progress(c);
-}
-
 /* Notes a member: 1 it is new for sure, 0 another had the same fingerprint, -1 no private
  * memory. */
 static int
 note(struct algebra *a, const char *bytes, size_t n)
 {
-    a->seen.progress = progress;
-    a->seen.arg = a->c;
     switch (rdb_seen_add(&a->seen, bytes, n)) {
     case RDB_SEEN_NEW:
         return 1;

@@ -19,7 +19,7 @@ struct rdb_mark {
 struct rdb_seen {
     struct rdb_mark *marks; /* open addressing, at most half full */
     size_t room, used;      /* room: a power of two, or 0 */
-    /* Called now and then while the table grows, which takes a second for ten million strings. May be NULL. */
+    /* Called now and then while the table grows, which takes time by its size. May be NULL. */
     void (*progress)(void *arg);
     void *arg;
 };

@@ -1,6 +1,7 @@
 """The processes that serve clients, as tests find and end them: asked over a connection with one
 that lives."""
 import os
+import select
 import signal
 
 import harness
@@ -31,6 +32,11 @@ def have_offload_worker(server, number, *long):
         return ",state=up," in server.info("processes").get("worker%d" % number, "")
 
     harness.wait_for("an offload worker", is_up)
+
+
+def has_answer(connection):
+    """Can a byte be read from its socket without a wait?"""
+    return bool(select.select([connection.sock], [], [], 0)[0])
 
 
 def connect_to(server, worker):

@@ -2,7 +2,6 @@
 """quick_long_faults.py - long commands end, with the right answer, and hold up nobody behind their
 end."""
 import os
-import select
 import signal
 import sys
 
@@ -11,6 +10,7 @@ sys.path.insert(0, os.path.abspath(__file__ + "/../../../bench"))
 import harness  # noqa: E402
 import long  # noqa: E402
 import workers  # noqa: E402
+from workers import has_answer  # noqa: E402
 
 ELEMENTS = 10100  # just enough for a long command
 LONG = ("SINTERCARD", 2, "set", "set")
@@ -28,10 +28,6 @@ BY_LAYOUT = ("dump",)
 
 def with_offload_worker():
     return harness.Kvstash("--offload-workers", "1", "--busy-reply-threshold", "100", workers=1)
-
-
-def has_answer(connection):
-    return bool(select.select([connection.sock], [], [], 0)[0])
 
 
 def let_it_read(pid, reader):

@@ -4,7 +4,6 @@ same shard. Who changes that value waits, and its reader gets the state of one m
 import contextlib
 import os
 import re
-import select
 import signal
 import sys
 import time
@@ -12,6 +11,7 @@ import time
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
 import workers  # noqa: E402
+from workers import has_answer  # noqa: E402
 
 ELEMENTS = 100000
 ENOUGH = 5  # writes of others during a command on average; if it kept the locks, one or two
@@ -60,10 +60,6 @@ def fill(c, *keys):
         if "stream" in keys:
             c.pipeline([["XADD", "stream", "%d-1" % (i + 1), "f", "v"] for i in some])
     c.command("SADD", "few", "x")
-
-
-def has_answer(connection):
-    return bool(select.select([connection.sock], [], [], 0)[0])
 
 
 def read_count(connection):

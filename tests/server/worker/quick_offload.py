@@ -4,7 +4,6 @@ runs in an offload worker, and the connection comes back. Its client notices not
 requests run, nor that processes die at any moment of the way."""
 import contextlib
 import os
-import select
 import signal
 import sys
 import time
@@ -12,6 +11,7 @@ import time
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
 import workers  # noqa: E402
+from workers import has_answer  # noqa: E402
 
 ELEMENTS = 60000
 ENOUGH = 20  # answers to others before a long command's; without offload workers at most two
@@ -30,10 +30,6 @@ def fill(server):
         assert c.command("SADD", "set", *numbers) == ELEMENTS
         assert c.command("RPUSH", "list", *numbers) == ELEMENTS
         assert c.command("SADD", "few", "x") == 1
-
-
-def has_answer(connection):
-    return bool(select.select([connection.sock], [], [], 0)[0])
 
 
 def offload_workers(server):

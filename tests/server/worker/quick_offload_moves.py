@@ -3,13 +3,13 @@
 and its session, can be closed on its way, and does not disturb what the worker is running."""
 import contextlib
 import os
-import select
 import signal
 import sys
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
 import workers  # noqa: E402
+from workers import has_answer  # noqa: E402
 
 ELEMENTS = 12000
 LONG = ("LPOS", "list", "none")
@@ -29,10 +29,6 @@ def stopped(pid):
     finally:
         with contextlib.suppress(ProcessLookupError):
             os.kill(pid, signal.SIGCONT)
-
-
-def has_answer(c):
-    return bool(select.select([c.sock], [], [], 0)[0])
 
 
 @contextlib.contextmanager
