@@ -1,8 +1,9 @@
 /* moving.h - all clients, also those that are on their way from one worker to another (worker/moves.h).
  *
- * Such a one is in no worker's list (clients.h), or leaves one that was not read yet for one that was.
- * But it is in the table of connections all the time (server/conn_table.h): so the table is read behind
- * the lists, and tells who is missing. The same holds for most clients of a worker that has just died.
+ * A walk over the workers' lists (clients.h) can miss such a client: it is in no list, or it moves
+ * to a list that the walk has already read. The table of connections (server/conn_table.h) always
+ * has it. So moving_and_all reads the lists first, and then adds the clients that only the table
+ * has. It also finds most clients of a worker that has just died.
  *
  * Process: workers; others have no table, and get the lists alone. Locks: none. Crash: changes nothing.
  */
