@@ -4,6 +4,8 @@
 #include <arpa/inet.h>
 #include <netinet/in.h>
 #include <stdio.h>
+#include <string.h>
+#include <sys/un.h>
 
 void
 address_text(const struct sockaddr_storage *a, char text[ADDRESS_TEXT])
@@ -20,6 +22,27 @@ address_text(const struct sockaddr_storage *a, char text[ADDRESS_TEXT])
     } else {
         snprintf(text, ADDRESS_TEXT, "the unix socket");
     }
+}
+
+bool
+address_ends(int fd, char local[ADDRESS_TEXT], char peer[ADDRESS_TEXT])
+{
+    struct sockaddr_storage a = {0};
+    socklen_t len = sizeof a;
+    if (getsockname(fd, (struct sockaddr *)&a, &len) != 0)
+        return false;
+    if (a.ss_family == AF_UNIX) {
+        const struct sockaddr_un *path = (const void *)&a;
+        snprintf(local, ADDRESS_TEXT, "%.60s:0", path->sun_path);
+        memcpy(peer, local, ADDRESS_TEXT);
+        return true;
+    }
+    address_text(&a, local);
+    len = sizeof a;
+    if (getpeername(fd, (struct sockaddr *)&a, &len) != 0)
+        return false;
+    address_text(&a, peer);
+    return true;
 }
 
 bool

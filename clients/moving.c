@@ -8,7 +8,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/un.h>
 #include <unistd.h>
 
 #include "acl/acl_user.h"
@@ -32,26 +31,6 @@ id_at(int fd)
     const struct conn_session_sh *s = conn_table_session(fd, atomic_load(&c->session));
     uint64_t id = s->id;
     return s->ends || atomic_load(&c->killed) == (uint32_t)id ? 0 : id;
-}
-
-/* A client that has reset its connection has no address any more. */
-static void
-tell_ends(struct client_sh *to, int fd)
-{
-    struct sockaddr_storage a = {0};
-    socklen_t len = sizeof a;
-    if (getsockname(fd, (struct sockaddr *)&a, &len) != 0)
-        return;
-    if (a.ss_family == AF_UNIX) {
-        const struct sockaddr_un *path = (const void *)&a;
-        snprintf(to->local, sizeof to->local, "%.60s:0", path->sun_path);
-        memcpy(to->peer, to->local, sizeof to->peer);
-        return;
-    }
-    address_text(&a, to->local);
-    len = sizeof a;
-    if (getpeername(fd, (struct sockaddr *)&a, &len) == 0)
-        address_text(&a, to->peer);
 }
 
 /* words: as worker/progress.c writes them, with a NUL behind. False: they are not those of a client that
@@ -101,7 +80,7 @@ view_session(int fd, uint64_t id, struct client_view *v)
             .resp = s.resp,
             .redirect = -1,
             .multi = s.marks & CONN_IN_MULTI ? 0 : -1}};
-    tell_ends(&v->copy, fd);
+    address_ends(fd, v->copy.local, v->copy.peer); /* a client that has reset has no address */
     /* the copies before the second look; pairs with the release in progress.c's turn_over */
     atomic_thread_fence(memory_order_acquire);
     return atomic_load(&c->session) == which && memcmp(shared, &s, sizeof s) == 0 &&

@@ -12,7 +12,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
-#include <sys/un.h>
 #include <unistd.h>
 
 #include "base/address.h"
@@ -71,27 +70,6 @@ wait_for(struct conn *c, int events)
     ev_io_start(c->worker->loop, &c->io);
 }
 
-/* Both ends of the connection in text. False: the peer has gone already. */
-static bool
-name_ends(struct session *s)
-{
-    struct sockaddr_storage a = {0};
-    socklen_t len = sizeof a;
-    if (getsockname(s->fd, (struct sockaddr *)&a, &len) != 0)
-        return false;
-    if (s->flags & SESSION_UNIX) {
-        snprintf(s->local, sizeof s->local, "%.60s:0", ((const struct sockaddr_un *)(const void *)&a)->sun_path);
-        memcpy(s->peer, s->local, sizeof s->peer);
-        return true;
-    }
-    address_text(&a, s->local);
-    len = sizeof a;
-    if (getpeername(s->fd, (struct sockaddr *)&a, &len) != 0)
-        return false;
-    address_text(&a, s->peer);
-    return true;
-}
-
 static struct conn *
 make(struct worker *w, int fd, uint32_t session_flags, uint64_t id, int64_t created_ms)
 {
@@ -106,7 +84,7 @@ make(struct worker *w, int fd, uint32_t session_flags, uint64_t id, int64_t crea
     c->session.id = id;
     c->session.created_ms = created_ms;
     bool resumed = created_ms != 0; /* what has come of it is run, though the peer may have gone */
-    if ((!name_ends(&c->session) && !resumed) || ((session_flags & SESSION_TLS) && !tls_begin(c, resumed)) || !clients_add(&w->engine, &c->session)) {
+    if ((!address_ends(fd, c->session.local, c->session.peer) && !resumed) || ((session_flags & SESSION_TLS) && !tls_begin(c, resumed)) || !clients_add(&w->engine, &c->session)) {
         tls_end(c);
         free(c);
         return NULL;
