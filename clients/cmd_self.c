@@ -96,7 +96,7 @@ cmd_self_tell_saved(const char *requests, size_t n, char *to, size_t room)
     const struct resp_limits limits = {.bulk_max = INT64_MAX};
     struct self self = {0};
     struct resp_parser parser;
-    struct resp_request r;
+    struct resp_request r = {0};
     struct buf b;
     bool only = true;
     buf_init(&b);

@@ -237,7 +237,7 @@ find_worker(const struct heritage *h, const struct control_sh *control, unsigned
 bool
 ports_hand_on(const struct heritage *h, const struct control_sh *control, int listener, bool tls)
 {
-    unsigned slot;
+    unsigned slot = 0;
     for (unsigned i = 0; i < AT_ONCE; i++) {
         bool room = find_worker(h, control, &slot);
         int fd = room ? conn_table_accept(listener, NULL, NULL, tls) : -1;
