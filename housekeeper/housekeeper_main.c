@@ -28,6 +28,7 @@
 #include "server/process.h"
 #include "server/usage.h"
 #include "shm/shm_alloc.h"
+#include "shm/shm_awaited.h"
 #include "shm/shm_cut.h"
 #include "shm/shm_epoch.h"
 #include "shm/shm_gate.h"
@@ -43,7 +44,7 @@
 #define SPARE_NS 1000000000     /* from one look for spans that are kept in vain to the next */
 #define USAGE_NS 250000000
 #define BUSY_SLEEP_NS 1000000
-#define WAY_NS 50000           /* for processes that slept while the sweep had their lock */
+#define WAY_NS 50000           /* for processes that slept while the housekeeper had their lock */
 #define IDLE_SLEEP_NS 500000000 /* a second's half over hz */
 
 struct housekeeper {
@@ -61,20 +62,32 @@ struct housekeeper {
     int64_t way_ns;            /* what this turn of the sweep slept for others */
 };
 
-/* Frees a piece of one shard's list; true if more is left. */
+static void
+sleep_ns(struct shm_region *r, uint64_t seen, long ns)
+{
+    struct timespec t = {.tv_nsec = ns};
+    /* the low half of the counter is the futex word (little-endian) */
+    syscall(SYS_futex, &r->header->commit_wanted, FUTEX_WAIT, (uint32_t)seen, &t, NULL, 0);
+}
+
+/* Frees a piece of one shard's list. False: not now, as the lock is busy, for example. */
 static bool
-reclaim_shard(struct housekeeper *k, uint16_t shard)
+reclaim_shard(struct housekeeper *k, uint16_t shard, uint64_t wanted)
 {
     struct shm_tx *tx = &k->engine.tx;
-    if (*(volatile uint64_t *)&k->engine.region->shards[shard].reclaim_head == 0 || !shm_tx_begin(tx))
+    if (!shm_tx_begin(tx))
         return false;
     shm_tx_enter(tx, &shard, 1);
-    bool more = shm_reclaim_step(tx, shard, RECLAIM_BLOCKS);
+    if (tx->want == SHM_WANT_NOTHING)
+        shm_reclaim_step(tx, shard, RECLAIM_BLOCKS);
     if (tx->want != SHM_WANT_NOTHING) {
         shm_tx_abort(tx);
-        return true;
+        return false;
     }
-    return shm_tx_commit(tx) && more;
+    bool awaited = shm_lock_is_awaited(tx->region, shard), done = shm_tx_commit(tx);
+    if (awaited)
+        sleep_ns(tx->region, wanted, WAY_NS);
+    return done;
 }
 
 /* Frees a piece of what a given-up snapshot left, of every shard; true if more is left. */
@@ -87,22 +100,21 @@ clean_turn(struct housekeeper *k)
     return more;
 }
 
+/* Goes round the shards, so one that has all there is to free gets all steps: a large value lies in
+ * one shard. True if more is left. */
 static bool
-reclaim_turn(struct housekeeper *k)
+reclaim_turn(struct housekeeper *k, uint64_t wanted)
 {
     struct shm_region *r = k->engine.region;
-    bool more = false;
-    unsigned steps = 0;
-    unsigned shards = shm_region_common(r) + 1;
-    for (unsigned i = 0; i < shards && steps < RECLAIM_STEPS; i++) {
-        uint16_t shard = (uint16_t)((k->reclaim_shard + i) % shards);
-        if (*(volatile uint64_t *)&r->shards[shard].reclaim_head == 0)
-            continue;
-        steps++;
-        more |= reclaim_shard(k, shard);
+    unsigned shards = shm_region_common(r) + 1, steps = 0;
+    for (unsigned in_vain = 0; in_vain < shards && steps < RECLAIM_STEPS;) {
+        uint16_t shard = (uint16_t)(k->reclaim_shard++ % shards);
+        bool done = *(volatile uint64_t *)&r->shards[shard].reclaim_head != 0 &&
+            reclaim_shard(k, shard, wanted);
+        steps += done;
+        in_vain = done ? 0 : in_vain + 1;
     }
-    k->reclaim_shard = (k->reclaim_shard + 1) % shards;
-    return more;
+    return shm_reclaim_has_unlinked(r);
 }
 
 /* Has the shards give back the empty spans that they keep against claiming them again and again: once a second that costs nothing,
@@ -163,14 +175,6 @@ observers_turn(struct housekeeper *k)
         k->owners = owners;
 }
 
-static void
-sleep_ns(struct shm_region *r, uint64_t seen, long ns)
-{
-    struct timespec t = {.tv_nsec = ns};
-    /* the low half of the counter is the futex word (little-endian) */
-    syscall(SYS_futex, &r->header->commit_wanted, FUTEX_WAIT, (uint32_t)seen, &t, NULL, 0);
-}
-
 /* True if the sweep has yet to come round, or expired keys are left over. It ends early if a process wants memory:
  * then the region's count of such wishes is no longer `wanted`. */
 static bool
@@ -215,7 +219,7 @@ turn(struct housekeeper *k)
     uint64_t wanted = atomic_load(&r->header->commit_wanted);
     struct shm_slot_sh *slot = &r->slots[k->engine.slot];
     k->engine.tx.patience_sum_us = LOCKS_US;
-    bool reclaiming = shm_gate_is_open(r) && (clean_turn(k) | reclaim_turn(k)), hungry = pool_step(&k->pool, clock_ns(), reclaiming);
+    bool reclaiming = shm_gate_is_open(r) && (clean_turn(k) | reclaim_turn(k, wanted)), hungry = pool_step(&k->pool, clock_ns(), reclaiming);
     spare_turn(k);
     observers_turn(k);
     bool busy = reclaiming | (shm_gate_is_open(r) && expire_timed(k, wanted));

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 """lazyfreed_objects counts what redis-server counts; RESTORE can be told to take what has a wrong
-checksum."""
+checksum. The housekeeper frees a large value without a sleep after each small step."""
 import os
 import sys
 
@@ -60,10 +60,33 @@ def sums(server, redis):
             assert (reply == "OK") == good, (s.name, skips, reply)
 
 
+def sleeps_of(pid):
+    with open("/proc/%d/status" % pid, encoding="ascii") as f:
+        return int(f.read().split("\nvoluntary_ctxt_switches:")[1].split()[0])
+
+
+def freed_soon(server):
+    """Sleeps are counted, because time depends on the machine. With one after each step, 300,000
+    members took 2,300, and ten million nearly two minutes."""
+    def used():
+        return int(server.info("memory")["used_memory"])
+
+    housekeeper = int(server.info("processes")["housekeeper"].split("pid=")[1].split(",")[0])
+    with server.connect(timeout=120) as c:
+        before = used()
+        c.pipeline([["SADD", "large", *range(i, i + 10000)] for i in range(0, 300000, 10000)])
+        grown = used() - before
+        sleeps = sleeps_of(housekeeper)
+        assert c.command("DEL", "large") == 1
+        harness.wait_for("the memory", lambda: used() < before + grown / 10)
+        assert sleeps_of(housekeeper) - sleeps < 1000
+
+
 def main():
     with harness.Kvstash() as server, harness.Redis("--enable-debug-command", "yes") as redis:
         lazily_freed(server, redis)
         sums(server, redis)
+        freed_soon(server)
 
 
 harness.run(main)
