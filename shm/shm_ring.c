@@ -191,14 +191,20 @@ is_front(struct shm_ring_reader *q, unsigned i, const struct shm_record_sh **rec
         q->spilled |= (*record)->spill != 0;
         q->cursor[i] += shm_ring_units((*record)->length);
     }
-    xassert(!*record || (*record)->ticket >= q->expected); /* else it was taken for a hole */
-    return *record && (*record)->ticket == q->expected;
+    if (!*record)
+        return false;
+    xassert((*record)->ticket >= q->expected); /* else it was taken for a hole */
+    q->hint[(*record)->ticket % SHM_RING_HINTS] = (uint8_t)i;
+    return (*record)->ticket == q->expected;
 }
 
 static bool
 find_front(struct shm_ring_reader *q, const struct shm_record_sh **record)
 {
     if (is_front(q, q->at, record)) /* records of one process often follow each other */
+        return true;
+    q->at = q->hint[q->expected % SHM_RING_HINTS];
+    if (is_front(q, q->at, record))
         return true;
     for (unsigned i = 0; i < q->slots; i++) {
         if (!is_front(q, i, record))

@@ -68,6 +68,8 @@ bool shm_ring_switch(struct shm_region *r, unsigned slot, enum shm_ring_use use,
 /* The log on for a use, for so many slots, by who knows that nobody else is there. */
 bool shm_ring_switch_alone(struct shm_region *r, unsigned slots, enum shm_ring_use use, struct shm_error *e);
 
+#define SHM_RING_HINTS 1024u /* the first records of 64 busy rings lie some hundred tickets apart */
+
 struct shm_ring_reader {
     struct shm_region *region;
     uint64_t first;                 /* the ticket with which the reading began */
@@ -77,6 +79,9 @@ struct shm_ring_reader {
     bool spilled;                   /* a record with spill spans was passed; the caller may clear it */
     uint64_t cursor[SHM_SLOTS_MAX]; /* position of the first record not passed, by slot */
     uint64_t head[SHM_SLOTS_MAX];   /* end of what is there, as seen last */
+    /* By ticket: the ring at whose front it was seen. So the reader need not look into every ring
+     * for each record. A wrong hint costs one look. */
+    uint8_t hint[SHM_RING_HINTS];
 };
 
 /* Begins with the record of ticket `expected`. Records of lower tickets are passed over, also those that come later because their

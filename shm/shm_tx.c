@@ -8,7 +8,7 @@
  *   1 begin   clear held, ticket, logged, lists; floor = none; room in the ring for any record; state = ACTIVE
  *   2 enter   lock, held bit, sequence odd
  *   3 note    undo record, then its count, then (the caller) the word
- *   4 commit  floor = counter; draw the ticket; write the record; ring head  <- the commit point of logged ones
+ *   4 commit  store the floor; draw the ticket; write the record; ring head  <- the commit point of logged ones
  *   5         state = COMMITTED  <- the commit point of the others; redo; IDLE; where nothing is to be redone, IDLE at once
  *   6 leave   all sequences even, then all unlocks
  *
@@ -479,8 +479,9 @@ publish(struct shm_tx *tx)
     atomic_store_explicit(&j->logged, 1, memory_order_release);
     SHM_TX_ORDER();
     SHM_POINT();
-    /* seq_cst: the floor is seen before the draw; pairs with the reads of shm_ring_next */
-    atomic_store(&j->floor, atomic_load(&tx->region->header->ticket));
+    /* seq_cst: the floor is seen before the draw; pairs with the reads of shm_ring_next. To read the
+     * counter for it would fetch a second time the cache line that all workers write. */
+    atomic_store(&j->floor, tx->floor);
     SHM_POINT();
     uint64_t ticket = atomic_fetch_add(&tx->region->header->ticket, 1);
     SHM_POINT();
@@ -492,6 +493,7 @@ publish(struct shm_tx *tx)
     SHM_TX_ORDER();
     SHM_POINT();
     tx->last_ticket = ticket;
+    tx->floor = ticket + 1;
     for (unsigned i = 0; i < tx->nlocked; i++)
         atomic_store_explicit(&tx->region->locks[tx->locked[i]].last_ticket, ticket, memory_order_release);
 }

@@ -115,6 +115,7 @@ struct shm_tx {
     size_t outbox_len;         /* how much lies in it; 0: this transaction sends nothing */
     const struct shm_mail_router *router; /* knows who gets what was posted; its owner's to set */
     uint64_t last_ticket;  /* of the last committed transaction; 0 = not logged */
+    uint64_t floor;        /* no later transaction draws a lower ticket: one above the last that this handle drew */
     /* statistics of this process since its start */
     uint64_t commits, aborts, recoveries, waits;
     uint64_t lock_waits, lock_wait_ns; /* for locks that others had */

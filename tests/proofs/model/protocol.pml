@@ -483,7 +483,7 @@ inline tx_publish()
         logged[slot] = 1
     };
 #if MUTATION != no_floor && MUTATION != floor_after_draw
-    floor[slot] = counter;
+    floor[slot] = counter; /* the highest that the code may store; a lower one only makes the reader wait */
 #endif
     atomic { drawn = counter; counter++ };
 #if MUTATION == floor_after_draw
