@@ -31,7 +31,7 @@ buf_destroy(struct buf *b)
     if (b->lent)
         take_back(b->data);
     else
-        free(b->data);
+        large_free(b->data);
     buf_init(b);
 }
 

@@ -9,19 +9,91 @@
 #include <malloc.h>
 #include <stdint.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
 #define LARGE (4u << 20)
+#define HUGE_PAGE ((size_t)2 << 20)
+#define LIBRARY_BYTES 64u    /* what the C library adds to a piece is less */
+#define MOVE_STEP (1u << 20) /* takes some 0.2 ms */
+
+static _Thread_local struct {
+    void (*rest)(void *arg); /* NULL: nothing is deferred */
+    void *arg;
+    void *first; /* of the pieces to be freed; each begins with the address of the next */
+} deferred;
+
+/* The kernel aligns a mapping of whole huge pages, and mremap then need not split them. */
+static size_t
+in_whole_pages(size_t n)
+{
+    if (n < LARGE || n > SIZE_MAX / 2)
+        return n;
+    return (n + LIBRARY_BYTES + HUGE_PAGE - 1) / HUGE_PAGE * HUGE_PAGE - LIBRARY_BYTES;
+}
 
 void *
 large_realloc(void *p, size_t n)
 {
-    char *more = realloc(p, n);
+    char *more = realloc(p, in_whole_pages(n));
     if (more && n >= LARGE) {
         size_t before = (uintptr_t)more % (uintptr_t)sysconf(_SC_PAGESIZE);
         void *first = (void *)((uintptr_t)more - before);
         madvise(first, before + malloc_usable_size(more), MADV_HUGEPAGE); /* refused: it is slower */
     }
     return more;
+}
+
+void
+large_free(void *p)
+{
+    if (!deferred.rest || malloc_usable_size(p) < LARGE) {
+        free(p);
+        return;
+    }
+    *(void **)p = deferred.first;
+    deferred.first = p;
+}
+
+void
+large_move_up(char *to, const char *from, size_t n)
+{
+    while (deferred.rest && n > MOVE_STEP) {
+        n -= MOVE_STEP;
+        memmove(to + n, from + n, MOVE_STEP);
+        deferred.rest(deferred.arg);
+    }
+    memmove(to, from, n);
+}
+
+void
+large_map_each(void)
+{
+    mallopt(M_MMAP_THRESHOLD, LARGE);
+    mallopt(M_TRIM_THRESHOLD, 2 * LARGE); /* as the library would choose it for that */
+}
+
+void
+large_defer(void (*rest)(void *arg), void *arg)
+{
+    deferred.rest = rest;
+    deferred.arg = arg;
+}
+
+void
+large_free_deferred(void)
+{
+    while (deferred.first) {
+        void *p = deferred.first;
+        deferred.first = *(void **)p;
+        free(p);
+    }
+}
+
+void
+large_defer_end(void)
+{
+    deferred.rest = NULL;
+    large_free_deferred();
 }

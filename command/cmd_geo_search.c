@@ -8,6 +8,7 @@
  */
 #include <stdlib.h>
 
+#include "base/large.h"
 #include "base/sort_part.h"
 #include "command/cmd_geo.h"
 #include "command/cmd_geo_parts.h"
@@ -261,7 +262,7 @@ harvest_free(struct harvest *h)
 {
     buf_destroy(&h->names);
     buf_destroy(&h->found);
-    free(h->sorted);
+    large_free(h->sorted);
 }
 
 static void
@@ -343,7 +344,7 @@ sort(struct cmd *c, const struct search *s, struct harvest *h)
 {
     struct sorting by = {.c = c, .order = s->order};
     size_t n = h->count, wanted = s->count && (uint64_t)s->count < n ? (size_t)s->count : n;
-    h->sorted = n ? malloc(n * sizeof *h->sorted) : NULL;
+    h->sorted = n ? large_realloc(NULL, n * sizeof *h->sorted) : NULL;
     if ((n && !h->sorted) || buf_failed(&h->names) || buf_failed(&h->found)) {
         c->out->buf->failed = true;
         return false;

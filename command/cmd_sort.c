@@ -11,6 +11,7 @@
  * the transaction's.
  */
 #include "acl/acl_permit.h"
+#include "base/large.h"
 #include "command/cmd_sort.h"
 
 #include <errno.h>
@@ -363,9 +364,12 @@ list_elements(struct sorting *s)
 {
     if (buf_failed(&s->texts) || buf_failed(&s->elements) || buf_failed(&s->name))
         return false;
-    s->order = malloc((s->count + 1) * sizeof *s->order);
-    for (size_t i = 0; s->order && i < s->count; i++)
+    s->order = large_realloc(NULL, (s->count + 1) * sizeof *s->order);
+    for (size_t i = 0; s->order && i < s->count; i++) {
         s->order[i] = element_at(s, i);
+        if (i % PROGRESS_EVERY == PROGRESS_EVERY - 1)
+            cmd_progress(s->c);
+    }
     return s->order != NULL;
 }
 
@@ -533,7 +537,7 @@ sort_command(struct cmd *c, bool read_only)
     buf_destroy(&s.texts);
     buf_destroy(&s.elements);
     buf_destroy(&s.name);
-    free(s.order);
+    large_free(s.order);
     free(s.gets);
 }
 

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/decimal.h"
+#include "base/large.h"
 #include "command/cmd_vector.h"
 #include "command/drawn.h"
 #include "command/reply_limit.h"
@@ -377,7 +378,7 @@ take_name(void *arg, const struct string_view *name, const struct string_view *v
         cut(r);
     if (r->n == r->room) {
         size_t room = r->room ? 2 * r->room : 64;
-        struct string_view *more = realloc(r->found, room * sizeof *more);
+        struct string_view *more = large_realloc(r->found, room * sizeof *more);
         r->failed = !more;
         if (!more)
             return false;
@@ -443,6 +444,6 @@ cmd_vrange(struct cmd *c)
                 cmd_out_view(c, &r.found[i]);
             }
         }
-        free(r.found);
+        large_free(r.found);
     }
 }

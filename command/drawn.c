@@ -3,6 +3,8 @@
 
 #include <stdlib.h>
 
+#include "base/large.h"
+
 bool
 drawn_open(struct drawn *d, uint64_t count)
 {
@@ -34,5 +36,5 @@ drawn_add(struct drawn *d, const struct string_view *member)
 void
 drawn_close(struct drawn *d)
 {
-    free(d->met);
+    large_free(d->met);
 }

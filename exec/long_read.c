@@ -4,6 +4,7 @@
 #include <time.h>
 
 #include "base/clock.h"
+#include "base/large.h"
 #include "server/part.h"
 #include "shm/shm_awaited.h"
 #include "shm/shm_crash.h"
@@ -15,7 +16,8 @@
 /* How long the locks are held if nobody sleeps for one. Who has not waited long enough to sleep
  * tries again each millisecond. */
 #define MOST_NS 1000000
-#define REST_NS 1000   /* that others have them at least; the kernel makes some 50 us of it */
+#define REST_NS 1000   /* that others have them at least; */
+#define SLEPT_NS 50000 /* the kernel makes about this of it */
 #define GIVE_WAY_MS 10 /* a writer tries again each millisecond */
 #define SLOT_WORDS ((SHM_SLOTS_MAX + 63) / 64)
 
@@ -304,8 +306,9 @@ is_awaited(const struct shm_tx *tx)
 }
 
 /* Others have the locks for a moment. This process waits for them as long as it takes, also at a
- * closed gate: who closed it waits for this command. */
-static void
+ * closed gate: who closed it waits for this command. Returns how long it has waited, in
+ * nanoseconds. */
+static int64_t
 let_others(struct shm_tx *tx)
 {
     uint16_t ids[SHM_SHARDS_MAX];
@@ -316,7 +319,9 @@ let_others(struct shm_tx *tx)
     memcpy(ids, tx->locked, n * sizeof ids[0]);
     shm_tx_leave_read(tx);
     SHM_POINT();
+    large_free_deferred();
     nanosleep(&(struct timespec){.tv_nsec = REST_NS}, NULL);
+    const int64_t since_ns = clock_ns();
     tx->gate = SHM_TX_INSIDE;
     tx->patience_sum_us = SHM_LOCK_PATIENT;
     shm_tx_enter_read(tx, ids, n);
@@ -326,6 +331,7 @@ let_others(struct shm_tx *tx)
     tx->gate = gate;
     tx->patience_sum_us = sum_us;
     tx->want = want;
+    return clock_ns() - since_ns;
 }
 
 static void
@@ -338,7 +344,7 @@ take_notes(struct long_read_sh *l)
 }
 
 /* region->rest: a loop that reads is at a point where nothing of it hangs on a lock. It keeps the
- * locks for at least as long as it was last without them, so that it has half of the time. */
+ * locks for as long as it last waited for them, so that it has half of the time at least. */
 static void
 rest(void *arg)
 {
@@ -347,13 +353,19 @@ rest(void *arg)
     if (!e->tx.reading || x->long_steps-- > 0)
         return;
     x->long_steps = STEPS - 1;
-    int64_t now_ns = clock_ns(), held_ns = now_ns - x->long_since_ns;
+    int64_t held_ns = clock_ns() - x->long_since_ns;
     if (held_ns < x->long_without_ns || (held_ns < MOST_NS && !is_awaited(&e->tx)))
         return;
-    let_others(&e->tx);
+    x->long_without_ns = let_others(&e->tx) + SLEPT_NS;
     take_notes(read_by(e->control, e->slot));
     x->long_since_ns = clock_ns();
-    x->long_without_ns = x->long_since_ns - now_ns;
+}
+
+/* For large_defer. The command may have decided to keep its locks. */
+static void
+rest_if_allowed(void *region)
+{
+    shm_region_rest(region);
 }
 
 /* Is it about to read what a writer waits for, who has turned back because of l? That may be itself:
@@ -471,6 +483,7 @@ start(struct engine *e, struct long_read_sh *l)
     e->exec.long_without_ns = 0;
     e->region->rest_arg = e;
     e->region->rest = rest;
+    large_defer(rest_if_allowed, e->region);
 }
 
 static bool
@@ -660,6 +673,7 @@ long_read_end(struct engine *e)
     SHM_POINT();
     set_reader(e, false);
     SHM_POINT();
+    large_defer_end();
 }
 
 const struct part part_long_read = {.name = "long_read",

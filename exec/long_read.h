@@ -12,6 +12,7 @@
  * A transaction that would change a marked key is undone with SHM_WANT_LOCK and comes again, as if
  * the lock were busy. So the values stay as they are and where they are, pointers into them stay
  * good, and the answer is the state of one moment. No command needs code of its own for this.
+ * The process frees large private memory while others have the locks (base/large.h).
  *
  * Who respects the marks, and where that stands:
  *   - whatever looks a key up to change it, or removes it: keyspace.c. That includes a leader's stream,
@@ -38,7 +39,7 @@
  * instead: a mark would have that command make its value anew.
  *
  * Why nobody starves:
- *   - The command keeps the locks for at least as long as it was last without them. So it has them
+ *   - The command keeps the locks for as long as it last waited for them. So it has them
  *     for half of the time, and ends, even if others work for long under a lock, turn back at a
  *     marked key, and begin anew.
  *   - A writer that turns back tells all commands that it waits for. Until they have ended, and

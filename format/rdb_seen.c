@@ -8,6 +8,8 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
+#include "base/large.h"
+
 #define ROOM_FIRST 64u
 #define ROOM_KEPT 4096u
 #define PROGRESS_EVERY 4096u /* places */
@@ -38,7 +40,7 @@ grow(struct rdb_seen *s)
         if (s->progress && (i + 1) % PROGRESS_EVERY == 0)
             s->progress(s->arg);
     }
-    free(s->marks);
+    large_free(s->marks);
     *s = larger;
     return true;
 }
@@ -71,6 +73,6 @@ rdb_seen_clear(struct rdb_seen *s)
 void
 rdb_seen_free(struct rdb_seen *s)
 {
-    free(s->marks);
+    large_free(s->marks);
     *s = (struct rdb_seen){0};
 }

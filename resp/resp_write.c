@@ -9,6 +9,7 @@
 #include <stdio.h>
 
 #include "base/decimal.h"
+#include "base/large.h"
 #include "base/real.h"
 #include "base/xassert.h"
 
@@ -280,7 +281,7 @@ deferred_end(struct resp_out *out, struct resp_deferred place, char type, size_t
     size_t body = place.at + sizeof(placeholder);
     xassert(body <= buf_pending(out->buf));
     char *at = buf_head(out->buf) + place.at;
-    memmove(at + n, at + sizeof(placeholder), buf_pending(out->buf) - body);
+    large_move_up(at + n, at + sizeof(placeholder), buf_pending(out->buf) - body);
     memcpy(at, header, n);
     out->buf->len += more;
 }

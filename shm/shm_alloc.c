@@ -12,6 +12,7 @@
 
 #include <stdlib.h>
 
+#include "base/large.h"
 #include "shm/shm_hollow.h"
 #include "shm/shm_span.h"
 #include "shm/shm_supply.h"
@@ -38,7 +39,7 @@ grow(struct shm_tx *tx, void **array, size_t n, size_t *cap, size_t size)
     if (n < *cap)
         return true;
     size_t more = *cap ? *cap * 2 : 64;
-    void *p = realloc(*array, more * size);
+    void *p = large_realloc(*array, more * size);
     if (!p) {
         tx->want = SHM_WANT_HEAP;
         return false;

@@ -1,5 +1,6 @@
 /* test_base.c - buffers, checksums, shares of a core. */
 #include <criterion/criterion.h>
+#include <malloc.h>
 #include <pthread.h>
 #include <sched.h>
 #include <stdatomic.h>
@@ -281,6 +282,50 @@ Test(t_digest, keeps_all_observations)
     check_digest(100, 100003, false);
     check_digest(10, 20011, false);
     check_digest(5000, 100003, true); /* also quickly */
+}
+
+static void
+count_rest(void *rests)
+{
+    ++*(unsigned *)rests;
+}
+
+Test(large, moves_in_steps_only_while_deferring)
+{
+    const size_t n = (3u << 20) + 5, by = 7;
+    char *p = malloc(n + by), *was = malloc(n);
+    unsigned rests = 0;
+    cr_assert(p && was);
+    for (size_t i = 0; i < n; i++)
+        was[i] = (char)(i % 251);
+    large_defer(count_rest, &rests);
+    for (int round = 0; round < 2; round++) {
+        memcpy(p, was, n);
+        large_move_up(p + by, p, n);
+        cr_assert_eq(memcmp(p + by, was, n), 0);
+        cr_assert_eq(rests, 3);
+        large_defer_end();
+    }
+    free(p);
+    free(was);
+}
+
+/* A piece that was freed too soon is no longer mapped, or the sanitizer tells. */
+Test(large, frees_later_while_deferring)
+{
+    const size_t n = 40u << 20;
+    char *p[] = {large_realloc(NULL, n), large_realloc(NULL, n)};
+    unsigned rests = 0;
+    large_defer(count_rest, &rests);
+    large_free(NULL);
+    for (int i = 0; i < 2; i++) {
+        p[i][n - 1] = 'x';
+        large_free(p[i]);
+    }
+    cr_assert(p[0][n - 1] == 'x' && p[1][n - 1] == 'x');
+    size_t before = mallinfo2().hblkhd; /* the sanitizer's allocator tells 0 */
+    large_defer_end();
+    cr_assert(before == 0 || mallinfo2().hblkhd <= before - 2 * n);
 }
 
 /* Else realloc cannot move it by mremap, and copies hundreds of megabytes while others wait. */
