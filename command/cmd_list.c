@@ -8,8 +8,10 @@
 #include "command/cmd_list.h"
 #include "command/lists.h"
 #include "exec/exec_offload.h"
+#include "exec/stored.h"
 
-#define PROGRESS_EVERY 4096u /* elements compared */
+#define PROGRESS_EVERY 4096u     /* elements compared */
+#define REMOVED_IN_PLACE 200000u /* LREM goes through so many elements in some milliseconds */
 
 /* ---- indices ------------------------------------------------------------------------------------------ */
 
@@ -205,7 +207,9 @@ search_begin(struct search *s, struct cmd *c, const struct lists_key *key,
     type_list_walk_begin(&s->walk, &key->list, back ? s->length - 1 : 0, back);
 }
 
-/* Looks on, until it has seen `most` elements; *index: where the next equal one stands. False: there is none. */
+/* Looks on, until it has seen `most` elements; *index: where the next equal one stands. False:
+ * there is none; or the search has become a long command, and begins anew (tx->want). A search that
+ * ends soon is short in a list of any length: queues remove what stands near an end. */
 static bool
 search_next(struct search *s, uint64_t most, uint64_t *index)
 {
@@ -213,6 +217,8 @@ search_next(struct search *s, uint64_t most, uint64_t *index)
     while (s->seen < most && (p = type_list_walk_next(&s->walk))) {
         if (++s->seen % PROGRESS_EVERY == 0)
             cmd_progress(s->c);
+        if (s->seen == EXEC_LONG_ELEMENTS && exec_offload_large(s->c, s->length))
+            return false;
         if (type_elements_equal(s->c->engine->region, p, &s->element)) {
             *index = s->back ? s->length - s->seen : s->seen - 1;
             return true;
@@ -243,10 +249,26 @@ cmd_linsert(struct cmd *c)
         resp_out_int(c->out, -1);
         return;
     }
-    if (!type_list_insert(&key.list, at + after, cmd_arg(c, 4), cmd_arg_len(c, 4)))
+    if (!stored_change_in_place(c, &key.ref, &key.list) ||
+        !type_list_insert(&key.list, at + after, cmd_arg(c, 4), cmd_arg_len(c, 4)))
         return;
     keyspace_changed(c, &key.ref, KEYSPACE_LIST, "linsert", 1);
     resp_out_int(c->out, (int64_t)lists_length(&key));
+}
+
+/* Removes the n equal elements that lie in this range, from its first to its last one. */
+static bool
+remove_equal(struct cmd *c, struct lists_key *key, const struct type_element *element,
+    struct range r, uint64_t n)
+{
+    struct type_at *list = &key->list;
+    if (n == r.n)
+        return stored_change_in_place(c, &key->ref, list) && type_list_cut(list, r.from, n);
+    if (r.n <= REMOVED_IN_PLACE)
+        return stored_change_in_place(c, &key->ref, list) &&
+            type_list_remove(list, element, r.from, r.from + r.n);
+    return stored_change(c, &key->ref, list) &&
+        type_list_remove(list, element, r.from, r.from + r.n) && stored_changed(c, &key->ref, list);
 }
 
 void
@@ -255,18 +277,21 @@ cmd_lrem(struct cmd *c)
     struct lists_key key;
     struct search s;
     int64_t count;
-    uint64_t at = 0, n = 0;
+    uint64_t at, first = UINT64_MAX, last = 0, n = 0;
     if (!cmd_arg_int(c, 2, &count) || !lists_open(c, 0, true, &key))
         return;
     uint64_t most = count == 0 ? UINT64_MAX : count < 0 ? -(uint64_t)count : (uint64_t)count;
     if (key.list.entry) {
         search_begin(&s, c, &key, &c->argv[3], count < 0);
-        while (n < most && search_next(&s, UINT64_MAX, &at))
-            n++;
+        for (; n < most && search_next(&s, UINT64_MAX, &at); n++) {
+            first = at < first ? at : first;
+            last = at > last ? at : last;
+        }
     }
+    if (c->tx->want != SHM_WANT_NOTHING)
+        return;
     if (n > 0) {
-        if (!type_list_remove(
-                &key.list, &s.element, count < 0 ? at : 0, count < 0 ? s.length : at + 1))
+        if (!remove_equal(c, &key, &s.element, (struct range){first, last - first + 1}, n))
             return;
         keyspace_changed(c, &key.ref, KEYSPACE_LIST, "lrem", n);
         if (!end_change(c, &key))

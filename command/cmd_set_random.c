@@ -216,20 +216,31 @@ remove_drawn(struct pop *p)
     for (size_t at = 0; next_drawn(p, &at, &member);) {
         if (type_set_remove(&p->set, member.data, member.len) < 0)
             return false;
-        shm_region_progress(p->set.region);
+        shm_region_rest(p->set.region);
     }
     return true;
 }
 
-/* Answers the members that were drawn, and logs their removal. */
 static void
-give_drawn(struct pop *p)
+out_drawn(struct pop *p)
+{
+    struct shm_effect_arg member;
+    for (size_t at = 0, n = 1; next_drawn(p, &at, &member); n++) {
+        resp_out_bulk(p->c->out, member.data, member.len);
+        if (n % SREM_MEMBERS == 0)
+            cmd_progress(p->c);
+    }
+}
+
+/* Logs the removal of the members that were drawn. */
+static void
+log_drawn(struct pop *p)
 {
     struct cmd *c = p->c;
     struct shm_effect_arg args[2 + SREM_MEMBERS] = {{"SREM", 4}, {p->ref.name, p->ref.name_len}};
     int argc = 2;
-    for (size_t at = 0; next_drawn(p, &at, &args[argc]);) {
-        resp_out_bulk(c->out, args[argc].data, args[argc].len);
+    cmd_effect_none(c);
+    for (size_t at = 0; shm_tx_logging(c->tx) && next_drawn(p, &at, &args[argc]);) {
         if (++argc == 2 + SREM_MEMBERS || at == p->drawn.len) {
             cmd_effect(c, argc, args);
             cmd_progress(c);
@@ -267,11 +278,12 @@ pop_some(struct pop *p, uint64_t n, uint64_t size)
             c->tx->want = SHM_WANT_HEAP;
         return;
     }
-    if ((!rebuild && !remove_drawn(p)) || !stored_changed(c, &p->ref, &p->set))
-        return;
     if (c->argc == 3)
         resp_out_set(c->out, n);
-    give_drawn(p);
+    out_drawn(p);
+    if ((!rebuild && !remove_drawn(p)) || !stored_changed(c, &p->ref, &p->set))
+        return;
+    log_drawn(p);
     keyspace_changed(c, &p->ref, KEYSPACE_SET, "spop", n);
     if (n < size || !keyspace_delete(c, &p->ref))
         return;

@@ -5,6 +5,7 @@
  */
 #include "command/cmd_stream.h"
 #include "command/cmd_stream_args.h"
+#include "exec/exec_offload.h"
 
 /* ---- XGROUP ---- */
 
@@ -288,6 +289,7 @@ out_pending_range(struct cmd *c, const struct type_stream *s, const struct type_
     struct type_stream_pending p;
     struct rdb_id from = r->from;
     int64_t n = 0;
+    uint64_t seen = 0;
     if (r->consumer &&
         !type_stream_consumer_find(s, g->self, stream_word(c, r->consumer), &consumer)) {
         resp_out_array(c->out, 0);
@@ -296,6 +298,8 @@ out_pending_range(struct cmd *c, const struct type_stream *s, const struct type_
     struct resp_deferred place = resp_out_deferred_begin(c->out);
     while (n < r->count && type_stream_pending_from(s, g->self, consumer.self, from, &p) &&
         type_stream_id_compare(p.id, r->to) <= 0) {
+        if (++seen == EXEC_LONG_ELEMENTS && exec_offload_large(c, seen))
+            break; /* the reply is taken back */
         if (r->idle_ms == 0 || type_stream_is_given_back(g->self, &p) ||
             cmd_now(c) - p.delivered_ms >= r->idle_ms) {
             out_pending(c, s, g->self, &p);

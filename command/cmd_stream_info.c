@@ -5,6 +5,7 @@
 #include "command/cmd_stream.h"
 #include "command/cmd_stream_args.h"
 #include "command/stream_idmp.h"
+#include "exec/exec_offload.h"
 #include "server/redis_version.h"
 
 #define FULL_COUNT 10 /* XINFO STREAM FULL without COUNT */
@@ -151,6 +152,9 @@ out_pending(
     for (bool more = true;
          more && (most == 0 || n < most) && type_stream_pending_from(s, group, consumer, from, &p);
          n++) {
+        if (c->tx->want != SHM_WANT_NOTHING ||
+            (n == EXEC_LONG_ELEMENTS && exec_offload_large(c, n)))
+            break; /* the reply is taken back */
         resp_out_array(c->out, consumer ? 3 : 4);
         stream_out_id(c, p.id);
         if (!consumer)

@@ -8,6 +8,8 @@
 #include "command/cmd_rows.h"
 #include "command/cmd_string.h"
 #include "command/string_options.h"
+#include "command/touches.h"
+#include "exec/exec_offload.h"
 #include "exec/keyspace.h"
 
 /* ---- storing ---------------------------------------------------------------------------------------------- */
@@ -306,13 +308,14 @@ cmd_getrange(struct cmd *c)
         end = len - 1;
     if (none || start > end || len == 0)
         resp_out_bulk(c->out, "", 0);
-    else
+    else if (!exec_offload_large(c, (uint64_t)(end - start + 1) / TOUCHES_ELEMENT_BYTES))
         cmd_out_view_range(c, &v, (size_t)start, (size_t)(end - start + 1));
 }
 
 void
 cmd_mget(struct cmd *c)
 {
+    uint64_t bytes = 0;
     resp_out_array(c->out, c->nkeys);
     for (unsigned k = 0; k < c->nkeys; k++) {
         struct key_ref ref;
@@ -322,6 +325,9 @@ cmd_mget(struct cmd *c)
             continue;
         }
         type_string_view(&v, c->engine->region, ref.place.entry);
+        bytes += v.len;
+        if (exec_offload_large(c, bytes / TOUCHES_ELEMENT_BYTES))
+            return;
         cmd_out_view(c, &v);
     }
 }

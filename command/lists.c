@@ -6,6 +6,8 @@
 
 #include <stdlib.h>
 
+#include "exec/stored.h"
+
 #define PROGRESS_EVERY 1024u /* elements */
 
 bool
@@ -89,7 +91,7 @@ bool
 lists_pop(struct cmd *c, struct lists_key *key, enum lists_end where, uint64_t n)
 {
     lists_out(c, key, where == LISTS_LEFT ? 0 : lists_length(key) - 1, n, where == LISTS_RIGHT);
-    return lists_drop(c, key, where, n);
+    return stored_change_in_place(c, &key->ref, &key->list) && lists_drop(c, key, where, n);
 }
 
 /* A copy of the element at an end, which outlives it. NULL: no private memory. */

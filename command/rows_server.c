@@ -13,6 +13,7 @@
 #include "replica/cmd_role.h"
 #include "command/cmd_rows.h"
 #include "command/cmd_save.h"
+#include "command/touches.h"
 #include "server/command_table.h"
 
 static const struct command_row command_rows[] = {
@@ -128,6 +129,7 @@ static const struct command_row memory_rows[] = {
         .summary = "Answers where memory went, by its use.",
         TIPS("nondeterministic_output", "request_policy:all_shards", "response_policy:special")},
     {.name = "memory|usage", .run = cmd_memory_usage, .arity = -3, .flags = CMD_READONLY, .group = "server", .since = "4.0.0",
+        .touches = touches_samples,
         .complexity = "O(N) for N samples",
         .summary = "Estimates the bytes that a key takes.", KEY_AT(2, KEY_RO),
         ARGS(ARG("key", KEY), ARG("count", INTEGER, .flags = ARG_OPTIONAL, .token = "SAMPLES"))},

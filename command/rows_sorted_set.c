@@ -168,6 +168,7 @@ const struct command_row command_rows_sorted_set[] = {
             ARG("members", BLOCK, .token = "MEMBERS", ARGS(
                 ARG("numkeys", INTEGER), ARG("member", STRING, .flags = ARG_MULTIPLE))))},
     {.name = "zmpop", .run = cmd_zmpop, .arity = -4, .flags = CMD_WRITE | CMD_MOVABLE_KEYS,
+        .touches = touches_popped, .stores = stores_many,
         .acl = ACL_SORTEDSET, .group = "sorted-set", .since = "7.0.0",
         .complexity = "O(K) for K keys, and O(M*log N) for M members popped from a sorted set of N",
         .summary = "Pops members with their scores from the first sorted set that has any.",

@@ -68,6 +68,7 @@ static const struct command_row xinfo_rows[] = {
         .acl = ACL_STREAM, .group = "stream", .since = "5.0.0", .complexity = "O(1)",
         .summary = "Lists the subcommands."},
     {.name = "xinfo|stream", .run = cmd_xinfo_stream, .arity = -3, .flags = CMD_READONLY,
+        .touches = touches_later,
         .acl = ACL_STREAM, .group = "stream", .since = "5.0.0", .complexity = "O(1)",
         .summary = "Tells about a stream.", KEY_AT(2, KEY_RO | KEY_ACCESS), HISTORY(
             {"6.0.0", "FULL"}, {"7.0.0", "Counts of entries added and read, the lag, more ids"}),
@@ -200,6 +201,7 @@ const struct command_row command_rows_stream[] = {
             ARG("count", INTEGER, .flags = ARG_OPTIONAL, .token = "RETRYCOUNT"),
             TOKEN("force", "FORCE", .flags = ARG_OPTIONAL))},
     {.name = "xpending", .run = cmd_xpending, .arity = -3, .flags = CMD_READONLY,
+        .touches = touches_later,
         .acl = ACL_STREAM, .group = "stream", .since = "5.0.0",
         .complexity = "O(log N + M) for M entries looked at, with N pending",
         .summary = "Tells what a group has delivered and was not told to be dealt with.",

@@ -224,6 +224,16 @@ out_new(const struct delivery *d, struct type_stream_walk *w, bool claims)
     note_given(d->r->share);
 }
 
+/* The group has got n entries. Returns n, or -1. */
+static int64_t
+write_group(struct delivery *d, uint64_t n)
+{
+    if (n == 0)
+        return 0;
+    stream_log_group(d->c, &d->at, &d->group); /* LASTID does not say how many entries were read */
+    return type_stream_group_write(d->s, &d->group) ? (int64_t)n : -1;
+}
+
 /* Entries that the group has not had. Returns how many, or -1. */
 static int64_t
 deliver_new(struct delivery *d, uint64_t most)
@@ -232,6 +242,9 @@ deliver_new(struct delivery *d, uint64_t most)
     struct rdb_id from = d->group.last;
     uint64_t n = 0;
     bool ok = true, claims = d->r->claim_ms >= 0;
+    if (d->noted_only &&
+        d->r->no_ack) /* out_apart has advanced the group, and nothing is pending */
+        return write_group(d, most);
     type_stream_id_next(&from);
     type_stream_walk_begin(&w, d->s, from, TYPE_STREAM_ID_MAX, false);
     for (; ok && n < most && (d->noted_only || stream_may_give(d->c, d->r->share)) &&
@@ -250,9 +263,7 @@ deliver_new(struct delivery *d, uint64_t most)
     type_stream_walk_end(&w);
     if (d->out_only)
         return (int64_t)n;
-    if (n > 0) /* LASTID does not say how many entries were read */
-        stream_log_group(d->c, &d->at, &d->group);
-    return ok && (n == 0 || type_stream_group_write(d->s, &d->group)) ? (int64_t)n : -1;
+    return ok ? write_group(d, n) : -1;
 }
 
 /* What the consumer has pending: one more delivery, or no fields if the entry has been deleted. */
@@ -343,9 +354,8 @@ is_apart(const struct cmd *c)
 static bool
 begin_to_change(struct cmd *c, struct stream_key *key)
 {
-    if (!stored_changed(c, &key->ref, NULL))
+    if (!stored_change_in_place(c, &key->ref, &key->at))
         return false;
-    keyspace_value(c, &key->ref, SHM_TYPE_STREAM, &key->at);
     type_stream_open(&key->stream, &key->at);
     return true;
 }
@@ -355,13 +365,14 @@ begin_to_change(struct cmd *c, struct stream_key *key)
 static int64_t
 out_apart(struct delivery *d, uint64_t most)
 {
+    const struct type_stream_group before = d->group;
     d->out_only = true;
     int64_t n = deliver_new(d, most);
     d->out_only = false;
     d->noted_only = true;
-    return begin_to_change(d->c, d->key) && type_stream_group_find(d->s, d->r->group, &d->group)
-        ? n
-        : -1;
+    if (!d->r->no_ack) /* it walks again, to note each entry as pending */
+        d->group = before;
+    return begin_to_change(d->c, d->key) ? n : -1;
 }
 
 /* What is new, behind what may be taken over. Returns how many, or -1. */

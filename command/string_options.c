@@ -127,6 +127,8 @@ string_digest(const struct string_view *v)
         const char *piece = type_string_piece(v, at, &n);
         n = n < v->len - at ? n : v->len - at;
         XXH3_64bits_update(&state, piece, n);
+        if (v->region)
+            shm_region_rest(v->region);
     }
     return XXH3_64bits_digest(&state);
 }

@@ -5,7 +5,6 @@
 #include "exec/exec_offload.h"
 #include "exec/keyspace.h"
 
-#define ELEMENT_BYTES 1024u
 #define MANY 50000u /* members are removed in some 20 ms */
 #define CELLS 200u  /* of LCS's table are as much work as an element */
 
@@ -35,7 +34,7 @@ elements_of(struct cmd *c, unsigned k)
     if (!e)
         return 0;
     if (type_is_flat(e))
-        return bytes_of(c, e) / ELEMENT_BYTES;
+        return bytes_of(c, e) / TOUCHES_ELEMENT_BYTES;
     type_at_open(&v, c->engine->region, c->keys[k].shard, e);
     return type_row(e)->length(&v);
 }
@@ -122,6 +121,26 @@ touches_scan(struct cmd *c)
         return n;
     uint64_t all = c->nkeys > 0 ? elements_of(c, 0) : touches_database(c);
     return n < all ? n : all;
+}
+
+uint64_t
+touches_popped(struct cmd *c)
+{
+    uint64_t n = cmd_arg_is(c, c->argc - 2, "count") ? number(c, c->argc - 1, 0) : 1;
+    if (n < EXEC_LONG_ELEMENTS)
+        return n;
+    uint64_t all = touches_keys(c);
+    return n < all ? n : all;
+}
+
+uint64_t
+touches_samples(struct cmd *c)
+{
+    uint64_t n = cmd_arg_is(c, c->argc - 2, "samples") ? number(c, c->argc - 1, 1) : 1;
+    if (n > 0 && n < EXEC_LONG_ELEMENTS)
+        return n;
+    uint64_t all = touches_keys(c);
+    return n > 0 && n < all ? n : all;
 }
 
 uint64_t

@@ -11,6 +11,8 @@
 
 #include "server/cmd.h"
 
+#define TOUCHES_ELEMENT_BYTES 1024u
+
 /* All that its keys hold. */
 uint64_t touches_keys(struct cmd *c);
 /* All but what the first key holds, which is overwritten. */
@@ -24,6 +26,10 @@ uint64_t touches_moved(struct cmd *c);
  * number is negative: then elements may repeat. */
 uint64_t touches_count(struct cmd *c);
 uint64_t touches_scan(struct cmd *c);
+/* So many as stand behind a COUNT at the end, and no more than its keys hold. */
+uint64_t touches_popped(struct cmd *c);
+/* So many of its key as stand behind a SAMPLES at the end; 0 means all. */
+uint64_t touches_samples(struct cmd *c);
 /* It finds out while it runs, and asks exec_offload_large then. */
 uint64_t touches_later(struct cmd *c);
 /* All keys of the database. */

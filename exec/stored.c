@@ -117,6 +117,18 @@ stored_changed(struct cmd *c, struct key_ref *ref, const struct type_at *v)
     return !v || apart_value_join(apart, c, v, expiry_ms, ref);
 }
 
+bool
+stored_change_in_place(struct cmd *c, struct key_ref *ref, struct type_at *v)
+{
+    if (!apart_of(c))
+        return true;
+    unsigned type = shm_entry_type(v->entry);
+    if (!stored_changed(c, ref, NULL))
+        return false;
+    keyspace_value(c, ref, type, v);
+    return true;
+}
+
 /* ---- exec's ---------------------------------------------------------------------------------- */
 
 /* A key whose time is over is deleted, and the log told so, before the command reads it: in a

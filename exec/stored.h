@@ -48,14 +48,18 @@ bool stored_end(struct stored *s, uint64_t elements, enum keyspace_class class, 
  *     stored_changed(c, &ref, &v)
  *     keyspace_changed or keyspace_delete
  *
- * In the second way the value is copied, and the copy changes. A command that reads much and changes little
- * does without stored_change, and begins its transaction with stored_changed: XREADGROUP. */
+ * In the second way the value is copied, and the copy changes. A command that reads much and
+ * changes little (LPOP with a count, LINSERT, XREADGROUP) reads first, and then calls
+ * stored_change_in_place instead of these two. */
 
 /* *v is about to change. False: tx->want. */
 bool stored_change(struct cmd *c, const struct key_ref *ref, struct type_at *v);
 /* It has changed; NULL: it is as it was. The transaction has begun, and *ref is good in it. False:
  * tx->want. */
 bool stored_changed(struct cmd *c, struct key_ref *ref, const struct type_at *v);
+/* *v, which is there, is about to change where it lies. The transaction has begun, and *ref and *v
+ * are good in it. False: tx->want. */
+bool stored_change_in_place(struct cmd *c, struct key_ref *ref, struct type_at *v);
 
 /* ---- exec's ---- */
 

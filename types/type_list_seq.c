@@ -413,7 +413,7 @@ type_list_seq_remove(struct type_at *v, const struct type_element *e, uint64_t f
         uint64_t all = s.sh->count;
         unsigned i = shm_seq_at(&s, from, &p), here = p.leaf->count - i,
                  n = to - from < here ? (unsigned)(to - from) : here;
-        shm_region_progress(s.region);
+        shm_region_rest(s.region);
         if (!remove_in_leaf(&s, &p, e, i, n))
             return false;
         to -= all - s.sh->count;

@@ -6,7 +6,10 @@ in a process of its own. What else the machine does makes them wait as well: so 
 just before, too, while nobody runs anything long, and that wait is taken off before the goal is
 judged. A command near the goal runs three times, and the medians count. Some of the commands run
 again in a transaction, with the append-only file, with a follower, whose clients are asked too, and
-while the process that runs them is killed. KVSTASH_ELEMENTS chooses another size."""
+while the process that runs them is killed.
+
+The section `long` has 500,000 elements, or as many as KVSTASH_ELEMENTS says. `long-10m` has ten
+million. To end within half an hour it has some commands of each kind, and no other server."""
 import contextlib
 import multiprocessing
 import os
@@ -29,7 +32,7 @@ OTHERS = 256  # keys of others: some lie in each shard
 AT_ONCE = 8  # requests of a client, so that it soon comes to each shard
 
 SIZE = int(os.environ.get("KVSTASH_ELEMENTS", 500000))
-MOST = "400000"
+MOST = "{most}"  # four fifths of the elements
 # What is sent; the first words of some change data that are made for them.
 REQUESTS = {
     "copy": "COPY set{a} copy{a} REPLACE", "dump": "DUMP set{a}", "keys": "KEYS nothing*",
@@ -76,6 +79,12 @@ REQUESTS = {
     "zremrangebyrank": "ZREMRANGEBYRANK copy{a} 1 -2",
     "zremrangebyscore": "ZREMRANGEBYSCORE copy{a} 1 " + MOST,
     "zremrangebylex": "ZREMRANGEBYLEX copy{a} - [4",
+    "lmpop": "LMPOP 1 copy{a} LEFT COUNT " + MOST, "zmpop": "ZMPOP 1 copy{a} MIN COUNT " + MOST,
+    "getrange": "GETRANGE string{a} 1 -1", "substr": "SUBSTR string{a} 1 -1",
+    "mget": "MGET string{a} text1{a}", "digest": "DIGEST string{a}",
+    "xpending": "XPENDING stream{a} g - + " + MOST,
+    "xinfo|stream": "XINFO STREAM stream{a} FULL COUNT 0",
+    "memory|usage": "MEMORY USAGE zset{a} SAMPLES 0",
 }
 JSON = {
     "arrappend": "copy{a} $..tags 1", "arrindex": "doc{a} $..tags 1", "arrlen": "doc{a} $..tags",
@@ -95,11 +104,15 @@ SCRIPT = "return(function(i)while(i<%s)do--[[]]i=i+1;%send;return(i);end)(0) 1 s
 OTHER_REQUESTS = {
     "EVAL without commands": "EVAL " + SCRIPT % ("1e7", ""),
     "EVAL that reads": "EVAL " + SCRIPT % ("1e5", "redis.call('SISMEMBER',KEYS[1],i);"),
-    "EVAL that writes": "EVAL " + SCRIPT % ("1e5", "redis.call('SETRANGE','few2{a}',i%9,'x');"),
+    "EVAL that writes": "EVAL " + SCRIPT % ("1e5", "redis.call('SETRANGE','text{a}',i%9,'x');"),
     "SORT with BY and GET": "SORT set{a} BY key:* GET key:* LIMIT 0 10",
     "SUNION of 100 keys": "SUNION set{a} " + " ".join("few%d{a}" % i for i in range(100)),
+    "LREM of elements that lie far apart": "LREM copy{a} 0 x",
     "XTRIM": "XTRIM copy{a} MAXLEN 1",
 }
+OF_EACH_KIND = ("keys", "smembers", "hgetall", "lrange", "xrange", "zunion", "sort", "get", "copy",
+                "sunionstore", "zunionstore", "spop", "zremrangebyrank", "json.set", "lpop", "lrem",
+                "xreadgroup")
 COPIED = {
     "s": "set{a}", "l": "list{a}", "r": "list{a}", "z": "zset{a}", "j": "doc{a}", "x": "stream{a}",
 }
@@ -116,7 +129,7 @@ def long_commands():
     return names
 
 
-def fill(both, size):
+def fill(both, size, vectors=True):
     """The same data for each server."""
     text = min(size // 50, 10000)  # LCS needs memory for the product of two lengths
     with contextlib.ExitStack() as stack:
@@ -142,7 +155,7 @@ def fill(both, size):
               ["SET", "text1{a}", "1" * text], ["SET", "text2{a}", "2" * text],
               ["JSON.SET", "doc{a}", "$", '{"items":[%s]}' % ",".join(
                   ITEM % i for i in range(size // 10))]])
-        for begin in range(0, size // 20, 1000):
+        for begin in range(0, size // 20 if vectors else 0, 1000):
             send([["VADD", "vectors{a}", "VALUES", DIMENSIONS,
                    *(i * d % 97 for d in range(1, DIMENSIONS + 1)), i]
                   for i in range(begin, begin + 1000)])
@@ -215,13 +228,18 @@ def key_of(request):
 
 def prepare(c, request):
     """Data that the command changes are made for it, by its first letter."""
-    if request.startswith("XREADGROUP"):
+    if request.startswith("X"):
         c.command("XGROUP", "DESTROY", "stream{a}", "g")
         c.command("XGROUP", "CREATE", "stream{a}", "g", 0)
+    if request.startswith("XPENDING"):
+        c.send("XREADGROUP", "GROUP", "g", "c", "STREAMS", "stream{a}", ">")
+        read_all(c)
     if "copy{a}" in request and not request.startswith("COPY"):
         c.command("DEL", "copyb")
         source = COPIED["s" if request.startswith("REN") else request[0].lower()]
         c.command("COPY", source, "copy{a}", "REPLACE")
+    if request.startswith("LREM copy"):
+        c.pipeline([["LPUSH", "copy{a}", "x"], ["RPUSH", "copy{a}", "x"]])
 
 
 def kill_offload_workers(server):
@@ -275,13 +293,14 @@ def measure(others, request, **how):
 class Table:
     """Of the rows that are wanted, each told as it comes."""
 
-    def __init__(self, out):
-        self.out = out
+    def __init__(self, out, size):
+        self.out, self.size = out, size
         out.add_columns("nobody runs it", "who writes to its key", "it takes")
 
     def row(self, what, request, ours, theirs=None, **how):
         if not self.out.wants(what):
             return
+        request = request.replace(MOST, str(self.size * 4 // 5))
         waits, quiet, writer, took = measure(ours, request, **how)
         peer = theirs and run_once(theirs, request, 0)[0]
         self.out.row(what, "ms", waits, peer, goal=GOAL_MS, judged=max(0, waits - quiet),
@@ -293,10 +312,10 @@ def knows(server, name):
     return server.command("COMMAND", "INFO", name) != [None]
 
 
-def commands(table, ours, theirs):
-    for name in long_commands():
-        peer = theirs if knows(theirs.server, name) else None
-        table.row(name.upper(), REQUESTS[name], ours, peer)
+def commands(table, names, ours, theirs):
+    for name in names:
+        peer = theirs if theirs and knows(theirs.server, name) else None
+        table.row(name.upper().replace("|", " "), REQUESTS[name], ours, peer)
 
 
 def circumstances(table, ours, theirs):
@@ -308,30 +327,46 @@ def circumstances(table, ours, theirs):
         table.row(name + " in MULTI", request, ours, theirs, in_multi=True)
         table.row(name + ", its process dies", request, ours, meanwhile=kill_offload_workers)
     server = ours.server
-    assert server.command("CONFIG", "SET", "appendonly", "yes") == "OK"
+    if any(table.out.wants(name + " with the append-only file") for name, _ in some):
+        assert server.command("CONFIG", "SET", "appendonly", "yes") == "OK"
+        harness.wait_for("the append-only file", lambda: (
+            server.info("persistence")["kvstash_aof_state"] == "on"), servers.RUN_S)
     for name, request in some:
         table.row(name + " with the append-only file", request, ours)
     if not any(table.out.wants(name + " with a follower") for name, _ in some):
         return
-    with servers.Kvstash("--replicaof", "127.0.0.1 %d" % server.port, cores="0,1") as follower:
+    with servers.Kvstash("--replicaof", "127.0.0.1 %d" % server.port, cores="0,1",
+                         region_size=region_bytes(table.size)) as follower:
         harness.wait_for("the follower has all", lambda: (
-            follower.command("DBSIZE") == server.command("DBSIZE")))
+            follower.info("replication")["master_link_status"] == "up"), servers.RUN_S)
         with Others(follower, only_read=True) as followers:
             for name, request in some:
                 table.row(name + " with a follower", request, ours)
                 table.row(name + ", clients of a follower", request, followers, server=server)
 
 
+def region_bytes(size):
+    return max(4 << 30, size * 1000)
+
+
+def run_all(out, size, names, with_peer):
+    out.note("One client runs a command over %d elements; the slowest GET or SET of others "
+             "meanwhile, one worker" % size)
+    with contextlib.ExitStack() as stack:
+        both = [stack.enter_context(servers.Kvstash(cores="0,1", region_size=region_bytes(size)))]
+        if with_peer:
+            both.append(stack.enter_context(servers.Redis(cores="0,1")))
+        fill(both, size, vectors="vsim" in names)
+        others = stack.enter_context(Others(both[0]))
+        peers = stack.enter_context(Others(both[1])) if with_peer else None
+        table = Table(out, size)
+        commands(table, names, others, peers)
+        circumstances(table, others, peers)
+
+
 def run(out, short):
-    size = 100000 if short else SIZE
-    out.note(
-        "One client runs each command that can be long, over %d elements; the slowest GET or SET "
-        "of others meanwhile, one worker" % size)
-    region = max(4 << 30, size * 2000)
-    with servers.Kvstash(cores="0,1", region_size=region) as ours, \
-            servers.Redis(cores="0,1") as theirs:
-        fill((ours, theirs), size)
-        with Others(ours) as others, Others(theirs) as peers:
-            table = Table(out)
-            commands(table, others, peers)
-            circumstances(table, others, peers)
+    run_all(out, 100000 if short else SIZE, long_commands(), with_peer=True)
+
+
+def run_10m(out, short):
+    run_all(out, 100000 if short else 10000000, OF_EACH_KIND, with_peer=False)

@@ -21,9 +21,10 @@ TOKENS = 66000  # just enough for a long search of a document
 REQUESTS = {**long.REQUESTS, "json.get with a path": "JSON.GET doc{a} $..tags",
             "json.mget with a path": "JSON.MGET doc{a} $..tags",
             "json.resp with a path": "JSON.RESP doc{a} $..tags"}
-BY_CHANCE = ("srandmember", "hrandfield", "zrandmember", "vrandmember")
+BY_CHANCE = ("srandmember", "hrandfield", "zrandmember", "vrandmember", "spop",
+             "xpending", "xinfo|stream")  # these two tell times
 # They tell how a value is laid out.
-BY_LAYOUT = ("dump",)
+BY_LAYOUT = ("dump", "memory|usage")
 
 
 def with_offload_worker():
@@ -109,21 +110,42 @@ def all_end():
         fill((server, plain))
         workers.have_offload_worker(server, 1, "SMEMBERS", "set{a}")
         for name, request in REQUESTS.items():
-            for way in "alone", "in MULTI", "in a script":
-                harness.remarks.append("%s %s" % (request, way))
-                ours, theirs = answer(c, request, way), answer(p, request, way)
+            for way, most in ("alone", ELEMENTS - 1), ("in MULTI", 400000), ("in a script", 10000):
+                sized = request.replace(long.MOST, str(most))
+                harness.remarks.append("%s %s" % (sized, way))
+                ours, theirs = answer(c, sized, way), answer(p, sized, way)
                 assert are_alike(name, ours, theirs), (ours[:200], theirs[:200])
 
 
-def walks_are_long():
-    """These find one value, and look at all that lies inside it. No offload worker starts before
-    somebody needs one."""
-    for request in ("JSON.RESP doc", "JSON.ARRINDEX doc $ 1", "JSON.DEBUG MEMORY doc $"):
-        with with_offload_worker() as server, server.connect() as c:
-            assert c.command("JSON.SET", "doc", "$", [0] * ELEMENTS) == "OK"
-            assert "worker1" not in server.info("processes")
-            assert not isinstance(c.command(*request.split()), harness.Error)
-            harness.wait_for(request, lambda: "worker1" in server.info("processes"), 30)
+def is_moved(c, *request):
+    """Does it run in an offload worker? A transaction goes there as a whole."""
+    reply, info = c.pipeline([["MULTI"], request, ["CLIENT", "INFO"], ["EXEC"]])[-1]
+    assert not isinstance(reply, harness.Error), reply
+    return b" worker=0" not in info
+
+
+def only_long_ones_move():
+    """Some commands are long or short by their arguments, or by what they find."""
+    moved = ("JSON.RESP doc", "JSON.ARRINDEX doc $ 1", "JSON.DEBUG MEMORY doc $",
+             "GETRANGE string 0 -1", "MGET none string", "DIGEST string",
+             "MEMORY USAGE zset SAMPLES 0", "XPENDING stream g - + 20000",
+             "XINFO STREAM stream FULL COUNT 0", "LPOS list none", "LREM list 1 none",
+             "LINSERT list AFTER none x", "LMPOP 2 none list LEFT COUNT 20000",
+             "ZMPOP 1 zset MIN COUNT 20000")
+    stay = ("GETRANGE string 0 99", "MEMORY USAGE zset", "XPENDING stream g - + 10",
+            "XINFO STREAM stream FULL", "LPOS list 5", "LREM list 1 5", "LINSERT list AFTER 6 x",
+            "LREM list -1 %d" % (ELEMENTS - 5), "LMPOP 1 list LEFT", "ZMPOP 1 zset MIN COUNT 5")
+    with with_offload_worker() as server, server.connect() as c:
+        c.pipeline([["JSON.SET", "doc", "$", [0] * ELEMENTS], ["RPUSH", "list", *range(ELEMENTS)],
+                    ["SETRANGE", "string", ELEMENTS * 1024, "x"],
+                    ["ZADD", "zset", *(x for i in range(ELEMENTS) for x in (i, i))],
+                    *(["XADD", "stream", "*", "f", "v"] for _ in range(ELEMENTS)),
+                    ["XGROUP", "CREATE", "stream", "g", 0]])
+        c.command("XREADGROUP", "GROUP", "g", "c", "STREAMS", "stream", ">")
+        for request in stay + moved:
+            workers.have_offload_worker(server, 1, "JSON.RESP", "doc")
+            with server.connect() as fresh:
+                assert is_moved(fresh, *request.split()) == (request in moved), request
 
 
 def marks_end_with_the_server():
@@ -142,7 +164,7 @@ def marks_end_with_the_server():
 def main():
     harness.case(reload_waits)
     harness.case(all_end)
-    harness.case(walks_are_long)
+    harness.case(only_long_ones_move)
     harness.case(marks_end_with_the_server)
 
 

@@ -38,6 +38,9 @@ CHANGES = [
     ("ZPOPMIN", "scores", 60000),
     ("XREADGROUP", "GROUP", "readers", "one", "STREAMS", "stream", ">"),
 ]
+# These answer much of a list, and then change little.
+POPS = [("LPOP", "texts", ELEMENTS), ("RPOP", "texts", ELEMENTS),
+        ("LMPOP", 1, "texts", "LEFT", "COUNT", ELEMENTS)]
 
 
 # This takes as long as a large value: it reads one key again and again, and then does the rest.
@@ -98,6 +101,12 @@ def others_write(server, commands, in_multi=False):
             assert not reply.startswith(b"-"), (command, reply)
         assert writes >= ENOUGH * len(commands), writes
         assert other.command("DEBUG", "CHECK-REGION") == "OK"
+
+
+def others_write_beside_pops(server):
+    with server.connect(timeout=120) as c:
+        c.pipeline([["RPUSH", "texts", *["x" * 100] * 1000]] * (len(POPS) * ELEMENTS // 1000))
+    others_write(server, POPS)
 
 
 def reads_one_moment(server):
@@ -488,6 +497,7 @@ def main():
         others_write(server, STORES)
         others_write(server, [store for store in STORES if store[0].startswith("S")], in_multi=True)
         others_write(server, CHANGES)
+        others_write_beside_pops(server)
         others_write(server, SCRIPTS)
         reads_one_moment(server)
         sorts_by_keys_of_one_moment(server)
