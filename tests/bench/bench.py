@@ -35,8 +35,8 @@ def arguments():
     options = parser.parse_args()
     options.words = [word for word in options.section if word.isupper()]
     options.section = [word for word in options.section if not word.isupper()]
-    if options.words and (options.save or options.section != ["long"]):
-        parser.error("only `long` has rows to be named, and a part of it cannot be saved")
+    if options.words and (options.save or options.section not in (["long"], ["long-10m"])):
+        parser.error("only `long` and `long-10m` have rows to be named, and a part cannot be saved")
     known = {s.name for s in sections.SECTIONS}
     for name in options.section:
         if name not in known:

@@ -126,6 +126,13 @@ class Report:
         if ratio_goal is not None and m["ratio"] is not None:
             row["verdict"] = "met" if m["ratio"] <= ratio_goal else "missed"
 
+    def table(self, names, rows):
+        """Figures that have no goal and no other server beside them."""
+        self._tell("| %s |" % " | ".join(names))
+        self._tell("|---" * len(names) + "|")
+        for row in rows:
+            self._tell("| %s |" % " | ".join(map(number, row)))
+
     def show(self):
         """Prints the rows that have come since the last time."""
         if self._pending and not self._has_head:

@@ -11,6 +11,7 @@ import time
 
 import churn
 import clustered
+import cores
 import documents
 import eviction
 import filled
@@ -431,11 +432,13 @@ SECTIONS = [
     Section("connections", "CPU per GET by number of connections", connections),
     Section("hot-key", "CPU per command with one hot key", hot_key),
     Section("workers", "CPU per GET of two workers over one", workers),
+    Section("cores", "What limits writes on 64 cores", cores.run),
     Section("aof", "CPU per SET with the append-only file", aof),
     Section("log-off", "CPU per SET once the log is switched off", log_off),
     Section("aof-always", "SETs a second with appendfsync always", aof_always),
     Section("memory", "Bytes per key", memory),
     Section("long", "Who waits while one client runs a long command", long.run),
+    Section("long-10m", "Who waits for a command over ten million elements", long.run_10m),
     Section("growth", "Latency while the table grows", growth),
     Section("growth-cost", "Processor time of each command while the table grows", growth_cost),
     Section("bgsave", "A snapshot under writes", bgsave),
