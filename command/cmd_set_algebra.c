@@ -40,18 +40,12 @@ struct algebra {
 
 /* ---- sources --------------------------------------------------------------------------------- */
 
-static void
-progress(void *c)
-{
-    cmd_progress(c);
-}
-
 /* Opens the keys from number `first` on. False: a reply was written, or tx->want. */
 static bool
 open_sets(struct algebra *a, unsigned first)
 {
     struct cmd *c = a->c;
-    a->seen.progress = progress;
+    a->seen.progress = cmd_progress_callback;
     a->seen.arg = c;
     a->n = c->nkeys - first;
     a->sets = a->n <= STACK_SETS ? a->stack : calloc(a->n, sizeof *a->sets);

@@ -226,12 +226,6 @@ static struct {
     struct type_vectors set; /* its root is 0: nothing was found */
 } ahead;
 
-static void
-rest(void *arg)
-{
-    cmd_progress(arg);
-}
-
 /* The member's level is drawn by its name and its key's position: whoever plans it anew, for a death or
  * a busy lock, draws the same. Nobody can choose it, as positions are secret. */
 static bool
@@ -241,7 +235,7 @@ plan(struct cmd *c, const struct adding *a, const struct type_vectors *s,
     uint64_t name = XXH3_64bits(cmd_arg(c, a->name), cmd_arg_len(c, a->name));
     struct rand draws = {.s = {c->keys[0].position, name | 1}};
     rand_next(&draws);
-    vector_search.rest = rest;
+    vector_search.rest = cmd_progress_callback;
     vector_search.arg = c;
     return type_vectors_plan(&ahead.plan, &vector_search, s, q, (uint32_t)a->effort, &draws);
 }

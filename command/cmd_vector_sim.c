@@ -142,12 +142,6 @@ read_asking(
 
 /* ---- searching ------------------------------------------------------------------------------- */
 
-static void
-rest(void *arg)
-{
-    cmd_progress(arg);
-}
-
 static bool
 wants(void *arg, const char *attributes, size_t n)
 {
@@ -180,7 +174,7 @@ search(struct cmd *c, const struct type_vectors *s, const struct type_vectors_so
     struct type_vectors_search *f = &vector_search;
     uint64_t best = (uint64_t)(a->count > a->effort ? a->count : a->effort);
     uint32_t most = s->words.used ? s->words.used : 1;
-    f->rest = rest;
+    f->rest = cmd_progress_callback;
     f->arg = c;
     f->wants = a->filters ? wants : NULL;
     if (a->filters)

@@ -68,12 +68,6 @@ json_call_too_long(struct cmd *c)
         JSON_PLACES_MAX);
 }
 
-static void
-rest(void *arg)
-{
-    cmd_progress(arg);
-}
-
 /* So many tokens have been looked at that the command is a long one. */
 static bool
 goes_on(void *arg)
@@ -125,7 +119,7 @@ json_call_no_key(struct cmd *c)
 bool
 json_call_parse(struct cmd *c, int i, struct buf *tokens, struct json_parse *e)
 {
-    *e = (struct json_parse){.rest = rest, .arg = c};
+    *e = (struct json_parse){.rest = cmd_progress_callback, .arg = c};
     return json_parse(tokens, cmd_arg(c, i), cmd_arg_len(c, i), e);
 }
 

@@ -183,6 +183,12 @@ cmd_bulk_max(const struct cmd *c)
     return max < (int64_t)SHM_BLOB_MAX ? (size_t)max : (size_t)SHM_BLOB_MAX;
 }
 
+void
+cmd_progress_callback(void *arg)
+{
+    cmd_progress(arg);
+}
+
 /* ---- values as replies ------------------------------------------------------------------------------------ */
 
 static void

@@ -195,6 +195,8 @@ cmd_progress(const struct cmd *c)
         c->engine->region->rest(c->engine->region->rest_arg);
     }
 }
+/* The same as a callback, for code that knows no commands; arg is the struct cmd. */
+void cmd_progress_callback(void *arg);
 
 /* Logs this instead of the command as it came; may be called several times (MULTI ... EXEC in the log). */
 void cmd_effect(struct cmd *c, int argc, const struct shm_effect_arg *argv);
