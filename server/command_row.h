@@ -200,6 +200,9 @@ struct command_row {
      * command that says how many keys it has; the one that names the first member, field or element that the
      * command looks for in its key's value. */
     uint8_t first_named, member;
+    /* It ends a script and touches no data. So it does not wait for a load, which may be waiting
+     * for that script. CMD_LOADING would say so too, but COMMAND shows that flag. */
+    bool ends_script;
     uint32_t acl; /* enum command_acl */
     const struct command_row *subs;
     const struct command_row *own_subs; /* subcommands that Redis has not: nothing lists them */

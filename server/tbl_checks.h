@@ -49,7 +49,7 @@ CHECK(monitoring,
 HOLD(lease, q->engine->exec.quorum &&lease_holds(q))
 HOLD(room, q->session->owes > 0) /* keys are evicted for it, a few at a time */
 HOLD(gate,
-    q->engine->exec.gated && !(q->flags & CMD_LOADING) &&
+    q->engine->exec.gated && !(q->flags & CMD_LOADING) && !q->row->ends_script &&
         loading_answer(q->engine) != LOADING_GO_ON)
 HOLD(disk, q->engine->exec.writes_wait && (q->flags & CMD_WRITE))
 HOLD(role,

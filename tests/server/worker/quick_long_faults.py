@@ -65,6 +65,43 @@ def reload_waits():
         assert c.command(*LONG) == ELEMENTS
 
 
+def is_held(probe, c):
+    """The worker has read the probe's PING when it has answered c twice, in two turns."""
+    probe.send("PING")
+    c.command("CLIENT", "ID")
+    c.command("CLIENT", "ID")
+    return not has_answer(probe) or probe.read() != "PONG"
+
+
+def kill_while_reload_waits(server, c, reader, kind):
+    with server.connect() as other, server.connect() as probe:
+        assert probe.command("PING") == "PONG"
+        other.send("DEBUG", "RELOAD")
+        harness.wait_for("the closed gate", lambda: is_held(probe, c))
+        assert not has_answer(other), other.read()
+        harness.wait_for("the threshold", lambda: c.command(kind, "KILL") == "OK")
+        assert "killed by user" in reader.read().text
+        assert other.read() == "OK"
+    assert c.command("SCARD", "set") == ELEMENTS
+
+
+def kills_pass_the_gate():
+    """DEBUG RELOAD waits for the end of a script that reads, and for the shard of a function that
+    has written."""
+    library = ("#!lua name=endless\nredis.register_function('endless', function(keys) "
+               "redis.call('SINTERCARD', 2, keys[1], keys[1]) redis.call('SADD', keys[1], 'new') "
+               "while true do end end)")
+    with with_offload_worker() as server, server.connect() as c, server.connect() as reader:
+        assert c.command("CONFIG", "SET", "script-kill-rollback", "yes") == "OK"
+        assert c.command("FUNCTION", "LOAD", library) == b"endless"
+        begin_endless(server, c, reader)
+        kill_while_reload_waits(server, c, reader, "SCRIPT")
+        workers.have_offload_worker(server, 1, *LONG)
+        reader.send("FCALL", "endless", 1, "set")
+        harness.wait_for("the function", lambda: c.command("FUNCTION", "STATS")[1])
+        kill_while_reload_waits(server, c, reader, "FUNCTION")
+
+
 def fill(both):
     long.fill(both, ELEMENTS)
     items = ",".join(long.ITEM % i for i in range(10))
@@ -163,6 +200,7 @@ def marks_end_with_the_server():
 
 def main():
     harness.case(reload_waits)
+    harness.case(kills_pass_the_gate)
     harness.case(all_end)
     harness.case(only_long_ones_move)
     harness.case(marks_end_with_the_server)
