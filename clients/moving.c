@@ -14,11 +14,52 @@
 #include "base/address.h"
 #include "base/clock.h"
 #include "clients/cmd_self.h"
+#include "server/command_table.h"
 #include "server/conn_table.h"
 #include "server/control.h"
+#include "server/stats.h"
 
 #define TRIES 8          /* for one client: it moves on between two looks only by chance */
 #define WORDS_READ 4096u /* the names and what a client has said of itself come first */
+#define OTHER_MARKS ((1u << CONN_COMMAND_SHIFT) - 1)
+
+/* ---- the last command ------------------------------------------------------------------------ */
+
+/* command_find_full would miss a command that the configuration has renamed. */
+static const struct command_row *
+row_named(const char *name)
+{
+    size_t front = strcspn(name, "|");
+    const struct command_row *row = command_find_row(name, front);
+    const char *sub = name + front + 1;
+    return row && name[front] ? command_find_sub(row, sub, strlen(sub)) : row;
+}
+
+void
+moving_put_command(struct conn_session_sh *s, const char *name)
+{
+    const struct command_row *row = name ? row_named(name) : NULL;
+    unsigned number = row ? stats_id(row) + 1 : 0;
+    s->marks = (s->marks & OTHER_MARKS) | number << CONN_COMMAND_SHIFT;
+}
+
+/* The program before an upgrade may have numbered its commands differently. */
+static const char *
+command_of(const struct conn_session_sh *s)
+{
+    unsigned number = s->marks >> CONN_COMMAND_SHIFT;
+    return number > 0 && number <= stats_count() ? stats_row(number - 1)->name : NULL;
+}
+
+const char *
+moving_take_command(struct conn_session_sh *s)
+{
+    const char *name = command_of(s);
+    s->marks &= OTHER_MARKS;
+    return name;
+}
+
+/* ---- views ----------------------------------------------------------------------------------- */
 
 /* Whose is the descriptor? 0: no client's, or one's that is closed. */
 static uint64_t
@@ -80,6 +121,8 @@ view_session(int fd, uint64_t id, struct client_view *v)
             .resp = s.resp,
             .redirect = -1,
             .multi = s.marks & CONN_IN_MULTI ? 0 : -1}};
+    const char *command = command_of(&s);
+    snprintf(v->copy.command, sizeof v->copy.command, "%s", command ? command : "NULL");
     address_ends(fd, v->copy.local, v->copy.peer); /* a client that has reset has no address */
     /* the copies before the second look; pairs with the release in progress.c's turn_over */
     atomic_thread_fence(memory_order_acquire);

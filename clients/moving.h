@@ -12,7 +12,15 @@
 
 #include "clients/clients.h"
 
-/* As clients_all, with these clients at the end. Their views have no record, buffers or last command. */
+struct conn_session_sh;
+
+/* The client is about to move: its session in the table takes the name of its last command along.
+ * NULL: it has sent none. */
+void moving_put_command(struct conn_session_sh *s, const char *name);
+/* The worker that has taken the client gets that name, which leaves the table. NULL: none. */
+const char *moving_take_command(struct conn_session_sh *s);
+
+/* As clients_all, with these clients at the end. Their views have no record or buffers. */
 struct client_view *moving_and_all(struct engine *e, size_t *n);
 
 #endif

@@ -113,6 +113,9 @@ enum conn_session_mark {
     CONN_WATCHES = 1 << 2,  /* keys */
     CONN_WAITS = 1 << 3,    /* for data: the text ends with the command, which has no reply yet */
 };
+/* While a connection moves, the bits of its marks from this one on have the number of its last
+ * command (stats_id) + 1. They are 0 otherwise; older programs pass over them. */
+#define CONN_COMMAND_SHIFT 16
 struct conn_session_sh {
     uint64_t place;
     uint64_t id;        /* the client's */

@@ -1,6 +1,7 @@
 /* moves.c - see moves.h. */
 #include "worker/moves.h"
 
+#include "clients/moving.h"
 #include "server/handed.h"
 #include "worker/balance.h"
 #include "worker/conn.h"
@@ -95,6 +96,7 @@ move(struct conn *c, unsigned slot)
 {
     struct worker *w = c->worker;
     atomic_store(&c->record->counted, (uint64_t)c->went << 32 | c->came);
+    moving_put_command(session_of(c), c->session.last_command);
     int fd = conn_leave(c);
     if (!handed_move(w->heritage, slot, fd))
         moves_take(w, fd);

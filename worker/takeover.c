@@ -19,6 +19,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "clients/clients.h"
+#include "clients/moving.h"
 #include "clients/saved.h"
 #include "clients/subscriptions.h"
 #include "clients/tracking.h"
@@ -487,6 +488,7 @@ restore(struct conn *c, struct conn_session_sh *s)
     c->wait = s->wait;
     c->session.db = s->db;
     c->session.resp = (int)s->resp;
+    c->session.last_command = moving_take_command(s);
     if (!take_words(c, s) || !take_transaction(c, s) || !subscriptions_are_told(&c->session) ||
         !may_listen(c))
         return false;

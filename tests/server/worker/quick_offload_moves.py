@@ -170,6 +170,26 @@ def killed_on_its_way(server):
                 c.read_to_end()
 
 
+def listed(asker, number):
+    """The client's fields in CLIENT LIST; none if it is not there."""
+    line = asker.command("CLIENT", "LIST", "ID", number).decode()
+    return dict(field.split("=", 1) for field in line.split())
+
+
+def last_command_comes_back(server):
+    """Also a subcommand, and one that the configuration has renamed."""
+    cases = {"lpos": [LONG], "exec": [["MULTI"], LONG, ["EXEC"]], "sort_ro": [["ORDERED", "list"]],
+             "json.debug|memory": [["JSON.DEBUG", "MEMORY", "doc", "$"]]}
+    workers.have_offload_worker(server, 1, *LONG)
+    with server.connect() as c, server.connect() as asker:
+        assert c.command("JSON.SET", "doc", "$", [0] * ELEMENTS) == "OK"
+        number = c.command("CLIENT", "ID")
+        for name, requests in cases.items():
+            assert not isinstance(c.pipeline(requests)[-1], harness.Error)
+            harness.wait_for(name, lambda expected=("0", name): expected == tuple(
+                map(listed(asker, number).get, ("worker", "cmd"))), 30)
+
+
 def loses_its_user_on_its_way(server):
     assert server.command("ACL", "SETUSER", "u", "on", "nopass", "~*", "+@all") == "OK"
     with server.connect() as c, server.connect() as admin, server.connect() as other:
@@ -234,7 +254,7 @@ def a_script_counts_once(server):
 
 def main():
     with harness.Kvstash("--offload-workers", "1", "--script-kill-rollback", "yes",
-                         workers=1) as server:
+                         "--rename-command", "SORT_RO", "ORDERED", workers=1) as server:
         assert server.command("RPUSH", "list", *range(ELEMENTS)) == ELEMENTS
         harness.case(comes_back_beside_a_script, server)
         harness.case(exec_waits_beside_a_script, server)
@@ -242,6 +262,7 @@ def main():
         harness.case(empty_lines_answer_nothing, server)
         harness.case(all_that_was_read_runs, server)
         harness.case(killed_on_its_way, server)
+        harness.case(last_command_comes_back, server)
         harness.case(loses_its_user_on_its_way, server)
         harness.case(traces_go_along, server)
         harness.case(a_script_counts_once, server)
