@@ -445,21 +445,21 @@ clients_line(struct buf *out, const struct client_view *v, int64_t now_ms)
         "id=%lu addr=%s laddr=%s fd=%u name=%s age=%ld idle=%ld flags=%s db=%u sub=%u psub=%u "
         "ssub=%u multi=%d qbuf=%lu "
         "qbuf-free=%lu argv-mem=0 multi-mem=%lu rbs=0 rbp=0 obl=%lu oll=%d omem=%lu tot-mem=%lu "
-        "events=r cmd=%s user=%s redir=%ld "
+        "events=%s cmd=%s user=%s redir=%ld "
         "resp=%u%s worker=%u",
         (unsigned long)c->id, c->peer, c->local, c->fd, c->name,
         (long)((now_ms - c->created_ms) / 1000), (long)((now_ms - c->active_ms) / 1000), flags,
         c->db, c->listens[CHANNELS_PLAIN], c->listens[CHANNELS_PATTERNS],
         c->listens[CHANNELS_SHARD], c->multi, (unsigned long)c->in_bytes, (unsigned long)c->in_free,
         (unsigned long)c->multi_bytes, (unsigned long)(long_reply ? 0 : c->out_bytes), long_reply,
-        (unsigned long)(long_reply ? c->out_bytes : 0), (unsigned long)c->memory, c->command,
-        c->user, (long)c->redirect, c->resp, c->more, v->worker);
+        (unsigned long)(long_reply ? c->out_bytes : 0), (unsigned long)c->memory,
+        v->record ? "r" : "", c->command, c->user, (long)c->redirect, c->resp, c->more, v->worker);
 }
 
 void
 clients_describe(struct engine *e, struct session *s, struct buf *out)
 {
-    struct client_view v = {.worker = e->slot};
+    struct client_view v = {.record = s->record, .worker = e->slot};
     clients_update(e, s);
     memcpy(&v.copy, (const void *)s->record, sizeof v.copy);
     clients_line(out, &v, clock_wall_ms());

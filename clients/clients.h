@@ -98,7 +98,8 @@ bool clients_kill(struct engine *e, const struct client_view *v);
 #define CLIENTS_FLAGS "SMOPxbtRBcUreTN"
 #define CLIENTS_FLAGS_MAX sizeof CLIENTS_FLAGS
 void clients_flags(const struct client_sh *c, char flags[CLIENTS_FLAGS_MAX]);
-/* A client as CLIENT LIST shows it, without the line's end. */
+/* A client as CLIENT LIST shows it, without the line's end. One between two workers has no events:
+ * nobody reads its socket. */
 struct buf;
 void clients_line(struct buf *out, const struct client_view *v, int64_t now_ms);
 /* The same of this worker's client, as it is now. */

@@ -80,7 +80,7 @@ reply_lines(struct cmd *c, const struct client_filter *f, bool only_me)
     size_t n = 0;
     c->session->in_bytes = request_bytes(c);
     clients_update(c->engine, c->session);
-    struct client_view *all = clients_all(c->engine, &n);
+    struct client_view *all = only_me ? clients_all(c->engine, &n) : moving_and_all(c->engine, &n);
     int64_t now = clock_wall_ms();
     buf_init(&text);
     for (size_t i = 0; all && i < n; i++) {

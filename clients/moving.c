@@ -148,6 +148,13 @@ by_id(const void *id, const void *view)
     return x < y ? -1 : x > y;
 }
 
+static int
+in_order(const void *a, const void *b)
+{
+    uint64_t id = ((const struct client_view *)a)->copy.id;
+    return by_id(&id, b);
+}
+
 struct client_view *
 moving_and_all(struct engine *e, size_t *n)
 {
@@ -167,5 +174,7 @@ moving_and_all(struct engine *e, size_t *n)
         all = more;
         all[(*n)++] = v;
     }
+    if (*n > listed)
+        qsort(all, *n, sizeof *all, in_order);
     return all;
 }

@@ -20,7 +20,7 @@ void moving_put_command(struct conn_session_sh *s, const char *name);
 /* The worker that has taken the client gets that name, which leaves the table. NULL: none. */
 const char *moving_take_command(struct conn_session_sh *s);
 
-/* As clients_all, with these clients at the end. Their views have no record or buffers. */
+/* As clients_all, with these clients among them. Their views have no record or buffers. */
 struct client_view *moving_and_all(struct engine *e, size_t *n);
 
 #endif

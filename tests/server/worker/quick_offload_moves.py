@@ -31,6 +31,12 @@ def stopped(pid):
             os.kill(pid, signal.SIGCONT)
 
 
+def listed(asker, number):
+    """The client's fields in CLIENT LIST; none if it is not there."""
+    line = asker.command("CLIENT", "LIST", "ID", number).decode()
+    return dict(field.split("=", 1) for field in line.split())
+
+
 @contextlib.contextmanager
 def on_its_way(server, c, number, *requests):
     """The client sends a long command, and the offload worker does not take it yet."""
@@ -39,7 +45,7 @@ def on_its_way(server, c, number, *requests):
         with stopped(workers.of(asker, 1)[0]):
             c.send_raw(b"".join(harness.encode(*request) for request in requests))
             harness.wait_for("it has left", lambda: has_answer(c) or
-                             not asker.command("CLIENT", "LIST", "ID", number))
+                             not listed(asker, number).get("events"))
             yield
 
 
@@ -170,12 +176,6 @@ def killed_on_its_way(server):
                 c.read_to_end()
 
 
-def listed(asker, number):
-    """The client's fields in CLIENT LIST; none if it is not there."""
-    line = asker.command("CLIENT", "LIST", "ID", number).decode()
-    return dict(field.split("=", 1) for field in line.split())
-
-
 def last_command_comes_back(server):
     """Also a subcommand, and one that the configuration has renamed."""
     cases = {"lpos": [LONG], "exec": [["MULTI"], LONG, ["EXEC"]], "sort_ro": [["ORDERED", "list"]],
@@ -188,6 +188,21 @@ def last_command_comes_back(server):
             assert not isinstance(c.pipeline(requests)[-1], harness.Error)
             harness.wait_for(name, lambda expected=("0", name): expected == tuple(
                 map(listed(asker, number).get, ("worker", "cmd"))), 30)
+
+
+def listed_on_its_way(server):
+    """In the order of the ids, and with the command for which it moves."""
+    with server.connect() as c, server.connect() as asker:
+        assert c.command("CLIENT", "SETNAME", "me") == "OK"
+        number = c.command("CLIENT", "ID")
+        with on_its_way(server, c, number, LONG):
+            fields = listed(asker, number)
+            lines = asker.command("CLIENT", "LIST").splitlines()
+        assert fields.get("name") == "me", fields
+        assert fields["events"] or fields["cmd"] == "lpos", fields
+        ids = [int(line.split()[0].removeprefix(b"id=")) for line in lines]
+        assert number in ids and ids == sorted(ids), ids
+        assert c.read() is None
 
 
 def loses_its_user_on_its_way(server):
@@ -263,6 +278,7 @@ def main():
         harness.case(all_that_was_read_runs, server)
         harness.case(killed_on_its_way, server)
         harness.case(last_command_comes_back, server)
+        harness.case(listed_on_its_way, server)
         harness.case(loses_its_user_on_its_way, server)
         harness.case(traces_go_along, server)
         harness.case(a_script_counts_once, server)
