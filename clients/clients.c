@@ -373,7 +373,7 @@ static const struct conn_sh *
 mark_table(const struct client_view *v)
 {
     int fd = (int)v->copy.fd;
-    struct conn_sh *c = conn_table_at(fd);
+    struct conn_sh *c = conn_table_look(fd);
     enum conn_state state = c ? conn_owner_state(atomic_load(&c->owner)) : CONN_FREE;
     if ((state != CONN_OPEN && state != CONN_MOVED) ||
         conn_table_session(fd, atomic_load(&c->session))->id != v->copy.id)

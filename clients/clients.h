@@ -90,8 +90,8 @@ struct clients_place {
 /* Copies of the next clients, those of one span, as above; there may be none. The place goes on, and behind the last
  * client it is zero again. */
 struct client_view *clients_some(struct engine *e, struct clients_place *at, size_t *n);
-/* Marks a client to be closed and wakes its worker. A worker's mark also reaches one that has moved since. False if it
- * has gone meanwhile. */
+/* Marks a client to be closed and wakes its worker. The mark of a worker or of the replicator also
+ * reaches one that has moved since. False if it has gone meanwhile. */
 bool clients_kill(struct engine *e, const struct client_view *v);
 
 /* Letters for what is special about a client, as CLIENT LIST shows them. */

@@ -65,7 +65,7 @@ moving_take_command(struct conn_session_sh *s)
 static uint64_t
 id_at(int fd)
 {
-    const struct conn_sh *c = conn_table_of(fd);
+    const struct conn_sh *c = conn_table_look(fd);
     enum conn_state state = conn_owner_state(atomic_load(&c->owner));
     if (state != CONN_OPEN && state != CONN_MOVED)
         return 0;
@@ -100,16 +100,18 @@ read_words(int fd, const struct conn_session_sh *s, char *words, size_t n)
     return s->piece > CONN_PIECES && pread(conn_table_file(), words, n, at) == (ssize_t)n;
 }
 
-/* The client as its session in the table shows it. */
+/* The client as its session in the table shows it. The replicator has neither the client's socket
+ * nor the table's file, so it reads no addresses and no words. */
 static bool
 view_session(int fd, uint64_t id, struct client_view *v)
 {
-    const struct conn_sh *c = conn_table_of(fd);
+    const bool whole = conn_table() != NULL;
+    const struct conn_sh *c = conn_table_look(fd);
     unsigned which = atomic_load(&c->session);
     const struct conn_session_sh *shared = conn_table_session(fd, which), s = *shared;
     char words[WORDS_READ + 1] = "";
     size_t n = s.bytes < WORDS_READ ? s.bytes : WORDS_READ;
-    if (s.id != id || (s.marks & CONN_WAITS) || !read_words(fd, &s, words, n))
+    if (s.id != id || (whole && ((s.marks & CONN_WAITS) || !read_words(fd, &s, words, n))))
         return false;
     *v = (struct client_view){.worker = conn_owner_slot(atomic_load(&c->owner)),
         .copy = {.id = id,
@@ -123,18 +125,19 @@ view_session(int fd, uint64_t id, struct client_view *v)
             .multi = s.marks & CONN_IN_MULTI ? 0 : -1}};
     const char *command = command_of(&s);
     snprintf(v->copy.command, sizeof v->copy.command, "%s", command ? command : "NULL");
-    address_ends(fd, v->copy.local, v->copy.peer); /* a client that has reset has no address */
+    if (whole) /* a client that has reset has no address */
+        address_ends(fd, v->copy.local, v->copy.peer);
     /* the copies before the second look; pairs with the release in progress.c's turn_over */
     atomic_thread_fence(memory_order_acquire);
     return atomic_load(&c->session) == which && memcmp(shared, &s, sizeof s) == 0 &&
-        tell_words(&v->copy, words, n);
+        (!whole || tell_words(&v->copy, words, n));
 }
 
 static bool
 view(struct engine *e, int fd, uint64_t id, struct client_view *v)
 {
     for (int i = 0; i < TRIES && id_at(fd) == id; i++) {
-        unsigned slot = conn_owner_slot(atomic_load(&conn_table_of(fd)->owner));
+        unsigned slot = conn_owner_slot(atomic_load(&conn_table_look(fd)->owner));
         if (clients_one(e, slot, id, v) || view_session(fd, id, v))
             return true;
     }
@@ -160,7 +163,7 @@ moving_and_all(struct engine *e, size_t *n)
 {
     uint64_t newest = atomic_load(&e->control->next_client);
     struct client_view *all = clients_all(e, n), v;
-    if (!all || !conn_table())
+    if (!all || !conn_table_look(0))
         return all;
     size_t listed = *n;
     for (int fd = 0; fd <= conn_table_highest(); fd++) {

@@ -5,7 +5,9 @@
  * has it. So moving_and_all reads the lists first, and then adds the clients that only the table
  * has. It also finds most clients of a worker that has just died.
  *
- * Process: workers; others have no table, and get the lists alone. Locks: none. Crash: changes nothing.
+ * Process: workers; the replicator, whose views of these clients have no addresses or names. Others
+ * have no table, and get the lists alone. Locks: none. Crash: a successor takes the last command of
+ * a client that was about to move.
  */
 #ifndef KVSTASH_CLIENTS_MOVING_H
 #define KVSTASH_CLIENTS_MOVING_H

@@ -7,7 +7,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
-#include "clients/clients.h"
+#include "clients/moving.h"
 #include "replica/failover.h"
 #include "replica/managed.h"
 #include "replicator/candidate.h"
@@ -270,7 +270,7 @@ role_close_clients(struct replicator *r)
     size_t n = 0;
     if (last == 0 || shm_mode_role(r->engine.region) != SHM_FOLLOWS)
         return;
-    struct client_view *all = clients_all(&r->engine, &n);
+    struct client_view *all = moving_and_all(&r->engine, &n);
     if (!all)
         return; /* private memory is short: the next time */
     for (size_t i = 0; i < n; i++)

@@ -18,7 +18,8 @@ void role_open(struct replicator *r);
 /* In a group that votes: this server commits nothing more as a leader, follows nobody, and waits to
  * be elected or to be told whom to follow. False: not yet. */
 bool role_step_down(struct replicator *r);
-/* Regularly: closes the clients of a server that has ceased to lead such a group. */
+/* Regularly: closes the clients of a server that has ceased to lead such a group, also those that
+ * are between two workers (clients/moving.h). */
 void role_close_clients(struct replicator *r);
 /* Before each wait. True: a change is under way, again soon. */
 bool role_turn(struct replicator *r);

@@ -15,6 +15,7 @@ _Static_assert(SHM_SLOTS_MAX < 256, "a slot's number fits into an owner word");
 
 static struct {
     struct conn_table_sh *head; /* NULL: there is no table */
+    struct conn_table_sh *seen; /* the same, and it stays in a process that has left and looks on */
     struct conn_sh *conn;
     struct conn_session_sh *session;
     struct conn_tls_sh *tls; /* NULL: only workers have it */
@@ -76,7 +77,7 @@ map(int file, size_t conns)
     if (p == MAP_FAILED)
         return false;
     madvise(p, pieces_at(conns), MADV_DONTDUMP);
-    table.head = p;
+    table.head = table.seen = p;
     table.conn = (void *)((char *)p + to_page(sizeof *table.head));
     table.session = (void *)((char *)p + sessions_at(conns));
     table.file = file;
@@ -167,11 +168,14 @@ conn_table_take(unsigned slot)
 }
 
 void
-conn_table_leave(void)
+conn_table_leave(bool looks_on)
 {
     if (!table.head)
         return;
-    munmap(table.head, pieces_at(table.head->conns));
+    if (!looks_on) {
+        munmap(table.head, pieces_at(table.head->conns));
+        table.seen = NULL;
+    }
     close(table.file);
     table.head = NULL;
     table.file = -1;
@@ -211,6 +215,12 @@ conn_table_of(int fd)
     struct conn_sh *c = conn_table_at(fd);
     xassert(c);
     return c;
+}
+
+struct conn_sh *
+conn_table_look(int fd)
+{
+    return table.seen && fd >= 0 && (unsigned)fd < table.seen->conns ? &table.conn[fd] : NULL;
 }
 
 struct conn_session_sh *
@@ -259,7 +269,7 @@ conn_table_transit(int fd, enum conn_transit part)
 int
 conn_table_highest(void)
 {
-    return table.head ? (int)atomic_load(&table.head->highest) : 0;
+    return table.seen ? (int)atomic_load(&table.seen->highest) : 0;
 }
 
 /* ---- owners -------------------------------------------------------------------------------------- */

@@ -25,7 +25,8 @@
  * The memory is a file without a name. It holds no pointers, and its head tells its form: so it can
  * be handed to another program together with the sockets.
  *
- * Process: the master makes it, all that share descriptors use it. Locks: none. The owner word of a
+ * Process: the master makes it, all that share descriptors use it. The replicator looks on, and
+ * marks clients that are to be closed (replicator/role.h). Locks: none. The owner word of a
  * record changes by compare-and-swap where two may want it; all else is the owner's. Crash: each
  * state is one that a successor understands. Fails: without the table, or for a process that has
  * left it, calls do what they do for ordinary descriptors.
@@ -231,8 +232,9 @@ bool conn_table_fits(int file);
 
 /* This process has a worker's slot, and what is in the table of it. */
 void conn_table_take(unsigned slot);
-/* This process shares no descriptors with others any more, and can no longer read the table. */
-void conn_table_leave(void);
+/* This process shares no descriptors with others any more, so the table says nothing of its own.
+ * looks_on: it keeps records and sessions, for conn_table_look, _session and _highest alone. */
+void conn_table_leave(bool looks_on);
 /* Another program takes the master's place: it gets these bytes with the table, once. False: it does
  * not, or there are none. */
 bool conn_table_note(const void *bytes, size_t n);
@@ -243,6 +245,8 @@ struct conn_table_sh *conn_table(void);
 struct conn_sh *conn_table_at(int fd);
 /* The same for a number that has a record, such as one up to conn_table_highest. Never NULL. */
 struct conn_sh *conn_table_of(int fd);
+/* As conn_table_at, also in a process that looks on: fd is a number of the workers' descriptors. */
+struct conn_sh *conn_table_look(int fd);
 struct conn_session_sh *conn_table_session(int fd, unsigned which);
 /* NULL: there is none, or this process has no worker's slot. */
 struct conn_tls_sh *conn_table_tls(int fd);

@@ -117,7 +117,7 @@ listens(int fd)
 }
 
 static void
-close_sockets(int listener)
+close_sockets(int listener, bool looks_on)
 {
     if (!shared)
         return;
@@ -128,23 +128,23 @@ close_sockets(int listener)
                 (fd != listener && listens(fd))))
             close(fd);
     log_leave();
-    conn_table_leave();
+    conn_table_leave(looks_on);
     shared = false;
 }
 
 void
 descriptors_close_clients(void)
 {
-    close_sockets(-1);
+    close_sockets(-1, false);
 }
 
 bool
-descriptors_leave(int listener)
+descriptors_leave(int listener, bool looks_on)
 {
     if (!shared)
         return true;
     if (!leave())
         return false;
-    close_sockets(listener);
+    close_sockets(listener, looks_on);
     return true;
 }

@@ -29,8 +29,9 @@ bool descriptors_are_shared(void);
 /* fork(2); the child shares the table, if that is possible here. */
 pid_t descriptors_fork(void);
 /* This process serves no clients: it has a table of its own from now on, without their sockets, and of
- * those that listen with this one alone. False: it still shares the other table, and must end. */
-bool descriptors_leave(int listener);
+ * those that listen with this one alone. False: it still shares the other table, and must end.
+ * looks_on: as for conn_table_leave. */
+bool descriptors_leave(int listener, bool looks_on);
 /* The same for a child of fork(2), whose table is its own already. */
 void descriptors_close_clients(void);
 

@@ -77,7 +77,9 @@ process_take(const struct heritage *h, unsigned slot)
     memcpy(words, h->region->slots[slot].panic, sizeof words);
     if (!shm_proc_take(h->region, slot, heritage_kind(h, slot)))
         return false;
-    if (heritage_kind(h, slot) != SHM_PROC_WORKER && !descriptors_leave(h->metrics_listener))
+    bool closes_clients = heritage_kind(h, slot) == SHM_PROC_REPLICATOR;
+    if (heritage_kind(h, slot) != SHM_PROC_WORKER &&
+        !descriptors_leave(h->metrics_listener, closes_clients))
         _exit(1); /* no memory for a table of its own: another one will try */
     atomic_store(&h->report->slot, slot + 1);
     h->region->wake = wake_for_mail;

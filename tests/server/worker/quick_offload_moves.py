@@ -8,6 +8,7 @@ import sys
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
+import replica_group  # noqa: E402
 import workers  # noqa: E402
 from workers import has_answer  # noqa: E402
 
@@ -267,6 +268,47 @@ def a_script_counts_once(server):
         assert c.command("CONFIG", "SET", "notify-keyspace-events", "") == "OK"
 
 
+@contextlib.contextmanager
+def leader_of_two():
+    """Of a group that votes: other leaders keep their clients when they begin to follow."""
+    leader, other = members = [replica_group.Member("kvstash") for _ in range(2)]
+    replica_group.vote(members)
+    try:
+        leader.start(None, "--workers", "1", "--offload-workers", "1", "--region-size", "512mb")
+        other.start(leader)
+        harness.wait_for("it leads", lambda: replica_group.leads(leader))
+        replica_group.wait_for_lease(leader)
+        yield leader
+    finally:
+        for member in members:
+            member.end()
+
+
+def is_closed(c):
+    """Its long command may have been answered before."""
+    try:
+        c.read()
+        c.command("PING")
+    except (EOFError, ConnectionError):
+        return True
+    return False
+
+
+def closed_on_its_way_by_a_new_role():
+    """A leader that begins to follow closes its clients in the order of their ids, except the one
+    that has told it to follow."""
+    with leader_of_two() as server:
+        assert server.command("RPUSH", "list", *range(ELEMENTS)) == ELEMENTS
+        with server.connect() as c, server.connect() as admin:
+            number = c.command("CLIENT", "ID")
+            with on_its_way(server, c, number, LONG), server.connect() as last:
+                assert last.command("CLIENT", "ID") > number
+                assert admin.command("REPLICAOF", "127.0.0.1", harness.silent_port()) == "OK"
+                last.read_to_end()
+            assert is_closed(c)
+            assert admin.command("CLIENT", "ID") > number
+
+
 def main():
     with harness.Kvstash("--offload-workers", "1", "--script-kill-rollback", "yes",
                          "--rename-command", "SORT_RO", "ORDERED", workers=1) as server:
@@ -282,6 +324,7 @@ def main():
         harness.case(loses_its_user_on_its_way, server)
         harness.case(traces_go_along, server)
         harness.case(a_script_counts_once, server)
+    harness.case(closed_on_its_way_by_a_new_role)
 
 
 harness.run(main)
