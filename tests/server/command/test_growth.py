@@ -9,6 +9,7 @@ test. What makes a large value of others is run once more in a fresh server with
 where results stay, so that the region has to grow while the command runs.
 GROWTH_VERBOSE=1 shows all costs.
 """
+import contextlib
 import hashlib
 import os
 import sys
@@ -473,7 +474,7 @@ class Server:
 
     def __init__(self, server, other_port, pad=""):
         self.server, self.other_port, self.pad = server, other_port, pad
-        self.pids = [server.process.pid] + harness.children_of(server.process.pid)
+        self.ns_by_pid = {}
         self.info = server.connect()
 
     def request(self, text, n, name):
@@ -510,11 +511,13 @@ class Server:
         return now
 
     def _used_ns(self):
-        used = 0
-        for pid in self.pids:
-            with open("/proc/%d/schedstat" % pid, encoding="ascii") as f:
-                used += int(f.read().split()[0])
-        return used
+        """Offload workers come and go. One that has ended counts with what it had used."""
+        master = self.server.process.pid
+        for pid in [master] + harness.children_of(master):
+            with contextlib.suppress(FileNotFoundError, ProcessLookupError), \
+                    open("/proc/%d/schedstat" % pid, encoding="ascii") as f:
+                self.ns_by_pid[pid] = int(f.read().split()[0])
+        return sum(self.ns_by_pid.values())
 
     def memory(self):
         text = self.info.command("INFO", "memory").decode()
