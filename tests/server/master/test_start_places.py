@@ -214,21 +214,30 @@ def refusals_are_logged():
                 assert done.returncode == 1 and why and why in f.read(), why
 
 
+def loads_slowly(server, delay_us):
+    """False also while it does not answer yet."""
+    with contextlib.suppress(OSError, EOFError):
+        assert int(server.command("CONFIG", "GET", "key-load-delay")[1]) == delay_us
+        return server.info("persistence")["loading"] == "1"
+    return False
+
+
 def end_while_loading():
     """At once, whatever the loaders are about: in the end they would need days."""
     with harness.Kvstash(saves=True) as server:
         server.command("DEBUG", "POPULATE", 1000000)
         server.stop()
         for delay_us, wait_s in ((0, 0.05), (0, 0.1), (0, 0.2), (10**6, 0.1)):
-            server.options = ["--key-load-delay", str(delay_us)]
+            arguments = [*server.arguments(), "--key-load-delay", str(delay_us)]
             begun = len(server.read_log())
             with open(server.log_path, "ab") as log:
-                server.process = subprocess.Popen(server.arguments(), stdout=log)
+                server.process = subprocess.Popen(arguments, stdout=log)
             server.expect_logged("starting from", begun)
+            if delay_us:
+                harness.wait_for("a slow load", lambda us=delay_us: loads_slowly(server, us))
             time.sleep(wait_s)
             server.process.send_signal(signal.SIGTERM)
             assert server.wait_end() == 0
-        server.options = []
         server.start()
         assert server.command("DBSIZE") == 1000000
 
