@@ -23,6 +23,7 @@
 #include "exec/exec_refuse.h"
 #include "exec/exec_slots.h"
 #include "exec/exec_way.h"
+#include "exec/looks.h"
 #include "exec/multi.h"
 #include "server/conn_table.h"
 #include "server/redis_version.h"
@@ -180,6 +181,7 @@ run_transaction(struct cmd *c, struct multi *m)
     unsigned db = s->db;
     int resp = s->resp;
     uint32_t flags = s->flags;
+    const struct looks looks = looks_so_far(c->engine);
     struct exec_block b;
     exec_block_init(&b, c);
     if (!expect_all(&b, m)) {
@@ -202,6 +204,7 @@ run_transaction(struct cmd *c, struct multi *m)
         watch_done(c->engine, s);
     if (!done && exec_way_comes_again(c->tx)) {
         c->again = true;
+        looks_forget(c->engine, &looks);
         s->db = db; /* SELECT, HELLO and AUTH come again too */
         s->resp = resp;
         acl_users_become(c->engine, s, user);

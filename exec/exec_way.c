@@ -23,6 +23,7 @@
 #include "exec/half_life.h"
 #include "exec/late.h"
 #include "exec/long_read.h"
+#include "exec/looks.h"
 #include "exec/multi.h"
 #include "exec/script_busy.h"
 #include "exec/serve.h"
@@ -70,6 +71,20 @@ enter_patiently(struct cmd *c)
         enter_many(c);
 }
 
+static void
+read_under_locks(struct cmd *c)
+{
+    const struct looks looks = looks_so_far(c->engine);
+    enter_patiently(c);
+    if (c->tx->want == SHM_WANT_SHARD)
+        refuse_shard(c, c->tx->refused);
+    else if (c->tx->want == SHM_WANT_NOTHING && !exec_offload(c))
+        c->row->run(c);
+    cmd_leave_read(c);
+    if (__builtin_expect(c->tx->want != SHM_WANT_NOTHING, 0))
+        looks_forget(c->engine, &looks);
+}
+
 static enum exec_result
 run_reading(struct cmd *c)
 {
@@ -78,12 +93,7 @@ run_reading(struct cmd *c)
         c->tx->want = SHM_WANT_NOTHING;
         c->row->run(c);
     } else {
-        enter_patiently(c);
-        if (c->tx->want == SHM_WANT_SHARD)
-            refuse_shard(c, c->tx->refused);
-        else if (c->tx->want == SHM_WANT_NOTHING && !exec_offload(c))
-            c->row->run(c);
-        cmd_leave_read(c);
+        read_under_locks(c);
     }
     if (c->tx->want != SHM_WANT_LOCK && c->tx->want != SHM_WANT_SHARDS &&
         c->tx->want != SHM_WANT_OFFLOAD)

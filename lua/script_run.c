@@ -11,6 +11,7 @@
 #include "exec/exec_offload.h"
 #include "exec/exec_slots.h"
 #include "exec/exec_tx.h"
+#include "exec/looks.h"
 #include "lua/function_engine.h"
 #include "lua/script_random.h"
 #include "server/refusals.h"
@@ -211,23 +212,6 @@ undo(struct cmd *c, const struct begin *begin)
     functions_undone(c->engine);
 }
 
-/* What its commands have found and not found, which no transaction takes back. */
-struct looks {
-    uint64_t hits, misses;
-    size_t late;
-};
-
-static void
-forget_looks(struct engine *e, const struct looks *before)
-{
-    if (e->exec.hits > before->hits) /* else they were published meanwhile */
-        e->exec.hits = before->hits;
-    if (e->exec.misses > before->misses)
-        e->exec.misses = before->misses;
-    if (e->late.len > before->late)
-        buf_truncate(&e->late, before->late);
-}
-
 /* In a cluster: the keys of a call may be another node's, or not the script's. */
 static const char *
 refuses(struct exec_block *b, struct cmd *c)
@@ -247,7 +231,7 @@ run_block(struct cmd *c, struct script_engine *s, const struct script_what *what
 {
     struct script_run r = {.what = what, .resp = 2, .over_limit = c->engine->exec.no_room};
     struct begin begin; /* its savepoint is large, and written only where it is needed */
-    const struct looks looks = {c->engine->exec.hits, c->engine->exec.misses, c->engine->late.len};
+    const struct looks looks = looks_so_far(c->engine);
     begin.dirty = c->dirty;
     size_t said = s->log.len, outer_calls = s->calls.own, called = s->calls.notes.len;
     if (what->vm->random == 0) /* workers draw different numbers */
@@ -294,7 +278,7 @@ run_block(struct cmd *c, struct script_engine *s, const struct script_what *what
     if (r.killed)
         undo(c, &begin);
     else
-        forget_looks(c->engine, &looks);
+        looks_forget(c->engine, &looks);
     return false;
 }
 

@@ -246,26 +246,32 @@ def counts_after_replies(server, c):
     return int(stats["keyspace_hits"]), int(stats["keyspace_misses"])
 
 
-def a_script_counts_once(server):
-    """It begins anew in the offload worker, and there again for keys that it has not named."""
+def looks_count_once(server):
+    """Each request finds two keys and misses one. It begins anew in the offload worker; the script
+    there again for keys that it has not named."""
     script = """redis.call('GET', 'text') redis.call('GET', 'none')
                 redis.call('LPOS', 'list', 'none')
                 for i = 1, 8 do redis.call('SET', 'key' .. i, 1) end"""
-    workers.have_offload_worker(server, 1, *LONG)
+    ways = ([["EVAL", script, 0]], [["MGET", "text", "none", "large"]],
+            [["GET", "text"], ["GET", "none"], LONG],
+            [["MULTI"], ["GET", "text"], ["GET", "none"], LONG, ["EXEC"]])
     with server.connect() as c, server.connect() as listener:
-        c.pipeline([["SET", "text", 1], ["CONFIG", "SET", "notify-keyspace-events", "Em"]])
+        c.pipeline([["SET", "text", 1], ["SETRANGE", "large", 11 << 20, "x"],
+                    ["CONFIG", "SET", "notify-keyspace-events", "Em"]])
         listener.command("SUBSCRIBE", "__keyevent@0__:keymiss")
-        assert c.command(*LONG) is None
-        before = counts_after_replies(server, c)
-        assert c.command("EVAL", script, 0) is None
-        assert c.command("GET", "last") is None
-        missed = []
-        while b"last" not in missed:
-            missed.append(listener.read()[2])
-        assert missed == [b"none", b"last"], missed
-        after = counts_after_replies(server, c)
-        assert after == (before[0] + 2, before[1] + 2), (before, after)
-        assert c.command("CONFIG", "SET", "notify-keyspace-events", "") == "OK"
+        for requests in ways:
+            workers.have_offload_worker(server, 1, *LONG)
+            assert c.command(*LONG) is None
+            before = counts_after_replies(server, c)
+            assert not any(isinstance(reply, harness.Error) for reply in c.pipeline(requests))
+            assert c.command("GET", "last") is None
+            missed = []
+            while b"last" not in missed:
+                missed.append(listener.read()[2])
+            assert missed == [b"none", b"last"], (requests, missed)
+            after = counts_after_replies(server, c)
+            assert after == (before[0] + 2, before[1] + 2), (requests, before, after)
+        c.pipeline([["CONFIG", "SET", "notify-keyspace-events", ""], ["DEL", "large"]])
 
 
 @contextlib.contextmanager
@@ -323,7 +329,7 @@ def main():
         harness.case(listed_on_its_way, server)
         harness.case(loses_its_user_on_its_way, server)
         harness.case(traces_go_along, server)
-        harness.case(a_script_counts_once, server)
+        harness.case(looks_count_once, server)
     harness.case(closed_on_its_way_by_a_new_role)
 
 
