@@ -7,6 +7,7 @@
 #include "base/large.h"
 
 #include <malloc.h>
+#include <stdbool.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,6 +17,7 @@
 #define LARGE (4u << 20)
 #define HUGE_PAGE ((size_t)2 << 20)
 #define LIBRARY_BYTES 64u    /* what the C library adds to a piece is less */
+#define BEYOND_HEAP (256u << 20)
 #define MOVE_STEP (1u << 20) /* takes some 0.2 ms */
 
 static _Thread_local struct {
@@ -33,10 +35,29 @@ in_whole_pages(size_t n)
     return (n + LIBRARY_BYTES + HUGE_PAGE - 1) / HUGE_PAGE * HUGE_PAGE - LIBRARY_BYTES;
 }
 
+/* Moves a small piece into a mapping of its own, where it can grow without a copy. The library would
+ * use free room in its heap first, and copy all bytes when the piece has outgrown that. So it is
+ * asked for more than its heap has, and then for less: a mapped piece stays mapped. */
+static void *
+map(void *p, size_t n)
+{
+    void *mapped = malloc(in_whole_pages(BEYOND_HEAP));
+    void *more = mapped ? realloc(mapped, n) : NULL;
+    if (!more) {
+        free(mapped);
+        return realloc(p, n);
+    }
+    if (p)
+        memcpy(more, p, malloc_usable_size(p));
+    free(p);
+    return more;
+}
+
 void *
 large_realloc(void *p, size_t n)
 {
-    char *more = realloc(p, in_whole_pages(n));
+    bool maps = deferred.rest && n >= LARGE && malloc_usable_size(p) < LARGE;
+    char *more = maps ? map(p, in_whole_pages(n)) : realloc(p, in_whole_pages(n));
     if (more && n >= LARGE) {
         size_t before = (uintptr_t)more % (uintptr_t)sysconf(_SC_PAGESIZE);
         void *first = (void *)((uintptr_t)more - before);
@@ -65,13 +86,6 @@ large_move_up(char *to, const char *from, size_t n)
         deferred.rest(deferred.arg);
     }
     memmove(to, from, n);
-}
-
-void
-large_map_each(void)
-{
-    mallopt(M_MMAP_THRESHOLD, LARGE);
-    mallopt(M_TRIM_THRESHOLD, 2 * LARGE); /* as the library would choose it for that */
 }
 
 void

@@ -2,7 +2,7 @@
  *
  * To free or to move hundreds of megabytes takes a tenth of a second. A long command would spend it
  * under the locks of its shards. So between large_defer and large_defer_end this thread frees large
- * pieces only when it is told to, and moves bytes in steps.
+ * pieces only when it is told to, moves bytes in steps, and lets large pieces grow without a copy.
  *
  * Process: all. Locks: none. Crash: nothing is shared.
  */
@@ -19,9 +19,6 @@ void *large_realloc(void *p, size_t n);
 void large_free(void *p);
 /* As memmove(3), to an address that is not lower. */
 void large_move_up(char *to, const char *from, size_t n);
-/* From now on each large piece of this process has a mapping of its own, so it grows without a
- * copy. Else the C library takes up to 32 MiB from its heap, which is faster for short commands. */
-void large_map_each(void);
 
 /* large_move_up calls `rest` between two steps. */
 void large_defer(void (*rest)(void *arg), void *arg);

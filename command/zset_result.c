@@ -9,6 +9,7 @@
 
 #include <stdlib.h>
 
+#include "base/large.h"
 #include "exec/stored.h"
 #include "types/type_zset.h"
 
@@ -27,7 +28,7 @@ zset_result_free(struct zset_result *r)
 {
     buf_destroy(&r->names);
     buf_destroy(&r->members);
-    free(r->index);
+    large_free(r->index);
 }
 
 static bool
@@ -110,7 +111,7 @@ index_reserve(struct zset_result *r)
         r->members.failed = true;
         return false;
     }
-    free(r->index);
+    large_free(r->index);
     r->index = index;
     r->places = places;
     for (size_t i = 0; i < r->count; i++) {
@@ -184,7 +185,7 @@ void
 zset_result_sort(struct zset_result *r)
 {
     struct sorting s = {.result = r};
-    free(r->index);
+    large_free(r->index);
     r->index = NULL;
     r->places = 0;
     if (!has_failed(r) && !is_sorted(&s))

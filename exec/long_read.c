@@ -16,8 +16,7 @@
 /* How long the locks are held if nobody sleeps for one. Who has not waited long enough to sleep
  * tries again each millisecond. */
 #define MOST_NS 1000000
-#define REST_NS 1000   /* that others have them at least; */
-#define SLEPT_NS 50000 /* the kernel makes about this of it */
+#define REST_NS 1000   /* that others have them at least; the kernel makes some 50 us of it */
 #define GIVE_WAY_MS 10 /* a writer tries again each millisecond */
 #define SLOT_WORDS ((SHM_SLOTS_MAX + 63) / 64)
 
@@ -320,8 +319,8 @@ let_others(struct shm_tx *tx)
     shm_tx_leave_read(tx);
     SHM_POINT();
     large_free_deferred();
-    nanosleep(&(struct timespec){.tv_nsec = REST_NS}, NULL);
     const int64_t since_ns = clock_ns();
+    nanosleep(&(struct timespec){.tv_nsec = REST_NS}, NULL);
     tx->gate = SHM_TX_INSIDE;
     tx->patience_sum_us = SHM_LOCK_PATIENT;
     shm_tx_enter_read(tx, ids, n);
@@ -344,7 +343,7 @@ take_notes(struct long_read_sh *l)
 }
 
 /* region->rest: a loop that reads is at a point where nothing of it hangs on a lock. It keeps the
- * locks for as long as it last waited for them, so that it has half of the time at least. */
+ * locks for as long as it last waited for them, so that it has half of the time. */
 static void
 rest(void *arg)
 {
@@ -356,7 +355,7 @@ rest(void *arg)
     int64_t held_ns = clock_ns() - x->long_since_ns;
     if (held_ns < x->long_without_ns || (held_ns < MOST_NS && !is_awaited(&e->tx)))
         return;
-    x->long_without_ns = let_others(&e->tx) + SLEPT_NS;
+    x->long_without_ns = let_others(&e->tx);
     take_notes(read_by(e->control, e->slot));
     x->long_since_ns = clock_ns();
 }

@@ -2,7 +2,6 @@
 #include "worker/offload.h"
 
 #include "base/clock.h"
-#include "base/large.h"
 #include "server/conn_table.h"
 #include "server/descriptors.h"
 #include "server/handed.h"
@@ -32,8 +31,6 @@ offload_start(struct worker *w)
 {
     w->offloads = heritage_is_offload(w->heritage, w->engine.slot);
     w->engine.exec.reads_long = w->offloads;
-    if (w->offloads)
-        large_map_each();
     if (!w->offloads && w->heritage->offloads > 0 && w->shared && descriptors_are_shared())
         w->engine.hooks.offload = may_move;
 }

@@ -314,9 +314,10 @@ Test(large, moves_in_steps_only_while_deferring)
 Test(large, frees_later_while_deferring)
 {
     const size_t n = 40u << 20;
-    char *p[] = {large_realloc(NULL, n), large_realloc(NULL, n)};
     unsigned rests = 0;
     large_defer(count_rest, &rests);
+    char *p[] = {large_realloc(NULL, n), large_realloc(strdup("kept"), n)};
+    cr_assert_str_eq(p[1], "kept");
     large_free(NULL);
     for (int i = 0; i < 2; i++) {
         p[i][n - 1] = 'x';
