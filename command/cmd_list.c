@@ -7,11 +7,11 @@
 
 #include "command/cmd_list.h"
 #include "command/lists.h"
+#include "command/touches.h"
 #include "exec/exec_offload.h"
 #include "exec/stored.h"
 
-#define PROGRESS_EVERY 4096u     /* elements compared */
-#define REMOVED_IN_PLACE 200000u /* LREM goes through so many elements in some milliseconds */
+#define PROGRESS_EVERY 4096u /* elements compared */
 
 /* ---- indices ------------------------------------------------------------------------------------------ */
 
@@ -217,7 +217,8 @@ search_next(struct search *s, uint64_t most, uint64_t *index)
     while (s->seen < most && (p = type_list_walk_next(&s->walk))) {
         if (++s->seen % PROGRESS_EVERY == 0)
             cmd_progress(s->c);
-        if (s->seen == EXEC_LONG_ELEMENTS && exec_offload_large(s->c, s->length))
+        if ((s->seen == EXEC_LONG_ELEMENTS || s->seen == TOUCHES_SEARCHED) &&
+            exec_offload_large(s->c, s->seen))
             return false;
         if (type_elements_equal(s->c->engine->region, p, &s->element)) {
             *index = s->back ? s->length - s->seen : s->seen - 1;
@@ -264,7 +265,7 @@ remove_equal(struct cmd *c, struct lists_key *key, const struct type_element *el
     struct type_at *list = &key->list;
     if (n == r.n)
         return stored_change_in_place(c, &key->ref, list) && type_list_cut(list, r.from, n);
-    if (r.n <= REMOVED_IN_PLACE)
+    if (r.n <= TOUCHES_SEARCHED)
         return stored_change_in_place(c, &key->ref, list) &&
             type_list_remove(list, element, r.from, r.from + r.n);
     return stored_change(c, &key->ref, list) &&

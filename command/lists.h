@@ -1,8 +1,10 @@
 /* lists.h - what happens at the ends of lists, whoever asks for it: a command, or a writer that serves a client which waits for
  * elements.
  *
- * All run inside the transaction of c, which holds the keys' shards. Replies go to c->out, events and the count of changes
- * through keyspace_changed; what the log says is the caller's. Fails: false with tx->want, and the reply is worth nothing.
+ * All run inside the transaction of c, which holds the keys' shards; in a long command lists_pop
+ * begins it (exec/stored.h). Replies go to c->out, events and the count of changes through
+ * keyspace_changed; what the log says is the caller's. Fails: false with tx->want, and the reply is
+ * worth nothing.
  */
 #ifndef KVSTASH_COMMAND_LISTS_H
 #define KVSTASH_COMMAND_LISTS_H

@@ -191,6 +191,18 @@ stores_many(const struct cmd *c, uint64_t elements)
 }
 
 int
+stores_popped(const struct cmd *c, uint64_t elements)
+{
+    return elements >= MANY ? stores_alone(c, elements) : -1;
+}
+
+int
+stores_searched(const struct cmd *c, uint64_t elements)
+{
+    return elements >= TOUCHES_SEARCHED ? stores_alone(c, elements) : -1;
+}
+
+int
 stores_sorted(const struct cmd *c, uint64_t elements)
 {
     (void)elements;

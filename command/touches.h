@@ -12,6 +12,7 @@
 #include "server/cmd.h"
 
 #define TOUCHES_ELEMENT_BYTES 1024u
+#define TOUCHES_SEARCHED 200000u /* elements of a list are compared in some 2 ms */
 
 /* All that its keys hold. */
 uint64_t touches_keys(struct cmd *c);
@@ -45,6 +46,11 @@ int stores_first(const struct cmd *c, uint64_t elements);
  * them or more. */
 int stores_alone(const struct cmd *c, uint64_t elements);
 int stores_many(const struct cmd *c, uint64_t elements);
+/* The only one, if so many of its elements are popped, or searched, that it takes milliseconds. A
+ * shorter command keeps its lock: where producers push all the time, each long command that lets
+ * others in would wait for them afterwards (exec/long_read.h), 10 ms each time. */
+int stores_popped(const struct cmd *c, uint64_t elements);
+int stores_searched(const struct cmd *c, uint64_t elements);
 /* The second one, of SORT with STORE and without other keys (BY, GET). */
 int stores_sorted(const struct cmd *c, uint64_t elements);
 /* The one stream of which XREADGROUP delivers new entries, and none that others have pending (CLAIM). */
