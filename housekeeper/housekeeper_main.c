@@ -101,7 +101,7 @@ clean_turn(struct housekeeper *k)
 }
 
 /* Goes round the shards, so one that has all there is to free gets all steps: a large value lies in
- * one shard. True if more is left. */
+ * one shard. True if more is left. It ends early if a process wants memory, as expire_turn does. */
 static bool
 reclaim_turn(struct housekeeper *k, uint64_t wanted)
 {
@@ -113,6 +113,8 @@ reclaim_turn(struct housekeeper *k, uint64_t wanted)
             reclaim_shard(k, shard, wanted);
         steps += done;
         in_vain = done ? 0 : in_vain + 1;
+        if (done && atomic_load(&r->header->commit_wanted) != wanted)
+            break;
     }
     return shm_reclaim_has_unlinked(r);
 }
