@@ -65,7 +65,7 @@ moving_take_command(struct conn_session_sh *s)
 static uint64_t
 id_at(int fd)
 {
-    const struct conn_sh *c = conn_table_look(fd);
+    const struct conn_sh *c = conn_table_of(fd);
     enum conn_state state = conn_owner_state(atomic_load(&c->owner));
     if (state != CONN_OPEN && state != CONN_MOVED)
         return 0;
@@ -106,7 +106,7 @@ static bool
 view_session(int fd, uint64_t id, struct client_view *v)
 {
     const bool whole = conn_table() != NULL;
-    const struct conn_sh *c = conn_table_look(fd);
+    const struct conn_sh *c = conn_table_of(fd);
     unsigned which = atomic_load(&c->session);
     const struct conn_session_sh *shared = conn_table_session(fd, which), s = *shared;
     char words[WORDS_READ + 1] = "";
@@ -137,7 +137,7 @@ static bool
 view(struct engine *e, int fd, uint64_t id, struct client_view *v)
 {
     for (int i = 0; i < TRIES && id_at(fd) == id; i++) {
-        unsigned slot = conn_owner_slot(atomic_load(&conn_table_look(fd)->owner));
+        unsigned slot = conn_owner_slot(atomic_load(&conn_table_of(fd)->owner));
         if (clients_one(e, slot, id, v) || view_session(fd, id, v))
             return true;
     }

@@ -212,7 +212,7 @@ conn_table_at(int fd)
 struct conn_sh *
 conn_table_of(int fd)
 {
-    struct conn_sh *c = conn_table_at(fd);
+    struct conn_sh *c = conn_table_look(fd);
     xassert(c);
     return c;
 }

@@ -233,7 +233,7 @@ bool conn_table_fits(int file);
 /* This process has a worker's slot, and what is in the table of it. */
 void conn_table_take(unsigned slot);
 /* This process shares no descriptors with others any more, so the table says nothing of its own.
- * looks_on: it keeps records and sessions, for conn_table_look, _session and _highest alone. */
+ * looks_on: it keeps records and sessions, for conn_table_look, _of, _session and _highest alone. */
 void conn_table_leave(bool looks_on);
 /* Another program takes the master's place: it gets these bytes with the table, once. False: it does
  * not, or there are none. */
@@ -243,10 +243,10 @@ bool conn_table_noted(void *bytes, size_t n);
 struct conn_table_sh *conn_table(void);
 /* NULL: there is none for this number. */
 struct conn_sh *conn_table_at(int fd);
+/* The same, also in a process that looks on: fd is a number of the workers' descriptors. */
+struct conn_sh *conn_table_look(int fd);
 /* The same for a number that has a record, such as one up to conn_table_highest. Never NULL. */
 struct conn_sh *conn_table_of(int fd);
-/* As conn_table_at, also in a process that looks on: fd is a number of the workers' descriptors. */
-struct conn_sh *conn_table_look(int fd);
 struct conn_session_sh *conn_table_session(int fd, unsigned which);
 /* NULL: there is none, or this process has no worker's slot. */
 struct conn_tls_sh *conn_table_tls(int fd);
