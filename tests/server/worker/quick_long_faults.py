@@ -21,7 +21,7 @@ TOKENS = 66000  # just enough for a long search of a document
 REQUESTS = {**long.REQUESTS, "json.get with a path": "JSON.GET doc{a} $..tags",
             "json.mget with a path": "JSON.MGET doc{a} $..tags",
             "json.resp with a path": "JSON.RESP doc{a} $..tags"}
-BY_CHANCE = ("srandmember", "hrandfield", "zrandmember", "vrandmember", "spop",
+BY_CHANCE = ("srandmember", "hrandfield", "zrandmember", "vrandmember", "spop of some",
              "xpending", "xinfo|stream")  # these two tell times
 # They tell how a value is laid out.
 BY_LAYOUT = ("dump", "memory|usage")
@@ -151,7 +151,19 @@ def all_end():
                 sized = request.replace(long.MOST, str(most))
                 harness.remarks.append("%s %s" % (sized, way))
                 ours, theirs = answer(c, sized, way), answer(p, sized, way)
-                assert are_alike(name, ours, theirs), (ours[:200], theirs[:200])
+                kind = "spop of some" if name == "spop" and most < ELEMENTS else name
+                assert are_alike(kind, ours, theirs), (ours[:200], theirs[:200])
+
+
+def walks_are_long():
+    """These find one value, and look at all that lies inside it. No offload worker starts before
+    somebody needs one."""
+    for request in ("JSON.RESP doc", "JSON.ARRINDEX doc $ 1", "JSON.DEBUG MEMORY doc $"):
+        with with_offload_worker() as server, server.connect() as c:
+            assert c.command("JSON.SET", "doc", "$", [0] * ELEMENTS) == "OK"
+            assert "worker1" not in server.info("processes")
+            assert not isinstance(c.command(*request.split()), harness.Error)
+            harness.wait_for(request, lambda: "worker1" in server.info("processes"), 30)
 
 
 def is_moved(c, *request):
@@ -202,6 +214,7 @@ def main():
     harness.case(reload_waits)
     harness.case(kills_pass_the_gate)
     harness.case(all_end)
+    harness.case(walks_are_long)
     harness.case(only_long_ones_move)
     harness.case(marks_end_with_the_server)
 
