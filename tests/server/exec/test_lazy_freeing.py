@@ -66,8 +66,8 @@ def sleeps_of(pid):
 
 
 def freed_soon(server):
-    """Sleeps are counted, because time depends on the machine. With one after each step, 300,000
-    members took 2,300, and ten million nearly two minutes."""
+    """Sleeps are counted, because time depends on the machine. With one after each step of 128,
+    300,000 members would take 2,300."""
     def used():
         return int(server.info("memory")["used_memory"])
 
