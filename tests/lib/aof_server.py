@@ -6,6 +6,7 @@ import shutil
 import signal
 import subprocess
 
+import frozen
 import harness
 import tap as file_tap
 
@@ -79,6 +80,6 @@ def rewritten(server):
 def loads_alone(server, right):
     """A copy of the files, as they are at this moment."""
     other = harness.Kvstash(*ON)
-    shutil.copytree(server.dir + "/appendonlydir", other.dir + "/appendonlydir")
+    frozen.copy_files(server.process, server.dir + "/appendonlydir", other.dir + "/appendonlydir")
     with other:
         assert right(other)

@@ -14,6 +14,7 @@ import tempfile
 import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import frozen  # noqa: E402
 import harness  # noqa: E402
 
 ON = ["--appendonly", "yes"]
@@ -152,7 +153,7 @@ def copy_of_a_volume():
         with Container(data) as old, Container(data) as new:
             assert old.command("SET", "a", "1") == old.command("SAVE") == "OK"
             new.stop()
-            shutil.copytree(old.dir, new.dir, dirs_exist_ok=True)
+            frozen.copy_files(old.process, old.dir, new.dir, dirs_exist_ok=True)
             new.start()
             assert new.command("GET", "a") == b"1" and new.command("SET", "a", "2") == "OK"
             assert old.command("GET", "a") == b"1"
@@ -241,7 +242,7 @@ def emptied_by_others():
                 shutil.rmtree(server.dir)
                 os.mkdir(server.dir)
                 if not remove:
-                    shutil.copytree(other.dir, server.dir, dirs_exist_ok=True)
+                    frozen.copy_files(other.process, other.dir, server.dir, dirs_exist_ok=True)
             with harness.Kvstash(region_size=64 << 20):
                 assert "none will return" not in listed()[os.path.basename(server.region)]
             server.start()
@@ -483,7 +484,7 @@ def log_put_back():
     with harness.Kvstash(*ON, "--appendfsync", "always") as server:
         log = os.path.join(server.dir, "appendonlydir")
         assert server.command("SET", "order", "paid") == "OK"
-        shutil.copytree(log, log + "-backup")
+        frozen.copy_files(server.process, log, log + "-backup")
         assert server.command("DEL", "order") == 1 and server.command("SET", "later", "1") == "OK"
         server.kill_everything()
         shutil.rmtree(log)

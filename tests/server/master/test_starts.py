@@ -16,6 +16,7 @@ import tempfile
 import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import frozen  # noqa: E402
 import harness  # noqa: E402
 
 DATABASES = 3
@@ -463,7 +464,7 @@ def copied_directory():
         server.command("SET", "a", "1")
         assert server.command("SAVE") == "OK"
         copy = os.path.join(parent, "copy")
-        shutil.copytree(server.dir, copy)
+        frozen.copy_files(server.process, server.dir, copy)
         with harness.Kvstash("--dir", copy) as second:
             assert second.command("GET", "a") == b"1"
             second.command("SET", "a", "2")

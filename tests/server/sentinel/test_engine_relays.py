@@ -19,6 +19,7 @@ import sys
 import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import frozen  # noqa: E402
 import harness  # noqa: E402
 from replica_group import Member  # noqa: E402
 from sentinels import NAME, Place, Sentinel, name_another  # noqa: E402
@@ -107,7 +108,7 @@ def begin_copy(sentinel, leader):
     copy.kill()
     shutil.rmtree(copy.folder(), ignore_errors=True)
     sockets = shutil.ignore_patterns("*:*")
-    shutil.copytree(sentinel.folder(), copy.folder(), ignore=sockets)
+    frozen.copy_files(sentinel.process, sentinel.folder(), copy.folder(), ignore=sockets)
     with open(sentinel.file, encoding="utf-8") as f:
         text = f.read().replace(sentinel.dir, copy.dir).replace(sentinel.address, copy.address)
     with open(copy.file, "w", encoding="utf-8") as f:
