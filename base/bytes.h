@@ -1,4 +1,4 @@
-/* bytes.h - comparing short strings of bytes in place, and copying long ones past the cache.
+/* bytes.h - comparing short strings of bytes in place, and copying them.
  *
  * memcmp costs a call, which for a key of 16 bytes is most of the comparison, and it also tells which is the greater, which nobody
  * asks. Two loads from each side, which overlap, cover any length up to twice their own without a loop.
@@ -12,10 +12,6 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
-
-#ifdef __SSE2__
-#include <emmintrin.h>
-#endif
 
 /* What a processor loads and stores at once, from any address. */
 typedef uint64_t bytes16 __attribute__((vector_size(16), aligned(1), may_alias));
@@ -95,28 +91,6 @@ bytes_copy(char *to, const char *from, size_t n)
         }
         bytes_copy32(to + n - 32, from + n - 32);
     }
-}
-
-/* Copies n bytes, a multiple of 64, to where nobody reads them soon; `to` is aligned to 16. An ordinary store first brings its line from
- * memory, only to overwrite it, and puts out of the cache what is needed there. Such stores have no place in the order of the others, so a fence
- * ends them: then they are as those of memcpy, which does the work where there are none. */
-static inline void
-bytes_copy_past_cache(char *to, const char *from, size_t n)
-{
-#ifdef __SSE2__
-    for (size_t i = 0; i < n; i += 64) {
-        const __m128i *f = (const __m128i *)(const void *)(from + i);
-        __m128i *t = (__m128i *)(void *)(to + i), a = _mm_loadu_si128(f), b = _mm_loadu_si128(f + 1), c = _mm_loadu_si128(f + 2);
-        __m128i d = _mm_loadu_si128(f + 3);
-        _mm_stream_si128(t, a);
-        _mm_stream_si128(t + 1, b);
-        _mm_stream_si128(t + 2, c);
-        _mm_stream_si128(t + 3, d);
-    }
-    _mm_sfence();
-#else
-    memcpy(to, from, n);
-#endif
 }
 
 #endif

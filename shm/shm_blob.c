@@ -17,7 +17,9 @@
  */
 #include "shm/shm_blob.h"
 
-#include "base/bytes.h"
+#include <string.h>
+
+#include "base/bytes_copy.h"
 #include "shm/shm_cut_abort.h"
 #include "shm/shm_keep.h"
 
@@ -25,7 +27,7 @@
 
 _Static_assert(offsetof(struct shm_index_sh, next_reclaim) == offsetof(struct shm_reclaimable_sh, next_reclaim), "a reclaimable");
 _Static_assert(sizeof(struct shm_index_sh) <= SHM_BLOCK_MAX, "an index is one block");
-_Static_assert(SHM_BLOB_LEAF % 64 == 0, "bytes_copy_past_cache");
+_Static_assert(SHM_BLOB_LEAF % 64 == 0, "bytes_copy_cold");
 
 /* ---- shape ------------------------------------------------------------------------------------------------ */
 
@@ -185,7 +187,7 @@ leaf_fill(char *leaf, const struct leaf_change *c)
         if (c->from > c->valid)
             memset(leaf + c->valid, 0, c->from - c->valid);
         if (c->n == SHM_BLOB_LEAF)
-            bytes_copy_past_cache(leaf, c->bytes, c->n); /* measured: a fifth of a SET of 64 KiB */
+            bytes_copy_cold(leaf, c->bytes, c->n);
         else
             memcpy(leaf + c->from, c->bytes, c->n);
     }

@@ -135,17 +135,25 @@ Test(bytes, copy_long)
         }
 }
 
-Test(bytes, copy_past_cache)
+static void
+expect_cold_copies(void (*copy)(char *to, const char *from, size_t n))
 {
     static char from[600], to[600] __attribute__((aligned(64)));
     for (size_t i = 0; i < sizeof from; i++)
         from[i] = (char)(i * 7 + 1);
     for (size_t n = 0; n <= 512; n += 64) {
         memset(to, 0, sizeof to);
-        bytes_copy_past_cache(to + 16, from + n % 5, n);
+        copy(to + 16, from + n % 5, n);
         cr_assert_arr_eq(to + 16, from + n % 5, n);
         cr_assert(to[15] == 0 && to[16 + n] == 0, "%zu bytes, and no other", n);
     }
+}
+
+Test(bytes, copy_cold)
+{
+    expect_cold_copies(bytes_copy_cold);
+    expect_cold_copies(bytes_copy_past_cache);
+    expect_cold_copies(bytes_copy_prefetching);
 }
 
 Test(buf, appends_and_consumes)
