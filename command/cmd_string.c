@@ -11,6 +11,7 @@
 #include "command/touches.h"
 #include "exec/exec_offload.h"
 #include "exec/keyspace.h"
+#include "exec/stored.h"
 
 /* ---- storing ---------------------------------------------------------------------------------------------- */
 
@@ -101,6 +102,30 @@ reply_string(struct cmd *c, const struct key_ref *ref,
     return true;
 }
 
+/* For a command that reads the key's whole string before it changes the key. With a long string it
+ * does so before its transaction, which stored_changed begins (exec/stored.h). True: it is to
+ * return, and comes again. */
+static bool
+offload_old(struct cmd *c, const struct key_ref *ref)
+{
+    struct string_view v;
+    if (!keyspace_found(ref) || shm_entry_type(ref->place.entry) != SHM_TYPE_STRING)
+        return false;
+    cmd_string_view(c, ref, &v);
+    return exec_offload_large(c, v.len / TOUCHES_ELEMENT_BYTES);
+}
+
+/* Looks the key up for such a command, and counts a hit or a miss. False: it comes again. */
+static bool
+open_old(struct cmd *c, struct key_ref *ref)
+{
+    bool found = keyspace_write(c, 0, ref);
+    if (offload_old(c, ref))
+        return false;
+    keyspace_count(c, found);
+    return true;
+}
+
 static bool
 reply_old(struct cmd *c, const struct key_ref *ref)
 {
@@ -127,6 +152,9 @@ set_general(struct cmd *c, const struct string_options *o, int val, void (*reply
     if (!string_options_time(c, o, &when_ms))
         return;
     bool found = keyspace_write(c, 0, &ref);
+    bool reads_old = o->flags & (STRING_GET | STRING_COMPARES);
+    if (reads_old && offload_old(c, &ref))
+        return;
     if ((o->flags & STRING_COMPARES) && !keyspace_type_ok(c, &ref, SHM_TYPE_STRING))
         return;
     bool holds = string_holds(c, o, &ref);
@@ -140,6 +168,8 @@ set_general(struct cmd *c, const struct string_options *o, int val, void (*reply
             reply(c, false);
         return;
     }
+    if (reads_old && !stored_changed(c, &ref, NULL))
+        return;
     if (o->flags & STRING_KEEPTTL)
         when_ms = cmd_string_expiry(&ref);
     if (!cmd_string_store_bytes(c, &ref, &c->argv[val], when_ms))
@@ -206,8 +236,8 @@ void
 cmd_getset(struct cmd *c)
 {
     struct key_ref ref;
-    keyspace_count(c, keyspace_write(c, 0, &ref));
-    if (!reply_old(c, &ref) || !cmd_string_store_bytes(c, &ref, &c->argv[2], -1))
+    if (!open_old(c, &ref) || !reply_old(c, &ref) || !stored_changed(c, &ref, NULL) ||
+        !cmd_string_store_bytes(c, &ref, &c->argv[2], -1))
         return;
     keyspace_changed(c, &ref, KEYSPACE_STRING, "set", 1);
     cmd_effectf(c, "SET %b %b", ref.name, ref.name_len, c->argv[2].data, c->argv[2].len);
@@ -227,8 +257,8 @@ void
 cmd_getdel(struct cmd *c)
 {
     struct key_ref ref;
-    bool found = keyspace_count(c, keyspace_write(c, 0, &ref));
-    if (!reply_old(c, &ref) || !found || !keyspace_delete(c, &ref))
+    if (!open_old(c, &ref) || !reply_old(c, &ref) || !keyspace_found(&ref) ||
+        !stored_changed(c, &ref, NULL) || !keyspace_delete(c, &ref))
         return;
     keyspace_changed(c, &ref, KEYSPACE_GENERIC, "del", 1);
     cmd_effectf(c, "DEL %b", ref.name, ref.name_len);
@@ -262,16 +292,17 @@ cmd_getex(struct cmd *c)
     struct string_options o;
     struct key_ref ref;
     int64_t when_ms;
-    if (!string_options_read(c, 2, STRING_OF_GETEX, &o))
+    if (!string_options_read(c, 2, STRING_OF_GETEX, &o) || !open_old(c, &ref))
         return;
-    if (!keyspace_count(c, keyspace_write(c, 0, &ref))) {
+    if (!keyspace_found(&ref)) {
         resp_out_null(c->out);
         return;
     }
     if (!keyspace_type_ok(c, &ref, SHM_TYPE_STRING) || !string_options_time(c, &o, &when_ms))
         return;
     reply_old(c, &ref);
-    getex_apply(c, &ref, &o, when_ms);
+    if (stored_changed(c, &ref, NULL))
+        getex_apply(c, &ref, &o, when_ms);
 }
 
 void

@@ -46,6 +46,7 @@ const struct command_row command_rows_list[] = {
             ARG("timeout", DOUBLE), HOW_MANY)},
     {.name = "blmpop", .run = cmd_blmpop, .arity = -5,
         .flags = CMD_WRITE | CMD_BLOCKING | CMD_MOVABLE_KEYS,
+        .touches = touches_popped, .stores = stores_popped,
         .acl = ACL_LIST, .group = "list", .since = "7.0.0",
         .complexity = "O(N+M) for N keys and M elements popped",
         .summary = "As LMPOP, but waits for an element if there is none.",

@@ -27,6 +27,7 @@ const struct command_row command_rows_sorted_set[] = {
             ARG("count", INTEGER, .flags = ARG_OPTIONAL, .token = "COUNT"))},
     {.name = "bzmpop", .run = cmd_bzmpop, .arity = -5,
         .flags = CMD_WRITE | CMD_BLOCKING | CMD_MOVABLE_KEYS,
+        .touches = touches_popped, .stores = stores_many,
         .acl = ACL_SORTEDSET, .group = "sorted-set", .since = "7.0.0",
         .complexity = "O(K) for K keys, and O(M*log N) for M members popped from a sorted set of N",
         .summary = "As ZMPOP, but waits for a member if there is none.",

@@ -99,15 +99,22 @@ number(const struct cmd *c, int i, uint64_t missing)
     return n < 0 ? -(uint64_t)n : (uint64_t)n;
 }
 
+/* n, but no more than there are. Only a large n is worth the look at the keys. */
+static uint64_t
+capped(struct cmd *c, uint64_t n)
+{
+    if (n < EXEC_LONG_ELEMENTS)
+        return n;
+    uint64_t all = c->nkeys > 0 ? touches_keys(c) : touches_database(c);
+    return n < all ? n : all;
+}
+
 uint64_t
 touches_count(struct cmd *c)
 {
-    uint64_t n = number(c, 2, 0);
-    if (n < EXEC_LONG_ELEMENTS)
-        return n;
-    uint64_t all = elements_of(c, 0);
-    bool repeats = *c->argv[2].data == '-'; /* the same ones may come again */
-    return n < all || (repeats && all > 0) ? n : all;
+    uint64_t n = number(c, 2, 0), most = capped(c, n);
+    bool repeats = most > 0 && *c->argv[2].data == '-'; /* the same ones may come again */
+    return repeats ? n : most;
 }
 
 uint64_t
@@ -117,30 +124,20 @@ touches_scan(struct cmd *c)
     for (int i = 2; i + 1 < c->argc; i++)
         if (cmd_arg_is(c, i, "count"))
             n = number(c, i + 1, 0);
-    if (n < EXEC_LONG_ELEMENTS)
-        return n;
-    uint64_t all = c->nkeys > 0 ? elements_of(c, 0) : touches_database(c);
-    return n < all ? n : all;
+    return capped(c, n);
 }
 
 uint64_t
 touches_popped(struct cmd *c)
 {
-    uint64_t n = cmd_arg_is(c, c->argc - 2, "count") ? number(c, c->argc - 1, 0) : 1;
-    if (n < EXEC_LONG_ELEMENTS)
-        return n;
-    uint64_t all = touches_keys(c);
-    return n < all ? n : all;
+    return capped(c, cmd_arg_is(c, c->argc - 2, "count") ? number(c, c->argc - 1, 0) : 1);
 }
 
 uint64_t
 touches_samples(struct cmd *c)
 {
     uint64_t n = cmd_arg_is(c, c->argc - 2, "samples") ? number(c, c->argc - 1, 1) : 1;
-    if (n > 0 && n < EXEC_LONG_ELEMENTS)
-        return n;
-    uint64_t all = touches_keys(c);
-    return n > 0 && n < all ? n : all;
+    return capped(c, n > 0 ? n : UINT64_MAX);
 }
 
 uint64_t

@@ -293,8 +293,8 @@ exec_way_end(struct cmd *c, size_t mark)
 
 static enum exec_result run_writing(struct cmd *c);
 
-/* It runs under its locks after all: one of its keys has expired, or memory is short, and that may
- * even free some. */
+/* It runs under its locks after all: one of its keys has expired; it has to wait for data, which
+ * takes a transaction; or memory is short, and that may even free some. */
 static enum exec_result
 run_in_place(struct cmd *c, size_t mark)
 {
@@ -327,10 +327,11 @@ run_storing(struct cmd *c, size_t mark)
     /* another try might be outdated again, as long as somebody renews the key */
     expired |= tx->want == SHM_WANT_LOCK && long_read_is_outdated(c->engine);
     cmd_leave_read(c);
-    if (expired || tx->want == SHM_WANT_POOL || tx->want == SHM_WANT_LIMIT)
+    bool unchanged = !tx->active && tx->want == SHM_WANT_NOTHING;
+    bool must_wait = unchanged && c->out->buf->len == mark; /* others have taken all elements */
+    if (expired || must_wait || tx->want == SHM_WANT_POOL || tx->want == SHM_WANT_LIMIT)
         return run_in_place(c, mark);
-    bool refused = !tx->active && tx->want == SHM_WANT_NOTHING; /* with an error */
-    enum exec_result result = refused ? EXEC_DONE : exec_way_end(c, mark);
+    enum exec_result result = unchanged ? EXEC_DONE : exec_way_end(c, mark);
     stored_leave(c->engine);
     return result;
 }

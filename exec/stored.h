@@ -50,7 +50,8 @@ bool stored_end(struct stored *s, uint64_t elements, enum keyspace_class class, 
  *
  * In the second way the value is copied, and the copy changes. A command that reads much and
  * changes little (LPOP with a count, LINSERT, XREADGROUP) reads first, and then calls
- * stored_change_in_place instead of these two. */
+ * stored_change_in_place instead of these two. One that reads a string (GETDEL) calls only
+ * stored_changed, without a value. */
 
 /* *v is about to change. False: tx->want. */
 bool stored_change(struct cmd *c, const struct key_ref *ref, struct type_at *v);

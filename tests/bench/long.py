@@ -80,6 +80,9 @@ REQUESTS = {
     "zremrangebyscore": "ZREMRANGEBYSCORE copy{a} 1 " + MOST,
     "zremrangebylex": "ZREMRANGEBYLEX copy{a} - [4",
     "lmpop": "LMPOP 1 copy{a} LEFT COUNT " + MOST, "zmpop": "ZMPOP 1 copy{a} MIN COUNT " + MOST,
+    "blmpop": "BLMPOP 1 1 copy{a} LEFT COUNT " + MOST,
+    "bzmpop": "BZMPOP 1 1 copy{a} MIN COUNT " + MOST,
+    "getdel": "GETDEL copy{a}", "getex": "GETEX copy{a} EX 10000", "getset": "GETSET copy{a} x",
     "getrange": "GETRANGE string{a} 1 -1", "substr": "SUBSTR string{a} 1 -1",
     "mget": "MGET string{a} text1{a}", "digest": "DIGEST string{a}",
     "xpending": "XPENDING stream{a} g - + " + MOST,
@@ -108,13 +111,15 @@ OTHER_REQUESTS = {
     "SORT with BY and GET": "SORT set{a} BY key:* GET key:* LIMIT 0 10",
     "SUNION of 100 keys": "SUNION set{a} " + " ".join("few%d{a}" % i for i in range(100)),
     "LREM of elements that lie far apart": "LREM copy{a} 0 x",
-    "XTRIM": "XTRIM copy{a} MAXLEN 1",
+    "XTRIM": "XTRIM copy{a} MAXLEN 1", "SET with GET": "SET copy{a} x GET",
 }
 OF_EACH_KIND = ("keys", "smembers", "hgetall", "lrange", "xrange", "zunion", "sort", "get", "copy",
                 "sunionstore", "zunionstore", "spop", "zremrangebyrank", "json.set", "lpop", "lrem",
                 "xreadgroup")
+# What copy{a} is a copy of, by the first of these beginnings that the request has.
 COPIED = {
-    "s": "set{a}", "l": "list{a}", "r": "list{a}", "z": "zset{a}", "j": "doc{a}", "x": "stream{a}",
+    "REN": "set{a}", "GET": "string{a}", "SET": "string{a}", "BL": "list{a}", "BZ": "zset{a}",
+    "S": "set{a}", "L": "list{a}", "R": "list{a}", "Z": "zset{a}", "J": "doc{a}", "X": "stream{a}",
 }
 ITEM = '{"n":%d,"name":"item","tags":["red","large"],"old":true}'
 DIMENSIONS = 32
@@ -227,7 +232,7 @@ def key_of(request):
 
 
 def prepare(c, request):
-    """Data that the command changes are made for it, by its first letter."""
+    """Data that the command changes are made for it."""
     if request.startswith("X"):
         c.command("XGROUP", "DESTROY", "stream{a}", "g")
         c.command("XGROUP", "CREATE", "stream{a}", "g", 0)
@@ -236,7 +241,7 @@ def prepare(c, request):
         read_all(c)
     if "copy{a}" in request and not request.startswith("COPY"):
         c.command("DEL", "copyb")
-        source = COPIED["s" if request.startswith("REN") else request[0].lower()]
+        source = next(key for begin, key in COPIED.items() if request.startswith(begin))
         c.command("COPY", source, "copy{a}", "REPLACE")
     if request.startswith("LREM copy"):
         c.pipeline([["LPUSH", "copy{a}", "x"], ["RPUSH", "copy{a}", "x"]])

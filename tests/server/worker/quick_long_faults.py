@@ -20,7 +20,8 @@ ENDLESS = ("redis.call('SINTERCARD', 2, KEYS[1], KEYS[1]) "
 TOKENS = 66000  # just enough for a long search of a document
 REQUESTS = {**long.REQUESTS, "json.get with a path": "JSON.GET doc{a} $..tags",
             "json.mget with a path": "JSON.MGET doc{a} $..tags",
-            "json.resp with a path": "JSON.RESP doc{a} $..tags"}
+            "json.resp with a path": "JSON.RESP doc{a} $..tags",
+            "set with get": long.OTHER_REQUESTS["SET with GET"]}
 BY_CHANCE = ("srandmember", "hrandfield", "zrandmember", "vrandmember", "spop of some",
              "xpending", "xinfo|stream")  # these two tell times
 # They tell how a value is laid out.
@@ -180,8 +181,12 @@ def only_long_ones_move():
              "MEMORY USAGE zset SAMPLES 0", "XPENDING stream g - + 20000",
              "XINFO STREAM stream FULL COUNT 0", "LPOS list none", "LREM list 1 none",
              "LINSERT list AFTER none x", "LMPOP 2 none list LEFT COUNT 20000",
-             "ZMPOP 1 zset MIN COUNT 20000")
-    stay = ("GETRANGE string 0 99", "MEMORY USAGE zset", "XPENDING stream g - + 10",
+             "ZMPOP 1 zset MIN COUNT 20000", "BLMPOP 1 1 list2 LEFT COUNT 20000",
+             "BZMPOP 1 1 zset2 MIN COUNT 20000", "GETEX string PERSIST", "SET string x NX GET",
+             "SET string x IFEQ y", "GETSET string2 x", "GETDEL string")
+    stay = ("SET string x NX", "SET short x GET", "GETEX short", "GETDEL short", "GETSET short x",
+            "BLMPOP 1 1 list LEFT", "BZMPOP 1 1 zset MIN",
+            "GETRANGE string 0 99", "MEMORY USAGE zset", "XPENDING stream g - + 10",
             "XINFO STREAM stream FULL", "LPOS list 5", "LREM list 1 5", "LINSERT list AFTER 6 x",
             "LREM list -1 %d" % (ELEMENTS - 5), "LMPOP 1 list LEFT", "ZMPOP 1 zset MIN COUNT 5")
     with with_offload_worker() as server, server.connect() as c:
@@ -191,6 +196,7 @@ def only_long_ones_move():
                     *(["XADD", "stream", "*", "f", "v"] for _ in range(ELEMENTS)),
                     ["XGROUP", "CREATE", "stream", "g", 0]])
         c.command("XREADGROUP", "GROUP", "g", "c", "STREAMS", "stream", ">")
+        c.pipeline([["COPY", key, key + "2"] for key in ("list", "zset", "string")])
         for request in stay + moved:
             workers.have_offload_worker(server, 1, "JSON.RESP", "doc")
             with server.connect() as fresh:

@@ -18,6 +18,7 @@ CHANGES = [
     ("LPOP list 200000", LIST[:200000], LIST[200000:]),
     ("RPOP list 200000", LIST[:-200001:-1], LIST[:-200000]),
     ("LMPOP 1 list LEFT COUNT 300000", [b"list", LIST], []),
+    ("BLMPOP 0 1 list RIGHT COUNT 60000", [b"list", LIST[:-60001:-1]], LIST[:-60000]),
     ("LINSERT list AFTER 200000 y", ELEMENTS + 1, LIST[:200001] + [b"y"] + LIST[200001:]),
     ("LINSERT list AFTER none y", -1, LIST),
     ("LREM list 0 none", 0, LIST),

@@ -349,6 +349,46 @@ Test(long_read, the_log_is_told_of_expired_sources)
     cr_expect(k.engine.exec.expired == 1);
 }
 
+static void
+take_key_away(void)
+{
+    cr_assert(goes_on("DEL k"));
+}
+
+/* Another client deletes the key between the look at its size and the command's run. */
+Test(long_read, the_large_value_is_gone)
+{
+    static const char *const cases[][2] = {
+        {"GETDEL k", "$-1\r\n"},
+        {"GETEX k EX 100", "$-1\r\n"},
+        {"GETSET k v; GET k", "$-1\r\n$1\r\nv\r\n"},
+        {"SET k v GET; GET k", "$-1\r\n$1\r\nv\r\n"},
+        {"SET k v XX GET; EXISTS k", "$-1\r\n:0\r\n"},
+    };
+    for (unsigned i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        rig_do(&k, "SETRANGE k 11000000 x", NULL);
+        behind_abort = take_key_away;
+        cr_expect(answers(cases[i][0], cases[i][1]), "%s", cases[i][0]);
+        cr_assert(!behind_abort, "%s was not long", cases[i][0]);
+    }
+}
+
+/* A command that would have popped it waits for data then. */
+Test(long_read, a_pop_waits_if_the_large_value_is_gone)
+{
+    static const char *const cases[][3] = {
+        {"RPUSH k @names:m:0:50000", "!wait BLMPOP 0 1 k LEFT COUNT 50000", "RPUSH k a; EXISTS k"},
+        {"ZADD k @scored:m:0:50000", "!wait BZMPOP 0 1 k MIN COUNT 50000", "ZADD k 1 a; EXISTS k"},
+    };
+    for (unsigned i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        rig_do(&k, cases[i][0], NULL);
+        behind_abort = take_key_away;
+        rig_do(&k, cases[i][1], NULL);
+        cr_assert(!behind_abort, "%s was not long", cases[i][1]);
+        cr_expect(answers(cases[i][2], ":1\r\n:0\r\n"), "%s was not served", cases[i][1]);
+    }
+}
+
 /* A key expires while a block reads others. Somebody may have seen that, so the block does not find
  * the key in or behind its first change, whichever command that is. */
 Test(long_read, changes_have_a_new_clock)
@@ -531,6 +571,8 @@ Test(long_read, stores_are_whole)
     stores_whole("ZRANGESTORE zset zset 0 10500", "ZADD zset @scored:m:0:11000");
     stores_whole("SORT list STORE to", "DEL to");
     stores_whole("SINTERSTORE string set set", "SET string x");
+    rig_do(&k, "SETRANGE huge 10300000 x", NULL);
+    stores_whole("GETSET huge x", "DEL huge; SETRANGE huge 10300000 x");
     stores_whole(
         "EVAL return(redis.call('SCARD',KEYS[1])+redis.call('SADD','to','a')) 1 set", "DEL to");
     stores_whole(
