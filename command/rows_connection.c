@@ -63,6 +63,7 @@ static const struct command_row client_rows[] = {
                     ARG("ip", STRING, .flags = ARG_OPTIONAL, .token = "IP", .since = "9.0.0"))))))},
     {.name = "client|list", .run = cmd_client_list, .arity = -2,
         .flags = CMD_ADMIN | CMD_NOSCRIPT | CMD_LOADING | CMD_STALE,
+        .only_asks = true,
         .acl = ACL_CONNECTION, .group = "connection", .since = "2.4.0", .complexity = "O(N) for N connections",
         .summary = "Lists the connections of all workers.", TIPS("nondeterministic_output"),
         HISTORY({"2.8.12", "Field id"}, {"5.0.0", "TYPE"}, {"6.0.0", "Field user"},

@@ -361,7 +361,7 @@ static bool
 runs_once(const struct command_row *row)
 {
     return (row->flags & (CMD_ADMIN | CMD_WRITE | CMD_MAY_REPLICATE)) &&
-        !(row->flags & CMD_IN_TX) && row->tell_keys != command_keys_migrate;
+        !(row->flags & CMD_IN_TX) && !row->only_asks && row->tell_keys != command_keys_migrate;
 }
 
 static enum exec_result

@@ -203,6 +203,8 @@ struct command_row {
     /* It ends a script and touches no data. So it does not wait for a load, which may be waiting
      * for that script. CMD_LOADING would say so too, but COMMAND shows that flag. */
     bool ends_script;
+    /* CMD_ADMIN, but it changes nothing: a worker's successor may run it again. */
+    bool only_asks;
     uint32_t acl; /* enum command_acl */
     const struct command_row *subs;
     const struct command_row *own_subs; /* subcommands that Redis has not: nothing lists them */

@@ -34,13 +34,6 @@ def even(counts):
     return max(counts) <= 2 * min(counts) + 17
 
 
-def are_up(server, workers):
-    """Then an upgrade that brings more places has ended the old workers. It would disconnect a
-    client that runs CLIENT LIST just then, as any administrative command (worker/takeover.h)."""
-    found = server.info("processes")
-    return all(",state=up," in found.get("worker%d" % i, "") for i in range(workers))
-
-
 def changes(server, clients, workers, places):
     """By CONFIG SET, until all clients are where they should be."""
     before = [c.command("CLIENT", "ID") for c in clients]
@@ -48,7 +41,6 @@ def changes(server, clients, workers, places):
     harness.wait_for(
         "%d workers serve" % workers,
         lambda: server.info("server")["workers"] == str(workers)
-        and are_up(server, workers)
         and not sum(spread(server, places)[workers:])
         and even(spread(server, places)[:workers]),
     )

@@ -160,6 +160,26 @@ def clients_wait_for_memory(server):
     assert admin.read() == "OK" == admin.command("FLUSHALL")
 
 
+def questions_of_administrators_are_asked_again(server):
+    """Exporters and dashboards ask them all the time. The worker dies amid thousands."""
+    questions = ("CLIENT LIST ID 999999", "CONFIG GET *none*", "SLOWLOG GET 0", "SLOWLOG LEN",
+                 "COMMANDLOG GET 0 slow", "COMMANDLOG LEN slow", "LATENCY HISTORY none",
+                 "LATENCY LATEST", "LATENCY HISTOGRAM none", "LATENCY GRAPH none", "MODULE LIST",
+                 "ACL USERS", "ACL GETUSER none", "ACL DRYRUN default PING")
+    requests = [question.split() for question in questions] * 1000
+    with server.connect() as c:
+        worker = server.worker_of(c)
+        for _ in range(DEATHS):
+            pid = pid_of(server, worker)
+            c.send_raw(b"".join(harness.encode(*request) for request in requests))
+            assert c.read() == b""
+            os.kill(pid, signal.SIGKILL)
+            for _ in requests[1:]:
+                c.read()
+            harness.wait_for("its end", lambda: harness.is_gone(pid))
+            assert c.command("PING") == "PONG"
+
+
 def main():
     with harness.Kvstash() as server:
         if "does not let processes share" in server.read_log():
@@ -169,6 +189,7 @@ def main():
         unconfirmed_reply_is_not_sent(server)
         waiting_client_asks_for_no_other_data(server)
         clients_wait_for_memory(server)
+        questions_of_administrators_are_asked_again(server)
         if server.command("DEBUG", "CRASH-POINT", 0) == "OK":
             sessions_are_what_requests_made_them(server)
 
