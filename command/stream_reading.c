@@ -139,7 +139,8 @@ struct delivery {
     struct stream_place at;
     struct type_stream_group group;
     struct type_stream_consumer consumer;
-    bool out_only, noted_only; /* which part of the delivery is done now; neither: both */
+    struct resp_deferred count; /* of the entries in the reply */
+    bool out_only, noted_only;  /* which part of the delivery is done now; neither: both */
 };
 
 /* Does the count of what the group has read go on with this entry? Not behind a gap; since Redis
@@ -370,6 +371,7 @@ out_apart(struct delivery *d, uint64_t most)
     int64_t n = deliver_new(d, most);
     d->out_only = false;
     d->noted_only = true;
+    resp_out_deferred_array(d->c->out, d->count, (size_t)n); /* this moves the whole reply */
     if (!d->r->no_ack) /* it walks again, to note each entry as pending */
         d->group = before;
     return begin_to_change(d->c, d->key) ? n : -1;
@@ -458,8 +460,8 @@ stream_reading_out(struct cmd *c, struct stream_key *key, const struct stream_re
     if (c->out->version == 2)
         resp_out_array(c->out, 2);
     resp_out_bulk(c->out, key->ref.name, key->ref.name_len);
-    struct resp_deferred place = resp_out_deferred_begin(c->out);
-    size_t count_bytes = buf_pending(c->out->buf) - place.at; /* which MAXSIZE does not count yet */
+    d.count = resp_out_deferred_begin(c->out);
+    size_t count_bytes = buf_pending(c->out->buf) - d.count.at; /* MAXSIZE does not count it yet */
     r->share->from += count_bytes;
     if (r->group.bytes) {
         xassert(type_stream_group_find(d.s, r->group, &d.group));
@@ -469,6 +471,7 @@ stream_reading_out(struct cmd *c, struct stream_key *key, const struct stream_re
         n = (int64_t)out_behind(c, d.s, from, r);
     }
     r->share->from -= count_bytes;
-    resp_out_deferred_array(c->out, place, n < 0 ? 0 : (size_t)n);
+    if (!d.noted_only)
+        resp_out_deferred_array(c->out, d.count, n < 0 ? 0 : (size_t)n);
     return n >= 0;
 }
