@@ -2,7 +2,7 @@
  *
  * For who wants ten of a million. The steps are those of Bentley and McIlroy, "Engineering a Sort Function"
  * (1993), but for parts without such places, which are left as they are. Redis 7.0 does the same where a reply
- * is limited, so elements that compare equal come in the same order as there. For whole arrays: qsort_r.
+ * is limited, so elements that compare equal come in the same order as there. For whole arrays: sort_steps.h.
  *
  * Process: any. Fails: never; needs no memory.
  */

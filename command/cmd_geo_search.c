@@ -10,6 +10,7 @@
 
 #include "base/large.h"
 #include "base/sort_part.h"
+#include "base/sort_steps.h"
 #include "command/cmd_geo.h"
 #include "command/cmd_geo_parts.h"
 #include "command/zset_result.h"
@@ -357,7 +358,7 @@ sort(struct cmd *c, const struct search *s, struct harvest *h)
     if (by.order == AS_FOUND || n == 0)
         return true;
     if (wanted == n)
-        qsort_r(h->sorted, n, sizeof *h->sorted, compare, &by);
+        sort_steps(h->sorted, n, sizeof *h->sorted, compare, &by, cmd_progress_callback, c);
     else
         sort_part(h->sorted, n, 0, wanted - 1, compare, &by);
     return true;

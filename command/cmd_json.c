@@ -11,6 +11,7 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
+#include "base/sort_steps.h"
 #include "command/json_call.h"
 #include "exec/cmd_enter.h"
 #include "exec/stored.h"
@@ -39,9 +40,10 @@ set_root(struct json_call *j, const struct buf *run)
 
 /* Matches in the order of the document, without those that lie in others. */
 static int
-compare_places(const void *a, const void *b)
+compare_places(const void *a, const void *b, void *unused)
 {
     const struct json_place *p = a, *q = b;
+    (void)unused;
     return (p->index > q->index) - (p->index < q->index);
 }
 
@@ -58,7 +60,7 @@ take_outermost(struct json_call *j, struct buf *places)
         return false;
     }
     struct json_place *p = (struct json_place *)(void *)places->data;
-    qsort(p, j->found->n, sizeof *p, compare_places);
+    sort_steps(p, j->found->n, sizeof *p, compare_places, NULL, cmd_progress_callback, j->c);
     json_at_root(&at, &j->doc.doc);
     for (uint32_t i = 0; i < j->found->n; i++) {
         if (p[i].index < end)

@@ -14,6 +14,7 @@
 #include <stdlib.h>
 
 #include "base/real.h"
+#include "base/sort_steps.h"
 #include "command/cmd_json.h"
 #include "command/json_call.h"
 #include "command/json_reply.h"
@@ -64,13 +65,11 @@ outcome_of(uint32_t i)
     return (struct outcome *)(void *)outcomes.data + i;
 }
 
-static struct json_call *sorted; /* whose matches compare_matches is about */
-
 static int
-compare_matches(const void *a, const void *b)
+compare_matches(const void *a, const void *b, void *found)
 {
     uint32_t i = *(const uint32_t *)a, k = *(const uint32_t *)b;
-    uint32_t x = json_match_at(sorted->found, i)->index, y = json_match_at(sorted->found, k)->index;
+    uint32_t x = json_match_at(found, i)->index, y = json_match_at(found, k)->index;
     return x != y ? (x < y) - (x > y) : (i > k) - (i < k);
 }
 
@@ -105,9 +104,8 @@ put_in_order(struct json_call *j, const struct changer *ch, struct buf *order, u
         return false;
     }
     *n = (uint32_t)(order->len / sizeof(uint32_t));
-    sorted = j;
-    if (*n > 1)
-        qsort(order->data, *n, sizeof(uint32_t), compare_matches);
+    sort_steps(
+        order->data, *n, sizeof(uint32_t), compare_matches, j->found, cmd_progress_callback, j->c);
     return true;
 }
 

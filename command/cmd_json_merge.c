@@ -5,6 +5,7 @@
  *
  * Process: workers. Locks: exec took the key's. Crash: changes are the transaction's.
  */
+#include "base/sort_steps.h"
 #include "command/cmd_json.h"
 
 #include <stdlib.h>
@@ -349,9 +350,10 @@ struct target {
 };
 
 static int
-compare_targets(const void *a, const void *b)
+compare_targets(const void *a, const void *b, void *unused)
 {
     const struct target *x = a, *y = b;
+    (void)unused;
     return (x->index < y->index) - (x->index > y->index);
 }
 
@@ -369,7 +371,7 @@ merge_matches(struct json_call *j, const struct json_at *patch, uint32_t height,
     bool ok = !buf_failed(&order) || no_memory(j);
     struct target *t = (struct target *)(void *)order.data;
     if (ok)
-        qsort(t, n, sizeof *t, compare_targets);
+        sort_steps(t, n, sizeof *t, compare_targets, NULL, cmd_progress_callback, j->c);
     for (uint32_t i = 0; ok && i < n; i++) {
         if (i > 0 && t[i].index == t[i - 1].index)
             continue; /* the path has led there twice */

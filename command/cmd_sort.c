@@ -20,6 +20,7 @@
 
 #include "base/decimal.h"
 #include "base/sort_part.h"
+#include "base/sort_steps.h"
 #include "command/sort_pattern.h"
 #include "exec/cmd_enter.h"
 #include "exec/exec_tx.h"
@@ -353,7 +354,7 @@ sort(struct sorting *s)
     if (s->answered == 0)
         return;
     if (whole)
-        qsort_r(s->order, s->count, sizeof *s->order, compare, s); /* GNU */
+        sort_steps(s->order, s->count, sizeof *s->order, compare, s, cmd_progress_callback, s->c);
     else
         sort_part(s->order, s->count, s->from, s->from + s->answered - 1, compare, s);
 }

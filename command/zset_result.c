@@ -10,6 +10,7 @@
 #include <stdlib.h>
 
 #include "base/large.h"
+#include "base/sort_steps.h"
 #include "exec/stored.h"
 #include "types/type_zset.h"
 
@@ -18,7 +19,7 @@
 #define NAME_ESTIMATE 16u /* bytes */
 
 void
-zset_result_init(struct zset_result *r, const struct cmd *c)
+zset_result_init(struct zset_result *r, struct cmd *c)
 {
     *r = (struct zset_result){.c = c};
 }
@@ -189,7 +190,8 @@ zset_result_sort(struct zset_result *r)
     r->index = NULL;
     r->places = 0;
     if (!has_failed(r) && !is_sorted(&s))
-        qsort_r(zset_result_at(r, 0), r->count, sizeof(struct zset_member), compare, &s); /* GNU */
+        sort_steps(zset_result_at(r, 0), r->count, sizeof(struct zset_member), compare, &s,
+            cmd_progress_callback, r->c);
 }
 
 void

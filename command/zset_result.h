@@ -19,14 +19,14 @@ struct zset_member {
 };
 
 struct zset_result {
-    const struct cmd *c;
+    struct cmd *c;
     struct buf names, members; /* of struct zset_member */
     size_t count, longest;
     uint32_t *index; /* places of members + 1 by position; NULL: not asked for yet */
     size_t places;
 };
 
-void zset_result_init(struct zset_result *r, const struct cmd *c);
+void zset_result_init(struct zset_result *r, struct cmd *c);
 void zset_result_free(struct zset_result *r);
 
 static inline struct zset_member *

@@ -1,0 +1,72 @@
+/* sort_steps.c - a top-down merge sort (see sort_steps.h). */
+#include "base/sort_steps.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/large.h"
+
+#define STEP 2048u /* items; qsort_r sorts so many, and glibc's is stable */
+
+struct merge {
+    size_t size;
+    sort_compare *compare;
+    void *arg;
+    void (*progress)(void *arg);
+    void *progress_arg;
+    char *spare; /* room for half of all items */
+};
+
+static void
+copy(const struct merge *m, char *to, const char *from, size_t bytes)
+{
+    for (size_t at = 0, n; at < bytes; at += n) {
+        n = bytes - at < STEP * m->size ? bytes - at : STEP * m->size;
+        memcpy(to + at, from + at, n);
+        m->progress(m->progress_arg);
+    }
+}
+
+/* Two sorted runs lie behind each other: from `to` up to `right`, and from there up to `end`. */
+static void
+merge(const struct merge *m, char *to, const char *right, const char *end)
+{
+    const char *left = m->spare, *left_end = left + (right - to);
+    copy(m, m->spare, to, (size_t)(right - to));
+    for (size_t done = 1; left < left_end && right < end; done++, to += m->size) {
+        const char **next = m->compare(left, right, m->arg) <= 0 ? &left : &right;
+        memcpy(to, *next, m->size);
+        *next += m->size;
+        if (done % STEP == 0)
+            m->progress(m->progress_arg);
+    }
+    copy(m, to, left, (size_t)(left_end - left)); /* a rest of the right run is in its place */
+}
+
+static void
+sort(const struct merge *m, char *items, size_t n)
+{
+    if (n <= STEP) {
+        qsort_r(items, n, m->size, m->compare, m->arg); /* GNU */
+        m->progress(m->progress_arg);
+        return;
+    }
+    char *right = items + n / 2 * m->size;
+    sort(m, items, n / 2);
+    sort(m, right, n - n / 2);
+    if (m->compare(right - m->size, right, m->arg) > 0)
+        merge(m, items, right, items + n * m->size);
+}
+
+void
+sort_steps(void *items, size_t n, size_t size, sort_compare *compare, void *arg,
+    void (*progress)(void *arg), void *progress_arg)
+{
+    char *spare = n > STEP ? large_realloc(NULL, n / 2 * size) : NULL;
+    if (spare) {
+        sort(&(struct merge){size, compare, arg, progress, progress_arg, spare}, items, n);
+        large_free(spare);
+    } else if (n > 1) {
+        qsort_r(items, n, size, compare, arg);
+    }
+}
