@@ -18,6 +18,7 @@
                    one takes as long as to walk over so many */
 #define REBUILD_FROM 5u /* SPOP leaves less than one in so many: the rest is put into a new set */
 #define SREM_MEMBERS 64 /* in one logged command */
+#define PROGRESS_EVERY 64u /* members of a reply */
 
 static struct rand *
 random_of(const struct cmd *c)
@@ -227,7 +228,7 @@ out_drawn(struct pop *p)
     struct shm_effect_arg member;
     for (size_t at = 0, n = 1; next_drawn(p, &at, &member); n++) {
         resp_out_bulk(p->c->out, member.data, member.len);
-        if (n % SREM_MEMBERS == 0)
+        if (n % PROGRESS_EVERY == 0)
             cmd_progress(p->c);
     }
 }

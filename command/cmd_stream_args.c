@@ -369,7 +369,7 @@ stream_out_range(struct cmd *c, const struct type_stream *s, struct rdb_id from,
     type_stream_walk_begin(&w, s, from, to, reverse);
     while ((count == 0 || n < count) && type_stream_walk_next(&w)) {
         stream_out_entry(c, &w, 0);
-        if (++n == EXEC_LONG_ELEMENTS && exec_offload_large(c, n))
+        if (exec_offload_at(c, ++n))
             break; /* the reply is taken back */
     }
     c->out->buf->failed |= w.failed;

@@ -298,7 +298,7 @@ out_pending_range(struct cmd *c, const struct type_stream *s, const struct type_
     struct resp_deferred place = resp_out_deferred_begin(c->out);
     while (n < r->count && type_stream_pending_from(s, g->self, consumer.self, from, &p) &&
         type_stream_id_compare(p.id, r->to) <= 0) {
-        if (++seen == EXEC_LONG_ELEMENTS && exec_offload_large(c, seen))
+        if (exec_offload_at(c, ++seen))
             break; /* the reply is taken back */
         if (r->idle_ms == 0 || type_stream_is_given_back(g->self, &p) ||
             cmd_now(c) - p.delivered_ms >= r->idle_ms) {

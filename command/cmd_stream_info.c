@@ -152,8 +152,7 @@ out_pending(
     for (bool more = true;
          more && (most == 0 || n < most) && type_stream_pending_from(s, group, consumer, from, &p);
          n++) {
-        if (c->tx->want != SHM_WANT_NOTHING ||
-            (n == EXEC_LONG_ELEMENTS && exec_offload_large(c, n)))
+        if (c->tx->want != SHM_WANT_NOTHING || exec_offload_at(c, n))
             break; /* the reply is taken back */
         resp_out_array(c->out, consumer ? 3 : 4);
         stream_out_id(c, p.id);

@@ -258,7 +258,7 @@ deliver_new(struct delivery *d, uint64_t most)
         if (d->out_only)
             continue;
         ok = (d->r->no_ack || make_pending(d, id)) &&
-            !(n + 1 == EXEC_LONG_ELEMENTS && !d->noted_only && exec_offload_large(d->c, n + 1));
+            (d->noted_only || !exec_offload_at(d->c, n + 1));
     }
     d->c->out->buf->failed |= w.failed;
     type_stream_walk_end(&w);
@@ -425,7 +425,7 @@ out_behind(
          n++) {
         stream_out_entry(c, &w, 0);
         note_given(r->share);
-        if (n + 1 == EXEC_LONG_ELEMENTS && exec_offload_large(c, n + 1))
+        if (exec_offload_at(c, n + 1))
             break; /* the reply is taken back */
     }
     c->out->buf->failed |= w.failed;
