@@ -530,7 +530,11 @@ class Kvstash(Server):
 
     def busy_s(self):
         """Processor time that its processes have used so far."""
-        return busy_s(children_of(self.process.pid))
+        total = 0
+        for pid in children_of(self.process.pid):
+            with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # an offload worker has ended
+                total += busy_s([pid])
+        return total
 
     def wait_alone(self, *connections):
         """Until these are its only clients: one that was closed counts until its worker has seen

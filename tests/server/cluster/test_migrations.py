@@ -68,9 +68,10 @@ def processes(pid):
     """{pid: its command line} of all below this one."""
     found = {}
     for child in harness.children_of(pid):
-        with open("/proc/%d/cmdline" % child, "rb") as f:
-            found[child] = f.read().replace(b"\0", b" ").decode()
-        found.update(processes(child))
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # it has just ended
+            with open("/proc/%d/cmdline" % child, "rb") as f:
+                found[child] = f.read().replace(b"\0", b" ").decode()
+            found.update(processes(child))
     return found
 
 
@@ -106,8 +107,9 @@ def kill(c, node, what):
         return
     if what != "node":
         found = [p for p, line in processes(node.process.pid).items() if " %s" % what in line]
-        if found:  # the program has gone when the move is done
-            os.kill(found[0], signal.SIGKILL)
+        with contextlib.suppress(ProcessLookupError):
+            if found:  # the program has gone when the move is done
+                os.kill(found[0], signal.SIGKILL)
         return
     node.kill_everything()
     if REPLICAS:

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """JSON documents: replies in both protocols, what a document is after a snapshot, DUMP, COPY, the
 append-only file and on a replica, large documents that change at random, and bad input."""
+import contextlib
 import functools
 import json
 import math
@@ -168,8 +169,9 @@ def private_mb(server):
     """Of all its processes together."""
     total = 0
     for pid in harness.children_of(server.process.pid):
-        with open("/proc/%d/status" % pid, encoding="ascii") as f:
-            total += int(re.search("^RssAnon:\\s+([0-9]+)", f.read(), re.M)[1])
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError), \
+                open("/proc/%d/status" % pid, encoding="ascii") as f:  # an offload worker may end
+            total += sum(map(int, re.findall("^RssAnon:\\s+([0-9]+)", f.read(), re.M)))
     return total // 1024
 
 
