@@ -7,8 +7,13 @@
 int
 main(void)
 {
-    for (size_t i = 0; i < command_count(); i++)
-        if (command_at(i)->touches)
-            puts(command_at(i)->name);
+    for (size_t i = 0; i < command_count(); i++) {
+        const struct command_row *row = command_at(i);
+        if (row->touches)
+            puts(row->name);
+        for (const struct command_row *sub = row->subs; sub && sub->name; sub++)
+            if (sub->touches)
+                puts(sub->name);
+    }
     return 0;
 }
