@@ -152,6 +152,26 @@ check_own_facts(const struct command_row *row, const struct command_row *contain
         cr_assert(own->like && command_find_full(own->like, strlen(own->like)), "%s", own->name);
 }
 
+/* A worker's successor runs these again, so none of them may change anything. */
+static void
+check_only_asks(const struct command_row *row, const struct command_row *container)
+{
+    static const char *const asks[] = {"acl|dryrun", "acl|getuser", "acl|list", "acl|users",
+        "client|list", "commandlog|get", "commandlog|len", "config|get", "latency|doctor",
+        "latency|graph", "latency|histogram", "latency|history", "latency|latest", "module|list",
+        "slowlog|get", "slowlog|len"};
+    bool listed = false;
+    (void)container;
+    for (size_t i = 0; i < sizeof asks / sizeof asks[0]; i++)
+        listed |= strcmp(row->name, asks[i]) == 0;
+    cr_expect_eq(row->only_asks, listed, "%s", row->name);
+}
+
+Test(command_table, administrators_only_ask)
+{
+    each_row(check_only_asks);
+}
+
 Test(command_table, own_facts)
 {
     each_row(check_own_facts);
