@@ -65,7 +65,7 @@ bytes_copy_prefetching(char *to, const char *from, size_t n)
 }
 
 /* Measured with SETs of 1 MiB: on an AMD EPYC non-temporal stores save up to a quarter of the time.
- * On an Intel Xeon prefetching saves a sixth beside them. */
+ * On an Intel Xeon prefetching takes a sixth less time than they do. */
 void
 bytes_copy_cold(char *to, const char *from, size_t n)
 {

@@ -18,7 +18,7 @@ struct merge {
 };
 
 static void
-copy(const struct merge *m, char *to, const char *from, size_t bytes)
+copy_steps(const struct merge *m, char *to, const char *from, size_t bytes)
 {
     for (size_t at = 0, n; at < bytes; at += n) {
         n = bytes - at < STEP * m->size ? bytes - at : STEP * m->size;
@@ -29,10 +29,10 @@ copy(const struct merge *m, char *to, const char *from, size_t bytes)
 
 /* Two sorted runs lie behind each other: from `to` up to `right`, and from there up to `end`. */
 static void
-merge(const struct merge *m, char *to, const char *right, const char *end)
+merge_runs(const struct merge *m, char *to, const char *right, const char *end)
 {
     const char *left = m->spare, *left_end = left + (right - to);
-    copy(m, m->spare, to, (size_t)(right - to));
+    copy_steps(m, m->spare, to, (size_t)(right - to));
     for (size_t done = 1; left < left_end && right < end; done++, to += m->size) {
         const char **next = m->compare(left, right, m->arg) <= 0 ? &left : &right;
         memcpy(to, *next, m->size);
@@ -40,11 +40,12 @@ merge(const struct merge *m, char *to, const char *right, const char *end)
         if (done % STEP == 0)
             m->progress(m->progress_arg);
     }
-    copy(m, to, left, (size_t)(left_end - left)); /* a rest of the right run is in its place */
+    copy_steps(m, to, left, (size_t)(left_end - left)); /* the right run's rest is in place */
 }
 
+/* The recursion is log2(n / STEP) deep. */
 static void
-sort(const struct merge *m, char *items, size_t n)
+merge_sort(const struct merge *m, char *items, size_t n)
 {
     if (n <= STEP) {
         qsort_r(items, n, m->size, m->compare, m->arg); /* GNU */
@@ -52,10 +53,10 @@ sort(const struct merge *m, char *items, size_t n)
         return;
     }
     char *right = items + n / 2 * m->size;
-    sort(m, items, n / 2);
-    sort(m, right, n - n / 2);
+    merge_sort(m, items, n / 2);
+    merge_sort(m, right, n - n / 2);
     if (m->compare(right - m->size, right, m->arg) > 0)
-        merge(m, items, right, items + n * m->size);
+        merge_runs(m, items, right, items + n * m->size);
 }
 
 void
@@ -64,7 +65,7 @@ sort_steps(void *items, size_t n, size_t size, sort_compare *compare, void *arg,
 {
     char *spare = n > STEP ? large_realloc(NULL, n / 2 * size) : NULL;
     if (spare) {
-        sort(&(struct merge){size, compare, arg, progress, progress_arg, spare}, items, n);
+        merge_sort(&(struct merge){size, compare, arg, progress, progress_arg, spare}, items, n);
         large_free(spare);
     } else if (n > 1) {
         qsort_r(items, n, size, compare, arg);

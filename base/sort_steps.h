@@ -1,9 +1,10 @@
-/* sort_steps.h - a stable sort that never works for long without a call to its caller.
+/* sort_steps.h - a stable sort that reports its progress after each short step.
  *
  * qsort(3) copies and frees as much memory as the array has, in one step. For millions of elements
  * that takes a tenth of a second, which a long command would spend under its locks.
  *
- * Process: any. Fails: never; without memory for half of the array it is qsort_r.
+ * Process: any. Fails: never. Without memory for half of the array it is a plain qsort_r, which
+ * then reports nothing and may change the order of equal items.
  */
 #ifndef KVSTASH_BASE_SORT_STEPS_H
 #define KVSTASH_BASE_SORT_STEPS_H

@@ -5,7 +5,6 @@
  *
  * Process: workers. Locks: exec took the key's. Crash: changes are the transaction's.
  */
-#include "base/sort_steps.h"
 #include "command/cmd_json.h"
 
 #include <stdlib.h>
@@ -13,6 +12,7 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
+#include "base/sort_steps.h"
 #include "command/json_call.h"
 
 static bool apply(struct json_call *j, uint32_t place, const struct json_at *patch);

@@ -471,7 +471,7 @@ stream_reading_out(struct cmd *c, struct stream_key *key, const struct stream_re
         n = (int64_t)out_behind(c, d.s, from, r);
     }
     r->share->from -= count_bytes;
-    if (!d.noted_only)
+    if (!d.noted_only) /* else out_apart has written the count */
         resp_out_deferred_array(c->out, d.count, n < 0 ? 0 : (size_t)n);
     return n >= 0;
 }
