@@ -13,6 +13,7 @@
 #include "clients/observing.h"
 #include "clients/unserved.h"
 #include "clients/waited.h"
+#include "exec/exec_offload.h"
 #include "exec/own_write.h"
 #include "exec/serve.h"
 #include "exec/wait.h"
@@ -69,6 +70,8 @@ waiting_begin(struct cmd *c, int64_t timeout_ms)
         c->found_nothing = true;
         return false;
     }
+    if (c->nkeys > 0 && exec_offload_back(c))
+        return true;
     if (!c->tx->active && c->nkeys > 0) { /* to leave word of it takes a transaction */
         c->changes_after_all = true;
         return true;

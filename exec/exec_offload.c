@@ -4,10 +4,20 @@
 #include "exec/long_read.h"
 #include "exec/stored.h"
 
+/* True: the request comes again in another process. */
+static bool
+moves(struct cmd *c)
+{
+    const struct engine_hooks *h = &c->engine->hooks;
+    if (!h->offload || c->tx->final || !h->offload(h->arg, c->session))
+        return false;
+    c->tx->want = SHM_WANT_OFFLOAD;
+    return true;
+}
+
 bool
 exec_offload_large(struct cmd *c, uint64_t elements)
 {
-    const struct engine_hooks *h = &c->engine->hooks;
     if (elements < EXEC_LONG_ELEMENTS)
         return false;
     if (c->engine->exec.reads_long && c->copy != CMD_COPY_NONE)
@@ -19,8 +29,11 @@ exec_offload_large(struct cmd *c, uint64_t elements)
         c->tx->want = SHM_WANT_OFFLOAD;
         return true;
     }
-    if (!h->offload || c->tx->final || !h->offload(h->arg, c->session))
-        return false;
-    c->tx->want = SHM_WANT_OFFLOAD;
-    return true;
+    return moves(c);
+}
+
+bool
+exec_offload_back(struct cmd *c)
+{
+    return c->engine->exec.reads_long && c->tx->want == SHM_WANT_NOTHING && moves(c);
 }

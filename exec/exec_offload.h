@@ -22,14 +22,18 @@
  * tx->want says why. */
 bool exec_offload_large(struct cmd *c, uint64_t elements);
 
-/* The same for a command that finds out while it walks, and has come to element number n. */
+/* The same for a command that is about to wait for data, which it does not do in an offload worker
+ * if its connection can go back. */
+bool exec_offload_back(struct cmd *c);
+
+/* exec_offload_large for a command that finds out while it walks and is at element number n. */
 static inline bool
 exec_offload_at(struct cmd *c, uint64_t n)
 {
     return n == EXEC_LONG_ELEMENTS && exec_offload_large(c, n);
 }
 
-/* The same for a command that is about to run. */
+/* exec_offload_large for a command that is about to run. */
 static inline bool
 exec_offload(struct cmd *c)
 {

@@ -41,7 +41,7 @@ struct engine_hooks {
     /* The session's socket goes to another process: keeps its TLS here, and s->fd speaks in the clear from now on. False: it cannot, and
      * the connection is lost. */
     bool (*keep_tls)(void *arg, struct session *s);
-    /* May another process run the session's long command, so that nobody here waits for it (exec_offload.h)? NULL: none can. */
+    /* May another process run the session's command, so that nobody waits for a long one (exec_offload.h)? NULL: none can. */
     bool (*offload)(void *arg, struct session *s);
     /* In the midst of a long command: reads once what other clients have sent, and has it answered (exec_beside.h). False: the process is
      * to end. */

@@ -16,7 +16,7 @@
 #define REST_CRONS 100u /* without work, before an offload worker ends: 10 s */
 #define VAIN_CRONS 5u   /* from a worker's word to the connection, which comes in a millisecond */
 
-/* ---- a worker with clients of its own --------------------------------------------------------- */
+/* ---- a connection moves before its command runs ----------------------------------------------- */
 
 static bool
 may_move(void *arg, struct session *s)
@@ -31,7 +31,7 @@ offload_start(struct worker *w)
 {
     w->offloads = heritage_is_offload(w->heritage, w->engine.slot);
     w->engine.exec.reads_long = w->offloads;
-    if (!w->offloads && w->heritage->offloads > 0 && w->shared && descriptors_are_shared())
+    if (w->heritage->offloads > 0 && w->shared && descriptors_are_shared())
         w->engine.hooks.offload = may_move;
 }
 
@@ -75,6 +75,18 @@ is_stuck(const struct conn *c)
         ev_now(c->worker->loop) - c->active > STUCK_MS / 1e3;
 }
 
+/* The place in which the command is to run: an offload worker's, or from there an ordinary one's.
+ * -1: there is none now; *starts then tells whether there will soon be one. */
+static int
+receiver(struct worker *w, bool *starts)
+{
+    if (!w->offloads)
+        return offload_claim(&w->engine, w->heritage, starts);
+    unsigned slot = balance_receiver(w);
+    *starts = true;
+    return slot == w->engine.slot ? -1 : (int)slot;
+}
+
 static void
 give(struct conn *c)
 {
@@ -85,14 +97,15 @@ give(struct conn *c)
             keep(c);
         return; /* its replies have yet to leave */
     }
-    int slot = offload_claim(&w->engine, w->heritage, &starts);
+    int slot = receiver(w, &starts);
     if (slot < 0) {
         if (clock_ms() - c->offload_since > (starts ? START_MS : FULL_MS))
             keep(c);
         return;
     }
     if (!moves_give(c, (unsigned)slot)) {
-        offload_release(&w->engine, (unsigned)slot);
+        if (!w->offloads)
+            offload_release(&w->engine, (unsigned)slot);
         keep(c);
     }
 }
@@ -154,8 +167,8 @@ offload_is_over(struct worker *w)
 void
 offload_turn(struct worker *w)
 {
+    if (__builtin_expect(w->offload_waits > 0, 0))
+        give_all(w);
     if (w->offloads)
         give_back(w);
-    else if (__builtin_expect(w->offload_waits > 0, 0))
-        give_all(w);
 }

@@ -33,8 +33,9 @@
  * talks over TLS before 1.3; if the command follows CLIENT REPLY SKIP or ASKING; or if no offload
  * worker starts within a second. A script that is long by its own running time also stays if it has
  * much to undo, or has reached busy-reply-threshold (lua/script_run.c). MULTI moves with what it has kept.
- * Clients that wait for data do not run commands. CLIENT LIST and CLIENT KILL find the client also
- * on its way (clients/moving.h). Its last command and CLIENT REPLY OFF go along.
+ * A blocking command that finds no data in an offload worker goes back without having run, in the
+ * same way: there its client would wait for others' long commands, too. CLIENT LIST and CLIENT KILL
+ * find the client also on its way (clients/moving.h). Its last command and CLIENT REPLY OFF go along.
  *
  * So many long commands run at a time as there are offload workers; further ones wait for them,
  * parked with their worker, for some seconds at most. Then they run where they are, as does one whose
