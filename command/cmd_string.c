@@ -103,16 +103,16 @@ reply_string(struct cmd *c, const struct key_ref *ref,
 }
 
 /* For a command that reads the key's whole string before it changes the key. With a long string it
- * does so before its transaction, which stored_changed begins (exec/stored.h). True: it is to
+ * does so before its transaction, which stored_changed begins (exec/stored.h). False: it is to
  * return, and comes again. */
 static bool
-offload_old(struct cmd *c, const struct key_ref *ref)
+may_read_old(struct cmd *c, const struct key_ref *ref)
 {
     struct string_view v;
     if (!keyspace_found(ref) || shm_entry_type(ref->place.entry) != SHM_TYPE_STRING)
-        return false;
+        return true;
     cmd_string_view(c, ref, &v);
-    return exec_offload_large(c, v.len / TOUCHES_ELEMENT_BYTES);
+    return !exec_offload_large(c, v.len / TOUCHES_ELEMENT_BYTES);
 }
 
 /* Looks the key up for such a command, and counts a hit or a miss. False: it comes again. */
@@ -120,7 +120,7 @@ static bool
 open_old(struct cmd *c, struct key_ref *ref)
 {
     bool found = keyspace_write(c, 0, ref);
-    if (offload_old(c, ref))
+    if (!may_read_old(c, ref))
         return false;
     keyspace_count(c, found);
     return true;
@@ -152,8 +152,8 @@ set_general(struct cmd *c, const struct string_options *o, int val, void (*reply
     if (!string_options_time(c, o, &when_ms))
         return;
     bool found = keyspace_write(c, 0, &ref);
-    bool reads_old = o->flags & (STRING_GET | STRING_COMPARES);
-    if (reads_old && offload_old(c, &ref))
+    bool reads_old = o->flags & (STRING_GET | STRING_IFDEQ | STRING_IFDNE);
+    if (reads_old && !may_read_old(c, &ref))
         return;
     if ((o->flags & STRING_COMPARES) && !keyspace_type_ok(c, &ref, SHM_TYPE_STRING))
         return;

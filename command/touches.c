@@ -99,20 +99,20 @@ number(const struct cmd *c, int i, uint64_t missing)
     return n < 0 ? -(uint64_t)n : (uint64_t)n;
 }
 
-/* n, but no more than there are. Only a large n is worth the look at the keys. */
+/* n, but no more than there_are tells. Only a large n is worth that look. */
 static uint64_t
-capped(struct cmd *c, uint64_t n)
+capped(struct cmd *c, uint64_t n, uint64_t (*there_are)(struct cmd *c))
 {
     if (n < EXEC_LONG_ELEMENTS)
         return n;
-    uint64_t all = c->nkeys > 0 ? touches_keys(c) : touches_database(c);
+    uint64_t all = there_are(c);
     return n < all ? n : all;
 }
 
 uint64_t
 touches_count(struct cmd *c)
 {
-    uint64_t n = number(c, 2, 0), most = capped(c, n);
+    uint64_t n = number(c, 2, 0), most = capped(c, n, touches_keys);
     bool repeats = most > 0 && *c->argv[2].data == '-'; /* the same ones may come again */
     return repeats ? n : most;
 }
@@ -124,20 +124,21 @@ touches_scan(struct cmd *c)
     for (int i = 2; i + 1 < c->argc; i++)
         if (cmd_arg_is(c, i, "count"))
             n = number(c, i + 1, 0);
-    return capped(c, n);
+    return capped(c, n, c->nkeys > 0 ? touches_keys : touches_database);
 }
 
 uint64_t
 touches_popped(struct cmd *c)
 {
-    return capped(c, cmd_arg_is(c, c->argc - 2, "count") ? number(c, c->argc - 1, 0) : 1);
+    uint64_t n = cmd_arg_is(c, c->argc - 2, "count") ? number(c, c->argc - 1, 0) : 1;
+    return capped(c, n, touches_keys);
 }
 
 uint64_t
 touches_samples(struct cmd *c)
 {
     uint64_t n = cmd_arg_is(c, c->argc - 2, "samples") ? number(c, c->argc - 1, 1) : 1;
-    return capped(c, n > 0 ? n : UINT64_MAX);
+    return capped(c, n > 0 ? n : UINT64_MAX, touches_keys);
 }
 
 uint64_t

@@ -315,6 +315,7 @@ static APART enum exec_result
 run_storing(struct cmd *c, size_t mark)
 {
     struct shm_tx *tx = c->tx;
+    const struct looks looks = looks_so_far(c->engine);
     shm_tx_abort(tx); /* it has changed nothing, or little (XREADGROUP) */
     buf_truncate(c->out->buf, mark);
     c->stores_apart = false;
@@ -329,6 +330,8 @@ run_storing(struct cmd *c, size_t mark)
     cmd_leave_read(c);
     bool unchanged = !tx->active && tx->want == SHM_WANT_NOTHING;
     bool must_wait = unchanged && c->out->buf->len == mark; /* others have taken all elements */
+    if (must_wait || tx->want != SHM_WANT_NOTHING)
+        looks_forget(c->engine, &looks);
     if (expired || must_wait || tx->want == SHM_WANT_POOL || tx->want == SHM_WANT_LIMIT)
         return run_in_place(c, mark);
     enum exec_result result = unchanged ? EXEC_DONE : exec_way_end(c, mark);

@@ -160,7 +160,7 @@ keyspace_count(struct cmd *c, bool found)
 {
     if (found)
         c->engine->exec.hits++;
-    else
+    else if (c->tx->want != SHM_WANT_LOCK) /* else a long command has the key, and it comes again */
         count_miss(c->engine);
     return found;
 }

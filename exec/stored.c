@@ -167,9 +167,8 @@ stored_may_wait(struct cmd *c, uint64_t elements)
     const struct exec_state *x = &c->engine->exec;
     bool in_time = c->inside ? c->tx->reading && !x->stores : c->tx->active && !x->needs_more;
     bool writes = (c->row->flags & CMD_WRITE) && !c->reads_only; /* all JSON rows tell `stores` */
-    if (in_place || short_of_memory || !in_time || !writes || !c->row->stores ||
-        c->row->stores(c, elements) < 0 || c->runs_others || c->nkeys == 0 ||
-        c->nkeys > LONG_READ_KEYS)
+    if (in_place || short_of_memory || !in_time || !writes || !c->row->stores || c->runs_others ||
+        c->nkeys == 0 || c->nkeys > LONG_READ_KEYS || c->row->stores(c, elements) < 0)
         return false;
     return !stored_has_expired(c);
 }

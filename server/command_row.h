@@ -221,7 +221,7 @@ struct command_row {
      * while such commands are held back. */
     bool (*only_reads)(struct engine *e, int argc, const struct resp_arg *argv);
     /* About how many elements is it going to touch (command/touches.h)? With very many it does not run beside other
-     * clients (exec/exec_offload.h). NULL: never many. */
+     * clients (exec/exec_offload.h). NULL: never many, or only with options that it judges itself (SET). */
     uint64_t (*touches)(struct cmd *c);
     /* It changes nothing but one key, by the calls of exec/stored.h: this one of c->keys. -1: not so with these arguments,
      * or touching so many elements is not worth it. NULL: never. */

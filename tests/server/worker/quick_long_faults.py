@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """quick_long_faults.py - long commands end, with the right answer, and hold up nobody behind their
 end."""
+import contextlib
 import os
 import signal
 import sys
@@ -183,9 +184,9 @@ def only_long_ones_move():
              "LINSERT list AFTER none x", "LMPOP 2 none list LEFT COUNT 20000",
              "ZMPOP 1 zset MIN COUNT 20000", "BLMPOP 1 1 list2 LEFT COUNT 20000",
              "BZMPOP 1 1 zset2 MIN COUNT 20000", "GETEX string PERSIST", "SET string x NX GET",
-             "SET string x IFEQ y", "GETSET string2 x", "GETDEL string")
+             "SET string x IFDEQ 0123456789abcdef", "GETSET string2 x", "GETDEL string")
     stay = ("SET string x NX", "SET short x GET", "GETEX short", "GETDEL short", "GETSET short x",
-            "BLMPOP 1 1 list LEFT", "BZMPOP 1 1 zset MIN",
+            "BLMPOP 1 1 list LEFT", "BZMPOP 1 1 zset MIN", "SET string x IFEQ y",
             "GETRANGE string 0 99", "MEMORY USAGE zset", "XPENDING stream g - + 10",
             "XINFO STREAM stream FULL", "LPOS list 5", "LREM list 1 5", "LINSERT list AFTER 6 x",
             "LREM list -1 %d" % (ELEMENTS - 5), "LMPOP 1 list LEFT", "ZMPOP 1 zset MIN COUNT 5")
@@ -201,6 +202,51 @@ def only_long_ones_move():
             workers.have_offload_worker(server, 1, "JSON.RESP", "doc")
             with server.connect() as fresh:
                 assert is_moved(fresh, *request.split()) == (request in moved), request
+
+
+def nobody_blocks_in_an_offload_worker():
+    """The data go while the connection moves. Its client then waits in an ordinary worker, where
+    no long command holds it up."""
+    many = 6 * ELEMENTS
+    cases = (([["RPUSH", "k", *range(many)]], "BLMPOP 0 1 k LEFT COUNT %d" % many, "DEL k",
+              "RPUSH k x"),
+             ([["ZADD", "k", *(x for i in range(many) for x in (i, i))]],
+              "BZMPOP 0 1 k MIN COUNT %d" % many, "DEL k", "ZADD k 1 x"),
+             ([["XADD", "k", "*", "f", "v"]] * ELEMENTS, "XREAD BLOCK 0 STREAMS k 0", "DEL k",
+              "XADD k * f v"),
+             ([["XADD", "k", "*", "f", "v"]] * ELEMENTS + [["XGROUP", "CREATE", "k", "g", 0]],
+              "XREADGROUP GROUP g c BLOCK 0 STREAMS k >", "XGROUP SETID k g $", "XADD k * f v"))
+    with with_offload_worker() as server, server.connect() as c:
+        c.command("SADD", "set", *range(ELEMENTS))
+        for fill_it, request, empty_it, serve_it in cases:
+            c.pipeline([["DEL", "k"], *fill_it])
+            workers.have_offload_worker(server, 1, *LONG)
+            pid = workers.of(c, 1)[0]
+            with server.connect() as waiter:
+                number = waiter.command("CLIENT", "ID")
+                harness.stop_at_rest(pid)
+                waiter.send_raw(harness.encode(*request.split()) + harness.encode("PING"))
+                harness.wait_for(
+                    "it moves", lambda: b" events= " in c.command("CLIENT", "LIST", "ID", number))
+                c.command(*empty_it.split())
+                os.kill(pid, signal.SIGCONT)
+                harness.wait_for(
+                    "it waits", lambda: b" flags=b " in c.command("CLIENT", "LIST", "ID", number))
+                assert b" worker=0" in c.command("CLIENT", "LIST", "ID", number), request
+                c.command(*serve_it.split())
+                reply = waiter.read()
+                assert b"k" in (reply[0], reply[0][0]) and waiter.read() == "PONG", reply
+
+
+def turning_back_is_no_miss():
+    """Each of these clients tries again and again while the command of another one has the key."""
+    with harness.Kvstash(workers=1) as server, contextlib.ExitStack() as stack:
+        clients = [stack.enter_context(server.connect()) for _ in range(4)]
+        clients[0].command("SETRANGE", "k", 3 * ELEMENTS * 1024, "x")
+        for c in clients:
+            c.send("GETEX", "k", "EX", 1000)
+        assert all(c.read().endswith(b"x") for c in clients)
+        assert server.info("stats")["keyspace_misses"] == "0"
 
 
 def marks_end_with_the_server():
@@ -222,6 +268,8 @@ def main():
     harness.case(all_end)
     harness.case(walks_are_long)
     harness.case(only_long_ones_move)
+    harness.case(nobody_blocks_in_an_offload_worker)
+    harness.case(turning_back_is_no_miss)
     harness.case(marks_end_with_the_server)
 
 

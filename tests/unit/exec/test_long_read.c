@@ -373,6 +373,31 @@ Test(long_read, the_large_value_is_gone)
     }
 }
 
+/* The key expires while the command reads it, and the command begins anew. */
+Test(long_read, only_the_last_look_counts)
+{
+    rig_do(&k, "SETRANGE k 11000000 x; PEXPIRE k 1000", NULL);
+    k.engine.exec.hits = k.engine.exec.misses = 0;
+    let_time_pass(2000);
+    cr_expect(answers("GETEX k PERSIST", "$-1\r\n"));
+    cr_expect(k.engine.exec.hits == 0 && k.engine.exec.misses == 1);
+}
+
+/* A block may have a command whose number of keys is wrong, so that it has none. */
+Test(long_read, commands_without_keys_are_refused)
+{
+    static const char *const blocks[] = {
+        "!talk MULTI | ZMPOP 0 z MIN COUNT 60000 | EXEC",
+        "!talk MULTI | BZMPOP 0 5 z MIN COUNT 60000 | EXEC",
+        "!talk MULTI | LMPOP 0 l LEFT COUNT 60000 | EXEC",
+        "!talk MULTI | BLMPOP 0 5 l LEFT COUNT 60000 | EXEC",
+    };
+    rig_do(&k, "MSET @pairs:key:0:60000", NULL);
+    for (unsigned i = 0; i < sizeof blocks / sizeof blocks[0]; i++)
+        cr_expect(answers(blocks[i], "\r\n") && memmem(reply.data, reply.len, "-ERR", 4), "%s",
+            blocks[i]);
+}
+
 /* A command that would have popped it waits for data then. */
 Test(long_read, a_pop_waits_if_the_large_value_is_gone)
 {
