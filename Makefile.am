@@ -55,6 +55,8 @@ include tests/play/module.am
 include tests/proofs/crash/module.am
 include tests/fuzz/module.am
 
+# scripts/sanitize optimizes these libraries more than the rest.
+$(base_libbase_a_OBJECTS) $(json_libjson_a_OBJECTS) $(shm_libshm_a_OBJECTS) $(types_libtypes_a_OBJECTS): CFLAGS += $(HOT_CFLAGS)
 
 # the rest of check_PROGRAMS are tools of scripts/test
 TESTS = $(filter tests/unit/%,$(check_PROGRAMS))

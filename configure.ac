@@ -91,6 +91,8 @@ AM_CONDITIONAL([TRACE_TOOL], [test "x$have_bpf" = xyes && test -n "$BPF_CLANG"])
 # the manual is printed by programs that are built with the server
 AC_ARG_VAR([RUN_BUILT], [what runs a program that was built for another processor, such as "qemu-aarch64 -L ROOT"; empty: nothing need])
 
+AC_ARG_VAR([HOT_CFLAGS], [C compiler flags that follow CFLAGS for base/, json/, shm/ and types/, where tests spend most time])
+
 AC_SUBST([KV_CFLAGS])
 AC_SUBST([KV_CPPFLAGS])
 AC_SUBST([KV_LDFLAGS])
