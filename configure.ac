@@ -6,9 +6,10 @@ AM_SILENT_RULES([yes])
 AC_ARG_ENABLE([lto], AS_HELP_STRING([--disable-lto],[no link-time optimization (default: on, except with debug, sanitize or crash points)]))
 AS_IF([test -z "$enable_lto"],
   [AS_IF([test "x$enable_debug$enable_sanitize$enable_crash_points" = x], [enable_lto=yes], [enable_lto=no])])
+AC_ARG_VAR([DEBUG_INFO], [the option for debugging information in the default CFLAGS of link-time optimization (-g)])
 # measured: -O3 and LTO take 15 to 20 % off a GET between parsed bytes and reply (tests/bench/exec_cost), and 3 % more is that neighbouring
 # words are not gathered into vectors: they would come from the processor's other registers, a detour that costs more than the stores
-AS_IF([test "x$enable_lto" = xyes], [: ${CFLAGS="-O3 -fno-tree-slp-vectorize -g -flto=auto"} ${AR=${host_alias:+$host_alias-}gcc-ar} ${RANLIB=${host_alias:+$host_alias-}gcc-ranlib}])
+AS_IF([test "x$enable_lto" = xyes], [: ${CFLAGS="-O3 -fno-tree-slp-vectorize ${DEBUG_INFO:--g} -flto=auto"} ${AR=${host_alias:+$host_alias-}gcc-ar} ${RANLIB=${host_alias:+$host_alias-}gcc-ranlib}])
 AC_PROG_CC
 AC_PROG_RANLIB
 AM_PROG_AR
