@@ -32,8 +32,10 @@ struct stream {
 static void
 stream_add(struct stream *s, const char *p, size_t n)
 {
+    uint64_t sum = s->sum; /* sanitizers would check s->sum again for each byte */
     for (size_t i = 0; i < n; i++)
-        s->sum = (s->sum ^ (uint8_t)p[i]) * 0x100000001b3ull;
+        sum = (sum ^ (uint8_t)p[i]) * 0x100000001b3ull;
+    s->sum = sum;
 }
 
 static uint64_t

@@ -418,8 +418,15 @@ Test(command_index, finds_every_row_in_any_case)
 static bool
 is_name(const char *name, size_t n)
 {
-    for (size_t i = 0; i < command_count(); i++)
-        if (strlen(command_at(i)->name) == n && strncasecmp(command_at(i)->name, name, n) == 0)
+    static size_t count, lengths[1024]; /* measured once: a test asks a million times */
+    if (count == 0) {
+        count = command_count();
+        cr_assert_leq(count, sizeof lengths / sizeof lengths[0]);
+        for (size_t i = 0; i < count; i++)
+            lengths[i] = strlen(command_at(i)->name);
+    }
+    for (size_t i = 0; i < count; i++)
+        if (lengths[i] == n && strncasecmp(command_at(i)->name, name, n) == 0)
             return true;
     return false;
 }

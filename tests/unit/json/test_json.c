@@ -186,10 +186,14 @@ find_all(const char *text, struct json_doc *doc)
     struct json_print p = {.out = &out};
     cr_assert(json_path_read(&path, text, strlen(text), &wrong), "%s: wrong at %zu", text, wrong);
     cr_assert_eq(json_match(&m, &path, doc), JSON_MATCH_DONE);
+    struct json_at match;
+    json_at_root(&match, doc);
     for (uint32_t i = 0; i < m.n; i++) {
-        struct json_at at;
-        json_at_root(&at, doc);
-        json_match_go(json_match_at(&m, i), &at);
+        /* In a document of one piece, going to each match from the root takes quadratic time. */
+        if (doc->find == find_piece)
+            json_at_root(&match, doc);
+        json_match_go(json_match_at(&m, i), &match);
+        struct json_at at = match;
         json_print_value(&p, &at);
     }
     buf_append(&out, "", 1);
