@@ -52,9 +52,10 @@ def build(commit):
     folder = tempfile.mkdtemp(prefix="kvstash-released-")
     archive = subprocess.run(["git", "archive", commit], cwd=TOP, capture_output=True, check=True)
     subprocess.run(["tar", "x", "-C", folder], input=archive.stdout, check=True)
-    subprocess.run(["./scripts/build", "build", "--disable-lto", "CFLAGS=-O0"], cwd=folder,
-                   check=True, timeout=BUILD_S, env=dict(os.environ, GOALS="kvstash"),
-                   stdout=sys.stderr)
+    # It is built once, so make need not learn which headers each file reads.
+    options = ["--disable-lto", "--disable-dependency-tracking", "CFLAGS=-O0"]
+    subprocess.run(["./scripts/build", "build", *options], cwd=folder, check=True, timeout=BUILD_S,
+                   env=dict(os.environ, GOALS="kvstash"), stdout=sys.stderr)
     return os.path.join(folder, "build", "kvstash"), folder
 
 
