@@ -426,7 +426,10 @@ def all_may_change(server):
                 assert other.pipeline([["MULTI"], ["DEL", "set"], ["EXEC"]])[2] == [1]
             else:
                 other.command(*change)
-            members = read_count(reader)
+            head = reader.read_huge().split(b"\r\n", 1)[0]
+            if change == ["DEBUG", "RELOAD"] and head.startswith(b"-LOADING "):
+                continue  # the change came first
+            members = int(head[1:])
             assert members in (0, ELEMENTS), (change, members)
             whole += members > 0
     assert whole > len(changes) / 2, "the change came first, mostly"
