@@ -89,6 +89,7 @@ LIBRARY = b"#!lua name=%s\nredis.register_function{function_name='%s', callback=
 LIBRARIES = [LIBRARY % words for words in [
     (b"one", b"get", b"redis.pcall('get', k[1])", b"'no-writes'"), (b"two", b"set", b"redis.pcall('set', k[1], a[1])", b""),
     (b"three", b"get", b"#a", b""), (b"four", b"all", b"{k, a}", b"'allow-oom', 'no-cluster'"), (b"one", b"two", b"redis.call('incr', k[1])", b"")]]
+SCRIPTS = [b"return 1", b"return {KEYS, ARGV}", b"return #KEYS + #ARGV / 2", b"return ARGV[1]", b"return {ok = 'fine'}", b"return redis.call('ECHO', 'x')"]
 PAYLOAD = b"\xf5@T#!lua name=one\nredis.register_function{function_name='get', callback=function() end}\n\x00HCl,>\x82\n\xee"  # FUNCTION DUMP of a library
 GROUPS = [b"g0", b"g1", b"g2", b"", b"g\x00\r\n"]
 CONSUMERS = [b"alice", b"bob", b"c" * 70, b"12", b""]
@@ -414,6 +415,7 @@ POOLS = {
     ("getrange", "start"): Pools.index, ("restore", "seconds"): Pools.count, ("restore", "frequency"): Pools.count,
     ("bitop", "operation"): lambda p: p.pick([b"AND", b"or", b"Xor", b"NOT", b"nand"] if p.rng.random() < 0.3 else [b"and", b"OR", b"XOR", b"not"]),
 }
+POOLS["script"] = lambda p: p.pick(SCRIPTS) if p.rng.random() < 0.8 else p.word()
 for _name in ("lpush", "rpush", "lpushx", "rpushx", "lset", "linsert", "lrem", "lpos"):
     POOLS[_name, "element"] = POOLS[_name, "pivot"] = Pools.item
 for _name in ("lindex", "lset", "lrange", "ltrim", "lpos", "lrem"):
@@ -663,6 +665,7 @@ class Grammar:
         self.keys = {row[0].decode(): row[3:6] for command in info for row in [command] + command[9]}
         for name, doc in as_dict(docs).items():
             self._add(name.decode(), as_dict(doc), known)
+        self.commands.sort(key=lambda c: c.name)  # each redis-server has another order, and a seed is to give the same commands
         self.tokens = sorted({t for c in self.commands for t in c.tokens}) or [b"NX"]
         self.never_sent = sorted(n for n in known if n not in {c.name for c in self.commands})
 
