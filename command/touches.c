@@ -127,11 +127,25 @@ touches_scan(struct cmd *c)
     return capped(c, n, c->nkeys > 0 ? touches_keys : touches_database);
 }
 
+/* What its keys hold whose time is not over. A blocking pop that counted the others would move to
+ * an offload worker, find nothing, go back, and so on until the housekeeper has deleted them. */
+static uint64_t
+in_live_keys(struct cmd *c)
+{
+    uint64_t sum = 0;
+    for (unsigned k = 0; k < c->nkeys; k++) {
+        const struct shm_entry_sh *e = entry_of(c, k);
+        if (e && (shm_entry_expiry(e) == -1 || cmd_now(c) < shm_entry_expiry(e)))
+            sum += elements_of(c, k);
+    }
+    return sum;
+}
+
 uint64_t
 touches_popped(struct cmd *c)
 {
     uint64_t n = cmd_arg_is(c, c->argc - 2, "count") ? number(c, c->argc - 1, 0) : 1;
-    return capped(c, n, touches_keys);
+    return capped(c, n, in_live_keys);
 }
 
 uint64_t

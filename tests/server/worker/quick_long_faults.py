@@ -5,6 +5,7 @@ import contextlib
 import os
 import signal
 import sys
+import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../bench"))
@@ -238,6 +239,15 @@ def nobody_blocks_in_an_offload_worker():
                 assert b"k" in (reply[0], reply[0][0]) and waiter.read() == "PONG", reply
 
 
+def pops_wait_for_expired_keys():
+    """The large key is still there, as nobody sweeps."""
+    with with_offload_worker() as server, server.connect() as c:
+        assert c.command("DEBUG", "SET-ACTIVE-EXPIRE", 0) == "OK"
+        c.pipeline([["RPUSH", "k", *range(ELEMENTS)], ["PEXPIRE", "k", 1]])
+        time.sleep(0.01)
+        assert c.command("BLMPOP", 0.01, 1, "k", "LEFT", "COUNT", ELEMENTS) is None
+
+
 def turning_back_is_no_miss():
     """Each of these clients tries again and again while the command of another one has the key."""
     with harness.Kvstash(workers=1) as server, contextlib.ExitStack() as stack:
@@ -269,6 +279,7 @@ def main():
     harness.case(walks_are_long)
     harness.case(only_long_ones_move)
     harness.case(nobody_blocks_in_an_offload_worker)
+    harness.case(pops_wait_for_expired_keys)
     harness.case(turning_back_is_no_miss)
     harness.case(marks_end_with_the_server)
 
