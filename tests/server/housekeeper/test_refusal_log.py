@@ -28,7 +28,8 @@ def refused(c, code, size=30000):
         if reply != "OK":
             break
     assert is_refused(reply, code), reply
-    replies = c.pipeline([("SET", "more", "x" * size)] * 300)
+    # New keys: a single one could be written again and again if its shard had a little room left.
+    replies = c.pipeline([("SET", "more%d" % i, "x" * size) for i in range(300)])
     assert sum(is_refused(r, code) for r in replies) > 100, replies[:3]
 
 

@@ -110,7 +110,8 @@ def commands(server):
         log = server.read_log()[since:]
         ran = r"crashed by %s.*process %d, worker \d, which ran debug" % (cause, pid)
         assert re.search(ran, log), log
-        stack = re.findall(r"stack of process %d: #\d+ (\w+)\+0x" % pid, log)
+        # the compiler may add to a name: debug_segfault.lto_priv.0
+        stack = re.findall(r"stack of process %d: #\d+ (\w+)[\w.]*\+0x" % pid, log)
         # an optimized build has some of the functions in between within others
         assert {"debug_" + what, "main"} <= set(stack) and len(stack) > 5, stack
         said = r"admin command: debug %s client=\d+ addr=127.0.0.1:\d+ user=default" % what
@@ -135,7 +136,8 @@ def the_master(server):
     log = server.read_log()
     told = "crashed by signal: 11 (SIGSEGV), sent by process %d; process %d, the master"
     assert told % (os.getpid(), server.process.pid) in log
-    assert re.search(r"stack of process %d: #\d+ serve_run\+0x" % server.process.pid, log), log
+    frame = r"stack of process %d: #\d+ serve_run[\w.]*\+0x" % server.process.pid
+    assert re.search(frame, log), log
     server.start()
     assert server.command("GET", "kept") == b"1"
 

@@ -398,20 +398,28 @@ Test(long_read, commands_without_keys_are_refused)
             blocks[i]);
 }
 
-/* A command that would have popped it waits for data then. */
-Test(long_read, a_pop_waits_if_the_large_value_is_gone)
+/* Another client deletes the large value, so the pop waits for data, and is served. */
+static void
+expect_pop_to_wait(const char *fill, const char *pop, const char *serve)
 {
-    static const char *const cases[][3] = {
-        {"RPUSH k @names:m:0:50000", "!wait BLMPOP 0 1 k LEFT COUNT 50000", "RPUSH k a; EXISTS k"},
-        {"ZADD k @scored:m:0:50000", "!wait BZMPOP 0 1 k MIN COUNT 50000", "ZADD k 1 a; EXISTS k"},
-    };
-    for (unsigned i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        rig_do(&k, cases[i][0], NULL);
-        behind_abort = take_key_away;
-        rig_do(&k, cases[i][1], NULL);
-        cr_assert(!behind_abort, "%s was not long", cases[i][1]);
-        cr_expect(answers(cases[i][2], ":1\r\n:0\r\n"), "%s was not served", cases[i][1]);
-    }
+    rig_do(&k, fill, NULL);
+    behind_abort = take_key_away;
+    rig_do(&k, pop, NULL);
+    cr_assert(!behind_abort, "it was not long");
+    rig_do(&k, serve, NULL);
+    cr_expect(answers("EXISTS k", ":0\r\n"), "it was not served");
+}
+
+Test(long_read, blmpop_waits_if_the_list_is_gone)
+{
+    expect_pop_to_wait(
+        "RPUSH k @names:m:0:50000", "!wait BLMPOP 0 1 k LEFT COUNT 50000", "RPUSH k a");
+}
+
+Test(long_read, bzmpop_waits_if_the_sorted_set_is_gone)
+{
+    expect_pop_to_wait(
+        "ZADD k @scored:m:0:50000", "!wait BZMPOP 0 1 k MIN COUNT 50000", "ZADD k 1 a");
 }
 
 /* A key expires while a block reads others. Somebody may have seen that, so the block does not find
