@@ -135,7 +135,7 @@ in_live_keys(struct cmd *c)
     uint64_t sum = 0;
     for (unsigned k = 0; k < c->nkeys; k++) {
         const struct shm_entry_sh *e = entry_of(c, k);
-        if (e && (shm_entry_expiry(e) == -1 || cmd_now(c) < shm_entry_expiry(e)))
+        if (e && (shm_entry_expiry(e) == -1 || cmd_now(c) <= shm_entry_expiry(e)))
             sum += elements_of(c, k);
     }
     return sum;

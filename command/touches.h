@@ -1,8 +1,8 @@
 /* touches.h - how many elements a command is about to touch: functions for command_row.touches.
  *
  * They are asked while the locks of the command's keys are held, before it runs, and change nothing.
- * An element is a member, a field, an entry, or 1 KB of a string. Arguments that the command will
- * refuse count as few.
+ * An element is a member, a field, an entry, or 1 KB of a string. They check no arguments: a request
+ * that the command will refuse may count as many, and is then refused in the offload worker.
  *
  * Process: workers. Locks: the keys'.
  */

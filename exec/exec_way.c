@@ -345,9 +345,12 @@ run_writing(struct cmd *c)
     size_t mark = c->out->buf->len;
     if (!exec_tx_begin(c->engine))
         return EXEC_AGAIN;
+    const struct looks looks = looks_so_far(c->engine);
     enter_patiently(c);
     if (c->tx->want == SHM_WANT_NOTHING && !exec_offload(c))
         c->row->run(c);
+    if (__builtin_expect(c->tx->want != SHM_WANT_NOTHING, 0))
+        looks_forget(c->engine, &looks);
     if (__builtin_expect(c->stores_apart, 0))
         return run_storing(c, mark);
     enum exec_result result = exec_way_end(c, mark);

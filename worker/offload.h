@@ -34,7 +34,8 @@
  * worker starts within a second. A script that is long by its own running time also stays if it has
  * much to undo, or has reached busy-reply-threshold (lua/script_run.c). MULTI moves with what it has kept.
  * A blocking command that finds no data in an offload worker goes back without having run, in the
- * same way: there its client would wait for others' long commands, too. CLIENT LIST and CLIENT KILL
+ * same way: there its client would wait for others' long commands, too. It blocks there after all
+ * if the client does not read its earlier replies, and so does WAIT. CLIENT LIST and CLIENT KILL
  * find the client also on its way (clients/moving.h). Its last command and CLIENT REPLY OFF go along.
  *
  * So many long commands run at a time as there are offload workers; further ones wait for them,

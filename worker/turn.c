@@ -14,6 +14,7 @@
 #include "clients/clients.h"
 #include "clients/tracking.h"
 #include "clients/unserved.h"
+#include "clients/waiting.h"
 #include "command/cmd_auth.h"
 #include "exec/account.h"
 #include "exec/exec.h"
@@ -22,6 +23,7 @@
 #include "observe/hot_keys.h"
 #include "observe/trace.h"
 #include "replica/cmd_wait.h"
+#include "server/command_table.h"
 #include "server/order.h"
 #include "server/redis_version.h"
 #include "worker/beside.h"
@@ -500,12 +502,25 @@ retry(struct conn *c)
  * several busy shards would hardly ever find them all free at one moment: so now and then for one command, the oldest that waits, and the longer
  * the older it is. */
 static uint32_t
-patience_of(const struct worker *w, struct turn_parked *p, int64_t now_ns)
+patience_of(const struct worker *w, unsigned tries, int64_t now_ns)
 {
-    unsigned tries = ++p->tries;
     if (tries < TRIES_FEW || now_ns < w->patient_ns)
         return 0;
     return (tries < TRIES_MANY ? tries : TRIES_MANY) * US_PER_TRY;
+}
+
+/* Is the parked command a blocking pop whose client has given up? To that client the pop was blocked,
+ * so it must take nothing: nobody would get the data (clients/waiting.h). */
+static bool
+is_abandoned_pop(const struct conn *c)
+{
+    const unsigned pops = CMD_BLOCKING | CMD_WRITE;
+    const struct turn_parked *p = c->parked;
+    if (p->tries < TRIES_FEW || c->session.multi)
+        return false;
+    const struct resp_request *request = &p->request[p->next];
+    const struct command_row *row = command_find_request(request->argc, request->argv);
+    return row && (row->flags & pops) == pops && waiting_has_gone(&c->session);
 }
 
 static void
@@ -518,9 +533,16 @@ on_retry(struct ev_loop *loop, ev_timer *t, int events)
     exec_ahead_begin(&w->engine);
     for (struct conn *c = w->parked; c; c = w->retry_next) {
         w->retry_next = c->next_parked;
-        if (c == w->script || offload_awaits(c)) /* it runs, and this is its look at others; or it runs elsewhere */
+        if (c == w->script) /* it runs, and this is its look at others */
             continue;
-        uint32_t patience = patience_of(w, c->parked, begin_ns);
+        c->parked->tries++;
+        if (is_abandoned_pop(c)) {
+            conn_close(c);
+            continue;
+        }
+        if (offload_awaits(c)) /* it will run elsewhere */
+            continue;
+        uint32_t patience = patience_of(w, c->parked->tries, begin_ns);
         w->engine.exec.patience_us = patience;
         retry(c);
         account_rest(&w->engine);

@@ -239,6 +239,53 @@ def nobody_blocks_in_an_offload_worker():
                 assert b"k" in (reply[0], reply[0][0]) and waiter.read() == "PONG", reply
 
 
+def give_up(server, c, request):
+    """A client sends the request, which cannot run now, and leaves."""
+    with server.connect() as waiter:
+        number = waiter.command("CLIENT", "ID")
+        waiter.send(*request.split())
+    harness.wait_for("the server drops " + request,
+                     lambda: not c.command("CLIENT", "LIST", "ID", number))
+
+
+def queued_pops_of_gone_clients_take_nothing():
+    """The only offload worker is taken."""
+    with with_offload_worker() as server, server.connect() as c, server.connect() as first:
+        c.pipeline([["SADD", "set", *range(ELEMENTS)], ["RPUSH", "list", *range(ELEMENTS)],
+                    ["ZADD", "zset", *(x for i in range(ELEMENTS) for x in (i, i))],
+                    *(["XADD", "stream", "*", "f", "v"] for _ in range(ELEMENTS)),
+                    ["XGROUP", "CREATE", "stream", "g", 0]])
+        workers.have_offload_worker(server, 1, *LONG)
+        pid, number = workers.of(c, 1)[0], first.command("CLIENT", "ID")
+        harness.stop_at_rest(pid)
+        first.send(*LONG)
+        harness.wait_for(
+            "it moves", lambda: b" events= " in c.command("CLIENT", "LIST", "ID", number))
+        give_up(server, c, "BLMPOP 0 1 list LEFT COUNT %d" % ELEMENTS)
+        give_up(server, c, "BZMPOP 0 1 zset MIN COUNT %d" % ELEMENTS)
+        give_up(server, c, "XREADGROUP GROUP g c BLOCK 0 STREAMS stream >")
+        os.kill(pid, signal.SIGCONT)
+        assert first.read() == ELEMENTS
+        assert c.pipeline([["LLEN", "list"], ["ZCARD", "zset"]]) == [ELEMENTS, ELEMENTS]
+        assert c.command("XPENDING", "stream", "g")[0] == 0
+
+
+def held_pops_of_gone_clients_take_nothing():
+    """A script reads the list, and never ends."""
+    reads = "redis.call('LLEN', KEYS[2]) " + ENDLESS
+    with harness.Kvstash("--busy-reply-threshold", "1000000", workers=1) as server, \
+            server.connect() as c, server.connect() as reader:
+        c.pipeline([["SADD", "set", *range(ELEMENTS)], ["RPUSH", "list", "job"]])
+        workers.have_offload_worker(server, 1, *LONG)
+        pid = workers.of(c, 1)[0]
+        reader.send("EVAL", reads, 2, "set", "list")
+        let_it_read(pid, reader)
+        give_up(server, c, "BLPOP list 0")
+        server.kill_everything()
+        server.start()
+        assert server.command("LRANGE", "list", 0, -1) == [b"job"]
+
+
 def pops_wait_for_expired_keys():
     """The large key is still there, as nobody sweeps."""
     with with_offload_worker() as server, server.connect() as c:
@@ -257,6 +304,18 @@ def turning_back_is_no_miss():
             c.send("GETEX", "k", "EX", 1000)
         assert all(c.read().endswith(b"x") for c in clients)
         assert server.info("stats")["keyspace_misses"] == "0"
+
+
+def a_long_writer_counts_as_a_short_one():
+    """XREADGROUP finds out that it is long when it has looked its key up, in both workers."""
+    with with_offload_worker() as server, server.connect() as c:
+        hits = []
+        for entries in (5, ELEMENTS):
+            c.pipeline([["DEL", "k"], *[["XADD", "k", "*", "f", "v"]] * entries,
+                        ["XGROUP", "CREATE", "k", "g", 0], ["CONFIG", "RESETSTAT"]])
+            c.command("XREADGROUP", "GROUP", "g", "c", "STREAMS", "k", ">")
+            hits.append(server.info("stats")["keyspace_hits"])
+        assert hits[0] == hits[1], hits
 
 
 def marks_end_with_the_server():
@@ -279,8 +338,11 @@ def main():
     harness.case(walks_are_long)
     harness.case(only_long_ones_move)
     harness.case(nobody_blocks_in_an_offload_worker)
+    harness.case(queued_pops_of_gone_clients_take_nothing)
+    harness.case(held_pops_of_gone_clients_take_nothing)
     harness.case(pops_wait_for_expired_keys)
     harness.case(turning_back_is_no_miss)
+    harness.case(a_long_writer_counts_as_a_short_one)
     harness.case(marks_end_with_the_server)
 
 
