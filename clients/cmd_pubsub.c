@@ -298,16 +298,18 @@ cmd_pubsub_shardchannels(struct cmd *c)
     list(c, CHANNELS_SHARD);
 }
 
+/* Under the lock, so that all numbers are those of one moment. */
 static void
 count_listeners(struct cmd *c, enum channels_kind kind)
 {
     resp_out_array(c->out, 2 * ((size_t)c->argc - 2));
+    channels_lock(c->engine);
     for (int i = 2; i < c->argc; i++) {
-        struct channels_audience a = {0};
-        channels_add_listeners(c->engine, kind, cmd_arg(c, i), cmd_arg_len(c, i), &a);
+        uint64_t n = channels_listeners(c->engine, kind, cmd_arg(c, i), cmd_arg_len(c, i));
         resp_out_bulk(c->out, cmd_arg(c, i), cmd_arg_len(c, i));
-        resp_out_int(c->out, (int64_t)a.clients);
+        resp_out_int(c->out, (int64_t)n);
     }
+    channels_unlock(c->engine);
 }
 
 void

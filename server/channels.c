@@ -135,6 +135,15 @@ channels_add_listeners(struct engine *e, enum channels_kind kind, const char *na
     }
 }
 
+uint64_t
+channels_listeners(struct engine *e, enum channels_kind kind, const char *name, size_t len)
+{
+    struct shm_tree t = shm_tree_of_common(e->region, kind);
+    struct channels_audience a = {0};
+    add_locked(e, &t, name, len, &a);
+    return a.clients;
+}
+
 /* What stands there of this worker; *stale: also of predecessors whose mailbox was shut. */
 static uint32_t
 own_part(const struct engine *e, const struct shm_entry_sh *entry, bool *stale)

@@ -55,6 +55,9 @@ void channels_unlock(struct engine *e);
  * channels_lock. */
 typedef void channels_fn(void *arg, const struct shm_entry_sh *entry);
 void channels_each(struct engine *e, enum channels_kind kind, channels_fn *fn, void *arg);
+/* How many clients listen to this very name. Needs channels_lock. */
+uint64_t channels_listeners(
+    struct engine *e, enum channels_kind kind, const char *name, size_t len);
 uint64_t channels_count(struct engine *e, enum channels_kind kind);
 
 /* A bounded step of comparing what is told of this worker with what it knows to be so, from where the

@@ -7,6 +7,7 @@ import sys
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
+import workers  # noqa: E402
 
 # What one client sends; the bytes that come back are compared with redis-server's.
 TALKS = [
@@ -161,6 +162,17 @@ def long_commands_tell_all_keys(server):
     assert server.command("CONFIG", "SET", "notify-keyspace-events", "") == "OK"
 
 
+def numbers_are_of_one_moment(server):
+    """A client of another worker comes and goes while the server counts one channel many times."""
+    with workers.connect_to(server, 0) as asker, workers.connect_to(server, 1) as listener:
+        for kind, question in (("", "NUMSUB"), ("S", "SHARDNUMSUB")):
+            turns = [[kind + "SUBSCRIBE", "c"], [kind + "UNSUBSCRIBE", "c"]] * 500
+            for _ in range(20):
+                asker.send("PUBSUB", question, *["c"] * 5000)
+                listener.pipeline(turns)
+                assert len(set(asker.read()[1::2])) == 1, question
+
+
 def slow_listener_is_closed(server):
     with server.connect() as slow, server.connect() as quick, server.connect() as speaker:
         listen(slow, "c")
@@ -182,6 +194,7 @@ def main():
         workers_share_channels(ours)
         nothing_before_or_after(ours)
         own_messages_come_before_the_reply(ours)
+        numbers_are_of_one_moment(ours)
         slow_listener_is_closed(ours)
         long_transactions_say_all_once(ours)
         long_commands_tell_all_keys(ours)
