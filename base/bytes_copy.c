@@ -32,7 +32,7 @@ bytes_copy_long(char *to, const char *from, size_t n)
 }
 
 /* An ordinary store first reads its line from memory, only to overwrite it. Non-temporal stores do
- * not, but they have no place in the order of the others, so a fence ends them. */
+ * not, but they have no place in the order of the others. */
 void
 bytes_copy_past_cache(char *to, const char *from, size_t n)
 {
@@ -47,7 +47,6 @@ bytes_copy_past_cache(char *to, const char *from, size_t n)
         _mm_stream_si128(t + 2, c);
         _mm_stream_si128(t + 3, d);
     }
-    _mm_sfence();
 #else
     memcpy(to, from, n);
 #endif
@@ -76,4 +75,12 @@ bytes_copy_cold(char *to, const char *from, size_t n)
     }
 #endif
     bytes_copy_prefetching(to, from, n);
+}
+
+void
+bytes_copy_cold_end(void)
+{
+#ifdef __SSE2__
+    _mm_sfence();
+#endif
 }

@@ -14,8 +14,12 @@
 /* Copies n bytes, 64 at least, which do not overlap. */
 void bytes_copy_long(char *to, const char *from, size_t n);
 /* Copies n bytes, a multiple of 64, into memory that is not in the cache and that nobody reads
- * soon. `to` is aligned to 16. The stores are ordered as those of memcpy are. */
+ * soon. `to` is aligned to 16. Other processors may see the bytes late, until the caller has called
+ * bytes_copy_cold_end. */
 void bytes_copy_cold(char *to, const char *from, size_t n);
+/* Orders this thread's cold copies before its later stores. It waits for memory, so call it once
+ * after a series of copies. */
+void bytes_copy_cold_end(void);
 
 /* The two ways between which bytes_copy_cold chooses by the processor, for tests. */
 void bytes_copy_past_cache(char *to, const char *from, size_t n);

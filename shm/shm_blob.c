@@ -332,8 +332,8 @@ too_long(struct shm_tx *tx, uint64_t len)
     return true;
 }
 
-bool
-shm_blob_write(struct shm_tx *tx, unsigned shard, struct shm_blob_sh *b, size_t at, const char *bytes, size_t n)
+static bool
+write_leaves(struct shm_tx *tx, unsigned shard, struct shm_blob_sh *b, size_t at, const char *bytes, size_t n)
 {
     if (n == 0)
         return true;
@@ -363,6 +363,15 @@ shm_blob_write(struct shm_tx *tx, unsigned shard, struct shm_blob_sh *b, size_t 
     }
     b->len = len;
     return true;
+}
+
+bool
+shm_blob_write(struct shm_tx *tx, unsigned shard, struct shm_blob_sh *b, size_t at, const char *bytes, size_t n)
+{
+    bool written = write_leaves(tx, shard, b, at, bytes, n);
+    if (n >= SHM_BLOB_LEAF) /* leaf_fill may have copied whole leaves */
+        bytes_copy_cold_end();
+    return written;
 }
 
 bool

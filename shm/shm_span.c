@@ -11,11 +11,13 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "shm/shm_crash.h"
 #include "shm/shm_hollow.h"
 
 #define RESERVE_SPANS 32u /* beside one for each shard, which a snapshot begins with */
 #define WAKE_SPANS 16u    /* one claim in so many wakes the housekeeper */
+#define WAKE_NS 1000000   /* but no more often: each SET of 1 MiB claims 32 spans */
 #define RESERVE_PART 8u   /* no more than this part of a small region */
 
 /* Keeps the hints after a span word went from one state to another. */
@@ -59,8 +61,11 @@ claim_in_extent(struct shm_region *r, unsigned slot, unsigned class, uint64_t ex
 static void
 tell_growth(struct shm_region *r, uint64_t span)
 {
-    if (span % WAKE_SPANS == 0)
-        syscall(SYS_futex, &r->header->commit_wanted, FUTEX_WAKE, 1, NULL, NULL, 0);
+    static _Thread_local int64_t told_ns;
+    if (span % WAKE_SPANS != 0 || clock_ns() - told_ns < WAKE_NS)
+        return;
+    told_ns = clock_ns();
+    syscall(SYS_futex, &r->header->commit_wanted, FUTEX_WAKE, 1, NULL, NULL, 0);
 }
 
 uint64_t

@@ -144,6 +144,7 @@ expect_cold_copies(void (*copy)(char *to, const char *from, size_t n))
     for (size_t n = 0; n <= 512; n += 64) {
         memset(to, 0, sizeof to);
         copy(to + 16, from + n % 5, n);
+        bytes_copy_cold_end();
         cr_assert_arr_eq(to + 16, from + n % 5, n);
         cr_assert(to[15] == 0 && to[16 + n] == 0, "%zu bytes, and no other", n);
     }
