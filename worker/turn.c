@@ -20,6 +20,7 @@
 #include "exec/exec.h"
 #include "exec/exec_ahead.h"
 #include "exec/exec_refuse.h"
+#include "exec/long_read.h"
 #include "observe/hot_keys.h"
 #include "observe/trace.h"
 #include "replica/cmd_wait.h"
@@ -530,6 +531,9 @@ on_retry(struct ev_loop *loop, ev_timer *t, int events)
     (void)events;
     uint32_t patience_us = w->engine.exec.patience_us;
     int64_t begin_ns = clock_ns();
+    /* A long command gives its locks to a process that waits for one; a try that does not wait
+     * seldom finds them free. One wait in vain is enough for all parked commands. */
+    uint32_t least_us = long_read_any(&w->engine) ? US_PER_TRY : 0;
     exec_ahead_begin(&w->engine);
     for (struct conn *c = w->parked; c; c = w->retry_next) {
         w->retry_next = c->next_parked;
@@ -543,8 +547,10 @@ on_retry(struct ev_loop *loop, ev_timer *t, int events)
         if (offload_awaits(c)) /* it will run elsewhere */
             continue;
         uint32_t patience = patience_of(w, c->parked->tries, begin_ns);
-        w->engine.exec.patience_us = patience;
+        w->engine.exec.patience_us = patience > least_us ? patience : least_us;
         retry(c);
+        if (w->engine.exec.patience_us == 0)
+            least_us = 0;
         account_rest(&w->engine);
         if (patience > 0) {
             int64_t now_ns = clock_ns();
