@@ -153,7 +153,7 @@ def fill(both, size, vectors=True):
             pairs = [x for i in some for x in (i, i)]
             send([["SADD", "set{a}", *some], ["RPUSH", "list{a}", *some],
                   ["HSET", "hash{a}", *pairs], ["ZADD", "zset{a}", *pairs],
-                  ["MSET", *(x for i in some for x in ("key:%d" % i, "v"))],
+                  ["MSET", *(x for i in some for x in ("key:%d" % i, i * 7919 % size))],
                   *(["XADD", "stream{a}", "%d-1" % (i + 1), "f", "v"] for i in some)])
         send([["SADD", "few{a}", "x"],
               ["SETRANGE", "string{a}", min(size * 200, 500000000), "x"],
@@ -279,8 +279,10 @@ def run_once(others, request, quiet_s, server=None, in_multi=False, meanwhile=No
             c.send(*(["EXEC"] if in_multi else request.split()))
             if meanwhile:
                 meanwhile(server)
-            c.sock.recv(1, socket.MSG_PEEK)
+            first = c.sock.recv(1, socket.MSG_PEEK)
             took = (time.monotonic() - begin) * 1000
+            if first == b"-":
+                raise AssertionError("%s: %s" % (request, c.read()))
             read_all(c)
             if server != others.server:  # it runs there, too
                 c.command("WAIT", 1, 60000)
