@@ -48,10 +48,10 @@
 #define RETRY_S 0.001          /* parked commands are tried again this often */
 #define PATIENCE_US 1000       /* all waiting for locks in one turn */
 /* Tries of a parked command, one each RETRY_S. */
-#define TRIES_FEW 64u          /* from here on locks may be waited for; a death is over by then */
+#define TRIES_FEW 64u          /* from here on patience_of grows; a death is over by then */
 #define TRIES_MANY 100u        /* for no longer than so many times: 20 ms, since all wait, maybe for a long command (offload.h) */
 #define US_PER_TRY 200u
-#define PATIENT_PART 8         /* of its time a worker waits so for this part at most */
+#define PATIENT_PART 8         /* patience_of gives no more than this part of a worker's time */
 #define TRIES_LONG 200u        /* turn_waits_long */
 
 struct turn_parked {
@@ -501,7 +501,7 @@ retry(struct conn *c)
 
 /* How long the locks of a parked command's next try are waited for; the worker's other clients wait with it. Mostly not at all, but a command of
  * several busy shards would hardly ever find them all free at one moment: so now and then for one command, the oldest that waits, and the longer
- * the older it is. */
+ * the older it is. While a long command runs, on_retry adds a short wait of its own. */
 static uint32_t
 patience_of(const struct worker *w, unsigned tries, int64_t now_ns)
 {
@@ -511,7 +511,8 @@ patience_of(const struct worker *w, unsigned tries, int64_t now_ns)
 }
 
 /* Is the parked command a blocking pop whose client has given up? To that client the pop was blocked,
- * so it must take nothing: nobody would get the data (clients/waiting.h). */
+ * so it must take nothing: nobody would get the data (clients/waiting.h). XREADGROUP is no pop: the
+ * stream keeps its entries, and without BLOCK it is an ordinary write. */
 static bool
 is_abandoned_pop(const struct conn *c)
 {
@@ -521,7 +522,8 @@ is_abandoned_pop(const struct conn *c)
         return false;
     const struct resp_request *request = &p->request[p->next];
     const struct command_row *row = command_find_request(request->argc, request->argv);
-    return row && (row->flags & pops) == pops && waiting_has_gone(&c->session);
+    return row && (row->flags & pops) == pops && !(row->acl & ACL_STREAM) &&
+        waiting_has_gone(&c->session);
 }
 
 static void
@@ -532,7 +534,8 @@ on_retry(struct ev_loop *loop, ev_timer *t, int events)
     uint32_t patience_us = w->engine.exec.patience_us;
     int64_t begin_ns = clock_ns();
     /* A long command gives its locks to a process that waits for one; a try that does not wait
-     * seldom finds them free. One wait in vain is enough for all parked commands. */
+     * seldom finds them free. After one wait in vain the others do not wait, so the worker loses
+     * a fifth of its time at most. */
     uint32_t least_us = long_read_any(&w->engine) ? US_PER_TRY : 0;
     exec_ahead_begin(&w->engine);
     for (struct conn *c = w->parked; c; c = w->retry_next) {
@@ -541,7 +544,8 @@ on_retry(struct ev_loop *loop, ev_timer *t, int events)
             continue;
         c->parked->tries++;
         if (is_abandoned_pop(c)) {
-            conn_close(c);
+            if (!c->held) /* else hold_release may have to put back what an earlier pop took */
+                conn_close(c);
             continue;
         }
         if (offload_awaits(c)) /* it will run elsewhere */

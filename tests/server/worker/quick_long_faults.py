@@ -4,6 +4,7 @@ end."""
 import contextlib
 import os
 import signal
+import socket
 import sys
 import time
 
@@ -252,9 +253,7 @@ def queued_pops_of_gone_clients_take_nothing():
     """The only offload worker is taken."""
     with with_offload_worker() as server, server.connect() as c, server.connect() as first:
         c.pipeline([["SADD", "set", *range(ELEMENTS)], ["RPUSH", "list", *range(ELEMENTS)],
-                    ["ZADD", "zset", *(x for i in range(ELEMENTS) for x in (i, i))],
-                    *(["XADD", "stream", "*", "f", "v"] for _ in range(ELEMENTS)),
-                    ["XGROUP", "CREATE", "stream", "g", 0]])
+                    ["ZADD", "zset", *(x for i in range(ELEMENTS) for x in (i, i))]])
         workers.have_offload_worker(server, 1, *LONG)
         pid, number = workers.of(c, 1)[0], first.command("CLIENT", "ID")
         harness.stop_at_rest(pid)
@@ -263,11 +262,9 @@ def queued_pops_of_gone_clients_take_nothing():
             "it moves", lambda: b" events= " in c.command("CLIENT", "LIST", "ID", number))
         give_up(server, c, "BLMPOP 0 1 list LEFT COUNT %d" % ELEMENTS)
         give_up(server, c, "BZMPOP 0 1 zset MIN COUNT %d" % ELEMENTS)
-        give_up(server, c, "XREADGROUP GROUP g c BLOCK 0 STREAMS stream >")
         os.kill(pid, signal.SIGCONT)
         assert first.read() == ELEMENTS
         assert c.pipeline([["LLEN", "list"], ["ZCARD", "zset"]]) == [ELEMENTS, ELEMENTS]
-        assert c.command("XPENDING", "stream", "g")[0] == 0
 
 
 def held_pops_of_gone_clients_take_nothing():
@@ -284,6 +281,18 @@ def held_pops_of_gone_clients_take_nothing():
         server.kill_everything()
         server.start()
         assert server.command("LRANGE", "list", 0, -1) == [b"job"]
+
+
+def other_writes_answer_a_half_closed_client():
+    """They wait for longer than a pop may, but too briefly for the rule that closes a client which
+    has left in a long pause."""
+    with harness.Kvstash(workers=1) as server, server.connect() as c, server.connect() as writer:
+        c.pipeline([["XADD", "k", "1-1", "f", "v"], ["XGROUP", "CREATE", "k", "g", 0],
+                    ["CLIENT", "PAUSE", 150, "WRITE"]])
+        writer.send_raw(harness.encode(*"XREADGROUP GROUP g c STREAMS k >".split()) +
+                        harness.encode("SET", "after", 1))
+        writer.sock.shutdown(socket.SHUT_WR)
+        assert writer.read() == [[b"k", [[b"1-1", [b"f", b"v"]]]]] and writer.read() == "OK"
 
 
 def pops_wait_for_expired_keys():
@@ -340,6 +349,7 @@ def main():
     harness.case(nobody_blocks_in_an_offload_worker)
     harness.case(queued_pops_of_gone_clients_take_nothing)
     harness.case(held_pops_of_gone_clients_take_nothing)
+    harness.case(other_writes_answer_a_half_closed_client)
     harness.case(pops_wait_for_expired_keys)
     harness.case(turning_back_is_no_miss)
     harness.case(a_long_writer_counts_as_a_short_one)
