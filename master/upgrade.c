@@ -208,6 +208,9 @@ last_line(struct upgrade *u)
 static void
 listen_to(struct upgrade *u)
 {
+    /* The end of the pipe may never come: a process that left the shared descriptors while begin()
+     * had the writing end open has a copy of it. */
+    bool ended = kill(u->rehearsal, 0) != 0 && errno == ESRCH;
     ssize_t n;
     while ((n = read(u->from, u->text + u->said, sizeof u->text - 1 - u->said)) > 0) {
         u->said += (size_t)n;
@@ -216,12 +219,12 @@ listen_to(struct upgrade *u)
         u->said /= 2;
         memmove(u->text, u->text + sizeof u->text - 1 - u->said, u->said);
     }
-    bool late = clock_ns() > u->until_ns;
-    if (n < 0 && !late)
+    bool silent = n < 0 && !ended;
+    if (silent && clock_ns() <= u->until_ns)
         return;
     close(u->from);
     const char *line = last_line(u);
-    if (n < 0) {
+    if (silent) {
         kill(-u->rehearsal, SIGKILL);
         refuse(u, "it has not answered within 10 seconds");
     } else if (strcmp(line, UPGRADE_GOOD) == 0) {

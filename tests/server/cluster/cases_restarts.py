@@ -30,7 +30,8 @@ def upgrade(cluster):
         for _ in range(3):
             since = len(server.read_log())
             server.process.send_signal(signal.SIGUSR2)
-            while "took over from the program before" not in server.read_log()[since:]:
+            while "took over from the program before" not in (log := server.read_log()[since:]):
+                assert "does not take over" not in log, log
                 assert c.command("GET", 7) == b"7"
             assert c.command("GET", 7) == b"7"
         assert c.command("CLUSTER", "COUNTKEYSINSLOT", c.command("CLUSTER", "KEYSLOT", 7)) == 1
