@@ -362,6 +362,8 @@ def a_copy_that_a_successor_loads(s):
         follower.expect_logged("loading them")
         os.kill(persister, signal.SIGKILL)
         pair.wait_for_all(follower, leader)
+        # an end before that keeps the region, and the next start would not read the log
+        harness.wait_for("the new log", lambda: aof_server.rewritten(follower))
         follower.stop()
         follower.start()
         assert follower.command("MGET", "new", "old") == [b"1", None]
