@@ -11,40 +11,53 @@ CLEANFILES =
 dist_doc_DATA = LICENSE kvstash.conf README.md ARCHITECTURE.md CHANGELOG.md CONTRIBUTING.md
 docpagesdir = $(docdir)/docs
 dist_docpages_DATA = docs/compatibility.md docs/high-availability.md docs/maintenance.md docs/newer-commands.md docs/observing.md docs/performance.md docs/recovery.md docs/running.md
-EXTRA_DIST = dashboards .clang-format .clang-tidy .eslintrc.json .dockerignore debian packaging/container shm/README.md clients/README.md exec/README.md master/README.md persist/README.md scripts .ci tests/README.md tests/bench tests/clients tests/lib tests/package tests/proofs tests/server tests/unit/scripts
+EXTRA_DIST = packaging/dashboards .clang-format .clang-tidy .eslintrc.json .dockerignore debian packaging/container shm/README.md runtime/clients/README.md runtime/exec/README.md master/README.md persist/README.md scripts .ci tests/README.md tests/bench tests/clients tests/lib tests/package tests/proofs tests/server tests/unit/scripts
 
 completionsdir = $(datadir)/bash-completion/completions
 dist_completions_DATA = packaging/completion/kvstash
 
 # The rooms from server/ to command/ make one library: commands and what runs them call each other.
-noinst_LIBRARIES += exec/libexec.a
-exec_libexec_a_SOURCES =
-EXEC_LIBS = exec/libexec.a topology/libtopology.a resp/libresp.a types/libtypes.a shm/libshm.a types/libtypes.a json/libjson.a format/libformat.a resp/libresp.a web/libweb.a base/libbase.a -lm
+noinst_LIBRARIES += libexec.a
+libexec_a_SOURCES =
+EXEC_LIBS = libexec.a libtopology.a libresp.a libtypes.a libshm.a libtypes.a libjson.a libformat.a libresp.a libweb.a libbase.a -lm
 
-include base/module.am
-include web/module.am
-include resp/module.am
-include format/module.am
-include json/module.am
+include lib/base/module.am
+include lib/web/module.am
+include lib/resp/module.am
+include lib/format/module.am
+include lib/json/module.am
 include shm/module.am
-include types/module.am
-include topology/module.am
-include server/module.am
-include acl/module.am
-include observe/module.am
-include exec/module.am
-include clients/module.am
-include lua/module.am
-include replica/module.am
-include cluster/module.am
+include runtime/value/module.am
+include lib/topology/module.am
+include runtime/server/module.am
+include runtime/acl/module.am
+include runtime/observe/module.am
+include runtime/exec/module.am
+include runtime/clients/module.am
+include runtime/lua/module.am
+include types/common/module.am
+include types/string/module.am
+include types/bitmap/module.am
+include types/hyperloglog/module.am
+include types/hash/module.am
+include types/list/module.am
+include types/set/module.am
+include types/zset/module.am
+include types/geo/module.am
+include types/stream/module.am
+include types/json/module.am
+include types/vector/module.am
+include types/sketch/module.am
+include replication/replica/module.am
+include replication/cluster/module.am
 include command/module.am
-include housekeeper/module.am
+include worker/housekeeper/module.am
 include persist/module.am
-include replicator/module.am
-include agent/module.am
-include exporter/module.am
-include tracer/module.am
-include probes/module.am
+include replication/replicator/module.am
+include replication/agent/module.am
+include telemetry/exporter/module.am
+include telemetry/tracer/module.am
+include telemetry/probes/module.am
 include worker/module.am
 include master/module.am
 include cli/module.am
@@ -56,7 +69,7 @@ include tests/proofs/crash/module.am
 include tests/fuzz/module.am
 
 # scripts/sanitize optimizes these libraries more than the rest.
-$(base_libbase_a_OBJECTS) $(json_libjson_a_OBJECTS) $(shm_libshm_a_OBJECTS) $(types_libtypes_a_OBJECTS): CFLAGS += $(HOT_CFLAGS)
+$(libbase_a_OBJECTS) $(libjson_a_OBJECTS) $(libshm_a_OBJECTS) $(libtypes_a_OBJECTS): CFLAGS += $(HOT_CFLAGS)
 
 # the rest of check_PROGRAMS are tools of scripts/test
 TESTS = $(filter tests/unit/%,$(check_PROGRAMS))

@@ -7,7 +7,7 @@
 
 #include <string.h>
 
-#include "base/xassert.h"
+#include "lib/base/xassert.h"
 
 /* A value of e bits more than the linear part's is cut to its 8 leading bits; each e has HALF buckets. */
 static unsigned

@@ -19,10 +19,10 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/clock.h"
-#include "base/stamp.h"
-#include "base/transfer.h"
-#include "base/xassert.h"
+#include "lib/base/clock.h"
+#include "lib/base/stamp.h"
+#include "lib/base/transfer.h"
+#include "lib/base/xassert.h"
 
 #define READ_BYTES (256u << 10)
 #define EVENTS 256

@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/xassert.h"
+#include "lib/base/xassert.h"
 
 #define MSET_KEYS 10
 

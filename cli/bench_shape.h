@@ -10,7 +10,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/buf.h"
+#include "lib/base/buf.h"
 #include "cli/bench_options.h"
 #include "cli/bench_reply.h"
 

@@ -4,7 +4,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "base/keyslot.h"
+#include "lib/base/keyslot.h"
 
 /* Tries numbers until each slot has one: some 170,000, in a few milliseconds. */
 static void

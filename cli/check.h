@@ -10,7 +10,7 @@
 
 #include "cli/file_map.h"
 #include "cli/tool_options.h"
-#include "format/aof_check.h"
+#include "lib/format/aof_check.h"
 
 enum check_status { CHECK_WHOLE = 0, CHECK_WRONG = 1, CHECK_UNREADABLE = 3 };
 

@@ -11,7 +11,7 @@
 
 #include "cli/check.h"
 #include "cli/manifest_find.h"
-#include "format/aof_manifest.h"
+#include "lib/format/aof_manifest.h"
 
 /* The path of a file beside the manifest. */
 static void

@@ -6,8 +6,8 @@
 #include "cli/check_rdb.h"
 
 #include "cli/progress.h"
-#include "format/rdb_in.h"
-#include "format/rdb_value.h"
+#include "lib/format/rdb_in.h"
+#include "lib/format/rdb_value.h"
 
 #define DAMAGES_TOLD 10u /* values, in words; more are only counted */
 

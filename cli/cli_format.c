@@ -8,7 +8,7 @@
 #include <math.h>
 #include <string.h>
 
-#include "base/xassert.h"
+#include "lib/base/xassert.h"
 #include "cli/json.h"
 
 /* How collections look in the typed format. */

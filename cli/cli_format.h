@@ -7,8 +7,8 @@
 #ifndef KVSTASH_CLI_CLI_FORMAT_H
 #define KVSTASH_CLI_CLI_FORMAT_H
 
-#include "base/buf.h"
-#include "resp/resp_read.h"
+#include "lib/base/buf.h"
+#include "lib/resp/resp_read.h"
 
 /* Appends the reply, with an end of line if nothing else is said. */
 typedef void cli_format(struct buf *to, const struct resp_value *reply);

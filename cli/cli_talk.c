@@ -11,7 +11,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/xassert.h"
+#include "lib/base/xassert.h"
 
 #define ASKS_FIRST 64u
 #define KEEP_BYTES (1u << 20)

@@ -9,7 +9,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "base/buf.h"
+#include "lib/base/buf.h"
 #include "cli/cli_format.h"
 #include "cli/link.h"
 

@@ -1,7 +1,7 @@
 /* command_reach.c - which databases a command of a log touches (see command_reach.h): a table of those that reach beyond their own. */
 #include "cli/command_reach.h"
 
-#include "base/decimal.h"
+#include "lib/base/decimal.h"
 
 enum reach { REACH_ALL, REACH_SCRIPT, REACH_SWAPDB, REACH_MOVE, REACH_COPY };
 

@@ -9,7 +9,7 @@
 #include "cli/plain.h"
 #include "cli/sink.h"
 #include "cli/source.h"
-#include "format/aof_check.h"
+#include "lib/format/aof_check.h"
 
 #define TOLD_MAX 10u /* of what is left out, in words; more are only counted */
 

@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <time.h>
 
-#include "format/rdb_out.h"
+#include "lib/format/rdb_out.h"
 
 #define NAMED_MAX 3u /* fields that are told; more are only counted */
 

@@ -10,7 +10,7 @@
 #define KVSTASH_CLI_FIELD_TIMES_H
 
 #include "cli/item.h"
-#include "format/rdb_value.h"
+#include "lib/format/rdb_value.h"
 
 #define FIELD_TIMES_TOLD_MAX 256u
 

@@ -6,10 +6,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/bytes.h"
-#include "base/text.h"
-#include "format/aof_in.h"
-#include "format/packed.h"
+#include "lib/base/bytes.h"
+#include "lib/base/text.h"
+#include "lib/format/aof_in.h"
+#include "lib/format/packed.h"
 
 #define TEXT_LOOK 4096u /* bytes that tell whether a file is text */
 #define UTF8_MAX 4u     /* a character may be cut there */

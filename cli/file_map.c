@@ -11,8 +11,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/fd.h"
-#include "base/text.h"
+#include "lib/base/fd.h"
+#include "lib/base/text.h"
 
 static bool
 fail(char *error, const char *what, const char *path)

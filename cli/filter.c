@@ -9,11 +9,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/keyslot.h"
-#include "base/glob.h"
-#include "base/slot_set.h"
+#include "lib/base/keyslot.h"
+#include "lib/base/glob.h"
+#include "lib/base/slot_set.h"
 #include "cli/command_reach.h"
-#include "format/rdb_form.h"
+#include "lib/format/rdb_form.h"
 
 #define FAMILIES (RDB_MODULE + 1)
 

@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/xassert.h"
+#include "lib/base/xassert.h"
 
 #define FIRST_ROW 256 /* getopt's value for row 0: beyond every letter */
 

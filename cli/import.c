@@ -12,8 +12,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/clock.h"
-#include "base/decimal.h"
+#include "lib/base/clock.h"
+#include "lib/base/decimal.h"
 #include "cli/command_filter.h"
 #include "cli/import_pipe.h"
 #include "cli/interrupt.h"

@@ -7,7 +7,7 @@
 #include "cli/command_reach.h"
 #include "cli/filter.h"
 #include "cli/import_request.h"
-#include "format/aof_check.h"
+#include "lib/format/aof_check.h"
 
 static bool
 put_words(struct import_pipe *p, struct import_link *link, const struct item *item, bool moves_place)

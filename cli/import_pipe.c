@@ -6,14 +6,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
-#include "base/decimal.h"
-#include "base/xassert.h"
+#include "lib/base/clock.h"
+#include "lib/base/decimal.h"
+#include "lib/base/xassert.h"
 #include "cli/import_log.h"
 #include "cli/import_request.h"
 #include "cli/json.h"
 #include "cli/value_commands.h"
-#include "format/aof_check.h"
+#include "lib/format/aof_check.h"
 
 #define TEXT_MAX 256u
 #define EXISTS "the key exists (--replace or --skip-existing say what to do)"

@@ -21,7 +21,7 @@
 #include "cli/import_state.h"
 #include "cli/item.h"
 #include "cli/tool_options.h"
-#include "format/rdb_value.h"
+#include "lib/format/rdb_value.h"
 
 enum import_purpose {
     IMPORT_RESTORE,

@@ -4,9 +4,9 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "base/crc.h"
-#include "base/xassert.h"
-#include "format/rdb_form.h"
+#include "lib/base/crc.h"
+#include "lib/base/xassert.h"
+#include "lib/format/rdb_form.h"
 
 #define SEND_BYTES 65536u  /* requests are collected up to this */
 #define LARGE_BYTES 65536u /* a value or word of this size is sent from where it lies */

@@ -10,7 +10,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "resp/resp_parse.h"
+#include "lib/resp/resp_parse.h"
 
 enum item_kind { ITEM_KEY, ITEM_FUNCTION, ITEM_COMMAND };
 

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/text.h"
+#include "lib/base/text.h"
 
 json_t *
 json_bytes_text(const char *bytes, size_t n)

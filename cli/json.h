@@ -5,7 +5,7 @@
 #ifndef KVSTASH_CLI_JSON_H
 #define KVSTASH_CLI_JSON_H
 
-#include "base/json_put.h"
+#include "lib/base/json_put.h"
 
 /* Any bytes as a string: what is UTF-8 stays, each other byte becomes the character of its number
  * (U+0080 to U+00FF), so a reader can have it back. NULL: no memory. */

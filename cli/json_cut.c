@@ -10,8 +10,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/base64.h"
-#include "base/xassert.h"
+#include "lib/base/base64.h"
+#include "lib/base/xassert.h"
 
 /* ---- cutting --------------------------------------------------------------------------------- */
 

@@ -15,8 +15,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/buf.h"
-#include "resp/resp_parse.h"
+#include "lib/base/buf.h"
+#include "lib/resp/resp_parse.h"
 
 #define JSON_WRONG_MAX 200u
 

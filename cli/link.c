@@ -13,7 +13,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "base/fd.h"
+#include "lib/base/fd.h"
 
 #define READ_STEP 65536u
 #define PREPARE_ARGS_MAX 4

@@ -11,10 +11,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/buf.h"
+#include "lib/base/buf.h"
 #include "cli/link_tls.h"
-#include "resp/resp_parse.h"
-#include "resp/resp_read.h"
+#include "lib/resp/resp_parse.h"
+#include "lib/resp/resp_read.h"
 
 #define LINK_ERROR_MAX 1024u
 

@@ -16,8 +16,8 @@
 #include <string.h>
 
 #include "cli/file_kind.h"
-#include "format/aof_group.h"
-#include "format/rdb_in.h"
+#include "lib/format/aof_group.h"
+#include "lib/format/rdb_in.h"
 
 #define LINEAGE_DIGITS (2 * AOF_LINEAGE_BYTES)
 

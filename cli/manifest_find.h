@@ -6,7 +6,7 @@
 #define KVSTASH_CLI_MANIFEST_FIND_H
 
 #include "cli/file_map.h"
-#include "format/aof_manifest.h"
+#include "lib/format/aof_manifest.h"
 
 /* Fills m, which is empty or gets overwritten, with the files beside the manifest of this path; those that are older than the base as history.
  * False with a sentence in error (FILE_MAP_ERROR_MAX bytes); m is then empty. */

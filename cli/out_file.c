@@ -9,8 +9,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/crc.h"
-#include "base/fd.h"
+#include "lib/base/crc.h"
+#include "lib/base/fd.h"
 
 #define PIECE_BYTES (1u << 20)
 

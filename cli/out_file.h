@@ -11,7 +11,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/buf.h"
+#include "lib/base/buf.h"
 #include "cli/file_map.h"
 
 struct out_file {

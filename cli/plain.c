@@ -1,8 +1,8 @@
 /* plain.c - text for people that holds what somebody else wrote (see plain.h). */
 #include "cli/plain.h"
 
-#include "base/buf.h"
-#include "base/text.h"
+#include "lib/base/buf.h"
+#include "lib/base/text.h"
 
 void
 plain_vprintf(FILE *to, const char *format, va_list ap)

@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "base/clock.h"
+#include "lib/base/clock.h"
 
 #define CALLS_PER_LOOK 64u
 #define FIRST_US 500000          /* before that nothing is shown */

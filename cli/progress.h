@@ -8,7 +8,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/buf.h"
+#include "lib/base/buf.h"
 
 enum progress_unit { PROGRESS_BYTES, PROGRESS_KEYS };
 

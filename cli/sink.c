@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/xassert.h"
+#include "lib/base/xassert.h"
 #include "cli/link.h"
 #include "cli/out_file.h"
 #include "cli/value_commands.h"

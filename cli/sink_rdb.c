@@ -16,13 +16,13 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/fd.h"
+#include "lib/base/fd.h"
 #include "cli/field_times.h"
 #include "cli/out_file.h"
 #include "cli/sink.h"
-#include "format/aof_manifest.h"
-#include "format/rdb_form.h"
-#include "format/rdb_out.h"
+#include "lib/format/aof_manifest.h"
+#include "lib/format/rdb_form.h"
+#include "lib/format/rdb_out.h"
 
 #define LARGE_BYTES 65536u
 #define PREFIX "appendonly.aof"

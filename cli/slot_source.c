@@ -12,7 +12,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "base/clock.h"
+#include "lib/base/clock.h"
 
 #define ANSWER_MAX 1024u    /* bytes of a line before the copy */
 #define ACK_NS 1000000000LL /* the node gives a reader up that is silent for repl-timeout */

@@ -16,7 +16,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
-#include "base/slot_set.h"
+#include "lib/base/slot_set.h"
 #include "cli/item.h"
 #include "cli/link.h"
 

@@ -16,10 +16,10 @@
 
 #include "cli/file_kind.h"
 #include "cli/source.h"
-#include "format/aof_in.h"
-#include "format/aof_manifest.h"
-#include "format/rdb_in.h"
-#include "format/rdb_value.h"
+#include "lib/format/aof_in.h"
+#include "lib/format/aof_manifest.h"
+#include "lib/format/rdb_in.h"
+#include "lib/format/rdb_value.h"
 
 enum phase { PHASE_OPEN, PHASE_RDB, PHASE_COMMANDS };
 

@@ -12,8 +12,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/bytes.h"
-#include "base/text.h"
+#include "lib/base/bytes.h"
+#include "lib/base/text.h"
 #include "cli/file_map.h"
 #include "cli/json_cut.h"
 #include "cli/source.h"

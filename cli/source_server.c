@@ -9,11 +9,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
-#include "base/crc.h"
+#include "lib/base/clock.h"
+#include "lib/base/crc.h"
 #include "cli/source.h"
-#include "format/rdb_form.h"
-#include "format/rdb_seen.h"
+#include "lib/format/rdb_form.h"
+#include "lib/format/rdb_seen.h"
 
 #define FOOTER_BYTES 10u /* of a DUMP: version and checksum */
 #define STEP_MAX 32u          /* values asked for at once: the server holds their replies */

@@ -10,8 +10,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/buf.h"
-#include "base/clock.h"
+#include "lib/base/buf.h"
+#include "lib/base/clock.h"
 #include "cli/command_filter.h"
 #include "cli/import_pipe.h"
 #include "cli/interrupt.h"

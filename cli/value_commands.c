@@ -15,7 +15,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/crc.h"
+#include "lib/base/crc.h"
 
 #define ELEMENTS_MAX 64u
 #define BYTES_MAX 65536u

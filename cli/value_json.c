@@ -9,9 +9,9 @@
 #include <math.h>
 #include <stdio.h>
 
-#include "base/base64.h"
-#include "base/json_text.h"
-#include "base/text.h"
+#include "lib/base/base64.h"
+#include "lib/base/json_text.h"
+#include "lib/base/text.h"
 #include "cli/json.h"
 
 /* A value while it is written. */

@@ -22,9 +22,9 @@
 #ifndef KVSTASH_CLI_VALUE_JSON_H
 #define KVSTASH_CLI_VALUE_JSON_H
 
-#include "base/buf.h"
+#include "lib/base/buf.h"
 #include "cli/item.h"
-#include "format/rdb_value.h"
+#include "lib/format/rdb_value.h"
 
 #define VALUE_ERROR_MAX 256u
 #define VALUE_DOCUMENT "ReJSON-RL" /* a JSON document's id in files, */

@@ -12,10 +12,10 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/base64.h"
-#include "base/clock.h"
+#include "lib/base/base64.h"
+#include "lib/base/clock.h"
 #include "cli/value_time.h"
-#include "format/rdb_out.h"
+#include "lib/format/rdb_out.h"
 
 #define LARGE_BYTES 65536u
 #define KEPT_BYTES (1u << 20) /* of the buffers, between lines */

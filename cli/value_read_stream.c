@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "cli/value_read.h"
-#include "format/rdb_stream_out.h"
+#include "lib/format/rdb_stream_out.h"
 
 #define ID_TEXT_MAX 48u
 

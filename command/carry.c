@@ -12,15 +12,15 @@
 #include <stdlib.h>
 #include <time.h>
 
-#include "base/clock.h"
-#include "clients/observing.h"
-#include "exec/apart_value.h"
-#include "exec/watch_mark.h"
-#include "server/part.h"
+#include "lib/base/clock.h"
+#include "runtime/clients/observing.h"
+#include "runtime/exec/apart_value.h"
+#include "runtime/exec/watch_mark.h"
+#include "runtime/server/part.h"
 #include "shm/shm_gate.h"
 #include "shm/shm_lock.h"
-#include "types/type_keep.h"
-#include "types/type_value.h"
+#include "runtime/value/type_keep.h"
+#include "runtime/value/type_value.h"
 
 #define LEAST_BYTES (64u << 10) /* less is copied while others wait: a tenth of a millisecond */
 #define SAMPLES 8u              /* members that tell what a value takes */

@@ -22,7 +22,7 @@
 #ifndef KVSTASH_COMMAND_CARRY_H
 #define KVSTASH_COMMAND_CARRY_H
 
-#include "exec/keyspace.h"
+#include "runtime/exec/keyspace.h"
 
 enum carry {
     CARRY_NOT,   /* copy it now, as any other */

@@ -15,11 +15,11 @@
 #include <string.h>
 #include <sys/random.h>
 
-#include "acl/acl_audit.h"
-#include "acl/acl_rules.h"
-#include "acl/acl_users.h"
-#include "command/cmd_rows.h"
-#include "exec/cmd_enter.h"
+#include "runtime/acl/acl_audit.h"
+#include "runtime/acl/acl_rules.h"
+#include "runtime/acl/acl_users.h"
+#include "types/common/cmd_rows.h"
+#include "runtime/exec/cmd_enter.h"
 
 #define PASSWORD_BITS 256
 #define PASSWORD_BITS_MAX 4096

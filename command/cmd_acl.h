@@ -2,7 +2,7 @@
 #ifndef KVSTASH_COMMAND_CMD_ACL_H
 #define KVSTASH_COMMAND_CMD_ACL_H
 
-#include "server/cmd.h"
+#include "runtime/server/cmd.h"
 
 extern const struct command_row command_rows_acl[];
 

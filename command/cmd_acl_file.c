@@ -9,15 +9,15 @@
  */
 #include <string.h>
 
-#include "acl/acl_audit.h"
-#include "acl/acl_file.h"
-#include "acl/acl_rules.h"
-#include "acl/acl_start.h"
-#include "acl/acl_users.h"
+#include "runtime/acl/acl_audit.h"
+#include "runtime/acl/acl_file.h"
+#include "runtime/acl/acl_rules.h"
+#include "runtime/acl/acl_start.h"
+#include "runtime/acl/acl_users.h"
 #include "command/cmd_acl.h"
-#include "exec/cmd_enter.h"
-#include "server/errand.h"
-#include "server/order.h"
+#include "runtime/exec/cmd_enter.h"
+#include "runtime/server/errand.h"
+#include "runtime/server/order.h"
 
 static bool
 has_file(struct cmd *c)

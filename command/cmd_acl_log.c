@@ -4,11 +4,11 @@
  */
 #include <stdlib.h>
 
-#include "acl/acl_check.h"
-#include "acl/acl_log.h"
-#include "base/clock.h"
+#include "runtime/acl/acl_check.h"
+#include "runtime/acl/acl_log.h"
+#include "lib/base/clock.h"
 #include "command/cmd_acl.h"
-#include "server/redis_version.h"
+#include "runtime/server/redis_version.h"
 
 #define COUNT_DEFAULT 10
 

@@ -6,11 +6,11 @@
 
 #include <string.h>
 
-#include "acl/acl_check.h"
-#include "acl/acl_text.h"
-#include "acl/acl_users.h"
-#include "server/command_table.h"
-#include "server/redis_version.h"
+#include "runtime/acl/acl_check.h"
+#include "runtime/acl/acl_text.h"
+#include "runtime/acl/acl_users.h"
+#include "runtime/server/command_table.h"
+#include "runtime/server/redis_version.h"
 
 /* ---- GETUSER --------------------------------------------------------------------------------- */
 

@@ -2,10 +2,10 @@
  *
  * Process: workers. Locks: none.
  */
-#include "command/cmd_rows.h"
-#include "server/cmd.h"
-#include "server/control.h"
-#include "server/order.h"
+#include "types/common/cmd_rows.h"
+#include "runtime/server/cmd.h"
+#include "runtime/server/control.h"
+#include "runtime/server/order.h"
 
 void
 cmd_bgrewriteaof(struct cmd *c)

@@ -6,11 +6,11 @@
 
 #include <string.h>
 
-#include "acl/acl_audit.h"
-#include "acl/acl_check.h"
-#include "acl/acl_log.h"
-#include "clients/clients.h"
-#include "command/cmd_rows.h"
+#include "runtime/acl/acl_audit.h"
+#include "runtime/acl/acl_check.h"
+#include "runtime/acl/acl_log.h"
+#include "runtime/clients/clients.h"
+#include "types/common/cmd_rows.h"
 
 static const struct resp_arg default_name = {.data = ACL_DEFAULT, .len = sizeof ACL_DEFAULT - 1};
 

@@ -5,8 +5,8 @@
 #ifndef KVSTASH_COMMAND_CMD_AUTH_H
 #define KVSTASH_COMMAND_CMD_AUTH_H
 
-#include "acl/acl_users.h"
-#include "server/cmd.h"
+#include "runtime/acl/acl_users.h"
+#include "runtime/server/cmd.h"
 
 /* Must this session log in before anything else? */
 static inline bool

@@ -9,12 +9,12 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/buf.h"
-#include "base/glob.h"
-#include "command/cmd_rows.h"
-#include "server/cmd.h"
-#include "server/command_keys.h"
-#include "server/command_table.h"
+#include "lib/base/buf.h"
+#include "lib/base/glob.h"
+#include "types/common/cmd_rows.h"
+#include "runtime/server/cmd.h"
+#include "runtime/server/command_keys.h"
+#include "runtime/server/command_table.h"
 
 /* ---- names of bits, lowest first ------------------------------------------------------------------------------------ */
 

@@ -4,17 +4,17 @@
  */
 #include <stdlib.h>
 
-#include "base/decimal.h"
-#include "clients/clients.h"
-#include "clients/cmd_client.h"
-#include "clients/subscriptions.h"
-#include "clients/tracking.h"
+#include "lib/base/decimal.h"
+#include "runtime/clients/clients.h"
+#include "runtime/clients/cmd_client.h"
+#include "runtime/clients/subscriptions.h"
+#include "runtime/clients/tracking.h"
 #include "command/cmd_auth.h"
-#include "command/cmd_rows.h"
-#include "observe/monitor.h"
-#include "replica/replica_info.h"
-#include "server/cmd.h"
-#include "server/part.h"
+#include "types/common/cmd_rows.h"
+#include "runtime/observe/monitor.h"
+#include "replication/replica/replica_info.h"
+#include "runtime/server/cmd.h"
+#include "runtime/server/part.h"
 
 /* Among messages an answer looks like one. */
 static void

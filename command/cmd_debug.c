@@ -15,19 +15,19 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/glob.h"
-#include "base/log.h"
+#include "lib/base/glob.h"
+#include "lib/base/log.h"
 #include "command/cmd_debug_data.h"
-#include "command/cmd_rows.h"
-#include "observe/admin_log.h"
-#include "replica/replica.h"
-#include "server/cmd.h"
-#include "server/conn_table.h"
-#include "server/control.h"
-#include "server/order.h"
+#include "types/common/cmd_rows.h"
+#include "runtime/observe/admin_log.h"
+#include "replication/replica/replica.h"
+#include "runtime/server/cmd.h"
+#include "runtime/server/conn_table.h"
+#include "runtime/server/control.h"
+#include "runtime/server/order.h"
 #include "shm/shm_crash.h"
 #include "shm/shm_proc.h"
-#include "types/type_value.h"
+#include "runtime/value/type_value.h"
 
 #define NAME_SHOWN_MAX 128u
 #define LOG_SHOWN_MAX 1024u

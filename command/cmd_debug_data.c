@@ -11,13 +11,13 @@
 
 #include "command/carry.h"
 #include "command/digest.h"
-#include "exec/cmd_enter.h"
-#include "exec/half_life.h"
-#include "exec/keyspace.h"
-#include "exec/long_read.h"
-#include "server/refusals.h"
+#include "runtime/exec/cmd_enter.h"
+#include "runtime/exec/half_life.h"
+#include "runtime/exec/keyspace.h"
+#include "runtime/exec/long_read.h"
+#include "runtime/server/refusals.h"
 #include "shm/shm_check.h"
-#include "types/type_value.h"
+#include "runtime/value/type_value.h"
 
 #define LRU_CLOCK_MAX ((1u << 24) - 1) /* as Redis shows its access clock */
 

@@ -2,7 +2,7 @@
 #ifndef KVSTASH_COMMAND_CMD_DEBUG_DATA_H
 #define KVSTASH_COMMAND_CMD_DEBUG_DATA_H
 
-#include "server/command_row.h"
+#include "runtime/server/command_row.h"
 
 /* The region is not being filled from files when they are called. */
 command_fn cmd_debug_data_check_region, cmd_debug_data_digest, cmd_debug_data_digest_value, cmd_debug_data_htstats,

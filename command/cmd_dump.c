@@ -6,18 +6,18 @@
  *
  * Process: workers. Locks: exec.c took the key's. Crash: changes are the transaction's.
  */
-#include "base/keyslot.h"
-#include "cluster/cluster.h"
-#include "command/cmd_rows.h"
-#include "exec/cmd_enter.h"
-#include "exec/departure.h"
-#include "exec/evict.h"
-#include "exec/keyspace.h"
-#include "server/control.h"
-#include "server/refusals.h"
-#include "topology/key_rules.h"
-#include "types/type_rdb.h"
-#include "types/type_save.h"
+#include "lib/base/keyslot.h"
+#include "replication/cluster/cluster.h"
+#include "types/common/cmd_rows.h"
+#include "runtime/exec/cmd_enter.h"
+#include "runtime/exec/departure.h"
+#include "runtime/exec/evict.h"
+#include "runtime/exec/keyspace.h"
+#include "runtime/server/control.h"
+#include "runtime/server/refusals.h"
+#include "lib/topology/key_rules.h"
+#include "runtime/value/type_rdb.h"
+#include "runtime/value/type_save.h"
 
 #define SANITIZE_NO 0 /* the first of sanitize-dump-payload's words */
 #define RESTORE_ARGS_MAX 8 /* of a logged RESTORE */

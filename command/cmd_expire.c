@@ -2,8 +2,8 @@
  *
  * Process: workers. Locks: exec.c took those of the keys. Crash: changes are the transaction's.
  */
-#include "command/cmd_rows.h"
-#include "exec/keyspace.h"
+#include "types/common/cmd_rows.h"
+#include "runtime/exec/keyspace.h"
 
 #define EXPIRE_ARGS_MAX 16 /* of a logged PEXPIREAT */
 

@@ -5,16 +5,16 @@
  *
  * Process: workers. Locks: all shards. Crash: changes are the transaction's.
  */
-#include "command/cmd_rows.h"
+#include "types/common/cmd_rows.h"
 #include "command/cmd_save.h"
-#include "exec/cmd_enter.h"
-#include "exec/events.h"
-#include "exec/interest.h"
-#include "exec/keyspace_flush.h"
-#include "exec/long_read.h"
-#include "exec/serve.h"
-#include "exec/watch_mark.h"
-#include "server/control.h"
+#include "runtime/exec/cmd_enter.h"
+#include "runtime/exec/events.h"
+#include "runtime/exec/interest.h"
+#include "runtime/exec/keyspace_flush.h"
+#include "runtime/exec/long_read.h"
+#include "runtime/exec/serve.h"
+#include "runtime/exec/watch_mark.h"
+#include "runtime/server/control.h"
 #include "shm/shm_keep.h"
 #include "shm/shm_timed.h"
 

@@ -2,12 +2,12 @@
  *
  * Process: workers. Locks: exec.c took those of the keys. Crash: changes are the transaction's.
  */
-#include "command/cmd_rows.h"
-#include "exec/evict.h"
-#include "exec/half_life.h"
-#include "exec/keyspace.h"
-#include "server/control.h"
-#include "types/type_value.h"
+#include "types/common/cmd_rows.h"
+#include "runtime/exec/evict.h"
+#include "runtime/exec/half_life.h"
+#include "runtime/exec/keyspace.h"
+#include "runtime/server/control.h"
+#include "runtime/value/type_value.h"
 
 #define SAMPLES_DEFAULT 5      /* of MEMORY USAGE */
 #define SHARED_INTEGERS 10000  /* Redis keeps one object for each smaller number, unless it is to have a clock, and says so with REFCOUNT */

@@ -10,12 +10,12 @@
 #include <strings.h>
 #include <time.h>
 
-#include "command/cmd_rows.h"
-#include "observe/latency.h"
-#include "server/cmd.h"
-#include "server/command_table.h"
-#include "server/control.h"
-#include "server/stats.h"
+#include "types/common/cmd_rows.h"
+#include "runtime/observe/latency.h"
+#include "runtime/server/cmd.h"
+#include "runtime/server/command_table.h"
+#include "runtime/server/control.h"
+#include "runtime/server/stats.h"
 
 #define GRAPH_COLUMNS 80u
 #define GRAPH_ROWS 4u

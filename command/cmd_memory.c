@@ -6,12 +6,12 @@
  */
 #include <stdio.h>
 
-#include "base/clock.h"
-#include "command/cmd_rows.h"
-#include "exec/refusal_text.h"
-#include "server/cmd.h"
-#include "server/control.h"
-#include "server/usage.h"
+#include "lib/base/clock.h"
+#include "types/common/cmd_rows.h"
+#include "runtime/exec/refusal_text.h"
+#include "runtime/server/cmd.h"
+#include "runtime/server/control.h"
+#include "runtime/server/usage.h"
 
 #define LATELY_MS 600000 /* refusals that are older are no news */
 #define LITTLE (5u << 20) /* below this, ratios say nothing */

@@ -29,20 +29,20 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/clock.h"
-#include "base/decimal.h"
-#include "base/keyslot.h"
-#include "cluster/cluster.h"
+#include "lib/base/clock.h"
+#include "lib/base/decimal.h"
+#include "lib/base/keyslot.h"
+#include "replication/cluster/cluster.h"
 #include "command/migrate_pieces.h"
-#include "exec/departure.h"
-#include "exec/exec_tx.h"
-#include "exec/long_read.h"
-#include "lua/script_run.h"
-#include "server/config.h"
-#include "server/control.h"
-#include "server/errand.h"
-#include "server/part.h"
-#include "server/remote.h"
+#include "runtime/exec/departure.h"
+#include "runtime/exec/exec_tx.h"
+#include "runtime/exec/long_read.h"
+#include "runtime/lua/script_run.h"
+#include "runtime/server/config.h"
+#include "runtime/server/control.h"
+#include "runtime/server/errand.h"
+#include "runtime/server/part.h"
+#include "runtime/server/remote.h"
 
 static void
 end_session(struct engine *e, struct session *s)

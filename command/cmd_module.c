@@ -6,7 +6,7 @@
  */
 #include "command/cmd_module.h"
 
-#include "server/cmd.h"
+#include "runtime/server/cmd.h"
 
 void
 cmd_module_list(struct cmd *c)

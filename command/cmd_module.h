@@ -2,7 +2,7 @@
 #ifndef KVSTASH_COMMAND_CMD_MODULE_H
 #define KVSTASH_COMMAND_CMD_MODULE_H
 
-#include "server/command_row.h"
+#include "runtime/server/command_row.h"
 
 command_fn cmd_module_list, cmd_module_load, cmd_module_unload;
 

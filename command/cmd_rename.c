@@ -7,9 +7,9 @@
  * Process: workers. Locks: exec.c took those of both keys. Crash: changes are the transaction's.
  */
 #include "command/carry.h"
-#include "command/cmd_rows.h"
-#include "exec/apart_value.h"
-#include "types/type_value.h"
+#include "types/common/cmd_rows.h"
+#include "runtime/exec/apart_value.h"
+#include "runtime/value/type_value.h"
 
 /* Does the value part fit an entry with any key? That of a string or a sketch may fill its block, so that a
  * longer key needs the value in a blob: then it is copied. All others leave room for the longest key. */

@@ -6,13 +6,13 @@
  */
 #include "command/cmd_save.h"
 
-#include "command/cmd_rows.h"
-#include "clients/clients.h"
-#include "exec/cmd_enter.h"
-#include "exec/script_busy.h"
-#include "observe/admin_log.h"
-#include "server/control.h"
-#include "server/order.h"
+#include "types/common/cmd_rows.h"
+#include "runtime/clients/clients.h"
+#include "runtime/exec/cmd_enter.h"
+#include "runtime/exec/script_busy.h"
+#include "runtime/observe/admin_log.h"
+#include "runtime/server/control.h"
+#include "runtime/server/order.h"
 
 static struct persist_save_sh *
 saves_of(const struct cmd *c)

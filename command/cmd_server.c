@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <sys/time.h>
 
-#include "command/cmd_rows.h"
-#include "server/cmd.h"
-#include "server/control.h"
+#include "types/common/cmd_rows.h"
+#include "runtime/server/cmd.h"
+#include "runtime/server/control.h"
 
 void
 cmd_time(struct cmd *c)

@@ -6,9 +6,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "command/cmd_rows.h"
-#include "observe/slowlog.h"
-#include "server/cmd.h"
+#include "types/common/cmd_rows.h"
+#include "runtime/observe/slowlog.h"
+#include "runtime/server/cmd.h"
 
 #define COUNT_DEFAULT 10
 

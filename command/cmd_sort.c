@@ -10,25 +10,25 @@
  * Process: workers. Locks: exec took those of the keys, and those that sort_pattern.h asks for. Crash: changes are
  * the transaction's.
  */
-#include "acl/acl_permit.h"
-#include "base/large.h"
+#include "runtime/acl/acl_permit.h"
+#include "lib/base/large.h"
 #include "command/cmd_sort.h"
 
 #include <errno.h>
 #include <math.h>
 #include <stdlib.h>
 
-#include "base/decimal.h"
-#include "base/sort_part.h"
-#include "base/sort_steps.h"
+#include "lib/base/decimal.h"
+#include "lib/base/sort_part.h"
+#include "lib/base/sort_steps.h"
 #include "command/sort_pattern.h"
-#include "exec/cmd_enter.h"
-#include "exec/exec_tx.h"
-#include "exec/keyspace.h"
-#include "exec/long_read.h"
-#include "exec/stored.h"
-#include "types/type_list.h"
-#include "types/type_zset.h"
+#include "runtime/exec/cmd_enter.h"
+#include "runtime/exec/exec_tx.h"
+#include "runtime/exec/keyspace.h"
+#include "runtime/exec/long_read.h"
+#include "runtime/exec/stored.h"
+#include "types/list/type_list.h"
+#include "types/zset/type_zset.h"
 
 #define PROGRESS_EVERY 4096u /* elements, comparisons */
 #define REST_EVERY 256u      /* comparisons */

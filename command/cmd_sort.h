@@ -3,7 +3,7 @@
 #ifndef KVSTASH_COMMAND_CMD_SORT_H
 #define KVSTASH_COMMAND_CMD_SORT_H
 
-#include "server/command_row.h"
+#include "runtime/server/command_row.h"
 
 command_fn cmd_sort, cmd_sort_ro;
 

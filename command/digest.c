@@ -9,7 +9,7 @@
 #include <openssl/evp.h>
 #include <stdio.h>
 
-#include "types/type_row.h"
+#include "runtime/value/type_row.h"
 
 bool
 digest_open(struct digest *d)

@@ -11,7 +11,7 @@
 
 #include <openssl/types.h>
 
-#include "server/cmd.h"
+#include "runtime/server/cmd.h"
 
 #define DIGEST_BYTES 20 /* SHA-1 */
 

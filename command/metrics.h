@@ -15,9 +15,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "server/engine.h"
-#include "server/usage.h"
-#include "web/metric_text.h"
+#include "runtime/server/engine.h"
+#include "runtime/server/usage.h"
+#include "lib/web/metric_text.h"
 
 #define METRIC_STEPS 24u
 /* Of one histogram; the last step has everything. */

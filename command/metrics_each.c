@@ -9,12 +9,12 @@
 #include <string.h>
 #include <sys/utsname.h>
 
-#include "observe/latency.h"
+#include "runtime/observe/latency.h"
 #include "command/metrics.h"
-#include "replica/replica.h"
-#include "server/control.h"
-#include "server/refusals.h"
-#include "server/stats.h"
+#include "replication/replica/replica.h"
+#include "runtime/server/control.h"
+#include "runtime/server/refusals.h"
+#include "runtime/server/stats.h"
 #include "shm/shm_proc.h"
 
 #define NUMBER_MAX 24 /* a number as text */

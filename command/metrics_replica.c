@@ -2,9 +2,9 @@
  * labels of redis_exporter (see metrics.h). */
 #include <stdio.h>
 
-#include "base/clock.h"
+#include "lib/base/clock.h"
 #include "command/metrics.h"
-#include "replica/replica.h"
+#include "replication/replica/replica.h"
 
 #define PORT_MAX 12
 

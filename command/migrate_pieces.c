@@ -1,18 +1,18 @@
 /* migrate_pieces.c - see migrate_pieces.h. */
 #include "command/migrate_pieces.h"
 
-#include "base/bytes.h"
-#include "base/decimal.h"
-#include "base/keyslot.h"
-#include "cluster/cluster.h"
-#include "command/cmd_rows.h"
-#include "exec/exec_keys.h"
-#include "exec/exec_tx.h"
-#include "exec/exec_way.h"
-#include "exec/keyspace.h"
-#include "exec/departure.h"
-#include "server/command_table.h"
-#include "topology/key_rules.h"
+#include "lib/base/bytes.h"
+#include "lib/base/decimal.h"
+#include "lib/base/keyslot.h"
+#include "replication/cluster/cluster.h"
+#include "types/common/cmd_rows.h"
+#include "runtime/exec/exec_keys.h"
+#include "runtime/exec/exec_tx.h"
+#include "runtime/exec/exec_way.h"
+#include "runtime/exec/keyspace.h"
+#include "runtime/exec/departure.h"
+#include "runtime/server/command_table.h"
+#include "lib/topology/key_rules.h"
 
 #define CRC_BYTES 8u /* of a DUMP, at its end */
 

@@ -9,7 +9,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "exec/exec.h"
+#include "runtime/exec/exec.h"
 
 struct buf;
 struct cmd;

@@ -4,7 +4,7 @@
  * own. How rows are written: server/command_row.h.
  */
 #include "command/cmd_acl.h"
-#include "server/command_table.h"
+#include "runtime/server/command_table.h"
 
 #define FOR_ALL (CMD_NOSCRIPT | CMD_LOADING | CMD_STALE)
 #define FOR_ADMINS (CMD_ADMIN | FOR_ALL)

@@ -5,12 +5,12 @@
  */
 #include <stddef.h>
 
-#include "clients/cmd_client.h"
-#include "clients/cmd_self.h"
-#include "clients/cmd_tracking.h"
-#include "command/cmd_rows.h"
+#include "runtime/clients/cmd_client.h"
+#include "runtime/clients/cmd_self.h"
+#include "runtime/clients/cmd_tracking.h"
+#include "types/common/cmd_rows.h"
 #include "command/cmd_trace.h"
-#include "server/command_table.h"
+#include "runtime/server/command_table.h"
 
 static const struct command_row client_rows[] = {
     {.name = "client|caching", .run = cmd_client_caching, .arity = 3, .flags = CMD_NOSCRIPT | CMD_LOADING | CMD_STALE,

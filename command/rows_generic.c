@@ -6,12 +6,12 @@
 #include <stddef.h>
 
 #include "command/cmd_migrate.h"
-#include "command/cmd_rows.h"
+#include "types/common/cmd_rows.h"
 #include "command/cmd_sort.h"
-#include "command/touches.h"
-#include "replica/cmd_wait.h"
-#include "server/command_keys.h"
-#include "server/command_table.h"
+#include "types/common/touches.h"
+#include "replication/replica/cmd_wait.h"
+#include "runtime/server/command_keys.h"
+#include "runtime/server/command_table.h"
 
 static const struct command_row object_rows[] = {
     {.name = "object|encoding", .run = cmd_object_encoding, .arity = 3, .flags = CMD_READONLY,

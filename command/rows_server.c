@@ -7,14 +7,14 @@
 
 #include "command/cmd_acl.h"
 #include "command/cmd_module.h"
-#include "replica/cmd_kvstash.h"
-#include "replica/cmd_link.h"
-#include "replica/failover.h"
-#include "replica/cmd_role.h"
-#include "command/cmd_rows.h"
+#include "replication/replica/cmd_kvstash.h"
+#include "replication/replica/cmd_link.h"
+#include "replication/replica/failover.h"
+#include "replication/replica/cmd_role.h"
+#include "types/common/cmd_rows.h"
 #include "command/cmd_save.h"
-#include "command/touches.h"
-#include "server/command_table.h"
+#include "types/common/touches.h"
+#include "runtime/server/command_table.h"
 
 static const struct command_row command_rows[] = {
     {.name = "command|count", .run = cmd_command_count, .arity = 2, .flags = CMD_LOADING | CMD_STALE,

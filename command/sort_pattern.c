@@ -1,9 +1,9 @@
 /* sort_pattern.c - names made of patterns and elements (see sort_pattern.h). */
 #include "command/sort_pattern.h"
 
-#include "exec/exec_tx.h"
-#include "exec/expire_fields.h"
-#include "types/type_hash.h"
+#include "runtime/exec/exec_tx.h"
+#include "runtime/exec/expire_fields.h"
+#include "runtime/value/type_hash.h"
 
 /* As Redis reads patterns: up to a NUL they say what they are, but their names go on behind it. */
 struct sort_pattern

@@ -12,7 +12,7 @@
 
 #include "master/directives.h"
 #include "master/options.h"
-#include "server/param.h"
+#include "runtime/server/param.h"
 
 /* Plain text that mdoc does not take for anything else; a sentence begins a line. */
 static void

@@ -16,9 +16,9 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "base/clock.h"
-#include "server/descriptors.h"
-#include "server/param.h"
+#include "lib/base/clock.h"
+#include "runtime/server/descriptors.h"
+#include "runtime/server/param.h"
 
 #define SEARCH_S 30
 #define FRESH_NS 1000000000LL /* CONFIG SET may ask twice, if another changes something meanwhile */

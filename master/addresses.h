@@ -13,7 +13,7 @@
 
 #include <stdbool.h>
 
-#include "server/heritage.h"
+#include "runtime/server/heritage.h"
 
 #define ADDRESS_TEXT_MAX 64 /* an IPv6 address with its interface */
 #define ADDRESSES_ERROR_MAX 400

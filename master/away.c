@@ -1,9 +1,9 @@
 /* away.c - see away.h. */
 #include "master/away.h"
 
-#include "base/clock.h"
-#include "base/log.h"
-#include "server/order.h"
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
+#include "runtime/server/order.h"
 
 void
 away_end(struct away *a, const struct control_sh *c)

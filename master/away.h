@@ -9,7 +9,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "server/control.h"
+#include "runtime/server/control.h"
 
 struct away {
     uint64_t order; /* 0: none was given */

@@ -16,7 +16,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/kept.h"
+#include "lib/base/kept.h"
 #include "persist/survey.h"
 #include "shm/shm_region.h"
 

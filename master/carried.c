@@ -10,9 +10,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/buf.h"
-#include "base/fd.h"
-#include "base/log.h"
+#include "lib/base/buf.h"
+#include "lib/base/fd.h"
+#include "lib/base/log.h"
 
 #define FILE_MAX (3 * PARAM_COUNT * PARAM_TEXT_MAX)
 

@@ -16,13 +16,13 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/clock.h"
-#include "base/log.h"
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
 #include "master/handover.h"
-#include "server/control.h"
-#include "server/descriptors.h"
-#include "server/loading.h"
-#include "server/process.h"
+#include "runtime/server/control.h"
+#include "runtime/server/descriptors.h"
+#include "runtime/server/loading.h"
+#include "runtime/server/process.h"
 #include "shm/shm_lock.h"
 #include "shm/shm_proc.h"
 

@@ -12,8 +12,8 @@
 
 #include "master/deaths.h"
 #include "master/watchdog.h"
-#include "server/config.h"
-#include "server/heritage.h"
+#include "runtime/server/config.h"
+#include "runtime/server/heritage.h"
 
 #define CHILDREN_MAX (SHM_SLOTS_MAX + 8)
 /* A new region has so many slots beside its workers', whose number is known by that in regions of released versions: it never changes. */

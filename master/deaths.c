@@ -11,12 +11,12 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "base/clock.h"
-#include "base/log.h"
-#include "base/printable.h"
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
+#include "lib/base/printable.h"
 #include "master/symbols.h"
-#include "server/control.h"
-#include "server/panic.h"
+#include "runtime/server/control.h"
+#include "runtime/server/panic.h"
 #include "shm/shm_proc.h"
 
 #define HEIR_NS 1000000000LL /* how long a line waits for an heir */

@@ -19,8 +19,8 @@
 #include <signal.h>
 #include <stdbool.h>
 
-#include "server/heritage.h"
-#include "server/report.h"
+#include "runtime/server/heritage.h"
+#include "runtime/server/report.h"
 
 #define DEATHS_DOING 64
 #define DEATHS_WAITING 64 /* more are told without their heirs */

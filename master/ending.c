@@ -5,11 +5,11 @@
  */
 #include "master/ending.h"
 
-#include "base/clock.h"
-#include "base/log.h"
-#include "replica/replica.h"
-#include "server/order.h"
-#include "server/process.h"
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
+#include "replication/replica/replica.h"
+#include "runtime/server/order.h"
+#include "runtime/server/process.h"
 #include "shm/shm_epoch.h"
 #include "shm/shm_proc.h"
 

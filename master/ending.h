@@ -14,8 +14,8 @@
 #include <stdint.h>
 
 #include "master/away.h"
-#include "server/control.h"
-#include "server/heritage.h"
+#include "runtime/server/control.h"
+#include "runtime/server/heritage.h"
 
 enum ending_step { ENDING_NOT, ENDING_LEAVES, ENDING_HOLDS, ENDING_FOLLOWED, ENDING_SAVES };
 

@@ -9,13 +9,13 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/fd.h"
-#include "base/log.h"
+#include "lib/base/fd.h"
+#include "lib/base/log.h"
 #include "master/lookup.h"
 #include "master/rewrite.h"
 #include "master/users.h"
-#include "server/errand.h"
-#include "server/order.h"
+#include "runtime/server/errand.h"
+#include "runtime/server/order.h"
 
 #define FILE_MAX (1u << 30)
 

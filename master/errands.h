@@ -6,9 +6,9 @@
 #ifndef KVSTASH_MASTER_ERRANDS_H
 #define KVSTASH_MASTER_ERRANDS_H
 
-#include "base/buf.h"
+#include "lib/base/buf.h"
 #include "master/settings.h"
-#include "server/control.h"
+#include "runtime/server/control.h"
 
 /* Adds a regular file's bytes. 0, or why not, as an errno. */
 int errands_load(const char *path, struct buf *text);

@@ -19,10 +19,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/clock.h"
-#include "base/log.h"
-#include "server/conn_table.h"
-#include "server/heritage.h"
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
+#include "runtime/server/conn_table.h"
+#include "runtime/server/heritage.h"
 #include "shm/shm_page.h"
 
 #define VARIABLE "KVSTASH_HANDOVER"

@@ -11,7 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/fd.h"
+#include "lib/base/fd.h"
 
 #define DIR_MAX 512
 #define HEX "0123456789abcdef"

@@ -16,8 +16,8 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
-#include "base/allowed.h"
-#include "base/log.h"
+#include "lib/base/allowed.h"
+#include "lib/base/log.h"
 #include "master/hugetlb.h"
 
 #define DESCRIPTORS_FEW 48

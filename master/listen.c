@@ -18,7 +18,7 @@
 
 #include "master/addresses.h"
 #include "master/handover.h"
-#include "web/place.h"
+#include "lib/web/place.h"
 
 #define METRICS_BACKLOG 16
 

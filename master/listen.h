@@ -7,7 +7,7 @@
 #ifndef KVSTASH_MASTER_LISTEN_H
 #define KVSTASH_MASTER_LISTEN_H
 
-#include "server/heritage.h"
+#include "runtime/server/heritage.h"
 
 /* Opens all sockets of the addresses that `bind` means (addresses.h; name servers are waited for) for the workers' slots, each address with both
  * ports; a port of 0 is none. False with a message. */

@@ -7,10 +7,10 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
-#include "base/host.h"
-#include "server/descriptors.h"
-#include "server/errand.h"
-#include "server/order.h"
+#include "lib/base/host.h"
+#include "runtime/server/descriptors.h"
+#include "runtime/server/errand.h"
+#include "runtime/server/order.h"
 #include "shm/shm_layout.h"
 
 #define LOOKUP_S 30

@@ -10,7 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/log.h"
+#include "lib/base/log.h"
 
 enum { OOM_NO, OOM_YES, OOM_RELATIVE, OOM_ABSOLUTE }; /* the words of oom-score-adj */
 

@@ -14,12 +14,12 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "base/log.h"
+#include "lib/base/log.h"
 #include "master/addresses.h"
 #include "master/listen.h"
 #include "master/resize.h"
-#include "server/conn_table.h"
-#include "server/handed.h"
+#include "runtime/server/conn_table.h"
+#include "runtime/server/handed.h"
 
 #define WAITING_MAX 64u /* handed to a worker that has not taken them yet */
 #define AT_ONCE 256u    /* handed on in one round of the master's loop */

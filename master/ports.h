@@ -15,8 +15,8 @@
 
 #include <poll.h>
 
-#include "server/control.h"
-#include "server/heritage.h"
+#include "runtime/server/control.h"
+#include "runtime/server/heritage.h"
 
 /* The workers' listeners are open, as the parameters say. */
 void ports_begin(const struct config_sh *c);

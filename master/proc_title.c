@@ -5,7 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/title.h"
+#include "lib/base/title.h"
 
 static const char *
 text_of(const struct config_sh *c, enum param_id id)

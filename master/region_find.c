@@ -14,7 +14,7 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
-#include "base/log.h"
+#include "lib/base/log.h"
 #include "master/handover.h"
 #include "master/hugetlb.h"
 #include "master/limits.h"

@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "base/clock.h"
+#include "lib/base/clock.h"
 #include "master/regions.h"
 
 #define MINUTE_MS 60000

@@ -14,17 +14,17 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/clock.h"
-#include "base/log.h"
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
 #include "master/children.h"
 #include "master/data_dir.h"
 #include "master/handover.h"
 #include "master/identity.h"
 #include "master/limits.h"
-#include "server/conn_table.h"
-#include "server/control.h"
-#include "server/control_lasts.h"
-#include "server/part.h"
+#include "runtime/server/conn_table.h"
+#include "runtime/server/control.h"
+#include "runtime/server/control_lasts.h"
+#include "runtime/server/part.h"
 #include "shm/shm_mail.h"
 #include "shm/shm_page.h"
 #include "shm/shm_upgrade.h"

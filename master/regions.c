@@ -9,7 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/clock.h"
+#include "lib/base/clock.h"
 #include "master/hugetlb.h"
 
 #define BLOCK_BYTES 512   /* of st_blocks */

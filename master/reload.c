@@ -7,7 +7,7 @@
 
 #include <string.h>
 
-#include "base/log.h"
+#include "lib/base/log.h"
 #include "master/limits.h"
 #include "master/tls_keeper.h"
 

@@ -10,7 +10,7 @@
 #define KVSTASH_MASTER_RELOAD_H
 
 #include "master/settings.h"
-#include "server/control.h"
+#include "runtime/server/control.h"
 
 /* True: done, or refused with a line in the log. False: the last one is still being taken over; try later. */
 bool reload(struct settings *last, const struct options *o, struct control_sh *control);

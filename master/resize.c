@@ -4,10 +4,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/log.h"
+#include "lib/base/log.h"
 #include "master/limits.h"
 #include "master/region_open.h"
-#include "server/descriptors.h"
+#include "runtime/server/descriptors.h"
 
 /* Data need room beside them: to move, and for a transaction's old content. */
 #define SPARE_PART 8u

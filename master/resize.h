@@ -17,8 +17,8 @@
 
 #include <stdbool.h>
 
-#include "server/control.h"
-#include "server/heritage.h"
+#include "runtime/server/control.h"
+#include "runtime/server/heritage.h"
 
 /* The server starts by these parameters. found: with a region from before. */
 void resize_begin(

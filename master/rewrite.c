@@ -15,10 +15,10 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/conf.h"
-#include "base/conf_edit.h"
-#include "base/fd.h"
-#include "base/log.h"
+#include "lib/base/conf.h"
+#include "lib/base/conf_edit.h"
+#include "lib/base/fd.h"
+#include "lib/base/log.h"
 #include "master/rewrite_users.h"
 #include "master/users.h"
 

@@ -8,9 +8,9 @@
 #ifndef KVSTASH_MASTER_REWRITE_H
 #define KVSTASH_MASTER_REWRITE_H
 
-#include "base/buf.h"
+#include "lib/base/buf.h"
 #include "master/settings.h"
-#include "server/control.h"
+#include "runtime/server/control.h"
 
 /* `asked`: what files and options said last; users: their lines, or nothing if they are as at the start; all: also parameters that are
  * as without a file get their lines. 0, or why not, as an errno. */

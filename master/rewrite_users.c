@@ -4,12 +4,12 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "acl/acl_rules.h"
-#include "acl/acl_start.h"
-#include "acl/acl_text.h"
-#include "base/conf.h"
-#include "base/conf_edit.h"
-#include "base/log.h"
+#include "runtime/acl/acl_rules.h"
+#include "runtime/acl/acl_start.h"
+#include "runtime/acl/acl_text.h"
+#include "lib/base/conf.h"
+#include "lib/base/conf_edit.h"
+#include "lib/base/log.h"
 
 #define WORD "user "
 

@@ -11,7 +11,7 @@
 
 #include <stdbool.h>
 
-#include "base/buf.h"
+#include "lib/base/buf.h"
 
 /* Does requirepass say all that there is to say? */
 bool rewrite_users_are_plain(const struct buf *users, const char *requirepass);

@@ -15,10 +15,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/clock.h"
-#include "base/daemon.h"
-#include "base/log.h"
-#include "base/supervise.h"
+#include "lib/base/clock.h"
+#include "lib/base/daemon.h"
+#include "lib/base/log.h"
+#include "lib/base/supervise.h"
 #include "master/errands.h"
 #include "master/handover.h"
 #include "master/oom.h"
@@ -28,9 +28,9 @@
 #include "master/resize.h"
 #include "master/tls_keeper.h"
 #include "master/vacant.h"
-#include "server/control.h"
-#include "server/order.h"
-#include "server/usage.h"
+#include "runtime/server/control.h"
+#include "runtime/server/order.h"
+#include "runtime/server/usage.h"
 #include "shm/shm_proc.h"
 
 #define TICK_MS 50

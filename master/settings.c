@@ -16,9 +16,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/address.h"
-#include "base/conf.h"
-#include "base/conf_edit.h"
+#include "lib/base/address.h"
+#include "lib/base/conf.h"
+#include "lib/base/conf_edit.h"
 #include "master/data_dir.h"
 #include "master/limits.h"
 #include "master/start_dir.h"

@@ -10,7 +10,7 @@
 
 #include "master/directives.h"
 #include "master/options.h"
-#include "server/config.h"
+#include "runtime/server/config.h"
 
 #define SETTINGS_ERROR_MAX 1536
 #define SETTINGS_WHERE_MAX 256

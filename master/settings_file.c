@@ -14,7 +14,7 @@
 #include <strings.h>
 #include <unistd.h>
 
-#include "base/conf.h"
+#include "lib/base/conf.h"
 #include "master/settings.h"
 #include "master/start_dir.h"
 

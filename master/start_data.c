@@ -13,17 +13,17 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/clock.h"
-#include "base/log.h"
-#include "base/supervise.h"
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
+#include "lib/base/supervise.h"
 #include "master/handover.h"
 #include "master/identity.h"
 #include "master/resize.h"
 #include "master/start_load.h"
 #include "persist/prove.h"
 #include "persist/region_save.h"
-#include "replica/token_file.h"
-#include "server/control.h"
+#include "replication/replica/token_file.h"
+#include "runtime/server/control.h"
 #include "shm/shm_ring.h"
 
 #define POOL_AT_START 4 /* extents committed before anybody serves */

@@ -14,7 +14,7 @@
 #include "master/boot.h"
 #include "master/region_open.h"
 #include "master/settings.h"
-#include "server/heritage.h"
+#include "runtime/server/heritage.h"
 
 struct start_data {
     /* the caller's */

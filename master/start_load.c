@@ -8,13 +8,13 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/clock.h"
-#include "base/log.h"
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
 #include "master/identity.h"
 #include "master/limits.h"
-#include "replica/replica.h"
-#include "server/control.h"
-#include "server/order.h"
+#include "replication/replica/replica.h"
+#include "runtime/server/control.h"
+#include "runtime/server/order.h"
 #include "shm/shm_gate.h"
 
 #define TELL_NS 1000000000LL

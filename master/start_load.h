@@ -11,7 +11,7 @@
 
 #include "master/boot.h"
 #include "master/children.h"
-#include "server/loading.h"
+#include "runtime/server/loading.h"
 
 struct start_load {
     struct heritage *heritage;

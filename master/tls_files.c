@@ -18,9 +18,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/buf.h"
+#include "lib/base/buf.h"
 #include "master/tls_files_check.h"
-#include "server/tls_change.h"
+#include "runtime/server/tls_change.h"
 
 #define FILE_MAX TLS_TEXT_MAX
 #define HASH_DIGITS 8 /* 5ed36f99.0 */

@@ -8,8 +8,8 @@
 
 #include <time.h>
 
-#include "base/tls_context.h"
-#include "server/config.h"
+#include "lib/base/tls_context.h"
+#include "runtime/server/config.h"
 
 #define TLS_SENTENCE_MAX 1280
 

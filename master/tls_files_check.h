@@ -9,7 +9,7 @@
 #ifndef KVSTASH_MASTER_TLS_FILES_CHECK_H
 #define KVSTASH_MASTER_TLS_FILES_CHECK_H
 
-#include "base/tls_context.h"
+#include "lib/base/tls_context.h"
 
 /* ctx: made of `next`; in_force: NULL: nothing is. False with the fault. It takes up to some hundred
  * milliseconds. */

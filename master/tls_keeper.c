@@ -10,14 +10,14 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/clock.h"
-#include "base/log.h"
-#include "base/tls_vault.h"
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
+#include "lib/base/tls_vault.h"
 #include "master/ports.h"
 #include "master/resize.h"
 #include "master/tls_files.h"
-#include "server/conn_table.h"
-#include "server/order.h"
+#include "runtime/server/conn_table.h"
+#include "runtime/server/order.h"
 
 #define SECOND_NS 1000000000LL
 #define KEY_MIN_S 3600

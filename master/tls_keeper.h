@@ -8,8 +8,8 @@
 #define KVSTASH_MASTER_TLS_KEEPER_H
 
 #include "master/settings.h"
-#include "server/control.h"
-#include "server/heritage.h"
+#include "runtime/server/control.h"
+#include "runtime/server/heritage.h"
 
 /* Could a server begin with these files? True also without a tls-port. */
 bool tls_keeper_check(const struct settings *s, char error[SETTINGS_ERROR_MAX]);

@@ -11,12 +11,12 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
-#include "base/clock.h"
-#include "base/fd.h"
-#include "base/log.h"
-#include "base/supervise.h"
-#include "cluster/cluster.h"
-#include "exec/departure.h"
+#include "lib/base/clock.h"
+#include "lib/base/fd.h"
+#include "lib/base/log.h"
+#include "lib/base/supervise.h"
+#include "replication/cluster/cluster.h"
+#include "runtime/exec/departure.h"
 #include "master/carried.h"
 #include "master/handover.h"
 #include "master/oom.h"
@@ -24,10 +24,10 @@
 #include "master/reload.h"
 #include "master/resize.h"
 #include "master/tls_keeper.h"
-#include "replica/failover.h"
-#include "server/conn_table.h"
-#include "server/control.h"
-#include "server/order.h"
+#include "replication/replica/failover.h"
+#include "runtime/server/conn_table.h"
+#include "runtime/server/control.h"
+#include "runtime/server/order.h"
 #include "shm/shm_proc.h"
 
 #define REHEARSAL_NS 10000000000LL

@@ -6,11 +6,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "acl/acl_file.h"
-#include "acl/acl_rules.h"
-#include "acl/acl_start.h"
-#include "base/conf.h"
-#include "base/text.h"
+#include "runtime/acl/acl_file.h"
+#include "runtime/acl/acl_rules.h"
+#include "runtime/acl/acl_start.h"
+#include "lib/base/conf.h"
+#include "lib/base/text.h"
 #include "master/errands.h"
 
 /* New users may use all channels? */

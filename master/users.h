@@ -9,7 +9,7 @@
 #ifndef KVSTASH_MASTER_USERS_H
 #define KVSTASH_MASTER_USERS_H
 
-#include "base/buf.h"
+#include "lib/base/buf.h"
 #include "master/settings.h"
 
 #define USERS_PATH_MAX (2 * PARAM_TEXT_MAX + 2)

@@ -6,11 +6,11 @@
 #include <sys/epoll.h>
 #include <unistd.h>
 
-#include "base/log.h"
+#include "lib/base/log.h"
 #include "master/ports.h"
 #include "master/resize.h"
-#include "server/handed.h"
-#include "server/offload.h"
+#include "runtime/server/handed.h"
+#include "runtime/server/offload.h"
 #include "shm/shm_proc.h"
 
 #define EVENTS 64

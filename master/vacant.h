@@ -10,8 +10,8 @@
 #ifndef KVSTASH_MASTER_VACANT_H
 #define KVSTASH_MASTER_VACANT_H
 
-#include "server/control.h"
-#include "server/heritage.h"
+#include "runtime/server/control.h"
+#include "runtime/server/heritage.h"
 
 /* Each turn of the loop. Returns how many workers' places are to stay vacant. */
 unsigned vacant_look(const struct heritage *h, const struct control_sh *control);

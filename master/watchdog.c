@@ -12,10 +12,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/clock.h"
-#include "base/log.h"
-#include "exec/long_read.h"
-#include "server/process.h"
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
+#include "runtime/exec/long_read.h"
+#include "runtime/server/process.h"
 #include "shm/shm_hollow.h"
 #include "shm/shm_lock.h"
 #include "shm/shm_proc.h"

@@ -10,7 +10,7 @@
 #ifndef KVSTASH_MASTER_WATCHDOG_H
 #define KVSTASH_MASTER_WATCHDOG_H
 
-#include "server/heritage.h"
+#include "runtime/server/heritage.h"
 
 struct watchdog_slot {
     uint64_t progress; /* what was seen at since_ns */

@@ -21,8 +21,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/fd.h"
-#include "base/log.h"
+#include "lib/base/fd.h"
+#include "lib/base/log.h"
 
 #define MANIFEST_MAX (16u << 20)
 #define TEMP_PREFIX "temp-" /* as Redis names a manifest that is being written */

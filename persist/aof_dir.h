@@ -13,9 +13,9 @@
 #ifndef KVSTASH_PERSIST_AOF_DIR_H
 #define KVSTASH_PERSIST_AOF_DIR_H
 
-#include "format/aof_group.h"
-#include "format/aof_manifest.h"
-#include "server/persist.h"
+#include "lib/format/aof_group.h"
+#include "lib/format/aof_manifest.h"
+#include "runtime/server/persist.h"
 
 #define AOF_DIR_WHY_MAX 1024
 

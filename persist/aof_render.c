@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-#include "base/xassert.h"
+#include "lib/base/xassert.h"
 
 #define HEAD_MAX 24u /* bytes of "$4294967295\r\n" and of the end behind the argument */
 

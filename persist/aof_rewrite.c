@@ -12,10 +12,10 @@
 #include <errno.h>
 #include <unistd.h>
 
-#include "base/clock.h"
-#include "base/log.h"
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
 #include "persist/feed.h"
-#include "server/order.h"
+#include "runtime/server/order.h"
 
 #define AGAIN_NS 200000000LL         /* after a failure of a base that is needed */
 #define AUTO_AGAIN_NS 60000000000LL  /* of one that growth asked for */

@@ -14,11 +14,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/clock.h"
-#include "base/log.h"
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
 #include "persist/feed.h"
-#include "replica/replica.h"
-#include "server/process.h"
+#include "replication/replica/replica.h"
+#include "runtime/server/process.h"
 #include "shm/shm_crash.h"
 #include "shm/shm_proc.h"
 

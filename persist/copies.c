@@ -7,11 +7,11 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "base/log.h"
+#include "lib/base/log.h"
 #include "persist/feed.h"
 #include "persist/snapshot.h"
-#include "replica/passage.h"
-#include "server/process.h"
+#include "replication/replica/passage.h"
+#include "runtime/server/process.h"
 #include "shm/shm_proc.h"
 
 #define COPY_NAME "kvstash-copy.rdb"

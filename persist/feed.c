@@ -4,14 +4,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/clock.h"
-#include "base/log.h"
-#include "exec/exec_refuse.h"
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
+#include "runtime/exec/exec_refuse.h"
 #include "persist/aof.h"
 #include "persist/aof_render.h"
 #include "persist/log_merge.h"
-#include "replica/managed.h"
-#include "server/process.h"
+#include "replication/replica/managed.h"
+#include "runtime/server/process.h"
 #include "shm/shm_back.h"
 #include "shm/shm_proc.h"
 

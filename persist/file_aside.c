@@ -32,9 +32,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/log.h"
-#include "base/slice.h"
-#include "base/xassert.h"
+#include "lib/base/log.h"
+#include "lib/base/slice.h"
+#include "lib/base/xassert.h"
 #include "persist/last_save.h"
 
 #define HUGE_PAGE (2u << 20)      /* written at once past the cache, if it is one */

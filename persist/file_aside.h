@@ -14,8 +14,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/buf.h"
-#include "base/kept.h"
+#include "lib/base/buf.h"
+#include "lib/base/kept.h"
 #include "persist/file_thread.h"
 
 #define FILE_ASIDE_NAME_MAX 256

@@ -11,8 +11,8 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-#include "base/probes.h"
-#include "base/xassert.h"
+#include "lib/base/probes.h"
+#include "lib/base/xassert.h"
 
 struct job_list {
     struct file_job *first, **end;

@@ -10,7 +10,7 @@
 #ifndef KVSTASH_PERSIST_LAST_SAVE_H
 #define KVSTASH_PERSIST_LAST_SAVE_H
 
-#include "base/kept.h"
+#include "lib/base/kept.h"
 
 void last_save_write(int dir, const struct kept_file *f);
 /* All but the device, whose number may be another one since. False: the directory tells of none. */

@@ -16,15 +16,15 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/decimal.h"
-#include "base/log.h"
-#include "exec/exec.h"
-#include "exec/exec_ahead.h"
-#include "format/aof_in.h"
+#include "lib/base/decimal.h"
+#include "lib/base/log.h"
+#include "runtime/exec/exec.h"
+#include "runtime/exec/exec_ahead.h"
+#include "lib/format/aof_in.h"
 #include "persist/load_rdb.h"
-#include "server/cmd.h"
-#include "server/command_keys.h"
-#include "server/control.h"
+#include "runtime/server/cmd.h"
+#include "runtime/server/command_keys.h"
+#include "runtime/server/control.h"
 
 #define BATCH_ARGS 256u   /* of all commands of a batch */
 #define TOLD_EVERY 8u     /* batches between two looks at the others, and at what is to be freed */

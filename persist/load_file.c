@@ -12,7 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "format/packed.h"
+#include "lib/format/packed.h"
 
 static bool
 fail(char *why, size_t room, const char *path, const char *what, const char *remedy)

@@ -6,7 +6,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "server/loading.h"
+#include "runtime/server/loading.h"
 
 struct load_file {
     const char *path; /* the caller's */

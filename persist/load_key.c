@@ -4,10 +4,10 @@
  */
 #include "persist/load_key.h"
 
-#include "exec/evict.h"
-#include "exec/keyspace.h"
-#include "server/control.h"
-#include "types/type_rdb.h"
+#include "runtime/exec/evict.h"
+#include "runtime/exec/keyspace.h"
+#include "runtime/server/control.h"
+#include "runtime/value/type_rdb.h"
 
 void
 load_keys_init(struct load_keys *k, struct engine *e, struct session *s, const void *image, size_t n)

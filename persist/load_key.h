@@ -5,8 +5,8 @@
 #ifndef KVSTASH_PERSIST_LOAD_KEY_H
 #define KVSTASH_PERSIST_LOAD_KEY_H
 
-#include "format/rdb_value.h"
-#include "server/cmd.h"
+#include "lib/format/rdb_value.h"
+#include "runtime/server/cmd.h"
 #include "shm/shm_table.h"
 
 struct load_key {

@@ -14,13 +14,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
-#include "base/log.h"
-#include "format/rdb_in.h"
-#include "lua/function_engine.h"
-#include "lua/function_store.h"
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
+#include "lib/format/rdb_in.h"
+#include "runtime/lua/function_engine.h"
+#include "runtime/lua/function_store.h"
 #include "persist/load_key.h"
-#include "server/control.h"
+#include "runtime/server/control.h"
 
 /* Keys of a transaction: the more, the more of them are of one shard; but they and their records should stay in the second cache. */
 #define BATCH 1024u

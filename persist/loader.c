@@ -12,11 +12,11 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/clock.h"
-#include "base/log.h"
-#include "base/pause.h"
-#include "exec/evict.h"
-#include "format/aof_manifest.h"
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
+#include "lib/base/pause.h"
+#include "runtime/exec/evict.h"
+#include "lib/format/aof_manifest.h"
 #include "persist/load_aof.h"
 #include "persist/load_file.h"
 #include "persist/load_rdb.h"

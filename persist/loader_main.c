@@ -11,9 +11,9 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "lua/function_store.h"
+#include "runtime/lua/function_store.h"
 #include "persist/loader.h"
-#include "server/process.h"
+#include "runtime/server/process.h"
 #include "shm/shm_wipe.h"
 
 #define ATTEMPTS_MAX 3u

@@ -9,7 +9,7 @@
 #ifndef KVSTASH_PERSIST_LOG_MERGE_H
 #define KVSTASH_PERSIST_LOG_MERGE_H
 
-#include "format/aof_group.h"
+#include "lib/format/aof_group.h"
 #include "persist/file_thread.h"
 #include "shm/shm_ring.h"
 

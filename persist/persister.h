@@ -6,9 +6,9 @@
 #include <stdbool.h>
 
 #include "persist/saves.h"
-#include "server/control.h"
-#include "server/engine.h"
-#include "server/heritage.h"
+#include "runtime/server/control.h"
+#include "runtime/server/engine.h"
+#include "runtime/server/heritage.h"
 
 struct aof;
 struct feed;

@@ -16,17 +16,17 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/clock.h"
-#include "base/log.h"
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
 #include "persist/aof.h"
 #include "persist/copies.h"
 #include "persist/feed.h"
 #include "persist/persister.h"
 #include "persist/reread.h"
-#include "server/command_table.h"
-#include "server/process.h"
-#include "server/report.h"
-#include "server/usage.h"
+#include "runtime/server/command_table.h"
+#include "runtime/server/process.h"
+#include "runtime/server/report.h"
+#include "runtime/server/usage.h"
 #include "shm/shm_crash.h"
 #include "shm/shm_epoch.h"
 #include "shm/shm_proc.h"

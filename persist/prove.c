@@ -3,10 +3,10 @@
 
 #include <stdio.h>
 
-#include "format/aof_check.h"
-#include "format/aof_manifest.h"
-#include "format/rdb_in.h"
-#include "format/rdb_value.h"
+#include "lib/format/aof_check.h"
+#include "lib/format/aof_manifest.h"
+#include "lib/format/rdb_in.h"
+#include "lib/format/rdb_value.h"
 #include "persist/load_file.h"
 
 struct proof {

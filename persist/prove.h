@@ -9,7 +9,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "server/loading.h"
+#include "runtime/server/loading.h"
 
 /* path: a snapshot, an append-only file or a manifest, as source says. False: why is a sentence with file and remedy. */
 bool prove_whole(enum loading_source source, const char *path, char *why, size_t room);

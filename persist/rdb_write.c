@@ -7,10 +7,10 @@
 
 #include <string.h>
 
-#include "format/rdb_out.h"
-#include "types/type_module.h"
-#include "types/type_save.h"
-#include "types/type_value.h"
+#include "lib/format/rdb_out.h"
+#include "runtime/value/type_module.h"
+#include "runtime/value/type_save.h"
+#include "runtime/value/type_value.h"
 
 /* In front of each copy: an entry as it lies in the region, or parts (types/type_save.h). */
 struct copy {

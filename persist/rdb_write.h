@@ -15,11 +15,11 @@
 #ifndef KVSTASH_PERSIST_RDB_WRITE_H
 #define KVSTASH_PERSIST_RDB_WRITE_H
 
-#include "base/buf.h"
-#include "format/rdb_out.h"
+#include "lib/base/buf.h"
+#include "lib/format/rdb_out.h"
 #include "shm/shm_clock.h"
-#include "types/type_flat.h"
-#include "types/type_walk.h"
+#include "runtime/value/type_flat.h"
+#include "runtime/value/type_walk.h"
 
 #define RDB_WRITE_PACKED_MAX (16ull << 20) /* bytes of a string */
 

@@ -12,10 +12,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/clock.h"
-#include "base/crc.h"
-#include "base/fd.h"
-#include "base/log.h"
+#include "lib/base/clock.h"
+#include "lib/base/crc.h"
+#include "lib/base/fd.h"
+#include "lib/base/log.h"
 #include "persist/rdb_write.h"
 #include "shm/shm_cut_abort.h"
 #include "shm/shm_epoch.h"

@@ -13,10 +13,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/clock.h"
-#include "base/log.h"
-#include "server/control.h"
-#include "server/order.h"
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
+#include "runtime/server/control.h"
+#include "runtime/server/order.h"
 
 #define RETRY_S 5 /* after a failure, before a save that nobody asked for; as in Redis */
 

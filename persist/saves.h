@@ -12,7 +12,7 @@
 #define KVSTASH_PERSIST_SAVES_H
 
 #include "persist/snapshot.h"
-#include "server/heritage.h"
+#include "runtime/server/heritage.h"
 
 #define SAVES_POINTS_MAX 32u
 

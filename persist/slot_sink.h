@@ -7,8 +7,8 @@
 #ifndef KVSTASH_PERSIST_SLOT_SINK_H
 #define KVSTASH_PERSIST_SLOT_SINK_H
 
-#include "base/slot_set.h"
-#include "types/type_walk.h"
+#include "lib/base/slot_set.h"
+#include "runtime/value/type_walk.h"
 
 struct slot_sink {
     struct type_walk_sink to;

@@ -22,9 +22,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/slot_set.h"
+#include "lib/base/slot_set.h"
 #include "persist/file_aside.h"
-#include "server/engine.h"
+#include "runtime/server/engine.h"
 
 enum snapshot_purpose { SNAPSHOT_RDB, SNAPSHOT_AOF_BASE, SNAPSHOT_COPY /* for followers */ };
 

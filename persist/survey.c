@@ -17,11 +17,11 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/fd.h"
-#include "base/log.h"
-#include "format/aof_in.h"
-#include "format/aof_manifest.h"
-#include "format/rdb_in.h"
+#include "lib/base/fd.h"
+#include "lib/base/log.h"
+#include "lib/format/aof_in.h"
+#include "lib/format/aof_manifest.h"
+#include "lib/format/rdb_in.h"
 #include "persist/last_save.h"
 #include "persist/load_file.h"
 #include "persist/loader.h"

@@ -11,8 +11,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/kept.h"
-#include "server/loading.h"
+#include "lib/base/kept.h"
+#include "runtime/server/loading.h"
 
 #define SURVEY_WHY_MAX 10240u
 

@@ -7,7 +7,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/clock.h"
+#include "lib/base/clock.h"
 
 #define KEPT 64u       /* names */
 #define KEPT_MS 5000   /* for so long an answer counts, */

@@ -7,7 +7,7 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#include "base/clock.h"
+#include "lib/base/clock.h"
 #include "sentinel/need.h"
 
 #define LOGIN_MS 100 /* at least, from one attempt to the next */

@@ -5,7 +5,7 @@
 #ifndef KVSTASH_SENTINEL_PEER_H
 #define KVSTASH_SENTINEL_PEER_H
 
-#include "resp/resp_read.h"
+#include "lib/resp/resp_read.h"
 #include "sentinel/wire.h"
 
 struct peer;

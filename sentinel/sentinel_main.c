@@ -20,12 +20,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/clock.h"
-#include "base/daemon.h"
-#include "base/log.h"
-#include "base/log_role.h"
-#include "base/supervise.h"
-#include "base/title.h"
+#include "lib/base/clock.h"
+#include "lib/base/daemon.h"
+#include "lib/base/log.h"
+#include "lib/base/log_role.h"
+#include "lib/base/supervise.h"
+#include "lib/base/title.h"
 #include "sentinel/groups/agree.h"
 #include "sentinel/groups/change.h"
 #include "sentinel/front/client.h"

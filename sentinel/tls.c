@@ -8,11 +8,11 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/clock.h"
-#include "base/log.h"
-#include "base/tls_context.h"
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
+#include "lib/base/tls_context.h"
 #include "sentinel/need.h"
-#include "web/https.h"
+#include "lib/web/https.h"
 
 #define DAY_MS 86400000
 

@@ -13,7 +13,7 @@
 #include <openssl/ssl.h>
 #include <stdbool.h>
 
-#include "base/buf.h"
+#include "lib/base/buf.h"
 #include "sentinel/endpoint.h"
 
 #define WIRE_WHY 256

@@ -12,7 +12,7 @@
 
 #include <stdlib.h>
 
-#include "base/large.h"
+#include "lib/base/large.h"
 #include "shm/shm_hollow.h"
 #include "shm/shm_span.h"
 #include "shm/shm_supply.h"

@@ -19,7 +19,7 @@
 
 #include <string.h>
 
-#include "base/bytes_copy.h"
+#include "lib/base/bytes_copy.h"
 #include "shm/shm_cut_abort.h"
 #include "shm/shm_keep.h"
 

@@ -9,7 +9,7 @@
 #ifndef KVSTASH_SHM_CLASS_H
 #define KVSTASH_SHM_CLASS_H
 
-#include "base/xassert.h"
+#include "lib/base/xassert.h"
 #include "shm/shm_layout.h"
 
 #define SHM_CLASS_FINE 13u

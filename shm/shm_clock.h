@@ -21,8 +21,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/apart.h"
-#include "base/rand.h"
+#include "lib/base/apart.h"
+#include "lib/base/rand.h"
 
 #define SHM_CLOCK_COUNT_MAX 255u
 #define SHM_CLOCK_COUNT_FIRST 5u /* of a new key, so that it is not the first to go */

@@ -5,7 +5,7 @@
  */
 #include "shm/shm_entry.h"
 
-#include "base/apart.h"
+#include "lib/base/apart.h"
 #include "shm/shm_blob.h"
 
 size_t

@@ -19,7 +19,7 @@
 #include <stddef.h>
 #include <string.h>
 
-#include "base/bytes.h"
+#include "lib/base/bytes.h"
 #include "shm/shm_region.h"
 
 /* Types as RDB and TYPE know them; encodings are the types' own (types/). */

@@ -7,7 +7,7 @@
 
 #include <time.h>
 
-#include "base/apart.h"
+#include "lib/base/apart.h"
 #include "shm/shm_lock.h"
 
 #define WAIT_NS 100000

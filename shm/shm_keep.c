@@ -9,7 +9,7 @@
  */
 #include "shm/shm_keep.h"
 
-#include "base/apart.h"
+#include "lib/base/apart.h"
 #include "shm/shm_blob.h"
 #include "shm/shm_cut_abort.h"
 #include "shm/shm_seq.h"

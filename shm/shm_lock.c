@@ -15,8 +15,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/apart.h"
-#include "base/clock.h"
+#include "lib/base/apart.h"
+#include "lib/base/clock.h"
 #include "shm/shm_crash.h"
 #include "shm/shm_recover.h"
 

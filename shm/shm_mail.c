@@ -14,7 +14,7 @@
 
 #include <stdlib.h>
 
-#include "base/apart.h"
+#include "lib/base/apart.h"
 #include "shm/shm_alloc.h"
 #include "shm/shm_crash.h"
 #include "shm/shm_lock.h"

@@ -12,8 +12,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/allowed.h"
-#include "base/clock.h"
+#include "lib/base/allowed.h"
+#include "lib/base/clock.h"
 #include "shm/shm_back.h"
 #include "shm/shm_crash.h"
 #include "shm/shm_lock.h"

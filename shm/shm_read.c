@@ -9,8 +9,8 @@
  */
 #include "shm/shm_read.h"
 
-#include "base/bytes.h"
-#include "base/pause.h"
+#include "lib/base/bytes.h"
+#include "lib/base/pause.h"
 #include "shm/shm_class.h"
 #include "shm/shm_crash.h"
 #include "shm/shm_gate.h"

@@ -11,7 +11,7 @@
 #include <linux/futex.h>
 #include <string.h>
 
-#include "base/clock.h"
+#include "lib/base/clock.h"
 #include "shm/shm_crash.h"
 #include "shm/shm_heads.h"
 #include "shm/shm_lock.h"

@@ -27,7 +27,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/crc.h"
+#include "lib/base/crc.h"
 #include "shm/shm_back.h"
 #include "shm/shm_crash.h"
 #include "shm/shm_hollow.h"

@@ -10,7 +10,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "base/xassert.h"
+#include "lib/base/xassert.h"
 #include "shm/shm_layout.h"
 
 enum shm_pages { SHM_PAGES_4K = 0, SHM_PAGES_THP = 1, SHM_PAGES_HUGETLB = 2 };

@@ -20,7 +20,7 @@
 #ifndef KVSTASH_SHM_RING_H
 #define KVSTASH_SHM_RING_H
 
-#include "base/buf.h"
+#include "lib/base/buf.h"
 #include "shm/shm_region.h"
 
 #define SHM_MODE_LOG_SHIFT 16

@@ -5,7 +5,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "base/xassert.h"
+#include "lib/base/xassert.h"
 #include "shm/shm_region.h"
 
 _Thread_local struct shm_robust_thread shm_robust_thread;

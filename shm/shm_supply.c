@@ -10,7 +10,7 @@
 
 #include <time.h>
 
-#include "base/clock.h"
+#include "lib/base/clock.h"
 #include "shm/shm_alloc.h"
 #include "shm/shm_span.h"
 

@@ -12,8 +12,8 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
-#include "base/keyslot.h"
-#include "base/rand.h"
+#include "lib/base/keyslot.h"
+#include "lib/base/rand.h"
 #include "shm/shm_alloc.h"
 #include "shm/shm_blob.h"
 #include "shm/shm_class.h"

@@ -19,9 +19,9 @@
 
 #include <stdlib.h>
 
-#include "base/apart.h"
-#include "base/clock.h"
-#include "base/probes.h"
+#include "lib/base/apart.h"
+#include "lib/base/clock.h"
+#include "lib/base/probes.h"
 #include "shm/shm_alloc.h"
 #include "shm/shm_crash.h"
 #include "shm/shm_gate.h"

@@ -11,7 +11,7 @@
 
 #include <stdlib.h>
 
-#include "base/large.h"
+#include "lib/base/large.h"
 #include "shm/shm_ring.h"
 #include "shm/shm_spill.h"
 

@@ -10,8 +10,8 @@
  */
 #include "shm/shm_tx_undo.h"
 
-#include "base/apart.h"
-#include "base/bytes.h"
+#include "lib/base/apart.h"
+#include "lib/base/bytes.h"
 #include "shm/shm_alloc.h"
 #include "shm/shm_crash.h"
 #include "shm/shm_mail.h"

@@ -16,13 +16,13 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "acl/acl_users.h"
-#include "base/address.h"
-#include "base/log.h"
-#include "base/loopback.h"
-#include "clients/clients.h"
-#include "server/conn_table.h"
-#include "server/handed.h"
+#include "runtime/acl/acl_users.h"
+#include "lib/base/address.h"
+#include "lib/base/log.h"
+#include "lib/base/loopback.h"
+#include "runtime/clients/clients.h"
+#include "runtime/server/conn_table.h"
+#include "runtime/server/handed.h"
 #include "shm/shm_alloc.h"
 #include "worker/balance.h"
 #include "worker/conn.h"

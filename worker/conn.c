@@ -14,10 +14,10 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "base/address.h"
-#include "clients/clients.h"
-#include "exec/exec_refuse.h"
-#include "server/part.h"
+#include "lib/base/address.h"
+#include "runtime/clients/clients.h"
+#include "runtime/exec/exec_refuse.h"
+#include "runtime/server/part.h"
 #include "worker/accept.h"
 #include "worker/beside.h"
 #include "worker/disconnect.h"

@@ -8,9 +8,9 @@
 #ifndef KVSTASH_WORKER_CONN_H
 #define KVSTASH_WORKER_CONN_H
 
-#include "base/buf.h"
-#include "resp/resp_parse.h"
-#include "server/session.h"
+#include "lib/base/buf.h"
+#include "lib/resp/resp_parse.h"
+#include "runtime/server/session.h"
 #include "worker/worker.h"
 
 struct tls_conn;

@@ -15,8 +15,8 @@
 #ifndef KVSTASH_WORKER_DISCONNECT_H
 #define KVSTASH_WORKER_DISCONNECT_H
 
-#include "clients/clients.h"
-#include "server/config.h"
+#include "runtime/clients/clients.h"
+#include "runtime/server/config.h"
 #include "worker/conn.h"
 
 /* It did not read so many bytes, which the limit does not allow (at all, or if soft for so long).

@@ -5,9 +5,9 @@
 #include <sys/socket.h>
 #include <sys/uio.h>
 
-#include "server/conn_table.h"
+#include "runtime/server/conn_table.h"
 #include "shm/shm_awaited.h"
-#include "types/type_string.h"
+#include "runtime/value/type_string.h"
 #include "worker/beside.h"
 
 /* Of 8 KiB, so 4 MiB: sockets have no more room, unless the system was told otherwise. */

@@ -1,12 +1,12 @@
 /* hold.c - held connections, in the order in which they were held (see hold.h). */
 #include "worker/hold.h"
 
-#include "clients/unserved.h"
-#include "clients/waiting.h"
-#include "observe/trace.h"
-#include "replica/managed.h"
-#include "replica/quorum.h"
-#include "server/persist.h"
+#include "runtime/clients/unserved.h"
+#include "runtime/clients/waiting.h"
+#include "runtime/observe/trace.h"
+#include "replication/replica/managed.h"
+#include "replication/replica/quorum.h"
+#include "runtime/server/persist.h"
 #include "shm/shm_mode.h"
 #include "shm/shm_ring.h"
 #include "worker/turn.h"

@@ -4,13 +4,13 @@
 #include <stddef.h>
 #include <time.h>
 
-#include "clients/published.h"
-#include "clients/tracking.h"
-#include "clients/unserved.h"
-#include "clients/waiting.h"
-#include "exec/wait.h"
-#include "server/conn_table.h"
-#include "server/mail.h"
+#include "runtime/clients/published.h"
+#include "runtime/clients/tracking.h"
+#include "runtime/clients/unserved.h"
+#include "runtime/clients/waiting.h"
+#include "runtime/exec/wait.h"
+#include "runtime/server/conn_table.h"
+#include "runtime/server/mail.h"
 #include "worker/conn.h"
 #include "worker/progress.h"
 #include "worker/takeover.h"

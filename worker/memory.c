@@ -9,8 +9,8 @@
 
 #include <stdlib.h>
 
-#include "clients/clients.h"
-#include "exec/evict.h"
+#include "runtime/clients/clients.h"
+#include "runtime/exec/evict.h"
 #include "worker/disconnect.h"
 
 #define CLIENTS_LIMIT_MIN (128u << 10) /* less, and nobody could set it back; as in Redis */

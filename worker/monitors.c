@@ -1,6 +1,6 @@
 /* monitors.c - the worker's side of MONITOR (see monitors.h). The feed itself: observe/monitor.h. */
 #include "worker/monitors.h"
-#include "observe/monitor.h"
+#include "runtime/observe/monitor.h"
 
 #define ROUNDS_MAX 4 /* looks before a sleep; who feeds faster than this finds the worker awake again soon */
 

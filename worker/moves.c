@@ -1,8 +1,8 @@
 /* moves.c - see moves.h. */
 #include "worker/moves.h"
 
-#include "clients/moving.h"
-#include "server/handed.h"
+#include "runtime/clients/moving.h"
+#include "runtime/server/handed.h"
 #include "worker/balance.h"
 #include "worker/conn.h"
 #include "worker/progress.h"

@@ -1,11 +1,11 @@
 /* offload.c - see offload.h. */
 #include "worker/offload.h"
 
-#include "base/clock.h"
-#include "server/conn_table.h"
-#include "server/descriptors.h"
-#include "server/handed.h"
-#include "server/offload.h"
+#include "lib/base/clock.h"
+#include "runtime/server/conn_table.h"
+#include "runtime/server/descriptors.h"
+#include "runtime/server/handed.h"
+#include "runtime/server/offload.h"
 #include "worker/balance.h"
 #include "worker/beside.h"
 #include "worker/moves.h"

@@ -4,7 +4,7 @@
 #include <string.h>
 #include <sys/mman.h>
 
-#include "base/xassert.h"
+#include "lib/base/xassert.h"
 
 #define KEPT 16u    /* pieces that keep their memory, however long nobody needs them */
 #define TRIMMED 64u /* at once */

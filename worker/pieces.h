@@ -12,8 +12,8 @@
 #ifndef KVSTASH_WORKER_PIECES_H
 #define KVSTASH_WORKER_PIECES_H
 
-#include "base/buf.h"
-#include "server/conn_table.h"
+#include "lib/base/buf.h"
+#include "runtime/server/conn_table.h"
 
 struct pieces {
     char *memory;                /* NULL: there is none, and nothing is lent */

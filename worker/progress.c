@@ -3,13 +3,13 @@
 
 #include <string.h>
 
-#include "acl/acl_user.h"
-#include "resp/resp_write.h"
-#include "clients/saved.h"
-#include "clients/subscriptions.h"
-#include "clients/waiting.h"
-#include "exec/multi.h"
-#include "replica/cmd_link.h"
+#include "runtime/acl/acl_user.h"
+#include "lib/resp/resp_write.h"
+#include "runtime/clients/saved.h"
+#include "runtime/clients/subscriptions.h"
+#include "runtime/clients/waiting.h"
+#include "runtime/exec/multi.h"
+#include "replication/replica/cmd_link.h"
 #include "shm/shm_crash.h"
 #include "worker/early.h"
 #include "worker/tls13.h"

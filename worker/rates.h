@@ -4,7 +4,7 @@
 
 #include <stdint.h>
 
-#include "server/control.h"
+#include "runtime/server/control.h"
 
 #define RATES_SAMPLES 16
 #define RATES_KINDS 5 /* commands, bytes in, bytes out, turns of the loop, their ns */

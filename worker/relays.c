@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/log.h"
-#include "replica/tls_relay.h"
+#include "lib/base/log.h"
+#include "replication/replica/tls_relay.h"
 #include "worker/conn.h"
 #include "worker/tls.h"
 

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "base/xassert.h"
+#include "lib/base/xassert.h"
 
 /* Of all together: the requests that 50 clients have on their way with values of a megabyte. Memory that went back to the system meanwhile has to
  * be paged in again, which can take five times as long as the request. */

@@ -12,7 +12,7 @@
 #ifndef KVSTASH_WORKER_ROOMS_H
 #define KVSTASH_WORKER_ROOMS_H
 
-#include "base/buf.h"
+#include "lib/base/buf.h"
 #include "worker/pieces.h"
 
 #define ROOMS_MAX 64u

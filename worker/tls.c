@@ -18,8 +18,8 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#include "base/tls_vault.h"
-#include "base/xassert.h"
+#include "lib/base/tls_vault.h"
+#include "lib/base/xassert.h"
 #include "worker/disconnect.h"
 #include "worker/tls13.h"
 

@@ -5,8 +5,8 @@
 #include <openssl/ssl.h>
 #include <stdlib.h>
 
-#include "base/xassert.h"
-#include "server/conn_table.h"
+#include "lib/base/xassert.h"
+#include "runtime/server/conn_table.h"
 #include "shm/shm_crash.h"
 #include "worker/transit.h"
 

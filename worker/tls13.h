@@ -12,7 +12,7 @@
 #ifndef KVSTASH_WORKER_TLS13_H
 #define KVSTASH_WORKER_TLS13_H
 
-#include "base/tls_records.h"
+#include "lib/base/tls_records.h"
 #include "worker/conn.h"
 
 /* What a connection over TLS has, of whatever version; tls.c's too. */

@@ -6,12 +6,12 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#include "clients/clients.h"
-#include "clients/waiting.h"
-#include "exec/hangup.h"
-#include "replica/managed.h"
-#include "server/command_table.h"
-#include "server/persist.h"
+#include "runtime/clients/clients.h"
+#include "runtime/clients/waiting.h"
+#include "runtime/exec/hangup.h"
+#include "replication/replica/managed.h"
+#include "runtime/server/command_table.h"
+#include "runtime/server/persist.h"
 #include "shm/shm_mode.h"
 #include "worker/beside.h"
 #include "worker/progress.h"

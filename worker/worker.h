@@ -5,12 +5,12 @@
 #include <ev.h>
 #include <stdbool.h>
 
-#include "base/log_quota.h"
-#include "base/transfer.h"
-#include "observe/hot_keys.h"
-#include "server/control.h"
-#include "server/engine.h"
-#include "server/heritage.h"
+#include "lib/base/log_quota.h"
+#include "lib/base/transfer.h"
+#include "runtime/observe/hot_keys.h"
+#include "runtime/server/control.h"
+#include "runtime/server/engine.h"
+#include "runtime/server/heritage.h"
 #include "worker/rates.h"
 #include "worker/rooms.h"
 #include "worker/strays.h"

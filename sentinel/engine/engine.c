@@ -8,9 +8,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/clock.h"
-#include "base/conf.h"
-#include "base/log.h"
+#include "lib/base/clock.h"
+#include "lib/base/conf.h"
+#include "lib/base/log.h"
 #include "sentinel/groups/agree.h"
 #include "sentinel/engine/certs.h"
 #include "sentinel/front/client.h"

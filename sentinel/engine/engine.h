@@ -16,7 +16,7 @@
 
 #include <jansson.h>
 
-#include "resp/resp_read.h"
+#include "lib/resp/resp_read.h"
 #include "sentinel/engine/etcd.h"
 #include "sentinel/sentinel.h"
 #include "sentinel/engine/store.h"

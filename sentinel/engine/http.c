@@ -13,7 +13,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "base/buf.h"
+#include "lib/base/buf.h"
 #include "sentinel/need.h"
 
 #define ANSWER_MAX (64u << 20)

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
+#include "lib/base/clock.h"
 #include "sentinel/engine/engine.h"
 #include "sentinel/engine/http.h"
 #include "sentinel/need.h"

@@ -14,7 +14,7 @@
 
 #include <stdbool.h>
 
-#include "resp/resp_read.h"
+#include "lib/resp/resp_read.h"
 #include "sentinel/sentinel.h"
 
 struct engine;

@@ -4,7 +4,7 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "base/clock.h"
+#include "lib/base/clock.h"
 #include "sentinel/engine/engine.h"
 #include "sentinel/engine/grow.h"
 #include "sentinel/engine/members.h"

@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/base64.h"
+#include "lib/base/base64.h"
 #include "sentinel/names.h"
 #include "sentinel/need.h"
 

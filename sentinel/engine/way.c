@@ -12,8 +12,8 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "base/clock.h"
-#include "base/log.h"
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
 #include "sentinel/engine/certs.h"
 #include "sentinel/engine/engine.h"
 #include "sentinel/engine/grow.h"

@@ -20,7 +20,7 @@
 
 #include <openssl/ssl.h>
 
-#include "base/buf.h"
+#include "lib/base/buf.h"
 #include "sentinel/sentinel.h"
 
 #define WAY_PEER "unix://%s:1"

@@ -8,9 +8,9 @@
 #ifndef KVSTASH_SENTINEL_CLIENT_H
 #define KVSTASH_SENTINEL_CLIENT_H
 
-#include "base/address.h"
-#include "resp/resp_parse.h"
-#include "resp/resp_write.h"
+#include "lib/base/address.h"
+#include "lib/resp/resp_parse.h"
+#include "lib/resp/resp_write.h"
 #include "sentinel/front/commands.h"
 #include "sentinel/sentinel.h"
 #include "sentinel/wire.h"

@@ -6,8 +6,8 @@
 #include <strings.h>
 #include <unistd.h>
 
-#include "base/clock.h"
-#include "base/decimal.h"
+#include "lib/base/clock.h"
+#include "lib/base/decimal.h"
 #include "sentinel/front/client.h"
 #include "sentinel/front/cmd.h"
 #include "sentinel/names.h"

@@ -6,9 +6,9 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/clock.h"
-#include "base/decimal.h"
-#include "base/log.h"
+#include "lib/base/clock.h"
+#include "lib/base/decimal.h"
+#include "lib/base/log.h"
 #include "sentinel/front/client.h"
 #include "sentinel/front/cmd.h"
 #include "sentinel/groups/groups.h"

@@ -6,7 +6,7 @@
 #include <sys/utsname.h>
 #include <unistd.h>
 
-#include "base/clock.h"
+#include "lib/base/clock.h"
 #include "sentinel/groups/agree.h"
 #include "sentinel/front/channels.h"
 #include "sentinel/front/client.h"

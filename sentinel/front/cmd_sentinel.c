@@ -4,10 +4,10 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/clock.h"
-#include "base/decimal.h"
-#include "base/glob.h"
-#include "base/log.h"
+#include "lib/base/clock.h"
+#include "lib/base/decimal.h"
+#include "lib/base/glob.h"
+#include "lib/base/log.h"
 #include "sentinel/groups/agree.h"
 #include "sentinel/groups/change.h"
 #include "sentinel/front/client.h"

@@ -5,8 +5,8 @@
 #include <strings.h>
 #include <unistd.h>
 
-#include "base/decimal.h"
-#include "base/glob.h"
+#include "lib/base/decimal.h"
+#include "lib/base/glob.h"
 #include "sentinel/front/client.h"
 #include "sentinel/front/cmd.h"
 #include "sentinel/groups/event.h"

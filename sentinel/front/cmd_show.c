@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/clock.h"
+#include "lib/base/clock.h"
 #include "sentinel/groups/agree.h"
 #include "sentinel/groups/change.h"
 #include "sentinel/front/client.h"

@@ -1,5 +1,5 @@
 /* files.S - the sentinel's page at /, as part of the program. */
-#include "web/file.inc"
+#include "lib/web/file.inc"
 
     .section .rodata
     file sentinel_html, sentinel/front/page/index.html

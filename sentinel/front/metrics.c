@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <sys/resource.h>
 
-#include "base/clock.h"
+#include "lib/base/clock.h"
 #include "sentinel/groups/agree.h"
 #include "sentinel/front/client.h"
 #include "sentinel/front/cmd.h"

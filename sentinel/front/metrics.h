@@ -9,7 +9,7 @@
 #define KVSTASH_SENTINEL_METRICS_H
 
 #include "sentinel/sentinel.h"
-#include "web/metric_text.h"
+#include "lib/web/metric_text.h"
 
 /* Appends all, as they are now. */
 void metrics_write(struct buf *to, struct sentinel *s, enum metric_form form);

@@ -4,7 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/decimal.h"
+#include "lib/base/decimal.h"
 #include "sentinel/need.h"
 
 static const struct option options[] = {

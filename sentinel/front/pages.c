@@ -8,7 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/log.h"
+#include "lib/base/log.h"
 #include "sentinel/front/client.h"
 #include "sentinel/front/commands.h"
 #include "sentinel/front/metrics.h"
@@ -16,8 +16,8 @@
 #include "sentinel/front/status.h"
 #include "sentinel/tls.h"
 #include "sentinel/front/users.h"
-#include "web/place.h"
-#include "web/site.h"
+#include "lib/web/place.h"
+#include "lib/web/site.h"
 
 #define BACKLOG 16
 #define SITE_EVENTS 2

@@ -11,10 +11,10 @@
 #include <strings.h>
 #include <unistd.h>
 
-#include "base/conf.h"
-#include "base/decimal.h"
-#include "base/log.h"
-#include "resp/resp_parse.h"
+#include "lib/base/conf.h"
+#include "lib/base/decimal.h"
+#include "lib/base/log.h"
+#include "lib/resp/resp_parse.h"
 #include "sentinel/node/facts.h"
 #include "sentinel/groups/groups.h"
 #include "sentinel/front/option.h"
@@ -23,7 +23,7 @@
 #include "sentinel/node/node_process.h"
 #include "sentinel/tls.h"
 #include "sentinel/front/users.h"
-#include "web/place.h"
+#include "lib/web/place.h"
 
 #define WORDS_MAX 1024
 #define DEPTH_MAX 16 /* of files that include files */

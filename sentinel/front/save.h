@@ -9,7 +9,7 @@
 #ifndef KVSTASH_SENTINEL_SAVE_H
 #define KVSTASH_SENTINEL_SAVE_H
 
-#include "base/buf.h"
+#include "lib/base/buf.h"
 #include "sentinel/sentinel.h"
 
 bool save_file(struct sentinel *s);

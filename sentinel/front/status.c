@@ -6,8 +6,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/clock.h"
-#include "base/json_put.h"
+#include "lib/base/clock.h"
+#include "lib/base/json_put.h"
 #include "sentinel/groups/agree.h"
 #include "sentinel/front/cmd.h"
 #include "sentinel/engine/engine.h"
@@ -22,7 +22,7 @@
 #include "sentinel/tls.h"
 #include "sentinel/version.h"
 #include "sentinel/groups/watch.h"
-#include "web/shown.h"
+#include "lib/web/shown.h"
 
 #define FRESH_MS 900 /* who looks sees how the followers are now, not 10 s ago */
 #define SECOND_MS 1000

@@ -8,7 +8,7 @@
 #ifndef KVSTASH_SENTINEL_STATUS_H
 #define KVSTASH_SENTINEL_STATUS_H
 
-#include "base/buf.h"
+#include "lib/base/buf.h"
 #include "sentinel/sentinel.h"
 
 #define STATUS_GROUPS 50u

@@ -10,9 +10,9 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/clock.h"
-#include "base/conf.h"
-#include "base/glob.h"
+#include "lib/base/clock.h"
+#include "lib/base/conf.h"
+#include "lib/base/glob.h"
 #include "sentinel/names.h"
 #include "sentinel/need.h"
 

@@ -9,7 +9,7 @@
 #ifndef KVSTASH_SENTINEL_USERS_H
 #define KVSTASH_SENTINEL_USERS_H
 
-#include "base/buf.h"
+#include "lib/base/buf.h"
 #include "sentinel/front/client.h"
 #include "sentinel/front/commands.h"
 #include "sentinel/sentinel.h"

@@ -6,8 +6,8 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/clock.h"
-#include "base/log.h"
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
 #include "sentinel/groups/agree.h"
 #include "sentinel/groups/begin.h"
 #include "sentinel/groups/event.h"
@@ -26,7 +26,7 @@
 #include "sentinel/peer.h"
 #include "sentinel/front/save.h"
 #include "sentinel/groups/watch.h"
-#include "topology/rule.h"
+#include "lib/topology/rule.h"
 
 #define ASK_AGAIN_MS 500 /* the engine, if it has not answered */
 #define CLAIM_MS 2000    /* others wait longer before they replace a sentinel */

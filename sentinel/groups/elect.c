@@ -3,8 +3,8 @@
 
 #include <inttypes.h>
 
-#include "base/clock.h"
-#include "base/log.h"
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
 #include "sentinel/groups/change.h"
 #include "sentinel/groups/groups.h"
 #include "sentinel/groups/lease.h"
@@ -14,8 +14,8 @@
 #include "sentinel/groups/owner.h"
 #include "sentinel/groups/select.h"
 #include "sentinel/lines.h"
-#include "topology/election.h"
-#include "topology/rule.h"
+#include "lib/topology/election.h"
+#include "lib/topology/rule.h"
 
 #define REPEAT_MS 300 /* an order without an answer */
 #define HOLD_MS 1000  /* for servers that may be dead */

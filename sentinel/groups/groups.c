@@ -8,7 +8,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/clock.h"
+#include "lib/base/clock.h"
 #include "sentinel/names.h"
 #include "sentinel/need.h"
 #include "sentinel/peer.h"

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "base/clock.h"
+#include "lib/base/clock.h"
 #include "sentinel/groups/agree.h"
 #include "sentinel/groups/groups.h"
 #include "sentinel/groups/lease.h"
@@ -11,7 +11,7 @@
 #include "sentinel/groups/orders.h"
 #include "sentinel/groups/owner.h"
 #include "sentinel/names.h"
-#include "topology/rule.h"
+#include "lib/topology/rule.h"
 
 #define REPEAT_MS 300
 #define OTHERS_MAX 9u  /* of which a server takes note */

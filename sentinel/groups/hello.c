@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/clock.h"
+#include "lib/base/clock.h"
 #include "sentinel/engine/others.h"
 #include "sentinel/engine/part.h"
 #include "sentinel/groups/agree.h"

@@ -1,9 +1,9 @@
 /* lease_time.c - see lease_time.h. */
 #include "sentinel/groups/lease_time.h"
 
-#include "base/clock.h"
+#include "lib/base/clock.h"
 #include "sentinel/groups/groups.h"
-#include "topology/rule.h"
+#include "lib/topology/rule.h"
 
 /* A server that was told nothing, as one of an earlier version, stands for leases of the usual
  * down-after-milliseconds. */

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
+#include "lib/base/clock.h"
 #include "sentinel/engine/engine.h"
 #include "sentinel/groups/agree.h"
 #include "sentinel/groups/event.h"
@@ -17,7 +17,7 @@
 #include "sentinel/groups/lease_time.h"
 #include "sentinel/groups/owner.h"
 #include "sentinel/peer.h"
-#include "topology/rule.h"
+#include "lib/topology/rule.h"
 
 #define DIGITS 24
 #define REPEAT_MS 1000  /* from one attempt to tell a server to the next */

@@ -5,8 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/clock.h"
-#include "base/log.h"
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
 #include "sentinel/groups/change.h"
 #include "sentinel/groups/groups.h"
 #include "sentinel/groups/owner.h"

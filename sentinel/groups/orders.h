@@ -8,7 +8,7 @@
 #ifndef KVSTASH_SENTINEL_ORDERS_H
 #define KVSTASH_SENTINEL_ORDERS_H
 
-#include "resp/resp_read.h"
+#include "lib/resp/resp_read.h"
 #include "sentinel/peer.h"
 #include "sentinel/sentinel.h"
 

@@ -5,9 +5,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/clock.h"
-#include "base/crc.h"
-#include "base/log.h"
+#include "lib/base/clock.h"
+#include "lib/base/crc.h"
+#include "lib/base/log.h"
 #include "sentinel/groups/agree.h"
 #include "sentinel/groups/groups.h"
 #include "sentinel/groups/owner.h"

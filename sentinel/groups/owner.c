@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
-#include "base/log.h"
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
 #include "sentinel/groups/agree.h"
 #include "sentinel/engine/engine.h"
 #include "sentinel/groups/groups.h"
@@ -17,7 +17,7 @@
 #include "sentinel/need.h"
 #include "sentinel/peer.h"
 #include "sentinel/engine/store.h"
-#include "topology/rule.h"
+#include "lib/topology/rule.h"
 
 #define KEY "identity"
 #define REPEAT_MS 300 /* a question without an answer */

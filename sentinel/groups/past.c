@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
+#include "lib/base/clock.h"
 #include "sentinel/engine/engine.h"
 #include "sentinel/groups/groups.h"
 #include "sentinel/groups/hello.h"

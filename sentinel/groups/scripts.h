@@ -8,7 +8,7 @@
 #ifndef KVSTASH_SENTINEL_SCRIPTS_H
 #define KVSTASH_SENTINEL_SCRIPTS_H
 
-#include "resp/resp_write.h"
+#include "lib/resp/resp_write.h"
 #include "sentinel/sentinel.h"
 
 void scripts_open(struct sentinel *s);

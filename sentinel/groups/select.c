@@ -3,7 +3,7 @@
 
 #include <strings.h>
 
-#include "base/clock.h"
+#include "lib/base/clock.h"
 #include "sentinel/groups/groups.h"
 #include "sentinel/groups/told.h"
 

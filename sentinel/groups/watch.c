@@ -7,7 +7,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/clock.h"
+#include "lib/base/clock.h"
 #include "sentinel/groups/begin.h"
 #include "sentinel/groups/change.h"
 #include "sentinel/groups/event.h"
@@ -19,7 +19,7 @@
 #include "sentinel/peer.h"
 #include "sentinel/front/save.h"
 #include "sentinel/tls.h"
-#include "topology/rule.h"
+#include "lib/topology/rule.h"
 
 #define PENDING_MAX 100u /* questions without an answer */
 #define FAST_INFO_MS 1000

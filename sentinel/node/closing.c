@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
+#include "lib/base/clock.h"
 #include "sentinel/need.h"
 #include "sentinel/node/home.h"
 #include "sentinel/node/imports.h"
@@ -14,7 +14,7 @@
 #include "sentinel/node/node_change.h"
 #include "sentinel/node/node_leaders.h"
 #include "sentinel/node/tasks.h"
-#include "topology/key_rules.h"
+#include "lib/topology/key_rules.h"
 
 #define ANSWER_MS 1000 /* then nobody asks for a result any more, or no answer comes */
 #define DIGITS 24

@@ -3,9 +3,9 @@
 
 #include <string.h>
 
-#include "base/clock.h"
-#include "base/log.h"
-#include "base/slot_set.h"
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
+#include "lib/base/slot_set.h"
 #include "sentinel/node/home.h"
 #include "sentinel/node/node_change.h"
 #include "sentinel/node/node_leaders.h"

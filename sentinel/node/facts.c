@@ -6,8 +6,8 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "base/decimal.h"
-#include "base/log.h"
+#include "lib/base/decimal.h"
+#include "lib/base/log.h"
 #include "sentinel/front/read.h"
 #include "sentinel/front/users.h"
 #include "sentinel/need.h"

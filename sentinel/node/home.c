@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
-#include "base/log.h"
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
 #include "sentinel/groups/groups.h"
 #include "sentinel/lines.h"
 #include "sentinel/need.h"
@@ -20,7 +20,7 @@
 #include "sentinel/node/tasks.h"
 #include "sentinel/tls.h"
 #include "sentinel/groups/watch.h"
-#include "topology/slot_rules.h"
+#include "lib/topology/slot_rules.h"
 
 #define CONNECT_MS 300
 #define LOOK_MS 500 /* who is down changes without a new roster */

@@ -7,8 +7,8 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/clock.h"
-#include "base/log.h"
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
 #include "sentinel/front/client.h"
 #include "sentinel/front/cmd.h"
 #include "sentinel/engine/engine.h"

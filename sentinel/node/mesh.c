@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
+#include "lib/base/clock.h"
 #include "sentinel/groups/agree.h"
 #include "sentinel/node/home.h"
 #include "sentinel/node/node_change.h"

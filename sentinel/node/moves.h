@@ -15,7 +15,7 @@
 #ifndef KVSTASH_SENTINEL_MOVES_H
 #define KVSTASH_SENTINEL_MOVES_H
 
-#include "base/buf.h"
+#include "lib/base/buf.h"
 #include "sentinel/front/commands.h"
 #include "sentinel/node/node.h"
 

@@ -11,7 +11,7 @@
 #include <stdbool.h>
 #include <sys/types.h>
 
-#include "base/buf.h"
+#include "lib/base/buf.h"
 
 #define MOVES_PROGRAM "kvstash-cli"
 

@@ -6,9 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
-#include "base/log.h"
-#include "base/slot_set.h"
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
+#include "lib/base/slot_set.h"
 #include "sentinel/node/home.h"
 #include "sentinel/node/imports.h"
 #include "sentinel/node/moves.h"

@@ -6,8 +6,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/clock.h"
-#include "base/decimal.h"
+#include "lib/base/clock.h"
+#include "lib/base/decimal.h"
 
 #define FIELDS 15u
 

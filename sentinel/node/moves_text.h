@@ -10,8 +10,8 @@
 #ifndef KVSTASH_SENTINEL_MOVES_TEXT_H
 #define KVSTASH_SENTINEL_MOVES_TEXT_H
 
-#include "base/buf.h"
-#include "base/slot_set.h"
+#include "lib/base/buf.h"
+#include "lib/base/slot_set.h"
 #include "sentinel/sentinel.h"
 
 #define MOVES_WHY 256

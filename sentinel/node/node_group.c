@@ -4,8 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/clock.h"
-#include "base/log.h"
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
 #include "sentinel/groups/agree.h"
 #include "sentinel/groups/groups.h"
 #include "sentinel/groups/elect.h"
@@ -13,7 +13,7 @@
 #include "sentinel/lines.h"
 #include "sentinel/need.h"
 #include "sentinel/node/node_leaders.h"
-#include "topology/replica_rules.h"
+#include "lib/topology/replica_rules.h"
 
 #define IDLE_MS 1500 /* if another sentinel had made another one lead, this one would know */
 

@@ -5,8 +5,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/clock.h"
-#include "base/log.h"
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
 #include "sentinel/engine/engine.h"
 #include "sentinel/engine/grow.h"
 #include "sentinel/groups/agree.h"

@@ -4,8 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/clock.h"
-#include "base/crc.h"
+#include "lib/base/clock.h"
+#include "lib/base/crc.h"
 #include "sentinel/engine/store.h"
 #include "sentinel/groups/agree.h"
 #include "sentinel/groups/groups.h"

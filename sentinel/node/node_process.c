@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/decimal.h"
+#include "lib/base/decimal.h"
 #include "sentinel/groups/agree.h"
 #include "sentinel/node/away.h"
 #include "sentinel/node/closing.h"

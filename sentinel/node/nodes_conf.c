@@ -9,8 +9,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/clock.h"
-#include "base/conf.h"
+#include "lib/base/clock.h"
+#include "lib/base/conf.h"
 #include "sentinel/front/save.h"
 #include "sentinel/node/heir.h"
 #include "sentinel/node/node_leaders.h"

@@ -3,8 +3,8 @@
 
 #include <string.h>
 
-#include "base/clock.h"
-#include "base/log.h"
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
 #include "sentinel/node/imports.h"
 #include "sentinel/node/moves.h"
 #include "sentinel/node/node_change.h"

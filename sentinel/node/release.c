@@ -5,15 +5,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
-#include "base/log.h"
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
 #include "sentinel/need.h"
 #include "sentinel/node/drain.h"
 #include "sentinel/node/home.h"
 #include "sentinel/node/node_change.h"
 #include "sentinel/node/node_leaders.h"
 #include "sentinel/node/tasks.h"
-#include "topology/slot_rules.h"
+#include "lib/topology/slot_rules.h"
 
 #define LEFT_MS 1000   /* nobody asks for it any more */
 #define WATCH_MS 300   /* from one look for slots that wait in vain to the next */

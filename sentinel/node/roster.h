@@ -14,8 +14,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/buf.h"
-#include "base/slot_set.h"
+#include "lib/base/buf.h"
+#include "lib/base/slot_set.h"
 #include "sentinel/sentinel.h"
 
 #define ROSTER_SLOTS 16384 /* SLOT_SET_SLOTS */

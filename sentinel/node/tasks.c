@@ -10,8 +10,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/clock.h"
-#include "base/log.h"
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
 #include "sentinel/groups/agree.h"
 #include "sentinel/engine/grow.h"
 #include "sentinel/node/home.h"

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
+#include "lib/base/clock.h"
 #include "sentinel/engine/grow.h"
 #include "sentinel/groups/agree.h"
 #include "sentinel/groups/change.h"

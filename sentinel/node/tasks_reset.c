@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
-#include "base/log.h"
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
 #include "sentinel/engine/grow.h"
 #include "sentinel/groups/agree.h"
 #include "sentinel/groups/change.h"

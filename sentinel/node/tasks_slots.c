@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
-#include "base/log.h"
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
 #include "sentinel/names.h"
 #include "sentinel/node/closing.h"
 #include "sentinel/node/emptied.h"
@@ -16,7 +16,7 @@
 #include "sentinel/node/moves.h"
 #include "sentinel/node/home.h"
 #include "sentinel/node/node_leaders.h"
-#include "topology/key_rules.h"
+#include "lib/topology/key_rules.h"
 
 #define MASTERS_ONLY "ERR Please use SETSLOT only with masters."
 #define OFFER_MS 1000 /* then the slot is marked; clients wait meanwhile */

@@ -13,12 +13,12 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/ticks.h"
-#include "exec/exec.h"
-#include "exec/exec_ahead.h"
-#include "server/control.h"
-#include "types/type_value.h"
-#include "types/type_walk.h"
+#include "lib/base/ticks.h"
+#include "runtime/exec/exec.h"
+#include "runtime/exec/exec_ahead.h"
+#include "runtime/server/control.h"
+#include "runtime/value/type_value.h"
+#include "runtime/value/type_walk.h"
 
 #define STEPS_MAX 4000000u
 

@@ -24,13 +24,13 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "acl/acl_store.h"
-#include "base/ticks.h"
-#include "exec/exec.h"
-#include "exec/exec_ahead.h"
-#include "server/command_table.h"
-#include "server/control.h"
-#include "types/type_value.h"
+#include "runtime/acl/acl_store.h"
+#include "lib/base/ticks.h"
+#include "runtime/exec/exec.h"
+#include "runtime/exec/exec_ahead.h"
+#include "runtime/server/command_table.h"
+#include "runtime/server/control.h"
+#include "runtime/value/type_value.h"
 
 #define BATCH 32
 #define BATCHES 400 /* of a round */

@@ -27,16 +27,16 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/clock.h"
-#include "base/ticks.h"
-#include "exec/exec.h"
-#include "exec/exec_ahead.h"
-#include "housekeeper/pool.h"
-#include "server/control.h"
+#include "lib/base/clock.h"
+#include "lib/base/ticks.h"
+#include "runtime/exec/exec.h"
+#include "runtime/exec/exec_ahead.h"
+#include "worker/housekeeper/pool.h"
+#include "runtime/server/control.h"
 #include "shm/shm_class.h"
 #include "shm/shm_epoch.h"
 #include "shm/shm_span.h"
-#include "types/type_value.h"
+#include "runtime/value/type_value.h"
 
 #define VALUE_MAX 65536u
 #define REGION_BYTES (16ull << 30) /* sparse: what is used is committed */

@@ -20,7 +20,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/clock.h"
+#include "lib/base/clock.h"
 #include "shm/shm_proc.h"
 #include "shm/shm_recover.h"
 #include "shm/shm_tx.h"

@@ -2,7 +2,7 @@
  * (server/command_row.h). tests/bench/long.py measures who waits for them. */
 #include <stdio.h>
 
-#include "server/command_table.h"
+#include "runtime/server/command_table.h"
 
 int
 main(void)

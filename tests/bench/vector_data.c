@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/rand.h"
+#include "lib/base/rand.h"
 
 #define GROUPS 2000u
 #define NEAREST 10u

@@ -12,9 +12,9 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
-#include "base/buf.h"
-#include "base/xassert.h"
-#include "format/aof_check.h"
+#include "lib/base/buf.h"
+#include "lib/base/xassert.h"
+#include "lib/format/aof_check.h"
 
 static const struct aof_head head = { .lineage = "a fuzzed lineage", .first_ticket = 1 };
 

@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/xassert.h"
-#include "cluster/cluster_text.h"
+#include "lib/base/xassert.h"
+#include "replication/cluster/cluster_text.h"
 
 static struct cluster_map_sh map, again;
 

@@ -14,7 +14,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "base/xassert.h"
+#include "lib/base/xassert.h"
 #include "master/settings.h"
 
 #define WORDS_MAX 64

@@ -2,9 +2,9 @@
  * again, and the path runs. */
 #include <stdlib.h>
 
-#include "json/json_match.h"
-#include "json/json_parse.h"
-#include "json/json_print.h"
+#include "lib/json/json_match.h"
+#include "lib/json/json_parse.h"
+#include "lib/json/json_print.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/xassert.h"
+#include "lib/base/xassert.h"
 #include "cli/value_json.h"
 
 static void

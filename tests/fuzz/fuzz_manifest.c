@@ -10,8 +10,8 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
-#include "base/xassert.h"
-#include "format/aof_manifest.h"
+#include "lib/base/xassert.h"
+#include "lib/format/aof_manifest.h"
 
 static bool
 read_manifest(struct aof_manifest *m, const struct buf *text)

@@ -8,9 +8,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/xassert.h"
-#include "format/rdb_in.h"
-#include "format/rdb_value.h"
+#include "lib/base/xassert.h"
+#include "lib/format/rdb_in.h"
+#include "lib/format/rdb_value.h"
 
 static volatile unsigned touched;
 

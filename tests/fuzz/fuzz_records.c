@@ -9,7 +9,7 @@
 #include <stdint.h>
 #include <stdlib.h>
 
-#include "base/xassert.h"
+#include "lib/base/xassert.h"
 #include "tests/lib/tls_raw.h"
 
 #define SUITE 0x1301u

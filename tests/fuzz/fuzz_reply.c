@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/xassert.h"
-#include "resp/resp_read.h"
+#include "lib/base/xassert.h"
+#include "lib/resp/resp_read.h"
 
 static void
 tell(struct buf *told, const struct resp_value *v)

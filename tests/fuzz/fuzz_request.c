@@ -10,8 +10,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/xassert.h"
-#include "resp/resp_parse.h"
+#include "lib/base/xassert.h"
+#include "lib/resp/resp_parse.h"
 
 #define BATCH_MAX 16
 #define RUN_BYTES (RESP_LINE_MAX - 8)

@@ -9,11 +9,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/xassert.h"
-#include "server/config.h"
-#include "server/control.h"
+#include "lib/base/xassert.h"
+#include "runtime/server/config.h"
+#include "runtime/server/control.h"
 #include "tests/lib/rig.h"
-#include "types/type_rdb.h"
+#include "runtime/value/type_rdb.h"
 
 #define EXTENTS 40u
 #define CHECK_EVERY 512u

@@ -9,8 +9,8 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "base/xassert.h"
-#include "lua/script_vm.h"
+#include "lib/base/xassert.h"
+#include "runtime/lua/script_vm.h"
 
 #define BYTES_MAX (16u << 20)
 

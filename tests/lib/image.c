@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "types/type_save.h"
+#include "runtime/value/type_save.h"
 
 /* ---- sums ---------------------------------------------------------------------------------------------------- */
 

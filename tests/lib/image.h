@@ -4,7 +4,7 @@
 #ifndef KVSTASH_TESTS_IMAGE_H
 #define KVSTASH_TESTS_IMAGE_H
 
-#include "types/type_walk.h"
+#include "runtime/value/type_walk.h"
 
 #define IMAGE_NAME 48u
 

@@ -12,8 +12,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "format/rdb_in.h"
-#include "format/rdb_value.h"
+#include "lib/format/rdb_in.h"
+#include "lib/format/rdb_value.h"
 
 static void
 print_string(const struct rdb_string *s)

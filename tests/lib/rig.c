@@ -12,17 +12,17 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/crc.h"
-#include "base/log.h"
-#include "clients/subscriptions.h"
-#include "clients/waiting.h"
-#include "exec/exec_ahead.h"
-#include "exec/expire.h"
-#include "exec/wait.h"
-#include "housekeeper/gather.h"
-#include "server/channels.h"
-#include "server/config.h"
-#include "server/control.h"
+#include "lib/base/crc.h"
+#include "lib/base/log.h"
+#include "runtime/clients/subscriptions.h"
+#include "runtime/clients/waiting.h"
+#include "runtime/exec/exec_ahead.h"
+#include "runtime/exec/expire.h"
+#include "runtime/exec/wait.h"
+#include "worker/housekeeper/gather.h"
+#include "runtime/server/channels.h"
+#include "runtime/server/config.h"
+#include "runtime/server/control.h"
 #include "shm/shm_check.h"
 #include "shm/shm_crash.h"
 #include "shm/shm_epoch.h"
@@ -32,7 +32,7 @@
 #include "shm/shm_recover.h"
 #include "shm/shm_ring.h"
 #include "shm/shm_span.h"
-#include "types/type_value.h"
+#include "runtime/value/type_value.h"
 
 #define REGION_BYTES (256u << 20)
 #define CLOCK_START_MS 1700000000000LL

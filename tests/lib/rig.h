@@ -25,11 +25,11 @@
 
 #include <sys/types.h>
 
-#include "base/buf.h"
-#include "clients/clients.h"
-#include "exec/exec.h"
-#include "server/engine.h"
-#include "server/session.h"
+#include "lib/base/buf.h"
+#include "runtime/clients/clients.h"
+#include "runtime/exec/exec.h"
+#include "runtime/server/engine.h"
+#include "runtime/server/session.h"
 #include "shm/shm_ring.h"
 
 #define RIG_LISTENERS 4

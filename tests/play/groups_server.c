@@ -9,8 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
-#include "resp/resp_read.h"
+#include "lib/base/clock.h"
+#include "lib/resp/resp_read.h"
 #include "tests/play/groups.h"
 
 #define TEXT 4096

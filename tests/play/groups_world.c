@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
+#include "lib/base/clock.h"
 #include "sentinel/front/channels.h"
 #include "sentinel/front/save.h"
 #include "sentinel/groups/agree.h"
@@ -19,7 +19,7 @@
 #include "sentinel/tls.h"
 #include "tests/play/etcd.h"
 #include "tests/play/groups.h"
-#include "topology/rule.h"
+#include "lib/topology/rule.h"
 
 #define TURN (100 * MS)
 #define URGENT (20 * MS)
@@ -249,7 +249,7 @@ rule_of(const char *name)
 {
     static const char *const names[RULE_COUNT] = {
 #define RULE_ROW(name, play, text) [RULE_##name] = #name,
-#include "topology/tbl_rules.h"
+#include "lib/topology/tbl_rules.h"
 #undef RULE_ROW
     };
     int i = name ? RULE_COUNT - 1 : 0;

@@ -1,7 +1,7 @@
 /* history.c - see history.h. */
 #include "tests/play/history.h"
 
-#include "base/xassert.h"
+#include "lib/base/xassert.h"
 
 #define TERMS (1 << 16)
 

@@ -3,7 +3,7 @@
 #define KVSTASH_PLAY_MESSAGE_H
 
 #include "tests/play/history.h"
-#include "topology/election.h"
+#include "lib/topology/election.h"
 
 enum message_kind {
     MESSAGE_TICK,   /* a node's timer */

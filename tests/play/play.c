@@ -20,7 +20,7 @@
 #include "tests/play/faults.h"
 #include "tests/play/judge.h"
 #include "tests/play/voter.h"
-#include "topology/rule.h"
+#include "lib/topology/rule.h"
 
 #define DOWN_AFTER (2 * SECOND)
 #define LIMIT (DOWN_AFTER + 2 * SECOND)
@@ -38,7 +38,7 @@ static const struct {
     enum shown_by play;
 } rules[RULE_COUNT] = {
 #define RULE_ROW(name, play, text) [RULE_##name] = {#name, text, play},
-#include "topology/tbl_rules.h"
+#include "lib/topology/tbl_rules.h"
 #undef RULE_ROW
 };
 

@@ -21,7 +21,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "resp/resp_write.h"
+#include "lib/resp/resp_write.h"
 #include "sentinel/peer.h"
 #include "sentinel/sentinel.h"
 #include "tests/play/events.h"

@@ -8,8 +8,8 @@
 
 #include "sentinel/need.h"
 #include "tests/play/slots.h"
-#include "topology/key_rules.h"
-#include "topology/slot_rules.h"
+#include "lib/topology/key_rules.h"
+#include "lib/topology/slot_rules.h"
 
 #define HOPS 6       /* that a client is sent on */
 #define BACK_MS 1000 /* DEPARTURE_BACK_MS */

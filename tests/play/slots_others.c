@@ -1,7 +1,7 @@
 /* slots_others.c - what the agents' modules call besides (see slots.h). What no play comes to ends it. */
 #include <stdlib.h>
 
-#include "base/conf.h"
+#include "lib/base/conf.h"
 #include "sentinel/engine/engine.h"
 #include "sentinel/engine/grow.h"
 #include "sentinel/engine/others.h"

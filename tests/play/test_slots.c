@@ -18,7 +18,7 @@
 #include <string.h>
 
 #include "tests/play/slots.h"
-#include "topology/rule.h"
+#include "lib/topology/rule.h"
 
 #define SEEDS 30
 #define ROUNDS 8
@@ -249,7 +249,7 @@ rule_of(const char *name)
 {
     static const char *const names[RULE_COUNT] = {
 #define RULE_ROW(name, play, text) [RULE_##name] = #name,
-#include "topology/tbl_rules.h"
+#include "lib/topology/tbl_rules.h"
 #undef RULE_ROW
     };
     int i = name ? RULE_COUNT - 1 : 0;

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "tests/play/judge.h"
-#include "topology/lease_rules.h"
+#include "lib/topology/lease_rules.h"
 
 struct group group;
 

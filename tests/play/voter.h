@@ -8,7 +8,7 @@
 #include "tests/play/history.h"
 #include "tests/play/message.h"
 #include "tests/play/world.h"
-#include "topology/candidacy.h"
+#include "lib/topology/candidacy.h"
 
 #define LEASE (1 * SECOND)
 #define FOUND (8 * SECOND) /* until a server that follows nobody has found its leader itself */

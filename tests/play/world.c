@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/xassert.h"
+#include "lib/base/xassert.h"
 #include "tests/play/message.h"
 
 #define TRY_AGAIN (100 * MS)

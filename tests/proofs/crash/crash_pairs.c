@@ -20,7 +20,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "clients/clients.h"
+#include "runtime/clients/clients.h"
 #include "shm/shm_crash.h"
 #include "shm/shm_proc.h"
 #include "shm/shm_recover.h"

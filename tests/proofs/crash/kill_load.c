@@ -26,8 +26,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "base/clock.h"
-#include "base/stamp.h"
+#include "lib/base/clock.h"
+#include "lib/base/stamp.h"
 #include "tests/proofs/crash/kill_model.h"
 
 #define BATCH_MAX 16

@@ -10,7 +10,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/buf.h"
+#include "lib/base/buf.h"
 
 #define MODEL_STRINGS 8
 #define MODEL_COUNTERS 2

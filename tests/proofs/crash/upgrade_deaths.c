@@ -14,14 +14,14 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "server/control.h"
-#include "server/control_lasts.h"
+#include "runtime/server/control.h"
+#include "runtime/server/control_lasts.h"
 #include "shm/shm_check.h"
 #include "shm/shm_crash.h"
 #include "shm/shm_page.h"
 #include "shm/shm_recover.h"
 #include "shm/shm_upgrade.h"
-#include "types/type_value.h"
+#include "runtime/value/type_value.h"
 
 #define COPY "/dev/shm/kvstash-upgrade-deaths"
 #define POINTS_MAX 100

@@ -20,7 +20,7 @@ import exporting  # noqa: E402
 import harness  # noqa: E402
 import sentinels  # noqa: E402
 
-FOLDER = os.path.join(harness.TOP, "dashboards")
+FOLDER = os.path.join(harness.TOP, "packaging", "dashboards")
 RULES = [os.path.join(FOLDER, "prometheus", name + ".rules.yml")
          for name in ("kvstash", "kvstash-sentinel")]
 CONFIG = """
@@ -142,7 +142,7 @@ def rules():
 def mounted():
     """What the compose file gives its containers is there."""
     with open(os.path.join(FOLDER, "compose.yaml"), encoding="utf-8") as f:
-        paths = re.findall(r"- \.\./\.\./dashboards/([^:]+):", f.read())
+        paths = re.findall(r"- \.\./dashboards/([^:]+):", f.read())
     assert len(paths) >= 4
     for path in paths:
         assert os.path.exists(os.path.join(FOLDER, path)), path

@@ -9,16 +9,16 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/buf.h"
-#include "base/bytes.h"
-#include "base/bytes_copy.h"
-#include "base/clock.h"
-#include "base/crc.h"
-#include "base/keyslot.h"
-#include "base/large.h"
-#include "base/murmur.h"
-#include "base/slice.h"
-#include "base/t_digest.h"
+#include "lib/base/buf.h"
+#include "lib/base/bytes.h"
+#include "lib/base/bytes_copy.h"
+#include "lib/base/clock.h"
+#include "lib/base/crc.h"
+#include "lib/base/keyslot.h"
+#include "lib/base/large.h"
+#include "lib/base/murmur.h"
+#include "lib/base/slice.h"
+#include "types/sketch/t_digest.h"
 
 Test(crc, check_values)
 {

@@ -6,9 +6,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/conf.h"
-#include "base/conf_edit.h"
-#include "base/text.h"
+#include "lib/base/conf.h"
+#include "lib/base/conf_edit.h"
+#include "lib/base/text.h"
 
 static char seen[4096], error[CONF_ERROR_MAX];
 

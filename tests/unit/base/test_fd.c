@@ -10,7 +10,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/fd.h"
+#include "lib/base/fd.h"
 
 #define BYTES (1u << 20) /* more than a pipe holds: written in many pieces */
 

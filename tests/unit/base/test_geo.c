@@ -4,8 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/geo.h"
-#include "base/rand.h"
+#include "types/geo/geo.h"
+#include "lib/base/rand.h"
 
 /* What redis-server 7.0.15 answers to ZSCORE, GEOPOS, GEOHASH, and GEODIST to the first and the sixth. */
 static const struct {

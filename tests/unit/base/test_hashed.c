@@ -2,7 +2,7 @@
 #include <criterion/criterion.h>
 #include <stdlib.h>
 
-#include "base/hashed.h"
+#include "lib/base/hashed.h"
 
 #define THINGS 5000u
 

@@ -7,10 +7,10 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/log.h"
-#include "base/log_format.h"
-#include "base/log_quota.h"
-#include "base/printable.h"
+#include "lib/base/log.h"
+#include "lib/base/log_format.h"
+#include "lib/base/log_quota.h"
+#include "lib/base/printable.h"
 
 static char text[65536];
 

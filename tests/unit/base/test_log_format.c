@@ -3,10 +3,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/json_text.h"
-#include "base/log_format.h"
-#include "base/rand.h"
-#include "base/text.h"
+#include "lib/base/json_text.h"
+#include "lib/base/log_format.h"
+#include "lib/base/rand.h"
+#include "lib/base/text.h"
 
 /* ---- a reader of JSON that knows what a line may have: an object of strings and integers ----- */
 

@@ -2,7 +2,7 @@
 #include <arpa/inet.h>
 #include <criterion/criterion.h>
 
-#include "base/loopback.h"
+#include "lib/base/loopback.h"
 
 union address {
     struct sockaddr any;

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/rand.h"
-#include "base/real.h"
+#include "lib/base/rand.h"
+#include "lib/base/real.h"
 
 static void
 expect_text(double v, const char *expected)

@@ -1,5 +1,5 @@
 /* test_seal.c - what a sealed process can still do, and what not. Each test is a process. */
-#include "base/seal.h"
+#include "lib/base/seal.h"
 
 #include <criterion/criterion.h>
 #include <errno.h>

@@ -2,8 +2,8 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "base/rand.h"
-#include "base/slot_set.h"
+#include "lib/base/rand.h"
+#include "lib/base/slot_set.h"
 
 static void
 assert_text(const struct slot_set *s, const char *text)

@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/rand.h"
-#include "base/sort_part.h"
+#include "lib/base/rand.h"
+#include "lib/base/sort_part.h"
 
 #define MOST 3000
 

@@ -2,8 +2,8 @@
  * between two reports of progress is long. */
 #include <criterion/criterion.h>
 
-#include "base/rand.h"
-#include "base/sort_steps.h"
+#include "lib/base/rand.h"
+#include "lib/base/sort_steps.h"
 
 struct item {
     uint32_t value, place, filling;

@@ -4,8 +4,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "base/clock.h"
-#include "base/stamp.h"
+#include "lib/base/clock.h"
+#include "lib/base/stamp.h"
 
 #define LATE_US 50000
 

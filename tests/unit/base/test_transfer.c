@@ -1,5 +1,5 @@
 /* test_transfer.c - many sockets are read and written as by a loop of calls, with io_uring and without, and when it fails in between. */
-#include "base/transfer.h"
+#include "lib/base/transfer.h"
 
 #include <criterion/criterion.h>
 #include <errno.h>

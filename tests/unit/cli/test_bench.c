@@ -12,7 +12,7 @@
 #include "cli/bench_options.h"
 #include "cli/bench_reply.h"
 #include "cli/bench_shape.h"
-#include "resp/resp_parse.h"
+#include "lib/resp/resp_parse.h"
 
 /* ---- histogram ---------------------------------------------------------------------------------- */
 

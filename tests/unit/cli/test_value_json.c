@@ -4,8 +4,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/base64.h"
-#include "base/clock.h"
+#include "lib/base/base64.h"
+#include "lib/base/clock.h"
 #include "cli/filter.h"
 #include "cli/import_state.h"
 #include "cli/plain.h"

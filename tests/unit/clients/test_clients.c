@@ -5,8 +5,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "clients/clients.h"
-#include "server/control.h"
+#include "runtime/clients/clients.h"
+#include "runtime/server/control.h"
 #include "tests/lib/rig.h"
 
 static size_t

@@ -5,10 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "command/cmd_rows.h"
-#include "server/help.h"
-#include "server/command_keys.h"
-#include "server/command_table.h"
+#include "types/common/cmd_rows.h"
+#include "runtime/server/help.h"
+#include "runtime/server/command_keys.h"
+#include "runtime/server/command_table.h"
 
 #define ARG_DEPTH_MAX 6
 

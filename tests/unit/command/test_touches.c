@@ -1,12 +1,12 @@
 /* test_touches.c - a command that takes some elements of a large value counts these, not all, and a copy
  * of the value is made only if half of them go or more. */
-#include "command/touches.h"
+#include "types/common/touches.h"
 
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "exec/own_write.h"
-#include "server/command_table.h"
+#include "runtime/exec/own_write.h"
+#include "runtime/server/command_table.h"
 #include "tests/lib/rig.h"
 
 #define MEMBERS 120000u

@@ -1,6 +1,6 @@
 /* test_zset_result.c - members gathered in private memory: room that was made for them suffices, so that none
  * are copied while millions come; each is found by its name, and they sort by score and name. */
-#include "command/zset_result.h"
+#include "types/zset/zset_result.h"
 
 #include <criterion/criterion.h>
 #include <stdio.h>

@@ -17,7 +17,7 @@
 #include "shm/shm_cut_abort.h"
 #include "shm/shm_recover.h"
 #include "tests/lib/rig_cut.h"
-#include "types/type_value.h"
+#include "runtime/value/type_value.h"
 
 static struct rig k;
 static struct rig_cut snapshot;

@@ -2,9 +2,9 @@
 #include <criterion/criterion.h>
 #include <stdlib.h>
 
-#include "base/clock.h"
-#include "exec/departure.h"
-#include "server/control.h"
+#include "lib/base/clock.h"
+#include "runtime/exec/departure.h"
+#include "runtime/server/control.h"
 
 #define WORKERS 2u
 #define MANY 5000u

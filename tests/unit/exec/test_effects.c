@@ -8,13 +8,13 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "base/clock.h"
-#include "base/decimal.h"
-#include "exec/exec.h"
-#include "server/control.h"
+#include "lib/base/clock.h"
+#include "lib/base/decimal.h"
+#include "runtime/exec/exec.h"
+#include "runtime/server/control.h"
 #include "shm/shm_ring.h"
-#include "types/type_rdb.h"
-#include "types/type_value.h"
+#include "runtime/value/type_rdb.h"
+#include "runtime/value/type_value.h"
 
 #define ARGS_MAX 16
 #define LOG_MAX 4096

@@ -2,7 +2,7 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "exec/exec_ahead.h"
+#include "runtime/exec/exec_ahead.h"
 #include "shm/shm_epoch.h"
 #include "shm/shm_mode.h"
 #include "tests/lib/rig.h"

@@ -7,7 +7,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "server/control.h"
+#include "runtime/server/control.h"
 #include "shm/shm_table.h"
 #include "tests/lib/rig.h"
 

@@ -2,9 +2,9 @@
 #include <criterion/criterion.h>
 #include <stdlib.h>
 
-#include "exec/half_life.h"
-#include "server/control.h"
-#include "server/engine.h"
+#include "runtime/exec/half_life.h"
+#include "runtime/server/control.h"
+#include "runtime/server/engine.h"
 #include "shm/shm_clock.h"
 
 #define SHARDS 16

@@ -6,10 +6,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/clock.h"
-#include "exec/keyspace.h"
-#include "exec/long_read.h"
-#include "server/part.h"
+#include "lib/base/clock.h"
+#include "runtime/exec/keyspace.h"
+#include "runtime/exec/long_read.h"
+#include "runtime/server/part.h"
 #include "shm/shm_crash.h"
 #include "shm/shm_lock.h"
 #include "shm/shm_span.h"

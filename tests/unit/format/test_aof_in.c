@@ -1,12 +1,12 @@
 /* test_aof_in.c - append-only files: anybody's and ours, whole, torn and damaged; every flipped byte of a group is found. */
-#include "format/aof_in.h"
+#include "lib/format/aof_in.h"
 
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/buf.h"
+#include "lib/base/buf.h"
 
 static const struct aof_head head = { .lineage = "lineage of a tes", .first_ticket = 10 };
 

@@ -1,5 +1,5 @@
 /* test_aof_manifest.c - manifests: what Redis writes is read, what is wrong is told with its line, every flipped byte is seen. */
-#include "format/aof_manifest.h"
+#include "lib/format/aof_manifest.h"
 
 #include <criterion/criterion.h>
 #include <stdio.h>

@@ -2,9 +2,9 @@
 #include <criterion/criterion.h>
 #include <stdlib.h>
 
-#include "base/crc.h"
-#include "format/rdb_in.h"
-#include "format/rdb_out.h"
+#include "lib/base/crc.h"
+#include "lib/format/rdb_in.h"
+#include "lib/format/rdb_out.h"
 
 /* ---- building ---- */
 

@@ -1,5 +1,5 @@
 /* test_rdb_out.c - pieces of RDB files: their bytes, and what redis-check-rdb says of a file made of them. */
-#include "format/rdb_out.h"
+#include "lib/format/rdb_out.h"
 
 #include <criterion/criterion.h>
 #include <fcntl.h>
@@ -10,8 +10,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/crc.h"
-#include "format/rdb_lzf.h"
+#include "lib/base/crc.h"
+#include "lib/format/rdb_lzf.h"
 
 static struct buf out;
 

@@ -8,10 +8,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/rand.h"
-#include "format/rdb_out.h"
-#include "format/rdb_pack.h"
-#include "format/rdb_value.h"
+#include "lib/base/rand.h"
+#include "lib/format/rdb_out.h"
+#include "lib/format/rdb_pack.h"
+#include "lib/format/rdb_value.h"
 
 /* ---- building ----------------------------------------------------------------------------------------------------- */
 

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "housekeeper/pool.h"
+#include "worker/housekeeper/pool.h"
 #include "shm/shm_span.h"
 
 #define MIB (1u << 20)

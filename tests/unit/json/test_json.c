@@ -4,10 +4,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/rand.h"
-#include "json/json_match.h"
-#include "json/json_parse.h"
-#include "json/json_print.h"
+#include "lib/base/rand.h"
+#include "lib/json/json_match.h"
+#include "lib/json/json_parse.h"
+#include "lib/json/json_print.h"
 
 #define DOCUMENTS 300
 #define PIECES_MAX 20000

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lua/script_blocks.h"
-#include "lua/script_sha.h"
+#include "runtime/lua/script_blocks.h"
+#include "runtime/lua/script_sha.h"
 
 #define ROUNDS 20000
 #define TEXTS 300u  /* more than are kept, so they take each other's places */

@@ -3,9 +3,9 @@
 #include <lauxlib.h>
 #include <string.h>
 
-#include "lua/script_random.h"
-#include "lua/script_reply.h"
-#include "lua/script_vm.h"
+#include "runtime/lua/script_random.h"
+#include "runtime/lua/script_reply.h"
+#include "runtime/lua/script_vm.h"
 
 #define BYTES_MAX                                                                                  \
     (128u << 20) /* calls that never end need some 60 MB until the library refuses more */

@@ -8,7 +8,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "replica/tls_relay.h"
+#include "replication/replica/tls_relay.h"
 
 #define MUCH (8u << 20)
 

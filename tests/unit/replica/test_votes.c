@@ -6,10 +6,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "replica/token_file.h"
-#include "replica/votes.h"
-#include "replicator/synced.h"
-#include "topology/lease_rules.h"
+#include "replication/replica/token_file.h"
+#include "replication/replica/votes.h"
+#include "replication/replicator/synced.h"
+#include "lib/topology/lease_rules.h"
 
 static uint64_t
 mark_in(const char *name, const char *text)

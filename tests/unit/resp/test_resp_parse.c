@@ -2,7 +2,7 @@
  *
  * What Redis answers in these cases was measured with redis-server 7.0.15.
  */
-#include "resp/resp_parse.h"
+#include "lib/resp/resp_parse.h"
 
 #include <criterion/criterion.h>
 #include <stdlib.h>

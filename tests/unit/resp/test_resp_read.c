@@ -1,5 +1,5 @@
 /* test_resp_read.c - the reply reader: each type, in one piece and byte by byte, and a peer that lies. */
-#include "resp/resp_read.h"
+#include "lib/resp/resp_read.h"
 
 #include <criterion/criterion.h>
 #include <math.h>

@@ -1,5 +1,5 @@
 /* test_resp_write.c - the reply writer: each type in both versions. */
-#include "resp/resp_write.h"
+#include "lib/resp/resp_write.h"
 
 #include <criterion/criterion.h>
 #include <limits.h>

@@ -3,7 +3,7 @@
 #include <netdb.h>
 #include <string.h>
 
-#include "base/clock.h"
+#include "lib/base/clock.h"
 #include "sentinel/endpoint.h"
 
 static unsigned asked; /* questions to a name server */

@@ -11,7 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/clock.h"
+#include "lib/base/clock.h"
 #include "sentinel/engine/engine.h"
 #include "sentinel/engine/part.h"
 #include "sentinel/groups/agree.h"

@@ -1,7 +1,7 @@
 /* test_select.c - which follower is to lead next, if no lease and no vote says more. */
 #include <criterion/criterion.h>
 
-#include "base/clock.h"
+#include "lib/base/clock.h"
 #include "sentinel/groups/elect.h"
 #include "sentinel/groups/groups.h"
 #include "sentinel/groups/orders.h"

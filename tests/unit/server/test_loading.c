@@ -1,7 +1,7 @@
 /* test_loading.c - the words of a load: whose error is told. */
 #include <criterion/criterion.h>
 
-#include "server/loading.h"
+#include "runtime/server/loading.h"
 
 static struct loading_sh l;
 

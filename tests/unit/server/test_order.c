@@ -2,9 +2,9 @@
 #include <criterion/criterion.h>
 #include <stdlib.h>
 
-#include "server/cmd.h"
-#include "server/control.h"
-#include "server/order.h"
+#include "runtime/server/cmd.h"
+#include "runtime/server/control.h"
+#include "runtime/server/order.h"
 
 #define SLOT 1u
 

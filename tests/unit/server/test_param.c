@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/config.h"
-#include "web/place.h"
+#include "runtime/server/config.h"
+#include "lib/web/place.h"
 
 static struct param_value v;
 static char error[PARAM_ERROR_MAX], text[PARAM_TEXT_MAX];

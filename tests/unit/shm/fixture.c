@@ -5,12 +5,12 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "base/crc.h"
+#include "lib/base/crc.h"
 #include "shm/shm_epoch.h"
 #include "shm/shm_span.h"
 #include "shm/shm_timed.h"
-#include "types/type_hash.h"
-#include "types/type_value.h"
+#include "runtime/value/type_hash.h"
+#include "runtime/value/type_value.h"
 
 void
 fixture_open(struct fixture *f, unsigned extents)

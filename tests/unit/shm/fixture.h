@@ -8,7 +8,7 @@
 #include "shm/shm_check.h"
 #include "shm/shm_table.h"
 #include "shm/shm_tx.h"
-#include "types/type_row.h"
+#include "runtime/value/type_row.h"
 
 struct fixture {
     struct shm_region region;

@@ -5,8 +5,8 @@
 #include "fixture.h"
 #include "shm/shm_blob.h"
 #include "shm/shm_ring.h"
-#include "types/type_hash.h"
-#include "types/type_value.h"
+#include "runtime/value/type_hash.h"
+#include "runtime/value/type_value.h"
 
 #define KEYS 4000
 

@@ -17,7 +17,7 @@
 #include "shm/shm_recover.h"
 #include "shm/shm_ring.h"
 #include "shm/shm_span.h"
-#include "types/type_value.h"
+#include "runtime/value/type_value.h"
 
 enum { SHORT_KIND = 1, LONG_KIND = 2, LOOK_KIND = 5 };
 #define LONG_BYTES 100000u

@@ -6,7 +6,7 @@
 #include <criterion/criterion.h>
 #include <stdlib.h>
 
-#include "base/rand.h"
+#include "lib/base/rand.h"
 #include "fixture.h"
 #include "shm/shm_cut.h"
 #include "shm/shm_cut_abort.h"

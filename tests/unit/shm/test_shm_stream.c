@@ -6,7 +6,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/rand.h"
+#include "lib/base/rand.h"
 #include "fixture.h"
 #include "shm/shm_crash.h"
 #include "shm/shm_recover.h"

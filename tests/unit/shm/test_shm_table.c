@@ -9,7 +9,7 @@
 #include "shm/shm_gate.h"
 #include "shm/shm_read.h"
 #include "shm/shm_span.h"
-#include "types/type_value.h"
+#include "runtime/value/type_value.h"
 
 #define KEYS 30000
 

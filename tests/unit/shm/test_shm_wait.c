@@ -6,7 +6,7 @@
 
 #include "fixture.h"
 #include "shm/shm_lock.h"
-#include "types/type_string.h"
+#include "runtime/value/type_string.h"
 
 #define HELD_MS 20 /* from the order to end */
 

@@ -1,7 +1,7 @@
 /* test_candidacy.c - when a member that nobody has told whom to follow follows the leader. */
 #include <criterion/criterion.h>
 
-#include "topology/candidacy.h"
+#include "lib/topology/candidacy.h"
 
 #define TOKEN 7
 #define BEGIN_MS 1000000

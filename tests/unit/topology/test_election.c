@@ -2,8 +2,8 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "topology/election.h"
-#include "topology/lease_rules.h"
+#include "lib/topology/election.h"
+#include "lib/topology/lease_rules.h"
 
 /* Three members that vote; the first one led under token 5, and nobody holds yet. */
 static struct election

@@ -2,8 +2,8 @@
  * tests/play/test_slots has them all together, while nodes die. */
 #include <criterion/criterion.h>
 
-#include "topology/replica_rules.h"
-#include "topology/slot_rules.h"
+#include "lib/topology/replica_rules.h"
+#include "lib/topology/slot_rules.h"
 
 Test(slot_rules, a_master_lets_no_slot_with_keys_go)
 {

@@ -2,9 +2,9 @@
 #include <criterion/criterion.h>
 #include <stdlib.h>
 
-#include "base/rand.h"
+#include "lib/base/rand.h"
 #include "tests/unit/shm/fixture.h"
-#include "types/type_bitmap.h"
+#include "types/bitmap/type_bitmap.h"
 
 #define LONGEST 40000
 

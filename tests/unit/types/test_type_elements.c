@@ -1,13 +1,13 @@
 /* test_type_elements.c - elements have the bytes that redis-server gives them; random changes of
  * a run against an array. */
-#include "types/type_elements.h"
+#include "runtime/value/type_elements.h"
 
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/rand.h"
-#include "format/rdb_pack.h"
+#include "lib/base/rand.h"
+#include "lib/format/rdb_pack.h"
 #include "tests/unit/shm/fixture.h"
 
 static void

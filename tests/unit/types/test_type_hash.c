@@ -3,10 +3,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/rand.h"
+#include "lib/base/rand.h"
 #include "tests/unit/shm/fixture.h"
-#include "types/type_hash.h"
-#include "types/type_value.h"
+#include "runtime/value/type_hash.h"
+#include "runtime/value/type_value.h"
 
 #define FIELDS 900u
 #define VALUE_MAX 12000u

@@ -3,10 +3,10 @@
 #include <criterion/criterion.h>
 #include <stdio.h>
 
-#include "base/rand.h"
+#include "lib/base/rand.h"
 #include "tests/unit/shm/fixture.h"
-#include "types/type_hash_timed.h"
-#include "types/type_value.h"
+#include "runtime/value/type_hash_timed.h"
+#include "runtime/value/type_value.h"
 
 #define FIELDS 900u
 #define NAME 32u

@@ -2,9 +2,9 @@
 #include <criterion/criterion.h>
 #include <stdio.h>
 
-#include "base/crc.h"
-#include "base/rand.h"
-#include "types/type_hyperloglog.h"
+#include "lib/base/crc.h"
+#include "lib/base/rand.h"
+#include "types/hyperloglog/type_hyperloglog.h"
 
 #define SPARSE_MAX 3000 /* hll-sparse-max-bytes */
 

@@ -3,10 +3,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/rand.h"
+#include "lib/base/rand.h"
 #include "tests/unit/shm/fixture.h"
-#include "types/type_list.h"
-#include "types/type_value.h"
+#include "types/list/type_list.h"
+#include "runtime/value/type_value.h"
 
 #define ELEMENTS_MAX 4000u
 #define STRING_MAX 20000u

@@ -3,10 +3,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/rand.h"
+#include "lib/base/rand.h"
 #include "tests/unit/shm/fixture.h"
-#include "types/type_rdb.h"
-#include "types/type_save.h"
+#include "runtime/value/type_rdb.h"
+#include "runtime/value/type_save.h"
 
 #define DUMP_IS(bytes, n, literal)                                                                                     \
     do {                                                                                                               \

@@ -2,9 +2,9 @@
 #include <criterion/criterion.h>
 #include <stdio.h>
 
-#include "base/rand.h"
+#include "lib/base/rand.h"
 #include "tests/unit/shm/fixture.h"
-#include "types/type_run.h"
+#include "runtime/value/type_run.h"
 
 #define ENCODING 1u
 

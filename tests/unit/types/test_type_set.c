@@ -6,10 +6,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/rand.h"
+#include "lib/base/rand.h"
 #include "tests/unit/shm/fixture.h"
-#include "types/type_set.h"
-#include "types/type_value.h"
+#include "types/set/type_set.h"
+#include "runtime/value/type_value.h"
 
 #define NAMES 3000u
 

@@ -1,15 +1,15 @@
 /* test_type_stream.c - random changes of a stream's entries against an array; some transactions
  * are taken back. */
-#include "types/type_stream.h"
+#include "types/stream/type_stream.h"
 
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/resource.h>
 
-#include "base/rand.h"
+#include "lib/base/rand.h"
 #include "tests/unit/shm/fixture.h"
-#include "types/type_stream_idmp.h"
+#include "types/stream/type_stream_idmp.h"
 
 #define ENTRIES_MAX 20000u
 #define SHARD 0

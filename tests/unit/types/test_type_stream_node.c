@@ -1,15 +1,15 @@
 /* test_type_stream_node.c - nodes against an array of entries, both ways, and against the reader
  * of RDB files. */
-#include "types/type_stream_node.h"
+#include "types/stream/type_stream_node.h"
 
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/rand.h"
-#include "format/rdb.h"
-#include "format/rdb_out.h"
-#include "format/rdb_pack.h"
+#include "lib/base/rand.h"
+#include "lib/format/rdb.h"
+#include "lib/format/rdb_out.h"
+#include "lib/format/rdb_pack.h"
 
 #define ENTRIES 40u
 #define FIELDS 4u

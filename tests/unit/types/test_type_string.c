@@ -2,10 +2,10 @@
 #include <criterion/criterion.h>
 #include <stdlib.h>
 
-#include "base/decimal.h"
-#include "base/rand.h"
+#include "lib/base/decimal.h"
+#include "lib/base/rand.h"
 #include "tests/unit/shm/fixture.h"
-#include "types/type_value.h"
+#include "runtime/value/type_value.h"
 
 #define LONGEST 200000u
 

@@ -5,7 +5,7 @@
 #include <stdio.h>
 
 #include "tests/unit/shm/fixture.h"
-#include "types/type_vectors_parts.h"
+#include "types/vector/type_vectors_parts.h"
 
 #define MEMBERS 2300u /* more than a plan looks at */
 #define AT_ONCE 100u  /* members in a transaction */

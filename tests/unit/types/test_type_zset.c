@@ -3,9 +3,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/rand.h"
+#include "lib/base/rand.h"
 #include "tests/unit/shm/fixture.h"
-#include "types/type_zset.h"
+#include "types/zset/type_zset.h"
 
 #define MEMBERS 3000u
 #define KEY "z"

@@ -1,9 +1,0 @@
-/* cmd_kvstash_map.h - KVSTASH MAP: the agent tells the map of the cluster (cluster.h). */
-#ifndef KVSTASH_CLUSTER_CMD_KVSTASH_MAP_H
-#define KVSTASH_CLUSTER_CMD_KVSTASH_MAP_H
-
-#include "server/command_row.h"
-
-command_fn cmd_kvstash_map;
-
-#endif

@@ -1,0 +1,121 @@
+/* allowed.c - a child tries each system call with arguments that do nothing (see allowed.h).
+ * Source: seccomp(2), systemd.exec(5). */
+#include "lib/base/allowed.h"
+
+#include <linux/seccomp.h>
+#include <stdatomic.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/resource.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#ifndef SYS_futex_waitv
+#define SYS_futex_waitv 449
+#endif
+
+static uint32_t missing; /* bits: enum allowed_call */
+static char names[128];
+
+static void
+try_limits(void)
+{
+    struct rlimit l;
+    if (getrlimit(RLIMIT_CORE, &l) == 0)
+        setrlimit(RLIMIT_CORE, &l);
+}
+
+static void
+try_slices(void)
+{
+    syscall(SYS_sched_getattr, 0, NULL, 0, 0);
+    syscall(SYS_sched_setattr, 0, NULL, 0);
+}
+
+static void
+try_yield(void)
+{
+    syscall(SYS_sched_yield);
+}
+
+static void
+try_together(void)
+{
+    syscall(SYS_io_uring_setup, 0, NULL);
+    syscall(SYS_io_uring_register, -1, 0, NULL, 0);
+    syscall(SYS_io_uring_enter, -1, 0, 0, 0, NULL, 0);
+}
+
+static void
+try_waitv(void)
+{
+    syscall(SYS_futex_waitv, NULL, 0, 0, NULL, 0);
+}
+
+static void
+try_seal(void)
+{
+    syscall(SYS_seccomp, SECCOMP_SET_MODE_STRICT, 1, NULL); /* it takes no flags */
+}
+
+static const struct {
+    const char *name;
+    void (*attempt)(void);
+} calls[ALLOWED_CALLS] = {
+    [ALLOWED_LIMITS] = {"setrlimit", try_limits},
+    [ALLOWED_SLICES] = {"sched_setattr", try_slices},
+    [ALLOWED_YIELD] = {"sched_yield", try_yield},
+    [ALLOWED_TOGETHER] = {"io_uring_setup", try_together},
+    [ALLOWED_WAITV] = {"futex_waitv", try_waitv},
+    [ALLOWED_SEAL] = {"seccomp", try_seal},
+};
+
+/* Tries them from `first` on. Returns which one was the child's death; ALLOWED_CALLS: none. */
+static unsigned
+find_deadly(_Atomic uint32_t *at, unsigned first)
+{
+    int status = 0;
+    pid_t pid = fork();
+    if (pid == 0) {
+        prctl(PR_SET_DUMPABLE, 0); /* such a death would leave a core dump */
+        for (unsigned i = first; i < ALLOWED_CALLS; i++) {
+            atomic_store(at, i);
+            calls[i].attempt();
+        }
+        _exit(0);
+    }
+    if (pid < 0 || waitpid(pid, &status, 0) != pid || !WIFSIGNALED(status))
+        return ALLOWED_CALLS;
+    return atomic_load(at);
+}
+
+void
+allowed_find(void)
+{
+    _Atomic uint32_t *at = mmap(
+        NULL, sizeof *at, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    if (at == MAP_FAILED)
+        return;
+    for (unsigned i = find_deadly(at, 0); i < ALLOWED_CALLS; i = find_deadly(at, i + 1)) {
+        size_t n = strlen(names);
+        missing |= 1u << i;
+        snprintf(names + n, sizeof names - n, "%s%s", n ? " " : "", calls[i].name);
+    }
+    munmap(at, sizeof *at);
+}
+
+bool
+allowed(enum allowed_call call)
+{
+    return !(missing & 1u << call);
+}
+
+const char *
+allowed_missing(void)
+{
+    return names;
+}

@@ -1,0 +1,80 @@
+/* fd.c - whole writes, and directories that are on the disk (see fd.h).
+ *
+ * The idea: write(2) may be interrupted, and may write less than was asked for; who wants a file whole goes on until it is. That a file is
+ * whole is one thing, that its name is there after a power failure another, which is its directory's.
+ */
+#include "lib/base/fd.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <limits.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <stdio.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+bool
+fd_write_all(int fd, const void *bytes, size_t n)
+{
+    const char *at = bytes;
+    while (n > 0) {
+        ssize_t did = write(fd, at, n);
+        if (did < 0 && errno == EINTR)
+            continue;
+        if (did <= 0) {
+            errno = did < 0 ? errno : EIO;
+            return false;
+        }
+        at += did;
+        n -= (size_t)did;
+    }
+    return true;
+}
+
+bool
+fd_send(int fd, struct buf *b)
+{
+    while (buf_pending(b) > 0) {
+        ssize_t n = send(fd, buf_head(b), buf_pending(b), MSG_NOSIGNAL);
+        if (n < 0 && errno == EINTR)
+            continue;
+        if (n < 0)
+            return errno == EAGAIN;
+        buf_consume(b, (size_t)n);
+    }
+    return true;
+}
+
+void
+fd_limit_silence(int fd, int probe_s, int ms)
+{
+    setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &(int){1}, sizeof(int));
+    setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &probe_s, sizeof probe_s);
+    setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &probe_s, sizeof probe_s);
+    setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &ms, sizeof ms);
+}
+
+bool
+fd_sync_directory(const char *path)
+{
+    int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0)
+        return false;
+    int error = fsync(fd) == 0 ? 0 : errno;
+    close(fd);
+    errno = error;
+    return error == 0;
+}
+
+bool
+fd_sync_parent(const char *path)
+{
+    char copy[PATH_MAX];
+    if (snprintf(copy, sizeof copy, "%s", path) >= (int)sizeof copy) {
+        errno = ENAMETOOLONG;
+        return false;
+    }
+    return fd_sync_directory(dirname(copy));
+}

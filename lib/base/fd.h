@@ -1,0 +1,25 @@
+/* fd.h - whole writes, lost connections, and directories that are on the disk.
+ *
+ * Process: any. Fails: returned, with errno. Nothing is logged.
+ */
+#ifndef KVSTASH_BASE_FD_H
+#define KVSTASH_BASE_FD_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "lib/base/buf.h"
+
+/* Writes all n bytes to a descriptor that blocks. False: an unknown part of them was written. */
+bool fd_write_all(int fd, const void *bytes, size_t n);
+/* Sends what is pending, as much as a socket that does not block takes now. False: it has failed. */
+bool fd_send(int fd, struct buf *b);
+/* A TCP connection fails when the other machine was silent for so long: one that has lost its power or
+ * its network ends none. The kernel asks an idle one each probe_s. */
+void fd_limit_silence(int fd, int probe_s, int ms);
+/* Syncs a directory: the names in it are then on the disk. */
+bool fd_sync_directory(const char *path);
+/* Syncs the directory that the path, of at most PATH_MAX bytes, is in. */
+bool fd_sync_parent(const char *path);
+
+#endif

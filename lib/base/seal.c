@@ -1,0 +1,294 @@
+/* seal.c - the list of system calls, as a filter in the kernel (see seal.h).
+ *
+ * Calls that are free whatever their arguments come out of the kernel's cache since Linux 5.11, and
+ * cost next to nothing; so the frequent ones have no conditions.
+ *
+ * What is refused raises SIGSYS, whose handler counts and puts EPERM in the place of the result.
+ * The C library makes processes with all signals blocked, when that would be death: so these are
+ * refused by the kernel itself, and not counted. Threads may be made. Calls in the way of 32 bits,
+ * of which this program has none, are death.
+ *
+ * Processors differ in two things: calls that one of them does not have (arm64 has epoll_pwait and
+ * ppoll only) are left out by the library, and each has a register of its own for the result.
+ */
+#include "lib/base/seal.h"
+
+#include <errno.h>
+#include <malloc.h>
+#include <stddef.h>
+
+#include "lib/base/allowed.h"
+
+#if __has_include(<seccomp.h>) && !defined(__SANITIZE_ADDRESS__) && \
+    (defined(__x86_64__) || defined(__aarch64__))
+
+#include <linux/filter.h>
+#include <linux/seccomp.h>
+#include <sched.h>
+#include <seccomp.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/ioctl.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <ucontext.h>
+#include <unistd.h>
+
+#define CALLS_MAX 1024 /* numbers that are told by name */
+#define SOCK_TYPES 0xf /* of socket(2): the rest are flags */
+#define ANY_PID                                                                                    \
+    0x5ea1ed01u /* stands in the filter for the number of the process that takes it; none is so high */
+
+static const int free_calls[] = {
+    /* each turn of the loop */
+    SCMP_SYS(epoll_wait), SCMP_SYS(epoll_pwait), SCMP_SYS(io_uring_enter), SCMP_SYS(recvfrom),
+    SCMP_SYS(sendto), SCMP_SYS(read), SCMP_SYS(write), SCMP_SYS(writev), SCMP_SYS(recvmsg),
+    SCMP_SYS(sendmsg), SCMP_SYS(epoll_ctl), SCMP_SYS(futex), SCMP_SYS(clock_gettime),
+    /* libev makes its epoll anew when that tells of a descriptor which was closed meanwhile */
+    SCMP_SYS(epoll_create), SCMP_SYS(epoll_create1),
+    /* connections; MIGRATE makes some */
+    SCMP_SYS(accept4), SCMP_SYS(close), SCMP_SYS(connect), SCMP_SYS(fcntl), SCMP_SYS(getpeername),
+    SCMP_SYS(getsockname), SCMP_SYS(getsockopt), SCMP_SYS(poll), SCMP_SYS(ppoll),
+    SCMP_SYS(setsockopt), SCMP_SYS(shutdown),
+    /* followers: TLS has two ends in this process; copies that are made, and sent */
+    SCMP_SYS(socketpair), SCMP_SYS(memfd_create), SCMP_SYS(sendfile),
+    /* memory; for PROT_EXEC see below */
+    SCMP_SYS(brk), SCMP_SYS(madvise), SCMP_SYS(mremap), SCMP_SYS(munmap),
+    /* descriptors that are open already */
+    SCMP_SYS(fallocate), SCMP_SYS(fstat), SCMP_SYS(lseek), SCMP_SYS(pread64), SCMP_SYS(pwrite64),
+    SCMP_SYS(timerfd_settime),
+    /* time (gettimeofday and time: where the vDSO cannot tell it), locks, chance */
+    SCMP_SYS(clock_nanosleep), SCMP_SYS(futex_waitv), SCMP_SYS(get_robust_list),
+    SCMP_SYS(getrandom), SCMP_SYS(gettimeofday), SCMP_SYS(nanosleep), SCMP_SYS(restart_syscall),
+    SCMP_SYS(rseq), SCMP_SYS(sched_yield), SCMP_SYS(set_robust_list), SCMP_SYS(time),
+    /* the process itself */
+    SCMP_SYS(exit), SCMP_SYS(exit_group), SCMP_SYS(getpid), SCMP_SYS(getppid), SCMP_SYS(getrusage),
+    SCMP_SYS(gettid), SCMP_SYS(rt_sigaction), SCMP_SYS(rt_sigprocmask), SCMP_SYS(rt_sigreturn),
+    SCMP_SYS(sigaltstack), SCMP_SYS(sysinfo), SCMP_SYS(uname),
+    /* of the replicator, behind the master's death */
+    SCMP_SYS(alarm), SCMP_SYS(setitimer)};
+
+static _Atomic uint64_t *counter;
+static _Atomic uint64_t met[CALLS_MAX / 64];
+static uint64_t told[CALLS_MAX / 64];
+
+const char *
+seal_missing(void)
+{
+    return allowed(ALLOWED_SEAL) ? NULL : "a filter of system calls does not let them";
+}
+
+static void
+set_result(ucontext_t *u, int result)
+{
+#ifdef __aarch64__
+    u->uc_mcontext.regs[0] = (unsigned long long)result;
+#else
+    u->uc_mcontext.gregs[REG_RAX] = result;
+#endif
+}
+
+/* The kernel has put the registers back as they were at the call, and goes on behind it. */
+static void
+refuse(int number, siginfo_t *info, void *context)
+{
+    unsigned call = (unsigned)info->si_syscall;
+    (void)number;
+    set_result(context, -EPERM);
+    atomic_fetch_add_explicit(counter, 1, memory_order_relaxed);
+    if (call < CALLS_MAX)
+        atomic_fetch_or_explicit(&met[call / 64], 1ull << call % 64, memory_order_relaxed);
+}
+
+static int
+allow_free(scmp_filter_ctx f)
+{
+    int error = 0;
+    for (size_t i = 0; i < sizeof free_calls / sizeof free_calls[0] && !error; i++)
+        error = seccomp_rule_add(f, SCMP_ACT_ALLOW, free_calls[i], 0);
+    return error;
+}
+
+/* What is free with some arguments only. */
+static int
+allow_some(scmp_filter_ctx f)
+{
+    const struct {
+        int call;
+        struct scmp_arg_cmp when;
+    } some[] = {
+        {SCMP_SYS(mmap), SCMP_A2(SCMP_CMP_MASKED_EQ, PROT_EXEC, 0)},
+        {SCMP_SYS(mprotect), SCMP_A2(SCMP_CMP_MASKED_EQ, PROT_EXEC, 0)},
+        {SCMP_SYS(ioctl), SCMP_A1(SCMP_CMP_EQ, FIONREAD)}, /* others type into a terminal */
+        {SCMP_SYS(kill), SCMP_A0(SCMP_CMP_EQ, ANY_PID)},
+        {SCMP_SYS(tgkill), SCMP_A0(SCMP_CMP_EQ, ANY_PID)},
+        {SCMP_SYS(prlimit64), SCMP_A2(SCMP_CMP_EQ, 0)}, /* only to look */
+    };
+    static const int families[] = {AF_INET, AF_INET6};
+    int error = 0;
+    for (size_t i = 0; i < sizeof some / sizeof some[0] && !error; i++)
+        error = seccomp_rule_add_array(f, SCMP_ACT_ALLOW, some[i].call, 1, &some[i].when);
+    for (size_t i = 0; i < sizeof families / sizeof families[0] && !error; i++)
+        error = seccomp_rule_add(f, SCMP_ACT_ALLOW, SCMP_SYS(socket), 2,
+            SCMP_A0(SCMP_CMP_EQ, (scmp_datum_t)families[i]),
+            SCMP_A1(SCMP_CMP_MASKED_EQ, SOCK_TYPES, SOCK_STREAM));
+    return error;
+}
+
+/* The flags of clone3 lie in memory, where no filter looks: the C library then takes clone. */
+static int
+refuse_processes(scmp_filter_ctx f)
+{
+    const struct scmp_arg_cmp thread = SCMP_A0(SCMP_CMP_MASKED_EQ, CLONE_THREAD, CLONE_THREAD),
+                              process = SCMP_A0(SCMP_CMP_MASKED_EQ, CLONE_THREAD, 0);
+    int error = seccomp_rule_add(f, SCMP_ACT_ERRNO(ENOSYS), SCMP_SYS(clone3), 0);
+    if (!error)
+        error = seccomp_rule_add_array(f, SCMP_ACT_ALLOW, SCMP_SYS(clone), 1, &thread);
+    return error ? error
+                 : seccomp_rule_add_array(f, SCMP_ACT_ERRNO(EPERM), SCMP_SYS(clone), 1, &process);
+}
+
+/* The filter as the kernel takes it; len 0: it is not made yet. */
+static struct sock_fprog filter;
+
+static int
+read_filter(int file)
+{
+    struct stat st;
+    if (fstat(file, &st) != 0)
+        return -errno;
+    size_t n = (size_t)st.st_size;
+    struct sock_filter *all = n > 0 ? malloc(n) : NULL;
+    if (!all || pread(file, all, n, 0) != (ssize_t)n) {
+        free(all);
+        return -ENOMEM;
+    }
+    filter = (struct sock_fprog){.len = (unsigned short)(n / sizeof *all), .filter = all};
+    return 0;
+}
+
+/* The library writes it into a file only. */
+static int
+keep_filter(scmp_filter_ctx f)
+{
+    int file = memfd_create("kvstash-seal", MFD_CLOEXEC);
+    int error = file < 0 ? -errno : seccomp_export_bpf(f, file);
+    if (!error)
+        error = read_filter(file);
+    if (file >= 0)
+        close(file);
+    return error;
+}
+
+bool
+seal_prepare(void)
+{
+    if (filter.len > 0)
+        return true;
+    scmp_filter_ctx f = seccomp_init(SCMP_ACT_TRAP);
+    int error = f ? allow_free(f) : -ENOMEM;
+    if (!error)
+        error = allow_some(f);
+    if (!error)
+        error = refuse_processes(f);
+    if (!error)
+        error = seccomp_attr_set(f, SCMP_FLTATR_CTL_OPTIMIZE, 2); /* a tree */
+    if (!error)
+        error = keep_filter(f);
+    if (f)
+        seccomp_release(f);
+    errno = -error;
+    return error == 0;
+}
+
+/* In this process's copy: it does so once. */
+static void
+put_own_pid(void)
+{
+    for (unsigned i = 0; i < filter.len; i++)
+        if (filter.filter[i].code == (BPF_JMP | BPF_JEQ | BPF_K) && filter.filter[i].k == ANY_PID)
+            filter.filter[i].k = (uint32_t)getpid();
+}
+
+static bool
+load_filter(void)
+{
+    if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0)
+        return false;
+    /* without the flag some kernels slow the whole process down, though it runs no code of others. Kernels
+     * before 4.17 do not know it; where a filter of somebody else refuses the call, there is an older one */
+    return syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, SECCOMP_FILTER_FLAG_SPEC_ALLOW, &filter) ==
+        0 ||
+        prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &filter, 0, 0) == 0;
+}
+
+bool
+seal_process(_Atomic uint64_t *refused)
+{
+    struct sigaction on_refusal = {.sa_sigaction = refuse, .sa_flags = SA_SIGINFO | SA_ONSTACK};
+    counter = refused;
+#ifdef M_ARENA_MAX /* a thread that frees much in a heap of its own would open a file in /proc */
+    mallopt(M_ARENA_MAX, 1);
+#endif
+    if (!seal_prepare() || sigaction(SIGSYS, &on_refusal, NULL) != 0)
+        return false;
+    put_own_pid();
+    return load_filter();
+}
+
+bool
+seal_look(char name[SEAL_NAME_MAX])
+{
+    for (unsigned i = 0; i < CALLS_MAX / 64; i++) {
+        uint64_t fresh = atomic_load(&met[i]) & ~told[i];
+        if (!fresh)
+            continue;
+        int call = (int)(i * 64) + __builtin_ctzll(fresh);
+        char *known = seccomp_syscall_resolve_num_arch(SCMP_ARCH_NATIVE, call);
+        told[i] |= fresh & -fresh;
+        snprintf(name, SEAL_NAME_MAX, "%s", known ? known : "one without a name");
+        free(known);
+        return true;
+    }
+    return false;
+}
+
+#else
+
+const char *
+seal_missing(void)
+{
+#if defined(__x86_64__) || defined(__aarch64__)
+    return "this program was built without libseccomp, or with a sanitizer";
+#else
+    return "this program knows the system calls of x86-64 and arm64 alone";
+#endif
+}
+
+bool
+seal_prepare(void)
+{
+    errno = ENOSYS;
+    return false;
+}
+
+bool
+seal_process(_Atomic uint64_t *refused)
+{
+    (void)refused;
+    errno = ENOSYS;
+    return false;
+}
+
+bool
+seal_look(char name[SEAL_NAME_MAX])
+{
+    (void)name;
+    return false;
+}
+
+#endif

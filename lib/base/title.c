@@ -1,0 +1,56 @@
+/* title.c - a title in the place of the command line (see title.h). The kernel shows the bytes
+ * between the first argument and the end of the last one, or of the environment if they are one
+ * text (proc(5), cmdline). */
+#include "lib/base/title.h"
+
+#include <stdlib.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <unistd.h>
+
+static char *place, *words; /* what is shown, and the copy of what stood there */
+static size_t room;
+
+/* The end of a list's words, as far as they stand behind each other from `end` on. */
+static char *
+end_of(char *const *list, char *end)
+{
+    for (; *list == end && end; list++)
+        end += strlen(end) + 1;
+    return end;
+}
+
+static void
+move_away(char **list)
+{
+    for (; *list >= place && *list < place + room; list++)
+        *list = words + (*list - place);
+}
+
+void
+title_begin(int argc, char **argv)
+{
+    if (argc == 0)
+        return;
+    place = argv[0];
+    room = (size_t)(end_of(environ, end_of(argv, place)) - place);
+    words = malloc(room + 1);
+    if (!words) {
+        room = 0;
+        return;
+    }
+    memcpy(words, place, room);
+    move_away(argv);
+    move_away(environ);
+}
+
+void
+title_set(const char *name, const char *title)
+{
+    prctl(PR_SET_NAME, name);
+    if (room < 2)
+        return;
+    memset(place, 0, room);
+    snprintf(place, room, "%s", title);
+}

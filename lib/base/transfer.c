@@ -1,0 +1,153 @@
+/* transfer.c - batches of reads and sends by io_uring (see transfer.h).
+ *
+ * MSG_DONTWAIT is what keeps it simple: the kernel does a transfer while it takes it from the list, or says EAGAIN, and never
+ * keeps one for later.
+ */
+#include "lib/base/transfer.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include "lib/base/allowed.h"
+#include "lib/base/xassert.h"
+
+typedef void prepare_fn(struct io_uring_sqe *sqe, const struct transfer *x);
+typedef ssize_t alone_fn(const struct transfer *x);
+
+/* The ring takes what this file does and nothing else: a filter of system calls would not see what goes through it. By hand, because
+ * liburing 2.3 declares the functions for it and does not export them. Returns -errno. */
+static int
+restrict_ring(struct io_uring *ring)
+{
+    struct io_uring_restriction only[] = {
+        {.opcode = IORING_RESTRICTION_SQE_OP, .sqe_op = IORING_OP_RECV},
+        {.opcode = IORING_RESTRICTION_SQE_OP, .sqe_op = IORING_OP_SEND},
+    };
+    if (syscall(SYS_io_uring_register, ring->ring_fd, IORING_REGISTER_RESTRICTIONS, only, sizeof only / sizeof *only) < 0 ||
+        syscall(SYS_io_uring_register, ring->ring_fd, IORING_REGISTER_ENABLE_RINGS, NULL, 0) < 0)
+        return -errno;
+    return 0;
+}
+
+int
+transfers_open(struct transfers *t)
+{
+    const unsigned basic = IORING_SETUP_R_DISABLED, since_6_1 = IORING_SETUP_SUBMIT_ALL | IORING_SETUP_SINGLE_ISSUER | IORING_SETUP_DEFER_TASKRUN;
+    if (!allowed(ALLOWED_TOGETHER))
+        return EPERM;
+    int rc = io_uring_queue_init(TRANSFERS_MAX, &t->ring, basic | since_6_1);
+    if (rc == -EINVAL)
+        rc = io_uring_queue_init(TRANSFERS_MAX, &t->ring, basic);
+    if (rc != 0)
+        return -rc;
+    rc = restrict_ring(&t->ring);
+    if (rc != 0)
+        io_uring_queue_exit(&t->ring);
+    t->together = rc == 0;
+    return -rc;
+}
+
+void
+transfers_close(struct transfers *t)
+{
+    if (t->together)
+        io_uring_queue_exit(&t->ring);
+    t->together = false;
+}
+
+static void
+each_alone(struct transfer *all, unsigned n, alone_fn *alone)
+{
+    for (unsigned i = 0; i < n; i++) {
+        do
+            all[i].done = alone(&all[i]);
+        while (all[i].done < 0 && errno == EINTR);
+        if (all[i].done < 0)
+            all[i].done = -errno;
+    }
+}
+
+/* Takes the results of those that the kernel took. */
+static void
+take_results(struct transfers *t, struct transfer *all, unsigned n)
+{
+    while (n > 0) {
+        struct io_uring_cqe *cqe;
+        if (io_uring_wait_cqe(&t->ring, &cqe) != 0)
+            continue; /* a signal */
+        all[cqe->user_data].done = cqe->res;
+        io_uring_cqe_seen(&t->ring, cqe);
+        n--;
+    }
+}
+
+static void
+all_together(struct transfers *t, struct transfer *all, unsigned n, prepare_fn *prepare, alone_fn *alone)
+{
+    for (unsigned i = 0; i < n; i++) {
+        struct io_uring_sqe *sqe = io_uring_get_sqe(&t->ring);
+        xassert(sqe);
+        prepare(sqe, &all[i]);
+        sqe->user_data = i;
+    }
+    int rc;
+    do
+        rc = io_uring_submit_and_wait(&t->ring, n);
+    while (rc == -EINTR);
+    unsigned left = io_uring_sq_ready(&t->ring);
+    take_results(t, all, n - left);
+    if (left > 0) { /* the kernel has no memory for them, say */
+        transfers_close(t);
+        each_alone(all + n - left, left, alone);
+    }
+}
+
+static void
+transfer(struct transfers *t, struct transfer *all, unsigned n, prepare_fn *prepare, alone_fn *alone)
+{
+    if (n > 1 && t->together)
+        all_together(t, all, n, prepare, alone);
+    else
+        each_alone(all, n, alone);
+}
+
+/* ---- the two kinds ---------------------------------------------------------------------------------------------- */
+
+static void
+prepare_read(struct io_uring_sqe *sqe, const struct transfer *x)
+{
+    io_uring_prep_recv(sqe, x->fd, x->data, x->len, MSG_DONTWAIT);
+}
+
+static ssize_t
+read_alone(const struct transfer *x)
+{
+    return recv(x->fd, x->data, x->len, MSG_DONTWAIT);
+}
+
+static void
+prepare_send(struct io_uring_sqe *sqe, const struct transfer *x)
+{
+    io_uring_prep_send(sqe, x->fd, x->data, x->len, MSG_DONTWAIT | MSG_NOSIGNAL);
+}
+
+static ssize_t
+send_alone(const struct transfer *x)
+{
+    return send(x->fd, x->data, x->len, MSG_DONTWAIT | MSG_NOSIGNAL);
+}
+
+void
+transfers_read(struct transfers *t, struct transfer *all, unsigned n)
+{
+    transfer(t, all, n, prepare_read, read_alone);
+}
+
+void
+transfers_send(struct transfers *t, struct transfer *all, unsigned n)
+{
+    transfer(t, all, n, prepare_send, send_alone);
+}

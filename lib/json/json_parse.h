@@ -1,0 +1,24 @@
+/* json_parse.h - the text of a JSON value to tokens (json_token.h).
+ *
+ * RFC 8259, strictly. Whole numbers of 64 bits, signed or not, stay whole; larger ones and fractions are
+ * doubles. If an object has a name twice, the last value counts, at the first one's place.
+ *
+ * Process: any. Locks: none. Time: grows with the text, whatever is in it.
+ */
+#ifndef KVSTASH_JSON_JSON_PARSE_H
+#define KVSTASH_JSON_JSON_PARSE_H
+
+#include "lib/json/json_token.h"
+
+struct json_parse {
+    void (*rest)(void *arg); /* called now and then; NULL: nobody asks */
+    void *arg;
+    /* if the text is no JSON: */
+    const char *what;    /* a constant, as RedisJSON words it; NULL: private memory was short */
+    size_t line, column; /* from 1; the column counts bytes */
+};
+
+/* Appends the value's tokens. False: see *e; the buffer has anything behind its old end then. */
+bool json_parse(struct buf *tokens, const char *text, size_t n, struct json_parse *e);
+
+#endif

@@ -1,0 +1,237 @@
+/* json_token.c - reading and writing tokens (see json_token.h).
+ *
+ * Process: any. Locks: those of the memory. Fails: memory is the buffer's sticky flag.
+ */
+#include "lib/json/json_token.h"
+
+#include "lib/base/xassert.h"
+
+enum {
+    KEY = 0x40,
+    STRING = 0x80,
+    WORDS = 0xC0,
+    INTEGERS = 0xC3,
+    UNSIGNED = 0xC7,
+    DOUBLE = 0xC8,
+    STRING_8 = 0xC9,
+    STRING_16 = 0xCA,
+    KEY_8 = 0xCB,
+    KEY_16 = 0xCC,
+    ARRAY_8 = 0xCD,
+    OBJECT_8 = 0xCE,
+    ARRAY_32 = 0xCF,
+    OBJECT_32 = 0xD0,
+    LONG_STRING = 0xD1,
+    LONG_KEY = 0xD2,
+    PART = 0xD3,
+    ENDS = 0xD4,
+};
+#define SHORT 64u
+
+static int64_t
+read_integer(const uint8_t *p)
+{
+    int8_t a;
+    int16_t b;
+    int32_t c;
+    int64_t d;
+    switch (*p - INTEGERS) {
+    case 0:
+        memcpy(&a, p + 1, sizeof a);
+        return a;
+    case 1:
+        memcpy(&b, p + 1, sizeof b);
+        return b;
+    case 2:
+        memcpy(&c, p + 1, sizeof c);
+        return c;
+    default:
+        memcpy(&d, p + 1, sizeof d);
+        return d;
+    }
+}
+
+static void
+read_head(const uint8_t *p, struct json_token *t)
+{
+    if (*p <= OBJECT_8) {
+        t->below = p[1];
+        t->count = p[2];
+    } else {
+        memcpy(&t->below, p + 1, sizeof t->below);
+        memcpy(&t->count, p + 5, sizeof t->count);
+    }
+}
+
+enum json_kind
+json_token_kind(const uint8_t *p)
+{
+    static const uint8_t kinds[] = {JSON_NULL, JSON_FALSE, JSON_TRUE, JSON_INTEGER, JSON_INTEGER,
+        JSON_INTEGER, JSON_INTEGER, JSON_UNSIGNED, JSON_DOUBLE, JSON_STRING, JSON_STRING, JSON_KEY,
+        JSON_KEY, JSON_ARRAY, JSON_OBJECT, JSON_ARRAY, JSON_OBJECT, JSON_STRING, JSON_KEY,
+        JSON_PART, JSON_END, JSON_END, JSON_END, JSON_END};
+    return *p < KEY   ? JSON_INTEGER
+        : *p < STRING ? JSON_KEY
+        : *p < WORDS  ? JSON_STRING
+                      : (enum json_kind)kinds[*p - WORDS];
+}
+
+void
+json_token_read(const uint8_t *p, struct json_token *t)
+{
+    *t = (struct json_token){.kind = (uint8_t)json_token_kind(p), .size = json_token_size(p)};
+    if (*p < KEY) {
+        t->integer = *p;
+        return;
+    }
+    if (*p < WORDS) {
+        t->count = *p & (SHORT - 1);
+        t->bytes = (const char *)p + 1;
+        return;
+    }
+    if (json_token_opens(p)) {
+        read_head(p, t);
+    } else if (t->kind == JSON_INTEGER) {
+        t->integer = read_integer(p);
+    } else if (t->kind == JSON_UNSIGNED || t->kind == JSON_DOUBLE) {
+        memcpy(&t->big, p + 1, sizeof t->big);
+    } else if (t->kind == JSON_STRING || t->kind == JSON_KEY || t->kind == JSON_PART) {
+        uint32_t head = *p == STRING_8 || *p == KEY_8 ? 2 : 3;
+        t->count = t->size - head;
+        t->bytes = (const char *)p + head;
+    }
+}
+
+uint32_t
+json_run_tokens(const uint8_t *run, size_t used)
+{
+    uint32_t n = 0;
+    for (size_t at = 0; at < used; at += json_token_size(run + at))
+        n++;
+    return n;
+}
+
+uint32_t
+json_run_height(const uint8_t *run, size_t used)
+{
+    uint32_t depth = 0, most = 0;
+    for (size_t at = 0; at < used; at += json_token_size(run + at)) {
+        enum json_kind kind = json_token_kind(run + at);
+        if (kind == JSON_END && json_token_ended(run + at) != JSON_STRING &&
+            json_token_ended(run + at) != JSON_KEY)
+            depth--;
+        depth += kind == JSON_ARRAY || kind == JSON_OBJECT;
+        most = depth > most ? depth : most;
+    }
+    return most;
+}
+
+/* ---- writing --------------------------------------------------------------------------------- */
+
+static void
+put(struct buf *to, uint8_t code, const void *bytes, size_t n)
+{
+    buf_append(to, &code, 1);
+    buf_append(to, bytes, n);
+}
+
+void
+json_token_put_word(struct buf *to, enum json_kind kind)
+{
+    put(to, (uint8_t)(WORDS + (int)kind), "", 0);
+}
+
+void
+json_token_put_integer(struct buf *to, int64_t n)
+{
+    if (n >= 0 && n < (int64_t)SHORT)
+        put(to, (uint8_t)n, "", 0);
+    else if (n == (int8_t)n)
+        put(to, INTEGERS, &n, 1);
+    else if (n == (int16_t)n)
+        put(to, INTEGERS + 1, &n, 2);
+    else if (n == (int32_t)n)
+        put(to, INTEGERS + 2, &n, 4);
+    else
+        put(to, INTEGERS + 3, &n, 8);
+}
+
+void
+json_token_put_unsigned(struct buf *to, uint64_t n)
+{
+    if (n <= INT64_MAX)
+        json_token_put_integer(to, (int64_t)n);
+    else
+        put(to, UNSIGNED, &n, sizeof n);
+}
+
+void
+json_token_put_double(struct buf *to, double n)
+{
+    put(to, DOUBLE, &n, sizeof n);
+}
+
+/* It goes into parts that each fit one token. */
+static uint32_t
+put_long(struct buf *to, enum json_kind kind, const char *bytes, size_t n)
+{
+    uint8_t head[JSON_HEAD_MAX];
+    uint32_t parts = (uint32_t)((n + JSON_PART_MAX - 1) / JSON_PART_MAX);
+    buf_append(to, head, json_token_write_head(head, kind, parts + 1, (uint32_t)n, true));
+    for (uint16_t part; n > 0; bytes += part, n -= part) {
+        part = (uint16_t)(n < JSON_PART_MAX ? n : JSON_PART_MAX);
+        put(to, PART, &part, sizeof part);
+        buf_append(to, bytes, part);
+    }
+    json_token_put_end(to, kind);
+    return parts + 2;
+}
+
+uint32_t
+json_token_put_string(struct buf *to, enum json_kind kind, const char *bytes, size_t n)
+{
+    bool key = kind == JSON_KEY;
+    if (n > JSON_PART_MAX)
+        return put_long(to, kind, bytes, n);
+    if (n < SHORT)
+        put(to, (uint8_t)((key ? KEY : STRING) + n), "", 0);
+    else if (n <= UINT8_MAX)
+        put(to, key ? KEY_8 : STRING_8, &n, 1);
+    else
+        put(to, key ? KEY_16 : STRING_16, &n, 2);
+    buf_append(to, bytes, n);
+    return 1;
+}
+
+uint32_t
+json_token_write_head(
+    uint8_t to[JSON_HEAD_MAX], enum json_kind kind, uint32_t below, uint32_t count, bool wide)
+{
+    bool container = kind == JSON_ARRAY || kind == JSON_OBJECT;
+    if (container && !wide && below <= UINT8_MAX) {
+        to[0] = kind == JSON_ARRAY ? ARRAY_8 : OBJECT_8;
+        to[1] = (uint8_t)below;
+        to[2] = (uint8_t)count;
+        return 3;
+    }
+    to[0] = kind == JSON_ARRAY ? ARRAY_32
+        : kind == JSON_OBJECT  ? OBJECT_32
+        : kind == JSON_STRING  ? LONG_STRING
+                               : LONG_KEY;
+    memcpy(to + 1, &below, sizeof below);
+    memcpy(to + 5, &count, sizeof count);
+    return JSON_HEAD_MAX;
+}
+
+void
+json_token_put_end(struct buf *to, enum json_kind kind)
+{
+    xassert(kind >= JSON_STRING && kind <= JSON_KEY);
+    put(to,
+        (uint8_t)(ENDS +
+            (kind == JSON_ARRAY           ? 0
+                    : kind == JSON_OBJECT ? 1
+                    : kind == JSON_STRING ? 2
+                                          : 3)),
+        "", 0);
+}

@@ -1,0 +1,155 @@
+/* json_token.h - a JSON document as a run of tokens, in the order of its text.
+ *
+ *     {"name": "Ann", "tags": [7, true]}
+ *
+ *     object  key "name"  "Ann"  key "tags"  array  7  true  end  end
+ *
+ *   byte        token                          behind it
+ *   00 .. 3F    a number, 0 .. 63
+ *   40 .. 7F    a key of 0 .. 63 bytes         the bytes
+ *   80 .. BF    a string of 0 .. 63 bytes      the bytes
+ *   C0 C1 C2    null, false, true
+ *   C3 .. C6    an integer                     1, 2, 4, 8 bytes
+ *   C7          an integer above INT64_MAX     8 bytes
+ *   C8          a double                       8 bytes
+ *   C9 CA       a string                       its length in 1 or 2 bytes, the bytes
+ *   CB CC       a key                          likewise
+ *   CD CE       an array, an object            u8 tokens below it, u8 members
+ *   CF D0       an array, an object            u32 tokens below it, u32 members
+ *   D1 D2       a long string, a long key      u32 tokens below it, u32 bytes
+ *   D3          a part of these                u16 length, the bytes
+ *   D4 .. D7    the end of an array, object, long string, long key
+ *
+ * What is below a token ends with its end mark, so a value is passed over by a count, and a token's text
+ * follows from it and the one in front of it alone (json_print.h). Numbers are little-endian; no token is
+ * aligned, none is longer than JSON_TOKEN_MAX.
+ *
+ * Strings are UTF-8, without the escapes of the text. Runs lie in the region and are trusted; what comes
+ * from outside is text, which json_parse.h judges.
+ */
+#ifndef KVSTASH_JSON_JSON_TOKEN_H
+#define KVSTASH_JSON_JSON_TOKEN_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+#include "lib/base/buf.h"
+
+#define JSON_DEPTH_MAX                                                                             \
+    127u /* containers in one another; with what is in them 128 levels, as in RedisJSON */
+#define JSON_PART_MAX 1000u /* bytes of a string that lies in one token */
+#define JSON_TOKEN_MAX 1003u
+
+enum json_kind {
+    JSON_NULL,
+    JSON_FALSE,
+    JSON_TRUE,
+    JSON_INTEGER,
+    JSON_UNSIGNED, /* above INT64_MAX */
+    JSON_DOUBLE,
+    JSON_STRING,
+    JSON_ARRAY,
+    JSON_OBJECT,
+    JSON_KEY,
+    JSON_PART,
+    JSON_END, /* of any of the four */
+};
+
+struct json_token {
+    uint8_t kind;      /* enum json_kind */
+    uint32_t size;     /* bytes of the token itself */
+    uint32_t below;    /* tokens that belong to it, the end mark among them; 0: it is alone */
+    uint32_t count;    /* members of a container, bytes of a string or key */
+    const char *bytes; /* of a string, key or part; NULL: they are in the parts below */
+    union {
+        int64_t integer;
+        uint64_t big; /* JSON_UNSIGNED */
+        double real;
+    };
+};
+
+void json_token_read(const uint8_t *p, struct json_token *t);
+static inline bool
+json_token_is_number(const struct json_token *t)
+{
+    return t->kind >= JSON_INTEGER && t->kind <= JSON_DOUBLE;
+}
+static inline double
+json_token_real(const struct json_token *number)
+{
+    return number->kind == JSON_INTEGER ? (double)number->integer
+        : number->kind == JSON_UNSIGNED ? (double)number->big
+                                        : number->real;
+}
+/* Its kind alone. */
+enum json_kind json_token_kind(const uint8_t *p);
+
+/* What stepping over tokens needs, without reading them. */
+static inline uint32_t
+json_token_size(const uint8_t *p)
+{
+    static const uint8_t sizes[] = {
+        1, 1, 1, 2, 3, 5, 9, 9, 9, 0, 0, 0, 0, 3, 3, 9, 9, 9, 9, 0, 1, 1, 1, 1};
+    uint16_t n;
+    if (*p < 0x40)
+        return 1;
+    if (*p < 0xC0)
+        return 1u + (*p & 63u);
+    if (sizes[*p - 0xC0])
+        return sizes[*p - 0xC0];
+    if (*p == 0xC9 || *p == 0xCB)
+        return 2u + p[1];
+    memcpy(&n, p + 1, sizeof n);
+    return 3u + n;
+}
+static inline uint32_t
+json_token_below(const uint8_t *p)
+{
+    uint32_t n;
+    if (*p < 0xCD || *p > 0xD2)
+        return 0;
+    if (*p < 0xCF)
+        return p[1];
+    memcpy(&n, p + 1, sizeof n);
+    return n;
+}
+/* Does it begin something that has an end mark? */
+static inline bool
+json_token_opens(const uint8_t *p)
+{
+    return *p >= 0xCD && *p <= 0xD2;
+}
+static inline bool
+json_token_ends(const uint8_t *p)
+{
+    return *p >= 0xD4;
+}
+/* What an end mark ends. */
+static inline enum json_kind
+json_token_ended(const uint8_t *p)
+{
+    static const uint8_t kinds[] = {JSON_ARRAY, JSON_OBJECT, JSON_STRING, JSON_KEY};
+    return (enum json_kind)kinds[*p - 0xD4];
+}
+
+/* Of a run: how many tokens, and how many containers are in one another. */
+uint32_t json_run_tokens(const uint8_t *run, size_t used);
+uint32_t json_run_height(const uint8_t *run, size_t used);
+
+/* ---- writing: behind a buffer's end ---- */
+
+void json_token_put_word(struct buf *to, enum json_kind kind); /* null, false, true */
+void json_token_put_integer(struct buf *to, int64_t n);
+void json_token_put_unsigned(struct buf *to, uint64_t n);
+void json_token_put_double(struct buf *to, double n);
+/* A string or key of any length; returns how many tokens it took. */
+uint32_t json_token_put_string(struct buf *to, enum json_kind kind, const char *bytes, size_t n);
+/* The head of a container or of a long string; returns its size. `wide`: not in less bytes than it had. */
+#define JSON_HEAD_MAX 9u
+uint32_t json_token_write_head(
+    uint8_t to[JSON_HEAD_MAX], enum json_kind kind, uint32_t below, uint32_t count, bool wide);
+void json_token_put_end(struct buf *to, enum json_kind kind);
+
+#endif

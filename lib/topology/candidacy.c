@@ -1,0 +1,118 @@
+/* candidacy.c - see candidacy.h. */
+#include "lib/topology/candidacy.h"
+
+#include "lib/base/xassert.h"
+#include "lib/topology/rule.h"
+
+#define ASK_MS 1000      /* a member that has not answered by then is not waited for */
+#define LATER_MS 50      /* for the others, once enough members have answered */
+#define AGAIN_MS 200     /* before the next attempt, and up to CANDIDACY_CHANCE_MS more */
+#define COPY_MS 1500     /* for a copy that does not begin, or stands still */
+#define PATIENCE_MS 3000 /* for the candidate that this server holds for */
+#define FOLLOW_MS 3000   /* for sentinels and administrators to say whom this server follows */
+
+static void
+begin_step(struct candidacy *c, enum candidacy_step step, int64_t now_ms)
+{
+    c->step = step;
+    c->since_ms = now_ms;
+    c->enough_ms = 0;
+}
+
+enum candidacy_act
+candidacy_rest(struct candidacy *c, const struct candidacy_now *now, enum candidacy_why why)
+{
+    begin_step(c, CANDIDACY_RESTS, now->ms);
+    c->why = why;
+    c->again_ms = now->ms + AGAIN_MS + now->chance_ms;
+    return CANDIDACY_REST;
+}
+
+void
+candidacy_stand(struct candidacy *c, uint64_t token, int64_t now_ms)
+{
+    xassert(c->step == CANDIDACY_ASKS && token != 0);
+    c->token = token;
+    begin_step(c, CANDIDACY_HOLDS, now_ms);
+}
+
+static bool
+could_win(const struct candidacy *c)
+{
+    return c->result == ELECTION_WON || c->result == ELECTION_NEEDS_TIME;
+}
+
+/* Have all answered that will, or whose answer would change anything? */
+static bool
+is_settled(struct candidacy *c, const struct candidacy_now *now)
+{
+    int64_t later = c->step == CANDIDACY_ASKS && now->insists ? 0 : LATER_MS;
+    bool enough = c->self >= 0 && could_win(c);
+    if (enough && c->enough_ms == 0)
+        c->enough_ms = now->ms;
+    return c->open == 0 || now->ms - c->since_ms > ASK_MS ||
+        (enough && now->ms - c->enough_ms >= later);
+}
+
+/* Has the same one led for a while? Without this server it may have no majority, and answer nobody. There was time
+ * already if this server holds for that one. */
+static bool
+finds_leader(struct candidacy *c, const struct candidacy_now *now)
+{
+    bool known = now->expected || (c->leads == now->promised && !now->looks);
+    if (c->leads != c->found)
+        c->found_ms = now->ms;
+    c->found = c->leads;
+    return c->leads != 0 && (known || now->ms - c->found_ms >= FOLLOW_MS) && RULE(FIND);
+}
+
+static enum candidacy_act
+hear_all(struct candidacy *c, const struct candidacy_now *now)
+{
+    c->election.now_ms = now->ms;
+    c->result = election_decide(&c->election, &c->elected);
+    if (!is_settled(c, now))
+        return CANDIDACY_WAIT;
+    if (c->step == CANDIDACY_ASKS && !now->insists && finds_leader(c, now))
+        return CANDIDACY_FOLLOW;
+    if (c->step == CANDIDACY_ASKS && now->looks)
+        return candidacy_rest(c, now, c->leads ? CANDIDACY_NO_REASON : CANDIDACY_LEADERLESS);
+    if (c->self < 0)
+        return candidacy_rest(c, now, CANDIDACY_UNKNOWN);
+    if (!could_win(c))
+        return candidacy_rest(c, now, CANDIDACY_LOSES);
+    if (c->step == CANDIDACY_ASKS)
+        return c->alive && !now->insists ? candidacy_rest(c, now, CANDIDACY_NOT_NEEDED)
+                                         : CANDIDACY_STAND;
+    if (c->result == ELECTION_NEEDS_TIME)
+        return CANDIDACY_WAIT;
+    if (c->elected.winner == c->self)
+        return CANDIDACY_LEAD;
+    begin_step(c, CANDIDACY_COPIES, now->ms);
+    return CANDIDACY_COPY;
+}
+
+enum candidacy_act
+candidacy_turn(struct candidacy *c, const struct candidacy_now *now)
+{
+    if (c->step > CANDIDACY_ASKS && now->promised != c->token)
+        return candidacy_rest(c, now, CANDIDACY_YIELDS);
+    switch (c->step) {
+    case CANDIDACY_RESTS:
+        if (now->ms < c->again_ms ||
+            (!now->insists && !now->looks && now->ms - now->held_ms < PATIENCE_MS))
+            return CANDIDACY_REST;
+        c->token = 0;
+        begin_step(c, CANDIDACY_ASKS, now->ms);
+        return CANDIDACY_ASK;
+    case CANDIDACY_ASKS:
+    case CANDIDACY_HOLDS:
+        return hear_all(c, now);
+    case CANDIDACY_COPIES:
+        if (now->copies)
+            c->since_ms = now->ms;
+        return now->ms - c->since_ms > COPY_MS ? candidacy_rest(c, now, CANDIDACY_NO_COPY)
+                                               : CANDIDACY_WAIT;
+    }
+    never_reached("a step that is none");
+}

@@ -1,0 +1,289 @@
+/* https.c - tunnels between clients and the HTTP server (see https.h).
+ *
+ * There are few, and each moves little, so whatever happens all are looked at: the descriptors stand
+ * in one epoll, which tells each change once. A tunnel holds one piece in each direction; who takes
+ * none leaves the other side waiting. The HTTP server ends who is slow (patience.h), and a tunnel
+ * ends when the server has, or when nothing has moved for a while.
+ */
+#include "lib/web/https.h"
+
+#include <errno.h>
+#include <openssl/err.h>
+#include <string.h>
+#include <sys/epoll.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
+#include "lib/web/patience.h"
+
+#define TUNNELS PATIENCE_CONNECTIONS
+#define PIECE 16384u /* a record of TLS */
+#define STILL_NS 10000000000LL
+
+struct piece {
+    size_t at, end; /* what is still to be given on */
+    char bytes[PIECE];
+};
+
+struct tunnel {
+    SSL *ssl; /* NULL: the place is free */
+    int client, inner;
+    int http;         /* the server's end of the pair, which it closes */
+    bool stranger;    /* no authority vouches for the certificate that was shown */
+    bool heard;       /* the client says no more */
+    bool answered;    /* nor does the server */
+    int64_t moved_ns; /* once it has answered, when it did */
+    struct piece in, out;
+};
+
+static struct {
+    https_context *context;
+    void *lender; /* its argument */
+    int listener, events;
+    bool full; /* the listener is not looked at */
+    struct tunnel tunnel[TUNNELS];
+} https = {.events = -1};
+
+/* ---- the context ----------------------------------------------------------------------------- */
+
+/* Lets strangers in, who then need a password. */
+static int
+note_stranger(int well, X509_STORE_CTX *store)
+{
+    SSL *ssl = X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx());
+    struct tunnel *t = SSL_get_app_data(ssl);
+    t->stranger |= !well;
+    return 1;
+}
+
+void
+https_prepare(SSL_CTX *context)
+{
+    bool asks = SSL_CTX_get_verify_mode(context) != SSL_VERIFY_NONE;
+    SSL_CTX_set_verify(context, asks ? SSL_VERIFY_PEER : SSL_VERIFY_NONE, note_stranger);
+    SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF); /* each shows who it is */
+    SSL_CTX_set_options(context, SSL_OP_NO_TICKET);
+    SSL_CTX_set_num_tickets(context, 0);
+}
+
+/* ---- connections ----------------------------------------------------------------------------- */
+
+static bool
+watch(int fd, uint32_t events, int how)
+{
+    struct epoll_event e = {.events = events};
+    return epoll_ctl(https.events, how, fd, &e) == 0;
+}
+
+static void
+drop(struct tunnel *t)
+{
+    SSL_free(t->ssl);
+    close(t->client);
+    close(t->inner);
+    t->ssl = NULL;
+    t->http = -1;
+}
+
+/* Gives the server its end of the pair. False: it takes no more, and has closed that end. */
+static bool
+hand_over(struct tunnel *t, struct MHD_Daemon *http, const struct sockaddr *peer, socklen_t len)
+{
+    int pair[2];
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, pair) != 0)
+        return false;
+    for (unsigned i = 0; i < TUNNELS; i++) /* an ended one's number may come again */
+        if (https.tunnel[i].http == pair[1])
+            https.tunnel[i].http = -1;
+    t->inner = pair[0];
+    t->http = pair[1];
+    return MHD_add_connection(http, pair[1], peer, len) == MHD_YES &&
+        watch(t->inner, EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET, EPOLL_CTL_ADD) &&
+        watch(t->client, EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET, EPOLL_CTL_ADD);
+}
+
+static void
+begin(struct tunnel *t, struct MHD_Daemon *http, int client, const struct sockaddr *peer,
+    socklen_t len)
+{
+    t->client = client;
+    t->inner = -1;
+    t->stranger = t->heard = t->answered = false;
+    t->in.at = t->in.end = t->out.at = t->out.end = 0;
+    t->moved_ns = clock_ns();
+    SSL_CTX *context = https.context(https.lender);
+    t->ssl = context ? SSL_new(context) : NULL;
+    if (t->ssl && SSL_set_fd(t->ssl, client) == 1 && hand_over(t, http, peer, len)) {
+        SSL_set_app_data(t->ssl, t);
+        SSL_set_accept_state(t->ssl);
+        return;
+    }
+    drop(t);
+}
+
+static struct tunnel *
+free_place(void)
+{
+    for (unsigned i = 0; i < TUNNELS; i++)
+        if (!https.tunnel[i].ssl)
+            return &https.tunnel[i];
+    return NULL;
+}
+
+static void
+take_connections(struct MHD_Daemon *http)
+{
+    struct tunnel *t;
+    while ((t = free_place())) {
+        struct sockaddr_storage peer;
+        socklen_t len = sizeof peer;
+        int client = accept4(
+            https.listener, (struct sockaddr *)&peer, &len, SOCK_NONBLOCK | SOCK_CLOEXEC);
+        if (client < 0)
+            break;
+        begin(t, http, client, (struct sockaddr *)&peer, len);
+    }
+    if (https.full != !t) /* the listener would be told again and again */
+        watch(https.listener, t ? EPOLLIN : 0, EPOLL_CTL_MOD);
+    https.full = !t;
+}
+
+/* ---- what moves ------------------------------------------------------------------------------ */
+
+/* Takes what the client sends. Returns whether something was done; failed: the tunnel is. */
+static bool
+hear(struct tunnel *t, bool *failed)
+{
+    size_t n = 0;
+    if (t->heard || t->in.at < t->in.end)
+        return false;
+    ERR_clear_error();
+    int done = SSL_read_ex(t->ssl, t->in.bytes, PIECE, &n);
+    int why = done ? SSL_ERROR_NONE : SSL_get_error(t->ssl, done);
+    t->in.at = 0;
+    t->in.end = n;
+    if (why == SSL_ERROR_ZERO_RETURN) {
+        t->heard = true;
+        shutdown(t->inner, SHUT_WR);
+        return true;
+    }
+    *failed = why != SSL_ERROR_NONE && why != SSL_ERROR_WANT_READ && why != SSL_ERROR_WANT_WRITE;
+    return n > 0;
+}
+
+static bool
+say(struct tunnel *t, bool *failed)
+{
+    size_t n = 0;
+    if (t->out.at == t->out.end)
+        return false;
+    ERR_clear_error();
+    int done = SSL_write_ex(t->ssl, t->out.bytes + t->out.at, t->out.end - t->out.at, &n);
+    int why = done ? SSL_ERROR_NONE : SSL_get_error(t->ssl, done);
+    t->out.at += n;
+    *failed = why != SSL_ERROR_NONE && why != SSL_ERROR_WANT_READ && why != SSL_ERROR_WANT_WRITE;
+    return n > 0;
+}
+
+/* To the HTTP server. */
+static bool
+ask(struct tunnel *t)
+{
+    if (t->in.at == t->in.end)
+        return false;
+    ssize_t n = send(t->inner, t->in.bytes + t->in.at, t->in.end - t->in.at, MSG_NOSIGNAL);
+    if (n < 0 && errno != EAGAIN) /* it hears no more, but may still answer */
+        t->in.at = t->in.end;
+    t->in.at += n > 0 ? (size_t)n : 0;
+    return n > 0;
+}
+
+static bool
+be_answered(struct tunnel *t)
+{
+    if (t->answered || t->out.at < t->out.end)
+        return false;
+    ssize_t n = recv(t->inner, t->out.bytes, PIECE, 0);
+    t->out.at = 0;
+    t->out.end = n > 0 ? (size_t)n : 0;
+    t->answered = n == 0 || (n < 0 && errno != EAGAIN);
+    return n > 0;
+}
+
+static void
+move(struct tunnel *t, int64_t now)
+{
+    bool failed = false, moved = true, ever = false;
+    while (moved && !failed) {
+        moved = hear(t, &failed);
+        moved |= ask(t);
+        moved |= be_answered(t);
+        moved |= !failed && say(t, &failed);
+        ever |= moved;
+    }
+    if (ever && !t->answered)
+        t->moved_ns = now;
+    bool done = t->answered && t->out.at == t->out.end;
+    if (done && !failed)
+        SSL_shutdown(t->ssl); /* tells the client that this was all */
+    if (done || failed || now - t->moved_ns > STILL_NS)
+        drop(t);
+}
+
+/* ---- the module ------------------------------------------------------------------------------ */
+
+bool
+https_open(int listener, https_context *context, void *arg)
+{
+    https.context = context;
+    https.lender = arg;
+    https.listener = listener;
+    https.events = epoll_create1(EPOLL_CLOEXEC);
+    return context(arg) && https.events >= 0 && watch(listener, EPOLLIN, EPOLL_CTL_ADD);
+}
+
+void
+https_close(void)
+{
+    for (unsigned i = 0; i < TUNNELS; i++)
+        if (https.tunnel[i].ssl)
+            drop(&https.tunnel[i]);
+    if (https.events >= 0)
+        close(https.events);
+    https.events = -1;
+}
+
+int
+https_events(void)
+{
+    return https.events;
+}
+
+void
+https_run(struct MHD_Daemon *http)
+{
+    struct epoll_event told[2 * TUNNELS + 1];
+    int64_t now = clock_ns();
+    if (https.events < 0)
+        return;
+    epoll_wait(https.events, told, 2 * TUNNELS + 1, 0); /* which of them does not matter */
+    take_connections(http);
+    for (unsigned i = 0; i < TUNNELS; i++)
+        if (https.tunnel[i].ssl)
+            move(&https.tunnel[i], now);
+}
+
+bool
+https_knows(struct MHD_Connection *c)
+{
+    const union MHD_ConnectionInfo *info = MHD_get_connection_info(
+        c, MHD_CONNECTION_INFO_CONNECTION_FD);
+    for (unsigned i = 0; https.events >= 0 && info && i < TUNNELS; i++) {
+        const struct tunnel *t = &https.tunnel[i];
+        if (t->ssl && t->http == info->connect_fd)
+            return SSL_get0_peer_certificate(t->ssl) && !t->stranger;
+    }
+    return false;
+}

@@ -1,0 +1,38 @@
+/* place.c - see place.h. */
+#include "lib/web/place.h"
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "lib/base/decimal.h"
+
+#define HERE "127.0.0.1:"
+
+const char *
+place_split(const char *whole, char address[PLACE_MAX])
+{
+    const char *colon = strrchr(whole, ':');
+    bool brackets = whole[0] == '[' && colon > whole + 1 && colon[-1] == ']';
+    snprintf(address, PLACE_MAX, "%.*s", (int)(colon - whole) - 2 * brackets, whole + brackets);
+    return colon + 1;
+}
+
+const char *
+place_read(const char *text, size_t len, char whole[PLACE_MAX])
+{
+    static const char wrong[] = "it must be a port, address:port or [address]:port";
+    char address[PLACE_MAX];
+    int64_t n;
+    if (len >= PLACE_MAX - sizeof HERE || memchr(text, '\0', len))
+        return wrong;
+    bool alone = !memchr(text, ':', len);
+    snprintf(whole, PLACE_MAX, "%s%.*s", alone ? HERE : "", (int)len, text);
+    const char *port = place_split(whole, address);
+    if (!decimal_read(port, strlen(port), &n) || n < 1 || n > 65535)
+        return wrong;
+    bool bad = address[0] == '\0' || strpbrk(address, " []") ||
+        (whole[0] != '[' && strchr(address, ':'));
+    return bad ? wrong : NULL;
+}

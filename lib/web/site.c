@@ -1,0 +1,218 @@
+/* site.c - see site.h. */
+#include "lib/web/site.h"
+
+#include <arpa/inet.h>
+#include <string.h>
+#include <strings.h>
+#include <unistd.h>
+
+#include "lib/base/loopback.h"
+#include "lib/web/patience.h"
+
+#define STILL_S 10u     /* with a connection on which nothing moves */
+#define TURN_MS 1000u   /* from one look at the slow to the next, at most */
+#define TEXT_KEPT 65536 /* of the page's buffer, between two */
+#define ONLY_FROM_HERE                                                                             \
+    "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src data:; " \
+    "frame-ancestors 'none'; base-uri 'none'; form-action 'none'"
+
+/* ---- who may read ---------------------------------------------------------------------------- */
+
+/* Was the server called by an address, or localhost? A page from elsewhere could have its own name
+ * lead here (DNS rebinding), and the browser would let it read what it finds. */
+static bool
+is_called_directly(struct MHD_Connection *c)
+{
+    const char *host = MHD_lookup_connection_value(c, MHD_HEADER_KIND, MHD_HTTP_HEADER_HOST);
+    struct in6_addr address;
+    char name[INET6_ADDRSTRLEN];
+    if (!host)
+        return true; /* no browser leaves it out */
+    bool six = host[0] == '[';
+    size_t len = strcspn(host + six, six ? "]" : ":");
+    if (len >= sizeof name)
+        return false;
+    memcpy(name, host + six, len);
+    name[len] = '\0';
+    return strcasecmp(name, "localhost") == 0 ||
+        inet_pton(six ? AF_INET6 : AF_INET, name, &address);
+}
+
+enum access
+site_judge(struct site *s, struct MHD_Connection *c, const char *const command[2])
+{
+    const union MHD_ConnectionInfo *peer = MHD_get_connection_info(
+        c, MHD_CONNECTION_INFO_CLIENT_ADDRESS);
+    char *password = NULL, *name = MHD_basic_auth_get_username_password(c, &password);
+    struct reader r = {.here = peer && loopback_is(peer->client_addr) && is_called_directly(c),
+        .proven = https_knows(c),
+        .name = name,
+        .password = password};
+    enum access access = s->judge(s->owner, &r, command);
+    MHD_free(name);
+    MHD_free(password);
+    return access;
+}
+
+/* 200: he may read it. */
+static unsigned
+judge(struct site *s, struct MHD_Connection *c, const struct page *p)
+{
+    static const struct {
+        unsigned status;
+        const char *why;
+    } answers[] = {
+        [ACCESS_GIVEN] = {MHD_HTTP_OK, ""},
+        [ACCESS_UNKNOWN] = {MHD_HTTP_UNAUTHORIZED, "a user of the server and his password\n"},
+        [ACCESS_DENIED] = {MHD_HTTP_FORBIDDEN, "this user may not run the command for it\n"},
+        [ACCESS_PROTECTED] = {MHD_HTTP_FORBIDDEN,
+            "the server has no password, so it answers its own machine only (protected-mode)\n"},
+    };
+    enum access access = p->command[0] ? site_judge(s, c, p->command) : ACCESS_GIVEN;
+    buf_append_str(&s->text, answers[access].why);
+    return answers[access].status;
+}
+
+/* ---- answering ------------------------------------------------------------------------------- */
+
+static bool
+only_asks(const char *method)
+{
+    return strcmp(method, MHD_HTTP_METHOD_GET) == 0 || strcmp(method, MHD_HTTP_METHOD_HEAD) == 0;
+}
+
+static unsigned
+write_page(struct site *s, struct MHD_Connection *c, const char *path, const char *method,
+    const char **type)
+{
+    const struct page *p = s->pages;
+    while (p->path && strcmp(path, p->path) != 0)
+        p++;
+    if (!only_asks(method)) {
+        buf_append_str(&s->text, "only GET and HEAD are answered\n");
+        return MHD_HTTP_METHOD_NOT_ALLOWED;
+    }
+    if (!p->path) {
+        buf_printf(&s->text, "there are %s\n", s->places);
+        return MHD_HTTP_NOT_FOUND;
+    }
+    unsigned status = judge(s, c, p);
+    if (status != MHD_HTTP_OK)
+        return status;
+    *type = p->type;
+    return p->write(s, c, p, type);
+}
+
+static void
+add_headers(struct MHD_Response *r, unsigned status, const char *type)
+{
+    MHD_add_response_header(r, MHD_HTTP_HEADER_CONTENT_TYPE, type);
+    MHD_add_response_header(r, MHD_HTTP_HEADER_CACHE_CONTROL, "no-store");
+    MHD_add_response_header(r, "Content-Security-Policy", ONLY_FROM_HERE);
+    MHD_add_response_header(r, "X-Content-Type-Options", "nosniff");
+    if (status == MHD_HTTP_METHOD_NOT_ALLOWED)
+        MHD_add_response_header(r, MHD_HTTP_HEADER_ALLOW, "GET, HEAD");
+    if (status == MHD_HTTP_UNAUTHORIZED)
+        MHD_add_response_header(
+            r, MHD_HTTP_HEADER_WWW_AUTHENTICATE, "Basic realm=\"kv-stash\", charset=\"UTF-8\"");
+}
+
+/* It is called for a request's head, then for each piece of its body, then for its end. An answer
+ * to the head closes the connection, which is what a request deserves that brings something. */
+static enum MHD_Result
+answer(void *site, struct MHD_Connection *c, const char *path, const char *method,
+    const char *version, const char *body, size_t *body_len, void **own)
+{
+    struct site *s = site;
+    const char *type = PAGE_PLAIN;
+    (void)version;
+    (void)body;
+    if (!*own && only_asks(method)) {
+        *own = s; /* seen */
+        return MHD_YES;
+    }
+    if (*body_len > 0)
+        return MHD_NO;
+    buf_clear(&s->text, TEXT_KEPT);
+    unsigned status = write_page(s, c, path, method, &type);
+    if (buf_failed(&s->text))
+        return MHD_NO; /* closes the connection */
+    struct MHD_Response *r = MHD_create_response_from_buffer(
+        buf_pending(&s->text), (void *)buf_head(&s->text), MHD_RESPMEM_MUST_COPY);
+    if (!r)
+        return MHD_NO;
+    add_headers(r, status, type);
+    enum MHD_Result queued = MHD_queue_response(c, status, r);
+    MHD_destroy_response(r);
+    return queued;
+}
+
+/* ---- for pages ------------------------------------------------------------------------------- */
+
+enum metric_form
+site_form(struct MHD_Connection *c)
+{
+    const char *accepts = MHD_lookup_connection_value(c, MHD_HEADER_KIND, MHD_HTTP_HEADER_ACCEPT);
+    return accepts && strstr(accepts, "application/openmetrics-text") ? METRIC_OPENMETRICS
+                                                                      : METRIC_PROMETHEUS;
+}
+
+unsigned
+site_file(struct site *s, struct MHD_Connection *c, const struct page *p, const char **type)
+{
+    (void)c;
+    (void)type;
+    buf_append(&s->text, p->text, (size_t)(p->end - p->text));
+    return MHD_HTTP_OK;
+}
+
+/* ---- the site -------------------------------------------------------------------------------- */
+
+/* In the clear the HTTP server takes connections itself, from a descriptor of its own, because it
+ * closes it; with TLS it is given them. */
+bool
+site_open(struct site *s, int listener, https_context *context, void *arg)
+{
+    int own = context ? -1 : dup(listener);
+    buf_init(&s->text);
+    if (context ? !https_open(listener, context, arg) : own < 0)
+        return false; /* the library would open a socket of its own */
+    unsigned flags = MHD_USE_EPOLL | (context ? MHD_USE_NO_LISTEN_SOCKET : 0);
+    struct MHD_OptionItem socket[] = {
+        {context ? MHD_OPTION_END : MHD_OPTION_LISTEN_SOCKET, own, NULL},
+        {MHD_OPTION_END, 0, NULL}};
+    s->http = MHD_start_daemon(flags, 0, NULL, NULL, answer, s, MHD_OPTION_ARRAY, socket,
+        MHD_OPTION_CONNECTION_LIMIT, PATIENCE_CONNECTIONS, MHD_OPTION_NOTIFY_CONNECTION,
+        patience_connection, NULL, MHD_OPTION_NOTIFY_COMPLETED, patience_completed, NULL,
+        MHD_OPTION_CONNECTION_TIMEOUT, STILL_S, MHD_OPTION_SIGPIPE_HANDLED_BY_APP, 1,
+        MHD_OPTION_END);
+    if (!s->http && own >= 0)
+        close(own);
+    return s->http != NULL;
+}
+
+void
+site_close(struct site *s)
+{
+    MHD_stop_daemon(s->http);
+    https_close();
+    buf_destroy(&s->text);
+}
+
+void
+site_events(const struct site *s, int fd[2])
+{
+    fd[0] = MHD_get_daemon_info(s->http, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd;
+    fd[1] = https_events();
+}
+
+unsigned
+site_run(struct site *s)
+{
+    MHD_UNSIGNED_LONG_LONG ms;
+    patience_look();
+    https_run(s->http);
+    MHD_run(s->http);
+    https_run(s->http); /* what it has answered */
+    return MHD_get_timeout(s->http, &ms) == MHD_YES && ms < TURN_MS ? (unsigned)ms : TURN_MS;
+}

@@ -1,9 +1,0 @@
-/* script_call.h - see script_ops.h, ->call. */
-#ifndef KVSTASH_LUA_SCRIPT_CALL_H
-#define KVSTASH_LUA_SCRIPT_CALL_H
-
-#include "lua/script_ops.h"
-
-bool script_call(struct script_vm *vm);
-
-#endif

@@ -1,0 +1,53 @@
+# promtool test rules packaging/dashboards/prometheus/kvstash-sentinel.rules.test.yml
+rule_files:
+  - kvstash-sentinel.rules.yml
+evaluation_interval: 15s
+tests:
+  - name: a group that is well wakes nobody, nor does a change that somebody ordered
+    interval: 15s
+    input_series:
+      - {series: 'up{job="kvstash-sentinel", instance="a"}', values: 1x60}
+      - {series: 'kvstash_sentinel_leader_up{instance="a", group="m"}', values: 1x20 0 1x40}
+      - {series: 'kvstash_sentinel_leader_up{instance="b", group="m"}', values: 0x60}
+      - {series: 'kvstash_sentinel_can_change{instance="a", group="m"}', values: 1x60}
+      - {series: 'kvstash_sentinel_can_change{instance="b", group="m"}', values: 0x60}
+      - {series: 'kvstash_sentinel_follower_up{instance="a", group="m", follower="f"}', values: 1x60}
+      - {series: 'kvstash_sentinel_follower_up{instance="a", group="m", follower="g"}', values: 0x60}
+      - {series: 'kvstash_sentinel_failovers_total{instance="a", group="m", reason="order"}', values: 0x20 1x40}
+      - {series: 'kvstash_sentinel_failovers_total{instance="a", group="m", reason="silent"}', values: 7x60}
+      - {series: 'kvstash_sentinel_lost_writes{instance="a", group="m", server="f"}', values: 9x60}
+      - {series: 'kvstash_sentinel_engine_member_up{instance="a", member="e"}', values: 1x60}
+      - {series: 'kvstash_sentinel_engine_member_bytes{instance="a", member="e"}', values: 1000000x60}
+    promql_expr_test:
+      - expr: count(ALERTS{alertstate="firing"})
+        eval_time: 7m
+      - expr: count(ALERTS{alertstate="firing"})
+        eval_time: 14m
+  - name: nobody leads, and nobody can change that
+    interval: 15s
+    input_series:
+      - {series: 'up{job="kvstash-sentinel", instance="a"}', values: 0x60}
+      - {series: 'kvstash_sentinel_leader_up{instance="b", group="m"}', values: 0x60}
+      - {series: 'kvstash_sentinel_can_change{instance="b", group="m"}', values: 0x60}
+      - {series: 'kvstash_sentinel_follower_up{instance="b", group="m", follower="f"}', values: 0x60}
+      - {series: 'kvstash_sentinel_engine_member_up{instance="b", member="e"}', values: 0x60}
+      - {series: 'kvstash_sentinel_engine_member_bytes{instance="b", member="e"}', values: 1900000000x60}
+    promql_expr_test:
+      - expr: count(ALERTS{alertstate="firing", severity="page"})
+        eval_time: 5m
+        exp_samples: [{labels: '{}', value: 3}]
+      - expr: count(ALERTS{alertstate="firing"})
+        eval_time: 14m
+        exp_samples: [{labels: '{}', value: 6}]
+  - name: a leader died, and had writes that no follower has
+    interval: 15s
+    input_series:
+      - {series: 'kvstash_sentinel_failovers_total{instance="a", group="m", reason="silent"}', values: 0x20 1x40}
+      - {series: 'kvstash_sentinel_lost_writes{instance="a", group="m", server="f"}', values: 0x20 9x40}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="KvstashFailover", reason="silent", alertstate="firing"})
+        eval_time: 7m
+        exp_samples: [{labels: '{}', value: 1}]
+      - expr: count(ALERTS{alertname="KvstashLostWrites", server="f", alertstate="firing"})
+        eval_time: 7m
+        exp_samples: [{labels: '{}', value: 1}]

@@ -1,0 +1,75 @@
+# promtool test rules packaging/dashboards/prometheus/kvstash.rules.test.yml
+rule_files:
+  - kvstash.rules.yml
+evaluation_interval: 1m
+tests:
+  - name: a server that is well wakes nobody
+    interval: 1m
+    input_series:
+      - {series: 'up{job="kvstash", instance="a"}', values: 1x30}
+      - {series: 'redis_rdb_last_bgsave_status{instance="a"}', values: 1x30}
+      - {series: 'redis_aof_last_write_status{instance="a"}', values: 1x30}
+      - {series: 'kvstash_log_unsynced_seconds{instance="a"}', values: 1x30}
+      - {series: 'redis_memory_used_bytes{instance="a"}', values: 50x30}
+      - {series: 'redis_memory_max_bytes{instance="a"}', values: 100x30}
+      - {series: 'kvstash_region_taken_bytes{instance="a"}', values: 50x30}
+      - {series: 'kvstash_region_limit_bytes{instance="a"}', values: 100x30}
+      - {series: 'kvstash_refused_writes_total{instance="a", limit="memory"}', values: 7x30}
+      - {series: 'redis_rejected_connections_total{instance="a"}', values: 7x30}
+      - {series: 'kvstash_process_restarts_total{instance="a", process="worker"}', values: 2x30}
+      - {series: 'redis_total_error_replies{instance="a"}', values: 0+1x30}
+      - {series: 'redis_master_link_up{instance="a", master_host="b", master_port="1"}', values: 1x10 0 1x20}
+      - {series: 'redis_commands_processed_total{instance="a"}', values: 0+1000x30}
+    alert_rule_test:
+      - {eval_time: 20m, alertname: KvstashDown}
+      - {eval_time: 20m, alertname: KvstashSavesFail}
+      - {eval_time: 20m, alertname: KvstashLogFails}
+      - {eval_time: 20m, alertname: KvstashDiskLate}
+      - {eval_time: 20m, alertname: KvstashMemoryNearlyFull}
+      - {eval_time: 20m, alertname: KvstashRefusesWrites}
+      - {eval_time: 20m, alertname: KvstashRefusesConnections}
+      - {eval_time: 20m, alertname: KvstashProcessesDie}
+      - {eval_time: 20m, alertname: KvstashErrors}
+      - {eval_time: 12m, alertname: KvstashLinkBroken}
+  - name: what the system gives of the region is the limit, also below maxmemory
+    interval: 1m
+    input_series:
+      - {series: 'redis_memory_used_bytes{instance="a"}', values: 40x30}
+      - {series: 'redis_memory_max_bytes{instance="a"}', values: 90x30}
+      - {series: 'kvstash_region_bytes{instance="a"}', values: 100x30}
+      - {series: 'kvstash_region_taken_bytes{instance="a"}', values: 48x30}
+      - {series: 'kvstash_region_limit_bytes{instance="a"}', values: 50x30}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="KvstashMemoryNearlyFull", alertstate="firing"})
+        eval_time: 15m
+        exp_samples: [{labels: '{}', value: 1}]
+  - name: writes are refused
+    interval: 1m
+    input_series:
+      - {series: 'kvstash_refused_writes_total{instance="a", limit="memory"}', values: 0x10 5x20}
+      - {series: 'kvstash_refused_writes_total{instance="a", limit="disk"}', values: 0x30}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="KvstashRefusesWrites", limit="memory", alertstate="firing"})
+        eval_time: 13m
+        exp_samples: [{labels: '{}', value: 1}]
+      - expr: count(ALERTS{alertstate="firing"})
+        eval_time: 25m
+  - name: a cache is full when it is well
+    interval: 1m
+    input_series:
+      - {series: 'redis_memory_used_bytes{instance="a"}', values: 99x30}
+      - {series: 'redis_memory_max_bytes{instance="a"}', values: 100x30}
+      - {series: 'redis_instance_info{instance="a", maxmemory_policy="allkeys-lru"}', values: 1x30}
+    alert_rule_test:
+      - {eval_time: 20m, alertname: KvstashMemoryNearlyFull}
+  - name: a disk that is late, a log that fails, processes that die, a link that is broken
+    interval: 1m
+    input_series:
+      - {series: 'redis_master_link_up{instance="a", master_host="b", master_port="1"}', values: 0x30}
+      - {series: 'kvstash_log_unsynced_seconds{instance="a"}', values: 9x30}
+      - {series: 'redis_aof_last_write_status{instance="a"}', values: 0x30}
+      - {series: 'kvstash_process_restarts_total{instance="a", process="worker"}', values: 0+1x30}
+    promql_expr_test:
+      - expr: count(ALERTS{alertstate="firing"})
+        eval_time: 15m
+        exp_samples: [{labels: '{}', value: 4}]

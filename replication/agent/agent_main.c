@@ -1,0 +1,174 @@
+/* agent_main.c - the agent's process makes the server a node of a cluster.
+ *
+ * What nodes say to each other, and to the engine that decides, is the matter of a program of its own,
+ * kvstash-sentinel --node: it speaks TLS, HTTP and JSON, and sees none of the region. This process gives
+ * it its configuration, starts it anew when that changes, and passes its log on.
+ *
+ * Process: agent, one, with cluster-enabled. Locks: CONFIG, to read texts. Crash: the program dies with
+ * this process; the successor starts another one, and the server keeps its map meanwhile.
+ */
+#include <errno.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "replication/agent/node_file.h"
+#include "replication/agent/program.h"
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
+#include "replication/cluster/cluster_tasks.h"
+#include "replication/replica/replica.h"
+#include "runtime/server/config.h"
+#include "runtime/server/control.h"
+#include "runtime/server/engine.h"
+#include "runtime/server/order.h"
+#include "runtime/server/process.h"
+#include "shm/shm_mode.h"
+
+#define PROGRAM "kvstash-sentinel"
+#define TURN_MS 250
+#define AGAIN_MS 5000 /* from one attempt to write the file to the next */
+
+struct agent {
+    struct engine engine;
+    struct program program;
+    char file[PATH_MAX];
+    struct buf text, next;
+    size_t fixed;         /* bytes of the text that need a new start when they change */
+    uint64_t config_seen; /* generation of the parameters, and one more */
+    bool copies;          /* what the text says of it */
+    uint64_t files_seen;  /* the last order to read files of certificates anew */
+    int64_t failed_ms;    /* when the file could not be written; 0: it could */
+    uint64_t away, task;  /* the last order AWAY, and the program's task for it; 0: there is none */
+};
+
+/* It lies beside the server's own program. */
+static void
+name_program(struct agent *a)
+{
+    const char *own = a->engine.control->program, *slash = strrchr(own, '/');
+    snprintf(a->program.path, sizeof a->program.path, "%.*s" PROGRAM,
+        slash ? (int)(slash - own + 1) : 0, own);
+    a->program.argv[0] = PROGRAM;
+    a->program.argv[1] = "--node";
+    a->program.argv[2] = a->file;
+    a->program.argv[3] = NULL;
+}
+
+static bool
+is_same(const struct buf *a, size_t a_len, const struct buf *b, size_t b_len)
+{
+    return a_len == b_len && memcmp(buf_head(a), buf_head(b), a_len) == 0;
+}
+
+/* Most changes need a new start of the program: the server goes on meanwhile, and so does its lease. */
+static void
+look_at_parameters(struct agent *a)
+{
+    uint64_t generation = atomic_load(&a->engine.control->config.generation) + 1;
+    bool copies = node_file_copies(&a->engine);
+    size_t fixed;
+    if (!config_yes(&a->engine, PARAM_CLUSTER_AGENT) ||
+        (a->config_seen == generation && a->copies == copies) ||
+        (a->failed_ms && clock_ms() - a->failed_ms < AGAIN_MS) ||
+        !node_file_make(&a->engine, &a->next, &fixed))
+        return;
+    bool same = is_same(&a->next, buf_pending(&a->next), &a->text, buf_pending(&a->text));
+    if (!same && !node_file_write(&a->engine, &a->next, a->file, sizeof a->file)) {
+        log_warning("cannot write %s: %s; the server is no node of a cluster without it", a->file,
+            strerror(errno));
+        a->failed_ms = clock_ms();
+        return;
+    }
+    a->failed_ms = 0;
+    a->config_seen = generation;
+    a->copies = copies;
+    if (same)
+        return;
+    bool ends = !is_same(&a->next, fixed, &a->text, a->fixed);
+    struct buf had = a->text;
+    a->text = a->next;
+    a->next = had;
+    a->fixed = fixed;
+    if (ends)
+        program_end(&a->program);
+}
+
+/* They may have other ones in them now, under the same names. */
+static void
+look_at_certificates(struct agent *a)
+{
+    uint64_t last = order_last(order_of(a->engine.control, ORDER_USE_CONFIG)).number;
+    if (last != a->files_seen && a->program.pid)
+        kill(a->program.pid, SIGHUP);
+    a->files_seen = last;
+}
+
+/* The program sees to it that the cluster bears this node's absence. While it does not yet, it is asked again:
+ * clients' tasks come in between, and it does no more for a node that stays after all. A master that ends waits
+ * for no replica if all of them have gone since: mostly everything ends then. */
+static void
+look_at_order(struct agent *a)
+{
+    struct engine *e = &a->engine;
+    struct order_sh *order = order_of(e->control, ORDER_AWAY);
+    if (!order_is_open(order))
+        return;
+    struct order_last last = order_last(order);
+    if (a->away != last.number || !a->task)
+        a->task = cluster_tasks_give(e, last.what == CONTROL_AWAY_UPGRADE ? "AWAY" : "AWAY END");
+    a->away = last.number;
+    enum cluster_task_state state = cluster_tasks_take(e, a->task);
+    if (state != CLUSTER_TASK_OPEN)
+        a->task = 0;
+    bool deserted = last.what == CONTROL_AWAY_FOLLOWED && shm_mode_role(e->region) == SHM_LEADS &&
+        replica_count(replica_shared(e->control), REPLICA_IS_ONLINE, 0) == 0;
+    if (deserted || !a->program.pid || state == CLUSTER_TASK_DONE)
+        order_answer(order, last.number, 0);
+}
+
+static void
+turn(struct agent *a, const struct heritage *h)
+{
+    struct shm_slot_sh *slot = &h->region->slots[a->engine.slot];
+    look_at_parameters(a);
+    look_at_certificates(a);
+    look_at_order(a);
+    if (buf_pending(&a->text))
+        program_turn(&a->program);
+    struct pollfd wait[] = {
+        {.fd = h->orders, .events = POLLIN}, {.fd = a->program.said, .events = POLLIN}};
+    poll(wait, sizeof wait / sizeof wait[0], TURN_MS);
+    if (wait[1].revents & POLLHUP)
+        usleep(TURN_MS); /* it has just ended */
+    program_hear(&a->program);
+    process_turned(slot);
+}
+
+bool
+agent_main(const struct heritage *h, unsigned slot)
+{
+    static struct agent a; /* the process's only one; too large for the stack */
+    if (!process_take(h, slot))
+        return false;
+    buf_init(&a.text);
+    buf_init(&a.next);
+    program_init(&a.program);
+    a.program.wake = h->wake[slot];
+    if (!engine_open(&a.engine, h->region, slot)) {
+        log_warning("the cluster's agent has no memory: trying again");
+        _exit(1);
+    }
+    config_settle(&a.engine);
+    name_program(&a);
+    process_up(h, slot);
+    while (process_orders(h) == PROCESS_GO_ON)
+        turn(&a, h);
+    program_end(&a.program);
+    buf_destroy(&a.text);
+    buf_destroy(&a.next);
+    engine_close(&a.engine);
+    process_end(h, slot);
+}

@@ -1,0 +1,210 @@
+/* node_file.c - see node_file.h. */
+#include "replication/agent/node_file.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "lib/base/address.h"
+#include "lib/base/conf_edit.h"
+#include "lib/base/fd.h"
+#include "lib/base/log.h"
+#include "replication/replica/replica.h"
+#include "runtime/server/config.h"
+#include "runtime/server/control.h"
+
+#define FILE_NAME "kvstash-node.conf"
+#define BUS_BEHIND 10000 /* the agent's port, unless cluster-port names one */
+#define PORT_MAX 65535
+
+struct facts {
+    struct engine *e;
+    struct buf *to;
+    long port, tls_port, bus;
+};
+
+/* " \"value\"" */
+static void
+put_word(struct facts *f, const char *value)
+{
+    buf_append_str(f->to, " ");
+    conf_edit_quote(f->to, value, true);
+}
+
+static void
+put_text(struct facts *f, const char *name, enum param_id id)
+{
+    char value[PARAM_TEXT_MAX];
+    config_read_text(f->e, id, value);
+    if (!value[0])
+        return;
+    buf_append_str(f->to, name);
+    put_word(f, value);
+    buf_append_str(f->to, "\n");
+}
+
+/* ---- where ----------------------------------------------------------------------------------- */
+
+/* The server's own address as this machine reaches it: of those that it listens on the first. */
+static void
+own_address(struct facts *f, char ip[PARAM_TEXT_MAX])
+{
+    char bind[PARAM_TEXT_MAX];
+    config_read_text(f->e, PARAM_BIND, bind);
+    const char *first = bind + (bind[0] == '-');
+    snprintf(ip, PARAM_TEXT_MAX, "%.*s", (int)strcspn(first, " "), first);
+    if (!ip[0] || strcmp(ip, "*") == 0 || strcmp(ip, "0.0.0.0") == 0)
+        snprintf(ip, PARAM_TEXT_MAX, "127.0.0.1");
+    else if (strcmp(ip, "::*") == 0 || strcmp(ip, "::") == 0)
+        snprintf(ip, PARAM_TEXT_MAX, "::1");
+}
+
+static void
+put_addresses(struct facts *f)
+{
+    char bind[PARAM_TEXT_MAX], ip[PARAM_TEXT_MAX];
+    config_read_text(f->e, PARAM_BIND, bind);
+    if (bind[0])
+        buf_printf(f->to, "bind %s\n", bind);
+    put_text(f, "bind-source-addr", PARAM_BIND_SOURCE_ADDR);
+    own_address(f, ip);
+    /* as others reach it: kvstash-cli brings slots from one server to another in one way */
+    bool tls = f->tls_port && (!f->port || config_yes(f->e, PARAM_TLS_REPLICATION));
+    buf_printf(
+        f->to, "node server %s %ld %s\n", ip, tls ? f->tls_port : f->port, tls ? "yes" : "no");
+}
+
+static long
+announced(const struct facts *f, enum param_id id, long own)
+{
+    long port = (long)config_number(f->e, id);
+    return port ? port : own;
+}
+
+/* What other nodes and clients are told. */
+static void
+put_announced(struct facts *f)
+{
+    char value[PARAM_TEXT_MAX];
+    buf_append_str(f->to, "node announced");
+    config_read_text(f->e, PARAM_CLUSTER_ANNOUNCE_IP, value);
+    if (value[0] && !address_is_ip(value)) { /* CONFIG SET takes any text, as in Redis */
+        log_warning("cluster-announce-ip '%.64s' is no IP address: other nodes are told the one at "
+                    "which they see this node; a name belongs in cluster-announce-hostname",
+            value);
+        value[0] = '\0';
+    }
+    put_word(f, value);
+    buf_printf(f->to, " %ld %ld %ld\n", announced(f, PARAM_CLUSTER_ANNOUNCE_PORT, f->port),
+        announced(f, PARAM_CLUSTER_ANNOUNCE_TLS_PORT, f->tls_port),
+        announced(f, PARAM_CLUSTER_ANNOUNCE_BUS_PORT, f->bus));
+}
+
+/* ---- TLS ------------------------------------------------------------------------------------- */
+
+static void
+put_tls(struct facts *f)
+{
+    static const char *const clients[] = {"no", "yes", "optional"};
+    bool links = config_yes(f->e, PARAM_TLS_REPLICATION);
+    if (!links && !config_yes(f->e, PARAM_TLS_CLUSTER) && f->port)
+        return;
+    buf_printf(f->to, "tls-replication %s\n", links ? "yes" : "no");
+    put_text(f, "tls-cert-file", PARAM_TLS_CERT_FILE);
+    put_text(f, "tls-key-file", PARAM_TLS_KEY_FILE);
+    put_text(f, "tls-key-file-pass", PARAM_TLS_KEY_FILE_PASS);
+    put_text(f, "tls-client-cert-file", PARAM_TLS_CLIENT_CERT_FILE);
+    put_text(f, "tls-client-key-file", PARAM_TLS_CLIENT_KEY_FILE);
+    put_text(f, "tls-client-key-file-pass", PARAM_TLS_CLIENT_KEY_FILE_PASS);
+    put_text(f, "tls-ca-cert-file", PARAM_TLS_CA_CERT_FILE);
+    put_text(f, "tls-protocols", PARAM_TLS_PROTOCOLS);
+    put_text(f, "tls-ciphers", PARAM_TLS_CIPHERS);
+    put_text(f, "tls-ciphersuites", PARAM_TLS_CIPHERSUITES);
+    buf_printf(
+        f->to, "tls-auth-clients %s\n", clients[config_number(f->e, PARAM_TLS_AUTH_CLIENTS) % 3]);
+}
+
+/* ---- what may change -------------------------------------------------------------------------- */
+
+bool
+node_file_copies(const struct engine *e)
+{
+    const struct replica_sh *r = replica_shared(e->control);
+    return replica_role(r).host[0] && !replica_has_data(r);
+}
+
+/* CONFIG SET of these ends no program: one that has a member of the engine would end that, too. */
+static void
+put_facts(struct facts *f)
+{
+    char host[PARAM_TEXT_MAX], user[PARAM_TEXT_MAX], password[PARAM_TEXT_MAX];
+    bool declines = config_yes(f->e, PARAM_CLUSTER_REPLICA_NO_FAILOVER);
+    config_read_text(f->e, PARAM_CLUSTER_ANNOUNCE_HOSTNAME, host);
+    buf_append_str(f->to, "fact host");
+    put_word(f, host);
+    buf_printf(f->to, "\nfact no-failover %s\nfact copies %s\nfact timeout %ld\n",
+        declines ? "yes" : "no", node_file_copies(f->e) ? "yes" : "no",
+        (long)config_number(f->e, PARAM_CLUSTER_NODE_TIMEOUT));
+    buf_printf(f->to, "fact validity %ld\nfact migrates %s\nfact barrier %ld\n",
+        (long)config_number(f->e, PARAM_CLUSTER_REPLICA_VALIDITY_FACTOR),
+        config_yes(f->e, PARAM_CLUSTER_ALLOW_REPLICA_MIGRATION) ? "yes" : "no",
+        (long)config_number(f->e, PARAM_CLUSTER_MIGRATION_BARRIER));
+    config_read_login(f->e, user, password);
+    buf_append_str(f->to, "fact user");
+    put_word(f, user);
+    buf_append_str(f->to, "\nfact password");
+    put_word(f, password);
+    buf_append_str(f->to, "\n");
+}
+
+/* ---- the file -------------------------------------------------------------------------------- */
+
+bool
+node_file_make(struct engine *e, struct buf *text, size_t *fixed)
+{
+    static const char *const levels[] = {"debug", "verbose", "notice", "warning"};
+    struct facts f = {.e = e,
+        .to = text,
+        .port = (long)config_number(e, PARAM_PORT),
+        .tls_port = (long)config_number(e, PARAM_TLS_PORT),
+        .bus = (long)config_number(e, PARAM_CLUSTER_PORT)};
+    long clients = f.port ? f.port : f.tls_port;
+    if (!f.bus)
+        f.bus = clients + BUS_BEHIND <= PORT_MAX ? clients + BUS_BEHIND : clients - BUS_BEHIND;
+    buf_clear(text, SIZE_MAX);
+    buf_printf(text, "# made by the server of its own parameters, at each start\n%s %ld\n",
+        config_yes(e, PARAM_TLS_CLUSTER) ? "port 0\ntls-port" : "port", f.bus);
+    put_text(&f, "dir", PARAM_DIR);
+    buf_printf(text, "loglevel %s\n", levels[config_number(e, PARAM_LOGLEVEL) % 4]);
+    put_addresses(&f);
+    put_announced(&f);
+    put_tls(&f);
+    put_text(&f, "node map", PARAM_CLUSTER_CONFIG_FILE);
+    *fixed = buf_pending(text);
+    put_facts(&f);
+    return !buf_failed(text);
+}
+
+bool
+node_file_write(struct engine *e, const struct buf *text, char *path, size_t size)
+{
+    char dir[PARAM_TEXT_MAX], aside[PATH_MAX];
+    config_read_text(e, PARAM_DIR, dir);
+    snprintf(path, size, "%s/" FILE_NAME, dir);
+    snprintf(aside, sizeof aside, "%s.new", path);
+    int fd = open(aside, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    if (fd < 0)
+        return false;
+    bool good = fd_write_all(fd, buf_head(text), buf_pending(text));
+    int error = errno;
+    close(fd);
+    if (good && rename(aside, path) == 0)
+        return true;
+    error = good ? errno : error;
+    unlink(aside);
+    errno = error;
+    return false;
+}

@@ -1,0 +1,21 @@
+/* node_file.h - the configuration of `kvstash-sentinel --node`, made of the server's parameters.
+ *
+ * It stands in the data directory, and only this user can read it, since it has passwords.
+ *
+ * Process: agent. Locks: CONFIG, to read texts. Fails: returned.
+ */
+#ifndef KVSTASH_AGENT_NODE_FILE_H
+#define KVSTASH_AGENT_NODE_FILE_H
+
+#include "lib/base/buf.h"
+#include "runtime/server/engine.h"
+
+/* The text that parameters and role ask for. *fixed: so many bytes at its begin hold as long as the
+ * program runs; when a line behind them changes, it reads those lines again. False: no private memory. */
+bool node_file_make(struct engine *e, struct buf *text, size_t *fixed);
+/* Does this server follow another one, and have no data yet? */
+bool node_file_copies(const struct engine *e);
+/* Writes it; path gets its name. False, with errno. */
+bool node_file_write(struct engine *e, const struct buf *text, char *path, size_t size);
+
+#endif

@@ -1,0 +1,39 @@
+/* program.h - a program that runs beside the server: it is started again if it ends, and what it logs
+ * stands in the server's log.
+ *
+ * It ends with this process, however that ends. It inherits an eventfd, whose number stands in its environment:
+ * workers write there when they have a task for it.
+ *
+ * Process: agent. Fails: logged.
+ */
+#ifndef KVSTASH_AGENT_PROGRAM_H
+#define KVSTASH_AGENT_PROGRAM_H
+
+#include <limits.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "lib/base/log.h"
+
+#define PROGRAM_WAKE "KVSTASH_WAKE" /* also in sentinel/node/tasks.c */
+
+struct program {
+    char path[PATH_MAX];
+    const char *argv[4]; /* ended by NULL */
+    int pid;             /* 0: it does not run */
+    int wake;            /* the eventfd */
+    int said;            /* the end of a pipe where its log comes; -1: none */
+    int64_t began_ms, pause_ms;
+    char line[LOG_TEXT_MAX]; /* that has no end yet */
+    size_t len;
+};
+
+void program_init(struct program *p);
+/* Starts it if it does not run, unless it has just ended. */
+void program_turn(struct program *p);
+/* Passes on what it has logged. */
+void program_hear(struct program *p);
+/* Ends it, and waits until it has ended. It may be started again at once. */
+void program_end(struct program *p);
+
+#endif

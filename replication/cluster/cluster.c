@@ -1,0 +1,257 @@
+/* cluster.c - see cluster.h. */
+#include "replication/cluster/cluster.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/base/clock.h"
+#include "lib/base/slot_set.h"
+#include "replication/cluster/cluster_leave.h"
+#include "replication/cluster/cluster_route.h"
+#include "replication/cluster/cluster_text.h"
+#include "replication/cluster/handover.h"
+#include "replication/replica/managed.h"
+#include "runtime/server/config.h"
+#include "shm/shm_back.h"
+#include "shm/shm_crash.h"
+#include "shm/shm_mode.h"
+#include "lib/topology/slot_rules.h"
+
+#define ROLE_MS 5000   /* the agent tells the new map long before */
+#define CUT_OFF_MS 500 /* more than a worker's turn takes, which goes by one role */
+
+/* Slots that a node without a map serves. */
+static const uint64_t no_slots[CLUSTER_SLOTS / 64];
+
+static void
+start(struct control_sh *c)
+{
+    atomic_store(&cluster_shared(c)->now, 0);
+    atomic_store(&cluster_shared(c)->fills, 0);
+}
+
+static bool
+open_engine(struct engine *e)
+{
+    if (e->cluster)
+        e->exec.cluster = &cluster_questions;
+    return true;
+}
+
+static void
+regular(struct engine *e)
+{
+    if (e->cluster)
+        cluster_leave(e);
+}
+
+const struct part part_cluster = {.name = "cluster",
+    .shared = sizeof(struct cluster_sh),
+    .each = sizeof(uint64_t), /* cluster_leave.c's */
+    .later = {offsetof(struct cluster_sh, map), sizeof(((struct cluster_sh *)0)->map)},
+    .start = start,
+    .open = open_engine,
+    .regular = regular,
+    .session_end = handover_session_end,
+    .request_end = cluster_request_end};
+
+/* ---- reading --------------------------------------------------------------------------------- */
+
+/* Did this server begin to lead under a higher token than its agent knew when it told the map? That one may have hung
+ * while another server led. */
+static bool
+is_old(const struct control_sh *c, const struct cluster_map_sh *m)
+{
+    return !slot_map_counts(cluster_map_myself(m)->epoch, atomic_load(&votes_shared(c)->began));
+}
+
+/* Does this server lead, but not by the map? */
+static bool
+leads_before_map(const struct engine *e)
+{
+    return shm_mode_role(e->region) == SHM_LEADS && is_old(e->control, e->map);
+}
+
+void
+cluster_look(struct engine *e)
+{
+    const struct cluster_sh *s = cluster_shared(e->control);
+    uint64_t now = atomic_load(&s->now); /* behind the turn's epoch; pairs with cluster_publish */
+    e->map = now ? &s->map[now % 2] : NULL;
+    e->exec.map_follows = e->map &&
+        ((cluster_map_myself(e->map)->flags & CLUSTER_REPLICA) || leads_before_map(e));
+    e->exec.map_reads = e->exec.map_follows && atomic_load(&votes_shared(e->control)->complete) &&
+        replica_has_data(replica_shared(e->control));
+    e->exec.own_slots = e->map && !cluster_is_down(e) ? e->map->own : no_slots;
+    e->exec.hands_over = e->map && e->map->hands_ms != 0;
+    e->exec.fills = atomic_load(&s->fills);
+}
+
+bool
+cluster_is_on(struct cmd *c)
+{
+    if (!c->engine->cluster)
+        cmd_error(c, "ERR This instance has cluster support disabled");
+    return c->engine->cluster;
+}
+
+static bool
+is_alone(const struct engine *e)
+{
+    return atomic_load_explicit(&e->control->alone, memory_order_relaxed) != 0;
+}
+
+/* Has it ceased to lead though it was not told to hold for another master? Then its lease has ended,
+ * and nobody may tell it a new map. */
+static bool
+is_cut_off(const struct engine *e)
+{
+    return is_alone(e) && !e->exec.map_follows &&
+        atomic_load(&managed_shared(e->control)->held) == 0;
+}
+
+bool
+cluster_role_is_new(const struct engine *e)
+{
+    int64_t since_ms = clock_ms() - atomic_load(&replica_shared(e->control)->leader.role_ms);
+    return since_ms < (is_cut_off(e) ? CUT_OFF_MS : ROLE_MS);
+}
+
+/* A master by its map may be the last to hear that another one has its slots. */
+static bool
+leads_no_more(const struct engine *e)
+{
+    return !e->exec.map_follows && (is_alone(e) || shm_mode_role(e->region) == SHM_FOLLOWS) &&
+        !cluster_role_is_new(e);
+}
+
+bool
+cluster_is_down(const struct engine *e)
+{
+    const struct cluster_map_sh *m = e->map;
+    return !m || leads_no_more(e) || leads_before_map(e) ||
+        (config_yes(e, PARAM_CLUSTER_REQUIRE_FULL_COVERAGE) &&
+            (m->assigned < CLUSTER_SLOTS || m->lost > 0));
+}
+
+bool
+cluster_has_failed(const struct engine *e, unsigned slot)
+{
+    const struct cluster_map_sh *m = e->map;
+    return config_yes(e, PARAM_CLUSTER_REQUIRE_FULL_COVERAGE) &&
+        (slot == CLUSTER_NOBODY ? m->fail > 0 : m->node[m->owner[slot]].flags & CLUSTER_FAIL);
+}
+
+uint64_t
+cluster_count_foreign(
+    const struct engine *e, const struct cluster_map_sh *m, const struct slot_set *of)
+{
+    const volatile uint32_t *keys = e->region->keyslots;
+    uint64_t n = 0;
+    for (unsigned slot = 0; slot < CLUSTER_SLOTS; slot++)
+        if (m->own[slot / 64] == UINT64_MAX)
+            slot |= 63; /* the next ones, too, are the node's */
+        else if (keys[slot] != 0 && cluster_is_foreign(m, slot) && (!of || slot_set_has(of, slot)))
+            n += keys[slot];
+    return n;
+}
+
+/* ---- writing --------------------------------------------------------------------------------- */
+
+/* The other copy is written, and then it counts. */
+static bool
+put(const struct shm_region *r, struct cluster_sh *s, const struct cluster_map_sh *m)
+{
+    uint64_t now = atomic_load(&s->now);
+    struct cluster_map_sh *to = &s->map[(now + 1) % 2];
+    if (!shm_back(r, to, sizeof *to))
+        return false;
+    memcpy(to, m, cluster_map_bytes(m->nodes));
+    SHM_POINT();
+    atomic_store(&s->now, now + 1);
+    SHM_POINT();
+    return true;
+}
+
+bool
+cluster_publish(struct engine *e, const struct cluster_map_sh *m, uint64_t now)
+{
+    struct cluster_sh *s = cluster_shared(e->control);
+    config_enter(e);
+    errno = 0;
+    bool done = atomic_load(&s->now) == now && put(e->region, s, m);
+    config_leave(e);
+    if (done)
+        cluster_look(e); /* this worker is in the middle of a turn */
+    e->exec.passed = NULL;
+    return done;
+}
+
+/* ---- through an upgrade ---------------------------------------------------------------------- */
+
+/* The master must outlive whatever may stand there. */
+static bool
+is_sound(const struct cluster_map_sh *m)
+{
+    bool sound = m->nodes <= CLUSTER_NODES_MAX && m->myself < m->nodes;
+    for (unsigned i = 0; sound && i < m->nodes; i++)
+        sound = m->node[i].master < m->nodes || m->node[i].master == CLUSTER_NOBODY;
+    for (unsigned i = 0; sound && i < CLUSTER_SLOTS; i++)
+        sound = m->other[i] < m->nodes || m->other[i] == CLUSTER_NOBODY;
+    return sound;
+}
+
+void
+cluster_carry(const struct control_sh *c, struct buf *text)
+{
+    const struct cluster_sh *s = cluster_shared(c);
+    struct slot_set hands;
+    uint64_t now = atomic_load(&s->now);
+    if (now == 0 || !is_sound(&s->map[now % 2]) || is_old(c, &s->map[now % 2]))
+        return;
+    const struct cluster_map_sh *m = &s->map[now % 2];
+    buf_printf(text, "%" PRIu64 " %" PRIu64 " %" PRIu64 " %" PRId64, m->generation, m->text_crc,
+        m->text_bytes, m->hands_ms);
+    if (m->hands_ms != 0) {
+        memcpy(hands.word, m->hands, sizeof m->hands);
+        buf_append_str(text, " ");
+        slot_set_write(&hands, text);
+    }
+    buf_append_str(text, "\n");
+    cluster_text_write(m, text);
+}
+
+/* The first line, which ends at `end`: what the agent knows the map by, since the agent tells it again
+ * and knows its own text; and slots that are being handed over, whose clients go on waiting. */
+static bool
+take_rest(struct cluster_map_sh *m, const char *text, const char *end)
+{
+    struct slot_set hands;
+    char *at;
+    m->generation = strtoull(text, &at, 10);
+    m->text_crc = strtoull(at, &at, 10);
+    m->text_bytes = strtoull(at, &at, 10);
+    if (at < end)
+        m->hands_ms = strtoll(at, &at, 10);
+    if (m->hands_ms == 0)
+        return at == end;
+    if (at >= end || !slot_set_read(&hands, at + 1, (size_t)(end - at - 1)))
+        return false;
+    memcpy(m->hands, hands.word, sizeof m->hands);
+    cluster_map_settle(m);
+    return true;
+}
+
+bool
+cluster_take(struct shm_region *r, const char *text, size_t len)
+{
+    char error[CLUSTER_ERROR_MAX];
+    const char *line = len ? memchr(text, '\n', len) : NULL;
+    struct cluster_map_sh *m = line ? malloc(sizeof *m) : NULL;
+    bool ok = m && cluster_text_read(m, line + 1, len - (size_t)(line + 1 - text), error);
+    ok = ok && take_rest(m, text, line) && put(r, cluster_shared(r->shared), m);
+    free(m);
+    return ok;
+}

@@ -1,0 +1,430 @@
+/* cluster_route.c - see cluster_route.h; the check `slot`.
+ *
+ * The question is gathered from the keys of the request, or of all that EXEC will run: they must have
+ * one slot. Then the map answers. Only where the slot moves does it matter which keys are here; that
+ * is looked up once before the command and once more under its locks (exec/exec_slots.h).
+ */
+#include "replication/cluster/cluster_route.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/base/keyslot.h"
+#include "runtime/clients/cmd_self.h"
+#include "replication/cluster/cluster.h"
+#include "replication/cluster/cluster_address.h"
+#include "runtime/exec/cmd_enter.h"
+#include "runtime/exec/departure.h"
+#include "runtime/exec/exec.h"
+#include "runtime/exec/keyspace.h"
+#include "runtime/exec/multi.h"
+#include "runtime/server/command_keys.h"
+#include "runtime/server/conn_mark.h"
+#include "lib/topology/key_rules.h"
+
+enum verdict {
+    HERE,
+    MOVED,
+    ASK,
+    TRY_AGAIN,
+    LEAVES,
+    CROSS_SLOT,
+    DOWN,
+    READS_ONLY,
+    UNSERVED,
+    LATE,
+    UNMARKED
+};
+
+struct question {
+    struct cmd *cmd;
+    uint32_t flags;               /* of its row; of EXEC, also of what it will run */
+    bool locked;                  /* the keys' shards are held */
+    const struct resp_arg *first; /* key; NULL: there is none */
+    unsigned slot;                /* its */
+    bool several, cross;          /* there are other keys; with other slots */
+    bool open;                    /* the slot moves: */
+    unsigned here, gone;          /* keys; */
+    bool departs;                 /* one of them is being sent to another server, */
+    bool returned;                /* or has just gone back to the slot's owner */
+};
+
+/* ---- its keys -------------------------------------------------------------------------------- */
+
+typedef void key_fn(struct question *q, const struct resp_arg *key);
+
+/* False: no private memory. */
+static bool
+each_key_of(struct question *q, const struct command_row *row, int argc,
+    const struct resp_arg *argv, key_fn *fn)
+{
+    struct command_key few[CMD_KEYS_STACK], *found = few;
+    int n = command_keys_routed(row, argc, argv, few, CMD_KEYS_STACK);
+    if (n > CMD_KEYS_STACK) {
+        found = malloc((size_t)n * sizeof *found);
+        if (!found)
+            return false;
+        command_keys_routed(row, argc, argv, found, n);
+    }
+    for (int i = 0; i < n; i++)
+        fn(q, &argv[found[i].arg]);
+    if (found != few)
+        free(found);
+    return true;
+}
+
+static bool
+each_key(struct question *q, key_fn *fn)
+{
+    const struct cmd *c = q->cmd;
+    const struct multi *m = c->session->multi;
+    if (c->row->in_multi != IN_MULTI_EXEC)
+        return each_key_of(q, c->row, c->argc, c->argv, fn);
+    for (int i = 0; m && i < m->count; i++)
+        if (!each_key_of(q, m->command[i].row, m->command[i].argc, m->command[i].argv, fn))
+            return false;
+    return true;
+}
+
+static void
+compare(struct question *q, const struct resp_arg *key)
+{
+    if (!q->first) {
+        q->first = key;
+        q->slot = keyslot_of(key->data, key->len);
+        return;
+    }
+    if (key->len == q->first->len && memcmp(key->data, q->first->data, key->len) == 0)
+        return;
+    q->several = true;
+    q->cross |= keyslot_of(key->data, key->len) != q->slot;
+}
+
+static bool
+is_here(struct question *q, const struct resp_arg *key, uint64_t position)
+{
+    const struct engine *e = q->cmd->engine;
+    struct key_ref ref;
+    bool found = keyspace_find(q->cmd, 0, key->data, key->len, false, &ref);
+    q->departs |= departure_has(e, position);
+    q->returned |= !found && departure_has_returned(e, position);
+    return departure_is_here(e, position, found);
+}
+
+/* A key whose shard is busy counts as being here: the command looks again when it has the lock. */
+static void
+look_up(struct question *q, const struct resp_arg *key)
+{
+    struct cmd *c = q->cmd;
+    struct shm_region *r = c->engine->region;
+    uint64_t position = shm_table_position(r, key->data, key->len, true);
+    bool here = true;
+    if (q->locked) {
+        here = is_here(q, key, position);
+    } else if (cmd_enter_read(c, shm_region_shard(r, position))) {
+        here = c->tx->want != SHM_WANT_NOTHING || is_here(q, key, position);
+        cmd_leave_read(c);
+    }
+    if (!q->locked)
+        c->tx->want = SHM_WANT_NOTHING;
+    *(here ? &q->here : &q->gone) += 1;
+}
+
+/* ---- the answer ------------------------------------------------------------------------------ */
+
+static bool
+is_about_channels(const struct cmd *c)
+{
+    return c->row->flags & CMD_NOT_KEYS;
+}
+
+/* While the cluster is down; HERE: it may go on. */
+static enum verdict
+judge_down(const struct question *q)
+{
+    const struct engine *e = q->cmd->engine;
+    if (is_about_channels(q->cmd))
+        return config_yes(e, PARAM_CLUSTER_ALLOW_PUBSUBSHARD_WHEN_DOWN) ? HERE : DOWN;
+    if (!config_yes(e, PARAM_CLUSTER_ALLOW_READS_WHEN_DOWN))
+        return DOWN;
+    return q->flags & CMD_WRITE ? READS_ONLY : HERE;
+}
+
+/* The slot moves, from here or to here. HERE: the request is served as if it did not. */
+static enum verdict
+judge_open(struct question *q, bool own)
+{
+    const struct cmd *c = q->cmd;
+    bool asking = (c->session->flags & SESSION_ASKING) || (q->flags & CMD_ASKING);
+    if (c->row->tell_keys == command_keys_migrate)
+        return HERE;
+    q->open = true;
+    if (!each_key(q, look_up))
+        return TRY_AGAIN;
+    static const enum verdict verdicts[] = {
+        [KEY_HERE] = HERE, [KEY_THERE] = ASK, [KEY_OWNED] = MOVED, [KEY_LATER] = TRY_AGAIN};
+    return verdicts[key_place(&(struct key_sight){.own = own,
+        .asking = asking,
+        .restores = q->flags & CMD_ASKING,
+        .several = q->several,
+        .departs = q->departs,
+        .returned = q->returned,
+        .here = q->here,
+        .gone = q->gone})];
+}
+
+/* The slot is being handed over. Requests for its keys wait, but not for ever; and a script that runs
+ * already finds out only now that it wants such a key. */
+static bool
+is_leaving(const struct question *q, const struct cluster_map_sh *m)
+{
+    return cluster_map_hands(m, q->slot) && (q->locked || cluster_map_hands_late(m));
+}
+
+/* The owner has sent the client here by a mark that this master has not yet, or no longer. If it were sent back at
+ * once, it would come again at once, until its library gives up. */
+static bool
+is_early(const struct session *s, const struct cluster_map_sh *m)
+{
+    return (s->flags & SESSION_ASKING) && cluster_map_myself(m)->master == CLUSTER_NOBODY;
+}
+
+static enum verdict
+judge(struct question *q)
+{
+    const struct engine *e = q->cmd->engine;
+    const struct session *s = q->cmd->session;
+    const struct cluster_map_sh *m = e->map;
+    bool channels = is_about_channels(q->cmd);
+    if (!each_key(q, compare))
+        return TRY_AGAIN;
+    if (!q->first)
+        return HERE;
+    if ((s->flags & SESSION_FILLS) && s->id != e->exec.fills)
+        return LATE;
+    if (!m || m->owner[q->slot] == CLUSTER_NOBODY)
+        return UNSERVED;
+    if (q->cross)
+        return CROSS_SLOT;
+    enum verdict down = cluster_is_down(e) ? judge_down(q) : HERE;
+    if (down != HERE)
+        return down;
+    bool own = m->owner[q->slot] == m->myself;
+    if (own && is_leaving(q, m))
+        return LEAVES;
+    if (m->other[q->slot] != CLUSTER_NOBODY && !channels) {
+        enum verdict open = judge_open(q, own);
+        if (open != MOVED)
+            return open;
+    }
+    bool reads_here = ((s->flags & SESSION_READONLY) || channels) && !(q->flags & CMD_WRITE) &&
+        cluster_map_myself(m)->master == m->owner[q->slot];
+    if (own || reads_here)
+        return HERE;
+    if (cluster_has_failed(e, q->slot))
+        return DOWN;
+    return is_early(s, m) ? UNMARKED : MOVED;
+}
+
+static void
+tell_node(const struct question *q, const char *word, unsigned node)
+{
+    const struct cmd *c = q->cmd;
+    const struct cluster_node_sh *n = &c->engine->map->node[node];
+    char own[CLUSTER_HOST_MAX];
+    resp_out_errorf(c->out, "%s %u %s:%u", word, q->slot,
+        cluster_address_endpoint(c->engine, n, c->session, own),
+        cluster_address_port(n, c->session));
+}
+
+static void
+tell(const struct question *q, enum verdict v)
+{
+    static const char *const texts[] = {
+        [TRY_AGAIN] = "TRYAGAIN Multiple keys request during rehashing of slot",
+        [LEAVES] = "TRYAGAIN The slot is on its way to another node",
+        [CROSS_SLOT] = "CROSSSLOT Keys in request don't hash to the same slot",
+        [DOWN] = "CLUSTERDOWN The cluster is down",
+        [READS_ONLY] = "CLUSTERDOWN The cluster is down and only accepts read commands",
+        [UNSERVED] = "CLUSTERDOWN Hash slot not served",
+        [UNMARKED] = "TRYAGAIN The slot is not on its way here",
+        [LATE] = "ERR Another client copies slots to this node now",
+    };
+    const struct cluster_map_sh *m = q->cmd->engine->map;
+    if (v == MOVED)
+        tell_node(q, "MOVED", m->owner[q->slot]);
+    else if (v == ASK)
+        tell_node(q, "ASK", m->other[q->slot]);
+    else
+        resp_out_error(q->cmd->out, texts[v]);
+}
+
+bool
+cluster_route_slot(const struct check_request *r, unsigned *slot)
+{
+    struct cmd c = cmd_of(r->engine, r->session, r->row, r->argc, r->argv, r->out);
+    struct question q = {.cmd = &c, .flags = r->flags};
+    bool found = each_key(&q, compare) && q.first;
+    *slot = q.slot;
+    return found;
+}
+
+/* ---- a role that is newer than the map ------------------------------------------------------- */
+
+/* By the map this server's master has the slot, or had it when this server last led; but this server leads now. If it
+ * sent clients there, they would be sent back, again and again. */
+static bool
+is_heir(const struct check_request *q)
+{
+    const struct cluster_map_sh *m = q->engine->map;
+    unsigned slot;
+    unsigned master = cluster_map_myself(m)->master;
+    return cluster_route_slot(q, &slot) && m->owner[slot] != CLUSTER_NOBODY &&
+        m->owner[slot] == (master == CLUSTER_NOBODY ? m->myself : master);
+}
+
+/* By the map a server that follows now still has its slots. Clients of a cluster do not expect
+ * READONLY: they wait for the new map, which sends them to the new master. So do reads, as that one may
+ * have newer data; but not those of clients that are content with a replica's, unless its data are from
+ * files, or it has none yet. */
+bool
+role_holds(const struct check_request *q)
+{
+    const struct engine *e = q->engine;
+    unsigned slot;
+    if (!cluster_role_is_new(e))
+        return false;
+    if (!e->exec.follows)
+        return e->exec.map_follows && is_heir(q);
+    if (e->exec.map_follows)
+        return !e->exec.map_reads && (q->flags & CMD_READONLY) &&
+            config_yes(e, PARAM_REPLICA_SERVE_STALE_DATA);
+    if ((q->flags & CMD_WRITE) || (e->exec.stale && !(q->row->flags & CMD_STALE)))
+        return true;
+    return !(q->session->flags & SESSION_READONLY) && !(q->row->flags & CMD_NOT_KEYS) &&
+        cluster_route_slot(q, &slot);
+}
+
+/* ---- before the command ---------------------------------------------------------------------- */
+
+bool
+check_slot(const struct check_request *r)
+{
+    struct cmd c = cmd_of(r->engine, r->session, r->row, r->argc, r->argv, r->out);
+    struct question q = {.cmd = &c, .flags = r->flags};
+    enum verdict v = judge(&q);
+    if ((v == MOVED || v == DOWN) && !r->engine->exec.follows && role_holds(r))
+        return false; /* it waits */
+    if (v == ASK)     /* if a replica took over that still had the key, its old value would count */
+        exec_note_ticket(&c);
+    if (v != HERE)
+        tell(&q, v);
+    else if (q.open && !multi_queues(r->session, r->row))
+        r->session->flags |= SESSION_OPEN_SLOT;
+    return v != HERE;
+}
+
+/* ---- under the command's locks --------------------------------------------------------------- */
+
+static bool
+has_keys(struct cmd *c)
+{
+    struct question q = {.cmd = c, .flags = multi_flags(c->session, c->row), .locked = true};
+    enum verdict v = judge(&q);
+    if (v == HERE)
+        return true;
+    tell(&q, v);
+    c->failed = true;
+    return false;
+}
+
+static const char *
+refuses_call(struct cmd *c, int *slot)
+{
+    struct question q = {.cmd = c, .flags = c->row->flags, .locked = true};
+    enum verdict v = judge(&q);
+    if (v == READS_ONLY)
+        return "Script attempted to execute a write command while the cluster is down and readonly";
+    if (v == DOWN)
+        return "Script attempted to execute a command while the cluster is down";
+    if (v != HERE)
+        return "Script attempted to access a non local key in a cluster node";
+    if (!slot || !q.first || *slot == (int)q.slot)
+        return NULL;
+    if (*slot != -1)
+        return "Script attempted to access keys that do not hash to the same slot";
+    *slot = (int)q.slot;
+    return NULL;
+}
+
+/* NULL: there is none. If the process is no worker, it may be replaced at this moment: a key is then taken
+ * for one or the other a little early or late. */
+static const struct cluster_map_sh *
+newest_map(const struct engine *e)
+{
+    const struct cluster_sh *s = cluster_shared(e->control);
+    uint64_t now = atomic_load(&s->now);
+    return now ? &s->map[now % 2] : NULL;
+}
+
+static bool
+is_elsewhere(const struct engine *e, uint64_t position)
+{
+    const struct cluster_map_sh *m = newest_map(e);
+    return m && cluster_is_foreign(m, shm_table_keyslot(position));
+}
+
+static uint64_t
+count_elsewhere(const struct engine *e)
+{
+    const struct cluster_map_sh *m = newest_map(e);
+    return m ? cluster_count_foreign(e, m, NULL) : 0;
+}
+
+const struct exec_cluster cluster_questions = {.has_keys = has_keys,
+    .refuses_call = refuses_call,
+    .is_elsewhere = is_elsewhere,
+    .count_elsewhere = count_elsewhere};
+
+/* ---- what a client says of its requests ------------------------------------------------------ */
+
+void
+cmd_asking(struct cmd *c)
+{
+    if (!cluster_is_on(c))
+        return;
+    c->session->flags |= SESSION_ASKING;
+    c->session->returns = true;
+    resp_out_ok(c->out);
+}
+
+void
+cluster_request_end(struct engine *e, struct session *s)
+{
+    (void)e;
+    if (!(s->flags & SESSION_ASKING))
+        return;
+    s->returns = s->multi || (s->last_command && strcmp(s->last_command, "asking") == 0);
+    if (s->returns)
+        return;
+    s->flags &= ~(uint32_t)SESSION_ASKING;
+    conn_mark.changed = true; /* another worker could go on with the client again */
+}
+
+void
+cmd_readonly(struct cmd *c)
+{
+    if (!cmd_self_is_redirected(c->session) && !cluster_is_on(c))
+        return;
+    c->session->flags |= SESSION_READONLY;
+    resp_out_ok(c->out);
+}
+
+void
+cmd_readwrite(struct cmd *c)
+{
+    if (!cmd_self_is_redirected(c->session) && !cluster_is_on(c))
+        return;
+    c->session->flags &= ~(uint32_t)SESSION_READONLY;
+    resp_out_ok(c->out);
+}

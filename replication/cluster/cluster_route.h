@@ -1,0 +1,28 @@
+/* cluster_route.h - which node serves a request? As redis-server 7.0.15 decides it.
+ *
+ *     -MOVED 866 ip:port    another node has the slot; a client remembers that
+ *     -ASK 866 ip:port      the slot moves there, and the keys have gone: for this request alone
+ *     -TRYAGAIN             some of the keys have gone, others not; or the slot is being handed over
+ *     -CROSSSLOT            the keys have several slots
+ *     -CLUSTERDOWN          nobody has the slot, or the cluster is down
+ *
+ * A replica serves reads of its master's slots to clients that have said READONLY.
+ *
+ * Process: workers. Locks: shards, for a moment, to see which keys of a moving slot are here.
+ */
+#ifndef KVSTASH_CLUSTER_CLUSTER_ROUTE_H
+#define KVSTASH_CLUSTER_CLUSTER_ROUTE_H
+
+#include "runtime/exec/exec_slots.h"
+#include "runtime/server/command_row.h"
+
+extern const struct exec_cluster cluster_questions;
+
+/* The slot of the request's keys. False: it has none. */
+bool cluster_route_slot(const struct check_request *r, unsigned *slot);
+
+command_fn cmd_asking, cmd_readonly, cmd_readwrite;
+/* ASKING holds for one request, or for all from MULTI to EXEC. */
+void cluster_request_end(struct engine *e, struct session *s);
+
+#endif

@@ -1,0 +1,285 @@
+/* cluster_tasks.c - see cluster_tasks.h. */
+#include "replication/cluster/cluster_tasks.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "lib/base/clock.h"
+#include "replication/cluster/cluster.h"
+#include "runtime/server/config.h"
+#include "runtime/server/control.h"
+#include "shm/shm_back.h"
+#include "shm/shm_proc.h"
+
+static struct cluster_tasks_sh *
+tasks_of(const struct engine *e)
+{
+    return part_shared(e->control, PART_cluster_tasks);
+}
+
+/* Of those who waited nobody is left. */
+static void
+start(struct control_sh *c)
+{
+    memset(part_shared(c, PART_cluster_tasks), 0, offsetof(struct cluster_tasks_sh, answer));
+}
+
+const struct part part_cluster_tasks = {.name = "cluster_tasks",
+    .shared = sizeof(struct cluster_tasks_sh),
+    .later = {offsetof(struct cluster_tasks_sh, answer), CLUSTER_TASKS *CLUSTER_TASK_ANSWER},
+    .start = start};
+
+static char *
+answer_of(const struct engine *e, const struct cluster_task_sh *t)
+{
+    struct cluster_tasks_sh *all = tasks_of(e);
+    return all->answer[t - all->task];
+}
+
+/* Under CONFIG. NULL: there is no such task, or nobody waits for it any longer. */
+static struct cluster_task_sh *
+find(const struct engine *e, uint64_t id)
+{
+    struct cluster_tasks_sh *all = tasks_of(e);
+    for (unsigned i = 0; id != 0 && i < CLUSTER_TASKS; i++)
+        if (all->task[i].id == id && clock_ms() < all->task[i].until_ms)
+            return &all->task[i];
+    return NULL;
+}
+
+/* ---- who asks -------------------------------------------------------------------------------- */
+
+/* Under CONFIG. One whose client has left is nobody's when its time is over. */
+static struct cluster_task_sh *
+free_place(const struct engine *e)
+{
+    struct cluster_tasks_sh *all = tasks_of(e);
+    for (unsigned i = 0; i < CLUSTER_TASKS; i++)
+        if (all->task[i].id == 0 || clock_ms() >= all->task[i].until_ms)
+            return &all->task[i];
+    return NULL;
+}
+
+/* Without that both would look a little later. */
+static void
+wake(const struct engine *e, unsigned slot)
+{
+    if (e->hooks.wake)
+        e->hooks.wake(e->hooks.arg, slot, SHM_PROC_WANTED_LOOK);
+}
+
+static bool
+lets_leave(const char *words)
+{
+    return strncmp(words, "RESET", 5) == 0 || strncmp(words, "FORGET", 6) == 0;
+}
+
+/* Returns its id; 0: there is no room. */
+static uint64_t
+add(struct engine *e, const uint64_t *slots, const char *format, va_list words)
+{
+    config_enter(e);
+    struct cluster_task_sh *t = free_place(e);
+    uint64_t id = t ? ++tasks_of(e)->last : 0;
+    if (t) {
+        t->id = 0;
+        t->agent = 0;
+        t->state = CLUSTER_TASK_OPEN;
+        t->worker = e->slot;
+        t->until_ms = clock_ms() + (lets_leave(format) ? CLUSTER_LEAVE_MS : CLUSTER_TASK_MS);
+        t->ranges = slots != NULL;
+        if (slots)
+            memcpy(t->slots, slots, sizeof t->slots);
+        vsnprintf(t->words, sizeof t->words, format, words);
+        atomic_signal_fence(memory_order_release); /* a death in between leaves no half a task */
+        t->id = id;
+    }
+    config_leave(e);
+    if (t)
+        wake(e, e->control->first_slot[SHM_PROC_AGENT]);
+    return id;
+}
+
+void
+cluster_tasks_ask(struct cmd *c, const uint64_t *slots, const char *format, ...)
+{
+    va_list ap;
+    if (c->inside) {
+        cmd_error(c, "ERR The cluster's agent does this: it cannot be part of a script");
+        return;
+    }
+    va_start(ap, format);
+    uint64_t id = add(c->engine, slots, format, ap);
+    va_end(ap);
+    c->again = id != 0;
+    if (id)
+        c->session->awaits = id;
+    else
+        cmd_error(c, "ERR The cluster's agent has %u other tasks: try again", CLUSTER_TASKS);
+}
+
+uint64_t
+cluster_tasks_give(struct engine *e, const char *format, ...)
+{
+    va_list ap;
+    va_start(ap, format);
+    uint64_t id = add(e, NULL, format, ap);
+    va_end(ap);
+    return id;
+}
+
+enum cluster_task_state
+cluster_tasks_take(struct engine *e, uint64_t id)
+{
+    config_enter(e);
+    struct cluster_task_sh *t = find(e, id);
+    enum cluster_task_state state = t ? t->state : CLUSTER_TASK_FAILED;
+    if (t && state != CLUSTER_TASK_OPEN)
+        t->id = 0;
+    config_leave(e);
+    return state;
+}
+
+static void
+reply(struct cmd *c, const struct cluster_task_sh *t, cluster_tasks_reply *as)
+{
+    const char *text = answer_of(c->engine, t);
+    if (t->state == CLUSTER_TASK_FAILED)
+        cmd_error(c, "%s", text);
+    else if (as)
+        as(c, text);
+    else if (text[0])
+        resp_out_simple(c->out, text);
+    else
+        resp_out_ok(c->out);
+}
+
+bool
+cluster_tasks_wait(struct cmd *c)
+{
+    return cluster_tasks_wait_for(c, NULL);
+}
+
+bool
+cluster_tasks_wait_for(struct cmd *c, cluster_tasks_reply *as)
+{
+    struct engine *e = c->engine;
+    struct session *s = c->session;
+    if (s->awaits == 0 || (s->awaits & CLUSTER_AWAITS_MAP))
+        return false;
+    config_enter(e);
+    struct cluster_task_sh *t = find(e, s->awaits);
+    c->again = t && t->state == CLUSTER_TASK_OPEN;
+    if (t && !c->again) {
+        reply(c, t, as);
+        t->id = 0;
+    }
+    config_leave(e);
+    if (!t)
+        cmd_error(c, "ERR The cluster's agent does not answer; the server's log tells why");
+    if (!c->again)
+        s->awaits = 0;
+    return true;
+}
+
+/* ---- the agent ------------------------------------------------------------------------------- */
+
+/* Under CONFIG: the oldest one that this agent has not fetched, and no answer was given to. */
+static struct cluster_task_sh *
+next_task(struct cmd *c)
+{
+    struct cluster_tasks_sh *all = tasks_of(c->engine);
+    struct cluster_task_sh *oldest = NULL;
+    for (unsigned i = 0; i < CLUSTER_TASKS; i++) {
+        struct cluster_task_sh *t = &all->task[i];
+        if (t->id != 0 && t->state == CLUSTER_TASK_OPEN && t->agent != c->session->id &&
+            clock_ms() < t->until_ms && (!oldest || t->id < oldest->id))
+            oldest = t;
+    }
+    return oldest;
+}
+
+/* The next set of neighbouring bits from `from` on, in [*from, *to). */
+static bool
+next_range(const uint64_t *slots, unsigned *from, unsigned *to)
+{
+    while (*from < CLUSTER_SLOTS && !(slots[*from / 64] >> (*from % 64) & 1))
+        ++*from;
+    for (*to = *from; *to < CLUSTER_SLOTS && (slots[*to / 64] >> (*to % 64) & 1);)
+        ++*to;
+    return *from < *to;
+}
+
+static void
+reply_task(struct cmd *c, const struct cluster_task_sh *t)
+{
+    struct resp_deferred place = resp_out_deferred_begin(c->out);
+    size_t n = 1;
+    resp_out_int(c->out, (int64_t)t->id);
+    for (const char *p = t->words; *p; p += strspn(p, " "), n++) {
+        size_t len = strcspn(p, " ");
+        resp_out_bulk(c->out, p, len);
+        p += len;
+    }
+    for (unsigned from = 0, to; t->ranges && next_range(t->slots, &from, &to); from = to, n++)
+        resp_out_bulkf(c->out, "%u-%u", from, to - 1);
+    resp_out_deferred_array(c->out, place, n);
+}
+
+static void
+fetch(struct cmd *c, uint64_t id)
+{
+    config_enter(c->engine);
+    struct cluster_task_sh *t = id ? find(c->engine, id) : next_task(c);
+    if (t) {
+        t->agent = c->session->id;
+        reply_task(c, t);
+    } else {
+        resp_out_null_array(c->out);
+    }
+    config_leave(c->engine);
+}
+
+/* If nobody waits for it any longer, no harm is done. */
+static void
+answer(struct cmd *c, uint64_t id, enum cluster_task_state state)
+{
+    size_t n = c->argc > 4 ? cmd_arg_len(c, 4) : 0;
+    n = n < CLUSTER_TASK_ANSWER ? n : CLUSTER_TASK_ANSWER - 1;
+    config_enter(c->engine);
+    struct cluster_task_sh *t = find(c->engine, id);
+    char *text = t ? answer_of(c->engine, t) : NULL;
+    unsigned worker = t ? t->worker : c->engine->slot;
+    bool has_memory = !t || shm_back(c->engine->region, text, n + 1);
+    if (t && t->state == CLUSTER_TASK_OPEN && has_memory) {
+        memcpy(text, n ? cmd_arg(c, 4) : "", n);
+        text[n] = '\0';
+        atomic_signal_fence(memory_order_release);
+        t->state = state;
+    }
+    config_leave(c->engine);
+    wake(c->engine, worker);
+    if (has_memory)
+        resp_out_ok(c->out);
+    else
+        cmd_error(c, "ERR There is no shared memory for the answer");
+}
+
+void
+cmd_kvstash_task(struct cmd *c)
+{
+    int64_t id = 0;
+    if (!cluster_is_on(c))
+        return;
+    if (c->argc > 2 &&
+        !cmd_arg_int_range(c, 2, 1, INT64_MAX, &id, "ERR A task has a number from 1 on"))
+        return;
+    if (c->argc <= 3)
+        fetch(c, (uint64_t)id);
+    else if (c->argc <= 5 && cmd_arg_is(c, 3, "done"))
+        answer(c, (uint64_t)id, CLUSTER_TASK_DONE);
+    else if (c->argc == 5 && cmd_arg_is(c, 3, "failed"))
+        answer(c, (uint64_t)id, CLUSTER_TASK_FAILED);
+    else
+        cmd_error_syntax(c);
+}

@@ -1,0 +1,9 @@
+/* cmd_kvstash_map.h - KVSTASH MAP: the agent tells the map of the cluster (cluster.h). */
+#ifndef KVSTASH_CLUSTER_CMD_KVSTASH_MAP_H
+#define KVSTASH_CLUSTER_CMD_KVSTASH_MAP_H
+
+#include "runtime/server/command_row.h"
+
+command_fn cmd_kvstash_map;
+
+#endif

@@ -1,0 +1,63 @@
+/* cmd_kvstash_node.c - KVSTASH NODE node-id.
+ *
+ * A node has one connection for what its clients publish (replicator/node_link.h), which keeps the
+ * messages in order. When it makes a new one, requests of the old one may still lie in this server,
+ * for another worker. So the answer +OK is a promise: no command of an earlier connection of that node
+ * runs any more. What it had sent and was not run is lost.
+ *
+ * CLIENT LIST shows these connections by name: node-ID.
+ *
+ * Process: workers. Locks: none.
+ */
+#include "replication/cluster/cmd_kvstash_node.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "runtime/clients/clients.h"
+#include "runtime/clients/cmd_client.h"
+#include "runtime/clients/moving.h"
+#include "replication/cluster/cluster.h"
+#include "runtime/exec/cmd_enter.h"
+
+#define NAME_BYTES (sizeof "node-" + CLUSTER_ID)
+
+static bool
+read_name(struct cmd *c, char name[NAME_BYTES])
+{
+    const char *id = cmd_arg(c, 2);
+    if (cmd_arg_len(c, 2) != CLUSTER_ID || strspn(id, "0123456789abcdef") < CLUSTER_ID) {
+        cmd_error(c, "ERR A node's name has %u hexadecimal digits", CLUSTER_ID);
+        return false;
+    }
+    snprintf(name, NAME_BYTES, "node-%.*s", (int)CLUSTER_ID, id);
+    return true;
+}
+
+/* True: there are some. This one may be the earlier one itself: it was given up before its worker came to
+ * read it. Clients' ids ascend. */
+static bool
+end_earlier(struct cmd *c, const char *name)
+{
+    size_t n = 0;
+    bool some = false;
+    struct client_view *all = moving_and_all(c->engine, &n);
+    for (size_t i = 0; all && i < n; i++)
+        if (all[i].copy.id < c->session->id && strcmp(all[i].copy.name, name) == 0)
+            some |= clients_kill(c->engine, &all[i]);
+    free(all);
+    return some;
+}
+
+void
+cmd_kvstash_node(struct cmd *c)
+{
+    char name[NAME_BYTES];
+    if (!cluster_is_on(c) || !read_name(c, name))
+        return;
+    if ((c->session->awaits || end_earlier(c, name)) && !cmd_await_others(c))
+        return;
+    if (cmd_client_set_name(c, &(struct resp_arg){.data = name, .len = strlen(name)}))
+        resp_out_ok(c->out);
+}

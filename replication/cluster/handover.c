@@ -1,0 +1,276 @@
+/* handover.c - see handover.h. */
+#include "replication/cluster/handover.h"
+
+#include "lib/base/clock.h"
+#include "lib/base/slot_set.h"
+#include "replication/cluster/cluster.h"
+#include "replication/cluster/cluster_change.h"
+#include "replication/cluster/cluster_route.h"
+#include "runtime/exec/departure.h"
+#include "replication/replica/replica.h"
+#include "runtime/server/check.h"
+#include "runtime/server/config.h"
+
+static bool
+any(const struct cluster_map_sh *m)
+{
+    uint64_t bits = 0;
+    for (size_t i = 0; i < sizeof m->hands / sizeof m->hands[0]; i++)
+        bits |= m->hands[i];
+    return bits != 0;
+}
+
+/* ---- who waits ------------------------------------------------------------------------------- */
+
+bool
+handover_holds(const struct check_request *q)
+{
+    const struct cluster_map_sh *m = q->engine->map;
+    unsigned slot;
+    return m->hands_ms != 0 && !(q->session->flags & SESSION_FILLS) &&
+        cluster_route_slot(q, &slot) && cluster_map_hands(m, slot);
+}
+
+/* ---- the slots ------------------------------------------------------------------------------- */
+
+bool
+handover_slots(struct cmd *c, struct slot_set *s)
+{
+    if (!cluster_is_on(c))
+        return false;
+    if (slot_set_read(s, cmd_arg(c, 2), cmd_arg_len(c, 2)))
+        return true;
+    cmd_error(c, "ERR Slots are told as numbers and ranges: 0-5460 7000");
+    return false;
+}
+
+/* The slots, if there is a map. False: an error was replied. */
+static bool
+read_map(struct cmd *c, const struct cluster_map_sh *old, struct slot_set *s)
+{
+    if (!old)
+        cmd_error(c, "CLUSTERDOWN This node has no map yet");
+    return old && handover_slots(c, s);
+}
+
+/* The node in argument 3; CLUSTER_NOBODY: an error was replied. */
+static unsigned
+read_node(struct cmd *c, const struct cluster_map_sh *m)
+{
+    unsigned node = cluster_map_find(m, cmd_arg(c, 3), cmd_arg_len(c, 3));
+    if (node == CLUSTER_NOBODY)
+        cmd_error(c, "ERR Unknown node %.*s", (int)cmd_arg_len(c, 3), cmd_arg(c, 3));
+    return node;
+}
+
+/* ---- changes of the map ---------------------------------------------------------------------- */
+
+/* Nobody copies the slots: they should have no key. */
+static bool
+is_counted(const struct cmd *c)
+{
+    return c->row->run == cmd_kvstash_release;
+}
+
+static bool
+hand(struct cmd *c, const struct cluster_map_sh *old, struct cluster_map_sh *m)
+{
+    struct slot_set s;
+    if (!read_map(c, old, &s) || read_node(c, m) == CLUSTER_NOBODY)
+        return false;
+    for (unsigned slot = 0; slot < CLUSTER_SLOTS; slot++) {
+        if (!slot_set_has(&s, slot))
+            continue;
+        if (m->owner[slot] != m->myself || (m->other[slot] != CLUSTER_NOBODY && !is_counted(c))) {
+            cmd_error(c, "ERR This node does not have slot %u for itself", slot);
+            return false;
+        }
+        if (cluster_map_hands(m, slot)) { /* KEEP of that hand-over may still come */
+            cmd_error(
+                c, "ERR Slot %u is being handed over already: try again in some seconds", slot);
+            return false;
+        }
+        m->hands[slot / 64] |= 1ull << (slot % 64);
+    }
+    if (m->hands_ms == 0) { /* else others wait already, and no longer because of these */
+        atomic_store(&cluster_shared(c->engine->control)->hands_left, 0);
+        m->hands_ms = clock_ms();
+    }
+    return true;
+}
+
+static bool
+hand_over(struct cmd *c, const struct cluster_map_sh *old, struct cluster_map_sh *m)
+{
+    struct slot_set s;
+    unsigned node = read_map(c, old, &s) ? read_node(c, m) : CLUSTER_NOBODY;
+    for (unsigned slot = 0; slot < CLUSTER_SLOTS && node != CLUSTER_NOBODY; slot++)
+        if (slot_set_has(&s, slot) && cluster_map_hands(m, slot))
+            m->owner[slot] = (uint16_t)node;
+    return node != CLUSTER_NOBODY;
+}
+
+static bool
+keep(struct cmd *c, const struct cluster_map_sh *old, struct cluster_map_sh *m)
+{
+    struct slot_set s;
+    if (!read_map(c, old, &s))
+        return false;
+    for (unsigned slot = 0; slot < CLUSTER_SLOTS; slot++)
+        if (slot_set_has(&s, slot) && cluster_map_hands(m, slot)) {
+            m->owner[slot] = m->myself;
+            m->hands[slot / 64] &= ~(1ull << (slot % 64));
+        }
+    if (!any(m))
+        m->hands_ms = 0;
+    return true;
+}
+
+void
+handover_carry(const struct cluster_map_sh *old, struct cluster_map_sh *new)
+{
+    for (unsigned slot = 0; slot < CLUSTER_SLOTS && old->hands_ms != 0; slot++) {
+        if (!cluster_map_hands(old, slot) || new->owner[slot] != new->myself)
+            continue;
+        unsigned owner = cluster_map_find(new, old->node[old->owner[slot]].id, CLUSTER_ID);
+        new->hands[slot / 64] |= 1ull << (slot % 64);
+        new->hands_ms = old->hands_ms;
+        new->owner[slot] = (uint16_t)owner;
+    }
+}
+
+void
+handover_session_end(struct engine *e, struct session *s)
+{
+    if (s->flags & SESSION_HANDS)
+        atomic_store(&cluster_shared(e->control)->hands_left, 1);
+}
+
+/* What became of the slots is known. */
+static void
+settle(struct cmd *c)
+{
+    c->session->flags &= ~(uint32_t)SESSION_HANDS;
+    resp_out_ok(c->out);
+}
+
+/* Has the stream all that was committed? */
+static bool
+is_through(const struct engine *e)
+{
+    return tickets_offset(&replica_shared(e->control)->tickets,
+               atomic_load(&e->region->header->ticket) - 1) != UINT64_MAX;
+}
+
+/* Slots whose clients have waited for too long, for the agent; an empty text: none. Those that were handed
+ * over, too, as long as no map has said so: they may have come back before the agent heard of it. */
+static void
+tell_stuck(struct cmd *c)
+{
+    const struct cluster_map_sh *m = c->engine->map;
+    struct slot_set s = {{0}};
+    struct buf text;
+    bool late = m && m->hands_ms != 0 &&
+        (cluster_map_hands_late(m) ||
+            atomic_load(&cluster_shared(c->engine->control)->hands_left) != 0);
+    for (unsigned slot = 0; late && slot < CLUSTER_SLOTS; slot++)
+        if (cluster_map_hands(m, slot))
+            slot_set_add(&s, slot);
+    buf_init(&text);
+    slot_set_write(&s, &text);
+    resp_out_bulk(c->out, buf_pending(&text) ? buf_head(&text) : "", buf_pending(&text));
+    buf_destroy(&text);
+}
+
+/* Of slots that were just handed over: nobody adds any more. */
+static uint64_t
+count_keys(struct cmd *c)
+{
+    struct slot_set s = {{0}};
+    uint64_t n = 0;
+    handover_slots(c, &s); /* it was judged before */
+    for (unsigned slot = 0; slot < CLUSTER_SLOTS; slot++)
+        n += slot_set_has(&s, slot) ? departure_slot_keys(c->engine, slot) : 0;
+    return n;
+}
+
+/* Do clients of the slots wait now? False: an error was replied, or the request runs again. */
+static bool
+has_handed(struct cmd *c)
+{
+    c->session->flags |= SESSION_HANDS;
+    if (cluster_change(c, hand))
+        return true;
+    if (!c->again)
+        c->session->flags &= ~(uint32_t)SESSION_HANDS;
+    return false;
+}
+
+void
+cmd_kvstash_release(struct cmd *c)
+{
+    if (has_handed(c))
+        resp_out_int(c->out, (int64_t)count_keys(c));
+}
+
+void
+cmd_kvstash_hand(struct cmd *c)
+{
+    if (c->argc == 2 && cluster_is_on(c))
+        tell_stuck(c);
+    if (c->argc == 3 || c->argc > 4)
+        cmd_error_syntax(c);
+    if (c->argc != 4 || !has_handed(c))
+        return;
+    if (is_through(c->engine))
+        resp_out_int(c->out, (int64_t)replica_offset(replica_shared(c->engine->control)));
+    else
+        c->again = true;
+}
+
+void
+cmd_kvstash_handed(struct cmd *c)
+{
+    if (cluster_change(c, hand_over))
+        settle(c);
+}
+
+void
+cmd_kvstash_keep(struct cmd *c)
+{
+    if (cluster_change(c, keep))
+        settle(c);
+}
+
+/* ---- keys ------------------------------------------------------------------------------------ */
+
+/* Numbers of clients ascend. False: a later one has been faster. */
+static bool
+take_right(struct engine *e, const struct session *s)
+{
+    struct cluster_sh *shared = cluster_shared(e->control);
+    config_enter(e);
+    bool newest = atomic_load(&shared->fills) <= s->id;
+    if (newest)
+        atomic_store(&shared->fills, s->id);
+    config_leave(e);
+    return newest;
+}
+
+void
+cmd_kvstash_fill(struct cmd *c)
+{
+    if (!cluster_is_on(c))
+        return;
+    if (!c->session->awaits) {
+        if (!take_right(c->engine, c->session)) {
+            cmd_error(c, "ERR Another client copies slots to this node now");
+            return;
+        }
+        c->session->flags |= SESSION_FILLS;
+        c->engine->exec.fills = c->session->id; /* this worker is in the middle of a turn */
+        cluster_change_await(c);
+    }
+    if (cluster_change(c, NULL))
+        resp_out_int(c->out, (int64_t)c->session->id);
+}

@@ -1,0 +1,348 @@
+/* cmd_kvstash.c - KVSTASH STATE, ROLE, LEASE, ENGINE, GROUP.
+ *
+ * Each answers with the server's state, as lines "field:value": so a sentinel sees at once what its
+ * order has led to. Errors that begin with STALE mean that another sentinel has been faster, or that
+ * the server is not what it was: look again, and decide anew.
+ *
+ * Process: workers. Locks: CONFIG, while an order is written down.
+ */
+#include "replication/replica/cmd_kvstash.h"
+
+#include <string.h>
+#include <strings.h>
+
+#include "lib/base/clock.h"
+#include "runtime/clients/clients.h"
+#include "replication/replica/managed.h"
+#include "replication/replica/replica_info.h"
+#include "runtime/server/cmd.h"
+#include "runtime/server/order.h"
+
+#define PORT_MAX 65535
+#define GROUP_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._-"
+
+/* ---- STATE ----------------------------------------------------------------------------------- */
+
+static long
+lease_ms(const struct votes_sh *v)
+{
+    int64_t left_ns = atomic_load(&v->lease_ns) - clock_boot_ns();
+    return atomic_load(&v->leads) != 0 && left_ns > 0 ? (long)(left_ns / 1000000) : 0;
+}
+
+static void
+put_role(struct buf *text, const struct engine *e, const struct votes_answer *a)
+{
+    const struct replica_sh *r = replica_shared(e->control);
+    const struct replica_role role = replica_told_role(e);
+    bool leads = !role.host[0], alone = votes_is_alone(&role);
+    buf_printf(text, "role:%s\r\n", leads ? "leader" : alone ? "alone" : "follower");
+    buf_printf(text, "data:%lu\r\noffset:%lu\r\ncomplete:%d\r\n", (unsigned long)a->data,
+        (unsigned long)(leads ? replica_offset(r) : a->offset), a->complete);
+    if (leads || alone)
+        buf_append_str(text, "leader:\r\n");
+    else
+        buf_printf(text, "leader:%s %u\r\n", role.host, role.port);
+    buf_printf(
+        text, "link:%s\r\n", atomic_load(&r->leader.state) == LEADER_CONNECTED ? "up" : "down");
+}
+
+static void
+describe(struct cmd *c)
+{
+    struct engine *e = c->engine;
+    const struct votes_sh *v = votes_shared(e->control);
+    const struct managed_sh *m = managed_shared(e->control);
+    struct votes_answer a;
+    struct buf text;
+    buf_init(&text);
+    votes_describe(e, &a);
+    buf_printf(&text, "server:%s\r\nmanaged:%d\r\ngroup:%s\r\n", a.server, managed_on(e), m->group);
+    buf_printf(&text, "token:%lu\r\nleads:%lu\r\nled:%lu\r\n", (unsigned long)a.promised,
+        (unsigned long)atomic_load(&v->leads), (unsigned long)a.led);
+    put_role(&text, e, &a);
+    buf_printf(&text, "lease_ms:%ld\r\nlasts_ms:%ld\r\nclock_ns:%ld\r\n", lease_ms(v), a.lasts_ms,
+        (long)clock_boot_ns());
+    buf_printf(&text, "priority:%ld\r\nvotes:%d\r\nengine:%s\r\n", (long)votes_priority(e),
+        votes_on(e), m->engine);
+    buf_printf(&text, "members:%s\r\nengine_at:%s\r\nsilent_ms:%ld\r\n", m->members, m->engine_at,
+        managed_silent_ms(e));
+    buf_printf(&text, "known_as:%s\r\nleases_ms:%u\r\nsentinels:%s\r\n", m->known_as, m->leases_ms,
+        m->sentinels);
+    if (buf_failed(&text))
+        cmd_error(c, "ERR no private memory");
+    else
+        resp_out_bulk(c->out, buf_head(&text), buf_pending(&text));
+    buf_destroy(&text);
+}
+
+void
+cmd_kvstash_state(struct cmd *c)
+{
+    managed_look(c->engine);
+    describe(c);
+}
+
+/* ---- arguments ------------------------------------------------------------------------------- */
+
+/* False: an error was replied. frees: the server is to belong to no engine any more, which one that votes
+ * may do too. */
+static bool
+read_token(struct cmd *c, uint64_t *token, bool frees)
+{
+    int64_t n;
+    if (!cmd_arg_int_range(c, 2, 1, INT64_MAX, &n, "ERR The token is a number from 1 on"))
+        return false;
+    *token = (uint64_t)n;
+    if (frees || !votes_on(c->engine))
+        return true;
+    cmd_error(c,
+        "ERR The servers of quorum-members vote who leads: order a promotion with REPLICAOF "
+        "NO ONE");
+    return false;
+}
+
+/* FREE: its administrator's again. LEAVE: the same for a node that the cluster has taken out of its group, so
+ * that no sentinel can have another one lead there: it need not wait until its lease is over. */
+enum what { HOLD, LEAD, ADOPT, FOLLOW, FREE, LEAVE, WHATS };
+
+struct words {
+    enum what what;
+    struct managed_order by;
+    struct replica_role role;
+};
+
+static bool
+read_group(struct cmd *c, int at, struct managed_order *by)
+{
+    const struct managed_sh *m = managed_shared(c->engine->control);
+    size_t n = at < c->argc ? cmd_arg_len(c, at) : 0;
+    if (n >= sizeof by->group) {
+        cmd_error(c, "ERR The group's name is longer than %zu bytes", sizeof by->group - 1);
+        return false;
+    }
+    memcpy(by->group, n ? cmd_arg(c, at) : "", n);
+    if (strspn(by->group, GROUP_CHARACTERS) != n) {
+        cmd_error(c, "ERR A group's name has letters, digits and . _ - only");
+        return false;
+    }
+    if (!managed_is_foreign(c->engine, by->group, n))
+        return true;
+    if (n > 0)
+        cmd_error(c, MANAGED_OTHER_GROUP " '%s'", m->group);
+    else
+        memcpy(by->group, m->group, sizeof by->group);
+    return n == 0;
+}
+
+static bool
+read_leader(struct cmd *c, struct replica_role *role)
+{
+    int64_t port;
+    size_t n = cmd_arg_len(c, 4);
+    if (!cmd_arg_int_range(c, 5, 1, PORT_MAX, &port, "ERR Invalid master port"))
+        return false;
+    if (n == 0 || n >= sizeof role->host || memchr(cmd_arg(c, 4), 0, n) ||
+        cmd_arg(c, 4)[0] == '?') {
+        cmd_error(c, "ERR Invalid master host");
+        return false;
+    }
+    memcpy(role->host, cmd_arg(c, 4), n);
+    role->port = (uint32_t)port;
+    return true;
+}
+
+/* False: an error was replied. */
+static bool
+read_words(struct cmd *c, struct words *w)
+{
+    static const char *const names[] = {"hold", "lead", "adopt", "follow", "free", "leave"};
+    unsigned i = 0;
+    *w = (struct words){0};
+    if (!read_token(c, &w->by.token, cmd_arg_is(c, 3, "free")))
+        return false;
+    while (i < WHATS && !cmd_arg_is(c, 3, names[i]))
+        i++;
+    w->what = i;
+    int more = i == FOLLOW ? 6 : 4;
+    if (i == WHATS || c->argc < more || c->argc > more + 1) {
+        cmd_error_syntax(c);
+        return false;
+    }
+    return (i != FOLLOW || read_leader(c, &w->role)) && read_group(c, more, &w->by);
+}
+
+/* ---- ROLE ------------------------------------------------------------------------------------ */
+
+/* Does the server have the role already, by this order? */
+static bool
+is_done(const struct engine *e, const struct words *w)
+{
+    const struct replica_sh *r = replica_shared(e->control);
+    const struct votes_sh *v = votes_shared(e->control);
+    const struct replica_role role = replica_role(r);
+    if (!managed_on(e) || atomic_load(&v->promised) != w->by.token)
+        return false;
+    if (w->what == LEAD || w->what == ADOPT)
+        return atomic_load(&v->leads) == w->by.token && !role.host[0];
+    return w->what == FOLLOW && role.port == w->role.port &&
+        strcasecmp(role.host, w->role.host) == 0;
+}
+
+/* True: an error was replied. */
+static bool
+is_stale(struct cmd *c, const struct words *w)
+{
+    const struct engine *e = c->engine;
+    uint64_t promised = atomic_load(&votes_shared(e->control)->promised);
+    if (w->by.token < promised)
+        cmd_error(c, "STALE This server holds for the token %lu", (unsigned long)promised);
+    else if (!votes_is_token(e, w->by.token))
+        cmd_error(c, "ERR The token is far ahead of %lu, the last one", (unsigned long)promised);
+    else if (w->what == LEAD && atomic_load(&managed_shared(e->control)->held) != w->by.token)
+        cmd_error(c,
+            "STALE This server was not told to hold under this token, has had a role since, "
+            "or has lost its data");
+    else if (w->what == ADOPT && replica_told_role(e).host[0])
+        cmd_error(c, "STALE This server does not lead");
+    else if (w->what == FREE && managed_is_leased(e))
+        cmd_error(c,
+            "ERR A sentinel looks after this server, and may have another one lead: say SENTINEL "
+            "REMOVE to all sentinels, or end them all, and then repeat this");
+    else
+        return false;
+    return true;
+}
+
+static uint64_t
+ask(struct engine *e, const struct words *w)
+{
+    if (w->what == HOLD)
+        return managed_ask_hold(e, &w->by, MANAGED_HOLDS);
+    if (w->what == FREE || w->what == LEAVE)
+        return managed_ask_hold(e, &w->by, MANAGED_FREES);
+    return managed_ask_role(e, &w->by, &w->role);
+}
+
+void
+cmd_kvstash_role(struct cmd *c)
+{
+    const struct votes_sh *v = votes_shared(c->engine->control);
+    struct words w;
+    unsigned failed;
+    if (!read_words(c, &w))
+        return;
+    if (votes_on(c->engine)) { /* it leads and follows as before: only its engine is forgotten */
+        managed_leave_engine(c->engine);
+        describe(c);
+        return;
+    }
+    if (!c->session->awaits) {
+        if (is_done(c->engine, &w)) {
+            describe(c);
+            return;
+        }
+        if (is_stale(c, &w))
+            return;
+        clients_update(
+            c->engine, c->session); /* a leader that steps down closes all but sentinels */
+        c->session->awaits = ask(c->engine, &w);
+    }
+    if (!order_wait(c, &failed))
+        return;
+    if (atomic_load(&v->promised) != w.by.token) /* or another order has overtaken it */
+        cmd_error(c,
+            failed ? "ERR The promise cannot be stored: the server's log tells why"
+                   : "STALE This server holds for another token");
+    else
+        describe(c);
+    managed_hear(c->engine);
+}
+
+/* ---- LEASE ----------------------------------------------------------------------------------- */
+
+void
+cmd_kvstash_lease(struct cmd *c)
+{
+    struct managed_others others = {0};
+    char error[PARAM_ERROR_MAX];
+    uint64_t token;
+    int64_t clock_ns, ms;
+    if (!read_token(c, &token, false) ||
+        !cmd_arg_int_range(c, 3, 1, clock_boot_ns(), &clock_ns,
+            "ERR The lease begins at a clock_ns that this server has told") ||
+        !cmd_arg_int_range(c, 4, 1, MANAGED_LEASE_MAX_MS, &ms,
+            "ERR The lease lasts from 1 to 86400000 milliseconds"))
+        return;
+    if (c->argc > 5 && !managed_read_others(cmd_arg(c, 5), cmd_arg_len(c, 5), &others, error)) {
+        cmd_error(c, "ERR %s", error);
+        return;
+    }
+    switch (managed_give_lease(c->engine, token, clock_ns, ms, &others)) {
+    case MANAGED_GIVEN:
+        describe(c);
+        break;
+    case MANAGED_NOT_LED:
+        cmd_error(c, "STALE This server does not lead under the token %lu", (unsigned long)token);
+        break;
+    case MANAGED_LATE:
+        cmd_error(c, "LATE The lease has ended, and never begins again: lead under a new token");
+        break;
+    }
+}
+
+/* ---- ENGINE ---------------------------------------------------------------------------------- */
+
+static bool
+read_text(struct cmd *c, int at, const char *what, char *text, size_t size)
+{
+    size_t n = cmd_arg_len(c, at);
+    const char *p = cmd_arg(c, at);
+    bool good = n < size;
+    for (size_t i = 0; i < n && good; i++)
+        good = p[i] >= ' ' && p[i] <= '~';
+    if (!good) {
+        cmd_error(c, "ERR %s told in at most %zu printable characters", what, size - 1);
+        return false;
+    }
+    memcpy(text, p, n);
+    text[n] = '\0';
+    return true;
+}
+
+void
+cmd_kvstash_engine(struct cmd *c)
+{
+    char old[MANAGED_ENGINE_MAX + 1], new[MANAGED_ENGINE_MAX + 1], at[TOKEN_FILE_TEXT] = "";
+    if (!read_text(c, 2, "An engine is", old, sizeof old) ||
+        !read_text(c, 3, "An engine is", new, sizeof new) ||
+        (c->argc > 4 && !read_text(c, 4, "Sentinels are", at, sizeof at)))
+        return;
+    if (managed_change_engine(c->engine, old, new, at))
+        describe(c);
+    else
+        cmd_error(c, "STALE The engine is '%s'", managed_shared(c->engine->control)->engine);
+}
+
+/* ---- GROUP ----------------------------------------------------------------------------------- */
+
+void
+cmd_kvstash_group(struct cmd *c)
+{
+    struct token_memory m = {0};
+    int64_t leases_ms = 0;
+    if (!read_text(c, 2, "An engine is", m.engine, sizeof m.engine) ||
+        !read_text(c, 3, "Servers are", m.members, sizeof m.members) ||
+        !read_text(c, 4, "Sentinels are", m.engine_at, sizeof m.engine_at) ||
+        (c->argc > 5 && !read_text(c, 5, "A name is", m.known_as, sizeof m.known_as)) ||
+        (c->argc > 6 &&
+            !cmd_arg_int_range(c, 6, 0, MANAGED_LEASE_MAX_MS, &leases_ms,
+                "ERR Leases last from 1 to 86400000 milliseconds; 0: nobody knows")) ||
+        (c->argc > 7 && !read_text(c, 7, "Sentinels are", m.sentinels, sizeof m.sentinels)))
+        return;
+    m.leases_ms = (uint32_t)leases_ms;
+    if (managed_keep(c->engine, &m))
+        describe(c);
+    else
+        cmd_error(c, "STALE The engine is '%s'", managed_shared(c->engine->control)->engine);
+}

@@ -1,0 +1,13 @@
+/* cmd_kvstash.h - KVSTASH: what kvstash-sentinel says to a server (managed.h). Contract:
+ * server/cmd.h. */
+#ifndef KVSTASH_REPLICA_CMD_KVSTASH_H
+#define KVSTASH_REPLICA_CMD_KVSTASH_H
+
+#include "runtime/server/command_row.h"
+
+extern const struct command_row command_rows_kvstash[];
+
+command_fn cmd_kvstash_engine, cmd_kvstash_group, cmd_kvstash_lease, cmd_kvstash_role,
+    cmd_kvstash_state;
+
+#endif

@@ -1,0 +1,311 @@
+/* cmd_link.c - a follower's first words to a worker. At PSYNC its connection goes to the
+ * replicator, once all earlier replies have left.
+ *
+ * Process: workers. Locks: none.
+ */
+#include "replication/replica/cmd_link.h"
+
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "lib/base/log.h"
+#include "runtime/clients/clients.h"
+#include "replication/replica/passage.h"
+#include "replication/replica/managed.h"
+#include "runtime/server/cmd.h"
+#include "runtime/server/order.h"
+
+#define PORT_MAX 65535
+
+/* What the follower has said of itself. */
+struct link {
+    struct passage passage;
+    bool goes;       /* to the replicator, when the worker is done with it */
+    uint64_t token;  /* that it holds for (votes.h) */
+    bool is_own;     /* the follower is this server itself */
+    bool is_foreign; /* it belongs to another group, whose leader had this address before */
+};
+
+static void
+end_session(struct engine *e, struct session *s)
+{
+    struct link *l = part_session_look(s, PART_replica_link);
+    if (!l || !l->goes)
+        return;
+    l->goes = false;
+    bool clear = !(s->flags & SESSION_TLS) || e->hooks.keep_tls(e->hooks.arg, s);
+    if (!clear || !passage_give(e->passage, &l->passage, s->fd))
+        log_warning("follower %s:%u comes in vain: %s", l->passage.ip, l->passage.port,
+            clear ? "the replicator does not take it" : "its TLS has ended");
+}
+
+const struct part part_replica_link = {.name = "replica_link",
+    .session = sizeof(struct link),
+    .session_end = end_session};
+
+bool
+cmd_link_has_begun(const struct session *s)
+{
+    const struct link *l = part_session_look(s, PART_replica_link);
+    const struct passage *p = l ? &l->passage : NULL;
+    return l && (p->options != 0 || p->port != 0 || p->ip[0] || l->token != 0);
+}
+
+/* The session's; NULL: an error was replied. */
+static struct link *
+link_of(struct cmd *c)
+{
+    struct link *l = part_session(c->session, PART_replica_link);
+    if (!l)
+        cmd_error(c, "ERR no private memory");
+    return l;
+}
+
+/* ---- REPLCONF -------------------------------------------------------------------------------- */
+
+static void
+set_option(struct link *l, uint32_t option, bool on)
+{
+    l->passage.options = on ? l->passage.options | option : l->passage.options & ~option;
+}
+
+/* ---- in a group that votes (votes.h) --------------------------------------------------------- */
+
+/* Its connection tells where a follower is that does not say it. */
+static void
+find_ip(struct passage *p, const struct session *s)
+{
+    const char *colon = strrchr(s->peer, ':');
+    size_t n = colon ? (size_t)(colon - s->peer) : strlen(s->peer);
+    if (!p->ip[0])
+        memcpy(p->ip, s->peer, n < sizeof p->ip ? n : sizeof p->ip - 1);
+}
+
+/* A follower tells what it holds for, and hears under which token this server leads, where the stream
+ * ends, and up to where it is another one's, with the database that is selected there. That of a follower may lack what the leader has: there is no end to wait for, but for a
+ * candidate that copies what there is. The last number tells for how many seconds the server has run. */
+static void
+swap_tokens(struct cmd *c, struct link *l, bool copies)
+{
+    struct engine *e = c->engine;
+    const struct replica_sh *r = replica_shared(e->control);
+    struct replica_ids ids;
+    char text[176];
+    int64_t token;
+    if (l->is_foreign) { /* it would lose its data, and its token could end this server's lead */
+        cmd_error(c, MANAGED_OTHER_GROUP " '%s'", managed_shared(e->control)->group);
+        return;
+    }
+    if (!cmd_arg_int_range(
+            c, 2, 0, INT64_MAX, &token, "ERR value is not an integer or out of range"))
+        return;
+    l->token = (uint64_t)token;
+    set_option(l, PASSAGE_VOTES, true);
+    votes_hear(e, l->token);
+    bool leads = atomic_load(&votes_shared(e->control)->leads) != 0;
+    uint64_t end = replica_offset(r);
+    if (copies && !leads && replica_has_data(r) && r->leader.applied > end)
+        end = r->leader.applied; /* its files did not bring the stream itself */
+    find_ip(&l->passage, c->session);
+    if (leads && token == 0)
+        votes_hear_forgetful(e, l->passage.ip, l->passage.port);
+    replica_ids(r, &ids);
+    snprintf(text, sizeof text, "OK %lu %lu %s %lu %lu %d %ld", (unsigned long)votes_token(e),
+        leads || copies ? (unsigned long)end : ULONG_MAX, ids.id2, (unsigned long)ids.second,
+        (unsigned long)r->leader.applied_db, votes_has_lease(e),
+        (long)((clock_wall_ms() - e->control->started_ms) / 1000));
+    resp_out_simple(c->out, text);
+}
+
+/* A candidate asks for this server's vote; with token 0 only what this server has. Behind the token may
+ * stand "ordered 1": somebody told it to lead. */
+static void
+hold(struct cmd *c)
+{
+    struct session *s = c->session;
+    struct votes_answer a;
+    char line[VOTES_ANSWER_MAX];
+    unsigned failed = 0;
+    int64_t token;
+    if (!cmd_arg_int_range(
+            c, 2, 0, INT64_MAX, &token, "ERR value is not an integer or out of range"))
+        return;
+    if (!s->awaits && token != 0) {
+        clients_update(c->engine, s); /* a leader that steps down closes others (role.c) */
+        s->awaits = votes_ask(
+            c->engine, (uint64_t)token, c->argc > 3 && cmd_arg_is(c, 3, "ordered"));
+    }
+    bool asked = s->awaits != 0;
+    if (asked && !order_wait(c, &failed))
+        return;
+    votes_describe(c->engine, &a);
+    a.granted = asked && !failed && a.promised == (uint64_t)token;
+    a.promised = votes_highest(votes_shared(c->engine->control));
+    votes_write(&a, line);
+    resp_out_simple(c->out, line);
+}
+
+/* One option and its value. False: an error was replied. */
+static bool
+take_option(struct cmd *c, struct link *l, int i)
+{
+    int64_t n;
+    if (cmd_arg_is(c, i, "listening-port")) {
+        if (!cmd_arg_int_range(
+                c, i + 1, 0, PORT_MAX, &n, "ERR value is not an integer or out of range"))
+            return false;
+        l->passage.port = (uint32_t)n;
+    } else if (cmd_arg_is(c, i, "ip-address")) {
+        if (cmd_arg_len(c, i + 1) >= sizeof l->passage.ip) {
+            cmd_error(c,
+                "ERR REPLCONF ip-address provided by replica instance is too long: %lu bytes",
+                (unsigned long)cmd_arg_len(c, i + 1));
+            return false;
+        }
+        memset(l->passage.ip, 0, sizeof l->passage.ip);
+        memcpy(l->passage.ip, cmd_arg(c, i + 1), cmd_arg_len(c, i + 1));
+    } else if (cmd_arg_is(c, i, "capa")) {
+        if (cmd_arg_is(c, i + 1, "psync2"))
+            set_option(l, PASSAGE_PSYNC2, true);
+    } else if (cmd_arg_is(c, i, "rdb-only")) {
+        if (!cmd_arg_int_range(
+                c, i + 1, 0, 1, &n, "ERR value is out of range, must be between 0 and 1"))
+            return false;
+        set_option(l, PASSAGE_ONCE, n == 1);
+    } else if (cmd_arg_is(c, i, "rdb-filter-only")) {
+        if (cmd_arg_len(c, i + 1) > 0 && !cmd_arg_is(c, i + 1, "functions")) {
+            cmd_error(c, "ERR Unsupported rdb-filter-only option: %.*s", (int)cmd_arg_len(c, i + 1),
+                cmd_arg(c, i + 1));
+            return false;
+        }
+        set_option(l, PASSAGE_FUNCTIONS, cmd_arg_len(c, i + 1) > 0);
+    } else if (c->engine->cluster && cmd_arg_is(c, i, "kvstash-slots")) {
+        if (!slot_set_read(&l->passage.slots, cmd_arg(c, i + 1), cmd_arg_len(c, i + 1))) {
+            cmd_error(c, "ERR Slots are told as numbers and ranges: 0-5460 7000");
+            return false;
+        }
+        set_option(l, PASSAGE_SLOTS, true);
+    } else if (cmd_arg_is(c, i, "version")) {
+        return true; /* the copy is the same for all */
+    } else if (cmd_arg_is(c, i, "kvstash-server")) {
+        l->is_own = cmd_arg_is(c, i + 1, c->engine->control->run_id);
+    } else if (cmd_arg_is(c, i, "kvstash-group")) {
+        l->is_foreign = managed_is_foreign(c->engine, cmd_arg(c, i + 1), cmd_arg_len(c, i + 1));
+    } else {
+        cmd_error(
+            c, "ERR Unrecognized REPLCONF option: %.*s", (int)cmd_arg_len(c, i), cmd_arg(c, i));
+        return false;
+    }
+    return true;
+}
+
+void
+cmd_replconf(struct cmd *c)
+{
+    struct link *l;
+    if (c->argc % 2 == 0) {
+        cmd_error_syntax(c);
+        return;
+    }
+    if (c->argc > 1 &&
+        (cmd_arg_is(c, 1, "ack") || cmd_arg_is(c, 1, "fack") || cmd_arg_is(c, 1, "getack")))
+        return; /* of a follower that has not asked for the stream: as in Redis nothing is answered */
+    if (c->argc >= 3 && votes_on(c->engine) && cmd_arg_is(c, 1, "kvstash-hold")) {
+        hold(c);
+        return;
+    }
+    if (!(l = link_of(c)))
+        return;
+    bool copies = c->argc == 3 && cmd_arg_is(c, 1, "kvstash-copy");
+    if (c->argc == 3 && votes_needs_lease(c->engine) &&
+        (copies || cmd_arg_is(c, 1, "kvstash-token"))) {
+        swap_tokens(c, l, copies);
+        return;
+    }
+    for (int i = 1; i < c->argc; i += 2)
+        if (!take_option(c, l, i))
+            return;
+    resp_out_ok(c->out);
+}
+
+/* ---- PSYNC and SYNC -------------------------------------------------------------------------- */
+
+/* A follower whose data are not its leader's yet has nothing to pass on. False: an error was
+ * replied. */
+static bool
+has_stream(struct cmd *c, const struct link *l)
+{
+    const struct engine *e = c->engine;
+    bool has = replica_has_data(replica_shared(e->control)) && !l->is_own;
+    if (atomic_load(&e->control->alone) != 0) /* only who is elected by this server gets its data */
+        has &= l->token != 0 && l->token == atomic_load(&votes_shared(e->control)->promised);
+    if (!has)
+        cmd_error(c, "NOMASTERLINK Can't SYNC while not connected with my master");
+    return has;
+}
+
+/* The connection is the replicator's as soon as the worker has nothing more to say on it. */
+static void
+go(struct cmd *c, struct link *l)
+{
+    struct passage *p = &l->passage;
+    struct session *s = c->session;
+    p->kind = PASSAGE_FOLLOWER;
+    p->number = s->id;
+    memcpy(p->peer, s->peer, sizeof p->peer);
+    memcpy(p->local, s->local, sizeof p->local);
+    find_ip(p, s);
+    l->goes = true;
+    s->flags |= SESSION_CLOSE_AFTER_REPLY;
+}
+
+/* PSYNC id offset FAILOVER: the leader changes places with this server. False: not yet, or not at
+ * all. */
+static bool
+lead(struct cmd *c)
+{
+    static const struct replica_role none;
+    const struct replica_sh *r = replica_shared(c->engine->control);
+    struct replica_ids ids;
+    unsigned answer;
+    if (c->session->awaits)
+        return order_wait(c, &answer);
+    replica_ids(r, &ids);
+    if (managed_refuses(c))
+        return false;
+    if (!replica_role(r).host[0]) {
+        cmd_error(c, "ERR PSYNC FAILOVER can't be sent to a master.");
+    } else if (!cmd_arg_is(c, 1, ids.id)) {
+        cmd_error(c, "ERR PSYNC FAILOVER replid must match my replid.");
+    } else {
+        log_notice("%s asks this server to lead: failover", c->session->peer);
+        c->session->awaits = replica_ask_role(c->engine, &none);
+        return order_wait(c, &answer);
+    }
+    return false;
+}
+
+void
+cmd_psync(struct cmd *c)
+{
+    struct link *l = link_of(c);
+    int64_t from;
+    if (!l || !cmd_arg_int(c, 2, &from) ||
+        (c->argc > 3 && cmd_arg_is(c, 3, "failover") && !lead(c)) || !has_stream(c, l))
+        return;
+    size_t n = cmd_arg_len(c, 1) < REPLICA_ID ? cmd_arg_len(c, 1) : REPLICA_ID;
+    memcpy(l->passage.id, cmd_arg(c, 1), n);
+    l->passage.from = from > 0 ? (uint64_t)from : 0;
+    go(c, l);
+}
+
+void
+cmd_sync(struct cmd *c)
+{
+    struct link *l = link_of(c);
+    if (!l || !has_stream(c, l))
+        return;
+    set_option(l, PASSAGE_SYNC, true);
+    go(c, l);
+}

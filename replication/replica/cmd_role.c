@@ -1,0 +1,157 @@
+/* cmd_role.c - whom this server follows, and who follows it: ROLE, REPLICAOF.
+ *
+ * Process: workers. Locks: CONFIG, while REPLICAOF writes down whom it names.
+ */
+#include "replication/replica/cmd_role.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
+#include "runtime/clients/clients.h"
+#include "replication/replica/failover.h"
+#include "replication/replica/managed.h"
+#include "replication/replica/replica.h"
+#include "replication/replica/replica_info.h"
+#include "runtime/server/cmd.h"
+#include "runtime/server/order.h"
+
+#define PORT_MAX 65535
+#define COPY_MS 30000
+#define ORDER_MS 4000 /* who orders a promotion learns by then why there is none */
+
+/* ---- ROLE ------------------------------------------------------------------------------------ */
+
+static void
+tell_leader(struct cmd *c, const struct replica_sh *r)
+{
+    unsigned online = replica_count(r, REPLICA_IS_ONLINE, 0);
+    resp_out_array(c->out, 3);
+    resp_out_bulk_str(c->out, "master");
+    resp_out_int(c->out, (int64_t)replica_offset(r));
+    resp_out_array(c->out, online);
+    for (unsigned i = 0; i < REPLICA_FOLLOWERS && online > 0; i++) {
+        const struct follower_sh *f = &r->follower[i];
+        char text[24];
+        if (atomic_load(&f->state) != FOLLOWER_ONLINE)
+            continue;
+        online--;
+        resp_out_array(c->out, 3);
+        resp_out_bulk_str(c->out, f->ip);
+        snprintf(text, sizeof text, "%u", f->port);
+        resp_out_bulk_str(c->out, text);
+        snprintf(text, sizeof text, "%lu", (unsigned long)atomic_load(&f->acked));
+        resp_out_bulk_str(c->out, text);
+    }
+    for (; online > 0; online--) /* it has gone meanwhile */
+        resp_out_array(c->out, 0);
+}
+
+void
+cmd_role(struct cmd *c)
+{
+    static const char *const words[] = {[LEADER_NONE] = "connect",
+        [LEADER_CONNECT] = "connect",
+        [LEADER_CONNECTING] = "connecting",
+        [LEADER_HANDSHAKE] = "handshake",
+        [LEADER_SYNC] = "sync",
+        [LEADER_CONNECTED] = "connected"};
+    const struct replica_sh *r = replica_shared(c->engine->control);
+    const struct replica_role role = replica_told_role(c->engine);
+    uint32_t state = atomic_load(&r->leader.state);
+    if (!replica_info_wait(c))
+        return;
+    if (!role.host[0]) {
+        tell_leader(c, r);
+        return;
+    }
+    resp_out_array(c->out, 5);
+    resp_out_bulk_str(c->out, "slave");
+    resp_out_bulk_str(c->out, role.host);
+    resp_out_int(c->out, role.port);
+    resp_out_bulk_str(c->out, words[state]);
+    resp_out_int(c->out, state == LEADER_CONNECTED ? (int64_t)replica_offset(r) : -1);
+}
+
+/* ---- REPLICAOF ------------------------------------------------------------------------------- */
+
+/* False: an error was replied. */
+static bool
+read_role(struct cmd *c, struct replica_role *role)
+{
+    int64_t port;
+    if (cmd_arg_is(c, 1, "no") && cmd_arg_is(c, 2, "one"))
+        return true;
+    if (!cmd_arg_int_range(c, 2, 0, PORT_MAX, &port, "ERR Invalid master port"))
+        return false;
+    if (cmd_arg_len(c, 1) >= sizeof role->host || memchr(cmd_arg(c, 1), 0, cmd_arg_len(c, 1))) {
+        cmd_error(c, "ERR Invalid master host");
+        return false;
+    }
+    memcpy(role->host, cmd_arg(c, 1), cmd_arg_len(c, 1));
+    role->port = (uint32_t)port;
+    return true;
+}
+
+/* Members of a group may not elect this server for long. The order stands, and is carried out as soon as they
+ * do; but who gave it learns now why it takes so long. While the server copies what it lacks it waits for the
+ * end of that. True: an error was replied. */
+static bool
+is_late(struct cmd *c)
+{
+    const struct leader_sh *l = &replica_shared(c->engine->control)->leader;
+    int64_t since = clock_ms() - l->asked_ms;
+    char why[VOTES_WHY];
+    if (!votes_on(c->engine) || !cmd_arg_is(c, 1, "no") || since < ORDER_MS)
+        return false;
+    votes_read_why(c->engine, why);
+    if (!why[0] && since < COPY_MS)
+        return false;
+    c->session->awaits = 0;
+    c->again = false;
+    cmd_error(c,
+        "NOQUORUM This server cannot lead yet: %s. It will as soon as it can, unless REPLICAOF "
+        "names another leader",
+        why[0] ? why : "it copies what it lacks from another member");
+    return true;
+}
+
+void
+cmd_replicaof(struct cmd *c)
+{
+    struct replica_role role = {0}, now = replica_role(replica_shared(c->engine->control));
+    unsigned answer;
+    if (c->engine->cluster) {
+        cmd_error(c, "ERR REPLICAOF not allowed in cluster mode.");
+        return;
+    }
+    if (!c->session->awaits) {
+        if (managed_refuses(c))
+            return;
+        if (!read_role(c, &role))
+            return;
+        if (!failover_yields(c->engine, &role)) {
+            cmd_error(c, "ERR REPLICAOF not allowed while failing over.");
+            return;
+        }
+        /* an order to lead may be open: a group's other members may not vote for it (votes.h) */
+        bool settled = !order_is_open(order_of(c->engine->control, ORDER_REPLICAOF));
+        if (settled && role.host[0] && role.port == now.port &&
+            strcasecmp(role.host, now.host) == 0) {
+            resp_out_simple(c->out, "OK Already connected to specified master");
+            return;
+        }
+        clients_update(c->engine, c->session); /* who steps down closes the others (role.c) */
+        c->session->awaits = replica_ask_role(c->engine, &role);
+    }
+    if (!order_wait(c, &answer)) {
+        is_late(c);
+        return;
+    }
+    if (answer == 0)
+        resp_out_ok(c->out);
+    else if (!managed_refuses(c)) /* else it was managed meanwhile */
+        cmd_error(c, "NOQUORUM Another server leads the group, and this one follows it");
+}

@@ -1,0 +1,301 @@
+/* failover.c - see failover.h. */
+#include "replication/replica/failover.h"
+
+#include <string.h>
+#include <strings.h>
+
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
+#include "replication/replica/managed.h"
+#include "runtime/server/cmd.h"
+#include "runtime/server/config.h"
+#include "runtime/server/order.h"
+#include "shm/shm_crash.h"
+#include "shm/shm_epoch.h"
+
+static struct failover_sh *
+of(const struct engine *e)
+{
+    return &replica_shared(e->control)->failover;
+}
+
+/* ---- clients' writes -------------------------------------------------------------------------- */
+
+/* Under CONFIG, when the state is known: if the worker that has begun the failover dies in here, the
+ * replicator does it. */
+static void
+hold_writes(struct engine *e)
+{
+    struct control_sh *c = e->control;
+    atomic_store(&c->pause_all, 0);
+    atomic_store(&c->pause_until_ms, INT64_MAX);
+}
+
+static void
+let_write(struct engine *e, const struct failover_sh *f)
+{
+    struct control_sh *c = e->control;
+    if (atomic_load(&c->pause_until_ms) != INT64_MAX)
+        return; /* CLIENT UNPAUSE */
+    atomic_store(&c->pause_all, f->pause_all);
+    atomic_store(&c->pause_until_ms, f->pause_ms);
+}
+
+/* ---- the followers ---------------------------------------------------------------------------- */
+
+/* NULL: there is none at this address. */
+static const struct follower_sh *
+find(const struct replica_sh *r, const struct replica_role *at)
+{
+    for (unsigned i = 0; i < REPLICA_FOLLOWERS; i++) {
+        const struct follower_sh *f = &r->follower[i];
+        if (atomic_load(&f->state) != FOLLOWER_NONE && f->port == at->port &&
+            strcasecmp(f->ip, at->host) == 0)
+            return f;
+    }
+    return NULL;
+}
+
+/* Who leads next: the one that is named, or any, if it has all that there is. In a group that votes the
+ * stream goes on with pings, which the next leader gets when it is elected. */
+static const struct follower_sh *
+successor(const struct engine *e)
+{
+    const struct replica_sh *r = replica_shared(e->control);
+    const struct replica_role *to = &r->failover.to;
+    uint64_t end = votes_on(e) ? r->failover.end : replica_offset(r);
+    for (unsigned i = 0; i < REPLICA_FOLLOWERS; i++) {
+        const struct follower_sh *f = &r->follower[i];
+        if (atomic_load(&f->state) == FOLLOWER_ONLINE && atomic_load(&f->acked) >= end &&
+            (!to->host[0] || f == find(r, to)))
+            return f;
+    }
+    return NULL;
+}
+
+/* ---- its course ------------------------------------------------------------------------------- */
+
+void
+failover_end(struct engine *e, bool leads, const char *why)
+{
+    static const struct replica_role none;
+    struct failover_sh *f = of(e);
+    config_enter(e);
+    bool runs = atomic_load(&f->state) != FAILOVER_NONE;
+    if (runs && leads)
+        replica_ask_role_inside(
+            e, &none, NULL); /* first: after a death here the failover goes on */
+    if (runs)
+        let_write(e, f);
+    atomic_store(&f->state, FAILOVER_NONE);
+    config_leave(e);
+    if (runs)
+        log_notice("the failover ends: %s", why);
+}
+
+bool
+failover_yields(struct engine *e, const struct replica_role *to)
+{
+    const struct failover_sh *f = of(e);
+    config_enter(e);
+    bool runs = atomic_load(&f->state) != FAILOVER_NONE;
+    bool other = atomic_load(&f->state) == FAILOVER_FOLLOWS &&
+        (f->to.port != to->port || strcasecmp(f->to.host, to->host) != 0);
+    config_leave(e);
+    if (other)
+        failover_end(e, false, "REPLICAOF names another leader");
+    return !runs || other;
+}
+
+static void
+follow(struct engine *e, const struct replica_role *to)
+{
+    struct failover_sh *f = of(e);
+    config_enter(e);
+    bool waits = atomic_load(&f->state) == FAILOVER_WAITS;
+    if (waits) {
+        f->to = *to;
+        atomic_store(&f->state, FAILOVER_FOLLOWS);
+        SHM_POINT();
+    }
+    config_leave(e);
+    if (waits)
+        log_notice("failover: %s:%u is to lead", to->host, to->port);
+}
+
+/* Is this server to follow the next leader, and nobody has seen to it yet? */
+static bool
+lacks_order(const struct engine *e)
+{
+    const struct replica_sh *r = replica_shared(e->control);
+    return failover_state(r) == FAILOVER_FOLLOWS && !replica_role(r).host[0] &&
+        !order_is_open(order_of(e->control, ORDER_REPLICAOF));
+}
+
+static void
+ask_to_follow(struct engine *e)
+{
+    config_enter(e);
+    if (lacks_order(e)) /* still: FAILOVER ABORT */
+        replica_ask_role_inside(e, &of(e)->to, NULL);
+    config_leave(e);
+}
+
+/* The writes that began before clients were held back have ended. */
+static bool
+rests(struct engine *e, struct failover_sh *f)
+{
+    if (f->epoch == 0) {
+        config_enter(e);
+        if (atomic_load(&f->state) == FAILOVER_WAITS) /* still: FAILOVER ABORT */
+            hold_writes(e);
+        config_leave(e);
+        f->end = 0;
+        f->epoch = shm_epoch_raise(e->region);
+    }
+    if (f->end == 0 && shm_epoch_passed(e->region, f->epoch, e->slot) &&
+        tickets_offset(&replica_shared(e->control)->tickets,
+            atomic_load(&e->region->header->ticket) - 1) != UINT64_MAX)
+        f->end = replica_offset(replica_shared(e->control));
+    return f->end != 0;
+}
+
+/* Is it time that another one leads, or that this server leads on? */
+static void
+look_for_successor(struct engine *e, struct failover_sh *f)
+{
+    bool late = f->until_ms != 0 && clock_ms() >= f->until_ms;
+    const struct follower_sh *next = rests(e, f) ? successor(e) : NULL;
+    if (next) {
+        struct replica_role to = {.port = next->port};
+        memcpy(to.host, next->ip, sizeof next->ip);
+        follow(e, &to);
+    } else if (late && f->force) {
+        struct replica_role to = f->to;
+        follow(e, &to);
+    } else if (late) {
+        failover_end(e, false, "no replica had everything in time");
+    }
+}
+
+void
+failover_look(struct engine *e)
+{
+    const struct replica_sh *r = replica_shared(e->control);
+    bool waits = failover_state(r) == FAILOVER_WAITS;
+    if (waits && replica_role(r).host[0]) /* its group has elected another one meanwhile */
+        failover_end(e, false, "this server leads no more");
+    else if (waits)
+        look_for_successor(e, of(e));
+    if (lacks_order(e)) /* now, or since a predecessor died */
+        ask_to_follow(e);
+}
+
+/* ---- the command ------------------------------------------------------------------------------ */
+
+struct words {
+    struct replica_role to;
+    int64_t timeout_ms;
+    bool force;
+};
+
+/* TO host port, TIMEOUT milliseconds, FORCE: each once. False: an error was replied. */
+static bool
+read_words(struct cmd *c, struct words *w)
+{
+    int64_t port;
+    for (int i = 1; i < c->argc; i++) {
+        if (cmd_arg_is(c, i, "timeout") && i + 1 < c->argc && w->timeout_ms == 0) {
+            if (!cmd_arg_int(c, ++i, &w->timeout_ms))
+                return false;
+            if (w->timeout_ms <= 0) {
+                cmd_error(c, "ERR FAILOVER timeout must be greater than 0");
+                return false;
+            }
+        } else if (cmd_arg_is(c, i, "to") && i + 2 < c->argc && !w->to.host[0]) {
+            size_t n = cmd_arg_len(c, i + 1);
+            if (!cmd_arg_int(c, i + 2, &port))
+                return false;
+            memcpy(w->to.host, cmd_arg(c, i + 1), n < REPLICA_HOST_MAX ? n : REPLICA_HOST_MAX - 1);
+            w->to.port = (uint32_t)port;
+            i += 2;
+        } else if (cmd_arg_is(c, i, "force") && !w->force) {
+            w->force = true;
+        } else {
+            cmd_error_syntax(c);
+            return false;
+        }
+    }
+    return true;
+}
+
+/* What speaks against it; NULL: nothing. */
+static const char *
+refusal(const struct replica_sh *r, const struct words *w)
+{
+    const struct follower_sh *to = w->to.host[0] ? find(r, &w->to) : NULL;
+    if (failover_state(r) != FAILOVER_NONE)
+        return "ERR FAILOVER already in progress.";
+    if (replica_role(r).host[0])
+        return "ERR FAILOVER is not valid when server is a replica.";
+    if (replica_followers(r) == 0)
+        return "ERR FAILOVER requires connected replicas.";
+    if (w->force && (!w->to.host[0] || w->timeout_ms == 0))
+        return "ERR FAILOVER with force option requires both a timeout and target HOST and IP.";
+    if (w->to.host[0] && !to)
+        return "ERR FAILOVER target HOST and PORT is not a replica.";
+    if (to && atomic_load(&to->state) != FOLLOWER_ONLINE)
+        return "ERR FAILOVER target replica is not online.";
+    return NULL;
+}
+
+static void
+begin(struct cmd *c, const struct words *w)
+{
+    struct engine *e = c->engine;
+    struct failover_sh *f = of(e);
+    config_enter(e);
+    const char *why = refusal(replica_shared(e->control), w);
+    if (!why) {
+        f->to = w->to;
+        f->force = w->force;
+        f->until_ms = w->timeout_ms ? clock_ms() + w->timeout_ms : 0;
+        f->pause_ms = atomic_load(&e->control->pause_until_ms);
+        f->pause_all = atomic_load(&e->control->pause_all);
+        f->epoch = 0;
+        SHM_POINT();
+        atomic_store(&f->state, FAILOVER_WAITS);
+        SHM_POINT();
+        hold_writes(e);
+    }
+    config_leave(e);
+    if (why)
+        cmd_error(c, "%s", why);
+    else
+        resp_out_ok(c->out);
+}
+
+void
+cmd_failover(struct cmd *c)
+{
+    const struct replica_sh *r = replica_shared(c->engine->control);
+    struct words w = {0};
+    if (c->engine->cluster) {
+        cmd_error(
+            c, "ERR FAILOVER not allowed in cluster mode. Use CLUSTER FAILOVER command instead.");
+        return;
+    }
+    if (managed_refuses(c))
+        return;
+    if (c->argc != 2 || !cmd_arg_is(c, 1, "abort")) {
+        if (read_words(c, &w))
+            begin(c, &w);
+        return;
+    }
+    if (failover_state(r) == FAILOVER_NONE) {
+        cmd_error(c, "ERR No failover in progress.");
+        return;
+    }
+    failover_end(c->engine, failover_state(r) == FAILOVER_FOLLOWS, "FAILOVER ABORT");
+    resp_out_ok(c->out);
+}

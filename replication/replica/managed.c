@@ -1,0 +1,273 @@
+/* managed.c - see managed.h. */
+#include "replication/replica/managed.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "lib/base/clock.h"
+#include "runtime/server/cmd.h"
+#include "runtime/server/config.h"
+#include "runtime/server/order.h"
+#include "shm/shm_proc.h"
+
+/* All but the engine. */
+static void
+remember(struct managed_sh *m, const struct token_memory *memory)
+{
+    memcpy(m->engine_at, memory->engine_at, sizeof m->engine_at);
+    memcpy(m->members, memory->members, sizeof m->members);
+    memcpy(m->known_as, memory->known_as, sizeof m->known_as);
+    memcpy(m->sentinels, memory->sentinels, sizeof m->sentinels);
+    m->leases_ms = memory->leases_ms;
+}
+
+/* Before clients are served: who leads only under a lease does not begin without one. If the file
+ * cannot be read the server may be managed, and waits; the replicator tells why. */
+static void
+start(struct control_sh *c)
+{
+    struct managed_sh *m = managed_shared(c);
+    struct token_file f;
+    if (!atomic_load(&m->known)) {
+        bool read = votes_read_file(c, &f);
+        memcpy(m->group, f.group, sizeof m->group);
+        atomic_store(&m->on, !read || f.managed);
+        atomic_store(&m->known, read);
+        /* the replicator reads it again; until then a sentinel that asks is told this */
+        atomic_store(&votes_shared(c)->promised, f.promised);
+        atomic_store(&votes_shared(c)->acked_ns, clock_boot_ns());
+        memcpy(m->engine, f.memory.engine, sizeof m->engine);
+    }
+    if (votes_read_file(c, &f) && strcmp(m->engine, f.memory.engine) == 0)
+        remember(m, &f.memory);
+    atomic_store(&m->told, 1); /* an older program may have dropped it from the file */
+    atomic_store(&m->spoken_ns, clock_boot_ns());
+    atomic_store(&m->looked_ns, clock_boot_ns());
+    atomic_store(&c->managed, (uint32_t)atomic_load(&m->on));
+}
+
+static const struct part_last lasts[] = {
+    {LAST_MANAGED, 0, offsetof(struct managed_sh, hold)},
+    {LAST_MANAGED_OTHERS, offsetof(struct managed_sh, others),
+        offsetof(struct managed_sh, leased_ns) - offsetof(struct managed_sh, others)},
+    {0},
+};
+
+const struct part part_managed = {.name = "managed",
+    .lasts = lasts,
+    .shared = sizeof(struct managed_sh),
+    .start = start};
+
+bool
+managed_is_foreign(const struct engine *e, const char *group, size_t n)
+{
+    const char *own = managed_shared(e->control)->group;
+    return managed_on(e) && own[0] && (strlen(own) != n || memcmp(own, group, n) != 0);
+}
+
+bool
+managed_refuses(struct cmd *c)
+{
+    if (!managed_on(c->engine))
+        return false;
+    cmd_error(c,
+        "ERR kvstash-sentinel says whom this server follows. Use SENTINEL FAILOVER there; or take "
+        "the "
+        "server back with KVSTASH ROLE %lu free",
+        (unsigned long)atomic_load(&votes_shared(c->engine->control)->promised));
+    return true;
+}
+
+/* ---- orders ---------------------------------------------------------------------------------- */
+
+uint64_t
+managed_ask_hold(struct engine *e, const struct managed_order *o, enum managed_hold what)
+{
+    config_enter(e);
+    managed_shared(e->control)->hold = *o;
+    uint64_t awaits = order_ask(e, ORDER_HOLD, what);
+    config_leave(e);
+    return awaits;
+}
+
+uint64_t
+managed_ask_role(struct engine *e, const struct managed_order *o, const struct replica_role *role)
+{
+    config_enter(e);
+    uint64_t awaits = replica_ask_role_inside(e, role, o);
+    config_leave(e);
+    return awaits;
+}
+
+/* ---- the lease ------------------------------------------------------------------------------- */
+
+bool
+managed_read_others(
+    const char *text, size_t len, struct managed_others *o, char error[PARAM_ERROR_MAX])
+{
+    struct param_value v = {0};
+    if (!param_parse_text(&params[PARAM_QUORUM_MEMBERS], text, len, &v, error))
+        return false;
+    *o = (struct managed_others){.known = 1};
+    o->n = votes_split(v.text, o->at);
+    return true;
+}
+
+/* Replies may be waiting for it. */
+static void
+wake_workers(struct engine *e)
+{
+    const struct replica_sh *r = replica_shared(e->control);
+    for (unsigned i = 0; e->hooks.wake && i < e->control->workers; i++)
+        if (atomic_load(&r->awaited[i]) != 0)
+            e->hooks.wake(e->hooks.arg, i, SHM_PROC_WANTED_LOOK);
+}
+
+/* The list is there before the lease, whose word changes with each list: who is just prolonging it by
+ * the old one then fails (replicator/lease.c). */
+static void
+name_others(struct engine *e, const struct managed_others *others)
+{
+    struct managed_sh *m = managed_shared(e->control);
+    config_enter(e);
+    if (memcmp(&m->others, others, sizeof *others) != 0) {
+        m->others = *others;
+        atomic_fetch_add(&m->others_given, 1);
+    }
+    config_leave(e);
+}
+
+enum managed_given
+managed_give_lease(struct engine *e, uint64_t token, int64_t clock_ns, int64_t ms,
+    const struct managed_others *others)
+{
+    struct votes_sh *v = votes_shared(e->control);
+    int64_t until = clock_ns + ms * 1000000;
+    for (bool named = false;; named = true) {
+        int64_t had = atomic_load(&v->lease_ns), now = clock_boot_ns();
+        /* behind the look at the lease: it is of this token then, or has changed below */
+        if (atomic_load(&v->leads) != token)
+            return MANAGED_NOT_LED;
+        if (had == 0 || (had > 0 && now >= had) || now >= until)
+            return MANAGED_LATE;
+        if (!named) {
+            name_others(e, others);
+            continue;
+        }
+        int64_t next = until > had ? until : had + 1;
+        if (atomic_compare_exchange_strong(&v->lease_ns, &had, next))
+            break;
+    }
+    atomic_store(&managed_shared(e->control)->leased_ns, until);
+    atomic_store(&managed_shared(e->control)->spoken_ns, until);
+    wake_workers(e);
+    return MANAGED_GIVEN;
+}
+
+bool
+managed_is_leased(const struct engine *e)
+{
+    const struct managed_sh *m = managed_shared(e->control);
+    return m->engine[0] && clock_boot_ns() < atomic_load(&m->leased_ns);
+}
+
+/* ---- the engine ------------------------------------------------------------------------------ */
+
+bool
+managed_change_engine(struct engine *e, const char *old, const char *new, const char *at)
+{
+    struct managed_sh *m = managed_shared(e->control);
+    config_enter(e);
+    bool same = strcmp(m->engine, old) == 0;
+    if (same && new[0]) {
+        /* the new engine knows nobody yet who may lead after this leader, and learns it here */
+        snprintf(m->engine, sizeof m->engine, "%s", new);
+        snprintf(m->engine_at, sizeof m->engine_at, "%s", at);
+        atomic_fetch_add(&m->told, 1);
+    } else if (same) {
+        managed_forget(m);
+    }
+    config_leave(e);
+    if (same)
+        managed_hear(e);
+    return same;
+}
+
+/* ---- what it keeps --------------------------------------------------------------------------- */
+
+void
+managed_forget(struct managed_sh *m)
+{
+    static const struct token_memory nothing;
+    m->engine[0] = '\0';
+    remember(m, &nothing);
+    atomic_fetch_add(&m->told, 1);
+}
+
+void
+managed_leave_engine(struct engine *e)
+{
+    config_enter(e);
+    managed_forget(managed_shared(e->control));
+    config_leave(e);
+}
+
+bool
+managed_keep(struct engine *e, const struct token_memory *memory)
+{
+    struct managed_sh *m = managed_shared(e->control);
+    config_enter(e);
+    bool same = strcmp(m->engine, memory->engine) == 0;
+    if (same) {
+        remember(m, memory);
+        atomic_fetch_add(&m->told, 1);
+    }
+    config_leave(e);
+    return same;
+}
+
+struct token_memory
+managed_memory(const struct managed_sh *m)
+{
+    struct token_memory x = {.leases_ms = m->leases_ms};
+    snprintf(x.engine, sizeof x.engine, "%s", m->engine);
+    snprintf(x.engine_at, sizeof x.engine_at, "%s", m->engine_at);
+    snprintf(x.members, sizeof x.members, "%s", m->members);
+    snprintf(x.known_as, sizeof x.known_as, "%s", m->known_as);
+    snprintf(x.sentinels, sizeof x.sentinels, "%s", m->sentinels);
+    return x;
+}
+
+void
+managed_hear(struct engine *e)
+{
+    _Atomic int64_t *spoken = &managed_shared(e->control)->spoken_ns;
+    int64_t had = atomic_load(spoken), now = clock_boot_ns();
+    while (had < now && !atomic_compare_exchange_weak(spoken, &had, now))
+        ;
+}
+
+static long
+since_ms(const _Atomic int64_t *then_ns)
+{
+    int64_t since = clock_boot_ns() - atomic_load(then_ns);
+    return since > 0 ? (long)(since / 1000000) : 0;
+}
+
+long
+managed_silent_ms(const struct engine *e)
+{
+    return since_ms(&managed_shared(e->control)->spoken_ns);
+}
+
+void
+managed_look(struct engine *e)
+{
+    atomic_store(&managed_shared(e->control)->looked_ns, clock_boot_ns());
+}
+
+long
+managed_unseen_ms(const struct engine *e)
+{
+    return since_ms(&managed_shared(e->control)->looked_ns);
+}

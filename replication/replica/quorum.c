@@ -1,0 +1,49 @@
+/* quorum.c - see quorum.h. */
+#include "replication/replica/quorum.h"
+
+#include "replication/replica/managed.h"
+#include "runtime/server/persist.h"
+
+bool
+quorum_has(const struct engine *e, uint64_t ticket, unsigned own)
+{
+    const struct replica_sh *r = replica_shared(e->control);
+    unsigned all = votes_on(e) ? votes_others(e) + 1 : persist_quorum(e);
+    unsigned others = (own > all || (own && !votes_on(e)) ? own : all) - 1;
+    bool managed = managed_on(e);
+    if (others == 0 && !managed)
+        return true;
+    /* behind the command: it has run while this server was the only one that might answer */
+    if ((votes_on(e) || managed) && !votes_has_lease(e))
+        return false;
+    if (others == 0)
+        return true;
+    uint64_t drawn = atomic_load(&e->region->header->ticket) - 1;
+    /* what nobody has written yet is of no transaction, and is behind all of them */
+    uint64_t offset = tickets_offset(&r->tickets, ticket < drawn ? ticket : drawn),
+             promoted = atomic_load(&r->leader.promoted);
+    if (offset == UINT64_MAX)
+        return false;
+    offset = offset > promoted ? offset : promoted;
+    return replica_count(r, votes_on(e) ? REPLICA_VOTES_AND_HAS : REPLICA_HAS, offset) >= others;
+}
+
+void
+quorum_ask(struct engine *e)
+{
+    if (persist_quorum(e) > 1) /* persist/feed.c asks behind each change */
+        return;
+    atomic_fetch_add(&replica_shared(e->control)->asks, 1);
+    persist_ask(e);
+}
+
+void
+quorum_await(const struct engine *e, bool waits)
+{
+    _Atomic uint32_t *awaited = &replica_shared(e->control)->awaited[e->slot];
+    bool now = atomic_load_explicit(awaited, memory_order_relaxed) & REPLICA_REPLIES_WAIT;
+    if (waits && !now)
+        atomic_fetch_or(awaited, REPLICA_REPLIES_WAIT);
+    else if (!waits && now)
+        atomic_fetch_and(awaited, ~(uint32_t)REPLICA_REPLIES_WAIT);
+}

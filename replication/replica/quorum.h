@@ -1,0 +1,30 @@
+/* quorum.h - replies that wait until enough servers have the write (write-quorum).
+ *
+ * A client learns of a write, its own or another's, only when write-quorum servers have it, this
+ * one included. If one of these leads next, the write stays. A new leader first waits until so many
+ * servers have followed it to the offset where it began to lead: until then it replies nothing
+ * about the data, because it cannot know which of the old leader's writes the others have.
+ *
+ * A client may choose another number for its own replies: CLIENT WRITE-QUORUM (clients/cmd_self.c).
+ *
+ * Replies wait in their connections (worker/hold.h). The worker closes the connection, and never
+ * sends them, after repl-timeout, or when the server follows another one.
+ *
+ * Process: workers. Locks: none.
+ */
+#ifndef KVSTASH_REPLICA_QUORUM_H
+#define KVSTASH_REPLICA_QUORUM_H
+
+#include "replication/replica/replica.h"
+#include "runtime/server/engine.h"
+
+/* Do enough servers have all up to this ticket? own: as many as the client has chosen; 0: it has
+ * not. In a group that votes the majority counts, if that is more. */
+bool quorum_has(const struct engine *e, uint64_t ticket, unsigned own);
+/* Replies begin to wait: followers are asked, unless they always are. */
+void quorum_ask(struct engine *e);
+/* The worker is woken when a follower says what it has, as long as replies wait. Called before the
+ * last look at quorum_has. */
+void quorum_await(const struct engine *e, bool waits);
+
+#endif

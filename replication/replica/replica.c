@@ -1,0 +1,371 @@
+/* replica.c - see replica.h. */
+#include "replication/replica/replica.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/random.h>
+
+#include "lib/base/xassert.h"
+#include "replication/replica/managed.h"
+#include "replication/replica/votes.h"
+#include "runtime/server/config.h"
+#include "runtime/server/engine.h"
+#include "runtime/server/order.h"
+#include "shm/shm_mode.h"
+#include "shm/shm_ring.h"
+#include "shm/shm_span.h"
+#include "shm/shm_tx.h"
+
+#define SCARCE_BYTES (1u << 20) /* of the stream are kept in a full region */
+
+static void
+new_id(char id[REPLICA_ID + 1])
+{
+    uint8_t bytes[REPLICA_ID / 2];
+    if (getrandom(bytes, sizeof bytes, 0) != sizeof bytes)
+        memset(bytes, 0, sizeof bytes); /* the master has drawn some just before: it cannot be */
+    for (size_t i = 0; i < sizeof bytes; i++)
+        snprintf(id + 2 * i, 3, "%02x", bytes[i]);
+}
+
+void
+replica_ids(const struct replica_sh *r, struct replica_ids *ids)
+{
+    uint64_t now;
+    do {
+        now = atomic_load(&r->ids_now);
+        *ids = *(const volatile struct replica_ids *)&r->ids[now % 2];
+        atomic_thread_fence(memory_order_acquire);
+    } while (atomic_load(&r->ids_now) != now);
+}
+
+void
+replica_set_ids(struct replica_sh *r, const struct replica_ids *ids)
+{
+    uint64_t next = atomic_load(&r->ids_now) + 1;
+    r->ids[next % 2] = *ids;
+    atomic_store(&r->ids_now, next); /* pairs with replica_ids */
+}
+
+/* A name that no other stream has, and none before it. */
+static void
+begin_anew(struct replica_sh *r)
+{
+    struct replica_ids ids = {.second = UINT64_MAX};
+    new_id(ids.id);
+    memset(ids.id2, '0', REPLICA_ID);
+    replica_set_ids(r, &ids);
+}
+
+/* Whom the configuration names: "host port". */
+static struct replica_role
+configured(const struct control_sh *c)
+{
+    struct replica_role role = {0};
+    struct param_value v = {0};
+    char text[PARAM_TEXT_MAX];
+    config_get(&c->config.live, PARAM_REPLICAOF, &v);
+    param_format(&params[PARAM_REPLICAOF], &v, text);
+    char *port = strrchr(text, ' ');
+    if (!port || (size_t)(port - text) >= sizeof role.host)
+        return role;
+    memcpy(role.host, text, (size_t)(port - text));
+    role.port = (uint32_t)strtoul(port + 1, NULL, 10);
+    return role;
+}
+
+bool
+replica_role_is_same(const struct replica_role *a, const struct replica_role *b)
+{
+    return strcmp(a->host, b->host) == 0 && a->port == b->port;
+}
+
+/* The configuration was changed while the server stood still. What its stream lacks of the data is
+ * not known. */
+static void
+change_role(struct replica_sh *r, const struct replica_role *role)
+{
+    bool leads = replica_role(r).host[0] == '\0';
+    if (leads && role->host[0])
+        atomic_store(&r->leader.data, LEADER_DATA_NONE);
+    if (!leads && !role->host[0]) {
+        replica_shift_ids(r);
+        atomic_store(&r->leader.data, LEADER_DATA_APPLIED);
+        atomic_store(&r->wanted, 1);
+    }
+    replica_set_role(r, role);
+}
+
+/* With its region a server goes on under the same ids, and in the role that it had: a promotion
+ * counts more than the configuration from before it, and what sentinels say more than any. */
+static void
+start(struct control_sh *c)
+{
+    struct replica_sh *r = replica_shared(c);
+    const struct replica_role role = configured(c);
+    const bool led = atomic_load(&r->ids_now) != 0 && !replica_role(r).host[0];
+    if (atomic_load(&r->ids_now) == 0) {
+        const struct replica_role first = votes_had_leader(c) ? (struct replica_role){0} : role;
+        begin_anew(r);
+        replica_set_role(r, &first);
+        atomic_store(&r->needed, UINT64_MAX);
+        atomic_store(&r->leader.data, first.host[0] ? LEADER_DATA_NONE : LEADER_DATA_APPLIED);
+    } else if (atomic_load(&c->managed) == 0 &&
+        !replica_role_is_same(&role, &r->leader.configured)) {
+        change_role(r, &role);
+    }
+    r->leader.configured = role;
+    atomic_store(&r->leader.role_ms, clock_ms());
+    /* who led steps down as soon as its stream has all that is in its log (replicator/role.c) */
+    if (!led && !replica_role(r).host[0] && votes_must_wait(c))
+        replica_set_role(r, &votes_alone);
+    atomic_store(&c->alone, votes_is_alone(&r->leader.role[atomic_load(&r->leader.role_now) % 2]));
+    bool follows = replica_role(r).host[0] != '\0';
+    atomic_store(&r->leader.state, follows ? LEADER_CONNECT : LEADER_NONE);
+    atomic_store(&r->leader.reads, follows);
+    atomic_store(&r->leader.feeds, 0);
+    if (follows) /* it was elected, and then the server ended */
+        atomic_store(&votes_shared(c)->leads, 0);
+}
+
+void
+replica_begin(struct shm_region *region)
+{
+    struct replica_sh *r = replica_shared(region->shared);
+    if (replica_role(r).host[0])
+        shm_mode_follow_first(region);
+    else if (shm_ring_used_for(region, SHM_RING_STREAM))
+        atomic_store(&r->leader.feeds, LEADER_FEEDS);
+}
+
+void
+replica_shift_ids(struct replica_sh *r)
+{
+    struct replica_ids ids;
+    if (atomic_load(&r->leader.data) != LEADER_DATA_APPLIED) {
+        begin_anew(r); /* a full copy was lost: the data are no stream's */
+        return;
+    }
+    replica_ids(r, &ids);
+    memcpy(ids.id2, ids.id, sizeof ids.id2);
+    ids.second = replica_offset(r) + 1;
+    new_id(ids.id);
+    replica_set_ids(r, &ids);
+}
+
+struct replica_role
+replica_role(const struct replica_sh *r)
+{
+    for (;;) {
+        uint64_t now = atomic_load(&r->leader.role_now);
+        struct replica_role role = *(const volatile struct replica_role *)&r->leader.role[now % 2];
+        atomic_thread_fence(memory_order_acquire);
+        if (atomic_load(&r->leader.role_now) == now)
+            return role;
+    }
+}
+
+void
+replica_set_role(struct replica_sh *r, const struct replica_role *role)
+{
+    uint64_t next = atomic_load(&r->leader.role_now) + 1;
+    r->leader.role[next % 2] = *role;
+    atomic_store(&r->leader.role_ms, clock_ms());
+    atomic_store(&r->leader.role_now, next); /* pairs with replica_role */
+}
+
+/* What is written down stands before the order's number: the replicator reads the newest. */
+uint64_t
+replica_ask_role_inside(
+    struct engine *e, const struct replica_role *role, const struct managed_order *by)
+{
+    static const struct managed_order nobody;
+    managed_shared(e->control)->role = by ? *by : nobody;
+    replica_shared(e->control)->leader.asked = *role;
+    replica_shared(e->control)->leader.asked_ms = clock_ms();
+    return order_ask(e, ORDER_REPLICAOF, 0);
+}
+
+uint64_t
+replica_ask_role(struct engine *e, const struct replica_role *role)
+{
+    config_enter(e);
+    uint64_t awaits = replica_ask_role_inside(e, role, NULL);
+    config_leave(e);
+    return awaits;
+}
+
+/* Where the copy that is being made ends: those who get it need the rest. */
+static uint64_t
+copy_needs(const struct replica_copy_sh *c)
+{
+    uint64_t asked = atomic_load(&c->asked);
+    bool runs = atomic_load(&c->ended) >> 1 != asked && atomic_load(&c->cut) == asked;
+    return runs ? atomic_load(&c->offset) : UINT64_MAX;
+}
+
+void
+replica_trim(const struct replica_sh *r, struct shm_stream *s, uint64_t backlog)
+{
+    uint64_t from = s->at > backlog ? s->at - backlog : 0;
+    uint64_t needed = atomic_load(&r->needed), copy = copy_needs(&r->copy);
+    const struct shm_region *region = s->region;
+    struct control_sh *control = region->shared;
+    needed = copy < needed ? copy : needed;
+    needed = needed < from ? needed : from;
+    if (s->at - needed > SCARCE_BYTES && shm_span_is_scarce(region))
+        needed = s->at - SCARCE_BYTES; /* writers need the memory more than who reads slowly */
+    shm_stream_trim(s, needed);
+    atomic_store_explicit(&control->stream_bytes, shm_stream_memory(s->sh), memory_order_relaxed);
+}
+
+void
+replica_cut(const struct replica_sh *r, struct shm_stream *s)
+{
+    uint64_t applied = r->leader.applied;
+    if (atomic_load(&r->leader.data) != LEADER_DATA_APPLIED || applied >= s->at)
+        return;
+    if (applied < atomic_load(&s->sh->first)) {
+        shm_stream_reset(s, applied, 0);
+        return;
+    }
+    s->at = applied;
+    shm_stream_show(s, 0);
+}
+
+void
+replica_forget(struct replica_sh *r)
+{
+    atomic_store(&r->wanted, 0);
+    begin_anew(r);
+}
+
+void
+replica_loaded(struct shm_region *region, unsigned rings)
+{
+    const struct control_sh *c = region->shared;
+    struct replica_sh *r = replica_shared(c);
+    struct shm_error e;
+    struct loading_stream stream = c->loading.stream, *s = &stream;
+    struct replica_ids ids = {.second = UINT64_MAX};
+    bool knows = strlen(s->id) == REPLICA_ID, log = atomic_load(&c->loading.source) != LOADING_RDB;
+    bool whole;
+    uint64_t token = votes_loaded(c, s, knows || log, &whole);
+    knows |= whole;
+    if (!knows && token != 0) { /* a log does not say how far its stream is; its data count */
+        r->leader.applied = votes_shared(c)->end.next ? votes_shared(c)->end.offset : 0;
+        atomic_store(&r->leader.data, LEADER_DATA_APPLIED);
+    }
+    if (!knows)
+        return;
+    if (replica_role(r).host[0]) {
+        memset(ids.id2, '0', REPLICA_ID);
+        memcpy(ids.id, s->id, sizeof ids.id);
+        r->leader.copy = (struct leader_copy){
+            .ids = ids, .offset = s->offset, .token = token, .whole = whole};
+        atomic_store(&r->leader.data, LEADER_DATA_COPIED);
+        return;
+    }
+    if (!shm_ring_switch_alone(region, rings, SHM_RING_STREAM, &e))
+        return; /* followers get a full copy */
+    new_id(ids.id);
+    memcpy(ids.id2, s->id, sizeof ids.id2);
+    ids.second = s->offset + 1;
+    shm_stream_begin(&r->stream, s->offset, atomic_load(&region->header->ticket) - 1);
+    replica_set_ids(r, &ids);
+    atomic_store(&r->wanted, 1);
+}
+
+#define RANGE(number, from, to)                                                                    \
+    {                                                                                              \
+        number, offsetof(struct replica_sh, from),                                                 \
+            offsetof(struct replica_sh, to) - offsetof(struct replica_sh, from)                    \
+    }
+
+/* The stream's bytes lie where they were; their spans tell which they are (shm_stream_take). */
+static const struct part_last lasts[] = {RANGE(LAST_REPLICA_IDS, ids_now, wanted),
+    RANGE(LAST_REPLICA_WANTED, wanted, needed),
+    RANGE(LAST_REPLICA_ROLE, leader.role_now, leader.asked),
+    RANGE(LAST_REPLICA_APPLIED, leader.applied, leader.copy),
+    RANGE(LAST_REPLICA_STREAM, stream, stream.span), {0}};
+
+const struct part part_replica = {.name = "replica",
+    .lasts = lasts,
+    .shared = sizeof(struct replica_sh),
+    .later = {offsetof(struct replica_sh, stream.span),
+        sizeof(((struct replica_sh *)0)->stream.span)},
+    .start = start};
+
+const char *
+follower_state_name(uint32_t state)
+{
+    static const char *const names[] = {[FOLLOWER_NONE] = "none",
+        [FOLLOWER_WAITS] = "wait_bgsave",
+        [FOLLOWER_COPIES] = "send_bulk",
+        [FOLLOWER_ONLINE] = "online",
+        [FOLLOWER_TAKES] = "takes_slots"};
+    return names[state];
+}
+
+unsigned
+replica_followers(const struct replica_sh *r)
+{
+    unsigned n = 0;
+    for (unsigned i = 0; i < REPLICA_FOLLOWERS; i++)
+        n += atomic_load(&r->follower[i].state) != FOLLOWER_NONE;
+    return n;
+}
+
+/* ---- followers that are online --------------------------------------------------------------- */
+
+static bool
+is_so(const struct follower_sh *f, enum replica_fact fact, uint64_t than)
+{
+    bool says = atomic_load(&f->says) != 0;
+    uint64_t acked = atomic_load(&f->acked);
+    switch (fact) {
+    case REPLICA_IS_ONLINE:
+        return true;
+    case REPLICA_HAS:
+        return says && acked >= than;
+    case REPLICA_VOTES_AND_HAS:
+        return says && acked >= than && atomic_load(&f->member) != 0;
+    case REPLICA_HAS_SYNCED:
+        return atomic_load(&f->synced) >= than;
+    case REPLICA_LACKS:
+        return acked < than;
+    case REPLICA_HAS_SPOKEN:
+        return atomic_load(&f->acked_ms) >= (int64_t)than;
+    }
+    never_reached("a fact that is none");
+}
+
+unsigned
+replica_count(const struct replica_sh *r, enum replica_fact fact, uint64_t than)
+{
+    unsigned n = 0;
+    for (unsigned i = 0; i < REPLICA_FOLLOWERS; i++)
+        n += atomic_load(&r->follower[i].state) == FOLLOWER_ONLINE &&
+            is_so(&r->follower[i], fact, than);
+    return n;
+}
+
+uint64_t
+replica_newest(const struct replica_sh *r)
+{
+    uint64_t newest = 0;
+    for (unsigned i = 0; i < REPLICA_FOLLOWERS; i++) {
+        const struct follower_sh *f = &r->follower[i];
+        bool speaks = atomic_load(&f->state) == FOLLOWER_ONLINE && atomic_load(&f->says);
+        newest = speaks && f->client > newest ? f->client : newest;
+    }
+    return newest;
+}
+
+bool
+replica_is_written(const struct replica_sh *r, uint64_t ticket)
+{
+    return atomic_load(&r->leader.feeds) != LEADER_FEEDS ||
+        shm_stream_place(&r->stream).mark + 1 >= ticket;
+}

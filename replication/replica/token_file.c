@@ -1,0 +1,178 @@
+/* token_file.c - see token_file.h. */
+#include "replication/replica/token_file.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "lib/base/clock.h"
+#include "lib/base/fd.h"
+
+#define NAME "kvstash.token"
+#define TEXT_MAX 3072
+#define RESTORED                                                                                   \
+    (1u << 20) /* more changes of leaders than were missed since the backup's server ended */
+
+/* The rest of the line that begins with this word, of at most `size` bytes with its end. */
+static void
+read_line(const char *text, const char *word, char *to, size_t size)
+{
+    char begin[32];
+    snprintf(begin, sizeof begin, "\n%s ", word);
+    const char *line = strstr(text, begin);
+    if (!line)
+        return;
+    line += strlen(begin);
+    size_t n = strcspn(line, "\n");
+    snprintf(to, size, "%.*s", (int)(n < size ? n : 0), line);
+}
+
+static bool
+parse(struct token_file *f, const char *text)
+{
+    unsigned long token;
+    if (sscanf(text, "promised %lu", &token) != 1)
+        return false;
+    f->promised = token;
+    const char *more = strstr(text, "\nmanaged");
+    f->managed = more != NULL;
+    if (more)
+        sscanf(more, "\nmanaged%*1[ ]%100[A-Za-z0-9._-]", f->group);
+    unsigned long data, from, led;
+    more = strstr(text, "\ndata ");
+    if (more && sscanf(more, "\ndata %lu %lu", &data, &from) == 2) {
+        f->data = data;
+        f->from = from;
+    }
+    more = strstr(text, "\nled ");
+    if (more && sscanf(more, "\nled %lu", &led) == 1)
+        f->led = led;
+    more = strstr(text, "\nwhole ");
+    unsigned long ticket, offset, region = 0;
+    char id[sizeof f->end.id] = "";
+    if (more &&
+        sscanf(more, "\nwhole %lu %lu %40[0-9a-f]%*1[ ]%16lx", &ticket, &offset, id, &region) >=
+            3) {
+        f->end.next = ticket;
+        f->end.offset = offset;
+        f->end.region = region;
+        memcpy(f->end.id, id, sizeof id);
+    }
+    f->restored = strstr(text, "\nrestored\n") != NULL;
+    read_line(text, "engine", f->memory.engine, sizeof f->memory.engine);
+    read_line(text, "engine-at", f->memory.engine_at, sizeof f->memory.engine_at);
+    read_line(text, "members", f->memory.members, sizeof f->memory.members);
+    read_line(text, "known-as", f->memory.known_as, sizeof f->memory.known_as);
+    read_line(text, "sentinels", f->memory.sentinels, sizeof f->memory.sentinels);
+    more = strstr(text, "\nleases ");
+    if (more)
+        sscanf(more, "\nleases %9" SCNu32, &f->memory.leases_ms);
+    return true;
+}
+
+bool
+token_file_read(struct token_file *f, const char *dir)
+{
+    char path[PATH_MAX], text[TEXT_MAX] = "";
+    *f = (struct token_file){0};
+    snprintf(path, sizeof path, "%s/" NAME, dir);
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0)
+        return errno == ENOENT;
+    ssize_t n = read(fd, text, sizeof text - 1);
+    close(fd);
+    if (n < 0)
+        return false;
+    if (!parse(f, text)) {
+        errno = EINVAL;
+        return false;
+    }
+    return true;
+}
+
+static int
+write_line(char *text, size_t size, const char *word, const char *line)
+{
+    return line[0] ? snprintf(text, size, "%s %s\n", word, line) : 0;
+}
+
+bool
+token_file_write(const struct token_file *f, const char *dir)
+{
+    char path[PATH_MAX], aside[PATH_MAX], text[TEXT_MAX];
+    snprintf(path, sizeof path, "%s/" NAME, dir);
+    snprintf(aside, sizeof aside, "%s/" NAME ".new", dir);
+    int n = snprintf(text, sizeof text, "promised %lu\n", (unsigned long)f->promised);
+    if (f->managed)
+        n += snprintf(text + n, sizeof text - (size_t)n, "managed %s\n", f->group);
+    if (f->data)
+        n += snprintf(text + n, sizeof text - (size_t)n, "data %lu %lu\n", (unsigned long)f->data,
+            (unsigned long)f->from);
+    if (f->led)
+        n += snprintf(text + n, sizeof text - (size_t)n, "led %lu\n", (unsigned long)f->led);
+    if (f->end.next)
+        n += snprintf(text + n, sizeof text - (size_t)n, "whole %lu %lu %s %016lx\n",
+            (unsigned long)f->end.next, (unsigned long)f->end.offset, f->end.id,
+            (unsigned long)f->end.region);
+    if (f->restored)
+        n += snprintf(text + n, sizeof text - (size_t)n, "restored\n");
+    n += write_line(text + n, sizeof text - (size_t)n, "engine", f->memory.engine);
+    n += write_line(text + n, sizeof text - (size_t)n, "engine-at", f->memory.engine_at);
+    n += write_line(text + n, sizeof text - (size_t)n, "members", f->memory.members);
+    n += write_line(text + n, sizeof text - (size_t)n, "known-as", f->memory.known_as);
+    n += write_line(text + n, sizeof text - (size_t)n, "sentinels", f->memory.sentinels);
+    if (f->memory.leases_ms)
+        n += snprintf(
+            text + n, sizeof text - (size_t)n, "leases %" PRIu32 "\n", f->memory.leases_ms);
+    int fd = open(aside, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
+    bool ok = fd >= 0 && fd_write_all(fd, text, (size_t)n) && fsync(fd) == 0;
+    if (fd >= 0)
+        close(fd);
+    return ok && rename(aside, path) == 0 && fd_sync_directory(dir);
+}
+
+bool
+token_memory_is_same(const struct token_memory *a, const struct token_memory *b)
+{
+    return strcmp(a->engine, b->engine) == 0 && strcmp(a->engine_at, b->engine_at) == 0 &&
+        strcmp(a->members, b->members) == 0 && strcmp(a->known_as, b->known_as) == 0 &&
+        strcmp(a->sentinels, b->sentinels) == 0 && a->leases_ms == b->leases_ms;
+}
+
+bool
+token_file_check_end(const char *dir, uint64_t region)
+{
+    struct token_file f;
+    if (!token_file_read(&f, dir))
+        return false;
+    if (f.end.next == 0 || f.end.region == 0 || f.end.region == region)
+        return true;
+    f.end = (struct token_end){0};
+    return token_file_write(&f, dir);
+}
+
+/* New tokens are one higher than the last, or the time of day (election.h). What this server has promised stays:
+ * it can follow a leader that lives. */
+bool
+token_file_restore(const char *dir)
+{
+    struct token_file f;
+    if (!token_file_read(&f, dir))
+        return false;
+    uint64_t now_s = (uint64_t)(clock_wall_ms() / 1000);
+    f.data = (f.promised > now_s ? f.promised : now_s) + RESTORED;
+    f.led = f.from = 0;
+    f.restored = true;
+    f.end.next = 0;
+    return token_file_write(&f, dir);
+}
+
+int64_t
+token_file_restored_s(uint64_t data)
+{
+    return (int64_t)(data - RESTORED);
+}

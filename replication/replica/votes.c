@@ -1,0 +1,557 @@
+/* votes.c - see votes.h. */
+#include "replication/replica/votes.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "lib/base/address.h"
+#include "lib/base/clock.h"
+#include "lib/base/crc.h"
+#include "runtime/server/check.h"
+#include "runtime/server/config.h"
+#include "runtime/server/loading.h"
+#include "runtime/server/order.h"
+#include "lib/topology/lease_rules.h"
+
+#define DIGITS 20 /* of the largest token */
+#define AHEAD (1ull << 32)
+#define WAIT_MS                                                                                    \
+    700 /* a client waits so long for a leader without a lease, and then gets an error */
+#define ALIVE_MS 1000 /* a follower that says nothing for so long may be dead */
+#define LASTS_MAX_MS (VOTES_PROMISE_NS / 1000000 + 1)
+
+const struct replica_role votes_alone = {.host = "?"};
+
+bool
+votes_must_wait(struct control_sh *c)
+{
+    bool needs = atomic_load(&c->members) != 0 || atomic_load(&c->managed) != 0;
+    return needs && atomic_load(&votes_shared(c)->leads) == 0;
+}
+
+/* ---- files ----------------------------------------------------------------------------------- */
+
+static void
+find_directory(const struct control_sh *c, char dir[PARAM_TEXT_MAX])
+{
+    struct param_value v = {0};
+    config_get(&c->config.live, PARAM_DIR, &v);
+    param_format(&params[PARAM_DIR], &v, dir);
+}
+
+bool
+votes_read_file(const struct control_sh *c, struct token_file *f)
+{
+    char dir[PARAM_TEXT_MAX];
+    find_directory(c, dir);
+    return token_file_read(f, dir);
+}
+
+bool
+votes_had_leader(const struct control_sh *c)
+{
+    struct token_file f;
+    return atomic_load(&c->members) != 0 && votes_read_file(c, &f) && f.data != 0;
+}
+
+static bool
+write_file(const struct control_sh *c, const struct token_file *f)
+{
+    char dir[PARAM_TEXT_MAX];
+    find_directory(c, dir);
+    return token_file_write(f, dir);
+}
+
+static bool
+is_of_group(const struct control_sh *c)
+{
+    return atomic_load(&c->members) != 0 || atomic_load(&c->managed) != 0;
+}
+
+uint64_t
+votes_loaded(const struct control_sh *c, struct loading_stream *s, bool known, bool *whole)
+{
+    struct votes_sh *v = votes_shared(c);
+    struct token_file f;
+    *whole = false;
+    if (!votes_read_file(c, &f))
+        return 0;
+    if (!is_of_group(c)) { /* sentinels may say soon that it is, and are told of a backup */
+        atomic_store(&v->data, f.restored ? f.data : 0);
+        atomic_store(&v->complete, f.restored);
+        return 0;
+    }
+    uint64_t next = atomic_load(&c->loading.ticket) + 1;
+    bool reaches = v->end.next != 0 && v->end.next <= next && f.data != 0 && !f.restored;
+    *whole = reaches && v->end.next == next;
+    v->end.next = reaches; /* memory_of */
+    if (*whole) {
+        memcpy(s->id, v->end.id, sizeof s->id);
+        s->offset = v->end.offset;
+        s->db = 0;
+    } else if (!f.restored && (!known || (s->offset != 0 && s->offset < f.from))) {
+        return 0;
+    }
+    atomic_store(&v->data, f.data);
+    /* the token of a restored backup is higher than all that were given: if this server had led under it, the
+     * others' leader would count as stopped, and might answer beside the next one */
+    atomic_store(&v->led, f.restored ? 0 : f.led);
+    if (f.restored) /* somebody says so */
+        atomic_store(&v->complete, 1);
+    return f.data;
+}
+
+bool
+votes_ended(const struct control_sh *c, uint64_t next, uint64_t region)
+{
+    const struct votes_sh *v = votes_shared(c);
+    const struct replica_sh *r = replica_shared(c);
+    struct replica_ids ids;
+    struct token_file f;
+    bool whole = atomic_load(&v->complete) && atomic_load(&v->data) && replica_has_data(r);
+    if (!is_of_group(c) || !whole || next == 0)
+        return true;
+    if (!votes_read_file(c, &f))
+        return false;
+    replica_ids(r, &ids);
+    f.end = (struct token_end){.next = next,
+        .offset = replica_role(r).host[0] ? r->leader.applied : replica_offset(r),
+        .region = region};
+    memcpy(f.end.id, ids.id, sizeof f.end.id);
+    return write_file(c, &f);
+}
+
+/* ---- members --------------------------------------------------------------------------------- */
+
+/* "host:port", "[::1]:6380"; their form was checked when the parameter was set. */
+static void
+read_member(const char *word, size_t len, struct replica_role *m)
+{
+    const char *colon = memrchr(word, ':', len);
+    size_t n = colon ? (size_t)(colon - word) : 0;
+    if (n > 1 && word[0] == '[' && colon[-1] == ']') {
+        word++;
+        n -= 2;
+    }
+    *m = (struct replica_role){.port = colon ? (uint32_t)strtoul(colon + 1, NULL, 10) : 0};
+    memcpy(m->host, word, n < sizeof m->host ? n : sizeof m->host - 1);
+}
+
+unsigned
+votes_split(const char *text, struct replica_role member[VOTES_MEMBERS])
+{
+    unsigned n = 0;
+    for (const char *at = text; *at && n < VOTES_MEMBERS;) {
+        size_t len = strcspn(at, " ");
+        if (len > 0)
+            read_member(at, len, &member[n++]);
+        at += len + (at[len] == ' ');
+    }
+    return n;
+}
+
+unsigned
+votes_members(struct engine *e, struct replica_role member[VOTES_MEMBERS])
+{
+    char text[PARAM_TEXT_MAX];
+    config_read_text(e, PARAM_QUORUM_MEMBERS, text);
+    return votes_split(text, member);
+}
+
+unsigned
+votes_others(const struct engine *e)
+{
+    return lease_rules_others(
+        persist_quorum(e), atomic_load(&votes_shared(e->control)->unlisted) == 0);
+}
+
+int64_t
+votes_priority(const struct engine *e)
+{
+    bool listed = !votes_on(e) || atomic_load(&votes_shared(e->control)->unlisted) == 0;
+    bool ends = order_is_open(order_of(e->control, ORDER_SHUTDOWN));
+    return listed && !ends ? config_number(e, PARAM_REPLICA_PRIORITY) : 0;
+}
+
+uint64_t
+votes_group(struct engine *e)
+{
+    char text[PARAM_TEXT_MAX];
+    unsigned quorum = persist_quorum(e);
+    config_read_text(e, PARAM_QUORUM_MEMBERS, text);
+    return text[0] ? crc64(quorum, text, strlen(text)) : 1;
+}
+
+static void
+start(struct control_sh *c)
+{
+    struct param_value v = {0};
+    struct replica_role member[VOTES_MEMBERS];
+    char text[PARAM_TEXT_MAX];
+    struct token_file f;
+    config_get(&c->config.live, PARAM_QUORUM_MEMBERS, &v);
+    param_format(&params[PARAM_QUORUM_MEMBERS], &v, text);
+    atomic_store(&c->members, votes_split(text, member));
+    /* of a new region alone; the replicator takes it out of the file while the data are loaded */
+    bool loads = !atomic_load(&votes_shared(c)->known) && votes_read_file(c, &f);
+    votes_shared(c)->end = loads ? f.end : (struct token_end){0};
+}
+
+static const struct part_last lasts[] = {
+    {LAST_VOTES, 0, offsetof(struct votes_sh, closes)},
+    {0},
+};
+
+struct votes_wait {
+    int64_t since_ms; /* its request waits for this leader's lease; 0: none does */
+};
+
+const struct part part_votes = {.name = "votes",
+    .session = sizeof(struct votes_wait),
+    .lasts = lasts,
+    .shared = sizeof(struct votes_sh),
+    .start = start};
+
+bool
+votes_is_at(const struct replica_role *member, const char *ip, uint32_t port)
+{
+    struct replica_role at;
+    char text[REPLICA_HOST_MAX + 4];
+    snprintf(text, sizeof text, "%s:0", ip); /* without the brackets of IPv6 */
+    read_member(text, strlen(text), &at);
+    return member->port == port && strcasecmp(member->host, at.host) == 0;
+}
+
+/* ---- answers --------------------------------------------------------------------------------- */
+
+static enum election_memory
+memory_of(const struct votes_sh *v, bool has)
+{
+    if (!has || atomic_load(&v->data) == 0)
+        return ELECTION_EMPTY;
+    return atomic_load(&v->complete) || v->end.next ? ELECTION_WHOLE : ELECTION_LACKS;
+}
+
+/* For how long has this server had no leader that answers clients? */
+static long
+alone_ms(const struct votes_sh *v, const struct leader_sh *l, bool leads)
+{
+    int64_t lease_ns = atomic_load(&v->lease_ns), down_ms = atomic_load(&l->down_ms);
+    int64_t alone = leads && lease_ns > 0 ? (clock_boot_ns() - lease_ns) / 1000000
+        : down_ms                         ? clock_ms() - down_ms
+                                          : 0;
+    return alone > 0 ? (long)alone : 0;
+}
+
+/* Does its leader live? What comes of a copy that is being loaded may be a member's whole data soon, so that is
+ * waited for; the leader is not heard meanwhile. */
+static bool
+is_linked(const struct engine *e, const struct leader_sh *l)
+{
+    const struct order_sh *o = order_of(e->control, ORDER_RELOAD);
+    uint32_t state = atomic_load(&l->state);
+    bool copies = state == LEADER_SYNC;
+    if (copies && order_is_open(o) && (order_last(o).what & LOADING_RELOAD_COPY))
+        return true;
+    return (copies || state == LEADER_CONNECTED) &&
+        lease_rules_lives(copies, clock_ms() - atomic_load(&l->heard_ms));
+}
+
+void
+votes_describe(struct engine *e, struct votes_answer *a)
+{
+    const struct votes_sh *v = votes_shared(e->control);
+    const struct replica_sh *r = replica_shared(e->control);
+    const struct leader_sh *l = &r->leader;
+    uint64_t leads = atomic_load(&v->leads);
+    int64_t lasts_ns = atomic_load(&v->acked_ns) + VOTES_PROMISE_NS - clock_boot_ns();
+    bool has = replica_has_data(r); /* not in the middle of a full copy */
+    *a = (struct votes_answer){
+        .promised = atomic_load(&v->promised),
+        .data = has ? atomic_load(&v->data) : 0,
+        .offset = leads ? replica_offset(r)
+            : has       ? l->applied
+                        : 0,
+        .complete = atomic_load(&v->complete) && has,
+        .led = leads ? 0 : atomic_load(&v->led),
+        .lasts_ms = lasts_ns <= 0         ? 0
+            : lasts_ns < VOTES_PROMISE_NS ? (long)(lasts_ns / 1000000 + 1)
+                                          : LASTS_MAX_MS,
+        .alive = leads != 0 || is_linked(e, l),
+        .group = votes_group(e),
+        .memory = memory_of(v, has),
+        .alone_ms = alone_ms(v, l, leads != 0),
+        .forgets = atomic_load(&v->promised) == 0,
+        .leads = leads,
+    };
+    memcpy(a->server, e->control->run_id, REPLICA_ID);
+}
+
+/* Up to 6b70a199 an answer ended with the server's id, and its reader passes over what stands behind it. */
+#define FORM                                                                                       \
+    "granted=%d promised=%lu data=%lu offset=%lu complete=%d led=%lu lasts-ms=%ld alive=%d "       \
+    "group=%lx server=%"
+#define FORM_MORE " memory=%d alone-ms=%ld forgets=%d leads=%lu"
+
+void
+votes_write(const struct votes_answer *a, char line[VOTES_ANSWER_MAX])
+{
+    snprintf(line, VOTES_ANSWER_MAX, FORM "s" FORM_MORE, a->granted, (unsigned long)a->promised,
+        (unsigned long)a->data, (unsigned long)a->offset, a->complete, (unsigned long)a->led,
+        a->lasts_ms, a->alive, (unsigned long)a->group, a->server, (int)a->memory, a->alone_ms,
+        a->forgets, (unsigned long)a->leads);
+}
+
+bool
+votes_read(const char *line, struct votes_answer *a)
+{
+    unsigned long promised, data, offset, led, group, leads = 0;
+    int memory;
+    *a = (struct votes_answer){0};
+    int n = sscanf(line, FORM "40s" FORM_MORE, &a->granted, &promised, &data, &offset, &a->complete,
+        &led, &a->lasts_ms, &a->alive, &group, a->server, &memory, &a->alone_ms, &a->forgets,
+        &leads);
+    if (n < 10 || a->lasts_ms < 0 || a->lasts_ms > LASTS_MAX_MS)
+        return false;
+    if (n < 13 || memory < ELECTION_WHOLE || memory > ELECTION_EMPTY || a->alone_ms < 0) {
+        memory = a->complete ? ELECTION_WHOLE : data ? ELECTION_LACKS : ELECTION_EMPTY;
+        a->alone_ms = -1;
+        a->forgets = 0;
+    }
+    if (n < 14 && a->alive && a->complete && a->lasts_ms == 0) /* else it follows */
+        leads = promised;
+    a->memory = (enum election_memory)memory;
+    a->promised = promised;
+    a->data = data;
+    a->offset = offset;
+    a->led = led;
+    a->group = group;
+    a->leads = leads;
+    return true;
+}
+
+bool
+votes_is_token(const struct engine *e, uint64_t token)
+{
+    return token < atomic_load(&votes_shared(e->control)->promised) + AHEAD;
+}
+
+uint64_t
+votes_highest(const struct votes_sh *v)
+{
+    uint64_t backup = votes_backup(v);
+    return backup ? backup : atomic_load(&v->promised);
+}
+
+uint64_t
+votes_ask(struct engine *e, uint64_t token, bool ordered)
+{
+    struct votes_sh *v = votes_shared(e->control);
+    uint64_t awaits = 0;
+    config_enter(e);
+    if (token > atomic_load(&v->asked) && election_may_hold(votes_highest(v), token) &&
+        votes_is_token(e, token)) {
+        if (ordered)
+            atomic_store(&v->ordered, token);
+        atomic_store(&v->asked, token); /* the replicator reads it behind the order's number */
+        awaits = order_ask(e, ORDER_HOLD, 0);
+    }
+    config_leave(e);
+    return awaits;
+}
+
+uint64_t
+votes_claim(struct engine *e, uint64_t above)
+{
+    struct votes_sh *v = votes_shared(e->control);
+    if (!votes_is_token(e, above))
+        above = 0;
+    config_enter(e);
+    uint64_t token = atomic_load(&v->asked);
+    token = token > votes_highest(v) ? token : votes_highest(v);
+    token = (token > above ? token : above) + 1;
+    atomic_store(&v->asked, token);
+    config_leave(e);
+    return token;
+}
+
+/* ---- tokens on the link ---------------------------------------------------------------------- */
+
+uint64_t
+votes_mark(const struct resp_request *q)
+{
+    const struct resp_arg *a = q->argv;
+    const size_t n = strlen(VOTES_MARK);
+    uint64_t token = 0;
+    if (q->argc != 2 || a[0].len != 4 || strncasecmp(a[0].data, "ping", 4) != 0 || a[1].len <= n ||
+        a[1].len > n + DIGITS || memcmp(a[1].data, VOTES_MARK, n) != 0)
+        return 0;
+    for (size_t i = n; i < a[1].len; i++) {
+        if (a[1].data[i] < '0' || a[1].data[i] > '9')
+            return 0;
+        token = token * 10 + (uint64_t)(a[1].data[i] - '0');
+    }
+    return token;
+}
+
+uint64_t
+votes_token(const struct engine *e)
+{
+    const struct votes_sh *v = votes_shared(e->control);
+    uint64_t leads = atomic_load(&v->leads);
+    return leads ? leads : atomic_load(&v->data);
+}
+
+void
+votes_hear(struct engine *e, uint64_t token)
+{
+    struct votes_sh *v = votes_shared(e->control);
+    uint64_t heard = atomic_load(&v->heard);
+    while (heard < token && votes_is_token(e, token) &&
+        !atomic_compare_exchange_weak(&v->heard, &heard, token))
+        ;
+}
+
+/* As far as this process can tell: the replicator alone looks names up. */
+static bool
+may_be_member(struct engine *e, const char *ip, uint32_t port)
+{
+    struct replica_role member[VOTES_MEMBERS];
+    unsigned n = votes_members(e, member);
+    for (unsigned i = 0; i < n; i++)
+        if (votes_is_at(&member[i], ip, port) ||
+            (member[i].port == port && !address_is_ip(member[i].host)))
+            return true;
+    return false;
+}
+
+void
+votes_hear_forgetful(struct engine *e, const char *ip, uint32_t port)
+{
+    const struct votes_sh *v = votes_shared(e->control);
+    if (votes_on(e) && !votes_has_lease(e) && may_be_member(e, ip, port))
+        votes_hear(e, atomic_load(&v->leads) + 1);
+}
+
+/* ---- a leader without a lease ---------------------------------------------------------------- */
+
+bool
+lease_is_missing(const struct engine *e)
+{
+    const struct votes_sh *v = votes_shared(e->control);
+    bool needs = votes_on(e) || (votes_needs_lease(e) && !e->map);
+    return needs && atomic_load(&v->leads) != 0 && !votes_has_lease(e);
+}
+
+/* Does the request wait, because this leader may not answer it now? It does not run meanwhile. */
+static bool
+is_unanswerable(const struct check_request *q)
+{
+    const uint32_t data = CMD_WRITE | CMD_READONLY | CMD_MAY_REPLICATE;
+    return (q->flags & data) && !(q->row->flags & CMD_PUBSUB) && lease_is_missing(q->engine);
+}
+
+bool
+lease_holds(const struct check_request *q)
+{
+    struct votes_wait *w = is_unanswerable(q) ? part_session(q->session, PART_votes) : NULL;
+    if (w && w->since_ms == 0)
+        w->since_ms = clock_ms();
+    return w != NULL;
+}
+
+bool
+check_lease(const struct check_request *q)
+{
+    struct votes_wait *w = part_session_look(q->session, PART_votes);
+    char missing[VOTES_WHY];
+    if (!w || w->since_ms == 0)
+        return false;
+    bool still = is_unanswerable(q);
+    if (still && clock_ms() - w->since_ms < WAIT_MS)
+        return false;
+    w->since_ms = 0;
+    if (!still)
+        return false;
+    if (!votes_on(q->engine)) {
+        resp_out_error(q->out, "MASTERDOWN This leader has no lease from kvstash-sentinel now.");
+        return true;
+    }
+    votes_missing(q->engine, missing);
+    resp_out_errorf(q->out,
+        "MASTERDOWN This server leads, but no majority of its group follows it, so it may not "
+        "answer: "
+        "%s",
+        missing);
+    return true;
+}
+
+enum member_link { MEMBER_AWAY, MEMBER_REFUSES, MEMBER_COPIES, MEMBER_FOLLOWS };
+
+static enum member_link
+link_of(const struct engine *e, unsigned member)
+{
+    const struct replica_sh *r = replica_shared(e->control);
+    bool refuses = atomic_load(&votes_shared(e->control)->refuse) >> member & 1;
+    enum member_link best = refuses ? MEMBER_REFUSES : MEMBER_AWAY;
+    for (unsigned i = 0; i < REPLICA_FOLLOWERS; i++) {
+        const struct follower_sh *f = &r->follower[i];
+        uint32_t state = atomic_load(&f->state);
+        if (state == FOLLOWER_NONE || atomic_load(&f->member) != member + 1)
+            continue;
+        if (state != FOLLOWER_ONLINE || !atomic_load(&f->says)) /* it loads what it was sent */
+            best = best > MEMBER_COPIES ? best : MEMBER_COPIES;
+        else if (clock_ms() - atomic_load(&f->acked_ms) < ALIVE_MS)
+            best = MEMBER_FOLLOWS;
+    }
+    return best;
+}
+
+/* Adds these members, and before them what helps, to the text. Returns how many there are. */
+static unsigned
+name_members(struct engine *e, enum member_link which, const char *helps, char text[VOTES_WHY])
+{
+    uint64_t self = atomic_load(&votes_shared(e->control)->self);
+    struct replica_role member[VOTES_MEMBERS];
+    unsigned n = votes_members(e, member), found = 0;
+    for (unsigned i = 0; i < n; i++) {
+        size_t at = strlen(text);
+        if (i + 1 == self || link_of(e, i) != which)
+            continue;
+        const char *joins = found ? " or " : at ? ", or " : "";
+        snprintf(text + at, VOTES_WHY - at, "%s%s%s:%u", joins, found ? "" : helps, member[i].host,
+            member[i].port);
+        found++;
+    }
+    return found;
+}
+
+unsigned
+votes_missing(struct engine *e, char text[VOTES_WHY])
+{
+    text[0] = '\0';
+    unsigned away = name_members(e, MEMBER_AWAY, "start ", text);
+    unsigned copies = name_members(e, MEMBER_COPIES, "wait for the data to reach ", text);
+    unsigned refuse = name_members(e, MEMBER_REFUSES,
+        "set requirepass and masterauth here, whose password is refused, to that of ", text);
+    return away + copies + refuse;
+}
+
+void
+votes_tell_why(struct engine *e, const char *why)
+{
+    struct votes_sh *v = votes_shared(e->control);
+    config_enter(e);
+    snprintf(v->why, sizeof v->why, "%s", why);
+    config_leave(e);
+}
+
+void
+votes_read_why(const struct engine *e, char why[VOTES_WHY])
+{
+    const struct votes_sh *v = votes_shared(e->control);
+    memcpy(why, v->why, VOTES_WHY); /* a text that changes at this moment is told in part */
+    why[VOTES_WHY - 1] = '\0';
+}

@@ -1,0 +1,206 @@
+/* applier.c - see applier.h. */
+#include "replication/replicator/applier.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/base/ticks.h"
+#include "runtime/exec/events.h"
+#include "runtime/exec/evict.h"
+#include "runtime/exec/exec.h"
+#include "runtime/exec/exec_ahead.h"
+#include "runtime/exec/multi.h"
+#include "runtime/observe/monitor.h"
+#include "runtime/server/cmd.h"
+#include "runtime/server/config.h"
+#include "runtime/server/stats.h"
+#include "shm/shm_epoch.h"
+
+#define REPLIES_KEPT 65536u
+
+void
+applier_open(struct applier *a, struct replicator *r)
+{
+    *a = (struct applier){.r = r, .session = {.fd = -1, .resp = 2}};
+    buf_init(&a->replies);
+}
+
+void
+applier_close(struct applier *a)
+{
+    multi_end(&a->r->engine, &a->session);
+    buf_destroy(&a->replies);
+}
+
+void
+applier_begin(struct applier *a)
+{
+    multi_end(&a->r->engine, &a->session);
+    a->session.db = (unsigned)a->r->sh->leader.applied_db;
+}
+
+void
+applier_look_ahead(struct applier *a, const struct resp_request *q, int n)
+{
+    struct engine *e = &a->r->engine;
+    shm_epoch_enter(e->region, e->slot); /* it reads without locks */
+    exec_ahead_forget(e);
+    exec_ahead_add(e, &a->session, q, n);
+    exec_ahead_prefetch(e);
+    shm_epoch_leave(e->region, e->slot);
+    events_look(e);                              /* clients hear what happens to keys here, too */
+    evict_look(e, (uint32_t)ev_now(a->r->loop)); /* writes are uses: a new leader evicts by them */
+}
+
+__attribute__((format(printf, 3, 4))) static enum applied
+refuse(struct applier *a, const struct resp_request *q, const char *format, ...)
+{
+    __builtin_va_list ap;
+    size_t name = q->argv[0].len < 32 ? q->argv[0].len : 32;
+    int n = snprintf(a->why, sizeof a->why, "'%.*s' ", (int)name, q->argv[0].data);
+    __builtin_va_start(ap, format);
+    vsnprintf(a->why + n, sizeof a->why - (size_t)n, format, ap);
+    __builtin_va_end(ap);
+    return APPLIED_NOT;
+}
+
+static enum applied
+lack_memory(struct applier *a, const struct resp_request *q)
+{
+    refuse(a, q, "needs more private memory than there is");
+    return APPLIED_NO_MEMORY;
+}
+
+/* Keeps the first error in replies of version 2, also of those that lie in an array. */
+static void
+look_for_error(struct applier *a, const struct buf *replies)
+{
+    size_t n = buf_pending(replies);
+    const char *at = n ? buf_head(replies) : NULL, *end = at + n;
+    while (at < end && !a->error[0]) {
+        const char *line_end = memchr(at, '\n', (size_t)(end - at));
+        if (*at == '-')
+            snprintf(a->error, sizeof a->error, "%.*s", (int)(line_end - at - 2), at + 1);
+        if (*at == '$' && at[1] != '-')
+            line_end += strtoul(at + 1, NULL, 10) + 2;
+        at = line_end + 1;
+    }
+}
+
+/* Redis passes over what was answered with an error, and keys may land in another database then. */
+static bool
+has_no_error(void *arg)
+{
+    struct applier *a = arg;
+    const struct multi *m = a->session.multi;
+    look_for_error(a, &a->replies);
+    for (int i = 0; m && i < m->count; i++) /* what EXEC keeps until it has all */
+        look_for_error(a, &m->command[i].reply);
+    return !a->error[0];
+}
+
+/* ---- how often and how long they ran --------------------------------------------------------- */
+
+static void
+end_calls(struct applier *a, uint64_t now)
+{
+    struct engine *e = &a->r->engine;
+    uint64_t ns = ticks_to_ns(e->control->ns_per_tick, now - a->calls.since);
+    stats_refresh(e);
+    e->exec.histogram = config_yes(e, PARAM_LATENCY_TRACKING);
+    if (a->calls.count > 0)
+        stats_calls(e, stats_id(a->calls.row), a->calls.count, ns, e->exec.histogram);
+    a->calls = (struct applied_calls){.since = now};
+}
+
+static void
+begin_call(struct applier *a, const struct command_row *row)
+{
+    if (a->calls.row == row)
+        return;
+    end_calls(a, ticks_now(a->r->engine.control->ns_per_tick));
+    a->calls.row = row;
+}
+
+void
+applier_rest(struct applier *a)
+{
+    if (a->calls.row)
+        end_calls(a, ticks_now(a->r->engine.control->ns_per_tick));
+}
+
+/* Clients that monitor see the stream, too. */
+static void
+show(struct applier *a, const struct cmd *c)
+{
+    struct engine *e = &a->r->engine;
+    if (atomic_load_explicit(&monitor_shared(e->control)->watching, memory_order_relaxed) != 0)
+        monitor_show(e, c);
+}
+
+/* ---- running ----------------------------------------------------------------------------------- */
+
+/* The next commit stores how far the stream has run; what changes nothing is noted at once. */
+static enum applied
+run(struct applier *a, struct cmd *c, const struct resp_request *q, uint64_t end)
+{
+    struct engine *e = &a->r->engine;
+    struct leader_sh *l = &a->r->sh->leader;
+    struct commit_note note = {.words = &l->applied, .value = {end}, .may = has_no_error, .arg = a};
+    a->error[0] = '\0';
+    begin_call(a, c->row);
+    e->exec.note = &note;
+    enum exec_result result = exec_replay(c);
+    e->exec.note = NULL;
+    if (result == EXEC_AGAIN)
+        return APPLIED_LATER;
+    if (result == EXEC_CLOSE || buf_failed(&a->replies))
+        return lack_memory(a, q);
+    if (!note.stored && (a->error[0] || !has_no_error(a))) {
+        refuse(a, q, "was answered with an error: %s", a->error);
+        return strncmp(a->error, "OOM ", 4) == 0 ? APPLIED_NO_MEMORY : APPLIED_NOT;
+    }
+    a->calls.count++;
+    e->exec.commands++;
+    show(a, c);
+    if (!note.stored && !a->session.multi) {
+        l->applied_db = a->session.db; /* SELECT, PING: to run them again does no harm */
+        l->applied = end;              /* MULTI is run again, with what it collects */
+    }
+    return APPLIED;
+}
+
+/* Between MULTI and EXEC. */
+static enum applied
+collect(struct applier *a, const struct cmd *c, const struct resp_request *q)
+{
+    if (!multi_add(a->session.multi, c->row, q->argc, q->argv))
+        return lack_memory(a, q);
+    show(a, c);
+    return APPLIED;
+}
+
+enum applied
+applier_run(struct applier *a, const struct resp_request *q, uint64_t end)
+{
+    struct resp_out out = {.buf = &a->replies, .version = 2};
+    struct cmd c;
+    const char *why = NULL;
+    buf_clear(&a->replies, REPLIES_KEPT);
+    switch (exec_replay_open(&c, &a->r->engine, &a->session, q->argc, q->argv, &out)) {
+    case EXEC_REPLAY_UNKNOWN:
+        why = "is a command that this version does not have";
+        break;
+    case EXEC_REPLAY_ARITY:
+        why = "has a wrong number of arguments";
+        break;
+    case EXEC_REPLAY_NO_MEMORY:
+        return lack_memory(a, q);
+    case EXEC_REPLAY_READY:
+        break;
+    }
+    if (why)
+        return refuse(a, q, "%s", why);
+    return multi_queues(&a->session, c.row) ? collect(a, &c, q) : run(a, &c, q, end);
+}

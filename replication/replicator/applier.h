@@ -1,0 +1,53 @@
+/* applier.h - runs the commands of the leader's stream.
+ *
+ * Each runs in a transaction that also stores the offset behind it, so that after any death the
+ * stream goes on exactly there; all from MULTI to EXEC are one transaction. As with a log that is
+ * read, nothing is refused, nothing expires by itself, and replies go nowhere.
+ *
+ * Process: replicator. Locks: those of the commands. Crash: as told. Fails: a command that cannot
+ * run, or that is answered with an error, changes nothing and stops the link, as often as it comes;
+ * in a transaction it undoes the others. Nothing is left out in silence.
+ */
+#ifndef KVSTASH_REPLICATOR_APPLIER_H
+#define KVSTASH_REPLICATOR_APPLIER_H
+
+#include "replication/replicator/replicator.h"
+#include "lib/resp/resp_parse.h"
+#include "runtime/server/command_row.h"
+#include "runtime/server/session.h"
+
+enum applied {
+    APPLIED,
+    APPLIED_LATER,     /* a lock or memory is awaited: the same command again, soon */
+    APPLIED_NOT,       /* it cannot run: `why` */
+    APPLIED_NO_MEMORY, /* nor can this one, but another time it may */
+};
+
+/* Commands of one kind in a row, for INFO commandstats: the clock is read when another one comes. */
+struct applied_calls {
+    const struct command_row *row; /* NULL: none */
+    uint64_t count, since;         /* ticks */
+};
+
+struct applier {
+    struct replicator *r;
+    struct applied_calls calls;
+    struct session session; /* on whose behalf commands run */
+    struct buf replies;     /* thrown away, but for errors */
+    char error[128];        /* the first one that the command was answered with; "": none */
+    char why[256];
+};
+
+void applier_open(struct applier *a, struct replicator *r);
+void applier_close(struct applier *a);
+/* The stream goes on behind what the region says was applied; half a transaction is forgotten. */
+void applier_begin(struct applier *a);
+/* The commands that will run next, in this order: the memory that they need is fetched for all at
+ * once. */
+void applier_look_ahead(struct applier *a, const struct resp_request *q, int n);
+/* end: the offset behind the command. */
+enum applied applier_run(struct applier *a, const struct resp_request *q, uint64_t end);
+/* No more comes now. */
+void applier_rest(struct applier *a);
+
+#endif

@@ -1,0 +1,372 @@
+/* broadcast.c - see broadcast.h. */
+#include "replication/replicator/broadcast.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
+#include "replication/cluster/cluster.h"
+#include "replication/replicator/node_link.h"
+#include "runtime/server/config.h"
+#include "runtime/server/mail.h"
+#include "runtime/server/publish.h"
+#include "shm/shm_mail.h"
+
+#define LETTER_KEPT 65536u
+#define HEAD_MAX 96u /* bytes of a request around the channel and the text */
+
+/* Another node. */
+struct node {
+    struct node *next;
+    struct node_link *link;
+    uint64_t missed; /* messages since it had all */
+    bool stays;      /* it is in the map that is being looked at */
+};
+
+struct broadcast {
+    struct replicator *r;
+    struct publish_sh *sh;
+    struct message *first, *last; /* some node lacks the first one */
+    size_t bytes;                 /* of all */
+    bool open;                    /* the mailbox */
+    struct node *nodes;
+    uint64_t map; /* number of the map that they are of, */
+    bool tls;     /* and whether links to them use TLS */
+    struct buf letter;
+};
+
+/* ---- the nodes ------------------------------------------------------------------------------- */
+
+static unsigned
+group_of(const struct cluster_map_sh *m, unsigned node)
+{
+    return m->node[node].master == CLUSTER_NOBODY ? node : m->node[node].master;
+}
+
+/* False: this node publishes nothing there. */
+static bool
+read_node(const struct broadcast *b, const struct cluster_map_sh *m, unsigned i,
+    struct node_address *node)
+{
+    const struct cluster_node_sh *n = &m->node[i];
+    *node = (struct node_address){.at.port = b->tls ? n->tls_port : n->port, .tls = b->tls};
+    snprintf(node->id, sizeof node->id, "%.*s", (int)CLUSTER_ID, n->id);
+    snprintf(node->own, sizeof node->own, "%.*s", (int)CLUSTER_ID, cluster_map_myself(m)->id);
+    snprintf(node->at.host, sizeof node->at.host, "%.*s", (int)CLUSTER_IP_MAX - 1, n->ip);
+    node->same_group = group_of(m, i) == group_of(m, m->myself);
+    return i != m->myself && node->at.host[0];
+}
+
+static void
+put_node(struct broadcast *b, const struct node_address *address)
+{
+    struct node *n = b->nodes;
+    while (n && strcmp(node_link_node(n->link)->id, address->id) != 0)
+        n = n->next;
+    if (n) {
+        node_link_move(n->link, address);
+    } else {
+        n = calloc(1, sizeof *n);
+        struct node_link *link = n ? node_link_open(b->r, address) : NULL;
+        if (!link) {
+            log_warning("no private memory to publish at the node %s", address->id);
+            free(n);
+            return;
+        }
+        *n = (struct node){.next = b->nodes, .link = link};
+        b->nodes = n;
+    }
+    n->stays = true;
+}
+
+static void
+release_nodes(struct broadcast *b)
+{
+    for (struct node *n = b->nodes; n; n = n->next)
+        n->stays = false;
+}
+
+static void
+sweep_nodes(struct broadcast *b)
+{
+    for (struct node **at = &b->nodes, *n; (n = *at) != NULL;) {
+        if (n->stays) {
+            at = &n->next;
+            continue;
+        }
+        *at = n->next;
+        node_link_close(n->link);
+        free(n);
+    }
+}
+
+/* The map is not written while it counts: so it was whole if it still does behind the look. */
+static void
+look_at_map(struct broadcast *b)
+{
+    const struct cluster_sh *s = cluster_shared(b->r->engine.control);
+    struct node_address node;
+    uint64_t now = atomic_load(&s->now);
+    const struct cluster_map_sh *m = &s->map[now % 2];
+    bool tls = config_yes(&b->r->engine, PARAM_TLS_REPLICATION);
+    if (now == 0 || (now == b->map && tls == b->tls))
+        return;
+    b->tls = tls;
+    release_nodes(b);
+    for (unsigned i = 0; i < m->nodes && i < CLUSTER_NODES_MAX; i++)
+        if (read_node(b, m, i, &node) && atomic_load(&s->now) == now)
+            put_node(b, &node);
+    if (atomic_load(&s->now) != now)
+        return; /* and the next look sees a newer one */
+    sweep_nodes(b);
+    b->map = now;
+}
+
+/* ---- messages -------------------------------------------------------------------------------- */
+
+/* NULL: no private memory. */
+static struct message *
+make_message(const struct mail_published *head, const char *channel, size_t len)
+{
+    const char *text = channel + head->channel_len;
+    const char *command = head->kind == CHANNELS_SHARD ? "SPUBLISH" : "PUBLISH";
+    struct message *m = malloc(sizeof *m + HEAD_MAX + head->channel_len + len);
+    if (!m)
+        return NULL;
+    *m = (struct message){.came_ns = clock_ns(), .kind = head->kind};
+    char *to = m->bytes;
+    to += snprintf(to, HEAD_MAX, "*4\r\n$7\r\nKVSTASH\r\n$%zu\r\n%s\r\n$%" PRIu32 "\r\n",
+        strlen(command), command, head->channel_len);
+    to = (char *)mempcpy(to, channel, head->channel_len);
+    to += snprintf(to, HEAD_MAX, "\r\n$%zu\r\n", len);
+    to = (char *)mempcpy(to, text, len);
+    to = (char *)mempcpy(to, "\r\n", 2);
+    m->len = (size_t)(to - m->bytes);
+    return m;
+}
+
+/* What it costs: most messages are shorter than what is around them. */
+static size_t
+memory_of(const struct message *m)
+{
+    return sizeof *m + HEAD_MAX + m->len;
+}
+
+static void
+add(struct broadcast *b, const char *bytes, size_t len)
+{
+    struct mail_published head;
+    memcpy(&head, bytes, sizeof head);
+    struct message *m = make_message(
+        &head, bytes + sizeof head, len - sizeof head - head.channel_len);
+    if (!m) {
+        atomic_fetch_add(&b->sh->dropped, 1);
+        return;
+    }
+    if (b->last)
+        b->last->next = m;
+    else
+        b->first = m;
+    b->last = m;
+    b->bytes += memory_of(m);
+    for (struct node *n = b->nodes; n; n = n->next)
+        node_link_add(n->link, m);
+}
+
+static bool
+is_lacking(const struct node *n, const struct message *m)
+{
+    return node_link_first(n->link) == m;
+}
+
+static void
+remove_first(struct broadcast *b)
+{
+    struct message *m = b->first;
+    b->first = m->next;
+    if (!b->first)
+        b->last = NULL;
+    b->bytes -= memory_of(m);
+    free(m);
+}
+
+/* What all nodes have. */
+static void
+forget(struct broadcast *b)
+{
+    while (b->first) {
+        const struct node *n = b->nodes;
+        while (n && !is_lacking(n, b->first))
+            n = n->next;
+        if (n)
+            break;
+        remove_first(b);
+    }
+    atomic_store_explicit(&b->sh->waits, b->bytes, memory_order_relaxed);
+}
+
+static void
+miss(struct broadcast *b, struct node *n)
+{
+    const struct node_address *a = node_link_node(n->link);
+    if (n->missed++ == 0) {
+        atomic_fetch_add(&b->sh->behind, 1);
+        log_warning("the node %s:%u misses what is published here: it is away, or too slow",
+            a->at.host, a->at.port);
+    }
+    atomic_fetch_add(&b->sh->dropped, 1);
+    node_link_skip(n->link);
+}
+
+static bool
+is_too_much(const struct broadcast *b)
+{
+    const struct engine *e = &b->r->engine;
+    uint64_t most = (uint64_t)config_number(e, PARAM_CLUSTER_LINK_SENDBUF_LIMIT);
+    if (!b->first)
+        return false;
+    if (most == 0 || most > BROADCAST_BYTES)
+        most = BROADCAST_BYTES;
+    return (b->bytes > most && b->first != b->last) ||
+        clock_ns() - b->first->came_ns > node_link_limit_ns(b->r);
+}
+
+static void
+drop_old(struct broadcast *b)
+{
+    forget(b);
+    while (is_too_much(b)) {
+        for (struct node *n = b->nodes; n; n = n->next)
+            if (is_lacking(n, b->first))
+                miss(b, n);
+        forget(b);
+    }
+}
+
+static void
+serve_all(struct broadcast *b)
+{
+    for (struct node *n = b->nodes; n; n = n->next) {
+        node_link_serve(n->link);
+        if (n->missed == 0 || !node_link_is_up(n->link) || node_link_first(n->link))
+            continue;
+        log_notice("the node %s:%u has missed %" PRIu64 " messages, and gets them again",
+            node_link_node(n->link)->at.host, node_link_node(n->link)->at.port, n->missed);
+        n->missed = 0;
+    }
+}
+
+/* ---- the mailbox ----------------------------------------------------------------------------- */
+
+static void
+handle(struct broadcast *b, const struct shm_letter *letter, const char *bytes)
+{
+    struct shm_letter one;
+    const char *inner;
+    if (letter->kind == MAIL_BROADCAST)
+        add(b, bytes, letter->length);
+    for (size_t at = 0; letter->kind == SHM_MAIL_BUNDLE &&
+         (inner = shm_mail_unbundle(bytes, letter->length, &at, &one));)
+        if (one.kind == MAIL_BROADCAST)
+            add(b, inner, one.length);
+}
+
+/* What a worker has left in it, if this was its slot before all processes died, is for the workers to look
+ * at first. */
+static void
+open_box(struct broadcast *b)
+{
+    struct shm_region *r = b->r->engine.region;
+    unsigned slot = b->r->engine.slot;
+    if (b->open || shm_mail_is_left(r, slot))
+        return;
+    if (!shm_mail_inherit(r, slot))
+        shm_mail_open(r, slot);
+    b->open = true;
+}
+
+/* True: there was some. */
+static bool
+take_mail(struct broadcast *b)
+{
+    struct shm_region *r = b->r->engine.region;
+    unsigned slot = b->r->engine.slot;
+    struct shm_letter letter;
+    uint64_t end = shm_mail_end(r, slot);
+    bool some = false;
+    for (; shm_mail_front(r, slot) < end && shm_mail_next(r, slot, &letter); some = true) {
+        buf_clear(&b->letter, LETTER_KEPT);
+        bool whole = buf_reserve(&b->letter, letter.length);
+        if (whole)
+            shm_mail_read(r, slot, &letter, b->letter.data);
+        shm_mail_take(r, slot, &letter);
+        if (whole)
+            handle(b, &letter, b->letter.data);
+        else
+            atomic_fetch_add(&b->sh->dropped, 1);
+    }
+    return some;
+}
+
+/* ---- from outside ---------------------------------------------------------------------------- */
+
+struct broadcast *
+broadcast_open(struct replicator *r)
+{
+    struct broadcast *b = r->engine.cluster ? calloc(1, sizeof *b) : NULL;
+    if (!b)
+        return NULL;
+    *b = (struct broadcast){.r = r, .sh = publish_shared(r->engine.control)};
+    buf_init(&b->letter);
+    atomic_store(&b->sh->links, 0);
+    atomic_store(&b->sh->waits, 0);
+    open_box(b);
+    return b;
+}
+
+void
+broadcast_close(struct broadcast *b)
+{
+    if (!b)
+        return;
+    broadcast_turn(b);
+    release_nodes(b);
+    sweep_nodes(b);
+    while (b->first)
+        remove_first(b);
+    buf_destroy(&b->letter);
+    free(b);
+}
+
+void
+broadcast_turn(struct broadcast *b)
+{
+    if (!b || !b->open ||
+        shm_mail_front(b->r->engine.region, b->r->engine.slot) ==
+            shm_mail_end(b->r->engine.region, b->r->engine.slot))
+        return;
+    look_at_map(b);
+    if (take_mail(b))
+        serve_all(b);
+    drop_old(b);
+}
+
+bool
+broadcast_sleeps(const struct broadcast *b)
+{
+    return !b || !b->open || shm_mail_sleep(b->r->engine.region, b->r->engine.slot);
+}
+
+void
+broadcast_watch(struct broadcast *b)
+{
+    if (!b)
+        return;
+    open_box(b);
+    look_at_map(b);
+    serve_all(b);
+    drop_old(b);
+}

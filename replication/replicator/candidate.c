@@ -1,0 +1,541 @@
+/* candidate.c - see candidate.h. */
+#include "replication/replicator/candidate.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/base/clock.h"
+#include "lib/base/fd.h"
+#include "lib/base/log.h"
+#include "lib/base/rand.h"
+#include "lib/base/xassert.h"
+#include "replication/replica/votes.h"
+#include "replication/replicator/connect.h"
+#include "replication/replicator/hold.h"
+#include "replication/replicator/leader.h"
+#include "replication/replicator/replicator.h"
+#include "replication/replicator/say.h"
+#include "lib/topology/candidacy.h"
+
+#define MS 1000000LL
+#define ANSWER_MAX 4096u
+#define SAID_MAX CONNECT_WHY
+#define BACKUP_S 60 /* for sentinels and administrators to say whom its server follows */
+
+struct ask {
+    struct candidate *c;
+    struct connection link; /* ends when it has answered, or cannot be asked */
+    bool up;
+    bool seeks;    /* its name is being looked up */
+    bool runs;     /* it has said something, */
+    bool answered; /* and that counts */
+    int64_t at_ns;
+    struct votes_answer answer;
+    char said[SAID_MAX]; /* why it does not count; "": nothing is known */
+};
+
+struct candidate {
+    struct replicator *r;
+    struct candidacy vote; /* the answers in the order of `ask` */
+    uint64_t order;        /* to lead; 0: there is none */
+    int64_t ordered_ns;
+    uint64_t seen; /* the highest token that somebody has told */
+    bool forget;   /* somebody has lost its promises */
+    unsigned members;
+    uint64_t group; /* votes_group when they were asked */
+    struct ask ask[VOTES_MEMBERS];
+    struct rand rand;
+    char why[CANDIDATE_WHY]; /* why it cannot lead, as told last */
+};
+
+/* ---- asking one member ----------------------------------------------------------------------- */
+
+static void
+end_ask(struct ask *a)
+{
+    a->seeks = false;
+    connect_end(&a->link);
+}
+
+/* Does it vote in this group? */
+static bool
+is_of_group(struct ask *a)
+{
+    if (election_counts(votes_group(&a->c->r->engine), a->answer.group))
+        return true;
+    snprintf(
+        a->said, sizeof a->said, "its quorum-members or write-quorum differ from this server's");
+    return false;
+}
+
+/* The answer to AUTH passes by, but for an error, which may tell why there is no other. */
+static void
+take_lines(struct ask *a)
+{
+    for (char *line; (line = connect_line(&a->link)) != NULL;) {
+        a->runs = true;
+        if (line[0] == '-')
+            snprintf(a->said, sizeof a->said, "%s", line);
+        if (line[0] == '+' && votes_read(line + 1, &a->answer)) {
+            a->answered = is_of_group(a);
+            a->at_ns = clock_ns();
+            end_ask(a);
+        }
+    }
+}
+
+/* False: it cannot be used any more. */
+static bool
+go_on_asking(struct ask *a, int events)
+{
+    if (!a->up && config_yes(&a->link.r->engine, PARAM_TLS_REPLICATION) &&
+        !connect_secure(&a->link))
+        return false;
+    a->up = true;
+    if ((events & EV_WRITE) && !fd_send(a->link.fd, &a->link.out))
+        return false;
+    ssize_t n = events & EV_READ ? connect_receive(&a->link, ANSWER_MAX) : 1;
+    if (n == 0 || (n < 0 && errno != EAGAIN && errno != EINTR))
+        return false;
+    take_lines(a);
+    return buf_pending(&a->link.in) <= ANSWER_MAX;
+}
+
+static void
+on_event(struct ev_loop *loop, ev_io *io, int events)
+{
+    struct ask *a = io->data;
+    (void)loop;
+    if (!go_on_asking(a, events))
+        end_ask(a);
+    if (a->link.fd >= 0)
+        connect_wait(&a->link, EV_READ | (buf_pending(&a->link.out) > 0 ? EV_WRITE : 0));
+}
+
+static void
+ask_member(struct ask *a, uint64_t token)
+{
+    char number[24];
+    end_ask(a);
+    a->answered = a->runs = a->up = false;
+    a->said[0] = '\0';
+    enum connect_begun begun = connect_begin(&a->link);
+    a->seeks = begun == CONNECT_LATER;
+    if (begun != CONNECT_BEGINS) {
+        snprintf(a->said, sizeof a->said, "%s", a->link.why);
+        return;
+    }
+    snprintf(a->said, sizeof a->said, "it does not answer");
+    snprintf(number, sizeof number, "%lu", (unsigned long)token);
+    say_login(&a->c->r->engine, &a->link.out);
+    say_command(&a->link.out,
+        (const char *const[]){
+            "REPLCONF", "kvstash-hold", number, a->c->order ? "ordered" : NULL, "1", NULL});
+}
+
+static bool
+is_self(const struct ask *a)
+{
+    return a->answered && strcmp(a->answer.server, a->c->r->engine.control->run_id) == 0;
+}
+
+/* Has an earlier address led to the same server? */
+static bool
+is_twice(const struct ask *a)
+{
+    for (const struct ask *b = a->c->ask; b < a; b++)
+        if (b->answered && strcmp(a->answer.server, b->answer.server) == 0)
+            return true;
+    return false;
+}
+
+/* ---- counting -------------------------------------------------------------------------------- */
+
+/* What a member has said, as topology/election.h wants it. */
+static struct election_answer
+read_answer(const struct candidate *c, const struct ask *a)
+{
+    const struct votes_answer *said = &a->answer;
+    return (struct election_answer){.holds = is_self(a) || c->vote.token == 0 || said->granted,
+        .memory = said->memory,
+        .data = said->data,
+        .offset = said->offset,
+        .led = said->led,
+        .bound_to = said->data ? said->data : UINT64_MAX,
+        .bound_until_ms = a->at_ns / MS + said->lasts_ms,
+        .alone_ms = said->alone_ms};
+}
+
+static void
+count_answers(struct candidate *c)
+{
+    struct candidacy *v = &c->vote;
+    uint64_t own = atomic_load(&votes_shared(c->r->engine.control)->leads);
+    unsigned forget = 0, answered = 0;
+    v->open = v->alive = v->election.running = 0;
+    v->self = -1;
+    v->leads = 0;
+    for (unsigned i = 0; i < c->members; i++) {
+        const struct ask *a = &c->ask[i];
+        v->open |= (a->link.fd >= 0 || a->seeks ? 1u : 0u) << i;
+        v->election.running |= (a->runs ? 1u : 0u) << i;
+        if (!a->answered || is_twice(a))
+            continue;
+        v->election.answer[i] = read_answer(c, a);
+        if (is_self(a)) {
+            v->self = (int)i;
+            v->election.preferred = 1u << i;
+            atomic_store(&votes_shared(c->r->engine.control)->self, i + 1);
+            atomic_store(&votes_shared(c->r->engine.control)->unlisted, 0);
+            votes_shared(c->r->engine.control)->own = a->link.to;
+        } else {
+            v->alive |= (a->answer.alive ? 1u : 0u) << i;
+            if (a->answer.leads > v->leads && a->answer.leads > own) {
+                v->leads = a->answer.leads;
+                v->leader = (int)i;
+            }
+        }
+        if (a->answer.promised > c->seen && votes_is_token(&c->r->engine, a->answer.promised))
+            c->seen = a->answer.promised;
+        forget += a->answer.forgets != 0;
+        answered++;
+    }
+    if (own != 0) /* it has no majority: it steps down at once for a later leader (hold.c) */
+        votes_hear(&c->r->engine, v->leads);
+    /* each of them is another server, if the list is still the one that was asked */
+    if (v->self < 0 && answered == c->members && c->group == votes_group(&c->r->engine))
+        atomic_store(&votes_shared(c->r->engine.control)->unlisted, 1);
+    c->forget = forget > 0 &&
+        (forget < answered || answered < c->members); /* else the group is new */
+}
+
+/* ---- words ----------------------------------------------------------------------------------- */
+
+/* One of those that do not count, and why; "": nothing is known. */
+static void
+complain(const struct candidate *c, char text[SAID_MAX])
+{
+    text[0] = '\0';
+    for (unsigned i = 0; i < c->members && !text[0]; i++) {
+        const struct ask *a = &c->ask[i];
+        const char *said = !a->answered        ? a->said
+            : is_twice(a)                      ? "another member's address leads there too"
+            : c->vote.election.answer[i].holds ? ""
+                                               : "it holds for another candidate";
+        if (said[0])
+            snprintf(text, SAID_MAX, "; %.100s:%u: %.120s", a->link.to.host, a->link.to.port, said);
+    }
+}
+
+static void
+explain(const struct candidate *c, char why[CANDIDATE_WHY])
+{
+    char said[SAID_MAX], text[ELECTION_TEXT], names[VOTES_MEMBERS][REPLICA_HOST_MAX + 8];
+    const char *name[ELECTION_MEMBERS] = {0};
+    complain(c, said);
+    switch (c->vote.why) {
+    case CANDIDACY_NO_REASON:
+        why[0] = '\0';
+        break;
+    case CANDIDACY_UNKNOWN:
+        snprintf(why, CANDIDATE_WHY, "quorum-members names no address at which it answers itself%s",
+            said);
+        break;
+    case CANDIDACY_LOSES:
+        for (unsigned i = 0; i < c->members; i++) {
+            snprintf(
+                names[i], sizeof names[i], "%s:%u", c->ask[i].link.to.host, c->ask[i].link.to.port);
+            name[i] = names[i];
+        }
+        election_explain(&c->vote.election, &c->vote.elected, c->vote.result, name, text);
+        snprintf(why, CANDIDATE_WHY, "%s%s", text, said);
+        break;
+    case CANDIDACY_NOT_NEEDED:
+        snprintf(why, CANDIDATE_WHY, "another one leads, or may");
+        break;
+    case CANDIDACY_YIELDS:
+        snprintf(why, CANDIDATE_WHY, "it holds for another candidate");
+        break;
+    case CANDIDACY_NO_COPY:
+        snprintf(why, CANDIDATE_WHY, "it gets no copy from %s:%u",
+            c->ask[c->vote.elected.winner].link.to.host,
+            c->ask[c->vote.elected.winner].link.to.port);
+        break;
+    case CANDIDACY_LEADERLESS:
+        snprintf(why, CANDIDATE_WHY,
+            "nobody leads the group: start its last leader, or say REPLICAOF NO ONE to "
+            "a server that runs");
+        break;
+    }
+}
+
+/* The members that run, and do not let this server in. */
+static uint64_t
+refusing(const struct candidate *c)
+{
+    uint64_t all = 0;
+    for (unsigned i = 0; i < c->members; i++) {
+        const struct ask *a = &c->ask[i];
+        bool refuses = strncmp(a->said, "-NOAUTH", strlen("-NOAUTH")) == 0 ||
+            strncmp(a->said, "-WRONGPASS", strlen("-WRONGPASS")) == 0;
+        all |= (!a->answered && refuses ? 1ull : 0) << i;
+    }
+    return all;
+}
+
+/* Told once for each reason in a row; how long it waits yet makes none. Why a leader answers nobody is told
+ * elsewhere (lease.c). */
+static void
+tell_why(struct candidate *c)
+{
+    char why[CANDIDATE_WHY] = "";
+    struct votes_sh *v = votes_shared(c->r->engine.control);
+    if (atomic_load(&v->leads) != 0) {
+        atomic_store(&v->refuse, refusing(c));
+        return;
+    }
+    explain(c, why);
+    size_t same = strcspn(why, "0123456789");
+    bool waits = c->vote.why == CANDIDACY_LOSES && c->vote.result == ELECTION_NEEDS_WHOLE;
+    if (why[0] && (waits ? strncmp(why, c->why, same) != 0 : strcmp(why, c->why) != 0))
+        log_warning("%s%s", c->r->looks ? "" : "this server cannot lead yet: ", why);
+    memcpy(c->why, why, sizeof c->why);
+    votes_tell_why(&c->r->engine, why);
+}
+
+/* ---- steps ----------------------------------------------------------------------------------- */
+
+/* Does it make others stop? Not if another one was told to lead too, and has this server's vote since:
+ * they would overtake each other for ever. */
+static bool
+insists(const struct candidate *c)
+{
+    return c->order != 0 && c->r->yielded_ns < c->ordered_ns;
+}
+
+static void
+ask_all(struct candidate *c)
+{
+    struct replica_role member[VOTES_MEMBERS];
+    c->group = votes_group(&c->r->engine);
+    c->members = votes_members(&c->r->engine, member);
+    election_by_vote(
+        &c->vote.election, (1u << c->members) - 1, persist_quorum(&c->r->engine), insists(c));
+    for (unsigned i = 0; i < c->members; i++) {
+        c->ask[i].link.to = member[i];
+        ask_member(&c->ask[i], c->vote.token);
+    }
+}
+
+/* Do data come from the member that has the newest? */
+static bool
+copies(const struct candidate *c)
+{
+    uint32_t state = atomic_load(&c->r->sh->leader.state);
+    return state == LEADER_SYNC || state == LEADER_CONNECTED;
+}
+
+static struct candidacy_now
+look(struct candidate *c)
+{
+    const struct replica_role found = candidate_leader(c);
+    return (struct candidacy_now){.ms = clock_ns() / MS,
+        .promised = atomic_load(&votes_shared(c->r->engine.control)->promised),
+        .held_ms = c->r->held_ns / MS,
+        .insists = insists(c),
+        .copies = copies(c),
+        .looks = c->r->looks,
+        .expected = replica_role_is_same(&found, &c->r->sh->leader.configured),
+        .chance_ms = (unsigned)rand_below(&c->rand, CANDIDACY_CHANCE_MS)};
+}
+
+/* A new token, which this server is the first to hold for. */
+static enum candidate_result
+stand(struct candidate *c)
+{
+    const struct votes_sh *v = votes_shared(c->r->engine.control);
+    uint64_t heard = atomic_load(&v->heard), highest = heard > c->seen ? heard : c->seen;
+    uint64_t next = election_next_token(highest, c->forget, (uint64_t)(clock_wall_ms() / 1000));
+    uint64_t token = votes_claim(&c->r->engine, next - 1);
+    leader_follow(c->r->leader);
+    if (!hold_promise(c->r, token)) {
+        struct candidacy_now now = look(c);
+        candidacy_rest(&c->vote, &now, CANDIDACY_NO_REASON);
+        return CANDIDATE_RESTS; /* the log tells why it cannot be stored */
+    }
+    candidacy_stand(&c->vote, token, clock_ns() / MS);
+    ask_all(c);
+    return CANDIDATE_RUNS;
+}
+
+static enum candidate_result
+begin_copy(struct candidate *c)
+{
+    const struct ask *newest = &c->ask[c->vote.elected.winner];
+    log_notice("%s:%u has newer data: copying what this server lacks", newest->link.to.host,
+        newest->link.to.port);
+    leader_copy_from(c->r->leader, &newest->link.to, newest->answer.data, newest->answer.offset);
+    return CANDIDATE_RUNS;
+}
+
+/* It may lead, with the data of the newest member. */
+static enum candidate_result
+win(struct candidate *c)
+{
+    if (c->vote.elected.may_lack)
+        log_warning("the members that are here came back from files after a power cut, and nobody "
+                    "else came: writes of up to a second before it may be missing, if appendfsync "
+                    "was everysec, and more with no");
+    atomic_store(&votes_shared(c->r->engine.control)->lacks, c->vote.elected.may_lack);
+    return CANDIDATE_WINS;
+}
+
+static enum candidate_result
+wait_for_copy(struct candidate *c)
+{
+    const struct leader_sh *l = &c->r->sh->leader;
+    const struct votes_answer *newest = &c->ask[c->vote.elected.winner].answer;
+    if (atomic_load(&l->state) != LEADER_CONNECTED || l->applied < newest->offset)
+        return CANDIDATE_RUNS;
+    hold_data(c->r, newest->data, false);
+    return win(c);
+}
+
+/* Those that were not asked yet, because their names were being looked up. */
+static void
+ask_late(struct candidate *c)
+{
+    for (unsigned i = 0; i < c->members; i++)
+        if (c->ask[i].seeks)
+            ask_member(&c->ask[i], c->vote.token);
+}
+
+/* Others lead, and nobody has told this server to follow them, which would settle whose data count (terms.c): a
+ * backup must not replace theirs some day. */
+static void
+leave_old_backup(const struct candidate *c)
+{
+    uint64_t backup = votes_backup(votes_shared(c->r->engine.control));
+    if (c->vote.why == CANDIDACY_NOT_NEEDED && c->vote.alive && backup &&
+        clock_wall_ms() / 1000 - token_file_restored_s(backup) > BACKUP_S)
+        hold_leave_backup(c->r);
+}
+
+static enum candidate_result
+rest(struct candidate *c, enum candidacy_step before)
+{
+    if (before == CANDIDACY_RESTS)
+        return CANDIDATE_RESTS;
+    leave_old_backup(c);
+    tell_why(c);
+    for (unsigned i = 0; i < c->members; i++)
+        end_ask(&c->ask[i]);
+    if (before == CANDIDACY_COPIES)
+        leader_follow(c->r->leader);
+    return CANDIDATE_RESTS;
+}
+
+/* Is the leader that was found the one that this server follows already? */
+static bool
+is_followed(const struct candidate *c)
+{
+    const struct replica_role now = replica_role(c->r->sh), found = candidate_leader(c);
+    return replica_role_is_same(&now, &found);
+}
+
+static enum candidate_result
+go_on(struct candidate *c)
+{
+    enum candidacy_step before = c->vote.step;
+    if (before != CANDIDACY_RESTS &&
+        c->members == 0) { /* quorum-members has just been taken away */
+        candidate_end(c);
+        return CANDIDATE_RESTS;
+    }
+    if (before == CANDIDACY_ASKS || before == CANDIDACY_HOLDS) {
+        ask_late(c);
+        count_answers(c);
+    }
+    struct candidacy_now now = look(c);
+    switch (candidacy_turn(&c->vote, &now)) {
+    case CANDIDACY_REST:
+        return rest(c, before);
+    case CANDIDACY_ASK:
+        ask_all(c);
+        return CANDIDATE_RUNS;
+    case CANDIDACY_STAND:
+        return stand(c);
+    case CANDIDACY_COPY:
+        return begin_copy(c);
+    case CANDIDACY_LEAD:
+        return win(c);
+    case CANDIDACY_FOLLOW:
+        if (atomic_load(&votes_shared(c->r->engine.control)->leads) == 0 && !is_followed(c))
+            return CANDIDATE_FINDS;
+        candidacy_rest(&c->vote, &now, CANDIDACY_NO_REASON); /* the link has another fault */
+        return rest(c, before);
+    case CANDIDACY_WAIT:
+        return c->vote.step == CANDIDACY_COPIES ? wait_for_copy(c) : CANDIDATE_RUNS;
+    }
+    never_reached("an act that is none");
+}
+
+/* ---- from outside ---------------------------------------------------------------------------- */
+
+struct candidate *
+candidate_open(struct replicator *r)
+{
+    struct candidate *c = calloc(1, sizeof *c);
+    if (!c)
+        return NULL;
+    c->r = r;
+    for (unsigned i = 0; i < VOTES_MEMBERS; i++) {
+        c->ask[i].c = c;
+        connect_open(&c->ask[i].link, r, on_event, &c->ask[i]);
+    }
+    return c;
+}
+
+void
+candidate_end(struct candidate *c)
+{
+    for (unsigned i = 0; i < VOTES_MEMBERS; i++)
+        end_ask(&c->ask[i]);
+    c->vote.step = CANDIDACY_RESTS;
+    c->vote.again_ms = 0;
+    c->vote.found = 0;
+    c->order = 0;
+    c->why[0] = '\0';
+    if (atomic_load(&votes_shared(c->r->engine.control)->leads) == 0)
+        votes_tell_why(&c->r->engine, "");
+}
+
+struct replica_role
+candidate_leader(const struct candidate *c)
+{
+    return c->ask[c->vote.leader].link.to;
+}
+
+void
+candidate_close(struct candidate *c)
+{
+    candidate_end(c);
+    for (unsigned i = 0; i < VOTES_MEMBERS; i++)
+        connect_close(&c->ask[i].link);
+    free(c);
+}
+
+enum candidate_result
+candidate_turn(struct candidate *c, uint64_t order)
+{
+    if (order != c->order) {
+        if (c->order == 0) /* whatever it does: now it is to lead */
+            candidate_end(c);
+        c->order = order;
+        c->ordered_ns = clock_ns();
+        c->vote.again_ms = 0;
+    }
+    return go_on(c);
+}

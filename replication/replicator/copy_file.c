@@ -1,0 +1,72 @@
+/* copy_file.c - see copy_file.h. */
+#include "replication/replicator/copy_file.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "lib/base/decimal.h"
+#include "lib/base/fd.h"
+#include "replication/replicator/clerk.h"
+#include "runtime/server/config.h"
+
+#define MARK COPY_FILE_MARK
+
+bool
+copy_file_begin(
+    struct copy_file *c, struct replicator *r, const char *length, char why[LEADER_FAULT])
+{
+    char dir[PARAM_TEXT_MAX];
+    int64_t n = 0;
+    c->marked = strncmp(length, "EOF:", 4) == 0 && strlen(length) == 4 + MARK;
+    if (!c->marked && (!decimal_read(length, strlen(length), &n) || n < 0)) {
+        snprintf(why, LEADER_FAULT, "it announces a copy of '%.60s' bytes", length);
+        return false;
+    }
+    memcpy(c->mark, length + 4 * c->marked, c->marked ? MARK : 0);
+    c->fd = clerk_open_copy(r->clerk);
+    if (c->fd < 0) {
+        int error = errno;
+        config_read_text(&r->engine, PARAM_DIR, dir);
+        snprintf(why, LEADER_FAULT, "its copy finds no place in %.300s: %s", dir, strerror(error));
+        return false;
+    }
+    c->left = (uint64_t)n;
+    atomic_store(&r->sh->leader.copy_bytes, (uint64_t)n);
+    atomic_store(&r->sh->leader.copy_read, 0);
+    return true;
+}
+
+/* The last bytes before a mark are held back, as they may be it. */
+enum copy_file_got
+copy_file_take(struct copy_file *c, struct replicator *r, struct buf *in)
+{
+    size_t n = buf_pending(in), held = c->marked ? MARK : 0;
+    if (n < held)
+        return COPY_FILE_MORE;
+    n -= held;
+    if (!c->marked && n > c->left)
+        n = (size_t)c->left;
+    bool ends = c->marked ? memcmp(buf_head(in) + n, c->mark, MARK) == 0 : n == c->left;
+    if (n > 0 && !fd_write_all(c->fd, buf_head(in), n))
+        return COPY_FILE_FAILS;
+    atomic_fetch_add(&r->sh->leader.copy_read, n);
+    buf_consume(in, ends ? n + held : n);
+    c->left -= c->marked ? 0 : n;
+    if (!ends)
+        return COPY_FILE_MORE;
+    close(c->fd);
+    c->fd = -1;
+    return COPY_FILE_WHOLE;
+}
+
+void
+copy_file_drop(struct copy_file *c, struct replicator *r)
+{
+    if (c->fd < 0)
+        return;
+    close(c->fd);
+    close(clerk_open_copy(r->clerk)); /* which empties it */
+    c->fd = -1;
+}

@@ -1,0 +1,37 @@
+/* copy_file.h - the file into which a full copy comes from the leader.
+ *
+ * Its length is told before, or it ends with a mark of 40 digits that was. The persister loads it
+ * (persist/reread.h). INFO tells how much has come.
+ *
+ * Process: replicator. Locks: none. Crash: the successor begins with an empty file. Fails: returned.
+ */
+#ifndef KVSTASH_REPLICATOR_COPY_FILE_H
+#define KVSTASH_REPLICATOR_COPY_FILE_H
+
+#include "lib/base/buf.h"
+#include "replication/replicator/replicator.h"
+
+#define COPY_FILE_MARK 40u
+
+struct copy_file {
+    int fd; /* -1: none */
+    char mark[COPY_FILE_MARK];
+    bool marked;   /* it ends with the mark, and not after so many bytes: */
+    uint64_t left; /* that are still to come */
+};
+
+/* length: as the leader announces it, behind the '$'. False, with a reason: none is open. */
+bool copy_file_begin(
+    struct copy_file *c, struct replicator *r, const char *length, char why[LEADER_FAULT]);
+
+enum copy_file_got {
+    COPY_FILE_MORE,  /* is to come */
+    COPY_FILE_WHOLE, /* the file is closed */
+    COPY_FILE_FAILS, /* errno: it cannot be written */
+};
+/* Takes what belongs to the copy out of what has come. */
+enum copy_file_got copy_file_take(struct copy_file *c, struct replicator *r, struct buf *in);
+/* Half a copy takes no room on the disk. Does nothing if there is none. */
+void copy_file_drop(struct copy_file *c, struct replicator *r);
+
+#endif

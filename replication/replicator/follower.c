@@ -1,0 +1,725 @@
+/* follower.c - see follower.h. */
+#include "replication/replicator/follower.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+#include <sys/sendfile.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "lib/base/clock.h"
+#include "lib/base/decimal.h"
+#include "lib/base/fd.h"
+#include "lib/base/log.h"
+#include "replication/replica/votes.h"
+#include "replication/replicator/clerk.h"
+#include "replication/replicator/functions_copy.h"
+#include "replication/replicator/listed.h"
+#include "lib/resp/resp_parse.h"
+#include "runtime/server/config.h"
+#include "runtime/server/process.h"
+#include "shm/shm_proc.h"
+
+#define PIECE (64u << 10)     /* of the stream, taken from the region at once */
+#define TURN_BYTES (1u << 20) /* for one follower before the next one's turn */
+#define SIGN_NS 1000000000LL  /* from one sign of life to the next while a copy is waited for */
+#define OWED_NS 10000000000LL /* a dead replicator's followers come again by then */
+#define INPUT_MAX 65536u      /* a follower says little */
+#define REPLICA_CLASS 1u      /* of client-output-buffer-limit */
+
+struct follower {
+    struct replicator *r;
+    struct follower *next;
+    struct follower_sh *sh;
+    int fd;
+    ev_io io;
+    struct passage asked;
+    struct session session; /* for CLIENT LIST */
+    struct buf in,
+        out; /* out: a piece of the stream, or a line, that the socket did not take yet */
+    struct resp_parser parser;
+    uint64_t copy; /* number of the copy that it waits for; 0: none, or one of other keys runs */
+    bool late;     /* the copy is made, and its file has not come yet */
+    uint64_t at;   /* the next byte of the stream to send */
+    int file;      /* -1: none */
+    off_t file_at, file_end;
+    int64_t signed_ns; /* when it was last sent a sign of life */
+    int64_t soft_ns;   /* since when it is beyond the soft limit; 0: it is not */
+    bool gone;         /* it is closed behind the loop that looks at it */
+};
+
+static void on_event(struct ev_loop *loop, ev_io *io, int events);
+static void receive(struct follower *f);
+
+static enum follower_state
+state_of(const struct follower *f)
+{
+    return (enum follower_state)atomic_load_explicit(&f->sh->state, memory_order_relaxed);
+}
+
+/* Does it get the stream? */
+static bool
+is_online(const struct follower *f)
+{
+    return state_of(f) == FOLLOWER_ONLINE || state_of(f) == FOLLOWER_TAKES;
+}
+
+/* ---- its end --------------------------------------------------------------------------------- */
+
+static void
+drop(struct follower *f, const char *why)
+{
+    if (f->gone)
+        return;
+    if (f->asked.options & PASSAGE_ONCE)
+        log_verbose("copy for %s: %s", f->asked.ip, why);
+    else
+        log_notice("follower %s:%u: %s", f->asked.ip, f->asked.port, why);
+    f->gone = true;
+    listed_end(f->r, &f->session);
+    ev_io_stop(f->r->loop, &f->io);
+    shutdown(f->fd, SHUT_RDWR);
+    close(f->fd);
+    if (f->file >= 0)
+        close(f->file);
+    f->file = -1;
+    atomic_store(&f->sh->state, FOLLOWER_NONE);
+}
+
+/* Links have broken: who had them comes again soon. All of the stream that is there is kept for
+ * that time. */
+static void
+owe(struct replicator *r)
+{
+    int64_t now = clock_ns();
+    uint64_t first = atomic_load(&r->sh->stream.first);
+    if (now >= r->owed_until_ns || r->owed < first)
+        r->owed = first;
+    r->owed_until_ns = now + OWED_NS;
+}
+
+static void
+lose(struct follower *f, const char *why)
+{
+    if (state_of(f) == FOLLOWER_ONLINE)
+        owe(f->r);
+    drop(f, why);
+}
+
+static void
+sweep(struct replicator *r)
+{
+    for (struct follower **at = &r->followers, *f; (f = *at) != NULL;) {
+        if (!f->gone) {
+            at = &f->next;
+            continue;
+        }
+        *at = f->next;
+        buf_destroy(&f->in);
+        buf_destroy(&f->out);
+        resp_parser_destroy(&f->parser);
+        free(f);
+    }
+}
+
+/* The first byte of the stream that it lacks, as far as that is known. */
+static uint64_t
+needs(const struct follower *f)
+{
+    const struct replica_copy_sh *c = &f->r->sh->copy;
+    if (f->gone || (state_of(f) == FOLLOWER_WAITS && f->copy == 0))
+        return UINT64_MAX;
+    if (state_of(f) != FOLLOWER_WAITS)
+        return f->at;
+    return atomic_load(&c->cut) < f->copy ? UINT64_MAX : atomic_load(&c->offset);
+}
+
+/* Bytes that may wait for a follower; 0: no limit. */
+static uint64_t
+hard_limit(struct replicator *r)
+{
+    const struct config_output_limit limit = config_output_limit(
+        &r->engine.control->config.live, REPLICA_CLASS);
+    uint64_t backlog = (uint64_t)config_number(&r->engine, PARAM_REPL_BACKLOG_SIZE);
+    return limit.hard && limit.hard < backlog ? backlog : limit.hard;
+}
+
+/* The stream is kept from where some follower still is. */
+static void
+tell_needed(struct replicator *r)
+{
+    uint64_t needed = UINT64_MAX, hard = hard_limit(r);
+    if (clock_ns() < r->owed_until_ns && (!hard || replica_offset(r->sh) - r->owed <= hard))
+        needed = r->owed;
+    for (const struct follower *f = r->followers; f; f = f->next)
+        needed = needs(f) < needed ? needs(f) : needed;
+    atomic_store(&r->sh->needed, needed);
+}
+
+/* ---- sending --------------------------------------------------------------------------------- */
+
+void
+follower_inherit(struct replicator *r)
+{
+    for (unsigned i = 0; i < REPLICA_FOLLOWERS; i++)
+        atomic_store(&r->sh->follower[i].state, FOLLOWER_NONE);
+    owe(r);
+    tell_needed(r);
+}
+
+static void
+wait_for(struct follower *f, int events)
+{
+    if (f->io.events == events && ev_is_active(&f->io))
+        return;
+    ev_io_stop(f->r->loop, &f->io);
+    ev_io_set(&f->io, f->fd, events);
+    ev_io_start(f->r->loop, &f->io);
+}
+
+/* Sends what lies in f->out. False: some of it is left, or the follower has gone. */
+static bool
+flush(struct follower *f)
+{
+    size_t had = buf_pending(&f->out);
+    if (!fd_send(f->fd, &f->out))
+        lose(f, strerror(errno));
+    else
+        replicator_count(f->r, 0, had - buf_pending(&f->out));
+    if (f->gone || buf_pending(&f->out) > 0)
+        return false;
+    buf_clear(&f->out, PIECE);
+    return true;
+}
+
+/* False: the socket takes no more, or the follower has gone. */
+static bool
+send_file(struct follower *f)
+{
+    size_t sent = 0;
+    while (f->file_at < f->file_end && sent < TURN_BYTES) {
+        ssize_t n = sendfile(f->fd, f->file, &f->file_at, PIECE);
+        if (n < 0 && errno == EINTR)
+            continue;
+        if (n <= 0 && errno != EAGAIN) {
+            drop(f, n == 0 ? "its copy's file became shorter" : strerror(errno));
+            return false;
+        }
+        if (n < 0)
+            return false;
+        sent += (size_t)n;
+        replicator_count(f->r, 0, (size_t)n);
+    }
+    return f->file_at == f->file_end;
+}
+
+static void
+go_online(struct follower *f)
+{
+    f->copy = 0;
+    atomic_store(&f->sh->acked_ms, clock_ms());
+    atomic_store(
+        &f->sh->state, f->asked.options & PASSAGE_SLOTS ? FOLLOWER_TAKES : FOLLOWER_ONLINE);
+}
+
+static void
+end_copy(struct follower *f)
+{
+    close(f->file);
+    f->file = -1;
+    if (f->asked.options & PASSAGE_ONCE) {
+        drop(f, "it has its copy");
+        return;
+    }
+    log_notice("follower %s:%u has its copy, and goes on with the stream at offset %lu",
+        f->asked.ip, f->asked.port, (unsigned long)f->at);
+    go_online(f);
+}
+
+static void
+send_stream(struct follower *f)
+{
+    const struct replicator *r = f->r;
+    for (size_t sent = 0; sent < TURN_BYTES;) {
+        if (!buf_reserve(&f->out, PIECE))
+            return; /* later */
+        size_t n = shm_stream_read(
+            r->engine.region, &r->sh->stream, f->at, f->out.data + f->out.len, PIECE);
+        if (n == SIZE_MAX) {
+            drop(f, "what it has not read yet is not kept any more");
+            return;
+        }
+        if (n == 0)
+            return;
+        f->out.len += n;
+        f->at += n;
+        sent += n;
+        if (!flush(f))
+            return;
+    }
+}
+
+static void
+serve(struct follower *f)
+{
+    if (!flush(f)) {
+        if (!f->gone)
+            wait_for(f, EV_READ | EV_WRITE);
+        return;
+    }
+    if (f->file >= 0 && send_file(f))
+        end_copy(f);
+    if (!f->gone && is_online(f))
+        send_stream(f);
+    if (f->gone)
+        return;
+    bool more = f->file >= 0 || buf_pending(&f->out) > 0 ||
+        (is_online(f) && f->at < replica_offset(f->r->sh));
+    wait_for(f, EV_READ | (more ? EV_WRITE : 0));
+}
+
+/* ---- a full copy ----------------------------------------------------------------------------- */
+
+/* Does the copy that was asked for last have the keys that it wants? */
+static bool
+wants_same(const struct follower *f, const struct replica_copy_sh *c)
+{
+    bool some = f->asked.options & PASSAGE_SLOTS;
+    return c->some == some && (!some || memcmp(&c->slots, &f->asked.slots, sizeof c->slots) == 0);
+}
+
+/* The copy that runs, if there is one: what followed its cut is kept. If it is one of other keys, the
+ * follower's turn comes behind it. */
+static void
+ask_for_copy(struct follower *f)
+{
+    struct replica_copy_sh *c = &f->r->sh->copy;
+    uint64_t asked = atomic_load(&c->asked);
+    bool runs = atomic_load(&c->ended) >> 1 != asked;
+    atomic_store(&f->sh->state, FOLLOWER_WAITS);
+    f->copy = 0;
+    if (runs && !wants_same(f, c))
+        return;
+    if (!runs) {
+        c->some = (f->asked.options & PASSAGE_SLOTS) != 0;
+        c->slots = f->asked.slots;
+        atomic_store(&c->asked, ++asked);
+    }
+    f->copy = asked;
+    process_want(
+        f->r->heritage, heritage_first(f->r->heritage, SHM_PROC_PERSISTER), SHM_PROC_WANTED_LOG);
+}
+
+/* The offset is told with the file, not before: a persister that dies has its successor begin the
+ * copy anew, at another one. */
+static void
+begin_copy(struct follower *f, uint64_t offset, off_t length)
+{
+    struct replica_ids ids;
+    replica_ids(f->r->sh, &ids);
+    f->at = offset;
+    f->file_at = 0;
+    f->file_end = length;
+    if (!(f->asked.options & PASSAGE_SYNC))
+        buf_printf(&f->out, "+FULLRESYNC %s %lu\r\n", ids.id, (unsigned long)offset);
+    buf_printf(&f->out, "$%lu\r\n", (unsigned long)length);
+    atomic_store(&f->sh->state, FOLLOWER_COPIES);
+    serve(f);
+}
+
+void
+follower_copy(struct replicator *r, const struct passage *p, int fd)
+{
+    const off_t length = fd >= 0 ? lseek(fd, 0, SEEK_END) : -1;
+    for (struct follower *f = r->followers; f; f = f->next) {
+        if (f->gone || f->copy != p->number || f->file >= 0)
+            continue;
+        if (length < 0 || (f->file = fcntl(fd, F_DUPFD_CLOEXEC, 0)) < 0)
+            drop(f, "its copy's file cannot be had");
+        else
+            begin_copy(f, p->from, length);
+    }
+    if (fd >= 0)
+        close(fd);
+}
+
+/* ---- its beginning --------------------------------------------------------------------------- */
+
+/* Is the stream kept for who may come? A server that follows always does. */
+static bool
+is_kept(const struct replica_sh *sh)
+{
+    return atomic_load(&sh->wanted) != 0 || atomic_load(&sh->leader.reads) != 0;
+}
+
+/* Does the stream still have what it lacks? */
+static bool
+can_go_on(const struct replicator *r, const struct passage *p)
+{
+    const struct replica_sh *sh = r->sh;
+    struct replica_ids ids;
+    replica_ids(sh, &ids);
+    bool now = strcmp(p->id, ids.id) == 0;
+    bool before = strcmp(p->id, ids.id2) == 0 && p->from <= ids.second;
+    if (p->from == 0 || (!now && !before) || !replica_has_data(sh) || !is_kept(sh))
+        return false;
+    return p->from - 1 >= atomic_load(&sh->stream.first) && p->from - 1 <= replica_offset(sh);
+}
+
+static struct follower_sh *
+free_place(const struct replicator *r)
+{
+    for (unsigned i = 0; i < REPLICA_FOLLOWERS; i++)
+        if (atomic_load(&r->sh->follower[i].state) == FOLLOWER_NONE)
+            return &r->sh->follower[i];
+    return NULL;
+}
+
+/* Those that have gone may not have been looked at yet: they make room for those that come. */
+static struct follower_sh *
+make_place(struct replicator *r)
+{
+    struct follower_sh *sh = free_place(r);
+    if (sh)
+        return sh;
+    for (struct follower *f = r->followers; f; f = f->next)
+        if (!f->gone)
+            receive(f);
+    sweep(r);
+    return free_place(r);
+}
+
+/* To PSYNC or SYNC: the rest of the stream, or a copy. */
+static void
+answer(struct follower *f)
+{
+    struct replicator *r = f->r;
+    const struct passage *p = &f->asked;
+    struct replica_ids ids;
+    if (can_go_on(r, p)) {
+        atomic_fetch_add(&r->sh->partial, 1);
+        f->at = p->from - 1;
+        replica_ids(r->sh, &ids);
+        buf_append_str(&f->out, "+CONTINUE");
+        if (p->options & PASSAGE_PSYNC2)
+            buf_printf(&f->out, " %s", ids.id);
+        buf_append_str(&f->out, "\r\n");
+        go_online(f);
+        log_notice("follower %s:%u goes on at offset %lu", p->ip, p->port, (unsigned long)f->at);
+    } else if ((~p->options & (PASSAGE_ONCE | PASSAGE_FUNCTIONS)) == 0 &&
+        (f->file = functions_copy(&r->engine)) >= 0) {
+        begin_copy(f, 0, lseek(f->file, 0, SEEK_END));
+    } else {
+        atomic_store(&r->sh->wanted, 1);
+        if (!(p->options & PASSAGE_SLOTS))
+            atomic_fetch_add(&r->sh->full, 1);
+        if (p->from != 0)
+            atomic_fetch_add(&r->sh->refused, 1);
+        ask_for_copy(f);
+        log_notice("follower %s:%u gets a full copy", p->ip, p->port);
+    }
+}
+
+/* Is this one of the host's addresses? Not as long as its name is being looked up. */
+static bool
+leads_to(const struct replicator *r, const char *host, const char *ip)
+{
+    const char *address;
+    if (clerk_find(r->clerk, host, &address) != CLERK_KNOWS)
+        return false;
+    while (*address && strcmp(address, ip) != 0)
+        address += strlen(address) + 1;
+    return *address != '\0';
+}
+
+/* Which of quorum-members is it, from 1 on? 0: none of them. */
+static uint32_t
+member_of(const struct follower *f)
+{
+    struct engine *e = &f->r->engine;
+    struct replica_role member[VOTES_MEMBERS];
+    const struct passage *p = &f->asked;
+    unsigned n = p->options & PASSAGE_VOTES ? votes_members(e, member) : 0;
+    for (unsigned i = 0; i < n; i++)
+        if (votes_is_at(&member[i], p->ip, p->port))
+            return i + 1;
+    for (unsigned i = 0; i < n; i++)
+        if (member[i].port == p->port && leads_to(f->r, member[i].host, p->ip))
+            return i + 1;
+    return 0;
+}
+
+/* A member has one vote, also if it comes again before its old link is seen to be dead. */
+static void
+drop_earlier(struct replicator *r, const struct passage *p)
+{
+    for (struct follower *f = r->followers; f; f = f->next)
+        if ((p->options & f->asked.options & PASSAGE_VOTES) && f->asked.port == p->port &&
+            strcmp(f->asked.ip, p->ip) == 0)
+            lose(f, "it has come again");
+    sweep(r);
+}
+
+void
+follower_begin(struct replicator *r, const struct passage *p, int fd)
+{
+    drop_earlier(r, p);
+    struct follower *f = fd >= 0 ? calloc(1, sizeof *f) : NULL;
+    struct follower_sh *sh = make_place(r);
+    if (!f || !sh) {
+        log_warning("follower %s:%u: %s", p->ip, p->port,
+            f ? "there are as many as can be" : "no private memory");
+        free(f);
+        if (fd >= 0)
+            close(fd);
+        return;
+    }
+    *f = (struct follower){
+        .r = r, .next = r->followers, .sh = sh, .fd = fd, .file = -1, .asked = *p};
+    r->followers = f;
+    f->session = (struct session){.fd = fd, .id = p->number, .last_command = "psync"};
+    memcpy(f->session.peer, p->peer, sizeof p->peer);
+    memcpy(f->session.local, p->local, sizeof p->local);
+    listed_begin(r, &f->session, SESSION_FOLLOWER);
+    buf_init(&f->in);
+    buf_init(&f->out);
+    resp_parser_init(&f->parser);
+    ev_io_init(&f->io, on_event, fd, EV_READ);
+    f->io.data = f;
+    sh->port = p->port;
+    memcpy(sh->ip, p->ip, sizeof sh->ip);
+    sh->client = p->number;
+    atomic_store(&sh->acked, 0);
+    atomic_store(&sh->member, member_of(f));
+    atomic_store(&sh->synced, 0);
+    atomic_store(&sh->says, 0);
+    atomic_store(&sh->acked_ms, clock_ms());
+    answer(f);
+    tell_needed(r);
+    serve(f);
+    sweep(r);
+}
+
+/* ---- what it says ---------------------------------------------------------------------------- */
+
+/* Workers whose clients wait for it (replica/cmd_wait.h). */
+static void
+wake_waiting(const struct replicator *r)
+{
+    atomic_fetch_add(&r->sh->acks, 1);
+    for (unsigned i = 0; i < r->engine.control->workers; i++)
+        if (atomic_load(&r->sh->awaited[i]) != 0)
+            process_want(r->heritage, i, SHM_PROC_WANTED_LOOK);
+}
+
+static bool
+is_word(const struct resp_arg *a, const char *word)
+{
+    return a->len == strlen(word) && strncasecmp(a->data, word, a->len) == 0;
+}
+
+/* Do word and offset stand there? */
+static bool
+says_offset(const struct resp_request *q, int i, const char *word, uint64_t *offset)
+{
+    int64_t n;
+    if (q->argc < i + 2 || !is_word(&q->argv[i], word) ||
+        !decimal_read(q->argv[i + 1].data, q->argv[i + 1].len, &n) || n < 0)
+        return false;
+    *offset = (uint64_t)n;
+    return true;
+}
+
+/* REPLCONF ACK offset, and from Redis 7.2 on FACK offset: what its append-only file has synced. */
+static void
+hear(struct follower *f, const struct resp_request *q)
+{
+    uint64_t offset, synced;
+    if (q->argc < 3 || !is_word(&q->argv[0], "replconf") || !says_offset(q, 1, "ack", &offset))
+        return;
+    if (offset > replica_offset(f->r->sh)) {
+        drop(f, "it says that it has more than there is");
+        return;
+    }
+    atomic_store(&f->sh->acked, offset);
+    if (atomic_exchange(&f->sh->says, 1) == 0 && votes_needs_lease(&f->r->engine))
+        process_want(f->r->heritage, heritage_first(f->r->heritage, SHM_PROC_PERSISTER),
+            SHM_PROC_WANTED_LOG); /* it is to hear who leads (persist/feed.c) */
+    if (says_offset(q, 3, "fack", &synced) && synced <= offset) /* else another stream's, still */
+        atomic_store(&f->sh->synced, synced);
+    f->session.last_command = "replconf";
+    listed_update(f->r, &f->session);
+    lease_renew(f->r); /* before workers look whether replies may leave */
+    wake_waiting(f->r);
+}
+
+static void
+parse(struct follower *f)
+{
+    static const struct resp_limits limits = {.bulk_max = INPUT_MAX};
+    enum resp_parse_result got;
+    struct resp_request q;
+    do {
+        got = resp_parse(&f->parser, &f->in, &limits, &q);
+        if (got == RESP_PARSE_REQUEST)
+            hear(f, &q);
+        if (got != RESP_PARSE_MORE && !f->gone)
+            resp_parser_release(&f->parser, &f->in);
+    } while (!f->gone && (got == RESP_PARSE_REQUEST || got == RESP_PARSE_FULL));
+    if (!f->gone && got != RESP_PARSE_MORE)
+        drop(f, "it does not speak the protocol");
+}
+
+static void
+receive(struct follower *f)
+{
+    if (!buf_reserve(&f->in, 4096) || buf_pending(&f->in) > INPUT_MAX) {
+        drop(f, "it says too much");
+        return;
+    }
+    ssize_t n = recv(f->fd, f->in.data + f->in.len, 4096, 0);
+    if (n == 0) {
+        lose(f, "it has gone");
+    } else if (n < 0 && errno != EAGAIN && errno != EINTR) {
+        lose(f, strerror(errno));
+    } else if (n > 0) {
+        f->in.len += (size_t)n;
+        /* whatever it says: while it loads its copy it sends empty lines */
+        atomic_store(&f->sh->acked_ms, clock_ms());
+        parse(f);
+    }
+}
+
+static void
+on_event(struct ev_loop *loop, ev_io *io, int events)
+{
+    struct follower *f = io->data;
+    struct replicator *r = f->r;
+    (void)loop;
+    if (events & EV_READ)
+        receive(f);
+    if (!f->gone && (events & EV_WRITE))
+        serve(f);
+    tell_needed(r);
+    sweep(r);
+}
+
+/* ---- all of them ----------------------------------------------------------------------------- */
+
+void
+follower_serve_all(struct replicator *r)
+{
+    for (struct follower *f = r->followers; f; f = f->next) {
+        if (!f->gone)
+            serve(f);
+    }
+    tell_needed(r);
+    sweep(r);
+}
+
+bool
+follower_all_have(const struct replicator *r)
+{
+    for (const struct follower *f = r->followers; f; f = f->next)
+        if (!f->gone && state_of(f) == FOLLOWER_ONLINE &&
+            (f->at != replica_offset(r->sh) || buf_pending(&f->out) > 0))
+            return false;
+    return true;
+}
+
+/* Is it so far behind that it must begin anew? */
+static bool
+is_beyond_limits(struct follower *f, int64_t now)
+{
+    const struct config_output_limit limit = config_output_limit(
+        &f->r->engine.control->config.live, REPLICA_CLASS);
+    uint64_t unsent = replica_offset(f->r->sh) - f->at, hard = hard_limit(f->r);
+    if (!limit.soft || unsent <= limit.soft)
+        f->soft_ns = 0;
+    else if (f->soft_ns == 0)
+        f->soft_ns = now;
+    return (hard && unsent > hard) ||
+        (f->soft_ns != 0 && now - f->soft_ns > (int64_t)limit.soft_s * 1000000000);
+}
+
+/* Its copy is made, or cannot be. A file that has not come by the next look went to a dead
+ * replicator. */
+static void
+look_for_copy(struct follower *f)
+{
+    uint64_t ended = atomic_load(&f->r->sh->copy.ended);
+    bool made = ended >> 1 >= f->copy;
+    if (f->copy == 0) {
+        ask_for_copy(f);
+        return;
+    }
+    if (made && (ended & 1))
+        drop(f, "its copy could not be made");
+    else if (made && f->late)
+        ask_for_copy(f);
+    f->late = made && !f->late;
+}
+
+static void
+watch(struct follower *f, int64_t now)
+{
+    int64_t timeout_ms = config_number(&f->r->engine, PARAM_REPL_TIMEOUT) * 1000;
+    enum follower_state state = state_of(f);
+    if (listed_killed(&f->session)) {
+        lose(f, "CLIENT KILL has closed it");
+        return;
+    }
+    if (atomic_load(&f->sh->member) == 0) /* the members' names may be known by now */
+        atomic_store(&f->sh->member, member_of(f));
+    if (state == FOLLOWER_WAITS)
+        look_for_copy(f);
+    if (is_online(f)) {
+        if (now / 1000000 - atomic_load(&f->sh->acked_ms) > timeout_ms)
+            lose(f, "it says nothing for repl-timeout");
+        else if (is_beyond_limits(f, now))
+            drop(f, "it reads too slowly (client-output-buffer-limit replica)");
+    } else if (state == FOLLOWER_WAITS && !f->gone && now - f->signed_ns > SIGN_NS) {
+        f->signed_ns = now;
+        buf_append_str(&f->out, "\n"); /* no part of the stream: that begins behind the copy */
+        serve(f);
+    }
+}
+
+/* Without followers the stream is kept for repl-backlog-ttl. A server that follows another one
+ * keeps it: it may lead one day, and the others then go on from there. */
+static void
+keep_stream(struct replicator *r, int64_t now)
+{
+    int64_t ttl = config_number(&r->engine, PARAM_REPL_BACKLOG_TTL);
+    if (r->followers || atomic_load(&r->sh->wanted) == 0 || atomic_load(&r->sh->leader.reads))
+        r->alone_since_ns = 0;
+    else if (r->alone_since_ns == 0)
+        r->alone_since_ns = now;
+    else if (ttl > 0 && now - r->alone_since_ns > ttl * 1000000000)
+        replica_forget(r->sh);
+}
+
+void
+follower_watch_all(struct replicator *r)
+{
+    int64_t now = clock_ns();
+    for (struct follower *f = r->followers; f; f = f->next)
+        if (!f->gone)
+            watch(f, now);
+    tell_needed(r);
+    sweep(r);
+    keep_stream(r, now);
+}
+
+void
+follower_close_all(struct replicator *r, const char *why)
+{
+    for (struct follower *f = r->followers; f; f = f->next)
+        drop(f, why);
+    sweep(r);
+    tell_needed(r);
+}

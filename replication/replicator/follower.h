@@ -1,0 +1,33 @@
+/* follower.h - a server that follows this one: its full copy, the stream, what it says of itself.
+ *
+ *     WAITS    the persister is asked for a copy; as soon as its offset is known the follower is told
+ *     COPIES   it is sent the file
+ *     ONLINE   it is sent the stream
+ *
+ * With a partial copy it is ONLINE at once. A follower that reads too slowly, or says nothing for
+ * repl-timeout, is closed, and comes again.
+ *
+ * Process: replicator. Locks: none. Crash: the connections end with the process; followers come
+ * again, and go on where they were.
+ */
+#ifndef KVSTASH_REPLICATOR_FOLLOWER_H
+#define KVSTASH_REPLICATOR_FOLLOWER_H
+
+#include "replication/replica/passage.h"
+#include "replication/replicator/replicator.h"
+
+/* A predecessor's followers are gone. The stream is kept for them for a while: they come again. */
+void follower_inherit(struct replicator *r);
+/* Takes the connection over. */
+void follower_begin(struct replicator *r, const struct passage *p, int fd);
+/* A full copy's file has come. */
+void follower_copy(struct replicator *r, const struct passage *p, int fd);
+/* There may be more of the stream, or a copy's offset: sends what can be sent. */
+void follower_serve_all(struct replicator *r);
+/* Has everybody who is on the stream been sent all of it? */
+bool follower_all_have(const struct replicator *r);
+/* Ten times a second: signs of life, limits. */
+void follower_watch_all(struct replicator *r);
+void follower_close_all(struct replicator *r, const char *why);
+
+#endif

@@ -1,0 +1,419 @@
+/* hold.c - see hold.h. */
+#include "replication/replicator/hold.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
+#include "replication/replica/managed.h"
+#include "replication/replicator/clerk.h"
+#include "replication/replicator/follower.h"
+#include "replication/replicator/leader.h"
+#include "replication/replicator/lease.h"
+#include "replication/replicator/role.h"
+#include "runtime/server/order.h"
+#include "shm/shm_crash.h"
+
+static struct votes_sh *
+of(const struct replicator *r)
+{
+    return votes_shared(r->engine.control);
+}
+
+static struct managed_sh *
+managed_of(const struct replicator *r)
+{
+    return managed_shared(r->engine.control);
+}
+
+/* What the file has, to be changed. */
+static struct token_file
+stored(struct replicator *r)
+{
+    static const struct token_file nothing;
+    r->has_token = r->has_token || clerk_read_token(r->clerk, &r->token);
+    return r->has_token ? r->token : nothing;
+}
+
+static bool
+write_file(struct replicator *r, const struct token_file *f)
+{
+    if (!clerk_write_token(r->clerk, f))
+        return false;
+    r->token = *f;
+    r->has_token = true;
+    return true;
+}
+
+static bool
+store(struct replicator *r, const struct token_file *f)
+{
+    char dir[PARAM_TEXT_MAX];
+    if (write_file(r, f))
+        return true;
+    int error = errno;
+    config_read_text(&r->engine, PARAM_DIR, dir);
+    log_warning("%s/kvstash.token cannot be written: %s; give the directory room, and to the "
+                "server's user: without it this server has no vote, and takes no sentinel's orders",
+        dir, strerror(error));
+    return false;
+}
+
+/* It is managed, or not, as the file says. */
+static void
+settle(struct replicator *r, const struct token_file *f)
+{
+    struct managed_sh *m = managed_of(r);
+    memcpy(m->group, f->group, sizeof m->group);
+    atomic_store(&m->on, f->managed);
+    atomic_store(&m->known, 1);
+    SHM_POINT();
+    atomic_store(&r->engine.control->managed, f->managed);
+}
+
+/* Is it known what this server has promised? False, with errno: the file cannot be read. */
+static bool
+knows(struct replicator *r)
+{
+    struct votes_sh *v = of(r);
+    struct token_file f;
+    if (atomic_load(&v->known))
+        return true;
+    if (!clerk_read_token(r->clerk, &f))
+        return false;
+    if (!atomic_load(&managed_of(r)->known))
+        settle(r, &f);
+    atomic_store(&v->promised, f.promised);
+    SHM_POINT();
+    atomic_store(&v->known, 1);
+    return true;
+}
+
+/* ---- what a power cut leaves ----------------------------------------------------------------- */
+
+enum { FSYNC_ALWAYS = 1 }; /* as appendfsync's words stand in its row */
+
+bool
+hold_keeps_all(const struct replicator *r)
+{
+    const struct engine *e = &r->engine;
+    return config_yes(e, PARAM_APPENDONLY) && config_number(e, PARAM_APPENDFSYNC) == FSYNC_ALWAYS &&
+        atomic_load(&e->control->persist.aof_state) == PERSIST_AOF_ON;
+}
+
+bool
+hold_may_lack(struct replicator *r)
+{
+    struct token_file f = stored(r);
+    if (f.end.next == 0)
+        return true;
+    f.end = (struct token_end){0};
+    return store(r, &f);
+}
+
+static struct token_end
+end_of(const struct replicator *r, uint64_t next, uint64_t offset)
+{
+    struct token_end end = {
+        .next = next, .offset = offset, .region = r->engine.region->header->hash_seed};
+    struct replica_ids ids;
+    replica_ids(r->sh, &ids);
+    memcpy(end.id, ids.id, sizeof end.id);
+    return end;
+}
+
+/* A start that finds exactly these records goes on with the stream at the offset. So the two must belong
+ * together: it would run again what a later record has. While only signs of life come no record does, and the
+ * file stays as it is: the start hears them again. */
+bool
+hold_has(struct replicator *r, const struct synced *s)
+{
+    struct token_file f = stored(r);
+    struct replica_ids ids;
+    replica_ids(r->sh, &ids);
+    bool same = strcmp(f.end.id, ids.id) == 0;
+    if (s->offset == 0 || (same && (f.end.offset >= s->offset || f.end.next == s->next)))
+        return true;
+    f.end = end_of(r, s->next, s->offset);
+    return store(r, &f);
+}
+
+void
+hold_watch(struct replicator *r)
+{
+    const struct votes_sh *v = of(r);
+    uint64_t leads = atomic_load(&v->leads);
+    struct token_file f = stored(r);
+    if (!hold_keeps_all(r)) {
+        hold_may_lack(r);
+        return;
+    }
+    if (!votes_on(&r->engine) || leads == 0 || atomic_load(&v->data) != leads || f.end.next != 0)
+        return;
+    /* both of one moment: a start with exactly these records goes on with the stream at this offset */
+    struct shm_stream_place place = shm_stream_place(&r->sh->stream);
+    if (place.mark == UINT64_MAX) /* the persister does not write the stream yet */
+        return;
+    f.end = end_of(r, place.mark + 1, place.end);
+    write_file(r, &f);
+}
+
+/* A server of no group gets other data, and nothing that tells whose. That they come from a backup counts when it
+ * becomes one of a group. */
+static void
+forget_data(struct replicator *r)
+{
+    if (votes_needs_lease(&r->engine) || stored(r).data == 0 || stored(r).restored)
+        return;
+    struct token_file f = stored(r);
+    f.data = f.from = f.led = 0;
+    write_file(r, &f);
+}
+
+void
+hold_open(struct replicator *r)
+{
+    struct votes_sh *v = of(r);
+    char dir[PARAM_TEXT_MAX];
+    if (atomic_load(&v->acked_ns) == 0) /* not known: it may have been a moment ago */
+        atomic_store(&v->acked_ns, clock_boot_ns());
+    if (knows(r)) {
+        forget_data(r);
+        hold_may_lack(r);
+        return;
+    }
+    int error = errno;
+    config_read_text(&r->engine, PARAM_DIR, dir);
+    log_warning("%s/kvstash.token cannot be read: %s; this server has no vote without it. Let the "
+                "server's user read it; if it is damaged, delete it while another server leads",
+        dir, strerror(error));
+}
+
+bool
+hold_promise(struct replicator *r, uint64_t token)
+{
+    struct votes_sh *v = of(r);
+    if (!knows(r))
+        return false;
+    if (token <= atomic_load(&v->promised))
+        return true;
+    struct token_file f = stored(r);
+    f.promised = token;
+    f.managed = atomic_load(&managed_of(r)->on);
+    memcpy(f.group, managed_of(r)->group, sizeof f.group);
+    if (!store(r, &f))
+        return false;
+    SHM_POINT();
+    atomic_store(&v->promised, token);
+    return true;
+}
+
+/* The server holds for the token of a sentinel, and is managed from now on, or not any more. False: it
+ * holds for a higher one, or the disk does not take it. */
+static bool
+manage(struct replicator *r, const struct managed_order *by, bool on)
+{
+    struct votes_sh *v = of(r);
+    const struct managed_sh *m = managed_of(r);
+    if (!knows(r) || by->token < atomic_load(&v->promised))
+        return false;
+    struct token_file f = {0}; /* a server of no group has nobody's data */
+    if (on)
+        f = stored(r);
+    f.promised = by->token;
+    f.managed = on;
+    memcpy(f.group, by->group, on ? sizeof f.group : 0);
+    if (by->token == atomic_load(&v->promised) && atomic_load(&m->on) == on &&
+        strcmp(f.group, m->group) == 0)
+        return true;
+    if (!store(r, &f))
+        return false;
+    SHM_POINT();
+    if (on && !atomic_load(&m->on))
+        log_notice("kvstash-sentinel says from now on whom this server follows");
+    atomic_store(&v->promised, by->token);
+    settle(r, &f);
+    return true;
+}
+
+bool
+hold_obeys(struct replicator *r, const struct managed_order *by)
+{
+    if (by->token == 0)
+        return !managed_on(&r->engine);
+    return !votes_on(&r->engine) && manage(r, by, true);
+}
+
+/* For a start from files. If it cannot be stored these count as nobody's, or as an older leader's. */
+static void
+remember_data(struct replicator *r, uint64_t token, bool own)
+{
+    struct token_file f = stored(r);
+    if (!atomic_load(&of(r)->known) || (f.data == token && (!own || f.led == token)))
+        return;
+    f.data = token;
+    f.restored = false;
+    f.from = replica_role(r->sh).host[0] ? r->sh->leader.applied : replica_offset(r->sh);
+    f.led = own ? token : f.led;
+    f.end = (struct token_end){0};
+    write_file(r, &f);
+}
+
+void
+hold_own_data(struct replicator *r, uint64_t token)
+{
+    remember_data(r, token, true);
+    hold_data(r, token, true);
+}
+
+bool
+hold_is_restored(struct replicator *r, uint64_t token)
+{
+    const struct token_file f = stored(r);
+    return f.restored && f.data == token;
+}
+
+void
+hold_leave_backup(struct replicator *r)
+{
+    struct votes_sh *v = of(r);
+    struct token_file f = stored(r);
+    f.restored = false;
+    f.data = f.from = f.led = 0;
+    write_file(r, &f);
+    log_warning(
+        "another server leads the group, and was not ended for the backup that was restored here: "
+        "this one gets its data. To go back to the backup end all servers of the group, and start "
+        "this one first, with --restore-from");
+    atomic_store(&v->complete, 0);
+    atomic_store(&v->data, 0);
+}
+
+void
+hold_data(struct replicator *r, uint64_t token, bool complete)
+{
+    struct votes_sh *v = of(r);
+    if (complete)
+        remember_data(r, token, false);
+    if (!complete) {
+        atomic_store(&v->complete, 0);
+        v->end.next = 0;
+    }
+    atomic_store(&v->data, token);
+    if (complete)
+        atomic_store(&v->complete, 1);
+}
+
+/* Its clients are told no more, and another one of the group may lead. False: not yet. */
+static bool
+has_stepped_down(struct replicator *r)
+{
+    return replica_role(r->sh).host[0] || (leader_settle(r->leader) && role_step_down(r));
+}
+
+/* Nothing more is acknowledged to a leader with a lower token, nor said to a follower. */
+static void
+leave_all(struct replicator *r)
+{
+    if (replica_role(r->sh).host[0])
+        leader_follow(r->leader);
+    follower_close_all(r, "this server holds for another candidate");
+}
+
+/* The disk gets what sentinels want to ask later (KVSTASH ENGINE, GROUP). If it does not take it, they go on
+ * with what the other servers have. */
+static void
+keep_memory(struct replicator *r)
+{
+    struct managed_sh *m = managed_of(r);
+    uint64_t told = atomic_load(&m->told);
+    if (told == r->memory_told || !votes_needs_lease(&r->engine) || !knows(r))
+        return;
+    struct token_file f = stored(r);
+    config_enter(&r->engine);
+    const struct token_memory now = managed_memory(m);
+    config_leave(&r->engine);
+    r->memory_told = told;
+    if (token_memory_is_same(&now, &f.memory))
+        return;
+    f.memory = now;
+    write_file(r, &f);
+}
+
+/* A candidate wants this server to hold. False: it could not be stored. */
+static bool
+hold_for_candidate(struct replicator *r)
+{
+    struct votes_sh *v = of(r);
+    uint64_t token = atomic_load(&v->asked);
+    bool yields = atomic_load(&v->ordered) > atomic_load(&v->promised);
+    leave_all(r);
+    bool stored = hold_promise(r, token);
+    r->held_ns = clock_ns();
+    if (yields)
+        r->yielded_ns = r->held_ns;
+    return stored;
+}
+
+/* The server is its administrator's again: who leads does so without a token. */
+static bool
+end_management(struct replicator *r, const struct managed_order *by)
+{
+    if (!manage(r, by, false))
+        return false;
+    managed_leave_engine(&r->engine);
+    atomic_store(&of(r)->led, 0); /* the last leader of its next group may have the same token */
+    atomic_store(&of(r)->leads, 0);
+    atomic_store(&of(r)->began, 0);
+    log_notice("kvstash-sentinel manages this server no more");
+    return true;
+}
+
+/* A sentinel tells this server to hold, or frees it. False: not yet. */
+static bool
+obey_sentinel(struct replicator *r, struct order_sh *o)
+{
+    struct managed_sh *m = managed_of(r);
+    config_enter(&r->engine);
+    const struct order_last last = order_last(o);
+    const struct managed_order by = m->hold;
+    config_leave(&r->engine);
+    if (last.what == MANAGED_FREES) {
+        order_answer(o, last.number, !end_management(r, &by));
+        return true;
+    }
+    bool news = by.token > atomic_load(&of(r)->promised), stored = manage(r, &by, true);
+    if (stored && news) {
+        atomic_store(&m->held, by.token);
+        leave_all(r);
+        leader_await_order(r->leader);
+    }
+    /* a leader of this token was told so before it led: the order comes a second time */
+    if (stored && atomic_load(&of(r)->leads) != by.token && !has_stepped_down(r))
+        return false;
+    order_answer(o, last.number, !stored);
+    return true;
+}
+
+bool
+hold_turn(struct replicator *r)
+{
+    const struct votes_sh *v = of(r);
+    struct order_sh *o = order_of(r->engine.control, ORDER_HOLD);
+    uint64_t leads = atomic_load(&v->leads);
+    keep_memory(r);
+    bool ordered = order_is_open(o);
+    if (ordered && !votes_on(&r->engine))
+        return !obey_sentinel(r, o);
+    bool ends = leads != 0 && (atomic_load(&v->heard) > leads || lease_is_over(r));
+    if (!ordered && !ends)
+        return false;
+    if (leads != 0 && !(leader_settle(r->leader) && role_step_down(r)))
+        return true;
+    if (ordered) {
+        struct order_last last = order_last(o);
+        order_answer(o, last.number, !hold_for_candidate(r));
+    }
+    return false;
+}

@@ -1,0 +1,812 @@
+/* leader.c - see leader.h. */
+#include "replication/replicator/leader.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/base/clock.h"
+#include "lib/base/crc.h"
+#include "lib/base/fd.h"
+#include "lib/base/log.h"
+#include "runtime/exec/exec_refuse.h"
+#include "replication/replica/failover.h"
+#include "replication/replica/managed.h"
+#include "replication/replicator/applier.h"
+#include "replication/replicator/connect.h"
+#include "replication/replicator/copy_file.h"
+#include "replication/replicator/follower.h"
+#include "replication/replicator/hold.h"
+#include "replication/replicator/listed.h"
+#include "replication/replicator/lost.h"
+#include "replication/replicator/say.h"
+#include "replication/replicator/synced.h"
+#include "replication/replicator/terms.h"
+#include "replication/replicator/tls_client.h"
+#include "runtime/server/config.h"
+#include "runtime/server/loading.h"
+#include "runtime/server/order.h"
+#include "shm/shm_gate.h"
+
+#define RECEIVE (64u << 10)
+#define TURN_BYTES (4u << 20) /* of the stream, before other followers have their turn */
+#define AGAIN_NS 100000000LL  /* a leader's replicator that died has a successor by then */
+#define ORDER_NS 1000000000LL /* behind a promise to a sentinel its order comes */
+#define AGAIN_MOST_NS 1000000000LL
+#define REFUSED_LEAST_NS 500000000LL
+#define REFUSED_MOST_NS (60 * 1000000000LL)
+#define ACK_NS 1000000000LL
+#define SOON_S 0.001
+#define LINE_BYTES 4096u /* of a reply before the stream */
+
+enum line { LINE_PING, LINE_AUTH, LINE_CONF, LINE_PSYNC, LINE_COPY };
+
+struct leader {
+    struct replicator *r;
+    struct leader_sh *sh;
+    struct connection link;
+    ev_timer again; /* a command is to be run again */
+    struct resp_parser parser;
+    struct applier applier;
+    enum line line;     /* the answer that is expected next */
+    bool logs_in;       /* it was sent AUTH */
+    unsigned confs;     /* answers to REPLCONF that are still to come */
+    bool copies;        /* this server is a candidate, and copies a member's data (candidate.h) */
+    struct terms terms; /* of a leader that has a token */
+    uint64_t told;      /* up to here it may have acknowledged what the disk did not have yet */
+    uint64_t copies_token, copies_end;    /* then: what that member had when it was asked */
+    uint64_t at;                          /* offset behind what was taken from `in` */
+    int64_t tried_ns, acked_ns, pause_ns; /* pause: before the next try */
+    struct synced synced;                 /* what this server's disk has of the stream */
+    char why[LEADER_FAULT];               /* the link broke last; "": it has worked since */
+    struct copy_file file;
+    struct leader_copy copy; /* what it has, */
+    bool loads;              /* and it is being loaded */
+};
+
+static void
+set_state(struct leader *l, enum leader_state state)
+{
+    atomic_store(&l->sh->state, state);
+    if (state == LEADER_CONNECTED)
+        atomic_store(&l->sh->down_ms, 0);
+    else if (atomic_load(&l->sh->down_ms) == 0)
+        atomic_store(&l->sh->down_ms, clock_ms());
+}
+
+static enum leader_state
+state_of(const struct leader *l)
+{
+    return (enum leader_state)atomic_load_explicit(&l->sh->state, memory_order_relaxed);
+}
+
+/* For INFO, whose lines end where the text has a control character. */
+static void
+show_fault(struct leader *l, const char *why)
+{
+    uint64_t next = atomic_load(&l->sh->fault_now) + 1;
+    char *text = l->sh->fault[next % 2];
+    snprintf(text, LEADER_FAULT, "%s", why);
+    for (; *text; text++)
+        *text = (unsigned char)*text < ' ' ? ' ' : *text;
+    atomic_store(&l->sh->fault_now, next);
+}
+
+/* ---- the link's end -------------------------------------------------------------------------- */
+
+static void
+hang_up(struct leader *l)
+{
+    ev_timer_stop(l->r->loop, &l->again);
+    listed_end(l->r, &l->applier.session);
+    connect_end(&l->link);
+    copy_file_drop(&l->file, l->r);
+    l->loads = false; /* what comes of the load is nobody's any more */
+    resp_parser_destroy(&l->parser);
+    resp_parser_init(&l->parser);
+}
+
+/* Told once for each reason in a row. */
+static void
+end_link(struct leader *l, int64_t most_ns, const char *format, __builtin_va_list ap)
+{
+    char why[sizeof l->why];
+    vsnprintf(why, sizeof why, format, ap);
+    if (strcmp(why, l->why) != 0)
+        log_warning(
+            "link to the leader %s:%u: %s; trying again", l->link.to.host, l->link.to.port, why);
+    memcpy(l->why, why, sizeof l->why);
+    show_fault(l, why);
+    hang_up(l);
+    l->pause_ns = l->pause_ns * 2 < most_ns ? l->pause_ns * 2 : most_ns;
+    l->tried_ns = clock_ns();
+    set_state(l, LEADER_CONNECT);
+}
+
+/* The link has broken, or there is none yet: it may work at any time. */
+__attribute__((format(printf, 2, 3))) static void
+fail(struct leader *l, const char *format, ...)
+{
+    __builtin_va_list ap;
+    __builtin_va_start(ap, format);
+    end_link(l, AGAIN_MOST_NS, format, ap);
+    __builtin_va_end(ap);
+}
+
+/* What the leader says cannot be taken: mostly it will say the same again. */
+__attribute__((format(printf, 2, 3))) static void
+refuse(struct leader *l, const char *format, ...)
+{
+    __builtin_va_list ap;
+    __builtin_va_start(ap, format);
+    if (l->pause_ns < REFUSED_LEAST_NS)
+        l->pause_ns = REFUSED_LEAST_NS;
+    end_link(l, REFUSED_MOST_NS, format, ap);
+    __builtin_va_end(ap);
+}
+
+/* ---- out ------------------------------------------------------------------------------------- */
+
+static void
+wait_for(struct leader *l)
+{
+    bool reads = !l->loads && !ev_is_active(&l->again); /* else what comes waits in the socket */
+    connect_wait(&l->link, (reads ? EV_READ : 0) | (buf_pending(&l->link.out) > 0 ? EV_WRITE : 0));
+}
+
+static void
+flush(struct leader *l)
+{
+    fd_send(l->link.fd, &l->link.out); /* what is wrong shows when it is read */
+    wait_for(l);
+}
+
+/* To what has come and was not run yet. */
+static void
+come_again(struct leader *l)
+{
+    ev_timer_set(&l->again, SOON_S, 0.);
+    ev_timer_start(l->r->loop, &l->again);
+    wait_for(l);
+}
+
+/* True: the disk has more of the stream than before. The newest ticket is behind all that has run. */
+static bool
+look_at_disk(struct leader *l)
+{
+    const struct engine *e = &l->r->engine;
+    bool more = config_yes(e, PARAM_APPENDONLY) &&
+        synced_look(&l->synced, atomic_load(&e->control->persist.synced));
+    synced_note(&l->synced, atomic_load(&e->region->header->ticket) - 1, l->sh->applied);
+    return more;
+}
+
+/* What is acknowledged to the leader of a group that votes is there after a power cut, if appendfsync is
+ * always: the disk has it, and that it reaches so far. */
+static uint64_t
+kept(struct leader *l)
+{
+    struct persist_sh *p = &l->r->engine.control->persist;
+    uint64_t synced = atomic_load(&p->synced);
+    synced_look(&l->synced, synced); /* mostly there is nothing that the disk lacks */
+    bool all = votes_on(&l->r->engine) && hold_keeps_all(l->r);
+    if (!all)
+        l->told = l->sh->applied;
+    if (!all || l->synced.offset < l->told)
+        return hold_may_lack(l->r) ? l->told : 0;
+    /* the persister wakes this process when the disk has more */
+    atomic_store(&p->wanted[l->r->engine.slot], l->synced.marks > 0);
+    return synced != 0 && hold_has(l->r, &l->synced) ? l->synced.offset : 0;
+}
+
+/* With FACK, as from Redis 7.2 on, for WAITAOF at the leader. */
+static void
+acknowledge(struct leader *l)
+{
+    struct votes_sh *v = votes_shared(l->r->engine.control);
+    char offset[24], synced[24];
+    bool counts = !votes_on(&l->r->engine) || (!l->copies && atomic_load(&v->complete) != 0);
+    if (counts) /* before it is sent, so that the promise to this leader lasts long enough */
+        atomic_store(&v->acked_ns, clock_boot_ns());
+    look_at_disk(l);
+    snprintf(offset, sizeof offset, "%lu", counts ? (unsigned long)kept(l) : 0);
+    snprintf(synced, sizeof synced, "%lu", (unsigned long)l->synced.offset);
+    const char *fack = counts && l->synced.offset ? "FACK" : NULL;
+    say_command(&l->link.out, (const char *const[]){"REPLCONF", "ACK", offset, fack, synced, NULL});
+    l->acked_ns = clock_ns();
+    listed_update(l->r, &l->applier.session);
+    flush(l);
+}
+
+/* ---- connecting ------------------------------------------------------------------------------ */
+
+static void
+conf(struct leader *l, const char *option, const char *value)
+{
+    say_command(&l->link.out, (const char *const[]){"REPLCONF", option, value, NULL});
+    l->confs++;
+}
+
+/* Valkey from 9.0 on copies fields that expire only to a follower that says it knows its files; others refuse
+ * the word, which does no harm. */
+#define VALKEY_VERSION "9.0.0"
+
+/* All but PSYNC, which waits for the answers. */
+static void
+introduce(struct leader *l)
+{
+    struct engine *e = &l->r->engine;
+    char ip[PARAM_TEXT_MAX], port[16], token[24];
+    config_read_text(e, PARAM_REPLICA_ANNOUNCE_IP, ip);
+    snprintf(port, sizeof port, "%ld", (long)say_own_port(e));
+    l->terms.asked_ms = clock_wall_ms();
+    say_command(&l->link.out, (const char *const[]){"PING", NULL});
+    l->logs_in = say_login(e, &l->link.out);
+    l->confs = 0;
+    conf(l, "listening-port", port);
+    if (ip[0])
+        conf(l, "ip-address", ip);
+    say_command(
+        &l->link.out, (const char *const[]){"REPLCONF", "capa", "eof", "capa", "psync2", NULL});
+    l->confs++;
+    conf(l, "version", VALKEY_VERSION);
+    if (!l->copies) /* which is perhaps this one: somebody named its own address */
+        conf(l, "kvstash-server", e->control->run_id);
+    if (managed_on(e) && managed_shared(e->control)->group[0])
+        conf(l, "kvstash-group", managed_shared(e->control)->group);
+    if (votes_needs_lease(e)) { /* the last one: take_token reads its answer */
+        snprintf(token, sizeof token, "%lu",
+            (unsigned long)atomic_load(&votes_shared(e->control)->promised));
+        conf(l, l->copies ? "kvstash-copy" : "kvstash-token", token);
+    }
+    l->line = LINE_PING;
+}
+
+static void
+connect_now(struct leader *l)
+{
+    enum connect_begun begun = connect_begin(&l->link);
+    if (begun == CONNECT_LATER)
+        return;
+    l->tried_ns = clock_ns();
+    if (begun == CONNECT_FAILS) {
+        fail(l, "%s", l->link.why);
+        return;
+    }
+    atomic_store(&l->sh->heard_ms, clock_ms());
+    set_state(l, LEADER_CONNECTING);
+}
+
+static void
+on_connected(struct leader *l)
+{
+    if (!connect_is_up(&l->link)) {
+        fail(l, "%s", l->link.why);
+        return;
+    }
+    set_state(l, LEADER_HANDSHAKE);
+    l->applier.session.fd = l->link.fd;
+    listed_begin(l->r, &l->applier.session, SESSION_LEADER);
+    if (config_yes(&l->r->engine, PARAM_TLS_REPLICATION) && !connect_secure(&l->link)) {
+        refuse(l, "no TLS (tls-replication): %s", l->link.why);
+        return;
+    }
+    introduce(l);
+    flush(l);
+}
+
+/* ---- a full copy comes ----------------------------------------------------------------------- */
+
+static void
+begin_copy(struct leader *l, const char *length)
+{
+    char why[LEADER_FAULT];
+    if (copy_file_begin(&l->file, l->r, length, why))
+        l->line = LINE_COPY;
+    else
+        refuse(l, "%s", why);
+}
+
+/* The persister checks the file while the old data are served, and then loads it behind the gate. */
+static void
+load_copy(struct leader *l)
+{
+    l->copy.token = l->terms.token;
+    l->sh->copy = l->copy;
+    l->loads = order_ask(
+                   &l->r->engine, ORDER_RELOAD, LOADING_RELOAD_NOSAVE | LOADING_RELOAD_COPY) != 0;
+    if (!l->loads) {
+        fail(l, "another load runs"); /* DEBUG RELOAD */
+        return;
+    }
+    log_notice("full copy from %s:%u: %lu bytes have come; loading them", l->link.to.host,
+        l->link.to.port, (unsigned long)atomic_load(&l->sh->copy_read));
+}
+
+/* The data are those of the copy that was loaded. A death in between has all of it done again. */
+static void
+adopt_copy(struct leader *l)
+{
+    const struct leader_copy *copy = &l->sh->copy;
+    l->sh->applied_db = l->r->engine.control->loading.stream.db;
+    l->sh->applied = copy->offset;
+    shm_stream_reset(&l->r->stream, copy->offset, 0);
+    replica_set_ids(l->r->sh, &copy->ids);
+    if (votes_needs_lease(&l->r->engine))
+        hold_data(l->r, copy->token, copy->whole || hold_is_restored(l->r, copy->token));
+    atomic_store(&l->sh->data, LEADER_DATA_APPLIED);
+    atomic_store(&l->sh->begins_anew, 0);
+    follower_close_all(l->r, "the data are another leader's now");
+}
+
+static void
+begin_stream(struct leader *l)
+{
+    l->at = l->told = l->sh->applied;
+    synced_begin(&l->synced);
+    applier_begin(&l->applier);
+    atomic_store(&l->sh->heard_ms, clock_ms()); /* nobody listened during the load */
+    set_state(l, LEADER_CONNECTED);
+    acknowledge(l); /* also reads on */
+    come_again(l);  /* to what has come already */
+    log_notice("following %s:%u from offset %lu on", l->link.to.host, l->link.to.port,
+        (unsigned long)l->at);
+}
+
+bool
+leader_settle(struct leader *l)
+{
+    const struct control_sh *c = l->r->engine.control;
+    const struct order_sh *o = order_of(c, ORDER_RELOAD);
+    if (!shm_gate_is_open(l->r->engine.region) ||
+        (order_is_open(o) && (order_last(o).what & LOADING_RELOAD_COPY)))
+        return false;
+    bool awaited = l->loads, copied = atomic_load(&l->sh->data) == LEADER_DATA_COPIED;
+    l->loads = false;
+    if (copied)
+        adopt_copy(l);
+    if (awaited && copied) {
+        if (!votes_needs_lease(&l->r->engine) && votes_backup(votes_shared(l->r->engine.control)))
+            hold_leave_backup(l->r);
+        begin_stream(l);
+    } else if (awaited) {
+        atomic_store(&l->sh->begins_anew, 0); /* it would say the same again */
+        refuse(l, "its copy cannot be loaded: %s", c->loading.error);
+    }
+    return true;
+}
+
+static void
+take_copy(struct leader *l)
+{
+    switch (copy_file_take(&l->file, l->r, &l->link.in)) {
+    case COPY_FILE_MORE:
+        break;
+    case COPY_FILE_WHOLE:
+        load_copy(l);
+        break;
+    case COPY_FILE_FAILS:
+        refuse(l, "its copy cannot be written: %s", strerror(errno));
+        break;
+    }
+}
+
+/* ---- answers --------------------------------------------------------------------------------- */
+
+static void
+ask_for_stream(struct leader *l)
+{
+    char from[24];
+    struct replica_ids ids;
+    replica_ids(l->r->sh, &ids);
+    bool knows = atomic_load(&l->sh->data) == LEADER_DATA_APPLIED &&
+        atomic_load(&l->sh->begins_anew) == 0;
+    snprintf(from, sizeof from, "%ld", knows ? (long)l->sh->applied + 1 : -1L);
+    bool leads = failover_state(l->r->sh) == FAILOVER_FOLLOWS; /* it is asked to */
+    say_command(&l->link.out,
+        (const char *const[]){
+            "PSYNC", knows ? ids.id : "?", from, leads ? "FAILOVER" : NULL, NULL});
+    l->line = LINE_PSYNC;
+    flush(l);
+}
+
+/* +CONTINUE, perhaps with the id that the stream has by now. */
+static void
+go_on(struct leader *l, const char *id)
+{
+    struct replica_ids ids;
+    replica_ids(l->r->sh, &ids);
+    while (*id == ' ')
+        id++;
+    if (strlen(id) == REPLICA_ID && strcmp(id, ids.id) != 0) {
+        memcpy(ids.id2, ids.id, sizeof ids.id2);
+        ids.second = l->sh->applied + 1;
+        memcpy(ids.id, id, REPLICA_ID);
+        follower_close_all(l->r, "the stream has another name now");
+        replica_cut(l->r->sh, &l->r->stream); /* the leader may go on with other bytes */
+        replica_set_ids(l->r->sh, &ids);
+    }
+    begin_stream(l);
+}
+
+static void
+take_psync(struct leader *l, const char *line)
+{
+    char id[REPLICA_ID + 1];
+    unsigned long offset;
+    /* that it leads already was the answer to a link that broke: this server must not lead again */
+    bool refused = line[0] == '-' && !strstr(line, "can't be sent to a master");
+    if (line[0] != '$')
+        failover_end(&l->r->engine, refused, refused ? line : "this server follows");
+    if (sscanf(line, "+FULLRESYNC %40s %lu", id, &offset) == 2 && strlen(id) == REPLICA_ID) {
+        l->copy = (struct leader_copy){.ids.second = UINT64_MAX, .offset = offset};
+        memcpy(l->copy.ids.id, id, sizeof id);
+        memset(l->copy.ids.id2, '0', REPLICA_ID);
+        if (votes_needs_lease(&l->r->engine) && !l->copies)
+            lost_keep(l->r, l->terms.common, l->terms.common_db);
+        set_state(l, LEADER_SYNC);
+    } else if (strncmp(line, "+CONTINUE", 9) == 0) {
+        go_on(l, line + 9);
+    } else if (line[0] == '$') {
+        begin_copy(l, line + 1);
+    } else {
+        fail(l, "it answers PSYNC with '%.200s'", line);
+    }
+}
+
+/* In a group that votes, or under sentinels: does this server follow it? Then the disk knows that before anything is
+ * acknowledged. */
+static bool
+take_token(struct leader *l, const char *line)
+{
+    struct terms *t = &l->terms;
+    const char *why;
+    if (!votes_needs_lease(&l->r->engine))
+        return true;
+    if (!terms_read(t, l->r, line)) {
+        if (strstr(line, MANAGED_OTHER_GROUP))
+            fail(l,
+                "it is no server of this one's group: %.140s; if the group has a new name, say "
+                "KVSTASH ROLE %lu free here",
+                line + 1,
+                (unsigned long)atomic_load(&votes_shared(l->r->engine.control)->promised));
+        else if (managed_on(&l->r->engine))
+            fail(l, "kvstash-sentinel does not manage it yet");
+        else
+            refuse(l, "it has no vote, and cannot lead a group of quorum-members");
+    } else if (l->copies) {
+        if (t->token != l->copies_token || t->whole < l->copies_end)
+            fail(l, "it has lost data since it was asked");
+    } else if ((why = terms_refusal(t, l->r)) != NULL) {
+        fail(l, "%s", why);
+    } else if (!hold_promise(l->r, t->token)) {
+        refuse(l, "this server's promise to it cannot be stored");
+    }
+    return l->link.fd >= 0;
+}
+
+/* The leader has said its token in the stream. */
+static void
+take_mark(struct leader *l, uint64_t token)
+{
+    const struct votes_sh *v = votes_shared(l->r->engine.control);
+    hold_data(l->r, token, !l->copies && (atomic_load(&v->complete) || l->at >= l->terms.whole));
+}
+
+static void
+take_answer(struct leader *l, const char *line)
+{
+    bool refused = line[0] == '-';
+    switch (l->line) {
+    case LINE_PING:
+        if (refused && !l->copies && strncmp(line, "-NOAUTH", 7) != 0 &&
+            strncmp(line, "-NOPERM", 7) != 0 &&
+            strncmp(line, "-ERR operation not permitted", 28) != 0)
+            fail(l, "it answers PING with '%.200s'", line);
+        else
+            l->line = l->logs_in ? LINE_AUTH : LINE_CONF;
+        break;
+    case LINE_AUTH:
+        if (refused)
+            refuse(l, "it refuses masterauth: %.200s", line);
+        else
+            l->line = LINE_CONF;
+        break;
+    case LINE_CONF: /* an option that it does not know does no harm */
+        if (--l->confs == 0 && take_token(l, line))
+            ask_for_stream(l);
+        break;
+    case LINE_PSYNC:
+        take_psync(l, line);
+        break;
+    case LINE_COPY:
+        break;
+    }
+}
+
+/* ---- the stream ------------------------------------------------------------------------------ */
+
+static bool
+asks_for_ack(const struct resp_request *q)
+{
+    return q->argc >= 2 && q->argv[0].len == 8 && q->argv[1].len == 6 &&
+        strncasecmp(q->argv[0].data, "replconf", 8) == 0 &&
+        strncasecmp(q->argv[1].data, "getack", 6) == 0;
+}
+
+/* A command cannot run: this server's data differ from the leader's, mostly because somebody wrote
+ * here. A full copy mends that. If it does not, another one for the same reason would not either. */
+static void
+begin_anew(struct leader *l)
+{
+    const char *why = l->applier.why;
+    uint64_t reason = crc64(0, why, strlen(why)), *known = l->sh->reason;
+    unsigned i = 0;
+    while (i < LEADER_REASONS && known[i] != 0 && known[i] != reason)
+        i++;
+    if (i < LEADER_REASONS && known[i] == 0) {
+        known[i] = reason;
+        atomic_store(&l->sh->begins_anew, 1);
+        refuse(l, "what it sends cannot be run: %s; a full copy is to mend that", why);
+    } else {
+        refuse(l,
+            "what it sends cannot be run: %s; there was a full copy for that reason already, and "
+            "the next one comes after REPLICAOF NO ONE and REPLICAOF %s %u",
+            why, l->link.to.host, l->link.to.port);
+    }
+}
+
+/* One command, whose bytes stand at this place of what has come. False: no more now. */
+static bool
+run(struct leader *l, const struct resp_request *q, size_t place)
+{
+    struct shm_stream *s = &l->r->stream;
+    uint64_t end = l->at + q->bytes;
+    if (end > s->at) { /* else this server's followers have it: its run was broken off by a death */
+        size_t have = (size_t)(s->at - l->at);
+        shm_stream_append(s, buf_head(&l->link.in) + place + have, q->bytes - have);
+        shm_stream_show(s, 0); /* before it runs: what has run is never lacking */
+    }
+    bool asks = asks_for_ack(q);
+    uint64_t mark = votes_mark(q);
+    if (!asks &&
+        exec_is_paused(&l->r->engine)) { /* as in Redis CLIENT PAUSE holds the stream too */
+        atomic_store(&l->sh->heard_ms, clock_ms()); /* nobody listens */
+        return false;
+    }
+    enum applied got = asks ? APPLIED : applier_run(&l->applier, q, end);
+    if (got == APPLIED_NOT)
+        begin_anew(l);
+    if (got == APPLIED_NO_MEMORY)
+        refuse(l, "what it sends cannot be run: %s", l->applier.why);
+    if (got != APPLIED)
+        return false;
+    l->at = end;
+    if (mark != 0)
+        take_mark(l, mark);
+    l->pause_ns = AGAIN_NS; /* what broke the link before is behind it */
+    l->why[0] = '\0';
+    if (asks) {
+        applier_rest(&l->applier); /* who waits for the answer may look at INFO then */
+        acknowledge(l);            /* without these bytes */
+        l->sh->applied = end;
+    }
+    return true;
+}
+
+/* Runs what was parsed together, and takes it out of what has come. False: no more now. */
+static bool
+run_batch(struct leader *l, const struct resp_request *q, int n)
+{
+    uint64_t from = l->at;
+    int i = 0;
+    applier_look_ahead(&l->applier, q, n);
+    while (i < n && run(l, &q[i], (size_t)(l->at - from)))
+        i++;
+    if (l->link.fd < 0)
+        return false; /* the link has ended, and with it what had come */
+    resp_parser_restart(&l->parser);
+    buf_consume(&l->link.in, (size_t)(l->at - from));
+    return i == n;
+}
+
+static void
+run_stream(struct leader *l)
+{
+    static const struct resp_limits limits = {.bulk_max = INT64_MAX};
+    struct resp_request q[EXEC_BATCH_MAX];
+    uint64_t from = l->at;
+    while (l->at - from < TURN_BYTES) {
+        enum resp_parse_result got = RESP_PARSE_REQUEST;
+        int n = 0;
+        while (n < EXEC_BATCH_MAX &&
+            (got = resp_parse(&l->parser, &l->link.in, &limits, &q[n])) == RESP_PARSE_REQUEST)
+            n++;
+        if (n == 0 && got == RESP_PARSE_MORE)
+            return;
+        if (n == 0 && got == RESP_PARSE_BAD) {
+            refuse(l, "what it sends is no command");
+            return;
+        }
+        if (n == 0 || !run_batch(l, q, n))
+            break;
+    }
+    if (l->link.fd >= 0)
+        come_again(l);
+}
+
+/* ---- in -------------------------------------------------------------------------------------- */
+
+static void
+take(struct leader *l)
+{
+    while (l->link.fd >= 0 && state_of(l) != LEADER_CONNECTED && l->line != LINE_COPY) {
+        char *line = connect_line(&l->link);
+        if (!line) {
+            if (buf_pending(&l->link.in) > LINE_BYTES)
+                refuse(l, "a line of more than %u bytes in place of a reply", LINE_BYTES);
+            return;
+        }
+        if (line[0]) /* an empty one is a sign of life */
+            take_answer(l, line);
+    }
+    if (l->link.fd >= 0 && state_of(l) == LEADER_CONNECTED) {
+        run_stream(l);
+        applier_rest(&l->applier);
+    } else if (l->link.fd >= 0 && l->line == LINE_COPY && !l->loads && l->file.fd >= 0) {
+        take_copy(l);
+    }
+}
+
+static void
+receive(struct leader *l)
+{
+    ssize_t n = connect_receive(&l->link, RECEIVE);
+    if (n <= 0 && l->link.tls && tls_relay_fault(l->link.tls)[0]) {
+        refuse(l, "%s", tls_relay_fault(l->link.tls));
+    } else if (n == 0 || (n < 0 && errno != EAGAIN && errno != EINTR)) {
+        fail(l, "%s%s", n == 0 ? "it has closed the connection" : strerror(errno),
+            l->line == LINE_PING && !l->link.tls
+                ? "; it has said nothing: if its port is for TLS, tls-replication must be yes"
+                : "");
+    } else if (n > 0) {
+        replicator_count(l->r, (size_t)n, 0);
+        atomic_store_explicit(&l->sh->heard_ms, clock_ms(), memory_order_relaxed);
+        take(l);
+    }
+}
+
+static void
+on_event(struct ev_loop *loop, ev_io *io, int events)
+{
+    struct leader *l = io->data;
+    (void)loop;
+    if (state_of(l) == LEADER_CONNECTING) {
+        on_connected(l);
+        return;
+    }
+    if (events & EV_WRITE)
+        flush(l);
+    if (events & EV_READ)
+        receive(l);
+}
+
+static void
+on_again(struct ev_loop *loop, ev_timer *t, int events)
+{
+    struct leader *l = t->data;
+    (void)loop;
+    (void)events;
+    take(l);
+    if (l->link.fd >= 0)
+        wait_for(l);
+}
+
+/* ---- from outside ---------------------------------------------------------------------------- */
+
+struct leader *
+leader_open(struct replicator *r)
+{
+    struct leader *l = calloc(1, sizeof *l);
+    if (!l)
+        return NULL;
+    l->r = r;
+    l->sh = &r->sh->leader;
+    l->file.fd = -1;
+    l->pause_ns = AGAIN_NS;
+    connect_open(&l->link, r, on_event, l);
+    resp_parser_init(&l->parser);
+    applier_open(&l->applier, r);
+    ev_timer_init(&l->again, on_again, SOON_S, 0.);
+    l->again.data = l;
+    return l;
+}
+
+void
+leader_close(struct leader *l)
+{
+    hang_up(l);
+    applier_close(&l->applier);
+    connect_close(&l->link);
+    free(l);
+}
+
+static void
+follow(struct leader *l, const struct replica_role *role, bool copies)
+{
+    hang_up(l);
+    l->why[0] = '\0';
+    l->link.to = *role;
+    l->copies = copies;
+    l->pause_ns = AGAIN_NS;
+    l->tried_ns = 0;
+    set_state(l, LEADER_CONNECT);
+}
+
+void
+leader_follow(struct leader *l)
+{
+    const struct replica_role role = replica_role(l->r->sh);
+    follow(l, &role, false);
+}
+
+void
+leader_await_order(struct leader *l)
+{
+    l->tried_ns = clock_ns();
+    l->pause_ns = ORDER_NS;
+}
+
+void
+leader_forget(struct leader *l)
+{
+    atomic_store(&l->sh->begins_anew, 0);
+    memset(l->sh->reason, 0, sizeof l->sh->reason);
+    show_fault(l, "");
+}
+
+void
+leader_copy_from(struct leader *l, const struct replica_role *member, uint64_t token, uint64_t end)
+{
+    l->copies_token = token;
+    l->copies_end = end;
+    follow(l, member, true);
+}
+
+void
+leader_leave(struct leader *l)
+{
+    hang_up(l);
+    set_state(l, LEADER_NONE);
+}
+
+void
+leader_watch(struct leader *l)
+{
+    int64_t now = clock_ns(), timeout_ms = config_number(&l->r->engine, PARAM_REPL_TIMEOUT) * 1000;
+    if (state_of(l) == LEADER_NONE)
+        return;
+    replica_trim(
+        l->r->sh, &l->r->stream, (uint64_t)config_number(&l->r->engine, PARAM_REPL_BACKLOG_SIZE));
+    bool settled = leader_settle(l);
+    enum leader_state state = state_of(l);
+    if (!settled && !l->loads)
+        return; /* a load that was asked for before this process began */
+    if (listed_killed(&l->applier.session)) {
+        fail(l, "CLIENT KILL has closed it");
+    } else if (state == LEADER_CONNECT && votes_is_alone(&l->link.to)) {
+        return; /* it follows nobody */
+    } else if (state == LEADER_CONNECT && now - l->tried_ns >= l->pause_ns) {
+        connect_now(l);
+    } else if (state != LEADER_CONNECT && settled &&
+        now / 1000000 - atomic_load(&l->sh->heard_ms) > timeout_ms) {
+        fail(l, "it says nothing for repl-timeout");
+    } else if (state == LEADER_CONNECTED && (look_at_disk(l) || now - l->acked_ns >= ACK_NS)) {
+        acknowledge(l);
+    } else if (!settled && now - l->acked_ns >= ACK_NS) {
+        l->acked_ns = now;
+        buf_append_str(&l->link.out, "\n"); /* a sign of life while the copy is loaded */
+        flush(l);
+    }
+}

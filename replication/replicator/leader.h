@@ -1,0 +1,50 @@
+/* leader.h - the link to the server that this one follows.
+ *
+ *     CONNECT     tried soon, then later each time
+ *     HANDSHAKE   PING, AUTH, REPLCONF, PSYNC
+ *     SYNC        a full copy comes into a file, and is loaded by the persister (persist/reread.h)
+ *     CONNECTED   the stream is run (applier.h), and kept for this server's own followers
+ *
+ * With tls-replication its bytes go through a relay (tls_client.h), and nothing else differs.
+ *
+ * A command of the stream that cannot run costs a full copy, once for each reason; after that this
+ * server stays there until somebody has it follow anew.
+ *
+ * Whatever breaks the link, or speaks against what the leader sends, is told once in the log and in
+ * INFO, and the link is tried again. What has run is known exactly: the next PSYNC asks for the
+ * byte behind it.
+ *
+ * Process: replicator. Locks: none. Crash: the successor reads in the region whom it follows, and
+ * how far.
+ */
+#ifndef KVSTASH_REPLICATOR_LEADER_H
+#define KVSTASH_REPLICATOR_LEADER_H
+
+#include "replication/replicator/replicator.h"
+
+struct leader;
+
+/* NULL: no private memory. */
+struct leader *leader_open(struct replicator *r);
+void leader_close(struct leader *l);
+/* False: a full copy is being loaded, and nobody knows yet what the data are. Needs the stream
+ * (role.c). */
+bool leader_settle(struct leader *l);
+/* Follows from now on whom the role names. */
+void leader_follow(struct leader *l);
+/* A sentinel has told this server to hold, and orders in the next moment whom it follows, or that it
+ * leads. It asks its old leader for nothing meanwhile: that one would hear the new token, and cease to
+ * lead. */
+void leader_await_order(struct leader *l);
+/* It is to follow somebody, by order: what went wrong before does not count any more. */
+void leader_forget(struct leader *l);
+/* A candidate (candidate.h) gets what this member has and it lacks: data of the leader with this token,
+ * up to this offset at least. leader_follow ends that. */
+void leader_copy_from(
+    struct leader *l, const struct replica_role *member, uint64_t token, uint64_t end);
+/* The link ends, and is not tried again. */
+void leader_leave(struct leader *l);
+/* Ten times a second: tries again, acknowledges, watches over the time. */
+void leader_watch(struct leader *l);
+
+#endif

@@ -1,0 +1,123 @@
+/* lost.c - see lost.h. */
+#include "replication/replicator/lost.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+#include <unistd.h>
+
+#include "lib/base/fd.h"
+#include "lib/base/log.h"
+#include "replication/replica/votes.h"
+#include "replication/replicator/clerk.h"
+#include "lib/resp/resp_parse.h"
+#include "runtime/server/config.h"
+
+#define PIECE (1u << 20)
+
+/* The stream from there to its end. False: it has not all of it, or memory is short. */
+static bool
+read_stream(const struct replicator *r, uint64_t from, struct buf *b)
+{
+    size_t n = 0;
+    do {
+        if (!buf_reserve(b, PIECE))
+            return false;
+        n = shm_stream_read(r->engine.region, &r->sh->stream, from, b->data + b->len, PIECE);
+        if (n == SIZE_MAX)
+            return false;
+        b->len += n;
+        from += n;
+    } while (n > 0);
+    return true;
+}
+
+static bool
+is_word(const struct resp_request *q, const char *word)
+{
+    return q->argv[0].len == strlen(word) &&
+        strncasecmp(q->argv[0].data, word, q->argv[0].len) == 0;
+}
+
+/* Messages are no data, and sentinels send some to each server that they find. */
+static bool
+is_data(const struct resp_request *q)
+{
+    return !is_word(q, "ping") && !is_word(q, "replconf") && !is_word(q, "publish") &&
+        !is_word(q, "spublish");
+}
+
+/* Those that say something of the data, one after the other. Returns how many change some. */
+static uint64_t
+pick_commands(struct buf *from, struct buf *to)
+{
+    static const struct resp_limits limits = {.bulk_max = INT64_MAX};
+    struct resp_parser parser;
+    struct resp_request q;
+    uint64_t n = 0;
+    resp_parser_init(&parser);
+    while (resp_parse(&parser, from, &limits, &q) == RESP_PARSE_REQUEST) {
+        if (is_data(&q)) {
+            n += !is_word(&q, "select") && !is_word(&q, "multi") && !is_word(&q, "exec");
+            buf_append(to, buf_head(from), q.bytes);
+        }
+        resp_parser_release(&parser, from);
+    }
+    resp_parser_destroy(&parser);
+    return n;
+}
+
+static bool
+write_file(struct replicator *r, uint64_t token, const struct buf *b)
+{
+    int fd = clerk_open_lost(r->clerk, token);
+    bool ok = fd >= 0 && fd_write_all(fd, buf_head(b), buf_pending(b));
+    if (fd >= 0)
+        close(fd);
+    return ok;
+}
+
+static void
+tell(struct replicator *r, uint64_t token, uint64_t n, const struct buf *commands)
+{
+    struct votes_sh *v = votes_shared(r->engine.control);
+    char dir[PARAM_TEXT_MAX], path[PATH_MAX];
+    config_read_text(&r->engine, PARAM_DIR, dir);
+    snprintf(path, sizeof path, "%s/lost-%lu.aof", dir, (unsigned long)token);
+    if (buf_failed(commands) || !write_file(r, token, commands))
+        log_warning("%lu commands of this server are lost, and %s cannot be written: %s",
+            (unsigned long)n, path, strerror(buf_failed(commands) ? ENOMEM : errno));
+    else
+        log_warning("the new leader lacks %lu commands of this server: they are in %s",
+            (unsigned long)n, path);
+    if (atomic_exchange(&v->lost_under, token) != token) /* else its copy has been begun again */
+        atomic_fetch_add(&v->lost, n);
+}
+
+void
+lost_keep(struct replicator *r, uint64_t from, uint64_t db)
+{
+    const struct votes_sh *v = votes_shared(r->engine.control);
+    uint64_t token = atomic_load(&v->led), n = 0;
+    struct buf bytes, commands;
+    if (from == UINT64_MAX && token != 0 && atomic_load(&v->data) == token)
+        log_warning(
+            "what this server wrote last as a leader may be lost: others have led since, and "
+            "the new leader does not know what it lacks");
+    if (token == 0 || !replica_has_data(r->sh) || from >= r->sh->leader.applied)
+        return;
+    buf_init(&bytes);
+    buf_init(&commands);
+    buf_printf(&commands, "*2\r\n$6\r\nSELECT\r\n$%d\r\n%lu\r\n",
+        snprintf(NULL, 0, "%lu", (unsigned long)db), (unsigned long)db);
+    if (!read_stream(r, from, &bytes))
+        log_warning(
+            "what this server wrote as a leader is lost: its stream has not all of it any more "
+            "(repl-backlog-size)");
+    else if ((n = pick_commands(&bytes, &commands)) > 0)
+        tell(r, token, n, &commands);
+    buf_destroy(&bytes);
+    buf_destroy(&commands);
+}

@@ -1,0 +1,66 @@
+/* replicator.h - what the replicator's modules share: the loop, the followers. One thread; no
+ * locks. */
+#ifndef KVSTASH_REPLICATOR_REPLICATOR_H
+#define KVSTASH_REPLICATOR_REPLICATOR_H
+
+#include <ev.h>
+#include <stdbool.h>
+
+#include "replication/replica/replica.h"
+#include "replication/replica/votes.h"
+#include "replication/replicator/greet.h"
+#include "replication/replicator/lease.h"
+#include "runtime/server/control.h"
+#include "runtime/server/engine.h"
+#include "runtime/server/heritage.h"
+
+struct broadcast;
+struct candidate;
+struct clerk;
+struct follower;
+struct leader;
+
+struct replicator {
+    const struct heritage *heritage;
+    struct ev_loop *loop;
+    struct engine engine;
+    struct replica_sh *sh;
+    struct shm_stream stream; /* while this server follows another one */
+    struct leader *leader;
+    struct candidate *candidate;
+    bool looks; /* the candidate only looks who leads (role.c) */
+    struct clerk *clerk;
+    struct broadcast *broadcast; /* NULL: this server is no node of a cluster */
+    struct token_file token;     /* as the file is, once it was read or written (hold.c) */
+    bool has_token;
+    uint64_t memory_told; /* which word of sentinels about their group the disk has (managed.h) */
+    struct lease lease;
+    struct greet greet;
+    /* when this server promised its vote last, and when to one that was told to lead; monotonic */
+    int64_t held_ns, yielded_ns;
+    uint64_t
+        config; /* generation of the parameters that look_at_members has seen, plus 1; 0: none */
+    uint64_t group; /* votes_group, as seen last; 0: it has not been */
+    struct follower *followers;
+    uint64_t owed; /* from here on the stream is kept for followers whose links have broken, */
+    int64_t owed_until_ns; /* until then */
+    /* there is no follower since then; 0: there is one, or nobody keeps a stream */
+    int64_t alone_since_ns;
+    ev_io orders, wake, passage;
+    ev_prepare before_wait;
+    ev_check after_wait;
+    ev_timer cron, soon;
+};
+
+/* INFO's bytes of replication: so many came from the leader, or went to a follower. */
+static inline void
+replicator_count(struct replicator *r, size_t in, size_t out)
+{
+    struct control_slot_sh *own = &r->engine.control->slot[r->engine.slot];
+    atomic_fetch_add_explicit(&own->bytes_in, in, memory_order_relaxed);
+    atomic_fetch_add_explicit(&own->repl_in, in, memory_order_relaxed);
+    atomic_fetch_add_explicit(&own->bytes_out, out, memory_order_relaxed);
+    atomic_fetch_add_explicit(&own->repl_out, out, memory_order_relaxed);
+}
+
+#endif

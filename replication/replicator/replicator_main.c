@@ -1,0 +1,298 @@
+/* replicator_main.c - the replicator's loop.
+ *
+ * All sockets of replication are here: workers serve clients, and never wait for another server. A
+ * connection comes from the worker that heard PSYNC on it (replica/passage.h).
+ *
+ * Process: replicator, one. Locks: none held between callbacks. Crash: its successor finds the
+ * stream in the region, and followers that come again.
+ */
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+#include <unistd.h>
+
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
+#include "replication/replica/failover.h"
+#include "replication/replica/votes.h"
+#include "replication/replicator/broadcast.h"
+#include "replication/replicator/candidate.h"
+#include "replication/replicator/clerk.h"
+#include "replication/replicator/follower.h"
+#include "replication/replicator/hold.h"
+#include "replication/replicator/leader.h"
+#include "replication/replicator/role.h"
+#include "runtime/server/process.h"
+#include "runtime/server/report.h"
+#include "runtime/server/sealed.h"
+#include "runtime/server/usage.h"
+#include "shm/shm_crash.h"
+#include "shm/shm_proc.h"
+
+#define CRON_S 0.1
+#define USAGE_CRONS 5
+#define SOON_S 0.001
+
+/* The loop waits no longer than this. */
+static void
+come_back(struct replicator *r, double seconds)
+{
+    ev_timer_stop(r->loop, &r->soon);
+    ev_timer_set(&r->soon, seconds, 0.);
+    ev_timer_start(r->loop, &r->soon);
+}
+
+/* The master is dead. The followers get what the persister still adds to the stream: all that clients
+ * were told. */
+static void
+end_as_orphan(struct replicator *r)
+{
+    bool is_last = shm_proc_is_dead(
+        r->engine.region, heritage_first(r->heritage, SHM_PROC_PERSISTER));
+    follower_serve_all(r);
+    if (is_last && follower_all_have(r))
+        _exit(1);
+    come_back(r, SOON_S);
+}
+
+static void
+on_before_wait(struct ev_loop *loop, ev_prepare *p, int events)
+{
+    struct replicator *r = ev_userdata(loop);
+    struct shm_slot_sh *own = &r->engine.region->slots[r->engine.slot];
+    uint64_t seen = replica_offset(r->sh);
+    (void)p;
+    (void)events;
+    engine_publish(&r->engine);
+    if (process_is_orphan()) {
+        end_as_orphan(r);
+        return;
+    }
+    failover_look(&r->engine);
+    lease_note(r);
+    if (hold_turn(r) || role_turn(r))
+        come_back(r, SOON_S);
+    broadcast_turn(r->broadcast);
+    if (r->followers) {
+        follower_serve_all(r);
+        atomic_store(&own->sleeping, 1);
+        /* pairs with the persister's, behind what it shows */
+        atomic_thread_fence(memory_order_seq_cst);
+        if (replica_offset(r->sh) != seen)
+            follower_serve_all(r);
+    }
+    if (!broadcast_sleeps(r->broadcast))
+        come_back(r, 0.);
+}
+
+static void
+on_after_wait(struct ev_loop *loop, ev_check *c, int events)
+{
+    struct replicator *r = ev_userdata(loop);
+    struct shm_slot_sh *own = &r->engine.region->slots[r->engine.slot];
+    (void)c;
+    (void)events;
+    atomic_store(&own->sleeping, 0);
+    atomic_fetch_add_explicit(&own->progress, 1, memory_order_relaxed);
+}
+
+/* Who leads may have been taken out of the list, or stands there at another place. A candidate learns it by
+ * asking itself (candidate.c). */
+static void
+look_for_self(struct replicator *r, const struct replica_role member[], unsigned members)
+{
+    struct votes_sh *v = votes_shared(r->engine.control);
+    uint64_t now = 0;
+    struct replica_role *own = &v->own;
+    if (r->group == 0 && atomic_load(&v->leads) == 0)
+        *own = (struct replica_role){0}; /* it may have another address since its last start */
+    if (own->host[0]) {
+        for (unsigned i = 0; i < members && now == 0; i++)
+            if (own->port == member[i].port && strcasecmp(own->host, member[i].host) == 0)
+                now = i + 1;
+        atomic_store(&v->unlisted, now == 0 && members != 0);
+        atomic_store(&v->self, now);
+        if (now == 0 && members != 0 && atomic_load(&v->leads) != 0)
+            log_warning("this server leads, and quorum-members does not name %s:%u any more: one "
+                        "more of the "
+                        "others must have each write; let another server lead",
+                own->host, own->port);
+    } else {
+        atomic_store(&v->unlisted, 0); /* it finds out when it is to lead */
+    }
+}
+
+/* quorum-members may change at any time. Links begin anew then: who has a vote, and what was promised,
+ * is told when they begin. */
+static void
+look_at_members(struct replicator *r)
+{
+    struct replica_role member[VOTES_MEMBERS];
+    uint64_t config = atomic_load(&r->engine.control->config.generation) + 1;
+    if (config == r->config)
+        return;
+    r->config = config; /* before the look: a later change is seen the next time */
+    unsigned members = votes_members(&r->engine, member);
+    look_for_self(r, member, members);
+    atomic_store(&r->engine.control->members, members);
+    uint64_t group = votes_group(&r->engine);
+    if (group == r->group)
+        return;
+    if (members != 0 && persist_quorum(&r->engine) > members)
+        log_warning("write-quorum is more than the %u servers of quorum-members: as a leader this "
+                    "one answers no client",
+            members);
+    if (r->group != 0) {
+        follower_close_all(r, "quorum-members or write-quorum has changed");
+        if (replica_role(r->sh).host[0])
+            leader_follow(r->leader);
+    }
+    r->group = group;
+}
+
+static void
+on_cron(struct ev_loop *loop, ev_timer *t, int events)
+{
+    struct replicator *r = ev_userdata(loop);
+    static unsigned crons;
+    (void)t;
+    (void)events;
+    atomic_store_explicit(&r->engine.region->slots[r->engine.slot].heartbeat_ns,
+        (uint64_t)clock_ns(), memory_order_relaxed);
+    if (crons++ % USAGE_CRONS == 0)
+        usage_publish(&r->engine);
+    sealed_look();
+    look_at_members(r);
+    role_close_clients(r);
+    lease_watch(r);
+    hold_watch(r);
+    follower_watch_all(r);
+    leader_watch(r->leader);
+    greet_turn(r);
+    broadcast_watch(r->broadcast);
+}
+
+/* Its being started is what wakes the loop. */
+static void
+on_soon(struct ev_loop *loop, ev_timer *t, int events)
+{
+    (void)loop;
+    (void)t;
+    (void)events;
+}
+
+/* What it is woken for is looked at before each wait. */
+static void
+on_wake(struct ev_loop *loop, ev_io *io, int events)
+{
+    struct replicator *r = ev_userdata(loop);
+    uint64_t count;
+    (void)events;
+    ssize_t n = read(io->fd, &count, sizeof count);
+    (void)n;
+    uint32_t wanted = atomic_exchange(&r->engine.region->slots[r->engine.slot].wanted, 0);
+    if (wanted & SHM_PROC_WANTED_KILLS)
+        follower_watch_all(r);
+    if (wanted & (SHM_PROC_WANTED_KILLS | SHM_PROC_WANTED_DURABLE))
+        leader_watch(r->leader);
+}
+
+static void
+on_passage(struct ev_loop *loop, ev_io *io, int events)
+{
+    struct replicator *r = ev_userdata(loop);
+    struct passage p;
+    int fd;
+    (void)events;
+    while (passage_take(io->fd, &p, &fd)) {
+        if (p.kind == PASSAGE_COPY)
+            follower_copy(r, &p, fd);
+        else
+            follower_begin(r, &p, fd);
+    }
+}
+
+static void
+on_orders(struct ev_loop *loop, ev_io *io, int events)
+{
+    struct replicator *r = ev_userdata(loop);
+    (void)events;
+    switch (process_orders(r->heritage)) {
+    case PROCESS_GO_ON:
+        return;
+    case PROCESS_MASTER_GONE: /* end_as_orphan */
+        ev_io_stop(loop, io);
+        return;
+    case PROCESS_DRAIN:
+        ev_break(loop, EVBREAK_ALL);
+    }
+}
+
+/* Asked by a command to have another process look at something. */
+static void
+wake_other(void *arg, unsigned slot, uint32_t wanted)
+{
+    const struct replicator *r = arg;
+    process_want(r->heritage, slot, wanted);
+}
+
+static void
+start_watchers(struct replicator *r)
+{
+    ev_set_userdata(r->loop, r);
+    ev_prepare_init(&r->before_wait, on_before_wait);
+    ev_check_init(&r->after_wait, on_after_wait);
+    ev_timer_init(&r->soon, on_soon, SOON_S, 0.);
+    ev_timer_init(&r->cron, on_cron, CRON_S, CRON_S);
+    ev_io_init(&r->orders, on_orders, r->heritage->orders, EV_READ);
+    ev_io_init(&r->wake, on_wake, r->heritage->wake[r->engine.slot], EV_READ);
+    ev_io_init(&r->passage, on_passage, r->heritage->passage.take, EV_READ);
+    ev_prepare_start(r->loop, &r->before_wait);
+    ev_check_start(r->loop, &r->after_wait);
+    ev_timer_start(r->loop, &r->cron);
+    ev_io_start(r->loop, &r->orders);
+    ev_io_start(r->loop, &r->wake);
+    ev_io_start(r->loop, &r->passage);
+}
+
+bool
+replicator_main(const struct heritage *h, unsigned slot)
+{
+    static struct replicator r; /* the process's only one; too large for the stack */
+    if (!process_take(h, slot))
+        return false;
+    process_outlive_master(h);
+    r.heritage = h;
+    r.loop = ev_loop_new(EVBACKEND_EPOLL | EVFLAG_NOENV);
+    if (!r.loop || !engine_open(&r.engine, h->region, slot))
+        _exit(1);
+    r.engine.doing = &h->report->doing;
+    r.engine.exec.applies = true;
+    r.engine.exec.reads_long = true; /* clients read while it makes a large value */
+    r.engine.hooks = (struct engine_hooks){.arg = &r, .wake = wake_other};
+    r.sh = replica_shared(r.engine.control);
+    shm_crash_watch(&r.sh->crash_asked);
+    config_settle(&r.engine);
+    follower_inherit(&r);
+    r.leader = leader_open(&r);
+    r.candidate = candidate_open(&r);
+    r.clerk = clerk_open(&r.engine, h);
+    greet_open(&r);
+    if (!r.leader || !r.candidate || !r.clerk)
+        _exit(1);
+    sealed_start(&r.engine); /* before it hears anybody */
+    r.broadcast = broadcast_open(&r);
+    start_watchers(&r);
+    look_at_members(&r);
+    hold_open(&r);
+    role_open(&r);
+    process_up(h, slot);
+    ev_run(r.loop, 0);
+    follower_close_all(&r, "the server ends");
+    broadcast_close(r.broadcast);
+    candidate_close(r.candidate);
+    leader_close(r.leader);
+    clerk_close(r.clerk);
+    engine_close(&r.engine);
+    process_end(h, slot);
+}

@@ -1,0 +1,423 @@
+/* role.c - see role.h. */
+#include "replication/replicator/role.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
+#include "runtime/clients/moving.h"
+#include "replication/replica/failover.h"
+#include "replication/replica/managed.h"
+#include "replication/replicator/candidate.h"
+#include "replication/replicator/follower.h"
+#include "replication/replicator/hold.h"
+#include "replication/replicator/leader.h"
+#include "runtime/server/order.h"
+#include "runtime/server/process.h"
+#include "shm/shm_back.h"
+#include "shm/shm_crash.h"
+#include "shm/shm_mode.h"
+#include "shm/shm_proc.h"
+
+#define SILENT_MS 1000 /* a link that is down for so long does not come back by itself at once */
+
+static struct order_sh *
+order(const struct replicator *r)
+{
+    return order_of(r->engine.control, ORDER_REPLICAOF);
+}
+
+static void
+wake_persister(const struct replicator *r)
+{
+    process_want(r->heritage, heritage_first(r->heritage, SHM_PROC_PERSISTER), SHM_PROC_WANTED_LOG);
+}
+
+/* Has the persister begun to write the stream, or ended? */
+static bool
+feeds(const struct replicator *r, bool wanted)
+{
+    return atomic_load(&r->sh->leader.feeds) == (wanted ? LEADER_FEEDS : LEADER_FEEDS_NOT);
+}
+
+static void
+put_text(char text[REPLICA_HOST_MAX + 16], const struct replica_role *role)
+{
+    text[0] = '\0';
+    if (role->host[0] && !votes_is_alone(role))
+        snprintf(text, REPLICA_HOST_MAX + 16, "%s %u", role->host, role->port);
+}
+
+static bool
+is_told(struct replicator *r, const struct replica_role *role)
+{
+    char text[REPLICA_HOST_MAX + 16], told[PARAM_TEXT_MAX];
+    put_text(text, role);
+    config_read_text(&r->engine, PARAM_REPLICAOF, told);
+    return strcmp(text, told) == 0;
+}
+
+/* CONFIG GET tells whom REPLICAOF has named, and CONFIG REWRITE keeps it. */
+static void
+tell(struct replicator *r, const struct replica_role *role)
+{
+    struct param_value v = {0};
+    char text[REPLICA_HOST_MAX + 16], error[PARAM_ERROR_MAX];
+    put_text(text, role);
+    if (!param_parse_text(&params[PARAM_REPLICAOF], text, strlen(text), &v, error)) {
+        log_warning("replicaof '%s': %s", text, error);
+        return;
+    }
+    config_enter(&r->engine);
+    config_put(config_begin(&r->engine), PARAM_REPLICAOF, &v);
+    config_publish(&r->engine);
+    config_leave(&r->engine);
+}
+
+/* ---- following ------------------------------------------------------------------------------- */
+
+/* The stream is this process's to write. */
+static void
+take_stream(struct replicator *r)
+{
+    struct shm_stream_sh *s = &r->sh->stream;
+    if (shm_back(r->engine.region, s->span, sizeof s->span))
+        shm_stream_take(&r->stream, r->engine.region, s, r->engine.slot);
+}
+
+/* CLIENT PAUSE stopped its writers for the change; a follower would not run the stream. */
+static void
+end_pause(const struct replicator *r)
+{
+    atomic_store(&r->engine.control->pause_until_ms, 0);
+}
+
+/* False: not yet. */
+static bool
+follow(struct replicator *r, const struct replica_role *role)
+{
+    struct leader_sh *l = &r->sh->leader;
+    struct votes_sh *v = votes_shared(r->engine.control);
+    bool leads = atomic_load(&v->leads) != 0 ||
+        (managed_on(&r->engine) && !replica_role(r->sh).host[0]); /* it led before it was managed */
+    if (shm_mode_role(r->engine.region) != SHM_FOLLOWS)
+        atomic_store(&l->role_ms, clock_ms()); /* a cluster's clients wait from now on */
+    if (leads) { /* first: nobody may take it for the leader any more */
+        atomic_store(&r->engine.control->alone, 1);
+        /* a cluster's clients are sent to the new master; workers close those whose replies nobody
+         * confirms any more (worker/hold.c) */
+        if (!r->engine.cluster)
+            atomic_store(&v->closes, atomic_load(&r->engine.control->next_client));
+        atomic_store(&v->lease_ns, 0);
+        atomic_store(&managed_shared(r->engine.control)->leased_ns, 0); /* it may be given free */
+    }
+    if (shm_mode_role(r->engine.region) != SHM_FOLLOWS || !atomic_load(&l->reads)) {
+        shm_mode_set_role(r->engine.region, r->engine.slot, SHM_FOLLOWS);
+        SHM_POINT();
+        atomic_store(&l->reads, 1);
+        SHM_POINT();
+        wake_persister(r);
+    }
+    if (!feeds(r, false))
+        return false;
+    if (replica_role(r->sh).host[0] ==
+        '\0') { /* what it said as a leader goes before what it hears */
+        take_stream(r);
+        l->applied = replica_offset(r->sh);
+        l->applied_db = 0;
+        if (l->applied == 0 && !atomic_load(&r->sh->wanted)) /* its data are no stream's */
+            atomic_store(&l->data, LEADER_DATA_NONE);
+    }
+    atomic_store(&v->leads, 0); /* what it has is known now */
+    candidate_end(r->candidate);
+    follower_close_all(r, "this server follows another one now");
+    atomic_store(&l->renames, 0);
+    if (!atomic_load(&v->closes) && leads) /* else when these are closed: they must not run first */
+        end_pause(r);
+    SHM_POINT();
+    replica_set_role(r->sh, role);
+    if (atomic_load(&v->closes)) /* also who came since, and may have been told that it leads */
+        atomic_store(&v->closes, atomic_load(&r->engine.control->next_client));
+    else
+        atomic_store(&r->engine.control->alone, votes_is_alone(role));
+    SHM_POINT();
+    for (unsigned i = 0; i < r->engine.control->workers; i++)
+        process_want(r->heritage, i, SHM_PROC_WANTED_LOOK); /* clients that wait are told */
+    tell(r, role);
+    SHM_POINT();
+    leader_forget(r->leader);
+    leader_follow(r->leader);
+    leader_watch(r->leader); /* which connects: the next regular look is up to 0.1 s away */
+    return true;
+}
+
+/* ---- leading --------------------------------------------------------------------------------- */
+
+/* The stream ends where the data do, and goes on under another name: one new name for each
+ * promotion, also if a predecessor died while it gave it. */
+static void
+rename_stream(struct replicator *r)
+{
+    struct leader_sh *l = &r->sh->leader;
+    if (atomic_load(&l->renames) == 0) {
+        replica_cut(r->sh, &r->stream);
+        SHM_POINT();
+        atomic_store(&l->promoted, replica_offset(r->sh) + 1);
+        atomic_store(&l->renames, atomic_load(&r->sh->ids_now) + 1);
+        SHM_POINT();
+    }
+    if (atomic_load(&r->sh->ids_now) < atomic_load(&l->renames))
+        replica_shift_ids(r->sh);
+    SHM_POINT();
+    atomic_store(&l->data, LEADER_DATA_APPLIED);
+    SHM_POINT();
+}
+
+/* The persister's feed writes the stream from now on. False: not yet. */
+static bool
+give_stream(struct replicator *r)
+{
+    struct leader_sh *l = &r->sh->leader;
+    atomic_store(&r->sh->wanted, 1); /* followers of the old leader may come and go on */
+    if (atomic_load(&l->reads)) {
+        if (!feeds(r, false))
+            return false; /* it ends for an order to follow that another one has overtaken */
+        SHM_POINT();
+        atomic_store(&l->reads, 0);
+        SHM_POINT();
+        wake_persister(r);
+    }
+    return feeds(r, true);
+}
+
+/* Before the stream begins, which says the token first. */
+static void
+begin_to_lead(struct replicator *r)
+{
+    struct votes_sh *v = votes_shared(r->engine.control);
+    uint64_t token = atomic_load(&v->promised);
+    if (!atomic_load(
+            &v->lacks)) /* else when a majority follows (lease.c): others may have more yet */
+        hold_own_data(r, token);
+    atomic_store(&v->led, token);
+    atomic_store(&v->lease_ns, -(int64_t)token);
+    atomic_store(&v->leads, token);
+    SHM_POINT();
+}
+
+/* False: not yet. */
+static bool
+lead(struct replicator *r)
+{
+    static const struct replica_role none;
+    const struct votes_sh *v = votes_shared(r->engine.control);
+    if (managed_on(&r->engine) && atomic_load(&v->leads) != atomic_load(&v->promised))
+        begin_to_lead(r); /* also if it does already: its clients stay */
+    if (replica_role(r->sh).host[0]) {
+        candidate_end(r->candidate);
+        if (votes_on(&r->engine))
+            begin_to_lead(r);
+        leader_leave(r->leader);
+        if (!votes_on(&r->engine)) /* else with its first lease (lease.c) */
+            atomic_store(&r->sh->leader.down_ms, 0);
+        follower_close_all(r, "the stream has another name now");
+        atomic_store(&votes_shared(r->engine.control)->began,
+            managed_on(&r->engine) ? atomic_load(&v->promised) : 0);
+        rename_stream(r);
+        replica_set_role(r->sh, &none);
+        atomic_store(&r->engine.control->alone, 0);
+        SHM_POINT();
+        tell(r, &none);
+        SHM_POINT();
+    }
+    atomic_store(&r->sh->leader.renames, 0);
+    if (shm_mode_role(r->engine.region) == SHM_LEADS)
+        return true;
+    if (!give_stream(r))
+        return false;
+    shm_mode_set_role(r->engine.region, r->engine.slot, SHM_LEADS);
+    if (votes_needs_lease(&r->engine))
+        log_notice("this server leads, with token %lu", (unsigned long)atomic_load(&v->leads));
+    else
+        log_notice("this server leads");
+    return true;
+}
+
+/* ---- in a group that votes, or that sentinels manage ----------------------------------------- */
+
+/* A sentinel that looks on, a candidate that waits for this server's vote, or who has ordered this server to
+ * follow another one, to leave its cluster, or to end: it is to get its answer. */
+static bool
+is_needed(const struct client_sh *c)
+{
+    static const char *const commands[] = {
+        "replconf", "replicaof", "slaveof", "cluster|reset", "shutdown"};
+    bool needed = strncmp(c->command, "kvstash|", 8) == 0;
+    for (size_t i = 0; i < sizeof commands / sizeof *commands; i++)
+        needed |= strcmp(c->command, commands[i]) == 0;
+    return needed;
+}
+
+/* Clients that believe to speak to the leader look for the new one. */
+void
+role_close_clients(struct replicator *r)
+{
+    struct votes_sh *v = votes_shared(r->engine.control);
+    const struct replica_role role = replica_role(r->sh);
+    const uint64_t last = atomic_load(&v->closes);
+    size_t n = 0;
+    if (last == 0 || shm_mode_role(r->engine.region) != SHM_FOLLOWS)
+        return;
+    struct client_view *all = moving_and_all(&r->engine, &n);
+    if (!all)
+        return; /* private memory is short: the next time */
+    for (size_t i = 0; i < n; i++)
+        if (all[i].worker != r->engine.slot && all[i].copy.id <= last && !is_needed(&all[i].copy))
+            clients_kill(&r->engine, &all[i]);
+    free(all);
+    end_pause(r);
+    atomic_store(&v->closes, 0);
+    atomic_store(&r->engine.control->alone, votes_is_alone(&role));
+}
+
+bool
+role_step_down(struct replicator *r)
+{
+    if (!follow(r, &votes_alone))
+        return false;
+    log_warning("this server leads no more: another one of the group may");
+    role_close_clients(r); /* at once: none of them has ordered this */
+    return true;
+}
+
+/* A predecessor has won, and died before it led: nobody else was promised anything since. */
+static bool
+has_won(const struct votes_sh *v)
+{
+    uint64_t leads = atomic_load(&v->leads);
+    return leads != 0 && leads == atomic_load(&v->promised);
+}
+
+/* What it is told last: the order's number, whom to follow, and which sentinel's order that is. */
+struct wish {
+    bool ordered; /* else it is the role that it has */
+    uint64_t number;
+    struct replica_role role;
+    struct managed_order by;
+    bool found; /* it was to lead, but another one does, and `role` is to follow that one */
+};
+
+/* Is its role settled? An order to lead is obeyed; without one it asks the others first. It may find one that
+ * leads. */
+static bool
+is_elected(struct replicator *r, struct wish *w, bool *soon)
+{
+    if (!r->looks &&
+        (!votes_on(&r->engine) || !replica_role(r->sh).host[0] ||
+            has_won(votes_shared(r->engine.control))))
+        return true;
+    enum candidate_result got = candidate_turn(r->candidate, w->number);
+    /* replies that nobody confirmed the last time must not leave now */
+    if (got == CANDIDATE_WINS && atomic_load(&votes_shared(r->engine.control)->closes))
+        got = CANDIDATE_RUNS;
+    *soon = got == CANDIDATE_RUNS;
+    w->found = got == CANDIDATE_FINDS;
+    if (w->found)
+        w->role = candidate_leader(r->candidate);
+    return got == CANDIDATE_WINS || w->found;
+}
+
+/* A member whose leader is silent or leads no more, or a leader that no majority follows. Another one was elected
+ * perhaps, and nobody has told this server: without it that one may have no majority. */
+static bool
+lacks_leader(const struct replicator *r, const struct replica_role *role)
+{
+    const struct leader_sh *l = &r->sh->leader;
+    int64_t down_ms = atomic_load(&l->down_ms);
+    bool silent = atomic_load(&l->state) != LEADER_SYNC && down_ms != 0 &&
+        clock_ms() - down_ms > SILENT_MS;
+    return votes_on(&r->engine) && failover_state(r->sh) == FAILOVER_NONE &&
+        (role->host[0] ? silent : r->lease.told);
+}
+
+/* ---- the order ------------------------------------------------------------------------------- */
+
+void
+role_open(struct replicator *r)
+{
+    struct replica_role role = replica_role(r->sh);
+    if (!is_told(r, &role))
+        tell(r, &role); /* the region's counts, not that of the configuration */
+    if (!role.host[0]) {
+        atomic_store(&r->sh->leader.state, LEADER_NONE);
+        return; /* an order that was broken off is begun again */
+    }
+    shm_mode_set_role(r->engine.region, r->engine.slot, SHM_FOLLOWS);
+    atomic_store(&r->sh->leader.reads, 1);
+    take_stream(r);
+    leader_follow(r->leader);
+}
+
+static void
+look_at_wish(struct replicator *r, struct wish *w)
+{
+    const struct order_sh *o = order(r);
+    w->ordered = order_is_open(o);
+    w->found = false;
+    w->number = 0;
+    w->role = replica_role(r->sh);
+    if (!w->ordered)
+        return;
+    config_enter(&r->engine);
+    w->number = order_last(o).number;
+    w->role = r->sh->leader.asked;
+    w->by = managed_shared(r->engine.control)->role;
+    config_leave(&r->engine);
+}
+
+/* Without an order: is there nothing to do? */
+static bool
+rests(struct replicator *r, const struct replica_role *role)
+{
+    if (votes_is_alone(role)) /* it waits to be elected, or for an order: another one may lead */
+        return !votes_on(&r->engine);
+    return shm_mode_role(r->engine.region) == (role->host[0] ? SHM_FOLLOWS : SHM_LEADS);
+}
+
+bool
+role_turn(struct replicator *r)
+{
+    static const struct replica_role none;
+    bool soon = true;
+    struct wish w;
+    look_at_wish(r, &w);
+    if (!w.ordered && !w.role.host[0] && votes_must_wait(r->engine.control))
+        return !role_step_down(r); /* quorum-members was set */
+    bool settled = !w.ordered && rests(r, &w.role), looks = settled && lacks_leader(r, &w.role);
+    if (r->looks && !looks)
+        candidate_end(r->candidate);
+    r->looks = looks;
+    if (settled && !looks)
+        return false;
+    if (looks || (!w.ordered && votes_is_alone(&w.role)))
+        w.role = none;
+    if (!leader_settle(r->leader))
+        return true;
+    if (w.ordered && !hold_obeys(r, &w.by)) {
+        order_answer(order(r), w.number, 1);
+        return false;
+    }
+    if (!w.role.host[0] && !is_elected(r, &w, &soon))
+        return soon;
+    if (!(w.role.host[0] ? follow(r, &w.role) : lead(r)))
+        return true;
+    if (w.found)
+        log_notice("%s:%u leads the group: this server follows it", w.role.host, w.role.port);
+    if (w.ordered) {
+        atomic_store(&managed_shared(r->engine.control)->held, 0);
+        order_answer(order(r), w.number, w.found);
+    }
+    return false;
+}

@@ -1,0 +1,30 @@
+/* terms.h - may this server follow that leader? Where leaders have tokens (replica/votes.h) both tell
+ * theirs before the stream begins, and the leader what it knows of this server's own stream.
+ *
+ * Process: replicator. Locks: none. Crash: the next link begins anew.
+ */
+#ifndef KVSTASH_REPLICATOR_TERMS_H
+#define KVSTASH_REPLICATOR_TERMS_H
+
+#include "replication/replicator/replicator.h"
+
+struct terms {
+    int64_t asked_ms; /* since when the answer is awaited; wall clock */
+    /* the leader's token, and where its stream ended when this server came: behind that nothing is
+     * lacking that this server has ever acknowledged */
+    uint64_t token, whole;
+    /* what it has of this server's own stream ends there; UINT64_MAX: it is not known to have any */
+    uint64_t common, common_db;
+    /* what else it says; programs up to 6b70a199 do not, which counts as: */
+    int answers; /* 1: it may answer clients */
+    long up_s;   /* -1; else for how long it has run */
+    char why[120];
+};
+
+/* Reads the answer to REPLCONF kvstash-token. False: the other server knows no tokens. */
+bool terms_read(struct terms *t, const struct replicator *r, const char *line);
+
+/* Why this server does not follow such a leader now; NULL: it does. Valid as long as t is. */
+const char *terms_refusal(struct terms *t, struct replicator *r);
+
+#endif

@@ -1,0 +1,37 @@
+/* acl_audit.h - acl-audit: lines in the log about logins, refusals, and changes of users.
+ *
+ *     users: login who=alice from=10.0.0.7:51000
+ *     users: refused key who=alice from=10.0.0.7:51000 what=orders:17
+ *     users: changed who=default from=127.0.0.1:40000 what=bob,on,>(hidden),~orders:*,+@read
+ *     users: changed from=file what=default,resetpass,>(hidden)
+ *
+ * What comes from clients is escaped, so that nobody can write a line of his own, and cut;
+ * passwords are never told. Lines are written at the end of the worker's turn, because a refusal may happen
+ * under locks.
+ *
+ * Process: workers, housekeeper. Locks: none. Crash: what a turn has noted is lost with its worker.
+ */
+#ifndef KVSTASH_ACL_ACL_AUDIT_H
+#define KVSTASH_ACL_ACL_AUDIT_H
+
+#include "runtime/acl/acl_rules.h"
+#include "runtime/server/engine.h"
+#include "runtime/server/session.h"
+
+/* who: NULL: the session's user. what: NULL: nothing more to tell. */
+void acl_audit(struct engine *e, const struct session *s, const char *event,
+    const struct acl_rule *who, const struct acl_rule *what);
+/* A change of a user by these rules. */
+void acl_audit_change(struct engine *e, const struct session *s, const struct acl_rule *user,
+    const struct acl_rule *rules, int n);
+/* The default user's password is another one, or none, by requirepass. s: NULL: a file that was read anew says so. */
+void acl_audit_required(struct engine *e, const struct session *s, bool password);
+
+/* What was noted of a transaction that is undone is taken back: how many there were before it. */
+unsigned acl_audit_noted(void);
+void acl_audit_undo(unsigned before);
+
+/* Writes what was noted. No lock is held. */
+void acl_audit_write(void);
+
+#endif

@@ -1,0 +1,195 @@
+/* acl_check.c - see acl_check.h.
+ *
+ * Keys are those that COMMAND GETKEYS tells, as in Redis, and also those that the command will
+ * really use: a request that is odd enough to make these differ must not reach a key that nobody
+ * looked at.
+ */
+#include "runtime/acl/acl_check.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "lib/base/glob.h"
+#include "runtime/server/command_keys.h"
+
+#define KEYS_AT_ONCE 16
+
+/* A request with its keys, which are looked up once for all selectors. */
+struct request {
+    const struct command_row *row;
+    int argc;
+    const struct resp_arg *argv;
+    struct command_key some[KEYS_AT_ONCE], *keys;
+    int n; /* -1: not looked up yet; -2: no memory for them */
+};
+
+/* ---- the command ----------------------------------------------------------------------------- */
+
+static bool
+allows_command(const struct acl_selector *s, const struct request *r)
+{
+    if ((s->flags & ACL_ALL_COMMANDS) || (r->row->flags & CMD_NO_AUTH))
+        return true;
+    unsigned command = acl_commands_of_row(r->row);
+    if (acl_set_has(&s->commands, command))
+        return true;
+    for (unsigned i = 0; i < s->firsts.n && r->argc > 1; i++) {
+        const struct acl_item *first = s->firsts.at[i];
+        if (first->what == command && first->len == r->argv[1].len &&
+            strncasecmp(first->text, r->argv[1].data, first->len) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* ---- keys ------------------------------------------------------------------------------------ */
+
+static int
+find_keys(const struct request *r, struct command_key *to, int cap)
+{
+    int n = command_keys_find(r->row, r->argc, r->argv, to, cap);
+    if (!r->row->find_keys)
+        return n;
+    int rest = n < cap ? cap - n : 0;
+    return n + r->row->find_keys(r->argc, r->argv, rest ? to + n : NULL, rest);
+}
+
+static void
+look_up_keys(struct request *r)
+{
+    r->keys = r->some;
+    r->n = r->row->keys || r->row->find_keys ? find_keys(r, r->some, KEYS_AT_ONCE) : 0;
+    if (r->n <= KEYS_AT_ONCE)
+        return;
+    r->keys = malloc((size_t)r->n * sizeof *r->keys);
+    r->n = r->keys ? find_keys(r, r->keys, r->n) : -2;
+}
+
+static void
+forget_keys(struct request *r)
+{
+    if (r->n > KEYS_AT_ONCE)
+        free(r->keys);
+}
+
+static uint32_t
+rights_for(uint32_t flags)
+{
+    return (flags & KEY_ACCESS ? ACL_KEY_READ : 0) |
+        (flags & (KEY_INSERT | KEY_DELETE | KEY_UPDATE) ? ACL_KEY_WRITE : 0);
+}
+
+static bool
+allows_key(const struct acl_selector *s, const struct resp_arg *key, uint32_t rights)
+{
+    for (unsigned i = 0; i < s->keys.n; i++) {
+        const struct acl_item *p = s->keys.at[i];
+        if ((p->what & rights) == rights && glob_match(p->text, p->len, key->data, key->len))
+            return true;
+    }
+    return false;
+}
+
+static bool
+allows_keys(const struct acl_selector *s, struct request *r, int *arg)
+{
+    if (s->flags & ACL_ALL_KEYS)
+        return true;
+    if (r->n == -1)
+        look_up_keys(r);
+    if (r->n < 0)
+        return false;
+    for (int i = 0; i < r->n; i++)
+        if (!allows_key(s, &r->argv[r->keys[i].arg], rights_for(r->keys[i].flags))) {
+            *arg = r->keys[i].arg;
+            return false;
+        }
+    return true;
+}
+
+/* ---- channels -------------------------------------------------------------------------------- */
+
+/* A pattern must be one of those he has, letter by letter: what it fits cannot be told. */
+static bool
+allows_channel(const struct acl_selector *s, const char *name, size_t len, bool pattern)
+{
+    if (s->flags & ACL_ALL_CHANNELS)
+        return true;
+    if (pattern)
+        return acl_items_find(&s->channels, name, len) >= 0;
+    for (unsigned i = 0; i < s->channels.n; i++)
+        if (glob_match(s->channels.at[i]->text, s->channels.at[i]->len, name, len))
+            return true;
+    return false;
+}
+
+static bool
+allows_channels(const struct acl_selector *s, const struct request *r, int *arg)
+{
+    enum command_channels which = r->row->channels;
+    if ((s->flags & ACL_ALL_CHANNELS) || which == CHANNEL_ARGS_NONE)
+        return true;
+    for (int i = 1; i < (which == CHANNEL_ARGS_FIRST ? 2 : r->argc); i++)
+        if (!allows_channel(s, r->argv[i].data, r->argv[i].len, which == CHANNEL_ARGS_PATTERNS)) {
+            *arg = i;
+            return false;
+        }
+    return true;
+}
+
+/* ---- the whole ------------------------------------------------------------------------------- */
+
+static enum acl_denied
+ask(const struct acl_selector *s, struct request *r, int *arg)
+{
+    return !allows_command(s, r)      ? ACL_DENIED_COMMAND
+        : !allows_keys(s, r, arg)     ? ACL_DENIED_KEY
+        : !allows_channels(s, r, arg) ? ACL_DENIED_CHANNEL
+                                      : ACL_ALLOWED;
+}
+
+enum acl_denied
+acl_check(const struct acl_user *u, const struct command_row *row, int argc,
+    const struct resp_arg *argv, int *arg)
+{
+    struct request r = {.row = row, .argc = argc, .argv = argv, .n = -1};
+    enum acl_denied worst = ACL_DENIED_COMMAND;
+    *arg = 0;
+    for (unsigned i = 0; i < u->selectors && worst; i++) {
+        int at = 0;
+        enum acl_denied denied = ask(&u->selector[i], &r, &at);
+        if (!denied || denied > worst || (denied == worst && at > *arg)) {
+            worst = denied;
+            *arg = at;
+        }
+    }
+    forget_keys(&r);
+    return worst;
+}
+
+bool
+acl_check_reads_all(
+    const struct acl_user *u, const struct command_row *row, int argc, const struct resp_arg *argv)
+{
+    struct request r = {.row = row, .argc = argc, .argv = argv, .n = -1};
+    bool ok = false;
+    for (unsigned i = 0; i < u->selectors && !ok; i++) {
+        const struct acl_selector *s = &u->selector[i];
+        int arg, all = acl_items_find(&s->keys, "*", 1);
+        bool reads = (s->flags & ACL_ALL_KEYS) ||
+            (all >= 0 && (s->keys.at[all]->what & ACL_KEY_READ));
+        ok = reads && ask(s, &r, &arg) == ACL_ALLOWED;
+    }
+    forget_keys(&r);
+    return ok;
+}
+
+bool
+acl_check_channel(const struct acl_user *u, const char *name, size_t len, bool pattern)
+{
+    for (unsigned i = 0; i < u->selectors; i++)
+        if (allows_channel(&u->selector[i], name, len, pattern))
+            return true;
+    return false;
+}

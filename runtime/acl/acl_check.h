@@ -1,0 +1,29 @@
+/* acl_check.h - may a user do this? Looks at nothing but the user and the request.
+ *
+ * Process: any. Locks: none.
+ */
+#ifndef KVSTASH_ACL_ACL_CHECK_H
+#define KVSTASH_ACL_ACL_CHECK_H
+
+#include "runtime/acl/acl_user.h"
+#include "lib/resp/resp_parse.h"
+
+/* The later ones tell more: of several selectors' answers the last counts. */
+enum acl_denied {
+    ACL_ALLOWED,
+    ACL_DENIED_COMMAND,
+    ACL_DENIED_KEY,
+    ACL_DENIED_AUTH,
+    ACL_DENIED_CHANNEL
+};
+
+/* The arity must be right. *arg: the argument that is denied him, if one is. */
+enum acl_denied acl_check(const struct acl_user *u, const struct command_row *row, int argc,
+    const struct resp_arg *argv, int *arg);
+/* Does a selector allow the request and to read all keys besides? */
+bool acl_check_reads_all(
+    const struct acl_user *u, const struct command_row *row, int argc, const struct resp_arg *argv);
+/* May he listen to this channel, or use this pattern? */
+bool acl_check_channel(const struct acl_user *u, const char *name, size_t len, bool pattern);
+
+#endif

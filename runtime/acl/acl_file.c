@@ -1,0 +1,188 @@
+/* acl_file.c - see acl_file.h. */
+#include "runtime/acl/acl_file.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "runtime/acl/acl_rules.h"
+#include "lib/base/text.h"
+
+/* A line, and where it stands. */
+struct line {
+    const char *text;
+    size_t len;
+    const char *file;
+    unsigned number;
+};
+
+static bool
+is_blank(char c)
+{
+    return c == ' ' || c == '\t' || c == '\r' || c == '\n';
+}
+
+static void
+trim(struct line *l)
+{
+    while (l->len > 0 && is_blank(l->text[l->len - 1]))
+        l->len--;
+    while (l->len > 0 && is_blank(l->text[0])) {
+        l->text++;
+        l->len--;
+    }
+}
+
+/* Words between blanks, owned by the caller; NULL: no memory. */
+static struct acl_rule *
+split(const struct line *l, int *n)
+{
+    size_t most = 1;
+    for (size_t i = 0; i < l->len; i++)
+        most += is_blank(l->text[i]);
+    struct acl_rule *words = calloc(most, sizeof *words);
+    *n = 0;
+    for (size_t at = 0, end; words && at < l->len; at = end + 1) {
+        for (end = at; end < l->len && !is_blank(l->text[end]);)
+            end++;
+        if (end > at)
+            words[(*n)++] = (struct acl_rule){l->text + at, end - at};
+    }
+    return words;
+}
+
+/* ---- a user ---------------------------------------------------------------------------------- */
+
+/* A name that is not known is told with its rule; what else is wrong may be a password, and is told
+ * once. */
+static void
+apply(struct acl_file *f, struct acl_user *u, const struct line *l, const struct acl_rule *rules,
+    int n, bool channels)
+{
+    bool told = false;
+    for (int i = 0; i < n; i++) {
+        enum acl_wrong wrong = acl_rules_apply(u, rules[i].text, rules[i].len, channels);
+        if (wrong == ACL_WRONG_NAME)
+            buf_printf(&f->errors, "%s:%u: Error in applying operation '%.*s': %s. ", l->file,
+                l->number, (int)rules[i].len, rules[i].text, acl_wrong_text(wrong));
+        else if (wrong && !told)
+            buf_printf(&f->errors, "%s:%u: %s. ", l->file, l->number, acl_wrong_text(wrong));
+        told |= wrong && wrong != ACL_WRONG_NAME;
+    }
+}
+
+static bool
+add(struct acl_file *f, struct acl_user *u)
+{
+    if (f->n == f->room) {
+        unsigned room = f->room ? f->room * 2 : 16;
+        struct acl_user **more = realloc(f->user, room * sizeof(void *));
+        if (!more)
+            return false;
+        f->user = more;
+        f->room = room;
+    }
+    f->user[f->n++] = u;
+    return true;
+}
+
+/* words: user, his name, and rules. */
+static void
+take_user(struct acl_file *f, const struct line *l, struct acl_rule *words, int n, bool channels)
+{
+    struct buf joined;
+    int open;
+    size_t before = buf_pending(&f->errors);
+    struct acl_user *u = acl_user_new(words[1].text, words[1].len, channels);
+    buf_init(&joined);
+    int rules = acl_rules_join(words + 2, n - 2, &joined, &open);
+    if (rules == -1)
+        buf_printf(
+            &f->errors, "%s:%u: Unmatched parenthesis in selector definition.", l->file, l->number);
+    else if (u)
+        apply(f, u, l, words + 2, rules, channels);
+    if (u && f->partial && buf_pending(&f->errors) > before)
+        acl_rules_apply(u, "reset", strlen("reset"), channels);
+    if (!u || rules == -2 || !add(f, u)) {
+        buf_append_str(&f->errors, "no private memory. ");
+        acl_user_free(u);
+    }
+    buf_destroy(&joined);
+}
+
+static void
+take_line(struct acl_file *f, const struct line *l, bool channels)
+{
+    int n;
+    struct acl_rule *w = split(l, &n);
+    if (!w)
+        f->errors.failed = true;
+    else if (n < 2 || w[0].len != 4 || memcmp(w[0].text, "user", 4) != 0)
+        buf_printf(&f->errors, "%s:%u should start with user keyword followed by the username. ",
+            l->file, l->number);
+    else if (acl_file_find(f, w[1].text, w[1].len))
+        buf_printf(&f->errors, "WARNING: Duplicate user '%.*s' found on line %u. ", (int)w[1].len,
+            w[1].text, l->number);
+    else
+        take_user(f, l, w, n, channels);
+    free(w);
+}
+
+/* ---- the text -------------------------------------------------------------------------------- */
+
+static void
+read_lines(struct acl_file *f, const char *text, size_t n, const char *name, bool channels)
+{
+    size_t len = 0;
+    char *plain = text_decode(text, n, &len);
+    buf_init(&f->errors);
+    struct line l = {.file = name, .number = 1};
+    for (size_t at = 0; plain && at < len; at += l.len + 1, l.number++) {
+        const char *end = memchr(plain + at, '\n', len - at);
+        l.text = plain + at;
+        l.len = end ? (size_t)(end - l.text) : len - at;
+        struct line trimmed = l;
+        trim(&trimmed);
+        if (trimmed.len > 0)
+            take_line(f, &trimmed, channels);
+    }
+    f->errors.failed |= !plain;
+    free(plain);
+}
+
+void
+acl_file_read_known(struct acl_file *f, const char *text, size_t n, const char *name, bool channels)
+{
+    *f = (struct acl_file){.partial = true};
+    read_lines(f, text, n, name, channels);
+}
+
+bool
+acl_file_read(struct acl_file *f, const char *text, size_t n, const char *name, bool channels)
+{
+    *f = (struct acl_file){0};
+    read_lines(f, text, n, name, channels);
+    if (!buf_failed(&f->errors) && buf_pending(&f->errors) == 0)
+        return true;
+    while (f->n > 0)
+        acl_user_free(f->user[--f->n]);
+    return false;
+}
+
+struct acl_user *
+acl_file_find(const struct acl_file *f, const char *name, size_t len)
+{
+    for (unsigned i = 0; i < f->n; i++)
+        if (f->user[i]->name_len == len && memcmp(f->user[i]->name, name, len) == 0)
+            return f->user[i];
+    return NULL;
+}
+
+void
+acl_file_close(struct acl_file *f)
+{
+    while (f->n > 0)
+        acl_user_free(f->user[--f->n]);
+    free(f->user);
+    buf_destroy(&f->errors);
+    *f = (struct acl_file){0};
+}

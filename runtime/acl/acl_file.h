@@ -1,0 +1,37 @@
+/* acl_file.h - the text of an aclfile: a line for each user, as ACL LIST shows them.
+ *
+ *     user alice on #5e88... ~cache:* resetchannels -@all +@read
+ *
+ * Lines may end as on Windows, be empty, and the text may begin with a byte-order mark; there are
+ * no remarks, since ACL SAVE would lose them. Every mistake in the text is told, with its line, in
+ * Redis's words.
+ *
+ * Process: the master at the start, workers (ACL LOAD). Locks: none. Fails: nothing is taken from a
+ * text with a mistake.
+ */
+#ifndef KVSTASH_ACL_ACL_FILE_H
+#define KVSTASH_ACL_ACL_FILE_H
+
+#include "runtime/acl/acl_user.h"
+#include "lib/base/buf.h"
+
+struct acl_file {
+    struct acl_user **user; /* in the order of the lines */
+    unsigned n, room;
+    bool partial;      /* acl_file_read_known */
+    struct buf errors; /* sentences, each with a blank behind it; empty: there was no mistake */
+};
+
+/* name: of the file, for the errors. all_channels: as for acl_rules_apply. False: there are errors,
+ * and no users. */
+bool acl_file_read(
+    struct acl_file *f, const char *text, size_t n, const char *name, bool all_channels);
+/* The same for a text of another version, from which all is taken that can be: a user whose line has a
+ * mistake is switched off. */
+void acl_file_read_known(
+    struct acl_file *f, const char *text, size_t n, const char *name, bool all_channels);
+/* NULL: not among them. */
+struct acl_user *acl_file_find(const struct acl_file *f, const char *name, size_t len);
+void acl_file_close(struct acl_file *f);
+
+#endif

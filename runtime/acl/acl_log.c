@@ -1,0 +1,171 @@
+/* acl_log.c - see acl_log.h. */
+#include "runtime/acl/acl_log.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "runtime/acl/acl_check.h"
+#include "runtime/acl/acl_user.h"
+#include "lib/base/clock.h"
+#include "runtime/server/control.h"
+#include "runtime/server/engine.h"
+#include "runtime/server/session.h"
+#include "shm/shm_back.h"
+#include "shm/shm_lock.h"
+
+const struct part part_acl_log = {.name = "acl_log",
+    .shared = sizeof(struct acl_log_sh),
+    .later = {offsetof(struct acl_log_sh, entry), sizeof(((struct acl_log_sh *)0)->entry)}};
+
+_Static_assert(ACL_DENIED_CHANNEL < ACL_LOG_REASONS, "each is counted");
+
+#define ALIKE_MS 60000
+#define ALIKE_LOOKED_AT 10 /* newest entries, as in Redis */
+
+static struct acl_log_sh *
+enter(struct engine *e)
+{
+    struct acl_log_sh *l = acl_log_shared(e->control);
+    shm_lock_take(e->region, e->slot, shm_registry_id(e->region, SHM_REG_ACL_LOG));
+    if (l->head - l->tail > ACL_LOG_MAX) /* its holder died between the two */
+        l->tail = l->head - ACL_LOG_MAX;
+    return l;
+}
+
+static void
+leave(struct engine *e)
+{
+    shm_lock_drop(e->region, shm_registry_id(e->region, SHM_REG_ACL_LOG));
+}
+
+static struct acl_log_entry *
+at(struct acl_log_sh *l, uint64_t number)
+{
+    return &l->entry[number % ACL_LOG_MAX];
+}
+
+/* ---- adding ---------------------------------------------------------------------------------- */
+
+static uint16_t
+put(char *to, size_t room, const char *text, size_t len)
+{
+    size_t n = len < room ? len : room;
+    memcpy(to, text, n);
+    return (uint16_t)n;
+}
+
+static uint16_t
+put_client(struct engine *e, struct session *s, char to[ACL_LOG_CLIENT_MAX])
+{
+    struct buf line;
+    buf_init(&line);
+    if (e->hooks.describe)
+        e->hooks.describe(e->hooks.arg, s, &line);
+    uint16_t n = line.len > 0 ? put(to, ACL_LOG_CLIENT_MAX, line.data, line.len) : 0;
+    buf_destroy(&line);
+    return n;
+}
+
+static bool
+is_alike(const struct acl_log_entry *a, const struct acl_log_entry *b)
+{
+    return a->count > 0 && a->reason == b->reason && a->context == b->context &&
+        b->time_ms - a->time_ms <= ALIKE_MS && a->object_len == b->object_len &&
+        memcmp(a->object, b->object, a->object_len) == 0 && a->user_len == b->user_len &&
+        memcmp(a->user, b->user, a->user_len) == 0;
+}
+
+/* An entry for the same thing gives its count to the new one. */
+static void
+join(struct acl_log_sh *l, struct acl_log_entry *new)
+{
+    uint64_t number = l->head;
+    for (int seen = 0; number-- > l->tail && seen < ALIKE_LOOKED_AT;) {
+        struct acl_log_entry *old = at(l, number);
+        seen += old->count > 0;
+        if (!is_alike(old, new))
+            continue;
+        new->count += old->count;
+        new->id = old->id;
+        new->created_ms = old->created_ms;
+        old->count = 0;
+        return;
+    }
+    new->id = l->next_id++;
+    new->created_ms = new->time_ms;
+}
+
+static uint64_t
+count(struct acl_log_sh *l)
+{
+    uint64_t n = 0;
+    for (uint64_t i = l->tail; i < l->head; i++)
+        n += at(l, i)->count > 0;
+    return n;
+}
+
+void
+acl_log_add(struct engine *e, struct session *s, unsigned reason, enum acl_context context,
+    const char *object, size_t len, const char *user, size_t user_len)
+{
+    struct acl_log_entry new = {.count = 1,
+        .time_ms = clock_wall_ms(),
+        .reason = (uint16_t)reason,
+        .context = (uint16_t)context};
+    uint64_t most = (uint64_t)config_number(e, PARAM_ACLLOG_MAX_LEN);
+    new.object_len = put(new.object, sizeof new.object, object, len);
+    new.client_len = put_client(e, s, new.client);
+    if (!user) {
+        user = s->user ? s->user->name : ACL_DEFAULT;
+        user_len = s->user ? s->user->name_len : strlen(ACL_DEFAULT);
+    }
+    new.user_len = put(new.user, sizeof new.user, user, user_len);
+    struct acl_log_sh *l = enter(e);
+    l->denied[reason]++;
+    if (l->head == 0 && !shm_back(e->region, l->entry, sizeof l->entry)) { /* no memory for any */
+        leave(e);
+        return;
+    }
+    join(l, &new);
+    if (l->head - l->tail == ACL_LOG_MAX)
+        l->tail++;
+    *at(l, l->head) = new;
+    /* the entry, then the head: this process may die between them */
+    atomic_signal_fence(memory_order_seq_cst);
+    l->head++;
+    for (uint64_t n = count(l); n > most; l->tail++)
+        n -= at(l, l->tail)->count > 0;
+    leave(e);
+}
+
+uint64_t
+acl_log_denied(const struct control_sh *c, unsigned reason)
+{
+    return *(const volatile uint64_t *)&acl_log_shared(c)->denied[reason];
+}
+
+/* ---- looking --------------------------------------------------------------------------------- */
+
+void
+acl_log_reset(struct engine *e)
+{
+    struct acl_log_sh *l = enter(e);
+    l->tail = l->head;
+    leave(e);
+}
+
+struct acl_log_entry *
+acl_log_copy(struct engine *e, size_t *n)
+{
+    size_t most = *n < ACL_LOG_MAX ? *n : ACL_LOG_MAX;
+    struct acl_log_entry *copy = malloc((most + 1) * sizeof *copy);
+    *n = 0;
+    if (!copy)
+        return NULL;
+    struct acl_log_sh *l = enter(e);
+    for (uint64_t number = l->head; number-- > l->tail && *n < most;)
+        if (at(l, number)->count > 0)
+            copy[(*n)++] = *at(l, number);
+    leave(e);
+    return copy;
+}

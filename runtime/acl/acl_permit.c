@@ -1,0 +1,113 @@
+/* acl_permit.c - see acl_permit.h. */
+#include "runtime/acl/acl_permit.h"
+
+#include <string.h>
+
+#include "runtime/acl/acl_audit.h"
+#include "runtime/acl/acl_check.h"
+#include "runtime/acl/acl_log.h"
+#include "runtime/server/check.h"
+
+/* The session's user is the one of its last look, and who has none yet is not limited by one. */
+static enum acl_denied
+ask(struct engine *e, struct session *s, enum acl_context context, const struct command_row *row,
+    int argc, const struct resp_arg *argv)
+{
+    static const char *const events[] = {[ACL_DENIED_COMMAND] = "refused command",
+        [ACL_DENIED_KEY] = "refused key",
+        [ACL_DENIED_CHANNEL] = "refused channel"};
+    int at;
+    bool limited = s->user && !s->unlimited;
+    enum acl_denied denied = limited ? acl_check(s->user, row, argc, argv, &at) : ACL_ALLOWED;
+    if (!denied)
+        return denied;
+    struct acl_rule what = {row->name, strlen(row->name)};
+    if (denied != ACL_DENIED_COMMAND)
+        what = (struct acl_rule){argv[at].data, argv[at].len};
+    acl_log_add(e, s, denied, context, what.text, what.len, NULL, 0);
+    acl_audit(e, s, events[denied], NULL, &what);
+    return denied;
+}
+
+bool
+check_login(const struct check_request *q)
+{
+    if (acl_users_are_open(q->engine))
+        return false;
+    resp_out_error(q->out, "NOAUTH Authentication required.");
+    return true;
+}
+
+/* Asked unless acl_users_is_unlimited settles it. If the user is gone, the client is closed without a
+ * reply. */
+bool
+check_rights(const struct check_request *q)
+{
+    struct session *s = q->session;
+    if (!acl_users_is_current(q->engine, s) && !acl_users_renew(q->engine, s)) {
+        s->end = SESSION_END_USER;
+        s->flags |= SESSION_CLOSE_NOW;
+        return true;
+    }
+    switch (ask(q->engine, s, s->multi ? ACL_IN_MULTI : ACL_TOPLEVEL, q->row, q->argc, q->argv)) {
+    case ACL_ALLOWED:
+        return false;
+    case ACL_DENIED_KEY:
+        resp_out_error(q->out,
+            "NOPERM this user has no permissions to access one of the keys used as arguments");
+        break;
+    case ACL_DENIED_CHANNEL:
+        resp_out_error(q->out,
+            "NOPERM this user has no permissions to access one of the channels used as arguments");
+        break;
+    default:
+        resp_out_errorf(
+            q->out, "NOPERM this user has no permissions to run the '%s' command", q->row->name);
+    }
+    return true;
+}
+
+bool
+acl_permit_queued(struct cmd *c)
+{
+    static const char *const reasons[] = {
+        [ACL_DENIED_COMMAND] = "no permission to execute the command or subcommand",
+        [ACL_DENIED_KEY] = "no permission to touch the specified keys",
+        [ACL_DENIED_CHANNEL] = "no permission to access one of the channels used as arguments"};
+    enum acl_denied denied = ask(c->engine, c->session, ACL_IN_MULTI, c->row, c->argc, c->argv);
+    if (denied)
+        cmd_error(c,
+            "NOPERM ACLs rules changed between the moment the transaction was accumulated and the "
+            "EXEC call. This "
+            "command is no longer allowed for the following reason: %s",
+            reasons[denied]);
+    return !denied;
+}
+
+const char *
+acl_permit_called(struct engine *e, struct session *s, const struct command_row *row, int argc,
+    const struct resp_arg *argv)
+{
+    static const char key[] = "The user executing the script can't access at least one of the keys "
+                              "mentioned in the command arguments";
+    static const char *const reasons[] = {[ACL_ALLOWED] = NULL,
+        [ACL_DENIED_COMMAND] = "The user executing the script can't run this command or subcommand",
+        [ACL_DENIED_KEY] = key,
+        [ACL_DENIED_CHANNEL] =
+            "The user executing the script can't publish to the channel mentioned in the command"};
+    return reasons[ask(e, s, ACL_IN_SCRIPT, row, argc, argv)];
+}
+
+bool
+acl_permit_all_keys(const struct cmd *c)
+{
+    return !c->session->user || acl_check_reads_all(c->session->user, c->row, c->argc, c->argv);
+}
+
+bool
+acl_permit_tells(
+    const struct session *s, const struct command_row *row, int argc, const struct resp_arg *argv)
+{
+    int at;
+    return !s->user || acl_check(s->user, row, argc, argv, &at) == ACL_ALLOWED;
+}

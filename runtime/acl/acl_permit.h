@@ -1,0 +1,23 @@
+/* acl_permit.h - may the session's user run this? Requests are refused by the checks `login` and
+ * `rights` (server/check.h), which stand beside these functions.
+ *
+ * Process: workers. Locks: CHANNELS, when users have changed.
+ */
+#ifndef KVSTASH_ACL_ACL_PERMIT_H
+#define KVSTASH_ACL_ACL_PERMIT_H
+
+#include "runtime/acl/acl_users.h"
+
+/* May it run this command of EXEC, whose rights may have changed since MULTI? False: an error was
+ * replied. */
+bool acl_permit_queued(struct cmd *c);
+/* The same for a command that a script calls; NULL: it may, else the reason. */
+const char *acl_permit_called(struct engine *e, struct session *s, const struct command_row *row,
+    int argc, const struct resp_arg *argv);
+/* The same, only asked (redis.acl_check_cmd). */
+bool acl_permit_tells(
+    const struct session *s, const struct command_row *row, int argc, const struct resp_arg *argv);
+/* May it run the command, and read any key besides (SORT BY and GET)? */
+bool acl_permit_all_keys(const struct cmd *c);
+
+#endif

@@ -1,0 +1,35 @@
+/* acl_require.c - see acl_require.h. */
+#include "runtime/acl/acl_require.h"
+
+#include <string.h>
+
+#include "runtime/acl/acl_rules.h"
+#include "runtime/acl/acl_store.h"
+
+static bool
+change(struct engine *e, const char *password, size_t len)
+{
+    struct acl_user *u;
+    uint64_t seen;
+    if (!acl_store_enter(e))
+        return false;
+    if (acl_store_read(e, ACL_DEFAULT, strlen(ACL_DEFAULT), &u, &seen) != ACL_FOUND) {
+        e->tx.want = SHM_WANT_HEAP; /* he cannot be removed */
+        return false;
+    }
+    acl_rules_require(u, password, len);
+    bool ok = acl_store_put(e, u);
+    acl_user_free(u);
+    return ok;
+}
+
+bool
+acl_require(struct engine *e, const char *password, size_t len)
+{
+    if (!shm_tx_begin(&e->tx))
+        return false;
+    if (change(e, password, len))
+        return shm_tx_commit(&e->tx);
+    shm_tx_abort(&e->tx);
+    return false;
+}

@@ -1,0 +1,450 @@
+/* acl_rules.c - see acl_rules.h.
+ *
+ * A rule without a value is a word, looked up in a table; any other is told by its first letter.
+ * What is no rule of the user is one of his first selector.
+ */
+#include "runtime/acl/acl_rules.h"
+
+#include <ctype.h>
+#include <string.h>
+#include <strings.h>
+
+const char *
+acl_wrong_text(enum acl_wrong w)
+{
+    static const char *const texts[] = {
+        [ACL_RIGHT] = "",
+        [ACL_WRONG_SYNTAX] = "Syntax error",
+        [ACL_WRONG_NAME] = "Unknown command or category name in ACL",
+        [ACL_WRONG_KEY] =
+            "Adding a pattern after the * pattern (or the 'allkeys' flag) is not valid and does "
+            "not have any effect. Try 'resetkeys' to start with an empty list of patterns",
+        [ACL_WRONG_CHANNEL] =
+            "Adding a pattern after the * pattern (or the 'allchannels' flag) is not valid and "
+            "does not have "
+            "any effect. Try 'resetchannels' to start with an empty list of channels",
+        [ACL_WRONG_PASSWORD] = "The password you are trying to remove from the user does not exist",
+        [ACL_WRONG_HASH] =
+            "The password hash must be exactly 64 characters and contain only lowercase "
+            "hexadecimal characters",
+        [ACL_WRONG_SUB_ARGUMENT] = "Allowing first-arg of a subcommand is not supported",
+        [ACL_WRONG_MEMORY] = "no private memory",
+    };
+    return texts[w];
+}
+
+static bool
+is_word(const char *rule, size_t len, const char *word)
+{
+    return len == strlen(word) && strncasecmp(rule, word, len) == 0;
+}
+
+static bool
+has_blank(const char *text, size_t len)
+{
+    for (size_t i = 0; i < len; i++)
+        if (isspace((unsigned char)text[i]) || text[i] == '\0')
+            return true;
+    return false;
+}
+
+static enum acl_wrong
+added(bool ok)
+{
+    return ok ? ACL_RIGHT : ACL_WRONG_MEMORY;
+}
+
+/* ---- words of a selector --------------------------------------------------------------------- */
+
+static void
+all_commands(struct acl_selector *s, bool allow)
+{
+    memset(&s->commands, allow ? 0xFF : 0, sizeof s->commands);
+    s->flags = allow ? s->flags | ACL_ALL_COMMANDS : s->flags & ~(uint32_t)ACL_ALL_COMMANDS;
+    acl_items_clear(&s->firsts);
+}
+
+static void
+all_keys(struct acl_selector *s, bool allow)
+{
+    s->flags = allow ? s->flags | ACL_ALL_KEYS : s->flags & ~(uint32_t)ACL_ALL_KEYS;
+    acl_items_clear(&s->keys);
+}
+
+static void
+all_channels(struct acl_selector *s, bool allow)
+{
+    s->flags = allow ? s->flags | ACL_ALL_CHANNELS : s->flags & ~(uint32_t)ACL_ALL_CHANNELS;
+    acl_items_clear(&s->channels);
+}
+
+static const struct {
+    const char *word;
+    void (*set)(struct acl_selector *s, bool allow);
+    bool allow;
+} words[] = {
+    {"allkeys", all_keys, true},
+    {"~*", all_keys, true},
+    {"resetkeys", all_keys, false},
+    {"allchannels", all_channels, true},
+    {"&*", all_channels, true},
+    {"resetchannels", all_channels, false},
+    {"allcommands", all_commands, true},
+    {"+@all", all_commands, true},
+    {"nocommands", all_commands, false},
+    {"-@all", all_commands, false},
+};
+
+/* ---- patterns -------------------------------------------------------------------------------- */
+
+/* ~pattern, or %R~, %W~, %RW~ and a pattern: which rights, and where the pattern begins. 0: wrong.
+ * */
+static uint32_t
+key_rights(const char *rule, size_t len, size_t *begin)
+{
+    uint32_t rights = 0;
+    *begin = 1;
+    if (rule[0] == '~')
+        return ACL_KEY_READ | ACL_KEY_WRITE;
+    for (; *begin < len && rule[*begin] != '~'; ++*begin) {
+        int letter = toupper((unsigned char)rule[*begin]);
+        uint32_t right = letter == 'R' ? ACL_KEY_READ : letter == 'W' ? ACL_KEY_WRITE : 0;
+        if (!right || (rights & right))
+            return 0;
+        rights |= right;
+    }
+    *begin += *begin < len;
+    return rights;
+}
+
+static enum acl_wrong
+add_keys(struct acl_selector *s, const char *rule, size_t len)
+{
+    size_t begin;
+    if (s->flags & ACL_ALL_KEYS)
+        return ACL_WRONG_KEY;
+    uint32_t rights = key_rights(rule, len, &begin);
+    if (!rights || has_blank(rule + begin, len - begin))
+        return ACL_WRONG_SYNTAX;
+    int at = acl_items_find(&s->keys, rule + begin, len - begin);
+    if (at < 0)
+        return added(acl_items_add(&s->keys, rights, rule + begin, len - begin));
+    s->keys.at[at]->what |= rights;
+    return ACL_RIGHT;
+}
+
+static enum acl_wrong
+add_channels(struct acl_selector *s, const char *rule, size_t len)
+{
+    if (s->flags & ACL_ALL_CHANNELS)
+        return ACL_WRONG_CHANNEL;
+    if (has_blank(rule + 1, len - 1))
+        return ACL_WRONG_SYNTAX;
+    if (acl_items_find(&s->channels, rule + 1, len - 1) >= 0)
+        return ACL_RIGHT;
+    return added(acl_items_add(&s->channels, 0, rule + 1, len - 1));
+}
+
+/* ---- commands -------------------------------------------------------------------------------- */
+
+static void
+forget_firsts(struct acl_selector *s, unsigned command)
+{
+    for (unsigned i = s->firsts.n; i-- > 0;)
+        if (s->firsts.at[i]->what == command)
+            acl_items_remove(&s->firsts, i);
+}
+
+static void
+put_command(struct acl_selector *s, unsigned command, bool allow)
+{
+    acl_commands_put(&s->commands, command, allow);
+    forget_firsts(s, command);
+    if (!allow)
+        s->flags &= ~(uint32_t)ACL_ALL_COMMANDS;
+}
+
+static enum acl_wrong
+put_category(struct acl_selector *s, const char *name, size_t len, bool allow)
+{
+    uint32_t category = acl_category_find(name, len);
+    if (!category)
+        return ACL_WRONG_NAME;
+    for (unsigned i = 0; i < acl_commands_count(); i++)
+        if (acl_commands_at(i)->categories & category)
+            put_command(s, i, allow);
+    return ACL_RIGHT;
+}
+
+/* The command is allowed with this first argument, if it is not anyway. */
+static enum acl_wrong
+add_first(struct acl_selector *s, unsigned command, const char *first, size_t len)
+{
+    for (unsigned i = 0; i < s->firsts.n; i++) {
+        const struct acl_item *has = s->firsts.at[i];
+        if (has->what == command && has->len == len && strncasecmp(has->text, first, len) == 0)
+            return ACL_RIGHT;
+    }
+    return added(acl_items_add(&s->firsts, command, first, len));
+}
+
+/* +command|word: a subcommand, or a first argument of a command that has none. */
+static enum acl_wrong
+allow_part(struct acl_selector *s, const char *name, size_t len, const char *bar)
+{
+    const char *part = bar + 1;
+    size_t part_len = (size_t)(name + len - part);
+    int command = acl_commands_find(name, (size_t)(bar - name));
+    if (command < 0)
+        return ACL_WRONG_NAME;
+    if (acl_commands_at((unsigned)command)->container >= 0)
+        return ACL_WRONG_SUB_ARGUMENT;
+    if (part_len == 0)
+        return ACL_WRONG_SYNTAX;
+    if (!acl_commands_at((unsigned)command)->has_subs)
+        return has_blank(part, part_len) ? ACL_WRONG_SYNTAX
+                                         : add_first(s, (unsigned)command, part, part_len);
+    int sub = acl_commands_find(name, len);
+    if (sub >= 0)
+        put_command(s, (unsigned)sub, true);
+    return sub >= 0 ? ACL_RIGHT : ACL_WRONG_NAME;
+}
+
+static enum acl_wrong
+change_commands(struct acl_selector *s, const char *rule, size_t len)
+{
+    bool allow = rule[0] == '+';
+    if (len > 1 && rule[1] == '@')
+        return put_category(s, rule + 2, len - 2, allow);
+    const char *bar = memrchr(rule + 1, '|', len - 1);
+    if (allow && bar)
+        return allow_part(s, rule + 1, len - 1, bar);
+    int command = acl_commands_find(rule + 1, len - 1);
+    if (command >= 0)
+        put_command(s, (unsigned)command, allow);
+    return command >= 0 ? ACL_RIGHT : ACL_WRONG_NAME;
+}
+
+/* ---- selectors ------------------------------------------------------------------------------- */
+
+static enum acl_wrong
+apply_to_selector(struct acl_selector *s, const char *rule, size_t len)
+{
+    for (size_t i = 0; i < sizeof words / sizeof words[0]; i++)
+        if (is_word(rule, len, words[i].word)) {
+            words[i].set(s, words[i].allow);
+            return ACL_RIGHT;
+        }
+    switch (rule[0]) {
+    case '~':
+    case '%':
+        return add_keys(s, rule, len);
+    case '&':
+        return add_channels(s, rule, len);
+    case '+':
+    case '-':
+        return change_commands(s, rule, len);
+    default:
+        return ACL_WRONG_SYNTAX;
+    }
+}
+
+/* (rule rule ...) */
+static enum acl_wrong
+add_selector(struct acl_user *u, const char *rule, size_t len, bool channels)
+{
+    struct acl_selector *s = acl_user_add_selector(u, channels);
+    const char *at = rule + 1, *end = rule + len - 1;
+    enum acl_wrong wrong = added(s);
+    while (!wrong && at < end) {
+        size_t n = 0;
+        while (at + n < end && !isspace((unsigned char)at[n]))
+            n++;
+        if (n > 0)
+            wrong = apply_to_selector(s, at, n);
+        at += n + 1;
+    }
+    return wrong;
+}
+
+/* ---- users ----------------------------------------------------------------------------------- */
+
+static bool
+is_hash(const char *text, size_t len)
+{
+    for (size_t i = 0; i < len; i++)
+        if (!strchr("0123456789abcdef", text[i]) || !text[i])
+            return false;
+    return len == ACL_HASH;
+}
+
+/* >password #hash add one, <password !hash take one away. */
+static enum acl_wrong
+change_password(struct acl_user *u, const char *rule, size_t len)
+{
+    char hash[ACL_HASH];
+    bool adds = rule[0] == '>' || rule[0] == '#';
+    if (rule[0] == '>' || rule[0] == '<')
+        acl_hash(rule + 1, len - 1, hash);
+    else if (is_hash(rule + 1, len - 1))
+        memcpy(hash, rule + 1, ACL_HASH);
+    else
+        return ACL_WRONG_HASH;
+    int at = acl_items_find(&u->passwords, hash, ACL_HASH);
+    if (adds) {
+        u->flags &= ~(uint32_t)ACL_USER_NOPASS;
+        return at >= 0 ? ACL_RIGHT : added(acl_items_add(&u->passwords, 0, hash, ACL_HASH));
+    }
+    if (at >= 0)
+        acl_items_remove(&u->passwords, (unsigned)at);
+    return at >= 0 ? ACL_RIGHT : ACL_WRONG_PASSWORD;
+}
+
+static const struct {
+    const char *word;
+    uint32_t set, clear;
+} user_words[] = {
+    {"on", ACL_USER_ON, ACL_USER_OFF},
+    {"off", ACL_USER_OFF, ACL_USER_ON},
+    {"skip-sanitize-payload", ACL_USER_SKIP_SANITIZE, ACL_USER_SANITIZE},
+    {"sanitize-payload", ACL_USER_SANITIZE, ACL_USER_SKIP_SANITIZE},
+    {"nopass", ACL_USER_NOPASS, 0},
+    {"resetpass", 0, ACL_USER_NOPASS},
+};
+
+/* False: no such word. */
+static bool
+apply_word(struct acl_user *u, const char *rule, size_t len)
+{
+    for (size_t i = 0; i < sizeof user_words / sizeof user_words[0]; i++) {
+        if (!is_word(rule, len, user_words[i].word))
+            continue;
+        u->flags = (u->flags & ~user_words[i].clear) | user_words[i].set;
+        if ((user_words[i].set | user_words[i].clear) & ACL_USER_NOPASS)
+            acl_items_clear(&u->passwords);
+        return true;
+    }
+    return false;
+}
+
+static void
+reset(struct acl_user *u, bool channels)
+{
+    acl_items_clear(&u->passwords);
+    acl_user_clear_selectors(u);
+    all_keys(&u->selector[0], false);
+    all_channels(&u->selector[0], channels);
+    all_commands(&u->selector[0], false);
+    u->flags = ACL_USER_OFF | ACL_USER_SANITIZE;
+}
+
+enum acl_wrong
+acl_rules_apply(struct acl_user *u, const char *rule, size_t len, bool channels)
+{
+    if (len == 0 || apply_word(u, rule, len))
+        return ACL_RIGHT;
+    if (strchr("><#!", rule[0]) && rule[0])
+        return change_password(u, rule, len);
+    if (rule[0] == '(' && rule[len - 1] == ')')
+        return add_selector(u, rule, len, channels);
+    if (is_word(rule, len, "clearselectors"))
+        acl_user_clear_selectors(u);
+    else if (is_word(rule, len, "reset"))
+        reset(u, channels);
+    else
+        return apply_to_selector(&u->selector[0], rule, len);
+    return ACL_RIGHT;
+}
+
+/* ---- arguments that are one rule ------------------------------------------------------------- */
+
+static bool
+ends(const struct acl_rule *r)
+{
+    return r->len > 0 && r->text[r->len - 1] == ')';
+}
+
+static bool
+begins(const struct acl_rule *r)
+{
+    return r->len > 0 && r->text[0] == '(' && !ends(r);
+}
+
+/* The bytes of all arguments are no more than the joined rules have, so the buffer does not move.
+ * */
+static bool
+make_room(const struct acl_rule *rules, int n, struct buf *joined)
+{
+    size_t bytes = 0;
+    for (int i = 0; i < n; i++)
+        bytes += rules[i].len + 1;
+    return buf_reserve(joined, bytes);
+}
+
+int
+acl_rules_join(struct acl_rule *rules, int n, struct buf *joined, int *open)
+{
+    int kept = 0;
+    size_t begin = 0;
+    *open = -1;
+    if (!make_room(rules, n, joined))
+        return -2;
+    for (int i = 0; i < n; i++) {
+        const struct acl_rule r = rules[i];
+        if (begins(&r)) {
+            *open = i;
+            begin = joined->len;
+        }
+        if (*open < 0) {
+            rules[kept++] = r;
+            continue;
+        }
+        if (joined->len > begin)
+            buf_append(joined, " ", 1);
+        buf_append(joined, r.text, r.len);
+        if (!ends(&r))
+            continue;
+        rules[kept++] = (struct acl_rule){joined->data + begin, joined->len - begin};
+        *open = -1;
+    }
+    return *open < 0 ? kept : -1;
+}
+
+/* Where a selector ends: patterns may have parentheses too, but behind them never comes another
+ * selector. */
+static const char *
+end_of_selector(const char *at, const char *end)
+{
+    for (; at < end; at++)
+        if (*at == ')' && (at + 1 == end || (end - at > 2 && at[1] == ' ' && at[2] == '(')))
+            return at + 1;
+    return end;
+}
+
+enum acl_wrong
+acl_rules_apply_text(struct acl_user *u, const char *text, size_t len)
+{
+    enum acl_wrong wrong = ACL_RIGHT;
+    const char *end = text + len;
+    for (const char *at = text, *next; at < end; at = next + 1) {
+        next = *at == '(' ? end_of_selector(at, end) : memchr(at, ' ', (size_t)(end - at));
+        if (!next)
+            next = end;
+        enum acl_wrong one = acl_rules_apply(u, at, (size_t)(next - at), false);
+        wrong = one ? one : wrong;
+    }
+    return wrong;
+}
+
+void
+acl_rules_require(struct acl_user *u, const char *password, size_t len)
+{
+    char hash[1 + ACL_HASH] = "#";
+    if (len == 0) {
+        acl_rules_apply(u, "nopass", strlen("nopass"), false);
+        return;
+    }
+    acl_hash(password, len, hash + 1);
+    acl_rules_apply(u, "resetpass", strlen("resetpass"), false);
+    acl_rules_apply(u, hash, sizeof hash, false);
+}

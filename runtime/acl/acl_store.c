@@ -1,0 +1,274 @@
+/* acl_store.c - the records of users (see acl_store.h). */
+#include "runtime/acl/acl_store.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "runtime/acl/acl_commands.h"
+#include "runtime/acl/acl_rules.h"
+#include "runtime/acl/acl_start.h"
+#include "runtime/acl/acl_text.h"
+#include "runtime/server/channels.h"
+#include "runtime/server/control.h"
+#include "runtime/value/type_field.h"
+
+/* The users are those of this start, which all children inherit. */
+static void
+start(struct control_sh *c)
+{
+    memset(acl_shared(c), 0, sizeof(struct acl_sh));
+    acl_commands_count(); /* makes the table, which all children inherit */
+}
+
+const struct part part_acl = {.name = "acl", .shared = sizeof(struct acl_sh), .start = start};
+
+#define TREE (CHANNELS_KINDS + 1) /* behind the channels' and the scripts' */
+_Static_assert(TREE < SHM_COMMON_TREES, "the common shard has a tree for users");
+
+/* In front of the rules. */
+struct head {
+    uint64_t id, revoked, changed;
+};
+
+static struct shm_tree
+tree(const struct engine *e)
+{
+    return shm_tree_of_common(e->region, TREE);
+}
+
+uint64_t
+acl_store_changes(const struct engine *e)
+{
+    return *(const volatile uint64_t *)&acl_shared(e->control)->changes;
+}
+
+static bool
+find(const struct engine *e, const char *name, size_t len, struct shm_place *place)
+{
+    struct shm_tree t = tree(e);
+    return shm_table_find(&t, shm_table_field_position(e->region, name, len), name, len, place);
+}
+
+/* ---- reading --------------------------------------------------------------------------------- */
+
+/* Adds the record's bytes. */
+static void
+copy_value(const struct engine *e, const struct shm_entry_sh *entry, struct buf *to)
+{
+    struct string_view v;
+    type_string_view(&v, e->region, entry);
+    if (!buf_reserve(to, v.len))
+        return;
+    type_string_copy(&v, 0, to->data + to->len, v.len);
+    to->len += v.len;
+}
+
+/* The rules were written by acl_text.c: what is wrong with them can only be a want of memory, or a
+ * command that a later version of the server knew. */
+static struct acl_user *
+make(const char *name, size_t len, const struct buf *record)
+{
+    struct head head;
+    struct acl_user *u = acl_user_new(name, len, false);
+    if (!u)
+        return NULL;
+    memcpy(&head, record->data, sizeof head);
+    u->id = head.id;
+    u->revoked = head.revoked;
+    u->changed = head.changed;
+    if (acl_rules_apply_text(u, record->data + sizeof head, record->len - sizeof head) ==
+        ACL_WRONG_MEMORY)
+        u->failed = true;
+    if (!u->failed)
+        return u;
+    acl_user_free(u);
+    return NULL;
+}
+
+enum acl_found
+acl_store_read(struct engine *e, const char *name, size_t len, struct acl_user **u, uint64_t *seen)
+{
+    struct shm_place place;
+    struct buf record;
+    buf_init(&record);
+    *u = NULL;
+    channels_lock(e);
+    bool found = find(e, name, len, &place);
+    if (found)
+        copy_value(e, place.entry, &record);
+    *seen = acl_shared(e->control)->changes;
+    channels_unlock(e);
+    if (found && !buf_failed(&record))
+        *u = make(name, len, &record);
+    if (*u)
+        (*u)->seen = *seen;
+    buf_destroy(&record);
+    return !found ? ACL_ABSENT : *u ? ACL_FOUND : ACL_NO_MEMORY;
+}
+
+/* ---- all of them ----------------------------------------------------------------------------- */
+
+struct gathering {
+    const struct engine *e;
+    struct acl_lines *l;
+    size_t room;
+};
+
+/* Offsets stand in the place of pointers until the buffer has its place. */
+static void
+gather(void *arg, uint64_t position, struct shm_place *p)
+{
+    struct gathering *g = arg;
+    struct string_view name;
+    struct buf *b = &g->l->bytes;
+    (void)position;
+    if (g->l->n == g->room || buf_failed(b))
+        return;
+    struct acl_line *line = &g->l->line[g->l->n++];
+    type_string_view_key(&name, g->e->region, p->entry);
+    line->name = (const char *)b->len;
+    line->name_len = name.len;
+    if (buf_reserve(b, name.len)) {
+        type_string_copy(&name, 0, b->data + b->len, name.len);
+        b->len += name.len;
+    }
+    size_t begin = b->len + sizeof(struct head);
+    copy_value(g->e, p->entry, b);
+    line->rules = (const char *)begin;
+    line->rules_len = b->len - begin;
+}
+
+static int
+by_name(const void *a, const void *b)
+{
+    const struct acl_line *x = a, *y = b;
+    size_t n = x->name_len < y->name_len ? x->name_len : y->name_len;
+    int order = n ? memcmp(x->name, y->name, n) : 0;
+    return order ? order : (x->name_len > y->name_len) - (x->name_len < y->name_len);
+}
+
+static void
+gather_stored(struct engine *e, struct acl_lines *l)
+{
+    struct shm_tree t = tree(e);
+    struct gathering g = {e, l, t.sh->count};
+    uint64_t cursor = 0;
+    l->line = calloc(g.room + 1, sizeof *l->line);
+    while (l->line && shm_table_scan(&t, &cursor, gather, &g))
+        shm_region_progress(e->region);
+}
+
+/* Those of the start. */
+static void
+gather_first(struct acl_lines *l)
+{
+    l->line = calloc(acl_start_count(), sizeof *l->line);
+    for (; l->line && l->n < acl_start_count(); l->n++) {
+        const struct acl_user *u = acl_start_at((unsigned)l->n);
+        struct acl_line *line = &l->line[l->n];
+        *line = (struct acl_line){.name = (const char *)l->bytes.len, .name_len = u->name_len};
+        buf_append(&l->bytes, u->name, u->name_len);
+        line->rules = (const char *)l->bytes.len;
+        acl_text_user(&l->bytes, u);
+        line->rules_len = l->bytes.len - (size_t)line->rules;
+    }
+}
+
+bool
+acl_store_list(struct engine *e, struct acl_lines *l)
+{
+    *l = (struct acl_lines){0};
+    buf_init(&l->bytes);
+    channels_lock(e);
+    l->changes = acl_shared(e->control)->changes;
+    if (l->changes > 0)
+        gather_stored(e, l);
+    else
+        gather_first(l);
+    channels_unlock(e);
+    if (!l->line || buf_failed(&l->bytes)) {
+        acl_lines_close(l);
+        return false;
+    }
+    for (size_t i = 0; i < l->n; i++) {
+        l->line[i].name = l->bytes.data + (uintptr_t)l->line[i].name;
+        l->line[i].rules = l->bytes.data + (uintptr_t)l->line[i].rules;
+    }
+    qsort(l->line, l->n, sizeof *l->line, by_name);
+    return true;
+}
+
+void
+acl_lines_close(struct acl_lines *l)
+{
+    free(l->line);
+    buf_destroy(&l->bytes);
+    *l = (struct acl_lines){0};
+}
+
+/* ---- changing -------------------------------------------------------------------------------- */
+
+/* The first change since the start puts the users of the start in the place of those that a kept
+ * region has of the server's life before. */
+bool
+acl_store_enter(struct engine *e)
+{
+    uint64_t *changes = &acl_shared(e->control)->changes;
+    if (!channels_enter(e))
+        return false;
+    bool first = *changes == 0, ok = shm_tx_set64(&e->tx, changes, *changes + 1);
+    if (first && ok)
+        ok = acl_store_clear(e);
+    for (unsigned i = 0; first && ok && i < acl_start_count(); i++)
+        ok = acl_store_put(e, acl_start_at(i));
+    return ok;
+}
+
+bool
+acl_store_remove(struct engine *e, const char *name, size_t len, bool *removed)
+{
+    struct shm_tree t = tree(e);
+    struct shm_place place;
+    *removed = find(e, name, len, &place);
+    if (!*removed)
+        return true;
+    struct shm_entry_sh *old = place.entry;
+    return shm_table_remove(&e->tx, &t, shm_table_field_position(e->region, name, len), &place) &&
+        shm_entry_free(&e->tx, t.shard, old);
+}
+
+bool
+acl_store_put(struct engine *e, const struct acl_user *u)
+{
+    struct shm_tree t = tree(e);
+    struct shm_place place;
+    struct string_plan plan;
+    struct buf record;
+    bool removed;
+    struct head head = {u->id, u->revoked, acl_shared(e->control)->changes};
+    buf_init(&record);
+    buf_append(&record, &head, sizeof head);
+    acl_text_user(&record, u);
+    bool ok = !buf_failed(&record) && !u->failed;
+    if (!ok)
+        e->tx.want = SHM_WANT_HEAP;
+    if (ok && acl_store_remove(e, u->name, u->name_len, &removed)) {
+        type_string_plan_raw(&plan, record.data, record.len, u->name_len);
+        shm_off entry = type_field_new(&e->tx, t.shard, u->name, u->name_len, &plan);
+        ok = entry &&
+            shm_table_insert(&e->tx, &t, shm_table_field_position(e->region, u->name, u->name_len),
+                entry, &place);
+    }
+    buf_destroy(&record);
+    return ok && e->tx.want == SHM_WANT_NOTHING;
+}
+
+bool
+acl_store_clear(struct engine *e)
+{
+    struct shm_tree t = tree(e);
+    uint64_t root = t.sh->root;
+    return !root ||
+        (shm_tx_set64(&e->tx, &t.sh->root, 0) && shm_tx_set64(&e->tx, &t.sh->count, 0) &&
+            shm_reclaim_push(&e->tx, t.shard, shm_table_off(root)));
+}

@@ -1,0 +1,70 @@
+/* acl_store.h - the users of the server, as all its processes find them: by name, in the common
+ * shard.
+ *
+ * A record is a user's rules as text (acl_text.h), in which passwords are hashes, and three
+ * numbers. It is changed in transactions, which also raise the number of changes in the control
+ * page: whoever finds that number as it was when he last read a user need not read again
+ * (acl_users.h).
+ *
+ * The records end with the server, though the region may be kept: as with redis-server, a start has
+ * the users of its configuration, and what ACL SETUSER made lasts if ACL SAVE or CONFIG REWRITE
+ * wrote it down.
+ *
+ * Process: workers, housekeeper. Locks: the common shard's, CHANNELS (channels.h). Crash: class T.
+ */
+#ifndef KVSTASH_ACL_ACL_STORE_H
+#define KVSTASH_ACL_ACL_STORE_H
+
+#include "runtime/acl/acl_user.h"
+#include "runtime/server/engine.h"
+#include "runtime/server/part.h"
+
+/* The part of the control page. */
+struct acl_sh {
+    uint64_t changes; /* T, under CHANNELS: of users; 0: they are those of the start */
+    /* S: the change up to which a worker has closed whom it had to */
+    _Atomic uint64_t swept[SHM_SLOTS_MAX];
+};
+static inline struct acl_sh *
+acl_shared(const struct control_sh *c)
+{
+    return part_shared(c, PART_acl);
+}
+
+/* ---- reading ---- */
+
+/* A change that is under way in another process may be undone: so a number that is to be relied on
+ * comes from a read record or from acl_store_changes_locked. */
+uint64_t acl_store_changes(const struct engine *e);
+enum acl_found { ACL_FOUND, ACL_ABSENT, ACL_NO_MEMORY };
+/* Makes the user from his record; u->seen is the number of changes then, also in *seen if he is
+ * absent. */
+enum acl_found acl_store_read(
+    struct engine *e, const char *name, size_t len, struct acl_user **u, uint64_t *seen);
+
+/* All, in the order of their names. */
+struct acl_line {
+    const char *name, *rules;
+    size_t name_len, rules_len;
+};
+struct acl_lines {
+    struct acl_line *line;
+    size_t n;
+    struct buf bytes; /* that they point to */
+    uint64_t changes; /* how many there had been: later lines have a greater number */
+};
+/* False: no memory. */
+bool acl_store_list(struct engine *e, struct acl_lines *l);
+void acl_lines_close(struct acl_lines *l);
+
+/* ---- changing, in a transaction that is under way. False: tx->want. ---- */
+
+/* Takes the lock for the rest of the transaction, and counts the change. */
+bool acl_store_enter(struct engine *e);
+/* Puts the user in the place of the one with his name, if there is one. */
+bool acl_store_put(struct engine *e, const struct acl_user *u);
+/* *removed: there was one. */
+bool acl_store_remove(struct engine *e, const char *name, size_t len, bool *removed);
+bool acl_store_clear(struct engine *e);
+
+#endif

@@ -1,0 +1,103 @@
+/* acl_user.h - a user: who may log in as him, and what he may do. One process's copy, ready for
+ * checks.
+ *
+ * Rights come in selectors: a request is allowed if one of them allows all of it. The first is the
+ * user's own, the others stand in parentheses in his rules. What rules do: acl_rules.h; how users
+ * are written: acl_text.h; where all processes find them: acl_store.h.
+ *
+ * Private memory, one thread. Fails: no memory leaves the user marked `failed`, and then he is of
+ * no use.
+ */
+#ifndef KVSTASH_ACL_ACL_USER_H
+#define KVSTASH_ACL_ACL_USER_H
+
+#include "runtime/acl/acl_commands.h"
+#include "lib/base/hashed.h"
+
+#define ACL_HASH 64 /* hexadecimal digits of a password's SHA-256 */
+#define ACL_DEFAULT "default"
+
+/* In the order in which they are shown. */
+enum acl_user_flag {
+    ACL_USER_ON = 1 << 0,
+    ACL_USER_OFF = 1 << 1,
+    ACL_USER_NOPASS = 1 << 2,
+    ACL_USER_SKIP_SANITIZE = 1 << 3,
+    ACL_USER_SANITIZE = 1 << 4,
+};
+#define ACL_USER_FLAGS 5
+
+enum acl_selector_flag {
+    ACL_ALL_KEYS = 1 << 0,
+    ACL_ALL_CHANNELS = 1 << 1,
+    ACL_ALL_COMMANDS = 1 << 2,
+};
+
+enum acl_key_right { ACL_KEY_READ = 1 << 0, ACL_KEY_WRITE = 1 << 1 };
+
+/* A pattern, a password's hash, or a first argument. */
+struct acl_item {
+    uint32_t what; /* a key pattern's rights; the command of a first argument */
+    uint32_t len;
+    char text[]; /* with a NUL behind it */
+};
+
+struct acl_items {
+    struct acl_item **at;
+    unsigned n, room; /* room: a power of 2 */
+    /* of many: 2 * room numbers of items, from 1 on, by the hash of their texts; or NULL */
+    uint32_t *place;
+};
+
+struct acl_selector {
+    uint32_t flags; /* enum acl_selector_flag */
+    struct acl_set commands;
+    struct acl_items keys, channels;
+    /* first arguments with which a command is allowed that otherwise is not */
+    struct acl_items firsts;
+};
+
+struct acl_user {
+    uint32_t flags; /* enum acl_user_flag */
+    bool failed;
+    struct acl_items passwords;
+    struct acl_selector *selector; /* [0]: his own rights */
+    unsigned selectors;
+    /* as acl_store.h keeps them */
+    uint64_t id;      /* other than that of a deleted user of the same name */
+    uint64_t revoked; /* raised when channels were taken from him */
+    uint64_t changed; /* the number of the change that made him so */
+    /* of acl_users.h */
+    unsigned refs;
+    struct hashed_node node;
+    bool listed;
+    uint64_t seen;
+    char *name; /* owned, with a NUL behind it */
+    size_t name_len;
+};
+
+/* Off, without any right but, if so told, to all channels. NULL: no memory. */
+struct acl_user *acl_user_new(const char *name, size_t len, bool all_channels);
+void acl_user_free(struct acl_user *u);
+/* Makes one like the other, but for the name. */
+void acl_user_copy(struct acl_user *to, const struct acl_user *from);
+/* One selector more; NULL: no memory. */
+struct acl_selector *acl_user_add_selector(struct acl_user *u, bool all_channels);
+/* Leaves him his own rights only. */
+void acl_user_clear_selectors(struct acl_user *u);
+/* May he do everything, so that nothing need be looked at? */
+bool acl_user_is_unlimited(const struct acl_user *u);
+
+/* The one with this text, whatever it is for; -1: it is not there. */
+int acl_items_find(const struct acl_items *l, const char *text, size_t len);
+/* Adds one behind the others. False: no memory. */
+bool acl_items_add(struct acl_items *l, uint32_t what, const char *text, size_t len);
+void acl_items_remove(struct acl_items *l, unsigned i);
+void acl_items_clear(struct acl_items *l);
+
+/* A password as it is kept. */
+void acl_hash(const char *password, size_t len, char hash[ACL_HASH]);
+/* Is this one of his? Takes the same time for all that are wrong. */
+bool acl_user_has_password(const struct acl_user *u, const char *password, size_t len);
+
+#endif

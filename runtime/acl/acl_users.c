@@ -1,0 +1,184 @@
+/* acl_users.c - see acl_users.h. */
+#include "runtime/acl/acl_users.h"
+
+#include <string.h>
+
+#include "runtime/acl/acl_start.h"
+#include "runtime/server/channels.h"
+#include "runtime/server/part.h"
+#include "shm/shm_proc.h"
+
+static void
+end_session(struct engine *e, struct session *s)
+{
+    acl_users_become(e, s, NULL);
+}
+
+const struct part part_acl_users = {.name = "acl_users",
+    .close = acl_users_close,
+    .session_end = end_session};
+
+/* ---- users in use ---------------------------------------------------------------------------- */
+
+static struct acl_user *
+find(const struct engine *e, const char *name, size_t len, uint64_t hash)
+{
+    for (struct hashed_node *n = hashed_find(&e->users, hash); n; n = hashed_again(n)) {
+        struct acl_user *u = HASHED_OWNER(n, struct acl_user, node);
+        if (u->name_len == len && memcmp(u->name, name, len) == 0)
+            return u;
+    }
+    return NULL;
+}
+
+/* Others find him no more; who refers to him still may. */
+static void
+unlist(struct engine *e, struct acl_user *u)
+{
+    if (u->listed)
+        hashed_remove(&e->users, &u->node);
+    u->listed = false;
+}
+
+struct acl_user *
+acl_users_refer(struct acl_user *u)
+{
+    if (u)
+        u->refs++;
+    return u;
+}
+
+/* `was`: as this process knew him; NULL: not at all. */
+static struct acl_user *
+read_anew(struct engine *e, const char *name, size_t len, uint64_t hash, struct acl_user *was)
+{
+    struct acl_user *u;
+    uint64_t seen;
+    enum acl_found found = acl_store_read(e, name, len, &u, &seen);
+    if (seen == 0)
+        return acl_start_find(name, len);
+    if (found == ACL_FOUND && was && was->changed == u->changed) {
+        acl_user_free(u);
+        was->seen = seen;
+        return was;
+    }
+    if (was)
+        unlist(e, was);
+    if (u)
+        u->listed = hashed_add(&e->users, &u->node, hash);
+    return u;
+}
+
+struct acl_user *
+acl_users_take(struct engine *e, const char *name, size_t len)
+{
+    uint64_t changes = acl_store_changes(e);
+    if (changes == 0)
+        return acl_users_refer(acl_start_find(name, len));
+    uint64_t hash = shm_table_field_position(e->region, name, len);
+    struct acl_user *u = find(e, name, len, hash);
+    if (!u || u->seen != changes)
+        u = read_anew(e, name, len, hash, u);
+    return acl_users_refer(u);
+}
+
+void
+acl_users_drop(struct engine *e, struct acl_user *u)
+{
+    if (!u || --u->refs > 0)
+        return;
+    unlist(e, u);
+    acl_user_free(u);
+}
+
+void
+acl_users_close(struct engine *e)
+{
+    hashed_close(&e->users);
+}
+
+uint32_t
+acl_users_default(struct engine *e)
+{
+    struct acl_user *u = acl_users_take(e, ACL_DEFAULT, strlen(ACL_DEFAULT));
+    uint32_t flags = u ? u->flags : ACL_USER_OFF;
+    acl_users_drop(e, u);
+    return flags;
+}
+
+/* ---- sessions -------------------------------------------------------------------------------- */
+
+void
+acl_users_become(struct engine *e, struct session *s, struct acl_user *u)
+{
+    struct acl_user *was = s->user;
+    s->user = u;
+    s->unlimited = u && acl_user_is_unlimited(u) ? u->seen + 1 : 0;
+    acl_users_drop(e, was);
+}
+
+bool
+acl_users_renew(struct engine *e, struct session *s)
+{
+    const struct acl_user *was = s->user;
+    struct acl_user *u = was ? acl_users_take(e, was->name, was->name_len)
+                             : acl_users_take(e, ACL_DEFAULT, strlen(ACL_DEFAULT));
+    bool is_he = u && (!was || was->id == u->id);
+    if (!is_he || (was && was->revoked != u->revoked && !parts_session_permitted(s, u))) {
+        acl_users_drop(e, u);
+        return false;
+    }
+    acl_users_become(e, s, u);
+    return true;
+}
+
+/* ---- after a change -------------------------------------------------------------------------- */
+
+/* Under the lock: a change that is under way may be undone, and its number come again. */
+uint64_t
+acl_users_sweep(struct engine *e)
+{
+    if (atomic_load_explicit(&acl_shared(e->control)->swept[e->slot], memory_order_relaxed) ==
+        acl_store_changes(e))
+        return 0;
+    channels_lock(e);
+    uint64_t changes = acl_store_changes(e);
+    channels_unlock(e);
+    return changes;
+}
+
+void
+acl_users_swept(struct engine *e, uint64_t changes)
+{
+    atomic_store(&acl_shared(e->control)->swept[e->slot], changes);
+}
+
+/* An empty place counts as swept: a process that takes it sweeps before it serves clients. */
+static bool
+has_swept(const struct engine *e, unsigned slot, uint64_t changes)
+{
+    return atomic_load(&acl_shared(e->control)->swept[slot]) >= changes ||
+        shm_proc_is_dead(e->region, slot) ||
+        atomic_load(&e->region->slots[slot].state) == SHM_PROC_VACANT;
+}
+
+bool
+acl_users_await(struct cmd *c)
+{
+    struct engine *e = c->engine;
+    struct session *s = c->session;
+    bool begins = !s->awaits;
+    if (begins)
+        s->awaits = acl_store_changes(e);
+    c->again = false;
+    for (unsigned slot = 0; slot < e->control->workers; slot++) {
+        if (has_swept(e, slot, s->awaits))
+            continue;
+        c->again = true;
+        if (begins && e->hooks.wake)
+            e->hooks.wake(e->hooks.arg, slot, SHM_PROC_WANTED_KILLS);
+    }
+    if (!c->again)
+        s->awaits = 0;
+    return !c->again;
+}

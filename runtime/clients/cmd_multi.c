@@ -1,0 +1,327 @@
+/* cmd_multi.c - MULTI, EXEC, DISCARD.
+ *
+ * EXEC runs what was collected (multi.h) in one transaction (exec_block.h), but for what may have to
+ * wait for other processes or servers: administration, which changes no data, and MIGRATE. That runs
+ * when the transaction has committed and no lock is held, in its order, and the client gets all
+ * replies when the last has come.
+ *
+ * Process: workers. Locks: the shards of all commands. Crash: the transaction's; a worker that dies
+ * behind the commit leaves administration undone that nobody was told of.
+ */
+#include "runtime/clients/cmd_multi.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "runtime/acl/acl_permit.h"
+#include "runtime/acl/acl_users.h"
+#include "lib/base/ticks.h"
+#include "runtime/clients/watch.h"
+#include "runtime/exec/account.h"
+#include "runtime/exec/cmd_enter.h"
+#include "runtime/exec/exec_block.h"
+#include "runtime/exec/exec_refuse.h"
+#include "runtime/exec/exec_slots.h"
+#include "runtime/exec/exec_way.h"
+#include "runtime/exec/looks.h"
+#include "runtime/exec/multi.h"
+#include "runtime/server/conn_table.h"
+#include "runtime/server/redis_version.h"
+#include "runtime/server/refusals.h"
+
+#define REFUSAL_MAX 512
+
+/* The client is as it was before MULTI, and before WATCH. */
+static void
+end(struct engine *e, struct session *s)
+{
+    multi_end(e, s);
+    watch_end(e, s);
+}
+
+void
+cmd_multi(struct cmd *c)
+{
+    if (c->session->multi)
+        cmd_error(c, "ERR MULTI calls can not be nested");
+    else if (!multi_begin(c->session))
+        cmd_error(c, "ERR no private memory for a transaction");
+    else
+        resp_out_ok(c->out);
+}
+
+void
+cmd_discard(struct cmd *c)
+{
+    if (!c->session->multi) {
+        cmd_error(c, "ERR DISCARD without MULTI");
+        return;
+    }
+    end(c->engine, c->session);
+    resp_out_ok(c->out);
+}
+
+/* ---- inside the transaction --------------------------------------------------------------- */
+
+/* Administration may have to wait for other processes too. */
+static bool
+runs_behind(const struct command_row *row)
+{
+    bool administration = (row->flags & CMD_ADMIN) && !(row->flags & (CMD_WRITE | CMD_READONLY));
+    return administration || row->in_multi == IN_MULTI_BEHIND;
+}
+
+/* Does something remain to be done for the command when the transaction has committed? */
+static bool
+goes_on_behind(const struct command_row *row)
+{
+    return runs_behind(row) || row->finish;
+}
+
+static bool
+expect_all(struct exec_block *b, struct multi *m)
+{
+    m->parted = false;
+    for (int i = 0; i < m->count; i++) {
+        struct multi_command *q = &m->command[i];
+        q->behind = goes_on_behind(q->row);
+        m->parted |= q->behind;
+        if (!runs_behind(q->row) && !exec_block_expect(b, q->row, q->argc, q->argv))
+            return false;
+    }
+    return true;
+}
+
+/* Where the command's reply goes: to the client, or, if some come later, into the queue. */
+static struct resp_out
+reply_of(struct cmd *c, struct multi_command *q)
+{
+    struct buf *to = c->session->multi->parted ? &q->reply : c->out->buf;
+    return redis_out(c->engine, c->session->resp, to);
+}
+
+/* Stops where the whole cannot go on. */
+static void
+run_all(struct exec_block *b, struct multi *m)
+{
+    struct cmd *outer = b->outer;
+    uint64_t ns_per_tick = outer->engine->control->ns_per_tick, from = ticks_now(ns_per_tick);
+    for (int i = 0; i < m->count; i++) {
+        struct multi_command *q = &m->command[i];
+        struct resp_out out = reply_of(outer, q);
+        if (runs_behind(q->row))
+            continue;
+        struct cmd c = {.row = q->row, .argc = q->argc, .argv = q->argv, .out = &out};
+        buf_clear(&q->reply, SIZE_MAX);
+        q->reply_at = out.buf->len;
+        c.session = outer->session;
+        c.engine = outer->engine;
+        if (!acl_permit_queued(&c))
+            continue;
+        if (!exec_block_run(b, &c))
+            return;
+        uint64_t now = ticks_now(ns_per_tick);
+        q->ns = ticks_to_ns(ns_per_tick, now - from);
+        from = now;
+        cmd_progress(&c);
+    }
+}
+
+/* What was run counts as if it had come alone. */
+static void
+account_all(struct cmd *c, struct multi *m)
+{
+    for (int i = 0; i < m->count; i++) {
+        const struct multi_command *q = &m->command[i];
+        struct resp_out out = reply_of(c, &m->command[i]);
+        struct buf own = *out.buf;
+        if (!m->parted && i + 1 < m->count)
+            own.len = m->command[i + 1].reply_at;
+        out.buf = &own; /* it ends with this reply */
+        struct cmd inner = {.row = q->row,
+            .argc = q->argc,
+            .argv = q->argv,
+            .out = &out,
+            .session = c->session,
+            .engine = c->engine,
+            .tx = c->tx};
+        if (!runs_behind(q->row))
+            account_inside(c->engine, &inner, q->reply_at, q->ns);
+    }
+}
+
+/* Takes the shards, and runs all unless a watched key was changed. Whatever comes of it is the
+ * transaction's. */
+static void
+run_or_not(struct exec_block *b, struct multi *m)
+{
+    struct cmd *c = b->outer;
+    if (!exec_block_enter(b))
+        return;
+    if ((c->session->flags & SESSION_OPEN_SLOT) && !c->engine->exec.cluster->has_keys(c)) {
+        m->unchanged = false; /* as the reply says, nothing was run */
+        return;
+    }
+    m->unchanged = !c->session->watch || !watch_was_changed(c);
+    if (!m->unchanged) {
+        resp_out_null_array(c->out);
+        return;
+    }
+    if (!m->parted)
+        resp_out_array(c->out, (uint64_t)m->count);
+    run_all(b, m);
+}
+
+/* All that needs the data. False: it comes again, or was refused. */
+static bool
+run_transaction(struct cmd *c, struct multi *m)
+{
+    struct session *s = c->session;
+    size_t mark = c->out->buf->len;
+    unsigned db = s->db;
+    int resp = s->resp;
+    uint32_t flags = s->flags;
+    const struct looks looks = looks_so_far(c->engine);
+    struct exec_block b;
+    exec_block_init(&b, c);
+    if (!expect_all(&b, m)) {
+        refusals_count(c->engine->region, REFUSAL_PROCESS);
+        resp_out_error(c->out, EXEC_OOM_TEXT);
+        return false;
+    }
+    if (m->parted)
+        conn_mark_once();
+    struct acl_user *user = acl_users_refer(s->user);
+    if (s->watch)
+        observing_add_shards(c->engine, s->watch, b.shards);
+    run_or_not(&b, m);
+    cmd_leave_read(c);
+    m->moved = s->db != db || s->resp != resp || s->flags != flags || s->user != user;
+    if (c->tx->active || c->tx->want != SHM_WANT_NOTHING) /* else none of them needed data */
+        exec_way_end(c, mark);
+    bool done = c->tx->want == SHM_WANT_NOTHING;
+    if (done)
+        watch_done(c->engine, s);
+    if (!done && exec_way_comes_again(c->tx)) {
+        c->again = true;
+        looks_forget(c->engine, &looks);
+        s->db = db; /* SELECT, HELLO and AUTH come again too */
+        s->resp = resp;
+        acl_users_become(c->engine, s, user);
+    } else {
+        acl_users_drop(c->engine, user);
+    }
+    return done;
+}
+
+/* ---- behind it ------------------------------------------------------------------------------ */
+
+/* Runs a command that is no part of the transaction, or the rest of one that is. False: it comes again. */
+static bool
+finish_one(struct cmd *c, struct multi_command *q)
+{
+    struct resp_out out = reply_of(c, q);
+    struct cmd inner = cmd_of(c->engine, c->session, q->row, q->argc, q->argv, &out);
+    if (!runs_behind(q->row)) {
+        c->again = !q->row->finish(&inner);
+        return !c->again;
+    }
+    uint64_t ns_per_tick = c->engine->control->ns_per_tick, from = ticks_now(ns_per_tick);
+    buf_clear(&q->reply, SIZE_MAX);
+    if (!c->session->awaits && !acl_permit_queued(&inner))
+        return true;
+    q->row->run(&inner);
+    if (c->tx->want != SHM_WANT_NOTHING)
+        inner.again = exec_way_end(&inner, 0) == EXEC_AGAIN;
+    c->tx->want = SHM_WANT_NOTHING;
+    c->again = inner.again;
+    if (!c->again)
+        account_inside(
+            c->engine, &inner, 0, ticks_to_ns(ns_per_tick, ticks_now(ns_per_tick) - from));
+    return !c->again;
+}
+
+/* False: some command waits for another process. */
+static bool
+finish_all(struct cmd *c, struct multi *m)
+{
+    for (; m->finished < m->count; m->finished++)
+        if (m->command[m->finished].behind && !finish_one(c, &m->command[m->finished]))
+            return false;
+    return true;
+}
+
+static void
+reply_all(struct cmd *c, const struct multi *m)
+{
+    resp_out_array(c->out, (uint64_t)m->count);
+    for (int i = 0; i < m->count; i++) {
+        const struct buf *reply = &m->command[i].reply;
+        c->out->buf->failed |= buf_failed(reply);
+        resp_out_raw(c->out, buf_pending(reply) ? buf_head(reply) : "", buf_pending(reply));
+    }
+}
+
+/* False: EXEC comes again. */
+static bool
+run(struct cmd *c, struct multi *m)
+{
+    if (!m->committed) {
+        if (!run_transaction(c, m))
+            return !c->again;
+        m->committed = true;
+        m->led = multi_has_data(m) && cmd_needs_others(c) ? c->engine->exec.led : 0;
+        if (!m->unchanged)
+            return true;
+        account_all(c, m);
+    }
+    if (!finish_all(c, m))
+        return false;
+    if (m->parted)
+        reply_all(c, m);
+    persist_waited(c, m->led);
+    return true;
+}
+
+void
+cmd_exec(struct cmd *c)
+{
+    struct multi *m = c->session->multi;
+    if (!m) {
+        cmd_error(c, "ERR EXEC without MULTI");
+        return;
+    }
+    if (m->aborted)
+        cmd_error(c, "EXECABORT Transaction discarded because of previous errors.");
+    else if (!run(c, m))
+        return;
+    end(c->engine, c->session);
+    c->tx->want = SHM_WANT_NOTHING; /* what was refused has its error */
+}
+
+/* Is the client sent to another node of a cluster? It acts on the error's first word. */
+static bool
+is_sent_on(const char *text, size_t n)
+{
+    static const char *const words[] = {
+        "MOVED ", "ASK ", "TRYAGAIN ", "CROSSSLOT ", "CLUSTERDOWN "};
+    for (size_t i = 0; i < sizeof words / sizeof words[0]; i++)
+        if (n > strlen(words[i]) && memcmp(text, words[i], strlen(words[i])) == 0)
+            return true;
+    return false;
+}
+
+void
+cmd_exec_refused(struct engine *e, struct session *s, struct resp_out *out, size_t mark)
+{
+    const char *text = out->buf->data + mark + 1;
+    size_t n = out->buf->len - mark - 3; /* without '-' and line end */
+    char error[REFUSAL_MAX];
+    bool plain = n > 4 && memcmp(text, "ERR ", 4) == 0;
+    snprintf(error, sizeof error, "%.*s", (int)(plain ? n - 4 : n), plain ? text + 4 : text);
+    if (!is_sent_on(text, n)) {
+        buf_truncate(out->buf, mark);
+        resp_out_errorf(out, "EXECABORT Transaction discarded because of: %s", error);
+    }
+    end(e, s);
+}

@@ -1,0 +1,342 @@
+/* cmd_pubsub.c - SUBSCRIBE and its kin, PUBLISH, PUBSUB.
+ *
+ * What a client listens to stands in subscriptions.h, what all do in channels.h, how a message goes
+ * from one to the other in publish.h.
+ *
+ * Process: workers. Locks: CHANNELS.
+ */
+#include "runtime/clients/cmd_pubsub.h"
+
+#include "lib/base/glob.h"
+#include "runtime/clients/clients.h"
+#include "runtime/clients/subscriptions.h"
+#include "runtime/server/check.h"
+#include "runtime/server/cmd.h"
+#include "runtime/server/publish.h"
+#include "runtime/server/redis_version.h"
+#include "shm/shm_ring.h"
+
+/* ---- listening --------------------------------------------------------------------------------- */
+
+/* How many subscriptions the session has, of those that are counted together. */
+static int64_t
+count_of(const struct session *s, enum channels_kind kind)
+{
+    if (kind == CHANNELS_SHARD)
+        return s->listens[CHANNELS_SHARD].count;
+    return (int64_t)s->listens[CHANNELS_PLAIN].count + s->listens[CHANNELS_PATTERNS].count;
+}
+
+/* Confirmations are no replies: CLIENT REPLY does not hold them back. */
+static void
+confirm(struct cmd *c, enum channels_kind kind, const char *what)
+{
+    static const char *const prefix[] = {
+        [CHANNELS_PLAIN] = "", [CHANNELS_SHARD] = "s", [CHANNELS_PATTERNS] = "p"};
+    c->session->flags |= SESSION_PUSHED;
+    resp_out_push(c->out, 3);
+    resp_out_bulkf(c->out, "%s%s", prefix[kind], what);
+}
+
+static void
+joined(struct cmd *c, enum channels_kind kind, const char *name, size_t len)
+{
+    confirm(c, kind, "subscribe");
+    resp_out_bulk(c->out, name, len);
+    resp_out_int(c->out, count_of(c->session, kind));
+}
+
+static void
+left(struct cmd *c, enum channels_kind kind, const char *name, size_t len)
+{
+    confirm(c, kind, "unsubscribe");
+    resp_out_bulk(c->out, name, len);
+    resp_out_int(c->out, count_of(c->session, kind));
+}
+
+static void
+join(struct cmd *c, enum channels_kind kind)
+{
+    if (subscriptions_join(c, kind, 1, joined))
+        clients_update(c->engine, c->session);
+}
+
+static void
+leave(struct cmd *c, enum channels_kind kind)
+{
+    if (c->argc > 1 || c->session->listens[kind].count > 0) {
+        if (subscriptions_leave(c, kind, 1, left))
+            clients_update(c->engine, c->session);
+        return;
+    }
+    confirm(c, kind, "unsubscribe");
+    resp_out_null(c->out);
+    resp_out_int(c->out, count_of(c->session, kind));
+}
+
+void
+cmd_subscribe(struct cmd *c)
+{
+    join(c, CHANNELS_PLAIN);
+}
+
+void
+cmd_ssubscribe(struct cmd *c)
+{
+    join(c, CHANNELS_SHARD);
+}
+
+void
+cmd_psubscribe(struct cmd *c)
+{
+    join(c, CHANNELS_PATTERNS);
+}
+
+void
+cmd_unsubscribe(struct cmd *c)
+{
+    leave(c, CHANNELS_PLAIN);
+}
+
+void
+cmd_sunsubscribe(struct cmd *c)
+{
+    leave(c, CHANNELS_SHARD);
+}
+
+void
+cmd_punsubscribe(struct cmd *c)
+{
+    leave(c, CHANNELS_PATTERNS);
+}
+
+/* In RESP2 a reply could not be told from a message. */
+bool
+check_listening(const struct check_request *q)
+{
+    if (q->session->resp >= 3)
+        return false;
+    resp_out_errorf(q->out,
+        "ERR Can't execute '%s': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are "
+        "allowed in this context",
+        q->row->name);
+    return true;
+}
+
+/* ---- publishing -------------------------------------------------------------------------------- */
+
+/* A message that goes to the client itself, which RESP3 allows, came before the reply until Redis 7.2, and
+ * comes behind it since. */
+static bool
+send_now(struct cmd *c)
+{
+    struct engine *e = c->engine;
+    if (!shm_tx_commit(c->tx))
+        return false;
+    if (session_listens(c->session) && e->hooks.hear && !redis_is(e, REDIS_7_2))
+        e->hooks.hear(e->hooks.arg, shm_mail_end(e->region, e->slot));
+    return true;
+}
+
+/* Who else gets the message, for clients of their own? */
+enum others {
+    OTHERS_NONE,
+    OTHERS_FOLLOWERS, /* with the stream of changes */
+    OTHERS_NODES,     /* of the cluster, and with them the followers */
+};
+
+static enum others
+others(const struct engine *e)
+{
+    if (e->broadcasts)
+        return OTHERS_NODES;
+    return shm_ring_used_for(e->region, SHM_RING_STREAM) ? OTHERS_FOLLOWERS : OTHERS_NONE;
+}
+
+/* False: tx->want. */
+static bool
+tell_others(struct cmd *c, enum channels_kind kind, enum others to)
+{
+    if (to == OTHERS_NODES)
+        publish_broadcast(
+            c->engine, kind, cmd_arg(c, 1), cmd_arg_len(c, 1), cmd_arg(c, 2), cmd_arg_len(c, 2));
+    if (to != OTHERS_FOLLOWERS)
+        return true;
+    if (!channels_enter(c->engine))
+        return false;
+    shm_tx_effect(c->tx, c->db | SHM_EFFECT_NOT_FILE, c->argc,
+        (const struct shm_effect_arg *)(const void *)c->argv);
+    return true;
+}
+
+/* Among other commands it is sent if and when all of them commit: what runs again must not have said
+ * anything. The channel is argument number `at`. False: it was not sent, as tx->want says. */
+static bool
+publish(struct cmd *c, enum channels_kind kind, int at, enum others to, uint64_t *count)
+{
+    const char *channel = cmd_arg(c, at), *text = cmd_arg(c, at + 1);
+    size_t clen = cmd_arg_len(c, at), len = cmd_arg_len(c, at + 1);
+    bool alone = !c->inside;
+    *count = publish_count(c->engine, kind, channel, clen);
+    if (*count == 0 && to == OTHERS_NONE)
+        return true;
+    if (!c->tx->active && !shm_tx_begin(c->tx))
+        return false;
+    if (*count > 0)
+        publish_post(c->engine, kind, *count, channel, clen, text, len);
+    return tell_others(c, kind, to) && (!alone || send_now(c));
+}
+
+static void
+publish_own(struct cmd *c, enum channels_kind kind)
+{
+    uint64_t count;
+    if (publish(c, kind, 1, others(c->engine), &count))
+        resp_out_int(c->out, (int64_t)count);
+}
+
+void
+cmd_publish(struct cmd *c)
+{
+    publish_own(c, CHANNELS_PLAIN);
+}
+
+void
+cmd_spublish(struct cmd *c)
+{
+    publish_own(c, CHANNELS_SHARD);
+}
+
+static void
+publish_here(struct cmd *c, enum channels_kind kind)
+{
+    uint64_t count;
+    c->again = c->engine->exec.busy; /* a slow script is in the midst of the worker's transaction */
+    if (c->again || !publish(c, kind, 2, OTHERS_NONE, &count))
+        return;
+    atomic_fetch_add_explicit(
+        &publish_shared(c->engine->control)->received[kind], 1, memory_order_relaxed);
+    resp_out_int(c->out, (int64_t)count);
+}
+
+void
+cmd_kvstash_publish(struct cmd *c)
+{
+    publish_here(c, CHANNELS_PLAIN);
+}
+
+void
+cmd_kvstash_spublish(struct cmd *c)
+{
+    publish_here(c, CHANNELS_SHARD);
+}
+
+/* ---- PUBSUB ------------------------------------------------------------------------------------- */
+
+struct listing {
+    struct cmd *c;
+    const struct resp_arg *pattern; /* NULL: all */
+    size_t n;
+};
+
+/* A name that lies in pieces is compared as a whole; without memory for that it is left out, and the
+ * reply fails for want of it too. */
+static bool
+fits(const struct listing *l, const struct string_view *name)
+{
+    struct buf text;
+    if (!l->pattern)
+        return true;
+    if (name->bytes)
+        return glob_match(l->pattern->data, l->pattern->len, name->bytes, name->len);
+    buf_init(&text);
+    bool ok = buf_reserve(&text, name->len);
+    if (ok) {
+        type_string_copy(name, 0, text.data, name->len);
+        ok = glob_match(l->pattern->data, l->pattern->len, text.data, name->len);
+    }
+    buf_destroy(&text);
+    return ok;
+}
+
+static void
+list_one(void *arg, const struct shm_entry_sh *entry)
+{
+    struct listing *l = arg;
+    struct string_view name;
+    type_string_view_key(&name, l->c->engine->region, entry);
+    if (!fits(l, &name))
+        return;
+    cmd_out_view(l->c, &name);
+    l->n++;
+}
+
+static void
+list(struct cmd *c, enum channels_kind kind)
+{
+    struct listing l = {.c = c, .pattern = c->argc > 2 ? &c->argv[2] : NULL};
+    if (c->argc > 3) {
+        cmd_error_subcommand(c);
+        return;
+    }
+    struct resp_deferred place = resp_out_deferred_begin(c->out);
+    channels_lock(c->engine);
+    channels_each(c->engine, kind, list_one, &l);
+    channels_unlock(c->engine);
+    resp_out_deferred_array(c->out, place, l.n);
+}
+
+void
+cmd_pubsub_channels(struct cmd *c)
+{
+    list(c, CHANNELS_PLAIN);
+}
+
+void
+cmd_pubsub_shardchannels(struct cmd *c)
+{
+    list(c, CHANNELS_SHARD);
+}
+
+/* Under the lock, so that all numbers are those of one moment. */
+static void
+count_listeners(struct cmd *c, enum channels_kind kind)
+{
+    resp_out_array(c->out, 2 * ((size_t)c->argc - 2));
+    channels_lock(c->engine);
+    for (int i = 2; i < c->argc; i++) {
+        uint64_t n = channels_listeners(c->engine, kind, cmd_arg(c, i), cmd_arg_len(c, i));
+        resp_out_bulk(c->out, cmd_arg(c, i), cmd_arg_len(c, i));
+        resp_out_int(c->out, (int64_t)n);
+    }
+    channels_unlock(c->engine);
+}
+
+void
+cmd_pubsub_numsub(struct cmd *c)
+{
+    count_listeners(c, CHANNELS_PLAIN);
+}
+
+void
+cmd_pubsub_shardnumsub(struct cmd *c)
+{
+    count_listeners(c, CHANNELS_SHARD);
+}
+
+static void
+count_one(void *arg, const struct shm_entry_sh *entry)
+{
+    (void)entry;
+    ++*(int64_t *)arg;
+}
+
+void
+cmd_pubsub_numpat(struct cmd *c)
+{
+    int64_t n = 0;
+    channels_lock(c->engine);
+    channels_each(c->engine, CHANNELS_PATTERNS, count_one, &n);
+    channels_unlock(c->engine);
+    resp_out_int(c->out, n);
+}

@@ -1,0 +1,226 @@
+/* cmd_self.c - what a client says of itself: with which library it speaks (CLIENT SETINFO), that
+ * what it reads does not count as used (CLIENT NO-TOUCH), that it can go to another server (CLIENT
+ * CAPA), and how many servers must have what it is
+ * told (CLIENT WRITE-QUORUM, replica/quorum.h).
+ *
+ * Process: workers. Locks: none. Crash: private memory.
+ */
+#include "runtime/clients/cmd_self.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "runtime/clients/clients.h"
+#include "lib/resp/resp_parse.h"
+#include "runtime/server/cmd.h"
+#include "runtime/server/part.h"
+
+#define TEXT_MAX 64u   /* of a library's name, with its end */
+#define SERVERS_MAX 65 /* as for write-quorum */
+
+struct self {
+    char library[TEXT_MAX], version[TEXT_MAX];
+    bool redirected; /* a replica is to send it to its master */
+};
+
+static size_t
+tell_self(const struct self *self, char *to, size_t room)
+{
+    int n = snprintf(to, room, " lib-name=%s lib-ver=%s%s", self->library, self->version,
+        self->redirected ? " capa=r" : "");
+    return (size_t)n < room ? (size_t)n : room - 1;
+}
+
+static size_t
+tell(const struct session *s, char *to, size_t room)
+{
+    static const struct self nothing;
+    const struct self *self = part_session_look(s, PART_self);
+    return tell_self(self ? self : &nothing, to, room);
+}
+
+static void
+choose_quorum(struct engine *e, struct session *s, unsigned servers)
+{
+    e->exec.own_quorums += (unsigned)(servers > 1) - (unsigned)(s->quorum > 1);
+    e->exec.notes_tickets |= servers > 1; /* also for what was sent together with the command */
+    if (s->confirmed != 0 && s->quorum > s->quorum_before)
+        s->quorum_before = s->quorum;
+    s->quorum = servers;
+}
+
+static void
+save_one(struct resp_out *out, const char *what, const char *value)
+{
+    if (!value[0])
+        return;
+    resp_out_array(out, 4);
+    resp_out_bulk_str(out, "CLIENT");
+    resp_out_bulk_str(out, "SETINFO");
+    resp_out_bulk_str(out, what);
+    resp_out_bulk_str(out, value);
+}
+
+void
+cmd_self_save(const struct session *s, struct resp_out *out)
+{
+    const struct self *self = part_session_look(s, PART_self);
+    if (self) {
+        save_one(out, "LIB-NAME", self->library);
+        save_one(out, "LIB-VER", self->version);
+    }
+    if (self && self->redirected) {
+        resp_out_array(out, 3);
+        resp_out_bulk_str(out, "CLIENT");
+        resp_out_bulk_str(out, "CAPA");
+        resp_out_bulk_str(out, "redirect");
+    }
+    if (s->quorum == 0)
+        return;
+    resp_out_array(out, 3);
+    resp_out_bulk_str(out, "CLIENT");
+    resp_out_bulk_str(out, "WRITE-QUORUM");
+    resp_out_bulk_int(out, s->quorum);
+}
+
+static bool
+says(const struct resp_request *r, int i, const char *word)
+{
+    return i < r->argc && r->argv[i].len == strlen(word) &&
+        memcmp(r->argv[i].data, word, r->argv[i].len) == 0;
+}
+
+bool
+cmd_self_tell_saved(const char *requests, size_t n, char *to, size_t room)
+{
+    const struct resp_limits limits = {.bulk_max = INT64_MAX};
+    struct self self = {0};
+    struct resp_parser parser;
+    struct resp_request r = {0};
+    struct buf b;
+    bool only = true;
+    buf_init(&b);
+    buf_append(&b, requests, n);
+    resp_parser_init(&parser);
+    while (only && resp_parse(&parser, &b, &limits, &r) == RESP_PARSE_REQUEST &&
+        !says(&r, 0, "MULTI")) {
+        only = says(&r, 0, "CLIENT");
+        self.redirected |= says(&r, 1, "CAPA");
+        if (says(&r, 1, "SETINFO") && r.argc == 4)
+            snprintf(says(&r, 2, "LIB-NAME") ? self.library : self.version, TEXT_MAX, "%.*s",
+                (int)r.argv[3].len, r.argv[3].data);
+        resp_parser_release(&parser, &b);
+    }
+    only = only && !buf_failed(&b);
+    resp_parser_destroy(&parser);
+    buf_destroy(&b);
+    tell_self(&self, to, room);
+    return only;
+}
+
+static void
+end_session(struct engine *e, struct session *s)
+{
+    e->exec.redirected -= cmd_self_is_redirected(s);
+    choose_quorum(e, s, 0);
+}
+
+static void
+reset(struct engine *e, struct session *s)
+{
+    s->flags &= ~(uint32_t)SESSION_NO_TOUCH;
+    choose_quorum(e, s, 0);
+}
+
+const struct part part_self = {.name = "self",
+    .session = sizeof(struct self),
+    .session_tell = tell,
+    .session_end = end_session,
+    .session_reset = reset};
+
+bool
+cmd_self_is_redirected(const struct session *s)
+{
+    const struct self *self = part_session_look(s, PART_self);
+    return self && self->redirected;
+}
+
+/* Words that are not known are passed over: newer clients may say more. RESET leaves it, as in Valkey. */
+void
+cmd_client_capa(struct cmd *c)
+{
+    struct self *self = part_session(c->session, PART_self);
+    if (!self) {
+        cmd_error(c, "ERR no private memory");
+        return;
+    }
+    for (int i = 2; i < c->argc; i++) {
+        if (!self->redirected && cmd_arg_is(c, i, "redirect")) {
+            self->redirected = true;
+            c->engine->exec.redirected++;
+        }
+    }
+    clients_update(c->engine, c->session);
+    resp_out_ok(c->out);
+}
+
+/* The lines of CLIENT LIST hold it as it is. */
+static bool
+is_plain(const char *text, size_t n)
+{
+    for (size_t i = 0; i < n; i++)
+        if (text[i] < '!' || text[i] > '~')
+            return false;
+    return true;
+}
+
+void
+cmd_client_setinfo(struct cmd *c)
+{
+    bool library = cmd_arg_is(c, 2, "lib-name");
+    size_t n = cmd_arg_len(c, 3);
+    struct self *self = part_session(c->session, PART_self);
+    if (!library && !cmd_arg_is(c, 2, "lib-ver")) {
+        cmd_error(c, "ERR Unrecognized option '%.*s'", (int)cmd_arg_len(c, 2), cmd_arg(c, 2));
+    } else if (!is_plain(cmd_arg(c, 3), n)) {
+        cmd_error(c, "ERR %s cannot contain spaces, newlines or special characters.",
+            library ? "lib-name" : "lib-ver");
+    } else if (n >= TEXT_MAX) {
+        cmd_error(c, "ERR at most %u characters are kept of a library's name", TEXT_MAX - 1);
+    } else if (!self) {
+        cmd_error(c, "ERR no private memory");
+    } else {
+        char *to = library ? self->library : self->version;
+        memcpy(to, cmd_arg(c, 3), n);
+        to[n] = '\0';
+        clients_update(c->engine, c->session);
+        resp_out_ok(c->out);
+    }
+}
+
+void
+cmd_client_no_touch(struct cmd *c)
+{
+    bool on = cmd_arg_is(c, 2, "on");
+    if (!on && !cmd_arg_is(c, 2, "off")) {
+        cmd_error_syntax(c);
+        return;
+    }
+    c->session->flags &= ~(uint32_t)SESSION_NO_TOUCH;
+    c->session->flags |= on ? SESSION_NO_TOUCH : 0;
+    clients_update(c->engine, c->session);
+    resp_out_ok(c->out);
+}
+
+void
+cmd_client_write_quorum(struct cmd *c)
+{
+    int64_t servers;
+    if (!cmd_arg_int_range(c, 2, 0, SERVERS_MAX, &servers,
+            "ERR CLIENT WRITE-QUORUM takes the number of servers that must have a write before "
+            "this "
+            "connection is told of it, 1 to 65; 0 for what the parameter write-quorum says"))
+        return;
+    choose_quorum(c->engine, c->session, (unsigned)servers);
+    resp_out_ok(c->out);
+}

@@ -1,0 +1,20 @@
+/* cmd_self.h - CLIENT SETINFO and NO-TOUCH, as Redis 7.2 has them, CAPA of Valkey 8, and WRITE-QUORUM.
+ * Contract: server/cmd.h. */
+#ifndef KVSTASH_CLIENTS_CMD_SELF_H
+#define KVSTASH_CLIENTS_CMD_SELF_H
+
+#include "runtime/server/command_row.h"
+
+command_fn cmd_client_capa, cmd_client_no_touch, cmd_client_setinfo, cmd_client_write_quorum;
+
+/* Is a replica to send the client to its master (CLIENT CAPA redirect)? */
+bool cmd_self_is_redirected(const struct session *s);
+
+/* Writes requests that make anew, in a new session, what this one has said with these commands but for
+ * its flags. */
+void cmd_self_save(const struct session *s, struct resp_out *out);
+/* What a client's line in CLIENT LIST has of them, by the saved requests of its session (saved.h). False:
+ * before MULTI there are others than CLIENT's, or there is no private memory. */
+bool cmd_self_tell_saved(const char *requests, size_t n, char *to, size_t room);
+
+#endif

@@ -1,0 +1,15 @@
+/* published.h - gives published messages to this worker's clients.
+ *
+ * A publisher sends one message to each worker that has listeners (server/publish.h).
+ *
+ * Process: worker. Locks: none. Crash: as the connections.
+ */
+#ifndef KVSTASH_CLIENTS_PUBLISHED_H
+#define KVSTASH_CLIENTS_PUBLISHED_H
+
+#include "runtime/server/engine.h"
+
+/* MAIL_PUBLISHED. */
+void published_deliver(struct engine *e, const char *bytes, size_t len);
+
+#endif

@@ -1,0 +1,45 @@
+/* rows_transactions.c - MULTI, EXEC and WATCH.
+ *
+ * Facts are those that Redis 7.0.15 tells with COMMAND INFO and COMMAND DOCS; the sentences are our
+ * own. A row whose .run is NULL waits for its function and does not exist for clients. How rows are
+ * written: server/command_row.h.
+ */
+#include <stddef.h>
+
+#include "runtime/clients/cmd_multi.h"
+#include "runtime/server/command_table.h"
+
+/* clang-format off */
+const struct command_row command_rows_transactions[] = {
+    {.name = "discard", .run = cmd_discard, .arity = 1,
+        .flags = CMD_NOSCRIPT | CMD_LOADING | CMD_STALE | CMD_FAST | CMD_ALLOW_BUSY,
+        .in_multi = IN_MULTI_NOW,
+        .acl = ACL_TRANSACTION, .group = "transactions", .since = "2.0.0",
+        .complexity = "O(N) for N commands",
+        .summary = "Forgets the commands since MULTI, and the watched keys."},
+    {.name = "exec", .run = cmd_exec, .arity = 1,
+        .flags = CMD_NOSCRIPT | CMD_LOADING | CMD_STALE | CMD_SKIP_SLOWLOG,
+        .in_multi = IN_MULTI_EXEC, .refused = cmd_exec_refused,
+        .acl = ACL_TRANSACTION, .group = "transactions", .since = "1.2.0",
+        .complexity = "As the commands say",
+        .summary = "Runs the commands since MULTI as one step, unless a watched key was changed."},
+    {.name = "multi", .run = cmd_multi, .arity = 1,
+        .flags = CMD_NOSCRIPT | CMD_LOADING | CMD_STALE | CMD_FAST | CMD_ALLOW_BUSY,
+        .in_multi = IN_MULTI_NOW,
+        .acl = ACL_TRANSACTION, .group = "transactions", .since = "1.2.0", .complexity = "O(1)",
+        .summary = "Begins to collect commands for EXEC."},
+    {.name = "unwatch", .run = cmd_unwatch, .arity = 1,
+        .flags = CMD_NOSCRIPT | CMD_LOADING | CMD_STALE | CMD_FAST | CMD_ALLOW_BUSY,
+        .acl = ACL_TRANSACTION, .group = "transactions", .since = "2.2.0", .complexity = "O(1)",
+        .summary = "Lets the connection watch no key any more."},
+    {.name = "watch", .run = cmd_watch, .arity = -2,
+        .flags = CMD_NOSCRIPT | CMD_LOADING | CMD_STALE | CMD_FAST | CMD_ALLOW_BUSY |
+            CMD_IN_TX,
+        .in_multi = IN_MULTI_NOW,
+        .acl = ACL_TRANSACTION, .group = "transactions", .since = "2.2.0",
+        .complexity = "O(1) for each key",
+        .summary = "Lets the next EXEC run only if the keys stay as they are until then.",
+        KEYS_RANGE(1, -1, 1, KEY_RO),
+        ARGS(ARG("key", KEY, .flags = ARG_MULTIPLE))},
+    {0},
+};

@@ -1,0 +1,161 @@
+/* unserved.c - what was taken for clients that had gone (see unserved.h).
+ *
+ * A reply says all: [key, element] or [key, [element, ...]] of a list, [key, member, score] or [key, [[member, score], ...]] of a sorted
+ * set. The command that undoes it is made at once, of words that lie in the reply.
+ */
+#include "runtime/clients/unserved.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/base/log.h"
+#include "runtime/exec/exec.h"
+#include "runtime/exec/exec_ahead.h"
+#include "lib/resp/resp_read.h"
+
+#define WORDS_IN_FRONT 3u /* of elements: the command, the key, and NX */
+
+struct unserved {
+    struct unserved *next; /* taken before */
+    struct resp_value *reply;
+    uint64_t place;
+    unsigned db;
+    int argc;
+    struct resp_arg argv[];
+};
+
+static void
+add_word(struct unserved *u, const char *bytes, size_t len)
+{
+    u->argv[u->argc++] = (struct resp_arg){.data = bytes, .len = len};
+}
+
+static void
+add_member(struct unserved *u, const struct resp_value *member, const struct resp_value *score)
+{
+    add_word(u, score->text, score->len);
+    add_word(u, member->text, member->len);
+}
+
+/* The command that puts it back. */
+static void
+add_words(struct unserved *u, enum cmd_popped popped)
+{
+    const struct resp_value *key = &u->reply->child[0], *what = &u->reply->child[1];
+    const char *name = popped == CMD_POPPED_MEMBERS ? "ZADD"
+        : popped == CMD_POPPED_LEFT                 ? "LPUSH"
+                                                    : "RPUSH";
+    add_word(u, name, strlen(name));
+    add_word(u, key->text, key->len);
+    if (popped == CMD_POPPED_MEMBERS)
+        add_word(u, "NX", 2);
+    if (popped == CMD_POPPED_MEMBERS && what->type != RESP_ARRAY)
+        add_member(u, what, what + 1);
+    else if (what->type != RESP_ARRAY)
+        add_word(u, what->text, what->len);
+    for (size_t i = what->count; i > 0;
+         i--) /* the last one first: it was the farthest from the end */
+        if (popped == CMD_POPPED_MEMBERS)
+            add_member(u, &what->child[i - 1].child[0], &what->child[i - 1].child[1]);
+        else
+            add_word(u, what->child[i - 1].text, what->child[i - 1].len);
+}
+
+/* NULL: no private memory. */
+static struct resp_value *
+read_reply(const char *reply, size_t len)
+{
+    struct resp_reader *reader = resp_reader_create();
+    struct resp_value *value = NULL;
+    struct buf b;
+    buf_init(&b);
+    buf_append(&b, reply, len);
+    if (reader && !buf_failed(&b))
+        resp_read(reader, &b, &value);
+    buf_destroy(&b);
+    resp_reader_destroy(reader);
+    return value;
+}
+
+void
+unserved_keep(struct engine *e, enum cmd_popped popped, unsigned db, uint64_t place,
+    const char *reply, size_t len)
+{
+    if (popped == CMD_POPPED_NOTHING || popped == CMD_POPPED_IS_BACK || len == 0 || reply[0] == '-')
+        return;
+    struct resp_value *value = read_reply(reply, len);
+    struct unserved *u = NULL;
+    if (value)
+        u = calloc(
+            1, sizeof *u + (WORDS_IN_FRONT + 2 * (value->child[1].count + 1)) * sizeof u->argv[0]);
+    if (!u) {
+        resp_value_destroy(value);
+        log_warning(
+            "no private memory to put back what was taken for a client that has gone: it is lost");
+        return;
+    }
+    *u = (struct unserved){.next = e->exec.unserved, .reply = value, .place = place, .db = db};
+    add_words(u, popped);
+    e->exec.unserved = u;
+}
+
+/* False: it is to be tried again later. */
+static bool
+put_back(struct engine *e, const struct unserved *u, struct buf *reply)
+{
+    struct session nobody = {.resp = 2, .db = u->db, .flags = SESSION_AUTHENTICATED};
+    struct resp_out out = {.buf = reply, .version = 2};
+    struct cmd c;
+    bool done = exec_replay_open(&c, e, &nobody, u->argc, u->argv, &out) == EXEC_REPLAY_READY;
+    e->tx.urgent = true; /* the memory was its own a moment ago */
+    done = done && exec_replay(&c) == EXEC_DONE && buf_pending(reply) > 0;
+    if (done && buf_head(reply)[0] == '-') {
+        done = strncmp(buf_head(reply), "-OOM", 4) != 0;
+        if (done)
+            log_warning(
+                "what was taken for a client that has gone cannot be put back, and is lost: %.*s",
+                (int)strcspn(buf_head(reply) + 1, "\r"), buf_head(reply) + 1);
+    }
+    return done;
+}
+
+uint64_t
+unserved_next(const struct engine *e)
+{
+    return e->exec.unserved ? e->exec.unserved->place : 0;
+}
+
+uint64_t
+unserved_let_go(struct engine *e)
+{
+    struct unserved *u = e->exec.unserved;
+    while (u && u->place == 0)
+        u = u->next;
+    uint64_t place = u ? u->place : 0;
+    if (u)
+        u->place = 0;
+    return place;
+}
+
+bool
+unserved_put_back_next(struct engine *e, struct buf *reply)
+{
+    struct unserved *u = e->exec.unserved;
+    exec_ahead_begin(e);
+    if (!put_back(e, u, reply))
+        return false;
+    e->exec.unserved = u->next;
+    resp_value_destroy(u->reply);
+    free(u);
+    return true;
+}
+
+void
+unserved_put_back(struct engine *e)
+{
+    struct buf reply;
+    buf_init(&reply);
+    while (e->exec.unserved && unserved_put_back_next(e, &reply))
+        buf_clear(&reply, SIZE_MAX);
+    buf_destroy(&reply);
+}

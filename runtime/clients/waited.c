@@ -1,0 +1,62 @@
+/* waited.c - the costs of commands that waited (see waited.h). */
+#include "runtime/clients/waited.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "runtime/observe/latency.h"
+#include "runtime/observe/slowlog.h"
+#include "runtime/server/stats.h"
+
+struct waited {
+    const struct command_row *row;
+    int argc;               /* 0: there is no slow log */
+    struct resp_arg argv[]; /* their bytes follow */
+};
+
+static size_t
+bytes_of(const struct cmd *c, int argc)
+{
+    size_t bytes = (size_t)argc * sizeof c->argv[0];
+    for (int i = 0; i < argc; i++)
+        bytes += c->argv[i].len;
+    return bytes;
+}
+
+struct waited *
+waited_begin(const struct cmd *c)
+{
+    int argc = c->engine->exec.slow_ns != UINT64_MAX ? c->argc : 0;
+    struct waited *w = malloc(sizeof *w + bytes_of(c, argc));
+    if (!w)
+        return NULL;
+    *w = (struct waited){.row = c->row, .argc = argc};
+    char *to = (char *)(w->argv + argc);
+    for (int i = 0; i < argc; i++) {
+        w->argv[i] = (struct resp_arg){.data = to, .len = c->argv[i].len};
+        to = mempcpy(to, c->argv[i].data, c->argv[i].len);
+    }
+    return w;
+}
+
+void
+waited_end(struct engine *e, const struct session *s, const struct waited *w, uint64_t ns)
+{
+    struct exec_state *x = &e->exec;
+    const struct request_now now = x->request.now; /* this request is not the one under way */
+    if (!w)
+        return;
+    stats_waited(e, stats_id(w->row), ns, s->spent_ns + ns, x->histogram);
+    x->request.now = (struct request_now){.session = s};
+    if (w->argc > 0 && s->spent_ns + ns >= x->slow_ns && !(w->row->flags & CMD_SKIP_SLOWLOG))
+        slowlog_add(e, SLOWLOG_SLOW, s, w->row, w->argc, w->argv, (s->spent_ns + ns) / 1000);
+    x->request.now = now;
+    if (x->latency)
+        latency_add(e, "command-unblocking", ns);
+}
+
+void
+waited_free(struct waited *w)
+{
+    free(w);
+}

@@ -1,0 +1,22 @@
+/* waited.h - what a command cost that waited for data: slow log, LATENCY and histograms, once it has its answer.
+ *
+ * As in Redis its time is what it took to find nothing and what it took to serve it, without the wait between; and one whose time
+ * is over is told nowhere. Its words are kept for the slow log, unless there is none.
+ *
+ * Process: workers, for their own clients. Locks: the slow log's and the latency table's; the caller holds none. Crash: private memory.
+ * Fails: without private memory for the words there is no entry in the slow log.
+ */
+#ifndef KVSTASH_CLIENTS_WAITED_H
+#define KVSTASH_CLIENTS_WAITED_H
+
+#include "runtime/server/cmd.h"
+
+struct waited;
+
+/* The command begins to wait. NULL: no private memory. Owned by the caller: waited_free. */
+struct waited *waited_begin(const struct cmd *c);
+/* It is answered; to serve it took ns, to find nothing session->spent_ns. */
+void waited_end(struct engine *e, const struct session *s, const struct waited *w, uint64_t ns);
+void waited_free(struct waited *w);
+
+#endif

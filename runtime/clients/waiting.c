@@ -1,0 +1,456 @@
+/* waiting.c - clients that wait for data (see waiting.h).
+ *
+ * Here are the client's side and its worker's. What other processes see of a wait is in
+ * exec/wait.h.
+ */
+#include "runtime/clients/waiting.h"
+
+#include <poll.h>
+#include <stdarg.h>
+#include <stdlib.h>
+
+#include "runtime/clients/clients.h"
+#include "runtime/clients/observing.h"
+#include "runtime/clients/unserved.h"
+#include "runtime/clients/waited.h"
+#include "runtime/exec/exec_offload.h"
+#include "runtime/exec/own_write.h"
+#include "runtime/exec/serve.h"
+#include "runtime/exec/wait.h"
+#include "runtime/server/channels.h"
+#include "runtime/server/command_table.h"
+#include "runtime/server/stats.h"
+#include "shm/shm_back.h"
+
+/* A client's own part: session->waiting. */
+struct waiting {
+    struct observing *keys; /* NULL: it waits for time alone */
+    uint64_t number;        /* that of its observers */
+    uint32_t cell;
+    int64_t timeout_ms;
+    int64_t look_ms,
+        every_ms;        /* until the next look at its keys, and from one to the next; 0: none */
+    struct waited *cost; /* NULL: not told */
+    waiting_reply_fn *reply; /* when the time is over; NULL: null */
+};
+
+/* A letter's `unblocked`. */
+enum { UNBLOCKED_TIMEOUT = 1, UNBLOCKED_ERROR = 2 };
+
+/* ---- beginning ------------------------------------------------------------------------------- */
+
+/* A cell that no client of this worker has; WAIT_MOST: none. */
+static unsigned
+free_cell(struct engine *e)
+{
+    struct exec_state *x = &e->exec;
+    if (!x->waiters && shm_back(e->region, wait_cell(e, e->slot, 0), WAIT_MOST * sizeof(uint64_t)))
+        x->waiters = calloc(WAIT_MOST, sizeof(struct session *));
+    for (unsigned i = 0; x->waiters && i < WAIT_MOST; i++) {
+        unsigned cell = x->next_cell++ % WAIT_MOST;
+        if (!x->waiters[cell])
+            return cell;
+    }
+    return WAIT_MOST;
+}
+
+static void
+refuse(struct cmd *c)
+{
+    cmd_error(
+        c, "ERR too many clients wait on this worker, or there is no private memory for one more");
+}
+
+bool
+waiting_begin(struct cmd *c, int64_t timeout_ms)
+{
+    struct exec_state *x = &c->engine->exec;
+    struct session *s = c->session;
+    if (c->inside || c->tx->bare) {
+        c->found_nothing = true;
+        return false;
+    }
+    if (c->nkeys > 0 && exec_offload_back(c))
+        return true;
+    if (!c->tx->active && c->nkeys > 0) { /* to leave word of it takes a transaction */
+        c->changes_after_all = true;
+        return true;
+    }
+    unsigned cell = free_cell(c->engine);
+    struct waiting *w = cell < WAIT_MOST ? calloc(1, sizeof *w) : NULL;
+    if (!w) {
+        refuse(c);
+        return true;
+    }
+    *w = (struct waiting){
+        .cell = cell, .timeout_ms = timeout_ms, .number = ++x->observers, .cost = waited_begin(c)};
+    *(volatile uint64_t *)wait_cell(c->engine, c->engine->slot, cell) = wait_word(
+        w->number, WAIT_LASTS);
+    x->waiters[cell] = s;
+    s->waiting = w;
+    s->flags |= SESSION_WAITS;
+    return true;
+}
+
+void
+waiting_ends_with(struct session *s, waiting_reply_fn *reply)
+{
+    s->waiting->reply = reply;
+}
+
+/* The words as they lie in the region. */
+static void
+put_words(struct buf *b, const struct cmd_words *words, int resp)
+{
+    const struct wait_what head = {.argc = (uint32_t)words->n, .resp = (uint32_t)resp};
+    buf_append(b, &head, sizeof head);
+    for (int i = 0; i < words->n; i++) {
+        uint64_t len = words->arg[i].len;
+        buf_append(b, &len, sizeof len);
+        buf_append(b, words->arg[i].data, len);
+    }
+}
+
+void
+waiting_for(struct cmd *c, unsigned k, enum shm_type type, const char *format, ...)
+{
+    struct engine *e = c->engine;
+    struct waiting *w = c->session->waiting;
+    struct cmd_words words;
+    struct buf what;
+    va_list ap;
+    if (!c->tx->active || !w || c->tx->want != SHM_WANT_NOTHING)
+        return;
+    if (!observing_make_room(e, &w->keys, SHM_OBSERVER_WAITS)) {
+        c->tx->want = SHM_WANT_HEAP;
+        return;
+    }
+    va_start(ap, format);
+    cmd_words(&words, format, ap);
+    va_end(ap);
+    buf_init(&what);
+    put_words(&what, &words, c->session->resp);
+    const struct observed_key key = {.position = c->keys[k].position, .db = c->db};
+    bool for_group = type == SHM_TYPE_STREAM && (c->row->flags & CMD_WRITE); /* XREADGROUP */
+    uint32_t named = w->keys->count < WAIT_NAMED_MAX ? w->keys->count : WAIT_NAMED_MAX;
+    uint32_t state = named << WAIT_NAMED_SHIFT | w->cell << WAIT_CELL_SHIFT |
+        (for_group ? WAIT_FOR_GROUP : 0) | type;
+    w->keys->id = w->number;
+    w->keys->key[w->keys->count++] = key;
+    if (buf_failed(&what))
+        c->tx->want = SHM_WANT_HEAP;
+    else
+        observing_add(e, w->keys, &key, state, buf_head(&what), buf_pending(&what));
+    buf_destroy(&what);
+}
+
+/* ---- looking again ----------------------------------------------------------------------------- */
+
+#define LOOK_LEAST_MS 10
+#define LOOK_MOST_MS 1000
+#define LOOK_PATIENCE_US 1000u /* for each lock; the next look comes anyway */
+
+static int64_t
+look_in(int64_t ms)
+{
+    return ms < LOOK_LEAST_MS ? LOOK_LEAST_MS : ms > LOOK_MOST_MS ? LOOK_MOST_MS : ms;
+}
+
+void
+waiting_looks_again(struct cmd *c, int64_t first_ms, int64_t every_ms)
+{
+    struct waiting *w = c->session->waiting;
+    int64_t every = look_in(every_ms), first = first_ms < 0 ? every : first_ms + 1;
+    if (!w || !c->tx->active)
+        return;
+    w->every_ms = w->every_ms && w->every_ms < every ? w->every_ms : every;
+    w->look_ms = w->look_ms && w->look_ms < first ? w->look_ms : first;
+}
+
+int64_t
+waiting_next_look_ms(const struct session *s)
+{
+    return s->waiting ? s->waiting->look_ms : 0;
+}
+
+/* The client's command runs again. Others look for themselves: if each ran the commands of all, the
+ * work would grow with the square of their number. */
+void
+waiting_look(struct engine *e, struct session *s)
+{
+    const struct observing *keys = s->waiting->keys;
+    uint64_t set[EXEC_SHARD_WORDS] = {0};
+    uint16_t shards[SHM_SHARDS_MAX];
+    struct cmd c;
+    unsigned n = 0;
+    s->waiting->look_ms = s->waiting->every_ms;
+    if (!keys)
+        return;
+    observing_add_shards(e, keys, set);
+    for (unsigned shard = 0; shard < e->region->nshards; shard++)
+        if (set[shard / 64] >> (shard % 64) & 1)
+            shards[n++] = (uint16_t)shard;
+    if (!own_write_begin(&c, e, shards, n, LOOK_PATIENCE_US))
+        return;
+    for (unsigned i = 0; i < keys->count; i++)
+        serve_note_look(e, shm_region_shard(e->region, keys->key[i].position), keys->key[i].db,
+            keys->key[i].position, keys->id);
+    own_write_commit(&c);
+}
+
+/* ---- the end, at the client's worker ------------------------------------------------------------ */
+
+/* Frees the cell; from now on nobody takes the client for waiting. */
+static struct observing *
+forget(struct engine *e, struct session *s)
+{
+    struct waiting *w = s->waiting;
+    struct observing *keys = w->keys;
+    *(volatile uint64_t *)wait_cell(e, e->slot, w->cell) = 0;
+    e->exec.waiters[w->cell] = NULL;
+    waited_free(w->cost);
+    free(w);
+    s->waiting = NULL;
+    s->flags &= ~(uint32_t)SESSION_WAITS;
+    return keys;
+}
+
+/* The transaction was undone: the client does not wait. */
+static void
+undone(struct cmd *c)
+{
+    if (c->session && c->session->waiting)
+        free(forget(c->engine, c->session));
+}
+
+/* Is the client still nobody's? Then it is this worker's: who serves holds the lock from his look
+ * at the cell to the end of his transaction. */
+static bool
+claim(struct engine *e, const struct waiting *w)
+{
+    volatile uint64_t *cell = wait_cell(e, e->slot, w->cell);
+    channels_lock(e);
+    bool mine = *cell == wait_word(w->number, WAIT_LASTS);
+    if (mine)
+        *cell = 0;
+    channels_unlock(e);
+    return mine;
+}
+
+/* The client gets what it waited for; an error counts as one of its command. */
+static void
+answer(struct engine *e, struct session *s, const char *reply, size_t n)
+{
+    if (n > 0 && reply[0] == '-') {
+        stats_error(e, reply + 1, n - 1);
+        stats_failed(e, stats_id(command_find(s->last_command, strlen(s->last_command))));
+        e->exec.errors++;
+    }
+    e->hooks.resume(e->hooks.arg, s, reply, n);
+}
+
+/* The wait is over and brought nothing. */
+static void
+end_unserved(struct engine *e, struct session *s, const char *error)
+{
+    struct buf b;
+    struct resp_out out = {.buf = &b, .version = s->resp};
+    waiting_reply_fn *reply = s->waiting->reply;
+    struct observing *keys = forget(e, s);
+    buf_init(&b);
+    if (error)
+        resp_out_error(&out, error);
+    else if (reply)
+        reply(e, s, &out);
+    else
+        resp_out_null_array(&out);
+    observing_end(e, keys);
+    answer(e, s, buf_head(&b), buf_pending(&b));
+    buf_destroy(&b);
+}
+
+bool
+waiting_time_out(struct engine *e, struct session *s)
+{
+    if (!claim(e, s->waiting))
+        return false;
+    end_unserved(e, s, NULL);
+    return true;
+}
+
+void
+waiting_close_all(struct engine *e, const char *error)
+{
+    for (unsigned i = 0; e->exec.waiters && i < WAIT_MOST; i++) {
+        struct session *s = e->exec.waiters[i];
+        if (!s || !claim(e, s->waiting)) /* the reply of one that is served now is on its way */
+            continue;
+        s->flags |= SESSION_CLOSE_AFTER_REPLY;
+        end_unserved(e, s, error);
+    }
+}
+
+void
+waiting_judge(struct engine *e, waiting_judge_fn *fn)
+{
+    char error[WAITING_ERROR_MAX];
+    for (unsigned i = 0; e->exec.waiters && i < WAIT_MOST; i++) {
+        struct session *s = e->exec.waiters[i];
+        const struct observing *keys = s ? s->waiting->keys : NULL;
+        if (keys && keys->count > 0 && fn(e, s, keys->key[0].position, error) &&
+            claim(e, s->waiting))
+            end_unserved(e, s, error);
+    }
+}
+
+void
+waiting_leave(struct engine *e, struct session *s)
+{
+    if (!s->waiting)
+        return;
+    claim(e, s->waiting); /* if it was served, the answer finds nobody, as one under way would */
+    observing_end(e, forget(e, s));
+}
+
+/* It takes no lock, because the caller may be in a transaction. Who serves the client at this
+ * moment does so in vain: its worker puts back what was taken. */
+void
+waiting_kill(struct engine *e, unsigned worker, uint64_t wait)
+{
+    uint64_t waits = wait_word(wait / WAIT_MOST, WAIT_LASTS);
+    uint64_t gone = wait_word(wait / WAIT_MOST, WAIT_GONE);
+    if (wait != 0)
+        __atomic_compare_exchange_n(wait_cell(e, worker, wait % WAIT_MOST), &waits, gone, false,
+            __ATOMIC_SEQ_CST, __ATOMIC_SEQ_CST);
+}
+
+int64_t
+waiting_timeout_ms(const struct session *s)
+{
+    return s->waiting->timeout_ms;
+}
+
+uint64_t
+waiting_name(const struct session *s)
+{
+    return s->waiting ? wait_name(s->waiting->number, s->waiting->cell) : 0;
+}
+
+/* It was there when it was served, but this worker may have been busy since. */
+bool
+waiting_has_gone(const struct session *s)
+{
+    struct pollfd p = {.fd = s->fd, .events = POLLRDHUP};
+    return clients_killed(s) ||
+        (poll(&p, 1, 0) > 0 && (p.revents & (POLLRDHUP | POLLHUP | POLLERR)));
+}
+
+uint64_t
+waiting_letter(const char *bytes, bool *comes_back)
+{
+    struct wait_letter head;
+    memcpy(&head, bytes, sizeof head);
+    *comes_back = head.popped != CMD_POPPED_NOTHING;
+    return wait_name(head.number, head.cell);
+}
+
+/* The client that this letter is for; NULL: it has left. */
+static struct session *
+receiver(const struct engine *e, const struct wait_letter *head)
+{
+    struct session *s = e->exec.waiters ? e->exec.waiters[head->cell] : NULL;
+    return s && s->waiting->number == head->number ? s : NULL;
+}
+
+static bool
+has_left(const struct engine *e, const struct wait_letter *head)
+{
+    const struct session *s = receiver(e, head);
+    return !s || (!head->unblocked && waiting_has_gone(s));
+}
+
+bool
+waiting_is_in_vain(const struct engine *e, const char *bytes)
+{
+    struct wait_letter head;
+    memcpy(&head, bytes, sizeof head);
+    return head.popped != CMD_POPPED_NOTHING && head.popped != CMD_POPPED_IS_BACK &&
+        has_left(e, &head);
+}
+
+void
+waiting_take_back(struct engine *e, const char *bytes, size_t len, uint64_t place)
+{
+    struct wait_letter head;
+    memcpy(&head, bytes, sizeof head);
+    unserved_keep(e, head.popped, head.db, place, bytes + sizeof head, len - sizeof head);
+}
+
+void
+waiting_deliver(struct engine *e, const char *bytes, size_t len)
+{
+    struct wait_letter head;
+    memcpy(&head, bytes, sizeof head);
+    struct session *s = receiver(e, &head);
+    bool gone = has_left(e, &head);
+    if (gone)
+        waiting_take_back(e, bytes, len, 0);
+    if (!s)
+        return;
+    if (!gone)
+        waited_end(e, s, s->waiting->cost, head.ns);
+    if (head.unblocked) {
+        end_unserved(e, s,
+            head.unblocked == UNBLOCKED_ERROR ? "UNBLOCKED client unblocked via CLIENT UNBLOCK"
+                                              : NULL);
+        return;
+    }
+    observing_end(e, forget(e, s));
+    if (gone) {
+        s->end = SESSION_END_TOLD; /* by itself, or by CLIENT KILL: the log has no line for that */
+        s->flags |= SESSION_CLOSE_NOW;
+    }
+    s->popped = gone ? CMD_POPPED_NOTHING : (uint8_t)head.popped;
+    s->popped_db = head.db;
+    answer(e, s, bytes + sizeof head, gone ? 0 : len - sizeof head);
+}
+
+void
+waiting_inherit(struct engine *e)
+{
+    e->exec.observers = (uint64_t)(e->tx.generation & 0xffff)
+        << 32; /* no wait bears a number of his, whose sockets may close later */
+    channels_lock(e);
+    shm_back_clear(e->region, wait_cell(e, e->slot, 0), WAIT_MOST * sizeof(uint64_t));
+    channels_unlock(e);
+}
+
+const struct part part_waiting = {.name = "waiting",
+    .each = WAIT_MOST * sizeof(uint64_t),
+    .each_later = {0, WAIT_MOST * sizeof(uint64_t)},
+    .inherit = waiting_inherit,
+    .undone = undone};
+
+/* ---- CLIENT UNBLOCK -------------------------------------------------------------------------- */
+
+bool
+waiting_unblock(struct cmd *c, unsigned worker, uint64_t wait, bool error)
+{
+    struct engine *e = c->engine;
+    const struct wait_letter head = {.number = wait / WAIT_MOST,
+        .cell = (uint32_t)(wait % WAIT_MOST),
+        .unblocked = error ? UNBLOCKED_ERROR : UNBLOCKED_TIMEOUT};
+    if ((!c->tx->active && !shm_tx_begin(c->tx)) || !channels_enter(e) ||
+        *wait_cell(e, worker, head.cell) != wait_word(head.number, WAIT_LASTS))
+        return false;
+    wait_send(e, shm_mail_address(e->region, worker), &head, NULL, 0);
+    return true;
+}
+
+uint64_t
+waiting_in_cell(const struct engine *e, unsigned worker, unsigned cell)
+{
+    uint64_t word = *(volatile uint64_t *)wait_cell(e, worker, cell),
+             number = word >> WAIT_STATE_BITS;
+    return word == wait_word(number, WAIT_LASTS) ? wait_name(number, cell) : 0;
+}

@@ -1,0 +1,133 @@
+/* watch.c - WATCH and its observers (see watch.h). */
+#include "runtime/clients/watch.h"
+
+#include <stdlib.h>
+
+#include "runtime/clients/cmd_multi.h"
+#include "runtime/exec/watch_mark.h"
+#include "runtime/server/conn_mark.h"
+#include "runtime/server/control.h"
+#include "runtime/server/part.h"
+
+static size_t
+memory_of(const struct session *s)
+{
+    return observing_bytes(s->watch);
+}
+
+const struct part part_watch = {.name = "watch",
+    .session_memory = memory_of,
+    .session_reset = watch_end,
+    .session_end = watch_end};
+
+static unsigned
+watched(const struct session *s)
+{
+    return s->watch ? s->watch->count : 0;
+}
+
+/* Counts the keys that the client watches now, and had watched before. */
+static void
+count_keys(struct engine *e, const struct session *s, unsigned before)
+{
+    struct control_slot_sh *own = &e->control->slot[e->slot];
+    unsigned now = watched(s);
+    if (now == before)
+        return;
+    control_gauge_add(&own->watched_keys, (int64_t)now - before);
+    control_gauge_add(&own->watching, (now > 0) - (before > 0));
+}
+
+/* ---- WATCH ------------------------------------------------------------------------------ */
+
+/* The command may come again, and then finds some of its keys here without their observers. */
+static bool
+watch_key(struct cmd *c, const struct cmd_key *k)
+{
+    struct engine *e = c->engine;
+    struct session *s = c->session;
+    const struct observed_key key = {.position = k->position, .db = c->db};
+    if (!observing_make_room(e, &s->watch, SHM_OBSERVER_WATCHES) ||
+        !observing_note(s->watch, &key)) {
+        c->tx->want = SHM_WANT_HEAP;
+        return false;
+    }
+    return observing_find(e, s->watch, &key) ||
+        observing_add(
+            e, s->watch, &key, watch_mark_state(c, k->shard, key.db, key.position), NULL, 0);
+}
+
+void
+cmd_watch(struct cmd *c)
+{
+    if (c->session->multi) {
+        cmd_error(c, "ERR WATCH inside MULTI is not allowed");
+        return;
+    }
+    conn_mark.changed = true;
+    c->session_only = true;
+    unsigned i = 0, before = watched(c->session);
+    while (i < c->nkeys && watch_key(c, &c->keys[i]))
+        i++;
+    count_keys(c->engine, c->session, before);
+    if (i == c->nkeys)
+        resp_out_ok(c->out);
+}
+
+void
+cmd_unwatch(struct cmd *c)
+{
+    if (!c->inside) /* there EXEC has ended it */
+        watch_end(c->engine, c->session);
+    resp_out_ok(c->out);
+}
+
+bool
+watch_lost(struct engine *e, struct session *s)
+{
+    static const struct observed_key unobserved;
+    unsigned before = watched(s);
+    bool ok = observing_make_room(e, &s->watch, SHM_OBSERVER_WATCHES) &&
+        observing_note(s->watch, &unobserved);
+    count_keys(e, s, before);
+    return ok;
+}
+
+/* ---- EXEC ------------------------------------------------------------------------------- */
+
+bool
+watch_was_changed(struct cmd *c)
+{
+    struct engine *e = c->engine;
+    const struct observing *w = c->session->watch;
+    bool changed = false;
+    for (unsigned i = 0; i < w->count && !changed; i++) {
+        const struct observed_key *k = &w->key[i];
+        const struct shm_observer_sh *o = observing_find(e, w, k);
+        unsigned shard = shm_region_shard(e->region, k->position);
+        changed = !o || (o->state & WATCH_CHANGED) || /* without one the data were loaded anew */
+            ((o->state & WATCH_EXISTS) &&
+                watch_mark_state(c, shard, k->db, k->position) == WATCH_STALE);
+    }
+    observing_remove(e, w);
+    return changed;
+}
+
+void
+watch_done(struct engine *e, struct session *s)
+{
+    unsigned before = watched(s);
+    observing_free(s->watch);
+    s->watch = NULL;
+    count_keys(e, s, before);
+}
+
+void
+watch_end(struct engine *e, struct session *s)
+{
+    struct observing *w = s->watch;
+    unsigned before = watched(s);
+    s->watch = NULL;
+    count_keys(e, s, before);
+    observing_end(e, w);
+}

@@ -1,0 +1,268 @@
+/* departure.c - see departure.h.
+ *
+ * Each worker has a table that it alone adds to. A bit of a word tells whether the key goes: then it
+ * counts as this server's only if it is found, which means that the transaction was undone.
+ */
+#include "runtime/exec/departure.h"
+
+#include <string.h>
+
+#include "lib/base/clock.h"
+#include "runtime/server/control.h"
+#include "runtime/server/part.h"
+#include "runtime/server/remote.h"
+#include "shm/shm_crash.h"
+#include "shm/shm_table.h"
+#include "lib/topology/key_rules.h"
+
+#define GOES 1ull
+#define TAKEN 2ull /* so that no position looks like a free place */
+#define LEFT 4ull  /* its sender has died */
+
+static struct departure_sh *
+table_of(const struct control_sh *c, unsigned worker)
+{
+    return part_of_worker(c, PART_migrate, worker);
+}
+
+void
+departure_start(struct control_sh *c)
+{
+    for (unsigned w = 0; w < c->workers; w++)
+        memset(table_of(c, w), 0, sizeof(struct departure_sh));
+}
+
+void
+departure_inherit(struct engine *e)
+{
+    struct departure_sh *t = table_of(e->control, e->slot);
+    atomic_store(&t->unread, 1);
+    atomic_store(&t->left, DEPARTURE_LEFT);
+    for (unsigned i = 0; i < DEPARTURE_MAX; i++)
+        if (atomic_load(&t->key[i]) != 0)
+            atomic_fetch_or(&t->key[i], LEFT);
+}
+
+/* Only places before `used` are taken. */
+static void
+trim(struct departure_sh *t)
+{
+    unsigned used = atomic_load(&t->used);
+    while (used > 0 && atomic_load(&t->key[used - 1]) == 0)
+        used--;
+    atomic_store(&t->used, used);
+}
+
+/* Has the other server read all that dead owners of this table have sent? Their connections are its owner's. */
+static bool
+is_read(const struct engine *e, struct departure_sh *t, bool late)
+{
+    if (t == table_of(e->control, e->slot) && atomic_load(&t->unread) &&
+        remote_inherited_ended(late))
+        atomic_store(&t->unread, 0);
+    return atomic_load(&t->unread) == 0;
+}
+
+static void
+forget_left(const struct engine *e, struct departure_sh *t)
+{
+    for (unsigned i = 0; i < DEPARTURE_MAX; i++)
+        if (atomic_load(&t->key[i]) & LEFT)
+            atomic_store(&t->key[i], 0);
+    is_read(e, t, true);
+    trim(t);
+}
+
+void
+departure_look(struct engine *e)
+{
+    struct departure_sh *t = table_of(e->control, e->slot);
+    uint32_t left = atomic_load(&t->left);
+    if (left > 0)
+        atomic_store(&t->left, left - 1);
+    if (left == 1)
+        forget_left(e, t);
+    is_read(e, t, false);
+    trim(t);
+}
+
+void
+departure_close(struct engine *e)
+{
+    if (e->slot < e->control->workers)
+        forget_left(e, table_of(e->control, e->slot));
+}
+
+static uint64_t
+word_of(uint64_t position)
+{
+    return (position & ~(GOES | LEFT)) | TAKEN;
+}
+
+static bool
+is_of(uint64_t key, uint64_t position)
+{
+    return (key & ~(GOES | LEFT)) == word_of(position);
+}
+
+/* Whoever sends it. NULL: nobody does, but perhaps in this place. *t: in whose table it is. */
+static _Atomic uint64_t *
+find_other(
+    const struct engine *e, uint64_t position, const _Atomic uint64_t *but, struct departure_sh **t)
+{
+    for (unsigned w = 0; w < e->control->workers; w++) {
+        *t = table_of(e->control, w);
+        unsigned used = atomic_load(&(*t)->used);
+        for (unsigned i = 0; i < used && i < DEPARTURE_MAX; i++)
+            if (is_of(atomic_load(&(*t)->key[i]), position) && &(*t)->key[i] != but)
+                return &(*t)->key[i];
+    }
+    return NULL;
+}
+
+static _Atomic uint64_t *
+find(const struct engine *e, uint64_t position)
+{
+    struct departure_sh *t;
+    return find_other(e, position, NULL, &t);
+}
+
+bool
+departure_is_left(const struct engine *e, uint64_t position)
+{
+    struct departure_sh *t;
+    const _Atomic uint64_t *key = find_other(e, position, NULL, &t);
+    bool left = key && (atomic_load(key) & LEFT);
+    if (left)
+        atomic_store(&t->left, DEPARTURE_LEFT);
+    return left;
+}
+
+static _Atomic uint64_t *
+free_place(struct departure_sh *t)
+{
+    unsigned i = 0, used = atomic_load(&t->used);
+    while (i < used && atomic_load(&t->key[i]) != 0)
+        i++;
+    if (i == DEPARTURE_MAX)
+        return NULL;
+    if (i == used)
+        atomic_store(&t->used, used + 1);
+    return &t->key[i];
+}
+
+bool
+departure_begin(const struct engine *e, uint64_t position)
+{
+    struct departure_sh *own = table_of(e->control, e->slot), *t;
+    _Atomic uint64_t *key = find_other(e, position, NULL, &t), *before;
+    if (!key_may_depart(key && !((atomic_load(key) & LEFT) && is_read(e, t, false))))
+        return false;
+    if (!key || t != own)
+        key = free_place(own);
+    if (!key)
+        return false;
+    atomic_store(key, word_of(position));
+    SHM_POINT();
+    while ((before = find_other(e, position, key, &t))) {
+        uint64_t was = atomic_load(before); /* its owner forgets it now, perhaps */
+        if (is_of(was, position))
+            atomic_compare_exchange_strong(before, &was, 0);
+    }
+    return true;
+}
+
+void
+departure_leave(const struct engine *e, uint64_t position)
+{
+    struct departure_sh *t;
+    _Atomic uint64_t *key = find_other(e, position, NULL, &t);
+    if (key) {
+        atomic_store(&t->left, DEPARTURE_LEFT);
+        atomic_fetch_or(key, LEFT);
+    }
+}
+
+void
+departure_goes(const struct engine *e, uint64_t position)
+{
+    _Atomic uint64_t *key = find(e, position);
+    if (key)
+        atomic_store(key, word_of(position) | GOES);
+    SHM_POINT();
+}
+
+void
+departure_end(const struct engine *e, uint64_t position)
+{
+    struct departure_sh *t = table_of(e->control, e->slot);
+    unsigned used = atomic_load(&t->used);
+    for (unsigned i = 0; i < used; i++)
+        if (is_of(atomic_load(&t->key[i]), position))
+            atomic_store(&t->key[i], 0);
+    trim(t);
+}
+
+static _Atomic int64_t *
+back_of(const struct engine *e, uint64_t position)
+{
+    struct departure_back_sh *back = part_shared(e->control, PART_migrate);
+    return &back->ms[position % DEPARTURE_PLACES];
+}
+
+void
+departure_returns(const struct engine *e, uint64_t position)
+{
+    _Atomic int64_t *back = back_of(e, position);
+    int64_t now = clock_ms(), last = atomic_load(back);
+    while (last < now && !atomic_compare_exchange_weak(back, &last, now))
+        ;
+}
+
+bool
+departure_has_returned(const struct engine *e, uint64_t position)
+{
+    int64_t last = atomic_load(back_of(e, position));
+    return last != 0 && clock_ms() - last < DEPARTURE_BACK_MS;
+}
+
+bool
+departure_has(const struct engine *e, uint64_t position)
+{
+    return find(e, position) != NULL;
+}
+
+bool
+departure_any(const struct control_sh *c)
+{
+    unsigned n = 0;
+    for (unsigned w = 0; w < c->workers; w++)
+        n += atomic_load(&table_of(c, w)->used);
+    return n > 0;
+}
+
+uint32_t
+departure_slot_keys(const struct engine *e, unsigned slot)
+{
+    uint32_t here = *(volatile uint32_t *)&e->region->keyslots[slot], n = 0;
+    for (unsigned w = 0; w < e->control->workers && here == 0; w++) {
+        struct departure_sh *t = table_of(e->control, w);
+        unsigned used = atomic_load(&t->used);
+        for (unsigned i = 0; i < used && i < DEPARTURE_MAX; i++) {
+            uint64_t key = atomic_load(&t->key[i]);
+            n += key != 0 && shm_table_keyslot(key) == slot;
+        }
+    }
+    return here ? here : n;
+}
+
+bool
+departure_is_here(const struct engine *e, uint64_t position, bool there)
+{
+    _Atomic uint64_t *key = find(e, position);
+    if (!key)
+        return there;
+    if (there && (atomic_load(key) & GOES))
+        atomic_fetch_and(key, ~GOES);
+    return key_is_here(there, !(atomic_load(key) & GOES));
+}

@@ -1,0 +1,55 @@
+/* events.c - messages about what happens to keys (see events.h). */
+#include "runtime/exec/events.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "runtime/exec/interest.h"
+#include "runtime/server/control.h"
+#include "runtime/server/publish.h"
+
+#define CHANNEL_HEAD_MAX 32
+#define CHANNEL_KEPT 4096u
+
+/* ---- telling ----------------------------------------------------------------------------------- */
+
+void
+events_look(struct engine *e)
+{
+    int64_t events = config_number(e, PARAM_NOTIFY_KEYSPACE_EVENTS);
+    e->exec.events = events & (EVENTS_BY_KEY | EVENTS_BY_EVENT) ? (uint32_t)events : 0;
+    if (atomic_load_explicit(&interest_shared(e->control)->tracking, memory_order_relaxed) != 0)
+        e->exec.events |= EVENTS_TRACKED;
+}
+
+/* One message, if anybody listens. */
+static void
+tell(
+    struct engine *e, const char *head, const char *name, size_t nlen, const char *text, size_t len)
+{
+    struct buf *b = &e->event_channel;
+    buf_clear(b, CHANNEL_KEPT);
+    buf_append_str(b, head);
+    buf_append(b, name, nlen);
+    if (buf_failed(b))
+        e->tx.want = SHM_WANT_HEAP;
+    else if (publish_count(e, CHANNELS_PLAIN, buf_head(b), buf_pending(b)) > 0)
+        publish_post(e, CHANNELS_PLAIN, PUBLISH_UNCOUNTED, buf_head(b), buf_pending(b), text, len);
+}
+
+void
+events_tell(struct engine *e, unsigned db, const char *key, size_t klen, const char *event)
+{
+    char head[CHANNEL_HEAD_MAX];
+    /* The change, then the look at who listens; who begins to listen tells the region, then looks at
+     * the key. Pairs with the lock that channels_tell is called under. */
+    atomic_thread_fence(memory_order_seq_cst);
+    if (e->exec.events & EVENTS_BY_KEY) {
+        snprintf(head, sizeof head, "__keyspace@%u__:", db);
+        tell(e, head, key, klen, event, strlen(event));
+    }
+    if (e->exec.events & EVENTS_BY_EVENT) {
+        snprintf(head, sizeof head, "__keyevent@%u__:", db);
+        tell(e, head, event, strlen(event), key, klen);
+    }
+}

@@ -1,0 +1,71 @@
+/* evict.h - eviction: keys make room when the memory in use has reached maxmemory.
+ *
+ * Which ones is said by maxmemory-policy. As in Redis a few are looked at and the best of them goes,
+ * and good ones that were seen are remembered for the next time. Redis's policies are there, and
+ * allkeys-lrfu (half_life.h). Those that are looked at are
+ * neighbours in the index, which is ordered by hash: one lock and few cache lines show them all.
+ *
+ * The housekeeper keeps a little room free, so that workers mostly find some. A worker whose command
+ * finds none makes it before the command takes any lock: at least as much as the command brings, and
+ * more as long as the turn's time for this lasts (maxmemory-eviction-tenacity). So a limit far below
+ * what is stored is reached in small steps, while everybody is served; and a command that brings
+ * much waits for its room, turn by turn, while others run.
+ *
+ * What counts is in usage.h. Large values are freed in steps; nothing more is evicted until that is
+ * done.
+ *
+ * Process: workers, housekeeper. Locks: one shard at a time, for one key. Crash: each key goes in a
+ * transaction of its own. Fails: see enum evict_result.
+ */
+#ifndef KVSTASH_EXEC_EVICT_H
+#define KVSTASH_EXEC_EVICT_H
+
+#include "runtime/server/engine.h"
+
+/* In the order of maxmemory-policy's words. */
+enum evict_policy {
+    EVICT_VOLATILE_LRU,
+    EVICT_VOLATILE_LFU,
+    EVICT_VOLATILE_RANDOM,
+    EVICT_VOLATILE_TTL,
+    EVICT_ALLKEYS_LRU,
+    EVICT_ALLKEYS_LFU,
+    EVICT_ALLKEYS_RANDOM,
+    EVICT_NEVER,
+    EVICT_ALLKEYS_LRFU,
+};
+
+enum evict_result {
+    EVICT_ENOUGH,  /* there is room, or there will be soon: go on */
+    EVICT_LATER,   /* not yet for a command that brings so much: run it again later */
+    EVICT_NOTHING, /* there is none, and no key may go */
+};
+
+/* Takes over the policy, and the time; whenever the process wakes, and when parameters changed. */
+void evict_look(struct engine *e, uint32_t now_s);
+/* The loop begins a turn: there is time again for making room. */
+void evict_turn(struct engine *e);
+/* Room for a command that brings so many bytes. *owed is 0 at its first try, and kept for it until
+ * it has run. No lock is held. */
+enum evict_result evict_make_room(struct engine *e, uint64_t bytes, int64_t *owed);
+/* Lets keys go, within the turn's time, because what is no command's has come to count. */
+void evict_excess(struct engine *e);
+/* For evict_full.c, at any time but in a transaction. May any key go, and is there one? */
+bool evict_may(struct engine *e);
+/* Lets keys go for so many bytes, of one shard, or of any (EVICT_ANYWHERE); one at least, whatever the time. Returns about how many. */
+#define EVICT_ANYWHERE UINT32_MAX
+uint64_t evict_of(struct engine *e, unsigned shard, uint64_t bytes, int64_t until_ns);
+/* Frees some of what was unlinked. False: nothing is. */
+bool evict_reclaim(struct engine *e);
+/* The housekeeper's part. True: there is more to do. */
+bool evict_ahead(struct engine *e);
+void evict_close(struct engine *e);
+
+/* Do the keys' clocks tell how often they were used, not when? */
+bool evict_counts_uses(const struct engine *e);
+/* Does the policy go by what a file can tell of a key's use? */
+bool evict_saves_clocks(const struct engine *e);
+/* The clock of a new key that came with what another server knew of it; -1: not told. */
+void evict_restore(struct engine *e, _Atomic uint16_t *clock, int64_t idle_s, int64_t count);
+
+#endif

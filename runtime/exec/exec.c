@@ -1,0 +1,211 @@
+/* exec.c - from a parsed request to its reply (contract in exec.h).
+ *
+ * The steps are pieces of their own: what was looked up ahead (exec_ahead.h), whether the request
+ * may run (exec_refuse.h), its keys (exec_keys.h), and the way it is run (exec_way.h). Here they
+ * follow each other, for a client's request with what it costs told, for a log's command without.
+ *
+ * Process: workers, loaders. Locks: holds none before and after.
+ */
+#include "runtime/exec/exec.h"
+
+#include "lib/base/apart.h"
+#include "lib/base/probes.h"
+#include "runtime/exec/account.h"
+#include "runtime/exec/cached.h"
+#include "runtime/exec/exec_ahead.h"
+#include "runtime/exec/exec_keys.h"
+#include "runtime/exec/exec_refuse.h"
+#include "runtime/exec/exec_slots.h"
+#include "runtime/exec/exec_way.h"
+#include "runtime/exec/late.h"
+#include "runtime/exec/multi.h"
+#include "runtime/exec/sampling.h"
+#include "runtime/observe/admin_log.h"
+#include "runtime/observe/monitor.h"
+#include "runtime/server/command_table.h"
+#include "runtime/server/conn_mark.h"
+#include "runtime/server/part.h"
+#include "runtime/server/refusals.h"
+
+static APART enum exec_result
+run_unusual(struct cmd *c)
+{
+    struct session *s = c->session;
+    if (s->flags & SESSION_TRACKING)
+        cached_note(c);
+    if (!(s->flags & SESSION_OPEN_SLOT))
+        return exec_way(c);
+    enum exec_result result = exec_slots_run(c);
+    s->flags &= ~(uint32_t)SESSION_OPEN_SLOT;
+    return result;
+}
+
+static enum exec_result
+run(struct cmd *c)
+{
+    c->tx->urgent = !(c->row->flags & CMD_DENYOOM);
+    if (exec_find_keys(c, c->ahead ? c->ahead->position : 0)) {
+        if (__builtin_expect(c->session->flags & (SESSION_TRACKING | SESSION_OPEN_SLOT), 0))
+            return run_unusual(c);
+        return exec_way(c);
+    }
+    refusals_count(c->engine->region, REFUSAL_PROCESS);
+    resp_out_error(c->out, EXEC_OOM_TEXT);
+    return EXEC_DONE;
+}
+
+/* Does it touch no data? Not EXEC by itself, but what it runs: redis-sentinel changes roles in a
+ * transaction, whose reply must not wait for followers that come only after it. */
+static APART bool
+only_administers(const struct session *s, const struct command_row *row)
+{
+    return row->in_multi == IN_MULTI_EXEC && s->multi && !multi_has_data(s->multi);
+}
+
+/* Not only keys: DBSIZE, EXEC, scripts. */
+static APART bool
+looks_at_data(const struct cmd *c)
+{
+    return c->nkeys > 0 ||
+        (c->row->flags & (CMD_WRITE | CMD_READONLY | CMD_IN_TX | CMD_SEES_MORE)) ||
+        c->row->in_multi == IN_MULTI_EXEC;
+}
+
+APART void
+exec_note_ticket(const struct cmd *c)
+{
+    struct session *s = c->session;
+    uint64_t ticket = persist_ticket(c);
+    if (c->engine->exec.log_always) {
+        s->durable = ticket > s->durable ? ticket : s->durable;
+        s->wrote |= (c->row->flags & CMD_WRITE) || c->dirty > 0;
+    }
+    bool confirms = cmd_needs_others(c);
+    if (confirms && ticket > s->confirmed)
+        s->confirmed = ticket;
+    else if (confirms && s->confirmed == 0 && looks_at_data(c))
+        s->confirmed = 1; /* nobody has written there yet, as far as this server knows */
+    if (c->row->flags & CMD_MAY_REPLICATE) /* PUBLISH has no keys */
+        ticket = atomic_load(&c->engine->region->header->ticket) - 1;
+    s->written = ticket > s->written ? ticket : s->written;
+}
+
+/* The reply is to wait until others have what it tells. If the client has gone by then, what was taken for it
+ * goes back (worker/hold.c), unless it is one of several replies. */
+static APART void
+note_reply(const struct cmd *c, size_t mark)
+{
+    struct session *s = c->session;
+    exec_note_ticket(c);
+    bool only = buf_pending(c->out->buf) == c->out->buf->len - mark;
+    s->popped = s->confirmed != 0 && only ? c->popped : CMD_POPPED_NOTHING;
+    s->popped_db = s->db;
+}
+
+static enum exec_result
+run_request(struct engine *e, struct session *s, int argc, const struct resp_arg *argv,
+    struct resp_out *out)
+{
+    struct exec_state *x = &e->exec;
+    const struct exec_ahead *ahead = exec_ahead_noted(x, argv);
+    const struct command_row *row = ahead ? ahead->row : command_find(argv[0].data, argv[0].len);
+    size_t mark = out->buf->len;
+    enum exec_result result;
+    if (!exec_is_as_passed(x, row, s, argc, ahead) &&
+        !exec_may_run(e, s, &row, argc, argv, out, &result)) {
+        conn_mark.changed = true; /* MULTI keeps it */
+        return result;
+    }
+    struct cmd c = cmd_of(e, s, row, argc, argv, out);
+    c.ahead = ahead ? &ahead->key : NULL;
+    bool notes = __builtin_expect(x->notes_tickets, 0) && !only_administers(s, row);
+    account_begin(e, row);
+    /* if it kills the process, its name is known */
+    atomic_store_explicit(e->doing, row->name, memory_order_relaxed);
+    result = run(&c);
+    atomic_store_explicit(e->doing, NULL, memory_order_relaxed);
+    if (buf_failed(out->buf))
+        return EXEC_CLOSE;
+    if (result == EXEC_AGAIN) {
+        admin_log_drop(e);
+        account_rest(e); /* the wait is not the command's time */
+        return result;
+    }
+    x->commands++;
+    PROBE_1(command__done, row->name);
+    if (late_has(e))
+        late_do(e);
+    if (__builtin_expect(s->flags & SESSION_CACHING, 0))
+        cached_noted(&c);
+    if (__builtin_expect(notes, 0))
+        note_reply(&c, mark);
+    account_end(e, &c, mark, ahead && ahead->alike);
+    if (__builtin_expect(admin_log_wants(&c), 0))
+        admin_log(&c, mark);
+    if (__builtin_expect(
+            atomic_load_explicit(&monitor_shared(e->control)->watching, memory_order_relaxed) != 0,
+            0))
+        monitor_show(e, &c);
+    return result;
+}
+
+/* However it ended: the next request is another one. */
+static void
+end_waits(struct engine *e, struct session *s)
+{
+    if (s->returns) {
+        s->returns = false;
+        parts_request_end(e, s); /* some part may keep something for the next request, too */
+    }
+    s->awaits = 0;
+    s->short_ns = s->short_next_ns = 0;
+    s->short_freed = 0;
+    s->short_rounds = 0;
+}
+
+enum exec_result
+exec_run(struct engine *e, struct session *s, int argc, const struct resp_arg *argv,
+    struct resp_out *out)
+{
+    struct request_state *q = &e->exec.request;
+    size_t mark = out->buf->len;
+    q->now.session = s;
+    PROBE(command__start);
+    if (__builtin_expect(--q->left == 0 || (s->flags & SESSION_NOTED), 0))
+        sampling_begin(e, s);
+    enum exec_result result = run_request(e, s, argc, argv, out);
+    if (__builtin_expect((s->awaits | (uint64_t)s->short_ns | s->returns) != 0, 0) &&
+        result != EXEC_AGAIN)
+        end_waits(e, s);
+    if (__builtin_expect(q->now.notes != 0, 0))
+        sampling_end(e, s, argc, argv, out, mark, result == EXEC_AGAIN);
+    q->now.session = NULL;
+    return result;
+}
+
+/* ---- replaying ------------------------------------------------------------------------ */
+
+enum exec_replay
+exec_replay_open(struct cmd *c, struct engine *e, struct session *s, int argc,
+    const struct resp_arg *argv, struct resp_out *out)
+{
+    const struct exec_ahead *ahead = exec_ahead_noted(&e->exec, argv);
+    const struct command_row *row = ahead ? ahead->row : command_find(argv[0].data, argv[0].len);
+    if (!row) /* what the server wrote on its own account has the usual name, whatever clients call it */
+        row = command_find_row(argv[0].data, argv[0].len);
+    if (row && row->subs && argc > 1)
+        row = command_find_sub(row, argv[1].data, argv[1].len);
+    if (!row)
+        return EXEC_REPLAY_UNKNOWN;
+    if (!command_takes(row, argc))
+        return EXEC_REPLAY_ARITY;
+    *c = cmd_of(e, s, row, argc, argv, out);
+    bool found = exec_find_keys(c, ahead ? ahead->key.position : 0);
+    return found ? EXEC_REPLAY_READY : EXEC_REPLAY_NO_MEMORY;
+}
+
+enum exec_result
+exec_replay(struct cmd *c)
+{
+    return exec_way(c);
+}

@@ -1,0 +1,54 @@
+/* exec.h - runs one request of one session: checks, locks, the command's function, commit.
+ *
+ * Everything between the parsed request and the reply is decided here: the row, its arity,
+ * authentication, the memory limit; which keys, which shards; the transaction; what is logged;
+ * statistics, slow log, MONITOR.
+ *
+ * Process: workers (and tests). Locks: holds none before and after. Crash: what a command changed
+ * is its transaction's.
+ */
+#ifndef KVSTASH_EXEC_EXEC_H
+#define KVSTASH_EXEC_EXEC_H
+
+#include <stdbool.h>
+
+#include "lib/resp/resp_parse.h"
+#include "lib/resp/resp_write.h"
+#include "runtime/server/engine.h"
+#include "runtime/server/session.h"
+
+enum exec_result {
+    EXEC_DONE, /* one reply was written (or none: CLIENT REPLY OFF) */
+    /* Nothing happened, no reply: memory must be committed, the log read, or a lock be free first;
+     * run it again later. */
+    EXEC_AGAIN,
+    /* The connection must be closed; what is in the buffer before out's failure may be sent. */
+    EXEC_CLOSE,
+};
+
+/* Runs a request. argv points into the caller's input and stays valid during the call. */
+enum exec_result exec_run(struct engine *e, struct session *s, int argc,
+    const struct resp_arg *argv, struct resp_out *out);
+
+struct cmd;
+/* The client's replies wait until the disk, and the other servers that must confirm writes, have what the
+ * command has written or seen: of a command without keys (c->nkeys), all that anybody has written. */
+void exec_note_ticket(const struct cmd *c);
+
+/* ---- commands of an append-only file, run again (behind the gate, by a loader) ---- */
+
+enum exec_replay {
+    EXEC_REPLAY_READY,
+    EXEC_REPLAY_UNKNOWN,
+    EXEC_REPLAY_ARITY,
+    EXEC_REPLAY_NO_MEMORY,
+};
+/* Finds the row and the keys, so that the caller sees which shards the command concerns; nothing is
+ * run. c->keys is valid until the next request of this engine. */
+enum exec_replay exec_replay_open(struct cmd *c, struct engine *e, struct session *s, int argc,
+    const struct resp_arg *argv, struct resp_out *out);
+/* Runs it: no permissions, limits, pauses; no statistics, slow log or MONITOR. DONE: it has
+ * replied, maybe with an error. */
+enum exec_result exec_replay(struct cmd *c);
+
+#endif

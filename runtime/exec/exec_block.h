@@ -1,0 +1,48 @@
+/* exec_block.h - several commands in one transaction: whole or not at all, and nobody sees a part.
+ *
+ *     exec_block_expect   for each command that is known beforehand: notes the shards that it needs
+ *     exec_block_enter    begins the transaction with all of them
+ *     exec_block_run      one command after the other
+ *     cmd_leave_read      the locks go, if nothing was changed (cmd_enter.h)
+ *     exec_way_end        commits, or has everything run again (exec_way.h)
+ *
+ * The clock stands still from the first command to the last; but in a block that begins without a
+ * transaction (long_read.h) it moves on once, at the first change.
+ *
+ * A command that fails alone, for want of memory, leaves the others' work: it is undone up to its
+ * own savepoint. One that needs a shard which nobody expected has the whole undone and run again
+ * with that shard as well (exec_tx_need_shard).
+ *
+ * What must not happen twice or under locks has no place in a block: see cmd_multi.c.
+ *
+ * Process: workers. Locks: the shards, from exec_block_enter to exec_way_end. Crash: the
+ * transaction's.
+ */
+#ifndef KVSTASH_EXEC_EXEC_BLOCK_H
+#define KVSTASH_EXEC_EXEC_BLOCK_H
+
+#include "runtime/server/cmd.h"
+
+struct exec_block {
+    struct cmd *outer; /* EXEC, or whatever else runs others; it counts their changes */
+    uint64_t shards[SHM_SHARDS_MAX / 64];
+    /* Why may a command not run? Asked under the locks that it runs with. NULL: it may; no function: all may. */
+    const char *(*refuses)(struct exec_block *b, struct cmd *c);
+    const char *refused; /* the answer, for the last command */
+};
+
+void exec_block_init(struct exec_block *b, struct cmd *outer);
+/* False: no private memory. */
+bool exec_block_expect(
+    struct exec_block *b, const struct command_row *row, int argc, const struct resp_arg *argv);
+/* Before its first lock: begins the transaction, unless the block can do without one so far, as
+ * long_read.h tells. False: tx->want. */
+bool exec_block_begin(struct cmd *outer);
+/* Takes no lock if no shard is expected. False: tx->want. */
+bool exec_block_enter(struct exec_block *b);
+/* Its locks are held, and it will use the keys that it declares. False: tx->want. */
+bool exec_block_declare(struct exec_block *b);
+/* Runs the command that c's row, argc, argv and out tell, unless it is refused. False: the whole cannot go on (tx->want). */
+bool exec_block_run(struct exec_block *b, struct cmd *c);
+
+#endif

@@ -1,0 +1,125 @@
+/* exec_copy.c - private copies of a command's entries (contract in exec_copy.h). */
+#include "runtime/exec/exec_copy.h"
+
+#include <string.h>
+
+#include "lib/base/apart.h"
+#include "runtime/exec/half_life.h"
+#include "runtime/exec/late.h"
+#include "shm/shm_lock.h"
+#include "shm/shm_read.h"
+#include "runtime/value/type_value.h"
+
+/* Room for the copy of one key's entry, of so many bytes. */
+static enum shm_read_result
+copy_entry(struct cmd *c, unsigned k, void *room, size_t bytes, const struct shm_ahead *ahead)
+{
+    struct engine *e = c->engine;
+    const struct cmd_key *key = &c->keys[k];
+    const struct resp_arg *name = &c->argv[key->arg];
+    struct shm_tree t = shm_tree_of_db(e->region, key->shard, c->db);
+    bool touch = !(c->row->flags & CMD_NO_TOUCH) && !(c->session->flags & SESSION_NO_TOUCH);
+    return shm_read_entry(&t, key->position, name->data, name->len, room, bytes,
+        touch ? exec_clock(&e->exec, key->shard) : SHM_READ_NO_TOUCH, ahead);
+}
+
+/* Is the key there still? An expired one is noted, and deleted behind the command. */
+static bool
+is_live(struct cmd *c, unsigned k, const struct shm_entry_sh *entry)
+{
+    const struct resp_arg *name = &c->argv[c->keys[k].arg];
+    if (!(entry->flags & SHM_ENTRY_EXPIRES) || cmd_now(c) <= shm_entry_expiry(entry) ||
+        cmd_fills(c))
+        return true;
+    late_note(c->engine, LATE_EXPIRED, c->db, name->data, name->len);
+    return false;
+}
+
+static bool
+copy_one(struct cmd *c)
+{
+    struct engine *e = c->engine;
+    struct shm_entry_sh *entry = (struct shm_entry_sh *)(void *)e->read_block;
+    enum shm_read_result got = copy_entry(c, 0, entry, sizeof e->read_block, c->ahead);
+    if (got == SHM_READ_RETRY || (got == SHM_READ_COPIED && type_value_needs_lock(entry)))
+        return false;
+    c->copy = got == SHM_READ_COPIED && is_live(c, 0, entry) ? CMD_COPY_ENTRY : CMD_COPY_ABSENT;
+    return true;
+}
+
+/* ---- several keys --------------------------------------------------------------------------- */
+
+/* Brings all keys' entries into the cache: while one look-up waits for memory, the others proceed. */
+static void
+look_ahead(struct cmd *c, struct shm_ahead ahead[ENGINE_COPIES_MAX])
+{
+    struct shm_region *r = c->engine->region;
+    for (unsigned k = 0; k < c->nkeys; k++) {
+        struct shm_tree t = shm_tree_of_db(r, c->keys[k].shard, c->db);
+        ahead[k].inserts = false;
+        shm_ahead_begin(&t, c->keys[k].position, &ahead[k]);
+    }
+    shm_ahead_all(r, ahead, c->nkeys);
+}
+
+/* One copy behind the other, each aligned. False: one needs the lock, or there is no room left. */
+static bool
+copy_all(struct cmd *c, const struct shm_ahead ahead[ENGINE_COPIES_MAX])
+{
+    struct engine *e = c->engine;
+    uint64_t *at = e->read_block, *end = at + sizeof e->read_block / sizeof *at;
+    for (unsigned k = 0; k < c->nkeys; k++) {
+        struct shm_entry_sh *entry = (struct shm_entry_sh *)(void *)at;
+        switch (copy_entry(c, k, at, (size_t)(end - at) * sizeof *at, &ahead[k])) {
+        case SHM_READ_RETRY:
+            return false;
+        case SHM_READ_ABSENT:
+            e->copies[k] = NULL;
+            break;
+        case SHM_READ_COPIED:
+            if (type_value_needs_lock(entry))
+                return false;
+            e->copies[k] = entry;
+            at += (shm_entry_bytes(entry) + sizeof *at - 1) / sizeof *at;
+        }
+    }
+    return true;
+}
+
+/* The sequences of the keys' shards. */
+static void
+see(const struct cmd *c, uint64_t seen[ENGINE_COPIES_MAX])
+{
+    for (unsigned k = 0; k < c->nkeys; k++)
+        seen[k] = atomic_load_explicit(
+            &c->engine->region->locks[c->keys[k].shard].seq, memory_order_acquire);
+}
+
+static APART bool
+copy_several(struct cmd *c)
+{
+    struct shm_ahead ahead[ENGINE_COPIES_MAX];
+    uint64_t before[ENGINE_COPIES_MAX], behind[ENGINE_COPIES_MAX];
+    if (c->nkeys > ENGINE_COPIES_MAX)
+        return false;
+    see(c, before);
+    look_ahead(c, ahead);
+    if (!copy_all(c, ahead))
+        return false;
+    atomic_thread_fence(memory_order_acquire); /* the copies, before the second look */
+    see(c, behind);
+    /* None was odd: such a shard's entries would not have been copied. */
+    if (memcmp(before, behind, c->nkeys * sizeof *before) != 0)
+        return false;
+    for (unsigned k = 0; k < c->nkeys; k++)
+        if (c->engine->copies[k] && !is_live(c, k, c->engine->copies[k]))
+            c->engine->copies[k] = NULL;
+    c->copy = CMD_COPY_SEVERAL;
+    return true;
+}
+
+bool
+exec_copy(struct cmd *c)
+{
+    return __builtin_expect(c->nkeys == 1, 1) ? copy_one(c) : copy_several(c);
+}

@@ -1,0 +1,114 @@
+/* exec_limits.c - see exec_limits.h: the checks `memory`, `saves` and `log`. */
+#include "runtime/exec/exec_limits.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "runtime/exec/evict.h"
+#include "runtime/exec/exec_refuse.h"
+#include "runtime/exec/multi.h"
+#include "runtime/server/check.h"
+#include "runtime/server/control.h"
+#include "runtime/server/redis_version.h"
+#include "runtime/server/refusals.h"
+
+static const char saves_text[] =
+    "MISCONF Redis is configured to save RDB snapshots, but it's currently unable to persist to "
+    "disk. Commands that may modify the data set are disabled, because this instance is configured "
+    "to report errors during writes if RDB snapshotting fails (stop-writes-on-bgsave-error "
+    "option). Please check the Redis logs for details about the RDB error.";
+#define LOG_TEXT "MISCONF Errors writing to the AOF file: %s"
+
+/* What MULTI queues takes some memory; before Redis 7.2 that was reason enough to refuse it, whatever
+ * it is. Scripts are not refused: they are told. May
+ * leave session->owes, and then the request comes again. */
+bool
+check_memory(const struct check_request *q)
+{
+    struct engine *e = q->engine;
+    bool takes = (q->flags & CMD_DENYOOM) ||
+        (multi_queues(q->session, q->row) && !redis_is(e, REDIS_7_2));
+    uint64_t bytes = 0;
+    if (e->exec.busy || (!takes && !(q->row->acl & ACL_SCRIPTING)) ||
+        config_number(e, PARAM_MAXMEMORY) == 0) {
+        q->session->owes = 0;
+        return false;
+    }
+    for (int i = 0; i < q->argc; i++)
+        bytes += q->argv[i].len;
+    e->exec.no_room = evict_make_room(e, bytes, &q->session->owes) == EVICT_NOTHING;
+    if (!takes || !e->exec.no_room)
+        return false;
+    refusals_count(e->region, REFUSAL_MAXMEMORY);
+    resp_out_error(q->out, EXEC_OOM_TEXT);
+    return true;
+}
+
+static bool
+needs_saves(const struct engine *e)
+{
+    return config_yes(e, PARAM_STOP_WRITES_ON_BGSAVE_ERROR) && config_number(e, PARAM_SAVE) > 0;
+}
+
+bool
+check_saves(const struct check_request *q)
+{
+    if (!needs_saves(q->engine))
+        return false;
+    refusals_count(q->engine->region, REFUSAL_SNAPSHOT);
+    resp_out_error(q->out, saves_text);
+    return true;
+}
+
+bool
+check_log(const struct check_request *q)
+{
+    refusals_count(q->engine->region, REFUSAL_LOG);
+    resp_out_errorf(q->out, LOG_TEXT, strerror((int)q->engine->exec.log_errno));
+    return true;
+}
+
+/* ---- scripts: the same checks as for a command, in Redis's order -------------------------------- */
+
+static const struct command_row called = {
+    .name = "a script's"}; /* no row says more than its flags */
+
+/* b has what a check has replied: the error without its line's end. */
+static bool
+take_text(struct buf *b, char *text, size_t room)
+{
+    if (buf_failed(b))
+        snprintf(text, room, "-" EXEC_OOM_TEXT);
+    else if (buf_pending(b) > 2)
+        snprintf(text, room, "%.*s", (int)buf_pending(b) - 2, buf_head(b));
+    buf_destroy(b);
+    return true;
+}
+
+bool
+exec_refuses_writes(struct engine *e, char *text, size_t room)
+{
+    struct buf b;
+    struct resp_out out = {.buf = &b, .version = 2};
+    const struct check_request q = {.engine = e, .row = &called, .flags = CMD_WRITE, .out = &out};
+    const struct exec_state *x = &e->exec;
+    bool too_few = config_number(e, PARAM_MIN_REPLICAS_TO_WRITE) != 0 && !x->follows;
+    if (x->applies) /* the leader has said that it may */
+        return false;
+    buf_init(&b);
+    return ((x->follows && check_readonly(&q)) || (x->saves_fail && check_saves(&q)) ||
+               (x->log_errno && check_log(&q)) || (too_few && check_replicas(&q))) &&
+        take_text(&b, text, room);
+}
+
+bool
+exec_refuses_stale(struct engine *e, char *text, size_t room)
+{
+    struct buf b;
+    struct resp_out out = {.buf = &b, .version = 2};
+    const struct check_request q = {.engine = e, .row = &called, .out = &out};
+    if (!e->exec.stale || e->exec.applies)
+        return false;
+    buf_init(&b);
+    return check_masterdown(&q) && take_text(&b, text, room);
+}

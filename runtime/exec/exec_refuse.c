@@ -1,0 +1,216 @@
+/* exec_refuse.c - may a request run now? (contract in exec_refuse.h)
+ *
+ * Three answers: it may; it is refused, with the error that Redis gives; it is held back and comes
+ * again. What speaks against a request is asked of the subsystems, through the table of checks
+ * (server/check.h); here is only whether there is such a command, and what becomes of the request.
+ *
+ * Process: workers. Locks: none. Fails: error replies.
+ */
+#include "runtime/exec/exec_refuse.h"
+
+#include <ctype.h>
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+
+#include "runtime/acl/acl_users.h"
+#include "lib/base/clock.h"
+#include "runtime/exec/account.h"
+#include "runtime/exec/exec_beside.h"
+#include "runtime/exec/multi.h"
+#include "runtime/server/check.h"
+#include "runtime/server/command_table.h"
+#include "runtime/server/control.h"
+#include "runtime/server/refusals.h"
+#include "shm/shm_mode.h"
+
+#define UNKNOWN_ARGS_MAX 128
+
+/* As much of an argument as a C string shows of it. */
+static int
+shown(const struct resp_arg *a, size_t max)
+{
+    return (int)strnlen(a->data, a->len < max ? a->len : max);
+}
+
+static void
+unknown_command(struct resp_out *out, int argc, const struct resp_arg *argv)
+{
+    char args[UNKNOWN_ARGS_MAX + 8];
+    size_t n = 0;
+    for (int i = 1; i < argc && n < UNKNOWN_ARGS_MAX; i++)
+        n += (size_t)snprintf(args + n, sizeof args - n, "'%.*s' ",
+            shown(&argv[i], UNKNOWN_ARGS_MAX - n), argv[i].data);
+    resp_out_errorf(out, "ERR unknown command '%.*s', with args beginning with: %.*s",
+        shown(&argv[0], UNKNOWN_ARGS_MAX), argv[0].data, (int)n, args);
+}
+
+static void
+unknown_subcommand(struct resp_out *out, const struct resp_arg *argv)
+{
+    char container[UNKNOWN_ARGS_MAX];
+    int n = shown(&argv[0], sizeof container);
+    for (int i = 0; i < n; i++)
+        container[i] = (char)toupper((unsigned char)argv[0].data[i]);
+    resp_out_errorf(out, "ERR unknown subcommand '%.*s'. Try %.*s HELP.",
+        shown(&argv[1], UNKNOWN_ARGS_MAX), argv[1].data, n, container);
+}
+
+/* Does a browser speak, made to by some page? It must get no further than its first line. */
+static bool
+is_http(const struct resp_arg *a)
+{
+    return (a->len == 4 && strncasecmp(a->data, "post", 4) == 0) ||
+        (a->len == 5 && strncasecmp(a->data, "host:", 5) == 0);
+}
+
+/* The row of a request: a command's, or a subcommand's. NULL: an error was replied, or the
+ * connection will be closed. */
+static const struct command_row *
+row_of(const struct command_row *row, int argc, const struct resp_arg *argv, struct session *s,
+    struct resp_out *out)
+{
+    if (!row && is_http(&argv[0])) {
+        s->end = SESSION_END_HTTP;
+        s->flags |= SESSION_CLOSE_NOW; /* without what its first line was answered */
+    } else if (!row) {
+        unknown_command(out, argc, argv);
+    } else if (row->subs && argc > 1) {
+        row = command_find_sub(row, argv[1].data, argv[1].len);
+        if (!row)
+            unknown_subcommand(out, argv);
+    }
+    return row;
+}
+
+/* Is the request refused? Then its error was replied. *each: a request like it is to be asked too. */
+static bool
+is_refused(const struct check_request *q, bool *each)
+{
+    if (!command_takes(q->row, q->argc)) {
+        resp_out_errorf(q->out, "ERR wrong number of arguments for '%s' command", q->row->name);
+        return true;
+    }
+#define CHECK(name, when)                                                                          \
+    if ((when) && check_##name(q))                                                                 \
+        return true;
+#define CHECK_EACH(name, when)                                                                     \
+    if (when) {                                                                                    \
+        *each = true;                                                                              \
+        if (check_##name(q))                                                                       \
+            return true;                                                                           \
+    }
+#include "runtime/server/tbl_checks.h"
+    return false;
+}
+
+/* ---- held back ------------------------------------------------------------------------ */
+
+bool
+exec_rests(const struct engine *e)
+{
+    return exec_is_paused(e) || lease_is_missing(e) ||
+        (atomic_load_explicit(&e->control->persist.refuse_writes, memory_order_relaxed) &
+            PERSIST_REFUSE_ENDING);
+}
+
+bool
+exec_keeps_all(const struct engine *e)
+{
+    return __builtin_expect(shm_mode_role(e->region) == SHM_FOLLOWS, 0) || exec_rests(e);
+}
+
+bool
+exec_is_paused(const struct engine *e)
+{
+    int64_t until = atomic_load_explicit(&e->control->pause_until_ms, memory_order_relaxed);
+    return __builtin_expect(until != 0, 0) && clock_wall_ms() < until;
+}
+
+/* Does it wait, and come again? */
+static bool
+is_held(const struct check_request *q)
+{
+#define HOLD(name, when)                                                                           \
+    if (when)                                                                                      \
+        return true;
+#include "runtime/server/tbl_checks.h"
+    return false;
+}
+
+/* ---- between MULTI and EXEC ------------------------------------------------------------- */
+
+void
+exec_note_refusal(struct engine *e, struct session *s, const struct command_row *row,
+    struct resp_out *out, size_t mark)
+{
+    if (row && row->refused)
+        row->refused(e, s, out, mark);
+    else if (s->multi)
+        s->multi->aborted = true;
+}
+
+/* MULTI keeps the request for EXEC, which is replied. */
+static void
+queue(const struct check_request *q)
+{
+    struct multi *m = q->session->multi;
+    if (multi_add(m, q->row, q->argc, q->argv)) {
+        resp_out_simple(q->out, "QUEUED");
+        return;
+    }
+    refusals_count(q->engine->region, REFUSAL_PROCESS);
+    resp_out_error(q->out, EXEC_OOM_TEXT);
+    m->aborted = true;
+}
+
+/* ---- the whole question --------------------------------------------------------------- */
+
+/* Its error stands in out from mark on; or none does, and the connection will be closed. */
+static enum exec_result
+refused(const struct check_request *q, size_t mark)
+{
+    q->session->owes = 0;
+    if (!buf_failed(q->out->buf) && q->out->buf->len > mark)
+        exec_note_refusal(q->engine, q->session, q->row, q->out, mark);
+    account_refused(q->engine, q->row, q->out, mark);
+    return buf_failed(q->out->buf) ? EXEC_CLOSE : EXEC_DONE;
+}
+
+bool
+exec_may_run(struct engine *e, struct session *s, const struct command_row **row, int argc,
+    const struct resp_arg *argv, struct resp_out *out, enum exec_result *result)
+{
+    struct exec_state *x = &e->exec;
+    struct check_request q = {.engine = e, .session = s, .argc = argc, .argv = argv, .out = out};
+    size_t mark = out->buf->len;
+    bool each = false;
+    x->passed = NULL;
+    q.row = *row = row_of(*row, argc, argv, s, out);
+    s->last_command = q.row ? q.row->name : NULL;
+    /* it has acted, and only waits: what would refuse it now comes too late */
+    if (s->awaits || (s->multi && s->multi->committed)) {
+        *result = EXEC_AGAIN;
+        return !x->busy;
+    }
+    q.flags = q.row ? multi_flags(s, q.row) : 0;
+    x->no_room = false;
+    if (!q.row || is_refused(&q, &each)) {
+        *result = refused(&q, mark);
+    } else if (is_held(&q)) {
+        *result = EXEC_AGAIN;
+    } else if (multi_queues(s, q.row)) {
+        queue(&q);
+        *result = buf_failed(out->buf) ? EXEC_CLOSE : EXEC_DONE;
+    } else if (x->busy) {
+        *result = exec_beside(&q);
+    } else {
+        if ((q.row->flags & (CMD_WRITE | CMD_READONLY | CMD_SAYS_ONLY)) && !each) {
+            x->passed = q.row;
+            x->passed_session = s;
+            x->passed_argc = argc;
+        }
+        return true;
+    }
+    return false;
+}

@@ -1,0 +1,120 @@
+/* exec_tx.c - see exec_tx.h. */
+#include "runtime/exec/exec_tx.h"
+
+#include "lib/base/clock.h"
+#include "runtime/exec/exec_keys.h"
+#include "runtime/exec/long_read.h"
+#include "runtime/exec/serve.h"
+#include "runtime/exec/watch_mark.h"
+#include "shm/shm_mode.h"
+
+/* A worker that stood still between the look at the role and this transaction may have missed that the
+ * server follows now; what it wrote then would be in no other server. A later change of roles undoes the
+ * transaction itself (shm_tx_commit). */
+static bool
+has_other_role(const struct engine *e)
+{
+    return shm_mode_role_of(e->tx.mode) != (e->exec.follows ? SHM_FOLLOWS : SHM_LEADS);
+}
+
+bool
+exec_tx_begin(struct engine *e)
+{
+    struct shm_tx *tx = &e->tx;
+    if (!shm_tx_begin(tx))
+        return false;
+    if (__builtin_expect(tx->bare || e->exec.applies || !has_other_role(e), 1))
+        return true;
+    shm_tx_abort(tx);
+    tx->want = SHM_WANT_MODE;
+    return false;
+}
+
+void
+exec_tx_enter(struct engine *e, const uint16_t *ids, unsigned n)
+{
+    e->tx.patience_us = e->exec.patience_us;
+    if (e->tx.active)
+        shm_tx_enter(&e->tx, ids, n);
+    else
+        shm_tx_enter_read(&e->tx, ids, n);
+    e->tx.patience_us = SHM_LOCK_PATIENT;
+    if (e->tx.want == SHM_WANT_LOCK)
+        e->exec.patience_us = 0; /* once a turn is enough */
+}
+
+/* But who closed the gate waits for this command. */
+static void
+enter_at_last(struct engine *e, const uint16_t *ids, unsigned n)
+{
+    const uint32_t patience_us = e->exec.patience_us;
+    const enum shm_tx_gate gate = e->tx.gate;
+    e->exec.patience_us = SHM_LOCK_PATIENT;
+    e->tx.gate = gate == SHM_TX_WAITS ? SHM_TX_TURNS_BACK : gate;
+    exec_tx_enter(e, ids, n);
+    e->tx.gate = gate;
+    e->exec.patience_us = patience_us;
+}
+
+bool
+exec_tx_change(struct cmd *c, const uint64_t set[EXEC_SHARD_WORDS])
+{
+    struct engine *e = c->engine;
+    uint16_t ids[SHM_SHARDS_MAX];
+    uint64_t all[EXEC_SHARD_WORDS];
+    memcpy(all, set, sizeof all);
+    for (unsigned i = 0; i < e->tx.nlocked && e->tx.locked[i] < e->region->nshards; i++)
+        all[e->tx.locked[i] / 64] |= 1ull << (e->tx.locked[i] % 64);
+    if (e->tx.reading)
+        shm_tx_leave_read(&e->tx);
+    if (!exec_tx_begin(e))
+        return false;
+    enter_at_last(e, ids, exec_list_shards(all, e->exec.more_shards, ids));
+    c->time_ms = clock_wall_ms(); /* before it is asked what has expired */
+    if (e->tx.want == SHM_WANT_NOTHING && long_read_is_outdated(e))
+        e->tx.want = SHM_WANT_LOCK;
+    return e->tx.want == SHM_WANT_NOTHING;
+}
+
+bool
+exec_tx_change_block(struct cmd *c, const uint64_t set[EXEC_SHARD_WORDS])
+{
+    long_read_may_change(c);
+    if (!exec_tx_change(c, set))
+        return false;
+    long_read_end(c->engine);
+    return true;
+}
+
+void
+exec_tx_need_shard(struct engine *e, unsigned shard)
+{
+    e->exec.more_shards[shard / 64] |= 1ull << (shard % 64);
+    e->exec.needs_more = true;
+    e->tx.want = SHM_WANT_SHARDS;
+}
+
+_Static_assert(
+    sizeof(struct shm_effect_arg) == sizeof(struct resp_arg), "an argument list is an effect's");
+
+/* A group changes without its stream, and WATCH ignores that. Clients that wait for the group are told of
+ * changes that count. Threads that copy the stream must know of each one, such as when a consumer was
+ * seen. */
+static void
+tell_of_groups(struct cmd *c)
+{
+    if (c->dirty > 0)
+        serve_note_stream(c);
+    for (unsigned k = 0; k < c->nkeys && shm_tx_has_changed(c->tx); k++)
+        if (shm_observe_any(c->engine->region, c->keys[k].shard))
+            watch_mark_value(c->tx, c->keys[k].shard, c->db, c->keys[k].position);
+}
+
+void
+exec_tx_effect(struct cmd *c)
+{
+    if ((c->row->acl & ACL_STREAM) && (c->row->flags & CMD_WRITE))
+        tell_of_groups(c);
+    if (c->dirty > 0 && !c->effect_given && shm_tx_logging(c->tx))
+        shm_tx_effect(c->tx, c->db, c->argc, (const struct shm_effect_arg *)(const void *)c->argv);
+}

@@ -1,0 +1,30 @@
+/* exec_tx.h - what all transactions of commands have in common: taking shards, and effects for the
+ * log.
+ *
+ * Process: workers, loaders. Locks: exec_tx_enter takes shards. Crash: as the transaction.
+ */
+#ifndef KVSTASH_EXEC_EXEC_TX_H
+#define KVSTASH_EXEC_EXEC_TX_H
+
+#include "runtime/server/cmd.h"
+
+/* Begins a command's transaction. False: not now (tx->want), also because the server's role is not the
+ * one by which the command was let through. */
+bool exec_tx_begin(struct engine *e);
+/* Takes shards, in a transaction if one is under way, else for reading. The worker's other clients
+ * wait with it, so its patience is short: tx->want is SHM_WANT_LOCK then. */
+void exec_tx_enter(struct engine *e, const uint16_t *ids, unsigned n);
+/* What was read so far is to be changed, while marks keep others from it (long_read.h): a transaction
+ * takes the place of the locks for reading, with the same shards and those of this set. All the work is
+ * done, so it waits for them as long as it takes. c's clock moves to that moment: others may have
+ * seen keys expire that it has not read yet. False: tx->want. */
+bool exec_tx_change(struct cmd *c, const uint64_t set[EXEC_SHARD_WORDS]);
+/* The same for a transaction or script of which c is a part, or the whole: the marks go. */
+bool exec_tx_change_block(struct cmd *c, const uint64_t set[EXEC_SHARD_WORDS]);
+/* A command under way needs a shard that it does not hold. It returns at once, is undone, and runs
+ * again with that one too. */
+void exec_tx_need_shard(struct engine *e, unsigned shard);
+/* Logs the command as it came, if it changed something and gave no other effect. */
+void exec_tx_effect(struct cmd *c);
+
+#endif

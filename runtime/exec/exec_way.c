@@ -1,0 +1,462 @@
+/* exec_way.c - the ways to run a command (contract in exec_way.h).
+ *
+ * A command with keys runs on private copies of its keys' entries without any lock (exec_copy.h), under
+ * the locks of its shards for reading, or in a transaction. One without keys runs without locks and takes
+ * those it needs. A transaction's reply stays in the buffer only if it committed.
+ *
+ * Process: workers, loaders. Locks: takes and drops the shards' locks. Crash: what was changed is
+ * the transaction's.
+ */
+#include "runtime/exec/exec_way.h"
+
+#include <string.h>
+
+#include "lib/base/apart.h"
+#include "lib/base/clock.h"
+#include "runtime/exec/cmd_enter.h"
+#include "runtime/exec/evict_full.h"
+#include "runtime/exec/exec_copy.h"
+#include "runtime/exec/exec_keys.h"
+#include "runtime/exec/exec_offload.h"
+#include "runtime/exec/exec_refuse.h"
+#include "runtime/exec/exec_tx.h"
+#include "runtime/exec/half_life.h"
+#include "runtime/exec/late.h"
+#include "runtime/exec/long_read.h"
+#include "runtime/exec/looks.h"
+#include "runtime/exec/multi.h"
+#include "runtime/exec/script_busy.h"
+#include "runtime/exec/serve.h"
+#include "runtime/exec/stored.h"
+#include "runtime/observe/monitor.h"
+#include "runtime/observe/trace.h"
+#include "runtime/server/channels.h"
+#include "runtime/server/command_keys.h"
+#include "runtime/server/conn_table.h"
+#include "runtime/server/part.h"
+#include "runtime/server/refusals.h"
+#include "shm/shm_crash.h"
+#include "shm/shm_lock.h"
+#include "shm/shm_read.h"
+#include "runtime/value/type_value.h"
+
+/* A shard in which processes died again and again: nothing of it is touched, the others serve. */
+static void
+refuse_shard(struct cmd *c, unsigned shard)
+{
+    bool off = atomic_load(&c->engine->region->locks[shard].state) == SHM_SHARD_OFF;
+    cmd_error(c,
+        "ERR shard %u is %s: processes died in it again and again. The other shards serve; this "
+        "one %s.",
+        shard, off ? "switched off" : "read-only",
+        off ? "is lost until the data is loaded anew" : "takes writes again after a restart");
+}
+
+/* Apart, because its array would cost every command with one key a guarded stack. */
+static APART void
+enter_many(struct cmd *c)
+{
+    uint16_t ids[SHM_SHARDS_MAX];
+    uint64_t set[EXEC_SHARD_WORDS] = {0};
+    exec_add_shards(c, set);
+    exec_tx_enter(c->engine, ids, exec_list_shards(set, c->engine->exec.more_shards, ids));
+}
+
+static void
+enter_patiently(struct cmd *c)
+{
+    if (c->nkeys == 1 && !c->engine->exec.needs_more)
+        exec_tx_enter(c->engine, &c->keys[0].shard, 1);
+    else
+        enter_many(c);
+}
+
+static void
+read_under_locks(struct cmd *c)
+{
+    const struct looks looks = looks_so_far(c->engine);
+    enter_patiently(c);
+    if (c->tx->want == SHM_WANT_SHARD)
+        refuse_shard(c, c->tx->refused);
+    else if (c->tx->want == SHM_WANT_NOTHING && !exec_offload(c))
+        c->row->run(c);
+    cmd_leave_read(c);
+    if (__builtin_expect(c->tx->want != SHM_WANT_NOTHING, 0))
+        looks_forget(c->engine, &looks);
+}
+
+static enum exec_result
+run_reading(struct cmd *c)
+{
+    size_t mark = c->out->buf->len;
+    if ((c->row->flags & CMD_COPY_OK) && exec_copy(c)) {
+        c->tx->want = SHM_WANT_NOTHING;
+        c->row->run(c);
+    } else {
+        read_under_locks(c);
+    }
+    if (c->tx->want != SHM_WANT_LOCK && c->tx->want != SHM_WANT_SHARDS &&
+        c->tx->want != SHM_WANT_OFFLOAD)
+        return EXEC_DONE;
+    buf_truncate(c->out->buf, mark);
+    return EXEC_AGAIN;
+}
+
+bool
+exec_way_comes_again(const struct shm_tx *tx)
+{
+    switch (tx->want) {
+    case SHM_WANT_POOL:
+    case SHM_WANT_RING:
+    case SHM_WANT_MODE:
+    case SHM_WANT_LOCK:
+    case SHM_WANT_MAIL:
+    case SHM_WANT_SHARDS:
+    case SHM_WANT_OFFLOAD:
+        return true;
+    default:
+        return false;
+    }
+}
+
+void
+exec_way_refuse(struct engine *e, struct resp_out *out)
+{
+    refusals_count(e->region, refusals_of(&e->tx));
+    resp_out_error(out, EXEC_OOM_TEXT);
+}
+
+/* The region was full: memory is made or waited for, as long as there is hope. Then the command lacks what will come, as it does when
+ * the housekeeper is late: so it looks to all who ask why it did not commit. */
+static void
+hope(struct cmd *c)
+{
+    if (c->tx->want != SHM_WANT_LIMIT || c->tx->too_long)
+        return;
+    enum evict_full room = evict_full(c);
+    c->engine->exec.has_room = room == EVICT_FULL_NOW;
+    c->tx->want = room == EVICT_FULL_REFUSE ? SHM_WANT_LIMIT : SHM_WANT_POOL;
+}
+
+/* It cannot come again, whatever the transaction wanted. */
+static enum exec_result
+refuse_final(struct cmd *c)
+{
+    c->tx->final = false;
+    c->tx->want = SHM_WANT_HEAP;
+    cmd_error(c, "%s", EXEC_FINAL_TEXT);
+    return EXEC_DONE;
+}
+
+/* What becomes of a command whose transaction did not commit: its connection is closed, or it is
+ * run again later, or refused. */
+static APART enum exec_result
+uncommitted(struct cmd *c, size_t mark)
+{
+    struct shm_tx *tx = c->tx;
+    c->engine->exec.ready_count = 0;
+    monitor_drop_called(c->engine);
+    parts_undone(c);
+    if (buf_failed(c->out->buf))
+        return EXEC_CLOSE;
+    buf_truncate(c->out->buf, mark);
+    if (tx->final)
+        return refuse_final(c);
+    hope(c);
+    if (exec_way_comes_again(tx))
+        return EXEC_AGAIN;
+    if (tx->want == SHM_WANT_SHARD)
+        refuse_shard(c, tx->refused);
+    else if (tx->too_long)
+        cmd_error(c, "%s", EXEC_TOO_LONG_TEXT);
+    else
+        exec_way_refuse(c->engine, c->out);
+    c->failed = true;
+    return EXEC_DONE;
+}
+
+static bool
+commit_noted(const struct cmd *c)
+{
+    struct engine *e = c->engine;
+    struct commit_note *n = e->exec.note;
+    if (!n->may(n->arg)) {
+        e->tx.final = true;
+        shm_tx_abort(&e->tx);
+        return false;
+    }
+    n->value[1] = c->session->db; /* EXEC may have selected another one */
+    /* CHANNELS: words of the control page need a registry's lock, and it is the lowest */
+    if (!channels_enter(e) || !shm_tx_note_value(&e->tx, n->words, sizeof n->value)) {
+        shm_tx_abort(&e->tx);
+        return false;
+    }
+    memcpy(n->words, n->value, sizeof n->value);
+    n->stored = trace_commit(e);
+    return n->stored;
+}
+
+/* ---- the request behind the transaction ------------------------------------------------- */
+
+/* Who finds the transaction committed knows from this that the request has run, and where its reply
+ * ends. The other note stays: it counts if this transaction is undone. */
+static inline void
+write_note(const struct cmd *c, struct conn_mark *m, size_t replies)
+{
+    struct shm_journal_sh *j = c->tx->journal;
+    struct shm_note_sh *n = &j->note[m->note ^= 1];
+    uint64_t place = (uint64_t)(m->base + (uint32_t)replies) << 32 | m->done;
+    atomic_store_explicit(&n->conn, 0, memory_order_relaxed);
+    SHM_POINT();
+    atomic_store_explicit(&n->place, place, memory_order_release);
+    SHM_POINT();
+    atomic_store_explicit(&n->conn, j->transactions << 32 | (m->fd + 1), memory_order_release);
+    SHM_POINT();
+}
+
+static APART void
+note_unusual(const struct cmd *c, struct conn_mark *m, size_t mark)
+{
+    const struct multi *multi = c->runs_others ? c->session->multi : NULL;
+    if (c->session_only)
+        return;
+    if (c->again || (multi && (multi->parted || multi->moved))) { /* more than this transaction */
+        conn_mark_once();
+        return;
+    }
+    if (!m->out->lent) /* the replies have outgrown the memory that others can read */
+        atomic_store_explicit(&m->conn->out, 0, memory_order_release);
+    write_note(c, m, m->quiet ? mark : m->out->len);
+}
+
+static inline void
+note_request(const struct cmd *c, size_t mark)
+{
+    struct conn_mark *m = &conn_mark;
+    if (m->out != c->out->buf) /* nobody's, or a part of another command */
+        return;
+    if (__builtin_expect(c->again | c->runs_others | c->session_only | m->quiet | !m->out->lent, 0))
+        note_unusual(c, m, mark);
+    else
+        write_note(c, m, m->out->len);
+}
+
+/* Its transaction was undone, which the journal tells of the last one only. The next note is written in
+ * this one's place: the other one still counts. */
+static APART void
+forget_note(const struct cmd *c)
+{
+    struct shm_journal_sh *j = c->tx->journal;
+    struct shm_note_sh *n = &j->note[conn_mark.note];
+    if (atomic_load(&n->conn) >> 32 != (uint32_t)j->transactions)
+        return;
+    atomic_store(&n->conn, 0);
+    conn_mark.note ^= 1;
+}
+
+/* False: the transaction was undone, and tx->want says why. */
+static bool
+commit(struct cmd *c, size_t mark)
+{
+    struct shm_tx *tx = c->tx;
+    bool ok = tx->want == SHM_WANT_NOTHING && !buf_failed(c->out->buf);
+    if (ok) {
+        exec_tx_effect(c);
+        serve_waiting(c);
+        ok = tx->want == SHM_WANT_NOTHING;
+    }
+    if (!tx->active) {
+        ok = false;
+    } else if (ok) {
+        note_request(c, mark);
+        ok = __builtin_expect(!c->engine->exec.note, 1) ? trace_commit(c->engine) : commit_noted(c);
+        if (!ok)
+            forget_note(c);
+    } else {
+        shm_tx_abort(tx);
+    }
+    if (ok) {
+        c->engine->exec.changes += c->dirty;
+        c->engine->exec.freed_lazily += c->freed_lazily;
+    }
+    return ok;
+}
+
+enum exec_result
+exec_way_end(struct cmd *c, size_t mark)
+{
+    if (!commit(c, mark))
+        return uncommitted(c, mark);
+    c->tx->final = false;
+    return EXEC_DONE;
+}
+
+static enum exec_result run_writing(struct cmd *c);
+
+/* It runs under its locks after all: one of its keys has expired; it has to wait for data, which
+ * takes a transaction; or memory is short, and that may even free some. */
+static enum exec_result
+run_in_place(struct cmd *c, size_t mark)
+{
+    if (c->tx->active)
+        shm_tx_abort(c->tx);
+    c->tx->want = SHM_WANT_NOTHING;
+    buf_truncate(c->out->buf, mark);
+    stored_leave(c->engine);
+    c->time_ms = clock_wall_ms(); /* others may have seen its keys expire */
+    stored_stay_in_place(true);
+    enum exec_result result = run_writing(c);
+    stored_stay_in_place(false);
+    return result;
+}
+
+/* It begins anew, and has its transaction when what it stores is there (stored.h). */
+static APART enum exec_result
+run_storing(struct cmd *c, size_t mark)
+{
+    struct shm_tx *tx = c->tx;
+    const struct looks looks = looks_so_far(c->engine);
+    shm_tx_abort(tx); /* it has changed nothing, or little (XREADGROUP) */
+    buf_truncate(c->out->buf, mark);
+    c->stores_apart = false;
+    c->dirty = 0;
+    enter_patiently(c);
+    bool expired = tx->want == SHM_WANT_NOTHING && stored_has_expired(c); /* others had the locks */
+    if (tx->want == SHM_WANT_NOTHING && !expired && stored_enter(c))
+        c->row->run(c);
+    stored_built(c->engine);
+    /* another try might be outdated again, as long as somebody renews the key */
+    expired |= tx->want == SHM_WANT_LOCK && long_read_is_outdated(c->engine);
+    cmd_leave_read(c);
+    bool unchanged = !tx->active && tx->want == SHM_WANT_NOTHING;
+    bool must_wait = unchanged && c->out->buf->len == mark; /* others have taken all elements */
+    if (must_wait || tx->want != SHM_WANT_NOTHING)
+        looks_forget(c->engine, &looks);
+    if (expired || must_wait || tx->want == SHM_WANT_POOL || tx->want == SHM_WANT_LIMIT)
+        return run_in_place(c, mark);
+    enum exec_result result = unchanged ? EXEC_DONE : exec_way_end(c, mark);
+    stored_leave(c->engine);
+    return result;
+}
+
+static enum exec_result
+run_writing(struct cmd *c)
+{
+    size_t mark = c->out->buf->len;
+    if (!exec_tx_begin(c->engine))
+        return EXEC_AGAIN;
+    const struct looks looks = looks_so_far(c->engine);
+    enter_patiently(c);
+    if (c->tx->want == SHM_WANT_NOTHING && !exec_offload(c))
+        c->row->run(c);
+    if (__builtin_expect(c->tx->want != SHM_WANT_NOTHING, 0))
+        looks_forget(c->engine, &looks);
+    if (__builtin_expect(c->stores_apart, 0))
+        return run_storing(c, mark);
+    enum exec_result result = exec_way_end(c, mark);
+    if (__builtin_expect(!c->again, 1) || result != EXEC_DONE)
+        return result;
+    buf_truncate(c->out->buf, mark);
+    return EXEC_AGAIN;
+}
+
+/* May it not be run twice, though its first run was broken off? Most such commands act outside of one
+ * transaction: on parameters, other processes, subscribers. (To subscribe twice is to do so once, and
+ * MIGRATE goes on with keys that it was sending.) */
+static bool
+runs_once(const struct command_row *row)
+{
+    return (row->flags & (CMD_ADMIN | CMD_WRITE | CMD_MAY_REPLICATE)) &&
+        !(row->flags & CMD_IN_TX) && !row->only_asks && row->tell_keys != command_keys_migrate;
+}
+
+static enum exec_result
+run_free(struct cmd *c)
+{
+    size_t mark = c->out->buf->len;
+    bool once = runs_once(c->row);
+    xassert(!c->engine->exec.busy); /* it would commit a script's transaction (exec_beside.h) */
+    conn_mark.changed |= once || !(c->row->flags & CMD_SAYS_ONLY);
+    if (once) /* the worker notes behind the command that it has run */
+        conn_mark_once();
+    c->tx->want = SHM_WANT_NOTHING;
+    if (exec_offload(c))
+        return EXEC_AGAIN;
+    c->row->run(c);
+    if (c->tx->active || c->tx->want != SHM_WANT_NOTHING)
+        return exec_way_end(c, mark);
+    if (c->again)
+        buf_truncate(c->out->buf, mark);
+    return c->again ? EXEC_AGAIN : EXEC_DONE;
+}
+
+/* In an offload worker a script takes its locks itself: it may do without a transaction. But if its slot
+ * moves key by key, it is asked under these locks whether the keys are here. */
+static bool
+enters_itself(const struct cmd *c)
+{
+    return c->engine->exec.reads_long && (c->row->acl & ACL_SCRIPTING) &&
+        (c->row->flags & CMD_IN_TX) && !(c->session->flags & SESSION_OPEN_SLOT);
+}
+
+static enum exec_result
+run_once(struct cmd *c)
+{
+    if (c->nkeys == 0 || __builtin_expect(enters_itself(c), 0))
+        return run_free(c);
+    if (c->reads_only || (c->row->flags & CMD_READS_FIRST) ||
+        !(c->row->flags & (CMD_WRITE | CMD_IN_TX))) {
+        enum exec_result result = run_reading(c);
+        if (!c->changes_after_all)
+            return result;
+    }
+    return run_writing(c);
+}
+
+/* While it ran it was found to need more shards. Each time it knows one more at least. */
+static APART enum exec_result
+run_with_more(struct cmd *c)
+{
+    struct exec_state *x = &c->engine->exec;
+    enum exec_result result = EXEC_AGAIN;
+    while (result == EXEC_AGAIN && c->tx->want == SHM_WANT_SHARDS) {
+        c->dirty = c->freed_lazily = 0;
+        c->effect_given = c->failed = c->again = false;
+        result = run_once(c);
+    }
+    memset(x->more_shards, 0, sizeof x->more_shards);
+    x->needs_more = false;
+    return result;
+}
+
+/* The region was full, and keys have made room. It ends: evict_full gives a command a few tries at once. */
+static APART enum exec_result
+run_with_room(struct cmd *c)
+{
+    enum exec_result result = EXEC_AGAIN;
+    while (result == EXEC_AGAIN && c->engine->exec.has_room) {
+        c->engine->exec.has_room = false;
+        c->dirty = 0;
+        c->effect_given = c->failed = c->again = false;
+        result = run_once(c);
+    }
+    return result;
+}
+
+enum exec_result
+exec_way(struct cmd *c)
+{
+    enum exec_result result = run_once(c);
+    if (result == EXEC_AGAIN && c->engine->exec.has_room)
+        result = run_with_room(c);
+    if (result == EXEC_AGAIN && c->tx->want == SHM_WANT_SHARDS)
+        result = run_with_more(c);
+    const char *busy = result == EXEC_AGAIN && c->tx->want == SHM_WANT_LOCK ? script_busy_answer(c)
+                                                                            : NULL;
+    if (!busy)
+        return result;
+    size_t mark = c->out->buf->len;
+    cmd_error(c, "%s", busy);
+    exec_note_refusal(c->engine, c->session, c->row, c->out, mark);
+    return EXEC_DONE;
+}

@@ -1,0 +1,624 @@
+/* keyspace.c - keys of a database: look-up with expiry, add, replace, delete (contract in keyspace.h).
+ *
+ * What a key costs besides its table slot is kept here and only here: the database's count of keys with an expiry and
+ * the sum of these (INFO's avg_ttl), the count per key slot (in a cluster), the segment's earliest expiry.
+ *
+ * A reading command may run on private copies of its keys' entries instead of under the locks (cmd->copy, made by
+ * exec_copy.c): then the look-up answers from these, and no lock is held.
+ *
+ * Process: workers, housekeeper (expire.c). Locks: needs the key's shard. Crash: all changes are the transaction's.
+ */
+#include "runtime/exec/keyspace.h"
+
+#include "lib/base/apart.h"
+#include "runtime/exec/half_life.h"
+#include "runtime/exec/interest.h"
+#include "runtime/exec/late.h"
+#include "runtime/exec/long_read.h"
+#include "runtime/exec/serve.h"
+#include "runtime/exec/watch_mark.h"
+#include "runtime/server/control.h"
+#include "shm/shm_alloc.h"
+#include "shm/shm_timed.h"
+#include "runtime/value/type_hash.h"
+#include "runtime/value/type_keep.h"
+#include "runtime/value/type_value.h"
+
+#define KEPT_FLAGS (SHM_ENTRY_KEYBLOB | SHM_ENTRY_WATCHED | SHM_ENTRY_TRACKED | SHM_ENTRY_WAITED)
+
+/* ---- look-up -------------------------------------------------------------------------------------------- */
+
+static void
+ref_init(struct cmd *c, struct key_ref *ref, unsigned db, uint64_t position, unsigned shard,
+    const char *key, size_t klen)
+{
+    ref->position = position;
+    ref->shard = (uint16_t)shard;
+    ref->db = db;
+    ref->name = key;
+    ref->name_len = klen;
+    ref->place = (struct shm_place){0};
+    ref->tree = shm_tree_of_db(c->engine->region, shard, db);
+}
+
+void
+keyspace_name(struct cmd *c, unsigned k, struct key_ref *ref)
+{
+    const struct resp_arg *a = &c->argv[c->keys[k].arg];
+    ref_init(c, ref, c->db, c->keys[k].position, c->keys[k].shard, a->data, a->len);
+}
+
+/* Not while data are loaded, or while others tell what changes: they tell what has expired, too. */
+static bool
+says_what_expires(const struct cmd *c)
+{
+    return !c->tx->bare && !c->engine->exec.applies && !cmd_fills(c);
+}
+
+static bool
+is_expired(struct cmd *c, const struct shm_entry_sh *e)
+{
+    return (e->flags & SHM_ENTRY_EXPIRES) && says_what_expires(c) &&
+        cmd_now(c) > shm_entry_expiry(e);
+}
+
+/* There is no such key. */
+static bool
+is_absent(struct cmd *c, struct key_ref *ref)
+{
+    struct exec_state *x = &c->engine->exec;
+    ref->place.entry = NULL;
+    if (__builtin_expect(x->events & KEYSPACE_MISS, 0)) {
+        x->missed = ref->name;
+        x->missed_len = ref->name_len;
+        x->missed_db = ref->db;
+    }
+    return false;
+}
+
+/* Deletes the expired key that place shows, and says so in the log. */
+static APART bool
+delete_expired(struct cmd *c, struct key_ref *ref)
+{
+    if (!keyspace_delete(c, ref))
+        return false;
+    keyspace_log_delete(c, ref->db, ref->name, ref->name_len);
+    keyspace_changed(c, ref, KEYSPACE_EXPIRED, "expired", 0);
+    c->engine->exec.expired++;
+    return true;
+}
+
+/* Where the log is run again nothing expires by itself. So what a writing command reads (SUNIONSTORE, say) must be
+ * deleted there before it runs. The keys of a leader are left to it. */
+static bool
+is_logged(const struct cmd *c)
+{
+    return c->tx->active && (c->row->flags & CMD_WRITE) && !c->reads_only &&
+        !c->engine->exec.follows;
+}
+
+/* Finds the key in the region, hiding an expired one, which is deleted: by a writing command at once, else behind the command. */
+static bool
+find_live(struct cmd *c, struct key_ref *ref)
+{
+    if (!shm_table_find(&ref->tree, ref->position, ref->name, ref->name_len, &ref->place))
+        return is_absent(c, ref);
+    if (!is_expired(c, ref->place.entry))
+        return true;
+    if (is_logged(c))
+        (void)delete_expired(c, ref); /* a failure stands in tx->want */
+    else
+        late_note(c->engine, LATE_EXPIRED, ref->db, ref->name, ref->name_len);
+    return is_absent(c, ref);
+}
+
+/* The same for key number k of the command, of whose entry there may be a copy. */
+static bool
+find_own(struct cmd *c, unsigned k, struct key_ref *ref)
+{
+    keyspace_name(c, k, ref);
+    switch (c->copy) {
+    case CMD_COPY_NONE:
+        return find_live(c, ref);
+    case CMD_COPY_ABSENT:
+        break;
+    case CMD_COPY_ENTRY:
+        ref->place.entry = (struct shm_entry_sh *)(void *)c->engine->read_block;
+        break;
+    case CMD_COPY_SEVERAL:
+        ref->place.entry = c->engine->copies[k];
+        break;
+    }
+    return ref->place.entry || is_absent(c, ref);
+}
+
+static void
+touch(struct cmd *c, const struct key_ref *ref)
+{
+    _Atomic uint16_t *clock = ref->place.clock;
+    struct shm_clock *now = exec_clock(&c->engine->exec, ref->shard);
+    if (clock && atomic_load_explicit(clock, memory_order_relaxed) != now->now &&
+        !(c->session->flags & SESSION_NO_TOUCH))
+        shm_clock_store(now, clock);
+}
+
+static void
+count_miss(struct engine *e)
+{
+    struct exec_state *x = &e->exec;
+    x->misses++;
+    if (__builtin_expect(!(x->events & KEYSPACE_MISS), 1))
+        return;
+    if (e->tx.active)
+        events_tell(e, x->missed_db, x->missed, x->missed_len, "keymiss");
+    else
+        late_note(e, LATE_MISSED, x->missed_db, x->missed, x->missed_len);
+}
+
+bool
+keyspace_count(struct cmd *c, bool found)
+{
+    if (found)
+        c->engine->exec.hits++;
+    else if (c->tx->want != SHM_WANT_LOCK) /* else a long command has the key, and it comes again */
+        count_miss(c->engine);
+    return found;
+}
+
+bool
+keyspace_read(struct cmd *c, unsigned k, struct key_ref *ref)
+{
+    if (!keyspace_count(c, find_own(c, k, ref)))
+        return false;
+    touch(c, ref);
+    return true;
+}
+
+bool
+keyspace_peek(struct cmd *c, unsigned k, struct key_ref *ref)
+{
+    return find_own(c, k, ref);
+}
+
+/* The common end of look-ups for writing; ref is initialised. */
+static bool
+find_for_write(struct cmd *c, struct key_ref *ref)
+{
+    const struct shm_ahead *ahead = shm_tx_moved_nothing(c->tx) ? c->ahead : NULL;
+    if (long_read_any(c->engine) &&
+        long_read_refuses(c->engine, ref->db, ref->position, ref->name, ref->name_len)) {
+        ref->place.entry = NULL;
+        return false;
+    }
+    if (!shm_ahead_find(&ref->tree, ref->position, ref->name, ref->name_len, ahead, &ref->place))
+        return is_absent(c, ref);
+    if (__builtin_expect(is_expired(c, ref->place.entry), 0)) {
+        (void)delete_expired(c, ref); /* a failure stands in tx->want */
+        return is_absent(c, ref);
+    }
+    if (!type_keep_before_change(c->tx, &ref->tree, ref->position, ref->place.entry)) {
+        ref->place.entry = NULL; /* likewise */
+        return false;
+    }
+    touch(c, ref);
+    return true;
+}
+
+bool
+keyspace_write(struct cmd *c, unsigned k, struct key_ref *ref)
+{
+    keyspace_name(c, k, ref);
+    if (__builtin_expect(c->engine->exec.stores != NULL, 0) && !c->tx->active)
+        return find_live(c, ref); /* the transaction is yet to come (stored.h) */
+    return find_for_write(c, ref);
+}
+
+bool
+keyspace_find(
+    struct cmd *c, unsigned db, const char *key, size_t klen, bool for_write, struct key_ref *ref)
+{
+    uint64_t position = shm_table_position(c->engine->region, key, klen, c->engine->cluster);
+    ref_init(c, ref, db, position, shm_region_shard(c->engine->region, position), key, klen);
+    return for_write ? find_for_write(c, ref) : find_live(c, ref);
+}
+
+bool
+keyspace_find_at(struct cmd *c, unsigned db, uint64_t position, const char *key, size_t klen,
+    struct key_ref *ref)
+{
+    ref_init(c, ref, db, position, shm_region_shard(c->engine->region, position), key, klen);
+    return shm_table_find(&ref->tree, position, key, klen, &ref->place);
+}
+
+/* ---- what observers know of a key: its position ---------------------------------------------------------- */
+
+struct at {
+    struct cmd *cmd;
+    uint64_t position;
+    enum keyspace_there there;
+    unsigned type;
+};
+
+static void
+look_at(void *arg, uint64_t position, struct shm_place *p)
+{
+    struct at *at = arg;
+    if (position != at->position)
+        return;
+    at->there = is_expired(at->cmd, p->entry) ? KEYSPACE_STALE : KEYSPACE_THERE;
+    at->type = shm_entry_type(p->entry);
+}
+
+enum keyspace_there
+keyspace_at(struct cmd *c, unsigned shard, unsigned db, uint64_t position, unsigned *type)
+{
+    struct at at = {.cmd = c, .position = position};
+    struct shm_tree t = shm_tree_of_db(c->engine->region, shard, db);
+    uint64_t cursor = position;
+    shm_table_scan(&t, &cursor, look_at, &at);
+    *type = at.type;
+    return at.there;
+}
+
+bool
+keyspace_type_ok(struct cmd *c, const struct key_ref *ref, unsigned type)
+{
+    if (ref->place.entry == NULL || shm_entry_type(ref->place.entry) == type)
+        return true;
+    cmd_error_wrongtype(c);
+    return false;
+}
+
+/* ---- accounting ------------------------------------------------------------------------------------------ */
+
+static struct shm_dbroot_sh *
+dbroot(const struct cmd *c, const struct key_ref *ref)
+{
+    return shm_region_dbroot(c->engine->region, ref->shard, ref->db);
+}
+
+/* An expiry `from` (-1: none) of a key becomes `to`. */
+static bool
+account_expiry(struct cmd *c, const struct key_ref *ref, int64_t from, int64_t to)
+{
+    struct shm_dbroot_sh *root = dbroot(c, ref);
+    uint64_t count = root->expires - (from != -1) + (to != -1);
+    uint64_t sum = root->expiry_sum - (from != -1 ? (uint64_t)from : 0) +
+        (to != -1 ? (uint64_t)to : 0);
+    if (count != root->expires && !shm_tx_set64(c->tx, &root->expires, count))
+        return false;
+    return sum == root->expiry_sum || shm_tx_set64(c->tx, &root->expiry_sum, sum);
+}
+
+/* The earliest expiry of a key's members becomes another one, or there is none any more (SHM_ENTRY_NEVER). */
+static inline bool
+account_due(struct cmd *c, const struct key_ref *ref, int64_t from, int64_t to)
+{
+    int change = (to != SHM_ENTRY_NEVER) - (from != SHM_ENTRY_NEVER);
+    return __builtin_expect(change == 0, 1) ||
+        shm_timed_set(c->tx, ref->shard, ref->db,
+            shm_timed_count(c->engine->region, ref->shard, ref->db) + (uint64_t)change);
+}
+
+/* One key more (+1) or less (-1) in its key slot. */
+static bool
+account_keyslot(struct cmd *c, const struct key_ref *ref, int change)
+{
+    if (!keyspace_counts_slots(c, ref->db))
+        return true;
+    uint32_t *count = &c->engine->region->keyslots[shm_table_keyslot(ref->position)];
+    return shm_tx_set32(c->tx, count, *count + (uint32_t)change);
+}
+
+/* What a client of a follower gives an expiry, this server deletes: its leader does not know of it. */
+static unsigned
+own_expiry(const struct cmd *c, int64_t when_ms)
+{
+    const struct engine *e = c->engine;
+    if (__builtin_expect(!e->exec.follows, 1) || when_ms == -1 || e->exec.applies || c->tx->bare)
+        return 0;
+    if (!atomic_load_explicit(&e->control->expires_own, memory_order_relaxed))
+        atomic_store(&e->control->expires_own, 1);
+    return SHM_ENTRY_OWN;
+}
+
+static bool
+note_expiry(struct cmd *c, struct key_ref *ref, int64_t when_ms)
+{
+    return when_ms == -1 || ref->place.segment->min_expiry <= when_ms ||
+        shm_table_note_expiry(c->tx, &ref->place, when_ms);
+}
+
+/* ---- building and changing ------------------------------------------------------------------------------- */
+
+static uint32_t
+birth_now(const struct cmd *c)
+{
+    return (uint32_t)atomic_load_explicit(
+        &c->engine->region->header->snapshot_epoch, memory_order_relaxed);
+}
+
+static shm_off
+build_block(struct cmd *c, const struct key_ref *ref, unsigned type, unsigned encoding,
+    unsigned flags, const char *key, size_t klen, size_t vlen, int64_t expiry_ms, char **value)
+{
+    shm_off block = shm_alloc_entry(
+        c->tx, ref->shard, shm_entry_size_for(klen, vlen, expiry_ms != -1));
+    if (block != 0)
+        *value = shm_entry_build(shm_at(c->engine->region, block), type, encoding, flags,
+            birth_now(c), key, klen, vlen, expiry_ms);
+    return block;
+}
+
+shm_off
+keyspace_build(struct cmd *c, const struct key_ref *ref, unsigned type, unsigned encoding,
+    size_t vlen, int64_t expiry_ms, char **value)
+{
+    unsigned flags = ref->place.entry ? ref->place.entry->flags & KEPT_FLAGS & ~SHM_ENTRY_KEYBLOB
+                                      : 0;
+    flags |= own_expiry(c, expiry_ms);
+    if (type == SHM_TYPE_HASH && encoding >= TYPE_HASH_TIMED_PACK)
+        flags |= SHM_ENTRY_MEMBER_TTL;
+    if (ref->name_len <= SHM_KEY_INLINE_MAX)
+        return build_block(
+            c, ref, type, encoding, flags, ref->name, ref->name_len, vlen, expiry_ms, value);
+    struct shm_blob_sh blob;
+    if (!shm_blob_create(c->tx, ref->shard, &blob, ref->name, ref->name_len))
+        return 0;
+    return build_block(c, ref, type, encoding, flags | SHM_ENTRY_KEYBLOB, (const char *)&blob,
+        sizeof blob, vlen, expiry_ms, value);
+}
+
+static bool
+insert(struct cmd *c, struct key_ref *ref, shm_off entry)
+{
+    int64_t expiry = shm_entry_expiry(shm_at(c->engine->region, entry));
+    if (long_read_any(c->engine) && !long_read_note_name(c->engine, ref->db, ref->position))
+        return false;
+    if (!shm_table_insert(c->tx, &ref->tree, ref->position, entry, &ref->place))
+        return false;
+    atomic_store_explicit(ref->place.clock,
+        shm_clock_first(exec_clock(&c->engine->exec, ref->shard)), memory_order_relaxed);
+    keyspace_event(c, ref, KEYSPACE_NEW, "new");
+    return account_keyslot(c, ref, 1) && (expiry == -1 || account_expiry(c, ref, -1, expiry)) &&
+        note_expiry(c, ref, expiry) &&
+        account_due(c, ref, SHM_ENTRY_NEVER, shm_entry_due(ref->place.entry));
+}
+
+/* Puts the entry in the present one's place; the old one is still to be freed. */
+static bool
+replace(struct cmd *c, struct key_ref *ref, shm_off entry)
+{
+    struct shm_entry_sh *old = ref->place.entry, *new = shm_at(c->engine->region, entry);
+    int64_t from = shm_entry_expiry(old), to = shm_entry_expiry(new);
+    if (!shm_table_replace(c->tx, &ref->place, entry))
+        return false;
+    ref->place.entry = new;
+    return (from == to || account_expiry(c, ref, from, to)) && note_expiry(c, ref, to) &&
+        account_due(c, ref, shm_entry_due(old), shm_entry_due(new));
+}
+
+bool
+keyspace_put(struct cmd *c, struct key_ref *ref, shm_off entry)
+{
+    struct shm_entry_sh *old = ref->place.entry;
+    if (old == NULL)
+        return insert(c, ref, entry);
+    return replace(c, ref, entry) && shm_entry_free(c->tx, ref->shard, old);
+}
+
+bool
+keyspace_move_value(struct cmd *c, struct key_ref *ref, shm_off entry)
+{
+    struct shm_entry_sh *old = ref->place.entry;
+    return replace(c, ref, entry) && shm_entry_free_shell(c->tx, ref->shard, old);
+}
+
+/* Takes the key out of the table and the counts; the entry is still to be freed. */
+static bool
+detach(struct cmd *c, struct key_ref *ref)
+{
+    int64_t expiry = shm_entry_expiry(ref->place.entry);
+    if (long_read_any(c->engine) &&
+        (long_read_refuses(c->engine, ref->db, ref->position, ref->name, ref->name_len) ||
+            !long_read_note_name(c->engine, ref->db, ref->position)))
+        return false; /* not all look it up to change it */
+    if (expiry != -1 && !account_expiry(c, ref, expiry, -1))
+        return false;
+    return account_due(c, ref, shm_entry_due(ref->place.entry), SHM_ENTRY_NEVER) &&
+        account_keyslot(c, ref, -1) &&
+        shm_table_remove(c->tx, &ref->tree, ref->position, &ref->place);
+}
+
+APART bool
+keyspace_put_string(
+    struct cmd *c, struct key_ref *ref, const struct string_plan *plan, int64_t expiry_ms)
+{
+    char *value;
+    shm_off entry = keyspace_build(
+        c, ref, SHM_TYPE_STRING, plan->encoding, plan->vlen, expiry_ms, &value);
+    return entry != 0 && type_string_plan_write(c->tx, ref->shard, plan, value) &&
+        keyspace_put(c, ref, entry);
+}
+
+bool
+keyspace_delete(struct cmd *c, struct key_ref *ref)
+{
+    struct shm_entry_sh *old = ref->place.entry;
+    uint64_t position = ref->position;
+    if (!detach(c, ref) || !shm_keep_release(c->tx, &ref->tree, position, old))
+        return false;
+    ref->place.entry = NULL;
+    return true;
+}
+
+bool
+keyspace_delete_shell(struct cmd *c, struct key_ref *ref)
+{
+    struct shm_entry_sh *old = ref->place.entry;
+    if (!detach(c, ref) || !shm_entry_free_shell(c->tx, ref->shard, old))
+        return false;
+    ref->place.entry = NULL;
+    return true;
+}
+
+/* The same entry in a new block with another expiry; key and value are taken over byte for byte. */
+static bool
+rebuild_with_expiry(struct cmd *c, struct key_ref *ref, int64_t when_ms)
+{
+    struct shm_entry_sh *old = ref->place.entry;
+    size_t vlen = shm_entry_vlen(old);
+    char *value;
+    unsigned kept = KEPT_FLAGS | SHM_ENTRY_MEMBER_TTL;
+    shm_off block = build_block(c, ref, shm_entry_type(old), shm_entry_encoding(old),
+        (old->flags & kept) | own_expiry(c, when_ms), shm_entry_key(old), shm_entry_klen(old), vlen,
+        when_ms, &value);
+    if (block == 0)
+        return false;
+    memcpy(value, shm_entry_value(old), vlen);
+    if (!replace(c, ref, block))
+        return false;
+    shm_tx_free(c->tx, shm_off_of(c->engine->region, old));
+    return true;
+}
+
+bool
+keyspace_set_expiry(struct cmd *c, struct key_ref *ref, int64_t when_ms)
+{
+    struct shm_entry_sh *e = ref->place.entry;
+    int64_t from = shm_entry_expiry(e);
+    if (from == when_ms)
+        return true;
+    if (from == -1 || when_ms == -1 || own_expiry(c, when_ms) != (e->flags & SHM_ENTRY_OWN))
+        return rebuild_with_expiry(c, ref, when_ms);
+    return shm_tx_write(c->tx, e->rest, &when_ms, sizeof when_ms) &&
+        account_expiry(c, ref, from, when_ms) && note_expiry(c, ref, when_ms);
+}
+
+void
+keyspace_log_delete(struct cmd *c, unsigned db, const char *key, size_t klen)
+{
+    const struct shm_effect_arg del[2] = {{"DEL", 3}, {key, klen}};
+    shm_tx_effect(c->tx, db, 2, del);
+}
+
+/* ---- values ------------------------------------------------------------------------------------------------------------- */
+
+/* The parameters of struct type_limits. */
+static const struct {
+    enum param_id entries, value;
+} limit_params[SHM_TYPES] = {
+    [SHM_TYPE_LIST] = {PARAM_LIST_MAX_LISTPACK_SIZE, PARAM_LIST_MAX_LISTPACK_SIZE},
+    [SHM_TYPE_SET] = {PARAM_SET_MAX_INTSET_ENTRIES, PARAM_SET_MAX_INTSET_ENTRIES},
+    [SHM_TYPE_HASH] = {PARAM_HASH_MAX_LISTPACK_ENTRIES, PARAM_HASH_MAX_LISTPACK_VALUE},
+    [SHM_TYPE_STREAM] = {PARAM_STREAM_NODE_MAX_ENTRIES, PARAM_STREAM_NODE_MAX_BYTES},
+    [SHM_TYPE_ZSET] = {PARAM_ZSET_MAX_LISTPACK_ENTRIES, PARAM_ZSET_MAX_LISTPACK_VALUE},
+};
+
+/* How a value gets a larger entry, or its first (type_at's grow). */
+static struct shm_entry_sh *
+grow(struct type_at *v, unsigned encoding, size_t vlen)
+{
+    struct key_ref *ref = v->arg;
+    struct cmd *c = ref->cmd;
+    char *value;
+    shm_off entry = keyspace_build(c, ref, v->type, encoding, vlen,
+        v->entry ? shm_entry_expiry(v->entry) : ref->expiry_ms, &value);
+    const struct shm_entry_sh *new = entry ? shm_at(v->region, entry) : NULL;
+    if (new && (new->flags &SHM_ENTRY_MEMBER_TTL)) {
+        int64_t when_ms = v->entry ? shm_entry_due(v->entry) : SHM_ENTRY_NEVER;
+        memcpy(value + SHM_ENTRY_DUE_AT, &when_ms, sizeof when_ms);
+    }
+    if (!entry || !(v->entry ? keyspace_move_value(c, ref, entry) : keyspace_put(c, ref, entry)))
+        return NULL;
+    v->entry = ref->place.entry;
+    return v->entry;
+}
+
+/* When its members expire (type_at's due). */
+static bool
+due(struct type_at *v, int64_t when_ms)
+{
+    struct key_ref *ref = v->arg;
+    int64_t before = shm_entry_due(v->entry);
+    return before == when_ms ||
+        (shm_tx_write(
+             v->tx, shm_entry_value(v->entry) + SHM_ENTRY_DUE_AT, &when_ms, sizeof when_ms) &&
+            account_due(ref->cmd, ref, before, when_ms) && note_expiry(ref->cmd, ref, when_ms));
+}
+
+void
+keyspace_value(struct cmd *c, struct key_ref *ref, unsigned type, struct type_at *v)
+{
+    ref->cmd = c;
+    ref->expiry_ms = -1;
+    *v = (struct type_at){.region = c->engine->region,
+        .tx = c->tx,
+        .entry = ref->place.entry,
+        .shard = ref->shard,
+        .klen = (uint16_t)type_string_key_part(ref->name_len),
+        .type = type & 15,
+        .grow = grow,
+        .due = due,
+        .arg = ref};
+    if (v->entry && __builtin_expect(v->entry->flags & SHM_ENTRY_MEMBER_TTL, 0))
+        v->now_ms = says_what_expires(c) ? cmd_now(c) : 0;
+    v->limits.entries = config_number(c->engine, limit_params[type].entries);
+    v->limits.value = config_number(c->engine, limit_params[type].value);
+}
+
+void
+keyspace_new_value(struct cmd *c, struct key_ref *ref, unsigned type, struct type_at *v)
+{
+    keyspace_value(c, ref, type, v);
+    v->entry = NULL;
+    v->now_ms = 0;
+}
+
+bool
+keyspace_open(struct cmd *c, unsigned k, unsigned type, bool for_write, struct key_ref *ref,
+    struct type_at *v)
+{
+    if (for_write)
+        keyspace_write(c, k, ref);
+    else
+        keyspace_read(c, k, ref);
+    if (!keyspace_type_ok(c, ref, type))
+        return false;
+    keyspace_value(c, ref, type, v);
+    return true;
+}
+
+bool
+keyspace_open_there(struct cmd *c, unsigned k, unsigned type, bool for_write, const char *absent,
+    struct key_ref *ref, struct type_at *v)
+{
+    if (!keyspace_open(c, k, type, for_write, ref, v))
+        return false;
+    if (!v->entry)
+        cmd_error(c, "%s", absent);
+    return v->entry != NULL;
+}
+
+void
+keyspace_tell_caches(struct cmd *c, const struct key_ref *ref, enum keyspace_class class)
+{
+    bool nobody = class == KEYSPACE_EXPIRED ||
+        !c->session; /* time has changed it, not the client */
+    interest_tell(c->engine, ref->name, ref->name_len, nobody ? 0 : c->session->id);
+}
+
+void
+keyspace_tell_observers(struct cmd *c, const struct key_ref *ref, enum keyspace_class class)
+{
+    const struct shm_region *r = c->engine->region;
+    struct shm_observer_sh *o = shm_observe_next(r, ref->shard, ref->db, ref->position, NULL);
+    bool waited = false;
+    for (; o; o = shm_observe_next(r, ref->shard, ref->db, ref->position, o)) {
+        waited |= o->kind == SHM_OBSERVER_WAITS;
+        if (o->kind == SHM_OBSERVER_WATCHES && !watch_mark(c->tx, o, class == KEYSPACE_EXPIRED))
+            return;
+    }
+    if (waited)
+        serve_note(c->engine, ref->shard, ref->db, ref->position);
+}

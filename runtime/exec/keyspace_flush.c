@@ -1,0 +1,69 @@
+/* keyspace_flush.c - see keyspace_flush.h.
+ *
+ * A database is a table root in each shard, so emptying it costs the same at any number of keys:
+ * the root is set to nothing, and the housekeeper frees what hung there.
+ */
+#include "runtime/exec/keyspace_flush.h"
+
+#include "runtime/exec/keyspace.h"
+#include "runtime/exec/long_read.h"
+#include "runtime/exec/serve.h"
+#include "runtime/exec/watch_mark.h"
+#include "runtime/server/control.h"
+#include "shm/shm_keep.h"
+#include "shm/shm_timed.h"
+
+static bool
+flush_slots(struct cmd *c, unsigned shard)
+{
+    unsigned n = SHM_KEYSLOTS / c->engine->region->nshards;
+    uint32_t *first = c->engine->region->keyslots + shard * n;
+    if (!shm_tx_note(c->tx, first, n * sizeof *first))
+        return false;
+    memset(first, 0, n * sizeof *first);
+    return true;
+}
+
+/* Of what is to be emptied. */
+static bool
+tell_observers(struct cmd *c, unsigned shard, unsigned db)
+{
+    if (!shm_observe_any(c->engine->region, shard))
+        return true;
+    serve_note_all(c->engine, shard, db);
+    return watch_mark_flushed(c, shard, db);
+}
+
+/* About what a database has of a shard's memory: its share of the keys. */
+static uint64_t
+memory_of(const struct shm_region *r, unsigned shard, const struct shm_dbroot_sh *d)
+{
+    const struct shm_shard_sh *s = &r->shards[shard];
+    uint64_t others = s->kept_bytes + s->unlinked_bytes, keys = 0;
+    for (unsigned db = 0; db < r->databases; db++)
+        keys += shm_region_dbroot(r, shard, db)->tree.count;
+    return s->used_bytes > others && keys > 0
+        ? (uint64_t)((double)(s->used_bytes - others) * (double)d->tree.count / (double)keys)
+        : 0;
+}
+
+bool
+keyspace_flush(struct cmd *c, unsigned shard, unsigned db)
+{
+    struct shm_dbroot_sh *d = shm_region_dbroot(c->engine->region, shard, db);
+    bool taken;
+    c->dirty += d->tree.count;
+    if (long_read_refuses_all(c->engine, shard, db) || !tell_observers(c, shard, db) ||
+        !shm_keep_flush(c->tx, shard, d, &taken))
+        return false;
+    if (d->tree.root &&
+        !(shm_reclaim_expect(c->tx, shard, memory_of(c->engine->region, shard, d)) &&
+            shm_reclaim_push(c->tx, shard, shm_table_off(d->tree.root))))
+        return false;
+    if (!taken && d->tree.root == 0)
+        return true;
+    return shm_tx_set64(c->tx, &d->tree.root, 0) && shm_tx_set64(c->tx, &d->tree.count, 0) &&
+        shm_tx_set64(c->tx, &d->expires, 0) && shm_tx_set64(c->tx, &d->expiry_sum, 0) &&
+        shm_timed_set(c->tx, shard, db, 0) &&
+        (!keyspace_counts_slots(c, db) || flush_slots(c, shard));
+}

@@ -1,0 +1,84 @@
+/* late.c - notes of reading commands, and what becomes of them (see late.h). */
+#include "runtime/exec/late.h"
+
+#include <string.h>
+
+#include "runtime/exec/events.h"
+#include "runtime/exec/exec_refuse.h"
+#include "runtime/exec/keyspace.h"
+#include "runtime/exec/own_write.h"
+
+#define LATE_KEPT 4096u
+#define LATE_MAX                                                                                   \
+    (1u << 20) /* bytes of notes; a command that finds more misses has the rest go untold */
+
+struct note {
+    uint32_t kind, db;
+    size_t klen; /* the key follows, padded to 8 */
+};
+
+static size_t
+pad8(size_t n)
+{
+    return (n + 7) / 8 * 8;
+}
+
+void
+late_note(struct engine *e, enum late_kind kind, unsigned db, const char *key, size_t klen)
+{
+    const struct note note = {.kind = kind, .db = db, .klen = klen};
+    if (e->late.len > LATE_MAX || !buf_reserve(&e->late, sizeof note + pad8(klen)))
+        return;
+    buf_append(&e->late, &note, sizeof note);
+    buf_append(&e->late, key, klen);
+    e->late.len += pad8(klen) - klen;
+}
+
+/* To look an expired key up for writing deletes it. False: not now. */
+static bool
+delete_expired(struct engine *e, const struct note *note)
+{
+    const char *key = (const char *)(note + 1);
+    uint64_t position = shm_table_position(e->region, key, note->klen, e->cluster);
+    uint16_t shard = (uint16_t)shm_region_shard(e->region, position);
+    struct key_ref ref;
+    struct cmd c;
+    if (!own_write_begin(&c, e, &shard, 1, 0))
+        return false;
+    if (!exec_keeps_all(e)) /* again: the role may have changed since */
+        keyspace_find(&c, note->db, key, note->klen, true, &ref);
+    return own_write_commit(&c);
+}
+
+/* False: not now. */
+static bool
+tell_missed(struct engine *e, const struct note *note)
+{
+    struct cmd c;
+    if (!own_write_begin(&c, e, NULL, 0, 0))
+        return false;
+    events_tell(e, note->db, (const char *)(note + 1), note->klen, "keymiss");
+    return own_write_commit(&c);
+}
+
+/* An expired key that cannot be deleted now is left to the sweep. Events wait for room in mailboxes,
+ * and are told in their order. */
+void
+late_do(struct engine *e)
+{
+    struct buf notes = e->late;
+    bool expires = !exec_keeps_all(e); /* as in Redis, nothing changes in a pause */
+    size_t at = notes.off;
+    while (at < notes.len) {
+        const struct note *note = (const struct note *)(const void *)(notes.data + at);
+        if (note->kind == LATE_EXPIRED && expires)
+            delete_expired(e, note);
+        if (note->kind == LATE_MISSED && !tell_missed(e, note) && e->tx.want == SHM_WANT_MAIL)
+            break;
+        at += sizeof *note + pad8(note->klen);
+    }
+    buf_consume(&notes, at - notes.off);
+    if (buf_pending(&notes) == 0)
+        buf_clear(&notes, LATE_KEPT);
+    e->late = notes;
+}

@@ -1,0 +1,34 @@
+/* looks.h - what commands have found and not found: keyspace_hits, keyspace_misses, and the notes of
+ * late.h. No transaction takes that back, so a request that will run again does it here.
+ *
+ * Process: workers. Locks: none. Crash: all is private.
+ */
+#ifndef KVSTASH_EXEC_LOOKS_H
+#define KVSTASH_EXEC_LOOKS_H
+
+#include "runtime/server/engine.h"
+
+struct looks {
+    uint64_t hits, misses;
+    size_t late;
+};
+
+static inline struct looks
+looks_so_far(const struct engine *e)
+{
+    return (struct looks){e->exec.hits, e->exec.misses, e->late.len};
+}
+
+/* Takes back what has come since. */
+static inline void
+looks_forget(struct engine *e, const struct looks *before)
+{
+    if (e->exec.hits > before->hits) /* else they were published meanwhile */
+        e->exec.hits = before->hits;
+    if (e->exec.misses > before->misses)
+        e->exec.misses = before->misses;
+    if (e->late.len > before->late)
+        buf_truncate(&e->late, before->late);
+}
+
+#endif

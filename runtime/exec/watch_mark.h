@@ -1,0 +1,37 @@
+/* watch_mark.h - marks of watched keys: a command that changes a key marks all its watchers.
+ *
+ * A watcher is an observer (shm_observe.h). Its state says what the key was like when the watching
+ * began, and whether it has changed since (clients/watch.h).
+ *
+ * Process: workers, housekeeper. Locks: the key's shard, in a transaction. Crash: class T. Fails:
+ * tx->want.
+ */
+#ifndef KVSTASH_EXEC_WATCH_MARK_H
+#define KVSTASH_EXEC_WATCH_MARK_H
+
+#include "runtime/server/cmd.h"
+#include "shm/shm_observe.h"
+
+/* An observer's state. */
+enum watch_state {
+    WATCH_CHANGED = 1, /* since; the rest is of the time when the watching began */
+    WATCH_EXISTS = 2,
+    WATCH_STALE = 4, /* it is there still, but its time was over */
+    WATCH_VALUE = 8, /* a thread copies the value (command/carry.h): it must stay where it is */
+};
+
+/* What a key is like now: EXISTS, STALE or 0. */
+unsigned watch_mark_state(struct cmd *c, unsigned shard, unsigned db, uint64_t position);
+
+/* The observer's key was changed; `expired`: it was deleted because its time was over. */
+bool watch_mark(struct shm_tx *tx, struct shm_observer_sh *o, bool expired);
+/* The value has changed in a way that WATCH ignores: marks only those that copy it. */
+bool watch_mark_value(struct shm_tx *tx, unsigned shard, unsigned db, uint64_t position);
+/* Does a thread copy the value? */
+bool watch_mark_any_value(
+    const struct shm_region *r, unsigned shard, unsigned db, uint64_t position);
+/* A database of a shard is about to be emptied, or exchanged with another one. */
+bool watch_mark_flushed(struct cmd *c, unsigned shard, unsigned db);
+bool watch_mark_swapped(struct cmd *c, unsigned shard, unsigned a, unsigned b);
+
+#endif

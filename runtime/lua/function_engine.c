@@ -1,0 +1,220 @@
+/* function_engine.c - see function_engine.h. */
+#include "runtime/lua/function_engine.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "runtime/lua/function_store.h"
+#include "runtime/server/part.h"
+
+static void
+tell_functions(struct engine *e)
+{
+    if (e->functions)
+        script_engine_tell(e, &e->functions->script);
+}
+
+static void
+tidy_functions(struct engine *e)
+{
+    functions_tidy(e);
+    atomic_store_explicit(&e->control->slot[e->slot].function_vm,
+        e->functions ? script_engine_bytes(&e->functions->script) : 0, memory_order_relaxed);
+}
+
+static void
+undone(struct cmd *c)
+{
+    if (!c->engine->functions)
+        return;
+    script_engine_unsay(c, &c->engine->functions->script);
+    functions_undone(c->engine);
+}
+
+const struct part part_functions = {.name = "functions",
+    .turn = tell_functions,
+    .regular = tidy_functions,
+    .close = functions_close,
+    .undone = undone};
+
+#define NO_MEMORY "no private memory for functions"
+
+/* ---- their Lua ----------------------------------------------------------------------------------- */
+
+/* Gives the libraries up, with their Lua. */
+static void
+forget(struct functions *f)
+{
+    if (!script_engine_has_begun(&f->script))
+        return;
+    function_set_clear(&f->set);
+    script_engine_end(&f->script);
+    f->version = 0;
+}
+
+void
+functions_close(struct engine *e)
+{
+    struct functions *f = e->functions;
+    if (!f)
+        return;
+    forget(f);
+    buf_destroy(&f->script.reply);
+    buf_destroy(&f->script.log);
+    buf_destroy(&f->script.calls.notes);
+    free(f);
+    e->functions = NULL;
+}
+
+struct function_loader
+functions_loader(struct engine *e, int64_t limit_ms)
+{
+    return (struct function_loader){&e->functions->script, e->region, limit_ms};
+}
+
+/* ---- as the store has them ------------------------------------------------------------------------- */
+
+/* The next text; false: that was all. */
+static bool
+next_text(const struct buf *texts, size_t *at, const char **code, size_t *len)
+{
+    if (*at == texts->len)
+        return false;
+    memcpy(len, texts->data + *at, sizeof *len);
+    *code = texts->data + *at + sizeof *len;
+    *at += sizeof *len + *len;
+    return true;
+}
+
+/* Makes the set that of the texts. */
+static bool
+follow(struct engine *e, const struct buf *texts, struct buf *error)
+{
+    struct functions *f = e->functions;
+    struct function_loader with = functions_loader(e, 0);
+    const char *code;
+    size_t len;
+    uint64_t round = ++f->rounds;
+    for (size_t at = 0; next_text(texts, &at, &code, &len);) {
+        struct function_library *l = function_set_text(&f->set, code, len);
+        if (l)
+            l->seen = round;
+    }
+    for (struct function_library *l = f->set.first, *next; l; l = next) {
+        next = l->next;
+        if (l->seen != round)
+            function_set_remove(&f->set, l);
+    }
+    for (size_t at = 0; next_text(texts, &at, &code, &len);)
+        if (!function_set_text(&f->set, code, len) &&
+            !function_set_load(&f->set, &with, code, len, false, error))
+            return false;
+    return true;
+}
+
+static bool
+read_store(struct engine *e, struct buf *error)
+{
+    struct functions *f = e->functions;
+    struct buf texts;
+    uint64_t version = function_store_version(e);
+    size_t said = f->script.log.len; /* who loaded the libraries has said it */
+    buf_init(&texts);
+    bool ok = function_store_copy(e, &texts);
+    if (!ok)
+        buf_append_str(error, NO_MEMORY);
+    else
+        ok = follow(e, &texts, error);
+    buf_truncate(&f->script.log, said);
+    buf_destroy(&texts);
+    /* what a transaction under way has changed may be undone */
+    f->version = ok && !shm_tx_holds(&e->tx, shm_region_common(e->region)) ? version : 0;
+    return ok;
+}
+
+struct functions *
+functions_open(struct engine *e, bool fresh, struct buf *error)
+{
+    if (!e->functions)
+        e->functions = calloc(1, sizeof *e->functions);
+    struct functions *f = e->functions;
+    if (f)
+        f->script.functions = true;
+    if (f &&
+        f->script
+            .run) /* who asks while a function runs gets those that there were at its beginning */
+        return f;
+    if (f && !shm_tx_holds(&e->tx, shm_region_common(e->region)))
+        f->changed = false;
+    bool current = fresh || (f && f->version == function_store_version(e));
+    if (f && !current && function_store_count(e) == 0)
+        forget(f);
+    if (f)
+        script_engine_make_room(&f->script);
+    if (!f || (!script_engine_has_begun(&f->script) && !script_engine_begin(e, &f->script))) {
+        buf_append_str(error, NO_MEMORY);
+        return NULL;
+    }
+    return current || read_store(e, error) ? f : NULL;
+}
+
+void
+functions_tidy(struct engine *e)
+{
+    struct functions *f = e->functions;
+    if (f && !f->script.run && f->version != function_store_version(e) &&
+        function_store_count(e) == 0)
+        forget(f);
+}
+
+struct function_set *
+functions_current(struct engine *e)
+{
+    struct functions *f = e->functions;
+    bool current = f && script_engine_has_begun(&f->script) && !f->script.run &&
+        f->version == function_store_version(e);
+    return current ? &f->set : NULL;
+}
+
+void
+functions_keep_up(struct engine *e)
+{
+    e->functions->version = function_store_version(e);
+    e->functions->changed = true;
+}
+
+void
+functions_undone(struct engine *e)
+{
+    if (!e->functions || !e->functions->changed)
+        return;
+    e->functions->version = 0;
+    e->functions->changed = false;
+}
+
+struct functions *
+functions_of(struct cmd *c)
+{
+    struct buf error;
+    buf_init(&error);
+    struct functions *f = functions_open(c->engine, false, &error);
+    if (f)
+        script_engine_mark(c->engine, &f->script);
+    else
+        cmd_error(c, "ERR %.*s", (int)buf_pending(&error), buf_head(&error));
+    buf_destroy(&error);
+    return f;
+}
+
+uint64_t
+functions_count(struct engine *e)
+{
+    struct buf error;
+    bool ready = atomic_load(&e->region->header->state) == SHM_REGION_READY;
+    if (!ready || function_store_count(e) == 0)
+        return 0;
+    buf_init(&error);
+    const struct functions *f = functions_open(e, false, &error);
+    buf_destroy(&error);
+    return f ? f->set.functions.count : 0;
+}

@@ -1,0 +1,117 @@
+/* function_store.c - see function_store.h. A library is an entry like a string key's: its name and its text. */
+#include "runtime/lua/function_store.h"
+
+#include "runtime/exec/cmd_enter.h"
+#include "runtime/exec/keyspace.h"
+#include "runtime/exec/keyspace_flush.h"
+#include "runtime/server/channels.h"
+#include "runtime/server/control.h"
+
+uint64_t
+function_store_version(const struct engine *e)
+{
+    return atomic_load_explicit(&e->control->functions_changed, memory_order_acquire) + 1;
+}
+
+void
+function_store_changed(struct engine *e)
+{
+    atomic_fetch_add_explicit(&e->control->functions_changed, 1, memory_order_release);
+}
+
+bool
+function_store_enter(struct cmd *c)
+{
+    return cmd_enter_all(c) && channels_enter(c->engine);
+}
+
+/* Looks a library up for a change. Nobody hears of such keys, so the events are to be given back. */
+static uint32_t
+find(struct cmd *c, const char *name, size_t len, struct key_ref *ref)
+{
+    uint32_t events = c->engine->exec.events;
+    c->engine->exec.events = 0;
+    function_store_changed(c->engine);
+    keyspace_find(c, shm_region_functions(c->engine->region), name, len, true, ref);
+    return events;
+}
+
+bool
+function_store_put(struct cmd *c, const char *name, size_t len, const char *code, size_t code_len)
+{
+    struct key_ref ref;
+    struct string_plan plan;
+    uint32_t events = find(c, name, len, &ref);
+    type_string_plan_raw(&plan, code, code_len, type_string_key_part(len));
+    bool ok = c->tx->want == SHM_WANT_NOTHING && keyspace_put_string(c, &ref, &plan, -1);
+    c->engine->exec.events = events;
+    return ok;
+}
+
+bool
+function_store_delete(struct cmd *c, const char *name, size_t len, bool *found)
+{
+    struct key_ref ref;
+    uint32_t events = find(c, name, len, &ref);
+    *found = keyspace_found(&ref);
+    bool ok = c->tx->want == SHM_WANT_NOTHING && (!*found || keyspace_delete(c, &ref));
+    c->engine->exec.events = events;
+    return ok;
+}
+
+bool
+function_store_flush(struct cmd *c)
+{
+    const struct shm_region *r = c->engine->region;
+    function_store_changed(c->engine);
+    for (unsigned shard = 0; shard < r->nshards; shard++)
+        if (!keyspace_flush(c, shard, shm_region_functions(r)))
+            return false;
+    return true;
+}
+
+struct copy {
+    const struct shm_region *region;
+    struct buf *texts;
+};
+
+static void
+copy_one(void *arg, uint64_t position, struct shm_place *place)
+{
+    const struct copy *copy = arg;
+    struct string_view v;
+    (void)position;
+    type_string_view(&v, copy->region, place->entry);
+    buf_append(copy->texts, &v.len, sizeof v.len);
+    if (!buf_reserve(copy->texts, v.len))
+        return;
+    type_string_copy(&v, 0, copy->texts->data + copy->texts->len, v.len);
+    copy->texts->len += v.len;
+}
+
+bool
+function_store_copy(struct engine *e, struct buf *texts)
+{
+    struct shm_region *r = e->region;
+    struct copy copy = {r, texts};
+    channels_lock(e);
+    for (unsigned shard = 0; shard < r->nshards; shard++) {
+        struct shm_tree t = shm_tree_of_db(r, shard, shm_region_functions(r));
+        uint64_t cursor = 0;
+        while (t.sh->root && shm_table_scan(&t, &cursor, copy_one, &copy))
+            shm_region_progress(r);
+    }
+    channels_unlock(e);
+    return !buf_failed(texts);
+}
+
+uint64_t
+function_store_count(const struct engine *e)
+{
+    uint64_t count = 0;
+    const struct shm_region *r = e->region;
+    for (unsigned shard = 0; shard < r->nshards; shard++)
+        count +=
+            *(volatile uint64_t *)&shm_region_dbroot(r, shard, shm_region_functions(r))->tree.count;
+    return count;
+}

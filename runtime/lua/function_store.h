@@ -1,0 +1,37 @@
+/* function_store.h - the texts of libraries of functions, by name: loaded by one worker, called by all.
+ *
+ * They lie in a tree of each shard that is kept, saved and checked as a database is and that no client
+ * can select. So they outlive workers and, with the region, the server; snapshots and files have those
+ * of one moment.
+ *
+ * Who changes them holds the shards and, behind these, the lock CHANNELS; who reads them holds only that
+ * one, which can be taken at any time.
+ *
+ * Process: workers, loaders. Locks: as said. Crash: class T. Fails: false with tx->want.
+ */
+#ifndef KVSTASH_LUA_FUNCTION_STORE_H
+#define KVSTASH_LUA_FUNCTION_STORE_H
+
+#include "runtime/server/cmd.h"
+
+/* Raised by each change, before it is committed: who has read the libraries under a version reads them
+ * again under another one. Never 0. */
+uint64_t function_store_version(const struct engine *e);
+/* Libraries came or went in another way: the region was wiped and loaded anew. */
+void function_store_changed(struct engine *e);
+
+/* Takes what the calls below need, for the rest of the command's transaction. */
+bool function_store_enter(struct cmd *c);
+/* Adds a library or replaces it. */
+bool function_store_put(
+    struct cmd *c, const char *name, size_t len, const char *code, size_t code_len);
+/* *found: it was there. */
+bool function_store_delete(struct cmd *c, const char *name, size_t len, bool *found);
+bool function_store_flush(struct cmd *c);
+
+/* Appends all texts, each behind its length (a size_t). False: no private memory. */
+bool function_store_copy(struct engine *e, struct buf *texts);
+/* How many there are. */
+uint64_t function_store_count(const struct engine *e);
+
+#endif

@@ -1,0 +1,118 @@
+/* script_engine.h - the Lua of one process, with what it has compiled.
+ *
+ * Made when the first script comes, and kept. A script's text is compiled once for each worker; where
+ * another worker loaded it, it comes out of the store (script_store.h).
+ *
+ * A text runs in Lua 5.1, or in 5.3 if it asks for that, or if only 5.3 can read it. Each version's memory is limited; when it
+ * is full, and after SCRIPT FLUSH, all is given up and made anew.
+ *
+ * Process: workers, loaders. Locks: as script_store.h. Fails: texts that do not compile are an error reply.
+ */
+#ifndef KVSTASH_LUA_SCRIPT_ENGINE_H
+#define KVSTASH_LUA_SCRIPT_ENGINE_H
+
+#include "lib/base/buf.h"
+#include "lib/base/hashed.h"
+#include "runtime/lua/script_calls.h"
+#include "runtime/lua/script_ops.h"
+#include "runtime/lua/script_sha.h"
+#include "runtime/lua/script_store.h"
+#include "runtime/server/cmd.h"
+
+/* What a script says of itself in its first line ("#!lua flags=no-writes", "#!lua5.3"). */
+enum script_flag {
+    SCRIPT_NO_WRITES = 1 << 0,
+    SCRIPT_ALLOW_OOM = 1 << 1,
+    SCRIPT_ALLOW_STALE = 1 << 2,
+    SCRIPT_NO_CLUSTER = 1 << 3,
+    SCRIPT_CROSS_SLOT = 1 << 4,
+    SCRIPT_COMPAT =
+        1 << 5, /* it says nothing: everything is allowed, and judged command by command */
+};
+extern const struct script_flag_name {
+    const char *name;
+    uint32_t flag;
+} script_flag_names[]; /* a NULL ends them */
+
+struct script_run;
+struct function_loading;
+
+/* A text's function. */
+struct script_compiled {
+    struct hashed_node node;
+    char sha[SCRIPT_SHA];
+    uint32_t flags;
+    struct script_vm *vm;
+    int function; /* its place in the VM's registry */
+    bool shared;  /* the store has its text, for as long as this is here */
+};
+
+struct script_engine {
+    const struct control_sh *control;
+    /* by enum script_version; NULL: none yet, or given up. That of 5.1 is made first, others when a text needs them */
+    struct script_vm *vm[SCRIPT_VERSIONS];
+    bool functions;                   /* it is for libraries of functions, which see less */
+    size_t bytes_max;                 /* of each VM */
+    uint64_t generation;              /* of the store, whose texts were compiled */
+    struct hashed compiled;           /* struct script_compiled by the SHA1 of their texts */
+    struct script_shas shas;          /* of the last texts */
+    struct script_run *run;           /* the script that runs now (script_run.c) */
+    struct function_loading *loading; /* the library that is loaded now (function_library.c) */
+    struct buf reply;                 /* of the command that it calls */
+    struct buf log;                   /* what scripts said, until no lock is held */
+    struct script_calls calls;        /* likewise what they called */
+    uint64_t block;                   /* see script_engine_mark */
+    size_t log_mark, calls_mark;
+};
+
+/* The engine's; made at the first call. NULL: an error was replied. */
+struct script_engine *script_engine_of(struct cmd *c);
+void script_engine_close(struct engine *e);
+/* Gives back the memory of scripts that were flushed, also if no others come. No lock is held. */
+void script_engine_tidy(struct engine *e);
+/* Makes the first VM. False: no private memory. */
+bool script_engine_begin(const struct engine *e, struct script_engine *s);
+static inline bool
+script_engine_has_begun(const struct script_engine *s)
+{
+    return s->vm[SCRIPT_LUA51] != NULL;
+}
+/* Gives the VMs up with all that is in them; nothing runs there. */
+void script_engine_end(struct script_engine *s);
+/* What they take of memory. */
+size_t script_engine_bytes(const struct script_engine *s);
+/* Compiles a text for the version that it asks for. If that is 5.1, and only 5.3 can read the text, it is compiled for 5.3.
+ * Returns the function's place in the registry of *vm. Negative: *error has the first version's words. */
+int script_engine_load(struct script_engine *s, enum script_version asked, const char *text,
+    size_t n, const char *name, struct script_vm **vm, struct buf *error);
+/* Throws away garbage if much memory is in use. False: it is still more than half. */
+bool script_engine_make_room(struct script_engine *s);
+/* Writes what scripts gave to redis.log, and counts what they called. No lock is held. NULL: none ever ran. */
+void script_engine_tell(struct engine *e, struct script_engine *s);
+/* Notes where the part of the transaction under way begins in that, unless it has begun: of one script,
+ * or of several in EXEC. */
+void script_engine_mark(const struct engine *e, struct script_engine *s);
+/* The transaction of the command was undone: forgets that part. */
+void script_engine_unsay(const struct cmd *c, struct script_engine *s);
+/* The function of a text, which is compiled if it must be. NULL: an error was replied. */
+struct script_compiled *script_engine_compile(
+    struct cmd *c, struct script_engine *s, const char sha[SCRIPT_SHA], const char *text, size_t n);
+/* The function of this SHA1, if any worker has its text. NULL: there is none, or tx->want. */
+struct script_compiled *script_engine_find(
+    struct cmd *c, struct script_engine *s, const char sha[SCRIPT_SHA]);
+/* Has the store its text, so that other workers find it by the name? Once it had, it is not asked again. */
+bool script_is_shared(struct cmd *c, struct script_compiled *it);
+/* What a text's first line says. */
+struct script_head {
+    uint32_t flags; /* enum script_flag */
+    enum script_version asked;
+    size_t skip; /* its length */
+};
+/* NULL, or what is wrong with it (without "ERR "), in memory of the caller. */
+const char *script_read_shebang(
+    const char *text, size_t n, struct script_head *head, char error[256]);
+/* Is the word the mark of a version, "#!lua" or "#!lua5.3"? */
+bool script_read_version(
+    const char *word, size_t n, bool either_case, enum script_version *version);
+
+#endif

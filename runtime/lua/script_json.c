@@ -1,0 +1,213 @@
+/* script_json.c - limits in front of the library cjson.
+ *
+ * The library ends the process when its text cannot grow. So what a script gives it is measured first, in the order in which the
+ * library goes through it. Its buffers are no memory of Lua's: a long one is given back at once, and the one that a decode
+ * loses when Lua's memory ends in the middle is freed before the next. The linker's --wrap shows that one here.
+ *
+ * Process: who runs scripts. Locks: none. Fails: errors of the script.
+ */
+#include <math.h>
+#include <stdint.h>
+
+#include "runtime/lua/script_libs.h"
+#include "runtime/lua/script_vm.h"
+
+#define LEVELS_MAX 8000       /* the library refuses more: Lua's stack ends there */
+#define BYTES_MAX (1ul << 29) /* the library counts with int */
+#define BYTES_KEPT (1ul << 16)
+#define BYTES_OF_CHARACTER 6 /* at most: \u0000 */
+#define BYTES_OF_OTHERS 32   /* numbers, commas */
+#define BYTES_OF_NULL 5      /* with a comma */
+
+/* Upvalues of encode. The last two are functions that tell and change how the library does it. */
+enum { SETTINGS = 1, LIBRARY, KEEP_BUFFER, SPARSE_ARRAY, UPVALUES = SPARSE_ARRAY };
+
+static const char long_text; /* key: KEEP_BUFFER of who may have a long buffer */
+
+/* ---- decode ---------------------------------------------------------------------------------------- */
+
+struct strbuf;
+struct strbuf *__real_strbuf_new(int len);
+struct strbuf *__wrap_strbuf_new(int len);
+void __real_strbuf_free(struct strbuf *s);
+void __wrap_strbuf_free(struct strbuf *s);
+
+static struct strbuf *decoding; /* one text at a time: the library calls no script */
+
+struct strbuf *
+__wrap_strbuf_new(int len)
+{
+    if (decoding)
+        __real_strbuf_free(decoding);
+    return decoding = __real_strbuf_new(len);
+}
+
+void
+__wrap_strbuf_free(struct strbuf *s)
+{
+    if (s == decoding)
+        decoding = NULL;
+    __real_strbuf_free(s);
+}
+
+/* ---- encode ---------------------------------------------------------------------------------------- */
+
+struct measure {
+    lua_State *lua;
+    size_t bytes; /* at least as many as the text has up to here */
+    unsigned values;
+    bool refused; /* the library will go no further */
+};
+
+/* The table on top has so many values, and this is its highest key: how many of an array's places are empty? */
+static size_t
+count_empty(const struct measure *m, lua_Number most, size_t values)
+{
+    lua_State *lua = m->lua;
+    if (most <= (lua_Number)values || most * BYTES_OF_NULL <= (lua_Number)BYTES_KEPT)
+        return 0;
+    lua_pushvalue(lua, lua_upvalueindex(SPARSE_ARRAY));
+    lua_call(lua, 0, 3); /* makes it an object, ratio, safe up to */
+    lua_Number ratio = lua_tonumber(lua, -2), safe = lua_tonumber(lua, -1);
+    lua_pop(lua, 3);
+    bool sparse = ratio > 0 && most > (lua_Number)values * ratio && most > safe;
+    return sparse ? 0 : (size_t)fmin(most, (lua_Number)BYTES_MAX);
+}
+
+static void measure(struct measure *m, unsigned level);
+
+static void
+measure_table(struct measure *m, unsigned level)
+{
+    lua_State *lua = m->lua;
+    lua_Number most = 0;
+    size_t values = 0;
+    bool array = true;
+    for (lua_pushnil(lua); lua_next(lua, -2); lua_pop(lua, 1), values++) {
+        lua_Number key = lua_type(lua, -2) == LUA_TNUMBER ? lua_tonumber(lua, -2) : 0;
+        array &= key >= 1 && floor(key) == key;
+        most = key > most ? key : most;
+        if (lua_type(lua, -2) == LUA_TSTRING)
+            m->bytes += lua_objlen(lua, -2) * BYTES_OF_CHARACTER;
+        measure(m, level + 1);
+        if (m->refused || m->bytes > BYTES_MAX) {
+            lua_pop(lua, 2);
+            return;
+        }
+    }
+    if (array)
+        m->bytes += count_empty(m, most, values) * BYTES_OF_NULL;
+}
+
+/* Adds what the value on top becomes. Recursion ends at LEVELS_MAX. */
+static void
+measure(struct measure *m, unsigned level)
+{
+    lua_State *lua = m->lua;
+    if (++m->values % SCRIPT_LOOK_EVERY == 0)
+        script_vm_look(lua);
+    m->bytes += BYTES_OF_OTHERS;
+    if (lua_type(lua, -1) == LUA_TSTRING)
+        m->bytes += lua_objlen(lua, -1) * BYTES_OF_CHARACTER;
+    if (!lua_istable(lua, -1))
+        return;
+    m->refused = level > LEVELS_MAX || !lua_checkstack(lua, 6);
+    if (!m->refused)
+        measure_table(m, level);
+}
+
+/* Has the library keep its buffer from call to call or not; the function that does it is on top. Returns what it did. */
+static bool
+keep_buffer(lua_State *lua, bool keep)
+{
+    lua_pushvalue(lua, -1);
+    lua_call(lua, 0, 1);
+    bool kept = lua_toboolean(lua, -1);
+    lua_pop(lua, 1);
+    lua_pushvalue(lua, -1);
+    lua_pushboolean(lua, keep);
+    lua_call(lua, 1, 0);
+    return kept;
+}
+
+/* A buffer that the library does not keep would be lost at an error; one that it keeps is freed when it is told not to. */
+static int
+encode_long(lua_State *lua)
+{
+    if (script_vm_push_kept(lua, &long_text) == LUA_TFUNCTION && keep_buffer(lua, false))
+        keep_buffer(lua, true);
+    lua_pop(lua, 1);
+    lua_pushvalue(lua, lua_upvalueindex(KEEP_BUFFER));
+    lua_pushvalue(lua, -1);
+    script_vm_keep(lua, &long_text);
+    bool kept = keep_buffer(lua, true);
+    lua_settop(lua, 1);
+    int results = script_behind_call(lua);
+    lua_pushvalue(lua, lua_upvalueindex(KEEP_BUFFER));
+    keep_buffer(lua, false);
+    if (kept)
+        keep_buffer(lua, true);
+    lua_pop(lua, 1);
+    return results;
+}
+
+static int
+json_encode(lua_State *lua)
+{
+    struct measure m = {.lua = lua};
+    if (lua_gettop(lua) != 1)
+        return script_behind_call(lua);
+    measure(&m, 1);
+    if (m.bytes > BYTES_MAX)
+        return luaL_error(lua, "Cannot serialise, the text would be too long");
+    return m.bytes > BYTES_KEPT ? encode_long(lua) : script_behind_call(lua);
+}
+
+/* ---- the library ------------------------------------------------------------------------------------- */
+
+#if LUA_VERSION_NUM >= 503
+/* Lua 5.1 has no stack for more levels, which is what ends the library's recursion there. */
+static int
+json_max_depth(lua_State *lua)
+{
+    if (!lua_isnoneornil(lua, 1))
+        luaL_argcheck(lua, luaL_checknumber(lua, 1) <= LEVELS_MAX, 1, "at most 8000 levels");
+    return script_behind_call(lua);
+}
+#endif
+
+/* Of the table on top. */
+static void
+put_encode(lua_State *lua)
+{
+    int library = lua_gettop(lua);
+    lua_getfield(lua, library, "encode");
+    lua_getupvalue(lua, -1, 1);
+    lua_insert(lua, -2);
+    lua_getfield(lua, library, "encode_keep_buffer");
+    lua_getfield(lua, library, "encode_sparse_array");
+    lua_pushcclosure(lua, json_encode, UPVALUES);
+    lua_setfield(lua, library, "encode");
+#if LUA_VERSION_NUM >= 503
+    script_behind_put(lua, "decode_max_depth", json_max_depth);
+    script_behind_put(lua, "encode_max_depth", json_max_depth);
+#endif
+}
+
+static int
+json_new(lua_State *lua)
+{
+    lua_settop(lua, 0);
+    script_behind_call(lua);
+    put_encode(lua);
+    return 1;
+}
+
+void
+script_json_open(lua_State *lua)
+{
+    lua_getglobal(lua, "cjson");
+    put_encode(lua);
+    script_behind_put(lua, "new", json_new);
+    lua_pop(lua, 1);
+}

@@ -1,0 +1,291 @@
+/* script_run.c - see script_run.h. */
+#include "runtime/lua/script_run.h"
+
+#include <stddef.h>
+#include <string.h>
+
+#include "lib/base/clock.h"
+#include "runtime/exec/cmd_enter.h"
+#include "runtime/exec/exec_keys.h"
+#include "runtime/exec/exec_limits.h"
+#include "runtime/exec/exec_offload.h"
+#include "runtime/exec/exec_slots.h"
+#include "runtime/exec/exec_tx.h"
+#include "runtime/exec/looks.h"
+#include "runtime/lua/function_engine.h"
+#include "runtime/lua/script_random.h"
+#include "runtime/server/refusals.h"
+
+#define UNNAMED_SHARDS_MAX 4
+
+/* ---- looking at a script while it runs ------------------------------------------------------------ */
+
+void
+script_stop(struct script_engine *s)
+{
+    struct script_vm *vm = s->run->what->vm;
+    s->run->stopped = true;
+    vm->ops->stop(vm);
+}
+
+/* Has the script run for long, and may another process run it anew? Not if much would have to be undone. */
+static bool
+may_be_offloaded(struct script_run *run)
+{
+    struct cmd *outer = run->block.outer;
+    int64_t now = clock_ms();
+    if (run->looked == 0)
+        run->since_ms = now;
+    int64_t ran = now - run->since_ms,
+            slow = config_number(outer->engine, PARAM_BUSY_REPLY_THRESHOLD);
+    if (slow > 0 && ran >= slow) /* others may have been told that it is busy here */
+        return false;
+    return ran >= EXEC_LONG_MS && outer->tx->want == SHM_WANT_NOTHING && !outer->tx->final &&
+        !(outer->tx->active && outer->tx->undo_end > SHM_TX_LONG_UNDO);
+}
+
+/* Tells others that the script runs, and looks whether it may go on. */
+static void
+look_at(struct script_engine *s)
+{
+    struct script_run *run = s->run;
+    struct cmd *outer = run->block.outer;
+    uint32_t state = (run->wrote ? SCRIPT_WROTE : 0) | (run->what->eval ? 0 : SCRIPT_IS_FUNCTION) |
+        (outer->tx->final ? SCRIPT_SENT : 0);
+    cmd_progress(outer);
+    bool leaves = !run->stopped && may_be_offloaded(run);
+    run->killed |= leaves && !script_busy_leave(outer->engine);
+    if (leaves && (run->killed || exec_offload_large(outer, EXEC_LONG_ELEMENTS))) {
+        script_stop(s);
+        return;
+    }
+    if (script_busy_look(outer, state, run->looked++ == 0, run->what->name) || outer->tx->final)
+        return;
+    run->killed = true;
+    script_stop(s);
+}
+
+static void
+look(struct script_vm *vm)
+{
+    look_at(vm->owner);
+}
+
+void
+script_run_look(struct engine *e)
+{
+    if (e->scripts && e->scripts->run)
+        look_at(e->scripts);
+    else if (e->functions && e->functions->script.run)
+        look_at(&e->functions->script);
+}
+
+/* ---- running ----------------------------------------------------------------------------------------- */
+
+/* The error of a script that was killed. */
+static void
+reply_killed(struct cmd *c, const struct script_what *what)
+{
+    cmd_error(c, "ERR Error running script %s, Script killed by user with %s KILL...", what->name,
+        what->eval ? "SCRIPT" : "FUNCTION");
+}
+
+/* Replies unless the function was stopped by what its commands want. */
+static void
+run(const struct script_run *r)
+{
+    struct script_vm *vm = r->what->vm;
+    struct cmd *c = r->block.outer;
+    size_t mark = c->out->buf->len;
+    script_look outer = vm->look;
+    vm->look = look;
+    bool replied = vm->ops->call(vm);
+    vm->look = outer;
+    vm->stopped = false;
+    if (r->killed) {
+        buf_truncate(c->out->buf, mark); /* of a long reply */
+        reply_killed(c, r->what);
+    } else if (!replied && !r->stopped) { /* Lua had no memory for the reply either */
+        buf_truncate(c->out->buf, mark);
+        cmd_error(c, "ERR Error running script %s, not enough memory", r->what->name);
+    }
+    if (r->looked)
+        script_busy_end(c->engine);
+}
+
+/* May the script run now, by what it says of itself? False: an error was replied. */
+static bool
+may_begin(struct cmd *c, const struct script_what *what, bool over_limit)
+{
+    bool writes = !(what->flags & SCRIPT_NO_WRITES), compat = what->flags & SCRIPT_COMPAT;
+    char refusal[512];
+    if ((compat || !(what->flags & SCRIPT_ALLOW_STALE)) &&
+        exec_refuses_stale(c->engine, refusal, sizeof refusal)) {
+        cmd_error(c, "%s", refusal + 1);
+        return false;
+    }
+    if (compat)
+        return true;
+    if ((what->flags & SCRIPT_NO_CLUSTER) && c->engine->cluster)
+        cmd_error(c, "ERR Can not run script on cluster, 'no-cluster' flag is set.");
+    else if (writes && exec_refuses_writes(c->engine, refusal, sizeof refusal))
+        cmd_error(c, "%s", refusal + 1);
+    else if (writes && what->read_only)
+        cmd_error(c, "ERR Can not execute a script with write flag using *_ro command.");
+    else if (writes && over_limit && !(what->flags & SCRIPT_ALLOW_OOM)) {
+        refusals_count(c->engine->region, REFUSAL_MAXMEMORY);
+        cmd_error(c,
+            "OOM allow-oom flag is not set on the script, can not run it when used memory > "
+            "'maxmemory'");
+    } else
+        return true;
+    return false;
+}
+
+bool
+script_read_keys(struct cmd *c, struct script_what *what, const char *no_number)
+{
+    int64_t n;
+    if (!cmd_arg_int_range(c, 2, INT64_MIN, INT64_MAX, &n, no_number))
+        return false;
+    if (n > c->argc - 3)
+        cmd_error(c, "ERR Number of keys can't be greater than number of args");
+    else if (n < 0)
+        cmd_error(c, "ERR Number of keys can't be negative");
+    else
+        what->nkeys = (int)n;
+    return n >= 0 && n <= c->argc - 3;
+}
+
+/* Has the script run again with these. One that has named few of its keys would begin anew for each shard, so from some on
+ * it gets all. */
+static void
+need_shards(struct engine *e, const uint16_t *ids, unsigned n)
+{
+    unsigned more = 0;
+    for (unsigned i = 0; i < n; i++)
+        exec_tx_need_shard(e, ids[i]);
+    for (unsigned i = 0; i < EXEC_SHARD_WORDS; i++)
+        more += (unsigned)__builtin_popcountll(e->exec.more_shards[i]);
+    for (unsigned i = 0; i < e->region->nshards && more > UNNAMED_SHARDS_MAX; i++)
+        exec_tx_need_shard(e, i);
+}
+
+bool
+script_take_shards(struct cmd *c, const uint64_t set[EXEC_SHARD_WORDS])
+{
+    struct shm_tx *tx = c->tx;
+    uint16_t ids[SHM_SHARDS_MAX];
+    const uint64_t none[EXEC_SHARD_WORDS] = {0};
+    uint64_t missing[EXEC_SHARD_WORDS], any = 0;
+    for (unsigned i = 0; i < EXEC_SHARD_WORDS; i++)
+        any |= missing[i] = set[i] & ~tx->locked_bits[i]; /* shards have the first ids */
+    if (any == 0)
+        return true;
+    unsigned n = exec_list_shards(missing, none, ids);
+    if (tx->nlocked == 0 || ids[0] > tx->locked[tx->nlocked - 1]) {
+        if (exec_block_begin(c))
+            exec_tx_enter(c->engine, ids, n);
+    } else {
+        need_shards(c->engine, ids, n);
+    }
+    return tx->want == SHM_WANT_NOTHING;
+}
+
+/* Where a killed script's changes begin. */
+struct begin {
+    bool in_tx;
+    struct shm_savepoint at;
+    uint64_t dirty;
+};
+
+static void
+undo(struct cmd *c, const struct begin *begin)
+{
+    if (begin->in_tx)
+        shm_tx_rollback_to(c->tx, &begin->at);
+    else if (c->tx->active) {
+        shm_tx_abort(c->tx);
+        c->engine->exec.ready_count = 0; /* nobody is to be served for what was undone */
+    }
+    c->dirty = begin->dirty;
+    functions_undone(c->engine);
+}
+
+/* In a cluster: the keys of a call may be another node's, or not the script's. */
+static const char *
+refuses(struct exec_block *b, struct cmd *c)
+{
+    struct script_run *r = (struct script_run *)((char *)b - offsetof(struct script_run, block));
+    const struct exec_state *x = &c->engine->exec;
+    bool any_slot = r->what->flags & (SCRIPT_COMPAT | SCRIPT_CROSS_SLOT);
+    const char *foreign = __builtin_expect(!x->own_slots, 1)
+        ? NULL
+        : x->cluster->refuses_call(c, any_slot ? NULL : &r->slot);
+    r->wrote |= !foreign && (c->row->flags & CMD_WRITE);
+    return foreign;
+}
+
+static bool
+run_block(struct cmd *c, struct script_engine *s, const struct script_what *what)
+{
+    struct script_run r = {.what = what, .resp = 2, .over_limit = c->engine->exec.no_room};
+    struct begin begin; /* its savepoint is large, and written only where it is needed */
+    const struct looks looks = looks_so_far(c->engine);
+    begin.dirty = c->dirty;
+    size_t said = s->log.len, outer_calls = s->calls.own, called = s->calls.notes.len;
+    if (what->vm->random == 0) /* workers draw different numbers */
+        script_random_seed(what->vm, (uint32_t)rand_next(&c->engine->exec.random));
+    uint64_t random = what->vm->random;
+    r.slot = c->nkeys > 0 ? (int)shm_table_keyslot(c->keys[0].position) : -1;
+    r.may_write = !what->read_only &&
+        ((what->flags & SCRIPT_COMPAT) || !(what->flags & SCRIPT_NO_WRITES));
+    exec_block_init(&r.block, c);
+    r.block.refuses = refuses;
+    script_engine_mark(c->engine, s);
+    exec_add_shards(c, r.block.shards);             /* of the declared keys */
+    for (unsigned i = 0; i < EXEC_SHARD_WORDS; i++) /* and what the last run was found to need */
+        r.block.shards[i] |= c->engine->exec.more_shards[i];
+    if (!may_begin(c, what, r.over_limit) || !script_take_shards(c, r.block.shards) ||
+        !exec_block_declare(&r.block))
+        return false;
+    begin.in_tx = c->tx->active;
+    if (begin.in_tx)
+        shm_tx_savepoint(c->tx, &begin.at);
+    unsigned db = c->session->db;
+    struct script_run *outer =
+        s->run; /* DEBUG can let scripts call EVAL: that one writes into its reply */
+    struct buf inner_reply;
+    buf_init(&inner_reply);
+    r.reply = outer ? &inner_reply : &s->reply;
+    s->calls.own = called;
+    bool inner = c->engine->exec.in_script;
+    s->run = &r;
+    c->engine->exec.in_script = true;
+    struct exec_keys outer_keys = exec_keys_enter(&c->engine->exec);
+    run(&r);
+    exec_keys_leave(&c->engine->exec, outer_keys);
+    c->engine->exec.in_script = inner;
+    s->run = outer;
+    buf_destroy(&inner_reply);
+    s->calls.own = outer_calls;
+    c->session->db = db; /* SELECT is for the script alone, and comes again if all is undone */
+    if (!r.stopped)
+        return true;
+    buf_truncate(&s->log, said);
+    buf_truncate(&s->calls.notes, called);
+    what->vm->random = random;
+    if (r.killed)
+        undo(c, &begin);
+    else
+        looks_forget(c->engine, &looks);
+    return false;
+}
+
+bool
+script_run(struct cmd *c, struct script_engine *s, const struct script_what *what)
+{
+    bool ran = run_block(c, s, what);
+    cmd_leave_read(c);
+    return ran;
+}

@@ -1,0 +1,66 @@
+/* hot_keys.h - which keys clients ask for most: a sample of their requests' keys.
+ *
+ * Of so many requests one is noted, at a random distance from the last, so that no pattern of
+ * requests hides a key. The distance follows the worker's load: a busy worker notes some
+ * HOT_KEYS_A_SECOND, whatever its clients send, and a quiet one every request. What a request costs
+ * is one subtraction for the batch that it came in.
+ *
+ * Process: a worker writes its own ring (class S); anybody reads. Locks: none. Crash: a sample is
+ * whole before it counts.
+ */
+#ifndef KVSTASH_OBSERVE_HOT_KEYS_H
+#define KVSTASH_OBSERVE_HOT_KEYS_H
+
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "lib/base/rand.h"
+#include "lib/resp/resp_parse.h"
+
+#define HOT_KEYS_RING 512u
+#define HOT_KEYS_A_SECOND 500u
+#define HOT_KEYS_NAME_MAX 112u
+
+struct hot_key_sh {
+    uint32_t requests; /* that it stands for */
+    uint32_t len;      /* of the whole key, of which name has the beginning */
+    uint32_t db;
+    char name[HOT_KEYS_NAME_MAX];
+};
+
+struct hot_keys_sh {
+    /* samples since the region was made; modulo HOT_KEYS_RING their places */
+    _Atomic uint64_t noted;
+    struct hot_key_sh ring[HOT_KEYS_RING];
+};
+
+struct engine;
+struct session;
+
+/* A worker's own. Zeroed at the start. */
+struct hot_keys {
+    int64_t before; /* requests that come before the next one to be noted */
+    uint32_t stands_for;
+    struct rand rand;
+};
+
+void hot_keys_note(struct hot_keys *h, const struct engine *e, const struct session *s,
+    const struct resp_request *requests, int n);
+
+/* Requests of one client, before they are run. */
+static inline void
+hot_keys_count(struct hot_keys *h, const struct engine *e, const struct session *s,
+    const struct resp_request *requests, int n)
+{
+    h->before -= n;
+    if (__builtin_expect(h->before < 0, 0))
+        hot_keys_note(h, e, s, requests, n);
+}
+
+/* Copies sample number `at` of a worker's. False: it is not there any more. */
+bool hot_keys_read(const struct engine *e, unsigned worker, uint64_t at, struct hot_key_sh *k);
+/* How many there were. */
+uint64_t hot_keys_noted(const struct engine *e, unsigned worker);
+
+#endif

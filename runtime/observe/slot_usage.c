@@ -1,0 +1,100 @@
+/* slot_usage.c - see slot_usage.h. */
+#include "runtime/observe/slot_usage.h"
+
+#include <string.h>
+
+#include "lib/base/decimal.h"
+#include "runtime/server/config.h"
+#include "runtime/server/part.h"
+#include "shm/shm_back.h"
+#include "shm/shm_table.h"
+
+/* The region may be that of an earlier server. */
+static void
+start(struct control_sh *c)
+{
+    struct slot_usage_sh *s = part_shared(c, PART_slot_usage);
+    if (atomic_load(&s->backed))
+        memset(s->slot, 0, sizeof s->slot);
+}
+
+const struct part part_slot_usage = {.name = "slot_usage",
+    .shared = sizeof(struct slot_usage_sh),
+    .later = {offsetof(struct slot_usage_sh, slot), sizeof(struct slot_usage[SHM_KEYSLOTS])},
+    .start = start};
+
+static struct slot_usage_sh *
+shared(const struct engine *e)
+{
+    return part_shared(e->control, PART_slot_usage);
+}
+
+bool
+slot_usage_is_on(struct engine *e)
+{
+    struct slot_usage_sh *s = shared(e);
+    if (!e->cluster || !config_yes(e, PARAM_CLUSTER_SLOT_STATS_ENABLED))
+        return false;
+    if (!atomic_load_explicit(&s->backed, memory_order_relaxed) &&
+        shm_back(e->region, s->slot, sizeof s->slot))
+        atomic_store_explicit(&s->backed, true, memory_order_relaxed);
+    return atomic_load_explicit(&s->backed, memory_order_relaxed);
+}
+
+/* Of "$5\r\n", which is said in front of 5 bytes. */
+static size_t
+prefix_bytes(size_t n)
+{
+    char digits[DECIMAL_DIGITS];
+    return decimal_write((int64_t)n, digits) + 3;
+}
+
+static size_t
+request_bytes(const struct cmd *c)
+{
+    size_t n = prefix_bytes((size_t)c->argc);
+    for (int i = 0; i < c->argc; i++)
+        n += prefix_bytes(c->argv[i].len) + c->argv[i].len + 2;
+    return n;
+}
+
+static void
+add(_Atomic uint64_t *number, uint64_t n)
+{
+    atomic_fetch_add_explicit(number, n, memory_order_relaxed);
+}
+
+void
+slot_usage_add(const struct cmd *c, uint64_t ns, size_t bytes_out)
+{
+    if (c->nkeys == 0)
+        return;
+    struct slot_usage *u = &shared(c->engine)->slot[shm_table_keyslot(c->keys[0].position)];
+    add(&u->ns, ns);
+    add(&u->bytes_in, request_bytes(c));
+    add(&u->bytes_out, bytes_out);
+}
+
+const struct slot_usage *
+slot_usage_of(const struct engine *e, unsigned slot)
+{
+    return &shared(e)->slot[slot];
+}
+
+void
+slot_usage_forget(struct engine *e, unsigned slot)
+{
+    struct slot_usage *u = &shared(e)->slot[slot];
+    if (!atomic_load_explicit(&shared(e)->backed, memory_order_relaxed))
+        return;
+    atomic_store_explicit(&u->ns, 0, memory_order_relaxed);
+    atomic_store_explicit(&u->bytes_in, 0, memory_order_relaxed);
+    atomic_store_explicit(&u->bytes_out, 0, memory_order_relaxed);
+}
+
+void
+slot_usage_reset(struct engine *e)
+{
+    for (unsigned slot = 0; slot < SHM_KEYSLOTS; slot++)
+        slot_usage_forget(e, slot);
+}

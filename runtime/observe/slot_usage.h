@@ -1,0 +1,34 @@
+/* slot_usage.h - what the commands on each key slot of a cluster cost: time, and bytes of requests and
+ * replies. For CLUSTER SLOT-STATS.
+ *
+ * Only with cluster-slot-stats-enabled. Then each command is timed alone, and adds to numbers that all
+ * workers share; else it costs nothing.
+ *
+ * Process: workers. Locks: none. Crash: a number may miss a command.
+ */
+#ifndef KVSTASH_OBSERVE_SLOT_USAGE_H
+#define KVSTASH_OBSERVE_SLOT_USAGE_H
+
+#include <stdatomic.h>
+
+#include "runtime/server/cmd.h"
+#include "runtime/server/control.h"
+
+struct slot_usage_sh {
+    _Atomic bool backed; /* the numbers have memory */
+    struct slot_usage {
+        _Atomic uint64_t ns, bytes_in, bytes_out;
+    } slot[SHM_KEYSLOTS];
+};
+
+/* Is it to be counted? False too if there is no memory for that. */
+bool slot_usage_is_on(struct engine *e);
+/* A command has taken ns, and replied so many bytes. Without keys it is nobody's. */
+void slot_usage_add(const struct cmd *c, uint64_t ns, size_t bytes_out);
+/* Only while it is on. */
+const struct slot_usage *slot_usage_of(const struct engine *e, unsigned slot);
+/* The slot has another owner; or all begin at zero again. */
+void slot_usage_forget(struct engine *e, unsigned slot);
+void slot_usage_reset(struct engine *e);
+
+#endif

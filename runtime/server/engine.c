@@ -1,0 +1,77 @@
+/* engine.c - making and ending a process's engine (see engine.h).
+ *
+ * Commands count hits, misses, expiries and errors in private words of the engine; once a turn these are added to the slot's
+ * numbers in the control page. A death loses what one turn has counted, and nothing else.
+ */
+#include "runtime/server/engine.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "runtime/server/control.h"
+#include "runtime/server/part.h"
+
+#define PATIENCE_US 1000 /* of a process that does not set its own */
+
+bool
+engine_open(struct engine *e, struct shm_region *r, unsigned slot)
+{
+    memset(e, 0, sizeof *e);
+    e->region = r;
+    e->slot = slot;
+    e->passage = -1;
+    e->control = r->shared;
+    e->cluster = r->cluster;
+    e->doing = &e->doing_own;
+    e->exec.patience_us = PATIENCE_US;
+    if (!shm_tx_open(&e->tx, r, slot))
+        return false;
+    if (parts_open(e))
+        return true;
+    shm_tx_close(&e->tx);
+    return false;
+}
+
+void
+engine_close(struct engine *e)
+{
+    parts_close(e);
+    hashed_close(&e->sessions);
+    buf_destroy(&e->late);
+    buf_destroy(&e->called);
+    buf_destroy(&e->event_channel);
+    shm_tx_close(&e->tx);
+    free(e->exec.keys);
+    free(e->exec.inner_keys);
+    free(e->exec.ready);
+    free(e->exec.waiters);
+}
+
+static void
+add(_Atomic uint64_t *to, uint64_t *from)
+{
+    if (*from == 0)
+        return;
+    atomic_store_explicit(
+        to, atomic_load_explicit(to, memory_order_relaxed) + *from, memory_order_relaxed);
+    *from = 0;
+}
+
+void
+engine_publish(struct engine *e)
+{
+    struct control_slot_sh *s = &e->control->slot[e->slot];
+    parts_turn(e);
+    add(&s->commands, &e->exec.commands);
+    add(&s->hits, &e->exec.hits);
+    add(&s->misses, &e->exec.misses);
+    add(&s->expired, &e->exec.expired);
+    add(&s->expired_fields, &e->exec.expired_fields);
+    add(&s->evicted, &e->exec.evicted);
+    add(&s->freed_lazily, &e->exec.freed_lazily);
+    add(&s->changes, &e->exec.changes);
+    add(&s->command_ns, &e->exec.command_ns);
+    add(&s->errors, &e->exec.errors);
+    add(&s->lock_waits, &e->tx.lock_waits);
+    add(&s->lock_wait_ns, &e->tx.lock_wait_ns);
+}

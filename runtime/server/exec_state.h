@@ -1,0 +1,163 @@
+/* exec_state.h - what exec.c and keyspace.c keep between the commands of one process.
+ *
+ * Part of struct engine, zero at the start. Private memory, one thread.
+ */
+#ifndef KVSTASH_SERVER_EXEC_STATE_H
+#define KVSTASH_SERVER_EXEC_STATE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "lib/base/rand.h"
+#include "runtime/server/control.h"
+#include "runtime/server/request.h"
+#include "shm/shm_ahead.h"
+#include "shm/shm_clock.h"
+
+#define EXEC_BATCH_MAX 64                      /* requests looked up ahead */
+#define EXEC_SHARD_WORDS (SHM_SHARDS_MAX / 64) /* of a set of shards */
+
+struct shm_apart;
+struct cmd_key;
+struct command_row;
+struct exec_cluster;
+struct resp_arg;
+struct session;
+struct observing;
+struct ready_key;
+struct unserved;
+
+/* A request looked up ahead (exec_ahead_add). */
+struct exec_ahead {
+    const struct resp_arg *argv;
+    const struct command_row *row; /* NULL: not looked up */
+    bool alike;     /* the request behind it is of the same row, and the row is cheap */
+    uint8_t member; /* the argument that names a member of the key's value; 0: none is looked for */
+    /* of the first key, if the row has one in a fixed place; else position is 0 */
+    struct shm_ahead key;
+};
+_Static_assert(sizeof(struct exec_ahead) == 64, "one cache line: a batch has many");
+
+/* Two words that change with the next commit of a command, and only with it. */
+struct commit_note {
+    uint64_t *words;
+    uint64_t value[2];
+    /* looks at the replies before the commit; false: it is undone, and the command does not come
+     * again */
+    bool (*may)(void *arg);
+    void *arg;
+    bool stored; /* there was a commit; the second word was then the client's database */
+};
+
+struct exec_state {
+    struct exec_ahead ahead[EXEC_BATCH_MAX];
+    unsigned ahead_next, ahead_count;
+    bool ahead_members;   /* some of them look for members, */
+    uint8_t members_rest; /* which so many batches do without: the last one met no large value */
+    /* the batch's last request for data that nothing spoke against (may_run), NULL: none; the next
+     * one like it is not asked again */
+    const struct command_row *passed;
+    const struct session *passed_session;
+    int passed_argc;
+    /* how long a command waits for a lock before it is run again later; see enter_patiently */
+    uint32_t patience_us;
+    /* a script of this process runs for long, and others are answered beside it (exec_beside.h) */
+    bool busy;
+    bool in_script;   /* the command under way is called by a script or a function */
+    bool slow_script; /* that was told in the log */
+    /* the command under way needs more_shards besides its keys' (exec_tx_need_shard) */
+    bool needs_more;
+    bool log_always;     /* persist.c's: replies wait for the disk (appendfsync always) */
+    bool notes_tickets;  /* replies wait for the disk, or WAIT may be asked for followers */
+    bool quorum;         /* replies wait for followers (replica/quorum.h), */
+    unsigned redirected; /* clients that a server which follows sends to its leader (CLIENT CAPA) */
+    unsigned own_quorums; /* or those of so many sessions do, which have chosen that */
+    /* worker/hold.c's: which role it was, in the order of changes, if this server led when the last turn
+     * ended; 0: it did not */
+    uint64_t led;
+    bool writes_wait; /* for a disk that is late (everysec), or for the last save before the end */
+    bool follows;     /* this server follows another one (shm_mode.h), */
+    bool map_follows; /* the cluster's map says so, which learns it a moment later, */
+    bool map_reads;   /* and the data are not from files that may be old */
+    bool stale;       /* and may not answer what it has while there is no link */
+    bool applies;     /* commands come from a leader: nothing expires by itself */
+    bool gated;       /* the gate is closed: loading_answer tells what commands get */
+    uint32_t events;  /* classes of keyspace events that are asked for (events.h); 0: none */
+    const char *missed; /* the last key that a look-up did not find, */
+    size_t missed_len;  /* while such events are asked for */
+    unsigned missed_db;
+    /* exec_slots.h's, in a cluster; else NULL */
+    const uint64_t *own_slots;
+    /* cluster/handover.h's: clients wait for slots that go to another node; the client that copies slots
+     * to this one */
+    bool hands_over;
+    uint64_t fills;
+    const struct exec_cluster *cluster;
+    const struct command_row *asked_row;
+    bool saves_fail;    /* writing commands are refused if parameters say so: snapshots fail */
+    uint32_t log_errno; /* writing commands are refused: the append-only file cannot be written */
+    struct commit_note *note; /* the replicator's; NULL: none */
+    uint64_t more_shards[EXEC_SHARD_WORDS];
+    struct shm_clock clock
+        [CONTROL_CLOCKS]; /* access clocks: what is stored when a key is used; see exec/half_life.h */
+    uint64_t commands;    /* run and not yet added to the statistics */
+    uint64_t hits, misses;   /* keyspace_hits, keyspace_misses not yet added to the statistics */
+    uint64_t expired;        /* expired_keys likewise */
+    uint64_t expired_fields; /* expired_subkeys likewise */
+    uint64_t evicted;        /* evicted_keys likewise */
+    uint64_t freed_lazily;   /* lazyfreed_objects likewise */
+    uint64_t config_seen;    /* generation of the parameters that evict_look has taken over */
+    /* the command under way found the region full, and keys have made room: it runs again at once
+     * */
+    bool has_room;
+    /* the command under way found the memory in use above maxmemory, and nothing to evict */
+    bool no_room;
+    /* evict.c's: bytes that this batch's transactions may take before it is looked again how much is in
+     * use; the maxmemory for which that holds */
+    int64_t sure_bytes, sure_limit;
+    uint64_t command_ns; /* time of commands, likewise */
+    uint64_t changes;    /* rdb_changes_since_last_save likewise */
+    uint64_t blocks;     /* transactions of several commands that were begun (exec_block.h) */
+    uint64_t observers;  /* ids given to what observes keys (shm_observe.h) */
+    struct observing *unobserved; /* observing.c's: keys whose observers are yet to be removed */
+    struct unserved *unserved;    /* unserved.c's: what is to be put back, the last taken first */
+    /* waiting.c's */
+    struct session **waiters; /* by cell; NULL: none ever waited */
+    unsigned next_cell;       /* where the next free one is looked for */
+    /* serve.c's */
+    unsigned carries; /* carry.c's: copies under way */
+    /* long_read.c's */
+    const _Atomic uint64_t *long_readers; /* a bit for each slot whose process reads so */
+    struct shm_apart *stores; /* stored.c's: what the command under way builds; NULL: nothing */
+    bool reads_long;          /* this process's long commands let others have their locks, */
+    bool long_reads;          /* as the one under way does, */
+    unsigned long_steps;      /* which looks at the clock after so many more small steps */
+    int64_t long_since_ns;    /* and has the locks since then, */
+    int64_t long_without_ns;  /* behind so long a time without them */
+    /* keys that somebody waits for, and that the command under way has changed */
+    struct ready_key *ready;
+    unsigned ready_count, ready_room;
+    struct cmd_key *inner_keys; /* like keys, for commands that run inside another one */
+    unsigned inner_keys_cap;
+    struct cmd_key *keys; /* room for commands with many keys; owned, kept */
+    unsigned keys_cap;
+    struct rand random; /* for RANDOMKEY, HRANDFIELD and the like */
+    /* account.c's: the running group of calls, and what it reads once a batch */
+    uint64_t ticks;  /* tick count when the last group ended; 0: the next command takes it */
+    int64_t wall_ms; /* the wall clock as the group's commands read it (cmd_now); 0: none has yet */
+    uint64_t ns_per_tick;
+    const struct command_row *group_row;
+    unsigned group_calls;
+    const struct command_row *cheap_asked;
+    bool cheap;
+    bool alone, always_alone; /* the command under way is a group of one; every command is */
+    bool histogram, latency;  /* latency-tracking, latency-monitor-threshold */
+    bool slots;               /* cluster-slot-stats-enabled */
+    uint64_t slow_ns;         /* slowlog-log-slower-than; UINT64_MAX: no slow log */
+    uint64_t large_request, large_reply; /* commandlog-request-larger-than and -reply-: bytes */
+    uint64_t waits;                      /* tx.waits at the last stamp */
+    uint64_t errors;                     /* error replies not yet added to the statistics */
+    struct request_state request;        /* request.h's */
+};
+
+#endif

@@ -1,0 +1,212 @@
+/* part.c - going through the parts (see part.h).
+ *
+ * The rows are found by their names alone: the files that hold them lie in higher folders, which
+ * this one does not include.
+ */
+#include "runtime/server/part.h"
+
+#include <stdlib.h>
+
+#include "runtime/server/control.h"
+#include "runtime/server/session.h"
+#include "shm/shm_back.h"
+
+#define PIECE 64u /* pieces begin at cache lines */
+
+#define PART(name) extern const struct part part_##name;
+#include "runtime/server/tbl_parts.h"
+#undef PART
+
+#define PART(name) [PART_##name] = &part_##name,
+static const struct part *const parts[PARTS] = {
+#include "runtime/server/tbl_parts.h"
+};
+#undef PART
+
+struct part_places part_places;
+
+static size_t in_session[PARTS], session_bytes;   /* where a part's bytes lie in session->parts */
+static const struct part *with_memory[PARTS + 1]; /* they are asked whenever a client is served */
+
+static size_t
+padded(size_t n)
+{
+    return (n + PIECE - 1) / PIECE * PIECE;
+}
+
+/* Every program that looks into a control page needs the places, tools and tests too. */
+static __attribute__((constructor)) void
+lay_out(void)
+{
+    size_t at = padded(sizeof(struct control_sh));
+    unsigned n = 0;
+    for (unsigned i = 0; i < PARTS; i++) {
+        part_places.shared[i] = at;
+        at += padded(parts[i]->shared);
+        part_places.each[i] = part_places.worker;
+        part_places.worker += padded(parts[i]->each);
+        in_session[i] = session_bytes;
+        session_bytes += (parts[i]->session + 7) / 8 * 8;
+        if (parts[i]->session_memory)
+            with_memory[n++] = parts[i];
+    }
+    part_places.workers = at;
+}
+
+static void
+leave_out(const struct shm_region *r, char *piece, const struct part_later *later)
+{
+    if (later->bytes > 0)
+        shm_back_later(r, piece + later->at, later->bytes);
+}
+
+void
+parts_later(const struct shm_region *r, unsigned workers)
+{
+    for (unsigned i = 0; i < PARTS; i++) {
+        leave_out(r, part_shared(r->shared, i), &parts[i]->later);
+        for (unsigned w = 0; w < workers; w++)
+            leave_out(r, part_of_worker(r->shared, i, w), &parts[i]->each_later);
+    }
+}
+
+bool
+parts_last(unsigned i, struct control_last_sh *last)
+{
+    for (unsigned p = 0; p < PARTS; p++)
+        for (const struct part_last *l = parts[p]->lasts; l && l->number != 0; l++)
+            if (i-- == 0) {
+                *last = (struct control_last_sh){.number = l->number,
+                    .words = 1,
+                    .bytes = (uint32_t)l->bytes,
+                    .at = part_places.shared[p] + l->at};
+                return true;
+            }
+    return false;
+}
+
+/* ---- a process ------------------------------------------------------------------------------- */
+
+void
+parts_start(struct control_sh *c)
+{
+    for (unsigned i = 0; i < PARTS; i++)
+        if (parts[i]->start)
+            parts[i]->start(c);
+}
+
+static void
+close_first(struct engine *e, unsigned n)
+{
+    while (n-- > 0)
+        if (parts[n]->close)
+            parts[n]->close(e);
+}
+
+bool
+parts_open(struct engine *e)
+{
+    for (unsigned i = 0; i < PARTS; i++) {
+        if (!parts[i]->open || parts[i]->open(e))
+            continue;
+        close_first(e, i);
+        return false;
+    }
+    return true;
+}
+
+#define EACH(name)                                                                                 \
+    void parts_##name(struct engine *e)                                                            \
+    {                                                                                              \
+        for (unsigned i = 0; i < PARTS; i++)                                                       \
+            if (parts[i]->name)                                                                    \
+                parts[i]->name(e);                                                                 \
+    }
+EACH(inherit)
+EACH(turn)
+EACH(regular)
+#undef EACH
+
+void
+parts_close(struct engine *e)
+{
+    close_first(e, PARTS);
+}
+
+void
+parts_undone(struct cmd *c)
+{
+    for (unsigned i = 0; i < PARTS; i++)
+        if (parts[i]->undone)
+            parts[i]->undone(c);
+}
+
+void
+parts_request_end(struct engine *e, struct session *s)
+{
+    for (unsigned i = 0; i < PARTS; i++)
+        if (parts[i]->request_end)
+            parts[i]->request_end(e, s);
+}
+
+/* ---- a client -------------------------------------------------------------------------------- */
+
+void *
+part_session(struct session *s, enum part_id id)
+{
+    if (!s->parts)
+        s->parts = calloc(1, session_bytes);
+    return part_session_look(s, id);
+}
+
+void *
+part_session_look(const struct session *s, enum part_id id)
+{
+    return s->parts ? s->parts + in_session[id] : NULL;
+}
+
+size_t
+parts_session_memory(const struct session *s)
+{
+    size_t n = s->parts ? session_bytes : 0;
+    for (const struct part *const *p = with_memory; *p; p++)
+        n += (*p)->session_memory(s);
+    return n;
+}
+
+void
+parts_session_tell(const struct session *s, char *to, size_t room)
+{
+    size_t n = 0;
+    for (unsigned i = 0; i < PARTS; i++)
+        if (parts[i]->session_tell)
+            n += parts[i]->session_tell(s, to + n, room - 1 - n);
+    to[n] = '\0';
+}
+
+void
+parts_session_reset(struct engine *e, struct session *s)
+{
+    for (unsigned i = 0; i < PARTS; i++)
+        if (parts[i]->session_reset)
+            parts[i]->session_reset(e, s);
+}
+
+bool
+parts_session_permitted(const struct session *s, const struct acl_user *u)
+{
+    for (unsigned i = 0; i < PARTS; i++)
+        if (parts[i]->session_permitted && !parts[i]->session_permitted(s, u))
+            return false;
+    return true;
+}
+
+void
+parts_session_end(struct engine *e, struct session *s)
+{
+    for (unsigned i = 0; i < PARTS; i++)
+        if (parts[i]->session_end)
+            parts[i]->session_end(e, s);
+    free(s->parts);
+    s->parts = NULL;
+}

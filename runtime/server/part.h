@@ -1,0 +1,137 @@
+/* part.h - a part of the server: one row says what a subsystem keeps, and when it acts.
+ *
+ * General code (the control page, the engine of each process, the loop of a worker, the end of a
+ * connection) goes through the rows and knows no subsystem by name. So a new one is a line in
+ * tbl_parts.h and files of its own. PostgreSQL's table of subsystems is the model.
+ *
+ * A part's shared memory lies in the control page: one piece for the server, and one for each
+ * worker slot, zero at first. What of it outlives a change of the program is in control_lasts.h.
+ *
+ * Process: as each function says. Locks: none is held when a function of a row is called.
+ */
+#ifndef KVSTASH_SERVER_PART_H
+#define KVSTASH_SERVER_PART_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#define PART(name) PART_##name,
+enum part_id {
+#include "runtime/server/tbl_parts.h"
+    PARTS
+};
+#undef PART
+
+struct cmd;
+struct acl_user;
+struct control_sh;
+struct engine;
+struct session;
+
+/* Bytes of a piece that get memory when shm_back is first asked for them; bytes 0: all have it. */
+struct part_later {
+    size_t at, bytes;
+};
+
+/* Bytes of the server's piece that outlive the program that wrote them (control_lasts.h). */
+struct part_last {
+    uint32_t number; /* enum control_last: it never changes */
+    size_t at, bytes;
+};
+
+/* Any member may be 0 or NULL. */
+struct part {
+    const char *name;
+    /* ---- shared memory ---- */
+    size_t shared; /* bytes for the server */
+    size_t each;   /* bytes for each worker slot */
+    struct part_later later, each_later;
+    const struct part_last *lasts; /* number 0 stands behind the last one */
+    /* The master, before it forks: a server starts, in a new region or in one that was found. */
+    void (*start)(struct control_sh *c);
+    /* ---- a process ---- */
+    /* It has its engine. False: no private memory. */
+    bool (*open)(struct engine *e);
+    /* A worker has taken a slot whose last owner may have died. */
+    void (*inherit)(struct engine *e);
+    /* Each turn of the loop, before the process waits. */
+    void (*turn)(struct engine *e);
+    /* A worker, ten times a second. */
+    void (*regular)(struct engine *e);
+    void (*close)(struct engine *e);
+    /* The transaction of a command was undone: what the command left in private memory is taken
+     * back. */
+    void (*undone)(struct cmd *c);
+    /* A request that set session->returns has ended, with whatever reply. */
+    void (*request_end)(struct engine *e, struct session *s);
+    /* ---- a client ---- */
+    size_t session; /* bytes that a session keeps for it (part_session) */
+    /* Private memory behind these bytes, and behind what else a session has of this part. */
+    size_t (*session_memory)(const struct session *s);
+    /* Adds to the client's line in CLIENT LIST, as every process shows it: " name=value". Returns
+     * how many bytes; at most `room`. */
+    size_t (*session_tell)(const struct session *s, char *to, size_t room);
+    /* RESET: as if the client had just connected. */
+    void (*session_reset)(struct engine *e, struct session *s);
+    /* Its user's rights have changed to u's. False: he may not have what the session has of this
+     * part, so the client is to be closed. */
+    bool (*session_permitted)(const struct session *s, const struct acl_user *u);
+    /* It has gone. */
+    void (*session_end)(struct engine *e, struct session *s);
+};
+
+/* ---- shared memory ---- */
+
+/* Where the pieces lie in the control page; set before main begins, constant from then on. */
+struct part_places {
+    size_t shared[PARTS], each[PARTS];
+    size_t workers; /* where the first worker's piece begins */
+    size_t worker;  /* bytes of all pieces of one */
+};
+extern struct part_places part_places;
+
+static inline void *
+part_shared(const struct control_sh *c, enum part_id id)
+{
+    return (char *)(uintptr_t)c + part_places.shared[id];
+}
+static inline void *
+part_of_worker(const struct control_sh *c, enum part_id id, unsigned worker)
+{
+    return (char *)(uintptr_t)c + part_places.workers + worker * part_places.worker +
+        part_places.each[id];
+}
+
+/* What lasts of all parts, in the order of the table. False: there is no more. */
+struct control_last_sh;
+bool parts_last(unsigned i, struct control_last_sh *last);
+
+struct shm_region;
+/* The region was just made, for so many workers: what is needed later has no memory yet. */
+void parts_later(const struct shm_region *r, unsigned workers);
+
+/* ---- what general code calls ---- */
+
+void parts_start(struct control_sh *c);
+/* False: no private memory. What was opened is closed again. */
+bool parts_open(struct engine *e);
+void parts_inherit(struct engine *e);
+void parts_turn(struct engine *e);
+void parts_regular(struct engine *e);
+void parts_close(struct engine *e);
+void parts_undone(struct cmd *c);
+void parts_request_end(struct engine *e, struct session *s);
+
+/* What a session keeps for a part, zero at first. NULL: no private memory. */
+void *part_session(struct session *s, enum part_id id);
+/* The same, but NULL also if nothing was ever kept. */
+void *part_session_look(const struct session *s, enum part_id id);
+size_t parts_session_memory(const struct session *s);
+/* What parts add to the client's line, with its end. */
+void parts_session_tell(const struct session *s, char *to, size_t room);
+void parts_session_reset(struct engine *e, struct session *s);
+bool parts_session_permitted(const struct session *s, const struct acl_user *u);
+void parts_session_end(struct engine *e, struct session *s);
+
+#endif

@@ -1,0 +1,150 @@
+/* persist.c - what commands mind of the log and its file (see persist.h).
+ *
+ * With the log off all of it is one load of the mode word a batch.
+ */
+#include "runtime/server/persist.h"
+
+#include "lib/base/clock.h"
+#include "runtime/server/cmd.h"
+#include "runtime/server/control.h"
+#include "runtime/server/loading.h"
+#include "runtime/server/order.h"
+#include "shm/shm_mode.h"
+#include "shm/shm_proc.h"
+#include "shm/shm_ring.h"
+
+#define LATE_NS 2000000000LL /* as Redis lets writing go on for 2 s while a sync hangs */
+
+enum { FSYNC_EVERYSEC, FSYNC_ALWAYS, FSYNC_NO }; /* as the words of appendfsync stand in its row */
+
+bool
+persist_start_log(
+    struct shm_region *r, unsigned slots, enum persist_start kind, struct shm_error *e)
+{
+    struct persist_sh *p = &((struct control_sh *)r->shared)->persist;
+    p->start_ticket = atomic_load(&r->header->ticket);
+    atomic_store(&p->start, kind);
+    /* nothing that is logged is ever missing in the file then, so replies may wait for it */
+    if (kind != PERSIST_START_BASE)
+        atomic_store(&p->aof_state, PERSIST_AOF_ON);
+    return shm_ring_switch_alone(r, slots, SHM_RING_FILE, e);
+}
+
+struct persist_rewriting
+persist_rewriting(const struct engine *e)
+{
+    const struct persist_sh *p = &e->control->persist;
+    bool begins = config_yes(e, PARAM_APPENDONLY) && atomic_load(&p->aof_state) != PERSIST_AOF_ON;
+    bool asked = order_is_open(order_of(e->control, ORDER_REWRITE));
+    /* one that was asked for waits for its end only */
+    bool saves = atomic_load(&p->save.since_ms) != 0;
+    bool runs = atomic_load(&p->rewrite_runs) || begins || (asked && !saves);
+    bool done = atomic_load(&p->rewrites) || atomic_load(&p->rewrite_failures);
+    return (struct persist_rewriting){.runs = runs,
+        .scheduled = asked && !runs,
+        .last_took_s = done ? atomic_load(&p->rewrite_took_s) : -1,
+        .takes_s = runs ? clock_wall_ms() / 1000 - atomic_load(&p->rewrite_begun_s) : -1};
+}
+
+/* Is something not on the disk for too long? What the persister has not even seen (because it is stopped) counts from its last
+ * sign of life on. */
+static bool
+is_late(const struct engine *e)
+{
+    const struct persist_sh *p = &e->control->persist;
+    const struct shm_slot_sh *slot = &e->region->slots[e->control->first_slot[SHM_PROC_PERSISTER]];
+    int64_t now = clock_ns(),
+            since = atomic_load_explicit(&p->unsynced_since_ns, memory_order_relaxed);
+    if (since != 0 && now - since > LATE_NS)
+        return true;
+    return shm_ring_filled(&e->region->rings[e->slot]) > 0 &&
+        now - (int64_t)atomic_load_explicit(&slot->heartbeat_ns, memory_order_relaxed) > LATE_NS;
+}
+
+unsigned
+persist_quorum(const struct engine *e)
+{
+    unsigned members = atomic_load_explicit(&e->control->members, memory_order_relaxed);
+    int64_t quorum = config_number(e, PARAM_WRITE_QUORUM);
+    return quorum > 1 || members == 0 ? (unsigned)quorum : members / 2 + 1;
+}
+
+void
+persist_look(struct engine *e)
+{
+    struct exec_state *x = &e->exec;
+    uint32_t refuse = atomic_load_explicit(
+        &e->control->persist.refuse_writes, memory_order_relaxed);
+    x->log_always = false;
+    x->log_errno = 0;
+    x->gated = loading_answer(e) != LOADING_GO_ON;
+    x->saves_fail = refuse & PERSIST_REFUSE_RDB;
+    x->writes_wait = refuse & PERSIST_REFUSE_ENDING;
+    x->follows = shm_mode_role(e->region) == SHM_FOLLOWS;
+    bool alone = atomic_load_explicit(&e->control->alone, memory_order_relaxed) != 0;
+    /* clients that read at a node which is a replica by its map are content with what that has */
+    bool reads = e->cluster && (x->map_reads || config_yes(e, PARAM_CLUSTER_ALLOW_READS_WHEN_DOWN));
+    x->stale = x->follows && ((alone && !reads) || !config_yes(e, PARAM_REPLICA_SERVE_STALE_DATA));
+    /* who leads under a lease looks at it behind each command */
+    x->quorum = (persist_quorum(e) > 1 ||
+                    atomic_load_explicit(&e->control->managed, memory_order_relaxed) != 0) &&
+        !x->follows;
+    x->notes_tickets = x->quorum || x->own_quorums > 0;
+    if (__builtin_expect(!shm_ring_logging(e->region), 1))
+        return;
+    int64_t policy = config_number(e, PARAM_APPENDFSYNC);
+    x->log_always = policy == FSYNC_ALWAYS &&
+        atomic_load_explicit(&e->control->persist.aof_state, memory_order_relaxed) ==
+            PERSIST_AOF_ON;
+    x->notes_tickets |= x->log_always || shm_ring_used_for(e->region, SHM_RING_STREAM);
+    x->writes_wait |= policy == FSYNC_EVERYSEC && is_late(e);
+    x->log_errno = atomic_load_explicit(&e->control->persist.aof_errno, memory_order_relaxed);
+}
+
+uint64_t
+persist_ticket(const struct cmd *c)
+{
+    const struct shm_region *r = c->engine->region;
+    uint64_t most = 0;
+    for (unsigned i = 0; i < c->nkeys; i++) {
+        /* acquire: whoever's change was seen had stored this before; pairs with publish() in shm_tx.c */
+        uint64_t ticket = atomic_load_explicit(
+            &r->locks[c->keys[i].shard].last_ticket, memory_order_acquire);
+        most = ticket > most ? ticket : most;
+    }
+    /* it looked everywhere; or it may have, as a transaction or a script: its keys do not tell */
+    if ((c->nkeys == 0 && (c->row->flags & (CMD_WRITE | CMD_READONLY))) ||
+        (c->row->flags & (CMD_IN_TX | CMD_SEES_MORE)) || c->row->in_multi == IN_MULTI_EXEC)
+        most = atomic_load(&r->header->ticket) - 1;
+    return most;
+}
+
+void
+persist_waited(struct cmd *c, uint64_t led)
+{
+    struct session *s = c->session;
+    const struct engine *e = c->engine;
+    if (led == 0 || (e->exec.led == led && shm_mode_role(e->region) == SHM_LEADS))
+        return;
+    s->flags |= SESSION_CLOSE_NOW;
+    s->end = SESSION_END_TOLD;
+}
+
+void
+persist_ask(struct engine *e)
+{
+    if (e->hooks.wake)
+        e->hooks.wake(
+            e->hooks.arg, e->control->first_slot[SHM_PROC_PERSISTER], SHM_PROC_WANTED_LOG);
+}
+
+void
+persist_wake(struct engine *e)
+{
+    unsigned slot = e->control->first_slot[SHM_PROC_PERSISTER];
+    /* the record was published before; pairs with the persister's fence between its own store of this word and its look */
+    atomic_thread_fence(memory_order_seq_cst);
+    if (atomic_load_explicit(&e->region->slots[slot].sleeping, memory_order_relaxed) &&
+        atomic_exchange(&e->region->slots[slot].sleeping, 0) && e->hooks.wake)
+        e->hooks.wake(e->hooks.arg, slot, SHM_PROC_WANTED_LOG);
+}

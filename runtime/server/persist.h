@@ -1,0 +1,158 @@
+/* persist.h - what commands ask of the persister, and what everybody sees of it: words of the control page.
+ *
+ * Saves, rewritings and reloads are orders (order.h). What the persister tells are words that it alone stores (class S); its
+ * successor goes on from them, for they outlive it like all of the region.
+ */
+#ifndef KVSTASH_SERVER_PERSIST_H
+#define KVSTASH_SERVER_PERSIST_H
+
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "lib/base/kept.h"
+#include "shm/shm_layout.h"
+
+/* Of the append-only file. */
+enum persist_aof_state {
+    PERSIST_AOF_OFF,
+    PERSIST_AOF_STARTING, /* the log is on, and the file waits for its base */
+    PERSIST_AOF_ON,
+};
+
+/* How the append-only file begins in a region where it has no place yet. */
+enum persist_start {
+    PERSIST_START_BASE = 0, /* with a base: the region may hold anything */
+    PERSIST_START_EMPTY,    /* the region was empty when its log was switched on, before anybody was there: with nothing */
+    PERSIST_START_FILES,    /* the region then held what the files of the append-only file hold: with their next increment */
+};
+
+/* Where the append-only file ends: whole groups up to `offset` of increment number `increment` hold every record up to `ticket`.
+ * Increment 0: there is no file. */
+struct persist_place_sh {
+    uint64_t increment, offset, ticket;
+};
+
+/* Why commands that change something may not run now: bits of refuse_writes. */
+enum persist_refuse {
+    PERSIST_REFUSE_RDB = 1 << 0,    /* the last BGSAVE failed, and no save was good since: refused, if so configured */
+    PERSIST_REFUSE_ENDING = 1 << 1, /* the last save before the server's end is made: they wait */
+};
+
+/* Saves: snapshots in the file dbfilename. */
+struct persist_save_sh {
+    _Alignas(64) _Atomic uint32_t scheduled;  /* C: 1: BGSAVE SCHEDULE waits for the end of what runs */
+    _Atomic uint32_t last_failed;             /* S: 1: the last BGSAVE failed */
+    _Alignas(64) _Atomic int64_t last_s;      /* S: wall clock of the last good save; at first the server's start */
+    _Atomic int64_t last_took_s;              /* S: of the last BGSAVE; -1: there was none */
+    _Atomic int64_t since_ms;                 /* S: wall clock of the beginning of the save that runs; 0: none runs */
+    _Atomic uint64_t changes;                 /* S: control_changes() at the cut of the last good save */
+    _Atomic uint64_t saves;                   /* C: begun since CONFIG RESETSTAT */
+    _Atomic uint32_t beside_other;            /* the master's: 1: it began with nothing, beside a snapshot that was passed over: as long as
+                                                 nothing changes, the end leaves that as it is */
+    struct kept_file file;                    /* S, at first the master's: what a save may replace, because the data come from it
+                                                 or it has another name too. One that dies here has a file kept for nothing */
+};
+
+/* The snapshot that runs, for whatever purpose. */
+struct persist_snapshot_sh {
+    _Alignas(64) _Atomic uint64_t keys_total; /* S: at the cut; 0: no snapshot runs */
+    _Atomic uint64_t keys;                    /* S: of these, written */
+    _Atomic uint64_t bytes;                   /* S: rendered */
+};
+
+#define PERSIST_TROUBLE_MAX 512u
+
+struct persist_sh {
+    _Alignas(64) _Atomic uint32_t refuse_writes; /* C: enum persist_refuse */
+    struct persist_save_sh save;
+    struct persist_snapshot_sh snapshot;
+    /* ---- the log ---- */
+    _Alignas(64) _Atomic uint64_t durable; /* S: every record up to this ticket is on the disk. A stale read is an earlier truth */
+    _Atomic uint64_t synced;               /* S: the first ticket that the file which a start would load may not have on the disk,
+                                              whatever appendfsync says; 0: there is no such file yet */
+    _Atomic int64_t unsynced_since_ns;     /* S: monotonic; the oldest record that is not on the disk came then; 0: all are there, or
+                                              nobody asks for it */
+    _Atomic uint32_t aof_errno;            /* S: why the append-only file cannot be written now; 0: it can */
+    _Atomic uint32_t aof_state;            /* S: enum persist_aof_state */
+    _Atomic uint64_t crash_asked;          /* C: builds with crash points: die at so many points from now (DEBUG CRASH-POINT) */
+    /* Ticket that replies of a worker wait for to become durable; 0: none. S of the worker: stored, then durable is looked at
+     * again; the persister stores durable, then looks here */
+    _Alignas(64) _Atomic uint64_t wanted[SHM_SLOTS_MAX];
+    /* ---- the append-only file ---- */
+    _Alignas(64) struct persist_place_sh place[2]; /* S: written in turns; place_now tells which one is whole */
+    _Atomic uint64_t place_now;            /* S: raised after place[place_now % 2] was filled */
+    _Atomic uint32_t other_log;            /* C: 1: the directory's log has something that was not loaded: it moves aside before one is begun */
+    _Atomic uint32_t start;                /* enum persist_start: by the master, before anybody is there, with the log on */
+    uint64_t start_ticket;                 /* likewise: the next ticket then */
+    _Atomic uint64_t aof_current_size, aof_base_size; /* S: bytes of base and increments now; after the last rewriting */
+    _Atomic uint64_t aof_buffered;         /* S: bytes that the persister keeps: not written, or not synced */
+    _Atomic uint64_t aof_delayed_fsync;    /* S: how often writers were parked because the disk was late */
+    _Atomic uint64_t aof_records;          /* S: written since the region exists */
+    /* ---- rewritings ---- */
+    _Atomic uint32_t rewrite_runs;         /* S: one is under way */
+    _Atomic uint32_t rewrite_failed;       /* S: the last one failed */
+    _Atomic uint64_t rewrites, rewrite_failures; /* S: done; failed in a row */
+    _Atomic int64_t rewrite_begun_s, rewrite_took_s; /* S: wall clock of the one that runs; of the last one, -1: none */
+    /* ---- persisters that end before they serve ---- */
+    _Atomic int64_t trouble_since_ns;      /* S: monotonic; when the first of them did; 0: the last one served, or none was there yet */
+    char trouble[PERSIST_TROUBLE_MAX];     /* S: why the last of them did; a text whenever it is read */
+    _Atomic uint64_t log_changes;          /* S: while the log is off: control_changes() when it held everything */
+};
+
+/* The place that is whole. Exact for the persister; others may read one that is being overwritten, which is good enough to show. */
+static inline struct persist_place_sh
+persist_place(const struct persist_sh *p)
+{
+    return p->place[atomic_load_explicit(&p->place_now, memory_order_acquire) % 2];
+}
+
+struct cmd;
+struct engine;
+struct shm_error;
+struct shm_region;
+
+/* The log on for so many slots, and how the append-only file begins; by who made or filled the region, before anybody else is
+ * there. */
+bool persist_start_log(struct shm_region *r, unsigned slots, enum persist_start kind, struct shm_error *e);
+/* So many servers must have a write before anybody may see the reply: write-quorum, or the majority of a group that votes. */
+unsigned persist_quorum(const struct engine *e);
+/* What commands have to mind, looked up once a batch: e->exec.log_always, writes_wait, log_errno, gated, saves_fail. Who comes to
+ * a gate that was closed after this look waits there, or is turned back, by the transaction. */
+void persist_look(struct engine *e);
+/* The ticket that must be durable before anybody may see the command's reply; 0: none. */
+uint64_t persist_ticket(const struct cmd *c);
+/* Behind its commit the command has waited for something else. If others had to have what it did, and
+ * this server has followed another one since, they may never get it: the client is closed, and told
+ * nothing. led: exec_state's at the commit; 0: nobody had to. */
+void persist_waited(struct cmd *c, uint64_t led);
+/* Wakes the persister, if it sleeps and a record is what it waits for. */
+void persist_wake(struct engine *e);
+/* Wakes it to look at what is asked of it, or at parameters that changed. */
+void persist_ask(struct engine *e);
+
+/* The rewriting of the append-only file, as everybody sees it. */
+struct persist_rewriting {
+    bool runs, scheduled;  /* a file that is to begin is under way until its base stands */
+    int64_t last_took_s;   /* -1: there was none */
+    int64_t takes_s;       /* so far; -1: none runs */
+};
+struct persist_rewriting persist_rewriting(const struct engine *e);
+
+/* A server starts: no save runs, nothing has gone wrong. The count of changes stays. */
+static inline void
+persist_save_reset(struct persist_sh *p, int64_t now_s)
+{
+    struct persist_save_sh *s = &p->save;
+    atomic_store(&p->refuse_writes, 0);
+    atomic_store(&s->scheduled, 0);
+    atomic_store(&s->last_failed, 0);
+    atomic_store(&s->last_s, now_s);
+    atomic_store(&s->last_took_s, -1);
+    atomic_store(&s->since_ms, 0);
+    atomic_store(&s->saves, 0);
+    atomic_store(&p->snapshot.keys_total, 0);
+    atomic_store(&p->trouble_since_ns, 0);
+}
+
+#endif

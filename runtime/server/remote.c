@@ -1,0 +1,340 @@
+/* remote.c - connections to other servers (see remote.h). */
+#include "runtime/server/remote.h"
+
+#include <errno.h>
+#include <netdb.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <openssl/err.h>
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "lib/base/fd.h"
+#include "runtime/server/conn_table.h"
+
+#define RECEIVE 16384u
+#define INHERITED_MAX 64u
+#define RECORD 16384u    /* bytes of text in a record of TLS */
+#define MOVE_RECORDS 16u /* in each direction, before the worker does something else */
+
+static struct {
+    int fd[INHERITED_MAX];
+    unsigned n;
+} inherited;
+
+void
+remote_init(struct remote *r)
+{
+    *r = (struct remote){.fd = -1};
+}
+
+void
+remote_secure(struct remote *r, enum remote_transport transport, const struct tls_vault *vault,
+    const char *host)
+{
+    r->transport = transport;
+    r->vault = vault;
+    snprintf(r->host, sizeof r->host, "%s", host);
+}
+
+static bool
+open_socket(struct remote *r)
+{
+    const struct sockaddr *to = (const struct sockaddr *)&r->address;
+    r->connected = false;
+    r->fd = socket(to->sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    conn_table_own(r->fd);
+    if (r->fd >= 0 && connect(r->fd, to, r->address_len) != 0 && errno != EINPROGRESS) {
+        int error = errno;
+        conn_table_close(r->fd);
+        r->fd = -1; /* what is to be sent stays, for another address */
+        errno = error;
+    }
+    if (r->fd >= 0)
+        setsockopt(r->fd, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
+    return r->fd >= 0;
+}
+
+bool
+remote_open(struct remote *r, const char *address, const char *port)
+{
+    struct addrinfo *a,
+        hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICHOST | AI_NUMERICSERV};
+    if (getaddrinfo(address, port, &hints, &a) != 0) {
+        errno = EINVAL;
+        return false;
+    }
+    memcpy(&r->address, a->ai_addr, a->ai_addrlen);
+    r->address_len = a->ai_addrlen;
+    freeaddrinfo(a);
+    return open_socket(r);
+}
+
+void
+remote_close(struct remote *r)
+{
+    int error = errno;
+    if (r->ssl) {
+        if (!r->ended && SSL_is_init_finished(r->ssl))
+            SSL_shutdown(r->ssl); /* says goodbye, as far as the socket takes it */
+        ERR_clear_error();
+        SSL_free(r->ssl);
+    }
+    if (r->fd >= 0)
+        conn_table_close(r->fd);
+    buf_destroy(&r->out);
+    buf_destroy(&r->in);
+    remote_init(r);
+    errno = error;
+}
+
+/* Is the connection made? False with errno 0: not yet. */
+static bool
+is_connected(struct remote *r)
+{
+    struct pollfd p = {.fd = r->fd, .events = POLLOUT};
+    int error = 0;
+    if (!r->connected && poll(&p, 1, 0) > 0) {
+        getsockopt(r->fd, SOL_SOCKET, SO_ERROR, &error, &(socklen_t){sizeof error});
+        r->connected = error == 0;
+    }
+    errno = error;
+    return r->connected;
+}
+
+static bool
+would_wait(ssize_t n)
+{
+    return n < 0 && (errno == EAGAIN || errno == EINTR);
+}
+
+/* ---- in the clear ---------------------------------------------------------------------------- */
+
+static bool
+receive_plain(struct remote *r, bool *moved)
+{
+    ssize_t n;
+    do {
+        if (!buf_reserve(&r->in, RECEIVE)) {
+            errno = ENOMEM;
+            return false;
+        }
+        n = recv(r->fd, r->in.data + r->in.len, RECEIVE, 0);
+        if (n > 0) {
+            r->in.len += (size_t)n;
+            *moved = true;
+        }
+    } while (n == (ssize_t)RECEIVE);
+    if (n == 0)
+        errno = ECONNRESET;
+    return n > 0 || would_wait(n);
+}
+
+static bool
+move_plain(struct remote *r, bool *moved)
+{
+    size_t pending = buf_pending(&r->out);
+    if (!fd_send(r->fd, &r->out))
+        return false;
+    *moved = buf_pending(&r->out) != pending;
+    return receive_plain(r, moved);
+}
+
+/* Finds out which transport the port has. */
+static bool
+probe(struct remote *r, bool *moved)
+{
+    static const char ping[] = "*1\r\n$4\r\nPING\r\n";
+    char answer[2];
+    if (!r->pinged) { /* a new socket has room for it */
+        *moved = r->pinged = true;
+        return send(r->fd, ping, sizeof ping - 1, MSG_NOSIGNAL) == (ssize_t)sizeof ping - 1;
+    }
+    bool open = receive_plain(r, moved), heard = buf_pending(&r->in) > 0;
+    if (heard && (buf_head(&r->in)[0] == '+' || buf_head(&r->in)[0] == '-')) {
+        if (remote_line(r, answer, sizeof answer))
+            r->transport = REMOTE_PLAIN;
+        return open;
+    }
+    if (open && !heard)
+        return true;
+    conn_table_close(r->fd); /* the other server has closed it, or has sent an alert */
+    buf_destroy(&r->in);
+    r->transport = REMOTE_TLS;
+    *moved = true;
+    return open_socket(r);
+}
+
+/* ---- over TLS -------------------------------------------------------------------------------- */
+
+static bool
+begin_tls(struct remote *r)
+{
+    r->ssl = tls_session_begin(r->vault, r->host, r->why);
+    if (!r->ssl)
+        return false;
+    SSL_set_options(r->ssl, SSL_OP_IGNORE_UNEXPECTED_EOF); /* the caller misses its answers */
+    r->ended = SSL_set_fd(r->ssl, r->fd) != 1;
+    return !r->ended;
+}
+
+/* OpenSSL has returned this. Has it done what it was asked? If it never will, the session ends. */
+static bool
+has_done(struct remote *r, int result)
+{
+    int error = SSL_get_error(r->ssl, result);
+    if (error == SSL_ERROR_SSL)
+        tls_session_fault(r->ssl, r->why);
+    if (error != SSL_ERROR_NONE && error != SSL_ERROR_WANT_READ && error != SSL_ERROR_WANT_WRITE)
+        r->ended = true;
+    ERR_clear_error(); /* else OpenSSL takes it for the next call's */
+    return error == SSL_ERROR_NONE;
+}
+
+/* If the socket is full, OpenSSL keeps the encrypted record, and gets the same bytes again. */
+static void
+send_tls(struct remote *r)
+{
+    for (unsigned i = 0; i < MOVE_RECORDS && buf_pending(&r->out) > 0; i++) {
+        size_t n = buf_pending(&r->out) < RECORD ? buf_pending(&r->out) : RECORD;
+        int sent = SSL_write(r->ssl, buf_head(&r->out), (int)n);
+        if (!has_done(r, sent))
+            return;
+        buf_consume(&r->out, (size_t)sent);
+    }
+}
+
+static void
+receive_tls(struct remote *r)
+{
+    for (unsigned i = 0; i < MOVE_RECORDS && buf_reserve(&r->in, RECORD); i++) {
+        int n = SSL_read(r->ssl, r->in.data + r->in.len, RECORD);
+        if (!has_done(r, n))
+            return;
+        r->in.len += (size_t)n;
+    }
+    r->ended |= buf_failed(&r->in);
+}
+
+/* It grows with each step, also of a handshake, and of a record that is not whole yet. */
+static uint64_t
+progress_of(const struct remote *r)
+{
+    return BIO_number_read(SSL_get_rbio(r->ssl)) + BIO_number_written(SSL_get_wbio(r->ssl)) +
+        r->in.len;
+}
+
+static bool
+move_tls(struct remote *r, bool *moved)
+{
+    if (r->ended || (!r->ssl && !begin_tls(r))) {
+        errno = EPROTO;
+        return false;
+    }
+    uint64_t before = progress_of(r);
+    ERR_clear_error();
+    if (SSL_is_init_finished(r->ssl) || has_done(r, SSL_do_handshake(r->ssl))) {
+        send_tls(r);
+        if (!r->why[0]) /* a server that has closed may have said why: that can still be read */
+            receive_tls(r);
+    }
+    /* the next call fails, so the caller first takes the answers that came before the end */
+    *moved = r->ended || progress_of(r) != before;
+    return true;
+}
+
+const char *
+remote_tls_fault(const struct remote *r)
+{
+    if (r->why[0])
+        return r->why;
+    if (!r->ssl || SSL_is_init_finished(r->ssl))
+        return NULL;
+    return r->ended ? "it closes the connection in the handshake"
+                    : "it does not answer in the handshake";
+}
+
+/* ---- both ------------------------------------------------------------------------------------ */
+
+bool
+remote_move(struct remote *r, bool *moved)
+{
+    *moved = false;
+    if (!is_connected(r))
+        return errno == 0;
+    if (r->transport == REMOTE_EITHER)
+        return probe(r, moved);
+    return r->transport == REMOTE_TLS ? move_tls(r, moved) : move_plain(r, moved);
+}
+
+static bool
+wants_to_send(const struct remote *r)
+{
+    if (r->transport == REMOTE_EITHER)
+        return !r->pinged;
+    if (r->ssl && !SSL_is_init_finished(r->ssl))
+        return SSL_want_write(r->ssl);
+    return buf_pending(&r->out) > 0;
+}
+
+void
+remote_wait(const struct remote *r, int wait_ms)
+{
+    bool sends = !r->connected || wants_to_send(r);
+    struct pollfd p = {.fd = r->fd, .events = (short)(POLLIN | (sends ? POLLOUT : 0))};
+    poll(&p, 1, wait_ms); /* of a negative descriptor nothing comes */
+}
+
+bool
+remote_line(struct remote *r, char *line, size_t cap)
+{
+    size_t pending = buf_pending(&r->in);
+    const char *head = pending ? buf_head(&r->in) : NULL;
+    const char *end = head ? memchr(head, '\n', pending) : NULL;
+    if (!end)
+        return false;
+    size_t whole = (size_t)(end - head), n = whole > 0 && end[-1] == '\r' ? whole - 1 : whole;
+    n = n < cap - 1 ? n : cap - 1;
+    memcpy(line, head, n);
+    line[n] = '\0';
+    buf_consume(&r->in, whole + 1);
+    return true;
+}
+
+/* ---- a dead process's ------------------------------------------------------------------------ */
+
+void
+remote_inherit(int fd)
+{
+    if (inherited.n < INHERITED_MAX && conn_table_is_client(fd) && shutdown(fd, SHUT_WR) == 0)
+        inherited.fd[inherited.n++] = fd;
+    else
+        conn_table_close(fd);
+}
+
+static bool
+has_ended(int fd)
+{
+    char answers[RECEIVE]; /* nobody wants them */
+    ssize_t n;
+    do {
+        n = recv(fd, answers, sizeof answers, MSG_DONTWAIT);
+    } while (n > 0);
+    return !would_wait(n);
+}
+
+bool
+remote_inherited_ended(bool late)
+{
+    unsigned left = 0;
+    for (unsigned i = 0; i < inherited.n; i++)
+        if (late || has_ended(inherited.fd[i]))
+            conn_table_close(inherited.fd[i]);
+        else
+            inherited.fd[left++] = inherited.fd[i];
+    inherited.n = left;
+    return left == 0;
+}

@@ -1,0 +1,31 @@
+/* sealed.c - see sealed.h. */
+#include "runtime/server/sealed.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "lib/base/log.h"
+#include "lib/base/seal.h"
+#include "runtime/server/config.h"
+#include "runtime/server/control.h"
+#include "runtime/server/usage.h"
+
+void
+sealed_start(struct engine *e)
+{
+    if (!config_yes(e, PARAM_SEAL_WORKERS) || seal_missing())
+        return;       /* the master has told it */
+    usage_publish(e); /* it keeps the file that it reads open */
+    if (!seal_process(&e->control->slot[e->slot].refused_calls))
+        log_warning("this process keeps all system calls: %s", strerror(errno));
+}
+
+void
+sealed_look(void)
+{
+    char call[SEAL_NAME_MAX];
+    while (seal_look(call))
+        log_warning("this process was refused the system call %s (seal-workers): please report it, "
+                    "if something does not work",
+            call);
+}

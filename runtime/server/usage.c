@@ -1,0 +1,170 @@
+/* usage.c - memory and processor time (see usage.h).
+ *
+ * What lies in the region is summed when asked for, from counters that shards and slots keep anyway. What only a process knows of
+ * itself (resident private pages, processor time) it publishes in its slot; processor time is added as a growth, so a slot's
+ * total outlives its owners. The peak is what was seen at one of these moments.
+ */
+#include "runtime/server/usage.h"
+
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include "runtime/server/conn_table.h"
+#include "runtime/server/control.h"
+#include "shm/shm_hollow.h"
+#include "shm/shm_reclaim.h"
+#include "shm/shm_timed.h"
+
+/* ---- memory ------------------------------------------------------------------------------------------------------------ */
+
+/* What stands in front of the journals: small, fixed, and there for the data's sake. */
+static uint64_t
+startup(const struct shm_region *r)
+{
+    return r->header->off_journals;
+}
+
+void
+usage_memory(const struct engine *e, struct usage_memory *m)
+{
+    const struct shm_region *r = e->region;
+    uint64_t ahead = atomic_load(&r->header->free_spans) * SHM_SPAN_BYTES;
+    *m = (struct usage_memory){.fixed = shm_region_fixed(r), .startup = startup(r)};
+    for (unsigned i = 0; i < r->nshards; i++) {
+        m->blocks += *(volatile uint64_t *)&r->shards[i].used_bytes;
+        m->kept += *(volatile uint64_t *)&r->shards[i].kept_bytes;
+    }
+    m->unlinked = shm_reclaim_expected(r);
+    for (unsigned i = 0; i < r->nslots; i++) {
+        m->clients += atomic_load_explicit(&r->header->private_bytes[i], memory_order_relaxed);
+        m->resident += atomic_load_explicit(&e->control->slot[i].private_resident, memory_order_relaxed);
+    }
+    for (unsigned i = 0; i <= shm_region_common(r); i++) /* as shm_region_used, but each counter is read once */
+        m->allocated += *(volatile uint64_t *)&r->shards[i].used_bytes;
+    m->stream = atomic_load_explicit(&e->control->stream_bytes, memory_order_relaxed);
+    m->allocated += m->stream;
+    m->used = m->startup + m->allocated + m->clients;
+    m->extents = atomic_load(&r->header->committed_extents) * SHM_EXTENT_BYTES - shm_hollow_spans(r->header) * SHM_SPAN_BYTES;
+    m->lent = m->extents > m->allocated + ahead ? m->extents - ahead : m->allocated;
+    m->committed = m->fixed + m->extents;
+    m->resident += m->committed;
+    m->peak = atomic_load_explicit(&e->control->memory_peak, memory_order_relaxed);
+    if (m->peak < m->used)
+        m->peak = m->used;
+}
+
+uint64_t
+usage_counted(const struct engine *e)
+{
+    const struct shm_region *r = e->region;
+    uint64_t used = startup(r) + shm_region_used(r), others = shm_reclaim_expected(r);
+    for (unsigned i = 0; i < r->nshards; i++)
+        others += *(volatile uint64_t *)&r->shards[i].kept_bytes;
+    return used > others ? used - others : 0;
+}
+
+/* Private resident pages, from the kernel's count: all resident ones without those of files and shared memory. */
+static uint64_t
+private_resident(void)
+{
+    char text[128];
+    unsigned long resident, shared;
+    static int fd = -1; /* it stays open: a worker may open none later; no process asks that forks others */
+    if (fd < 0)
+        conn_table_own(fd = open("/proc/self/statm", O_RDONLY | O_CLOEXEC));
+    ssize_t n = pread(fd, text, sizeof text - 1, 0);
+    text[n > 0 ? n : 0] = '\0';
+    if (sscanf(text, "%*u %lu %lu", &resident, &shared) != 2 || resident < shared)
+        return 0;
+    return (uint64_t)(resident - shared) * (uint64_t)sysconf(_SC_PAGESIZE);
+}
+
+static void
+note_peak(struct engine *e)
+{
+    struct usage_memory m;
+    usage_memory(e, &m);
+    uint64_t seen = atomic_load(&e->control->memory_peak);
+    while (m.used > seen && !atomic_compare_exchange_weak(&e->control->memory_peak, &seen, m.used))
+        ;
+}
+
+/* ---- processor time ----------------------------------------------------------------------------------------------------- */
+
+static uint64_t
+micros(struct timeval t)
+{
+    return (uint64_t)t.tv_sec * 1000000u + (uint64_t)t.tv_usec;
+}
+
+/* Adds what came since the last time to a total. */
+static void
+add_since(_Atomic uint64_t *total, uint64_t *last, uint64_t now)
+{
+    atomic_store_explicit(total, atomic_load_explicit(total, memory_order_relaxed) + now - *last, memory_order_relaxed);
+    *last = now;
+}
+
+void
+usage_publish(struct engine *e)
+{
+    struct control_slot_sh *s = &e->control->slot[e->slot];
+    struct rusage u;
+    getrusage(RUSAGE_SELF, &u);
+    add_since(&s->user_us, &e->user_us, micros(u.ru_utime));
+    add_since(&s->system_us, &e->system_us, micros(u.ru_stime));
+    atomic_store_explicit(&s->private_resident, private_resident(), memory_order_relaxed);
+    note_peak(e);
+}
+
+void
+usage_publish_master(struct control_sh *c)
+{
+    static uint64_t user_us, system_us; /* of this master; the region's totals have those before it too */
+    struct rusage u;
+    getrusage(RUSAGE_SELF, &u);
+    add_since(&c->master_user_us, &user_us, micros(u.ru_utime));
+    add_since(&c->master_system_us, &system_us, micros(u.ru_stime));
+}
+
+void
+usage_cpu_told(const struct engine *e, struct usage_cpu *u)
+{
+    *u = (struct usage_cpu){.user_us = atomic_load_explicit(&e->control->master_user_us, memory_order_relaxed),
+        .system_us = atomic_load_explicit(&e->control->master_system_us, memory_order_relaxed)};
+    for (unsigned i = 0; i < e->region->nslots; i++) {
+        u->user_us += atomic_load_explicit(&e->control->slot[i].user_us, memory_order_relaxed);
+        u->system_us += atomic_load_explicit(&e->control->slot[i].system_us, memory_order_relaxed);
+    }
+}
+
+void
+usage_cpu(const struct engine *e, struct usage_cpu *u)
+{
+    struct rusage own;
+    getrusage(RUSAGE_SELF, &own);
+    usage_cpu_told(e, u);
+    /* this process's last moments are not published yet */
+    u->user_us += micros(own.ru_utime) - e->user_us;
+    u->system_us += micros(own.ru_stime) - e->system_us;
+}
+
+/* ---- databases ------------------------------------------------------------------------------------------------------------ */
+
+void
+usage_database(const struct engine *e, unsigned db, int64_t now_ms, struct usage_database *d)
+{
+    __int128 ttl = 0;
+    *d = (struct usage_database){0};
+    for (unsigned s = 0; s < e->region->nshards; s++) {
+        const volatile struct shm_dbroot_sh *root = shm_region_dbroot(e->region, s, db);
+        d->keys += root->tree.count;
+        d->expiring += root->expires;
+        d->timed += shm_timed_count(e->region, s, db);
+        ttl += (int64_t)(root->expiry_sum - root->expires * (uint64_t)now_ms);
+    }
+    d->mean_ttl_ms = d->expiring && ttl > 0 ? (int64_t)(ttl / (__int128)d->expiring) : 0;
+}

@@ -1,0 +1,178 @@
+/* type_copy.c - see type_copy.h.
+ *
+ * The order of a sorted set refers to its members by their place. Where each went stands in private memory meanwhile, an array for
+ * each span of the original's that has any.
+ */
+#include "runtime/value/type_copy.h"
+
+#include <stdlib.h>
+
+#include "shm/shm_blob.h"
+#include "shm/shm_class.h"
+#include "shm/shm_records.h"
+#include "runtime/value/type_hash.h"
+#include "runtime/value/type_root.h"
+
+/* ---- entries --------------------------------------------------------------------------------- */
+
+/* A blob of its own with the same bytes; holes stay holes. */
+static bool
+blob_copy(struct shm_tx *tx, unsigned shard, char *descriptor)
+{
+    struct shm_blob_sh from, to = {0, 0};
+    memcpy(&from, descriptor, sizeof from);
+    to.len = from.len;
+    for (size_t at = 0, n; at < from.len; at += n) {
+        const char *p = shm_blob_at(tx->region, &from, at, &n);
+        if (p && !shm_blob_write(tx, shard, &to, at, p, n))
+            return false;
+    }
+    memcpy(descriptor, &to, sizeof to);
+    return true;
+}
+
+struct shm_entry_sh *
+type_copy_shell(struct shm_tx *tx, unsigned shard, const struct shm_entry_sh *e)
+{
+    size_t n = shm_entry_bytes(e);
+    shm_off off = shm_tx_alloc(tx, shard, n);
+    if (!off)
+        return NULL;
+    struct shm_entry_sh *copy = shm_at(tx->region, off);
+    memcpy(copy, e, n);
+    if (copy->flags & SHM_ENTRY_KEYBLOB && !blob_copy(tx, shard, shm_entry_key(copy)))
+        return NULL;
+    return copy;
+}
+
+bool
+type_copy_own_value(
+    struct shm_tx *tx, unsigned shard, const struct shm_entry_sh *e, struct shm_entry_sh *copy)
+{
+    enum type_body body = type_body(e);
+    if (body == TYPE_BODY_CHAIN)
+        return type_hash_chain_copy(tx, shard, e, shm_entry_value(copy));
+    return body != TYPE_BODY_BLOB || blob_copy(tx, shard, shm_entry_value(copy));
+}
+
+/* ---- members, and where they went ------------------------------------------------------------ */
+
+struct moved {
+    struct moved *next;
+    uint64_t to[]; /* by block of the span */
+};
+
+struct copy {
+    struct type_at *to;
+    struct moved **of_span; /* NULL: nobody asks where members went */
+    struct moved *all;
+};
+
+/* Where it is noted. NULL: no private memory, as tx->want says. */
+static uint64_t *
+note_of(struct copy *c, shm_off from)
+{
+    const struct shm_region *r = c->to->region;
+    uint64_t span = shm_span_of(r, from);
+    size_t size = shm_block_size(r, from);
+    if (!c->of_span[span]) {
+        struct moved *m = calloc(1, sizeof *m + SHM_SPAN_BYTES / size * sizeof m->to[0]);
+        if (!m) {
+            c->to->tx->want = SHM_WANT_HEAP;
+            return NULL;
+        }
+        m->next = c->all;
+        c->all = c->of_span[span] = m;
+    }
+    return &c->of_span[span]->to[(from - shm_span_off(r, span)) / size];
+}
+
+static void
+forget(struct copy *c)
+{
+    for (struct moved *m = c->all, *next; m; m = next) {
+        next = m->next;
+        free(m);
+    }
+    free(c->of_span);
+}
+
+/* A shm_table_copy_fn. */
+static shm_off
+copy_member(void *arg, const struct shm_entry_sh *e)
+{
+    struct copy *c = arg;
+    struct shm_tx *tx = c->to->tx;
+    struct shm_entry_sh *copy = type_copy_shell(tx, c->to->shard, e);
+    if (!copy || !type_copy_own_value(tx, c->to->shard, e, copy))
+        return 0;
+    uint64_t now = atomic_load_explicit(&tx->region->header->snapshot_epoch, memory_order_relaxed);
+    copy->birth = now & ((1u << SHM_BIRTH_BITS) - 1);
+    shm_off off = shm_off_of(tx->region, copy);
+    if (!c->of_span)
+        return off;
+    uint64_t *note = note_of(c, shm_off_of(tx->region, e));
+    return note ? *note = off : 0;
+}
+
+/* ---- the order ------------------------------------------------------------------------------- */
+
+/* A shm_records_copy_fn: the last word of a record is its member's place. */
+static uint64_t
+follow_member(void *arg, uint64_t from)
+{
+    return *note_of(arg, from); /* it is there: every member was copied */
+}
+
+static bool
+copy_order(struct copy *c, const struct type_root_sh *from, struct type_root_sh *to)
+{
+    struct shm_records order = {.seq = {.region = c->to->region,
+                                    .tx = c->to->tx,
+                                    .shard = c->to->shard,
+                                    .sh = type_root_sequences(to),
+                                    .words = 1},
+        .width = 2};
+    return shm_records_copy(&order, type_root_sequences(from), follow_member, c);
+}
+
+/* ---- the value ------------------------------------------------------------------------------- */
+
+bool
+type_copy_due(struct type_at *to, const struct shm_entry_sh *from)
+{
+    return !(from->flags & SHM_ENTRY_MEMBER_TTL) || to->due(to, shm_entry_due(from));
+}
+
+static bool
+copy_root(struct copy *c, const struct shm_entry_sh *from, struct type_root_sh *root)
+{
+    struct shm_region *r = c->to->region;
+    struct type_root_sh *old = type_root(r, from);
+    struct shm_tree source = shm_tree_of_fields(r, 0, &old->members);
+    struct shm_tree target = shm_tree_of_fields(r, c->to->shard, &root->members);
+    return shm_table_copy(c->to->tx, &target, &source, copy_member, c) &&
+        (!c->of_span || copy_order(c, old, root));
+}
+
+bool
+type_copy_members(struct type_at *to, const struct shm_entry_sh *from)
+{
+    struct copy c = {.to = to};
+    unsigned sequences = type_row(from)->sequences;
+    shm_off off = type_root_new(to->tx, to->shard, sequences);
+    size_t vlen = shm_entry_vlen(from);
+    if (!off || !to->grow(to, shm_entry_encoding(from), vlen) || !type_copy_due(to, from))
+        return false;
+    char *value = shm_entry_value(to->entry); /* in a fresh block */
+    memcpy(value, shm_entry_value(from), vlen);
+    memcpy(value, &off, sizeof off);
+    memset(value + sizeof off, 0, type_row(from)->blobs * sizeof(struct shm_blob_sh));
+    if (sequences > 0 && !(c.of_span = calloc(to->region->header->spans, sizeof *c.of_span))) {
+        to->tx->want = SHM_WANT_HEAP;
+        return false;
+    }
+    bool ok = copy_root(&c, from, shm_at(to->region, off));
+    forget(&c);
+    return ok && (!type_row(from)->rejoin || type_row(from)->rejoin(to));
+}

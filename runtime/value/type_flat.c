@@ -1,0 +1,197 @@
+/* type_flat.c - runs of bytes in sections (see type_flat.h).
+ *
+ * Process: all that touch values. Locks: the shard's. Crash: class T. Fails: tx->want.
+ */
+#include "runtime/value/type_flat.h"
+
+#include "lib/format/rdb_out.h"
+#include "runtime/value/type_module.h"
+#include "runtime/value/type_string.h"
+
+/* ---- changes --------------------------------------------------------------------------------- */
+
+/* Out of its entry, or out of nothing, into a blob. */
+static bool
+make_blob(struct type_at *v, const struct string_view *old, size_t len)
+{
+    struct shm_blob_sh b = {0, 0};
+    if ((old->len && !shm_blob_write(v->tx, v->shard, &b, 0, old->bytes, old->len)) ||
+        !shm_blob_resize(v->tx, v->shard, &b, len) || !v->grow(v, TYPE_STRING_BLOB, sizeof b))
+        return false;
+    memcpy(shm_entry_value(v->entry), &b, sizeof b); /* a fresh block */
+    return true;
+}
+
+static bool
+resize_blob(struct type_at *v, size_t len)
+{
+    struct shm_blob_sh b;
+    memcpy(&b, shm_entry_value(v->entry), sizeof b);
+    return shm_blob_resize(v->tx, v->shard, &b, len) &&
+        shm_tx_write(v->tx, shm_entry_value(v->entry), &b, sizeof b);
+}
+
+bool
+type_flat_resize(struct type_at *v, size_t len)
+{
+    struct string_view old;
+    struct string_plan plan;
+    if (v->entry && shm_entry_encoding(v->entry) == TYPE_STRING_BLOB)
+        return resize_blob(v, len);
+    type_string_view_bytes(&old, "", 0);
+    if (v->entry)
+        type_string_view(&old, v->region, v->entry);
+    type_string_plan_raw(&plan, NULL, len, v->klen);
+    if (plan.encoding == TYPE_STRING_BLOB)
+        return make_blob(v, &old, len);
+    if (!v->grow(v, TYPE_STRING_RAW, len)) /* the old entry stays readable until the commit */
+        return false;
+    char *to = shm_entry_value(v->entry);
+    size_t kept = old.len < len ? old.len : len;
+    memcpy(to, old.bytes, kept);
+    memset(to + kept, 0, len - kept);
+    return true;
+}
+
+bool
+type_flat_add(struct type_at *v, const char head[TYPE_FLAT_HEAD], const char *bytes, size_t n)
+{
+    struct string_view old = {.len = 0};
+    if (v->entry)
+        type_string_view(&old, v->region, v->entry);
+    return type_flat_resize(v, old.len + TYPE_FLAT_HEAD + n) &&
+        type_flat_write(v, old.len, head, TYPE_FLAT_HEAD) &&
+        (!bytes || n == 0 || type_flat_write(v, old.len + TYPE_FLAT_HEAD, bytes, n));
+}
+
+static bool
+is_zeros(const char *bytes, size_t n)
+{
+    return n == 0 || (bytes[0] == 0 && memcmp(bytes, bytes + 1, n - 1) == 0);
+}
+
+static bool
+is_hole(const struct type_at *v, size_t at)
+{
+    struct shm_blob_sh b;
+    size_t n;
+    if (shm_entry_encoding(v->entry) != TYPE_STRING_BLOB)
+        return false;
+    memcpy(&b, shm_entry_value(v->entry), sizeof b);
+    return !shm_blob_at(v->region, &b, at, &n);
+}
+
+/* Leaf by leaf: a hole that gets nothing but zeros stays one, so that a filter takes no more memory after it
+ * was loaded than before. */
+bool
+type_flat_write(struct type_at *v, size_t at, const void *bytes, size_t n)
+{
+    const char *from = bytes;
+    for (size_t part; n > 0; at += part, from += part, n -= part) {
+        part = SHM_BLOB_LEAF - at % SHM_BLOB_LEAF;
+        part = part < n ? part : n;
+        if (is_zeros(from, part) && is_hole(v, at))
+            continue;
+        enum type_change done = type_string_write(v->tx, v->shard, v->entry, at, from, part);
+        xassert(done != TYPE_REPLACE); /* it does not grow */
+        if (done != TYPE_DONE)
+            return false;
+    }
+    return true;
+}
+
+/* ---- out ------------------------------------------------------------------------------------- */
+
+/* The section's bytes as one string. */
+static bool
+give_bytes(const struct string_view *v, size_t at, size_t n, struct type_sink *to)
+{
+    size_t run;
+    const char *bytes = type_string_piece(v, at, &run);
+    if (run < n) {
+        struct buf *whole = &to->whole[0];
+        buf_truncate(whole, 0);
+        if (!buf_reserve(whole, n))
+            return false;
+        type_string_copy(v, at, whole->data, n);
+        bytes = whole->data;
+    }
+    return type_module_give_string(to, bytes, n);
+}
+
+uint64_t
+type_flat_length(const struct type_at *v)
+{
+    (void)v;
+    return 1;
+}
+
+bool
+type_flat_give(const struct type_at *v, struct type_sink *to)
+{
+    const struct type_ops *row = type_row(v->entry);
+    struct string_view value;
+    type_string_view(&value, v->region, v->entry);
+    if (row->parts) {
+        const char *bytes = type_string_whole(&value, &to->whole[0]);
+        return bytes && row->parts(bytes, value.len, to);
+    }
+    for (size_t at = 0; at + TYPE_FLAT_HEAD <= value.len;) {
+        char head[TYPE_FLAT_HEAD];
+        uint64_t n = 0;
+        type_string_copy(&value, at, head, sizeof head);
+        at += sizeof head;
+        if (!row->section(head, TYPE_FLAT_BEFORE, to, &n))
+            return false;
+        xassert(n <= value.len - at);
+        if ((n && !give_bytes(&value, at, n, to)) || !row->section(head, TYPE_FLAT_BEHIND, to, &n))
+            return false;
+        at += n;
+    }
+    return true;
+}
+
+/* A head is complete. */
+static bool
+begin_section(struct type_flat_out *f, const struct type_ops *row, struct buf *out)
+{
+    struct type_sink to = {.piece = type_module_write_piece, .arg = out};
+    uint64_t n = 0;
+    if (!row->section(f->head, TYPE_FLAT_BEFORE, &to, &n))
+        return false;
+    f->left = n;
+    if (n > 0) {
+        rdb_out_length(out, RDB_MODULE_STRING);
+        rdb_out_length(out, n);
+        return true;
+    }
+    f->got = 0;
+    return row->section(f->head, TYPE_FLAT_BEHIND, &to, &n);
+}
+
+bool
+type_flat_write_out(struct type_flat_out *f, const struct type_ops *row, const char *bytes,
+    size_t n, struct buf *out)
+{
+    struct type_sink to = {.piece = type_module_write_piece, .arg = out};
+    for (size_t part; n > 0; bytes += part, n -= part) {
+        uint64_t all = 0;
+        if (f->left == 0) {
+            part = n < TYPE_FLAT_HEAD - f->got ? n : TYPE_FLAT_HEAD - f->got;
+            memcpy(f->head + f->got, bytes, part);
+            f->got += (uint32_t)part;
+            if (f->got == TYPE_FLAT_HEAD && !begin_section(f, row, out))
+                return false;
+            continue;
+        }
+        part = n < f->left ? n : f->left;
+        buf_append(out, bytes, part);
+        f->left -= part;
+        if (f->left > 0)
+            continue;
+        f->got = 0;
+        if (!row->section(f->head, TYPE_FLAT_BEHIND, &to, &all))
+            return false;
+    }
+    return !buf_failed(out);
+}

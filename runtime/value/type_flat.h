@@ -1,0 +1,53 @@
+/* type_flat.h - values of modules that are a run of bytes, as sketches are.
+ *
+ *   section  | head, 64 bytes: numbers, the type's own | bytes: bits, cells ... |
+ *   value    | section | section | ...
+ *
+ * They lie as strings do, in the entry or in a blob, with the encodings TYPE_STRING_RAW and
+ * TYPE_STRING_BLOB: a change notes and touches what differs and no more, and bytes that were never
+ * written are holes. A value grows by another section at its end.
+ *
+ * The row says what a file has of a section (`section`, type_row.h): numbers, then its bytes as one
+ * string, then numbers again. Where a file's order is another one than the bytes', the value has no
+ * sections, and the row's `parts` gives it out as a whole.
+ *
+ * Locks: the shard's; reading an inline value works on a private copy as well (tx NULL). Changing
+ * calls run inside a transaction. Fails: false with tx->want.
+ */
+#ifndef KVSTASH_TYPES_TYPE_FLAT_H
+#define KVSTASH_TYPES_TYPE_FLAT_H
+
+#include "runtime/value/type_row.h"
+
+/* The encodings of a row whose values are flat. */
+#define TYPE_FLAT_ENCODINGS                                                                        \
+    {                                                                                              \
+        [TYPE_STRING_RAW] = {"raw", TYPE_BODY_INLINE}, [TYPE_STRING_BLOB] = {                      \
+            "raw",                                                                                 \
+            TYPE_BODY_BLOB                                                                         \
+        }                                                                                          \
+    }
+
+/* Appends a section; the first one makes the value. bytes NULL: n zeros. */
+bool type_flat_add(struct type_at *v, const char head[TYPE_FLAT_HEAD], const char *bytes, size_t n);
+/* Sets the value's length, and makes the value if there is none. What is new is zeros. */
+bool type_flat_resize(struct type_at *v, size_t len);
+/* Overwrites n bytes at `at`; the value's length stays. */
+bool type_flat_write(struct type_at *v, size_t at, const void *bytes, size_t n);
+
+/* The row's `length`: a sketch is one element, whatever it has counted. */
+uint64_t type_flat_length(const struct type_at *v);
+/* The row's `give`. */
+bool type_flat_give(const struct type_at *v, struct type_sink *to);
+
+/* The same for a value whose bytes come one after the other, as a snapshot has a large one: writes
+ * the parts to the file's buffer. Zero at first. */
+struct type_flat_out {
+    uint64_t left; /* bytes of the section's string that are still to come */
+    uint32_t got;  /* bytes of `head` that came */
+    char head[TYPE_FLAT_HEAD];
+};
+bool type_flat_write_out(struct type_flat_out *f, const struct type_ops *row, const char *bytes,
+    size_t n, struct buf *out);
+
+#endif

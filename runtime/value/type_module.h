@@ -1,0 +1,59 @@
+/* type_module.h - values that Redis keeps in modules: JSON, vector sets, sketches.
+ *
+ * Redis writes them all in one way: type byte 7, an id (nine letters and the version of the encoding),
+ * then numbers, doubles and strings, each behind an opcode, and an end mark. So one reader and one
+ * writer serve all of them, and a row (type_row.h) says only which id is its own and what its parts
+ * are. DUMP, RESTORE, COPY, snapshots, digests, loaders, slots that move and followers go by that.
+ *
+ * What a new kind of value has to bring:
+ *
+ *   1. Its number: enum shm_type (shm/shm_entry.h); all are reserved there.
+ *   2. Its row, in a file of its own, declared in type_row.h and named in type_row.c: `name` (as TYPE
+ *      says), `module`, `encoding`,
+ *      `length`, `give` (the value as parts) and `take` (the value from parts).
+ *   3. What it is made of:
+ *      - A run of bytes, as sketches are: type_flat.h keeps it, inline or in a blob, gives it out and
+ *        writes it to snapshots. The row adds `section`; `give` is type_flat_give.
+ *      - Members by name, as in vector sets: entries in a root's tree. The row adds `begin` and
+ *        `member`: what a file has in front of all members, and for each.
+ *      - A sequence (shm/shm_seq.h), as long lists are: the row adds `save`, which writes the parts
+ *        (type_module_save_piece) without id and end mark; for small values it is asked as well.
+ *      - Own words and blobs behind the root's offset in the entry's value part: see `blobs`. A
+ *        snapshot has them as they were at the cut, because it has the entry.
+ *   4. Commands: command/cmd_NAME.c and rows_NAME.c, named in server/command_table.c. They open values by
+ *      keyspace_open, change them through types/, and call keyspace_changed.
+ *   5. Tests: replies, copies, snapshots and bad input (tests/server/command/quick_bloom.py is the
+ *      smallest example), and a crash case for each writing command (tests/proofs/crash).
+ *
+ * Parts that come from outside are to be judged: `take` returns false, with nothing in tx->want, if
+ * they do not go together, and whoever builds takes back what there is. It gets RDB_MODULE_EOF last.
+ *
+ * Source: RDB files of redis-server 8.0.6; format/rdb.h.
+ */
+#ifndef KVSTASH_TYPES_TYPE_MODULE_H
+#define KVSTASH_TYPES_TYPE_MODULE_H
+
+#include "runtime/value/type_row.h"
+
+/* ---- ids ------------------------------------------------------------------------------------- */
+
+/* The type whose values have this id, in a version that the type reads; SHM_TYPE_MODULE: none has. */
+unsigned type_module_of(uint64_t id);
+/* As it is written. */
+uint64_t type_module_id(const struct type_ops *row);
+
+/* ---- parts, out ------------------------------------------------------------------------------ */
+
+/* Give one part to a sink. False: it says stop, or private memory is short. */
+bool type_module_give_number(struct type_sink *to, uint64_t n);
+bool type_module_give_signed(struct type_sink *to, int64_t n);
+bool type_module_give_double(struct type_sink *to, double n);
+bool type_module_give_string(struct type_sink *to, const char *bytes, size_t n);
+bool type_module_give_view(struct type_sink *to, const struct string_view *v);
+
+/* An rdb_value_fn that appends pieces to a struct buf, in the form of type_save.h. */
+bool type_module_save_piece(void *raw, const struct rdb_piece *p);
+/* The same, written at once: to a struct buf that is a file's. */
+bool type_module_write_piece(void *out, const struct rdb_piece *p);
+
+#endif

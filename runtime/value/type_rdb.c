@@ -1,0 +1,164 @@
+/* type_rdb.c - values out of RDB's forms (see type_rdb.h).
+ *
+ * A payload is read twice: once by type_rdb_open, which checks it and counts, and once by type_rdb_build. Without the deep
+ * check damage may come to light the second time only; so whoever builds a value in the region must be able to take it back.
+ *
+ * Process: workers, loaders; fuzz targets. Locks: building needs the shard's. Fails: damaged input and want of memory are
+ * returned.
+ */
+#include "runtime/value/type_rdb.h"
+
+#include <assert.h>
+#include <string.h>
+
+#include "lib/base/crc.h"
+#include "runtime/value/type_module.h"
+
+
+/* ---- payloads ------------------------------------------------------------------------------------------------- */
+
+void
+type_rdb_save_footer(struct buf *out)
+{
+    if (buf_failed(out))
+        return;
+    uint8_t type = out->len > 0 ? (uint8_t)out->data[0] : 0; /* FUNCTION DUMP may have nothing */
+    uint16_t version = type == RDB_FORM_HASH_METADATA ? RDB_VERSION_TIMED
+        : type == RDB_TYPE_HASH_VALKEY                ? RDB_VERSION_VALKEY
+                                                      : RDB_VERSION;
+    buf_append(out, &version, sizeof version);
+    if (buf_failed(out))
+        return;
+    uint64_t crc = crc64(0, out->data, out->len);
+    buf_append(out, &crc, sizeof crc);
+}
+
+static unsigned
+version_of(const char *payload, size_t n)
+{
+    uint16_t version;
+    memcpy(&version, payload + n - TYPE_RDB_FOOTER, sizeof version);
+    return version;
+}
+
+bool
+type_rdb_verify(const char *payload, size_t n, bool sum)
+{
+    uint64_t crc;
+    if (n < TYPE_RDB_FOOTER)
+        return false;
+    unsigned version = version_of(payload, n);
+    memcpy(&crc, payload + n - sizeof crc, sizeof crc);
+    return (version <= RDB_VERSION_MAX || version == RDB_VERSION_VALKEY) && (!sum || crc == crc64(0, payload, n - sizeof crc));
+}
+
+/* ---- building ------------------------------------------------------------------------------------------------------ */
+
+bool
+type_rdb_type(unsigned form, uint64_t module, unsigned *type)
+{
+    static const uint8_t types[] = {[RDB_STRING] = SHM_TYPE_STRING, [RDB_LIST] = SHM_TYPE_LIST, [RDB_SET] = SHM_TYPE_SET,
+        [RDB_ZSET] = SHM_TYPE_ZSET, [RDB_HASH] = SHM_TYPE_HASH, [RDB_STREAM] = SHM_TYPE_STREAM, [RDB_MODULE] = SHM_TYPE_MODULE};
+    *type = form == RDB_FORM_MODULE_2 ? type_module_of(module) : types[rdb_form(form)->family];
+    const struct type_ops *row = type_row_of(*type);
+    if (!row || (*type == SHM_TYPE_STREAM && !row->save)) /* what cannot be saved is not taken */
+        return false;
+    return true;
+}
+
+/* The id in front of a module's value; 0: there is none. */
+static uint64_t
+module_of(unsigned form, struct rdb_read r)
+{
+    uint64_t id = 0;
+    return form == RDB_FORM_MODULE_2 && rdb_read_length(&r, &id) ? id : 0;
+}
+
+/* Is the value one pack, which Redis takes as it is? A zipmap it makes anew. */
+static bool
+is_packed(unsigned form)
+{
+    return form == RDB_FORM_HASH_ZIPLIST || form == RDB_FORM_HASH_LISTPACK || form == RDB_FORM_ZSET_ZIPLIST || form == RDB_FORM_ZSET_LISTPACK ||
+           form == RDB_FORM_HASH_LISTPACK_EX || form == RDB_FORM_HASH_LISTPACK_EX_PRE_GA;
+}
+
+/* How many elements a value in its plain form has; the packed forms are not asked. */
+static uint64_t
+plain_count(unsigned form, struct rdb_read r)
+{
+    uint64_t count = 0, due;
+    bool plain = form == RDB_FORM_SET || form == RDB_FORM_ZSET || form == RDB_FORM_ZSET_2 || form == RDB_FORM_HASH ||
+                 form == RDB_FORM_HASH_METADATA_PRE_GA || form == RDB_FORM_HASH_VALKEY ||
+                 (form == RDB_FORM_HASH_METADATA && rdb_read_u64(&r, &due));
+    return plain && rdb_read_length(&r, &count) ? count : 0;
+}
+
+static bool
+take_piece(void *arg, const struct rdb_piece *p)
+{
+    struct type_take *t = arg;
+    return type_row_of(t->at.type)->take(t, p);
+}
+
+enum type_rdb_result
+type_rdb_build(struct type_take *t, struct rdb_value *v, unsigned form, struct rdb_read *r)
+{
+    static const char *const refused[] = {[SHM_TYPE_SET] = "a member stands twice in a set",
+        [SHM_TYPE_ZSET] = "a member stands twice in a sorted set", [SHM_TYPE_HASH] = "a field stands twice in a hash",
+        [SHM_TYPE_STREAM] = "a stream's parts do not go together"};
+    static_assert(RDB_STRING_MAX <= SHM_BLOB_MAX, "what can be read can be kept");
+    size_t at = r->at;
+    t->version = RDB_MODULE_VERSION(module_of(form, *r));
+    t->packed = is_packed(form);
+    t->count = plain_count(form, *r);
+    v->fn = take_piece;
+    v->arg = t;
+    v->nodes = true;
+    bool ok = rdb_value_read(v, form, r);
+    v->fn = NULL;
+    type_take_free(t);
+    if (ok)
+        return v->count > 0 || t->at.type == SHM_TYPE_STREAM ? TYPE_RDB_OK : TYPE_RDB_EMPTY; /* streams alone may be empty */
+    if (t->at.tx->want != SHM_WANT_NOTHING || r->wrong == rdb_no_memory)
+        return TYPE_RDB_NO_MEMORY;
+    if (!r->wrong) /* the type refused a piece */
+        rdb_read_fail_at(r, at, form == RDB_FORM_MODULE_2 ? "a module's value is damaged" : refused[t->at.type]);
+    return TYPE_RDB_BAD;
+}
+
+/* ---- looking through a payload -------------------------------------------------------------------------------------- */
+
+/* Its length, if the heads of a pack do not tell it, needs the deep look. */
+static enum type_rdb_result
+check_value(struct type_rdb *d, bool deep)
+{
+    struct rdb_read r = d->r;
+    d->value.depth = deep ? RDB_DEEP : RDB_HEADS;
+    if (!rdb_value_read(&d->value, d->form, &r))
+        return r.wrong == rdb_no_memory ? TYPE_RDB_NO_MEMORY : TYPE_RDB_BAD;
+    if (d->value.count == UINT64_MAX)
+        return check_value(d, true);
+    d->count = d->value.count;
+    return d->count == 0 && rdb_form(d->form)->family != RDB_STREAM ? TYPE_RDB_EMPTY : TYPE_RDB_OK;
+}
+
+enum type_rdb_result
+type_rdb_open(struct type_rdb *d, const char *bytes, size_t n, bool deep)
+{
+    bool valkey = n >= TYPE_RDB_FOOTER && version_of(bytes, n) >= RDB_VERSION_VALKEY;
+    *d = (struct type_rdb){.r = rdb_read_of(bytes, 1, n), .form = n > 0 ? rdb_form_of_byte((uint8_t)bytes[0], valkey) : RDB_FORMS};
+    const struct rdb_form_row *row = rdb_form(d->form);
+    if (!row || d->form == RDB_FORM_MODULE_1)
+        return TYPE_RDB_BAD;
+    d->type_name = rdb_family_name(row->family);
+    bool known = type_rdb_type(d->form, module_of(d->form, d->r), &d->type);
+    enum type_rdb_result got = check_value(d, deep || !known);
+    d->value.depth = RDB_HEADS; /* what is built is looked at all the same */
+    return got == TYPE_RDB_OK && !known ? TYPE_RDB_UNKNOWN : got;
+}
+
+void
+type_rdb_close(struct type_rdb *d)
+{
+    rdb_value_free(&d->value);
+}

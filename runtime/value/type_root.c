@@ -1,0 +1,184 @@
+/* type_root.c - freeing, measuring and checking of large values (see type_root.h).
+ *
+ * Who frees what. Members go to the reclaim list, or with a keep stay until it ends. Sequences that
+ * are the value itself leave to a keep what it has frozen; those that only tell the order of members
+ * are of no use to a snapshot and go at once.
+ *
+ * Process: all that touch values. Locks: the shard's. Crash: class T. Fails: tx->want.
+ */
+#include "runtime/value/type_root.h"
+
+#include "shm/shm_keep.h"
+#include "shm/shm_reclaim.h"
+#include "shm/shm_seq.h"
+
+#define SAMPLES 8u      /* members that tell what a value takes */
+#define INDEX_BYTES 16u /* about what a tree's segments take for each member */
+
+shm_off
+type_root_new(struct shm_tx *tx, unsigned shard, unsigned sequences)
+{
+    size_t n = sizeof(struct type_root_sh) + sequences * sizeof(struct shm_seq_sh);
+    shm_off off = shm_tx_alloc(tx, shard, n);
+    if (off)
+        memset(shm_at(tx->region, off), 0, n);
+    return off;
+}
+
+/* ---- freeing --------------------------------------------------------------------------------- */
+
+static bool
+free_sequences(
+    struct shm_tx *tx, unsigned shard, const struct shm_entry_sh *e, struct shm_keep_sh *keep)
+{
+    struct shm_seq_sh *first = type_root_sequences(type_root(tx->region, e));
+    for (unsigned i = 0; i < type_row(e)->sequences; i++) {
+        struct shm_seq s = {.region = tx->region, .tx = tx, .shard = shard, .sh = first + i};
+        s.keep = keep;
+        if (!shm_seq_free(&s))
+            return false;
+    }
+    return true;
+}
+
+static bool
+free_blobs(struct shm_tx *tx, unsigned shard, const struct shm_entry_sh *e)
+{
+    bool ok = true;
+    for (unsigned i = 0; ok && i < type_row(e)->blobs; i++) {
+        struct shm_blob_sh b = type_root_blob(e, i);
+        ok = shm_blob_free(tx, shard, &b);
+    }
+    return ok;
+}
+
+bool
+type_root_free_order(struct shm_tx *tx, unsigned shard, const struct shm_entry_sh *e)
+{
+    return !type_row(e)->has_members ||
+        (free_sequences(tx, shard, e, NULL) && free_blobs(tx, shard, e));
+}
+
+static bool
+free_members(struct shm_tx *tx, unsigned shard, const struct shm_entry_sh *e)
+{
+    static const uint8_t orphan = 1;
+    const struct type_root_sh *root = type_root(tx->region, e);
+    struct shm_keep_sh *keep = shm_keep_of(tx->region, &root->members);
+    if (!type_root_free_order(tx, shard, e))
+        return false;
+    if (keep)
+        return shm_tx_write(tx, &keep->orphan, &orphan, sizeof orphan) &&
+            shm_keep_has_alone(tx, shard, keep, type_root_memory(tx->region, e, SAMPLES));
+    if (root->members.root &&
+        !(shm_reclaim_push(tx, shard, shm_table_off(root->members.root)) &&
+            shm_reclaim_expect(tx, shard, type_root_memory(tx->region, e, SAMPLES))))
+        return false;
+    shm_tx_free(tx, shm_off_of(tx->region, root));
+    return true;
+}
+
+bool
+type_root_free(struct shm_tx *tx, unsigned shard, const struct shm_entry_sh *e)
+{
+    if (type_row(e)->has_members)
+        return free_members(tx, shard, e);
+    const struct type_root_sh *root = type_root(tx->region, e);
+    struct shm_keep_sh *keep = shm_keep_of(tx->region, &root->members);
+    uint64_t before = tx->region->shards[shard].reclaim_head,
+             bytes = keep ? 0 : type_root_memory(tx->region, e, SAMPLES);
+    if (!free_sequences(tx, shard, e, keep) || (keep && !shm_tx_set64(tx, &keep->home, 0)))
+        return false;
+    if (tx->region->shards[shard].reclaim_head != before && !shm_reclaim_expect(tx, shard, bytes))
+        return false;
+    shm_tx_free(tx, shm_off_of(tx->region, root));
+    return true;
+}
+
+/* ---- memory ---------------------------------------------------------------------------------- */
+
+struct memory_sum {
+    const struct shm_region *region;
+    uint64_t members, bytes;
+};
+
+static void
+add_member(void *arg, uint64_t position, struct shm_place *place)
+{
+    struct memory_sum *m = arg;
+    const struct shm_entry_sh *e = place->entry;
+    (void)position;
+    m->members++;
+    m->bytes += shm_block_size(m->region, shm_off_of(m->region, e));
+    m->bytes += type_string_memory(m->region, e);
+}
+
+static size_t
+members_memory(const struct shm_region *r, struct shm_tree_sh *sh, size_t samples)
+{
+    /* the handle is not const because changes go through it; a scan changes nothing */
+    struct shm_tree t = shm_tree_of_fields((struct shm_region *)(uintptr_t)r, 0, sh);
+    struct memory_sum m = {.region = r};
+    uint64_t cursor = 0;
+    while (shm_table_scan(&t, &cursor, add_member, &m) && (samples == 0 || m.members < samples))
+        ;
+    return (m.members ? sh->count * m.bytes / m.members : 0) + sh->count * INDEX_BYTES;
+}
+
+static size_t
+sequence_memory(const struct shm_region *r, struct shm_seq_sh *sh, size_t samples)
+{
+    struct shm_seq s = {.region = (struct shm_region *)(uintptr_t)r, .sh = sh};
+    struct shm_path p;
+    uint64_t leaves = shm_seq_leaves(r, sh), looked = 0, bytes = 0;
+    if (leaves == 0)
+        return 0;
+    shm_seq_at(&s, 0, &p);
+    do {
+        bytes += shm_block_size(r, shm_off_of(r, p.leaf));
+        looked++;
+    } while ((samples == 0 || looked < samples) && shm_seq_next(&s, &p));
+    return leaves * bytes / looked + leaves * 2 * sizeof(uint64_t);
+}
+
+size_t
+type_root_memory(const struct shm_region *r, const struct shm_entry_sh *e, size_t samples)
+{
+    struct type_root_sh *root = type_root(r, e);
+    size_t sum = shm_block_size(r, shm_off_of(r, root));
+    if (type_row(e)->has_members)
+        sum += members_memory(r, &root->members, samples);
+    for (unsigned i = 0; i < type_row(e)->sequences; i++)
+        sum += sequence_memory(r, type_root_sequences(root) + i, samples);
+    for (unsigned i = 0; i < type_row(e)->blobs; i++) {
+        struct shm_blob_sh b = type_root_blob(e, i);
+        sum += shm_blob_memory(r, &b);
+    }
+    return sum;
+}
+
+/* ---- check ----------------------------------------------------------------------------------- */
+
+const char *
+type_root_check(const struct shm_region *r, const struct shm_entry_sh *e, shm_ref_fn *fn, void *arg)
+{
+    uint64_t off;
+    unsigned sequences = type_row(e)->sequences;
+    size_t n = sizeof(struct type_root_sh) + sequences * sizeof(struct shm_seq_sh);
+    if (shm_entry_vlen(e) < sizeof off + type_row(e)->blobs * sizeof(struct shm_blob_sh))
+        return "a large value names no root block";
+    memcpy(&off, shm_entry_value(e), sizeof off);
+    if (off < r->header->off_extents || off + n > r->bytes)
+        return "a large value's root lies outside";
+    if (!fn(arg, SHM_REF_BLOCK, off, NULL))
+        return NULL; /* it was told */
+    struct type_root_sh *root = shm_at(r, off);
+    bool ok = fn(arg, SHM_REF_TREE, 0, &root->members);
+    for (unsigned i = 0; ok && i < sequences; i++)
+        ok = fn(arg, SHM_REF_SEQ, 0, type_root_sequences(root) + i);
+    for (unsigned i = 0; ok && i < type_row(e)->blobs; i++) {
+        struct shm_blob_sh b = type_root_blob(e, i);
+        ok = !b.root || fn(arg, SHM_REF_BLOB, b.root, &b);
+    }
+    return NULL;
+}

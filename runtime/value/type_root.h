@@ -1,0 +1,24 @@
+/* type_root.h - large values whose entry names a root block: members, sequences, or both, whatever
+ * the type (type_row.h).
+ *
+ * Locks: the shard's, in a transaction for changes. Fails: false or 0 with tx->want.
+ */
+#ifndef KVSTASH_TYPES_TYPE_ROOT_H
+#define KVSTASH_TYPES_TYPE_ROOT_H
+
+#include "shm/shm_check.h"
+#include "runtime/value/type_row.h"
+
+/* A root block without anything in it, for a type with so many sequences. 0: tx->want. */
+shm_off type_root_new(struct shm_tx *tx, unsigned shard, unsigned sequences);
+/* Frees all of an entry's value; what a snapshot still needs is left to its keep. */
+bool type_root_free(struct shm_tx *tx, unsigned shard, const struct shm_entry_sh *e);
+/* Frees the sequences that only tell the order of members. */
+bool type_root_free_order(struct shm_tx *tx, unsigned shard, const struct shm_entry_sh *e);
+/* Bytes outside the entry's block, estimated from about `samples` members or leaves (0: all). */
+size_t type_root_memory(const struct shm_region *r, const struct shm_entry_sh *e, size_t samples);
+/* The region's check: reports block, members and sequences. NULL or what is wrong. */
+const char *type_root_check(
+    const struct shm_region *r, const struct shm_entry_sh *e, shm_ref_fn *fn, void *arg);
+
+#endif

@@ -1,0 +1,77 @@
+/* type_run.c - changing a run of elements in an entry (contract in type_run.h).
+ *
+ * Where the entry's block has room the run is edited in place: what is behind the change moves, and is
+ * noted. Else a larger entry takes the key's place, with some room for what comes next.
+ *
+ * Process: workers, loaders. Locks: the shard's. Crash: class T. Fails: tx->want.
+ */
+#include "runtime/value/type_run.h"
+
+#include "runtime/value/type_entry.h"
+
+#define ROOM_SHARE 16u /* a growing run gets one part in so many more than it needs */
+
+static size_t
+size_of(const struct type_element *e, unsigned n)
+{
+    size_t size = 0;
+    for (unsigned i = 0; i < n; i++)
+        size += e[i].size;
+    return size;
+}
+
+/* What a new entry should have room for. */
+static size_t
+room_for(const struct type_at *v, size_t used)
+{
+    size_t more = v->expect ? v->expect : v->entry ? used / ROOM_SHARE : 0;
+    return used + more > TYPE_ELEMENTS_ENTRY_MAX ? TYPE_ELEMENTS_ENTRY_MAX : used + more;
+}
+
+static bool
+edit_anew(struct type_at *v, unsigned encoding, uint32_t count, size_t at, size_t old,
+    const struct type_element *e, unsigned n)
+{
+    const struct shm_entry_sh *before = v->entry; /* stays readable */
+    const uint8_t *run = before ? type_run_bytes(before) : (const uint8_t *)"";
+    size_t used = before ? type_run_used(before) : 0, now = used - old + size_of(e, n);
+    if (!v->grow(v, encoding, TYPE_RUN_HEAD + room_for(v, now)))
+        return false;
+    memcpy(shm_entry_value(v->entry), &count, sizeof count); /* a fresh block: no notes */
+    type_elements_compose(type_run_bytes(v->entry), run, used, at, old, e, n);
+    return type_entry_set_shape(v->tx, v->entry, encoding, TYPE_RUN_HEAD + now);
+}
+
+bool
+type_run_edit(struct type_at *v, unsigned encoding, uint32_t count, size_t at, size_t old,
+    const struct type_element *e, unsigned n)
+{
+    struct shm_entry_sh *entry = v->entry;
+    size_t used = entry ? type_run_used(entry) : 0, now = used - old + size_of(e, n);
+    xassert(now <= TYPE_ELEMENTS_ENTRY_MAX && at + old <= used);
+    if (!entry || !type_entry_fits(v->region, entry, TYPE_RUN_HEAD + now))
+        return edit_anew(v, encoding, count, at, old, e, n);
+    size_t changed = now == used ? old : used - at;
+    if ((changed && !shm_tx_note_value(v->tx, type_run_bytes(entry) + at, changed)) ||
+        !shm_tx_note_value(v->tx, shm_entry_value(entry), sizeof count) ||
+        !type_entry_set_shape(v->tx, entry, encoding, TYPE_RUN_HEAD + now))
+        return false;
+    memcpy(shm_entry_value(entry), &count, sizeof count);
+    type_elements_edit(type_run_bytes(entry), used, at, old, e, n);
+    return true;
+}
+
+const char *
+type_run_check(const struct shm_entry_sh *e, unsigned each)
+{
+    if (shm_entry_vlen(e) < TYPE_RUN_HEAD)
+        return "a run without a count";
+    const uint8_t *run = type_run_bytes(e);
+    size_t used = type_run_used(e), at = 0, size;
+    uint64_t n = 0;
+    for (; at < used && (size = type_elements_check(run + at, used - at)) > 0; n++)
+        at += size;
+    if (at != used)
+        return "a run has a damaged element";
+    return n == (uint64_t)type_run_count(e) * each ? NULL : "a run counts wrongly";
+}

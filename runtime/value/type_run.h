@@ -1,0 +1,47 @@
+/* type_run.h - a run of elements (type_elements.h) in a key's entry: the small form of lists, sets and
+ * sorted sets.
+ *
+ *   value part:  u32 count | elements
+ *
+ * What is counted is the type's: its elements, or its pairs. A run has at most TYPE_ELEMENTS_ENTRY_MAX
+ * bytes; who would pass that gives the value its large form instead.
+ *
+ * Locks: the shard's; reading works on a private copy of the entry as well. Changes run in a
+ * transaction. Fails: false with tx->want.
+ */
+#ifndef KVSTASH_TYPES_TYPE_RUN_H
+#define KVSTASH_TYPES_TYPE_RUN_H
+
+#include "runtime/value/type_elements.h"
+#include "runtime/value/type_row.h"
+
+#define TYPE_RUN_HEAD sizeof(uint32_t)
+
+static inline uint32_t
+type_run_count(const struct shm_entry_sh *e)
+{
+    uint32_t count;
+    memcpy(&count, shm_entry_value(e), sizeof count);
+    return count;
+}
+static inline uint8_t *
+type_run_bytes(const struct shm_entry_sh *e)
+{
+    return (uint8_t *)shm_entry_value(e) + TYPE_RUN_HEAD;
+}
+static inline size_t
+type_run_used(const struct shm_entry_sh *e)
+{
+    return shm_entry_vlen(e) - TYPE_RUN_HEAD;
+}
+
+/* Puts n elements in the place of `old` bytes at `at`; the run counts `count` then. There may be no
+ * entry yet (at and old 0). The elements' strings lie elsewhere. */
+bool type_run_edit(struct type_at *v, unsigned encoding, uint32_t count, size_t at, size_t old,
+    const struct type_element *e, unsigned n);
+
+/* For the region's check: whole elements in their one form, `each` of them for every one counted. NULL
+ * or what is wrong. */
+const char *type_run_check(const struct shm_entry_sh *e, unsigned each);
+
+#endif

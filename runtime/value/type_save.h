@@ -1,0 +1,48 @@
+/* type_save.h - values as RDB writes them: taken under the shard's lock, written when nobody waits for it any more.
+ *
+ *     type_save_value(&raw, &v);                             under the lock: copies
+ *     type_save_write(&out, raw.data, raw.len, compress);    without: renders and compresses
+ *
+ * What was taken is a buffer of parts: bytes that stand in the image as they are, and strings, which may get shorter. A value
+ * that is too large to be taken at once comes by its members (persist/rdb_write.c), or, if it consists of sequences, by its
+ * row's save, part by part.
+ *
+ * Form: as redis-server 7.0.15 writes each type and encoding (RDB 10); hashes whose fields expire as Redis 7.4 or Valkey 9, by
+ * the dialect. Process: any. Fails: want of private memory is the
+ * buffer's sticky flag.
+ */
+#ifndef KVSTASH_TYPES_TYPE_SAVE_H
+#define KVSTASH_TYPES_TYPE_SAVE_H
+
+#include "lib/base/buf.h"
+#include "lib/format/rdb_out.h"
+#include "runtime/value/type_row.h"
+
+/* The form of a value (enum rdb_form; rdb_form_byte is what a file has). in_parts: it does not come at once, so not as a pack. */
+unsigned type_save_form(const struct shm_entry_sh *e, bool in_parts, enum rdb_dialect dialect);
+/* All of a value, without its type byte. */
+void type_save_value(struct buf *raw, const struct type_at *v, enum rdb_dialect dialect);
+/* What the forms of hashes whose fields expire have besides names and values: in front of the number of fields; in front of a
+ * field; behind it. `due_ms`: shm_entry_due of the hash's entry. Other forms have nothing there. */
+void type_save_timed_head(struct buf *raw, unsigned form, int64_t due_ms);
+void type_save_timed_before(struct buf *raw, unsigned form, int64_t due_ms, int64_t expiry_ms);
+void type_save_timed_behind(struct buf *raw, unsigned form, int64_t expiry_ms);
+
+/* The next part of a value of sequences, from *place on, 0 at first; moves it to TYPE_SAVE_END with the last one. */
+void type_save_part(struct buf *raw, const struct type_at *v, uint64_t *place);
+
+/* ---- parts, for who takes them ---- */
+
+void type_save_bytes(struct buf *raw, const void *bytes, size_t n);
+void type_save_string(struct buf *raw, const char *bytes, size_t n);
+void type_save_view(struct buf *raw, const struct string_view *v);
+/* A length or count. Returns its place, for type_save_set_length, if it is known only later. */
+size_t type_save_length(struct buf *raw, uint64_t n);
+/* Any number as a length, also one of more than 62 bits. */
+void type_save_number(struct buf *raw, uint64_t n);
+void type_save_set_length(struct buf *raw, size_t place, uint64_t n);
+
+/* Writes n bytes of parts. */
+void type_save_write(struct buf *out, const char *parts, size_t n, enum rdb_compress compress);
+
+#endif

@@ -1,0 +1,193 @@
+/* type_value.c - any value, by its body (see type_value.h).
+ *
+ * Process: all that touch values. Locks: the shard's. Crash: class T. Fails: tx->want.
+ */
+#include "runtime/value/type_value.h"
+
+#include "shm/shm_class.h"
+#include "shm/shm_keep.h"
+#include "runtime/value/type_copy.h"
+#include "runtime/value/type_hash.h"
+#include "runtime/value/type_leaf.h"
+#include "runtime/value/type_root.h"
+
+/* A shm_entry_memory_fn. */
+static size_t
+memory_about(const struct shm_region *r, const struct shm_entry_sh *e)
+{
+    return type_value_memory(r, e, 1);
+}
+
+void
+type_value_init(void)
+{
+    shm_reclaim_set_entry_free(type_value_free);
+    shm_keep_set_entry_memory(memory_about);
+    type_json_init();
+    type_list_init();
+    type_stream_init();
+}
+
+bool
+type_value_free(struct shm_tx *tx, unsigned shard, struct shm_entry_sh *e)
+{
+    switch (type_body(e)) {
+    case TYPE_BODY_BLOB:
+        return type_string_free(tx, shard, e);
+    case TYPE_BODY_ROOT:
+        return type_root_free(tx, shard, e);
+    case TYPE_BODY_CHAIN:
+        type_hash_chain_free(tx, e);
+        return true;
+    default:
+        return true;
+    }
+}
+
+bool
+type_value_needs_lock(const struct shm_entry_sh *e)
+{
+    return type_body(e) != TYPE_BODY_INLINE;
+}
+
+const char *
+type_value_name(const struct shm_entry_sh *e)
+{
+    return type_row(e)->name;
+}
+
+const char *
+type_value_encoding_name(const struct shm_entry_sh *e)
+{
+    return type_row(e)->encoding[shm_entry_encoding(e)].shown;
+}
+
+static size_t
+outside(const struct shm_region *r, const struct shm_entry_sh *e, size_t samples)
+{
+    switch (type_body(e)) {
+    case TYPE_BODY_BLOB:
+        return type_string_memory(r, e);
+    case TYPE_BODY_ROOT:
+        return type_root_memory(r, e, samples);
+    case TYPE_BODY_CHAIN:
+        return type_hash_chain_memory(r, e);
+    default:
+        return 0;
+    }
+}
+
+size_t
+type_value_memory(const struct shm_region *r, const struct shm_entry_sh *e, size_t samples)
+{
+    size_t own = shm_block_size(r, shm_off_of(r, e));
+    if (e->flags & SHM_ENTRY_KEYBLOB) {
+        struct shm_blob_sh key = shm_entry_key_blob(e);
+        own += shm_blob_memory(r, &key);
+    }
+    return own + outside(r, e, samples);
+}
+
+/* ---- copies ------------------------------------------------------------------------------------------------- */
+
+/* What fits an entry depends on the length of its key. */
+static bool
+copy_string(struct type_at *to, const struct shm_entry_sh *from)
+{
+    struct string_plan plan;
+    type_string_plan_copy(&plan, to->region, from, to->klen);
+    return to->grow(to, plan.encoding, plan.vlen) &&
+           type_string_plan_write(to->tx, to->shard, &plan, shm_entry_value(to->entry));
+}
+
+static bool
+take_piece(void *arg, const struct rdb_piece *p)
+{
+    struct type_take *t = arg;
+    return type_row_of(t->at.type)->take(t, p);
+}
+
+static bool
+copy_pieces(struct type_take *t, const struct shm_entry_sh *from, unsigned from_shard)
+{
+    struct type_sink to = {.piece = take_piece, .arg = t, .nodes = true};
+    struct type_at v;
+    type_at_open(&v, t->at.region, from_shard, (struct shm_entry_sh *)(uintptr_t)from); /* to be read only */
+    t->count = type_row(from)->length(&v);
+    t->version = type_row(from)->module.writes;
+    bool ok = type_row(from)->give(&v, &to);
+    if (!ok && t->at.tx->want == SHM_WANT_NOTHING) /* no private memory */
+        t->at.tx->want = SHM_WANT_HEAP;
+    type_sink_free(&to);
+    type_take_free(t);
+    return ok;
+}
+
+bool
+type_value_copy(struct type_take *t, const struct shm_entry_sh *from, unsigned from_shard)
+{
+    enum type_body body = type_body(from);
+    size_t vlen = shm_entry_vlen(from);
+    if (type_is_flat(from))
+        return copy_string(&t->at, from);
+    if (body == TYPE_BODY_ROOT && type_row(from)->has_members)
+        return type_copy_members(&t->at, from);
+    if (body == TYPE_BODY_ROOT)
+        return copy_pieces(t, from, from_shard);
+    if (!t->at.grow(&t->at, shm_entry_encoding(from), vlen) || !type_copy_due(&t->at, from))
+        return false;
+    char *value = shm_entry_value(t->at.entry);
+    if (body == TYPE_BODY_CHAIN)
+        return type_hash_chain_copy(t->at.tx, t->at.shard, from, value);
+    memcpy(value, shm_entry_value(from), vlen);
+    return true;
+}
+
+/* ---- check ------------------------------------------------------------------------------------------------- */
+
+static const char *
+check_blob(const char *at, size_t len, shm_ref_fn *fn, void *arg)
+{
+    struct shm_blob_sh b;
+    if (len != sizeof b)
+        return "a blob's descriptor has a wrong length";
+    memcpy(&b, at, sizeof b);
+    if (b.len > SHM_BLOB_MAX)
+        return "a blob is longer than any may be";
+    if (b.root)
+        fn(arg, SHM_REF_BLOB, b.root, &b);
+    return NULL;
+}
+
+static const char *
+check_body(const struct shm_region *r, const struct shm_entry_sh *e, shm_ref_fn *fn, void *arg)
+{
+    switch (type_body(e)) {
+    case TYPE_BODY_INLINE:
+        return NULL;
+    case TYPE_BODY_BLOB:
+        return check_blob(shm_entry_value(e), shm_entry_vlen(e), fn, arg);
+    case TYPE_BODY_ROOT:
+        return type_root_check(r, e, fn, arg);
+    case TYPE_BODY_CHAIN:
+        return type_hash_chain_check(r, e, fn, arg);
+    case TYPE_BODY_NONE:
+        break;
+    }
+    return "an unknown encoding, or a type without commands";
+}
+
+const char *
+type_value_check(const struct shm_region *r, const struct shm_entry_sh *e, size_t room, shm_ref_fn *fn, void *arg)
+{
+    const char *wrong = NULL;
+    if (shm_entry_bytes(e) > room)
+        return "it is longer than its block";
+    if (e->flags & SHM_ENTRY_KEYBLOB)
+        wrong = check_blob(shm_entry_key(e), shm_entry_klen(e), fn, arg);
+    if (!wrong)
+        wrong = check_body(r, e, fn, arg);
+    if (!wrong && type_row(e)->check)
+        wrong = type_row(e)->check(e);
+    return wrong;
+}

@@ -1,0 +1,67 @@
+/* type_walk.h - gives out the image of a snapshot: every key as it was at the cut, once, in bounded steps.
+ *
+ *     struct type_walk w;
+ *     type_walk_begin(&w, tx, &cut);
+ *     for (;;) {
+ *         size_t mark = out->len;
+ *         switch (type_walk_step(&w, &sink, budget)) {
+ *         case TYPE_WALK_MORE: ...; what the step gave out stands
+ *         case TYPE_WALK_BUSY: truncate to mark; do something else, try again
+ *         case TYPE_WALK_DONE: the image is complete (this call gave out nothing)
+ *         case TYPE_WALK_BROKEN: truncate; the snapshot was given up: shm_cut_is_broken; it cannot go on
+ *         case TYPE_WALK_FAILED: truncate; the sink said false or a shard was switched off; the caller aborts the cut
+ *
+ * A step takes one shard's lock within tx->patience_us, gives out entries of about `budget` bytes (a single small value
+ * may be more), drops it. Order: by database at the cut, then by shard, then by no order that matters. Large values come in
+ * pieces over several steps, nothing else between their begin and end; the last piece of a large string ends its step.
+ *
+ * The sink's functions run under the shard's lock: they copy or render into private memory and do nothing else. A sink that
+ * returns false stops the walk. Views are valid during the call only.
+ *
+ * Process: persister, its main thread. Crash: the walker's steps are transactions; the successor of a dead one cannot go on
+ * with its image and gives it up. Fails: as above.
+ */
+#ifndef KVSTASH_TYPES_TYPE_WALK_H
+#define KVSTASH_TYPES_TYPE_WALK_H
+
+#include "shm/shm_cut.h"
+#include "runtime/value/type_row.h"
+
+#define TYPE_WALK_BUDGET 16384u /* bytes a step: some 9 us under the lock, tests/bench/cut_cost */
+
+struct type_walk_sink {
+    void *arg;
+    /* A whole value that is not large (type_keep_is_large). The key: type_string_view_key. The expiry: shm_entry_expiry. */
+    bool (*entry)(void *arg, unsigned db, const struct shm_entry_sh *e);
+    /* The access clock of the key that is given out next (shm/shm_clock.h), if it still has one; may be NULL. */
+    void (*clock)(void *arg, uint16_t clock);
+    /* A large value begins: a string of `count` bytes, whose pieces follow, a value of `count` members, which follow, or one of
+     * sequences, which comes in parts. The key, type and expiry are e's, its value must not be looked at. */
+    bool (*begin)(void *arg, unsigned db, const struct shm_entry_sh *e, uint64_t count);
+    /* One member, or field: an entry of SHM_TYPE_FIELD. */
+    bool (*member)(void *arg, const struct shm_entry_sh *member);
+    /* A field whose value is large: its `bytes` bytes follow in pieces, up to the next field or the hash's end. Name and expiry are the entry's. */
+    bool (*field_begin)(void *arg, const struct shm_entry_sh *field, uint64_t bytes);
+    /* The next bytes of the string, or of the field's value. */
+    bool (*piece)(void *arg, const char *bytes, size_t n);
+    /* The next part of a value of sequences: what type_save_part takes. */
+    bool (*part)(void *arg, const struct type_at *v, uint64_t *place);
+    /* The large value is complete. */
+    bool (*end)(void *arg);
+};
+
+enum type_walk_result { TYPE_WALK_MORE, TYPE_WALK_DONE, TYPE_WALK_BUSY, TYPE_WALK_BROKEN, TYPE_WALK_FAILED };
+
+struct type_walk {
+    struct shm_tx *tx;
+    uint64_t epoch;
+    unsigned db, shard;  /* where it works */
+    uint64_t keys;       /* given out so far, large ones when they are complete */
+    uint64_t steps, busy; /* statistics */
+    uint64_t fresh;      /* own: keys of the step under way */
+};
+
+void type_walk_begin(struct type_walk *w, struct shm_tx *tx, const struct shm_cut *cut);
+enum type_walk_result type_walk_step(struct type_walk *w, const struct type_walk_sink *sink, size_t budget);
+
+#endif

@@ -1,0 +1,86 @@
+/* alarms.c - what an operator should look at now (see alarms.h). */
+#include "telemetry/exporter/alarms.h"
+
+#include "lib/base/clock.h"
+#include "runtime/exec/evict.h"
+#include "telemetry/exporter/refused.h"
+#include "command/metrics.h"
+#include "replication/replica/replica.h"
+#include "runtime/server/control.h"
+
+#define NEARLY 0.9 /* of a limit */
+#define LATE_S 5
+
+/* A metric, or its share of a limit, that is as large as `from`, or a status that is 0. */
+static const struct alarm {
+    const char *metric, *limit; /* limit: another metric; NULL: none */
+    double from;                /* 0: the metric is a status */
+    const char *text;           /* %.0f: the number; of a share, its percents */
+    unsigned warns_of;          /* what need not be said once commands are refused for it */
+} alarms[] = {
+    {"redis_aof_last_write_status", NULL, 0,
+        "the append-only file cannot be written, so writing commands are refused: the log says "
+        "why",
+        REFUSED_DISK},
+    {"redis_rdb_last_bgsave_status", NULL, 0, "the last snapshot failed: the log says why",
+        REFUSED_DISK},
+    {"kvstash_log_unsynced_seconds", NULL, LATE_S, "changes are %.0f s late on the disk", 0},
+    {"redis_memory_used_bytes", "redis_memory_max_bytes", NEARLY,
+        "%.0f %% of maxmemory is in use: at the limit commands that write are refused",
+        REFUSED_MEMORY},
+    {"kvstash_region_taken_bytes", "kvstash_region_limit_bytes", NEARLY,
+        "%.0f %% of the region is in use: when it is full commands that write are refused",
+        REFUSED_MEMORY},
+    {"redis_connected_clients", "redis_max_clients", NEARLY,
+        "%.0f %% of maxclients are connected: more are refused", 0},
+};
+
+/* A cache is full when it is well. */
+static bool
+may_be_full(const struct metrics *r, const struct alarm *a)
+{
+    return a->warns_of == REFUSED_MEMORY &&
+        config_number(r->engine, PARAM_MAXMEMORY_POLICY) != EVICT_NEVER;
+}
+
+static bool
+rings(const struct metrics *r, const struct alarm *a, double *number)
+{
+    double value = metrics_number(r, a->metric);
+    double limit = a->limit ? metrics_number(r, a->limit) : 1;
+    if (a->from == 0)
+        return value == 0;
+    *number = a->limit ? 100 * value / limit : value;
+    return limit > 0 && value / limit >= a->from && !may_be_full(r, a); /* a limit of 0 is none */
+}
+
+/* Its data are old while the server that it follows is not to be had. */
+static void
+tell_link(json_t *all, const struct engine *e)
+{
+    const struct replica_sh *r = replica_shared(e->control);
+    const struct replica_role role = replica_role(r);
+    int64_t down_ms = atomic_load(&r->leader.down_ms);
+    double down_s = (double)(clock_ms() - down_ms) / 1e3;
+    if (role.host[0] && down_ms != 0 && down_s >= LATE_S &&
+        atomic_load(&r->leader.state) != LEADER_SYNC)
+        json_array_append_new(all,
+            json_sprintf("for %.0f s there is no link to the master: the log says why", down_s));
+}
+
+json_t *
+alarms_tell(struct engine *e, bool *refuses)
+{
+    struct metrics r = {.engine = e};
+    json_t *all = json_array();
+    metrics_look(&r);
+    unsigned refused = refused_tell(all, e);
+    *refuses = refused != 0;
+    for (size_t i = 0; i < sizeof alarms / sizeof alarms[0]; i++) {
+        double number = 0;
+        if (!(alarms[i].warns_of & refused) && rings(&r, &alarms[i], &number))
+            json_array_append_new(all, json_sprintf(alarms[i].text, number));
+    }
+    tell_link(all, e);
+    return all;
+}

@@ -1,0 +1,33 @@
+/* history.h - what the server did in the last minutes, second by second: whoever opens the page
+ * sees how it came to what is now.
+ *
+ * Process: exporter; private memory, so a new exporter begins with nothing. Locks: none.
+ */
+#ifndef KVSTASH_EXPORTER_HISTORY_H
+#define KVSTASH_EXPORTER_HISTORY_H
+
+#include <jansson.h>
+
+#include "runtime/server/engine.h"
+#include "runtime/server/stats.h"
+
+#define HISTORY_SECONDS 600u
+#define HISTORY_NUMBERS 18u
+
+struct history {
+    int64_t begun_ms;               /* wall clock; tells one exporter's samples from another's */
+    int64_t next_ns;                /* time of the next sample */
+    int64_t taken_ns;               /* of the last; 0: there is none */
+    uint64_t samples;               /* taken so far; modulo HISTORY_SECONDS their places */
+    double total[HISTORY_NUMBERS];  /* of counters, at the last one */
+    uint64_t bucket[STATS_BUCKETS]; /* likewise, over all commands */
+    double value[HISTORY_SECONDS][HISTORY_NUMBERS]; /* a counter's: growth in a second */
+};
+
+/* Takes a sample, if it is time. Returns ms until it will be. */
+unsigned history_look(struct history *h, struct engine *e);
+/* {"begun": MS, "names": [...], "next": N, "samples": [[...], ...]}: those from number `from` on. NULL: no
+ * memory. */
+json_t *history_tell(const struct history *h, uint64_t from);
+
+#endif

@@ -1,0 +1,37 @@
+/* hot.h - the keys that clients ask for most now, made of the workers' samples (hot_keys.h).
+ *
+ * Each key's weight fades with HOT_MEMORY_S; weights over that time are requests a second.
+ *
+ * Process: exporter; private memory. Locks: none.
+ */
+#ifndef KVSTASH_EXPORTER_HOT_H
+#define KVSTASH_EXPORTER_HOT_H
+
+#include <jansson.h>
+
+#include "runtime/observe/hot_keys.h"
+#include "runtime/server/engine.h"
+
+#define HOT_MEMORY_S 15.0
+#define HOT_KEPT 512u
+#define HOT_TOLD 10u
+
+struct hot_entry {
+    struct hot_key_sh key;
+    double weight;  /* requests, those of long ago hardly counted */
+    double samples; /* likewise */
+};
+
+struct hot {
+    int64_t begun_ns, looked_ns;
+    uint64_t seen[SHM_SLOTS_MAX]; /* samples of each worker */
+    unsigned entries;
+    struct hot_entry entry[HOT_KEPT];
+};
+
+/* Takes what is new. To be called several times a second, or samples are lost. */
+void hot_look(struct hot *h, const struct engine *e);
+/* [{"db", "key", "rate"}], the hottest first. NULL: no memory. */
+json_t *hot_tell(struct hot *h);
+
+#endif

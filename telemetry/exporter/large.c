@@ -1,0 +1,66 @@
+/* large.c - see large.h. */
+#include "telemetry/exporter/large.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/base/clock.h"
+#include "lib/web/shown.h"
+
+#define STEP_SPANS 8u /* of records, some 30 in each */
+#define LOOKED_NS 10000000000LL
+
+static void
+insert(struct large_list *l, const struct client_sh *c)
+{
+    unsigned i = l->n;
+    while (i > 0 && l->client[i - 1].memory < c->memory)
+        i--;
+    if (i == LARGE_TOLD)
+        return;
+    l->n += l->n < LARGE_TOLD;
+    memmove(&l->client[i + 1], &l->client[i], (l->n - 1 - i) * sizeof l->client[0]);
+    l->client[i] = *c;
+}
+
+void
+large_step(struct large *l, struct engine *e)
+{
+    if (!l->asked_ns || clock_ns() - l->asked_ns > LOOKED_NS)
+        return;
+    for (unsigned i = 0; i < STEP_SPANS; i++) {
+        size_t n;
+        struct client_view *some = clients_some(e, &l->place, &n);
+        for (size_t c = 0; c < n; c++)
+            insert(&l->found, &some[c].copy);
+        free(some);
+        if (l->place.slot > 0 || l->place.off)
+            continue;
+        l->last = l->found; /* it has come round */
+        l->found.n = 0;
+        return;
+    }
+}
+
+static json_t *
+text_of(const char *s)
+{
+    return shown(s, strlen(s), strlen(s));
+}
+
+json_t *
+large_tell(struct large *l)
+{
+    json_t *all = json_array();
+    int64_t now_ms = clock_wall_ms();
+    l->asked_ns = clock_ns();
+    for (unsigned i = 0; i < l->last.n; i++) {
+        const struct client_sh *c = &l->last.client[i];
+        int64_t idle_ms = now_ms > c->active_ms ? now_ms - c->active_ms : 0;
+        json_array_append_new(all,
+            json_pack("{s:o, s:o, s:o, s:o, s:I, s:I}", "client", text_of(c->peer), "name",
+                text_of(c->name), "user", text_of(c->user), "command", text_of(c->command),
+                "idle_s", (json_int_t)(idle_ms / 1000), "bytes", (json_int_t)c->memory));
+    }
+    return all;
+}

@@ -1,0 +1,33 @@
+/* large.h - the clients whose buffers take most memory.
+ *
+ * All clients' records are looked at, some hundred at a time and only while somebody looks at the
+ * page; so it costs the same with ten clients as with ten thousand, of which it then tells later.
+ *
+ * Process: exporter; private memory. Locks: none.
+ */
+#ifndef KVSTASH_EXPORTER_LARGE_H
+#define KVSTASH_EXPORTER_LARGE_H
+
+#include <jansson.h>
+
+#include "runtime/clients/clients.h"
+
+#define LARGE_TOLD 10u
+
+struct large_list {
+    unsigned n;
+    struct client_sh client[LARGE_TOLD]; /* the largest first */
+};
+
+struct large {
+    int64_t asked_ns; /* 0: never */
+    struct clients_place place;
+    struct large_list found, last; /* of the walk that goes on, and of the last whole one */
+};
+
+/* A step of the walk, if somebody looks. To be called several times a second. */
+void large_step(struct large *l, struct engine *e);
+/* [{"client", "name", "user", "command", "idle_s", "bytes"}], the largest first. NULL: no memory. */
+json_t *large_tell(struct large *l);
+
+#endif

@@ -1,0 +1,103 @@
+/* pages.c - what the exporter answers to which path (see pages.h). */
+#include "telemetry/exporter/pages.h"
+
+#include <string.h>
+
+#include "lib/base/decimal.h"
+#include "telemetry/exporter/access.h"
+#include "telemetry/exporter/exposition.h"
+#include "telemetry/exporter/health.h"
+#include "runtime/server/usage.h"
+
+/* files.S */
+extern const char exporter_html[], exporter_html_end[], exporter_js[], exporter_js_end[];
+
+/* ---- pages ----------------------------------------------------------------------------------- */
+
+static unsigned
+page_metrics(struct site *s, struct MHD_Connection *c, const struct page *p, const char **type)
+{
+    struct exporter *x = s->owner;
+    enum metric_form form = site_form(c);
+    (void)p;
+    usage_publish(&x->engine);
+    exposition_write(&s->text, &x->engine, form);
+    *type = metric_text_type(form);
+    return MHD_HTTP_OK;
+}
+
+/* An argument that is a number; 0: it is not there. False: it is something else. */
+static bool
+read_number(struct MHD_Connection *c, const char *name, int64_t *n)
+{
+    const char *text = MHD_lookup_connection_value(c, MHD_GET_ARGUMENT_KIND, name);
+    *n = 0;
+    return !text || (decimal_read(text, strlen(text), n) && *n >= 0);
+}
+
+/* Who has samples of this exporter's says which one he wants next. */
+static unsigned
+page_status(struct site *s, struct MHD_Connection *c, const struct page *p, const char **type)
+{
+    struct exporter *x = s->owner;
+    int64_t begun, from;
+    (void)p;
+    (void)type;
+    if (!read_number(c, "begun", &begun) || !read_number(c, "from", &from)) {
+        buf_append_str(&s->text, "begun, from: numbers of an earlier answer\n");
+        return MHD_HTTP_BAD_REQUEST;
+    }
+    bool knows = begun == x->noted.history.begun_ms;
+    bool clients = site_judge(s, c, (const char *const[]){"client", "list"}) == ACCESS_GIVEN;
+    status_write(&s->text, &x->engine, &x->noted, knows ? (uint64_t)from : 0, clients);
+    return MHD_HTTP_OK;
+}
+
+static unsigned
+page_health(struct site *s, struct MHD_Connection *c, const struct page *p, const char **type)
+{
+    const struct exporter *x = s->owner;
+    (void)c;
+    (void)p;
+    (void)type;
+    return health_is_live(&x->engine, &s->text) ? MHD_HTTP_OK : MHD_HTTP_SERVICE_UNAVAILABLE;
+}
+
+static unsigned
+page_ready(struct site *s, struct MHD_Connection *c, const struct page *p, const char **type)
+{
+    const struct exporter *x = s->owner;
+    (void)c;
+    (void)p;
+    (void)type;
+    return health_is_ready(&x->engine, &s->text) ? MHD_HTTP_OK : MHD_HTTP_SERVICE_UNAVAILABLE;
+}
+
+static const struct page pages[] = {
+    {"/metrics", PAGE_PLAIN, page_metrics, {"info"}, NULL, NULL},
+    {"/health", PAGE_PLAIN, page_health, {NULL}, NULL, NULL},
+    {"/ready", PAGE_PLAIN, page_ready, {NULL}, NULL, NULL},
+    {"/status", PAGE_JSON, page_status, {"slowlog", "get"}, NULL, NULL},
+    {"/", "text/html; charset=utf-8", site_file, {"slowlog", "get"}, exporter_html,
+        exporter_html_end},
+    {"/page.js", "text/javascript; charset=utf-8", site_file, {NULL}, exporter_js, exporter_js_end},
+    SITE_SHARED,
+    {NULL, NULL, NULL, {NULL}, NULL, NULL},
+};
+
+static enum access
+judge(void *exporter, const struct reader *r, const char *const command[2])
+{
+    struct exporter *x = exporter;
+    return access_of(&x->engine, r, command);
+}
+
+bool
+pages_open(struct exporter *x, int listener, https_context *context, void *arg)
+{
+    x->site.owner = x;
+    x->site.pages = pages;
+    x->site.places = "/, /metrics, /health and /ready";
+    x->site.judge = judge;
+    return site_open(&x->site, listener, context, arg);
+}

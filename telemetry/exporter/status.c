@@ -1,0 +1,215 @@
+/* status.c - what the page shows, as JSON (see status.h).
+ *
+ * Each part is an object or a list of its own, which the page draws as it comes. Texts of clients
+ * are strings and nothing else.
+ */
+#include "telemetry/exporter/status.h"
+
+#include <math.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/base/clock.h"
+#include "lib/base/json_put.h"
+#include "telemetry/exporter/alarms.h"
+#include "telemetry/exporter/health.h"
+#include "lib/web/shown.h"
+#include "command/metrics.h"
+#include "runtime/observe/slowlog.h"
+#include "replication/replica/replica.h"
+#include "runtime/server/control.h"
+#include "runtime/server/usage.h"
+#include "shm/shm_proc.h"
+
+#define SLOW_TOLD 10u
+#define SLOW_ARGS 8u
+#define DIGITS 5 /* of fractions */
+
+/* ---- the server ------------------------------------------------------------------------------ */
+
+static json_t *
+tell_server(const struct engine *e)
+{
+    const struct control_sh *c = e->control;
+    struct usage_memory m;
+    struct buf why;
+    buf_init(&why);
+    bool ready = health_is_ready(e, &why);
+    usage_memory(e, &m);
+    json_t *server = json_pack("{s:s, s:I, s:I, s:b, s:o, s:I, s:I, s:I, s:I}", "version",
+        CONTROL_VERSION, "port", (json_int_t)c->port, "uptime_s",
+        (json_int_t)((clock_wall_ms() - c->started_ms) / 1000), "ready", ready, "why",
+        shown(buf_head(&why), ready ? 0 : buf_pending(&why) - 1, 0), "maxmemory",
+        (json_int_t)config_number(e, PARAM_MAXMEMORY), "region",
+        (json_int_t)shm_region_room(e->region), "maxclients",
+        (json_int_t)config_number(e, PARAM_MAXCLIENTS), "peak", (json_int_t)m.peak);
+    buf_destroy(&why);
+    return server;
+}
+
+static json_t *
+tell_databases(const struct engine *e)
+{
+    json_t *all = json_array();
+    for (unsigned db = 0; db < e->region->databases; db++) {
+        struct usage_database d;
+        usage_database(e, db, clock_wall_ms(), &d);
+        if (d.keys > 0)
+            json_array_append_new(all,
+                json_pack("{s:I, s:I, s:I}", "db", (json_int_t)db, "keys", (json_int_t)d.keys,
+                    "expiring", (json_int_t)d.expiring));
+    }
+    return all;
+}
+
+static json_t *
+tell_processes(const struct engine *e)
+{
+    json_t *all = json_array();
+    for (unsigned s = 0; s < e->region->nslots; s++) {
+        const struct shm_slot_sh *slot = &e->region->slots[s];
+        if (shm_proc_is_lasting(slot))
+            json_array_append_new(all,
+                json_pack("{s:s, s:I, s:b, s:I}", "process",
+                    shm_proc_kind_name(atomic_load(&slot->kind)), "slot", (json_int_t)s, "up",
+                    atomic_load(&slot->state) == SHM_PROC_UP, "restarts",
+                    (json_int_t)atomic_load(&slot->restarts)));
+    }
+    return all;
+}
+
+/* What would be lost with the machine, by names of the table of metrics. */
+static json_t *
+tell_disk(struct engine *e)
+{
+    static const struct {
+        const char *name, *metric;
+    } numbers[] = {
+        {"saves", "redis_rdb_saves_total"},
+        {"saved_s", "redis_rdb_last_save_timestamp_seconds"},
+        {"save_well", "redis_rdb_last_bgsave_status"},
+        {"save_runs", "redis_rdb_bgsave_in_progress"},
+        {"changes", "redis_rdb_changes_since_last_save"},
+        {"log", "redis_aof_enabled"},
+        {"log_well", "redis_aof_last_write_status"},
+        {"log_waiting", "kvstash_log_waiting_records"},
+        {"log_late_s", "kvstash_log_unsynced_seconds"},
+    };
+    struct metrics r = {.engine = e};
+    json_t *all = json_object();
+    metrics_look(&r);
+    for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++) {
+        double value = metrics_number(&r, numbers[i].metric);
+        json_object_set_new(all, numbers[i].name,
+            value == floor(value) ? json_integer((json_int_t)value) : json_real(value));
+    }
+    return all;
+}
+
+/* The server that this one follows, and those that follow it. */
+static json_t *
+tell_links(const struct engine *e)
+{
+    static const char *const states[] = {[LEADER_NONE] = "none",
+        [LEADER_CONNECT] = "not connected",
+        [LEADER_CONNECTING] = "connecting",
+        [LEADER_HANDSHAKE] = "connecting",
+        [LEADER_SYNC] = "sends a full copy",
+        [LEADER_CONNECTED] = "connected"};
+    const struct replica_sh *r = replica_shared(e->control);
+    const struct replica_role role = replica_role(r);
+    json_t *all = json_array();
+    if (role.host[0])
+        json_array_append_new(all,
+            json_pack("{s:s, s:o, s:I, s:s, s:I}", "kind", "master", "host",
+                shown(role.host, strlen(role.host), 0), "port", (json_int_t)role.port, "state",
+                states[atomic_load(&r->leader.state)], "behind", (json_int_t)0));
+    for (unsigned i = 0; i < REPLICA_FOLLOWERS; i++) {
+        const struct follower_sh *f = &r->follower[i];
+        uint32_t state = atomic_load(&f->state);
+        uint64_t end = replica_offset(r), has = atomic_load(&f->acked);
+        if (state != FOLLOWER_NONE)
+            json_array_append_new(all,
+                json_pack("{s:s, s:o, s:I, s:s, s:I}", "kind", "replica", "host",
+                    shown(f->ip, strnlen(f->ip, sizeof f->ip), 0), "port", (json_int_t)f->port,
+                    "state", state == FOLLOWER_ONLINE ? "connected" : "gets a full copy", "behind",
+                    state == FOLLOWER_ONLINE && end > has ? (json_int_t)(end - has) : 0));
+    }
+    return all;
+}
+
+/* ---- commands -------------------------------------------------------------------------------- */
+
+/* Totals: what a second brought is the difference to the last answer. */
+static json_t *
+tell_commands(const struct engine *e)
+{
+    json_t *all = json_array();
+    for (unsigned id = 0; id < stats_count(); id++) {
+        uint64_t bucket[STATS_BUCKETS];
+        struct stats_sum s = stats_sum(e, id);
+        if (s.calls + s.rejected == 0)
+            continue;
+        uint64_t timed = stats_histogram(e, id, bucket);
+        double p99 = timed ? (double)stats_percentile_ns(bucket, timed, 99) / 1e3 : 0;
+        double most = timed ? (double)stats_percentile_ns(bucket, timed, 100) / 1e3 : 0;
+        json_array_append_new(all,
+            json_pack("{s:s, s:I, s:f, s:f, s:f, s:I}", "name", stats_row(id)->name, "calls",
+                (json_int_t)s.calls, "us", (double)s.ns / 1e3, "p99_us", p99, "most_us", most,
+                "failed", (json_int_t)s.failed + (json_int_t)s.rejected));
+    }
+    return all;
+}
+
+static json_t *
+tell_slow_one(const char *at)
+{
+    struct slowlog_entry e;
+    memcpy(&e, at, sizeof e);
+    const char *peer = at + sizeof e, *arg = peer + e.peer_len + e.name_len;
+    json_t *args = json_array();
+    for (uint32_t i = 0; i < e.argc && i < SLOW_ARGS; i++) {
+        uint32_t len;
+        memcpy(&len, arg, sizeof len);
+        json_array_append_new(args, shown(arg + sizeof len, len, len));
+        arg += sizeof len + len;
+    }
+    return json_pack("{s:I, s:I, s:I, s:o, s:o, s:b}", "id", (json_int_t)e.id, "time_s",
+        (json_int_t)e.time_s, "us", (json_int_t)e.amount, "client",
+        shown(peer, e.peer_len, e.peer_len), "args", args, "more", e.argc > SLOW_ARGS);
+}
+
+/* The newest first. */
+static json_t *
+tell_slow(struct engine *e)
+{
+    size_t n = 0;
+    json_t *all = json_array();
+    char *copy = slowlog_copy(e, SLOWLOG_SLOW, &n);
+    const char *at = copy;
+    for (size_t i = 0; copy && i < n; i++) {
+        struct slowlog_entry entry;
+        memcpy(&entry, at, sizeof entry);
+        if (n - i <= SLOW_TOLD)
+            json_array_insert_new(all, 0, tell_slow_one(at));
+        at += entry.bytes;
+    }
+    free(copy);
+    return all;
+}
+
+/* ---- all ------------------------------------------------------------------------------------- */
+
+void
+status_write(struct buf *out, struct engine *e, struct noted *n, uint64_t from, bool clients)
+{
+    bool refuses;
+    json_t *alarms = alarms_tell(e, &refuses);
+    json_t *all = json_pack("{s:o, s:b, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}",
+        "server", tell_server(e), "refuses", refuses, "alarms", alarms, "history",
+        history_tell(&n->history, from), "commands", tell_commands(e), "databases",
+        tell_databases(e), "hot", hot_tell(&n->hot), "big", big_tell(&n->big), "slow", tell_slow(e),
+        "processes", tell_processes(e), "disk", tell_disk(e), "links", tell_links(e), "clients",
+        clients ? large_tell(&n->large) : json_array());
+    json_put(out, all, JSON_COMPACT | JSON_REAL_PRECISION(DIGITS));
+}

@@ -1,0 +1,28 @@
+/* status.h - what the page at / shows, as JSON.
+ *
+ * Process: exporter. Locks: the slow log's, taken inside. Fails: a buffer without memory has failed
+ * (buf_failed).
+ */
+#ifndef KVSTASH_EXPORTER_STATUS_H
+#define KVSTASH_EXPORTER_STATUS_H
+
+#include "lib/base/buf.h"
+#include "telemetry/exporter/big.h"
+#include "telemetry/exporter/history.h"
+#include "telemetry/exporter/hot.h"
+#include "telemetry/exporter/large.h"
+#include "runtime/server/engine.h"
+
+/* What the exporter has noted since it began. */
+struct noted {
+    struct history history;
+    struct hot hot;
+    struct big big;
+    struct large large;
+};
+
+/* Appends everything; of the history what came from sample number `from` on; clients: who asks may
+ * see who they are. */
+void status_write(struct buf *out, struct engine *e, struct noted *n, uint64_t from, bool clients);
+
+#endif

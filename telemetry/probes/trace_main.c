@@ -1,0 +1,314 @@
+/* trace_main.c - kvstash-trace: where a running server's time goes, as histograms in the terminal.
+ *
+ * A program in the kernel (times.bpf.c) counts for some seconds what the server's probes say, and
+ * when the scheduler takes cores from its workers and gives them back; then everything is printed
+ * once. The server knows nothing of it, and goes on as before when it ends, however it ends.
+ *
+ * Process: a tool of its own, with the privilege to load such programs. Fails: says what is missing.
+ */
+#include <bpf/bpf.h>
+#include <bpf/libbpf.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "telemetry/probes/times.h"
+
+#define SECONDS 10
+#define COMMANDS_SHOWN 10u
+#define SHARDS_SHOWN 5u
+#define FOUND_MAX 8192u
+#define BAR 40u
+
+extern const char times_program[], times_program_end[]; /* program.S */
+
+struct found {
+    struct times_key key;
+    struct times times;
+    uint64_t count;
+};
+
+static struct found found[FOUND_MAX];
+static size_t found_count;
+
+/* ---- what is missing ------------------------------------------------------------------------- */
+
+enum { CAP_SYS_ADMIN_BIT = 21, CAP_PERFMON_BIT = 38, CAP_BPF_BIT = 39 };
+
+static uint64_t
+own_capabilities(void)
+{
+    char line[256];
+    uint64_t caps = 0;
+    FILE *f = fopen("/proc/self/status", "r");
+    while (f && fgets(line, sizeof line, f))
+        if (strncmp(line, "CapEff:", 7) == 0)
+            caps = strtoull(line + 7, NULL, 16);
+    if (f)
+        fclose(f);
+    return caps;
+}
+
+/* Since July 2025 Linux takes such probes only from who has CAP_SYS_ADMIN (CVE-2025-38466).
+ * Distributions have put that into older versions too: so no version tells, only the attempt. */
+static void
+tell_right(const char *name, const char *what_for)
+{
+    fprintf(stderr, "missing: the capability %s, %s; run it as root\n", name, what_for);
+}
+
+/* Tells everything that is not there; returns whether that was something. */
+static bool
+tell_missing(void)
+{
+    uint64_t caps = own_capabilities();
+    bool admin = caps >> CAP_SYS_ADMIN_BIT & 1, missing = false;
+    static const struct {
+        unsigned bit;
+        const char *name, *what_for;
+    } rights[] = {
+        {CAP_BPF_BIT, "CAP_BPF", "to load a program into the kernel"},
+        {CAP_PERFMON_BIT, "CAP_PERFMON", "to let it look at others"},
+    };
+    static const struct {
+        const char *path, *what;
+    } needed[] = {
+        {"/sys/kernel/btf/vmlinux", "a kernel that describes itself (CONFIG_DEBUG_INFO_BTF)"},
+        {"/sys/bus/event_source/devices/uprobe", "a kernel with probes (CONFIG_UPROBE_EVENTS)"},
+    };
+    for (size_t i = 0; i < sizeof rights / sizeof rights[0]; i++)
+        if (!admin && !(caps >> rights[i].bit & 1)) {
+            tell_right(rights[i].name, rights[i].what_for);
+            missing = true;
+        }
+    if (missing)
+        tell_right("CAP_SYS_ADMIN", "which Linux wants since July 2025, and which is enough alone");
+    for (size_t i = 0; i < sizeof needed / sizeof needed[0]; i++)
+        if (access(needed[i].path, F_OK) != 0) {
+            fprintf(stderr, "missing: %s\n", needed[i].what);
+            missing = true;
+        }
+    return missing;
+}
+
+/* The kernel has refused a probe: is it for want of a right? */
+static bool
+tell_refused(int error)
+{
+    bool right = (error == EPERM || error == EACCES) &&
+        !(own_capabilities() >> CAP_SYS_ADMIN_BIT & 1);
+    if (right)
+        tell_right(
+            "CAP_SYS_ADMIN", "without which Linux puts no probes into programs since July 2025");
+    return right;
+}
+
+/* ---- looking --------------------------------------------------------------------------------- */
+
+static int
+say_nothing(enum libbpf_print_level level, const char *format, va_list args)
+{
+    (void)level;
+    (void)format;
+    (void)args;
+    return 0;
+}
+
+/* Hangs the program's parts into the server's probes. False: the server has none. */
+static bool
+attach(struct bpf_object *o, const char *server)
+{
+    struct bpf_program *p;
+    bpf_object__for_each_program(p, o)
+    {
+        const char *name = bpf_program__name(p);
+        struct bpf_link *l = strcmp(name, "on_switch") == 0
+            ? bpf_program__attach(p)
+            : bpf_program__attach_usdt(p, -1, server, "kvstash", name, NULL);
+        if (!l) {
+            int error = errno;
+            if (!tell_refused(error))
+                fprintf(stderr, "cannot look at %s: %s%s\n", name, strerror(error),
+                    error == ENOENT ? "; was the server built with probes (configure tells)?" : "");
+            return false;
+        }
+    }
+    return true;
+}
+
+static void
+read_all(struct bpf_object *o)
+{
+    int map = bpf_object__find_map_fd_by_name(o, "all_times");
+    struct times_key key, *last = NULL;
+    while (found_count < FOUND_MAX && bpf_map_get_next_key(map, last, &key) == 0) {
+        struct found *f = &found[found_count];
+        f->key = key;
+        last = &f->key;
+        if (bpf_map_lookup_elem(map, &key, &f->times) != 0)
+            continue;
+        for (unsigned i = 0; i < TIMES_STEPS; i++)
+            f->count += f->times.count[i];
+        found_count++;
+    }
+}
+
+/* ---- showing --------------------------------------------------------------------------------- */
+
+static int
+by_count(const void *a, const void *b)
+{
+    const struct found *x = a, *y = b;
+    return (x->count < y->count) - (x->count > y->count);
+}
+
+static void
+put_time(char text[16], double ns)
+{
+    static const char *const units[] = {"ns", "us", "ms", "s"};
+    unsigned unit = 0;
+    for (; ns >= 1000 && unit < 3; unit++)
+        ns /= 1000;
+    snprintf(text, 16, ns < 10 ? "%.1f %s" : "%.0f %s", ns, units[unit]);
+}
+
+static void
+show_histogram(const struct times *t)
+{
+    unsigned first = TIMES_STEPS, last = 0;
+    uint64_t most = 1;
+    for (unsigned i = 0; i < TIMES_STEPS; i++) {
+        if (t->count[i] == 0)
+            continue;
+        first = first == TIMES_STEPS ? i : first;
+        last = i;
+        most = t->count[i] > most ? t->count[i] : most;
+    }
+    for (unsigned i = first; i <= last && i < TIMES_STEPS; i++) {
+        char from[16];
+        unsigned bar = (unsigned)((t->count[i] * BAR + most - 1) / most);
+        put_time(from, (double)(1ull << i));
+        printf("  from %7s |%.*s%*s| %llu\n", from, (int)bar,
+            "########################################", (int)(BAR - bar), "", t->count[i]);
+    }
+}
+
+static void
+show_head(const char *title, const struct found *f)
+{
+    char mean[16], sum[16];
+    put_time(mean, (double)f->times.ns / (double)f->count);
+    put_time(sum, (double)f->times.ns);
+    printf("%s: %" PRIu64 ", mean %s, together %s\n", title, f->count, mean, sum);
+}
+
+/* The most frequent ones of a kind, each with its histogram; title has room for what names it. */
+static void
+show(enum times_what what, const char *title, size_t most)
+{
+    char line[128];
+    for (size_t i = 0; i < found_count && most > 0; i++) {
+        if (found[i].key.what != what)
+            continue;
+        most--;
+        snprintf(line, sizeof line, title, found[i].key.number);
+        show_head(line, &found[i]);
+        show_histogram(&found[i].times);
+    }
+}
+
+static void
+show_commands(void)
+{
+    static const struct {
+        enum times_what what;
+        const char *title;
+    } phases[] = {{TIMES_LOCK, "  of it waits for locks"}, {TIMES_COMMIT, "  of it commits"}};
+    unsigned shown = 0;
+    for (size_t i = 0; i < found_count && shown < COMMANDS_SHOWN; i++) {
+        if (found[i].key.what != TIMES_COMMAND)
+            continue;
+        shown++;
+        show_head(found[i].key.name, &found[i]);
+        show_histogram(&found[i].times);
+        for (size_t p = 0; p < 2; p++)
+            for (size_t j = 0; j < found_count; j++)
+                if (found[j].key.what == phases[p].what &&
+                    strcmp(found[j].key.name, found[i].key.name) == 0)
+                    show_head(phases[p].title, &found[j]);
+    }
+    if (shown == 0)
+        printf("no client sent a command\n");
+}
+
+static void
+show_all(void)
+{
+    qsort(found, found_count, sizeof found[0], by_count);
+    show_commands();
+    show(TIMES_SHARD, "waits for lock %u", SHARDS_SHOWN);
+    show(TIMES_READY, "worker %u could run, but others had its core", SIZE_MAX);
+    show(TIMES_INSIDE, "worker %u slept in the midst of a command", SIZE_MAX);
+    show(TIMES_IDLE, "worker %u had nothing to do", SIZE_MAX);
+    show(TIMES_SYNC, "syncs of the append-only file", 1);
+    show(TIMES_SNAPSHOT, "snapshots", 1);
+}
+
+/* ---- the tool -------------------------------------------------------------------------------- */
+
+static void
+on_signal(int sig)
+{
+    (void)sig; /* ends the sleep: what was seen is shown */
+}
+
+static int
+look(const char *server, unsigned seconds)
+{
+    size_t bytes = (size_t)(times_program_end - times_program);
+    libbpf_set_print(say_nothing);
+    struct bpf_object *o = bpf_object__open_mem(times_program, bytes, NULL);
+    if (!o || bpf_object__load(o) != 0) {
+        int error = errno;
+        if (!tell_missing())
+            fprintf(stderr, "the kernel does not take the program: %s\n", strerror(error));
+        return 1;
+    }
+    if (!attach(o, server))
+        return 1;
+    signal(SIGINT, on_signal);
+    fprintf(stderr, "looking for %u seconds; Ctrl-C shows what there is\n", seconds);
+    sleep(seconds);
+    read_all(o);
+    bpf_object__close(o);
+    show_all();
+    return 0;
+}
+
+int
+main(int argc, char **argv)
+{
+    char server[64];
+    char *end = NULL;
+    long pid = argc > 1 ? strtol(argv[1], &end, 10) : 0;
+    unsigned long seconds = argc > 2 ? strtoul(argv[2], &end, 10) : SECONDS;
+    if (argc < 2 || argc > 3 || *end || pid <= 0 || seconds == 0 || seconds > 86400) {
+        printf("kvstash-trace PID [SECONDS]: where the time of a server with this process goes, "
+               "and of all\n"
+               "others that run the same program:\n"
+               "commands and their phases, waits for locks, workers without a core, syncs, "
+               "snapshots; needs root, or CAP_BPF, CAP_PERFMON and, since 2025, CAP_SYS_ADMIN\n");
+        return argc == 2 && strcmp(argv[1], "--help") == 0 ? 0 : 2;
+    }
+    snprintf(server, sizeof server, "/proc/%ld/exe", pid);
+    if (access(server, R_OK) != 0) {
+        fprintf(stderr, "cannot look at process %ld: %s\n", pid, strerror(errno));
+        tell_missing();
+        return 1;
+    }
+    return look(server, (unsigned)seconds);
+}

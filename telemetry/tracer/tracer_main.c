@@ -1,0 +1,197 @@
+/* tracer_main.c - the tracer's process tells an OpenTelemetry collector which requests were traced.
+ *
+ * While the collector has no message in hand, the workers' rings are emptied into the next one, a
+ * bounded number of requests; while it has, they fill, and what finds them full is counted by its
+ * worker. So a collector that is slow or gone costs memory of a fixed size, and no client anything.
+ *
+ * Process: tracer, one, if otel-traces-exporter is otlp. Locks: CONFIG, to read texts. Crash: the
+ * message in hand is lost; the rings stay, and the successor goes on with them.
+ */
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
+#include "runtime/server/control.h"
+#include "runtime/server/engine.h"
+#include "runtime/server/process.h"
+#include "telemetry/tracer/collector.h"
+#include "telemetry/tracer/otlp.h"
+
+#define MESSAGE_MS 200 /* from one message to the next: so there is an end to what traces cost */
+#define TOLD_MS 60000
+#define MS 1000000LL
+#define REQUESTS_MAX 512u     /* of one message */
+#define CHANCE_A_SECOND 1000u /* requests that chance chooses, whatever its share */
+#define KEPT_BYTES (1u << 20) /* of the message's buffer, between two */
+#define ALWAYS (1ull << 32)
+
+struct tracer {
+    struct engine engine;
+    struct collector *collector;
+    struct buf message;
+    unsigned requests;    /* in it */
+    uint64_t config_seen; /* generation of the parameters */
+    uint64_t chance;      /* otel-traces-sampler-arg in 2^-32 */
+    uint64_t dropped;     /* by workers, as counted last */
+    uint64_t untold;      /* of these; the log does not know yet */
+    int64_t sent_ns;      /* when the last message was begun */
+    int64_t told_ns;      /* when the log was told of dropped ones */
+    char service[PARAM_TEXT_MAX];
+};
+
+static struct tracing_sh *
+tracing_of(struct tracer *t)
+{
+    return tracing_shared(t->engine.control);
+}
+
+/* ---- parameters ------------------------------------------------------------------------------ */
+
+static void
+read_parameters(struct tracer *t)
+{
+    char endpoint[PARAM_TEXT_MAX], headers[PARAM_TEXT_MAX], chance[PARAM_TEXT_MAX];
+    uint64_t generation = atomic_load(&t->engine.control->config.generation);
+    if (t->config_seen == generation + 1)
+        return;
+    t->config_seen = generation + 1;
+    config_read_text(&t->engine, PARAM_OTEL_SERVICE_NAME, t->service);
+    config_read_text(&t->engine, PARAM_OTEL_EXPORTER_OTLP_ENDPOINT, endpoint);
+    config_read_text(&t->engine, PARAM_OTEL_EXPORTER_OTLP_HEADERS, headers);
+    config_read_text(&t->engine, PARAM_OTEL_TRACES_SAMPLER_ARG, chance);
+    collector_aim(t->collector, endpoint, headers,
+        config_number(&t->engine, PARAM_OTEL_EXPORTER_OTLP_TIMEOUT));
+    t->chance = (uint64_t)(strtod(chance, NULL) * (double)ALWAYS);
+}
+
+/* The share that workers draw by: the parameter's, or less where that would be more than what is
+ * sent. So those that are sent are spread evenly over time, and the others are not even measured. */
+static void
+set_chance(struct tracer *t)
+{
+    const struct control_sh *c = t->engine.control;
+    uint64_t load = 0, chance = t->chance;
+    for (unsigned w = 0; w < c->workers; w++)
+        load += atomic_load_explicit(&c->slot[w].ops_a_second, memory_order_relaxed);
+    if (load > CHANCE_A_SECOND && chance > ALWAYS / load * CHANCE_A_SECOND)
+        chance = ALWAYS / load * CHANCE_A_SECOND;
+    atomic_store_explicit(&tracing_of(t)->chance, chance, memory_order_relaxed);
+}
+
+/* ---- messages -------------------------------------------------------------------------------- */
+
+static void
+add(struct tracer *t, const struct trace_record_sh *r)
+{
+    otlp_add(&t->message, r, t->requests++ == 0);
+    if (!r->persisted && r->command != TRACE_NO_COMMAND)
+        trace_exemplar_put(tracing_of(t), r, (int64_t)((r->begin_ns + r->ns) / 1000000));
+}
+
+/* Takes from each worker in turn, so that none is forgotten. */
+static void
+gather(struct tracer *t)
+{
+    const struct control_sh *c = t->engine.control;
+    struct trace_record_sh r;
+    unsigned before;
+    buf_clear(&t->message, KEPT_BYTES);
+    t->requests = 0;
+    t->sent_ns = clock_ns();
+    otlp_begin(&t->message, t->service, c->run_id);
+    do {
+        before = t->requests;
+        for (unsigned w = 0; w < c->workers && t->requests < REQUESTS_MAX; w++)
+            if (trace_ring_take(trace_ring_of(c, w), &r))
+                add(t, &r);
+    } while (t->requests > before);
+    otlp_end(&t->message);
+    if (t->requests > 0 && !buf_failed(&t->message))
+        collector_send(t->collector, buf_head(&t->message), buf_pending(&t->message));
+    else if (t->requests > 0)
+        atomic_fetch_add(&tracing_of(t)->lost, t->requests);
+}
+
+static uint64_t
+dropped_by_workers(const struct tracer *t)
+{
+    uint64_t dropped = 0;
+    for (unsigned w = 0; w < t->engine.control->workers; w++)
+        dropped += atomic_load(&trace_ring_of(t->engine.control, w)->dropped);
+    return dropped;
+}
+
+/* Counts what workers have dropped since, and tells the log now and then. */
+static void
+count_dropped(struct tracer *t)
+{
+    uint64_t dropped = dropped_by_workers(t);
+    atomic_fetch_add(&tracing_of(t)->lost, dropped - t->dropped);
+    t->untold += dropped - t->dropped;
+    t->dropped = dropped;
+    if (t->untold == 0 || clock_ns() - t->told_ns < TOLD_MS * MS)
+        return;
+    log_notice("%lu traced requests were dropped: there were more than are sent, or the collector "
+               "was slow",
+        (unsigned long)t->untold);
+    t->untold = 0;
+    t->told_ns = clock_ns();
+}
+
+/* The collector is done with the message. */
+static void
+count_sent(struct tracer *t, const struct collector_end *how)
+{
+    uint64_t most = (uint64_t)t->requests * (1 + TRACE_PHASES), n = how->rejected;
+    atomic_fetch_add(how->taken ? &tracing_of(t)->sent : &tracing_of(t)->lost, t->requests);
+    atomic_fetch_add(&tracing_of(t)->rejected, (uint32_t)(n < most ? n : most));
+}
+
+/* For how long nothing is due but what the collector says. */
+static int
+until_next_ms(const struct tracer *t)
+{
+    int64_t passed_ms = (clock_ns() - t->sent_ns) / MS;
+    return passed_ms < MESSAGE_MS ? (int)(MESSAGE_MS - passed_ms) : MESSAGE_MS;
+}
+
+static void
+turn(struct tracer *t, const struct heritage *h)
+{
+    struct shm_slot_sh *slot = &h->region->slots[t->engine.slot];
+    struct collector_end how;
+    read_parameters(t);
+    set_chance(t);
+    if (collector_is_free(t->collector) && clock_ns() - t->sent_ns >= MESSAGE_MS * MS)
+        gather(t);
+    if (collector_wait(t->collector, h->orders, until_next_ms(t), &how))
+        count_sent(t, &how);
+    count_dropped(t);
+    process_turned(slot);
+}
+
+bool
+tracer_main(const struct heritage *h, unsigned slot)
+{
+    static struct tracer t; /* the process's only one; too large for the stack */
+    if (!process_take(h, slot))
+        return false;
+    buf_init(&t.message);
+    t.collector = collector_open();
+    if (!t.collector || !engine_open(&t.engine, h->region, slot)) {
+        log_warning("the tracer has no memory: trying again");
+        _exit(1);
+    }
+    config_settle(&t.engine);
+    read_parameters(&t);
+    set_chance(&t);
+    t.dropped = dropped_by_workers(&t);
+    process_up(h, slot);
+    while (process_orders(h) == PROCESS_GO_ON)
+        turn(&t, h);
+    collector_close(t.collector);
+    buf_destroy(&t.message);
+    engine_close(&t.engine);
+    process_end(h, slot);
+}

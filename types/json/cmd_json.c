@@ -1,0 +1,393 @@
+/* cmd_json.c - JSON.SET, JSON.MSET, JSON.DEL.
+ *
+ * Values come as text and are parsed before anything changes. JSON.SET runs twice: first as a command that
+ * reads, which parses without any lock, as a text of 1 MB takes milliseconds; then in its transaction. In MULTI
+ * and scripts all happens in the transaction.
+ *
+ * Process: workers. Locks: exec took the keys'. Crash: changes are the transaction's.
+ */
+#include "types/json/cmd_json.h"
+
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+#include "lib/base/sort_steps.h"
+#include "types/json/json_call.h"
+#include "runtime/exec/cmd_enter.h"
+#include "runtime/exec/stored.h"
+
+#define AHEAD_KEEP (64u << 10) /* bytes of a buffer that stay for the next command */
+
+/* ---- what is set ----------------------------------------------------------------------------- */
+
+enum only { ALWAYS, ONLY_NEW, ONLY_THERE };
+
+static bool
+is_root(const struct json_call *j)
+{
+    return j->path->steps == 0;
+}
+
+/* The whole document; the key keeps its expiry. */
+static bool
+set_root(struct json_call *j, const struct buf *run)
+{
+    int64_t expiry_ms = j->at.entry ? shm_entry_expiry(j->at.entry) : -1;
+    keyspace_new_value(j->c, &j->ref, SHM_TYPE_JSON, &j->at);
+    j->ref.expiry_ms = expiry_ms;
+    return type_json_make(&j->at, (const uint8_t *)run->data, run->len);
+}
+
+/* Matches in the order of the document, without those that lie in others. */
+static int
+compare_places(const void *a, const void *b, void *unused)
+{
+    const struct json_place *p = a, *q = b;
+    (void)unused;
+    return (p->index > q->index) - (p->index < q->index);
+}
+
+static bool
+take_outermost(struct json_call *j, struct buf *places)
+{
+    struct json_at at;
+    uint32_t end = 0, n = 0;
+    if (j->found->n == 0)
+        return true;
+    buf_append(places, json_match_at(j->found, 0), j->found->n * sizeof(struct json_place));
+    if (buf_failed(places)) {
+        json_call_no_memory(j->c);
+        return false;
+    }
+    struct json_place *p = (struct json_place *)(void *)places->data;
+    sort_steps(p, j->found->n, sizeof *p, compare_places, NULL, cmd_progress_callback, j->c);
+    json_at_root(&at, &j->doc.doc);
+    for (uint32_t i = 0; i < j->found->n; i++) {
+        if (p[i].index < end)
+            continue;
+        json_match_go(&p[i], &at);
+        end = p[i].index + 1 + json_token_below(json_at_token(&at));
+        p[n++] = p[i];
+    }
+    buf_truncate(places, n * sizeof *p);
+    return true;
+}
+
+/* What is to be set, and what became of it. */
+struct setting {
+    struct buf run; /* the value's tokens */
+    uint32_t height;
+    enum only only;
+    const char *event;
+    bool many;    /* one of several: a path that leads nowhere is no error */
+    bool changed; /* anything */
+    bool refused; /* anything, by NX or XX, or because it leads nowhere or would be too deep */
+};
+
+/* Puts the value in the place of each match. */
+static bool
+set_matches(struct json_call *j, struct setting *s)
+{
+    struct buf places = {0};
+    bool ok = take_outermost(j, &places);
+    const struct json_place *p = (const struct json_place *)(const void *)places.data;
+    for (size_t i = places.len / sizeof *p; ok && i-- > 0;) {
+        if (p[i].depth + s->height > JSON_DEPTH_MAX) {
+            s->refused = true;
+            continue;
+        }
+        ok = type_json_replace(&j->doc, j->found, &p[i], (const uint8_t *)s->run.data, s->run.len);
+        s->changed = true;
+    }
+    buf_destroy(&places);
+    return ok;
+}
+
+/* The path leads nowhere: its last step may be a new member of what the others lead to. */
+static bool
+add_member(struct json_call *j, struct setting *s)
+{
+    struct buf member = {0};
+    const char *name;
+    size_t n;
+    s->refused = true;
+    if (!j->path->fixed || !json_path_split(j->path, &name, &n)) {
+        if (!s->many)
+            cmd_error(j->c, j->path->fixed ? "ERR path not an object" : "ERR wrong static path");
+        return s->many;
+    }
+    json_token_put_string(&member, JSON_KEY, name, n);
+    buf_append(&member, s->run.data, s->run.len);
+    bool ok = json_call_match(j);
+    if (ok && j->found->n == 1) {
+        struct json_at at;
+        json_call_go(j, 0, &at);
+        s->refused = json_at_kind(&at) != JSON_OBJECT || at.depth + 1 + s->height > JSON_DEPTH_MAX;
+        s->changed = !s->refused;
+    }
+    if (ok && buf_failed(&member)) {
+        json_call_no_memory(j->c);
+        ok = false;
+    }
+    ok = ok &&
+        (!s->changed ||
+            type_json_insert(&j->doc, j->found, j->found->first, UINT32_MAX,
+                (const uint8_t *)member.data, member.len, 1));
+    buf_destroy(&member);
+    return ok;
+}
+
+static bool
+set_path(struct json_call *j, struct setting *s)
+{
+    if (!json_call_match(j))
+        return false;
+    s->refused = s->only == (j->found->n > 0 ? ONLY_NEW : ONLY_THERE);
+    return s->refused || (j->found->n > 0 ? set_matches(j, s) : add_member(j, s));
+}
+
+/* False: replied, or tx->want. */
+static bool
+set(struct json_call *j, struct setting *s)
+{
+    bool there = j->at.entry != NULL;
+    s->changed = s->refused = false;
+    if (is_root(j)) {
+        s->refused = s->only == (there ? ONLY_NEW : ONLY_THERE);
+        s->changed = !s->refused;
+        if (s->changed && !set_root(j, &s->run))
+            return false;
+    } else if (there) {
+        if (!set_path(j, s) || !type_json_close(&j->doc))
+            return false;
+    } else if (s->only == ONLY_THERE) {
+        s->refused = true;
+    } else {
+        cmd_error(j->c, "ERR new objects must be created at the root");
+        return false;
+    }
+    if (s->changed && !stored_changed(j->c, &j->ref, &j->at))
+        return false;
+    if (s->changed)
+        keyspace_changed(j->c, &j->ref, KEYSPACE_MODULE, s->event, 1);
+    return true;
+}
+
+/* What a first run without a transaction has parsed. */
+static struct {
+    struct buf run;
+    uint64_t hash; /* of the text */
+    size_t len;    /* 0: nothing was parsed */
+} ahead;
+
+/* What is no JSON needs no second run. */
+static void
+parse_ahead(struct cmd *c, int i)
+{
+    struct json_parse e;
+    cmd_leave_read(c);
+    buf_clear(&ahead.run, AHEAD_KEEP);
+    ahead.len = 0;
+    bool whole = json_call_parse(c, i, &ahead.run, &e); /* or it is no JSON, or memory was short */
+    c->changes_after_all = whole || !e.what;
+    if (!c->changes_after_all) {
+        json_call_wrong(c, &e);
+        return;
+    }
+    ahead.hash = XXH3_64bits(cmd_arg(c, i), cmd_arg_len(c, i));
+    ahead.len = whole ? cmd_arg_len(c, i) : 0;
+}
+
+/* Takes what was parsed ahead, if it was this text. */
+static bool
+take_ahead(struct cmd *c, int i, struct buf *run)
+{
+    bool same = ahead.len > 0 && ahead.len == cmd_arg_len(c, i) &&
+        ahead.hash == XXH3_64bits(cmd_arg(c, i), cmd_arg_len(c, i));
+    ahead.len = 0;
+    if (same) {
+        *run = ahead.run;
+        ahead.run = (struct buf){0};
+    }
+    return same;
+}
+
+static bool
+read_value(struct cmd *c, int i, struct setting *s)
+{
+    if (!take_ahead(c, i, &s->run) && !json_call_value(c, i, &s->run))
+        return false;
+    s->height = json_run_height((const uint8_t *)s->run.data, s->run.len);
+    return true;
+}
+
+static void
+reply_set(struct cmd *c, bool refused)
+{
+    if (refused)
+        resp_out_null(c->out);
+    else
+        resp_out_ok(c->out);
+}
+
+/* ---- JSON.SET -------------------------------------------------------------------------------- */
+
+/* FPHA says how RedisJSON packs arrays of fractions; here it changes nothing. */
+static bool
+read_packing(struct cmd *c, int i)
+{
+    static const char *const kinds[] = {"fp16", "bf16", "fp32", "fp64"};
+    for (size_t k = 0; k < sizeof kinds / sizeof *kinds && i < c->argc; k++)
+        if (cmd_arg_is(c, i, kinds[k]))
+            return true;
+    if (i < c->argc)
+        cmd_error(c, "ERR invalid FPHA type");
+    else
+        cmd_error_arity(c);
+    return false;
+}
+
+static bool
+read_options(struct cmd *c, enum only *only)
+{
+    *only = ALWAYS;
+    for (int i = 4; i < c->argc; i++) {
+        if (*only == ALWAYS && (cmd_arg_is(c, i, "nx") || cmd_arg_is(c, i, "xx"))) {
+            *only = cmd_arg_is(c, i, "nx") ? ONLY_NEW : ONLY_THERE;
+        } else if (!cmd_arg_is(c, i, "fpha")) {
+            cmd_error_syntax(c);
+            return false;
+        } else if (!read_packing(c, ++i)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+void
+cmd_json_set(struct cmd *c)
+{
+    struct json_call j;
+    struct setting s = {.event = "json.set"};
+    if (!c->tx->active &&
+        !c->engine->exec
+             .stores) { /* what is refused for its other words leaves nothing parsed behind */
+        if (json_call_path(&j, c, 2) && read_options(c, &s.only))
+            parse_ahead(c, 3);
+        return;
+    }
+    if (json_call_path(&j, c, 2) && read_options(c, &s.only) && read_value(c, 3, &s) &&
+        json_call_open(&j, 0, true) && set(&j, &s))
+        reply_set(c, s.refused);
+    buf_destroy(&s.run);
+}
+
+/* ---- JSON.MSET ------------------------------------------------------------------------------- */
+
+/* Each triple is looked at before the first one is written. values: their tokens, for each key. */
+static bool
+may_set_all(struct cmd *c, struct buf *values)
+{
+    for (unsigned k = 0; k < c->nkeys; k++) {
+        struct json_call j;
+        if (!json_call_path(&j, c, 2 + 3 * (int)k) ||
+            !json_call_value(c, 3 + 3 * (int)k, &values[k]) || !json_call_open(&j, k, true) ||
+            (j.at.entry && !is_root(&j) && !json_call_match(&j)))
+            return false;
+        if (!j.at.entry && !is_root(&j)) {
+            cmd_error(c, "ERR new objects must be created at the root");
+            return false;
+        }
+    }
+    return true;
+}
+
+static void
+set_all(struct cmd *c, const struct buf *values)
+{
+    bool refused = false;
+    for (unsigned k = 0; k < c->nkeys; k++) {
+        struct json_call j;
+        struct setting s = {.run = values[k],
+            .height = json_run_height((const uint8_t *)values[k].data, values[k].len),
+            .event = "json.mset",
+            .many = true};
+        if (!json_call_path(&j, c, 2 + 3 * (int)k) || !json_call_open(&j, k, true) ||
+            !set(&j, &s)) {
+            /* What was set before has made this path too long: all is undone, and the reply says to split it. */
+            if (c->tx->want == SHM_WANT_NOTHING) {
+                c->tx->want = SHM_WANT_LIMIT;
+                c->tx->too_long = true;
+            }
+            return;
+        }
+        refused |= s.refused;
+    }
+    reply_set(c, refused);
+}
+
+void
+cmd_json_mset(struct cmd *c)
+{
+    if (c->argc % 3 != 1) {
+        cmd_error_arity(c);
+        return;
+    }
+    struct buf *values = calloc(c->nkeys, sizeof *values);
+    if (!values)
+        c->tx->want = SHM_WANT_HEAP;
+    else if (may_set_all(c, values))
+        set_all(c, values);
+    for (unsigned k = 0; values && k < c->nkeys; k++)
+        buf_destroy(&values[k]);
+    free(values);
+}
+
+/* ---- JSON.DEL -------------------------------------------------------------------------------- */
+
+static bool
+is_empty(struct json_call *j)
+{
+    struct json_at root;
+    struct json_token t;
+    json_at_root(&root, &j->doc.doc);
+    json_token_read(json_at_token(&root), &t);
+    return (t.kind == JSON_ARRAY || t.kind == JSON_OBJECT) && t.count == 0;
+}
+
+/* *n: how many went. */
+static bool
+remove_matches(struct json_call *j, int64_t *n)
+{
+    struct buf places = {0};
+    bool ok = take_outermost(j, &places);
+    const struct json_place *p = (const struct json_place *)(const void *)places.data;
+    *n = (int64_t)(places.len / sizeof *p);
+    for (size_t i = (size_t)*n; ok && i-- > 0;)
+        ok = type_json_remove(&j->doc, j->found, &p[i]);
+    buf_destroy(&places);
+    return ok;
+}
+
+/* The key goes with the last that is in it. */
+void
+cmd_json_del(struct cmd *c)
+{
+    struct json_call j;
+    int64_t n = 0;
+    if (!json_call_path(&j, c, 2) || !json_call_open(&j, 0, true))
+        return;
+    if (j.at.entry && is_root(&j)) {
+        n = 1;
+    } else if (j.at.entry) {
+        if (!json_call_match(&j) || !remove_matches(&j, &n) || !type_json_close(&j.doc))
+            return;
+    }
+    if (n > 0) {
+        bool all = is_root(&j) || is_empty(&j);
+        if (!stored_changed(c, &j.ref, &j.at) || (all && !keyspace_delete(c, &j.ref)))
+            return;
+        keyspace_changed(c, &j.ref, KEYSPACE_MODULE, "json.del", 1);
+    }
+    resp_out_int(c->out, n);
+}

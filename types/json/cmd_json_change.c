@@ -1,0 +1,672 @@
+/* cmd_json_change.c - JSON commands that change values of one kind where they are: numbers, strings, arrays,
+ * booleans; and JSON.CLEAR.
+ *
+ * Each is a struct changer. First all matches are checked, so that an error leaves the document as it was,
+ * then they are changed from the last one to the first: what lies in others before these, and no change moves
+ * a match that is still to come.
+ *
+ * A JSONPath gets a list with a reply for each match. The old way changes all matches of the kind, too, and
+ * gets the reply for the last one.
+ *
+ * Process: workers. Locks: exec took the key's. Crash: changes are the transaction's.
+ */
+#include <math.h>
+#include <stdlib.h>
+
+#include "lib/base/real.h"
+#include "lib/base/sort_steps.h"
+#include "types/json/cmd_json.h"
+#include "types/json/json_call.h"
+#include "types/json/json_reply.h"
+#include "lib/json/json_print.h"
+
+#define TEXT_KEEP (64u << 10)
+#define ONE(kind) (1u << (kind))
+
+/* What became of a match. */
+struct outcome {
+    uint8_t is;       /* enum outcome_is */
+    uint32_t at, len; /* number and text: in `texts` */
+    int64_t n;
+};
+enum outcome_is { NOTHING, OF_NO_KIND, NUMBER, TEXT };
+
+/* One match on its way. */
+struct target {
+    struct json_call *j;
+    uint32_t place; /* number among the matches' places */
+    struct json_at at;
+    struct json_token token;
+};
+
+struct changer {
+    uint32_t kinds; /* that it changes: 1 << enum json_kind */
+    const char *event, *or_not;
+    /* Would it be an error? False: replied. May be NULL. */
+    bool (*check)(const struct target *t);
+    /* False: tx->want. *changed: whether it changed anything. */
+    bool (*change)(const struct target *t, struct outcome *o, bool *changed);
+};
+
+static struct buf texts, outcomes;
+/* The command's arguments. */
+static struct {
+    struct buf run; /* tokens of its value or values */
+    uint32_t members, height;
+    int64_t from, to;
+    enum { PLUS, TIMES, POWER } operation;
+} asked;
+
+/* ---- running --------------------------------------------------------------------------------- */
+
+static struct outcome *
+outcome_of(uint32_t i)
+{
+    return (struct outcome *)(void *)outcomes.data + i;
+}
+
+static int
+compare_matches(const void *a, const void *b, void *found)
+{
+    uint32_t i = *(const uint32_t *)a, k = *(const uint32_t *)b;
+    uint32_t x = json_match_at(found, i)->index, y = json_match_at(found, k)->index;
+    return x != y ? (x < y) - (x > y) : (i > k) - (i < k);
+}
+
+static void
+aim(struct target *t, struct json_call *j, uint32_t i)
+{
+    t->j = j;
+    t->place = j->found->first + i;
+    json_call_go(j, i, &t->at);
+    json_token_read(json_at_token(&t->at), &t->token);
+}
+
+/* The matches of the kind, the last one in the document first; *n: how many. */
+static bool
+put_in_order(struct json_call *j, const struct changer *ch, struct buf *order, uint32_t *n)
+{
+    static const struct outcome other = {.is = OF_NO_KIND};
+    struct target t;
+    buf_clear(&outcomes, TEXT_KEEP);
+    buf_clear(&texts, TEXT_KEEP);
+    for (uint32_t i = 0; i < j->found->n; i++) {
+        aim(&t, j, i);
+        buf_append(&outcomes, &other, sizeof other);
+        if (!(ch->kinds >> t.token.kind & 1))
+            continue;
+        if (ch->check && !ch->check(&t))
+            return false;
+        buf_append(order, &i, sizeof i);
+    }
+    if (buf_failed(order) || buf_failed(&outcomes)) {
+        json_call_no_memory(j->c);
+        return false;
+    }
+    *n = (uint32_t)(order->len / sizeof(uint32_t));
+    sort_steps(
+        order->data, *n, sizeof(uint32_t), compare_matches, j->found, cmd_progress_callback, j->c);
+    return true;
+}
+
+static bool
+change_all(struct json_call *j, const struct changer *ch, const uint32_t *order, uint32_t n)
+{
+    bool any = false;
+    struct target t;
+    for (uint32_t k = 0; k < n; k++) {
+        bool changed = true;
+        uint32_t i = order[k], before = k ? order[k - 1] : i;
+        if (k && json_match_at(j->found, i)->index == json_match_at(j->found, before)->index) {
+            *outcome_of(i) = *outcome_of(before); /* the path has led there twice */
+            continue;
+        }
+        aim(&t, j, i);
+        if (!ch->change(&t, outcome_of(i), &changed))
+            return false;
+        any |= changed;
+    }
+    if (buf_failed(&texts)) {
+        json_call_no_memory(j->c);
+        return false;
+    }
+    return !any || json_call_changed(j, ch->event);
+}
+
+static bool
+change(struct json_call *j, struct cmd *c, int path, const struct changer *ch)
+{
+    struct buf order = {0};
+    uint32_t n;
+    if (!json_call_path(j, c, path) || !json_call_open(j, 0, true))
+        return false;
+    if (!j->at.entry) {
+        json_call_no_key(c);
+        return false;
+    }
+    bool ok = json_call_match(j) && put_in_order(j, ch, &order, &n);
+    if (ok && j->path->old && n == 0 && ch->or_not) {
+        json_call_no_path(j, ch->or_not);
+        ok = false;
+    }
+    ok = ok && change_all(j, ch, (const uint32_t *)(const void *)order.data, n);
+    buf_destroy(&order);
+    return ok;
+}
+
+/* False: replied, or tx->want. */
+static bool
+run(struct json_call *j, struct cmd *c, int path, const struct changer *ch)
+{
+    bool ok = change(j, c, path, ch);
+    buf_clear(&asked.run, TEXT_KEEP); /* the document has what it needs of it */
+    return ok;
+}
+
+static void
+reply_one(struct cmd *c, const struct outcome *o)
+{
+    if (o->is == NUMBER)
+        resp_out_int(c->out, o->n);
+    else if (o->is == TEXT)
+        resp_out_bulk(c->out, texts.data + o->at, o->len);
+    else
+        resp_out_null(c->out);
+}
+
+/* What the old way tells: of the last match of the kind. */
+static const struct outcome *
+last(const struct json_call *j)
+{
+    uint32_t i = j->found->n - 1;
+    while (outcome_of(i)->is == OF_NO_KIND)
+        i--;
+    return outcome_of(i);
+}
+
+static void
+run_and_reply(struct cmd *c, int path, const struct changer *ch)
+{
+    struct json_call j;
+    if (!run(&j, c, path, ch))
+        return;
+    if (j.path->old) {
+        reply_one(c, last(&j));
+        return;
+    }
+    resp_out_array(c->out, j.found->n);
+    for (uint32_t i = 0; i < j.found->n; i++)
+        reply_one(c, outcome_of(i));
+}
+
+static bool
+replace(const struct target *t, const struct buf *value)
+{
+    if (buf_failed(value)) {
+        json_call_no_memory(t->j->c);
+        return false;
+    }
+    return type_json_replace(&t->j->doc, t->j->found, json_match_place(t->j->found, t->place),
+        (const uint8_t *)value->data, value->len);
+}
+
+/* ---- numbers --------------------------------------------------------------------------------- */
+
+static bool
+is_whole(const struct json_token *t)
+{
+    return t->kind != JSON_DOUBLE;
+}
+
+static __int128
+whole_of(const struct json_token *t)
+{
+    return t->kind == JSON_INTEGER ? (__int128)t->integer : (__int128)t->big;
+}
+
+/* Whole numbers to the power of one that is not below 0. False: too large. */
+static bool
+raise(__int128 base, uint64_t power, __int128 *result)
+{
+    *result = 1;
+    if (base == 0 || base == 1 || base == -1) {
+        *result = power == 0 || base == 1 ? 1 : base == 0 ? 0 : power % 2 ? -1 : 1;
+        return true;
+    }
+    for (; power > 0; power--)
+        if (__builtin_mul_overflow(*result, base, result))
+            return false;
+    return true;
+}
+
+/* Whole numbers stay whole, within the 64 bits that they have: signed, or not if one of them is too large for
+ * that. False: the result has no room. */
+static bool
+calculate(const struct json_token *a, const struct json_token *b, struct buf *to)
+{
+    __int128 n = 0;
+    if (is_whole(a) && is_whole(b) && !(asked.operation == POWER && whole_of(b) < 0)) {
+        bool big = a->kind == JSON_UNSIGNED || b->kind == JSON_UNSIGNED;
+        bool over = asked.operation == PLUS ? __builtin_add_overflow(whole_of(a), whole_of(b), &n)
+            : asked.operation == TIMES      ? __builtin_mul_overflow(whole_of(a), whole_of(b), &n)
+                                            : !raise(whole_of(a), (uint64_t)whole_of(b), &n);
+        if (over || n < INT64_MIN || n > (big ? (__int128)UINT64_MAX : (__int128)INT64_MAX))
+            return false;
+        if (n < 0)
+            json_token_put_integer(to, (int64_t)n);
+        else
+            json_token_put_unsigned(to, (uint64_t)n);
+        return true;
+    }
+    double x = json_token_real(a), y = json_token_real(b);
+    double v = asked.operation == PLUS ? x + y : asked.operation == TIMES ? x * y : pow(x, y);
+    if (!isfinite(v))
+        return false;
+    json_token_put_double(to, v);
+    return true;
+}
+
+static bool
+calculate_for(const struct target *t, struct buf *to)
+{
+    struct json_token operand;
+    json_token_read((const uint8_t *)asked.run.data, &operand);
+    return calculate(&t->token, &operand, to);
+}
+
+static bool
+check_number(const struct target *t)
+{
+    struct buf value = {0};
+    bool ok = calculate_for(t, &value);
+    buf_destroy(&value);
+    if (!ok)
+        cmd_error(t->j->c, "ERR numeric overflow");
+    return ok;
+}
+
+static bool
+change_number(const struct target *t, struct outcome *o, bool *changed)
+{
+    struct buf value = {0};
+    (void)changed;
+    calculate_for(t, &value);
+    bool ok = replace(t, &value);
+    if (ok) {
+        *o = (struct outcome){.is = TEXT, .at = (uint32_t)texts.len, .len = (uint32_t)value.len};
+        buf_append(&texts, value.data, value.len);
+    }
+    buf_destroy(&value);
+    return ok;
+}
+
+/* The list as one text, or in RESP3 as a list. */
+static void
+reply_numbers(struct cmd *c, const struct json_call *j)
+{
+    struct buf text = {0};
+    struct json_token t;
+    char number[JSON_NUMBER_CHARS], real[REAL_CHARS];
+    if (c->out->version >= 3)
+        resp_out_array(c->out, j->found->n);
+    for (uint32_t i = 0; i < j->found->n; i++) {
+        const struct outcome *o = outcome_of(i);
+        size_t n = 0;
+        if (o->is == TEXT) {
+            json_token_read((const uint8_t *)texts.data + o->at, &t);
+            n = json_print_number(&t, number);
+        }
+        if (c->out->version < 3) {
+            buf_append(&text, i ? "," : "[", 1);
+            buf_append(&text, n ? number : "null", n ? n : 4);
+        } else if (n && t.kind == JSON_INTEGER) {
+            resp_out_int(c->out, t.integer);
+        } else if (n) {
+            resp_out_double_text(c->out, real, real_write_short(json_token_real(&t), real));
+        } else {
+            resp_out_null(c->out);
+        }
+    }
+    if (c->out->version < 3) {
+        buf_append(&text, j->found->n ? "]" : "[]", j->found->n ? 1 : 2);
+        if (buf_failed(&text))
+            json_call_no_memory(c);
+        else
+            resp_out_bulk(c->out, text.data, text.len);
+    }
+    buf_destroy(&text);
+}
+
+static void
+change_numbers(struct cmd *c, int operation, const char *event)
+{
+    const struct changer changer = {
+        .kinds = ONE(JSON_INTEGER) | ONE(JSON_UNSIGNED) | ONE(JSON_DOUBLE),
+        .event = event,
+        .or_not = " or does not contains a number",
+        .check = check_number,
+        .change = change_number};
+    struct json_call j;
+    struct json_token t;
+    char number[JSON_NUMBER_CHARS];
+    buf_clear(&asked.run, TEXT_KEEP);
+    asked.operation = operation;
+    if (!json_call_value(c, 3, &asked.run))
+        return;
+    json_token_read((const uint8_t *)asked.run.data, &t);
+    if (!json_token_is_number(&t)) {
+        cmd_error(c, "ERR value is not a number");
+        return;
+    }
+    if (!run(&j, c, 2, &changer))
+        return;
+    if (!j.path->old) {
+        reply_numbers(c, &j);
+        return;
+    }
+    json_token_read((const uint8_t *)texts.data + last(&j)->at, &t);
+    resp_out_bulk(c->out, number, json_print_number(&t, number));
+}
+
+void
+cmd_json_numincrby(struct cmd *c)
+{
+    change_numbers(c, PLUS, "json.numincrby");
+}
+void
+cmd_json_nummultby(struct cmd *c)
+{
+    change_numbers(c, TIMES, "json.nummultby");
+}
+void
+cmd_json_numpowby(struct cmd *c)
+{
+    change_numbers(c, POWER, "json.numpowby");
+}
+
+/* ---- strings and booleans -------------------------------------------------------------------- */
+
+static bool
+check_string(const struct target *t)
+{
+    struct json_token more;
+    json_token_read((const uint8_t *)asked.run.data, &more);
+    if ((uint64_t)t->token.count + more.count <= SHM_BLOB_MAX)
+        return true;
+    cmd_error(t->j->c, "ERR string exceeds maximum allowed size (proto-max-bulk-len)");
+    return false;
+}
+
+static bool
+append_string(const struct target *t, struct outcome *o, bool *changed)
+{
+    struct buf whole = {0}, value = {0};
+    struct json_doc doc;
+    struct json_at more;
+    size_t n, k;
+    json_doc_whole(&doc, (const uint8_t *)asked.run.data);
+    json_at_root(&more, &doc);
+    const char *old = json_at_string(&t->at, &t->j->found->text[0], &n),
+               *tail = json_at_string(&more, &t->j->found->text[1], &k);
+    *changed = k > 0;
+    buf_append(&whole, old ? old : "", old ? n : 0);
+    buf_append(&whole, tail ? tail : "", tail ? k : 0);
+    json_token_put_string(&value, JSON_STRING, whole.data, whole.len);
+    value.failed |= !old || !tail || buf_failed(&whole);
+    *o = (struct outcome){.is = NUMBER, .n = (int64_t)(n + k)};
+    bool ok = replace(t, &value);
+    buf_destroy(&whole);
+    buf_destroy(&value);
+    return ok;
+}
+
+void
+cmd_json_strappend(struct cmd *c)
+{
+    static const struct changer changer = {.kinds = ONE(JSON_STRING),
+        .event = "json.strappend",
+        .or_not = " or not a string",
+        .check = check_string,
+        .change = append_string};
+    int value = c->argc - 1;
+    buf_clear(&asked.run, TEXT_KEEP);
+    if (c->argc > 4)
+        cmd_error_arity(c);
+    else if (!json_call_value(c, value, &asked.run))
+        return;
+    else if (json_token_kind((const uint8_t *)asked.run.data) != JSON_STRING)
+        cmd_error(c, "WRONGTYPE wrong type of value - expected string");
+    else
+        run_and_reply(c, value == 2 ? c->argc : 2, &changer);
+}
+
+static bool
+toggle(const struct target *t, struct outcome *o, bool *changed)
+{
+    struct buf value = {0};
+    bool now = t->token.kind == JSON_FALSE;
+    (void)changed;
+    *o = (struct outcome){.is = NUMBER, .n = now};
+    json_token_put_word(&value, now ? JSON_TRUE : JSON_FALSE);
+    bool ok = replace(t, &value);
+    buf_destroy(&value);
+    return ok;
+}
+
+void
+cmd_json_toggle(struct cmd *c)
+{
+    static const struct changer changer = {.kinds = ONE(JSON_FALSE) | ONE(JSON_TRUE),
+        .event = "json.toggle",
+        .or_not = " or not a bool",
+        .change = toggle};
+    struct json_call j;
+    if (!run(&j, c, 2, &changer))
+        return;
+    if (j.path->old) {
+        resp_out_bulk_str(c->out, last(&j)->n ? "true" : "false");
+        return;
+    }
+    resp_out_array(c->out, j.found->n);
+    for (uint32_t i = 0; i < j.found->n; i++)
+        reply_one(c, outcome_of(i));
+}
+
+/* ---- arrays ---------------------------------------------------------------------------------- */
+
+/* The values from argument `first` on. */
+static bool
+read_values(struct cmd *c, int first)
+{
+    buf_clear(&asked.run, TEXT_KEEP);
+    asked.members = (uint32_t)(c->argc - first);
+    for (int i = first; i < c->argc; i++)
+        if (!json_call_value(c, i, &asked.run))
+            return false;
+    asked.height = json_run_height((const uint8_t *)asked.run.data, asked.run.len);
+    return true;
+}
+
+/* Where an index leads: from the end if it is below 0. */
+static int64_t
+from_end(int64_t i, uint32_t count)
+{
+    return i < 0 ? i + count : i;
+}
+
+static bool
+check_insert(const struct target *t)
+{
+    int64_t i = from_end(asked.from, t->token.count);
+    if (i < 0 || i > t->token.count) {
+        cmd_error(t->j->c, "ERR index out of bounds");
+        return false;
+    }
+    if (t->at.depth + 1 + asked.height <= JSON_DEPTH_MAX)
+        return true;
+    cmd_error(t->j->c, "ERR recursion limit exceeded");
+    return false;
+}
+
+static bool
+insert(const struct target *t, struct outcome *o, bool *changed)
+{
+    (void)changed;
+    *o = (struct outcome){.is = NUMBER, .n = (int64_t)t->token.count + asked.members};
+    return type_json_insert(&t->j->doc, t->j->found, t->place,
+        (uint32_t)from_end(asked.from, t->token.count), (const uint8_t *)asked.run.data,
+        asked.run.len, asked.members);
+}
+
+static bool
+check_append(const struct target *t)
+{
+    asked.from = t->token.count;
+    return check_insert(t);
+}
+
+static bool
+append(const struct target *t, struct outcome *o, bool *changed)
+{
+    asked.from = t->token.count;
+    return insert(t, o, changed);
+}
+
+#define ARRAYS .kinds = ONE(JSON_ARRAY), .or_not = " or not an array"
+
+void
+cmd_json_arrappend(struct cmd *c)
+{
+    static const struct changer changer = {
+        ARRAYS, .event = "json.arrappend", .check = check_append, .change = append};
+    if (read_values(c, 3))
+        run_and_reply(c, 2, &changer);
+}
+
+void
+cmd_json_arrinsert(struct cmd *c)
+{
+    static const struct changer changer = {
+        ARRAYS, .event = "json.arrinsert", .check = check_insert, .change = insert};
+    if (cmd_arg_int(c, 3, &asked.from) && read_values(c, 4))
+        run_and_reply(c, 2, &changer);
+}
+
+static bool
+pop(const struct target *t, struct outcome *o, bool *changed)
+{
+    struct json_at at = t->at;
+    int64_t i = from_end(asked.from, t->token.count), end = (int64_t)t->token.count - 1;
+    i = i < 0 ? 0 : i > end ? end : i;
+    *changed = t->token.count > 0;
+    *o = (struct outcome){.is = NOTHING};
+    if (!*changed)
+        return true;
+    uint32_t begin = (uint32_t)texts.len;
+    json_at_child(&at, (uint32_t)i);
+    json_at_copy(&at, &texts);
+    *o = (struct outcome){.is = TEXT, .at = begin, .len = (uint32_t)texts.len - begin};
+    return type_json_cut(&t->j->doc, t->j->found, t->place, (uint32_t)i, 1);
+}
+
+/* What was popped lies in `texts` as tokens. */
+static void
+reply_popped(struct json_call *j, const struct outcome *o, enum json_format format)
+{
+    if (o->is == TEXT)
+        json_reply_run(j, (const uint8_t *)texts.data + o->at, format);
+    else
+        resp_out_null(j->c->out);
+}
+
+void
+cmd_json_arrpop(struct cmd *c)
+{
+    static const struct changer changer = {ARRAYS, .event = "json.arrpop", .change = pop};
+    struct json_call j;
+    enum json_format format = JSON_FORMAT_TEXT;
+    int path = 2;
+    asked.from = -1;
+    if (c->argc > 3 && cmd_arg_is(c, 2, "format")) {
+        if (!json_reply_format(c, 3, "strings", &format))
+            return;
+        path = 4;
+    }
+    if (c->argc > path + 2) {
+        cmd_error_arity(c);
+        return;
+    }
+    if ((c->argc == path + 2 && !cmd_arg_int(c, path + 1, &asked.from)) ||
+        !run(&j, c, path, &changer))
+        return;
+    if (j.path->old) {
+        reply_popped(&j, last(&j), format);
+    } else {
+        resp_out_array(c->out, j.found->n);
+        for (uint32_t i = 0; i < j.found->n; i++)
+            reply_popped(&j, outcome_of(i), format);
+    }
+    buf_clear(&texts, TEXT_KEEP);
+}
+
+static bool
+trim(const struct target *t, struct outcome *o, bool *changed)
+{
+    int64_t count = t->token.count, from = from_end(asked.from, t->token.count),
+            to = from_end(asked.to, t->token.count) + 1;
+    from = from < 0 ? 0 : from;
+    to = to > count ? count : to;
+    if (from >= to)
+        from = to = 0;
+    *o = (struct outcome){.is = NUMBER, .n = to - from};
+    *changed = to - from < count;
+    return type_json_cut(&t->j->doc, t->j->found, t->place, (uint32_t)to, (uint32_t)(count - to)) &&
+        type_json_cut(&t->j->doc, t->j->found, t->place, 0, (uint32_t)from);
+}
+
+void
+cmd_json_arrtrim(struct cmd *c)
+{
+    static const struct changer changer = {ARRAYS, .event = "json.arrtrim", .change = trim};
+    if (cmd_arg_int(c, 3, &asked.from) && cmd_arg_int(c, 4, &asked.to))
+        run_and_reply(c, 2, &changer);
+}
+
+/* ---- JSON.CLEAR ------------------------------------------------------------------------------ */
+
+static bool
+clear(const struct target *t, struct outcome *o, bool *changed)
+{
+    struct buf zero = {0};
+    bool container = t->token.kind == JSON_ARRAY || t->token.kind == JSON_OBJECT;
+    *changed = container ? t->token.count > 0 : json_token_real(&t->token) != 0;
+    *o = (struct outcome){.is = NUMBER, .n = *changed};
+    if (!*changed)
+        return true;
+    if (container)
+        return type_json_cut(&t->j->doc, t->j->found, t->place, 0, t->token.count);
+    json_token_put_integer(&zero, 0);
+    bool ok = replace(t, &zero);
+    buf_destroy(&zero);
+    return ok;
+}
+
+void
+cmd_json_clear(struct cmd *c)
+{
+    static const struct changer changer = {.kinds = ONE(JSON_INTEGER) | ONE(JSON_UNSIGNED) |
+            ONE(JSON_DOUBLE) | ONE(JSON_ARRAY) | ONE(JSON_OBJECT),
+        .event = "json.clear",
+        .change = clear};
+    struct json_call j;
+    int64_t n = 0;
+    if (c->argc > 3) {
+        cmd_error_arity(c);
+        return;
+    }
+    if (!run(&j, c, 2, &changer))
+        return;
+    for (uint32_t i = 0; i < j.found->n; i++)
+        n += outcome_of(i)->n;
+    resp_out_int(c->out, n);
+}

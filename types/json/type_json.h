@@ -1,0 +1,62 @@
+/* type_json.h - JSON documents that are changed where they lie.
+ *
+ * A document is a run of tokens (json/json_token.h): in its entry up to 4000 bytes, beyond that in the
+ * leaves of a sequence (shm/shm_seq.h), whose elements are the tokens. A change writes the tokens that
+ * differ, and what the containers around them count. So it notes some 20 bytes for a number, however large
+ * the document is.
+ *
+ *     struct type_json j;
+ *     type_json_open(&j, &v);
+ *     json_match(&matches, &path, &j.doc);
+ *     for (each match, the last one first)
+ *         type_json_replace(&j, &matches, place, tokens, n) ...
+ *     type_json_close(&j)
+ *
+ * From the last one to the first, because a change moves the numbers of all tokens behind it.
+ *
+ * Locks: the shard's; a document in an entry may be read on a private copy. Changing calls run inside a
+ * transaction. Fails: tx->want.
+ */
+#ifndef KVSTASH_TYPES_TYPE_JSON_H
+#define KVSTASH_TYPES_TYPE_JSON_H
+
+#include "lib/json/json_match.h"
+#include "shm/shm_seq.h"
+#include "runtime/value/type_row.h"
+
+#define TYPE_JSON_TOKENS_MAX (UINT32_MAX - 1) /* of a document; they have numbers of 32 bits */
+
+/* A document that is open: for json/, and for changes. */
+struct type_json {
+    struct json_doc doc; /* first: json/ gives it back */
+    struct type_at *at;
+    struct shm_seq seq;   /* of a large one */
+    struct shm_path path; /* to the leaf that was given out last; leaf NULL: none */
+    uint32_t first;       /* number of that leaf's first token */
+    uint64_t text;        /* bytes of the document's text; only of a large one */
+    bool changed;         /* `text` differs from what is stored */
+};
+
+/* There is a value. */
+void type_json_open(struct type_json *j, struct type_at *v);
+/* Ends a row of changes. */
+bool type_json_close(struct type_json *j);
+
+/* Makes the value of v, which has none yet, from one value's tokens. */
+bool type_json_make(struct type_at *v, const uint8_t *run, size_t used);
+
+/* Puts another value in the place of this one. */
+bool type_json_replace(struct type_json *j, const struct json_matches *m,
+    const struct json_place *place, const uint8_t *run, size_t used);
+/* Takes a value out of its array, or a member with its key out of its object. It is not the root. */
+bool type_json_remove(
+    struct type_json *j, const struct json_matches *m, const struct json_place *place);
+/* Puts members into a container, in front of member i (at the end: as many as it has). The run has `members`
+ * values, or keys with a value each. */
+bool type_json_insert(struct type_json *j, const struct json_matches *m, uint32_t container,
+    uint32_t i, const uint8_t *run, size_t used, uint32_t members);
+/* Takes n members out of an array, from number i on. */
+bool type_json_cut(
+    struct type_json *j, const struct json_matches *m, uint32_t container, uint32_t i, uint32_t n);
+
+#endif

@@ -1,0 +1,26 @@
+/* type_json_parts.h - what type_json.c and type_json_seq.c share; nobody else includes it. */
+#ifndef KVSTASH_TYPES_TYPE_JSON_PARTS_H
+#define KVSTASH_TYPES_TYPE_JSON_PARTS_H
+
+#include "types/json/type_json.h"
+
+enum type_json_encoding { TYPE_JSON_RUN = 1, TYPE_JSON_SEQ = 2 };
+
+/* The value part of a large document's entry. T. */
+struct type_json_sh {
+    shm_off root;  /* struct type_root_sh */
+    uint64_t text; /* bytes of its text, which files have in front of it */
+};
+
+/* type_json_make with the tokens of another document, whose text has so many bytes. */
+bool type_json_make_again(struct type_at *v, const uint8_t *run, size_t used, uint64_t text);
+/* A json_doc's find. */
+void type_json_seq_find(struct json_doc *d, uint32_t token, struct json_piece *piece);
+/* Hangs a whole document into an empty sequence. */
+bool type_json_seq_fill(const struct shm_seq *s, const uint8_t *run, size_t used);
+/* Puts a run in the place of `gone` tokens from number `index` on, before which the depth is `depth`. Both
+ * open and end the same, so no depth changes behind them. */
+bool type_json_seq_splice(struct type_json *j, uint32_t index, uint32_t gone, const uint8_t *run,
+    size_t used, uint32_t depth);
+
+#endif

@@ -1,0 +1,219 @@
+/* type_count_min.c - count-min sketches (see type_count_min.h).
+ *
+ * Process: workers, loaders. Locks: the shard's. Crash: class T. Fails: tx->want.
+ */
+#include "types/sketch/type_count_min.h"
+
+#include "lib/base/murmur.h"
+#include "runtime/value/type_flat.h"
+#include "runtime/value/type_module.h"
+
+#define READ_VERSION 0u
+#define CELLS_AT_ONCE 512u /* of a merge */
+
+/* The section's head. T. */
+struct head_sh {
+    uint64_t width, depth, total, unused[5];
+};
+_Static_assert(sizeof(struct head_sh) == TYPE_FLAT_HEAD, "a section's head");
+
+struct sketch {
+    struct string_view value;
+    struct head_sh head;
+};
+
+static void
+open_sketch(struct sketch *s, const struct type_at *v)
+{
+    type_string_view(&s->value, v->region, v->entry);
+    type_string_copy(&s->value, 0, (char *)&s->head, sizeof s->head);
+}
+
+/* ---- items ----------------------------------------------------------------------------------- */
+
+static size_t
+place_of(const struct sketch *s, const char *item, size_t len, uint32_t row)
+{
+    uint64_t column = murmur_32(item, len, row) % s->head.width;
+    return TYPE_FLAT_HEAD + (row * s->head.width + column) * sizeof(uint32_t);
+}
+
+static uint32_t
+cell_at(const struct sketch *s, size_t at)
+{
+    uint32_t cell;
+    type_string_copy(&s->value, at, (char *)&cell, sizeof cell);
+    return cell;
+}
+
+uint32_t
+type_count_min_count(const struct type_at *v, const char *item, size_t len)
+{
+    struct sketch s;
+    uint32_t count = UINT32_MAX;
+    open_sketch(&s, v);
+    for (uint32_t row = 0; row < s.head.depth; row++) {
+        uint32_t cell = cell_at(&s, place_of(&s, item, len, row));
+        count = cell < count ? cell : count;
+    }
+    return count;
+}
+
+bool
+type_count_min_add(struct type_at *v, const char *item, size_t len, uint64_t n, uint32_t *count)
+{
+    struct sketch s;
+    open_sketch(&s, v);
+    *count = UINT32_MAX;
+    for (uint32_t row = 0; row < s.head.depth; row++) {
+        size_t at = place_of(&s, item, len, row);
+        uint32_t cell = cell_at(&s, at);
+        cell = n > UINT32_MAX - cell ? UINT32_MAX : cell + (uint32_t)n;
+        *count = cell < *count ? cell : *count;
+        if (n > 0 && !type_flat_write(v, at, &cell, sizeof cell))
+            return false;
+        type_string_view(&s.value, v->region, v->entry); /* a hole may have become a block */
+    }
+    s.head.total += n;
+    return type_flat_write(v, offsetof(struct head_sh, total), &s.head.total, sizeof s.head.total);
+}
+
+/* ---- merging --------------------------------------------------------------------------------- */
+
+/* Adds weight * n to *sum. False: it is beyond 64 bits. */
+static bool
+add_weighted(int64_t *sum, uint64_t n, int64_t weight)
+{
+    int64_t product;
+    return !__builtin_mul_overflow(n, weight, &product) &&
+        !__builtin_add_overflow(*sum, product, sum);
+}
+
+/* The cells from `at` on of all terms together. False: one is no count. */
+static bool
+sum_cells(const struct type_count_min_term *terms, size_t n, size_t at, size_t cells,
+    uint32_t sums[CELLS_AT_ONCE])
+{
+    int64_t wide[CELLS_AT_ONCE] = {0};
+    uint32_t part[CELLS_AT_ONCE];
+    for (size_t k = 0; k < n; k++) {
+        struct string_view value;
+        type_string_view(&value, terms[k].from.region, terms[k].from.entry);
+        type_string_copy(&value, at, (char *)part, cells * sizeof part[0]);
+        for (size_t i = 0; i < cells; i++)
+            if (!add_weighted(&wide[i], part[i], terms[k].weight))
+                return false;
+    }
+    for (size_t i = 0; i < cells; i++) {
+        if (wide[i] < 0 || wide[i] > UINT32_MAX)
+            return false;
+        sums[i] = (uint32_t)wide[i];
+    }
+    return true;
+}
+
+/* Looks at all sums, and writes them if to is not NULL. */
+static enum type_count_min_merged
+go_through(const struct type_count_min_term *terms, size_t n, size_t all, struct type_at *to)
+{
+    uint32_t sums[CELLS_AT_ONCE];
+    for (size_t cell = 0; cell < all; cell += CELLS_AT_ONCE) {
+        size_t cells = all - cell < CELLS_AT_ONCE ? all - cell : CELLS_AT_ONCE;
+        size_t at = TYPE_FLAT_HEAD + cell * sizeof sums[0];
+        if (!sum_cells(terms, n, at, cells, sums))
+            return TYPE_COUNT_MIN_OVERFLOW;
+        if (to && !type_flat_write(to, at, sums, cells * sizeof sums[0]))
+            return TYPE_COUNT_MIN_FAILED;
+    }
+    return TYPE_COUNT_MIN_MERGED;
+}
+
+enum type_count_min_merged
+type_count_min_merge(struct type_at *v, const struct type_count_min_term *terms, size_t n)
+{
+    struct type_count_min info = type_count_min_info(v);
+    size_t all = info.width * info.depth;
+    int64_t total = 0;
+    for (size_t k = 0; k < n; k++)
+        if (!add_weighted(&total, type_count_min_info(&terms[k].from).total, terms[k].weight))
+            return TYPE_COUNT_MIN_OVERFLOW;
+    if (total < 0 || go_through(terms, n, all, NULL) != TYPE_COUNT_MIN_MERGED)
+        return TYPE_COUNT_MIN_OVERFLOW;
+    if (go_through(terms, n, all, v) != TYPE_COUNT_MIN_MERGED ||
+        !type_flat_write(v, offsetof(struct head_sh, total), &total, sizeof total))
+        return TYPE_COUNT_MIN_FAILED;
+    return TYPE_COUNT_MIN_MERGED;
+}
+
+/* ---- the sketch ------------------------------------------------------------------------------ */
+
+bool
+type_count_min_fits(uint64_t width, uint64_t depth)
+{
+    return width > 0 && depth > 0 && width <= SHM_BLOB_MAX / depth &&
+        width * depth <= (SHM_BLOB_MAX - TYPE_FLAT_HEAD) / sizeof(uint32_t);
+}
+
+bool
+type_count_min_make(struct type_at *v, uint64_t width, uint64_t depth)
+{
+    struct head_sh head = {.width = width, .depth = depth};
+    return type_flat_add(v, (const char *)&head, NULL, width * depth * sizeof(uint32_t));
+}
+
+struct type_count_min
+type_count_min_info(const struct type_at *v)
+{
+    struct sketch s;
+    open_sketch(&s, v);
+    return (struct type_count_min){s.head.width, s.head.depth, s.head.total};
+}
+
+/* ---- files ----------------------------------------------------------------------------------- */
+
+static bool
+section(
+    const char head[TYPE_FLAT_HEAD], enum type_flat_side side, struct type_sink *to, uint64_t *n)
+{
+    struct head_sh h;
+    memcpy(&h, head, sizeof h);
+    *n = h.width * h.depth * sizeof(uint32_t);
+    return side == TYPE_FLAT_BEHIND ||
+        (type_module_give_number(to, h.width) && type_module_give_number(to, h.depth) &&
+            type_module_give_number(to, h.total));
+}
+
+/* What comes, in this order. */
+enum { AT_WIDTH, AT_DEPTH, AT_TOTAL, AT_CELLS, AT_END };
+
+static bool
+take(struct type_take *t, const struct rdb_piece *p)
+{
+    uint64_t part = t->state[AT_CELLS]++;
+    if (part == AT_END)
+        return p->part == RDB_MODULE_EOF;
+    if (part > AT_END || t->version != READ_VERSION ||
+        p->part != (part == AT_CELLS ? RDB_MODULE_STRING : RDB_MODULE_UINT))
+        return false;
+    if (part < AT_CELLS) {
+        t->state[part] = p->count;
+        return true;
+    }
+    struct head_sh head = {
+        .width = t->state[AT_WIDTH], .depth = t->state[AT_DEPTH], .total = t->state[AT_TOTAL]};
+    return type_count_min_fits(head.width, head.depth) &&
+        p->value.len == head.width * head.depth * sizeof(uint32_t) &&
+        type_flat_add(&t->at, (const char *)&head, rdb_string_bytes(&p->value), p->value.len);
+}
+
+/* ---- the row --------------------------------------------------------------------------------- */
+
+const struct type_ops type_count_min_ops = {
+    .name = "CMSk-TYPE",
+    .module = {"CMSk-TYPE", READ_VERSION, READ_VERSION},
+    .encoding = TYPE_FLAT_ENCODINGS,
+    .length = type_flat_length,
+    .give = type_flat_give,
+    .take = take,
+    .section = section,
+};

@@ -1,0 +1,462 @@
+/* type_vectors.c - the set, its vectors and its members (contract: type_vectors.h).
+ *
+ * Process: workers, loaders. Locks: the shard's. Crash: class T. Fails: tx->want.
+ */
+#include "types/vector/type_vectors.h"
+
+#include <math.h>
+#include <stdlib.h>
+
+#include "runtime/value/type_entry.h"
+#include "runtime/value/type_field.h"
+#include "runtime/value/type_keep.h"
+#include "runtime/value/type_members.h"
+#include "runtime/value/type_root.h"
+#include "types/vector/type_vectors_parts.h"
+#include "types/vector/type_vectors_save.h"
+
+#define TREE 1 /* the one encoding */
+
+/* The value part of the key's entry. */
+struct value_sh {
+    uint64_t root;
+    struct shm_blob_sh places;
+    struct type_vectors_sh words;
+};
+
+/* ---- the set --------------------------------------------------------------------------------- */
+
+static uint32_t
+row_of(const struct type_vectors_sh *w)
+{
+    uint32_t bytes = w->code == TYPE_VECTORS_FLOATS ? w->dims * (uint32_t)sizeof(float)
+        : w->code == TYPE_VECTORS_BYTES             ? w->dims
+                                                    : (w->dims + 63) / 64 * 8;
+    uint32_t whole = w->code == TYPE_VECTORS_SIGNS ? 8 : TYPE_VECTORS_ROW;
+    return (bytes + whole - 1) / whole * whole;
+}
+
+void
+type_vectors_open(struct type_vectors *s, struct type_at *at)
+{
+    struct value_sh value;
+    memcpy(&value, shm_entry_value(at->entry), sizeof value);
+    *s = (struct type_vectors){.region = at->region,
+        .at = at,
+        .root = value.root,
+        .places = value.places,
+        .words = value.words,
+        .row = row_of(&value.words)};
+}
+
+void
+type_vectors_imagine(struct type_vectors *s, const struct type_vectors_sh *words)
+{
+    *s = (struct type_vectors){.words = *words, .row = row_of(words)};
+    s->words.entry = s->words.free = TYPE_VECTORS_NOBODY;
+}
+
+bool
+type_vectors_store(struct type_vectors *s)
+{
+    struct value_sh old, new = {s->root, s->places, s->words};
+    char *at = shm_entry_value(s->at->entry);
+    memcpy(&old, at, sizeof old);
+    if (memcmp(&old, &new, sizeof new) == 0)
+        return true;
+    if (!shm_tx_note_value(s->at->tx, at, sizeof new))
+        return false;
+    memcpy(at, &new, sizeof new);
+    return true;
+}
+
+bool
+type_vectors_make(struct type_at *at, const struct type_vectors_sh *words, struct type_vectors *s)
+{
+    struct value_sh value = {.words = *words};
+    value.words.entry = value.words.free = TYPE_VECTORS_NOBODY;
+    value.words.made = (uint32_t)atomic_load(&at->region->locks[at->shard].seq);
+    value.root = type_root_new(at->tx, at->shard, 0);
+    if (!value.root || !at->grow(at, TREE, sizeof value))
+        return false;
+    memcpy(shm_entry_value(at->entry), &value, sizeof value); /* a fresh block */
+    type_vectors_open(s, at);
+    return true;
+}
+
+struct shm_tree
+type_vectors_tree(const struct type_vectors *s)
+{
+    return shm_tree_of_fields(
+        s->at->region, s->at->shard, &type_root(s->region, s->at->entry)->members);
+}
+
+uint64_t
+type_vectors_count(const struct type_vectors *s)
+{
+    return type_root(s->region, s->at->entry)->members.count;
+}
+
+/* ---- numbers --------------------------------------------------------------------------------- */
+
+bool
+type_vectors_place(struct type_vectors *s, uint32_t number, uint64_t word)
+{
+    return shm_blob_write(s->at->tx, s->at->shard, &s->places, number * sizeof word,
+        (const char *)&word, sizeof word);
+}
+
+bool
+type_vectors_free_number(struct type_vectors *s, uint32_t number)
+{
+    uint64_t next = s->words.free;
+    s->words.free = number;
+    return type_vectors_place(s, number, next << 1 | 1);
+}
+
+bool
+type_vectors_new_number(struct type_vectors *s, uint32_t *number)
+{
+    *number = s->words.free;
+    if (*number != TYPE_VECTORS_NOBODY) {
+        s->words.free = (uint32_t)(*word_of(s, *number) >> 1);
+        return true;
+    }
+    if (s->words.used == SHM_BLOB_MAX / sizeof(uint64_t)) {
+        s->at->tx->want = SHM_WANT_LIMIT;
+        return false;
+    }
+    *number = s->words.used++;
+    return true;
+}
+
+/* ---- vectors --------------------------------------------------------------------------------- */
+
+bool
+type_vectors_normalize(float *v, uint32_t dims, float *norm)
+{
+    double sum = 0;
+    for (uint32_t i = 0; i < dims; i++)
+        sum += (double)v[i] * v[i];
+    *norm = sum > 0 ? (float)sqrt(sum) : 1;
+    if (!isfinite(sum) || !isfinite(*norm) || *norm == 0)
+        return false;
+    for (uint32_t i = 0; i < dims; i++)
+        v[i] /= *norm;
+    return true;
+}
+
+static void
+seek_bytes(const float *v, uint32_t dims, uint32_t row, struct type_vectors_sought *q)
+{
+    float most = 0;
+    for (uint32_t i = 0; i < dims; i++)
+        most = fabsf(v[i]) > most ? fabsf(v[i]) : most;
+    float scale = most > 0 ? 127 / most : 0;
+    q->range = most;
+    memset(q->code, 0, row);
+    for (uint32_t i = 0; i < dims; i++) { /* as roundf, which is no instruction */
+        float x = v[i] * scale, part = x - (float)(int32_t)x;
+        q->code[i] = (char)((int32_t)x + (part >= 0.5f) - (part <= -0.5f));
+    }
+}
+
+void
+type_vectors_seek(
+    const struct type_vectors *s, const float *v, float norm, struct type_vectors_sought *q)
+{
+    uint32_t dims = s->words.dims;
+    q->norm = norm;
+    q->range = 0;
+    if (s->words.code == TYPE_VECTORS_BYTES) {
+        seek_bytes(v, dims, s->row, q);
+        return;
+    }
+    memset(q->code, 0, s->row);
+    if (s->words.code == TYPE_VECTORS_FLOATS)
+        memcpy(q->code, v, dims * sizeof *v);
+    for (uint32_t i = 0; s->words.code == TYPE_VECTORS_SIGNS && i < dims; i++)
+        if (v[i] > 0)
+            q->code[i / 8] = (char)(q->code[i / 8] | 1 << i % 8);
+}
+
+void
+type_vectors_seek_view(
+    const struct type_vectors *s, const struct view *v, struct type_vectors_sought *q)
+{
+    q->range = v->node.range;
+    q->norm = v->node.norm;
+    memcpy(q->code, v->at + sizeof v->node, s->row);
+}
+
+/* The matrix has 1 / sqrt(from) with the sign of an odd or even number of bits that both indexes have. So the
+ * product is a Walsh-Hadamard transform, in n log n steps. */
+bool
+type_vectors_reduce(uint32_t from, uint32_t to, float *v)
+{
+    uint32_t n = 1;
+    while (n < from)
+        n *= 2;
+    float *x = calloc(n, sizeof *x);
+    if (!x)
+        return false;
+    memcpy(x, v, from * sizeof *x);
+    for (uint32_t half = 1; half < n; half *= 2)
+        for (uint32_t i = 0; i < n; i++)
+            if (!(i & half)) {
+                float a = x[i], b = x[i + half];
+                x[i] = a + b;
+                x[i + half] = a - b;
+            }
+    for (uint32_t i = 0; i < to; i++)
+        v[i] = x[i] / sqrtf((float)from);
+    free(x);
+    return true;
+}
+
+/* ---- members --------------------------------------------------------------------------------- */
+
+#define LINKS_BYTES(room) (sizeof(struct type_vectors_links_sh) + (room) * sizeof(uint32_t))
+
+static bool
+fits_entry(size_t name, size_t vlen)
+{
+    return sizeof(struct shm_entry_sh) + type_string_key_part(name) + vlen + TYPE_EXPIRY_ROOM <=
+        SHM_BLOCK_MAX;
+}
+
+bool
+type_vectors_fits(const struct type_vectors *s, size_t name, size_t attributes)
+{
+    return fits_entry(name,
+        sizeof(struct type_vectors_node_sh) + LINKS_BYTES(2u * s->words.m) + s->row + attributes);
+}
+
+size_t
+type_vectors_build(const struct type_vectors *s, const struct type_vectors_sought *q,
+    uint32_t number, uint32_t level, const uint16_t *rooms, const char *attributes, size_t n,
+    char *to)
+{
+    struct type_vectors_node_sh node = {.range = q->range, .norm = q->norm, .number = number};
+    size_t at = sizeof node + s->row;
+    char *code = to + sizeof node;
+    memcpy(code, q->code, s->row);
+    for (uint32_t i = 0; s->words.code == TYPE_VECTORS_BYTES && i < s->row; i++)
+        node.sum += (signed char)code[i];
+    for (uint32_t l = 0; l <= level; l++) {
+        struct type_vectors_links_sh links = {.room = rooms[l]};
+        memset(to + at, 0, LINKS_BYTES(rooms[l]));
+        memcpy(to + at, &links, sizeof links);
+        at += LINKS_BYTES(rooms[l]);
+    }
+    node.level = (uint8_t)level;
+    node.rest_at = (uint16_t)at;
+    memcpy(to, &node, sizeof node);
+    memcpy(to + at, attributes, n);
+    return at + n;
+}
+
+const struct shm_entry_sh *
+type_vectors_find(const struct type_vectors *s, const char *name, size_t n)
+{
+    struct shm_tree t = type_vectors_tree(s);
+    struct shm_place place;
+    return shm_table_find(&t, shm_table_field_position(s->region, name, n), name, n, &place)
+        ? place.entry
+        : NULL;
+}
+
+const struct shm_entry_sh *
+type_vectors_member(const struct type_vectors *s, uint32_t number)
+{
+    return entry_at(s, word_of(s, number));
+}
+
+static struct view
+view_of(const struct type_vectors *s, const struct shm_entry_sh *e)
+{
+    struct view v;
+    xassert(view_entry(s, e, &v));
+    return v;
+}
+
+void
+type_vectors_seek_member(
+    const struct type_vectors *s, const struct shm_entry_sh *e, struct type_vectors_sought *q)
+{
+    struct view v = view_of(s, e);
+    type_vectors_seek_view(s, &v, q);
+}
+
+float
+type_vectors_near(
+    const struct type_vectors *s, const struct type_vectors_sought *q, const struct shm_entry_sh *e)
+{
+    struct view v = view_of(s, e);
+    return near_view(s, type_vectors_dot_bytes(), q, &v);
+}
+
+void
+type_vectors_vector(const struct type_vectors *s, const struct shm_entry_sh *e, float *v)
+{
+    struct view x = view_of(s, e);
+    const char *code = x.at + sizeof x.node;
+    for (uint32_t i = 0; i < s->words.dims; i++) {
+        if (s->words.code == TYPE_VECTORS_SIGNS) {
+            v[i] = code[i / 8] >> i % 8 & 1 ? 1 : -1;
+            continue;
+        }
+        if (s->words.code == TYPE_VECTORS_FLOATS)
+            memcpy(&v[i], code + i * sizeof *v, sizeof *v);
+        else
+            v[i] = (float)(signed char)code[i] * x.node.range / 127;
+        v[i] *= x.node.norm;
+    }
+}
+
+const char *
+type_vectors_raw(const struct type_vectors *s, const struct shm_entry_sh *e, uint32_t *n,
+    float *norm, float *range)
+{
+    struct view v = view_of(s, e);
+    *norm = v.node.norm;
+    *range = v.node.range;
+    *n = s->words.code == TYPE_VECTORS_FLOATS ? s->words.dims * (uint32_t)sizeof(float)
+        : s->words.code == TYPE_VECTORS_BYTES ? s->words.dims
+                                              : s->row;
+    return v.at + sizeof v.node;
+}
+
+struct string_view
+type_vectors_attributes(const struct type_vectors *s, const struct shm_entry_sh *e)
+{
+    struct view v = view_of(s, e);
+    struct string_view text;
+    uint32_t at = v.node.rest_at;
+    type_string_view_bytes(&text, v.at + at, v.len - at);
+    return text;
+}
+
+uint32_t
+type_vectors_level(const struct shm_entry_sh *e)
+{
+    struct type_vectors_node_sh node;
+    memcpy(&node, shm_entry_value(e), sizeof node);
+    return node.level;
+}
+
+uint32_t
+type_vectors_links(const struct type_vectors *s, const struct shm_entry_sh *e, uint32_t level,
+    uint32_t link[TYPE_VECTORS_LINKS_MAX])
+{
+    struct view v = view_of(s, e);
+    return links_of(&v, level, link);
+}
+
+bool
+type_vectors_has_room(const struct type_vectors *s, const struct shm_entry_sh *e, size_t n)
+{
+    struct string_view name;
+    type_string_view_key(&name, s->region, e);
+    return fits_entry(name.len, view_of(s, e).node.rest_at + n);
+}
+
+/* The member gets an entry of another length: its number leads there. */
+bool
+type_vectors_set_attributes(
+    struct type_vectors *s, const struct shm_entry_sh *e, const char *attributes, size_t n)
+{
+    struct view v = view_of(s, e);
+    struct shm_tx *tx = s->at->tx;
+    struct shm_tree t = type_vectors_tree(s);
+    struct shm_entry_sh *old = (struct shm_entry_sh *)(uintptr_t)e;
+    uint64_t position = shm_table_entry_field_position(s->region, e);
+    struct shm_place place;
+    struct string_plan plan;
+    struct string_view name;
+    char value[SHM_BLOCK_MAX];
+    struct buf whole = {0};
+    size_t before = v.node.rest_at;
+    xassert(before + n <= sizeof value);
+    memcpy(value, v.at, before);
+    memcpy(value + before, attributes, n);
+    type_string_view_key(&name, s->region, e);
+    type_string_plan_raw(&plan, value, before + n, type_string_key_part(name.len));
+    const char *bytes = type_string_whole(&name, &whole);
+    if (!bytes)
+        tx->want = SHM_WANT_HEAP;
+    shm_off off = bytes ? type_field_new(tx, s->at->shard, bytes, name.len, &plan) : 0;
+    buf_destroy(&whole);
+    s->words.attributes += (n > 0) - (uint32_t)(v.len > before);
+    return off && shm_table_find_entry(&t, position, e, &place) &&
+        shm_table_replace(tx, &place, off) && type_vectors_place(s, v.node.number, off) &&
+        shm_keep_release(tx, &t, position, old) && type_vectors_store(s);
+}
+
+/* ---- the row --------------------------------------------------------------------------------- */
+
+struct rejoining {
+    struct type_vectors *s;
+    bool ok;
+};
+
+static void
+rejoin_member(void *arg, uint64_t position, struct shm_place *place)
+{
+    struct rejoining *r = arg;
+    struct type_vectors_node_sh node;
+    (void)position;
+    memcpy(&node, shm_entry_value(place->entry), sizeof node);
+    r->ok = r->ok && type_vectors_place(r->s, node.number, shm_off_of(r->s->region, place->entry));
+}
+
+/* Numbers stay, up to the highest that leads to a member; those below it that lead to nobody are free. Members
+ * come in any order, so `places` has holes until all of its numbers are set. */
+static bool
+rejoin(struct type_at *at)
+{
+    struct type_vectors s;
+    type_vectors_open(&s, at);
+    struct rejoining r = {.s = &s, .ok = true};
+    struct shm_tree t = type_vectors_tree(&s);
+    uint64_t cursor = 0;
+    while (shm_table_scan(&t, &cursor, rejoin_member, &r))
+        ;
+    s.words.free = TYPE_VECTORS_NOBODY;
+    s.words.used = (uint32_t)(s.places.len / sizeof(uint64_t));
+    for (uint32_t i = s.words.used; r.ok && i-- > 0;) {
+        uint64_t word;
+        shm_blob_read(s.region, &s.places, i * sizeof word, (char *)&word, sizeof word);
+        if (!word)
+            r.ok = type_vectors_free_number(&s, i);
+    }
+    return r.ok && type_vectors_store(&s);
+}
+
+static const char *
+check(const struct shm_entry_sh *e)
+{
+    struct value_sh value;
+    if (shm_entry_vlen(e) != sizeof value)
+        return "a vector set's words have a wrong length";
+    memcpy(&value, shm_entry_value(e), sizeof value);
+    if (value.words.dims == 0 || value.words.dims > TYPE_VECTORS_DIMS_MAX ||
+        value.words.code > TYPE_VECTORS_SIGNS || value.places.len > SHM_BLOB_MAX)
+        return "a vector set's words are damaged";
+    return NULL;
+}
+
+const struct type_ops type_vectors_ops = {
+    .name = "vectorset",
+    .has_members = true,
+    .blobs = 1,
+    .module = {"vectorset", 0, 0},
+    .encoding = {[TREE] = {"raw", TYPE_BODY_ROOT}},
+    .length = type_members_length,
+    .give = type_vectors_give,
+    .take = type_vectors_take,
+    .begin = type_vectors_give_begin,
+    .member = type_vectors_give_member,
+    .rejoin = rejoin,
+    .check = check,
+};

@@ -1,0 +1,196 @@
+/* type_vectors_parts.h - members as they lie in the region, for the files of vector sets alone.
+ *
+ *   value part of a member | node | code | links of level 0 | links of level 1 | ... | attributes |
+ *   links                  | n, room | number * room |
+ *
+ * Without the lock any word may be a wrong one by now. So a member is looked at through a view, whose
+ * lengths are checked: it ends within the span in which it begins, and spans stay mapped.
+ */
+#ifndef KVSTASH_TYPES_TYPE_VECTORS_PARTS_H
+#define KVSTASH_TYPES_TYPE_VECTORS_PARTS_H
+
+#include "shm/shm_span.h"
+#include "types/vector/type_vectors.h"
+#include "types/vector/type_vectors_dot.h"
+
+#define LEVELS_MAX 15u
+#define WORD sizeof(uint64_t)
+#define SORTED_MAX 2048u /* members found that are kept in order by inserting */
+
+/* T. Not aligned: read as a whole, written in parts. */
+struct type_vectors_node_sh {
+    float range, norm; /* the largest component once the length is 1; the length before */
+    int32_t sum;       /* of the code's bytes: earlier programs need it */
+    uint32_t number;
+    uint16_t rest_at; /* where the attributes begin, from here on */
+    uint8_t level, unused;
+};
+struct type_vectors_links_sh {
+    uint16_t n, room;
+};
+
+struct view {
+    const char *at;      /* a struct type_vectors_node_sh */
+    uint32_t len, links; /* links: where they begin */
+    struct type_vectors_node_sh node;
+};
+
+/* ---- from a number to its member ------------------------------------------------------------- */
+
+/* n bytes, from off on. NULL: no span with memory has them all. */
+static inline const void *
+memory_at(const struct shm_region *r, uint64_t off, uint64_t n)
+{
+    uint64_t span = shm_span_of(r, off);
+    if (off < r->header->off_extents || span >= r->header->spans || off % WORD ||
+        (off & (SHM_SPAN_BYTES - 1)) + n > SHM_SPAN_BYTES)
+        return NULL;
+    uint64_t word = atomic_load_explicit(&r->span_words[span], memory_order_relaxed);
+    return shm_span_word_state(word) == SHM_SPAN_UNCOMMITTED ? NULL : r->base + off;
+}
+
+/* A child of a blob's index, which may be something else by now; 0: there is none. */
+static inline uint64_t
+child_at(const struct shm_region *r, uint64_t off, uint64_t i)
+{
+    const struct shm_index_sh *x = memory_at(r, off, shm_index_bytes(i + 1));
+    return x ? *(const volatile uint64_t *)&x->child[i] : 0;
+}
+
+/* The word of a number; NULL: there is none. */
+static inline const uint64_t *
+word_of(const struct type_vectors *s, uint32_t number)
+{
+    const uint64_t below = (uint64_t)SHM_BLOB_LEAF * SHM_BLOB_FANOUT; /* a level-1 index */
+    uint64_t off = s->places.root, at = number * WORD;
+    if (number >= s->words.used || at >= s->places.len)
+        return NULL;
+    if (s->places.len > below)
+        off = child_at(s->region, off, at / below % SHM_BLOB_FANOUT);
+    if (s->places.len > SHM_BLOB_LEAF)
+        off = child_at(s->region, off, at / SHM_BLOB_LEAF % SHM_BLOB_FANOUT);
+    at %= SHM_BLOB_LEAF;
+    const char *leaf = memory_at(s->region, off, at + WORD);
+    return leaf ? (const uint64_t *)(const void *)(leaf + at) : NULL;
+}
+
+static inline const struct shm_entry_sh *
+entry_at(const struct type_vectors *s, const uint64_t *word)
+{
+    uint64_t off = word ? *(const volatile uint64_t *)word : 0;
+    return off == 0 || off & 1 ? NULL : memory_at(s->region, off, sizeof(struct shm_entry_sh));
+}
+
+/* What was copied stays as it is, and is not read anew: the original may change at any time. */
+static inline void
+keep_copy(void)
+{
+    atomic_signal_fence(memory_order_seq_cst);
+}
+
+/* False: it is no member (any more). */
+static inline bool
+view_entry(const struct type_vectors *s, const struct shm_entry_sh *e, struct view *v)
+{
+    struct shm_entry_sh head;
+    if (!e)
+        return false;
+    memcpy(&head, e, sizeof head);
+    keep_copy();
+    size_t at = sizeof head + head.klen, end = at + head.vlen;
+    if ((shm_off_of(s->region, e) & (SHM_SPAN_BYTES - 1)) + end > SHM_SPAN_BYTES ||
+        head.vlen < sizeof v->node)
+        return false;
+    v->at = (const char *)e + at;
+    v->len = head.vlen;
+    memcpy(&v->node, v->at, sizeof v->node);
+    keep_copy();
+    v->links = (uint32_t)sizeof v->node + s->row;
+    return v->links <= v->node.rest_at && v->node.rest_at <= v->len;
+}
+
+static inline bool
+view_number(const struct type_vectors *s, uint32_t number, struct view *v)
+{
+    return view_entry(s, entry_at(s, word_of(s, number)), v);
+}
+
+/* ---- links ----------------------------------------------------------------------------------- */
+
+/* Where the links of a level begin; 0: it has none. */
+static inline uint32_t
+links_at(const struct view *v, uint32_t level, struct type_vectors_links_sh *links)
+{
+    uint32_t at = v->links;
+    *links = (struct type_vectors_links_sh){0};
+    for (uint32_t l = 0; level <= v->node.level; l++) {
+        if (at + sizeof *links > v->node.rest_at)
+            return 0;
+        memcpy(links, v->at + at, sizeof *links);
+        keep_copy();
+        if (l == level)
+            return links->n <= links->room &&
+                    at + sizeof *links + links->room * sizeof(uint32_t) <= v->node.rest_at
+                ? at
+                : 0;
+        at += (uint32_t)(sizeof *links + links->room * sizeof(uint32_t));
+    }
+    return 0;
+}
+
+/* A copy of them; their number. */
+static inline uint32_t
+links_of(const struct view *v, uint32_t level, uint32_t link[TYPE_VECTORS_LINKS_MAX])
+{
+    struct type_vectors_links_sh links;
+    uint32_t at = links_at(v, level, &links);
+    if (!at)
+        return 0;
+    memcpy(link, v->at + at + sizeof links, links.n * sizeof *link);
+    return links.n;
+}
+
+/* ---- nearness -------------------------------------------------------------------------------- */
+
+static inline float
+near_view(const struct type_vectors *s, type_vectors_dot_fn *dot,
+    const struct type_vectors_sought *q, const struct view *v)
+{
+    const char *code = v->at + sizeof v->node;
+    const void *sought = q->code;
+    switch (s->words.code) {
+    case TYPE_VECTORS_BYTES:
+        return (float)dot(code, sought, s->row) * (q->range / 127) * (v->node.range / 127);
+    case TYPE_VECTORS_FLOATS:
+        return type_vectors_dot_floats(code, sought, s->row / sizeof(float));
+    default:
+        return 1 -
+            2 * (float)type_vectors_differing(code, sought, s->row / WORD) / (float)s->words.dims;
+    }
+}
+
+/* What is stored as what is sought. */
+void type_vectors_seek_view(
+    const struct type_vectors *s, const struct view *v, struct type_vectors_sought *q);
+
+/* The `best` nearest of one level. */
+bool type_vectors_search_level(struct type_vectors_search *f, const struct type_vectors *s,
+    const struct type_vectors_sought *q, uint32_t best, uint32_t level);
+
+/* ---- members of a set that changes ----------------------------------------------------------- */
+
+struct shm_tree type_vectors_tree(const struct type_vectors *s);
+/* Puts the set's words back, if they are others now. */
+bool type_vectors_store(struct type_vectors *s);
+/* A number that leads to nobody yet. */
+bool type_vectors_new_number(struct type_vectors *s, uint32_t *number);
+/* Lets a number lead to a member (offset of its entry), or makes it free. */
+bool type_vectors_place(struct type_vectors *s, uint32_t number, uint64_t word);
+bool type_vectors_free_number(struct type_vectors *s, uint32_t number);
+/* The value part of a member without links, in `to` (SHM_BLOCK_MAX bytes): its length. rooms: of each
+ * level's links. */
+size_t type_vectors_build(const struct type_vectors *s, const struct type_vectors_sought *q,
+    uint32_t number, uint32_t level, const uint16_t *rooms, const char *attributes, size_t n,
+    char *to);
+
+#endif

@@ -1,0 +1,472 @@
+/* type_vectors_save.c - vector sets in files (see type_vectors_save.h).
+ *
+ * What comes from outside is trusted in nothing: a link must be mutual and lead to another member of that
+ * level. Each link is met twice, so a sum over hashes of all links is zero in the end if and only if that is
+ * so (with a chance of 2^-64; the hashes are seeded). A name or id that stands twice is found when the member is
+ * put in. Members get numbers of their own: see type_vectors_ids.h.
+ *
+ * Process: workers, persister, loaders. Locks: the shard's. Fails: see type_row.h.
+ */
+#include "types/vector/type_vectors_save.h"
+
+#include <math.h>
+
+#include "runtime/value/type_field.h"
+#include "runtime/value/type_members.h"
+#include "runtime/value/type_module.h"
+#include "types/vector/type_vectors_ids.h"
+#include "types/vector/type_vectors_parts.h"
+
+enum { FLAG_REDUCES = 1, FLAG_ATTRIBUTES = 2 };
+#define ID(number) ((uint64_t)(number) + 1) /* Redis gives a member with 0 a number of its own */
+#define NUMBERS_MIN 3u
+#define NUMBERS_MAX (2 * SHM_BLOCK_MAX) /* of a member: more links fit no entry */
+#define WORST_TOLD 1u /* the version of a member's numbers that has the worst link of each level */
+
+/* ---- out ------------------------------------------------------------------------------------- */
+
+/* REDUCE's matrix: see type_vectors_reduce. */
+static bool
+make_matrix(const struct type_vectors_sh *w, struct buf *matrix)
+{
+    float one = 1 / sqrtf((float)w->from);
+    buf_truncate(matrix, 0);
+    if (!buf_reserve(matrix, (size_t)w->from * w->dims * sizeof(float)))
+        return false;
+    for (uint32_t i = 0; i < w->dims; i++)
+        for (uint32_t j = 0; j < w->from; j++) {
+            float x = __builtin_parity(i & j) ? -one : one;
+            memcpy(matrix->data + matrix->len, &x, sizeof x);
+            matrix->len += sizeof x;
+        }
+    return true;
+}
+
+bool
+type_vectors_give_begin(const struct type_at *at, uint64_t count, struct type_sink *to)
+{
+    struct type_vectors s;
+    type_vectors_open(&s, (struct type_at *)(uintptr_t)at); /* to be read only */
+    const struct type_vectors_sh *w = &s.words;
+    uint64_t flags = (w->from ? FLAG_REDUCES : 0) | (w->attributes ? FLAG_ATTRIBUTES : 0);
+    if (!type_module_give_number(to, w->dims) || !type_module_give_number(to, count) ||
+        !type_module_give_number(to, (uint64_t)w->m << 8 | w->code) ||
+        !type_module_give_number(to, flags))
+        return false;
+    return !w->from ||
+        (type_module_give_number(to, w->from) && make_matrix(w, &to->whole[0]) &&
+            type_module_give_string(to, to->whole[0].data, to->whole[0].len));
+}
+
+static bool
+give_numbers(const struct view *v, struct type_sink *to)
+{
+    uint32_t link[TYPE_VECTORS_LINKS_MAX], bits[2];
+    struct type_vectors_links_sh links;
+    uint64_t n = 3;
+    for (uint32_t l = 0; l <= v->node.level; l++)
+        n += 2 + links_of(v, l, link);
+    bool ok = type_module_give_number(to, n) && type_module_give_number(to, ID(v->node.number)) &&
+        type_module_give_number(to, v->node.level);
+    for (uint32_t l = 0; ok && l <= v->node.level; l++) {
+        uint32_t k = links_of(v, l, link);
+        links_at(v, l, &links);
+        ok = type_module_give_number(to, k) && type_module_give_number(to, links.room);
+        for (uint32_t i = 0; ok && i < k; i++)
+            ok = type_module_give_number(to, ID(link[i]));
+    }
+    memcpy(&bits[0], &v->node.norm, sizeof bits[0]);
+    memcpy(&bits[1], &v->node.range, sizeof bits[1]);
+    return ok && type_module_give_number(to, (uint64_t)bits[1] << 32 | bits[0]);
+}
+
+bool
+type_vectors_give_member(
+    const struct type_at *at, const struct shm_entry_sh *member, struct type_sink *to)
+{
+    struct type_vectors s;
+    struct string_view name, text;
+    struct view v;
+    uint32_t n;
+    float norm, range;
+    type_vectors_open(&s, (struct type_at *)(uintptr_t)at); /* to be read only */
+    type_string_view_key(&name, s.region, member);
+    if (!type_module_give_view(to, &name))
+        return false;
+    text = type_vectors_attributes(&s, member);
+    if (s.words.attributes && !type_module_give_string(to, text.len ? text.bytes : "", text.len))
+        return false;
+    const char *code = type_vectors_raw(&s, member, &n, &norm, &range);
+    return type_module_give_string(to, code, n) && view_entry(&s, member, &v) &&
+        give_numbers(&v, to);
+}
+
+struct giving {
+    const struct type_at *at;
+    struct type_sink *to;
+    bool ok;
+};
+
+/* What clients see of a member, and no links: these depend on chance. */
+static bool
+give_content(const struct type_at *at, const struct shm_entry_sh *member, struct type_sink *to)
+{
+    struct rdb_piece p = {.kind = RDB_PIECE_FIELD, .expires_ms = -1};
+    struct type_vectors s;
+    struct string_view name;
+    struct view v;
+    type_vectors_open(&s, (struct type_at *)(uintptr_t)at);
+    type_string_view_key(&name, s.region, member);
+    xassert(view_entry(&s, member, &v));
+    if (!type_sink_string(to, 0, &p.name, &name))
+        return false;
+    struct buf *content = &to->whole[1]; /* the code, and the attributes */
+    buf_truncate(content, 0);
+    buf_append(content, v.at + sizeof v.node, s.row);
+    buf_append(content, v.at + v.node.rest_at, v.len - v.node.rest_at);
+    rdb_string_set(&p.value, content->data, content->len);
+    return !buf_failed(content) && to->piece(to->arg, &p);
+}
+
+static void
+give_one(void *arg, uint64_t position, struct shm_place *place)
+{
+    struct giving *g = arg;
+    (void)position;
+    g->ok = g->ok &&
+        (g->to->content ? give_content : type_vectors_give_member)(g->at, place->entry, g->to);
+}
+
+bool
+type_vectors_give(const struct type_at *at, struct type_sink *to)
+{
+    struct giving g = {.at = at, .to = to};
+    struct shm_tree t = shm_tree_of_fields(
+        at->region, at->shard, &type_root(at->region, at->entry)->members);
+    uint64_t cursor = 0;
+    g.ok = to->content || type_vectors_give_begin(at, type_members_length(at), to);
+    while (g.ok && shm_table_scan(&t, &cursor, give_one, &g))
+        ;
+    return g.ok;
+}
+
+/* ---- in -------------------------------------------------------------------------------------- */
+
+enum at {
+    AT_DIMS,
+    AT_MEMBERS,
+    AT_CONFIG,
+    AT_FLAGS,
+    AT_FROM,
+    AT_MATRIX,
+    AT_NAME,
+    AT_ATTRIBUTES,
+    AT_CODE,
+    AT_COUNT,
+    AT_NUMBERS,
+};
+
+/* In t->gathered; behind it the strings and numbers of the member that comes. */
+struct taking {
+    enum at at;
+    uint64_t flags, members, left; /* members, and numbers of this one, still to come */
+    uint64_t most;                 /* members in all: ids that there may be */
+    uint64_t links, seed;          /* the sum over hashes */
+    struct type_vectors_sh words;
+    uint32_t name, attributes, code, numbers; /* lengths */
+};
+
+static struct taking *
+taking_of(struct type_take *t)
+{
+    return (struct taking *)(void *)t->gathered.data;
+}
+
+static uint64_t
+mix(uint64_t x)
+{
+    x = (x ^ x >> 32) * 0xd6e8feb86659fd93ull;
+    x = (x ^ x >> 32) * 0xd6e8feb86659fd93ull;
+    return x ^ x >> 32;
+}
+
+static uint64_t
+hash_link(uint64_t seed, uint64_t a, uint64_t b, uint64_t level)
+{
+    uint64_t low = a < b ? a : b, high = a < b ? b : a;
+    return mix(mix(seed ^ low) + mix(high ^ seed >> 7) * 3 + level);
+}
+
+static bool
+number_of(struct type_take *t, uint64_t id, uint32_t *number)
+{
+    const struct taking *k = taking_of(t);
+    return type_vectors_ids_number(t->table, k->seed, k->most, id, number);
+}
+
+/* One level's links out of the numbers, checked. Returns how many numbers they took; 0: they are wrong. */
+static uint64_t
+take_links(struct type_take *t, uint32_t number, uint64_t level, const uint64_t *in, uint64_t n,
+    char *to, size_t *at)
+{
+    if (n < 2 || in[0] > in[1] || in[0] > n - 2 || in[1] > TYPE_VECTORS_LINKS_MAX ||
+        *at + 4 + in[1] * sizeof(uint32_t) > SHM_BLOCK_MAX)
+        return 0;
+    struct type_vectors_links_sh links = {(uint16_t)in[0], (uint16_t)in[1]};
+    memset(to + *at, 0, sizeof links + links.room * sizeof(uint32_t));
+    memcpy(to + *at, &links, sizeof links);
+    for (uint64_t i = 0; i < in[0]; i++) {
+        uint32_t link;
+        if (!number_of(t, in[2 + i], &link) || link == number)
+            return 0;
+        for (uint64_t j = 0; j < i; j++)
+            if (in[2 + j] == in[2 + i])
+                return 0;
+        memcpy(to + *at + sizeof links + i * sizeof link, &link, sizeof link);
+        taking_of(t)->links ^= hash_link(taking_of(t)->seed, number, link, level);
+    }
+    *at += sizeof links + links.room * sizeof(uint32_t);
+    return 2 + in[0];
+}
+
+/* Redis takes infinite vectors. Here such a member is like one of zeros: near to nobody. No server stores
+ * -128 for a number, and products are not made for it (types/type_vectors_dot.c): it becomes -127. */
+static void
+tame(const struct type_vectors *s, struct type_vectors_node_sh *node, char *code)
+{
+    node->norm = isfinite(node->norm) ? node->norm : 1;
+    node->range = isfinite(node->range) ? node->range : 0;
+    for (uint32_t i = 0; s->words.code == TYPE_VECTORS_FLOATS && i < s->words.dims; i++) {
+        float x;
+        memcpy(&x, code + i * sizeof x, sizeof x);
+        if (!isfinite(x))
+            memset(code + i * sizeof x, 0, sizeof x);
+    }
+    for (uint32_t i = 0; s->words.code == TYPE_VECTORS_BYTES && i < s->words.dims; i++)
+        code[i] = (signed char)code[i] == INT8_MIN ? -INT8_MAX : code[i];
+}
+
+/* A member's value part. False: it is damaged, or does not fit an entry. */
+static bool
+take_node(struct type_take *t, const struct type_vectors *s, const char *strings, char *to,
+    size_t *n, struct type_vectors_node_sh *node)
+{
+    const struct taking *k = taking_of(t);
+    const char *text = strings + k->name, *code = text + k->attributes;
+    char *own = to + sizeof *node;
+    static uint64_t in[NUMBERS_MAX]; /* aligned */
+    uint64_t count = k->numbers, at = 2;
+    size_t end = sizeof *node + s->row;
+    memcpy(in, code + k->code, count * sizeof *in);
+    uint64_t level = in[1] & 0xff, worst = in[1] >> 24;
+    *node = (struct type_vectors_node_sh){.level = (uint8_t)level};
+    if (!number_of(t, in[0], &node->number) || level > LEVELS_MAX || worst > WORST_TOLD)
+        return false;
+    for (uint64_t l = 0; l <= level; l++) {
+        uint64_t took = take_links(t, node->number, l, in + at, count - at, to, &end);
+        at += took + worst;
+        if (!took || at >= count)
+            return false;
+    }
+    uint32_t low = (uint32_t)in[at], high = (uint32_t)(in[at] >> 32);
+    memcpy(&node->norm, &low, sizeof low);
+    memcpy(&node->range, &high, sizeof high);
+    if (at + 1 != count || end + k->attributes > SHM_BLOCK_MAX)
+        return false;
+    node->rest_at = (uint16_t)end;
+    memset(own, 0, s->row);
+    memcpy(own, code, k->code);
+    tame(s, node, own);
+    for (uint32_t i = 0; s->words.code == TYPE_VECTORS_BYTES && i < s->row; i++)
+        node->sum += (signed char)own[i];
+    memcpy(to, node, sizeof *node);
+    memcpy(to + end, text, k->attributes);
+    *n = end + k->attributes;
+    return true;
+}
+
+static bool
+take_member(struct type_take *t, struct taking *k)
+{
+    struct type_vectors s;
+    struct type_vectors_node_sh node;
+    struct string_plan plan;
+    struct shm_place place;
+    char value[SHM_BLOCK_MAX];
+    size_t n;
+    type_vectors_open(&s, &t->at);
+    const char *strings = t->gathered.data + sizeof *k;
+    size_t klen = type_string_key_part(k->name);
+    if (!take_node(t, &s, strings, value, &n, &node) || type_vectors_member(&s, node.number) ||
+        type_vectors_find(&s, strings, k->name))
+        return false;
+    type_string_plan_raw(&plan, value, n, klen);
+    if (plan.encoding != TYPE_STRING_RAW)
+        return false;
+    shm_off off = type_field_new(t->at.tx, t->at.shard, strings, k->name, &plan);
+    struct shm_tree tree = type_vectors_tree(&s);
+    if (!off ||
+        !shm_table_insert(
+            t->at.tx, &tree, shm_table_field_position(s.region, strings, k->name), off, &place) ||
+        !type_vectors_place(&s, node.number, off))
+        return false;
+    s.words.used = node.number >= s.words.used ? node.number + 1 : s.words.used;
+    s.words.attributes += k->attributes > 0;
+    if (s.words.entry == TYPE_VECTORS_NOBODY || node.level > s.words.levels) {
+        s.words.entry = node.number;
+        s.words.levels = node.level;
+    }
+    k->members--;
+    return type_vectors_store(&s);
+}
+
+/* The words are known: the set is made. */
+static bool
+take_words(struct type_take *t, struct taking *k)
+{
+    struct type_vectors s;
+    const struct type_vectors_sh *w = &k->words;
+    k->at = AT_NAME;
+    type_vectors_imagine(&s, w);
+    if (w->dims == 0 || w->dims > TYPE_VECTORS_DIMS_MAX || w->code > TYPE_VECTORS_SIGNS ||
+        w->m < TYPE_VECTORS_M_MIN || w->m > TYPE_VECTORS_M_MAX || w->from > TYPE_VECTORS_DIMS_MAX ||
+        (w->from && w->from < w->dims) || !type_vectors_may_reduce(w->from, w->dims) ||
+        k->members == 0 || !type_vectors_fits(&s, 0, 0))
+        return false;
+    return type_vectors_make(&t->at, w, &s);
+}
+
+static bool
+is_our_matrix(const struct taking *k, const struct rdb_string *matrix)
+{
+    struct buf own = {0};
+    bool ok = matrix->len == (size_t)k->words.from * k->words.dims * sizeof(float) &&
+        make_matrix(&k->words, &own) && matrix->bytes;
+    const float *a = (const float *)(const void *)own.data;
+    for (size_t i = 0; ok && i < own.len / sizeof(float); i++) {
+        float b;
+        memcpy(&b, matrix->bytes + i * sizeof b, sizeof b);
+        ok = fabsf(a[i] - b) < 1e-6f;
+    }
+    buf_destroy(&own);
+    return ok;
+}
+
+static uint32_t
+code_bytes(const struct type_vectors_sh *w)
+{
+    return w->code == TYPE_VECTORS_FLOATS ? w->dims * (uint32_t)sizeof(float)
+        : w->code == TYPE_VECTORS_BYTES   ? w->dims
+                                          : (w->dims + 63) / 64 * 8;
+}
+
+/* Numbers in front of the members. */
+static bool
+take_head(struct type_take *t, struct taking *k, const struct rdb_piece *p)
+{
+    switch (k->at) {
+    case AT_DIMS:
+        k->words.dims = p->count <= TYPE_VECTORS_DIMS_MAX ? (uint32_t)p->count : 0;
+        break;
+    case AT_MEMBERS:
+        k->members = p->count;
+        k->most = p->count < SHM_BLOB_MAX / WORD ? p->count : SHM_BLOB_MAX / WORD;
+        break;
+    case AT_CONFIG:
+        k->words.code = (uint8_t)p->count;
+        k->words.m = (uint16_t)(p->count >> 8);
+        k->words.m = k->words.m ? k->words.m : TYPE_VECTORS_M;
+        break;
+    case AT_FLAGS:
+        k->flags = p->count;
+        if (!(k->flags & FLAG_REDUCES))
+            return take_words(t, k);
+        break;
+    case AT_FROM:
+        k->words.from = p->count <= TYPE_VECTORS_DIMS_MAX ? (uint32_t)p->count : 0;
+        if (k->words.from == 0)
+            return false;
+        break;
+    default:
+        return is_our_matrix(k, &p->value) && take_words(t, k);
+    }
+    k->at++;
+    return true;
+}
+
+/* A string of the member that comes. */
+static bool
+gather(struct type_take *t, const struct rdb_piece *p)
+{
+    buf_append(&t->gathered, rdb_string_bytes(&p->value), p->value.len);
+    return !buf_failed(&t->gathered);
+}
+
+static bool
+take_number(struct type_take *t, const struct rdb_piece *p)
+{
+    buf_append(&t->gathered, &p->count, sizeof p->count);
+    if (buf_failed(&t->gathered))
+        return false;
+    struct taking *k = taking_of(t);
+    if (--k->left > 0)
+        return true;
+    bool ok = take_member(t, k);
+    buf_truncate(&t->gathered, sizeof *k);
+    k->at = AT_NAME;
+    return ok;
+}
+
+static bool
+take_part(struct type_take *t, struct taking *k, const struct rdb_piece *p)
+{
+    switch (k->at) {
+    case AT_NAME:
+        k->name = (uint32_t)p->value.len;
+        k->attributes = 0;
+        k->at = k->flags & FLAG_ATTRIBUTES ? AT_ATTRIBUTES : AT_CODE;
+        return k->members > 0 && gather(t, p);
+    case AT_ATTRIBUTES:
+        k->attributes = (uint32_t)p->value.len;
+        k->at = AT_CODE;
+        return gather(t, p);
+    case AT_CODE:
+        k->code = (uint32_t)p->value.len;
+        k->at = AT_COUNT;
+        return k->code == code_bytes(&k->words) && gather(t, p);
+    case AT_COUNT:
+        k->numbers = (uint32_t)p->count;
+        k->left = p->count;
+        k->at = AT_NUMBERS;
+        return p->count >= NUMBERS_MIN && p->count <= NUMBERS_MAX;
+    case AT_NUMBERS:
+        return take_number(t, p);
+    default:
+        return take_head(t, k, p);
+    }
+}
+
+bool
+type_vectors_take(struct type_take *t, const struct rdb_piece *p)
+{
+    if (t->gathered.len == 0) {
+        static const char words[] = "links of vector sets";
+        struct taking fresh = {.at = AT_DIMS};
+        fresh.seed = shm_table_field_position(
+            t->at.region, words, sizeof words); /* nobody outside knows it */
+        buf_append(&t->gathered, &fresh, sizeof fresh);
+    }
+    if (!buf_failed(&t->gathered)) {
+        struct taking *k = taking_of(t);
+        bool is_string = k->at == AT_MATRIX || (k->at >= AT_NAME && k->at <= AT_CODE);
+        if (p->part == RDB_MODULE_EOF)
+            return k->at == AT_NAME && k->members == 0 && k->links == 0;
+        if (p->part != (is_string ? RDB_MODULE_STRING : RDB_MODULE_UINT))
+            return false;
+        if (take_part(t, k, p))
+            return true;
+    }
+    if (buf_failed(&t->gathered) || buf_failed(&t->table[0]) || buf_failed(&t->table[1]))
+        t->at.tx->want = SHM_WANT_HEAP;
+    return false;
+}

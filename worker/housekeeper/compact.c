@@ -1,0 +1,149 @@
+/* compact.c - see compact.h. */
+#include "worker/housekeeper/compact.h"
+
+#include "lib/base/clock.h"
+#include "runtime/observe/latency.h"
+#include "runtime/server/control.h"
+#include "shm/shm_alloc.h"
+#include "shm/shm_hollow.h"
+
+#define TURN_NS 500000
+#define PAUSE_MIN_NS 1000000000LL
+#define PAUSE_MAX_NS (16 * PAUSE_MIN_NS)
+#define HURRY 100    /* percent of a core */
+#define FREE_PART 8u /* less than this part of the spans is free: short */
+#define IDLE_PART 4u /* more than this part of what is lent lies idle: worth a hurry */
+#define USE_PART 16u /* of what lies idle: worth moving; so much more is worth another walk */
+
+struct held {
+    uint64_t lent, used, idle; /* bytes */
+    uint64_t stuck;            /* extents that are free and cannot go back */
+    bool shrinks;              /* the region has more than it may */
+    bool is_short;             /* no more is to be had */
+};
+
+static struct held
+look_at_memory(const struct shm_region *r, uint64_t stuck, uint64_t beyond)
+{
+    uint64_t spans = atomic_load(&r->header->committed_extents) * SHM_SPANS_PER_EXTENT;
+    uint64_t free = atomic_load(&r->header->free_spans) + shm_hollow_spans(r->header);
+    struct held h = {.lent = free < spans ? (spans - free) * SHM_SPAN_BYTES : 0,
+        .stuck = stuck > beyond ? stuck : beyond,
+        .shrinks = beyond > 0};
+    for (unsigned i = 0; i < r->nshards; i++)
+        h.used += *(volatile const uint64_t *)&r->shards[i].used_bytes;
+    h.idle = (h.lent > h.used ? h.lent - h.used : 0) + h.stuck * SHM_EXTENT_BYTES;
+    h.is_short = shm_alloc_want(r) == SHM_WANT_LIMIT && free <= spans / FREE_PART;
+    return h;
+}
+
+/* The share of a core, in percent, that activedefrag has for this much; 0: it is not worth while. */
+static int64_t
+share_for(const struct engine *e, uint64_t idle, uint64_t used)
+{
+    int64_t lower = config_number(e, PARAM_ACTIVE_DEFRAG_THRESHOLD_LOWER);
+    int64_t upper = config_number(e, PARAM_ACTIVE_DEFRAG_THRESHOLD_UPPER);
+    int64_t least = config_number(e, PARAM_ACTIVE_DEFRAG_CYCLE_MIN);
+    int64_t most = config_number(e, PARAM_ACTIVE_DEFRAG_CYCLE_MAX);
+    int64_t percent = (int64_t)(100 * idle / (used + 1));
+    if (!config_yes(e, PARAM_ACTIVEDEFRAG) || percent < lower ||
+        idle < (uint64_t)config_number(e, PARAM_ACTIVE_DEFRAG_IGNORE_BYTES))
+        return 0;
+    if (percent >= upper || most <= least)
+        return most;
+    return least + (most - least) * (percent - lower) / (upper - lower);
+}
+
+/* How much of a core to take now, in percent. */
+static int64_t
+effort(struct compact *c, const struct engine *e, const struct held *h)
+{
+    c->hurries = (c->walks && c->hurries) || (h->is_short && h->idle > h->lent / IDLE_PART);
+    if (h->shrinks && !c->hurries)
+        return config_number(e, PARAM_ACTIVE_DEFRAG_CYCLE_MAX);
+    return c->hurries ? HURRY : share_for(e, h->idle, h->used);
+}
+
+/* The last extents are to fall empty, as many as there is no need for. That holds in pauses too, until
+ * somebody needs them. */
+static void
+vacate(struct shm_region *r, uint64_t extents)
+{
+    uint64_t have = atomic_load(&r->header->committed_extents);
+    atomic_store(&r->header->vacate_from, extents > 0 && extents < have ? have - extents : 0);
+}
+
+/* The walk is over, or given up. What it moved tells of its use, not what lies idle now: writers came
+ * in between. One entry may be what keeps many extents from going back. */
+static void
+end_walk(struct compact *c, const struct held *h, int64_t now_ns)
+{
+    bool useful = c->walk.bytes > h->idle / USE_PART || c->walk.incomplete ||
+        (h->stuck > 0 && c->walk.moved > 0);
+    int64_t longer = 2 * c->pause_ns < PAUSE_MAX_NS ? 2 * c->pause_ns : PAUSE_MAX_NS;
+    c->pause_ns = useful        ? (c->hurries ? 0 : PAUSE_MIN_NS)
+        : longer < PAUSE_MIN_NS ? PAUSE_MIN_NS
+                                : longer;
+    c->walk = (struct gather){.db = 0};
+    c->walks = false;
+    c->idle = h->idle;
+    c->ended_ns = now_ns;
+}
+
+/* Steps until the turn's time is over. */
+static enum gather_result
+walk(struct compact *c, struct engine *e, int64_t until_ns)
+{
+    enum gather_result r = GATHER_MORE;
+    while (r == GATHER_MORE && clock_ns() < until_ns)
+        r = gather_step(&c->walk, e);
+    return r;
+}
+
+/* A pause is longer the less the last walks were of use, and ends when more lies idle than behind the
+ * last one: at once if memory is short. */
+static bool
+is_over(const struct compact *c, const struct held *h, int64_t now_ns)
+{
+    bool urgent = h->is_short && h->idle > h->lent / IDLE_PART;
+    return now_ns >= c->rests_ns ||
+        (!c->walks && h->idle > c->idle + c->idle / USE_PART &&
+            (urgent || now_ns > c->ended_ns + PAUSE_MIN_NS));
+}
+
+/* For INFO. */
+static void
+tell(struct engine *e, int64_t percent, uint64_t moved)
+{
+    struct control_slot_sh *s = &e->control->slot[e->slot];
+    atomic_store_explicit(&s->defrag_running, (uint64_t)percent, memory_order_relaxed);
+    atomic_fetch_add_explicit(&s->defrag_hits, moved, memory_order_relaxed);
+}
+
+bool
+compact_turn(struct compact *c, struct engine *e, uint64_t stuck, uint64_t beyond, int64_t now_ns)
+{
+    struct held h = look_at_memory(e->region, stuck, beyond);
+    if (!is_over(c, &h, now_ns))
+        return c->walks;
+    int64_t percent = effort(c, e, &h);
+    if (percent == 0) {
+        if (c->walks)
+            end_walk(c, &h, now_ns);
+        vacate(e->region, 0);
+        tell(e, 0, 0);
+        return false;
+    }
+    uint64_t moved = c->walk.moved;
+    vacate(e->region, h.stuck);
+    c->walks = true;
+    enum gather_result r = walk(c, e, now_ns + TURN_NS);
+    int64_t took_ns = clock_ns() - now_ns;
+    latency_add(e, "active-defrag-cycle", (uint64_t)took_ns);
+    tell(e, r == GATHER_DONE ? 0 : percent, c->walk.moved - moved);
+    if (r == GATHER_DONE)
+        end_walk(c, &h, now_ns);
+    c->rests_ns = now_ns + took_ns +
+        (r == GATHER_DONE ? c->pause_ns : took_ns * (HURRY - percent) / percent);
+    return c->walks;
+}

@@ -1,0 +1,264 @@
+/* housekeeper_main.c - the housekeeper's process commits memory ahead of the writers, frees what is on the reclaim lists,
+ * sweeps expired keys, and repairs the hints of the span pool.
+ *
+ * Each turn does a bounded piece of everything, then sleeps: not at all while memory is short, a little while things
+ * change, longer when idle. Who finds the pool empty wakes it through the futex word commit_wanted.
+ *
+ * Process: housekeeper, one. Locks: one shard at a time, in short transactions. Crash: each piece is a transaction or a
+ * compare-and-swap; its successor goes on from the region's state.
+ */
+#include <linux/futex.h>
+#include <sys/syscall.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "lib/base/clock.h"
+#include "lib/base/slice.h"
+#include "runtime/exec/evict.h"
+#include "runtime/exec/exec_refuse.h"
+#include "runtime/exec/expire.h"
+#include "worker/housekeeper/age.h"
+#include "worker/housekeeper/compact.h"
+#include "worker/housekeeper/pool.h"
+#include "worker/housekeeper/refusal_log.h"
+#include "worker/housekeeper/region_size.h"
+#include "worker/housekeeper/reloaded.h"
+#include "runtime/observe/latency.h"
+#include "runtime/server/control.h"
+#include "runtime/server/process.h"
+#include "runtime/server/usage.h"
+#include "shm/shm_alloc.h"
+#include "shm/shm_awaited.h"
+#include "shm/shm_cut.h"
+#include "shm/shm_epoch.h"
+#include "shm/shm_gate.h"
+#include "shm/shm_observe.h"
+#include "shm/shm_reclaim.h"
+#include "shm/shm_span.h"
+
+#define RECLAIM_BLOCKS 128u    /* freed in one transaction */
+#define RECLAIM_STEPS 64u      /* transactions a turn */
+#define EXPIRE_STEPS 64u       /* steps of the sweep a turn, at active-expire-effort 1 */
+#define AUDIT_SPANS 4096u      /* looked at in one turn */
+#define LOCKS_US 1000u         /* waited for in one turn: who holds them may wait for the memory that is committed here */
+#define SPARE_NS 1000000000     /* from one look for spans that are kept in vain to the next */
+#define USAGE_NS 250000000
+#define BUSY_SLEEP_NS 1000000
+#define WAY_NS 50000           /* for processes that slept while the housekeeper had their lock */
+#define IDLE_SLEEP_NS 500000000 /* a second's half over hz */
+
+struct housekeeper {
+    struct engine engine;
+    struct pool pool;
+    struct expire_sweep sweep;
+    struct compact compact;
+    struct age age;
+    struct refusal_log refusals;
+    uint64_t audit;            /* next span to audit */
+    unsigned reclaim_shard;
+    uint64_t owners;           /* generations of all process slots, when dead clients' observers were last removed */
+    int64_t spare_ns;          /* last look for spans that shards keep in vain */
+    int64_t usage_ns;          /* last look at processor time and memory */
+    int64_t way_ns;            /* what this turn of the sweep slept for others */
+};
+
+static void
+sleep_ns(struct shm_region *r, uint64_t seen, long ns)
+{
+    struct timespec t = {.tv_nsec = ns};
+    /* the low half of the counter is the futex word (little-endian) */
+    syscall(SYS_futex, &r->header->commit_wanted, FUTEX_WAIT, (uint32_t)seen, &t, NULL, 0);
+}
+
+/* Frees a piece of one shard's list. False: not now, as the lock is busy, for example. */
+static bool
+reclaim_shard(struct housekeeper *k, uint16_t shard, uint64_t wanted)
+{
+    struct shm_tx *tx = &k->engine.tx;
+    if (!shm_tx_begin(tx))
+        return false;
+    shm_tx_enter(tx, &shard, 1);
+    if (tx->want == SHM_WANT_NOTHING)
+        shm_reclaim_step(tx, shard, RECLAIM_BLOCKS);
+    if (tx->want != SHM_WANT_NOTHING) {
+        shm_tx_abort(tx);
+        return false;
+    }
+    bool awaited = shm_lock_is_awaited(tx->region, shard), done = shm_tx_commit(tx);
+    if (awaited)
+        sleep_ns(tx->region, wanted, WAY_NS);
+    return done;
+}
+
+/* Frees a piece of what a given-up snapshot left, of every shard; true if more is left. */
+static bool
+clean_turn(struct housekeeper *k)
+{
+    bool more = false;
+    for (uint16_t shard = 0; shard < k->engine.region->nshards; shard++)
+        more |= shm_cut_clean_step(&k->engine.tx, shard, RECLAIM_BLOCKS);
+    return more;
+}
+
+/* Goes round the shards, so one that has all there is to free gets all steps: a large value lies in
+ * one shard. True if more is left. It ends early if a process wants memory, as expire_turn does. */
+static bool
+reclaim_turn(struct housekeeper *k, uint64_t wanted)
+{
+    struct shm_region *r = k->engine.region;
+    unsigned shards = shm_region_common(r) + 1, steps = 0;
+    for (unsigned in_vain = 0; in_vain < shards && steps < RECLAIM_STEPS;) {
+        uint16_t shard = (uint16_t)(k->reclaim_shard++ % shards);
+        bool done = *(volatile uint64_t *)&r->shards[shard].reclaim_head != 0 &&
+            reclaim_shard(k, shard, wanted);
+        steps += done;
+        in_vain = done ? 0 : in_vain + 1;
+        if (done && atomic_load(&r->header->commit_wanted) != wanted)
+            break;
+    }
+    return shm_reclaim_has_unlinked(r);
+}
+
+/* Has the shards give back the empty spans that they keep against claiming them again and again: once a second that costs nothing,
+ * and what a shard needs no more is the others'. */
+static void
+spare_turn(struct housekeeper *k)
+{
+    struct shm_region *r = k->engine.region;
+    struct shm_tx *tx = &k->engine.tx;
+    if (clock_ns() - k->spare_ns < SPARE_NS || !shm_gate_is_open(r))
+        return;
+    k->spare_ns = clock_ns();
+    for (uint16_t shard = 0; shard <= shm_region_common(r); shard++) {
+        if (!shm_alloc_has_spare(r, shard) || !shm_tx_begin(tx))
+            continue;
+        shm_tx_enter(tx, &shard, 1);
+        if (tx->want == SHM_WANT_NOTHING && shm_alloc_give_spare(tx, shard))
+            shm_tx_commit(tx); /* refused: the next turn tries again */
+        else
+            shm_tx_abort(tx);
+    }
+}
+
+/* Frees one shard of what clients of dead workers watched or waited for. False: not done, try again. */
+static bool
+forget_dead_observers(struct shm_tx *tx, uint16_t shard)
+{
+    for (bool more = true; more;) { /* ends: each round removes some */
+        if (!shm_tx_begin(tx))
+            return false;
+        shm_tx_enter(tx, &shard, 1);
+        more = tx->want == SHM_WANT_NOTHING && shm_observe_sweep(tx, shard);
+        if (tx->want != SHM_WANT_NOTHING) {
+            shm_tx_abort(tx);
+            return false;
+        }
+        if (!shm_tx_commit(tx))
+            return false;
+    }
+    return true;
+}
+
+/* There is something to do only when a process slot has got a new owner. */
+static void
+observers_turn(struct housekeeper *k)
+{
+    struct shm_region *r = k->engine.region;
+    uint64_t owners = 0;
+    bool done = shm_gate_is_open(r);
+    for (unsigned i = 0; i < r->nslots; i++)
+        owners += atomic_load_explicit(&r->slots[i].generation, memory_order_relaxed);
+    if (owners == k->owners)
+        return;
+    for (uint16_t shard = 0; shard < r->nshards && done; shard++)
+        if (shm_observe_any(r, shard))
+            done = forget_dead_observers(&k->engine.tx, shard);
+    if (done)
+        k->owners = owners;
+}
+
+/* True if the sweep has yet to come round, or expired keys are left over. It ends early if a process wants memory:
+ * then the region's count of such wishes is no longer `wanted`. */
+static bool
+expire_turn(struct housekeeper *k, uint64_t wanted)
+{
+    const struct control_sh *c = k->engine.control;
+    uint64_t passes = k->sweep.passes, found = 0;
+    bool keeps = atomic_load(&c->expires_own) ? exec_rests(&k->engine) : exec_keeps_all(&k->engine);
+    if (keeps || atomic_load_explicit(&c->active_expire_off, memory_order_relaxed))
+        return false; /* as in Redis, nothing changes in a pause */
+    for (int64_t i = 0; i < EXPIRE_STEPS * config_number(&k->engine, PARAM_ACTIVE_EXPIRE_EFFORT); i++) {
+        found += keyspace_expire_step(&k->engine, &k->sweep);
+        if (k->sweep.passes != passes && found == 0)
+            return false;
+        if (atomic_load(&k->engine.region->header->commit_wanted) != wanted)
+            return true;
+        if (k->sweep.awaited) {
+            int64_t from = clock_ns();
+            sleep_ns(k->engine.region, wanted, WAY_NS);
+            k->way_ns += clock_ns() - from;
+        }
+    }
+    return true;
+}
+
+static bool
+expire_timed(struct housekeeper *k, uint64_t wanted)
+{
+    int64_t from = clock_ns();
+    k->way_ns = 0;
+    bool more = expire_turn(k, wanted);
+    uint64_t took = (uint64_t)(clock_ns() - from - k->way_ns);
+    latency_add(&k->engine, "expire-cycle", took);
+    atomic_fetch_add_explicit(&k->engine.control->slot[k->engine.slot].expire_ns, took, memory_order_relaxed);
+    return more;
+}
+
+static void
+turn(struct housekeeper *k)
+{
+    struct shm_region *r = k->engine.region;
+    uint64_t wanted = atomic_load(&r->header->commit_wanted);
+    struct shm_slot_sh *slot = &r->slots[k->engine.slot];
+    k->engine.tx.patience_sum_us = LOCKS_US;
+    bool reclaiming = shm_gate_is_open(r) && (clean_turn(k) | reclaim_turn(k, wanted)), hungry = pool_step(&k->pool, clock_ns(), reclaiming);
+    spare_turn(k);
+    observers_turn(k);
+    bool busy = reclaiming | (shm_gate_is_open(r) && expire_timed(k, wanted));
+    evict_look(&k->engine, (uint32_t)(clock_wall_ms() / 1000));
+    busy |= shm_gate_is_open(r) && evict_ahead(&k->engine);
+    age_turn(&k->age, &k->engine, clock_ns());
+    uint64_t beyond = region_size_turn(r, k->engine.control);
+    busy |= shm_gate_is_open(r) && compact_turn(&k->compact, &k->engine, k->pool.stuck, beyond, clock_ns());
+    shm_span_audit(r, &k->audit, AUDIT_SPANS, shm_epoch_advance(r));
+    process_turned(slot);
+    engine_publish(&k->engine);
+    reloaded_take(&k->engine);
+    if (clock_ns() - k->usage_ns > USAGE_NS) {
+        k->usage_ns = clock_ns();
+        usage_publish(&k->engine);
+        refusal_log_look(&k->refusals, &k->engine);
+    }
+    if (!hungry)
+        sleep_ns(r, wanted, busy ? BUSY_SLEEP_NS : IDLE_SLEEP_NS / config_number(&k->engine, PARAM_HZ));
+}
+
+bool
+housekeeper_main(const struct heritage *h, unsigned slot)
+{
+    static struct housekeeper k; /* the process's only one; too large for the stack */
+    if (!process_take(h, slot))
+        return false;
+    if (!engine_open(&k.engine, h->region, slot))
+        never_reached("a new process has memory for its engine");
+    k.engine.tx.gate = SHM_TX_TURNS_BACK; /* who closed the gate may wait for memory */
+    k.engine.tx.urgent = true; /* what it does makes room */
+    config_settle(&k.engine);
+    pool_init(&k.pool, h->region, slot);
+    process_up(h, slot);
+    slice_set(SLICE_LONG); /* makes way at once for a worker that wakes on its core */
+    while (process_orders(h) == PROCESS_GO_ON)
+        turn(&k);
+    engine_close(&k.engine);
+    process_end(h, slot);
+}

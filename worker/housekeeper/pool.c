@@ -1,0 +1,187 @@
+/* pool.c - how large the reserve is, and keeping it so (see pool.h). Fails: refused memory lowers the region's limit. */
+#include "worker/housekeeper/pool.h"
+
+#include <sys/mman.h>
+
+#include "shm/shm_back.h"
+#include "shm/shm_gate.h"
+#include "shm/shm_span.h"
+
+#define POOL_MIN (32u << 20)
+#define POOL_MAX (256u << 20)
+#define POOL_REST (1u << 19) /* so that one extent is enough for an empty server */
+#define POOL_REST_PART 16u
+#define GROWN_SPANS 16u                /* so many more in use: the data grow */
+#define REST_NS (2 * SECOND_NS)
+#define LARGE_EXTENTS 128u             /* a server that has so many has its front in huge pages */
+#define SPANS(bytes) ((uint64_t)(bytes) / SHM_SPAN_BYTES)
+#define STEP_EXTENTS 4u
+#define SECOND_NS 1000000000LL
+#define SURPLUS_NS SECOND_NS
+#define NEEDED_NS (30 * SECOND_NS) /* longer than a union of millions of members reads before it needs memory again */
+
+void
+pool_init(struct pool *p, struct shm_region *r, unsigned slot)
+{
+    *p = (struct pool){.region = r, .slot = slot, .reserve = SPANS(POOL_REST)};
+    shm_hollow_count(r);
+}
+
+static bool
+grows(const struct pool *p, int64_t now_ns)
+{
+    return p->grown_ns != 0 && now_ns - p->grown_ns < REST_NS;
+}
+
+/* The least that is kept: little while the data rest. */
+static uint64_t
+least(const struct pool *p, uint64_t used, int64_t now_ns)
+{
+    if (grows(p, now_ns))
+        return SPANS(POOL_MIN);
+    uint64_t part = used / POOL_REST_PART;
+    return part < SPANS(POOL_REST) ? SPANS(POOL_REST) : part < SPANS(POOL_MIN) ? part : SPANS(POOL_MIN);
+}
+
+/* The reserve follows what was used, upwards at once, downwards each second. Files that are loaded need none: loaders wait for memory, and
+ * what is committed beyond the data would only be given back. */
+static void
+adapt(struct pool *p, uint64_t used, int64_t now_ns)
+{
+    if (used > p->used_before + GROWN_SPANS && p->second_ns != 0)
+        p->grown_ns = now_ns;
+    uint64_t min = least(p, used, now_ns);
+    if (p->reserve < min)
+        p->reserve = min;
+    if (now_ns - p->second_ns < SECOND_NS)
+        return;
+    uint64_t quarter = used > p->used_before && shm_gate_is_open(p->region) ? (used - p->used_before) / 4 : 0;
+    uint64_t wanted = quarter < min ? min : quarter > SPANS(POOL_MAX) ? SPANS(POOL_MAX) : quarter;
+    p->reserve = wanted > p->reserve || min < SPANS(POOL_MIN) ? wanted : p->reserve - (p->reserve - wanted + 1) / 2;
+    p->used_before = used;
+    p->second_ns = now_ns;
+}
+
+/* Has the kernel zero a huge page, which it then gives to the next who wants one: shm_region_commit.
+ *
+ * There it would be zeroed without a pause for whom the core is wanted by: 0.3 ms, and 4 ms in a virtual machine whose host gives memory
+ * when it is first touched. The first touch of private memory makes way. Writers of new keys on the housekeeper's core, 150,000 a second,
+ * had a p99 of 3.0 ms without this, of 0.25 ms with it (Linux 6.18). */
+static void
+ready_huge_page(void)
+{
+    size_t room = 2 * SHM_EXTENT_BYTES - 4096; /* one huge page lies in it, wherever it begins */
+    char *p = mmap(NULL, room, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    if (p == MAP_FAILED)
+        return;
+    madvise(p, room, MADV_HUGEPAGE);
+    *(volatile char *)(p + SHM_EXTENT_BYTES - 4096) = 1;
+    munmap(p, room);
+}
+
+/* One extent, between those who want the core. Nobody is served while files are loaded: then the page would be zeroed twice in vain. */
+static bool
+commit_extent(struct pool *p)
+{
+    slice_yield(&p->work);
+    if (p->region->header->page_kind == SHM_PAGES_THP && shm_gate_is_open(p->region))
+        ready_huge_page();
+    return shm_region_commit(p->region, 1) == 1;
+}
+
+/* Commits what `lacking` spans need, a few extents at a time: first those that have given their memory back in part. */
+static bool
+commit(struct pool *p, uint64_t lacking, int64_t now_ns)
+{
+    struct shm_header_sh *h = p->region->header;
+    uint64_t extents = (lacking + SHM_SPANS_PER_EXTENT - 1) / SHM_SPANS_PER_EXTENT;
+    unsigned step = extents < STEP_EXTENTS ? (unsigned)extents : STEP_EXTENTS;
+    if (p->refused_ns && now_ns - p->refused_ns <= SECOND_NS)
+        return false;
+    while (step > 0 && shm_hollow_fill(p->region, &p->hollow))
+        step--;
+    if (step > 0 && atomic_load(&h->committed_extents) >= atomic_load(&h->allowed_extents))
+        return false;
+    while (step > 0 && commit_extent(p))
+        step--;
+    p->refused_ns = step == 0 ? 0 : now_ns;
+    atomic_store(&h->committed_limit, atomic_load(step == 0 ? &h->allowed_extents : &h->committed_extents));
+    return step == 0;
+}
+
+/* Gives back a piece of what has been too much for a while: the last extents, or while the data rest free spans before them. */
+static void
+give_back(struct pool *p, uint64_t spare, int64_t now_ns)
+{
+    uint64_t extents = spare > p->reserve ? (spare - p->reserve) / SHM_SPANS_PER_EXTENT : 0;
+    p->stuck = extents < p->stuck ? extents : p->stuck;
+    if (extents == 0) {
+        p->surplus_ns = 0;
+        return;
+    }
+    if (p->surplus_ns == 0)
+        p->surplus_ns = now_ns;
+    if (now_ns - p->surplus_ns < SURPLUS_NS)
+        return;
+    unsigned n = extents < SHM_RETURN_EXTENTS_MAX ? (unsigned)extents : SHM_RETURN_EXTENTS_MAX;
+    bool gives = shm_return_begin(p->region, p->slot, &p->giving, n) > 0;
+    p->stuck = extents - p->giving.n;
+    uint64_t between = spare - p->reserve < SHM_HOLLOW_MAX ? spare - p->reserve : SHM_HOLLOW_MAX;
+    if (!gives && !grows(p, now_ns))
+        gives = shm_hollow_begin(p->region, p->slot, &p->hollow, (unsigned)between) > 0;
+    if (!gives)
+        p->surplus_ns = now_ns; /* the last extent is in use: look again later */
+}
+
+/* Twice what a large command had claimed, so that its next try gets on, till it has ended. */
+static uint64_t
+needed(struct pool *p, int64_t now_ns)
+{
+    _Atomic uint64_t *told = &p->region->header->spans_needed;
+    uint64_t n = atomic_load(told) ? atomic_exchange(told, 0) : 0;
+    if (n > 0 && n >= p->needed / 2) {
+        p->needed = n > p->needed ? n : p->needed;
+        p->needed_ns = now_ns;
+    } else if (now_ns - p->needed_ns > NEEDED_NS) {
+        p->needed = 0;
+    }
+    return 2 * p->needed;
+}
+
+bool
+pool_step(struct pool *p, int64_t now_ns, bool reclaiming)
+{
+    struct shm_header_sh *h = p->region->header;
+    uint64_t wanted = atomic_load(&h->commit_wanted);
+    bool missed = wanted != p->wanted_before;
+    p->wanted_before = wanted;
+    if (!shm_return_finish(p->region, p->slot, &p->giving)) {
+        if (!missed)
+            return false;
+        shm_return_cancel(p->region, &p->giving);
+    }
+    if (!shm_hollow_finish(p->region, p->slot, &p->hollow)) {
+        if (!missed)
+            return false;
+        shm_hollow_cancel(p->region, &p->hollow);
+    }
+    uint64_t spare = shm_span_count_free(p->region);
+    uint64_t all = atomic_load(&h->committed_extents) * SHM_SPANS_PER_EXTENT - shm_hollow_spans(h);
+    if (missed)
+        p->grown_ns = now_ns;
+    adapt(p, all > spare ? all - spare : 0, now_ns);
+    uint64_t enough = reclaiming && !missed && p->reserve > SPANS(POOL_MIN) / 2 ? SPANS(POOL_MIN) / 2 : p->reserve;
+    uint64_t large = needed(p, now_ns);
+    if (!p->has_huge_front && all >= LARGE_EXTENTS * SHM_SPANS_PER_EXTENT) {
+        p->has_huge_front = true;
+        shm_back_huge(p->region);
+    }
+    enough = large > enough ? large : enough;
+    if (spare < enough || large > p->reserve)
+        p->stuck = 0;
+    if (spare < enough)
+        return commit(p, enough - spare, now_ns);
+    if (large <= p->reserve)
+        give_back(p, spare, now_ns);
+    return false;
+}

@@ -1,0 +1,42 @@
+/* region_size.c - see region_size.h. */
+#include "worker/housekeeper/region_size.h"
+
+#include "lib/base/log.h"
+
+static unsigned long
+mb(const struct shm_region *r, uint64_t extents)
+{
+    return (unsigned long)(shm_region_bytes(r, extents) >> 20);
+}
+
+/* Where the system had refused memory, the limit for writers stays what it had given (pool.c). */
+static void
+limit(struct shm_region *r, uint64_t extents)
+{
+    struct shm_header_sh *h = r->header;
+    uint64_t before = atomic_load(&h->allowed_extents), told = atomic_load(&h->committed_limit);
+    atomic_store(&h->allowed_extents, extents);
+    if (told == before || told > extents)
+        atomic_store(&h->committed_limit, extents);
+}
+
+uint64_t
+region_size_turn(struct shm_region *r, const struct control_sh *c)
+{
+    uint64_t wanted = atomic_load(&c->region_extents);
+    uint64_t has = atomic_load(&r->header->committed_extents);
+    uint64_t now = wanted > has ? wanted : has;
+    if (wanted == 0)
+        return 0;
+    static uint64_t told;
+    if (now > wanted && told != wanted)
+        log_notice("the region has %lu MB and may have %lu: what falls free goes back", mb(r, now),
+            mb(r, wanted));
+    told = now > wanted ? wanted : 0;
+    if (now != atomic_load(&r->header->allowed_extents)) {
+        limit(r, now);
+        if (now == wanted)
+            log_notice("the region may take %lu MB from now on", mb(r, now));
+    }
+    return has > wanted ? has - wanted : 0;
+}

@@ -1,0 +1,50 @@
+/* reloaded.c - see reloaded.h. */
+#include "worker/housekeeper/reloaded.h"
+
+#include <string.h>
+
+#include "runtime/acl/acl_audit.h"
+#include "runtime/acl/acl_require.h"
+#include "runtime/server/control.h"
+
+/* The default user's password follows requirepass, but only if that changes: ACL SETUSER may have
+ * given him others since. False: not yet. */
+static bool
+follow_password(struct engine *e)
+{
+    const struct config_page_sh *page = &e->control->config;
+    const char *password = page->reload.text[params[PARAM_REQUIREPASS].text];
+    size_t len = (size_t)config_value(&page->reload, PARAM_REQUIREPASS);
+    char live[PARAM_TEXT_MAX];
+    config_read_text(e, PARAM_REQUIREPASS, live);
+    bool same = len == (size_t)config_number(e, PARAM_REQUIREPASS) &&
+        memcmp(live, password, len) == 0;
+    if (!page->reload_marked[PARAM_REQUIREPASS] || same)
+        return true;
+    if (!acl_require(e, password, len))
+        return false;
+    acl_audit_required(e, NULL, len > 0);
+    return true;
+}
+
+void
+reloaded_take(struct engine *e)
+{
+    struct config_page_sh *page = &e->control->config;
+    struct param_value v = {0};
+    if (atomic_load_explicit(&page->reload_whole, memory_order_acquire) == 0 || !follow_password(e))
+        return;
+    config_enter(e);
+    struct config_sh *next = config_begin(e);
+    for (int id = 0; id < PARAM_COUNT; id++) {
+        if (!page->reload_marked[id])
+            continue;
+        config_get(&page->reload, id, &v);
+        config_put(next, id, &v);
+    }
+    tls_change_announce(e->control);
+    config_publish(e);
+    config_leave(e);
+    /* behind the publication: after a death in between the same is copied twice */
+    atomic_store_explicit(&page->reload_whole, 0, memory_order_release);
+}
