@@ -1,0 +1,19 @@
+"""released.py - the programs of released versions, for tests of upgrades and of mixed groups."""
+import os
+import subprocess
+
+import harness
+
+BUILD_S = 4800  # scripts/test has the compiler give way to all other tests
+NO_HISTORY = 3  # exit status of scripts/released
+
+
+def program(commit, name="kvstash"):
+    """The path of kvstash or kvstash-sentinel as released with this commit. The first call builds
+    them, which takes a minute. Raises harness.Skip in a tree without that history."""
+    script = os.path.join(harness.TOP, "scripts", "released")
+    done = subprocess.run([script, commit], stdout=subprocess.PIPE, text=True, timeout=BUILD_S)
+    if done.returncode == NO_HISTORY:
+        raise harness.Skip("no history here that has the released version %s" % commit)
+    done.check_returncode()
+    return os.path.join(done.stdout.strip(), name)
