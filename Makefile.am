@@ -1,5 +1,7 @@
 # One Makefile for the tree; each folder brings its fragment. The order is the order of the layers.
 AM_CPPFLAGS = -I$(top_srcdir) $(KV_CPPFLAGS)
+# No source reads the macros of configure. They include the version, so each release would change every command line.
+DEFS =
 AM_CFLAGS = $(KV_CFLAGS)
 AM_LDFLAGS = $(KV_LDFLAGS)
 

@@ -14,6 +14,7 @@
 #include "cli/bench_process.h"
 #include "cli/bench_report.h"
 #include "cli/link.h"
+#include "lib/base/version.h"
 
 #define TESTS_MAX 32u
 
@@ -268,7 +269,7 @@ main(int argc, char **argv)
         return EXIT_SUCCESS;
     }
     if (b.options.version) {
-        puts("kvstash-benchmark " PACKAGE_VERSION);
+        puts("kvstash-benchmark " KVSTASH_VERSION);
         return EXIT_SUCCESS;
     }
     if (operand < argc)

@@ -15,6 +15,7 @@
 #include "cli/cli_options.h"
 #include "cli/cli_talk.h"
 #include "cli/tools.h"
+#include "lib/base/version.h"
 
 #define READ_STEP 65536u
 
@@ -126,7 +127,7 @@ main(int argc, char **argv)
         return EXIT_SUCCESS;
     }
     if (o.version) {
-        puts("kvstash-cli " PACKAGE_VERSION);
+        puts("kvstash-cli " KVSTASH_VERSION);
         return EXIT_SUCCESS;
     }
     o.password = link_password(o.password);

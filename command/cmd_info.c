@@ -15,6 +15,7 @@
 
 #include "lib/base/buf.h"
 #include "lib/base/clock.h"
+#include "lib/base/version.h"
 #include "types/common/cmd_rows.h"
 #include "command/metrics.h"
 #include "runtime/lua/function_engine.h"
@@ -95,7 +96,7 @@ info_server(struct info *i)
     clock_gettime(CLOCK_REALTIME, &now);
     int64_t up = (int64_t)now.tv_sec - c->started_ms / 1000, ends_ms = atomic_load(&c->followed_until_ms);
     uname(&u);
-    FIELD(i, "redis_version:%s\r\nredis_git_sha1:00000000\r\nredis_git_dirty:0\r\nredis_build_id:%s", c->redis_version, "kvstash-" CONTROL_VERSION);
+    FIELD(i, "redis_version:%s\r\nredis_git_sha1:00000000\r\nredis_git_dirty:0\r\nredis_build_id:%s", c->redis_version, "kvstash-" KVSTASH_VERSION);
     FIELD(i, "redis_mode:%s", i->engine->cluster ? "cluster" : "standalone");
     FIELD(i, "os:%s %s %s\r\narch_bits:64", u.sysname, u.release, u.machine);
     FIELD(i, "monotonic_clock:%s\r\nmultiplexing_api:epoll\r\natomicvar_api:c11-builtin", c->ns_per_tick ? "X86 TSC" : "POSIX clock_gettime");
@@ -109,7 +110,7 @@ info_server(struct info *i)
     if (ends_ms != 0)
         FIELD(i, "shutdown_in_milliseconds:%ld", (long)(ends_ms - clock_ms()));
     FIELD(i, "config_reload_status:%s", atomic_load(&c->config.reload_refused) ? "err" : "ok");
-    FIELD(i, "server_name:kv-stash\r\nkvstash_version:%s", CONTROL_VERSION);
+    FIELD(i, "server_name:kv-stash\r\nkvstash_version:%s", KVSTASH_VERSION);
     config_read_text(i->engine, PARAM_AVAILABILITY_ZONE, zone);
     FIELD(i, "availability_zone:%s", zone);
     FIELD(i, "region_file:%s\r\nregion_file_gone:%u", i->engine->region->path, atomic_load(&c->region_file_gone));

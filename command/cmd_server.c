@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <sys/time.h>
 
+#include "lib/base/version.h"
 #include "types/common/cmd_rows.h"
 #include "runtime/server/cmd.h"
 #include "runtime/server/control.h"
@@ -57,7 +58,7 @@ cmd_lolwut(struct cmd *c)
         }
         buf_append_str(&text, "================================================\n");
     }
-    buf_append_str(&text, "kv-stash " CONTROL_VERSION ", Redis ver. 7.0.15\n");
+    buf_append_str(&text, "kv-stash " KVSTASH_VERSION ", Redis ver. 7.0.15\n");
     if (buf_failed(&text))
         cmd_error(c, "ERR no private memory for the drawing");
     else

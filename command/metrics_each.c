@@ -9,6 +9,7 @@
 #include <string.h>
 #include <sys/utsname.h>
 
+#include "lib/base/version.h"
 #include "runtime/observe/latency.h"
 #include "command/metrics.h"
 #include "replication/replica/replica.h"
@@ -43,7 +44,7 @@ metrics_instance(struct metrics *r, const struct metric *m)
         pid, sizeof pid, "%lu", (unsigned long)atomic_load(&r->engine->region->header->master_pid));
     param_format(&params[PARAM_MAXMEMORY_POLICY], &value, policy);
     const struct metric_label labels[] = {{"maxmemory_policy", policy}, {"os", os},
-        {"process_id", pid}, {"redis_build_id", "kvstash-" CONTROL_VERSION},
+        {"process_id", pid}, {"redis_build_id", "kvstash-" KVSTASH_VERSION},
         {"redis_mode", r->engine->cluster ? "cluster" : "standalone"},
         {"redis_version", c->redis_version}, {"role", follows ? "slave" : "master"},
         {"run_id", c->run_id}, {"tcp_port", port}, {0}};

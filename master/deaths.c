@@ -14,6 +14,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/log.h"
 #include "lib/base/printable.h"
+#include "lib/base/version.h"
 #include "master/symbols.h"
 #include "runtime/server/control.h"
 #include "runtime/server/panic.h"
@@ -172,7 +173,7 @@ tell_crash(const struct report *r, pid_t pid, const char *who, const char *doing
     signal_name(r->signal, name);
     put_cause(r, pid, cause);
     log_begin(&line, LOG_LEVEL_WARNING,
-        "kv-stash " CONTROL_VERSION " crashed by signal: %d (%s)%.1500s; process %d, %s", r->signal,
+        "kv-stash " KVSTASH_VERSION " crashed by signal: %d (%s)%.1500s; process %d, %s", r->signal,
         name, cause, (int)pid, who);
     log_put_said(&line, "died", "%d", (int)pid);
     log_put_said(&line, "role", "%s", who);

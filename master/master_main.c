@@ -19,6 +19,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "lib/base/version.h"
 #include "runtime/acl/acl_commands.h"
 #include "lib/base/allowed.h"
 #include "lib/base/clock.h"
@@ -595,8 +596,8 @@ start(struct serve *s)
     allowed_find();
     open_log();
     if (handover_refusal())
-        log_warning("the new program did not take over: %s; kv-stash " CONTROL_VERSION " goes on", handover_refusal());
-    log_notice("kv-stash " CONTROL_VERSION " starts, PID: %d", (int)getpid());
+        log_warning("the new program did not take over: %s; kv-stash " KVSTASH_VERSION " goes on", handover_refusal());
+    log_notice("kv-stash " KVSTASH_VERSION " starts, PID: %d", (int)getpid());
     tell_warnings();
     tell_who_reads_metrics();
     tell_who_is_let_in();
@@ -747,8 +748,8 @@ main(int argc, char **argv)
     }
     if (options.given[OPTION_VERSION]) {
         /* scripts look for the third word, and others for the first number */
-        puts(options.as_redis ? "Redis server v=" CONTROL_REDIS " sha=00000000:0 malloc=kv-stash-" CONTROL_VERSION " bits=64 build=0"
-                              : "kv-stash " CONTROL_VERSION);
+        puts(options.as_redis ? "Redis server v=" CONTROL_REDIS " sha=00000000:0 malloc=kv-stash-" KVSTASH_VERSION " bits=64 build=0"
+                              : "kv-stash " KVSTASH_VERSION);
         return 0;
     }
     read_settings();

@@ -26,6 +26,7 @@
 #include "lib/base/log_role.h"
 #include "lib/base/supervise.h"
 #include "lib/base/title.h"
+#include "lib/base/version.h"
 #include "sentinel/groups/agree.h"
 #include "sentinel/groups/change.h"
 #include "sentinel/front/client.h"
@@ -46,7 +47,6 @@
 #include "sentinel/tls.h"
 #include "sentinel/groups/unwatch.h"
 #include "sentinel/front/users.h"
-#include "sentinel/version.h"
 #include "sentinel/groups/watch.h"
 
 #define TURN_S 0.1
@@ -265,7 +265,7 @@ make_room(struct sentinel *s)
 static void
 announce(struct sentinel *s)
 {
-    log_notice("kvstash-sentinel " SENTINEL_VERSION " serves on port %d",
+    log_notice("kvstash-sentinel " KVSTASH_VERSION " serves on port %d",
         (int)(s->settings.port ? s->settings.port : s->settings.tls_port));
     if (!s->id[0])
         sentinel_make_id(s->id);
@@ -334,7 +334,7 @@ main(int argc, char **argv)
     bool node = argc > 1 && strcmp(argv[1], "--node") == 0;
     int first = 1 + (tests || node);
     if (argc > 1 && (strcmp(argv[1], "-v") == 0 || strcmp(argv[1], "--version") == 0)) {
-        printf("kvstash-sentinel " SENTINEL_VERSION "\n");
+        printf("kvstash-sentinel " KVSTASH_VERSION "\n");
         return 0;
     }
     if (argc <= first || strcmp(argv[1], "-h") == 0 || strcmp(argv[1], "--help") == 0) {

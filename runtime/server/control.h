@@ -18,7 +18,6 @@
 #include "shm/shm_layout.h"
 
 #define CONTROL_RUN_ID 40
-#define CONTROL_VERSION "0.1.0"
 #define CONTROL_REDIS "7.4.7" /* redis-version, unless somebody sets it */
 #define CONTROL_REDIS_MAX 16  /* with its end */
 #define CONTROL_PATH_MAX 4096

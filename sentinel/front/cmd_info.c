@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "lib/base/clock.h"
+#include "lib/base/version.h"
 #include "sentinel/groups/agree.h"
 #include "sentinel/front/channels.h"
 #include "sentinel/front/client.h"
@@ -29,7 +30,7 @@ put_server(struct buf *b, const struct sentinel *s)
     uname(&os);
     buf_printf(b,
         "redis_version:" REDIS_VERSION
-        "\r\nredis_mode:sentinel\r\nkvstash_version:" SENTINEL_VERSION
+        "\r\nredis_mode:sentinel\r\nkvstash_version:" KVSTASH_VERSION
         "\r\nos:%s %s %s\r\narch_bits:%zu\r\nprocess_id:%d\r\nrun_id:%s\r\ntcp_port:%" PRId64
         "\r\nserver_time_usec:%" PRId64 "\r\nuptime_in_seconds:%" PRId64
         "\r\nuptime_in_days:%" PRId64 "\r\nconfig_file:%s\r\n",

@@ -7,6 +7,7 @@
 #include <sys/resource.h>
 
 #include "lib/base/clock.h"
+#include "lib/base/version.h"
 #include "sentinel/groups/agree.h"
 #include "sentinel/front/client.h"
 #include "sentinel/front/cmd.h"
@@ -17,7 +18,6 @@
 #include "sentinel/groups/past.h"
 #include "sentinel/groups/scripts.h"
 #include "sentinel/groups/told.h"
-#include "sentinel/version.h"
 
 #define LABELS_MAX 4
 
@@ -122,7 +122,7 @@ failures(struct sentinel *s)
 static void
 version(struct look *l)
 {
-    GIVE(l, 1, {"version", SENTINEL_VERSION}, {"id", l->sentinel->id});
+    GIVE(l, 1, {"version", KVSTASH_VERSION}, {"id", l->sentinel->id});
 }
 
 static void

@@ -8,6 +8,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/json_put.h"
+#include "lib/base/version.h"
 #include "sentinel/groups/agree.h"
 #include "sentinel/front/cmd.h"
 #include "sentinel/engine/engine.h"
@@ -20,7 +21,6 @@
 #include "sentinel/groups/told.h"
 #include "sentinel/lines.h"
 #include "sentinel/tls.h"
-#include "sentinel/version.h"
 #include "sentinel/groups/watch.h"
 #include "lib/web/shown.h"
 
@@ -274,7 +274,7 @@ status_write(struct buf *to, struct sentinel *s)
 {
     json_int_t port = (json_int_t)(s->settings.port ? s->settings.port : s->settings.tls_port);
     json_put(to,
-        json_pack("{s:s, s:I, s:I, s:I, s:o, s:o, s:o, s:o, s:o}", "version", SENTINEL_VERSION,
+        json_pack("{s:s, s:I, s:I, s:I, s:o, s:o, s:o, s:o, s:o}", "version", KVSTASH_VERSION,
             "port", port, "uptime_s", age_s(s->started_ms), "watched", (json_int_t)group_count(s),
             "alarms", tell_alarms(s), "groups", tell_groups(s), "past", tell_past(s), "sentinels",
             tell_sentinels(s), "engine", tell_engine(s)),

@@ -11,6 +11,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/json_put.h"
+#include "lib/base/version.h"
 #include "telemetry/exporter/alarms.h"
 #include "telemetry/exporter/health.h"
 #include "lib/web/shown.h"
@@ -37,7 +38,7 @@ tell_server(const struct engine *e)
     bool ready = health_is_ready(e, &why);
     usage_memory(e, &m);
     json_t *server = json_pack("{s:s, s:I, s:I, s:b, s:o, s:I, s:I, s:I, s:I}", "version",
-        CONTROL_VERSION, "port", (json_int_t)c->port, "uptime_s",
+        KVSTASH_VERSION, "port", (json_int_t)c->port, "uptime_s",
         (json_int_t)((clock_wall_ms() - c->started_ms) / 1000), "ready", ready, "why",
         shown(buf_head(&why), ready ? 0 : buf_pending(&why) - 1, 0), "maxmemory",
         (json_int_t)config_number(e, PARAM_MAXMEMORY), "region",

@@ -10,6 +10,7 @@
 
 #include "lib/base/decimal.h"
 #include "lib/base/json_text.h"
+#include "lib/base/version.h"
 #include "runtime/server/control.h"
 #include "runtime/server/stats.h"
 
@@ -67,10 +68,10 @@ otlp_begin(struct buf *out, const char *service, const char *instance)
 {
     PUT(out, "{\"resourceSpans\":[{\"resource\":{\"attributes\":[");
     put_text(out, "", "service.name", service);
-    put_text(out, ",", "service.version", CONTROL_VERSION);
+    put_text(out, ",", "service.version", KVSTASH_VERSION);
     put_text(out, ",", "service.instance.id", instance);
     buf_append_str(out,
-        "]},\"scopeSpans\":[{\"scope\":{\"name\":\"kvstash\",\"version\":\"" CONTROL_VERSION
+        "]},\"scopeSpans\":[{\"scope\":{\"name\":\"kvstash\",\"version\":\"" KVSTASH_VERSION
         "\"},\"spans\":[");
 }
 

@@ -6,6 +6,7 @@ program's. A function can crash, hang, or answer no; its first instructions are 
 """
 import os
 import platform
+import re
 import shutil
 import signal
 import struct
@@ -15,7 +16,9 @@ import threading
 import harness
 
 TOOK_OVER = "took over from the program before"  # a server's log says it
-VERSION, NEXT = b"0.1.0", b"0.1.1"
+with open(os.path.join(harness.TOP, "lib/base/version.h"), encoding="ascii") as header:
+    VERSION = re.search(r'define KVSTASH_VERSION "(.*)"', header.read())[1]
+NEXT = VERSION[:-1] + str((int(VERSION[-1]) + 1) % 10)  # as long as VERSION: it is written over it
 BUILD_ID = struct.pack("<III", 4, 20, 3) + b"GNU\0"  # the head of the note, elf(5)
 
 PAUSES = b"\xb8\x22\x00\x00\x00\x0f\x05\xeb\xf7"  # pause(2) in a loop: others need the processors
@@ -52,8 +55,8 @@ def make(path, program=harness.KVSTASH, **functions):
     """Writes the next version of the program. functions: which one does what instead."""
     with open(program, "rb") as f:
         text = f.read()
-    for name in (b"kv-stash ", b"kvstash-"):
-        text = text.replace(name + VERSION, name + NEXT)
+    for name in ("kv-stash ", "kvstash-"):
+        text = text.replace((name + VERSION).encode(), (name + NEXT).encode())
     text = bytearray(text)
     note = text.index(BUILD_ID) + len(BUILD_ID)
     text[note] ^= 0xFF

@@ -36,7 +36,8 @@ def upgrade_under_load(folder):
             server.process.send_signal(signal.SIGUSR2)
             server.says(successor.TOOK_OVER, turn + 1)
             info = server.info("server")
-            assert info["redis_build_id"] == ("kvstash-0.1.1", "kvstash-0.1.0")[turn], info
+            version = (successor.NEXT, successor.VERSION)[turn]
+            assert info["redis_build_id"] == "kvstash-" + version, info
             assert info["process_id"] == str(pid) and server.is_running(), info
         time.sleep(0.2)
         successor.check(clients, server)
@@ -112,7 +113,7 @@ def goes_on(program, words, failed):
             value = idle.command("GET", "key")
             assert value == (program or "none").encode(), value
             info = server.info("server")
-            assert info["redis_build_id"] == "kvstash-0.1.0", info
+            assert info["redis_build_id"] == "kvstash-" + successor.VERSION, info
             assert info["process_id"] == str(server.process.pid), info
             assert successor.TOOK_OVER not in server.read_log()
     except BaseException as e:  # told by the main thread

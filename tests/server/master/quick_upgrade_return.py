@@ -58,7 +58,7 @@ def fails_and_is_mended(failing, good):
             assert f.read() == "kvstash\n"  # by which service scripts find it
         write(conf, "timeout 55\n")
         server.upgrade(good)
-        assert server.info("server")["redis_build_id"] == "kvstash-0.1.1"
+        assert server.info("server")["redis_build_id"] == "kvstash-" + successor.NEXT
         assert server.command("GET", "key") == b"value"
 
 
@@ -108,7 +108,7 @@ def link_leads_elsewhere(good):
         server.says(successor.TOOK_OVER)
         assert server.command("SET", "key", "value") == "OK"
         assert time.time() >= until
-        assert server.info("server")["redis_build_id"] == "kvstash-0.1.1"
+        assert server.info("server")["redis_build_id"] == "kvstash-" + successor.NEXT
 
 
 def end_is_not_forgotten(failing):
