@@ -12,11 +12,8 @@
 #ifndef KVSTASH_EXEC_EXEC_OFFLOAD_H
 #define KVSTASH_EXEC_EXEC_OFFLOAD_H
 
+#include "runtime/exec/exec_threshold.h"
 #include "runtime/server/cmd.h"
-
-/* Some 5 to 20 ms of most commands, while the way there and back takes less than one. */
-#define EXEC_LONG_ELEMENTS 10000u
-#define EXEC_LONG_MS 10
 
 /* A command is about to touch so many elements. True: it is not to go on, but to return, and comes again;
  * tx->want says why. */

@@ -5,6 +5,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/large.h"
+#include "runtime/exec/exec_threshold.h"
 #include "runtime/server/part.h"
 #include "shm/shm_awaited.h"
 #include "shm/shm_crash.h"
@@ -12,10 +13,10 @@
 #include "shm/shm_table.h"
 #include "runtime/value/type_string.h"
 
-#define STEPS 8u /* looks at the clock are at most so many small steps apart */
+#define STEPS EXEC_THRESHOLD(7u) /* small steps between two looks at the clock */
 /* How long the locks are held if nobody sleeps for one. Who has not waited long enough to sleep
  * tries again each millisecond. */
-#define MOST_NS 1000000
+#define MOST_NS EXEC_THRESHOLD(1000000)
 #define REST_NS 1000   /* that others have them at least; the kernel makes some 50 us of it */
 #define GIVE_WAY_MS 10 /* a writer tries again each millisecond */
 #define SLOT_WORDS ((SHM_SLOTS_MAX + 63) / 64)
@@ -351,7 +352,7 @@ rest(void *arg)
     struct exec_state *x = &e->exec;
     if (!e->tx.reading || x->long_steps-- > 0)
         return;
-    x->long_steps = STEPS - 1;
+    x->long_steps = STEPS;
     int64_t held_ns = clock_ns() - x->long_since_ns;
     if (held_ns < x->long_without_ns || (held_ns < MOST_NS && !is_awaited(&e->tx)))
         return;

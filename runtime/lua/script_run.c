@@ -34,8 +34,10 @@ may_be_offloaded(struct script_run *run)
 {
     struct cmd *outer = run->block.outer;
     int64_t now = clock_ms();
-    if (run->looked == 0)
+    if (run->looked == 0) {
         run->since_ms = now;
+        return false;
+    }
     int64_t ran = now - run->since_ms,
             slow = config_number(outer->engine, PARAM_BUSY_REPLY_THRESHOLD);
     if (slow > 0 && ran >= slow) /* others may have been told that it is busy here */

@@ -5,8 +5,8 @@
 #include "runtime/exec/exec_offload.h"
 #include "runtime/exec/keyspace.h"
 
-#define MANY 50000u /* members are removed in some 20 ms */
-#define CELLS 200u  /* of LCS's table are as much work as an element */
+#define MANY EXEC_THRESHOLD(50000u) /* members are removed in some 20 ms */
+#define CELLS 200u                  /* of LCS's table are as much work as an element */
 
 /* The entry of key number k, as it lies there: nothing expires by this look. NULL: it is absent. */
 static struct shm_entry_sh *

@@ -9,10 +9,12 @@
 #ifndef KVSTASH_COMMAND_TOUCHES_H
 #define KVSTASH_COMMAND_TOUCHES_H
 
+#include "runtime/exec/exec_threshold.h"
 #include "runtime/server/cmd.h"
 
 #define TOUCHES_ELEMENT_BYTES 1024u
-#define TOUCHES_SEARCHED 200000u /* elements of a list are compared in some 2 ms */
+/* So many elements of a list are compared in some 2 ms. */
+#define TOUCHES_SEARCHED EXEC_THRESHOLD(200000u)
 
 /* All that its keys hold. */
 uint64_t touches_keys(struct cmd *c);
