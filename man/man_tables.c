@@ -9,7 +9,16 @@
 #include "man/man_tables.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+
+__attribute__((used)) void
+man_absent(void)
+{
+    fputs(
+        "man_tables called a function that is not linked: add its file to man/module.am\n", stderr);
+    abort();
+}
 
 int
 main(int argc, char **argv)

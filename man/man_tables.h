@@ -12,4 +12,7 @@ void man_metrics(void);
 /* Standard input, with the tables that its lines name (man_pages.c). */
 void man_pages(void);
 
+/* Stands for each function of the server that is not linked (module.am); ends the program. */
+void man_absent(void);
+
 #endif
