@@ -123,7 +123,7 @@ def main():
     names = sys.argv[1:] or [n for n in PROGRAMS if n not in FROM_NPM and is_there(n)]
     for n in PROGRAMS:
         if n not in names and not sys.argv[1:]:
-            print("%s: not tried: %s" % (n, "name it" if n in FROM_NPM else "it is not installed"))
+            print("skipped: %s: %s" % (n, "name it" if n in FROM_NPM else "it is not installed"))
     if not names:
         raise harness.Skip("no client library is installed")
     missing = [n for n in names if not is_there(n)]

@@ -285,7 +285,7 @@ def in_a_container(top):
     path = os.path.join(top, "one.sock")
     allowed = subprocess.run(["unshare", "--pid", "--fork", "true"], capture_output=True, check=False)
     if allowed.returncode != 0:
-        print("no process namespaces here: servers in containers are not looked at")
+        print("skipped: no process namespaces here: servers in containers are not looked at")
         return
     port = harness.free_port()
     with subprocess.Popen(["unshare", "--pid", "--fork", "--kill-child", "redis-server", "--port", str(port), "--unixsocket", path, "--save", "", "--dir", top],

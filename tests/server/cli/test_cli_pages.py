@@ -40,7 +40,7 @@ def main():
             assert len(told) > 4, told
             assert told == written, "%s %s: %s" % (program, tool, set(told.items()) ^ set(written.items()))
     if not shutil.which("mandoc"):
-        print("not linted: no mandoc here")
+        print("skipped: the lint of the pages: no mandoc here")
         return
     for program in TOOLS:
         page = os.path.join(BIN, "man", program + ".1")

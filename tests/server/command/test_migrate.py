@@ -327,7 +327,7 @@ def both_ports(source, target):
     if socket.getaddrinfo("localhost", None)[0][4][0] == HOST:
         sends(source, target, target.tls_port, host="localhost")
     else:
-        print("not tried by name: MIGRATE takes localhost's first address, which is not " + HOST)
+        print("skipped: by name, MIGRATE takes localhost's first address, which is not " + HOST)
     sends(source, target, target.port)
     script = "return redis.call('MIGRATE', unpack(ARGV))"
     with target.connect() as b:

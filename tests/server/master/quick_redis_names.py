@@ -111,7 +111,7 @@ def in_a_container():
     """With the shared memory and the configuration file that a compose file for redis-server gives
     it: the log tells what to change there."""
     if subprocess.run(["unshare", "-m", "true"], capture_output=True, check=False).returncode:
-        print("not tried: the log in a container, as this user may mount nothing")
+        print("skipped: the log in a container, as this user may mount nothing")
         return
     script = ("cd $0 && echo hz 20 >r.conf && mount --bind r.conf r.conf && "
               'mount -t tmpfs -o size=64m shm /dev/shm && exec "$@"')
@@ -133,7 +133,7 @@ def line_with(server, text):
 def port():
     """Also behind an upgrade. In a network of its own, as Redis's port may be taken here."""
     if subprocess.run(["unshare", "-n", "true"], capture_output=True, check=False).returncode:
-        print("not tried: which port it is, as this user may make no network")
+        print("skipped: which port it is, as this user may make no network")
         return
     with tempfile.TemporaryDirectory(prefix="kvstash-test-") as top:
         link = os.path.join(top, "redis-server")

@@ -109,7 +109,7 @@ def slowly(server):
         try:
             silent.bind((NAME_SERVER, 53))
         except OSError as e:
-            print("not looked at: a name server that does not answer (%s)" % e)
+            print("skipped: a name server that does not answer (%s)" % e)
             return
         silent.settimeout(harness.REPLY_S)
         c.send("CONFIG", "SET", "bind", "127.0.0.1 slow.test")

@@ -260,7 +260,7 @@ def limited(kind, **limits):
     except OSError:
         if os.path.isdir(group):
             os.rmdir(group)
-        print("no control group of its own: limits of its %s are not tested" % kind)
+        print("skipped: no control group of its own: limits of its %s are not tested" % kind)
         yield False
         return
     try:
@@ -302,7 +302,7 @@ def groups_of_version_2():
     """Their files are others, and a container sees its own group at the top."""
     with open("/proc/self/cgroup", encoding="ascii") as f:
         if not any(line.startswith("0::") for line in f):
-            print("no control groups of version 2 here: their files are not tested")
+            print("skipped: no control groups of version 2 here: their files are not tested")
             return
     for cores, limit in (("50000 100000", 128 << 20), ("max 100000", 200 << 20)):
         prepare = (
@@ -334,7 +334,7 @@ def main():
             groups_of_version_2,
         ]
     else:
-        print("no mounts here: places with little shared memory are not tested")
+        print("skipped: no mounts here: places with little shared memory are not tested")
     for part in parts:
         part()
         print(part.__name__)

@@ -180,7 +180,7 @@ def container_without_a_volume():
     """In a pod, which has a network of its own."""
     network = ["unshare", "-n" if os.geteuid() == 0 else "-rn"]
     if subprocess.run([*network, "true"], stderr=subprocess.DEVNULL, check=False).returncode:
-        print("no network of its own here: a pod is not tested")
+        print("skipped: no network of its own here: a pod is not tested")
         return
     script = 'ip link set lo up; exec "$@"'
     test = [sys.executable, os.path.abspath(__file__), "pod_without_a_volume"]
@@ -659,7 +659,7 @@ def main():
         parts += [containers_at_once, copy_of_a_volume, region_of_no_use]
         parts += [disk_that_is_not_mounted, shared_disk]
     else:
-        print("no mounts here: containers and shared disks are not tested")
+        print("skipped: no mounts here: containers and shared disks are not tested")
     only = sys.argv[1:]
     if only == [pod_without_a_volume.__name__]:
         parts = [pod_without_a_volume]

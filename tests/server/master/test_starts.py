@@ -320,13 +320,13 @@ def directories():
 
 def full_disk():
     if os.geteuid() != 0:
-        print("full disk: skipped, needs root to mount a file system")
+        print("skipped: a full disk: needs root to mount a file system")
         return
     server = harness.Kvstash()
     small = os.path.join(server.dir, "small")
     os.mkdir(small)
     if subprocess.run(["mount", "-t", "tmpfs", "-o", "size=16k", "tmpfs", small], stderr=subprocess.DEVNULL, check=False).returncode:
-        print("full disk: skipped, a file system cannot be mounted here")
+        print("skipped: a full disk: a file system cannot be mounted here")
         server.discard()
         return
     try:

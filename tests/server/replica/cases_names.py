@@ -43,7 +43,7 @@ def unknown(server):
 
 def names_of_leaders(s):
     if os.getuid() != 0:
-        print("not looked at: a resolv.conf of one's own needs root")
+        print("skipped: a resolv.conf of one's own needs root")
         return
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as name_server:
         name_server.bind((DEAF, 53))

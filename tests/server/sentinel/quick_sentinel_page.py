@@ -231,7 +231,7 @@ def is_documented(sentinel):
 
 def is_like_redis_exporter(sentinel):
     if not shutil.which("prometheus-redis-exporter"):
-        print("not compared: prometheus-redis-exporter is not installed")
+        print("skipped: not compared: prometheus-redis-exporter is not installed")
         return
     port = harness.free_port()
     with open(os.path.join(sentinel.dir, "exporter.log"), "wb") as log, subprocess.Popen(
@@ -259,7 +259,7 @@ def is_like_redis_exporter(sentinel):
 
 def draws(sentinel, leader, follower):
     if not shutil.which("chromium"):
-        print("not drawn: chromium is not installed")
+        print("skipped: not drawn: chromium is not installed")
         return
     other = "127.0.0.1", harness.silent_port()
     assert sentinel.command("SENTINEL", "MONITOR", MARKUP, *other, 1) == "OK"

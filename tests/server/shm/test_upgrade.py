@@ -4,21 +4,18 @@
 Each released program (RELEASED) is built from the history, fills a region with every encoding that
 it has, with and without the append-only file, and everything is killed with -9 under writes. Then
 this program starts on the region, also where an upgrade has died before (upgrade_deaths.c).
-$RELEASED_824b2bb and the like name programs that were built before.
 """
 import os
-import shutil
 import subprocess
 import sys
-import tempfile
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
+import released as releases  # noqa: E402
 from harness import TOP  # noqa: E402
 
 DEATHS = os.path.join(TOP, os.environ.get("KVSTASH_CHECK", "build-check"),
                       "tests/proofs/crash/upgrade_deaths")
-BUILD_S = 4800  # scripts/test has the compiler give way to all other tests
 FILL = [
     ["SET", "int", "12345"], ["SET", "short", "value"], ["SET", "raw", "x" * 300],
     ["SET", "blob", "y" * 100000], ["SETRANGE", "holes", "5000000", "end"],
@@ -38,25 +35,8 @@ ALL_TYPES = FILL + [
     ["FUNCTION", "LOAD", "#!lua name=lib\nredis.register_function('f', function() return 7 end)"],
 ]
 # commit: what that version can store
-RELEASED = {"824b2bb": FILL, "f60c9d8": ALL_TYPES, "6b70a199": ALL_TYPES}
-TODAYS_FORMAT: set[str] = set()  # those of them whose region has this version's format
-
-
-def build(commit):
-    """The released program; its folder is the caller's to remove."""
-    if os.environ.get("RELEASED_" + commit):
-        return os.environ["RELEASED_" + commit], None
-    known = ["git", "cat-file", "-e", commit + "^{commit}"]
-    if subprocess.run(known, cwd=TOP, capture_output=True, check=False).returncode:
-        raise harness.Skip("no history here that has the released version %s" % commit)
-    folder = tempfile.mkdtemp(prefix="kvstash-released-")
-    archive = subprocess.run(["git", "archive", commit], cwd=TOP, capture_output=True, check=True)
-    subprocess.run(["tar", "x", "-C", folder], input=archive.stdout, check=True)
-    # It is built once, so make need not learn which headers each file reads.
-    options = ["--disable-lto", "--disable-dependency-tracking", "CFLAGS=-O0"]
-    subprocess.run(["./scripts/build", "build", *options], cwd=folder, check=True, timeout=BUILD_S,
-                   env=dict(os.environ, GOALS="kvstash"), stdout=sys.stderr)
-    return os.path.join(folder, "build", "kvstash"), folder
+RELEASED = {"824b2bb": FILL, "f60c9d8": ALL_TYPES, "6b70a199": ALL_TYPES, "5a9b743c": ALL_TYPES}
+TODAYS_FORMAT = {"5a9b743c"}  # those of them whose region has this version's format
 
 
 class Upgraded(harness.Kvstash):
@@ -152,13 +132,9 @@ def check(released, fill, is_todays, *options):
 
 def main():
     for commit, fill in RELEASED.items():
-        released, folder = build(commit)
-        try:
-            check(released, fill, commit in TODAYS_FORMAT)
-            check(released, fill, commit in TODAYS_FORMAT, "--appendonly", "yes")
-        finally:
-            if folder:
-                shutil.rmtree(folder, ignore_errors=True)
+        program = releases.program(commit)
+        check(program, fill, commit in TODAYS_FORMAT)
+        check(program, fill, commit in TODAYS_FORMAT, "--appendonly", "yes")
 
 
 harness.run(main)

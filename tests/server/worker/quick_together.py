@@ -76,7 +76,7 @@ def main():
         with harness.Kvstash("--io-uring", wanted, "--loglevel", "verbose", workers=1) as server:
             refused = "io_uring is not to be had" in server.read_log()
             if refused:
-                print("the kernel refuses io_uring: only tested without")
+                print("skipped: the kernel refuses io_uring: only tested without")
             assert has_ring(server) == (wanted == "yes" and not refused)
             at_once(server)
             in_order(server)

@@ -244,7 +244,7 @@ def alone(ca):
     exchange = "DHE" if subprocess.run(["openssl", "ciphers", "DHE-RSA-AES128-GCM-SHA256"],
                                        capture_output=True).returncode == 0 else "ECDHE"
     if exchange != "DHE":
-        print("this machine's OpenSSL has no DHE: tls-dh-params-file is read, and not used")
+        print("skipped: this OpenSSL has no DHE: tls-dh-params-file is read, and not used")
     ciphers = ["%s-RSA-AES%s" % (exchange, rest) for rest in ("128-GCM-SHA256", "256-GCM-SHA384")]
     options = {
         "port": 0,
