@@ -39,6 +39,7 @@ static const struct flag check_rows[] = {
 
 static const struct flag export_rows[] = {
     { "format", 'f', FLAG_TEXT, FIELD(format), "format", "json", 0, 0, "What to write: rdb, aof, json or resp" },
+    { "output", 'o', FLAG_TEXT, FIELD(file), "file", NULL, 0, 0, "The file to write, instead of the operand" },
     { "from", 0, FLAG_TEXT, FIELD(from), "file", NULL, 0, 0,
       "Read this file (RDB, append-only file, manifest, JSON lines, commands) instead of a server" },
     FILTER_ROWS,
@@ -49,6 +50,7 @@ static const struct flag export_rows[] = {
 };
 
 static const struct flag import_rows[] = {
+    { "input", 'i', FLAG_TEXT, FIELD(file), "file", NULL, 0, 0, "The file to read, instead of the operand" },
     { "replace", 'r', FLAG_ON, FIELD(replace), NULL, NULL, 0, 0, "Replace keys that exist" },
     { "skip-existing", 'k', FLAG_ON, FIELD(skip_existing), NULL, NULL, 0, 0,
       "Leave keys that exist as they are, and don't count them as rejected" },

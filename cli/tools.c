@@ -36,8 +36,9 @@ run(const struct tool *t, const struct cli_options *at, int count, char **words)
     o.at.resp3 = o.at.json = false; /* the tools read version 2 of the protocol */
     char error[FLAG_ERROR_MAX];
     int first = flag_parse(t->flags, &o, count, words, error);
-    if (first >= 0 && !o.at.help && (count == first || count - first > t->operands_max)) {
-        snprintf(error, sizeof error, "%s; see --help", count == first ? "which file?" : "too many files");
+    int files = count - first + (o.file != NULL);
+    if (first >= 0 && !o.at.help && (files == 0 || files > t->operands_max)) {
+        snprintf(error, sizeof error, "%s; see --help", files == 0 ? "which file?" : "too many files");
         first = -1;
     }
     if (first < 0) {
@@ -48,7 +49,8 @@ run(const struct tool *t, const struct cli_options *at, int count, char **words)
         flag_print_help(t->flags, stdout);
         return EXIT_SUCCESS;
     }
-    int status = t->run(&o, count - first, words + first);
+    char *named = (char *)o.file;
+    int status = t->run(&o, files, named ? &named : words + first);
     if (fflush(stdout) != 0 || ferror(stdout)) {
         perror("kvstash-cli: standard output");
         return EXIT_FAILURE;

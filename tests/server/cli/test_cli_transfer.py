@@ -91,10 +91,12 @@ def between_files(source, target, top):
     right = state_of(source)
     for form in ("json", "rdb", "resp"):
         path = os.path.join(top, "from-json." + form)
-        run("export", "--from", os.path.join(top, "all.json"), "--format", form, path)
+        run("export", "--from", os.path.join(top, "all.json"), "--format", form,
+            "--output", path)
         fresh(target)
-        run("-p", target.port, "import", path)
+        run("-p", target.port, "import", "--input", path)
         assert state_of(target) == right, form
+    assert "too many files" in run("import", "--input", path, path, status=2)[1]
     run("export", "--from", os.path.join(top, "from-json.rdb"), os.path.join(top, "again.json"))
     same = [sorted(open(os.path.join(top, name), "rb")) for name in ("all.json", "again.json")]
     assert same[0] == same[1]
