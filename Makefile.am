@@ -13,7 +13,7 @@ CLEANFILES =
 dist_doc_DATA = LICENSE kvstash.conf README.md ARCHITECTURE.md CHANGELOG.md CONTRIBUTING.md
 docpagesdir = $(docdir)/docs
 dist_docpages_DATA = docs/compatibility.md docs/high-availability.md docs/maintenance.md docs/newer-commands.md docs/observing.md docs/performance.md docs/recovery.md docs/running.md
-EXTRA_DIST = packaging/dashboards .clang-format .clang-tidy .eslintrc.json .dockerignore debian packaging/container shm/README.md runtime/clients/README.md runtime/exec/README.md master/README.md persist/README.md scripts .ci tests/README.md tests/optimized.txt tests/releases.txt tests/soak.txt tests/bench tests/clients tests/lib tests/package tests/proofs tests/server tests/unit/scripts
+EXTRA_DIST = GNUmakefile packaging/dashboards .clang-format .clang-tidy .eslintrc.json .dockerignore debian packaging/container shm/README.md runtime/clients/README.md runtime/exec/README.md master/README.md persist/README.md scripts .ci tests/README.md tests/optimized.txt tests/releases.txt tests/soak.txt tests/bench tests/clients tests/lib tests/package tests/proofs tests/server tests/unit/scripts
 
 completionsdir = $(datadir)/bash-completion/completions
 dist_completions_DATA = packaging/completion/kvstash
