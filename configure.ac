@@ -57,6 +57,7 @@ AC_SEARCH_LIBS([EVP_MD_fetch], [crypto], [], [AC_MSG_ERROR([OpenSSL 3 is missing
 AC_SEARCH_LIBS([SSL_CTX_new], [ssl], [], [AC_MSG_ERROR([OpenSSL 3 is missing: install libssl-dev])])
 AC_SEARCH_LIBS([lzf_compress], [lzf], [], [AC_MSG_ERROR([liblzf is missing: install liblzf-dev])])
 AC_SEARCH_LIBS([config_init], [config], [], [AC_MSG_ERROR([libconfig is missing: install libconfig-dev])])
+AC_SEARCH_LIBS([yaml_parser_parse], [yaml], [], [AC_MSG_ERROR([libyaml is missing: install libyaml-dev])])
 AC_SEARCH_LIBS([pcre2_compile_8], [pcre2-8], [], [AC_MSG_ERROR([PCRE2 is missing: install libpcre2-dev])])
 AC_SEARCH_LIBS([io_uring_queue_init_params], [uring], [], [AC_MSG_ERROR([liburing is missing: install liburing-dev])])
 # the server alone links these: see master/module.am

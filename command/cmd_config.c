@@ -334,7 +334,7 @@ rewrite(struct cmd *c, enum errand_kind kind)
         cmd_error(c, "ERR no private memory for the users");
     else if (errand_run(c, kind, &users, &error)) {
         if (error)
-            cmd_error(c, "ERR Rewriting config file: %s", strerror(error));
+            cmd_error(c, "ERR Rewriting config file: %s", errand_error_text(error));
         else
             resp_out_ok(c->out);
     }

@@ -12,6 +12,7 @@
 
 #include "master/directives.h"
 #include "master/options.h"
+#include "master/synonyms.h"
 #include "runtime/server/param.h"
 
 /* Plain text that mdoc does not take for anything else; a sentence begins a line. */
@@ -125,6 +126,20 @@ put_foreign(void)
     puts(".El");
 }
 
+static void
+put_synonyms(void)
+{
+    puts(".Bl -tag -width Ds");
+    for (const struct synonym *y = synonyms; y < synonyms + SYNONYMS_COUNT; y++) {
+        printf(".It Ic %s%s%s\n", y->key, y->variable ? " , Ev " : "", y->variable ? y->variable : "");
+        if (y->form == SYNONYM_IDLE)
+            fputs("Without effect: ", stdout);
+        put_text(y->says ? y->says : params[y->param].name);
+        puts(".");
+    }
+    puts(".El");
+}
+
 void
 man_pages(void)
 {
@@ -138,6 +153,8 @@ man_pages(void)
             put_parameters();
         else if (strcmp(line, "@FOREIGN@\n") == 0)
             put_foreign();
+        else if (strcmp(line, "@SYNONYMS@\n") == 0)
+            put_synonyms();
         else
             fputs(line, stdout);
     }

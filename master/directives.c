@@ -52,6 +52,9 @@ directive_word(const char *name, const char *word)
         const char *name, *foreign, *own;
     } words[] = {
         {"loglevel", "nothing", "warning"},
+        {"loglevel", "info", "notice"},
+        {"loglevel", "warn", "warning"},
+        {"loglevel", "error", "warning"},
         {"log-format", "legacy", "text"},
         {"repl-diskless-load", "flush-before-load", "disabled"},
     };

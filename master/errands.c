@@ -99,7 +99,7 @@ tell(enum errand_kind kind, int error, const char *path)
         [ERRAND_SAVE_USERS] = "ACL SAVE",
         [ERRAND_LOAD_USERS] = "ACL LOAD"};
     if (error)
-        log_warning("%s failed: %s: %s%s", names[kind], path, strerror(error),
+        log_warning("%s failed: %s: %s%s", names[kind], path, errand_error_text(error),
             error == EBUSY ? "; it is mounted by itself, so no other file can take its place: "
                              "mount its directory"
                            : "");

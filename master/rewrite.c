@@ -17,6 +17,7 @@
 
 #include "lib/base/conf.h"
 #include "lib/base/conf_edit.h"
+#include "lib/base/conf_yaml.h"
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
 #include "master/rewrite_users.h"
@@ -174,6 +175,10 @@ rewrite_file(
     char *old = conf_load(path, &n, error);
     if (!old && access(path, F_OK) == 0)
         return EACCES;
+    if (!o->redis_conf && conf_is_yaml(named, old ? old : "", n)) {
+        free(old);
+        return EMEDIUMTYPE;
+    }
     bool redis = o->redis_conf || (old && conf_is_redis(old, n)), consistent = take_snapshot(page);
     workers_given = asked->source[PARAM_WORKERS] != SETTINGS_DEFAULT || /* or by CONFIG SET */
         config_value(&live, PARAM_WORKERS) != settings_number(asked, PARAM_WORKERS);

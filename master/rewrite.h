@@ -13,7 +13,7 @@
 #include "runtime/server/control.h"
 
 /* `asked`: what files and options said last; users: their lines, or nothing if they are as at the start; all: also parameters that are
- * as without a file get their lines. 0, or why not, as an errno. */
+ * as without a file get their lines. 0, or why not, as an errno: EMEDIUMTYPE for a file in YAML. */
 int rewrite_file(
     const struct options *o, const struct settings *asked, struct config_page_sh *page, const struct buf *users, bool all);
 /* Puts the text in a file's place: aside, synced, renamed. 0, or an errno. */

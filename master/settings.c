@@ -119,20 +119,32 @@ is_of_a_service(const char *value)
 }
 
 static bool
+has_a_value(const char *variable, const char *text, int id, char *error)
+{
+    if (!text[0] && id == PARAM_REQUIREPASS)
+        return fail(error, "%s is empty, which would let everybody in: give it a password, or unset it", variable);
+    if (!text[0] && (params[id].flags & PARAM_VITAL))
+        return fail(error, "%s is empty: give it a value, or unset it", variable);
+    return true;
+}
+
+/* A parameter's own variable counts more than that of its synonym. */
+static bool
 read_environment(struct settings *s, char *error)
 {
     char variable[128];
+    for (const struct synonym *y = synonyms; y < synonyms + SYNONYMS_COUNT; y++) {
+        const char *text = y->variable ? getenv(y->variable) : NULL;
+        if (text && !(has_a_value(y->variable, text, y->param, error) && settings_take_synonym(s, y, text, SETTINGS_ENVIRONMENT, y->variable, error)))
+            return false;
+    }
     for (int id = 0; id < PARAM_COUNT; id++) {
         const char *names[] = {params[id].alias, params[id].name};
         for (int i = 0; i < 2; i++) {
             const char *text = names[i] ? environment_of(names[i], variable) : NULL;
             if (text && is_of_a_service(text))
                 continue;
-            if (text && !text[0] && id == PARAM_REQUIREPASS)
-                return fail(error, "%s is empty, which would let everybody in: give it a password, or unset it", variable);
-            if (text && !text[0] && (params[id].flags & PARAM_VITAL))
-                return fail(error, "%s is empty: give it a value, or unset it", variable);
-            if (text && !settings_take(s, id, text, SETTINGS_ENVIRONMENT, variable, error))
+            if (text && !(has_a_value(variable, text, id, error) && settings_take(s, id, text, SETTINGS_ENVIRONMENT, variable, error)))
                 return false;
         }
     }
@@ -163,6 +175,8 @@ settings_stranger(size_t *at)
             is_about_a_service(variable))
             continue;
         bool known = false;
+        for (const struct synonym *y = synonyms; y < synonyms + SYNONYMS_COUNT && !known; y++)
+            known = y->variable && strlen(y->variable) == (size_t)(value - variable) && strncmp(variable, y->variable, strlen(y->variable)) == 0;
         for (int id = 0; id < PARAM_COUNT && !known; id++)
             for (int i = 0; i < 2 && !known; i++) {
                 const char *its = i ? params[id].alias : params[id].name;
@@ -281,6 +295,7 @@ begin(struct settings *s)
     s->directives = false;
     s->redis = false;
     memset(s->idle, 0, sizeof s->idle);
+    memset(s->idle_synonym, 0, sizeof s->idle_synonym);
     config_defaults(&s->values);
 }
 
@@ -337,6 +352,14 @@ settings_idle(const struct settings *s, int *id, char text[SETTINGS_ERROR_MAX])
             continue;
         snprintf(text, SETTINGS_ERROR_MAX, "%s: %s, which %s has, is '%s' without effect: %s", s->idle[i].where, s->idle[i].name,
             directives[i].since, s->idle[i].value, directives[i].text);
+        ++*id;
+        return true;
+    }
+    for (; *id < PARAM_COUNT + DIRECTIVES_MAX + SYNONYMS_COUNT; ++*id) {
+        int i = *id - PARAM_COUNT - DIRECTIVES_MAX;
+        if (!s->idle_synonym[i][0])
+            continue;
+        snprintf(text, SETTINGS_ERROR_MAX, "%s: %s has no effect: %s", s->idle_synonym[i], synonyms[i].key, synonyms[i].says);
         ++*id;
         return true;
     }

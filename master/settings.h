@@ -1,7 +1,7 @@
 /* settings.h - what the server is told to be: defaults, then the file, then the environment, then the command line.
  *
- * A file has libconfig's syntax or redis.conf's, which is seen by its first words; lines of a redis.conf that are no parameters:
- * directives.h.
+ * A file has libconfig's syntax, redis.conf's or YAML's, which is seen by its name and first words. Lines of a redis.conf that are no
+ * parameters: directives.h. Other names for parameters, in YAML and in the environment: synonyms.h.
  *
  * Process: master. Fails: returned, with a message that says what, where and what is allowed.
  */
@@ -10,6 +10,7 @@
 
 #include "master/directives.h"
 #include "master/options.h"
+#include "master/synonyms.h"
 #include "runtime/server/config.h"
 
 #define SETTINGS_ERROR_MAX 1536
@@ -37,6 +38,7 @@ struct settings {
     struct {
         char where[SETTINGS_WHERE_MAX], name[64], value[64];
     } idle[DIRECTIVES_MAX];      /* of each directive: the line that has no effect; name "": there is none */
+    char idle_synonym[SYNONYMS_COUNT][SETTINGS_WHERE_MAX]; /* where each one without effect stands; "": nowhere */
 };
 
 /* Reads everything anew. */
@@ -67,8 +69,11 @@ settings_text(const struct settings *s, enum param_id id)
 /* ---- between settings.c and settings_file.c ---- */
 /* where: "--port", "kvstash.conf:12", ... for messages. */
 bool settings_take(struct settings *s, int id, const char *text, enum settings_source source, const char *where, char error[SETTINGS_ERROR_MAX]);
+/* The same for the parameters that a synonym stands for (settings_synonyms.c). */
+bool settings_take_synonym(struct settings *s, const struct synonym *y, const char *text, enum settings_source source, const char *where,
+    char error[SETTINGS_ERROR_MAX]);
 bool settings_fail(char error[SETTINGS_ERROR_MAX], const char *format, ...) __attribute__((format(printf, 2, 3)));
-/* A file in either syntax; "-": standard input, which is read once. redis: whatever it looks like, it is a redis.conf. */
+/* A file in any syntax; "-": standard input, which is read once. redis: whatever it looks like, it is a redis.conf. */
 bool settings_read_file(struct settings *s, const char *path, bool redis, char error[SETTINGS_ERROR_MAX]);
 /* The text of a file, on top of what is there. */
 bool settings_read_lines(struct settings *s, const char *text, size_t n, const char *path, bool redis, char error[SETTINGS_ERROR_MAX]);

@@ -15,16 +15,19 @@
 #include <unistd.h>
 
 #include "lib/base/conf.h"
+#include "lib/base/conf_yaml.h"
 #include "master/settings.h"
 #include "master/start_dir.h"
 
 #define DEPTH_MAX 16               /* of files that include files */
 #define INCLUDE_MAX (4 * PATH_MAX) /* a name and the place where it lies */
 
+enum syntax { SYNTAX_LIBCONFIG, SYNTAX_REDIS, SYNTAX_YAML };
+
 struct reading {
     struct settings *settings;
     enum settings_source source;
-    bool grouped; /* libconfig's syntax: names stand in groups */
+    enum syntax syntax;
     unsigned depth;
     char *error;
 };
@@ -176,7 +179,7 @@ static bool
 is_in_its_group(
     const struct reading *r, const struct conf_entry *e, const char *group, const char *where)
 {
-    if (!r->grouped || (e->group && strcmp(e->group, group) == 0))
+    if (e->group ? strcmp(e->group, group) == 0 : r->syntax != SYNTAX_LIBCONFIG)
         return true;
     if (!e->group)
         return settings_fail(
@@ -199,14 +202,48 @@ take_param(const struct reading *r, const struct conf_entry *e, int id, const ch
             PARAM_MULTI) /* a template whose variable was empty */
         return settings_fail(
             r->error, "%s: %s has no value; an empty one is written \"\"", where, e->name);
-    if (!r->grouped)
+    if (r->syntax == SYNTAX_REDIS)
         return settings_take(
             r->settings, id, directive_word(p->name, e->text), r->source, where, r->error);
     /* a password of digits is what was written; a number within a text of some other form may be
      * written as numbers are */
     return (p->text >= 0 &&
                settings_take(r->settings, id, e->written, r->source, where, r->error)) ||
-        settings_take(r->settings, id, e->text, r->source, where, r->error);
+        settings_take(
+            r->settings, id, directive_word(p->name, e->text), r->source, where, r->error);
+}
+
+static bool
+is_group(const char *name)
+{
+    for (int i = 0; i < PARAM_GROUPS; i++)
+        if (strcmp(name, param_group_names[i]) == 0)
+            return true;
+    return synonym_is_group(name);
+}
+
+/* A key of a YAML file is a synonym, a parameter (id), or a group that has no line inside it. */
+static bool
+take_yaml(const struct reading *r, const struct conf_entry *e, int id, const char *where)
+{
+    char key[SETTINGS_WHERE_MAX];
+    snprintf(key, sizeof key, "%s%s%s", e->group ? e->group : "", e->group ? "." : "", e->name);
+    const struct synonym *y = synonym_find(key);
+    if (y && e->count != 1)
+        return settings_fail(r->error, "%s: %s takes one value, and has %u; an empty one is \"\"",
+            where, key, e->count);
+    if (y) {
+        bool is_secret = y->form == SYNONYM_SAME && (params[y->param].flags & PARAM_SECRET);
+        const char *text = is_secret ? e->written : e->text; /* the password "true" stays that */
+        return settings_take_synonym(r->settings, y, text, r->source, where, r->error);
+    }
+    if (id >= 0)
+        return take_param(r, e, id, where);
+    if (is_group(key))
+        return e->count == 0 ||
+            settings_fail(r->error, "%s: %s is a group: indent its settings below it", where, key);
+    return settings_fail(
+        r->error, "%s: there is no setting '%s'; kvstash.conf(5) lists all", where, key);
 }
 
 /* What protects the data is never passed over. */
@@ -232,8 +269,11 @@ take_entry(void *arg, const struct conf_entry *e)
     else
         snprintf(where, sizeof where, "--%s", e->name);
     int id = param_find(e->name, strlen(e->name));
-    const struct directive *d = id < 0 && !r->grouped ? directive_find(e->name, strlen(e->name))
-                                                      : NULL;
+    if (r->syntax == SYNTAX_YAML)
+        return take_yaml(r, e, id, where) || pass_over(r, id);
+    const struct directive *d = id < 0 && r->syntax == SYNTAX_REDIS
+        ? directive_find(e->name, strlen(e->name))
+        : NULL;
     if (d)
         return take_directive(r, d, e, where);
     bool ok = id >= 0
@@ -247,10 +287,13 @@ take_entry(void *arg, const struct conf_entry *e)
 static bool
 read_text(struct reading *r, const char *text, size_t n, const char *path, bool redis)
 {
-    char syntax[CONF_ERROR_MAX] = "";
-    r->grouped = !redis;
-    bool ok = (redis ? conf_redis_read_text : conf_read_text)(text, n, path, take_entry, r, syntax);
-    return ok || !syntax[0] ? ok : settings_fail(r->error, "%s", syntax);
+    static __typeof__(conf_read_text) *const readers[] = {[SYNTAX_LIBCONFIG] = conf_read_text,
+        [SYNTAX_REDIS] = conf_redis_read_text,
+        [SYNTAX_YAML] = conf_yaml_read_text};
+    char wrong[CONF_ERROR_MAX] = "";
+    r->syntax = redis ? SYNTAX_REDIS : conf_is_yaml(path, text, n) ? SYNTAX_YAML : SYNTAX_LIBCONFIG;
+    bool ok = readers[r->syntax](text, n, path, take_entry, r, wrong);
+    return ok || !wrong[0] ? ok : settings_fail(r->error, "%s", wrong);
 }
 
 /* What standard input had: a reload finds nothing more there. */
@@ -274,7 +317,7 @@ read_path(struct reading *r, const char *path, bool redis)
     char *text = load(path, &n, r->error);
     if (!text)
         return false;
-    redis = redis || conf_is_redis(text, n);
+    redis = redis || (conf_is_redis(text, n) && !conf_is_yaml(path, text, n));
     r->settings->redis |= redis;
     bool ok = read_text(r, text, n, strcmp(path, "-") == 0 ? "standard input" : path, redis);
     free(text);

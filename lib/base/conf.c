@@ -119,6 +119,24 @@ read_all(struct reading *r, const config_t *c)
     return true;
 }
 
+/* Tutorials show settings as a redis.conf has them, and people add such a line to this file. */
+static void
+explain_syntax(const struct conf_source *source, const config_t *c, char *error)
+{
+    struct conf_origin at = conf_source_origin(source, (unsigned)config_error_line(c));
+    const char *line = buf_head(&source->text);
+    for (int n = 1; n < config_error_line(c) && strchr(line, '\n'); n++)
+        line = strchr(line, '\n') + 1;
+    line += strspn(line, " \t");
+    size_t name = strcspn(line, " \t\r\n"), len = strcspn(line, "\r\n");
+    if (isalpha((unsigned char)line[0]) && name < len && conf_is_redis(line, len))
+        snprintf(error, CONF_ERROR_MAX, "%s:%u: this line has the form of a redis.conf, but the file has libconfig's: write %.*s = \"...\"; "
+            "between the braces of its group, which kvstash.conf(5) names", at.file, at.file_line, (int)name, line);
+    else
+        snprintf(error, CONF_ERROR_MAX, "%s:%u: %s; texts, and sizes with a unit, stand in quotes", at.file, at.file_line,
+            config_error_text(c));
+}
+
 static bool
 read_source(const struct conf_source *source, conf_entry_fn *fn, void *arg, char *error)
 {
@@ -126,13 +144,10 @@ read_source(const struct conf_source *source, conf_entry_fn *fn, void *arg, char
     config_t c;
     config_init(&c);
     bool ok = config_read_string(&c, buf_head(&source->text)) == CONFIG_TRUE;
-    if (ok) {
+    if (ok)
         ok = read_all(&r, &c);
-    } else {
-        struct conf_origin at = conf_source_origin(source, (unsigned)config_error_line(&c));
-        snprintf(error, CONF_ERROR_MAX, "%s:%u: %s; texts, and sizes with a unit, stand in quotes", at.file, at.file_line,
-            config_error_text(&c));
-    }
+    else
+        explain_syntax(source, &c, error);
     config_destroy(&c);
     return ok;
 }

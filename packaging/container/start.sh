@@ -10,7 +10,7 @@ set -eu
 
 # Secrets of Docker and Kubernetes are files: KVSTASH_REQUIREPASS_FILE=/run/secrets/password.
 read_secrets() {
-    for name in KVSTASH_REQUIREPASS KVSTASH_MASTERAUTH KVSTASH_TLS_KEY_FILE_PASS; do
+    for name in KVSTASH_REQUIREPASS KVSTASH_AUTH_PASSWORD KVSTASH_MASTERAUTH KVSTASH_TLS_KEY_FILE_PASS; do
         file=$(printenv ${name}_FILE) || continue
         value=$(cat "$file")
         export "$name=$value"
@@ -21,7 +21,7 @@ read_secrets() {
 # Bitnami's images have no command, but variables. This server's own count more, but for the data's place. With its own
 # password it was set up for this image, and other variables may be those of an application that uses it.
 take_bitnami() {
-    [ -z "${KVSTASH_REQUIREPASS:-}" ] || return 0
+    [ -z "${KVSTASH_REQUIREPASS:-}${KVSTASH_AUTH_PASSWORD:-}" ] || return 0
     : "${REDIS_PASSWORD:=${VALKEY_PASSWORD:-}}" "${REDIS_MASTER_HOST:=${VALKEY_PRIMARY_HOST:-}}"
     : "${REDIS_PASSWORD_FILE:=${VALKEY_PASSWORD_FILE:-}}"
     [ -z "$REDIS_PASSWORD_FILE" ] || REDIS_PASSWORD=$(cat "$REDIS_PASSWORD_FILE")

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
@@ -128,4 +129,11 @@ errand_run(struct cmd *c, enum errand_kind kind, struct buf *text, int *error)
     if (*error == 0 && kind >= ERRAND_LOAD_USERS && !errand_take_text(e->slot, text))
         *error = errno;
     return true;
+}
+
+const char *
+errand_error_text(int error)
+{
+    return error == EMEDIUMTYPE ? "the server writes no YAML; edit the file and send SIGHUP"
+                                : strerror(error);
 }

@@ -32,6 +32,8 @@ struct cmd;
 /* Has it done. False: not yet, the command is to be run again. Then *error is 0 or an errno, and
  * *text, which was what to write, what was read. */
 bool errand_run(struct cmd *c, enum errand_kind kind, struct buf *text, int *error);
+/* That errno as a sentence for clients and the log. EMEDIUMTYPE says that the file is YAML. */
+const char *errand_error_text(int error);
 
 /* ---- the master's side ---- */
 /* Makes the file for all slots' texts, before it forks. False: errno. */

@@ -4,7 +4,7 @@
  *     0  "name value": one parameter, as CONFIG SET has it. What is taken is shown in a form that is taken again and shown
  *        the same
  *     1  words with NUL between them: a command line, then the settings that it makes
- *     2  a configuration file in libconfig's form, 3  a redis.conf: the settings that they make
+ *     2  a configuration file in libconfig's form or in YAML, 3  a redis.conf: the settings that they make
  * Properties beside: a refusal has a message; texts keep to their length; what was set is within its row's range.
  */
 #include <stdint.h>
