@@ -155,7 +155,7 @@ out_info(struct resp_out *out, const struct command_row *row)
     resp_out_array(out, 10);
     resp_out_bulk_str(out, row->name);
     resp_out_int(out, row->arity);
-    out_bits(out, row->flags, NAMES(flag_names));
+    out_bits(out, (uint32_t)row->flags, NAMES(flag_names));
     resp_out_int(out, row->first);
     resp_out_int(out, row->last);
     resp_out_int(out, row->step);

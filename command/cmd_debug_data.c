@@ -136,7 +136,8 @@ populate_key(struct cmd *c, struct populate *p, int64_t number)
     if (c->tx->want == SHM_WANT_NOTHING && !keyspace_find(c, c->db, p->key, klen, true, &ref) && c->tx->want == SHM_WANT_NOTHING) {
         type_string_plan_set(&plan, p->value, p->size ? p->size : len, klen);
         shm_off entry = keyspace_build(c, &ref, SHM_TYPE_STRING, plan.encoding, plan.vlen, -1, &value);
-        if (entry && type_string_plan_write(c->tx, shard, &plan, value) && keyspace_put(c, &ref, entry))
+        if (entry && type_string_plan_write(c->tx, shard, &plan, value) && keyspace_put(c, &ref, entry) &&
+            keyspace_loaded(c, &ref))
             cmd_effectf(c, "SET %b %b", p->key, klen, p->value, p->size ? p->size : len);
     }
     if (c->tx->want == SHM_WANT_NOTHING)

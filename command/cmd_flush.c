@@ -12,9 +12,8 @@
 #include "runtime/exec/interest.h"
 #include "runtime/exec/keyspace_flush.h"
 #include "runtime/exec/long_read.h"
-#include "runtime/exec/serve.h"
-#include "runtime/exec/watch_mark.h"
 #include "runtime/server/control.h"
+#include "runtime/server/part.h"
 #include "shm/shm_keep.h"
 #include "shm/shm_timed.h"
 
@@ -85,12 +84,8 @@ swap_roots(struct cmd *c, unsigned shard, unsigned a, unsigned b)
     uint64_t timed_a = shm_timed_count(c->engine->region, shard, a), timed_b = shm_timed_count(c->engine->region, shard, b);
     if (long_read_refuses_all(c->engine, shard, a) || long_read_refuses_all(c->engine, shard, b))
         return false;
-    if (shm_observe_any(c->engine->region, shard)) {
-        serve_note_all(c->engine, shard, a);
-        serve_note_all(c->engine, shard, b);
-        if (!watch_mark_swapped(c, shard, a, b))
-            return false;
-    }
+    if (!parts_dbs_swapped(c, shard, a, b))
+        return false;
     return shm_tx_write(c->tx, ra, rb, sizeof *ra) && shm_tx_write(c->tx, rb, &was, sizeof was) &&
         shm_keep_moved(c->tx, ra) && shm_keep_moved(c->tx, rb) && shm_timed_set(c->tx, shard, a, timed_b) &&
         shm_timed_set(c->tx, shard, b, timed_a);

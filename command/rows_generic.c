@@ -94,7 +94,8 @@ const struct command_row command_rows_generic[] = {
         .summary = "Lists the keys whose names match a pattern.",
         TIPS("request_policy:all_shards", "nondeterministic_output_order"),
         ARGS(ARG("pattern", PATTERN))},
-    {.name = "migrate", .run = cmd_migrate, .arity = -6, .flags = CMD_WRITE | CMD_MOVABLE_KEYS,
+    {.name = "migrate", .run = cmd_migrate, .arity = -6,
+        .flags = CMD_WRITE | CMD_MOVABLE_KEYS | CMD_RESUMES,
         .in_multi = IN_MULTI_BEHIND,
         .find_keys = command_keys_none, /* it takes the locks by itself, one key after the other */
         .tell_keys = command_keys_migrate,

@@ -101,9 +101,10 @@ load_key(struct load_keys *k, const struct load_key *key)
     if (there && !keyspace_delete(&k->cmd, &ref))
         return LOAD_KEY_MEMORY;
     enum load_key_result result = key->form == RDB_FORM_STRING ? load_string(k, key, &ref) : load_collection(k, key, &ref);
-    if (result == LOAD_KEY_DONE)
-        set_clock(k, key, &ref);
-    return result;
+    if (result != LOAD_KEY_DONE)
+        return result;
+    set_clock(k, key, &ref);
+    return keyspace_loaded(&k->cmd, &ref) ? LOAD_KEY_DONE : LOAD_KEY_MEMORY;
 }
 
 /* ---- a key that is only looked at --------------------------------------------------------------------------------------- */

@@ -11,10 +11,9 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "runtime/lua/function_store.h"
+#include "runtime/exec/keyspace_flush.h"
 #include "persist/loader.h"
 #include "runtime/server/process.h"
-#include "shm/shm_wipe.h"
 
 #define ATTEMPTS_MAX 3u
 #define STEP_NS 200000
@@ -73,8 +72,7 @@ join(struct load *p)
             if (!wait_step(p))
                 return false;
     if (l->own == 0) {
-        shm_wipe(p->engine.region);
-        function_store_changed(&p->engine);
+        keyspace_wipe(&p->engine);
         atomic_store(&l->sh->wiped, l->attempt);
     }
     while (atomic_load(&l->sh->wiped) != l->attempt)

@@ -18,7 +18,7 @@
 #include "runtime/clients/waiting_kept.h"
 #include "runtime/exec/interest.h"
 #include "runtime/exec/long_read.h"
-#include "runtime/lua/function_store.h"
+#include "runtime/exec/keyspace_flush.h"
 #include "persist/aof.h"
 #include "persist/loader.h"
 #include "persist/persister.h"
@@ -28,7 +28,6 @@
 #include "shm/shm_epoch.h"
 #include "shm/shm_gate.h"
 #include "shm/shm_span.h"
-#include "shm/shm_wipe.h"
 
 #define ATTEMPTS_MAX 3u
 #define CLEAN_BLOCKS 512u
@@ -112,7 +111,7 @@ lose(struct reread *r)
 {
     if (wants(r, LOADING_RELOAD_COPY)) { /* the leader still has them: this server is empty until they come again */
         log_warning("%s: %s; this server is empty until another one comes", name(r), r->sh->error);
-        shm_wipe(r->p->engine.region);
+        keyspace_wipe(&r->p->engine);
         shm_span_sweep(r->p->engine.region, r->p->engine.slot); /* a bare transaction that fails leaves its claims */
         atomic_store(&r->sh->phase, LOADING_IDLE);
         shm_gate_open(r->p->engine.region);
@@ -198,8 +197,7 @@ run(struct reread *r, const struct buf *waiting)
     struct shm_tx *tx = &r->p->engine.tx;
     tell_data(r, LEADER_DATA_NONE);
     if (!wants(r, LOADING_RELOAD_NOFLUSH))
-        shm_wipe(region);
-    function_store_changed(&r->p->engine);
+        keyspace_wipe(&r->p->engine);
     shm_tx_make_bare(tx);
     shm_epoch_leave(region, r->p->engine.slot); /* what was wiped is free when nobody is inside */
     enum load_result result = go_through(r, false);

@@ -18,7 +18,12 @@ char *
 shm_entry_build(struct shm_entry_sh *e, unsigned type, unsigned encoding, unsigned keep_flags, uint32_t birth, const char *key,
     size_t klen, size_t vlen, int64_t expiry_ms)
 {
-    xassert(type < 16 && encoding < 16 && klen <= SHM_KEY_INLINE_MAX && vlen <= SHM_BLOCK_MAX - sizeof *e);
+    if (__builtin_expect(type >= SHM_TYPE_FURTHER, 0)) {
+        xassert(type != SHM_TYPE_FURTHER && type < SHM_TYPES && !(keep_flags & SHM_ENTRY_FURTHER));
+        keep_flags |= (type - SHM_TYPE_FURTHER_FIRST) << SHM_ENTRY_FURTHER_SHIFT;
+        type = SHM_TYPE_FURTHER;
+    }
+    xassert(encoding < 16 && klen <= SHM_KEY_INLINE_MAX && vlen <= SHM_BLOCK_MAX - sizeof *e);
     xassert(!(keep_flags & SHM_ENTRY_KEYBLOB) || klen == sizeof(struct shm_blob_sh));
     keep_flags &= ~(unsigned)SHM_ENTRY_EXPIRES;
     *e = (struct shm_entry_sh){.type = type & 15, .encoding = encoding & 15, .klen = klen & 0x7FF, .vlen = vlen & 0x1FFF,

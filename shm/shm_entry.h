@@ -6,6 +6,9 @@
  * absolute time in ms. A key longer than SHM_KEY_INLINE_MAX stands as a struct shm_blob_sh in the key's place (KEYBLOB),
  * a value that does not fit the block likewise (by its encoding; types/ knows). Key and value are not aligned.
  *
+ * In the four bits of the type, 15 means "a further type": one of 16 to 23, and three bits of the flags say which. So the
+ * header alone tells the type, and the value part lies as that of any other type does.
+ *
  * The birth is the snapshot epoch's lower 24 bits, so it is compared by distance: right while no entry is 2^23 snapshots old. Each
  * snapshot's walk meets every entry, and gives those that are half as old a new birth (type_walk.c).
  *
@@ -39,18 +42,22 @@ enum shm_type {
     SHM_TYPE_COUNT_MIN = 12,
     SHM_TYPE_TOP_K = 13,
     SHM_TYPE_T_DIGEST = 14,
-    SHM_TYPES = 16, /* an entry has four bits for it */
+    SHM_TYPE_FURTHER = 15, /* no type: an entry has it in the place of those that follow */
+    SHM_TYPE_FURTHER_FIRST = 16,
+    SHM_TYPES = 24,
 };
 
 enum {
     SHM_ENTRY_EXPIRES = 1,
     SHM_ENTRY_OWN = 2, /* a follower's own client gave it its expiry: no leader deletes it */
     SHM_ENTRY_KEYBLOB = 4,
-    SHM_ENTRY_WATCHED = 8,   /* some client may WATCH it: look it up before changing */
-    SHM_ENTRY_TRACKED = 16,  /* some client may cache it */
-    SHM_ENTRY_WAITED = 32,   /* some client may block on it */
+    SHM_ENTRY_FURTHER = 8 | 16 | 32, /* of a further type: its number less SHM_TYPE_FURTHER_FIRST */
     SHM_ENTRY_MEMBER_TTL = 64, /* its members may have expiries of their own: see shm_entry_due */
 };
+
+#define SHM_ENTRY_FURTHER_SHIFT 3
+_Static_assert((SHM_TYPES - 1 - SHM_TYPE_FURTHER_FIRST) << SHM_ENTRY_FURTHER_SHIFT == SHM_ENTRY_FURTHER,
+    "each further type has a number");
 
 #define SHM_KEY_INLINE_MAX 2047u
 #define SHM_BIRTH_BITS 24u
@@ -73,7 +80,15 @@ struct shm_blob_sh {
 static inline unsigned
 shm_entry_type(const struct shm_entry_sh *e)
 {
-    return e->type;
+    if (__builtin_expect(e->type != SHM_TYPE_FURTHER, 1))
+        return e->type;
+    return SHM_TYPE_FURTHER_FIRST + ((e->flags & SHM_ENTRY_FURTHER) >> SHM_ENTRY_FURTHER_SHIFT);
+}
+/* The same as a comparison with shm_entry_type, in fewer instructions. */
+static inline bool
+shm_entry_is(const struct shm_entry_sh *e, unsigned type)
+{
+    return __builtin_expect(e->type == type, 1) || (type > SHM_TYPE_FURTHER && shm_entry_type(e) == type);
 }
 static inline unsigned
 shm_entry_encoding(const struct shm_entry_sh *e)
@@ -154,7 +169,7 @@ shm_entry_age(const struct shm_entry_sh *e, uint32_t epoch)
 /* Bytes a block needs for an entry with key and value parts of these sizes. */
 size_t shm_entry_size_for(size_t klen, size_t vlen, bool expires);
 /* Writes header, key (klen bytes or a blob's 16) and expiry (-1 none) into a fresh block; returns where the value goes.
- * keep_flags: WATCHED.. bits to carry over, KEYBLOB. */
+ * keep_flags: OWN, KEYBLOB, MEMBER_TTL. */
 char *shm_entry_build(struct shm_entry_sh *e, unsigned type, unsigned encoding, unsigned keep_flags, uint32_t birth, const char *key,
     size_t klen, size_t vlen, int64_t expiry_ms);
 /* A KEYBLOB's key. */

@@ -38,7 +38,7 @@ enum verdict {
 
 struct question {
     struct cmd *cmd;
-    uint32_t flags;               /* of its row; of EXEC, also of what it will run */
+    uint64_t flags;               /* of its row; of EXEC, also of what it will run */
     bool locked;                  /* the keys' shards are held */
     const struct resp_arg *first; /* key; NULL: there is none */
     unsigned slot;                /* its */

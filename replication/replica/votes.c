@@ -449,7 +449,7 @@ lease_is_missing(const struct engine *e)
 static bool
 is_unanswerable(const struct check_request *q)
 {
-    const uint32_t data = CMD_WRITE | CMD_READONLY | CMD_MAY_REPLICATE;
+    const uint64_t data = CMD_WRITE | CMD_READONLY | CMD_MAY_REPLICATE;
     return (q->flags & data) && !(q->row->flags & CMD_PUBSUB) && lease_is_missing(q->engine);
 }
 

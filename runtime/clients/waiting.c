@@ -425,11 +425,28 @@ waiting_inherit(struct engine *e)
     channels_unlock(e);
 }
 
+/* The commit looks at all keys of the database that clients wait for. */
+static bool
+db_flushed(struct engine *e, unsigned shard, unsigned db)
+{
+    if (shard != PART_ALL && shm_observe_any(e->region, shard)) /* a wipe leaves no observers */
+        serve_note_all(e, shard, db);
+    return true;
+}
+
+static bool
+dbs_swapped(struct cmd *c, unsigned shard, unsigned a, unsigned b)
+{
+    return db_flushed(c->engine, shard, a) && db_flushed(c->engine, shard, b);
+}
+
 const struct part part_waiting = {.name = "waiting",
     .each = WAIT_MOST * sizeof(uint64_t),
     .each_later = {0, WAIT_MOST * sizeof(uint64_t)},
     .inherit = waiting_inherit,
-    .undone = undone};
+    .undone = undone,
+    .db_flushed = db_flushed,
+    .dbs_swapped = dbs_swapped};
 
 /* ---- CLIENT UNBLOCK -------------------------------------------------------------------------- */
 

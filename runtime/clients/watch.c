@@ -16,6 +16,8 @@ memory_of(const struct session *s)
 }
 
 const struct part part_watch = {.name = "watch",
+    .db_flushed = watch_mark_flushed,
+    .dbs_swapped = watch_mark_swapped,
     .session_memory = memory_of,
     .session_reset = watch_end,
     .session_end = watch_end};

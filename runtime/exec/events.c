@@ -17,7 +17,9 @@ void
 events_look(struct engine *e)
 {
     int64_t events = config_number(e, PARAM_NOTIFY_KEYSPACE_EVENTS);
-    e->exec.events = events & (EVENTS_BY_KEY | EVENTS_BY_EVENT) ? (uint32_t)events : 0;
+    e->exec.events = e->exec.events_always;
+    if (__builtin_expect(events & (EVENTS_BY_KEY | EVENTS_BY_EVENT), 0))
+        e->exec.events |= (uint32_t)events;
     if (atomic_load_explicit(&interest_shared(e->control)->tracking, memory_order_relaxed) != 0)
         e->exec.events |= EVENTS_TRACKED;
 }

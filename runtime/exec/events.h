@@ -25,9 +25,6 @@
 
 struct engine;
 
-/* In exec_state alone: some client tracks keys (interest.h). */
-#define EVENTS_TRACKED (1 << 14)
-
 /* Takes over what is asked for now. */
 void events_look(struct engine *e);
 /* Tells an event of a class that is asked for, in the transaction that is under way. */

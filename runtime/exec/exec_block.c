@@ -102,7 +102,7 @@ end_apart(struct cmd *c)
 static bool
 only_reads(const struct cmd *c)
 {
-    const uint32_t flags = c->row->flags,
+    const uint64_t flags = c->row->flags,
                    changes = CMD_WRITE | CMD_IN_TX | CMD_MAY_REPLICATE | CMD_READS_FIRST;
     return c->reads_only || ((flags & (CMD_READONLY | CMD_SAYS_ONLY)) && !(flags & changes));
 }

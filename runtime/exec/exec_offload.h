@@ -1,7 +1,8 @@
 /* exec_offload.h - is a command so long that the worker's other clients should not wait for it?
  *
  * Some commands touch as many elements as their keys hold, or as they ask for. Before such a one runs,
- * with its locks taken and its keys known, row->touches tells how many that will be now. From
+ * with its locks taken and its keys known, row->touches tells how many that will be now; or the
+ * command counts them while it runs (cmd_step). From
  * EXEC_LONG_ELEMENTS on another process is to run it: tx->want is SHM_WANT_OFFLOAD, all is undone,
  * and the request comes again there (engine_hooks.offload, worker/offload.h). So it is with MULTI and
  * with a script that calls such a command, or runs for EXEC_LONG_MS by itself: both run as a whole.

@@ -44,7 +44,7 @@ exec_slots_run(struct cmd *c)
 {
     struct command_row asks = *c->row;
     asks.run = ask_and_run;
-    asks.flags &= ~(uint32_t)CMD_COPY_OK; /* a copy of one key tells nothing of the others */
+    asks.flags &= ~CMD_COPY_OK; /* a copy of one key tells nothing of the others */
     c->engine->exec.asked_row = c->row;
     c->row = &asks;
     enum exec_result result = exec_way(c);

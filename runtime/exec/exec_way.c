@@ -25,13 +25,13 @@
 #include "runtime/exec/long_read.h"
 #include "runtime/exec/looks.h"
 #include "runtime/exec/multi.h"
+#include "runtime/exec/prepared.h"
 #include "runtime/exec/script_busy.h"
 #include "runtime/exec/serve.h"
 #include "runtime/exec/stored.h"
 #include "runtime/observe/monitor.h"
 #include "runtime/observe/trace.h"
 #include "runtime/server/channels.h"
-#include "runtime/server/command_keys.h"
 #include "runtime/server/conn_table.h"
 #include "runtime/server/part.h"
 #include "runtime/server/refusals.h"
@@ -361,13 +361,12 @@ run_writing(struct cmd *c)
 }
 
 /* May it not be run twice, though its first run was broken off? Most such commands act outside of one
- * transaction: on parameters, other processes, subscribers. (To subscribe twice is to do so once, and
- * MIGRATE goes on with keys that it was sending.) */
+ * transaction: on parameters, other processes, subscribers. (To subscribe twice is to do so once.) */
 static bool
 runs_once(const struct command_row *row)
 {
     return (row->flags & (CMD_ADMIN | CMD_WRITE | CMD_MAY_REPLICATE)) &&
-        !(row->flags & CMD_IN_TX) && !row->only_asks && row->tell_keys != command_keys_migrate;
+        !(row->flags & (CMD_IN_TX | CMD_RESUMES)) && !row->only_asks;
 }
 
 static enum exec_result
@@ -404,8 +403,8 @@ run_once(struct cmd *c)
 {
     if (c->nkeys == 0 || __builtin_expect(enters_itself(c), 0))
         return run_free(c);
-    if (c->reads_only || (c->row->flags & CMD_READS_FIRST) ||
-        !(c->row->flags & (CMD_WRITE | CMD_IN_TX))) {
+    if (!(c->row->flags & (CMD_WRITE | CMD_IN_TX)) || c->reads_only ||
+        (c->row->flags & CMD_READS_FIRST)) {
         enum exec_result result = run_reading(c);
         if (!c->changes_after_all)
             return result;
@@ -443,16 +442,32 @@ run_with_room(struct cmd *c)
     return result;
 }
 
+/* The command has called cmd_prepare and returned, so its locks are free now. */
+static APART enum exec_result
+run_prepared(struct cmd *c)
+{
+    c->tx->want = SHM_WANT_NOTHING;
+    if (prepared_make(c))
+        return run_once(c);
+    return exec_way_comes_again(c->tx) ? EXEC_AGAIN : EXEC_DONE;
+}
+
 enum exec_result
 exec_way(struct cmd *c)
 {
     enum exec_result result = run_once(c);
+    if (__builtin_expect(result != EXEC_AGAIN, 1))
+        return result;
+    if (c->prepared == CMD_PREPARED_WANTED)
+        result = run_prepared(c);
     if (result == EXEC_AGAIN && c->engine->exec.has_room)
         result = run_with_room(c);
     if (result == EXEC_AGAIN && c->tx->want == SHM_WANT_SHARDS)
         result = run_with_more(c);
     const char *busy = result == EXEC_AGAIN && c->tx->want == SHM_WANT_LOCK ? script_busy_answer(c)
                                                                             : NULL;
+    if (!busy && result == EXEC_AGAIN)
+        prepared_keep(c);
     if (!busy)
         return result;
     size_t mark = c->out->buf->len;

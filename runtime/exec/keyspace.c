@@ -18,13 +18,12 @@
 #include "runtime/exec/serve.h"
 #include "runtime/exec/watch_mark.h"
 #include "runtime/server/control.h"
+#include "runtime/server/part.h"
 #include "shm/shm_alloc.h"
 #include "shm/shm_timed.h"
 #include "runtime/value/type_hash.h"
 #include "runtime/value/type_keep.h"
 #include "runtime/value/type_value.h"
-
-#define KEPT_FLAGS (SHM_ENTRY_KEYBLOB | SHM_ENTRY_WATCHED | SHM_ENTRY_TRACKED | SHM_ENTRY_WAITED)
 
 /* ---- look-up -------------------------------------------------------------------------------------------- */
 
@@ -263,7 +262,7 @@ keyspace_at(struct cmd *c, unsigned shard, unsigned db, uint64_t position, unsig
 bool
 keyspace_type_ok(struct cmd *c, const struct key_ref *ref, unsigned type)
 {
-    if (ref->place.entry == NULL || shm_entry_type(ref->place.entry) == type)
+    if (ref->place.entry == NULL || shm_entry_is(ref->place.entry, type))
         return true;
     cmd_error_wrongtype(c);
     return false;
@@ -354,9 +353,7 @@ shm_off
 keyspace_build(struct cmd *c, const struct key_ref *ref, unsigned type, unsigned encoding,
     size_t vlen, int64_t expiry_ms, char **value)
 {
-    unsigned flags = ref->place.entry ? ref->place.entry->flags & KEPT_FLAGS & ~SHM_ENTRY_KEYBLOB
-                                      : 0;
-    flags |= own_expiry(c, expiry_ms);
+    unsigned flags = own_expiry(c, expiry_ms);
     if (type == SHM_TYPE_HASH && encoding >= TYPE_HASH_TIMED_PACK)
         flags |= SHM_ENTRY_MEMBER_TTL;
     if (ref->name_len <= SHM_KEY_INLINE_MAX)
@@ -367,6 +364,19 @@ keyspace_build(struct cmd *c, const struct key_ref *ref, unsigned type, unsigned
         return 0;
     return build_block(c, ref, type, encoding, flags | SHM_ENTRY_KEYBLOB, (const char *)&blob,
         sizeof blob, vlen, expiry_ms, value);
+}
+
+static bool
+is_followed(const struct cmd *c)
+{
+    return __builtin_expect(c->engine->exec.events & EVENTS_FOLLOWED, 0);
+}
+
+/* Tells the parts that the key is about to lose its value. */
+static bool
+tell_leaving(struct cmd *c, const struct key_ref *ref)
+{
+    return !is_followed(c) || parts_key_changed(c, ref, ref->place.entry);
 }
 
 static bool
@@ -404,7 +414,7 @@ keyspace_put(struct cmd *c, struct key_ref *ref, shm_off entry)
     struct shm_entry_sh *old = ref->place.entry;
     if (old == NULL)
         return insert(c, ref, entry);
-    return replace(c, ref, entry) && shm_entry_free(c->tx, ref->shard, old);
+    return tell_leaving(c, ref) && replace(c, ref, entry) && shm_entry_free(c->tx, ref->shard, old);
 }
 
 bool
@@ -423,7 +433,7 @@ detach(struct cmd *c, struct key_ref *ref)
         (long_read_refuses(c->engine, ref->db, ref->position, ref->name, ref->name_len) ||
             !long_read_note_name(c->engine, ref->db, ref->position)))
         return false; /* not all look it up to change it */
-    if (expiry != -1 && !account_expiry(c, ref, expiry, -1))
+    if (!tell_leaving(c, ref) || (expiry != -1 && !account_expiry(c, ref, expiry, -1)))
         return false;
     return account_due(c, ref, shm_entry_due(ref->place.entry), SHM_ENTRY_NEVER) &&
         account_keyslot(c, ref, -1) &&
@@ -469,7 +479,7 @@ rebuild_with_expiry(struct cmd *c, struct key_ref *ref, int64_t when_ms)
     struct shm_entry_sh *old = ref->place.entry;
     size_t vlen = shm_entry_vlen(old);
     char *value;
-    unsigned kept = KEPT_FLAGS | SHM_ENTRY_MEMBER_TTL;
+    unsigned kept = SHM_ENTRY_KEYBLOB | SHM_ENTRY_MEMBER_TTL;
     shm_off block = build_block(c, ref, shm_entry_type(old), shm_entry_encoding(old),
         (old->flags & kept) | own_expiry(c, when_ms), shm_entry_key(old), shm_entry_klen(old), vlen,
         when_ms, &value);
@@ -557,7 +567,7 @@ keyspace_value(struct cmd *c, struct key_ref *ref, unsigned type, struct type_at
         .entry = ref->place.entry,
         .shard = ref->shard,
         .klen = (uint16_t)type_string_key_part(ref->name_len),
-        .type = type & 15,
+        .type = (uint8_t)type,
         .grow = grow,
         .due = due,
         .arg = ref};
@@ -600,12 +610,29 @@ keyspace_open_there(struct cmd *c, unsigned k, unsigned type, bool for_write, co
     return v->entry != NULL;
 }
 
-void
-keyspace_tell_caches(struct cmd *c, const struct key_ref *ref, enum keyspace_class class)
+static void
+tell_caches(struct cmd *c, const struct key_ref *ref, enum keyspace_class class)
 {
     bool nobody = class == KEYSPACE_EXPIRED ||
         !c->session; /* time has changed it, not the client */
     interest_tell(c->engine, ref->name, ref->name_len, nobody ? 0 : c->session->id);
+}
+
+void
+keyspace_tell_change(
+    struct cmd *c, const struct key_ref *ref, enum keyspace_class class, const char *event)
+{
+    keyspace_event(c, ref, class, event);
+    if (c->engine->exec.events & EVENTS_TRACKED)
+        tell_caches(c, ref, class);
+    if (is_followed(c) && c->tx->want == SHM_WANT_NOTHING)
+        (void)parts_key_changed(c, ref, NULL); /* a failure stands in tx->want */
+}
+
+bool
+keyspace_loaded(struct cmd *c, const struct key_ref *ref)
+{
+    return !is_followed(c) || parts_key_loaded(c, ref);
 }
 
 void

@@ -58,7 +58,7 @@ bool keyspace_put(struct cmd *c, struct key_ref *ref, shm_off entry);
  * (and its long key's blob) is freed. */
 bool keyspace_move_value(struct cmd *c, struct key_ref *ref, shm_off entry);
 /* A new entry block for ref's key with room for vlen value bytes; returns 0 or its offset, *value where to write them.
- * Expiry in ms or -1. A long key's blob is built too. The flags of the present entry are carried over. */
+ * Expiry in ms or -1. A long key's blob is built too. */
 shm_off keyspace_build(struct cmd *c, const struct key_ref *ref, unsigned type, unsigned encoding,
     size_t vlen, int64_t expiry_ms, char **value);
 /* Builds an entry of the plan and puts it in the key's place (expiry in ms or -1, as the plan was told). */
@@ -76,9 +76,9 @@ keyspace_event(
     if (__builtin_expect(c->engine->exec.events & class, 0) && event)
         events_tell(c->engine, ref->db, ref->name, ref->name_len, event);
 }
-/* Tells the workers whose clients may have the key in a cache. */
-APART void keyspace_tell_caches(
-    struct cmd *c, const struct key_ref *ref, enum keyspace_class class);
+/* keyspace_changed's own: tells the event, clients' caches, and the parts that follow keys. */
+APART void keyspace_tell_change(
+    struct cmd *c, const struct key_ref *ref, enum keyspace_class class, const char *event);
 /* Marks who watches the key, and notes that somebody waits for it. */
 void keyspace_tell_observers(struct cmd *c, const struct key_ref *ref, enum keyspace_class class);
 /* Says that this key changed: the one place for whatever depends on it. Every writing command calls it in its transaction, for each
@@ -90,12 +90,15 @@ keyspace_changed(struct cmd *c, const struct key_ref *ref, enum keyspace_class c
     const char *event, uint64_t changes)
 {
     c->dirty += changes;
-    keyspace_event(c, ref, class, event);
-    if (__builtin_expect(c->engine->exec.events & EVENTS_TRACKED, 0))
-        keyspace_tell_caches(c, ref, class);
+    if (__builtin_expect(c->engine->exec.events != 0, 0))
+        keyspace_tell_change(c, ref, class, event);
     if (shm_observe_any(c->engine->region, ref->shard))
         keyspace_tell_observers(c, ref, class);
 }
+
+/* In the place of keyspace_changed, for a key that was loaded: only parts learn of it (key_loaded in
+ * runtime/server/part.h). False: tx->want. */
+bool keyspace_loaded(struct cmd *c, const struct key_ref *ref);
 
 /* Effect DEL of a key, in addition to what the command itself logs (an expired key, say). */
 void keyspace_log_delete(struct cmd *c, unsigned db, const char *key, size_t klen);

@@ -7,11 +7,11 @@
 
 #include "runtime/exec/keyspace.h"
 #include "runtime/exec/long_read.h"
-#include "runtime/exec/serve.h"
-#include "runtime/exec/watch_mark.h"
 #include "runtime/server/control.h"
+#include "runtime/server/part.h"
 #include "shm/shm_keep.h"
 #include "shm/shm_timed.h"
+#include "shm/shm_wipe.h"
 
 static bool
 flush_slots(struct cmd *c, unsigned shard)
@@ -24,14 +24,11 @@ flush_slots(struct cmd *c, unsigned shard)
     return true;
 }
 
-/* Of what is to be emptied. */
+/* Function libraries lie in a tree behind the databases, and are no keys. */
 static bool
-tell_observers(struct cmd *c, unsigned shard, unsigned db)
+tell_parts(struct cmd *c, unsigned shard, unsigned db)
 {
-    if (!shm_observe_any(c->engine->region, shard))
-        return true;
-    serve_note_all(c->engine, shard, db);
-    return watch_mark_flushed(c, shard, db);
+    return db >= c->engine->region->databases || parts_db_flushed(c->engine, shard, db);
 }
 
 /* About what a database has of a shard's memory: its share of the keys. */
@@ -53,7 +50,7 @@ keyspace_flush(struct cmd *c, unsigned shard, unsigned db)
     struct shm_dbroot_sh *d = shm_region_dbroot(c->engine->region, shard, db);
     bool taken;
     c->dirty += d->tree.count;
-    if (long_read_refuses_all(c->engine, shard, db) || !tell_observers(c, shard, db) ||
+    if (long_read_refuses_all(c->engine, shard, db) || !tell_parts(c, shard, db) ||
         !shm_keep_flush(c->tx, shard, d, &taken))
         return false;
     if (d->tree.root &&
@@ -66,4 +63,12 @@ keyspace_flush(struct cmd *c, unsigned shard, unsigned db)
         shm_tx_set64(c->tx, &d->expires, 0) && shm_tx_set64(c->tx, &d->expiry_sum, 0) &&
         shm_timed_set(c->tx, shard, db, 0) &&
         (!keyspace_counts_slots(c, db) || flush_slots(c, shard));
+}
+
+void
+keyspace_wipe(struct engine *e)
+{
+    shm_wipe(e->region);
+    bool told = parts_db_flushed(e, PART_ALL, PART_ALL);
+    xassert(told);
 }

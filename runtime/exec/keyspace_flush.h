@@ -1,4 +1,4 @@
-/* keyspace_flush.h - empties one database of one shard.
+/* keyspace_flush.h - empties one database of one shard, or everything before a load.
  *
  * Process: workers. Locks: the shard's, in a transaction. Crash: the transaction's.
  */
@@ -8,7 +8,10 @@
 #include "runtime/server/cmd.h"
 
 /* Detaches what the database has there; the housekeeper frees it in steps, once a running snapshot
- * is done with it. Clients that watch its keys or wait for them are told. False: tx->want. */
+ * is done with it. Parts are told (db_flushed in runtime/server/part.h). False: tx->want. */
 bool keyspace_flush(struct cmd *c, unsigned shard, unsigned db);
+/* Empties all shards as shm_wipe does, and tells the parts. The process that loads calls it while
+ * the gate is closed, without a lock or a transaction. */
+void keyspace_wipe(struct engine *e);
 
 #endif

@@ -15,7 +15,7 @@ const struct part part_multi = {.name = "multi",
 #define FIRST_ROOM 4
 
 /* A transaction may run where all of its commands may. */
-#define FLAGS_OF_ALL (uint32_t)(CMD_LOADING | CMD_STALE)
+#define FLAGS_OF_ALL (uint64_t)(CMD_LOADING | CMD_STALE)
 
 bool
 multi_begin(struct session *s)
@@ -23,7 +23,7 @@ multi_begin(struct session *s)
     s->multi = calloc(1, sizeof *s->multi);
     if (!s->multi)
         return false;
-    s->multi->all = UINT32_MAX;
+    s->multi->all = UINT64_MAX;
     s->multi->bytes = sizeof *s->multi;
     return true;
 }
@@ -102,7 +102,7 @@ multi_bytes(const struct session *s)
     return s->multi ? s->multi->bytes : 0;
 }
 
-uint32_t
+uint64_t
 multi_flags(const struct session *s, const struct command_row *row)
 {
     const struct multi *m = s->multi;

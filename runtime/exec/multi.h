@@ -29,7 +29,7 @@ struct multi_command {
 struct multi {
     struct multi_command *command;
     int count, room;
-    uint32_t any, all; /* flags that some of the rows have, and those that all have */
+    uint64_t any, all; /* flags that some of the rows have, and those that all have */
     size_t bytes;      /* private memory in all */
     bool aborted;      /* a command could not be queued: EXEC will refuse */
     /* cmd_multi.c's: of EXEC, which may come again */
@@ -58,7 +58,7 @@ multi_has_data(const struct multi *m)
 /* Private memory of what was collected. */
 size_t multi_bytes(const struct session *s);
 /* The flags of a request's row; EXEC has those of what it will run too. */
-uint32_t multi_flags(const struct session *s, const struct command_row *row);
+uint64_t multi_flags(const struct session *s, const struct command_row *row);
 /* Is the command kept for EXEC, because the client is in MULTI? */
 static inline bool
 multi_queues(const struct session *s, const struct command_row *row)

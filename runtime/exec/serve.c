@@ -75,7 +75,7 @@ serve_note_all(struct engine *e, unsigned shard, unsigned db)
 
 /* ---- serving --------------------------------------------------------------------------------- */
 
-#define NO_TYPE 15u
+#define NO_TYPE ((unsigned)SHM_TYPES)
 
 /* NO_TYPE: no such key. */
 static unsigned

@@ -2,6 +2,7 @@
 #include "runtime/exec/watch_mark.h"
 
 #include "runtime/exec/keyspace.h"
+#include "runtime/server/part.h"
 
 unsigned
 watch_mark_state(struct cmd *c, unsigned shard, unsigned db, uint64_t position)
@@ -51,13 +52,15 @@ watch_mark_any_value(const struct shm_region *r, unsigned shard, unsigned db, ui
 }
 
 bool
-watch_mark_flushed(struct cmd *c, unsigned shard, unsigned db)
+watch_mark_flushed(struct engine *e, unsigned shard, unsigned db)
 {
-    struct shm_region *r = c->engine->region;
+    struct shm_region *r = e->region;
+    if (shard == PART_ALL || !shm_observe_any(r, shard)) /* a wipe leaves no observers */
+        return true;
     for (struct shm_observer_sh *o = shm_observe_next_of_all(r, shard, NULL); o;
          o = shm_observe_next_of_all(r, shard, o))
         if (o->kind == SHM_OBSERVER_WATCHES && o->db == db &&
-            (o->state & (WATCH_EXISTS | WATCH_STALE)) && !watch_mark(c->tx, o, true))
+            (o->state & (WATCH_EXISTS | WATCH_STALE)) && !watch_mark(&e->tx, o, true))
             return false;
     return true;
 }
@@ -66,6 +69,8 @@ bool
 watch_mark_swapped(struct cmd *c, unsigned shard, unsigned a, unsigned b)
 {
     struct shm_region *r = c->engine->region;
+    if (!shm_observe_any(r, shard))
+        return true;
     for (struct shm_observer_sh *o = shm_observe_next_of_all(r, shard, NULL); o;
          o = shm_observe_next_of_all(r, shard, o)) {
         if (o->kind != SHM_OBSERVER_WATCHES || (o->db != a && o->db != b))

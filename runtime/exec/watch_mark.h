@@ -30,8 +30,8 @@ bool watch_mark_value(struct shm_tx *tx, unsigned shard, unsigned db, uint64_t p
 /* Does a thread copy the value? */
 bool watch_mark_any_value(
     const struct shm_region *r, unsigned shard, unsigned db, uint64_t position);
-/* A database of a shard is about to be emptied, or exchanged with another one. */
-bool watch_mark_flushed(struct cmd *c, unsigned shard, unsigned db);
+/* A part's db_flushed and dbs_swapped (runtime/server/part.h). */
+bool watch_mark_flushed(struct engine *e, unsigned shard, unsigned db);
 bool watch_mark_swapped(struct cmd *c, unsigned shard, unsigned a, unsigned b);
 
 #endif

@@ -31,11 +31,22 @@ undone(struct cmd *c)
     functions_undone(c->engine);
 }
 
+/* A wipe takes the libraries with the keys; FLUSHALL leaves them. */
+static bool
+db_flushed(struct engine *e, unsigned shard, unsigned db)
+{
+    (void)db;
+    if (shard == PART_ALL)
+        function_store_changed(e);
+    return true;
+}
+
 const struct part part_functions = {.name = "functions",
     .turn = tell_functions,
     .regular = tidy_functions,
     .close = functions_close,
-    .undone = undone};
+    .undone = undone,
+    .db_flushed = db_flushed};
 
 #define NO_MEMORY "no private memory for functions"
 

@@ -20,7 +20,7 @@ struct check_request {
     struct engine *engine;
     struct session *session;
     const struct command_row *row;
-    uint32_t flags; /* the row's; EXEC has those of the commands that it will run, too */
+    uint64_t flags; /* the row's; EXEC has those of the commands that it will run, too */
     int argc;
     const struct resp_arg *argv;
     struct resp_out *out;

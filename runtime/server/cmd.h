@@ -14,6 +14,9 @@
  *
  * Commands without keys run without locks; those that need data take them (exec/cmd_enter.h).
  * No blocking, no I/O and no logging while locks are held.
+ *
+ * A command never asks how it is being run: alone or in MULTI, in a script, from a log, in an offload
+ * worker. The three calls under "long work" decide that for it. types/README.md has a worked example.
  */
 #ifndef KVSTASH_SERVER_CMD_H
 #define KVSTASH_SERVER_CMD_H
@@ -55,6 +58,9 @@ enum cmd_popped {
     CMD_POPPED_IS_BACK, /* it has been put back (worker/inbox.h) */
 };
 
+/* How far cmd_prepare has come; private to runtime/exec/prepared.c and exec_way.c. */
+enum cmd_prepared { CMD_PREPARED_NOTHING, CMD_PREPARED_WANTED, CMD_PREPARED_READY };
+
 struct cmd {
     const struct command_row *row;
     int argc;
@@ -68,13 +74,15 @@ struct cmd {
     struct cmd_key *keys;          /* in the order of the arguments */
     const struct shm_ahead *ahead; /* what was found of the first key before; NULL: nothing */
     unsigned nkeys;
+    uint32_t steps;  /* counted by cmd_step; it stops growing once the command is long */
     int64_t time_ms; /* frozen clock, 0 = not read yet: use cmd_now() */
     uint64_t dirty;
     uint64_t
         freed_lazily; /* values that redis-server would hand to its thread for freeing (here all large ones are freed in steps) */
     bool effect_given;
-    bool failed;    /* an error reply was written (for statistics) */
-    uint8_t popped; /* enum cmd_popped; for clients that leave before they get it (unserved.h) */
+    bool failed;      /* an error reply was written (for statistics) */
+    uint8_t popped;   /* enum cmd_popped; for clients that leave before they get it (unserved.h) */
+    uint8_t prepared; /* enum cmd_prepared */
     enum cmd_copy copy;
     bool
         reads_only; /* whatever the row says, this request names no key that is to be written (SORT without STORE) */
@@ -183,8 +191,62 @@ void cmd_error_no_such_key(struct cmd *c);
 void cmd_error_subcommand(struct cmd
         *c); /* ERR unknown subcommand or wrong number of arguments for '...'. Try ... HELP. */
 
-/* To be called now and then in long work, or the watchdog takes the process for stuck. Others may get a reading
- * command's locks here (exec/long_read.h). */
+/* ---- long work (runtime/exec/prepared.c, long_work.c) ---- */
+
+/* Appends to `result` what it makes of c's arguments: a parsed document, a compiled query. It must
+ * depend on the arguments alone and look at no key. It may call cmd_step. Returns false after an
+ * error reply, or when cmd_step has. False without either, or a failed buffer, means that private
+ * memory is short: the client gets -OOM. */
+typedef bool cmd_prepare_fn(struct cmd *c, struct buf *result);
+
+/* Prepares once, without locks. Call it at most once in a command's function, before the first
+ * look-up. Returns what `prepare` has made, valid until the function returns; the caller frees
+ * nothing. NULL: return at once; an error was replied, or the command runs again.
+ *
+ * If the command runs again in this process, it gets the same result without a second call of
+ * `prepare`. Requests below 1 KiB, and commands in MULTI or a script, prepare under their locks. */
+const struct buf *cmd_prepare(struct cmd *c, cmd_prepare_fn *prepare);
+
+/* What a command finds when it has its locks again. */
+enum cmd_look {
+    CMD_LOOK_VALID,    /* the result holds */
+    CMD_LOOK_OUTDATED, /* compute again; the input has been renewed */
+    CMD_LOOK_ENDED,    /* the reply is written, or the command runs again */
+};
+
+/* Computes without the locks, and looks again. A reading command drops its locks, calls `compute`,
+ * takes the locks again, and calls `look_again`, which must look its keys up anew. After two
+ * outdated results, `compute` runs under the locks. So it does in a writing command, in MULTI and
+ * in a script; `look_again` is not called then.
+ *
+ * `compute` reads private copies, or structures that are made for readers without a lock. It
+ * returns false after an error reply, or when cmd_step has.
+ * True: the locks are held, and the result is valid. False: return at once. */
+bool cmd_compute_unlocked(struct cmd *c, bool (*compute)(struct cmd *c, void *arg),
+    enum cmd_look (*look_again)(struct cmd *c, void *arg), void *arg);
+
+#define CMD_STEP_BATCH 1000u /* cmd_step only counts, until it has so many more */
+bool cmd_step_batch(struct cmd *c, uint64_t steps); /* cmd_step's own */
+
+/* Counts steps of long work, before they are done. A step is about a microsecond of work: one
+ * element, or 1 KB of a string. Call it in each loop whose length a client decides, or once with
+ * the total if that is known. It reports progress to the watchdog. From 10,000 steps on, it moves
+ * the command to an offload worker (runtime/exec/exec_offload.h), where it begins anew. There a
+ * reading command lets others have its locks during this call; its keys' values stay as they are.
+ *
+ * False: free private memory and return at once. Exec takes back the reply and all changes. */
+static inline __attribute__((warn_unused_result)) bool
+cmd_step(struct cmd *c, uint64_t steps)
+{
+    if (steps >= CMD_STEP_BATCH - c->steps % CMD_STEP_BATCH)
+        return cmd_step_batch(c, steps);
+    c->steps += (uint32_t)steps;
+    return true;
+}
+
+/* The part of cmd_step that cannot fail, for work that cannot stop half-way or was counted before.
+ * Call it every few thousand elements, or the watchdog takes the process for stuck. Others may get a
+ * reading command's locks here (exec/long_read.h). */
 static inline void
 cmd_progress(const struct cmd *c)
 {

@@ -21,7 +21,9 @@ struct resp_out;
 struct session;
 typedef void command_fn(struct cmd *c);
 
-/* In the order in which COMMAND shows them; command/cmd_command.c has their names. */
+/* A row's flags are two words of 32 bits in one uint64_t, so that one mask tests flags of both.
+ * The first word has the flags that Redis knows, in the order in which COMMAND shows them;
+ * command/cmd_command.c has their names. */
 enum command_flag {
     CMD_WRITE = 1 << 0,
     CMD_READONLY = 1 << 1,
@@ -43,31 +45,40 @@ enum command_flag {
     CMD_MOVABLE_KEYS =
         1 << 17, /* keys are found through the specifications, not through first, last, step */
     CMD_ALLOW_BUSY = 1 << 18,
-    CMD_READS_FIRST =
-        1 << 19, /* own, not shown: writes, but runs once before as if it only read: it finds out
-                    then, with no lock, what would take long in its transaction */
-    CMD_SAYS_ONLY = 1
-        << 20, /* own, not shown: changes neither its session nor what decides whether requests may run */
-    CMD_SEES_MORE = 1 << 21, /* own, not shown: answers from data that its keys do not name */
-    CMD_MAY_REPLICATE = 1
-        << 22, /* own, not shown: no writing command, but it tells others something, or may write after all (a script) */
-    CMD_WHILE_LISTENING =
-        1 << 23, /* own, not shown: a client that listens to channels in RESP2 may say it */
-    CMD_TELLS_FAULTS = 1
-        << 24, /* own, not shown: refused as writing commands are while files cannot be written, so that whoever watches the
-                                   server with it is told */
-    CMD_PROTECTED = 1 << 25, /* own, not shown: a setting tells who may use it (protected.h) */
-    CMD_LOGGED = 1 << 26,    /* own, not shown: the log tells who ran it (admin_log.h) */
-    CMD_MAY_STORE =
-        1 << 27, /* own, not shown: reads, unless it names a key to store in (SORT, GEORADIUS) */
-    CMD_IN_TX = 1 << 28, /* own, not shown: runs in a transaction, although it changes no data */
-    CMD_NOT_KEYS =
-        1 << 29, /* own, not shown: what stands where keys would stand is something else */
-    CMD_NO_TOUCH =
-        1 << 30, /* own, not shown: a look-up without locks leaves the access clock as it is */
-    CMD_COPY_OK =
-        1 << 31, /* own, not shown: may run on private copies of its keys' entries, without locks */
 };
+
+/* The second word has our own flags. COMMAND does not show them, and nothing stores them. */
+#define CMD_OWN_FLAG(n) (UINT64_C(1) << (32 + (n)))
+/* It writes, but first runs once as a reading command, to plan its change without a lock (VADD).
+ * Work that depends on the arguments alone needs no flag: see cmd_prepare. */
+#define CMD_READS_FIRST CMD_OWN_FLAG(0)
+/* It changes neither its session nor what decides whether requests may run. */
+#define CMD_SAYS_ONLY CMD_OWN_FLAG(1)
+/* It answers from data that its keys do not name. */
+#define CMD_SEES_MORE CMD_OWN_FLAG(2)
+/* It is no writing command, but it tells others something, or may write after all (a script). */
+#define CMD_MAY_REPLICATE CMD_OWN_FLAG(3)
+/* A client that listens to channels in RESP2 may send it. */
+#define CMD_WHILE_LISTENING CMD_OWN_FLAG(4)
+/* It is refused like a writing command while files cannot be written, so health checks notice. */
+#define CMD_TELLS_FAULTS CMD_OWN_FLAG(5)
+/* A setting tells who may use it (protected.c). */
+#define CMD_PROTECTED CMD_OWN_FLAG(6)
+/* The server's log tells who ran it (admin_log.h). */
+#define CMD_LOGGED CMD_OWN_FLAG(7)
+/* It reads, unless it names a key to store in (SORT, GEORADIUS). */
+#define CMD_MAY_STORE CMD_OWN_FLAG(8)
+/* It runs in a transaction, although it changes no data. */
+#define CMD_IN_TX CMD_OWN_FLAG(9)
+/* The arguments in the places of keys are something else. */
+#define CMD_NOT_KEYS CMD_OWN_FLAG(10)
+/* A look-up without locks leaves the access clock as it is. */
+#define CMD_NO_TOUCH CMD_OWN_FLAG(11)
+/* It may run on private copies of its keys' entries, without locks. */
+#define CMD_COPY_OK CMD_OWN_FLAG(12)
+/* It writes in several transactions, and a dead worker's successor may run it again: it goes on
+ * where it was (MIGRATE). */
+#define CMD_RESUMES CMD_OWN_FLAG(13)
 
 /* ACL categories, in the order in which COMMAND shows them. Those that follow from the flags (write, read, admin,
  * dangerous, pubsub, fast, slow, blocking) are not repeated in rows: command_acl() adds them. */
@@ -190,7 +201,7 @@ struct command_row {
     const char *name; /* lower case; "container|name" for a subcommand; NULL ends a list of rows */
     command_fn
         *run;       /* NULL: the command does not exist (yet), or is a container and nothing more */
-    uint32_t flags; /* enum command_flag */
+    uint64_t flags; /* enum command_flag, and CMD_OWN_FLAG */
     int arity;      /* argument count with the name (and the subcommand's); negative: at least */
     /* Positions of keys, first 0: none; last negative: from the end. Unless CMD_MOVABLE_KEYS they are all keys. */
     int16_t first, last, step;

@@ -27,6 +27,9 @@ enum keyspace_class {
 /* And where they are told. */
 #define EVENTS_BY_KEY (1 << 12)   /* K */
 #define EVENTS_BY_EVENT (1 << 13) /* E */
+/* In exec_state.events alone, so that one test covers everything that may follow a change. */
+#define EVENTS_TRACKED (1 << 14)  /* some client tracks keys (runtime/exec/interest.h) */
+#define EVENTS_FOLLOWED (1 << 15) /* some part has key_changed or key_loaded (part.h) */
 
 /* The letters as bits. False: one of them means nothing. */
 bool events_parse(const char *letters, size_t n, int64_t *events);

@@ -83,8 +83,9 @@ struct exec_state {
     bool applies;     /* commands come from a leader: nothing expires by itself */
     bool gated;       /* the gate is closed: loading_answer tells what commands get */
     uint32_t events;  /* classes of keyspace events that are asked for (events.h); 0: none */
-    const char *missed; /* the last key that a look-up did not find, */
-    size_t missed_len;  /* while such events are asked for */
+    uint32_t events_always; /* bits of `events` that no parameter decides: EVENTS_FOLLOWED */
+    const char *missed;     /* the last key that a look-up did not find, */
+    size_t missed_len;      /* while such events are asked for */
     unsigned missed_db;
     /* exec_slots.h's, in a cluster; else NULL */
     const uint64_t *own_slots;

@@ -8,6 +8,8 @@
 #include <stdlib.h>
 
 #include "runtime/server/control.h"
+#include "runtime/server/engine.h"
+#include "runtime/server/event_class.h"
 #include "runtime/server/session.h"
 #include "shm/shm_back.h"
 
@@ -27,6 +29,7 @@ struct part_places part_places;
 
 static size_t in_session[PARTS], session_bytes;   /* where a part's bytes lie in session->parts */
 static const struct part *with_memory[PARTS + 1]; /* they are asked whenever a client is served */
+static const struct part *with_keys[PARTS + 1];   /* they have a function under "keys" */
 
 static size_t
 padded(size_t n)
@@ -39,7 +42,7 @@ static __attribute__((constructor)) void
 lay_out(void)
 {
     size_t at = padded(sizeof(struct control_sh));
-    unsigned n = 0;
+    unsigned n = 0, k = 0;
     for (unsigned i = 0; i < PARTS; i++) {
         part_places.shared[i] = at;
         at += padded(parts[i]->shared);
@@ -49,6 +52,9 @@ lay_out(void)
         session_bytes += (parts[i]->session + 7) / 8 * 8;
         if (parts[i]->session_memory)
             with_memory[n++] = parts[i];
+        if (parts[i]->key_changed || parts[i]->key_loaded || parts[i]->db_flushed ||
+            parts[i]->dbs_swapped)
+            with_keys[k++] = parts[i];
     }
     part_places.workers = at;
 }
@@ -106,6 +112,9 @@ close_first(struct engine *e, unsigned n)
 bool
 parts_open(struct engine *e)
 {
+    for (const struct part *const *p = with_keys; *p; p++)
+        if ((*p)->key_changed || (*p)->key_loaded)
+            e->exec.events = e->exec.events_always = EVENTS_FOLLOWED;
     for (unsigned i = 0; i < PARTS; i++) {
         if (!parts[i]->open || parts[i]->open(e))
             continue;
@@ -147,6 +156,44 @@ parts_request_end(struct engine *e, struct session *s)
     for (unsigned i = 0; i < PARTS; i++)
         if (parts[i]->request_end)
             parts[i]->request_end(e, s);
+}
+
+/* ---- keys ------------------------------------------------------------------------------------ */
+
+bool
+parts_key_changed(struct cmd *c, const struct key_ref *key, const struct shm_entry_sh *leaving)
+{
+    for (const struct part *const *p = with_keys; *p; p++)
+        if ((*p)->key_changed && !(*p)->key_changed(c, key, leaving))
+            return false;
+    return true;
+}
+
+bool
+parts_key_loaded(struct cmd *c, const struct key_ref *key)
+{
+    for (const struct part *const *p = with_keys; *p; p++)
+        if ((*p)->key_loaded && !(*p)->key_loaded(c, key))
+            return false;
+    return true;
+}
+
+bool
+parts_db_flushed(struct engine *e, unsigned shard, unsigned db)
+{
+    for (const struct part *const *p = with_keys; *p; p++)
+        if ((*p)->db_flushed && !(*p)->db_flushed(e, shard, db))
+            return false;
+    return true;
+}
+
+bool
+parts_dbs_swapped(struct cmd *c, unsigned shard, unsigned a, unsigned b)
+{
+    for (const struct part *const *p = with_keys; *p; p++)
+        if ((*p)->dbs_swapped && !(*p)->dbs_swapped(c, shard, a, b))
+            return false;
+    return true;
 }
 
 /* ---- a client -------------------------------------------------------------------------------- */

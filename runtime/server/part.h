@@ -7,7 +7,8 @@
  * A part's shared memory lies in the control page: one piece for the server, and one for each
  * worker slot, zero at first. What of it outlives a change of the program is in control_lasts.h.
  *
- * Process: as each function says. Locks: none is held when a function of a row is called.
+ * Process: as each function says. Locks: none is held when a function of a row is called, except
+ * for those under "keys".
  */
 #ifndef KVSTASH_SERVER_PART_H
 #define KVSTASH_SERVER_PART_H
@@ -27,7 +28,11 @@ struct cmd;
 struct acl_user;
 struct control_sh;
 struct engine;
+struct key_ref;
 struct session;
+struct shm_entry_sh;
+
+#define PART_ALL (~0u) /* in the place of a shard and a database: see db_flushed */
 
 /* Bytes of a piece that get memory when shm_back is first asked for them; bytes 0: all have it. */
 struct part_later {
@@ -65,6 +70,31 @@ struct part {
     void (*undone)(struct cmd *c);
     /* A request that set session->returns has ended, with whatever reply. */
     void (*request_end)(struct engine *e, struct session *s);
+    /* ---- keys ----
+     * Together these four see every change of a key in a database that clients can select. Any
+     * process that writes calls them: workers, the housekeeper, the replicator, loaders. They run in
+     * the change's transaction, with the shard's lock (a loader's bare transaction needs none), so
+     * what they write through it is undone with the change. False: tx->want says why.
+     *
+     * Of `key`, use only name, database, position and shard. Keep no pointer or offset of an entry:
+     * the housekeeper moves entries and calls nothing. */
+
+    /* `leaving` is not NULL: this value is about to leave the key, which is deleted, expires, is
+     * evicted, renamed or overwritten. It can still be read.
+     * `leaving` is NULL: a change of the key is complete (keyspace_changed), maybe one in place, or
+     * of its expiry alone. keyspace_find_at tells what the key has now, if anything. One change may
+     * be reported several times. A change of a stream's consumer groups alone may not be. */
+    bool (*key_changed)(
+        struct cmd *c, const struct key_ref *key, const struct shm_entry_sh *leaving);
+    /* A key has come whole from a snapshot or a leader's full copy, or from DEBUG POPULATE. The
+     * commands of a log come through key_changed. */
+    bool (*key_loaded)(struct cmd *c, const struct key_ref *key);
+    /* A database is about to lose its keys in this shard. All shards are held, and each gets a call.
+     * With PART_ALL for both, a load has just wiped all shards (shm_wipe.h), with whatever the part
+     * had in them. There is no transaction then, and the function must not fail. */
+    bool (*db_flushed)(struct engine *e, unsigned shard, unsigned db);
+    /* Two different databases are about to exchange their keys in this shard; locks as above. */
+    bool (*dbs_swapped)(struct cmd *c, unsigned shard, unsigned a, unsigned b);
     /* ---- a client ---- */
     size_t session; /* bytes that a session keeps for it (part_session) */
     /* Private memory behind these bytes, and behind what else a session has of this part. */
@@ -122,6 +152,13 @@ void parts_regular(struct engine *e);
 void parts_close(struct engine *e);
 void parts_undone(struct cmd *c);
 void parts_request_end(struct engine *e, struct session *s);
+
+/* False: a part has failed (tx->want), and those behind it were not called. */
+bool parts_key_changed(
+    struct cmd *c, const struct key_ref *key, const struct shm_entry_sh *leaving);
+bool parts_key_loaded(struct cmd *c, const struct key_ref *key);
+bool parts_db_flushed(struct engine *e, unsigned shard, unsigned db);
+bool parts_dbs_swapped(struct cmd *c, unsigned shard, unsigned a, unsigned b);
 
 /* What a session keeps for a part, zero at first. NULL: no private memory. */
 void *part_session(struct session *s, enum part_id id);

@@ -29,17 +29,25 @@ type_row_of(unsigned type)
     return type < SHM_TYPES ? rows[type] : NULL;
 }
 
+/* type_row for GET and SET: only an entry without a row pays for the look at further types. */
+static inline const struct type_ops *
+row_of_entry(const struct shm_entry_sh *e)
+{
+    const struct type_ops *row = rows[e->type];
+    return __builtin_expect(row != NULL, 1) ? row : type_row(e);
+}
+
 enum type_body
 type_body(const struct shm_entry_sh *e)
 {
-    const struct type_ops *row = type_row(e);
+    const struct type_ops *row = row_of_entry(e);
     return row ? (enum type_body)row->encoding[shm_entry_encoding(e)].body : TYPE_BODY_NONE;
 }
 
 bool
 type_is_flat(const struct shm_entry_sh *e)
 {
-    const struct type_ops *row = type_row(e);
+    const struct type_ops *row = row_of_entry(e);
     return row && row->encoding[TYPE_STRING_BLOB].body == TYPE_BODY_BLOB;
 }
 

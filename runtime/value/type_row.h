@@ -60,7 +60,7 @@ static inline void
 type_at_open(struct type_at *v, struct shm_region *r, unsigned shard, struct shm_entry_sh *e)
 {
     *v = (struct type_at){.region = r, .entry = e, .shard = (uint16_t)shard};
-    v->type = e ? e->type & 15 : SHM_TYPE_STRING;
+    v->type = e ? (uint8_t)shm_entry_type(e) : SHM_TYPE_STRING;
 }
 
 /* ---- what a value is made of ----------------------------------------------------------------- */

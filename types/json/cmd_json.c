@@ -1,22 +1,17 @@
 /* cmd_json.c - JSON.SET, JSON.MSET, JSON.DEL.
  *
- * Values come as text and are parsed before anything changes. JSON.SET runs twice: first as a command that
- * reads, which parses without any lock, as a text of 1 MB takes milliseconds; then in its transaction. In MULTI
- * and scripts all happens in the transaction.
+ * Values come as text and are parsed before anything changes. JSON.SET parses without its lock
+ * (cmd_prepare), because a text of 1 MB takes milliseconds.
  *
  * Process: workers. Locks: exec took the keys'. Crash: changes are the transaction's.
  */
 #include "types/json/cmd_json.h"
 
-#define XXH_INLINE_ALL
-#include <xxhash.h>
+#include <stdlib.h>
 
 #include "lib/base/sort_steps.h"
 #include "types/json/json_call.h"
-#include "runtime/exec/cmd_enter.h"
 #include "runtime/exec/stored.h"
-
-#define AHEAD_KEEP (64u << 10) /* bytes of a buffer that stay for the next command */
 
 /* ---- what is set ----------------------------------------------------------------------------- */
 
@@ -173,54 +168,6 @@ set(struct json_call *j, struct setting *s)
     return true;
 }
 
-/* What a first run without a transaction has parsed. */
-static struct {
-    struct buf run;
-    uint64_t hash; /* of the text */
-    size_t len;    /* 0: nothing was parsed */
-} ahead;
-
-/* What is no JSON needs no second run. */
-static void
-parse_ahead(struct cmd *c, int i)
-{
-    struct json_parse e;
-    cmd_leave_read(c);
-    buf_clear(&ahead.run, AHEAD_KEEP);
-    ahead.len = 0;
-    bool whole = json_call_parse(c, i, &ahead.run, &e); /* or it is no JSON, or memory was short */
-    c->changes_after_all = whole || !e.what;
-    if (!c->changes_after_all) {
-        json_call_wrong(c, &e);
-        return;
-    }
-    ahead.hash = XXH3_64bits(cmd_arg(c, i), cmd_arg_len(c, i));
-    ahead.len = whole ? cmd_arg_len(c, i) : 0;
-}
-
-/* Takes what was parsed ahead, if it was this text. */
-static bool
-take_ahead(struct cmd *c, int i, struct buf *run)
-{
-    bool same = ahead.len > 0 && ahead.len == cmd_arg_len(c, i) &&
-        ahead.hash == XXH3_64bits(cmd_arg(c, i), cmd_arg_len(c, i));
-    ahead.len = 0;
-    if (same) {
-        *run = ahead.run;
-        ahead.run = (struct buf){0};
-    }
-    return same;
-}
-
-static bool
-read_value(struct cmd *c, int i, struct setting *s)
-{
-    if (!take_ahead(c, i, &s->run) && !json_call_value(c, i, &s->run))
-        return false;
-    s->height = json_run_height((const uint8_t *)s->run.data, s->run.len);
-    return true;
-}
-
 static void
 reply_set(struct cmd *c, bool refused)
 {
@@ -264,22 +211,32 @@ read_options(struct cmd *c, enum only *only)
     return true;
 }
 
+/* A cmd_prepare_fn. */
+static bool
+parse_value(struct cmd *c, struct buf *tokens)
+{
+    struct json_parse e;
+    if (json_call_parse(c, 3, tokens, &e))
+        return true;
+    if (e.what) /* else memory was short */
+        json_call_wrong(c, &e);
+    return false;
+}
+
 void
 cmd_json_set(struct cmd *c)
 {
     struct json_call j;
     struct setting s = {.event = "json.set"};
-    if (!c->tx->active &&
-        !c->engine->exec
-             .stores) { /* what is refused for its other words leaves nothing parsed behind */
-        if (json_call_path(&j, c, 2) && read_options(c, &s.only))
-            parse_ahead(c, 3);
+    if (!json_call_path(&j, c, 2) || !read_options(c, &s.only))
         return;
-    }
-    if (json_call_path(&j, c, 2) && read_options(c, &s.only) && read_value(c, 3, &s) &&
-        json_call_open(&j, 0, true) && set(&j, &s))
+    const struct buf *tokens = cmd_prepare(c, parse_value);
+    if (!tokens)
+        return;
+    s.run = *tokens;
+    s.height = json_run_height((const uint8_t *)tokens->data, tokens->len);
+    if (json_call_open(&j, 0, true) && set(&j, &s))
         reply_set(c, s.refused);
-    buf_destroy(&s.run);
 }
 
 /* ---- JSON.MSET ------------------------------------------------------------------------------- */

@@ -97,7 +97,7 @@ const struct command_row command_rows_json[] = {
         "Answers how many members objects have."), KEY_READ, ARGS(ARG("key", KEY), MAYBE_PATH)},
     {JSON_ROW("resp", cmd_json_resp, -2, READS, "1.0.0", BY_PATH,
         "Answers values in the protocol's own types."), KEY_READ, ARGS(ARG("key", KEY), MAYBE_PATH)},
-    {JSON_ROW("set", cmd_json_set, -4, GROWS | CMD_READS_FIRST, "1.0.0", "O(M+N) for the old and the new value",
+    {JSON_ROW("set", cmd_json_set, -4, GROWS, "1.0.0", "O(M+N) for the old and the new value",
         "Sets values, or a whole document."), KEY_AT(1, KEY_RW | KEY_UPDATE | KEY_INSERT),
         ARGS(ARG("key", KEY), PATH, ARG("value", STRING),
             ARG("condition", ONEOF, .flags = ARG_OPTIONAL, ARGS(TOKEN("nx", "NX"), TOKEN("xx", "XX"))))},

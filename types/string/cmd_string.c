@@ -26,7 +26,7 @@ bool
 cmd_string_store(struct cmd *c, struct key_ref *ref, const struct string_plan *plan, int64_t expiry_ms)
 {
     struct shm_entry_sh *e = ref->place.entry;
-    bool same_shape = e != NULL && shm_entry_type(e) == SHM_TYPE_STRING && (shm_entry_expiry(e) != -1) == (expiry_ms != -1);
+    bool same_shape = e != NULL && shm_entry_is(e, SHM_TYPE_STRING) && (shm_entry_expiry(e) != -1) == (expiry_ms != -1);
     if (same_shape)
         switch (type_string_set(c->tx, ref->shard, e, plan)) {
         case TYPE_DONE:
@@ -109,7 +109,7 @@ static bool
 may_read_old(struct cmd *c, const struct key_ref *ref)
 {
     struct string_view v;
-    if (!keyspace_found(ref) || shm_entry_type(ref->place.entry) != SHM_TYPE_STRING)
+    if (!keyspace_found(ref) || !shm_entry_is(ref->place.entry, SHM_TYPE_STRING))
         return true;
     cmd_string_view(c, ref, &v);
     return !exec_offload_large(c, v.len / TOUCHES_ELEMENT_BYTES);
@@ -351,7 +351,7 @@ cmd_mget(struct cmd *c)
     for (unsigned k = 0; k < c->nkeys; k++) {
         struct key_ref ref;
         struct string_view v;
-        if (!keyspace_read(c, k, &ref) || shm_entry_type(ref.place.entry) != SHM_TYPE_STRING) {
+        if (!keyspace_read(c, k, &ref) || !shm_entry_is(ref.place.entry, SHM_TYPE_STRING)) {
             resp_out_null(c->out);
             continue;
         }

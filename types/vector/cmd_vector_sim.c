@@ -1,7 +1,7 @@
 /* cmd_vector_sim.c - VSIM: who is near to a vector, or to a member.
  *
  * The lock is held to find the set, and again to tell names; between them the search runs on the living graph
- * (types/type_vectors.h). If the key has another set by then it begins anew, the third time under the lock.
+ * (types/type_vectors.h). If the key has another set by then it begins anew (cmd_compute_unlocked).
  * Members that have gone meanwhile are passed over; order and scores are those of now.
  *
  * Process: workers. Locks: exec took the key's, for reading.
@@ -10,14 +10,11 @@
 #include "lib/base/real.h"
 #include "types/vector/cmd_vector.h"
 #include "types/vector/vector_filter.h"
-#include "runtime/exec/cmd_enter.h"
-#include "runtime/exec/exec_offload.h"
 
 #define COUNT 10
 #define EFFORT 100u
 #define EFFORT_MAX 1000000
 #define FILTER_SHARE 100 /* members that a filter looks at for each one that is asked for */
-#define TRIES 2          /* without the lock */
 #define COMPARED 4u      /* members that cost as much as an element of other long commands */
 #define LINKS 16u        /* of a member, about: who are compared for each one that is kept */
 
@@ -243,46 +240,53 @@ put_results(struct cmd *c, const struct type_vectors *s, const struct type_vecto
 
 /* ---- VSIM ------------------------------------------------------------------------------------ */
 
+struct query {
+    struct key_ref ref;
+    struct type_at at;
+    struct type_vectors set;
+    struct type_vectors_sought *sought;
+    struct asking asking;
+};
+
+static bool
+compute(struct cmd *c, void *arg)
+{
+    const struct query *q = arg;
+    if (search(c, &q->set, q->sought, &q->asking))
+        return true;
+    vector_error_memory(c);
+    return false;
+}
+
+static enum cmd_look
+look_again(struct cmd *c, void *arg)
+{
+    struct query *q = arg;
+    const struct type_vectors searched = q->set;
+    if (!keyspace_peek(c, 0, &q->ref) || shm_entry_type(q->ref.place.entry) != SHM_TYPE_VECTORS) {
+        resp_out_array(c->out, 0);
+        return CMD_LOOK_ENDED;
+    }
+    keyspace_value(c, &q->ref, SHM_TYPE_VECTORS, &q->at);
+    type_vectors_open(&q->set, &q->at);
+    if (type_vectors_is_same(&q->set, &searched))
+        return CMD_LOOK_VALID;
+    /* the member may have another vector in the new set */
+    return read_asking(c, &q->set, q->sought, &q->asking) ? CMD_LOOK_OUTDATED : CMD_LOOK_ENDED;
+}
+
 void
 cmd_vsim(struct cmd *c)
 {
-    static struct type_vectors_sought q;
-    struct asking a;
-    struct key_ref ref;
-    struct type_at at;
-    struct type_vectors s;
+    static struct type_vectors_sought sought;
+    struct query q = {.sought = &sought};
     bool wrong;
-    if (!vector_open(c, false, &ref, &at, &s, &wrong)) {
+    if (!vector_open(c, false, &q.ref, &q.at, &q.set, &wrong)) {
         if (!wrong)
             resp_out_array(c->out, 0);
         return;
     }
-    if (!read_asking(c, &s, &q, &a) || exec_offload_large(c, elements(&s, &a)))
-        return;
-    bool alone = c->tx->reading && !c->inside && !c->tx->active;
-    for (int tries = 0;; tries++) {
-        struct type_vectors before = s;
-        bool leaves = alone && tries < TRIES;
-        if (leaves)
-            cmd_leave_read(c);
-        if (!search(c, &s, &q, &a)) {
-            vector_error_memory(c);
-            return;
-        }
-        if (!leaves)
-            break;
-        if (!cmd_enter_read(c, ref.shard))
-            return;
-        if (!keyspace_peek(c, 0, &ref) || shm_entry_type(ref.place.entry) != SHM_TYPE_VECTORS) {
-            resp_out_array(c->out, 0);
-            return;
-        }
-        keyspace_value(c, &ref, SHM_TYPE_VECTORS, &at);
-        type_vectors_open(&s, &at);
-        if (type_vectors_is_same(&s, &before))
-            break;
-        if (!read_asking(c, &s, &q, &a)) /* the member may have another vector there */
-            return;
-    }
-    put_results(c, &s, &q, &a);
+    if (read_asking(c, &q.set, &sought, &q.asking) && cmd_step(c, elements(&q.set, &q.asking)) &&
+        cmd_compute_unlocked(c, compute, look_again, &q))
+        put_results(c, &q.set, &sought, &q.asking);
 }

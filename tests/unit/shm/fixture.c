@@ -130,7 +130,7 @@ fixture_value(struct shm_tx *tx, const char *key, unsigned type, struct fixture_
     v->tree = shm_tree_of_db(tx->region, shard, 0);
     bool present = shm_table_find(&v->tree, v->position, key, strlen(key), &v->place);
     type_at_open(&v->at, tx->region, shard, present ? v->place.entry : NULL);
-    v->at.type = type & 15;
+    v->at.type = (uint8_t)type;
     v->at.tx = tx;
     v->at.grow = grow;
     v->at.due = due;
