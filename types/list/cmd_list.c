@@ -7,6 +7,7 @@
 
 #include "types/list/cmd_list.h"
 #include "types/list/lists.h"
+#include "types/common/option_table.h"
 #include "types/common/touches.h"
 #include "runtime/exec/exec_offload.h"
 #include "runtime/exec/stored.h"
@@ -308,34 +309,25 @@ struct lpos {
 };
 
 static bool
-lpos_options(struct cmd *c, struct lpos *o)
+read_rank(struct cmd *c, const struct option_row *row, int *at, void *member)
 {
-    for (int i = 3; i < c->argc; i += 2) {
-        bool more = i + 1 < c->argc;
-        if (cmd_arg_is(c, i, "rank") && more) {
-            if (!cmd_arg_int(c, i + 1, &o->rank))
-                return false;
-            if (o->rank == 0) {
-                cmd_error(c,
-                    "ERR RANK can't be zero: use 1 to start from the first match, 2 from the "
-                    "second ... "
-                    "or use negative to start from the end of the list");
-                return false;
-            }
-        } else if (cmd_arg_is(c, i, "count") && more) {
-            if (!cmd_arg_int_range(c, i + 1, 0, LONG_MAX, &o->count, "ERR COUNT can't be negative"))
-                return false;
-        } else if (cmd_arg_is(c, i, "maxlen") && more) {
-            if (!cmd_arg_int_range(
-                    c, i + 1, 0, LONG_MAX, &o->maxlen, "ERR MAXLEN can't be negative"))
-                return false;
-        } else {
-            cmd_error_syntax(c);
-            return false;
-        }
-    }
-    return true;
+    if (!option_read_int(c, row, at, member))
+        return false;
+    if (*(int64_t *)member != 0)
+        return true;
+    cmd_error(c,
+        "ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... "
+        "or use negative to start from the end of the list");
+    return false;
 }
+
+/* clang-format off */
+static const struct option_table lpos_options = {OPTION_ROWS(
+    {OPTION_CUSTOM("rank", struct lpos, rank, read_rank, 1), .min = INT64_MIN, .max = INT64_MAX},
+    {OPTION_INT("count", struct lpos, count, 0, INT64_MAX), .error = "ERR COUNT can't be negative"},
+    {OPTION_INT("maxlen", struct lpos, maxlen, 0, INT64_MAX),
+        .error = "ERR MAXLEN can't be negative"})};
+/* clang-format on */
 
 void
 cmd_lpos(struct cmd *c)
@@ -343,7 +335,7 @@ cmd_lpos(struct cmd *c)
     struct lists_key key;
     struct lpos o = {.rank = 1, .count = -1};
     struct search s;
-    if (!lpos_options(c, &o) || !lists_open(c, 0, false, &key))
+    if (!option_table_read(c, &lpos_options, &(int){3}, &o) || !lists_open(c, 0, false, &key))
         return;
     uint64_t most = o.maxlen ? (uint64_t)o.maxlen : UINT64_MAX, at, found = 0;
     uint64_t skip = o.rank == INT64_MIN
