@@ -18,16 +18,16 @@
 const struct option_row option_rows[] = {
     [OPTION_CONFIG] = {"config", 'c', "FILE", "Read the configuration from FILE, which may be a redis.conf; the same as FILE alone. \"-\" is standard input.", -1},
     [OPTION_REDIS_CONF] = {"redis-conf", '\0', "FILE", "Read the configuration from a redis.conf, whatever it looks like.", -1},
-    [OPTION_TEST_CONFIG] = {"test-config", 't', NULL, "Check the configuration, say what is wrong with it, and end.", -1},
+    [OPTION_TEST_CONFIG] = {"test-config", 't', NULL, "Check the configuration, report its mistakes, and exit.", -1},
     [OPTION_RESTORE_FROM] = {"restore-from", 'r', "FILE",
         "Begin with the data of FILE, whatever else there is: a snapshot, a log's manifest, directory or file, or a copy of a data directory.", -1},
-    [OPTION_CHECK_REGION] = {"check-region", '\0', NULL, "Check the region's file while no server runs, say what is in it, and end.", -1},
+    [OPTION_CHECK_REGION] = {"check-region", '\0', NULL, "Check the region's file while no server runs, report its content, and exit.", -1},
     [OPTION_REGIONS] = {"regions", '\0', NULL,
-        "List the regions in shared memory: size, age, whether a server runs, data directory. Then end.", -1},
+        "List the regions in shared memory: size, age, whether a server runs, data directory. Then exit.", -1},
     [OPTION_REHEARSE] = {"rehearse", '\0', NULL,
-        "Say whether this program could take over the server that runs with the same options, and end.", -1},
-    [OPTION_VERSION] = {"version", 'v', NULL, "Say which version this is, and end.", -1},
-    [OPTION_HELP] = {"help", 'h', NULL, "Show the options and end.", -1},
+        "Check whether this binary could upgrade the server that runs with the same options, and exit.", -1},
+    [OPTION_VERSION] = {"version", 'v', NULL, "Show the version and exit.", -1},
+    [OPTION_HELP] = {"help", 'h', NULL, "Show this help and exit.", -1},
     {"port", 'p', "PORT", "The same as --port.", PARAM_PORT},
     {"workers", 'w', "N", "The same as --workers.", PARAM_WORKERS},
     {"shards", 's', "N", "The same as --shards.", PARAM_SHARDS},
@@ -299,10 +299,48 @@ options_parse(struct options *o, int argc, char **argv, char error[OPTIONS_ERROR
 
 /* ---- help ------------------------------------------------------------------------------------------------------------- */
 
+/* The parameters that nearly every installation sets. The defaults come from their rows. */
+static const struct common_setting {
+    int param;
+    const char *argument, *summary;
+} common_settings[] = {
+    {PARAM_PORT, "PORT", "TCP port for clients"},
+    {PARAM_BIND, "ADDRESS...", "Addresses to listen on"},
+    {PARAM_REQUIREPASS, "PASSWORD", "Password; other machines can connect only if it is set"},
+    {PARAM_DIR, "DIRECTORY", "Directory for snapshots and the append-only file"},
+    {PARAM_APPENDONLY, "yes|no", "Write every change to the append-only file"},
+    {PARAM_SAVE, "SECONDS CHANGES...", "When to write a snapshot"},
+    {PARAM_MAXMEMORY, "SIZE", "Memory limit, such as 4gb; 0 sets none"},
+    {PARAM_MAXMEMORY_POLICY, "POLICY", "Keys to evict at that limit, such as allkeys-lru"},
+    {PARAM_REPLICAOF, "HOST PORT", "Be a replica of that server"},
+    {PARAM_PROMETHEUS_LISTEN, "PORT", "Serve the status page and /metrics over HTTP"},
+};
+
+static const char *
+shown_default(const struct param *p)
+{
+    return p->fallback[0] ? p->fallback : "empty";
+}
+
+static void
+print_common_settings(void)
+{
+    for (size_t i = 0; i < sizeof common_settings / sizeof common_settings[0]; i++) {
+        const struct common_setting *s = &common_settings[i];
+        char left[64];
+        snprintf(left, sizeof left, "--%s %s", params[s->param].name, s->argument);
+        printf("  %-28s %s (%s)\n", left, s->summary, shown_default(&params[s->param]));
+    }
+}
+
 void
 options_help(void)
 {
-    puts("usage: kvstash [options] [FILE]\n\noptions:");
+    puts("usage: kvstash [options] [FILE]\n\n"
+         "A Redis-compatible server. FILE is a redis.conf or a kvstash.conf.\n\n"
+         "common settings, with their defaults:");
+    print_common_settings();
+    puts("\noptions:");
     for (const struct option_row *r = option_rows; r->name; r++) {
         char left[64];
         snprintf(left, sizeof left, "%c%c%s --%s%s%s", r->letter ? '-' : ' ', r->letter ? r->letter : ' ', r->letter ? "," : " ", r->name,
@@ -313,6 +351,6 @@ options_help(void)
     for (int i = 0; i < PARAM_COUNT; i++) {
         if (params[i].flags & (PARAM_HIDDEN | PARAM_IDLE))
             continue;
-        printf("  --%s (%s)\n", params[i].name, params[i].fallback[0] ? params[i].fallback : "empty");
+        printf("  --%s (%s)\n", params[i].name, shown_default(&params[i]));
     }
 }

@@ -24,7 +24,10 @@ def options():
     listed = {row.rsplit("Fl -", 1)[1].split()[0] for row in re.findall(r"^\.It (Fl .*)$", page("kvstash.8"), re.M)}
     rows = {line.split("--", 1)[1].split()[0] for line in said.split("options:")[1].splitlines() if "--" in line}
     assert listed == rows and rows, listed ^ rows
-    return set(re.findall(r"^  --(\S+)", parameters, re.M))
+    every = dict(re.findall(r"^  --(\S+) (\(.*\))$", parameters, re.M))
+    common = re.findall(r"^  --(\S+) .* (\(.*\))$", said.split("options:")[0], re.M)
+    assert len(common) == 10 and set(common) <= set(every.items()), common
+    return set(every)
 
 
 def parameters(of_help):
