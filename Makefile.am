@@ -12,7 +12,16 @@ check_PROGRAMS =
 CLEANFILES =
 dist_doc_DATA = LICENSE kvstash.conf README.md ARCHITECTURE.md CHANGELOG.md CONTRIBUTING.md
 docpagesdir = $(docdir)/docs
-dist_docpages_DATA = docs/compatibility.md docs/high-availability.md docs/maintenance.md docs/newer-commands.md docs/observing.md docs/performance.md docs/recovery.md docs/running.md
+dist_docpages_DATA = \
+	docs/backups.md docs/clients.md docs/cluster.md docs/compatibility.md docs/concepts.md \
+	docs/configuration.md docs/containers.md docs/high-availability.md docs/json.md \
+	docs/kubernetes.md docs/limits.md docs/logs.md docs/long-commands.md docs/maintenance.md \
+	docs/memory.md docs/migration.md docs/monitoring.md docs/newer-commands.md \
+	docs/performance.md docs/persistence.md docs/recovery.md docs/replication.md \
+	docs/scripting.md docs/security.md docs/sketches.md docs/start.md docs/tracing.md \
+	docs/troubleshooting.md docs/upgrades.md docs/vectors.md
+docpicturesdir = $(docpagesdir)/pictures
+dist_docpictures_DATA = docs/pictures/group.svg docs/pictures/processes.svg docs/pictures/status-page.png
 EXTRA_DIST = GNUmakefile packaging/dashboards .clang-format .clang-tidy .eslintrc.json .dockerignore debian packaging/container shm/README.md runtime/clients/README.md runtime/exec/README.md master/README.md persist/README.md scripts .ci tests/README.md tests/optimized.txt tests/releases.txt tests/soak.txt tests/bench tests/clients tests/lib tests/package tests/proofs tests/server tests/unit/scripts
 
 completionsdir = $(datadir)/bash-completion/completions
@@ -88,7 +97,7 @@ install-data-hook:
 # folders that only this program has
 uninstall-hook:
 	cd $(DESTDIR)$(completionsdir) 2>/dev/null && rm -f kvstash-cli kvstash-benchmark || true
-	rmdir $(DESTDIR)$(docpagesdir) $(DESTDIR)$(docdir) 2>/dev/null || true
+	rmdir $(DESTDIR)$(docpicturesdir) $(DESTDIR)$(docpagesdir) $(DESTDIR)$(docdir) 2>/dev/null || true
 
 # Folders of EXTRA_DIST come with what builds and test programs have left in them, also in the folder of this build.
 dist-hook:

@@ -1,4 +1,4 @@
-/* boot.h - which data a start loads: the rules of docs/running.md, "Which data a start loads".
+/* boot.h - which data a start loads: the rules of docs/persistence.md, "Which data a start loads".
  *
  * Three things are asked. What the region says: whose it is, how new it is, when its server died. What
  * the files say: how new they are, and when they came into the directory. What the directory's identity

@@ -1,5 +1,5 @@
 # From the project's folder: docker build -t kvstash -f packaging/container/Dockerfile .
-# For other processors, see docs/running.md. The builder's own one compiles for all of them; only the
+# For other processors, see docs/containers.md. The builder's own one compiles for all of them; only the
 # installation of libraries is emulated. Old builders (podman 4, Docker 20) do not say which one they
 # have: they need one for amd64.
 FROM --platform=${BUILDPLATFORM:-linux/amd64} debian:12 AS build

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
-"""test_cluster_pages.py - what docs/maintenance.md says of clusters: a backup is restored, and all
-nodes are upgraded, and restarted, one after the other. Then, as docs/recovery.md says, nodes that
-have all got new addresses at once find each other. Needs root.
+"""test_cluster_pages.py - the commands for clusters in docs/backups.md, docs/upgrades.md,
+docs/maintenance.md and docs/recovery.md: a backup is restored; all nodes are upgraded and
+restarted, one after the other; nodes that all get new addresses find each other. Needs root.
 
     EARLIER=FOLDER test_cluster_pages.py     from the programs of an earlier version
 """
@@ -61,7 +61,7 @@ def write(machines, value):
 def a_backup(machines):
     """Each master's file is brought to its machine."""
     assert write(machines, "good")
-    said = administrator.commands("maintenance.md", "Backups of a cluster")
+    said = administrator.commands("backups.md", "Back up and restore a cluster")
     administrator.type_all(machines, said[:1])
     for m in machines.values():
         if m is not any_one(machines):
@@ -109,7 +109,7 @@ def a_new_version(machines, earlier):
     """Leaders change and slots move while nodes of both versions are there."""
     for m in machines.values():
         m.install(administrator.PROGRAMS)
-    (_, command), *_ = administrator.commands("maintenance.md", "A new version of a cluster")
+    (_, command), *_ = administrator.commands("upgrades.md", "Upgrade a cluster")
     for name, m in machines.items():
         administrator.type_all(machines, [(name, command)])
         if earlier:
@@ -121,7 +121,7 @@ def a_new_version(machines, earlier):
 
 def restarts(machines):
     administrator.type_all(
-        machines, administrator.commands("maintenance.md", "A restart of a cluster's nodes")
+        machines, administrator.commands("maintenance.md", "Restart the nodes of a cluster")
     )
     harness.wait_for("the cluster's data", lambda: has(machines, "new"))
 
@@ -201,7 +201,7 @@ def new_addresses(machines):
         for port in PORTS:
             harness.wait_for("the hint", lambda m=m, p=port: m.answers(hint % p))
     stays_in_its_cluster(any_one(machines))
-    ((name, command),) = administrator.commands("recovery.md", "New addresses of a cluster")
+    ((name, command),) = administrator.commands("recovery.md", "A cluster has new addresses")
     answers = machines[name].run(command)
     assert answers.split() == ["OK"] * 6, answers
     serves_again(machines, "new", "met")

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""test_start_rules.py - "Which data a start loads" in docs/running.md, with real servers, regions
-and files: one test for each kind. Which combination leads to what is
+"""test_start_rules.py - "Which data a start loads" in docs/persistence.md, with real servers,
+regions and files: one test for each kind. Which combination leads to what is
 tests/unit/master/test_boot.c's."""
 import concurrent.futures
 import contextlib

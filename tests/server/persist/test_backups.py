@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""The commands of "Backups" in docs/running.md, as they stand there: only port and folders are the
-test's. Clients write meanwhile, and each copy starts a server."""
+"""The commands of docs/backups.md for one server, as they stand there: only port and folders are
+the test's. Clients write meanwhile, and each copy starts a server."""
 import os
 import re
 import subprocess
@@ -13,10 +13,10 @@ KEYS = 3000
 
 
 def commands():
-    """The section's commands, in order."""
-    with open(os.path.join(harness.TOP, "docs", "running.md"), encoding="utf-8") as f:
-        section = f.read().split("## Backups\n")[1].split("\n## ")[0]
-    return re.findall(r"^    (.+)$", section, re.M)
+    """The commands of the two sections, in order."""
+    with open(os.path.join(harness.TOP, "docs", "backups.md"), encoding="utf-8") as f:
+        sections = f.read().split("## Back up a server\n")[1].split("## Back up a group\n")[0]
+    return re.findall(r"^    (.+)$", sections, re.M)
 
 
 class Shell:

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
-"""test_day_pages.py - docs/recovery.md and docs/maintenance.md: three machines are set up as
-docs/high-availability.md says, then lose what these pages name. Their commands bring the group back
-with every write. Needs root.
+"""test_day_pages.py - the commands for groups in docs/recovery.md, docs/maintenance.md,
+docs/backups.md and docs/upgrades.md: three machines are set up as docs/high-availability.md says,
+then lose what these pages name. Their commands bring the group back with every write. Needs root.
 
     test_day_pages.py [SECTION ...]    only these sections, in this order
     EARLIER=FOLDER test_day_pages.py a_new_version    from the programs of an earlier version
@@ -125,7 +125,7 @@ class Client(threading.Thread):
 
 
 def what_is_missing(group):
-    group.type("recovery.md", "What is missing?")
+    group.type("recovery.md", "Find out what is down")
 
 
 def one_server(group):
@@ -135,7 +135,7 @@ def one_server(group):
         if new_disk:
             group.set_up(group["db3"])
         harness.wait_for("the others serve", group.serves)
-        group.type("recovery.md", "One server")
+        group.type("recovery.md", "One server is down")
         group.wait()
 
 
@@ -144,14 +144,14 @@ def most_servers(group):
     away = group["db2"], group["db3"]
     for m in away:
         m.lose_power()
-    type_all(group.machines, commands("recovery.md", "Most servers")[:2])
+    type_all(group.machines, commands("recovery.md", "Most servers are down")[:2])
     for m in away:
         m.run("kvstash-sentinel /etc/kvstash/sentinel.conf")
     group.wait()
     for m in away:
         m.lose_power(disk_too=True)
         group.set_up(m)
-    said = commands("recovery.md", "Most servers")[2:]
+    said = commands("recovery.md", "Most servers are down")[2:]
     type_all(group.machines, said[:4])
     for m in away:
         harness.wait_for("it has the data", lambda m=m: "connected" in m.run("redis-cli role"))
@@ -164,7 +164,7 @@ def the_sentinels(group):
         m.end_programs("kvstash-sentinel", "etcd")
         m.run("rm -r /var/lib/kvstash-sentinel")
         m.write(FILES[1], file_in(SET_UP, FILES[1]))
-    group.type("recovery.md", "The sentinels")
+    group.type("recovery.md", "The sentinels are down")
     group.wait()
 
 
@@ -173,7 +173,7 @@ def power_everywhere(group):
     time.sleep(EVERYSEC_S)
     for m in group.machines.values():
         m.lose_power()
-    group.type("recovery.md", "Power, everywhere")
+    group.type("recovery.md", "All machines lost power")
     group.wait()
 
 
@@ -185,13 +185,13 @@ def the_right_data(group):
         return said.isdigit() and int(said) >= group.writes
 
     harness.wait_for("db2 has every write", has_all)
-    group.type("maintenance.md", "Backups")
+    group.type("backups.md", "Back up a group")
     saved = group.writes
     copy = group["db2"].run("base64 /var/backups/kvstash/dump.rdb")
     group["db1"].write("/tmp/copy", copy)
     group["db1"].run("base64 -d /tmp/copy >/var/backups/kvstash/dump.rdb; rm /tmp/copy")
     group.leader().run("redis-cli flushall")
-    group.type("recovery.md", "The right data")
+    group.type("backups.md", "Restore a group")
     group.writes = saved
     group.wait()
     assert group.writes <= saved + 30, "the data are newer than the backup"
@@ -203,7 +203,7 @@ def a_new_version(group):
     client = Client(before)
     for name, m in group.machines.items():
         m.install(administrator.PROGRAMS)
-        said = commands("maintenance.md", "A new version")
+        said = commands("upgrades.md", "Upgrade a group")
         type_all(group.machines, [(name, command) for _, command in said])
     client.end()
     assert group.leader() is before, "another server leads"
@@ -211,12 +211,12 @@ def a_new_version(group):
 
 
 def another_leader(group):
-    group.type("maintenance.md", "Work on a machine")
+    group.type("maintenance.md", "Take a machine down")
     group.wait()
 
 
 def a_new_password(group):
-    group.type("maintenance.md", "A new password")
+    group.type("maintenance.md", "Change the password")
     group.wait()
     old = group["db1"].run("redis-cli -a PASSWORD --no-auth-warning ping", may_fail=True)
     assert "WRONGPASS" in old, old
@@ -237,7 +237,7 @@ def new_certificates(group):
                     m.run("cat >>/etc/kvstash/kvstash.conf <<E\n%s\nE" % TLS)
                     m.run("kill -USR2 $(cat /var/lib/kvstash/kvstash.pid)")
             else:
-                group.type("maintenance.md", "New certificates")
+                group.type("maintenance.md", "Replace certificates")
             for m in group.machines.values():
                 ask = "openssl s_client -connect %s:6390 -CAfile %s -verify_return_error"
                 ask %= m.address, authority.path("ca.crt")
@@ -257,7 +257,7 @@ def tls_for_a_running_group(group):
     for m in group.machines.values():
         m.run("cat >>%s <<E\n%s\nE" % (FILES[0], lines))
         m.run("cat >>%s <<E\n%s\nE" % (FILES[1], lines.replace("6379", "26379")))
-    stop, start = commands("maintenance.md", "TLS for a running group")
+    stop, start = commands("maintenance.md", "Switch a group to TLS")
     type_all(group.machines, [stop])
     for m in group.machines.values():
         m.write("/usr/local/bin/redis-cli", REDIS_CLI)
@@ -274,7 +274,7 @@ def a_new_address(group):
     harness.wait_for("the others serve", group.serves)
     moved.place.move("10.0.0.4")
     moved.address = moved.place.address
-    group.type("recovery.md", "A new address")
+    group.type("recovery.md", "A machine has a new address")
     group.wait()
     leader = group.leader()
     leader.lose_power()

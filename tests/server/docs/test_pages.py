@@ -1,0 +1,109 @@
+#!/usr/bin/python3
+"""test_pages.py - README, CHANGELOG and the pages of docs/ keep their form.
+
+Links, anchors and pictures resolve, also in an installed copy. Every page can be reached from
+README and keeps its size. Sources name only pages that exist. All files name the same version.
+"""
+import glob
+import os
+import re
+import subprocess
+import sys
+
+sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import harness  # noqa: E402
+
+MAX_LINES, MAX_COLUMNS = 200, 120
+
+
+def read(path):
+    with open(os.path.join(harness.TOP, path), encoding="utf-8", errors="replace") as f:
+        return f.read()
+
+
+def links(page):
+    """(file, anchor) of each link or picture of the page that stays in the project."""
+    prose = re.sub(r"`[^`]*`", "", re.sub(r"^    .*", "", read(page), flags=re.M))
+    for target in re.findall(r"\]\(([^)]+)\)", prose):
+        if "://" not in target:
+            path, _, anchor = target.partition("#")
+            file = os.path.normpath(os.path.join(os.path.dirname(page), path)) if path else page
+            yield file, anchor
+
+
+def anchors(page):
+    """The anchors that GitHub gives to the page's headings."""
+    headings = re.findall(r"^#+ (.+)$", read(page), re.M)
+    return {re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-") for heading in headings}
+
+
+def installed_files():
+    """The files that `make install` puts into the directory of the documentation."""
+    lists = re.findall(r"^dist_doc\w*_DATA =(.*)", read("Makefile.am").replace("\\\n", ""), re.M)
+    return set(" ".join(lists).split())
+
+
+def broken_links(pages):
+    installed = installed_files()
+    for page in pages:
+        for file, anchor in links(page):
+            if not os.path.isfile(os.path.join(harness.TOP, file)):
+                yield "%s: %s does not exist" % (page, file)
+            elif file not in installed:
+                yield "%s: %s is not installed; name it without a link" % (page, file)
+            elif anchor and anchor not in anchors(file):
+                yield "%s: %s has no heading #%s" % (page, file, anchor)
+
+
+def oversized(pages):
+    for page in pages:
+        lines = read(page).splitlines()
+        if len(lines) > MAX_LINES and page != "CHANGELOG.md":  # it grows with each release
+            yield "%s: %d lines, more than %d" % (page, len(lines), MAX_LINES)
+        for number, line in enumerate(lines, 1):
+            if len(line) > MAX_COLUMNS:
+                yield "%s:%d: %d columns, more than %d" % (page, number, len(line), MAX_COLUMNS)
+
+
+def unlisted(manual):
+    listed = {file for file, _ in links("README.md")}
+    for page in sorted(set(manual) - listed):
+        yield "README.md has no link to %s" % page
+
+
+def stale_references():
+    """Comments, messages and alerts name pages too."""
+    command = ["git", "grep", "-I", "-o", "-E", r"docs/[a-z-]+\.md"]
+    if not os.path.exists(os.path.join(harness.TOP, ".git")):
+        print("skipped: this tree has no git, so references in the sources were not checked")
+        return
+    for line in subprocess.check_output(command, cwd=harness.TOP, text=True).splitlines():
+        source, page = line.rsplit(":", 1)
+        if not os.path.isfile(os.path.join(harness.TOP, page)):
+            yield "%s: %s does not exist" % (source, page)
+
+
+def other_versions():
+    said = subprocess.check_output([harness.KVSTASH, "--version"], text=True).split()[-1]
+    for file, pattern in (
+        ("lib/base/version.h", r'define KVSTASH_VERSION "(.*)"'),
+        ("configure.ac", r"AC_INIT\(\[kv-stash\],\[(.*?)\]"),
+        ("debian/changelog", r"kvstash \((.*?)\)"),
+        ("CHANGELOG.md", r"\n## (\S+)"),
+        ("README.md", r"Version (\d+\.\d+\.\d+)"),
+    ):
+        version = re.search(pattern, read(file))[1]
+        if version != said:
+            yield "%s: version %s, but kvstash --version shows %s" % (file, version, said)
+
+
+def main():
+    manual = sorted(glob.glob("docs/*.md", root_dir=harness.TOP))
+    assert manual, "docs/ has no pages"
+    pages = ["README.md", "CHANGELOG.md", *manual]
+    faults = [*broken_links(pages), *oversized(pages), *unlisted(manual)]
+    faults += [*stale_references(), *other_versions()]
+    assert not faults, "\n" + "\n".join(faults)
+
+
+harness.run(main)
