@@ -15,12 +15,18 @@
 _Static_assert(
     EXEC_USUAL_ELEMENTS % CMD_STEP_BATCH == 0, "a command becomes long at a batch's end");
 
-/* False: the command is long, and comes again (tx->want). One that builds its value apart from its
- * transaction (stored.h) is in an offload worker and has its marks already. */
+/* False: the command is long, and comes again (tx->want). */
 static bool
 may_go_on(struct cmd *c)
 {
-    return c->engine->exec.stores || !exec_offload_large(c, c->steps);
+    const struct exec_state *x = &c->engine->exec;
+    /* It builds its value apart from its transaction (stored.h), and has its marks already. */
+    if (x->stores)
+        return true;
+    /* No marks would protect the values that a command without keys reads, so it keeps its locks. */
+    if (x->reads_long && c->nkeys == 0)
+        return true;
+    return !exec_offload_large(c, c->steps);
 }
 
 bool

@@ -95,6 +95,7 @@ refuse_for_memory(struct cmd *c)
         c->tx->want = SHM_WANT_HEAP;
         return;
     }
+    c->tx->want = SHM_WANT_NOTHING;
     refusals_count(c->engine->region, REFUSAL_PROCESS);
     cmd_error(c, "%s", EXEC_OOM_TEXT);
 }
@@ -108,7 +109,7 @@ prepared_make(struct cmd *c)
         c->prepared = CMD_PREPARED_READY;
         return true;
     }
-    if (!c->failed && c->tx->want == SHM_WANT_NOTHING)
+    if (!c->failed && (c->tx->want == SHM_WANT_NOTHING || c->tx->want == SHM_WANT_HEAP))
         refuse_for_memory(c);
     return false;
 }

@@ -5,6 +5,7 @@
  */
 #include "runtime/value/type_row.h"
 
+#include "lib/base/apart.h"
 
 static const struct type_ops *const rows[SHM_TYPES] = {
     [SHM_TYPE_STRING] = &type_string_ops,
@@ -29,26 +30,32 @@ type_row_of(unsigned type)
     return type < SHM_TYPES ? rows[type] : NULL;
 }
 
-/* type_row for GET and SET: only an entry without a row pays for the look at further types. */
-static inline const struct type_ops *
-row_of_entry(const struct shm_entry_sh *e)
+/* Apart, so that GET and SET do not pay for further types: only entries without a row come here. */
+static APART enum type_body
+further_body(const struct shm_entry_sh *e, unsigned encoding)
+{
+    const struct type_ops *row = type_row(e);
+    return row ? (enum type_body)row->encoding[encoding].body : TYPE_BODY_NONE;
+}
+
+static inline enum type_body
+body_of(const struct shm_entry_sh *e, unsigned encoding)
 {
     const struct type_ops *row = rows[e->type];
-    return __builtin_expect(row != NULL, 1) ? row : type_row(e);
+    return __builtin_expect(row != NULL, 1) ? (enum type_body)row->encoding[encoding].body
+                                            : further_body(e, encoding);
 }
 
 enum type_body
 type_body(const struct shm_entry_sh *e)
 {
-    const struct type_ops *row = row_of_entry(e);
-    return row ? (enum type_body)row->encoding[shm_entry_encoding(e)].body : TYPE_BODY_NONE;
+    return body_of(e, shm_entry_encoding(e));
 }
 
 bool
 type_is_flat(const struct shm_entry_sh *e)
 {
-    const struct type_ops *row = row_of_entry(e);
-    return row && row->encoding[TYPE_STRING_BLOB].body == TYPE_BODY_BLOB;
+    return e->type == SHM_TYPE_STRING || body_of(e, TYPE_STRING_BLOB) == TYPE_BODY_BLOB;
 }
 
 bool

@@ -55,8 +55,8 @@ def build(folder):
         os.makedirs(os.path.dirname(os.path.join(folder, path)), exist_ok=True)
         with open(os.path.join(folder, path), "w", encoding="utf-8") as f:
             f.write(text)
-    compiler, link = make_says("$(COMPILE)",
-                               "$(AM_LDFLAGS) $(LDFLAGS) $(kvstash_OBJECTS) $(kvstash_LDADD) $(LIBS)")
+    compiler, link = make_says(
+        "$(COMPILE)", "$(AM_LDFLAGS) $(LDFLAGS) $(kvstash_OBJECTS) $(kvstash_LDADD) $(LIBS)")
     sources = [os.path.join(folder, path) for path in files if path.endswith(".c")]
     program = os.path.join(folder, "kvstash")
     subprocess.run([*compiler, "-iquote", folder, "-o", program, *sources, *link], cwd=BUILD,
@@ -70,7 +70,8 @@ def commands(c):
     for options, answer in (
             ("", 4), ("nonzero", 3), ("FROM 5", 3), ("count 1 From 5", 2), ("FROM 10", 0),
             ("COUNT 0", harness.Error("ERR invalid COUNT")),
-            ("FROM", harness.Error("ERR syntax error")), ("TO 1", harness.Error("ERR syntax error"))):
+            ("FROM", harness.Error("ERR syntax error")),
+            ("TO 1", harness.Error("ERR syntax error"))):
         assert c.command("TALLY.SUM", "small", *options.split()) == answer, options
     assert c.command("TALLY.SUM", "absent") == 0
     assert c.command("TYPE", "large") == "TallyType"

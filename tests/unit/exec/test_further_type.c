@@ -9,7 +9,7 @@
 #include "tests/lib/rig.h"
 
 #define SHM_TYPE_COUNT_MIN (SHM_TYPES - 1)
-#include "runtime/value/type_row.c" /* NOLINT(bugprone-suspicious-include) */
+#include "runtime/value/type_row.c"     /* NOLINT(bugprone-suspicious-include) */
 #include "types/sketch/cmd_count_min.c" /* NOLINT(bugprone-suspicious-include) */
 
 static struct rig further_rig;

@@ -2,6 +2,7 @@
  * own that exec runs as it runs any other. */
 #include <criterion/criterion.h>
 
+#include "runtime/exec/cmd_enter.h"
 #include "runtime/exec/exec_keys.h"
 #include "runtime/exec/exec_offload.h"
 #include "runtime/exec/exec_way.h"
@@ -22,12 +23,13 @@ count_call(const struct cmd *c)
 static enum exec_result
 run(command_fn *function, uint64_t flags, const char *words)
 {
-    const struct command_row row = {
-        .name = "test", .run = function, .flags = flags, KEY_AT(1, KEY_RW)};
+    struct command_row row = {.name = "test", .run = function, .flags = flags, KEY_AT(1, KEY_RW)};
     struct resp_out out = {.buf = &reply, .version = 2};
     struct rig_line line = {0};
     buf_clear(&reply, 0);
     rig_line_parse(&k, &line, words);
+    if (line.argc == 1) /* a command without keys */
+        row.first = row.last = row.step = 0;
     struct cmd c = cmd_of(&k.engine, &k.session, &row, line.argc, line.argv, &out);
     cr_assert(exec_find_keys(&c, 0));
     enum exec_result result = exec_way(&c);
@@ -61,7 +63,7 @@ TestSuite(long_work, .init = set_up, .fini = tear_down);
 
 static unsigned busy_locks; /* so many runs find a lock busy behind their preparation */
 
-/* The result is the first byte of argument 2: 'e' is an error, and 'm' finds no memory. */
+/* The result is the first byte of argument 2: 'e' is an error, 'm' and 'h' find no memory. */
 static bool
 first_byte(struct cmd *c, struct buf *result)
 {
@@ -70,7 +72,9 @@ first_byte(struct cmd *c, struct buf *result)
     buf_append(result, text, 1);
     if (*text == 'e')
         cmd_error_syntax(c);
-    return *text != 'e' && *text != 'm';
+    if (*text == 'h')
+        c->tx->want = SHM_WANT_HEAP;
+    return !strchr("emh", *text);
 }
 
 static void
@@ -109,6 +113,7 @@ Test(long_work, another_request_does_not_get_what_was_kept)
 Test(long_work, failures_of_a_preparation_are_replied)
 {
     static const char *const cases[][2] = {{"T key e", "-ERR syntax"}, {"T key m", "-OOM"},
+        {"T key h", "-OOM"}, {"T key @bytes:h:5000", "-OOM"},
         {"T key @bytes:e:5000", "-ERR syntax"}, {"T key @bytes:m:5000", "-OOM"}};
     for (size_t i = 0; i < 2 * sizeof cases / sizeof *cases; i++) {
         cr_assert_eq(run(prepares, i % 2 ? CMD_WRITE : CMD_READONLY, cases[i / 2][0]), EXEC_DONE);
@@ -220,4 +225,26 @@ Test(long_work, steps_report_progress_where_the_command_stays)
     k.engine.exec.reads_long = true; /* an offload worker */
     cr_assert_eq(work(CMD_READONLY, 100, UINT64_MAX), EXEC_DONE);
     cr_assert(reply_begins("+OK") && !k.engine.exec.long_reads);
+}
+
+static void
+reads_everywhere(struct cmd *c)
+{
+    cr_assert(cmd_enter_all_read(c) && cmd_step(c, EXEC_LONG_ELEMENTS));
+    resp_out_int(c->out, c->engine->exec.long_reads);
+    cmd_leave_read(c);
+}
+
+static void
+reads_its_key(struct cmd *c)
+{
+    cr_assert(cmd_step(c, EXEC_LONG_ELEMENTS));
+    resp_out_int(c->out, c->engine->exec.long_reads);
+}
+
+Test(long_work, an_offload_worker_shares_locks_only_if_marks_protect_the_values)
+{
+    k.engine.exec.reads_long = true;
+    cr_assert(run(reads_its_key, CMD_READONLY, "T key") == EXEC_DONE && reply_begins(":1"));
+    cr_assert(run(reads_everywhere, CMD_READONLY, "T") == EXEC_DONE && reply_begins(":0"));
 }
