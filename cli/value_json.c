@@ -12,6 +12,7 @@
 #include "lib/base/base64.h"
 #include "lib/base/json_text.h"
 #include "lib/base/text.h"
+#include "lib/json/json_cbor.h"
 #include "cli/json.h"
 
 /* A value while it is written. */
@@ -271,17 +272,28 @@ put_module(struct buf *to, const struct item *item)
 
 #define DOCUMENT_FLAGS (JSON_DECODE_ANY | JSON_DECODE_INT_AS_REAL | JSON_ALLOW_NUL)
 
-/* The text of a JSON document, as Redis 8.0 and this server have it. False: it is another value. */
+/* Replaces a document in CBOR with its text, which lies in `room`. */
 static bool
-is_document(struct rdb_value *v, const struct item *item, struct rdb_string *text)
+decode_cbor(struct rdb_string *document, struct buf *room)
+{
+    const struct json_cbor how = {.text_max = RDB_STRING_MAX};
+    if (!json_cbor_to_text(room, (const uint8_t *)rdb_string_bytes(document), document->len, &how))
+        return false;
+    rdb_string_set(document, room->data, room->len);
+    return true;
+}
+
+/* The text of a JSON document, as Redis 8 and this server have it. False: it is another value. */
+static bool
+is_document(struct rdb_value *v, const struct item *item, struct rdb_string *text, struct buf *room)
 {
     struct rdb_read r = rdb_read_of(item->value.data, 0, item->value.len);
-    uint64_t id, part, end;
+    uint64_t id, part, end, cbor = rdb_form_module_id(VALUE_DOCUMENT, VALUE_DOCUMENT_CBOR);
     bool ok = item->form == RDB_FORM_MODULE_2 && rdb_read_length(&r, &id) &&
-        id == rdb_form_module_id(VALUE_DOCUMENT, VALUE_DOCUMENT_VERSION) &&
+        (id == rdb_form_module_id(VALUE_DOCUMENT, VALUE_DOCUMENT_VERSION) || id == cbor) &&
         rdb_read_length(&r, &part) && part == RDB_MODULE_STRING &&
         rdb_read_string(&r, text, &v->scratch[0]) && rdb_read_length(&r, &end) &&
-        end == RDB_MODULE_EOF;
+        end == RDB_MODULE_EOF && (id != cbor || decode_cbor(text, room));
     json_t *read = ok ? json_loadb(rdb_string_bytes(text), text->len, DOCUMENT_FLAGS, NULL) : NULL;
     ok = read != NULL; /* what is no JSON would damage the line */
     json_decref(read);
@@ -298,7 +310,8 @@ put_key(struct buf *to, struct rdb_value *v, const struct item *item, char *erro
     }
     struct writing w = { .to = to, .family = row->family };
     struct rdb_string text;
-    bool document = is_document(v, item, &text);
+    struct buf room = {0};
+    bool document = is_document(v, item, &text, &room), ok = true;
     buf_printf(to, "{\"db\":%" PRIu64 ",\"key\":", item->db);
     put_bytes(to, item->key.data, item->key.len);
     buf_printf(to, ",\"type\":\"%s\",", document ? "json" : rdb_family_name(row->family));
@@ -309,10 +322,11 @@ put_key(struct buf *to, struct rdb_value *v, const struct item *item, char *erro
         buf_append(to, rdb_string_bytes(&text), text.len);
     else if (row->family == RDB_MODULE)
         put_module(to, item);
-    else if (!put_value(&w, v, item, error))
-        return false;
+    else
+        ok = put_value(&w, v, item, error);
     buf_append_str(to, "}\n");
-    return true;
+    buf_destroy(&room);
+    return ok;
 }
 
 bool

@@ -29,6 +29,7 @@
 #define VALUE_ERROR_MAX 256u
 #define VALUE_DOCUMENT "ReJSON-RL" /* a JSON document's id in files, */
 #define VALUE_DOCUMENT_VERSION 3u  /* in which it is one string, the text */
+#define VALUE_DOCUMENT_CBOR 4u     /* or, from Redis 8.8, the document in CBOR */
 #define VALUE_UNKNOWN_MAX 256u
 
 /* Appends the item's line with its end. False with a sentence in error (VALUE_ERROR_MAX): the value is damaged, or memory is short;

@@ -1,17 +1,20 @@
 /* json_match.c - running paths (see json_match.h).
  *
  * Step by step: each makes of a row of places the next row, behind it in the list. What is on the way stays
- * there, since matches name it as what they are in. The paths of a filter run at the list's end and are taken
- * off again.
+ * there, since matches name it as what they are in. A filter's paths that may have several matches run at
+ * the list's end and are taken off again; its fixed ones need no list.
+ *
+ * A function that returns false for a condition may also have stopped the work: m->work->stop tells.
  */
 #include "lib/json/json_match.h"
 
 #include "lib/base/xassert.h"
+#include "lib/json/json_compare.h"
 
-#define WORK_MAX (1u << 24) /* tokens, or some times the document if that is more: 0.1 s */
-#define WORK_PART 8u
-#define WORK_REST (1u << 16) /* between two calls of `rest` */
-#define LEAF_MEMBERS 64u     /* about */
+#define STEPS_PER_PLACE 4u
+#define STEPS_PER_CONDITION 6u
+#define COUNTED_BYTES_PER_STEP 8u
+#define KEEP (1u << 20) /* bytes of a buffer that stay for the next path */
 
 /* A row of places. */
 struct row {
@@ -20,179 +23,291 @@ struct row {
 
 static bool run(struct json_matches *m, uint32_t step, struct row from, struct row *to);
 
-static bool
-stop(struct json_matches *m, enum json_matched status)
-{
-    m->status = status;
-    return false;
-}
-
 static uint32_t
 count(const struct json_matches *m)
 {
     return (uint32_t)(m->places.len / sizeof(struct json_place));
 }
 
+static void
+drop_from(struct json_matches *m, uint32_t place)
+{
+    m->places.len = place * sizeof(struct json_place);
+}
+
 bool
 json_match_add(struct json_matches *m, const struct json_place *p)
 {
     if (count(m) == JSON_PLACES_MAX)
-        return stop(m, JSON_MATCH_LONG);
+        return json_work_stop(m->work, JSON_STOP_PLACES);
     buf_append(&m->places, p, sizeof *p);
-    return !buf_failed(&m->places) || stop(m, JSON_MATCH_MEMORY);
+    return !buf_failed(&m->places) || json_work_stop(m->work, JSON_STOP_MEMORY);
 }
 
 static bool
-add(struct json_matches *m, uint32_t index, uint32_t member, uint32_t parent, uint32_t depth)
+add(struct json_matches *m, const struct json_at *at, uint32_t member, uint32_t parent)
 {
-    return json_match_add(m, &(struct json_place){index, member, parent, depth});
+    return json_at_count(at, m->work, STEPS_PER_PLACE) &&
+        json_match_add(m, &(struct json_place){at->index, member, parent, at->depth, at->byte});
 }
 
-bool
-json_match_work(struct json_matches *m, uint64_t tokens)
-{
-    uint64_t most = (uint64_t)m->doc->tokens * WORK_PART, before = m->work;
-    m->work += tokens;
-    if (m->rest && before / WORK_REST != m->work / WORK_REST && !m->rest(m->arg))
-        return stop(m, JSON_MATCH_LONG);
-    return m->work <= (most > WORK_MAX ? most : WORK_MAX) || stop(m, JSON_MATCH_LONG);
-}
-
-/* The way to member i of an array: the first ones are passed one by one, in a large document the others by
- * the leaf. */
+/* Moves from a value to what a name or an index selects in it. *member: as in struct json_place.
+ * False: there is no such thing. */
 static bool
-pass_members(struct json_matches *m, uint64_t i)
+enter(struct json_at *at, const struct json_selector *s, uint32_t *member)
 {
-    return json_match_work(m, i < LEAF_MEMBERS ? i : LEAF_MEMBERS + i / LEAF_MEMBERS);
+    struct json_token t;
+    if (s->kind == JSON_SELECT_NAME)
+        return json_at_kind(at) == JSON_OBJECT &&
+            json_at_member(at, (const char *)(s + 1), s->len, member);
+    json_token_read(json_at_token(at), &t);
+    if (t.kind != JSON_ARRAY || s->start >= t.count || s->start < -(int64_t)t.count)
+        return false;
+    bool there = json_at_child(at, (uint32_t)(s->start < 0 ? s->start + t.count : s->start));
+    *member = at->index;
+    return there;
 }
 
-/* ---- filters --------------------------------------------------------------------------------- */
+/* ---- operands -------------------------------------------------------------------------------- */
 
-/* A side of a comparison. */
+/* The values of one side of a comparison. */
 struct operand {
-    struct json_doc literal;
+    uint32_t n;
+    uint32_t first;      /* if there are several: their first place */
+    struct json_at at;   /* the only one, or that which `choose` has chosen */
+    struct json_doc own; /* a value that is not in the document */
+    uint8_t number[JSON_INTEGER_MAX];
+};
+
+/* Where a fixed path from $ leads: the same for each value that a filter looks at. */
+struct root_query {
+    bool known, there;
     struct json_at at;
 };
 
-/* False: the path leads to no value or to several, or m->status. */
-static bool
-find_operand(struct json_matches *m, uint32_t test, uint32_t current, struct operand *o)
+static bool evaluate(
+    struct json_matches *m, uint32_t test, const struct json_at *current, struct operand *o);
+
+static void
+choose(const struct json_matches *m, struct operand *o, uint32_t i)
 {
-    const struct json_test *t = json_path_node(m->path, test);
-    uint32_t mark = count(m);
-    struct row from = {current, 1}, found;
-    if (t->operator== JSON_TEST_LITERAL) {
-        json_doc_whole(&o->literal, (const uint8_t *)(t + 1));
-        json_at_root(&o->at, &o->literal);
-        return true;
-    }
-    if (t->operator== JSON_TEST_ROOT)
-        from.first = 0;
-    if (!run(m, t->left, from, &found))
-        return false;
-    if (found.n == 1) {
-        json_at_root(&o->at, m->doc);
-        json_match_go(json_match_place(m, found.first), &o->at);
-    }
-    buf_truncate(&m->places, mark * sizeof(struct json_place));
-    return found.n == 1;
+    if (o->n > 1)
+        json_match_jump(json_match_place(m, o->first + i), &o->at);
 }
 
-static bool
-is_there(struct json_matches *m, uint32_t test, uint32_t current)
+static void
+set_tokens(struct operand *o, const uint8_t *run)
 {
-    const struct json_test *t = json_path_node(m->path, test);
-    uint32_t mark = count(m);
-    struct row found;
-    if (t->operator== JSON_TEST_LITERAL)
-        return ((const uint8_t *)(t + 1))[0] == 0xC0 + JSON_TRUE;
-    if (!run(m, t->left, (struct row){t->operator== JSON_TEST_ROOT ? 0 : current, 1}, &found))
-        return false;
-    buf_truncate(&m->places, mark * sizeof(struct json_place));
-    return found.n > 0;
+    json_doc_whole(&o->own, run);
+    json_at_root(&o->at, &o->own);
+    o->n = 1;
 }
 
-/* Both are texts, or both numbers. *order: below, at or above 0. */
-static bool
-compare(struct json_matches *m, const struct operand *a, const struct operand *b, int *order)
+static void
+set_number(struct operand *o, uint32_t n)
 {
-    struct json_token x, y;
-    json_token_read(json_at_token(&a->at), &x);
-    json_token_read(json_at_token(&b->at), &y);
-    if (json_token_is_number(&x) && json_token_is_number(&y)) {
-        double v = json_token_real(&x), w = json_token_real(&y);
-        *order = x.kind == JSON_INTEGER && y.kind == JSON_INTEGER
-            ? (x.integer > y.integer) - (x.integer < y.integer)
-            : (v > w) - (v < w);
-        return true;
+    json_token_write_integer(o->number, n);
+    set_tokens(o, o->number);
+}
+
+/* Follows steps that are names and indexes. False: they lead nowhere. */
+static bool
+follow(struct json_matches *m, uint32_t step, struct json_at *at)
+{
+    for (uint32_t member; step;) {
+        const struct json_step *s = json_path_node(m->path, step);
+        bool there = enter(at, json_path_node(m->path, s->selectors), &member);
+        if (!json_at_count(at, m->work, 1) || !there)
+            return false;
+        step = s->next;
     }
-    if (x.kind != JSON_STRING || y.kind != JSON_STRING)
-        return false;
-    size_t n, k;
-    const char *s = json_at_string(&a->at, &m->text[0], &n),
-               *t = json_at_string(&b->at, &m->text[1], &k);
-    if (!s || !t)
-        return stop(m, JSON_MATCH_MEMORY);
-    *order = memcmp(s, t, n < k ? n : k);
-    *order = *order ? *order : (n > k) - (n < k);
     return true;
 }
 
 static bool
-matches(struct json_matches *m, const struct operand *a, const struct operand *b)
+evaluate_root(struct json_matches *m, const struct json_test *t, struct operand *o)
 {
-    size_t n, k;
-    if (json_at_kind(&a->at) != JSON_STRING || json_at_kind(&b->at) != JSON_STRING)
-        return false;
-    const char *text = json_at_string(&a->at, &m->text[0], &n),
-               *pattern = json_at_string(&b->at, &m->text[1], &k);
-    if (!text || !pattern)
-        return stop(m, JSON_MATCH_MEMORY);
-    uint32_t steps;
-    enum json_regex_found found = json_regex_find(&m->regex, pattern, k, text, n, &steps);
-    if (found == JSON_REGEX_LONG)
-        return stop(m, JSON_MATCH_LONG);
-    return json_match_work(m, steps) && found == JSON_REGEX_YES;
-}
-
-/* Tokens that a comparison of two values looks at, at most. */
-static uint32_t
-least_below(const struct json_at *a, const struct json_at *b)
-{
-    uint32_t x = json_token_below(json_at_token(a)), y = json_token_below(json_at_token(b));
-    return x < y ? x : y;
-}
-
-/* Is the condition true for this place? Depth: that of the text, which json_path_read bounds. */
-static bool
-holds(struct json_matches *m, uint32_t test, uint32_t current)
-{
-    const struct json_test t = *(const struct json_test *)json_path_node(m->path, test);
-    struct operand a, b;
-    int order;
-    switch (t.operator) {
-    case JSON_TEST_OR:
-        return holds(m, t.left, current) || (!m->status && holds(m, t.right, current));
-    case JSON_TEST_AND:
-        return holds(m, t.left, current) && holds(m, t.right, current);
-    case JSON_TEST_NOT:
-        return !holds(m, t.left, current) && !m->status;
-    case JSON_TEST_THERE:
-        return is_there(m, t.left, current);
+    struct root_query *q = (struct root_query *)(void *)m->roots.data + t->slot;
+    if (!q->known) {
+        q->at = m->root;
+        q->there = follow(m, t->left, &q->at);
+        q->known = true;
     }
-    if (!find_operand(m, t.left, current, &a) || !find_operand(m, t.right, current, &b))
+    o->at = q->at;
+    o->n = q->there;
+    return !m->work->stop;
+}
+
+static bool
+evaluate_query(struct json_matches *m, const struct json_test *t, const struct json_at *from,
+    struct operand *o)
+{
+    struct row found;
+    o->at = *from;
+    if (t->fixed) {
+        o->n = follow(m, t->left, &o->at);
+        return !m->work->stop;
+    }
+    if (!add(m, from, from->index, JSON_NOWHERE) ||
+        !run(m, t->left, (struct row){count(m) - 1, 1}, &found))
         return false;
-    if (t.operator== JSON_TEST_EQUAL || t.operator== JSON_TEST_UNEQUAL)
-        return json_match_work(m, least_below(&a.at, &b.at)) &&
-            json_at_equal(&a.at, &b.at, false) == (t.operator== JSON_TEST_EQUAL);
-    if (t.operator== JSON_TEST_MATCHES)
-        return matches(m, &a, &b);
-    if (!compare(m, &a, &b, &order))
+    o->first = found.first;
+    o->n = found.n;
+    if (found.n == 1)
+        json_match_jump(json_match_place(m, found.first), &o->at);
+    return true;
+}
+
+/* Replaces a string with the number of its characters, and a container with that of its members. */
+static bool
+take_length(struct json_matches *m, struct operand *o)
+{
+    struct json_token t;
+    struct json_parts p;
+    uint32_t characters = 0;
+    json_token_read(json_at_token(&o->at), &t);
+    if (t.kind != JSON_STRING) {
+        set_number(o, t.count);
+        o->n = t.kind == JSON_ARRAY || t.kind == JSON_OBJECT;
+        return true;
+    }
+    for (json_parts_begin(&p, &o->at); json_parts_fill(&p); json_parts_take(&p, p.n)) {
+        if (!json_at_count(&o->at, m->work, 1 + p.n / COUNTED_BYTES_PER_STEP))
+            return false;
+        for (uint32_t i = 0; i < p.n; i++)
+            characters += (p.bytes[i] & 0xC0) != 0x80;
+    }
+    set_number(o, characters);
+    return true;
+}
+
+/* May leave places at the list's end. False: the work has stopped. */
+static bool
+evaluate(struct json_matches *m, uint32_t test, const struct json_at *current, struct operand *o)
+{
+    const struct json_test *t = json_path_node(m->path, test);
+    switch (t->operator) {
+    case JSON_TEST_LITERAL:
+        set_tokens(o, (const uint8_t *)(t + 1));
+        return true;
+    case JSON_TEST_CURRENT:
+        return evaluate_query(m, t, current, o);
+    case JSON_TEST_ROOT:
+        return t->fixed ? evaluate_root(m, t, o) : evaluate_query(m, t, &m->root, o);
+    }
+    if (!json_work_add(m->work, STEPS_PER_CONDITION) || !evaluate(m, t->left, current, o))
         return false;
-    return t.operator== JSON_TEST_LESS      ? order < 0
-        : t.operator== JSON_TEST_LESS_EQUAL ? order <= 0
-        : t.operator== JSON_TEST_MORE       ? order > 0
-                                            : order >= 0;
+    if (t->operator== JSON_TEST_COUNT)
+        set_number(o, o->n);
+    else if (o->n != 1)
+        o->n = 0;
+    else if (t->operator== JSON_TEST_LENGTH)
+        return take_length(m, o);
+    return true;
+}
+
+/* ---- conditions ------------------------------------------------------------------------------ */
+
+/* A pattern from the document that is no regular expression matches nothing (RFC 9535, 2.4.6). */
+static bool
+matches_pattern(struct json_matches *m, const struct json_test *t, const struct json_at *text,
+    const struct json_at *pattern)
+{
+    struct json_regex *regex = json_path_regex(m->path, t->slot);
+    size_t n;
+    if (!json_at_count(text, m->work, STEPS_PER_CONDITION) || json_at_kind(text) != JSON_STRING ||
+        json_at_kind(pattern) != JSON_STRING)
+        return false;
+    if (pattern->doc == m->root.doc) { /* json_path_read has compiled a quoted one */
+        const char *bytes = json_at_string(pattern, &m->text[1], &n);
+        if (!bytes || json_regex_compile(regex, t->use, bytes, n, m->work) == JSON_REGEX_NO_MEMORY)
+            return json_work_stop(m->work, JSON_STOP_MEMORY);
+        if (regex->status == JSON_REGEX_TOO_LARGE)
+            return json_work_stop(m->work, JSON_STOP_PATTERN);
+        json_work_add(m->work, n / COUNTED_BYTES_PER_STEP);
+    }
+    if (regex->status != JSON_REGEX_READY || m->work->stop)
+        return false;
+    const char *bytes = json_at_string(text, &m->text[0], &n);
+    return bytes ? json_regex_matches(regex, bytes, n, m->work)
+                 : json_work_stop(m->work, JSON_STOP_MEMORY);
+}
+
+static bool
+includes_equal(const struct json_test *t)
+{
+    return t->operator!= JSON_TEST_LESS && t->operator!= JSON_TEST_MORE && t->operator!=
+        JSON_TEST_MATCHES;
+}
+
+/* Does one pair of values fulfil the comparison? UNEQUAL is taken for EQUAL. */
+static bool
+pair_holds(struct json_matches *m, const struct json_test *t, const struct json_at *a,
+    const struct json_at *b)
+{
+    int order;
+    if (t->operator== JSON_TEST_MATCHES)
+        return matches_pattern(m, t, a, b);
+    if (t->operator== JSON_TEST_EQUAL || t->operator==
+        JSON_TEST_UNEQUAL || !json_compare_order(a, b, &order, m->work))
+        return includes_equal(t) && json_compare_equal(a, b, false, m->work);
+    if (order == 0)
+        return includes_equal(t);
+    return (order < 0) == (t->operator== JSON_TEST_LESS || t->operator== JSON_TEST_LESS_EQUAL);
+}
+
+static bool
+any_pair_holds(
+    struct json_matches *m, const struct json_test *t, struct operand *a, struct operand *b)
+{
+    if (a->n == 0 || b->n == 0)
+        return a->n == b->n && includes_equal(t);
+    for (uint32_t i = 0; i < a->n; i++) {
+        choose(m, a, i);
+        for (uint32_t k = 0; k < b->n; k++) {
+            choose(m, b, k);
+            if (pair_holds(m, t, &a->at, &b->at))
+                return true;
+            if (m->work->stop)
+                return false;
+        }
+    }
+    return false;
+}
+
+/* Not inlined: the operands would be on the stack once for each && and || of a path. */
+static __attribute__((noinline)) bool
+operands_hold(struct json_matches *m, const struct json_test *t, const struct json_at *current)
+{
+    struct operand a, b;
+    uint32_t mark = count(m);
+    bool result = json_work_add(m->work, STEPS_PER_CONDITION) && evaluate(m, t->left, current, &a);
+    if (result && t->operator== JSON_TEST_THERE)
+        result = a.n > 0;
+    else if (result)
+        result = evaluate(m, t->right, current, &b) &&
+            any_pair_holds(m, t, &a, &b) != (t->operator== JSON_TEST_UNEQUAL);
+    drop_from(m, mark);
+    return result;
+}
+
+/* Is the condition true for this value? Depth: that of the text, which json_path_read bounds. */
+static bool
+holds(struct json_matches *m, uint32_t test, const struct json_at *current)
+{
+    const struct json_test *t = json_path_node(m->path, test);
+    switch (t->operator) {
+    case JSON_TEST_OR:
+        return holds(m, t->left, current) || holds(m, t->right, current);
+    case JSON_TEST_AND:
+        return holds(m, t->left, current) && holds(m, t->right, current);
+    case JSON_TEST_NOT:
+        return json_work_add(m->work, 1) && !holds(m, t->left, current);
+    case JSON_TEST_CONSTANT:
+        return json_work_add(m->work, 2) && t->left;
+    default:
+        return operands_hold(m, t, current);
+    }
 }
 
 /* ---- selectors ------------------------------------------------------------------------------- */
@@ -203,95 +318,93 @@ add_members(
     struct json_matches *m, uint32_t from, struct json_at at, uint32_t members, uint32_t test)
 {
     bool object = json_at_kind(&at) == JSON_OBJECT;
-    uint32_t depth = at.depth + 1;
-    if (!json_match_work(m, members))
-        return false;
     json_at_step(&at);
+    at.depth++;
     for (uint32_t i = 0; i < members; i++) {
-        uint32_t member = at.index, mark = count(m);
+        uint32_t member = at.index;
         if (object)
             json_at_pass(&at);
-        if (!add(m, at.index, member, from, depth))
+        if (!test || holds(m, test, &at))
+            add(m, &at, member, from);
+        if (!json_at_count(&at, m->work, 0))
             return false;
-        if (test && !holds(m, test, mark)) {
-            if (m->status)
-                return false;
-            buf_truncate(&m->places, mark * sizeof(struct json_place));
-        }
         json_at_pass(&at);
     }
     return true;
 }
 
-static bool
-add_index(struct json_matches *m, uint32_t from, const struct json_at *array, int64_t i)
-{
-    struct json_at at = *array;
-    return pass_members(m, (uint64_t)i) &&
-        (!json_at_child(&at, (uint32_t)i) || add(m, at.index, at.index, from, array->depth + 1));
-}
-
-/* Where an index of a slice stands: from the end if it is below 0, and not beyond either. */
+/* Where an index of a slice stands: from the end if it is below 0, and within least and most. */
 static int64_t
-bound(int64_t i, uint32_t members)
+bound(int64_t i, uint32_t members, int64_t least, int64_t most)
 {
     i = i < 0 ? i + members : i;
-    return i < 0 ? 0 : i > members ? members : i;
+    return i < least ? least : i > most ? most : i;
 }
 
+/* Adds n elements from number i on, at this distance from each other. */
+static bool
+add_elements(struct json_matches *m, uint32_t from, struct json_at at, uint32_t i, uint32_t n,
+    uint64_t distance)
+{
+    bool there = json_at_child(&at, i);
+    xassert(there);
+    while (add(m, &at, at.index, from)) {
+        if (--n == 0)
+            return true;
+        for (uint64_t k = 0; k < distance; k++)
+            json_at_pass(&at);
+    }
+    return false;
+}
+
+static void
+reverse_from(struct json_matches *m, uint32_t first)
+{
+    struct json_place *places = (struct json_place *)(void *)m->places.data;
+    for (uint32_t last = count(m) - 1; first < last; first++, last--) {
+        struct json_place p = places[first];
+        places[first] = places[last];
+        places[last] = p;
+    }
+}
+
+/* RFC 9535, 2.3.4.2.2. Tokens are read forwards, so a slice that goes backwards is turned round. */
 static bool
 add_slice(struct json_matches *m, uint32_t from, const struct json_at *array, uint32_t members,
     const struct json_selector *s)
 {
-    int64_t i = s->has_start ? bound(s->start, members) : 0,
-            end = s->has_end ? bound(s->end, members) : members, step = s->step;
-    struct json_at at = *array;
-    if (i < end && !pass_members(m, (uint64_t)i))
-        return false;
-    if (i >= end || !json_at_child(&at, (uint32_t)i))
+    bool back = s->step < 0;
+    int64_t least = back ? -1 : 0, most = least + members;
+    int64_t start = s->has_start ? bound(s->start, members, least, most) : back ? most : least;
+    int64_t end = s->has_end ? bound(s->end, members, least, most) : back ? least : most;
+    int64_t span = back ? start - end : end - start;
+    uint64_t distance = back ? -(uint64_t)s->step : (uint64_t)s->step;
+    if (span <= 0)
         return true;
-    if (!json_match_work(m, (uint64_t)(end - i)))
+    uint32_t n = (uint32_t)((uint64_t)(span - 1) / distance) + 1, mark = count(m);
+    uint32_t lowest = (uint32_t)((uint64_t)start - (back ? (n - 1) * distance : 0));
+    if (!add_elements(m, from, *array, lowest, n, distance))
         return false;
-    while (true) {
-        if (!add(m, at.index, at.index, from, array->depth + 1))
-            return false;
-        if (end - i <= step)
-            return true;
-        i += step;
-        for (int64_t k = 0; k < step; k++)
-            json_at_pass(&at);
-    }
+    if (back)
+        reverse_from(m, mark);
+    return true;
 }
 
 static bool
-select_in(struct json_matches *m, uint32_t from, struct json_at *at, const struct json_selector s,
-    const char *name)
+select_in(struct json_matches *m, uint32_t from, struct json_at *at, const struct json_selector *s)
 {
     struct json_token t;
-    uint32_t key, member;
-    json_match_go(json_match_place(m, from), at);
-    json_token_read(json_at_token(at), &t);
-    bool array = t.kind == JSON_ARRAY;
-    if (!json_match_work(m, 1))
+    uint32_t member;
+    json_match_jump(json_match_place(m, from), at);
+    if (!json_at_count(at, m->work, STEPS_PER_PLACE))
         return false;
-    if (!array && t.kind != JSON_OBJECT)
-        return true;
-    switch (s.kind) {
-    case JSON_SELECT_NAME:
-        if (array)
-            return true;
-        member = json_at_member(at, name, s.len, &key);
-        return json_match_work(m, member ? member : t.count) &&
-            (!member || add(m, at->index, key, from, at->depth));
-    case JSON_SELECT_INDEX:
-        if (!array || s.start >= t.count || s.start < -(int64_t)t.count)
-            return true;
-        return add_index(m, from, at, s.start < 0 ? s.start + t.count : s.start);
-    case JSON_SELECT_SLICE:
-        return !array || add_slice(m, from, at, t.count, &s);
-    default:
-        return add_members(m, from, *at, t.count, s.test);
-    }
+    if (s->kind == JSON_SELECT_NAME || s->kind == JSON_SELECT_INDEX)
+        return !enter(at, s, &member) || add(m, at, member, from);
+    json_token_read(json_at_token(at), &t);
+    if (s->kind == JSON_SELECT_SLICE)
+        return t.kind != JSON_ARRAY || add_slice(m, from, at, t.count, s);
+    return (t.kind != JSON_ARRAY && t.kind != JSON_OBJECT) ||
+        add_members(m, from, *at, t.count, s->test);
 }
 
 /* ---- steps ----------------------------------------------------------------------------------- */
@@ -302,12 +415,12 @@ add_containers(struct json_matches *m, uint32_t from, struct json_at *at)
 {
     uint32_t inside[JSON_DEPTH_MAX + 1], level = 0; /* places of the open ones */
     const struct json_place top = *json_match_place(m, from);
-    json_match_go(&top, at);
+    json_match_jump(&top, at);
     uint32_t left = json_token_below(json_at_token(at)), key = JSON_NOWHERE;
     if (json_at_kind(at) == JSON_STRING)
         return true;
-    if (!json_match_work(m, left) ||
-        (left > 0 && !add(m, top.index, top.member, top.parent, top.depth)))
+    if (!json_at_count(at, m->work, 1 + 2 * (uint64_t)left) ||
+        (left > 0 && !add(m, at, top.member, top.parent)))
         return false;
     inside[0] = count(m) - 1;
     while (left > 1) { /* the last one is the container's own end */
@@ -318,8 +431,8 @@ add_containers(struct json_matches *m, uint32_t from, struct json_at *at)
             xassert(level > 0);
             level--;
         } else if (kind == JSON_ARRAY || kind == JSON_OBJECT) {
-            if (!add(m, at->index, key == JSON_NOWHERE ? at->index : key, inside[level],
-                    top.depth + level + 1))
+            at->depth = top.depth + level + 1;
+            if (!add(m, at, key == JSON_NOWHERE ? at->index : key, inside[level]))
                 return false;
             inside[++level] = count(m) - 1;
         }
@@ -339,8 +452,7 @@ add_containers(struct json_matches *m, uint32_t from, struct json_at *at)
 static bool
 run_step(struct json_matches *m, const struct json_step s, struct row from, struct row *to)
 {
-    struct json_at at;
-    json_at_root(&at, m->doc);
+    struct json_at at = m->root;
     if (s.deep) {
         uint32_t mark = count(m);
         for (uint32_t i = 0; i < from.n; i++)
@@ -352,7 +464,7 @@ run_step(struct json_matches *m, const struct json_step s, struct row from, stru
     for (uint32_t i = 0; i < from.n; i++) {
         for (uint32_t next = s.selectors; next;) {
             const struct json_selector *selector = json_path_node(m->path, next);
-            if (!select_in(m, from.first + i, &at, *selector, (const char *)(selector + 1)))
+            if (!select_in(m, from.first + i, &at, selector))
                 return false;
             next = selector->next;
         }
@@ -374,22 +486,33 @@ run(struct json_matches *m, uint32_t step, struct row from, struct row *to)
     return true;
 }
 
-enum json_matched
-json_match(struct json_matches *m, const struct json_path *path, struct json_doc *doc)
+static bool
+forget_roots(struct json_matches *m)
+{
+    static const struct root_query unknown;
+    buf_clear(&m->roots, KEEP);
+    for (uint32_t i = 0; i < m->path->roots; i++)
+        buf_append(&m->roots, &unknown, sizeof unknown);
+    return buf_failed(&m->roots) ? json_work_stop(m->work, JSON_STOP_MEMORY)
+                                 : json_work_add(m->work, m->path->roots * STEPS_PER_PLACE);
+}
+
+bool
+json_match(struct json_matches *m, const struct json_path *path, struct json_doc *doc,
+    struct json_work *work)
 {
     struct row found = {0, 0};
-    buf_clear(&m->places, SIZE_MAX);
-    buf_clear(&m->text[0], SIZE_MAX);
-    buf_clear(&m->text[1], SIZE_MAX);
-    m->status = JSON_MATCH_DONE;
-    m->work = 0;
-    m->doc = doc;
+    buf_clear(&m->places, KEEP);
+    buf_clear(&m->text[0], KEEP);
+    buf_clear(&m->text[1], KEEP);
+    m->work = work;
     m->path = path;
-    if (add(m, 0, 0, JSON_NOWHERE, 0))
-        run(m, path->steps, (struct row){0, 1}, &found);
+    json_at_root(&m->root, doc);
+    bool ok = (path->roots == 0 || forget_roots(m)) && add(m, &m->root, 0, JSON_NOWHERE) &&
+        run(m, path->steps, (struct row){0, 1}, &found) && json_at_count(&m->root, work, 0);
     m->first = found.first;
-    m->n = found.n;
-    return m->status;
+    m->n = ok ? found.n : 0;
+    return ok;
 }
 
 void
@@ -398,5 +521,5 @@ json_match_free(struct json_matches *m)
     buf_destroy(&m->places);
     buf_destroy(&m->text[0]);
     buf_destroy(&m->text[1]);
-    json_regex_free(&m->regex);
+    buf_destroy(&m->roots);
 }

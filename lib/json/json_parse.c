@@ -68,23 +68,29 @@ peek(struct parser *p)
 
 /* ---- strings --------------------------------------------------------------------------------- */
 
-static bool
-read_hex(struct parser *p, uint32_t *code)
+/* An escape that is being read. These functions return what is wrong with it, or NULL. */
+struct escape {
+    const char *at, *end;
+    struct buf *to;
+};
+
+static const char *
+read_hex(struct escape *e, uint32_t *code)
 {
     *code = 0;
-    if (p->end - p->at < 4)
-        return fail(p, "EOF while parsing a string");
+    if (e->end - e->at < 4)
+        return "EOF while parsing a string";
     for (int i = 0; i < 4; i++) {
-        char c = *p->at++;
+        char c = *e->at++;
         int digit = c >= '0' && c <= '9' ? c - '0'
             : c >= 'a' && c <= 'f'       ? c - 'a' + 10
             : c >= 'A' && c <= 'F'       ? c - 'A' + 10
                                          : -1;
         if (digit < 0)
-            return fail(p, "invalid escape");
+            return "invalid escape";
         *code = *code << 4 | (uint32_t)digit;
     }
-    return true;
+    return NULL;
 }
 
 static void
@@ -100,43 +106,52 @@ put_utf8(struct buf *to, uint32_t c)
 }
 
 /* Behind \u. Characters beyond 16 bits are two of these. */
-static bool
-read_unicode(struct parser *p)
+static const char *
+read_unicode(struct escape *e)
 {
     uint32_t code, low;
-    if (!read_hex(p, &code))
-        return false;
+    const char *wrong = read_hex(e, &code);
+    if (wrong)
+        return wrong;
     if (code >= 0xDC00 && code < 0xE000)
-        return fail(p, "lone leading surrogate in hex escape");
+        return "lone leading surrogate in hex escape";
     if (code >= 0xD800 && code < 0xDC00) {
-        if (p->end - p->at < 2 || p->at[0] != '\\' || p->at[1] != 'u')
-            return fail(p, "unexpected end of hex escape");
-        p->at += 2;
-        if (!read_hex(p, &low))
-            return false;
+        if (e->end - e->at < 2 || e->at[0] != '\\' || e->at[1] != 'u')
+            return "unexpected end of hex escape";
+        e->at += 2;
+        wrong = read_hex(e, &low);
+        if (wrong)
+            return wrong;
         if (low < 0xDC00 || low >= 0xE000)
-            return fail(p, "lone leading surrogate in hex escape");
+            return "lone leading surrogate in hex escape";
         code = 0x10000 + ((code - 0xD800) << 10 | (low - 0xDC00));
     }
-    put_utf8(&p->plain, code);
-    return true;
+    put_utf8(e->to, code);
+    return NULL;
 }
 
-static bool
-read_escape(struct parser *p)
+static const char *
+read_escape(struct escape *e)
 {
     static const char known[] = "\"\"\\\\//b\bf\fn\nr\rt\t";
-    if (++p->at == p->end)
-        return fail(p, "EOF while parsing a string");
-    char c = *p->at++;
+    if (++e->at == e->end)
+        return "EOF while parsing a string";
+    char c = *e->at++;
     if (c == 'u')
-        return read_unicode(p);
+        return read_unicode(e);
     for (const char *k = known; *k; k += 2)
         if (*k == c) {
-            buf_append(&p->plain, k + 1, 1);
-            return true;
+            buf_append(e->to, k + 1, 1);
+            return NULL;
         }
-    return fail(p, "invalid escape");
+    return "invalid escape";
+}
+
+size_t
+json_parse_escape(struct buf *to, const char *text, size_t n)
+{
+    struct escape e = {text, text + n, to};
+    return read_escape(&e) ? 0 : (size_t)(e.at - text);
 }
 
 /* Behind the first quote. *bytes lie in the text, or without their escapes in p->plain. */
@@ -157,8 +172,11 @@ read_string(struct parser *p, const char **bytes, size_t *n)
             return fail(p, "control character (\\u0000-\\u001F) found while parsing a string");
         if (c == '\\') {
             buf_append(&p->plain, from, (size_t)(p->at - from));
-            if (!read_escape(p))
-                return false;
+            struct escape e = {p->at, p->end, &p->plain};
+            const char *wrong = read_escape(&e);
+            p->at = e.at;
+            if (wrong)
+                return fail(p, wrong);
             from = p->at--;
         }
     }

@@ -20,5 +20,8 @@ struct json_parse {
 
 /* Appends the value's tokens. False: see *e; the buffer has anything behind its old end then. */
 bool json_parse(struct buf *tokens, const char *text, size_t n, struct json_parse *e);
+/* Appends the character that the escape at the text's beginning means, in UTF-8. Returns the
+ * escape's length with its backslash; 0: JSON has no such escape. */
+size_t json_parse_escape(struct buf *to, const char *text, size_t n);
 
 #endif

@@ -5,6 +5,8 @@
  */
 #include "lib/json/json_path.h"
 
+#include <stdio.h>
+
 #include "lib/base/decimal.h"
 #include "lib/base/text.h"
 #include "lib/json/json_parse.h"
@@ -12,15 +14,31 @@
 #define NESTED_MAX 32u
 #define TESTS_MAX 1024u /* conditions of a path, in all its filters */
 #define STEPS_MAX 256u  /* of a path; documents have no more levels */
+#define SELECTORS_MAX (1u << 20)
+#define TEXT_MAX (64u << 20) /* bytes; a program's offsets have 32 bits */
+#define STEPS_PER_BYTE 2u    /* of work */
+#define KEEP (64u << 10)     /* bytes of a buffer that stay for the next path */
 
 struct reader {
     struct json_path *path;
+    struct json_work *work;
+    struct json_path_error *error;
     const char *text, *at, *end;
-    unsigned nested, tests;
+    unsigned nested, tests, selectors, regexes;
 };
 
 static bool read_steps(struct reader *r, uint32_t *first, bool *fixed);
 static bool read_either(struct reader *r, uint32_t *test);
+static bool read_operand(struct reader *r, uint32_t *test);
+
+/* Gives a better reason than that the text has no known form. Returns false. */
+static bool
+refuse(struct reader *r, const char *at, const char *why)
+{
+    r->at = at;
+    snprintf(r->error->why, sizeof r->error->why, "%s", why);
+    return false;
+}
 
 /* ---- characters ------------------------------------------------------------------------------ */
 
@@ -33,7 +51,7 @@ peek(const struct reader *r)
 static int
 peek_word(struct reader *r)
 {
-    while (peek(r) == ' ')
+    while (peek(r) == ' ' || peek(r) == '\t' || peek(r) == '\n' || peek(r) == '\r')
         r->at++;
     return peek(r);
 }
@@ -53,7 +71,29 @@ take(struct reader *r, const char *word)
 static bool
 is_name(int c)
 {
-    return c > ' ' && c != 127 && !strchr(".[](){}\"'`,*?@=<>!&|~\\;", c);
+    static const bool reserved[128] = {['.'] = 1,
+        ['['] = 1,
+        [']'] = 1,
+        ['('] = 1,
+        [')'] = 1,
+        ['{'] = 1,
+        ['}'] = 1,
+        ['"'] = 1,
+        ['\''] = 1,
+        [','] = 1,
+        ['*'] = 1,
+        ['?'] = 1,
+        ['@'] = 1,
+        ['='] = 1,
+        ['<'] = 1,
+        ['>'] = 1,
+        ['!'] = 1,
+        ['&'] = 1,
+        ['|'] = 1,
+        ['\\'] = 1,
+        [';'] = 1,
+        [127] = 1};
+    return c > 127 || (c > ' ' && !reserved[c]);
 }
 
 /* ---- nodes ----------------------------------------------------------------------------------- */
@@ -84,33 +124,56 @@ link(struct reader *r, uint32_t *first, uint32_t last, uint32_t new)
 static uint32_t
 add_test(struct reader *r, enum json_operator operator, uint32_t left, uint32_t right)
 {
-    struct json_test t = {(uint8_t) operator, left, right};
+    struct json_test t = {.operator=(uint8_t) operator, .left = left, .right = right};
     return add(r, &t, sizeof t, "", 0);
+}
+
+/* A test that has been added. After a failed allocation it is a harmless one. */
+static const struct json_test *
+test_at(const struct reader *r, uint32_t test)
+{
+    static const struct json_test lost = {.operator= JSON_TEST_CURRENT };
+    return buf_failed(&r->path->program) ? &lost : json_path_node(r->path, test);
 }
 
 /* ---- texts and numbers ----------------------------------------------------------------------- */
 
-/* Between quotes of either kind; a backslash takes the next character as it is, or as JSON has it. The
- * text is then in path->scratch. */
+/* At a backslash. Appends the character that the escape means. */
 static bool
-read_quoted(struct reader *r)
+read_escape(struct reader *r, bool for_regex)
 {
-    static const char known[] = "b\bf\fn\nr\rt\t";
-    struct buf *to = &r->path->scratch;
-    char quote = *r->at++;
-    buf_truncate(to, 0);
-    for (; r->at < r->end && *r->at != quote; r->at++) {
-        char c = *r->at;
-        if (c == '\\') {
-            if (++r->at == r->end)
-                return false;
-            c = *r->at;
-            const char *k = strchr(known, c);
-            c = k && c && (k - known) % 2 == 0 ? k[1] : c;
-        }
-        buf_append(to, &c, 1);
+    const char *from = r->at;
+    if (for_regex && !r->path->lenient && r->end - from > 1 && from[1] == 'b')
+        return refuse(r, from, "\\b is a backspace here; write \\\\b for the edge of a word");
+    size_t n = json_parse_escape(&r->path->scratch, from, (size_t)(r->end - from));
+    if (n == 0 && r->end - from > 1 && (from[1] == '\'' || r->path->lenient)) {
+        buf_append(&r->path->scratch, from + 1, 1);
+        n = 2;
     }
-    return r->at++ < r->end;
+    r->at += n;
+    return n > 0 || refuse(r, from, "invalid escape; write \\\\ for a backslash");
+}
+
+/* Reads a text between quotes of either kind into path->scratch. */
+static bool
+read_quoted(struct reader *r, bool for_regex)
+{
+    char quote = *r->at++;
+    buf_truncate(&r->path->scratch, 0);
+    while (true) {
+        const char *from = r->at;
+        while (r->at < r->end && *r->at != quote && *r->at != '\\')
+            r->at++;
+        buf_append(&r->path->scratch, from, (size_t)(r->at - from));
+        if (r->at == r->end)
+            return refuse(r, r->at, "expected the closing quote");
+        if (*r->at == quote) {
+            r->at++;
+            return true;
+        }
+        if (!read_escape(r, for_regex))
+            return false;
+    }
 }
 
 static bool
@@ -147,16 +210,22 @@ pass_container(struct reader *r)
     }
 }
 
-/* A number, text, word, array or object, as tokens. */
+static void
+report_progress(void *work)
+{
+    json_work_report(work);
+}
+
+/* A number, text, word, array or object, as tokens. A text also stays in path->scratch. */
 static bool
-read_literal(struct reader *r, uint32_t *test)
+read_literal(struct reader *r, uint32_t *test, bool for_regex)
 {
     struct buf run = {0};
-    struct json_parse e = {0};
+    struct json_parse e = {.rest = report_progress, .arg = r->work};
     bool ok = true;
     const char *from = r->at;
     if (peek(r) == '"' || peek(r) == '\'') {
-        ok = read_quoted(r);
+        ok = read_quoted(r, for_regex);
         json_token_put_string(&run, JSON_STRING, r->path->scratch.data, r->path->scratch.len);
     } else {
         if (peek(r) == '[' || peek(r) == '{')
@@ -171,26 +240,153 @@ read_literal(struct reader *r, uint32_t *test)
         struct json_test t = {.operator= JSON_TEST_LITERAL, .right = (uint32_t)run.len};
         *test = add(r, &t, sizeof t, run.data, run.len);
     }
-    ok = ok && !buf_failed(&run);
+    if (buf_failed(&run))
+        ok = json_work_stop(r->work, JSON_STOP_MEMORY);
     buf_destroy(&run);
     return ok;
 }
 
 /* ---- filters --------------------------------------------------------------------------------- */
 
-/* @ or $ with steps, or a literal. */
+static bool
+is_query(const struct json_test *t)
+{
+    return t->operator== JSON_TEST_CURRENT || t->operator== JSON_TEST_ROOT;
+}
+
+/* At @ or $. */
+static bool
+read_query(struct reader *r, uint32_t *test)
+{
+    struct json_test t = {.operator= * r->at++ == '@' ? JSON_TEST_CURRENT : JSON_TEST_ROOT };
+    if (t.operator== JSON_TEST_ROOT)
+        t.slot = r->path->roots++;
+    if (!read_steps(r, &t.left, &t.fixed))
+        return false;
+    *test = add(r, &t, sizeof t, "", 0);
+    return true;
+}
+
+/* A function's argument that is one value at most (RFC 9535, 2.4.3). */
+static bool
+read_value_argument(struct reader *r, uint32_t *test)
+{
+    peek_word(r);
+    const char *from = r->at;
+    if (!read_operand(r, test))
+        return false;
+    return !is_query(test_at(r, *test)) || test_at(r, *test)->fixed ||
+        refuse(r, from, "this argument may be several values; use value() or count()");
+}
+
+static bool
+read_query_argument(struct reader *r, uint32_t *test)
+{
+    int c = peek_word(r);
+    return c == '@' || c == '$' ? read_query(r, test)
+                                : refuse(r, r->at, "expected a path that begins with @ or $");
+}
+
+/* Behind the parenthesis of length, count or value. */
+static bool
+read_function(struct reader *r, enum json_operator function, uint32_t *test)
+{
+    uint32_t argument;
+    if (r->nested == NESTED_MAX)
+        return refuse(r, r->at, "conditions are nested more than 32 deep");
+    r->nested++;
+    bool ok = function == JSON_TEST_LENGTH ? read_value_argument(r, &argument)
+                                           : read_query_argument(r, &argument);
+    r->nested--;
+    if (ok)
+        *test = add_test(r, function, argument, 0);
+    return ok && take(r, ")");
+}
+
+/* @ or $ with steps, a function that has a value, or a literal. */
 static bool
 read_operand(struct reader *r, uint32_t *test)
 {
-    uint32_t steps = 0;
-    bool fixed;
     int c = peek_word(r);
-    if (c != '@' && c != '$')
-        return read_literal(r, test);
-    r->at++;
-    if (!read_steps(r, &steps, &fixed))
-        return false;
-    *test = add_test(r, c == '@' ? JSON_TEST_CURRENT : JSON_TEST_ROOT, steps, 0);
+    return c == '@' || c == '$' ? read_query(r, test)
+        : take(r, "length(")    ? read_function(r, JSON_TEST_LENGTH, test)
+        : take(r, "count(")     ? read_function(r, JSON_TEST_COUNT, test)
+        : take(r, "value(")     ? read_function(r, JSON_TEST_VALUE, test)
+                                : read_literal(r, test, false);
+}
+
+/* Gives a test the next one of the path's regexes. */
+static bool
+take_regex(struct reader *r, struct json_test *t)
+{
+    static const struct json_regex unset;
+    struct buf *regexes = &r->path->regexes;
+    t->slot = r->regexes++;
+    if (regexes->len / sizeof unset > t->slot)
+        return true;
+    buf_append(regexes, &unset, sizeof unset);
+    bool ok = !buf_failed(regexes);
+    regexes->failed = false; /* it still has the others */
+    return ok || json_work_stop(r->work, JSON_STOP_MEMORY);
+}
+
+/* Compiles the quoted pattern that was just read, which began at `from`. */
+static bool
+compile_regex(struct reader *r, const struct json_test *t, const char *from)
+{
+    char why[JSON_REGEX_ERROR_MAX];
+    struct json_regex *regex = json_path_regex(r->path, t->slot);
+    enum json_regex_status status = json_regex_compile(
+        regex, t->use, r->path->scratch.data, r->path->scratch.len, r->work);
+    if (status == JSON_REGEX_NO_MEMORY)
+        return json_work_stop(r->work, JSON_STOP_MEMORY);
+    if (status == JSON_REGEX_READY || r->path->lenient)
+        return !r->work->stop;
+    json_regex_error(regex, why);
+    snprintf(r->error->why, sizeof r->error->why, "invalid regular expression: %s", why);
+    r->at = from;
+    return false;
+}
+
+/* The pattern that `text` is to match. */
+static bool
+read_pattern(struct reader *r, enum json_regex_use use, uint32_t text, uint32_t *test)
+{
+    struct json_test t = {.operator= JSON_TEST_MATCHES, .use = (uint8_t)use, .left = text};
+    bool is_operator = use == JSON_REGEX_OPERATOR, quoted = peek_word(r) == '"' || peek(r) == '\'';
+    const char *from = r->at;
+    bool ok = take_regex(r, &t) &&
+        (quoted               ? read_literal(r, &t.right, is_operator) && compile_regex(r, &t, from)
+                : is_operator ? read_operand(r, &t.right)
+                              : read_value_argument(r, &t.right));
+    if (ok)
+        *test = add(r, &t, sizeof t, "", 0);
+    return ok;
+}
+
+/* Behind the parenthesis of match or search. */
+static bool
+read_regex_function(struct reader *r, enum json_regex_use use, uint32_t *test)
+{
+    uint32_t text;
+    return read_value_argument(r, &text) && take(r, ",") && read_pattern(r, use, text, test) &&
+        take(r, ")");
+}
+
+/* An operand that is not compared: a path, true or false. */
+static bool
+add_lone_operand(struct reader *r, uint32_t operand, uint32_t *test)
+{
+    const struct json_test *t = test_at(r, operand);
+    enum json_kind kind = t->operator== JSON_TEST_LITERAL
+        ? json_token_kind((const uint8_t *)(t + 1))
+        : JSON_NULL;
+    if (is_query(t))
+        *test = add_test(r, JSON_TEST_THERE, operand, 0);
+    else if (kind == JSON_TRUE || kind == JSON_FALSE || r->path->lenient)
+        *test = add_test(r, JSON_TEST_CONSTANT, kind == JSON_TRUE, 0);
+    else
+        return refuse(r, r->at, "expected one of the following: ==, !=, <, <=, >, >=, =~");
     return true;
 }
 
@@ -201,11 +397,18 @@ read_comparison(struct reader *r, uint32_t *test)
         const char *word;
         enum json_operator operator;
     } words[] = {{"==", JSON_TEST_EQUAL}, {"!=", JSON_TEST_UNEQUAL}, {"<=", JSON_TEST_LESS_EQUAL},
-        {">=", JSON_TEST_MORE_EQUAL}, {"=~", JSON_TEST_MATCHES}, {"<", JSON_TEST_LESS},
-        {">", JSON_TEST_MORE}};
+        {">=", JSON_TEST_MORE_EQUAL}, {"<", JSON_TEST_LESS}, {">", JSON_TEST_MORE}};
     uint32_t left, right;
-    if (r->tests++ == TESTS_MAX || !read_operand(r, &left))
+    if (r->tests++ == TESTS_MAX)
+        return refuse(r, r->at, "a path has 1024 conditions at most");
+    if (take(r, "match("))
+        return read_regex_function(r, JSON_REGEX_MATCH, test);
+    if (take(r, "search("))
+        return read_regex_function(r, JSON_REGEX_SEARCH, test);
+    if (!read_operand(r, &left))
         return false;
+    if (take(r, "=~"))
+        return read_pattern(r, JSON_REGEX_OPERATOR, left, test);
     for (size_t i = 0; i < sizeof words / sizeof *words; i++) {
         if (!take(r, words[i].word))
             continue;
@@ -214,15 +417,14 @@ read_comparison(struct reader *r, uint32_t *test)
         *test = add_test(r, words[i].operator, left, right);
         return true;
     }
-    *test = add_test(r, JSON_TEST_THERE, left, 0);
-    return true;
+    return add_lone_operand(r, left, test);
 }
 
 static bool
 read_condition(struct reader *r, uint32_t *test)
 {
     if (r->nested == NESTED_MAX)
-        return false;
+        return refuse(r, r->at, "conditions are nested more than 32 deep");
     r->nested++;
     bool not = peek_word(r) == '!', ok;
     r->at += not ;
@@ -284,9 +486,10 @@ read_place(struct reader *r, struct json_selector *s)
         return s->has_start;
     s->kind = JSON_SELECT_SLICE;
     s->has_end = read_integer(r, &s->end);
-    if (!take(r, ":") || peek_word(r) == ']')
+    if (!take(r, ":") || peek_word(r) == ']' || peek(r) == ',')
         return true;
-    return read_integer(r, &s->step) && s->step > 0;
+    const char *from = r->at;
+    return read_integer(r, &s->step) && (s->step != 0 || refuse(r, from, "a step cannot be 0"));
 }
 
 static bool
@@ -294,8 +497,10 @@ read_selector(struct reader *r, uint32_t *selector)
 {
     struct json_selector s = {.kind = JSON_SELECT_ALL};
     int c = peek_word(r);
+    if (r->selectors++ == SELECTORS_MAX)
+        return refuse(r, r->at, "a path has 1048576 selectors at most");
     if (c == '"' || c == '\'') {
-        if (!read_quoted(r))
+        if (!read_quoted(r, false))
             return false;
         *selector = add_name(r, r->path->scratch.data, r->path->scratch.len);
         return true;
@@ -332,8 +537,9 @@ read_brackets(struct reader *r, uint32_t *selectors, bool *fixed)
 static bool
 read_name(struct reader *r, uint32_t *selectors, bool *fixed)
 {
+    int first = peek_word(r);
     const char *from = r->at;
-    if (peek(r) == '*') {
+    if (first == '*') {
         struct json_selector all = {.kind = JSON_SELECT_ALL};
         r->at++;
         *fixed = false;
@@ -342,6 +548,9 @@ read_name(struct reader *r, uint32_t *selectors, bool *fixed)
     }
     while (is_name(peek(r)))
         r->at++;
+    if (r->at > from && r->at[-1] == '~') /* other dialects ask for an object's names so */
+        return refuse(
+            r, r->at - 1, "~ is no operator here; put a name that ends with it in quotes");
     *selectors = add_name(r, from, (size_t)(r->at - from));
     return r->at > from;
 }
@@ -352,17 +561,18 @@ read_steps(struct reader *r, uint32_t *first, bool *fixed)
 {
     uint32_t last = 0;
     *fixed = true;
-    for (unsigned n = 0; peek(r) == '.' || peek(r) == '['; n++) {
+    for (unsigned n = 0; peek_word(r) == '.' || peek(r) == '['; n++) {
         struct json_step s = {0};
         bool dot = *r->at == '.';
         r->at += dot;
         s.deep = dot && peek(r) == '.';
         r->at += s.deep;
         *fixed = *fixed && !s.deep;
-        bool bracket = peek(r) == '[';
+        bool bracket = peek_word(r) == '[';
         r->at += bracket;
-        if (n == STEPS_MAX ||
-            !(bracket ? read_brackets(r, &s.selectors, fixed) : read_name(r, &s.selectors, fixed)))
+        if (n == STEPS_MAX)
+            return refuse(r, r->at, "a path has 256 steps at most");
+        if (!(bracket ? read_brackets(r, &s.selectors, fixed) : read_name(r, &s.selectors, fixed)))
             return false;
         uint32_t new = add(r, &s, sizeof s, "", 0);
         link(r, first, last, new);
@@ -394,25 +604,65 @@ read_old(struct reader *r)
     return true;
 }
 
+/* A JSONPath is $ alone, or $ and a step. */
+static bool
+is_old(struct reader r)
+{
+    if (peek(&r) != '$')
+        return true;
+    return ++r.at < r.end && peek_word(&r) != '.' && peek(&r) != '[';
+}
+
+static bool
+read_path(struct reader *r)
+{
+    size_t n = (size_t)(r->end - r->text);
+    if (n > TEXT_MAX)
+        return refuse(r, r->text + TEXT_MAX, "a path has 64 MB at most");
+    if (n == 0 || !json_work_add(r->work, n * STEPS_PER_BYTE))
+        return false;
+    size_t damaged = text_first_wrong(r->text, n); /* its names may become a document's */
+    if (damaged < n)
+        return refuse(r, r->text + damaged, "expected UTF-8");
+    r->path->old = is_old(*r);
+    r->at += !r->path->old;
+    return (r->path->old ? read_old(r) : read_steps(r, &r->path->steps, &r->path->fixed)) &&
+        r->at == r->end;
+}
+
+static void
+keep_regexes(struct json_path *p, uint32_t n)
+{
+    for (uint32_t count = (uint32_t)(p->regexes.len / sizeof(struct json_regex)); count > n;) {
+        json_regex_free(json_path_regex(p, --count));
+        buf_truncate(&p->regexes, count * sizeof(struct json_regex));
+    }
+}
+
 bool
-json_path_read(struct json_path *p, const char *text, size_t n, size_t *wrong)
+json_path_read(struct json_path *p, const char *text, size_t n, struct json_work *work,
+    struct json_path_error *error)
 {
     static const char unused[8]; /* so that no node is at 0 */
-    struct reader r = {.path = p, .text = text, .at = text, .end = text + n};
-    buf_clear(&p->program, SIZE_MAX);
-    buf_clear(&p->scratch, SIZE_MAX);
+    struct reader r = {
+        .path = p, .work = work, .error = error, .text = text, .at = text, .end = text + n};
+    buf_clear(&p->program, KEEP);
+    buf_clear(&p->scratch, KEEP);
     buf_append(&p->program, unused, sizeof unused);
-    p->steps = 0;
+    p->steps = p->roots = 0;
     p->fixed = true;
-    p->old = !(n > 0 && text[0] == '$' && (n == 1 || text[1] == '.' || text[1] == '['));
-    r.at += !p->old;
-    size_t damaged = text_first_wrong(text, n); /* its names may become a document's */
-    bool ok = n > 0 && (p->old ? read_old(&r) : read_steps(&r, &p->steps, &p->fixed)) &&
-        r.at == r.end && damaged == n;
-    if (damaged < n)
-        r.at = text + damaged;
-    *wrong = buf_failed(&p->program) || buf_failed(&p->scratch) ? SIZE_MAX : (size_t)(r.at - text);
-    return ok && *wrong != SIZE_MAX;
+    error->why[0] = '\0';
+    bool ok = read_path(&r);
+    if (r.regexes > 0)
+        keep_regexes(p, r.regexes);
+    if (buf_failed(&p->program) || buf_failed(&p->scratch))
+        json_work_stop(work, JSON_STOP_MEMORY);
+    if (!ok && !error->why[0])
+        refuse(&r, r.at,
+            "expected one of the following: '.name', '[\"name\"]', '[index]', '[start:end:step]', "
+            "'*', '..', '[?(condition)]'");
+    error->at = (size_t)(r.at - text);
+    return ok && !work->stop;
 }
 
 bool
@@ -439,4 +689,6 @@ json_path_free(struct json_path *p)
 {
     buf_destroy(&p->program);
     buf_destroy(&p->scratch);
+    keep_regexes(p, 0);
+    buf_destroy(&p->regexes);
 }

@@ -84,31 +84,39 @@ json_print_number(const struct json_token *t, char text[JSON_NUMBER_CHARS])
 
 /* ---- strings --------------------------------------------------------------------------------- */
 
+#define ESCAPED_MAX 6u /* characters of one byte: \u001f */
+
 /* The letter behind the backslash; 'u': four digits follow; 0: the character stays as it is. */
-static char
-escape_of(unsigned char c)
+static const char escapes[256] =
+    {[0 ... 7] = 'u', 'b', 't', 'n', 'u', 'f', 'r', [14 ... 31] = 'u', ['"'] = '"', ['\\'] = '\\'};
+
+/* Returns the end of what it wrote. */
+static inline char *
+write_escaped(char *to, const char *bytes, size_t n)
 {
-    static const char control[] = "uuuuuuuubtnufruu";
-    if (c < 16)
-        return control[c];
-    return c < ' ' ? 'u' : c == '"' || c == '\\' ? (char)c : 0;
+    for (size_t i = 0; i < n; i++) {
+        unsigned char c = (unsigned char)bytes[i];
+        if (__builtin_expect(!escapes[c], 1)) {
+            *to++ = (char)c;
+            continue;
+        }
+        *to++ = '\\';
+        *to++ = escapes[c];
+        if (escapes[c] == 'u') {
+            *to++ = '0';
+            *to++ = '0';
+            *to++ = (char)('0' + (c >> 4));
+            *to++ = "0123456789abcdef"[c & 15];
+        }
+    }
+    return to;
 }
 
-static void
-put_escaped(struct buf *out, const char *bytes, size_t n)
+void
+json_print_escaped(struct buf *out, const char *bytes, size_t n)
 {
-    size_t from = 0;
-    for (size_t i = 0; i < n; i++) {
-        char letter = escape_of((unsigned char)bytes[i]), text[8] = {'\\', letter};
-        if (!letter)
-            continue;
-        buf_append(out, bytes + from, i - from);
-        from = i + 1;
-        if (letter == 'u')
-            snprintf(text, sizeof text, "\\u%04x", (unsigned char)bytes[i]);
-        buf_append(out, text, letter == 'u' ? 6 : 2);
-    }
-    buf_append(out, bytes + from, n - from);
+    if (n > 0 && buf_reserve(out, n * ESCAPED_MAX))
+        out->len = (size_t)(write_escaped(out->data + out->len, bytes, n) - out->data);
 }
 
 static uint64_t
@@ -116,7 +124,7 @@ escaped_length(const char *bytes, size_t n)
 {
     uint64_t length = n;
     for (size_t i = 0; i < n; i++) {
-        char letter = escape_of((unsigned char)bytes[i]);
+        char letter = escapes[(unsigned char)bytes[i]];
         length += !letter ? 0 : letter == 'u' ? 5 : 1;
     }
     return length;
@@ -124,106 +132,137 @@ escaped_length(const char *bytes, size_t n)
 
 /* ---- tokens ---------------------------------------------------------------------------------- */
 
-static void
-put_line(const struct json_print *p)
+/* The most that a token becomes, without blanks: a comma, quotes and a colon around its bytes. */
+#define TOKEN_TEXT_MAX (JSON_PART_MAX * ESCAPED_MAX + 4u)
+
+static inline char *
+write_end(struct json_print *p, char *to, enum json_kind ended)
 {
-    if (!p->style)
-        return;
+    p->depth -= ended == JSON_ARRAY || ended == JSON_OBJECT;
+    p->before = ended == JSON_KEY ? JSON_BEFORE_KEY : JSON_BEFORE_VALUE;
+    *to++ = ended == JSON_ARRAY ? ']' : ended == JSON_OBJECT ? '}' : '"';
+    if (ended == JSON_KEY)
+        *to++ = ':';
+    return to;
+}
+
+/* Writes a token without the comma and blanks around it. Returns the end of what it wrote. */
+static inline __attribute__((always_inline)) char *
+write_token(struct json_print *p, char *to, const uint8_t *token)
+{
+    static const char words[][8] = {"null", "false", "true"};
+    struct json_token t;
+    json_token_read(token, &t);
+    switch (t.kind) {
+    case JSON_PART:
+        return write_escaped(to, t.bytes, t.count);
+    case JSON_END:
+        return write_end(p, to, json_token_ended(token));
+    case JSON_STRING:
+    case JSON_KEY:
+        *to++ = '"';
+        if (t.bytes)
+            return write_end(p, write_escaped(to, t.bytes, t.count), t.kind);
+        return to; /* its parts follow, and its end mark */
+    case JSON_ARRAY:
+    case JSON_OBJECT:
+        *to++ = t.kind == JSON_ARRAY ? '[' : '{';
+        p->depth++;
+        p->before = JSON_BEFORE_OPEN;
+        return to;
+    case JSON_NULL:
+    case JSON_FALSE:
+    case JSON_TRUE:
+        p->before = JSON_BEFORE_VALUE;
+        memcpy(to, words[t.kind], sizeof *words);
+        return to + 4 + (t.kind == JSON_FALSE);
+    default:
+        p->before = JSON_BEFORE_VALUE;
+        return to + json_print_number(&t, to);
+    }
+}
+
+/* Parts and end marks belong to what has begun before. */
+static inline bool
+begins_member(const uint8_t *token)
+{
+    return !json_token_ends(token) && !json_token_is_part(token);
+}
+
+static void
+put_line(const struct json_print *p, uint32_t depth)
+{
     buf_append(p->out, p->style->newline, p->style->newline_len);
-    for (uint32_t i = 0; i < p->depth; i++)
+    for (uint32_t i = 0; i < depth; i++)
         buf_append(p->out, p->style->indent, p->style->indent_len);
 }
 
-/* What stands between two members, or in front of the first. */
 static void
-put_between(const struct json_print *p)
+put_styled(struct json_print *p, const uint8_t *token)
 {
-    if (p->before == JSON_BEFORE_VALUE)
-        buf_append(p->out, ",", 1);
-    if (p->before == JSON_BEFORE_VALUE || p->before == JSON_BEFORE_OPEN)
-        put_line(p);
-}
-
-static void
-end_key(struct json_print *p)
-{
-    buf_append(p->out, ":", 1);
-    if (p->style)
-        buf_append(p->out, p->style->space, p->style->space_len);
-    p->before = JSON_BEFORE_KEY;
-}
-
-static void
-put_end(struct json_print *p, const uint8_t *token)
-{
-    enum json_kind kind = json_token_ended(token);
-    if (kind == JSON_ARRAY || kind == JSON_OBJECT) {
-        p->depth--;
-        if (p->before == JSON_BEFORE_VALUE)
-            put_line(p);
+    bool behind_value = p->before == JSON_BEFORE_VALUE;
+    enum json_kind ended = json_token_ends(token) ? json_token_ended(token) : JSON_NULL;
+    if (begins_member(token)) {
+        buf_append(p->out, ",", behind_value);
+        if (behind_value || p->before == JSON_BEFORE_OPEN)
+            put_line(p, p->depth);
+    } else if (behind_value && (ended == JSON_ARRAY || ended == JSON_OBJECT)) {
+        put_line(p, p->depth - 1);
     }
-    buf_append(p->out, kind == JSON_ARRAY ? "]" : kind == JSON_OBJECT ? "}" : "\"", 1);
-    p->before = JSON_BEFORE_VALUE;
-    if (kind == JSON_KEY)
-        end_key(p);
+    if (!buf_reserve(p->out, TOKEN_TEXT_MAX))
+        return;
+    p->out->len = (size_t)(write_token(p, p->out->data + p->out->len, token) - p->out->data);
+    if (ended == JSON_KEY || (json_token_kind(token) == JSON_KEY && !json_token_opens(token)))
+        buf_append(p->out, p->style->space, p->style->space_len);
 }
 
-static void
-put_string(struct json_print *p, const struct json_token *t)
+/* Prints as many tokens as the buffer has room for, one at least. Works on copies, because each
+ * store of a character would make the compiler read the originals anew. */
+static const uint8_t *
+put_plain(struct json_print *p, const uint8_t *token, const uint8_t *end, size_t enough)
 {
-    buf_append(p->out, "\"", 1);
-    if (!t->bytes)
-        return; /* its parts follow, and its end mark */
-    put_escaped(p->out, t->bytes, t->count);
-    buf_append(p->out, "\"", 1);
-    p->before = JSON_BEFORE_VALUE;
-    if (t->kind == JSON_KEY)
-        end_key(p);
+    if (!buf_reserve(p->out, TOKEN_TEXT_MAX))
+        return end;
+    struct json_print state = *p;
+    size_t room = p->out->cap - TOKEN_TEXT_MAX;
+    char *to = p->out->data + p->out->len, *stop = p->out->data + (room < enough ? room : enough);
+    do {
+        if (state.before == JSON_BEFORE_VALUE && begins_member(token))
+            *to++ = ',';
+        to = write_token(&state, to, token);
+        token += json_token_size(token);
+    } while (token < end && to < stop);
+    *p = state;
+    p->out->len = (size_t)(to - p->out->data);
+    return token;
+}
+
+size_t
+json_print_some(struct json_print *p, const uint8_t *run, size_t used, size_t enough)
+{
+    const uint8_t *token = run;
+    do {
+        if (p->style) {
+            put_styled(p, token);
+            token += json_token_size(token);
+        } else {
+            token = put_plain(p, token, run + used, enough);
+        }
+    } while (token < run + used && p->out->len < enough);
+    return (size_t)(token - run);
 }
 
 void
 json_print_token(struct json_print *p, const uint8_t *token)
 {
-    static const char *const words[] = {"null", "false", "true"};
-    char number[JSON_NUMBER_CHARS];
-    struct json_token t;
-    json_token_read(token, &t);
-    if (t.kind == JSON_PART) {
-        put_escaped(p->out, t.bytes, t.count);
-        return;
-    }
-    if (t.kind == JSON_END) {
-        put_end(p, token);
-        return;
-    }
-    put_between(p);
-    switch (t.kind) {
-    case JSON_STRING:
-    case JSON_KEY:
-        put_string(p, &t);
-        return;
-    case JSON_ARRAY:
-    case JSON_OBJECT:
-        buf_append(p->out, t.kind == JSON_ARRAY ? "[" : "{", 1);
-        p->depth++;
-        p->before = JSON_BEFORE_OPEN;
-        return;
-    case JSON_NULL:
-    case JSON_FALSE:
-    case JSON_TRUE:
-        buf_append_str(p->out, words[t.kind]);
-        break;
-    default:
-        buf_append(p->out, number, json_print_number(&t, number));
-    }
-    p->before = JSON_BEFORE_VALUE;
+    json_print_some(p, token, json_token_size(token), 0);
 }
 
 void
 json_print_run(struct json_print *p, const uint8_t *run, size_t used)
 {
-    for (size_t at = 0; at < used; at += json_token_size(run + at))
-        json_print_token(p, run + at);
+    if (used > 0)
+        json_print_some(p, run, used, SIZE_MAX);
 }
 
 void

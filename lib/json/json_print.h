@@ -35,12 +35,17 @@ struct json_print {
 
 void json_print_token(struct json_print *p, const uint8_t *token);
 void json_print_run(struct json_print *p, const uint8_t *run, size_t used);
+/* Prints the first token of a run that is not empty, and more until the output has `enough` bytes.
+ * Returns how many bytes of the run it has printed. */
+size_t json_print_some(struct json_print *p, const uint8_t *run, size_t used, size_t enough);
 /* The value, or key, at this place. */
 void json_print_value(struct json_print *p, const struct json_at *at);
 /* How many bytes a run's text has, without the comma in front of it. The run consists of whole values, but
  * for parts of long strings, which may stand alone. */
 uint64_t json_print_length(const uint8_t *run, size_t used);
 
+/* Appends bytes of a string with the escapes that they need, and without quotes. */
+void json_print_escaped(struct buf *out, const char *bytes, size_t n);
 /* The text of a number token. */
 #define JSON_NUMBER_CHARS 40u
 size_t json_print_number(const struct json_token *t, char text[JSON_NUMBER_CHARS]);

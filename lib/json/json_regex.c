@@ -1,75 +1,249 @@
-/* json_regex.c - see json_regex.h.
+/* json_regex.c - regular expressions with a bound on their time (see json_regex.h).
+ *
+ * PCRE2's own match limit bounds nothing: it starts anew at each position of the text, and counts a
+ * repeated class as one step. So patterns are compiled with a callout in front of each item, and
+ * the callouts count the steps.
+ *
+ * The backtracking matcher runs first, because it is the faster one for most patterns. When it has
+ * used as many steps as a linear algorithm would need, the DFA matcher takes over and reads the text
+ * once. That needs the pattern in another form (json_pattern.h).
  */
 #include "lib/json/json_regex.h"
 
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #define PCRE2_CODE_UNIT_WIDTH 8
 #include <pcre2.h>
 
-/* How many steps a match may take: few at first, then more, so that what it took is known to a tenth. Time
- * would tell it better, but a replica must come to the same end. */
-#define STEPS_FIRST 100u
-#define STEPS_MAX 1000000u /* some 10 ms */
-#define COST_FIRST 16u     /* what most matches take */
-#define HEAP_LIMIT_KIB 4096u
-#define PATTERN_MAX 1000u
+#include "lib/base/xassert.h"
+#include "lib/json/json_pattern.h"
 
-static void
-forget(struct json_regex *r)
-{
-    pcre2_code_free(r->code);
-    pcre2_match_data_free(r->result);
-    r->code = r->result = NULL;
-}
+#define OPTIONS                                                                                    \
+    (PCRE2_UTF | PCRE2_UCP | PCRE2_DOLLAR_ENDONLY | PCRE2_NEVER_BACKSLASH_C | PCRE2_AUTO_CALLOUT)
+#define HEAP_LIMIT_KIB 16384u
+#define STEPS_PER_MATCH 32u
+#define STEPS_PER_ITEM 6u
+#define STEPS_PER_COMPILED_BYTE 64u
+#define CLASS_BYTES_PER_STEP 8u  /* PCRE2 goes through a class's ranges one by one */
+#define FRAME_BYTES_PER_STEP 64u /* it copies all captures at each point of backtracking */
+#define STATES_PER_STEP 2u       /* the DFA matcher compares each state with those before it */
+#define INTS_PER_STATE 6u        /* in its workspace */
 
-static void
-compile(struct json_regex *r, const char *pattern, size_t n)
+/* ---- compiling ------------------------------------------------------------------------------- */
+
+/* NULL: see *error. */
+static pcre2_code *
+compile(enum json_regex_use use, const struct buf *pattern, uint32_t options, int *error)
 {
-    int error;
     size_t at;
-    forget(r);
-    buf_clear(&r->pattern, SIZE_MAX);
-    buf_append(&r->pattern, pattern, n);
-    if (!r->context)
-        r->context = pcre2_match_context_create(NULL);
-    if (!r->context || buf_failed(&r->pattern) || n > PATTERN_MAX)
-        return;
-    pcre2_set_heap_limit(r->context, HEAP_LIMIT_KIB);
-    r->code = pcre2_compile(
-        (const uint8_t *)pattern, n, PCRE2_UTF | PCRE2_NEVER_BACKSLASH_C, &error, &at, NULL);
-    if (r->code)
-        r->result = pcre2_match_data_create_from_pattern(r->code, NULL);
+    pcre2_compile_context *context = pcre2_compile_context_create(NULL);
+    *error = PCRE2_ERROR_HEAP_FAILED;
+    pcre2_code *code = NULL;
+    if (context && !buf_failed(pattern)) {
+        pcre2_set_newline(
+            context, use == JSON_REGEX_OPERATOR ? PCRE2_NEWLINE_LF : PCRE2_NEWLINE_ANYCRLF);
+        code = pcre2_compile((const uint8_t *)(pattern->len ? pattern->data : ""), pattern->len,
+            OPTIONS | options, error, &at, context);
+    }
+    pcre2_compile_context_free(context);
+    return code;
 }
 
-enum json_regex_found
-json_regex_find(struct json_regex *r, const char *pattern, size_t pattern_len, const char *text,
-    size_t n, uint32_t *steps)
+static size_t
+size_of(const pcre2_code *code, uint32_t what)
 {
-    int found = PCRE2_ERROR_MATCHLIMIT;
-    *steps = COST_FIRST;
-    if (r->pattern.len != pattern_len || !r->pattern.data ||
-        memcmp(r->pattern.data, pattern, pattern_len) != 0)
-        compile(r, pattern, pattern_len);
-    if (!r->code || !r->result)
-        return JSON_REGEX_NO;
-    for (uint32_t most = STEPS_FIRST; most <= STEPS_MAX; most *= 10) {
-        pcre2_set_match_limit(r->context, most);
-        found = pcre2_match(
-            r->code, (const uint8_t *)text, n, 0, PCRE2_NO_UTF_CHECK, r->result, r->context);
-        if (found != PCRE2_ERROR_MATCHLIMIT)
-            break;
-        *steps = 10 * most;
+    size_t size = 0;
+    pcre2_pattern_info(code, what, &size);
+    return size;
+}
+
+/* Notes what an item may cost that the callouts cannot see. */
+static void
+weigh(struct json_regex *r)
+{
+    uint32_t references = 0;
+    struct json_pattern_costs costs = json_pattern_costs(r->pattern.data, r->pattern.len);
+    pcre2_pattern_info(r->backtracking, PCRE2_INFO_BACKREFMAX, &references);
+    r->refers_back = references > 0;
+    r->class_bytes = costs.class_bytes;
+    r->item_steps = STEPS_PER_ITEM +
+        (costs.repeats / 4 + 1) * (1 + r->class_bytes / CLASS_BYTES_PER_STEP) +
+        (uint32_t)size_of(r->backtracking, PCRE2_INFO_FRAMESIZE) / FRAME_BYTES_PER_STEP;
+}
+
+static bool
+has_pattern(const struct json_regex *r, enum json_regex_use use, const char *pattern, size_t n)
+{
+    return (r->status == JSON_REGEX_READY || r->status == JSON_REGEX_INVALID) && r->use == use &&
+        r->pattern.len == n && (n == 0 || memcmp(r->pattern.data, pattern, n) == 0);
+}
+
+enum json_regex_status
+json_regex_compile(struct json_regex *r, enum json_regex_use use, const char *pattern, size_t n,
+    struct json_work *work)
+{
+    if (has_pattern(r, use, pattern, n))
+        return r->status;
+    json_regex_free(r);
+    if (n > JSON_REGEX_MAX)
+        return r->status = JSON_REGEX_TOO_LARGE;
+    r->use = use;
+    buf_append(&r->pattern, pattern, n);
+    r->backtracking = compile(use, &r->pattern,
+        use == JSON_REGEX_MATCH ? PCRE2_ANCHORED | PCRE2_ENDANCHORED : 0, &r->error);
+    if (!r->backtracking) {
+        json_work_add(work, (n + 1) * STEPS_PER_COMPILED_BYTE);
+        return r->status = r->error == PCRE2_ERROR_HEAP_FAILED ? JSON_REGEX_NO_MEMORY
+            : r->error == PCRE2_ERROR_PATTERN_TOO_LARGE        ? JSON_REGEX_TOO_LARGE
+                                                               : JSON_REGEX_INVALID;
     }
-    return found >= 0                  ? JSON_REGEX_YES
-        : found == PCRE2_ERROR_NOMATCH ? JSON_REGEX_NO
-                                       : JSON_REGEX_LONG;
+    weigh(r);
+    r->regular = json_pattern_for_automaton(NULL, r->pattern.data, n, false);
+    json_work_add(work,
+        (n + 1) * STEPS_PER_COMPILED_BYTE + size_of(r->backtracking, PCRE2_INFO_SIZE) +
+            json_pattern_costs(pattern, n).folded_characters);
+    return r->status = JSON_REGEX_READY;
+}
+
+/* Clears r->regular if the automaton would be too large. */
+static void
+compile_automaton(struct json_regex *r, struct json_work *work)
+{
+    struct buf form = {0};
+    int error;
+    json_pattern_for_automaton(&form, r->pattern.data, r->pattern.len, r->use == JSON_REGEX_MATCH);
+    r->automaton = compile(r->use, &form, PCRE2_ANCHORED | PCRE2_NO_AUTO_POSSESS, &error);
+    json_work_add(work, form.len * STEPS_PER_COMPILED_BYTE);
+    buf_destroy(&form);
+    if (!r->automaton && error == PCRE2_ERROR_HEAP_FAILED)
+        json_work_stop(work, JSON_STOP_MEMORY);
+    else if (!r->automaton)
+        r->regular = false;
+}
+
+void
+json_regex_error(const struct json_regex *r, char text[JSON_REGEX_ERROR_MAX])
+{
+    if (r->status == JSON_REGEX_INVALID)
+        pcre2_get_error_message(r->error, (uint8_t *)text, JSON_REGEX_ERROR_MAX);
+    else
+        snprintf(text, JSON_REGEX_ERROR_MAX,
+            "it is longer than %u bytes, or repeats groups too often", JSON_REGEX_MAX);
 }
 
 void
 json_regex_free(struct json_regex *r)
 {
-    forget(r);
-    pcre2_match_context_free(r->context);
+    pcre2_code_free(r->backtracking);
+    pcre2_code_free(r->automaton);
     buf_destroy(&r->pattern);
+    *r = (struct json_regex){0};
+}
+
+/* ---- matching -------------------------------------------------------------------------------- */
+
+/* One text on its way through the matchers. */
+struct attempt {
+    const struct json_regex *regex;
+    struct json_work *work;
+    const uint8_t *text;
+    size_t n;
+    pcre2_match_context *context;
+    pcre2_match_data *result;
+    size_t position;     /* in the text, at the last callout */
+    size_t furthest;     /* the same, at any callout */
+    uint64_t give_up_at; /* work->done at which backtracking ends */
+    uint32_t states;     /* the automaton's callouts at this position */
+};
+
+/* A repeated item reads many characters between two callouts, so the distance counts too. A back
+ * reference may compare as much as any group has captured. */
+static int
+count_backtracking(pcre2_callout_block *at, void *arg)
+{
+    struct attempt *a = arg;
+    const struct json_regex *r = a->regex;
+    size_t now = at->current_position, read = now > a->position ? now - a->position : 0;
+    uint64_t steps = r->item_steps + read / 2 * (1 + r->class_bytes / CLASS_BYTES_PER_STEP);
+    a->position = now;
+    a->furthest = now > a->furthest ? now : a->furthest;
+    if (r->refers_back)
+        steps += (a->furthest - at->start_match) / 16;
+    return json_work_add(a->work, steps) && a->work->done < a->give_up_at ? 0 : PCRE2_ERROR_CALLOUT;
+}
+
+static int
+count_automaton(pcre2_callout_block *at, void *arg)
+{
+    struct attempt *a = arg;
+    a->states = at->current_position == a->position ? a->states + 1 : 0;
+    a->position = at->current_position;
+    uint64_t steps = STEPS_PER_ITEM + a->regex->class_bytes / CLASS_BYTES_PER_STEP +
+        a->states / STATES_PER_STEP;
+    return json_work_add(a->work, steps) ? 0 : PCRE2_ERROR_CALLOUT;
+}
+
+/* These two return what PCRE2 returns. */
+static int
+run_backtracking(struct attempt *a)
+{
+    const struct json_regex *r = a->regex;
+    uint64_t linear = (a->n + 1) * (r->pattern.len / 2 + 4) * STEPS_PER_ITEM;
+    a->give_up_at = r->regular ? a->work->done + linear : UINT64_MAX;
+    pcre2_set_callout(a->context, count_backtracking, a);
+    return pcre2_match(
+        r->backtracking, a->text, a->n, 0, PCRE2_NO_UTF_CHECK, a->result, a->context);
+}
+
+static int
+run_automaton(struct attempt *a)
+{
+    /* A state is an offset into the compiled pattern, and may be listed twice. */
+    size_t ints = 2 * INTS_PER_STATE * size_of(a->regex->automaton, PCRE2_INFO_SIZE);
+    int *workspace = malloc(ints * sizeof *workspace);
+    if (!workspace)
+        return PCRE2_ERROR_NOMEMORY;
+    pcre2_set_callout(a->context, count_automaton, a);
+    int found = pcre2_dfa_match(a->regex->automaton, a->text, a->n, 0,
+        PCRE2_NO_UTF_CHECK | PCRE2_DFA_SHORTEST, a->result, a->context, workspace, ints);
+    free(workspace);
+    return found;
+}
+
+static int
+run_matchers(struct json_regex *r, struct attempt *a)
+{
+    pcre2_set_heap_limit(a->context, HEAP_LIMIT_KIB);
+    pcre2_set_match_limit(a->context, UINT32_MAX);
+    int found = run_backtracking(a);
+    if (found >= PCRE2_ERROR_NOMATCH || a->work->stop || !r->regular)
+        return found;
+    if (!r->automaton)
+        compile_automaton(r, a->work);
+    return r->automaton ? run_automaton(a) : run_backtracking(a);
+}
+
+bool
+json_regex_matches(struct json_regex *r, const char *text, size_t n, struct json_work *work)
+{
+    xassert(r->status == JSON_REGEX_READY);
+    json_work_allow_search(work, n);
+    if (!json_work_add(work, STEPS_PER_MATCH + n / 4)) /* PCRE2 looks for a first character */
+        return false;
+    struct attempt a = {.regex = r,
+        .work = work,
+        .text = (const uint8_t *)text,
+        .n = n,
+        .context = pcre2_match_context_create(NULL),
+        .result = pcre2_match_data_create(1, NULL)};
+    int found = a.context && a.result ? run_matchers(r, &a) : PCRE2_ERROR_NOMEMORY;
+    pcre2_match_data_free(a.result);
+    pcre2_match_context_free(a.context);
+    if (work->stop == JSON_STOP_STEPS)
+        work->stop = JSON_STOP_REGEX;
+    if (found < PCRE2_ERROR_NOMATCH)
+        json_work_stop(work, found == PCRE2_ERROR_NOMEMORY ? JSON_STOP_MEMORY : JSON_STOP_REGEX);
+    return found >= 0;
 }

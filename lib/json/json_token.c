@@ -28,6 +28,33 @@ enum {
 };
 #define SHORT 64u
 
+#define FOUR(n) (n), (n) + 1, (n) + 2, (n) + 3
+#define SIXTEEN(n) FOUR(n), FOUR((n) + 4), FOUR((n) + 8), FOUR((n) + 12)
+#define SHORT_TEXTS SIXTEEN(1), SIXTEEN(17), SIXTEEN(33), SIXTEEN(49)
+
+const uint8_t json_token_sizes[256] = {[0 ... KEY - 1] = 1,
+    [KEY] = SHORT_TEXTS,
+    [STRING] = SHORT_TEXTS,
+    [WORDS] = 1,
+    1,
+    1,
+    [INTEGERS] = 2,
+    3,
+    5,
+    9,
+    [UNSIGNED] = 9,
+    [DOUBLE] = 9,
+    [ARRAY_8] = 3,
+    3,
+    [ARRAY_32] = 9,
+    9,
+    9,
+    9,
+    [ENDS] = 1,
+    1,
+    1,
+    1};
+
 static int64_t
 read_integer(const uint8_t *p)
 {
@@ -77,18 +104,9 @@ json_token_kind(const uint8_t *p)
 }
 
 void
-json_token_read(const uint8_t *p, struct json_token *t)
+json_token_read_coded(const uint8_t *p, struct json_token *t)
 {
     *t = (struct json_token){.kind = (uint8_t)json_token_kind(p), .size = json_token_size(p)};
-    if (*p < KEY) {
-        t->integer = *p;
-        return;
-    }
-    if (*p < WORDS) {
-        t->count = *p & (SHORT - 1);
-        t->bytes = (const char *)p + 1;
-        return;
-    }
     if (json_token_opens(p)) {
         read_head(p, t);
     } else if (t->kind == JSON_INTEGER) {
@@ -115,24 +133,25 @@ uint32_t
 json_run_height(const uint8_t *run, size_t used)
 {
     uint32_t depth = 0, most = 0;
-    for (size_t at = 0; at < used; at += json_token_size(run + at)) {
-        enum json_kind kind = json_token_kind(run + at);
-        if (kind == JSON_END && json_token_ended(run + at) != JSON_STRING &&
-            json_token_ended(run + at) != JSON_KEY)
+    for (const uint8_t *p = run; p < run + used; p += json_token_size(p)) {
+        if (*p >= ARRAY_8 && *p <= OBJECT_32 && ++depth > most)
+            most = depth;
+        else if (*p == ENDS || *p == ENDS + 1) /* of an array, of an object */
             depth--;
-        depth += kind == JSON_ARRAY || kind == JSON_OBJECT;
-        most = depth > most ? depth : most;
     }
     return most;
 }
 
 /* ---- writing --------------------------------------------------------------------------------- */
 
-static void
+static inline void
 put(struct buf *to, uint8_t code, const void *bytes, size_t n)
 {
-    buf_append(to, &code, 1);
-    buf_append(to, bytes, n);
+    if ((to->cap - to->len <= n || buf_failed(to)) && !buf_reserve(to, 1 + n))
+        return;
+    to->data[to->len] = (char)code;
+    memcpy(to->data + to->len + 1, bytes, n);
+    to->len += 1 + n;
 }
 
 void
@@ -157,6 +176,13 @@ json_token_put_integer(struct buf *to, int64_t n)
 }
 
 void
+json_token_write_integer(uint8_t to[JSON_INTEGER_MAX], int64_t n)
+{
+    to[0] = INTEGERS + 3;
+    memcpy(to + 1, &n, sizeof n);
+}
+
+void
 json_token_put_unsigned(struct buf *to, uint64_t n)
 {
     if (n <= INT64_MAX)
@@ -171,6 +197,18 @@ json_token_put_double(struct buf *to, double n)
     put(to, DOUBLE, &n, sizeof n);
 }
 
+uint32_t
+json_token_put_parts(struct buf *to, const char *bytes, size_t n)
+{
+    uint32_t parts = 0;
+    for (uint16_t part; n > 0; bytes += part, n -= part, parts++) {
+        part = (uint16_t)(n < JSON_PART_MAX ? n : JSON_PART_MAX);
+        put(to, PART, &part, sizeof part);
+        buf_append(to, bytes, part);
+    }
+    return parts;
+}
+
 /* It goes into parts that each fit one token. */
 static uint32_t
 put_long(struct buf *to, enum json_kind kind, const char *bytes, size_t n)
@@ -178,11 +216,7 @@ put_long(struct buf *to, enum json_kind kind, const char *bytes, size_t n)
     uint8_t head[JSON_HEAD_MAX];
     uint32_t parts = (uint32_t)((n + JSON_PART_MAX - 1) / JSON_PART_MAX);
     buf_append(to, head, json_token_write_head(head, kind, parts + 1, (uint32_t)n, true));
-    for (uint16_t part; n > 0; bytes += part, n -= part) {
-        part = (uint16_t)(n < JSON_PART_MAX ? n : JSON_PART_MAX);
-        put(to, PART, &part, sizeof part);
-        buf_append(to, bytes, part);
-    }
+    json_token_put_parts(to, bytes, n);
     json_token_put_end(to, kind);
     return parts + 2;
 }
@@ -193,9 +227,11 @@ json_token_put_string(struct buf *to, enum json_kind kind, const char *bytes, si
     bool key = kind == JSON_KEY;
     if (n > JSON_PART_MAX)
         return put_long(to, kind, bytes, n);
-    if (n < SHORT)
-        put(to, (uint8_t)((key ? KEY : STRING) + n), "", 0);
-    else if (n <= UINT8_MAX)
+    if (n < SHORT) {
+        put(to, (uint8_t)((key ? KEY : STRING) + n), n ? bytes : "", n);
+        return 1;
+    }
+    if (n <= UINT8_MAX)
         put(to, key ? KEY_8 : STRING_8, &n, 1);
     else
         put(to, key ? KEY_16 : STRING_16, &n, 2);

@@ -70,7 +70,21 @@ struct json_token {
     };
 };
 
-void json_token_read(const uint8_t *p, struct json_token *t);
+/* The part of json_token_read for first bytes from C0 on. */
+void json_token_read_coded(const uint8_t *p, struct json_token *t);
+static inline void
+json_token_read(const uint8_t *p, struct json_token *t)
+{
+    if (*p < 0x40)
+        *t = (struct json_token){.kind = JSON_INTEGER, .size = 1, .integer = *p};
+    else if (*p < 0xC0)
+        *t = (struct json_token){.kind = *p < 0x80 ? JSON_KEY : JSON_STRING,
+            .size = 1u + (*p & 63u),
+            .count = *p & 63u,
+            .bytes = (const char *)p + 1};
+    else
+        json_token_read_coded(p, t);
+}
 static inline bool
 json_token_is_number(const struct json_token *t)
 {
@@ -87,18 +101,13 @@ json_token_real(const struct json_token *number)
 enum json_kind json_token_kind(const uint8_t *p);
 
 /* What stepping over tokens needs, without reading them. */
+extern const uint8_t json_token_sizes[256]; /* by the first byte; 0: a length follows */
 static inline uint32_t
 json_token_size(const uint8_t *p)
 {
-    static const uint8_t sizes[] = {
-        1, 1, 1, 2, 3, 5, 9, 9, 9, 0, 0, 0, 0, 3, 3, 9, 9, 9, 9, 0, 1, 1, 1, 1};
     uint16_t n;
-    if (*p < 0x40)
-        return 1;
-    if (*p < 0xC0)
-        return 1u + (*p & 63u);
-    if (sizes[*p - 0xC0])
-        return sizes[*p - 0xC0];
+    if (__builtin_expect(json_token_sizes[*p], 1))
+        return json_token_sizes[*p];
     if (*p == 0xC9 || *p == 0xCB)
         return 2u + p[1];
     memcpy(&n, p + 1, sizeof n);
@@ -126,6 +135,11 @@ json_token_ends(const uint8_t *p)
 {
     return *p >= 0xD4;
 }
+static inline bool
+json_token_is_part(const uint8_t *p)
+{
+    return *p == 0xD3;
+}
 /* What an end mark ends. */
 static inline enum json_kind
 json_token_ended(const uint8_t *p)
@@ -146,10 +160,15 @@ void json_token_put_unsigned(struct buf *to, uint64_t n);
 void json_token_put_double(struct buf *to, double n);
 /* A string or key of any length; returns how many tokens it took. */
 uint32_t json_token_put_string(struct buf *to, enum json_kind kind, const char *bytes, size_t n);
+/* Parts of a long string, each of them full but the last; returns how many. */
+uint32_t json_token_put_parts(struct buf *to, const char *bytes, size_t n);
 /* The head of a container or of a long string; returns its size. `wide`: not in less bytes than it had. */
 #define JSON_HEAD_MAX 9u
 uint32_t json_token_write_head(
     uint8_t to[JSON_HEAD_MAX], enum json_kind kind, uint32_t below, uint32_t count, bool wide);
+/* Writes an integer in its longest form, where no buffer is at hand. */
+#define JSON_INTEGER_MAX 9u
+void json_token_write_integer(uint8_t to[JSON_INTEGER_MAX], int64_t n);
 void json_token_put_end(struct buf *to, enum json_kind kind);
 
 #endif

@@ -4,6 +4,11 @@
 
 #include "lib/base/xassert.h"
 
+#define STEPS_PER_PIECE 24u /* to find one */
+#define STEPS_PER_PRINTED_TOKEN 6u
+#define PRINTED_BYTES_PER_STEP 2u
+#define COMPARED_BYTES_PER_STEP 32u
+
 /* ---- pieces ---------------------------------------------------------------------------------- */
 
 static void
@@ -46,25 +51,59 @@ json_piece_measure(struct json_piece *p)
 
 /* ---- steps ----------------------------------------------------------------------------------- */
 
+static bool
+has_token(const struct json_piece *p, uint32_t index)
+{
+    return index - p->first < p->count;
+}
+
+static void
+enter_piece(struct json_at *a, uint32_t index)
+{
+    a->doc->find(a->doc, index, &a->piece);
+    a->doc->walked += STEPS_PER_PIECE;
+}
+
+static const uint8_t *
+pass_tokens(const uint8_t *token, uint32_t n)
+{
+    while (n-- > 0)
+        token += json_token_size(token);
+    return token;
+}
+
 void
 json_at_go(struct json_at *a, uint32_t index, uint32_t depth)
 {
-    if (index < a->piece.first || index - a->piece.first >= a->piece.count || index < a->index) {
-        if (index < a->piece.first || index - a->piece.first >= a->piece.count)
-            a->doc->find(a->doc, index, &a->piece);
+    bool here = has_token(&a->piece, index);
+    if (!here)
+        enter_piece(a, index);
+    if (!here || index < a->index) {
         a->index = a->piece.first;
         a->byte = 0;
     }
-    for (; a->index < index; a->index++)
-        a->byte += json_token_size(json_at_token(a));
+    a->doc->walked += index - a->index;
+    a->byte = (uint32_t)(pass_tokens(json_at_token(a), index - a->index) - a->piece.bytes);
+    a->index = index;
+    a->depth = depth;
+}
+
+void
+json_at_jump(struct json_at *a, uint32_t index, uint32_t byte, uint32_t depth)
+{
+    if (!has_token(&a->piece, index))
+        enter_piece(a, index);
+    a->index = index;
+    a->byte = byte;
     a->depth = depth;
 }
 
 void
 json_at_root(struct json_at *a, struct json_doc *d)
 {
-    *a = (struct json_at){.doc = d};
-    json_at_go(a, 0, 0);
+    *a = (struct json_at){.doc = d, .piece = d->whole};
+    if (a->piece.count == 0)
+        enter_piece(a, 0);
 }
 
 void
@@ -84,6 +123,7 @@ json_at_pass(struct json_at *a)
     if (next == a->index + 1 && next - a->piece.first < a->piece.count) { /* most are */
         a->byte += json_token_size(token);
         a->index = next;
+        a->doc->walked++;
     } else if (next < a->doc->tokens) {
         json_at_go(a, next, a->depth);
     } else {
@@ -100,7 +140,7 @@ skip_pieces(struct json_at *a, uint32_t end, uint32_t *i)
         a->index = a->piece.first + a->piece.count;
         if (a->index >= end)
             return;
-        a->doc->find(a->doc, a->index, &a->piece);
+        enter_piece(a, a->index);
         if (a->piece.least == a->depth && *i >= a->piece.starts &&
             end - a->piece.first >= a->piece.count)
             *i -= a->piece.starts;
@@ -115,45 +155,84 @@ skip_pieces(struct json_at *a, uint32_t end, uint32_t *i)
             return;
         depth = depth + json_token_opens(token) - ends;
         a->byte += json_token_size(token);
+        a->doc->walked++;
     }
+}
+
+/* Passes up to n values, as long as the next one begins in the same piece. Returns how many. Works on
+ * copies, because most of a path's time is spent here. */
+static uint32_t
+pass_within_piece(struct json_at *a, uint32_t n)
+{
+    const uint8_t *token = json_at_token(a);
+    uint32_t here = a->piece.first + a->piece.count - a->index, tokens = 0, passed = 0;
+    for (; passed < n; passed++) {
+        uint32_t size = 1 + json_token_below(token);
+        if (size >= here - tokens)
+            break;
+        token = pass_tokens(token, size);
+        tokens += size;
+    }
+    a->byte = (uint32_t)(token - a->piece.bytes);
+    a->index += tokens;
+    a->doc->walked += tokens;
+    return passed;
 }
 
 bool
 json_at_child(struct json_at *a, uint32_t i)
 {
-    uint32_t end = a->index + json_token_below(json_at_token(a));
+    struct json_token head;
+    json_token_read(json_at_token(a), &head);
+    uint32_t end = a->index + head.below;
+    if (i >= (uint64_t)head.count * (head.kind == JSON_OBJECT ? 2 : 1))
+        return false;
     json_at_step(a);
     a->depth++;
-    while (a->index < end) {
-        if (i == 0)
-            return true;
-        uint32_t next = a->index + 1 + json_token_below(json_at_token(a));
+    while ((i -= pass_within_piece(a, i)) > 0) {
         i--;
-        if (next - a->piece.first < a->piece.count)
-            json_at_go(a, next, a->depth);
-        else
-            skip_pieces(a, end, &i);
+        skip_pieces(a, end, &i);
     }
-    return false;
+    return true;
 }
 
 /* ---- strings --------------------------------------------------------------------------------- */
 
-/* Parts behind the token, whose text is compared or copied. */
+void
+json_parts_begin(struct json_parts *p, const struct json_at *string)
+{
+    struct json_token t;
+    json_token_read(json_at_token(string), &t);
+    p->bytes = t.bytes;
+    p->n = t.bytes ? t.count : 0;
+    p->left = t.count;
+    p->at = *string;
+}
+
+bool
+json_parts_fill(struct json_parts *p)
+{
+    struct json_token t;
+    while (p->n == 0 && p->left > 0) {
+        json_at_step(&p->at);
+        json_token_read(json_at_token(&p->at), &t);
+        xassert(t.kind == JSON_PART && t.count <= p->left);
+        p->bytes = t.bytes;
+        p->n = t.count;
+    }
+    return p->left > 0;
+}
+
 static bool
 is_text(const struct json_at *at, const char *bytes, size_t n)
 {
-    struct json_token t;
-    json_token_read(json_at_token(at), &t);
-    if (t.count != n)
+    struct json_parts p;
+    json_parts_begin(&p, at);
+    if (p.left != n)
         return false;
-    if (t.bytes)
-        return memcmp(t.bytes, bytes, n) == 0;
-    struct json_at part = *at;
-    for (size_t done = 0; done < n; done += t.count) {
-        json_at_step(&part);
-        json_token_read(json_at_token(&part), &t);
-        if (memcmp(t.bytes, bytes + done, t.count) != 0)
+    for (; json_parts_fill(&p); json_parts_take(&p, p.n)) {
+        at->doc->walked += p.n / COMPARED_BYTES_PER_STEP;
+        if (memcmp(p.bytes, bytes + n - p.left, p.n) != 0)
             return false;
     }
     return true;
@@ -162,18 +241,15 @@ is_text(const struct json_at *at, const char *bytes, size_t n)
 const char *
 json_at_string(const struct json_at *a, struct buf *whole, size_t *n)
 {
-    struct json_token t;
-    json_token_read(json_at_token(a), &t);
-    *n = t.count;
-    if (t.bytes)
-        return t.bytes;
-    struct json_at part = *a;
+    struct json_parts p;
+    json_parts_begin(&p, a);
+    *n = p.left;
+    if (p.bytes)
+        return p.bytes;
+    a->doc->walked += p.left / COMPARED_BYTES_PER_STEP;
     buf_truncate(whole, 0);
-    for (uint32_t below = t.below; below > 1; below--) {
-        json_at_step(&part);
-        json_token_read(json_at_token(&part), &t);
-        buf_append(whole, t.bytes, t.count);
-    }
+    for (; json_parts_fill(&p); json_parts_take(&p, p.n))
+        buf_append(whole, p.bytes, p.n);
     return buf_failed(whole) ? NULL : whole->data;
 }
 
@@ -190,113 +266,67 @@ is_name(const struct json_at *key, const char *name, size_t n)
     return *token == KEY_SHORT + n && memcmp(token + 1, name, n) == 0;
 }
 
-uint32_t
+/* Passes members of one token each for key and value whose name is another, as long as the next one
+ * begins in the same piece and before `end`. A search in a large object spends its time here. */
+static void
+pass_other_names(struct json_at *a, uint32_t end, const char *name, size_t n)
+{
+    const uint8_t *key = json_at_token(a);
+    uint32_t stop = a->piece.first + a->piece.count - 1, index = a->index;
+    stop = stop < end ? stop : end;
+    uint8_t code = (uint8_t)(KEY_SHORT + n), last = (uint8_t)name[n - 1];
+    for (; index + 2 <= stop && *key - KEY_SHORT <= KEY_SHORT_MAX; index += 2) {
+        const uint8_t *value = key + 1 + (*key - KEY_SHORT);
+        if (json_token_opens(value) ||
+            (*key == code && key[n] == last && memcmp(key + 1, name, n) == 0))
+            break;
+        key = value + json_token_size(value);
+    }
+    a->doc->walked += index - a->index;
+    a->byte = (uint32_t)(key - a->piece.bytes);
+    a->index = index;
+}
+
+bool
 json_at_member(struct json_at *a, const char *name, size_t n, uint32_t *key)
 {
     uint32_t end = a->index + json_token_below(json_at_token(a));
     json_at_step(a);
     a->depth++;
-    for (uint32_t member = 1; a->index < end; member++) {
+    while (true) {
+        if (n > 0 && n <= KEY_SHORT_MAX)
+            pass_other_names(a, end, name, n);
+        if (a->index >= end)
+            return false;
         bool same = is_name(a, name, n);
         *key = a->index;
         json_at_pass(a);
         if (same)
-            return member;
+            return true;
         json_at_pass(a);
     }
-    return 0;
 }
 
 /* ---- whole values ---------------------------------------------------------------------------- */
 
-void
-json_at_copy(const struct json_at *a, struct buf *to)
+bool
+json_at_copy(const struct json_at *a, struct buf *to, struct json_work *work)
 {
     struct json_at at = *a;
     uint32_t left = 1 + json_token_below(json_at_token(a));
-    while (left > 0) {
-        uint32_t from = at.byte, here = at.piece.first + at.piece.count - at.index;
-        uint32_t n = left < here ? left : here;
-        if (n == here && at.piece.used)
-            at.byte = at.piece.used;
-        else
-            for (uint32_t i = 0; i < n; i++)
-                at.byte += json_token_size(json_at_token(&at));
-        buf_append(to, at.piece.bytes + from, at.byte - from);
-        at.index += n;
-        left -= n;
-        if (left > 0)
-            json_at_go(&at, at.index, 0);
-    }
-}
-
-static bool
-equal_texts(const struct json_at *a, const struct json_at *b)
-{
-    struct buf whole = {0};
-    size_t n;
-    const char *text = json_at_string(b, &whole, &n);
-    bool same = text && is_text(a, text, n);
-    buf_destroy(&whole);
-    return same;
-}
-
-/* Most equal objects have their members in the same order; in another one each name is looked for. */
-static bool
-equal_objects(const struct json_at *a, const struct json_at *b, uint32_t count, bool strict)
-{
-    struct buf whole = {0};
-    struct json_at key = *a, beside = *b;
-    bool same = true;
-    json_at_step(&key);
-    json_at_step(&beside);
-    for (uint32_t i = 0; same && i < count; i++) {
-        struct json_at other = *b;
-        size_t n;
-        uint32_t at;
-        const char *name = json_at_string(&key, &whole, &n);
-        bool in_order = name && is_text(&beside, name, n);
-        json_at_pass(&beside);
-        same = name && (in_order || json_at_member(&other, name, n, &at));
-        json_at_pass(&key);
-        same = same && json_at_equal(&key, in_order ? &beside : &other, strict);
-        if (i + 1 < count) {
-            json_at_pass(&key);
-            json_at_pass(&beside);
-        }
-    }
-    buf_destroy(&whole);
-    return same;
-}
-
-/* Depth is bounded by JSON_DEPTH_MAX. */
-bool
-json_at_equal(const struct json_at *a, const struct json_at *b, bool strict)
-{
-    struct json_token x, y;
-    json_token_read(json_at_token(a), &x);
-    json_token_read(json_at_token(b), &y);
-    if (json_token_is_number(&x) && json_token_is_number(&y) && !(strict && x.kind != y.kind))
-        return x.kind == y.kind ? x.big == y.big || (x.kind == JSON_DOUBLE && x.real == y.real)
-                                : json_token_real(&x) == json_token_real(&y);
-    if (x.kind != y.kind || x.count != y.count)
-        return false;
-    if (x.kind == JSON_STRING)
-        return equal_texts(a, b);
-    if (x.kind == JSON_OBJECT)
-        return equal_objects(a, b, x.count, strict);
-    if (x.kind != JSON_ARRAY || x.count == 0)
-        return true;
-    struct json_at v = *a, w = *b;
-    json_at_step(&v);
-    json_at_step(&w);
-    for (uint32_t i = 0; i < x.count; i++) {
-        if (!json_at_equal(&v, &w, strict))
+    while (true) {
+        const uint8_t *from = json_at_token(&at);
+        uint32_t here = at.piece.first + at.piece.count - at.index, n = left < here ? left : here;
+        size_t size = n == here && at.piece.used ? at.piece.used - at.byte
+                                                 : (size_t)(pass_tokens(from, n) - from);
+        if (to)
+            buf_append(to, from, size);
+        if (work &&
+            !json_at_count(a, work, n * STEPS_PER_PRINTED_TOKEN + size / PRINTED_BYTES_PER_STEP))
             return false;
-        if (i + 1 < x.count) {
-            json_at_pass(&v);
-            json_at_pass(&w);
-        }
+        left -= n;
+        if (left == 0)
+            return true;
+        json_at_go(&at, at.index + n, 0);
     }
-    return true;
 }

@@ -14,6 +14,7 @@
 #define KVSTASH_JSON_JSON_WALK_H
 
 #include "lib/json/json_token.h"
+#include "lib/json/json_work.h"
 
 /* Depth: the root is 0, what a token opens is one deeper; an end mark is as deep as what it ends. */
 struct json_piece {
@@ -30,6 +31,7 @@ struct json_doc {
     /* The piece that has this token. It stays as it is until the document changes. */
     void (*find)(struct json_doc *d, uint32_t token, struct json_piece *piece);
     struct json_piece whole; /* for documents of one piece: json_doc_whole */
+    uint64_t walked;         /* steps of moves that json_at_count has not yet counted */
 };
 
 /* One value, which lies in one piece. */
@@ -60,22 +62,56 @@ json_at_kind(const struct json_at *a)
 void json_at_root(struct json_at *a, struct json_doc *d);
 /* To any token, whose depth the caller knows. */
 void json_at_go(struct json_at *a, uint32_t index, uint32_t depth);
+/* The same without a search, to a token whose `byte` the caller has noted. The document has not
+ * changed since. */
+void json_at_jump(struct json_at *a, uint32_t index, uint32_t byte, uint32_t depth);
 /* To the next token; its depth is not followed. There is one, or the place must not be used. */
 void json_at_step(struct json_at *a);
 /* Over a value, or a key, to what is behind it. */
 void json_at_pass(struct json_at *a);
 /* From a container to what is in it, number i; in an object keys and values count. False: it has less. */
 bool json_at_child(struct json_at *a, uint32_t i);
-/* From an object to the value of a key, whose place is *key. Returns which member it is, from 1 on; 0: it
- * has none. */
-uint32_t json_at_member(struct json_at *a, const char *name, size_t n, uint32_t *key);
+/* From an object to the value of a key, whose place is *key. False: it has none. */
+bool json_at_member(struct json_at *a, const char *name, size_t n, uint32_t *key);
 
 /* The string or key at this place, in one piece: where it lies or put together in `whole`. NULL: there
  * was no memory. */
 const char *json_at_string(const struct json_at *a, struct buf *whole, size_t *n);
-/* Are these two values the same? Objects are in any order of their members, and 1 is 1.0 unless `strict`. */
-bool json_at_equal(const struct json_at *a, const struct json_at *b, bool strict);
-/* Appends the value's tokens. */
-void json_at_copy(const struct json_at *a, struct buf *to);
+/* Appends the value's tokens. With `work` it counts the steps of copying and printing them, and
+ * returns false if the work stops. Either of `to` and `work` may be NULL. */
+bool json_at_copy(const struct json_at *a, struct buf *to, struct json_work *work);
+
+/* Counts these steps, and those of all moves in the document since the last call. False: the work
+ * has stopped. */
+static inline bool
+json_at_count(const struct json_at *a, struct json_work *work, uint64_t steps)
+{
+    steps += a->doc->walked;
+    a->doc->walked = 0;
+    return json_work_add(work, steps);
+}
+
+/* Reads a string or key where it lies:
+ *
+ *     for (json_parts_begin(&p, &at); json_parts_fill(&p); json_parts_take(&p, p.n))
+ *         ... p.bytes, p.n
+ */
+struct json_parts {
+    const char *bytes;
+    uint32_t n;        /* bytes there */
+    uint32_t left;     /* bytes of the string that have not been taken, these among them */
+    struct json_at at; /* of a long string: the token that was read last */
+};
+
+void json_parts_begin(struct json_parts *p, const struct json_at *string);
+/* Moves to the next part if this one is used up. False: the string has ended. */
+bool json_parts_fill(struct json_parts *p);
+static inline void
+json_parts_take(struct json_parts *p, uint32_t n)
+{
+    p->bytes += n;
+    p->n -= n;
+    p->left -= n;
+}
 
 #endif

@@ -233,6 +233,13 @@ add_special(struct rig *k, struct rig_line *l, char *word)
         memset(bytes, c, n);
         add_word(l, bytes, n);
         free(bytes);
+    } else if (sscanf(word, "@quoted:%u", &n) == 1) {
+        struct buf quoted = {0};
+        buf_printf(&quoted, "\"%0*d\"", (int)n, 0);
+        if (buf_failed(&quoted))
+            rig_fail("no memory for a word");
+        add_word(l, quoted.data, quoted.len);
+        buf_destroy(&quoted);
     } else if (sscanf(word, "@json:%u", &n) == 1) {
         add_json(l, n);
     } else if (strncmp(word, "@pairs:", 7) == 0) {

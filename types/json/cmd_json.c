@@ -1,6 +1,6 @@
 /* cmd_json.c - JSON.SET, JSON.MSET, JSON.DEL.
  *
- * Values come as text and are parsed before anything changes. JSON.SET parses without its lock
+ * Values come as text and are parsed before anything changes. That happens without locks
  * (cmd_prepare), because a text of 1 MB takes milliseconds.
  *
  * Process: workers. Locks: exec took the keys'. Crash: changes are the transaction's.
@@ -9,7 +9,6 @@
 
 #include <stdlib.h>
 
-#include "lib/base/sort_steps.h"
 #include "types/json/json_call.h"
 #include "runtime/exec/stored.h"
 
@@ -33,41 +32,6 @@ set_root(struct json_call *j, const struct buf *run)
     return type_json_make(&j->at, (const uint8_t *)run->data, run->len);
 }
 
-/* Matches in the order of the document, without those that lie in others. */
-static int
-compare_places(const void *a, const void *b, void *unused)
-{
-    const struct json_place *p = a, *q = b;
-    (void)unused;
-    return (p->index > q->index) - (p->index < q->index);
-}
-
-static bool
-take_outermost(struct json_call *j, struct buf *places)
-{
-    struct json_at at;
-    uint32_t end = 0, n = 0;
-    if (j->found->n == 0)
-        return true;
-    buf_append(places, json_match_at(j->found, 0), j->found->n * sizeof(struct json_place));
-    if (buf_failed(places)) {
-        json_call_no_memory(j->c);
-        return false;
-    }
-    struct json_place *p = (struct json_place *)(void *)places->data;
-    sort_steps(p, j->found->n, sizeof *p, compare_places, NULL, cmd_progress_callback, j->c);
-    json_at_root(&at, &j->doc.doc);
-    for (uint32_t i = 0; i < j->found->n; i++) {
-        if (p[i].index < end)
-            continue;
-        json_match_go(&p[i], &at);
-        end = p[i].index + 1 + json_token_below(json_at_token(&at));
-        p[n++] = p[i];
-    }
-    buf_truncate(places, n * sizeof *p);
-    return true;
-}
-
 /* What is to be set, and what became of it. */
 struct setting {
     struct buf run; /* the value's tokens */
@@ -79,13 +43,26 @@ struct setting {
     bool refused; /* anything, by NX or XX, or because it leads nowhere or would be too deep */
 };
 
+/* One value alone takes no more memory than its request, and type_json_close judges it. */
+static bool
+may_replace(struct json_call *j, const struct setting *s, const struct json_place *p, size_t n)
+{
+    uint64_t places = 0;
+    for (size_t i = 0; i < n; i++)
+        places += p[i].depth + s->height <= JSON_DEPTH_MAX;
+    return places <= 1 ||
+        json_call_may_write(j, places,
+            type_json_text_length(j->at.region, (const uint8_t *)s->run.data, s->run.len), true);
+}
+
 /* Puts the value in the place of each match. */
 static bool
 set_matches(struct json_call *j, struct setting *s)
 {
     struct buf places = {0};
-    bool ok = take_outermost(j, &places);
+    bool ok = json_call_outermost(j, &places);
     const struct json_place *p = (const struct json_place *)(const void *)places.data;
+    ok = ok && may_replace(j, s, p, places.len / sizeof *p);
     for (size_t i = places.len / sizeof *p; ok && i-- > 0;) {
         if (p[i].depth + s->height > JSON_DEPTH_MAX) {
             s->refused = true;
@@ -201,6 +178,9 @@ read_options(struct cmd *c, enum only *only)
     for (int i = 4; i < c->argc; i++) {
         if (*only == ALWAYS && (cmd_arg_is(c, i, "nx") || cmd_arg_is(c, i, "xx"))) {
             *only = cmd_arg_is(c, i, "nx") ? ONLY_NEW : ONLY_THERE;
+        } else if (cmd_arg_is(c, i, "format")) {
+            if (!json_call_value_format(c, ++i))
+                return false;
         } else if (!cmd_arg_is(c, i, "fpha")) {
             cmd_error_syntax(c);
             return false;
@@ -211,18 +191,6 @@ read_options(struct cmd *c, enum only *only)
     return true;
 }
 
-/* A cmd_prepare_fn. */
-static bool
-parse_value(struct cmd *c, struct buf *tokens)
-{
-    struct json_parse e;
-    if (json_call_parse(c, 3, tokens, &e))
-        return true;
-    if (e.what) /* else memory was short */
-        json_call_wrong(c, &e);
-    return false;
-}
-
 void
 cmd_json_set(struct cmd *c)
 {
@@ -230,25 +198,57 @@ cmd_json_set(struct cmd *c)
     struct setting s = {.event = "json.set"};
     if (!json_call_path(&j, c, 2) || !read_options(c, &s.only))
         return;
-    const struct buf *tokens = cmd_prepare(c, parse_value);
+    const struct buf *tokens = cmd_prepare(c, json_call_parse_value);
     if (!tokens)
         return;
     s.run = *tokens;
-    s.height = json_run_height((const uint8_t *)tokens->data, tokens->len);
-    if (json_call_open(&j, 0, true) && set(&j, &s))
-        reply_set(c, s.refused);
+    s.height = is_root(&j) ? 0 : json_run_height((const uint8_t *)tokens->data, tokens->len);
+    if (!json_call_open(&j, 0, true) || !set(&j, &s))
+        return;
+    json_call_log_without_options(c);
+    reply_set(c, s.refused);
 }
 
 /* ---- JSON.MSET ------------------------------------------------------------------------------- */
 
-/* Each triple is looked at before the first one is written. values: their tokens, for each key. */
+/* A cmd_prepare_fn: for each triple the size of its value's tokens (size_t), and these. */
 static bool
-may_set_all(struct cmd *c, struct buf *values)
+parse_values(struct cmd *c, struct buf *values)
 {
+    for (int i = 3; i < c->argc; i += 3) {
+        size_t at = values->len, size = 0;
+        buf_append(values, &size, sizeof size);
+        if (!json_call_parse(c, i, values))
+            return false;
+        size = values->len - at - sizeof size;
+        memcpy(values->data + at, &size, sizeof size);
+    }
+    return true;
+}
+
+/* The next value of what parse_values has made. The buffer owns nothing. */
+static struct buf
+take_value(char **next)
+{
+    struct buf run = {.data = *next + sizeof run.len};
+    memcpy(&run.len, *next, sizeof run.len);
+    *next = run.data + run.len;
+    return run;
+}
+
+static bool
+read_path_of(struct json_call *j, struct cmd *c, unsigned k)
+{
+    return k == 0 ? json_call_path(j, c, 2) : json_call_next_path(j, 2 + 3 * (int)k);
+}
+
+/* Each triple is looked at before the first one is written. */
+static bool
+may_set_all(struct cmd *c)
+{
+    struct json_call j;
     for (unsigned k = 0; k < c->nkeys; k++) {
-        struct json_call j;
-        if (!json_call_path(&j, c, 2 + 3 * (int)k) ||
-            !json_call_value(c, 3 + 3 * (int)k, &values[k]) || !json_call_open(&j, k, true) ||
+        if (!read_path_of(&j, c, k) || !json_call_open(&j, k, true) ||
             (j.at.entry && !is_root(&j) && !json_call_match(&j)))
             return false;
         if (!j.at.entry && !is_root(&j)) {
@@ -262,15 +262,13 @@ may_set_all(struct cmd *c, struct buf *values)
 static void
 set_all(struct cmd *c, const struct buf *values)
 {
+    struct json_call j;
+    char *next = values->data;
     bool refused = false;
     for (unsigned k = 0; k < c->nkeys; k++) {
-        struct json_call j;
-        struct setting s = {.run = values[k],
-            .height = json_run_height((const uint8_t *)values[k].data, values[k].len),
-            .event = "json.mset",
-            .many = true};
-        if (!json_call_path(&j, c, 2 + 3 * (int)k) || !json_call_open(&j, k, true) ||
-            !set(&j, &s)) {
+        struct setting s = {.run = take_value(&next), .event = "json.mset", .many = true};
+        s.height = json_run_height((const uint8_t *)s.run.data, s.run.len);
+        if (!read_path_of(&j, c, k) || !json_call_open(&j, k, true) || !set(&j, &s)) {
             /* What was set before has made this path too long: all is undone, and the reply says to split it. */
             if (c->tx->want == SHM_WANT_NOTHING) {
                 c->tx->want = SHM_WANT_LIMIT;
@@ -290,14 +288,9 @@ cmd_json_mset(struct cmd *c)
         cmd_error_arity(c);
         return;
     }
-    struct buf *values = calloc(c->nkeys, sizeof *values);
-    if (!values)
-        c->tx->want = SHM_WANT_HEAP;
-    else if (may_set_all(c, values))
+    const struct buf *values = cmd_prepare(c, parse_values);
+    if (values && may_set_all(c))
         set_all(c, values);
-    for (unsigned k = 0; values && k < c->nkeys; k++)
-        buf_destroy(&values[k]);
-    free(values);
 }
 
 /* ---- JSON.DEL -------------------------------------------------------------------------------- */
@@ -317,7 +310,7 @@ static bool
 remove_matches(struct json_call *j, int64_t *n)
 {
     struct buf places = {0};
-    bool ok = take_outermost(j, &places);
+    bool ok = json_call_outermost(j, &places);
     const struct json_place *p = (const struct json_place *)(const void *)places.data;
     *n = (int64_t)(places.len / sizeof *p);
     for (size_t i = (size_t)*n; ok && i-- > 0;)

@@ -13,7 +13,6 @@
 #include <math.h>
 #include <stdlib.h>
 
-#include "lib/base/real.h"
 #include "lib/base/sort_steps.h"
 #include "types/json/cmd_json.h"
 #include "types/json/json_call.h"
@@ -21,6 +20,8 @@
 #include "lib/json/json_print.h"
 
 #define TEXT_KEEP (64u << 10)
+#define STEPS_PER_CHECK 8u /* of json_work.h */
+#define REPLIES_PER_PROGRESS 4096u
 #define ONE(kind) (1u << (kind))
 
 /* What became of a match. */
@@ -41,7 +42,10 @@ struct target {
 
 struct changer {
     uint32_t kinds; /* that it changes: 1 << enum json_kind */
-    const char *event, *or_not;
+    const char *event;
+    const char *or_not; /* ends the error for an old path without a match; NULL: that is none */
+    /* How many bytes of text a change adds to the document, at least. May be NULL. */
+    uint64_t (*adds)(const struct json_call *j);
     /* Would it be an error? False: replied. May be NULL. */
     bool (*check)(const struct target *t);
     /* False: tx->want. *changed: whether it changed anything. */
@@ -51,7 +55,8 @@ struct changer {
 static struct buf texts, outcomes;
 /* The command's arguments. */
 static struct {
-    struct buf run; /* tokens of its value or values */
+    const uint8_t *run; /* tokens of its value or values; cmd_prepare owns them */
+    size_t used;
     uint32_t members, height;
     int64_t from, to;
     enum { PLUS, TIMES, POWER } operation;
@@ -78,7 +83,7 @@ aim(struct target *t, struct json_call *j, uint32_t i)
 {
     t->j = j;
     t->place = j->found->first + i;
-    json_call_go(j, i, &t->at);
+    type_json_go(&j->doc, json_match_at(j->found, i), &t->at);
     json_token_read(json_at_token(&t->at), &t->token);
 }
 
@@ -92,6 +97,8 @@ put_in_order(struct json_call *j, const struct changer *ch, struct buf *order, u
     buf_clear(&texts, TEXT_KEEP);
     for (uint32_t i = 0; i < j->found->n; i++) {
         aim(&t, j, i);
+        if (!json_at_count(&t.at, &j->work, STEPS_PER_CHECK))
+            return json_call_stopped(j);
         buf_append(&outcomes, &other, sizeof other);
         if (!(ch->kinds >> t.token.kind & 1))
             continue;
@@ -107,6 +114,23 @@ put_in_order(struct json_call *j, const struct changer *ch, struct buf *order, u
     sort_steps(
         order->data, *n, sizeof(uint32_t), compare_matches, j->found, cmd_progress_callback, j->c);
     return true;
+}
+
+/* One value alone takes no more memory than its request, and type_json_close judges it. */
+static bool
+may_grow(struct json_call *j, const struct changer *ch, const uint32_t *order, uint32_t n)
+{
+    uint32_t places = 1;
+    for (uint32_t k = 1; k < n; k++)
+        places += json_match_at(j->found, order[k])->index !=
+            json_match_at(j->found, order[k - 1])->index;
+    return places == 1 || !ch->adds || json_call_may_write(j, places, ch->adds(j), false);
+}
+
+static uint64_t
+text_of_values(const struct json_call *j)
+{
+    return type_json_text_length(j->at.region, asked.run, asked.used);
 }
 
 static bool
@@ -133,11 +157,12 @@ change_all(struct json_call *j, const struct changer *ch, const uint32_t *order,
     return !any || json_call_changed(j, ch->event);
 }
 
+/* False: replied, or tx->want. */
 static bool
-change(struct json_call *j, struct cmd *c, int path, const struct changer *ch)
+run(struct json_call *j, struct cmd *c, int path, const struct changer *ch)
 {
     struct buf order = {0};
-    uint32_t n;
+    uint32_t n = 0;
     if (!json_call_path(j, c, path) || !json_call_open(j, 0, true))
         return false;
     if (!j->at.entry) {
@@ -149,18 +174,22 @@ change(struct json_call *j, struct cmd *c, int path, const struct changer *ch)
         json_call_no_path(j, ch->or_not);
         ok = false;
     }
-    ok = ok && change_all(j, ch, (const uint32_t *)(const void *)order.data, n);
+    const uint32_t *sorted = (const uint32_t *)(const void *)order.data;
+    ok = ok && may_grow(j, ch, sorted, n) && change_all(j, ch, sorted, n);
     buf_destroy(&order);
     return ok;
 }
 
-/* False: replied, or tx->want. */
+/* Takes the tokens that `parse` makes of the arguments. False: replied, or the command runs again. */
 static bool
-run(struct json_call *j, struct cmd *c, int path, const struct changer *ch)
+read_values(struct cmd *c, cmd_prepare_fn *parse)
 {
-    bool ok = change(j, c, path, ch);
-    buf_clear(&asked.run, TEXT_KEEP); /* the document has what it needs of it */
-    return ok;
+    const struct buf *tokens = cmd_prepare(c, parse);
+    if (!tokens)
+        return false;
+    asked.run = (const uint8_t *)tokens->data;
+    asked.used = tokens->len;
+    return true;
 }
 
 static void
@@ -270,7 +299,7 @@ static bool
 calculate_for(const struct target *t, struct buf *to)
 {
     struct json_token operand;
-    json_token_read((const uint8_t *)asked.run.data, &operand);
+    json_token_read(asked.run, &operand);
     return calculate(&t->token, &operand, to);
 }
 
@@ -306,12 +335,14 @@ reply_numbers(struct cmd *c, const struct json_call *j)
 {
     struct buf text = {0};
     struct json_token t;
-    char number[JSON_NUMBER_CHARS], real[REAL_CHARS];
+    char number[JSON_NUMBER_CHARS];
     if (c->out->version >= 3)
         resp_out_array(c->out, j->found->n);
     for (uint32_t i = 0; i < j->found->n; i++) {
         const struct outcome *o = outcome_of(i);
         size_t n = 0;
+        if (i % REPLIES_PER_PROGRESS == REPLIES_PER_PROGRESS - 1)
+            cmd_progress(c);
         if (o->is == TEXT) {
             json_token_read((const uint8_t *)texts.data + o->at, &t);
             n = json_print_number(&t, number);
@@ -319,10 +350,8 @@ reply_numbers(struct cmd *c, const struct json_call *j)
         if (c->out->version < 3) {
             buf_append(&text, i ? "," : "[", 1);
             buf_append(&text, n ? number : "null", n ? n : 4);
-        } else if (n && t.kind == JSON_INTEGER) {
-            resp_out_int(c->out, t.integer);
         } else if (n) {
-            resp_out_double_text(c->out, real, real_write_short(json_token_real(&t), real));
+            json_reply_number(c, &t);
         } else {
             resp_out_null(c->out);
         }
@@ -337,30 +366,31 @@ reply_numbers(struct cmd *c, const struct json_call *j)
     buf_destroy(&text);
 }
 
+/* In RESP3 an old path gets the reply of a JSONPath. */
 static void
 change_numbers(struct cmd *c, int operation, const char *event)
 {
+    bool lists = c->out->version >= 3;
     const struct changer changer = {
         .kinds = ONE(JSON_INTEGER) | ONE(JSON_UNSIGNED) | ONE(JSON_DOUBLE),
         .event = event,
-        .or_not = " or does not contains a number",
+        .or_not = lists ? NULL : " or does not contains a number",
         .check = check_number,
         .change = change_number};
     struct json_call j;
     struct json_token t;
     char number[JSON_NUMBER_CHARS];
-    buf_clear(&asked.run, TEXT_KEEP);
     asked.operation = operation;
-    if (!json_call_value(c, 3, &asked.run))
+    if (!read_values(c, json_call_parse_value))
         return;
-    json_token_read((const uint8_t *)asked.run.data, &t);
+    json_token_read(asked.run, &t);
     if (!json_token_is_number(&t)) {
         cmd_error(c, "ERR value is not a number");
         return;
     }
     if (!run(&j, c, 2, &changer))
         return;
-    if (!j.path->old) {
+    if (lists || !j.path->old) {
         reply_numbers(c, &j);
         return;
     }
@@ -390,7 +420,7 @@ static bool
 check_string(const struct target *t)
 {
     struct json_token more;
-    json_token_read((const uint8_t *)asked.run.data, &more);
+    json_token_read(asked.run, &more);
     if ((uint64_t)t->token.count + more.count <= SHM_BLOB_MAX)
         return true;
     cmd_error(t->j->c, "ERR string exceeds maximum allowed size (proto-max-bulk-len)");
@@ -400,24 +430,31 @@ check_string(const struct target *t)
 static bool
 append_string(const struct target *t, struct outcome *o, bool *changed)
 {
-    struct buf whole = {0}, value = {0};
     struct json_doc doc;
     struct json_at more;
-    size_t n, k;
-    json_doc_whole(&doc, (const uint8_t *)asked.run.data);
+    size_t n;
+    json_doc_whole(&doc, asked.run);
     json_at_root(&more, &doc);
-    const char *old = json_at_string(&t->at, &t->j->found->text[0], &n),
-               *tail = json_at_string(&more, &t->j->found->text[1], &k);
-    *changed = k > 0;
-    buf_append(&whole, old ? old : "", old ? n : 0);
-    buf_append(&whole, tail ? tail : "", tail ? k : 0);
-    json_token_put_string(&value, JSON_STRING, whole.data, whole.len);
-    value.failed |= !old || !tail || buf_failed(&whole);
-    *o = (struct outcome){.is = NUMBER, .n = (int64_t)(n + k)};
-    bool ok = replace(t, &value);
-    buf_destroy(&whole);
-    buf_destroy(&value);
-    return ok;
+    const char *tail = json_at_string(&more, &t->j->found->text[0], &n);
+    if (!tail) {
+        json_call_no_memory(t->j->c);
+        return false;
+    }
+    *changed = n > 0;
+    *o = (struct outcome){.is = NUMBER, .n = (int64_t)(t->token.count + n)};
+    return n == 0 || type_json_append_string(&t->j->doc, t->j->found, t->place, tail, n);
+}
+
+static uint64_t
+text_without_quotes(const struct json_call *j)
+{
+    return text_of_values(j) - 2;
+}
+
+static bool
+parse_last(struct cmd *c, struct buf *tokens)
+{
+    return json_call_parse(c, c->argc - 1, tokens);
 }
 
 void
@@ -426,15 +463,15 @@ cmd_json_strappend(struct cmd *c)
     static const struct changer changer = {.kinds = ONE(JSON_STRING),
         .event = "json.strappend",
         .or_not = " or not a string",
+        .adds = text_without_quotes,
         .check = check_string,
         .change = append_string};
     int value = c->argc - 1;
-    buf_clear(&asked.run, TEXT_KEEP);
     if (c->argc > 4)
         cmd_error_arity(c);
-    else if (!json_call_value(c, value, &asked.run))
+    else if (!read_values(c, parse_last))
         return;
-    else if (json_token_kind((const uint8_t *)asked.run.data) != JSON_STRING)
+    else if (json_token_kind(asked.run) != JSON_STRING)
         cmd_error(c, "WRONGTYPE wrong type of value - expected string");
     else
         run_and_reply(c, value == 2 ? c->argc : 2, &changer);
@@ -474,16 +511,34 @@ cmd_json_toggle(struct cmd *c)
 
 /* ---- arrays ---------------------------------------------------------------------------------- */
 
-/* The values from argument `first` on. */
 static bool
-read_values(struct cmd *c, int first)
+parse_from(struct cmd *c, int first, struct buf *tokens)
 {
-    buf_clear(&asked.run, TEXT_KEEP);
-    asked.members = (uint32_t)(c->argc - first);
     for (int i = first; i < c->argc; i++)
-        if (!json_call_value(c, i, &asked.run))
+        if (!json_call_parse(c, i, tokens))
             return false;
-    asked.height = json_run_height((const uint8_t *)asked.run.data, asked.run.len);
+    return true;
+}
+
+static bool
+parse_appended(struct cmd *c, struct buf *tokens)
+{
+    return parse_from(c, 3, tokens);
+}
+
+static bool
+parse_inserted(struct cmd *c, struct buf *tokens)
+{
+    return parse_from(c, 4, tokens);
+}
+
+static bool
+read_elements(struct cmd *c, cmd_prepare_fn *parse, int count)
+{
+    if (!read_values(c, parse))
+        return false;
+    asked.members = (uint32_t)count;
+    asked.height = json_run_height(asked.run, asked.used);
     return true;
 }
 
@@ -514,8 +569,7 @@ insert(const struct target *t, struct outcome *o, bool *changed)
     (void)changed;
     *o = (struct outcome){.is = NUMBER, .n = (int64_t)t->token.count + asked.members};
     return type_json_insert(&t->j->doc, t->j->found, t->place,
-        (uint32_t)from_end(asked.from, t->token.count), (const uint8_t *)asked.run.data,
-        asked.run.len, asked.members);
+        (uint32_t)from_end(asked.from, t->token.count), asked.run, asked.used, asked.members);
 }
 
 static bool
@@ -537,36 +591,56 @@ append(const struct target *t, struct outcome *o, bool *changed)
 void
 cmd_json_arrappend(struct cmd *c)
 {
-    static const struct changer changer = {
-        ARRAYS, .event = "json.arrappend", .check = check_append, .change = append};
-    if (read_values(c, 3))
+    static const struct changer changer = {ARRAYS, .event = "json.arrappend",
+        .adds = text_of_values, .check = check_append, .change = append};
+    if (read_elements(c, parse_appended, c->argc - 3))
         run_and_reply(c, 2, &changer);
 }
 
 void
 cmd_json_arrinsert(struct cmd *c)
 {
-    static const struct changer changer = {
-        ARRAYS, .event = "json.arrinsert", .check = check_insert, .change = insert};
-    if (cmd_arg_int(c, 3, &asked.from) && read_values(c, 4))
+    static const struct changer changer = {ARRAYS, .event = "json.arrinsert",
+        .adds = text_of_values, .check = check_insert, .change = insert};
+    if (cmd_arg_int(c, 3, &asked.from) && read_elements(c, parse_inserted, c->argc - 4))
         run_and_reply(c, 2, &changer);
+}
+
+/* The element that is to go. The array has one. */
+static uint32_t
+popped_index(const struct target *t)
+{
+    int64_t i = from_end(asked.from, t->token.count);
+    return i < 0 ? 0 : i < t->token.count ? (uint32_t)i : t->token.count - 1;
+}
+
+/* Counts the work of the reply, which has an element once for each time that the path leads to its
+ * array. Afterwards it would be too late to refuse. */
+static bool
+check_pop(const struct target *t)
+{
+    struct json_at at = t->at;
+    if (t->token.count == 0)
+        return true;
+    json_at_child(&at, popped_index(t));
+    if (!json_at_copy(&at, NULL, &t->j->work))
+        return json_call_stopped(t->j);
+    return true;
 }
 
 static bool
 pop(const struct target *t, struct outcome *o, bool *changed)
 {
     struct json_at at = t->at;
-    int64_t i = from_end(asked.from, t->token.count), end = (int64_t)t->token.count - 1;
-    i = i < 0 ? 0 : i > end ? end : i;
     *changed = t->token.count > 0;
     *o = (struct outcome){.is = NOTHING};
     if (!*changed)
         return true;
-    uint32_t begin = (uint32_t)texts.len;
-    json_at_child(&at, (uint32_t)i);
-    json_at_copy(&at, &texts);
+    uint32_t begin = (uint32_t)texts.len, i = popped_index(t);
+    json_at_child(&at, i);
+    json_at_copy(&at, &texts, NULL);
     *o = (struct outcome){.is = TEXT, .at = begin, .len = (uint32_t)texts.len - begin};
-    return type_json_cut(&t->j->doc, t->j->found, t->place, (uint32_t)i, 1);
+    return type_json_cut(&t->j->doc, t->j->found, t->place, i, 1);
 }
 
 /* What was popped lies in `texts` as tokens. */
@@ -582,7 +656,8 @@ reply_popped(struct json_call *j, const struct outcome *o, enum json_format form
 void
 cmd_json_arrpop(struct cmd *c)
 {
-    static const struct changer changer = {ARRAYS, .event = "json.arrpop", .change = pop};
+    static const struct changer changer = {
+        ARRAYS, .event = "json.arrpop", .check = check_pop, .change = pop};
     struct json_call j;
     enum json_format format = JSON_FORMAT_TEXT;
     int path = 2;

@@ -4,7 +4,7 @@
  * lock, and become text or replies when others have it again. In MULTI and scripts the lock is kept.
  *
  * A path may lead to a value many times, as part of others: what is gathered counts as work of the path
- * (json/json_match.h), so no reply takes for ever.
+ * (json/json_work.h), so no reply takes for ever.
  *
  * Process: workers. Locks: exec took the keys', or copied a small document (CMD_COPY_OK).
  */
@@ -16,8 +16,9 @@
 #define KEEP (64u << 10) /* bytes of a buffer that stay for the next command */
 #define PATHS_SEEN 64    /* a path is not told twice, as far back */
 
-/* The reply's tokens, and where its parts end. Empty between commands. */
-static struct buf told, ends;
+/* The reply's tokens, and where its parts end; the numbers of the arguments that are paths (int).
+ * Empty between commands. */
+static struct buf told, ends, paths;
 
 static void
 forget(void)
@@ -41,19 +42,15 @@ put_head(enum json_kind kind)
 static bool
 gather(struct json_call *j, bool all)
 {
-    struct json_at at;
-    json_at_root(&at, &j->doc.doc);
+    struct json_at at = j->found->root;
     for (uint32_t i = 0; i < (all ? j->found->n : 1); i++) {
-        json_match_go(json_match_at(j->found, i), &at);
-        if (!json_match_work(j->found, 1 + json_token_below(json_at_token(&at)))) {
-            json_call_too_long(j->c);
-            return false;
-        }
         if (told.len > SHM_BLOB_MAX) {
             json_reply_too_long(j->c);
             return false;
         }
-        json_at_copy(&at, &told);
+        json_match_jump(json_match_at(j->found, i), &at);
+        if (!json_at_copy(&at, &told, &j->work))
+            return json_call_stopped(j);
     }
     return true;
 }
@@ -89,13 +86,24 @@ has_gathered(struct cmd *c)
 
 /* ---- JSON.GET -------------------------------------------------------------------------------- */
 
-/* What stands in front of the paths. */
+/* The options, which may stand in front of the paths, between them or behind them. */
 struct wishes {
     struct json_style style;
     bool styled;
     enum json_format format;
-    int first; /* argument that is a path */
 };
+
+static size_t
+path_count(void)
+{
+    return paths.len / sizeof(int);
+}
+
+static int
+path_argument(size_t k)
+{
+    return ((const int *)(const void *)paths.data)[k];
+}
 
 static bool
 read_blank(struct cmd *c, int i, struct wishes *w)
@@ -119,54 +127,68 @@ read_blank(struct cmd *c, int i, struct wishes *w)
     return true;
 }
 
-/* False: replied. NOESCAPE is of RedisJSON 1.0, and changes nothing there any more either. */
+/* RedisJSON refuses a format of RESP3 in RESP2 only in front of the paths. */
+static bool
+is_ignored_format(struct cmd *c, int i)
+{
+    return c->out->version < 3 && path_count() > 0 &&
+        (cmd_arg_is(c, i, "expand") || cmd_arg_is(c, i, "expand1"));
+}
+
+/* Also lists the paths. False: replied. NOESCAPE is of RedisJSON 1.0, and changes nothing there any more either. */
 static bool
 read_wishes(struct cmd *c, struct wishes *w)
 {
     *w = (struct wishes){.style = {.indent = "", .newline = "", .space = ""}};
-    for (int i = 2;; i += 2) {
-        while (i < c->argc && cmd_arg_is(c, i, "noescape"))
-            i++;
-        w->first = i;
+    for (int i = 2; i < c->argc; i++) {
         bool more = i + 1 < c->argc;
         if (more && cmd_arg_is(c, i, "format")) {
-            if (!json_reply_format(c, i + 1, "string", &w->format))
+            if (is_ignored_format(c, ++i))
+                continue;
+            if (!json_reply_format(c, i, "string", &w->format))
                 return false;
-        } else if (!more || !read_blank(c, i, w)) {
-            return true;
+        } else if (more && read_blank(c, i, w)) {
+            i++;
+        } else if (!cmd_arg_is(c, i, "noescape")) {
+            buf_append(&paths, &i, sizeof i);
         }
     }
+    if (path_count() == 0) /* the root */
+        buf_append(&paths, &c->argc, sizeof c->argc);
+    if (buf_failed(&paths))
+        json_call_no_memory(c);
+    return !buf_failed(&paths);
 }
 
+/* Is path number k, which was just read, the same as one before it? */
 static bool
-was_told(const struct cmd *c, int first, int i)
+was_told(const struct json_call *j, size_t k)
 {
-    for (int k = i - 1; k >= first && k >= i - PATHS_SEEN; k--)
-        if (cmd_arg_len(c, k) == cmd_arg_len(c, i) &&
-            memcmp(cmd_arg(c, k), cmd_arg(c, i), cmd_arg_len(c, i)) == 0)
+    for (size_t before = k > PATHS_SEEN ? k - PATHS_SEEN : 0; before < k; before++) {
+        int i = path_argument(before);
+        if (cmd_arg_len(j->c, i) == j->len && memcmp(cmd_arg(j->c, i), j->text, j->len) == 0)
             return true;
+    }
     return false;
 }
 
 /* Several paths are an object of them. If one of them is a JSONPath, each has a list. */
 static bool
-gather_paths(struct json_call *j, int first)
+gather_paths(struct json_call *j)
 {
-    struct cmd *c = j->c;
-    struct json_call other;
     bool lists = false;
-    for (int i = first; i < c->argc && !lists; i++) {
-        if (!json_call_path(&other, c, i))
+    for (size_t k = 0; k < path_count() && !lists; k++) {
+        if (!json_call_next_path(j, path_argument(k)))
             return false;
-        lists = !other.path->old;
+        lists = !j->path->old;
     }
     put_head(JSON_OBJECT);
-    for (int i = first; i < c->argc; i++) {
-        if (was_told(c, first, i))
+    for (size_t k = 0; k < path_count(); k++) {
+        if (!json_call_next_path(j, path_argument(k)))
+            return false;
+        if (was_told(j, k))
             continue;
-        j->text = cmd_arg(c, i);
-        j->len = cmd_arg_len(c, i);
-        if (!json_call_path(&other, c, i) || !json_call_match(j))
+        if (!json_call_match(j))
             return false;
         if (!lists && j->found->n == 0) {
             json_call_no_path(j, "");
@@ -196,8 +218,7 @@ gather_path(struct json_call *j)
 static void
 reply_text(struct json_call *j, const struct wishes *w)
 {
-    bool several = w->first + 1 < j->c->argc;
-    if (!(several ? gather_paths(j, w->first) : gather_path(j)) || !has_gathered(j->c) ||
+    if (!(path_count() > 1 ? gather_paths(j) : gather_path(j)) || !has_gathered(j->c) ||
         !json_reply_print(j->c, (const uint8_t *)told.data, told.len, w->styled ? &w->style : NULL))
         return;
     forget();
@@ -209,9 +230,8 @@ static void
 reply_formatted(struct json_call *j, const struct wishes *w)
 {
     struct cmd *c = j->c;
-    struct json_call other;
-    for (int i = w->first; i == w->first || i < c->argc; i++) {
-        if (!json_call_path(&other, c, i) || !json_call_match(j) || !gather(j, true))
+    for (size_t k = 0; k < path_count(); k++) {
+        if (!json_call_next_path(j, path_argument(k)) || !json_call_match(j) || !gather(j, true))
             return;
         end_part();
     }
@@ -233,7 +253,8 @@ get(struct cmd *c)
 {
     struct wishes w;
     struct json_call j;
-    if (!read_wishes(c, &w) || !json_call_path(&j, c, w.first) || !json_call_open(&j, 0, false))
+    if (!read_wishes(c, &w) || !json_call_path(&j, c, path_argument(0)) ||
+        !json_call_open(&j, 0, false))
         return;
     if (!j.at.entry)
         resp_out_null(c->out);
@@ -247,6 +268,7 @@ void
 cmd_json_get(struct cmd *c)
 {
     get(c);
+    buf_clear(&paths, KEEP);
     forget();
 }
 
@@ -260,7 +282,7 @@ gather_key(struct json_call *j, unsigned k)
     if (!keyspace_read(c, k, &j->ref) || shm_entry_type(j->ref.place.entry) != SHM_TYPE_JSON)
         return true;
     keyspace_value(c, &j->ref, SHM_TYPE_JSON, &j->at);
-    type_json_open(&j->doc, &j->at);
+    json_call_open_document(j);
     if (!json_call_match(j))
         return false;
     return !j->path->old ? gather_list(j) : j->found->n == 0 || gather(j, false);

@@ -1,7 +1,8 @@
 /* cmd_json_merge.c - JSON.MERGE: a patch of RFC 7396 is applied where the document lies.
  *
  * An object in the patch is merged with the object that it meets, member by member; null takes a member away;
- * anything else replaces what it meets. So only what differs is written.
+ * anything else replaces what it meets. So only what differs is written. As in RedisJSON, a patch that
+ * makes a new document, or a new member at the path's end, is stored as it is, with its nulls.
  *
  * Process: workers. Locks: exec took the key's. Crash: changes are the transaction's.
  */
@@ -14,6 +15,9 @@
 
 #include "lib/base/sort_steps.h"
 #include "types/json/json_call.h"
+
+#define NAMES_PER_PROGRESS 4096u
+#define STEPS_PER_PATCH_TOKEN 16u /* of json_work.h */
 
 static bool apply(struct json_call *j, uint32_t place, const struct json_at *patch);
 
@@ -38,7 +42,7 @@ put_new(const struct json_at *patch, struct buf *run)
     uint32_t below = 0, members = 0;
     json_token_read(json_at_token(patch), &t);
     if (t.kind != JSON_OBJECT) {
-        json_at_copy(patch, run);
+        json_at_copy(patch, run, NULL);
         return 1 + t.below;
     }
     buf_append(run, room, sizeof room);
@@ -48,7 +52,7 @@ put_new(const struct json_at *patch, struct buf *run)
         struct json_at value = key;
         json_at_pass(&value);
         if (json_at_kind(&value) != JSON_NULL) {
-            json_at_copy(&key, run);
+            json_at_copy(&key, run, NULL);
             below += 1 + json_token_below(json_at_token(&key));
             below += put_new(&value, run);
             members++;
@@ -73,7 +77,7 @@ put_member(const struct json_at *key, const struct json_at *value, struct buf *r
 {
     if (json_at_kind(value) == JSON_NULL)
         return 0;
-    json_at_copy(key, run);
+    json_at_copy(key, run, NULL);
     put_new(value, run);
     return 1;
 }
@@ -99,20 +103,6 @@ replace(struct json_call *j, uint32_t place, const struct json_at *patch)
         ? no_memory(j)
         : type_json_replace(&j->doc, j->found, &p, (const uint8_t *)run.data, run.len);
     buf_destroy(&run);
-    return ok;
-}
-
-/* A document that the patch alone makes. */
-static bool
-make_document(struct json_call *j, const struct json_at *patch)
-{
-    struct buf run = {0};
-    put_new(patch, &run);
-    bool ok = buf_failed(&run) ? no_memory(j)
-                               : type_json_make(&j->at, (const uint8_t *)run.data, run.len);
-    buf_destroy(&run);
-    if (ok)
-        type_json_open(&j->doc, &j->at);
     return ok;
 }
 
@@ -163,6 +153,8 @@ list_pairs(struct meeting *m)
     for (uint32_t i = 0; i < m->n; i++) {
         size_t n;
         const char *name = json_at_string(&at, &m->text[0], &n);
+        if (i % NAMES_PER_PROGRESS == NAMES_PER_PROGRESS - 1)
+            cmd_progress(m->j->c);
         if (!name)
             return false;
         struct pair p = {.hash = XXH3_64bits_withSeed(name, n, (uintptr_t)m),
@@ -211,8 +203,7 @@ static bool
 meet(struct meeting *m, uint32_t object, uint32_t members)
 {
     struct json_at at;
-    json_at_root(&at, &m->j->doc.doc);
-    json_match_go(json_match_place(m->j->found, object), &at);
+    type_json_go(&m->j->doc, json_match_place(m->j->found, object), &at);
     uint32_t depth = at.depth + 1;
     json_at_step(&at);
     for (uint32_t i = 0; i < members; i++) {
@@ -222,15 +213,16 @@ meet(struct meeting *m, uint32_t object, uint32_t members)
             return false;
         json_at_pass(&at);
         if (p)
-            p->met = (struct json_place){at.index, key, object, depth};
+            p->met = (struct json_place){at.index, key, object, depth, at.byte};
         json_at_pass(&at);
     }
     return true;
 }
 
 static int
-compare_pairs(const void *a, const void *b)
+compare_pairs(const void *a, const void *b, void *unused)
 {
+    (void)unused;
     uint32_t x = ((const struct pair *)a)->met.index, y = ((const struct pair *)b)->met.index;
     return (x < y) - (x > y);
 }
@@ -271,7 +263,7 @@ merge_pairs(struct meeting *m, uint32_t object)
     bool ok = add_members(m->j, object, &run, members);
     buf_destroy(&run);
     if (ok)
-        qsort(p, m->n, sizeof *p, compare_pairs);
+        sort_steps(p, m->n, sizeof *p, compare_pairs, NULL, cmd_progress_callback, m->j->c);
     for (uint32_t i = 0; ok && i < m->n; i++)
         ok = p[i].met.index == JSON_NOWHERE || merge_pair(m, &p[i]);
     return ok;
@@ -298,8 +290,7 @@ apply(struct json_call *j, uint32_t place, const struct json_at *patch)
     struct json_at at;
     struct json_token t, was;
     json_token_read(json_at_token(patch), &t);
-    json_at_root(&at, &j->doc.doc);
-    json_match_go(json_match_place(j->found, place), &at);
+    type_json_go(&j->doc, json_match_place(j->found, place), &at);
     json_token_read(json_at_token(&at), &was);
     return t.kind == JSON_OBJECT && was.kind == JSON_OBJECT && was.count > 0
         ? merge_objects(j, place, was.count, patch, t.count)
@@ -315,9 +306,7 @@ struct merged {
 static bool
 make_place(struct json_call *j, const struct json_at *patch, uint32_t height, struct merged *m)
 {
-    struct buf key = {0}, run = {0};
-    struct json_doc doc;
-    struct json_at name;
+    struct buf run = {0};
     const char *bytes;
     size_t n;
     m->refused = true;
@@ -325,22 +314,17 @@ make_place(struct json_call *j, const struct json_at *patch, uint32_t height, st
         cmd_error(j->c, j->path->fixed ? "ERR path not an object" : "ERR wrong static path");
         return false;
     }
-    json_token_put_string(&key, JSON_KEY, bytes, n);
-    if (buf_failed(&key))
-        return no_memory(j);
-    json_doc_whole(&doc, (const uint8_t *)key.data);
-    json_at_root(&name, &doc);
+    json_token_put_string(&run, JSON_KEY, bytes, n);
+    json_at_copy(patch, &run, NULL);
     bool ok = json_call_match(j);
     if (ok && j->found->n == 1) {
         struct json_at at;
         json_call_go(j, 0, &at);
         m->refused = json_at_kind(&at) != JSON_OBJECT || at.depth + 1 + height > JSON_DEPTH_MAX;
         m->changed = !m->refused;
-        uint32_t members = m->refused ? 0 : put_member(&name, patch, &run);
-        ok = add_members(j, j->found->first, &run, members);
+        ok = m->refused || add_members(j, j->found->first, &run, 1);
     }
     buf_destroy(&run);
-    buf_destroy(&key);
     return ok;
 }
 
@@ -355,6 +339,27 @@ compare_targets(const void *a, const void *b, void *unused)
     const struct target *x = a, *y = b;
     (void)unused;
     return (x->index < y->index) - (x->index > y->index);
+}
+
+/* Each of the places reads the whole patch, and has at least what the patch makes of nothing. One
+ * place alone takes no more memory than the request, and type_json_close judges it. */
+static bool
+may_merge(struct json_call *j, const struct json_at *patch, const struct target *t, uint32_t n)
+{
+    struct buf run = {0};
+    uint64_t places = 1;
+    for (uint32_t i = 1; i < n; i++)
+        places += t[i].index != t[i - 1].index;
+    if (places == 1)
+        return true;
+    put_new(patch, &run);
+    bool ok = buf_failed(&run)
+        ? no_memory(j)
+        : json_call_may_write(j, places,
+              type_json_text_length(j->at.region, (const uint8_t *)run.data, run.len), true);
+    buf_destroy(&run);
+    uint64_t steps = (uint64_t)patch->doc->tokens * STEPS_PER_PATCH_TOKEN + patch->piece.used / 8;
+    return ok && (json_work_add(&j->work, places * steps) || json_call_stopped(j));
 }
 
 /* Merges the patch with each match once, the last one in the document first: so no change moves a match
@@ -372,6 +377,7 @@ merge_matches(struct json_call *j, const struct json_at *patch, uint32_t height,
     struct target *t = (struct target *)(void *)order.data;
     if (ok)
         sort_steps(t, n, sizeof *t, compare_targets, NULL, cmd_progress_callback, j->c);
+    ok = ok && may_merge(j, patch, t, n);
     for (uint32_t i = 0; ok && i < n; i++) {
         if (i > 0 && t[i].index == t[i - 1].index)
             continue; /* the path has led there twice */
@@ -395,7 +401,10 @@ merge(struct json_call *j, const struct json_at *patch, uint32_t height, struct 
     }
     if (!j->at.entry) {
         m->changed = true;
-        return make_document(j, patch);
+        if (!type_json_make(&j->at, json_at_token(patch), patch->piece.used))
+            return false;
+        type_json_open(&j->doc, &j->at);
+        return true;
     }
     if (!json_call_match(j))
         return false;
@@ -408,23 +417,27 @@ cmd_json_merge(struct cmd *c)
     struct json_call j;
     struct json_doc doc;
     struct json_at patch;
-    struct buf run = {0};
     struct merged m = {0};
-    if (c->argc > 4) {
-        cmd_error_arity(c);
-        return;
+    for (int i = 4; i < c->argc; i += 2) {
+        if (!cmd_arg_is(c, i, "format")) {
+            cmd_error_syntax(c);
+            return;
+        }
+        if (!json_call_value_format(c, i + 1))
+            return;
     }
-    bool ok = json_call_path(&j, c, 2) && json_call_value(c, 3, &run) &&
-        json_call_open(&j, 0, true);
-    if (ok) {
-        json_doc_whole(&doc, (const uint8_t *)run.data);
-        json_at_root(&patch, &doc);
-        ok = merge(&j, &patch, json_run_height((const uint8_t *)run.data, run.len), &m) &&
-            (!m.changed || json_call_changed(&j, "json.merge"));
-    }
-    buf_destroy(&run);
-    if (!ok)
+    if (!json_call_path(&j, c, 2))
         return;
+    const struct buf *run = cmd_prepare(c, json_call_parse_value);
+    if (!run || !json_call_open(&j, 0, true))
+        return;
+    json_doc_whole(&doc, (const uint8_t *)run->data);
+    doc.whole.used = (uint32_t)run->len;
+    json_at_root(&patch, &doc);
+    if (!merge(&j, &patch, json_run_height((const uint8_t *)run->data, run->len), &m) ||
+        (m.changed && !json_call_changed(&j, "json.merge")))
+        return;
+    json_call_log_without_options(c);
     if (m.refused)
         resp_out_null(c->out);
     else

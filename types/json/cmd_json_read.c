@@ -8,18 +8,22 @@
  */
 #include "types/json/cmd_json.h"
 
+#include "lib/json/json_compare.h"
 #include "types/json/json_call.h"
 #include "types/json/json_reply.h"
-#include "runtime/exec/exec_offload.h"
 #include "runtime/value/type_value.h"
+
+#define STEPS_PER_NAME 16u /* of json_work.h */
+#define BYTES_PER_STEP 8u
 
 /* ---- what tells of values -------------------------------------------------------------------- */
 
 /* How a command deals with the old way's failures, and with a missing key. */
-enum missing { SAYS_NIL, SAYS_NO_KEY, SAYS_NO_PATH };
+enum missing { SAYS_NIL, SAYS_NO_KEY, SAYS_NO_PATH, SAYS_ZERO, SAYS_EMPTY };
 
 struct teller {
     uint32_t kinds; /* that have a reply: 1 << enum json_kind */
+    /* It counts its steps in j->work, and returns early if that stops. */
     void (*reply)(struct json_call *j, const struct json_at *at);
     uint8_t no_key, no_key_old, no_path; /* enum missing */
     const char *wanted;                  /* of another kind: "expected ..."; NULL: as no_path */
@@ -43,6 +47,10 @@ tell_missing(const struct json_call *j, enum missing how, const char *or_not)
 {
     if (how == SAYS_NIL)
         resp_out_null(j->c->out);
+    else if (how == SAYS_ZERO)
+        resp_out_int(j->c->out, 0);
+    else if (how == SAYS_EMPTY)
+        resp_out_array(j->c->out, 0);
     else if (how == SAYS_NO_KEY)
         json_call_no_key(j->c);
     else
@@ -55,6 +63,16 @@ has_reply(const struct teller *t, const struct json_at *at)
     return t->kinds >> json_at_kind(at) & 1;
 }
 
+/* A reply that walks is known to be long before it begins. */
+static void
+reply_for(struct json_call *j, const struct teller *t, const struct json_at *at)
+{
+    if (!t->walks || cmd_step(j->c, json_token_below(json_at_token(at))))
+        t->reply(j, at);
+    else
+        json_work_stop(&j->work, JSON_STOP_OWNER);
+}
+
 static void
 tell_first(struct json_call *j, const struct teller *t)
 {
@@ -65,7 +83,7 @@ tell_first(struct json_call *j, const struct teller *t)
     }
     json_call_go(j, 0, &at);
     if (has_reply(t, &at))
-        t->reply(j, &at);
+        reply_for(j, t, &at);
     else if (t->wanted)
         cmd_error(j->c, "WRONGTYPE wrong type of path value - expected %s but found %s", t->wanted,
             name_of(&at));
@@ -73,45 +91,51 @@ tell_first(struct json_call *j, const struct teller *t)
         json_call_no_path(j, t->or_not);
 }
 
-/* The tokens inside the values that get a reply, as far as it takes to call the command a long one. */
-static uint64_t
-tokens_inside(struct json_call *j)
+/* A path may lead to one large value many times. False: the list has become too long. */
+static bool
+tell_all(struct json_call *j, const struct teller *t)
 {
-    struct json_at at;
-    uint64_t tokens = 0;
-    uint32_t n = j->path->old && j->found->n > 0 ? 1 : j->found->n;
-    for (uint32_t i = 0; i < n && tokens < EXEC_LONG_ELEMENTS; i++) {
-        json_call_go(j, i, &at);
-        tokens += json_token_below(json_at_token(&at));
+    struct resp_out *out = j->c->out;
+    struct json_at at = j->found->root;
+    size_t begin = out->buf->len;
+    resp_out_array(out, j->found->n);
+    for (uint32_t i = 0; i < j->found->n && json_at_count(&at, &j->work, 1); i++) {
+        if (out->buf->len - begin > JSON_REPLY_MAX)
+            return false;
+        json_match_jump(json_match_at(j->found, i), &at);
+        if (has_reply(t, &at))
+            reply_for(j, t, &at);
+        else
+            resp_out_null(out);
     }
-    return tokens;
+    return true;
 }
 
 static void
 tell(struct cmd *c, int path, const struct teller *t)
 {
     struct json_call j;
-    struct json_at at;
+    size_t begin = c->out->buf->len;
+    bool fits = true;
     if (!json_call_path(&j, c, path) || !json_call_open(&j, 0, false))
         return;
     if (!j.at.entry) {
         tell_missing(&j, j.path->old ? t->no_key_old : t->no_key, "");
         return;
     }
-    if (!json_call_match(&j) || (t->walks && exec_offload_large(c, tokens_inside(&j))))
+    if (!json_call_match(&j))
         return;
-    if (j.path->old) {
+    if (j.path->old)
         tell_first(&j, t);
+    else
+        fits = tell_all(&j, t);
+    if (fits && !j.work.stop)
         return;
-    }
-    resp_out_array(c->out, j.found->n);
-    for (uint32_t i = 0; i < j.found->n; i++) {
-        json_call_go(&j, i, &at);
-        if (has_reply(t, &at))
-            t->reply(&j, &at);
-        else
-            resp_out_null(c->out);
-    }
+    buf_truncate(c->out->buf, begin);
+    if (j.work.stop)
+        json_call_stopped(&j);
+    else
+        json_reply_too_long(c);
 }
 
 static void
@@ -194,7 +218,9 @@ reply_keys(struct json_call *j, const struct json_at *object)
         const char *name = json_at_string(&at, &j->found->text[0], &n);
         resp_out_bulk(j->c->out, name ? name : "", name ? n : 0);
         if (!name)
-            json_call_no_memory(j->c);
+            json_work_stop(&j->work, JSON_STOP_MEMORY);
+        if (!json_at_count(&at, &j->work, STEPS_PER_NAME + n / BYTES_PER_STEP))
+            return;
         json_at_pass(&at);
     }
 }
@@ -232,7 +258,8 @@ reply_memory(struct json_call *j, const struct json_at *value)
     if (value->index == 0) {
         bytes = (int64_t)type_value_memory(j->at.region, j->at.entry, 0);
     } else {
-        for (uint32_t left = json_token_below(json_at_token(&at)); left > 0; left--) {
+        uint32_t left = json_token_below(json_at_token(&at));
+        for (; left > 0 && json_at_count(&at, &j->work, 2); left--) {
             bytes += json_token_size(json_at_token(&at));
             json_at_step(&at);
         }
@@ -247,9 +274,19 @@ cmd_json_debug_memory(struct cmd *c)
     static const struct teller teller = {.kinds = ANY_KIND,
         .reply = reply_memory,
         .walks = true,
+        .no_key = SAYS_EMPTY,
+        .no_key_old = SAYS_ZERO,
         .no_path = SAYS_NO_PATH,
         .or_not = ""};
     tell(c, 3, &teller);
+}
+
+void
+cmd_json_debug_help(struct cmd *c)
+{
+    resp_out_array(c->out, 2);
+    resp_out_bulk_str(c->out, "MEMORY <key> [path] - answers how many bytes of memory values take");
+    resp_out_bulk_str(c->out, "HELP                - answers this list");
 }
 
 /* ---- JSON.ARRINDEX --------------------------------------------------------------------------- */
@@ -273,8 +310,8 @@ reply_index(struct json_call *j, const struct json_at *array)
     stop = stop > t.count ? t.count : stop;
     json_at_root(&value, &sought.value);
     if (i < stop && json_at_child(&at, (uint32_t)i)) {
-        for (; i < stop && found < 0; i++) {
-            if (json_at_equal(&at, &value, true))
+        for (; i < stop && found < 0 && !j->work.stop; i++) {
+            if (json_compare_equal(&at, &value, true, &j->work))
                 found = i;
             json_at_pass(&at);
         }
@@ -293,14 +330,17 @@ cmd_json_arrindex(struct cmd *c)
         .no_path = SAYS_NO_PATH,
         .wanted = "array",
         .or_not = ""};
-    struct buf run = {0};
     sought.start = sought.stop = 0;
     if (c->argc > 6) {
         cmd_error_arity(c);
-    } else if ((c->argc < 5 || cmd_arg_int(c, 4, &sought.start)) &&
-        (c->argc < 6 || cmd_arg_int(c, 5, &sought.stop)) && json_call_value(c, 3, &run)) {
-        json_doc_whole(&sought.value, (const uint8_t *)run.data);
-        tell(c, 2, &teller);
+        return;
     }
-    buf_destroy(&run);
+    if ((c->argc > 4 && !cmd_arg_int(c, 4, &sought.start)) ||
+        (c->argc > 5 && !cmd_arg_int(c, 5, &sought.stop)))
+        return;
+    const struct buf *run = cmd_prepare(c, json_call_parse_value);
+    if (!run)
+        return;
+    json_doc_whole(&sought.value, (const uint8_t *)run->data);
+    tell(c, 2, &teller);
 }

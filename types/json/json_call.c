@@ -4,10 +4,15 @@
  */
 #include "types/json/json_call.h"
 
-#include "runtime/exec/exec_offload.h"
+#include "lib/base/sort_steps.h"
+#include "lib/base/xassert.h"
 #include "runtime/exec/stored.h"
 
-#define SHOWN 100 /* bytes of a path in an error, on either side of the fault */
+#define SHOWN 100         /* bytes of a path in an error, on either side of the fault */
+#define WORK_PER_STEP 64u /* steps of json_work.h in one of cmd_step */
+#define ARGUMENTS_PER_PROGRESS 64
+#define LONG_ARGUMENT 4096u      /* bytes */
+#define TEXT_BYTES_PER_STEP 256u /* that are stored */
 
 static struct json_path path;
 static struct json_matches matches;
@@ -21,29 +26,78 @@ json_call_no_memory(struct cmd *c)
         c->out->buf->failed = true;
 }
 
+static bool
+report_work(void *c, uint64_t steps)
+{
+    return cmd_step(c, steps / WORK_PER_STEP);
+}
+
+bool
+json_call_stopped(struct json_call *j)
+{
+    switch (j->work.stop) {
+    case JSON_STOP_NONE:
+        xassert(!"the work has stopped");
+        break;
+    case JSON_STOP_OWNER: /* the command runs again */
+        break;
+    case JSON_STOP_MEMORY:
+        json_call_no_memory(j->c);
+        break;
+    case JSON_STOP_STEPS:
+    case JSON_STOP_PLACES:
+        cmd_error(j->c,
+            "ERR the path leads to too many places, or looks at too much; at most %u places are "
+            "met "
+            "on the way",
+            JSON_PLACES_MAX);
+        break;
+    case JSON_STOP_REGEX:
+        cmd_error(
+            j->c, "ERR the regular expression takes too long; simplify it, or search less text");
+        break;
+    case JSON_STOP_PATTERN:
+        cmd_error(j->c,
+            "ERR a regular expression in the document is longer than %u bytes, or repeats groups "
+            "too often",
+            JSON_REGEX_MAX);
+    }
+    return false;
+}
+
 bool
 json_call_path(struct json_call *j, struct cmd *c, int i)
 {
-    size_t wrong;
-    *j = (struct json_call){.c = c, .path = &path, .found = &matches, .text = ".", .len = 1};
-    if (i < c->argc) {
-        j->text = cmd_arg(c, i);
-        j->len = cmd_arg_len(c, i);
-    }
-    if (json_path_read(&path, j->text, j->len, &wrong))
+    *j = (struct json_call){.c = c, .path = &path, .found = &matches};
+    json_work_begin(&j->work, report_work, c);
+    path.lenient = c->tx->bare || c->engine->exec.applies;
+    if (path.lenient) /* its writer has done it, by its own count */
+        j->work.limit = JSON_WORK_UNLIMITED;
+    return json_call_next_path(j, i);
+}
+
+bool
+json_call_next_path(struct json_call *j, int i)
+{
+    struct json_path_error e;
+    j->text = i < j->c->argc ? cmd_arg(j->c, i) : ".";
+    j->len = i < j->c->argc ? cmd_arg_len(j->c, i) : 1;
+    if (json_path_read(&path, j->text, j->len, &j->work, &e))
         return true;
-    if (wrong == SIZE_MAX) {
-        json_call_no_memory(c);
-        return false;
-    }
-    size_t from = wrong > SHOWN ? wrong - SHOWN : 0, rest = j->len - wrong;
-    cmd_error(c,
-        "ERR Error occurred on position %zu, \"%.*s ---->>>> %.*s\", expected one of the "
-        "following: "
-        "'.name', '[\"name\"]', '[index]', '[start:end:step]', '*', '..', '[?(condition)]'",
-        wrong + 1, (int)(wrong - from), j->text + from, (int)(rest < SHOWN ? rest : SHOWN),
-        j->text + wrong);
+    if (j->work.stop)
+        return json_call_stopped(j);
+    size_t from = e.at > SHOWN ? e.at - SHOWN : 0, rest = j->len - e.at;
+    cmd_error(j->c, "ERR Error occurred on position %zu, \"%.*s ---->>>> %.*s\", %s", e.at + 1,
+        (int)(e.at - from), j->text + from, (int)(rest < SHOWN ? rest : SHOWN), j->text + e.at,
+        e.why);
     return false;
+}
+
+void
+json_call_open_document(struct json_call *j)
+{
+    type_json_open(&j->doc, &j->at);
+    json_work_allow(&j->work, j->doc.doc.tokens, type_json_bytes(&j->doc));
 }
 
 bool
@@ -53,52 +107,80 @@ json_call_open(struct json_call *j, unsigned k, bool for_write)
         (for_write && !stored_change(j->c, &j->ref, &j->at)))
         return false;
     if (j->at.entry)
-        type_json_open(&j->doc, &j->at);
+        json_call_open_document(j);
     return true;
-}
-
-void
-json_call_too_long(struct cmd *c)
-{
-    if (c->tx->want != SHM_WANT_NOTHING) /* it comes again, in another process */
-        return;
-    cmd_error(c,
-        "ERR the path leads to too many places, or looks at too much; at most %u places are met on "
-        "the way",
-        JSON_PLACES_MAX);
-}
-
-/* So many tokens have been looked at that the command is a long one. */
-static bool
-goes_on(void *arg)
-{
-    cmd_progress(arg);
-    return !exec_offload_large(arg, EXEC_LONG_ELEMENTS);
 }
 
 bool
 json_call_match(struct json_call *j)
 {
-    j->found->rest = goes_on;
-    j->found->arg = j->c;
-    switch (json_match(j->found, j->path, &j->doc.doc)) {
-    case JSON_MATCH_DONE:
-        return !exec_offload_large(j->c, j->found->n);
-    case JSON_MATCH_MEMORY:
-        json_call_no_memory(j->c);
-        return false;
-    case JSON_MATCH_LONG:
-        break;
-    }
-    json_call_too_long(j->c);
-    return false;
+    if (!json_match(j->found, j->path, &j->doc.doc, &j->work))
+        return json_call_stopped(j);
+    return cmd_step(j->c, j->found->n); /* the command does something for each */
 }
 
 void
 json_call_go(struct json_call *j, uint32_t i, struct json_at *at)
 {
-    json_at_root(at, &j->doc.doc);
-    json_match_go(json_match_at(j->found, i), at);
+    *at = j->found->root;
+    json_match_jump(json_match_at(j->found, i), at);
+}
+
+static int
+compare_places(const void *a, const void *b, void *unused)
+{
+    const struct json_place *p = a, *q = b;
+    (void)unused;
+    return (p->index > q->index) - (p->index < q->index);
+}
+
+bool
+json_call_outermost(struct json_call *j, struct buf *places)
+{
+    struct json_at at = j->found->root;
+    uint32_t end = 0, n = 0;
+    if (j->found->n == 0)
+        return true;
+    buf_append(places, json_match_at(j->found, 0), j->found->n * sizeof(struct json_place));
+    if (buf_failed(places)) {
+        json_call_no_memory(j->c);
+        return false;
+    }
+    struct json_place *p = (struct json_place *)(void *)places->data;
+    sort_steps(p, j->found->n, sizeof *p, compare_places, NULL, cmd_progress_callback, j->c);
+    for (uint32_t i = 0; i < j->found->n; i++) {
+        if (p[i].index < end)
+            continue;
+        json_match_jump(&p[i], &at);
+        end = p[i].index + 1 + json_token_below(json_at_token(&at));
+        p[n++] = p[i];
+    }
+    buf_truncate(places, n * sizeof *p);
+    return true;
+}
+
+/* Adds up the text of the matches. */
+static bool
+measure_matches(struct json_call *j, uint64_t *bytes)
+{
+    struct buf places = {0};
+    bool ok = json_call_outermost(j, &places);
+    const struct json_place *p = (const struct json_place *)(const void *)places.data;
+    for (size_t i = 0; ok && i < places.len / sizeof *p; i++)
+        *bytes += type_json_text_at(&j->doc, &p[i]);
+    buf_destroy(&places);
+    return ok;
+}
+
+bool
+json_call_may_write(struct json_call *j, uint64_t places, uint64_t bytes, bool replaces)
+{
+    uint64_t more = places * bytes, less = 0;
+    if (!cmd_step(j->c, more / TEXT_BYTES_PER_STEP))
+        return false;
+    if (replaces && !type_json_surely_fits(&j->doc, more) && !measure_matches(j, &less))
+        return false;
+    return more <= less || type_json_may_grow(&j->doc, more - less);
 }
 
 void
@@ -117,29 +199,49 @@ json_call_no_key(struct cmd *c)
 }
 
 bool
-json_call_parse(struct cmd *c, int i, struct buf *tokens, struct json_parse *e)
+json_call_parse(struct cmd *c, int i, struct buf *tokens)
 {
-    *e = (struct json_parse){.rest = cmd_progress_callback, .arg = c};
-    return json_parse(tokens, cmd_arg(c, i), cmd_arg_len(c, i), e);
-}
-
-void
-json_call_wrong(struct cmd *c, const struct json_parse *e)
-{
-    if (e->what)
-        cmd_error(c, "%s at line %zu column %zu", e->what, e->line, e->column);
+    struct json_parse e = {.rest = cmd_progress_callback, .arg = c};
+    if (i % ARGUMENTS_PER_PROGRESS == 0 || cmd_arg_len(c, i) >= LONG_ARGUMENT)
+        cmd_progress(c);
+    if (json_parse(tokens, cmd_arg(c, i), cmd_arg_len(c, i), &e))
+        return true;
+    if (e.what)
+        cmd_error(c, "%s at line %zu column %zu", e.what, e.line, e.column);
     else
-        json_call_no_memory(c);
+        tokens->failed = true;
+    return false;
 }
 
 bool
-json_call_value(struct cmd *c, int i, struct buf *tokens)
+json_call_parse_value(struct cmd *c, struct buf *tokens)
 {
-    struct json_parse e;
-    bool ok = json_call_parse(c, i, tokens, &e);
-    if (!ok)
-        json_call_wrong(c, &e);
-    return ok;
+    return json_call_parse(c, 3, tokens);
+}
+
+bool
+json_call_value_format(struct cmd *c, int i)
+{
+    if (i >= c->argc)
+        cmd_error_arity(c);
+    else if (cmd_arg_is(c, i, "bson"))
+        cmd_error(c, "ERR FORMAT BSON is not supported; send the value as JSON");
+    else if (!cmd_arg_is(c, i, "json") && !cmd_arg_is(c, i, "string"))
+        cmd_error(c, "ERR wrong format");
+    else
+        return true;
+    return false;
+}
+
+void
+json_call_log_without_options(struct cmd *c)
+{
+    struct shm_effect_arg words[4];
+    if (c->argc == 4 || c->dirty == 0)
+        return;
+    for (int i = 0; i < 4; i++)
+        words[i] = (struct shm_effect_arg){cmd_arg(c, i), cmd_arg_len(c, i)};
+    cmd_effect(c, 4, words);
 }
 
 bool

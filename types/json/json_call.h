@@ -7,6 +7,8 @@
  *     if (!json_call_match(&j)) return;
  *     for (i = 0; i < j.found->n; i++) ... json_match_at(j.found, i)
  *
+ * A command has one json_call, so all its paths and documents share one count of work (json_work.h).
+ *
  * Process: workers. Locks: exec took the key's. The path and the matches are the process's, and good until
  * the next call.
  */
@@ -26,28 +28,46 @@ struct json_call {
     struct key_ref ref;
     struct type_at at;
     struct type_json doc; /* open if there is an entry */
+    struct json_work work;
 };
 
-/* Reads the path in argument i; beyond the last one it is the root, in the old way. False: replied. */
+/* Begins the command, and reads the path in argument i; beyond the last one it is the root, in the
+ * old way. False: replied. */
 bool json_call_path(struct json_call *j, struct cmd *c, int i);
+/* Reads a further path of the same command. */
+bool json_call_next_path(struct json_call *j, int i);
 /* Looks up key number k. False: it is of another type, as was replied. */
 bool json_call_open(struct json_call *j, unsigned k, bool for_write);
-/* False: the path takes too long, as was replied, or there was no memory. */
+/* Opens the document in j->at, for a caller that has looked the key up itself. */
+void json_call_open_document(struct json_call *j);
+/* False: the work has stopped, and json_call_stopped has been called. */
 bool json_call_match(struct json_call *j);
-/* Replies that the path leads to too much. */
-void json_call_too_long(struct cmd *c);
+/* The work has stopped: replies why, unless the command runs again. Returns false. */
+bool json_call_stopped(struct json_call *j);
+/* Sorts the matches into `places` (struct json_place) in the order of the document, and leaves out
+ * those that lie in others. False: no memory, as is noted. */
+bool json_call_outermost(struct json_call *j, struct buf *places);
+/* Call it before changing so many places, each of which gets `bytes` of text. With `replaces` the
+ * matches give way to that text. False: the document would pass its limit, or the command is a long
+ * one and runs again (tx->want). */
+bool json_call_may_write(struct json_call *j, uint64_t places, uint64_t bytes, bool replaces);
 /* Replies that the path leads nowhere, or (what: " or not an array") to nothing of use. */
 void json_call_no_path(const struct json_call *j, const char *what);
 /* Replies that a key is missing that a change needs. */
 void json_call_no_key(struct cmd *c);
-/* Appends the tokens of the JSON text in argument i. False: replied, or there was no memory. */
-bool json_call_value(struct cmd *c, int i, struct buf *tokens);
-/* The same in two steps: *e tells what is wrong, and then it is replied. */
-bool json_call_parse(struct cmd *c, int i, struct buf *tokens, struct json_parse *e);
-void json_call_wrong(struct cmd *c, const struct json_parse *e);
+/* For a cmd_prepare_fn, so that values are parsed without locks: appends the tokens of the JSON text
+ * in argument i. False: replied, or the buffer has failed. */
+bool json_call_parse(struct cmd *c, int i, struct buf *tokens);
+/* That for argument 3, where most commands have their value. */
+cmd_prepare_fn json_call_parse_value;
+/* Checks the word behind FORMAT, in argument i, which tells the form of a value. False: replied. */
+bool json_call_value_format(struct cmd *c, int i);
+/* Logs JSON.SET or JSON.MERGE without its options, if it has changed something. They have had their
+ * effect, and replicas of version 0.4.0 refuse FORMAT. */
+void json_call_log_without_options(struct cmd *c);
 /* Private memory was short. */
 void json_call_no_memory(struct cmd *c);
-/* Moves to match i of the path. */
+/* Moves to match i of the path, while the document is unchanged. */
 void json_call_go(struct json_call *j, uint32_t i, struct json_at *at);
 /* Ends a row of changes, tells them, and logs the command. False: tx->want. */
 bool json_call_changed(struct json_call *j, const char *event);

@@ -6,13 +6,11 @@
 
 #include "lib/base/real.h"
 
-#define KEEP (64u << 10)  /* bytes of a buffer that stay for the next reply */
-#define REST (64u << 10)  /* bytes of tokens that are printed between two signs of life */
-#define TOKENS (1u << 12) /* the same, of tokens that become replies */
-#define TEXT_MAX                                                                                   \
-    (SHM_BLOB_MAX +                                                                                \
-        (1u << 20)) /* as much as a document has (types/type_json.c), and what is      \
-                                 * around it */
+#define KEEP (64u << 10)    /* bytes of a buffer that stay for the next reply */
+#define REST (64u << 10)    /* bytes that are printed between two signs of life */
+#define TOKENS (1u << 12)   /* the same, of tokens that become replies */
+#define STEPS_PER_REPLY 16u /* of json_work.h */
+#define BYTES_PER_STEP 8u
 
 /* ---- text ------------------------------------------------------------------------------------ */
 
@@ -29,20 +27,20 @@ json_reply_too_long(struct cmd *c)
 static bool
 is_too_long(const struct json_print *p)
 {
-    return p->out->len > TEXT_MAX || (p->style && p->depth * p->style->indent_len > TEXT_MAX);
+    return p->out->len > JSON_REPLY_MAX ||
+        (p->style && p->depth * p->style->indent_len > JSON_REPLY_MAX);
 }
 
 bool
 json_reply_print(struct cmd *c, const uint8_t *run, size_t size, const struct json_style *style)
 {
     struct json_print p = {.out = &printed, .style = style};
-    size_t at = 0, rest = 0;
-    for (; at < size && !is_too_long(&p); at += json_token_size(run + at)) {
-        json_print_token(&p, run + at);
-        if (at < rest)
+    for (size_t at = 0, rest = printed.len + REST; at < size && !is_too_long(&p);) {
+        at += json_print_some(&p, run + at, size - at, style ? 0 : rest);
+        if (printed.len < rest)
             continue;
         cmd_progress(c);
-        rest = at + REST;
+        rest = printed.len + REST;
     }
     bool fits = !is_too_long(&p) && !buf_failed(&printed);
     if (buf_failed(&printed))
@@ -85,6 +83,16 @@ json_reply_format(struct cmd *c, int i, const char *text, enum json_format *form
 
 /* ---- JSON.RESP ------------------------------------------------------------------------------- */
 
+void
+json_reply_number(struct cmd *c, const struct json_token *number)
+{
+    char real[REAL_CHARS];
+    if (number->kind == JSON_INTEGER)
+        resp_out_int(c->out, number->integer);
+    else
+        resp_out_double_text(c->out, real, real_write_short(json_token_real(number), real));
+}
+
 /* Containers are lists that begin with their bracket. */
 static void
 reply_token(struct json_call *j, const struct json_at *at)
@@ -107,8 +115,10 @@ reply_token(struct json_call *j, const struct json_at *at)
         return;
     case JSON_UNSIGNED:
     case JSON_DOUBLE:
-        n = json_print_number(&t, number);
-        resp_out_bulk(out, number, n);
+        if (out->version >= 3)
+            json_reply_number(j->c, &t);
+        else
+            resp_out_bulk(out, number, json_print_number(&t, number));
         return;
     case JSON_ARRAY:
     case JSON_OBJECT:
@@ -133,11 +143,15 @@ void
 json_reply_resp(struct json_call *j, const struct json_at *value)
 {
     struct json_at at = *value;
-    for (uint32_t left = json_token_below(json_at_token(&at)); left > 0; left--) {
+    for (uint32_t left = json_token_below(json_at_token(&at));; left--) {
+        if (!json_at_count(&at, &j->work,
+                STEPS_PER_REPLY + json_token_size(json_at_token(&at)) / BYTES_PER_STEP))
+            return;
         reply_token(j, &at);
+        if (left == 0)
+            return;
         json_at_step(&at);
     }
-    reply_token(j, &at);
 }
 
 /* ---- FORMAT ---------------------------------------------------------------------------------- */
@@ -145,12 +159,10 @@ json_reply_resp(struct json_call *j, const struct json_at *value)
 static void
 reply_scalar(struct json_call *j, const struct json_at *at, const struct json_token *t)
 {
-    struct resp_out *out = j->c->out;
-    char real[REAL_CHARS];
     if (t->kind == JSON_FALSE || t->kind == JSON_TRUE)
-        resp_out_bool(out, t->kind == JSON_TRUE);
-    else if (t->kind == JSON_UNSIGNED || t->kind == JSON_DOUBLE)
-        resp_out_double_text(out, real, real_write_short(json_token_real(t), real));
+        resp_out_bool(j->c->out, t->kind == JSON_TRUE);
+    else if (json_token_is_number(t))
+        json_reply_number(j->c, t);
     else
         reply_token(j, at);
 }

@@ -23,9 +23,14 @@ bool json_reply_format(struct cmd *c, int i, const char *text, enum json_format 
 bool json_reply_print(
     struct cmd *c, const uint8_t *run, size_t size, const struct json_style *style);
 void json_reply_printed(struct cmd *c);
+/* Bytes of one reply: as much as a document has, and what is around it. */
+#define JSON_REPLY_MAX (SHM_BLOB_MAX + (1u << 20))
 void json_reply_too_long(struct cmd *c);
+/* Replies a number as an integer or a double. */
+void json_reply_number(struct cmd *c, const struct json_token *number);
 /* The value that a run begins with. Returns its size. */
 size_t json_reply_run(struct json_call *j, const uint8_t *run, enum json_format format);
+/* JSON.RESP's form. Counts its steps in j->work, and returns early if that stops. */
 void json_reply_resp(struct json_call *j, const struct json_at *value);
 
 #endif

@@ -24,9 +24,21 @@
 #define FORMAT(text_)                                                                              \
     ARG("format", ONEOF, .flags = ARG_OPTIONAL, .token = "FORMAT",                                 \
         ARGS(text_, TOKEN("expand1", "EXPAND1"), TOKEN("expand", "EXPAND")))
+#define VALUE_FORMAT                                                                               \
+    ARG("format", ONEOF, .flags = ARG_OPTIONAL, .token = "FORMAT",                                 \
+        ARGS(TOKEN("string", "STRING"), TOKEN("json", "JSON")))
 #define VALUES ARG("value", STRING, .flags = ARG_MULTIPLE)
 
 static const struct command_row json_debug[] = {
+    {.name = "json.debug|help",
+        .run = cmd_json_debug_help,
+        .arity = 2,
+        .flags = CMD_LOADING | CMD_STALE,
+        .acl = ACL_JSON,
+        .group = "json",
+        .since = "1.0.0",
+        .complexity = "O(1)",
+        .summary = "Lists the subcommands."},
     {JSON_ROW("debug|memory", cmd_json_debug_memory, -3, CMD_READONLY, "1.0.0",
          "O(N) for N tokens of the values", "Answers how many bytes values take."),
         KEY_AT(2, KEY_RO | KEY_ACCESS), ARGS(ARG("key", KEY), MAYBE_PATH)},
@@ -75,7 +87,7 @@ const struct command_row command_rows_json[] = {
             ARG("path", STRING, .flags = ARG_OPTIONAL | ARG_MULTIPLE))},
     {JSON_ROW("merge", cmd_json_merge, -4, GROWS, "2.6.0", "O(M+N) for the patch and what it meets",
         "Merges values with a patch (RFC 7396)."), KEY_CHANGED,
-        ARGS(ARG("key", KEY), PATH, ARG("value", STRING))},
+        ARGS(ARG("key", KEY), PATH, ARG("value", STRING), VALUE_FORMAT)},
     {JSON_ROW("mget", cmd_json_mget, -3, CMD_READONLY, "1.0.0", "O(N) for N keys and values",
         "Answers what a path leads to in several documents."),
         KEYS_RANGE(1, -2, 1, KEY_RO | KEY_ACCESS),
@@ -100,7 +112,8 @@ const struct command_row command_rows_json[] = {
     {JSON_ROW("set", cmd_json_set, -4, GROWS, "1.0.0", "O(M+N) for the old and the new value",
         "Sets values, or a whole document."), KEY_AT(1, KEY_RW | KEY_UPDATE | KEY_INSERT),
         ARGS(ARG("key", KEY), PATH, ARG("value", STRING),
-            ARG("condition", ONEOF, .flags = ARG_OPTIONAL, ARGS(TOKEN("nx", "NX"), TOKEN("xx", "XX"))))},
+            ARG("condition", ONEOF, .flags = ARG_OPTIONAL, ARGS(TOKEN("nx", "NX"), TOKEN("xx", "XX"))),
+            VALUE_FORMAT)},
     {JSON_ROW("strappend", cmd_json_strappend, -3, GROWS, "1.0.0", BY_PATH, "Appends to strings."),
         KEY_CHANGED, ARGS(ARG("key", KEY), MAYBE_PATH, ARG("value", STRING))},
     {JSON_ROW("strlen", cmd_json_strlen, -2, READS, "1.0.0", BY_PATH,

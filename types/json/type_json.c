@@ -11,6 +11,7 @@
 
 #define ROOM_PART 8u     /* a document in an entry that grows gets an eighth more than it needs */
 #define REST (64u << 10) /* bytes of tokens between two signs of life */
+#define TEXT_PER_BYTE_MAX 6u /* a control character becomes \u0001, and false has a comma */
 
 static bool
 is_large(const struct type_json *j)
@@ -46,9 +47,9 @@ type_json_open(struct type_json *j, struct type_at *v)
 
 /* Files have the text as one string. */
 static bool
-fits_files(struct type_json *j)
+fits_files(struct type_json *j, uint64_t text)
 {
-    if (j->text <= RDB_STRING_MAX)
+    if (text <= RDB_STRING_MAX)
         return true;
     j->at->tx->want = SHM_WANT_LIMIT;
     j->at->tx->too_long = true; /* it will never fit */
@@ -61,16 +62,15 @@ type_json_close(struct type_json *j)
     char *words = j->changed ? shm_entry_value(j->at->entry) : NULL;
     j->changed = false;
     return !words ||
-        (fits_files(j) &&
+        (fits_files(j, j->text) &&
             shm_tx_write(
                 j->at->tx, words + offsetof(struct type_json_sh, text), &j->text, sizeof j->text));
 }
 
 /* ---- making ---------------------------------------------------------------------------------- */
 
-/* As long as it takes to print the tokens. */
-static uint64_t
-text_length(const struct shm_region *r, const uint8_t *run, size_t used)
+uint64_t
+type_json_text_length(const struct shm_region *r, const uint8_t *run, size_t used)
 {
     uint64_t length = 0;
     for (size_t from = 0, at = 0; from < used; from = at) {
@@ -87,7 +87,7 @@ make_large(struct type_at *v, const uint8_t *run, size_t used, uint64_t text)
 {
     struct type_json j = {.at = v, .text = text};
     struct type_json_sh words = {.text = j.text};
-    if (fits_files(&j))
+    if (fits_files(&j, text))
         words.root = type_root_new(v->tx, v->shard, 1);
     if (!words.root || !v->grow(v, TYPE_JSON_SEQ, sizeof words))
         return false;
@@ -99,8 +99,8 @@ make_large(struct type_at *v, const uint8_t *run, size_t used, uint64_t text)
 bool
 type_json_make(struct type_at *v, const uint8_t *run, size_t used)
 {
-    return type_json_make_again(
-        v, run, used, used > TYPE_ELEMENTS_ENTRY_MAX ? text_length(v->region, run, used) : 0);
+    return type_json_make_again(v, run, used,
+        used > TYPE_ELEMENTS_ENTRY_MAX ? type_json_text_length(v->region, run, used) : 0);
 }
 
 bool
@@ -156,37 +156,44 @@ splice_run(struct type_json *j, size_t at, size_t old, const uint8_t *run, size_
     return ok;
 }
 
+void
+type_json_go(struct type_json *j, const struct json_place *place, struct json_at *at)
+{
+    json_at_root(at, &j->doc);
+    if (j->spliced)
+        json_match_go(place, at);
+    else
+        json_match_jump(place, at);
+}
+
 /* Puts a run in the place of `gone` tokens, and opens the document anew. */
 static bool
-splice(struct type_json *j, uint32_t index, uint32_t gone, const uint8_t *run, size_t used,
-    uint32_t depth)
+splice(
+    struct type_json *j, const struct json_at *at, uint32_t gone, const uint8_t *run, size_t used)
 {
+    size_t old = 0;
+    j->spliced = true;
     if (is_large(j))
-        return type_json_seq_splice(j, index, gone, run, used, depth);
-    struct json_at at;
-    json_at_root(&at, &j->doc);
-    json_at_go(&at, index, depth);
-    uint32_t from = at.byte;
+        return type_json_seq_splice(j, at, gone, run, used);
     for (; gone > 0; gone--)
-        at.byte += json_token_size(json_at_token(&at));
-    if (!splice_run(j, from, at.byte - from, run, used))
+        old += json_token_size(json_at_token(at) + old);
+    if (!splice_run(j, at->byte, old, run, used))
         return false;
     bool changed = j->changed;
     type_json_open(j, j->at);
     j->changed = changed && is_large(j);
+    j->spliced = true;
     return true;
 }
 
-/* Text of tokens that go. */
+/* Bytes of the text of so many tokens. */
 static uint64_t
-text_of(struct type_json *j, uint32_t index, uint32_t gone, uint32_t depth)
+text_of(struct json_at at, uint32_t tokens)
 {
-    struct json_at at;
     uint64_t text = 0;
-    json_at_root(&at, &j->doc);
-    for (json_at_go(&at, index, depth); gone > 0; gone--) {
+    for (; tokens > 0; tokens--) {
         text += json_print_length(json_at_token(&at), json_token_size(json_at_token(&at)));
-        if (gone > 1)
+        if (tokens > 1)
             json_at_step(&at);
     }
     return text;
@@ -199,8 +206,7 @@ recount(struct type_json *j, const struct json_place *p, int64_t tokens, int64_t
     uint8_t head[JSON_HEAD_MAX];
     struct json_at at;
     struct json_token t;
-    json_at_root(&at, &j->doc);
-    json_match_go(p, &at);
+    type_json_go(j, p, &at);
     json_token_read(json_at_token(&at), &t);
     uint32_t size = json_token_write_head(head, t.kind, (uint32_t)(t.below + tokens),
         (uint32_t)(t.count + members), t.size == JSON_HEAD_MAX);
@@ -208,13 +214,13 @@ recount(struct type_json *j, const struct json_place *p, int64_t tokens, int64_t
         j->text += json_print_length(head, size) - json_print_length(json_at_token(&at), t.size);
         j->changed = true;
     }
-    return splice(j, p->index, 1, head, size, p->depth);
+    return splice(j, &at, 1, head, size);
 }
 
 /* Changes what is in a container: this place and those around it count anew, from the inside out. */
 static bool
-change(struct type_json *j, const struct json_matches *m, uint32_t container, uint32_t index,
-    uint32_t gone, const uint8_t *run, size_t used, int64_t members)
+change(struct type_json *j, const struct json_matches *m, uint32_t container,
+    const struct json_at *at, uint32_t gone, const uint8_t *run, size_t used, int64_t members)
 {
     int64_t more = (int64_t)json_run_tokens(run, used) - gone;
     if (j->doc.tokens + more > TYPE_JSON_TOKENS_MAX) { /* it will never fit */
@@ -222,12 +228,12 @@ change(struct type_json *j, const struct json_matches *m, uint32_t container, ui
         j->at->tx->too_long = true;
         return false;
     }
-    uint32_t depth = container == JSON_NOWHERE ? 0 : json_match_place(m, container)->depth + 1;
+    shm_region_progress(j->at->region);
     if (is_large(j)) {
-        j->text += text_length(j->at->region, run, used) - text_of(j, index, gone, depth);
+        j->text += type_json_text_length(j->at->region, run, used) - text_of(*at, gone);
         j->changed = true;
     }
-    if (!splice(j, index, gone, run, used, depth))
+    if (!splice(j, at, gone, run, used))
         return false;
     while ((more || members) && container != JSON_NOWHERE) {
         const struct json_place *p = json_match_place(m, container);
@@ -241,58 +247,123 @@ change(struct type_json *j, const struct json_matches *m, uint32_t container, ui
 
 /* ---- values ---------------------------------------------------------------------------------- */
 
-/* Tokens of the value at this place, or from its key on. */
 static uint32_t
-tokens_of(struct type_json *j, const struct json_place *p, uint32_t from)
+tokens_of(const struct json_at *value)
+{
+    return 1 + json_token_below(json_at_token(value));
+}
+
+uint64_t
+type_json_bytes(const struct type_json *j)
+{
+    return is_large(j) ? j->text : shm_entry_vlen(j->at->entry);
+}
+
+uint64_t
+type_json_text_at(struct type_json *j, const struct json_place *place)
 {
     struct json_at at;
-    json_at_root(&at, &j->doc);
-    json_match_go(p, &at);
-    return p->index - from + 1 + json_token_below(json_at_token(&at));
+    type_json_go(j, place, &at);
+    return text_of(at, tokens_of(&at));
+}
+
+bool
+type_json_surely_fits(const struct type_json *j, uint64_t bytes)
+{
+    return type_json_bytes(j) * (is_large(j) ? 1 : TEXT_PER_BYTE_MAX) + bytes <= RDB_STRING_MAX;
+}
+
+bool
+type_json_may_grow(struct type_json *j, uint64_t bytes)
+{
+    struct json_at root;
+    json_at_root(&root, &j->doc);
+    return type_json_surely_fits(j, bytes) ||
+        fits_files(j, (is_large(j) ? j->text : text_of(root, j->doc.tokens)) + bytes);
 }
 
 bool
 type_json_replace(struct type_json *j, const struct json_matches *m, const struct json_place *place,
     const uint8_t *run, size_t used)
 {
-    return change(
-        j, m, place->parent, place->index, tokens_of(j, place, place->index), run, used, 0);
+    struct json_at at;
+    type_json_go(j, place, &at);
+    return change(j, m, place->parent, &at, tokens_of(&at), run, used, 0);
+}
+
+/* A string of one token is written anew. Of a long one only the last part is, with those that are
+ * new; its head counts them as a container's does. */
+bool
+type_json_append_string(
+    struct type_json *j, const struct json_matches *m, uint32_t string, const char *bytes, size_t n)
+{
+    const struct json_place *place = json_match_place(m, string);
+    struct buf text = {0}, run = {0};
+    struct json_at at;
+    struct json_token last;
+    type_json_go(j, place, &at);
+    uint32_t below = json_token_below(json_at_token(&at));
+    if (below > 0)
+        json_at_go(&at, at.index + below - 1, at.depth + 1);
+    json_token_read(json_at_token(&at), &last);
+    buf_append(&text, last.bytes, last.count);
+    buf_append(&text, bytes, n);
+    if (below > 0)
+        json_token_put_parts(&run, text.data, text.len);
+    else
+        json_token_put_string(&run, JSON_STRING, text.data, text.len);
+    bool ok = !buf_failed(&text) && !buf_failed(&run);
+    if (!ok)
+        j->at->tx->want = SHM_WANT_HEAP;
+    ok = ok &&
+        change(j, m, below > 0 ? string : place->parent, &at, 1, (const uint8_t *)run.data, run.len,
+            below > 0 ? (int64_t)n : 0);
+    buf_destroy(&text);
+    buf_destroy(&run);
+    return ok;
 }
 
 bool
 type_json_remove(struct type_json *j, const struct json_matches *m, const struct json_place *place)
 {
+    struct json_at at;
+    json_at_root(&at, &j->doc);
+    json_at_go(&at, place->member, place->depth);
+    struct json_at value = at;
+    json_match_go(place, &value);
     return change(
-        j, m, place->parent, place->member, tokens_of(j, place, place->member), NULL, 0, -1);
+        j, m, place->parent, &at, place->index - place->member + tokens_of(&value), NULL, 0, -1);
 }
 
-/* The number of the token that begins member i of a container, or of its end mark. */
-static uint32_t
-member_at(struct type_json *j, const struct json_place *container, uint32_t i)
+/* Moves to the token that begins member i of a container, or to its end mark. */
+static void
+go_to_member(
+    struct type_json *j, const struct json_place *container, uint32_t i, struct json_at *at)
 {
-    struct json_at at;
     struct json_token t;
-    json_at_root(&at, &j->doc);
-    json_match_go(container, &at);
-    json_token_read(json_at_token(&at), &t);
-    if (i >= t.count || !json_at_child(&at, t.kind == JSON_OBJECT ? 2 * i : i))
-        return container->index + t.below;
-    return at.index;
+    type_json_go(j, container, at);
+    json_token_read(json_at_token(at), &t);
+    if (i >= t.count || !json_at_child(at, t.kind == JSON_OBJECT ? 2 * i : i))
+        json_at_go(at, container->index + t.below, container->depth + 1);
 }
 
 bool
 type_json_insert(struct type_json *j, const struct json_matches *m, uint32_t container, uint32_t i,
     const uint8_t *run, size_t used, uint32_t members)
 {
-    uint32_t index = member_at(j, json_match_place(m, container), i);
-    return change(j, m, container, index, 0, run, used, members);
+    struct json_at at;
+    go_to_member(j, json_match_place(m, container), i, &at);
+    return change(j, m, container, &at, 0, run, used, members);
 }
 
 bool
 type_json_cut(
     struct type_json *j, const struct json_matches *m, uint32_t container, uint32_t i, uint32_t n)
 {
-    const struct json_place *p = json_match_place(m, container);
-    uint32_t from = member_at(j, p, i), to = member_at(j, p, i + n);
-    return n == 0 || change(j, m, container, from, to - from, NULL, 0, -(int64_t)n);
+    struct json_at from, to;
+    if (n == 0)
+        return true;
+    go_to_member(j, json_match_place(m, container), i, &from);
+    go_to_member(j, json_match_place(m, container), i + n, &to);
+    return change(j, m, container, &from, to.index - from.index, NULL, 0, -(int64_t)n);
 }

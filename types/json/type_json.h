@@ -7,7 +7,7 @@
  *
  *     struct type_json j;
  *     type_json_open(&j, &v);
- *     json_match(&matches, &path, &j.doc);
+ *     json_match(&matches, &path, &j.doc, &work);
  *     for (each match, the last one first)
  *         type_json_replace(&j, &matches, place, tokens, n) ...
  *     type_json_close(&j)
@@ -35,6 +35,7 @@ struct type_json {
     uint32_t first;       /* number of that leaf's first token */
     uint64_t text;        /* bytes of the document's text; only of a large one */
     bool changed;         /* `text` differs from what is stored */
+    bool spliced; /* tokens have changed since it was opened: a place's `byte` is outdated */
 };
 
 /* There is a value. */
@@ -42,12 +43,29 @@ void type_json_open(struct type_json *j, struct type_at *v);
 /* Ends a row of changes. */
 bool type_json_close(struct type_json *j);
 
+/* About how many bytes the document's text has. */
+uint64_t type_json_bytes(const struct type_json *j);
+/* How many bytes the text of the value at this place has. Reads all of the value. */
+uint64_t type_json_text_at(struct type_json *j, const struct json_place *place);
+/* The same for tokens that are not stored yet. */
+uint64_t type_json_text_length(const struct shm_region *r, const uint8_t *run, size_t used);
+/* Is the document's text within its limit with so many bytes more? False: tx->want. */
+bool type_json_may_grow(struct type_json *j, uint64_t bytes);
+/* A quick test that sets nothing. False: it may fit or not. */
+bool type_json_surely_fits(const struct type_json *j, uint64_t bytes);
+
+/* Moves to a place of the matches, also after changes behind it. */
+void type_json_go(struct type_json *j, const struct json_place *place, struct json_at *at);
+
 /* Makes the value of v, which has none yet, from one value's tokens. */
 bool type_json_make(struct type_at *v, const uint8_t *run, size_t used);
 
 /* Puts another value in the place of this one. */
 bool type_json_replace(struct type_json *j, const struct json_matches *m,
     const struct json_place *place, const uint8_t *run, size_t used);
+/* Appends n bytes, at least one, to the string at this place. The time grows with n alone. */
+bool type_json_append_string(struct type_json *j, const struct json_matches *m, uint32_t string,
+    const char *bytes, size_t n);
 /* Takes a value out of its array, or a member with its key out of its object. It is not the root. */
 bool type_json_remove(
     struct type_json *j, const struct json_matches *m, const struct json_place *place);

@@ -18,9 +18,9 @@ bool type_json_make_again(struct type_at *v, const uint8_t *run, size_t used, ui
 void type_json_seq_find(struct json_doc *d, uint32_t token, struct json_piece *piece);
 /* Hangs a whole document into an empty sequence. */
 bool type_json_seq_fill(const struct shm_seq *s, const uint8_t *run, size_t used);
-/* Puts a run in the place of `gone` tokens from number `index` on, before which the depth is `depth`. Both
- * open and end the same, so no depth changes behind them. */
-bool type_json_seq_splice(struct type_json *j, uint32_t index, uint32_t gone, const uint8_t *run,
-    size_t used, uint32_t depth);
+/* Puts a run in the place of `gone` tokens from `at` on. Both open and end the same, so no depth
+ * changes behind them. */
+bool type_json_seq_splice(
+    struct type_json *j, const struct json_at *at, uint32_t gone, const uint8_t *run, size_t used);
 
 #endif

@@ -1,26 +1,27 @@
 /* type_json_rdb.c - JSON documents in files, and the type's row.
  *
  * RedisJSON's forms, by the version of the encoding:
+ *   4  CBOR as one string (json/json_cbor.h); RedisJSON 8.8 and later write it
  *   3  the text as one string; so they are written
  *   2  the text, then a number, and if that is not 0 two strings, of an index that no longer exists
  *   0  a tree: each node is its kind and what it has; 1.0 of RedisJSON wrote it
- * Later ones are CBOR with texts that lie elsewhere in the file.
  *
- * Source: files of Redis 8.0 and of RedisJSON 1.0.
+ * Source: files of Redis 8.0 and 8.8, and of RedisJSON 1.0.
  *
  * Process: persister, workers, loaders. Locks: the value's. Fails: tx->want, or the sink's.
  */
 #include <math.h>
 
 #include "lib/base/real.h"
+#include "lib/format/rdb_read.h"
+#include "lib/json/json_cbor.h"
 #include "lib/json/json_parse.h"
 #include "lib/json/json_print.h"
 #include "types/json/type_json_parts.h"
 #include "runtime/value/type_module.h"
 #include "runtime/value/type_save.h"
 
-#define READS 3u
-#define TREE 0u
+enum version { TREE = 0, TEXT = 3, CBOR = 4 };
 
 /* ---- out ------------------------------------------------------------------------------------- */
 
@@ -49,7 +50,7 @@ static bool
 give_tokens(const struct json_at *root, uint64_t text, struct type_sink *to)
 {
     struct rdb_piece p = {.kind = RDB_PIECE_NODE, .count = text};
-    json_at_copy(root, &to->whole[0]);
+    json_at_copy(root, &to->whole[0], NULL);
     rdb_string_set(&p.value, to->whole[0].data, to->whole[0].len);
     return !buf_failed(&to->whole[0]) && to->piece(to->arg, &p);
 }
@@ -254,6 +255,17 @@ make(struct type_take *t, const char *text, size_t n)
 }
 
 static bool
+make_from_cbor(struct type_take *t, const struct rdb_string *cbor)
+{
+    struct json_cbor how = {.text_max = RDB_STRING_MAX, .rest = rest, .arg = t->at.region};
+    bool ok = json_cbor_to_text(
+        &t->gathered, (const uint8_t *)rdb_string_bytes(cbor), cbor->len, &how);
+    if (buf_failed(&t->gathered))
+        t->at.tx->want = SHM_WANT_HEAP;
+    return ok && make(t, t->gathered.data, t->gathered.len);
+}
+
+static bool
 take(struct type_take *t, const struct rdb_piece *p)
 {
     uint64_t part = t->state[STATE_PARTS]++;
@@ -270,9 +282,12 @@ take(struct type_take *t, const struct rdb_piece *p)
             : part > 0;
     if (t->version == TREE)
         return take_tree(t, p);
-    if (part == 0)
-        return p->part == RDB_MODULE_STRING && make(t, rdb_string_bytes(&p->value), p->value.len);
-    return t->version < READS && part <= 3;
+    if (part > 0)
+        return t->version < TEXT && part <= 3;
+    if (p->part != RDB_MODULE_STRING)
+        return false;
+    return t->version == CBOR ? make_from_cbor(t, &p->value)
+                              : make(t, rdb_string_bytes(&p->value), p->value.len);
 }
 
 /* ---- the row --------------------------------------------------------------------------------- */
@@ -296,7 +311,7 @@ check(const struct shm_entry_sh *e)
 const struct type_ops type_json_ops = {
     .name = "ReJSON-RL",
     .sequences = 1,
-    .module = {"ReJSON-RL", READS, READS},
+    .module = {.id = "ReJSON-RL", .reads = CBOR, .writes = TEXT},
     .encoding =
         {[TYPE_JSON_RUN] = {"raw", TYPE_BODY_INLINE}, [TYPE_JSON_SEQ] = {"raw", TYPE_BODY_ROOT}},
     .length = length,

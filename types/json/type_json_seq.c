@@ -207,16 +207,18 @@ join(const struct shm_seq *s, struct shm_path *p)
     return deal(s, p, 2, shm_seq_before(s, p), all, (size_t)left->used + right->used, left->depth);
 }
 
-/* Replaces `gone` tokens from the i-th of the path's leaf on; it has as many. */
+/* Replaces `gone` tokens from byte `at` of the path's leaf on; it has as many. */
 static bool
-edit(const struct shm_seq *s, struct shm_path *p, uint64_t before, uint32_t i, uint32_t gone,
+edit(const struct shm_seq *s, struct shm_path *p, uint64_t before, size_t at, uint32_t gone,
     const uint8_t *run, size_t used, uint32_t depth)
 {
     const struct leaf_sh *f = leaf_of(p);
-    struct edit e = {
-        .run = run, .used = used, .n = json_run_tokens(run, used), .gone = gone, .depth = depth};
-    while (i-- > 0)
-        e.at += json_token_size(f->bytes + e.at);
+    struct edit e = {.run = run,
+        .used = used,
+        .at = at,
+        .n = json_run_tokens(run, used),
+        .gone = gone,
+        .depth = depth};
     while (gone-- > 0)
         e.old += json_token_size(f->bytes + e.at + e.old);
     size_t was = f->used, would = was - e.old + used;
@@ -226,6 +228,15 @@ edit(const struct shm_seq *s, struct shm_path *p, uint64_t before, uint32_t i, u
         HEAD + would > shm_block_size(s->region, shm_off_of(s->region, f)))
         return edit_anew(s, p, before, &e);
     return edit_here(s, p, &e) && (would >= was || join(s, p));
+}
+
+static size_t
+byte_of(const struct shm_path *p, uint32_t token)
+{
+    size_t at = 0;
+    while (token-- > 0)
+        at += json_token_size(leaf_of(p)->bytes + at);
+    return at;
 }
 
 /* Lets `n` tokens go. */
@@ -241,7 +252,7 @@ cut(const struct shm_seq *s, uint64_t index, uint64_t n, uint32_t depth)
                 return false;
             continue;
         }
-        if (!edit(s, &p, index - i, i, m, NULL, 0, depth))
+        if (!edit(s, &p, index - i, byte_of(&p, i), m, NULL, 0, depth))
             return false;
         n -= m;
     }
@@ -249,9 +260,11 @@ cut(const struct shm_seq *s, uint64_t index, uint64_t n, uint32_t depth)
 }
 
 bool
-type_json_seq_splice(struct type_json *j, uint32_t index, uint32_t gone, const uint8_t *run,
-    size_t used, uint32_t depth)
+type_json_seq_splice(
+    struct type_json *j, const struct json_at *at, uint32_t gone, const uint8_t *run, size_t used)
 {
+    uint32_t index = at->index, depth = at->depth;
+    size_t byte = at->byte;
     const struct shm_seq *s = &j->seq;
     struct shm_path p;
     uint32_t i = shm_seq_at(s, index, &p), here = p.leaf->count - i;
@@ -261,8 +274,10 @@ type_json_seq_splice(struct type_json *j, uint32_t index, uint32_t gone, const u
             return false;
         gone = here;
         i = shm_seq_at(s, index, &p);
+        byte = byte_of(&p, i);
     }
-    bool ok = used ? edit(s, &p, index - i, i, gone, run, used, depth) : cut(s, index, gone, depth);
+    bool ok = used ? edit(s, &p, index - i, byte, gone, run, used, depth)
+                   : cut(s, index, gone, depth);
     j->doc.tokens = (uint32_t)s->sh->count;
     return ok;
 }

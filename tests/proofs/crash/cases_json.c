@@ -26,6 +26,10 @@ const struct crash_case crash_cases_json[] = {
     ONE(LARGE, "JSON.SET k $.items[200].t @json:200"), /* many leaves in the middle */
     ONE(LARGE, "JSON.ARRINSERT k $.items 100 \"a\" {}"),
     ONE(LARGE, "JSON.ARRTRIM k $.items 5 90"),
+    ONE("JSON.SET k $ @quoted:900", "JSON.STRAPPEND k $ @quoted:200"),   /* into parts */
+    ONE("JSON.SET k $ @quoted:3500", "JSON.STRAPPEND k $ @quoted:900"),  /* into leaves */
+    ONE("JSON.SET k $ @quoted:9500", "JSON.STRAPPEND k $ @quoted:1"),    /* in the last part */
+    ONE("JSON.SET k $ @quoted:9500", "JSON.STRAPPEND k $ @quoted:5000"), /* further leaves */
     ONE(LARGE, "JSON.ARRPOP k $.items"),
     ONE(LARGE, "JSON.CLEAR k $.items"),
     ONE(LARGE, "JSON.DEL k $.items[10:14].t"),

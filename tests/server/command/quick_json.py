@@ -6,6 +6,7 @@ import functools
 import json
 import math
 import os
+import pathlib
 import random
 import re
 import struct
@@ -30,6 +31,11 @@ JSON.GET d stock price -> "{"stock":17,"price":64.99}"
 JSON.GET d stock $..price -> "{"stock":[17],"$..price":[64.99]}"
 JSON.GET d INDENT . NEWLINE ~ SPACE _ $.tags -> "[~.[~.."a",~.."b"~.]~]"
 JSON.GET d NOESCAPE SPACE _ noescape .tags[0] -> ""a""
+JSON.GET d $.tags NEWLINE "~" -> "[~[~"a",~"b"~]~]"
+JSON.GET d stock SPACE _ NOESCAPE price -> "{"stock":_17,"price":_64.99}"
+JSON.GET d "$ .tags [ 0 ]" -> "["a"]"
+JSON.GET d "$.tags[?(@ =~ '(')]" -> -ERR Error occurred on position 15...
+JSON.GET d $.stock FORMAT EXPAND -> "[17]" / [[17]]
 JSON.GET d FORMAT STRING .stock -> "17"
 JSON.GET d FORMAT STRINGS .stock -> -ERR wrong reply format
 JSON.GET d FORMAT EXPAND $.tags $.none $.on price -> -ERR FORMAT... / [[["a" "b"]] [] [#t] [,64.99]]
@@ -39,6 +45,12 @@ JSON.SET none $.a 1 -> -ERR new objects must be created at the root
 JSON.SET none $ 1 XX -> nil
 JSON.SET d $.stock 18 NX -> nil
 JSON.SET d $.stock 18 XX -> +OK
+JSON.SET d $.stock 18 FORMAT JSON XX -> +OK
+JSON.SET d $.stock 18 FORMAT XML -> -ERR wrong format
+JSON.SET d $.stock 18 FORMAT BSON -> -ERR FORMAT BSON is not supported; send the value as JSON
+JSON.MERGE d $.stock 18 FORMAT JSON -> +OK
+JSON.MERGE d $.stock 18 NX -> -ERR syntax error
+JSON.RESP d $.price -> ["64.99"] / [,64.99]
 JSON.SET d $.new.deep 1 -> nil
 JSON.SET d $.new '{"deep":null}' -> +OK
 JSON.SET d $.tags[7] 1 -> -ERR path not an object
@@ -51,9 +63,9 @@ JSON.TYPE d -> "object" / ["object"]
 JSON.TYPE none -> nil / [nil]
 JSON.NUMINCRBY d $.stock 2 -> "[20]" / [20]
 JSON.NUMINCRBY d $.* 0.5 -> "[null,65.49,20.5,null,null,null]" / [null ,65.49 ,20.5 null null null]
-JSON.NUMMULTBY d stock 2 -> "41.0"
-JSON.NUMPOWBY d .price 0 -> "1.0"
-JSON.NUMINCRBY d name 1 -> -ERR Path '$.name' does not exist or does not contains a number
+JSON.NUMMULTBY d stock 2 -> "41.0" / [,41]
+JSON.NUMPOWBY d .price 0 -> "1.0" / [,1]
+JSON.NUMINCRBY d name 1 -> -ERR Path '$.name' does not exist or does not contains... / [null]
 JSON.NUMINCRBY d stock x -> -expected value at line 1 column 1
 JSON.NUMINCRBY none $ 1 -> -ERR could not perform this operation on a key that doesn't exist
 JSON.SET n $ [9223372036854775807,18446744073709551615]
@@ -82,7 +94,7 @@ JSON.RESP d $.tags -> [[+[ 1 nil]]
 JSON.MERGE d $ '{"new":{"deep":{"a":1,"b":null}},"tags":null,"on":[null]}' -> +OK
 JSON.GET d $.new $.on -> "{"$.new":[{"deep":{"a":1}}],"$.on":[[null]]}"
 JSON.MERGE d $.new.more '{"b":null,"c":1}' -> +OK
-JSON.GET d new -> "{"deep":{"a":1},"more":{"c":1}}"
+JSON.GET d new -> "{"deep":{"a":1},"more":{"b":null,"c":1}}"
 JSON.CLEAR d $.* -> 4
 JSON.GET d -> "{"name":"earbudss","price":0,"stock":0,"on":[],"new":{}}"
 JSON.CLEAR d $.* -> 0
@@ -104,7 +116,12 @@ JSON.SET e $ 5
 EXPIREAT e 4000000000
 JSON.SET e $ '{"a":1}'
 EXPIRETIME e -> 4000000000
-JSON.DEBUG MEMORY none -> nil
+JSON.DEBUG MEMORY none -> 0
+JSON.DEBUG MEMORY none $ -> []
+JSON.MERGE made $ '{"a":null}' -> +OK
+JSON.GET made -> "{"a":null}"
+JSON.SET jobs $ '[{"id":1,"state":"done"},{"id":2},{"id":3,"state":"new"}]'
+JSON.DEL jobs '$[?(@.state!="done")]' -> 2
 """
 
 
@@ -192,6 +209,7 @@ def check_many_members(c):
     """Nobody holds the lock for long: each of these would take minutes if all looked at all."""
     names = {"k%d" % i: i for i in range(50000)}
     text = json.dumps(names, separators=(",", ":"))
+    assert c.command("JSON.SET", "many", "$", "0") == "OK"
     assert c.command("JSON.MERGE", "many", "$", text[:-1] + ',"no":null}') == "OK"
     assert c.command("JSON.GET", "many").decode() == text
     patch = {name: -i if i % 3 else None for name, i in names.items() if i % 2}
@@ -208,12 +226,11 @@ def check_many_members(c):
     assert c.command("JSON.ARRINDEX", "many", "$.list", text) == [2]
     for test in "@ == $.new.k49999", "@ != $.new", "$.new == $.other":
         reply = c.command("JSON.GET", "many", "$.other[?(%s)]" % test)
-        looks_long = "k" in test or "other" in test
+        looks_long = "other" in test
         assert isinstance(reply, harness.Error) == looks_long, (test, str(reply)[:99])
     assert c.command("JSON.SET", "many", "$", json.dumps([*range(50000)])) == "OK"
-    for i in "49999", "49998:49999":
-        assert "looks at too much" in c.command("JSON.GET", "many", "$[?(@ == $[%s])]" % i).text
-    assert c.command("JSON.GET", "many", "$[?(@ == $[7])]") == b"[7]"
+    for i in 7, 49999:
+        assert c.command("JSON.GET", "many", "$[?(@ == $[%d])]" % i) == b"[%d]" % i
     c.command("DEL", "many")
 
 
@@ -302,6 +319,35 @@ def check_changes(server, c):
     check_copies(server, c, "large")
 
 
+def check_logged_options(server, c):
+    """A replica of version 0.4.0 would refuse FORMAT."""
+    assert c.command("JSON.SET", "logged", "$", "[1]", "NX", "FORMAT", "JSON") == "OK"
+    assert c.command("JSON.MERGE", "logged", "$[0]", "2", "FORMAT", "JSON") == "OK"
+    expected_end = harness.encode("JSON.SET", "logged", "$", "[1]") + \
+        harness.encode("JSON.MERGE", "logged", "$[0]", "2")
+    folder = pathlib.Path(server.dir, "appendonlydir")
+    harness.wait_for("both in the log", lambda: any(
+        file.read_bytes().endswith(expected_end) for file in folder.glob("*.incr.aof")))
+
+
+def check_strings(server, c):
+    """Strings grow across the limits of a token, of a part, of the entry and of a leaf."""
+    rand = random.Random(9)
+    doc = {"a": "", "in": [{"b": "x" * 990}, 7], "z": "\u00e9" * 600}
+    assert c.command("JSON.SET", "texts", "$", json.dumps(doc)) == "OK"
+    for _ in range(150):
+        tail = rand.choice('x"\n\u20ac') * rand.choice([0, 1, 1, 9, 60, 333, 1000, 2500])
+        path, holder, name = rand.choice(
+            [("$.a", doc, "a"), ("$..b", doc["in"][0], "b"), ("$.z", doc, "z")])
+        holder[name] += tail
+        assert c.command("JSON.STRAPPEND", "texts", path, json.dumps(tail)) == [
+            len(holder[name].encode())]
+        assert json.loads(c.command("JSON.GET", "texts")) == doc
+    assert c.command("JSON.GET", "texts", "$.in[1]") == b"[7]"
+    assert c.command("JSON.ARRINDEX", "texts", "$.in", json.dumps(doc["in"][0])) == [0]
+    check_copies(server, c, "texts")
+
+
 def check_replica(server, c):
     with harness.Kvstash("--replicaof", "127.0.0.1 %d" % server.port) as replica:
         with replica.connect() as r:
@@ -349,17 +395,37 @@ def check_old_file(server, c):
         assert json.loads(c.command("JSON.GET", "new", "$.d")) == [real]
 
 
+def check_old_log():
+    """Version 0.4.0 took these paths and logged them, so they load though clients get an error."""
+    paths = r'$["a\.b"]', r'$[?(@ =~ "(" || 7 || @ =~ "\b" || @ == 1)]'
+    server = harness.Kvstash("--appendonly", "yes")
+    folder = os.path.join(server.dir, "appendonlydir")
+    os.mkdir(folder)
+    with open(os.path.join(folder, "appendonly.aof.manifest"), "w", encoding="ascii") as f:
+        f.write("file appendonly.aof.1.base.aof seq 1 type b\n")
+    with open(os.path.join(folder, "appendonly.aof.1.base.aof"), "wb") as f:
+        f.write(harness.encode("JSON.SET", "d", "$", '{"x":"("}'))
+        f.writelines(harness.encode("JSON.SET", "d", p, i + 1) for i, p in enumerate(paths))
+    with server, server.connect() as c:
+        assert c.command("JSON.GET", "d") == b'{"x":"(","a.b":2}'
+        for path in paths:
+            assert "Error occurred" in c.command("JSON.DEL", "d", path).text
+
+
 def main():
     with harness.Kvstash("--appendonly", "yes", workers=2) as server, server.connect() as c:
         for version in (2, 3):
             expected.play(server, SCRIPT, version)
+        assert c.command("JSON.DEBUG", "HELP")[0].startswith(b"MEMORY <key>")
         check_copies(server, c, "e")
+        check_logged_options(server, c)
         check_bad_input(c)
         check_places(c)
         check_too_long(c)
         check_much_work(c)
         check_blanks(c)
         check_many_members(c)
+        check_strings(server, c)
         check_changes(server, c)
         check_replica(server, c)
         found = c.command("SCAN", "0", "TYPE", "rejson-rl", "COUNT", "1000")[1]
@@ -367,6 +433,7 @@ def main():
     with harness.Kvstash() as server, server.connect() as c:
         check_old_file(server, c)
         check_memory(server)
+    check_old_log()
 
 
 harness.run(main)

@@ -175,6 +175,17 @@ tear(struct torn *t, struct rand *r, const struct buf *run)
     t->doc = (struct json_doc){.tokens = first, .find = find_piece};
 }
 
+static bool
+read_path(struct json_path *path, const char *text, size_t n)
+{
+    struct json_path_error error;
+    struct json_work work;
+    json_work_begin(&work, NULL, NULL);
+    bool ok = json_path_read(path, text, n, &work, &error);
+    cr_assert(ok || (error.at <= n && error.why[0]));
+    return ok;
+}
+
 /* All that a path finds, as text. */
 static char *
 find_all(const char *text, struct json_doc *doc)
@@ -182,10 +193,11 @@ find_all(const char *text, struct json_doc *doc)
     static struct json_path path;
     static struct json_matches m;
     struct buf out = {0};
-    size_t wrong;
+    struct json_work work;
     struct json_print p = {.out = &out};
-    cr_assert(json_path_read(&path, text, strlen(text), &wrong), "%s: wrong at %zu", text, wrong);
-    cr_assert_eq(json_match(&m, &path, doc), JSON_MATCH_DONE);
+    json_work_begin(&work, NULL, NULL);
+    cr_assert(read_path(&path, text, strlen(text)), "%s", text);
+    cr_assert(json_match(&m, &path, doc, &work), "%s", text);
     struct json_at match;
     json_at_root(&match, doc);
     for (uint32_t i = 0; i < m.n; i++) {
@@ -193,7 +205,9 @@ find_all(const char *text, struct json_doc *doc)
         if (doc->find == find_piece)
             json_at_root(&match, doc);
         json_match_go(json_match_at(&m, i), &match);
-        struct json_at at = match;
+        struct json_at at = m.root;
+        json_match_jump(json_match_at(&m, i), &at);
+        cr_assert_eq(json_at_token(&at), json_at_token(&match));
         json_print_value(&p, &at);
     }
     buf_append(&out, "", 1);
@@ -203,7 +217,8 @@ find_all(const char *text, struct json_doc *doc)
 Test(json, random_documents_come_back_and_pieces_change_nothing)
 {
     static const char *const paths[] = {"$", "$..*", "$[*]", "$[2]", "$[-1]", "$[1:9:2]", "$.k1",
-        "$.k3[*].k0", "$..k1", "$..[0]", "$[?(@.k1==1.5)]", "$..[?(@.k0 || @[0])]", "$[3,'k2']"};
+        "$.k3[*].k0", "$..k1", "$..[0]", "$[?(@.k1==1.5)]", "$..[?(@.k0 || @[0])]", "$[3,'k2']",
+        "$[::-2]", "$[?(@ == $[1])]", "$[?(@[*] >= $.k2)]", "$[?count(@..*) > length(@)]"};
     static struct torn torn;
     struct rand r = {{11, 4}};
     for (int i = 0; i < DOCUMENTS; i++) {
@@ -269,11 +284,12 @@ Test(json, paths_lead_where_they_should)
         {"$.store.book[?(!@.isbn && (@.price>10 || @.title=='Moby'))].title", "\"Sword\",\"Moby\""},
         {"$.store.book[?(@.title =~ $.re)].price", "8.5"},
         {"$.store.book[?(@.title =~ '(?i)s')].price", "13,22.0"},
-        {"$.store.book[?(@.isbn != '1')].price", "22.0"},
+        {"$.store.book[?(@.isbn != '1')].price", "13,8.5,22.0"},
         {"$.store.book[?(@.title>'N')].price", "13,22.0"}, {"$.store.*.price", "20"},
         {"$..book[?(@.tags[1]=='b')].price", "13"},
         {"$..book[?(@.tags == [\"a\", \"b\"])].price", "13"},
-        {"$..book[?([\"a\"] != @.tags)].price", "13"}, {"$..book[?(@.tags > [])].price", ""},
+        {"$..book[?([\"a\"] != @.tags)].price", "13,8.5,22.0"},
+        {"$..book[?(@.tags > [])].price", ""},
         {"$.store[?(@ == {\"a b\": 1, \"price\": 20.0})].price", "20"},
         {"$.store[?(@ == {\"]\\\"}\": [{}]} || @.price)].price", "20"},
         {"$..['limit','re']", "13,\"^M\""}, {"$.store[?(@.price==20)].price", "20"},
@@ -293,18 +309,21 @@ Test(json, paths_lead_where_they_should)
 Test(json, what_is_no_path_is_refused)
 {
     static const char *const cases[] = {"", " ", "$.", "$..", "$[", "$[]", "$[a]", "$['a'", "$.a[1",
-        "$[?(@.a==)]", "$[?(@.a", "$.a b", "a + 1", "$[1:2:0]", "$[1:2:-1]", "$x[", ".a..",
-        "$[?()]", "$[99999999999999999999]", "$[?(@=='a\\')]"};
+        "$[?(@.a==)]", "$[?(@.a", "$.a b", "a + 1", "$[1:2:0]", "$x[", ".a..", "$[?()]",
+        "$[99999999999999999999]", "$[?(@=='a\\')]", "$['\\d']", "$['\\u12']", "$['\\ud800']",
+        "$[?(@=~'\\d')]", "$[?(@=~'\\bx')]", "$[?(@=~'(')]", "$[?match(@,'[')]", "$[?(1)]",
+        "$[?('a')]", "$[?length(@)]", "$[?length(@.*)>1]", "$[?count(1)>1]",
+        "$[?match(@,'a')==true]", "$[?match(@)]", "$[?search(@.*,'a')]", "$[?max(@)>1]",
+        "$.a.length()", "$.a~", "$[?(@ in [1])]", "$[?(@.a + 1 > 2)]"};
     struct json_path path = {0};
-    size_t wrong;
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
-        cr_assert(!json_path_read(&path, cases[i], strlen(cases[i]), &wrong), "%s", cases[i]);
+        cr_assert(!read_path(&path, cases[i], strlen(cases[i])), "%s", cases[i]);
     char deep[10000];
     memset(deep, '(', sizeof deep);
     deep[0] = '$';
     deep[1] = '[';
     deep[2] = '?';
-    cr_assert(!json_path_read(&path, deep, sizeof deep, &wrong));
+    cr_assert(!read_path(&path, deep, sizeof deep));
     json_path_free(&path);
 }
 
@@ -315,7 +334,6 @@ check_conditions(const char *word, unsigned most)
     struct buf text = {0}, run = parse("[7]");
     struct json_path path = {0};
     struct json_doc doc;
-    size_t wrong;
     json_doc_whole(&doc, (const uint8_t *)run.data);
     buf_append_str(&text, "$[?(@==7");
     for (unsigned i = 1; i < most; i++) {
@@ -330,7 +348,7 @@ check_conditions(const char *word, unsigned most)
     buf_truncate(&text, text.len - 3);
     buf_append_str(&text, word);
     buf_append_str(&text, "@==7)]");
-    cr_assert(!json_path_read(&path, text.data, text.len, &wrong));
+    cr_assert(!read_path(&path, text.data, text.len));
     json_path_free(&path);
     buf_destroy(&text);
     buf_destroy(&run);
@@ -342,10 +360,9 @@ Test(json, a_path_is_utf_8)
     static const char *const bad[] = {
         "$.\xff", "\xff", "$['\xed\xa0\x80']", "$.a.\xc0\x80", "$.caf\xc3", "$[?(@=='\xfe')]"};
     struct json_path path = {0};
-    size_t wrong;
     for (size_t i = 0; i < sizeof bad / sizeof *bad; i++)
-        cr_assert(!json_path_read(&path, bad[i], strlen(bad[i]), &wrong), "%zu", i);
-    cr_assert(json_path_read(&path, "$.caf\xc3\xa9", 7, &wrong));
+        cr_assert(!read_path(&path, bad[i], strlen(bad[i])), "%zu", i);
+    cr_assert(read_path(&path, "$.caf\xc3\xa9", 7));
     json_path_free(&path);
 }
 
@@ -356,21 +373,178 @@ Test(json, conditions_of_a_path_are_bounded)
     check_conditions("||", 1024);
 }
 
-static bool
-count_rest(void *arg)
+/* Each row: a document, a path, and the values that it finds. */
+static void
+check_rows(const char *const (*rows)[3], size_t n)
 {
+    for (size_t i = 0; i < n; i++) {
+        struct buf run = parse(rows[i][0]);
+        struct json_doc doc;
+        json_doc_whole(&doc, (const uint8_t *)run.data);
+        char *said = find_all(rows[i][1], &doc);
+        cr_assert_str_eq(said, rows[i][2], "%s: %s", rows[i][1], said);
+        free(said);
+        buf_destroy(&run);
+    }
+}
+
+Test(json, comparisons_of_missing_several_and_unordered_values)
+{
+    static const char *const rows[][3] = {{"[{},{\"a\":1},2]", "$[?(@.a!=1)]", "{},2"},
+        {"[{},{\"a\":1}]", "$[?(@.a==@.b)]", "{}"}, {"[{},{\"a\":1}]", "$[?(@.a<=@.b)]", "{}"},
+        {"[{},{\"a\":1}]", "$[?(@.a<@.b || @.a==null)]", ""},
+        {"[[1,2],[2],[],[3]]", "$[?(@[*]==2)]", "[1,2],[2]"},
+        {"[[1,2],[2],[],[3]]", "$[?(@[*]!=2)]", "[],[3]"},
+        {"[[1,2],[2],[],[3]]", "$[?(@[*]>$[0][*])]", "[1,2],[2],[3]"},
+        {"[[\"x\",\"ab\"],[1]]", "$[?(@.*=~'b')][0]", "\"x\""},
+        {"[true,false,null,1]", "$[?(@>=true)]", "true"},
+        {"[true,null,1]", "$[?(@<=null)]", "null"}, {"[true,false,null]", "$[?(@<true)]", "false"},
+        {"[[1],[2]]", "$[?(@<=[1])]", "[1]"},
+        {"[18446744073709551615,18446744073709551614]", "$[?(@<$[0])]", "18446744073709551614"},
+        {"[9223372036854775807]", "$[?(@==9223372036854775808)]", ""},
+        {"[{\"a\":1,\"b\":2,\"c\":3}]", "$[?(@=={\"a\":1,\"c\":3,\"b\":2})].a", "1"},
+        {"[{\"a\":1,\"b\":2,\"c\":3}]", "$[?(@=={\"a\":1,\"c\":2,\"b\":3})].a", ""},
+        {"[1]", "$[?(true)]", "1"}, {"[1]", "$[?(false)]", ""}};
+    check_rows(rows, sizeof rows / sizeof *rows);
+}
+
+Test(json, escapes_blanks_slices_and_functions)
+{
+    static const char *const rows[][3] = {{"{\"caf\\u00e9\":1}", "$[\"caf\\u00E9\"]", "1"},
+        {"{\"\\ud83d\\ude00/'\\n\":1}", "$['\\ud83d\\ude00\\/\\'\\n']", "1"},
+        {"{\"a\":{\"b\":5}}", "$ .a\n\t[ 'b' ]", "5"},
+        {"{\"a\":{\"b\":5}}", "$[?@ .b > 1] .b", "5"}, {"{\"a~`b\":5}", "$.a~`b", "5"},
+        {"[0,1,2,3,4]", "$[::-2]", "4,2,0"}, {"[0,1,2,3,4]", "$[3:0:-1,0]", "3,2,1,0"},
+        {"[0,1,2]", "$[9:-9:-9223372036854775808]", "2"},
+        {"[0,1,2]", "$[1::9223372036854775807]", "1"}, {"[0,1]", "$[1::,0]", "1,0"},
+        {"[\"\\u00e9\\u00e9\",[1,2],{\"a\":1},2]", "$[?length(@)==2]",
+            "\"\xc3\xa9\xc3\xa9\",[1,2]"},
+        {"[[1,[2]],[1,2]]", "$[?count(@..*)==3]", "[1,[2]]"},
+        {"[[4],[4,4]]", "$[?value(@.*)==4]", "[4]"},
+        {"[\"ab\",\"abc\",\"a\\r\",1]", "$[?match(@,'a|a.')]", "\"ab\""},
+        {"[\"xab\",\"a\\r\",1]", "$[?search(@,'a.')]", "\"xab\""},
+        {"[\"(\",\"a\"]", "$[?match(@,@)]", "\"a\""},
+        {"[\"a.c\",\"abc\"]", "$[?(@=~'^a\\\\.c$')]", "\"a.c\""},
+        {"[\"M\\u00fcller\",\"a b\"]", "$[?(@=~'\\\\W')]", "\"a b\""},
+        {"[\"ab\\n\",\"ab\"]", "$[?(@=~'b$')]", "\"ab\""}, {"[\"\"]", "$[?(@=~'')]", "\"\""},
+        {"[\"aa\",\"ab\"]", "$[?(@=~'(.)\\\\1')]", "\"aa\""}};
+    check_rows(rows, sizeof rows / sizeof *rows);
+}
+
+/* ---- work ------------------------------------------------------------------------------------ */
+
+static bool
+count_report(void *arg, uint64_t steps)
+{
+    cr_assert_gt(steps, 0);
     ++*(unsigned *)arg;
     return true;
+}
+
+/* Returns the steps that the pattern takes on a text of n times `word`, in which it has no match. */
+static uint64_t
+regex_steps(const char *pattern, const char *word, unsigned n)
+{
+    struct json_regex regex = {0};
+    struct json_work work;
+    struct buf text = {0};
+    while (n-- > 0)
+        buf_append_str(&text, word);
+    json_work_begin(&work, NULL, NULL);
+    cr_assert_eq(json_regex_compile(&regex, JSON_REGEX_OPERATOR, pattern, strlen(pattern), &work),
+        JSON_REGEX_READY);
+    cr_assert(!json_regex_matches(&regex, text.data, text.len, &work) && !work.stop, "%s", pattern);
+    json_regex_free(&regex);
+    buf_destroy(&text);
+    return work.done;
+}
+
+Test(json, regular_expressions_take_linear_time)
+{
+    static const char *const rows[][2] = {{"[a-z]+[0-9]", "acgt"}, {"([a-z]+ )+[0-9]", "word "},
+        {".*order.*paid.*[0-9]", "order paid "}, {"^(a+)+[bc]", "a"},
+        {"(?i)(\\w{2,}\\s*)*\\d", "ab c"}, {"(a|aa)*\\p{Lu}", "a"},
+        {"(?<x>\\x61*)*[[:digit:]]", "a"}};
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
+        cr_assert_lt(regex_steps(rows[i][0], rows[i][1], 5000),
+            11 * regex_steps(rows[i][0], rows[i][1], 500), "%s", rows[i][0]);
+}
+
+static void
+add_pattern(struct rand *r, struct buf *to, unsigned depth)
+{
+    static const char *const atoms[] = {"a", "b", "B", ".", "[^a]", "[]a]", "\\w", "\\s", "\\+",
+        "\xc3\xa9", "\\x62", "\\x{e9}", "\\pL", "\\P{Ll}", "[[:upper:]+]", "}"};
+    static const char *const others[] = {"^", "$", "\\b", "\\B", "|", "|", "(?i)", "(?s)", "(?m)"};
+    static const char *const heads[] = {"(", "(?:", "(?i:"};
+    static const char *const repeats[] = {"", "", "", "*", "+", "?", "+?", "{2}", "{1,}", "{0,2}?"};
+#define ANY(words) words[rand_below(r, sizeof words / sizeof *words)]
+    for (uint64_t n = 1 + rand_below(r, 3); n > 0; n--) {
+        uint64_t kind = rand_below(r, depth < 2 ? 6 : 5);
+        buf_append_str(to, kind == 0 ? ANY(others) : kind == 5 ? ANY(heads) : ANY(atoms));
+        if (kind == 5) {
+            add_pattern(r, to, depth + 1);
+            buf_append_str(to, ")");
+        }
+        buf_append_str(to, kind == 0 ? "" : ANY(repeats));
+    }
+}
+
+/* A match takes the automaton if backtracking seems to cost much, so the test makes it seem so. */
+Test(json, both_matchers_of_regular_expressions_agree)
+{
+    static const char *const letters[] = {"a", "a", "b", "B", " ", "\n", "+", "\xc3\xa9"};
+    struct rand rand = {{3, 8}}, *r = &rand;
+    unsigned automatons = 0;
+    for (int i = 0; i < 10 * DOCUMENTS; i++) {
+        struct json_regex one = {0}, other = {0};
+        struct json_work work;
+        struct buf pattern = {0}, text = {0};
+        enum json_regex_use use = (enum json_regex_use)rand_below(r, 3);
+        add_pattern(r, &pattern, 0);
+        json_work_begin(&work, NULL, NULL);
+        json_regex_compile(&one, use, pattern.data, pattern.len, &work);
+        json_regex_compile(&other, use, pattern.data, pattern.len, &work);
+        cr_assert(one.regular, "%.*s", (int)pattern.len, pattern.data);
+        one.regular = false;
+        other.item_steps = 100000;
+        for (int k = 0; k < 8; k++) {
+            buf_append_str(&text, ANY(letters));
+            cr_assert_eq(json_regex_matches(&one, text.data, text.len, &work),
+                json_regex_matches(&other, text.data, text.len, &work), "%d %.*s in '%.*s'", use,
+                (int)pattern.len, pattern.data, (int)text.len, text.data);
+        }
+        cr_assert(!work.stop);
+        automatons += other.automaton != NULL;
+        json_regex_free(&one);
+        json_regex_free(&other);
+        buf_destroy(&pattern);
+        buf_destroy(&text);
+    }
+    cr_assert_gt(automatons, 5 * DOCUMENTS);
+}
+
+static enum json_stop
+run_briefly(const char *text, struct json_doc *doc, unsigned *reports)
+{
+    struct json_path path = {0};
+    struct json_matches m = {0};
+    struct json_work work;
+    json_work_begin(&work, count_report, reports);
+    work.limit /= 16;
+    cr_assert(read_path(&path, text, strlen(text)));
+    bool done = json_match(&m, &path, doc, &work);
+    cr_assert_eq(done, !work.stop);
+    json_match_free(&m);
+    json_path_free(&path);
+    return work.stop;
 }
 
 /* Paths that nest `..` over a deep document end soon, with an error. */
 Test(json, paths_that_lead_everywhere_are_given_up)
 {
     struct buf text = {0};
-    struct json_path path = {0};
-    struct json_matches m = {0};
     struct json_doc doc;
-    size_t wrong;
     for (int i = 0; i < 100; i++)
         buf_append(&text, "[", 1);
     for (int i = 0; i < 20000; i++)
@@ -381,19 +555,15 @@ Test(json, paths_that_lead_everywhere_are_given_up)
     buf_append(&text, "", 1);
     struct buf run = parse(text.data);
     json_doc_whole(&doc, (const uint8_t *)run.data);
-    unsigned rests = 0;
-    m.rest = count_rest;
-    m.arg = &rests;
-    cr_assert(json_path_read(&path, "$..*..*..*", 10, &wrong));
-    cr_assert_eq(json_match(&m, &path, &doc), JSON_MATCH_LONG);
-    cr_assert_gt(rests, 10);
-    cr_assert(json_path_read(
-        &path, "$..[?('aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaab' =~ '^(a+)+$')]", 56, &wrong));
-    cr_assert_eq(json_match(&m, &path, &doc), JSON_MATCH_LONG);
-    cr_assert(json_path_read(&path, "$..*..x..x..x", 13, &wrong));
-    cr_assert_eq(json_match(&m, &path, &doc), JSON_MATCH_DONE);
-    json_match_free(&m);
-    json_path_free(&path);
+    unsigned reports = 0;
+    cr_assert_eq(run_briefly("$..*..*..*", &doc, &reports), JSON_STOP_STEPS);
+    cr_assert_gt(reports, 10);
+    reports = 0;
+    cr_assert_eq(
+        run_briefly("$[?('aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaab' =~ '^(a+)+\\\\1$')]", &doc, &reports),
+        JSON_STOP_REGEX);
+    cr_assert_gt(reports, 10);
+    cr_assert_eq(run_briefly("$..x..x..x", &doc, &reports), JSON_STOP_NONE);
     buf_destroy(&text);
     buf_destroy(&run);
 }

@@ -1,0 +1,232 @@
+/* json_pattern.c - looks at the text of a regular expression (see json_pattern.h).
+ *
+ * PCRE2's DFA matcher keeps a count in the state of a repeated character, so [a-z]+ gets one state
+ * for each letter of a word. A repeated group has no count. So the form for that matcher has each
+ * repeated character in a group: (?:[a-z])+.
+ *
+ * Source: pcre2pattern(3), pcre2matching(3).
+ */
+#include "lib/json/json_pattern.h"
+
+#include <ctype.h>
+#include <string.h>
+
+#define UNICODE_CHARACTERS 0x110000u
+#define REPEATS_MAX 65535u
+
+struct scanner {
+    const char *at, *end;
+};
+
+static bool
+is_one_of(const struct scanner *s, const char *characters)
+{
+    return s->at < s->end && *s->at && strchr(characters, *s->at);
+}
+
+static bool
+take(struct scanner *s, const char *characters)
+{
+    bool there = is_one_of(s, characters);
+    s->at += there;
+    return there;
+}
+
+static void
+pass_all(struct scanner *s, const char *characters)
+{
+    while (take(s, characters)) {
+    }
+}
+
+static void
+pass_behind(struct scanner *s, char last)
+{
+    while (s->at < s->end && *s->at++ != last) {
+    }
+}
+
+static void
+pass_character(struct scanner *s)
+{
+    s->at += s->at < s->end;
+    while (s->at < s->end && (*s->at & 0xC0) == 0x80)
+        s->at++;
+}
+
+/* ---- items: each function returns false for one that the automaton cannot have ---------------- */
+
+/* Behind the backslash. */
+static bool
+pass_escape(struct scanner *s)
+{
+    static const char hex[] = "0123456789abcdefABCDEF";
+    bool property = take(s, "pP");
+    if (!property && !take(s, "x")) {
+        bool plain = s->at < s->end &&
+            (!isalnum((unsigned char)*s->at) || is_one_of(s, "dDsSwWhHvVbBAzZaefnrt"));
+        pass_character(s);
+        return plain;
+    }
+    if (take(s, "{"))
+        pass_behind(s, '}');
+    else if (property)
+        pass_character(s);
+    else if (take(s, hex))
+        take(s, hex);
+    return true;
+}
+
+/* Behind the bracket. */
+static bool
+pass_class(struct scanner *s)
+{
+    bool plain = true;
+    take(s, "^");
+    take(s, "]");
+    while (s->at < s->end && !take(s, "]")) {
+        if (take(s, "\\")) {
+            plain &= pass_escape(s);
+        } else if (!take(s, "[")) {
+            pass_character(s);
+        } else if (take(s, ":")) { /* [:alpha:] */
+            pass_all(s, "^abcdefghijklmnopqrstuvwxyz");
+            plain &= take(s, ":") && take(s, "]");
+        }
+    }
+    return plain;
+}
+
+/* Behind the parenthesis: a plain or named group, or options. */
+static bool
+pass_group_head(struct scanner *s)
+{
+    if (!take(s, "?"))
+        return !is_one_of(s, "*");
+    take(s, "P");
+    if (take(s, "<")) {
+        bool named = !is_one_of(s, "=!*");
+        pass_behind(s, '>');
+        return named;
+    }
+    pass_all(s, "imsU-");
+    return take(s, ":)");
+}
+
+static bool
+pass_item(struct scanner *s)
+{
+    if (take(s, "\\"))
+        return pass_escape(s);
+    if (take(s, "["))
+        return pass_class(s);
+    if (take(s, "("))
+        return pass_group_head(s);
+    pass_character(s);
+    return true;
+}
+
+/* Passes a quantifier, if one follows. False: it is possessive, or versions of PCRE2 differ in
+ * whether it is one. */
+static bool
+pass_quantifier(struct scanner *s)
+{
+    struct scanner braces = *s;
+    if (take(&braces, "{")) {
+        bool begins = is_one_of(&braces, "0123456789");
+        pass_all(&braces, "0123456789");
+        take(&braces, ",");
+        pass_all(&braces, "0123456789");
+        if (!begins || !take(&braces, "}"))
+            return !is_one_of(&braces, " \t}");
+        *s = braces;
+    } else if (!take(s, "*+?")) {
+        return true;
+    }
+    return take(s, "?") || !take(s, "+");
+}
+
+/* ---- the pattern ----------------------------------------------------------------------------- */
+
+static void
+put_item(struct buf *to, const char *item, const char *quantifier, const char *end)
+{
+    bool grouped = quantifier < end && *item != ')' && (*quantifier == '+' || *quantifier == '{');
+    buf_append_str(to, grouped ? "(?:" : "");
+    buf_append(to, item, (size_t)(quantifier - item));
+    buf_append_str(to, grouped ? ")" : "");
+    buf_append(to, quantifier, (size_t)(end - quantifier));
+}
+
+bool
+json_pattern_for_automaton(struct buf *to, const char *pattern, size_t n, bool whole)
+{
+    struct scanner s = {n ? pattern : "", NULL};
+    s.end = s.at + n;
+    if (to)
+        buf_append_str(to, whole ? "(?:" : "(?s:.*)(?:");
+    while (s.at < s.end) {
+        const char *item = s.at;
+        if (!pass_item(&s))
+            return false;
+        const char *quantifier = s.at;
+        if (!pass_quantifier(&s))
+            return false;
+        if (to)
+            put_item(to, item, quantifier, s.at);
+    }
+    if (to)
+        buf_append_str(to, whole ? ")\\z" : ")");
+    return true;
+}
+
+static uint32_t
+read_repeats(struct scanner s)
+{
+    uint32_t n = 0;
+    for (; is_one_of(&s, "0123456789") && n <= REPEATS_MAX; s.at++)
+        n = n * 10 + (uint32_t)(*s.at - '0');
+    return n <= REPEATS_MAX ? n : 0;
+}
+
+/* A class that pass_class does not understand may reach to the pattern's end. */
+static void
+add_class(struct json_pattern_costs *costs, struct scanner *s, bool ignores_case)
+{
+    const char *from = s->at;
+    uint32_t wide = 0; /* characters beyond ASCII, and escapes that may name some */
+    if (!pass_class(s))
+        s->at = s->end;
+    for (const char *c = from; c < s->at; c++) {
+        bool is_wide = (*c & 0xC0) == 0xC0 || (*c == '\\' && c + 1 < s->at && isalpha(c[1] & 0xFF));
+        wide += is_wide;
+        if (ignores_case && c > from && c[-1] == '-' && ((*c & 0xF0) == 0xF0 || *c == '\\'))
+            costs->folded_characters += UNICODE_CHARACTERS;
+    }
+    if (wide && s->at - from > costs->class_bytes)
+        costs->class_bytes = (uint32_t)(s->at - from);
+}
+
+struct json_pattern_costs
+json_pattern_costs(const char *pattern, size_t n)
+{
+    struct json_pattern_costs costs = {0};
+    if (n == 0)
+        return costs;
+    bool has_options = memmem(pattern, n, "(?", 2) != NULL;
+    for (const char *c = pattern; c < pattern + n; c++) {
+        bool escape = c - pattern >= 2 && c[-2] == '\\' && c[-1] == 'x';
+        uint32_t repeats = *c == '{' && !escape ? read_repeats((struct scanner){c + 1, pattern + n})
+                                                : 0;
+        costs.repeats = repeats > costs.repeats ? repeats : costs.repeats;
+    }
+    for (struct scanner s = {pattern, pattern + n}; s.at < s.end;) {
+        if (take(&s, "[")) {
+            add_class(&costs, &s, has_options);
+        } else {
+            take(&s, "\\");
+            pass_character(&s);
+        }
+    }
+    return costs;
+}
