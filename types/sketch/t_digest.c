@@ -85,6 +85,30 @@ compare_nodes(const void *a, const void *b)
     return (x->weight > y->weight) - (x->weight < y->weight);
 }
 
+/* Adds a centroid to its lower neighbour. */
+static void
+absorb(struct t_digest_node *to, struct t_digest_node from)
+{
+    if (__builtin_add_overflow(to->weight, from.weight, &to->weight))
+        to->weight = INT64_MAX; /* a file has rounded the weights up */
+    double mean = to->mean + (from.mean - to->mean) * (double)from.weight / (double)to->weight;
+    if (!isfinite(mean)) { /* the same without overflow; only here, as its last bit may differ */
+        double share = (double)from.weight / (double)to->weight;
+        mean = to->mean * (1 - share) + from.mean * share;
+    }
+    to->mean = fmax(to->mean, fmin(mean, from.mean)); /* rounding must not change the order */
+}
+
+void
+t_digest_sort(struct t_digest *d)
+{
+    uint32_t n = d->head.merged + d->head.fresh;
+    for (uint32_t i = 0; i < n; i++)
+        if (!isfinite(d->nodes[i].mean))
+            d->nodes[i].mean = d->nodes[i].mean < 0 ? d->head.min : d->head.max;
+    qsort(d->nodes, n, sizeof d->nodes[0], compare_nodes);
+}
+
 /* Joins neighbours. Returns how many remain. */
 static uint32_t
 join(struct t_digest_node *nodes, uint32_t n, double all, double compression)
@@ -96,8 +120,7 @@ join(struct t_digest_node *nodes, uint32_t n, double all, double compression)
         double both = (double)to->weight + (double)from.weight;
         double size = both * norm, low = before / all, high = (before + both) / all;
         if (size <= low * (1 - low) && size <= high * (1 - high)) {
-            to->weight += from.weight;
-            to->mean += (from.mean - to->mean) * (double)from.weight / (double)to->weight;
+            absorb(to, from);
         } else {
             before += (double)to->weight;
             nodes[++last] = from;
@@ -114,7 +137,7 @@ t_digest_merge(struct t_digest *d)
         return;
     uint32_t n = h->merged + h->fresh;
     int64_t all = t_digest_size(h);
-    qsort(d->nodes, n, sizeof d->nodes[0], compare_nodes);
+    t_digest_sort(d);
     h->merged = all > 1 ? join(d->nodes, n, (double)all, h->compression) : n;
     h->merged_weight = all;
     h->fresh = 0;

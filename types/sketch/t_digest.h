@@ -59,6 +59,9 @@ bool t_digest_reserve(struct t_digest *d, size_t n);
 enum t_digest_added t_digest_add(struct t_digest *d, double mean, int64_t weight);
 /* The centroids of another one, which is merged. */
 enum t_digest_added t_digest_add_all(struct t_digest *d, const struct t_digest *from);
+/* Sorts all centroids. A mean that has overflowed, in RedisBloom or in a released version, first
+ * becomes the least or the greatest observation. */
+void t_digest_sort(struct t_digest *d);
 /* Merges what is fresh. */
 void t_digest_merge(struct t_digest *d);
 

@@ -10,7 +10,7 @@
 #include "runtime/value/type_module.h"
 
 #define READ_VERSION 0u
-#define WEIGHT_MAX 9e18 /* in a file */
+#define WEIGHT_MAX 0x1p63 /* INT64_MAX, as a file's double rounds it */
 #define HEAD sizeof(struct t_digest_head)
 #define NODE sizeof(struct t_digest_node)
 
@@ -109,6 +109,13 @@ type_t_digest_add(struct type_at *v, const double *values, size_t n)
 
 /* ---- files ----------------------------------------------------------------------------------- */
 
+/* Files have weights as doubles, so they round those above 2^53. */
+static int64_t
+weight_of(double in_file)
+{
+    return in_file < WEIGHT_MAX ? (int64_t)in_file : INT64_MAX;
+}
+
 /* Whole numbers are unsigned there, whatever RedisBloom calls them. */
 static bool
 give_digest(const struct t_digest *d, struct type_sink *to)
@@ -132,7 +139,8 @@ static bool
 give_content(const struct t_digest_head *h, struct type_sink *to)
 {
     return type_module_give_double(to, h->compression) && type_module_give_double(to, h->min) &&
-        type_module_give_double(to, h->max) && type_module_give_signed(to, t_digest_size(h));
+        type_module_give_double(to, h->max) &&
+        type_module_give_signed(to, weight_of((double)t_digest_size(h)));
 }
 
 static bool
@@ -198,7 +206,8 @@ take_head(struct t_digest_head *h, const double part[AT_NODES])
         .max = part[AT_MAX],
         .merged = (uint32_t)part[AT_MERGED],
         .fresh = (uint32_t)part[AT_FRESH],
-        .merges = (int64_t)part[AT_MERGES],
+        .merges = weight_of(part[AT_MERGES]),
+        .merged_weight = weight_of(part[AT_MERGED_WEIGHT]),
         .room = (uint32_t)part[AT_ROOM]};
     return h->fresh == 0 || (h->merged == 0 && h->min == h->max);
 }
@@ -210,6 +219,7 @@ store(struct type_take *t)
     const double *part = (const double *)(const void *)t->gathered.data;
     struct t_digest d = {0};
     double sum = 0;
+    bool sorted = true;
     bool ok = take_head(&d.head, part);
     if (ok && !t_digest_reserve(&d, d.head.merged + 1ul)) {
         t->at.tx->want = SHM_WANT_HEAP;
@@ -221,14 +231,13 @@ store(struct type_take *t)
     }
     for (uint32_t i = 0; ok && i < d.head.merged; i++) {
         double mean = part[AT_NODES + i], weight = part[AT_NODES + d.head.merged + i];
-        ok = isfinite(mean) && (i == 0 || mean >= d.nodes[i - 1].mean) && weight >= 1 &&
-            weight < WEIGHT_MAX;
-        if (ok)
-            d.nodes[i] = (struct t_digest_node){mean, (int64_t)weight};
-        d.head.merged_weight += ok ? d.nodes[i].weight : 0;
+        ok = weight >= 1 && weight <= WEIGHT_MAX;
+        sorted = sorted && isfinite(mean) && (i == 0 || mean >= d.nodes[i - 1].mean);
+        d.nodes[i] = (struct t_digest_node){mean, ok ? weight_of(weight) : 0};
         sum += weight;
-        ok = ok && sum < WEIGHT_MAX;
     }
+    if (ok && !sorted)
+        t_digest_sort(&d);
     ok = ok && fabs(sum - part[AT_MERGED_WEIGHT]) <= sum * 1e-9 && type_t_digest_write(&t->at, &d);
     t_digest_free(&d);
     return ok;
