@@ -335,6 +335,7 @@ put_piece(void *arg, const struct rdb_piece *p)
     case RDB_PIECE_IDMP: /* servers that know no XIDMPRECORD take the commands too */
     case RDB_PIECE_PRODUCER:
     case RDB_PIECE_SENT:
+    case RDB_PIECE_ACTIVE: /* no command sets it */
         return true;
     case RDB_PIECE_PART: /* RESTORE puts all of them */
     case RDB_PIECE_NODE: /* not asked for */

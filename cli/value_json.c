@@ -223,6 +223,7 @@ put_piece(void *arg, const struct rdb_piece *p)
     case RDB_PIECE_IDMP: /* nothing that a reader of the entries looks for */
     case RDB_PIECE_PRODUCER:
     case RDB_PIECE_SENT:
+    case RDB_PIECE_ACTIVE:
         break;
     case RDB_PIECE_PART: /* stands as it is */
     case RDB_PIECE_NODE: /* not asked for */

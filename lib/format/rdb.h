@@ -78,6 +78,9 @@ enum rdb_form {
 /* An AUX field behind a stream, which belongs to it: what producers have sent, as form 4 has it. Other servers
  * step over it. */
 #define RDB_AUX_IDMP "kvstash-idmp"
+/* Likewise, behind those: when a consumer last got an entry, if not when it was seen last. The field has the names of
+ * group and consumer, and the time as form 3 has it. */
+#define RDB_AUX_ACTIVE "kvstash-active"
 
 /* Whose form is written where there are two: in the order of rdb-dialect's words. */
 enum rdb_dialect { RDB_DIALECT_REDIS, RDB_DIALECT_VALKEY };

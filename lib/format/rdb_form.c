@@ -133,13 +133,11 @@ skip_idmp(struct rdb_read *r)
 }
 
 bool
-rdb_form_has_idmp(const struct rdb_read *r)
+rdb_form_has_aux(const struct rdb_read *r, const char *name)
 {
-    static const char head[] = {(char)RDB_OP_AUX, sizeof RDB_AUX_IDMP - 1};
-    size_t n = sizeof head + sizeof RDB_AUX_IDMP - 1;
+    size_t n = strlen(name);
     const uint8_t *p = r->bytes + r->at;
-    return rdb_read_left(r) > n && memcmp(p, head, sizeof head) == 0 &&
-        memcmp(p + sizeof head, RDB_AUX_IDMP, sizeof RDB_AUX_IDMP - 1) == 0;
+    return rdb_read_left(r) > 2 + n && p[0] == RDB_OP_AUX && p[1] == n && memcmp(p + 2, name, n) == 0;
 }
 
 static bool
@@ -148,7 +146,7 @@ skip_stream(struct rdb_read *r, unsigned type)
     const uint8_t *opcode;
     bool ok = skip_parts(r, type == RDB_FORM_STREAM_LISTPACKS ? "lll" : "llllllll") && skip_groups(r, type) &&
         (type < RDB_FORM_STREAM_LISTPACKS_4 || skip_idmp(r));
-    while (ok && rdb_form_has_idmp(r))
+    while (ok && (rdb_form_has_aux(r, RDB_AUX_IDMP) || rdb_form_has_aux(r, RDB_AUX_ACTIVE)))
         ok = rdb_read_bytes(r, 1, &opcode) && skip_parts(r, "ss");
     return ok;
 }

@@ -29,8 +29,8 @@ const char *rdb_family_name(enum rdb_family family);
 /* Steps over a value of this type, from its first byte behind the key: every length is checked, nothing inside strings. */
 bool rdb_form_skip(struct rdb_read *r, unsigned type);
 
-/* Does an RDB_AUX_IDMP follow? */
-bool rdb_form_has_idmp(const struct rdb_read *r);
+/* Does the AUX field of this name follow? The name has less than 64 bytes. */
+bool rdb_form_has_aux(const struct rdb_read *r, const char *name);
 
 /* Steps over the opcodes of a module's value or auxiliary data, to behind its end mark. */
 bool rdb_form_skip_module(struct rdb_read *r);

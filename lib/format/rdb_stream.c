@@ -387,19 +387,30 @@ read_idmp(struct rdb_value *v, struct rdb_read *r)
     return rdb_value_emit(v, RDB_PIECE_IDMP);
 }
 
-/* RDB_AUX_IDMP, as long as there are more. Places in errors are those of the fields. */
 static bool
-read_asides(struct rdb_value *v, struct rdb_read *r)
+read_active(struct rdb_value *v, struct rdb_read *r)
+{
+    uint64_t active_ms;
+    if (!rdb_read_string(r, &v->piece.value, &v->scratch[0]) || !rdb_read_string(r, &v->piece.name, &v->scratch[2]) ||
+        !rdb_read_u64(r, &active_ms))
+        return false;
+    v->piece.active_ms = (int64_t)active_ms;
+    return rdb_value_emit(v, RDB_PIECE_ACTIVE);
+}
+
+/* AUX fields of this name, as long as there are more. Places in errors are those of the fields. */
+static bool
+read_asides(struct rdb_value *v, struct rdb_read *r, const char *aux, bool (*read)(struct rdb_value *, struct rdb_read *))
 {
     struct rdb_string name, text;
     const uint8_t *opcode;
-    while (rdb_form_has_idmp(r)) {
+    while (rdb_form_has_aux(r, aux)) {
         size_t at = r->at;
         if (!rdb_read_bytes(r, 1, &opcode) || !rdb_read_string(r, &name, &v->scratch[0]) ||
             !rdb_read_string(r, &text, &v->scratch[1]))
             return false;
         struct rdb_read inner = rdb_read_of(rdb_string_bytes(&text), 0, text.len);
-        if (read_idmp(v, &inner) && inner.at == inner.n)
+        if (read(v, &inner) && inner.at == inner.n)
             continue;
         return inner.wrong || inner.at < inner.n ? rdb_read_fail_at(r, at, inner.wrong ? inner.wrong : NODE_DAMAGED) : false;
     }
@@ -440,5 +451,5 @@ rdb_stream_read(struct rdb_value *v, unsigned form, struct rdb_read *r)
     for (; ok && groups > 0; groups--)
         ok = read_group(v, r, form);
     ok = ok && (form < RDB_FORM_STREAM_LISTPACKS_4 || read_idmp(v, r));
-    return ok && read_asides(v, r);
+    return ok && read_asides(v, r, RDB_AUX_IDMP, read_idmp) && read_asides(v, r, RDB_AUX_ACTIVE, read_active);
 }

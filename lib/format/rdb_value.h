@@ -60,6 +60,7 @@ enum rdb_piece_kind {
     RDB_PIECE_IDMP,
     RDB_PIECE_PRODUCER,
     RDB_PIECE_SENT,
+    RDB_PIECE_ACTIVE, /* last: active_ms of the consumer `name` in the group `value` */
 };
 
 struct rdb_id {

@@ -375,6 +375,18 @@ take_pending(struct type_take *t, struct type_stream *s, const struct rdb_piece 
 }
 
 static bool
+take_active(struct type_stream *s, const struct rdb_piece *p)
+{
+    struct type_stream_group g;
+    struct type_stream_consumer c;
+    if (!type_stream_group_find(s, word_of(&p->value), &g) ||
+        !type_stream_consumer_find(s, g.self, word_of(&p->name), &c))
+        return false;
+    c.active_ms = p->active_ms;
+    return type_stream_consumer_write(s, &c);
+}
+
+static bool
 take_idmp(struct type_stream *s, const struct rdb_piece *p)
 {
     const struct type_stream_idmp m = {.duration_s = (uint32_t)p->count,
@@ -429,6 +441,8 @@ take(struct type_take *t, const struct rdb_piece *p)
         return take_group(t, &s, p);
     case RDB_PIECE_CONSUMER:
         return take_consumer(t, &s, p);
+    case RDB_PIECE_ACTIVE:
+        return take_active(&s, p);
     case RDB_PIECE_IDMP:
         return take_idmp(&s, p);
     case RDB_PIECE_PRODUCER:

@@ -5,6 +5,7 @@
  *       pending, counted: raw id, time, deliveries        in order of their ids
  *       consumers, counted: name, time seen; their pending entries, counted: raw ids
  *   RDB_AUX_IDMP fields, if producers have sent ids
+ *   RDB_AUX_ACTIVE fields, for consumers that were seen since they last got an entry
  *
  * redis-server 7.0 does not know that entries are given back. They have a consumer without a name in
  * the file, who was last seen at 0, or are among those of one who really has no name; the time of their
@@ -26,14 +27,14 @@
 
 /* ---- places ---- */
 
-enum stage { NODES, GROUP, GIVEN_BACK, CONSUMER, PRODUCER };
+enum stage { NODES, GROUP, GIVEN_BACK, CONSUMER, PRODUCER, ACTIVE };
 #define STAGE_SHIFT 61u
 #define NAME_SHIFT 34u
 
 struct place {
     enum stage stage;
     uint64_t name; /* of a group, consumer or producer: index in NAMES */
-    uint64_t done; /* NODES: entries; else pending entries, or ids of a producer */
+    uint64_t done; /* NODES: entries; else pending entries, ids of a producer, or consumers of a group */
 };
 
 static struct place
@@ -164,16 +165,25 @@ has_more(const struct saving *v, uint64_t count)
     return v->at.done < count && (v->at.done == 0 || !has_enough(v));
 }
 
-/* What comes next is group i, if there are so many; else what producers have sent. */
+/* What comes next are the times of the consumers of group i, if there are so many groups. */
+static void
+go_to_active(struct saving *v, uint64_t i)
+{
+    v->at = (struct place){ACTIVE, i, 0};
+    v->ended = i >= type_stream_groups(v->s).count;
+}
+
+/* What comes next is group i, if there are so many; else the AUX fields. */
 static void
 go_to_group(struct saving *v, uint64_t i)
 {
     struct type_stream_idmp m;
-    bool more = i < type_stream_groups(v->s).count;
-    v->at = (struct place){GROUP, i, 0};
-    if (!more)
+    if (i < type_stream_groups(v->s).count)
+        v->at = (struct place){GROUP, i, 0};
+    else if (type_stream_idmp_read(v->s, &m))
         v->at = (struct place){PRODUCER, type_stream_idmp_producers(v->s).first, 0};
-    v->ended = !more && !type_stream_idmp_read(v->s, &m);
+    else
+        go_to_active(v, 0);
 }
 
 static void
@@ -306,7 +316,19 @@ save_consumer(struct saving *v)
         go_to_group(v, type_stream_group_index(v->s, c.group) + 1);
 }
 
-/* ---- what producers have sent ---- */
+/* ---- AUX fields ---- */
+
+/* Writes the field, and frees its text. */
+static void
+save_aux(struct buf *raw, const char *name, struct buf *text)
+{
+    static const char opcode = (char)RDB_OP_AUX;
+    type_save_bytes(raw, &opcode, 1);
+    type_save_string(raw, name, strlen(name));
+    type_save_string(raw, buf_head(text), buf_pending(text));
+    raw->failed |= buf_failed(text);
+    buf_destroy(text);
+}
 
 /* A name, whole. */
 static void
@@ -348,7 +370,6 @@ put_producer(struct saving *v, struct buf *to)
 static void
 save_producer(struct saving *v)
 {
-    static const char opcode = (char)RDB_OP_AUX;
     struct type_stream_several producers = type_stream_idmp_producers(v->s);
     struct type_stream_idmp m = {0};
     struct buf text;
@@ -361,12 +382,31 @@ save_producer(struct saving *v)
         put_producer(v, &text);
     rdb_out_length(&text, m.added);
     rdb_out_length(&text, m.duplicates);
-    type_save_bytes(v->raw, &opcode, 1);
-    type_save_string(v->raw, RDB_AUX_IDMP, sizeof RDB_AUX_IDMP - 1);
-    type_save_string(v->raw, buf_head(&text), buf_pending(&text));
-    v->raw->failed |= buf_failed(&text);
-    buf_destroy(&text);
-    v->ended = v->at.name >= producers.first + producers.count;
+    save_aux(v->raw, RDB_AUX_IDMP, &text);
+    if (v->at.name >= producers.first + producers.count)
+        go_to_active(v, 0);
+}
+
+/* The next consumer of the group at v->at. */
+static void
+save_active(struct saving *v)
+{
+    struct type_stream_group g;
+    struct type_stream_consumer c;
+    struct buf text = {0};
+    type_stream_group_at(v->s, v->at.name, &g);
+    struct type_stream_several consumers = type_stream_consumers(v->s, g.self);
+    if (v->at.done == consumers.count) {
+        go_to_active(v, v->at.name + 1);
+        return;
+    }
+    type_stream_consumer_at(v->s, consumers.first + v->at.done++, &c);
+    if (c.active_ms == c.seen_ms)
+        return;
+    put_name(&text, v->s, g.self);
+    put_name(&text, v->s, c.self);
+    buf_append(&text, &c.active_ms, sizeof c.active_ms); /* little-endian */
+    save_aux(v->raw, RDB_AUX_ACTIVE, &text);
 }
 
 void
@@ -376,7 +416,8 @@ type_stream_save(const struct type_at *at, uint64_t *place, struct buf *raw)
         [GROUP] = save_group,
         [GIVEN_BACK] = save_given_back,
         [CONSUMER] = save_consumer,
-        [PRODUCER] = save_producer};
+        [PRODUCER] = save_producer,
+        [ACTIVE] = save_active};
     struct type_at opened = *at;
     struct type_stream s;
     struct saving v = {.raw = raw, .s = &s, .end = raw->len + PART_BYTES, .at = place_read(*place)};

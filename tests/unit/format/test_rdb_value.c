@@ -207,6 +207,9 @@ list_piece(void *arg, const struct rdb_piece *p)
     case RDB_PIECE_PRODUCER:
         snprintf(at, room, "producer %.*s ", name_len, name);
         break;
+    case RDB_PIECE_ACTIVE:
+        snprintf(at, room, "%.*s active %ld ", name_len, name, (long)p->active_ms);
+        break;
     case RDB_PIECE_SENT:
         snprintf(at, room, "%.*s=%lu-%lu ", name_len, name, p->id.ms, p->id.seq);
         break;
