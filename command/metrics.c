@@ -246,6 +246,11 @@ NUMBER(refused_writes)
     return metrics_refused_for(r, false) + metrics_refused_for(r, true);
 }
 
+NUMBER(skipped_commands)
+{
+    return (double)loading_skipped(&r->engine->control->loading);
+}
+
 NUMBER(loads)
 {
     return atomic_load(&r->engine->control->loading.phase) == LOADING_RUNS;

@@ -88,7 +88,7 @@ metric_each_fn metrics_process_up, metrics_process_restarts, metrics_shard_keys,
 
 /* metrics_replica.c's */
 metric_each_fn metrics_link_up, metrics_link_heard, metrics_link_copies, metrics_link_offset,
-    metrics_link_info;
+    metrics_link_info, metrics_link_divergences;
 metric_each_fn metrics_follower_offset, metrics_follower_lag;
 
 #endif

@@ -67,6 +67,13 @@ metrics_link_offset(struct metrics *r, const struct metric *m)
     give_link(r, m, (double)leader(r)->applied);
 }
 
+/* Without the primary's address as labels: the count goes on when another one leads. */
+void
+metrics_link_divergences(struct metrics *r, const struct metric *m)
+{
+    r->give(r->arg, m, &(struct metric_sample){.value = (double)leader(r)->divergences});
+}
+
 void
 metrics_link_info(struct metrics *r, const struct metric *m)
 {

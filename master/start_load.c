@@ -136,6 +136,7 @@ end(struct start_load *s)
     shm_gate_open(s->heritage->region);
     log_notice("%s loaded in %.3f seconds by %u processes: %lu keys of snapshots, %lu commands; %lu keys had expired", l->path,
         loading_progress(l).passed_s, atomic_load(&l->parts), SUM(l, keys), SUM(l, commands), SUM(l, expired));
+    loading_tell_skipped(l);
     return NULL;
 }
 

@@ -3,7 +3,8 @@
  * A command is run by the loader that owns the shard of its keys; keys of several owners, or a command over everything, bring the loaders
  * together. MULTI and EXEC do not: the reader hands out only transactions whose end is there, and nobody looks on meanwhile, so
  * each loader runs what is its own of them. SELECT is each loader's own. As in Redis nothing expires while the log is run
- * again, what a command answers is thrown away, and errors are told in the log but end nothing.
+ * again, what a command answers is thrown away, and a command that fails (exec/replay.h) ends nothing. It is counted, and its file gets a
+ * second name, so that no rewriting deletes the only record of it.
  *
  * Meeting costs more than most commands, so a log in which many bring the loaders together is one loader's, until it has fewer of them again.
  * Nobody gives that order: each loader counts the same commands, and comes to the same answer at the same place.
@@ -12,16 +13,21 @@
  */
 #include "persist/load_aof.h"
 
+#include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
+#include <unistd.h>
 
 #include "lib/base/decimal.h"
+#include "lib/base/kept.h"
 #include "lib/base/log.h"
 #include "runtime/exec/exec.h"
 #include "runtime/exec/exec_ahead.h"
 #include "lib/format/aof_in.h"
 #include "persist/load_rdb.h"
+#include "runtime/exec/replay.h"
 #include "runtime/server/cmd.h"
 #include "runtime/server/command_keys.h"
 #include "runtime/server/control.h"
@@ -51,6 +57,7 @@ struct replay {
     size_t done;               /* everything before this byte was run */
     unsigned counted, shared;  /* commands since the last look; of these, concerned several loaders */
     bool alone;                /* the first loader runs everything */
+    bool kept;                 /* a command has failed, and the file has its second name */
 };
 
 /* ---- one command ------------------------------------------------------------------------------------------------------------ */
@@ -117,22 +124,38 @@ parts_of(struct replay *r, const struct cmd *c)
     return r->alone ? 1 : bits;
 }
 
-/* What a command answered: an error is told, and the log goes on, as in Redis; but for MOVE, COPY and SWAPDB to where nothing can be. */
-static enum load_result
-look_at_reply(struct replay *r)
+/* Not kept_make(), which may rename the file: the manifest still names it. */
+static void
+keep_file(struct replay *r)
 {
-    static const char beyond[] = "-ERR DB index is out of range";
+    const char *path = r->f->path;
+    char kept[LOADING_PATH_MAX];
+    r->kept = true;
+    kept_name(AT_FDCWD, path, kept, sizeof kept);
+    if (linkat(AT_FDCWD, path, AT_FDCWD, kept, AT_SYMLINK_FOLLOW) == 0 || errno == EEXIST)
+        log_warning("%s has commands that cannot be run; it is kept as %s", path, kept);
+    else
+        log_warning("%s has commands that cannot be run, and cannot be given a second name: %s; copy it before the log is rewritten",
+            path, strerror(errno));
+}
+
+/* A failure is told, and the log goes on, as in Redis; but for MOVE, COPY and SWAPDB to where nothing can be. */
+static enum load_result
+look_at_reply(struct replay *r, const struct cmd *c)
+{
     struct loader *l = r->l;
     const struct resp_arg *name = &r->now->request.argv[0];
-    const char *reply = buf_head(&l->replies);
-    size_t n = buf_pending(&l->replies);
-    if (n >= sizeof beyond && memcmp(reply, beyond, sizeof beyond - 1) == 0)
-        return refuse_database(r);
-    if (n == 0 || reply[0] != '-' || l->errors++ >= ERRORS_TOLD)
+    char error[REPLAY_ERROR_MAX];
+    if (!replay_failed(c->row, &l->replies, error))
         return LOAD_DONE;
-    log_warning("%s: byte %lu: '%.*s' was answered with an error, %.*s%s", r->f->path, (unsigned long)r->now->offset,
-        (int)(name->len < NAME_SHOWN ? name->len : NAME_SHOWN), name->data, (int)(n > 202 ? 200 : n - 3), reply + 1,
-        l->errors == ERRORS_TOLD ? "; further ones are not told" : "");
+    if (strcmp(error, "ERR DB index is out of range") == 0)
+        return refuse_database(r);
+    if (l->errors++ < ERRORS_TOLD)
+        log_warning("%s: byte %lu: '%.*s' was answered with an error, %s%s", r->f->path, (unsigned long)r->now->offset,
+            (int)(name->len < NAME_SHOWN ? name->len : NAME_SHOWN), name->data, error,
+            l->errors == ERRORS_TOLD ? "; further ones are not told" : "");
+    if (!r->kept)
+        keep_file(r);
     return LOAD_DONE;
 }
 
@@ -150,7 +173,7 @@ run_now(struct replay *r, struct cmd *c)
         return refuse(r, "holds a damaged value");
     if (result != EXEC_DONE)
         return refuse(r, "cannot be run while a log is loaded");
-    enum load_result looked = look_at_reply(r);
+    enum load_result looked = look_at_reply(r, c);
     buf_truncate(&l->replies, l->replies.len - buf_pending(&l->replies));
     l->commands++;
     loader_rest(l, 1);

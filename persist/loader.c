@@ -278,5 +278,7 @@ loader_run(struct loader *l)
     atomic_store(&l->sh->part[l->own].keys, l->keys);
     atomic_store(&l->sh->part[l->own].expired, l->expired);
     atomic_store(&l->sh->part[l->own].commands, l->commands);
+    if (!l->checks)
+        atomic_store(&l->sh->part[l->own].skipped, l->errors);
     return result;
 }

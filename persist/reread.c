@@ -214,6 +214,7 @@ run(struct reread *r, const struct buf *waiting)
     tell_data(r, LEADER_DATA_COPIED);
     atomic_store(&r->sh->keys, r->loader.keys);
     atomic_store(&r->sh->expired, r->loader.expired);
+    loading_tell_skipped(r->sh);
     atomic_store(&r->sh->phase, LOADING_IDLE);
     shm_gate_open(region);
     answer(r, LOADING_RELOADED);

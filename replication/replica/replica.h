@@ -68,7 +68,7 @@ enum leader_state {
 
 #define REPLICA_HOST_MAX 256u
 #define LEADER_FAULT 512u
-#define LEADER_REASONS 8u
+#define LEADER_DIVERGED_MS 600000 /* so long after a divergence the next one is a repetition */
 
 /* Whom this server follows. */
 struct replica_role {
@@ -126,10 +126,11 @@ struct leader_sh {
     /* what is wrong with the link (the text that counts: fault_now % 2); "": nothing */
     _Atomic uint64_t fault_now;
     char fault[2][LEADER_FAULT];
-    /* 1: the stream cannot go on here, so the next link begins with a full copy. Each reason for
-     * that, as a checksum, counts once as long as this server follows the same one; 0: none */
+    /* 1: the stream cannot go on here, so the next link begins with a full copy */
     _Atomic uint32_t begins_anew;
-    uint64_t reason[LEADER_REASONS];
+    uint64_t unused[6];           /* released versions write checksums of errors here */
+    _Atomic uint64_t divergences; /* how often begins_anew was set */
+    _Atomic int64_t diverged_ms;  /* when it was set last; monotonic; 0: never for this leader */
     /* offset at which this server began to lead, plus 1; 0: it always has */
     _Atomic uint64_t promoted;
 

@@ -46,6 +46,7 @@ put_leader(const struct engine *e, struct buf *text, const struct replica_sh *r,
             down_ms ? (long)((clock_ms() - down_ms) / 1000) : -1L);
     if (!up && fault[0])
         buf_printf(text, "master_link_error:%.*s\r\n", (int)LEADER_FAULT - 1, fault);
+    buf_printf(text, "replica_divergences:%lu\r\n", (unsigned long)atomic_load(&l->divergences));
     buf_printf(text, "slave_priority:%ld\r\nslave_read_only:%d\r\nreplica_announced:%d\r\n",
         (long)votes_priority(e), config_yes(e, PARAM_REPLICA_READ_ONLY),
         config_yes(e, PARAM_REPLICA_ANNOUNCED));

@@ -72,32 +72,16 @@ lack_memory(struct applier *a, const struct resp_request *q)
     return APPLIED_NO_MEMORY;
 }
 
-/* Keeps the first error in replies of version 2, also of those that lie in an array. */
-static void
-look_for_error(struct applier *a, const struct buf *replies)
-{
-    size_t n = buf_pending(replies);
-    const char *at = n ? buf_head(replies) : NULL, *end = at + n;
-    while (at < end && !a->error[0]) {
-        const char *line_end = memchr(at, '\n', (size_t)(end - at));
-        if (*at == '-')
-            snprintf(a->error, sizeof a->error, "%.*s", (int)(line_end - at - 2), at + 1);
-        if (*at == '$' && at[1] != '-')
-            line_end += strtoul(at + 1, NULL, 10) + 2;
-        at = line_end + 1;
-    }
-}
-
 /* Redis passes over what was answered with an error, and keys may land in another database then. */
 static bool
 has_no_error(void *arg)
 {
     struct applier *a = arg;
     const struct multi *m = a->session.multi;
-    look_for_error(a, &a->replies);
-    for (int i = 0; m && i < m->count; i++) /* what EXEC keeps until it has all */
-        look_for_error(a, &m->command[i].reply);
-    return !a->error[0];
+    bool failed = replay_failed(a->calls.row, &a->replies, a->error);
+    for (int i = 0; m && i < m->count && !failed; i++) /* what EXEC keeps until it has all */
+        failed = replay_failed(m->command[i].row, &m->command[i].reply, a->error);
+    return !failed;
 }
 
 /* ---- how often and how long they ran --------------------------------------------------------- */

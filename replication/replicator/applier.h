@@ -5,14 +5,15 @@
  * read, nothing is refused, nothing expires by itself, and replies go nowhere.
  *
  * Process: replicator. Locks: those of the commands. Crash: as told. Fails: a command that cannot
- * run, or that is answered with an error, changes nothing and stops the link, as often as it comes;
- * in a transaction it undoes the others. Nothing is left out in silence.
+ * run, or that fails (exec/replay.h), changes nothing and ends the link (leader.h); in a
+ * transaction it undoes the others. Nothing is left out in silence.
  */
 #ifndef KVSTASH_REPLICATOR_APPLIER_H
 #define KVSTASH_REPLICATOR_APPLIER_H
 
 #include "replication/replicator/replicator.h"
 #include "lib/resp/resp_parse.h"
+#include "runtime/exec/replay.h"
 #include "runtime/server/command_row.h"
 #include "runtime/server/session.h"
 
@@ -34,8 +35,8 @@ struct applier {
     struct applied_calls calls;
     struct session session; /* on whose behalf commands run */
     struct buf replies;     /* thrown away, but for errors */
-    char error[128];        /* the first one that the command was answered with; "": none */
-    char why[256];
+    char error[REPLAY_ERROR_MAX]; /* that the command has failed with; "": none */
+    char why[320];
 };
 
 void applier_open(struct applier *a, struct replicator *r);

@@ -7,7 +7,6 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
-#include "lib/base/crc.h"
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
 #include "runtime/exec/exec_refuse.h"
@@ -58,6 +57,7 @@ struct leader {
     uint64_t copies_token, copies_end;    /* then: what that member had when it was asked */
     uint64_t at;                          /* offset behind what was taken from `in` */
     int64_t tried_ns, acked_ns, pause_ns; /* pause: before the next try */
+    int64_t copy_pause_ns;                /* before the last full copy for a divergence */
     struct synced synced;                 /* what this server's disk has of the stream */
     char why[LEADER_FAULT];               /* the link broke last; "": it has worked since */
     struct copy_file file;
@@ -535,26 +535,28 @@ asks_for_ack(const struct resp_request *q)
         strncasecmp(q->argv[1].data, "getack", 6) == 0;
 }
 
-/* A command cannot run: this server's data differ from the leader's, mostly because somebody wrote
- * here. A full copy mends that. If it does not, another one for the same reason would not either. */
+/* The stream cannot go on: this server's data differ from the leader's, mostly because somebody
+ * wrote here. A full copy mends that. Each costs the leader much, so the pause before it doubles
+ * while divergences follow each other. */
 static void
-begin_anew(struct leader *l)
+begin_anew(struct leader *l, const char *why)
 {
-    const char *why = l->applier.why;
-    uint64_t reason = crc64(0, why, strlen(why)), *known = l->sh->reason;
-    unsigned i = 0;
-    while (i < LEADER_REASONS && known[i] != 0 && known[i] != reason)
-        i++;
-    if (i < LEADER_REASONS && known[i] == 0) {
-        known[i] = reason;
-        atomic_store(&l->sh->begins_anew, 1);
-        refuse(l, "what it sends cannot be run: %s; a full copy is to mend that", why);
-    } else {
-        refuse(l,
-            "what it sends cannot be run: %s; there was a full copy for that reason already, and "
-            "the next one comes after REPLICAOF NO ONE and REPLICAOF %s %u",
-            why, l->link.to.host, l->link.to.port);
-    }
+    int64_t last_ms = atomic_exchange(&l->sh->diverged_ms, clock_ms());
+    if (last_ms == 0 || clock_ms() - last_ms > LEADER_DIVERGED_MS)
+        l->copy_pause_ns = 0;
+    atomic_fetch_add(&l->sh->divergences, 1);
+    atomic_store(&l->sh->begins_anew, 1);
+    l->pause_ns = l->copy_pause_ns;
+    refuse(l, "what it sends %s; a full copy is to mend that", why);
+    l->copy_pause_ns = l->pause_ns;
+}
+
+static void
+begin_anew_for_command(struct leader *l)
+{
+    char why[sizeof l->applier.why + 32];
+    snprintf(why, sizeof why, "cannot be run: %s", l->applier.why);
+    begin_anew(l, why);
 }
 
 /* One command, whose bytes stand at this place of what has come. False: no more now. */
@@ -577,7 +579,7 @@ run(struct leader *l, const struct resp_request *q, size_t place)
     }
     enum applied got = asks ? APPLIED : applier_run(&l->applier, q, end);
     if (got == APPLIED_NOT)
-        begin_anew(l);
+        begin_anew_for_command(l);
     if (got == APPLIED_NO_MEMORY)
         refuse(l, "what it sends cannot be run: %s", l->applier.why);
     if (got != APPLIED)
@@ -626,7 +628,7 @@ run_stream(struct leader *l)
         if (n == 0 && got == RESP_PARSE_MORE)
             return;
         if (n == 0 && got == RESP_PARSE_BAD) {
-            refuse(l, "what it sends is no command");
+            begin_anew(l, "is no command");
             return;
         }
         if (n == 0 || !run_batch(l, q, n))
@@ -762,7 +764,7 @@ void
 leader_forget(struct leader *l)
 {
     atomic_store(&l->sh->begins_anew, 0);
-    memset(l->sh->reason, 0, sizeof l->sh->reason);
+    atomic_store(&l->sh->diverged_ms, 0);
     show_fault(l, "");
 }
 

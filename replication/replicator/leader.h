@@ -7,8 +7,8 @@
  *
  * With tls-replication its bytes go through a relay (tls_client.h), and nothing else differs.
  *
- * A command of the stream that cannot run costs a full copy, once for each reason; after that this
- * server stays there until somebody has it follow anew.
+ * A command of the stream that cannot run means that the data have diverged: the link begins anew
+ * with a full copy. The pause before it is a second, and doubles up to a minute while that repeats.
  *
  * Whatever breaks the link, or speaks against what the leader sends, is told once in the log and in
  * INFO, and the link is tried again. What has run is known exactly: the next PSYNC asks for the

@@ -132,3 +132,15 @@ expire_field_read(
     bool ok = remove_expired(h, name, len, &g);
     return settle(c, ref, h, &g) && ok;
 }
+
+void
+expire_fields_log_kept(
+    struct cmd *c, const struct key_ref *ref, const struct type_at *hash, const struct resp_arg *field)
+{
+    if (!type_hash_is_timed(hash->entry))
+        return;
+    int64_t when_ms = type_hash_expiry(hash, field->data, field->len);
+    if (when_ms >= 0)
+        cmd_effectf(c, "HPEXPIREAT %b %l FIELDS 1 %b", ref->name, ref->name_len, when_ms,
+            field->data, field->len);
+}

@@ -30,4 +30,9 @@ expire_fields_named(
 bool expire_field_read(
     struct cmd *c, struct key_ref *ref, struct type_at *h, const char *name, size_t len);
 
+/* The command has logged an HSET of this field, which ends a field's expiry. If the field has kept
+ * its expiry, this logs it again. */
+void expire_fields_log_kept(
+    struct cmd *c, const struct key_ref *ref, const struct type_at *hash, const struct resp_arg *field);
+
 #endif

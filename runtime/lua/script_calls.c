@@ -7,6 +7,7 @@
 
 #include <string.h>
 
+#include "runtime/server/control.h"
 #include "runtime/server/engine.h"
 #include "runtime/server/stats.h"
 
@@ -106,7 +107,10 @@ count(struct engine *e, const struct note *note)
 void
 script_calls_count(struct engine *e, struct script_calls *calls)
 {
-    for (size_t end = sizeof(struct note); end <= calls->notes.len; end += sizeof(struct note))
+    /* A process that loads a log runs its scripts too, but has no statistics of commands. */
+    bool has_stats = e->slot < e->control->workers || e->exec.applies;
+    size_t last = has_stats ? calls->notes.len : 0;
+    for (size_t end = sizeof(struct note); end <= last; end += sizeof(struct note))
         count(e, note_at(calls, end));
     buf_clear(&calls->notes, 1 << 16);
 }

@@ -15,6 +15,7 @@
 #include <time.h>
 
 #include "lib/base/clock.h"
+#include "lib/base/log.h"
 #include "runtime/server/check.h"
 #include "runtime/server/control.h"
 #include "runtime/server/engine.h"
@@ -73,4 +74,23 @@ loading_fail(struct loading_sh *l, const char *format, ...)
     vsnprintf(l->error, sizeof l->error, format, ap);
     va_end(ap);
     atomic_store(&l->phase, atomic_load(&l->phase) == LOADING_CHECKS ? LOADING_REFUSED : LOADING_FAILED);
+}
+
+uint64_t
+loading_skipped(const struct loading_sh *l)
+{
+    uint64_t sum = 0;
+    for (unsigned i = 0; i < atomic_load(&l->parts); i++)
+        sum += atomic_load(&l->part[i].skipped);
+    return sum;
+}
+
+void
+loading_tell_skipped(const struct loading_sh *l)
+{
+    uint64_t skipped = loading_skipped(l);
+    if (skipped > 0)
+        log_warning("%s: %lu commands failed and were left out, so the data may lack their changes; "
+                    "the lines above name the first ones, and the files that are kept",
+            l->path, (unsigned long)skipped);
 }

@@ -49,6 +49,7 @@ struct loading_part_sh {
     _Atomic uint64_t at;                  /* bytes of all files, one behind the other, before which it has done everything */
     _Atomic uint64_t keys, expired;       /* of RDB files: loaded; left out because their time had passed */
     _Atomic uint64_t commands;            /* of append-only files */
+    _Atomic uint64_t skipped;             /* of these, failed and were left out; in what was padding */
 };
 
 /* What DEBUG RELOAD and LOADAOF ask of the persister (ORDER_RELOAD), and what it answers. */
@@ -90,6 +91,11 @@ loading_is_partial(const struct loading_sh *l)
     uint32_t phase = atomic_load(&l->phase);
     return phase == LOADING_RUNS || phase == LOADING_FAILED;
 }
+
+/* Commands of the log that the last load left out because they failed. */
+uint64_t loading_skipped(const struct loading_sh *l);
+/* Logs their number, if there are any. */
+void loading_tell_skipped(const struct loading_sh *l);
 
 /* What a command that is not for such times gets. */
 enum loading_answer { LOADING_GO_ON, LOADING_WAIT, LOADING_REFUSE };

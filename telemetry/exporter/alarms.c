@@ -25,6 +25,10 @@ static const struct alarm {
     {"redis_rdb_last_bgsave_status", NULL, 0, "the last snapshot failed: the log says why",
         REFUSED_DISK},
     {"kvstash_log_unsynced_seconds", NULL, LATE_S, "changes are %.0f s late on the disk", 0},
+    {"kvstash_aof_load_skipped_commands", NULL, 1,
+        "%.0f commands of the append-only file could not be run, and were left out: the log names "
+        "them",
+        0},
     {"redis_memory_used_bytes", "redis_memory_max_bytes", NEARLY,
         "%.0f %% of maxmemory is in use: at the limit commands that write are refused",
         REFUSED_MEMORY},
@@ -68,6 +72,18 @@ tell_link(json_t *all, const struct engine *e)
             json_sprintf("for %.0f s there is no link to the master: the log says why", down_s));
 }
 
+/* The link may be up again by now, so this alarm outlasts the full copy. */
+static void
+tell_divergence(json_t *all, const struct engine *e)
+{
+    int64_t then_ms = atomic_load(&replica_shared(e->control)->leader.diverged_ms);
+    if (then_ms != 0 && clock_ms() - then_ms <= LEADER_DIVERGED_MS)
+        json_array_append_new(all,
+            json_sprintf("%.0f s ago this replica could not run a command of its master, and "
+                         "needed a full copy: the log says why",
+                (double)(clock_ms() - then_ms) / 1e3));
+}
+
 json_t *
 alarms_tell(struct engine *e, bool *refuses)
 {
@@ -82,5 +98,6 @@ alarms_tell(struct engine *e, bool *refuses)
             json_array_append_new(all, json_sprintf(alarms[i].text, number));
     }
     tell_link(all, e);
+    tell_divergence(all, e);
     return all;
 }

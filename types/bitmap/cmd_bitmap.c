@@ -349,14 +349,38 @@ store_result(struct cmd *c, enum type_bitmap_op op, const struct string_view *so
         stored_end(&s, len, KEYSPACE_STRING, "set", 1);
 }
 
+/* Replicas before Redis 8.2 lack DIFF, DIFF1, ANDOR and ONE, so the log gets what these have stored. */
+static void
+log_result(struct cmd *c)
+{
+    struct key_ref ref;
+    struct string_view result;
+    struct buf whole = {0};
+    if (!keyspace_write(c, 0, &ref)) {
+        cmd_effectf(c, "DEL %b", ref.name, ref.name_len);
+        return;
+    }
+    cmd_string_view(c, &ref, &result);
+    const char *bytes = type_string_whole(&result, &whole);
+    if (bytes)
+        cmd_effectf(c, "SET %b %b", ref.name, ref.name_len, bytes, result.len);
+    else
+        c->tx->log_failed = true;
+    buf_destroy(&whole);
+}
+
 void
 cmd_bitop(struct cmd *c)
 {
     enum type_bitmap_op op;
     size_t len;
     struct string_view *sources = operation_of(c, &op) ? open_sources(c, &len) : NULL;
-    if (sources && store_result(c, op, sources, len))
+    if (sources && store_result(c, op, sources, len)) {
+        bool is_old = op == TYPE_BITMAP_AND || op == TYPE_BITMAP_OR || op == TYPE_BITMAP_XOR || op == TYPE_BITMAP_NOT;
+        if (!is_old && c->dirty > 0 && shm_tx_logging(c->tx))
+            log_result(c);
         resp_out_int(c->out, (int64_t)len);
+    }
     free(sources);
 }
 

@@ -400,6 +400,7 @@ store(struct cmd *c, const struct search *s, const struct harvest *h)
 {
     struct zset_result result;
     zset_result_init(&result, c);
+    result.logs_members = s->polygon.n > 0;
     for (size_t i = 0; i < h->sorted_count; i++) {
         const struct found *f = h->sorted[i];
         struct string_view name;

@@ -179,8 +179,8 @@ cmd_hincrbyfloat(struct cmd *c)
     if (keep_and_set(c, &k, text, n) == TYPE_HASH_FAILED)
         return;
     keyspace_changed(c, &k.ref, KEYSPACE_HASH, "hincrbyfloat", 1);
-    cmd_effectf(c, type_hash_is_timed(k.hash.entry) ? "HSETEX %b KEEPTTL FIELDS 1 %b %b" : "HSET %b %b %b",
-        cmd_arg(c, 1), cmd_arg_len(c, 1), cmd_arg(c, 2), cmd_arg_len(c, 2), text, n);
+    cmd_effectf(c, "HSET %b %b %b", cmd_arg(c, 1), cmd_arg_len(c, 1), cmd_arg(c, 2), cmd_arg_len(c, 2), text, n);
+    expire_fields_log_kept(c, &k.ref, &k.hash, &c->argv[2]);
     resp_out_bulk(c->out, text, n);
 }
 

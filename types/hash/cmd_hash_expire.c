@@ -1,7 +1,7 @@
 /* cmd_hash_expire.c - fields of hashes that expire: HEXPIRE and HTTL with their relatives, HPERSIST,
  * HSETEX, HGETEX, HGETDEL.
  *
- * The log gets what has happened, with absolute times: HPEXPIREAT, HPERSIST, HSETEX and HDEL with the
+ * The log gets what has happened, with absolute times: HPEXPIREAT, HPERSIST, HSET and HDEL with the
  * fields that have changed. Options may stand in any order, and behind the fields too, as in Redis
  * 8.8.
  *
@@ -11,6 +11,7 @@
 
 #include "types/common/cmd_rows.h"
 #include "runtime/exec/expire_fields.h"
+#include "runtime/exec/replay.h"
 
 #define EXPIRY_MAX ((1ll << 46) - 1) /* ms; the latest that Redis takes */
 
@@ -150,7 +151,7 @@ parse_time(struct cmd *c, const struct request *q, int64_t *when_ms)
         return false;
     }
     int64_t most = (EXPIRY_MAX - base) / (seconds ? 1000 : 1);
-    if (v > most && (c->tx->bare || c->engine->exec.applies))
+    if (v > most && replay_is(c))
         v = most;
     if (v > most) {
         cmd_error(c, "ERR invalid expire time in '%s' command", c->row->name);
@@ -182,7 +183,7 @@ expiry_of(const struct request *q, const struct resp_arg *field)
 
 /* ---- what the log is told --------------------------------------------------------------------- */
 
-#define WORDS 6 /* most words in front of the fields */
+#define WORDS 5 /* most words in front of the fields */
 
 /* Makes room for fields that change, and removes those of them that have expired. */
 static bool
@@ -204,19 +205,15 @@ note_change(struct request *q, const struct resp_arg *field, bool with_value)
     q->changed++;
 }
 
-/* `command key`, then an option with a time (-1: without), `FIELDS n` if the command wants that, and
- * the fields. */
+/* `command key`, then a time (-1: without), `FIELDS n` if the command wants that, and the fields. */
 static void
-log_changes(struct cmd *c, struct request *q, const char *command, const char *option,
-    int64_t when_ms, bool counted)
+log_changes(struct cmd *c, struct request *q, const char *command, int64_t when_ms, bool counted)
 {
     struct shm_effect_arg words[WORDS];
     char time[TYPE_STRING_DIGITS], count[TYPE_STRING_DIGITS];
     int n = 0;
     words[n++] = (struct shm_effect_arg){command, strlen(command)};
     words[n++] = (struct shm_effect_arg){q->ref.name, q->ref.name_len};
-    if (option)
-        words[n++] = (struct shm_effect_arg){option, strlen(option)};
     if (when_ms >= 0)
         words[n++] = (struct shm_effect_arg){time, type_string_render_int(when_ms, time)};
     if (counted) {
@@ -234,7 +231,7 @@ settle_deleted(struct cmd *c, struct request *q)
     bool emptied = type_hash_length(&q->hash) == 0;
     if (emptied && !keyspace_delete(c, &q->ref))
         return false;
-    log_changes(c, q, "HDEL", NULL, -1, false);
+    log_changes(c, q, "HDEL", -1, false);
     keyspace_changed(c, &q->ref, KEYSPACE_HASH, "hdel", (uint64_t)q->changed);
     if (emptied)
         keyspace_changed(c, &q->ref, KEYSPACE_GENERIC, "del", 0);
@@ -297,7 +294,7 @@ expire_fields(struct cmd *c, struct request *q)
     if (q->changed > 0 && over) {
         settle_deleted(c, q);
     } else if (q->changed > 0) {
-        log_changes(c, q, "HPEXPIREAT", NULL, when_ms, true);
+        log_changes(c, q, "HPEXPIREAT", when_ms, true);
         keyspace_changed(c, &q->ref, KEYSPACE_HASH, "hexpire", 1);
     }
 }
@@ -380,7 +377,7 @@ persist_field(struct request *q, const struct resp_arg *field)
 static void
 settle_persisted(struct cmd *c, struct request *q)
 {
-    log_changes(c, q, "HPERSIST", NULL, -1, true);
+    log_changes(c, q, "HPERSIST", -1, true);
     keyspace_changed(c, &q->ref, KEYSPACE_HASH, "hpersist", 1);
 }
 
@@ -446,7 +443,7 @@ get_and_expire(struct cmd *c, struct request *q)
     if (over) {
         settle_deleted(c, q);
     } else if (q->time) {
-        log_changes(c, q, "HPEXPIREAT", NULL, when_ms, true);
+        log_changes(c, q, "HPEXPIREAT", when_ms, true);
         keyspace_changed(c, &q->ref, KEYSPACE_HASH, "hexpire", 1);
     } else {
         settle_persisted(c, q);
@@ -511,16 +508,20 @@ set_ended(struct cmd *c, struct request *q)
     resp_out_int(c->out, 1);
 }
 
-/* Without expiries it is an HSET, which older followers know, too. */
+/* Not as HSETEX, which Redis 7.4 lacks although its fields expire. */
 static void
 log_set(struct cmd *c, struct request *q, int64_t expiry_ms)
 {
+    log_changes(c, q, "HSET", -1, false);
+    q->changed = q->words = 0;
+    for (int i = 0; i < q->count; i++) {
+        if (q->time)
+            note_change(q, field_at(c, q, i), false);
+        else if (q->flags & KEEPTTL)
+            expire_fields_log_kept(c, &q->ref, &q->hash, field_at(c, q, i));
+    }
     if (q->time)
-        log_changes(c, q, "HSETEX", "PXAT", expiry_ms, true);
-    else if ((q->flags & KEEPTTL) && type_hash_is_timed(q->hash.entry))
-        log_changes(c, q, "HSETEX", "KEEPTTL", -1, true);
-    else
-        log_changes(c, q, "HSET", NULL, -1, false);
+        log_changes(c, q, "HPEXPIREAT", expiry_ms, true);
 }
 
 static void

@@ -653,6 +653,18 @@ reply_popped(struct json_call *j, const struct outcome *o, enum json_format form
         resp_out_null(j->c->out);
 }
 
+/* FORMAT concerns only the reply, and released replicas refuse it. */
+static void
+log_without_format(struct cmd *c)
+{
+    struct shm_effect_arg words[4];
+    int n = 0;
+    for (int i = 0; i < c->argc; i++)
+        if (i != 2 && i != 3)
+            words[n++] = (struct shm_effect_arg){cmd_arg(c, i), cmd_arg_len(c, i)};
+    cmd_effect(c, n, words);
+}
+
 void
 cmd_json_arrpop(struct cmd *c)
 {
@@ -674,6 +686,8 @@ cmd_json_arrpop(struct cmd *c)
     if ((c->argc == path + 2 && !cmd_arg_int(c, path + 1, &asked.from)) ||
         !run(&j, c, path, &changer))
         return;
+    if (path > 2 && c->dirty > 0)
+        log_without_format(c);
     if (j.path->old) {
         reply_popped(&j, last(&j), format);
     } else {

@@ -5,6 +5,7 @@
 #include "types/json/json_reply.h"
 
 #include "lib/base/real.h"
+#include "runtime/exec/replay.h"
 
 #define KEEP (64u << 10)    /* bytes of a buffer that stay for the next reply */
 #define REST (64u << 10)    /* bytes that are printed between two signs of life */
@@ -74,7 +75,7 @@ json_reply_format(struct cmd *c, int i, const char *text, enum json_format *form
             *format = (enum json_format)k;
     if (*format == JSON_FORMAT_TEXT)
         cmd_error(c, "ERR wrong reply format");
-    else if (c->out->version < 3)
+    else if (c->out->version < 3 && !replay_is(c)) /* logs do not tell their clients' protocol */
         cmd_error(c, "ERR FORMAT argument is not supported on RESP2");
     else
         return true;

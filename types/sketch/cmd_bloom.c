@@ -47,8 +47,10 @@ usual(struct cmd *c)
 static bool
 make(struct cmd *c, struct type_at *v, const struct reserve *r)
 {
+    /* BF.INSERT takes an expansion with NONSCALING, but the BF.RESERVE in the log cannot tell it. */
+    int64_t growth = r->fixed && r->growth > 0 ? usual(c).growth : r->growth;
     if (type_bloom_fits((uint64_t)r->capacity, r->error, !r->fixed))
-        return type_bloom_make(v, (uint64_t)r->capacity, r->error, (uint32_t)r->growth, !r->fixed);
+        return type_bloom_make(v, (uint64_t)r->capacity, r->error, (uint32_t)growth, !r->fixed);
     cmd_error(c, "ERR Insufficient memory to create filter");
     return false;
 }

@@ -12,6 +12,7 @@
 #include <inttypes.h>
 
 #include "runtime/exec/keyspace.h"
+#include "runtime/exec/replay.h"
 #include "runtime/server/control.h"
 #include "types/sketch/type_cuckoo.h"
 #include "runtime/value/type_flat.h"
@@ -153,7 +154,7 @@ open_or_make(struct cmd *c, struct insert *in, struct key_ref *ref, struct type_
         cmd_error(c, "ERR not found");
         return false;
     }
-    if (c->tx->bare || c->engine->exec.applies) /* the leader has taken it, by its own parameter */
+    if (replay_is(c)) /* the leader has taken it, by its own parameter */
         return true;
     type_cuckoo_info(v, &info);
     if ((int64_t)info.tables < config_number(c->engine, PARAM_CF_MAX_EXPANSIONS))

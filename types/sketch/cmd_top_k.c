@@ -8,6 +8,7 @@
 #include "types/sketch/cmd_top_k.h"
 
 #include "runtime/exec/keyspace.h"
+#include "runtime/exec/replay.h"
 #include "types/sketch/type_top_k.h"
 
 #define INCREMENT_MAX 100000
@@ -101,16 +102,18 @@ add_items(struct cmd *c, int step)
     bool ok = true;
     if (!open_there(c, true, &ref, &v))
         return;
-    for (int i = 3; step == 2 && i < c->argc; i += step)
-        if (!read_increment(c, i, &n)) {
-            cmd_error(c,
-                "TopK: increment must be an integer greater or equal to 0 and smaller or "
-                "equal to 100,000");
-            return;
-        }
+    int end = step == 2 ? 2 : c->argc; /* of the items that have good increments */
+    while (end < c->argc && read_increment(c, end + 1, &n))
+        end += step;
+    if (end < c->argc && !replay_is(c)) { /* Redis has added those before the bad one */
+        cmd_error(c,
+            "TopK: increment must be an integer greater or equal to 0 and smaller or "
+            "equal to 100,000");
+        return;
+    }
     buf_init(&out);
-    resp_out_array(c->out, (size_t)(c->argc - 2) / (size_t)step);
-    for (int i = 2; i < c->argc && ok; i += step) {
+    resp_out_array(c->out, (size_t)(end - 2) / (size_t)step);
+    for (int i = 2; i < end && ok; i += step) {
         bool is_out;
         if (step == 2)
             read_increment(c, i + 1, &n);

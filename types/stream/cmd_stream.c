@@ -12,6 +12,7 @@
 
 #include "types/stream/stream_idmp.h"
 #include "types/stream/stream_removal.h"
+#include "runtime/exec/replay.h"
 #include "runtime/server/redis_version.h"
 
 /* ---- the log ---- */
@@ -22,16 +23,17 @@ struct rewrite {
     struct shm_effect_arg with;
 };
 
-/* Does argument i belong to an option that older servers do not know, and that changes nothing for
- * who applies the log? */
-static bool
-is_left_out(const struct cmd *c, const struct stream_options *o, int i)
+/* The number of words of the option at argument i, if the log leaves it out; else 0. Such options
+ * change nothing once the result is known, and older servers refuse them. */
+static int
+words_left_out(const struct cmd *c, const struct stream_options *o, int i)
 {
     enum stream_references any;
     if (i < 2 || (o->id_arg && i >= o->id_arg))
-        return false;
-    return stream_references(c, i, &any) ||
-        (o->producer && i >= o->producer - 1 && i <= (o->iid ? o->iid : o->producer));
+        return 0;
+    if (i == o->producer - 1)
+        return o->iid ? 3 : 2;
+    return cmd_arg_is(c, i, "limit") ? 2 : stream_references(c, i, &any);
 }
 
 /* The command as it came, but for these arguments, and without newer options. */
@@ -48,8 +50,11 @@ log_rewritten(
         return;
     }
     for (int i = 0; i < c->argc; i++) {
-        if (is_left_out(c, o, i))
+        int left_out = words_left_out(c, o, i);
+        if (left_out > 0) {
+            i += left_out - 1;
             continue;
+        }
         argv[n] = (struct shm_effect_arg){cmd_arg(c, i), cmd_arg_len(c, i)};
         for (unsigned k = 0; k < rewrites; k++)
             if (r[k].arg == i)
@@ -156,7 +161,7 @@ log_xadd(struct cmd *c, const struct stream_options *o, const struct type_stream
     unsigned n = rewrite_trim(o, s, &t, r);
     if (o->auto_id || o->auto_seq)
         r[n++] = (struct rewrite){o->id_arg, {id, type_stream_id_write(o->id, id)}};
-    if (n > 0 || o->names_references)
+    if (n > 0 || o->names_references || o->producer)
         log_rewritten(c, o, r, n);
 }
 
@@ -211,7 +216,11 @@ cmd_xadd(struct cmd *c)
     }
     if (o.producer) {
         stream_sent_read(&sent, c, &o);
-        if (stream_is_there(&key) &&
+        if (o.auto_id && replay_is(c)) { /* Redis logs a repetition, which added nothing, with * */
+            resp_out_null(c->out);
+            return;
+        }
+        if (o.auto_id && stream_is_there(&key) &&
             (stream_sent_again(c, &key, &sent) || c->tx->want != SHM_WANT_NOTHING))
             return;
     }
@@ -334,9 +343,8 @@ cmd_xsetid(struct cmd *c)
         return;
     }
     struct type_stream_facts *f = &key.stream.facts;
-    bool told = c->tx->bare ||
-        c->engine->exec.applies; /* by another server or the log, which may be older */
-    if (!told && redis_is(c->engine, REDIS_7_2) && type_stream_id_compare(o.last, f->deleted) < 0) {
+    if (!replay_is(c) && redis_is(c->engine, REDIS_7_2) &&
+        type_stream_id_compare(o.last, f->deleted) < 0) {
         cmd_error(c, "ERR The ID specified in XSETID is smaller than current max_deleted_entry_id");
         return;
     }

@@ -9,6 +9,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "runtime/exec/replay.h"
 #include "runtime/server/control.h"
 
 #define ID_CHARS_MAX 127u /* longer ones are no ids, as in redis-server */
@@ -195,16 +196,16 @@ check_options(struct cmd *c, bool is_xadd, bool limited, struct stream_options *
         wrong = "ERR syntax error, LIMIT cannot be used without specifying a trimming strategy";
     else if (!is_xadd && !o->trims)
         wrong = "ERR syntax error, XTRIM must be called with a trimming strategy";
-    else if (o->producer && !o->auto_id)
+    else if (o->producer && !o->auto_id && !replay_is(c)) /* Redis logs the id that it made */
         wrong = "ERR syntax error, IDMP/IDMPAUTO can be used only with auto-generated IDs";
-    else if (limited && !o->trim.whole_nodes && !c->tx->bare)
+    else if (limited && !o->trim.whole_nodes && !replay_is(c))
         wrong = "ERR syntax error, LIMIT cannot be used without the special ~ option";
     if (wrong) {
         cmd_error(c, "%s", wrong);
         return false;
     }
-    /* The log has the threshold that was reached, but may have the LIMIT too that was given. */
-    if (c->tx->bare)
+    /* Logs have the threshold that was reached; some have the LIMIT too that was given. */
+    if (replay_is(c))
         o->trim.limit = 0;
     else if (o->trim.whole_nodes && !limited)
         o->trim.limit = (uint64_t)(limit <= 0 ? LIMIT_DEFAULT

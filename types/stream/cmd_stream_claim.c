@@ -211,7 +211,7 @@ cmd_xclaim(struct cmd *c)
             return;
         told += (uint64_t)done;
     }
-    if (ahead && m.changes == 0) { /* no XCLAIM tells it */
+    if (ahead && (m.changes == 0 || gives_back(&m))) { /* no XCLAIM tells it */
         stream_log_group(c, &m.at, &m.group);
         m.changes++;
     }

@@ -6,6 +6,7 @@
  * transaction's. Source: the documentation of Redis 8.8.
  */
 #include "lib/base/clock.h"
+#include "runtime/exec/replay.h"
 #include "types/stream/cmd_stream.h"
 #include "types/stream/stream_reading.h"
 
@@ -100,7 +101,7 @@ count_deliveries(const struct nack *n, uint64_t before)
 }
 
 /* Gives one back: 1, 0 if it is not pending, -1. If its entry was deleted, nobody can take it: then it is
- * pending no longer. */
+ * pending no longer, unless the command comes from Redis, which keeps it. */
 static int
 give_back(struct cmd *c, struct stream_key *key, const struct nack *n,
     const struct type_stream_group *g, struct rdb_id id)
@@ -110,7 +111,7 @@ give_back(struct cmd *c, struct stream_key *key, const struct nack *n,
     bool pending = type_stream_pending_find(&key->stream, g->self, id, &p);
     if (!pending && !n->force)
         return 0;
-    if (!type_stream_has(&key->stream, id)) {
+    if (!type_stream_has(&key->stream, id) && !(pending && replay_is(c))) {
         c->dirty += pending;
         return !pending || stream_drop_pending(c, &at, &key->stream, g, &p) ? 0 : -1;
     }

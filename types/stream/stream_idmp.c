@@ -4,6 +4,7 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
+#include "runtime/exec/replay.h"
 #include "types/stream/cmd_stream.h"
 
 #define DURATION_MOST 86400 /* seconds */
@@ -67,19 +68,30 @@ stream_sent_again(struct cmd *c, struct stream_key *key, const struct stream_sen
     return true;
 }
 
+/* A replica that lacks XIDMPRECORD must still get the entry. */
+static void
+log_sent(struct cmd *c, const struct key_ref *ref, const struct stream_sent *sent, struct rdb_id id)
+{
+    static const char script[] = "redis.pcall('XIDMPRECORD',KEYS[1],unpack(ARGV))";
+    const struct type_stream_word producer = sent->producer, iid = sent->iid;
+    char text[TYPE_STREAM_ID_TEXT];
+    size_t n = type_stream_id_write(id, text);
+    replay_effectf(c, REPLAY_FILE, "XIDMPRECORD %b %b %b %b", ref->name, ref->name_len,
+        producer.bytes, producer.len, iid.bytes, iid.len, text, n);
+    replay_effectf(c, REPLAY_REPLICAS, "EVAL %s 1 %b %b %b %b", script, ref->name, ref->name_len,
+        producer.bytes, producer.len, iid.bytes, iid.len, text, n);
+}
+
 bool
 stream_sent_note(
     struct cmd *c, struct stream_key *key, const struct stream_sent *sent, struct rdb_id id)
 {
     struct type_stream_idmp m = stream_idmp(c, &key->stream);
-    char text[TYPE_STREAM_ID_TEXT];
     m.added++;
     if (!type_stream_idmp_write(&key->stream, &m) ||
         !type_stream_idmp_add(&key->stream, &m, sent->producer, sent->iid, id, cmd_now(c)))
         return false;
-    cmd_effectf(c, "XIDMPRECORD %b %b %b %b", key->ref.name, key->ref.name_len,
-        sent->producer.bytes, sent->producer.len, sent->iid.bytes, sent->iid.len, text,
-        type_stream_id_write(id, text));
+    log_sent(c, &key->ref, sent, id);
     return true;
 }
 

@@ -9,10 +9,29 @@
 
 #include "types/stream/stream_idle.h"
 #include "runtime/exec/exec_offload.h"
+#include "runtime/exec/replay.h"
 #include "runtime/exec/stored.h"
 #include "runtime/server/redis_version.h"
 
 /* ---- the log ---- */
+
+/* Replicas that have XNACK get that. The others and the file get the XCLAIM for a consumer without
+ * a name that cmd_stream_claim.c takes for it. */
+static void
+log_given_back(struct cmd *c, const struct stream_place *at, const struct type_stream_pending *p)
+{
+    static const char script[] =
+        "local k,g,id,n=KEYS[1],unpack(ARGV) "
+        "if type(redis.pcall('XNACK',k,g,'FAIL','IDS',1,id,'RETRYCOUNT',n,'FORCE'))=='table' then "
+        "redis.call('XCLAIM',k,g,'',0,id,'TIME',0,'RETRYCOUNT',n,'FORCE','JUSTID') end";
+    char id[TYPE_STREAM_ID_TEXT];
+    size_t n = type_stream_id_write(p->id, id);
+    replay_effectf(c, REPLAY_FILE, "XCLAIM %b %b %s 0 %b TIME 0 RETRYCOUNT %l FORCE JUSTID",
+        at->key.bytes, at->key.len, at->group.bytes, at->group.len, "", id, n,
+        (int64_t)p->deliveries);
+    replay_effectf(c, REPLAY_REPLICAS, "EVAL %s 1 %b %b %b %l", script, at->key.bytes, at->key.len,
+        at->group.bytes, at->group.len, id, n, (int64_t)p->deliveries);
+}
 
 void
 stream_log_claim(struct cmd *c, const struct stream_place *at, const struct type_stream *s,
@@ -25,9 +44,11 @@ stream_log_claim(struct cmd *c, const struct stream_place *at, const struct type
         cmd_effect_none(c);
         return;
     }
+    if (type_stream_is_given_back(g->self, p)) {
+        log_given_back(c, at, p);
+        return;
+    }
     type_stream_name(s, p->consumer, &name);
-    if (type_stream_is_given_back(g->self, p)) /* command/cmd_stream_claim.c reads it so */
-        name = (struct string_view){.bytes = ""};
     if (!name.bytes && buf_reserve(&whole, name.len)) {
         type_string_copy(&name, 0, whole.data, name.len);
         name.bytes = whole.data;
@@ -46,7 +67,14 @@ bool
 stream_drop_pending(struct cmd *c, const struct stream_place *at, struct type_stream *s,
     const struct type_stream_group *g, const struct type_stream_pending *p)
 {
-    stream_log_claim(c, at, s, g, p); /* XCLAIM removes such an id, too */
+    char id[TYPE_STREAM_ID_TEXT];
+    if (type_stream_is_given_back(g->self, p)) { /* it has no consumer for an XCLAIM */
+        cmd_effectf(c, "XACK %b %b %b", at->key.bytes, at->key.len, at->group.bytes, at->group.len,
+            id, type_stream_id_write(p->id, id));
+        stream_log_group(c, at, g); /* what XCLAIM's LASTID would have told */
+    } else {
+        stream_log_claim(c, at, s, g, p); /* XCLAIM removes such an id, too */
+    }
     return type_stream_pending_remove(s, g->self, p);
 }
 

@@ -90,7 +90,7 @@ remove_producer(struct type_stream *s, uint64_t self)
 static bool
 is_old(const struct type_stream_idmp *m, struct rdb_id id, int64_t now_ms)
 {
-    return id.ms + (uint64_t)m->duration_s * 1000 <= (uint64_t)now_ms;
+    return id.ms <= (uint64_t)now_ms && (uint64_t)now_ms - id.ms >= (uint64_t)m->duration_s * 1000;
 }
 
 /* Removes some of a producer's ids, the oldest first: those that are too old, and those that are too

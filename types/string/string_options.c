@@ -8,6 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "runtime/exec/replay.h"
+
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
@@ -89,6 +91,8 @@ string_options_read(struct cmd *c, int from, enum string_taker taker, struct str
     }
     if (!(o->flags & (STRING_IFDEQ | STRING_IFDNE)) ||
         read_digest(&c->argv[o->compare], &o->digest))
+        return true;
+    if (replay_is(c)) /* Redis has taken it for a digest that no value has */
         return true;
     cmd_error(c, "ERR must be exactly 16 hexadecimal characters");
     return false;

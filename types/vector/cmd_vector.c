@@ -11,9 +11,12 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
+#include <stdlib.h>
+
 #include "lib/base/decimal.h"
 #include "lib/base/real.h"
 #include "runtime/exec/cmd_enter.h"
+#include "runtime/exec/replay.h"
 #include "runtime/server/refusals.h"
 
 #define EFFORT 200u /* EF of VADD */
@@ -86,8 +89,13 @@ vector_arg_seek(struct cmd *c, struct vector_arg *a, const struct type_vectors *
         a->dims = s->words.dims;
     }
     if (!type_vectors_normalize(a->v, s->words.dims, &norm)) {
-        cmd_error(c, "ERR invalid vector specification");
-        return false;
+        if (!replay_is(c)) {
+            cmd_error(c, "ERR invalid vector specification");
+            return false;
+        }
+        /* Redis takes a vector without a finite length. It has no direction, like zeros. */
+        memset(a->v, 0, s->words.dims * sizeof *a->v);
+        norm = 1;
     }
     type_vectors_seek(s, a->v, norm, q);
     return true;
@@ -119,6 +127,7 @@ struct adding {
     struct type_vectors_sh words; /* what the options say the set is */
     int64_t effort;
     int name, attributes; /* arguments; attributes 0: none were given */
+    bool cas;             /* the option CAS is among them */
 };
 
 static bool
@@ -136,7 +145,7 @@ read_option(struct cmd *c, struct adding *a, int *i)
     bool has_value = *i + 1 < c->argc;
     int64_t m = 0;
     if (cmd_arg_is(c, *i, "cas")) { /* no transaction waits for a search anyway */
-        return true;
+        a->cas = true;
     } else if (cmd_arg_is(c, *i, "noquant")) {
         a->words.code = TYPE_VECTORS_FLOATS;
     } else if (cmd_arg_is(c, *i, "q8")) {
@@ -146,7 +155,8 @@ read_option(struct cmd *c, struct adding *a, int *i)
     } else if (has_value && cmd_arg_is(c, *i, "ef")) {
         return read_number(c, ++*i, 1, EFFORT_MAX, &a->effort, "ERR invalid EF");
     } else if (has_value && cmd_arg_is(c, *i, "m")) {
-        if (!read_number(c, ++*i, TYPE_VECTORS_M_MIN, M_MAX, &m, "ERR invalid M"))
+        int64_t most = replay_is(c) ? TYPE_VECTORS_M_MAX : M_MAX;
+        if (!read_number(c, ++*i, TYPE_VECTORS_M_MIN, most, &m, "ERR invalid M"))
             return false;
         a->words.m = (uint16_t)m;
     } else if (has_value && cmd_arg_is(c, *i, "setattr")) {
@@ -293,6 +303,27 @@ find_neighbours(struct cmd *c, const struct adding *a, const struct type_vectors
     return false;
 }
 
+/* Redis 8.8 crashes when it loads a log with CAS, which changes nothing in the result. */
+static void
+log_without_cas(struct cmd *c, const struct adding *a)
+{
+    struct shm_effect_arg *words = malloc((size_t)c->argc * sizeof *words);
+    int n = 0;
+    if (!words) {
+        c->tx->want = SHM_WANT_HEAP;
+        return;
+    }
+    for (int i = 0, text = 0; i < c->argc; i++) {
+        bool is_option = i > a->name && i != text;
+        if (is_option && cmd_arg_is(c, i, "setattr"))
+            text = i + 1;
+        if (!is_option || !cmd_arg_is(c, i, "cas"))
+            words[n++] = (struct shm_effect_arg){cmd_arg(c, i), cmd_arg_len(c, i)};
+    }
+    cmd_effect(c, n, words);
+    free(words);
+}
+
 /* In its transaction: first all that may be refused, then the changes. */
 void
 cmd_vadd(struct cmd *c)
@@ -329,6 +360,8 @@ cmd_vadd(struct cmd *c)
         !type_vectors_add(&s, &vector_search, name, len, &q, text, n, &ahead.plan))
         return;
     keyspace_changed(c, &ref, KEYSPACE_MODULE, NULL, 1);
+    if (a.cas)
+        log_without_cas(c, &a);
     resp_out_bool(c->out, !old);
 }
 

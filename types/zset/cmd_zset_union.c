@@ -340,6 +340,7 @@ answer(struct combination *u, enum kind kind)
     static const char *const event[] = {
         [UNION] = "zunionstore", [INTER] = "zinterstore", [DIFF] = "zdiffstore"};
     if (kind == STORE) {
+        u->result.logs_members = u->aggregate == SOURCES;
         zset_result_store(u->c, 0, &u->result, event[u->operation]);
         return;
     }

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 
 #include "lib/base/large.h"
+#include "lib/base/real.h"
 #include "lib/base/sort_steps.h"
 #include "runtime/exec/stored.h"
 #include "types/zset/type_zset.h"
@@ -257,6 +258,25 @@ fill(struct cmd *c, struct type_at *z, const struct zset_result *r)
     return true;
 }
 
+static void
+log_members(struct cmd *c, const struct key_ref *ref, const struct zset_result *r)
+{
+    enum { BATCH = 128 }; /* members of one ZADD */
+    struct shm_effect_arg words[2 + 2 * BATCH] = {{"ZADD", 4}, {ref->name, ref->name_len}};
+    char scores[BATCH][REAL_CHARS];
+    cmd_effectf(c, "DEL %b", ref->name, ref->name_len);
+    for (size_t done = 0; done < r->count;) {
+        int n = 2;
+        for (unsigned i = 0; i < BATCH && done < r->count; i++) {
+            const struct zset_member *m = zset_result_at(r, done++);
+            words[n++] = (struct shm_effect_arg){scores[i], real_write(m->score, scores[i])};
+            words[n++] = (struct shm_effect_arg){zset_result_name(r, m), m->len};
+        }
+        cmd_effect(c, n, words);
+        cmd_progress(c);
+    }
+}
+
 void
 zset_result_store(struct cmd *c, unsigned k, struct zset_result *r, const char *event)
 {
@@ -265,7 +285,10 @@ zset_result_store(struct cmd *c, unsigned k, struct zset_result *r, const char *
     if (refuse(c, r))
         return;
     stored_begin(&s, c, k, SHM_TYPE_ZSET);
-    if (c->tx->want == SHM_WANT_NOTHING && fill(c, &s.value, r) &&
-        stored_end(&s, r->count, KEYSPACE_ZSET, event, 1))
-        resp_out_int(c->out, (int64_t)r->count);
+    if (c->tx->want != SHM_WANT_NOTHING || !fill(c, &s.value, r) ||
+        !stored_end(&s, r->count, KEYSPACE_ZSET, event, 1))
+        return;
+    if (r->logs_members && c->dirty > 0 && shm_tx_logging(c->tx))
+        log_members(c, &s.ref, r);
+    resp_out_int(c->out, (int64_t)r->count);
 }

@@ -24,6 +24,7 @@ struct zset_result {
     size_t count, longest;
     uint32_t *index; /* places of members + 1 by position; NULL: not asked for yet */
     size_t places;
+    bool logs_members; /* the log gets DEL and ZADD: older replicas lack the command's options */
 };
 
 void zset_result_init(struct zset_result *r, struct cmd *c);

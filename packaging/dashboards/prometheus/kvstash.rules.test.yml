@@ -73,3 +73,14 @@ tests:
       - expr: count(ALERTS{alertstate="firing"})
         eval_time: 15m
         exp_samples: [{labels: '{}', value: 4}]
+  - name: a replica that has diverged, and a log that was not loaded whole
+    interval: 1m
+    input_series:
+      - {series: 'kvstash_replica_divergences_total{instance="a"}', values: 0x5 1x30}
+      - {series: 'kvstash_aof_load_skipped_commands{instance="a"}', values: 3x10 0x25}
+    promql_expr_test:
+      - expr: count(ALERTS{alertstate="firing"})
+        eval_time: 8m
+        exp_samples: [{labels: '{}', value: 2}]
+      - expr: count(ALERTS{alertstate="firing"})
+        eval_time: 25m

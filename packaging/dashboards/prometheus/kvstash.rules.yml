@@ -66,6 +66,20 @@ groups:
           description: >-
             Its data are old, and it cannot take the master's place without a loss. The log says why; a large full
             copy takes its time.
+      - alert: KvstashReplicaDiverged
+        expr: increase(kvstash_replica_divergences_total[10m]) > 0
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $labels.instance }} could not run a command of its master, and needed a full copy"
+          description: >-
+            Its data differed from the master's, or it lacks the command. The log names the command. While that
+            repeats, the replica takes a full copy up to once a minute, and its data are old in between.
+      - alert: KvstashLogCommandsSkipped
+        expr: kvstash_aof_load_skipped_commands > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} has left out {{ $value | humanize }} commands of its append-only file"
+          description: They failed when the file was loaded. The log names them, and the name under which the file is kept.
       - alert: KvstashProcessesDie
         expr: sum by (instance, process) (increase(kvstash_process_restarts_total[1h])) > 2
         labels: {severity: ticket}

@@ -212,7 +212,7 @@ def foreign_leaders(s):
         follow_mock(follower, b"REDIS0010\xfe\x09\x00\x01k\x01v\xff" + b"\x00" * 8, "database 9")
         assert follower.command("SET", "old", "new") == "OK"
         more_databases(follower, s.begin_anew().ours)
-        errors_stop(follower, s.redis)
+        errors_cost_copies(follower, s.redis)
 
 
 def link_error(follower):
@@ -239,9 +239,9 @@ def more_databases(follower, leader):
     follower.command("REPLICAOF", "NO", "ONE")
 
 
-def errors_stop(follower, leader):
+def errors_cost_copies(follower, leader):
     """What fails at the follower alone is not passed over: it undoes its transaction and costs a
-    full copy, once for each reason. After that it stops the link as often as it comes."""
+    full copy, as often as it comes."""
     leader.command("SET", "k", "old")
     pair.follow(follower, leader)
     with leader.connect() as c:
@@ -273,13 +273,8 @@ def errors_stop(follower, leader):
     assert follower.command("SET", "n", "own") == "OK"
     assert leader.command("INCR", "n") == 2
     leader.command("SET", "later", 1)
-    follower.expect_logged("there was a full copy for that reason already")
-    time.sleep(2)
-    assert follower.command("MGET", "n", "later") == [b"own", None]
-    assert "'INCR' was answered" in link_error(follower)
-    assert pair.full_copies(leader) == copies + 1
-    follower.command("REPLICAOF", "NO", "ONE")
-    pair.follow(follower, leader)
+    pair.wait_for_all(follower, leader)
+    assert pair.full_copies(leader) == copies + 2
     pair.same_data(leader, follower)
     follower.command("REPLICAOF", "NO", "ONE")
 

@@ -1,0 +1,62 @@
+/* replay.c - failures of replayed commands, and effects for one reader (see replay.h). */
+#include "runtime/exec/replay.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+static const char *
+next_line(const char *at, const char *end)
+{
+    const char *newline = memchr(at, '\n', (size_t)(end - at));
+    xassert(newline != NULL); /* this process has written the reply */
+    return newline + 1;
+}
+
+/* Returns the end of the reply that begins at `at`, with all its elements. */
+static const char *
+skip_reply(const char *at, const char *end)
+{
+    for (uint64_t due = 1; due > 0; due--) {
+        char kind = *at;
+        long long n = kind == '$' || kind == '*' ? strtoll(at + 1, NULL, 10) : -1;
+        at = next_line(at, end);
+        if (n >= 0 && kind == '$')
+            at += n + 2;
+        else if (n >= 0)
+            due += (uint64_t)n;
+    }
+    return at;
+}
+
+bool
+replay_failed(const struct command_row *row, const struct buf *reply, char error[REPLAY_ERROR_MAX])
+{
+    if (buf_pending(reply) == 0 || buf_failed(reply))
+        return false;
+    const char *at = buf_head(reply), *end = at + buf_pending(reply);
+    if (row->in_multi == IN_MULTI_EXEC && *at == '*') {
+        at = next_line(at, end);
+        while (at < end && *at != '-')
+            at = skip_reply(at, end);
+    }
+    if (at == end || *at != '-')
+        return false;
+    snprintf(error, REPLAY_ERROR_MAX, "%.*s", (int)(next_line(at, end) - at - 3), at + 1);
+    return true;
+}
+
+void
+replay_effectf(struct cmd *c, enum replay_reader reader, const char *format, ...)
+{
+    unsigned others = reader == REPLAY_FILE ? SHM_EFFECT_NOT_STREAM : SHM_EFFECT_NOT_FILE;
+    struct cmd_words words;
+    va_list ap;
+    cmd_effect_none(c);
+    if (!shm_tx_logging(c->tx))
+        return;
+    va_start(ap, format);
+    cmd_words(&words, format, ap);
+    va_end(ap);
+    shm_tx_effect(c->tx, c->db | others, words.n, words.arg);
+}

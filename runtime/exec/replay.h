@@ -1,0 +1,40 @@
+/* replay.h - the rules for commands that another server has run, or this one earlier: those of an
+ * append-only file, of a primary's stream, and of slots that move here.
+ *
+ * Loader and replica share these rules, so that both take the same forms and see the same failures.
+ *
+ * 1. Such a command has been accepted once. Where its form is one that no client may send, or its
+ *    writer had other limits, the command asks replay_is() and takes it.
+ * 2. It has failed only if its whole reply is an error. An error inside an array is the result for
+ *    one item (BF.MADD on a full filter), and its writer had the same result.
+ *
+ * tests/proofs/ways checks both, also with Redis and Valkey as the writer.
+ *
+ * Process: any. Locks: none.
+ */
+#ifndef KVSTASH_EXEC_REPLAY_H
+#define KVSTASH_EXEC_REPLAY_H
+
+#include "runtime/server/cmd.h"
+
+#define REPLAY_ERROR_MAX 200u /* bytes of an error's text, with its NUL */
+
+/* Does the command come from a log or from another server's stream? */
+static inline bool
+replay_is(const struct cmd *c)
+{
+    return c->tx->bare || c->engine->exec.applies || cmd_fills(c);
+}
+
+/* Has the command failed whose RESP2 reply stands in `reply`? For EXEC: has one of its commands?
+ * If so, `error` gets the text, without the '-'. An empty buffer is no failure. */
+bool replay_failed(
+    const struct command_row *row, const struct buf *reply, char error[REPLAY_ERROR_MAX]);
+
+/* A replica discards a whole transaction that has a command which it lacks. So replicas get such a
+ * command in a script that calls it with redis.pcall, and the file gets a plain command. This is
+ * cmd_effectf() for one of the two. */
+enum replay_reader { REPLAY_FILE, REPLAY_REPLICAS };
+void replay_effectf(struct cmd *c, enum replay_reader reader, const char *format, ...);
+
+#endif
