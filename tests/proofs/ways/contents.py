@@ -1,0 +1,89 @@
+"""contents.py - all that clients can see of a server's data, in a form that can be compared.
+
+DEBUG DIGEST leaves out times of expiry, streams' groups and libraries, so commands read those. A
+type without a line in READS is compared by its digest.
+"""
+import harness
+
+DATABASES = 3  # that writes.py uses
+READS = {
+    "string": [["GET"]],
+    "list": [["LRANGE", 0, -1]],
+    "set": [["SMEMBERS"]],
+    "zset": [["ZRANGE", 0, -1, "WITHSCORES"]],
+    "hash": [["HGETALL"]],
+    "stream": [["XINFO STREAM", "FULL", "COUNT", 0]],
+    "ReJSON-RL": [["JSON.GET"]],
+    "vectorset": [["VRANGE", "-", "+", -1]],
+    "TDIS-TYPE": [["TDIGEST.MIN"], ["TDIGEST.MAX"], ["TDIGEST.QUANTILE", 0.1, 0.5, 0.9]],
+}
+DIGESTED_TOO = ("ReJSON-RL", "TDIS-TYPE", "vectorset")
+# Fields of XINFO STREAM that tell how a server stores the stream.
+LAYOUT = {b"radix-tree-keys", b"radix-tree-nodes"}
+
+
+def reads(key, kind, digests):
+    commands = [[*name.split(), key, *rest] for name, *rest in READS.get(kind, ())]
+    if digests and (kind not in READS or kind in DIGESTED_TOO):
+        commands.append(["DEBUG", "DIGEST-VALUE", key])
+    return [["PEXPIRETIME", key], *commands]
+
+
+def flatten(value, path, into):
+    """Gives each field of nested maps a path of its own, so that a difference names the field."""
+    if isinstance(value, dict):
+        for name, part in value.items():
+            if name not in LAYOUT:
+                flatten(part, (*path, name), into)
+    elif isinstance(value, list) and value and isinstance(value[0], dict):
+        for part in value:
+            flatten(part, (*path, part.get(b"name", part.get(b"library_name"))), into)
+    else:
+        into[path] = "nan" if value != value else value
+
+
+def read_database(c, db, digests, into):
+    keys = c.pipeline([["SELECT", db], ["KEYS", "*"]])[1]
+    kinds = c.pipeline([["TYPE", key] for key in keys])
+    asked = [reads(key, kind, digests) for key, kind in zip(keys, kinds)]
+    replies = iter(c.pipeline([command for commands in asked for command in commands]))
+    for key, kind, commands in zip(keys, kinds, asked):
+        expiry, *parts = [next(replies) for _ in commands]
+        if kind == "none" or parts == [{}]:  # all fields of the hash have expired
+            continue
+        into[db, key] = (kind, expiry)
+        if kind == "stream":
+            flatten(parts[0], (db, key), into)
+        else:
+            into[db, key, "value"] = sorted(parts[0]) if kind == "set" else \
+                repr(parts) if kind == "TDIS-TYPE" else parts  # NaN differs from itself
+        if kind == "hash":
+            fields = sorted(parts[0])
+            times = c.command("HPEXPIRETIME", key, "FIELDS", len(fields), *fields)
+            if not isinstance(times, harness.Error):  # before Redis 7.4 no field expires
+                into.update({(db, key, "expiry", f): t for f, t in zip(fields, times) if t != -1})
+
+
+def read(server, digests=True):
+    """{(database, key, part ...): value}. digests: False for servers of other makers, whose digests
+    of modules' values are their own."""
+    found = {}
+    with server.connect() as c:
+        c.command("HELLO", 3)
+        for db in range(DATABASES):
+            read_database(c, db, digests, found)
+        for library in c.command("FUNCTION", "LIST", "WITHCODE"):
+            found["library", library[b"library_name"]] = library[b"library_code"]
+    return found
+
+
+def difference(expected, found, ignored=()):
+    """The first difference as a text, or None. ignored: last parts of paths."""
+    for path in [*expected, *found]:
+        if expected.get(path) != found.get(path) and path[-1] not in ignored:
+            a, b = repr(expected.get(path)), repr(found.get(path))
+            same = next((i for i, (x, y) in enumerate(zip(a, b)) if x != y), 0)
+            start = max(0, same - 60)
+            where = " ".join("%.30r" % part for part in path)
+            return "%s is %.200s instead of %.200s" % (where, b[start:], a[start:])
+    return None
