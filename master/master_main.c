@@ -532,6 +532,14 @@ tell_warnings(void)
 }
 
 static void
+tell_status_page(void)
+{
+    const char *where = settings_text(&settings, PARAM_PROMETHEUS_LISTEN);
+    if (where[0])
+        log_notice("status page: %s://%s/ (metrics at /metrics)", settings_number(&settings, PARAM_PROMETHEUS_TLS) ? "https" : "http", where);
+}
+
+static void
 tell_who_reads_metrics(void)
 {
     char address[PARAM_TEXT_MAX];
@@ -599,6 +607,7 @@ start(struct serve *s)
         log_warning("the new program did not take over: %s; kv-stash " KVSTASH_VERSION " goes on", handover_refusal());
     log_notice("kv-stash " KVSTASH_VERSION " starts, PID: %d", (int)getpid());
     tell_warnings();
+    tell_status_page();
     tell_who_reads_metrics();
     tell_who_is_let_in();
     if (allowed_missing()[0])

@@ -49,6 +49,7 @@ look_at(void *arg, uint64_t position, struct shm_place *p)
     type_string_view_key(&name, l->region, p->entry);
     size_t n = name.len < sizeof begins ? name.len : sizeof begins;
     type_string_copy(&name, 0, begins, n);
+    l->big->db_bytes[l->big->db] += bytes;
     prefixes_add(&l->big->kinds, begins, n, bytes);
     insert(&l->big->found, bytes, &k);
     if (!k)
@@ -72,6 +73,8 @@ next_database(struct big *b, const struct shm_region *r)
     b->found.n = 0;
     b->last_kinds = b->kinds;
     memset(&b->kinds, 0, sizeof b->kinds);
+    memcpy(b->last_db_bytes, b->db_bytes, sizeof b->db_bytes);
+    memset(b->db_bytes, 0, sizeof b->db_bytes);
 }
 
 /* Entries of one shard, under its lock. False: it is not to be had now. */

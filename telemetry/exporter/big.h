@@ -42,7 +42,8 @@ struct big {
     uint64_t position;
     bool complete; /* `last` is a whole walk */
     struct big_list found, last;
-    struct prefixes kinds, last_kinds; /* of keys, likewise */
+    struct prefixes kinds, last_kinds;                                      /* of keys, likewise */
+    uint64_t db_bytes[SHM_DATABASES_MAX], last_db_bytes[SHM_DATABASES_MAX]; /* likewise */
 };
 
 /* One step, if somebody looks. Returns ms until the next. */

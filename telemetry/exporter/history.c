@@ -11,6 +11,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/xassert.h"
 #include "command/metrics.h"
+#include "shm/shm_proc.h"
 
 #define SECOND_NS 1000000000
 
@@ -32,6 +33,7 @@ static const struct {
     {"blocked", "redis_blocked_clients"},
     {"memory", "redis_memory_used_bytes"},
     {"resident", "redis_memory_used_rss_bytes"},
+    {"maxmemory", "redis_memory_max_bytes"},
 };
 #define METRICS (sizeof numbers / sizeof numbers[0])
 static const struct {
@@ -39,7 +41,9 @@ static const struct {
     double percent;
 } times[] = {{"p50_us", 50}, {"p99_us", 99}, {"most_us", 100}};
 #define TIMES (sizeof times / sizeof times[0])
-_Static_assert(METRICS + TIMES == HISTORY_NUMBERS, "a sample has a place for each number");
+#define RESTARTS METRICS /* places in a sample */
+#define FIRST_TIME (RESTARTS + 1)
+_Static_assert(FIRST_TIME + TIMES == HISTORY_NUMBERS, "a sample has a place for each number");
 
 static void
 read_metrics(struct history *h, struct engine *e, double seconds, double *sample)
@@ -69,9 +73,20 @@ read_times(struct history *h, const struct engine *e, double *sample)
         h->bucket[b] = now[b];
     }
     for (size_t i = 0; i < TIMES; i++)
-        sample[METRICS + i] = calls
+        sample[FIRST_TIME + i] = calls
             ? (double)stats_percentile_ns(grown, calls, times[i].percent) / 1e3
             : 0;
+}
+
+/* Of all processes since the server's start. The metric has a value for each process. */
+static double
+count_restarts(const struct engine *e)
+{
+    uint64_t all = 0;
+    for (unsigned s = 0; s < e->region->nslots; s++)
+        if (shm_proc_is_lasting(&e->region->slots[s]))
+            all += atomic_load(&e->region->slots[s].restarts);
+    return (double)all;
 }
 
 unsigned
@@ -84,6 +99,7 @@ history_look(struct history *h, struct engine *e)
         double *sample = h->value[h->samples % HISTORY_SECONDS];
         double seconds = h->taken_ns ? (double)(now - h->taken_ns) / SECOND_NS : 0;
         read_metrics(h, e, seconds, sample);
+        sample[RESTARTS] = count_restarts(e);
         read_times(h, e, sample);
         h->samples += h->taken_ns != 0; /* the first look only notes the totals */
         h->taken_ns = now;
@@ -110,6 +126,7 @@ history_tell(const struct history *h, uint64_t from)
     uint64_t oldest = h->samples > HISTORY_SECONDS ? h->samples - HISTORY_SECONDS : 0;
     for (size_t i = 0; i < METRICS; i++)
         json_array_append_new(names, json_string(numbers[i].name));
+    json_array_append_new(names, json_string("restarts"));
     for (size_t i = 0; i < TIMES; i++)
         json_array_append_new(names, json_string(times[i].name));
     for (uint64_t s = from < oldest || from > h->samples ? oldest : from; s < h->samples; s++) {

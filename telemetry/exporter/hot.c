@@ -14,6 +14,7 @@
 #include "runtime/server/control.h"
 
 #define SAMPLES_ENOUGH 8.0 /* fewer may be chance, unless every request is noted */
+#define RATE_LEAST 2.0     /* requests a second; on a quiet server some key is always the first */
 
 static size_t
 kept_of(const struct hot_key_sh *k)
@@ -93,7 +94,7 @@ hot_tell(struct hot *h)
     for (unsigned i = 0; i < h->entries && json_array_size(all) < HOT_TOLD; i++) {
         const struct hot_entry *x = &h->entry[i];
         bool may_be_chance = x->samples < SAMPLES_ENOUGH && x->weight > 1.5 * x->samples;
-        if (may_be_chance || over_s <= 0)
+        if (may_be_chance || over_s <= 0 || x->weight < RATE_LEAST * over_s)
             continue;
         json_array_append_new(all,
             json_pack("{s:I, s:o, s:f}", "db", (json_int_t)x->key.db, "key",

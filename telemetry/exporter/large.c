@@ -48,6 +48,16 @@ text_of(const char *s)
     return shown(s, strlen(s), strlen(s));
 }
 
+/* What CLIENT SETINFO has said; it has no blanks. */
+static json_t *
+library_of(const struct client_sh *c)
+{
+    static const char field[] = " lib-name=";
+    const char *at = strstr(c->more, field);
+    const char *name = at ? at + sizeof field - 1 : "";
+    return shown(name, strcspn(name, " "), strcspn(name, " "));
+}
+
 json_t *
 large_tell(struct large *l)
 {
@@ -58,9 +68,10 @@ large_tell(struct large *l)
         const struct client_sh *c = &l->last.client[i];
         int64_t idle_ms = now_ms > c->active_ms ? now_ms - c->active_ms : 0;
         json_array_append_new(all,
-            json_pack("{s:o, s:o, s:o, s:o, s:I, s:I}", "client", text_of(c->peer), "name",
-                text_of(c->name), "user", text_of(c->user), "command", text_of(c->command),
-                "idle_s", (json_int_t)(idle_ms / 1000), "bytes", (json_int_t)c->memory));
+            json_pack("{s:o, s:I, s:o, s:o, s:o, s:o, s:I, s:I}", "client", text_of(c->peer), "db",
+                (json_int_t)c->db, "library", library_of(c), "name", text_of(c->name), "user",
+                text_of(c->user), "command", text_of(c->command), "idle_s",
+                (json_int_t)(idle_ms / 1000), "bytes", (json_int_t)c->memory));
     }
     return all;
 }

@@ -27,7 +27,8 @@ struct large {
 
 /* A step of the walk, if somebody looks. To be called several times a second. */
 void large_step(struct large *l, struct engine *e);
-/* [{"client", "name", "user", "command", "idle_s", "bytes"}], the largest first. NULL: no memory. */
+/* [{"client", "db", "library", "name", "user", "command", "idle_s", "bytes"}], the largest first.
+ * NULL: no memory. */
 json_t *large_tell(struct large *l);
 
 #endif

@@ -48,8 +48,9 @@ tell_server(const struct engine *e)
     return server;
 }
 
+/* Their bytes are those of the last whole walk over the keys: 0 before that has seen any. */
 static json_t *
-tell_databases(const struct engine *e)
+tell_databases(const struct engine *e, const struct big *big)
 {
     json_t *all = json_array();
     for (unsigned db = 0; db < e->region->databases; db++) {
@@ -57,8 +58,9 @@ tell_databases(const struct engine *e)
         usage_database(e, db, clock_wall_ms(), &d);
         if (d.keys > 0)
             json_array_append_new(all,
-                json_pack("{s:I, s:I, s:I}", "db", (json_int_t)db, "keys", (json_int_t)d.keys,
-                    "expiring", (json_int_t)d.expiring));
+                json_pack("{s:I, s:I, s:I, s:I}", "db", (json_int_t)db, "keys", (json_int_t)d.keys,
+                    "expiring", (json_int_t)d.expiring, "bytes",
+                    (json_int_t)big->last_db_bytes[db]));
     }
     return all;
 }
@@ -162,6 +164,21 @@ tell_commands(const struct engine *e)
     return all;
 }
 
+/* A script chooses the code of its errors, so that is a client's text. */
+static json_t *
+tell_errors(const struct engine *e)
+{
+    struct stats_errors errors[STATS_ERRORS];
+    json_t *all = json_array();
+    for (unsigned i = 0, n = stats_errors(e, errors); i < n; i++) {
+        size_t len = strnlen(errors[i].code, sizeof errors[i].code);
+        json_array_append_new(all,
+            json_pack("{s:o, s:I}", "code", shown(errors[i].code, len, len), "count",
+                (json_int_t)errors[i].count));
+    }
+    return all;
+}
+
 static json_t *
 tell_slow_one(const char *at)
 {
@@ -206,11 +223,13 @@ status_write(struct buf *out, struct engine *e, struct noted *n, uint64_t from, 
 {
     bool refuses;
     json_t *alarms = alarms_tell(e, &refuses);
-    json_t *all = json_pack("{s:o, s:b, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}",
-        "server", tell_server(e), "refuses", refuses, "alarms", alarms, "history",
+    json_t *all = json_pack(
+        "{s:o, s:b, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "server",
+        tell_server(e), "refuses", refuses, "alarms", alarms, "history",
         history_tell(&n->history, from), "commands", tell_commands(e), "databases",
-        tell_databases(e), "hot", hot_tell(&n->hot), "big", big_tell(&n->big), "slow", tell_slow(e),
-        "processes", tell_processes(e), "disk", tell_disk(e), "links", tell_links(e), "clients",
+        tell_databases(e, &n->big), "errors", tell_errors(e), "hot", hot_tell(&n->hot), "big",
+        big_tell(&n->big), "slow", tell_slow(e), "processes", tell_processes(e), "disk",
+        tell_disk(e), "links", tell_links(e), "clients",
         clients ? large_tell(&n->large) : json_array());
     json_put(out, all, JSON_COMPACT | JSON_REAL_PRECISION(DIGITS));
 }

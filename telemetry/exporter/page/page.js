@@ -7,13 +7,17 @@ import {bytes, count, duration, fill, micros, moment, perSecond, share, tellAlar
 const SECONDS = 600; // that are kept
 const SPANS = [60, 120, 300, SECONDS]; // that a chart may show: the first that has room for all
 const RATE_S = 5; // calls of a command are averaged over so many seconds
+const HITS_S = 30; // the hit ratio is that of so many seconds: rare reads make a line, too
 const SVG = 'http://www.w3.org/2000/svg';
 
 /* ---- charts ---- */
 
 /* lines: what of a sample is drawn; null where there is nothing to tell. most: the top, where it is
- * always the same. log: one slow second must not flatten all others. */
+ * always the same. log: one slow second must not flatten all others. numbers: like lines, but
+ * not drawn. place: the element that holds the chart, if that is not the one of all others. */
 const charts = [
+    {title: 'Restarts of processes', show: count, place: 'lead', lines: [
+        ['since the start', (s) => s.restarts]]},
     {title: 'Operations', show: perSecond(count), lines: [['', (s) => s.operations]]},
     {title: 'Errors', show: perSecond(count), lines: [
         ['errors', (s) => s.errors], ['writes refused', (s) => s.refused]]},
@@ -22,9 +26,10 @@ const charts = [
         ['p50', (s) => s.operations ? s.p50_us : null],
         ['slowest', (s) => s.operations ? s.most_us : null]]},
     {title: 'Memory', show: bytes, lines: [
-        ['used', (s) => s.memory], ['resident', (s) => s.resident]]},
+        ['used', (s) => s.memory], ['maxmemory', (s) => s.maxmemory || null]],
+    numbers: [['resident, with processes and buffers', (s) => s.resident]]},
     {title: 'Hit ratio', show: share, most: 1, lines: [
-        ['', (s) => s.hits + s.misses ? s.hits / (s.hits + s.misses) : null]]},
+        ['of the reads of ' + HITS_S + ' s', (s) => s.hit_ratio]]},
     {title: 'Clients', show: count, lines: [
         ['connected', (s) => s.clients], ['blocked', (s) => s.blocked]]},
     {title: 'CPU', show: (v) => v.toFixed(2) + ' cores', lines: [
@@ -61,7 +66,7 @@ function makeChart(chart) {
         pointed = null;
         charts.forEach(tellNumbers);
     });
-    document.getElementById('charts').append(card);
+    document.getElementById(chart.place || 'charts').append(card);
 }
 
 /* The numbers of now, or of where the pointer is, in all charts; then it says of when. */
@@ -71,11 +76,13 @@ function tellNumbers(chart) {
         ? 'up to ' + chart.show(chart.height) + (chart.log ? ', log scale' : '')
         : (pointed ? duration(pointed) + ' ago, ' : 'now, ') + moment(Date.now() / 1000 - pointed);
     const sample = samples[samples.length - 1 - (pointed || 0)];
-    chart.now.replaceChildren(...chart.lines.map(([label, read]) => {
+    const all = chart.lines.concat(chart.numbers || []);
+    chart.now.replaceChildren(...all.map(([label, read], i) => {
         const value = sample ? read(sample) : null;
         const number = document.createElement('b');
         const part = document.createElement('span');
         number.textContent = value === null ? '–' : chart.show(value);
+        part.className = i < chart.lines.length ? '' : 'aside';
         part.append(number, label && ' ' + label);
         return part;
     }));
@@ -170,7 +177,10 @@ function drawTables(answer) {
         {texts: s.args.map(quoted).concat(s.more ? '…' : [])}, {word: s.client}]),
     'nothing took longer than slowlog-log-slower-than');
     fill('clients', answer.clients.map((c) => [bytes(c.bytes), {word: c.client},
-        {texts: [c.name, c.user].filter((text) => text)}, {word: c.command}]), 'none');
+        {texts: [c.name, c.user, c.library].filter((text) => text)},
+        {word: c.command === 'NULL' ? 'none yet' : c.command}, c.db]), 'none');
+    fill('errors', answer.errors.sort((a, b) => b.count - a.count).slice(0, 10)
+        .map((e) => [{texts: [e.code]}, count(e.count)]), 'none');
     fill('disk', diskRows(answer.disk), '');
     fill('links', answer.links.map((l) => [{word: l.kind}, {texts: [l.host + ':' + l.port]},
         {word: l.state}, bytes(l.behind)]), 'no replicas');
@@ -178,11 +188,20 @@ function drawTables(answer) {
         p.prefix === null ? {word: 'all others'} : p.prefix ? {texts: [p.prefix]}
             : {word: 'without a prefix'}, count(p.keys), bytes(p.bytes)]),
     answer.big.complete ? 'no keys' : 'looking through all keys');
-    fill('databases', answer.databases.map((d) => [d.db, count(d.keys), count(d.expiring)]),
-        'no keys');
-    fill('processes', answer.processes.map((p) =>
-        [{word: p.process === 'worker' ? 'worker ' + p.slot : p.process},
-            {word: p.up ? 'up' : 'starting'}, count(p.restarts)]), '');
+    fill('databases', answer.databases.map((d) => [d.db, count(d.keys), count(d.expiring),
+        d.bytes ? bytes(d.bytes) : '…']), 'no keys');
+}
+
+function drawProcesses(processes) {
+    document.getElementById('processes').replaceChildren(...processes.map((p) => {
+        const tile = document.createElement('li');
+        const name = document.createElement('b');
+        const restarts = p.restarts === 1 ? '1 restart' : count(p.restarts) + ' restarts';
+        name.textContent = p.process === 'worker' ? 'worker ' + p.slot : p.process;
+        tile.className = !p.up ? 'down' : p.restarts ? 'restarted' : '';
+        tile.append(name, (p.up ? 'up' : 'starting') + (p.restarts ? ', ' + restarts : ''));
+        return tile;
+    }));
 }
 
 /* ---- all ---- */
@@ -190,6 +209,13 @@ function drawTables(answer) {
 function takeHistory(history) {
     samples = samples.concat(history.samples.map((sample) =>
         Object.fromEntries(sample.map((value, i) => [history.names[i], value])))).slice(-SECONDS);
+    samples.forEach((sample, i) => {
+        const sum = (name) => samples.slice(Math.max(i - HITS_S + 1, 0), i + 1)
+            .reduce((all, s) => all + s[name], 0);
+        if (!('hit_ratio' in sample))
+            sample.hit_ratio = sum('hits') + sum('misses')
+                ? sum('hits') / (sum('hits') + sum('misses')) : null;
+    });
 }
 
 let next = 0; // number of the first sample that is not here yet
@@ -211,6 +237,7 @@ function draw(answer) {
     document.title = (answer.alarms.length || !server.ready ? '(!) ' : '') +
         'kv-stash ' + location.hostname + ':' + server.port;
     tellAlarms(answer.alarms);
+    drawProcesses(answer.processes);
     charts.forEach(drawChart);
     drawTables(answer);
 }

@@ -12,6 +12,7 @@ import sys
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import exporting  # noqa: E402
 import harness  # noqa: E402
+import workers  # noqa: E402
 
 SCRIPT = '<img src=x onerror="document.title=1"><script>document.title=2</script>'
 
@@ -61,6 +62,9 @@ def told(server):
     assert (2, "a list", "list") in big
     assert ["SET", SCRIPT] in [s["args"][:2] for s in now["slow"]], now["slow"]
     assert {d["db"]: d["keys"] for d in now["databases"]} == {0: 3, 2: 1}
+    assert 300000 < now["databases"][0]["bytes"] < 400000, now["databases"]
+    assert not any(k["key"].startswith("k") for k in now["hot"]), now["hot"]
+    server.expect_logged("status page: http://127.0.0.1:%d/" % server.metrics_port)
     disk = now["disk"]
     assert disk["changes"] > 3 and disk["log"] == 0 and disk["save_well"] == 1, disk
     assert now["server"]["ready"] and "exporter" in [p["process"] for p in now["processes"]]
@@ -83,6 +87,7 @@ def prefixes_and_clients(server):
         c.pipeline([("SET", "%d:x" % i, "") for i in range(3000)])
         c.pipeline([("SET", "<b>:%d" % i, "x" * 500) for i in range(2000)])
         large.command("CLIENT", "SETNAME", "<i>large</i>")
+        large.pipeline([("CLIENT", "SETINFO", "LIB-NAME", "a-library"), ("SELECT", 4)])
         large.pipeline([("MULTI",)] + [("SET", "x", "y" * 1000000)] * 5)
 
         def by_prefix():
@@ -99,7 +104,8 @@ def prefixes_and_clients(server):
         assert found[None]["keys"] >= 2500 and len(found) <= 11, found
         harness.wait_for("the large client", lambda: ask_status(server)["clients"][:1] and
                          ask_status(server)["clients"][0]["name"] == "<i>large</i>")
-        assert ask_status(server)["clients"][0]["bytes"] > 4000000
+        first = ask_status(server)["clients"][0]
+        assert first["bytes"] > 4000000 and (first["db"], first["library"]) == (4, "a-library")
 
 
 def refused():
@@ -121,6 +127,7 @@ def refused():
         # 50 divided by the time between two samples, a second if the exporter is not late
         assert 5 < sum(chart["refused"]) < 5000 and chart["refused"][-1] == 0, chart["refused"]
         assert 0.8 < sum(chart["refused"]) / sum(chart["errors"]) < 1.2, chart
+        assert ask_status(server)["errors"] == [{"code": "OOM", "count": 50}]
         values, _ = server.metrics()
         assert values["kvstash_refused_writes_total", (("limit", "memory"),)] == 50
         assert values["kvstash_refused_writes_total", (("limit", "disk"),)] == 0
@@ -157,13 +164,23 @@ def browse(server, who=""):
 
 def draws(server):
     """Charts with lines in them, tables with rows; no text has become markup."""
-    with server.connect():
+    def restarts():
+        history = ask_status(server)["history"]
+        return history["samples"][-1][history["names"].index("restarts")]
+
+    with server.connect() as c:
+        workers.end(c, 0)
+        harness.wait_for("the restart is counted", lambda: restarts() == 1)
+        c.command("LPUSH", SCRIPT, "to a string")
+        c.pipeline([("GET", SCRIPT)] * 5000)
         page = browse(server)
+    assert '<li class="restarted"><b>worker 0</b>up, 1 restart</li>' in page
+    assert page.index('id="processes"') < page.index('id="charts"') and ">WRONGTYPE<" in page
     assert re.search('id="state" role="status" class="good">serving<', page), page[:1000]
     lines = re.findall('<polyline class="line0" points="([^"]*)"', page)
     assert len(lines) >= 6 and max(len(points.split()) for points in lines) >= 3, lines
     body = page[page.index("<body"):page.index("<template")]
-    for table in ("commands", "hot", "big", "slow", "databases", "processes", "clients", "disk",
+    for table in ("commands", "hot", "big", "slow", "databases", "errors", "clients", "disk",
                   "prefixes"):
         rows = re.search('<table id="%s">.*?<tbody>(.*?)</tbody>' % table, body, re.DOTALL).group(1)
         assert rows.count("<td") > 1, (table, rows)
