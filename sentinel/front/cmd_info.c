@@ -29,8 +29,7 @@ put_server(struct buf *b, const struct sentinel *s)
     int64_t up = (clock_ms() - s->started_ms) / SECOND_MS;
     uname(&os);
     buf_printf(b,
-        "redis_version:" REDIS_VERSION
-        "\r\nredis_mode:sentinel\r\nkvstash_version:" KVSTASH_VERSION
+        "redis_version:" REDIS_VERSION "\r\nredis_mode:sentinel\r\nkvstash_version:" KVSTASH_VERSION
         "\r\nos:%s %s %s\r\narch_bits:%zu\r\nprocess_id:%d\r\nrun_id:%s\r\ntcp_port:%" PRId64
         "\r\nserver_time_usec:%" PRId64 "\r\nuptime_in_seconds:%" PRId64
         "\r\nuptime_in_days:%" PRId64 "\r\nconfig_file:%s\r\n",
