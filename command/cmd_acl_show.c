@@ -14,10 +14,8 @@
 
 /* ---- GETUSER --------------------------------------------------------------------------------- */
 
-typedef void text_fn(struct buf *out, const struct acl_selector *s);
-
 static void
-reply_text(struct cmd *c, const char *name, text_fn *text, const struct acl_selector *s)
+reply_text(struct cmd *c, const char *name, acl_text_fn *text, const struct acl_selector *s)
 {
     struct buf b;
     buf_init(&b);
@@ -31,7 +29,7 @@ reply_text(struct cmd *c, const char *name, text_fn *text, const struct acl_sele
 static void
 reply_selector(struct cmd *c, const struct acl_selector *s)
 {
-    reply_text(c, "commands", acl_text_commands, s);
+    reply_text(c, "commands", acl_store_style(c->engine), s);
     reply_text(c, "keys", acl_text_keys, s);
     reply_text(c, "channels", acl_text_channels, s);
 }
@@ -106,19 +104,27 @@ cmd_acl_users(struct cmd *c)
 
 /* ---- CAT ------------------------------------------------------------------------------------- */
 
-/* The commands that exist; others have a category too, but nobody could run them. */
+/* Returns how many names it has written: one or none. */
+static size_t
+reply_if_in(struct cmd *c, const struct command_row *row, uint32_t category)
+{
+    if (!(command_acl(row) & category))
+        return 0;
+    resp_out_bulk_str(c->out, row->name);
+    return 1;
+}
+
+/* The commands that COMMAND lists; others have a category too, but nobody could run them. */
 static void
 reply_category(struct cmd *c, uint32_t category)
 {
     struct resp_deferred place = resp_out_deferred_begin(c->out);
     size_t n = 0;
-    for (unsigned i = 0; i < acl_commands_count(); i++) {
-        const struct acl_command *command = acl_commands_at(i);
-        if (!(command->categories & category) ||
-            !command_find_full(command->name, strlen(command->name)))
-            continue;
-        resp_out_bulk_str(c->out, command->name);
-        n++;
+    for (size_t i = 0; i < command_count(); i++) {
+        const struct command_row *row = command_at(i);
+        n += reply_if_in(c, row, category);
+        for (const struct command_row *sub = NULL; (sub = command_next_sub(c->engine, row, sub));)
+            n += reply_if_in(c, sub, category);
     }
     resp_out_deferred_array(c->out, place, n);
 }

@@ -5,12 +5,14 @@
  * Process: workers. Locks: none; the table is constant.
  */
 #include <ctype.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
+#include "command/cmd_module.h"
 #include "lib/base/buf.h"
 #include "lib/base/glob.h"
+#include "runtime/acl/acl_commands.h"
 #include "types/common/cmd_rows.h"
 #include "runtime/server/cmd.h"
 #include "runtime/server/command_keys.h"
@@ -21,9 +23,6 @@
 static const char *const flag_names[] = {"write", "readonly", "denyoom", "admin", "pubsub", "noscript", "blocking",
     "loading", "stale", "skip_monitor", "skip_slowlog", "asking", "fast", "no_auth", "no_mandatory_keys",
     "no_async_loading", "no_multi", "movablekeys", "allow_busy"};
-static const char *const acl_names[] = {"@keyspace", "@read", "@write", "@set", "@sortedset", "@list", "@hash", "@string",
-    "@bitmap", "@hyperloglog", "@geo", "@stream", "@pubsub", "@admin", "@fast", "@slow", "@blocking", "@dangerous",
-    "@connection", "@transaction", "@scripting"};
 static const char *const key_flag_names[] = {"RO", "RW", "OW", "RM", "access", "update", "insert", "delete", "not_key",
     "incomplete", "variable_flags"};
 static const char *const arg_flag_names[] = {"optional", "multiple", "multiple_token"};
@@ -140,36 +139,38 @@ out_tips(struct resp_out *out, const char *const *tips)
         resp_out_bulk_str(out, tips[i]);
 }
 
-static size_t
-subs_of(const struct command_row *row)
+static void
+out_categories(struct resp_out *out, uint32_t categories)
 {
-    size_t n = 0;
-    for (const struct command_row *sub = row->subs; sub && sub->name; sub++)
-        n += sub->run != NULL;
-    return n;
+    resp_out_set(out, (size_t)__builtin_popcount(categories));
+    for (; categories; categories &= categories - 1) {
+        char name[32];
+        snprintf(name, sizeof name, "@%s", acl_category_name((unsigned)__builtin_ctz(categories)));
+        resp_out_simple(out, name);
+    }
 }
 
 static void
-out_info(struct resp_out *out, const struct command_row *row)
+out_info(struct cmd *c, const struct command_row *row)
 {
+    struct resp_out *out = c->out;
     resp_out_array(out, 10);
     resp_out_bulk_str(out, row->name);
     resp_out_int(out, row->arity);
-    out_bits(out, (uint32_t)row->flags, NAMES(flag_names));
+    out_bits(out, (uint32_t)command_flags(c->engine, row), NAMES(flag_names));
     resp_out_int(out, row->first);
     resp_out_int(out, row->last);
     resp_out_int(out, row->step);
-    out_bits(out, command_acl(row), NAMES(acl_names));
+    out_categories(out, command_acl(row));
     out_tips(out, row->tips);
     out_key_specs(out, row->keys);
     if (!row->subs) {
         resp_out_set(out, 0);
         return;
     }
-    resp_out_array(out, subs_of(row));
-    for (const struct command_row *sub = row->subs; sub->name; sub++)
-        if (sub->run)
-            out_info(out, sub);
+    resp_out_array(out, command_sub_count(c->engine, row));
+    for (const struct command_row *sub = NULL; (sub = command_next_sub(c->engine, row, sub));)
+        out_info(c, sub);
 }
 
 void
@@ -177,7 +178,7 @@ cmd_command(struct cmd *c)
 {
     resp_out_array(c->out, command_count());
     for (size_t i = 0; i < command_count(); i++)
-        out_info(c->out, command_at(i));
+        out_info(c, command_at(i));
 }
 
 void
@@ -191,7 +192,7 @@ cmd_command_info(struct cmd *c)
     for (int i = 2; i < c->argc; i++) {
         const struct command_row *row = command_find_full(cmd_arg(c, i), cmd_arg_len(c, i));
         if (row)
-            out_info(c->out, row);
+            out_info(c, row);
         else
             resp_out_null(c->out);
     }
@@ -255,22 +256,22 @@ out_history(struct resp_out *out, const struct command_history *history)
     }
 }
 
-static void out_doc(struct resp_out *out, const struct command_row *row);
+static void out_doc(struct cmd *c, const struct command_row *row);
 
 static void
-out_sub_docs(struct resp_out *out, const struct command_row *row)
+out_sub_docs(struct cmd *c, const struct command_row *row)
 {
-    resp_out_bulk_str(out, "subcommands");
-    resp_out_map(out, subs_of(row));
-    for (const struct command_row *sub = row->subs; sub->name; sub++)
-        if (sub->run)
-            out_doc(out, sub);
+    resp_out_bulk_str(c->out, "subcommands");
+    resp_out_map(c->out, command_sub_count(c->engine, row));
+    for (const struct command_row *sub = NULL; (sub = command_next_sub(c->engine, row, sub));)
+        out_doc(c, sub);
 }
 
 /* The name and the map of what is to be said about it. */
 static void
-out_doc(struct resp_out *out, const struct command_row *row)
+out_doc(struct cmd *c, const struct command_row *row)
 {
+    struct resp_out *out = c->out;
     size_t members = 3 + (row->complexity != NULL) + (row->doc_flags != 0) + (row->deprecated_since != NULL) +
         (row->replaced_by != NULL) + (row->history != NULL) + (row->args != NULL) + (row->subs != NULL);
     resp_out_bulk_str(out, row->name);
@@ -295,7 +296,7 @@ out_doc(struct resp_out *out, const struct command_row *row)
         out_args(out, row->args);
     }
     if (row->subs)
-        out_sub_docs(out, row);
+        out_sub_docs(c, row);
 }
 
 void
@@ -305,7 +306,7 @@ cmd_command_docs(struct cmd *c)
     if (c->argc == 2) {
         resp_out_map(c->out, command_count());
         for (size_t i = 0; i < command_count(); i++)
-            out_doc(c->out, command_at(i));
+            out_doc(c, command_at(i));
         return;
     }
     struct resp_deferred place = resp_out_deferred_begin(c->out);
@@ -313,7 +314,7 @@ cmd_command_docs(struct cmd *c)
         const struct command_row *row = command_find_full(cmd_arg(c, i), cmd_arg_len(c, i));
         if (!row)
             continue;
-        out_doc(c->out, row);
+        out_doc(c, row);
         n++;
     }
     resp_out_deferred_map(c->out, place, n);
@@ -323,6 +324,7 @@ cmd_command_docs(struct cmd *c)
 
 struct list_filter {
     uint32_t acl;        /* any of these categories; 0: whatever */
+    const struct module *module;
     struct buf pattern;  /* in lower case */
     bool everything, by_pattern;
 };
@@ -332,6 +334,8 @@ list_wants(const struct list_filter *f, const struct command_row *row)
 {
     if (f->everything)
         return true;
+    if (f->module)
+        return modules_has_command(f->module, row);
     if (f->by_pattern) {
         size_t len = buf_pending(&f->pattern);
         return glob_match(len ? buf_head(&f->pattern) : "", len, row->name, strlen(row->name));
@@ -339,15 +343,13 @@ list_wants(const struct list_filter *f, const struct command_row *row)
     return (command_acl(row) & f->acl) != 0;
 }
 
-/* FILTERBY's two words. False: an error was replied. No modules can be loaded, so none has commands. */
+/* FILTERBY's two words. False: an error was replied. */
 static bool
 list_filter(struct cmd *c, struct list_filter *f)
 {
     size_t len = cmd_arg_len(c, 4);
     if (cmd_arg_is(c, 3, "aclcat")) {
-        for (size_t i = 0; i < sizeof acl_names / sizeof acl_names[0]; i++)
-            if (strlen(acl_names[i]) == len + 1 && strncasecmp(acl_names[i] + 1, cmd_arg(c, 4), len) == 0)
-                f->acl = 1u << i;
+        f->acl = acl_category_find(cmd_arg(c, 4), len);
     } else if (cmd_arg_is(c, 3, "pattern")) {
         f->by_pattern = true;
         buf_append(&f->pattern, cmd_arg(c, 4), len);
@@ -357,7 +359,9 @@ list_filter(struct cmd *c, struct list_filter *f)
             cmd_error(c, "ERR no private memory for the pattern");
             return false;
         }
-    } else if (!cmd_arg_is(c, 3, "module")) {
+    } else if (cmd_arg_is(c, 3, "module")) {
+        f->module = modules_find(c->engine, &c->argv[4]);
+    } else {
         cmd_error_syntax(c);
         return false;
     }
@@ -380,8 +384,8 @@ cmd_command_list(struct cmd *c)
             const struct command_row *row = command_at(i);
             if (list_wants(&f, row) && ++n)
                 resp_out_bulk_str(c->out, row->name);
-            for (const struct command_row *sub = row->subs; sub && sub->name; sub++)
-                if (sub->run && list_wants(&f, sub) && ++n)
+            for (const struct command_row *sub = NULL; (sub = command_next_sub(c->engine, row, sub));)
+                if (list_wants(&f, sub) && ++n)
                     resp_out_bulk_str(c->out, sub->name);
         }
         resp_out_deferred_array(c->out, place, n);

@@ -4,6 +4,7 @@
  */
 #include <stdlib.h>
 
+#include "command/cmd_module.h"
 #include "lib/base/decimal.h"
 #include "runtime/clients/clients.h"
 #include "runtime/clients/cmd_client.h"
@@ -136,7 +137,7 @@ hello_reply(struct cmd *c)
     resp_out_bulk_str(c->out, "role");
     resp_out_bulk_str(c->out, replica_told_role(c->engine).host[0] ? "replica" : "master");
     resp_out_bulk_str(c->out, "modules");
-    resp_out_array(c->out, 0);
+    cmd_module_list(c);
     if (zone[0]) {
         resp_out_bulk_str(c->out, "availability_zone");
         resp_out_bulk_str(c->out, zone);

@@ -181,6 +181,7 @@ restore_value(struct restore *r, struct type_rdb *d)
         resp_out_ok(c->out);
         return;
     }
+    unsigned was = keyspace_type(&r->ref);
     int done = build_value(r, d);
     if (done < 0)
         return;
@@ -191,6 +192,7 @@ restore_value(struct restore *r, struct type_rdb *d)
     }
     evict_restore(c->engine, r->ref.place.clock, r->idle_s, r->freq);
     keyspace_changed(c, &r->ref, KEYSPACE_GENERIC, "restore", 1);
+    keyspace_overwritten(c, &r->ref, was, d->type);
     restore_effect(r);
     resp_out_ok(c->out);
 }

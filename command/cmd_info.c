@@ -13,9 +13,11 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "command/cmd_module.h"
 #include "lib/base/buf.h"
 #include "lib/base/clock.h"
 #include "lib/base/version.h"
+#include "shm/shm_timed.h"
 #include "types/common/cmd_rows.h"
 #include "command/metrics.h"
 #include "runtime/lua/function_engine.h"
@@ -285,6 +287,19 @@ stats_traffic(struct info *i)
     fields(i, "rejected_connections sync_full sync_partial_ok sync_partial_err");
 }
 
+/* Valkey has this number in each line of "keyspace". Programs that read these lines count their
+ * fields, so here it is a line of its own, for all databases. */
+static void
+stats_volatile_items(struct info *i)
+{
+    struct shm_region *r = i->engine->region;
+    uint64_t keys = 0;
+    for (unsigned db = 0; db < r->databases; db++)
+        for (unsigned shard = 0; shard < r->nshards; shard++)
+            keys += shm_timed_count(r, shard, db);
+    FIELD(i, "keys_with_volatile_items:%lu", (unsigned long)keys);
+}
+
 static void
 info_stats(struct info *i)
 {
@@ -294,6 +309,7 @@ info_stats(struct info *i)
     stats_traffic(i);
     fields(i, "expired_keys expired_subkeys");
     FIELD(i, "expired_fields:%lu", SUM(i, expired_fields)); /* the same, as Valkey calls it */
+    stats_volatile_items(i);
     buf_append_str(i->text, "expired_stale_perc:0.00\r\n");
     fields(i, "expired_time_cap_reached_count");
     FIELD(i, "expire_cycle_cpu_milliseconds:%lu", SUM(i, expire_ns) / 1000000);
@@ -337,7 +353,8 @@ info_cpu(struct info *i)
 static void
 info_modules(struct info *i)
 {
-    (void)i;
+    for (const struct module *m = modules_listed(i->engine); m->name; m++)
+        FIELD(i, "module:name=%s,ver=%d,api=1,filters=0,usedby=[],using=[],options=[]", m->name, m->version);
 }
 
 /* ---- commands and errors ---------------------------------------------------------------------------------------------------- */
@@ -410,8 +427,7 @@ info_keyspace(struct info *i)
         buf_printf(i->text, "db%u:keys=%lu,expires=%lu,avg_ttl=%ld", db, (unsigned long)d.keys, (unsigned long)d.expiring,
             (long)d.mean_ttl_ms);
         if (d.timed > 0 || redis_is(i->engine, REDIS_7_4))
-            buf_printf(i->text, ",subexpiry=%lu,keys_with_volatile_items=%lu", (unsigned long)d.timed,
-                (unsigned long)d.timed); /* Redis's name, and Valkey's */
+            buf_printf(i->text, ",subexpiry=%lu", (unsigned long)d.timed);
         buf_append_str(i->text, "\r\n");
     }
 }

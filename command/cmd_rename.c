@@ -124,10 +124,12 @@ rename_key(struct cmd *c, bool nx)
     if (keyspace_write(c, 1, &to) && nx)
         return 0;
     keyspace_write(c, 0, &from); /* again: an expired `to` may have been deleted */
+    unsigned was = keyspace_type(&to), is = keyspace_type(&from);
     if (!move_value(c, &from, &to))
         return -1;
     keyspace_changed(c, &from, KEYSPACE_GENERIC, "rename_from", 1);
     keyspace_changed(c, &to, KEYSPACE_GENERIC, "rename_to", 0);
+    keyspace_overwritten(c, &to, was, is);
     return 1;
 }
 
@@ -191,12 +193,14 @@ copy_key(struct cmd *c)
         return;
     }
     keyspace_peek(c, 0, &from); /* again: an expired `to` may have been deleted */
+    unsigned was = keyspace_type(&to), is = keyspace_type(&from);
     if (!may_copy(c, &from, &to, &carry))
         return;
     tell_new(c, &to);
     if (!copy_value(c, &from, &to, carry))
         return;
     keyspace_changed(c, &to, KEYSPACE_GENERIC, "copy_to", 1);
+    keyspace_overwritten(c, &to, was, is);
     resp_out_int(c->out, 1);
 }
 

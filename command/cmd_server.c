@@ -6,18 +6,42 @@
 #include <sys/time.h>
 
 #include "lib/base/version.h"
+#include "runtime/server/redis_version.h"
 #include "types/common/cmd_rows.h"
 #include "runtime/server/cmd.h"
 #include "runtime/server/control.h"
 
-void
-cmd_time(struct cmd *c)
+#define US_PER_S 1000000
+
+static int64_t
+wall_us(void)
 {
     struct timeval t;
     gettimeofday(&t, NULL);
+    return (int64_t)t.tv_sec * US_PER_S + t.tv_usec;
+}
+
+/* Since Redis 7.2 the time stands still in a script. It lies within the millisecond by which the
+ * script's keys expire, and has microseconds too, because scripts make unique names of it. */
+static int64_t
+script_time_us(struct cmd *c)
+{
+    struct exec_state *x = &c->engine->exec;
+    if (x->script_time_us == 0) {
+        int64_t latest = cmd_now(c) * 1000 + 999, now = wall_us();
+        x->script_time_us = now < latest ? now : latest;
+    }
+    return x->script_time_us;
+}
+
+void
+cmd_time(struct cmd *c)
+{
+    bool stands = c->engine->exec.in_script && redis_is(c->engine, REDIS_7_2);
+    int64_t us = stands ? script_time_us(c) : wall_us();
     resp_out_array(c->out, 2);
-    resp_out_bulkf(c->out, "%ld", (long)t.tv_sec);
-    resp_out_bulkf(c->out, "%ld", (long)t.tv_usec);
+    resp_out_bulkf(c->out, "%ld", (long)(us / US_PER_S));
+    resp_out_bulkf(c->out, "%ld", (long)(us % US_PER_S));
 }
 
 /* ---- LOLWUT ------------------------------------------------------------------------------------------------------- */
@@ -58,7 +82,7 @@ cmd_lolwut(struct cmd *c)
         }
         buf_append_str(&text, "================================================\n");
     }
-    buf_append_str(&text, "kv-stash " KVSTASH_VERSION ", Redis ver. 7.0.15\n");
+    buf_printf(&text, "kv-stash " KVSTASH_VERSION ", Redis ver. %s\n", c->engine->control->redis_version);
     if (buf_failed(&text))
         cmd_error(c, "ERR no private memory for the drawing");
     else

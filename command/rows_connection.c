@@ -126,7 +126,7 @@ static const struct command_row client_rows[] = {
     {0},
 };
 
-/* Redis 7.0 has none of these: COMMAND and HELP leave them out, docs/ tells about them. */
+/* Redis 7.0 has none of these. Those without `since` are our own: COMMAND and HELP leave them out. */
 static const struct command_row client_own_rows[] = {
     {.name = "client|capa", .run = cmd_client_capa, .arity = -3,
         .flags = CMD_NOSCRIPT | CMD_LOADING | CMD_STALE | CMD_ALLOW_BUSY,

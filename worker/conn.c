@@ -293,6 +293,7 @@ sent(struct conn *c, struct buf *out, size_t n)
     c->active = ev_now(c->worker->loop);
     count(&slot_of(c)->writes, 1);
     count(&slot_of(c)->bytes_out, n);
+    c->session.record->net_out += n;
     if (n > REPLIES_KEPT && buf_pending(&c->out) == 0 && !buf_failed(&c->out)) /* else is_lost looks at it */
         give_back(c); /* now, so that the next long reply is made where this one was: the processor has that memory at hand */
 }
@@ -504,6 +505,7 @@ was_read(struct conn *c, ssize_t n)
         c->active = ev_now(c->worker->loop);
         count(&slot_of(c)->reads, 1);
         count(&slot_of(c)->bytes_in, (uint64_t)n);
+        c->session.record->net_in += (uint64_t)n;
         if (!is_too_much(c, input_bytes(c)))
             return true;
         conn_close(c);

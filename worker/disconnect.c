@@ -99,13 +99,14 @@ struct reason {
 };
 
 static void
-tell_view(enum disconnect_kind kind, const struct client_view *v, const struct reason *why)
+tell_view(const struct worker *w, enum disconnect_kind kind, const struct client_view *v,
+    const struct reason *why)
 {
     const struct kind *k = &kinds[kind];
     struct log_record r;
     struct buf client;
     buf_init(&client);
-    clients_line(&client, v, clock_wall_ms());
+    clients_line(&w->engine, &client, v, clock_wall_ms());
     log_begin(&r, k->level, "%s%.*s%s%s", k->before, (int)buf_pending(&client),
         buf_pending(&client) ? buf_head(&client) : "", k->behind, why->text);
     buf_destroy(&client);
@@ -121,7 +122,7 @@ static void
 tell(struct conn *c, enum disconnect_kind kind, const struct reason *why)
 {
     struct client_view v = view_of(c);
-    tell_view(kind, &v, why);
+    tell_view(c->worker, kind, &v, why);
 }
 
 /* The beginning of what it sent, without what may be a password. */
@@ -200,7 +201,7 @@ disconnect_largest(struct worker *w, const struct client_view *v, uint64_t all, 
         ": it is the largest; the buffers of all clients take %lu bytes, and may take %lu "
         "(maxmemory-clients, or what the machine can spare)",
         (unsigned long)all, (unsigned long)limit);
-    tell_view(DISCONNECT_MEMORY, v, &why);
+    tell_view(w, DISCONNECT_MEMORY, v, &why);
 }
 
 void

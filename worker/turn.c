@@ -328,6 +328,7 @@ run(struct conn *c, const struct resp_request *request, int first, int end)
             return park(c, request, i, end);
         }
         c->offload_never = false;
+        s->record->commands++;
         if (r == EXEC_CLOSE || (s->flags & SESSION_CLOSE_NOW)) {
             if (s->flags & SESSION_CLOSE_NOW)
                 disconnect_asked(c);

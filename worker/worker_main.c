@@ -18,6 +18,7 @@
 #include "lib/base/ticks.h"
 #include "runtime/clients/clients.h"
 #include "replication/cluster/cluster.h"
+#include "runtime/clients/waiting.h"
 #include "runtime/exec/evict.h"
 #include "runtime/server/descriptors.h"
 #include "runtime/server/order.h"
@@ -238,8 +239,10 @@ close_killed(struct worker *w)
         }
         conn_close(c);
     }
-    if (changes)
-        acl_users_swept(&w->engine, changes);
+    if (!changes)
+        return;
+    waiting_check_rights(&w->engine);
+    acl_users_swept(&w->engine, changes);
 }
 
 /* Asked by a command to have another worker look at something. */

@@ -15,6 +15,7 @@
 #include "replication/replica/managed.h"
 #include "runtime/server/cmd.h"
 #include "runtime/server/order.h"
+#include "runtime/server/param_check.h"
 
 #define PORT_MAX 65535
 
@@ -161,6 +162,10 @@ take_option(struct cmd *c, struct link *l, int i)
             cmd_error(c,
                 "ERR REPLCONF ip-address provided by replica instance is too long: %lu bytes",
                 (unsigned long)cmd_arg_len(c, i + 1));
+            return false;
+        }
+        if (!param_is_line(cmd_arg(c, i + 1), cmd_arg_len(c, i + 1))) {
+            cmd_error(c, "ERR REPLCONF ip-address must not contain control characters");
             return false;
         }
         memset(l->passage.ip, 0, sizeof l->passage.ip);

@@ -17,6 +17,7 @@
 #include "replication/replica/replica_info.h"
 #include "runtime/server/cmd.h"
 #include "runtime/server/order.h"
+#include "runtime/server/param_check.h"
 
 #define PORT_MAX 65535
 #define COPY_MS 30000
@@ -86,7 +87,8 @@ read_role(struct cmd *c, struct replica_role *role)
         return true;
     if (!cmd_arg_int_range(c, 2, 0, PORT_MAX, &port, "ERR Invalid master port"))
         return false;
-    if (cmd_arg_len(c, 1) >= sizeof role->host || memchr(cmd_arg(c, 1), 0, cmd_arg_len(c, 1))) {
+    if (cmd_arg_len(c, 1) >= sizeof role->host ||
+        !param_is_line(cmd_arg(c, 1), cmd_arg_len(c, 1))) {
         cmd_error(c, "ERR Invalid master host");
         return false;
     }

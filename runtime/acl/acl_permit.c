@@ -1,6 +1,7 @@
 /* acl_permit.c - see acl_permit.h. */
 #include "runtime/acl/acl_permit.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "runtime/acl/acl_audit.h"
@@ -49,22 +50,26 @@ check_rights(const struct check_request *q)
         s->flags |= SESSION_CLOSE_NOW;
         return true;
     }
-    switch (ask(q->engine, s, s->multi ? ACL_IN_MULTI : ACL_TOPLEVEL, q->row, q->argc, q->argv)) {
-    case ACL_ALLOWED:
+    char error[ACL_PERMIT_ERROR_MAX];
+    if (acl_permit_request(q->engine, s, q->row, q->argc, q->argv, error))
         return false;
-    case ACL_DENIED_KEY:
-        resp_out_error(q->out,
-            "NOPERM this user has no permissions to access one of the keys used as arguments");
-        break;
-    case ACL_DENIED_CHANNEL:
-        resp_out_error(q->out,
-            "NOPERM this user has no permissions to access one of the channels used as arguments");
-        break;
-    default:
-        resp_out_errorf(
-            q->out, "NOPERM this user has no permissions to run the '%s' command", q->row->name);
-    }
+    resp_out_error(q->out, error);
     return true;
+}
+
+bool
+acl_permit_request(struct engine *e, struct session *s, const struct command_row *row, int argc,
+    const struct resp_arg *argv, char error[ACL_PERMIT_ERROR_MAX])
+{
+    enum acl_denied denied = ask(e, s, s->multi ? ACL_IN_MULTI : ACL_TOPLEVEL, row, argc, argv);
+    if (denied == ACL_DENIED_KEY || denied == ACL_DENIED_CHANNEL)
+        snprintf(error, ACL_PERMIT_ERROR_MAX,
+            "NOPERM this user has no permissions to access one of the %s used as arguments",
+            denied == ACL_DENIED_KEY ? "keys" : "channels");
+    else if (denied)
+        snprintf(error, ACL_PERMIT_ERROR_MAX,
+            "NOPERM this user has no permissions to run the '%s' command", row->name);
+    return !denied;
 }
 
 bool

@@ -8,6 +8,11 @@
 
 #include "runtime/acl/acl_users.h"
 
+/* May it run this request, with the rights of its last look at its user? False: `error` has the
+ * reply, and ACL LOG has an entry. */
+#define ACL_PERMIT_ERROR_MAX 128
+bool acl_permit_request(struct engine *e, struct session *s, const struct command_row *row,
+    int argc, const struct resp_arg *argv, char error[ACL_PERMIT_ERROR_MAX]);
 /* May it run this command of EXEC, whose rights may have changed since MULTI? False: an error was
  * replied. */
 bool acl_permit_queued(struct cmd *c);

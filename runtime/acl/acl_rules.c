@@ -6,6 +6,7 @@
 #include "runtime/acl/acl_rules.h"
 
 #include <ctype.h>
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
@@ -62,6 +63,7 @@ all_commands(struct acl_selector *s, bool allow)
     memset(&s->commands, allow ? 0xFF : 0, sizeof s->commands);
     s->flags = allow ? s->flags | ACL_ALL_COMMANDS : s->flags & ~(uint32_t)ACL_ALL_COMMANDS;
     acl_items_clear(&s->firsts);
+    acl_items_clear(&s->rules);
 }
 
 static void
@@ -211,7 +213,7 @@ allow_part(struct acl_selector *s, const char *name, size_t len, const char *bar
 }
 
 static enum acl_wrong
-change_commands(struct acl_selector *s, const char *rule, size_t len)
+put_rule(struct acl_selector *s, const char *rule, size_t len)
 {
     bool allow = rule[0] == '+';
     if (len > 1 && rule[1] == '@')
@@ -223,6 +225,40 @@ change_commands(struct acl_selector *s, const char *rule, size_t len)
     if (command >= 0)
         put_command(s, (unsigned)command, allow);
     return command >= 0 ? ACL_RIGHT : ACL_WRONG_NAME;
+}
+
+/* Is the rule about this command or category, or about a subcommand or first argument of it? */
+static bool
+is_about(const struct acl_item *rule, const char *name, size_t len)
+{
+    return rule->len >= len && memcmp(rule->text, name, len) == 0 &&
+        (rule->len == len || (rule->text[len] == '|' && !memchr(name, '|', len)));
+}
+
+/* The new rule replaces the earlier ones that it overrides by name, so the list does not grow when a
+ * rule is given again and again. */
+static enum acl_wrong
+remember_rule(struct acl_selector *s, const char *rule, size_t len)
+{
+    size_t name_len = len - 1;
+    char *name = malloc(name_len);
+    if (!name)
+        return ACL_WRONG_MEMORY;
+    for (size_t i = 0; i < name_len; i++)
+        name[i] = (char)tolower((unsigned char)rule[1 + i]);
+    for (unsigned i = s->rules.n; i-- > 0;)
+        if (is_about(s->rules.at[i], name, name_len))
+            acl_items_remove(&s->rules, i);
+    bool ok = acl_items_add(&s->rules, rule[0] == '+', name, name_len);
+    free(name);
+    return added(ok);
+}
+
+static enum acl_wrong
+change_commands(struct acl_selector *s, const char *rule, size_t len)
+{
+    enum acl_wrong wrong = put_rule(s, rule, len);
+    return wrong ? wrong : remember_rule(s, rule, len);
 }
 
 /* ---- selectors ------------------------------------------------------------------------------- */

@@ -10,6 +10,7 @@
 #include "runtime/acl/acl_text.h"
 #include "runtime/server/channels.h"
 #include "runtime/server/control.h"
+#include "runtime/server/redis_version.h"
 #include "runtime/value/type_field.h"
 
 /* The users are those of this start, which all children inherit. */
@@ -34,6 +35,12 @@ static struct shm_tree
 tree(const struct engine *e)
 {
     return shm_tree_of_common(e->region, TREE);
+}
+
+acl_text_fn *
+acl_store_style(const struct engine *e)
+{
+    return redis_is(e, REDIS_7_2) ? acl_text_commands_given : acl_text_commands_summary;
 }
 
 uint64_t
@@ -160,7 +167,7 @@ gather_stored(struct engine *e, struct acl_lines *l)
 
 /* Those of the start. */
 static void
-gather_first(struct acl_lines *l)
+gather_first(const struct engine *e, struct acl_lines *l)
 {
     l->line = calloc(acl_start_count(), sizeof *l->line);
     for (; l->line && l->n < acl_start_count(); l->n++) {
@@ -169,7 +176,7 @@ gather_first(struct acl_lines *l)
         *line = (struct acl_line){.name = (const char *)l->bytes.len, .name_len = u->name_len};
         buf_append(&l->bytes, u->name, u->name_len);
         line->rules = (const char *)l->bytes.len;
-        acl_text_user(&l->bytes, u);
+        acl_text_user(&l->bytes, u, acl_store_style(e));
         line->rules_len = l->bytes.len - (size_t)line->rules;
     }
 }
@@ -184,7 +191,7 @@ acl_store_list(struct engine *e, struct acl_lines *l)
     if (l->changes > 0)
         gather_stored(e, l);
     else
-        gather_first(l);
+        gather_first(e, l);
     channels_unlock(e);
     if (!l->line || buf_failed(&l->bytes)) {
         acl_lines_close(l);
@@ -248,7 +255,7 @@ acl_store_put(struct engine *e, const struct acl_user *u)
     struct head head = {u->id, u->revoked, acl_shared(e->control)->changes};
     buf_init(&record);
     buf_append(&record, &head, sizeof head);
-    acl_text_user(&record, u);
+    acl_text_user(&record, u, acl_store_style(e));
     bool ok = !buf_failed(&record) && !u->failed;
     if (!ok)
         e->tx.want = SHM_WANT_HEAP;

@@ -15,7 +15,7 @@
 #ifndef KVSTASH_ACL_ACL_STORE_H
 #define KVSTASH_ACL_ACL_STORE_H
 
-#include "runtime/acl/acl_user.h"
+#include "runtime/acl/acl_text.h"
 #include "runtime/server/engine.h"
 #include "runtime/server/part.h"
 
@@ -30,6 +30,9 @@ acl_shared(const struct control_sh *c)
 {
     return part_shared(c, PART_acl);
 }
+
+/* How the announced version of Redis writes rules on commands. The records have them so, too. */
+acl_text_fn *acl_store_style(const struct engine *e);
 
 /* ---- reading ---- */
 

@@ -83,7 +83,18 @@ put_firsts(struct buf *out, size_t begin, const struct acl_selector *s, unsigned
 }
 
 void
-acl_text_commands(struct buf *out, const struct acl_selector *s)
+acl_text_commands_given(struct buf *out, const struct acl_selector *s)
+{
+    size_t begin = out->len;
+    put_str(out, begin, acl_set_has(&s->commands, ACL_COMMANDS_FUTURE) ? "+" : "-", "@all");
+    for (unsigned i = 0; i < s->rules.n; i++) {
+        const struct acl_item *rule = s->rules.at[i];
+        put(out, begin, rule->what ? "+" : "-", rule->text, rule->len);
+    }
+}
+
+void
+acl_text_commands_summary(struct buf *out, const struct acl_selector *s)
 {
     size_t begin = out->len;
     bool adds = !acl_set_has(&s->commands, ACL_COMMANDS_FUTURE);
@@ -127,7 +138,7 @@ acl_text_channels(struct buf *out, const struct acl_selector *s)
 }
 
 static void
-put_selector(struct buf *out, const struct acl_selector *s)
+put_selector(struct buf *out, const struct acl_selector *s, acl_text_fn *style)
 {
     size_t begin = out->len;
     acl_text_keys(out, s);
@@ -137,21 +148,21 @@ put_selector(struct buf *out, const struct acl_selector *s)
         buf_append_str(out, s->channels.n ? "resetchannels " : "resetchannels");
     acl_text_channels(out, s);
     buf_append(out, " ", 1);
-    acl_text_commands(out, s);
+    style(out, s);
 }
 
 void
-acl_text_user(struct buf *out, const struct acl_user *u)
+acl_text_user(struct buf *out, const struct acl_user *u, acl_text_fn *style)
 {
     for (unsigned i = 0; i < ACL_USER_FLAGS; i++)
         if (u->flags >> i & 1)
             buf_printf(out, "%s ", acl_text_flags[i]);
     for (unsigned i = 0; i < u->passwords.n; i++)
         buf_printf(out, "#%s ", u->passwords.at[i]->text);
-    put_selector(out, &u->selector[0]);
+    put_selector(out, &u->selector[0], style);
     for (unsigned i = 1; i < u->selectors; i++) {
         buf_append_str(out, " (");
-        put_selector(out, &u->selector[i]);
+        put_selector(out, &u->selector[i], style);
         buf_append_str(out, ")");
     }
 }
@@ -162,5 +173,5 @@ acl_text_line(struct buf *out, const struct acl_user *u)
     buf_append_str(out, "user ");
     buf_append(out, u->name, u->name_len);
     buf_append_str(out, " ");
-    acl_text_user(out, u);
+    acl_text_user(out, u, acl_text_commands_given);
 }

@@ -147,6 +147,7 @@ clear_selector(struct acl_selector *s)
     acl_items_clear(&s->keys);
     acl_items_clear(&s->channels);
     acl_items_clear(&s->firsts);
+    acl_items_clear(&s->rules);
 }
 
 void
@@ -165,7 +166,7 @@ copy_selector(struct acl_user *to, const struct acl_selector *from)
     s->flags = from->flags;
     s->commands = from->commands;
     return copy_items(&s->keys, &from->keys) && copy_items(&s->channels, &from->channels) &&
-        copy_items(&s->firsts, &from->firsts);
+        copy_items(&s->firsts, &from->firsts) && copy_items(&s->rules, &from->rules);
 }
 
 /* ---- users ----------------------------------------------------------------------------------- */

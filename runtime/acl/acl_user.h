@@ -35,9 +35,9 @@ enum acl_selector_flag {
 
 enum acl_key_right { ACL_KEY_READ = 1 << 0, ACL_KEY_WRITE = 1 << 1 };
 
-/* A pattern, a password's hash, or a first argument. */
+/* A pattern, a password's hash, a first argument, or a rule. */
 struct acl_item {
-    uint32_t what; /* a key pattern's rights; the command of a first argument */
+    uint32_t what; /* a key pattern's rights; the command of a first argument; a rule allows: 1 */
     uint32_t len;
     char text[]; /* with a NUL behind it */
 };
@@ -55,6 +55,9 @@ struct acl_selector {
     struct acl_items keys, channels;
     /* first arguments with which a command is allowed that otherwise is not */
     struct acl_items firsts;
+    /* the rules on commands since the last +@all or -@all, as they were given, but in lower case and
+     * without their sign; only for showing them */
+    struct acl_items rules;
 };
 
 struct acl_user {

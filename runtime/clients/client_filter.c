@@ -1,7 +1,7 @@
 /* client_filter.c - conditions about clients (see client_filter.h).
  *
  * One row tells all about a word: how its value is read, and whether a client fits. Of a word that is
- * said twice the last one counts, as in Valkey.
+ * said twice the last one counts, but ids add up, as in Valkey.
  */
 #include "runtime/clients/client_filter.h"
 
@@ -247,8 +247,15 @@ read_ids(struct cmd *c, int i, struct client_condition *k)
         cmd_error(c, "ERR no private memory for the ids");
         return 0;
     }
-    qsort(buf_head(&k->ids), buf_pending(&k->ids) / sizeof id, sizeof id, by_number);
     return i - first;
+}
+
+static void
+sort_ids(struct client_condition *k)
+{
+    size_t n = buf_pending(&k->ids) / sizeof(uint64_t);
+    if (n > 1)
+        qsort(buf_head(&k->ids), n, sizeof(uint64_t), by_number);
 }
 
 static bool
@@ -351,7 +358,7 @@ is_word(const struct cmd *c, int i)
     return find_word(c, i, &negated) || cmd_arg_is(c, i, "skipme");
 }
 
-/* The condition with this word, empty. */
+/* The condition with this word; an empty one if the word is new. */
 static struct client_condition *
 make_condition(struct client_filter *f, const struct client_word *word, bool negated)
 {
@@ -359,9 +366,8 @@ make_condition(struct client_filter *f, const struct client_word *word, bool neg
     while (i < f->n && (f->condition[i].word != word || f->condition[i].negated != negated))
         i++;
     if (i < f->n)
-        buf_destroy(&f->condition[i].ids);
-    else
-        f->n++;
+        return &f->condition[i];
+    f->n++;
     f->condition[i] = (struct client_condition){.word = word, .negated = negated};
     buf_init(&f->condition[i].ids);
     return &f->condition[i];
@@ -388,6 +394,8 @@ client_filter_read(struct cmd *c, int first, struct client_filter *f)
             return false;
         }
     }
+    for (unsigned i = 0; i < f->n; i++)
+        sort_ids(&f->condition[i]);
     return true;
 }
 

@@ -14,12 +14,14 @@
 #include "runtime/acl/acl_user.h"
 #include "lib/base/buf.h"
 #include "lib/base/clock.h"
+#include "runtime/clients/observing.h"
 #include "runtime/clients/waiting.h"
 #include "runtime/exec/multi.h"
 #include "runtime/server/channels.h"
 #include "runtime/server/conn_table.h"
 #include "runtime/server/control.h"
 #include "runtime/server/part.h"
+#include "runtime/server/redis_version.h"
 #include "shm/shm_proc.h"
 #include "shm/shm_span.h"
 
@@ -137,6 +139,7 @@ clients_add(struct engine *e, struct session *s)
     put_text(r->peer, sizeof r->peer, s->peer);
     put_text(r->local, sizeof r->local, s->local);
     r->in_bytes = r->in_free = r->out_bytes = r->memory = 0;
+    r->net_in = r->net_out = r->commands = 0;
     end_change(r);
     clients_update(e, s);
     return true;
@@ -174,6 +177,7 @@ clients_update(struct engine *e, struct session *s)
         r->listens[i] = s->listens[i].count;
     r->multi = s->multi ? s->multi->count : -1;
     r->multi_bytes = multi_bytes(s);
+    r->watched = s->watch ? s->watch->count : 0;
     r->in_bytes = s->in_bytes;
     r->in_free = s->in_free;
     r->out_bytes = s->out_bytes;
@@ -434,7 +438,7 @@ clients_flags(const struct client_sh *c, char flags[CLIENTS_FLAGS_MAX])
 }
 
 void
-clients_line(struct buf *out, const struct client_view *v, int64_t now_ms)
+clients_line(const struct engine *e, struct buf *out, const struct client_view *v, int64_t now_ms)
 {
     const struct client_sh *c = &v->copy;
     char flags[CLIENTS_FLAGS_MAX];
@@ -443,17 +447,24 @@ clients_line(struct buf *out, const struct client_view *v, int64_t now_ms)
         REPLY_SHORT; /* administrators look at omem to find clients that do not read */
     buf_printf(out,
         "id=%lu addr=%s laddr=%s fd=%u name=%s age=%ld idle=%ld flags=%s db=%u sub=%u psub=%u "
-        "ssub=%u multi=%d qbuf=%lu "
-        "qbuf-free=%lu argv-mem=0 multi-mem=%lu rbs=0 rbp=0 obl=%lu oll=%d omem=%lu tot-mem=%lu "
-        "events=%s cmd=%s user=%s redir=%ld "
-        "resp=%u%s worker=%u",
+        "ssub=%u multi=%d",
         (unsigned long)c->id, c->peer, c->local, c->fd, c->name,
         (long)((now_ms - c->created_ms) / 1000), (long)((now_ms - c->active_ms) / 1000), flags,
         c->db, c->listens[CHANNELS_PLAIN], c->listens[CHANNELS_PATTERNS],
-        c->listens[CHANNELS_SHARD], c->multi, (unsigned long)c->in_bytes, (unsigned long)c->in_free,
-        (unsigned long)c->multi_bytes, (unsigned long)(long_reply ? 0 : c->out_bytes), long_reply,
+        c->listens[CHANNELS_SHARD], c->multi);
+    if (redis_is(e, REDIS_7_4))
+        buf_printf(out, " watch=%lu", (unsigned long)c->watched);
+    buf_printf(out,
+        " qbuf=%lu qbuf-free=%lu argv-mem=0 multi-mem=%lu rbs=0 rbp=0 obl=%lu oll=%d omem=%lu "
+        "tot-mem=%lu events=%s cmd=%s user=%s redir=%ld resp=%u%s",
+        (unsigned long)c->in_bytes, (unsigned long)c->in_free, (unsigned long)c->multi_bytes,
+        (unsigned long)(long_reply ? 0 : c->out_bytes), long_reply,
         (unsigned long)(long_reply ? c->out_bytes : 0), (unsigned long)c->memory,
-        v->record ? "r" : "", c->command, c->user, (long)c->redirect, c->resp, c->more, v->worker);
+        v->record ? "r" : "", c->command, c->user, (long)c->redirect, c->resp, c->more);
+    if (redis_is(e, REDIS_8_2))
+        buf_printf(out, " tot-net-in=%lu tot-net-out=%lu tot-cmds=%lu", (unsigned long)c->net_in,
+            (unsigned long)c->net_out, (unsigned long)c->commands);
+    buf_printf(out, " worker=%u", v->worker);
 }
 
 void
@@ -462,5 +473,5 @@ clients_describe(struct engine *e, struct session *s, struct buf *out)
     struct client_view v = {.record = s->record, .worker = e->slot};
     clients_update(e, s);
     memcpy(&v.copy, (const void *)s->record, sizeof v.copy);
-    clients_line(out, &v, clock_wall_ms());
+    clients_line(e, out, &v, clock_wall_ms());
 }

@@ -24,6 +24,8 @@ struct client_sh {
     _Atomic uint64_t kill; /* C: id of the client that is to be closed; written by any process */
     _Atomic uint64_t
         waits; /* what it waits for, by its worker's name (waiting_name); 0: it does not wait */
+    /* since it came to this worker; they grow without the sequence, and a stale read is harmless */
+    uint64_t net_in, net_out, commands;
     int64_t created_ms, active_ms; /* wall clock */
     uint32_t db, flags, fd;        /* flags: enum session_flag */
     uint32_t resp;
@@ -31,6 +33,7 @@ struct client_sh {
     uint32_t listens[SESSION_KINDS]; /* how many channels, shard channels, patterns */
     int32_t multi;                   /* commands collected since MULTI; -1: not in it */
     uint64_t multi_bytes;            /* and the memory that they take */
+    uint64_t watched;                /* keys */
     uint64_t in_bytes, in_free, out_bytes,
         memory; /* buffers, as of the last look of the worker's cron */
     char peer[64], local[64];
@@ -41,7 +44,7 @@ struct client_sh {
 };
 
 /* A span of records, one of the slot's own spans. */
-#define CLIENTS_MAGIC 0x434C4945u
+#define CLIENTS_MAGIC 0x434C4932u /* changes with the record: an upgrade leaves spans for a moment */
 struct clients_span_sh {
     struct shm_own_span_sh own;
     uint64_t unused[6];
@@ -101,7 +104,8 @@ void clients_flags(const struct client_sh *c, char flags[CLIENTS_FLAGS_MAX]);
 /* A client as CLIENT LIST shows it, without the line's end. One between two workers has no events:
  * nobody reads its socket. */
 struct buf;
-void clients_line(struct buf *out, const struct client_view *v, int64_t now_ms);
+void clients_line(
+    const struct engine *e, struct buf *out, const struct client_view *v, int64_t now_ms);
 /* The same of this worker's client, as it is now. */
 void clients_describe(struct engine *e, struct session *s, struct buf *out);
 

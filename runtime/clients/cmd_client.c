@@ -86,7 +86,7 @@ reply_lines(struct cmd *c, const struct client_filter *f, bool only_me)
     for (size_t i = 0; all && i < n; i++) {
         if (only_me ? all[i].copy.id != c->session->id : !client_filter_fits(f, &all[i]))
             continue;
-        clients_line(&text, &all[i], now);
+        clients_line(c->engine, &text, &all[i], now);
         buf_append_str(&text, "\n");
     }
     if (!all || buf_failed(&text))
@@ -125,7 +125,7 @@ kill_one(struct cmd *c, const struct client_view *v)
     if (!log_wants(LOG_LEVEL_VERBOSE))
         return true;
     buf_init(&line);
-    clients_line(&line, v, clock_wall_ms());
+    clients_line(c->engine, &line, v, clock_wall_ms());
     buf_append(&line, "", 1);
     admin_log_kill(c, buf_failed(&line) ? "" : buf_head(&line), v->copy.peer);
     buf_destroy(&line);

@@ -8,12 +8,6 @@
 #include "runtime/observe/slowlog.h"
 #include "runtime/server/stats.h"
 
-struct waited {
-    const struct command_row *row;
-    int argc;               /* 0: there is no slow log */
-    struct resp_arg argv[]; /* their bytes follow */
-};
-
 static size_t
 bytes_of(const struct cmd *c, int argc)
 {
@@ -26,7 +20,7 @@ bytes_of(const struct cmd *c, int argc)
 struct waited *
 waited_begin(const struct cmd *c)
 {
-    int argc = c->engine->exec.slow_ns != UINT64_MAX ? c->argc : 0;
+    int argc = c->argc;
     struct waited *w = malloc(sizeof *w + bytes_of(c, argc));
     if (!w)
         return NULL;
@@ -44,11 +38,9 @@ waited_end(struct engine *e, const struct session *s, const struct waited *w, ui
 {
     struct exec_state *x = &e->exec;
     const struct request_now now = x->request.now; /* this request is not the one under way */
-    if (!w)
-        return;
     stats_waited(e, stats_id(w->row), ns, s->spent_ns + ns, x->histogram);
     x->request.now = (struct request_now){.session = s};
-    if (w->argc > 0 && s->spent_ns + ns >= x->slow_ns && !(w->row->flags & CMD_SKIP_SLOWLOG))
+    if (s->spent_ns + ns >= x->slow_ns && !(w->row->flags & CMD_SKIP_SLOWLOG))
         slowlog_add(e, SLOWLOG_SLOW, s, w->row, w->argc, w->argv, (s->spent_ns + ns) / 1000);
     x->request.now = now;
     if (x->latency)

@@ -1,17 +1,20 @@
 /* waited.h - what a command cost that waited for data: slow log, LATENCY and histograms, once it has its answer.
  *
  * As in Redis its time is what it took to find nothing and what it took to serve it, without the wait between; and one whose time
- * is over is told nowhere. Its words are kept for the slow log, unless there is none.
+ * is over is told nowhere. Its words are kept for the slow log, and for a new check of its user's rights.
  *
  * Process: workers, for their own clients. Locks: the slow log's and the latency table's; the caller holds none. Crash: private memory.
- * Fails: without private memory for the words there is no entry in the slow log.
  */
 #ifndef KVSTASH_CLIENTS_WAITED_H
 #define KVSTASH_CLIENTS_WAITED_H
 
 #include "runtime/server/cmd.h"
 
-struct waited;
+struct waited {
+    const struct command_row *row;
+    int argc;
+    struct resp_arg argv[]; /* their bytes follow */
+};
 
 /* The command begins to wait. NULL: no private memory. Owned by the caller: waited_free. */
 struct waited *waited_begin(const struct cmd *c);

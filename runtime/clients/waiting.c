@@ -9,6 +9,7 @@
 #include <stdarg.h>
 #include <stdlib.h>
 
+#include "runtime/acl/acl_permit.h"
 #include "runtime/clients/clients.h"
 #include "runtime/clients/observing.h"
 #include "runtime/clients/unserved.h"
@@ -30,7 +31,7 @@ struct waiting {
     int64_t timeout_ms;
     int64_t look_ms,
         every_ms;        /* until the next look at its keys, and from one to the next; 0: none */
-    struct waited *cost; /* NULL: not told */
+    struct waited *request;
     waiting_reply_fn *reply; /* when the time is over; NULL: null */
 };
 
@@ -78,12 +79,14 @@ waiting_begin(struct cmd *c, int64_t timeout_ms)
     }
     unsigned cell = free_cell(c->engine);
     struct waiting *w = cell < WAIT_MOST ? calloc(1, sizeof *w) : NULL;
-    if (!w) {
+    struct waited *request = w ? waited_begin(c) : NULL;
+    if (!request) {
+        free(w);
         refuse(c);
         return true;
     }
     *w = (struct waiting){
-        .cell = cell, .timeout_ms = timeout_ms, .number = ++x->observers, .cost = waited_begin(c)};
+        .cell = cell, .timeout_ms = timeout_ms, .number = ++x->observers, .request = request};
     *(volatile uint64_t *)wait_cell(c->engine, c->engine->slot, cell) = wait_word(
         w->number, WAIT_LASTS);
     x->waiters[cell] = s;
@@ -208,7 +211,7 @@ forget(struct engine *e, struct session *s)
     struct observing *keys = w->keys;
     *(volatile uint64_t *)wait_cell(e, e->slot, w->cell) = 0;
     e->exec.waiters[w->cell] = NULL;
-    waited_free(w->cost);
+    waited_free(w->request);
     free(w);
     s->waiting = NULL;
     s->flags &= ~(uint32_t)SESSION_WAITS;
@@ -301,6 +304,21 @@ waiting_judge(struct engine *e, waiting_judge_fn *fn)
             claim(e, s->waiting))
             end_unserved(e, s, error);
     }
+}
+
+static bool
+is_forbidden(struct engine *e, struct session *s, uint64_t position, char error[WAITING_ERROR_MAX])
+{
+    _Static_assert(ACL_PERMIT_ERROR_MAX <= WAITING_ERROR_MAX, "room for the error");
+    const struct waited *request = s->waiting->request;
+    (void)position;
+    return !acl_permit_request(e, s, request->row, request->argc, request->argv, error);
+}
+
+void
+waiting_check_rights(struct engine *e)
+{
+    waiting_judge(e, is_forbidden);
 }
 
 void
@@ -398,7 +416,7 @@ waiting_deliver(struct engine *e, const char *bytes, size_t len)
     if (!s)
         return;
     if (!gone)
-        waited_end(e, s, s->waiting->cost, head.ns);
+        waited_end(e, s, s->waiting->request, head.ns);
     if (head.unblocked) {
         end_unserved(e, s,
             head.unblocked == UNBLOCKED_ERROR ? "UNBLOCKED client unblocked via CLIENT UNBLOCK"

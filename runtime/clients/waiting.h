@@ -81,8 +81,11 @@ void waiting_close_all(struct engine *e, const char *error);
  * position of one of its keys, and writes the error if so. */
 #define WAITING_ERROR_MAX 512u
 typedef bool waiting_judge_fn(
-    struct engine *e, const struct session *s, uint64_t position, char error[WAITING_ERROR_MAX]);
+    struct engine *e, struct session *s, uint64_t position, char error[WAITING_ERROR_MAX]);
 void waiting_judge(struct engine *e, waiting_judge_fn *fn);
+/* Users have changed, and all sessions have looked at theirs (acl_users_renew). Clients that may no
+ * longer run the command with which they wait for keys get NOPERM. */
+void waiting_check_rights(struct engine *e);
 
 /* A new owner of the slot: nobody of his predecessor's waits. */
 void waiting_inherit(struct engine *e);

@@ -79,6 +79,25 @@ keyspace_event(
 /* keyspace_changed's own: tells the event, clients' caches, and the parts that follow keys. */
 APART void keyspace_tell_change(
     struct cmd *c, const struct key_ref *ref, enum keyspace_class class, const char *event);
+/* The type of the value that a look-up has found, or KEYSPACE_NO_TYPE. */
+#define KEYSPACE_NO_TYPE (~0u)
+static inline unsigned
+keyspace_type(const struct key_ref *ref)
+{
+    return ref->place.entry ? shm_entry_type(ref->place.entry) : KEYSPACE_NO_TYPE;
+}
+/* Tells the events `overwritten` and `type_changed`: a value of type `is` takes the place of the key's whole value, which was of
+ * type `was` (keyspace_type). */
+static inline void
+keyspace_overwritten(struct cmd *c, const struct key_ref *ref, unsigned was, unsigned is)
+{
+    const uint32_t classes = KEYSPACE_OVERWRITTEN | KEYSPACE_TYPE_CHANGED;
+    if (__builtin_expect(!(c->engine->exec.events & classes), 1) || was == KEYSPACE_NO_TYPE)
+        return;
+    keyspace_event(c, ref, KEYSPACE_OVERWRITTEN, "overwritten");
+    if (was != is)
+        keyspace_event(c, ref, KEYSPACE_TYPE_CHANGED, "type_changed");
+}
 /* Marks who watches the key, and notes that somebody waits for it. */
 void keyspace_tell_observers(struct cmd *c, const struct key_ref *ref, enum keyspace_class class);
 /* Says that this key changed: the one place for whatever depends on it. Every writing command calls it in its transaction, for each

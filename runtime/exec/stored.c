@@ -27,12 +27,14 @@ end(struct stored *s, struct shm_apart *apart, uint64_t elements, enum keyspace_
     struct cmd *c = s->c;
     if (elements > 0 && apart && !apart_value_join(apart, c, &s->value, -1, &s->ref))
         return false;
-    if (elements == 0 && s->found && !keyspace_delete(c, &s->ref))
-        return false;
-    if (elements > 0)
+    if (elements > 0) {
+        keyspace_overwritten(c, &s->ref, s->was, s->type);
         keyspace_changed(c, &s->ref, class, event, changes);
-    else if (s->found)
+    } else if (s->was != KEYSPACE_NO_TYPE) {
+        if (!keyspace_delete(c, &s->ref))
+            return false;
         keyspace_changed(c, &s->ref, KEYSPACE_GENERIC, "del", 1);
+    }
     return true;
 }
 
@@ -47,15 +49,16 @@ rest(void *region)
 }
 
 /* The value is whole. The marks still keep others from the sources, and from the key. *ref: key
- * number k in the transaction; *found: whether it has a value. */
+ * number k in the transaction; *was: the type of its value (keyspace_type). */
 static bool
-begin_transaction(struct cmd *c, unsigned k, struct key_ref *ref, bool *found)
+begin_transaction(struct cmd *c, unsigned k, struct key_ref *ref, unsigned *was)
 {
     uint64_t set[EXEC_SHARD_WORDS] = {0};
     exec_add_shards(c, set);
     if (!exec_tx_change(c, set))
         return false;
-    *found = keyspace_write(c, k, ref);
+    keyspace_write(c, k, ref);
+    *was = keyspace_type(ref);
     return c->tx->want == SHM_WANT_NOTHING;
 }
 
@@ -63,9 +66,10 @@ void
 stored_begin(struct stored *s, struct cmd *c, unsigned k, unsigned type)
 {
     struct shm_apart *apart = apart_of(c);
-    *s = (struct stored){.c = c, .k = k};
+    *s = (struct stored){.c = c, .k = k, .type = type};
     if (!apart) {
-        s->found = keyspace_write(c, k, &s->ref);
+        keyspace_write(c, k, &s->ref);
+        s->was = keyspace_type(&s->ref);
         keyspace_new_value(c, &s->ref, type, &s->value);
         return;
     }
@@ -80,7 +84,7 @@ stored_end(struct stored *s, uint64_t elements, enum keyspace_class class, const
 {
     struct shm_apart *apart = apart_of(s->c);
     return s->c->tx->want == SHM_WANT_NOTHING &&
-        (!apart || begin_transaction(s->c, s->k, &s->ref, &s->found)) &&
+        (!apart || begin_transaction(s->c, s->k, &s->ref, &s->was)) &&
         end(s, apart, elements, class, event, changes);
 }
 
@@ -107,13 +111,13 @@ bool
 stored_changed(struct cmd *c, struct key_ref *ref, const struct type_at *v)
 {
     struct shm_apart *apart = apart_of(c);
-    bool found;
+    unsigned was;
     if (!apart)
         return true;
     if (c->tx->want != SHM_WANT_NOTHING || !shm_alloc_settle_apart(&apart->tx, true) ||
-        !begin_transaction(c, (unsigned)c->row->stores(c, UINT64_MAX), ref, &found))
+        !begin_transaction(c, (unsigned)c->row->stores(c, UINT64_MAX), ref, &was))
         return false;
-    int64_t expiry_ms = found ? shm_entry_expiry(ref->place.entry) : -1;
+    int64_t expiry_ms = was != KEYSPACE_NO_TYPE ? shm_entry_expiry(ref->place.entry) : -1;
     return !v || apart_value_join(apart, c, v, expiry_ms, ref);
 }
 

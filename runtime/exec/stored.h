@@ -28,7 +28,8 @@ struct stored {
     struct cmd *c;
     unsigned k;
     struct key_ref ref;
-    bool found; /* known at the end */
+    unsigned was; /* the type of its old value (keyspace_type); known at the end */
+    unsigned type;
     struct type_at value;
 };
 

@@ -123,7 +123,7 @@ arguments(lua_State *lua, struct resp_arg few[FEW], int *argc)
         push_error(lua, "Please specify at least one argument for this redis lib call");
         return NULL;
     }
-    luaL_checkstack(lua, 4, "too many arguments");
+    /* Lua gives a C function LUA_MINSTACK places, also when its arguments fill the stack's limit. */
     struct resp_arg *argv = n <= FEW ? few : lua_newuserdata(lua, (size_t)n * sizeof *argv);
     for (int i = 1; i <= n; i++) {
         if (lua_type(lua, i) == LUA_TNUMBER) {
@@ -150,9 +150,7 @@ refusal(const struct script_run *run, const struct command_row *row, int argc,
         return "Unknown Redis command called from script";
     if (!command_takes(row, argc))
         return "Wrong number of args calling Redis command from script";
-    /* since Redis 7.2 commands that wait may be called, and answer as if their time were over */
-    bool waits = (row->flags & CMD_BLOCKING) && redis_is(e, REDIS_7_2);
-    if ((row->flags & CMD_NOSCRIPT) && !waits && !atomic_load(&e->control->scripts_call_all))
+    if ((command_flags(e, row) & CMD_NOSCRIPT) && !atomic_load(&e->control->scripts_call_all))
         return "This Redis command is not allowed from script";
     const char *denied = acl_permit_called(e, run->block.outer->session, row, argc, argv);
     if (denied)
@@ -210,6 +208,7 @@ call_command(lua_State *lua, struct script_engine *s, const struct command_row *
     buf_append(run->reply, "", 1);
     admin_log_called(&c);
     monitor_note_called(c.engine, run->block.outer, &c);
+    lua_settop(lua, 0); /* the arguments may fill the stack, and the reply needs room */
     script_reply_push(lua, buf_head(run->reply));
     return true;
 }

@@ -57,6 +57,7 @@ struct measure {
     size_t bytes; /* at least as many as the text has up to here */
     unsigned values;
     bool refused; /* the library will go no further */
+    bool has_empty_array; /* which the library would write as {} */
 };
 
 /* The table on top has so many values, and this is its highest key: how many of an array's places are empty? */
@@ -95,6 +96,7 @@ measure_table(struct measure *m, unsigned level)
             return;
         }
     }
+    m->has_empty_array |= values == 0 && script_json_array_is_marked(lua);
     if (array)
         m->bytes += count_empty(m, most, values) * BYTES_OF_NULL;
 }
@@ -160,7 +162,10 @@ json_encode(lua_State *lua)
     measure(&m, 1);
     if (m.bytes > BYTES_MAX)
         return luaL_error(lua, "Cannot serialise, the text would be too long");
-    return m.bytes > BYTES_KEPT ? encode_long(lua) : script_behind_call(lua);
+    int results = m.bytes > BYTES_KEPT ? encode_long(lua) : script_behind_call(lua);
+    if (m.has_empty_array)
+        script_json_array_restore(lua);
+    return results;
 }
 
 /* ---- the library ------------------------------------------------------------------------------------- */
@@ -178,7 +183,7 @@ json_max_depth(lua_State *lua)
 
 /* Of the table on top. */
 static void
-put_encode(lua_State *lua)
+put_functions(lua_State *lua)
 {
     int library = lua_gettop(lua);
     lua_getfield(lua, library, "encode");
@@ -188,6 +193,7 @@ put_encode(lua_State *lua)
     lua_getfield(lua, library, "encode_sparse_array");
     lua_pushcclosure(lua, json_encode, UPVALUES);
     lua_setfield(lua, library, "encode");
+    script_json_array_open(lua);
 #if LUA_VERSION_NUM >= 503
     script_behind_put(lua, "decode_max_depth", json_max_depth);
     script_behind_put(lua, "encode_max_depth", json_max_depth);
@@ -199,7 +205,7 @@ json_new(lua_State *lua)
 {
     lua_settop(lua, 0);
     script_behind_call(lua);
-    put_encode(lua);
+    put_functions(lua);
     return 1;
 }
 
@@ -207,7 +213,7 @@ void
 script_json_open(lua_State *lua)
 {
     lua_getglobal(lua, "cjson");
-    put_encode(lua);
+    put_functions(lua);
     script_behind_put(lua, "new", json_new);
     lua_pop(lua, 1);
 }

@@ -27,6 +27,16 @@ extern const luaL_Reg script_msgpack_functions[];
 void script_base_open(lua_State *lua); /* what knows views; pcall, load */
 void script_json_open(lua_State *lua);
 
+/* ---- cjson's arrays with a metatable (script_json_array.c) ---- */
+
+/* Adds decode_array_with_array_mt to the instance of cjson on top. */
+void script_json_array_open(lua_State *lua);
+/* Does the metatable of the table on top say that it is an array? Needs three places of the stack. */
+bool script_json_array_is_marked(lua_State *lua);
+/* The text on top is what the library made of the value at 1. Pushes it with [] for each empty table
+ * that is marked. */
+void script_json_array_restore(lua_State *lua);
+
 /* ---- functions in front of a library's ---- */
 
 /* Puts a function in front of the one that the table on top has under this name. It gets the upvalue of the other, and goes on to

@@ -264,6 +264,8 @@ run_block(struct cmd *c, struct script_engine *s, const struct script_what *what
     bool inner = c->engine->exec.in_script;
     s->run = &r;
     c->engine->exec.in_script = true;
+    if (!inner)
+        c->engine->exec.script_time_us = 0;
     struct exec_keys outer_keys = exec_keys_enter(&c->engine->exec);
     run(&r);
     exec_keys_leave(&c->engine->exec, outer_keys);

@@ -216,9 +216,12 @@ struct command_row {
     bool ends_script;
     /* CMD_ADMIN, but it changes nothing: a worker's successor may run it again. */
     bool only_asks;
+    /* It waits for replicas. CMD_BLOCKING would say so too, but would put it into @blocking, which
+     * would take it away from users who have it. */
+    bool waits_for_replicas;
     uint32_t acl; /* enum command_acl */
     const struct command_row *subs;
-    const struct command_row *own_subs; /* subcommands that Redis has not: nothing lists them */
+    const struct command_row *own_subs; /* subcommands that Redis 7.0 has not (command_next_sub) */
     const char *like;                   /* of one of these: the command whose permission it needs */
     const struct command_key_spec *keys;
     /* The flags of the key at argument arg, where KEY_VARIABLE_FLAGS says that they depend on the arguments. */

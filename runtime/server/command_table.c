@@ -13,6 +13,7 @@
 
 #include "lib/base/xassert.h"
 #include "lib/resp/resp_parse.h"
+#include "runtime/server/redis_version.h"
 
 const struct command_row *const command_groups[] = {
     command_rows_bitmap,
@@ -303,4 +304,37 @@ command_acl(const struct command_row *row)
         if (row->flags & implied[i].flag)
             acl |= implied[i].acl;
     return acl & ACL_SCRIPTING ? acl & ~(uint32_t)ACL_READ : acl; /* scripts are run, not read */
+}
+
+const struct command_row *
+command_next_sub(
+    const struct engine *e, const struct command_row *container, const struct command_row *sub)
+{
+    const struct command_row *next = sub ? sub + 1 : container->subs;
+    if (!sub || !sub->like) {
+        for (; next && next->name; next++)
+            if (next->run)
+                return next;
+        next = redis_is(e, REDIS_7_2) ? container->own_subs : NULL;
+    }
+    for (; next && next->name; next++)
+        if (next->since)
+            return next;
+    return NULL;
+}
+
+size_t
+command_sub_count(const struct engine *e, const struct command_row *container)
+{
+    size_t n = 0;
+    for (const struct command_row *sub = NULL; (sub = command_next_sub(e, container, sub));)
+        n++;
+    return n;
+}
+
+uint64_t
+command_flags(const struct engine *e, const struct command_row *row)
+{
+    bool waits = (row->flags & CMD_BLOCKING) || row->waits_for_replicas;
+    return waits && redis_is(e, REDIS_7_2) ? row->flags & ~(uint64_t)CMD_NOSCRIPT : row->flags;
 }

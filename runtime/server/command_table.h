@@ -40,6 +40,16 @@ const struct command_row *command_find_full(const char *name, size_t len);
 /* Does the row have a function, or a subcommand that has one? */
 bool command_exists(const struct command_row *row);
 
+/* The subcommands that COMMAND and HELP list: the one after `sub`, or the first if that is NULL;
+ * NULL at the end. From redis-version 7.2 on they include those of own_subs that a later Redis or
+ * Valkey has, which are those with `since`. */
+const struct command_row *command_next_sub(
+    const struct engine *e, const struct command_row *container, const struct command_row *sub);
+size_t command_sub_count(const struct engine *e, const struct command_row *container);
+/* The row's flags in the announced version. Since Redis 7.2 a script may call the commands that
+ * wait, and they answer as if their time were over. */
+uint64_t command_flags(const struct engine *e, const struct command_row *row);
+
 /* The commands that exist, by number, in the order of the groups. */
 size_t command_count(void);
 const struct command_row *command_at(size_t i);

@@ -3,10 +3,10 @@
 
 #include <string.h>
 
-#define ALL_CLASSES 0x3FF /* 'A': all but n and m */
+#define ALL_CLASSES 0x3FF /* 'A': all but n, m, o and c */
 
-/* Of each bit; the usual form shows them in this order. */
-static const char letters[] = "g$lshzxetdnmKE";
+static const char letters[] = "g$lshzxetdnmKEoc"; /* of each bit */
+static const char shown[] = "g$lshzxetdnocKEm";   /* the order of the usual form */
 
 bool
 events_parse(const char *text, size_t n, int64_t *events)
@@ -30,10 +30,8 @@ events_format(int64_t events, char text[EVENTS_TEXT_MAX])
     char *to = text;
     if (all)
         *to++ = 'A';
-    for (int64_t bit = 1, i = 0; letters[i]; bit <<= 1, i++)
-        if ((events & bit) && bit != KEYSPACE_MISS)
-            *to++ = letters[i];
-    if (events & KEYSPACE_MISS)
-        *to++ = 'm';
+    for (const char *letter = shown; *letter; letter++)
+        if (events >> (strchr(letters, *letter) - letters) & 1)
+            *to++ = *letter;
     *to = '\0';
 }

@@ -23,18 +23,20 @@ enum keyspace_class {
     KEYSPACE_MODULE = 1 << 9,  /* d */
     KEYSPACE_NEW = 1 << 10,    /* n: a key that was not there is */
     KEYSPACE_MISS = 1 << 11,   /* m: a key that was read is not there */
+    KEYSPACE_OVERWRITTEN = 1 << 14,  /* o: a key got a new value in the place of its whole old one */
+    KEYSPACE_TYPE_CHANGED = 1 << 15, /* c: and the new value is of another type */
 };
 /* And where they are told. */
 #define EVENTS_BY_KEY (1 << 12)   /* K */
 #define EVENTS_BY_EVENT (1 << 13) /* E */
 /* In exec_state.events alone, so that one test covers everything that may follow a change. */
-#define EVENTS_TRACKED (1 << 14)  /* some client tracks keys (runtime/exec/interest.h) */
-#define EVENTS_FOLLOWED (1 << 15) /* some part has key_changed or key_loaded (part.h) */
+#define EVENTS_TRACKED (1 << 16)  /* some client tracks keys (runtime/exec/interest.h) */
+#define EVENTS_FOLLOWED (1 << 17) /* some part has key_changed or key_loaded (part.h) */
 
 /* The letters as bits. False: one of them means nothing. */
 bool events_parse(const char *letters, size_t n, int64_t *events);
 /* The usual form, as CONFIG GET shows it. */
-#define EVENTS_TEXT_MAX 16
+#define EVENTS_TEXT_MAX 17
 void events_format(int64_t events, char text[EVENTS_TEXT_MAX]);
 
 #endif

@@ -61,6 +61,7 @@ struct exec_state {
     int passed_argc;
     /* how long a command waits for a lock before it is run again later; see enter_patiently */
     uint32_t patience_us;
+    int64_t script_time_us; /* what TIME has told the script under way; 0: it has not asked */
     /* a script of this process runs for long, and others are answered beside it (exec_beside.h) */
     bool busy;
     bool in_script;   /* the command under way is called by a script or a function */

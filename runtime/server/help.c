@@ -154,10 +154,8 @@ cmd_help(struct cmd *c)
 {
     const char *bar = strchr(c->row->name, '|');
     const struct command_row *container = command_find_row(c->row->name, (size_t)(bar - c->row->name));
-    size_t entries = container->run != NULL;
+    size_t entries = (container->run != NULL) + command_sub_count(c->engine, container);
     struct buf line;
-    for (const struct command_row *sub = container->subs; sub->name; sub++)
-        entries += sub->run != NULL;
     buf_init(&line);
     resp_out_array(c->out, 1 + 2 * entries);
     help_sub_syntax(&line, container);
@@ -165,8 +163,8 @@ cmd_help(struct cmd *c)
     reply_line(c, &line);
     if (container->run)
         reply_entry(c, &line, container);
-    for (const struct command_row *sub = container->subs; sub->name; sub++)
-        if (sub->run && !is_help(sub))
+    for (const struct command_row *sub = NULL; (sub = command_next_sub(c->engine, container, sub));)
+        if (!is_help(sub))
             reply_entry(c, &line, sub);
     reply_entry(c, &line, c->row);
     buf_destroy(&line);

@@ -23,6 +23,17 @@
 
 /* ---- reading -------------------------------------------------------------------------------------------------------- */
 
+static const char not_a_line[] = "the text must not contain line ends or other control characters";
+
+bool
+param_is_line(const char *text, size_t len)
+{
+    for (size_t i = 0; i < len; i++)
+        if ((unsigned char)text[i] < ' ' || text[i] == '\x7f')
+            return false;
+    return true;
+}
+
 bool
 param_read_memory(const char *text, size_t len, uint64_t *bytes)
 {
@@ -201,6 +212,8 @@ param_check_replicaof(int argc, const struct param_arg *argv, struct param_value
         return NULL;
     if (!decimal_read(argv[1].data, argv[1].len, &port) || port < 0 || port > 65535)
         return "Invalid master port";
+    if (!param_is_line(argv[0].data, argv[0].len))
+        return not_a_line;
     const char *error = put(v, argv[0].data, argv[0].len);
     return error ? error : put_int(v, port);
 }
@@ -249,6 +262,15 @@ param_check_hostname(int argc, const struct param_arg *argv, struct param_value 
                 c == '-' || c == '.'))
             return "Hostnames may only contain alphanumeric characters, hyphens or dots";
     }
+    return put(v, argv[0].data, argv[0].len);
+}
+
+const char *
+param_check_line(int argc, const struct param_arg *argv, struct param_value *v)
+{
+    (void)argc;
+    if (!param_is_line(argv[0].data, argv[0].len))
+        return not_a_line;
     return put(v, argv[0].data, argv[0].len);
 }
 

@@ -1,6 +1,9 @@
 /* redis_version.h - which version of Redis the server says it is (parameter redis-version), and whose
  * replies it gives where versions differ.
  *
+ * Client libraries refuse fields that they do not know. So a reply has a field of a later version
+ * only if the server announces that version, or if the key uses the feature that the field is about.
+ *
  * Process: any. Locks: none; the version stays the same while the server runs.
  */
 #ifndef KVSTASH_SERVER_REDIS_VERSION_H
@@ -19,6 +22,9 @@
 #define REDIS_OLDEST REDIS_NUMBER(7, 0, 0)
 #define REDIS_7_2 REDIS_NUMBER(7, 2, 0)
 #define REDIS_7_4 REDIS_NUMBER(7, 4, 0)
+#define REDIS_8_2 REDIS_NUMBER(8, 2, 0)
+#define REDIS_8_6 REDIS_NUMBER(8, 6, 0)
+#define REDIS_8_8 REDIS_NUMBER(8, 8, 0)
 
 /* "7.0.15" as such a number; 0: it is no version. */
 uint32_t redis_version_number(const char *text, size_t len);

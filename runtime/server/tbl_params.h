@@ -122,7 +122,8 @@ PARAM_TEXT(REDIS_VERSION, "redis-version", NULL,
     "The version of Redis that clients are told; many of them use newer commands only if it is "
     "high enough. Below 7.2, replies that "
     "changed there are the old ones.")
-PARAM_TEXT(AVAILABILITY_ZONE, "availability-zone", NULL, STRING, "", 0, SERVER,
+PARAM_TEXT(AVAILABILITY_ZONE, "availability-zone", NULL,
+    CHECKED(param_check_line, "text without control characters"), "", 0, SERVER,
     "Where the server stands. HELLO and INFO show it, so that clients can read from replicas in "
     "their own zone. If it is empty, HELLO leaves it out.")
 PARAM_NUMBER(OOM_SCORE_ADJ, "oom-score-adj", NULL, WORD("no", "yes", "relative", "absolute"), "no",
@@ -373,7 +374,8 @@ PARAM_NUMBER(REPLICA_PRIORITY, "replica-priority", "slave-priority", INT(0, INT3
     0, REPLICATION, "Rank of a replica for a failover; 0 is never.")
 PARAM_NUMBER(REPLICA_ANNOUNCED, "replica-announced", NULL, BOOL, "yes", 0, REPLICATION,
     "Show this replica to Sentinel's clients.")
-PARAM_TEXT(REPLICA_ANNOUNCE_IP, "replica-announce-ip", "slave-announce-ip", STRING, "", 0,
+PARAM_TEXT(REPLICA_ANNOUNCE_IP, "replica-announce-ip", "slave-announce-ip",
+    CHECKED(param_check_line, "text without control characters"), "", 0,
     REPLICATION, "Address that a replica tells of itself.")
 PARAM_NUMBER(REPLICA_ANNOUNCE_PORT, "replica-announce-port", "slave-announce-port",
     INT(0, 65535, ""), "0", 0, REPLICATION, "Port that a replica tells of itself.")
@@ -481,7 +483,7 @@ PARAM_NUMBER(PROMETHEUS_TLS, "prometheus-tls", NULL, BOOL, "no", IMMUTABLE | OWN
     "tls-ca-cert-file vouches for needs no password.")
 PARAM_NUMBER(NOTIFY_KEYSPACE_EVENTS, "notify-keyspace-events", NULL, EVENTS, "", 0, OBSERVABILITY,
     "Which changes of keys are published: K on a channel for each key, E on one for each event, of "
-    "the classes g$lshzxetd (A: all of them), n, m.")
+    "the classes g$lshzxetd (A: all of them), n, m, o, c.")
 PARAM_NUMBER(CRASH_LOG_ENABLED, "crash-log-enabled", NULL, BOOL, "yes", 0, OBSERVABILITY,
     "Log which command a crashed process ran, and its stack.")
 PARAM_NUMBER(CRASH_MEMCHECK_ENABLED, "crash-memcheck-enabled", NULL, BOOL, "yes", IDLE,

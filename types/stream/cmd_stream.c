@@ -146,7 +146,7 @@ add_and_trim(struct cmd *c, struct stream_key *key, const struct stream_options 
     struct type_stream *s = &key->stream;
     if (c->tx->want != SHM_WANT_NOTHING ||
         (!stream_is_there(key) && !type_stream_create(s, &key->at)) ||
-        !type_stream_add(s, o->id, f))
+        !type_stream_add(s, o->id, f) || !stream_idmp_expire(c, s))
         return -1;
     int64_t gone = o->trims && !o->references ? type_stream_trim(s, &o->trim) : 0;
     return gone < 0 || !type_stream_store(s) ? -1 : gone;

@@ -3,6 +3,7 @@
  * Process: workers, loaders. Locks: exec.c took the key's shard. Crash: changes are the
  * transaction's.
  */
+#include "runtime/server/redis_version.h"
 #include "types/stream/cmd_stream.h"
 #include "types/stream/cmd_stream_args.h"
 #include "runtime/exec/exec_offload.h"
@@ -73,6 +74,28 @@ open_group(struct cmd *c, struct stream_key *key, struct type_stream_group *g)
     return false;
 }
 
+/* A group cannot have read more entries than the stream ever had: its lag would be negative. Redis
+ * 7.0 stores any number. A replica and a loader store what the primary stored. */
+static int64_t
+entries_read(const struct cmd *c, const struct stream_key *key, int64_t given)
+{
+    int64_t added = stream_is_there(key) ? (int64_t)key->stream.facts.added : 0;
+    bool limits = redis_is(c->engine, REDIS_7_2) && !c->tx->bare && !c->engine->exec.applies;
+    return limits && given > added ? added : given;
+}
+
+/* The log gets the number that was stored, if the client gave another. */
+static void
+log_entries_read(struct cmd *c, const struct group_options *o, int64_t stored)
+{
+    if (stored != o->read)
+        cmd_effectf(c,
+            o->mkstream ? "XGROUP %b %b %b %b MKSTREAM ENTRIESREAD %l"
+                        : "XGROUP %b %b %b %b ENTRIESREAD %l",
+            cmd_arg(c, 1), cmd_arg_len(c, 1), cmd_arg(c, 2), cmd_arg_len(c, 2), cmd_arg(c, 3),
+            cmd_arg_len(c, 3), cmd_arg(c, 4), cmd_arg_len(c, 4), stored);
+}
+
 void
 cmd_xgroup_create(struct cmd *c)
 {
@@ -82,7 +105,7 @@ cmd_xgroup_create(struct cmd *c)
     if (!group_options(c, true, &o) || !open_for_group(c, o.mkstream, &key) ||
         !options_stand_once(c, true))
         return;
-    g = (struct type_stream_group){.name = stream_word(c, 3), .read = o.read};
+    g = (struct type_stream_group){.name = stream_word(c, 3), .read = entries_read(c, &key, o.read)};
     if (!cmd_arg_is(c, 4, "$")) {
         if (!stream_arg_id(c, 4, &g.last))
             return;
@@ -100,6 +123,7 @@ cmd_xgroup_create(struct cmd *c)
     if (made)
         keyspace_changed(c, &key.ref, KEYSPACE_STREAM, NULL, 0);
     stream_changed_aside(c, &key, "xgroup-create", 1);
+    log_entries_read(c, &o, g.read);
     resp_out_ok(c->out);
 }
 
@@ -115,10 +139,11 @@ cmd_xgroup_setid(struct cmd *c)
         g.last = key.stream.facts.last;
     else if (!stream_arg_any_id(c, 4, &g.last))
         return;
-    g.read = o.read;
+    g.read = entries_read(c, &key, o.read);
     if (!type_stream_group_write(&key.stream, &g))
         return;
     stream_changed_aside(c, &key, "xgroup-setid", 1);
+    log_entries_read(c, &o, g.read);
     resp_out_ok(c->out);
 }
 

@@ -199,13 +199,14 @@ out_full(struct cmd *c, const struct type_stream *s, uint64_t most)
     for (uint64_t i = 0; i < groups.count; i++) {
         struct type_stream_group g;
         type_stream_group_at(s, groups.first + i, &g);
-        bool newer = redis_is(c->engine, REDIS_7_2);
-        resp_out_map(c->out, newer ? 8 : 7);
+        uint64_t nacked = type_stream_owned_of(s, g.self).count;
+        bool shows_nacked = nacked > 0 || redis_is(c->engine, REDIS_8_8);
+        resp_out_map(c->out, shows_nacked ? 8 : 7);
         out_name(c, s, g.self);
         out_progress(c, s, &g);
         out_number(c, "pel-count", type_stream_pending_of(s, g.self).count);
-        if (newer)
-            out_number(c, "nacked-count", type_stream_owned_of(s, g.self).count);
+        if (shows_nacked)
+            out_number(c, "nacked-count", nacked);
         out_pending(c, s, g.self, 0, most);
         out_full_consumers(c, s, g.self, most);
     }
@@ -218,17 +219,11 @@ static void
 out_idmp(struct cmd *c, const struct type_stream *s)
 {
     struct type_stream_idmp m = stream_idmp(c, s);
-    struct type_stream_several producers = type_stream_idmp_producers(s);
-    uint64_t ids = 0;
-    for (uint64_t i = 0; i < producers.count; i++) {
-        struct type_stream_consumer producer;
-        type_stream_consumer_at(s, producers.first + i, &producer);
-        ids += type_stream_pending_of(s, producer.self).count;
-    }
+    struct type_stream_idmp_count tracked = type_stream_idmp_count(s, &m, cmd_now(c));
     out_number(c, "idmp-duration", m.duration_s);
     out_number(c, "idmp-maxsize", m.most);
-    out_number(c, "pids-tracked", producers.count);
-    out_number(c, "iids-tracked", ids);
+    out_number(c, "pids-tracked", tracked.producers);
+    out_number(c, "iids-tracked", tracked.ids);
     out_number(c, "iids-added", m.added);
     out_number(c, "iids-duplicates", m.duplicates);
 }
@@ -272,8 +267,8 @@ cmd_xinfo_stream(struct cmd *c)
     if (!open_info(c, &key) || !info_options(c, &full, &count))
         return;
     const struct type_stream *s = &key.stream;
-    bool newer = redis_is(c->engine, REDIS_7_2);
-    resp_out_map(c->out, (full ? 9 : 10) + (newer ? IDMP_FIELDS : 0));
+    bool shows_idmp = redis_is(c->engine, REDIS_8_6) || stream_uses_idmp(c, s);
+    resp_out_map(c->out, (full ? 9 : 10) + (shows_idmp ? IDMP_FIELDS : 0));
     out_number(c, "length", s->facts.length);
     out_number(c, "radix-tree-keys", type_stream_nodes(s));
     out_number(c, "radix-tree-nodes", type_stream_radix_nodes(s));
@@ -281,7 +276,7 @@ cmd_xinfo_stream(struct cmd *c)
     out_id(c, "max-deleted-entry-id", s->facts.deleted);
     out_number(c, "entries-added", s->facts.added);
     out_id(c, "recorded-first-entry-id", s->facts.first);
-    if (newer)
+    if (shows_idmp)
         out_idmp(c, s);
     if (full)
         out_full(c, s, (uint64_t)count);

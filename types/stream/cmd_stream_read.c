@@ -51,7 +51,8 @@ read_option(struct cmd *c, int *i, bool for_group, struct xread *x)
     int64_t number;
     bool group = more >= 2 && cmd_arg_is(c, *i, "group"), no_ack = cmd_arg_is(c, *i, "noack"),
          claim = more && cmd_arg_is(c, *i, "claim");
-    if (more && cmd_arg_is(c, *i, "block") && c->engine->exec.in_script) {
+    if (more && cmd_arg_is(c, *i, "block") && c->engine->exec.in_script &&
+        !redis_is(c->engine, REDIS_7_2)) {
         cmd_error(c, "ERR %.*s command is not allowed with BLOCK option from scripts",
             (int)cmd_arg_len(c, 0), cmd_arg(c, 0));
         return false;

@@ -9,15 +9,37 @@
 
 #define DURATION_MOST 86400 /* seconds */
 #define IDS_MOST 10000
+#define EXPIRE_EVERY 8 /* entries; most streams have no ids, and should not pay for the look */
+
+static struct type_stream_idmp
+idmp_defaults(const struct cmd *c)
+{
+    return (struct type_stream_idmp){
+        .duration_s = (uint32_t)config_number(c->engine, PARAM_STREAM_IDMP_DURATION),
+        .most = (uint32_t)config_number(c->engine, PARAM_STREAM_IDMP_MAXSIZE)};
+}
 
 struct type_stream_idmp
 stream_idmp(const struct cmd *c, const struct type_stream *s)
 {
-    struct type_stream_idmp m = {
-        .duration_s = (uint32_t)config_number(c->engine, PARAM_STREAM_IDMP_DURATION),
-        .most = (uint32_t)config_number(c->engine, PARAM_STREAM_IDMP_MAXSIZE)};
+    struct type_stream_idmp m = idmp_defaults(c);
     type_stream_idmp_read(s, &m);
     return m;
+}
+
+/* Stored settings alone prove nothing: Redis 8.6 saves its defaults with every stream. */
+bool
+stream_uses_idmp(const struct cmd *c, const struct type_stream *s)
+{
+    struct type_stream_idmp m = stream_idmp(c, s), usual = idmp_defaults(c);
+    return m.added > 0 || m.duration_s != usual.duration_s || m.most != usual.most;
+}
+
+bool
+stream_idmp_expire(struct cmd *c, struct type_stream *s)
+{
+    return s->facts.added % EXPIRE_EVERY != 0 ||
+        type_stream_idmp_expire(s, s->facts.last, cmd_now(c));
 }
 
 /* ---- IDMPAUTO ---- */

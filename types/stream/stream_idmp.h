@@ -13,6 +13,11 @@
 
 /* The stream's settings and counts; those of the parameters if it has none. */
 struct type_stream_idmp stream_idmp(const struct cmd *c, const struct type_stream *s);
+/* Has a producer ever sent the stream an idempotent id, or has XCFGSET changed its settings? */
+bool stream_uses_idmp(const struct cmd *c, const struct type_stream *s);
+/* An entry was added. Now and then this removes ids whose time is over, so that they go also when no
+ * producer sends ids any more. False: tx->want. */
+bool stream_idmp_expire(struct cmd *c, struct type_stream *s);
 
 /* A request of a producer. */
 struct stream_sent {

@@ -136,6 +136,13 @@ visit_others(
 }
 
 bool
+type_stream_idmp_expire(struct type_stream *s, struct rdb_id id, int64_t now_ms)
+{
+    struct type_stream_idmp m;
+    return !type_stream_idmp_read(s, &m) || visit_others(s, &m, id, now_ms);
+}
+
+bool
 type_stream_idmp_forget(struct type_stream *s)
 {
     struct type_stream_several all = type_stream_idmp_producers(s);
@@ -146,6 +153,43 @@ type_stream_idmp_forget(struct type_stream *s)
             return false;
     }
     return true;
+}
+
+/* ---- counting ---- */
+
+/* A producer's ids lie in the order of time, so a binary search finds the first that is not old. */
+static uint64_t
+count_valid(const struct type_stream *s, const struct type_stream_idmp *m, uint64_t producer,
+    int64_t now_ms)
+{
+    struct type_stream_several sent = type_stream_pending_of(s, producer);
+    uint64_t low = 0, high = sent.count;
+    while (low < high) {
+        struct type_stream_pending p;
+        uint64_t middle = low + (high - low) / 2;
+        type_stream_pending_at(s, sent.first + middle, &p);
+        if (is_old(m, p.id, now_ms))
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return sent.count - low;
+}
+
+struct type_stream_idmp_count
+type_stream_idmp_count(
+    const struct type_stream *s, const struct type_stream_idmp *m, int64_t now_ms)
+{
+    struct type_stream_several producers = type_stream_idmp_producers(s);
+    struct type_stream_idmp_count count = {0};
+    for (uint64_t i = 0; i < producers.count; i++) {
+        struct type_stream_consumer producer;
+        type_stream_consumer_at(s, producers.first + i, &producer);
+        uint64_t ids = count_valid(s, m, producer.self, now_ms);
+        count.producers += ids > 0;
+        count.ids += ids;
+    }
+    return count;
 }
 
 /* ---- finding and adding ---- */

@@ -11,7 +11,7 @@
  *     PENDING   producer, entry  the idempotent id; in the order of time, which the entry's id tells
  *
  * Adding also removes a few ids that are too old or too many, of this producer and of another one, so
- * producers that nobody hears of any more go.
+ * producers that nobody hears of any more go. XADD without IDMP removes some, too (stream_idmp.h).
  *
  * Locks, fails: as type_stream.h. Source: the documentation of XADD and XCFGSET of Redis 8.6.
  */
@@ -38,8 +38,18 @@ bool type_stream_idmp_find(const struct type_stream *s, const struct type_stream
 bool type_stream_idmp_add(struct type_stream *s, const struct type_stream_idmp *m,
     struct type_stream_word producer, struct type_stream_word iid, struct rdb_id id,
     int64_t now_ms);
+/* Removes a few ids whose time is over. `id` is the entry that was just added; it selects the
+ * producers to look at. */
+bool type_stream_idmp_expire(struct type_stream *s, struct rdb_id id, int64_t now_ms);
 /* Forgets all ids and producers; settings and counts stay. */
 bool type_stream_idmp_forget(struct type_stream *s);
+
+/* The ids whose time is not over, and the producers that have such an id. */
+struct type_stream_idmp_count {
+    uint64_t producers, ids;
+};
+struct type_stream_idmp_count type_stream_idmp_count(
+    const struct type_stream *s, const struct type_stream_idmp *m, int64_t now_ms);
 
 /* The producers: indices for type_stream_consumer_at. What one of them has sent lies at
  * type_stream_pending_of(s, its self), where `consumer` is known by the idempotent id's name. */

@@ -44,6 +44,7 @@ cmd_string_store_bytes(struct cmd *c, struct key_ref *ref, const struct resp_arg
 {
     struct string_plan plan;
     type_string_plan_set(&plan, value->data, value->len, key_part(ref));
+    keyspace_overwritten(c, ref, keyspace_type(ref), SHM_TYPE_STRING);
     return cmd_string_store(c, ref, &plan, expiry_ms);
 }
 

@@ -58,6 +58,8 @@ option_at(const struct cmd *c, int i, enum string_taker taker, unsigned flags)
         const struct option_word *w = &option_words[k];
         if (!(w->takers & taker) || (flags & w->not_with) || !cmd_arg_is(c, i, w->word))
             continue;
+        if (taker == STRING_OF_INCREX && (flags & w->flag)) /* the others take the last one */
+            return NULL;
         return w->value && i == c->argc - 1 ? NULL : w;
     }
     return NULL;

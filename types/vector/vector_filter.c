@@ -501,6 +501,8 @@ is_in(struct vector_filter *f, const struct value *a, const struct value *b)
     for (uint32_t i = 0; b->kind == LIST && i < b->n; i++)
         if (are_equal(a, &list[b->first + i]))
             return true;
+    if (a->kind == TEXT && b->kind == TEXT)
+        return memmem(b->text, b->n, a->text, a->n) != NULL;
     if (b->kind != ARRAY)
         return false;
     struct json j = {b->text, b->text + b->n};

@@ -5,10 +5,11 @@
  *   value      number, "text" or 'text', [list of both], null, .member of the attributes' object
  *   operators  the strongest first: ! not, **, * / %, + -, > >= < <= == != in, and &&, or ||
  *
- * true and false are 1 and 0. An attribute that is absent, an object, or no JSON at all makes the whole
- * expression false. Texts are numbers where a number is needed, 0 if they are none.
+ * `in` looks for a value in a list, or for a text in a text. true and false are 1 and 0. An attribute
+ * that is absent, an object, or no JSON at all makes the whole expression false. Texts are numbers
+ * where a number is needed, 0 if they are none.
  *
- * Source: redis-server 8.0.6 and its documentation of vector sets.
+ * Source: redis-server 8.8.0 and its documentation of vector sets.
  *
  * Process: workers. Locks: none. Fails: see vector_filter_read.
  */

@@ -1,0 +1,87 @@
+#!/usr/bin/python3
+"""Replays random requests of the newer commands, and compares the replies with those that Redis 8.8
+gave. It needs no such server.
+
+    quick_recorded.py                         replays recorded/redis-8.8.resp.xz
+    quick_recorded.py record PROGRAM [SEED]   writes that file anew from a redis-server 8.8
+
+The file holds each request and its reply in RESP (xzless shows it). newer_commands.py draws the
+requests. Replies are equal byte for byte, except as `comparable` says.
+"""
+import collections
+import lzma
+import os
+import random
+import sys
+
+sys.dont_write_bytecode = True
+sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import compare  # noqa: E402
+import harness  # noqa: E402
+import newer_commands  # noqa: E402
+
+RECORDING = os.path.abspath(__file__ + "/../recorded/redis-8.8.resp.xz")
+REQUESTS = 2400  # of each generator, in each protocol
+SHOWN = 3  # differences of each command
+
+
+def record(program, seed="1"):
+    rng = random.Random(seed)
+    with harness.Redis(program=program) as server, server.connect() as c:
+        with lzma.open(RECORDING, "wb", preset=9) as f:
+            for version in (2, 3):
+                for templates in newer_commands.GENERATORS.values():
+                    drawn = newer_commands.requests(rng, templates, REQUESTS)
+                    for words in [["HELLO", version], *drawn]:
+                        c.send(*words)
+                        f.write(harness.encode(*words) + c.read_raw())
+
+
+def recorded():
+    """Each request's words, and the bytes of its reply."""
+    with lzma.open(RECORDING) as f:
+        data = f.read()
+    at = 0
+    while at < len(data):
+        request, reply_at = compare.parse(data, at)
+        at = compare.end_of(data, reply_at)
+        yield [word for _, word in request[1]], data[reply_at:at]
+
+
+def comparable(words, raw):
+    kind, value = compare.parse(raw)[0]
+    if kind == "-":  # the sentences of errors change with every version
+        return kind, value.split()[0]
+    if words[0] == b"HELLO":
+        return kind
+    if words[0] == b"VSIM":  # members that are equally near come in any order
+        return kind, sorted(value)
+    return kind, value
+
+
+def main():
+    if sys.argv[1:2] == ["record"]:
+        record(*sys.argv[2:])
+        return
+    differences = collections.Counter()
+    count, diverged = 0, False
+    server = harness.Kvstash()
+    server.announced = "8.8.0"
+    with server, server.connect() as c:
+        for count, (words, theirs) in enumerate(recorded(), 1):
+            diverged &= words != [b"FLUSHALL"]  # until then one difference causes others
+            c.send(*words)
+            ours = c.read_raw()
+            if ours == theirs or diverged or comparable(words, ours) == comparable(words, theirs):
+                continue
+            diverged = True
+            differences[words[0]] += 1
+            if differences[words[0]] <= SHOWN:
+                print("%d: %s" % (count, b" ".join(words).decode()))
+                print("  kvstash %.600r\n  redis   %.600r" % (ours, theirs))
+    assert count > REQUESTS, "the recording is empty"
+    assert not differences, "replies differ: %r" % dict(differences)
+    print("%d requests, no difference" % count)
+
+
+harness.run(main)
