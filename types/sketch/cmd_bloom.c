@@ -175,6 +175,8 @@ refuse(struct cmd *c, bool in_list, const char *error)
 static bool
 add_one(struct cmd *c, struct type_at *v, int i, bool in_list, uint64_t *added)
 {
+    if (in_list && !cmd_step(c, type_bloom_steps(v, cmd_arg_len(c, i))))
+        return false;
     switch (type_bloom_add(v, cmd_arg(c, i), cmd_arg_len(c, i))) {
     case TYPE_BLOOM_FAILED:
         return false;
@@ -343,8 +345,11 @@ cmd_bf_mexists(struct cmd *c)
     struct type_at v;
     bool there = open_if_there(c, &v);
     resp_out_array(c->out, (size_t)c->argc - 2);
-    for (int i = 2; i < c->argc; i++)
+    for (int i = 2; i < c->argc; i++) {
+        if (!cmd_step(c, there ? type_bloom_steps(&v, cmd_arg_len(c, i)) : 1))
+            return;
         resp_out_bool(c->out, there && type_bloom_has(&v, cmd_arg(c, i), cmd_arg_len(c, i)));
+    }
 }
 
 /* The key's filter. False: there is none, as was replied. */

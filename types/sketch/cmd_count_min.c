@@ -13,6 +13,8 @@
 #include "runtime/exec/keyspace.h"
 #include "types/sketch/type_count_min.h"
 
+#define MERGED_PER_STEP 256u /* counters of one source */
+
 /* Key number k, whose sketch is there. False: it is not, as was replied. */
 static bool
 open_there(struct cmd *c, unsigned k, bool for_write, struct key_ref *ref, struct type_at *v)
@@ -132,12 +134,13 @@ cmd_cms_incrby(struct cmd *c)
     if (!open_there(c, 0, true, &ref, &v))
         return;
     for (int i = 3; i < c->argc; i += 2)
-        if (!read_increment(c, i, &n))
+        if (!cmd_step(c, 1) || !read_increment(c, i, &n))
             return;
     resp_out_array(c->out, (size_t)(c->argc - 2) / 2);
     for (int i = 2; i < c->argc; i += 2) {
         decimal_read(cmd_arg(c, i + 1), cmd_arg_len(c, i + 1), &n);
-        if (!type_count_min_add(&v, cmd_arg(c, i), cmd_arg_len(c, i), (uint64_t)n, &count))
+        if (!cmd_step(c, type_count_min_steps(&v, cmd_arg_len(c, i))) ||
+            !type_count_min_add(&v, cmd_arg(c, i), cmd_arg_len(c, i), (uint64_t)n, &count))
             return;
         if (count == UINT32_MAX)
             resp_out_error(c->out, "CMS: INCRBY overflow");
@@ -155,7 +158,7 @@ cmd_cms_query(struct cmd *c)
     if (!open_there(c, 0, false, &ref, &v))
         return;
     resp_out_array(c->out, (size_t)c->argc - 2);
-    for (int i = 2; i < c->argc; i++)
+    for (int i = 2; i < c->argc && cmd_step(c, type_count_min_steps(&v, cmd_arg_len(c, i))); i++)
         resp_out_int(c->out, type_count_min_count(&v, cmd_arg(c, i), cmd_arg_len(c, i)));
 }
 
@@ -201,7 +204,7 @@ count_sources(struct cmd *c, bool *weighted)
     return 0;
 }
 
-/* The sources, which have the measures of `to`. */
+/* The sources, which have the measures of `to`. It counts the steps of their merge. */
 static bool
 open_sources(struct cmd *c, const struct type_at *to, struct type_count_min_term *terms, size_t n,
     bool weighted)
@@ -210,6 +213,8 @@ open_sources(struct cmd *c, const struct type_at *to, struct type_count_min_term
     struct key_ref ref;
     for (size_t i = 0; i < n; i++) {
         int weight = 4 + (int)(n + i);
+        if (!cmd_step(c, 1 + target.width * target.depth / MERGED_PER_STEP))
+            return false;
         terms[i].weight = 1;
         if (weighted &&
             !decimal_read(cmd_arg(c, weight), cmd_arg_len(c, weight), &terms[i].weight)) {

@@ -18,6 +18,7 @@
 #include "runtime/value/type_flat.h"
 
 #define CAPACITY_MAX (1 << 30)
+#define COMPACT_STEPS 1000u /* for each table that CF.COMPACT may empty */
 #define PIECE_MAX (16u << 20) /* of CF.SCANDUMP */
 
 /* What a new filter is made for. */
@@ -119,6 +120,13 @@ cmd_cf_reserve(struct cmd *c)
 
 /* ---- items in -------------------------------------------------------------------------------- */
 
+/* For the item at this argument. False: the command returns at once (cmd_step). */
+static bool
+count_steps(struct cmd *c, const struct type_at *v, int arg)
+{
+    return cmd_step(c, v->entry ? type_cuckoo_steps(v, cmd_arg_len(c, arg)) : 1);
+}
+
 struct insert {
     struct reserve reserve;
     int first; /* argument that is an item */
@@ -175,6 +183,8 @@ insert(struct cmd *c, struct insert *in)
     if (in->is_list)
         resp_out_array(c->out, (size_t)(c->argc - in->first));
     for (int i = in->first; i < c->argc; i++) {
+        if (!count_steps(c, &v, i))
+            return;
         enum type_cuckoo_added added = type_cuckoo_add(
             &v, cmd_arg(c, i), cmd_arg_len(c, i), in->once, full);
         if (added == TYPE_CUCKOO_FAILED)
@@ -293,7 +303,8 @@ cmd_cf_exists(struct cmd *c)
     struct key_ref ref;
     struct type_at v;
     open_if_there(c, &ref, &v);
-    resp_out_bool(c->out, count_of(c, &v, 2) > 0);
+    if (count_steps(c, &v, 2))
+        resp_out_bool(c->out, count_of(c, &v, 2) > 0);
 }
 
 void
@@ -303,7 +314,7 @@ cmd_cf_mexists(struct cmd *c)
     struct type_at v;
     open_if_there(c, &ref, &v);
     resp_out_array(c->out, (size_t)c->argc - 2);
-    for (int i = 2; i < c->argc; i++)
+    for (int i = 2; i < c->argc && count_steps(c, &v, i); i++)
         resp_out_bool(c->out, count_of(c, &v, i) > 0);
 }
 
@@ -313,7 +324,8 @@ cmd_cf_count(struct cmd *c)
     struct key_ref ref;
     struct type_at v;
     open_if_there(c, &ref, &v);
-    resp_out_int(c->out, (int64_t)count_of(c, &v, 2));
+    if (count_steps(c, &v, 2))
+        resp_out_int(c->out, (int64_t)count_of(c, &v, 2));
 }
 
 void
@@ -327,7 +339,7 @@ cmd_cf_del(struct cmd *c)
         return;
     }
     keyspace_value(c, &ref, SHM_TYPE_CUCKOO, &v);
-    if (!type_cuckoo_delete(&v, cmd_arg(c, 2), cmd_arg_len(c, 2), &was))
+    if (!count_steps(c, &v, 2) || !type_cuckoo_delete(&v, cmd_arg(c, 2), cmd_arg_len(c, 2), &was))
         return;
     if (was)
         keyspace_changed(c, &ref, KEYSPACE_MODULE, NULL, 1);
@@ -392,7 +404,11 @@ cmd_cf_compact(struct cmd *c)
 {
     struct key_ref ref;
     struct type_at v;
-    if (!open_there(c, true, &ref, &v) || !type_cuckoo_compact(&v))
+    struct type_cuckoo_info info;
+    if (!open_there(c, true, &ref, &v))
+        return;
+    type_cuckoo_info(&v, &info);
+    if (!cmd_step(c, info.tables * COMPACT_STEPS) || !type_cuckoo_compact(&v))
         return;
     keyspace_changed(c, &ref, KEYSPACE_MODULE, NULL, 1);
     resp_out_ok(c->out);

@@ -16,6 +16,8 @@
 #include "types/sketch/type_t_digest.h"
 
 #define COMPRESSION_DEFAULT 100
+#define SORTED_PER_STEP 4u  /* centroids */
+#define WALKED_PER_STEP 256u
 #define KEPT_MAX (64u << 10) /* bytes of a value whose merged copy is kept */
 #define MEMORY_HEAD 8        /* what RedisBloom counts besides the centroids */
 
@@ -33,10 +35,20 @@ open_there(struct cmd *c, unsigned k, bool for_write, struct key_ref *ref, struc
         c, k, SHM_TYPE_T_DIGEST, for_write, "ERR T-Digest: key does not exist", ref, v);
 }
 
-/* A merged copy of the digest. False: private memory is short. */
+/* Counts the steps of merging the digest's centroids. False: the command returns at once. */
+static bool
+count_merge(struct cmd *c, const struct t_digest_head *head)
+{
+    return cmd_step(c, 1 + ((uint64_t)head->merged + head->fresh) / SORTED_PER_STEP);
+}
+
+/* A merged copy of the digest. False: private memory is short, or cmd_step said so. */
 static bool
 copy_merged(struct cmd *c, const struct type_at *v, struct t_digest *d)
 {
+    const struct t_digest_head head = type_t_digest_head(v);
+    if (!count_merge(c, &head))
+        return false;
     if (!type_t_digest_read(v, d)) {
         c->out->buf->failed = true;
         return false;
@@ -152,15 +164,18 @@ cmd_tdigest_reset(struct cmd *c)
     resp_out_ok(c->out);
 }
 
-/* The arguments from 2 on. False: one is no number, as was replied. */
+/* The arguments from 2 on. False: one is no number, as was replied; or cmd_step said so. */
 static bool
 read_numbers(struct cmd *c, const char *what, double *numbers)
 {
-    for (int i = 2; i < c->argc; i++)
+    for (int i = 2; i < c->argc; i++) {
+        if (!cmd_step(c, 1))
+            return false;
         if (!real_read(cmd_arg(c, i), cmd_arg_len(c, i), &numbers[i - 2])) {
             cmd_error(c, "ERR T-Digest: error parsing %s", what);
             return false;
         }
+    }
     return true;
 }
 
@@ -191,6 +206,10 @@ cmd_tdigest_add(struct cmd *c)
     struct type_at v;
     enum t_digest_added added = T_DIGEST_NO_MEMORY;
     if (!open_there(c, 0, true, &ref, &v))
+        return;
+    const struct t_digest_head head = type_t_digest_head(&v);
+    bool merges = (uint64_t)head.merged + head.fresh + (uint64_t)c->argc - 2 >= head.room;
+    if (merges && !count_merge(c, &head))
         return;
     double *numbers = room_for_numbers(c);
     if (numbers && read_numbers(c, "val parameter", numbers) && are_finite(c, numbers)) {
@@ -256,7 +275,7 @@ highest_compression(struct cmd *c, unsigned from, unsigned to)
     for (unsigned k = from; k < to; k++) {
         struct key_ref ref;
         struct type_at v;
-        if (!open_there(c, k, false, &ref, &v))
+        if (!cmd_step(c, 1) || !open_there(c, k, false, &ref, &v))
             return 0;
         uint64_t compression = (uint64_t)type_t_digest_head(&v).compression;
         highest = compression > highest ? compression : highest;
@@ -299,6 +318,7 @@ cmd_tdigest_merge(struct cmd *c)
     if (!m.compression && there && !m.anew)
         m.compression = (uint64_t)type_t_digest_head(&v).compression;
     t_digest_init(&sum, m.compression ? m.compression : highest);
+    sum.region = c->engine->region;
     bool ok = !there || m.anew || add_key(c, 0, &sum);
     for (unsigned k = 1; k < keys && ok; k++)
         ok = add_key(c, k, &sum);
@@ -395,8 +415,9 @@ cmd_tdigest_info(struct cmd *c)
 
 /* ---- questions with an answer for each argument ---------------------------------------------- */
 
-/* Answers n questions. */
-typedef void answer_fn(const struct t_digest *d, const double *asked, double *answers, size_t n);
+/* Answers the first of n questions, and as many more as the same pass over the centroids can.
+ * Returns how many it has answered. */
+typedef size_t answer_fn(const struct t_digest *d, const double *asked, double *answers, size_t n);
 /* Are they questions at all? Else the error reply. */
 typedef bool judge_fn(struct cmd *c, const double *asked, size_t n);
 
@@ -413,10 +434,12 @@ reply_each(struct cmd *c, const char *what, judge_fn *judge, answer_fn *answer, 
     double *asked = room_for_numbers(c), *answers = asked ? asked + c->argc : NULL;
     if (asked && read_numbers(c, what, asked) && (!judge || judge(c, asked, n)) &&
         (d = ask(c, &v, &own)) != NULL) {
-        answer(d, asked, answers, n);
+        size_t done = 0;
+        while (done < n && cmd_step(c, 1 + d->head.merged / WALKED_PER_STEP))
+            done += answer(d, asked + done, answers + done, n - done);
         t_digest_free(&own);
         resp_out_array(c->out, n);
-        for (size_t i = 0; i < n; i++) {
+        for (size_t i = 0; done == n && i < n && cmd_step(c, 1); i++) {
             if (whole)
                 resp_out_int(c->out, (int64_t)answers[i]);
             else
@@ -426,11 +449,12 @@ reply_each(struct cmd *c, const char *what, judge_fn *judge, answer_fn *answer, 
     free(asked);
 }
 
-static void
+static size_t
 answer_cdf(const struct t_digest *d, const double *asked, double *answers, size_t n)
 {
-    for (size_t i = 0; i < n; i++)
-        answers[i] = t_digest_cdf(d, asked[i]);
+    (void)n;
+    *answers = t_digest_cdf(d, *asked);
+    return 1;
 }
 
 void
@@ -450,15 +474,15 @@ judge_shares(struct cmd *c, const double *asked, size_t n)
     return true;
 }
 
-/* Each ascending run in one pass. */
-static void
+/* An ascending run takes one pass. */
+static size_t
 answer_shares(const struct t_digest *d, const double *asked, double *answers, size_t n)
 {
-    for (size_t from = 0, to; from < n; from = to) {
-        for (to = from + 1; to < n && asked[to - 1] <= asked[to];)
-            to++;
-        t_digest_quantiles(d, asked + from, answers + from, to - from);
-    }
+    size_t run = 1;
+    while (run < n && asked[run - 1] <= asked[run])
+        run++;
+    t_digest_quantiles(d, asked, answers, run);
+    return run;
 }
 
 void
@@ -491,18 +515,20 @@ rank_of(const struct t_digest *d, double value, bool above)
     return above ? round(size - round(count)) : round_half_down(count);
 }
 
-static void
+static size_t
 answer_rank(const struct t_digest *d, const double *asked, double *answers, size_t n)
 {
-    for (size_t i = 0; i < n; i++)
-        answers[i] = rank_of(d, asked[i], false);
+    (void)n;
+    *answers = rank_of(d, *asked, false);
+    return 1;
 }
 
-static void
+static size_t
 answer_revrank(const struct t_digest *d, const double *asked, double *answers, size_t n)
 {
-    for (size_t i = 0; i < n; i++)
-        answers[i] = rank_of(d, asked[i], true);
+    (void)n;
+    *answers = rank_of(d, *asked, true);
+    return 1;
 }
 
 void
@@ -549,18 +575,20 @@ value_of_rank(const struct t_digest *d, double rank, bool from_above)
     return t_digest_quantile(d, (from_above ? size - rank - 1 : rank) / size);
 }
 
-static void
+static size_t
 answer_byrank(const struct t_digest *d, const double *asked, double *answers, size_t n)
 {
-    for (size_t i = 0; i < n; i++)
-        answers[i] = value_of_rank(d, asked[i], false);
+    (void)n;
+    *answers = value_of_rank(d, *asked, false);
+    return 1;
 }
 
-static void
+static size_t
 answer_byrevrank(const struct t_digest *d, const double *asked, double *answers, size_t n)
 {
-    for (size_t i = 0; i < n; i++)
-        answers[i] = value_of_rank(d, asked[i], true);
+    (void)n;
+    *answers = value_of_rank(d, *asked, true);
+    return 1;
 }
 
 void

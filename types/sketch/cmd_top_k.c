@@ -118,12 +118,12 @@ add_items(struct cmd *c, int step)
         if (step == 2)
             read_increment(c, i + 1, &n);
         buf_truncate(&out, 0);
-        ok = type_top_k_add(&v, cmd_arg(c, i), cmd_arg_len(c, i), (uint32_t)n, &out, &is_out);
+        ok = cmd_step(c, type_top_k_steps(&v, cmd_arg_len(c, i), (uint32_t)n)) &&
+            type_top_k_add(&v, cmd_arg(c, i), cmd_arg_len(c, i), (uint32_t)n, &out, &is_out);
         if (ok && is_out)
             resp_out_bulk(c->out, out.data, out.len);
         else if (ok)
             resp_out_null(c->out);
-        cmd_progress(c);
     }
     c->out->buf->failed |= buf_failed(&out);
     buf_destroy(&out);
@@ -156,7 +156,7 @@ cmd_topk_query(struct cmd *c)
     if (!open_there(c, false, &ref, &v))
         return;
     resp_out_array(c->out, (size_t)c->argc - 2);
-    for (int i = 2; i < c->argc; i++)
+    for (int i = 2; i < c->argc && cmd_step(c, type_top_k_steps(&v, cmd_arg_len(c, i), 0)); i++)
         resp_out_bool(c->out, type_top_k_has(&v, cmd_arg(c, i), cmd_arg_len(c, i)));
 }
 
@@ -168,7 +168,7 @@ cmd_topk_count(struct cmd *c)
     if (!open_there(c, false, &ref, &v))
         return;
     resp_out_array(c->out, (size_t)c->argc - 2);
-    for (int i = 2; i < c->argc; i++)
+    for (int i = 2; i < c->argc && cmd_step(c, type_top_k_steps(&v, cmd_arg_len(c, i), 0)); i++)
         resp_out_int(c->out, type_top_k_count(&v, cmd_arg(c, i), cmd_arg_len(c, i)));
 }
 
@@ -180,7 +180,7 @@ reply_list(struct cmd *c, const struct type_at *v, const struct buf *items, bool
     size_t n = items->len / sizeof *item;
     type_string_view(&value, v->region, v->entry);
     resp_out_array(c->out, counts ? n * 2 : n);
-    for (size_t i = 0; i < n; i++) {
+    for (size_t i = 0; i < n && cmd_step(c, 1); i++) {
         if (item[i].len)
             cmd_out_view_range(c, &value, item[i].at, item[i].len);
         else
@@ -204,7 +204,7 @@ cmd_topk_list(struct cmd *c)
         cmd_error(c, "WITHCOUNT keyword expected");
         return;
     }
-    if (!open_there(c, false, &ref, &v))
+    if (!open_there(c, false, &ref, &v) || !cmd_step(c, type_top_k_info(&v).k))
         return;
     buf_init(&items);
     type_top_k_list(&v, &items);

@@ -5,6 +5,8 @@
 #include <math.h>
 #include <stdlib.h>
 
+#include "shm/shm_region.h"
+
 #define NODES_FIRST 64u
 
 /* ---- memory ---------------------------------------------------------------------------------- */
@@ -77,8 +79,11 @@ t_digest_add_all(struct t_digest *d, const struct t_digest *from)
 /* ---- merging --------------------------------------------------------------------------------- */
 
 static int
-compare_nodes(const void *a, const void *b)
+compare_nodes(const void *a, const void *b, void *digest)
 {
+    const struct t_digest *d = digest;
+    if (d->region)
+        shm_region_progress(d->region);
     const struct t_digest_node *x = a, *y = b;
     if (x->mean != y->mean)
         return x->mean < y->mean ? -1 : 1;
@@ -106,7 +111,7 @@ t_digest_sort(struct t_digest *d)
     for (uint32_t i = 0; i < n; i++)
         if (!isfinite(d->nodes[i].mean))
             d->nodes[i].mean = d->nodes[i].mean < 0 ? d->head.min : d->head.max;
-    qsort(d->nodes, n, sizeof d->nodes[0], compare_nodes);
+    qsort_r(d->nodes, n, sizeof d->nodes[0], compare_nodes, d);
 }
 
 /* Joins neighbours. Returns how many remain. */

@@ -34,10 +34,13 @@ struct t_digest_head {
     uint32_t unused;
 };
 
+struct shm_region;
 struct t_digest {
     struct t_digest_head head;
     struct t_digest_node *nodes;
     size_t allocated;
+    /* where a sort reports progress, for it may take seconds; NULL: nowhere */
+    const struct shm_region *region;
 };
 
 enum t_digest_added { T_DIGEST_ADDED, T_DIGEST_OVERFLOW, T_DIGEST_NO_MEMORY };

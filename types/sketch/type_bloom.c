@@ -16,6 +16,8 @@
 #define TIGHTER 0.5   /* the error of a layer beside that of the one before */
 #define SIZE_HEAD 32u /* what RedisBloom counts besides the bits, in BF.INFO */
 #define SIZE_LAYER 64u
+#define BITS_PER_STEP 64u
+#define HASHED_PER_STEP 1024u /* bytes */
 
 /* RedisBloom's options, which its files have. */
 enum { OPT_NO_ROUND = 1, OPT_ENTRIES_ARE_BITS = 2, OPT_64 = 4, OPT_NO_SCALING = 8 };
@@ -132,6 +134,15 @@ layer_has(const struct layers *w, struct marks m)
             return false;
     }
     return true;
+}
+
+uint64_t
+type_bloom_steps(const struct type_at *v, size_t n)
+{
+    struct layers w;
+    open_layers(&w, v);
+    uint64_t bits = next_layer(&w) ? (uint64_t)w.facts.layers * w.layer.hashes : 0;
+    return 1 + bits / BITS_PER_STEP + n / HASHED_PER_STEP;
 }
 
 bool

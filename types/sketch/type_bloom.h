@@ -46,6 +46,8 @@ bool type_bloom_make(
     struct type_at *v, uint64_t capacity, double error, uint32_t growth, bool grows);
 enum type_bloom_added type_bloom_add(struct type_at *v, const char *item, size_t n);
 bool type_bloom_has(const struct type_at *v, const char *item, size_t n);
+/* About how many microseconds adding or finding an item of n bytes takes: the steps for cmd_step. */
+uint64_t type_bloom_steps(const struct type_at *v, size_t n);
 void type_bloom_info(const struct type_at *v, struct type_bloom_info *info);
 void type_bloom_layers(const struct type_at *v,
     void (*tell)(void *arg, const struct type_bloom_layer *layer), void *arg);

@@ -9,6 +9,8 @@
 #include "runtime/value/type_module.h"
 
 #define READ_VERSION 0u
+#define BYTES_PER_STEP 1024u
+#define ROW_COST 64u /* finding a counter takes as long as hashing so many bytes */
 #define CELLS_AT_ONCE 512u /* of a merge */
 
 /* The section's head. T. */
@@ -18,6 +20,7 @@ struct head_sh {
 _Static_assert(sizeof(struct head_sh) == TYPE_FLAT_HEAD, "a section's head");
 
 struct sketch {
+    const struct shm_region *region;
     struct string_view value;
     struct head_sh head;
 };
@@ -25,6 +28,7 @@ struct sketch {
 static void
 open_sketch(struct sketch *s, const struct type_at *v)
 {
+    s->region = v->region;
     type_string_view(&s->value, v->region, v->entry);
     type_string_copy(&s->value, 0, (char *)&s->head, sizeof s->head);
 }
@@ -34,6 +38,7 @@ open_sketch(struct sketch *s, const struct type_at *v)
 static size_t
 place_of(const struct sketch *s, const char *item, size_t len, uint32_t row)
 {
+    shm_region_progress(s->region); /* one item may take seconds: each row hashes it */
     uint64_t column = murmur_32(item, len, row) % s->head.width;
     return TYPE_FLAT_HEAD + (row * s->head.width + column) * sizeof(uint32_t);
 }
@@ -44,6 +49,12 @@ cell_at(const struct sketch *s, size_t at)
     uint32_t cell;
     type_string_copy(&s->value, at, (char *)&cell, sizeof cell);
     return cell;
+}
+
+uint64_t
+type_count_min_steps(const struct type_at *v, size_t len)
+{
+    return 1 + type_count_min_info(v).depth * (ROW_COST + len) / BYTES_PER_STEP;
 }
 
 uint32_t
@@ -98,6 +109,7 @@ sum_cells(const struct type_count_min_term *terms, size_t n, size_t at, size_t c
     uint32_t part[CELLS_AT_ONCE];
     for (size_t k = 0; k < n; k++) {
         struct string_view value;
+        shm_region_progress(terms[k].from.region);
         type_string_view(&value, terms[k].from.region, terms[k].from.entry);
         type_string_copy(&value, at, (char *)part, cells * sizeof part[0]);
         for (size_t i = 0; i < cells; i++)

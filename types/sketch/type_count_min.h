@@ -27,6 +27,8 @@ bool type_count_min_make(struct type_at *v, uint64_t width, uint64_t depth);
 bool type_count_min_add(
     struct type_at *v, const char *item, size_t len, uint64_t n, uint32_t *count);
 uint32_t type_count_min_count(const struct type_at *v, const char *item, size_t len);
+/* About how many microseconds a call for an item of len bytes takes: the steps for cmd_step. */
+uint64_t type_count_min_steps(const struct type_at *v, size_t len);
 struct type_count_min type_count_min_info(const struct type_at *v);
 
 /* Makes v the sum of n sketches of its measures, each times its weight; v may be one of them. */

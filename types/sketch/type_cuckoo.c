@@ -11,6 +11,8 @@
 #define TO_OTHER 0x5bd1e995u
 #define SIZE_HEAD 40u /* what RedisBloom counts besides the slots, in CF.INFO */
 #define SIZE_TABLE 16u
+#define BYTES_PER_STEP 1024u
+#define BUCKET_COST 32u /* finding a bucket takes as long as reading so many slots */
 #define TABLES_MAX UINT16_MAX
 #define READ_VERSION 4u
 /* Slots of a table that a deletion tidies away, times the tables in front of it, where it looks for room: some
@@ -146,6 +148,14 @@ store_facts(struct filter *f)
 }
 
 uint64_t
+type_cuckoo_steps(const struct type_at *v, size_t n)
+{
+    struct filter f;
+    open_filter(&f, v);
+    return 1 + (n + 2ul * f.facts.tables * (BUCKET_COST + f.facts.slots)) / BYTES_PER_STEP;
+}
+
+uint64_t
 type_cuckoo_count(const struct type_at *v, const char *item, size_t n)
 {
     struct filter f;
@@ -204,6 +214,7 @@ push_in(struct filter *f, const struct table *t, struct marks m)
     uint8_t print = m.print;
     uint32_t slot = 0, slots = f->facts.slots;
     uint64_t bucket = m.hash[0] % t->buckets;
+    shm_region_progress(f->v->region); /* type_cuckoo_steps cannot foresee this work */
     for (uint32_t i = 0; i < f->facts.tries; i++) {
         if (!swap_print(f, t, bucket, slot, &print))
             return TYPE_CUCKOO_FAILED;
@@ -270,6 +281,7 @@ static bool
 tidy_table(struct filter *f, uint32_t number, bool *emptied)
 {
     struct table from = table_number(&f->facts, number);
+    shm_region_progress(f->v->region);
     *emptied = true;
     for (uint64_t i = 0; i < from.bytes; i++) {
         uint8_t print;

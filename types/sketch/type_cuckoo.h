@@ -63,6 +63,8 @@ uint64_t type_cuckoo_count(const struct type_at *v, const char *item, size_t n);
 bool type_cuckoo_delete(struct type_at *v, const char *item, size_t n, bool *was);
 /* Moves items to earlier tables, and takes the last ones away that are empty then. False: tx->want. */
 bool type_cuckoo_compact(struct type_at *v);
+/* About how many microseconds a call for an item of n bytes takes: the steps for cmd_step. */
+uint64_t type_cuckoo_steps(const struct type_at *v, size_t n);
 void type_cuckoo_info(const struct type_at *v, struct type_cuckoo_info *info);
 
 /* ---- pieces: CF.SCANDUMP, CF.LOADCHUNK ------------------------------------------------------- */

@@ -34,7 +34,7 @@ bool
 type_t_digest_read(const struct type_at *v, struct t_digest *d)
 {
     struct string_view value;
-    *d = (struct t_digest){.head = type_t_digest_head(v)};
+    *d = (struct t_digest){.head = type_t_digest_head(v), .region = v->region};
     size_t n = d->head.merged + (size_t)d->head.fresh;
     type_string_view(&value, v->region, v->entry);
     if (!t_digest_reserve(d, n + 1))
@@ -73,6 +73,7 @@ append(struct type_at *v, struct t_digest_head *head, const double *values, size
     if (!make_room(v, head, at + n))
         return false;
     for (size_t i = 0; i < n; i++) {
+        shm_region_progress(v->region);
         struct t_digest_node node = {values[i], 1};
         head->min = fmin(head->min, values[i]);
         head->max = fmax(head->max, values[i]);

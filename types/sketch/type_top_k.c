@@ -13,6 +13,9 @@
 #include "runtime/value/type_module.h"
 
 #define READ_VERSION 0u
+#define BYTES_PER_STEP 1024u
+#define ROW_COST 64u /* finding a counter takes as long as hashing so many bytes */
+#define SLOT_COST 2u /* likewise, looking at a place of the list */
 #define PRINT_SEED 1919u
 #define SLOTS_AT_ONCE 64u
 #define ROOM_UNIT 16u  /* names' rooms are multiples of it */
@@ -85,6 +88,7 @@ static struct slot_sh
 slot_at(const struct top *t, size_t i)
 {
     struct slot_sh s;
+    shm_region_progress(t->v->region); /* the list may have millions of places */
     type_string_copy(&t->value, slot_place(&t->head, i), (char *)&s, sizeof s);
     return s;
 }
@@ -263,6 +267,7 @@ wear_down(struct head_sh *h, struct counter_sh *c, uint32_t print, uint32_t n)
 static size_t
 counter_place(const struct top *t, const char *item, size_t len, uint32_t row)
 {
+    shm_region_progress(t->v->region); /* one item may take seconds: each row hashes it */
     uint32_t column = murmur_32(item, len, row) % t->head.width;
     return sizeof t->head + ((size_t)row * t->head.width + column) * sizeof(struct counter_sh);
 }
@@ -322,6 +327,15 @@ type_top_k_add(
 
 /* ---- questions ------------------------------------------------------------------------------- */
 
+uint64_t
+type_top_k_steps(const struct type_at *v, size_t len, uint32_t increment)
+{
+    struct top t;
+    open_top(&t, v);
+    uint64_t rows = t.head.depth * (ROW_COST + len + increment);
+    return 1 + (rows + (uint64_t)t.head.k * SLOT_COST) / BYTES_PER_STEP;
+}
+
 bool
 type_top_k_has(const struct type_at *v, const char *item, size_t len)
 {
@@ -347,9 +361,10 @@ type_top_k_count(const struct type_at *v, const char *item, size_t len)
 
 /* The highest count first; equal ones in the order of their places, which `at` has for now. */
 static int
-compare_items(const void *a, const void *b)
+compare_items(const void *a, const void *b, void *region)
 {
     const struct type_top_k_item *x = a, *y = b;
+    shm_region_progress(region);
     if (x->count != y->count)
         return x->count < y->count ? 1 : -1;
     return x->at < y->at ? -1 : 1;
@@ -370,7 +385,7 @@ type_top_k_list(const struct type_at *v, struct buf *items)
         return;
     struct type_top_k_item *item = (struct type_top_k_item *)(void *)items->data;
     size_t n = items->len / sizeof *item;
-    qsort(item, n, sizeof *item, compare_items);
+    qsort_r(item, n, sizeof *item, compare_items, (void *)(uintptr_t)v->region);
     for (size_t i = 0; i < n; i++)
         item[i].at = names_place(&t.head) + slot_at(&t, item[i].at).at;
 }

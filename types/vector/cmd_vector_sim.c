@@ -14,12 +14,14 @@
 #define COUNT 10
 #define EFFORT 100u
 #define EFFORT_MAX 1000000
+#define FILTER_BYTES_PER_STEP 64u
 #define FILTER_SHARE 100 /* members that a filter looks at for each one that is asked for */
 #define COMPARED 4u      /* members that cost as much as an element of other long commands */
 #define LINKS 16u        /* of a member, about: who are compared for each one that is kept */
 
 struct asking {
     int64_t count, effort, filter_effort;
+    uint64_t filter_steps; /* of one run of the filter */
     double epsilon; /* the largest distance, 0 to 1 */
     bool scores, attributes, truth, filters;
 };
@@ -40,7 +42,16 @@ read_count(struct cmd *c, int i, int64_t max, int64_t *v, const char *error)
 static bool
 read_filter(struct cmd *c, int i, struct asking *a)
 {
-    size_t n = cmd_arg_len(c, i), wrong = vector_filter_read(&filter, cmd_arg(c, i), n);
+    size_t n = cmd_arg_len(c, i);
+    if (n > VECTOR_FILTER_MAX) {
+        cmd_error(c, "ERR FILTER expression is longer than %u bytes", VECTOR_FILTER_MAX);
+        return false;
+    }
+    a->filter_steps = 1 + n / FILTER_BYTES_PER_STEP;
+    if (!cmd_step(c, a->filter_steps))
+        return false;
+    filter.region = c->engine->region;
+    size_t wrong = vector_filter_read(&filter, cmd_arg(c, i), n);
     a->filters = true;
     if (wrong == VECTOR_FILTER_GOOD)
         return true;
@@ -152,7 +163,8 @@ searched(const struct type_vectors *s, const struct asking *a)
 {
     uint64_t all = s->words.used, best = (uint64_t)(a->count > a->effort ? a->count : a->effort);
     if (a->filters)
-        return a->truth || all < (uint64_t)a->filter_effort ? all : (uint64_t)a->filter_effort;
+        return a->filter_steps *
+            (a->truth || all < (uint64_t)a->filter_effort ? all : (uint64_t)a->filter_effort);
     return (a->truth || all / LINKS < best ? all : best * LINKS) / COMPARED;
 }
 

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "lib/base/real.h"
+#include "shm/shm_region.h"
 
 #define TEXTS 8u /* with escapes, as long as the attributes, that one run may meet */
 
@@ -569,6 +570,8 @@ vector_filter_wants(struct vector_filter *f, const char *attributes, size_t n)
         return false;
     for (size_t i = 0; i < count_of(&f->program); i++) {
         struct value v = program[i];
+        if (f->region)
+            shm_region_progress(f->region);
         if (v.kind == MEMBER && !find_member(f, object, &program[i], &v))
             return false;
         if (v.kind == OPERATOR) {

@@ -20,10 +20,16 @@
 
 #include "lib/base/buf.h"
 
+/* Bytes of an expression; its program takes up to 32 times as many. */
+#define VECTOR_FILTER_MAX (4u << 20)
+
+struct shm_region;
+
 /* Zero at first; used again for the next expression. */
 struct vector_filter {
     struct buf program, operators, elements, values; /* elements: of lists; values: of a run */
     struct buf texts;                                /* of attributes with escapes, for one run */
+    const struct shm_region *region; /* where a run reports progress; NULL: nowhere */
 };
 
 /* The expression's bytes stay the caller's and in place. -1: it is one; else the place where it is none. */
