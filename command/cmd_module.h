@@ -5,8 +5,8 @@
 #include "runtime/server/cmd.h"
 
 struct module {
-    const char *name; /* as Redis calls it; NULL ends a list */
-    int version;      /* whose commands kv-stash has: 80800 is 8.8.0 */
+    const char *name;          /* as Redis calls it; NULL ends a list */
+    int version;               /* whose commands kv-stash has: 80800 is 8.8.0 */
     const char *const *groups; /* of its commands' rows; NULL ends the list */
 };
 

@@ -38,8 +38,7 @@ only_reads(const struct session *s)
 }
 
 static bool
-waits_in_vain(
-    struct engine *e, struct session *s, uint64_t position, char error[WAITING_ERROR_MAX])
+waits_in_vain(struct engine *e, struct session *s, uint64_t position, char error[WAITING_ERROR_MAX])
 {
     const struct cluster_map_sh *m = e->map;
     unsigned slot = shm_table_keyslot(position);

@@ -44,7 +44,8 @@ struct client_sh {
 };
 
 /* A span of records, one of the slot's own spans. */
-#define CLIENTS_MAGIC 0x434C4932u /* changes with the record: an upgrade leaves spans for a moment */
+#define CLIENTS_MAGIC                                                                              \
+    0x434C4932u /* changes with the record: an upgrade leaves spans for a moment */
 struct clients_span_sh {
     struct shm_own_span_sh own;
     uint64_t unused[6];

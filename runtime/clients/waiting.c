@@ -30,7 +30,7 @@ struct waiting {
     uint32_t cell;
     int64_t timeout_ms;
     int64_t look_ms,
-        every_ms;        /* until the next look at its keys, and from one to the next; 0: none */
+        every_ms; /* until the next look at its keys, and from one to the next; 0: none */
     struct waited *request;
     waiting_reply_fn *reply; /* when the time is over; NULL: null */
 };

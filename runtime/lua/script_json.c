@@ -56,7 +56,7 @@ struct measure {
     lua_State *lua;
     size_t bytes; /* at least as many as the text has up to here */
     unsigned values;
-    bool refused; /* the library will go no further */
+    bool refused;         /* the library will go no further */
     bool has_empty_array; /* which the library would write as {} */
 };
 

@@ -375,8 +375,8 @@ PARAM_NUMBER(REPLICA_PRIORITY, "replica-priority", "slave-priority", INT(0, INT3
 PARAM_NUMBER(REPLICA_ANNOUNCED, "replica-announced", NULL, BOOL, "yes", 0, REPLICATION,
     "Show this replica to Sentinel's clients.")
 PARAM_TEXT(REPLICA_ANNOUNCE_IP, "replica-announce-ip", "slave-announce-ip",
-    CHECKED(param_check_line, "text without control characters"), "", 0,
-    REPLICATION, "Address that a replica tells of itself.")
+    CHECKED(param_check_line, "text without control characters"), "", 0, REPLICATION,
+    "Address that a replica tells of itself.")
 PARAM_NUMBER(REPLICA_ANNOUNCE_PORT, "replica-announce-port", "slave-announce-port",
     INT(0, 65535, ""), "0", 0, REPLICATION, "Port that a replica tells of itself.")
 PARAM_NUMBER(REPL_BACKLOG_SIZE, "repl-backlog-size", NULL, MEMORY_WITHIN(1, INT64_MAX, 16384),

@@ -18,7 +18,7 @@
 #include "runtime/value/type_flat.h"
 
 #define CAPACITY_MAX (1 << 30)
-#define COMPACT_STEPS 1000u /* for each table that CF.COMPACT may empty */
+#define COMPACT_STEPS 1000u   /* for each table that CF.COMPACT may empty */
 #define PIECE_MAX (16u << 20) /* of CF.SCANDUMP */
 
 /* What a new filter is made for. */

@@ -16,7 +16,7 @@
 #include "types/sketch/type_t_digest.h"
 
 #define COMPRESSION_DEFAULT 100
-#define SORTED_PER_STEP 4u  /* centroids */
+#define SORTED_PER_STEP 4u /* centroids */
 #define WALKED_PER_STEP 256u
 #define KEPT_MAX (64u << 10) /* bytes of a value whose merged copy is kept */
 #define MEMORY_HEAD 8        /* what RedisBloom counts besides the centroids */

@@ -10,7 +10,7 @@
 
 #define READ_VERSION 0u
 #define BYTES_PER_STEP 1024u
-#define ROW_COST 64u /* finding a counter takes as long as hashing so many bytes */
+#define ROW_COST 64u       /* finding a counter takes as long as hashing so many bytes */
 #define CELLS_AT_ONCE 512u /* of a merge */
 
 /* The section's head. T. */

@@ -105,7 +105,8 @@ cmd_xgroup_create(struct cmd *c)
     if (!group_options(c, true, &o) || !open_for_group(c, o.mkstream, &key) ||
         !options_stand_once(c, true))
         return;
-    g = (struct type_stream_group){.name = stream_word(c, 3), .read = entries_read(c, &key, o.read)};
+    g = (struct type_stream_group){
+        .name = stream_word(c, 3), .read = entries_read(c, &key, o.read)};
     if (!cmd_arg_is(c, 4, "$")) {
         if (!stream_arg_id(c, 4, &g.last))
             return;

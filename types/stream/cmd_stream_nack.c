@@ -134,12 +134,14 @@ cmd_xnack(struct cmd *c)
     struct nack n;
     struct rdb_id id;
     int64_t given = 0;
-    if (!read_options(c, &n) || !stream_open_for_group(c, 0, &key))
+    if (!stream_open_for_group(c, 0, &key))
         return;
     if (!stream_is_there(&key) || !type_stream_group_find(&key.stream, stream_word(c, 2), &g)) {
         stream_error_no_group(c);
         return;
     }
+    if (!read_options(c, &n))
+        return;
     for (int i = n.first; i < n.end; i++) {
         stream_read_id(c, i, &id);
         int done = give_back(c, &key, &n, &g, id);

@@ -186,9 +186,12 @@ increx_int(struct cmd *c, const struct string_options *o, int64_t when_ms)
     __int128 sum = (__int128)value + by;
     int64_t result = (int64_t)(sum < lower ? lower : sum > upper ? upper : sum);
     bool refused = result != sum && !(o->flags & STRING_SATURATE);
-    if (refused || __builtin_sub_overflow(result, value, &applied)) {
+    if (refused) {
         result = value;
         applied = 0;
+    } else if (__builtin_sub_overflow(result, value, &applied)) {
+        cmd_error(c, "ERR applied increment would overflow");
+        return;
     } else {
         type_string_plan_int(&plan, result);
         if (!store_counter(c, &ref, o, when_ms, &plan))

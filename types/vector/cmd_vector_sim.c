@@ -22,7 +22,7 @@
 struct asking {
     int64_t count, effort, filter_effort;
     uint64_t filter_steps; /* of one run of the filter */
-    double epsilon; /* the largest distance, 0 to 1 */
+    double epsilon;        /* the largest distance, 0 to 1 */
     bool scores, attributes, truth, filters;
 };
 

@@ -6,7 +6,7 @@ gave. It needs no such server.
     quick_recorded.py record PROGRAM [SEED]   writes that file anew from a redis-server 8.8
 
 The file holds each request and its reply in RESP (xzless shows it). newer_commands.py draws the
-requests. Replies are equal byte for byte, except as `comparable` says.
+requests. Replies are equal byte for byte, except as `is_same` says.
 """
 import collections
 import lzma
@@ -48,15 +48,22 @@ def recorded():
         yield [word for _, word in request[1]], data[reply_at:at]
 
 
-def comparable(words, raw):
-    kind, value = compare.parse(raw)[0]
+def is_same(words, ours, theirs):
+    if ours == theirs:
+        return True
+    (kind, a), (their_kind, b) = compare.parse(ours)[0], compare.parse(theirs)[0]
+    if kind != their_kind:
+        return False
     if kind == "-":  # the sentences of errors change with every version
-        return kind, value.split()[0]
-    if words[0] == b"HELLO":
-        return kind
+        return a.split()[0] == b.split()[0]
     if words[0] == b"VSIM":  # members that are equally near come in any order
-        return kind, sorted(value)
-    return kind, value
+        return sorted(a) == sorted(b)
+    if words[0] == b"XDELEX" and b"ACKED" in words:
+        # Redis calls an id "still needed" (2) if a group has yet to reach it, also if no entry has
+        # that id. kvstash answers "no such entry" (-1), as Redis's documentation says.
+        missing = ((":", b"-1"), (":", b"2"))
+        return len(a) == len(b) and all(x == y or (x, y) == missing for x, y in zip(a, b))
+    return words[0] == b"HELLO"
 
 
 def main():
@@ -72,7 +79,7 @@ def main():
             diverged &= words != [b"FLUSHALL"]  # until then one difference causes others
             c.send(*words)
             ours = c.read_raw()
-            if ours == theirs or diverged or comparable(words, ours) == comparable(words, theirs):
+            if diverged or is_same(words, ours, theirs):
                 continue
             diverged = True
             differences[words[0]] += 1

@@ -290,7 +290,8 @@ def counted(c):
     """Hashes with fields that expire, as INFO tells them: in Redis's word, and in Valkey's."""
     words = c.command("INFO", "keyspace").split(b":")[-1].split(b",")
     counts = dict(word.split(b"=") for word in words)  # 7.0.15 tells no 0
-    return [int(counts.get(name, 0)) for name in (b"subexpiry", b"keys_with_volatile_items")]
+    stats = c.command("INFO", "stats").split(b"\nkeys_with_volatile_items:")[1]
+    return [int(counts.get(b"subexpiry", 0)), int(stats.split()[0])]
 
 
 def small_hashes_are_counted_at_once(server):

@@ -433,7 +433,7 @@ def as_announced(version, texts, pairs, reads):
         created = int(server.info("persistence")["rdb_changes_since_last_save"]) - after
         assert created == (1 if reads else 2), "a consumer is one change"
         server.command("SET", "other", 1)
-        told = b"subexpiry=0,keys_with_volatile_items=0" in server.command("INFO", "keyspace")
+        told = b",subexpiry=0\r\n" in server.command("INFO", "keyspace")
         assert told == (version != "7.0.15")
         server.command("XTRIM", "s", "MAXLEN", 0)
         assert server.command("XINFO", "GROUPS", "s")[0][-2:] == [b"lag", 0 if reads else 1]
