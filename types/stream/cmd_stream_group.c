@@ -3,6 +3,7 @@
  * Process: workers, loaders. Locks: exec.c took the key's shard. Crash: changes are the
  * transaction's.
  */
+#include "runtime/exec/replay.h"
 #include "runtime/server/redis_version.h"
 #include "types/stream/cmd_stream.h"
 #include "types/stream/cmd_stream_args.h"
@@ -80,7 +81,7 @@ static int64_t
 entries_read(const struct cmd *c, const struct stream_key *key, int64_t given)
 {
     int64_t added = stream_is_there(key) ? (int64_t)key->stream.facts.added : 0;
-    bool limits = redis_is(c->engine, REDIS_7_2) && !c->tx->bare && !c->engine->exec.applies;
+    bool limits = redis_is(c->engine, REDIS_7_2) && !replay_is(c);
     return limits && given > added ? added : given;
 }
 

@@ -12,6 +12,7 @@ import collections
 import lzma
 import os
 import random
+import re
 import sys
 
 sys.dont_write_bytecode = True
@@ -66,6 +67,17 @@ def is_same(words, ours, theirs):
     return words[0] == b"HELLO"
 
 
+def is_documented(c, words, ours, theirs):
+    """Is it a difference in the data that docs/newer-commands.md lists?"""
+    if words[0] == b"XNACK" and ours[:1] == theirs[:1] == b":":  # it does not count deleted entries
+        deleted = sum(c.command("XRANGE", words[1], w, w) == [] for w in words if b"-" in w)
+        return 0 < int(theirs[1:]) - int(ours[1:]) <= deleted
+    if words[:2] == [b"XINFO", b"STREAM"]:  # trimming with DELREF or ACKED raises this id
+        raised = re.compile(rb"max-deleted-entry-id\r\n.*\n.*\n")
+        return raised.sub(b"", ours) == raised.sub(b"", theirs)
+    return False
+
+
 def main():
     if sys.argv[1:2] == ["record"]:
         record(*sys.argv[2:])
@@ -82,13 +94,15 @@ def main():
             if diverged or is_same(words, ours, theirs):
                 continue
             diverged = True
+            if is_documented(c, words, ours, theirs):
+                continue
             differences[words[0]] += 1
             if differences[words[0]] <= SHOWN:
                 print("%d: %s" % (count, b" ".join(words).decode()))
                 print("  kvstash %.600r\n  redis   %.600r" % (ours, theirs))
     assert count > REQUESTS, "the recording is empty"
     assert not differences, "replies differ: %r" % dict(differences)
-    print("%d requests, no difference" % count)
+    print("%d requests, no difference but those that the manual lists" % count)
 
 
 harness.run(main)

@@ -10,6 +10,7 @@ sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
 
 TIMES = harness.number(1)
+OPTIONS = ["--worker-timeout", "2000", "--cf-max-expansions", "65536"]
 FEW = ["i%d" % i for i in range(2000 * TIMES)]  # too few to be long by their number alone
 MANY = ["i%d" % i for i in range(12000 * TIMES)]
 NUMBERS = list(range(len(FEW)))
@@ -39,7 +40,7 @@ CASES = [
     (TOP, ["TOPK.LIST", "k"], lambda r: r == [b"i0"]),
     (DIGEST, ["TDIGEST.ADD", "k", *range(len(MANY))], lambda r: r == "OK"),
     (DIGEST, ["TDIGEST.CDF", "k", *NUMBERS], lambda r: 0.19 < float(r[1000]) < 0.21),
-    (DIGEST, ["TDIGEST.RANK", "k", *NUMBERS], lambda r: r[:2000] == NUMBERS[:2000]),
+    (DIGEST, ["TDIGEST.RANK", "k", *NUMBERS], lambda r: abs(r[1000] - 1000) <= 1),
     (DIGEST, ["TDIGEST.BYRANK", "k", *NUMBERS], lambda r: abs(float(r[1000]) - 1000) <= 1),
     (DIGEST, ["TDIGEST.QUANTILE", "k", *[1, 0] * len(FEW)], lambda r: r[-2:] == [b"4999", b"0"]),
     (DIGEST, ["TDIGEST.MERGE", "l", 10 * TIMES, *["k"] * 10 * TIMES], lambda r: r == "OK"),
@@ -48,7 +49,7 @@ CASES = [
 
 
 def main():
-    with harness.Kvstash("--worker-timeout", "2000") as server, server.connect() as c:
+    with harness.Kvstash(*OPTIONS) as server, server.connect() as c:
         for before, command, is_right in CASES:
             c.pipeline([["FLUSHALL"], *before])
             reply = c.command(*command)

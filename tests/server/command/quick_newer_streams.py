@@ -201,7 +201,7 @@ def state(c, key="s"):
         c.command("XPENDING", key, "g"),
         [row[:2] + row[3:] for row in c.command("XPENDING", key, "g", "-", "+", "99")],
         [
-            info[n]
+            info.get(n)  # a stream without idempotent ids has none of them
             for n in (
                 b"idmp-duration",
                 b"idmp-maxsize",
