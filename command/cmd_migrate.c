@@ -595,7 +595,7 @@ has_all_shards(struct cmd *c)
         if (!shm_tx_holds(c->tx, i))
             exec_tx_need_shard(c->engine, i);
     if (c->tx->want == SHM_WANT_NOTHING && long_read_any(e))
-        c->tx->want = SHM_WANT_LOCK;
+        long_read_await_all(c->engine);
     return c->tx->want == SHM_WANT_NOTHING;
 }
 

@@ -227,9 +227,6 @@ gets_keys(const struct sorting *s)
 static bool
 mark_names(struct sorting *s)
 {
-    const uint64_t none[EXEC_SHARD_WORDS] = {0};
-    if (s->c->inside)
-        return !s->c->tx->reading || exec_tx_change_block(s->c, none);
     bool ok = !s->by || s->as_it_is || long_read_add_names(s->c, &s->by_pattern.before);
     for (size_t k = 0; k < s->ngets && ok; k++)
         ok = s->gets[k].kind != SORT_PATTERN_KEY || long_read_add_names(s->c, &s->gets[k].before);

@@ -14,6 +14,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/log.h"
+#include "runtime/exec/long_queue.h"
 #include "runtime/exec/long_read.h"
 #include "runtime/server/process.h"
 #include "shm/shm_hollow.h"
@@ -100,7 +101,8 @@ in_the_way(const struct watchdog *w, unsigned slot)
     if (epoch != SHM_EPOCH_QUIESCENT && atomic_load(&r->header->epoch) - epoch > EPOCHS_BEHIND &&
         memory_is_short(r))
         return true;
-    return holds_lock(r, holder(&s->life)) || long_read_runs(r->shared, slot);
+    return holds_lock(r, holder(&s->life)) || long_read_runs(r->shared, slot) ||
+        long_queue_has_tickets(r->shared, slot);
 }
 
 /* Begins to count anew if the slot has changed. */

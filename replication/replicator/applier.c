@@ -10,6 +10,7 @@
 #include "runtime/exec/evict.h"
 #include "runtime/exec/exec.h"
 #include "runtime/exec/exec_ahead.h"
+#include "runtime/exec/long_queue.h"
 #include "runtime/exec/multi.h"
 #include "runtime/observe/monitor.h"
 #include "runtime/server/cmd.h"
@@ -31,6 +32,12 @@ applier_close(struct applier *a)
 {
     multi_end(&a->r->engine, &a->session);
     buf_destroy(&a->replies);
+}
+
+void
+applier_yield(struct applier *a)
+{
+    long_queue_leave(&a->r->engine, &a->session);
 }
 
 void

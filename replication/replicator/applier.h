@@ -43,6 +43,8 @@ void applier_open(struct applier *a, struct replicator *r);
 void applier_close(struct applier *a);
 /* The stream goes on behind what the region says was applied; half a transaction is forgotten. */
 void applier_begin(struct applier *a);
+/* The stream has nothing to run for now: clients' long commands may begin (exec/long_queue.h). */
+void applier_yield(struct applier *a);
 /* The commands that will run next, in this order: the memory that they need is fetched for all at
  * once. */
 void applier_look_ahead(struct applier *a, const struct resp_request *q, int n);

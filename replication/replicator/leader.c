@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
 
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"
@@ -98,6 +99,7 @@ show_fault(struct leader *l, const char *why)
 static void
 hang_up(struct leader *l)
 {
+    applier_yield(&l->applier);
     ev_timer_stop(l->r->loop, &l->again);
     listed_end(l->r, &l->applier.session);
     connect_end(&l->link);
@@ -575,6 +577,7 @@ run(struct leader *l, const struct resp_request *q, size_t place)
     if (!asks &&
         exec_is_paused(&l->r->engine)) { /* as in Redis CLIENT PAUSE holds the stream too */
         atomic_store(&l->sh->heard_ms, clock_ms()); /* nobody listens */
+        applier_yield(&l->applier);
         return false;
     }
     enum applied got = asks ? APPLIED : applier_run(&l->applier, q, end);
@@ -613,6 +616,16 @@ run_batch(struct leader *l, const struct resp_request *q, int n)
     return i == n;
 }
 
+/* All that was read has run. If more waits in the socket, the stream keeps its turn: else it would
+ * wait for a long read at each piece of its backlog. */
+static void
+yield_if_caught_up(struct leader *l)
+{
+    char byte;
+    if (l->applier.session.ticket && recv(l->link.fd, &byte, 1, MSG_PEEK | MSG_DONTWAIT) <= 0)
+        applier_yield(&l->applier);
+}
+
 static void
 run_stream(struct leader *l)
 {
@@ -625,8 +638,10 @@ run_stream(struct leader *l)
         while (n < EXEC_BATCH_MAX &&
             (got = resp_parse(&l->parser, &l->link.in, &limits, &q[n])) == RESP_PARSE_REQUEST)
             n++;
-        if (n == 0 && got == RESP_PARSE_MORE)
+        if (n == 0 && got == RESP_PARSE_MORE) {
+            yield_if_caught_up(l);
             return;
+        }
         if (n == 0 && got == RESP_PARSE_BAD) {
             begin_anew(l, "is no command");
             return;

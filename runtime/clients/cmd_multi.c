@@ -200,18 +200,17 @@ run_transaction(struct cmd *c, struct multi *m)
     if (c->tx->active || c->tx->want != SHM_WANT_NOTHING) /* else none of them needed data */
         exec_way_end(c, mark);
     bool done = c->tx->want == SHM_WANT_NOTHING;
-    if (done)
+    if (done) {
         watch_done(c->engine, s);
-    if (!done && exec_way_comes_again(c->tx)) {
-        c->again = true;
-        looks_forget(c->engine, &looks);
-        s->db = db; /* SELECT, HELLO and AUTH come again too */
-        s->resp = resp;
-        acl_users_become(c->engine, s, user);
-    } else {
         acl_users_drop(c->engine, user);
+        return true;
     }
-    return done;
+    c->again = exec_way_comes_again(c->tx);
+    looks_forget(c->engine, &looks);
+    s->db = db; /* SELECT, HELLO and AUTH are undone too */
+    s->resp = resp;
+    acl_users_become(c->engine, s, user);
+    return false;
 }
 
 /* ---- behind it ------------------------------------------------------------------------------ */

@@ -103,12 +103,15 @@ unserved_keep(struct engine *e, enum cmd_popped popped, unsigned db, uint64_t pl
 static bool
 put_back(struct engine *e, const struct unserved *u, struct buf *reply)
 {
-    struct session nobody = {.resp = 2, .db = u->db, .flags = SESSION_AUTHENTICATED};
+    static struct long_ticket *ticket; /* from one try to the next (exec/long_queue.h) */
+    struct session nobody = {
+        .resp = 2, .db = u->db, .flags = SESSION_AUTHENTICATED, .ticket = ticket};
     struct resp_out out = {.buf = reply, .version = 2};
     struct cmd c;
     bool done = exec_replay_open(&c, e, &nobody, u->argc, u->argv, &out) == EXEC_REPLAY_READY;
     e->tx.urgent = true; /* the memory was its own a moment ago */
     done = done && exec_replay(&c) == EXEC_DONE && buf_pending(reply) > 0;
+    ticket = nobody.ticket;
     if (done && buf_head(reply)[0] == '-') {
         done = strncmp(buf_head(reply), "-OOM", 4) != 0;
         if (done)

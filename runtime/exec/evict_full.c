@@ -166,11 +166,3 @@ evict_full(struct cmd *c)
     c->tx->urgent = urgent; /* the transactions in between had other rights */
     return result;
 }
-
-bool
-evict_full_may_help(const struct cmd *c)
-{
-    struct engine *e = c->engine;
-    return may_wait(c, clock_ns()) &&
-        (is_being_freed(c, clock_ns()) || evict_may(e) || shm_cut_give_way(e->region));
-}

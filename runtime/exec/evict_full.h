@@ -29,7 +29,5 @@ enum evict_full {
 
 /* The command's transaction, which is undone, found no memory in the region. */
 enum evict_full evict_full(struct cmd *c);
-/* May that find some, if all is undone? It may be asked within a transaction, and changes no key. */
-bool evict_full_may_help(const struct cmd *c);
 
 #endif

@@ -18,6 +18,7 @@
 #include "runtime/exec/exec_slots.h"
 #include "runtime/exec/exec_way.h"
 #include "runtime/exec/late.h"
+#include "runtime/exec/long_queue.h"
 #include "runtime/exec/multi.h"
 #include "runtime/exec/sampling.h"
 #include "runtime/observe/admin_log.h"
@@ -149,10 +150,14 @@ run_request(struct engine *e, struct session *s, int argc, const struct resp_arg
     return result;
 }
 
-/* However it ended: the next request is another one. */
+/* The session keeps something for a request that runs again. That goes when the request has ended. */
 static void
-end_waits(struct engine *e, struct session *s)
+end_try(struct engine *e, struct session *s, enum exec_result result)
 {
+    if (s->ticket)
+        long_queue_end_try(e, s);
+    if (result == EXEC_AGAIN)
+        return;
     if (s->returns) {
         s->returns = false;
         parts_request_end(e, s); /* some part may keep something for the next request, too */
@@ -174,9 +179,8 @@ exec_run(struct engine *e, struct session *s, int argc, const struct resp_arg *a
     if (__builtin_expect(--q->left == 0 || (s->flags & SESSION_NOTED), 0))
         sampling_begin(e, s);
     enum exec_result result = run_request(e, s, argc, argv, out);
-    if (__builtin_expect((s->awaits | (uint64_t)s->short_ns | s->returns) != 0, 0) &&
-        result != EXEC_AGAIN)
-        end_waits(e, s);
+    if (__builtin_expect(s->awaits | (uint64_t)s->short_ns | s->returns | (uintptr_t)s->ticket, 0))
+        end_try(e, s, result);
     if (__builtin_expect(q->now.notes != 0, 0))
         sampling_end(e, s, argc, argv, out, mark, result == EXEC_AGAIN);
     q->now.session = NULL;
@@ -207,5 +211,9 @@ exec_replay_open(struct cmd *c, struct engine *e, struct session *s, int argc,
 enum exec_result
 exec_replay(struct cmd *c)
 {
-    return exec_way(c);
+    enum exec_result result = exec_way(c);
+    /* a leader's stream keeps its ticket for the next command (applier_yield) */
+    if (c->session->ticket && !(result == EXEC_DONE && c->engine->exec.note))
+        long_queue_end_try(c->engine, c->session);
+    return result;
 }

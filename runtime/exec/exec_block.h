@@ -6,12 +6,12 @@
  *     cmd_leave_read      the locks go, if nothing was changed (cmd_enter.h)
  *     exec_way_end        commits, or has everything run again (exec_way.h)
  *
- * The clock stands still from the first command to the last; but in a block that begins without a
- * transaction (long_read.h) it moves on once, at the first change.
+ * The block reads the clock once. In an offload worker it may begin with marks on its keys instead
+ * of a transaction, and let others have the locks until its first change (long_read.h).
  *
- * A command that fails alone, for want of memory, leaves the others' work: it is undone up to its
- * own savepoint. One that needs a shard which nobody expected has the whole undone and run again
- * with that shard as well (exec_tx_need_shard).
+ * If a command finds no memory, the whole block is undone, and then refused or run again. If it
+ * needs a shard which nobody expected, the whole is undone and runs again with that shard as well
+ * (exec_tx_need_shard).
  *
  * What must not happen twice or under locks has no place in a block: see cmd_multi.c.
  *
@@ -35,13 +35,9 @@ void exec_block_init(struct exec_block *b, struct cmd *outer);
 /* False: no private memory. */
 bool exec_block_expect(
     struct exec_block *b, const struct command_row *row, int argc, const struct resp_arg *argv);
-/* Before its first lock: begins the transaction, unless the block can do without one so far, as
- * long_read.h tells. False: tx->want. */
-bool exec_block_begin(struct cmd *outer);
-/* Takes no lock if no shard is expected. False: tx->want. */
+/* Takes the expected shards, with marks if the block suits them; no lock if none is expected.
+ * False: tx->want. */
 bool exec_block_enter(struct exec_block *b);
-/* Its locks are held, and it will use the keys that it declares. False: tx->want. */
-bool exec_block_declare(struct exec_block *b);
 /* Runs the command that c's row, argc, argv and out tell, unless it is refused. False: the whole cannot go on (tx->want). */
 bool exec_block_run(struct exec_block *b, struct cmd *c);
 

@@ -5,7 +5,6 @@
 
 #include "lib/base/apart.h"
 #include "runtime/exec/half_life.h"
-#include "runtime/exec/late.h"
 #include "shm/shm_lock.h"
 #include "shm/shm_read.h"
 #include "runtime/value/type_value.h"
@@ -23,16 +22,17 @@ copy_entry(struct cmd *c, unsigned k, void *room, size_t bytes, const struct shm
         touch ? exec_clock(&e->exec, key->shard) : SHM_READ_NO_TOUCH, ahead);
 }
 
-/* Is the key there still? An expired one is noted, and deleted behind the command. */
-static bool
-is_live(struct cmd *c, unsigned k, const struct shm_entry_sh *entry)
+/* Can the command use this copy? Not if the clock says that the key, or a field of it, has expired.
+ * The clock is read after the copy, and somebody may have renewed the key in between. Under the
+ * lock the command sees an entry that is as new as its clock. */
+static inline bool
+is_usable(struct cmd *c, const struct shm_entry_sh *entry)
 {
-    const struct resp_arg *name = &c->argv[c->keys[k].arg];
-    if (!(entry->flags & SHM_ENTRY_EXPIRES) || cmd_now(c) <= shm_entry_expiry(entry) ||
-        cmd_fills(c))
+    if (type_value_needs_lock(entry))
+        return false;
+    if (!(entry->flags & (SHM_ENTRY_EXPIRES | SHM_ENTRY_MEMBER_TTL)))
         return true;
-    late_note(c->engine, LATE_EXPIRED, c->db, name->data, name->len);
-    return false;
+    return (uint64_t)cmd_now(c) < (uint64_t)shm_entry_earliest(entry); /* -1 is never */
 }
 
 static bool
@@ -41,9 +41,9 @@ copy_one(struct cmd *c)
     struct engine *e = c->engine;
     struct shm_entry_sh *entry = (struct shm_entry_sh *)(void *)e->read_block;
     enum shm_read_result got = copy_entry(c, 0, entry, sizeof e->read_block, c->ahead);
-    if (got == SHM_READ_RETRY || (got == SHM_READ_COPIED && type_value_needs_lock(entry)))
+    if (got == SHM_READ_RETRY || (got == SHM_READ_COPIED && !is_usable(c, entry)))
         return false;
-    c->copy = got == SHM_READ_COPIED && is_live(c, 0, entry) ? CMD_COPY_ENTRY : CMD_COPY_ABSENT;
+    c->copy = got == SHM_READ_COPIED ? CMD_COPY_ENTRY : CMD_COPY_ABSENT;
     return true;
 }
 
@@ -77,7 +77,7 @@ copy_all(struct cmd *c, const struct shm_ahead ahead[ENGINE_COPIES_MAX])
             e->copies[k] = NULL;
             break;
         case SHM_READ_COPIED:
-            if (type_value_needs_lock(entry))
+            if (!is_usable(c, entry))
                 return false;
             e->copies[k] = entry;
             at += (shm_entry_bytes(entry) + sizeof *at - 1) / sizeof *at;
@@ -111,9 +111,6 @@ copy_several(struct cmd *c)
     /* None was odd: such a shard's entries would not have been copied. */
     if (memcmp(before, behind, c->nkeys * sizeof *before) != 0)
         return false;
-    for (unsigned k = 0; k < c->nkeys; k++)
-        if (c->engine->copies[k] && !is_live(c, k, c->engine->copies[k]))
-            c->engine->copies[k] = NULL;
     c->copy = CMD_COPY_SEVERAL;
     return true;
 }

@@ -5,6 +5,7 @@
  * was made (shm_read.h). Several keys are copied one after the other; if no sequence has moved from the
  * first look to behind the last copy, all copies are of one moment, as if the locks had been taken. Else
  * none is used. So no command sees memory that was given to somebody else meanwhile, nor half of a change.
+ * A copy in which something seems expired is not used either: only the lock shows whether it was renewed.
  *
  * Process: workers, inside an epoch. Locks: none. Fails: false; the caller takes the locks.
  */

@@ -70,20 +70,11 @@ exec_tx_change(struct cmd *c, const uint64_t set[EXEC_SHARD_WORDS])
     if (!exec_tx_begin(e))
         return false;
     enter_at_last(e, ids, exec_list_shards(all, e->exec.more_shards, ids));
-    c->time_ms = clock_wall_ms(); /* before it is asked what has expired */
+    if (!c->inside)                   /* a block has one clock */
+        c->time_ms = clock_wall_ms(); /* before it is asked what has expired */
     if (e->tx.want == SHM_WANT_NOTHING && long_read_is_outdated(e))
         e->tx.want = SHM_WANT_LOCK;
     return e->tx.want == SHM_WANT_NOTHING;
-}
-
-bool
-exec_tx_change_block(struct cmd *c, const uint64_t set[EXEC_SHARD_WORDS])
-{
-    long_read_may_change(c);
-    if (!exec_tx_change(c, set))
-        return false;
-    long_read_end(c->engine);
-    return true;
 }
 
 void

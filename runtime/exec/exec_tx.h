@@ -16,11 +16,9 @@ bool exec_tx_begin(struct engine *e);
 void exec_tx_enter(struct engine *e, const uint16_t *ids, unsigned n);
 /* What was read so far is to be changed, while marks keep others from it (long_read.h): a transaction
  * takes the place of the locks for reading, with the same shards and those of this set. All the work is
- * done, so it waits for them as long as it takes. c's clock moves to that moment: others may have
- * seen keys expire that it has not read yet. False: tx->want. */
+ * done, so it waits for them as long as it takes. c's clock moves to that moment, unless c is part
+ * of a block. False: tx->want, also if a marked key has expired meanwhile. */
 bool exec_tx_change(struct cmd *c, const uint64_t set[EXEC_SHARD_WORDS]);
-/* The same for a transaction or script of which c is a part, or the whole: the marks go. */
-bool exec_tx_change_block(struct cmd *c, const uint64_t set[EXEC_SHARD_WORDS]);
 /* A command under way needs a shard that it does not hold. It returns at once, is undone, and runs
  * again with that one too. */
 void exec_tx_need_shard(struct engine *e, unsigned shard);

@@ -22,6 +22,7 @@
 #include "runtime/exec/exec_tx.h"
 #include "runtime/exec/half_life.h"
 #include "runtime/exec/late.h"
+#include "runtime/exec/long_queue.h"
 #include "runtime/exec/long_read.h"
 #include "runtime/exec/looks.h"
 #include "runtime/exec/multi.h"
@@ -302,7 +303,7 @@ run_in_place(struct cmd *c, size_t mark)
         shm_tx_abort(c->tx);
     c->tx->want = SHM_WANT_NOTHING;
     buf_truncate(c->out->buf, mark);
-    stored_leave(c->engine);
+    stored_leave(c);
     c->time_ms = clock_wall_ms(); /* others may have seen its keys expire */
     stored_stay_in_place(true);
     enum exec_result result = run_writing(c);
@@ -335,7 +336,7 @@ run_storing(struct cmd *c, size_t mark)
     if (expired || must_wait || tx->want == SHM_WANT_POOL || tx->want == SHM_WANT_LIMIT)
         return run_in_place(c, mark);
     enum exec_result result = unchanged ? EXEC_DONE : exec_way_end(c, mark);
-    stored_leave(c->engine);
+    stored_leave(c);
     return result;
 }
 
@@ -412,17 +413,24 @@ run_once(struct cmd *c)
     return run_writing(c);
 }
 
+/* Others have had the locks since the last try, so this one reads the clock anew. */
+static enum exec_result
+run_anew(struct cmd *c)
+{
+    c->dirty = c->freed_lazily = 0;
+    c->effect_given = c->failed = c->again = false;
+    c->time_ms = c->engine->exec.wall_ms = 0;
+    return run_once(c);
+}
+
 /* While it ran it was found to need more shards. Each time it knows one more at least. */
 static APART enum exec_result
 run_with_more(struct cmd *c)
 {
     struct exec_state *x = &c->engine->exec;
     enum exec_result result = EXEC_AGAIN;
-    while (result == EXEC_AGAIN && c->tx->want == SHM_WANT_SHARDS) {
-        c->dirty = c->freed_lazily = 0;
-        c->effect_given = c->failed = c->again = false;
-        result = run_once(c);
-    }
+    while (result == EXEC_AGAIN && c->tx->want == SHM_WANT_SHARDS)
+        result = run_anew(c);
     memset(x->more_shards, 0, sizeof x->more_shards);
     x->needs_more = false;
     return result;
@@ -435,9 +443,7 @@ run_with_room(struct cmd *c)
     enum exec_result result = EXEC_AGAIN;
     while (result == EXEC_AGAIN && c->engine->exec.has_room) {
         c->engine->exec.has_room = false;
-        c->dirty = 0;
-        c->effect_given = c->failed = c->again = false;
-        result = run_once(c);
+        result = run_anew(c);
     }
     return result;
 }
@@ -464,12 +470,16 @@ exec_way(struct cmd *c)
         result = run_with_room(c);
     if (result == EXEC_AGAIN && c->tx->want == SHM_WANT_SHARDS)
         result = run_with_more(c);
-    const char *busy = result == EXEC_AGAIN && c->tx->want == SHM_WANT_LOCK ? script_busy_answer(c)
-                                                                            : NULL;
-    if (!busy && result == EXEC_AGAIN)
-        prepared_keep(c);
-    if (!busy)
+    if (result != EXEC_AGAIN)
         return result;
+    bool waits_for_lock = c->tx->want == SHM_WANT_LOCK;
+    const char *busy = waits_for_lock ? script_busy_answer(c) : NULL;
+    if (!busy) {
+        prepared_keep(c);
+        if (waits_for_lock)
+            long_queue_wait(c);
+        return result;
+    }
     size_t mark = c->out->buf->len;
     cmd_error(c, "%s", busy);
     exec_note_refusal(c->engine, c->session, c->row, c->out, mark);

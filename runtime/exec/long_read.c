@@ -5,7 +5,10 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/large.h"
+#include "runtime/exec/exec_keys.h"
 #include "runtime/exec/exec_threshold.h"
+#include "runtime/exec/long_queue.h"
+#include "runtime/exec/multi.h"
 #include "runtime/server/part.h"
 #include "shm/shm_awaited.h"
 #include "shm/shm_crash.h"
@@ -17,20 +20,15 @@
 /* How long the locks are held if nobody sleeps for one. Who has not waited long enough to sleep
  * tries again each millisecond. */
 #define MOST_NS EXEC_THRESHOLD(1000000)
-#define REST_NS 1000   /* that others have them at least; the kernel makes some 50 us of it */
-#define GIVE_WAY_MS 10 /* a writer tries again each millisecond */
+#define REST_NS 1000 /* that others have them at least; the kernel makes some 50 us of it */
 #define SLOT_WORDS ((SHM_SLOTS_MAX + 63) / 64)
 
 _Static_assert(SLOT_WORDS == 2, "long_read_any looks at two words");
 
-#define NONE UINT32_MAX
 #define CHANGED_KEPT (64u << 10)
-#define FIRST_KEYS 64u
-#define FURTHER_KEYS (LONG_READ_KEYS - FIRST_KEYS)
 #define PREFIXES 8u
 #define PREFIX_BYTES 32u /* of a longer one these count */
-/* Keys that others create or delete while they have the locks. */
-#define NOTES (1024u - FURTHER_KEYS)
+#define NOTES 600u       /* keys that others create or delete while they have the locks */
 
 /* How names begin. */
 struct prefix {
@@ -40,23 +38,14 @@ struct prefix {
 
 /* Class S, of each worker and the replicator: what it reads, or has read last. */
 struct long_read_sh {
-    /* C: when a writer last turned back because of it, or when it ended behind that; monotonic. 0:
-     * none has. And from which key; 0: from the whole database. */
-    _Atomic int64_t awaited_ms;
-    _Atomic uint64_t awaited;
+    uint32_t db;
     uint32_t count;
-    uint32_t written; /* the number of the key that it will write; NONE */
-    struct prefix written_name;
-    uint32_t names_of; /* the database of which it reads all keys' names; NONE */
-    struct {
-        uint64_t position;
-        uint32_t db;
-    } key[FIRST_KEYS];
-    /* Positions of keys of names_of that were created or deleted since the locks were dropped. Each
+    uint64_t position[LONG_READ_KEYS];
+    bool reads_names; /* of all keys of the database */
+    /* Positions of keys that were created or deleted there since the locks were dropped. Each
      * writer holds its shard, and the reader takes them when it has all shards again. */
     _Atomic uint32_t noted;
     uint64_t note[NOTES];
-    uint64_t further[FURTHER_KEYS]; /* positions of keys that do not fit above */
     /* It also reads the keys whose names begin so. */
     uint32_t prefixes;
     struct prefix prefix[PREFIXES];
@@ -129,24 +118,12 @@ long_read_runs(const struct control_sh *c, unsigned slot)
     return atomic_load(&readers_of(c)[slot / 64]) >> (slot % 64) & 1;
 }
 
-static uint64_t *
-position_at(struct long_read_sh *l, unsigned i)
-{
-    return i < FIRST_KEYS ? &l->key[i].position : &l->further[i - FIRST_KEYS];
-}
-
-static unsigned
-db_at(const struct long_read_sh *l, unsigned i)
-{
-    return l->key[i < FIRST_KEYS ? i : 0].db;
-}
-
 static bool
-has_key(struct long_read_sh *l, unsigned db, uint64_t position)
+has_key(const struct long_read_sh *l, unsigned db, uint64_t position)
 {
     uint32_t n = l->count < LONG_READ_KEYS ? l->count : LONG_READ_KEYS;
-    for (unsigned i = 0; i < n; i++)
-        if (*position_at(l, i) == position && db_at(l, i) == db)
+    for (unsigned i = 0; i < n && l->db == db; i++)
+        if (l->position[i] == position)
             return true;
     return false;
 }
@@ -171,7 +148,7 @@ static bool
 has_name(const struct long_read_sh *l, unsigned db, const char *name, size_t n)
 {
     uint32_t prefixes = l->prefixes < PREFIXES ? l->prefixes : PREFIXES;
-    for (unsigned i = 0; i < prefixes && db_at(l, 0) == db; i++)
+    for (unsigned i = 0; i < prefixes && l->db == db; i++)
         if (begins(name, n, &l->prefix[i]))
             return true;
     return false;
@@ -181,10 +158,12 @@ static bool
 has_any(const struct engine *e, struct long_read_sh *l, unsigned shard, unsigned db)
 {
     uint32_t n = l->count < LONG_READ_KEYS ? l->count : LONG_READ_KEYS;
-    if (l->names_of == db || (l->prefixes > 0 && db_at(l, 0) == db))
+    if (l->db != db)
+        return false;
+    if (l->reads_names || l->prefixes > 0)
         return true;
     for (unsigned i = 0; i < n; i++)
-        if (shm_region_shard(e->region, *position_at(l, i)) == shard && db_at(l, i) == db)
+        if (shm_region_shard(e->region, l->position[i]) == shard)
             return true;
     return false;
 }
@@ -219,33 +198,27 @@ long_read_has(
     return false;
 }
 
-static bool
-turn_back(struct engine *e, struct long_read_sh *l, uint64_t position)
+static void
+turn_back(struct engine *e, uint64_t position)
 {
-    atomic_store(&l->awaited, position);
-    atomic_store(&l->awaited_ms, clock_ms());
+    long_queue_note_mark(position);
     e->tx.want = SHM_WANT_LOCK;
-    return true;
-}
-
-/* Is this key to stay as it is for l? Then who wants to change it turns back. */
-static bool
-refuses(struct engine *e, struct long_read_sh *l, unsigned db, uint64_t position, const char *name,
-    size_t name_len)
-{
-    if (has_key(l, db, position))
-        return turn_back(e, l, position);
-    return has_name(l, db, name, name_len) && turn_back(e, l, 0);
 }
 
 bool
 long_read_refuses(
     struct engine *e, unsigned db, uint64_t position, const char *name, size_t name_len)
 {
-    bool any = false;
-    for (unsigned slot = next_reader(e, 0); slot < SHM_SLOTS_MAX; slot = next_reader(e, slot + 1))
-        any |= refuses(e, read_by(e->control, slot), db, position, name, name_len);
-    return any;
+    bool by_key = false, by_name = false;
+    for (unsigned slot = next_reader(e, 0); slot < SHM_SLOTS_MAX; slot = next_reader(e, slot + 1)) {
+        by_key |= has_key(read_by(e->control, slot), db, position);
+        by_name |= has_name(read_by(e->control, slot), db, name, name_len);
+    }
+    if (by_key)
+        turn_back(e, position);
+    if (by_name)
+        turn_back(e, LONG_QUEUE_PATTERNS);
+    return by_key || by_name;
 }
 
 /* Two processes never have the same place. What is undone was noted in vain. */
@@ -267,10 +240,18 @@ long_read_note_name(struct engine *e, unsigned db, uint64_t position)
     bool refuses = false;
     for (unsigned slot = next_reader(e, 0); slot < SHM_SLOTS_MAX; slot = next_reader(e, slot + 1)) {
         struct long_read_sh *l = read_by(e->control, slot);
-        if (l->names_of == db && !note(l, position))
-            refuses = turn_back(e, l, position);
+        refuses |= l->reads_names && l->db == db && !note(l, position);
     }
+    if (refuses)
+        turn_back(e, LONG_QUEUE_PATTERNS);
     return !refuses;
+}
+
+void
+long_read_await_all(struct engine *e)
+{
+    long_queue_note_all_marks();
+    e->tx.want = SHM_WANT_LOCK;
 }
 
 bool
@@ -280,8 +261,9 @@ long_read_refuses_all(struct engine *e, unsigned shard, unsigned db)
     if (!long_read_any(e))
         return false;
     for (unsigned slot = next_reader(e, 0); slot < SHM_SLOTS_MAX; slot = next_reader(e, slot + 1))
-        if (has_any(e, read_by(e->control, slot), shard, db))
-            refuses = turn_back(e, read_by(e->control, slot), 0);
+        refuses |= has_any(e, read_by(e->control, slot), shard, db);
+    if (refuses)
+        long_read_await_all(e);
     return refuses;
 }
 
@@ -368,64 +350,6 @@ rest_if_allowed(void *region)
     shm_region_rest(region);
 }
 
-/* Is it about to read what a writer waits for, who has turned back because of l? That may be itself:
- * then it writes the key. */
-static bool
-is_ahead(const struct cmd *c, struct long_read_sh *l, unsigned written)
-{
-    uint64_t awaited = atomic_load(&l->awaited);
-    if (awaited == 0 || (c->nkeys == 0 && l->names_of == c->db))
-        return true;
-    if (!has_key(l, c->db, awaited) || (written != NONE && c->keys[written].position == awaited))
-        return false;
-    for (unsigned k = 0; k < c->nkeys; k++)
-        if (c->keys[k].position == awaited)
-            return true;
-    return false;
-}
-
-/* Would it come before a writer who waits for the end of another long command, or did so a moment
- * ago? Somebody who flushes waits for all. If writers waited for this process's last command, any
- * other would take the place of that note. */
-static bool
-gives_way(const struct cmd *c, unsigned written)
-{
-    const struct engine *e = c->engine;
-    int64_t now_ms = clock_ms();
-    if (e->exec.needs_more) /* it has begun, and runs again at once with more shards */
-        return false;
-    for (unsigned slot = 0; slot < e->region->nslots; slot++) {
-        struct long_read_sh *l = read_by(e->control, slot);
-        int64_t awaited_ms = atomic_load(&l->awaited_ms);
-        bool runs = long_read_runs(e->control, slot) && !shm_proc_is_dead(e->region, slot);
-        if (awaited_ms != 0 && (runs || now_ms - awaited_ms <= GIVE_WAY_MS) &&
-            (slot == e->slot || is_ahead(c, l, written)))
-            return true;
-    }
-    return false;
-}
-
-/* Nobody reads a key for long that another long command is to write. They come one after the other:
- * if both could begin, each might wait for the other's end. */
-static bool
-is_in_the_way(struct cmd *c, unsigned written)
-{
-    struct engine *e = c->engine;
-    const struct cmd_key *key = written == NONE ? NULL : &c->keys[written];
-    for (unsigned slot = next_reader(e, 0); slot < SHM_SLOTS_MAX; slot = next_reader(e, slot + 1)) {
-        struct long_read_sh *l = read_by(e->control, slot);
-        uint32_t other = l->written;
-        if (written != NONE &&
-            refuses(e, l, c->db, key->position, cmd_arg(c, (int)key->arg),
-                cmd_arg_len(c, (int)key->arg)))
-            return true;
-        for (unsigned k = 0; k < c->nkeys && other < LONG_READ_KEYS; k++)
-            if (*position_at(l, other) == c->keys[k].position && db_at(l, other) == c->db)
-                return true;
-    }
-    return false;
-}
-
 /* Only a command by itself: parts of a transaction see one state of all keys, and change some. */
 static bool
 can_share(const struct cmd *c)
@@ -453,28 +377,38 @@ note_end(struct cmd *c, unsigned k)
         ends_ms = end_ms;
 }
 
-static void
-mark_key(struct cmd *c, struct long_read_sh *l, unsigned k, unsigned written)
+/* The process's marks, emptied. Others ignore them until show_marks. */
+static struct long_read_sh *
+new_marks(const struct cmd *c)
 {
-    note_end(c, k);
-    if (k == written) {
-        l->written = l->count;
-        l->written_name = prefix_of(&c->argv[c->keys[k].arg]);
+    struct long_read_sh *l = read_by(c->engine->control, c->engine->slot);
+    l->db = c->db;
+    l->count = l->prefixes = 0;
+    l->reads_names = false;
+    atomic_store(&l->noted, 0);
+    ends_ms = SHM_ENTRY_NEVER;
+    return l;
+}
+
+/* False: there are too many. */
+static bool
+mark_keys(struct cmd *c, struct long_read_sh *l)
+{
+    for (unsigned k = 0; k < c->nkeys; k++) {
+        if (has_key(l, c->db, c->keys[k].position))
+            continue;
+        if (l->count == LONG_READ_KEYS)
+            return false;
+        note_end(c, k);
+        l->position[l->count++] = c->keys[k].position;
     }
-    *position_at(l, l->count) = c->keys[k].position;
-    if (l->count < FIRST_KEYS)
-        l->key[l->count].db = c->db;
-    xassert(db_at(l, l->count) == c->db); /* SELECT ends a block that only reads */
-    l->count++;
+    return true;
 }
 
 /* From now on others look at the marks. */
 static void
-start(struct engine *e, struct long_read_sh *l)
+show_marks(struct engine *e)
 {
-    atomic_store(&l->awaited_ms, 0);
-    atomic_store(&l->noted, 0);
-    l->prefixes = 0;
     SHM_POINT();
     set_reader(e, true);
     SHM_POINT();
@@ -486,40 +420,91 @@ start(struct engine *e, struct long_read_sh *l)
     large_defer(rest_if_allowed, e->region);
 }
 
+/* False: an older request comes first (tx->want). */
 static bool
-begin(struct cmd *c, unsigned written)
+has_turn(struct cmd *c)
 {
-    struct long_read_sh *l = read_by(c->engine->control, c->engine->slot);
-    if (!can_share(c))
+    if (long_queue_has_turn(c))
         return true;
-    if (gives_way(c, written) || is_in_the_way(c, written)) {
-        c->tx->want = SHM_WANT_LOCK;
+    c->tx->want = SHM_WANT_LOCK;
+    return false;
+}
+
+/* Would a mark keep the value out that c is about to make for its key k? Then c turns back now, not
+ * after the work. A younger command may have one: the replicator does not queue behind it. */
+static bool
+is_kept_out(struct cmd *c, unsigned k)
+{
+    const struct resp_arg *name = &c->argv[c->keys[k].arg];
+    return long_read_refuses(c->engine, c->db, c->keys[k].position, name->data, name->len);
+}
+
+static bool
+begin_alone(struct cmd *c, bool stores)
+{
+    if (!can_share(c) || !long_queue_join(c, stores))
+        return true; /* it keeps the locks */
+    if (c->nkeys == 0)
+        long_queue_add_patterns(c);
+    if (!has_turn(c))
         return false;
-    }
-    l->count = 0;
-    l->written = NONE;
-    l->names_of = c->nkeys == 0 ? c->db : NONE;
-    for (unsigned k = 0; k < c->nkeys; k++)
-        mark_key(c, l, k, written);
-    start(c->engine, l);
+    struct long_read_sh *l = new_marks(c);
+    l->reads_names = c->nkeys == 0;
+    bool fit = mark_keys(c, l);
+    xassert(fit);
+    show_marks(c->engine);
     return true;
 }
 
 bool
 long_read_begin(struct cmd *c)
 {
-    return begin(c, NONE);
+    return begin_alone(c, false);
 }
 
 bool
 long_read_begin_storing(struct cmd *c, unsigned written)
 {
-    return begin(c, written);
+    if (is_kept_out(c, written))
+        return false;
+    if (!begin_alone(c, true))
+        return false;
+    if (!c->engine->exec
+             .long_reads) /* it had no memory for a ticket, and cannot do without marks */
+        c->tx->want = SHM_WANT_HEAP;
+    return c->engine->exec.long_reads;
+}
+
+/* Its answer is that of the moment in which it marks the last of them. */
+bool
+long_read_add_names(struct cmd *c, const struct resp_arg *prefix)
+{
+    struct engine *e = c->engine;
+    struct long_read_sh *l = read_by(e->control, e->slot);
+    if (c->inside && e->exec.long_reads) {
+        long_read_retry_locked(c);
+        return false;
+    }
+    if (!e->region->rest)
+        return true;
+    c->time_ms = clock_wall_ms(); /* before it is asked what has expired */
+    if (long_read_is_outdated(e)) {
+        c->tx->want = SHM_WANT_LOCK;
+        return false;
+    }
+    long_queue_add_patterns(c);
+    if (!has_turn(c))
+        return false;
+    if (l->prefixes == PREFIXES)
+        e->region->rest = NULL;
+    else
+        l->prefix[l->prefixes++] = prefix_of(prefix);
+    return true;
 }
 
 /* ---- several commands ------------------------------------------------------------------------ */
 
-static bool keeps_locks; /* the request has come to its first change, and may have to begin anew */
+static bool keeps_locks; /* the request has tried with marks in vain */
 
 static void
 request_end(struct engine *e, struct session *s)
@@ -530,120 +515,69 @@ request_end(struct engine *e, struct session *s)
 }
 
 void
-long_read_may_change(struct cmd *c)
+long_read_retry_locked(struct cmd *c)
 {
     keeps_locks = true;
     c->session->returns = true;
+    c->tx->want = SHM_WANT_LOCK;
 }
 
-/* Its keys are not known yet. But to begin would remove the note of who waited for this process's
- * last command, before gives_way has seen it. */
 bool
-long_read_block_gives_way(struct cmd *outer)
+long_read_suits_block(const struct cmd *outer)
 {
-    const struct engine *e = outer->engine;
-    if (!e->exec.reads_long || e->exec.applies || e->exec.needs_more)
-        return false;
-    int64_t awaited_ms = atomic_load(&read_by(e->control, e->slot)->awaited_ms);
-    if (awaited_ms == 0 || clock_ms() - awaited_ms > GIVE_WAY_MS)
-        return false;
-    outer->tx->want = SHM_WANT_LOCK;
+    const struct exec_state *x = &outer->engine->exec;
+    return x->reads_long && !x->applies && !x->needs_more && !outer->inside && !outer->tx->active &&
+        !keeps_locks &&
+        !outer->session->watch; /* what it watches may not change before the end, either */
+}
+
+/* Does the command use no keys but those in c->keys? SORT tells later (long_read_add_names). */
+static bool
+names_its_keys(const struct cmd *c)
+{
+    return c->nkeys > 0 ? !(c->row->acl & ACL_SCRIPTING) : (c->row->flags & CMD_SAYS_ONLY) != 0;
+}
+
+/* False: the transaction has to keep its locks. */
+static bool
+mark_queued_keys(struct cmd *exec, struct long_read_sh *l)
+{
+    const struct multi *m = exec->session->multi;
+    for (const struct multi_command *q = m->command; q < m->command + m->count; q++) {
+        struct cmd c = cmd_of(exec->engine, exec->session, q->row, q->argc, q->argv, NULL);
+        c.time_ms = exec->time_ms;
+        if (!exec_find_keys(&c, 0) || !names_its_keys(&c) || !mark_keys(&c, l))
+            return false;
+    }
     return true;
 }
 
 bool
 long_read_begin_block(struct cmd *outer)
 {
-    struct engine *e = outer->engine;
-    struct long_read_sh *l = read_by(e->control, e->slot);
-    /* a node of a cluster may lose slots meanwhile, and with them keys that are not marked yet */
-    bool may_lose_keys = e->cluster && outer->nkeys == 0;
-    if (!e->exec.reads_long || e->exec.applies || outer->inside || keeps_locks || may_lose_keys ||
-        outer->session->watch) /* what it watches may not change before the end, either */
+    bool is_exec = outer->row->in_multi == IN_MULTI_EXEC;
+    struct long_read_sh *l = new_marks(outer);
+    outer->time_ms = clock_wall_ms();
+    bool marked = is_exec ? mark_queued_keys(outer, l) : mark_keys(outer, l);
+    if (!marked || !long_queue_join(outer, is_exec) || !has_turn(outer)) {
+        outer->time_ms = 0; /* it takes its locks anew, and reads the clock then */
         return false;
-    l->count = 0;
-    l->written = l->names_of = NONE;
-    start(e, l);
+    }
+    show_marks(outer->engine);
     return true;
 }
 
-static bool
-begins_anew(struct cmd *c)
+bool
+long_read_covers(const struct cmd *c)
 {
-    if (!long_read_is_outdated(c->engine))
-        return false;
-    long_read_may_change(c);
-    c->tx->want = SHM_WANT_LOCK;
-    return true;
-}
-
-static bool
-add(struct cmd *c, unsigned written)
-{
-    struct engine *e = c->engine;
-    struct long_read_sh *l = read_by(e->control, e->slot);
-    if (c->nkeys == 0 && !c->runs_others && (c->row->flags & CMD_READONLY))
-        return false; /* it may look everywhere */
-    bool looked = false, others_first = false;
-    for (unsigned k = 0; k < c->nkeys; k++) {
-        if (k != written && has_key(l, c->db, c->keys[k].position))
-            continue;
-        others_first = looked ? others_first : gives_way(c, written) || is_in_the_way(c, written);
-        looked = true;
-        bool nothing_done = l->count == 0 && !e->exec.in_script; /* so it can come again */
-        c->tx->want = others_first && nothing_done ? SHM_WANT_LOCK : SHM_WANT_NOTHING;
-        if (others_first || l->count == LONG_READ_KEYS)
+    const struct long_read_sh *l = read_by(c->engine->control, c->engine->slot);
+    for (unsigned k = 0; k < c->nkeys; k++)
+        if (!has_key(l, c->db, c->keys[k].position))
             return false;
-        mark_key(c, l, k, written);
-    }
-    return !looked || !begins_anew(c);
+    return names_its_keys(c);
 }
 
-bool
-long_read_add(struct cmd *c)
-{
-    return add(c, NONE);
-}
-
-bool
-long_read_add_storing(struct cmd *c, unsigned written)
-{
-    return add(c, written);
-}
-
-/* Does another long command make a value for such a key? */
-static bool
-is_written(const struct engine *e, unsigned db, const struct prefix *p)
-{
-    for (unsigned slot = next_reader(e, 0); slot < SHM_SLOTS_MAX; slot = next_reader(e, slot + 1)) {
-        const struct long_read_sh *l = read_by(e->control, slot);
-        if (l->written < LONG_READ_KEYS && db_at(l, l->written) == db &&
-            begins(l->written_name.bytes, l->written_name.len, p))
-            return true;
-    }
-    return false;
-}
-
-/* Its answer is that of the moment in which it marks the last of them. */
-bool
-long_read_add_names(struct cmd *c, const struct resp_arg *prefix)
-{
-    struct engine *e = c->engine;
-    struct long_read_sh *l = read_by(e->control, e->slot);
-    const struct prefix p = prefix_of(prefix);
-    if (!e->region->rest)
-        return true;
-    c->time_ms = clock_wall_ms(); /* before it is asked what has expired */
-    if (begins_anew(c))
-        return false;
-    /* The value of another long command would be made in vain if a mark kept it out at its end. It waits for
-     * locks. */
-    if (l->prefixes == PREFIXES || is_written(e, c->db, &p))
-        e->region->rest = NULL;
-    else
-        l->prefix[l->prefixes++] = p;
-    return true;
-}
+/* ---- the end --------------------------------------------------------------------------------- */
 
 bool
 long_read_is_outdated(const struct engine *e)
@@ -661,15 +595,11 @@ long_read_changed(struct engine *e)
 void
 long_read_end(struct engine *e)
 {
-    struct long_read_sh *l = read_by(e->control, e->slot);
     if (!e->exec.long_reads)
         return;
-    if (atomic_load(&l->awaited_ms) != 0)
-        atomic_store(&l->awaited_ms, clock_ms());
     e->region->rest = NULL;
     e->exec.long_reads = false;
     buf_clear(&changed, CHANGED_KEPT);
-    ends_ms = SHM_ENTRY_NEVER;
     SHM_POINT();
     set_reader(e, false);
     SHM_POINT();

@@ -24,10 +24,11 @@
  *     command enters through the closed gate
  * A snapshot, and growth of the index, leave values where they are.
  *
- * A script, or a transaction, reads so until its first command that changes something. Each key is
- * marked when it is first read, and stays as it is from then on. So all that was read is the state of
- * the moment in which the script ends, or in which it has all locks for its first change. If somebody
- * else reads a key for long that it wants to change, it begins anew, and keeps the locks then.
+ * A transaction marks the keys of all its commands, and a script that cannot write marks the keys
+ * that it declares. Both do so at their start, and read the clock then. At its first change a
+ * transaction takes the locks and keeps them. Other scripts keep their locks from the start, as do
+ * transactions with a script or with a command that names no keys (DBSIZE, SELECT). If a block
+ * turns out to use a key that it has not marked, it begins anew and keeps its locks.
  *
  * KEYS reads no values, and nobody waits for it: who creates or deletes a key notes its position.
  * With all locks in hand at the end, KEYS looks at these positions again. So its answer is the state
@@ -35,18 +36,11 @@
  * expires meanwhile is listed, unless somebody has deleted it by then.
  *
  * SORT with BY or GET reads a key for each element. It marks the beginning of their names when it has
- * all shards: long_read_add_names. If another long command stores such a key, SORT keeps the locks
- * instead: a mark would have that command make its value anew.
+ * all shards: long_read_add_names.
  *
- * Why nobody starves:
- *   - The command keeps the locks for as long as it last waited for them. So it has them
- *     for half of the time, and ends, even if others work for long under a lock, turn back at a
- *     marked key, and begin anew.
- *   - A writer that turns back tells all commands that it waits for. Until they have ended, and
- *     GIVE_WAY_MS longer, no further long command begins to read that key. The writer tries
- *     again each millisecond meanwhile. Whoever flushes stops all further long commands so.
- * Only a transaction that writes to several keys may have to wait for more readers than one of
- * each key, if all these keys are read all the time: it needs a moment in which none is.
+ * The command keeps the locks for as long as it last waited for them. So it has them for half of the
+ * time, and ends, even if others work for long under a lock, turn back at a marked key, and begin
+ * anew. long_queue.h tells when a long command may begin, so that no request starves.
  *
  * The marks lie in the control page. The locks order them: a writer that has a shard's lock sees
  * all marks that were made under it. Those of ended commands may be overwritten while somebody
@@ -65,35 +59,30 @@
 
 /* The command's keys are about to be read, many elements of them; or, if it has none, the names of
  * all keys of its database, for which it holds all shards (long_read_changed). True: go on, with or
- * without marks. False: writers come first (tx->want). */
+ * without marks. False: an older request comes first (tx->want). */
 bool long_read_begin(struct cmd *c);
-/* The same for several commands (exec_block.h), as long as they change nothing. False: they need a
- * transaction. */
+/* May this transaction, or this script that cannot write, try to run with marks (exec_block.h)? */
+bool long_read_suits_block(const struct cmd *outer);
+/* It holds its shards for reading: marks all its keys, and reads its clock. False: it has to keep
+ * its locks; or, if tx->want says so, an older request comes first. */
 bool long_read_begin_block(struct cmd *outer);
-/* Before that. True: writers come first (tx->want). */
-bool long_read_block_gives_way(struct cmd *outer);
-/* The block's next command is about to read its keys, or the block itself will read those that it
- * declares. False: it cannot let others have the locks any more; or it is to come again, if tx->want
- * says so, as writers come first. */
-bool long_read_add(struct cmd *c);
-/* The same for a command that will give its key number `written` a new value (stored.h). */
-bool long_read_add_storing(struct cmd *c, unsigned written);
-/* The block, or a part of it, is about to get a transaction. If that is undone, the next try has one from
- * the beginning. */
-void long_read_may_change(struct cmd *c);
+/* Has the block marked every key that its command c uses? */
+bool long_read_covers(const struct cmd *c);
+/* The block cannot go on with marks. Sets tx->want; its next try keeps the locks. */
+void long_read_retry_locked(struct cmd *c);
 /* Has something expired that the command has read? Others may have seen that it is gone, and have changed
- * other keys since. So neither may the command read or change more: it begins anew. */
+ * other keys since. So the command may neither mark more keys nor change any: it begins anew. */
 bool long_read_is_outdated(const struct engine *e);
 /* All names have been read, and the locks stay from now on. Others have created or deleted keys
  * meanwhile, at these positions (uint64_t), some more than once: as they are now is what counts.
  * Good until the command has left the shards. */
 const struct buf *long_read_changed(struct engine *e);
-/* The same for a command that will give its key number `written` a new value, made of the others
- * (stored.h). No other long command reads that key meanwhile. */
+/* long_read_begin for a command that will give its key number `written` a new value, made of the
+ * others (stored.h). True: it has marks, and no other long command reads that key meanwhile. */
 bool long_read_begin_storing(struct cmd *c, unsigned written);
 /* The command is about to read keys that it does not name, but whose names begin so. It holds their
- * shards, and may keep the locks from now on. It is no part of a transaction or script: these begin to change
- * then (exec_tx_change_block). False: something that it has read has expired, so it begins anew (tx->want). */
+ * shards, and may keep the locks from now on. False: it begins anew (tx->want), because something
+ * that it has read has expired, an older request comes first, or it is part of a block with marks. */
 bool long_read_add_names(struct cmd *c, const struct resp_arg *prefix);
 /* It has left the shards: the marks go, if there are any. */
 void long_read_end(struct engine *e);
@@ -121,6 +110,9 @@ bool long_read_refuses(
 bool long_read_note_name(struct engine *e, unsigned db, uint64_t position);
 /* The same for all keys that a database has in a shard. */
 bool long_read_refuses_all(struct engine *e, unsigned shard, unsigned db);
+/* The request needs a moment without any long command: tx->want is SHM_WANT_LOCK, and further long
+ * commands wait for it. */
+void long_read_await_all(struct engine *e);
 /* Does the process of this slot bind others so? */
 bool long_read_runs(const struct control_sh *c, unsigned slot);
 /* Does it read a key of this command? */

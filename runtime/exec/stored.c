@@ -182,7 +182,7 @@ stored_enter(struct cmd *c)
 {
     struct exec_state *x = &c->engine->exec;
     unsigned written = (unsigned)c->row->stores(c, UINT64_MAX);
-    if (!(c->inside ? long_read_add_storing : long_read_begin_storing)(c, written))
+    if (!c->inside && !long_read_begin_storing(c, written)) /* a block has its marks already */
         return false;
     x->stores = calloc(1, sizeof *x->stores);
     if (!x->stores)
@@ -201,11 +201,12 @@ stored_built(struct engine *e)
 }
 
 void
-stored_leave(struct engine *e)
+stored_leave(struct cmd *c)
 {
+    struct engine *e = c->engine;
     struct shm_apart *value = e->exec.stores;
     e->exec.stores = NULL;
-    if (!e->tx.reading) /* a transaction that refused the command goes on reading */
+    if (!c->inside)
         long_read_end(e);
     apart_value_close(value);
     free(value);

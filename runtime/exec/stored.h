@@ -14,7 +14,7 @@
  * others wait for microseconds. Until the commit nobody changes the sources, so the log and
  * followers get the command as it came, and run it over the same values. exec does this for
  * commands whose row tells `stores`: such a function changes nothing but by these calls. It may also be
- * the first command of a transaction or script that changes something (exec_block.h).
+ * the first command of a transaction that changes something (exec_block.h).
  *
  * Process: workers. Locks: exec took those of the keys. Crash: the transaction's; claimed spans are
  * swept.
@@ -78,6 +78,6 @@ void stored_built(struct engine *e);
 /* Until this is taken back, no command begins anew so: there is no memory for it. */
 void stored_stay_in_place(bool stays);
 /* It has committed, or not. */
-void stored_leave(struct engine *e);
+void stored_leave(struct cmd *c);
 
 #endif

@@ -11,6 +11,7 @@
 #include "runtime/exec/exec_offload.h"
 #include "runtime/exec/exec_slots.h"
 #include "runtime/exec/exec_tx.h"
+#include "runtime/exec/long_read.h"
 #include "runtime/exec/looks.h"
 #include "runtime/lua/function_engine.h"
 #include "runtime/lua/script_random.h"
@@ -186,8 +187,11 @@ script_take_shards(struct cmd *c, const uint64_t set[EXEC_SHARD_WORDS])
         return true;
     unsigned n = exec_list_shards(missing, none, ids);
     if (tx->nlocked == 0 || ids[0] > tx->locked[tx->nlocked - 1]) {
-        if (exec_block_begin(c))
+        if (tx->active || tx->reading || exec_tx_begin(c->engine))
             exec_tx_enter(c->engine, ids, n);
+        /* Others may have written there since the script read its clock. */
+        if (c->time_ms != 0 && tx->want == SHM_WANT_NOTHING && clock_wall_ms() != c->time_ms)
+            need_shards(c->engine, ids, n);
     } else {
         need_shards(c->engine, ids, n);
     }
@@ -248,8 +252,10 @@ run_block(struct cmd *c, struct script_engine *s, const struct script_what *what
     exec_add_shards(c, r.block.shards);             /* of the declared keys */
     for (unsigned i = 0; i < EXEC_SHARD_WORDS; i++) /* and what the last run was found to need */
         r.block.shards[i] |= c->engine->exec.more_shards[i];
-    if (!may_begin(c, what, r.over_limit) || !script_take_shards(c, r.block.shards) ||
-        !exec_block_declare(&r.block))
+    if (!may_begin(c, what, r.over_limit))
+        return false;
+    bool may_mark = !r.may_write && long_read_suits_block(c);
+    if (may_mark ? !exec_block_enter(&r.block) : !script_take_shards(c, r.block.shards))
         return false;
     begin.in_tx = c->tx->active;
     if (begin.in_tx)

@@ -37,7 +37,7 @@ CHECK(readonly,
     (q->flags & CMD_WRITE) && q->engine->exec.follows && !(q->engine->map && role_holds(q)))
 CHECK(listening, !(q->row->flags & CMD_WHILE_LISTENING) && session_listens(q->session))
 CHECK(masterdown,
-    q->engine->exec.stale && !(q->row->flags & CMD_STALE) && !(q->engine->map && role_holds(q)))
+    q->engine->exec.stale && !(q->flags & CMD_STALE) && !(q->engine->map && role_holds(q)))
 CHECK(lease, q->engine->exec.quorum) /* of a group whose members vote */
 CHECK(loading, q->engine->exec.gated && !(q->flags & CMD_LOADING))
 CHECK(busy,

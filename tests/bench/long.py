@@ -105,8 +105,8 @@ REQUESTS.update({"json." + name: "JSON.%s %s" % (name.upper().replace("|", " "),
 # The table's commands say nothing of these. A script has no blanks: the words are split there.
 SCRIPT = "return(function(i)while(i<%s)do--[[]]i=i+1;%send;return(i);end)(0) 1 set{a}"
 OTHER_REQUESTS = {
-    "EVAL without commands": "EVAL " + SCRIPT % ("1e7", ""),
-    "EVAL that reads": "EVAL " + SCRIPT % ("1e5", "redis.call('SISMEMBER',KEYS[1],i);"),
+    "EVAL without commands": "EVAL_RO " + SCRIPT % ("1e7", ""),
+    "EVAL that reads": "EVAL_RO " + SCRIPT % ("1e5", "redis.call('SISMEMBER',KEYS[1],i);"),
     "EVAL that writes": "EVAL " + SCRIPT % ("1e5", "redis.call('SETRANGE','text{a}',i%9,'x');"),
     "SORT with BY and GET": "SORT set{a} BY key:* GET key:* LIMIT 0 10",
     "SUNION of 100 keys": "SUNION set{a} " + " ".join("few%d{a}" % i for i in range(100)),

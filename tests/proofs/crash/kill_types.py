@@ -103,7 +103,7 @@ class Load(threading.Thread):
 def kill(server, loads, deaths, rng):
     for _ in range(deaths):
         time.sleep(rng.random() * 0.1)
-        harness.wait_for("all serve", lambda: len(workers.all_of(server)) == server.workers)
+        harness.wait_for("all serve", lambda: len(workers.all_of(server)) >= server.workers)
         os.kill(rng.choice(workers.all_of(server)), signal.SIGKILL)
         for load in loads:
             assert not load.error, load.error

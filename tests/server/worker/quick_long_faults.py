@@ -47,7 +47,7 @@ def begin_endless(server, c, reader):
     c.command("SADD", "set", *range(ELEMENTS))
     workers.have_offload_worker(server, 1, *LONG)
     pid = workers.of(c, 1)[0]
-    reader.send("EVAL", ENDLESS, 1, "set")
+    reader.send("EVAL_RO", ENDLESS, 1, "set")
     let_it_read(pid, reader)
     return pid
 
@@ -275,7 +275,7 @@ def held_pops_of_gone_clients_take_nothing():
         c.pipeline([["SADD", "set", *range(ELEMENTS)], ["RPUSH", "list", "job"]])
         workers.have_offload_worker(server, 1, *LONG)
         pid = workers.of(c, 1)[0]
-        reader.send("EVAL", reads, 2, "set", "list")
+        reader.send("EVAL_RO", reads, 2, "set", "list")
         let_it_read(pid, reader)
         give_up(server, c, "BLPOP list 0")
         server.kill_everything()

@@ -46,11 +46,9 @@ POPS = [("LPOP", "texts", ELEMENTS), ("RPOP", "texts", ELEMENTS),
 # This takes as long as a large value: it reads one key again and again, and then does the rest.
 SCRIPT = ("local first = redis.call('SCARD', KEYS[1]) "
           "for i = 1, %d do redis.call('SISMEMBER', KEYS[1], i) end " % (ELEMENTS // 4))
-SCRIPTS = [("EVAL", SCRIPT, 1, "set"), ("EVAL_RO", SCRIPT, 1, "set"),
-           ("EVAL", SCRIPT, 2, "set", "few"),
-           ("EVAL", SCRIPT.replace("KEYS[1]", "'set'"), 0),
-           ("EVAL_RO", SCRIPT.replace("KEYS[1]", "'set'"), 0),
-           ("EVAL", "return redis.call('SUNIONSTORE', KEYS[1], 'set', 'few')", 1, "to")]
+# Scripts that cannot write, and declare their keys. Others keep their locks.
+SCRIPTS = [("EVAL_RO", SCRIPT, 1, "set"), ("EVAL_RO", SCRIPT, 2, "set", "few"),
+           ("EVAL", "#!lua flags=no-writes\n" + SCRIPT, 1, "set")]
 
 
 def fill(c, *keys):
@@ -149,7 +147,8 @@ def scripts_read_one_moment(server):
     sum_up = SCRIPT + "return first + redis.call('SCARD', 'few')"
     with server.connect(timeout=120) as reader, harness.Beside(server, move):
         for _ in range(5):
-            assert reader.command("EVAL", sum_up, 1, "set") == ELEMENTS + 1
+            assert reader.command("EVAL_RO", sum_up, 1, "set") == ELEMENTS + 1
+            assert reader.command("EVAL_RO", sum_up, 2, "set", "few") == ELEMENTS + 1
             members, _, few = reader.pipeline([
                 ["MULTI"], ["SMEMBERS", "set"], ["SORT", "set", "LIMIT", 0, 1], ["SCARD", "few"],
                 ["EXEC"]])[-1]

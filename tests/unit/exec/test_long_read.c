@@ -8,29 +8,21 @@
 
 #include "lib/base/clock.h"
 #include "runtime/exec/keyspace.h"
+#include "runtime/exec/long_queue.h"
 #include "runtime/exec/long_read.h"
 #include "runtime/server/part.h"
 #include "shm/shm_crash.h"
 #include "shm/shm_lock.h"
+#include "shm/shm_read.h"
 #include "shm/shm_span.h"
 #include "tests/lib/rig.h"
 
-extern const struct part part_long_read;
+extern const struct part part_long_read, part_long_queue;
 
 static struct rig k;
 static struct rig_line reading;
 static struct cmd reader;
 static struct buf reply;
-static int64_t still_ms; /* the monotonic clock stands there; 0: it goes */
-
-int64_t __real_clock_ms(void);
-int64_t __wrap_clock_ms(void);
-
-int64_t
-__wrap_clock_ms(void)
-{
-    return still_ms ? still_ms : __real_clock_ms();
-}
 
 /* The wall clock moves on by so much, once, when a long command has found a key. */
 static int64_t passes_ms;
@@ -117,14 +109,35 @@ begin(const char *line)
     shm_tx_leave_read(&k.engine.tx);
 }
 
-/* Does another process get it done now? */
+static void
+end(void)
+{
+    long_read_end(&k.engine);
+    long_queue_leave(&k.engine, &k.session);
+}
+
+/* A successor takes the slot of a process that has ended. */
+static void
+inherit_tickets(unsigned slot)
+{
+    const unsigned own = k.engine.slot;
+    k.engine.slot = slot;
+    part_long_queue.inherit(&k.engine);
+    k.engine.slot = own;
+}
+
+/* Does another process get it done now? If not, its ticket stays until the next call. */
 static bool
 goes_on(const char *line)
 {
     struct rig_line l = {0};
     int status;
     rig_line_parse(&k, &l, line);
+    inherit_tickets(RIG_BYSTANDER);
+    struct long_ticket *own = k.session.ticket;
+    k.session.ticket = NULL; /* the child's request is another one */
     pid_t pid = rig_start(&k, RIG_BYSTANDER, false, 0, &l);
+    k.session.ticket = own;
     cr_assert(waitpid(pid, &status, 0) == pid);
     cr_assert(WIFEXITED(status) && (WEXITSTATUS(status) == 0 || WEXITSTATUS(status) == 2),
         "%s: status %x", line, status);
@@ -150,7 +163,7 @@ Test(long_read, changes_wait)
     cr_expect(rig_digest(&k) == before);
     for (unsigned i = 0; i < sizeof others / sizeof others[0]; i++)
         cr_expect(goes_on(others[i]), "%s waited", others[i]);
-    long_read_end(&k.engine);
+    end();
     cr_expect(goes_on("SREM set m1"));
     rig_check(&k, "afterwards");
 }
@@ -164,7 +177,6 @@ Test(long_read, changes_of_names_wait)
     const struct resp_arg prefix = {.data = "key:", .len = 4};
     const struct resp_arg longer = {.data = "a name that is longer than others:", .len = 34};
     rig_do(&k, "DEL brief; SET key:1 x; SET key:brief x PX 1000", NULL);
-    still_ms = clock_ms();
     begin("SMEMBERS set");
     enter();
     cr_assert(long_read_add_names(&reader, &prefix));
@@ -178,46 +190,45 @@ Test(long_read, changes_of_names_wait)
     cr_expect(goes_on("!clock 2000"));
     cr_expect(goes_on("!expire"));
     cr_expect(rig_digest(&k) == before);
-    long_read_end(&k.engine);
+    end();
     cr_expect(goes_on("SET key:1 y"));
-    still_ms += 50;
     begin("SMEMBERS set");
     cr_expect(goes_on("SET key:1 z"));
-    long_read_end(&k.engine);
+    end();
 }
 
-/* Does another process that reads all keys whose names begin so let others have its locks? */
+/* May the command of this line begin now? If not, it has a ticket. */
 static bool
-shares(const char *prefix)
+has_turn(const char *line)
 {
-    int status;
-    pid_t pid = fork();
-    if (pid == 0) {
-        rig_child(&k, RIG_BYSTANDER);
-        k.engine.exec.reads_long = true;
-        enter_for("SMEMBERS few");
-        cr_assert(long_read_begin(&reader));
-        cr_assert(long_read_add_names(
-            &reader, &(struct resp_arg){.data = prefix, .len = strlen(prefix)}));
-        _exit(k.region.rest ? 0 : 2);
-    }
-    cr_assert(waitpid(pid, &status, 0) == pid);
-    cr_assert(status == 0 || (WIFEXITED(status) && WEXITSTATUS(status) == 2), "%x", status);
-    return status == 0;
+    enter_for(line);
+    bool began = long_read_begin(&reader);
+    shm_tx_leave_read(&k.engine.tx);
+    long_read_end(&k.engine);
+    return began;
+}
+
+/* The same for a new request, which leaves at once. */
+static bool
+may_begin(const char *line)
+{
+    bool began = has_turn(line);
+    end();
+    return began;
 }
 
 /* Else the value would be made again and again, as long as somebody reads keys of such names. */
 Test(long_read, a_key_that_is_made_is_not_kept_out)
 {
-    enter_for("SUNIONSTORE key:3 set");
-    cr_assert(long_read_begin_storing(&reader, 0));
-    shm_tx_leave_read(&k.engine.tx);
-    cr_expect(!shares("key:"));
-    cr_expect(!shares(""));
-    cr_expect(shares("key:4"));
-    cr_expect(shares("key:31"));
-    long_read_end(&k.engine);
-    cr_expect(shares("key:"));
+    const struct resp_arg prefix = {.data = "key:", .len = 4};
+    for (unsigned turn = 0; turn < 2; turn++) {
+        enter_for("SMEMBERS string");
+        cr_assert(long_read_begin(&reader));
+        cr_expect(long_read_add_names(&reader, &prefix) == (turn == 0));
+        shm_tx_leave_read(&k.engine.tx);
+        cr_expect(goes_on("SUNIONSTORE key:3 set") == (turn == 1));
+        end();
+    }
 }
 
 Test(long_read, nothing_moves)
@@ -235,7 +246,7 @@ Test(long_read, nothing_moves)
     cr_expect(keyspace_find_at(&reader, 0, reader.keys[0].position, "brief", 5, &ref));
     cr_expect(ref.place.entry == entry);
     shm_tx_leave_read(&k.engine.tx);
-    long_read_end(&k.engine);
+    end();
     cr_expect(goes_on("!expire"));
     enter();
     cr_expect(!keyspace_find_at(&reader, 0, reader.keys[0].position, "brief", 5, &ref));
@@ -274,7 +285,7 @@ Test(long_read, nothing_moves_behind_a_large_value)
     cr_expect(places() == before);
     cr_expect(!goes_on("SADD s99 x"));
     cr_expect(!goes_on("SADD s10 x"));
-    long_read_end(&k.engine);
+    end();
     cr_expect(goes_on("!gather 1"));
     cr_expect(places() != before);
 }
@@ -282,41 +293,82 @@ Test(long_read, nothing_moves_behind_a_large_value)
 /* A writer who has turned back comes before the next reader. */
 Test(long_read, writers_come_first)
 {
-    still_ms = clock_ms();
     begin("SMEMBERS set");
     cr_expect(!goes_on("SADD set x"));
-    long_read_end(&k.engine);
+    end();
     enter();
     cr_expect(!long_read_begin(&reader));
     cr_expect(k.engine.tx.want == SHM_WANT_LOCK);
     shm_tx_leave_read(&k.engine.tx);
     cr_expect(goes_on("SADD set x"));
-    still_ms += 50;
     begin("SMEMBERS set");
-    long_read_end(&k.engine);
+    end();
 }
 
-/* So it is however long the reader goes on, and whatever the writer waits for. */
+/* So it is whatever the writer waits for. */
 static void
 comes_first(const char *writer, const char *line)
 {
     begin(line);
     cr_expect(!goes_on(writer), "%s went on", writer);
-    still_ms += 50;
-    long_read_end(&k.engine);
-    enter();
-    cr_expect(!long_read_begin(&reader), "%s came before %s", line, writer);
-    shm_tx_leave_read(&k.engine.tx);
+    end();
+    cr_expect(!may_begin(line), "%s came before %s", line, writer);
     cr_expect(goes_on(writer), "%s waited", writer);
-    still_ms += 50;
 }
 
 Test(long_read, writers_come_first_whatever_is_read)
 {
-    still_ms = clock_ms();
     comes_first("SADD set x", "SMEMBERS set");
     comes_first("MSET @pairs:new:0:5000", "KEYS *");
     comes_first("FLUSHALL", "KEYS *");
+}
+
+/* The writer turns back at one key, and its ticket names the other one too. */
+Test(long_read, tickets_name_all_keys)
+{
+    static const char *const writers[] = {"SMOVE set few m1", "DEL set x y few",
+        "!talk MULTI | DEL set | SADD few x | EXEC",
+        "EVAL return(redis.call('DEL',KEYS[1])) 2 set few"};
+    for (unsigned i = 0; i < sizeof writers / sizeof writers[0]; i++) {
+        begin("SMEMBERS set");
+        cr_assert(!goes_on(writers[i]), "%s went on", writers[i]);
+        end();
+        cr_expect(!may_begin("SMEMBERS few"), "a reader came before %s", writers[i]);
+        cr_expect(may_begin("SMEMBERS string"), "%s held up another key", writers[i]);
+        inherit_tickets(RIG_BYSTANDER);
+        cr_expect(may_begin("SMEMBERS few"), "the ticket of %s has stayed", writers[i]);
+    }
+}
+
+/* Readers share a key with older readers, and wait for older writers but not for younger ones. */
+Test(long_read, only_older_conflicts_count)
+{
+    begin("SMEMBERS set");
+    cr_assert(!goes_on("SUNIONSTORE set few"));
+    long_read_end(&k.engine);
+    cr_expect(has_turn("SMEMBERS set"));
+    end();
+    cr_expect(!may_begin("SMEMBERS set"));
+    cr_expect(may_begin("SMEMBERS few"));
+}
+
+/* A process has more tickets than it can show. The reader waits for the last of them. */
+Test(long_read, hidden_tickets_keep_their_turn)
+{
+    enum { WRITERS = 50 };
+    static struct session writers[WRITERS];
+    for (unsigned i = 0; i < WRITERS; i++) {
+        enter_for("SADD set x");
+        shm_tx_leave_read(&k.engine.tx);
+        reader.session = &writers[i];
+        cr_assert(long_queue_join(&reader, true));
+    }
+    for (unsigned i = 0; i < WRITERS; i++) {
+        cr_assert(!has_turn("SMEMBERS set"), "it came before writer %u", i);
+        long_queue_leave(&k.engine, &writers[i * 7 % WRITERS]);
+    }
+    cr_expect(may_begin("SMEMBERS set"));
+    cr_expect(!long_queue_has_tickets(k.engine.control, k.engine.slot));
 }
 
 /* Runs the lines in this process. Do their replies end so? */
@@ -430,8 +482,7 @@ Test(long_read, changes_have_a_new_clock)
         "!talk MULTI | SINTERCARD 2 set set | PERSIST brief | EXEC",
         "!talk MULTI | SINTERCARD 2 set set | SET string y | PERSIST brief | EXEC",
         "!talk MULTI | SUNIONSTORE to set few | PERSIST brief | EXEC",
-        "!talk MULTI | SINTERCARD 2 set set | SORT_RO few BY w* | PERSIST brief | EXEC",
-        "EVAL redis.call('SINTERCARD',2,'set','set')return(redis.call('PERSIST','brief')) 0"};
+        "!talk MULTI | SINTERCARD 2 set set | SORT_RO few BY w* | PERSIST brief | EXEC"};
     for (unsigned i = 0; i < sizeof blocks / sizeof blocks[0]; i++) {
         rig_do(&k, "SET brief x PX 1000", NULL);
         let_time_pass(2000);
@@ -456,17 +507,16 @@ Test(long_read, writers_come_before_blocks)
     static const struct {
         const char *before, *line;
     } blocks[] = {{"MULTI; SINTERCARD 2 set set", "EXEC"},
-        {"PING", "EVAL return(redis.call('SINTERCARD',2,KEYS[1],KEYS[1])) 1 set"}};
-    still_ms = clock_ms();
+        {"PING", "EVAL_RO return(redis.call('SINTERCARD',2,KEYS[1],KEYS[1])) 1 set"}};
     for (unsigned i = 0; i < sizeof blocks / sizeof blocks[0]; i++) {
         struct rig_line l = {0};
         rig_line_parse(&k, &l, blocks[i].line);
         begin("SMEMBERS set");
         cr_expect(!goes_on("SREM set x"));
-        long_read_end(&k.engine);
+        end();
         rig_do(&k, blocks[i].before, NULL);
         cr_assert(!rig_line_run(&k, &l, &reply), "%s came first", blocks[i].line);
-        still_ms += 50;
+        cr_expect(goes_on("SREM set x"));
         cr_expect(answers(blocks[i].line, ":20000\r\n"));
         rig_line_free(&l);
     }
@@ -482,11 +532,58 @@ Test(long_read, expired_fields_hide_no_later_end)
         rig_do(&k, ends[i], NULL);
         rig_do(&k, "!clock 10", NULL);
         let_time_pass(2000);
-        bool saw = answers("!talk MULTI | HEXISTS hash b | SINTERCARD 2 set set | SCARD few | EXEC",
-            ":1\r\n:20000\r\n:2\r\n");
-        bool let_others = passes_ms == 0;
-        cr_expect(saw != let_others, "%s", ends[i]);
+        cr_expect(
+            answers("!talk MULTI | HEXISTS hash b | SINTERCARD 2 set set | SET string y | EXEC",
+                ":0\r\n:20000\r\n+OK\r\n") == (passes_ms == 0),
+            "%s", ends[i]);
         passes_ms = 0;
+    }
+}
+
+/* A block that only reads is of the moment of its start, whatever expires meanwhile. */
+Test(long_read, reading_blocks_have_one_clock)
+{
+    static const char *const blocks[] = {"!talk MULTI | SINTERCARD 2 set set | PTTL brief | EXEC",
+        "EVAL_RO redis.call('SINTERCARD',2,'set','set')return(redis.call('PTTL','brief')) 2 set "
+        "brief"};
+    for (unsigned i = 0; i < sizeof blocks / sizeof blocks[0]; i++) {
+        rig_do(&k, "SET brief x PX 1000", NULL);
+        let_time_pass(2000);
+        cr_expect(answers(blocks[i], ":1000\r\n"), "%s", blocks[i]);
+        cr_expect(passes_ms == 0, "%s was not long", blocks[i]);
+    }
+}
+
+static const char *renewal; /* runs once, behind the next copy of an entry; then 2 s pass */
+
+typeof(shm_read_entry) __real_shm_read_entry, __wrap_shm_read_entry;
+
+enum shm_read_result
+__wrap_shm_read_entry(const struct shm_tree *t, uint64_t position, const char *name, size_t len,
+    void *room, size_t bytes, struct shm_clock *clock, const struct shm_ahead *ahead)
+{
+    enum shm_read_result got = __real_shm_read_entry(
+        t, position, name, len, room, bytes, clock, ahead);
+    const char *once = renewal;
+    renewal = NULL;
+    if (once) {
+        cr_assert(goes_on(once));
+        atomic_fetch_add(&k.page->clock_ms, 2000);
+    }
+    return got;
+}
+
+/* A reader without a lock stands still between its copy and its look at the clock. */
+Test(long_read, what_is_renewed_does_not_expire)
+{
+    static const char *const cases[][3] = {{"GET brief", "PEXPIRE brief 9000", "x\r\n"},
+        {"EXISTS brief", "PERSIST brief", ":1\r\n"},
+        {"HGET hash f", "HPEXPIRE hash 9000 FIELDS 1 f", "v\r\n"}};
+    for (unsigned i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        rig_do(&k, "SET brief x PX 1000; HSET hash f v; HPEXPIRE hash 1000 FIELDS 1 f", NULL);
+        renewal = cases[i][1];
+        cr_expect(answers(cases[i][0], cases[i][2]), "%s", cases[i][0]);
+        cr_assert(!renewal, "%s took the lock at once", cases[i][0]);
     }
 }
 
@@ -514,7 +611,7 @@ Test(long_read, readers_have_half_of_the_time)
     cr_expect(k.engine.exec.long_since_ns - since_ns >= work_us * 1000);
     cr_assert(waitpid(pid, NULL, 0) == pid);
     shm_tx_leave_read(&k.engine.tx);
-    long_read_end(&k.engine);
+    end();
 }
 
 /* Runs the line as an offload worker does, and dies at its n-th point; 0: nowhere. False: it did
@@ -529,6 +626,7 @@ worker_dies(uint64_t n, const char *line)
     if (pid == 0) {
         rig_child(&k, RIG_VICTIM);
         part_long_read.inherit(&k.engine);
+        part_long_queue.inherit(&k.engine);
         k.engine.exec.reads_long = true;
         shm_lock_take_plain(&k.region.slots[RIG_VICTIM].life, NULL);
         atomic_store(&k.region.slots[RIG_VICTIM].state, SHM_PROC_UP);
@@ -565,7 +663,8 @@ holds_up_nobody(const char *line)
 Test(long_read, the_dead_hold_up_nobody)
 {
     holds_up_nobody("SUNION set few");
-    holds_up_nobody("EVAL return(redis.call('SCARD',KEYS[1])+redis.call('SCARD','few')) 1 set");
+    holds_up_nobody(
+        "EVAL_RO return(redis.call('SCARD',KEYS[1])+redis.call('SCARD',KEYS[2])) 2 set few");
 }
 
 /* A command that stores much does so whole or not at all, and leaves no block behind. It dies now
