@@ -24,7 +24,7 @@ LAYOUT = {b"radix-tree-keys", b"radix-tree-nodes"}
 
 def reads(key, kind, digests):
     commands = [[*name.split(), key, *rest] for name, *rest in READS.get(kind, ())]
-    if digests and (kind not in READS or kind in DIGESTED_TOO):
+    if digests and kind != "none" and (kind not in READS or kind in DIGESTED_TOO):
         commands.append(["DEBUG", "DIGEST-VALUE", key])
     return [["PEXPIRETIME", key], *commands]
 
@@ -49,6 +49,8 @@ def read_database(c, db, digests, into):
     replies = iter(c.pipeline([command for commands in asked for command in commands]))
     for key, kind, commands in zip(keys, kinds, asked):
         expiry, *parts = [next(replies) for _ in commands]
+        if commands[-1][0] == "DEBUG":
+            into[db, key, "digest"] = parts.pop()
         if kind == "none" or parts == [{}]:  # all fields of the hash have expired
             continue
         into[db, key] = (kind, expiry)

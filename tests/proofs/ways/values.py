@@ -10,6 +10,7 @@ away, so that no key expires while servers are compared.
 import struct
 
 SOON_S = 0.005
+TIMEOUT = b"0.0011"  # of blocking commands, and no other argument
 INT_MAX, UINT_MAX = 2**63 - 1, 2**64 - 1
 DOUBLE_MAX = "1.7976931348623157e308"
 LIBRARY = "#!lua name=%s\nredis.register_function('%s', function() return %d end)"
@@ -53,7 +54,7 @@ BY_NAME = {
     "unix-time-seconds": pool([4102444800, 5000000000], [0, 1, -1, 2**36, INT_MAX // 1000]),
     "unix-time-milliseconds": pool([4102444800123, 5 * 10**12], [0, 1, -1, 2**46 - 1, INT_MAX]),
     "ttl": pool([0, 0, 4102444800123], [1, -1, INT_MAX]),
-    "timeout": pool("0.001"),
+    "timeout": pool([TIMEOUT]),
     "xreadgroup milliseconds": pool("1"),
     "migrate timeout": pool("60000"),
     "host": pool("127.0.0.1"),

@@ -1,7 +1,8 @@
 """writes.py - draws writing commands from the server's own table (COMMAND and COMMAND DOCS).
 
 A round is a list of steps that begins with empty databases. Its seed selects a few groups of rows,
-so that their commands meet on the same few keys. A step is one write, a transaction or a script.
+so that their commands meet on the same few keys. A step is one write, a transaction, a script,
+or a blocking write that waits on a connection of its own for what later steps bring.
 
 A mark names a row ("xadd") or one of its options ("xadd LIMIT"). Writes.unseen has the marks with
 which no write has changed data yet; rounds_for_unseen() tries these.
@@ -10,6 +11,7 @@ import collections
 import itertools
 import random
 import re
+import select
 
 import harness
 import values
@@ -17,6 +19,7 @@ import wire
 
 KEYS_OF_A_GROUP = 4  # half of them begin with a value
 TRIES = 3  # of an unseen mark in the first round; each round has so many more
+WAITERS_MOST = 20  # in a round
 ROUNDS_FOR_UNSEEN = 20
 WITHOUT_KEYS = ("generic", "server", "scripting")  # groups whose rows take keys of any type
 # Rows that hide what others did, or that take long, are drawn less often.
@@ -40,7 +43,7 @@ end"""
 
 Write = collections.namedtuple("Write", "words keys marks")
 # marks: of a single write whose effect is to be looked at. writes: how many were drawn for it.
-Step = collections.namedtuple("Step", "commands marks writes", defaults=((), 0))
+Step = collections.namedtuple("Step", "commands marks writes waits", defaults=((), 0, False))
 LIBRARY = Step([[b"FUNCTION", b"LOAD", (values.LIBRARY % ("one", "one", 0)).encode()]])
 
 
@@ -67,8 +70,8 @@ class Argument:
 
 
 class Row:
-    def __init__(self, name, doc):
-        self.name, self.group = name, doc[b"group"].decode()
+    def __init__(self, name, doc, blocks):
+        self.name, self.group, self.blocks = name, doc[b"group"].decode(), blocks
         self.words = name.upper().encode().split(b"|")
         self.arguments = [Argument(self, a) for a in doc.get(b"arguments", ())]
         self.marks = {name}.union(*(a.marks() for a in self.arguments))
@@ -82,8 +85,8 @@ def writing_rows(server):
         docs = c.command("COMMAND", "DOCS")
     for doc in list(docs.values()):
         docs.update(doc.get(b"subcommands", {}))
-    names = sorted(f[0] for f in facts if "write" in f[2] or f[0].decode() in ALSO)
-    return [Row(name.decode(), docs[name]) for name in names]
+    return [Row(name.decode(), docs[name], "blocking" in flags)
+            for name, _, flags, *_ in sorted(facts) if "write" in flags or name.decode() in ALSO]
 
 
 def fill(key, variant):
@@ -122,6 +125,7 @@ class Writes:
         self.unseen = {mark: row for row in rows for mark in sorted(row.marks)
                        if mark not in NEVER_CHANGES}
         self.rng = random.Random()
+        self.waiters = []  # connections
         self.extreme = 0  # the share of extreme values in this round
         self.groups = []  # of this round, that have keys
         self.lacks = None  # see round()
@@ -194,6 +198,14 @@ class Writes:
         begins_full = variants and number < KEYS_OF_A_GROUP // 2
         return Step([[b"DEL", key]] + (fill(key, self._pick(variants)) if begins_full else []))
 
+    def _waiter(self, row):
+        write = self._write(row)
+        if not write:
+            return Step([])
+        before = [b"", *write.words]
+        return Step([[b"0" if word == values.TIMEOUT or last == b"BLOCK" else word
+                      for last, word in zip(before, write.words)]], (), 1, True)
+
     def _step(self, rows, weights):
         how = self.rng.random()
         if how < 0.02:
@@ -204,6 +216,8 @@ class Writes:
             return self._refill(self._pick(self.groups), self.rng.randrange(KEYS_OF_A_GROUP))
         drawn = self.rng.choices(rows, cum_weights=weights, k=self._pick((1, 2, 5)) if how < 0.25
                                  else 1)
+        if how > 0.8 and drawn[0].blocks:
+            return self._waiter(drawn[0])
         writes = [w for w in map(self._write, drawn) if w]
         commands = [w.words for w in writes]
         if how < 0.16:
@@ -265,6 +279,22 @@ class Writes:
         assert not self.unseen, "never changed data (see tests/proofs/ways/values.py): %s" % \
             ", ".join(self.unseen)
 
+    def _let_wait(self, server, words):
+        """Returns when the command has its reply, or waits."""
+        if len(self.waiters) == WAITERS_MOST:
+            return
+        self.waiters.append(waiter := server.connect())
+        number = waiter.command("CLIENT", "ID")
+        waiter.send(*words)
+        harness.wait_for("it is answered or waits", lambda: (
+            b" flags=b " in server.command("CLIENT", "LIST", "ID", number) or
+            select.select([waiter.sock], [], [], 0)[0]))
+
+    def dismiss_waiters(self):
+        """Not before the comparison: a server puts back what it popped for a client that leaves."""
+        while self.waiters:
+            self.waiters.pop().close()
+
     def send(self, server, steps, pipelined=True):
         """Sends a round, and notes the marks with which it changed data."""
         link, waiting = wire.dial(server.port), []
@@ -281,6 +311,10 @@ class Writes:
             return re.search(rb"rdb_changes_since_last_save:(\d+)", link.have)[1]
 
         for step in steps:
+            if step.waits:
+                flush()
+                self._let_wait(server, step.commands[0])
+                continue
             before = changes() if any(mark in self.unseen for mark in step.marks) else None
             waiting.extend(step.commands)
             if before is not None and changes() != before:
