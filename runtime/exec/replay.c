@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "runtime/server/config.h"
+
 static const char *
 next_line(const char *at, const char *end)
 {
@@ -55,6 +57,11 @@ replay_effectf(struct cmd *c, enum replay_reader reader, const char *format, ...
     cmd_effect_none(c);
     if (!shm_tx_logging(c->tx))
         return;
+    if (config_yes(c->engine, PARAM_CLUSTER_ENABLED)) {
+        if (reader == REPLAY_REPLICAS)
+            return;
+        others = 0;
+    }
     va_start(ap, format);
     cmd_words(&words, format, ap);
     va_end(ap);

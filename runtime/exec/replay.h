@@ -33,7 +33,8 @@ bool replay_failed(
 
 /* A replica discards a whole transaction that has a command which it lacks. So replicas get such a
  * command in a script that calls it with redis.pcall, and the file gets a plain command. This is
- * cmd_effectf() for one of the two. */
+ * cmd_effectf() for one of the two. In a cluster replicas get the file's command too: a node that
+ * takes over slots reads the same stream, and refuses scripts on their keys. */
 enum replay_reader { REPLAY_FILE, REPLAY_REPLICAS };
 void replay_effectf(struct cmd *c, enum replay_reader reader, const char *format, ...);
 

@@ -159,6 +159,37 @@ def under_writes(cluster):
 
 
 @contextlib.contextmanager
+def idmp_and_xnack(cluster):
+    """Outside of clusters the stream has these in scripts, which the new node would refuse."""
+    one, two = cluster.nodes
+    cluster.deal(one)
+    cluster.tell()
+    key = next(k for k in (b"jobs%d" % i for i in range(99)) if key_slot(k) < 8192)
+    one.server.command("XGROUP", "CREATE", key, "g", 0, "MKSTREAM")
+    added = []
+
+    def write(c, turn):
+        entry = c.command("XADD", key, "IDMP", "p", turn, "*", "f", "v")
+        if isinstance(entry, bytes):
+            added.append(entry)
+            c.command("XNACK", key, "g", "FAIL", "IDS", 1, entry, "FORCE")
+        time.sleep(0.001)
+
+    def change():
+        for slot in range(8192):
+            cluster.owner[slot] = two
+        cluster.tell(two)
+
+    with harness.Beside(one.server, write):
+        harness.wait_for("an entry", lambda: added)
+        code, wrong = take(cluster, "done\n", change)
+        assert code == 0, wrong
+        cluster.tell(one)
+    assert two.server.command("XLEN", key) == len(added)
+    assert two.server.command("XPENDING", key, "g")[0] >= len(added) - 1
+    assert two.server.command("XADD", key, "IDMP", "p", len(added) - 1, "*", "f", "v") == added[-1]
+
+
 def copied(cluster):
     """The program, whose copy has come, and waits to be imported."""
     one, two = (n.server for n in cluster.nodes)
@@ -229,5 +260,5 @@ def slowly(cluster):
         assert c.command("DBSIZE") == 0
 
 
-CASES = under_writes, killed, slowly
+CASES = under_writes, idmp_and_xnack, killed, slowly
 NODES = 2
