@@ -10,6 +10,7 @@ import contextlib
 import glob
 import os
 import shlex
+import shutil
 import socket
 import sys
 import threading
@@ -18,6 +19,7 @@ import time
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
 import aof_server  # noqa: E402
+import contents  # noqa: E402
 import exporting  # noqa: E402
 
 EMPTY_RDB = b"REDIS0010\xff" + bytes(8)
@@ -123,6 +125,25 @@ def failed_commands_are_counted_and_kept():
         assert server.info("persistence")["aof_load_skipped_commands"] == "0"
 
 
+def active_times_of_a_large_stream():
+    """A snapshot writes such a stream in parts, and redis-server steps over its AUX fields."""
+    with harness.Kvstash("--redis-version", "7.4.7") as server, server.connect() as c:
+        c.pipeline([["XADD", "s", "IDMP", "p", i, "*", "f", "v" * 100] for i in range(3000)])
+        for group in "g", "h":
+            c.command("XGROUP", "CREATE", "s", group, 0)
+            c.pipeline([["XGROUP", "CREATECONSUMER", "s", group, i] for i in range(2000)])
+            c.command("XREADGROUP", "GROUP", group, 7, "STREAMS", "s", ">")
+        before = contents.read(server)
+        assert before[0, b"s", b"groups", b"h", b"consumers", b"1999", b"active-time"] == -1
+        assert c.command("DEBUG", "RELOAD") == "OK"
+        assert contents.difference(before, contents.read(server)) is None
+        redis = harness.Redis()
+        shutil.copy(server.dir + "/dump.rdb", redis.dir)
+        with redis:
+            assert redis.command("RESTORE", "copy", 0, c.command("DUMP", "s")) == "OK"
+            assert redis.command("XLEN", "s") == redis.command("XLEN", "copy") == 3000
+
+
 def diverged_replica_copies_anew():
     """Each kind of fault at a replica of its own, so that their pauses pass together."""
     streams = [encoded(["SET k x", "MULTI", "SET half 1", "INCR k", "EXEC"]),
@@ -144,7 +165,8 @@ def diverged_replica_copies_anew():
 
 
 def main():
-    for case in same_forms, failed_commands_are_counted_and_kept, diverged_replica_copies_anew:
+    for case in (same_forms, failed_commands_are_counted_and_kept, active_times_of_a_large_stream,
+                 diverged_replica_copies_anew):
         harness.case(case)
 
 

@@ -31,14 +31,16 @@ DOUBLES = pool("0 1 2 -1 0.5 1.5 0.1 -2.25 10 100",
 # Among them are words that are options elsewhere: code that rewrites a command must not take them.
 TEXTS = pool("a b c d e 1 2 3",
              ["", "\0\r\n", b"\xff\xfe", "x" * 65, "y" * 300, "z" * 9000, "0123456789" * 7000, "-0",
-              "1.50", INT_MAX, "*", "~", "LIMIT", "KEEPREF", "FIELDS", "CAS", "FORMAT", "GET", "NX"])
+              "1.50", INT_MAX, "*", "~", "LIMIT", "KEEPREF", "FIELDS", "CAS", "FORMAT",
+              "GET", "NX"])
 BY_TYPE = {"integer": INTEGERS, "double": DOUBLES, "string": TEXTS, "pattern": TEXTS}
 
 SIZES = pool("1 2 3 4 8 20", [0, -1, 1000, INT_MAX])  # a size in between would only fill memory
 RATES = pool("0.1 0.01 0.5", "0 1 0.999999 0.001 -1 nan")
 IDS = pool("1-1 2-1 3-1 4-1 5-1 6-1 7-1 8-1",
            ["0", "0-1", "9", "99999999999999-5", "%d-%d" % (UINT_MAX, UINT_MAX), "5-%d" % UINT_MAX])
-DIGESTS = pool("e6c632b61e964e1f 0123456789abcdef", ["abc", "", "E6C632B61E964E1F"])  # first: of "a"
+# The first is the digest of "a".
+DIGESTS = pool("e6c632b61e964e1f 0123456789abcdef", ["abc", "", "E6C632B61E964E1F"])
 BOUNDS = pool("0 1 2 5 -1 -inf +inf (1", "[a (c - + 1e308 nan")
 LEX = pool("- + [a [c (b (e")
 DATABASES = pool("0 1", "2 -1 16")
@@ -144,7 +146,8 @@ FILL = {
                "; XACK K g 1-1 2-1"],
     "json": ["JSON.SET K $ " + DOCUMENT],
     "bf": ["BF.RESERVE K 0.01 4", "BF.RESERVE K 0.01 2 NONSCALING"],
-    "cf": ["CF.RESERVE K 4 EXPANSION 1; CF.INSERT K ITEMS a b c d e f g h i; CF.DEL K a; CF.DEL K b",
+    "cf": ["CF.RESERVE K 4 EXPANSION 1; CF.INSERT K ITEMS a b c d e f g h i"
+           "; CF.DEL K a; CF.DEL K b",
            "CF.RESERVE K 4 EXPANSION 0"],
     "cms": ["CMS.INITBYDIM K 8 2; CMS.INCRBY K a 1"],
     "topk": ["TOPK.RESERVE K 2 4 2 0.9"],

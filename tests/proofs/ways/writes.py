@@ -225,7 +225,8 @@ class Writes:
         elif how < 0.25:
             keys = [key for w in writes for key in w.keys]
             words = [word for c in commands for word in (b"%d" % len(c), *c)]
-            commands = [[b"EVAL", SCRIPT, b"%d" % len(keys), *keys, self._pick((b"2", b"3")), *words]]
+            protocol = self._pick((b"2", b"3"))
+            commands = [[b"EVAL", SCRIPT, b"%d" % len(keys), *keys, protocol, *words]]
         return Step(commands, (), len(writes))
 
     def round(self, seed, size, lacks=None):
