@@ -81,9 +81,10 @@ def writers_get_their_turn(server):
 
 
 def readers_get_their_turn(server):
+    both = "return redis.call('SINTERCARD', 2, 'a', 'b')"
     with repeating(server, STORES) as begun:
         for requests in ([READS[0]], [SORTS[0]], [["MULTI"], READS[2], READS[0], ["EXEC"]],
-                         [["EVAL_RO", "return redis.call('SINTERCARD', 2, 'a', 'b')", 2, "a", "b"]]):
+                         [["EVAL_RO", both, 2, "a", "b"]]):
             expect_turn(server, begun, requests)
 
 
