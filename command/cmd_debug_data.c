@@ -9,7 +9,6 @@
 #include <stdlib.h>
 #include <time.h>
 
-#include "command/carry.h"
 #include "command/digest.h"
 #include "runtime/exec/cmd_enter.h"
 #include "runtime/exec/half_life.h"
@@ -309,13 +308,9 @@ void
 cmd_debug_data_check_region(struct cmd *c)
 {
     struct shm_check_result result;
-    if (carry_anywhere(c->engine)) { /* it has memory that is no shard's yet */
-        c->again = true;
-        return;
-    }
     if (!cmd_enter_all_read(c))
         return;
-    if (long_read_any(c->engine)) { /* likewise, if it is to store something */
+    if (long_read_any(c->engine)) { /* a long command may have memory that is no shard's yet */
         cmd_leave_read(c);
         c->again = true;
         return;

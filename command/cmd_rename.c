@@ -1,14 +1,14 @@
 /* cmd_rename.c - values that go to another key or database: RENAME, RENAMENX, COPY, MOVE.
  *
  * Blocks belong to a shard. Within one, a renamed or moved value keeps its blocks and only the entry is made anew, so
- * that costs the same at any size. One for another shard, or for a second key, is copied: if it is large, before the command has its locks
- * for good (carry.h), so it comes again meanwhile.
+ * that costs the same at any size. One for another shard, or for a second key, is copied: if it is large, in an offload worker and
+ * before the transaction begins (exec/stored.h). MOVE stays in its shard, so it copies only small strings.
  *
  * Process: workers. Locks: exec.c took those of both keys. Crash: changes are the transaction's.
  */
-#include "command/carry.h"
 #include "types/common/cmd_rows.h"
 #include "runtime/exec/apart_value.h"
+#include "runtime/exec/stored.h"
 #include "runtime/value/type_value.h"
 
 /* Does the value part fit an entry with any key? That of a string or a sketch may fill its block, so that a
@@ -26,30 +26,12 @@ can_share(const struct key_ref *from, const struct key_ref *to)
     return from->shard == to->shard && fits_any_key(from);
 }
 
-/* To be asked before anything is changed. False: the command comes again, or tx->want. */
+/* Does key number 1 have an entry in this database? Only a hint, whether a copy will be needed. */
 static bool
-may_copy(struct cmd *c, const struct key_ref *from, const struct key_ref *to, enum carry *carry)
+has_target(struct cmd *c, unsigned db)
 {
-    *carry = carry_value(c, from, to);
-    return *carry != CARRY_LATER && c->tx->want == SHM_WANT_NOTHING;
-}
-
-/* Puts a copy of `from`'s value and expiry in `to`'s place. */
-static bool
-copy_value(struct cmd *c, const struct key_ref *from, struct key_ref *to, enum carry carry)
-{
-    struct type_take take = {0};
-    const struct shm_entry_sh *e = from->place.entry;
-    if (carry == CARRY_DONE) {
-        struct shm_entry_sh *copy = carry_take(c);
-        if (!copy || !apart_value_share(c, copy, shm_entry_expiry(e), to))
-            return false;
-        shm_tx_free(c->tx, shm_off_of(c->engine->region, copy));
-        return true;
-    }
-    keyspace_new_value(c, to, shm_entry_type(e), &take.at);
-    to->expiry_ms = shm_entry_expiry(e);
-    return type_value_copy(&take, e, from->shard);
+    struct key_ref to;
+    return keyspace_find_at(c, db, c->keys[1].position, cmd_arg(c, 2), cmd_arg_len(c, 2), &to);
 }
 
 /* To Redis a key that takes another's place is a new one. If there is none, keyspace_put tells it. */
@@ -60,18 +42,17 @@ tell_new(struct cmd *c, const struct key_ref *to)
         keyspace_event(c, to, KEYSPACE_NEW, "new");
 }
 
-/* `to` gets the value of `from`, which ends. False: tx->want, or the command comes again. */
+/* `to` gets the value of `from`, which ends. copy: see stored_copy. False: tx->want. */
 static bool
-move_value(struct cmd *c, struct key_ref *from, struct key_ref *to)
+move_value(struct cmd *c, const struct type_at *copy, struct key_ref *from, struct key_ref *to)
 {
     struct key_ref again; /* what was found before is not valid after a change in the shard */
-    enum carry carry;
     bool shared = can_share(from, to);
-    if (!shared && !may_copy(c, from, to, &carry))
+    if (c->tx->want != SHM_WANT_NOTHING)
         return false;
     tell_new(c, to);
     const struct shm_entry_sh *e = from->place.entry;
-    if (!(shared ? apart_value_share(c, e, shm_entry_expiry(e), to) : copy_value(c, from, to, carry)))
+    if (!(shared ? apart_value_share(c, e, shm_entry_expiry(e), to) : stored_copy(c, copy, from, to)))
         return false;
     xassert(keyspace_find(c, from->db, from->name, from->name_len, true, &again));
     return shared ? keyspace_delete_shell(c, &again) : keyspace_delete(c, &again);
@@ -115,6 +96,9 @@ static int
 rename_key(struct cmd *c, bool nx)
 {
     struct key_ref from, to;
+    struct type_at copy;
+    if (!stored_copy_ahead(c, !nx || !has_target(c, c->db), &copy))
+        return -1;
     if (!keyspace_write(c, 0, &from)) {
         cmd_error_no_such_key(c);
         return -1;
@@ -125,7 +109,7 @@ rename_key(struct cmd *c, bool nx)
         return 0;
     keyspace_write(c, 0, &from); /* again: an expired `to` may have been deleted */
     unsigned was = keyspace_type(&to), is = keyspace_type(&from);
-    if (!move_value(c, &from, &to))
+    if (!move_value(c, &copy, &from, &to))
         return -1;
     keyspace_changed(c, &from, KEYSPACE_GENERIC, "rename_from", 1);
     keyspace_changed(c, &to, KEYSPACE_GENERIC, "rename_to", 0);
@@ -138,7 +122,6 @@ cmd_rename(struct cmd *c)
 {
     if (rename_key(c, false) > 0)
         resp_out_ok(c->out);
-    carry_end(c);
 }
 
 void
@@ -147,7 +130,6 @@ cmd_renamenx(struct cmd *c)
     int done = rename_key(c, true);
     if (done >= 0)
         resp_out_int(c->out, done);
-    carry_end(c);
 }
 
 /* ---- COPY and MOVE ---------------------------------------------------------------------------------------------------- */
@@ -171,11 +153,11 @@ copy_options(struct cmd *c, unsigned *db, bool *replace)
     return true;
 }
 
-static void
-copy_key(struct cmd *c)
+void
+cmd_copy(struct cmd *c)
 {
     struct key_ref from, to;
-    enum carry carry;
+    struct type_at copy;
     unsigned db;
     bool replace;
     if (!copy_options(c, &db, &replace))
@@ -188,16 +170,18 @@ copy_key(struct cmd *c)
         error_same_object(c);
         return;
     }
+    if (!stored_copy_ahead(c, replace || !has_target(c, db), &copy))
+        return;
     if (!keyspace_read(c, 0, &from) || (keyspace_find(c, db, cmd_arg(c, 2), cmd_arg_len(c, 2), true, &to) && !replace)) {
         resp_out_int(c->out, 0);
         return;
     }
     keyspace_peek(c, 0, &from); /* again: an expired `to` may have been deleted */
     unsigned was = keyspace_type(&to), is = keyspace_type(&from);
-    if (!may_copy(c, &from, &to, &carry))
+    if (c->tx->want != SHM_WANT_NOTHING)
         return;
     tell_new(c, &to);
-    if (!copy_value(c, &from, &to, carry))
+    if (!stored_copy(c, &copy, &from, &to))
         return;
     keyspace_changed(c, &to, KEYSPACE_GENERIC, "copy_to", 1);
     keyspace_overwritten(c, &to, was, is);
@@ -205,14 +189,7 @@ copy_key(struct cmd *c)
 }
 
 void
-cmd_copy(struct cmd *c)
-{
-    copy_key(c);
-    carry_end(c);
-}
-
-static void
-move_key(struct cmd *c)
+cmd_move(struct cmd *c)
 {
     struct key_ref from, to;
     unsigned db;
@@ -230,16 +207,9 @@ move_key(struct cmd *c)
         resp_out_int(c->out, 0);
         return;
     }
-    if (!move_value(c, &from, &to))
+    if (!move_value(c, &(struct type_at){0}, &from, &to))
         return;
     keyspace_changed(c, &from, KEYSPACE_GENERIC, "move_from", 1);
     keyspace_changed(c, &to, KEYSPACE_GENERIC, "move_to", 0);
     resp_out_int(c->out, 1);
-}
-
-void
-cmd_move(struct cmd *c)
-{
-    move_key(c);
-    carry_end(c);
 }

@@ -40,7 +40,8 @@ static const struct command_row object_rows[] = {
 };
 
 const struct command_row command_rows_generic[] = {
-    {.name = "copy", .run = cmd_copy, .arity = -3, .flags = CMD_WRITE | CMD_DENYOOM, .touches = touches_keys,
+    {.name = "copy", .run = cmd_copy, .arity = -3, .flags = CMD_WRITE | CMD_DENYOOM,
+        .touches = touches_copied, .stores = stores_second,
         .acl = ACL_KEYSPACE, .group = "generic", .since = "6.2.0",
         .complexity = "O(N) for a collection of N members; O(1) for a string",
         .summary = "Copies a key under another name.",
@@ -157,13 +158,15 @@ const struct command_row command_rows_generic[] = {
     {.name = "randomkey", .run = cmd_randomkey, .arity = 1, .flags = CMD_READONLY,
         .acl = ACL_KEYSPACE, .group = "generic", .since = "1.0.0", .complexity = "O(1)",
         .summary = "Answers the name of some key.", TIPS("request_policy:all_shards", "nondeterministic_output")},
-    {.name = "rename", .run = cmd_rename, .arity = 3, .flags = CMD_WRITE, .touches = touches_moved,
+    {.name = "rename", .run = cmd_rename, .arity = 3, .flags = CMD_WRITE,
+        .touches = touches_moved, .stores = stores_second,
         .acl = ACL_KEYSPACE, .group = "generic", .since = "1.0.0", .complexity = "O(1)",
         .summary = "Gives a key another name, overwriting what has it.",
         KEY_SPECS(1, 2, 1, KEY_SPEC(1, 0, 1, KEY_RW | KEY_ACCESS | KEY_DELETE),
             KEY_SPEC(2, 0, 1, KEY_OW | KEY_UPDATE)),
         ARGS(ARG("key", KEY), ARG("newkey", KEY, .key_spec = 1))},
-    {.name = "renamenx", .run = cmd_renamenx, .arity = 3, .flags = CMD_WRITE | CMD_FAST, .touches = touches_moved,
+    {.name = "renamenx", .run = cmd_renamenx, .arity = 3, .flags = CMD_WRITE | CMD_FAST,
+        .touches = touches_moved, .stores = stores_second,
         .acl = ACL_KEYSPACE, .group = "generic", .since = "1.0.0", .complexity = "O(1)",
         .summary = "Gives a key another name that is still free.",
         KEY_SPECS(1, 2, 1, KEY_SPEC(1, 0, 1, KEY_RW | KEY_ACCESS | KEY_DELETE),

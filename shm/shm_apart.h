@@ -12,7 +12,7 @@
  * A shard lists its spans with room in its head. Here a private copy of the head has these lists.
  * Each time a span is full, `rest` is called: there the builder can drop locks for a moment.
  *
- * Process: workers, also in a second thread. Locks: as told. Crash: the spans of a dead process are
+ * Process: workers. Locks: as told. Crash: the spans of a dead process are
  * swept. Fails: a.tx.want.
  */
 #ifndef KVSTASH_SHM_APART_H

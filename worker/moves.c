@@ -51,6 +51,7 @@ moves_take(struct worker *w, int fd)
 {
     atomic_fetch_add(&w->engine.control->slot[w->engine.slot].clients, 1);
     w->offload_came = true;
+    w->restless = true; /* all_rest would miss an arrival and one write: they cancel in its sum */
     takeover_one(w, fd);
 }
 

@@ -3,7 +3,8 @@
  *
  * A piece is address space for 2 MB, of which only what was touched is memory. The one that was given
  * back last is lent first, so a worker works in memory that the processor still has at hand. What
- * outgrows its piece moves to private memory (base/buf.h), and ends with the worker.
+ * outgrows its piece moves to private memory (base/buf.h). Requests then end with the worker; replies
+ * get a copy (spill.h).
  *
  * Which pieces are free is private: a successor finds out from the records of the connections.
  *

@@ -12,6 +12,7 @@
 #include "replication/replica/cmd_link.h"
 #include "shm/shm_crash.h"
 #include "worker/early.h"
+#include "worker/spill.h"
 #include "worker/tls13.h"
 
 #define NAME_MORE 16u  /* of a channel in a request: its length, and ends of lines */
@@ -75,7 +76,7 @@ put_words(struct buf *to, const struct conn *c, const struct resp_request *waits
     buf_append(to, name, strlen(name) + 1);
     saved_write(&c->worker->engine, s, &out);
     if (waits)
-        put_request(&out, waits->argc, waits->argv);
+        waiting_write_request(s, waits->argc, waits->argv, &out);
     if (!s->multi)
         return;
     resp_out_array(&out, 1);
@@ -131,7 +132,7 @@ turn_over(struct conn *c, unsigned next)
 {
     struct conn_sh *r = c->record;
     if (!c->out.lent)
-        atomic_store_explicit(&r->out, 0, memory_order_release);
+        atomic_store_explicit(&r->out, c->spilled, memory_order_release);
     SHM_POINT();
     atomic_store_explicit(&r->session, next, memory_order_release);
     SHM_POINT();
@@ -335,6 +336,7 @@ progress_leave(struct conn *c)
             (uint32_t)c->session.fd + 1)
             atomic_store_explicit(&j->note[i].conn, 0, memory_order_release);
     early_forget(c);
+    spill_end(c);
     buf_destroy(&c->words);
     c->record = NULL;
 }

@@ -58,7 +58,7 @@ progress_note(struct conn *c)
     if (!r)
         return;
     if (!c->out.lent)
-        atomic_store_explicit(&r->out, 0, memory_order_release);
+        atomic_store_explicit(&r->out, c->spilled, memory_order_release);
     atomic_store_explicit(&r->place, progress_place(c), memory_order_release);
 }
 

@@ -38,6 +38,7 @@
 #include "worker/inbox.h"
 #include "worker/moves.h"
 #include "worker/progress.h"
+#include "worker/spill.h"
 #include "worker/tls13.h"
 #include "worker/transit.h"
 #include "worker/turn.h"
@@ -284,8 +285,9 @@ can_go_on(struct takeover *t, int fd)
         return false;
     if (s->piece && s->piece != TRANSIT)
         t->taken[(s->piece - 1) % CONN_PIECES] = true;
+    uint64_t out = atomic_load(&c->out);
     return keep_piece(t, atomic_load(&c->in), done, read) &&
-        keep_piece(t, atomic_load(&c->out), sent, made) &&
+        (spill_covers(out, made) || keep_piece(t, out, sent, made)) &&
         (!(s->flags & SESSION_TLS) || keep_records(t, fd));
 }
 
@@ -444,7 +446,7 @@ hold_again(struct conn *c)
 
 /* ---- going on ------------------------------------------------------------------------------------------- */
 
-/* Its bytes, where the dead one had them. False: no memory for what came from another worker. */
+/* Its bytes, where the dead one had them. False: no memory for those that have to be copied. */
 static bool
 take_bytes(struct conn *c, uint64_t place)
 {
@@ -454,8 +456,11 @@ take_bytes(struct conn *c, uint64_t place)
     c->went = (uint32_t)(counted >> 32);
     c->done = (uint32_t)place;
     uint32_t made = (uint32_t)(place >> 32);
-    if (made != c->went)
-        pieces_find(p, atomic_load(&c->record->out), c->went, made, &c->out);
+    uint64_t out = atomic_load(&c->record->out);
+    if (out >> 32 == CONN_SPILLED && !spill_load(c, made))
+        return false;
+    if (out >> 32 != CONN_SPILLED && made != c->went)
+        pieces_find(p, out, c->went, made, &c->out);
     if (c->came == c->done)
         return true;
     uint64_t in = atomic_load(&c->record->in);
@@ -519,6 +524,17 @@ drop_transit(int fd)
     transit_end(fd);
 }
 
+/* Closes a connection that this process has not made anew. */
+static void
+give_up(struct takeover *t, int fd)
+{
+    session_of(fd)->ends = true; /* for the next successor, which would miss the copy */
+    spill_discard(fd);
+    conn_table_close(fd);
+    count_out(t->worker);
+    t->closed++;
+}
+
 static void
 go_on(struct takeover *t, int fd)
 {
@@ -534,9 +550,7 @@ go_on(struct takeover *t, int fd)
     if (!c) {
         if (travels)
             drop_transit(fd);
-        conn_table_close(fd);
-        count_out(w);
-        t->closed++;
+        give_up(t, fd);
         return;
     }
     atomic_store(&c->record->heard, 0); /* it was cut, or is a letter to another worker */
@@ -545,6 +559,8 @@ go_on(struct takeover *t, int fd)
     if (is_killed(fd) || !take_bytes(c, place_of(fd)) || !restore(c, s)) {
         if (travels)
             drop_transit(fd);
+        progress_ends(c);
+        spill_discard(fd);
         conn_close(c);
         t->closed++;
         return;
@@ -676,11 +692,8 @@ static void
 judge(struct takeover *t, int fd, uint32_t owner)
 {
     (void)owner;
-    if (can_go_on(t, fd))
-        return;
-    conn_table_close(fd);
-    count_out(t->worker);
-    t->closed++;
+    if (!can_go_on(t, fd))
+        give_up(t, fd);
 }
 
 static void

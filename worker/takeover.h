@@ -13,22 +13,12 @@
  *     a new connection, not served yet                it is served now
  *
  * A connection is closed, as if there were no successor, where nobody knows what became of its last
- * request, or its state ends with a process:
- *   - it came over TLS, and is in its handshake, or of a version before 1.3 (tls13.h);
- *   - it showed all commands (MONITOR), or listened to channels and waited for data;
- *   - it is a follower's, which has told what it wants (REPLCONF), and not asked for it yet (PSYNC);
- *   - its command is more than one transaction: CONFIG SET, PUBLISH, and MIGRATE in MULTI or a script;
- *   - its unfinished request or unsent replies were larger than a piece (pieces.h: 2 MB), or all pieces
- *     were lent;
- *   - the names of the channels that it listened to took more than 1 MB, with 16 bytes for each, or more
- *     than 440 bytes and half of the pieces were lent;
- *   - its worker's mailbox has not been there all the time: messages may have passed it by;
- *   - its request killed the worker: once if by a fault of the program, three times if by a signal from
- *     outside, as the master's when others waited for too long;
- *   - it came over a unix socket, and bytes moved at that very moment: the kernel does not count them.
- * A client that waits for data waits anew, as long as it said. What had been taken for it, and did not
- * reach it, is put back first (clients/waiting.h). What BLMOVE has moved and XREADGROUP has made pending
- * cannot be: then its connection is closed. So is that of a client that waits in XREAD with $.
+ * request, or its state ends with a process. docs/concepts.md has the only list of these cases, and
+ * tests/server/worker/test_disconnections.py a test for each. As a guard, a subscriber is also closed
+ * if the region no longer knows its channels: messages may have passed it by.
+ *
+ * A client that waits for data waits anew, as long as it said; in XREAD behind the id that $ meant. What
+ * had been taken for it, and did not reach it, is put back first (clients/waiting.h).
  * A client that listens to channels gets each message once, and in the order of the others (inbox.h).
  * One that tracks keys (CLIENT TRACKING), or hears for others, is told to forget everything, and goes on.
  * A client in MULTI goes on there. If it watches keys, its next EXEC answers null, as if one had changed.

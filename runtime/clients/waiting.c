@@ -33,6 +33,12 @@ struct waiting {
         every_ms; /* until the next look at its keys, and from one to the next; 0: none */
     struct waited *request;
     waiting_reply_fn *reply; /* when the time is over; NULL: null */
+    struct buf pins;         /* each a struct pin, and then its bytes */
+};
+
+struct pin {
+    int arg;
+    size_t len;
 };
 
 /* A letter's `unblocked`. */
@@ -147,6 +153,40 @@ waiting_for(struct cmd *c, unsigned k, enum shm_type type, const char *format, .
     buf_destroy(&what);
 }
 
+void
+waiting_pin(struct cmd *c, int arg, const char *bytes, size_t n)
+{
+    struct waiting *w = c->session->waiting;
+    const struct pin pin = {.arg = arg, .len = n};
+    if (!c->tx->active || !w)
+        return;
+    buf_append(&w->pins, &pin, sizeof pin);
+    buf_append(&w->pins, bytes, n);
+    if (buf_failed(&w->pins))
+        c->tx->want = SHM_WANT_HEAP;
+}
+
+void
+waiting_write_request(
+    const struct session *s, int argc, const struct resp_arg *argv, struct resp_out *out)
+{
+    const struct buf *pins = &s->waiting->pins;
+    size_t at = 0;
+    resp_out_array(out, (uint64_t)argc);
+    for (int i = 0; i < argc; i++) {
+        struct pin pin = {.arg = -1};
+        if (at < pins->len)
+            memcpy(&pin, pins->data + at, sizeof pin);
+        if (pin.arg == i) {
+            resp_out_bulk(out, pins->data + at + sizeof pin, pin.len);
+            at += sizeof pin + pin.len;
+        } else {
+            resp_out_bulk(out, argv[i].data, argv[i].len);
+        }
+    }
+    xassert(at == pins->len);
+}
+
 /* ---- looking again ----------------------------------------------------------------------------- */
 
 #define LOOK_LEAST_MS 10
@@ -212,6 +252,7 @@ forget(struct engine *e, struct session *s)
     *(volatile uint64_t *)wait_cell(e, e->slot, w->cell) = 0;
     e->exec.waiters[w->cell] = NULL;
     waited_free(w->request);
+    buf_destroy(&w->pins);
     free(w);
     s->waiting = NULL;
     s->flags &= ~(uint32_t)SESSION_WAITS;

@@ -41,6 +41,10 @@ bool waiting_begin(struct cmd *c, int64_t timeout_ms);
  * words of cmd_effectf. */
 void waiting_for(struct cmd *c, unsigned k, enum shm_type type, const char *format, ...);
 
+/* Argument number `arg` means these bytes for as long as the client waits, as XREAD's $ means an id.
+ * A successor asks the command again with them. Arguments are pinned in ascending order. */
+void waiting_pin(struct cmd *c, int arg, const char *bytes, size_t n);
+
 /* The command may also have an answer after some time, though nobody changes its keys: it runs again in first_ms
  * (-1: not known), and then each every_ms, within bounds. */
 void waiting_looks_again(struct cmd *c, int64_t first_ms, int64_t every_ms);
@@ -63,6 +67,9 @@ bool waiting_is_in_vain(const struct engine *e, const char *bytes);
 void waiting_take_back(struct engine *e, const char *bytes, size_t len, uint64_t place);
 /* Any process: the client of this wait (waiting_name) is to be closed, so nobody serves it any more. */
 void waiting_kill(struct engine *e, unsigned worker, uint64_t wait);
+/* Writes the request with which the client waits, with its pinned arguments (waiting_pin). */
+void waiting_write_request(
+    const struct session *s, int argc, const struct resp_arg *argv, struct resp_out *out);
 /* How long it may wait; 0: for ever. */
 int64_t waiting_timeout_ms(const struct session *s);
 /* In how many ms its command runs again (waiting_looks_again); 0: only when somebody changes its keys. */

@@ -3,7 +3,7 @@
  *
  * Until then it has an entry without a key.
  *
- * Process: workers, also in a second thread. Locks: as told. Crash: the spans of a dead process are
+ * Process: workers. Locks: as told. Crash: the spans of a dead process are
  * swept.
  */
 #ifndef KVSTASH_EXEC_APART_VALUE_H

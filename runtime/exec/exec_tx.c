@@ -5,7 +5,6 @@
 #include "runtime/exec/exec_keys.h"
 #include "runtime/exec/long_read.h"
 #include "runtime/exec/serve.h"
-#include "runtime/exec/watch_mark.h"
 #include "shm/shm_mode.h"
 
 /* A worker that stood still between the look at the role and this transaction may have missed that the
@@ -88,24 +87,12 @@ exec_tx_need_shard(struct engine *e, unsigned shard)
 _Static_assert(
     sizeof(struct shm_effect_arg) == sizeof(struct resp_arg), "an argument list is an effect's");
 
-/* A group changes without its stream, and WATCH ignores that. Clients that wait for the group are told of
- * changes that count. Threads that copy the stream must know of each one, such as when a consumer was
- * seen. */
-static void
-tell_of_groups(struct cmd *c)
-{
-    if (c->dirty > 0)
-        serve_note_stream(c);
-    for (unsigned k = 0; k < c->nkeys && shm_tx_has_changed(c->tx); k++)
-        if (shm_observe_any(c->engine->region, c->keys[k].shard))
-            watch_mark_value(c->tx, c->keys[k].shard, c->db, c->keys[k].position);
-}
-
 void
 exec_tx_effect(struct cmd *c)
 {
-    if ((c->row->acl & ACL_STREAM) && (c->row->flags & CMD_WRITE))
-        tell_of_groups(c);
+    /* A group changes without its stream. Clients that wait for the group are told. */
+    if ((c->row->acl & ACL_STREAM) && (c->row->flags & CMD_WRITE) && c->dirty > 0)
+        serve_note_stream(c);
     if (c->dirty > 0 && !c->effect_given && shm_tx_logging(c->tx))
         shm_tx_effect(c->tx, c->db, c->argc, (const struct shm_effect_arg *)(const void *)c->argv);
 }

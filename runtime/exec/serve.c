@@ -181,7 +181,8 @@ run(struct cmd *outer, const struct shm_observer_sh *o, const struct words *w, s
     if (c.tx->want == SHM_WANT_NOTHING)
         exec_tx_effect(&c);
     outer->dirty += c.dirty;
-    *popped = c.popped;
+    /* XREAD takes nothing away, so a successor may ask it again if the reply gets lost */
+    *popped = c.row->flags & CMD_WRITE ? c.popped : CMD_POPPED_IS_BACK;
     return !c.found_nothing && c.tx->want == SHM_WANT_NOTHING;
 }
 

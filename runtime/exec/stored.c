@@ -133,6 +133,43 @@ stored_change_in_place(struct cmd *c, struct key_ref *ref, struct type_at *v)
     return true;
 }
 
+bool
+stored_copy_ahead(struct cmd *c, bool wanted, struct type_at *copy)
+{
+    uint64_t set[EXEC_SHARD_WORDS] = {0};
+    struct key_ref from, to;
+    copy->entry = NULL;
+    if (!apart_of(c))
+        return true;
+    if (wanted && keyspace_peek(c, 0, &from)) {
+        struct type_take take = {0};
+        keyspace_name(c, 1, &to); /* only its shard and length count, in any database */
+        if (!apart_value_open(apart_of(c), c, &to, shm_entry_type(from.place.entry), &take.at, rest,
+                c->engine->region)) {
+            c->tx->want = SHM_WANT_HEAP;
+            return false;
+        }
+        if (!type_value_copy(&take, from.place.entry, from.shard))
+            return false;
+        *copy = take.at;
+    }
+    exec_add_shards(c, set);
+    return exec_tx_change(c, set);
+}
+
+bool
+stored_copy(
+    struct cmd *c, const struct type_at *copy, const struct key_ref *from, struct key_ref *to)
+{
+    const struct shm_entry_sh *e = from->place.entry;
+    struct type_take take = {0};
+    if (copy->entry)
+        return apart_value_join(c->engine->exec.stores, c, copy, shm_entry_expiry(e), to);
+    keyspace_new_value(c, to, shm_entry_type(e), &take.at);
+    to->expiry_ms = shm_entry_expiry(e);
+    return type_value_copy(&take, e, from->shard);
+}
+
 /* ---- exec's ---------------------------------------------------------------------------------- */
 
 /* A key whose time is over is deleted, and the log told so, before the command reads it: in a

@@ -63,6 +63,21 @@ bool stored_changed(struct cmd *c, struct key_ref *ref, const struct type_at *v)
  * are good in it. False: tx->want. */
 bool stored_change_in_place(struct cmd *c, struct key_ref *ref, struct type_at *v);
 
+/* ---- the same for a command that copies key number 0 to key number 1: COPY, RENAME ----
+ *
+ *     stored_copy_ahead(c, wanted, &copy)
+ *     ... look the keys up, as in any transaction ...
+ *     stored_copy(c, &copy, &from, &to)
+ */
+
+/* In the second way, copies the value if it is `wanted`, and then begins the transaction. Else it
+ * does nothing. False: tx->want. */
+bool stored_copy_ahead(struct cmd *c, bool wanted, struct type_at *copy);
+/* `to` gets value and expiry of `from`: the copy that was made ahead, or one that is made now.
+ * False: tx->want. */
+bool stored_copy(
+    struct cmd *c, const struct type_at *copy, const struct key_ref *from, struct key_ref *to);
+
 /* ---- exec's ---- */
 
 /* The locks are held, in a transaction that has changed nothing, or for a block that only reads so far.

@@ -24,33 +24,6 @@ watch_mark(struct shm_tx *tx, struct shm_observer_sh *o, bool expired)
     return shm_tx_set32(tx, &o->state, state);
 }
 
-/* The next such behind `o`. */
-static struct shm_observer_sh *
-next_value(const struct shm_region *r, unsigned shard, unsigned db, uint64_t position,
-    const struct shm_observer_sh *o)
-{
-    struct shm_observer_sh *next = shm_observe_next(r, shard, db, position, o);
-    while (next && (next->kind != SHM_OBSERVER_WATCHES || !(next->state & WATCH_VALUE)))
-        next = shm_observe_next(r, shard, db, position, next);
-    return next;
-}
-
-bool
-watch_mark_value(struct shm_tx *tx, unsigned shard, unsigned db, uint64_t position)
-{
-    struct shm_observer_sh *o = NULL;
-    while ((o = next_value(tx->region, shard, db, position, o)))
-        if (!watch_mark(tx, o, false))
-            return false;
-    return true;
-}
-
-bool
-watch_mark_any_value(const struct shm_region *r, unsigned shard, unsigned db, uint64_t position)
-{
-    return shm_observe_any(r, shard) && next_value(r, shard, db, position, NULL);
-}
-
 bool
 watch_mark_flushed(struct engine *e, unsigned shard, unsigned db)
 {

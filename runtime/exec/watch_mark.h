@@ -17,7 +17,6 @@ enum watch_state {
     WATCH_CHANGED = 1, /* since; the rest is of the time when the watching began */
     WATCH_EXISTS = 2,
     WATCH_STALE = 4, /* it is there still, but its time was over */
-    WATCH_VALUE = 8, /* a thread copies the value (command/carry.h): it must stay where it is */
 };
 
 /* What a key is like now: EXISTS, STALE or 0. */
@@ -25,11 +24,6 @@ unsigned watch_mark_state(struct cmd *c, unsigned shard, unsigned db, uint64_t p
 
 /* The observer's key was changed; `expired`: it was deleted because its time was over. */
 bool watch_mark(struct shm_tx *tx, struct shm_observer_sh *o, bool expired);
-/* The value has changed in a way that WATCH ignores: marks only those that copy it. */
-bool watch_mark_value(struct shm_tx *tx, unsigned shard, unsigned db, uint64_t position);
-/* Does a thread copy the value? */
-bool watch_mark_any_value(
-    const struct shm_region *r, unsigned shard, unsigned db, uint64_t position);
 /* A part's db_flushed and dbs_swapped (runtime/server/part.h). */
 bool watch_mark_flushed(struct engine *e, unsigned shard, unsigned db);
 bool watch_mark_swapped(struct cmd *c, unsigned shard, unsigned a, unsigned b);

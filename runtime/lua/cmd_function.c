@@ -33,7 +33,8 @@ reply_error(struct cmd *c, const struct buf *text)
 static void
 call(struct cmd *c, bool read_only)
 {
-    struct script_what what = {.read_only = read_only};
+    struct script_what what = {
+        .read_only = read_only, .libraries = function_store_version(c->engine)};
     struct functions *f = functions_of(c);
     if (!f)
         return;

@@ -2,7 +2,7 @@
  *
  * Their Lua is apart from the one of EVAL's scripts: neither sees what the other keeps. Whoever asks for
  * functions gets what the store has now; only texts that have changed are compiled anew. What a library
- * keeps in local variables is each worker's own.
+ * keeps in local variables is each worker's own, and is not undone when a call begins anew.
  *
  * Process: workers, loaders. Locks: CHANNELS, for as long as texts are copied.
  */

@@ -14,6 +14,7 @@
 #include "runtime/exec/long_read.h"
 #include "runtime/exec/looks.h"
 #include "runtime/lua/function_engine.h"
+#include "runtime/lua/function_store.h"
 #include "runtime/lua/script_random.h"
 #include "runtime/server/refusals.h"
 
@@ -232,6 +233,21 @@ refuses(struct exec_block *b, struct cmd *c)
     return foreign;
 }
 
+/* Has a library changed since the function was looked up? Then the call begins anew (tx->want).
+ *
+ * A change of libraries needs all shards. So if the process holds one, the answer stays true until
+ * the commit. The next try takes a shard before it begins, which keeps further changes waiting. */
+static bool
+is_outdated(struct cmd *c, const struct script_what *what)
+{
+    const struct shm_tx *tx = c->tx;
+    if (what->eval || tx->final || what->libraries == function_store_version(c->engine))
+        return false;
+    bool has_shard = tx->nlocked > 0 && tx->locked[0] < tx->region->nshards;
+    exec_tx_need_shard(c->engine, has_shard ? tx->locked[0] : 0);
+    return true;
+}
+
 static bool
 run_block(struct cmd *c, struct script_engine *s, const struct script_what *what)
 {
@@ -257,6 +273,8 @@ run_block(struct cmd *c, struct script_engine *s, const struct script_what *what
     bool may_mark = !r.may_write && long_read_suits_block(c);
     if (may_mark ? !exec_block_enter(&r.block) : !script_take_shards(c, r.block.shards))
         return false;
+    if (is_outdated(c, what))
+        return false;
     begin.in_tx = c->tx->active;
     if (begin.in_tx)
         shm_tx_savepoint(c->tx, &begin.at);
@@ -280,7 +298,7 @@ run_block(struct cmd *c, struct script_engine *s, const struct script_what *what
     buf_destroy(&inner_reply);
     s->calls.own = outer_calls;
     c->session->db = db; /* SELECT is for the script alone, and comes again if all is undone */
-    if (!r.stopped)
+    if (!r.stopped && !(c->tx->active && is_outdated(c, what)))
         return true;
     buf_truncate(&s->log, said);
     buf_truncate(&s->calls.notes, called);

@@ -31,7 +31,8 @@ struct script_what {
     bool read_only; /* called by a command that may change nothing */
     /* a script, whose keys and arguments are globals; else a function, which gets them */
     bool eval;
-    int nkeys; /* from argument SCRIPT_FIRST_KEY on; behind them stand the others */
+    uint64_t libraries; /* of a function: function_store_version before it was looked up */
+    int nkeys;          /* from argument SCRIPT_FIRST_KEY on; behind them stand the others */
 };
 #define SCRIPT_FIRST_KEY 3
 

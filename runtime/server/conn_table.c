@@ -25,7 +25,7 @@ static struct {
 
 struct conn_mark conn_mark;
 
-/* ---- where things lie: head, records, sessions, pieces by worker, what TLS needs, a note, transits */
+/* ---- where things lie: head, records, sessions, pieces by worker, what TLS needs, a note, transits, spills */
 
 static size_t
 to_page(size_t n)
@@ -65,9 +65,15 @@ transits_at(size_t conns)
 }
 
 static size_t
-end_at(size_t conns)
+spills_at(size_t conns)
 {
     return transits_at(conns) + conns * CONN_TRANSITS * CONN_PIECE_BYTES;
+}
+
+static size_t
+end_at(size_t conns)
+{
+    return spills_at(conns) + conns * CONN_SPILL_BYTES;
 }
 
 static bool
@@ -117,8 +123,8 @@ conn_table_fits(int file)
     return read_head(file, &head);
 }
 
-/* An older program's table ends behind the pieces, or behind the note: then there are no keys in it, or
- * no transits. */
+/* An older program's table ends behind the pieces, the note or the transits: then it holds nothing of
+ * the parts that follow. */
 bool
 conn_table_attach(int file)
 {
@@ -132,9 +138,11 @@ conn_table_is_busy(void)
 {
     for (int fd = 0; fd <= conn_table_highest() && table.head; fd++) {
         const struct conn_sh *c = conn_table_of(fd);
-        uint32_t once = atomic_load(&c->once), done = (uint32_t)atomic_load(&c->place);
-        if (conn_owner_state(atomic_load(&c->owner)) == CONN_OPEN && once &&
-            (int32_t)(once - done) > 0)
+        uint64_t place = atomic_load(&c->place), out = atomic_load(&c->out);
+        uint32_t once = atomic_load(&c->once), done = (uint32_t)place;
+        bool runs_once = once && (int32_t)(once - done) > 0;
+        bool is_copying = out >> 32 == CONN_SPILLED && (uint32_t)out != place >> 32;
+        if (conn_owner_state(atomic_load(&c->owner)) == CONN_OPEN && (runs_once || is_copying))
             return true;
     }
     return false;
@@ -264,6 +272,12 @@ conn_table_transit(int fd, enum conn_transit part)
 {
     size_t number = (size_t)fd * CONN_TRANSITS + part;
     return (off_t)(transits_at(table.head->conns) + number * CONN_PIECE_BYTES);
+}
+
+off_t
+conn_table_spill(int fd)
+{
+    return (off_t)(spills_at(table.head->conns) + (size_t)fd * CONN_SPILL_BYTES);
 }
 
 int

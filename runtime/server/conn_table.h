@@ -81,7 +81,7 @@ conn_owner_to(uint32_t owner)
 struct conn_sh {
     _Atomic uint64_t place;   /* made : 32 | done : 32 */
     _Atomic uint64_t in, out; /* piece + 1 : 32 | position of its first byte : 32; 0: the bytes lie
-                                   in private memory */
+                                   in private memory; `out` may also say CONN_SPILLED */
     _Atomic uint64_t counted; /* of a unix socket, whose bytes the kernel does not count:
                                    sent : 32 | read : 32; CONN_MOVES: a transfer is under way */
     _Atomic uint32_t owner;   /* C */
@@ -191,6 +191,11 @@ struct conn_table_sh {
 #define CONN_PIECE_BYTES (2u << 20)
 #define CONN_PIECES 2048u
 
+/* In the place of a piece's number: the replies lie in private memory, and have a copy that is
+ * complete up to the word's position (worker/spill.h). Older programs take it for 0. */
+#define CONN_SPILLED 0xFFFEu
+#define CONN_SPILL_BYTES (1ull << 32) /* address space: one byte for each position */
+
 /* Bytes of a connection on its way from one worker to another (worker/transit.h). */
 enum conn_transit { CONN_TRANSIT_INPUT, CONN_TRANSIT_RECORDS, CONN_TRANSIT_WORDS, CONN_TRANSITS };
 
@@ -223,7 +228,7 @@ int conn_table_file(void);
 /* The table that such a file holds is this program's from now on. False: it has another form, or there
  * is no memory. */
 bool conn_table_attach(int file);
-/* Runs a request that no successor could finish? (once) */
+/* Does a request run that no successor could finish (once), or do replies still lack their copy? */
 bool conn_table_is_busy(void);
 /* Does it have the form that this program knows? */
 bool conn_table_fits(int file);
@@ -256,6 +261,8 @@ void conn_table_wipe(int fd);
 char *conn_table_pieces(unsigned slot);
 /* Where in the table's file such bytes of a connection lie: CONN_PIECE_BYTES, without memory at first. */
 off_t conn_table_transit(int fd, enum conn_transit part);
+/* The same for the copy of its replies: CONN_SPILL_BYTES. */
+off_t conn_table_spill(int fd);
 int conn_table_highest(void);
 
 /* accept4(2), non-blocking and close-on-exec: the connection has a record from the beginning. */

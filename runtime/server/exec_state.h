@@ -126,8 +126,6 @@ struct exec_state {
     /* waiting.c's */
     struct session **waiters; /* by cell; NULL: none ever waited */
     unsigned next_cell;       /* where the next free one is looked for */
-    /* serve.c's */
-    unsigned carries; /* carry.c's: copies under way */
     /* long_read.c's */
     const _Atomic uint64_t *long_readers; /* a bit for each slot whose process reads so */
     struct shm_apart *stores; /* stored.c's: what the command under way builds; NULL: nothing */

@@ -706,8 +706,6 @@ has_committed(void)
 {
     static bool began;
     enum rig_moment m = moment_of(&dying->region, dying->engine.slot);
-    if (dying->engine.exec.carries > 0) /* a large value is copied first, with commits of its own */
-        return began = false;
     bool over = began && m == RIG_IDLE;
     began |= m != RIG_IDLE;
     return over || m == RIG_COMMITTED || m == RIG_REDO;

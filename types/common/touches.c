@@ -4,8 +4,10 @@
 #include "lib/base/decimal.h"
 #include "runtime/exec/exec_offload.h"
 #include "runtime/exec/keyspace.h"
+#include "runtime/value/type_value.h"
 
 #define MANY EXEC_THRESHOLD(50000u) /* members are removed in some 20 ms */
+#define SAMPLES 8u                  /* members that tell how large a value is */
 #define CELLS 200u                  /* of LCS's table are as much work as an element */
 
 /* The entry of key number k, as it lies there: nothing expires by this look. NULL: it is absent. */
@@ -84,9 +86,20 @@ touches_smallest_source(struct cmd *c)
 }
 
 uint64_t
+touches_copied(struct cmd *c)
+{
+    const struct shm_entry_sh *e = entry_of(c, 0);
+    if (!e)
+        return 0;
+    uint64_t elements = elements_of(c, 0);
+    uint64_t by_size = type_value_memory(c->engine->region, e, SAMPLES) / TOUCHES_ELEMENT_BYTES;
+    return elements > by_size ? elements : by_size;
+}
+
+uint64_t
 touches_moved(struct cmd *c)
 {
-    return c->keys[0].shard == c->keys[1].shard ? 0 : elements_of(c, 0);
+    return c->keys[0].shard == c->keys[1].shard ? 0 : touches_copied(c);
 }
 
 /* The number in argument i, whatever its sign; `missing` if there is none. */
@@ -185,6 +198,14 @@ stores_first(const struct cmd *c, uint64_t elements)
     (void)c;
     (void)elements;
     return 0;
+}
+
+int
+stores_second(const struct cmd *c, uint64_t elements)
+{
+    (void)c;
+    (void)elements;
+    return 1;
 }
 
 int

@@ -23,7 +23,9 @@ uint64_t touches_sources(struct cmd *c);
 /* Each element of the smallest key, in all of them; the same behind a first key that is overwritten. */
 uint64_t touches_smallest(struct cmd *c);
 uint64_t touches_smallest_source(struct cmd *c);
-/* All that the first key holds, if the second one lies in another shard: values are copied then. */
+/* The first key's elements, or its KB if these are more: its value is copied. The same only if the
+ * second key lies in another shard. */
+uint64_t touches_copied(struct cmd *c);
 uint64_t touches_moved(struct cmd *c);
 /* So many as argument 2 says, or those behind COUNT; of a key no more than it holds, unless the
  * number is negative: then elements may repeat. */
@@ -44,6 +46,8 @@ uint64_t touches_products(struct cmd *c);
 
 /* The first key, always. */
 int stores_first(const struct cmd *c, uint64_t elements);
+/* The second key, always. */
+int stores_second(const struct cmd *c, uint64_t elements);
 /* The only one; and if copying the value is worth it, because very many of its elements change, half of
  * them or more. */
 int stores_alone(const struct cmd *c, uint64_t elements);

@@ -8,7 +8,6 @@
 #include "runtime/clients/waiting.h"
 #include "types/stream/cmd_stream.h"
 #include "types/stream/stream_reading.h"
-#include "runtime/server/conn_table.h"
 #include "runtime/server/redis_version.h"
 
 struct xread {
@@ -214,15 +213,15 @@ wait_for_streams(struct cmd *c, const struct xread *x)
 {
     struct stream_key key;
     struct stream_reading r;
+    char id[TYPE_STREAM_ID_TEXT];
     if (x->block_ms < 0 || !waiting_begin(c, x->block_ms))
         return false;
     for (unsigned k = 0; k < c->nkeys; k++) {
         int arg = x->first + (int)k;
         if (!open_one(c, x, k, &key, &r))
             return true;
-        if (cmd_arg_is(c, arg + x->streams, "$") ||
-            cmd_arg_is(c, arg + x->streams, "+")) /* asked again it would miss some */
-            conn_mark_once();
+        if (cmd_arg_is(c, arg + x->streams, "$") || cmd_arg_is(c, arg + x->streams, "+"))
+            waiting_pin(c, arg + x->streams, id, type_stream_id_write(r.after, id));
         wait_for_stream(c, x, k, &r);
         if (r.claim_ms >= 0)
             waiting_looks_again(c, stream_reading_next_ms(c, &key, &r), r.claim_ms);

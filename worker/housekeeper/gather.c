@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "runtime/exec/long_read.h"
-#include "runtime/exec/watch_mark.h"
 #include "shm/shm_alloc.h"
 #include "shm/shm_span.h"
 #include "shm/shm_table.h"
@@ -128,8 +127,7 @@ find_members(
         .position = g->large[g->nlarge - 1].position, .root = g->large[g->nlarge - 1].root};
     uint64_t at = w.position;
     shm_table_scan(keys, &at, find_wanted, &w);
-    if (watch_mark_any_value(keys->region, keys->shard, g->db, w.position) ||
-        (w.entry && long_read_has(f->engine, g->db, w.position, w.entry))) {
+    if (w.entry && long_read_has(f->engine, g->db, w.position, w.entry)) {
         g->incomplete = true;
         g->nlarge--;
         return true;

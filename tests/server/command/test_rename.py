@@ -7,6 +7,7 @@ import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
+import workers  # noqa: E402
 
 MEMBERS = 100000
 TRIES = 3  # what another program on this machine does is no fault
@@ -218,7 +219,7 @@ def targets_appear(server, c):
 
 
 def held_back(server, c):
-    """A command that comes again asks anew whether it may run: not while writers are paused."""
+    """A copy that is under way commits before CLIENT PAUSE is answered, or after the pause."""
     under_way = 0
     fill(c, "p0", 4 * MEMBERS)
     with server.connect() as other:
@@ -226,9 +227,9 @@ def held_back(server, c):
             new = "p%d" % (i + 1)
             other.send("RENAME", "p%d" % i, new)
             time.sleep(0.01)
+            under_way += not workers.has_answer(other)
             c.command("CLIENT", "PAUSE", 60000, "WRITE")
             done = c.command("EXISTS", new)
-            under_way += 1 - done
             time.sleep(0.3)
             assert c.command("EXISTS", new) == done, "renamed in the pause"
             c.command("CLIENT", "UNPAUSE")
@@ -238,19 +239,19 @@ def held_back(server, c):
 
 
 def refused(server):
-    """The copy for a command that was refused is nobody's: the next one makes its own."""
+    """A command that was refused leaves no copy behind: the next one makes its own."""
     script = """local function us() local t = redis.call('TIME') return t[1] * 1000000 + t[2] end
         local until_us = us() + 400000 repeat until us() > until_us"""
     refusals = 0
     c, other = server.connect_all()[:2]
     c.command("CONFIG", "SET", "busy-reply-threshold", 50)
     fill(c, "small", MEMBERS // 5)
-    for i in range(10):
+    for i in range(4):
         fill(c, "large", 4 * MEMBERS)
-        other.send("RENAME", "large", "x%d" % i)
+        c.send("EVAL", script, 1, "x%d" % i)
         time.sleep(0.01)
-        c.command("EVAL", script, 1, "x%d" % i)
-        answer = other.read()
+        answer = other.command("RENAME", "large", "x%d" % i)
+        c.read()
         if answer != "OK":
             assert isinstance(answer, harness.Error) and "BUSY" in str(answer), answer
             refusals += 1

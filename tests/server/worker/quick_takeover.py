@@ -96,22 +96,16 @@ def unconfirmed_reply_is_not_sent(server):
 
 
 def waiting_client_asks_for_no_other_data(server):
-    """An element has been moved for it, and there is another one; or it would wait for newer
-    data than those that it has missed."""
+    """An element has been moved for it, and there is another one."""
     admin, client = connect_two(server, False)
     worker = server.worker_of(client)
-    follower = server.connect()
     client.send("BLMOVE", "from", "to", "LEFT", "LEFT", 0)
-    follower.send("XREAD", "BLOCK", 0, "STREAMS", "stream", "$")
-    harness.wait_for("both", lambda: server.info("clients")["blocked_clients"] == "2")
+    harness.wait_for("it waits", lambda: server.info("clients")["blocked_clients"] == "1")
     harness.stop_at_rest(pid_of(server, worker))
     assert admin.command("RPUSH", "from", "first", "second") == 2
     end_worker(server, worker)
     assert client.read_to_end() == b""
     assert admin.command("LRANGE", "to", 0, -1) == [b"first"]
-    if not is_heard(follower):
-        end_worker(server, 1 - worker)
-    assert follower.read_to_end() == b""
 
 
 BATCH = [
