@@ -10,6 +10,8 @@ The model is a server with one worker and one client. A state is the DUMP of eac
 operation, the model restores its keys, runs it, and dumps them.
 """
 import itertools
+import re
+import time
 
 import harness
 from operations import LIBRARY, Operation
@@ -18,6 +20,17 @@ LATER_MS = 10**13  # the model gets times of expiry so much later: only the judg
 CLOCK_S = 0.002  # a server counts whole milliseconds
 ABSENT = 0  # the number of the value of a key that does not exist
 PATIENCE = 300000  # states that the search visits without getting further, before it gives up
+DESCRIBE = ("DUMP",), ("PEXPIRETIME",), ("DEBUG", "DIGEST-VALUE")
+UNORDERED, STREAMS = (2, 4, 11, 16, 20), (15, 19, 21)  # RDB's types: sets and hashes; streams
+# A stream's DUMP tells when the model delivered entries: 8 bytes, of which the upper 4 are these.
+RECENT_TIME = re.compile(b"(?s)...." + re.escape(int(time.time() * 1000).to_bytes(8, "little")[4:]))
+
+
+def identity(dump, digest):
+    """Equal for values that no reply tells apart. Else the search would try them all."""
+    if dump and dump[0] in STREAMS:
+        return RECENT_TIME.sub(b"", dump[:-8])  # without the checksum
+    return digest[0] if dump and dump[0] in UNORDERED else dump
 
 
 class Violation(AssertionError):
@@ -44,11 +57,11 @@ class Model:
         expiry_ms = self.values[number][1]
         return (expiry_ms - LATER_MS) / 1000 if expiry_ms > 0 else None
 
-    def number_of(self, value):
-        if value not in self.numbers:
-            self.numbers[value] = len(self.values)
-            self.values.append(value)
-        return self.numbers[value]
+    def number_of(self, dump, expiry_ms, digest):
+        number = self.numbers.setdefault((identity(dump, digest), expiry_ms), len(self.values))
+        if number == len(self.values):
+            self.values.append((dump, expiry_ms))
+        return number
 
     def restores(self, keys, numbers):
         for (db, name), number in zip(keys, numbers):
@@ -87,13 +100,13 @@ class Model:
         dumps = [
             request
             for db, name in (keys if operation.writes else ())
-            for request in (("SELECT", db), ("DUMP", name), ("PEXPIRETIME", name))
+            for request in [("SELECT", db)] + [(*words, name) for words in DESCRIBE]
         ]
         replies = self.connections[operation.protocol].pipeline(restores + requests + dumps)
         assert not any(isinstance(r, harness.Error) for r in replies[: len(restores)]), replies
         value, *dumped = replies[len(restores + requests) - 1:]
         if operation.writes:
-            numbers = tuple(map(self.number_of, zip(dumped[1::3], dumped[2::3])))
+            numbers = tuple(map(self.number_of, dumped[1::4], dumped[2::4], dumped[3::4]))
         self.loaded.update(zip(keys, numbers))
         if operation.drawn:
             value = operation.drawn if value == 1 else "other members"

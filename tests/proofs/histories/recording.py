@@ -28,7 +28,8 @@ class Client(threading.Thread):
         super().__init__(daemon=True)
         self.server, self.workload, self.done = server, workload, done
         self.rng = random.Random(seed)
-        self.refusals = refusals  # codes of errors that say: this has not run
+        # Codes of errors that say: this has not run. XREADGROUP is UNBLOCKED if its stream goes.
+        self.refusals = ("UNBLOCKED", *refusals)
         self.timeline, self.lost, self.error = [], [], None
         self.connection, self.protocol = None, self.rng.choice((2, 3))
 
@@ -210,9 +211,10 @@ class Disturber:
         """Frees a little memory, and fills the region again, with keys in database 4."""
         with self.servers[0].connect() as c:
             c.command("SELECT", 4)
-            for _ in range(self.rng.randrange(40)):
+            for _ in range(self.rng.randrange(10)):
                 c.command("DEL", c.command("RANDOMKEY") or "none")
             time.sleep(self.rng.random() * 0.05)
             for size in 1 << 20, 60000, self.rng.choice((100, 1000, 5000)):
-                while c.command("SETRANGE", self.rng.getrandbits(60), size, "x") == size + 1:
-                    pass
+                for _ in range(300):  # enough for the region, and soon over for small values
+                    if c.command("SET", self.rng.getrandbits(60), b"x" * size) != "OK":
+                        break
