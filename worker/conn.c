@@ -27,7 +27,6 @@
 #include "worker/monitors.h"
 #include "worker/offload.h"
 #include "worker/progress.h"
-#include "worker/spill.h"
 #include "worker/tls.h"
 #include "worker/turn.h"
 #include "worker/waits.h"
@@ -379,7 +378,7 @@ conn_flush(struct conn *c)
         return false;
     }
     if (__builtin_expect(pending || c->spilled, 0))
-        spill_after_flush(c);
+        progress_spill_after_flush(c);
     wait_for(c, (c->closing || c->parked || c->unheard ? 0 : EV_READ) | (pending ? EV_WRITE : 0));
     memory_note(c);
     return true;
@@ -701,7 +700,7 @@ conn_cron(struct conn *c, ev_tstamp now, ev_tstamp timeout)
     }
     s->last_ms = s->created_ms + (int64_t)((c->active - c->opened) * 1000);
     progress_keep_up(c);
-    spill_step(c);
+    progress_spill_step(c);
     memory_note(c);
     clients_update(&c->worker->engine, s);
     return true;

@@ -31,7 +31,7 @@ struct conn {
     int events;                 /* what io waits for now */
     bool closing;               /* nothing further is read; closed once its replies are out */
     struct buf in, out;         /* with memory that is lent: `in` while there is input, a large `out` while there are replies (rooms.h) */
-    uint64_t spilled;           /* spill.c's: what the record says of the copy of `out`; 0: there is none, */
+    uint64_t spilled;           /* progress.c's: what the record says of the copy of `out`; 0: there is none, */
     uint32_t spill_start;       /* and the position from which on that copy takes memory */
     size_t early;               /* bytes at the front of `out` that have left already (early.h) */
     size_t large;               /* bytes of its last request that was larger than a read; 0: none was */

@@ -4,7 +4,7 @@
  * A piece is address space for 2 MB, of which only what was touched is memory. The one that was given
  * back last is lent first, so a worker works in memory that the processor still has at hand. What
  * outgrows its piece moves to private memory (base/buf.h). Requests then end with the worker; replies
- * get a copy (spill.h).
+ * get a copy (progress.h).
  *
  * Which pieces are free is private: a successor finds out from the records of the connections.
  *

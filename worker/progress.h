@@ -43,6 +43,36 @@ void progress_move_up(struct conn *c);
  * tell. It does while a client only listens, or says nothing that changes its session. */
 void progress_keep_up(struct conn *c);
 
+/* ---- replies that have outgrown their piece ----
+ *
+ * Large replies are made in private memory, which is several times faster to fill than shared
+ * memory, and most of them leave at once. If a client is slow to read them, the worker copies them
+ * into the connection table's file (conn_table_spill), each byte at its position in the stream of
+ * replies. The record's word `out` then is CONN_SPILLED and the position up to which the copy is
+ * complete. A successor goes on with the connection if that covers all replies that were made.
+ *
+ * The worker copies in its regular work, ten times a second, and at most 32 MB each time, so that
+ * its other clients do not wait long. An upgrade waits a moment for that (conn_table_is_busy).
+ *
+ * Without memory for the copy, the connection ends with its worker. */
+
+/* The socket has taken what it can. Copies a short rest at once, and frees a copy that is no longer
+ * needed. */
+void progress_spill_after_flush(struct conn *c);
+/* Regular work: copies more, and frees the copy of what has left. */
+void progress_spill_step(struct conn *c);
+/* Frees the copy, if the connection has one. */
+void progress_spill_end(struct conn *c);
+
+/* For a successor: does this value of `out` promise a copy of all replies up to position `made`? */
+bool progress_spill_covers(uint64_t word, uint32_t made);
+/* Fills c->out with the replies from c->went up to `made`. False: no memory. */
+bool progress_spill_load(struct conn *c, uint32_t made);
+/* Frees whatever copy a dead worker had for this descriptor, which is about to be closed. */
+void progress_spill_discard(int fd);
+
+/* ---- positions ---- */
+
 static inline uint64_t
 progress_place(const struct conn *c)
 {

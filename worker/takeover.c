@@ -38,7 +38,6 @@
 #include "worker/inbox.h"
 #include "worker/moves.h"
 #include "worker/progress.h"
-#include "worker/spill.h"
 #include "worker/tls13.h"
 #include "worker/transit.h"
 #include "worker/turn.h"
@@ -287,7 +286,7 @@ can_go_on(struct takeover *t, int fd)
         t->taken[(s->piece - 1) % CONN_PIECES] = true;
     uint64_t out = atomic_load(&c->out);
     return keep_piece(t, atomic_load(&c->in), done, read) &&
-        (spill_covers(out, made) || keep_piece(t, out, sent, made)) &&
+        (progress_spill_covers(out, made) || keep_piece(t, out, sent, made)) &&
         (!(s->flags & SESSION_TLS) || keep_records(t, fd));
 }
 
@@ -457,7 +456,7 @@ take_bytes(struct conn *c, uint64_t place)
     c->done = (uint32_t)place;
     uint32_t made = (uint32_t)(place >> 32);
     uint64_t out = atomic_load(&c->record->out);
-    if (out >> 32 == CONN_SPILLED && !spill_load(c, made))
+    if (out >> 32 == CONN_SPILLED && !progress_spill_load(c, made))
         return false;
     if (out >> 32 != CONN_SPILLED && made != c->went)
         pieces_find(p, out, c->went, made, &c->out);
@@ -529,7 +528,7 @@ static void
 give_up(struct takeover *t, int fd)
 {
     session_of(fd)->ends = true; /* for the next successor, which would miss the copy */
-    spill_discard(fd);
+    progress_spill_discard(fd);
     conn_table_close(fd);
     count_out(t->worker);
     t->closed++;
@@ -560,7 +559,7 @@ go_on(struct takeover *t, int fd)
         if (travels)
             drop_transit(fd);
         progress_ends(c);
-        spill_discard(fd);
+        progress_spill_discard(fd);
         conn_close(c);
         t->closed++;
         return;

@@ -192,7 +192,7 @@ struct conn_table_sh {
 #define CONN_PIECES 2048u
 
 /* In the place of a piece's number: the replies lie in private memory, and have a copy that is
- * complete up to the word's position (worker/spill.h). Older programs take it for 0. */
+ * complete up to the word's position (worker/progress.h). Older programs take it for 0. */
 #define CONN_SPILLED 0xFFFEu
 #define CONN_SPILL_BYTES (1ull << 32) /* address space: one byte for each position */
 
