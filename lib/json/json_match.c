@@ -222,7 +222,7 @@ matches_pattern(struct json_matches *m, const struct json_test *t, const struct 
         const char *bytes = json_at_string(pattern, &m->text[1], &n);
         if (!bytes || json_regex_compile(regex, t->use, bytes, n, m->work) == JSON_REGEX_NO_MEMORY)
             return json_work_stop(m->work, JSON_STOP_MEMORY);
-        if (regex->status == JSON_REGEX_TOO_LARGE)
+        if (regex->status == JSON_REGEX_TOO_LARGE && !m->path->lenient)
             return json_work_stop(m->work, JSON_STOP_PATTERN);
         json_work_add(m->work, n / COUNTED_BYTES_PER_STEP);
     }

@@ -13,6 +13,7 @@
 
 #define UNICODE_CHARACTERS 0x110000u
 #define REPEATS_MAX 65535u
+#define HEX_DIGITS "0123456789abcdefABCDEF"
 
 struct scanner {
     const char *at, *end;
@@ -60,7 +61,6 @@ pass_character(struct scanner *s)
 static bool
 pass_escape(struct scanner *s)
 {
-    static const char hex[] = "0123456789abcdefABCDEF";
     bool property = take(s, "pP");
     if (!property && !take(s, "x")) {
         bool plain = s->at < s->end &&
@@ -72,8 +72,8 @@ pass_escape(struct scanner *s)
         pass_behind(s, '}');
     else if (property)
         pass_character(s);
-    else if (take(s, hex))
-        take(s, hex);
+    else if (take(s, HEX_DIGITS))
+        take(s, HEX_DIGITS);
     return true;
 }
 
@@ -181,12 +181,54 @@ json_pattern_for_automaton(struct buf *to, const char *pattern, size_t n, bool w
 }
 
 static uint32_t
-read_repeats(struct scanner s)
+read_repeats(struct scanner *s)
 {
     uint32_t n = 0;
-    for (; is_one_of(&s, "0123456789") && n <= REPEATS_MAX; s.at++)
-        n = n * 10 + (uint32_t)(*s.at - '0');
+    for (; is_one_of(s, "0123456789") && n <= REPEATS_MAX; s->at++)
+        n = n * 10 + (uint32_t)(*s->at - '0');
     return n <= REPEATS_MAX ? n : 0;
+}
+
+/* Behind a brace. */
+static void
+add_repeats(struct json_pattern_costs *costs, struct scanner s)
+{
+    uint32_t least = read_repeats(&s), most = take(&s, ",") ? read_repeats(&s) : 0;
+    most = most > least ? most : least;
+    costs->repeats = least > costs->repeats ? least : costs->repeats;
+    costs->most_repeats = most > costs->most_repeats ? most : costs->most_repeats;
+}
+
+/* Behind the hyphen of a range: the code point at which it ends, or a higher one. 0 for ASCII. */
+static uint32_t
+range_end(struct scanner s)
+{
+    uint32_t code = 0;
+    unsigned first = *s.at & 0xFF;
+    if (first >= 0xF0 && s.end - s.at > 1)
+        return (first & 7) << 18 | (uint32_t)(s.at[1] & 63) << 12 | 0xFFF;
+    if (!take(&s, "\\"))
+        return first >= 0x80 ? 0xFFFF : 0;
+    if (!take(&s, "x") || !take(&s, "{"))
+        return is_one_of(&s, "oNQE") || (s.at < s.end && (*s.at & 0x80)) ? UNICODE_CHARACTERS : 0;
+    for (; is_one_of(&s, HEX_DIGITS) && code < UNICODE_CHARACTERS; s.at++)
+        code = code * 16 + (uint32_t)(*s.at <= '9' ? *s.at - '0' : (*s.at | ' ') - 'a' + 10);
+    return code < UNICODE_CHARACTERS ? code : UNICODE_CHARACTERS;
+}
+
+/* Has it (?i) or the like anywhere? */
+static bool
+may_ignore_case(struct scanner s)
+{
+    while (s.at < s.end) {
+        pass_behind(&s, '(');
+        if (!take(&s, "?"))
+            continue;
+        pass_all(&s, "^mnsxJU");
+        if (take(&s, "i"))
+            return true;
+    }
+    return false;
 }
 
 /* A class that pass_class does not understand may reach to the pattern's end. */
@@ -200,8 +242,8 @@ add_class(struct json_pattern_costs *costs, struct scanner *s, bool ignores_case
     for (const char *c = from; c < s->at; c++) {
         bool is_wide = (*c & 0xC0) == 0xC0 || (*c == '\\' && c + 1 < s->at && isalpha(c[1] & 0xFF));
         wide += is_wide;
-        if (ignores_case && c > from && c[-1] == '-' && ((*c & 0xF0) == 0xF0 || *c == '\\'))
-            costs->folded_characters += UNICODE_CHARACTERS;
+        if (ignores_case && c > from && c[-1] == '-')
+            costs->folded_characters += range_end((struct scanner){c, s->at});
     }
     if (wide && s->at - from > costs->class_bytes)
         costs->class_bytes = (uint32_t)(s->at - from);
@@ -213,16 +255,15 @@ json_pattern_costs(const char *pattern, size_t n)
     struct json_pattern_costs costs = {0};
     if (n == 0)
         return costs;
-    bool has_options = memmem(pattern, n, "(?", 2) != NULL;
+    bool ignores_case = may_ignore_case((struct scanner){pattern, pattern + n});
     for (const char *c = pattern; c < pattern + n; c++) {
         bool escape = c - pattern >= 2 && c[-2] == '\\' && c[-1] == 'x';
-        uint32_t repeats = *c == '{' && !escape ? read_repeats((struct scanner){c + 1, pattern + n})
-                                                : 0;
-        costs.repeats = repeats > costs.repeats ? repeats : costs.repeats;
+        if (*c == '{' && !escape)
+            add_repeats(&costs, (struct scanner){c + 1, pattern + n});
     }
     for (struct scanner s = {pattern, pattern + n}; s.at < s.end;) {
         if (take(&s, "[")) {
-            add_class(&costs, &s, has_options);
+            add_class(&costs, &s, ignores_case);
         } else {
             take(&s, "\\");
             pass_character(&s);

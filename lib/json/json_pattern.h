@@ -1,6 +1,7 @@
 /* json_pattern.h - looks at the text of a regular expression, for json_regex.c.
  *
- * Patterns have PCRE2's syntax, and PCRE2 has accepted them.
+ * Patterns have PCRE2's syntax. json_pattern_costs takes any bytes; json_pattern_for_automaton needs a
+ * pattern that PCRE2 has accepted.
  *
  * Process: any. Locks: none. Fails: memory is the buffer's sticky flag.
  */
@@ -14,6 +15,7 @@
 /* Upper estimates of work that PCRE2 does without a callout. */
 struct json_pattern_costs {
     uint32_t repeats; /* the largest n of any {n}: so many characters are read before a failure */
+    uint32_t most_repeats;      /* the same for any {n} or {m,n} */
     uint32_t class_bytes;       /* of the longest class that has characters beyond ASCII */
     uint64_t folded_characters; /* that compiling looks at, for ranges that ignore case */
 };

@@ -23,13 +23,16 @@
 #define OPTIONS                                                                                    \
     (PCRE2_UTF | PCRE2_UCP | PCRE2_DOLLAR_ENDONLY | PCRE2_NEVER_BACKSLASH_C | PCRE2_AUTO_CALLOUT)
 #define HEAP_LIMIT_KIB 16384u
+#define FOLDED_MAX (1u << 23) /* characters, about 50 ms: compiling reports no progress */
 #define STEPS_PER_MATCH 32u
-#define STEPS_PER_ITEM 6u
+#define STEPS_PER_ITEM 2u
+#define STEPS_PER_STATE 6u
+#define READ_BYTES_PER_STEP 3u
 #define STEPS_PER_COMPILED_BYTE 64u
-#define CLASS_BYTES_PER_STEP 8u  /* PCRE2 goes through a class's ranges one by one */
-#define FRAME_BYTES_PER_STEP 64u /* it copies all captures at each point of backtracking */
-#define STATES_PER_STEP 2u       /* the DFA matcher compares each state with those before it */
-#define INTS_PER_STATE 6u        /* in its workspace */
+#define CLASS_BYTES_PER_STEP 8u   /* PCRE2 goes through a class's ranges one by one */
+#define FRAME_BYTES_PER_STEP 128u /* it copies all captures at each point of backtracking */
+#define STATES_PER_STEP 2u        /* the DFA matcher compares each state with those before it */
+#define INTS_PER_STATE 6u         /* in its workspace */
 
 /* ---- compiling ------------------------------------------------------------------------------- */
 
@@ -61,16 +64,16 @@ size_of(const pcre2_code *code, uint32_t what)
 
 /* Notes what an item may cost that the callouts cannot see. */
 static void
-weigh(struct json_regex *r)
+weigh(struct json_regex *r, struct json_pattern_costs costs)
 {
     uint32_t references = 0;
-    struct json_pattern_costs costs = json_pattern_costs(r->pattern.data, r->pattern.len);
     pcre2_pattern_info(r->backtracking, PCRE2_INFO_BACKREFMAX, &references);
     r->refers_back = references > 0;
     r->class_bytes = costs.class_bytes;
     r->item_steps = STEPS_PER_ITEM +
         (costs.repeats / 4 + 1) * (1 + r->class_bytes / CLASS_BYTES_PER_STEP) +
         (uint32_t)size_of(r->backtracking, PCRE2_INFO_FRAMESIZE) / FRAME_BYTES_PER_STEP;
+    r->linear_steps = ((uint32_t)r->pattern.len / 2 + 4 + costs.most_repeats) * STEPS_PER_STATE;
 }
 
 static bool
@@ -89,21 +92,21 @@ json_regex_compile(struct json_regex *r, enum json_regex_use use, const char *pa
     json_regex_free(r);
     if (n > JSON_REGEX_MAX)
         return r->status = JSON_REGEX_TOO_LARGE;
+    struct json_pattern_costs costs = json_pattern_costs(pattern, n);
+    json_work_add(work, (n + 1) * STEPS_PER_COMPILED_BYTE + costs.folded_characters);
+    if (costs.folded_characters > FOLDED_MAX)
+        return r->status = JSON_REGEX_TOO_LARGE;
     r->use = use;
     buf_append(&r->pattern, pattern, n);
     r->backtracking = compile(use, &r->pattern,
         use == JSON_REGEX_MATCH ? PCRE2_ANCHORED | PCRE2_ENDANCHORED : 0, &r->error);
-    if (!r->backtracking) {
-        json_work_add(work, (n + 1) * STEPS_PER_COMPILED_BYTE);
+    if (!r->backtracking)
         return r->status = r->error == PCRE2_ERROR_HEAP_FAILED ? JSON_REGEX_NO_MEMORY
             : r->error == PCRE2_ERROR_PATTERN_TOO_LARGE        ? JSON_REGEX_TOO_LARGE
                                                                : JSON_REGEX_INVALID;
-    }
-    weigh(r);
+    json_work_add(work, size_of(r->backtracking, PCRE2_INFO_SIZE));
+    weigh(r, costs);
     r->regular = json_pattern_for_automaton(NULL, r->pattern.data, n, false);
-    json_work_add(work,
-        (n + 1) * STEPS_PER_COMPILED_BYTE + size_of(r->backtracking, PCRE2_INFO_SIZE) +
-            json_pattern_costs(pattern, n).folded_characters);
     return r->status = JSON_REGEX_READY;
 }
 
@@ -130,7 +133,7 @@ json_regex_error(const struct json_regex *r, char text[JSON_REGEX_ERROR_MAX])
         pcre2_get_error_message(r->error, (uint8_t *)text, JSON_REGEX_ERROR_MAX);
     else
         snprintf(text, JSON_REGEX_ERROR_MAX,
-            "it is longer than %u bytes, or repeats groups too often", JSON_REGEX_MAX);
+            "it is longer than %u bytes, or too large once compiled", JSON_REGEX_MAX);
 }
 
 void
@@ -166,7 +169,8 @@ count_backtracking(pcre2_callout_block *at, void *arg)
     struct attempt *a = arg;
     const struct json_regex *r = a->regex;
     size_t now = at->current_position, read = now > a->position ? now - a->position : 0;
-    uint64_t steps = r->item_steps + read / 2 * (1 + r->class_bytes / CLASS_BYTES_PER_STEP);
+    uint64_t steps = r->item_steps +
+        read / READ_BYTES_PER_STEP * (1 + r->class_bytes / CLASS_BYTES_PER_STEP);
     a->position = now;
     a->furthest = now > a->furthest ? now : a->furthest;
     if (r->refers_back)
@@ -180,7 +184,7 @@ count_automaton(pcre2_callout_block *at, void *arg)
     struct attempt *a = arg;
     a->states = at->current_position == a->position ? a->states + 1 : 0;
     a->position = at->current_position;
-    uint64_t steps = STEPS_PER_ITEM + a->regex->class_bytes / CLASS_BYTES_PER_STEP +
+    uint64_t steps = STEPS_PER_STATE + a->regex->class_bytes / CLASS_BYTES_PER_STEP +
         a->states / STATES_PER_STEP;
     return json_work_add(a->work, steps) ? 0 : PCRE2_ERROR_CALLOUT;
 }
@@ -190,8 +194,7 @@ static int
 run_backtracking(struct attempt *a)
 {
     const struct json_regex *r = a->regex;
-    uint64_t linear = (a->n + 1) * (r->pattern.len / 2 + 4) * STEPS_PER_ITEM;
-    a->give_up_at = r->regular ? a->work->done + linear : UINT64_MAX;
+    a->give_up_at = r->regular ? a->work->done + (a->n + 1) * r->linear_steps : UINT64_MAX;
     pcre2_set_callout(a->context, count_backtracking, a);
     return pcre2_match(
         r->backtracking, a->text, a->n, 0, PCRE2_NO_UTF_CHECK, a->result, a->context);

@@ -4,10 +4,10 @@
 
 #include "lib/base/xassert.h"
 
-#define STEPS_ANY_COMMAND (1u << 27) /* about half a second */
-#define STEPS_PER_TOKEN 256u         /* enough for a filter with some twenty conditions */
-#define STEPS_PER_BYTE 4u            /* enough to copy a document several times */
-#define STEPS_PER_SEARCHED_BYTE 512u /* enough for an alternation of some fifty words */
+#define STEPS_ANY_COMMAND (1u << 27)  /* about half a second */
+#define STEPS_PER_TOKEN 256u          /* enough for a filter with some twenty conditions */
+#define STEPS_PER_BYTE 4u             /* enough to copy a document several times */
+#define STEPS_PER_SEARCHED_BYTE 1024u /* enough for an alternation of a hundred words */
 #define STEPS_PER_REPORT (1u << 16)
 
 void

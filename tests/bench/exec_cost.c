@@ -73,6 +73,9 @@ static const struct words strings = {{"SET", "key:%", BYTES_64}}, small_hashes =
                           hash = {{"HSET", "hash", "f:%", BYTES_16}}, set = {{"SADD", "set", "m:%"}},
                           sorted_set = {{"ZADD", "zset", "#", "m:%"}}, list = {{"RPUSH", "list", "xxx"}};
 
+#define DOCUMENT "{\"id\":#,\"lines\":[{\"sku\":\"s-7\",\"price\":7.5},{\"sku\":\"s-8\",\"price\":18.5}],\"paid\":true}"
+static const struct words documents = {{"JSON.SET", "doc:%", "$", DOCUMENT}};
+
 /* Kinds of requests, and what is there before: a request of `fill` for each number below KEYS. */
 static const struct kind {
     const char *name;
@@ -100,6 +103,10 @@ static const struct kind {
     {"LMOVE", {{"LMOVE", "list", "list", "LEFT", "RIGHT"}}, &list, NO_LIMIT},
     {"LRANGE", {{"LRANGE", "list", "0", "99"}}, &list, NO_LIMIT},
     {"XADD", {{"XADD", "stream", "*", "f", "v"}}, NULL, NO_LIMIT},
+    {"JSON.SET", {{"JSON.SET", "doc:%", "$", DOCUMENT}}, &documents, NO_LIMIT},
+    {"JSON.GET", {{"JSON.GET", "doc:%"}}, &documents, NO_LIMIT},
+    {"JSON.GET-filter", {{"JSON.GET", "doc:%", "$.lines[?(@.price>15)].sku"}}, &documents, NO_LIMIT},
+    {"JSON.NUMINCRBY", {{"JSON.NUMINCRBY", "doc:%", "$.lines[1].price", "1"}}, &documents, NO_LIMIT},
     {"EVAL", {{"EVAL", "return redis.call('INCR', KEYS[1])", "1", "count:%"}}, NULL, NO_LIMIT},
     {"PUBLISH", {{"PUBLISH", "channel", "message"}}, NULL, NO_LIMIT},
     {"PING", {{"PING"}}, NULL, NO_LIMIT},

@@ -6,6 +6,7 @@
 
 #include "lib/base/sort_steps.h"
 #include "lib/base/xassert.h"
+#include "runtime/exec/replay.h"
 #include "runtime/exec/stored.h"
 
 #define SHOWN 100         /* bytes of a path in an error, on either side of the fault */
@@ -58,8 +59,8 @@ json_call_stopped(struct json_call *j)
         break;
     case JSON_STOP_PATTERN:
         cmd_error(j->c,
-            "ERR a regular expression in the document is longer than %u bytes, or repeats groups "
-            "too often",
+            "ERR a regular expression in the document is longer than %u bytes, or too large "
+            "once compiled",
             JSON_REGEX_MAX);
     }
     return false;
@@ -70,8 +71,8 @@ json_call_path(struct json_call *j, struct cmd *c, int i)
 {
     *j = (struct json_call){.c = c, .path = &path, .found = &matches};
     json_work_begin(&j->work, report_work, c);
-    path.lenient = c->tx->bare || c->engine->exec.applies;
-    if (path.lenient) /* its writer has done it, by its own count */
+    path.lenient = replay_is(c);
+    if (path.lenient) /* the server that ran it first had its own limit */
         j->work.limit = JSON_WORK_UNLIMITED;
     return json_call_next_path(j, i);
 }

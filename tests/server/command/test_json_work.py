@@ -50,9 +50,15 @@ def check_regular_expressions(t):
     t.set(["the order was not paid " * 90] * 100 + ["order 7 paid 8"])
     for pattern in ".*order.*paid.*[0-9]", "([a-z]+ )+[0-9]":
         assert t.get(matching(pattern)) == ["order 7 paid 8"]
+    t.set(["the order was not paid " * 90] * 200)
+    words = "|".join("%s%d" % (word, i) for i in range(25) for word in ("the", "was", "a", "on"))
+    for pattern in words, r".{200}\d":
+        assert t.get(matching(pattern)) == []
     t.set(["id00007", "id00999"])
     assert t.get(matching("^(%s)$" % "|".join("id%05d" % i for i in range(400)))) == ["id00007"]
     t.refused("longer than 4096 bytes", "DEL", matching("a" * 5000))
+    assert t.get(matching("(?i)" + "|".join([r"[\x{1f600}-\x{1f64f}]"] * 20))) == []
+    t.refused("too large", "DEL", matching("(?i)" + r"[\x{100}-\x{10ffff}]" * 100))
     t.set(["a" * 5000])
     t.refused("longer than 4096 bytes", "DEL", "$[?(@ =~ @)]")
 
