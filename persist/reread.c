@@ -7,6 +7,7 @@
  */
 #include "persist/reread.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,6 +15,7 @@
 #include <unistd.h>
 
 #include "lib/base/clock.h"
+#include "lib/base/kept.h"
 #include "lib/base/log.h"
 #include "runtime/clients/waiting_kept.h"
 #include "runtime/exec/interest.h"
@@ -44,6 +46,7 @@ struct reread {
     int64_t since_ns;
     uint64_t save;     /* SAVES: number of the save that is waited for */
     bool save_failed;
+    bool had_snapshot; /* before that save */
 };
 
 struct reread *
@@ -239,11 +242,34 @@ is_good(struct reread *r)
     return false;
 }
 
+/* Keeps the snapshot that was just saved of the data that a full copy replaces. False: the order was answered. */
+static bool
+keep_snapshot(struct reread *r)
+{
+    char file[PARAM_TEXT_MAX], kept[PARAM_TEXT_MAX];
+    int dir = r->p->dir;
+    if (!wants(r, LOADING_RELOAD_COPY) || wants(r, LOADING_RELOAD_NOSAVE))
+        return true;
+    config_read_text(&r->p->engine, PARAM_DBFILENAME, file);
+    kept_name(dir, file, kept, sizeof kept);
+    if (!kept_make(dir, file, kept)) {
+        loading_fail(r->sh, "this server may have writes that the leader lacks, and cannot keep %.200s under a second name: %s", file,
+            strerror(errno));
+        refuse(r, r->sh->error);
+        return false;
+    }
+    if (!r->had_snapshot) /* a later start would load it */
+        unlinkat(dir, file, 0);
+    log_warning("this server may have writes that the new leader lacks: its data are kept as %s in its directory. Start another server "
+                "with --restore-from and that file to read them, and delete it when you no longer need it", kept);
+    return true;
+}
+
 static void
 begin_load(struct reread *r)
 {
     struct loading_sh *sh = r->sh;
-    if (!is_good(r))
+    if (!is_good(r) || !keep_snapshot(r))
         return;
     atomic_store(&sh->quiet, 1);
     atomic_store(&sh->attempt, 1);
@@ -288,6 +314,9 @@ free_leavings(struct reread *r)
 static void
 begin_save(struct reread *r)
 {
+    char file[PARAM_TEXT_MAX];
+    config_read_text(&r->p->engine, PARAM_DBFILENAME, file);
+    r->had_snapshot = kept_look(r->p->dir, file).inode != 0;
     r->save = order_give(r->p->engine.control, ORDER_SAVE, 0);
     r->step = SAVES;
     saves_look(&r->p->saves);
@@ -358,6 +387,9 @@ after_save(struct reread *r)
         return;
     }
     r->save_failed = false;
+    if (wants(r, LOADING_RELOAD_COPY))
+        snprintf(r->sh->error, sizeof r->sh->error,
+            "this server may have writes that the leader lacks, and cannot save them first: give its directory room");
     shm_gate_open(r->p->engine.region);
     answer(r, LOADING_SAVE_FAILED);
 }

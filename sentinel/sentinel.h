@@ -40,6 +40,8 @@ struct orders {
     uint64_t token, leads, led, data, offset;
     int64_t priority, lease_ms, lasts_ms, clock_ns;
     bool complete, managed, is_leader;
+    bool from_files;       /* it started from files, and has not caught up with a leader since */
+    bool ends;             /* it is about to end in order */
     bool is_foreign;       /* a server of another group of the cluster has its address now */
     uint64_t held;         /* the token that it promised to hold for, by this sentinel's order */
     uint64_t extended;     /* the token under which it last took a lease from this sentinel */

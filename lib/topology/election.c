@@ -14,6 +14,12 @@ count(unsigned set)
     return (unsigned)__builtin_popcount(set);
 }
 
+static unsigned
+larger(unsigned a, unsigned b)
+{
+    return a > b ? a : b;
+}
+
 /* Each set of write_quorum servers that could have confirmed a write has a member in each set of so
  * many. */
 static unsigned
@@ -29,7 +35,7 @@ election_by_vote(struct election *e, unsigned members, unsigned write_quorum, bo
     *e = (struct election){.members = members,
         .candidates = members,
         .holds_needed = majority,
-        .whole_needed = whole > majority ? whole : majority,
+        .whole_needed = larger(whole, majority),
         .patience_ms = ELECTION_PATIENCE_MS + (ordered ? 0 : ELECTION_ORDERED_FIRST_MS)};
 }
 
@@ -137,17 +143,32 @@ those_with(const struct election *e, unsigned set, enum election_memory worst)
     return found;
 }
 
+/* The list of the last leader is in force until the next one leads. So many members must hold that
+ * the others, of either list, are no majority of that one. One list is taken to contain the other.
+ * If they differ by one member at most, a majority of the candidate's own list is enough. */
+static unsigned
+needed_in_force(const struct election *e, unsigned filled)
+{
+    unsigned own = count(e->members), last = filled ? e->answer[newest(e, filled)].in_force : 0;
+    if (last == 0 || !RULE(LIST_IN_FORCE))
+        return 0;
+    unsigned needed = larger(own, last) - last / 2;
+    return needed < own ? needed : own;
+}
+
 static enum election_result
 decide(const struct election *e, struct elected *r)
 {
     for (unsigned i = 0; i < ELECTION_MEMBERS; i++)
         if ((e->members >> i & 1) && e->answer[i].holds)
             r->here |= 1u << i;
-    if (count(r->here) < e->holds_needed && RULE(MAJORITY))
-        return ELECTION_NEEDS_MEMBERS;
     unsigned whole = those_with(e, r->here, ELECTION_WHOLE);
     unsigned filled = those_with(e, r->here, ELECTION_LACKS), from = whole;
-    bool has_all = (count(whole) >= e->whole_needed || (whole && !RULE(WHOLE))) &&
+    unsigned in_force = needed_in_force(e, filled);
+    r->needed = larger(e->holds_needed, in_force);
+    if (count(r->here) < r->needed && RULE(MAJORITY))
+        return ELECTION_NEEDS_MEMBERS;
+    bool has_all = (count(whole) >= larger(e->whole_needed, in_force) || (whole && !RULE(WHOLE))) &&
         (whole & e->candidates); /* else one leads that may lack what those have */
     if (!has_all && r->here != e->members) {
         if (!filled && RULE(EMPTY_LAST))
@@ -180,6 +201,7 @@ election_decide(const struct election *e, struct elected *r)
     bool chosen = result == ELECTION_WON || result == ELECTION_NEEDS_TIME;
     xassert(chosen == (r->winner >= 0));
     xassert(!chosen || e->answer[r->winner].holds);
+    xassert(!chosen || count(r->here) >= r->needed || !RULE(MAJORITY));
     xassert(result != ELECTION_WON || r->wait_ms == 0);
     return result;
 }
@@ -238,7 +260,7 @@ election_explain(const struct election *e, const struct elected *r, enum electio
         break;
     case ELECTION_NEEDS_MEMBERS:
         add(&w, "%u of %u servers can choose a leader, and it takes %u: ", count(r->here),
-            count(e->members), e->holds_needed);
+            count(e->members), r->needed);
         add_help(&w, away, busy, name, " or ");
         break;
     case ELECTION_NEEDS_DATA:
@@ -274,6 +296,12 @@ bool
 election_counts(uint64_t own_list, uint64_t its_list)
 {
     return own_list == its_list || !RULE(SAME_LIST);
+}
+
+bool
+election_names_leader(uint64_t own_list, uint64_t its_list, bool nested)
+{
+    return election_counts(own_list, its_list) || (nested && RULE(OTHER_LIST));
 }
 
 bool

@@ -24,6 +24,8 @@ RULE_ROW(TAKEN_IN, VOTERS,
 RULE_ROW(
     BROKEN_COPY, VOTERS, "a member whose copy has broken off does not say that its leader lives")
 RULE_ROW(FIND, VOTERS, "a member that nobody has told whom to follow follows the one that leads")
+RULE_ROW(LIST_IN_FORCE, VOTERS, "the members that hold leave no majority of the last leader's list")
+RULE_ROW(OTHER_LIST, VOTERS, "a member follows a leader whose list is shorter or longer")
 RULE_ROW(PRIORITY, SENTINELS, "a follower with replica-priority 0 never leads")
 RULE_ROW(KNOWN, SENTINELS, "a follower leads only if the leader knows of it")
 RULE_ROW(
@@ -44,6 +46,11 @@ RULE_ROW(NO_VOTE, SENTINELS, "a server that cannot be elected is not waited for"
 RULE_ROW(LEFT_OUT, SENTINELS,
     "a server that has lost its data is not asked to lead while another one may have them")
 RULE_ROW(MOVED, SENTINELS, "the last leader may lead again from another address")
+RULE_ROW(ONE_ENTRY, SENTINELS, "a server that is known by name and by address is listed once")
+RULE_ROW(OWN_ADDRESS, SENTINELS, "a node looks up its address before it enters the cluster map")
+RULE_ROW(OLD_FILES, SENTINELS, "a replica that ended in order waits for a master that is away")
+RULE_ROW(MASTER_FILES, SENTINELS, "a restarted replica yields to a master that may have more")
+RULE_ROW(LAST_LINKS, SENTINELS, "a master that ends in order records that no replica follows it")
 RULE_ROW(LAST_KEYS, CLUSTERS, "a slot leaves its owner with all its keys")
 RULE_ROW(KEPT_MARKS, CLUSTERS, "a slot stays open while the other master has some of its keys")
 RULE_ROW(

@@ -63,6 +63,8 @@ describe(struct cmd *c)
     put_role(&text, e, &a);
     buf_printf(&text, "lease_ms:%ld\r\nlasts_ms:%ld\r\nclock_ns:%ld\r\n", lease_ms(v), a.lasts_ms,
         (long)clock_boot_ns());
+    buf_printf(&text, "from_files:%d\r\nends:%d\r\n", atomic_load(&v->from_files) != 0,
+        order_is_open(order_of(e->control, ORDER_SHUTDOWN)));
     buf_printf(&text, "priority:%ld\r\nvotes:%d\r\nengine:%s\r\n", (long)votes_priority(e),
         votes_on(e), m->engine);
     buf_printf(&text, "members:%s\r\nengine_at:%s\r\nsilent_ms:%ld\r\n", m->members, m->engine_at,

@@ -92,7 +92,7 @@ swap_tokens(struct cmd *c, struct link *l, bool copies)
     struct engine *e = c->engine;
     const struct replica_sh *r = replica_shared(e->control);
     struct replica_ids ids;
-    char text[176];
+    char text[192];
     int64_t token;
     if (l->is_foreign) { /* it would lose its data, and its token could end this server's lead */
         cmd_error(c, MANAGED_OTHER_GROUP " '%s'", managed_shared(e->control)->group);
@@ -112,10 +112,11 @@ swap_tokens(struct cmd *c, struct link *l, bool copies)
     if (leads && token == 0)
         votes_hear_forgetful(e, l->passage.ip, l->passage.port);
     replica_ids(r, &ids);
-    snprintf(text, sizeof text, "OK %lu %lu %s %lu %lu %d %ld", (unsigned long)votes_token(e),
+    snprintf(text, sizeof text, "OK %lu %lu %s %lu %lu %d %ld %u", (unsigned long)votes_token(e),
         leads || copies ? (unsigned long)end : ULONG_MAX, ids.id2, (unsigned long)ids.second,
         (unsigned long)r->leader.applied_db, votes_has_lease(e),
-        (long)((clock_wall_ms() - e->control->started_ms) / 1000));
+        (long)((clock_wall_ms() - e->control->started_ms) / 1000),
+        (unsigned)atomic_load(&e->control->members));
     resp_out_simple(c->out, text);
 }
 

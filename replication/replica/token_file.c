@@ -68,6 +68,9 @@ parse(struct token_file *f, const char *text)
     read_line(text, "members", f->memory.members, sizeof f->memory.members);
     read_line(text, "known-as", f->memory.known_as, sizeof f->memory.known_as);
     read_line(text, "sentinels", f->memory.sentinels, sizeof f->memory.sentinels);
+    more = strstr(text, "\nin-force ");
+    if (more)
+        sscanf(more, "\nin-force %1" SCNu32, &f->in_force);
     more = strstr(text, "\nleases ");
     if (more)
         sscanf(more, "\nleases %9" SCNu32, &f->memory.leases_ms);
@@ -120,6 +123,8 @@ token_file_write(const struct token_file *f, const char *dir)
             (unsigned long)f->end.region);
     if (f->restored)
         n += snprintf(text + n, sizeof text - (size_t)n, "restored\n");
+    if (f->in_force)
+        n += snprintf(text + n, sizeof text - (size_t)n, "in-force %" PRIu32 "\n", f->in_force);
     n += write_line(text + n, sizeof text - (size_t)n, "engine", f->memory.engine);
     n += write_line(text + n, sizeof text - (size_t)n, "engine-at", f->memory.engine_at);
     n += write_line(text + n, sizeof text - (size_t)n, "members", f->memory.members);
@@ -165,7 +170,7 @@ token_file_restore(const char *dir)
         return false;
     uint64_t now_s = (uint64_t)(clock_wall_ms() / 1000);
     f.data = (f.promised > now_s ? f.promised : now_s) + RESTORED;
-    f.led = f.from = 0;
+    f.led = f.from = f.in_force = 0;
     f.restored = true;
     f.end.next = 0;
     return token_file_write(&f, dir);

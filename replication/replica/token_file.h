@@ -8,6 +8,7 @@
  *                          their power at once, this tells whose files are the newest; they may be
  *                          older than it says
  *     led TOKEN            the last one under which it led: its files have what it told clients
+ *     in-force NUMBER      how many quorum-members its last leader had; its own list may be newer
  *     whole NUMBER OFFSET ID REGION  if the files have all records before this log sequence number, they have
  *                          all that the server has acknowledged: up to this offset of the stream with this id.
  *                          Written at an orderly end, and with appendfsync always before each
@@ -58,6 +59,7 @@ struct token_file {
     bool managed;
     char group[TOKEN_FILE_GROUP]; /* "": it has no name */
     uint64_t data, from, led;     /* 0: not known; it never led */
+    uint32_t in_force;            /* 0: not known */
     bool restored;
     struct token_end end;
     struct token_memory memory;

@@ -83,6 +83,7 @@ votes_loaded(const struct control_sh *c, struct loading_stream *s, bool known, b
         atomic_store(&v->complete, f.restored);
         return 0;
     }
+    atomic_store(&v->from_files, 1);
     uint64_t next = atomic_load(&c->loading.ticket) + 1;
     bool reaches = v->end.next != 0 && v->end.next <= next && f.data != 0 && !f.restored;
     *whole = reaches && v->end.next == next;
@@ -182,6 +183,27 @@ votes_group(struct engine *e)
     unsigned quorum = persist_quorum(e);
     config_read_text(e, PARAM_QUORUM_MEMBERS, text);
     return text[0] ? crc64(quorum, text, strlen(text)) : 1;
+}
+
+void
+votes_list(struct engine *e, char list[VOTES_LIST])
+{
+    struct replica_role member[VOTES_MEMBERS];
+    unsigned n = votes_members(e, member);
+    list[0] = '\0';
+    for (unsigned i = 0; i < n; i++)
+        snprintf(list + i * VOTES_DIGITS, VOTES_DIGITS + 1, "%08x",
+            (uint32_t)crc64(member[i].port, member[i].host, strlen(member[i].host)));
+}
+
+bool
+votes_lists_are_nested(const char *a, const char *b)
+{
+    size_t in_a = strlen(a) / VOTES_DIGITS, in_b = strlen(b) / VOTES_DIGITS, in_both = 0;
+    for (size_t i = 0; i < in_a; i++)
+        for (size_t k = 0; k < in_b; k++)
+            in_both += memcmp(a + i * VOTES_DIGITS, b + k * VOTES_DIGITS, VOTES_DIGITS) == 0;
+    return in_a != in_b && in_both > 0 && in_both == (in_a < in_b ? in_a : in_b);
 }
 
 static void
@@ -285,7 +307,9 @@ votes_describe(struct engine *e, struct votes_answer *a)
         .alone_ms = alone_ms(v, l, leads != 0),
         .forgets = atomic_load(&v->promised) == 0,
         .leads = leads,
+        .in_force = (unsigned)atomic_load(&v->in_force),
     };
+    votes_list(e, a->list);
     memcpy(a->server, e->control->run_id, REPLICA_ID);
 }
 
@@ -293,15 +317,16 @@ votes_describe(struct engine *e, struct votes_answer *a)
 #define FORM                                                                                       \
     "granted=%d promised=%lu data=%lu offset=%lu complete=%d led=%lu lasts-ms=%ld alive=%d "       \
     "group=%lx server=%"
-#define FORM_MORE " memory=%d alone-ms=%ld forgets=%d leads=%lu"
+#define FORM_MORE " memory=%d alone-ms=%ld forgets=%d leads=%lu in-force=%u list=%"
+_Static_assert(VOTES_LIST == 72 + 1, "votes_read names the length");
 
 void
 votes_write(const struct votes_answer *a, char line[VOTES_ANSWER_MAX])
 {
-    snprintf(line, VOTES_ANSWER_MAX, FORM "s" FORM_MORE, a->granted, (unsigned long)a->promised,
+    snprintf(line, VOTES_ANSWER_MAX, FORM "s" FORM_MORE "s", a->granted, (unsigned long)a->promised,
         (unsigned long)a->data, (unsigned long)a->offset, a->complete, (unsigned long)a->led,
         a->lasts_ms, a->alive, (unsigned long)a->group, a->server, (int)a->memory, a->alone_ms,
-        a->forgets, (unsigned long)a->leads);
+        a->forgets, (unsigned long)a->leads, a->in_force, a->list);
 }
 
 bool
@@ -310,10 +335,10 @@ votes_read(const char *line, struct votes_answer *a)
     unsigned long promised, data, offset, led, group, leads = 0;
     int memory;
     *a = (struct votes_answer){0};
-    int n = sscanf(line, FORM "40s" FORM_MORE, &a->granted, &promised, &data, &offset, &a->complete,
-        &led, &a->lasts_ms, &a->alive, &group, a->server, &memory, &a->alone_ms, &a->forgets,
-        &leads);
-    if (n < 10 || a->lasts_ms < 0 || a->lasts_ms > LASTS_MAX_MS)
+    int n = sscanf(line, FORM "40s" FORM_MORE "72[0-9a-f]", &a->granted, &promised, &data, &offset,
+        &a->complete, &led, &a->lasts_ms, &a->alive, &group, a->server, &memory, &a->alone_ms,
+        &a->forgets, &leads, &a->in_force, a->list);
+    if (n < 10 || a->in_force > VOTES_MEMBERS || a->lasts_ms < 0 || a->lasts_ms > LASTS_MAX_MS)
         return false;
     if (n < 13 || memory < ELECTION_WHOLE || memory > ELECTION_EMPTY || a->alone_ms < 0) {
         memory = a->complete ? ELECTION_WHOLE : data ? ELECTION_LACKS : ELECTION_EMPTY;

@@ -72,6 +72,9 @@ struct votes_sh {
     _Atomic uint64_t
         began; /* the token under which a sentinel last had it begin to lead; 0: none has */
     _Atomic uint64_t unlisted; /* 1: quorum-members does not name it, as far as that is known */
+    /* 1: it started from files, and has neither led nor caught up with a leader since */
+    _Atomic uint64_t from_files;
+    _Atomic uint64_t in_force; /* as in kvstash.token (token_file.h) */
     /* a leader that no majority follows: bit i says that the member i runs, and refuses its login */
     _Atomic uint64_t refuse;
     /* what the disk was said to have before the last start; ticket: from the load on only whether the files lack
@@ -148,6 +151,12 @@ int64_t votes_priority(const struct engine *e);
 /* Candidates count only members with the same quorum-members and write-quorum: this tells them. 1: the
  * server is of no group; never 0. */
 uint64_t votes_group(struct engine *e);
+/* A checksum of each member's address, as eight hexadecimal digits, without blanks between. */
+#define VOTES_DIGITS 8u
+#define VOTES_LIST (VOTES_MEMBERS * VOTES_DIGITS + 1)
+void votes_list(struct engine *e, char list[VOTES_LIST]);
+/* Does one of two such lists come from the other by adding members? Then both are of one group. */
+bool votes_lists_are_nested(const char *a, const char *b);
 /* Is this the member's address, as it stands there? */
 bool votes_is_at(const struct replica_role *member, const char *ip, uint32_t port);
 
@@ -171,8 +180,11 @@ struct votes_answer {
         alone_ms; /* it has had no leader that answers clients for so long; -1: up to 6b70a199 it does not say */
     int forgets;    /* it has lost its promises, and made none since */
     uint64_t leads; /* the token under which it leads; 0: it does not */
+    /* programs up to 5a9b743c do not say these, which count as 0 and "": */
+    unsigned in_force;     /* as in struct election_answer */
+    char list[VOTES_LIST]; /* votes_list */
 };
-#define VOTES_ANSWER_MAX 400u
+#define VOTES_ANSWER_MAX 512u
 void votes_describe(struct engine *e, struct votes_answer *a);
 /* As a line without its end, and back. False: it is no answer. */
 void votes_write(const struct votes_answer *a, char line[VOTES_ANSWER_MAX]);

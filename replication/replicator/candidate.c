@@ -30,7 +30,8 @@ struct ask {
     bool up;
     bool seeks;    /* its name is being looked up */
     bool runs;     /* it has said something, */
-    bool answered; /* and that counts */
+    bool answered; /* and that counts as a vote, */
+    bool related;  /* or at least tells who leads this group */
     int64_t at_ns;
     struct votes_answer answer;
     char said[SAID_MAX]; /* why it does not count; "": nothing is known */
@@ -70,6 +71,16 @@ is_of_group(struct ask *a)
     return false;
 }
 
+static bool
+is_related(const struct ask *a)
+{
+    struct engine *e = &a->c->r->engine;
+    char list[VOTES_LIST];
+    votes_list(e, list);
+    return election_names_leader(
+        votes_group(e), a->answer.group, votes_lists_are_nested(list, a->answer.list));
+}
+
 /* The answer to AUTH passes by, but for an error, which may tell why there is no other. */
 static void
 take_lines(struct ask *a)
@@ -80,6 +91,7 @@ take_lines(struct ask *a)
             snprintf(a->said, sizeof a->said, "%s", line);
         if (line[0] == '+' && votes_read(line + 1, &a->answer)) {
             a->answered = is_of_group(a);
+            a->related = is_related(a);
             a->at_ns = clock_ns();
             end_ask(a);
         }
@@ -119,7 +131,8 @@ ask_member(struct ask *a, uint64_t token)
 {
     char number[24];
     end_ask(a);
-    a->answered = a->runs = a->up = false;
+    a->answered = a->related = a->runs = a->up = false;
+    a->answer = (struct votes_answer){0};
     a->said[0] = '\0';
     enum connect_begun begun = connect_begin(&a->link);
     a->seeks = begun == CONNECT_LATER;
@@ -163,9 +176,26 @@ read_answer(const struct candidate *c, const struct ask *a)
         .data = said->data,
         .offset = said->offset,
         .led = said->led,
+        .in_force = said->in_force,
         .bound_to = said->data ? said->data : UINT64_MAX,
         .bound_until_ms = a->at_ns / MS + said->lasts_ms,
         .alone_ms = said->alone_ms};
+}
+
+/* Does another member lead, or its leader live? One with another list has no vote here, but while
+ * it leads and answers clients this server does not stand against it. */
+static void
+look_for_leader(struct candidate *c, unsigned i, uint64_t own_token)
+{
+    struct candidacy *v = &c->vote;
+    const struct ask *a = &c->ask[i];
+    const struct votes_answer *said = &a->answer;
+    if (a->answered ? said->alive : said->leads != 0 && said->alone_ms == 0)
+        v->alive |= 1u << i;
+    if (a->related && said->leads > v->leads && said->leads > own_token) {
+        v->leads = said->leads;
+        v->leader = (int)i;
+    }
 }
 
 static void
@@ -181,6 +211,8 @@ count_answers(struct candidate *c)
         const struct ask *a = &c->ask[i];
         v->open |= (a->link.fd >= 0 || a->seeks ? 1u : 0u) << i;
         v->election.running |= (a->runs ? 1u : 0u) << i;
+        if (!is_self(a) && !is_twice(a))
+            look_for_leader(c, i, own);
         if (!a->answered || is_twice(a))
             continue;
         v->election.answer[i] = read_answer(c, a);
@@ -190,12 +222,6 @@ count_answers(struct candidate *c)
             atomic_store(&votes_shared(c->r->engine.control)->self, i + 1);
             atomic_store(&votes_shared(c->r->engine.control)->unlisted, 0);
             votes_shared(c->r->engine.control)->own = a->link.to;
-        } else {
-            v->alive |= (a->answer.alive ? 1u : 0u) << i;
-            if (a->answer.leads > v->leads && a->answer.leads > own) {
-                v->leads = a->answer.leads;
-                v->leader = (int)i;
-            }
         }
         if (a->answer.promised > c->seen && votes_is_token(&c->r->engine, a->answer.promised))
             c->seen = a->answer.promised;

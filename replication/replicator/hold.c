@@ -139,11 +139,26 @@ hold_has(struct replicator *r, const struct synced *s)
     return store(r, &f);
 }
 
+bool
+hold_list(struct replicator *r, uint32_t members)
+{
+    struct token_file f = stored(r);
+    if (f.in_force == members || !r->has_token)
+        return true;
+    f.in_force = members;
+    if (!store(r, &f))
+        return false;
+    atomic_store(&of(r)->in_force, members);
+    return true;
+}
+
 void
 hold_watch(struct replicator *r)
 {
     const struct votes_sh *v = of(r);
     uint64_t leads = atomic_load(&v->leads);
+    if (leads != 0 && votes_has_lease(&r->engine)) /* CONFIG SET may have changed it */
+        hold_list(r, atomic_load(&r->engine.control->members));
     struct token_file f = stored(r);
     if (!hold_keeps_all(r)) {
         hold_may_lack(r);
@@ -179,6 +194,7 @@ hold_open(struct replicator *r)
     if (atomic_load(&v->acked_ns) == 0) /* not known: it may have been a moment ago */
         atomic_store(&v->acked_ns, clock_boot_ns());
     if (knows(r)) {
+        atomic_store(&v->in_force, stored(r).in_force);
         forget_data(r);
         hold_may_lack(r);
         return;
@@ -263,6 +279,7 @@ remember_data(struct replicator *r, uint64_t token, bool own)
 void
 hold_own_data(struct replicator *r, uint64_t token)
 {
+    hold_list(r, atomic_load(&r->engine.control->members));
     remember_data(r, token, true);
     hold_data(r, token, true);
 }

@@ -64,6 +64,7 @@ struct leader {
     struct copy_file file;
     struct leader_copy copy; /* what it has, */
     bool loads;              /* and it is being loaded */
+    bool keeps;              /* the data that it replaces are saved first (lost.h) */
 };
 
 static void
@@ -316,8 +317,8 @@ load_copy(struct leader *l)
 {
     l->copy.token = l->terms.token;
     l->sh->copy = l->copy;
-    l->loads = order_ask(
-                   &l->r->engine, ORDER_RELOAD, LOADING_RELOAD_NOSAVE | LOADING_RELOAD_COPY) != 0;
+    l->loads = order_ask(&l->r->engine, ORDER_RELOAD,
+                   LOADING_RELOAD_COPY | (l->keeps ? 0 : LOADING_RELOAD_NOSAVE)) != 0;
     if (!l->loads) {
         fail(l, "another load runs"); /* DEBUG RELOAD */
         return;
@@ -445,8 +446,8 @@ take_psync(struct leader *l, const char *line)
         l->copy = (struct leader_copy){.ids.second = UINT64_MAX, .offset = offset};
         memcpy(l->copy.ids.id, id, sizeof id);
         memset(l->copy.ids.id2, '0', REPLICA_ID);
-        if (votes_needs_lease(&l->r->engine) && !l->copies)
-            lost_keep(l->r, l->terms.common, l->terms.common_db);
+        l->keeps = votes_needs_lease(&l->r->engine) && !l->copies &&
+            !lost_keep(l->r, l->terms.common, l->terms.common_db);
         set_state(l, LEADER_SYNC);
     } else if (strncmp(line, "+CONTINUE", 9) == 0) {
         go_on(l, line + 9);
@@ -482,7 +483,7 @@ take_token(struct leader *l, const char *line)
             fail(l, "it has lost data since it was asked");
     } else if ((why = terms_refusal(t, l->r)) != NULL) {
         fail(l, "%s", why);
-    } else if (!hold_promise(l->r, t->token)) {
+    } else if (!hold_promise(l->r, t->token) || !hold_list(l->r, t->members)) {
         refuse(l, "this server's promise to it cannot be stored");
     }
     return l->link.fd >= 0;
@@ -492,8 +493,11 @@ take_token(struct leader *l, const char *line)
 static void
 take_mark(struct leader *l, uint64_t token)
 {
-    const struct votes_sh *v = votes_shared(l->r->engine.control);
-    hold_data(l->r, token, !l->copies && (atomic_load(&v->complete) || l->at >= l->terms.whole));
+    struct votes_sh *v = votes_shared(l->r->engine.control);
+    bool caught_up = !l->copies && l->at >= l->terms.whole;
+    hold_data(l->r, token, caught_up || (!l->copies && atomic_load(&v->complete)));
+    if (caught_up)
+        atomic_store(&v->from_files, 0);
 }
 
 static void

@@ -79,45 +79,47 @@ write_file(struct replicator *r, uint64_t token, const struct buf *b)
     return ok;
 }
 
-static void
-tell(struct replicator *r, uint64_t token, uint64_t n, const struct buf *commands)
+/* False: the file cannot be written. */
+static bool
+keep_commands(struct replicator *r, uint64_t token, uint64_t n, const struct buf *commands)
 {
     struct votes_sh *v = votes_shared(r->engine.control);
     char dir[PARAM_TEXT_MAX], path[PATH_MAX];
     config_read_text(&r->engine, PARAM_DIR, dir);
     snprintf(path, sizeof path, "%s/lost-%lu.aof", dir, (unsigned long)token);
-    if (buf_failed(commands) || !write_file(r, token, commands))
-        log_warning("%lu commands of this server are lost, and %s cannot be written: %s",
-            (unsigned long)n, path, strerror(buf_failed(commands) ? ENOMEM : errno));
-    else
+    bool written = !buf_failed(commands) && write_file(r, token, commands);
+    if (written)
         log_warning("the new leader lacks %lu commands of this server: they are in %s",
             (unsigned long)n, path);
+    else
+        log_warning(
+            "the new leader lacks %lu commands of this server, and %s cannot be written: %s",
+            (unsigned long)n, path, strerror(buf_failed(commands) ? ENOMEM : errno));
     if (atomic_exchange(&v->lost_under, token) != token) /* else its copy has been begun again */
         atomic_fetch_add(&v->lost, n);
+    return written;
 }
 
-void
+bool
 lost_keep(struct replicator *r, uint64_t from, uint64_t db)
 {
     const struct votes_sh *v = votes_shared(r->engine.control);
-    uint64_t token = atomic_load(&v->led), n = 0;
+    uint64_t token = atomic_load(&v->data), n = 0;
     struct buf bytes, commands;
-    if (from == UINT64_MAX && token != 0 && atomic_load(&v->data) == token)
-        log_warning(
-            "what this server wrote last as a leader may be lost: others have led since, and "
-            "the new leader does not know what it lacks");
-    if (token == 0 || !replica_has_data(r->sh) || from >= r->sh->leader.applied)
-        return;
+    if (token == 0 || !replica_has_data(r->sh))
+        return true;
+    if (from == UINT64_MAX) /* a follower has received its data, and a leader has written them */
+        return atomic_load(&v->led) != token;
+    if (from >= r->sh->leader.applied)
+        return true;
     buf_init(&bytes);
     buf_init(&commands);
     buf_printf(&commands, "*2\r\n$6\r\nSELECT\r\n$%d\r\n%lu\r\n",
         snprintf(NULL, 0, "%lu", (unsigned long)db), (unsigned long)db);
-    if (!read_stream(r, from, &bytes))
-        log_warning(
-            "what this server wrote as a leader is lost: its stream has not all of it any more "
-            "(repl-backlog-size)");
-    else if ((n = pick_commands(&bytes, &commands)) > 0)
-        tell(r, token, n, &commands);
+    bool kept = read_stream(r, from, &bytes);
+    if (kept && (n = pick_commands(&bytes, &commands)) > 0)
+        kept = keep_commands(r, token, n, &commands);
     buf_destroy(&bytes);
     buf_destroy(&commands);
+    return kept;
 }

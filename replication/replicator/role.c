@@ -201,6 +201,7 @@ begin_to_lead(struct replicator *r)
     if (!atomic_load(
             &v->lacks)) /* else when a majority follows (lease.c): others may have more yet */
         hold_own_data(r, token);
+    atomic_store(&v->from_files, 0);
     atomic_store(&v->led, token);
     atomic_store(&v->lease_ns, -(int64_t)token);
     atomic_store(&v->leads, token);

@@ -18,8 +18,9 @@ terms_read(struct terms *t, const struct replicator *r, const char *line)
     struct replica_ids ids;
     t->answers = 1;
     t->up_s = -1;
-    if (sscanf(line, "+OK %lu %lu %40s %lu %lu %d %ld", &token, &end, id, &second, &db, &t->answers,
-            &t->up_s) < 2)
+    t->members = 0;
+    if (sscanf(line, "+OK %lu %lu %40s %lu %lu %d %ld %1u", &token, &end, id, &second, &db,
+            &t->answers, &t->up_s, &t->members) < 2)
         return false;
     t->token = token;
     t->whole = end;

@@ -16,8 +16,9 @@ struct terms {
     /* what it has of this server's own stream ends there; UINT64_MAX: it is not known to have any */
     uint64_t common, common_db;
     /* what else it says; programs up to 6b70a199 do not, which counts as: */
-    int answers; /* 1: it may answer clients */
-    long up_s;   /* -1; else for how long it has run */
+    int answers;      /* 1: it may answer clients */
+    long up_s;        /* -1; else for how long it has run */
+    unsigned members; /* how many its quorum-members names; 0: up to 5a9b743c it does not say */
     char why[120];
 };
 

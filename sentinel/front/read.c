@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <glob.h>
+#include <inttypes.h>
 #include <limits.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -199,7 +200,11 @@ take_replica(struct reading *r)
     int64_t port = 0;
     if (!g || !number(r, r->argv[3], 0, 65535, &port))
         return false;
-    return member_add(g, r->argv[2], port, &wrong) || bad(r, "%s", wrong);
+    if (!member_add(g, r->argv[2], port, &wrong) && !wrong)
+        log_warning("%s lists the replica %s:%" PRId64 " of %s twice, perhaps by name and by "
+                    "address: it counts once",
+            r->s->settings.file, r->argv[2], port, g->name);
+    return !wrong || bad(r, "%s", wrong);
 }
 
 static bool

@@ -44,14 +44,18 @@ is_listed(const struct member *m)
 }
 
 /* The record's token may be newer than the last lease: the leader has not heard of it, or a change
- * is open. Then the server that got that lease is still the last one that answered clients. */
+ * is open. Then the server that got that lease is still the last one that answered clients. A
+ * cluster also knows it by its previous address, if it has ended before it heard of that lease. */
 bool
 elect_led_last(const struct member *m)
 {
     const struct group *g = m->group;
     uint64_t led = m->orders.led;
-    return m == g->leader ||
-        (led != 0 && (led == g->epoch || (led == g->beat.token && !is_listed(m))) && RULE(MOVED));
+    char leader[ENDPOINT_TEXT];
+    member_address(g->leader, leader);
+    bool moved = led == g->epoch || (led == g->beat.token && !is_listed(m)) ||
+        strcmp(m->former, leader) == 0;
+    return m == g->leader || (led != 0 && moved && RULE(MOVED));
 }
 
 static bool

@@ -9,6 +9,8 @@
 #include <strings.h>
 
 #include "lib/base/clock.h"
+#include "lib/base/xassert.h"
+#include "lib/topology/rule.h"
 #include "sentinel/names.h"
 #include "sentinel/need.h"
 #include "sentinel/peer.h"
@@ -86,6 +88,23 @@ append_follower(struct group *g, struct member *m)
     *end = m;
 }
 
+static bool
+has_name(const struct endpoint *at)
+{
+    return strcmp(at->host, at->ip) != 0;
+}
+
+/* A name stays when the server moves, so it takes the place of an address. */
+static void
+take_name(struct member *m, const struct endpoint *same)
+{
+    xassert(endpoint_is_same(&m->at, same));
+    if (has_name(&m->at) || !has_name(same))
+        return;
+    memcpy(m->at.host, same->host, sizeof m->at.host);
+    endpoint_text(&m->at, m->group->sentinel->settings.announce_names, m->name);
+}
+
 struct member *
 member_add(struct group *g, const char *host, int64_t port, const char **wrong)
 {
@@ -94,8 +113,9 @@ member_add(struct group *g, const char *host, int64_t port, const char **wrong)
     *wrong = wrong_text(&at, endpoint_set(&at, host, port, names), names);
     if (*wrong)
         return NULL;
-    if (member_find(g, &at)) {
-        *wrong = "Duplicate hostname and port for replica.";
+    struct member *known = member_find(g, &at);
+    if (known) {
+        take_name(known, &at);
         return NULL;
     }
     struct member *m = make_member(g, &at, ROLE_FOLLOWER);
@@ -153,6 +173,25 @@ member_remove(struct member *m)
     if (m->group->change.wanted == m)
         m->group->change.wanted = NULL;
     free_member(m);
+}
+
+bool
+group_merge(struct group *g)
+{
+    if (g->change.state != CHANGE_NONE || !RULE(ONE_ENTRY))
+        return false;
+    for (struct member *first = NULL; (first = member_next(g, first));) {
+        for (struct member *m = first; (m = member_next(g, m));) {
+            /* two names have one address only while a name server is late */
+            if (has_name(&first->at) == has_name(&m->at) || !endpoint_is_same(&first->at, &m->at))
+                continue;
+            xassert(m != g->leader);
+            take_name(first, &m->at);
+            member_remove(m);
+            return true;
+        }
+    }
+    return false;
 }
 
 bool

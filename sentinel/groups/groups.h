@@ -20,6 +20,9 @@ unsigned group_count(const struct sentinel *s);
 void group_reset(struct group *g);
 /* The leader is another one now, a follower or somebody new. The old one becomes a follower. */
 void group_switch(struct group *g, const struct endpoint *leader);
+/* Makes one entry of two that name the same server, one by its name and one by its address. That
+ * happens when a name server tells a new address late. True: it has. */
+bool group_merge(struct group *g);
 /* Whom clients are told: the promoted follower as soon as it leads. */
 const struct endpoint *group_leader(const struct group *g);
 /* Who leads, as the engine has it. */
@@ -37,7 +40,7 @@ void record_clear(struct record *r);
 
 /* ---- members ---- */
 
-/* NULL: there is one, or the host is unknown: *wrong. */
+/* NULL: the host or the port is wrong, as *wrong says; or the group has it, and *wrong is NULL. */
 struct member *member_add(struct group *g, const char *host, int64_t port, const char **wrong);
 struct member *member_find(const struct group *g, const struct endpoint *at);
 /* Its address, as lists in the engine have it. */

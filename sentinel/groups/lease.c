@@ -9,6 +9,7 @@
 #include "lib/base/clock.h"
 #include "sentinel/engine/engine.h"
 #include "sentinel/engine/store.h"
+#include "lib/topology/rule.h"
 #include "sentinel/groups/agree.h"
 #include "sentinel/groups/groups.h"
 #include "sentinel/groups/heirs.h"
@@ -119,10 +120,14 @@ lease_has_begun(const struct group *g)
     return g->record.leases && g->beat.revision && !g->beat.begins;
 }
 
+/* A leader that ends in order has no power cut, and may outlive a follower whose death nobody has
+ * noticed yet. So its last renewal names no follower. */
 static bool
 is_linked(const struct member *m)
 {
-    return m->link_up && !m->down && group_leading(m->group) == m->group->leader;
+    const struct member *leader = m->group->leader;
+    return m->link_up && !m->down && group_leading(m->group) == leader &&
+        !(leader->orders.ends && RULE(LAST_LINKS));
 }
 
 /* Does the engine know less, or more, of who follows than is so? */

@@ -52,6 +52,8 @@ orders_take(struct member *m, const struct resp_value *v)
     o->data = lines_number(v->text, "data");
     o->offset = lines_number(v->text, "offset");
     o->complete = lines_number(v->text, "complete") != 0;
+    o->from_files = lines_number(v->text, "from_files") != 0;
+    o->ends = lines_number(v->text, "ends") != 0;
     m->votes = lines_number(v->text, "votes") != 0;
     m->stated = true;
     o->managed = lines_number(v->text, "managed") != 0;

@@ -475,7 +475,10 @@ watch_turn(struct sentinel *s)
     if (s->turned_ms && gap > s->periods.tilt_trigger)
         forgive(s, gap);
     s->turned_ms = now;
-    for (struct group *g = s->groups; g; g = g->next)
+    for (struct group *g = s->groups; g; g = g->next) {
         for (struct member *m = NULL; (m = member_next(g, m));)
             look_after(m);
+        if (s->settings.resolve && group_merge(g))
+            save_file(s);
+    }
 }

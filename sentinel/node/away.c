@@ -11,6 +11,7 @@
 #include "sentinel/engine/way.h"
 #include "sentinel/groups/agree.h"
 #include "sentinel/groups/change.h"
+#include "sentinel/names.h"
 #include "sentinel/need.h"
 #include "sentinel/node/node_leaders.h"
 #include "sentinel/node/tasks_own.h"
@@ -198,7 +199,8 @@ hands_over(struct sentinel *s)
         x->ordered_ms = now;
         change_order(g, NULL); /* if it is refused, again */
     }
-    return ready || has_successor(s);
+    bool names_replicas = names_count(g->beat.linked) > 0 && agree_is_fresh(s); /* lease.c */
+    return ready || has_successor(s) || names_replicas;
 }
 
 /* ---- the task -------------------------------------------------------------------------------- */

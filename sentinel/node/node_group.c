@@ -10,6 +10,7 @@
 #include "sentinel/groups/groups.h"
 #include "sentinel/groups/elect.h"
 #include "sentinel/groups/lease.h"
+#include "sentinel/groups/orders.h"
 #include "sentinel/lines.h"
 #include "sentinel/need.h"
 #include "sentinel/node/node_leaders.h"
@@ -33,15 +34,21 @@ admits(const struct group *g, const char *host, int port)
     return false;
 }
 
-/* Has it lost its region, and heard nothing since of the master, which may have led long behind
- * its files? Not if it followed to the end: then what its files lack is what appendfsync lets a
- * power cut take. */
+/* Has it started from its files, and may the master have led on without it? */
 static bool
-has_files_only(const struct member *m)
+is_behind(const struct member *m)
 {
     const struct group *g = m->group;
-    return !elect_led_last(m) && g->beat.revision && m->orders.at_ms && !m->orders.complete &&
-        !g->leader->orders.at_ms && !elect_is_new(m) && !lease_was_linked(m);
+    const struct orders *own = &m->orders, *master = &g->leader->orders;
+    if (elect_led_last(m) || !g->beat.revision || !own->at_ms || elect_is_new(m) ||
+        (own->complete && !own->from_files))
+        return false;
+    return replica_is_behind(&(struct restart_sight){.ended_in_order = own->complete,
+        .was_linked = lease_was_linked(m),
+        .offset = own->offset,
+        .master_answers = master->at_ms != 0,
+        .master_has_data = !orders_are_blank(master),
+        .master_offset = master->offset});
 }
 
 static bool
@@ -53,7 +60,7 @@ is_old(const struct member *m)
         .down_ms = leader->down ? clock_ms() - leader->down_ms + 1 : 0,
         .timeout_ms = n->timeout_ms,
         .validity = n->validity,
-        .has_files_only = has_files_only(m)});
+        .is_behind = is_behind(m)});
 }
 
 /* NULL: no node is said to be there. */

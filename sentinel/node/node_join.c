@@ -7,12 +7,14 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/log.h"
+#include "lib/topology/rule.h"
 #include "sentinel/engine/engine.h"
 #include "sentinel/engine/grow.h"
 #include "sentinel/groups/agree.h"
 #include "sentinel/groups/groups.h"
 #include "sentinel/names.h"
 #include "sentinel/node/home.h"
+#include "sentinel/node/node_address.h"
 #include "sentinel/node/node_change.h"
 #include "sentinel/node/nodes_conf.h"
 #include "sentinel/node/tasks.h"
@@ -58,8 +60,10 @@ const char *
 node_enter(struct sentinel *s, struct roster *r, void *arg)
 {
     struct node *n = s->node;
-    struct roster_node own = n->self;
     (void)arg;
+    if (roster_find(r, s->id) && RULE(OWN_ADDRESS)) /* a new node has just learned it (meet.h) */
+        node_address_look(s, r);
+    struct roster_node own = n->self;
     if (names_have(r->forgotten, s->id) && !n->invited) {
         n->has_heirs = r->count > 0;
         return FORGOTTEN;

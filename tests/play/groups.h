@@ -6,6 +6,8 @@
  *     groups_net.c       questions of sentinels to servers, and their answers (sentinel/peer.h)
  *     groups_server.c    data servers: what replica/managed.c and replicator/hold.c do with orders
  *     groups_engine.c    engines, each of which answers while most of its members are there (etcd.h)
+ *     groups_names.c     a name server, which may tell new addresses late
+ *     groups_nodes.c     sentinels that are the agents of a cluster's nodes, with sentinel/node's code
  *     groups_world.c     begins, faults, and what must hold at each moment
  */
 #ifndef KVSTASH_TESTS_PLAY_GROUPS_H
@@ -62,21 +64,25 @@ struct server {
     bool redis;       /* a redis-server: it knows no leases, and never leads where others can */
     bool deaf;    /* its replicator stands still: it believes to be linked, and copies nothing */
     int moves;    /* how often it has got another address */
+    int networks; /* how often it has got another IP address, with the same port, as a pod does */
     bool has_two; /* addresses: it names another one than its group does */
     unsigned process; /* which one: no connection outlives it */
     char run_id[SENTINEL_ID + 1];
     struct stored disk;
-    int role;        /* LEADS, ALONE, or whom it follows, */
-    int follows;     /* and the port that it was told */
-    uint64_t held;   /* by this token's order it may lead */
-    uint64_t leads;  /* token under which it leads */
-    uint64_t offset; /* of its data in the stream */
-    int content;     /* which data it has */
-    bool complete;   /* it has all that it acknowledged */
-    bool linked;     /* it follows a leader that answers */
-    int64_t lease;   /* own clock; 0: over, -1: none yet */
-    int64_t acked;   /* own clock: when it last acknowledged something */
-    int64_t spoken;  /* own clock: until when its engine's sentinels had something to say */
+    int role;                          /* LEADS, ALONE, or whom it follows, */
+    int follows;                       /* and the port that it was told, */
+    char follows_ip[INET6_ADDRSTRLEN]; /* and the address */
+    bool from_files;                   /* it has not caught up since it started from them */
+    bool ends;                         /* it has got SIGTERM */
+    uint64_t held;                     /* by this token's order it may lead */
+    uint64_t leads;                    /* token under which it leads */
+    uint64_t offset;                   /* of its data in the stream */
+    int content;                       /* which data it has */
+    bool complete;                     /* it has all that it acknowledged */
+    bool linked;                       /* it follows a leader that answers */
+    int64_t lease;                     /* own clock; 0: over, -1: none yet */
+    int64_t acked;                     /* own clock: when it last acknowledged something */
+    int64_t spoken; /* own clock: until when its engine's sentinels had something to say */
     int64_t down, began;
     int64_t paused; /* until then a redis-server takes no writes (CLIENT PAUSE), */
     int pauser;     /* by this sentinel's order, */
@@ -93,12 +99,15 @@ extern bool servers_vote;
 /* Those that are not there when a play begins: bits. */
 extern unsigned servers_late;
 
-enum kept { KEPT_REGION, KEPT_FILES, KEPT_NOTHING };
+/* KEPT_FILES: after a power cut. KEPT_ALL_FILES: after an orderly end. */
+enum kept { KEPT_REGION, KEPT_FILES, KEPT_NOTHING, KEPT_ALL_FILES };
 void server_end(int i);
 void server_start(int i, enum kept kept);
 /* It has another port from now on, and is not told where that is known. */
 void server_move(int i);
 int server_port(int i);
+/* Valid until the next call for the same server. */
+const char *server_ip(int i);
 /* As it says itself. */
 int server_own_port(int i);
 /* Who has it; -1: nobody any more. */
@@ -110,6 +119,23 @@ bool server_answers(int i); /* clients */
 void server_copy(void);     /* 10 ms pass: followers copy, leases end */
 /* A command of a sentinel. Returns the reply's type (resp_read.h); the text has room for 4,096 bytes. */
 int server_obey(int i, int argc, char *const argv[], char *text);
+
+/* ---- names (groups_names.c) ---- */
+
+/* Servers announce the names "p0", "p1" and "p2", and sentinels use them; set before a play begins. */
+extern bool servers_named;
+/* The name server learns the present addresses. */
+void names_renew(void);
+
+/* ---- nodes (groups_nodes.c) ---- */
+
+/* Sentinel i is the agent of server i, and so many of these nodes are one shard; the others only run
+ * a member of the engine. 0: there is no cluster. Set before a play begins. */
+extern int shard_nodes;
+void agent_open(struct sentinel *s, bool new);
+void agent_turn(struct sentinel *s);
+/* Asks the agent whether its server may end now, as a server does after SIGTERM. */
+bool agent_lets_end(int i);
 
 /* ---- engines (groups_engine.c) ---- */
 

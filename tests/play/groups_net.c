@@ -223,7 +223,9 @@ peer_open(struct ev_loop *loop, const struct endpoint *to, const char *source, S
     const struct sentinel *s = (const struct sentinel *)(const void *)loop; /* groups_world.c */
     p->from = (int)(s - sentinels);
     p->to = SERVER((to->port - SERVER_PORT) % SERVERS);
-    p->process = server_at(to->port) < 0 ? GONE : servers[server_at(to->port)].process;
+    int server = server_at(to->port);
+    bool is_there = server >= 0 && strcmp(to->ip, server_ip(server)) == 0;
+    p->process = is_there ? servers[server].process : GONE;
     p->callbacks = *callbacks;
     return p;
 }

@@ -46,6 +46,23 @@ server_port(int i)
     return SERVER_PORT + i + SERVERS * servers[i].moves;
 }
 
+const char *
+server_ip(int i)
+{
+    static char ip[SERVERS][INET6_ADDRSTRLEN];
+    bool apart = servers_named || shard_nodes; /* else they differ by their ports alone */
+    snprintf(ip[i], sizeof ip[i], "10.%d.0.%d", servers[i].networks, apart ? i + 1 : 1);
+    return ip[i];
+}
+
+/* What it announces. */
+static const char *
+host_of(int i)
+{
+    static const char *const names[SERVERS] = {"p0", "p1", "p2"};
+    return servers_named ? names[i] : server_ip(i);
+}
+
 int
 server_own_port(int i)
 {
@@ -70,8 +87,9 @@ server_move(int i)
 static bool
 names_nobody(const char *addresses)
 {
-    for (const char *a = addresses; (a = strchr(a, ':')); a++)
-        if (server_at(atoi(a + 1)) < 0)
+    char ip[INET6_ADDRSTRLEN];
+    for (int port, n; sscanf(addresses, " %45[^:]:%d%n", ip, &port, &n) == 2; addresses += n)
+        if (server_at(port) < 0 || strcmp(ip, server_ip(server_at(port))) != 0)
             return true;
     return false;
 }
@@ -83,6 +101,7 @@ leave(struct server *x, int role)
 {
     x->role = role;
     x->follows = role >= 0 ? server_port(role) : 0;
+    snprintf(x->follows_ip, sizeof x->follows_ip, "%s", role >= 0 ? host_of(role) : "?");
     x->leads = 0;
     x->lease = 0;
     x->linked = false;
@@ -105,7 +124,7 @@ server_start(int i, enum kept kept)
     int64_t now = play_clock(SERVER(i));
     for (int k = 0; k < SENTINEL_ID; k++)
         x->run_id[k] = "0123456789abcdef"[play_chance() % 16];
-    x->dead = x->stopped = false;
+    x->dead = x->stopped = x->ends = false;
     x->began = x->looked = play_now;
     x->acked = x->spoken = now; /* not known: it may have been a moment ago */
     if (kept == KEPT_NOTHING) {
@@ -114,9 +133,11 @@ server_start(int i, enum kept kept)
         x->offset = 0;
     }
     if (kept != KEPT_REGION) {
-        x->complete = false;
+        x->complete &= kept == KEPT_ALL_FILES;
+        x->from_files = kept != KEPT_NOTHING;
         x->held = 0;
-        x->offset -= x->offset > NOT_FLUSHED ? play_chance() % NOT_FLUSHED : 0;
+        if (kept != KEPT_ALL_FILES && x->offset > NOT_FLUSHED)
+            x->offset -= play_chance() % NOT_FLUSHED;
         leave(x, x->disk.managed ? ALONE : role);
     } else if (x->role == LEADS && x->disk.managed && x->lease <= now) {
         leave(x, ALONE);
@@ -158,10 +179,11 @@ put_state(int i, char *text)
     size_t n = strlen(text);
     if (!x->old)
         snprintf(text + n, TEXT - n,
-            "members:%s\r\nengine_at:%s\r\nsilent_ms:%" PRId64
+            "members:%s\r\nfrom_files:%d\r\nends:%d\r\nengine_at:%s\r\nsilent_ms:%" PRId64
             "\r\nknown_as:%s\r\nleases_ms:%" PRId64 "\r\nsentinels:%s\r\n",
-            x->disk.members, x->disk.engine_at, now > x->spoken ? (now - x->spoken) / MS : 0,
-            x->disk.known_as, x->disk.leases_ms, x->disk.sentinels);
+            x->disk.members, x->from_files, x->ends, x->disk.engine_at,
+            now > x->spoken ? (now - x->spoken) / MS : 0, x->disk.known_as, x->disk.leases_ms,
+            x->disk.sentinels);
     return RESP_BULK;
 }
 
@@ -175,17 +197,17 @@ put_info(int i, char *text)
     for (int f = 0; f < SERVERS && x->role == LEADS; f++)
         if (servers[f].role == i && servers[f].linked && !servers[f].dead)
             n += snprintf(text + n, (size_t)(TEXT - n),
-                "slave%d:ip=10.0.0.1,port=%d,state=online,offset=%" PRIu64 ",lag=0\r\n", f,
+                "slave%d:ip=%s,port=%d,state=online,offset=%" PRIu64 ",lag=0\r\n", f, host_of(f),
                 server_port(f), servers[f].offset);
-    if (x->role == LEADS && x->redis)
+    if (x->role == LEADS && (x->redis || shard_nodes))
         snprintf(text + n, (size_t)(TEXT - n), "master_repl_offset:%" PRIu64 "\r\n", x->offset);
     if (x->role == LEADS)
         return RESP_BULK;
     n += snprintf(text + n, (size_t)(TEXT - n),
         "master_host:%s\r\nmaster_port:%d\r\nmaster_link_status:%s\r\nslave_repl_offset:%" PRIu64
         "\r\nslave_priority:%d\r\nreplica_announced:1\r\n",
-        x->role == ALONE ? "?" : "10.0.0.1", x->role == ALONE ? 0 : x->follows,
-        x->linked ? "up" : "down", x->offset, x->never_leads ? 0 : 100);
+        x->follows_ip, x->role == ALONE ? 0 : x->follows, x->linked ? "up" : "down", x->offset,
+        x->never_leads ? 0 : 100);
     if (!x->linked)
         snprintf(text + n, (size_t)(TEXT - n), "master_link_down_since_seconds:%" PRId64 "\r\n",
             (play_now - x->down) / 1000 / MS);
@@ -207,6 +229,7 @@ begin_to_lead(struct server *x, uint64_t token)
     x->role = LEADS;
     x->leads = x->disk.led = x->disk.data = token;
     x->complete = true;
+    x->from_files = false;
     x->lease = -1;
     x->held = 0;
 }
@@ -245,6 +268,7 @@ take_role(int i, char *const argv[], char *text)
         if (x->role != leader || x->follows != port)
             leave(x, leader);
         x->follows = port; /* nobody may be there any more */
+        snprintf(x->follows_ip, sizeof x->follows_ip, "%s", argv[4]);
         x->held = 0;
     } else if (strcmp(what, "HOLD") == 0) {
         hold(x, token);
@@ -278,8 +302,8 @@ take_lease(int i, int argc, char *const argv[], char *text)
     x->spoken = until;
     x->knows = argc > 5 && !names_nobody(argv[5]);
     for (int k = 0; k < SERVERS; k++) {
-        char address[32];
-        snprintf(address, sizeof address, "10.0.0.1:%d", server_port(k));
+        char address[ENDPOINT_TEXT];
+        snprintf(address, sizeof address, "%s:%d", server_ip(k), server_port(k));
         x->other[k] = argc > 5 && strstr(argv[5], address);
     }
     return put_state(i, text);
@@ -389,7 +413,8 @@ leader_of(int i)
     struct server *x = &servers[i], *l = x->role >= 0 ? &servers[x->role] : NULL;
     bool waits = x->held && play_now - x->down < AWAITS_ORDER;
     if (!l || waits || server_at(x->follows) != x->role || !server_runs(x->role) ||
-        !play_reaches(SERVER(i), SERVER(x->role)) || l->role != LEADS)
+        strcmp(x->follows_ip, host_of(x->role)) != 0 || !play_reaches(SERVER(i), SERVER(x->role)) ||
+        l->role != LEADS)
         return NULL;
     if (l->disk.managed && x->disk.token > l->leads) {
         leave(l, ALONE); /* it has heard of a higher token */
@@ -415,6 +440,7 @@ copy(int i)
         return; /* it hears of no token */
     x->disk.data = l->leads;
     x->complete = l->leads != 0;
+    x->from_files = false;
     x->acked = play_clock(SERVER(i));
     if (l->leads > x->disk.token)
         x->disk.token = l->leads;
@@ -449,7 +475,7 @@ server_copy(void)
     for (int i = 0; i < SERVERS; i++) {
         if (!server_answers(i))
             continue;
-        if (!servers[i].redis || play_now >= servers[i].paused)
+        if (!(servers[i].redis || shard_nodes) || play_now >= servers[i].paused)
             servers[i].offset += STEP / MS;
         if (servers[i].disk.managed)
             prolong(i);

@@ -50,6 +50,8 @@ turn(struct sentinel *s)
     lease_turn(s);
     unwatch_turn(s);
     change_turn(s);
+    if (shard_nodes)
+        agent_turn(s);
 }
 
 void
@@ -106,7 +108,8 @@ sentinel_end(int i)
 {
     struct sentinel *s = &sentinels[i];
     play_actor = i;
-    write_file(i);
+    if (!shard_nodes)
+        write_file(i);
     process[i]++;
     sentinel_runs[i] = false;
     while (s->groups)
@@ -151,10 +154,14 @@ sentinel_start(int i, bool new)
         .reconnect = 15000};
     s->started_ms = clock_ms();
     sentinel_make_id(s->run_id);
-    if (new) {
+    s->settings.resolve = s->settings.announce_names = servers_named;
+    if (new)
         engine_lose(i);
+    if (shard_nodes) {
+        agent_open(s, new);
+    } else if (new) {
         sentinel_make_id(s->id);
-        if (!group_add(s, GROUP, "10.0.0.1", SERVER_PORT, 2, &wrong))
+        if (!group_add(s, GROUP, servers_named ? "p0" : "10.0.0.1", SERVER_PORT, 2, &wrong))
             abort();
     } else {
         read_file(s, &file[i]);
@@ -206,7 +213,7 @@ greet(int i)
         return;
     snprintf(text, sizeof text, "%s", x->disk.members);
     snprintf(name, sizeof name, "%s", x->disk.known_as);
-    snprintf(own, sizeof own, "10.0.0.1/%d/%s", server_own_port(i), x->run_id);
+    snprintf(own, sizeof own, "%s/%d/%s", server_ip(i), server_own_port(i), x->run_id);
     words[n++] = own;
     if (name[0])
         words[n++] = name;
@@ -270,6 +277,7 @@ world_begin(uint64_t seed)
     play_seed(seed);
     network_begin();
     engines_begin();
+    names_renew();
     for (int i = 0; i < SERVERS; i++) {
         if (servers_late & 1u << i) {
             servers[i].dead = true;

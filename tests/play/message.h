@@ -28,7 +28,7 @@ struct message {
     bool yes;         /* ASK: by order. ACK: it has the data. ANSWER: it holds */
     bool alive;       /* ANSWER: it leads, or its leader lives. ACK: it has lost its promises */
     uint64_t leads;   /* ANSWER: the token under which it leads; 0: none */
-    unsigned members; /* ANSWER: the list that it has */
+    unsigned members; /* ANSWER, STREAM: the list that it has */
     struct history log;
     struct election_answer answer;
 };

@@ -441,6 +441,74 @@ split_during_copy(void)
     expect_leader();
 }
 
+static void
+restart_with_list(int i, enum comes_back comes)
+{
+    tally.faults++;
+    voter_end(i, comes);
+    voter_list(i, group.members);
+    start(i);
+}
+
+/* Nobody tells a restarted server whom to follow, and the next one ends only when it does. */
+static void
+expect_follower(int i, int leader)
+{
+    const struct voter *x = &group.server[i];
+    group.unguided = true;
+    play_run(FOUND);
+    group.unguided = false;
+    if (play_leader() == leader && (x->role != FOLLOWS || x->leader != leader))
+        judge_wrong(&tally.nobody, "%d does not follow a leader with another list", i);
+}
+
+/* For a while the servers with the new list, and the sentinels, do not reach the others. */
+static void
+split_by_list(void)
+{
+    for (int a = 0; a < group.n; a++)
+        for (int b = 0; b < group.n; b++)
+            world_cut(a, b, group.server[a].members != group.server[b].members);
+    for (int i = 0; i < group.n; i++)
+        if (is_member(i) && odds(30))
+            voter_order(i);
+    play_run(between(0, 3 * ELECTION_PATIENCE_MS * MS));
+    world_join_all();
+}
+
+/* A StatefulSet of three becomes one of five: the new servers start with the long list, and then the
+ * old ones are restarted with it in turn. */
+static void
+grow_by_two(void)
+{
+    unsigned old = group.members;
+    int leader = play_leader();
+    bool calm = odds(50);
+    if (!group.changes || group.mixed || group.n != 5 || count_members() != 3 ||
+        !is_healthy(leader) || !is_member(leader))
+        return;
+    group.members = (1u << group.n) - 1;
+    tell("the members are to be %x, by restarts", group.members);
+    world_calm(calm);
+    for (int i = 0; i < group.n; i++)
+        if (!(old >> i & 1))
+            restart_with_list(i, WITH_NOTHING);
+    for (int k = 0, i = (int)between(0, group.n); k < group.n; k++, i = (i + 1) % group.n) {
+        if (!(old >> i & 1))
+            continue;
+        leader = play_leader();
+        restart_with_list(i, IN_ORDER);
+        if (!calm)
+            split_by_list();
+        else if (leader >= 0 && leader != i)
+            expect_follower(i, leader);
+        play_run(between(0, 3 * SECOND));
+    }
+    mend();
+    expect_leader();
+    world_calm(false);
+}
+
 /* Does something go on that may yet change the leader? */
 static bool
 is_unsettled(void)
@@ -467,6 +535,8 @@ rest(void)
     world_calm(false);
     if (odds(5))
         split_during_copy();
+    if (odds(30))
+        grow_by_two();
     if (odds(group.changes ? 60 : 5))
         change_list();
 }

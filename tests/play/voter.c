@@ -69,6 +69,7 @@ static void
 count_own_data(struct voter *x)
 {
     x->data = x->leads;
+    x->in_force = (unsigned)__builtin_popcount(x->members);
     x->memory = ELECTION_WHOLE;
     x->may_lack = false;
 }
@@ -139,8 +140,10 @@ lead(int i)
     struct voter *x = &group.server[i];
     bool answers = voter_answers(i);
     x->log.end += (world_now() - x->wrote) / MS;
-    if (answers)
+    if (answers) {
         x->alone_since = world_own(i);
+        x->in_force = (unsigned)__builtin_popcount(x->members);
+    }
     for (int k = 0; k < group.n; k++)
         if (k != i)
             say(i, k,
@@ -148,6 +151,7 @@ lead(int i)
                     .token = x->leads,
                     .clock = world_own(i),
                     .log = x->log,
+                    .members = x->members,
                     .alive = answers});
 }
 
@@ -206,6 +210,7 @@ hear_leader(const struct message *m)
         return; /* a connection keeps the order */
     if (m->token > x->promised)
         x->promised = m->token;
+    x->in_force = (unsigned)__builtin_popcount(m->members);
     x->heard = world_own(m->to);
     x->heard_clock = (uint64_t)m->clock;
     bool differs = history_shared(x->log, m->log) < x->log.end;
@@ -275,6 +280,7 @@ answer(const struct message *m)
             .data = x->data,
             .offset = (uint64_t)x->log.end,
             .led = x->role == LEADS ? 0 : x->led,
+            .in_force = tells ? x->in_force : 0,
             .bound_to = x->bound_to,
             .bound_until_ms = (x->bound_until - own) / MS + 1,
             .alone_ms = tells ? (own - x->alone_since) / MS : -1}};
@@ -302,6 +308,22 @@ ask_all(int i)
                     .yes = x->ordered});
 }
 
+/* As replicator/candidate.c does it. */
+static void
+look_for_leader(struct voter *x, const struct message *m)
+{
+    struct candidacy *c = &x->candidacy;
+    unsigned both = x->members & m->members;
+    bool counts = election_counts(x->members, m->members);
+    if (counts ? m->alive : m->leads != 0 && m->answer.alone_ms < LEASE / MS / 4)
+        c->alive |= 1u << m->from;
+    if (election_names_leader(x->members, m->members, both == x->members || both == m->members) &&
+        m->leads > c->leads && !x->old) {
+        c->leads = m->leads;
+        c->leader = m->from;
+    }
+}
+
 static void
 hear_member(const struct message *m)
 {
@@ -312,7 +334,11 @@ hear_member(const struct message *m)
         x->highest = m->promised;
     x->others_forget |= m->yes;
     if ((c->step != CANDIDACY_ASKS && c->step != CANDIDACY_HOLDS) || m->token != c->token ||
-        m->clock != c->since_ms || !election_counts(x->members, m->members))
+        m->clock != c->since_ms)
+        return;
+    if (m->from != m->to)
+        look_for_leader(x, m);
+    if (!election_counts(x->members, m->members))
         return;
     *a = m->answer;
     a->bound_until_ms += world_own(m->to) / MS;
@@ -320,12 +346,6 @@ hear_member(const struct message *m)
     if (m->from == m->to) {
         c->self = m->from;
         c->election.preferred = 1u << m->from;
-        return;
-    }
-    c->alive |= (m->alive ? 1u : 0u) << m->from;
-    if (m->leads > c->leads && !x->old) {
-        c->leads = m->leads;
-        c->leader = m->from;
     }
 }
 
@@ -554,6 +574,7 @@ voter_start(int i)
     x->data = was.data;
     x->led = was.leads ? was.leads : was.led;
     x->forgets = was.forgets;
+    x->in_force = was.in_force;
     x->log = was.log;
     x->memory = was.old && was.memory == ELECTION_WHOLE ? ELECTION_LACKS : was.memory;
     x->hurt = was.hurt;
@@ -566,6 +587,7 @@ voter_restore(int i, struct history backup)
     struct voter *x = &group.server[i];
     uint64_t highest = x->promised;
     x->log = backup;
+    x->in_force = 0;
     x->comes = IN_ORDER;
     voter_start(i);
     x->promised = election_next_token(highest, true, (uint64_t)(world_now() / SECOND));

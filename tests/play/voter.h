@@ -24,7 +24,8 @@ struct voter {
     bool forgets;       /* it has lost its promises, and made none since */
     struct history log;
     enum election_memory memory;
-    unsigned members; /* its list of them: bits */
+    unsigned members;  /* its list of them: bits */
+    unsigned in_force; /* how many its last leader had */
     /* ---- in its region ---- */
     enum role role;
     int leader;

@@ -62,6 +62,17 @@ def mistakes(w):
         assert says(path)[0] == 0, says(path)
 
 
+def one_replica_twice(w):
+    """A sentinel of 0.4.0 wrote a replica by name and by address when a name server was late."""
+    path = os.path.join(w.leader.dir, "twice.conf")
+    with open(path, "w", encoding="utf-8") as f:
+        f.write(GOOD + "sentinel resolve-hostnames yes\n")
+        for host in "127.0.0.1", "localhost", "127.0.0.1":
+            f.write("sentinel known-replica m %s %d\n" % (host, PORT + 1))
+    status, text = says(path)
+    assert status == 0 and "it counts once" in text, text
+
+
 def takes_what_it_wrote(w):
     """Whatever a command has set, the next start reads. What it could not read is refused."""
     s = w.own[1]
@@ -160,4 +171,4 @@ def changes(w):
         assert own.command(*change) == "OK", change
 
 
-CASES = mistakes, takes_what_it_wrote, includes, changes
+CASES = mistakes, one_replica_twice, takes_what_it_wrote, includes, changes

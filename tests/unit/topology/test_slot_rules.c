@@ -55,7 +55,7 @@ Test(replica_rules, a_replica_that_was_cut_off_for_long_before_its_master_died_i
     cr_assert(replica_is_old(&r));
     r.validity = 0;
     cr_assert(!replica_is_old(&r));
-    r = (struct replica_sight){.timeout_ms = 3000, .validity = 10, .has_files_only = true};
+    r = (struct replica_sight){.timeout_ms = 3000, .validity = 10, .is_behind = true};
     cr_assert(replica_is_old(&r));
 }
 

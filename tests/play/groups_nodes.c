@@ -1,0 +1,203 @@
+/* groups_nodes.c - sentinels as the agents of a cluster's nodes (see groups.h).
+ *
+ * They enter the cluster map, learn their addresses, watch their shard and hand over with the code
+ * of sentinel/node. This file stands in for node_process.c, and for what has to do with slots,
+ * with the links between agents, and with the members of the engine.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "sentinel/engine/engine.h"
+#include "sentinel/engine/grow.h"
+#include "sentinel/engine/members.h"
+#include "sentinel/engine/way.h"
+#include "sentinel/groups/agree.h"
+#include "sentinel/groups/groups.h"
+#include "sentinel/need.h"
+#include "sentinel/node/away.h"
+#include "sentinel/node/home.h"
+#include "sentinel/node/imports.h"
+#include "sentinel/node/mesh.h"
+#include "sentinel/node/node_address.h"
+#include "sentinel/node/node_group.h"
+#include "sentinel/node/node_join.h"
+#include "sentinel/node/node_leaders.h"
+#include "sentinel/node/nodes_conf.h"
+#include "sentinel/node/tasks_own.h"
+#include "sentinel/route.h"
+#include "tests/play/groups.h"
+
+int shard_nodes;
+static struct node nodes[USUAL];
+static struct task tasks[USUAL];
+static char saved_ip[USUAL][INET6_ADDRSTRLEN]; /* the own address in cluster-config-file */
+
+static void
+take_item(struct sentinel *s, const struct store_item *item)
+{
+    if (strncmp(item->key, GROUP_KEY, strlen(GROUP_KEY)) == 0)
+        node_leaders_take(s, item->key + strlen(GROUP_KEY), item);
+    if (strcmp(item->key, NODE_MAP_KEY) == 0)
+        node_take_roster(s, item->value, item->revision);
+}
+
+static void
+restart(struct sentinel *s)
+{
+    s->node->roster.revision = 0;
+    s->node->state = NODE_JOINS;
+    node_leaders_restart(s);
+}
+
+static struct roster_node
+node_of(int i)
+{
+    struct roster_node n = {.port = server_port(i), .bus = SENTINEL_PORT};
+    snprintf(n.id, sizeof n.id, "%040d", i);
+    snprintf(n.group, sizeof n.group, "%040d", i < shard_nodes ? 0 : i);
+    memcpy(n.ip, saved_ip[i], sizeof n.ip);
+    return n;
+}
+
+/* A new node has just met all others. A restarted one knows only itself until it has read the map. */
+void
+agent_open(struct sentinel *s, bool new)
+{
+    static struct node_hooks hooks = {.take = take_item, .restart = restart};
+    int i = (int)(s - sentinels);
+    struct node *n = s->node = &nodes[i];
+    for (int k = 0; k < USUAL && new; k++)
+        snprintf(saved_ip[k], sizeof saved_ip[k], "%s", server_ip(k));
+    roster_clear(&n->roster);
+    free(n->away);
+    *n = (struct node){.state = NODE_JOINS,
+        .self = node_of(i),
+        .timeout_ms = DOWN_AFTER_MS,
+        .validity = 10,
+        .task = &tasks[i]};
+    for (int k = 0; k < USUAL; k++) {
+        const struct roster_node other = node_of(k);
+        if (new || k == i)
+            roster_put(&n->roster, &other);
+    }
+    memcpy(s->id, n->self.id, sizeof s->id);
+    node_group_answer(&hooks);
+    s->hooks = &hooks;
+    away_open(s);
+}
+
+void
+agent_turn(struct sentinel *s)
+{
+    int i = (int)(s - sentinels);
+    node_change_turn(s);
+    node_join_turn(s);
+    if (s->node->state == NODE_MEMBER && i < shard_nodes)
+        node_group_turn(s);
+    node_address_turn(s);
+    memcpy(saved_ip[i], s->node->self.ip, sizeof saved_ip[i]);
+}
+
+bool
+agent_lets_end(int i)
+{
+    static char away[] = "AWAY", end[] = "END", *words[] = {away, end, NULL};
+    play_actor = i;
+    tasks[i].words = words;
+    tasks_away(&sentinels[i]);
+    return strcmp(tasks[i].how, "done") == 0;
+}
+
+/* ---- what else the agent's modules call ------------------------------------------------------ */
+
+bool
+route_source(const char *other, char ip[INET6_ADDRSTRLEN])
+{
+    (void)other;
+    snprintf(ip, INET6_ADDRSTRLEN, "%s", server_ip(play_actor));
+    return true;
+}
+
+bool
+tasks_leader_knows(const struct member *m)
+{
+    return member_is_in(m->group->record.members, m);
+}
+
+#pragma GCC diagnostic ignored "-Wunused-parameter"
+
+uint64_t
+home_touch(struct sentinel *s)
+{
+    return 0;
+}
+
+void
+home_strikes(struct sentinel *s)
+{
+}
+
+void
+imports_look(struct sentinel *s)
+{
+}
+
+void
+mesh_tell(struct sentinel *s, int64_t revision)
+{
+}
+
+void
+mesh_share(struct sentinel *s, const json_t *roster, int64_t revision)
+{
+}
+
+int64_t
+mesh_silent_ms(const struct sentinel *s, const char *id)
+{
+    return INT64_MAX;
+}
+
+bool
+nodes_conf_save(struct sentinel *s)
+{
+    abort();
+}
+
+void
+engine_drop(struct sentinel *s)
+{
+    abort();
+}
+
+void
+tasks_close_others(struct sentinel *s)
+{
+    abort();
+}
+
+bool
+grow_leave(struct sentinel *s)
+{
+    abort();
+}
+
+const struct members *
+members_look(struct sentinel *s)
+{
+    abort();
+}
+
+unsigned
+way_lost(const struct sentinel *s, int64_t before_ms, int64_t most_ms, unsigned *others)
+{
+    abort();
+}
+
+void
+http_post(struct http *h, const char *url, json_t *question, const struct http_keys *keys,
+    long timeout_ms, http_done *done, void *arg)
+{
+    abort();
+}

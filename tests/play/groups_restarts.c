@@ -1,0 +1,232 @@
+/* groups_restarts.c - servers that are restarted in turn and come back with new addresses, as pods
+ * do (see groups.h). Like test_groups.c, of whose program it is a part.
+ *
+ * The leader takes a write every 10 ms. In these plays no disk is lost, so every write that a leader
+ * has acknowledged must be there when the next one answers.
+ */
+#include <criterion/criterion.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "sentinel/groups/groups.h"
+#include "sentinel/node/node.h"
+#include "tests/play/groups.h"
+
+#define SEEDS 20
+#define BEGIN_MS 20000
+#define STEP_MS 10
+#define PATIENCE_MS 5000 /* a master waits so long for a successor; less than the default */
+#define BACK_MS 30000    /* until a shard whose nodes all run has a master again */
+
+static uint64_t seed, last_seed;
+static uint64_t acknowledged; /* the offset behind the last write */
+
+#define EXPECT(condition, what) cr_assert(condition, "seed %lu: " what, (unsigned long)seed)
+
+static bool
+next_seed(void)
+{
+    const char *only = getenv("PLAY_SEED"), *many = getenv("PLAY_SEEDS");
+    if (seed++ == 0) {
+        seed = only ? strtoull(only, NULL, 10) : 1;
+        last_seed = seed + (many ? strtoull(many, NULL, 10) : only ? 1 : SEEDS);
+    }
+    if (seed >= last_seed)
+        return false;
+    play_tells = getenv("PLAY_TELLS") != NULL;
+    servers_late = shard_nodes == 2 ? 1u << 2 : 0;
+    world_begin(seed);
+    play_run_ms(BEGIN_MS);
+    EXPECT(server_answers(0), "the new group has no leader");
+    acknowledged = world_two = 0;
+    return true;
+}
+
+static void
+run(int64_t ms)
+{
+    for (; ms > 0; ms -= STEP_MS) {
+        play_run_ms(STEP_MS);
+        int leader = world_leader();
+        if (leader < 0)
+            continue;
+        if (servers[leader].offset < acknowledged)
+            EXPECT(false, "acknowledged writes are lost");
+        acknowledged = servers[leader].offset;
+    }
+}
+
+static void
+expect_leader(void)
+{
+    for (int ms = 0; ms < BACK_MS && world_leader() < 0; ms += STEP_MS)
+        run(STEP_MS);
+    EXPECT(world_leader() >= 0, "nobody leads");
+    EXPECT(world_two == 0, "two servers answered");
+}
+
+/* ---- a cluster's nodes ----------------------------------------------------------------------- */
+
+static void
+kill_node(int i)
+{
+    server_end(i);
+    sentinel_end(i);
+}
+
+/* SIGTERM, as master/ending.c takes it: the agent hands over, and then replicas get the rest. */
+static void
+end_node(int i, int64_t patience_ms)
+{
+    servers[i].ends = true;
+    for (; patience_ms > 0 && !agent_lets_end(i); patience_ms -= 10 * STEP_MS)
+        run(10 * STEP_MS);
+    servers[i].paused = INT64_MAX;
+    run(2 * STEP_MS);
+    kill_node(i);
+    servers[i].paused = 0;
+}
+
+static void
+start_node(int i, enum kept kept, bool moves)
+{
+    servers[i].networks += moves;
+    server_start(i, kept);
+    sentinel_start(i, false);
+}
+
+/* What /ready says. */
+static bool
+is_ready(int i)
+{
+    return server_answers(i) || (servers[i].linked && !servers[i].from_files);
+}
+
+/* Nobody waits until a node is ready: the next one ends at any time. */
+Test(restarts, nodes_restart_in_turn_and_lose_no_write)
+{
+    for (shard_nodes = 2; next_seed(); shard_nodes = 2 + (int)(seed % 2)) {
+        for (int turn = 2 * shard_nodes - 1; turn >= 0; turn--) {
+            int i = turn % shard_nodes;
+            end_node(i, play_chance() % 2 ? PATIENCE_MS : 0);
+            run(play_between(0, 8000));
+            start_node(i, KEPT_ALL_FILES, play_chance() % 4 != 0);
+            run(play_between(0, play_chance() % 2 ? 200 : 5000));
+        }
+        expect_leader();
+    }
+}
+
+Test(restarts, a_master_hands_over_to_a_replica_that_has_just_moved)
+{
+    for (shard_nodes = 2; next_seed();) {
+        end_node(1, PATIENCE_MS);
+        run(play_between(0, 2000));
+        start_node(1, KEPT_ALL_FILES, true);
+        run(1000);
+        end_node(0, PATIENCE_MS);
+        run(500);
+        EXPECT(server_answers(1), "the master has ended, and its replica does not lead");
+    }
+}
+
+Test(restarts, a_rolling_update_that_waits_for_each_node_comes_to_its_end)
+{
+    for (shard_nodes = 2; next_seed(); shard_nodes = 2 + (int)(seed % 2)) {
+        for (int turn = 2 * shard_nodes - 1; turn >= 0; turn--) {
+            int i = turn % shard_nodes;
+            end_node(i, PATIENCE_MS);
+            run(play_between(500, 8000));
+            EXPECT(world_leader() >= 0, "a node has ended, and nobody leads");
+            start_node(i, KEPT_ALL_FILES, true);
+            for (int ms = 0; ms < BACK_MS && !is_ready(i); ms += STEP_MS)
+                run(STEP_MS);
+            EXPECT(is_ready(i), "a node does not become ready");
+        }
+    }
+}
+
+Test(restarts, a_replica_that_ended_first_waits_for_its_master)
+{
+    for (shard_nodes = 2; next_seed();) {
+        end_node(1, PATIENCE_MS);
+        run(play_between(100, 2000));
+        end_node(0, 0);
+        start_node(1, KEPT_ALL_FILES, seed % 2);
+        run(BACK_MS);
+        start_node(0, KEPT_ALL_FILES, seed % 4 < 2);
+        expect_leader();
+    }
+}
+
+/* The master's files may lack its last writes, but the replica's lack more. */
+Test(restarts, a_replica_that_ended_first_yields_to_a_master_that_was_killed)
+{
+    for (shard_nodes = 2; next_seed();) {
+        end_node(1, PATIENCE_MS);
+        run(play_between(500, 2000));
+        kill_node(0);
+        start_node(0, KEPT_FILES, false);
+        acknowledged = servers[0].offset;
+        start_node(1, KEPT_ALL_FILES, false);
+        expect_leader();
+    }
+}
+
+/* The master ends before anybody holds the replica for down. */
+Test(restarts, a_replica_that_was_killed_waits_for_a_master_that_ended_in_order)
+{
+    for (shard_nodes = 2; next_seed();) {
+        kill_node(1);
+        run(play_between(100, 300));
+        end_node(0, 1500);
+        start_node(1, KEPT_FILES, seed % 2);
+        run(BACK_MS);
+        start_node(0, KEPT_ALL_FILES, false);
+        expect_leader();
+    }
+}
+
+Test(restarts, a_replica_leads_if_its_master_does_not_return_from_their_power_cut)
+{
+    for (shard_nodes = 2; next_seed();) {
+        kill_node(0);
+        kill_node(1);
+        start_node(1, KEPT_FILES, seed % 2);
+        expect_leader();
+    }
+}
+
+/* ---- a group with names ---------------------------------------------------------------------- */
+
+static bool
+lists_a_server_twice(const struct group *g)
+{
+    for (const struct member *a = NULL; (a = member_next(g, a));)
+        for (const struct member *b = a; (b = member_next(g, b));)
+            if (endpoint_is_same(&a->at, &b->at))
+                return true;
+    return false;
+}
+
+/* Sentinels do not reach the server under its name, so it tells them its address. */
+Test(restarts, the_name_server_tells_a_new_address_late)
+{
+    servers_named = servers_vote = true;
+    next_seed(); /* only one: endpoint.c would keep its answers for the next world */
+    for (int round = 0; round < SEEDS; round++) {
+        int i = 1 + round % 2;
+        server_end(i);
+        servers[i].networks++;
+        server_start(i, KEPT_ALL_FILES);
+        play_run_ms(play_between(5000, 20000));
+        names_renew();
+        play_run_ms(10000);
+        for (int s = 0; s < USUAL; s++) {
+            const struct group *g = sentinels[s].groups;
+            EXPECT(!lists_a_server_twice(g), "a sentinel lists one server twice");
+            for (const struct member *m = NULL; (m = member_next(g, m));)
+                EXPECT(m->at.host[0] == 'p' && !m->down, "a sentinel has lost a server's name");
+        }
+    }
+}
