@@ -5,6 +5,8 @@
 #include "telemetry/exporter/health.h"
 
 #include "lib/base/clock.h"
+#include "replication/cluster/cluster.h"
+#include "replication/replica/votes.h"
 #include "runtime/server/control.h"
 
 #define STILL_S 30 /* a worker without a sign of life for so long hangs */
@@ -56,12 +58,45 @@ health_is_live(const struct engine *e, struct buf *why)
     return finish(why, still < workers);
 }
 
+/* This process takes no part in the change of maps, so it may read the previous one. */
+static bool
+is_in_cluster(const struct engine *e)
+{
+    const struct cluster_sh *s = cluster_shared(e->control);
+    uint64_t now = atomic_load(&s->now);
+    return now != 0 && (s->map[now % 2].nodes > 1 || s->map[now % 2].assigned > 0);
+}
+
+/* Why the next server of its group or cluster must not end yet; NULL: it may. A node judges only
+ * itself: else one lost shard would take all nodes out of service. */
+static const char *
+why_group_waits(const struct engine *e)
+{
+    const struct votes_sh *v = votes_shared(e->control);
+    const struct replica_sh *r = replica_shared(e->control);
+    if (e->cluster && !is_in_cluster(e))
+        return "this node is in no cluster yet";
+    if (!votes_needs_lease(e))
+        return NULL;
+    const struct replica_role role = replica_role(r);
+    if (!role.host[0])
+        return votes_has_lease(e) ? NULL : "this primary has no lease, so it answers no client";
+    if (votes_is_alone(&role))
+        return "this server neither leads nor follows a primary";
+    if (atomic_load(&r->leader.state) != LEADER_CONNECTED)
+        return "this replica has no link to its primary, or waits for a full copy";
+    if (!atomic_load(&v->complete) || atomic_load(&v->from_files))
+        return "this replica has not caught up with its primary";
+    return NULL;
+}
+
 bool
 health_is_ready(const struct engine *e, struct buf *why)
 {
     const struct control_sh *c = e->control;
     bool loads = loading_is_partial(&c->loading);
     bool ends = atomic_load(&c->persist.refuse_writes) & PERSIST_REFUSE_ENDING;
+    const char *waits = why_group_waits(e);
     unsigned up = 0;
     for (unsigned w = 0; w < c->workers; w++)
         up += atomic_load(&e->region->slots[w].state) == SHM_PROC_UP;
@@ -71,5 +106,7 @@ health_is_ready(const struct engine *e, struct buf *why)
         buf_append_str(why, "the server ends\n");
     if (up == 0)
         buf_printf(why, "none of %u workers serves\n", c->workers);
-    return finish(why, !loads && !ends && up > 0);
+    if (waits)
+        buf_printf(why, "%s\n", waits);
+    return finish(why, !loads && !ends && up > 0 && !waits);
 }

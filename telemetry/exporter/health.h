@@ -17,6 +17,7 @@ void health_look(const struct engine *e);
  * line for each reason, or "ok". */
 bool health_is_live(const struct engine *e, struct buf *why);
 /* False: clients would not be served now: data are loaded, the server ends, no worker is up.
+ * A server of a group or a cluster must also lead with a lease, or follow with a complete copy.
  * Likewise. */
 bool health_is_ready(const struct engine *e, struct buf *why);
 
