@@ -547,7 +547,7 @@ tell_who_reads_metrics(void)
     if (!where[0])
         return;
     place_split(where, address);
-    if (settings_text(&settings, PARAM_REQUIREPASS)[0] || !is_reachable(address))
+    if (!users_are_open() || !is_reachable(address))
         return;
     if (settings_number(&settings, PARAM_PROTECTED_MODE) && settings_number(&settings, PARAM_PROMETHEUS_TLS) &&
         settings_number(&settings, PARAM_TLS_AUTH_CLIENTS))
@@ -635,7 +635,7 @@ start(struct serve *s)
     if (!handover_may_return()) /* else it is for the way back that signals are watched */
         deaths_watch_master(&heritage);
     s->load = (struct start_load){.heritage = &heritage, .children = &children, .dir = settings_text(&settings, PARAM_DIR),
-        .nameless = data.nameless};
+        .nameless = data.nameless, .backup = data.backup};
     if (data.choice.what == BOOT_LOAD)
         start_load_begin(&s->load, &data.choice);
 }

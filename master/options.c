@@ -20,7 +20,7 @@ const struct option_row option_rows[] = {
     [OPTION_REDIS_CONF] = {"redis-conf", '\0', "FILE", "Read the configuration from a redis.conf, whatever it looks like.", -1},
     [OPTION_TEST_CONFIG] = {"test-config", 't', NULL, "Check the configuration, report its mistakes, and exit.", -1},
     [OPTION_RESTORE_FROM] = {"restore-from", 'r', "FILE",
-        "Begin with the data of FILE, whatever else there is: a snapshot, a log's manifest, directory or file, or a copy of a data directory.", -1},
+        "Begin with the data of FILE, unless they were restored here already: a snapshot, a log's manifest, directory or file, or a copy of a data directory.", -1},
     [OPTION_CHECK_REGION] = {"check-region", '\0', NULL, "Check the region's file while no server runs, report its content, and exit.", -1},
     [OPTION_REGIONS] = {"regions", '\0', NULL,
         "List the regions in shared memory: size, age, whether a server runs, data directory. Then exit.", -1},

@@ -19,6 +19,7 @@
 #include "master/handover.h"
 #include "master/identity.h"
 #include "master/resize.h"
+#include "master/restored.h"
 #include "master/start_load.h"
 #include "persist/prove.h"
 #include "persist/region_save.h"
@@ -122,10 +123,29 @@ fit_workers(struct start_data *d, unsigned most, uint64_t bytes)
 
 /* ---- the choice ---------------------------------------------------------------------------------- */
 
+/* A backup counts once, unless the directory has nothing else to start from. */
+static void
+choose_backup(struct start_data *d, struct boot_facts *facts, const struct survey_names *names)
+{
+    static struct survey_file named;
+    enum loading_source source = survey_named(&named, d->restore_from, names);
+    uint64_t checksum = source == LOADING_NOTHING ? 0 : restored_checksum(&named);
+    if (d->choice.what != BOOT_EMPTY && restored_is_noted(names->dir, checksum)) {
+        log_warning("--restore-from has no effect: %s was restored here already, and the newer "
+                    "data count. To restore it again delete %s/" RESTORED_NAME,
+            d->restore_from, names->dir);
+        d->restore_from = NULL;
+        return;
+    }
+    facts->named = &named;
+    facts->forced = source;
+    d->backup = checksum;
+    boot_decide(&d->choice, facts);
+}
+
 bool
 start_data_choose(struct start_data *d)
 {
-    static struct survey_file named;
     struct shm_error e;
     const struct region_wish w = start_data_wish(d);
     const struct survey_names names = names_of_files(d);
@@ -137,11 +157,9 @@ start_data_choose(struct start_data *d)
         .goes_on = handover_has_come(),
         .appendonly = settings_number(d->settings, PARAM_APPENDONLY) != 0,
         .files = &d->files};
-    if (d->restore_from) {
-        facts.named = &named;
-        facts.forced = survey_named(&named, d->restore_from, &names);
-    }
     boot_decide(&d->choice, &facts);
+    if (d->restore_from)
+        choose_backup(d, &facts, &names);
     if (d->choice.what == BOOT_REFUSE) {
         fail(d, "%s", d->choice.text);
         return leave(d);

@@ -23,6 +23,7 @@ struct start_data {
         *heritage; /* gets its loaders, and may lose workers for whom the region has no room */
     struct shm_region *region;
     const char *restore_from; /* a file; NULL: the newest data count */
+    uint64_t backup;          /* its checksum (restored.h), if this start loads it; else 0 */
     bool nameless;            /* the data directory can hold nothing, and nothing is asked of it */
     /* what came of it */
     struct boot_choice choice;

@@ -5,12 +5,14 @@
  */
 #include "master/start_load.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "lib/base/clock.h"
 #include "lib/base/log.h"
 #include "master/identity.h"
+#include "master/restored.h"
 #include "master/limits.h"
 #include "replication/replica/replica.h"
 #include "runtime/server/control.h"
@@ -124,6 +126,9 @@ end(struct start_load *s)
         atomic_store(&h->ticket, ticket + 1);
     if (!s->nameless && !identity_write(s->heritage->region, s->dir, &e))
         return e.text;
+    if (s->backup && !s->nameless && !restored_note(s->dir, s->backup))
+        log_warning("%s/" RESTORED_NAME " cannot be written: %s; the next start with --restore-from loads the backup again", s->dir,
+            strerror(errno));
     if (atomic_load(&l->goes_on) && is_wanted(s) && !persist_start_log(s->heritage->region, heritage_rings(s->heritage), PERSIST_START_FILES, &e))
         return e.text;
     atomic_store(&l->keys, SUM(l, keys));

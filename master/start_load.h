@@ -18,6 +18,7 @@ struct start_load {
     struct children *children;
     const char *dir;
     bool nameless; /* it can hold no identity */
+    uint64_t backup; /* checksum of the file that --restore-from names (restored.h); 0: none */
     int64_t told_ns;
     bool runs;
 };

@@ -1,0 +1,65 @@
+/* restored.c - see restored.h. */
+#include "master/restored.h"
+
+#include <fcntl.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "lib/base/crc.h"
+#include "lib/base/fd.h"
+
+#define FNV_PRIME UINT64_C(0x100000001b3) /* of the hash FNV-1a with 64 bits */
+
+uint64_t
+restored_checksum(const struct survey_file *backup)
+{
+    char piece[64 << 10];
+    ssize_t n;
+    uint64_t sum = crc64(backup->bytes, &backup->ticket, sizeof backup->ticket);
+    int fd = open(backup->path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0)
+        return 0;
+    sum = crc64(sum, backup->lineage, sizeof backup->lineage);
+    /* Not crc64: a snapshot ends with that, so all snapshots of one length would have one sum. */
+    while ((n = read(fd, piece, sizeof piece)) > 0)
+        for (ssize_t i = 0; i < n; i++)
+            sum = (sum ^ (unsigned char)piece[i]) * FNV_PRIME;
+    close(fd);
+    return n < 0 ? 0 : sum | 1;
+}
+
+static int
+open_note(const char *dir, int flags)
+{
+    char path[PATH_MAX];
+    snprintf(path, sizeof path, "%s/" RESTORED_NAME, dir);
+    return open(path, flags | O_CLOEXEC | O_NOFOLLOW, 0644);
+}
+
+bool
+restored_is_noted(const char *dir, uint64_t checksum)
+{
+    char line[32] = "";
+    uint64_t noted;
+    int fd = open_note(dir, O_RDONLY);
+    if (fd < 0)
+        return false;
+    bool has = read(fd, line, sizeof line - 1) > 0 && sscanf(line, "%16" SCNx64, &noted) == 1;
+    close(fd);
+    return has && checksum != 0 && noted == checksum;
+}
+
+bool
+restored_note(const char *dir, uint64_t checksum)
+{
+    char line[32];
+    int n = snprintf(line, sizeof line, "%016" PRIx64 "\n", checksum);
+    int fd = open_note(dir, O_WRONLY | O_CREAT | O_TRUNC);
+    if (fd < 0)
+        return false;
+    bool written = fd_write_all(fd, line, (size_t)n) && fsync(fd) == 0;
+    close(fd);
+    return written && fd_sync_directory(dir);
+}
