@@ -6,6 +6,7 @@
 # that they use, and kvstash takes `redis-server --appendonly yes` itself, which then serves on port 6379.
 #
 # kvstash-sentinel FILE: the file begins with the lines in KVSTASH_SENTINEL, and is the sentinel's from then on.
+# A later start with other lines says that they have no effect.
 set -eu
 
 # Secrets of Docker and Kubernetes are files: KVSTASH_REQUIREPASS_FILE=/run/secrets/password.
@@ -62,9 +63,19 @@ take_server() {
     start $program "$@"
 }
 
+# The sentinel rewrites its file, so FILE.seed keeps the lines that the file began with.
+seed_sentinel() {
+    if [ ! -e "$1" ]; then
+        (umask 077 && printf '%s\n' "$KVSTASH_SENTINEL" | tee "$1.seed" >"$1")
+    elif [ "$(cat "$1.seed" 2>/dev/null)" != "$(printf '%s' "$KVSTASH_SENTINEL")" ]; then
+        echo "KVSTASH_SENTINEL has no effect, because $1 exists and may have begun with other lines:" \
+            "change that file, or delete it to begin with KVSTASH_SENTINEL" >&2
+    fi
+}
+
 start() {
-    if [ "$1" = kvstash-sentinel ] && [ "${KVSTASH_SENTINEL:-}" ] && [ ! -e "${2:-}" ]; then
-        (umask 077 && printf '%s\n' "$KVSTASH_SENTINEL" >"$2")
+    if [ "$1" = kvstash-sentinel ] && [ "${KVSTASH_SENTINEL:-}" ]; then
+        seed_sentinel "${2:-}"
     fi
     exec "$@"
 }
