@@ -215,8 +215,10 @@ def new_addresses(machines):
 
 
 def a_master_stays_away(machines):
-    """Its replica leads from an address that the master has never seen."""
-    _, *others = [(m, port) for m in machines.values() for port in PORTS]  # clients ask the first
+    """Its replica has only its files, so it waits for an order. Then it leads from an address that
+    the master has never seen."""
+    nodes = [(m, port) for m in machines.values() for port in PORTS]
+    others = nodes[1:]  # clients ask the first
 
     def say(node, command):
         return node[0].run("redis-cli -p %d %s" % (node[1], command), may_fail=True)
@@ -226,8 +228,13 @@ def a_master_stays_away(machines):
     harness.wait_for("it is told to lead", lambda: say(master, "cluster failover") == "OK")
     harness.wait_for("it leads", lambda: say(master, "role").startswith("master"))
     harness.wait_for("the old one follows", lambda: is_whole(machines))
+    its_id = say(master, "cluster myid")
+    replica = next(node for node in nodes if "myself,slave " + its_id in say(node, "cluster nodes"))
     shut_down(machines)
     start_at(machines, ["10.0.0.31", "10.0.0.32", "10.0.0.33"], with_names=True, without=master)
+    log = "cat /var/log/kvstash/%d.log" % replica[1]
+    harness.wait_for("it waits", lambda: "CLUSTER FAILOVER FORCE" in replica[0].run(log))
+    harness.wait_for("it takes the order", lambda: say(replica, "cluster failover force") == "OK")
     harness.wait_for("the cluster's data", lambda: has(machines, "named"))
 
 
