@@ -310,6 +310,7 @@ pay_expiry(struct rdb_write *w)
     if (!w->now.owes_expiry)
         return;
     w->now.owes_expiry = false;
+    buf_truncate(&w->scratch, 0); /* put_view may have left the field's name in it */
     type_save_timed_behind(&w->scratch, w->large_form, w->now.expiry_ms);
     put_scratch(w);
 }

@@ -144,6 +144,18 @@ def active_times_of_a_large_stream():
             assert redis.command("XLEN", "s") == redis.command("XLEN", "copy") == 3000
 
 
+def hash_with_long_names_and_values():
+    """A snapshot writes a long value in pieces, behind a name that may lie in pieces too."""
+    sizes = 1, 9000, 70000
+    with harness.Kvstash() as server:
+        for name in sizes:
+            for value in sizes:
+                server.command("HSET", "h", "%d:" % value + "n" * name, "v" * value)
+        before = contents.read(server)
+        assert server.command("DEBUG", "RELOAD") == "OK"
+        assert contents.difference(before, contents.read(server)) is None
+
+
 def diverged_replica_copies_anew():
     """Each kind of fault at a replica of its own, so that their pauses pass together."""
     streams = [encoded(["SET k x", "MULTI", "SET half 1", "INCR k", "EXEC"]),
@@ -166,7 +178,7 @@ def diverged_replica_copies_anew():
 
 def main():
     for case in (same_forms, failed_commands_are_counted_and_kept, active_times_of_a_large_stream,
-                 diverged_replica_copies_anew):
+                 hash_with_long_names_and_values, diverged_replica_copies_anew):
         harness.case(case)
 
 
