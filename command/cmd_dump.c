@@ -247,7 +247,10 @@ cmd_restore(struct cmd *c)
         c->tx->want = SHM_WANT_HEAP;
         break;
     case TYPE_RDB_UNKNOWN:
-        cmd_error(c, "ERR the value is sound, but type '%s' has no commands here yet", d.type_name);
+        if (d.limit)
+            cmd_error(c, "ERR the value is beyond a limit: %s", d.limit);
+        else
+            cmd_error(c, "ERR the value is sound, but type '%s' has no commands here yet", d.type_name);
         break;
     }
     type_rdb_close(&d);

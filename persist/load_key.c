@@ -83,13 +83,6 @@ set_clock(const struct load_keys *k, const struct load_key *key, const struct ke
         evict_restore(k->cmd.engine, ref->place.clock, key->idle_s, key->freq);
 }
 
-bool
-load_key_is_foreign(unsigned form, uint64_t module)
-{
-    unsigned type;
-    return !type_rdb_type(form, module, &type);
-}
-
 enum load_key_result
 load_key(struct load_keys *k, const struct load_key *key)
 {

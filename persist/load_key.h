@@ -24,7 +24,6 @@ enum load_key_result {
     LOAD_KEY_EMPTY,   /* a value without elements: passed over, as Redis does */
     LOAD_KEY_THERE,   /* the key is there already */
     LOAD_KEY_DAMAGED, /* *wrong and *wrong_at tell; the keyspace is of no use any more */
-    LOAD_KEY_FOREIGN, /* a type that this version does not have */
     LOAD_KEY_MEMORY,  /* of the region, or private */
 };
 
@@ -41,8 +40,7 @@ struct load_keys {
 
 void load_keys_init(struct load_keys *k, struct engine *e, struct session *s, const void *image, size_t n);
 void load_keys_free(struct load_keys *k);
-/* Is a value of this form (one that rdb_form knows) not for load_key? */
-bool load_key_is_foreign(unsigned form, uint64_t module);
+/* The value is none that load_foreign_key names. */
 enum load_key_result load_key(struct load_keys *k, const struct load_key *key);
 /* What load_key would say, but that there is enough memory. Outside any transaction; of the key's `owned` nothing is used. */
 enum load_key_result load_key_check(struct load_keys *k, const struct load_key *key);

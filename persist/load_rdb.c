@@ -19,6 +19,7 @@
 #include "lib/format/rdb_in.h"
 #include "runtime/lua/function_engine.h"
 #include "runtime/lua/function_store.h"
+#include "persist/load_foreign.h"
 #include "persist/load_key.h"
 #include "runtime/server/control.h"
 
@@ -30,11 +31,13 @@
 #define BYTES_A_KEY 16u  /* of a file, at least, where the index is made for all of them */
 #define PRESIZE_MIN 64u  /* keys of a shard that the index is made for at once */
 #define TOLD_EVERY 1024u /* records between two looks at the others */
+#define NAMED_MAX 20u    /* of what a loader leaves out, the log names so many, and counts the rest */
 
 struct load {
     struct loader *l;
     const struct load_file *f;
     bool in_aof, skip_foreign;
+    char skip_modules[PARAM_TEXT_MAX];
     struct functions *functions; /* those of the file, and what was there if it stays; NULL: none came yet */
     int64_t now_ms;
     struct rdb_in in;
@@ -49,7 +52,7 @@ struct load {
     uint64_t ticket;
     size_t wrong_at; /* the lowest place where something is wrong; SIZE_MAX: nothing is */
     struct buf wrong;
-    const char *remedy;
+    char remedy[256];
 };
 
 /* ---- errors ------------------------------------------------------------------------------------------------------------------- */
@@ -62,7 +65,7 @@ fail(struct load *d, size_t at, struct buf *text, const char *remedy)
         struct buf behind = d->wrong;
         d->wrong = *text;
         d->wrong_at = at;
-        d->remedy = remedy;
+        snprintf(d->remedy, sizeof d->remedy, "%s", remedy);
         *text = behind;
     }
     buf_destroy(text);
@@ -118,6 +121,30 @@ fail_key(struct load *d, const struct load_key *key, size_t at, const char *what
     return fail(d, key->from, &text, remedy);
 }
 
+/* Leaves out what was just read if the settings allow it, and fails if not. key NULL: it is no key. */
+static enum load_result
+take_foreign(struct load *d, const struct load_foreign *f, const struct load_key *key)
+{
+    struct buf text;
+    char remedy[sizeof d->remedy];
+    bool skips = d->skip_foreign || load_foreign_is_named(f, d->skip_modules);
+    if (skips && (++d->skipped > NAMED_MAX || d->l->checks))
+        return LOAD_DONE;
+    buf_init(&text);
+    buf_printf(&text, "byte %lu: %s (", (unsigned long)d->in.from, f->why);
+    if (key)
+        print_key(key, &text);
+    buf_printf(&text, "%stype %s)", key ? ", " : "", f->type);
+    if (skips) {
+        log_warning("%s: left out: %.*s", d->f->path, (int)buf_pending(&text), buf_failed(&text) ? "" : buf_head(&text));
+        buf_destroy(&text);
+        return LOAD_DONE;
+    }
+    snprintf(remedy, sizeof remedy, "load it with redis-server, or leave out such data of this module with rdb-skip-modules %s, "
+        "or of all modules with rdb-skip-unknown yes", f->module);
+    return fail(d, d->in.from, &text, remedy);
+}
+
 /* ---- keys --------------------------------------------------------------------------------------------------------------------- */
 
 static enum load_result
@@ -134,11 +161,6 @@ took(struct load *d, const struct load_key *key, enum load_key_result got)
         return fail_key(d, key, key->from, "a key stands twice", LOADER_REMEDY_CHECK);
     case LOAD_KEY_DAMAGED:
         return fail_key(d, key, d->keys.wrong_at, d->keys.wrong, LOADER_REMEDY_CHECK);
-    case LOAD_KEY_FOREIGN:
-        d->skipped++;
-        return d->skip_foreign ? LOAD_DONE
-                               : fail_key(d, key, key->from, "a value of a type that this version does not have",
-                                     "load it with redis-server, or leave such keys out with rdb-skip-unknown yes");
     case LOAD_KEY_MEMORY:
         break;
     }
@@ -259,8 +281,9 @@ take_key(struct load *d)
     struct load_key *key = &d->batch[d->n];
     *key = (struct load_key){.name = d->in.key, .position = position, .shard = shard, .db = (unsigned)d->in.db, .form = d->in.type, .module = d->in.module,
         .expires_ms = d->in.expires_ms, .idle_s = d->in.idle_s, .freq = d->in.freq, .from = d->in.from, .to = d->in.to};
-    if (load_key_is_foreign(key->form, key->module)) /* told at once: in the order of the file */
-        return took(d, key, LOAD_KEY_FOREIGN);
+    struct load_foreign foreign;
+    if (key->form != RDB_FORM_STRING && load_foreign_key(&d->in, &foreign)) /* told at once: in the order of the file */
+        return take_foreign(d, &foreign, key);
     if (l->checks)
         return took(d, key, load_key_check(&d->keys, key));
     if (!keep_name(d, key))
@@ -355,16 +378,12 @@ take_sizes(struct load *d)
     return LOAD_DONE;
 }
 
+/* Every loader meets the record; the first one answers for it. */
 static enum load_result
-take_foreign(struct load *d, const char *what)
+take_module_aux(struct load *d)
 {
-    struct buf text;
-    d->skipped++;
-    if (d->skip_foreign)
-        return LOAD_DONE;
-    buf_init(&text);
-    buf_printf(&text, "byte %lu: %s, which this version does not have", (unsigned long)d->in.r.at, what);
-    return fail(d, d->in.r.at, &text, "load it with redis-server, or leave them out with rdb-skip-unknown yes");
+    struct load_foreign foreign;
+    return d->l->own == 0 && load_foreign_aux(&d->in, &foreign) ? take_foreign(d, &foreign, NULL) : LOAD_DONE;
 }
 
 /* ---- libraries of functions ------------------------------------------------------------------------------------------------------- */
@@ -439,7 +458,7 @@ take(struct load *d, enum rdb_in_item item)
     case RDB_IN_FUNCTION:
         return take_library(d);
     case RDB_IN_MODULE_AUX:
-        return take_foreign(d, "data of a module");
+        return take_module_aux(d);
     case RDB_IN_WRONG:
         return fail_reading(d);
     default:
@@ -485,8 +504,9 @@ each(struct load *d)
 static void
 tell(const struct load *d)
 {
-    if (d->skipped && d->skip_foreign)
-        log_warning("%s: %lu items of types that this version does not have were left out, as rdb-skip-unknown says", d->f->path, (unsigned long)d->skipped);
+    if (d->skipped)
+        log_warning("%s: %lu items that this version cannot hold were left out, as %s says", d->f->path, (unsigned long)d->skipped,
+            d->skip_foreign ? "rdb-skip-unknown" : "rdb-skip-modules");
     if (d->empty)
         log_warning("%s: %lu keys with empty values were passed over", d->f->path, (unsigned long)d->empty);
 }
@@ -497,6 +517,7 @@ load_rdb(struct loader *l, const struct load_file *f, bool in_aof, size_t *end)
     static struct load d; /* the process's only one; too large for the stack */
     d = (struct load){.l = l, .f = f, .in_aof = in_aof, .now_ms = clock_wall_ms(), .wrong_at = SIZE_MAX,
         .skip_foreign = config_yes(l->engine, PARAM_RDB_SKIP_UNKNOWN)};
+    config_read_text(l->engine, PARAM_RDB_SKIP_MODULES, d.skip_modules);
     load_keys_init(&d.keys, l->engine, &l->session, f->bytes, f->n);
     d.keys.replace = l->replace;
     d.keys.absent = l->keeps && !l->replace;

@@ -20,7 +20,7 @@
 #define RDB_HEAD 9u         /* bytes of magic and version */
 #define RDB_VERSION 10u     /* as written, unless fields of a hash expire */
 #define RDB_VERSION_TIMED 12u /* as written then, or Valkey's first (enum rdb_dialect) */
-#define RDB_VERSION_MAX 14u /* of Redis 8.8, whose types are all known but arrays */
+#define RDB_VERSION_MAX 14u /* of Redis 8.8, whose types are all known */
 #define RDB_MAGIC_VALKEY "VALKEY"
 #define RDB_VERSION_VALKEY 80u /* the first with this magic; the last whose types are all known */
 #define RDB_VERSION_SUM 5u  /* the first with a checksum */
@@ -69,6 +69,7 @@ enum rdb_form {
     RDB_FORM_HASH_LISTPACK_EX = 25,
     RDB_FORM_STREAM_LISTPACKS_4 = 26, /* with what producers have sent, of 8.6 */
     RDB_FORM_STREAM_LISTPACKS_5 = 27, /* with entries that were given back, of 8.8 */
+    RDB_FORM_ARRAY = 28, /* of 8.8; it is stepped over and passed on, as a module's value is */
     RDB_FORMS_REDIS, /* so many have these numbers in files */
     RDB_FORM_HASH_VALKEY = RDB_FORMS_REDIS, /* 22 in Valkey's: each field with its expiry */
     RDB_FORMS,

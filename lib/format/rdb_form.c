@@ -37,6 +37,7 @@ static const struct rdb_form_row rows[RDB_FORMS] = {
     [RDB_FORM_HASH_LISTPACK_EX] = {"hash-listpack-md", RDB_HASH, "8s", NULL},
     [RDB_FORM_STREAM_LISTPACKS_4] = {"stream-v4", RDB_STREAM, "", "ss"},
     [RDB_FORM_STREAM_LISTPACKS_5] = {"stream-v5", RDB_STREAM, "", "ss"},
+    [RDB_FORM_ARRAY] = {"array", RDB_MODULE, "", NULL},
     [RDB_FORM_HASH_VALKEY] = {"hash-with-expiries", RDB_HASH, "", "ss8"},
 };
 
@@ -188,6 +189,26 @@ rdb_form_module_id(const char *name, unsigned version)
     return id << 10 | version;
 }
 
+/* count | 0, or 1 and the index of the last insertion | for each element: index, kind, value.
+ * Source: DUMP of Redis 8.8. */
+static bool
+skip_array(struct rdb_read *r)
+{
+    static const char *const values[] = {"s", "8", "8", "s"}; /* string, integer, double, short string */
+    uint64_t count, has_insertion, kind;
+    if (!rdb_read_length(r, &count) || !rdb_read_length(r, &has_insertion) || !skip_parts(r, has_insertion ? "l" : ""))
+        return false;
+    for (; count > 0; count--) {
+        if (!skip_parts(r, "l") || !rdb_read_length(r, &kind))
+            return false;
+        if (kind >= sizeof values / sizeof values[0])
+            return rdb_read_fail_at(r, r->at - 1, "this kind of an array's element is not known");
+        if (!skip_parts(r, values[kind]))
+            return false;
+    }
+    return true;
+}
+
 bool
 rdb_form_skip(struct rdb_read *r, unsigned type)
 {
@@ -196,6 +217,8 @@ rdb_form_skip(struct rdb_read *r, unsigned type)
         return rdb_read_fail(r, "this type of value is not known");
     if (type == RDB_FORM_MODULE_1)
         return rdb_read_fail(r, "a module's value in the old form does not say where it ends: nobody but the module can read on");
+    if (type == RDB_FORM_ARRAY)
+        return skip_array(r);
     if (!skip_parts(r, row->head) || (row->element && !skip_counted(r, row->element)))
         return false;
     if (row->family == RDB_MODULE)

@@ -209,7 +209,7 @@ skip_other(struct rdb_in *in, size_t at)
     const struct rdb_form_row *row = rdb_form(in->type);
     if (!row)
         return rdb_read_fail_at(&in->r, at, "this type of value is not known");
-    if (row->family == RDB_MODULE)
+    if (row->family == RDB_MODULE && in->type != RDB_FORM_ARRAY)
         note_module(in);
     return rdb_form_skip(&in->r, in->type);
 }
@@ -309,7 +309,7 @@ rdb_in_complain(const struct rdb_in *in, struct buf *text)
         buf_append_str(text, row->name);
     else
         buf_printf(text, "%u", in->type_byte);
-    if (row && row->family == RDB_MODULE) {
+    if (row && row->family == RDB_MODULE && in->type != RDB_FORM_ARRAY) {
         rdb_form_module_name(in->module, module);
         buf_printf(text, " of module %s", module);
     }

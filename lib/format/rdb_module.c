@@ -1,7 +1,9 @@
-/* rdb_module.c - the parts of a module's value (see rdb_value.h).
+/* rdb_module.c - the parts of a module's value (see rdb_value.h and rdb_module.h).
  *
  * Process: any. Locks: none. Fails: damaged input and want of private memory are told in the cursor.
  */
+#include "lib/format/rdb_module.h"
+
 #include "lib/base/xassert.h"
 #include "lib/format/rdb_value_parts.h"
 
@@ -44,7 +46,7 @@ rdb_module_read(struct rdb_value *v, unsigned form, struct rdb_read *r)
 {
     uint64_t id, part;
     v->count = 1;
-    if (!v->fn || form == RDB_FORM_MODULE_1)
+    if (!v->fn || form != RDB_FORM_MODULE_2)
         return rdb_form_skip(r, form);
     if (!rdb_read_length(r, &id))
         return false;
@@ -58,4 +60,81 @@ rdb_module_read(struct rdb_value *v, unsigned form, struct rdb_read *r)
             return false;
     } while (part != RDB_MODULE_EOF);
     return true;
+}
+
+/* ---- without the module ---------------------------------------------------------------------- */
+
+const char *
+rdb_module_owner(const char *type)
+{
+    static const struct {
+        const char *module, *types;
+    } owners[] = {
+        {"ReJSON", "ReJSON-RL"},
+        {"bf", "MBbloom-- MBbloomCF CMSk-TYPE TopK-TYPE TDIS-TYPE"},
+        {"vectorset", "vectorset"},
+        {"timeseries", "TSDB-TYPE"},
+        {"search", "ft_index0 ft_invidx ft_tagidx numericdx scdtype00 trietype0"},
+        {"graph", "graphdata graphmeta"},
+        {"redisgears_2", "GearsType"},
+    };
+    for (size_t i = 0; i < sizeof owners / sizeof owners[0]; i++)
+        if (strstr(owners[i].types, type)) /* all names have nine letters and no blank */
+            return owners[i].module;
+    return NULL;
+}
+
+static bool
+skim_string(struct rdb_read *r, uint64_t *len)
+{
+    struct rdb_read head = *r;
+    uint64_t packed;
+    bool encoded;
+    if (!rdb_read_skip_string(r) || !rdb_read_any_length(&head, len, &encoded))
+        return false;
+    if (!encoded)
+        return true;
+    if (*len == RDB_ENC_LZF)
+        return rdb_read_length(&head, &packed) && rdb_read_length(&head, len) &&
+            *len / LZF_EXPANSION_MAX <= packed;
+    *len = sizeof "-2147483648" - 1; /* an integer has at most so many digits */
+    return true;
+}
+
+bool
+rdb_module_skim(struct rdb_read *r, enum rdb_module_opcode *kind, uint64_t *n)
+{
+    const uint8_t *bytes;
+    uint64_t opcode;
+    *n = 0;
+    if (!rdb_read_length(r, &opcode) || opcode > RDB_MODULE_STRING)
+        return false;
+    *kind = (enum rdb_module_opcode)opcode;
+    switch (*kind) {
+    case RDB_MODULE_EOF:
+        return true;
+    case RDB_MODULE_SINT:
+    case RDB_MODULE_UINT:
+        return rdb_read_length(r, n);
+    case RDB_MODULE_FLOAT:
+        return rdb_read_bytes(r, sizeof(float), &bytes);
+    case RDB_MODULE_DOUBLE:
+        return rdb_read_bytes(r, sizeof(double), &bytes);
+    case RDB_MODULE_STRING:
+        return skim_string(r, n);
+    }
+    never_reached("an opcode that was looked at");
+}
+
+bool
+rdb_module_aux_is_empty(struct rdb_read r)
+{
+    enum rdb_module_opcode kind;
+    uint64_t id, when, n; /* when: before or after the keys */
+    if (!rdb_read_length(&r, &id) || !rdb_module_skim(&r, &kind, &when) || kind != RDB_MODULE_UINT)
+        return false;
+    while (rdb_module_skim(&r, &kind, &n) && n == 0)
+        if (kind != RDB_MODULE_UINT && kind != RDB_MODULE_SINT)
+            return kind == RDB_MODULE_EOF;
+    return false;
 }

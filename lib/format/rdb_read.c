@@ -10,7 +10,6 @@
 #include <math.h>
 #include <stdlib.h>
 
-#define LZF_EXPANSION_MAX 264u /* bytes that LZF can make of three, and so more than of one */
 #define SCORE_CHARS_MAX 330u   /* "%.17g" needs 24, "%f" of the largest double 317 */
 
 const char rdb_no_memory[] = "no memory";

@@ -19,6 +19,7 @@
 #include "lib/format/rdb_string.h"
 
 #define RDB_STRING_MAX (512ull << 20) /* longest string that is taken out; longer ones can be stepped over */
+#define LZF_EXPANSION_MAX 264u /* bytes that LZF can make of three, and so more than of one */
 
 struct rdb_read {
     const uint8_t *bytes;
@@ -114,7 +115,7 @@ rdb_read_any_length(struct rdb_read *r, uint64_t *v, bool *encoded)
 static inline bool
 rdb_read_length(struct rdb_read *r, uint64_t *v)
 {
-    bool encoded;
+    bool encoded = false;
     size_t at = r->at;
     if (!rdb_read_any_length(r, v, &encoded))
         return false;

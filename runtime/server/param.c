@@ -180,15 +180,21 @@ read_words(const struct param *p, int argc, const struct param_arg *argv, struct
 }
 
 static bool
-read_string(const struct param *p, const struct param_arg *a, struct param_value *v, char *error)
+read_string(const struct param *p, int argc, const struct param_arg *argv, struct param_value *v, char *error)
 {
-    if (a->len >= PARAM_TEXT_MAX)
-        return fail(error, "argument is longer than %d bytes", PARAM_TEXT_MAX - 1);
-    if (!(p->flags & PARAM_BINARY) && memchr(a->data, '\0', a->len))
-        return fail(error, "argument contains a zero byte");
-    memcpy(v->text, a->data, a->len);
-    v->text[a->len] = '\0';
-    v->number = (int64_t)a->len;
+    size_t n = 0;
+    for (const struct param_arg *a = argv; a < argv + argc; a++) { /* the words of a PARAM_MULTI, with blanks between them */
+        if (n + (a > argv) + a->len >= PARAM_TEXT_MAX)
+            return fail(error, "argument is longer than %d bytes", PARAM_TEXT_MAX - 1);
+        if (!(p->flags & PARAM_BINARY) && memchr(a->data, '\0', a->len))
+            return fail(error, "argument contains a zero byte");
+        if (a > argv)
+            v->text[n++] = ' ';
+        memcpy(v->text + n, a->data, a->len);
+        n += a->len;
+    }
+    v->text[n] = '\0';
+    v->number = (int64_t)n;
     return true;
 }
 
@@ -243,7 +249,7 @@ parse_value(const struct param *p, int argc, const struct param_arg *argv, struc
     case PARAM_OUTPUT_LIMIT:
         return read_checked(p, argc, argv, v, error);
     case PARAM_STRING:
-        return read_string(p, argv, v, error);
+        return read_string(p, argc, argv, v, error);
     case PARAM_CHECKED:
         ok = read_checked(p, argc, argv, v, error);
         break;

@@ -313,8 +313,12 @@ PARAM_NUMBER(RDB_DIALECT, "rdb-dialect", NULL, WORD("redis", "valkey"), "redis",
     "Who is to read hashes whose fields expire, in snapshots and DUMP: Redis 7.4 and later, or "
     "Valkey 9 and later. Files without any suit both.")
 PARAM_NUMBER(RDB_SKIP_UNKNOWN, "rdb-skip-unknown", NULL, BOOL, "no", OWN, PERSISTENCE,
-    "Leave out keys of types that have no commands here when a snapshot is loaded, and count them "
-    "in the log; no: such a key stops the load.")
+    "When a snapshot is loaded, leave out the data of missing modules and values beyond a limit, "
+    "and name them in the log; no: they stop the load.")
+PARAM_TEXT(RDB_SKIP_MODULES, "rdb-skip-modules", NULL, STRING, "", OWN | MULTI, PERSISTENCE,
+    "As rdb-skip-unknown, but only for the data of these modules, with blanks between them: "
+    "search, timeseries, array, or the name that the refusal gives. Keys that can be loaded are "
+    "never left out.")
 PARAM_NUMBER(RDB_DEL_SYNC_FILES, "rdb-del-sync-files", NULL, BOOL, "no", IDLE, PERSISTENCE,
     "Remove snapshots that were made for replication only.")
 PARAM_NUMBER(RDB_SAVE_INCREMENTAL_FSYNC, "rdb-save-incremental-fsync", NULL, BOOL, "yes", 0,
@@ -400,7 +404,7 @@ PARAM_NUMBER(REPL_DISKLESS_SYNC_MAX_REPLICAS, "repl-diskless-sync-max-replicas",
     "Do not wait any longer once so many ask for a full copy; 0 is no such number.")
 PARAM_NUMBER(REPL_DISKLESS_LOAD, "repl-diskless-load", NULL,
     WORD("disabled", "on-empty-db", "swapdb"), "disabled", IDLE, REPLICATION,
-    "Load a full copy without a file.")
+    "Load a full copy without a file; here it comes into memory whenever dir takes no file.")
 PARAM_NUMBER(MIN_REPLICAS_TO_WRITE, "min-replicas-to-write", "min-slaves-to-write",
     INT(0, INT32_MAX, "replicas"), "0", VITAL, REPLICATION, "Refuse changes with fewer replicas.")
 PARAM_NUMBER(MIN_REPLICAS_MAX_LAG, "min-replicas-max-lag", "min-slaves-max-lag",

@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "lib/base/crc.h"
+#include "lib/format/rdb_module.h"
 #include "runtime/value/type_module.h"
 
 
@@ -72,6 +73,21 @@ module_of(unsigned form, struct rdb_read r)
 {
     uint64_t id = 0;
     return form == RDB_FORM_MODULE_2 && rdb_read_length(&r, &id) ? id : 0;
+}
+
+const char *
+type_rdb_exceeds(unsigned form, struct rdb_read value)
+{
+    uint64_t id, n, bytes = 0;
+    enum rdb_module_opcode kind;
+    if (form != RDB_FORM_MODULE_2 || !rdb_read_length(&value, &id))
+        return NULL;
+    const struct type_ops *row = type_row_of(type_module_of(id));
+    if (row->exceeds)
+        return row->exceeds(&value);
+    while (bytes < SHM_BLOB_MAX && rdb_module_skim(&value, &kind, &n) && kind != RDB_MODULE_EOF)
+        bytes += kind == RDB_MODULE_STRING ? n : 0;
+    return bytes >= SHM_BLOB_MAX ? "a value of this type must have less than 512 MiB" : NULL;
 }
 
 /* Is the value one pack, which Redis takes as it is? A zipmap it makes anew. */
@@ -150,8 +166,10 @@ type_rdb_open(struct type_rdb *d, const char *bytes, size_t n, bool deep)
     const struct rdb_form_row *row = rdb_form(d->form);
     if (!row || d->form == RDB_FORM_MODULE_1)
         return TYPE_RDB_BAD;
-    d->type_name = rdb_family_name(row->family);
+    d->type_name = d->form == RDB_FORM_ARRAY ? row->name : rdb_family_name(row->family);
     bool known = type_rdb_type(d->form, module_of(d->form, d->r), &d->type);
+    d->limit = known ? type_rdb_exceeds(d->form, d->r) : NULL;
+    known = known && !d->limit;
     enum type_rdb_result got = check_value(d, deep || !known);
     d->value.depth = RDB_HEADS; /* what is built is looked at all the same */
     return got == TYPE_RDB_OK && !known ? TYPE_RDB_UNKNOWN : got;

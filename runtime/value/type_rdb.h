@@ -26,12 +26,16 @@ bool type_rdb_verify(const char *payload, size_t n, bool sum);
  * none that could hold it. */
 bool type_rdb_type(unsigned form, uint64_t module, unsigned *type);
 
+/* The limit that a value of a type that is there (type_rdb_type) exceeds, as a sentence for users (a constant). NULL: none, or the
+ * value is damaged. Only values of modules are looked at. */
+const char *type_rdb_exceeds(unsigned form, struct rdb_read value);
+
 enum type_rdb_result {
     TYPE_RDB_OK,
     TYPE_RDB_EMPTY,     /* without elements: a file's key is passed over, a payload refused, as in Redis */
     TYPE_RDB_BAD,       /* the cursor tells what is wrong and where */
     TYPE_RDB_NO_MEMORY, /* private memory, or tx->want */
-    TYPE_RDB_UNKNOWN,   /* sound, but of a type that has no commands yet: type_name */
+    TYPE_RDB_UNKNOWN,   /* sound, but of a type that has no commands yet (type_name), or beyond a limit (limit) */
 };
 
 /* Reads the value at the cursor and builds it. t->at: opened for its type (type_rdb_type), without a value (keyspace_new_value). v: its
@@ -42,6 +46,7 @@ enum type_rdb_result type_rdb_build(struct type_take *t, struct rdb_value *v, un
 struct type_rdb {
     unsigned form, type;
     const char *type_name; /* as TYPE answers */
+    const char *limit;     /* what type_rdb_exceeds says */
     uint64_t count;        /* elements; as the value says, if it was not checked deeply */
     struct rdb_read r;     /* at the value */
     struct rdb_value value;

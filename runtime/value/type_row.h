@@ -136,6 +136,9 @@ struct type_ops {
     /* Adds a piece. False: tx->want, or if that is nothing, the piece does not go with what came
      * before (a member stands twice): the caller takes back what was built. */
     bool (*take)(struct type_take *t, const struct rdb_piece *p);
+    /* Of values of modules: the limit that the value in a file exceeds, as a sentence for users (a
+     * constant). NULL: none, or the value is damaged. The cursor stands behind the id. May be NULL. */
+    const char *(*exceeds)(struct rdb_read *r);
     /* For values of sequences that may be too large to be taken at once: takes the next part of the
      * value's RDB form (type_save.h) from *place on, 0 at first, and moves it; TYPE_SAVE_END: that was
      * all. Steps of some 2 to 16 KiB. NULL: type_save_value takes it whole, from `give`. */

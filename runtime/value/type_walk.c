@@ -128,6 +128,13 @@ give_end(struct step *s)
 
 /* ---- trees ------------------------------------------------------------------------------------------------------------ */
 
+/* Is the entry given out in pieces? A member that its type writes itself (type_ops.member) is bounded, and is given whole. */
+static bool
+goes_in_pieces(const struct step *s, const struct shm_entry_sh *e)
+{
+    return type_keep_is_large(e) && (s->work.keep->kind == SHM_KEEP_DB || !type_row(shell_of(s))->member);
+}
+
 /* One old version; a large one becomes a keep. */
 static bool
 step_old(struct step *s)
@@ -135,7 +142,7 @@ step_old(struct step *s)
     struct shm_entry_sh *e = shm_keep_take_old(s->tx, s->shard, s->work.keep);
     if (!e)
         return false;
-    if (type_keep_is_large(e)) {
+    if (goes_in_pieces(s, e)) {
         spend(s, LARGE_COST);
         return type_keep_large(s->tx, s->shard, s->work.keep, e, true);
     }
@@ -242,7 +249,7 @@ window_give(struct step *s, const struct shm_tree *t, const struct window *w)
         struct shm_entry_sh *e = w->found[i].entry;
         if (w->found[i].home >= w->homes)
             continue;
-        if (type_keep_is_large(e)) {
+        if (goes_in_pieces(s, e)) {
             spend(s, cost_of(e));
             if (!type_keep_copy(s->tx, t, e))
                 return false;

@@ -219,14 +219,12 @@ goes_with(struct cmd *c, const struct adding *a, const struct type_vectors *s)
 }
 
 static bool
-fits(struct cmd *c, const struct type_vectors *s, size_t name, size_t attributes)
+fits(struct cmd *c, const struct type_vectors *s, size_t attributes)
 {
-    if (type_vectors_fits(s, name, attributes))
-        return true;
-    cmd_error(c,
-        "ERR an element with its vector, links and attributes may have %u bytes; these are more",
-        SHM_BLOCK_MAX);
-    return false;
+    const char *limit = type_vectors_limit(s, attributes);
+    if (limit)
+        cmd_error(c, "ERR %s", limit);
+    return !limit;
 }
 
 /* What a first run without a transaction has found. */
@@ -277,7 +275,7 @@ look_ahead(struct cmd *c, struct adding *a)
 /* The text that the member has afterwards: the given one, or the one that it had. */
 static void
 attributes_of(const struct cmd *c, const struct adding *a, const struct type_vectors *s,
-    const struct shm_entry_sh *old, char text[SHM_BLOCK_MAX], size_t *n)
+    const struct shm_entry_sh *old, char text[TYPE_VECTORS_ATTRIBUTES_MAX], size_t *n)
 {
     struct string_view kept;
     type_string_view_bytes(&kept, "", 0);
@@ -286,7 +284,7 @@ attributes_of(const struct cmd *c, const struct adding *a, const struct type_vec
     else if (old)
         kept = type_vectors_attributes(s, old);
     *n = kept.len;
-    if (kept.len && kept.len <= SHM_BLOCK_MAX)
+    if (kept.len && kept.len <= TYPE_VECTORS_ATTRIBUTES_MAX)
         memcpy(text, kept.bytes, kept.len);
 }
 
@@ -329,11 +327,11 @@ void
 cmd_vadd(struct cmd *c)
 {
     static struct type_vectors_sought q;
+    static char text[TYPE_VECTORS_ATTRIBUTES_MAX];
     struct adding a;
     struct key_ref ref;
     struct type_at at;
     struct type_vectors s;
-    char text[SHM_BLOCK_MAX];
     size_t n, len;
     bool wrong;
     if (!read_adding(c, &a))
@@ -353,7 +351,7 @@ cmd_vadd(struct cmd *c)
         type_vectors_imagine(&s, &a.words);
     const struct shm_entry_sh *old = found ? type_vectors_find(&s, name, len) : NULL;
     attributes_of(c, &a, &s, old, text, &n);
-    if (!fits(c, &s, len, n) || !vector_arg_seek(c, &a.vector, &s, &q))
+    if (!fits(c, &s, n) || !vector_arg_seek(c, &a.vector, &s, &q))
         return;
     if ((!found && !type_vectors_make(&at, &a.words, &s)) ||
         !find_neighbours(c, &a, &s, &q, &searched) || (old && !type_vectors_remove(&s, old)) ||
@@ -390,23 +388,6 @@ cmd_vrem(struct cmd *c)
     resp_out_bool(c->out, e != NULL);
 }
 
-/* The member comes in anew, with as many levels as leave room for the text. So what is refused does not
- * depend on its level, which is random: another one on each replica. */
-static bool
-add_anew(struct cmd *c, struct type_vectors *s, const struct shm_entry_sh *e, int name, int text)
-{
-    static struct type_vectors_sought q;
-    type_vectors_seek_member(s, e, &q);
-    ahead.set.root = 0;
-    if (!plan(c, &(struct adding){.effort = EFFORT}, s, &q)) {
-        c->tx->want = SHM_WANT_HEAP;
-        return false;
-    }
-    return type_vectors_remove(s, e) &&
-        type_vectors_add(s, &vector_search, cmd_arg(c, name), cmd_arg_len(c, name), &q,
-            cmd_arg(c, text), cmd_arg_len(c, text), &ahead.plan);
-}
-
 void
 cmd_vsetattr(struct cmd *c)
 {
@@ -417,12 +398,10 @@ cmd_vsetattr(struct cmd *c)
     const struct shm_entry_sh *e = NULL;
     if (vector_open(c, true, &ref, &at, &s, &wrong))
         e = type_vectors_find(&s, cmd_arg(c, 2), cmd_arg_len(c, 2));
-    if (wrong || (e && !fits(c, &s, cmd_arg_len(c, 2), cmd_arg_len(c, 3))))
+    if (wrong || (e && !fits(c, &s, cmd_arg_len(c, 3))))
         return;
     if (e) {
-        if (!(type_vectors_has_room(&s, e, cmd_arg_len(c, 3))
-                    ? type_vectors_set_attributes(&s, e, cmd_arg(c, 3), cmd_arg_len(c, 3))
-                    : add_anew(c, &s, e, 2, 3)))
+        if (!type_vectors_set_attributes(&s, e, cmd_arg(c, 3), cmd_arg_len(c, 3)))
             return;
         keyspace_changed(c, &ref, KEYSPACE_MODULE, NULL, 1);
     }

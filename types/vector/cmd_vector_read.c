@@ -204,8 +204,8 @@ cmd_vlinks(struct cmd *c)
         return;
     }
     type_vectors_seek_member(&s, e, &q);
-    resp_out_array(c->out, type_vectors_level(e) + 1);
-    for (uint32_t l = type_vectors_level(e) + 1; l-- > 0;)
+    resp_out_array(c->out, type_vectors_level(&s, e) + 1);
+    for (uint32_t l = type_vectors_level(&s, e) + 1; l-- > 0;)
         put_links(c, &s, e, l, scores ? &q : NULL);
 }
 

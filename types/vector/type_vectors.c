@@ -8,7 +8,6 @@
 #include <stdlib.h>
 
 #include "runtime/value/type_entry.h"
-#include "runtime/value/type_field.h"
 #include "runtime/value/type_keep.h"
 #include "runtime/value/type_members.h"
 #include "runtime/value/type_root.h"
@@ -186,7 +185,7 @@ type_vectors_seek_view(
 {
     q->range = v->node.range;
     q->norm = v->node.norm;
-    memcpy(q->code, v->at + sizeof v->node, s->row);
+    view_copy(s, v, v->code, s->row, q->code);
 }
 
 /* The matrix has 1 / sqrt(from) with the sign of an odd or even number of bits that both indexes have. So the
@@ -215,46 +214,6 @@ type_vectors_reduce(uint32_t from, uint32_t to, float *v)
 }
 
 /* ---- members --------------------------------------------------------------------------------- */
-
-#define LINKS_BYTES(room) (sizeof(struct type_vectors_links_sh) + (room) * sizeof(uint32_t))
-
-static bool
-fits_entry(size_t name, size_t vlen)
-{
-    return sizeof(struct shm_entry_sh) + type_string_key_part(name) + vlen + TYPE_EXPIRY_ROOM <=
-        SHM_BLOCK_MAX;
-}
-
-bool
-type_vectors_fits(const struct type_vectors *s, size_t name, size_t attributes)
-{
-    return fits_entry(name,
-        sizeof(struct type_vectors_node_sh) + LINKS_BYTES(2u * s->words.m) + s->row + attributes);
-}
-
-size_t
-type_vectors_build(const struct type_vectors *s, const struct type_vectors_sought *q,
-    uint32_t number, uint32_t level, const uint16_t *rooms, const char *attributes, size_t n,
-    char *to)
-{
-    struct type_vectors_node_sh node = {.range = q->range, .norm = q->norm, .number = number};
-    size_t at = sizeof node + s->row;
-    char *code = to + sizeof node;
-    memcpy(code, q->code, s->row);
-    for (uint32_t i = 0; s->words.code == TYPE_VECTORS_BYTES && i < s->row; i++)
-        node.sum += (signed char)code[i];
-    for (uint32_t l = 0; l <= level; l++) {
-        struct type_vectors_links_sh links = {.room = rooms[l]};
-        memset(to + at, 0, LINKS_BYTES(rooms[l]));
-        memcpy(to + at, &links, sizeof links);
-        at += LINKS_BYTES(rooms[l]);
-    }
-    node.level = (uint8_t)level;
-    node.rest_at = (uint16_t)at;
-    memcpy(to, &node, sizeof node);
-    memcpy(to + at, attributes, n);
-    return at + n;
-}
 
 const struct shm_entry_sh *
 type_vectors_find(const struct type_vectors *s, const char *name, size_t n)
@@ -300,7 +259,7 @@ void
 type_vectors_vector(const struct type_vectors *s, const struct shm_entry_sh *e, float *v)
 {
     struct view x = view_of(s, e);
-    const char *code = x.at + sizeof x.node;
+    const char *code = view_code(s, &x);
     for (uint32_t i = 0; i < s->words.dims; i++) {
         if (s->words.code == TYPE_VECTORS_SIGNS) {
             v[i] = code[i / 8] >> i % 8 & 1 ? 1 : -1;
@@ -324,25 +283,27 @@ type_vectors_raw(const struct type_vectors *s, const struct shm_entry_sh *e, uin
     *n = s->words.code == TYPE_VECTORS_FLOATS ? s->words.dims * (uint32_t)sizeof(float)
         : s->words.code == TYPE_VECTORS_BYTES ? s->words.dims
                                               : s->row;
-    return v.at + sizeof v.node;
+    return view_code(s, &v);
 }
 
 struct string_view
 type_vectors_attributes(const struct type_vectors *s, const struct shm_entry_sh *e)
 {
+    static char copy[TYPE_VECTORS_ATTRIBUTES_MAX];
     struct view v = view_of(s, e);
     struct string_view text;
-    uint32_t at = v.node.rest_at;
-    type_string_view_bytes(&text, v.at + at, v.len - at);
+    uint32_t n = v.len - v.attributes;
+    xassert(n <= sizeof copy);
+    if (v.blob)
+        type_vectors_copy_large(s, &v, v.attributes, n, copy);
+    type_string_view_bytes(&text, v.blob ? copy : v.at + v.attributes, n);
     return text;
 }
 
 uint32_t
-type_vectors_level(const struct shm_entry_sh *e)
+type_vectors_level(const struct type_vectors *s, const struct shm_entry_sh *e)
 {
-    struct type_vectors_node_sh node;
-    memcpy(&node, shm_entry_value(e), sizeof node);
-    return node.level;
+    return view_of(s, e).node.level;
 }
 
 uint32_t
@@ -351,14 +312,6 @@ type_vectors_links(const struct type_vectors *s, const struct shm_entry_sh *e, u
 {
     struct view v = view_of(s, e);
     return links_of(&v, level, link);
-}
-
-bool
-type_vectors_has_room(const struct type_vectors *s, const struct shm_entry_sh *e, size_t n)
-{
-    struct string_view name;
-    type_string_view_key(&name, s->region, e);
-    return fits_entry(name.len, view_of(s, e).node.rest_at + n);
 }
 
 /* The member gets an entry of another length: its number leads there. */
@@ -372,22 +325,21 @@ type_vectors_set_attributes(
     struct shm_entry_sh *old = (struct shm_entry_sh *)(uintptr_t)e;
     uint64_t position = shm_table_entry_field_position(s->region, e);
     struct shm_place place;
-    struct string_plan plan;
     struct string_view name;
-    char value[SHM_BLOCK_MAX];
     struct buf whole = {0};
-    size_t before = v.node.rest_at;
-    xassert(before + n <= sizeof value);
-    memcpy(value, v.at, before);
-    memcpy(value + before, attributes, n);
+    const struct member_parts parts = {.node = v.node,
+        .code = view_code(s, &v),
+        .links = v.at + v.links,
+        .links_len = v.node.rest_at - v.links,
+        .attributes = attributes,
+        .attributes_len = n};
     type_string_view_key(&name, s->region, e);
-    type_string_plan_raw(&plan, value, before + n, type_string_key_part(name.len));
     const char *bytes = type_string_whole(&name, &whole);
     if (!bytes)
         tx->want = SHM_WANT_HEAP;
-    shm_off off = bytes ? type_field_new(tx, s->at->shard, bytes, name.len, &plan) : 0;
+    shm_off off = bytes ? type_vectors_new_member(s, bytes, name.len, &parts) : 0;
     buf_destroy(&whole);
-    s->words.attributes += (n > 0) - (uint32_t)(v.len > before);
+    s->words.attributes += (n > 0) - (uint32_t)(v.len > v.attributes);
     return off && shm_table_find_entry(&t, position, e, &place) &&
         shm_table_replace(tx, &place, off) && type_vectors_place(s, v.node.number, off) &&
         shm_keep_release(tx, &t, position, old) && type_vectors_store(s);
@@ -404,10 +356,9 @@ static void
 rejoin_member(void *arg, uint64_t position, struct shm_place *place)
 {
     struct rejoining *r = arg;
-    struct type_vectors_node_sh node;
+    uint32_t number = view_of(r->s, place->entry).node.number;
     (void)position;
-    memcpy(&node, shm_entry_value(place->entry), sizeof node);
-    r->ok = r->ok && type_vectors_place(r->s, node.number, shm_off_of(r->s->region, place->entry));
+    r->ok = r->ok && type_vectors_place(r->s, number, shm_off_of(r->s->region, place->entry));
 }
 
 /* Numbers stay, up to the highest that leads to a member; those below it that lead to nobody are free. Members
@@ -455,6 +406,7 @@ const struct type_ops type_vectors_ops = {
     .length = type_members_length,
     .give = type_vectors_give,
     .take = type_vectors_take,
+    .exceeds = type_vectors_exceeds,
     .begin = type_vectors_give_begin,
     .member = type_vectors_give_member,
     .rejoin = rejoin,

@@ -3,6 +3,7 @@
  *   key's entry    | root | places | struct type_vectors_sh |
  *   root           members by name, as in every large value (type_row.h)
  *   member         | header | name | struct type_vectors_node_sh | code | links by level | attributes |
+ *                  or, beyond one block: | header | name | blob of the same parts |
  *   places         by number: offset of the member's entry, or 1 | next free number << 1
  *
  * The graph is an HNSW (Malkov and Yashunin, arXiv:1603.09320). Links are numbers, and mutual: who is in a
@@ -32,6 +33,8 @@ enum type_vectors_code { TYPE_VECTORS_FLOATS = 0, TYPE_VECTORS_BYTES = 1, TYPE_V
 
 #define TYPE_VECTORS_DIMS_MAX 65536u
 #define TYPE_VECTORS_MATRIX_MAX (64u << 20) /* bytes of REDUCE's matrix, which stands in files */
+#define TYPE_VECTORS_CODE_MAX (16u << 10)   /* bytes of a stored vector: 4,096 floats */
+#define TYPE_VECTORS_ATTRIBUTES_MAX (64u << 10) /* bytes */
 #define TYPE_VECTORS_M_MIN 4u
 #define TYPE_VECTORS_M_MAX 4096u /* in files; VADD takes fewer */
 #define TYPE_VECTORS_M 16u
@@ -61,10 +64,11 @@ struct type_vectors {
 };
 
 void type_vectors_open(struct type_vectors *s, struct type_at *at);
-/* A set of this kind that is not there: for encoding vectors, and for type_vectors_fits. */
+/* A set of this kind that is not there: for encoding vectors, and for type_vectors_limit. */
 void type_vectors_imagine(struct type_vectors *s, const struct type_vectors_sh *words);
-/* Does a member with a name and attributes of so many bytes fit an entry? */
-bool type_vectors_fits(const struct type_vectors *s, size_t name, size_t attributes);
+/* The limit that a member of this set with attributes of so many bytes would exceed, as a sentence
+ * for users. NULL: none. */
+const char *type_vectors_limit(const struct type_vectors *s, size_t attributes);
 /* The key's value, which it does not have yet: a set of this kind without members (words: dims, from, m,
  * code). */
 bool type_vectors_make(
@@ -84,7 +88,7 @@ type_vectors_is_same(const struct type_vectors *s, const struct type_vectors *se
 /* What is sought, as members have it. */
 struct type_vectors_sought {
     float range, norm;
-    _Alignas(64) char code[SHM_BLOCK_MAX];
+    _Alignas(64) char code[TYPE_VECTORS_CODE_MAX];
 };
 
 /* v gets length 1; one of zeros stays so. False: a component or the length is no number that a float can have. */
@@ -115,14 +119,14 @@ float type_vectors_near(const struct type_vectors *s, const struct type_vectors_
     const struct shm_entry_sh *e);
 /* Its vector with its old length: s->words.dims floats. */
 void type_vectors_vector(const struct type_vectors *s, const struct shm_entry_sh *e, float *v);
-/* The same as it is stored; returns its bytes. */
+/* The same as it is stored; returns its bytes, which are valid until the next call. */
 const char *type_vectors_raw(const struct type_vectors *s, const struct shm_entry_sh *e,
     uint32_t *n, float *norm, float *range);
-/* Length 0: it has none. */
+/* In one piece, valid until the next call. Length 0: it has none. */
 struct string_view type_vectors_attributes(
     const struct type_vectors *s, const struct shm_entry_sh *e);
 /* Its level, and a copy of its links on one level. */
-uint32_t type_vectors_level(const struct shm_entry_sh *e);
+uint32_t type_vectors_level(const struct type_vectors *s, const struct shm_entry_sh *e);
 uint32_t type_vectors_links(const struct type_vectors *s, const struct shm_entry_sh *e,
     uint32_t level, uint32_t link[TYPE_VECTORS_LINKS_MAX]);
 
@@ -151,7 +155,7 @@ struct type_vectors_search {
     uint32_t *marked, nmarked;
     size_t words;
     char *chosen;
-    char attributes[SHM_BLOCK_MAX];
+    char attributes[TYPE_VECTORS_ATTRIBUTES_MAX];
 };
 
 /* The `best` nearest as far as a search of that effort finds them; exact: looks at everybody. False: private
@@ -186,10 +190,7 @@ bool type_vectors_add(struct type_vectors *s, struct type_vectors_search *f, con
     size_t len, const struct type_vectors_sought *q, const char *attributes, size_t n,
     const struct type_vectors_plan *p);
 bool type_vectors_remove(struct type_vectors *s, const struct shm_entry_sh *e);
-/* Do attributes of so many bytes fit behind all links that this member has? type_vectors_fits counts those of
- * the lowest level alone, as a new member leaves out levels that do not fit. */
-bool type_vectors_has_room(const struct type_vectors *s, const struct shm_entry_sh *e, size_t n);
-/* Of a member that has room for them. */
+/* The member gets a new entry, so `e` is no longer valid. */
 bool type_vectors_set_attributes(
     struct type_vectors *s, const struct shm_entry_sh *e, const char *attributes, size_t n);
 

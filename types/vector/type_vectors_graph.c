@@ -11,7 +11,6 @@
 #include <math.h>
 #include <stdlib.h>
 
-#include "runtime/value/type_field.h"
 #include "runtime/value/type_keep.h"
 #include "types/vector/type_vectors_parts.h"
 
@@ -88,21 +87,40 @@ type_vectors_plan(struct type_vectors_plan *p, struct type_vectors_search *f,
 
 /* ---- lists ----------------------------------------------------------------------------------- */
 
-/* A list of n links, of which those from `from` on are others than before. */
+/* Leaves a running snapshot the member as it is; *v shows it afterwards. A snapshot takes a
+ * member in one piece, so a large member gets a new entry and the snapshot the old one. */
 static bool
-put_links(struct type_vectors *s, const struct view *v, uint32_t level, const uint32_t *link,
+before_change(struct type_vectors *s, uint32_t number, struct view *v)
+{
+    struct shm_tree t = type_vectors_tree(s);
+    struct shm_entry_sh *e = (struct shm_entry_sh *)(uintptr_t)type_vectors_member(s, number);
+    xassert(view_entry(s, e, v));
+    uint64_t position = shm_table_entry_field_position(s->region, e);
+    if (!v->blob)
+        return type_keep_before_change(s->at->tx, &t, position, e);
+    if (!shm_keep_needs(&t, position, e))
+        return true;
+    struct string_view text = type_vectors_attributes(s, e);
+    if (!type_vectors_set_attributes(s, e, text.bytes, text.len))
+        return false;
+    xassert(view_number(s, number, v));
+    return true;
+}
+
+/* Gives a member a list of n links, of which those from `from` on are others than before. Earlier
+ * views of this member are no longer valid. */
+static bool
+put_links(struct type_vectors *s, uint32_t number, uint32_t level, const uint32_t *link,
     uint32_t from, uint32_t n)
 {
     struct shm_tx *tx = s->at->tx;
-    struct shm_tree t = type_vectors_tree(s);
     struct type_vectors_links_sh links;
-    uint32_t at = links_at(v, level, &links);
-    struct shm_entry_sh *e = (struct shm_entry_sh *)(uintptr_t)entry_at(
-        s, word_of(s, v->node.number));
-    char *to = (char *)(uintptr_t)v->at + at;
-    xassert(at && e && n <= links.room);
-    if (!type_keep_before_change(tx, &t, shm_table_entry_field_position(s->region, e), e))
+    struct view v;
+    if (!before_change(s, number, &v))
         return false;
+    uint32_t at = links_at(&v, level, &links);
+    char *to = (char *)(uintptr_t)v.at + at;
+    xassert(at && n <= links.room);
     size_t bytes = n > from ? (n - from) * sizeof *link : 0,
            begin = sizeof links + from * sizeof *link;
     if (bytes && !shm_tx_note_value(tx, to + begin, bytes))
@@ -138,7 +156,7 @@ unlink_from(struct type_vectors *s, uint32_t from, uint32_t number, uint32_t lev
     if (i >= n)
         return true;
     link[i] = link[n - 1];
-    return put_links(s, &v, level, link, i < n - 1 ? i : n - 1, n - 1);
+    return put_links(s, from, level, link, i < n - 1 ? i : n - 1, n - 1);
 }
 
 /* All of a full member's neighbours and a new one, the nearest first. */
@@ -178,7 +196,7 @@ link_full(struct type_vectors *s, struct type_vectors_search *f, const struct vi
         return true;
     while (same < n && same < k && out[same] == link[same])
         same++;
-    if (!put_links(s, v, level, out, same, k))
+    if (!put_links(s, v->node.number, level, out, same, k))
         return false;
     for (uint32_t i = same; i < n; i++)
         if (index_of(out, k, link[i]) == k && !unlink_from(s, link[i], v->node.number, level))
@@ -203,31 +221,51 @@ link_back(struct type_vectors *s, struct type_vectors_search *f, uint32_t to, ui
         return link_full(s, f, &v, level, link, n, number, took);
     *took = true;
     link[n] = number;
-    return put_links(s, &v, level, link, n, n + 1);
+    return put_links(s, to, level, link, n, n + 1);
 }
 
 /* ---- coming ---------------------------------------------------------------------------------- */
 
-/* Hangs the member in, without links. Levels that its entry has no room for are left out. */
+/* Writes empty lists for the levels up to *level, and returns their bytes. Levels for which a
+ * member has no room are left out. */
+static size_t
+make_links(const struct type_vectors *s, uint32_t *level, char to[NODE_AND_LINKS_MAX])
+{
+    size_t n = 0;
+    for (uint32_t l = 0; l <= *level; l++) {
+        struct type_vectors_links_sh links = {.room = (uint16_t)(s->words.m * (l == 0 ? 2 : 1))};
+        size_t bytes = LINKS_BYTES(links.room);
+        if (sizeof(struct type_vectors_node_sh) + n + bytes > NODE_AND_LINKS_MAX) {
+            xassert(l > 0);
+            *level = l - 1;
+            break;
+        }
+        memset(to + n, 0, bytes);
+        memcpy(to + n, &links, sizeof links);
+        n += bytes;
+    }
+    return n;
+}
+
+/* Hangs the member in, without links. */
 static bool
 insert(struct type_vectors *s, const char *name, size_t len, const struct type_vectors_sought *q,
     const char *attributes, size_t n, uint32_t *level, uint32_t *number)
 {
-    uint16_t rooms[LEVELS_MAX + 1] = {(uint16_t)(2 * s->words.m)};
-    char value[SHM_BLOCK_MAX];
-    struct string_plan plan;
+    char links[NODE_AND_LINKS_MAX];
     struct shm_place place;
     struct shm_tree t = type_vectors_tree(s);
-    for (uint32_t l = 1; l <= LEVELS_MAX; l++)
-        rooms[l] = s->words.m;
-    size_t above = sizeof(struct type_vectors_links_sh) + s->words.m * sizeof(uint32_t);
-    while (*level > 0 && !type_vectors_fits(s, len, n + *level * above))
-        --*level;
+    size_t links_len = make_links(s, level, links);
     if (!type_vectors_new_number(s, number))
         return false;
-    size_t vlen = type_vectors_build(s, q, *number, *level, rooms, attributes, n, value);
-    type_string_plan_raw(&plan, value, vlen, type_string_key_part(len));
-    shm_off off = type_field_new(s->at->tx, s->at->shard, name, len, &plan);
+    const struct member_parts parts = {
+        .node = {.range = q->range, .norm = q->norm, .number = *number, .level = (uint8_t)*level},
+        .code = q->code,
+        .links = links,
+        .links_len = links_len,
+        .attributes = attributes,
+        .attributes_len = n};
+    shm_off off = type_vectors_new_member(s, name, len, &parts);
     return off && type_vectors_place(s, *number, off) &&
         shm_table_insert(
             s->at->tx, &t, shm_table_field_position(s->region, name, len), off, &place);
@@ -239,7 +277,6 @@ link_level(struct type_vectors *s, struct type_vectors_search *f, uint32_t numbe
     const uint32_t *to, uint32_t n)
 {
     uint32_t link[TYPE_VECTORS_LINKS_MAX], k = 0;
-    struct view v;
     for (uint32_t i = 0; i < n; i++) {
         bool took;
         if (!link_back(s, f, to[i], number, level, &took))
@@ -247,8 +284,7 @@ link_level(struct type_vectors *s, struct type_vectors_search *f, uint32_t numbe
         if (took)
             link[k++] = to[i];
     }
-    xassert(view_number(s, number, &v));
-    return k == 0 || put_links(s, &v, level, link, 0, k);
+    return k == 0 || put_links(s, number, level, link, 0, k);
 }
 
 bool
@@ -307,7 +343,8 @@ join(struct type_vectors *s, const uint32_t *left, uint32_t n, uint32_t i, uint3
     uint32_t kb = links_of(&other, level, back);
     its[k] = who;
     back[kb] = left[i];
-    return put_links(s, &v, level, its, k, k + 1) && put_links(s, &other, level, back, kb, kb + 1);
+    return put_links(s, left[i], level, its, k, k + 1) &&
+        put_links(s, who, level, back, kb, kb + 1);
 }
 
 /* Where searches begin once the old entry has gone: its neighbour of the highest level, else whoever is
@@ -366,6 +403,6 @@ type_vectors_remove(struct type_vectors *s, const struct shm_entry_sh *e)
         return false;
     if (s->words.entry == v.node.number)
         find_entry(s, &v);
-    s->words.attributes -= v.len > v.node.rest_at;
+    s->words.attributes -= v.len > v.attributes;
     return shm_keep_release(tx, &t, position, old) && type_vectors_store(s);
 }

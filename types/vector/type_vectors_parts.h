@@ -1,7 +1,12 @@
 /* type_vectors_parts.h - members as they lie in the region, for the files of vector sets alone.
  *
- *   value part of a member | node | code | links of level 0 | links of level 1 | ... | attributes |
- *   links                  | n, room | number * room |
+ *   a member that fits a block | node | code | links of level 0 | of level 1 | ... | attributes |
+ *   the blob of a large member | node | links of level 0 | of level 1 | ... | code | attributes |
+ *   links                      | n, room | number * room |
+ *
+ * A large member is a field whose value is a blob, as a long field of a hash is, so general code
+ * copies and frees it. Its node and links lie in the blob's first leaf, where the graph reads and
+ * changes them as it does in a block. Its code and attributes may cross leaves: readers copy them.
  *
  * Without the lock any word may be a wrong one by now. So a member is looked at through a view, whose
  * lengths are checked: it ends within the span in which it begins, and spans stay mapped.
@@ -15,6 +20,8 @@
 
 #define LEVELS_MAX 15u
 #define WORD sizeof(uint64_t)
+#define NODE_AND_LINKS_MAX SHM_BLOB_LEAF /* bytes */
+#define MEMBER_MAX (NODE_AND_LINKS_MAX + TYPE_VECTORS_CODE_MAX + TYPE_VECTORS_ATTRIBUTES_MAX)
 #define SORTED_MAX 2048u /* members found that are kept in order by inserting */
 
 /* T. Not aligned: read as a whole, written in parts. */
@@ -22,16 +29,20 @@ struct type_vectors_node_sh {
     float range, norm; /* the largest component once the length is 1; the length before */
     int32_t sum;       /* of the code's bytes: earlier programs need it */
     uint32_t number;
-    uint16_t rest_at; /* where the attributes begin, from here on */
+    uint16_t rest_at; /* where the links end, from here on */
     uint8_t level, unused;
 };
 struct type_vectors_links_sh {
     uint16_t n, room;
 };
 
+#define LINKS_BYTES(room) (sizeof(struct type_vectors_links_sh) + (room) * sizeof(uint32_t))
+
 struct view {
-    const char *at;      /* a struct type_vectors_node_sh */
-    uint32_t len, links; /* links: where they begin */
+    const char *at;                   /* a struct type_vectors_node_sh */
+    uint32_t links, code, attributes; /* where these begin, from the node on */
+    uint32_t len;                     /* where the attributes end */
+    uint64_t blob;                    /* the root of a large member's blob; 0: it is not large */
     struct type_vectors_node_sh node;
 };
 
@@ -88,6 +99,12 @@ keep_copy(void)
     atomic_signal_fence(memory_order_seq_cst);
 }
 
+/* The rest of view_entry for a large member; v->at is the entry's value part. */
+bool type_vectors_view_large(const struct type_vectors *s, struct view *v);
+/* Copies n bytes of a large member, from `at` on. A leaf that has gone meanwhile reads as zeros. */
+void type_vectors_copy_large(
+    const struct type_vectors *s, const struct view *v, uint32_t at, uint32_t n, char *to);
+
 /* False: it is no member (any more). */
 static inline bool
 view_entry(const struct type_vectors *s, const struct shm_entry_sh *e, struct view *v)
@@ -98,15 +115,31 @@ view_entry(const struct type_vectors *s, const struct shm_entry_sh *e, struct vi
     memcpy(&head, e, sizeof head);
     keep_copy();
     size_t at = sizeof head + head.klen, end = at + head.vlen;
+    bool is_large = head.encoding == TYPE_STRING_BLOB;
     if ((shm_off_of(s->region, e) & (SHM_SPAN_BYTES - 1)) + end > SHM_SPAN_BYTES ||
-        head.vlen < sizeof v->node)
+        head.vlen < (is_large ? sizeof(struct shm_blob_sh) : sizeof v->node))
         return false;
     v->at = (const char *)e + at;
+    if (__builtin_expect(is_large, 0))
+        return type_vectors_view_large(s, v);
     v->len = head.vlen;
+    v->blob = 0;
     memcpy(&v->node, v->at, sizeof v->node);
     keep_copy();
-    v->links = (uint32_t)sizeof v->node + s->row;
-    return v->links <= v->node.rest_at && v->node.rest_at <= v->len;
+    v->code = sizeof v->node;
+    v->links = v->code + s->row;
+    v->attributes = v->node.rest_at;
+    return v->links <= v->attributes && v->attributes <= v->len;
+}
+
+/* Copies n bytes of a member, from `at` on. */
+static inline void
+view_copy(const struct type_vectors *s, const struct view *v, uint32_t at, uint32_t n, char *to)
+{
+    if (v->blob)
+        type_vectors_copy_large(s, v, at, n, to);
+    else
+        memcpy(to, v->at + at, n);
 }
 
 static inline bool
@@ -152,11 +185,19 @@ links_of(const struct view *v, uint32_t level, uint32_t link[TYPE_VECTORS_LINKS_
 
 /* ---- nearness -------------------------------------------------------------------------------- */
 
+/* The code of a member in one piece; that of a large one is valid until the next call. */
+const char *type_vectors_code_large(const struct type_vectors *s, const struct view *v);
+static inline const char *
+view_code(const struct type_vectors *s, const struct view *v)
+{
+    return __builtin_expect(v->blob != 0, 0) ? type_vectors_code_large(s, v) : v->at + v->code;
+}
+
 static inline float
 near_view(const struct type_vectors *s, type_vectors_dot_fn *dot,
     const struct type_vectors_sought *q, const struct view *v)
 {
-    const char *code = v->at + sizeof v->node;
+    const char *code = view_code(s, v);
     const void *sought = q->code;
     switch (s->words.code) {
     case TYPE_VECTORS_BYTES:
@@ -187,10 +228,16 @@ bool type_vectors_new_number(struct type_vectors *s, uint32_t *number);
 /* Lets a number lead to a member (offset of its entry), or makes it free. */
 bool type_vectors_place(struct type_vectors *s, uint32_t number, uint64_t word);
 bool type_vectors_free_number(struct type_vectors *s, uint32_t number);
-/* The value part of a member without links, in `to` (SHM_BLOCK_MAX bytes): its length. rooms: of each
- * level's links. */
-size_t type_vectors_build(const struct type_vectors *s, const struct type_vectors_sought *q,
-    uint32_t number, uint32_t level, const uint16_t *rooms, const char *attributes, size_t n,
-    char *to);
+
+/* What a member consists of. */
+struct member_parts {
+    struct type_vectors_node_sh node; /* sum and rest_at need not be set */
+    const char *code;                 /* s->row bytes */
+    const char *links, *attributes;
+    size_t links_len, attributes_len;
+};
+/* A member's entry, which hangs nowhere yet; the parts are within the limits. 0: tx->want. */
+shm_off type_vectors_new_member(
+    struct type_vectors *s, const char *name, size_t len, const struct member_parts *parts);
 
 #endif

@@ -11,7 +11,7 @@
 
 #include <math.h>
 
-#include "runtime/value/type_field.h"
+#include "lib/format/rdb_module.h"
 #include "runtime/value/type_members.h"
 #include "runtime/value/type_module.h"
 #include "types/vector/type_vectors_ids.h"
@@ -122,8 +122,9 @@ give_content(const struct type_at *at, const struct shm_entry_sh *member, struct
         return false;
     struct buf *content = &to->whole[1]; /* the code, and the attributes */
     buf_truncate(content, 0);
-    buf_append(content, v.at + sizeof v.node, s.row);
-    buf_append(content, v.at + v.node.rest_at, v.len - v.node.rest_at);
+    struct string_view text = type_vectors_attributes(&s, member);
+    buf_append(content, view_code(&s, &v), s.row);
+    buf_append(content, text.bytes, text.len);
     rdb_string_set(&p.value, content->data, content->len);
     return !buf_failed(content) && to->piece(to->arg, &p);
 }
@@ -210,7 +211,7 @@ take_links(struct type_take *t, uint32_t number, uint64_t level, const uint64_t 
     char *to, size_t *at)
 {
     if (n < 2 || in[0] > in[1] || in[0] > n - 2 || in[1] > TYPE_VECTORS_LINKS_MAX ||
-        *at + 4 + in[1] * sizeof(uint32_t) > SHM_BLOCK_MAX)
+        sizeof(struct type_vectors_node_sh) + *at + LINKS_BYTES(in[1]) > NODE_AND_LINKS_MAX)
         return 0;
     struct type_vectors_links_sh links = {(uint16_t)in[0], (uint16_t)in[1]};
     memset(to + *at, 0, sizeof links + links.room * sizeof(uint32_t));
@@ -246,24 +247,29 @@ tame(const struct type_vectors *s, struct type_vectors_node_sh *node, char *code
         code[i] = (signed char)code[i] == INT8_MIN ? -INT8_MAX : code[i];
 }
 
-/* A member's value part. False: it is damaged, or does not fit an entry. */
+/* A member's parts, which are valid until the next call. False: it is damaged, or beyond a limit. */
 static bool
-take_node(struct type_take *t, const struct type_vectors *s, const char *strings, char *to,
-    size_t *n, struct type_vectors_node_sh *node)
+take_parts(struct type_take *t, const struct type_vectors *s, const char *strings,
+    struct member_parts *parts)
 {
     const struct taking *k = taking_of(t);
     const char *text = strings + k->name, *code = text + k->attributes;
-    char *own = to + sizeof *node;
+    struct type_vectors_node_sh *node = &parts->node;
+    static char links[NODE_AND_LINKS_MAX], own[TYPE_VECTORS_CODE_MAX];
     static uint64_t in[NUMBERS_MAX]; /* aligned */
     uint64_t count = k->numbers, at = 2;
-    size_t end = sizeof *node + s->row;
     memcpy(in, code + k->code, count * sizeof *in);
     uint64_t level = in[1] & 0xff, worst = in[1] >> 24;
-    *node = (struct type_vectors_node_sh){.level = (uint8_t)level};
+    *parts = (struct member_parts){.node.level = (uint8_t)level,
+        .code = own,
+        .links = links,
+        .attributes = text,
+        .attributes_len = k->attributes};
     if (!number_of(t, in[0], &node->number) || level > LEVELS_MAX || worst > WORST_TOLD)
         return false;
     for (uint64_t l = 0; l <= level; l++) {
-        uint64_t took = take_links(t, node->number, l, in + at, count - at, to, &end);
+        uint64_t took = take_links(
+            t, node->number, l, in + at, count - at, links, &parts->links_len);
         at += took + worst;
         if (!took || at >= count)
             return false;
@@ -271,17 +277,11 @@ take_node(struct type_take *t, const struct type_vectors *s, const char *strings
     uint32_t low = (uint32_t)in[at], high = (uint32_t)(in[at] >> 32);
     memcpy(&node->norm, &low, sizeof low);
     memcpy(&node->range, &high, sizeof high);
-    if (at + 1 != count || end + k->attributes > SHM_BLOCK_MAX)
+    if (at + 1 != count || type_vectors_limit(s, k->attributes))
         return false;
-    node->rest_at = (uint16_t)end;
     memset(own, 0, s->row);
     memcpy(own, code, k->code);
     tame(s, node, own);
-    for (uint32_t i = 0; s->words.code == TYPE_VECTORS_BYTES && i < s->row; i++)
-        node->sum += (signed char)own[i];
-    memcpy(to, node, sizeof *node);
-    memcpy(to + end, text, k->attributes);
-    *n = end + k->attributes;
     return true;
 }
 
@@ -289,21 +289,15 @@ static bool
 take_member(struct type_take *t, struct taking *k)
 {
     struct type_vectors s;
-    struct type_vectors_node_sh node;
-    struct string_plan plan;
+    struct member_parts parts;
     struct shm_place place;
-    char value[SHM_BLOCK_MAX];
-    size_t n;
     type_vectors_open(&s, &t->at);
     const char *strings = t->gathered.data + sizeof *k;
-    size_t klen = type_string_key_part(k->name);
-    if (!take_node(t, &s, strings, value, &n, &node) || type_vectors_member(&s, node.number) ||
+    if (!take_parts(t, &s, strings, &parts) || type_vectors_member(&s, parts.node.number) ||
         type_vectors_find(&s, strings, k->name))
         return false;
-    type_string_plan_raw(&plan, value, n, klen);
-    if (plan.encoding != TYPE_STRING_RAW)
-        return false;
-    shm_off off = type_field_new(t->at.tx, t->at.shard, strings, k->name, &plan);
+    const struct type_vectors_node_sh node = parts.node;
+    shm_off off = type_vectors_new_member(&s, strings, k->name, &parts);
     struct shm_tree tree = type_vectors_tree(&s);
     if (!off ||
         !shm_table_insert(
@@ -331,7 +325,7 @@ take_words(struct type_take *t, struct taking *k)
     if (w->dims == 0 || w->dims > TYPE_VECTORS_DIMS_MAX || w->code > TYPE_VECTORS_SIGNS ||
         w->m < TYPE_VECTORS_M_MIN || w->m > TYPE_VECTORS_M_MAX || w->from > TYPE_VECTORS_DIMS_MAX ||
         (w->from && w->from < w->dims) || !type_vectors_may_reduce(w->from, w->dims) ||
-        k->members == 0 || !type_vectors_fits(&s, 0, 0))
+        k->members == 0 || type_vectors_limit(&s, 0))
         return false;
     return type_vectors_make(&t->at, w, &s);
 }
@@ -360,6 +354,14 @@ code_bytes(const struct type_vectors_sh *w)
                                           : (w->dims + 63) / 64 * 8;
 }
 
+static void
+take_config(struct type_vectors_sh *words, uint64_t config)
+{
+    words->code = (uint8_t)config;
+    words->m = (uint16_t)(config >> 8);
+    words->m = words->m ? words->m : TYPE_VECTORS_M;
+}
+
 /* Numbers in front of the members. */
 static bool
 take_head(struct type_take *t, struct taking *k, const struct rdb_piece *p)
@@ -373,9 +375,7 @@ take_head(struct type_take *t, struct taking *k, const struct rdb_piece *p)
         k->most = p->count < SHM_BLOB_MAX / WORD ? p->count : SHM_BLOB_MAX / WORD;
         break;
     case AT_CONFIG:
-        k->words.code = (uint8_t)p->count;
-        k->words.m = (uint16_t)(p->count >> 8);
-        k->words.m = k->words.m ? k->words.m : TYPE_VECTORS_M;
+        take_config(&k->words, p->count);
         break;
     case AT_FLAGS:
         k->flags = p->count;
@@ -469,4 +469,57 @@ type_vectors_take(struct type_take *t, const struct rdb_piece *p)
     if (buf_failed(&t->gathered) || buf_failed(&t->table[0]) || buf_failed(&t->table[1]))
         t->at.tx->want = SHM_WANT_HEAP;
     return false;
+}
+
+/* ---- limits ---------------------------------------------------------------------------------- */
+
+/* Steps over the next part, which is to be of this kind; *n is its number, or a string's length. */
+static bool
+skim(struct rdb_read *r, enum rdb_module_opcode kind, uint64_t *n)
+{
+    enum rdb_module_opcode found;
+    return rdb_module_skim(r, &found, n) && found == kind;
+}
+
+/* Steps over a member, and tells the length of its attributes. False: it is no sound member. */
+static bool
+skim_member(
+    struct rdb_read *r, const struct type_vectors_sh *words, uint64_t flags, uint64_t *attributes)
+{
+    uint64_t n, numbers;
+    *attributes = 0;
+    if (!skim(r, RDB_MODULE_STRING, &n) ||
+        (flags & FLAG_ATTRIBUTES && !skim(r, RDB_MODULE_STRING, attributes)) ||
+        !skim(r, RDB_MODULE_STRING, &n) || n < code_bytes(words) ||
+        !skim(r, RDB_MODULE_UINT, &numbers))
+        return false;
+    while (numbers > 0 && skim(r, RDB_MODULE_UINT, &n))
+        numbers--;
+    return numbers == 0;
+}
+
+const char *
+type_vectors_exceeds(struct rdb_read *r)
+{
+    struct type_vectors s;
+    struct type_vectors_sh words = {0};
+    uint64_t head[AT_FROM + 1] = {0}, n;
+    for (enum at at = AT_DIMS; at <= AT_FLAGS; at++)
+        if (!skim(r, RDB_MODULE_UINT, &head[at]))
+            return NULL;
+    if (head[AT_FLAGS] & FLAG_REDUCES &&
+        !(skim(r, RDB_MODULE_UINT, &head[AT_FROM]) && skim(r, RDB_MODULE_STRING, &n)))
+        return NULL;
+    take_config(&words, head[AT_CONFIG]);
+    if (head[AT_DIMS] > TYPE_VECTORS_DIMS_MAX || head[AT_FROM] > TYPE_VECTORS_DIMS_MAX ||
+        words.code > TYPE_VECTORS_SIGNS || words.m > TYPE_VECTORS_M_MAX)
+        return NULL; /* Redis has these limits too, so the value is damaged */
+    words.dims = (uint32_t)head[AT_DIMS];
+    if (!type_vectors_may_reduce((uint32_t)head[AT_FROM], words.dims))
+        return "the matrix of REDUCE may have at most 64 MiB";
+    type_vectors_imagine(&s, &words);
+    const char *limit = NULL;
+    while (!limit && skim_member(r, &words, head[AT_FLAGS], &n))
+        limit = type_vectors_limit(&s, n);
+    return limit;
 }

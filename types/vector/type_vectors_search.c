@@ -96,7 +96,7 @@ struct walk {
     const struct type_vectors *s;
     const struct type_vectors_sought *q;
     type_vectors_dot_fn *dot;
-    uint32_t bytes; /* of a member, for fetching it ahead */
+    uint32_t bytes; /* of a member's entry, for fetching it ahead */
 };
 
 /* An entry begins anywhere in a cache line, so it may reach into one more. */
@@ -196,14 +196,14 @@ search_graph(const struct walk *w, uint32_t level)
 /* ---- everybody ------------------------------------------------------------------------------- */
 
 static bool
-is_wanted(struct type_vectors_search *f, const struct view *v)
+is_wanted(struct type_vectors_search *f, const struct type_vectors *s, const struct view *v)
 {
     if (!f->wants)
         return true;
-    uint32_t n = v->len - v->node.rest_at;
+    uint32_t n = v->len - v->attributes;
     if (n == 0 || n > sizeof f->attributes)
         return false;
-    memcpy(f->attributes, v->at + v->len - n, n); /* it may change meanwhile */
+    view_copy(s, v, v->attributes, n, f->attributes); /* it may change meanwhile */
     return f->wants(f->arg, f->attributes, n);
 }
 
@@ -213,11 +213,14 @@ scan(const struct walk *w)
 {
     struct type_vectors_search *f = w->f;
     bool sorts = f->best > SORTED_MAX;
+    bool was_large = false; /* such a member takes as long as hundreds of usual ones */
     for (uint32_t number = 0; number < w->s->words.used; number++) {
         struct view v;
-        if (f->rest && number % REST_EVERY == REST_EVERY - 1)
+        if (f->rest && (number % REST_EVERY == REST_EVERY - 1 || was_large))
             f->rest(f->arg);
-        if (!view_number(w->s, number, &v) || !is_wanted(f, &v))
+        bool is_member = view_number(w->s, number, &v);
+        was_large = is_member && v.blob;
+        if (!is_member || !is_wanted(f, w->s, &v))
             continue;
         float near = near_view(w->s, w->dot, w->q, &v);
         if (!sorts)
@@ -239,7 +242,7 @@ walk_of(struct type_vectors_search *f, const struct type_vectors *s,
         .q = q,
         .dot = type_vectors_dot_bytes(),
         .bytes = (uint32_t)(sizeof(struct shm_entry_sh) + NAME_BYTES +
-            sizeof(struct type_vectors_node_sh) + s->row)};
+            sizeof(struct type_vectors_node_sh) + (s->row < SHM_BLOCK_MAX ? s->row : 0))};
 }
 
 /* ---- what is asked for ----------------------------------------------------------------------- */
@@ -285,7 +288,7 @@ sift(struct type_vectors_search *f, const struct type_vectors *s)
     uint32_t n = 0;
     struct view v;
     for (uint32_t i = 0; i < f->n; i++)
-        if (view_number(s, f->found[i].number, &v) && is_wanted(f, &v))
+        if (view_number(s, f->found[i].number, &v) && is_wanted(f, s, &v))
             f->found[n++] = f->found[i];
     f->n = n;
 }

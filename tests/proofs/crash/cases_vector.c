@@ -19,6 +19,8 @@
     ONE_OF("-1", "3", "j")                                                                         \
     ONE_OF("-2", "3", "l")                                                                         \
     "VADD k VALUES 2 -3 3 m M 4"
+/* An element that is larger than a block. */
+#define LARGE THREE "; VSETATTR k a @bytes:x:20000"
 
 const struct crash_case crash_cases_vector[] = {
     ONE(NULL, "VADD k VALUES 2 1 2 a"),
@@ -30,6 +32,9 @@ const struct crash_case crash_cases_vector[] = {
     ONE(FULL, "VREM k nobody"),
     ONE("VADD k VALUES 2 1 2 a", "VREM k a"),
     ONE(THREE, "VSETATTR k a {\"x\":1}"),
+    ONE(THREE, "VSETATTR k a @bytes:x:20000"),
+    ONE(LARGE, "VADD k VALUES 2 2 2 d SETATTR @bytes:y:9000"),
+    ONE(LARGE, "VREM k a"),
     ONE(THREE, "DEL k"),
     KEYS(FULL, "COPY k a", "k a"),
     KEYS(FULL, "RENAME k a", "k a"),

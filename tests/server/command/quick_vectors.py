@@ -110,12 +110,12 @@ def check_long_attributes(c):
     names = ["%02d" % i for i in range(60)]
     c.pipeline([("VADD", "k", "VALUES", "2", "1", i, name, "M", "4")
                 for i, name in enumerate(names)])
-    low, high = 1, 8192
+    low, high = 1, 100000
     while low + 1 < high:
         middle = (low + high) // 2
         taken = c.command("VSETATTR", "k", names[0], "x" * middle) == 1
         low, high = (middle, high) if taken else (low, middle)
-    assert low > 8000
+    assert low == 65536
     assert set(c.pipeline([("VSETATTR", "k", name, "x" * low) for name in names])) == {1}
     assert set(c.pipeline([("VGETATTR", "k", name) for name in names])) == {b"x" * low}
     assert not {1} & set(c.pipeline([("VSETATTR", "k", name, "x" * high) for name in names]))
@@ -181,7 +181,7 @@ def check_refused_plan(c):
     for i in range(1, 10):
         assert add(i, i) == 1
     assert add(20, "last") == 1
-    assert "bytes" in add(0, "new", "SETATTR", "x" * 9000).text
+    assert "bytes" in add(0, "new", "SETATTR", "x" * 65537).text
     for i in range(1, 10):
         assert c.command("VREM", "k", i) == 1
     assert c.command("MULTI") == "OK" and add(0, "new") == "QUEUED"

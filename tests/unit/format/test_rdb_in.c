@@ -223,8 +223,8 @@ Test(rdb_in, says_what_is_wrong)
     COMPLAINS("", "byte 0: this is not an RDB file: it does not begin with REDIS or VALKEY");
     COMPLAINS("REDIX0009", "byte 0: this is not an RDB file: it does not begin with REDIS or VALKEY");
     COMPLAINS("REDIS00", "byte 0: the file ends within its head");
-    COMPLAINS("REDIS0015\x1c\1k", "byte 9: this type of value is not known (the file is of a newer Redis: version 15 of RDB, of which only what version "
-                                   "14 has too can be read) (key \"k\" in database 0, type 28)");
+    COMPLAINS("REDIS0015\x1d\1k", "byte 9: this type of value is not known (the file is of a newer Redis: version 15 of RDB, of which only what version "
+                                   "14 has too can be read) (key \"k\" in database 0, type 29)");
     COMPLAINS("VALKEY080\x17\1k", "byte 9: this type of value is not known (the file is Valkey's, version 80 of RDB) (key \"k\" in database 0, type 23)");
     COMPLAINS("REDIS00x1", "byte 5: there is no such version of RDB");
     COMPLAINS("VALKEY001", "byte 6: there is no such version of RDB (the file is Valkey's, version 1 of RDB)");

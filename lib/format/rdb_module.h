@@ -1,0 +1,23 @@
+/* rdb_module.h - what can be told of a module's data in an RDB file without the module.
+ *
+ * Process: any. Locks: none. Source: files of Redis 8 and Redis Stack 7.4, and the names under which
+ * their modules register their types.
+ */
+#ifndef KVSTASH_FORMAT_RDB_MODULE_H
+#define KVSTASH_FORMAT_RDB_MODULE_H
+
+#include "lib/format/rdb_read.h"
+
+/* The module that has the type of this name (rdb_form_module_name), as MODULE LIST calls it. NULL:
+ * it is not known. */
+const char *rdb_module_owner(const char *type);
+
+/* Steps over the next part of a module's data without unpacking it. *n is an integer's value or a
+ * string's length, and 0 for other parts. False: the data are damaged. */
+bool rdb_module_skim(struct rdb_read *r, enum rdb_module_opcode *kind, uint64_t *n);
+
+/* Does this record beside the keys (RDB_IN_MODULE_AUX, from its id on) hold nothing but counts of
+ * zero? Modules write such records to say that they have no index, dictionary or function. */
+bool rdb_module_aux_is_empty(struct rdb_read r);
+
+#endif
