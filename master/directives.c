@@ -2,6 +2,7 @@
  */
 #include "master/directives.h"
 
+#include <stdio.h>
 #include <string.h>
 #include <strings.h>
 
@@ -14,9 +15,29 @@ const struct directive directives[] = {
     {"list-max-ziplist-entries", DIRECTIVE_IGNORED, NULL, NULL, NULL},
     {"list-max-ziplist-value", DIRECTIVE_IGNORED, NULL, NULL, NULL},
     {"lua-replicate-commands", DIRECTIVE_IGNORED, NULL, NULL, NULL},
-    {"loadmodule", DIRECTIVE_UNSUPPORTED,
+    {"loadmodule", DIRECTIVE_MODULE,
         "modules cannot be loaded: leave it out, if nobody needs the module's commands", NULL,
         NULL},
+    /* modules, by the names of their files without "lib" in front and ".so" behind */
+    {"loadmodule rejson", DIRECTIVE_BUILT_IN, NULL, NULL, NULL},
+    {"loadmodule redisjson", DIRECTIVE_BUILT_IN, NULL, NULL, NULL},
+    {"loadmodule json", DIRECTIVE_BUILT_IN, NULL, NULL, NULL},
+    {"loadmodule redisbloom", DIRECTIVE_BUILT_IN, NULL, NULL, NULL},
+    {"loadmodule rebloom", DIRECTIVE_BUILT_IN, NULL, NULL, NULL},
+    {"loadmodule vset", DIRECTIVE_BUILT_IN, NULL, NULL, NULL},
+    {"loadmodule rediscompat", DIRECTIVE_IGNORED, NULL, NULL, NULL},
+    {"loadmodule redisearch", DIRECTIVE_IDLE,
+        "search is not built in, so there are no FT commands, and an index stops a load", NULL,
+        "Redis 8.0"},
+    {"loadmodule redistimeseries", DIRECTIVE_IDLE,
+        "time series are not built in, so there are no TS commands, and such a key stops a load",
+        NULL, "Redis 8.0"},
+    {"loadmodule redisgears", DIRECTIVE_IDLE,
+        "triggers are not built in, so there is no TFCALL, and their libraries stop a load", NULL,
+        "Redis Stack 7.2"},
+    {"loadmodule redisgraph", DIRECTIVE_IDLE,
+        "graphs are not built in, so there are no GRAPH commands, and such a key stops a load",
+        NULL, "Redis Stack 6.2"},
     {"sentinel", DIRECTIVE_UNSUPPORTED,
         "this is no Sentinel: start kvstash-sentinel with this file", NULL, NULL},
 #include "master/tbl_foreign.h"
@@ -43,6 +64,34 @@ directive_find(const char *name, size_t len)
         if (is_name(d->name, name, len))
             return d;
     return NULL;
+}
+
+const struct directive *
+directive_of_module(const char *path, size_t len)
+{
+    char name[64];
+    const char *slash = memrchr(path, '/', len), *file = slash ? slash + 1 : path;
+    size_t n = strcspn(file, ".- "); /* a version may follow: rejson.Linux-x86_64.2.6.so */
+    size_t lib = strncmp(file, "lib", 3) == 0 ? 3 : 0;
+    snprintf(name, sizeof name, "loadmodule %.*s", (int)(n - lib), file + lib);
+    return directive_find(name, strlen(name));
+}
+
+const char *
+directive_module_param(const char *argument)
+{
+    static const struct {
+        const char *argument, *param;
+    } names[] = {
+        {"ERROR_RATE", "bf-error-rate"},
+        {"INITIAL_SIZE", "bf-initial-size"},
+        {"CF_MAX_EXPANSIONS", "cf-max-expansions"},
+    };
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+        if (strcasecmp(names[i].argument, argument) == 0)
+            return names[i].param;
+    return strncasecmp(argument, "bf-", 3) == 0 || strncasecmp(argument, "cf-", 3) == 0 ? argument
+                                                                                        : NULL;
 }
 
 const char *

@@ -15,6 +15,8 @@ enum directive_kind {
     DIRECTIVE_INCLUDE,     /* more lines */
     DIRECTIVE_USER,        /* a user of the access control lists */
     DIRECTIVE_RENAME,      /* a command gets another name, or none */
+    DIRECTIVE_MODULE,      /* loadmodule: the module's own row counts; `text` if it has none */
+    DIRECTIVE_BUILT_IN,    /* a module whose commands are there; its arguments are parameters */
     DIRECTIVE_SAME,        /* the parameter `text` by another name */
     DIRECTIVE_IGNORED,     /* nothing is to be done, and nothing is said */
     DIRECTIVE_IDLE,        /* taken without effect, which the log says once; `text` says why */
@@ -33,6 +35,11 @@ extern const struct directive directives[]; /* the last has no name */
 
 /* By its name, in any case; NULL: there is none. */
 const struct directive *directive_find(const char *name, size_t len);
+
+/* The row of the module whose file has this path of len bytes; NULL: it is not known. */
+const struct directive *directive_of_module(const char *path, size_t len);
+/* The parameter that an argument of a built-in module sets; NULL: there is none. */
+const char *directive_module_param(const char *argument);
 
 /* A parameter's value in the words of later versions becomes the nearest of ours. */
 const char *directive_word(const char *name, const char *word);

@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
 #include <sys/file.h>
@@ -34,6 +35,7 @@
 #include "master/carried.h"
 #include "master/children.h"
 #include "master/data_dir.h"
+#include "master/features.h"
 #include "master/handover.h"
 #include "master/identity.h"
 #include "master/limits.h"
@@ -353,6 +355,9 @@ open_sockets(void)
         abandon("out of descriptors: raise the limit (ulimit -n)");
     heritage.passage.give = passage[0];
     heritage.passage.take = passage[1];
+    heritage.copy_memory = memfd_create("kvstash-full-copy", MFD_CLOEXEC);
+    if (heritage.copy_memory < 0)
+        abandon("out of descriptors: raise the limit (ulimit -n)");
     if (!limits_let_share(&settings))
         log_notice("few descriptors are allowed for so many workers, so a worker's clients are disconnected when it dies; raise the limit (ulimit -n)");
     else if (!descriptors_share(heritage_workers(&heritage), handover_connections()))
@@ -753,6 +758,10 @@ main(int argc, char **argv)
         refuse(error);
     if (options.given[OPTION_HELP]) {
         options_help();
+        return 0;
+    }
+    if (options.given[OPTION_FEATURES]) {
+        features_print();
         return 0;
     }
     if (options.given[OPTION_VERSION]) {

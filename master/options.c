@@ -26,6 +26,7 @@ const struct option_row option_rows[] = {
         "List the regions in shared memory: size, age, whether a server runs, data directory. Then exit.", -1},
     [OPTION_REHEARSE] = {"rehearse", '\0', NULL,
         "Check whether this binary could upgrade the server that runs with the same options, and exit.", -1},
+    [OPTION_FEATURES] = {"features", '\0', NULL, "List the commands and the types of values that this binary has, one a line, and exit.", -1},
     [OPTION_VERSION] = {"version", 'v', NULL, "Show the version and exit.", -1},
     [OPTION_HELP] = {"help", 'h', NULL, "Show this help and exit.", -1},
     {"port", 'p', "PORT", "The same as --port.", PARAM_PORT},

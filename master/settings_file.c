@@ -144,6 +144,41 @@ note_idle(const struct reading *r, const struct directive *d, const struct conf_
     snprintf(s->idle[i].value, sizeof s->idle[i].value, "%s", e->text);
 }
 
+/* The length of the path with which a loadmodule line begins. The path may have blanks. */
+static size_t
+module_path_len(const struct conf_entry *e)
+{
+    size_t len = strlen(e->text);
+    for (unsigned words = e->count; words > 1; words--) {
+        const char *blank = memrchr(e->text, ' ', len);
+        len = blank ? (size_t)(blank - e->text) : len;
+    }
+    return len;
+}
+
+/* Names and values in turns. */
+static bool
+take_module_arguments(const struct reading *r, const struct conf_entry *e, const char *where)
+{
+    char words[PARAM_TEXT_MAX], *rest;
+    if (snprintf(words, sizeof words, "%s", e->text + module_path_len(e)) >= (int)sizeof words)
+        return settings_fail(r->error, "%s: the module's arguments are too long", where);
+    for (char *name = strtok_r(words, " ", &rest); name; name = strtok_r(NULL, " ", &rest)) {
+        const char *value = strtok_r(NULL, " ", &rest), *param = directive_module_param(name);
+        int id = param ? param_find(param, strlen(param)) : -1;
+        if (id < 0)
+            return settings_fail(r->error,
+                "%s: the module is built in, but has no argument '%s': leave that out", where,
+                name);
+        if (!value)
+            return settings_fail(
+                r->error, "%s: the module's argument %s has no value", where, name);
+        if (!settings_take(r->settings, id, value, r->source, where, r->error))
+            return false;
+    }
+    return true;
+}
+
 static bool
 take_directive(const struct reading *r, const struct directive *d, const struct conf_entry *e,
     const char *where)
@@ -160,6 +195,14 @@ take_directive(const struct reading *r, const struct directive *d, const struct 
         return take_user(r, e->text, where);
     case DIRECTIVE_RENAME:
         return rename_command(r, e->text, e->count, where);
+    case DIRECTIVE_MODULE: {
+        const struct directive *module = directive_of_module(e->text, module_path_len(e));
+        if (module)
+            return take_directive(r, module, e, where);
+        break;
+    }
+    case DIRECTIVE_BUILT_IN:
+        return take_module_arguments(r, e, where);
     case DIRECTIVE_SAME:
         return take_param(r, e, param_find(d->text, strlen(d->text)), where);
     case DIRECTIVE_IDLE:

@@ -88,6 +88,13 @@ FOREIGN("cluster-config-save-behavior", "Valkey 9.1", IDLE, "sync",
     "the cluster's records are not kept in a file of this node")
 FOREIGN("cluster-manual-failover-timeout", "Valkey 8.1", IDLE, "5000",
     "a failover by hand has the time that SENTINEL gives it")
+FOREIGN("lookahead", "Redis 8.8", IDLE, "16", "workers look ahead by 64 requests")
+FOREIGN("key-memory-histograms", "Redis 8.8", IDLE, "no", "INFO has no histograms of keys' sizes")
+FOREIGN("slowlog-entry-max-argc", "Redis 8.8", IDLE, "32", "the slow log keeps 32 arguments")
+FOREIGN("slowlog-entry-max-string-len", "Redis 8.8", IDLE, "128",
+    "the slow log keeps 128 bytes of an argument")
+FOREIGN("aof-load-corrupt-tail-max-size", "Redis 8.8", IDLE, "0",
+    "a damaged log stops the start, and kvstash-cli check --fix repairs it")
 FOREIGN("cluster-message-gossip-perc", "Valkey 9.0", IDLE, "10", "nodes do not gossip")
 FOREIGN("cluster-ping-interval", "Redis 7.2", IDLE, "0", "nodes do not gossip")
 FOREIGN("cluster-slot-migration-*", "Redis 8.4", IDLE, NULL,
@@ -95,8 +102,11 @@ FOREIGN("cluster-slot-migration-*", "Redis 8.4", IDLE, NULL,
 FOREIGN("slot-migration-max-failover-repl-bytes", "Valkey 9.0", IDLE, "0",
     "a move of slots ends when the target has everything")
 
-/* ---- of the modules that come with Redis 8, whose loadmodule is refused ---------------------------------------------------- */
+/* ---- of the modules that come with Redis 8 -------------------------------------------------------------------------------- */
 
+FOREIGN("vset-force-single-threaded-execution", "Redis 8.8", IDLE, "no",
+    "a search runs in one thread anyway")
+FOREIGN("array-*", "Redis 8.8", IDLE, NULL, "there are no arrays")
 FOREIGN("search-*", "Redis 8.0", IDLE, NULL, "it belongs to a module, and modules cannot be loaded")
 FOREIGN("bf-*", "Redis 8.0", IDLE, NULL, "it belongs to a module, and modules cannot be loaded")
 FOREIGN("cf-*", "Redis 8.0", IDLE, NULL, "it belongs to a module, and modules cannot be loaded")

@@ -88,13 +88,30 @@ name(const struct reread *r)
 
 /* ---- answers ----------------------------------------------------------------------------------------------------------------- */
 
+static bool
+is_copy_in_memory(const struct reread *r)
+{
+    struct stat st;
+    return wants(r, LOADING_RELOAD_COPY) && fstat(r->p->heritage->copy_memory, &st) == 0 && st.st_size > 0;
+}
+
+/* Whatever came of it: it takes room on the disk, or in memory. */
+static void
+drop_copy(const struct reread *r)
+{
+    if (is_copy_in_memory(r))
+        xassert(ftruncate(r->p->heritage->copy_memory, 0) == 0);
+    else
+        unlink(r->sh->path);
+}
+
 static void
 answer(struct reread *r, enum loading_reloaded result)
 {
     r->p->engine.tx.gate = SHM_TX_TURNS_BACK;
     r->step = IDLE;
-    if (wants(r, LOADING_RELOAD_COPY)) /* whatever came of it: it takes room on the disk */
-        unlink(r->sh->path);
+    if (wants(r, LOADING_RELOAD_COPY))
+        drop_copy(r);
     order_answer(order(r, ORDER_RELOAD), r->asked.number, result);
 }
 
@@ -150,6 +167,8 @@ name_source(struct reread *r)
         snprintf(name, sizeof name, LOADING_COPY_NAME);
     if (wants(r, LOADING_RELOAD_LOG))
         n = snprintf(sh->path, sizeof sh->path, "%s/%s/%s.manifest", dir, p->append_dir, p->append_name);
+    else if (is_copy_in_memory(r))
+        n = snprintf(sh->path, sizeof sh->path, "/proc/self/fd/%d", p->heritage->copy_memory);
     else
         n = snprintf(sh->path, sizeof sh->path, "%s/%s", dir, name);
     atomic_store(&sh->source, wants(r, LOADING_RELOAD_LOG) ? LOADING_AOF : LOADING_RDB);

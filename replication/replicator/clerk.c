@@ -32,7 +32,8 @@
 #define FRESH_NS 5000000000LL /* an address counts for so long */
 #define LOOKUP_S 30
 #define LOST_NS (2 * LOOKUP_S * 1000000000LL) /* nobody is left who would answer */
-#define OWN_FD 3                              /* the clerk's only one besides its log */
+#define OWN_FD 3                              /* the clerk's socket */
+#define MEMORY_FD 4                           /* and heritage.copy_memory; it keeps no others */
 
 enum task { FIND_HOST, OPEN_COPY, OPEN_LOST, READ_TOKEN, WRITE_TOKEN };
 
@@ -140,11 +141,22 @@ open_file(const struct message *m, const char *dir)
     return open(path, m->task == OPEN_COPY ? flags : flags | O_DSYNC, 0600);
 }
 
+/* The persister loads the file in memory unless that is empty, so it is emptied in either case. */
+static int
+open_copy(const struct message *m, const char *dir)
+{
+    if (ftruncate(MEMORY_FD, 0) != 0 || lseek(MEMORY_FD, 0, SEEK_SET) != 0)
+        return -1;
+    int fd = open_file(m, dir);
+    bool is_read_only = fd < 0 && (errno == EROFS || errno == EACCES || errno == EPERM);
+    return is_read_only ? dup(MEMORY_FD) : fd;
+}
+
 static void
 do_file(int socket, struct message *m, const char *dir)
 {
     bool opens = m->task == OPEN_COPY || m->task == OPEN_LOST;
-    int fd = opens ? open_file(m, dir) : -1;
+    int fd = m->task == OPEN_COPY ? open_copy(m, dir) : opens ? open_file(m, dir) : -1;
     bool ok = opens             ? fd >= 0
         : m->task == READ_TOKEN ? token_file_read(&m->token, dir)
                                 : token_file_write(&m->token, dir);
@@ -183,10 +195,11 @@ begin(const struct heritage *h, int socket, pid_t replicator, const char *dir)
         _exit(1);
     signal(SIGCHLD, SIG_IGN); /* nobody asks how look-ups have ended */
     process_title(h, "clerk", -1);
-    if (dup2(socket, OWN_FD) < 0)
+    int memory = fcntl(h->copy_memory, F_DUPFD, MEMORY_FD + 1);
+    if (dup2(socket, OWN_FD) < 0 || dup2(memory, MEMORY_FD) < 0)
         _exit(1);
-    if (close_range(OWN_FD + 1, UINT_MAX, 0) != 0) /* before Linux 5.9 */
-        for (int fd = (int)sysconf(_SC_OPEN_MAX); --fd > OWN_FD;)
+    if (close_range(MEMORY_FD + 1, UINT_MAX, 0) != 0) /* before Linux 5.9 */
+        for (int fd = (int)sysconf(_SC_OPEN_MAX); --fd > MEMORY_FD;)
             close(fd);
     serve(OWN_FD, dir);
 }

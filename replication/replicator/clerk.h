@@ -31,7 +31,8 @@ enum clerk_found {
 /* *text is valid until the next call. What was found a moment ago is not asked again. */
 enum clerk_found clerk_find(struct clerk *c, const char *host, const char **text);
 
-/* An empty file for a full copy (LOADING_COPY_NAME); the caller closes it. -1: errno. */
+/* An empty file for a full copy (LOADING_COPY_NAME), or if the data directory is read-only the one
+ * in memory (heritage.h); the caller closes it. -1: errno. */
 int clerk_open_copy(struct clerk *c);
 /* The same for lost-TOKEN.aof (lost.h). */
 int clerk_open_lost(struct clerk *c, uint64_t token);

@@ -10,6 +10,8 @@
 #include <string.h>
 #include <strings.h>
 
+#include "runtime/acl/acl_absent.h"
+
 const char *
 acl_wrong_text(enum acl_wrong w)
 {
@@ -216,6 +218,8 @@ static enum acl_wrong
 put_rule(struct acl_selector *s, const char *rule, size_t len)
 {
     bool allow = rule[0] == '+';
+    if (acl_commands_find(rule + 1, len - 1) < 0 && acl_absent_has(rule + 1, len - 1))
+        return ACL_RIGHT;
     if (len > 1 && rule[1] == '@')
         return put_category(s, rule + 2, len - 2, allow);
     const char *bar = memrchr(rule + 1, '|', len - 1);

@@ -34,6 +34,9 @@ struct heritage {
     struct {
         int give, take;
     } passage; /* what the replicator is given (replica/passage.h) */
+    /* a file in memory for the full copy from a primary, if the data directory takes none; the
+     * replicator fills it and the persister loads it. Empty: it is not in use */
+    int copy_memory;
     int hangups
         [SHM_SLOTS_MAX]; /* of each worker slot: an epoll instance with the sockets of clients that wait (exec/hangup.h) */
     int wake
