@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "cli/check_rdb.h"
+#include "cli/check_server.h"
 #include "cli/file_kind.h"
 #include "cli/plain.h"
 #include "cli/progress.h"
@@ -292,7 +293,7 @@ check_file(const struct tool_options *o, const char *given)
 int
 check_main(const struct tool_options *o, int count, char **paths)
 {
-    enum check_status worst = CHECK_WHOLE;
+    enum check_status worst = o->server ? check_server(o) : CHECK_WHOLE;
     for (int i = 0; i < count; i++) {
         enum check_status status = check_file(o, paths[i]);
         worst = status > worst ? status : worst;

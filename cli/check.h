@@ -23,7 +23,7 @@ struct check {
     uint64_t last_ticket;
 };
 
-/* Checks the files; the program's exit status. */
+/* Checks the files, or the server (check_server.h); the program's exit status. */
 int check_main(const struct tool_options *o, int count, char **paths);
 
 /* ---- between check.c and check_manifest.c ---- */

@@ -18,6 +18,20 @@
 #define READ_STEP 65536u
 #define PREPARE_ARGS_MAX 4
 
+bool
+link_address_read(struct link_address *a, const char *text, char host[LINK_HOST_MAX])
+{
+    const char *colon = strrchr(text, ':');
+    char *end;
+    if (colon == NULL || colon == text || colon - text >= (ptrdiff_t)LINK_HOST_MAX)
+        return false;
+    bool wide = text[0] == '[' && colon[-1] == ']';
+    snprintf(host, LINK_HOST_MAX, "%.*s", (int)(colon - text) - 2 * wide, text + wide);
+    a->host = host;
+    a->port = strtol(colon + 1, &end, 10);
+    return *end == '\0' && a->port >= 1 && a->port <= 65535;
+}
+
 void
 link_name(const struct link_address *a, char *text, size_t size)
 {

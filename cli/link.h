@@ -17,6 +17,7 @@
 #include "lib/resp/resp_read.h"
 
 #define LINK_ERROR_MAX 1024u
+#define LINK_HOST_MAX 256u
 
 /* Where a server is and who asks. All text is borrowed. */
 struct link_address {
@@ -46,6 +47,8 @@ struct link {
 int link_socket(const struct link_address *a, char *error);
 /* True if the address is this machine's: a unix socket or loopback. */
 bool link_is_local(const struct link_address *a);
+/* Sets host and port from "host:port" or "[address]:port"; `host` is room for the name, which `a` borrows. False: it is neither. */
+bool link_address_read(struct link_address *a, const char *text, char host[LINK_HOST_MAX]);
 /* "host:port" or the socket's path, into text. */
 void link_name(const struct link_address *a, char *text, size_t size);
 

@@ -39,7 +39,7 @@ struct take {
     struct slot_set slots;
     char ranges[64 * 1024]; /* the same as text, which is never longer */
     struct nameless copy, changes, progress, rejects;
-    char host[256];
+    char host[LINK_HOST_MAX];
     char id[64];               /* this node's */
     struct link_address node;  /* that has the slots */
     struct link there, here;   /* for questions */
@@ -380,17 +380,11 @@ close_all(struct take *t)
 static bool
 read_node(struct take *t)
 {
-    const char *from = t->o.from ? t->o.from : "", *colon = strrchr(from, ':');
-    bool wide = colon && from[0] == '[' && colon[-1] == ']';
     t->node = cli_address(&t->o.at);
     t->node.path = NULL;
     t->node.silence_ms = SILENCE_MS;
-    t->node.port = colon ? strtol(colon + 1, NULL, 10) : 0;
-    if (t->node.port < 1 || t->node.port > 65535 || colon - from >= (ptrdiff_t)sizeof t->host)
-        return fail(t, "--from names the node that has the slots: host:port");
-    snprintf(t->host, sizeof t->host, "%.*s", (int)(colon - from) - 2 * wide, from + wide);
-    t->node.host = t->host;
-    return true;
+    return link_address_read(&t->node, t->o.from ? t->o.from : "", t->host) ||
+        fail(t, "--from names the node that has the slots: host:port");
 }
 
 int

@@ -11,6 +11,9 @@
     { "host", 'h', FLAG_TEXT, FIELD(at.host), "host", NULL, 0, 0, "Name or address of the server" },                          \
     { "port", 'p', FLAG_NUMBER, FIELD(at.port), "port", NULL, 1, 65535, "Its TCP port" },                                     \
     { "socket", 's', FLAG_TEXT, FIELD(at.path), "path", NULL, 0, 0, "Unix socket of the server, instead of host and port" },  \
+    LOGIN_ROWS
+
+#define LOGIN_ROWS                                                                                                            \
     { "pass", 'a', FLAG_TEXT, FIELD(at.password), "password", NULL, 0, 0,                                                     \
       "Password; better given in the environment, where other users of the machine can't see it" },                          \
     { "user", 0, FLAG_TEXT, FIELD(at.user), "name", NULL, 0, 0, "User that the password belongs to, instead of the default one" }
@@ -34,6 +37,10 @@ static const struct flag check_rows[] = {
     { "yes", 'y', FLAG_ON, FIELD(yes), NULL, NULL, 0, 0, "Do not ask" },
     { "lose-rest", 0, FLAG_ON, FIELD(lose_rest), NULL, NULL, 0, 0,
       "With --fix: cut at damage in the middle, too, and lose what follows it" },
+    { "server", 0, FLAG_TEXT, FIELD(server), "host:port", NULL, 0, 0,
+      "Instead of files: say what of this running Redis will work with kv-stash, and change nothing" },
+    LOGIN_ROWS,
+    LINK_TLS_ROWS(at.tls),
     COMMON_ROWS,
 };
 

@@ -13,6 +13,7 @@ struct tool_options {
     struct cli_options at; /* where the server is */
     bool quiet;
     bool fix, yes, lose_rest;                                 /* check */
+    const char *server;                                       /* check: instead of files */
     const char *match, *no_match, *type, *no_type, *db, *no_db; /* export and import */
     const char *format, *from, *state, *rejects;
     const char *file; /* named by a flag instead of an operand */

@@ -16,6 +16,7 @@
 #include "lib/base/clock.h"
 #include "cli/value_time.h"
 #include "lib/format/rdb_out.h"
+#include "lib/json/json_parse.h"
 
 #define LARGE_BYTES 65536u
 #define KEPT_BYTES (1u << 20) /* of the buffers, between lines */
@@ -262,6 +263,21 @@ read_module(struct reading *g, struct json_part value)
     return true;
 }
 
+/* The lines' reader takes more than JSON, such as NaN. So the server's own parser judges. */
+static bool
+is_document(struct reading *g, struct json_part text)
+{
+    struct buf tokens = {0};
+    struct json_parse e = {0};
+    bool ok = json_parse(&tokens, text.at, text.n, &e);
+    buf_destroy(&tokens);
+    if (!ok)
+        snprintf(g->error, VALUE_ERROR_MAX,
+            "no server takes its document: %s at line %zu column %zu of the value",
+            e.what ? e.what : "out of memory", e.line, e.column);
+    return ok;
+}
+
 /* A document is its text, which other programs give as a string. */
 static bool
 read_document(struct reading *g, struct json_part value)
@@ -271,6 +287,8 @@ read_document(struct reading *g, struct json_part value)
     if (g->foreign && json_bytes(value, &g->r->text, &text) &&
         !json_wrong(json_part_of(text.data, text.len), why))
         value = json_part_of(text.data, text.len);
+    if (!is_document(g, value))
+        return false;
     g->form = RDB_FORM_MODULE_2;
     rdb_out_length(g->out, rdb_form_module_id(VALUE_DOCUMENT, VALUE_DOCUMENT_VERSION));
     rdb_out_length(g->out, RDB_MODULE_STRING);
