@@ -235,10 +235,7 @@ NUMBER(region_limit)
 
 NUMBER(region_taken)
 {
-    const struct shm_header_sh *h = r->engine->region->header;
-    return (double)(atomic_load(&h->committed_extents) * SHM_EXTENT_BYTES -
-               shm_hollow_spans(h) * SHM_SPAN_BYTES) -
-        region_free(r, 0);
+    return (double)shm_hollow_backed_bytes(r->engine->region->header) - region_free(r, 0);
 }
 
 NUMBER(refused_writes)

@@ -66,6 +66,7 @@
 #include "runtime/server/redis_version.h"
 #include "shm/shm_check_slots.h"
 #include "shm/shm_mail.h"
+#include "shm/shm_hollow.h"
 #include "shm/shm_proc.h"
 #include "runtime/value/type_value.h"
 #include "lib/web/place.h"
@@ -303,6 +304,17 @@ tell_room(void)
 }
 
 static void
+tell_region(void)
+{
+    const char *pages = shm_region_pages(&region);
+    uint64_t taken = shm_region_fixed(&region) + shm_hollow_backed_bytes(region.header);
+    log_notice("region %s: %s, takes %lu MB now and up to %lu MB, pages: %s%s", region.path,
+        data.attached ? "found and recovered" : "made", (unsigned long)(taken >> 20),
+        (unsigned long)(shm_region_room(&region) >> 20), pages,
+        strcmp(pages, "thp") == 0 ? " (4k where it gives memory back)" : "");
+}
+
+static void
 open_region(int *lock_fd)
 {
     open_directory(lock_fd);
@@ -321,8 +333,7 @@ open_region(int *lock_fd)
             shm_proc_fill(&region, s, handover_has_come() || atomic_load(&region.slots[s].state) == SHM_PROC_VACANT);
         else
             atomic_store(&region.slots[s].state, SHM_PROC_VACANT);
-    log_notice("region %s: %lu MB %s, pages: %s", region.path, (unsigned long)(shm_region_room(&region) >> 20),
-        data.attached ? "found and recovered" : "made", shm_region_pages(&region));
+    tell_region();
     tell_room();
 }
 

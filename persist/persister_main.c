@@ -31,6 +31,7 @@
 #include "shm/shm_epoch.h"
 #include "shm/shm_proc.h"
 #include "shm/shm_recover.h"
+#include "shm/shm_ring_back.h"
 
 #define CRON_S 0.1
 #define DRAIN_S 0.002             /* from one look at who else is there to the next, at the end */
@@ -151,6 +152,7 @@ on_cron(struct ev_loop *loop, ev_timer *t, int events)
     atomic_store_explicit(&p->engine.region->slots[p->engine.slot].heartbeat_ns, (uint64_t)clock_ns(), memory_order_relaxed);
     if (crons++ % USAGE_CRONS == 0)
         usage_publish(&p->engine);
+    shm_ring_back_rest(&p->engine.tx, clock_ns());
     saves_look(&p->saves);
 }
 

@@ -129,6 +129,28 @@ meta_init(struct shm_span_meta_sh *m, unsigned shard, unsigned class)
         m->bitmap[m->blocks / 64] <<= m->blocks % 64;
 }
 
+/* The bits of a bitmap's word that stand for the blocks from this number on. */
+static uint64_t
+bits_from(uint32_t word, uint32_t block)
+{
+    return block <= word * 64 ? UINT64_MAX : block >= word * 64 + 64 ? 0 : UINT64_MAX << block % 64;
+}
+
+bool
+shm_alloc_resize_span(struct shm_tx *tx, uint64_t span, uint32_t blocks)
+{
+    struct shm_span_meta_sh *m = meta_of(tx, (uint32_t)span + 1);
+    xassert(shm_tx_holds(tx, m->owner) && blocks > m->used && blocks <= shm_class_blocks(m->class));
+    for (uint32_t w = 0; w < 16; w++) {
+        uint64_t used = m->bitmap[w] & ~bits_from(w, m->blocks), bits = used | bits_from(w, blocks);
+        xassert((used & bits_from(w, blocks)) == 0);
+        if (bits != m->bitmap[w] && !shm_tx_set64(tx, &m->bitmap[w], bits))
+            return false;
+    }
+    return shm_tx_set32(tx, &m->blocks, blocks) &&
+        (m->listed || list_push(tx, &tx->region->shards[m->owner], m->class, (uint32_t)span + 1));
+}
+
 static bool
 add_span(struct shm_tx *tx, unsigned shard, unsigned class)
 {
@@ -419,7 +441,7 @@ give_back(struct shm_tx *tx, struct shm_shard_sh *s, uint64_t span, struct shm_s
     if (!ok || !list_remove(tx, s, m->class, (uint32_t)span + 1))
         return false;
     tx->emptied[tx->nemptied++] = span;
-    if (m->class < SHM_CLASS_TABLE)
+    if (!shm_span_needs_quarantine(tx->region, span, word))
         return true;
     /* The odd sequence, then the look at the epoch: who begins a later one sees that the shard changes; pairs with the fence in shm_epoch_enter. */
     atomic_thread_fence(memory_order_seq_cst);

@@ -26,6 +26,9 @@ bool shm_alloc_adopt(struct shm_tx *tx, struct shm_tx *from, unsigned shard);
  * The other tells without the lock whether it is worth while. */
 bool shm_alloc_give_spare(struct shm_tx *tx, unsigned shard);
 bool shm_alloc_has_spare(const struct shm_region *r, unsigned shard);
+/* Housekeeper: gives a span of a locked shard so many blocks (shm_trim.h). They have memory, include all that are in use, and
+ * one of them is free. False: tx->want. */
+bool shm_alloc_resize_span(struct shm_tx *tx, uint64_t span, uint32_t blocks);
 /* A block for an entry of n bytes: a somewhat larger one, if that saves claiming a span. 0: tx->want. */
 shm_off shm_alloc_entry(struct shm_tx *tx, unsigned shard, size_t n);
 /* A block of at least n bytes for the entry that lies in `old`, in a span that is filled better than its own: what is moved so leaves

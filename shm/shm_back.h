@@ -18,7 +18,7 @@ bool shm_back(const struct shm_region *r, const void *p, size_t n);
 /* Makes zeros of n bytes at p. What nobody has written since it came later stays as it is, and without memory if
  * it has none: that costs a microsecond. */
 void shm_back_clear(const struct shm_region *r, void *p, size_t n);
-/* Whole pages among n bytes at p come later: they are zeros, and nobody has touched them. Who creates the region. */
+/* Whole pages among n bytes at p come later: they lose their memory, and are zeros then. Nobody may be using them. */
 void shm_back_later(const struct shm_region *r, const void *p, size_t n);
 /* The same for what is a slot's own, but for what others look at; and its memory, for who takes the slot. */
 void shm_back_slot_later(const struct shm_region *r, unsigned slot);

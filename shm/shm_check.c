@@ -624,7 +624,7 @@ check_span(struct walk *w, uint64_t span, unsigned shard)
 {
     const struct shm_span_meta_sh *m = &w->r->span_metas[span];
     w->shard = shard;
-    if (!is_own_span(w, span) || m->owner != shard || m->blocks != shm_class_blocks(m->class) || m->hint >= 16) {
+    if (!is_own_span(w, span) || m->owner != shard || m->blocks == 0 || m->blocks > shm_class_blocks(m->class) || m->hint >= 16) {
         fault(w, "shard %u: the meta of span %lu is damaged: class %u, owner %u, %u blocks, hint %u", shard, (unsigned long)span, m->class, m->owner,
             m->blocks, m->hint);
         return;

@@ -3,6 +3,7 @@
 
 #include <fcntl.h>
 
+#include "shm/shm_back.h"
 #include "shm/shm_crash.h"
 #include "shm/shm_epoch.h"
 #include "shm/shm_span.h"
@@ -112,14 +113,34 @@ shm_hollow_finish(struct shm_region *r, unsigned slot, struct shm_hollow *t)
     return true;
 }
 
+void
+shm_hollow_take(struct shm_region *r, uint64_t span, uint64_t word)
+{
+    _Atomic uint64_t *tails = &shm_hollow_of(r->header)->tail_bytes;
+    uint64_t hollow = shm_span_word(shm_span_word_generation(word) + 1, 0, 0, SHM_SPAN_UNCOMMITTED);
+    if (!shm_span_swap(r, span, word, hollow))
+        return;
+    punch(r, span, span + 1);
+    add(r, 1);
+    if (atomic_load(tails) > SHM_SPAN_BYTES) /* about right until the next survey counts */
+        atomic_fetch_sub(tails, SHM_SPAN_BYTES);
+}
+
 /* ---- memory comes ----------------------------------------------------------------------------- */
 
+/* Backs the hollow spans alone, neighbours at once: trimmed ones between them keep their holes. */
 static bool
 back(struct shm_region *r, uint64_t extent)
 {
-    off_t off = (off_t)(r->header->off_extents + extent * SHM_EXTENT_BYTES);
-    return !SHM_FAILS() && shm_region_has_room(r) &&
-        fallocate(r->fd, FALLOC_FL_KEEP_SIZE, off, SHM_EXTENT_BYTES) == 0;
+    uint64_t from = extent * SHM_SPANS_PER_EXTENT, end = from + SHM_SPANS_PER_EXTENT;
+    bool ok = !SHM_FAILS() && shm_region_has_room(r);
+    for (uint64_t s = from; s <= end && ok; s++) {
+        if (s < end && is_hollow(r, s))
+            continue;
+        ok = s == from || shm_back(r, r->base + shm_span_off(r, from), (s - from) * SHM_SPAN_BYTES);
+        from = s + 1;
+    }
+    return ok;
 }
 
 static bool

@@ -28,6 +28,7 @@ struct shm_hollow_sh {
     _Atomic uint32_t
         taker; /* S: the housekeeper's slot + 1, as long as it claims spans to punch them;
                              * the region's check knows by it that these claims are no leak */
+    _Atomic uint64_t tail_bytes; /* S: what trimmed spans lack (shm_trim.h), as of a second ago */
 };
 #define SHM_HOLLOW_OFF (4096u - 64u)
 _Static_assert(sizeof(struct shm_header_sh) <= SHM_HOLLOW_OFF, "it lies behind the header");
@@ -45,7 +46,22 @@ shm_hollow_spans(const struct shm_header_sh *h)
     return atomic_load_explicit(&shm_hollow_of(h)->spans, memory_order_relaxed);
 }
 
-/* How many of these may be had, as far as is known. */
+static inline uint64_t
+shm_hollow_tail_bytes(const struct shm_header_sh *h)
+{
+    return atomic_load_explicit(&shm_hollow_of(h)->tail_bytes, memory_order_relaxed);
+}
+
+/* Bytes of the committed extents that have memory; for statistics. */
+static inline uint64_t
+shm_hollow_backed_bytes(const struct shm_header_sh *h)
+{
+    uint64_t all = atomic_load(&h->committed_extents) * SHM_EXTENT_BYTES;
+    uint64_t holes = shm_hollow_spans(h) * SHM_SPAN_BYTES + shm_hollow_tail_bytes(h);
+    return all > holes ? all - holes : 0;
+}
+
+/* How many of the hollow spans may be had, as far as is known. */
 static inline uint64_t
 shm_hollow_room(const struct shm_header_sh *h)
 {
@@ -69,6 +85,8 @@ void shm_hollow_count(struct shm_region *r);
 unsigned shm_hollow_begin(struct shm_region *r, unsigned slot, struct shm_hollow *t, unsigned n);
 /* True when nothing is on its way any more; false: somebody may still be looking, call again later. */
 bool shm_hollow_finish(struct shm_region *r, unsigned slot, struct shm_hollow *t);
+/* A trimmed span with this word, at which no reader can look any more, loses its other pages too. */
+void shm_hollow_take(struct shm_region *r, uint64_t span, uint64_t word);
 /* Takes back what is on its way. */
 void shm_hollow_cancel(struct shm_region *r, struct shm_hollow *t);
 /* Gives the hollow spans of an extent their memory again. False: there are none, or the system refuses

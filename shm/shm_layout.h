@@ -109,7 +109,7 @@ shm_span_word_generation(uint64_t w)
 /* ---- span meta: class T under the owning shard's lock while USED; private to the claimer before ---- */
 struct shm_span_meta_sh {
     uint32_t used;       /* blocks in use = bits set in bitmap */
-    uint32_t blocks;     /* blocks in the span, fixed by the class */
+    uint32_t blocks;     /* blocks in the span: those of its class, or fewer (shm_trim.h) */
     uint32_t next, prev; /* span numbers + 1 in the shard's list of spans with room; 0 = end */
     uint32_t listed;     /* 1 if on that list */
     uint32_t class;      /* repeats the span word's, for the check */
@@ -479,6 +479,7 @@ struct shm_header_sh {
     _Atomic uint64_t auditing, audited; /* C: by the housekeeper: what went there before this epoch will be free behind this round of
                                          * the audit, or is free since the last one */
     struct shm_refusals_sh refusals[SHM_REFUSALS_MAX]; /* C: counted up, never undone */
+    _Atomic uint32_t huge_refused; /* S: the extent that was committed last got small pages, although page_kind asks for huge ones */
 };
 _Static_assert(offsetof(struct shm_header_sh, made_bytes) == 1664 + 64 * SHM_MUTEX_MORE && sizeof(struct shm_header_sh) <= 4096,
     "members of core 9 stay where they are, and the first part begins at the next page");

@@ -331,7 +331,8 @@ const char *
 shm_region_pages(const struct shm_region *r)
 {
     static const char *const words[] = {[SHM_PAGES_4K] = "4k", [SHM_PAGES_THP] = "thp", [SHM_PAGES_HUGETLB] = "hugetlb"};
-    return words[r->header->page_kind <= SHM_PAGES_HUGETLB ? r->header->page_kind : SHM_PAGES_4K];
+    bool small = r->header->page_kind > SHM_PAGES_HUGETLB || atomic_load(&r->header->huge_refused);
+    return words[small ? SHM_PAGES_4K : r->header->page_kind];
 }
 
 static bool
@@ -517,7 +518,9 @@ collapse(struct shm_region *r, uint64_t off)
 {
     if (r->header->page_kind != SHM_PAGES_THP || fallocate(r->fd, 0, (off_t)off, 4096) != 0)
         return;
-    if (madvise(r->base + off, SHM_EXTENT_BYTES, MADV_COLLAPSE) != 0 && errno == EINVAL)
+    bool refused = madvise(r->base + off, SHM_EXTENT_BYTES, MADV_COLLAPSE) != 0;
+    atomic_store(&r->header->huge_refused, refused);
+    if (refused && errno == EINVAL)
         r->header->page_kind = SHM_PAGES_4K; /* this kernel or file system has none */
 }
 
@@ -586,7 +589,7 @@ uint64_t
 shm_region_fixed(const struct shm_region *r)
 {
     struct stat st;
-    uint64_t extents = atomic_load(&r->header->committed_extents) * SHM_EXTENT_BYTES - shm_hollow_spans(r->header) * SHM_SPAN_BYTES;
+    uint64_t extents = shm_hollow_backed_bytes(r->header);
     /* fstat() makes another system call of it, which sealed workers may not make */
     uint64_t has = syscall(SYS_fstat, r->fd, &st) == 0 ? (uint64_t)st.st_blocks * 512 : 0;
     return has > extents ? has - extents : 0;

@@ -111,7 +111,7 @@ unsigned shm_region_commit(struct shm_region *r, unsigned n);
 /* Is there room for one more extent, with some left for others on the same file system? */
 bool shm_region_has_room(const struct shm_region *r);
 
-/* What pages the region has, in a word; known once an extent is committed. */
+/* What pages the region's newest extent got, in a word. */
 const char *shm_region_pages(const struct shm_region *r);
 /* Memory in use, as INFO tells it: the shards' blocks and the processes' buffers. Sums without locks: right but for what is under way. */
 uint64_t shm_region_used(const struct shm_region *r);

@@ -12,12 +12,12 @@
 #include "shm/shm_ring.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "shm/shm_crash.h"
 #include "shm/shm_lock.h"
+#include "shm/shm_ring_back.h"
 #include "shm/shm_span.h"
 #include "shm/shm_spill.h"
 
@@ -29,7 +29,7 @@ shm_ring_commit(struct shm_region *r, unsigned slots, struct shm_error *e)
     xassert(slots <= r->nslots);
     if (slots <= atomic_load(&h->ring_slots))
         return true;
-    if (fallocate(r->fd, 0, (off_t)h->off_rings, (off_t)bytes) != 0) {
+    if (!shm_ring_back_all(r, slots)) {
         snprintf(e->text, sizeof e->text, "cannot get %lu bytes for the log rings in %s: %s", (unsigned long)bytes, r->path,
             strerror(errno));
         return false;

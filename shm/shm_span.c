@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "lib/base/clock.h"
+#include "shm/shm_class.h"
 #include "shm/shm_crash.h"
 #include "shm/shm_hollow.h"
 
@@ -115,6 +116,20 @@ shm_span_sweep(struct shm_region *r, unsigned slot)
     return swept;
 }
 
+bool
+shm_span_is_trimmed(const struct shm_region *r, uint64_t span)
+{
+    const struct shm_span_meta_sh *m = &r->span_metas[span];
+    return m->blocks < shm_class_blocks(m->class);
+}
+
+bool
+shm_span_needs_quarantine(const struct shm_region *r, uint64_t span, uint64_t word)
+{
+    unsigned class = shm_span_word_class(word);
+    return class < SHM_CLASSES && (class >= SHM_CLASS_TABLE || shm_span_is_trimmed(r, span));
+}
+
 void
 shm_span_retire(struct shm_region *r, uint64_t span)
 {
@@ -127,7 +142,11 @@ shm_span_retire(struct shm_region *r, uint64_t span)
 static void
 audit_quarantined(struct shm_region *r, uint64_t span, uint64_t word, uint64_t passed_epoch)
 {
-    if (r->span_metas[span].unused[0] < passed_epoch)
+    if (r->span_metas[span].unused[0] >= passed_epoch)
+        return;
+    if (shm_span_is_trimmed(r, span))
+        shm_hollow_take(r, span, word);
+    else
         shm_span_swap(r, span, word, shm_span_word(shm_span_word_generation(word) + 1, 0, 0, SHM_SPAN_FREE));
 }
 

@@ -34,6 +34,11 @@ uint64_t shm_span_reserve(const struct shm_region *r);
 bool shm_span_is_scarce(const struct shm_region *r);
 /* Housekeeper: about how many spans are free, by the hints; kept in header->free_spans for those who show it. */
 uint64_t shm_span_count_free(struct shm_region *r);
+/* Has this span of blocks lost its last pages (shm_trim.h)? Needs its shard's lock, or that it is in quarantine. */
+bool shm_span_is_trimmed(const struct shm_region *r, uint64_t span);
+/* Must a span with this word go into quarantine when it falls empty? A late reader may still store an access clock in
+ * a span of the index, and a trimmed span lacks pages. */
+bool shm_span_needs_quarantine(const struct shm_region *r, uint64_t span, uint64_t word);
 /* The span is about to go into quarantine. */
 void shm_span_retire(struct shm_region *r, uint64_t span);
 /* Housekeeper: looks at up to n spans from *cursor on: frees those in quarantine older than epoch, repairs hints. */

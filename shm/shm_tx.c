@@ -29,6 +29,7 @@
 #include "shm/shm_mail.h"
 #include "shm/shm_recover.h"
 #include "shm/shm_ring.h"
+#include "shm/shm_ring_back.h"
 #include "shm/shm_span.h"
 #include "shm/shm_supply.h"
 #include "shm/shm_tx_record.h"
@@ -98,12 +99,13 @@ shm_tx_close(struct shm_tx *tx)
 /* ---- begin and enter ---------------------------------------------------------------------------------- */
 
 static bool
-ring_has_room(const struct shm_tx *tx)
+ring_has_room(struct shm_tx *tx)
 {
     const struct shm_ring_sh *ring = &tx->region->rings[tx->slot];
     xassert(tx->slot < atomic_load_explicit(&tx->region->header->ring_slots, memory_order_relaxed));
-    uint64_t head = atomic_load_explicit(&ring->head, memory_order_relaxed);
-    return head - atomic_load_explicit(&ring->tail, memory_order_acquire) + SHM_RECORD_UNITS_MAX <= SHM_RING_UNITS;
+    uint64_t end = atomic_load_explicit(&ring->head, memory_order_relaxed) + SHM_RECORD_UNITS_MAX;
+    return end - atomic_load_explicit(&ring->tail, memory_order_acquire) <= SHM_RING_UNITS &&
+        (__builtin_expect(end <= tx->ring.end, 1) || shm_ring_back_ahead(tx));
 }
 
 /* What begins empty, of any transaction. */
@@ -456,8 +458,8 @@ redo_prepare(struct shm_tx *tx)
     }
     for (size_t i = 0; i < tx->nemptied; i++) {
         uint64_t word = atomic_load_explicit(&tx->region->span_words[tx->emptied[i]], memory_order_relaxed);
-        bool table = shm_span_word_class(word) >= SHM_CLASS_TABLE;
-        uint64_t to = shm_span_word(shm_span_word_generation(word) + 1, 0, 0, table ? SHM_SPAN_QUARANTINE : SHM_SPAN_FREE);
+        bool waits = shm_span_needs_quarantine(tx->region, tx->emptied[i], word);
+        uint64_t to = shm_span_word(shm_span_word_generation(word) + 1, 0, 0, waits ? SHM_SPAN_QUARANTINE : SHM_SPAN_FREE);
         if (!redo_add(tx, tx->emptied[i], word, to))
             return false;
     }
@@ -546,7 +548,8 @@ commit_bare(struct shm_tx *tx)
     }
     for (size_t i = 0; i < tx->nemptied && ok; i++) {
         uint64_t word = atomic_load_explicit(&tx->region->span_words[tx->emptied[i]], memory_order_relaxed);
-        ok = shm_span_swap(tx->region, tx->emptied[i], word, shm_span_word(shm_span_word_generation(word) + 1, 0, 0, SHM_SPAN_FREE));
+        uint8_t state = shm_span_is_trimmed(tx->region, tx->emptied[i]) ? SHM_SPAN_QUARANTINE : SHM_SPAN_FREE;
+        ok = shm_span_swap(tx->region, tx->emptied[i], word, shm_span_word(shm_span_word_generation(word) + 1, 0, 0, state));
     }
     end_bare(tx);
     tx->commits += ok;

@@ -116,6 +116,11 @@ struct shm_tx {
     const struct shm_mail_router *router; /* knows who gets what was posted; its owner's to set */
     uint64_t last_ticket;  /* of the last committed transaction; 0 = not logged */
     uint64_t floor;        /* no later transaction draws a lower ticket: one above the last that this handle drew */
+    struct {               /* the memory of this slot's log ring (shm_ring_back.h) */
+        uint64_t start, end; /* these positions have memory; end 0: not known, UINT64_MAX: all have */
+        uint64_t looked_head;
+        int64_t looked_ns; /* when the head stood at looked_head */
+    } ring;
     /* statistics of this process since its start */
     uint64_t commits, aborts, recoveries, waits;
     uint64_t lock_waits, lock_wait_ns; /* for locks that others had */

@@ -3,18 +3,16 @@
 
 #include <string.h>
 
-#include "shm/shm_class.h"
 #include "shm/shm_cut_abort.h"
 #include "shm/shm_span.h"
 
-/* A late reader may still store an access clock in what was the index: such spans wait until all have passed an epoch. */
 static void
 free_span(struct shm_region *r, uint64_t span, uint64_t word)
 {
-    bool table = shm_span_word_class(word) >= SHM_CLASS_TABLE && shm_span_word_class(word) < SHM_CLASSES_MAX;
-    if (table)
+    bool waits = shm_span_needs_quarantine(r, span, word);
+    if (waits)
         shm_span_retire(r, span);
-    shm_span_swap(r, span, word, shm_span_word(shm_span_word_generation(word) + 1, 0, 0, table ? SHM_SPAN_QUARANTINE : SHM_SPAN_FREE));
+    shm_span_swap(r, span, word, shm_span_word(shm_span_word_generation(word) + 1, 0, 0, waits ? SHM_SPAN_QUARANTINE : SHM_SPAN_FREE));
 }
 
 /* Those of the shards first .. last. */

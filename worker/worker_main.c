@@ -28,6 +28,7 @@
 #include "runtime/server/sealed.h"
 #include "runtime/server/usage.h"
 #include "shm/shm_epoch.h"
+#include "shm/shm_ring_back.h"
 #include "shm/shm_proc.h"
 #include "worker/accept.h"
 #include "worker/beside.h"
@@ -186,6 +187,7 @@ on_cron(struct ev_loop *loop, ev_timer *t, int events)
     sweep_conns(w);
     parts_regular(&w->engine);
     shm_tx_vacate(&w->engine.tx);
+    shm_ring_back_rest(&w->engine.tx, now_ns);
     memory_look(w);
     disconnect_cron(w);
     moves_look(w);

@@ -28,6 +28,7 @@
 #include "runtime/server/usage.h"
 #include "shm/shm_crash.h"
 #include "shm/shm_proc.h"
+#include "shm/shm_ring_back.h"
 
 #define CRON_S 0.1
 #define USAGE_CRONS 5
@@ -161,6 +162,7 @@ on_cron(struct ev_loop *loop, ev_timer *t, int events)
         (uint64_t)clock_ns(), memory_order_relaxed);
     if (crons++ % USAGE_CRONS == 0)
         usage_publish(&r->engine);
+    shm_ring_back_rest(&r->engine.tx, clock_ns());
     sealed_look();
     look_at_members(r);
     role_close_clients(r);

@@ -47,7 +47,7 @@ usage_memory(const struct engine *e, struct usage_memory *m)
     m->stream = atomic_load_explicit(&e->control->stream_bytes, memory_order_relaxed);
     m->allocated += m->stream;
     m->used = m->startup + m->allocated + m->clients;
-    m->extents = atomic_load(&r->header->committed_extents) * SHM_EXTENT_BYTES - shm_hollow_spans(r->header) * SHM_SPAN_BYTES;
+    m->extents = shm_hollow_backed_bytes(r->header);
     m->lent = m->extents > m->allocated + ahead ? m->extents - ahead : m->allocated;
     m->committed = m->fixed + m->extents;
     m->resident += m->committed;

@@ -28,6 +28,16 @@ room_for(const struct type_at *v, size_t used)
     return used + more > TYPE_ELEMENTS_ENTRY_MAX ? TYPE_ELEMENTS_ENTRY_MAX : used + more;
 }
 
+void
+type_run_expect(struct type_at *v, const char *bytes, size_t n)
+{
+    struct type_element e;
+    if (v->expect >= TYPE_ELEMENTS_ENTRY_MAX)
+        return;
+    type_element_of(&e, bytes, n);
+    v->expect += e.size;
+}
+
 static bool
 edit_anew(struct type_at *v, unsigned encoding, uint32_t count, size_t at, size_t old,
     const struct type_element *e, unsigned n)
@@ -37,6 +47,7 @@ edit_anew(struct type_at *v, unsigned encoding, uint32_t count, size_t at, size_
     size_t used = before ? type_run_used(before) : 0, now = used - old + size_of(e, n);
     if (!v->grow(v, encoding, TYPE_RUN_HEAD + room_for(v, now)))
         return false;
+    v->expect = 0;
     memcpy(shm_entry_value(v->entry), &count, sizeof count); /* a fresh block: no notes */
     type_elements_compose(type_run_bytes(v->entry), run, used, at, old, e, n);
     return type_entry_set_shape(v->tx, v->entry, encoding, TYPE_RUN_HEAD + now);

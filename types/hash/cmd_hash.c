@@ -39,6 +39,16 @@ open_fields(struct cmd *c, struct hash_key *k, int step, int n)
     return open_hash(c, k, true) && expire_fields_named(c, &k->ref, &k->hash, 2, step, n);
 }
 
+/* A new hash gets its size at once. Else it would take a block of each smaller size first, and hold
+ * them all until the commit. type_hash_set takes each pair's texts off, but not their two lengths. */
+static void
+expect_pairs(const struct cmd *c, struct type_at *hash)
+{
+    hash->expect = (size_t)c->argc - 4;
+    for (int i = 2; i < c->argc; i++)
+        hash->expect += cmd_arg_len(c, i);
+}
+
 static void
 set_pairs(struct cmd *c, int64_t *created)
 {
@@ -50,6 +60,8 @@ set_pairs(struct cmd *c, int64_t *created)
     }
     if (!open_fields(c, &k, 2, (c->argc - 2) / 2))
         return;
+    if (c->argc > 4 && !k.hash.entry)
+        expect_pairs(c, &k.hash);
     int64_t n = 0;
     for (int i = 2; i < c->argc; i += 2) {
         enum type_hash_set done =

@@ -8,6 +8,7 @@
 #include "lib/base/glob.h"
 #include "types/common/cmd_scan.h"
 #include "runtime/exec/keyspace.h"
+#include "runtime/value/type_run.h"
 #include "types/set/type_set.h"
 
 #define SSCAN_COUNT 10 /* without COUNT */
@@ -34,10 +35,13 @@ cmd_sadd(struct cmd *c)
     int64_t added = 0;
     if (!open_set(c, true, &ref, &set))
         return;
+    for (int i = 3; i < c->argc && !set.entry; i++)
+        type_run_expect(&set, cmd_arg(c, i), cmd_arg_len(c, i));
     for (int i = 2; i < c->argc; i++) {
         int done = type_set_add(&set, cmd_arg(c, i), cmd_arg_len(c, i));
         if (done < 0)
             return;
+        set.expect = 0; /* a set that begins with an integer has not used it */
         added += done;
     }
     if (added > 0)

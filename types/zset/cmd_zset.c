@@ -9,6 +9,7 @@
 #include "lib/base/real.h"
 #include "runtime/exec/keyspace.h"
 #include "runtime/server/redis_version.h"
+#include "runtime/value/type_run.h"
 #include "types/zset/type_zset.h"
 
 struct zset_key {
@@ -109,6 +110,8 @@ add_members(struct cmd *c, unsigned flags)
         a.flags |= flag;
     if (!add_is_sound(c, a.flags, first) || !open_zset(c, &k, true))
         return;
+    for (int i = first + 2; i < c->argc && !k.zset.entry; i++)
+        type_run_expect(&k.zset, cmd_arg(c, i), cmd_arg_len(c, i));
     for (int i = first; i < c->argc; i += 2) {
         double score = 0;
         real_read(cmd_arg(c, i), cmd_arg_len(c, i), &score);

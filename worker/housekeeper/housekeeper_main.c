@@ -34,7 +34,9 @@
 #include "shm/shm_gate.h"
 #include "shm/shm_observe.h"
 #include "shm/shm_reclaim.h"
+#include "shm/shm_ring_back.h"
 #include "shm/shm_span.h"
+#include "shm/shm_trim.h"
 
 #define RECLAIM_BLOCKS 128u    /* freed in one transaction */
 #define RECLAIM_STEPS 64u      /* transactions a turn */
@@ -52,6 +54,7 @@ struct housekeeper {
     struct pool pool;
     struct expire_sweep sweep;
     struct compact compact;
+    struct shm_trim trim;
     struct age age;
     struct refusal_log refusals;
     uint64_t audit;            /* next span to audit */
@@ -230,6 +233,7 @@ turn(struct housekeeper *k)
     age_turn(&k->age, &k->engine, clock_ns());
     uint64_t beyond = region_size_turn(r, k->engine.control);
     busy |= shm_gate_is_open(r) && compact_turn(&k->compact, &k->engine, k->pool.stuck, beyond, clock_ns());
+    busy |= shm_gate_is_open(r) && shm_trim_step(&k->trim, &k->engine.tx, !pool_grows(&k->pool, clock_ns()), clock_ns());
     shm_span_audit(r, &k->audit, AUDIT_SPANS, shm_epoch_advance(r));
     process_turned(slot);
     engine_publish(&k->engine);
@@ -237,6 +241,7 @@ turn(struct housekeeper *k)
     if (clock_ns() - k->usage_ns > USAGE_NS) {
         k->usage_ns = clock_ns();
         usage_publish(&k->engine);
+        shm_ring_back_rest(&k->engine.tx, k->usage_ns);
         refusal_log_look(&k->refusals, &k->engine);
     }
     if (!hungry)

@@ -2,9 +2,11 @@
 #include "worker/housekeeper/pool.h"
 
 #include <sys/mman.h>
+#include <sys/statvfs.h>
 
 #include "shm/shm_back.h"
 #include "shm/shm_gate.h"
+#include "shm/shm_ring_back.h"
 #include "shm/shm_span.h"
 
 #define POOL_MIN (32u << 20)
@@ -27,8 +29,8 @@ pool_init(struct pool *p, struct shm_region *r, unsigned slot)
     shm_hollow_count(r);
 }
 
-static bool
-grows(const struct pool *p, int64_t now_ns)
+bool
+pool_grows(const struct pool *p, int64_t now_ns)
 {
     return p->grown_ns != 0 && now_ns - p->grown_ns < REST_NS;
 }
@@ -37,7 +39,7 @@ grows(const struct pool *p, int64_t now_ns)
 static uint64_t
 least(const struct pool *p, uint64_t used, int64_t now_ns)
 {
-    if (grows(p, now_ns))
+    if (pool_grows(p, now_ns))
         return SPANS(POOL_MIN);
     uint64_t part = used / POOL_REST_PART;
     return part < SPANS(POOL_REST) ? SPANS(POOL_REST) : part < SPANS(POOL_MIN) ? part : SPANS(POOL_MIN);
@@ -111,9 +113,9 @@ commit(struct pool *p, uint64_t lacking, int64_t now_ns)
 
 /* Gives back a piece of what has been too much for a while: the last extents, or while the data rest free spans before them. */
 static void
-give_back(struct pool *p, uint64_t spare, int64_t now_ns)
+give_back(struct pool *p, uint64_t surplus, int64_t now_ns)
 {
-    uint64_t extents = spare > p->reserve ? (spare - p->reserve) / SHM_SPANS_PER_EXTENT : 0;
+    uint64_t extents = surplus / SHM_SPANS_PER_EXTENT;
     p->stuck = extents < p->stuck ? extents : p->stuck;
     if (extents == 0) {
         p->surplus_ns = 0;
@@ -126,8 +128,8 @@ give_back(struct pool *p, uint64_t spare, int64_t now_ns)
     unsigned n = extents < SHM_RETURN_EXTENTS_MAX ? (unsigned)extents : SHM_RETURN_EXTENTS_MAX;
     bool gives = shm_return_begin(p->region, p->slot, &p->giving, n) > 0;
     p->stuck = extents - p->giving.n;
-    uint64_t between = spare - p->reserve < SHM_HOLLOW_MAX ? spare - p->reserve : SHM_HOLLOW_MAX;
-    if (!gives && !grows(p, now_ns))
+    uint64_t between = surplus < SHM_HOLLOW_MAX ? surplus : SHM_HOLLOW_MAX;
+    if (!gives && !pool_grows(p, now_ns))
         gives = shm_hollow_begin(p->region, p->slot, &p->hollow, (unsigned)between) > 0;
     if (!gives)
         p->surplus_ns = now_ns; /* the last extent is in use: look again later */
@@ -148,6 +150,22 @@ needed(struct pool *p, int64_t now_ns)
     return 2 * p->needed;
 }
 
+/* Near the region's limit the log's rings get all their memory, before the data take it. If the file system lacks
+ * the room, their writers go on with windows, which a refused fallocate could take from them. */
+static void
+secure_rings(struct pool *p)
+{
+    unsigned slots = atomic_load(&p->region->header->ring_slots);
+    struct statvfs v;
+    if (shm_ring_back_is_sparse(p->region, slots)) {
+        p->whole_rings = 0;
+    } else if (p->whole_rings < slots) {
+        p->whole_rings = slots;
+        if (fstatvfs(p->region->fd, &v) == 0 && (uint64_t)v.f_bavail * v.f_frsize >= slots * sizeof(struct shm_ring_sh))
+            shm_ring_back_all(p->region, slots);
+    }
+}
+
 bool
 pool_step(struct pool *p, int64_t now_ns, bool reclaiming)
 {
@@ -155,6 +173,7 @@ pool_step(struct pool *p, int64_t now_ns, bool reclaiming)
     uint64_t wanted = atomic_load(&h->commit_wanted);
     bool missed = wanted != p->wanted_before;
     p->wanted_before = wanted;
+    secure_rings(p);
     if (!shm_return_finish(p->region, p->slot, &p->giving)) {
         if (!missed)
             return false;
@@ -177,11 +196,11 @@ pool_step(struct pool *p, int64_t now_ns, bool reclaiming)
         shm_back_huge(p->region);
     }
     enough = large > enough ? large : enough;
-    if (spare < enough || large > p->reserve)
+    if (spare < enough) {
         p->stuck = 0;
-    if (spare < enough)
         return commit(p, enough - spare, now_ns);
-    if (large <= p->reserve)
-        give_back(p, spare, now_ns);
+    }
+    uint64_t kept = large > p->reserve ? large : p->reserve;
+    give_back(p, spare > kept ? spare - kept : 0, now_ns);
     return false;
 }

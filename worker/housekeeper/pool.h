@@ -33,6 +33,7 @@ struct pool {
     int64_t refused_ns;        /* when memory was refused last; 0: it was not */
     int64_t surplus_ns;        /* since when there is more than enough; 0: there is not */
     bool has_huge_front;       /* shm_back_huge was asked for */
+    unsigned whole_rings;      /* so many log rings were backed whole (shm_ring_back.h) */
     uint64_t stuck;            /* extents that would go back now, were the last ones not in use */
     struct shm_return giving;  /* extents on their way back */
     struct shm_hollow hollow;  /* free spans between others, likewise */
@@ -43,5 +44,7 @@ void pool_init(struct pool *p, struct shm_region *r, unsigned slot);
 /* Commits or gives back at most a few extents. `reclaiming`: memory will be freed without committing any. Returns true if
  * the reserve is not full yet (call again soon). */
 bool pool_step(struct pool *p, int64_t now_ns, bool reclaiming);
+/* Have the data grown in the last two seconds? */
+bool pool_grows(const struct pool *p, int64_t now_ns);
 
 #endif

@@ -1,6 +1,9 @@
 #!/usr/bin/python3
 """A server that holds little takes little of the machine, and gives back what it took to write."""
+import contextlib
+import json
 import os
+import random
 import sys
 import time
 
@@ -15,6 +18,8 @@ FREE_MAX = 8 * MIB       # committed and free, when writers rest
 HELD = 100000
 LITTLE, MEMBERS = 2000, 50
 SLACK = 24 * MIB         # and 1.3 times what the data take
+REST_S = 20              # after so long without writes
+PEAK_MAX = 56 * MIB      # the region's file just after 2,000 values alike: mostly the writers' reserve
 
 
 def processes(server):
@@ -80,7 +85,71 @@ def grown(server, c, kind):
     assert b"more are held" not in c.command("MEMORY", "DOCTOR")
 
 
+def texts(chance):
+    """MEMBERS different texts; by chance, of a length that differs from value to value."""
+    length = chance.randint(1, 38) if chance else 6
+    return ["%s%d" % ("x" * length, i) for i in range(MEMBERS)]
+
+
+WHOLE = {  # the commands that make a value of these texts
+    "hash": lambda key, ts: [["HSET", key, *(x for i, t in enumerate(ts) for x in (i, t))]],
+    "set": lambda key, ts: [["SADD", key, *ts]],
+    "zset": lambda key, ts: [["ZADD", key, *(x for i, t in enumerate(ts) for x in (i, t))]],
+    "list": lambda key, ts: [["RPUSH", key, *ts]],
+    "stream": lambda key, ts: [["XADD", key, "*", "f", t] for t in ts],
+    "json": lambda key, ts: [["JSON.SET", key, "$", json.dumps(ts)]],
+}
+CASES = [  # kinds; of many sizes?; appendonly
+    (["hash"], False, "no"), (["set"], False, "no"), (["zset"], False, "yes"),
+    (["stream"], True, "yes"), (list(WHOLE), True, "yes"),
+]
+
+
+def load(server, kinds, chance, prefix="key"):
+    with server.connect() as c:
+        for first in range(0, LITTLE, 100):
+            replies = c.pipeline([
+                command for key in range(first, first + 100)
+                for command in WHOLE[kinds[key % len(kinds)]](prefix + str(key), texts(chance))])
+            assert not any(isinstance(r, harness.Error) for r in replies), replies
+
+
+def becomes_small(server, what):
+    def taken():
+        return file_bytes(server) + private_bytes(server)
+    used = int(server.info("memory")["used_memory"])
+    harness.wait_for("%s to take little" % what, lambda: taken() <= 1.3 * used + SLACK, REST_S)
+    print("%s: %.1f MB used, %.1f MB taken" % (what, used / MIB, taken() / MIB))
+
+
+def whole_values():
+    """Region and processes together, also with the append-only file, and with so many sizes that
+    each shard has a span for every few values. The servers rest side by side."""
+    with contextlib.ExitStack() as stack:
+        servers = []
+        for kinds, varied, log in CASES:
+            server = stack.enter_context(harness.Kvstash("--appendonly", log, region_size=8 << 30))
+            load(server, kinds, random.Random(1) if varied else None)
+            assert varied or file_bytes(server) <= PEAK_MAX, (kinds, file_bytes(server))
+            servers.append(server)
+        digest = server.command("DEBUG", "DIGEST")
+        for case, each in zip(CASES, servers):
+            becomes_small(each, str(case))
+        assert server.command("DEBUG", "DIGEST") == digest
+        server.check_region()
+        # trimmed spans fill, grow and fall empty; the log goes on in rings that lost their pages
+        load(server, list(WHOLE), random.Random(2), "more")
+        server.command("DEL", *("key%d" % key for key in range(LITTLE)))
+        digest = server.command("DEBUG", "DIGEST")
+        server.check_region()
+        assert server.command("DEBUG", "LOADAOF") == "OK"
+        assert server.command("DEBUG", "DIGEST") == digest
+        said = server.read_log()
+        assert " and up to " in said and "pages: " + server.info()["region_pages"] in said, said
+
+
 def main():
+    whole_values()
     with harness.Kvstash(workers=2, region_size=8 << 30) as server, server.connect() as c:
         harness.wait_for("what the start needed to go back",
                          lambda: file_bytes(server) <= EMPTY_MAX)

@@ -242,7 +242,7 @@ rename-command MODULE hidden
         "port %(port)d\nbind 127.0.0.1\ndir %(dir)s\nsave \"\"\nprimaryauth p\n"
         "commandlog-execution-slower-than 5\ncommandlog-slow-execution-max-len 7\n"
     ) as server:
-        assert server.command("CONFIG", "GET", "slowlog-*")[1::2] == [b"5", b"7"]
+        assert server.command("CONFIG", "GET", "slowlog-[lm]*")[1::2] == [b"5", b"7"]
         assert server.command("CONFIG", "GET", "masterauth")[1] == b"p"
 
 

@@ -2,13 +2,19 @@
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
 
 #include "fixture.h"
 #include "shm/shm_alloc.h"
+#include "shm/shm_back.h"
+#include "shm/shm_crash.h"
 #include "shm/shm_epoch.h"
 #include "shm/shm_hollow.h"
+#include "shm/shm_recover.h"
 #include "shm/shm_return.h"
 #include "shm/shm_span.h"
+#include "shm/shm_trim.h"
 
 #define EXTENTS 8u
 
@@ -205,3 +211,118 @@ Test(hollow, extents_with_such_spans_go_back)
     fixture_check(&f);
     fixture_close(&f);
 }
+
+/* ---- trimmed spans ---------------------------------------------------------------------------- */
+
+#define TRIM_EXTENTS 16u
+#define TRIM_GAIN (8u << 20)
+#define SECOND_NS 1000000000LL
+
+/* A key of nearly each size in each shard. Returns the digest. */
+static uint64_t
+open_sparse(struct fixture *f)
+{
+    static char value[SHM_BLOCK_MAX];
+    char key[16];
+    unsigned n = 0;
+    memset(value, 'v', sizeof value);
+    fixture_open(f, TRIM_EXTENTS);
+    cr_assert(shm_tx_begin(&f->tx));
+    shm_tx_enter_all(&f->tx);
+    for (unsigned i = 0; i < SHM_CLASS_KEEP * f->region.nshards; i++) {
+        do
+            snprintf(key, sizeof key, "k%05u", n++);
+        while (fixture_shard(&f->region, key) != i % f->region.nshards);
+        cr_assert(fixture_put(&f->tx, key, value, shm_class_size(i / f->region.nshards) - 20));
+    }
+    cr_assert(shm_tx_commit(&f->tx));
+    shm_span_count_free(&f->region);
+    return fixture_digest(&f->region);
+}
+
+/* The first round of a new housekeeper, as far as it gets without waiting. */
+static void
+trim_round(struct shm_tx *tx, struct shm_trim *t)
+{
+    while (shm_trim_step(t, tx, true, SECOND_NS))
+        ;
+}
+
+Test(trim, waits_for_readers_and_is_undone_near_the_limit)
+{
+    struct fixture f;
+    struct shm_trim t = {0}, next = {0};
+    uint64_t digest = open_sparse(&f), before = file_bytes(&f.region);
+    shm_epoch_enter(&f.region, 1);
+    trim_round(&f.tx, &t);
+    cr_assert_eq(file_bytes(&f.region), before, "somebody may still look there");
+    shm_epoch_leave(&f.region, 1);
+    trim_round(&f.tx, &t);
+    cr_assert_geq(before - file_bytes(&f.region), TRIM_GAIN);
+    fixture_check(&f);
+    shm_region_limit(&f.region, TRIM_EXTENTS / 2);
+    trim_round(&f.tx, &next);
+    shm_region_limit(&f.region, TRIM_EXTENTS);
+    cr_assert_eq(file_bytes(&f.region), before);
+    cr_assert_eq(fixture_digest(&f.region), digest);
+    fixture_check(&f);
+    fixture_close(&f);
+}
+
+Test(trim, no_free_span_lacks_pages)
+{
+    static struct shm_hollow h;
+    struct fixture f;
+    struct shm_trim t = {0};
+    open_sparse(&f);
+    uint64_t cursor = 0;
+    trim_round(&f.tx, &t);
+    fixture_clear(&f);
+    cr_assert(shm_tx_begin(&f.tx));
+    shm_tx_enter_all(&f.tx);
+    for (unsigned shard = 0; shard < f.region.nshards; shard++)
+        cr_assert(shm_alloc_give_spare(&f.tx, shard));
+    cr_assert(shm_tx_commit(&f.tx));
+    shm_span_audit(&f.region, &cursor, f.region.header->spans, shm_epoch_advance(&f.region));
+    cr_assert_gt(shm_hollow_spans(f.region.header), 0);
+    while (shm_hollow_fill(&f.region, &h))
+        ;
+    uint64_t filled = file_bytes(&f.region);
+    cr_assert_eq(shm_span_count_free(&f.region), TRIM_EXTENTS * SHM_SPANS_PER_EXTENT);
+    cr_assert(shm_back(&f.region, f.region.base + shm_span_off(&f.region, 0), TRIM_EXTENTS * SHM_EXTENT_BYTES));
+    cr_assert_eq(file_bytes(&f.region), filled);
+    fixture_check(&f);
+    fixture_close(&f);
+}
+
+#ifdef KVSTASH_CRASH_POINTS
+/* Each point of the first spans' transactions, then a sample up to the end of the punch pass. */
+Test(trim, outlives_its_housekeeper)
+{
+    int status = SIGKILL;
+    for (uint64_t n = 1; WIFSIGNALED(status); n += n < 60 ? 1 : 331) {
+        struct fixture f;
+        struct shm_trim t = {0};
+        uint64_t digest = open_sparse(&f);
+        pid_t pid = fork();
+        if (pid == 0) {
+            struct shm_tx tx;
+            if (!shm_tx_open(&tx, &f.region, 1))
+                _exit(1);
+            shm_crash_arm(n);
+            trim_round(&tx, &t);
+            _exit(0);
+        }
+        cr_assert_eq(waitpid(pid, &status, 0), pid);
+        cr_assert(WIFSIGNALED(status) ? WTERMSIG(status) == SIGKILL : WEXITSTATUS(status) == 0);
+        cr_assert(shm_tx_begin(&f.tx));
+        shm_tx_enter_all(&f.tx); /* repairs the shard whose lock the child held */
+        cr_assert(shm_tx_commit(&f.tx));
+        cr_assert(shm_recover_slot(&f.region, 1, 0));
+        trim_round(&f.tx, &t);
+        cr_assert_eq(fixture_digest(&f.region), digest, "death at point %lu", (unsigned long)n);
+        fixture_check(&f);
+        fixture_close(&f);
+    }
+}
+#endif
