@@ -121,12 +121,26 @@ info_server(struct info *i)
     FIELD(i, "workers:%ld\r\nshards:%u", workers < c->workers ? (long)workers : (long)c->workers, i->engine->region->nshards);
 }
 
+/* Of CLIENT PAUSE. */
+static void
+clients_paused(struct info *i)
+{
+    const struct control_sh *c = i->engine->control;
+    int64_t left_ms = atomic_load(&c->pause_until_ms) - clock_wall_ms();
+    bool paused = left_ms > 0;
+    FIELD(i, "paused_reason:%s", paused ? "client_pause" : "none");
+    FIELD(i, "paused_actions:%s", !paused ? "none" : atomic_load(&c->pause_all) ? "all" : "write");
+    FIELD(i, "paused_timeout_milliseconds:%ld", paused ? (long)left_ms : 0);
+}
+
 static void
 info_clients(struct info *i)
 {
     fields(i, "connected_clients cluster_connections maxclients client_recent_max_input_buffer client_recent_max_output_buffer "
               "blocked_clients tracking_clients pubsub_clients watching_clients clients_in_timeout_table total_watched_keys "
               "total_blocking_keys total_blocking_keys_on_nokey");
+    if (redis_is(i->engine, VALKEY_8_1))
+        clients_paused(i);
 }
 
 /* ---- memory --------------------------------------------------------------------------------------------------------------- */
@@ -273,6 +287,16 @@ info_persistence(struct info *i)
         persistence_loading(i);
 }
 
+/* What the sweep has removed, before a command met it. Only the housekeeper sweeps. */
+static void
+stats_swept(struct info *i)
+{
+    const struct control_sh *c = i->engine->control;
+    const struct control_slot_sh *s = &c->slot[c->first_slot[SHM_PROC_HOUSEKEEPER]];
+    FIELD(i, "expired_keys_active:%lu", (unsigned long)atomic_load(&s->expired));
+    FIELD(i, "expired_subkeys_active:%lu", (unsigned long)atomic_load(&s->expired_fields));
+}
+
 static void
 stats_traffic(struct info *i)
 {
@@ -311,6 +335,8 @@ info_stats(struct info *i)
     FIELD(i, "expired_fields:%lu", SUM(i, expired_fields)); /* the same, as Valkey calls it */
     stats_volatile_items(i);
     buf_append_str(i->text, "expired_stale_perc:0.00\r\n");
+    if (redis_is(i->engine, REDIS_8_6))
+        stats_swept(i);
     fields(i, "expired_time_cap_reached_count");
     FIELD(i, "expire_cycle_cpu_milliseconds:%lu", SUM(i, expire_ns) / 1000000);
     fields(i, "evicted_keys evicted_clients evicted_scripts");
@@ -348,6 +374,8 @@ info_cpu(struct info *i)
         FIELD(i, "used_cpu_sys%s:%lu.%06lu", kinds[k], (unsigned long)(shown.system_us / MEGA), (unsigned long)(shown.system_us % MEGA));
         FIELD(i, "used_cpu_user%s:%lu.%06lu", kinds[k], (unsigned long)(shown.user_us / MEGA), (unsigned long)(shown.user_us % MEGA));
     }
+    if (redis_is(i->engine, VALKEY_9_1)) /* what the workers have not spent waiting, together */
+        FIELD(i, "used_active_time_main_thread:%.6f", (double)SUM(i, turn_ns) / 1e9);
 }
 
 static void

@@ -16,6 +16,7 @@
 #include "runtime/server/command_table.h"
 #include "runtime/server/control.h"
 #include "runtime/server/stats.h"
+#include "runtime/server/redis_version.h"
 
 #define GRAPH_COLUMNS 80u
 #define GRAPH_ROWS 4u
@@ -66,11 +67,16 @@ cmd_latency_latest(struct cmd *c)
         const struct latency_sample *last = sample_at(e, LATENCY_SAMPLES - 1);
         if (!last)
             continue;
-        resp_out_array(c->out, 4);
+        bool totals = redis_is(c->engine, VALKEY_8_1);
+        resp_out_array(c->out, totals ? 6 : 4);
         resp_out_bulk_str(c->out, e->name);
         resp_out_int(c->out, last->time_s);
         resp_out_int(c->out, last->ms);
         resp_out_int(c->out, e->max_ms);
+        if (totals) {
+            resp_out_int(c->out, (int64_t)e->sum_ms);
+            resp_out_int(c->out, (int64_t)e->count);
+        }
         n++;
     }
     resp_out_deferred_array(c->out, place, n);

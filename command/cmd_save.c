@@ -79,11 +79,27 @@ rewrite_runs(const struct cmd *c)
     return atomic_load(&c->engine->control->persist.rewrite_runs) || order_is_open(order(c, ORDER_REWRITE));
 }
 
+/* The replies are Valkey's. */
+static void
+cancel_bgsave(struct cmd *c)
+{
+    if (order_is_open(order(c, ORDER_BGSAVE))) {
+        order_ask(c->engine, ORDER_BGSAVE_CANCEL, 0);
+        resp_out_simple(c->out, "Background saving cancelled");
+    } else if (atomic_exchange(&saves_of(c)->scheduled, 0)) {
+        resp_out_simple(c->out, "Scheduled background saving cancelled");
+    } else {
+        cmd_error(c, "ERR Background saving is currently not in progress or scheduled");
+    }
+}
+
 void
 cmd_bgsave(struct cmd *c)
 {
     bool schedule = c->argc == 2 && cmd_arg_is(c, 1, "schedule");
-    if (c->argc > 1 && !schedule) {
+    if (c->argc == 2 && cmd_arg_is(c, 1, "cancel")) {
+        cancel_bgsave(c);
+    } else if (c->argc > 1 && !schedule) {
         cmd_error_syntax(c);
     } else if (order_is_open(order(c, ORDER_BGSAVE))) {
         cmd_error(c, "ERR Background save already in progress");
@@ -110,6 +126,11 @@ cmd_lastsave(struct cmd *c)
 
 /* ---- SHUTDOWN -------------------------------------------------------------------------------------------------------------- */
 
+/* Valkey's options, which the master is not told. FAILOVER asks for what a cluster's primary does
+ * anyway: it hands its slots to a replica, if it has one (master/away.h). */
+#define END_SAFE (1u << 30)
+#define END_FAILOVER (1u << 31)
+
 /* SHUTDOWN's words. False: an error was replied. */
 static bool
 shutdown_words(struct cmd *c, unsigned *flags)
@@ -118,7 +139,7 @@ shutdown_words(struct cmd *c, unsigned *flags)
         const char *word;
         unsigned flag;
     } words[] = {{"save", CONTROL_END_SAVE}, {"nosave", CONTROL_END_NOSAVE}, {"now", CONTROL_END_NOW}, {"force", CONTROL_END_FORCE},
-        {"abort", CONTROL_END_ABORT}};
+        {"abort", CONTROL_END_ABORT}, {"safe", END_SAFE}, {"failover", END_FAILOVER}};
     *flags = 0;
     bool ok = true;
     for (int i = 1; i < c->argc; i++) {
@@ -133,6 +154,19 @@ shutdown_words(struct cmd *c, unsigned *flags)
     if (!ok)
         cmd_error_syntax(c);
     return ok;
+}
+
+/* SAFE: a primary that serves slots of a cluster stays, unless FORCE is given too. */
+static bool
+is_unsafe(const struct cmd *c, unsigned flags)
+{
+    const struct exec_state *x = &c->engine->exec;
+    uint64_t slots = 0;
+    if ((flags & (END_SAFE | CONTROL_END_FORCE)) != END_SAFE || !x->own_slots || x->follows)
+        return false;
+    for (unsigned i = 0; i < SHM_KEYSLOTS / 64; i++)
+        slots |= x->own_slots[i];
+    return slots != 0;
 }
 
 /* Asks for the end, or joins the one in progress, which then need not save any more, or is given up, if this says so. */
@@ -168,7 +202,11 @@ cmd_shutdown(struct cmd *c)
             cmd_error(c, "%s", busy);
             return;
         }
-        ask_end(c, flags);
+        if (is_unsafe(c, flags)) {
+            cmd_error(c, "ERR Errors trying to SHUTDOWN. This primary serves slots: use CLUSTER FAILOVER on a replica first, or FORCE.");
+            return;
+        }
+        ask_end(c, flags & ~(END_SAFE | END_FAILOVER));
     }
     if (!order_wait(c, &answer))
         return;

@@ -89,7 +89,7 @@ put_parameter(const struct param *p)
     if (p->flags & PARAM_IMMUTABLE)
         puts("Set at the start only.");
     if (p->flags & PARAM_OWN)
-        puts("Not known to Redis.");
+        puts("Not known to Redis 7.0.");
     if (p->flags & PARAM_IDLE)
         puts("Kept and shown, without effect in this version.");
 }

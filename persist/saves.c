@@ -158,12 +158,30 @@ take_end(struct saves *s)
         snapshot_abort(s->snapshot);
 }
 
+/* A save that a client of SAVE waits for begins again afterwards (on_done). */
+static void
+take_cancel(struct saves *s)
+{
+    struct order_sh *cancel = order(s, ORDER_BGSAVE_CANCEL), *bgsave = order(s, ORDER_BGSAVE);
+    if (!order_is_open(cancel))
+        return;
+    order_answer(cancel, order_last(cancel).number, 0);
+    if (!order_is_open(bgsave))
+        return; /* it was faster */
+    log_notice("the background save is cancelled");
+    if (s->runs && s->bgsave == order_last(bgsave).number)
+        snapshot_abort(s->snapshot);
+    else
+        order_answer(bgsave, order_last(bgsave).number, 0);
+}
+
 void
 saves_look(struct saves *s)
 {
     const struct persist_sh *p = &s->engine->control->persist;
     bool rewrites = atomic_load(&p->rewrite_runs) || order_is_open(order(s, ORDER_REWRITE));
     take_end(s);
+    take_cancel(s);
     if (snapshot_runs(s->snapshot) || loading_is_partial(&s->engine->control->loading))
         return;
     if (order_is_open(order(s, ORDER_SAVE)) || order_is_open(order(s, ORDER_BGSAVE))) {

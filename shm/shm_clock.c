@@ -118,6 +118,8 @@ APART void
 shm_clock_store(struct shm_clock *c, _Atomic uint16_t *clock)
 {
     uint16_t now = c->now, then = atomic_load_explicit(clock, memory_order_relaxed);
+    if (c->changes_only)
+        return;
     if (c->kind == SHM_CLOCK_BOTH)
         now = scored(c, then);
     else if (c->kind == SHM_CLOCK_HOW_OFTEN)

@@ -47,6 +47,7 @@ static const struct policy {
     bool volatile_only;
     enum { BY_CLOCK, BY_EXPIRY, BY_CHANCE } by;
     enum shm_clock_kind clock;
+    bool changes_only; /* reads leave the clock as it is */
 } policies[] = {
     [EVICT_VOLATILE_LRU] = {true, BY_CLOCK, SHM_CLOCK_WHEN},
     [EVICT_VOLATILE_LFU] = {true, BY_CLOCK, SHM_CLOCK_HOW_OFTEN},
@@ -57,6 +58,8 @@ static const struct policy {
     [EVICT_ALLKEYS_RANDOM] = {false, BY_CHANCE, SHM_CLOCK_WHEN},
     [EVICT_NEVER] = {false, BY_CHANCE, SHM_CLOCK_WHEN},
     [EVICT_ALLKEYS_LRFU] = {false, BY_CLOCK, SHM_CLOCK_BOTH},
+    [EVICT_VOLATILE_LRM] = {true, BY_CLOCK, SHM_CLOCK_WHEN, .changes_only = true},
+    [EVICT_ALLKEYS_LRM] = {false, BY_CLOCK, SHM_CLOCK_WHEN, .changes_only = true},
 };
 
 struct candidate {
@@ -82,6 +85,7 @@ struct evict {
     bool short_is_better; /* half_life.h */
     struct buf name;
     int64_t spent_ns; /* in this turn */
+    int64_t prepaid;  /* bytes of room that the last command made before it ran */
 };
 
 static const struct policy *
@@ -98,12 +102,16 @@ evict_look(struct engine *e, uint32_t now_s)
     /* acquire: the parameters are at least as new; pairs with settle() in config.c */
     e->exec.config_seen = atomic_load_explicit(
         &e->control->config.generation, memory_order_acquire);
-    enum shm_clock_kind said = policy_of(e)->clock;
+    const struct policy *p = policy_of(e);
+    uint32_t stamps = p->changes_only ? EVENTS_STAMPED : 0;
+    e->exec.events_always = (e->exec.events_always & ~(uint32_t)EVENTS_STAMPED) | stamps;
+    e->exec.events |= stamps;
     uint32_t factor = (uint32_t)config_number(e, PARAM_LFU_LOG_FACTOR);
     uint32_t unit_s = 60 * (uint32_t)config_number(e, PARAM_LFU_DECAY_TIME);
     for (unsigned kind = 0; kind < HALF_LIFE_KINDS; kind++) {
         struct shm_clock *c = &e->exec.clock[kind];
-        c->kind = said;
+        c->kind = p->clock;
+        c->changes_only = p->changes_only;
         c->factor = factor;
         c->unit_s = unit_s;
         c->time = half_life_time(e, kind);
@@ -568,16 +576,15 @@ evict_turn(struct engine *e)
         e->evict->spent_ns = 0;
 }
 
-/* Makes room within the turn's time; a small command makes its own in any case. */
+/* Makes room within the turn's time; `own` bytes of it in any case, if a few steps free them. */
 static enum worked
-work_for(struct engine *e, uint64_t bytes, uint64_t *freed)
+work_for(struct engine *e, uint64_t own, uint64_t *freed)
 {
     int64_t begin_ns = clock_ns(), left_ns = time_ns(e) - e->evict->spent_ns;
     enum worked worked = WORKED_SOME;
     if (left_ns > 0)
         worked = work(e, 0, begin_ns + left_ns, freed);
-    for (unsigned i = 0;
-         i < OWN_STEPS && worked == WORKED_SOME && bytes <= SMALL_MAX && *freed < bytes; i++) {
+    for (unsigned i = 0; i < OWN_STEPS && worked == WORKED_SOME && *freed < own; i++) {
         uint64_t before = *freed;
         worked = work(e, 0, 0, freed);
         if (*freed == before)
@@ -598,10 +605,23 @@ reclaim_any(struct engine *e)
     return true;
 }
 
+/* A short request may take much memory, as BF.RESERVE and SETRANGE do. So above the limit a command
+ * makes room for its own bytes, and for what this process's commands before it took beyond theirs.
+ * What they took under another limit does not count. */
+static int64_t
+room_to_make(struct engine *e, uint64_t bytes)
+{
+    bool same_limit = e->exec.sure_limit == config_number(e, PARAM_MAXMEMORY);
+    int64_t debt = same_limit ? e->tx.grown - e->evict->prepaid : 0;
+    note_sure(e, 0);
+    e->evict->prepaid = (int64_t)bytes;
+    return (int64_t)bytes + (debt > 0 ? debt : 0);
+}
+
 enum evict_result
 evict_make_room(struct engine *e, uint64_t bytes, int64_t *owed)
 {
-    int64_t owes = *owed ? *owed : (int64_t)bytes;
+    int64_t owes = *owed;
     uint64_t freed = 0, left;
     if (*owed == 0 && is_sure(e, bytes))
         return EVICT_ENOUGH;
@@ -614,19 +634,24 @@ evict_make_room(struct engine *e, uint64_t bytes, int64_t *owed)
         return EVICT_ENOUGH;
     }
     enum worked worked = WORKED_OUT;
-    if (config_number(e, PARAM_MAXMEMORY_POLICY) != EVICT_NEVER && open_state(e))
-        worked = work_for(e, bytes, &freed);
+    if (config_number(e, PARAM_MAXMEMORY_POLICY) != EVICT_NEVER && open_state(e)) {
+        owes = owes ? owes : room_to_make(e, bytes);
+        worked = work_for(e, bytes <= SMALL_MAX ? (uint64_t)owes : 0, &freed);
+    }
     if (worked == WORKED_OUT && reclaim_any(e)) { /* more of it than was counted */
         *owed = 1;
         return EVICT_LATER;
     }
     if (worked == WORKED_OUT) /* what a snapshot keeps is not counted everywhere: it gives way */
         return shm_cut_make_room(e->region) ? EVICT_ENOUGH : EVICT_NOTHING;
-    if (worked == WORKED_ENOUGH)
+    owes -= (int64_t)freed;
+    if (worked == WORKED_ENOUGH || owes <= 0)
         return EVICT_ENOUGH;
-    if (bytes <= SMALL_MAX || owes <= (int64_t)freed)
+    if (bytes <= SMALL_MAX && owes <= SMALL_MAX) {
+        e->tx.grown += owes; /* the next command makes the rest */
         return EVICT_ENOUGH;
-    *owed = owes - (int64_t)freed;
+    }
+    *owed = owes;
     return EVICT_LATER;
 }
 

@@ -9,7 +9,8 @@
  * finds none makes it before the command takes any lock: at least as much as the command brings, and
  * more as long as the turn's time for this lasts (maxmemory-eviction-tenacity). So a limit far below
  * what is stored is reached in small steps, while everybody is served; and a command that brings
- * much waits for its room, turn by turn, while others run.
+ * much waits for its room, turn by turn, while others run. If a command takes more than it brought,
+ * the worker's next command that needs memory makes room for that too.
  *
  * What counts is in usage.h. Large values are freed in steps; nothing more is evicted until that is
  * done.
@@ -33,6 +34,8 @@ enum evict_policy {
     EVICT_ALLKEYS_RANDOM,
     EVICT_NEVER,
     EVICT_ALLKEYS_LRFU,
+    EVICT_VOLATILE_LRM,
+    EVICT_ALLKEYS_LRM,
 };
 
 enum evict_result {

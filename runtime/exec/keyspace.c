@@ -618,11 +618,24 @@ tell_caches(struct cmd *c, const struct key_ref *ref, enum keyspace_class class)
     interest_tell(c->engine, ref->name, ref->name_len, nobody ? 0 : c->session->id);
 }
 
+/* Sets the clock of a key that has changed. The change may have moved or deleted its entry. */
+static void
+stamp(struct cmd *c, const struct key_ref *ref)
+{
+    struct shm_tree t = shm_tree_of_db(c->engine->region, ref->shard, ref->db);
+    struct shm_place at;
+    if (shm_table_find(&t, ref->position, ref->name, ref->name_len, &at))
+        atomic_store_explicit(
+            at.clock, exec_clock(&c->engine->exec, ref->shard)->now, memory_order_relaxed);
+}
+
 void
 keyspace_tell_change(
     struct cmd *c, const struct key_ref *ref, enum keyspace_class class, const char *event)
 {
     keyspace_event(c, ref, class, event);
+    if ((c->engine->exec.events & EVENTS_STAMPED) && c->tx->want == SHM_WANT_NOTHING)
+        stamp(c, ref);
     if (c->engine->exec.events & EVENTS_TRACKED)
         tell_caches(c, ref, class);
     if (is_followed(c) && c->tx->want == SHM_WANT_NOTHING)

@@ -52,6 +52,8 @@ static void
 add_sample(struct latency_event_sh *event, uint32_t now, uint32_t ms)
 {
     struct latency_sample *last = &event->sample[(event->next + LATENCY_SAMPLES - 1) % LATENCY_SAMPLES];
+    event->sum_ms += ms;
+    event->count++;
     if (ms > event->max_ms)
         event->max_ms = ms;
     if (last->time_s == now) {

@@ -24,6 +24,7 @@ struct latency_event_sh {
     char name[LATENCY_NAME_MAX]; /* empty: free */
     uint32_t next;               /* place of the next sample */
     uint32_t max_ms;             /* since the reset */
+    uint64_t sum_ms, count;      /* of all delays since then, also those within one second */
     struct latency_sample sample[LATENCY_SAMPLES];
 };
 

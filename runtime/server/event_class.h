@@ -33,6 +33,8 @@ enum keyspace_class {
 #define EVENTS_TRACKED (1 << 16)  /* some client tracks keys (runtime/exec/interest.h) */
 #define EVENTS_FOLLOWED (1 << 17) /* some part has key_changed or key_loaded (part.h) */
 
+#define EVENTS_STAMPED (1 << 18) /* maxmemory-policy goes by the time of a key's last change */
+
 /* The letters as bits. False: one of them means nothing. */
 bool events_parse(const char *letters, size_t n, int64_t *events);
 /* The usual form, as CONFIG GET shows it. */

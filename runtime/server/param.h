@@ -33,7 +33,7 @@ enum param_text {
 #define PARAM_TEXT_MAX 1024    /* bytes of a text with its NUL */
 #define PARAM_ERROR_MAX 256
 #define PARAM_ARGS_MAX 64      /* of one value */
-#define PARAM_WORDS_MAX 9
+#define PARAM_WORDS_MAX 11
 #define PARAM_OUTPUT_CLASSES 3 /* normal, replica, pubsub */
 
 enum param_group {
@@ -72,7 +72,7 @@ enum param_flag {
     PARAM_SECRET = 1 << 4,    /* never in the log */
     PARAM_IDLE = 1 << 5,      /* accepted, kept and shown; without effect in this version */
     PARAM_UNSIGNED = 1 << 6,  /* the whole range of 64 bits */
-    PARAM_OWN = 1 << 7,       /* not Redis's */
+    PARAM_OWN = 1 << 7,       /* not of Redis 7.0 */
     PARAM_VITAL = 1 << 8,     /* protects data, or says whose they are: as long as it is IDLE, no other value than the default is taken */
     PARAM_BINARY = 1 << 9,    /* a text that may have zero bytes: its length is the number */
     PARAM_ASKED = 1 << 11,    /* CONFIG SET asks the master first, whether it can be */

@@ -26,6 +26,10 @@
 #define REDIS_8_6 REDIS_NUMBER(8, 6, 0)
 #define REDIS_8_8 REDIS_NUMBER(8, 8, 0)
 
+/* What Valkey alone has comes with the number of its version. */
+#define VALKEY_8_1 REDIS_NUMBER(8, 1, 0)
+#define VALKEY_9_1 REDIS_NUMBER(9, 1, 0)
+
 /* "7.0.15" as such a number; 0: it is no version. */
 uint32_t redis_version_number(const char *text, size_t len);
 

@@ -9,6 +9,7 @@
 ORDER(SAVE, PERSISTER, NEXT)       /* a save that somebody waits for; answer: 1, it failed */
 ORDER(BGSAVE, PERSISTER, ALONE)    /* one that nobody waits for */
 ORDER(BGSAVE_END, PERSISTER, NEXT) /* FLUSHALL: what such a save would hold is gone */
+ORDER(BGSAVE_CANCEL, PERSISTER, NEXT) /* the same for BGSAVE CANCEL, also before it has begun */
 ORDER(REWRITE, PERSISTER, ALONE) /* a new base for the append-only file; answered when it begins */
 ORDER(RELOAD, PERSISTER,
     ALONE) /* DEBUG RELOAD, LOADAOF; enum loading_reload; answer: enum loading_reloaded */

@@ -197,11 +197,13 @@ PARAM_NUMBER(HUGEPAGES, "hugepages", NULL, WORD("auto", "always", "never"), "aut
     "Use huge pages for the region: where possible, or else refuse to start, or not at all.")
 PARAM_NUMBER(MAXMEMORY_POLICY, "maxmemory-policy", NULL,
     WORD("volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl", "allkeys-lru",
-        "allkeys-lfu", "allkeys-random", "noeviction", "allkeys-lrfu"),
+        "allkeys-lfu", "allkeys-random", "noeviction", "allkeys-lrfu", "volatile-lrm",
+        "allkeys-lrm"),
     "noeviction", 0, STORAGE,
     "Which keys make room when maxmemory is reached. allkeys-lrfu, which Redis lacks, goes by both "
     "how often and how lately they were "
-    "used, and finds out which counts more.")
+    "used, and finds out which counts more. The two lrm policies evict the keys that were changed "
+    "least recently; reads do not count.")
 PARAM_NUMBER(MAXMEMORY_SAMPLES, "maxmemory-samples", NULL, INT(1, INT32_MAX, "keys"), "5", 0,
     STORAGE, "Keys looked at to choose one that makes room.")
 PARAM_NUMBER(MAXMEMORY_EVICTION_TENACITY, "maxmemory-eviction-tenacity", NULL, INT(0, 100, ""),
@@ -506,6 +508,86 @@ PARAM_NUMBER(KEY_LOAD_DELAY, "key-load-delay", NULL, INT(INT32_MIN, INT32_MAX, "
 PARAM_NUMBER(LOADING_PROCESS_EVENTS_INTERVAL_BYTES, "loading-process-events-interval-bytes", NULL,
     INT(1024, INT32_MAX, ""), "2097152", HIDDEN | IDLE, PERSISTENCE,
     "How often clients are looked at while loading.")
+
+/* ---- of later versions of Redis and Valkey: tools read and set them (for files alone: master/tbl_foreign.h) ---- */
+
+PARAM_TEXT(LOCALE_COLLATE, "locale-collate", NULL, STRING, "", IDLE | OWN, SERVER,
+    "Locale in which SORT ALPHA compares; here it follows the environment's LC_COLLATE.")
+PARAM_NUMBER(HIDE_USER_DATA_FROM_LOG, "hide-user-data-from-log", NULL, BOOL, "no", OWN,
+    OBSERVABILITY,
+    "Keep requests out of the log. They stay out with either value, unless log-sample is on.")
+PARAM_NUMBER(SET_MAX_LISTPACK_ENTRIES, "set-max-listpack-entries", NULL,
+    INT(0, INT64_MAX, "members"), "128", IDLE | OWN, STORAGE,
+    "Members of a set of texts in the compact form; here that limit is fixed.")
+PARAM_NUMBER(SET_MAX_LISTPACK_VALUE, "set-max-listpack-value", NULL, INT(0, INT64_MAX, "bytes"),
+    "64", IDLE | OWN, STORAGE,
+    "Longest member of a set of texts in the compact form; here that limit is fixed.")
+PARAM_NUMBER(MAX_NEW_CONNECTIONS_PER_CYCLE, "max-new-connections-per-cycle", NULL,
+    INT(1, 1000, "connections"), "10", IDLE | OWN, SERVER,
+    "Clients accepted at once; here the workers choose.")
+PARAM_NUMBER(MAX_NEW_TLS_CONNECTIONS_PER_CYCLE, "max-new-tls-connections-per-cycle", NULL,
+    INT(1, 1000, "connections"), "1", IDLE | OWN, SERVER,
+    "TLS clients accepted at once; here the workers choose.")
+PARAM_TEXT(CLUSTER_ANNOUNCE_HUMAN_NODENAME, "cluster-announce-human-nodename", NULL, STRING, "",
+    IDLE | OWN, CLUSTER, "A name for this node in logs; here nodes go by their ids.")
+PARAM_NUMBER(AOF_LOAD_CORRUPT_TAIL_MAX_SIZE, "aof-load-corrupt-tail-max-size", NULL,
+    INT(0, INT64_MAX, "bytes"), "0", IDLE | OWN, PERSISTENCE,
+    "So much of a damaged end of the append-only file may be dropped; here damage stops the start.")
+PARAM_NUMBER(ARRAY_SLICE_SIZE, "array-slice-size", NULL, INT(1, INT32_MAX, "elements"), "4096",
+    IDLE | OWN, STORAGE, "For arrays, which kv-stash does not have.")
+PARAM_NUMBER(ARRAY_SPARSE_KMAX, "array-sparse-kmax", NULL, INT(0, INT32_MAX, "elements"), "10",
+    IDLE | OWN, STORAGE, "For arrays, which kv-stash does not have.")
+PARAM_NUMBER(ARRAY_SPARSE_KMIN, "array-sparse-kmin", NULL, INT(0, INT32_MAX, "elements"), "5",
+    IDLE | OWN, STORAGE, "For arrays, which kv-stash does not have.")
+PARAM_NUMBER(CLUSTER_COMPATIBILITY_SAMPLE_RATIO, "cluster-compatibility-sample-ratio", NULL,
+    INT(0, 100, "percent"), "0", IDLE | OWN, CLUSTER,
+    "Share of commands that are checked for keys of several slots, for statistics.")
+PARAM_NUMBER(CLUSTER_SLOT_MIGRATION_HANDOFF_MAX_LAG_BYTES,
+    "cluster-slot-migration-handoff-max-lag-bytes", NULL, MEMORY(0, INT64_MAX), "1mb", IDLE | OWN,
+    CLUSTER, "Lag at which moving slots are handed over; here moves have limits of their own.")
+PARAM_NUMBER(CLUSTER_SLOT_MIGRATION_WRITE_PAUSE_TIMEOUT,
+    "cluster-slot-migration-write-pause-timeout", NULL, INT(0, INT64_MAX, "milliseconds"), "10000",
+    IDLE | OWN, CLUSTER,
+    "How long writes wait for moving slots; here moves have limits of their own.")
+PARAM_NUMBER(KEY_MEMORY_HISTOGRAMS, "key-memory-histograms", NULL, BOOL, "no", IDLE | OWN,
+    OBSERVABILITY, "Keep histograms of the memory of keys for INFO.")
+PARAM_NUMBER(LOOKAHEAD, "lookahead", NULL, INT(1, INT32_MAX, "requests"), "16", IDLE | OWN, SERVER,
+    "Requests that are read ahead; here the workers choose.")
+PARAM_NUMBER(REPLICA_FULL_SYNC_BUFFER_LIMIT, "replica-full-sync-buffer-limit", NULL,
+    MEMORY(0, INT64_MAX), "0", IDLE | OWN, REPLICATION,
+    "Writes that a replica buffers during a full copy; here the primary keeps them.")
+PARAM_NUMBER(SLOWLOG_ENTRY_MAX_ARGC, "slowlog-entry-max-argc", NULL, INT(2, INT32_MAX, "arguments"),
+    "32", IDLE | OWN, OBSERVABILITY,
+    "Arguments that an entry of the slow log keeps; here always 32.")
+PARAM_NUMBER(SLOWLOG_ENTRY_MAX_STRING_LEN, "slowlog-entry-max-string-len", NULL,
+    MEMORY(1, INT64_MAX), "128", IDLE | OWN, OBSERVABILITY,
+    "Bytes of an argument that the slow log keeps; here always 128.")
+PARAM_NUMBER(VSET_FORCE_SINGLE_THREADED_EXECUTION, "vset-force-single-threaded-execution", NULL,
+    BOOL, "no", IDLE | OWN, STORAGE,
+    "Run commands on vector sets without threads; here they use none.")
+PARAM_NUMBER(ACTIVE_DEFRAG_CYCLE_US, "active-defrag-cycle-us", NULL, INT(0, 100000, "microseconds"),
+    "500", IDLE | OWN, STORAGE, "Length of one step of activedefrag; here always 500.")
+PARAM_NUMBER(CLUSTER_BLACKLIST_TTL, "cluster-blacklist-ttl", NULL, INT(0, INT64_MAX, "seconds"),
+    "60", IDLE | OWN, CLUSTER,
+    "How long a removed node is kept out; here it never comes back by itself.")
+PARAM_NUMBER(CLUSTER_MANUAL_FAILOVER_TIMEOUT, "cluster-manual-failover-timeout", NULL,
+    INT(1, INT32_MAX, "milliseconds"), "5000", IDLE | OWN, CLUSTER,
+    "Time for CLUSTER FAILOVER; here it has the time that SENTINEL gives it.")
+PARAM_NUMBER(DUAL_CHANNEL_REPLICATION_ENABLED, "dual-channel-replication-enabled", NULL, BOOL, "no",
+    IDLE | OWN, REPLICATION,
+    "Send a full copy on a connection of its own; here there is one connection.")
+PARAM_NUMBER(EXTENDED_REDIS_COMPATIBILITY, "extended-redis-compatibility", NULL, BOOL, "no", OWN,
+    SERVER, "Answer with Redis's names. The server does so with either value.")
+PARAM_NUMBER(LOG_TIMESTAMP_FORMAT, "log-timestamp-format", NULL,
+    WORD("legacy", "iso8601", "milliseconds"), "legacy", IDLE | OWN, OBSERVABILITY,
+    "Form of the time in the log; here log-format chooses it.")
+PARAM_NUMBER(PREFETCH_BATCH_MAX_SIZE, "prefetch-batch-max-size", NULL, INT(0, 128, "keys"), "16",
+    IDLE | OWN, SERVER, "Keys that are looked up at once; here the workers choose.")
+PARAM_NUMBER(RDB_VERSION_CHECK, "rdb-version-check", NULL, WORD("strict", "relaxed"), "strict",
+    IDLE | OWN, PERSISTENCE, "Whether to try snapshots of unknown versions; here they are refused.")
+PARAM_NUMBER(TLS_AUTO_RELOAD_INTERVAL, "tls-auto-reload-interval", NULL,
+    INT(0, INT32_MAX, "seconds"), "0", IDLE | OWN, TLS,
+    "How often certificates are read again; here at SIGHUP and CONFIG SET.")
 
 /* ---- tls ---------------------------------------------------------------------------------------------------------------- */
 

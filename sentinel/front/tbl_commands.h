@@ -76,6 +76,8 @@ ROW("sentinel", "flushconfig", 2, ADMIN, 0, cmd_flushconfig, "",
     "Writes the configuration file anew")
 ROW("sentinel", "get-master-addr-by-name", 3, ADMIN, 0, cmd_get_master, "<master-name>",
     "Where the leader is")
+ROW("sentinel", "get-primary-addr-by-name", 3, ADMIN, 0, cmd_get_master, "<primary-name>",
+    "The same as GET-MASTER-ADDR-BY-NAME")
 ROW("sentinel", "greet", -3, ADMIN, 0, cmd_greet, "[<name>] <address> [<address> ...]",
     "A server that has no leader names the servers of its group")
 ROW("sentinel", "help", 2, LOADING | STALE, 0, command_help, "", "This text")
@@ -83,6 +85,8 @@ ROW("sentinel", "info-cache", -3, ADMIN, 0, cmd_info_cache, "<master-name> [<mas
     "What the servers answered to INFO last")
 ROW("sentinel", "is-master-down-by-addr", 6, ADMIN, 0, cmd_is_master_down,
     "<ip> <port> <epoch> <runid>", "Does this sentinel hold that leader for down?")
+ROW("sentinel", "is-primary-down-by-addr", 6, ADMIN, 0, cmd_is_master_down,
+    "<ip> <port> <epoch> <runid>", "The same as IS-MASTER-DOWN-BY-ADDR")
 ROW("sentinel", "master", 3, ADMIN, 0, cmd_master, "<master-name>", "All about a leader")
 ROW("sentinel", "masters", 2, ADMIN, 0, cmd_masters, "", "All about all leaders")
 ROW("sentinel", "monitor", 6, ADMIN, 0, cmd_monitor, "<master-name> <ip> <port> <quorum>",
@@ -91,6 +95,8 @@ ROW("sentinel", "myid", 2, ADMIN, 0, cmd_myid, "", "This sentinel's id")
 ROW("sentinel", "node", -3, ADMIN, 0, cmd_node, "MEET ... | COME ... | YIELD ... | CHANGED ...",
     "What the nodes of a cluster say to each other")
 ROW("sentinel", "pending-scripts", 2, ADMIN, 0, cmd_pending_scripts, "", "Scripts that run or wait")
+ROW("sentinel", "primaries", 2, ADMIN, 0, cmd_masters, "", "The same as MASTERS")
+ROW("sentinel", "primary", 3, ADMIN, 0, cmd_master, "<primary-name>", "The same as MASTER")
 ROW("sentinel", "relay", 8, ADMIN, 0, cmd_relay,
     "<id> PEER|CLIENT <own-id> <own-host> <own-port> TLS|PLAIN",
     "The connection goes on to this sentinel's etcd, for another sentinel")

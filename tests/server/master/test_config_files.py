@@ -221,6 +221,7 @@ rename-command MODULE hidden
     good("--set-max-listpack-entries", "128", "--port", "7000")
     for line, why in (
         ("set-max-listpack-entries 500", "compact form"),
+        ("mptcp yes", "one path"),
         ("Hash-Seed a", "order of SCAN"),
         ("rdma-rx-size 1", "TCP"),
         ("search-timeout 1", "module"),

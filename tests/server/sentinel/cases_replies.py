@@ -51,6 +51,12 @@ def compare(own, stock):
             connections = [own.connect(), stock.connect()]
     assert not differ, "\n".join(differ)
     print("%d replies are the same" % asked)
+    for line in ("GET-MASTER-ADDR-BY-NAME m", "IS-MASTER-DOWN-BY-ADDR 127.0.0.1 1 0 *"):
+        valkeys = line.replace("MASTER", "PRIMARY").split()
+        assert own.command("SENTINEL", *valkeys) == own.command("SENTINEL", *line.split()), line
+    names = fields(own.command("SENTINEL", "MASTER", NAME))
+    assert fields(own.command("SENTINEL", "PRIMARY", NAME)) == names
+    assert fields(own.command("SENTINEL", "PRIMARIES")[0]) == names
 
 
 def fields(reply):
