@@ -43,7 +43,7 @@
 struct waiting {
     struct resp_request request;
     size_t offset, end;
-    bool multi; /* see struct aof_in */
+    bool multi, grouped; /* see struct aof_in */
 };
 
 struct replay {
@@ -164,6 +164,7 @@ run_now(struct replay *r, struct cmd *c)
 {
     struct loader *l = r->l;
     struct shm_tx *tx = &l->engine->tx;
+    replay_set_from_redis(!r->now->grouped);
     enum exec_result result = exec_replay(c);
     if (tx->want == SHM_WANT_LIMIT || tx->want == SHM_WANT_HEAP || buf_failed(&l->replies)) {
         loading_fail(l->sh, "%s: byte %lu: out of memory; " LOADER_REMEDY_MEMORY, r->f->path, (unsigned long)r->now->offset);
@@ -293,7 +294,8 @@ run_batch(struct replay *r)
 static struct waiting
 command_of(const struct aof_in *in, struct resp_arg *argv)
 {
-    return (struct waiting){.request = {.argc = in->argc, .argv = argv}, .offset = in->offset, .end = in->end, .multi = in->multi};
+    return (struct waiting){.request = {.argc = in->argc, .argv = argv}, .offset = in->offset, .end = in->end, .multi = in->multi,
+        .grouped = in->grouped};
 }
 
 /* One with more words than a batch has room for is run by itself, from the reader's words. */

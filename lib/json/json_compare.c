@@ -10,6 +10,7 @@
 #include <xxhash.h>
 
 #include "lib/base/xassert.h"
+#include "lib/json/json_legacy.h"
 
 #define STEPS_PER_VALUE 4u
 #define STEPS_PER_HASHED_NAME 16u
@@ -21,10 +22,13 @@
 /* ---- numbers and strings --------------------------------------------------------------------- */
 
 static int
-order_numbers(const struct json_token *x, const struct json_token *y)
+order_numbers(const struct json_token *x, const struct json_token *y, struct json_work *work)
 {
     if (x->kind == JSON_DOUBLE || y->kind == JSON_DOUBLE)
         return ORDER(json_token_real(x), json_token_real(y));
+    if ((x->kind == JSON_UNSIGNED || y->kind == JSON_UNSIGNED) && x->big != y->big &&
+        json_token_real(x) == json_token_real(y) && json_legacy_applies(work))
+        return 0;
     if (x->kind != y->kind)
         return x->kind == JSON_UNSIGNED ? 1 : -1;
     return x->kind == JSON_UNSIGNED ? ORDER(x->big, y->big) : ORDER(x->integer, y->integer);
@@ -74,7 +78,7 @@ json_compare_order(
     if (!json_at_count(a, work, STEPS_PER_VALUE))
         return false;
     if (json_token_is_number(&x) && json_token_is_number(&y))
-        *order = order_numbers(&x, &y);
+        *order = order_numbers(&x, &y, work);
     else if (is_boolean(&x) && is_boolean(&y))
         *order = ORDER(x.kind, y.kind);
     else
@@ -208,8 +212,10 @@ json_compare_equal(
     xassert(x.kind <= JSON_OBJECT && y.kind <= JSON_OBJECT);
     if (!json_at_count(a, work, STEPS_PER_VALUE) || !json_at_count(b, work, 0))
         return false;
+    if (x.kind == JSON_UNSIGNED && y.kind == JSON_UNSIGNED)
+        return x.big == y.big;
     if (json_token_is_number(&x) && json_token_is_number(&y))
-        return !(strict && x.kind != y.kind) && order_numbers(&x, &y) == 0;
+        return !(strict && x.kind != y.kind) && order_numbers(&x, &y, work) == 0;
     if (x.kind != y.kind || x.count != y.count)
         return false;
     if (x.kind == JSON_STRING)

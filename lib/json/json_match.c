@@ -10,6 +10,7 @@
 
 #include "lib/base/xassert.h"
 #include "lib/json/json_compare.h"
+#include "lib/json/json_legacy.h"
 
 #define STEPS_PER_PLACE 4u
 #define STEPS_PER_CONDITION 6u
@@ -275,6 +276,30 @@ any_pair_holds(
     return false;
 }
 
+/* Could 0.4.0 compare these operands? If not, the comparison was false. */
+static bool
+legacy_compares(const struct json_test *t, const struct operand *a, const struct operand *b)
+{
+    struct json_token value;
+    if (a->n != 1 || b->n != 1)
+        return false;
+    json_token_read(json_at_token(&a->at), &value);
+    return t->operator== JSON_TEST_EQUAL || t->operator== JSON_TEST_UNEQUAL ||
+        value.kind == JSON_STRING || json_token_is_number(&value);
+}
+
+static bool
+comparison_holds(
+    struct json_matches *m, const struct json_test *t, struct operand *a, struct operand *b)
+{
+    if (m->work->legacy && !legacy_compares(t, a, b))
+        return false;
+    bool result = any_pair_holds(m, t, a, b) != (t->operator== JSON_TEST_UNEQUAL);
+    if (result && !legacy_compares(t, a, b))
+        json_legacy_differs(m->work);
+    return result;
+}
+
 /* Not inlined: the operands would be on the stack once for each && and || of a path. */
 static __attribute__((noinline)) bool
 operands_hold(struct json_matches *m, const struct json_test *t, const struct json_at *current)
@@ -285,8 +310,7 @@ operands_hold(struct json_matches *m, const struct json_test *t, const struct js
     if (result && t->operator== JSON_TEST_THERE)
         result = a.n > 0;
     else if (result)
-        result = evaluate(m, t->right, current, &b) &&
-            any_pair_holds(m, t, &a, &b) != (t->operator== JSON_TEST_UNEQUAL);
+        result = evaluate(m, t->right, current, &b) && comparison_holds(m, t, &a, &b);
     drop_from(m, mark);
     return result;
 }

@@ -9,6 +9,7 @@
 
 #include "lib/base/decimal.h"
 #include "lib/base/text.h"
+#include "lib/json/json_legacy.h"
 #include "lib/json/json_parse.h"
 
 #define NESTED_MAX 32u
@@ -52,8 +53,17 @@ static int
 peek_word(struct reader *r)
 {
     while (peek(r) == ' ' || peek(r) == '\t' || peek(r) == '\n' || peek(r) == '\r')
-        r->at++;
+        if (*r->at++ != ' ')
+            json_legacy_differs(r->work);
     return peek(r);
+}
+
+/* Call it where 0.4.0 took no blank in front. */
+static void
+note_blank(struct reader *r)
+{
+    if (r->at > r->text && r->at[-1] == ' ')
+        json_legacy_differs(r->work);
 }
 
 static bool
@@ -145,7 +155,8 @@ read_escape(struct reader *r, bool for_regex)
     const char *from = r->at;
     if (for_regex && !r->path->lenient && r->end - from > 1 && from[1] == 'b')
         return refuse(r, from, "\\b is a backspace here; write \\\\b for the edge of a word");
-    size_t n = json_parse_escape(&r->path->scratch, from, (size_t)(r->end - from));
+    bool is_letter = r->end - from > 1 && from[1] == 'u' && json_legacy_applies(r->work);
+    size_t n = is_letter ? 0 : json_parse_escape(&r->path->scratch, from, (size_t)(r->end - from));
     if (n == 0 && r->end - from > 1 && (from[1] == '\'' || r->path->lenient)) {
         buf_append(&r->path->scratch, from + 1, 1);
         n = 2;
@@ -292,6 +303,7 @@ static bool
 read_function(struct reader *r, enum json_operator function, uint32_t *test)
 {
     uint32_t argument;
+    json_legacy_differs(r->work);
     if (r->nested == NESTED_MAX)
         return refuse(r, r->at, "conditions are nested more than 32 deep");
     r->nested++;
@@ -355,6 +367,8 @@ read_pattern(struct reader *r, enum json_regex_use use, uint32_t text, uint32_t 
     struct json_test t = {.operator= JSON_TEST_MATCHES, .use = (uint8_t)use, .left = text};
     bool is_operator = use == JSON_REGEX_OPERATOR, quoted = peek_word(r) == '"' || peek(r) == '\'';
     const char *from = r->at;
+    if (json_legacy_applies(r->work) && is_operator)
+        t.use = JSON_REGEX_LEGACY;
     bool ok = take_regex(r, &t) &&
         (quoted               ? read_literal(r, &t.right, is_operator) && compile_regex(r, &t, from)
                 : is_operator ? read_operand(r, &t.right)
@@ -486,7 +500,11 @@ read_place(struct reader *r, struct json_selector *s)
         return s->has_start;
     s->kind = JSON_SELECT_SLICE;
     s->has_end = read_integer(r, &s->end);
-    if (!take(r, ":") || peek_word(r) == ']' || peek(r) == ',')
+    if (!take(r, ":") || peek_word(r) == ']')
+        return true;
+    if (peek(r) == ',' || peek(r) == '-')
+        json_legacy_differs(r->work);
+    if (peek(r) == ',')
         return true;
     const char *from = r->at;
     return read_integer(r, &s->step) && (s->step != 0 || refuse(r, from, "a step cannot be 0"));
@@ -539,6 +557,7 @@ read_name(struct reader *r, uint32_t *selectors, bool *fixed)
 {
     int first = peek_word(r);
     const char *from = r->at;
+    note_blank(r);
     if (first == '*') {
         struct json_selector all = {.kind = JSON_SELECT_ALL};
         r->at++;
@@ -546,8 +565,9 @@ read_name(struct reader *r, uint32_t *selectors, bool *fixed)
         *selectors = add(r, &all, sizeof all, "", 0);
         return true;
     }
-    while (is_name(peek(r)))
-        r->at++;
+    for (; is_name(peek(r)); r->at++)
+        if (*r->at == '`' || *r->at == '~')
+            json_legacy_differs(r->work);
     if (r->at > from && r->at[-1] == '~') /* other dialects ask for an object's names so */
         return refuse(
             r, r->at - 1, "~ is no operator here; put a name that ends with it in quotes");
@@ -564,11 +584,13 @@ read_steps(struct reader *r, uint32_t *first, bool *fixed)
     for (unsigned n = 0; peek_word(r) == '.' || peek(r) == '['; n++) {
         struct json_step s = {0};
         bool dot = *r->at == '.';
+        note_blank(r);
         r->at += dot;
         s.deep = dot && peek(r) == '.';
         r->at += s.deep;
         *fixed = *fixed && !s.deep;
         bool bracket = peek_word(r) == '[';
+        note_blank(r);
         r->at += bracket;
         if (n == STEPS_MAX)
             return refuse(r, r->at, "a path has 256 steps at most");
@@ -653,6 +675,7 @@ json_path_read(struct json_path *p, const char *text, size_t n, struct json_work
     p->fixed = true;
     error->why[0] = '\0';
     bool ok = read_path(&r);
+    note_blank(&r);
     if (r.regexes > 0)
         keep_regexes(p, r.regexes);
     if (buf_failed(&p->program) || buf_failed(&p->scratch))

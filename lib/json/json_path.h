@@ -86,8 +86,8 @@ struct json_path {
     uint32_t roots;     /* how many paths in its filters begin with $ */
     bool old;           /* no JSONPath: replies are the first match alone */
     bool fixed;         /* names and indexes only: it has one match at most */
-    /* Set by the caller for a path that version 0.4.0 may have logged. As there, an unknown escape
-     * is its letter, and an invalid regular expression or a lone literal is false. */
+    /* Set by the caller for a path from a log or a stream. As in release 0.4.0, an unknown
+     * escape is its letter, and an invalid regular expression or a lone literal is false. */
     bool lenient;
 };
 

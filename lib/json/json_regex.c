@@ -18,10 +18,12 @@
 #include <pcre2.h>
 
 #include "lib/base/xassert.h"
+#include "lib/json/json_legacy.h"
 #include "lib/json/json_pattern.h"
 
 #define OPTIONS                                                                                    \
     (PCRE2_UTF | PCRE2_UCP | PCRE2_DOLLAR_ENDONLY | PCRE2_NEVER_BACKSLASH_C | PCRE2_AUTO_CALLOUT)
+#define LEGACY_OPTIONS (PCRE2_UTF | PCRE2_NEVER_BACKSLASH_C)
 #define HEAP_LIMIT_KIB 16384u
 #define FOLDED_MAX (1u << 23) /* characters, about 50 ms: compiling reports no progress */
 #define STEPS_PER_MATCH 32u
@@ -44,11 +46,12 @@ compile(enum json_regex_use use, const struct buf *pattern, uint32_t options, in
     pcre2_compile_context *context = pcre2_compile_context_create(NULL);
     *error = PCRE2_ERROR_HEAP_FAILED;
     pcre2_code *code = NULL;
+    bool legacy = use == JSON_REGEX_LEGACY;
     if (context && !buf_failed(pattern)) {
-        pcre2_set_newline(
-            context, use == JSON_REGEX_OPERATOR ? PCRE2_NEWLINE_LF : PCRE2_NEWLINE_ANYCRLF);
+        pcre2_set_newline(context,
+            legacy || use == JSON_REGEX_OPERATOR ? PCRE2_NEWLINE_LF : PCRE2_NEWLINE_ANYCRLF);
         code = pcre2_compile((const uint8_t *)(pattern->len ? pattern->data : ""), pattern->len,
-            OPTIONS | options, error, &at, context);
+            (legacy ? LEGACY_OPTIONS : OPTIONS) | options, error, &at, context);
     }
     pcre2_compile_context_free(context);
     return code;
@@ -90,12 +93,12 @@ json_regex_compile(struct json_regex *r, enum json_regex_use use, const char *pa
     if (has_pattern(r, use, pattern, n))
         return r->status;
     json_regex_free(r);
-    if (n > JSON_REGEX_MAX)
+    if (n > (use == JSON_REGEX_LEGACY ? JSON_LEGACY_PATTERN_MAX : JSON_REGEX_MAX))
         return r->status = JSON_REGEX_TOO_LARGE;
     struct json_pattern_costs costs = json_pattern_costs(pattern, n);
-    json_work_add(work, (n + 1) * STEPS_PER_COMPILED_BYTE + costs.folded_characters);
-    if (costs.folded_characters > FOLDED_MAX)
+    if (costs.folded_characters > FOLDED_MAX && use != JSON_REGEX_LEGACY)
         return r->status = JSON_REGEX_TOO_LARGE;
+    json_work_add(work, (n + 1) * STEPS_PER_COMPILED_BYTE + costs.folded_characters);
     r->use = use;
     buf_append(&r->pattern, pattern, n);
     r->backtracking = compile(use, &r->pattern,

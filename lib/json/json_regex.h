@@ -20,6 +20,7 @@ enum json_regex_use {
     JSON_REGEX_OPERATOR, /* =~ finds a match anywhere */
     JSON_REGEX_SEARCH,   /* so does search(), whose dot matches neither CR nor LF (RFC 9485) */
     JSON_REGEX_MATCH,    /* match() is search() for the whole text */
+    JSON_REGEX_LEGACY,   /* =~ of release 0.4.0 (json_legacy.h); its matches count no steps */
 };
 
 enum json_regex_status {

@@ -41,6 +41,8 @@ struct json_work {
     json_work_report_fn *report; /* may be NULL */
     void *arg;
     enum json_stop stop; /* the first reason stays */
+    bool legacy;         /* the owner wants the rules of release 0.4.0 (json_legacy.h) */
+    bool ambiguous;      /* those rules and today's may give different results */
 };
 
 void json_work_begin(struct json_work *w, json_work_report_fn *report, void *arg);

@@ -232,7 +232,11 @@ cmd_replconf(struct cmd *c)
     for (int i = 1; i < c->argc; i += 2)
         if (!take_option(c, l, i))
             return;
-    resp_out_ok(c->out);
+    if (c->argc == 3 && cmd_arg_is(c, 1, "kvstash-server") &&
+        atomic_load(&replica_shared(c->engine->control)->leader.from_redis))
+        resp_out_simple(c->out, REPLICA_FROM_REDIS);
+    else
+        resp_out_ok(c->out);
 }
 
 /* ---- PSYNC and SYNC -------------------------------------------------------------------------- */

@@ -24,6 +24,7 @@
 
 #define REPLICA_ID 40u
 #define REPLICA_FOLLOWERS 64u
+#define REPLICA_FROM_REDIS "OK redis" /* the reply to REPLCONF kvstash-server with from_redis set */
 
 enum follower_state {
     FOLLOWER_NONE,   /* the place is free */
@@ -128,6 +129,9 @@ struct leader_sh {
     char fault[2][LEADER_FAULT];
     /* 1: the stream cannot go on here, so the next link begins with a full copy */
     _Atomic uint32_t begins_anew;
+    /* 1: the commands of the last leader came from Redis (exec/replay.h). It stays after a promotion,
+     * because the backlog still has them. Released versions have padding here, which is 0. */
+    _Atomic uint32_t from_redis;
     uint64_t unused[6];           /* released versions write checksums of errors here */
     _Atomic uint64_t divergences; /* how often begins_anew was set */
     _Atomic int64_t diverged_ms;  /* when it was set last; monotonic; 0: never for this leader */

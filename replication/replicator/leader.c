@@ -52,6 +52,7 @@ struct leader {
     enum line line;     /* the answer that is expected next */
     bool logs_in;       /* it was sent AUTH */
     unsigned confs;     /* answers to REPLCONF that are still to come */
+    unsigned own_confs; /* the last so many are kv-stash's own, with kvstash-server first */
     bool copies;        /* this server is a candidate, and copies a member's data (candidate.h) */
     struct terms terms; /* of a leader that has a token */
     uint64_t told;      /* up to here it may have acknowledged what the disk did not have yet */
@@ -254,6 +255,7 @@ introduce(struct leader *l)
         &l->link.out, (const char *const[]){"REPLCONF", "capa", "eof", "capa", "psync2", NULL});
     l->confs++;
     conf(l, "version", VALKEY_VERSION);
+    unsigned common = l->confs;
     if (!l->copies) /* which is perhaps this one: somebody named its own address */
         conf(l, "kvstash-server", e->control->run_id);
     if (managed_on(e) && managed_shared(e->control)->group[0])
@@ -263,6 +265,7 @@ introduce(struct leader *l)
             (unsigned long)atomic_load(&votes_shared(e->control)->promised));
         conf(l, l->copies ? "kvstash-copy" : "kvstash-token", token);
     }
+    l->own_confs = l->confs - common;
     l->line = LINE_PING;
 }
 
@@ -349,6 +352,7 @@ begin_stream(struct leader *l)
     l->at = l->told = l->sh->applied;
     synced_begin(&l->synced);
     applier_begin(&l->applier);
+    replay_set_from_redis(atomic_load(&l->sh->from_redis));
     atomic_store(&l->sh->heard_ms, clock_ms()); /* nobody listened during the load */
     set_state(l, LEADER_CONNECTED);
     acknowledge(l); /* also reads on */
@@ -500,6 +504,14 @@ take_mark(struct leader *l, uint64_t token)
         atomic_store(&v->from_files, 0);
 }
 
+/* Redis does not know REPLCONF kvstash-server. A kv-stash that passes Redis's stream on says so. */
+static void
+take_writer(struct leader *l, const char *line)
+{
+    atomic_store(&l->sh->from_redis,
+        strncmp(line, "-ERR", 4) == 0 || strcmp(line, "+" REPLICA_FROM_REDIS) == 0);
+}
+
 static void
 take_answer(struct leader *l, const char *line)
 {
@@ -520,6 +532,8 @@ take_answer(struct leader *l, const char *line)
             l->line = LINE_CONF;
         break;
     case LINE_CONF: /* an option that it does not know does no harm */
+        if (l->confs == l->own_confs && !l->copies)
+            take_writer(l, line);
         if (--l->confs == 0 && take_token(l, line))
             ask_for_stream(l);
         break;

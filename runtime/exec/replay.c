@@ -7,6 +7,20 @@
 
 #include "runtime/server/config.h"
 
+static bool writer_is_redis;
+
+void
+replay_set_from_redis(bool from_redis)
+{
+    writer_is_redis = from_redis;
+}
+
+bool
+replay_is_from_kvstash(const struct cmd *c)
+{
+    return replay_is(c) && !writer_is_redis;
+}
+
 static const char *
 next_line(const char *at, const char *end)
 {

@@ -7,8 +7,10 @@
  *    writer had other limits, the command asks replay_is() and takes it.
  * 2. It has failed only if its whole reply is an error. An error inside an array is the result for
  *    one item (BF.MADD on a full filter), and its writer had the same result.
+ * 3. It means what it meant to its writer. That differs between kv-stash and Redis for some JSON
+ *    commands (lib/json/json_legacy.h), which ask replay_is_from_kvstash().
  *
- * tests/proofs/ways checks both, also with Redis and Valkey as the writer.
+ * tests/proofs/ways checks these, also with Redis and Valkey as the writer.
  *
  * Process: any. Locks: none.
  */
@@ -25,6 +27,11 @@ replay_is(const struct cmd *c)
 {
     return c->tx->bare || c->engine->exec.applies || cmd_fills(c);
 }
+
+/* Says who wrote the commands that this process replays from now on. At first it is kv-stash. */
+void replay_set_from_redis(bool from_redis);
+/* Is the command replayed, and has a kv-stash of any version written it? */
+bool replay_is_from_kvstash(const struct cmd *c);
 
 /* Has the command failed whose RESP2 reply stands in `reply`? For EXEC: has one of its commands?
  * If so, `error` gets the text, without the '-'. An empty buffer is no failure. */

@@ -203,7 +203,7 @@ cmd_json_set(struct cmd *c)
         return;
     s.run = *tokens;
     s.height = is_root(&j) ? 0 : json_run_height((const uint8_t *)tokens->data, tokens->len);
-    if (!json_call_open(&j, 0, true) || !set(&j, &s))
+    if (!json_call_open(&j, 0, true) || !set(&j, &s) || !json_call_log_if_ambiguous(&j))
         return;
     json_call_log_without_options(c);
     reply_set(c, s.refused);
@@ -278,7 +278,8 @@ set_all(struct cmd *c, const struct buf *values)
         }
         refused |= s.refused;
     }
-    reply_set(c, refused);
+    if (json_call_log_if_ambiguous(&j))
+        reply_set(c, refused);
 }
 
 void
@@ -339,5 +340,6 @@ cmd_json_del(struct cmd *c)
             return;
         keyspace_changed(c, &j.ref, KEYSPACE_MODULE, "json.del", 1);
     }
-    resp_out_int(c->out, n);
+    if (json_call_log_if_ambiguous(&j))
+        resp_out_int(c->out, n);
 }

@@ -686,7 +686,7 @@ cmd_json_arrpop(struct cmd *c)
     if ((c->argc == path + 2 && !cmd_arg_int(c, path + 1, &asked.from)) ||
         !run(&j, c, path, &changer))
         return;
-    if (path > 2 && c->dirty > 0)
+    if (path > 2 && c->dirty > 0 && !c->effect_given)
         log_without_format(c);
     if (j.path->old) {
         reply_popped(&j, last(&j), format);

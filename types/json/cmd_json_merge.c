@@ -300,7 +300,41 @@ apply(struct json_call *j, uint32_t place, const struct json_at *patch)
 /* What became of it: whether anything changed, and whether anything could not. */
 struct merged {
     bool changed, refused;
+    bool created; /* the patch has become a new document or member */
 };
+
+static bool
+has_null(const struct buf *run)
+{
+    const uint8_t *tokens = (const uint8_t *)run->data;
+    for (size_t at = 0; at < run->len; at += json_token_size(tokens + at))
+        if (json_token_kind(tokens + at) == JSON_NULL)
+            return true;
+    return false;
+}
+
+/* Appends the value of a new document or member. Release 0.4.0 left its nulls out (json_legacy.h). */
+static void
+put_created(const struct json_call *j, const struct json_at *patch, struct buf *run)
+{
+    if (j->work.legacy)
+        put_new(patch, run);
+    else
+        json_at_copy(patch, run, NULL);
+}
+
+static bool
+make_document(struct json_call *j, const struct json_at *patch)
+{
+    struct buf run = {0};
+    put_created(j, patch, &run);
+    bool ok = buf_failed(&run) ? no_memory(j)
+                               : type_json_make(&j->at, (const uint8_t *)run.data, run.len);
+    buf_destroy(&run);
+    if (ok)
+        type_json_open(&j->doc, &j->at);
+    return ok;
+}
 
 /* Where the path leads nowhere, its last step is a new member, as with JSON.SET. */
 static bool
@@ -315,14 +349,15 @@ make_place(struct json_call *j, const struct json_at *patch, uint32_t height, st
         return false;
     }
     json_token_put_string(&run, JSON_KEY, bytes, n);
-    json_at_copy(patch, &run, NULL);
+    put_created(j, patch, &run);
     bool ok = json_call_match(j);
     if (ok && j->found->n == 1) {
         struct json_at at;
         json_call_go(j, 0, &at);
         m->refused = json_at_kind(&at) != JSON_OBJECT || at.depth + 1 + height > JSON_DEPTH_MAX;
-        m->changed = !m->refused;
-        ok = m->refused || add_members(j, j->found->first, &run, 1);
+        m->changed = m->created = !m->refused;
+        bool left_out = j->work.legacy && json_at_kind(patch) == JSON_NULL;
+        ok = m->refused || left_out || add_members(j, j->found->first, &run, 1);
     }
     buf_destroy(&run);
     return ok;
@@ -400,11 +435,8 @@ merge(struct json_call *j, const struct json_at *patch, uint32_t height, struct 
         return false;
     }
     if (!j->at.entry) {
-        m->changed = true;
-        if (!type_json_make(&j->at, json_at_token(patch), patch->piece.used))
-            return false;
-        type_json_open(&j->doc, &j->at);
-        return true;
+        m->changed = m->created = true;
+        return make_document(j, patch);
     }
     if (!json_call_match(j))
         return false;
@@ -437,6 +469,10 @@ cmd_json_merge(struct cmd *c)
     if (!merge(&j, &patch, json_run_height((const uint8_t *)run->data, run->len), &m) ||
         (m.changed && !json_call_changed(&j, "json.merge")))
         return;
+    if (m.created && !j.work.legacy && !c->effect_given &&
+        has_null(run)) /* so all keep the nulls */
+        cmd_effectf(c, "JSON.SET %b %b %b", cmd_arg(c, 1), cmd_arg_len(c, 1), j.text, j.len,
+            cmd_arg(c, 3), cmd_arg_len(c, 3));
     json_call_log_without_options(c);
     if (m.refused)
         resp_out_null(c->out);

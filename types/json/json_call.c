@@ -6,12 +6,14 @@
 
 #include "lib/base/sort_steps.h"
 #include "lib/base/xassert.h"
+#include "lib/json/json_print.h"
 #include "runtime/exec/replay.h"
 #include "runtime/exec/stored.h"
 
 #define SHOWN 100         /* bytes of a path in an error, on either side of the fault */
 #define WORK_PER_STEP 64u /* steps of json_work.h in one of cmd_step */
 #define ARGUMENTS_PER_PROGRESS 64
+#define TOKENS_PER_PROGRESS 1024u
 #define LONG_ARGUMENT 4096u      /* bytes */
 #define TEXT_BYTES_PER_STEP 256u /* that are stored */
 
@@ -71,6 +73,7 @@ json_call_path(struct json_call *j, struct cmd *c, int i)
 {
     *j = (struct json_call){.c = c, .path = &path, .found = &matches};
     json_work_begin(&j->work, report_work, c);
+    j->work.legacy = replay_is_from_kvstash(c);
     path.lenient = replay_is(c);
     if (path.lenient) /* the server that ran it first had its own limit */
         j->work.limit = JSON_WORK_UNLIMITED;
@@ -234,11 +237,72 @@ json_call_value_format(struct cmd *c, int i)
     return false;
 }
 
+static void
+print_document(struct cmd *c, struct type_at *v, struct buf *text)
+{
+    struct type_json doc;
+    struct json_at at;
+    struct json_print p = {.out = text};
+    type_json_open(&doc, v);
+    json_at_root(&at, &doc.doc);
+    for (uint32_t left = json_token_below(json_at_token(&at)); left > 0; left--) {
+        json_print_token(&p, json_at_token(&at));
+        json_at_step(&at);
+        if (left % TOKENS_PER_PROGRESS == 0)
+            cmd_progress(c);
+    }
+    json_print_token(&p, json_at_token(&at));
+}
+
+/* JSON.SET keeps the key's expiry. */
+static bool
+log_document(struct cmd *c, unsigned k)
+{
+    struct key_ref ref;
+    struct type_at v;
+    struct buf text = {0};
+    if (!keyspace_open(c, k, SHM_TYPE_JSON, true, &ref, &v))
+        return false;
+    if (!v.entry) {
+        cmd_effectf(c, "JSON.DEL %b $", ref.name, (size_t)ref.name_len);
+        return true;
+    }
+    print_document(c, &v, &text);
+    bool ok = !buf_failed(&text);
+    if (ok)
+        cmd_effectf(c, "JSON.SET %b $ %b", ref.name, (size_t)ref.name_len, text.data, text.len);
+    else
+        json_call_no_memory(c);
+    buf_destroy(&text);
+    return ok;
+}
+
+/* JSON.MSET often names one key many times in a row. */
+static bool
+repeats_key(const struct cmd *c, unsigned k)
+{
+    int i = 1 + 3 * (int)k;
+    return k > 0 && cmd_arg_len(c, i) == cmd_arg_len(c, i - 3) &&
+        memcmp(cmd_arg(c, i), cmd_arg(c, i - 3), cmd_arg_len(c, i)) == 0;
+}
+
+bool
+json_call_log_if_ambiguous(struct json_call *j)
+{
+    struct cmd *c = j->c;
+    if (!j->work.ambiguous || j->work.legacy || c->dirty == 0 || !shm_tx_logging(c->tx))
+        return true;
+    for (unsigned k = 0; k < c->nkeys; k++)
+        if (!repeats_key(c, k) && !log_document(c, k))
+            return false;
+    return true;
+}
+
 void
 json_call_log_without_options(struct cmd *c)
 {
     struct shm_effect_arg words[4];
-    if (c->argc == 4 || c->dirty == 0)
+    if (c->argc == 4 || c->dirty == 0 || c->effect_given)
         return;
     for (int i = 0; i < 4; i++)
         words[i] = (struct shm_effect_arg){cmd_arg(c, i), cmd_arg_len(c, i)};
@@ -251,5 +315,5 @@ json_call_changed(struct json_call *j, const char *event)
     if (!type_json_close(&j->doc) || !stored_changed(j->c, &j->ref, &j->at))
         return false;
     keyspace_changed(j->c, &j->ref, KEYSPACE_MODULE, event, 1);
-    return true;
+    return json_call_log_if_ambiguous(j);
 }

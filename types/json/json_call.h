@@ -62,8 +62,11 @@ bool json_call_parse(struct cmd *c, int i, struct buf *tokens);
 cmd_prepare_fn json_call_parse_value;
 /* Checks the word behind FORMAT, in argument i, which tells the form of a value. False: replied. */
 bool json_call_value_format(struct cmd *c, int i);
-/* Logs JSON.SET or JSON.MERGE without its options, if it has changed something. They have had their
- * effect, and replicas of version 0.4.0 refuse FORMAT. */
+/* Call it after the last change. If release 0.4.0 would do something else for the command
+ * (lib/json/json_legacy.h), this logs the documents of its keys instead. False: tx->want. */
+bool json_call_log_if_ambiguous(struct json_call *j);
+/* Logs JSON.SET or JSON.MERGE without its options, if it has changed something and is not logged yet.
+ * They have had their effect, and replicas of version 0.4.0 refuse FORMAT. */
 void json_call_log_without_options(struct cmd *c);
 /* Private memory was short. */
 void json_call_no_memory(struct cmd *c);

@@ -58,7 +58,8 @@ def check_regular_expressions(t):
     assert t.get(matching("^(%s)$" % "|".join("id%05d" % i for i in range(400)))) == ["id00007"]
     t.refused("longer than 4096 bytes", "DEL", matching("a" * 5000))
     assert t.get(matching("(?i)" + "|".join([r"[\x{1f600}-\x{1f64f}]"] * 20))) == []
-    t.refused("too large", "DEL", matching("(?i)" + r"[\x{100}-\x{10ffff}]" * 100))
+    for ranges in 100, 200:  # the second would also pass the limit of work
+        t.refused("too large", "DEL", matching("(?i)" + r"[\x{100}-\x{10ffff}]" * ranges))
     t.set(["a" * 5000])
     t.refused("longer than 4096 bytes", "DEL", "$[?(@ =~ @)]")
 
