@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "cli/interrupt.h"
 #include "cli/plain.h"
@@ -150,6 +151,16 @@ run_between(struct export *e, const char *path)
     return e->refused + e->lessened > 0 || e->source->warning[0] != '\0' ? EXIT_FAILURE : EXIT_SUCCESS;
 }
 
+/* A file that the operand names gets JSON lines whatever its suffix, as in earlier versions. */
+static const char *
+format_of(const struct tool_options *o)
+{
+    const char *suffix = o->file != NULL ? strrchr(o->file, '.') : NULL;
+    if (o->format != NULL)
+        return o->format;
+    return suffix != NULL && sink_has(suffix + 1) ? suffix + 1 : "json";
+}
+
 int
 export_main(const struct tool_options *o, int count, char **paths)
 {
@@ -157,7 +168,7 @@ export_main(const struct tool_options *o, int count, char **paths)
     struct link_address address = cli_address(&o->at);
     char error[FLAG_ERROR_MAX];
     (void)count;
-    if (!sink_has(o->format)) {
+    if (!sink_has(format_of(o))) {
         plain_printf(stderr, "kvstash-cli export: --format is '%s': must be rdb, aof, json or resp\n", o->format);
         return EXIT_USAGE;
     }
@@ -172,7 +183,7 @@ export_main(const struct tool_options *o, int count, char **paths)
         return EXIT_FAILURE;
     }
     int status = EXIT_FAILURE;
-    e.sink = sink_open(o->format, paths[0], e.source->timed, e.sink_error);
+    e.sink = sink_open(format_of(o), paths[0], e.source->timed, e.sink_error);
     if (e.sink == NULL) {
         plain_printf(stderr, "kvstash-cli: %s\n", e.sink_error);
     } else {

@@ -45,7 +45,8 @@ static const struct flag check_rows[] = {
 };
 
 static const struct flag export_rows[] = {
-    { "format", 'f', FLAG_TEXT, FIELD(format), "format", "json", 0, 0, "What to write: rdb, aof, json or resp" },
+    { "format", 'f', FLAG_TEXT, FIELD(format), "format", NULL, 0, 0,
+      "What to write: rdb, aof, json or resp; without this flag what the suffix of --output says, else json" },
     { "output", 'o', FLAG_TEXT, FIELD(file), "file", NULL, 0, 0, "The file to write, instead of the operand" },
     { "from", 0, FLAG_TEXT, FIELD(from), "file", NULL, 0, 0,
       "Read this file (RDB, append-only file, manifest, JSON lines, commands) instead of a server" },

@@ -18,7 +18,7 @@
 const struct option_row option_rows[] = {
     [OPTION_CONFIG] = {"config", 'c', "FILE", "Read the configuration from FILE, which may be a redis.conf; the same as FILE alone. \"-\" is standard input.", -1},
     [OPTION_REDIS_CONF] = {"redis-conf", '\0', "FILE", "Read the configuration from a redis.conf, whatever it looks like.", -1},
-    [OPTION_TEST_CONFIG] = {"test-config", 't', NULL, "Check the configuration, report its mistakes, and exit.", -1},
+    [OPTION_TEST_CONFIG] = {"test-config", 't', NULL, "Check the configuration, report the first mistake, and exit.", -1},
     [OPTION_RESTORE_FROM] = {"restore-from", 'r', "FILE",
         "Begin with the data of FILE, unless they were restored here already: a snapshot, a log's manifest, directory or file, or a copy of a data directory.", -1},
     [OPTION_CHECK_REGION] = {"check-region", '\0', NULL, "Check the region's file while no server runs, report its content, and exit.", -1},
@@ -338,7 +338,7 @@ void
 options_help(void)
 {
     puts("usage: kvstash [options] [FILE]\n\n"
-         "A Redis-compatible server. FILE is a redis.conf or a kvstash.conf.\n\n"
+         "A Redis-compatible server. FILE is a redis.conf, a kvstash.conf or YAML.\n\n"
          "common settings, with their defaults:");
     print_common_settings();
     puts("\noptions:");

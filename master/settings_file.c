@@ -24,7 +24,14 @@
 
 enum syntax { SYNTAX_LIBCONFIG, SYNTAX_REDIS, SYNTAX_YAML };
 
+/* Where a YAML file has set a parameter. */
+struct origin {
+    unsigned line; /* 0: nowhere yet */
+    bool by_synonym;
+};
+
 struct reading {
+    struct origin *origins; /* by parameter */
     struct settings *settings;
     enum settings_source source;
     enum syntax syntax;
@@ -265,6 +272,18 @@ is_group(const char *name)
     return synonym_is_group(name);
 }
 
+/* Of two names for one parameter, the later one would silently count. Only the two synonyms of
+ * `save` belong together. */
+static bool
+is_set_once(const struct reading *r, int id, bool by_synonym, unsigned line, const char *where)
+{
+    struct origin before = r->origins[id];
+    r->origins[id] = (struct origin){line, by_synonym};
+    return !before.line || (before.by_synonym && by_synonym) ||
+        settings_fail(r->error, "%s: line %u has set %s already, by another name: keep one", where,
+            before.line, params[id].name);
+}
+
 /* A key of a YAML file is a synonym, a parameter (id), or a group that has no line inside it. */
 static bool
 take_yaml(const struct reading *r, const struct conf_entry *e, int id, const char *where)
@@ -272,7 +291,11 @@ take_yaml(const struct reading *r, const struct conf_entry *e, int id, const cha
     char key[SETTINGS_WHERE_MAX];
     snprintf(key, sizeof key, "%s%s%s", e->group ? e->group : "", e->group ? "." : "", e->name);
     const struct synonym *y = synonym_find(key);
-    if (y && e->count != 1)
+    if (y)
+        id = y->form == SYNONYM_IDLE ? -1 : (int)y->param;
+    if (id >= 0 && !is_set_once(r, id, y != NULL, e->line, where))
+        return false;
+    if (y ? e->count != 1 : id >= 0 && e->count == 0)
         return settings_fail(r->error, "%s: %s takes one value, and has %u; an empty one is \"\"",
             where, key, e->count);
     if (y) {
@@ -285,6 +308,9 @@ take_yaml(const struct reading *r, const struct conf_entry *e, int id, const cha
     if (is_group(key))
         return e->count == 0 ||
             settings_fail(r->error, "%s: %s is a group: indent its settings below it", where, key);
+    if (directive_find(key, strlen(key)))
+        return settings_fail(r->error,
+            "%s: only a redis.conf can have '%s'; users may stand in an aclfile", where, key);
     return settings_fail(
         r->error, "%s: there is no setting '%s'; kvstash.conf(5) lists all", where, key);
 }
@@ -334,8 +360,11 @@ read_text(struct reading *r, const char *text, size_t n, const char *path, bool 
         [SYNTAX_REDIS] = conf_redis_read_text,
         [SYNTAX_YAML] = conf_yaml_read_text};
     char wrong[CONF_ERROR_MAX] = "";
+    struct origin origins[PARAM_COUNT] = {0};
     r->syntax = redis ? SYNTAX_REDIS : conf_is_yaml(path, text, n) ? SYNTAX_YAML : SYNTAX_LIBCONFIG;
+    r->origins = origins;
     bool ok = readers[r->syntax](text, n, path, take_entry, r, wrong);
+    r->origins = NULL;
     return ok || !wrong[0] ? ok : settings_fail(r->error, "%s", wrong);
 }
 

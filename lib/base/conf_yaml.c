@@ -17,6 +17,7 @@
 #define DEPTH_MAX 4      /* of mappings in mappings */
 #define KEY_PATH_MAX 128 /* of a key with its groups and their dots */
 #define KEYS_MAX 1024
+#define FORM_OF_A_SETTING "a setting is written 'name: value' in YAML, with a blank after the colon"
 #define NBSP "\xc2\xa0"
 
 struct reading {
@@ -54,6 +55,8 @@ refuse_syntax(const struct reading *r)
 {
     const yaml_parser_t *p = &r->parser;
     const char *problem = p->problem ? p->problem : "no memory";
+    if (p->context && strstr(p->context, "simple key")) /* the problem is seen a line later */
+        return refuse_line(r, (unsigned)p->context_mark.line + 1, FORM_OF_A_SETTING);
     if (p->error != YAML_READER_ERROR)
         return refuse_line(r, (unsigned)p->problem_mark.line + 1,
             "not YAML: %s; indent with spaces, not tabs, and put a value with special characters "
@@ -65,27 +68,40 @@ refuse_syntax(const struct reading *r)
     return refuse_line(r, line, "%s; save the file as UTF-8 text", problem);
 }
 
+/* YAML changes some texts without a word, and a password would then not be what its author sees.
+ * Returns the advice for such a scalar, or NULL. */
+static const char *
+scalar_mistake(const yaml_event_t *e)
+{
+    const char *text = (const char *)e->data.scalar.value, *tag = (const char *)e->data.scalar.tag;
+    yaml_scalar_style_t style = e->data.scalar.style;
+    if (strlen(text) != e->data.scalar.length)
+        return "a text has a zero byte: take it out";
+    if (e->data.scalar.anchor || (tag && strcmp(tag, YAML_STR_TAG) != 0))
+        return "anchors and tags are not read: put a value that begins with & or ! in quotes";
+    if (style == YAML_SINGLE_QUOTED_SCALAR_STYLE || style == YAML_DOUBLE_QUOTED_SCALAR_STYLE)
+        return NULL;
+    if (style != YAML_PLAIN_SCALAR_STYLE || (text[0] && e->end_mark.line != e->start_mark.line))
+        return "a value goes on in the next line: check the indentation, or put it in quotes";
+    if (strstr(text, NBSP)) /* copied from a web page */
+        return "the line has a no-break space: type a plain one";
+    if (strstr(text, "${"))
+        return "variables are not expanded: set the parameter's own KVSTASH_ variable instead";
+    return NULL;
+}
+
 static bool
 next_event(struct reading *r)
 {
+    const char *wrong = NULL;
     yaml_event_delete(&r->event);
     if (!yaml_parser_parse(&r->parser, &r->event))
         return refuse_syntax(r);
     if (r->event.type == YAML_ALIAS_EVENT)
-        return refuse_line(r, line_of_event(r),
-            "aliases are not read: write the value itself, in quotes if it begins with *");
-    if (r->event.type != YAML_SCALAR_EVENT)
-        return true;
-    /* `password: !abc def` would lose its first word */
-    if (r->event.data.scalar.tag && strcmp((char *)r->event.data.scalar.tag, YAML_STR_TAG) != 0)
-        return refuse_line(
-            r, line_of_event(r), "tags are not read: put a value that begins with ! in quotes");
-    if (strlen((char *)r->event.data.scalar.value) != r->event.data.scalar.length)
-        return refuse_line(r, line_of_event(r), "a text has a zero byte: take it out");
-    /* Text that people copy from a web page has these, and YAML does not take them for blanks. */
-    if (r->event.data.scalar.plain_implicit && strstr((char *)r->event.data.scalar.value, NBSP))
-        return refuse_line(r, line_of_event(r), "the line has a no-break space: type a plain one");
-    return true;
+        wrong = "aliases are not read: write the value itself, in quotes if it begins with *";
+    else if (r->event.type == YAML_SCALAR_EVENT)
+        wrong = scalar_mistake(&r->event);
+    return !wrong || refuse_line(r, line_of_event(r), "%s", wrong);
 }
 
 /* ---- values --------------------------------------------------------------------------------- */
@@ -181,7 +197,11 @@ read_mapping(struct reading *r, const char *group, int depth) /* NOLINT(misc-no-
             return false;
         e.name = group ? path + strlen(group) + 1 : path;
         bool nested = r->event.type == YAML_MAPPING_START_EVENT;
+        unsigned keys = r->keys;
         if (!(nested ? read_mapping(r, path, depth + 1) : read_value(r, e)))
+            return false;
+        e.text = e.written = "";
+        if (nested && r->keys == keys && !r->fn(r->arg, &e)) /* {} is a key without a value */
             return false;
     }
     return false;
@@ -197,8 +217,7 @@ read_stream(struct reading *r)
         if (type == YAML_STREAM_END_EVENT)
             return true;
         if (type == YAML_SEQUENCE_START_EVENT || (type == YAML_SCALAR_EVENT && !is_null(r)))
-            return refuse_line(r, line_of_event(r),
-                "a setting is written 'name: value' in YAML, with a blank after the colon");
+            return refuse_line(r, line_of_event(r), FORM_OF_A_SETTING);
         if (type != YAML_MAPPING_START_EVENT)
             continue;
         if (has_settings)

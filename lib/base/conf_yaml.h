@@ -5,8 +5,8 @@
  *         enabled: true
  *
  * gives one entry with the group "persistence.aof" and the name "enabled". A sequence becomes words
- * with blanks between them. A key without a value, or with null, gives an entry with the count 0.
- * The reader refuses a key that stands twice, a second document and an alias, because each of them
+ * with blanks between them. A key without a value, or with null or {}, gives an entry with the count 0.
+ * The reader refuses a key that stands twice, a second document, anchors and aliases, because each of them
  * could hide a setting.
  *
  * Process: master, at the start and at SIGHUP. Locks: none. Fails: returned, with file and line.

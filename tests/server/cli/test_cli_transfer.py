@@ -91,8 +91,9 @@ def between_files(source, target, top):
     right = state_of(source)
     for form in ("json", "rdb", "resp"):
         path = os.path.join(top, "from-json." + form)
-        run("export", "--from", os.path.join(top, "all.json"), "--format", form,
-            "--output", path)
+        run("export", "--from", os.path.join(top, "all.json"), "--output", path)
+        with open(path, "rb") as f:
+            assert f.read(1) == {"json": b"{", "rdb": b"R", "resp": b"*"}[form], form
         fresh(target)
         run("-p", target.port, "import", "--input", path)
         assert state_of(target) == right, form
