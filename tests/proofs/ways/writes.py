@@ -125,7 +125,7 @@ class Writes:
         self.unseen = {mark: row for row in rows for mark in sorted(row.marks)
                        if mark not in NEVER_CHANGES}
         self.rng = random.Random()
-        self.waiters = []  # connections
+        self.waiters = []  # connections, each with its client id
         self.extreme = 0  # the share of extreme values in this round
         self.groups = []  # of this round, that have keys
         self.lacks = None  # see round()
@@ -284,17 +284,28 @@ class Writes:
         """Returns when the command has its reply, or waits."""
         if len(self.waiters) == WAITERS_MOST:
             return
-        self.waiters.append(waiter := server.connect())
+        waiter = server.connect()
         number = waiter.command("CLIENT", "ID")
+        self.waiters.append((waiter, number))
         waiter.send(*words)
         harness.wait_for("it is answered or waits", lambda: (
             b" flags=b " in server.command("CLIENT", "LIST", "ID", number) or
             select.select([waiter.sock], [], [], 0)[0]))
 
+    def _unblock_waiters(self, server):
+        """The data must stand still for the comparison. A waiting XREADGROUP with CLAIM looks at
+        its stream again and again, and each look changes at least its consumer's seen-time."""
+        def has_reply(waiter, number):
+            server.command("CLIENT", "UNBLOCK", number)
+            return select.select([waiter.sock], [], [], 0.1)[0]
+
+        for waiter in self.waiters:
+            harness.wait_for("its wait ends", lambda: has_reply(*waiter))
+
     def dismiss_waiters(self):
         """Not before the comparison: a server puts back what it popped for a client that leaves."""
         while self.waiters:
-            self.waiters.pop().close()
+            self.waiters.pop()[0].close()
 
     def send(self, server, steps, pipelined=True):
         """Sends a round, and notes the marks with which it changed data."""
@@ -325,3 +336,4 @@ class Writes:
                 flush()
         flush()
         link.close()
+        self._unblock_waiters(server)
