@@ -1,0 +1,134 @@
+#!/usr/bin/python3
+"""A released version upgrades in place to this one, and clients of each kind stay connected.
+
+The other tests of SIGUSR2 replace a program by a copy of itself. Here the new program reads the
+connection table and the clients' records that another version has written.
+"""
+import os
+import sys
+
+sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import harness  # noqa: E402
+import released  # noqa: E402
+import successor  # noqa: E402
+import workers  # noqa: E402
+
+RELEASED = "5a9b743c", "6b70a199"  # earlier ones exit on SIGUSR2
+MB = 1 << 20
+ENTRY = [b"1-1", [b"f", b"v"]]
+LIBRARY = "#!lua name=lib\nredis.register_function('f', function() return 7 end)"
+
+# A command that waits, the write that serves it, and its reply.
+WAITS = [
+    ("BLPOP list 0", "RPUSH list a", [b"list", b"a"]),
+    ("BLMOVE from to LEFT LEFT 0", "RPUSH from a", b"a"),
+    ("BZPOPMIN zset 0", "ZADD zset 1 a", [b"zset", b"a", b"1"]),
+    ("XREAD BLOCK 0 STREAMS stream 0", "XADD stream 1-1 f v", [[b"stream", [ENTRY]]]),
+    ("XREADGROUP GROUP g c BLOCK 0 STREAMS jobs >", "XADD jobs 1-1 f v", [[b"jobs", [ENTRY]]]),
+]
+# A subscription, a message for it, and what the subscriber reads.
+LISTENS = [
+    ("SUBSCRIBE news", "PUBLISH news a", [b"message", b"news", b"a"]),
+    ("PSUBSCRIBE old*", "PUBLISH older a", [b"pmessage", b"old*", b"older", b"a"]),
+    ("SSUBSCRIBE part", "SPUBLISH part a", [b"smessage", b"part", b"a"]),
+]
+
+
+def connect(server, *commands):
+    c = server.connect()
+    for reply in c.pipeline([command.split() for command in commands]):
+        assert not isinstance(reply, harness.Error), reply
+    return c
+
+
+def blocked(server, count):
+    harness.wait_for("they wait", lambda: server.info("clients")["blocked_clients"] == str(count))
+
+
+def listed(connection):
+    """{id: the fields of CLIENT LIST that the client has chosen}, of clients with a name."""
+    lines = connection.command("CLIENT", "LIST").decode().splitlines()
+    clients = [dict(field.split("=", 1) for field in line.split()) for line in lines]
+    chosen = "name", "addr", "db", "sub", "psub", "ssub", "multi", "resp", "user"
+    return {c["id"]: [c[field] for field in chosen] for c in clients if c["name"]}
+
+
+class Clients:
+    """One client of each kind."""
+
+    def __init__(self, server):
+        self.server = server
+        self.admin = connect(server, "CLIENT SETNAME admin", "XGROUP CREATE jobs g $ MKSTREAM")
+        self.admin.pipeline([("SET", "large", b"x" * MB), ("FUNCTION", "LOAD", LIBRARY)])
+        self.elsewhere = connect(server, "HELLO 3 SETNAME elsewhere", "SELECT 3", "HSET h f v")
+        self.in_multi = connect(server, "CLIENT SETNAME multi", "MULTI", "INCR n")
+        self.watches = connect(server, "CLIENT SETNAME watches", "WATCH w")
+        self.tracks = connect(server, "HELLO 3 SETNAME tracks", "CLIENT TRACKING ON", "GET t")
+        self.listeners = [connect(server, "CLIENT SETNAME listens", how[0]) for how in LISTENS]
+        self.waiters = [connect(server, "CLIENT SETNAME waits") for _ in WAITS]
+        for c, (command, _, _) in zip(self.waiters, WAITS):
+            c.send(*command.split())
+        self.half_sent, self.slow = server.connect(), server.connect()
+        self.half_sent.send_raw(b"*2\r\n$4\r\nECHO\r\n$4\r\nha")
+        self.slow.send("GETDEL", "large")
+        harness.wait_for("it has run", lambda: self.admin.command("EXISTS", "large") == 0)
+        blocked(server, len(WAITS))
+        harness.wait_for("the list is up to date", self._is_listed)  # workers write it lazily
+        self.before = listed(self.admin)
+
+    def _is_listed(self):
+        lines = self.admin.command("CLIENT", "LIST")
+        counts = b" db=3 ", b" multi=1 ", b" sub=1 ", b" psub=1 ", b" ssub=1 "
+        return all(count in lines for count in counts) and lines.count(b" resp=3") == 2
+
+    def check(self):
+        blocked(self.server, len(WAITS))
+        harness.wait_for("all are listed as before", lambda: listed(self.admin) == self.before)
+        for c, (_, command, reply) in zip(self.waiters + self.listeners, WAITS + LISTENS):
+            self.admin.command(*command.split())
+            assert c.read() == reply, command
+        assert self.elsewhere.command("HGETALL", "h") == {b"f": b"v"}
+        assert self.in_multi.pipeline([("INCR", "n"), ("EXEC",)]) == ["QUEUED", [1, 2]]
+        assert self.watches.pipeline([("MULTI",), ("EXEC",)]) == ["OK", None]
+        assert self.tracks.read() == [b"invalidate", None]
+        self.half_sent.send_raw(b"lf\r\n")
+        assert self.half_sent.read() == b"half"
+        assert self.slow.read() == b"x" * MB
+        assert self.admin.command("FCALL", "f", 0) == 7
+
+
+def large_reply_outlives_its_worker(server):
+    """The released program has made the connection table without room for copies of replies."""
+    value = os.urandom(20 * MB)
+    with server.connect() as c:
+        c.command("SET", "large", value)
+        c.send("GETDEL", "large")
+        harness.wait_for("it has run", lambda: workers.has_answer(c))
+        server.upgrade(harness.KVSTASH)
+        assert c.read() == value
+
+
+def upgrade_from(program):
+    server = successor.Upgradable("--appendonly", "yes", program=program)
+    server.announced = None
+    with server:
+        if "does not let processes share" in server.read_log():
+            raise harness.Skip("here connections end with their worker: the log says why")
+        clients = Clients(server)
+        counters = [successor.Counter(server, 0), successor.Newcomer(server, 1)]
+        for counter in counters:
+            counter.start()
+        harness.wait_for("they count", lambda: all(c.count for c in counters))
+        server.upgrade(harness.KVSTASH)
+        assert server.info("server")["kvstash_version"] == successor.VERSION
+        successor.check(counters, server)
+        clients.check()
+        large_reply_outlives_its_worker(server)
+
+
+def main():
+    for commit in RELEASED:
+        harness.case(upgrade_from, released.program(commit))
+
+
+harness.run(main)
