@@ -128,6 +128,7 @@ waiting_for(struct cmd *c, unsigned k, enum shm_type type, const char *format, .
     struct cmd_words words;
     struct buf what;
     va_list ap;
+    xassert(type < 1u << WAIT_TYPE_BITS); /* an observer's state has no room for later types */
     if (!c->tx->active || !w || c->tx->want != SHM_WANT_NOTHING)
         return;
     if (!observing_make_room(e, &w->keys, SHM_OBSERVER_WAITS)) {

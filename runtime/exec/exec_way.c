@@ -418,6 +418,7 @@ static enum exec_result
 run_anew(struct cmd *c)
 {
     c->dirty = c->freed_lazily = 0;
+    c->steps = 0;
     c->effect_given = c->failed = c->again = false;
     c->time_ms = c->engine->exec.wall_ms = 0;
     return run_once(c);

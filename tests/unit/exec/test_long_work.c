@@ -5,6 +5,7 @@
 #include "runtime/exec/cmd_enter.h"
 #include "runtime/exec/exec_keys.h"
 #include "runtime/exec/exec_offload.h"
+#include "runtime/exec/exec_tx.h"
 #include "runtime/exec/exec_way.h"
 #include "runtime/exec/keyspace.h"
 #include "tests/lib/rig.h"
@@ -215,6 +216,23 @@ Test(long_work, steps_move_a_long_command_and_undo_it)
     cr_assert_eq(work(CMD_WRITE, EXEC_LONG_ELEMENTS / 7 + 1, 7), EXEC_AGAIN);
     cr_assert(k.engine.tx.want == SHM_WANT_OFFLOAD && reply.len == 0);
     cr_assert_eq(rig_digest(&k), digest);
+}
+
+static void
+works_and_needs_a_shard(struct cmd *c)
+{
+    works(c);
+    if (c->tx->want == SHM_WANT_NOTHING && !c->engine->exec.needs_more)
+        exec_tx_need_shard(c->engine, 0);
+}
+
+Test(long_work, a_command_that_begins_anew_counts_its_steps_anew)
+{
+    k.engine.hooks.offload = may_offload;
+    rounds = EXEC_LONG_ELEMENTS - 1;
+    steps_each = 1;
+    cr_assert_eq(run(works_and_needs_a_shard, CMD_READONLY, "T key"), EXEC_DONE);
+    cr_assert(reply_begins("+OK"));
 }
 
 Test(long_work, steps_report_progress_where_the_command_stays)
