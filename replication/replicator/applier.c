@@ -19,6 +19,8 @@
 #include "shm/shm_epoch.h"
 
 #define REPLIES_KEPT 65536u
+/* For a busy lock. A long read gives its locks only to a process that waits for one. */
+#define PATIENCE_US 1000u
 
 void
 applier_open(struct applier *a, struct replicator *r)
@@ -142,6 +144,7 @@ run(struct applier *a, struct cmd *c, const struct resp_request *q, uint64_t end
     a->error[0] = '\0';
     begin_call(a, c->row);
     e->exec.note = &note;
+    e->exec.patience_us = PATIENCE_US; /* a wait in vain has set it to 0 */
     enum exec_result result = exec_replay(c);
     e->exec.note = NULL;
     if (result == EXEC_AGAIN)

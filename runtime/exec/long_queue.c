@@ -292,8 +292,10 @@ has_places(const struct engine *e)
 void
 long_queue_wait(struct cmd *c)
 {
+    /* Long reads may keep a leader's stream from the locks, so that it never meets their marks. */
+    bool needs_ticket = has_met || c->engine->exec.applies;
     /* Without memory for a ticket, the request tries again without one. */
-    if (has_met && has_places(c->engine) && long_queue_join(c, true)) {
+    if (needs_ticket && has_places(c->engine) && long_queue_join(c, true)) {
         struct long_ticket *t = c->session->ticket;
         filter_merge(&t->keys.named, &met);
         filter_merge(&t->keys.written, &met);

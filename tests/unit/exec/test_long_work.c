@@ -8,6 +8,7 @@
 #include "runtime/exec/exec_tx.h"
 #include "runtime/exec/exec_way.h"
 #include "runtime/exec/keyspace.h"
+#include "runtime/exec/long_queue.h"
 #include "tests/lib/rig.h"
 
 static struct rig k;
@@ -265,4 +266,23 @@ Test(long_work, an_offload_worker_shares_locks_only_if_marks_protect_the_values)
     k.engine.exec.reads_long = true;
     cr_assert(run(reads_its_key, CMD_READONLY, "T key") == EXEC_DONE && reply_begins(":1"));
     cr_assert(run(reads_everywhere, CMD_READONLY, "T") == EXEC_DONE && reply_begins(":0"));
+}
+
+/* ---- busy locks ------------------------------------------------------------------------------ */
+
+static void
+finds_a_lock_busy(struct cmd *c)
+{
+    c->tx->want = SHM_WANT_LOCK;
+}
+
+/* Long reads hold their locks most of the time, so the stream may never get as far as their marks. */
+Test(long_work, the_stream_takes_a_ticket_at_a_busy_lock)
+{
+    cr_assert_eq(run(finds_a_lock_busy, CMD_WRITE, "T key"), EXEC_AGAIN);
+    cr_assert_not(long_queue_has_tickets(k.engine.control, k.engine.slot));
+    k.engine.exec.applies = true;
+    cr_assert_eq(run(finds_a_lock_busy, CMD_WRITE, "T key"), EXEC_AGAIN);
+    cr_assert(long_queue_has_tickets(k.engine.control, k.engine.slot));
+    long_queue_leave(&k.engine, &k.session);
 }
