@@ -496,7 +496,9 @@ then_closed(struct aof *a, int error)
     if (error)
         log_warning("%s", a->dir.why);
     aof_forget_groups(a);
-    if (a->p->draining) { /* the file is whole, or the master is told that it is not; the place stays what it is */
+    /* At the server's end the file is whole, or the master is told that it is not; the place stays what it is. One that was switched off
+     * may be wanted again by now (aof_finish). */
+    if (a->p->draining && atomic_load(&s->aof_state) != PERSIST_AOF_OFF) {
         atomic_store(&s->aof_errno, (uint32_t)error);
         a->finished = true;
         a->phase = AOF_OFF;
@@ -593,13 +595,15 @@ switch_off(struct aof *a)
 bool
 aof_finish(struct aof *a)
 {
-    if (a->phase == AOF_OFF && !a->finished && shm_ring_used_for(a->p->engine.region, SHM_RING_FILE)) {
+    bool wanted = config_yes(&a->p->engine, PARAM_APPENDONLY) ||
+        shm_ring_used_for(a->p->engine.region, SHM_RING_FILE);
+    if (a->phase == AOF_OFF && !a->finished && wanted) {
         begin(a); /* the server ends before its file has begun */
         return false;
     }
     if (a->phase == AOF_OFF)
         return true;
-    if (!a->published && (a->phase == AOF_NEEDS_BASE || a->base_runs))
+    if (!a->published)
         return false; /* without its first base the file has nothing, and a start with appendonly yes would begin empty */
     if (a->phase != AOF_CLOSING && !a->closing) {
         aof_rewrite_abort(a);

@@ -266,6 +266,8 @@ static void
 make_way_for_save(struct aof *a)
 {
     bool optional = a->published || a->phase == AOF_OFF;
+    if (!optional && a->base_ready && a->phase == AOF_WRITE_FAILED && save_is_awaited(a))
+        aof_rewrite_abort(a); /* the save waits for a manifest (saves.c) that cannot come now */
     if (!optional || a->base_ready || a->base_dropped || a->made_way || !save_is_awaited(a))
         return;
     a->made_way = true; /* once: saves in a row would never let it end */

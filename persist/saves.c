@@ -175,6 +175,15 @@ take_cancel(struct saves *s)
         order_answer(bgsave, order_last(bgsave).number, 0);
 }
 
+/* Until the manifest names the log's first base, a snapshot says that the log lacks its changes
+ * (put_ticket in snapshot.c). That must be made good by a base with a later cut, or the next start
+ * refuses the log. So no save begins between the cut of a first base and its manifest. */
+static bool
+first_base_runs(const struct persist_sh *p)
+{
+    return atomic_load(&p->rewrite_runs) && atomic_load(&p->aof_state) == PERSIST_AOF_STARTING;
+}
+
 void
 saves_look(struct saves *s)
 {
@@ -182,7 +191,8 @@ saves_look(struct saves *s)
     bool rewrites = atomic_load(&p->rewrite_runs) || order_is_open(order(s, ORDER_REWRITE));
     take_end(s);
     take_cancel(s);
-    if (snapshot_runs(s->snapshot) || loading_is_partial(&s->engine->control->loading))
+    if (snapshot_runs(s->snapshot) || first_base_runs(p) ||
+        loading_is_partial(&s->engine->control->loading))
         return;
     if (order_is_open(order(s, ORDER_SAVE)) || order_is_open(order(s, ORDER_BGSAVE))) {
         begin(s);
