@@ -3,8 +3,9 @@
 
 At each step every sentinel changes the leader, and one leader dies; no acknowledged write is lost.
 
-The etcds of that version reach each other at ports; in the end nobody needs these. But as long as
+The etcds of 6b70a199 reach each other at ports; in the end nobody needs these. But as long as
 sentinels may not log in at each other, which it needed only to join, the etcds keep their ports.
+Those of 5a9b743c use relays from the start, and must go on with them.
 
     test_engine_upgrade.py     # new sentinels, with an engine like the last version's
     EARLIER=FOLDER test_engine_upgrade.py [leases|votes|redis-server]     # its programs are there
@@ -45,10 +46,18 @@ class Server(Member):
         harness.wait_for("the new program", lambda: successor.TOOK_OVER in self.log())
 
 
+def engine_file(sentinel):
+    with open(sentinel.folder() + "engine.json", encoding="utf-8") as f:
+        return json.load(f)
+
+
+def has_ports(sentinel):
+    return engine_file(sentinel)["peer"].startswith("https:")
+
+
 def take_ports(sentinel):
     """Its etcd is told its peer URL; the sentinel knows it from its next start on."""
-    with open(sentinel.folder() + "engine.json", encoding="utf-8") as f:
-        known = json.load(f)
+    known = engine_file(sentinel)
     host, port = known["client"].rsplit(":", 1)
     known["peer"] = "%s:%d" % (host, int(port) + 1000)  # engine_port() has looked at it
     members = sentinel.ask_etcd("/v3/cluster/member/list", {})["members"]
@@ -129,6 +138,7 @@ def restart(sentinel):
 
 def upgrade(members, sentinels, writer, kind):
     """One machine after the other: its sentinel, then its server."""
+    with_ports = [s for s in sentinels if has_ports(s)]
     for s, m in zip(sentinels, members):
         assert not any(MOVED in x.log() for x in sentinels), "an old one needs the ports"
         restart(s)
@@ -139,7 +149,8 @@ def upgrade(members, sentinels, writer, kind):
             m.upgrade()
             look_at_failovers(members, sentinels)
         look_at_data(members, sentinels, writer)
-    harness.wait_for("no ports", lambda: all(MOVED in s.log() for s in sentinels))
+    harness.wait_for("no ports", lambda: all(MOVED in s.log() for s in with_ports))
+    assert not any(has_ports(s) for s in sentinels)
     look_at_failovers(members, sentinels)
     for s in sentinels:  # the etcds begin without them
         restart(s)
