@@ -24,6 +24,7 @@
 #include "persist/aof.h"
 #include "persist/loader.h"
 #include "persist/persister.h"
+#include "persist/replaced.h"
 #include "replication/replica/replica.h"
 #include "runtime/server/order.h"
 #include "shm/shm_cut.h"
@@ -47,6 +48,7 @@ struct reread {
     uint64_t save;     /* SAVES: number of the save that is waited for */
     bool save_failed;
     bool had_snapshot; /* before that save */
+    bool keeps;        /* that save is of data that a full copy replaces, and is to be kept */
 };
 
 struct reread *
@@ -265,13 +267,12 @@ is_good(struct reread *r)
 static bool
 keep_snapshot(struct reread *r)
 {
-    char file[PARAM_TEXT_MAX], kept[PARAM_TEXT_MAX];
+    char file[PARAM_TEXT_MAX];
     int dir = r->p->dir;
-    if (!wants(r, LOADING_RELOAD_COPY) || wants(r, LOADING_RELOAD_NOSAVE))
+    if (!r->keeps)
         return true;
     config_read_text(&r->p->engine, PARAM_DBFILENAME, file);
-    kept_name(dir, file, kept, sizeof kept);
-    if (!kept_make(dir, file, kept)) {
+    if (!replaced_keep(dir, file)) {
         loading_fail(r->sh, "this server may have writes that the leader lacks, and cannot keep %.200s under a second name: %s", file,
             strerror(errno));
         refuse(r, r->sh->error);
@@ -279,8 +280,6 @@ keep_snapshot(struct reread *r)
     }
     if (!r->had_snapshot) /* a later start would load it */
         unlinkat(dir, file, 0);
-    log_warning("this server may have writes that the new leader lacks: its data are kept as %s in its directory. Start another server "
-                "with --restore-from and that file to read them, and delete it when you no longer need it", kept);
     return true;
 }
 
@@ -341,6 +340,22 @@ begin_save(struct reread *r)
     saves_look(&r->p->saves);
 }
 
+/* The data that a full copy replaces do not fit on the disk. A group needs its member more than a
+ * snapshot of writes that it has gone on without, so the copy is loaded in any case. */
+static void
+after_full_disk(struct reread *r)
+{
+    char file[PARAM_TEXT_MAX];
+    config_read_text(&r->p->engine, PARAM_DBFILENAME, file);
+    if (replaced_make_room(r->p->dir, file)) {
+        begin_save(r);
+        return;
+    }
+    log_warning("this server may have writes that the new leader lacks, and its disk has no room "
+                "for a snapshot: it loads the full copy, and these writes are lost");
+    r->keeps = r->save_failed = false;
+}
+
 static void
 wait_for_save(struct reread *r)
 {
@@ -349,6 +364,8 @@ wait_for_save(struct reread *r)
         return;
     r->save_failed = answer != 0;
     r->step = SAVED;
+    if (r->save_failed && r->keeps && r->p->saves.disk_full)
+        after_full_disk(r);
 }
 
 static void
@@ -371,6 +388,7 @@ begin(struct reread *r)
     }
     r->p->engine.tx.gate = SHM_TX_INSIDE;
     r->since_ns = clock_ns();
+    r->keeps = wants(r, LOADING_RELOAD_COPY) && !wants(r, LOADING_RELOAD_NOSAVE);
     if (wants(r, LOADING_RELOAD_LOG))
         r->step = WRITING;
     else if (wants(r, LOADING_RELOAD_NOSAVE))
@@ -408,7 +426,7 @@ after_save(struct reread *r)
     r->save_failed = false;
     if (wants(r, LOADING_RELOAD_COPY))
         snprintf(r->sh->error, sizeof r->sh->error,
-            "this server may have writes that the leader lacks, and cannot save them first: give its directory room");
+            "this server may have writes that the leader lacks, and cannot save them first: its log says why");
     shm_gate_open(r->p->engine.region);
     answer(r, LOADING_SAVE_FAILED);
 }

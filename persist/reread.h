@@ -8,7 +8,8 @@
  * nothing to serve: the log tells it, and the master ends the server with status 1.
  *
  * A leader's full copy is loaded in the same way. If it is ordered without LOADING_RELOAD_NOSAVE, the data that it replaces may have
- * writes that no other server has: they are saved, and the snapshot gets a second name (base/kept.h). If that fails they stay.
+ * writes that no other server has: they are saved, and the snapshot gets a second name (replaced.h). If the disk is full
+ * they are given up with a warning; after any other failure they stay.
  *
  * Process: persister, its only part of the load. Locks: see shm_gate.h. Crash: with the data whole the successor begins anew, and gives
  * up what kills it in the check; in the load it wipes and loads again, a few times, and then the server ends.

@@ -9,6 +9,7 @@
  */
 #include "persist/saves.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -61,6 +62,7 @@ on_done(void *arg, const struct snapshot_result *r)
     unsigned before;
     bool background = !order_is_done(order(s, ORDER_BGSAVE), s->bgsave, &before);
     s->runs = false;
+    s->disk_full = r->error == ENOSPC || r->error == EDQUOT;
     if (r->ok) {
         s->shared->file = r->file;
         note_success(s, now_ms / 1000);

@@ -30,6 +30,7 @@ struct saves {
         uint64_t changes;
     } point[SAVES_POINTS_MAX];
     int64_t tried_s;              /* wall clock of the last save's beginning, for the delay after a failure */
+    bool disk_full;               /* the last save failed for lack of room */
     /* the save that runs: what it answers, and what it covers */
     bool runs;
     uint64_t wait, bgsave;        /* numbers asked for when it began */

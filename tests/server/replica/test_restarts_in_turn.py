@@ -1,20 +1,26 @@
 #!/usr/bin/python3
-"""test_restarts_in_turn.py - what an orchestrator does to a group of quorum-members: it asks /ready,
-adds two members at once, restarts the others in turn, and gives each start the same arguments.
+"""test_restarts_in_turn.py - what an orchestrator does to a group of quorum-members: it asks
+/ready, adds two members at once, restarts the others in turn, and gives each start the same
+arguments. A former leader keeps its data before a full copy, as far as its disk has room.
 
     test_restarts_in_turn.py [CASE ...]    only the cases of these names
 """
 import contextlib
-import glob
 import http.client
 import os
+import random
 import shutil
 import signal
+import subprocess
 import sys
+import tempfile
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
 from replica_group import Member, elected, follow, follows, vote  # noqa: E402
+
+OWN = random.Random(1).randbytes(256 << 10)  # a snapshot cannot compress it
+REPLACED = "dump.rdb.kept-%d0101-000000.replaced"
 
 
 @contextlib.contextmanager
@@ -81,30 +87,111 @@ def three_become_five():
         assert elected(*group).command("GET", "n") == b"2"
 
 
-def a_leader_keeps_what_only_it_had():
-    """It starts from files, so it has no stream from which to take the commands."""
-    with members(3) as (a, b, c):
-        begin(a, b, c)
-        assert a.command("SET", "all", 1) == "OK"
-        with a.connect() as writer:  # within its lease; nobody confirms it
-            for m in b, c:
-                m.freeze(signal.SIGSTOP)
-            writer.send("SET", "own", 1)
-            harness.wait_for("the write", lambda: a.info("keyspace")["db0"].startswith("keys=2"))
+def depose(a, b, c):
+    """The leader a ends with a write that only it has, and the others elect one, which is returned.
+    It will start from files, so it has no stream from which to take the commands."""
+    begin(a, b, c)
+    assert a.command("SET", "all", 1) == "OK"
+    with a.connect() as writer:  # within its lease; nobody confirms it
         for m in b, c:
-            m.freeze(signal.SIGKILL)
-            m.process.wait(harness.STOP_S)
-        stop(a)
-        b.start()
-        c.start()
-        leader = elected(b, c)
-        a.start()
-        follow(leader, a)
-        assert a.command("GET", "own") is None
-        (kept,) = glob.glob(a.dir + "/dump.rdb*")
-        a.expect_logged("its data are kept as " + os.path.basename(kept))
-        with harness.Kvstash("--restore-from", kept) as reader:
-            assert reader.command("MGET", "all", "own") == [b"1", b"1"]
+            m.freeze(signal.SIGSTOP)
+        writer.send("SET", "own", OWN)
+        harness.wait_for("the write", lambda: a.info("keyspace")["db0"].startswith("keys=2"))
+    for m in b, c:
+        m.freeze(signal.SIGKILL)
+        m.process.wait(harness.STOP_S)
+    stop(a)
+    b.start()
+    c.start()
+    return elected(b, c)
+
+
+def rejoin(a, leader):
+    a.start()
+    follow(leader, a)
+    wait_until_ready(a)
+    assert a.command("MGET", "all", "own") == [b"1", None]
+
+
+def put(folder, name, size):
+    with open(os.path.join(folder, name), "wb") as f:
+        f.write(bytes(size))
+
+
+def snapshots(folder):
+    return sorted(name for name in os.listdir(folder) if name.startswith("dump.rdb"))
+
+
+def expect_kept(a, folder, name):
+    a.expect_logged("its data are kept as " + name)
+    with harness.Kvstash("--restore-from", os.path.join(folder, name)) as reader:
+        assert reader.command("MGET", "all", "own") == [b"1", OWN]
+
+
+@contextlib.contextmanager
+def small_disk():
+    with tempfile.TemporaryDirectory(prefix="kvstash-test-small-") as folder:
+        mount = ["mount", "-t", "tmpfs", "-o", "size=8m", "kvstash-test", folder]
+        if subprocess.run(mount, stderr=subprocess.DEVNULL, check=False).returncode != 0:
+            print("skipped: a full disk, because mounting a small file system needs root")
+            yield None
+            return
+        try:
+            yield folder
+        finally:
+            subprocess.run(["umount", "-l", folder], check=True)
+
+
+def fill_up(folder):
+    """There is room left for the full copy, and none for a snapshot with OWN."""
+    put(folder, "filler", shutil.disk_usage(folder).free - len(OWN) // 2)
+
+
+def a_leader_keeps_what_only_it_had():
+    """And the two newest older files, even if their clock was ahead. Other names are left alone."""
+    older = [REPLACED % year for year in (2001, 2002, 2998, 2999)]
+    others = ["dump.rdb.kept-20000101-000000", REPLACED % 2000 + ".mine"]
+    with members(3) as (a, b, c):
+        leader = depose(a, b, c)
+        for name in older + others:
+            put(a.dir, name, 1)
+        rejoin(a, leader)
+        (kept,) = set(snapshots(a.dir)) - set(older + others)
+        assert snapshots(a.dir) == sorted([kept, *older[2:], *others])
+        for name in older[:2]:
+            a.expect_logged(name + " is deleted")
+        expect_kept(a, a.dir, kept)
+
+
+def older_snapshots_make_room():
+    """The first goes so that the save fits, the second so that the next one will."""
+    older = [REPLACED % year for year in (2001, 2002, 2003)]
+    with small_disk() as disk, members(3) as (a, b, c):
+        if not disk:
+            return
+        a.append("dir " + disk)
+        leader = depose(a, b, c)
+        for name, size in zip(older, (len(OWN), len(OWN), 1)):
+            put(disk, name, size)
+        fill_up(disk)
+        rejoin(a, leader)
+        a.expect_logged(older[0] + " is deleted: the disk has no room for a newer snapshot")
+        a.expect_logged(older[1] + " is deleted: the disk has no room for the next snapshot")
+        left, kept = snapshots(disk)
+        assert left == older[2]
+        expect_kept(a, disk, kept)
+
+
+def a_full_disk_costs_no_member():
+    with small_disk() as disk, members(3) as (a, b, c):
+        if not disk:
+            return
+        a.append("dir " + disk)
+        leader = depose(a, b, c)
+        fill_up(disk)
+        rejoin(a, leader)
+        a.expect_logged("it loads the full copy, and these writes are lost")
+        assert not snapshots(disk)
 
 
 def a_backup_counts_once():
@@ -134,7 +221,13 @@ def a_backup_counts_once():
 
 
 def main():
-    for case in three_become_five, a_leader_keeps_what_only_it_had, a_backup_counts_once:
+    for case in (
+        three_become_five,
+        a_leader_keeps_what_only_it_had,
+        older_snapshots_make_room,
+        a_full_disk_costs_no_member,
+        a_backup_counts_once,
+    ):
         if case.__name__ in sys.argv[1:] or not sys.argv[1:]:
             harness.case(case)
 

@@ -1,0 +1,25 @@
+/* replaced.h - snapshots of the data that a full copy replaced (see reread.h), and their number.
+ *
+ * Such a file is called DBFILENAME.kept-DATE-TIME.replaced. Failovers make these files without an
+ * administrator, so the server deletes them too: the oldest first, and each with a warning in the
+ * log. It deletes no file of another name, such as those that a start has kept (base/kept.h).
+ *
+ * In all functions `dir` is the data directory, and `file` is dbfilename.
+ *
+ * Process: persister, main thread. Locks: none. Crash: a file too many stays until the next one is
+ * kept. Fails: returned.
+ */
+#ifndef KVSTASH_PERSIST_REPLACED_H
+#define KVSTASH_PERSIST_REPLACED_H
+
+#include <stdbool.h>
+
+/* Gives the snapshot that was just saved its second name, and logs that. Then deletes older ones
+ * while there are too many, or the disk has no room for another snapshot. False with errno: it is
+ * not kept, and nothing was deleted. */
+bool replaced_keep(int dir, const char *file);
+
+/* Deletes the oldest one, because the disk is full. False: there is none that can be deleted. */
+bool replaced_make_room(int dir, const char *file);
+
+#endif
