@@ -240,8 +240,7 @@ def held_back(server, c):
 
 def refused(server):
     """A command that was refused leaves no copy behind: the next one makes its own."""
-    script = """local function us() local t = redis.call('TIME') return t[1] * 1000000 + t[2] end
-        local until_us = us() + 400000 repeat until us() > until_us"""
+    script = "local until_s = os.clock() + 0.4 repeat until os.clock() > until_s"
     refusals = 0
     c, other = server.connect_all()[:2]
     c.command("CONFIG", "SET", "busy-reply-threshold", 50)

@@ -42,7 +42,9 @@ def every_parameter(server, redis, names):
                     c.send("CONFIG", "SET", name, value)
                     c.send("CONFIG", "GET", name)
                     replies.append((c.read_raw().replace(OWN_WORD, b""), c.read_raw()))
-                if name not in OWN_VALUE:
+                if name.endswith("-announce-ip") and name != "cluster-announce-ip" and "\n" in value:
+                    assert b"line ends" in replies[0][0], replies  # INFO would print them
+                elif name not in OWN_VALUE:
                     assert replies[0] == replies[1], "%s %r: kvstash %r, redis-server %r" % (name, value, *replies)
 
 
