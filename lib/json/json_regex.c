@@ -65,6 +65,12 @@ size_of(const pcre2_code *code, uint32_t what)
     return size;
 }
 
+static bool
+contains(const struct buf *pattern, const char *word)
+{
+    return pattern->len > 0 && memmem(pattern->data, pattern->len, word, strlen(word));
+}
+
 /* Notes what an item may cost that the callouts cannot see. */
 static void
 weigh(struct json_regex *r, struct json_pattern_costs costs)
@@ -72,6 +78,8 @@ weigh(struct json_regex *r, struct json_pattern_costs costs)
     uint32_t references = 0;
     pcre2_pattern_info(r->backtracking, PCRE2_INFO_BACKREFMAX, &references);
     r->refers_back = references > 0;
+    r->has_script_run = contains(&r->pattern, "(*sr:") || contains(&r->pattern, "(*asr:") ||
+        contains(&r->pattern, "script_run:");
     r->class_bytes = costs.class_bytes;
     r->item_steps = STEPS_PER_ITEM +
         (costs.repeats / 4 + 1) * (1 + r->class_bytes / CLASS_BYTES_PER_STEP) +
@@ -164,6 +172,15 @@ struct attempt {
     uint32_t states;     /* the automaton's callouts at this position */
 };
 
+/* \X{2} may read the rest of the text as one grapheme and then fail, which no callout sees. */
+static bool
+repeats_graphemes(const struct json_regex *r, const pcre2_callout_block *at)
+{
+    const char *item = r->pattern.data + at->pattern_position;
+    return at->next_item_length > 2 && item[0] == '\\' && item[1] == 'X' &&
+        memchr(item, '{', at->next_item_length);
+}
+
 /* A repeated item reads many characters between two callouts, so the distance counts too. A back
  * reference may compare as much as any group has captured. */
 static int
@@ -178,6 +195,10 @@ count_backtracking(pcre2_callout_block *at, void *arg)
     a->furthest = now > a->furthest ? now : a->furthest;
     if (r->refers_back)
         steps += (a->furthest - at->start_match) / 16;
+    if (r->has_script_run)
+        steps += a->furthest - at->start_match;
+    if (repeats_graphemes(r, at))
+        steps += a->n - now;
     return json_work_add(a->work, steps) && a->work->done < a->give_up_at ? 0 : PCRE2_ERROR_CALLOUT;
 }
 

@@ -41,6 +41,7 @@ struct json_regex {
     void *automaton;       /* the same for its DFA matcher; NULL until a text needs it */
     bool regular;          /* there is an automaton, or one can be made */
     bool refers_back;      /* the pattern has back references */
+    bool has_script_run;   /* (*sr:...), whose end reads all that the group has matched */
     uint32_t item_steps;   /* what the backtracking matcher may spend on one item of the pattern */
     uint32_t linear_steps; /* what it may spend on each byte of a text before the automaton runs */
     uint32_t class_bytes;  /* of the longest class, if it has characters beyond ASCII */

@@ -47,6 +47,13 @@ def check_regular_expressions(t):
     assert [len(text) for text in t.get(matching("[a-z]+[0-9]"))] == [40003]
     assert t.get("$[?match(@, '([a-z]+)*[0-9]')]") == []
     t.refused("takes too long", "GET", matching(r"^(\w+)*\1[0-9]"))
+    t.refused("takes too long", "GET", matching(r"(*sr:\w+)\d"))
+    t.set(["e" + "\u0301" * 100000])
+    t.refused("takes too long", "GET", matching(r"\X{2}"))
+    t.set(["e\u0301a", "e\u0301"])
+    assert t.get(matching(r"^\X{2}$")) == ["e\u0301a"]
+    t.set(["pay", "p\u0430y"])
+    assert t.get(matching(r"^(*sr:\w+)$")) == ["pay"]
     t.set(["the order was not paid " * 90] * 100 + ["order 7 paid 8"])
     for pattern in ".*order.*paid.*[0-9]", "([a-z]+ )+[0-9]":
         assert t.get(matching(pattern)) == ["order 7 paid 8"]
