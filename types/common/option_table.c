@@ -97,6 +97,8 @@ option_table_read(struct cmd *c, const struct option_table *table, int *at, void
 {
     uint32_t excluded = 0;
     while (*at < c->argc) {
+        if (!cmd_step(c, 1))
+            return false;
         const struct option_row *row = find_row(c, table, *at);
         if (!row && table->unknown == OPTION_UNKNOWN_ENDS)
             break;

@@ -61,7 +61,8 @@ struct option_table {
 };
 
 /* Reads options from argument *at on into the struct `into`, whose other members stay as they are.
- * *at is then the first argument that was not read. False: an error was replied. */
+ * *at is then the first argument that was not read. Each option counts as a step. False: an error
+ * was replied, or cmd_step said so; the command returns at once. */
 bool option_table_read(struct cmd *c, const struct option_table *table, int *at, void *into);
 
 /* ---- rows: each names the word, the struct and its member ---- */

@@ -69,6 +69,12 @@ def deliver_without_acknowledgement(c):
     assert group[5::2] == [0, b"%d-1" % (ENTRIES - 1), ENTRIES - 1, 1], group
 
 
+def count_options_as_work(c):
+    c.pipeline([["MULTI"], ["LPOS", "all", "x", *["RANK", 1] * ENTRIES], ["CLIENT", "INFO"]])
+    place, line = c.command("EXEC")
+    assert place == 0 and b" worker=1" in line, line
+
+
 def main():
     options = ("--shards", "1", "--busy-reply-threshold", "0")
     with harness.Kvstash(*options, "--appendonly", "yes", workers=1) as server, \
@@ -78,6 +84,7 @@ def main():
             c.command("RPUSH", "all", *LIST[begin:begin + 10000])
         harness.wait_for("the follower", lambda: c.command("WAIT", 1, 100) == 1)
         workers.have_offload_worker(server, 1, "LPOS", "all", "none")
+        count_options_as_work(c)
         change_as_the_model(c, follower)
         deliver_without_acknowledgement(c)
         digest = c.command("DEBUG", "DIGEST")
