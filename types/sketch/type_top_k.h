@@ -41,9 +41,9 @@ struct type_top_k type_top_k_info(const struct type_at *v);
  * *is_out: there is one. False: tx->want. */
 bool type_top_k_add(
     struct type_at *v, const char *item, size_t len, uint32_t n, struct buf *out, bool *is_out);
-/* Is it in the list? */
 /* About how many microseconds a call for an item of len bytes takes: the steps for cmd_step. */
 uint64_t type_top_k_steps(const struct type_at *v, size_t len, uint32_t increment);
+/* Is it in the list? */
 bool type_top_k_has(const struct type_at *v, const char *item, size_t len);
 uint32_t type_top_k_count(const struct type_at *v, const char *item, size_t len);
 /* The list, the highest counts first, as an array of struct type_top_k_item in the buffer. */

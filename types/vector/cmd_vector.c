@@ -82,10 +82,7 @@ vector_arg_seek(struct cmd *c, struct vector_arg *a, const struct type_vectors *
 {
     float norm;
     if (s->words.from && a->dims == s->words.from) {
-        if (!type_vectors_reduce(a->dims, s->words.dims, a->v)) {
-            c->tx->want = SHM_WANT_HEAP;
-            return false;
-        }
+        type_vectors_reduce(a->dims, s->words.dims, a->v);
         a->dims = s->words.dims;
     }
     if (!type_vectors_normalize(a->v, s->words.dims, &norm)) {

@@ -190,16 +190,16 @@ type_vectors_seek_view(
 
 /* The matrix has 1 / sqrt(from) with the sign of an odd or even number of bits that both indexes have. So the
  * product is a Walsh-Hadamard transform, in n log n steps. */
-bool
+void
 type_vectors_reduce(uint32_t from, uint32_t to, float *v)
 {
+    static float x[TYPE_VECTORS_DIMS_MAX];
     uint32_t n = 1;
     while (n < from)
         n *= 2;
-    float *x = calloc(n, sizeof *x);
-    if (!x)
-        return false;
+    xassert(n <= TYPE_VECTORS_DIMS_MAX);
     memcpy(x, v, from * sizeof *x);
+    memset(x + from, 0, (n - from) * sizeof *x);
     for (uint32_t half = 1; half < n; half *= 2)
         for (uint32_t i = 0; i < n; i++)
             if (!(i & half)) {
@@ -209,8 +209,6 @@ type_vectors_reduce(uint32_t from, uint32_t to, float *v)
             }
     for (uint32_t i = 0; i < to; i++)
         v[i] = x[i] / sqrtf((float)from);
-    free(x);
-    return true;
 }
 
 /* ---- members --------------------------------------------------------------------------------- */

@@ -102,8 +102,8 @@ type_vectors_may_reduce(uint32_t from, uint32_t dims)
 {
     return (uint64_t)from * dims * sizeof(float) <= TYPE_VECTORS_MATRIX_MAX;
 }
-/* From `from` dimensions to s->words.dims, in place: Redis's projection. False: private memory. */
-bool type_vectors_reduce(uint32_t from, uint32_t to, float *v);
+/* From `from` dimensions to s->words.dims, in place: Redis's projection. */
+void type_vectors_reduce(uint32_t from, uint32_t to, float *v);
 
 /* ---- members --------------------------------------------------------------------------------- */
 
