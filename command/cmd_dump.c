@@ -47,7 +47,8 @@ cmd_dump(struct cmd *c)
     rdb_out_byte(&payload, rdb_form_byte(type_save_form(ref.place.entry, false, dialect)));
     type_save_value(&raw, &v, dialect);
     cmd_leave_read(c);
-    type_save_write(&payload, raw.data, raw.len, config_yes(c->engine, PARAM_RDBCOMPRESSION));
+    type_save_write_watched(&payload, raw.data, raw.len,
+        config_yes(c->engine, PARAM_RDBCOMPRESSION), c->engine->region);
     type_rdb_save_footer(&payload);
     if (buf_failed(&payload) || buf_failed(&raw)) {
         refusals_count(c->engine->region, REFUSAL_PROCESS);

@@ -14,6 +14,8 @@
 #include "lib/format/rdb_pack.h"
 #include "runtime/value/type_module.h"
 
+#define PIECE_BYTES (4u << 20) /* that are compressed between two reports of progress */
+
 /* ---- parts ----------------------------------------------------------------------------------- */
 
 enum part_kind { PART_BYTES, PART_STRING, PART_LENGTH };
@@ -83,8 +85,45 @@ type_save_view(struct buf *raw, const struct string_view *v)
     raw->len += v->len;
 }
 
+/* Compresses a string of more than PIECE_BYTES. False: its first piece does not get shorter, and
+ * nothing was written. */
+static bool
+write_in_pieces(struct buf *out, const char *bytes, size_t n, const struct shm_region *region)
+{
+    struct buf packed = {0};
+    bool gains = true;
+    for (size_t at = 0; at < n && gains && !buf_failed(&packed); at += PIECE_BYTES) {
+        size_t piece = n - at < PIECE_BYTES ? n - at : PIECE_BYTES;
+        gains = rdb_out_compress_piece(&packed, bytes + at, piece, at == 0);
+        shm_region_progress(region);
+    }
+    if (gains)
+        rdb_out_compressed(out, &packed, n);
+    buf_destroy(&packed);
+    return gains;
+}
+
+static void
+write_string(struct buf *out, const char *bytes, size_t n, enum rdb_compress compress,
+    const struct shm_region *region)
+{
+    if (region)
+        shm_region_progress(region);
+    if (!region || compress == RDB_PLAIN || n <= PIECE_BYTES)
+        rdb_out_string(out, bytes, n, compress);
+    else if (!write_in_pieces(out, bytes, n, region))
+        rdb_out_string(out, bytes, n, RDB_PLAIN);
+}
+
 void
 type_save_write(struct buf *out, const char *parts, size_t n, enum rdb_compress compress)
+{
+    type_save_write_watched(out, parts, n, compress, NULL);
+}
+
+void
+type_save_write_watched(struct buf *out, const char *parts, size_t n, enum rdb_compress compress,
+    const struct shm_region *region)
 {
     struct part p;
     for (const char *at = parts; at < parts + n; at += p.kind == PART_LENGTH ? 0 : p.n) {
@@ -93,7 +132,7 @@ type_save_write(struct buf *out, const char *parts, size_t n, enum rdb_compress 
         if (p.kind == PART_LENGTH)
             rdb_out_length(out, p.n);
         else if (p.kind == PART_STRING)
-            rdb_out_string(out, at, p.n, compress);
+            write_string(out, at, p.n, compress, region);
         else
             buf_append(out, at, p.n);
     }

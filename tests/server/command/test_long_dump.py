@@ -1,0 +1,46 @@
+#!/usr/bin/python3
+"""DUMP reports progress while it compresses, so the master kills no worker for a large value.
+RESTORE reads the strings that DUMP has compressed in pieces."""
+import os
+import random
+import sys
+
+sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import harness  # noqa: E402
+
+MB = 1 << 20
+RANDOM = random.Random(1)
+NOISE = RANDOM.randbytes(MB)
+TEXT = NOISE.translate(b"acgt" * 64)
+SPARSE = NOISE.translate(b"a" * 224 + b"b" * 32)  # gets much shorter, but slowly
+TIMEOUT_MS = 5000 if "ASAN_OPTIONS" in os.environ else 1000
+
+
+def check_pieces(c):
+    """A piece has 4 MB. If the first one does not get shorter, the string stays as it is."""
+    for value, shorter in (TEXT * 4 + b"x", True), (TEXT * 5 + NOISE * 4, True), \
+            (NOISE * 4 + TEXT, False):
+        assert c.command("SET", "string", value) == "OK"
+        payload = c.command("DUMP", "string")
+        assert (len(payload) < len(value)) == shorter
+        assert c.command("RESTORE", "copy", 0, payload, "REPLACE") == "OK"
+        assert c.command("GET", "copy") == value
+
+
+def check_progress(c):
+    """In a script DUMP holds its lock to the end, and so the master watches it."""
+    for _ in range(200):
+        c.command("RPUSH", "list", SPARSE)
+    length = c.command("EVAL", "return #redis.call('DUMP', KEYS[1])", 1, "list")
+    assert 10 * MB < length < 100 * MB
+
+
+def main():
+    with harness.Kvstash("--worker-timeout", str(TIMEOUT_MS), region_size=512 * MB) as server, \
+            server.connect(timeout=120) as c:
+        check_pieces(c)
+        check_progress(c)
+        assert b"process_restarts:0" in c.command("INFO", "stats")
+
+
+harness.run(main)
