@@ -133,6 +133,7 @@ static void
 check_role(struct survey *s, const char *info)
 {
     char memory[24];
+    unsigned unchecked = s->findings[UNCHECKED];
     const char *version = info_find(info, "redis_version:");
     version = version ? version : "unknown";
     progress_bytes(memory, (double)info_number(info, "used_memory:"));
@@ -144,7 +145,9 @@ check_role(struct survey *s, const char *info)
         report(s, NOTE, "it is a node of a cluster; check each primary, and create a new cluster");
     else if (info_number(info, "redis_version:") < 7)
         report(s, NOTE, "kv-stash can be a replica of Redis 7.0 and later only");
-    else if (!(s->can_replicate = server_has(s, "psync") && server_has(s, "replicaof")))
+    else if (server_has(s, "psync") && server_has(s, "replicaof"))
+        s->can_replicate = true;
+    else if (s->findings[UNCHECKED] == unchecked) /* the server has answered the question */
         report(s, NOTE, "it offers no PSYNC or no REPLICAOF, so you cannot move by replication");
 }
 
