@@ -478,7 +478,7 @@ exec_way(struct cmd *c)
     if (!busy) {
         prepared_keep(c);
         if (waits_for_lock)
-            long_queue_wait(c);
+            long_queue_wait(c, long_read_any(c->engine));
         return result;
     }
     size_t mark = c->out->buf->len;

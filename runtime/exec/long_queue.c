@@ -290,10 +290,10 @@ has_places(const struct engine *e)
 }
 
 void
-long_queue_wait(struct cmd *c)
+long_queue_wait(struct cmd *c, bool has_marks)
 {
-    /* Long reads may keep a leader's stream from the locks, so that it never meets their marks. */
-    bool needs_ticket = has_met || c->engine->exec.applies;
+    /* Long commands may keep a request from its locks, so that it never meets their marks. */
+    bool needs_ticket = has_met || has_marks;
     /* Without memory for a ticket, the request tries again without one. */
     if (needs_ticket && has_places(c->engine) && long_queue_join(c, true)) {
         struct long_ticket *t = c->session->ticket;

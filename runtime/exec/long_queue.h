@@ -3,8 +3,9 @@
  * A long command marks its keys, and a writer that meets a mark is undone and runs again later
  * (long_read.h). Marks keep the data right. This module decides who comes next, by two rules:
  *
- *   1. A request takes a ticket when it is about to mark keys, or when it has met a mark. The
- *      ticket has a number, names all the request's keys, and says which of them it writes.
+ *   1. A request takes a ticket when it is about to mark keys, when it has met a mark, or when it
+ *      finds a lock busy while a long command runs. The ticket has a number, names all the
+ *      request's keys, and says which of them it writes.
  *   2. A long command does not begin while it conflicts with an older ticket: both name a key, and
  *      at least one of them writes it.
  *
@@ -56,9 +57,9 @@ void long_queue_note_all_marks(void);
 
 /* ---- for exec ---- */
 
-/* This try of request c has ended with SHM_WANT_LOCK. It takes a ticket if it has met a mark, and
- * keeps its ticket for the next try. */
-void long_queue_wait(struct cmd *c);
+/* This try of request c has ended with SHM_WANT_LOCK. It takes a ticket if it has met a mark, or
+ * if any process has marks now (has_marks), and keeps its ticket for the next try. */
+void long_queue_wait(struct cmd *c, bool has_marks);
 /* After each try of a session that has a ticket: drops the ticket, unless the try has ended with
  * long_queue_wait. */
 void long_queue_end_try(struct engine *e, struct session *s);

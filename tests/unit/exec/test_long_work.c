@@ -276,12 +276,13 @@ finds_a_lock_busy(struct cmd *c)
     c->tx->want = SHM_WANT_LOCK;
 }
 
-/* Long reads hold their locks most of the time, so the stream may never get as far as their marks. */
-Test(long_work, the_stream_takes_a_ticket_at_a_busy_lock)
+/* Long reads hold their locks most of the time, so a writer may never get as far as their marks. */
+Test(long_work, a_busy_lock_gives_a_ticket_while_a_long_command_runs)
 {
+    static const _Atomic uint64_t one_reader[2] = {1u << RIG_BYSTANDER};
     cr_assert_eq(run(finds_a_lock_busy, CMD_WRITE, "T key"), EXEC_AGAIN);
     cr_assert_not(long_queue_has_tickets(k.engine.control, k.engine.slot));
-    k.engine.exec.applies = true;
+    k.engine.exec.long_readers = one_reader;
     cr_assert_eq(run(finds_a_lock_busy, CMD_WRITE, "T key"), EXEC_AGAIN);
     cr_assert(long_queue_has_tickets(k.engine.control, k.engine.slot));
     long_queue_leave(&k.engine, &k.session);
