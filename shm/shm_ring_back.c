@@ -1,7 +1,10 @@
 /* shm_ring_back.c - see shm_ring_back.h. Positions count units, as in struct shm_ring_sh. */
 #include "shm/shm_ring_back.h"
 
+#include <sys/statvfs.h>
+
 #include "shm/shm_back.h"
+#include "shm/shm_hollow.h"
 
 #define WINDOW_UNITS 1024u /* 64 KiB */
 #define SLOW_UNITS 4096u   /* a writer is slow if it fills fewer in REST_NS */
@@ -42,12 +45,24 @@ keep_only(struct shm_tx *tx, const struct shm_ring_sh *ring, uint64_t ahead)
     tx->ring.end = tx->ring.end < end ? tx->ring.end : end;
 }
 
+void
+shm_ring_back_watch(const struct shm_region *r, unsigned slots)
+{
+    struct statvfs v;
+    if (slots == 0 || fstatvfs(r->fd, &v) != 0)
+        return;
+    uint64_t room = (uint64_t)v.f_bavail * v.f_frsize;
+    bool has_limit = v.f_blocks != 0;
+    atomic_store(&shm_hollow_of(r->header)->crowded,
+        has_limit && room < ROOM_TIMES * slots * sizeof(struct shm_ring_sh));
+}
+
 bool
 shm_ring_back_is_sparse(const struct shm_region *r, unsigned slots)
 {
     const struct shm_header_sh *h = r->header;
     uint64_t rings = ROOM_TIMES * slots * sizeof(struct shm_ring_sh) / SHM_EXTENT_BYTES;
-    return h->page_kind != SHM_PAGES_HUGETLB &&
+    return h->page_kind != SHM_PAGES_HUGETLB && !atomic_load(&shm_hollow_of(h)->crowded) &&
         atomic_load(&h->committed_extents) + rings <= atomic_load(&h->committed_limit);
 }
 

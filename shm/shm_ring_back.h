@@ -4,8 +4,9 @@
  * window ahead of its ring's head, and when it is slow it frees what the reader has released. Only
  * the writer frees pages of its ring, so it needs no agreement with others.
  *
- * Near the region's limit all rings are backed whole, before the data can take that memory. If
- * another program fills the file system, a writer trades released pages for the next ones.
+ * Near the limit of the region or of its file system all rings are backed whole, before the data or
+ * another program can take that memory. If that comes too late, a writer trades released pages for
+ * the next ones, and waits if another program takes them first.
  *
  * Process: see each. Locks: none. Crash: what is backed is known in private memory only; a
  * successor backs its window again.
@@ -15,6 +16,8 @@
 
 #include "shm/shm_tx.h"
 
+/* Housekeeper: notes for all processes whether the file system is nearly full. */
+void shm_ring_back_watch(const struct shm_region *r, unsigned slots);
 /* May so many rings have holes? If not, they are to be backed whole. */
 bool shm_ring_back_is_sparse(const struct shm_region *r, unsigned slots);
 /* Backs the rings of the first slots: whole, or if they may have holes their heads and a first

@@ -157,6 +157,7 @@ secure_rings(struct pool *p)
 {
     unsigned slots = atomic_load(&p->region->header->ring_slots);
     struct statvfs v;
+    shm_ring_back_watch(p->region, slots);
     if (shm_ring_back_is_sparse(p->region, slots)) {
         p->whole_rings = 0;
     } else if (p->whole_rings < slots) {
