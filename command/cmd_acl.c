@@ -96,6 +96,7 @@ apply_all(struct cmd *c, struct acl_user *u, const struct rules *r)
                 r->given[i].text, acl_wrong_text(wrong));
             return false;
         }
+        shm_region_progress(c->engine->region); /* each rule is compared with those before it */
     }
     return true;
 }

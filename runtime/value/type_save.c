@@ -14,7 +14,7 @@
 #include "lib/format/rdb_pack.h"
 #include "runtime/value/type_module.h"
 
-#define PIECE_BYTES (4u << 20) /* that are compressed between two reports of progress */
+#define PIECE_BYTES (4u << 20) /* that are copied or compressed between two reports of progress */
 
 /* ---- parts ----------------------------------------------------------------------------------- */
 
@@ -142,6 +142,7 @@ type_save_write_watched(struct buf *out, const char *parts, size_t n, enum rdb_c
 
 /* A value on its way. */
 struct saver {
+    const struct shm_region *region; /* for reports of progress */
     struct buf *raw;
     struct buf pack; /* the listpack that is being made, or a set's integers */
     uint64_t in_pack, nodes;
@@ -154,7 +155,16 @@ struct saver {
 static void
 put(struct saver *s, const struct rdb_string *string)
 {
-    type_save_string(s->raw, rdb_string_bytes(string), string->len);
+    const char *bytes = rdb_string_bytes(string);
+    size_t n = string->len;
+    add_part(s->raw, PART_STRING, n);
+    if (n > PIECE_BYTES && !buf_reserve(s->raw, n))
+        return;
+    for (; n > PIECE_BYTES; n -= PIECE_BYTES, bytes += PIECE_BYTES) {
+        buf_append(s->raw, bytes, PIECE_BYTES);
+        shm_region_progress(s->region);
+    }
+    buf_append(s->raw, bytes, n);
 }
 
 static void
@@ -411,8 +421,11 @@ save_value(struct buf *raw, const struct type_at *v, enum rdb_dialect dialect)
             row->save(v, &place, raw);
         return;
     }
-    struct saver s = {
-        .raw = raw, .fill = v->limits.entries, .due_ms = shm_entry_due(v->entry), .form = form};
+    struct saver s = {.region = v->region,
+        .raw = raw,
+        .fill = v->limits.entries,
+        .due_ms = shm_entry_due(v->entry),
+        .form = form};
     struct type_sink to = {.piece = forms[form].piece, .arg = &s};
     type_save_timed_head(raw, form, s.due_ms);
     if (forms[form].counted)

@@ -111,6 +111,8 @@ type_string_copy(const struct string_view *v, size_t at, char *out, size_t n)
         at += k;
         out += k;
         n -= k;
+        if (n > 0 && v->region) /* hundreds of megabytes into fresh pages take seconds */
+            shm_region_progress(v->region);
     }
 }
 

@@ -35,11 +35,18 @@ def check_progress(c):
     assert 10 * MB < length < 100 * MB
 
 
+def check_copy(c):
+    """A string of holes takes no memory in the region, but its copy does."""
+    c.command("SETRANGE", "holes", 300 * MB, "x")
+    assert c.command("EVAL", "return #redis.call('DUMP', KEYS[1])", 1, "holes") < 10 * MB
+
+
 def main():
     with harness.Kvstash("--worker-timeout", str(TIMEOUT_MS), region_size=512 * MB) as server, \
             server.connect(timeout=120) as c:
         check_pieces(c)
         check_progress(c)
+        check_copy(c)
         assert b"process_restarts:0" in c.command("INFO", "stats")
 
 
