@@ -38,7 +38,8 @@ struct shm_clock {
     uint16_t now;
     uint16_t time; /* for both: the clock of what was used once, now */
     enum shm_clock_kind kind;
-    bool changes_only; /* a use stores nothing: the writer stores `now` when it has changed the entry */
+    bool
+        changes_only; /* a use stores nothing: the writer stores `now` when it has changed the entry */
     uint32_t now_s;  /* wall clock */
     uint32_t unit_s; /* after which the counter sinks; 0: never */
     uint32_t factor; /* how slowly it grows */

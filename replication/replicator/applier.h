@@ -33,8 +33,8 @@ struct applied_calls {
 struct applier {
     struct replicator *r;
     struct applied_calls calls;
-    struct session session; /* on whose behalf commands run */
-    struct buf replies;     /* thrown away, but for errors */
+    struct session session;       /* on whose behalf commands run */
+    struct buf replies;           /* thrown away, but for errors */
     char error[REPLAY_ERROR_MAX]; /* that the command has failed with; "": none */
     char why[320];
 };

@@ -134,8 +134,8 @@ expire_field_read(
 }
 
 void
-expire_fields_log_kept(
-    struct cmd *c, const struct key_ref *ref, const struct type_at *hash, const struct resp_arg *field)
+expire_fields_log_kept(struct cmd *c, const struct key_ref *ref, const struct type_at *hash,
+    const struct resp_arg *field)
 {
     if (!type_hash_is_timed(hash->entry))
         return;

@@ -32,7 +32,7 @@ bool expire_field_read(
 
 /* The command has logged an HSET of this field, which ends a field's expiry. If the field has kept
  * its expiry, this logs it again. */
-void expire_fields_log_kept(
-    struct cmd *c, const struct key_ref *ref, const struct type_at *hash, const struct resp_arg *field);
+void expire_fields_log_kept(struct cmd *c, const struct key_ref *ref, const struct type_at *hash,
+    const struct resp_arg *field);
 
 #endif

@@ -120,7 +120,7 @@ struct session {
     /* a part keeps something for the command that is run again, or for the next one: its request_end is
      * called. 0 or 1; a whole word, because exec_run tests it together with three others */
     uint64_t returns;
-    struct long_ticket *ticket; /* its request's place in exec/long_queue.h; NULL: it has none */
+    struct long_ticket *ticket;  /* its request's place in exec/long_queue.h; NULL: it has none */
     struct migration *migration; /* MIGRATE's, while it is under way (cmd_migrate.c); NULL: none */
     int64_t created_ms, last_ms; /* wall clock */
     /* full name of the row last asked for ("client|list"); NULL: none, or unknown */

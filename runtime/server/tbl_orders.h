@@ -6,9 +6,9 @@
  * given while another one has no answer yet. NEXT: it is carried out after that one, together with
  * all others that came meanwhile. ALONE: it is refused. SAME: it joins that one.
  */
-ORDER(SAVE, PERSISTER, NEXT)       /* a save that somebody waits for; answer: 1, it failed */
-ORDER(BGSAVE, PERSISTER, ALONE)    /* one that nobody waits for */
-ORDER(BGSAVE_END, PERSISTER, NEXT) /* FLUSHALL: what such a save would hold is gone */
+ORDER(SAVE, PERSISTER, NEXT)          /* a save that somebody waits for; answer: 1, it failed */
+ORDER(BGSAVE, PERSISTER, ALONE)       /* one that nobody waits for */
+ORDER(BGSAVE_END, PERSISTER, NEXT)    /* FLUSHALL: what such a save would hold is gone */
 ORDER(BGSAVE_CANCEL, PERSISTER, NEXT) /* the same for BGSAVE CANCEL, also before it has begun */
 ORDER(REWRITE, PERSISTER, ALONE) /* a new base for the append-only file; answered when it begins */
 ORDER(RELOAD, PERSISTER,

@@ -34,7 +34,8 @@ enum stage { NODES, GROUP, GIVEN_BACK, CONSUMER, PRODUCER, ACTIVE };
 struct place {
     enum stage stage;
     uint64_t name; /* of a group, consumer or producer: index in NAMES */
-    uint64_t done; /* NODES: entries; else pending entries, ids of a producer, or consumers of a group */
+    uint64_t
+        done; /* NODES: entries; else pending entries, ids of a producer, or consumers of a group */
 };
 
 static struct place
