@@ -21,6 +21,7 @@
 #include "runtime/exec/interest.h"
 #include "runtime/exec/long_read.h"
 #include "runtime/exec/keyspace_flush.h"
+#include "persist/snapshot.h"
 #include "persist/aof.h"
 #include "persist/loader.h"
 #include "persist/persister.h"
@@ -33,7 +34,6 @@
 #include "shm/shm_span.h"
 
 #define ATTEMPTS_MAX 3u
-#define CLEAN_BLOCKS 512u
 #define WRITTEN_NS (10 * 1000000000LL) /* that the log's end may take to reach its file */
 
 enum step { IDLE, SAVES, SAVED, WRITING, LOST };
@@ -318,16 +318,6 @@ load_again(struct reread *r)
 
 /* ---- before it ----------------------------------------------------------------------------------------------------------------- */
 
-/* The cut that is waited for can be made when nothing is left of a snapshot that was given up. The housekeeper, whose work that is, is shut
- * out too. */
-static void
-free_leavings(struct reread *r)
-{
-    struct shm_tx *tx = &r->p->engine.tx;
-    for (unsigned shard = 0; shard < tx->region->nshards; shard++)
-        shm_cut_clean_step(tx, (uint16_t)shard, CLEAN_BLOCKS);
-}
-
 /* Asks as SAVE does. */
 static void
 begin_save(struct reread *r)
@@ -439,7 +429,7 @@ reread_turn(struct reread *r)
     if (r->step == IDLE)
         begin(r);
     if (r->step == SAVES || r->step == WRITING)
-        free_leavings(r);
+        snapshot_free_leavings(&r->p->engine.tx);
     if (r->step == SAVES)
         wait_for_save(r);
     if ((r->step == WRITING || r->step == SAVED) && long_read_any(&r->p->engine))

@@ -51,6 +51,7 @@
 #define CHUNK_BYTES (256u << 10) /* given to the file thread at once */
 #define BEHIND_BYTES (4u << 20)  /* waiting there: enough */
 #define TELL_NS 5000000000LL     /* from one line of progress to the next */
+#define CLEAN_BLOCKS 512u
 #define SLOW_BUDGET 64u          /* bytes a step where tests want it slow */
 
 enum step { IDLE, CUTS, WALKS, FINISHES };
@@ -297,6 +298,16 @@ cut_patience_ns(const struct snapshot *s)
     return tried_ns / 10 < CUT_PATIENCE_MAX_NS ? tried_ns / 10 : CUT_PATIENCE_MAX_NS;
 }
 
+void
+snapshot_free_leavings(struct shm_tx *tx)
+{
+    uint32_t patience = tx->patience_us;
+    tx->patience_us = PATIENCE_US; /* the log must go on while a script holds a lock */
+    for (unsigned shard = 0; shard < tx->region->nshards; shard++)
+        shm_cut_clean_step(tx, (uint16_t)shard, CLEAN_BLOCKS);
+    tx->patience_us = patience;
+}
+
 static void
 try_cut(struct snapshot *s)
 {
@@ -307,6 +318,7 @@ try_cut(struct snapshot *s)
         begin_walk(s);
         return;
     case SHM_CUT_BUSY:
+        snapshot_free_leavings(&s->engine->tx);
         rest_for(s, AGAIN_S + CUT_REST * (double)patience_ns / 1e9);
         return;
     case SHM_CUT_FAILED:

@@ -63,6 +63,9 @@ void snapshot_clear(struct snapshot *s);
 
 /* False: one is running already; nothing happens. */
 bool snapshot_begin(struct snapshot *s, const struct snapshot_order *o);
+/* Frees a piece of what a given-up snapshot has left in each shard; no cut is made before all of it is gone. The housekeeper does the
+ * same, but it has ended during a shutdown. Holds no lock afterwards. */
+void snapshot_free_leavings(struct shm_tx *tx);
 bool snapshot_runs(const struct snapshot *s);
 /* Only if one runs. */
 enum snapshot_purpose snapshot_purpose(const struct snapshot *s);
