@@ -93,7 +93,7 @@ def replica_before_psync(server):
     only_these_are_closed(server, c)
 
 
-@line("was running a command that is more than one transaction")
+@line("was running a command that the server cannot undo and repeat")
 def several_transactions(server):
     persister = int(re.search(r"pid=(\d+)", server.info("processes")["persister"])[1])
     harness.stop_at_rest(persister)
