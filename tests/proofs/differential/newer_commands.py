@@ -2,7 +2,7 @@
 
 No reply may depend on the clock or on chance, so that it can be recorded: times are absolute and
 far away or long past, entries have given ids, and searches are exact. Each generator is a list of
-templates. In a template <name> draws from POOLS, [words] stands there or not, and (a|b) is a choice.
+templates. In a template <name> draws from POOLS, [words] is optional, and (a|b) is a choice.
 """
 import re
 
@@ -29,7 +29,8 @@ POOLS = {
     "id": " ".join("%d-1" % i for i in range(1, 13)),
     "references": "KEEPREF DELREF ACKED",
     "attribute": '{"year":1980,"kind":"dry_red","tags":["a","b"],"seen":false} {"year":"1990"} {} '
-    '{"year":2001,"kind":"red","tags":[1,2],"seen":true} {"year":-5e2,"kind":"","tags":[],"seen":null}',
+    '{"year":2001,"kind":"red","tags":[1,2],"seen":true} '
+    '{"year":-5e2,"kind":"","tags":[],"seen":null}',
     "term": '.year .year .kind .tags .seen .none 0 1 2 1980 -500 "red" "a" "" "1990" null',
     "list": '.tags .kind .year ["red","a"] [1,1980] [] "dark_red"',
     "compare": "== != < <= > >=",
@@ -40,16 +41,20 @@ FIELDS = "FIELDS (1 <field>|2 <field> <field>|3 <field> <field> <field>)"
 IDS = "IDS (1 <id>|2 <id> <id>|3 <id> <id> <id>)"
 TIME = "EXAT <seconds>|PXAT <ms>"
 # A filter is one argument: ~ stands for a blank in it.
-CONDITION = "[not~]{~(<term>~<compare>~<term>|<term>~in~<list>|<term>~<reckon>~2~<compare>~<term>|<term>)~}"
+CONDITION = ("[not~]{~(<term>~<compare>~<term>|<term>~in~<list>|"
+             "<term>~<reckon>~2~<compare>~<term>|<term>)~}")
 
 GENERATORS = {
     "strings": [
-        "SET <string> <value> [(IFEQ <value>|IFNE <value>|IFDEQ <digest>|IFDNE <digest>|NX|XX)] [GET]"
+        "SET <string> <value> [(IFEQ <value>|IFNE <value>|IFDEQ <digest>|IFDNE <digest>|NX|XX)]"
+        " [GET]"
         " [(%s|KEEPTTL)]" % TIME,
         "DELEX <string> [(IFEQ <value>|IFNE <value>|IFDEQ <digest>|IFDNE <digest>)]",
         "DIGEST <string>",
-        "MSETEX (1 <string> <value>|2 <string> <value> <counter> <small>) [(NX|XX)] [(%s|KEEPTTL)]" % TIME,
-        "INCREX <counter> [BYINT <whole>] [LBOUND <whole>] [UBOUND <whole>] [SATURATE] [(%s|PERSIST)] [ENX]"
+        "MSETEX (1 <string> <value>|2 <string> <value> <counter> <small>) [(NX|XX)]"
+        " [(%s|KEEPTTL)]" % TIME,
+        "INCREX <counter> [BYINT <whole>] [LBOUND <whole>] [UBOUND <whole>] [SATURATE]"
+        " [(%s|PERSIST)] [ENX]"
         % TIME,
         "INCREX f<small> BYFLOAT <real> [LBOUND <real>] [UBOUND <real>] [SATURATE]",
         "BITOP (DIFF|DIFF1|ANDOR|ONE) b <string> [<string>] [<counter>]",
@@ -59,7 +64,8 @@ GENERATORS = {
     ],
     "hashes": [
         "HSET <hash> <field> <value> [<field> <value>]",
-        "HSETEX <hash> [(FNX|FXX)] [(%s|KEEPTTL|PXAT 1)] FIELDS (1|2 <field> <value>) <field> <value>" % TIME,
+        "HSETEX <hash> [(FNX|FXX)] [(%s|KEEPTTL|PXAT 1)]"
+        " FIELDS (1|2 <field> <value>) <field> <value>" % TIME,
         "HGETEX <hash> [(%s|PERSIST|EXAT 1)] %s" % (TIME, FIELDS),
         "HGETDEL <hash> " + FIELDS,
         "(HEXPIREAT <hash> <seconds>|HPEXPIREAT <hash> (<ms>|<ms>|1)) [(NX|XX|GT|LT)] " + FIELDS,
@@ -73,7 +79,8 @@ GENERATORS = {
         "ZADD z(0|1|2) <real> <member> [<real> <member>]",
         "ZREM <zset> <member> <member>",
         "(ZRANK|ZREVRANK) <zset> <member> [WITHSCORE]",
-        "(ZUNION|ZINTER) 2 <zset> <zset> [WEIGHTS <count> <count>] [AGGREGATE (COUNT|COUNT|SUM|MIN)] WITHSCORES",
+        "(ZUNION|ZINTER) 2 <zset> <zset> [WEIGHTS <count> <count>]"
+        " [AGGREGATE (COUNT|COUNT|SUM|MIN)] WITHSCORES",
     ],
     "streams": [
         "XADD x(0|1) [<references>] [MAXLEN (5|10)] <next> f <value>",

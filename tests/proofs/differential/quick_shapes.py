@@ -41,7 +41,7 @@ NAME = re.compile(r"[a-z][a-z_.-]*$")
 # Where kvstash differs from Redis 7.4 on purpose: what to take out of both shapes, and why.
 DIFFERENCES = [
     ("CLIENT", r",worker$", "all releases have this field"),
-    ("HELLO", r"(?<=\$modules )\*\[.*\](?=\]$)", "the built-in types are listed, as in Redis Stack"),
+    ("HELLO", r"(?<=\$modules )\*\[.*\](?=\]$)", "the built-in types are listed, as in Redis 8"),
     ("ACL GETUSER", r" \$sanitize-payload", "a flag that a user has only if a rule gave it"),
     ("FUNCTION STATS", r"(?<=\$engines ).*", "Lua 5.3 is a second engine"),
 ]
@@ -75,7 +75,8 @@ def shapes_of(server):
         with server.connect() as c:
             for words in [["HELLO", version], *commands(DATA), ["FUNCTION", "LOAD", LIBRARY]]:
                 c.command(*words)  # in a pipeline Redis 7.4 does not answer the wrong AUTH
-            harness.wait_for("one client is left", lambda: c.command("CLIENT", "LIST").count(b"\n") == 1)
+            harness.wait_for("one client is left",
+                             lambda: c.command("CLIENT", "LIST").count(b"\n") == 1)
             for words in commands(ASKED):
                 c.send(*words)
                 reply = harness.tree(c.read_raw())
@@ -151,7 +152,8 @@ def exporter_counts_keys(server):
             return False
         return True
 
-    exporter = subprocess.Popen(["prometheus-redis-exporter", *arguments], stderr=subprocess.DEVNULL)
+    exporter = subprocess.Popen(["prometheus-redis-exporter", *arguments],
+                                stderr=subprocess.DEVNULL)
     try:
         harness.wait_for("the exporter answers", answers)
     finally:

@@ -153,7 +153,8 @@ def kill_by_several_ids(server, c):
 
 
 def as_many_arguments_as_unpack_gives(server, c):
-    script = "local t = {} for i = 1, ARGV[2] do t[i] = i end return redis.pcall(ARGV[1], KEYS[1], unpack(t))"
+    script = """local t = {} for i = 1, ARGV[2] do t[i] = i end
+        return redis.pcall(ARGV[1], KEYS[1], unpack(t))"""
     for n in range(7988, 7999):
         say(c, "DEL s")
         assert c.command("EVAL", script, 1, "s", "SADD", n) == n
@@ -254,7 +255,8 @@ def old_idempotent_ids_go(server, c):
 
     say(c, "XADD x * f v")
     say(c, "XCFGSET x IDMP-DURATION 1")
-    c.pipeline([["XADD", "x", "MAXLEN", 1, "IDMP", i % 5, "%0100d" % i, "*", "f", "v"] for i in range(200)])
+    c.pipeline([["XADD", "x", "MAXLEN", 1, "IDMP", i % 5, "%0100d" % i, "*", "f", "v"]
+                for i in range(200)])
     harness.wait_for("their time is over", lambda: tracked() == (0, 0))
     before = len(say(c, "DUMP x"))
     c.pipeline(["XADD x MAXLEN 1 * f v".split()] * 2000)
@@ -264,8 +266,9 @@ def old_idempotent_ids_go(server, c):
 # ---- keyspace events ----
 
 # Commands that replace the value of D, their events with `overwritten` at *, and the new type.
-REPLACING = """SET D v, * set, string; SET D v EX 100, * set expire, string; MSET D v, * set, string;
-SETEX D 100 v, * set expire, string; BITOP OR D k, * set, string; SUNIONSTORE D t, * sunionstore, set;
+REPLACING = """SET D v, * set, string; SET D v EX 100, * set expire, string;
+MSET D v, * set, string; SETEX D 100 v, * set expire, string;
+BITOP OR D k, * set, string; SUNIONSTORE D t, * sunionstore, set;
 ZRANGESTORE D z 0 -1, * zrangestore, zset; SORT t STORE D, * sortstore, list;
 RENAME t D, rename_from rename_to *, set; COPY k D REPLACE, copy_to *, string;
 RESTORE D 0 payload REPLACE, restore *, string"""

@@ -19,7 +19,7 @@ HELD = 100000
 LITTLE, MEMBERS = 2000, 50
 SLACK = 24 * MIB         # and 1.3 times what the data take
 REST_S = 20              # after so long without writes
-PEAK_MAX = 56 * MIB      # the region's file just after 2,000 values alike: mostly the writers' reserve
+PEAK_MAX = 56 * MIB      # the region's file after 2,000 values alike: mostly the writers' reserve
 
 
 def processes(server):
