@@ -566,7 +566,7 @@ def region_of_the_other_kind():
     with harness.Kvstash(saves=True) as server:
         assert server.command("SET", "a", "old") == server.command("SAVE") == "OK"
         backup = os.path.join(server.dir, "backup")
-        shutil.copy(os.path.join(server.dir, "dump.rdb"), backup)
+        os.rename(os.path.join(server.dir, "dump.rdb"), backup)  # or the start keeps that too
         assert server.command("SET", "a", "new") == "OK"
         server.kill_everything()
         server.options = ["--restore-from", backup, "--cluster-enabled", "yes"]
