@@ -14,6 +14,7 @@
 #include "lib/format/rdb_pack.h"
 #include "runtime/value/type_module.h"
 
+#define WHOLE_BYTES_MAX (16u << 20) /* compressed at once, to the bytes that Redis makes */
 #define PIECE_BYTES (4u << 20) /* that are copied or compressed between two reports of progress */
 
 /* ---- parts ----------------------------------------------------------------------------------- */
@@ -85,7 +86,7 @@ type_save_view(struct buf *raw, const struct string_view *v)
     raw->len += v->len;
 }
 
-/* Compresses a string of more than PIECE_BYTES. False: its first piece does not get shorter, and
+/* Compresses a string of more than WHOLE_BYTES_MAX. False: its first piece does not get shorter, and
  * nothing was written. */
 static bool
 write_in_pieces(struct buf *out, const char *bytes, size_t n, const struct shm_region *region)
@@ -109,7 +110,7 @@ write_string(struct buf *out, const char *bytes, size_t n, enum rdb_compress com
 {
     if (region)
         shm_region_progress(region);
-    if (!region || compress == RDB_PLAIN || n <= PIECE_BYTES)
+    if (!region || compress == RDB_PLAIN || n <= WHOLE_BYTES_MAX)
         rdb_out_string(out, bytes, n, compress);
     else if (!write_in_pieces(out, bytes, n, region))
         rdb_out_string(out, bytes, n, RDB_PLAIN);

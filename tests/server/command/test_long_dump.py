@@ -17,9 +17,9 @@ TIMEOUT_MS = 5000 if "ASAN_OPTIONS" in os.environ else 1000
 
 
 def check_pieces(c):
-    """A piece has 4 MB. If the first one does not get shorter, the string stays as it is."""
-    for value, shorter in (TEXT * 4 + b"x", True), (TEXT * 5 + NOISE * 4, True), \
-            (NOISE * 4 + TEXT, False):
+    """Above 16 MB a string goes in pieces of 4 MB, if the first one gets shorter."""
+    for value, shorter in (TEXT * 16 + b"x", True), (TEXT * 9 + NOISE * 8, True), \
+            (NOISE * 4 + TEXT * 13, False):
         assert c.command("SET", "string", value) == "OK"
         payload = c.command("DUMP", "string")
         assert (len(payload) < len(value)) == shorter
