@@ -158,7 +158,6 @@ def under_writes(cluster):
     print("longest wait of a client: %.0f ms" % (1000 * max(w.longest_s for w in writers)))
 
 
-@contextlib.contextmanager
 def idmp_and_xnack(cluster):
     """Outside of clusters the stream has these in scripts, which the new node would refuse."""
     one, two = cluster.nodes
@@ -190,6 +189,7 @@ def idmp_and_xnack(cluster):
     assert two.server.command("XADD", key, "IDMP", "p", len(added) - 1, "*", "f", "v") == added[-1]
 
 
+@contextlib.contextmanager
 def copied(cluster):
     """The program, whose copy has come, and waits to be imported."""
     one, two = (n.server for n in cluster.nodes)
