@@ -37,7 +37,7 @@ _Static_assert(SHM_MUTEX_MORE <= 1, "what lies behind a mutex can make way for o
 #define SHM_MAGIC 0x486174735F56784BULL /* "KxV_staH" */
 /* "KxVCstaH": keys have the positions of a cluster (shm_table.h). A program that knows no cluster, and would not find them, takes it for no region. */
 #define SHM_MAGIC_CLUSTER 0x486174734356784BULL
-#define SHM_CORE_VERSION 12u            /* format of the durable part: class T and O structures */
+#define SHM_CORE_VERSION 13u            /* format of the durable part: class T and O structures */
 #define SHM_CORE_COMMON 10u             /* since then there is a common shard, and the tree of functions */
 #define SHM_CORE_PAGES 11u              /* since then the shared page may lie in another place (shm_page.h) */
 #define SHM_CORE_OLDEST 9u              /* of those that a start makes one of this version (shm_upgrade.h) */
@@ -52,7 +52,7 @@ _Static_assert(SHM_MUTEX_MORE <= 1, "what lies behind a mutex can make way for o
 #define SHM_SPANS_PER_EXTENT (SHM_EXTENT_BYTES / SHM_SPAN_BYTES)
 #define SHM_BLOCK_MIN 32u
 #define SHM_BLOCK_MAX 8192u
-#define SHM_CLASSES_MAX 128u
+#define SHM_CLASSES_MAX 112u
 
 #define SHM_SHARDS_MAX 512u
 #define SHM_REGISTRIES 16u /* lock ids behind the shards', ranks above them */
@@ -212,8 +212,13 @@ struct shm_shard_sh {
     uint32_t awaited_needed;       /* those of them whose deletion ends a client's wait */
     /* T: span number + 1 of the first span with room, by class */
     uint32_t room[SHM_CLASSES_MAX];
+    /* last line: T. Each word is the offset of a block that the shard gets when it first needs it, or 0. Formats before 13 have zeros here. */
+    uint64_t db_bytes;      /* the bytes of each database */
+    uint64_t series_labels; /* the index of the labels of time series */
+    uint64_t search;        /* what search keeps in this shard */
+    uint64_t unused[5];
 };
-_Static_assert(sizeof(struct shm_shard_sh) == 64 + 4 * SHM_CLASSES_MAX, "cache lines");
+_Static_assert(sizeof(struct shm_shard_sh) == 9 * 64, "every format has shards of this size");
 
 /* ---- a shard's lock and what is looked at with it, or a registry's, for what is in no shard; see shm_lock.h. C ---- */
 struct shm_lock_sh {

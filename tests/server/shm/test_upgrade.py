@@ -36,7 +36,7 @@ ALL_TYPES = FILL + [
 ]
 # commit: what that version can store
 RELEASED = {"824b2bb": FILL, "f60c9d8": ALL_TYPES, "6b70a199": ALL_TYPES, "5a9b743c": ALL_TYPES}
-TODAYS_FORMAT = {"5a9b743c"}  # those of them whose region has this version's format
+TODAYS_FORMAT = set()  # those of them whose region has this version's format
 
 
 class Upgraded(harness.Kvstash):
