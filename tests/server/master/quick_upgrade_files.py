@@ -43,7 +43,7 @@ def followers_go_on(program):
     with successor.Upgradable() as leader, successor.Upgradable() as follower:
         pair.follow(follower, leader)
         leader.expect_logged("has its copy")
-        follower.expect_logged("from offset 0 on")
+        follower.expect_logged("from offset")  # 0, unless the leader sent a PING before the copy
         for server in (leader, follower):
             begun = [len(s.read_log()) for s in (leader, follower)]
             with pair.Load(leader):

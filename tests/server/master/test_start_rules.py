@@ -53,7 +53,7 @@ class Container(harness.Kvstash):
         return [*in_namespace(), *place, harness.KVSTASH, *known, *more]
 
     def region_file(self):
-        return re.findall(r"region (/\S+): \d+ MB", self.read_log())[-1]
+        return re.findall(r"region (/\S+): (?:made|found)", self.read_log())[-1]
 
 
 class ContainerOfPod(Container):

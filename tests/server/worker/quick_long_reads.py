@@ -87,24 +87,47 @@ def begin(server, reader, *command, in_multi=False):
                 return
 
 
-def others_write(server, commands, in_multi=False):
-    with server.connect(timeout=120) as reader, server.connect() as other:
+def others_write(server, commands, in_multi=False, prepare=lambda c: None):
+    """A command that kept its locks would let two writes pass at most, however often it runs. So
+    one round with enough writes is the proof. A round without them proves nothing: on a busy
+    machine this program may get no processor while the command runs."""
+    def writes_beside(command):
+        begin(server, reader, *command, in_multi=in_multi)
         writes = 0
-        for command in commands:
-            begin(server, reader, *command, in_multi=in_multi)
-            while not has_answer(reader):
-                assert other.command("SET", "other", writes) == "OK"
-                writes += 1
-            reply = reader.read_huge()
-            assert not reply.startswith(b"-"), (command, reply)
-        assert writes >= ENOUGH * len(commands), writes
+        while not has_answer(reader):
+            assert other.command("SET", "other", writes) == "OK"
+            writes += 1
+        reply = reader.read_huge()
+        assert not reply.startswith(b"-"), (command, reply)
+        return writes
+
+    def round_has_enough():
+        prepare(other)
+        return sum(map(writes_beside, commands)) >= ENOUGH * len(commands)
+
+    with server.connect(timeout=120) as reader, server.connect() as other:
+        harness.wait_for("others write beside %s and the like" % commands[0][0], round_has_enough)
         assert other.command("DEBUG", "CHECK-REGION") == "OK"
 
 
+def others_write_beside_changes(server):
+    def prepare(c):
+        for source, key in ("scores as filled", "zset"), ("zset", "scores"), ("set", "many"):
+            assert c.command("COPY", source, key, "REPLACE") == 1
+        c.command("JSON.SET", "document", "$", "[%s]" % ",".join(map(str, range(ELEMENTS))))
+        c.command("XGROUP", "DESTROY", "stream", "readers")
+        assert c.command("XGROUP", "CREATE", "stream", "readers", 0) == "OK"
+
+    assert server.command("RENAME", "zset", "scores as filled") == "OK"
+    others_write(server, CHANGES, prepare=prepare)
+    assert server.command("DEL", "scores as filled") == 1
+
+
 def others_write_beside_pops(server):
-    with server.connect(timeout=120) as c:
+    def prepare(c):
         c.pipeline([["RPUSH", "texts", *["x" * 100] * 1000]] * (len(POPS) * ELEMENTS // 1000))
-    others_write(server, POPS)
+
+    others_write(server, POPS, prepare=prepare)
 
 
 def reads_one_moment(server):
@@ -490,15 +513,11 @@ def main():
                          "--busy-reply-threshold", "0", workers=1) as server:
         with server.connect(timeout=120) as c:
             fill(c, "set", "hash", "list", "zset", "stream")
-            assert c.command("COPY", "set", "many") == 1
-            assert c.command("COPY", "zset", "scores") == 1
-            c.command("JSON.SET", "document", "$", "[%s]" % ",".join(map(str, range(ELEMENTS))))
-            assert c.command("XGROUP", "CREATE", "stream", "readers", 0) == "OK"
         workers.have_offload_worker(server, 1, *READS[0])
         others_write(server, READS)
         others_write(server, STORES)
         others_write(server, [store for store in STORES if store[0].startswith("S")], in_multi=True)
-        others_write(server, CHANGES)
+        others_write_beside_changes(server)
         others_write_beside_pops(server)
         others_write(server, SCRIPTS)
         reads_one_moment(server)
