@@ -85,8 +85,8 @@ $(libbase_a_OBJECTS) $(libjson_a_OBJECTS) $(libshm_a_OBJECTS) $(libtypes_a_OBJEC
 # the rest of check_PROGRAMS are tools of scripts/test
 TESTS = $(filter tests/unit/%,$(check_PROGRAMS))
 
-# These tools, and the unit test that takes too long with sanitizers; scripts/test runs the others with them.
-test-tools: $(filter-out $(TESTS),$(check_PROGRAMS)) tests/unit/shm/test_shm_crash
+# These tools, and the unit tests that are too slow for sanitizers or skip with them; scripts/test runs the others with them.
+test-tools: $(filter-out $(TESTS),$(check_PROGRAMS)) tests/unit/shm/test_shm_crash tests/unit/base/test_seal
 unit-tests: $(TESTS)
 .PHONY: test-tools unit-tests
 
