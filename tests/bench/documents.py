@@ -7,7 +7,6 @@ import json
 import servers
 
 ITEMS = 9000    # of a document, 100 bytes each
-MEMBERS = 10000
 CALLS = 20000   # of a command on one value
 WHOLE = 10      # of one on the whole document
 GOAL_US = 20    # for a command on one value
@@ -38,19 +37,11 @@ def document(items):
         separators=(",", ":"))
 
 
-def spent_ns(server):
-    total = 0
-    for pid in server.processes():
-        with open("/proc/%d/schedstat" % pid, encoding="ascii") as f:
-            total += int(f.read().split()[0])
-    return total
-
-
 def cost_us(server, c, requests):
     """Processor time of all of the server's processes for each request."""
-    before = spent_ns(server)
+    before = servers.spent_ns(server)
     replies = c.pipeline(requests)
-    cost = (spent_ns(server) - before) / 1000 / len(requests)
+    cost = (servers.spent_ns(server) - before) / 1000 / len(requests)
     assert not any(isinstance(r, servers.harness.Error) for r in replies), replies[0]
     return cost
 
@@ -66,14 +57,6 @@ def documents(out, server, c, items, calls):
     for name, *words in (("JSON.GET", "d"), ("DUMP", "d"), ("JSON.SET", "d", "$", text)):
         cost = cost_us(server, c, [(name, *words)] * WHOLE)
         out.row("%s of all, %s" % (name, size), "us CPU", cost)
-
-
-def last_members(out, server, c, calls):
-    for members in (MEMBERS, 10 * MEMBERS):
-        c.command("JSON.SET", "o", "$", json.dumps({"m%d" % i: i for i in range(members)}))
-        request = ["JSON.GET", "o", "$.m%d" % (members - 1)]
-        out.row("JSON.GET of the last of %d members" % members, "us CPU",
-                cost_us(server, c, [request] * (calls // 10)))
 
 
 def sketches(out, server, c, calls):
@@ -96,5 +79,4 @@ def run(out, short):
     with servers.Kvstash() as server, server.connect() as c:
         for items in (ITEMS, 10 * ITEMS):
             documents(out, server, c, items, calls)
-        last_members(out, server, c, calls)
         sketches(out, server, c, calls)

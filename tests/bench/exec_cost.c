@@ -58,7 +58,7 @@ now_ns(void)
     return (double)t.tv_sec * 1e9 + (double)t.tv_nsec;
 }
 
-/* A word's "%" stands for a number below KEYS in twelve digits, "#" for one in as many as it has. */
+/* A word's "%" stands for a number below KEYS in twelve digits, "#" for one in as many as it has, "@" for one that is new. */
 #define BYTES_16 "0123456789abcdef"
 #define BYTES_64 BYTES_16 BYTES_16 BYTES_16 BYTES_16
 #define WORDS_MAX 12
@@ -74,42 +74,53 @@ static const struct words strings = {{"SET", "key:%", BYTES_64}}, small_hashes =
                           sorted_set = {{"ZADD", "zset", "#", "m:%"}}, list = {{"RPUSH", "list", "xxx"}};
 
 #define DOCUMENT "{\"id\":#,\"lines\":[{\"sku\":\"s-7\",\"price\":7.5},{\"sku\":\"s-8\",\"price\":18.5}],\"paid\":true}"
-static const struct words documents = {{"JSON.SET", "doc:%", "$", DOCUMENT}};
+static const struct words documents = {{"JSON.SET", "doc:%", "$", DOCUMENT}},
+                          object = {{"JSON.MERGE", "object", "$", "{\"m#\":1}"}};
+static const struct words filter = {{"BF.RESERVE", "filter", "0.001", "1000000"}}, sketch = {{"CMS.INITBYDIM", "sketch", "2000", "7"}},
+                          top = {{"TOPK.RESERVE", "top", "10", "2000", "7", "0.9"}}, digest = {{"TDIGEST.CREATE", "digest"}},
+                          observations = {{"TDIGEST.ADD", "digest", "#.37"}};
 
-/* Kinds of requests, and what is there before: a request of `fill` for each number below KEYS. */
+/* Kinds of requests, and what is there before: the request `make` once, and one of `fill` for each number below KEYS. */
 static const struct kind {
     const char *name;
     struct words request;
     const struct words *fill;
     int64_t maxmemory;
+    const struct words *make;
 } kinds[] = {
-    {"GET", {{"GET", "key:%"}}, &strings, NO_LIMIT},
-    {"SET", {{"SET", "key:%", BYTES_64}}, &strings, NO_LIMIT},
-    {"SET-maxmemory", {{"SET", "key:%", BYTES_64}}, &strings, FAR_LIMIT},
-    {"SET-EX", {{"SET", "key:%", BYTES_64, "EX", "1000"}}, &strings, NO_LIMIT},
-    {"EXPIRE", {{"EXPIRE", "key:%", "100000"}}, &strings, NO_LIMIT},
-    {"EXISTS", {{"EXISTS", "key:%"}}, &strings, NO_LIMIT},
-    {"MGET", {{"MGET", "key:%", "key:%", "key:%", "key:%", "key:%", "key:%", "key:%", "key:%", "key:%", "key:%"}}, &strings, NO_LIMIT},
-    {"INCR", {{"INCR", "count:%"}}, NULL, NO_LIMIT},
-    {"HGET", {{"HGET", "hey:%", "f3"}}, &small_hashes, NO_LIMIT},
-    {"HSET", {{"HSET", "hey:%", "f3", BYTES_16}}, &small_hashes, NO_LIMIT},
-    {"HSET-large", {{"HSET", "hash", "f:%", BYTES_16}}, &hash, NO_LIMIT},
-    {"SADD", {{"SADD", "set", "m:%"}}, &set, NO_LIMIT},
-    {"SISMEMBER", {{"SISMEMBER", "set", "m:%"}}, &set, NO_LIMIT},
-    {"ZADD", {{"ZADD", "zset", "#", "m:%"}}, &sorted_set, NO_LIMIT},
-    {"ZADD-fraction", {{"ZADD", "zset", "#.25", "m:%"}}, &sorted_set, NO_LIMIT},
-    {"ZSCORE", {{"ZSCORE", "zset", "m:%"}}, &sorted_set, NO_LIMIT},
-    {"RPUSH", {{"RPUSH", "list", "xxx"}}, &list, NO_LIMIT},
-    {"LMOVE", {{"LMOVE", "list", "list", "LEFT", "RIGHT"}}, &list, NO_LIMIT},
-    {"LRANGE", {{"LRANGE", "list", "0", "99"}}, &list, NO_LIMIT},
-    {"XADD", {{"XADD", "stream", "*", "f", "v"}}, NULL, NO_LIMIT},
-    {"JSON.SET", {{"JSON.SET", "doc:%", "$", DOCUMENT}}, &documents, NO_LIMIT},
-    {"JSON.GET", {{"JSON.GET", "doc:%"}}, &documents, NO_LIMIT},
-    {"JSON.GET-filter", {{"JSON.GET", "doc:%", "$.lines[?(@.price>15)].sku"}}, &documents, NO_LIMIT},
-    {"JSON.NUMINCRBY", {{"JSON.NUMINCRBY", "doc:%", "$.lines[1].price", "1"}}, &documents, NO_LIMIT},
-    {"EVAL", {{"EVAL", "return redis.call('INCR', KEYS[1])", "1", "count:%"}}, NULL, NO_LIMIT},
-    {"PUBLISH", {{"PUBLISH", "channel", "message"}}, NULL, NO_LIMIT},
-    {"PING", {{"PING"}}, NULL, NO_LIMIT},
+    {"GET", {{"GET", "key:%"}}, &strings, NO_LIMIT, NULL},
+    {"SET", {{"SET", "key:%", BYTES_64}}, &strings, NO_LIMIT, NULL},
+    {"SET-maxmemory", {{"SET", "key:%", BYTES_64}}, &strings, FAR_LIMIT, NULL},
+    {"SET-EX", {{"SET", "key:%", BYTES_64, "EX", "1000"}}, &strings, NO_LIMIT, NULL},
+    {"EXPIRE", {{"EXPIRE", "key:%", "100000"}}, &strings, NO_LIMIT, NULL},
+    {"EXISTS", {{"EXISTS", "key:%"}}, &strings, NO_LIMIT, NULL},
+    {"MGET", {{"MGET", "key:%", "key:%", "key:%", "key:%", "key:%", "key:%", "key:%", "key:%", "key:%", "key:%"}}, &strings, NO_LIMIT, NULL},
+    {"INCR", {{"INCR", "count:%"}}, NULL, NO_LIMIT, NULL},
+    {"HGET", {{"HGET", "hey:%", "f3"}}, &small_hashes, NO_LIMIT, NULL},
+    {"HSET", {{"HSET", "hey:%", "f3", BYTES_16}}, &small_hashes, NO_LIMIT, NULL},
+    {"HSET-large", {{"HSET", "hash", "f:%", BYTES_16}}, &hash, NO_LIMIT, NULL},
+    {"SADD", {{"SADD", "set", "m:%"}}, &set, NO_LIMIT, NULL},
+    {"SISMEMBER", {{"SISMEMBER", "set", "m:%"}}, &set, NO_LIMIT, NULL},
+    {"ZADD", {{"ZADD", "zset", "#", "m:%"}}, &sorted_set, NO_LIMIT, NULL},
+    {"ZADD-fraction", {{"ZADD", "zset", "#.25", "m:%"}}, &sorted_set, NO_LIMIT, NULL},
+    {"ZSCORE", {{"ZSCORE", "zset", "m:%"}}, &sorted_set, NO_LIMIT, NULL},
+    {"RPUSH", {{"RPUSH", "list", "xxx"}}, &list, NO_LIMIT, NULL},
+    {"LMOVE", {{"LMOVE", "list", "list", "LEFT", "RIGHT"}}, &list, NO_LIMIT, NULL},
+    {"LRANGE", {{"LRANGE", "list", "0", "99"}}, &list, NO_LIMIT, NULL},
+    {"XADD", {{"XADD", "stream", "*", "f", "v"}}, NULL, NO_LIMIT, NULL},
+    {"JSON.SET", {{"JSON.SET", "doc:%", "$", DOCUMENT}}, &documents, NO_LIMIT, NULL},
+    {"JSON.GET", {{"JSON.GET", "doc:%"}}, &documents, NO_LIMIT, NULL},
+    {"JSON.GET-filter", {{"JSON.GET", "doc:%", "$.lines[?(@.price>15)].sku"}}, &documents, NO_LIMIT, NULL},
+    {"JSON.NUMINCRBY", {{"JSON.NUMINCRBY", "doc:%", "$.lines[1].price", "1"}}, &documents, NO_LIMIT, NULL},
+    {"JSON.GET-member", {{"JSON.GET", "object", "$.m#"}}, &object, NO_LIMIT, NULL},
+    {"BF.ADD", {{"BF.ADD", "filter", "item:@"}}, NULL, NO_LIMIT, &filter},
+    {"CMS.INCRBY", {{"CMS.INCRBY", "sketch", "item:%", "1"}}, NULL, NO_LIMIT, &sketch},
+    {"TOPK.ADD", {{"TOPK.ADD", "top", "item:%"}}, NULL, NO_LIMIT, &top},
+    {"TDIGEST.ADD", {{"TDIGEST.ADD", "digest", "#.37"}}, NULL, NO_LIMIT, &digest},
+    {"TDIGEST.QUANTILE", {{"TDIGEST.QUANTILE", "digest", "0.9"}}, &observations, NO_LIMIT, &digest},
+    {"EVAL", {{"EVAL", "return redis.call('INCR', KEYS[1])", "1", "count:%"}}, NULL, NO_LIMIT, NULL},
+    {"PUBLISH", {{"PUBLISH", "channel", "message"}}, NULL, NO_LIMIT, NULL},
+    {"PING", {{"PING"}}, NULL, NO_LIMIT, NULL},
 };
 #define KINDS (sizeof kinds / sizeof kinds[0])
 
@@ -125,14 +136,15 @@ asks_for_slots(const struct kind *k)
 static void
 add_request(struct buf *in, const struct words *w, unsigned keys, const unsigned *next)
 {
+    static unsigned serial;
     int n = 0;
     while (n < WORDS_MAX && w->word[n])
         n++;
     buf_printf(in, "*%d\r\n", n);
     for (int i = 0; i < n; i++) {
         char text[128];
-        size_t at = strcspn(w->word[i], "%#"), len = strlen(w->word[i]);
-        unsigned number = next ? *next : (unsigned)random_below(keys);
+        size_t at = strcspn(w->word[i], "%#@"), len = strlen(w->word[i]);
+        unsigned number = w->word[i][at] == '@' ? serial++ : next ? *next : (unsigned)random_below(keys);
         if (at == len)
             snprintf(text, sizeof text, "%s", w->word[i]);
         else
@@ -167,6 +179,20 @@ static __attribute__((noipa)) void
 run_batch(struct session *s, struct resp_parser *p, struct buf *in, struct buf *out)
 {
     fill_batch(s, p, in, out);
+}
+
+/* Runs one request. Its reply is an error if an earlier kind has made the same key. */
+static void
+make(struct session *s, const struct words *w)
+{
+    struct resp_parser p;
+    struct buf in = {0}, out = {0};
+    resp_parser_init(&p);
+    add_request(&in, w, 1, NULL);
+    fill_batch(s, &p, &in, &out);
+    buf_destroy(&in);
+    buf_destroy(&out);
+    resp_parser_destroy(&p);
 }
 
 /* One round; `fill`: instead a request for each number below keys. Nanoseconds a request. */
@@ -257,6 +283,8 @@ main(int argc, char **argv)
         found++;
         if (cluster && asks_for_slots(k))
             continue;
+        if (k->make)
+            make(&s, k->make);
         if (k->fill && k->fill != filled)
             measure(&s, k->fill, keys, true);
         filled = k->fill ? k->fill : filled;

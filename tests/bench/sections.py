@@ -17,6 +17,7 @@ import eviction
 import filled
 import instructions
 import long
+import newer_types
 import observed
 import own_cores
 import replication
@@ -425,6 +426,7 @@ SECTIONS = [
     Section("vectors", "Searches in vector sets, at equal recall", vectors.run),
     Section("vector-sizes", "Commands on a vector set of any size", vector_sizes.run),
     Section("documents", "CPU per command on JSON documents and sketches", documents.run),
+    Section("newer-types", "JSON documents and sketches beside another server", newer_types.run),
     Section("together", "Transactions, waiting clients, subscribers", together.together),
     Section("scripts", "CPU per EVALSHA", scripts.run),
     Section("redis-benchmark", "Plain redis-benchmark", values.redis_benchmark),

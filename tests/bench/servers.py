@@ -96,6 +96,15 @@ def cpu_s(server):
     return ticks / os.sysconf("SC_CLK_TCK")
 
 
+def spent_ns(server):
+    """Processor time of a server's living processes, more exactly than cpu_s."""
+    total = 0
+    for pid in server.processes():
+        with open("/proc/%d/schedstat" % pid, encoding="ascii") as f:
+            total += int(f.read().split()[0])
+    return total
+
+
 def load(server, *options, urgent=False):
     """Runs kvstash-benchmark on core 1; its results, one dict each. urgent: with precedence there, if that is allowed, because
     what else runs on the generator's core would count as the server's latency."""

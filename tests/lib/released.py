@@ -8,11 +8,13 @@ BUILD_S = 4800  # scripts/test has the compiler give way to all other tests
 NO_HISTORY = 3  # exit status of scripts/released
 
 
-def program(commit, name="kvstash"):
+def program(commit, name="kvstash", tuned=False):
     """The path of kvstash or kvstash-sentinel as released with this commit. The first call builds
-    them, which takes a minute. Raises harness.Skip in a tree without that history."""
+    them, which takes a minute; `tuned`, for measurements, takes several. Raises harness.Skip in a
+    tree without that history."""
     script = os.path.join(harness.TOP, "scripts", "released")
-    done = subprocess.run([script, commit], stdout=subprocess.PIPE, text=True, timeout=BUILD_S)
+    done = subprocess.run([script, *["--tuned"] * tuned, commit], stdout=subprocess.PIPE, text=True,
+                          timeout=BUILD_S)
     if done.returncode == NO_HISTORY:
         raise harness.Skip("no history here that has the released version %s" % commit)
     done.check_returncode()
