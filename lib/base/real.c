@@ -1,6 +1,7 @@
 /* real.c - floating-point numbers as text (contract in real.h).
  *
- * Most scores are whole numbers, whose digits need no arithmetic on fractions.
+ * Most scores are whole numbers, whose digits need no arithmetic on fractions. Most other numbers
+ * are of a size at which 128-bit integers give their digits exactly, ten times as fast as printf.
  */
 #include "lib/base/real.h"
 
@@ -17,51 +18,69 @@
 #define WHOLE_MAX 1e17                   /* "%.17g" writes an exponent from here on */
 #define PACKED_MAX 4611686018427387904.0 /* 2^62 */
 #define TEXT_MAX 5120u                   /* longer texts are no numbers */
-#define PLAIN_MAX 18u                    /* characters whose digits have room in 64 bits */
+#define PLAIN_MAX 19u                    /* characters whose digits have room in 64 bits */
 #define EXACT_MAX (1ull << 53)           /* a double holds each whole number up to this one */
 
-size_t
-real_write(double v, char text[REAL_CHARS])
+#define DIGITS_MAX 17   /* so many tell any two numbers apart, */
+#define DIGITS_SURE 15  /* and of so many none is lost */
+#define USUAL_MIN 1e-10 /* numbers from here on, */
+#define USUAL_MAX 1e15  /* and below this one, have their digits from `round_usual` */
+#define PLAIN_MIN 1e-4  /* "%.17g" writes an exponent below this */
+#define FRACTION_BITS 52
+
+/* ---- digits without printf ---- */
+
+/* A number of n digits, of which the first one counts 10^power. */
+struct rounded {
+    uint64_t digits;
+    int power;
+    bool reads_back; /* as the same double */
+};
+
+static uint64_t
+power_of_5(int k)
 {
-    _Static_assert(REAL_CHARS >= DECIMAL_DIGITS, "an integer's digits have room");
-    if (fabs(v) < WHOLE_MAX && v == (double)(int64_t)v && !(v == 0 && signbit(v)))
-        return decimal_write((int64_t)v, text);
-    int n = snprintf(text, REAL_CHARS, "%.17g", v);
-    xassert(n > 0 && n < (int)REAL_CHARS);
-    return (size_t)n;
+    static const uint64_t low[] = {1, 5, 25, 125, 625, 3125, 15625, 78125};
+    static const uint64_t high[] = {1, 390625, 152587890625, 59604644775390625};
+    xassert(k >= 0 && k <= 27); /* 5^27 < 2^63 */
+    return low[k % 8] * high[k / 8];
 }
 
-size_t
-real_write_packed(double v, char text[REAL_CHARS])
+/* Rounds a usual number to n digits, DIGITS_SURE at least, with ties to even as printf does.
+ * For v = m * 2^e the digits are v * 10^k = m * 5^k / 2^-(e + k), and that product is exact. */
+static struct rounded
+round_usual(double v, int n)
 {
-    if (fabs(v) <= PACKED_MAX && v == (double)(int64_t)v)
-        return decimal_write((int64_t)v, text);
-    return real_write(v, text);
+    const uint64_t one = 1ull << FRACTION_BITS, limit = power_of_5(n) << n;
+    uint64_t bits;
+    memcpy(&bits, &v, sizeof bits);
+    int binary = (int)(bits >> FRACTION_BITS) - 1023;
+    uint64_t m = one | bits % one;
+    /* 1233 / 4096 is log10(2). The result is right, or one too low. */
+    for (int power = (binary * 1233) >> 12;; power++) {
+        int k = n - 1 - power, shift = FRACTION_BITS - binary - k;
+        unsigned __int128 exact = (unsigned __int128)m * power_of_5(k);
+        uint64_t digits = (uint64_t)(exact >> shift);
+        if (digits >= limit)
+            continue;
+        unsigned __int128 unit = (unsigned __int128)1 << shift, rest = exact & (unit - 1);
+        bool up = 2 * rest + digits % 2 > unit;
+        /* The next double is 5^k away; below a power of two, half as far. */
+        bool reads_back = (up ? unit - rest : rest) * (!up && m == one ? 4 : 2) < power_of_5(k);
+        return digits + up == limit ? (struct rounded){limit / 10, power + 1, reads_back}
+                                    : (struct rounded){digits + up, power, reads_back};
+    }
 }
 
-/* ---- the fewest digits ---- */
-
-#define DIGITS_MAX 17      /* so many tell any two numbers apart, */
-#define DIGITS_SURE 15     /* and of so many none is lost */
-#define ZEROS_BEHIND_MAX 7 /* behind the digits of a whole number, before it gets an exponent */
-#define PLACES_MAX 6       /* behind the point, likewise; beyond that only from 0.0001 on */
-#define EXPONENT_PLAIN_MAX 4
-
-int
-real_digits(double v, char digits[REAL_DIGITS], int *power)
+/* Writes the digits without the zeros at their end, and returns how many. */
+static int
+write_digits(struct rounded r, char digits[REAL_DIGITS])
 {
-    char text[REAL_CHARS];
-    xassert(isfinite(v)); /* others have no digits */
-    int n = isnormal(v) ? DIGITS_SURE : 1;
-    do
-        snprintf(text, sizeof text, "%.*e", n - 1, v);
-    while (strtod(text, NULL) != v && ++n <= DIGITS_MAX);
-    n = n > DIGITS_MAX ? DIGITS_MAX : n;
-    digits[0] = text[0];
-    memcpy(digits + 1, text + 2, (size_t)n - 1);
-    *power = (int)strtol(strchr(text, 'e') + 1, NULL, 10);
-    while (n > 1 && digits[n - 1] == '0')
+    char text[DECIMAL_DIGITS];
+    int n = (int)decimal_write((int64_t)r.digits, text);
+    while (text[n - 1] == '0')
         n--;
+    memcpy(digits, text, (size_t)n);
     return n;
 }
 
@@ -79,6 +98,74 @@ put_zeros(char *to, int n)
     return to + n;
 }
 
+/* Writes n digits of which some stand behind the point. */
+static char *
+put_fraction(char *to, const char *digits, int n, int power)
+{
+    if (power < 0)
+        return put(put_zeros(put(to, "0.", 2), -power - 1), digits, n);
+    to = put(put(to, digits, power + 1), ".", 1);
+    return put(to, digits + power + 1, n - power - 1);
+}
+
+/* ---- all digits ---- */
+
+size_t
+real_write(double v, char text[REAL_CHARS])
+{
+    _Static_assert(REAL_CHARS >= DECIMAL_DIGITS, "an integer's digits have room");
+    if (fabs(v) < WHOLE_MAX && v == (double)(int64_t)v && !(v == 0 && signbit(v)))
+        return decimal_write((int64_t)v, text);
+    if (fabs(v) >= PLAIN_MIN && fabs(v) < USUAL_MAX) {
+        char digits[REAL_DIGITS];
+        struct rounded r = round_usual(fabs(v), DIGITS_MAX);
+        int count = write_digits(r, digits);
+        return (size_t)(put_fraction(put(text, "-", v < 0), digits, count, r.power) - text);
+    }
+    int n = snprintf(text, REAL_CHARS, "%.17g", v);
+    xassert(n > 0 && n < (int)REAL_CHARS);
+    return (size_t)n;
+}
+
+size_t
+real_write_packed(double v, char text[REAL_CHARS])
+{
+    if (fabs(v) <= PACKED_MAX && v == (double)(int64_t)v)
+        return decimal_write((int64_t)v, text);
+    return real_write(v, text);
+}
+
+/* ---- the fewest digits ---- */
+
+#define ZEROS_BEHIND_MAX 7 /* behind the digits of a whole number, before it gets an exponent */
+#define PLACES_MAX 6       /* behind the point, likewise; beyond that only from 0.0001 on */
+#define EXPONENT_PLAIN_MAX 4
+
+int
+real_digits(double v, char digits[REAL_DIGITS], int *power)
+{
+    char text[REAL_CHARS];
+    xassert(isfinite(v)); /* others have no digits */
+    int n = isnormal(v) ? DIGITS_SURE : 1;
+    if (v >= USUAL_MIN && v < USUAL_MAX) {
+        struct rounded r = round_usual(v, n);
+        while (!r.reads_back && n < DIGITS_MAX)
+            r = round_usual(v, ++n);
+        *power = r.power;
+        return write_digits(r, digits);
+    }
+    do
+        snprintf(text, sizeof text, "%.*e", n - 1, v);
+    while (strtod(text, NULL) != v && ++n <= DIGITS_MAX);
+    n = n > DIGITS_MAX ? DIGITS_MAX : n;
+    digits[0] = text[0];
+    memcpy(digits + 1, text + 2, (size_t)n - 1);
+    *power = (int)strtol(strchr(text, 'e') + 1, NULL, 10);
+    while (n > 1 && digits[n - 1] == '0')
+        n--;
+    return n;
+}
+
 size_t
 real_write_short(double v, char text[REAL_CHARS])
 {
@@ -94,13 +181,7 @@ real_write_short(double v, char text[REAL_CHARS])
     if (last >= 0 && power < n + ZEROS_BEHIND_MAX) { /* a whole number */
         to = put_zeros(put(to, digits, n), last);
     } else if (last < 0 && (last >= -PLACES_MAX || abs(power) < EXPONENT_PLAIN_MAX)) {
-        if (power < 0) {
-            to = put_zeros(put(to, "0.", 2), -power - 1);
-            to = put(to, digits, n);
-        } else {
-            to = put(put(to, digits, power + 1), ".", 1);
-            to = put(to, digits + power + 1, n - power - 1);
-        }
+        to = put_fraction(to, digits, n, power);
     } else {
         to = put(to, digits, 1);
         if (n > 1)
@@ -125,16 +206,29 @@ parse(const char *bytes, size_t n, size_t *end)
     return v;
 }
 
-/* Digits with a point or without one. The double of the digits is exact, and so is the power of ten, so the division rounds
- * once, as strtod does. */
+/* digits / 10^places, rounded once, as strtod does. If a double holds the digits, a division does
+ * that, because the power is exact too. Else integers give 63 bits of the quotient or 64, of which
+ * the last one says whether more follow. */
+static double
+divide_exactly(uint64_t digits, int places)
+{
+    uint64_t five = power_of_5(places);
+    if (digits <= EXACT_MAX)
+        return (double)digits / (double)(five << places);
+    int shift = __builtin_clzll(digits) + 63 - __builtin_clzll(five);
+    unsigned __int128 wide = (unsigned __int128)digits << shift;
+    uint64_t quotient = (uint64_t)(wide / five);
+    bool is_exact = (uint64_t)wide == quotient * five;
+    return ldexp((double)(quotient | !is_exact), -shift - places);
+}
+
+/* Digits with a point or without one. */
 static bool
 read_plain(const char *bytes, size_t n, double *v)
 {
-    static const double powers[] = {1, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9, 1e10, 1e11,
-        1e12, 1e13, 1e14, 1e15, 1e16, 1e17};
     size_t first = n > 0 && bytes[0] == '-', point = n;
     uint64_t digits = 0;
-    if (n > PLAIN_MAX)
+    if (n - first > PLAIN_MAX)
         return false;
     for (size_t i = first; i < n; i++) {
         unsigned digit = (unsigned char)bytes[i] - (unsigned)'0';
@@ -146,9 +240,9 @@ read_plain(const char *bytes, size_t n, double *v)
             return false;
     }
     size_t behind = point < n ? n - point - 1 : 0;
-    if (digits > EXACT_MAX || n - first == (point < n))
+    if (n - first == (point < n))
         return false;
-    *v = (double)digits / powers[behind];
+    *v = divide_exactly(digits, (int)behind);
     *v = first ? -*v : *v;
     return true;
 }

@@ -68,6 +68,53 @@ Test(real, random_numbers)
     }
 }
 
+/* The digits that printf and strtod find. */
+static void
+expect_fewest_digits(double v)
+{
+    char printed[64], digits[REAL_DIGITS];
+    int power, places = 14;
+    do
+        snprintf(printed, sizeof printed, "%.*e", places++, v);
+    while (strtod(printed, NULL) != v);
+    char *end = strchr(printed, 'e');
+    int n = real_digits(v, digits, &power);
+    cr_assert_eq(power, strtol(end + 1, NULL, 10), "%s", printed);
+    while (end[-1] == '0')
+        end--;
+    printed[1] = printed[0];
+    cr_assert(n == end - printed - 1 && memcmp(digits, printed + 1, (size_t)n) == 0, "%.17g", v);
+}
+
+static void
+expect_all_forms(double v)
+{
+    char printed[64];
+    snprintf(printed, sizeof printed, "%.17g", -v);
+    expect_text(-v, printed);
+    expect_fewest_digits(v);
+}
+
+/* Numbers of usual sizes get their digits without printf: at the powers of two and ten and beside
+ * them, with few bits (which make ties), with few digits, and with all. */
+Test(real, usual_numbers)
+{
+    struct rand r = {{5, 6}};
+    for (int power = -40; power < 55; power++) {
+        const double edges[] = {ldexp(1, power), pow(10, floor(power / 3.0))};
+        for (int i = 0; i < 2; i++) {
+            expect_all_forms(edges[i]);
+            expect_all_forms(nextafter(edges[i], 0));
+            expect_all_forms(nextafter(edges[i], INFINITY));
+        }
+    }
+    for (unsigned i = 0; i < 20000; i++) {
+        double whole = (double)(rand_next(&r) >> (11 + rand_next(&r) % 50) | 1);
+        expect_all_forms(ldexp(whole, -(int)(rand_next(&r) % 70)));
+        expect_all_forms(whole / pow(10, (double)(rand_next(&r) % 20)));
+    }
+}
+
 static bool
 reads(const char *text, double expected)
 {
@@ -98,15 +145,17 @@ Test(real, plain_texts)
 {
     static const char *const texts[] = {"-0.0", "5.", ".5", "-.5", "0.1", "00.10",
         "9007199254740992.0", "9007199254740993.0", "1.2.3", ".", "-.", "-", "1-", "--1", "",
-        " 1.5", "1.5 ", "1e3", "0x1.8", "123456789.123456789"};
+        " 1.5", "1.5 ", "1e3", "0x1.8", "123456789.123456789", "9007199254740995.0",
+        "9007199254740993.01", "4503599627370496.5", "4503599627370497.5", "9999999999999999999",
+        ".999999999999999999", "-9223372036854775809", "18446744073709551617"};
     struct rand r = {{3, 4}};
     char text[64];
     for (unsigned i = 0; i < 200000; i++) {
         if (i < sizeof texts / sizeof texts[0])
             snprintf(text, sizeof text, "%s", texts[i]);
         else
-            snprintf(text, sizeof text, "%s%.*f", i % 2 ? "-" : "", (int)(rand_next(&r) % 12),
-                (double)(rand_next(&r) >> (10 + rand_next(&r) % 54)) / (1 << rand_next(&r) % 20));
+            snprintf(text, sizeof text, "%s%.*f", i % 2 ? "-" : "", (int)(rand_next(&r) % 19),
+                ldexp((double)(rand_next(&r) >> rand_next(&r) % 64), -(int)(rand_next(&r) % 64)));
         char *end;
         double v = 0, expected = strtod(text, &end);
         bool is_number = text[0] != '\0' && text[0] != ' ' && *end == '\0';
