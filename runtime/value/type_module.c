@@ -79,6 +79,13 @@ type_module_give_view(struct type_sink *to, const struct string_view *v)
 bool
 type_module_save_piece(void *raw, const struct rdb_piece *p)
 {
+    return type_module_save_watched(raw, p, NULL);
+}
+
+bool
+type_module_save_watched(
+    struct buf *raw, const struct rdb_piece *p, const struct shm_region *region)
+{
     float narrow = (float)p->score;
     type_save_length(raw, p->part);
     switch (p->part) {
@@ -95,7 +102,7 @@ type_module_save_piece(void *raw, const struct rdb_piece *p)
         type_save_bytes(raw, &p->score, sizeof p->score);
         break;
     case RDB_MODULE_STRING:
-        type_save_string(raw, rdb_string_bytes(&p->value), p->value.len);
+        type_save_string_watched(raw, rdb_string_bytes(&p->value), p->value.len, region);
         break;
     }
     return !buf_failed(raw);

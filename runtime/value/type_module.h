@@ -53,6 +53,9 @@ bool type_module_give_view(struct type_sink *to, const struct string_view *v);
 
 /* An rdb_value_fn that appends pieces to a struct buf, in the form of type_save.h. */
 bool type_module_save_piece(void *raw, const struct rdb_piece *p);
+/* type_module_save_piece in a worker: it reports progress in the region while it copies a string. */
+bool type_module_save_watched(
+    struct buf *raw, const struct rdb_piece *p, const struct shm_region *region);
 /* The same, written at once: to a struct buf that is a file's. */
 bool type_module_write_piece(void *out, const struct rdb_piece *p);
 

@@ -42,11 +42,31 @@ type_save_bytes(struct buf *raw, const void *bytes, size_t n)
     buf_append(raw, bytes, n);
 }
 
+/* Hundreds of megabytes into fresh pages take seconds, so this reports progress, if there is a region. */
+static void
+append_watched(struct buf *to, const char *bytes, size_t n, const struct shm_region *region)
+{
+    if (region && n > PIECE_BYTES && buf_reserve(to, n)) {
+        for (; n > PIECE_BYTES; n -= PIECE_BYTES, bytes += PIECE_BYTES) {
+            buf_append(to, bytes, PIECE_BYTES);
+            shm_region_progress(region);
+        }
+    }
+    buf_append(to, bytes, n);
+}
+
 void
 type_save_string(struct buf *raw, const char *bytes, size_t n)
 {
+    type_save_string_watched(raw, bytes, n, NULL);
+}
+
+void
+type_save_string_watched(
+    struct buf *raw, const char *bytes, size_t n, const struct shm_region *region)
+{
     add_part(raw, PART_STRING, n);
-    buf_append(raw, bytes, n);
+    append_watched(raw, bytes, n, region);
 }
 
 size_t
@@ -110,10 +130,12 @@ write_string(struct buf *out, const char *bytes, size_t n, enum rdb_compress com
 {
     if (region)
         shm_region_progress(region);
-    if (!region || compress == RDB_PLAIN || n <= WHOLE_BYTES_MAX)
+    if (!region || n <= WHOLE_BYTES_MAX) {
         rdb_out_string(out, bytes, n, compress);
-    else if (!write_in_pieces(out, bytes, n, region))
-        rdb_out_string(out, bytes, n, RDB_PLAIN);
+    } else if (compress == RDB_PLAIN || !write_in_pieces(out, bytes, n, region)) {
+        rdb_out_length(out, n);
+        append_watched(out, bytes, n, region);
+    }
 }
 
 void
@@ -156,16 +178,7 @@ struct saver {
 static void
 put(struct saver *s, const struct rdb_string *string)
 {
-    const char *bytes = rdb_string_bytes(string);
-    size_t n = string->len;
-    add_part(s->raw, PART_STRING, n);
-    if (n > PIECE_BYTES && !buf_reserve(s->raw, n))
-        return;
-    for (; n > PIECE_BYTES; n -= PIECE_BYTES, bytes += PIECE_BYTES) {
-        buf_append(s->raw, bytes, PIECE_BYTES);
-        shm_region_progress(s->region);
-    }
-    buf_append(s->raw, bytes, n);
+    type_save_string_watched(s->raw, rdb_string_bytes(string), string->len, s->region);
 }
 
 static void
@@ -330,7 +343,7 @@ static bool
 put_part(void *arg, const struct rdb_piece *p)
 {
     const struct saver *s = arg;
-    return type_module_save_piece(s->raw, p);
+    return type_module_save_watched(s->raw, p, s->region);
 }
 
 /* ---- hashes whose fields expire ---- */

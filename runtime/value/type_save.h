@@ -35,6 +35,9 @@ void type_save_part(struct buf *raw, const struct type_at *v, uint64_t *place);
 
 void type_save_bytes(struct buf *raw, const void *bytes, size_t n);
 void type_save_string(struct buf *raw, const char *bytes, size_t n);
+/* The same for a string that may be long: it reports progress in the region, unless that is NULL. */
+void type_save_string_watched(
+    struct buf *raw, const char *bytes, size_t n, const struct shm_region *region);
 void type_save_view(struct buf *raw, const struct string_view *v);
 /* A length or count. Returns its place, for type_save_set_length, if it is known only later. */
 size_t type_save_length(struct buf *raw, uint64_t n);

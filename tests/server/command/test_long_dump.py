@@ -41,12 +41,23 @@ def check_copy(c):
     assert c.command("EVAL", "return #redis.call('DUMP', KEYS[1])", 1, "holes") < 10 * MB
 
 
+def check_sketch(c):
+    """A table of a sketch is one string too, which is copied also where nothing is compressed."""
+    assert c.command("CMS.INITBYDIM", "sketch", 25 * MB, 3) == "OK"
+    assert c.command("EVAL", "return #redis.call('DUMP', KEYS[1])", 1, "sketch") < 10 * MB
+    c.command("CONFIG", "SET", "rdbcompression", "no")
+    assert c.command("SET", "string", TEXT * 17) == "OK"
+    assert c.command("RESTORE", "copy", 0, c.command("DUMP", "string"), "REPLACE") == "OK"
+    assert c.command("GET", "copy") == TEXT * 17
+
+
 def main():
     with harness.Kvstash("--worker-timeout", str(TIMEOUT_MS), region_size=512 * MB) as server, \
             server.connect(timeout=120) as c:
         check_pieces(c)
         check_progress(c)
         check_copy(c)
+        check_sketch(c)
         assert b"process_restarts:0" in c.command("INFO", "stats")
 
 
