@@ -100,6 +100,54 @@ type_flat_write(struct type_at *v, size_t at, const void *bytes, size_t n)
     return true;
 }
 
+/* ---- cells ----------------------------------------------------------------------------------- */
+
+void
+type_flat_open(struct type_flat_cells *f, const struct type_at *v)
+{
+    f->at = (struct type_at *)(uintptr_t)v;
+    f->leaves_known = 0;
+    f->is_shared = false;
+    type_string_view(&f->value, v->region, v->entry);
+    if (!f->value.region || f->value.len <= SHM_BLOB_LEAF || !f->value.blob.root)
+        return;
+    const struct shm_index_sh *root = shm_at(v->region, f->value.blob.root);
+    f->is_shared = root->keep != 0;
+    f->leaves = root->child;
+    f->leaves_known = root->level == 1 ? shm_index_room(v->region, root) : 0;
+}
+
+/* Where n bytes may be overwritten after a note. NULL: they need a new block, or lie in two. */
+static char *
+writable_place(const struct type_flat_cells *f, size_t at, size_t n)
+{
+    size_t leaf = at / SHM_BLOB_LEAF, run;
+    if (!f->value.region)
+        return shm_entry_value(f->at->entry) + at;
+    if (f->is_shared || at % SHM_BLOB_LEAF + n > SHM_BLOB_LEAF)
+        return NULL;
+    if (leaf < f->leaves_known && f->leaves[leaf])
+        return (char *)shm_at(f->at->region, f->leaves[leaf]) + at % SHM_BLOB_LEAF;
+    return (char *)(uintptr_t)shm_blob_at(f->at->region, &f->value.blob, at, &run);
+}
+
+bool
+type_flat_set(struct type_flat_cells *f, size_t at, const void *bytes, size_t n)
+{
+    xassert(at <= f->value.len && n <= f->value.len - at);
+    char *to = n > 0 ? writable_place(f, at, n) : NULL;
+    if (!to) {
+        bool ok = type_flat_write(f->at, at, bytes, n);
+        if (ok)
+            type_flat_open(f, f->at);
+        return ok;
+    }
+    if (!(f->value.region ? shm_tx_note : shm_tx_note_value)(f->at->tx, to, n))
+        return false;
+    memcpy(to, bytes, n);
+    return true;
+}
+
 /* ---- out ------------------------------------------------------------------------------------- */
 
 /* The section's bytes as one string. */

@@ -18,6 +18,7 @@
 #define KVSTASH_TYPES_TYPE_FLAT_H
 
 #include "runtime/value/type_row.h"
+#include "shm/shm_blob.h"
 
 /* The encodings of a row whose values are flat. */
 #define TYPE_FLAT_ENCODINGS                                                                        \
@@ -34,6 +35,38 @@ bool type_flat_add(struct type_at *v, const char head[TYPE_FLAT_HEAD], const cha
 bool type_flat_resize(struct type_at *v, size_t len);
 /* Overwrites n bytes at `at`; the value's length stays. */
 bool type_flat_write(struct type_at *v, size_t at, const void *bytes, size_t n);
+
+/* ---- cells: single counters and bits, of which a command touches a few in many places ----
+ *
+ *     struct type_flat_cells f;
+ *     type_flat_open(&f, v);
+ *     memcpy(&count, type_flat_cell(&f, at), sizeof count);
+ *     type_flat_set(&f, at, &count, sizeof count)
+ *
+ * Open it again after any other change of the value.
+ */
+struct type_flat_cells {
+    struct type_at *at;
+    struct string_view value;
+    const uint64_t *leaves; /* offsets of a blob's first leaves; 0: a hole */
+    size_t leaves_known;
+    bool is_shared; /* a snapshot may still need the leaves as they are */
+};
+
+/* There is a value. Only a caller that may change it calls type_flat_set. */
+void type_flat_open(struct type_flat_cells *f, const struct type_at *v);
+/* Where a cell lies, until the next change. Its size is a power of two of at most 64, and `at` is a
+ * multiple of that, so it lies in one piece. */
+static inline const char *
+type_flat_cell(const struct type_flat_cells *f, size_t at)
+{
+    size_t leaf = at / SHM_BLOB_LEAF, n;
+    if (leaf < f->leaves_known && f->leaves[leaf])
+        return (const char *)shm_at(f->at->region, f->leaves[leaf]) + at % SHM_BLOB_LEAF;
+    return type_string_piece(&f->value, at, &n);
+}
+/* type_flat_write for a few bytes, which keeps f current. */
+bool type_flat_set(struct type_flat_cells *f, size_t at, const void *bytes, size_t n);
 
 /* The row's `length`: a sketch is one element, whatever it has counted. */
 uint64_t type_flat_length(const struct type_at *v);

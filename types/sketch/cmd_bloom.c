@@ -51,7 +51,9 @@ make(struct cmd *c, struct type_at *v, const struct reserve *r)
     int64_t growth = r->fixed && r->growth > 0 ? usual(c).growth : r->growth;
     if (type_bloom_fits((uint64_t)r->capacity, r->error, !r->fixed))
         return type_bloom_make(v, (uint64_t)r->capacity, r->error, (uint32_t)growth, !r->fixed);
-    cmd_error(c, "ERR Insufficient memory to create filter");
+    cmd_error(c,
+        "ERR Insufficient memory to create filter: a filter has at most 512 MiB; lower the "
+        "capacity, raise the error rate, or spread the items over several keys");
     return false;
 }
 
@@ -197,10 +199,12 @@ add_one(struct cmd *c, struct type_at *v, int i, bool in_list, uint64_t *added)
     return true;
 }
 
-/* The arguments from `first` on. r: what a missing filter is made for; NULL: it is an error. */
+/* The arguments from `first` on. With `create` a missing filter is made, for `asked`, or if that is
+ * NULL, as the parameters say. */
 static void
-add_items(struct cmd *c, int first, const struct reserve *r, bool is_list)
+add_items(struct cmd *c, int first, bool create, const struct reserve *asked, bool is_list)
 {
+    struct reserve r = {0};
     struct key_ref ref;
     struct type_at v;
     struct resp_deferred list = {0};
@@ -208,11 +212,13 @@ add_items(struct cmd *c, int first, const struct reserve *r, bool is_list)
     if (!keyspace_open(c, 0, SHM_TYPE_BLOOM, true, &ref, &v))
         return;
     bool fresh = !v.entry;
-    if (fresh && !r) {
+    if (fresh && !create) {
         cmd_error(c, "ERR not found");
         return;
     }
-    if (fresh && !make(c, &v, r))
+    if (fresh) /* reading the parameters takes as long as adding an item */
+        r = asked ? *asked : usual(c);
+    if (fresh && !make(c, &v, &r))
         return;
     if (is_list)
         list = resp_out_deferred_begin(c->out);
@@ -227,7 +233,7 @@ add_items(struct cmd *c, int first, const struct reserve *r, bool is_list)
         return;
     keyspace_changed(c, &ref, KEYSPACE_MODULE, NULL, added ? added : 1);
     if (fresh) {
-        log_reserve(c, r);
+        log_reserve(c, &r);
         cmd_effect(c, c->argc, (const struct shm_effect_arg *)(const void *)c->argv);
     }
 }
@@ -235,15 +241,13 @@ add_items(struct cmd *c, int first, const struct reserve *r, bool is_list)
 void
 cmd_bf_add(struct cmd *c)
 {
-    struct reserve r = usual(c);
-    add_items(c, 2, &r, false);
+    add_items(c, 2, true, NULL, false);
 }
 
 void
 cmd_bf_madd(struct cmd *c)
 {
-    struct reserve r = usual(c);
-    add_items(c, 2, &r, true);
+    add_items(c, 2, true, NULL, true);
 }
 
 /* ---- BF.INSERT ------------------------------------------------------------------------------- */
@@ -315,7 +319,7 @@ cmd_bf_insert(struct cmd *c)
     struct reserve r = usual(c);
     int first = read_insert(c, &r, &create);
     if (first)
-        add_items(c, first, create ? &r : NULL, true);
+        add_items(c, first, create, &r, true);
 }
 
 /* ---- questions ------------------------------------------------------------------------------- */

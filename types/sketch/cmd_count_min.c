@@ -60,7 +60,9 @@ make(struct cmd *c, struct key_ref *ref, uint64_t width, uint64_t depth)
         return;
     }
     if (!type_count_min_fits(width, depth)) {
-        cmd_error(c, "CMS: Insufficient memory to create the key");
+        cmd_error(c,
+            "CMS: Insufficient memory to create the key: a sketch has at most 512 MiB; lower the "
+            "width or the depth");
         return;
     }
     keyspace_value(c, ref, SHM_TYPE_COUNT_MIN, &v);

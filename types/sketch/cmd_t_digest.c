@@ -19,6 +19,7 @@
 #define SORTED_PER_STEP 4u /* centroids */
 #define WALKED_PER_STEP 256u
 #define KEPT_MAX (64u << 10) /* bytes of a value whose merged copy is kept */
+#define FEW_NUMBERS 16       /* that need no allocation */
 #define MEMORY_HEAD 8        /* what RedisBloom counts besides the centroids */
 
 static void
@@ -179,20 +180,29 @@ read_numbers(struct cmd *c, const char *what, double *numbers)
     return true;
 }
 
-/* Room for two numbers for each argument from 2 on. NULL: private memory is short. */
+/* Room for two numbers for each argument; free_numbers ends it. NULL: private memory is short. */
 static double *
-room_for_numbers(struct cmd *c)
+room_for_numbers(struct cmd *c, double few[FEW_NUMBERS])
 {
+    if (c->argc <= FEW_NUMBERS / 2)
+        return few;
     double *numbers = calloc((size_t)c->argc, 2 * sizeof *numbers);
     c->out->buf->failed |= !numbers;
     return numbers;
 }
 
+static void
+free_numbers(double *numbers, const double few[FEW_NUMBERS])
+{
+    if (numbers != few)
+        free(numbers);
+}
+
 static bool
 are_finite(struct cmd *c, const double *numbers)
 {
-    for (int i = 0; i < c->argc - 2; i++)
-        if (!isfinite(numbers[i])) {
+    for (int i = 2; i < c->argc; i++)
+        if (!isfinite(numbers[i - 2])) {
             cmd_error(c, "ERR T-Digest: val parameter needs to be a finite number");
             return false;
         }
@@ -211,13 +221,13 @@ cmd_tdigest_add(struct cmd *c)
     bool merges = (uint64_t)head.merged + head.fresh + (uint64_t)c->argc - 2 >= head.room;
     if (merges && !count_merge(c, &head))
         return;
-    double *numbers = room_for_numbers(c);
+    double few[FEW_NUMBERS] = {0}, *numbers = room_for_numbers(c, few);
     if (numbers && read_numbers(c, "val parameter", numbers) && are_finite(c, numbers)) {
         added = type_t_digest_add(&v, numbers, (size_t)c->argc - 2);
         if (added == T_DIGEST_OVERFLOW)
             error_overflow(c);
     }
-    free(numbers);
+    free_numbers(numbers, few);
     if (added != T_DIGEST_ADDED)
         return;
     keyspace_changed(c, &ref, KEYSPACE_MODULE, NULL, 1);
@@ -431,7 +441,8 @@ reply_each(struct cmd *c, const char *what, judge_fn *judge, answer_fn *answer, 
     size_t n = (size_t)c->argc - 2;
     if (!open_there(c, 0, false, &ref, &v))
         return;
-    double *asked = room_for_numbers(c), *answers = asked ? asked + c->argc : NULL;
+    double few[FEW_NUMBERS] = {0};
+    double *asked = room_for_numbers(c, few), *answers = asked ? asked + c->argc : NULL;
     if (asked && read_numbers(c, what, asked) && (!judge || judge(c, asked, n)) &&
         (d = ask(c, &v, &own)) != NULL) {
         size_t done = 0;
@@ -446,7 +457,7 @@ reply_each(struct cmd *c, const char *what, judge_fn *judge, answer_fn *answer, 
                 resp_out_double(c->out, answers[i]);
         }
     }
-    free(asked);
+    free_numbers(asked, few);
 }
 
 static size_t

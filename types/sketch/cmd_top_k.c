@@ -1,14 +1,13 @@
 /* cmd_top_k.c - commands on the most frequent items (types/type_top_k.h).
  *
- * Replies are RedisBloom's, as Redis 8 has it. A number that is none is found before any item is
- * counted.
+ * Replies are RedisBloom's, as Redis 8 has it. TOPK.INCRBY counts the items in front of a bad
+ * increment, and ends its reply with the error.
  *
  * Process: workers. Locks: exec took the key's. Crash: changes are the transaction's.
  */
 #include "types/sketch/cmd_top_k.h"
 
 #include "runtime/exec/keyspace.h"
-#include "runtime/exec/replay.h"
 #include "types/sketch/type_top_k.h"
 
 #define INCREMENT_MAX 100000
@@ -72,7 +71,9 @@ cmd_topk_reserve(struct cmd *c)
     if (!read_reserve(c, &t))
         return;
     if (!type_top_k_fits(&t)) {
-        cmd_error(c, "ERR Insufficient memory to create topk data structure");
+        cmd_error(c,
+            "ERR Insufficient memory to create topk data structure: it has at most 512 MiB; lower "
+            "k, the width or the depth");
         return;
     }
     keyspace_value(c, &ref, SHM_TYPE_TOP_K, &v);
@@ -105,14 +106,9 @@ add_items(struct cmd *c, int step)
     int end = step == 2 ? 2 : c->argc; /* of the items that have good increments */
     while (end < c->argc && read_increment(c, end + 1, &n))
         end += step;
-    if (end < c->argc && !replay_is(c)) { /* Redis has added those before the bad one */
-        cmd_error(c,
-            "TopK: increment must be an integer greater or equal to 0 and smaller or "
-            "equal to 100,000");
-        return;
-    }
+    bool has_bad = end < c->argc;
     buf_init(&out);
-    resp_out_array(c->out, (size_t)(end - 2) / (size_t)step);
+    resp_out_array(c->out, (size_t)(end - 2) / (size_t)step + has_bad);
     for (int i = 2; i < end && ok; i += step) {
         bool is_out;
         if (step == 2)
@@ -127,8 +123,15 @@ add_items(struct cmd *c, int step)
     }
     c->out->buf->failed |= buf_failed(&out);
     buf_destroy(&out);
-    if (ok)
-        keyspace_changed(c, &ref, KEYSPACE_MODULE, NULL, 1);
+    if (ok && has_bad)
+        resp_out_error(c->out,
+            "TopK: increment must be an integer greater or equal to 0 and smaller or "
+            "equal to 100,000");
+    if (!ok || end == 2)
+        return;
+    keyspace_changed(c, &ref, KEYSPACE_MODULE, NULL, 1);
+    if (has_bad) /* a replica of release 0.4.0 would refuse the whole command */
+        cmd_effect(c, end, (const struct shm_effect_arg *)(const void *)c->argv);
 }
 
 void

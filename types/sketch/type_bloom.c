@@ -66,7 +66,7 @@ plan_layer(struct layer_sh *l, uint64_t capacity, double error)
 
 /* A walk over the layers, the oldest first. */
 struct layers {
-    struct string_view value;
+    struct type_flat_cells cells;
     struct facts_sh facts;
     struct layer_sh layer;
     size_t at; /* of the layer's head */
@@ -76,18 +76,18 @@ struct layers {
 static void
 open_layers(struct layers *w, const struct type_at *v)
 {
-    type_string_view(&w->value, v->region, v->entry);
-    type_string_copy(&w->value, 0, (char *)&w->facts, sizeof w->facts);
+    type_flat_open(&w->cells, v);
+    memcpy(&w->facts, type_flat_cell(&w->cells, 0), sizeof w->facts);
     w->next = TYPE_FLAT_HEAD;
 }
 
 static bool
 next_layer(struct layers *w)
 {
-    if (w->next + TYPE_FLAT_HEAD > w->value.len)
+    if (w->next + TYPE_FLAT_HEAD > w->cells.value.len)
         return false;
     w->at = w->next;
-    type_string_copy(&w->value, w->at, (char *)&w->layer, sizeof w->layer);
+    type_string_copy(&w->cells.value, w->at, (char *)&w->layer, sizeof w->layer);
     w->next = w->at + TYPE_FLAT_HEAD + w->layer.bytes;
     return true;
 }
@@ -117,12 +117,25 @@ bit_of(const struct layer_sh *l, struct marks m, uint32_t i)
     return (m.a + i * m.b) % all_bits(l);
 }
 
-/* The byte that has the bit, where it is now. */
+/* Where in the value the byte lies that has this bit of the layer. */
+static size_t
+place_of(const struct layers *w, uint64_t bit)
+{
+    return w->at + TYPE_FLAT_HEAD + bit / 8;
+}
+
 static uint8_t
 byte_at(const struct layers *w, uint64_t bit)
 {
-    size_t n;
-    return (uint8_t)*type_string_piece(&w->value, w->at + TYPE_FLAT_HEAD + bit / 8, &n);
+    return (uint8_t)*type_flat_cell(&w->cells, place_of(w, bit));
+}
+
+/* The bits lie far apart. This lets the processor wait for all of them at once. */
+static void
+prefetch_bits(const struct layers *w, struct marks m)
+{
+    for (uint32_t i = 0; i < w->layer.hashes; i++)
+        __builtin_prefetch(type_flat_cell(&w->cells, place_of(w, bit_of(&w->layer, m, i))));
 }
 
 static bool
@@ -159,23 +172,20 @@ type_bloom_has(const struct type_at *v, const char *item, size_t n)
 
 /* Counts the item in the facts and in the last layer, and sets its bits there. */
 static bool
-put_item(struct type_at *v, struct layers *w, struct marks m)
+put_item(struct layers *w, struct marks m)
 {
     for (uint32_t i = 0; i < w->layer.hashes; i++) {
         uint64_t bit = bit_of(&w->layer, m, i);
         uint8_t old = byte_at(w, bit), new = (uint8_t)(old | 1u << bit % 8);
-        if (new == old)
-            continue;
-        if (!type_flat_write(v, w->at + TYPE_FLAT_HEAD + bit / 8, &new, 1))
+        if (new != old && !type_flat_set(&w->cells, place_of(w, bit), &new, 1))
             return false;
-        type_string_view(&w->value, v->region, v->entry); /* a hole may have become a block */
     }
     w->layer.items++;
     w->facts.items++;
-    return type_flat_write(v, w->at + offsetof(struct layer_sh, items), &w->layer.items,
+    return type_flat_set(&w->cells, w->at + offsetof(struct layer_sh, items), &w->layer.items,
                sizeof w->layer.items) &&
-        type_flat_write(
-            v, offsetof(struct facts_sh, items), &w->facts.items, sizeof w->facts.items);
+        type_flat_set(
+            &w->cells, offsetof(struct facts_sh, items), &w->facts.items, sizeof w->facts.items);
 }
 
 /* The next layer, which becomes the walk's last one. */
@@ -188,13 +198,13 @@ grow(struct type_at *v, struct layers *w)
         return TYPE_BLOOM_FULL;
     if (w->facts.growth == 0 || last->capacity > UINT64_MAX / w->facts.growth ||
         !plan_layer(&next, last->capacity * w->facts.growth, last->error * TIGHTER) ||
-        w->value.len + TYPE_FLAT_HEAD + next.bytes > SHM_BLOB_MAX)
+        w->cells.value.len + TYPE_FLAT_HEAD + next.bytes > SHM_BLOB_MAX)
         return TYPE_BLOOM_TOO_BIG;
     uint32_t layers = w->facts.layers + 1;
     if (!type_flat_add(v, (const char *)&next, NULL, next.bytes) ||
         !type_flat_write(v, offsetof(struct facts_sh, layers), &layers, sizeof layers))
         return TYPE_BLOOM_FAILED;
-    type_string_view(&w->value, v->region, v->entry);
+    type_flat_open(&w->cells, v);
     next_layer(w);
     return TYPE_BLOOM_NEW;
 }
@@ -205,15 +215,18 @@ type_bloom_add(struct type_at *v, const char *item, size_t n)
     struct layers w;
     open_layers(&w, v);
     struct marks m = marks_of(&w, item, n);
-    while (next_layer(&w))
+    while (next_layer(&w)) {
+        if (w.next == w.cells.value.len) /* the last one gets the item */
+            prefetch_bits(&w, m);
         if (layer_has(&w, m))
             return TYPE_BLOOM_THERE;
+    }
     enum type_bloom_added grew = TYPE_BLOOM_NEW;
     if (w.layer.items >= w.layer.capacity)
         grew = grow(v, &w);
     if (grew != TYPE_BLOOM_NEW)
         return grew;
-    return put_item(v, &w, m) ? TYPE_BLOOM_NEW : TYPE_BLOOM_FAILED;
+    return put_item(&w, m) ? TYPE_BLOOM_NEW : TYPE_BLOOM_FAILED;
 }
 
 /* ---- the filter ------------------------------------------------------------------------------ */

@@ -4,9 +4,9 @@
  */
 #include "types/sketch/type_count_min.h"
 
-#include "lib/base/murmur.h"
 #include "runtime/value/type_flat.h"
 #include "runtime/value/type_module.h"
+#include "types/sketch/counter_rows.h"
 
 #define READ_VERSION 0u
 #define BYTES_PER_STEP 1024u
@@ -20,34 +20,36 @@ struct head_sh {
 _Static_assert(sizeof(struct head_sh) == TYPE_FLAT_HEAD, "a section's head");
 
 struct sketch {
-    const struct shm_region *region;
-    struct string_view value;
+    struct type_flat_cells cells;
     struct head_sh head;
 };
 
 static void
 open_sketch(struct sketch *s, const struct type_at *v)
 {
-    s->region = v->region;
-    type_string_view(&s->value, v->region, v->entry);
-    type_string_copy(&s->value, 0, (char *)&s->head, sizeof s->head);
+    type_flat_open(&s->cells, v);
+    memcpy(&s->head, type_flat_cell(&s->cells, 0), sizeof s->head);
 }
 
 /* ---- items ----------------------------------------------------------------------------------- */
 
-static size_t
-place_of(const struct sketch *s, const char *item, size_t len, uint32_t row)
+/* type_count_min_fits keeps both measures within 32 bits. */
+static struct counter_rows
+rows_of(const struct sketch *s, const char *item, size_t len)
 {
-    shm_region_progress(s->region); /* one item may take seconds: each row hashes it */
-    uint64_t column = murmur_32(item, len, row) % s->head.width;
-    return TYPE_FLAT_HEAD + (row * s->head.width + column) * sizeof(uint32_t);
+    return (struct counter_rows){.cells = &s->cells,
+        .width = (uint32_t)s->head.width,
+        .depth = (uint32_t)s->head.depth,
+        .size = sizeof(uint32_t),
+        .item = item,
+        .len = len};
 }
 
 static uint32_t
 cell_at(const struct sketch *s, size_t at)
 {
     uint32_t cell;
-    type_string_copy(&s->value, at, (char *)&cell, sizeof cell);
+    memcpy(&cell, type_flat_cell(&s->cells, at), sizeof cell);
     return cell;
 }
 
@@ -63,8 +65,9 @@ type_count_min_count(const struct type_at *v, const char *item, size_t len)
     struct sketch s;
     uint32_t count = UINT32_MAX;
     open_sketch(&s, v);
+    struct counter_rows rows = rows_of(&s, item, len);
     for (uint32_t row = 0; row < s.head.depth; row++) {
-        uint32_t cell = cell_at(&s, place_of(&s, item, len, row));
+        uint32_t cell = cell_at(&s, counter_rows_place(&rows, row));
         count = cell < count ? cell : count;
     }
     return count;
@@ -76,17 +79,18 @@ type_count_min_add(struct type_at *v, const char *item, size_t len, uint64_t n, 
     struct sketch s;
     open_sketch(&s, v);
     *count = UINT32_MAX;
+    struct counter_rows rows = rows_of(&s, item, len);
     for (uint32_t row = 0; row < s.head.depth; row++) {
-        size_t at = place_of(&s, item, len, row);
+        size_t at = counter_rows_place(&rows, row);
         uint32_t cell = cell_at(&s, at);
         cell = n > UINT32_MAX - cell ? UINT32_MAX : cell + (uint32_t)n;
         *count = cell < *count ? cell : *count;
-        if (n > 0 && !type_flat_write(v, at, &cell, sizeof cell))
+        if (n > 0 && !type_flat_set(&s.cells, at, &cell, sizeof cell))
             return false;
-        type_string_view(&s.value, v->region, v->entry); /* a hole may have become a block */
     }
     s.head.total += n;
-    return type_flat_write(v, offsetof(struct head_sh, total), &s.head.total, sizeof s.head.total);
+    return type_flat_set(
+        &s.cells, offsetof(struct head_sh, total), &s.head.total, sizeof s.head.total);
 }
 
 /* ---- merging --------------------------------------------------------------------------------- */

@@ -24,9 +24,9 @@ struct t_digest_head
 type_t_digest_head(const struct type_at *v)
 {
     struct t_digest_head head;
-    struct string_view value;
-    type_string_view(&value, v->region, v->entry);
-    type_string_copy(&value, 0, (char *)&head, HEAD);
+    struct type_flat_cells cells;
+    type_flat_open(&cells, v);
+    memcpy(&head, type_flat_cell(&cells, 0), HEAD);
     return head;
 }
 
@@ -69,20 +69,22 @@ type_t_digest_write(struct type_at *v, const struct t_digest *d)
 static bool
 append(struct type_at *v, struct t_digest_head *head, const double *values, size_t n)
 {
+    struct type_flat_cells cells;
     size_t at = head->merged + (size_t)head->fresh;
     if (!make_room(v, head, at + n))
         return false;
+    type_flat_open(&cells, v);
     for (size_t i = 0; i < n; i++) {
         shm_region_progress(v->region);
         struct t_digest_node node = {values[i], 1};
         head->min = fmin(head->min, values[i]);
         head->max = fmax(head->max, values[i]);
-        if (!type_flat_write(v, HEAD + (at + i) * NODE, &node, NODE))
+        if (!type_flat_set(&cells, HEAD + (at + i) * NODE, &node, NODE))
             return false;
     }
     head->fresh += (uint32_t)n;
     head->fresh_weight += (int64_t)n;
-    return type_flat_write(v, 0, head, HEAD);
+    return type_flat_set(&cells, 0, head, HEAD);
 }
 
 enum t_digest_added

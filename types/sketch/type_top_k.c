@@ -11,6 +11,7 @@
 #include "lib/base/murmur.h"
 #include "runtime/value/type_flat.h"
 #include "runtime/value/type_module.h"
+#include "types/sketch/counter_rows.h"
 
 #define READ_VERSION 0u
 #define BYTES_PER_STEP 1024u
@@ -20,6 +21,7 @@
 #define SLOTS_AT_ONCE 64u
 #define ROOM_UNIT 16u  /* names' rooms are multiples of it */
 #define TIDY_MIN 1024u /* unused bytes of names that are let be */
+#define CHANCES_KEPT 64u
 #define DRAW_MAX 0x7fffffffu
 #define LEAST_CHANCE 1e-10 /* below the smallest number that is drawn, but for 0 */
 
@@ -42,25 +44,33 @@ struct slot_sh {
 };
 
 struct top {
-    struct type_at *v;
-    struct string_view value;
+    struct type_flat_cells cells;
     struct head_sh head;
 };
 
 static void
 open_top(struct top *t, const struct type_at *v)
 {
-    t->v = (struct type_at *)(uintptr_t)v; /* changed by those alone who got it so */
-    type_string_view(&t->value, v->region, v->entry);
-    type_string_copy(&t->value, 0, (char *)&t->head, sizeof t->head);
+    type_flat_open(&t->cells, v);
+    memcpy(&t->head, type_flat_cell(&t->cells, 0), sizeof t->head);
 }
 
 static bool
-write_at(struct top *t, size_t at, const void *bytes, size_t n)
+resize(struct top *t, size_t len)
 {
-    if (n > 0 && !type_flat_write(t->v, at, bytes, n))
+    if (!type_flat_resize(t->cells.at, len))
         return false;
-    type_string_view(&t->value, t->v->region, t->v->entry); /* a hole may have become a block */
+    type_flat_open(&t->cells, t->cells.at);
+    return true;
+}
+
+/* Names may be long, so they go the way that replaces whole leaves. */
+static bool
+write_names(struct top *t, size_t at, const void *bytes, size_t n)
+{
+    if (!type_flat_write(t->cells.at, at, bytes, n))
+        return false;
+    type_flat_open(&t->cells, t->cells.at); /* a hole may have become a block */
     return true;
 }
 
@@ -88,15 +98,15 @@ static struct slot_sh
 slot_at(const struct top *t, size_t i)
 {
     struct slot_sh s;
-    shm_region_progress(t->v->region); /* the list may have millions of places */
-    type_string_copy(&t->value, slot_place(&t->head, i), (char *)&s, sizeof s);
+    shm_region_progress(t->cells.at->region); /* the list may have millions of places */
+    type_string_copy(&t->cells.value, slot_place(&t->head, i), (char *)&s, sizeof s);
     return s;
 }
 
 static bool
 set_slot(struct top *t, size_t i, const struct slot_sh *s)
 {
-    return write_at(t, slot_place(&t->head, i), s, sizeof *s);
+    return type_flat_set(&t->cells, slot_place(&t->head, i), s, sizeof *s);
 }
 
 /* ---- the list -------------------------------------------------------------------------------- */
@@ -106,7 +116,7 @@ is_named(const struct top *t, const struct slot_sh *s, const char *item, size_t 
 {
     size_t run, at = names_place(&t->head) + s->at;
     for (size_t done = 0; done < len; done += run) {
-        const char *piece = type_string_piece(&t->value, at + done, &run);
+        const char *piece = type_string_piece(&t->cells.value, at + done, &run);
         run = run < len - done ? run : len - done;
         if (memcmp(piece, item + done, run) != 0)
             return false;
@@ -124,7 +134,8 @@ find(const struct top *t, uint32_t print, const char *item, size_t len)
     for (size_t end = t->head.k; end > 0;) {
         size_t n = end < SLOTS_AT_ONCE ? end : SLOTS_AT_ONCE;
         end -= n;
-        type_string_copy(&t->value, slot_place(&t->head, end), (char *)slots, n * sizeof slots[0]);
+        type_string_copy(
+            &t->cells.value, slot_place(&t->head, end), (char *)slots, n * sizeof slots[0]);
         for (size_t i = n; i-- > 0;)
             if (slots[i].print == print && slots[i].len == len && slots[i].room &&
                 is_named(t, &slots[i], item, len))
@@ -183,18 +194,16 @@ tidy_names(struct top *t)
         size_t at = names.len;
         ok = buf_reserve(&names, s.room);
         if (ok) {
-            type_string_copy(&t->value, from + s.at, names.data + at, s.room);
+            type_string_copy(&t->cells.value, from + s.at, names.data + at, s.room);
             names.len += s.room;
             s.at = at;
             ok = set_slot(t, i, &s);
         }
     }
     if (buf_failed(&names))
-        t->v->tx->want = SHM_WANT_HEAP;
+        t->cells.at->tx->want = SHM_WANT_HEAP;
     t->head.wasted = 0;
-    ok = ok && type_flat_resize(t->v, from + names.len);
-    type_string_view(&t->value, t->v->region, t->v->entry);
-    ok = ok && write_at(t, from, names.data, names.len);
+    ok = ok && resize(t, from + names.len) && write_names(t, from, names.data, names.len);
     buf_destroy(&names);
     return ok;
 }
@@ -208,12 +217,11 @@ set_name(struct top *t, struct slot_sh *s, const char *item, size_t len)
     if (!s->room || len > s->room) {
         t->head.wasted += s->room;
         s->room = (uint32_t)(len / ROOM_UNIT + 1) * ROOM_UNIT;
-        s->at = t->value.len - names;
-        if (!type_flat_resize(t->v, t->value.len + s->room))
+        s->at = t->cells.value.len - names;
+        if (!resize(t, t->cells.value.len + s->room))
             return false;
-        type_string_view(&t->value, t->v->region, t->v->entry);
     }
-    return write_at(t, names + s->at, item, len);
+    return write_names(t, names + s->at, item, len);
 }
 
 /* In the place of the lowest one, whose name is put into *out. */
@@ -224,14 +232,14 @@ enlist(struct top *t, const struct slot_sh *new, const char *item, struct buf *o
     size_t names = names_place(&t->head);
     *is_out = s.room > 0;
     if (s.room && buf_reserve(out, s.len + 1ul)) {
-        type_string_copy(&t->value, names + s.at, out->data + out->len, s.len);
+        type_string_copy(&t->cells.value, names + s.at, out->data + out->len, s.len);
         out->len += s.len;
     }
     s.print = new->print;
     s.count = new->count;
     if (!set_name(t, &s, item, new->len) || !sink(t, 0, &s))
         return false;
-    return t->head.wasted <= TIDY_MIN || t->head.wasted <= (t->value.len - names) / 2 ||
+    return t->head.wasted <= TIDY_MIN || t->head.wasted <= (t->cells.value.len - names) / 2 ||
         tidy_names(t);
 }
 
@@ -247,11 +255,27 @@ draw(struct head_sh *h)
     return (double)((z ^ z >> 31) >> 33) / DRAW_MAX;
 }
 
+/* decay^count. Most counts that are met are low, and pow takes as long as the rest of a row. */
+static double
+chance_of(double decay, uint32_t count)
+{
+    static struct {
+        double decay, chance;
+    } known[CHANCES_KEPT];
+    if (count >= CHANCES_KEPT)
+        return pow(decay, count);
+    if (known[count].decay != decay) {
+        known[count].decay = decay;
+        known[count].chance = pow(decay, count);
+    }
+    return known[count].chance;
+}
+
 /* n visits of an item with this print to another one's counter. True: it is the item's now. */
 static bool
 wear_down(struct head_sh *h, struct counter_sh *c, uint32_t print, uint32_t n)
 {
-    double chance = pow(h->decay, c->count);
+    double chance = chance_of(h->decay, c->count);
     for (; n > 0 && chance > LEAST_CHANCE; n--) {
         if (draw(h) >= chance)
             continue;
@@ -259,24 +283,28 @@ wear_down(struct head_sh *h, struct counter_sh *c, uint32_t print, uint32_t n)
             *c = (struct counter_sh){print, n};
             return true;
         }
-        chance = pow(h->decay, c->count);
+        chance = chance_of(h->decay, c->count);
     }
     return false;
 }
 
-static size_t
-counter_place(const struct top *t, const char *item, size_t len, uint32_t row)
+static struct counter_rows
+rows_of(const struct top *t, const char *item, size_t len)
 {
-    shm_region_progress(t->v->region); /* one item may take seconds: each row hashes it */
-    uint32_t column = murmur_32(item, len, row) % t->head.width;
-    return sizeof t->head + ((size_t)row * t->head.width + column) * sizeof(struct counter_sh);
+    _Static_assert(sizeof t->head == TYPE_FLAT_HEAD, "the counters begin behind a section's head");
+    return (struct counter_rows){.cells = &t->cells,
+        .width = t->head.width,
+        .depth = t->head.depth,
+        .size = sizeof(struct counter_sh),
+        .item = item,
+        .len = len};
 }
 
 static struct counter_sh
 counter_at(const struct top *t, size_t at)
 {
     struct counter_sh c;
-    type_string_copy(&t->value, at, (char *)&c, sizeof c);
+    memcpy(&c, type_flat_cell(&t->cells, at), sizeof c);
     return c;
 }
 
@@ -284,9 +312,10 @@ counter_at(const struct top *t, size_t at)
 static bool
 count_in(struct top *t, uint32_t print, const char *item, size_t len, uint32_t n, uint32_t *most)
 {
+    struct counter_rows rows = rows_of(t, item, len);
     *most = 0;
     for (uint32_t row = 0; row < t->head.depth; row++) {
-        size_t at = counter_place(t, item, len, row);
+        size_t at = counter_rows_place(&rows, row);
         struct counter_sh c = counter_at(t, at), was = c;
         bool own = true;
         if (c.count == 0)
@@ -297,7 +326,7 @@ count_in(struct top *t, uint32_t print, const char *item, size_t len, uint32_t n
             own = wear_down(&t->head, &c, print, n);
         if (own && c.count > *most)
             *most = c.count;
-        if (memcmp(&c, &was, sizeof c) != 0 && !write_at(t, at, &c, sizeof c))
+        if (memcmp(&c, &was, sizeof c) != 0 && !type_flat_set(&t->cells, at, &c, sizeof c))
             return false;
     }
     return true;
@@ -322,7 +351,7 @@ type_top_k_add(
             return false;
     }
     return (t.head.draws == was.draws && t.head.wasted == was.wasted) ||
-        write_at(&t, 0, &t.head, sizeof t.head);
+        type_flat_set(&t.cells, 0, &t.head, sizeof t.head);
 }
 
 /* ---- questions ------------------------------------------------------------------------------- */
@@ -351,8 +380,9 @@ type_top_k_count(const struct type_at *v, const char *item, size_t len)
     uint32_t print = murmur_32(item, len, PRINT_SEED), count = 0;
     open_top(&t, v);
     uint32_t least = find(&t, print, item, len) == NOWHERE ? 0 : slot_at(&t, 0).count;
+    struct counter_rows rows = rows_of(&t, item, len);
     for (uint32_t row = 0; row < t.head.depth; row++) {
-        struct counter_sh c = counter_at(&t, counter_place(&t, item, len, row));
+        struct counter_sh c = counter_at(&t, counter_rows_place(&rows, row));
         if (c.print == print && c.count >= least && c.count > count)
             count = c.count;
     }

@@ -103,6 +103,16 @@ def check_payloads(c):
         assert [say(c, line) for line in ASKED[name]] == answers, name
 
 
+def check_bad_increments(c):
+    """TOPK.INCRBY counts the items in front of the first bad increment."""
+    assert say(c, "TOPK.RESERVE partly 3") == "OK"
+    for words, good in ("a -5", 0), ("a 100001 b 1", 0), ("a 2 b x c 1", 1), ("a 1 b 1 c 1.5", 2):
+        reply = say(c, "TOPK.INCRBY partly " + words)
+        assert reply[:-1] == [None] * good and "increment must be" in reply[-1].text, reply
+    assert say(c, "TOPK.LIST partly WITHCOUNT") == [b"a", 3, b"b", 1]
+    assert say(c, "DEL partly") == 1
+
+
 def check_large(c):
     """DUMP, COPY and a reload keep all; so does what comes afterwards."""
     for key, lines in LARGE.items():
@@ -320,6 +330,7 @@ def main():
             expected.play(server, replies, version)
         with server.connect() as c:
             check_payloads(c)
+            check_bad_increments(c)
             check_large(c)
             check_log(c)
             check_pieces(c)
