@@ -58,6 +58,8 @@ uint64_t shm_records_rank(const struct shm_records *t, const struct shm_record_p
 /* Puts a record in at the place that shm_records_find gave for it. */
 bool shm_records_insert(
     const struct shm_records *t, struct shm_record_place *p, const uint64_t *record);
+/* Puts n records behind the last one, in fresh leaves. They are in order, and none belongs in front of the last one. */
+bool shm_records_append(const struct shm_records *t, const uint64_t *records, size_t n);
 /* Changes n words of the place's record from `word` on; not such as order it. The place stays good. */
 bool shm_records_write(const struct shm_records *t, struct shm_record_place *p, unsigned word,
     const uint64_t *words, unsigned n);

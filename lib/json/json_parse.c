@@ -58,7 +58,7 @@ fail(struct parser *p, const char *what)
     return false;
 }
 
-static int
+static inline int
 peek(struct parser *p)
 {
     while (p->at < p->end && (*p->at == ' ' || *p->at == '\n' || *p->at == '\t' || *p->at == '\r'))
@@ -154,6 +154,15 @@ json_parse_escape(struct buf *to, const char *text, size_t n)
     return read_escape(&e) ? 0 : (size_t)(e.at - text);
 }
 
+/* Passes what most strings consist of, and needs no second look. */
+static const char *
+pass_plain_ascii(const char *at, const char *end)
+{
+    while (at < end && (signed char)*at >= ' ' && *at != '"' && *at != '\\')
+        at++;
+    return at;
+}
+
 /* Behind the first quote. *bytes lie in the text, or without their escapes in p->plain. */
 static bool
 read_string(struct parser *p, const char **bytes, size_t *n)
@@ -161,7 +170,7 @@ read_string(struct parser *p, const char **bytes, size_t *n)
     const char *from = p->at, *start = from;
     unsigned char all = 0; /* bits of all bytes: has it any but ASCII? */
     buf_truncate(&p->plain, 0);
-    for (;; p->at++) {
+    for (p->at = pass_plain_ascii(from, p->end);; p->at++) {
         if (p->at == p->end)
             return fail(p, "EOF while parsing a string");
         unsigned char c = (unsigned char)*p->at;

@@ -25,6 +25,7 @@ enum {
     LONG_KEY = 0xD2,
     PART = 0xD3,
     ENDS = 0xD4,
+    INDEXED_OBJECT = 0xD8,
 };
 #define SHORT 64u
 
@@ -53,7 +54,8 @@ const uint8_t json_token_sizes[256] = {[0 ... KEY - 1] = 1,
     [ENDS] = 1,
     1,
     1,
-    1};
+    1,
+    [INDEXED_OBJECT] = JSON_INDEXED_HEAD_MAX};
 
 static int64_t
 read_integer(const uint8_t *p)
@@ -96,7 +98,7 @@ json_token_kind(const uint8_t *p)
     static const uint8_t kinds[] = {JSON_NULL, JSON_FALSE, JSON_TRUE, JSON_INTEGER, JSON_INTEGER,
         JSON_INTEGER, JSON_INTEGER, JSON_UNSIGNED, JSON_DOUBLE, JSON_STRING, JSON_STRING, JSON_KEY,
         JSON_KEY, JSON_ARRAY, JSON_OBJECT, JSON_ARRAY, JSON_OBJECT, JSON_STRING, JSON_KEY,
-        JSON_PART, JSON_END, JSON_END, JSON_END, JSON_END};
+        JSON_PART, JSON_END, JSON_END, JSON_END, JSON_END, JSON_OBJECT};
     return *p < KEY   ? JSON_INTEGER
         : *p < STRING ? JSON_KEY
         : *p < WORDS  ? JSON_STRING
@@ -134,7 +136,7 @@ json_run_height(const uint8_t *run, size_t used)
 {
     uint32_t depth = 0, most = 0;
     for (const uint8_t *p = run; p < run + used; p += json_token_size(p)) {
-        if (*p >= ARRAY_8 && *p <= OBJECT_32 && ++depth > most)
+        if (((*p >= ARRAY_8 && *p <= OBJECT_32) || *p == INDEXED_OBJECT) && ++depth > most)
             most = depth;
         else if (*p == ENDS || *p == ENDS + 1) /* of an array, of an object */
             depth--;
@@ -257,6 +259,18 @@ json_token_write_head(
     memcpy(to + 1, &below, sizeof below);
     memcpy(to + 5, &count, sizeof count);
     return JSON_HEAD_MAX;
+}
+
+uint32_t
+json_token_write_indexed_head(
+    uint8_t to[JSON_INDEXED_HEAD_MAX], uint32_t below, uint32_t count, uint32_t id)
+{
+    uint32_t size = json_token_write_head(to, JSON_OBJECT, below, count, true);
+    if (id == 0)
+        return size;
+    to[0] = INDEXED_OBJECT;
+    memcpy(to + size, &id, sizeof id);
+    return JSON_INDEXED_HEAD_MAX;
 }
 
 void

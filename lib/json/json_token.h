@@ -19,6 +19,7 @@
  *   D1 D2       a long string, a long key      u32 tokens below it, u32 bytes
  *   D3          a part of these                u16 length, the bytes
  *   D4 .. D7    the end of an array, object, long string, long key
+ *   D8          an object that has an index    as D0, and u32 the index's number (json_walk.h)
  *
  * What is below a token ends with its end mark, so a value is passed over by a count, and a token's text
  * follows from it and the one in front of it alone (json_print.h). Numbers are little-endian; no token is
@@ -113,27 +114,52 @@ json_token_size(const uint8_t *p)
     memcpy(&n, p + 1, sizeof n);
     return 3u + n;
 }
+/* The token behind this one, for loops that pass many. The table of sizes makes each token wait for
+ * two loads. These branches are predicted well in most documents: they take half the time. */
+static inline const uint8_t *
+json_token_next(const uint8_t *p)
+{
+    size_t code = *p;
+    if (code - 0x40 < 0x80)
+        return p + 1 + (code & 63);
+    if (code - 0xD4 < 4)
+        return p + 1;
+    if (code - 0xCD < 2)
+        return p + 3;
+    if (code == 0xC8)
+        return p + 9;
+    return p + json_token_size(p);
+}
+/* Does it begin something that has an end mark? */
+static inline bool
+json_token_opens(const uint8_t *p)
+{
+    return *p >= 0xCD && (*p <= 0xD2 || *p == 0xD8);
+}
+static inline bool
+json_token_ends(const uint8_t *p)
+{
+    return *p >= 0xD4 && *p <= 0xD7;
+}
 static inline uint32_t
 json_token_below(const uint8_t *p)
 {
     uint32_t n;
-    if (*p < 0xCD || *p > 0xD2)
+    if (!json_token_opens(p))
         return 0;
     if (*p < 0xCF)
         return p[1];
     memcpy(&n, p + 1, sizeof n);
     return n;
 }
-/* Does it begin something that has an end mark? */
-static inline bool
-json_token_opens(const uint8_t *p)
+/* The number of an object's index; 0: the token has none. */
+static inline uint32_t
+json_token_index_id(const uint8_t *p)
 {
-    return *p >= 0xCD && *p <= 0xD2;
-}
-static inline bool
-json_token_ends(const uint8_t *p)
-{
-    return *p >= 0xD4;
+    uint32_t id = 0;
+    if (*p == 0xD8)
+        memcpy(&id, p + 9, sizeof id);
+    return id;
 }
 static inline bool
 json_token_is_part(const uint8_t *p)
@@ -166,6 +192,10 @@ uint32_t json_token_put_parts(struct buf *to, const char *bytes, size_t n);
 #define JSON_HEAD_MAX 9u
 uint32_t json_token_write_head(
     uint8_t to[JSON_HEAD_MAX], enum json_kind kind, uint32_t below, uint32_t count, bool wide);
+/* The head of an object with the index `id`, or a wide one without an index for 0; returns its size. */
+#define JSON_INDEXED_HEAD_MAX 13u
+uint32_t json_token_write_indexed_head(
+    uint8_t to[JSON_INDEXED_HEAD_MAX], uint32_t below, uint32_t count, uint32_t id);
 /* Writes an integer in its longest form, where no buffer is at hand. */
 #define JSON_INTEGER_MAX 9u
 void json_token_write_integer(uint8_t to[JSON_INTEGER_MAX], int64_t n);

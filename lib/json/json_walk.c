@@ -27,25 +27,34 @@ json_doc_whole(struct json_doc *d, const uint8_t *run)
         .whole = {.bytes = run, .count = n, .least = 0, .starts = 1}};
 }
 
-uint32_t
-json_piece_measure(struct json_piece *p)
+/* From one mark to the next there are two to the power of this many tokens. */
+static unsigned
+mark_shift(const struct json_piece *p)
 {
-    uint32_t depth = p->depth;
+    return 32 - (unsigned)__builtin_clz(p->count / JSON_MARKS | 1);
+}
+
+uint32_t
+json_piece_measure(struct json_piece *p, uint16_t marks[JSON_MARKS])
+{
+    uint32_t depth = p->depth, least = UINT32_MAX, starts = 0, shift = mark_shift(p);
     const uint8_t *token = p->bytes;
-    p->least = UINT32_MAX;
-    p->starts = 0;
-    for (uint32_t i = 0; i < p->count; i++, token += json_token_size(token)) {
+    for (uint32_t i = 0; i < p->count; i++, token = json_token_next(token)) {
+        if (i % (1u << shift) == 0 && marks)
+            marks[i >> shift] = (uint16_t)(token - p->bytes);
         if (json_token_ends(token)) {
             depth--;
             continue;
         }
-        if (depth < p->least) {
-            p->least = depth;
-            p->starts = 0;
+        if (depth < least) {
+            least = depth;
+            starts = 0;
         }
-        p->starts += depth == p->least;
+        starts += depth == least;
         depth += json_token_opens(token);
     }
+    p->least = least;
+    p->starts = starts;
     return depth;
 }
 
@@ -68,8 +77,20 @@ static const uint8_t *
 pass_tokens(const uint8_t *token, uint32_t n)
 {
     while (n-- > 0)
-        token += json_token_size(token);
+        token = json_token_next(token);
     return token;
+}
+
+/* Moves to the last mark in front of this token of the piece, if that is a way forward. */
+static void
+skip_to_mark(struct json_at *a, uint32_t index)
+{
+    unsigned shift = mark_shift(&a->piece);
+    uint32_t mark = (index - a->piece.first) >> shift, marked = a->piece.first + (mark << shift);
+    if (marked > a->index) {
+        a->index = marked;
+        a->byte = a->piece.marks[mark];
+    }
 }
 
 void
@@ -82,6 +103,8 @@ json_at_go(struct json_at *a, uint32_t index, uint32_t depth)
         a->index = a->piece.first;
         a->byte = 0;
     }
+    if (a->piece.marks)
+        skip_to_mark(a, index);
     a->doc->walked += index - a->index;
     a->byte = (uint32_t)(pass_tokens(json_at_token(a), index - a->index) - a->piece.bytes);
     a->index = index;
@@ -257,8 +280,8 @@ json_at_string(const struct json_at *a, struct buf *whole, size_t *n)
     0x40u /* json_token.h: a key of less than 64 bytes has its length in its first one */
 #define KEY_SHORT_MAX 63u
 
-static bool
-is_name(const struct json_at *key, const char *name, size_t n)
+bool
+json_at_is_name(const struct json_at *key, const char *name, size_t n)
 {
     const uint8_t *token = json_at_token(key);
     if (n > KEY_SHORT_MAX)
@@ -290,6 +313,8 @@ pass_other_names(struct json_at *a, uint32_t end, const char *name, size_t n)
 bool
 json_at_member(struct json_at *a, const char *name, size_t n, uint32_t *key)
 {
+    if (json_at_is_indexed(a))
+        return a->doc->member(a, name, n, key);
     uint32_t end = a->index + json_token_below(json_at_token(a));
     json_at_step(a);
     a->depth++;
@@ -298,7 +323,7 @@ json_at_member(struct json_at *a, const char *name, size_t n, uint32_t *key)
             pass_other_names(a, end, name, n);
         if (a->index >= end)
             return false;
-        bool same = is_name(a, name, n);
+        bool same = json_at_is_name(a, name, n);
         *key = a->index;
         json_at_pass(a);
         if (same)

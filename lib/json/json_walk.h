@@ -16,9 +16,14 @@
 #include "lib/json/json_token.h"
 #include "lib/json/json_work.h"
 
+/* A piece may tell at which bytes so many of its tokens lie, at equal distances from its first one
+ * on. A move to a token begins at the last of these in front of it. */
+#define JSON_MARKS 8u
+
 /* Depth: the root is 0, what a token opens is one deeper; an end mark is as deep as what it ends. */
 struct json_piece {
     const uint8_t *bytes;
+    const uint16_t *marks; /* JSON_MARKS of them; NULL: it has none */
     uint32_t first, count; /* number of its first token; how many it has */
     uint32_t depth;        /* in front of its first token */
     uint32_t least;        /* of tokens that are no end marks; UINT32_MAX: there are none */
@@ -26,10 +31,14 @@ struct json_piece {
     uint32_t used;         /* bytes of all its tokens; 0: not known */
 };
 
+struct json_at;
 struct json_doc {
     uint32_t tokens;
     /* The piece that has this token. It stays as it is until the document changes. */
     void (*find)(struct json_doc *d, uint32_t token, struct json_piece *piece);
+    /* json_at_member for an object whose head names an index. NULL: the document has no indexes, and
+     * such a head is a leftover of the document that it was copied from. */
+    bool (*member)(struct json_at *object, const char *name, size_t n, uint32_t *key);
     struct json_piece whole; /* for documents of one piece: json_doc_whole */
     uint64_t walked;         /* steps of moves that json_at_count has not yet counted */
 };
@@ -37,8 +46,8 @@ struct json_doc {
 /* One value, which lies in one piece. */
 void json_doc_whole(struct json_doc *d, const uint8_t *run);
 /* Fills in depth, least and starts from a piece's bytes and the depth in front of it. Returns the depth
- * behind it. */
-uint32_t json_piece_measure(struct json_piece *p);
+ * behind it. `marks` gets those of the piece, which then has less than 64 KiB; it may be NULL. */
+uint32_t json_piece_measure(struct json_piece *p, uint16_t marks[JSON_MARKS]);
 
 /* A token's place. May be copied. */
 struct json_at {
@@ -73,6 +82,15 @@ void json_at_pass(struct json_at *a);
 bool json_at_child(struct json_at *a, uint32_t i);
 /* From an object to the value of a key, whose place is *key. False: it has none. */
 bool json_at_member(struct json_at *a, const char *name, size_t n, uint32_t *key);
+
+/* Does json_at_member find this object's members without passing the others? */
+static inline bool
+json_at_is_indexed(const struct json_at *a)
+{
+    return json_token_index_id(json_at_token(a)) && a->doc->member;
+}
+/* Is the key at this place that name? */
+bool json_at_is_name(const struct json_at *key, const char *name, size_t n);
 
 /* The string or key at this place, in one piece: where it lies or put together in `whole`. NULL: there
  * was no memory. */

@@ -49,7 +49,7 @@ keep_sequences(struct shm_tx *tx, struct shm_keep_sh *k, const struct shm_entry_
 {
     struct type_root_sh *root = type_root(tx->region, shell);
     shm_off frozen = shm_off_of(tx->region, &k->own);
-    return shm_keep_freeze(tx, k, &root->members, type_root_sequences(root), type_row(shell)->sequences) &&
+    return shm_keep_freeze(tx, k, &root->members, type_root_sequences(root), type_root_sequence_count(shell)) &&
            shm_tx_write(tx, shm_entry_value(shell), &frozen, sizeof frozen);
 }
 

@@ -32,7 +32,7 @@ free_sequences(
     struct shm_tx *tx, unsigned shard, const struct shm_entry_sh *e, struct shm_keep_sh *keep)
 {
     struct shm_seq_sh *first = type_root_sequences(type_root(tx->region, e));
-    for (unsigned i = 0; i < type_row(e)->sequences; i++) {
+    for (unsigned i = 0; i < type_root_sequence_count(e); i++) {
         struct shm_seq s = {.region = tx->region, .tx = tx, .shard = shard, .sh = first + i};
         s.keep = keep;
         if (!shm_seq_free(&s))
@@ -148,7 +148,7 @@ type_root_memory(const struct shm_region *r, const struct shm_entry_sh *e, size_
     size_t sum = shm_block_size(r, shm_off_of(r, root));
     if (type_row(e)->has_members)
         sum += members_memory(r, &root->members, samples);
-    for (unsigned i = 0; i < type_row(e)->sequences; i++)
+    for (unsigned i = 0; i < type_root_sequence_count(e); i++)
         sum += sequence_memory(r, type_root_sequences(root) + i, samples);
     for (unsigned i = 0; i < type_row(e)->blobs; i++) {
         struct shm_blob_sh b = type_root_blob(e, i);
@@ -163,7 +163,7 @@ const char *
 type_root_check(const struct shm_region *r, const struct shm_entry_sh *e, shm_ref_fn *fn, void *arg)
 {
     uint64_t off;
-    unsigned sequences = type_row(e)->sequences;
+    unsigned sequences = type_root_sequence_count(e);
     size_t n = sizeof(struct type_root_sh) + sequences * sizeof(struct shm_seq_sh);
     if (shm_entry_vlen(e) < sizeof off + type_row(e)->blobs * sizeof(struct shm_blob_sh))
         return "a large value names no root block";
@@ -180,5 +180,9 @@ type_root_check(const struct shm_region *r, const struct shm_entry_sh *e, shm_re
         struct shm_blob_sh b = type_root_blob(e, i);
         ok = !b.root || fn(arg, SHM_REF_BLOB, b.root, &b);
     }
-    return NULL;
+    if (!ok || !type_row(e)->check_sequences)
+        return NULL;
+    struct type_at v; /* not const, because changes go through such a handle; a check makes none */
+    type_at_open(&v, (struct shm_region *)(uintptr_t)r, 0, (struct shm_entry_sh *)(uintptr_t)e);
+    return type_row(e)->check_sequences(&v);
 }

@@ -127,6 +127,7 @@ struct type_ops {
     struct {
         const char *shown; /* as OBJECT ENCODING says; several may show the same */
         uint8_t body;      /* enum type_body */
+        uint8_t lacks;     /* an earlier version's root block has so many sequences less */
     } encoding[16];
     /* Elements, members, fields, entries; 1 for a string. */
     uint64_t (*length)(const struct type_at *v);
@@ -160,6 +161,9 @@ struct type_ops {
     /* What the bodies cannot know of the value part: NULL or what is wrong (a string constant).
      * Follows no offsets. May be NULL. */
     const char *(*check)(const struct shm_entry_sh *e);
+    /* The same for what its sequences must have in common. The region's check calls it once it has
+     * found each of them sound. May be NULL. */
+    const char *(*check_sequences)(const struct type_at *v);
 };
 
 extern const struct type_ops type_string_ops, type_list_ops, type_hash_ops, type_stream_ops,
@@ -184,6 +188,13 @@ type_root(const struct shm_region *r, const struct shm_entry_sh *e)
     shm_off off;
     memcpy(&off, shm_entry_value(e), sizeof off);
     return shm_at(r, off);
+}
+/* How many sequences the root block has. */
+static inline unsigned
+type_root_sequence_count(const struct shm_entry_sh *e)
+{
+    const struct type_ops *row = type_row(e);
+    return (unsigned)row->sequences - row->encoding[shm_entry_encoding(e)].lacks;
 }
 /* One of `blobs`. */
 static inline struct shm_blob_sh

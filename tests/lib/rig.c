@@ -219,11 +219,25 @@ add_json(struct rig_line *l, unsigned n)
     buf_destroy(&text);
 }
 
+/* An object with the members m<from> to m<to>. */
+static void
+add_object(struct rig_line *l, unsigned from, unsigned to)
+{
+    struct buf text = {0};
+    for (unsigned i = from; i <= to; i++)
+        buf_printf(&text, "%c\"m%u\":[\"the value of a member\",%u]", i == from ? '{' : ',', i, i);
+    buf_append_str(&text, "}");
+    if (buf_failed(&text))
+        rig_fail("no memory for a word");
+    add_word(l, text.data, text.len);
+    buf_destroy(&text);
+}
+
 static void
 add_special(struct rig *k, struct rig_line *l, char *word)
 {
     char c, text[64], kind[3];
-    unsigned n;
+    unsigned n, last;
     if (strcmp(word, "@empty") == 0) {
         add_word(l, "", 0);
     } else if (sscanf(word, "@bytes:%c:%u", &c, &n) == 2) {
@@ -242,6 +256,8 @@ add_special(struct rig *k, struct rig_line *l, char *word)
         buf_destroy(&quoted);
     } else if (sscanf(word, "@json:%u", &n) == 1) {
         add_json(l, n);
+    } else if (sscanf(word, "@object:%u:%u", &n, &last) == 2) {
+        add_object(l, n, last);
     } else if (strncmp(word, "@pairs:", 7) == 0) {
         add_range(l, word + 7, NAMES_WITH_VALUES);
     } else if (strncmp(word, "@names:", 7) == 0) {

@@ -17,6 +17,7 @@
 #include "types/json/json_call.h"
 
 #define NAMES_PER_PROGRESS 4096u
+#define PASSED_PER_LOOKUP 16u     /* members that take as long to pass as one to find in an index */
 #define STEPS_PER_PATCH_TOKEN 16u /* of json_work.h */
 
 static bool apply(struct json_call *j, uint32_t place, const struct json_at *patch);
@@ -198,12 +199,32 @@ find_pair(struct meeting *m, const struct json_at *key, struct pair **found)
     return name != NULL;
 }
 
-/* Looks through the object once, for all names of the patch. */
+/* Looks each name of the patch up in the object's index. */
+static bool
+meet_by_index(struct meeting *m, uint32_t object, const struct json_at *head)
+{
+    for (struct pair *p = pairs_of(m); p < pairs_of(m) + m->n; p++) {
+        struct json_at at = *head, patched;
+        uint32_t key;
+        size_t n;
+        go_to_key(m, p, &patched);
+        const char *name = json_at_string(&patched, &m->text[0], &n);
+        if (!name)
+            return false;
+        if (json_at_member(&at, name, n, &key))
+            p->met = (struct json_place){at.index, key, object, at.depth, at.byte};
+    }
+    return true;
+}
+
+/* Looks through the object once, for all names of the patch, unless its index is faster. */
 static bool
 meet(struct meeting *m, uint32_t object, uint32_t members)
 {
     struct json_at at;
     type_json_go(&m->j->doc, json_match_place(m->j->found, object), &at);
+    if (json_at_is_indexed(&at) && m->n < members / PASSED_PER_LOOKUP)
+        return meet_by_index(m, object, &at);
     uint32_t depth = at.depth + 1;
     json_at_step(&at);
     for (uint32_t i = 0; i < members; i++) {

@@ -6,6 +6,7 @@
 #include "lib/json/json_print.h"
 #include "runtime/value/type_elements.h"
 #include "runtime/value/type_entry.h"
+#include "types/json/type_json_index.h"
 #include "types/json/type_json_parts.h"
 #include "runtime/value/type_root.h"
 
@@ -16,7 +17,7 @@
 static bool
 is_large(const struct type_json *j)
 {
-    return shm_entry_encoding(j->at->entry) == TYPE_JSON_SEQ;
+    return shm_entry_encoding(j->at->entry) != TYPE_JSON_RUN;
 }
 
 static void
@@ -33,6 +34,10 @@ open_large(struct type_json *j)
         .sh = type_root_sequences(root),
         .keep = shm_keep_of(v->region, &root->members)};
     j->doc = (struct json_doc){.tokens = (uint32_t)j->seq.sh->count, .find = type_json_seq_find};
+    if (shm_entry_encoding(v->entry) == TYPE_JSON_INDEXED) {
+        j->index = j->seq.sh + 1;
+        j->doc.member = type_json_index_find;
+    }
 }
 
 void
@@ -82,18 +87,27 @@ type_json_text_length(const struct shm_region *r, const uint8_t *run, size_t use
     return length;
 }
 
+/* Its objects have no indexes yet. */
 static bool
 make_large(struct type_at *v, const uint8_t *run, size_t used, uint64_t text)
 {
     struct type_json j = {.at = v, .text = text};
     struct type_json_sh words = {.text = j.text};
     if (fits_files(&j, text))
-        words.root = type_root_new(v->tx, v->shard, 1);
-    if (!words.root || !v->grow(v, TYPE_JSON_SEQ, sizeof words))
+        words.root = type_root_new(v->tx, v->shard, TYPE_JSON_SEQUENCES);
+    if (!words.root || !v->grow(v, TYPE_JSON_INDEXED, sizeof words))
         return false;
     memcpy(shm_entry_value(v->entry), &words, sizeof words); /* a fresh block */
     open_large(&j);
     return type_json_seq_fill(&j.seq, run, used);
+}
+
+static bool
+index_all(struct type_at *v)
+{
+    struct type_json j;
+    type_json_open(&j, v);
+    return type_json_index_values(&j, 0, 0, j.doc.tokens);
 }
 
 bool
@@ -107,7 +121,7 @@ bool
 type_json_make_again(struct type_at *v, const uint8_t *run, size_t used, uint64_t text)
 {
     if (used > TYPE_ELEMENTS_ENTRY_MAX)
-        return make_large(v, run, used, text);
+        return make_large(v, run, used, text) && index_all(v);
     if (!v->grow(v, TYPE_JSON_RUN, used))
         return false;
     memcpy(shm_entry_value(v->entry), run, used);
@@ -199,30 +213,56 @@ text_of(struct json_at at, uint32_t tokens)
     return text;
 }
 
-/* A container has other tokens below it, and other members. */
+/* A container has other tokens below it, and other members. `inside`: a token of the member that
+ * has changed, or the first new one. */
 static bool
-recount(struct type_json *j, const struct json_place *p, int64_t tokens, int64_t members)
+recount(struct type_json *j, const struct json_place *p, uint32_t inside, int64_t tokens,
+    int64_t members, bool with_index)
 {
-    uint8_t head[JSON_HEAD_MAX];
+    uint8_t head[JSON_INDEXED_HEAD_MAX];
     struct json_at at;
     struct json_token t;
     type_json_go(j, p, &at);
     json_token_read(json_at_token(&at), &t);
-    uint32_t size = json_token_write_head(head, t.kind, (uint32_t)(t.below + tokens),
-        (uint32_t)(t.count + members), t.size == JSON_HEAD_MAX);
+    uint32_t id = with_index ? json_token_index_id(json_at_token(&at)) : 0;
+    uint32_t below = (uint32_t)(t.below + tokens), count = (uint32_t)(t.count + members);
+    uint32_t size = id ? json_token_write_indexed_head(head, below, count, id)
+                       : json_token_write_head(head, t.kind, below, count, t.size >= JSON_HEAD_MAX);
     if (is_large(j) && members) {
         j->text += json_print_length(head, size) - json_print_length(json_at_token(&at), t.size);
         j->changed = true;
     }
-    return splice(j, &at, 1, head, size);
+    if (!splice(j, &at, 1, head, size))
+        return false;
+    bool is_concerned = id || (with_index && t.kind == JSON_OBJECT && count >= TYPE_JSON_INDEX_MIN);
+    return !is_concerned || type_json_index_recounted(j, p, inside, tokens, members);
 }
 
-/* Changes what is in a container: this place and those around it count anew, from the inside out. */
+/* This container and those around it count anew, from the inside out. */
+static bool
+recount_around(struct type_json *j, const struct json_matches *m, uint32_t container,
+    uint32_t inside, int64_t tokens, int64_t members, bool with_index)
+{
+    while ((tokens || members) && container != JSON_NOWHERE) {
+        const struct json_place *p = json_match_place(m, container);
+        if (!recount(j, p, inside, tokens, members, with_index))
+            return false;
+        members = 0;
+        inside = p->index;
+        container = p->parent;
+    }
+    return true;
+}
+
+/* Changes what is in a container. A document that becomes large on the way gets its indexes at the
+ * end, when its heads count right again. */
 static bool
 change(struct type_json *j, const struct json_matches *m, uint32_t container,
     const struct json_at *at, uint32_t gone, const uint8_t *run, size_t used, int64_t members)
 {
-    int64_t more = (int64_t)json_run_tokens(run, used) - gone;
+    uint32_t added = json_run_tokens(run, used);
+    int64_t more = (int64_t)added - gone;
+    bool with_index = j->index != NULL;
     if (j->doc.tokens + more > TYPE_JSON_TOKENS_MAX) { /* it will never fit */
         j->at->tx->want = SHM_WANT_LIMIT;
         j->at->tx->too_long = true;
@@ -233,16 +273,12 @@ change(struct type_json *j, const struct json_matches *m, uint32_t container,
         j->text += type_json_text_length(j->at->region, run, used) - text_of(*at, gone);
         j->changed = true;
     }
-    if (!splice(j, at, gone, run, used))
+    if ((with_index && !type_json_index_drop_values(j, at, gone)) ||
+        !splice(j, at, gone, run, used) ||
+        (with_index && !type_json_index_values(j, at->index, at->depth, added)) ||
+        !recount_around(j, m, container, at->index, more, members, with_index))
         return false;
-    while ((more || members) && container != JSON_NOWHERE) {
-        const struct json_place *p = json_match_place(m, container);
-        if (!recount(j, p, more, members))
-            return false;
-        members = 0;
-        container = p->parent;
-    }
-    return true;
+    return with_index || !j->index || type_json_index_values(j, 0, 0, j->doc.tokens);
 }
 
 /* ---- values ---------------------------------------------------------------------------------- */
@@ -331,8 +367,11 @@ type_json_remove(struct type_json *j, const struct json_matches *m, const struct
     json_at_go(&at, place->member, place->depth);
     struct json_at value = at;
     json_match_go(place, &value);
-    return change(
-        j, m, place->parent, &at, place->index - place->member + tokens_of(&value), NULL, 0, -1);
+    uint32_t gone = place->index - place->member + tokens_of(&value);
+    if (j->index && place->member != place->index &&
+        !type_json_index_remove(j, json_match_place(m, place->parent), &at, gone))
+        return false;
+    return change(j, m, place->parent, &at, gone, NULL, 0, -1);
 }
 
 /* Moves to the token that begins member i of a container, or to its end mark. */

@@ -3,7 +3,7 @@
  * A document is a run of tokens (json/json_token.h): in its entry up to 4000 bytes, beyond that in the
  * leaves of a sequence (shm/shm_seq.h), whose elements are the tokens. A change writes the tokens that
  * differ, and what the containers around them count. So it notes some 20 bytes for a number, however large
- * the document is.
+ * the document is. Large objects in a sequence have an index of their members (type_json_index.h).
  *
  *     struct type_json j;
  *     type_json_open(&j, &v);
@@ -30,11 +30,12 @@
 struct type_json {
     struct json_doc doc; /* first: json/ gives it back */
     struct type_at *at;
-    struct shm_seq seq;   /* of a large one */
-    struct shm_path path; /* to the leaf that was given out last; leaf NULL: none */
-    uint32_t first;       /* number of that leaf's first token */
-    uint64_t text;        /* bytes of the document's text; only of a large one */
-    bool changed;         /* `text` differs from what is stored */
+    struct shm_seq seq;       /* of a large one */
+    struct shm_seq_sh *index; /* its indexes of members; NULL: it cannot have any */
+    struct shm_path path;     /* to the leaf that was given out last; leaf NULL: none */
+    uint32_t first;           /* number of that leaf's first token */
+    uint64_t text;            /* bytes of the document's text; only of a large one */
+    bool changed;             /* `text` differs from what is stored */
     bool spliced; /* tokens have changed since it was opened: a place's `byte` is outdated */
 };
 
@@ -70,10 +71,10 @@ bool type_json_append_string(struct type_json *j, const struct json_matches *m, 
 bool type_json_remove(
     struct type_json *j, const struct json_matches *m, const struct json_place *place);
 /* Puts members into a container, in front of member i (at the end: as many as it has). The run has `members`
- * values, or keys with a value each. */
+ * values, or keys with a value each. An object takes them only at its end. */
 bool type_json_insert(struct type_json *j, const struct json_matches *m, uint32_t container,
     uint32_t i, const uint8_t *run, size_t used, uint32_t members);
-/* Takes n members out of an array, from number i on. */
+/* Takes n members out of an array, from number i on; or all members out of an object. */
 bool type_json_cut(
     struct type_json *j, const struct json_matches *m, uint32_t container, uint32_t i, uint32_t n);
 

@@ -1,10 +1,15 @@
-/* type_json_parts.h - what type_json.c and type_json_seq.c share; nobody else includes it. */
+/* type_json_parts.h - what the files type_json*.c share; nobody else includes it. */
 #ifndef KVSTASH_TYPES_TYPE_JSON_PARTS_H
 #define KVSTASH_TYPES_TYPE_JSON_PARTS_H
 
 #include "types/json/type_json.h"
 
-enum type_json_encoding { TYPE_JSON_RUN = 1, TYPE_JSON_SEQ = 2 };
+enum type_json_encoding {
+    TYPE_JSON_RUN = 1,     /* in the entry */
+    TYPE_JSON_SEQ = 2,     /* a sequence of tokens alone; only release 0.4.0 made these */
+    TYPE_JSON_INDEXED = 3, /* that sequence, and one with the indexes of its large objects */
+};
+#define TYPE_JSON_SEQUENCES 2u
 
 /* The value part of a large document's entry. T. */
 struct type_json_sh {

@@ -17,6 +17,7 @@
 #include "lib/json/json_cbor.h"
 #include "lib/json/json_parse.h"
 #include "lib/json/json_print.h"
+#include "types/json/type_json_index.h"
 #include "types/json/type_json_parts.h"
 #include "runtime/value/type_module.h"
 #include "runtime/value/type_save.h"
@@ -297,7 +298,7 @@ check(const struct shm_entry_sh *e)
 {
     const uint8_t *run = (const uint8_t *)shm_entry_value(e);
     size_t used = shm_entry_vlen(e), at = 0;
-    if (shm_entry_encoding(e) == TYPE_JSON_SEQ)
+    if (shm_entry_encoding(e) != TYPE_JSON_RUN)
         return used == sizeof(struct type_json_sh) ? NULL
                                                    : "a large JSON document has no text length";
     if (used == 0)
@@ -310,13 +311,15 @@ check(const struct shm_entry_sh *e)
 
 const struct type_ops type_json_ops = {
     .name = "ReJSON-RL",
-    .sequences = 1,
+    .sequences = TYPE_JSON_SEQUENCES,
     .module = {.id = "ReJSON-RL", .reads = CBOR, .writes = TEXT},
-    .encoding =
-        {[TYPE_JSON_RUN] = {"raw", TYPE_BODY_INLINE}, [TYPE_JSON_SEQ] = {"raw", TYPE_BODY_ROOT}},
+    .encoding = {[TYPE_JSON_RUN] = {"raw", TYPE_BODY_INLINE},
+        [TYPE_JSON_SEQ] = {"raw", TYPE_BODY_ROOT, .lacks = 1},
+        [TYPE_JSON_INDEXED] = {"raw", TYPE_BODY_ROOT}},
     .length = length,
     .give = give,
     .take = take,
     .save = save,
     .check = check,
+    .check_sequences = type_json_index_check,
 };

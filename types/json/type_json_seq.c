@@ -1,8 +1,8 @@
 /* type_json_seq.c - large documents: tokens in the leaves of a sequence (shm/shm_seq.h).
  *
- *   | head | used, depth, least, starts | tokens | free |
+ *   | head | used, depth, least, starts | marks | tokens | free |
  *
- * A leaf's three words on depth are those of struct json_piece; they follow from its tokens and the depth in
+ * A leaf's marks and its three words on depth are those of struct json_piece; they follow from its tokens and the depth in
  * front of them, which a change of whole values leaves as it is. So a change touches the leaves that it lies
  * in, and no other.
  *
@@ -20,12 +20,26 @@
 struct leaf_sh {
     struct shm_leaf_sh head;
     uint16_t used; /* bytes of tokens */
-    uint16_t depth, least, starts;
-    uint8_t bytes[];
+    uint8_t depth;
+    uint8_t marks; /* JSON_MARKS; 0 in leaves of release 0.4.0, whose depth had this byte too */
+    uint16_t least, starts;
+    uint16_t mark[]; /* the tokens follow */
 };
 
-#define HEAD sizeof(struct leaf_sh)
+#define HEAD (sizeof(struct leaf_sh) + JSON_MARKS * sizeof(uint16_t)) /* of a new leaf */
 #define FULL (LEAF_BYTES - HEAD)
+
+static size_t
+head_size(const struct leaf_sh *f)
+{
+    return sizeof *f + f->marks * sizeof f->mark[0];
+}
+
+static uint8_t *
+tokens_in(const struct leaf_sh *f)
+{
+    return (uint8_t *)(uintptr_t)f + head_size(f);
+}
 
 static struct leaf_sh *
 leaf_of(const struct shm_path *p)
@@ -36,7 +50,8 @@ leaf_of(const struct shm_path *p)
 static struct json_piece
 piece_of(const struct leaf_sh *f, uint32_t first)
 {
-    return (struct json_piece){.bytes = f->bytes,
+    return (struct json_piece){.bytes = tokens_in(f),
+        .marks = f->marks ? f->mark : NULL,
         .first = first,
         .count = f->head.count,
         .depth = f->depth,
@@ -45,12 +60,12 @@ piece_of(const struct leaf_sh *f, uint32_t first)
         .used = f->used};
 }
 
-/* The words on depth, from the tokens. Returns the depth behind them. */
+/* The marks and the words on depth, from the tokens. Returns the depth behind them. */
 static uint32_t
 measure(struct leaf_sh *f)
 {
     struct json_piece p = piece_of(f, 0);
-    uint32_t depth = json_piece_measure(&p);
+    uint32_t depth = json_piece_measure(&p, f->marks ? f->mark : NULL);
     f->least = p.least == UINT32_MAX ? NOWHERE_DEEP : (uint16_t)p.least;
     f->starts = (uint16_t)p.starts;
     return depth;
@@ -89,8 +104,9 @@ leaf_new(const struct shm_seq *s, const uint8_t *run, size_t used, size_t aim, s
         return NULL;
     f->head.count = (uint16_t)count;
     f->used = (uint16_t)n;
-    f->depth = (uint16_t)*depth;
-    memcpy(f->bytes, run, n);
+    f->depth = (uint8_t)*depth;
+    f->marks = JSON_MARKS;
+    memcpy(tokens_in(f), run, n);
     *depth = measure(f);
     return f;
 }
@@ -148,9 +164,9 @@ edit_anew(const struct shm_seq *s, struct shm_path *p, uint64_t before, const st
 {
     const struct leaf_sh *f = leaf_of(p);
     struct buf all = {0};
-    buf_append(&all, f->bytes, e->at);
+    buf_append(&all, tokens_in(f), e->at);
     buf_append(&all, e->run, e->used);
-    buf_append(&all, f->bytes + e->at + e->old, f->used - e->at - e->old);
+    buf_append(&all, tokens_in(f) + e->at + e->old, f->used - e->at - e->old);
     if (buf_failed(&all))
         s->tx->want = SHM_WANT_HEAP;
     bool ok = !buf_failed(&all) &&
@@ -163,7 +179,7 @@ edit_anew(const struct shm_seq *s, struct shm_path *p, uint64_t before, const st
 static bool
 is_plain(const struct leaf_sh *f, const struct edit *e)
 {
-    const uint8_t *old = f->bytes + e->at;
+    const uint8_t *old = tokens_in(f) + e->at;
     return e->run && e->n == 1 && e->gone == 1 && e->used == e->old &&
         (*e->run == *old || (!json_token_opens(e->run) && !json_token_opens(old)));
 }
@@ -174,11 +190,11 @@ edit_here(const struct shm_seq *s, struct shm_path *p, const struct edit *e)
     if (!shm_seq_own(s, p))
         return false;
     struct leaf_sh *f = leaf_of(p);
-    uint8_t *to = f->bytes + e->at;
+    uint8_t *to = tokens_in(f) + e->at;
     if (is_plain(f, e))
         return shm_tx_write(s->tx, to, e->run, e->used);
     size_t behind = f->used - e->at - e->old;
-    if (!shm_tx_note(s->tx, f, HEAD) || !shm_tx_note(s->tx, to, f->used - e->at))
+    if (!shm_tx_note(s->tx, f, head_size(f)) || !shm_tx_note(s->tx, to, f->used - e->at))
         return false;
     memmove(to + e->used, to + e->old, behind);
     if (e->used)
@@ -186,7 +202,7 @@ edit_here(const struct shm_seq *s, struct shm_path *p, const struct edit *e)
     f->used = (uint16_t)(f->used - e->old + e->used);
     f->head.count = (uint16_t)(f->head.count - e->gone + e->n);
     if (e->at == 0)
-        f->depth = (uint16_t)e->depth;
+        f->depth = (uint8_t)e->depth;
     measure(f);
     SHM_POINT();
     return shm_seq_recount(s, p);
@@ -202,8 +218,8 @@ join(const struct shm_seq *s, struct shm_path *p)
     if (!right || left->used + right->used > FULL * 3 / 4)
         return true;
     uint8_t all[FULL];
-    memcpy(all, left->bytes, left->used);
-    memcpy(all + left->used, right->bytes, right->used);
+    memcpy(all, tokens_in(left), left->used);
+    memcpy(all + left->used, tokens_in(right), right->used);
     return deal(s, p, 2, shm_seq_before(s, p), all, (size_t)left->used + right->used, left->depth);
 }
 
@@ -220,12 +236,12 @@ edit(const struct shm_seq *s, struct shm_path *p, uint64_t before, size_t at, ui
         .gone = gone,
         .depth = depth};
     while (gone-- > 0)
-        e.old += json_token_size(f->bytes + e.at + e.old);
+        e.old += json_token_size(tokens_in(f) + e.at + e.old);
     size_t was = f->used, would = was - e.old + used;
     if (would == 0)
         return shm_seq_splice(s, p, 1, NULL, 0);
-    if (HEAD + would > LEAF_BYTES ||
-        HEAD + would > shm_block_size(s->region, shm_off_of(s->region, f)))
+    if (head_size(f) + would > LEAF_BYTES ||
+        head_size(f) + would > shm_block_size(s->region, shm_off_of(s->region, f)))
         return edit_anew(s, p, before, &e);
     return edit_here(s, p, &e) && (would >= was || join(s, p));
 }
@@ -235,7 +251,7 @@ byte_of(const struct shm_path *p, uint32_t token)
 {
     size_t at = 0;
     while (token-- > 0)
-        at += json_token_size(leaf_of(p)->bytes + at);
+        at += json_token_size(tokens_in(leaf_of(p)) + at);
     return at;
 }
 
@@ -284,6 +300,18 @@ type_json_seq_splice(
 
 /* ---- check ----------------------------------------------------------------------------------- */
 
+static bool
+has_its_marks(const struct leaf_sh *f)
+{
+    uint16_t marks[JSON_MARKS];
+    struct json_piece p = piece_of(f, 0);
+    if (!f->marks)
+        return true;
+    memcpy(marks, f->mark, sizeof marks); /* those behind the last token stay */
+    json_piece_measure(&p, marks);
+    return memcmp(marks, f->mark, sizeof marks) == 0;
+}
+
 static const char *
 check_leaf(const struct shm_region *r, const struct shm_leaf_sh *leaf, size_t room, shm_ref_fn *fn,
     void *arg)
@@ -294,13 +322,14 @@ check_leaf(const struct shm_region *r, const struct shm_leaf_sh *leaf, size_t ro
     (void)r;
     (void)fn;
     (void)arg;
-    if (HEAD + f->used > room)
+    if ((f->marks != 0 && f->marks != JSON_MARKS) || head_size(f) + f->used > room)
         return "a leaf of a JSON document is longer than its block";
     for (size_t n; at < f->used; at += n, count++)
-        if ((n = json_token_size(f->bytes + at)) > f->used - at)
+        if ((n = json_token_size(tokens_in(f) + at)) > f->used - at)
             return "a token of a JSON document is damaged";
-    return count == leaf->count ? NULL
-                                : "a leaf of a JSON document counts other tokens than it has";
+    if (count != leaf->count)
+        return "a leaf of a JSON document counts other tokens than it has";
+    return has_its_marks(f) ? NULL : "a leaf of a JSON document has wrong marks";
 }
 
 void

@@ -7,6 +7,8 @@
 #define SMALL "JSON.SET k $ {\"a\":1,\"b\":[1,2,\"x\"],\"c\":{\"a\":true}}"
 #define NEARLY "JSON.SET k $ @json:130" /* 3.9 KB of tokens */
 #define LARGE "JSON.SET k $ @json:400"
+#define INDEXED "JSON.SET k $ @object:1:144" /* its last group of members is full */
+#define NESTED INDEXED "; JSON.SET k $.m70 @object:1:130"
 
 const struct crash_case crash_cases_json[] = {
     ONE(NULL, "JSON.SET k $ {\"a\":[1]}"),
@@ -37,6 +39,18 @@ const struct crash_case crash_cases_json[] = {
     ONE(LARGE, "JSON.NUMMULTBY k $.items[100:110].id 1.5"),
     ONE(LARGE, "JSON.NUMPOWBY k $.items[7].id 9"),
     ONE(LARGE, "DEL k"),
+    ONE(NULL, INDEXED),
+    ONE("JSON.SET k $ @object:1:127", "JSON.SET k $.new 1"),           /* it gets an index */
+    ONE("JSON.SET k $ @object:1:99", "JSON.MERGE k $ @object:99:140"), /* from its entry, too */
+    ONE(INDEXED, "JSON.SET k $.new [1]"),
+    ONE(INDEXED, "JSON.MERGE k $ {\"m7\":null,\"m8\":1,\"a\":1,\"b\":2}"),
+    ONE(INDEXED, "JSON.MERGE k $ @object:145:170"), /* a new index */
+    ONE(INDEXED, "JSON.SET k $.m70 @object:1:130"),
+    ONE(INDEXED "; JSON.DEL k $[?(@[1]>64)]", "JSON.DEL k $.m1"), /* it loses its index */
+    ONE(NESTED, "JSON.ARRAPPEND k $.m70.m9 1"),
+    ONE(NESTED, "JSON.DEL k $.m70"),
+    ONE(NESTED, "JSON.CLEAR k $.m70"),
+    KEYS(NESTED, "COPY k a", "k a"),
     KEYS(SMALL, "JSON.MSET k $.a 5 a $ {} b $ @json:200", "k a b"),
     KEYS(LARGE, "COPY k a", "k a"),
     KEYS(LARGE, "RENAME k a", "k a"),

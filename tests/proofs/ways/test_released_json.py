@@ -51,6 +51,7 @@ OTHER_TYPES = [line.split() for line in """XADD s IDMP p 1 * f v
     BF.INSERT b NONSCALING ITEMS a
     TOPK.RESERVE t 2
     TOPK.INCRBY t a 3 b 1 c 2""".split("\n")]
+MEMBERS = "{%s}" % ",".join('"m%d":[%d]' % (i, i) for i in range(2000))
 TIMES = {b"seen-time", b"active-time"}
 
 
@@ -86,6 +87,7 @@ def write_as_old(server):
 def write_as_new(server):
     write(server, on_documents(DIFFERENT + ONLY_NEW, "new"))
     write(server, [["MULTI"], *on_documents(DIFFERENT, "multi"), ["EXEC"]])
+    write(server, [["TOPK.RESERVE", "top", 2], ["TOPK.INCRBY", "top", "a", 3, "b", "x", "c", 1]])
     write(server, [["JSON.SET", "emptied", "$", "[{}]"], ["JSON.DEL", "emptied", "$[?(@.a!=1)]"],
                    ["JSON.SET", "large", "$", "[%s1]" % ('{"a":1},' * 30000)],
                    ["JSON.SET", "large", "$[?(@.a!=1)]", 2],
@@ -151,6 +153,37 @@ def upgrade_in_place(program):
         assert server.command("DEBUG", "DIGEST") == before
 
 
+def change_members(server):
+    write(server, [["JSON.DEL", "d", "$.inner.m7"], ["JSON.SET", "d", "$.inner.m7", "[1]"],
+                   ["JSON.MERGE", "d", "$", '{"m8":null,"new":%s}' % MEMBERS],
+                   ["JSON.ARRAPPEND", "d", "$.new.m9", 1]])
+    assert server.command("JSON.GET", "d", "$..['m7','m8']") == b"[[7],[1],[8],[7],[8]]"
+
+
+def large_objects(program):
+    """Those of the release have no index of their members, and no room for one. They work in place,
+    also while a snapshot needs them, and get an index when they are loaded or copied."""
+    document = ["JSON.SET", "d", "$", MEMBERS[:-1] + ',"inner":%s}' % MEMBERS]
+    with successor.Upgradable(*LOGS, program=program) as server, Server() as fresh:
+        write(server, [document, ["SAVE"]])
+        write(fresh, [document])
+        server.upgrade(harness.KVSTASH)
+        assert_same(server, fresh)
+        with Server() as reader:
+            shutil.copy(server.dir + "/dump.rdb", reader.dir)
+            write(reader, [["DEBUG", "RELOAD", "NOSAVE"]])
+            assert_same(reader, fresh)
+        write(server, [["BGSAVE"]])
+        for each in server, fresh:
+            change_members(each)
+            write(each, [["COPY", "d", "copy"]])
+        server.check_region()
+        sizes = [server.command("MEMORY", "USAGE", key, "SAMPLES", 0) for key in ("d", "copy")]
+        assert sizes[0] < sizes[1], sizes
+        assert_same(server, fresh)
+        assert_log_loads(server)
+
+
 def old_primary(program):
     with Server(program=program) as old, Server(*LOGS) as new, Server() as last:
         chain(old, new, last)
@@ -202,7 +235,8 @@ def stream_of_redis():
 
 def main():
     program = released.program("5a9b743c")
-    for case in versions_differ, log_of_both, upgrade_in_place, old_primary, old_replica:
+    for case in versions_differ, log_of_both, upgrade_in_place, large_objects, old_primary, \
+            old_replica:
         harness.case(case, program)
     harness.case(log_of_redis)
     harness.case(stream_of_redis)

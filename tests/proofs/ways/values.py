@@ -45,9 +45,13 @@ BOUNDS = pool("0 1 2 5 -1 -inf +inf (1", "[a (c - + 1e308 nan")
 LEX = pool("- + [a [c (b (e")
 DATABASES = pool("0 1", "2 -1 16")
 DOCUMENT = '{"a":[1,2,[3],{"b":4},5,6],"n":1,"f":1.5,"s":"x","t":true,"o":{"a":[7,8],"n":2}}'
+# So many members give an object an index, and these are too long for an entry.
+MEMBERS = "".join('"m%d":"a text of some length",' % i for i in range(150))
+INDEXED = DOCUMENT.replace('{"a"', '{%s"a"' % MEMBERS).replace(" ", "_")
 JSON = pool([DOCUMENT, "1", '"y"', "[1,2,3]", '{"n":null,"k":2}', "true", "null", "2.5"],
             [DOUBLE_MAX, INT_MAX, UINT_MAX, "-0.0", "5e-324", "1e2", '"\\u0000\\ud83d\\ude00"', "{",
-             "[" * 100 + "]" * 100, '"%s"' % ("w" * 9000), str(list(range(3000))), '{"":{}}'])
+             "[" * 100 + "]" * 100, '"%s"' % ("w" * 9000), str(list(range(3000))), '{"":{}}',
+             INDEXED])
 IDLE = pool("0", [-1, 10**9, INT_MAX])
 
 BY_NAME = {
@@ -144,7 +148,7 @@ FILL = {
     "geo": ["GEOADD K 13.3 38.1 a 13.1 38.05 b 13.5 37.9 c 15 37.5 d"],
     "stream": [ENTRIES + "; XGROUP CREATE K g 0; XREADGROUP GROUP g ann COUNT 5 STREAMS K >"
                "; XACK K g 1-1 2-1"],
-    "json": ["JSON.SET K $ " + DOCUMENT],
+    "json": ["JSON.SET K $ " + DOCUMENT, "JSON.SET K $ " + INDEXED],
     "bf": ["BF.RESERVE K 0.01 4", "BF.RESERVE K 0.01 2 NONSCALING"],
     "cf": ["CF.RESERVE K 4 EXPANSION 1; CF.INSERT K ITEMS a b c d e f g h i"
            "; CF.DEL K a; CF.DEL K b",

@@ -129,12 +129,21 @@ def check_offload(t):
     assert t.run("STRLEN", "$[*]") == [1000000] * 15 + [101] * 19985 + [100] * 40000
 
 
+def check_equal_hashes(t):
+    """The index of an object has 32 bits of each name's hash, so among these some ten pairs have
+    the same. Comparing two objects looks each name of one up in the other."""
+    members = "{%s}" % ",".join('"%x":0' % i for i in range(300000))
+    assert t.run("SET", "$", "[%s,%s]" % (members, members)) == "OK"
+    assert t.run("OBJLEN", "$[?(@==$[0])]") == [300000] * 2
+    assert t.run("DEL", "$") == 1
+
+
 def main():
     with harness.Kvstash("--worker-timeout", "1000", "--offload-workers", "1", workers=1,
                          region_size=256 << 20) as server:
         with server.connect() as c:
             for check in check_regular_expressions, check_comparisons, check_whole_command, \
-                    check_size, check_offload:
+                    check_size, check_offload, check_equal_hashes:
                 check(Client(server, c))
         assert "made no progress" not in server.read_log()
 

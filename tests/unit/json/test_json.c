@@ -168,7 +168,7 @@ tear(struct torn *t, struct rand *r, const struct buf *run)
         uint32_t n = 1 + (uint32_t)rand_below(r, 12);
         for (; p->count < n && at < run->len; p->count++)
             at += json_token_size((const uint8_t *)run->data + at);
-        depth = json_piece_measure(p);
+        depth = json_piece_measure(p, NULL);
         first += p->count;
     }
     cr_assert_eq(depth, 0);
