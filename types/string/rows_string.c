@@ -9,6 +9,7 @@
 #include "types/common/touches.h"
 #include "runtime/server/command_keys.h"
 #include "runtime/server/command_table.h"
+#include "types/string/cmd_throttle.h"
 
 /* Arguments that several commands take. */
 #define EXPIRATIONS                                                                                                          \
@@ -27,6 +28,12 @@ const struct command_row command_rows_string[] = {
         .complexity = "O(1) amortised: only the string's last chunk is touched",
         .summary = "Adds bytes at the end of a string.", KEY_AT(1, KEY_RW | KEY_INSERT),
         ARGS(ARG("key", KEY), ARG("value", STRING))},
+    {.name = "cl.throttle", .run = cmd_throttle, .arity = -5, .flags = CMD_WRITE | CMD_DENYOOM | CMD_FAST,
+        .acl = ACL_STRING, .group = "string", .since = "8.0.0", .complexity = "O(1)",
+        .summary = "Takes tokens from a rate limiter, and tells whether that was allowed and when to try again.",
+        KEY_AT(1, KEY_RW | KEY_ACCESS | KEY_UPDATE),
+        ARGS(ARG("key", KEY), ARG("max-burst", INTEGER), ARG("count", INTEGER), ARG("period", INTEGER),
+            ARG("quantity", INTEGER, .flags = ARG_OPTIONAL))},
     {.name = "decr", .run = cmd_decr, .arity = 2, .flags = CMD_WRITE | CMD_DENYOOM | CMD_FAST,
         .acl = ACL_STRING, .group = "string", .since = "1.0.0", .complexity = "O(1)",
         .summary = "Takes one from the integer in a key.", KEY_AT(1, KEY_RW | KEY_ACCESS | KEY_UPDATE),

@@ -29,6 +29,8 @@ const struct crash_case crash_cases_string[] = {
     ONE(KS, "SET k other IFEQ small EX 100"),
     ONE(KB, "DELEX k IFNE small"),
     ONE(KS, "DELIFEQ k small"),
+    ONE(NULL, "CL.THROTTLE k 4 1 1000"),
+    ONE(KI, "CL.THROTTLE k 4 1 1000 2"),
     KEYS(KX, "MSETEX 3 k 1 l @bytes:y:9000 k 2 EX 100", "k l"),
     ONE(KX ";SET k 5 KEEPTTL", "INCREX k BYINT 5 UBOUND 8 SATURATE PERSIST"),
     ONE(KI, "INCREX k BYFLOAT 0.5 EX 100"),

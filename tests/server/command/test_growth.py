@@ -96,6 +96,7 @@ cf.loadchunk = CF.RESERVE t {n}; CF.LOADCHUNK t 5 abcd
 cf.mexists = CF.RESERVE t {n}; CF.MEXISTS t *members
 cf.reserve = CF.RESERVE t {n}
 cf.scandump = CF.RESERVE t {n}; CF.ADD t a; CF.SCANDUMP t 1
+cl.throttle = CL.THROTTLE t {n} 1 1000 {n}
 cms.incrby = CMS.INITBYDIM t {n} 4; CMS.INCRBY t *counted
 cms.info = CMS.INITBYDIM t {n} 4; CMS.INFO t
 cms.initbydim = CMS.INITBYDIM t {n} 4
