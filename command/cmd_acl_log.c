@@ -15,7 +15,8 @@
 static void
 reply_entry(struct cmd *c, const struct acl_log_entry *l, int64_t now_ms)
 {
-    static const char *const reasons[] = {[ACL_DENIED_COMMAND] = "command",
+    static const char *const reasons[] = {[ACL_DENIED_DATABASE] = "database",
+        [ACL_DENIED_COMMAND] = "command",
         [ACL_DENIED_KEY] = "key",
         [ACL_DENIED_AUTH] = "auth",
         [ACL_DENIED_CHANNEL] = "channel"};

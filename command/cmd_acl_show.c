@@ -26,12 +26,24 @@ reply_text(struct cmd *c, const char *name, acl_text_fn *text, const struct acl_
     buf_destroy(&b);
 }
 
+/* Only a user with a rule on databases has that field, so other users' replies keep their shape. */
+static bool
+limits_databases(const struct acl_user *u)
+{
+    for (unsigned i = 0; i < u->selectors; i++)
+        if (!(u->selector[i].flags & ACL_ALL_DATABASES))
+            return true;
+    return false;
+}
+
 static void
-reply_selector(struct cmd *c, const struct acl_selector *s)
+reply_selector(struct cmd *c, const struct acl_selector *s, bool databases)
 {
     reply_text(c, "commands", acl_store_style(c->engine), s);
     reply_text(c, "keys", acl_text_keys, s);
     reply_text(c, "channels", acl_text_channels, s);
+    if (databases)
+        reply_text(c, "databases", acl_text_databases, s);
 }
 
 static void
@@ -52,18 +64,19 @@ cmd_acl_getuser(struct cmd *c)
         resp_out_null(c->out);
         return;
     }
-    resp_out_map(c->out, 6);
+    bool databases = limits_databases(u);
+    resp_out_map(c->out, databases ? 7 : 6);
     reply_flags(c, u->flags);
     resp_out_bulk_str(c->out, "passwords");
     resp_out_array(c->out, u->passwords.n);
     for (unsigned i = 0; i < u->passwords.n; i++)
         resp_out_bulk(c->out, u->passwords.at[i]->text, ACL_HASH);
-    reply_selector(c, &u->selector[0]);
+    reply_selector(c, &u->selector[0], databases);
     resp_out_bulk_str(c->out, "selectors");
     resp_out_array(c->out, u->selectors - 1);
     for (unsigned i = 1; i < u->selectors; i++) {
-        resp_out_map(c->out, 3);
-        reply_selector(c, &u->selector[i]);
+        resp_out_map(c->out, databases ? 4 : 3);
+        reply_selector(c, &u->selector[i], databases);
     }
     acl_users_drop(c->engine, u);
 }
@@ -166,10 +179,15 @@ static void
 reply_permission(struct cmd *c, const struct acl_user *u, const struct command_row *row)
 {
     int at;
-    enum acl_denied denied = acl_check(u, row, c->argc - 3, c->argv + 3, &at);
+    const struct command_request q = {
+        row, c->argc - 3, c->argv + 3, c->session->db, c->engine->region->databases};
+    enum acl_denied denied = acl_check(u, &q, &at);
     const struct resp_arg *what = &c->argv[at + 3];
     if (denied == ACL_ALLOWED)
         resp_out_ok(c->out);
+    else if (denied == ACL_DENIED_DATABASE)
+        resp_out_bulkf(c->out, "User %s has no permissions to access database %.*s", u->name,
+            (int)what->len, what->data);
     else if (denied == ACL_DENIED_COMMAND)
         resp_out_bulkf(c->out, "This user has no permissions to run the '%s' command", row->name);
     else

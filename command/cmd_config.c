@@ -17,6 +17,7 @@
 #include "lib/base/glob.h"
 #include "lib/base/log.h"
 #include "command/cmd_acl.h"
+#include "runtime/exec/db_usage.h"
 #include "types/common/cmd_rows.h"
 #include "runtime/exec/cmd_enter.h"
 #include "runtime/exec/events.h"
@@ -214,7 +215,8 @@ put_values(struct cmd *c, struct config_sh *next)
         char error[PARAM_ERROR_MAX], text[PARAM_TEXT_MAX];
         config_get(next, id, &v);
         if (!param_parse_text(p, cmd_arg(c, i + 1), cmd_arg_len(c, i + 1), &v, error) ||
-            (id == PARAM_MAXCLIENTS && !fits_descriptors(c->engine, v.number, error))) {
+            (id == PARAM_MAXCLIENTS && !fits_descriptors(c->engine, v.number, error)) ||
+            (id == PARAM_DATABASE_LIMIT && !database_limit_fits(v.text, c->engine->region->databases, error))) {
             const char *name = cmd_arg_is(c, i, p->name) ? p->name : p->alias;
             return set_failed(c, name, strlen(name), error);
         }
@@ -308,6 +310,7 @@ cmd_config_resetstat(struct cmd *c)
     control_reset_totals(c->engine->control);
     stats_reset(c->engine);
     slot_usage_reset(c->engine);
+    db_usage_reset(c->engine);
     atomic_store(&r->full, 0);
     atomic_store(&r->partial, 0);
     atomic_store(&r->refused, 0);

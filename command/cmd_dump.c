@@ -191,7 +191,7 @@ restore_value(struct restore *r, struct type_rdb *d)
         error_bad_format(c);
         return;
     }
-    evict_restore(c->engine, r->ref.place.clock, r->idle_s, r->freq);
+    evict_restore(c->engine, r->ref.db, r->ref.place.clock, r->idle_s, r->freq);
     keyspace_changed(c, &r->ref, KEYSPACE_GENERIC, "restore", 1);
     keyspace_overwritten(c, &r->ref, was, d->type);
     restore_effect(r);

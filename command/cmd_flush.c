@@ -5,6 +5,7 @@
  *
  * Process: workers. Locks: all shards. Crash: changes are the transaction's.
  */
+#include "shm/shm_account.h"
 #include "types/common/cmd_rows.h"
 #include "command/cmd_save.h"
 #include "runtime/exec/cmd_enter.h"
@@ -84,7 +85,7 @@ swap_roots(struct cmd *c, unsigned shard, unsigned a, unsigned b)
     uint64_t timed_a = shm_timed_count(c->engine->region, shard, a), timed_b = shm_timed_count(c->engine->region, shard, b);
     if (long_read_refuses_all(c->engine, shard, a) || long_read_refuses_all(c->engine, shard, b))
         return false;
-    if (!parts_dbs_swapped(c, shard, a, b))
+    if (!parts_dbs_swapped(c, shard, a, b) || !shm_account_swap(c->tx, shard, a, b))
         return false;
     return shm_tx_write(c->tx, ra, rb, sizeof *ra) && shm_tx_write(c->tx, rb, &was, sizeof was) &&
         shm_keep_moved(c->tx, ra) && shm_keep_moved(c->tx, rb) && shm_timed_set(c->tx, shard, a, timed_b) &&

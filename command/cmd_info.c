@@ -1,7 +1,7 @@
 /* cmd_info.c - INFO: the server in text, by sections.
  *
  * Every number is summed from the region at the moment of asking, so any worker tells the same. Sections and fields are
- * Redis's, in its order; what it counts and kv-stash has no use for is 0. The section "processes" and fields that begin
+ * Redis's, in its order; what it counts and kv-stash has no use for is 0. The sections "databases" and "processes" and fields that begin
  * with "region_" or "kvstash_" are our own.
  *
  * Process: workers. Locks: none; counters are read as they are.
@@ -17,6 +17,7 @@
 #include "lib/base/buf.h"
 #include "lib/base/clock.h"
 #include "lib/base/version.h"
+#include "runtime/exec/db_usage.h"
 #include "shm/shm_timed.h"
 #include "types/common/cmd_rows.h"
 #include "command/metrics.h"
@@ -38,6 +39,7 @@
 
 struct info {
     struct engine *engine;
+    unsigned db; /* the client's */
     struct buf *text;
     struct metrics metrics;
     const struct metric *last; /* that was looked for */
@@ -188,14 +190,13 @@ info_memory(struct info *i)
 {
     const struct shm_header_sh *h = i->engine->region->header;
     struct usage_memory m;
-    struct param_value policy = {.number = config_number(i->engine, PARAM_MAXMEMORY_POLICY)};
-    char text[PARAM_TEXT_MAX];
+    struct db_usage own;
     usage_memory(i->engine, &m);
-    param_format(&params[PARAM_MAXMEMORY_POLICY], &policy, text);
+    db_usage_of(i->engine, i->db, &own);
     memory_used(i, &m);
     memory_scripts(i);
     field_bytes(i, "maxmemory", (uint64_t)config_number(i->engine, PARAM_MAXMEMORY));
-    FIELD(i, "maxmemory_policy:%s", text);
+    FIELD(i, "maxmemory_policy:%s", database_limit_policy_name(own.policy));
     FIELD(i, "allocator_frag_ratio:%.2f\r\nallocator_frag_bytes:%ld", ratio(m.lent, m.allocated), (long)(m.lent - m.allocated));
     FIELD(i, "allocator_rss_ratio:%.2f\r\nallocator_rss_bytes:%ld", ratio(m.extents, m.lent), (long)(m.extents - m.lent));
     FIELD(i, "rss_overhead_ratio:%.2f\r\nrss_overhead_bytes:%ld", ratio(m.resident, m.extents), (long)(m.resident - m.extents));
@@ -352,7 +353,7 @@ info_stats(struct info *i)
     buf_append_str(i->text, "reply_buffer_shrinks:0\r\nreply_buffer_expands:0\r\n");
     fields(i, "eventloop_cycles eventloop_duration_sum eventloop_duration_cmd_sum instantaneous_eventloop_cycles_per_sec "
               "instantaneous_eventloop_duration_usec acl_access_denied_auth acl_access_denied_cmd acl_access_denied_key "
-              "acl_access_denied_channel");
+              "acl_access_denied_channel acl_access_denied_db");
     FIELD(i, "process_restarts:%lu", (unsigned long)restarts);
     fields(i, "refused_system_calls");
 }
@@ -460,6 +461,19 @@ info_keyspace(struct info *i)
     }
 }
 
+/* Its lines do not begin with "db", which programs take for those of the section keyspace. */
+static void
+info_databases(struct info *i)
+{
+    fields(i, "database_uncounted_shards");
+    for (unsigned db = 0; db < i->engine->region->databases; db++) {
+        struct db_usage u;
+        if (db_usage_of(i->engine, db, &u))
+            FIELD(i, "database_%u:bytes=%lu,limit=%lu,policy=%s,evicted_keys=%lu,refused_commands=%lu", db, (unsigned long)u.bytes,
+                (unsigned long)u.limit, database_limit_policy_name(u.policy), (unsigned long)u.evicted, (unsigned long)u.refused);
+    }
+}
+
 static void
 info_processes(struct info *i)
 {
@@ -498,6 +512,7 @@ static const struct section {
     {"latencystats", "Latencystats", info_latencystats, false},
     {"cluster", "Cluster", info_cluster, true},
     {"keyspace", "Keyspace", info_keyspace, true},
+    {"databases", "Databases", info_databases, true},
     {"processes", "Processes", info_processes, true},
 };
 #define SECTIONS (sizeof sections / sizeof sections[0])
@@ -505,6 +520,8 @@ static const struct section {
 static bool
 wanted(const struct cmd *c, const struct section *s)
 {
+    if (s->write == info_databases && config_number(c->engine, PARAM_DATABASE_LIMIT) == 0)
+        return false;
     if (c->argc == 1)
         return s->in_default;
     for (int i = 1; i < c->argc; i++) {
@@ -520,7 +537,7 @@ void
 cmd_info(struct cmd *c)
 {
     struct buf text;
-    struct info i = {.engine = c->engine, .text = &text, .last = metrics_table, .metrics = {.engine = c->engine, .give = put_field, .arg = &i}};
+    struct info i = {.engine = c->engine, .db = c->session->db, .text = &text, .last = metrics_table, .metrics = {.engine = c->engine, .give = put_field, .arg = &i}};
     if (!replica_info_wait(c))
         return;
     buf_init(&text);

@@ -118,7 +118,7 @@ cmd_object_refcount(struct cmd *c)
     if (shm_entry_type(e) == SHM_TYPE_STRING && shm_entry_encoding(e) == TYPE_STRING_INT) {
         type_string_view(&v, c->engine->region, e);
         shared = type_string_view_int(&v, &number) && number >= 0 && number < SHARED_INTEGERS &&
-            (config_number(c->engine, PARAM_MAXMEMORY) == 0 || !evict_saves_clocks(c->engine));
+            (config_number(c->engine, PARAM_MAXMEMORY) == 0 || !evict_saved_clock(c->engine, c->db));
     }
     resp_out_int(c->out, shared ? INT32_MAX : 1);
 }
@@ -129,11 +129,11 @@ cmd_object_idletime(struct cmd *c)
     struct key_ref ref;
     if (!object_of(c, &ref))
         return;
-    if (evict_counts_uses(c->engine)) {
+    if (evict_counts_uses(c->engine, c->db)) {
         cmd_error(c, "ERR An LFU maxmemory policy is selected, idle time not tracked. " SWITCHING);
         return;
     }
-    resp_out_int(c->out, shm_clock_idle_s(exec_clock(&c->engine->exec, ref.shard), atomic_load_explicit(ref.place.clock, memory_order_relaxed)));
+    resp_out_int(c->out, shm_clock_idle_s(exec_clock(&c->engine->exec, ref.shard, ref.db), atomic_load_explicit(ref.place.clock, memory_order_relaxed)));
 }
 
 void
@@ -142,11 +142,11 @@ cmd_object_freq(struct cmd *c)
     struct key_ref ref;
     if (!object_of(c, &ref))
         return;
-    if (!evict_counts_uses(c->engine)) {
+    if (!evict_counts_uses(c->engine, c->db)) {
         cmd_error(c, "ERR An LFU maxmemory policy is not selected, access frequency not tracked. " SWITCHING);
         return;
     }
-    resp_out_int(c->out, shm_clock_count(exec_clock(&c->engine->exec, ref.shard), atomic_load_explicit(ref.place.clock, memory_order_relaxed)));
+    resp_out_int(c->out, shm_clock_count(exec_clock(&c->engine->exec, ref.shard, ref.db), atomic_load_explicit(ref.place.clock, memory_order_relaxed)));
 }
 
 /* ---- MEMORY USAGE ------------------------------------------------------------------------------------------- */

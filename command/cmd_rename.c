@@ -2,10 +2,12 @@
  *
  * Blocks belong to a shard. Within one, a renamed or moved value keeps its blocks and only the entry is made anew, so
  * that costs the same at any size. One for another shard, or for a second key, is copied: if it is large, in an offload worker and
- * before the transaction begins (exec/stored.h). MOVE stays in its shard, so it copies only small strings.
+ * before the transaction begins (exec/stored.h). MOVE stays in its shard, so it copies only small strings, unless
+ * database-limit is set.
  *
  * Process: workers. Locks: exec.c took those of both keys. Crash: changes are the transaction's.
  */
+#include "shm/shm_account.h"
 #include "types/common/cmd_rows.h"
 #include "runtime/exec/apart_value.h"
 #include "runtime/exec/stored.h"
@@ -20,10 +22,12 @@ fits_any_key(const struct key_ref *ref)
     return !type_is_flat(e) || type_value_needs_lock(e);
 }
 
+/* Blocks stay in the account of their database (shm_account.h). */
 static bool
 can_share(const struct key_ref *from, const struct key_ref *to)
 {
-    return from->shard == to->shard && fits_any_key(from);
+    return from->shard == to->shard && fits_any_key(from) &&
+        (from->db == to->db || !shm_account_any(from->tree.region, from->shard));
 }
 
 /* Does key number 1 have an entry in this database? Only a hint, whether a copy will be needed. */

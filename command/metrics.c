@@ -13,6 +13,7 @@
 #include "runtime/acl/acl_log.h"
 #include "lib/base/clock.h"
 #include "lib/base/xassert.h"
+#include "runtime/exec/db_usage.h"
 #include "runtime/lua/script_store.h"
 #include "runtime/observe/slowlog.h"
 #include "runtime/observe/trace_ring.h"
@@ -93,6 +94,11 @@ NUMBER(zero)
 NUMBER(denied)
 {
     return (double)acl_log_denied(r->engine->control, (unsigned)member);
+}
+
+NUMBER(uncounted_shards)
+{
+    return config_number(r->engine, PARAM_DATABASE_LIMIT) != 0 ? db_usage_uncounted(r->engine) : 0;
 }
 
 NUMBER(awaited_keys)

@@ -78,7 +78,7 @@ const struct metric *metrics_of_field(const struct metric *from, const char *fie
 double metrics_refused_for(const struct metrics *r, bool disk); /* else memory */
 typedef void metric_each_fn(struct metrics *r, const struct metric *m);
 metric_each_fn metrics_instance, metrics_db_keys, metrics_db_expiring, metrics_db_ttl,
-    metrics_errors, metrics_refused;
+    metrics_db_usage, metrics_errors, metrics_refused;
 metric_each_fn metrics_calls, metrics_call_seconds, metrics_rejected, metrics_failed;
 metric_each_fn metrics_spike_last, metrics_spike_seconds;
 metric_each_fn metrics_latency_us, metrics_latency_s, metrics_percentiles;

@@ -10,6 +10,7 @@
 #include <sys/utsname.h>
 
 #include "lib/base/version.h"
+#include "runtime/exec/db_usage.h"
 #include "runtime/observe/latency.h"
 #include "command/metrics.h"
 #include "replication/replica/replica.h"
@@ -286,6 +287,22 @@ void
 metrics_db_keys(struct metrics *r, const struct metric *m)
 {
     each_database(r, m, keys_of);
+}
+
+/* m->member is the offset of a number in struct db_usage. */
+void
+metrics_db_usage(struct metrics *r, const struct metric *m)
+{
+    for (unsigned db = 0; db < r->engine->region->databases; db++) {
+        struct db_usage u;
+        char name[NUMBER_MAX];
+        uint64_t value;
+        if (!db_usage_of(r->engine, db, &u))
+            continue;
+        memcpy(&value, (const char *)&u + m->member, sizeof value);
+        snprintf(name, sizeof name, "db%u", db);
+        give(r, m, "db", name, (double)value);
+    }
 }
 
 void

@@ -197,6 +197,7 @@ const struct command_row command_rows_connection[] = {
         .acl = ACL_CONNECTION, .group = "connection", .since = "6.2.0", .complexity = "O(1)",
         .summary = "Puts the connection back to how it began."},
     {.name = "select", .run = cmd_select, .arity = 2, .flags = CMD_LOADING | CMD_STALE | CMD_FAST,
+        .databases = DATABASE_ARGS_SELECTS,
         .acl = ACL_CONNECTION, .group = "connection", .since = "1.0.0", .complexity = "O(1)",
         .summary = "Chooses the database of this connection.",
         ARGS(ARG("index", INTEGER))},

@@ -41,6 +41,7 @@ static const struct command_row object_rows[] = {
 
 const struct command_row command_rows_generic[] = {
     {.name = "copy", .run = cmd_copy, .arity = -3, .flags = CMD_WRITE | CMD_DENYOOM,
+        .databases = DATABASE_ARGS_OPTION,
         .touches = touches_copied, .stores = stores_second,
         .acl = ACL_KEYSPACE, .group = "generic", .since = "6.2.0",
         .complexity = "O(N) for a collection of N members; O(1) for a string",
@@ -120,6 +121,7 @@ const struct command_row command_rows_generic[] = {
                     ARG("username", STRING), ARG("password", STRING))))),
             ARG("key", KEY, .flags = ARG_OPTIONAL | ARG_MULTIPLE, .token = "KEYS", .since = "3.0.6", .key_spec = 1))},
     {.name = "move", .run = cmd_move, .arity = 3, .flags = CMD_WRITE | CMD_FAST,
+        .databases = DATABASE_ARGS_MOVES, .touches = touches_moved_to_db,
         .acl = ACL_KEYSPACE, .group = "generic", .since = "1.0.0", .complexity = "O(1)",
         .summary = "Moves a key to another database.", KEY_AT(1, KEY_RW | KEY_ACCESS | KEY_UPDATE),
         ARGS(ARG("key", KEY), ARG("db", INTEGER))},

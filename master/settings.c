@@ -22,6 +22,7 @@
 #include "master/data_dir.h"
 #include "master/limits.h"
 #include "master/start_dir.h"
+#include "runtime/server/database_limit.h"
 #include "shm/shm_layout.h"
 
 #define ENVIRONMENT_PREFIX "KVSTASH_"
@@ -42,12 +43,13 @@ settings_fail(char error[SETTINGS_ERROR_MAX], const char *format, ...)
 /* ---- one parameter ------------------------------------------------------------------------------------------------------ */
 
 /* Pairs of save from one source add up, as in Redis's files, and the command line's to the file's; an empty text forgets
- * those before. So does, again as in Redis, each line behind an include. */
+ * those before. So does, again as in Redis, each line behind an include. Triples of database-limit add up too, also there. */
 static bool
 is_added(const struct settings *s, int id, enum settings_source source, size_t len)
 {
     bool goes_on = s->source[id] == source || (source == SETTINGS_COMMAND_LINE && s->source[id] == SETTINGS_FILE);
-    return id == PARAM_SAVE && goes_on && !s->included && len > 0 && settings_text(s, PARAM_SAVE)[0];
+    bool adds = (id == PARAM_SAVE && !s->included) || id == PARAM_DATABASE_LIMIT;
+    return adds && goes_on && len > 0 && settings_text(s, (enum param_id)id)[0];
 }
 
 bool
@@ -65,7 +67,7 @@ settings_take(struct settings *s, int id, const char *text, enum settings_source
     if ((params[id].flags & PARAM_MULTI) && conf_redis_words(text, strlen(text), words, sizeof words))
         text = words;
     if (is_added(s, id, source, strlen(text))) {
-        snprintf(joined, sizeof joined, "%s %s", settings_text(s, PARAM_SAVE), text);
+        snprintf(joined, sizeof joined, "%s %s", settings_text(s, (enum param_id)id), text);
         text = joined;
     }
     if (id == PARAM_DIR && settings_moves(s) && text[0] != '/') { /* each line goes on from where the last one led */
@@ -410,6 +412,9 @@ settings_check(const struct settings *s, char error[SETTINGS_ERROR_MAX])
         return fail(error, "shards is %ld: must be a power of two (1, 2, 4 .. %d)", (long)shards, (int)SHM_SHARDS_MAX);
     if (settings_number(s, PARAM_DATABASES) > (int64_t)SHM_DATABASES_MAX)
         return fail(error, "databases is %ld: must be a number from 1 to %d", (long)settings_number(s, PARAM_DATABASES), (int)SHM_DATABASES_MAX);
+    char why[PARAM_ERROR_MAX];
+    if (!database_limit_fits(settings_text(s, PARAM_DATABASE_LIMIT), (unsigned)settings_number(s, PARAM_DATABASES), why))
+        return fail(error, "%s: database-limit: %s", s->where[PARAM_DATABASE_LIMIT], why);
     bool listens = settings_number(s, PARAM_PORT) != 0 || settings_number(s, PARAM_TLS_PORT) != 0;
     if (!listens && settings_text(s, PARAM_UNIXSOCKET)[0] == '\0')
         return fail(error, "port is 0 and there is no unixsocket: nobody could connect; set one of them");

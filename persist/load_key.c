@@ -8,6 +8,7 @@
 #include "runtime/exec/keyspace.h"
 #include "runtime/server/control.h"
 #include "runtime/value/type_rdb.h"
+#include "shm/shm_account.h"
 
 void
 load_keys_init(struct load_keys *k, struct engine *e, struct session *s, const void *image, size_t n)
@@ -80,7 +81,7 @@ static void
 set_clock(const struct load_keys *k, const struct load_key *key, const struct key_ref *ref)
 {
     if (ref->place.clock)
-        evict_restore(k->cmd.engine, ref->place.clock, key->idle_s, key->freq);
+        evict_restore(k->cmd.engine, ref->db, ref->place.clock, key->idle_s, key->freq);
 }
 
 enum load_key_result
@@ -88,6 +89,7 @@ load_key(struct load_keys *k, const struct load_key *key)
 {
     struct key_ref ref;
     k->cmd.db = key->db;
+    shm_account_pay(k->cmd.tx, shm_payer_of_db(key->db));
     bool there = keyspace_find_at(&k->cmd, key->db, key->position, rdb_string_bytes(&key->name), key->name.len, &ref);
     if (there && !k->replace)
         return LOAD_KEY_THERE;

@@ -22,6 +22,7 @@
 #include "persist/load_foreign.h"
 #include "persist/load_key.h"
 #include "runtime/server/control.h"
+#include "shm/shm_account.h"
 
 /* Keys of a transaction: the more, the more of them are of one shard; but they and their records should stay in the second cache. */
 #define BATCH 1024u
@@ -368,6 +369,7 @@ take_sizes(struct load *d)
             continue;
         shm_tx_begin(tx);
         shm_tx_enter(tx, &id, 1);
+        shm_account_pay(tx, shm_payer_of_db((unsigned)d->in.db));
         if (!shm_table_presize(tx, &t, each)) {
             shm_tx_abort(tx);
             return fail_memory(d);

@@ -11,6 +11,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "runtime/exec/db_usage.h"
 #include "runtime/exec/keyspace_flush.h"
 #include "persist/loader.h"
 #include "runtime/server/process.h"
@@ -73,6 +74,7 @@ join(struct load *p)
                 return false;
     if (l->own == 0) {
         keyspace_wipe(&p->engine);
+        db_usage_count(&p->engine, INT64_MAX); /* while there is nothing to count */
         atomic_store(&l->sh->wiped, l->attempt);
     }
     while (atomic_load(&l->sh->wiped) != l->attempt)

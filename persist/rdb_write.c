@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "lib/format/rdb_out.h"
+#include "runtime/exec/evict.h"
 #include "runtime/value/type_module.h"
 #include "runtime/value/type_save.h"
 #include "runtime/value/type_value.h"
@@ -62,14 +63,15 @@ put_view(struct rdb_write *w, const struct string_view *v)
 static void
 put_access(const struct rdb_write *w, struct buf *out, int clock)
 {
-    if (!w->clock || clock < 0)
+    const struct shm_clock *now = w->engine && clock >= 0 ? evict_saved_clock(w->engine, w->now.db) : NULL;
+    if (!now)
         return;
-    if (w->clock->kind == SHM_CLOCK_HOW_OFTEN) {
+    if (now->kind == SHM_CLOCK_HOW_OFTEN) {
         rdb_out_byte(out, RDB_OP_FREQ);
-        rdb_out_byte(out, shm_clock_count(w->clock, (uint16_t)clock));
+        rdb_out_byte(out, shm_clock_count(now, (uint16_t)clock));
     } else {
         rdb_out_byte(out, RDB_OP_IDLE);
-        rdb_out_length(out, shm_clock_idle_s(w->clock, (uint16_t)clock));
+        rdb_out_length(out, shm_clock_idle_s(now, (uint16_t)clock));
     }
 }
 
@@ -452,7 +454,7 @@ rdb_write_end(struct rdb_write *w)
 struct type_walk_sink
 rdb_write_sink(struct rdb_write *w)
 {
-    return (struct type_walk_sink){.arg = w, .entry = sink_entry, .clock = w->clock ? sink_clock : NULL, .begin = sink_begin, .member = sink_member,
+    return (struct type_walk_sink){.arg = w, .entry = sink_entry, .clock = w->engine ? sink_clock : NULL, .begin = sink_begin, .member = sink_member,
         .field_begin = sink_field_begin, .piece = sink_piece, .part = sink_part, .end = sink_end};
 }
 

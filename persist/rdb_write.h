@@ -37,6 +37,8 @@ struct rdb_write_place {
 };
 #define RDB_WRITE_NO_DB UINT32_MAX
 
+struct engine;
+
 struct rdb_write {
     struct buf *out;
     const struct shm_region *region;
@@ -44,7 +46,7 @@ struct rdb_write {
     enum rdb_compress compress;
     struct rdb_write_place now, settled;
     unsigned copies_db;
-    const struct shm_clock *clock; /* the file is to tell when, or how often, keys were used; NULL: it is not */
+    const struct engine *engine; /* by its policies the file tells when, or how often, keys were used; NULL: it does not */
     int key_clock;             /* of the key that comes next; -1: not known */
     unsigned large_form;       /* of the value that comes in several steps (enum rdb_form) */
     int64_t large_due_ms;      /* likewise: when its members expire (shm_entry_due) */

@@ -18,6 +18,7 @@
 #include "lib/base/kept.h"
 #include "lib/base/log.h"
 #include "runtime/clients/waiting_kept.h"
+#include "runtime/exec/db_usage.h"
 #include "runtime/exec/interest.h"
 #include "runtime/exec/long_read.h"
 #include "runtime/exec/keyspace_flush.h"
@@ -224,6 +225,7 @@ run(struct reread *r, const struct buf *waiting)
         keyspace_wipe(&r->p->engine);
     shm_tx_make_bare(tx);
     shm_epoch_leave(region, r->p->engine.slot); /* what was wiped is free when nobody is inside */
+    db_usage_count(&r->p->engine, INT64_MAX); /* while there is nothing to count */
     enum load_result result = go_through(r, false);
     shm_epoch_enter(region, r->p->engine.slot);
     tx->bare = false;

@@ -281,7 +281,7 @@ begin_walk(struct snapshot *s)
         config_yes(s->engine, PARAM_RDBCOMPRESSION) ? RDB_COMPRESS_FAST : RDB_PLAIN);
     s->write.dialect = dialect;
     evict_look(s->engine, (uint32_t)(clock_wall_ms() / 1000));
-    s->write.clock = evict_saves_clocks(s->engine) ? &s->engine->exec.clock[0] : NULL;
+    s->write.engine = evict_saves_clocks(s->engine) ? s->engine : NULL;
     type_walk_begin(&s->walk, &s->engine->tx, &s->cut);
     feed_cut(s->feed, s->cut.ticket, s->cut.noted);
     if (s->order.cut)

@@ -13,6 +13,7 @@
 #include <stdlib.h>
 
 #include "lib/base/large.h"
+#include "shm/shm_account.h"
 #include "shm/shm_hollow.h"
 #include "shm/shm_span.h"
 #include "shm/shm_supply.h"
@@ -517,6 +518,8 @@ shm_alloc_settle_blocks(struct shm_tx *tx)
         if (delta && !shm_tx_set64(tx, &s->used_bytes, s->used_bytes + (uint64_t)delta))
             return false;
         tx->grown += delta > 0 ? delta : 0;
+        if (__builtin_expect(s->db_bytes != 0, 0) && !shm_account_commit(tx, shard))
+            return false;
     }
     return true;
 }

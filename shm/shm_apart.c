@@ -35,7 +35,7 @@ join_reclaim(struct shm_apart *a, struct shm_tx *tx)
     while (own->reclaim_head) {
         shm_off thing = own->reclaim_head;
         const struct shm_reclaimable_sh *t = shm_at(tx->region, thing);
-        own->reclaim_head = t->next_reclaim;
+        own->reclaim_head = shm_reclaim_next(t);
         if (!shm_reclaim_push(tx, a->shard, thing))
             return false;
     }

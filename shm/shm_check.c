@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <sys/mman.h>
 
+#include "shm/shm_account.h"
 #include "shm/shm_blob.h"
 #include "shm/shm_check_seq.h"
 #include "shm/shm_check_slots.h"
@@ -31,10 +32,12 @@ struct walk {
     struct shm_region *r;
     shm_check_entry_fn *entry;
     struct shm_check_result *result;
-    struct seen *seen;    /* by span */
+    struct seen *seen;    /* by span; NULL: the walk only adds up bytes */
     uint64_t spans;       /* committed */
     unsigned shard;
     uint64_t bytes;       /* of the shard's blocks reached */
+    unsigned account;     /* that has what is reached now (shm_account.h); 0: none */
+    uint64_t of_account[SHM_DATABASES_MAX + 1]; /* bytes reached, by account */
     uint64_t counted, expiring, expiry_sum, timed;
     uint64_t kept, keeps; /* the shard's roots that say they have a keep, and keeps that say they have a root */
 };
@@ -84,7 +87,7 @@ reach(struct walk *w, shm_off off, const char *what)
         return NULL;
     }
     uint32_t size = shm_class_size(m->class), at = (uint32_t)((off - shm_span_off(r, span)) / size);
-    uint64_t bit = 1ull << (at % 64), *seen = &w->seen[span].blocks[at / 64];
+    uint64_t bit = 1ull << (at % 64), unseen = 0, *seen = w->seen ? &w->seen[span].blocks[at / 64] : &unseen;
     bool used = at < SHM_SPAN_BYTES / size && (m->bitmap[at / 64] & bit), before = *seen & bit;
     if (shm_span_off(r, span) + (shm_off)at * size != off || !used || before) {
         fault(w, "shard %u: %s at %lx: %s", w->shard, what, (unsigned long)off, before ? "reached twice" : "not a block in use");
@@ -92,6 +95,7 @@ reach(struct walk *w, shm_off off, const char *what)
     }
     *seen |= bit;
     w->bytes += size;
+    w->of_account[w->account] += size;
     w->result->blocks++;
     return shm_at(r, off);
 }
@@ -125,6 +129,16 @@ reach_rest(struct walk *w, shm_off off, size_t n, const char *what)
         if (!reach(w, off + at, what))
             return false;
     return true;
+}
+
+/* What is reached from now on belongs to this account. */
+static void
+enter_account(struct walk *w, uint64_t account)
+{
+    bool known = account == 0 || (account <= w->r->databases && shm_account_any(w->r, w->shard));
+    if (!known)
+        fault(w, "shard %u: there is no account %lu", w->shard, (unsigned long)account);
+    w->account = known ? (unsigned)account : 0;
 }
 
 /* ---- what entries refer to ------------------------------------------------------------------------------- */
@@ -487,6 +501,8 @@ check_keeps(struct walk *w, shm_off first, unsigned level)
 {
     uint64_t next;
     for (shm_off off = first; off; off = next) {
+        if (level == 0 && is_inside(w, off, sizeof(struct shm_keep_sh)))
+            enter_account(w, ((const struct shm_keep_sh *)shm_at(w->r, off))->account);
         const struct shm_keep_sh *k = level < KEEP_LEVELS ? reach_whole(w, off, sizeof *k, "keep") : NULL;
         if (!k)
             return;
@@ -519,7 +535,8 @@ check_reclaim(struct walk *w)
     uint64_t next, faults = w->result->faults;
     for (shm_off off = w->r->shards[w->shard].reclaim_head; off && w->result->faults == faults; off = next) {
         const struct shm_reclaimable_sh *t = is_inside(w, off, sizeof *t) ? shm_at(w->r, off) : NULL;
-        next = t ? t->next_reclaim : 0;
+        next = t ? shm_reclaim_next(t) : 0;
+        enter_account(w, t ? shm_reclaim_account(t) : 0);
         if (t && t->magic == SHM_INDEX_MAGIC)
             check_index(w, off, 0, 0);
         else if (t && t->magic == SHM_SEQ_MAGIC)
@@ -557,13 +574,46 @@ check_key_slots(struct walk *w, uint64_t keys)
         fault(w, "shard %u: its key slots count %lu keys, its tree %lu", w->shard, (unsigned long)counted, (unsigned long)keys);
 }
 
+/* False: the shard's accounts must not be read. */
+static bool
+reach_accounts(struct walk *w)
+{
+    shm_off off = w->r->shards[w->shard].db_bytes;
+    unsigned left = off ? w->r->databases : 0;
+    while (left > 0) {
+        unsigned rows = left < SHM_ACCOUNTS_PER_BLOCK ? left : SHM_ACCOUNTS_PER_BLOCK;
+        const struct shm_accounts_sh *block = reach_whole(w, off, sizeof *block + rows * sizeof block->row[0], "accounts of databases");
+        if (!block)
+            return false;
+        off = block->next;
+        left -= rows;
+    }
+    return true;
+}
+
+/* When the whole shard was walked: has each account the bytes that were reached for it? */
+static void
+check_accounts(struct walk *w)
+{
+    for (unsigned row = 0; row < w->r->databases && shm_account_any(w->r, w->shard); row++) {
+        const struct shm_account_sh *a = shm_account_row(w->r, w->shard, row);
+        bool exact = shm_account_is_settled(w->r, w->shard);
+        if (a->bytes != w->of_account[row + 1] || (exact && a->live != (int64_t)a->bytes))
+            fault(w, "shard %u: account %u has %lu bytes, %ld of them live; its blocks are %lu", w->shard, row + 1, (unsigned long)a->bytes,
+                (long)a->live, (unsigned long)w->of_account[row + 1]);
+    }
+}
+
 static void
 check_shard(struct walk *w, unsigned shard)
 {
     struct shm_shard_sh *s = &w->r->shards[shard];
     uint64_t faults = w->result->faults;
     w->shard = shard;
-    w->bytes = w->kept = w->keeps = 0;
+    w->bytes = w->kept = w->keeps = w->account = 0;
+    memset(w->of_account, 0, sizeof w->of_account);
+    if (!reach_accounts(w))
+        return;
     if (s->timed && !reach_whole(w, s->timed, w->r->databases * sizeof(uint64_t), "counts of keys whose members expire"))
         return;
     if (atomic_load(&w->r->locks[shard].seq) & 1)
@@ -572,7 +622,9 @@ check_shard(struct walk *w, unsigned shard)
         const struct shm_dbroot_sh *root = shm_region_dbroot(w->r, shard, db);
         bool common = shard == shm_region_common(w->r);
         struct shm_tree t = common ? shm_tree_of_common(w->r, db) : shm_tree_of_db(w->r, shard, db);
+        enter_account(w, shm_account_number(w->r, shard, shm_payer_of_db(db)));
         check_tree(w, &t);
+        enter_account(w, 0);
         w->result->keys += common ? 0 : root->tree.count;
         if (w->r->cluster && !common && db == 0)
             check_key_slots(w, root->tree.count);
@@ -585,9 +637,11 @@ check_shard(struct walk *w, unsigned shard)
         check_keep_word(w, root->tree.keep, &root->tree);
     }
     check_keeps(w, s->keeps, 0);
+    enter_account(w, 0);
     shm_observe_check(w->r, shard,
         &(struct shm_observe_check){.reach = reach_for_others, .ref = check_ref, .arg = w, .result = w->result});
     check_reclaim(w);
+    enter_account(w, 0);
     if (w->result->faults == faults)
         check_frozen_blocks(w, s->keeps);
     if (w->kept != w->keeps)
@@ -596,6 +650,7 @@ check_shard(struct walk *w, unsigned shard)
         check_room(w, class);
     if (w->bytes != s->used_bytes)
         fault(w, "shard %u: used_bytes is %lu, its blocks are %lu", shard, (unsigned long)s->used_bytes, (unsigned long)w->bytes);
+    check_accounts(w);
     w->result->bytes += w->bytes;
 }
 
@@ -653,6 +708,19 @@ check_spans(struct walk *w)
 }
 
 /* ---- the region ----------------------------------------------------------------------------------------------------- */
+
+uint64_t
+shm_check_db_bytes(struct shm_region *r, unsigned shard, unsigned db, shm_check_entry_fn *entry)
+{
+    uint64_t root = shm_region_dbroot(r, shard, db)->tree.root;
+    if (!root)
+        return 0;
+    struct shm_check_result result = {0};
+    struct walk w = {.r = r, .entry = entry, .result = &result, .shard = shard};
+    w.spans = atomic_load(&r->header->committed_extents) * SHM_SPANS_PER_EXTENT;
+    check_child(&w, &(struct part){0}, root, 0);
+    return w.bytes;
+}
 
 bool
 shm_check_region(struct shm_region *r, shm_check_entry_fn *entry, struct shm_check_result *result)

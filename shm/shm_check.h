@@ -35,4 +35,8 @@ __attribute__((format(printf, 2, 3))) void shm_check_fault(struct shm_check_resu
 /* True if nothing is wrong. False too if private memory is short (said in `first`). */
 bool shm_check_region(struct shm_region *r, shm_check_entry_fn *entry, struct shm_check_result *result);
 
+/* The bytes of a database's tree in a shard, with all that its keys refer to. It needs only that shard's lock, and no private
+ * memory. Cost: O(blocks of the tree). */
+uint64_t shm_check_db_bytes(struct shm_region *r, unsigned shard, unsigned db, shm_check_entry_fn *entry);
+
 #endif

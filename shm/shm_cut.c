@@ -9,6 +9,7 @@
  */
 #include "shm/shm_cut.h"
 
+#include "shm/shm_account.h"
 #include "shm/shm_cut_abort.h"
 #include "shm/shm_lock.h"
 #include "shm/shm_span.h"
@@ -105,11 +106,14 @@ keep_database(struct shm_tx *tx, unsigned shard, unsigned db, uint64_t epoch)
     xassert(root->tree.keep == 0);
     if (root->tree.count == 0)
         return true;
+    unsigned account = shm_account_number(tx->region, shard, shm_payer_of_db(db));
+    shm_account_pay(tx, shm_payer_of_remains(account));
     shm_off off = shm_tx_alloc_keep(tx, shard, sizeof(struct shm_keep_sh));
     if (!off)
         return false;
     *(struct shm_keep_sh *)shm_at(tx->region, off) = (struct shm_keep_sh){.magic = SHM_KEEP_MAGIC, .kind = SHM_KEEP_DB,
-        .epoch = (uint32_t)epoch, .db = db, .next = s->keeps, .count = root->tree.count, .home = shm_off_of(tx->region, &root->tree),
+        .epoch = (uint32_t)epoch, .db = (uint16_t)db, .account = (uint16_t)account,
+        .next = s->keeps, .count = root->tree.count, .home = shm_off_of(tx->region, &root->tree),
         .saved_to = tx->region->shard_bits ? (uint64_t)shard << (64 - tx->region->shard_bits) : 0};
     return shm_tx_set64(tx, &s->keeps, off) && shm_tx_set64(tx, &root->tree.keep, off);
 }

@@ -10,6 +10,7 @@
 #include "shm/shm_keep.h"
 
 #include "lib/base/apart.h"
+#include "shm/shm_account.h"
 #include "shm/shm_blob.h"
 #include "shm/shm_cut_abort.h"
 #include "shm/shm_seq.h"
@@ -55,7 +56,7 @@ static bool
 change_kept(struct shm_tx *tx, unsigned shard, uint64_t more, uint64_t less)
 {
     uint64_t *kept = &tx->region->shards[shard].kept_bytes, sum = *kept + more;
-    return shm_tx_set64(tx, kept, sum - (sum < less ? sum : less));
+    return shm_tx_set64(tx, kept, sum - (sum < less ? sum : less)) && (more == 0 || shm_account_leave(tx, shard, more));
 }
 
 /* What a list holds becomes more or less by one old entry, or part. Counted so that nobody takes it for the data's memory; about right
@@ -85,7 +86,7 @@ list_old(struct shm_tx *tx, unsigned shard, struct shm_keep_sh *k, shm_off entry
         return shm_tx_set64(tx, &l->count, l->count + 1);
     }
     shm_off off = shm_tx_alloc_keep(tx, shard, sizeof *l);
-    if (!off)
+    if (!off || !shm_account_leave(tx, shard, sizeof *l))
         return false;
     l = shm_at(tx->region, off);
     l->next = k->limbo;
@@ -175,7 +176,8 @@ shm_keep_add(struct shm_tx *tx, unsigned shard, struct shm_keep_sh *parent, enum
     if (!off)
         return NULL;
     struct shm_keep_sh *k = shm_at(tx->region, off), *head = keep_at(tx->region, parent->large);
-    *k = (struct shm_keep_sh){.magic = SHM_KEEP_MAGIC, .kind = (uint8_t)kind, .epoch = parent->epoch, .db = parent->db};
+    *k = (struct shm_keep_sh){.magic = SHM_KEEP_MAGIC, .kind = (uint8_t)kind, .epoch = parent->epoch, .db = parent->db,
+        .account = parent->account};
     if (head)
         k->next = head->next;
     return shm_tx_set64(tx, head ? &head->next : &parent->large, off) ? k : NULL;
@@ -288,6 +290,7 @@ shm_keep_drop_step(struct shm_tx *tx, unsigned shard, unsigned blocks)
 {
     struct shm_keep_work w = shm_keep_work(tx->region, shard);
     for (; w.keep && blocks > 0; blocks--) {
+        shm_account_pay(tx, shm_payer_of_remains(w.keep->account));
         if (w.keep->limbo && w.keep->kind == SHM_KEEP_SEQ) {
             if (!shm_keep_drop_part(tx, shard, w.keep))
                 return true;

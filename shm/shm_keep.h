@@ -37,7 +37,8 @@ struct shm_keep_sh {
     uint8_t begun;      /* HASH, BLOB: the walker has given out the key */
     uint8_t orphan;     /* HASH, BLOB: no living key has the root; it ends with the keep */
     uint32_t epoch;     /* the snapshot's: what was born before it belongs to the image */
-    uint32_t db;        /* the database's number at the cut */
+    uint16_t db;        /* the database's number at the cut */
+    uint16_t account;   /* that has its blocks (shm_account.h); 0: none, as in formats before 13 */
     uint64_t next;      /* in its list */
     uint64_t large;     /* DB, HASH: keeps of large values of this tree */
     uint64_t limbo;     /* DB, HASH: old entries, each with all it refers to: first struct shm_limbo_sh */

@@ -7,6 +7,7 @@
  */
 #include "shm/shm_observe.h"
 
+#include "shm/shm_account.h"
 #include "shm/shm_blob.h"
 
 #define OBSERVERS_MAGIC 0x4F425352u
@@ -110,8 +111,8 @@ make_chains(struct shm_tx *tx, unsigned shard)
         shm_tx_set32(tx, &s->awaited_needed, 0);
 }
 
-struct shm_observer_sh *
-shm_observe_add(struct shm_tx *tx, unsigned shard, const struct shm_observer_sh *like,
+static struct shm_observer_sh *
+add_observer(struct shm_tx *tx, unsigned shard, const struct shm_observer_sh *like,
     const char *what, size_t len)
 {
     struct shm_region *r = tx->region;
@@ -134,8 +135,19 @@ shm_observe_add(struct shm_tx *tx, unsigned shard, const struct shm_observer_sh 
     return linked && count_awaited(tx, shard, o, 1) ? o : NULL;
 }
 
-bool
-shm_observe_remove(struct shm_tx *tx, unsigned shard, struct shm_observer_sh *o)
+/* No database pays for observers. */
+struct shm_observer_sh *
+shm_observe_add(struct shm_tx *tx, unsigned shard, const struct shm_observer_sh *like,
+    const char *what, size_t len)
+{
+    unsigned payer = shm_account_pay(tx, SHM_PAYER_NONE);
+    struct shm_observer_sh *o = add_observer(tx, shard, like, what, len);
+    shm_account_pay(tx, payer);
+    return o;
+}
+
+static bool
+remove_observer(struct shm_tx *tx, unsigned shard, struct shm_observer_sh *o)
 {
     struct shm_region *r = tx->region;
     uint32_t *count = &r->locks[shard].observers;
@@ -152,6 +164,15 @@ shm_observe_remove(struct shm_tx *tx, unsigned shard, struct shm_observer_sh *o)
         return true;
     shm_tx_free(tx, r->shards[shard].observers);
     return shm_tx_set64(tx, &r->shards[shard].observers, 0);
+}
+
+bool
+shm_observe_remove(struct shm_tx *tx, unsigned shard, struct shm_observer_sh *o)
+{
+    unsigned payer = shm_account_pay(tx, SHM_PAYER_NONE);
+    bool ok = remove_observer(tx, shard, o);
+    shm_account_pay(tx, payer);
+    return ok;
 }
 
 bool

@@ -7,6 +7,7 @@
  */
 #include "shm/shm_reclaim.h"
 
+#include "shm/shm_account.h"
 #include "shm/shm_blob.h"
 #include "shm/shm_seq.h"
 #include "shm/shm_table.h"
@@ -26,14 +27,16 @@ shm_reclaim_push(struct shm_tx *tx, unsigned shard, shm_off thing)
     struct shm_reclaimable_sh *t = shm_at(tx->region, thing);
     xassert(t->magic == SHM_SEGMENT_MAGIC || t->magic == SHM_NODE_MAGIC || t->magic == SHM_INDEX_MAGIC ||
         t->magic == SHM_SEQ_MAGIC);
-    return shm_tx_set64(tx, &t->next_reclaim, s->reclaim_head) && shm_tx_set64(tx, &s->reclaim_head, thing);
+    uint64_t account = shm_account_number(tx->region, shard, tx->payer);
+    return shm_tx_set64(tx, &t->next_reclaim, account << SHM_RECLAIM_ACCOUNT_SHIFT | s->reclaim_head) &&
+        shm_tx_set64(tx, &s->reclaim_head, thing);
 }
 
 bool
 shm_reclaim_expect(struct shm_tx *tx, unsigned shard, uint64_t bytes)
 {
     uint64_t *sum = &tx->region->shards[shard].unlinked_bytes;
-    return shm_tx_set64(tx, sum, *sum + bytes);
+    return shm_tx_set64(tx, sum, *sum + bytes) && shm_account_leave(tx, shard, bytes);
 }
 
 uint64_t
@@ -188,7 +191,8 @@ shm_reclaim_step(struct shm_tx *tx, unsigned shard, unsigned blocks)
     uint64_t unlinked = s->unlinked_bytes;
     while (s->reclaim_head && blocks > 0 && tx->want == SHM_WANT_NOTHING) {
         struct shm_reclaimable_sh *t = shm_at(tx->region, s->reclaim_head);
-        if (!shm_tx_set64(tx, &s->reclaim_head, t->next_reclaim))
+        shm_account_pay(tx, shm_payer_of_remains(shm_reclaim_account(t)));
+        if (!shm_tx_set64(tx, &s->reclaim_head, shm_reclaim_next(t)))
             return true;
         bool ok = t->magic == SHM_NODE_MAGIC ? step_node(tx, shard, (void *)t, &blocks)
             : t->magic == SHM_SEGMENT_MAGIC  ? step_segment(tx, shard, (void *)t, &blocks)

@@ -10,6 +10,20 @@
 #include "shm/shm_entry.h"
 #include "shm/shm_tx.h"
 
+/* An item's next_reclaim has the next item's offset, and in its upper 16 bits the number of the
+ * item's own account (shm_account.h). */
+#define SHM_RECLAIM_ACCOUNT_SHIFT 48
+static inline shm_off
+shm_reclaim_next(const struct shm_reclaimable_sh *item)
+{
+    return item->next_reclaim & ((1ull << SHM_RECLAIM_ACCOUNT_SHIFT) - 1);
+}
+static inline unsigned
+shm_reclaim_account(const struct shm_reclaimable_sh *item)
+{
+    return (unsigned)(item->next_reclaim >> SHM_RECLAIM_ACCOUNT_SHIFT);
+}
+
 /* Hands a segment, node, blob index or sequence's node over. False: tx->want. */
 bool shm_reclaim_push(struct shm_tx *tx, unsigned shard, shm_off thing);
 /* The same thing takes about so many bytes. They count as free from now on where memory is limited. */

@@ -3,13 +3,17 @@
 
 #include <string.h>
 
+#include "shm/shm_account.h"
+
 _Static_assert(SHM_DATABASES_MAX * sizeof(uint64_t) <= SHM_BLOCK_MAX, "a count for each database");
 
 static bool
 make_counts(struct shm_tx *tx, unsigned shard)
 {
     size_t n = tx->region->databases * sizeof(uint64_t);
+    unsigned payer = shm_account_pay(tx, SHM_PAYER_NONE);
     shm_off off = shm_tx_alloc(tx, shard, n);
+    shm_account_pay(tx, payer);
     if (!off)
         return false;
     memset(shm_at(tx->region, off), 0, n); /* a fresh block */

@@ -22,6 +22,7 @@
 #include "lib/base/apart.h"
 #include "lib/base/clock.h"
 #include "lib/base/probes.h"
+#include "shm/shm_account.h"
 #include "shm/shm_alloc.h"
 #include "shm/shm_crash.h"
 #include "shm/shm_gate.h"
@@ -53,8 +54,12 @@ shm_tx_open(struct shm_tx *tx, struct shm_region *r, unsigned slot)
     r->progress = &r->slots[slot].progress;
     tx->rover = slot * 7; /* neighbours start their searches apart */
     tx->used_delta = calloc(shm_region_common(r) + 1, sizeof *tx->used_delta);
-    if (!tx->used_delta)
+    tx->marks = calloc(r->nshards, sizeof *tx->marks);
+    if (!tx->used_delta || !tx->marks) {
+        free(tx->used_delta);
+        free(tx->marks);
         return false;
+    }
     xassert(atomic_load(&tx->journal->state) == SHM_JOURNAL_IDLE);
     for (unsigned i = 0; i < SHM_UNDO_CHAIN_MAX; i++)
         atomic_store(&tx->journal->undo_chain[i], 0);
@@ -92,6 +97,7 @@ shm_tx_close(struct shm_tx *tx)
     free(tx->emptied);
     free(tx->record);
     free(tx->used_delta);
+    free(tx->marks);
     shm_mail_forget(tx);
     memset(tx, 0, sizeof *tx);
 }
@@ -393,6 +399,7 @@ shm_tx_abort(struct shm_tx *tx)
 {
     enum shm_want want = tx->want;
     xassert(tx->active);
+    shm_account_forget(tx);
     if (tx->bare) {
         end_bare(tx);
         return;
@@ -551,6 +558,8 @@ commit_bare(struct shm_tx *tx)
         uint8_t state = shm_span_is_trimmed(tx->region, tx->emptied[i]) ? SHM_SPAN_QUARANTINE : SHM_SPAN_FREE;
         ok = shm_span_swap(tx->region, tx->emptied[i], word, shm_span_word(shm_span_word_generation(word) + 1, 0, 0, state));
     }
+    if (!ok)
+        shm_account_forget(tx);
     end_bare(tx);
     tx->commits += ok;
     return ok;

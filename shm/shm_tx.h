@@ -57,6 +57,12 @@ struct shm_claim {
     uint8_t class;
 };
 
+/* How much of a transaction's changes in one shard its payers were charged with (shm_account.h). */
+struct shm_account_mark {
+    int64_t charged; /* bytes allocated less bytes freed */
+    int64_t freed;   /* bytes of the shard among the first nfreed_marked freed blocks */
+};
+
 struct shm_tx {
     struct shm_region *region;
     struct shm_journal_sh *journal;
@@ -93,6 +99,7 @@ struct shm_tx {
     uint64_t rover;        /* extent at which the next search for a span begins */
     int64_t *used_delta;   /* change of used_bytes, by shard; applied at the commit */
     bool resized;          /* a used_delta may be other than 0 */
+    uint16_t payer;        /* whose account gets what is allocated and freed (shm_account.h); it outlasts the transaction */
     int64_t grown;         /* bytes that this process's transactions have added to shards since its owner set it to 0; freed ones do not count */
     /* blocks freed by this transaction: their bits are cleared just before the commit */
     shm_off *freed;
@@ -121,6 +128,9 @@ struct shm_tx {
         uint64_t looked_head;
         int64_t looked_ns; /* when the head stood at looked_head */
     } ring;
+    struct shm_account_mark *marks; /* by shard; zeros in a shard without accounts, and between transactions */
+    size_t nfreed_marked;
+    uint64_t live_grown;   /* bytes that this process has added to databases with accounts; it never falls */
     /* statistics of this process since its start */
     uint64_t commits, aborts, recoveries, waits;
     uint64_t lock_waits, lock_wait_ns; /* for locks that others had */

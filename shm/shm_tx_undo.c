@@ -12,6 +12,7 @@
 
 #include "lib/base/apart.h"
 #include "lib/base/bytes.h"
+#include "shm/shm_account.h"
 #include "shm/shm_alloc.h"
 #include "shm/shm_crash.h"
 #include "shm/shm_mail.h"
@@ -261,6 +262,7 @@ void
 shm_tx_savepoint(struct shm_tx *tx, struct shm_savepoint *sp)
 {
     xassert(tx->active);
+    shm_account_charge(tx);
     tx->noting_claims |= tx->nclaims > 0;
     sp->undo_end =
         tx->undo_end; /* one by one: the struct has room for many more shards than there are */
@@ -301,4 +303,5 @@ shm_tx_rollback_to(struct shm_tx *tx, const struct shm_savepoint *sp)
     for (unsigned i = 0; i < tx->nlocked; i++)
         if (tx->locked[i] <= shm_region_common(tx->region))
             tx->used_delta[tx->locked[i]] = sp->used_delta[i];
+    shm_account_rewind(tx);
 }

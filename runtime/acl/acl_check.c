@@ -12,11 +12,13 @@
 
 #include "lib/base/glob.h"
 #include "runtime/server/command_keys.h"
+#include "runtime/server/command_table.h"
 
 #define KEYS_AT_ONCE 16
 
 /* A request with its keys, which are looked up once for all selectors. */
 struct request {
+    const struct command_request *whole;
     const struct command_row *row;
     int argc;
     const struct resp_arg *argv;
@@ -41,6 +43,56 @@ allows_command(const struct acl_selector *s, const struct request *r)
             return true;
     }
     return false;
+}
+
+/* ---- databases ------------------------------------------------------------------------------- */
+
+/* How many of the selector's databases have a lower number. */
+static unsigned
+databases_below(const struct acl_selector *s, unsigned db)
+{
+    unsigned low = 0, high = s->databases.n;
+    while (low < high) {
+        unsigned middle = low + (high - low) / 2;
+        if (s->databases.at[middle]->what < db)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+static bool
+allows_database(const struct acl_selector *s, unsigned db)
+{
+    unsigned i = databases_below(s, db);
+    return i < s->databases.n && s->databases.at[i]->what == db;
+}
+
+/* PING, INFO, PUBLISH and their like do not, so a client can log in before it selects. */
+static bool
+uses_own_database(const struct command_row *row)
+{
+    if (row->databases == DATABASE_ARGS_SELECTS || row->databases == DATABASE_ARGS_SWAPS)
+        return false;
+    return (command_acl(row) & (ACL_KEYSPACE | ACL_READ | ACL_WRITE)) ||
+        (row->keys && !(row->flags & CMD_NOT_KEYS));
+}
+
+static bool
+allows_databases(const struct acl_selector *s, const struct command_request *q, int *arg)
+{
+    unsigned db;
+    if (s->flags & ACL_ALL_DATABASES)
+        return true;
+    if (q->row->databases == DATABASE_ARGS_EVERY)
+        return databases_below(s, q->databases) == q->databases;
+    for (int at = 0; (at = command_databases_next(q, at, &db)) != 0;)
+        if (!allows_database(s, db)) {
+            *arg = at;
+            return false;
+        }
+    return !uses_own_database(q->row) || allows_database(s, q->db);
 }
 
 /* ---- keys ------------------------------------------------------------------------------------ */
@@ -143,6 +195,8 @@ allows_channels(const struct acl_selector *s, const struct request *r, int *arg)
 static enum acl_denied
 ask(const struct acl_selector *s, struct request *r, int *arg)
 {
+    if (!allows_databases(s, r->whole, arg))
+        return ACL_DENIED_DATABASE;
     return !allows_command(s, r)      ? ACL_DENIED_COMMAND
         : !allows_keys(s, r, arg)     ? ACL_DENIED_KEY
         : !allows_channels(s, r, arg) ? ACL_DENIED_CHANNEL
@@ -150,11 +204,10 @@ ask(const struct acl_selector *s, struct request *r, int *arg)
 }
 
 enum acl_denied
-acl_check(const struct acl_user *u, const struct command_row *row, int argc,
-    const struct resp_arg *argv, int *arg)
+acl_check(const struct acl_user *u, const struct command_request *q, int *arg)
 {
-    struct request r = {.row = row, .argc = argc, .argv = argv, .n = -1};
-    enum acl_denied worst = ACL_DENIED_COMMAND;
+    struct request r = {.whole = q, .row = q->row, .argc = q->argc, .argv = q->argv, .n = -1};
+    enum acl_denied worst = ACL_DENIED_DATABASE;
     *arg = 0;
     for (unsigned i = 0; i < u->selectors && worst; i++) {
         int at = 0;
@@ -169,10 +222,9 @@ acl_check(const struct acl_user *u, const struct command_row *row, int argc,
 }
 
 bool
-acl_check_reads_all(
-    const struct acl_user *u, const struct command_row *row, int argc, const struct resp_arg *argv)
+acl_check_reads_all(const struct acl_user *u, const struct command_request *q)
 {
-    struct request r = {.row = row, .argc = argc, .argv = argv, .n = -1};
+    struct request r = {.whole = q, .row = q->row, .argc = q->argc, .argv = q->argv, .n = -1};
     bool ok = false;
     for (unsigned i = 0; i < u->selectors && !ok; i++) {
         const struct acl_selector *s = &u->selector[i];

@@ -6,23 +6,22 @@
 #define KVSTASH_ACL_ACL_CHECK_H
 
 #include "runtime/acl/acl_user.h"
-#include "lib/resp/resp_parse.h"
+#include "runtime/server/command_databases.h"
 
 /* The later ones tell more: of several selectors' answers the last counts. */
 enum acl_denied {
     ACL_ALLOWED,
+    ACL_DENIED_DATABASE,
     ACL_DENIED_COMMAND,
     ACL_DENIED_KEY,
     ACL_DENIED_AUTH,
     ACL_DENIED_CHANNEL
 };
 
-/* The arity must be right. *arg: the argument that is denied him, if one is. */
-enum acl_denied acl_check(const struct acl_user *u, const struct command_row *row, int argc,
-    const struct resp_arg *argv, int *arg);
+/* *arg: the argument that is denied him, if one is; else 0. */
+enum acl_denied acl_check(const struct acl_user *u, const struct command_request *q, int *arg);
 /* Does a selector allow the request and to read all keys besides? */
-bool acl_check_reads_all(
-    const struct acl_user *u, const struct command_row *row, int argc, const struct resp_arg *argv);
+bool acl_check_reads_all(const struct acl_user *u, const struct command_request *q);
 /* May he listen to this channel, or use this pattern? */
 bool acl_check_channel(const struct acl_user *u, const char *name, size_t len, bool pattern);
 

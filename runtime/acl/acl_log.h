@@ -15,7 +15,7 @@
 #include "runtime/server/part.h"
 
 #define ACL_LOG_MAX 512u  /* entries; acllog-max-len may ask for fewer */
-#define ACL_LOG_REASONS 5 /* of enum acl_denied */
+#define ACL_LOG_REASONS 6 /* of enum acl_denied */
 #define ACL_LOG_OBJECT_MAX 384u
 #define ACL_LOG_USER_MAX 96u
 #define ACL_LOG_CLIENT_MAX 512u
@@ -29,7 +29,7 @@ struct acl_log_entry {
     uint64_t id;              /* ascends with the first times */
     uint16_t reason, context; /* enum acl_denied, enum acl_context */
     uint16_t object_len, user_len, client_len;
-    char object[ACL_LOG_OBJECT_MAX]; /* the command, key or channel */
+    char object[ACL_LOG_OBJECT_MAX]; /* the command, key, channel or database */
     char user[ACL_LOG_USER_MAX];
     char client[ACL_LOG_CLIENT_MAX]; /* as CLIENT LIST shows it */
 };

@@ -9,22 +9,29 @@
 #include "runtime/acl/acl_log.h"
 #include "runtime/server/check.h"
 
+static struct command_request
+request_in(const struct engine *e, unsigned db, const struct command_row *row, int argc,
+    const struct resp_arg *argv)
+{
+    return (struct command_request){row, argc, argv, db, e->region->databases};
+}
+
 /* The session's user is the one of its last look, and who has none yet is not limited by one. */
 static enum acl_denied
-ask(struct engine *e, struct session *s, enum acl_context context, const struct command_row *row,
-    int argc, const struct resp_arg *argv)
+ask(struct engine *e, struct session *s, enum acl_context context, const struct command_request *q)
 {
-    static const char *const events[] = {[ACL_DENIED_COMMAND] = "refused command",
+    static const char *const events[] = {[ACL_DENIED_DATABASE] = "refused database",
+        [ACL_DENIED_COMMAND] = "refused command",
         [ACL_DENIED_KEY] = "refused key",
         [ACL_DENIED_CHANNEL] = "refused channel"};
     int at;
     bool limited = s->user && !s->unlimited;
-    enum acl_denied denied = limited ? acl_check(s->user, row, argc, argv, &at) : ACL_ALLOWED;
+    enum acl_denied denied = limited ? acl_check(s->user, q, &at) : ACL_ALLOWED;
     if (!denied)
         return denied;
-    struct acl_rule what = {row->name, strlen(row->name)};
-    if (denied != ACL_DENIED_COMMAND)
-        what = (struct acl_rule){argv[at].data, argv[at].len};
+    struct acl_rule what = {q->row->name, strlen(q->row->name)};
+    if (at > 0)
+        what = (struct acl_rule){q->argv[at].data, q->argv[at].len};
     acl_log_add(e, s, denied, context, what.text, what.len, NULL, 0);
     acl_audit(e, s, events[denied], NULL, &what);
     return denied;
@@ -51,24 +58,27 @@ check_rights(const struct check_request *q)
         return true;
     }
     char error[ACL_PERMIT_ERROR_MAX];
-    if (acl_permit_request(q->engine, s, q->row, q->argc, q->argv, error))
+    const struct command_request r = request_in(q->engine, q->db, q->row, q->argc, q->argv);
+    if (acl_permit_request(q->engine, s, &r, error))
         return false;
     resp_out_error(q->out, error);
     return true;
 }
 
 bool
-acl_permit_request(struct engine *e, struct session *s, const struct command_row *row, int argc,
-    const struct resp_arg *argv, char error[ACL_PERMIT_ERROR_MAX])
+acl_permit_request(struct engine *e, struct session *s, const struct command_request *q,
+    char error[ACL_PERMIT_ERROR_MAX])
 {
-    enum acl_denied denied = ask(e, s, s->multi ? ACL_IN_MULTI : ACL_TOPLEVEL, row, argc, argv);
-    if (denied == ACL_DENIED_KEY || denied == ACL_DENIED_CHANNEL)
+    enum acl_denied denied = ask(e, s, s->multi ? ACL_IN_MULTI : ACL_TOPLEVEL, q);
+    if (denied == ACL_DENIED_DATABASE)
+        snprintf(error, ACL_PERMIT_ERROR_MAX, "NOPERM No permissions to access database");
+    else if (denied == ACL_DENIED_KEY || denied == ACL_DENIED_CHANNEL)
         snprintf(error, ACL_PERMIT_ERROR_MAX,
             "NOPERM this user has no permissions to access one of the %s used as arguments",
             denied == ACL_DENIED_KEY ? "keys" : "channels");
     else if (denied)
         snprintf(error, ACL_PERMIT_ERROR_MAX,
-            "NOPERM this user has no permissions to run the '%s' command", row->name);
+            "NOPERM this user has no permissions to run the '%s' command", q->row->name);
     return !denied;
 }
 
@@ -76,10 +86,13 @@ bool
 acl_permit_queued(struct cmd *c)
 {
     static const char *const reasons[] = {
+        [ACL_DENIED_DATABASE] = "no permission to access the database",
         [ACL_DENIED_COMMAND] = "no permission to execute the command or subcommand",
         [ACL_DENIED_KEY] = "no permission to touch the specified keys",
         [ACL_DENIED_CHANNEL] = "no permission to access one of the channels used as arguments"};
-    enum acl_denied denied = ask(c->engine, c->session, ACL_IN_MULTI, c->row, c->argc, c->argv);
+    const struct command_request q = request_in(
+        c->engine, c->session->db, c->row, c->argc, c->argv);
+    enum acl_denied denied = ask(c->engine, c->session, ACL_IN_MULTI, &q);
     if (denied)
         cmd_error(c,
             "NOPERM ACLs rules changed between the moment the transaction was accumulated and the "
@@ -96,23 +109,28 @@ acl_permit_called(struct engine *e, struct session *s, const struct command_row 
     static const char key[] = "The user executing the script can't access at least one of the keys "
                               "mentioned in the command arguments";
     static const char *const reasons[] = {[ACL_ALLOWED] = NULL,
+        [ACL_DENIED_DATABASE] = "ACL failure in script: No permissions to access database",
         [ACL_DENIED_COMMAND] = "The user executing the script can't run this command or subcommand",
         [ACL_DENIED_KEY] = key,
         [ACL_DENIED_CHANNEL] =
             "The user executing the script can't publish to the channel mentioned in the command"};
-    return reasons[ask(e, s, ACL_IN_SCRIPT, row, argc, argv)];
+    const struct command_request q = request_in(e, s->db, row, argc, argv);
+    return reasons[ask(e, s, ACL_IN_SCRIPT, &q)];
 }
 
 bool
 acl_permit_all_keys(const struct cmd *c)
 {
-    return !c->session->user || acl_check_reads_all(c->session->user, c->row, c->argc, c->argv);
+    const struct command_request q = request_in(c->engine, c->db, c->row, c->argc, c->argv);
+    return !c->session->user || acl_check_reads_all(c->session->user, &q);
 }
 
 bool
 acl_permit_tells(
-    const struct session *s, const struct command_row *row, int argc, const struct resp_arg *argv)
+    const struct cmd *script, const struct command_row *row, int argc, const struct resp_arg *argv)
 {
+    const struct session *s = script->session;
+    const struct command_request q = request_in(script->engine, s->db, row, argc, argv);
     int at;
-    return !s->user || acl_check(s->user, row, argc, argv, &at) == ACL_ALLOWED;
+    return !s->user || acl_check(s->user, &q, &at) == ACL_ALLOWED;
 }

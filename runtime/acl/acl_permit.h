@@ -7,12 +7,13 @@
 #define KVSTASH_ACL_ACL_PERMIT_H
 
 #include "runtime/acl/acl_users.h"
+#include "runtime/server/command_databases.h"
 
 /* May it run this request, with the rights of its last look at its user? False: `error` has the
  * reply, and ACL LOG has an entry. */
 #define ACL_PERMIT_ERROR_MAX 128
-bool acl_permit_request(struct engine *e, struct session *s, const struct command_row *row,
-    int argc, const struct resp_arg *argv, char error[ACL_PERMIT_ERROR_MAX]);
+bool acl_permit_request(struct engine *e, struct session *s, const struct command_request *q,
+    char error[ACL_PERMIT_ERROR_MAX]);
 /* May it run this command of EXEC, whose rights may have changed since MULTI? False: an error was
  * replied. */
 bool acl_permit_queued(struct cmd *c);
@@ -21,7 +22,7 @@ const char *acl_permit_called(struct engine *e, struct session *s, const struct 
     int argc, const struct resp_arg *argv);
 /* The same, only asked (redis.acl_check_cmd). */
 bool acl_permit_tells(
-    const struct session *s, const struct command_row *row, int argc, const struct resp_arg *argv);
+    const struct cmd *script, const struct command_row *row, int argc, const struct resp_arg *argv);
 /* May it run the command, and read any key besides (SORT BY and GET)? */
 bool acl_permit_all_keys(const struct cmd *c);
 

@@ -6,6 +6,7 @@
 #include "runtime/acl/acl_rules.h"
 
 #include <ctype.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -31,6 +32,7 @@ acl_wrong_text(enum acl_wrong w)
             "The password hash must be exactly 64 characters and contain only lowercase "
             "hexadecimal characters",
         [ACL_WRONG_SUB_ARGUMENT] = "Allowing first-arg of a subcommand is not supported",
+        [ACL_WRONG_DATABASE] = "The provided database ID is out of range",
         [ACL_WRONG_MEMORY] = "no private memory",
     };
     return texts[w];
@@ -82,6 +84,13 @@ all_channels(struct acl_selector *s, bool allow)
     acl_items_clear(&s->channels);
 }
 
+static void
+all_databases(struct acl_selector *s, bool allow)
+{
+    s->flags = allow ? s->flags | ACL_ALL_DATABASES : s->flags & ~(uint32_t)ACL_ALL_DATABASES;
+    acl_items_clear(&s->databases);
+}
+
 static const struct {
     const char *word;
     void (*set)(struct acl_selector *s, bool allow);
@@ -93,6 +102,8 @@ static const struct {
     {"allchannels", all_channels, true},
     {"&*", all_channels, true},
     {"resetchannels", all_channels, false},
+    {"alldbs", all_databases, true},
+    {"resetdbs", all_databases, false},
     {"allcommands", all_commands, true},
     {"+@all", all_commands, true},
     {"nocommands", all_commands, false},
@@ -147,6 +158,71 @@ add_channels(struct acl_selector *s, const char *rule, size_t len)
     if (acl_items_find(&s->channels, rule + 1, len - 1) >= 0)
         return ACL_RIGHT;
     return added(acl_items_add(&s->channels, 0, rule + 1, len - 1));
+}
+
+/* ---- databases ------------------------------------------------------------------------------- */
+
+#define DATABASES_RULE "db="
+
+/* Reads the number at *at, up to the next comma or the end. As in Valkey it need not be a database
+ * of this server, so that servers with different numbers of databases can share their users. */
+static enum acl_wrong
+read_database(const char **at, const char *end, uint32_t *db)
+{
+    bool negative = *at < end && **at == '-';
+    const char *first = *at + (negative || (*at < end && **at == '+'));
+    uint64_t n = 0;
+    for (*at = first; *at < end && **at != ','; ++*at) {
+        if (!isdigit((unsigned char)**at))
+            return ACL_WRONG_SYNTAX;
+        n = n > INT32_MAX ? n : n * 10 + (uint64_t)(**at - '0');
+    }
+    *db = (uint32_t)n;
+    if (*at == first)
+        return ACL_WRONG_SYNTAX;
+    return n > INT32_MAX || (negative && n > 0) ? ACL_WRONG_DATABASE : ACL_RIGHT;
+}
+
+static int
+compare_numbers(const void *a, const void *b)
+{
+    uint32_t x = *(const uint32_t *)a, y = *(const uint32_t *)b;
+    return (x > y) - (x < y);
+}
+
+static enum acl_wrong
+put_databases(struct acl_selector *s, uint32_t *numbers, size_t n)
+{
+    qsort(numbers, n, sizeof *numbers, compare_numbers);
+    all_databases(s, false);
+    for (size_t i = 0; i < n; i++) {
+        char digits[16];
+        size_t len = (size_t)snprintf(digits, sizeof digits, "%u", numbers[i]);
+        if ((i == 0 || numbers[i] != numbers[i - 1]) &&
+            !acl_items_add(&s->databases, numbers[i], digits, len))
+            return ACL_WRONG_MEMORY;
+    }
+    return ACL_RIGHT;
+}
+
+/* The list behind db= replaces the selector's databases. */
+static enum acl_wrong
+set_databases(struct acl_selector *s, const char *list, size_t len)
+{
+    uint32_t *numbers = malloc((len / 2 + 1) * sizeof *numbers); /* a digit and a comma each */
+    const char *at = list, *end = list + len;
+    enum acl_wrong wrong = added(numbers);
+    size_t n = 0;
+    while (!wrong) {
+        wrong = read_database(&at, end, &numbers[n++]);
+        if (at == end)
+            break;
+        at++;
+    }
+    if (!wrong)
+        wrong = put_databases(s, numbers, n);
+    free(numbers);
+    return wrong;
 }
 
 /* ---- commands -------------------------------------------------------------------------------- */
@@ -275,6 +351,9 @@ apply_to_selector(struct acl_selector *s, const char *rule, size_t len)
             words[i].set(s, words[i].allow);
             return ACL_RIGHT;
         }
+    size_t head = strlen(DATABASES_RULE);
+    if (len >= head && is_word(rule, head, DATABASES_RULE))
+        return set_databases(s, rule + head, len - head);
     switch (rule[0]) {
     case '~':
     case '%':
@@ -374,6 +453,7 @@ reset(struct acl_user *u, bool channels)
     acl_user_clear_selectors(u);
     all_keys(&u->selector[0], false);
     all_channels(&u->selector[0], channels);
+    all_databases(&u->selector[0], true);
     all_commands(&u->selector[0], false);
     u->flags = ACL_USER_OFF | ACL_USER_SANITIZE;
 }

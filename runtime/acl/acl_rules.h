@@ -20,6 +20,7 @@ enum acl_wrong {
     ACL_WRONG_PASSWORD, /* to be removed, but not there */
     ACL_WRONG_HASH,
     ACL_WRONG_SUB_ARGUMENT, /* a first argument of a subcommand */
+    ACL_WRONG_DATABASE,
     ACL_WRONG_MEMORY,
 };
 /* As a sentence. */

@@ -137,6 +137,15 @@ acl_text_channels(struct buf *out, const struct acl_selector *s)
         put(out, begin, "&", s->channels.at[i]->text, s->channels.at[i]->len);
 }
 
+void
+acl_text_databases(struct buf *out, const struct acl_selector *s)
+{
+    if (s->flags & ACL_ALL_DATABASES)
+        buf_append_str(out, "alldbs");
+    for (unsigned i = 0; i < s->databases.n; i++)
+        buf_printf(out, "%s%s", i ? "," : "db=", s->databases.at[i]->text);
+}
+
 static void
 put_selector(struct buf *out, const struct acl_selector *s, acl_text_fn *style)
 {
@@ -147,6 +156,10 @@ put_selector(struct buf *out, const struct acl_selector *s, acl_text_fn *style)
     if (!(s->flags & ACL_ALL_CHANNELS))
         buf_append_str(out, s->channels.n ? "resetchannels " : "resetchannels");
     acl_text_channels(out, s);
+    if (!(s->flags & ACL_ALL_DATABASES)) { /* alldbs is the default, and older servers lack it */
+        buf_append_str(out, s->databases.n ? " " : " resetdbs");
+        acl_text_databases(out, s);
+    }
     buf_append(out, " ", 1);
     style(out, s);
 }

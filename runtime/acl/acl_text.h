@@ -15,7 +15,7 @@
 
 /* Writes a part of a selector as ACL GETUSER shows it, without a blank at the end. */
 typedef void acl_text_fn(struct buf *out, const struct acl_selector *s);
-acl_text_fn acl_text_keys, acl_text_channels;
+acl_text_fn acl_text_keys, acl_text_channels, acl_text_databases;
 acl_text_fn acl_text_commands_given, acl_text_commands_summary; /* the two styles */
 
 /* All rules of a user, as ACL LIST shows them behind his name; `style` is one of the two. */

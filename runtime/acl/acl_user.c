@@ -137,7 +137,8 @@ acl_user_add_selector(struct acl_user *u, bool all_channels)
         return NULL;
     }
     u->selector = more;
-    more[u->selectors] = (struct acl_selector){.flags = all_channels ? ACL_ALL_CHANNELS : 0};
+    more[u->selectors] = (struct acl_selector){
+        .flags = ACL_ALL_DATABASES | (all_channels ? ACL_ALL_CHANNELS : 0)};
     return &more[u->selectors++];
 }
 
@@ -146,6 +147,7 @@ clear_selector(struct acl_selector *s)
 {
     acl_items_clear(&s->keys);
     acl_items_clear(&s->channels);
+    acl_items_clear(&s->databases);
     acl_items_clear(&s->firsts);
     acl_items_clear(&s->rules);
 }
@@ -166,7 +168,8 @@ copy_selector(struct acl_user *to, const struct acl_selector *from)
     s->flags = from->flags;
     s->commands = from->commands;
     return copy_items(&s->keys, &from->keys) && copy_items(&s->channels, &from->channels) &&
-        copy_items(&s->firsts, &from->firsts) && copy_items(&s->rules, &from->rules);
+        copy_items(&s->firsts, &from->firsts) && copy_items(&s->rules, &from->rules) &&
+        copy_items(&s->databases, &from->databases);
 }
 
 /* ---- users ----------------------------------------------------------------------------------- */
@@ -227,7 +230,7 @@ acl_user_copy(struct acl_user *to, const struct acl_user *from)
 bool
 acl_user_is_unlimited(const struct acl_user *u)
 {
-    const uint32_t all = ACL_ALL_KEYS | ACL_ALL_CHANNELS | ACL_ALL_COMMANDS;
+    const uint32_t all = ACL_ALL_KEYS | ACL_ALL_CHANNELS | ACL_ALL_COMMANDS | ACL_ALL_DATABASES;
     for (unsigned i = 0; i < u->selectors; i++)
         if ((u->selector[i].flags & all) == all)
             return true;

@@ -31,6 +31,7 @@ enum acl_selector_flag {
     ACL_ALL_KEYS = 1 << 0,
     ACL_ALL_CHANNELS = 1 << 1,
     ACL_ALL_COMMANDS = 1 << 2,
+    ACL_ALL_DATABASES = 1 << 3,
 };
 
 enum acl_key_right { ACL_KEY_READ = 1 << 0, ACL_KEY_WRITE = 1 << 1 };
@@ -53,6 +54,7 @@ struct acl_selector {
     uint32_t flags; /* enum acl_selector_flag */
     struct acl_set commands;
     struct acl_items keys, channels;
+    struct acl_items databases; /* `what` is the number, ascending; the text its digits */
     /* first arguments with which a command is allowed that otherwise is not */
     struct acl_items firsts;
     /* the rules on commands since the last +@all or -@all, as they were given, but in lower case and
@@ -79,7 +81,7 @@ struct acl_user {
     size_t name_len;
 };
 
-/* Off, without any right but, if so told, to all channels. NULL: no memory. */
+/* Off, without any right but to all databases and, if so told, to all channels. NULL: no memory. */
 struct acl_user *acl_user_new(const char *name, size_t len, bool all_channels);
 void acl_user_free(struct acl_user *u);
 /* Makes one like the other, but for the name. */

@@ -354,7 +354,9 @@ is_forbidden(struct engine *e, struct session *s, uint64_t position, char error[
     _Static_assert(ACL_PERMIT_ERROR_MAX <= WAITING_ERROR_MAX, "room for the error");
     const struct waited *request = s->waiting->request;
     (void)position;
-    return !acl_permit_request(e, s, request->row, request->argc, request->argv, error);
+    const struct command_request q = {
+        request->row, request->argc, request->argv, s->db, e->region->databases};
+    return !acl_permit_request(e, s, &q, error);
 }
 
 void

@@ -10,6 +10,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/probes.h"
+#include "runtime/exec/db_usage.h"
 #include "runtime/exec/events.h"
 #include "runtime/exec/exec_refuse.h"
 #include "runtime/exec/half_life.h"
@@ -19,6 +20,7 @@
 #include "runtime/server/control.h"
 #include "runtime/server/part.h"
 #include "runtime/server/usage.h"
+#include "shm/shm_account.h"
 #include "shm/shm_cut.h"
 #include "shm/shm_reclaim.h"
 #include "runtime/value/type_value.h"
@@ -75,11 +77,24 @@ struct pool {
     unsigned n;
 };
 
-struct evict {
+/* Keys that go by one policy: those of a database in database-limit, or those of all others. */
+struct group {
     const struct policy *policy;       /* that the pools were filled by */
+    const struct database_limit *of;   /* NULL: all others */
     struct pool pool[HALF_LIFE_KINDS]; /* ranks are comparable within a kind of shards */
-    struct pool own;                   /* of the one shard that is looked at, */
-    bool in_one;                       /* if only one is */
+    /* The database is surely below its limit until tx.live_grown reaches this, or the turn ends. */
+    uint64_t sure_until;
+    uint64_t grown_seen; /* tx.live_grown when a command last asked for room in it */
+};
+
+struct evict {
+    struct group groups[1 + DATABASE_LIMITS_MAX]; /* all others, then as in exec_state.limits */
+    unsigned ngroups;
+    uint64_t limits_seen; /* exec_state's, when the groups were made */
+    bool counted;         /* this turn has seen that no shard waits for its accounts */
+    struct group *group;  /* whose keys go now */
+    struct pool own;      /* of the one shard that is looked at, */
+    bool in_one;          /* if only one is */
     unsigned reclaim_shard;
     unsigned judged;      /* keys that went since short_is_better was asked for */
     bool short_is_better; /* half_life.h */
@@ -88,28 +103,37 @@ struct evict {
     int64_t prepaid;  /* bytes of room that the last command made before it ran */
 };
 
+/* own: a database's triple; NULL: it has none. */
 static const struct policy *
-policy_of(const struct engine *e)
+policy_of(const struct engine *e, const struct database_limit *own)
 {
-    return &policies[config_number(e, PARAM_MAXMEMORY_POLICY)];
+    return &policies[own ? own->policy : config_number(e, PARAM_MAXMEMORY_POLICY)];
+}
+
+static const struct policy *
+policy_in(const struct engine *e, unsigned db)
+{
+    return policy_of(e, database_limit_of(&e->exec.limits, db));
 }
 
 /* ---- access clocks -------------------------------------------------------------------- */
 
-void
-evict_look(struct engine *e, uint32_t now_s)
+/* Where the clocks of databases with this policy begin in exec_state.clock. */
+static unsigned
+own_clocks(const struct policy *p)
 {
-    /* acquire: the parameters are at least as new; pairs with settle() in config.c */
-    e->exec.config_seen = atomic_load_explicit(
-        &e->control->config.generation, memory_order_acquire);
-    const struct policy *p = policy_of(e);
-    uint32_t stamps = p->changes_only ? EVENTS_STAMPED : 0;
-    e->exec.events_always = (e->exec.events_always & ~(uint32_t)EVENTS_STAMPED) | stamps;
-    e->exec.events |= stamps;
+    unsigned set = p->changes_only ? EXEC_CLOCK_SETS - 1 : 1 + p->clock;
+    _Static_assert(1 + SHM_CLOCK_BOTH < EXEC_CLOCK_SETS - 1, "each kind of clocks has a set");
+    return set * HALF_LIFE_KINDS;
+}
+
+static void
+set_clocks(struct engine *e, unsigned first, const struct policy *p, uint32_t now_s)
+{
     uint32_t factor = (uint32_t)config_number(e, PARAM_LFU_LOG_FACTOR);
     uint32_t unit_s = 60 * (uint32_t)config_number(e, PARAM_LFU_DECAY_TIME);
     for (unsigned kind = 0; kind < HALF_LIFE_KINDS; kind++) {
-        struct shm_clock *c = &e->exec.clock[kind];
+        struct shm_clock *c = &e->exec.clock[first + kind];
         c->kind = p->clock;
         c->changes_only = p->changes_only;
         c->factor = factor;
@@ -119,22 +143,69 @@ evict_look(struct engine *e, uint32_t now_s)
     }
 }
 
-bool
-evict_counts_uses(const struct engine *e)
+/* Sets the clocks of databases with their own policies. True: one of them counts only changes. */
+static bool
+set_own_clocks(struct engine *e, uint32_t now_s)
 {
-    return policy_of(e)->clock != SHM_CLOCK_WHEN;
+    struct exec_state *x = &e->exec;
+    const struct database_limits *all = db_usage_limits(e);
+    bool changes_only = false;
+    if (x->clocks_seen != x->limits_seen)
+        memset(x->clocks_of, 0, sizeof x->clocks_of);
+    x->clocks_seen = x->limits_seen;
+    for (const struct database_limit *own = all->at; own < all->at + all->n; own++) {
+        const struct policy *p = policy_of(e, own);
+        x->clocks_of[own->db] = (uint8_t)own_clocks(p);
+        set_clocks(e, own_clocks(p), p, now_s);
+        changes_only |= p->changes_only;
+    }
+    return changes_only;
+}
+
+void
+evict_look(struct engine *e, uint32_t now_s)
+{
+    /* acquire: the parameters are at least as new; pairs with settle() in config.c */
+    e->exec.config_seen = atomic_load_explicit(
+        &e->control->config.generation, memory_order_acquire);
+    const struct policy *p = policy_of(e, NULL);
+    set_clocks(e, 0, p, now_s);
+    uint32_t stamps = set_own_clocks(e, now_s) || p->changes_only ? EVENTS_STAMPED : 0;
+    e->exec.events_always = (e->exec.events_always & ~(uint32_t)EVENTS_STAMPED) | stamps;
+    e->exec.events |= stamps;
+}
+
+bool
+evict_counts_uses(const struct engine *e, unsigned db)
+{
+    return policy_in(e, db)->clock != SHM_CLOCK_WHEN;
+}
+
+static bool
+is_saved(const struct policy *p)
+{
+    return p->by == BY_CLOCK && p->clock != SHM_CLOCK_BOTH;
+}
+
+const struct shm_clock *
+evict_saved_clock(const struct engine *e, unsigned db)
+{
+    return is_saved(policy_in(e, db)) ? &e->exec.clock[e->exec.clocks_of[db]] : NULL;
 }
 
 bool
 evict_saves_clocks(const struct engine *e)
 {
-    return policy_of(e)->by == BY_CLOCK && policy_of(e)->clock != SHM_CLOCK_BOTH;
+    bool any = is_saved(policy_of(e, NULL));
+    for (unsigned i = 0; i < e->exec.limits.n && !any; i++)
+        any = is_saved(policy_of(e, &e->exec.limits.at[i]));
+    return any;
 }
 
 void
-evict_restore(struct engine *e, _Atomic uint16_t *clock, int64_t idle_s, int64_t count)
+evict_restore(struct engine *e, unsigned db, _Atomic uint16_t *clock, int64_t idle_s, int64_t count)
 {
-    const struct shm_clock *c = &e->exec.clock[0];
+    const struct shm_clock *c = &e->exec.clock[e->exec.clocks_of[db]];
     if (c->kind == SHM_CLOCK_BOTH)
         return; /* neither tells both */
     uint16_t then = shm_clock_first(c);
@@ -148,15 +219,15 @@ evict_restore(struct engine *e, _Atomic uint16_t *clock, int64_t idle_s, int64_t
 /* ---- candidates ----------------------------------------------------------------------- */
 
 static uint64_t
-rank_of(struct engine *e, unsigned shard, const struct shm_place *at)
+rank_of(struct engine *e, unsigned shard, unsigned db, const struct shm_place *at)
 {
-    const struct policy *p = e->evict->policy;
+    const struct policy *p = e->evict->group->policy;
     if (p->by == BY_EXPIRY)
         return UINT64_MAX - (uint64_t)shm_entry_expiry(at->entry);
     if (p->by == BY_CHANCE)
         return 0;
     return shm_clock_rank(
-        exec_clock(&e->exec, shard), atomic_load_explicit(at->clock, memory_order_relaxed));
+        exec_clock(&e->exec, shard, db), atomic_load_explicit(at->clock, memory_order_relaxed));
 }
 
 static struct pool *
@@ -164,7 +235,7 @@ pool_of(struct evict *v, unsigned shard)
 {
     if (v->in_one)
         return &v->own;
-    return &v->pool[v->policy->clock == SHM_CLOCK_BOTH ? half_life_of(shard) : 0];
+    return &v->group->pool[v->group->policy->clock == SHM_CLOCK_BOTH ? half_life_of(shard) : 0];
 }
 
 /* Remembers the key if it is better than the worst one that is remembered. */
@@ -172,7 +243,7 @@ static void
 consider(struct engine *e, const struct shm_tree *t, unsigned db, const struct shm_place *at)
 {
     struct pool *p = pool_of(e->evict, t->shard);
-    uint64_t rank = rank_of(e, t->shard, at);
+    uint64_t rank = rank_of(e, t->shard, db, at);
     shm_off entry = shm_off_of(e->region, at->entry);
     unsigned i = p->n;
     if (p->n == POOL && rank <= p->key[0].rank)
@@ -201,7 +272,7 @@ static unsigned
 look_at(struct engine *e, const struct shm_tree *t, unsigned db, struct shm_segment_sh *s,
     unsigned most)
 {
-    bool volatile_only = e->evict->policy->volatile_only;
+    bool volatile_only = e->evict->group->policy->volatile_only;
     unsigned slots = s->buckets * SHM_BUCKET_SLOTS, n = 0;
     unsigned first = (unsigned)rand_below(&e->exec.random, slots);
     for (unsigned d = 0; d < slots && n < most; d++) {
@@ -235,7 +306,7 @@ look_around(struct engine *e, const struct shm_tree *t, unsigned db, unsigned mo
     struct shm_segment_sh *s = at.segment;
     unsigned n = 0;
     for (unsigned i = 0; i < SEGMENTS_MAX && n == 0; i++) {
-        if (!e->evict->policy->volatile_only || s->min_expiry != SHM_NEVER)
+        if (!e->evict->group->policy->volatile_only || s->min_expiry != SHM_NEVER)
             n = look_at(e, t, db, s, most);
         uint64_t next;
         if (!shm_table_behind(t, s, s->buckets - 1u, &next))
@@ -245,13 +316,52 @@ look_around(struct engine *e, const struct shm_tree *t, unsigned db, unsigned mo
     return n;
 }
 
-/* Keys of one database of a shard that may go. */
+/* Keys of one database of a shard that may go, and are the group's. */
 static uint64_t
-choice(const struct engine *e, unsigned shard, unsigned db)
+choice(const struct engine *e, const struct group *g, unsigned shard, unsigned db)
 {
-    const struct shm_dbroot_sh *root = shm_region_dbroot(e->region, shard, db);
-    return policy_of(e)->volatile_only ? *(const volatile uint64_t *)&root->expires
-                                       : *(const volatile uint64_t *)&root->tree.count;
+    const volatile struct shm_dbroot_sh *root = shm_region_dbroot(e->region, shard, db);
+    uint64_t keys = g->policy->volatile_only ? root->expires : root->tree.count;
+    return keys > 0 && database_limit_of(&e->exec.limits, db) == g->of ? keys : 0;
+}
+
+/* The same over all databases. */
+static uint64_t
+choice_in(const struct engine *e, const struct group *g, unsigned shard)
+{
+    uint64_t keys = 0;
+    if (g->policy == &policies[EVICT_NEVER])
+        return 0;
+    if (g->of)
+        return choice(e, g, shard, g->of->db);
+    for (unsigned db = 0; db < e->region->databases; db++)
+        keys += choice(e, g, shard, db);
+    return keys;
+}
+
+static bool
+has_choice(const struct engine *e, const struct group *g)
+{
+    for (unsigned shard = 0; shard < e->region->nshards; shard++)
+        if (choice_in(e, g, shard) > 0)
+            return true;
+    return false;
+}
+
+/* Chooses the group whose key goes next, by its share of a shard's keys that may go. False: the
+ * shard has none. */
+static bool
+choose_group(struct engine *e, unsigned shard)
+{
+    struct evict *v = e->evict;
+    uint64_t sum = 0;
+    for (struct group *g = v->groups; g < v->groups + v->ngroups; g++) {
+        uint64_t keys = choice_in(e, g, shard);
+        sum += keys;
+        if (keys > 0 && rand_below(&e->exec.random, sum) < keys)
+            v->group = g;
+    }
+    return sum > 0;
 }
 
 /* *any: the shard has keys that may go, also if it is too busy to look at them. */
@@ -260,10 +370,7 @@ look_into(struct engine *e, uint16_t shard, unsigned most, bool *any)
 {
     struct shm_region *r = e->region;
     unsigned n = 0;
-    bool some = false;
-    for (unsigned db = 0; db < r->databases && !some; db++)
-        some = choice(e, shard, db) > 0;
-    if (!some)
+    if (choice_in(e, e->evict->group, shard) == 0)
         return 0;
     *any = true;
     e->tx.patience_us = PATIENCE_US;
@@ -271,7 +378,7 @@ look_into(struct engine *e, uint16_t shard, unsigned most, bool *any)
     e->tx.patience_us = SHM_LOCK_PATIENT;
     for (unsigned db = 0; db < r->databases && e->tx.want == SHM_WANT_NOTHING; db++) {
         struct shm_tree t = shm_tree_of_db(r, shard, db);
-        if (choice(e, shard, db) > 0)
+        if (choice(e, e->evict->group, shard, db) > 0)
             n += look_around(e, &t, db, most);
     }
     shm_tx_leave_read(&e->tx);
@@ -287,7 +394,7 @@ look_for_candidates(struct engine *e, struct pool **pool)
     bool any = false;
     unsigned from = (unsigned)rand_below(&e->exec.random, shards);
     *pool = pool_of(e->evict, from);
-    unsigned most = e->evict->policy->by == BY_CHANCE
+    unsigned most = e->evict->group->policy->by == BY_CHANCE
         ? 1
         : (unsigned)config_number(e, PARAM_MAXMEMORY_SAMPLES);
     for (unsigned i = 0; i < shards && n < most; i++) {
@@ -333,9 +440,9 @@ let_go(struct cmd *c, const struct candidate *k)
     struct shm_place at;
     struct key_ref ref;
     if (!shm_table_find_entry(&t, k->position, shm_at(e->region, k->entry), &at) ||
-        (e->evict->policy->by == BY_CLOCK &&
+        (e->evict->group->policy->by == BY_CLOCK &&
             atomic_load_explicit(at.clock, memory_order_relaxed) != k->clock) ||
-        (e->evict->policy->volatile_only && !(at.entry->flags & SHM_ENTRY_EXPIRES)) ||
+        (e->evict->group->policy->volatile_only && !(at.entry->flags & SHM_ENTRY_EXPIRES)) ||
         long_read_has(e, k->db, k->position, at.entry) || !copy_name(e, at.entry))
         return 0;
     const struct buf *name = &e->evict->name;
@@ -365,6 +472,7 @@ evict_key(struct engine *e, const struct candidate *k, uint64_t *freed)
     if (bytes == 0)
         return GONE_BEFORE;
     e->exec.evicted++;
+    db_usage_note_evicted(e, k->db);
     PROBE_1(eviction, bytes);
     *freed += bytes;
     return GONE;
@@ -375,13 +483,11 @@ static void
 pass_time(struct engine *e, unsigned shard)
 {
     struct evict *v = e->evict;
-    uint64_t keys = 1;
-    if (v->policy->clock != SHM_CLOCK_BOTH)
+    if (v->group->policy->clock != SHM_CLOCK_BOTH)
         return;
     if (v->judged++ % JUDGED_EVERY == 0)
         v->short_is_better = half_life_judge(e);
-    for (unsigned db = 0; db < e->region->databases; db++)
-        keys += choice(e, shard, db);
+    uint64_t keys = 1 + choice_in(e, v->group, shard);
     half_life_pass(e, keys * e->region->nshards, v->short_is_better);
 }
 
@@ -400,13 +506,29 @@ evict_best(struct engine *e, struct pool *pool, uint64_t *freed)
     return false;
 }
 
-/* One key goes. False: none was found that may. */
+/* One key of the present group goes. False: none was found that may. */
 static bool
-evict_one(struct engine *e, uint64_t *freed)
+evict_in_group(struct engine *e, uint64_t *freed)
 {
     struct pool *pool;
     bool any = look_for_candidates(e, &pool);
     return evict_best(e, pool, freed) || any;
+}
+
+/* The same, of any group. */
+static bool
+evict_one(struct engine *e, uint64_t *freed)
+{
+    struct evict *v = e->evict;
+    unsigned shards = e->region->nshards;
+    v->group = v->groups;
+    if (v->ngroups == 1)
+        return evict_in_group(e, freed);
+    unsigned from = (unsigned)rand_below(&e->exec.random, shards);
+    for (unsigned i = 0; i < shards; i++)
+        if (choose_group(e, (from + i) % shards))
+            return evict_in_group(e, freed);
+    return false;
 }
 
 /* The same, of one shard. Others' candidates are of no use here, so more of its own are looked at. */
@@ -416,9 +538,11 @@ evict_one_of(struct engine *e, uint16_t shard, uint64_t *freed)
     struct evict *v = e->evict;
     unsigned most = (unsigned)config_number(e, PARAM_MAXMEMORY_SAMPLES);
     bool any = false;
+    if (!choose_group(e, shard))
+        return false;
     v->in_one = true;
     v->own.n = 0;
-    look_into(e, shard, v->policy->by == BY_CHANCE ? 1 : 2 * most, &any);
+    look_into(e, shard, v->group->policy->by == BY_CHANCE ? 1 : 2 * most, &any);
     v->in_one = false;
     return evict_best(e, &v->own, freed) || any;
 }
@@ -497,20 +621,47 @@ note_sure(struct engine *e, uint64_t left)
     e->tx.grown = 0;
 }
 
+/* The pools are emptied only if they were filled for another policy or database. */
+static void
+make_groups(struct engine *e)
+{
+    struct evict *v = e->evict;
+    const struct database_limits *all = &e->exec.limits;
+    for (unsigned i = 0; i <= all->n; i++) {
+        struct group *g = &v->groups[i];
+        const struct database_limit *of = i > 0 ? &all->at[i - 1] : NULL;
+        if (g->policy != policy_of(e, of) || all->n > 0 || v->ngroups > 1)
+            *g = (struct group){
+                .policy = policy_of(e, of), .of = of, .grown_seen = e->tx.live_grown};
+    }
+    v->ngroups = 1 + all->n;
+    v->limits_seen = e->exec.limits_seen;
+    v->counted = false;
+}
+
+/* Makes the state, and has it follow the parameters. False: no private memory. */
 static bool
 open_state(struct engine *e)
 {
-    const struct policy *p = policy_of(e);
     if (!e->evict)
         e->evict = calloc(1, sizeof *e->evict);
     if (!e->evict)
         return false;
-    if (e->evict->policy != p) {
-        e->evict->policy = p;
-        for (unsigned kind = 0; kind < HALF_LIFE_KINDS; kind++)
-            e->evict->pool[kind].n = 0;
-    }
+    db_usage_limits(e);
+    if (e->evict->limits_seen != e->exec.limits_seen ||
+        e->evict->groups[0].policy != policy_of(e, NULL))
+        make_groups(e);
     return true;
+}
+
+bool
+evict_has_policy(struct engine *e)
+{
+    const struct database_limits *all = db_usage_limits(e);
+    bool any = config_number(e, PARAM_MAXMEMORY_POLICY) != EVICT_NEVER;
+    for (unsigned i = 0; i < all->n && !any; i++)
+        any = all->at[i].policy != EVICT_NEVER;
+    return any;
 }
 
 enum worked {
@@ -572,8 +723,13 @@ time_ns(const struct engine *e)
 void
 evict_turn(struct engine *e)
 {
-    if (e->evict)
-        e->evict->spent_ns = 0;
+    struct evict *v = e->evict;
+    if (!v)
+        return;
+    v->spent_ns = 0;
+    v->counted = false;
+    for (unsigned i = 1; i < v->ngroups; i++)
+        v->groups[i].sure_until = 0;
 }
 
 /* Makes room within the turn's time; `own` bytes of it in any case, if a few steps free them. */
@@ -634,7 +790,7 @@ evict_make_room(struct engine *e, uint64_t bytes, int64_t *owed)
         return EVICT_ENOUGH;
     }
     enum worked worked = WORKED_OUT;
-    if (config_number(e, PARAM_MAXMEMORY_POLICY) != EVICT_NEVER && open_state(e)) {
+    if (evict_has_policy(e) && open_state(e)) {
         owes = owes ? owes : room_to_make(e, bytes);
         worked = work_for(e, bytes <= SMALL_MAX ? (uint64_t)owes : 0, &freed);
     }
@@ -659,8 +815,7 @@ evict_make_room(struct engine *e, uint64_t bytes, int64_t *owed)
 static bool
 may_evict(struct engine *e)
 {
-    return config_number(e, PARAM_MAXMEMORY_POLICY) != EVICT_NEVER && !exec_keeps_all(e) &&
-        open_state(e);
+    return evict_has_policy(e) && !exec_keeps_all(e) && open_state(e);
 }
 
 void
@@ -674,6 +829,124 @@ evict_excess(struct engine *e)
     work_for(e, 0, &freed);
 }
 
+/* ---- the limit of a database ---------------------------------------------------------------- */
+
+/* The group of a database whose limit is in force; else NULL. */
+static struct group *
+limited_group(struct engine *e, unsigned db)
+{
+    const struct database_limit *own = open_state(e) ? database_limit_of(&e->exec.limits, db)
+                                                     : NULL;
+    if (!own || own->bytes == 0 || exec_keeps_all(e))
+        return NULL;
+    return &e->evict->groups[1 + (own - e->exec.limits.at)];
+}
+
+/* As excess_of, for the group's database. One look is good for a part of what is left, as in
+ * is_sure. */
+static uint64_t
+excess_in(struct engine *e, struct group *g, uint64_t free)
+{
+    uint64_t used = shm_account_live(e->region, g->of->db) + free, limit = g->of->bytes;
+    uint64_t left = used < limit ? limit - used : 0;
+    g->sure_until = e->tx.live_grown + left / SURE_PART / (e->control->workers + 1u);
+    return used > limit ? used - limit : 0;
+}
+
+/* As work, for the group's database. It goes on behind the time until `own` bytes are freed, if a
+ * few steps do that. Freeing what was unlinked does not replace eviction here, because it may be
+ * another database's. */
+static enum worked
+work_in(struct engine *e, struct group *g, uint64_t free, uint64_t own, int64_t until_ns,
+    uint64_t *freed)
+{
+    unsigned misses = 0, late = 0;
+    uint64_t excess;
+    uint16_t shard;
+    events_look(e); /* who is to know of the keys that go */
+    e->evict->group = g;
+    while ((excess = excess_in(e, g, free)) > 0) {
+        uint64_t goal = *freed + (excess < BETWEEN_LOOKS ? excess : BETWEEN_LOOKS);
+        bool unlinked = find_unlinked(e, &shard);
+        if (unlinked)
+            reclaim_some(e, shard);
+        while (*freed < goal) {
+            uint64_t before = *freed;
+            if (!evict_in_group(e, freed)) {
+                if (!unlinked || is_over(e, until_ns))
+                    return excess_in(e, g, free) > 0 ? WORKED_OUT : WORKED_ENOUGH;
+                break;
+            }
+            misses = *freed > before ? 0 : misses + 1;
+            if (misses > MISSES_MAX ||
+                (is_over(e, until_ns) && (*freed >= own || ++late == OWN_STEPS)))
+                return WORKED_SOME;
+        }
+    }
+    return WORKED_ENOUGH;
+}
+
+/* A limit that was just set applies to all that the database has. So its writers help to count
+ * that, within the turn's time, and wait until it is done. */
+static bool
+is_counted(struct engine *e)
+{
+    struct evict *v = e->evict;
+    if (v->counted || db_usage_uncounted(e) == 0)
+        return v->counted = true;
+    int64_t begin_ns = clock_ns();
+    if (v->spent_ns > time_ns(e))
+        return false;
+    v->counted = !db_usage_count(e, begin_ns + time_ns(e));
+    v->spent_ns += clock_ns() - begin_ns;
+    return v->counted;
+}
+
+enum evict_result
+evict_make_room_in(struct engine *e, unsigned db, uint64_t bytes, int64_t *owed)
+{
+    struct group *g = limited_group(e, db);
+    if (!g)
+        return EVICT_ENOUGH;
+    if (!is_counted(e)) {
+        *owed = (int64_t)bytes + 1;
+        return EVICT_LATER;
+    }
+    /* A short request may take much memory, so the next one makes room for that. */
+    uint64_t taken = e->tx.live_grown - g->grown_seen, freed = 0;
+    g->grown_seen = e->tx.live_grown;
+    if (e->tx.live_grown + bytes < g->sure_until || excess_in(e, g, 0) == 0)
+        return EVICT_ENOUGH;
+    uint64_t owes = *owed > 0 ? (uint64_t)*owed : bytes > taken ? bytes : taken;
+    int64_t begin_ns = clock_ns();
+    enum worked worked = work_in(e, g, 0, owes, begin_ns + time_ns(e) - e->evict->spent_ns, &freed);
+    e->evict->spent_ns += clock_ns() - begin_ns;
+    *owed = worked == WORKED_SOME && freed < owes ? (int64_t)(owes - freed) : 0;
+    return worked == WORKED_OUT ? EVICT_NOTHING : *owed > 0 ? EVICT_LATER : EVICT_ENOUGH;
+}
+
+bool
+evict_is_stuck(struct engine *e, unsigned db)
+{
+    struct group *g = limited_group(e, db);
+    return g && e->tx.live_grown >= g->sure_until && excess_in(e, g, 0) > 0 && !has_choice(e, g);
+}
+
+/* The housekeeper keeps a little of each limit free. True: there is more to do. */
+static bool
+evict_ahead_in_databases(struct engine *e)
+{
+    bool more = false;
+    for (unsigned i = 0; i < db_usage_limits(e)->n; i++) {
+        struct group *g = limited_group(e, e->exec.limits.at[i].db);
+        uint64_t freed = 0;
+        if (g && has_choice(e, g))
+            more |= work_in(e, g, g->of->bytes / LIMIT_PART, 0, clock_ns() + AHEAD_NS, &freed) ==
+                WORKED_SOME;
+    }
+    return more;
+}
+
 /* ---- a full region -------------------------------------------------------------------------- */
 
 bool
@@ -682,9 +955,8 @@ evict_may(struct engine *e)
     bool any = false;
     if (!may_evict(e))
         return false;
-    for (unsigned shard = 0; shard < e->region->nshards && !any; shard++)
-        for (unsigned db = 0; db < e->region->databases && !any; db++)
-            any = choice(e, shard, db) > 0;
+    for (unsigned i = 0; i < e->evict->ngroups && !any; i++)
+        any = has_choice(e, &e->evict->groups[i]);
     return any;
 }
 
@@ -717,10 +989,12 @@ bool
 evict_ahead(struct engine *e)
 {
     uint64_t freed = 0, free = (uint64_t)config_number(e, PARAM_MAXMEMORY) / LIMIT_PART;
+    bool more = db_usage_count(e, clock_ns() + AHEAD_NS);
+    more |= evict_ahead_in_databases(e);
     if (excess_of(e, free) == 0 || !may_evict(e))
-        return false;
+        return more;
     events_look(e); /* who is to know of the keys that go */
-    return work(e, free, clock_ns() + AHEAD_NS, &freed) == WORKED_SOME;
+    return work(e, free, clock_ns() + AHEAD_NS, &freed) == WORKED_SOME || more;
 }
 
 void

@@ -12,7 +12,11 @@
  * much waits for its room, turn by turn, while others run. If a command takes more than it brought,
  * the worker's next command that needs memory makes room for that too.
  *
- * What counts is in usage.h. Large values are freed in steps; nothing more is evicted until that is
+ * A database may have a policy and a limit of its own (database-limit). Above that limit only its
+ * own keys go. At maxmemory each key goes by the policy of its database. Ranks of different policies
+ * cannot be compared, so chance chooses among them, in proportion to the keys that may go.
+ *
+ * What counts is in usage.h and db_usage.h. Large values are freed in steps; nothing more is evicted until that is
  * done.
  *
  * Process: workers, housekeeper. Locks: one shard at a time, for one key. Crash: each key goes in a
@@ -51,8 +55,15 @@ void evict_turn(struct engine *e);
 /* Room for a command that brings so many bytes. *owed is 0 at its first try, and kept for it until
  * it has run. No lock is held. */
 enum evict_result evict_make_room(struct engine *e, uint64_t bytes, int64_t *owed);
+/* The same within the limit of a database, if it has one. It leaves *owed as it is while the database
+ * is below that. */
+enum evict_result evict_make_room_in(struct engine *e, unsigned db, uint64_t bytes, int64_t *owed);
+/* Is the database above its limit, with no key that may go? Changes nothing: locks may be held. */
+bool evict_is_stuck(struct engine *e, unsigned db);
 /* Lets keys go, within the turn's time, because what is no command's has come to count. */
 void evict_excess(struct engine *e);
+/* Does the policy of any database let keys go? */
+bool evict_has_policy(struct engine *e);
 /* For evict_full.c, at any time but in a transaction. May any key go, and is there one? */
 bool evict_may(struct engine *e);
 /* Lets keys go for so many bytes, of one shard, or of any (EVICT_ANYWHERE); one at least, whatever the time. Returns about how many. */
@@ -64,11 +75,14 @@ bool evict_reclaim(struct engine *e);
 bool evict_ahead(struct engine *e);
 void evict_close(struct engine *e);
 
-/* Do the keys' clocks tell how often they were used, not when? */
-bool evict_counts_uses(const struct engine *e);
-/* Does the policy go by what a file can tell of a key's use? */
+/* Do the clocks of the database's keys tell how often they were used, not when? */
+bool evict_counts_uses(const struct engine *e, unsigned db);
+/* The database's clock, if its policy goes by what a file can tell of a key's use; else NULL. */
+const struct shm_clock *evict_saved_clock(const struct engine *e, unsigned db);
+/* Is that so of any database? */
 bool evict_saves_clocks(const struct engine *e);
 /* The clock of a new key that came with what another server knew of it; -1: not told. */
-void evict_restore(struct engine *e, _Atomic uint16_t *clock, int64_t idle_s, int64_t count);
+void evict_restore(
+    struct engine *e, unsigned db, _Atomic uint16_t *clock, int64_t idle_s, int64_t count);
 
 #endif

@@ -19,7 +19,7 @@ copy_entry(struct cmd *c, unsigned k, void *room, size_t bytes, const struct shm
     struct shm_tree t = shm_tree_of_db(e->region, key->shard, c->db);
     bool touch = !(c->row->flags & CMD_NO_TOUCH) && !(c->session->flags & SESSION_NO_TOUCH);
     return shm_read_entry(&t, key->position, name->data, name->len, room, bytes,
-        touch ? exec_clock(&e->exec, key->shard) : SHM_READ_NO_TOUCH, ahead);
+        touch ? exec_clock(&e->exec, key->shard, c->db) : SHM_READ_NO_TOUCH, ahead);
 }
 
 /* Can the command use this copy? Not if the clock says that the key, or a field of it, has expired.

@@ -1,13 +1,15 @@
-/* exec_limits.c - see exec_limits.h: the checks `memory`, `saves` and `log`. */
+/* exec_limits.c - see exec_limits.h: the checks `database`, `memory`, `saves` and `log`. */
 #include "runtime/exec/exec_limits.h"
 
 #include <stdio.h>
 #include <string.h>
 
+#include "runtime/exec/db_usage.h"
 #include "runtime/exec/evict.h"
 #include "runtime/exec/exec_refuse.h"
 #include "runtime/exec/multi.h"
 #include "runtime/server/check.h"
+#include "runtime/server/command_databases.h"
 #include "runtime/server/control.h"
 #include "runtime/server/redis_version.h"
 #include "runtime/server/refusals.h"
@@ -19,6 +21,88 @@ static const char saves_text[] =
     "option). Please check the Redis logs for details about the RDB error.";
 #define LOG_TEXT "MISCONF Errors writing to the AOF file: %s"
 
+#define DATABASE_TEXT "OOM command not allowed when used memory > 'database-limit' of database %u."
+
+static uint64_t
+bytes_of(int argc, const struct resp_arg *argv)
+{
+    uint64_t bytes = 0;
+    for (int i = 0; i < argc; i++)
+        bytes += argv[i].len;
+    return bytes;
+}
+
+/* MOVE takes no memory of the server, but of the database that gets the key. */
+static bool
+fills_database(const struct command_row *row)
+{
+    return (row->flags & CMD_DENYOOM) || row->databases == DATABASE_ARGS_MOVES;
+}
+
+/* Makes room in the database in which r stores. True: there is none, as was replied. Scripts are
+ * asked when they write (exec_refuses_database). */
+static bool
+lacks_room(const struct check_request *q, const struct command_request *r)
+{
+    struct session *s = q->session;
+    if (!fills_database(r->row) && !(r->row->acl & ACL_SCRIPTING))
+        return false;
+    unsigned db = command_databases_target(r);
+    enum evict_result room = evict_make_room_in(
+        q->engine, db, bytes_of(r->argc, r->argv), &s->owes);
+    q->engine->exec.database_waits = room == EVICT_LATER;
+    if (room != EVICT_NOTHING || !fills_database(r->row))
+        return false;
+    db_usage_note_refused(q->engine, db);
+    resp_out_errorf(q->out, DATABASE_TEXT, db);
+    return true;
+}
+
+/* EXEC needs room in each database that its commands store in. */
+static bool
+lacks_room_for_multi(const struct check_request *q)
+{
+    const struct multi *m = q->session->multi;
+    unsigned db = q->session->db;
+    for (int i = 0; i < m->count && !q->engine->exec.database_waits; i++) {
+        const struct multi_command *c = &m->command[i];
+        const struct command_request r = {
+            c->row, c->argc, c->argv, db, q->engine->region->databases};
+        if (lacks_room(q, &r))
+            return true;
+        db = command_databases_after(&r);
+    }
+    return false;
+}
+
+/* May leave session->owes, and then the request comes again. */
+bool
+check_database(const struct check_request *q)
+{
+    struct engine *e = q->engine;
+    struct session *s = q->session;
+    const struct command_request r = {q->row, q->argc, q->argv, q->db, e->region->databases};
+    bool is_exec = s->multi && q->row->in_multi == IN_MULTI_EXEC;
+    e->exec.database_waits = false;
+    if (e->exec.busy || e->exec.gated)
+        return false;
+    return is_exec ? lacks_room_for_multi(q) : lacks_room(q, &r);
+}
+
+bool
+exec_refuses_database(struct engine *e, const struct command_request *r, char *text, size_t room)
+{
+    if (config_number(e, PARAM_DATABASE_LIMIT) == 0 || e->exec.applies || e->tx.bare ||
+        (r->row && !fills_database(r->row)))
+        return false;
+    unsigned db = r->row ? command_databases_target(r) : r->db;
+    if (!evict_is_stuck(e, db))
+        return false;
+    db_usage_note_refused(e, db);
+    snprintf(text, room, "-" DATABASE_TEXT, db);
+    return true;
+}
+
 /* What MULTI queues takes some memory; before Redis 7.2 that was reason enough to refuse it, whatever
  * it is. Scripts are not refused: they are told. May
  * leave session->owes, and then the request comes again. */
@@ -28,14 +112,16 @@ check_memory(const struct check_request *q)
     struct engine *e = q->engine;
     bool takes = (q->flags & CMD_DENYOOM) ||
         (multi_queues(q->session, q->row) && !redis_is(e, REDIS_7_2));
-    uint64_t bytes = 0;
+    if (e->exec.database_waits) { /* session->owes is the database's for now */
+        e->exec.database_waits = false;
+        return false;
+    }
     if (e->exec.busy || (!takes && !(q->row->acl & ACL_SCRIPTING)) ||
         config_number(e, PARAM_MAXMEMORY) == 0) {
         q->session->owes = 0;
         return false;
     }
-    for (int i = 0; i < q->argc; i++)
-        bytes += q->argv[i].len;
+    uint64_t bytes = bytes_of(q->argc, q->argv);
     e->exec.no_room = evict_make_room(e, bytes, &q->session->owes) == EVICT_NOTHING;
     if (!takes || !e->exec.no_room)
         return false;

@@ -17,4 +17,10 @@ bool exec_refuses_writes(struct engine *e, char *text, size_t room);
 /* Likewise commands that read data: the link to the leader is down, and old ones are not served? */
 bool exec_refuses_stale(struct engine *e, char *text, size_t room);
 
+struct command_request;
+/* The same, if a script's command would store in a database that is above its limit and cannot
+ * evict. Without r->row the question is about any write in r->db. */
+bool exec_refuses_database(
+    struct engine *e, const struct command_request *r, char *text, size_t room);
+
 #endif

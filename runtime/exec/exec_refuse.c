@@ -194,6 +194,7 @@ exec_may_run(struct engine *e, struct session *s, const struct command_row **row
         return !x->busy;
     }
     q.flags = q.row ? multi_flags(s, q.row) : 0;
+    q.db = s->multi ? multi_database(s, e->region->databases) : s->db;
     x->no_room = false;
     if (!q.row || is_refused(&q, &each)) {
         *result = refused(&q, mark);

@@ -37,11 +37,11 @@ half_life_of(unsigned shard)
     return shard & 4 ? HALF_LIFE_SHORT : HALF_LIFE_LONG;
 }
 
-/* The clock by which the keys of a shard go. */
+/* The clock by which the keys of a database go in a shard. */
 static inline struct shm_clock *
-exec_clock(struct exec_state *x, unsigned shard)
+exec_clock(struct exec_state *x, unsigned shard, unsigned db)
 {
-    return &x->clock[half_life_of(shard)];
+    return &x->clock[x->clocks_of[db] + half_life_of(shard)];
 }
 /* The present time of a kind's clocks. */
 uint16_t half_life_time(const struct engine *e, enum half_life_kind kind);

@@ -19,6 +19,7 @@
 #include "runtime/exec/watch_mark.h"
 #include "runtime/server/control.h"
 #include "runtime/server/part.h"
+#include "shm/shm_account.h"
 #include "shm/shm_alloc.h"
 #include "shm/shm_timed.h"
 #include "runtime/value/type_hash.h"
@@ -135,7 +136,7 @@ static void
 touch(struct cmd *c, const struct key_ref *ref)
 {
     _Atomic uint16_t *clock = ref->place.clock;
-    struct shm_clock *now = exec_clock(&c->engine->exec, ref->shard);
+    struct shm_clock *now = exec_clock(&c->engine->exec, ref->shard, ref->db);
     if (clock && atomic_load_explicit(clock, memory_order_relaxed) != now->now &&
         !(c->session->flags & SESSION_NO_TOUCH))
         shm_clock_store(now, clock);
@@ -179,11 +180,13 @@ keyspace_peek(struct cmd *c, unsigned k, struct key_ref *ref)
     return find_own(c, k, ref);
 }
 
-/* The common end of look-ups for writing; ref is initialised. */
+/* The common end of look-ups for writing; ref is initialised. The key's database pays for the
+ * changes that follow (shm_account.h). */
 static bool
 find_for_write(struct cmd *c, struct key_ref *ref)
 {
     const struct shm_ahead *ahead = shm_tx_moved_nothing(c->tx) ? c->ahead : NULL;
+    shm_account_pay(c->tx, shm_payer_of_db(ref->db));
     if (long_read_any(c->engine) &&
         long_read_refuses(c->engine, ref->db, ref->position, ref->name, ref->name_len)) {
         ref->place.entry = NULL;
@@ -388,7 +391,7 @@ insert(struct cmd *c, struct key_ref *ref, shm_off entry)
     if (!shm_table_insert(c->tx, &ref->tree, ref->position, entry, &ref->place))
         return false;
     atomic_store_explicit(ref->place.clock,
-        shm_clock_first(exec_clock(&c->engine->exec, ref->shard)), memory_order_relaxed);
+        shm_clock_first(exec_clock(&c->engine->exec, ref->shard, ref->db)), memory_order_relaxed);
     keyspace_event(c, ref, KEYSPACE_NEW, "new");
     return account_keyslot(c, ref, 1) && (expiry == -1 || account_expiry(c, ref, -1, expiry)) &&
         note_expiry(c, ref, expiry) &&
@@ -429,6 +432,7 @@ static bool
 detach(struct cmd *c, struct key_ref *ref)
 {
     int64_t expiry = shm_entry_expiry(ref->place.entry);
+    shm_account_pay(c->tx, shm_payer_of_db(ref->db)); /* a reading look-up deletes too */
     if (long_read_any(c->engine) &&
         (long_read_refuses(c->engine, ref->db, ref->position, ref->name, ref->name_len) ||
             !long_read_note_name(c->engine, ref->db, ref->position)))
@@ -624,9 +628,9 @@ stamp(struct cmd *c, const struct key_ref *ref)
 {
     struct shm_tree t = shm_tree_of_db(c->engine->region, ref->shard, ref->db);
     struct shm_place at;
-    if (shm_table_find(&t, ref->position, ref->name, ref->name_len, &at))
-        atomic_store_explicit(
-            at.clock, exec_clock(&c->engine->exec, ref->shard)->now, memory_order_relaxed);
+    const struct shm_clock *clock = exec_clock(&c->engine->exec, ref->shard, ref->db);
+    if (clock->changes_only && shm_table_find(&t, ref->position, ref->name, ref->name_len, &at))
+        atomic_store_explicit(at.clock, clock->now, memory_order_relaxed);
 }
 
 void

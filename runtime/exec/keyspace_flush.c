@@ -9,6 +9,7 @@
 #include "runtime/exec/long_read.h"
 #include "runtime/server/control.h"
 #include "runtime/server/part.h"
+#include "shm/shm_account.h"
 #include "shm/shm_keep.h"
 #include "shm/shm_timed.h"
 #include "shm/shm_wipe.h"
@@ -50,8 +51,10 @@ keyspace_flush(struct cmd *c, unsigned shard, unsigned db)
     struct shm_dbroot_sh *d = shm_region_dbroot(c->engine->region, shard, db);
     bool taken;
     c->dirty += d->tree.count;
-    if (long_read_refuses_all(c->engine, shard, db) || !tell_parts(c, shard, db) ||
-        !shm_keep_flush(c->tx, shard, d, &taken))
+    if (long_read_refuses_all(c->engine, shard, db) || !tell_parts(c, shard, db))
+        return false;
+    shm_account_pay(c->tx, shm_payer_of_db(db));
+    if (!shm_keep_flush(c->tx, shard, d, &taken))
         return false;
     if (d->tree.root &&
         !(shm_reclaim_expect(c->tx, shard, memory_of(c->engine->region, shard, d)) &&
@@ -61,7 +64,7 @@ keyspace_flush(struct cmd *c, unsigned shard, unsigned db)
         return true;
     return shm_tx_set64(c->tx, &d->tree.root, 0) && shm_tx_set64(c->tx, &d->tree.count, 0) &&
         shm_tx_set64(c->tx, &d->expires, 0) && shm_tx_set64(c->tx, &d->expiry_sum, 0) &&
-        shm_timed_set(c->tx, shard, db, 0) &&
+        shm_timed_set(c->tx, shard, db, 0) && shm_account_flush(c->tx, shard, db) &&
         (!keyspace_counts_slots(c, db) || flush_slots(c, shard));
 }
 

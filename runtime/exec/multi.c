@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "runtime/server/check.h"
+#include "runtime/server/command_databases.h"
 #include "runtime/server/part.h"
 
 const struct part part_multi = {.name = "multi",
@@ -74,6 +75,8 @@ multi_add(struct multi *m, const struct command_row *row, int argc, const struct
         return false;
     m->command[m->count++] = (struct multi_command){
         .row = row, .argc = argc, .argv = copy, .bytes = bytes};
+    if (row->databases == DATABASE_ARGS_SELECTS)
+        m->last_select = m->count;
     m->any |= row->flags;
     m->all &= row->flags;
     m->bytes += bytes;
@@ -94,6 +97,16 @@ multi_end(struct engine *e, struct session *s)
     free(m->command);
     free(m);
     s->multi = NULL;
+}
+
+unsigned
+multi_database(const struct session *s, unsigned databases)
+{
+    if (s->multi->last_select == 0)
+        return s->db;
+    const struct multi_command *c = &s->multi->command[s->multi->last_select - 1];
+    return command_databases_after(
+        &(struct command_request){c->row, c->argc, c->argv, s->db, databases});
 }
 
 size_t

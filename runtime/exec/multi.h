@@ -31,6 +31,7 @@ struct multi {
     int count, room;
     uint64_t any, all; /* flags that some of the rows have, and those that all have */
     size_t bytes;      /* private memory in all */
+    int last_select;   /* 1 + the place of the last command that selects a database; 0: none */
     bool aborted;      /* a command could not be queued: EXEC will refuse */
     /* cmd_multi.c's: of EXEC, which may come again */
     bool parted;    /* some commands go on behind the commit */
@@ -55,6 +56,9 @@ multi_has_data(const struct multi *m)
 {
     return m->any & (CMD_WRITE | CMD_READONLY | CMD_MAY_REPLICATE | CMD_IN_TX);
 }
+/* Of a client in MULTI: the database behind the SELECT that it has queued last. The server has so
+ * many databases. EXEC asks again for each command, so a SELECT that will fail does no harm. */
+unsigned multi_database(const struct session *s, unsigned databases);
 /* Private memory of what was collected. */
 size_t multi_bytes(const struct session *s);
 /* The flags of a request's row; EXEC has those of what it will run too. */

@@ -44,6 +44,7 @@ is_met(const struct engine *e, enum refusal_limit limit, bool just_now)
             config_yes(e, PARAM_STOP_WRITES_ON_BGSAVE_ERROR);
     case REFUSAL_LOG:
         return atomic_load(&p->aof_errno) != 0;
+    case REFUSAL_DATABASE:
     case REFUSAL_PROCESS:
     case REFUSAL_LIMITS:
         break;
@@ -116,6 +117,11 @@ refusal_text(const struct engine *e, enum refusal_limit limit, char text[REFUSAL
             "the append-only file cannot be written (%s); give its disk room, and it goes on by "
             "itself",
             error ? strerror(error) : "a moment ago");
+        return;
+    case REFUSAL_DATABASE:
+        snprintf(text, REFUSAL_TEXT_MAX,
+            "a database is above its limit, and INFO databases tells which; delete some of its "
+            "keys, or raise the limit with CONFIG SET database-limit");
         return;
     case REFUSAL_PROCESS:
     case REFUSAL_LIMITS:

@@ -7,6 +7,7 @@
 #include "runtime/exec/exec_keys.h"
 #include "runtime/exec/exec_tx.h"
 #include "runtime/exec/long_read.h"
+#include "shm/shm_account.h"
 #include "shm/shm_alloc.h"
 #include "runtime/value/type_value.h"
 
@@ -163,6 +164,7 @@ stored_copy(
 {
     const struct shm_entry_sh *e = from->place.entry;
     struct type_take take = {0};
+    shm_account_pay(c->tx, shm_payer_of_db(to->db)); /* `from` may lie in another database */
     if (copy->entry)
         return apart_value_join(c->engine->exec.stores, c, copy, shm_entry_expiry(e), to);
     keyspace_new_value(c, to, shm_entry_type(e), &take.at);

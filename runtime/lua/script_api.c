@@ -20,6 +20,7 @@
 #include "runtime/lua/script_vm.h"
 #include "runtime/observe/admin_log.h"
 #include "runtime/observe/monitor.h"
+#include "runtime/server/command_databases.h"
 #include "runtime/server/command_table.h"
 #include "runtime/server/control.h"
 #include "runtime/server/redis_version.h"
@@ -167,6 +168,10 @@ refusal(const struct script_run *run, const struct command_row *row, int argc,
         refusals_count(e->region, REFUSAL_MAXMEMORY);
         return "-" EXEC_OOM_TEXT;
     }
+    const struct command_request r = {
+        row, argc, argv, run->block.outer->session->db, e->region->databases};
+    if (!(run->what->flags & SCRIPT_ALLOW_OOM) && exec_refuses_database(e, &r, text, 512))
+        return text;
     return NULL;
 }
 
@@ -403,7 +408,7 @@ redis_acl_check_cmd(lua_State *lua)
         row = command_find_sub(row, argv[1].data, argv[1].len);
     if (!row || !command_takes(row, argc))
         return raise(lua, "Invalid command passed to redis.acl_check_cmd()");
-    lua_pushboolean(lua, acl_permit_tells(run->block.outer->session, row, argc, argv));
+    lua_pushboolean(lua, acl_permit_tells(run->block.outer, row, argc, argv));
     return 1;
 }
 

@@ -16,6 +16,7 @@
 #include "runtime/lua/function_engine.h"
 #include "runtime/lua/function_store.h"
 #include "runtime/lua/script_random.h"
+#include "runtime/server/command_databases.h"
 #include "runtime/server/refusals.h"
 
 #define UNNAMED_SHARDS_MAX 4
@@ -141,7 +142,11 @@ may_begin(struct cmd *c, const struct script_what *what, bool over_limit)
         cmd_error(c,
             "OOM allow-oom flag is not set on the script, can not run it when used memory > "
             "'maxmemory'");
-    } else
+    } else if (writes && !(what->flags & SCRIPT_ALLOW_OOM) &&
+        exec_refuses_database(
+            c->engine, &(struct command_request){.db = c->session->db}, refusal, sizeof refusal))
+        cmd_error(c, "%s", refusal + 1);
+    else
         return true;
     return false;
 }

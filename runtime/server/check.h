@@ -21,6 +21,7 @@ struct check_request {
     struct session *session;
     const struct command_row *row;
     uint64_t flags; /* the row's; EXEC has those of the commands that it will run, too */
+    unsigned db;    /* in which it will run: in MULTI, behind the SELECTs that were queued */
     int argc;
     const struct resp_arg *argv;
     struct resp_out *out;

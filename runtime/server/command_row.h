@@ -129,6 +129,16 @@ enum command_channels {
     CHANNEL_ARGS_PATTERNS
 };
 
+/* Which arguments name databases (command_databases.h). */
+enum command_databases {
+    DATABASE_ARGS_NONE,
+    DATABASE_ARGS_SELECTS, /* the first becomes the client's */
+    DATABASE_ARGS_SWAPS,   /* both; it does not use the client's */
+    DATABASE_ARGS_MOVES,   /* it stores in the second */
+    DATABASE_ARGS_OPTION,  /* it stores in that of its option DB */
+    DATABASE_ARGS_EVERY,   /* none, but it changes all */
+};
+
 /* ---- keys --------------------------------------------------------------------------------------------------------- */
 
 /* What a command does with a key: with the whole of it (one of the first four), with its value, and what is not sure. */
@@ -205,8 +215,9 @@ struct command_row {
     int arity;      /* argument count with the name (and the subcommand's); negative: at least */
     /* Positions of keys, first 0: none; last negative: from the end. Unless CMD_MOVABLE_KEYS they are all keys. */
     int16_t first, last, step;
-    uint8_t in_multi; /* enum command_in_multi */
-    uint8_t channels; /* enum command_channels */
+    uint8_t in_multi;  /* enum command_in_multi */
+    uint8_t channels;  /* enum command_channels */
+    uint8_t databases; /* enum command_databases */
     /* For looking ahead (exec_ahead.h), 0: none. The argument that is the first key, if there are any, of a
      * command that says how many keys it has; the one that names the first member, field or element that the
      * command looks for in its key's value. */

@@ -10,12 +10,14 @@
 
 #include "lib/base/rand.h"
 #include "runtime/server/control.h"
+#include "runtime/server/database_limit.h"
 #include "runtime/server/request.h"
 #include "shm/shm_ahead.h"
 #include "shm/shm_clock.h"
 
 #define EXEC_BATCH_MAX 64                      /* requests looked up ahead */
 #define EXEC_SHARD_WORDS (SHM_SHARDS_MAX / 64) /* of a set of shards */
+#define EXEC_CLOCK_SETS 5 /* the server's, and one for each way to keep clocks */
 
 struct shm_apart;
 struct cmd_key;
@@ -100,9 +102,10 @@ struct exec_state {
     uint32_t log_errno; /* writing commands are refused: the append-only file cannot be written */
     struct commit_note *note; /* the replicator's; NULL: none */
     uint64_t more_shards[EXEC_SHARD_WORDS];
-    struct shm_clock clock
-        [CONTROL_CLOCKS]; /* access clocks: what is stored when a key is used; see exec/half_life.h */
-    uint64_t commands;    /* run and not yet added to the statistics */
+    /* Access clocks: what is stored when a key is used; see exec/half_life.h. The first set is that of
+     * maxmemory-policy; the others serve databases with a policy of their own. */
+    struct shm_clock clock[EXEC_CLOCK_SETS * CONTROL_CLOCKS];
+    uint64_t commands;       /* run and not yet added to the statistics */
     uint64_t hits, misses;   /* keyspace_hits, keyspace_misses not yet added to the statistics */
     uint64_t expired;        /* expired_keys likewise */
     uint64_t expired_fields; /* expired_subkeys likewise */
@@ -114,6 +117,8 @@ struct exec_state {
     bool has_room;
     /* the command under way found the memory in use above maxmemory, and nothing to evict */
     bool no_room;
+    bool
+        database_waits; /* from the check `database` to `memory`: the request waits for room there */
     /* evict.c's: bytes that this batch's transactions may take before it is looked again how much is in
      * use; the maxmemory for which that holds */
     int64_t sure_bytes, sure_limit;
@@ -158,6 +163,11 @@ struct exec_state {
     uint64_t waits;                      /* tx.waits at the last stamp */
     uint64_t errors;                     /* error replies not yet added to the statistics */
     struct request_state request;        /* request.h's */
+    struct database_limits limits;       /* database-limit, as db_usage_limits has read it, */
+    uint64_t limits_seen;                /* at this generation of the parameters + 1 */
+    uint64_t clocks_seen;                /* limits_seen when clocks_of was filled */
+    /* by database, and for function libraries: where its set of clocks begins in `clock` */
+    uint8_t clocks_of[SHM_DATABASES_MAX + 1];
 };
 
 #endif

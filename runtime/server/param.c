@@ -7,6 +7,7 @@
 
 #include "lib/base/decimal.h"
 #include "runtime/server/control.h"
+#include "runtime/server/database_limit.h"
 #include "runtime/server/event_class.h"
 #include "runtime/server/param_check.h"
 

@@ -32,7 +32,7 @@ enum param_text {
 
 #define PARAM_TEXT_MAX 1024    /* bytes of a text with its NUL */
 #define PARAM_ERROR_MAX 256
-#define PARAM_ARGS_MAX 64      /* of one value */
+#define PARAM_ARGS_MAX 192     /* of one value */
 #define PARAM_WORDS_MAX 11
 #define PARAM_OUTPUT_CLASSES 3 /* normal, replica, pubsub */
 

@@ -7,10 +7,12 @@
 
 #include <stdlib.h>
 
+#include "runtime/server/cmd.h"
 #include "runtime/server/control.h"
 #include "runtime/server/engine.h"
 #include "runtime/server/event_class.h"
 #include "runtime/server/session.h"
+#include "shm/shm_account.h"
 #include "shm/shm_back.h"
 
 #define PIECE 64u /* pieces begin at cache lines */
@@ -163,37 +165,45 @@ parts_request_end(struct engine *e, struct session *s)
 bool
 parts_key_changed(struct cmd *c, const struct key_ref *key, const struct shm_entry_sh *leaving)
 {
-    for (const struct part *const *p = with_keys; *p; p++)
-        if ((*p)->key_changed && !(*p)->key_changed(c, key, leaving))
-            return false;
-    return true;
+    unsigned payer = shm_account_pay(c->tx, SHM_PAYER_NONE);
+    bool ok = true;
+    for (const struct part *const *p = with_keys; *p && ok; p++)
+        ok = !(*p)->key_changed || (*p)->key_changed(c, key, leaving);
+    shm_account_pay(c->tx, payer);
+    return ok;
 }
 
 bool
 parts_key_loaded(struct cmd *c, const struct key_ref *key)
 {
-    for (const struct part *const *p = with_keys; *p; p++)
-        if ((*p)->key_loaded && !(*p)->key_loaded(c, key))
-            return false;
-    return true;
+    unsigned payer = shm_account_pay(c->tx, SHM_PAYER_NONE);
+    bool ok = true;
+    for (const struct part *const *p = with_keys; *p && ok; p++)
+        ok = !(*p)->key_loaded || (*p)->key_loaded(c, key);
+    shm_account_pay(c->tx, payer);
+    return ok;
 }
 
 bool
 parts_db_flushed(struct engine *e, unsigned shard, unsigned db)
 {
-    for (const struct part *const *p = with_keys; *p; p++)
-        if ((*p)->db_flushed && !(*p)->db_flushed(e, shard, db))
-            return false;
-    return true;
+    unsigned payer = shm_account_pay(&e->tx, SHM_PAYER_NONE);
+    bool ok = true;
+    for (const struct part *const *p = with_keys; *p && ok; p++)
+        ok = !(*p)->db_flushed || (*p)->db_flushed(e, shard, db);
+    shm_account_pay(&e->tx, payer);
+    return ok;
 }
 
 bool
 parts_dbs_swapped(struct cmd *c, unsigned shard, unsigned a, unsigned b)
 {
-    for (const struct part *const *p = with_keys; *p; p++)
-        if ((*p)->dbs_swapped && !(*p)->dbs_swapped(c, shard, a, b))
-            return false;
-    return true;
+    unsigned payer = shm_account_pay(c->tx, SHM_PAYER_NONE);
+    bool ok = true;
+    for (const struct part *const *p = with_keys; *p && ok; p++)
+        ok = !(*p)->dbs_swapped || (*p)->dbs_swapped(c, shard, a, b);
+    shm_account_pay(c->tx, payer);
+    return ok;
 }
 
 /* ---- a client -------------------------------------------------------------------------------- */

@@ -76,6 +76,9 @@ struct part {
      * the change's transaction, with the shard's lock (a loader's bare transaction needs none), so
      * what they write through it is undone with the change. False: tx->want says why.
      *
+     * No database pays for what a part allocates (shm_account.h). A look-up for writing names
+     * its database as the payer; keyspace_find_at does not.
+     *
      * Of `key`, use only name, database, position and shard. Keep no pointer or offset of an entry:
      * the housekeeper moves entries and calls nothing. */
 

@@ -31,6 +31,7 @@ refusals_word(enum refusal_limit limit)
         [REFUSAL_PROCESS] = "process",
         [REFUSAL_SNAPSHOT] = "snapshot",
         [REFUSAL_LOG] = "log",
+        [REFUSAL_DATABASE] = "database",
     };
     return words[limit];
 }

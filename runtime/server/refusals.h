@@ -25,6 +25,7 @@ enum refusal_limit {
     REFUSAL_PROCESS,     /* a process got no private memory of the system. -OOM */
     REFUSAL_SNAPSHOT,    /* snapshots fail, see stop-writes-on-bgsave-error. -MISCONF */
     REFUSAL_LOG,         /* the append-only file cannot be written. -MISCONF */
+    REFUSAL_DATABASE,    /* a database is above its database-limit, and no key of it may go. -OOM */
     REFUSAL_LIMITS
 };
 

@@ -25,6 +25,7 @@ CHECK(no_multi, (q->row->flags & CMD_NO_MULTI) && q->session->multi)
 CHECK_EACH(rights, !acl_users_is_unlimited(q->engine, q->session))
 CHECK_EACH(slot, q->engine->exec.own_slots != NULL && exec_slots_must_ask(q))
 CHECK(redirect, q->engine->exec.redirected && q->engine->exec.follows && !q->engine->cluster)
+CHECK_EACH(database, config_number(q->engine, PARAM_DATABASE_LIMIT) != 0)
 CHECK_EACH(memory, q->session->owes != 0 || config_number(q->engine, PARAM_MAXMEMORY) != 0)
 CHECK(saves,
     q->engine->exec.saves_fail && ((q->flags & CMD_WRITE) || (q->row->flags & CMD_TELLS_FAULTS)))

@@ -204,6 +204,12 @@ PARAM_NUMBER(MAXMEMORY_POLICY, "maxmemory-policy", NULL,
     "how often and how lately they were "
     "used, and finds out which counts more. The two lrm policies evict the keys that were changed "
     "least recently; reads do not count.")
+PARAM_TEXT(DATABASE_LIMIT, "database-limit", NULL,
+    CHECKED(database_limit_check, "triples of a database, bytes and a value of maxmemory-policy"),
+    "", MULTI | OWN, STORAGE,
+    "Triples of a database, its memory limit and its own maxmemory-policy. A database over its "
+    "limit evicts its own keys or refuses its own writes; 0 bytes sets only the policy. Lines of "
+    "a redis.conf and options add up; CONFIG SET replaces all triples.")
 PARAM_NUMBER(MAXMEMORY_SAMPLES, "maxmemory-samples", NULL, INT(1, INT32_MAX, "keys"), "5", 0,
     STORAGE, "Keys looked at to choose one that makes room.")
 PARAM_NUMBER(MAXMEMORY_EVICTION_TENACITY, "maxmemory-eviction-tenacity", NULL, INT(0, 100, ""),

@@ -11,6 +11,7 @@
  */
 #include "runtime/value/type_walk.h"
 
+#include "shm/shm_account.h"
 #include "shm/shm_cut_abort.h"
 #include "runtime/value/type_entry.h"
 #include "runtime/value/type_hash.h"
@@ -365,6 +366,7 @@ step_shard(struct step *s)
             s->done = true;
             return true;
         }
+        shm_account_pay(s->tx, shm_payer_of_remains(s->work.keep->account));
         if (!step_piece(s))
             return false;
     }

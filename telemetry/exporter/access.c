@@ -26,7 +26,8 @@ may_run(const struct acl_user *u, const char *const command[2])
         argv[i] = (struct resp_arg){.data = command[i], .len = strlen(command[i])};
     if (row && command[1])
         row = command_find_sub(row, argv[1].data, argv[1].len);
-    return row && acl_check(u, row, argc, argv, &arg) == ACL_ALLOWED;
+    const struct command_request q = {row, argc, argv, 0, SHM_DATABASES_MAX};
+    return row && acl_check(u, &q, &arg) == ACL_ALLOWED;
 }
 
 /* proven: by a certificate, which stands for the password. */

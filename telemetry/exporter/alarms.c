@@ -43,8 +43,7 @@ static const struct alarm {
 static bool
 may_be_full(const struct metrics *r, const struct alarm *a)
 {
-    return a->warns_of == REFUSED_MEMORY &&
-        config_number(r->engine, PARAM_MAXMEMORY_POLICY) != EVICT_NEVER;
+    return a->warns_of == REFUSED_MEMORY && evict_has_policy(r->engine);
 }
 
 static bool

@@ -12,6 +12,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/json_put.h"
 #include "lib/base/version.h"
+#include "runtime/exec/db_usage.h"
 #include "telemetry/exporter/alarms.h"
 #include "telemetry/exporter/health.h"
 #include "lib/web/shown.h"
@@ -48,19 +49,28 @@ tell_server(const struct engine *e)
     return server;
 }
 
-/* Their bytes are those of the last whole walk over the keys: 0 before that has seen any. */
+/* Without database-limit their bytes are those of the last whole walk over the keys: 0 before that
+ * has seen any. */
 static json_t *
-tell_databases(const struct engine *e, const struct big *big)
+tell_databases(struct engine *e, const struct big *big)
 {
     json_t *all = json_array();
     for (unsigned db = 0; db < e->region->databases; db++) {
         struct usage_database d;
+        struct db_usage u;
         usage_database(e, db, clock_wall_ms(), &d);
-        if (d.keys > 0)
-            json_array_append_new(all,
-                json_pack("{s:I, s:I, s:I, s:I}", "db", (json_int_t)db, "keys", (json_int_t)d.keys,
-                    "expiring", (json_int_t)d.expiring, "bytes",
-                    (json_int_t)big->last_db_bytes[db]));
+        bool counted = db_usage_of(e, db, &u);
+        if (d.keys == 0 && !counted)
+            continue;
+        json_t *one = json_pack("{s:I, s:I, s:I, s:I}", "db", (json_int_t)db, "keys",
+            (json_int_t)d.keys, "expiring", (json_int_t)d.expiring, "bytes",
+            (json_int_t)(counted ? u.bytes : big->last_db_bytes[db]));
+        if (counted)
+            json_object_update_new(one,
+                json_pack("{s:I, s:s, s:I, s:I}", "limit", (json_int_t)u.limit, "policy",
+                    database_limit_policy_name(u.policy), "evicted", (json_int_t)u.evicted,
+                    "refused", (json_int_t)u.refused));
+        json_array_append_new(all, one);
     }
     return all;
 }

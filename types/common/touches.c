@@ -5,6 +5,7 @@
 #include "runtime/exec/exec_offload.h"
 #include "runtime/exec/keyspace.h"
 #include "runtime/value/type_value.h"
+#include "shm/shm_account.h"
 
 #define MANY EXEC_THRESHOLD(50000u) /* members are removed in some 20 ms */
 #define SAMPLES 8u                  /* members that tell how large a value is */
@@ -94,6 +95,12 @@ touches_copied(struct cmd *c)
     uint64_t elements = elements_of(c, 0);
     uint64_t by_size = type_value_memory(c->engine->region, e, SAMPLES) / TOUCHES_ELEMENT_BYTES;
     return elements > by_size ? elements : by_size;
+}
+
+uint64_t
+touches_moved_to_db(struct cmd *c)
+{
+    return shm_account_any(c->engine->region, c->keys[0].shard) ? touches_copied(c) : 0;
 }
 
 uint64_t

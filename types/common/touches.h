@@ -27,6 +27,8 @@ uint64_t touches_smallest_source(struct cmd *c);
  * second key lies in another shard. */
 uint64_t touches_copied(struct cmd *c);
 uint64_t touches_moved(struct cmd *c);
+/* The same only while the bytes of databases are counted: MOVE copies then. */
+uint64_t touches_moved_to_db(struct cmd *c);
 /* So many as argument 2 says, or those behind COUNT; of a key no more than it holds, unless the
  * number is negative: then elements may repeat. */
 uint64_t touches_count(struct cmd *c);

@@ -32,7 +32,7 @@ age_some(struct age *a, struct engine *e, uint16_t shard, unsigned db)
     shm_tx_enter_read(&e->tx, &shard, 1);
     bool ok = e->tx.want == SHM_WANT_NOTHING;
     for (unsigned i = 0; i < SEGMENTS && ok && more; i++)
-        more = shm_table_walk(&t, &cursor, age_segment, exec_clock(&e->exec, shard));
+        more = shm_table_walk(&t, &cursor, age_segment, exec_clock(&e->exec, shard, db));
     shm_tx_leave_read(&e->tx);
     a->cursor = ok ? cursor : a->cursor;
     return more;

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "runtime/exec/long_read.h"
+#include "shm/shm_account.h"
 #include "shm/shm_alloc.h"
 #include "shm/shm_span.h"
 #include "shm/shm_table.h"
@@ -186,6 +187,7 @@ gather_step(struct gather *g, struct engine *e)
     if (!shm_tx_begin(tx))
         return GATHER_LATER;
     shm_tx_enter(tx, &shard, 1);
+    shm_account_pay(tx, shm_payer_of_db(g->db));
     bool ok = tx->want == SHM_WANT_NOTHING && look(tx, &keys, &members, &f);
     for (unsigned i = 0; i < f.n && ok; i++)
         ok = move(g, tx, shard, &f.place[i]);

@@ -189,7 +189,11 @@ function drawTables(answer) {
             : {word: 'without a prefix'}, count(p.keys), bytes(p.bytes)]),
     answer.big.complete ? 'no keys' : 'looking through all keys');
     fill('databases', answer.databases.map((d) => [d.db, count(d.keys), count(d.expiring),
-        d.bytes ? bytes(d.bytes) : '…']), 'no keys');
+        d.bytes || d.policy ? bytes(d.bytes) : '…']), 'no keys');
+    const counted = answer.databases.filter((d) => d.policy);
+    document.getElementById('limited').hidden = !counted.length;
+    fill('limits', counted.map((d) => [d.db, {word: d.policy}, bytes(d.bytes),
+        d.limit ? bytes(d.limit) : 'none', count(d.evicted), count(d.refused)]), '');
 }
 
 function drawProcesses(processes) {

@@ -234,7 +234,7 @@ rename-command MODULE hidden
         ("unixsocketgroup redis", "unixsocketgroup"),
         ("import-mode yes", "import-mode"),
         ("loadmodule x.so", "loadmodule"),
-        ("user a on nopass db=0 +@all", "db=0"),
+        ("user a on nopass db=x +@all", "db=x"),
         ("user a on nopass +@serach", "+@serach"),
         ("rename-command FLUHSALL \"\"", "FLUHSALL"),
     ):
