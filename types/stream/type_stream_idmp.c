@@ -10,6 +10,7 @@
 #define PRODUCERS 1u    /* the parent of producers; no group has this offset */
 #define REMOVED_MOST 8u /* ids of a producer, for each that is added */
 #define VISITED 2u      /* producers, for each id that is added */
+#define SWEPT 8u        /* calls of remove_some in one step of a sweep */
 
 static const struct type_stream_word settings = {"", 0};
 
@@ -140,6 +141,29 @@ type_stream_idmp_expire(struct type_stream *s, struct rdb_id id, int64_t now_ms)
 {
     struct type_stream_idmp m;
     return !type_stream_idmp_read(s, &m) || visit_others(s, &m, id, now_ms);
+}
+
+bool
+type_stream_idmp_sweep(struct type_stream *s, uint64_t *place, int64_t now_ms)
+{
+    struct type_stream_idmp m;
+    if (!type_stream_idmp_read(s, &m))
+        return false;
+    for (unsigned i = 0; i < SWEPT; i++) {
+        struct type_stream_several all = type_stream_idmp_producers(s);
+        struct type_stream_consumer producer;
+        if (*place >= all.count)
+            return false;
+        type_stream_consumer_at(s, all.first + *place, &producer);
+        uint64_t before = type_stream_pending_of(s, producer.self).count;
+        if (!remove_some(s, &m, producer.self, now_ms))
+            return false;
+        uint64_t left = type_stream_pending_of(s, producer.self).count;
+        if (left == 0 && !remove_producer(s, producer.self))
+            return false;
+        *place += left > 0 && left == before;
+    }
+    return true;
 }
 
 bool

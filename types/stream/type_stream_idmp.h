@@ -11,7 +11,8 @@
  *     PENDING   producer, entry  the idempotent id; in the order of time, which the entry's id tells
  *
  * Adding also removes a few ids that are too old or too many, of this producer and of another one, so
- * producers that nobody hears of any more go. XADD without IDMP removes some, too (stream_idmp.h).
+ * producers that nobody hears of any more go. XADD without IDMP removes some, too (stream_idmp.h),
+ * and the housekeeper the rest (worker/housekeeper/stream_ids.h).
  *
  * Locks, fails: as type_stream.h. Source: the documentation of XADD and XCFGSET of Redis 8.6.
  */
@@ -41,6 +42,9 @@ bool type_stream_idmp_add(struct type_stream *s, const struct type_stream_idmp *
 /* Removes a few ids whose time is over. `id` is the entry that was just added; it selects the
  * producers to look at. */
 bool type_stream_idmp_expire(struct type_stream *s, struct rdb_id id, int64_t now_ms);
+/* One step through all producers, which removes a few ids whose time is over. *place is 0 at first.
+ * True: there is more to look at; false also with tx->want. */
+bool type_stream_idmp_sweep(struct type_stream *s, uint64_t *place, int64_t now_ms);
 /* Forgets all ids and producers; settings and counts stay. */
 bool type_stream_idmp_forget(struct type_stream *s);
 

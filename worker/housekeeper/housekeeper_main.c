@@ -23,6 +23,7 @@
 #include "worker/housekeeper/refusal_log.h"
 #include "worker/housekeeper/region_size.h"
 #include "worker/housekeeper/reloaded.h"
+#include "worker/housekeeper/stream_ids.h"
 #include "runtime/observe/latency.h"
 #include "runtime/server/control.h"
 #include "runtime/server/process.h"
@@ -56,6 +57,7 @@ struct housekeeper {
     struct compact compact;
     struct shm_trim trim;
     struct age age;
+    struct stream_ids stream_ids;
     struct refusal_log refusals;
     uint64_t audit;            /* next span to audit */
     unsigned reclaim_shard;
@@ -231,6 +233,7 @@ turn(struct housekeeper *k)
     evict_look(&k->engine, (uint32_t)(clock_wall_ms() / 1000));
     busy |= shm_gate_is_open(r) && evict_ahead(&k->engine);
     age_turn(&k->age, &k->engine, clock_ns());
+    busy |= shm_gate_is_open(r) && stream_ids_turn(&k->stream_ids, &k->engine, clock_ns());
     uint64_t beyond = region_size_turn(r, k->engine.control);
     busy |= shm_gate_is_open(r) && compact_turn(&k->compact, &k->engine, k->pool.stuck, beyond, clock_ns());
     busy |= shm_gate_is_open(r) && shm_trim_step(&k->trim, &k->engine.tx, !pool_grows(&k->pool, clock_ns()), clock_ns());

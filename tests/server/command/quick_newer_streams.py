@@ -385,6 +385,21 @@ def who_asks_is_there(server):
         assert len(names()) == 4
 
 
+def idle_streams_free_their_ids():
+    """Without a client's help, and without a change that a client could see."""
+    with harness.Kvstash(workers=1) as server, server.connect() as c:
+        for key, duration_s in ("idle", 1), ("lasting", 86400):
+            c.command("XADD", key, "1", "f", "v")
+            c.command("XCFGSET", key, "IDMP-DURATION", duration_s)
+        ids = [("p%d" % (i % 30), "%01000d" % i) for i in range(600)]
+        added = c.command("XADD", "lasting", "IDMP", *ids[0], "*", "f", "v")
+        c.pipeline([("XADD", "idle", "IDMP", *each, "*", "f", "v") for each in ids])
+        c.command("WATCH", "idle", "lasting")
+        harness.wait_for("freed", lambda: c.command("MEMORY", "USAGE", "idle") < 100000)
+        assert c.pipeline([["MULTI"], ["XLEN", "idle"], ["EXEC"]])[-1] == [601]
+        assert c.command("XADD", "lasting", "IDMP", *ids[0], "*", "f", "v") == added
+
+
 def main():
     newest = harness.Kvstash("--appendonly", "yes", "--enable-debug-command", "yes")
     newest.announced = None
@@ -399,6 +414,7 @@ def main():
         it_survives(server)
         deleted_entries_are_the_same_in_the_log(server)
         many_may_wait(server)
+    idle_streams_free_their_ids()
 
 
 harness.run(main)
