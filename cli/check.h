@@ -26,7 +26,7 @@ struct check {
 /* Checks the files, or the server (check_server.h); the program's exit status. */
 int check_main(const struct tool_options *o, int count, char **paths);
 
-/* ---- between check.c and check_manifest.c ---- */
+/* ---- between check.c, check_manifest.c and check_times.c ---- */
 
 void check_say(const char *path, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* Something is wrong: what and where. */
@@ -37,5 +37,7 @@ bool check_may(const struct check *c, const char *path, const char *format, ...)
 /* A file that holds commands, an RDB, or commands behind an RDB. last: it is the last of its log, its tail may be torn. */
 void check_data(struct check *c, const char *path, bool last);
 void check_manifest(struct check *c, const char *path, const struct file_map *m);
+/* Lists the flushes of a manifest's log and of the earlier logs beside it, and the times that they reach. */
+void check_times(struct check *c, const char *path);
 
 #endif

@@ -41,7 +41,7 @@ check_listed(struct check *c, const char *manifest, const struct aof_file *f, bo
         check_data(c, path, last);
 }
 
-/* Base, then increments, as they are loaded. History is not read by anybody. */
+/* Base, then increments, as they are loaded. No start reads history. */
 static void
 check_listed_all(struct check *c, const char *manifest, const struct aof_manifest *m)
 {
@@ -55,7 +55,7 @@ check_listed_all(struct check *c, const char *manifest, const struct aof_manifes
         history += m->file[i].type == AOF_FILE_HISTORY;
     }
     if (history > 0)
-        check_say(manifest, "%zu files are history: no longer needed, the server deletes them", history);
+        check_say(manifest, "%zu files are history: no start needs them, the server deletes them in time", history);
 }
 
 /* ---- making a manifest anew ----------------------------------------------------------------------------------------------- */
@@ -158,5 +158,7 @@ check_manifest(struct check *c, const char *path, const struct file_map *map)
     }
     if (ok)
         check_listed_all(c, path, &m);
+    if (result == AOF_MANIFEST_OK)
+        check_times(c, path);
     aof_manifest_destroy(&m);
 }

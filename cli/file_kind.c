@@ -5,12 +5,14 @@
 #include <dirent.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "lib/base/bytes.h"
 #include "lib/base/text.h"
 #include "lib/format/aof_in.h"
 #include "lib/format/packed.h"
 
+#define LOG_DIRECTORY "appendonlydir" /* in a data directory */
 #define TEXT_LOOK 4096u /* bytes that tell whether a file is text */
 #define UTF8_MAX 4u     /* a character may be cut there */
 
@@ -41,9 +43,17 @@ log_stem(const char *name)
     return n > 1 && name[n - 1] == '.' ? n - 1 : 0;
 }
 
+static bool
+is_directory(const char *path)
+{
+    struct stat st;
+    return stat(path, &st) == 0 && S_ISDIR(st.st_mode);
+}
+
 bool
 file_named(char path[PATH_MAX], const char *given, char *error)
 {
+    char inside[PATH_MAX];
     unsigned manifests = 0, loose = 0;
     DIR *dir = opendir(given);
     snprintf(path, PATH_MAX, "%s", given);
@@ -59,6 +69,8 @@ file_named(char path[PATH_MAX], const char *given, char *error)
         snprintf(error, FILE_MAP_ERROR_MAX, "%.300s is missing: kvstash-cli check --fix makes it of the files beside it", path);
         return false;
     }
+    if (manifests == 0 && snprintf(inside, sizeof inside, "%s/" LOG_DIRECTORY, given) < (int)sizeof inside && is_directory(inside))
+        return file_named(path, inside, error);
     if (manifests != 1)
         snprintf(error, FILE_MAP_ERROR_MAX, "%.300s: is a directory with %s manifest in it: name the file that is meant", given,
                  manifests == 0 ? "no" : "more than one");

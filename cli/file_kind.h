@@ -17,7 +17,7 @@ enum file_kind {
     FILE_UNKNOWN,
 };
 
-/* Puts the file's path into path: a directory stands for the one manifest in it. False with a sentence in error
+/* Puts the file's path into path: a directory stands for the one manifest in it, or in its appendonlydir. False with a sentence in error
  * (FILE_MAP_ERROR_MAX bytes): it has none, or several; path is then where a log's files lack theirs. */
 bool file_named(char path[PATH_MAX], const char *given, char *error);
 /* The length of a manifest's name without its end ".manifest"; 0: the name has no such end. */

@@ -13,12 +13,25 @@
 #include "runtime/exec/interest.h"
 #include "runtime/exec/keyspace_flush.h"
 #include "runtime/exec/long_read.h"
+#include "runtime/exec/replay.h"
 #include "runtime/server/control.h"
 #include "runtime/server/part.h"
 #include "shm/shm_keep.h"
 #include "shm/shm_timed.h"
 
 /* ---- flushing -------------------------------------------------------------------------------------------------- */
+
+/* --restore-until looks for the usual name in the file. A replica may know only the name that rename-command has given. */
+static void
+log_flush(struct cmd *c)
+{
+    if (cmd_arg_is(c, 0, c->row->name)) {
+        cmd_effect(c, c->argc, (const struct shm_effect_arg *)(const void *)c->argv);
+        return;
+    }
+    replay_effectf(c, REPLAY_FILE, "%s", c->row->name);
+    replay_effectf(c, REPLAY_REPLICAS, "%b", cmd_arg(c, 0), cmd_arg_len(c, 0));
+}
 
 /* True: done, and to be committed. */
 static bool
@@ -40,7 +53,7 @@ flush(struct cmd *c, unsigned from, unsigned to)
     if (c->engine->exec.events & EVENTS_TRACKED)
         interest_tell_all(c->engine, c->session->id);
     /* of empty ones too: Redis logs the command whatever it found */
-    cmd_effect(c, c->argc, (const struct shm_effect_arg *)(const void *)c->argv);
+    log_flush(c);
     return true;
 }
 

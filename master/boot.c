@@ -89,6 +89,7 @@ load(struct boot_choice *c, enum loading_source source, const struct survey_file
     char text[128];
     c->source = source;
     c->path = f->path;
+    c->file = f;
     c->bytes = f->bytes;
     say(c, BOOT_LOAD, "starting from %s (%s): %s", f->path, age(f, text), why);
 }
@@ -176,6 +177,11 @@ from_named(struct boot_choice *c, const struct boot_facts *f)
         return;
     }
     load(c, f->forced, f->named, "--restore-from names it");
+    c->restore = f->until;
+    /* no rewrite deletes a backup, nor a log that moves aside */
+    c->restore.read_only = f->until.stops || strcmp(f->named->path, f->files->log.path) != 0;
+    if (f->until.stops)
+        c->bytes = f->until.bytes;
     if (f->region.found == BOOT_FOUND_VALID)
         warn(c, "the region %s (%s) is given up for it", f->region.path, region_age(&f->region, mine));
     if (f->region.found == BOOT_FOUND_ELSEWHERE && !f->region.why[0])
@@ -364,7 +370,7 @@ keep_rest(struct boot_choice *c, const struct boot_facts *f)
     c->keep_snapshot = f->files->rdb.kept[0] && !is_replaceable(c, f);
     bool own = c->what == BOOT_ATTACH && f->appendonly && (r->log_follows || is_own_log(r, &f->files->log));
     c->keep_log = f->files->log_loose || f->files->log.there;
-    c->keep_log = c->keep_log && !own && !is_loaded(c, &f->files->log);
+    c->keep_log = c->keep_log && !own && (!is_loaded(c, &f->files->log) || f->until.stops);
 }
 
 void

@@ -100,6 +100,7 @@ struct boot_facts {
     /* --restore-from; NOTHING: not given (or named->why) */
     enum loading_source forced;
     const struct survey_file *named; /* NULL: not given */
+    struct loading_restore until;    /* where --restore-until stops in it */
 };
 
 /* ---- the choice -------------------------------------------------------------------------------- */
@@ -115,6 +116,8 @@ struct boot_choice {
     enum boot_what what;
     enum loading_source source;
     const char *path; /* of what is loaded */
+    const struct survey_file *file; /* what is known of that */
+    struct loading_restore restore;
     uint64_t bytes;
     uint64_t
         ticket; /* LOAD, EMPTY: the newest that anything here tells; the new region's changes have later ones */

@@ -319,6 +319,7 @@ open_region(int *lock_fd)
 {
     open_directory(lock_fd);
     data.restore_from = handover_has_come() ? NULL : options.restore_from; /* the start before this one took it */
+    data.restore_until = options.restore_until;
     if (!start_data_choose(&data))
         refuse(data.why);
     handover_has_places(heritage_workers(&heritage));

@@ -21,6 +21,9 @@ const struct option_row option_rows[] = {
     [OPTION_TEST_CONFIG] = {"test-config", 't', NULL, "Check the configuration, report the first mistake, and exit.", -1},
     [OPTION_RESTORE_FROM] = {"restore-from", 'r', "FILE",
         "Begin with the data of FILE, unless they were restored here already: a snapshot, a log's manifest, directory or file, or a copy of a data directory.", -1},
+    [OPTION_RESTORE_UNTIL] = {"restore-until", '\0', "TIME",
+        "With --restore-from and a directory: load its append-only file only as far as just before TIME, which is last-flush, flush@TIME, "
+        "seconds since 1970, or ISO 8601 (in the local zone, if it names none).", -1},
     [OPTION_CHECK_REGION] = {"check-region", '\0', NULL, "Check the region's file while no server runs, report its content, and exit.", -1},
     [OPTION_REGIONS] = {"regions", '\0', NULL,
         "List the regions in shared memory: size, age, whether a server runs, data directory. Then exit.", -1},
@@ -99,6 +102,8 @@ take_row(struct parse *p, const struct option_row *row, const char *argument)
         p->o->redis_conf = argument;
     if (id == OPTION_RESTORE_FROM)
         p->o->restore_from = argument;
+    if (id == OPTION_RESTORE_UNTIL)
+        p->o->restore_until = argument;
     return true;
 }
 
@@ -295,6 +300,8 @@ options_parse(struct options *o, int argc, char **argv, char error[OPTIONS_ERROR
         if (!ok)
             return false;
     }
+    if (o->restore_until && !o->restore_from)
+        return fail(&p, "--restore-until needs --restore-from and the data directory, which may be this server's own");
     return true;
 }
 

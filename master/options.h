@@ -20,6 +20,7 @@ enum option_id {
     OPTION_REDIS_CONF,
     OPTION_TEST_CONFIG,
     OPTION_RESTORE_FROM,
+    OPTION_RESTORE_UNTIL,
     OPTION_CHECK_REGION,
     OPTION_REGIONS,
     OPTION_REHEARSE,
@@ -54,6 +55,7 @@ struct options {
     bool standard_input;    /* "-": more of the configuration is there */
     bool as_redis;          /* the first word is redis-server's name, as in a container's command: its port is the default */
     const char *restore_from; /* NULL: not given */
+    const char *restore_until; /* likewise */
     struct option_setting *settings; /* in the order given; owned, for the program's life */
     size_t nsettings;
 };

@@ -5,11 +5,13 @@
 #include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "lib/base/crc.h"
 #include "lib/base/fd.h"
 
+#define LINE_BYTES 51                     /* three numbers, each with what follows it */
 #define FNV_PRIME UINT64_C(0x100000001b3) /* of the hash FNV-1a with 64 bits */
 
 uint64_t
@@ -30,6 +32,13 @@ restored_checksum(const struct survey_file *backup)
     return n < 0 ? 0 : sum | 1;
 }
 
+uint64_t
+restored_checksum_until(const char *from, const struct restore_until *until)
+{
+    const int64_t wanted[] = {until->kind, until->second};
+    return crc64(crc64(0, from, strlen(from)), wanted, sizeof wanted) | 1;
+}
+
 static int
 open_note(const char *dir, int flags)
 {
@@ -38,24 +47,27 @@ open_note(const char *dir, int flags)
     return open(path, flags | O_CLOEXEC | O_NOFOLLOW, 0644);
 }
 
-bool
-restored_is_noted(const char *dir, uint64_t checksum)
+struct restored
+restored_read(const char *dir)
 {
-    char line[32] = "";
-    uint64_t noted;
+    char line[LINE_BYTES + 1] = "";
+    struct restored r;
     int fd = open_note(dir, O_RDONLY);
     if (fd < 0)
-        return false;
-    bool has = read(fd, line, sizeof line - 1) > 0 && sscanf(line, "%16" SCNx64, &noted) == 1;
+        return (struct restored){0};
+    bool whole = read(fd, line, LINE_BYTES) == LINE_BYTES &&
+        sscanf(line, "%" SCNx64 " %" SCNx64 " %" SCNx64, &r.checksum, &r.ticket, &r.flush_ticket) ==
+            3;
     close(fd);
-    return has && checksum != 0 && noted == checksum;
+    return whole ? r : (struct restored){0};
 }
 
 bool
-restored_note(const char *dir, uint64_t checksum)
+restored_note(const char *dir, const struct restored *r)
 {
-    char line[32];
-    int n = snprintf(line, sizeof line, "%016" PRIx64 "\n", checksum);
+    char line[LINE_BYTES + 1];
+    int n = snprintf(line, sizeof line, "%016" PRIx64 " %016" PRIx64 " %016" PRIx64 "\n",
+        r->checksum, r->ticket, r->flush_ticket);
     int fd = open_note(dir, O_WRONLY | O_CREAT | O_TRUNC);
     if (fd < 0)
         return false;

@@ -123,24 +123,68 @@ fit_workers(struct start_data *d, unsigned most, uint64_t bytes)
 
 /* ---- the choice ---------------------------------------------------------------------------------- */
 
-/* A backup counts once, unless the directory has nothing else to start from. */
+/* Would a start without --restore-from have the data of the last restore, or later ones? Not if the
+ * region was lost before a file had them. */
+static bool
+has_outlived(const struct boot_choice *c, const struct restored *last)
+{
+    if (c->what == BOOT_LOAD)
+        return c->file->ours && c->file->ticket >= last->ticket;
+    return c->what != BOOT_EMPTY;
+}
+
 static void
+name_backup(struct start_data *d, struct boot_facts *facts, const struct survey_names *names)
+{
+    facts->forced = survey_named(&d->named, d->restore_from, names);
+    d->backup.checksum = facts->forced == LOADING_NOTHING ? 0 : restored_checksum(&d->named);
+}
+
+/* `done` is the restore that the present data come from. last-flush is a new restore only if there
+ * has been a new flush. False: d->until.why. */
+static bool
+name_log(struct start_data *d, struct boot_facts *facts, const struct survey_names *names,
+    struct restored *done)
+{
+    struct restore_until *u = &d->until;
+    if (!restore_until_read(u, d->restore_until))
+        return false;
+    d->backup.checksum = restored_checksum_until(d->restore_from, u);
+    bool repeated = d->backup.checksum == done->checksum;
+    if (repeated && u->kind != RESTORE_UNTIL_LAST_FLUSH)
+        return true;
+    if (!restore_until_find(u, d->restore_from, names))
+        return repeated;
+    if (u->flush_ticket > done->flush_ticket)
+        done->checksum = 0;
+    d->backup.flush_ticket = u->flush_ticket;
+    facts->forced = survey_manifest(&d->named, u->manifest);
+    facts->until = u->load;
+    return true;
+}
+
+/* A backup counts once, if its data have lasted. False: d->why. */
+static bool
 choose_backup(struct start_data *d, struct boot_facts *facts, const struct survey_names *names)
 {
-    static struct survey_file named;
-    enum loading_source source = survey_named(&named, d->restore_from, names);
-    uint64_t checksum = source == LOADING_NOTHING ? 0 : restored_checksum(&named);
-    if (d->choice.what != BOOT_EMPTY && restored_is_noted(names->dir, checksum)) {
+    struct restored done = restored_read(names->dir);
+    if (!has_outlived(&d->choice, &done))
+        done = (struct restored){0};
+    if (!d->restore_until)
+        name_backup(d, facts, names);
+    else if (!name_log(d, facts, names, &done))
+        return fail(d, "%s. Nothing is changed", d->until.why);
+    if (done.checksum != 0 && done.checksum == d->backup.checksum) {
         log_warning("--restore-from has no effect: %s was restored here already, and the newer "
                     "data count. To restore it again delete %s/" RESTORED_NAME,
             d->restore_from, names->dir);
         d->restore_from = NULL;
-        return;
+        d->backup = (struct restored){0};
+        return true;
     }
-    facts->named = &named;
-    facts->forced = source;
-    d->backup = checksum;
+    facts->named = &d->named;
     boot_decide(&d->choice, facts);
+    return true;
 }
 
 bool
@@ -158,8 +202,8 @@ start_data_choose(struct start_data *d)
         .appendonly = settings_number(d->settings, PARAM_APPENDONLY) != 0,
         .files = &d->files};
     boot_decide(&d->choice, &facts);
-    if (d->restore_from)
-        choose_backup(d, &facts, &names);
+    if (d->restore_from && !choose_backup(d, &facts, &names))
+        return leave(d);
     if (d->choice.what == BOOT_REFUSE) {
         fail(d, "%s", d->choice.text);
         return leave(d);
@@ -203,7 +247,8 @@ name_for_region(const struct start_data *d, char name[PARAM_TEXT_MAX])
         snprintf(name, PARAM_TEXT_MAX, "%.255s.kept-%s%s",
             settings_text(d->settings, PARAM_DBFILENAME), when, more);
         snprintf(path, sizeof path, "%s/%s", dir, name);
-        if (access(path, F_OK) != 0)
+        /* the directory's snapshot gets its second name only after this */
+        if (access(path, F_OK) != 0 && strcmp(path, d->files.rdb.kept) != 0)
             return true;
     }
     return false;
@@ -360,12 +405,45 @@ take_region(struct start_data *d, const struct region_wish *w)
     return true;
 }
 
+/* Only these files have their writes, so the server never deletes them. */
+static void
+tell_of_lost_writes(const char *dir)
+{
+    uint64_t bytes;
+    unsigned files = survey_lost(dir, &bytes);
+    if (files > 0)
+        log_warning(
+            "%s has files lost-TOKEN.aof (%u, with %lu bytes) of writes that a new primary "
+            "lacked. The server never deletes them: run them again or not, then delete them",
+            dir, files, (unsigned long)bytes);
+}
+
+static void
+tell_of_restore(const struct start_data *d, const char *dir)
+{
+    const struct restored last = restored_read(dir);
+    if (d->restore_from && d->restore_until)
+        restore_until_tell(&d->until);
+    if (d->restore_from && d->restore_until && settings_text(d->settings, PARAM_REPLICAOF)[0])
+        log_warning("this server is a replica, so its primary will replace the restored data; to "
+                    "keep them, restore without replicaof");
+    if (d->restore_from || last.checksum == 0 || has_outlived(&d->choice, &last))
+        return;
+    if (d->choice.what == BOOT_EMPTY || restored_checksum(d->choice.file) != last.checksum)
+        log_warning("this start does NOT have the data of the last --restore-from: no file got "
+                    "them. To repeat that restore, start with the same options; to end this "
+                    "warning, delete %s/" RESTORED_NAME,
+            dir);
+}
+
 static void
 tell(const struct start_data *d)
 {
     const struct survey_names names = names_of_files(d);
     char others[2048];
     log_notice("%s", d->choice.text);
+    tell_of_restore(d, names.dir);
+    tell_of_lost_writes(names.dir);
     if (d->choice.warning[0])
         log_warning("%s", d->choice.warning);
     if (d->choice.what == BOOT_EMPTY && survey_others(&names, others, sizeof others))

@@ -13,6 +13,7 @@
 
 #include "master/boot.h"
 #include "master/region_open.h"
+#include "master/restored.h"
 #include "master/settings.h"
 #include "runtime/server/heritage.h"
 
@@ -22,11 +23,12 @@ struct start_data {
     struct heritage
         *heritage; /* gets its loaders, and may lose workers for whom the region has no room */
     struct shm_region *region;
-    const char *restore_from; /* a file; NULL: the newest data count */
-    uint64_t backup;          /* its checksum (restored.h), if this start loads it; else 0 */
-    bool nameless;            /* the data directory can hold nothing, and nothing is asked of it */
+    const char *restore_from;  /* a file; NULL: the newest data count */
+    const char *restore_until; /* NULL: all of that file counts */
+    bool nameless;             /* the data directory can hold nothing, and nothing is asked of it */
     /* what came of it */
     struct boot_choice choice;
+    struct restored backup;       /* all 0, unless this start loads one */
     struct kept_file may_replace; /* by the next save */
     bool attached;                /* the region was found, not made */
     char why[BOOT_TEXT_MAX];      /* of a refusal */
@@ -34,6 +36,8 @@ struct start_data {
     struct region_place place;
     struct boot_region found;
     struct survey files;
+    struct survey_file named;
+    struct restore_until until;
 };
 
 /* What the settings say of the region. */

@@ -60,7 +60,7 @@ goes_on(const struct start_load *s)
     const struct config_sh *live = config_of(s);
     const struct loading_sh *l = words_of(s);
     char own[LOADING_PATH_MAX];
-    if (!is_wanted(s) || atomic_load(&l->source) != LOADING_AOF)
+    if (!is_wanted(s) || atomic_load(&l->source) != LOADING_AOF || l->restore.stops)
         return false;
     int n = snprintf(own, sizeof own, "%s/%s/%s.manifest", s->dir, live->text[PARAM_TEXT_APPENDDIRNAME], live->text[PARAM_TEXT_APPENDFILENAME]);
     return n < (int)sizeof own && strcmp(own, l->path) == 0;
@@ -73,6 +73,7 @@ start_load_begin(struct start_load *s, const struct boot_choice *c)
     memset(l, 0, sizeof *l);
     snprintf(l->path, sizeof l->path, "%s", c->path);
     atomic_store(&l->source, c->source);
+    l->restore = c->restore;
     atomic_store(&l->goes_on, goes_on(s));
     atomic_store(&l->parts, s->heritage->count[SHM_PROC_LOADER]);
     atomic_store(&l->total_bytes, c->bytes);
@@ -114,6 +115,15 @@ tell_progress(struct start_load *s)
     log_notice("loading: %.0f of %.0f MB (%.0f %%), about %ld s to go", (double)p.loaded / MEGA, (double)p.total / MEGA, p.percent, (long)p.eta_s);
 }
 
+static void
+note_backup(struct start_load *s)
+{
+    s->backup.ticket = atomic_fetch_add(&s->heritage->region->header->ticket, 1);
+    if (!restored_note(s->dir, &s->backup))
+        log_warning("%s/" RESTORED_NAME " cannot be written: %s; the next start with --restore-from loads the backup again", s->dir,
+            strerror(errno));
+}
+
 static const char *
 end(struct start_load *s)
 {
@@ -126,9 +136,9 @@ end(struct start_load *s)
         atomic_store(&h->ticket, ticket + 1);
     if (!s->nameless && !identity_write(s->heritage->region, s->dir, &e))
         return e.text;
-    if (s->backup && !s->nameless && !restored_note(s->dir, s->backup))
-        log_warning("%s/" RESTORED_NAME " cannot be written: %s; the next start with --restore-from loads the backup again", s->dir,
-            strerror(errno));
+    if (s->backup.checksum && !s->nameless)
+        note_backup(s);
+    l->restore = (struct loading_restore){0};
     if (atomic_load(&l->goes_on) && is_wanted(s) && !persist_start_log(s->heritage->region, heritage_rings(s->heritage), PERSIST_START_FILES, &e))
         return e.text;
     atomic_store(&l->keys, SUM(l, keys));

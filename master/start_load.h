@@ -11,6 +11,7 @@
 
 #include "master/boot.h"
 #include "master/children.h"
+#include "master/restored.h"
 #include "runtime/server/loading.h"
 
 struct start_load {
@@ -18,7 +19,7 @@ struct start_load {
     struct children *children;
     const char *dir;
     bool nameless; /* it can hold no identity */
-    uint64_t backup; /* checksum of the file that --restore-from names (restored.h); 0: none */
+    struct restored backup; /* what --restore-from names; its ticket is drawn when it is loaded */
     int64_t told_ns;
     bool runs;
 };

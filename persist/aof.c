@@ -97,6 +97,7 @@ aof_begin_task(struct aof *a, enum aof_phase phase, int (*work)(struct aof *a), 
     xassert(!a->task.runs);
     a->phase = phase;
     a->dir.unsure = false;
+    a->dir.keep.rules = aof_way_back_rules(a);
     a->task = (struct aof_task){.aof = a, .work = work, .then = then, .runs = true};
     start_task(&a->task);
 }
@@ -173,6 +174,7 @@ aof_use_tail(struct aof *a, const struct aof_tail *tail)
         close(a->tail.fd); /* synced, or given up */
     a->tail = *tail;
     a->end = tail->offset;
+    a->merge.second = 0; /* each increment begins with its time */
     atomic_store(&a->broken, false);
 }
 
@@ -204,7 +206,6 @@ set_state(struct aof *a, enum persist_aof_state state)
 static int
 open_dir(struct aof *a)
 {
-    a->dir.keep_history = config_yes(&a->p->engine, PARAM_AOF_DISABLE_AUTO_GC);
     if (a->dir.fd >= 0)
         return 0;
     int error = aof_dir_open(&a->dir, a->p->dir, a->p->append_dir, a->p->append_name);
@@ -653,6 +654,7 @@ aof_turn(struct aof *a)
     look_at_task(a);
     follow_parameter(a);
     aof_rewrite_turn(a);
+    aof_way_back_turn(a);
     if (a->phase == AOF_OFF && (!a->closing || a->p->draining)) /* at the server's end aof_finish tries again what could not begin */
         return false;
     aof_release_groups(a);
@@ -696,6 +698,7 @@ aof_open(struct persister *p)
         return NULL;
     a->p = p;
     a->dir.fd = a->tail.fd = a->fresh.fd = -1;
+    a->merge.stamps = true;
     a->durable = atomic_load(&p->shared->durable);
     a->held_up_ns = atomic_load(&p->shared->unsynced_since_ns); /* a predecessor's records have not become younger */
     a->writer = file_thread_start("aof-write");

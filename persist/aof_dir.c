@@ -23,10 +23,10 @@
 
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
+#include "lib/format/aof_replaced.h"
 
 #define MANIFEST_MAX (16u << 20)
 #define TEMP_PREFIX "temp-" /* as Redis names a manifest that is being written */
-#define FILE_MODE 0644
 
 static int
 fail(struct aof_dir *d, const char *what, const char *name)
@@ -43,7 +43,7 @@ write_manifest_file(struct aof_dir *d, const struct buf *text, const char *name)
 {
     char temp[AOF_NAME_MAX + sizeof TEMP_PREFIX];
     snprintf(temp, sizeof temp, TEMP_PREFIX "%s", name);
-    int fd = openat(d->fd, temp, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, FILE_MODE);
+    int fd = openat(d->fd, temp, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, AOF_DIR_FILE_MODE);
     if (fd < 0)
         return fail(d, "make the file", temp);
     int error = 0;
@@ -143,7 +143,11 @@ aof_dir_open(struct aof_dir *d, int data_dir, const char *name, const char *pref
         return fail(d, "open the directory", name);
     if (fsync(data_dir) != 0)
         return fail(d, "sync the data directory with", name);
-    return read_manifest(d);
+    int error = read_manifest(d);
+    d->keep = (struct aof_keep){.rules = d->keep.rules};
+    for (size_t i = 0; i < d->manifest.files; i++)
+        d->keep.any |= d->manifest.file[i].type == AOF_FILE_HISTORY;
+    return error;
 }
 
 void
@@ -262,7 +266,7 @@ aof_dir_increment(struct aof_dir *d, const struct aof_head *head, struct aof_tai
     errno = ENAMETOOLONG;
     if (!aof_name_increment(name, d->prefix, tail->sequence))
         return fail(d, "name the next part of", d->prefix);
-    tail->fd = openat(d->fd, name, O_RDWR | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, FILE_MODE);
+    tail->fd = openat(d->fd, name, O_RDWR | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, AOF_DIR_FILE_MODE);
     if (tail->fd < 0)
         return fail(d, "make", name);
     aof_head_render(line, head);
@@ -292,8 +296,10 @@ aof_dir_drop(struct aof_dir *d, struct aof_tail *tail)
     tail->fd = -1;
     const struct aof_file *last = aof_manifest_last_increment(&d->manifest);
     bool named = last && last->sequence == tail->sequence;
-    if (!named && aof_name_increment(name, d->prefix, tail->sequence))
-        unlinkat(d->fd, name, 0);
+    if (named || !aof_name_increment(name, d->prefix, tail->sequence))
+        return;
+    aof_keep_forget(d, tail->sequence);
+    unlinkat(d->fd, name, 0);
 }
 
 /* Adds the increment to a manifest that does not name it. */
@@ -334,30 +340,58 @@ is_kept(const struct aof_file *f, int64_t first)
 }
 
 static bool
-delete_file(struct aof_dir *d, const char *name)
+delete_file(struct aof_dir *d, const struct aof_file *f)
 {
-    if (unlinkat(d->fd, name, 0) == 0 || errno == ENOENT)
+    if (aof_replaced_is_increment(f, d->prefix))
+        aof_keep_forget(d, f->sequence);
+    if (unlinkat(d->fd, f->name, 0) == 0 || errno == ENOENT)
         return true;
-    log_warning("cannot delete %s, which is not needed any more: %s; it is tried again after the next rewriting", name, strerror(errno));
+    log_warning("cannot delete %s, which is not needed any more: %s; it is tried again after the next rewriting", f->name, strerror(errno));
     return false;
 }
 
-/* Deletes history, then takes it out of the manifest; what cannot be done now is tried again at the next time. */
+static bool
+names(const struct aof_manifest *m, const char *name)
+{
+    for (size_t i = 0; i < m->files; i++)
+        if (strcmp(m->file[i].name, name) == 0)
+            return true;
+    return false;
+}
+
+/* Deletes the history that is not needed, then takes it out of the manifest; what cannot be done now is tried again at the next time. */
 static void
-delete_history(struct aof_dir *d)
+delete_history_but(struct aof_dir *d, const struct aof_manifest *needed)
 {
     struct aof_manifest m;
-    if (d->keep_history || !copy_manifest(&d->manifest, &m, NULL, 0))
+    if (!copy_manifest(&d->manifest, &m, NULL, 0))
         return;
     size_t before = m.files;
     for (size_t i = m.files; i-- > 0;)
-        if (m.file[i].type == AOF_FILE_HISTORY && delete_file(d, m.file[i].name))
+        if (m.file[i].type == AOF_FILE_HISTORY && !names(needed, m.file[i].name) && delete_file(d, &m.file[i]))
             aof_manifest_remove(&m, i);
     if (m.files == before)
         aof_manifest_destroy(&m);
     else if (replace_manifest(d, &m) != 0)
         log_warning("files that were deleted stay in the manifest until the next rewriting: %s", d->why);
     d->unsure = false; /* both manifests load the same */
+}
+
+static void
+delete_history(struct aof_dir *d)
+{
+    struct aof_manifest needed;
+    aof_manifest_init(&needed);
+    if (aof_keep_prune(d, &needed))
+        delete_history_but(d, &needed);
+    aof_manifest_destroy(&needed);
+}
+
+void
+aof_dir_prune(struct aof_dir *d)
+{
+    if (aof_keep_is_due(d) && fsync(d->fd) == 0) /* a predecessor may have died before its manifest was on the disk */
+        delete_history(d);
 }
 
 int
@@ -402,12 +436,18 @@ aof_dir_is_empty(const struct aof_dir *d)
 }
 
 uint64_t
-aof_dir_size(const struct aof_dir *d)
+aof_dir_size_of(const struct aof_dir *d, const struct aof_manifest *m)
 {
     uint64_t sum = 0;
     struct stat st;
-    for (size_t i = 0; i < d->manifest.files; i++)
-        if (d->manifest.file[i].type != AOF_FILE_HISTORY && fstatat(d->fd, d->manifest.file[i].name, &st, AT_SYMLINK_NOFOLLOW) == 0)
+    for (size_t i = 0; i < m->files; i++)
+        if (m->file[i].type != AOF_FILE_HISTORY && fstatat(d->fd, m->file[i].name, &st, AT_SYMLINK_NOFOLLOW) == 0)
             sum += (uint64_t)st.st_size;
     return sum;
+}
+
+uint64_t
+aof_dir_size(const struct aof_dir *d)
+{
+    return aof_dir_size_of(d, &d->manifest);
 }

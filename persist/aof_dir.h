@@ -15,15 +15,17 @@
 
 #include "lib/format/aof_group.h"
 #include "lib/format/aof_manifest.h"
+#include "persist/aof_keep.h"
 #include "runtime/server/persist.h"
 
 #define AOF_DIR_WHY_MAX 1024
+#define AOF_DIR_FILE_MODE 0644
 
 struct aof_dir {
     int fd;                       /* of the directory; -1: not open */
     char prefix[AOF_NAME_MAX + 1]; /* appendfilename */
     struct aof_manifest manifest; /* as it is on the disk */
-    bool keep_history;            /* aof-disable-auto-gc */
+    struct aof_keep keep;         /* which history stays */
     bool unsure;                  /* the last call failed so late that its manifest stands; after a power failure, maybe not */
     char why[AOF_DIR_WHY_MAX];
 };
@@ -59,9 +61,12 @@ bool aof_dir_is_empty(const struct aof_dir *d);
 /* The name of the next base. */
 bool aof_dir_base_name(const struct aof_dir *d, char name[AOF_NAME_MAX + 1]);
 /* That base and the increments from number `first` on (tail is one of them, named or not; NULL: none is written) become the whole
- * file; what else the manifest names becomes history, and is deleted. */
+ * file; what else the manifest names becomes history, and is deleted unless aof_keep.h keeps it. */
 int aof_dir_rebase(struct aof_dir *d, bool base, int64_t first, const struct aof_tail *tail);
-/* Bytes of the base and of the increments. */
+/* Deletes the replaced logs that are not to be kept any longer. */
+void aof_dir_prune(struct aof_dir *d);
+/* Bytes of the base and of the increments; of the directory's manifest, or of another one. */
 uint64_t aof_dir_size(const struct aof_dir *d);
+uint64_t aof_dir_size_of(const struct aof_dir *d, const struct aof_manifest *m);
 
 #endif

@@ -1,5 +1,5 @@
 /* aof_parts.h - what the append-only file's modules share: aof.c (phases), aof_write.c (groups on their way), aof_rewrite.c
- * (new bases). Nobody else includes it. */
+ * (new bases), aof_way_back.c (flushes and replaced logs). Nobody else includes it. */
 #ifndef KVSTASH_PERSIST_AOF_PARTS_H
 #define KVSTASH_PERSIST_AOF_PARTS_H
 
@@ -49,7 +49,7 @@ struct aof {
     int64_t retry_ns;               /* when what failed is tried again */
     uint64_t size;                  /* a task's: bytes of the published files */
     uint64_t others;                /* bytes of the published files but the tail */
-    int64_t stamped_s;              /* second of the last #TS: line */
+    int64_t prune_ns;               /* the next look at the replaced logs */
     uint64_t close_changes;         /* control_changes() that the file holds when it is closed */
     bool closing;                   /* the log is off: what is left is written, then no more */
     bool finished;                  /* at the server's end: it was */
@@ -83,6 +83,7 @@ struct aof {
     bool made_way;                  /* the one before it did, for a save */
     uint64_t base_changes;          /* control_changes() that it holds */
     uint64_t base_ticket;           /* of the cut */
+    int64_t base_cut_s;             /* wall clock of the cut */
     uint64_t base_asked;            /* which of those asked for it is */
     int64_t base_first;             /* the first increment behind it */
     int64_t base_again_ns;          /* not before */
@@ -145,5 +146,13 @@ void aof_rewrite_turn(struct aof *a);
 void aof_rewrite_abort(struct aof *a);
 /* no-appendfsync-on-rewrite, and a snapshot runs. */
 bool aof_sync_is_put_off(const struct aof *a);
+
+/* ---- aof_way_back.c ---- */
+/* What the parameters and the disk's last answer say now. */
+struct aof_keep_rules aof_way_back_rules(const struct aof *a);
+/* Logs for each flush in the group that was just taken how to go back. */
+void aof_way_back_tell(const struct aof *a, const struct log_group *g);
+/* While there are replaced logs, a task looks once a second whether some must go. */
+void aof_way_back_turn(struct aof *a);
 
 #endif

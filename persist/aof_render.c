@@ -3,6 +3,7 @@
 #include "persist/aof_render.h"
 
 #include <string.h>
+#include <strings.h>
 
 #include "lib/base/xassert.h"
 
@@ -93,12 +94,20 @@ count(const char *payload, const struct shm_record_sh *record, uint32_t not)
     return n;
 }
 
-void
+/* p: the first word of an effect. */
+static bool
+is_flush(const char *p, const char *end, uint32_t argc)
+{
+    uint32_t len = argc == 1 || argc == 2 ? take_u32(&p, end) : 0;
+    return (len == 8 && strncasecmp(p, "flushall", len) == 0) || (len == 7 && strncasecmp(p, "flushdb", len) == 0);
+}
+
+unsigned
 aof_render(struct buf *out, const char *payload, const struct shm_record_sh *record, enum shm_ring_use use, int64_t *db)
 {
     const char *p = payload, *end = payload + record->length;
     uint32_t not = use == SHM_RING_FILE ? SHM_EFFECT_NOT_FILE : SHM_EFFECT_NOT_STREAM;
-    unsigned all = record->flags & SHM_RECORD_PART ? count(payload, record, not) : record->effects, n = 0;
+    unsigned all = record->flags & SHM_RECORD_PART ? count(payload, record, not) : record->effects, n = 0, flushes = 0;
     for (unsigned e = 0; e < record->effects; e++) {
         uint32_t word = take_u32(&p, end), in = word & SHM_EFFECT_DATABASE, argc = take_u32(&p, end);
         if (word & not) {
@@ -110,6 +119,7 @@ aof_render(struct buf *out, const char *payload, const struct shm_record_sh *rec
         *db = in;
         if (n++ == 0 && all > 1)
             buf_append_str(out, "*1\r\n$5\r\nMULTI\r\n");
+        flushes += is_flush(p, end, argc);
         put_array(out, argc);
         for (uint32_t i = 0; i < argc; i++) {
             uint32_t len = take_u32(&p, end);
@@ -121,4 +131,5 @@ aof_render(struct buf *out, const char *payload, const struct shm_record_sh *rec
     xassert(p == end);
     if (all > 1)
         buf_append_str(out, "*1\r\n$4\r\nEXEC\r\n");
+    return flushes;
 }

@@ -15,7 +15,7 @@
 #define AOF_RENDER_NO_DB (-1)
 
 /* Appends the commands of a record's payload (shm_ring.h has its form) that are for this use. *db is the database that is selected
- * so far. */
-void aof_render(struct buf *out, const char *payload, const struct shm_record_sh *record, enum shm_ring_use use, int64_t *db);
+ * so far. Returns how many of them are FLUSHALL or FLUSHDB. */
+unsigned aof_render(struct buf *out, const char *payload, const struct shm_record_sh *record, enum shm_ring_use use, int64_t *db);
 
 #endif

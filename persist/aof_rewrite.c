@@ -2,7 +2,8 @@
  *
  * A base is a snapshot (snapshot.h). At its cut the file that is written ends: what has a lower ticket still goes there, what
  * comes from the cut's ticket on goes into the next increment. When the snapshot stands, a manifest names it and the increments
- * behind the cut; what was before becomes history and is deleted. If it fails, the increments go on without it.
+ * behind the cut; what was before becomes history and is deleted, unless it is kept for a while (aof_keep.h).
+ * If it fails, the increments go on without it.
  *
  * The first base (the log was off, or what was written is lost) is the same, but until it stands no manifest names its increment:
  * region and manifest both say that there is nothing, and whoever takes over begins again.
@@ -65,6 +66,7 @@ work_rebase(struct aof *a)
     bool open = a->tail.fd >= 0;
     if (open && fdatasync(a->tail.fd) != 0)
         return aof_dir_fail(&a->dir, "sync", &a->tail);
+    aof_keep_add(&a->dir, a->base_first, a->published ? a->base_cut_s : 0);
     int error = aof_dir_rebase(&a->dir, true, a->base_first, open ? &a->tail : NULL);
     aof_measure(a);
     return error;
@@ -175,6 +177,7 @@ on_cut(void *arg, uint64_t ticket)
 {
     struct aof *a = arg;
     a->base_ticket = ticket;
+    a->base_cut_s = snapshot_second(a->p->snapshot);
     a->base_cut = true;
     if (a->phase == AOF_NEEDS_BASE)
         aof_begin_task(a, AOF_PREPARING, work_after_cut, then_after_cut);

@@ -189,7 +189,11 @@ write_group(struct file_job *job)
 {
     struct log_group *g = (struct log_group *)job;
     struct aof *a = g->owner;
-    return atomic_load(&a->broken) ? ECANCELED : file_write_work(job);
+    if (atomic_load(&a->broken))
+        return ECANCELED;
+    if (g->flushes > 0)
+        aof_keep_note_flush(&a->dir, g->increment);
+    return file_write_work(job);
 }
 
 /* ... and nobody writes before the main thread has heard of it. */
@@ -204,13 +208,14 @@ write_group_or_break(struct file_job *job)
 }
 
 static void
-fly(struct aof *a, struct log_group *g, int fd)
+fly(struct aof *a, struct log_group *g, const struct aof_tail *tail)
 {
     bool sync = aof_policy(a) == AOF_FSYNC_ALWAYS && !aof_sync_is_put_off(a);
-    file_write_prepare(&g->write, fd, buf_head(&g->bytes), buf_pending(&g->bytes), (off_t)a->end, sync || a->phase == AOF_RENEWING);
+    file_write_prepare(&g->write, tail->fd, buf_head(&g->bytes), buf_pending(&g->bytes), (off_t)a->end, sync || a->phase == AOF_RENEWING);
     g->write.job.work = write_group_or_break;
     g->write.job.done = on_written;
     g->owner = a;
+    g->increment = tail->sequence;
     g->state = AOF_GROUP_FLYING;
     a->end += buf_pending(&g->bytes);
     a->flying++;
@@ -296,7 +301,7 @@ aof_write_again(struct aof *a, struct aof_tail *tail)
     for (struct log_group *g = a->first; g; g = g->next) {
         if (tail == &a->tail && g->state != AOF_GROUP_FAILED)
             continue;
-        fly(a, g, tail->fd); /* to release it again does nothing */
+        fly(a, g, tail); /* to release it again does nothing */
     }
 }
 
@@ -323,16 +328,6 @@ aof_wants_groups(const struct aof *a)
 }
 
 static void
-stamp(struct aof *a, struct log_group *g)
-{
-    int64_t now_s = clock_wall_ms() / 1000;
-    if (!config_yes(&a->p->engine, PARAM_AOF_TIMESTAMP_ENABLED) || now_s == a->stamped_s)
-        return;
-    log_merge_stamp(g, now_s);
-    a->stamped_s = now_s;
-}
-
-static void
 give_group(struct aof *a, struct log_group *g)
 {
     if (g->records > 0 && buf_pending(&g->bytes) == AOF_GROUP_LINE)
@@ -340,7 +335,7 @@ give_group(struct aof *a, struct log_group *g)
     else
         log_merge_seal(g, &a->tail.head, a->durable);
     append(a, g);
-    fly(a, g, a->tail.fd);
+    fly(a, g, &a->tail);
 }
 
 bool
@@ -353,7 +348,6 @@ aof_take_groups(struct aof *a)
         struct log_group *g = log_merge_group(&a->merge);
         if (!g)
             return true; /* private memory is short: the rings keep it */
-        stamp(a, g);
         got = log_merge_take(&a->merge, g, GROUP_BYTES);
         if (g->records == 0) {
             log_merge_done(&a->merge, g);
@@ -362,6 +356,7 @@ aof_take_groups(struct aof *a)
         if (a->held_up_ns != 0)
             g->since_ns = a->held_up_ns;
         a->held_up_ns = 0;
+        aof_way_back_tell(a, g);
         give_group(a, g);
     }
     return got == SHM_RING_WAIT;

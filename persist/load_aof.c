@@ -3,8 +3,8 @@
  * A command is run by the loader that owns the shard of its keys; keys of several owners, or a command over everything, bring the loaders
  * together. MULTI and EXEC do not: the reader hands out only transactions whose end is there, and nobody looks on meanwhile, so
  * each loader runs what is its own of them. SELECT is each loader's own. As in Redis nothing expires while the log is run
- * again, what a command answers is thrown away, and a command that fails (exec/replay.h) ends nothing. It is counted, and its file gets a
- * second name, so that no rewriting deletes the only record of it.
+ * again, what a command answers is thrown away, and a command that fails (exec/replay.h), is unknown or has a wrong number of
+ * arguments ends nothing. It is counted, and its file gets a second name, so that no rewriting deletes the only record of it.
  *
  * Meeting costs more than most commands, so a log in which many bring the loaders together is one loader's, until it has fewer of them again.
  * Nobody gives that order: each loader counts the same commands, and comes to the same answer at the same place.
@@ -139,23 +139,42 @@ keep_file(struct replay *r)
             path, strerror(errno));
 }
 
+/* Counts a command that is left out, and tells of the first ones. */
+static void
+leave_out(struct replay *r, const char *what, const char *detail)
+{
+    struct loader *l = r->l;
+    const struct resp_arg *name = &r->now->request.argv[0];
+    if (l->errors++ < ERRORS_TOLD)
+        log_warning("%s: byte %lu: '%.*s' %s%s%s", r->f->path, (unsigned long)r->now->offset,
+            (int)(name->len < NAME_SHOWN ? name->len : NAME_SHOWN), name->data, what, detail,
+            l->errors == ERRORS_TOLD ? "; further ones are not told" : "");
+    if (!r->kept && !l->sh->restore.read_only)
+        keep_file(r);
+}
+
+/* Every loader meets a command whose keys nobody knows, and the first one counts it. Without a SELECT the commands behind it would change
+ * another database. A check refuses, because the data that it would replace are still there. */
+static enum load_result
+pass_over(struct replay *r, const char *what)
+{
+    if (r->l->checks || is_word(&r->now->request.argv[0], "select", 6))
+        return refuse(r, what);
+    if (r->l->own == 0)
+        leave_out(r, what, "");
+    return LOAD_DONE;
+}
+
 /* A failure is told, and the log goes on, as in Redis; but for MOVE, COPY and SWAPDB to where nothing can be. */
 static enum load_result
 look_at_reply(struct replay *r, const struct cmd *c)
 {
-    struct loader *l = r->l;
-    const struct resp_arg *name = &r->now->request.argv[0];
     char error[REPLAY_ERROR_MAX];
-    if (!replay_failed(c->row, &l->replies, error))
+    if (!replay_failed(c->row, &r->l->replies, error))
         return LOAD_DONE;
     if (strcmp(error, "ERR DB index is out of range") == 0)
         return refuse_database(r);
-    if (l->errors++ < ERRORS_TOLD)
-        log_warning("%s: byte %lu: '%.*s' was answered with an error, %s%s", r->f->path, (unsigned long)r->now->offset,
-            (int)(name->len < NAME_SHOWN ? name->len : NAME_SHOWN), name->data, error,
-            l->errors == ERRORS_TOLD ? "; further ones are not told" : "");
-    if (!r->kept)
-        keep_file(r);
+    leave_out(r, "was answered with an error, ", error);
     return LOAD_DONE;
 }
 
@@ -206,9 +225,9 @@ run_command(struct replay *r)
         return LOAD_DONE;
     switch (exec_replay_open(&c, l->engine, &l->session, q->argc, q->argv, &out)) {
     case EXEC_REPLAY_UNKNOWN:
-        return refuse(r, "is a command that this version does not have");
+        return pass_over(r, "is a command that this version does not have");
     case EXEC_REPLAY_ARITY:
-        return refuse(r, "has a wrong number of arguments");
+        return pass_over(r, "has a wrong number of arguments");
     case EXEC_REPLAY_NO_MEMORY:
         return refuse(r, "needs more private memory than there is");
     case EXEC_REPLAY_READY:
@@ -374,6 +393,14 @@ end_of_file(struct replay *r, enum aof_in_result how, bool last)
     }
 }
 
+/* With --restore-until the file ends earlier, and what is wrong behind that does not matter. */
+static enum aof_in_result
+next_command(struct replay *r)
+{
+    enum aof_in_result got = aof_in_next(&r->in);
+    return loader_is_past_stop(r->l, got == AOF_IN_COMMAND ? r->in.offset : r->in.whole) ? AOF_IN_END : got;
+}
+
 enum load_result
 load_aof(struct loader *l, const struct load_file *f, bool last)
 {
@@ -388,7 +415,7 @@ load_aof(struct loader *l, const struct load_file *f, bool last)
         return result;
     l->session.db = 0;
     aof_in_open(&r.in, f->bytes, f->n, from, 0);
-    while (result == LOAD_DONE && (got = aof_in_next(&r.in)) == AOF_IN_COMMAND)
+    while (result == LOAD_DONE && (got = next_command(&r)) == AOF_IN_COMMAND)
         result = add(&r);
     if (result == LOAD_DONE)
         result = run_batch(&r);

@@ -222,9 +222,11 @@ load_log(struct loader *l)
     size_t n = file ? files_in_order(&m, file) : 0;
     if (!file)
         loading_fail(l->sh, "no private memory for the list of files in %s; free memory", l->sh->path);
+    else if (l->sh->restore.stops && (n == 0 || strcmp(file[0]->name, l->sh->restore.first) != 0))
+        loading_fail(l->sh, "%s: its server has just rewritten this log; start again", l->sh->path);
     else
         result = LOAD_DONE;
-    for (size_t i = 0; i < n && result == LOAD_DONE; i++) {
+    for (size_t i = 0; i < n && result == LOAD_DONE && !loader_is_past_stop(l, 0); i++) {
         if (load_file_beside(l->sh->path, file[i]->name, path)) {
             result = load_one(l, path, i + 1 == n);
             continue;

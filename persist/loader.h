@@ -68,6 +68,12 @@ loader_at(struct loader *l, uint64_t offset)
 {
     atomic_store_explicit(&l->sh->part[l->own].at, l->base + offset, memory_order_release);
 }
+/* Does this offset of the current file lie behind all that --restore-until wants? */
+static inline bool
+loader_is_past_stop(const struct loader *l, uint64_t offset)
+{
+    return l->sh->restore.stops && l->base + offset >= l->sh->restore.bytes;
+}
 /* Must the load be given up? Cheap. */
 static inline bool
 loader_given_up(const struct loader *l)

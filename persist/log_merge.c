@@ -64,6 +64,7 @@ log_merge_group(struct log_merge *m)
     g->first = m->reader.expected;
     g->last = g->first - 1;
     g->records = 0;
+    g->flushes = 0;
     g->since_ns = clock_ns();
     g->db = AOF_RENDER_NO_DB;
     g->spilled = false;
@@ -85,15 +86,30 @@ log_merge_done(struct log_merge *m, struct log_group *g)
     m->spares++;
 }
 
+/* The second under which a record stands in the file. Writers read the clock before they draw their tickets, so a record may have an
+ * earlier second than the one before it. It has committed in the later one, unless the clock was set back. */
+static int64_t
+second_of(const struct log_merge *m, const struct shm_record_sh *record)
+{
+    if (!m->stamps)
+        return m->second;
+    if (record->second == 0) /* an older version wrote it, before an upgrade */
+        return clock_wall_s();
+    return record->second < m->second && clock_wall_s() >= m->second ? m->second : record->second;
+}
+
 /* One record. False: no private memory; nothing of it was added. */
 static bool
-add_record(struct log_merge *m, struct log_group *g, const struct shm_record_sh *record)
+add_record(struct log_merge *m, struct log_group *g, const struct shm_record_sh *record, int64_t second)
 {
+    char line[AOF_STAMP_LINE_MAX];
     size_t mark = g->bytes.len;
     int64_t db = g->db;
+    if (second != m->second)
+        buf_append(&g->bytes, line, aof_stamp_render(line, second));
+    size_t commands = g->bytes.len;
     const char *payload = shm_ring_payload(&m->reader, record, &m->room);
-    if (payload)
-        aof_render(&g->bytes, payload, record, m->use, &g->db);
+    unsigned flushes = payload ? aof_render(&g->bytes, payload, record, m->use, &g->db) : 0;
     if (m->room.cap > SPARE_BYTES)
         buf_destroy(&m->room);
     if (!payload || buf_failed(&g->bytes)) {
@@ -102,6 +118,11 @@ add_record(struct log_merge *m, struct log_group *g, const struct shm_record_sh 
         g->db = db;
         return false;
     }
+    if (g->bytes.len == commands) /* all of it is for the other reader */
+        buf_truncate(&g->bytes, mark);
+    else
+        m->second = second;
+    g->flushes += flushes;
     g->last = record->ticket;
     g->records++;
     shm_ring_pass(&m->reader);
@@ -119,7 +140,10 @@ log_merge_take(struct log_merge *m, struct log_group *g, size_t limit)
         got = m->reader.expected < m->until ? shm_ring_next(&m->reader, &record) : SHM_RING_EMPTY;
         if (got == SHM_RING_EMPTY || (got == SHM_RING_WAIT && ++looks > WAIT_LOOKS))
             break;
-        if (got == SHM_RING_RECORD && !add_record(m, g, record))
+        if (got != SHM_RING_RECORD)
+            continue;
+        int64_t second = second_of(m, record);
+        if ((second != m->second && g->bytes.len > AOF_GROUP_LINE) || !add_record(m, g, record, second))
             break;
     }
     m->behind |= m->reader.spilled; /* perhaps of a late record in front of them alone */
@@ -127,13 +151,6 @@ log_merge_take(struct log_merge *m, struct log_group *g, size_t limit)
     m->behind &= g->records == 0;
     memcpy(g->cursor, m->reader.cursor, m->reader.slots * sizeof g->cursor[0]);
     return got;
-}
-
-void
-log_merge_stamp(struct log_group *g, int64_t seconds)
-{
-    char line[AOF_STAMP_LINE_MAX];
-    buf_append(&g->bytes, line, aof_stamp_render(line, seconds));
 }
 
 void

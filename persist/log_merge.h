@@ -21,6 +21,8 @@ struct log_group {
     struct buf bytes;               /* the line's room, then commands */
     uint64_t first, last;           /* tickets; last < first: no record */
     uint64_t records;
+    unsigned flushes;               /* commands FLUSHALL and FLUSHDB in them */
+    int64_t increment;              /* the owner's: number of the file that it is written to */
     int64_t since_ns;               /* when its first record was taken from the rings */
     int64_t db;                     /* selected so far */
     bool spilled;                   /* of the records: see shm_ring_release */
@@ -30,6 +32,8 @@ struct log_group {
 struct log_merge {
     struct shm_ring_reader reader;
     enum shm_ring_use use;          /* whose effects are taken */
+    bool stamps;                    /* set by the owner: each second begins a group, with a line "#TS:" */
+    int64_t second;                 /* of the last such line; 0: the next command gets one */
     bool behind;                    /* in front of the first record lie others that nobody has released */
     struct buf room;                /* for payloads that lie in pieces */
     uint64_t until;                 /* records from this ticket on are left in the rings; UINT64_MAX: none */
@@ -45,12 +49,11 @@ void log_merge_close(struct log_merge *m);
 struct log_group *log_merge_group(struct log_merge *m);
 /* The group's memory is wanted no more. */
 void log_merge_done(struct log_merge *m, struct log_group *g);
-/* Appends records until the group has about `limit` bytes, or none is there. WAIT: a record is under way, ask again in a moment;
+/* Appends records until the group has about `limit` bytes, a new second begins, or none is there.
+ * WAIT: a record is under way, ask again in a moment;
  * EMPTY: there is none, or none before `until`; RECORD: there are more. Want of private memory is g->bytes' failure; the group
  * then holds whole records up to g->last all the same. */
 enum shm_ring_result log_merge_take(struct log_merge *m, struct log_group *g, size_t limit);
-/* Appends a line of its own to an empty group: "#TS:". */
-void log_merge_stamp(struct log_group *g, int64_t seconds);
 /* Fills the group's line in. */
 void log_merge_seal(struct log_group *g, const struct aof_head *head, uint64_t durable);
 /* Units of a ring that are filled and not taken yet; the most of all rings. */

@@ -20,6 +20,7 @@ struct persister {
     struct engine engine;
     struct persist_sh *shared;  /* the control page's part */
     int dir;                    /* the data directory, open */
+    char dir_path[PARAM_TEXT_MAX];
     int lock;                   /* persister.lock: held as long as a thread of this process lives */
     char append_dir[PARAM_TEXT_MAX], append_name[PARAM_TEXT_MAX]; /* appenddirname, appendfilename */
     struct aof *aof;

@@ -57,13 +57,12 @@ give_up(struct persister *p, const char *what, const char *path)
 static void
 open_directory(struct persister *p)
 {
-    char path[PARAM_TEXT_MAX];
-    config_read_text(&p->engine, PARAM_DIR, path);
+    config_read_text(&p->engine, PARAM_DIR, p->dir_path);
     config_read_text(&p->engine, PARAM_APPENDDIRNAME, p->append_dir);
     config_read_text(&p->engine, PARAM_APPENDFILENAME, p->append_name);
-    p->dir = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    p->dir = open(p->dir_path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (p->dir < 0)
-        give_up(p, "open the data directory", path);
+        give_up(p, "open the data directory", p->dir_path);
     p->lock = openat(p->dir, LOCK_FILE, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
     bool read_only = p->lock < 0 && (errno == EROFS || errno == EACCES || errno == EPERM); /* then no predecessor writes there either */
     if (p->lock < 0 && !read_only)

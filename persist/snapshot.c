@@ -243,7 +243,7 @@ put_header(struct snapshot *s, enum rdb_dialect dialect)
         rdb_out_header(&s->out);
     rdb_out_aux(&s->out, "redis-ver", "7.0.15");
     rdb_out_aux_int(&s->out, "redis-bits", 64);
-    rdb_out_aux_int(&s->out, "ctime", clock_wall_ms() / 1000);
+    rdb_out_aux_int(&s->out, "ctime", s->cut.second);
     rdb_out_aux_int(&s->out, "used-mem", (int64_t)m.used);
     rdb_out_aux_int(&s->out, "aof-base", s->order.purpose == SNAPSHOT_AOF_BASE);
     rdb_out_aux(&s->out, "kvstash-lineage", lineage);
@@ -577,6 +577,12 @@ snapshot_begin(struct snapshot *s, const struct snapshot_order *o)
     buf_init(&s->out);
     go_on(s);
     return true;
+}
+
+int64_t
+snapshot_second(const struct snapshot *s)
+{
+    return s->cut.second;
 }
 
 bool

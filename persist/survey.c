@@ -395,6 +395,17 @@ survey_named(struct survey_file *f, const char *path, const struct survey_names 
     return rdb && !ends_with(f->path, ".aof") ? LOADING_RDB : LOADING_AOF_OLD;
 }
 
+enum loading_source
+survey_manifest(struct survey_file *f, const char *path)
+{
+    memset(f, 0, sizeof *f);
+    snprintf(f->path, sizeof f->path, "%s", path);
+    survey_log(f, NULL);
+    if (!f->there)
+        cannot(f, "%s is gone: its server has just deleted it", path);
+    return f->why[0] ? LOADING_NOTHING : LOADING_AOF;
+}
+
 /* ---- the old form becomes the new one ------------------------------------------------------------------------------------------------ */
 
 /* Writes the manifest aside and puts it in its place. */

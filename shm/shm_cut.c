@@ -9,6 +9,7 @@
  */
 #include "shm/shm_cut.h"
 
+#include "lib/base/clock.h"
 #include "shm/shm_account.h"
 #include "shm/shm_cut_abort.h"
 #include "shm/shm_lock.h"
@@ -127,6 +128,7 @@ keep_all(struct shm_tx *tx, struct shm_cut *cut)
     cut->timed = 0;
     cut->epoch = atomic_load(&r->header->snapshot_epoch) + 1;
     cut->ticket = atomic_load(&r->header->ticket);
+    cut->second = clock_wall_ms() / 1000;
     if (tx->cut_notes)
         memcpy(cut->noted, tx->cut_notes, sizeof cut->noted);
     atomic_store(&r->header->snapshot_epoch, cut->epoch);

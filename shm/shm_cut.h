@@ -19,6 +19,7 @@
 struct shm_cut {
     uint64_t epoch;
     uint64_t ticket;  /* the image holds the effects of all tickets before this one, and of none from it on */
+    int64_t second;   /* wall clock */
     uint64_t noted[2]; /* what stood then at tx->cut_notes */
     uint64_t timed;    /* keys whose members expire, in all databases */
     struct shm_cut_db {

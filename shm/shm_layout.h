@@ -336,7 +336,8 @@ struct shm_record_sh {
     uint32_t effects;  /* commands in the payload */
     uint64_t spill;    /* 0: payload in the ring; else offset of the first spill span (shm_ring.h), which the reader frees */
     uint64_t trace;
-    uint64_t unused[2];
+    int64_t second;    /* wall clock of the commit; 0 before format 13 */
+    uint64_t unused;
 };
 _Static_assert(sizeof(struct shm_record_sh) == SHM_RING_UNIT, "a record's head is one unit");
 

@@ -484,6 +484,7 @@ publish(struct shm_tx *tx)
     struct shm_ring_sh *ring = &tx->region->rings[tx->slot];
     uint64_t head = atomic_load_explicit(&ring->head, memory_order_relaxed);
     uint64_t end = head + shm_ring_units(tx->record_len);
+    int64_t second = clock_wall_s(); /* before the draw: all higher tickets are drawn after this time */
     atomic_store_explicit(&j->commit_pos, end, memory_order_relaxed);
     atomic_store_explicit(&j->logged, 1, memory_order_release);
     SHM_TX_ORDER();
@@ -496,7 +497,7 @@ publish(struct shm_tx *tx)
     SHM_POINT();
     atomic_store(&j->ticket, ticket);
     SHM_POINT();
-    shm_tx_record_write(tx, ring, head, ticket);
+    shm_tx_record_write(tx, ring, head, ticket, second);
     SHM_POINT();
     atomic_store_explicit(&ring->head, end, memory_order_release); /* the commit point */
     SHM_TX_ORDER();

@@ -97,9 +97,9 @@ write_payload(const struct shm_tx *tx, struct shm_ring_sh *ring, uint64_t at)
 }
 
 void
-shm_tx_record_write(struct shm_tx *tx, struct shm_ring_sh *ring, uint64_t at, uint64_t ticket)
+shm_tx_record_write(struct shm_tx *tx, struct shm_ring_sh *ring, uint64_t at, uint64_t ticket, int64_t second)
 {
-    *shm_ring_record(ring, at) = (struct shm_record_sh){.ticket = ticket, .transaction = tx->journal->transactions,
+    *shm_ring_record(ring, at) = (struct shm_record_sh){.ticket = ticket, .transaction = tx->journal->transactions, .second = second,
         .length = (uint32_t)tx->record_len, .database = tx->record_database, .flags = tx->record_flags, .effects = tx->record_effects, .spill = tx->spilled};
     if (!tx->spilled)
         write_payload(tx, ring, at + 1);

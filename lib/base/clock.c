@@ -40,6 +40,17 @@ clock_wall_ms(void)
     return (int64_t)t.tv_sec * 1000 + t.tv_nsec / 1000000;
 }
 
+/* The coarse clock is some milliseconds late, which matters only near the end of a second. */
+int64_t
+clock_wall_s(void)
+{
+    struct timespec t;
+    clock_gettime(CLOCK_REALTIME_COARSE, &t);
+    if (t.tv_nsec >= SECOND_NS / 10 * 9)
+        clock_gettime(CLOCK_REALTIME, &t);
+    return t.tv_sec;
+}
+
 static int64_t
 system_ns(clockid_t id)
 {

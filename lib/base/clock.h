@@ -13,6 +13,8 @@
 
 /* Wall clock: milliseconds since 1970. */
 int64_t clock_wall_ms(void);
+/* The same in whole seconds, mostly at a fraction of the cost. */
+int64_t clock_wall_s(void);
 /* Monotonic clock: nanoseconds; the same in all processes of a machine. */
 int64_t clock_ns(void);
 /* Likewise, but it goes on while the machine is suspended: for promises to other machines. */

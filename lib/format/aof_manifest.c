@@ -347,10 +347,17 @@ put_files(struct buf *to, const struct aof_manifest *m, enum aof_file_type type)
 void
 aof_manifest_format(const struct aof_manifest *m, struct buf *to)
 {
+    aof_manifest_format_commented(m, "", to);
+}
+
+void
+aof_manifest_format_commented(const struct aof_manifest *m, const char *comment, struct buf *to)
+{
     char seal[SEAL_BYTES + 2];
     xassert(buf_pending(to) == 0);
     snprintf(seal, sizeof seal, SEAL_HEAD "%016x\n", 0);
     buf_append(to, seal, SEAL_BYTES + 1);
+    buf_append_str(to, comment);
     put_files(to, m, AOF_FILE_BASE);
     put_files(to, m, AOF_FILE_HISTORY);
     put_files(to, m, AOF_FILE_INCREMENT);

@@ -49,6 +49,8 @@ void aof_manifest_destroy(struct aof_manifest *m);
 enum aof_manifest_result aof_manifest_parse(struct aof_manifest *m, const char *bytes, size_t n, struct aof_error *error);
 /* Appends the text of the manifest: its seal, then base, history, increments. `to` must be empty: the seal is over all of it. A failed allocation is the buffer's sticky flag. */
 void aof_manifest_format(const struct aof_manifest *m, struct buf *to);
+/* The same with a comment behind the seal: whole lines that begin with '#'. */
+void aof_manifest_format_commented(const struct aof_manifest *m, const char *comment, struct buf *to);
 
 /* Puts a file behind the others. False: memory is short. The name is no path and at most AOF_NAME_MAX bytes. */
 bool aof_manifest_add(struct aof_manifest *m, const char *name, int64_t sequence, enum aof_file_type type);

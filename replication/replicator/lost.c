@@ -89,7 +89,8 @@ keep_commands(struct replicator *r, uint64_t token, uint64_t n, const struct buf
     snprintf(path, sizeof path, "%s/lost-%lu.aof", dir, (unsigned long)token);
     bool written = !buf_failed(commands) && write_file(r, token, commands);
     if (written)
-        log_warning("the new leader lacks %lu commands of this server: they are in %s",
+        log_warning("the new leader lacks %lu commands of this server: they are in %s, which "
+                    "stays until you delete it",
             (unsigned long)n, path);
     else
         log_warning(

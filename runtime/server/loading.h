@@ -42,6 +42,14 @@ struct loading_stream {
     uint64_t offset, db;
 };
 
+/* What --restore-from and --restore-until change in a load. */
+struct loading_restore {
+    bool read_only;  /* the loaders make no file beside those that they read */
+    bool stops;      /* they load only a beginning of the log: */
+    uint64_t bytes;  /* so much of its files, one behind the other, */
+    char first[256]; /* of which this is the first; with another one the log was rewritten since */
+};
+
 /* One loader's. S of the loader, and of its heir. */
 struct loading_part_sh {
     _Alignas(64) _Atomic uint64_t joined; /* number of the attempt that it takes part in; 0: none yet */
@@ -80,6 +88,7 @@ struct loading_sh {
     _Atomic uint32_t error_taken; /* C: attempt + 1, once somebody writes the error of that attempt; 0: nobody does */
     struct loading_stream stream; /* S of the first loader */
     char path[LOADING_PATH_MAX];  /* filled before RUNS */
+    struct loading_restore restore; /* the master's, while a start loads; else zero */
     char error[LOADING_ERROR_MAX]; /* filled before FAILED */
     struct loading_part_sh part[LOADING_PARTS_MAX];
 };

@@ -356,8 +356,13 @@ PARAM_NUMBER(AOF_LOAD_TRUNCATED, "aof-load-truncated", NULL, BOOL, "yes", 0, PER
     "Start with an append-only file whose end is cut off.")
 PARAM_NUMBER(AOF_USE_RDB_PREAMBLE, "aof-use-rdb-preamble", NULL, BOOL, "yes", IDLE, PERSISTENCE,
     "Begin a rewritten append-only file with a snapshot.")
-PARAM_NUMBER(AOF_TIMESTAMP_ENABLED, "aof-timestamp-enabled", NULL, BOOL, "no", 0, PERSISTENCE,
-    "Note the time in the append-only file.")
+PARAM_NUMBER(AOF_TIMESTAMP_ENABLED, "aof-timestamp-enabled", NULL, BOOL, "no", IDLE, PERSISTENCE,
+    "Note the time in the append-only file; here it always has the time.")
+PARAM_NUMBER(AOF_KEEP_HOURS, "aof-keep-hours", NULL, INT(0, 1000000, "hours"), "0", 0, PERSISTENCE,
+    "Keep the append-only file that a rewrite replaces for so long, for --restore-until; after "
+    "FLUSHALL or FLUSHDB it is kept for an hour in any case.")
+PARAM_NUMBER(AOF_KEEP_MAX_SIZE, "aof-keep-max-size", NULL, MEMORY(0, INT64_MAX), "16gb", 0,
+    PERSISTENCE, "Limit for all replaced append-only files together; 0 keeps none.")
 PARAM_NUMBER(AOF_REWRITE_INCREMENTAL_FSYNC, "aof-rewrite-incremental-fsync", NULL, BOOL, "yes", 0,
     PERSISTENCE, "Sync the append-only file piece by piece while it is rewritten.")
 PARAM_NUMBER(AOF_DISABLE_AUTO_GC, "aof-disable-auto-gc", NULL, BOOL, "no", 0, PERSISTENCE,

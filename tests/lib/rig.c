@@ -50,7 +50,7 @@ int __wrap_clock_gettime(clockid_t id, struct timespec *t);
 int
 __wrap_clock_gettime(clockid_t id, struct timespec *t)
 {
-    if (id != CLOCK_REALTIME || !page)
+    if ((id != CLOCK_REALTIME && id != CLOCK_REALTIME_COARSE) || !page)
         return __real_clock_gettime(id, t);
     int64_t ms = atomic_load(&page->clock_ms);
     *t = (struct timespec){.tv_sec = ms / 1000, .tv_nsec = ms % 1000 * 1000000};

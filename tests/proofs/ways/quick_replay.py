@@ -105,16 +105,25 @@ def same_forms():
 
 
 def failed_commands_are_counted_and_kept():
-    failing = ["INCR text%d" % i for i in range(25)]
+    failing = ["NO.SUCH k", "SET k", "MULTI", "FUNCTION NOSUCH", "EXEC"]
+    failing += ["INCR text%d" % i for i in range(22)]
+    large = "SET large " + "x" * (1 << 20)  # so that several processes load the file
     log = encoded(["SET text%d x" % i for i in range(25)] + failing + ["SET end 1"])
+    log = harness.encode(*large.split()) + log
     with with_log(exporting.Exporting("--appendonly", "yes"), log) as server:
         assert server.command("GET", "end") == b"1"
         assert server.info("persistence")["aof_load_skipped_commands"] == "25"
         assert server.metrics()[0]["kvstash_aof_load_skipped_commands", ()] == 25
         assert "25 commands of the append-only file" in server.ask("/status")[2]
         server.expect_logged("25 commands failed and were left out")
-        server.command("BGREWRITEAOF")
+        server.expect_logged("'NO.SUCH' is a command that this version does not have")
+        server.expect_logged("'SET' has a wrong number of arguments")
         first = server.dir + "/appendonlydir/appendonly.aof.1.incr.aof"
+        server.stop()
+        os.utime(first, (1e9, 1e9))  # its second name tells another time now
+        server.start()
+        assert server.info("persistence")["aof_load_skipped_commands"] == "25"
+        server.command("BGREWRITEAOF")
         harness.wait_for("the old log is deleted", lambda: not os.path.exists(first))
         harness.wait_for("the new log", lambda: aof_server.rewritten(server))
         (kept,) = glob.glob(first + ".kept-*")

@@ -254,8 +254,8 @@ def damaged_files():
         server = files.server("--appendonly", "yes")
         size = os.path.getsize(increment(server))
         with open(increment(server), "ab") as f:
-            f.write(b"*1\r\n$7\r\nNOTHERE\r\n")
-        refused(server, "byte %d: 'NOTHERE' is a command that this version does not have" % size)
+            f.write(b"*1\r\n$6\r\nSELECT\r\n")
+        refused(server, "byte %d: 'SELECT' has a wrong number of arguments" % size)
         server = files.server("--appendonly", "yes")
         with open(os.path.join(server.dir, "appendonlydir", "appendonly.aof.manifest"), "r+") as f:
             lines = f.read().count("\n")

@@ -1,0 +1,273 @@
+/* aof_times.c - see aof_times.h. */
+#include "lib/format/aof_times.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "lib/base/decimal.h"
+#include "lib/base/time_text.h"
+#include "lib/format/aof_in.h"
+#include "lib/format/aof_replaced.h"
+#include "lib/format/rdb_in.h"
+
+#define PROGRESS_EVERY 4096u      /* commands */
+#define SECOND_MAX 253402300799LL /* the end of the year 9999; a later time is no time */
+
+struct range {
+    int64_t from_s, to_s; /* both are reached */
+};
+
+struct scan {
+    struct aof_times *t;
+    bool empty;     /* the log has no base, and no command was read yet */
+    bool damaged;   /* it has more, which cannot be read; a torn end is no damage */
+    int64_t last_s; /* of the last command, or of the base; 0: unknown */
+    uint64_t begin; /* place of the current file */
+    uint64_t end;   /* of what was read whole */
+};
+
+/* ---- seconds --------------------------------------------------------------------------------- */
+
+static struct range *
+ranges_of(const struct aof_times *t, size_t *count)
+{
+    *count = t->ranges.len / sizeof(struct range);
+    return (struct range *)(void *)t->ranges.data;
+}
+
+/* The data at these seconds are those in front of the place. */
+static void
+reach(struct aof_times *t, int64_t from_s, int64_t to_s, uint64_t place)
+{
+    size_t count;
+    struct range *ranges = ranges_of(t, &count);
+    if (from_s > to_s)
+        return;
+    if (from_s <= t->wanted_s && t->wanted_s <= to_s) {
+        t->found++;
+        t->place = place;
+    }
+    if (count > 0 && ranges[count - 1].to_s + 1 == from_s)
+        ranges[count - 1].to_s = to_s;
+    else
+        buf_append(&t->ranges, &(struct range){from_s, to_s}, sizeof(struct range));
+}
+
+static int64_t
+checked(int64_t second)
+{
+    return second > 0 && second <= SECOND_MAX ? second : 0;
+}
+
+/* Commands of this second begin at the place. With 0 their time is unknown, or the log ends. */
+static void
+pass(struct scan *s, int64_t second, uint64_t place)
+{
+    if (s->empty && second != 0)
+        reach(s->t, second, second, place);
+    else if (s->last_s != 0)
+        reach(s->t, s->last_s + 1, second != 0 ? second : s->last_s + 1, place);
+    s->empty = false;
+    s->last_s = second;
+}
+
+/* ---- one file -------------------------------------------------------------------------------- */
+
+static bool
+damaged(struct scan *s, const char *path, const char *why)
+{
+    s->damaged = true;
+    if (!s->t->damage[0])
+        snprintf(s->t->damage, sizeof s->t->damage, "%.*s: %.200s", PATH_MAX, path, why);
+    return false;
+}
+
+static bool
+is_named(const struct aof_in *in, const char *name)
+{
+    return in->argv[0].len == strlen(name) &&
+        strncasecmp(in->argv[0].data, name, in->argv[0].len) == 0;
+}
+
+/* `transaction` has what all commands of the transaction share, and the selected database. */
+static void
+take_command(struct scan *s, const struct aof_in *in, struct aof_flush *transaction)
+{
+    if (in->argc == 2 && is_named(in, "select")) {
+        decimal_read(in->argv[1].data, in->argv[1].len, &transaction->db);
+    } else if (is_named(in, "flushall") || is_named(in, "flushdb")) {
+        struct aof_flush flush = *transaction;
+        flush.db = is_named(in, "flushall") ? -1 : flush.db;
+        flush.ticket = in->grouped ? in->group.first : 0;
+        buf_append(&s->t->flushes, &flush, sizeof flush);
+    }
+}
+
+static bool
+scan_commands(struct scan *s, const char *path, struct aof_in *in)
+{
+    struct aof_flush transaction = {0};
+    enum aof_in_result result;
+    int64_t outdated_s = 0; /* the last time of ours says nothing of what Redis has appended */
+    while ((result = aof_in_next(in)) == AOF_IN_COMMAND) {
+        if (in->grouped)
+            outdated_s = in->stamp;
+        if (!in->multi || is_named(in, "multi")) {
+            transaction.second = !in->grouped && in->stamp == outdated_s ? 0 : checked(in->stamp);
+            transaction.place = s->begin + in->offset;
+            pass(s, transaction.second, transaction.place);
+        }
+        take_command(s, in, &transaction);
+        if (s->t->progress && in->commands % PROGRESS_EVERY == 0)
+            s->t->progress(s->t->arg, s->t->bytes + in->end);
+    }
+    s->end = s->begin + in->whole;
+    if (result == AOF_IN_NO_MEMORY)
+        return damaged(s, path, strerror(ENOMEM));
+    return result == AOF_IN_END || (result == AOF_IN_BAD && damaged(s, path, in->error.text));
+}
+
+/* Takes the time of a snapshot. *end is where commands may follow it; it has to be read to its end
+ * for that, unless its name says that it is `alone`. */
+static bool
+scan_snapshot(struct scan *s, const char *bytes, size_t n, bool alone, size_t *end)
+{
+    struct rdb_in in;
+    int64_t second = 0;
+    enum rdb_in_item item = rdb_in_open(&in, bytes, n) ? rdb_in_next(&in) : RDB_IN_WRONG;
+    while (item == RDB_IN_AUX || (!alone && item != RDB_IN_END && item != RDB_IN_WRONG)) {
+        if (item == RDB_IN_AUX && rdb_in_aux_is(&in, "ctime"))
+            rdb_string_int(&in.value, &second);
+        item = rdb_in_next(&in);
+    }
+    *end = alone ? n : in.r.at;
+    rdb_in_close(&in);
+    s->empty = false;
+    s->last_s = item == RDB_IN_WRONG ? 0 : checked(second);
+    return item != RDB_IN_WRONG;
+}
+
+static bool
+scan_image(struct scan *s, const char *path, const char *bytes, size_t n)
+{
+    struct aof_in in;
+    size_t from = 0;
+    const char *ending = strrchr(path, '.');
+    bool alone = ending && strcmp(ending, ".rdb") == 0;
+    if (aof_in_is_rdb(bytes, n) && !scan_snapshot(s, bytes, n, alone, &from))
+        return damaged(s, path, "the snapshot in it is damaged");
+    aof_in_open(&in, bytes, n, from, 0);
+    bool whole = scan_commands(s, path, &in);
+    aof_in_close(&in);
+    s->begin += n;
+    s->t->bytes += n;
+    return whole;
+}
+
+/* False: the log ends in this file. */
+static bool
+scan_file(struct scan *s, const char *manifest, const char *name)
+{
+    char path[PATH_MAX + AOF_NAME_MAX + 1];
+    struct stat st;
+    const char *slash = strrchr(manifest, '/');
+    snprintf(path, sizeof path, "%.*s%s", slash ? (int)(slash + 1 - manifest) : 0, manifest, name);
+    if (!s->t->first[0])
+        snprintf(s->t->first, sizeof s->t->first, "%s", name);
+    int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    if (fd < 0)
+        return damaged(s, path, strerror(errno));
+    void *image = MAP_FAILED;
+    if (fstat(fd, &st) == 0)
+        image = st.st_size ? mmap(NULL, (size_t)st.st_size, PROT_READ, MAP_PRIVATE, fd, 0) : NULL;
+    int error = errno;
+    close(fd);
+    if (!image || image == MAP_FAILED)
+        return !image || damaged(s, path, strerror(error));
+    madvise(image, (size_t)st.st_size, MADV_SEQUENTIAL);
+    bool whole = scan_image(s, path, image, (size_t)st.st_size);
+    munmap(image, (size_t)st.st_size);
+    return whole;
+}
+
+/* ---- one log --------------------------------------------------------------------------------- */
+
+static void
+scan_log(struct scan *s, const char *manifest, const struct aof_log *log)
+{
+    const struct aof_manifest *m = &log->files;
+    const struct aof_file *base = aof_manifest_base(m);
+    s->empty = !base;
+    bool whole = !base || scan_file(s, manifest, base->name);
+    for (size_t i = 0; i < m->files && whole; i++)
+        if (m->file[i].type == AOF_FILE_INCREMENT)
+            whole = scan_file(s, manifest, m->file[i].name);
+    if (!s->damaged) /* else the last second may have had more writes */
+        pass(s, whole ? checked(log->followed_s) : 0, s->end);
+}
+
+bool
+aof_times_scan(struct aof_times *t, const char *manifest)
+{
+    struct scan s = {.t = t};
+    struct aof_log log;
+    t->found = 0;
+    t->first[0] = '\0';
+    buf_clear(&t->flushes, SIZE_MAX);
+    int error = aof_replaced_read(&log, AT_FDCWD, manifest);
+    if (error)
+        damaged(&s, manifest, error == EBADMSG ? "it is damaged, or no manifest" : strerror(error));
+    else
+        scan_log(&s, manifest, &log);
+    aof_manifest_destroy(&log.files);
+    return !buf_failed(&t->flushes) && !buf_failed(&t->ranges);
+}
+
+const struct aof_flush *
+aof_times_flushes(const struct aof_times *t, size_t *count)
+{
+    *count = t->flushes.len / sizeof(struct aof_flush);
+    return (const struct aof_flush *)(const void *)t->flushes.data;
+}
+
+static int
+by_beginning(const void *a, const void *b)
+{
+    const struct range *x = a, *y = b;
+    return (x->from_s > y->from_s) - (x->from_s < y->from_s);
+}
+
+bool
+aof_times_print(struct aof_times *t, struct buf *text)
+{
+    char from[TIME_TEXT_MAX], to[TIME_TEXT_MAX];
+    size_t count;
+    struct range *ranges = ranges_of(t, &count);
+    if (count == 0)
+        return false;
+    qsort(ranges, count, sizeof *ranges, by_beginning);
+    for (size_t i = 0; i < count;) {
+        const char *separator = i > 0 ? ", and " : "";
+        struct range joined = ranges[i];
+        for (i++; i < count && ranges[i].from_s <= joined.to_s + 1; i++)
+            joined.to_s = ranges[i].to_s > joined.to_s ? ranges[i].to_s : joined.to_s;
+        buf_printf(text, "%s%s to %s", separator, time_text_utc(joined.from_s, from),
+            time_text_utc(joined.to_s, to));
+    }
+    buf_append(text, "", 1);
+    return !buf_failed(text);
+}
+
+void
+aof_times_destroy(struct aof_times *t)
+{
+    buf_destroy(&t->flushes);
+    buf_destroy(&t->ranges);
+}

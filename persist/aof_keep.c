@@ -1,0 +1,283 @@
+/* aof_keep.c - see aof_keep.h. */
+#include "persist/aof_keep.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include "lib/base/clock.h"
+#include "lib/base/fd.h"
+#include "lib/base/log.h"
+#include "lib/format/aof_replaced.h"
+#include "persist/aof_dir.h"
+
+#define AFTER_FLUSH_S 3600
+#define MARGIN_BYTES_MAX (1ull << 30) /* a tenth of the disk stays free, but no more than this */
+
+struct replaced {
+    struct aof_log log;
+    char name[AOF_NAME_MAX + 1]; /* of its manifest */
+    uint64_t bytes;
+    int64_t until_s;
+    bool has_flush, given_up;
+};
+
+struct all_replaced {
+    struct replaced *log; /* oldest first */
+    size_t count;
+    uint64_t bytes; /* of those that are not given up */
+};
+
+static int64_t
+later(int64_t a, int64_t b)
+{
+    return a > b ? a : b;
+}
+
+/* ---- flushes --------------------------------------------------------------------------------- */
+
+void
+aof_keep_note_flush(const struct aof_dir *d, int64_t sequence)
+{
+    char name[AOF_NAME_MAX + 1];
+    if (!aof_replaced_name_flushed(name, d->prefix, sequence))
+        return;
+    int fd = openat(d->fd, name, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, AOF_DIR_FILE_MODE);
+    if (fd < 0 || futimens(fd, NULL) != 0)
+        log_warning("%s cannot be written: %s; the next rewrite may delete the log with this "
+                    "flush, so copy it now if you may need it",
+            name, strerror(errno));
+    if (fd >= 0)
+        close(fd);
+}
+
+/* The time of the last flush in these files; 0: they have none. */
+static int64_t
+last_flush_s(const struct aof_dir *d, const struct aof_manifest *m)
+{
+    char name[AOF_NAME_MAX + 1];
+    struct stat st;
+    int64_t last_s = 0;
+    for (size_t i = 0; i < m->files; i++)
+        if (aof_replaced_is_increment(&m->file[i], d->prefix) &&
+            aof_replaced_name_flushed(name, d->prefix, m->file[i].sequence) &&
+            fstatat(d->fd, name, &st, AT_SYMLINK_NOFOLLOW) == 0)
+            last_s = later(last_s, st.st_mtime);
+    return last_s;
+}
+
+/* ---- a log is replaced ----------------------------------------------------------------------- */
+
+static void
+remove_manifest(const struct aof_dir *d, int64_t sequence)
+{
+    char name[AOF_NAME_MAX + 1];
+    if (aof_replaced_name(name, d->prefix, sequence) && faccessat(d->fd, name, F_OK, 0) == 0)
+        unlinkat(d->fd, name, 0);
+}
+
+void
+aof_keep_forget(const struct aof_dir *d, int64_t sequence)
+{
+    char name[AOF_NAME_MAX + 1];
+    remove_manifest(d, sequence);
+    if (aof_replaced_name_flushed(name, d->prefix, sequence) &&
+        faccessat(d->fd, name, F_OK, 0) == 0)
+        unlinkat(d->fd, name, 0);
+}
+
+/* False with errno. */
+static bool
+write_manifest(const struct aof_dir *d, const struct aof_log *log, int64_t sequence)
+{
+    char name[AOF_NAME_MAX + 1];
+    struct buf text;
+    int flags = O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC;
+    errno = ENAMETOOLONG;
+    int fd = aof_replaced_name(name, d->prefix, sequence)
+        ? openat(d->fd, name, flags, AOF_DIR_FILE_MODE)
+        : -1;
+    if (fd < 0)
+        return false;
+    buf_init(&text);
+    aof_replaced_format(log, &text);
+    bool ok = !buf_failed(&text) && fd_write_all(fd, buf_head(&text), buf_pending(&text)) &&
+        fsync(fd) == 0;
+    int error = errno;
+    buf_destroy(&text);
+    close(fd);
+    if (!ok)
+        unlinkat(d->fd, name, 0);
+    errno = error;
+    return ok;
+}
+
+static bool
+is_wanted(const struct aof_dir *d)
+{
+    const struct aof_keep_rules *rules = &d->keep.rules;
+    if (rules->forever || rules->max_bytes == 0)
+        return rules->forever;
+    return rules->keep_s > 0 || last_flush_s(d, &d->manifest) + AFTER_FLUSH_S > clock_wall_s();
+}
+
+void
+aof_keep_add(struct aof_dir *d, int64_t first, int64_t followed_s)
+{
+    struct aof_log log = {.followed_s = followed_s};
+    bool ok = true;
+    for (size_t i = 0; i < d->manifest.files && ok; i++) {
+        const struct aof_file *f = &d->manifest.file[i];
+        bool increment = f->type == AOF_FILE_INCREMENT && f->sequence < first;
+        if (increment) /* a rewrite that failed at its very end may have left one */
+            remove_manifest(d, f->sequence);
+        if (increment || f->type == AOF_FILE_BASE)
+            ok = aof_manifest_add(&log.files, f->name, f->sequence, f->type);
+    }
+    const struct aof_file *last = aof_manifest_last_increment(&log.files);
+    if (last && is_wanted(d) && !(ok && write_manifest(d, &log, last->sequence)))
+        log_warning("the log that this rewrite replaces cannot be kept: %s", strerror(errno));
+    aof_manifest_destroy(&log.files);
+}
+
+/* ---- replaced logs go ------------------------------------------------------------------------ */
+
+/* The bytes that the disk lacks. Until the next rewrite ends, the log needs room to double and for
+ * a new base; a snapshot needs about as much as that base. */
+static uint64_t
+bytes_lacking(const struct aof_dir *d)
+{
+    struct statvfs disk;
+    if (d->keep.rules.disk_full)
+        return UINT64_MAX;
+    if (fstatvfs(d->fd, &disk) != 0 || disk.f_blocks == 0)
+        return 0;
+    uint64_t tenth = (uint64_t)disk.f_blocks * disk.f_frsize / 10;
+    uint64_t wanted = (tenth < MARGIN_BYTES_MAX ? tenth : MARGIN_BYTES_MAX) + 2 * aof_dir_size(d);
+    uint64_t available = (uint64_t)disk.f_bavail * disk.f_frsize;
+    return wanted > available ? wanted - available : 0;
+}
+
+bool
+aof_keep_is_due(const struct aof_dir *d)
+{
+    const struct aof_keep *k = &d->keep;
+    return !k->rules.forever &&
+        (k->rules.keep_s != k->applied.keep_s || k->rules.max_bytes != k->applied.max_bytes ||
+            clock_wall_s() >= k->next_s || bytes_lacking(d) > 0);
+}
+
+/* Adds the replaced log that ends with this increment, if there is one. *flushed_s is the time of
+ * the last flush so far. False: the directory cannot be read now. */
+static bool
+read_one(const struct aof_dir *d, int64_t sequence, struct all_replaced *all, int64_t *flushed_s)
+{
+    struct replaced *r = &all->log[all->count];
+    if (!aof_replaced_name(r->name, d->prefix, sequence) ||
+        (faccessat(d->fd, r->name, F_OK, 0) != 0 && errno == ENOENT))
+        return true;
+    int error = aof_replaced_read(&r->log, d->fd, r->name);
+    if (error == EBADMSG)
+        log_warning("%s is damaged, so the replaced log that it names is deleted", r->name);
+    if (error)
+        return error == EBADMSG;
+    int64_t own_s = last_flush_s(d, &r->log.files), keep_s = d->keep.rules.keep_s;
+    *flushed_s = later(*flushed_s, own_s);
+    r->has_flush = own_s != 0;
+    r->until_s = later(keep_s > 0 ? r->log.written_s + keep_s : 0, *flushed_s + AFTER_FLUSH_S);
+    r->bytes = aof_dir_size_of(d, &r->log.files);
+    all->bytes += r->bytes;
+    all->count++;
+    return true;
+}
+
+static bool
+read_all(const struct aof_dir *d, struct all_replaced *all)
+{
+    int64_t flushed_s = 0;
+    all->log = calloc(d->manifest.files + 1, sizeof *all->log);
+    bool ok = all->log != NULL;
+    for (size_t i = 0; i < d->manifest.files && ok; i++) {
+        const struct aof_file *f = &d->manifest.file[i];
+        if (f->type == AOF_FILE_HISTORY && aof_replaced_is_increment(f, d->prefix))
+            ok = read_one(d, f->sequence, all, &flushed_s);
+    }
+    return ok;
+}
+
+/* why: NULL if its time is over. */
+static void
+give_up(const struct aof_dir *d, struct all_replaced *all, struct replaced *r, const char *why)
+{
+    if (why)
+        log_warning("the replaced log %s (%lu bytes%s) is deleted before its time: %s", r->name,
+            (unsigned long)r->bytes, r->has_flush ? ", with a flush" : "", why);
+    unlinkat(d->fd, r->name, 0);
+    r->given_up = true;
+    all->bytes -= r->bytes;
+}
+
+static void
+shrink_to(const struct aof_dir *d, struct all_replaced *all, uint64_t bytes, const char *why)
+{
+    /* smaller logs need not go for one that cannot stay anyway */
+    for (struct replaced *r = all->log; r < all->log + all->count; r++)
+        if (!r->given_up && r->bytes > bytes)
+            give_up(d, all, r, why);
+    for (int has_flush = 0; has_flush < 2; has_flush++)
+        for (struct replaced *r = all->log; r < all->log + all->count && all->bytes > bytes; r++)
+            if (!r->given_up && r->has_flush == has_flush)
+                give_up(d, all, r, why);
+}
+
+static void
+apply_rules(const struct aof_dir *d, struct all_replaced *all)
+{
+    if (all->count == 0)
+        return;
+    uint64_t lacking = bytes_lacking(d);
+    uint64_t room = all->bytes > lacking ? all->bytes - lacking : 0;
+    int64_t now_s = clock_wall_s();
+    for (struct replaced *r = all->log; r < all->log + all->count; r++)
+        if (r->until_s <= now_s)
+            give_up(d, all, r, NULL);
+    shrink_to(d, all, d->keep.rules.max_bytes, "replaced logs exceed aof-keep-max-size");
+    shrink_to(d, all, room, "the disk is short of room");
+}
+
+static bool
+note_needed(struct aof_keep *k, const struct replaced *r, struct aof_manifest *needed)
+{
+    const struct aof_manifest *m = &r->log.files;
+    k->any = true;
+    k->next_s = r->until_s < k->next_s ? r->until_s : k->next_s;
+    for (size_t i = 0; i < m->files; i++)
+        if (!aof_manifest_add(needed, m->file[i].name, m->file[i].sequence, AOF_FILE_HISTORY))
+            return false;
+    return true;
+}
+
+bool
+aof_keep_prune(struct aof_dir *d, struct aof_manifest *needed)
+{
+    struct all_replaced all = {0};
+    struct aof_keep *k = &d->keep;
+    bool ok = !k->rules.forever && read_all(d, &all);
+    if (ok)
+        apply_rules(d, &all);
+    *k = (struct aof_keep){.rules = k->rules, .applied = k->rules, .next_s = INT64_MAX};
+    for (size_t i = 0; i < all.count; i++) {
+        ok = ok && (all.log[i].given_up || note_needed(k, &all.log[i], needed));
+        aof_manifest_destroy(&all.log[i].log.files);
+    }
+    free(all.log);
+    if (!ok) { /* the next look tries again */
+        k->any = true;
+        k->next_s = 0;
+    }
+    return ok;
+}

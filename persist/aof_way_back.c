@@ -1,0 +1,73 @@
+/* aof_way_back.c - the main thread's part in keeping a way back: it tells of flushes, and has the
+ * file thread look after the replaced logs (aof_keep.h). See aof_parts.h.
+ */
+#include <errno.h>
+
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
+#include "lib/base/time_text.h"
+#include "persist/aof_parts.h"
+
+#define LOOK_NS 1000000000LL
+#define TOLD_MAX 16u /* flushes of one group, whose lines would all be the same */
+
+struct aof_keep_rules
+aof_way_back_rules(const struct aof *a)
+{
+    const struct engine *e = &a->p->engine;
+    uint32_t error = atomic_load(&a->p->shared->aof_errno);
+    return (struct aof_keep_rules){.keep_s = config_number(e, PARAM_AOF_KEEP_HOURS) * 3600,
+        .max_bytes = (uint64_t)config_number(e, PARAM_AOF_KEEP_MAX_SIZE),
+        .forever = config_yes(e, PARAM_AOF_DISABLE_AUTO_GC),
+        .disk_full = error == ENOSPC || error == EDQUOT};
+}
+
+void
+aof_way_back_tell(const struct aof *a, const struct log_group *g)
+{
+    char when[TIME_TEXT_MAX];
+    if (g->flushes == 0)
+        return;
+    const struct aof_keep_rules rules = aof_way_back_rules(a);
+    bool stays = rules.forever || atomic_load(&a->p->shared->aof_current_size) < rules.max_bytes;
+    for (unsigned i = 0; i < g->flushes && i < TOLD_MAX; i++)
+        log_notice("data were flushed; to go back, stop the server and start it with "
+                   "--restore-from %s --restore-until last-flush (after further flushes: "
+                   "--restore-until flush@%s) %s",
+            a->p->dir_path, time_text_utc(a->merge.second, when),
+            stays ? "within an hour"
+                  : "before the next rewrite: the log exceeds aof-keep-max-size");
+}
+
+static int
+work_prune(struct aof *a)
+{
+    aof_dir_prune(&a->dir);
+    return 0;
+}
+
+static void
+then_pruned(struct aof *a, int error)
+{
+    (void)a;
+    (void)error;
+}
+
+/* The snapshot point of a first base begins a task of its own, and cannot wait for this one. */
+static bool
+may_prune(const struct aof *a)
+{
+    if (a->task.runs || a->closing || a->p->draining || a->dir.fd < 0)
+        return false;
+    return a->phase == AOF_RUNNING || a->phase == AOF_WRITE_FAILED || a->phase == AOF_SYNC_FAILED ||
+        (a->phase == AOF_NEEDS_BASE && !a->base_runs);
+}
+
+void
+aof_way_back_turn(struct aof *a)
+{
+    if (!may_prune(a) || !a->dir.keep.any || clock_ns() < a->prune_ns)
+        return;
+    a->prune_ns = clock_ns() + LOOK_NS;
+    aof_begin_task(a, a->phase, work_prune, then_pruned);
+}
