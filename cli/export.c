@@ -176,7 +176,12 @@ export_main(const struct tool_options *o, int count, char **paths)
         plain_printf(stderr, "kvstash-cli export: %s\n", error);
         return EXIT_USAGE;
     }
+    if (o->from != NULL && o->cluster) {
+        plain_printf(stderr, "kvstash-cli export: --from and --cluster exclude each other\n");
+        return EXIT_USAGE;
+    }
     e.source = o->from != NULL ? source_open(o->from, true, e.source_error)
+               : o->cluster    ? source_open_cluster(&address, &e.filter, o->scan_count, e.source_error)
                                : source_open_server(&address, &e.filter, o->scan_count, e.source_error);
     if (e.source == NULL) {
         plain_printf(stderr, "kvstash-cli: %s\n", e.source_error);

@@ -3,7 +3,21 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/socket.h>
+
+bool
+import_links_begin(struct import_links *l, bool cluster)
+{
+    if (cluster && (l->primaries = primaries_ask(&l->address, l->error)) == NULL)
+        return false;
+    unsigned count = cluster ? l->primaries->count : IMPORT_LINKS_MAX;
+    l->link = calloc(count, sizeof *l->link);
+    l->count = l->link != NULL ? count : 0;
+    if (l->link == NULL)
+        snprintf(l->error, sizeof l->error, "out of memory");
+    return l->link != NULL;
+}
 
 /* Servers do that with idle connections (timeout). */
 static bool
@@ -16,7 +30,7 @@ was_closed(const struct import_link *c)
 struct import_link *
 import_links_find(struct import_links *l, uint64_t db)
 {
-    struct import_link *found = &l->link[db % IMPORT_LINKS_MAX];
+    struct import_link *found = &l->link[db % l->count];
     if (found->link.reader != NULL && was_closed(found)) {
         link_close(&found->link);
         l->open--;
@@ -27,10 +41,11 @@ import_links_find(struct import_links *l, uint64_t db)
 static bool
 connect_one(struct import_links *l, struct import_link *to)
 {
-    struct link_address address = l->address;
+    unsigned number = (unsigned)(to - l->link);
+    struct link_address address = l->primaries != NULL ? primaries_address(l->primaries, number) : l->address;
     address.database = 0;
     l->open++;
-    to->db = 0;
+    to->db = l->primaries != NULL ? number : 0;
     if (link_open(&to->link, &address))
         return true;
     snprintf(l->error, sizeof l->error, "%s", to->link.error);
@@ -61,7 +76,7 @@ select_db(struct import_links *l, struct import_link *on, uint64_t db)
 struct import_link *
 import_links_select(struct import_links *l, uint64_t db)
 {
-    struct import_link *to = &l->link[db % IMPORT_LINKS_MAX];
+    struct import_link *to = &l->link[db % l->count];
     if ((to->link.reader == NULL && !connect_one(l, to)) || (to->db != (int64_t)db && !select_db(l, to, db)))
         return NULL;
     l->databases = db < l->databases ? l->databases : db + 1;
@@ -86,9 +101,11 @@ import_links_has(struct import_links *l, uint64_t db)
 void
 import_links_close(struct import_links *l)
 {
-    for (struct import_link *c = l->link; c < l->link + IMPORT_LINKS_MAX; c++) {
+    for (struct import_link *c = l->link; c < l->link + l->count; c++) {
         if (c->link.reader != NULL)
             link_close(&c->link);
         buf_destroy(&c->out);
     }
+    free(l->link);
+    free(l->primaries);
 }

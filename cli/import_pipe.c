@@ -86,7 +86,7 @@ static bool
 count_item(struct import_pipe *p, const struct import_open *w)
 {
     if (w->purpose == IMPORT_FUNCTION) {
-        p->counts.functions++;
+        p->counts.functions += w->moves_place; /* once, at the last primary */
     } else {
         p->counts.keys++;
         p->state->keys++;
@@ -175,7 +175,8 @@ take_error(struct import_pipe *p, const struct import_open *w, const char *name,
     if (import_request_is_closing(error))
         return import_request_stop_closed(p, name, w->name, error);
     if (ends_all(error) && !p->refused) {
-        snprintf(p->error, sizeof p->error, "the server refused at '%.*s': %.300s", (int)(w->name < 100 ? w->name : 100), name, error);
+        snprintf(p->error, sizeof p->error, "the server refused at '%.*s': %.300s%s", (int)(w->name < 100 ? w->name : 100), name, error,
+                 strncmp(error, "MOVED ", 6) == 0 && !p->o->cluster ? "; --cluster sends each key to its primary" : "");
         p->refused = true;
     }
     bool built = w->purpose == IMPORT_PART_LAST || w->purpose == IMPORT_RENAME;
@@ -285,7 +286,7 @@ begin_build(struct building *b, char built[BUILD_NAME_MAX])
     struct import_pipe *p = b->p;
     const struct resp_arg *key = &b->item->key;
     build_name(&p->build_names, p->state->fingerprint, b->item->place, key->data, key->len, built);
-    b->link = import_request_link(p, b->item->db);
+    b->link = import_request_link_of(p, b->item);
     return b->link != NULL && put_part(b, 2, (struct resp_arg[]){ import_text("DEL"), import_text(built) });
 }
 
@@ -345,11 +346,17 @@ put_key(struct import_pipe *p, const struct item *item)
 static bool
 put_function(struct import_pipe *p, const struct item *item)
 {
-    struct import_open open = { .purpose = IMPORT_FUNCTION, .place = item->place, .moves_place = true };
+    struct import_open open = { .purpose = IMPORT_FUNCTION, .place = item->place };
     struct resp_arg word[4] = { import_text("FUNCTION"), import_text("LOAD"), import_text("REPLACE") };
     int argc = p->o->replace ? 4 : 3;
     word[argc - 1] = item->value;
-    return (!p->after_keys || import_pipe_drain(p)) && import_request_put(p, import_request_link(p, 0), argc, word, open, import_text("FUNCTION LOAD"));
+    bool ok = !p->after_keys || import_pipe_drain(p);
+    unsigned servers = p->links.primaries != NULL ? p->links.count : 1;
+    for (unsigned i = 0; i < servers && ok; i++) {
+        open.moves_place = i + 1 == servers;
+        ok = import_request_put(p, import_request_link(p, i), argc, word, open, import_text("FUNCTION LOAD"));
+    }
+    return ok;
 }
 
 /* ---- all ------------------------------------------------------------------------------------------------------------------------ */
@@ -371,6 +378,10 @@ put_item(struct import_pipe *p, const struct item *item)
 {
     if (is_too_long(p, item))
         return import_pipe_reject(p, item, TOO_LONG);
+    if (p->links.primaries != NULL && item->kind == ITEM_COMMAND)
+        return import_request_stop(p, "a log's commands cannot go into a cluster: let a server load the log, and export from there");
+    if (p->links.primaries != NULL && item->kind == ITEM_KEY && item->db != 0)
+        return import_pipe_reject(p, item, "a cluster has only database 0");
     switch (item->kind) {
     case ITEM_KEY:
         return put_key(p, item);
@@ -434,6 +445,8 @@ import_pipe_begin(struct import_pipe *p, const struct tool_options *o, struct im
     p->open = calloc(p->cap, sizeof *p->open);
     if (p->open == NULL)
         return import_request_stop(p, "out of memory");
+    if (!import_links_begin(&p->links, o->cluster))
+        return import_request_stop(p, p->links.error);
     struct import_link *link = import_request_link(p, 0);
     if (link != NULL) {
         p->bulk_max = ask_bulk_max(&link->link);

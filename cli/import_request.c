@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "lib/base/crc.h"
+#include "lib/base/keyslot.h"
 #include "lib/base/xassert.h"
 #include "lib/format/rdb_form.h"
 
@@ -72,7 +73,7 @@ import_request_send(struct import_pipe *p)
     if (!import_state_write(p->state))
         return import_request_stop(p, "the state of the import cannot be written any more: is the disk full?");
     p->unsent = false;
-    for (struct import_link *link = p->links.link; link < p->links.link + IMPORT_LINKS_MAX; link++) {
+    for (struct import_link *link = p->links.link; link < p->links.link + p->links.count; link++) {
         if (buf_failed(&link->out))
             return import_request_stop(p, "out of memory for a request");
         if (buf_pending(&link->out) > 0 && !link_send(&link->link, &link->out))
@@ -153,6 +154,13 @@ import_request_link(struct import_pipe *p, uint64_t db)
     return link;
 }
 
+struct import_link *
+import_request_link_of(struct import_pipe *p, const struct item *key)
+{
+    const struct primaries *primaries = p->links.primaries;
+    return import_request_link(p, primaries != NULL ? primaries->of_slot[keyslot_of(key->key.data, key->key.len)] : key->db);
+}
+
 bool
 import_request_follow(struct import_pipe *p, struct import_link *link, int argc, const struct resp_arg *argv, struct import_open open,
                       struct resp_arg name)
@@ -209,7 +217,7 @@ import_request_restore(struct import_pipe *p, const struct item *item)
         flag[flags++] = import_text("ABSTTL");
     if (p->o->replace)
         flag[flags++] = import_text("REPLACE");
-    struct import_link *link = import_request_link(p, item->db);
+    struct import_link *link = import_request_link_of(p, item);
     return link != NULL && make_room(p) && !p->refused && begin(p, link, 4 + flags) && add_words(p, 3, words) && add_payload(p, item) &&
            add_words(p, flags, flag) && note(p, open, item->key);
 }

@@ -21,6 +21,8 @@ import_text(const char *text)
 
 /* The connection that is in the database. May wait for all replies. NULL: there is none, or the server refuses all. */
 struct import_link *import_request_link(struct import_pipe *p, uint64_t db);
+/* The same for a key: the connection to its database, or to its primary. */
+struct import_link *import_request_link_of(struct import_pipe *p, const struct item *key);
 /* Writes a request; may read replies before, which may write others. link: NULL is refused. */
 bool import_request_put(struct import_pipe *p, struct import_link *link, int argc, const struct resp_arg *argv, struct import_open open,
                         struct resp_arg name);

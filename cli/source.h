@@ -38,6 +38,8 @@ struct source {
 struct source *source_open(const char *path, bool trust, char *error);
 /* All keys of a server that the filter takes; other filters may be applied again. */
 struct source *source_open_server(const struct link_address *address, const struct filter *filter, int64_t scan_count, char *error);
+/* The same of all primaries of the cluster that the server is a node of. */
+struct source *source_open_cluster(const struct link_address *address, const struct filter *filter, int64_t scan_count, char *error);
 /* Frees the source, too. NULL is allowed. */
 void source_close(struct source *s);
 

@@ -15,6 +15,7 @@ struct tool_options {
     bool fix, yes, lose_rest;                                 /* check */
     const char *server;                                       /* check: instead of files */
     const char *match, *no_match, *type, *no_type, *db, *no_db; /* export and import */
+    bool cluster;                                             /* export and import: all primaries */
     const char *format, *from, *state, *rejects;
     const char *file; /* named by a flag instead of an operand */
     int64_t scan_count, pipeline;
