@@ -254,12 +254,14 @@ struct other {
     struct endpoint at;
     int64_t seen_ms; /* when it last wrote into the engine */
     bool down;
-    bool relays;      /* its version knows these (way.h), */
-    bool reaches;     /* and it has reached all members of the engine over them */
-    bool is_unfit;    /* no member of the engine can run there */
-    char machine[40]; /* its kernel's boot id; "": an earlier version does not tell it */
-    char **watches;   /* names of groups, ended by NULL */
-    char **holds;     /* those whose leader it holds for down */
+    bool relays;       /* its version knows these (way.h), */
+    bool reaches;      /* and it has reached all members of the engine over them */
+    bool is_unfit;     /* no member of the engine can run there */
+    char machine[40];  /* its kernel's boot id; "": an earlier version does not tell it */
+    char domain[256];  /* its failure-domain; "": none */
+    bool moves_member; /* its version moves members of the engine (node/seats.h) */
+    char **watches;    /* names of groups, ended by NULL */
+    char **holds;      /* those whose leader it holds for down */
 };
 
 /* SENTINEL DEBUG shows and sets them. */
@@ -273,7 +275,8 @@ struct settings {
     int64_t port, tls_port, backlog, max_clients, unix_mode;
     char *bind, *unix_path, *pidfile, *logfile, *dir, *aclfile, *source; /* NULL: not given */
     bool daemonize, syslog, tls_links;
-    bool tls_server; /* a node speaks TLS with its own server */
+    char *failure_domain; /* of a node; NULL: not given */
+    bool tls_server;      /* a node speaks TLS with its own server */
     int64_t log_level, supervised, syslog_facility;
     char *syslog_ident;
     char *announce_ip, *sentinel_user, *sentinel_pass, *requirepass;

@@ -136,16 +136,27 @@ node_file_copies(const struct engine *e)
     return replica_role(r).host[0] && !replica_has_data(r);
 }
 
+static void
+put_text_fact(struct facts *f, const char *name, enum param_id id)
+{
+    char value[PARAM_TEXT_MAX];
+    config_read_text(f->e, id, value);
+    buf_printf(f->to, "fact %s", name);
+    put_word(f, value);
+    buf_append_str(f->to, "\n");
+}
+
 /* CONFIG SET of these ends no program: one that has a member of the engine would end that, too. */
 static void
 put_facts(struct facts *f)
 {
-    char host[PARAM_TEXT_MAX], user[PARAM_TEXT_MAX], password[PARAM_TEXT_MAX];
+    char user[PARAM_TEXT_MAX], password[PARAM_TEXT_MAX];
     bool declines = config_yes(f->e, PARAM_CLUSTER_REPLICA_NO_FAILOVER);
-    config_read_text(f->e, PARAM_CLUSTER_ANNOUNCE_HOSTNAME, host);
-    buf_append_str(f->to, "fact host");
-    put_word(f, host);
-    buf_printf(f->to, "\nfact no-failover %s\nfact copies %s\nfact timeout %ld\n",
+    put_text_fact(f, "host", PARAM_CLUSTER_ANNOUNCE_HOSTNAME);
+    put_text_fact(f, "domain", PARAM_FAILURE_DOMAIN);
+    put_text_fact(f, "members", PARAM_CLUSTER_MEMBERS);
+    buf_printf(f->to, "fact replicas %ld\n", (long)config_number(f->e, PARAM_CLUSTER_REPLICAS));
+    buf_printf(f->to, "fact no-failover %s\nfact copies %s\nfact timeout %ld\n",
         declines ? "yes" : "no", node_file_copies(f->e) ? "yes" : "no",
         (long)config_number(f->e, PARAM_CLUSTER_NODE_TIMEOUT));
     buf_printf(f->to, "fact validity %ld\nfact migrates %s\nfact barrier %ld\n",

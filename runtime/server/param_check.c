@@ -14,6 +14,7 @@
 #include <strings.h>
 
 #include "lib/base/decimal.h"
+#include "lib/topology/node_list.h"
 #include "lib/base/real.h"
 #include "lib/format/aof_manifest.h"
 #include "runtime/server/redis_version.h"
@@ -247,6 +248,18 @@ param_check_percentiles(int argc, const struct param_arg *argv, struct param_val
             return "latency-tracking-info-percentiles parameters should sit between [0.0,100.0]";
         error = put_percentile(v, d);
     }
+    return error;
+}
+
+const char *
+param_check_nodes(int argc, const struct param_arg *argv, struct param_value *v)
+{
+    struct node_list list = {0};
+    const char *error = NULL;
+    for (int i = 0; i < argc && !error; i++)
+        error = put(v, argv[i].data, argv[i].len);
+    error = error ?: node_list_read(&list, v->text);
+    free(list.nodes);
     return error;
 }
 

@@ -16,6 +16,9 @@ param_check_fn param_check_bind, param_check_redis_version, param_check_members,
     param_check_replicaof, param_check_percentiles, param_check_hostname, param_check_listen,
     param_check_endpoint, param_check_ratio, param_check_error_rate, param_check_line;
 
+/* cluster-members: see lib/topology/node_list.h. */
+param_check_fn param_check_nodes;
+
 /* client-output-buffer-limit: changes the named classes of v->output. */
 const char *param_check_output_limit(int argc, const struct param_arg *argv, struct param_value *v);
 extern const char *const param_output_classes[PARAM_OUTPUT_CLASSES]; /* as CONFIG GET shows them */

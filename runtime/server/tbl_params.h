@@ -653,6 +653,17 @@ PARAM_NUMBER(CLUSTER_PORT, "cluster-port", NULL, INT(0, 65535, ""), "0", IMMUTAB
     "Port of the bus; 0 is port + 10000.")
 PARAM_NUMBER(CLUSTER_NODE_TIMEOUT, "cluster-node-timeout", NULL, INT(0, INT64_MAX, "milliseconds"),
     "15000", 0, CLUSTER, "A node that was silent for so long is down.")
+PARAM_TEXT(CLUSTER_MEMBERS, "cluster-members", NULL,
+    CHECKED(param_check_nodes, "hosts, such as node-{0..5} or 10.0.0.1:6379"), "", MULTI | OWN,
+    CLUSTER,
+    "The nodes of the cluster, this one included. They form it by themselves, and a new, empty "
+    "node replaces the one that had its name.")
+PARAM_NUMBER(CLUSTER_REPLICAS, "cluster-replicas", NULL, INT(0, 999, "replicas"), "0", OWN, CLUSTER,
+    "Replicas that each primary gets when nodes of cluster-members form or join the cluster.")
+PARAM_TEXT(FAILURE_DOMAIN, "failure-domain", NULL,
+    CHECKED(param_check_hostname, "letters, digits, '-' and '.'"), "", OWN, CLUSTER,
+    "The machine or zone of this node; without it, its address. The members of etcd, and a primary "
+    "and its replicas, get different ones if they can.")
 PARAM_TEXT(CLUSTER_ANNOUNCE_IP, "cluster-announce-ip", NULL, STRING, "", 0, CLUSTER,
     "IP address that a node tells of itself.")
 PARAM_TEXT(CLUSTER_ANNOUNCE_HOSTNAME, "cluster-announce-hostname", NULL,

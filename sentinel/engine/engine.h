@@ -17,6 +17,7 @@
 #include <jansson.h>
 
 #include "lib/resp/resp_read.h"
+#include "lib/topology/placement.h"
 #include "sentinel/engine/etcd.h"
 #include "sentinel/sentinel.h"
 #include "sentinel/engine/store.h"
@@ -54,12 +55,14 @@ struct engine {
     bool reaches;      /* all members have answered since */
     bool busy;         /* a question is under way, */
     void (*next)(struct sentinel *s, const json_t *list); /* and this gets the members then */
-    bool leaves;                  /* the own member is to leave the engine (grow_leave) */
-    char expels[SENTINEL_ID + 1]; /* whose member is to be taken out (grow_expel); "": nobody's */
-    char goes[SENTINEL_ID + 1];   /* whose member is just being taken out, */
-    char number[24];              /* and etcd's number for it */
-    char refusal[160];            /* why etcd keeps it; "": it has not refused */
-    bool troubled;                /* the log was told that there is no answer */
+    bool leaves;                    /* the own member is to leave the engine (grow_leave) */
+    char expels[SENTINEL_ID + 1];   /* whose member is to be taken out (grow_expel); "": nobody's */
+    char succeeds[SENTINEL_ID + 1]; /* whose place this sentinel takes (grow_succeed) */
+    enum placement_action move;     /* grow_move */
+    char goes[SENTINEL_ID + 1];     /* whose member is just being taken out, */
+    char number[24];                /* and etcd's number for it */
+    char refusal[160];              /* why etcd keeps it; "": it has not refused */
+    bool troubled;                  /* the log was told that there is no answer */
     int64_t tried_ms;
     const char *waits_for;  /* what the engine did not do yet when the log was last told, */
     int64_t told_ms;        /* and when that was */

@@ -22,7 +22,7 @@
 #include "sentinel/groups/hello.h"
 #include "sentinel/need.h"
 
-#define MEMBERS 3u
+#define MEMBERS PLACEMENT_MEMBERS
 #define PAUSE_MS 1000 /* from one look to the next, */
 #define STEP_MS 250   /* and from one step of an entry to the next */
 #define TIMEOUT_MS 5000
@@ -35,6 +35,8 @@
 #define TOLD_MS 60000 /* then the log is told again what this sentinel waits for */
 #define VOTES_ALREADY "etcdserver: can only promote a learner member"
 #define IS_REMOVED "etcdserver: member not found"
+#define LEAVES "this node leaves"
+#define MOVES "it has moved to a better node"
 #define REPLACED "it was replaced while it was away"
 
 /* ---- the record ------------------------------------------------------------------------------ */
@@ -210,7 +212,11 @@ former_own(const struct sentinel *s)
 {
     const struct engine *e = engine_of(s);
     const json_t *m = member_of(e, s->id) ?: find(grow_members(e), "client", e->etcd.client);
-    return m ? grow_text(m, "id") : NULL;
+    if (m)
+        return grow_text(m, "id");
+    /* a member that was about to join may have its vote, though the record does not say so yet */
+    bool has_place = member_of(e, e->succeeds) || strcmp(joins(e), e->succeeds) == 0;
+    return e->succeeds[0] && has_place ? e->succeeds : NULL;
 }
 
 /* A sentinel that has never seen the member's came after it had gone: it is to replace it. In a large cluster
@@ -279,6 +285,8 @@ free_place(const struct sentinel *s)
     const char *leaves = former_own(s);
     if (leaves)
         return leaves;
+    if (e->move == PLACEMENT_JOIN && json_array_size(grow_members(e)) == MEMBERS)
+        return "";
     leaves = json_array_size(grow_members(e)) < MEMBERS ? "" : gone_member(s);
     return leaves && is_next(s, leaves) ? leaves : NULL;
 }
@@ -590,7 +598,7 @@ let_go(void *arg, long status, const json_t *answer, const char *why)
     if (!is_good(s, status, why, "let a member go"))
         snprintf(e->refusal, sizeof e->refusal, "%s", why);
     else if (strcmp(e->goes, s->id) == 0)
-        retire(s, "this node leaves");
+        retire(s, e->leaves ? LEAVES : MOVES);
 }
 
 /* Mostly the own member did not lead: that is no mistake. */
@@ -626,7 +634,7 @@ take_out(struct sentinel *s, const json_t *list)
     } else if (goer) {
         handed_lead(s, 0, NULL, "");
     } else if (own && e->member) {
-        retire(s, "this node leaves");
+        retire(s, e->leaves ? LEAVES : MOVES);
     } else if (member_of(e, e->goes)) {
         write_record(s, without(e, e->goes), joins(e), "");
     }
@@ -714,12 +722,62 @@ grow_stay(struct sentinel *s)
     e->expels[0] = e->refusal[0] = '\0';
 }
 
+/* ---- members of a cluster that move ---------------------------------------------------------- */
+
+void
+grow_succeed(struct sentinel *s, const char *id)
+{
+    snprintf(engine_of(s)->succeeds, sizeof engine_of(s)->succeeds, "%s", id);
+}
+
+bool
+grow_misses(const struct sentinel *s, const char *id)
+{
+    const struct engine *e = engine_of(s);
+    const struct other *joining = other_find(s, joins(e));
+    return !e->given &&
+        (!e->record || member_of(e, id) || strcmp(joins(e), id) == 0 ||
+            strcmp(joins(e), s->id) == 0 || (joining && agree_lives(s, joining)));
+}
+
+void
+grow_move(struct sentinel *s, enum placement_action step)
+{
+    engine_of(s)->move = step;
+}
+
+bool
+grow_is_member(const struct sentinel *s, const char *id)
+{
+    return member_of(engine_of(s), id) != NULL;
+}
+
+static bool
+has_surplus(const struct engine *e)
+{
+    return json_array_size(grow_members(e)) > MEMBERS;
+}
+
+/* etcd takes no fourth member while one is down, and a sentinel that waits for that would keep the
+ * dead member's successor out. */
+static bool
+blocks_successor(const struct sentinel *s)
+{
+    const json_t *all = grow_members(engine_of(s));
+    for (size_t i = 0; i < json_array_size(all) && json_array_size(all) >= MEMBERS; i++)
+        if (is_away(s, grow_text(json_array_get(all, i), "id")))
+            return true;
+    return false;
+}
+
 void
 grow_turn(struct sentinel *s)
 {
     struct engine *e = engine_of(s);
     bool lets_go = e->expels[0] || (e->leaves && !is_out(s));
-    int64_t pause = strcmp(joins(e), s->id) == 0 || lets_go ? STEP_MS : PAUSE_MS;
+    bool is_leaver = e->record && strcmp(leaver(e), s->id) == 0;
+    bool hurries = strcmp(joins(e), s->id) == 0 || lets_go || is_leaver || e->move;
+    int64_t pause = hurries ? STEP_MS : PAUSE_MS;
     if (e->busy || !agree_is_fresh(s) || clock_ms() - e->tried_ms < pause)
         return;
     e->tried_ms = clock_ms();
@@ -730,7 +788,10 @@ grow_turn(struct sentinel *s)
         leave(s);
     } else if (e->leaves) {
         return; /* for good */
-    } else if (e->record && strcmp(leaver(e), s->id) == 0) {
+    } else if (is_leaver && (has_surplus(e) || (!e->member && member_of(e, s->id)))) {
+        memcpy(e->goes, s->id, sizeof s->id);
+        list_members(s, take_out);
+    } else if (is_leaver) {
         write_record(s, without(e, ""), joins(e), ""); /* it stays */
     } else if (joins_in_vain(e)) {
         list_members(s, begin_anew);
@@ -741,12 +802,15 @@ grow_turn(struct sentinel *s)
         list_members(s, look_up);
     } else if (e->member && !is_entered(s)) {
         write_record(s, with_own(s), joins(e), leaver(e));
+    } else if (e->member && e->move == PLACEMENT_LEAVE && has_surplus(e) &&
+        !member_of(e, leaver(e))) {
+        write_record(s, without(e, ""), joins(e), s->id); /* so no second one leaves meanwhile */
     } else if (e->member && etcd_has_ports(&e->etcd) && ports_may_close(s)) {
         list_members(s, give_ports_up);
     } else if (!e->member && e->record && engine_name_member(s, ports_are_needed(s))) {
         bool is_joining = strcmp(joins(e), s->id) == 0;
         const char *leaves = free_place(s);
-        if (is_joining && part_is_unfit(s))
+        if (is_joining && (part_is_unfit(s) || blocks_successor(s)))
             write_record(s, without(e, ""), "", leaver(e));
         else if (!is_joining && leaves)
             write_record(s, without(e, leaves), s->id, leaver(e));

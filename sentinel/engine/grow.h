@@ -9,6 +9,9 @@
  * `engine-member-timeout`) and another one has no member; by a sentinel that came while it was away after
  * ten seconds; or at once by the sentinel of the same machine, which has lost its data. Who comes back and finds its place taken ends its member.
  *
+ * In a cluster a member also moves to a better node (node/seats.h): a fourth one joins, then one
+ * of the four leaves.
+ *
  * Members reach each other over relays (way.h). An engine of an earlier version has ports; its
  * members give them up one by one as soon as no sentinel of that version lives.
  *
@@ -22,6 +25,7 @@
 
 #include <jansson.h>
 
+#include "lib/topology/placement.h"
 #include "sentinel/sentinel.h"
 
 void grow_turn(struct sentinel *s);
@@ -34,6 +38,13 @@ bool grow_expel(struct sentinel *s, const char *id);
 const char *grow_trouble(const struct sentinel *s);
 /* They are called no more: a member that is still there stays. */
 void grow_stay(struct sentinel *s);
+/* This sentinel has the name of that one, which is gone: it takes its member at once. "": of none. */
+void grow_succeed(struct sentinel *s, const char *id);
+/* Does the engine still count on that sentinel, or wait for one that joins? */
+bool grow_misses(const struct sentinel *s, const char *id);
+/* The own member is to join as a fourth one, or to leave as one of four, until the next call. */
+void grow_move(struct sentinel *s, enum placement_action step);
+bool grow_is_member(const struct sentinel *s, const char *id);
 void grow_take(struct sentinel *s, const json_t *value, int64_t revision);
 /* The engine's members, as its record has them: {"id", "client", "relays"}. */
 const json_t *grow_members(const struct engine *e);

@@ -33,9 +33,10 @@ part_machine(void)
 json_t *
 part_tell(const struct sentinel *s)
 {
-    return needed(json_pack("{s:b, s:b, s:b, s:s, s:s, s:I}", "relays", 1, "reaches",
+    return needed(json_pack("{s:b, s:b, s:b, s:s, s:s, s:I, s:s}", "relays", 1, "reaches",
         engine_of(s)->reaches, "unfit", part_is_unfit(s), "machine", part_machine(), "run",
-        s->run_id, "runs_ms", (json_int_t)(clock_ms() - s->started_ms)));
+        s->run_id, "runs_ms", (json_int_t)(clock_ms() - s->started_ms), "domain",
+        s->settings.failure_domain ?: ""));
 }
 
 void
@@ -68,6 +69,9 @@ part_hear(struct other *o, const json_t *value)
 {
     const json_t *told = json_object_get(value, "engine");
     const char *machine = json_string_value(json_object_get(told, "machine"));
+    const char *domain = json_string_value(json_object_get(told, "domain"));
+    o->moves_member = domain != NULL;
+    snprintf(o->domain, sizeof o->domain, "%s", domain ?: "");
     o->relays = json_is_true(json_object_get(told, "relays"));
     o->reaches = json_is_true(json_object_get(told, "reaches"));
     o->is_unfit = json_is_true(json_object_get(told, "unfit"));

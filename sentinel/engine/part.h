@@ -1,7 +1,7 @@
 /* part.h - what sentinels tell each other of the part that they could have in the engine.
  *
- * Each has it in its own key there, as "engine": {"relays", "reaches", "unfit", "machine", "run", "runs_ms"}.
- * Earlier versions have none, or without the last two.
+ * Each has it in its own key there, as "engine": {"relays", "reaches", "unfit", "machine", "run", "runs_ms",
+ * "domain"}. Earlier versions have none, or without the last three or the last one.
  *
  * Process: sentinel.
  */

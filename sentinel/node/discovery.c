@@ -7,12 +7,17 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/log.h"
+#include "sentinel/engine/engine.h"
+#include "sentinel/engine/grow.h"
 #include "sentinel/engine/way.h"
 #include "sentinel/front/client.h"
 #include "sentinel/front/cmd.h"
 #include "sentinel/groups/agree.h"
+#include "sentinel/names.h"
 #include "sentinel/need.h"
+#include "sentinel/node/founding.h"
 #include "sentinel/node/home.h"
+#include "sentinel/node/listed.h"
 #include "sentinel/node/node_address.h"
 #include "sentinel/node/nodes_conf.h"
 
@@ -40,7 +45,9 @@ struct discovery {
     unsigned count;
     struct candidate *looks_up; /* the name server is asked for it; NULL: for none */
     int64_t added_ms;           /* when the node last heard of a place */
-    bool is_on, has_warned;
+    int64_t listed_ms;          /* when the nodes of cluster-members were last added */
+    bool is_on;                 /* it looks for the engine's members */
+    bool has_warned;
 };
 
 void
@@ -120,6 +127,29 @@ take_places(void *arg, const struct resp_value *v)
 }
 
 static void
+take_members(void *arg, const struct resp_value *v)
+{
+    struct sentinel *s = ((struct candidate *)arg)->sentinel;
+    json_t *told = v->type == RESP_BULK ? json_loads(v->text, 0, NULL) : NULL, *record;
+    json_int_t revision;
+    const char *ways;
+    if (json_unpack(told, "{s:I, s:o, s:s}", "revision", &revision, "record", &record, "ways",
+            &ways) == 0 &&
+        s->node->state != NODE_ALONE && !agree_is_fresh(s) && revision > engine_of(s)->revision) {
+        grow_take(s, record, revision);
+        way_read(s, ways);
+    }
+    json_decref(told);
+}
+
+static void
+take_who(void *arg, const struct resp_value *v)
+{
+    const struct candidate *c = arg;
+    listed_hear(c->sentinel, &c->at, v);
+}
+
+static void
 ask_candidate(struct candidate *c)
 {
     struct sentinel *s = c->sentinel;
@@ -134,8 +164,13 @@ ask_candidate(struct candidate *c)
         c->peer = home_connect(s, &c->at, s->settings.tls_port != 0,
             &(struct peer_callbacks){.lost = lose_candidate, .arg = c});
     c->asked_ms = clock_ms();
+    if (founding_needs_answers(s))
+        peer_ask(c->peer, take_who, c, "SENTINEL", "NODE", "WHO", NULL);
+    if (!s->node->discovery->is_on)
+        return;
     snprintf(port, sizeof port, "%d", s->node->self.bus);
     peer_ask(c->peer, take_places, c, "SENTINEL", "NODE", "WHERE", s->node->self.ip, port, NULL);
+    peer_ask(c->peer, take_members, c, "SENTINEL", "NODE", "MEMBERS", s->id, NULL);
 }
 
 /* The name whose last lookup is the oldest. NULL: none is due. */
@@ -173,30 +208,53 @@ misses_members(const struct sentinel *s)
     return agree_silent_ms(s) > BEGIN_MS && way_lost(s, INT64_MAX, INT64_MAX, &others) > 0;
 }
 
-void
-discovery_turn(struct sentinel *s)
+/* Begins to look for the members when the engine has been silent for a while. */
+static void
+note_silence(struct sentinel *s)
 {
     struct discovery *d = s->node->discovery;
-    if (s->node->state == NODE_ALONE || agree_is_fresh(s)) {
-        /* the engine counts as fresh for seconds after the addresses have changed */
-        if (agree_silent_ms(s) < clock_ms() - d->added_ms)
-            forget_all(d);
-        return;
-    }
     if (!d->has_warned && agree_silent_ms(s) >= WARN_MS) {
         log_warning("this node does not reach enough others of its cluster: start them. If all "
                     "have new addresses, say CLUSTER MEET to one node with the address of each "
                     "other one");
         d->has_warned = true;
     }
-    if (!d->is_on && !misses_members(s))
+    if (d->is_on || !(d->has_warned || misses_members(s)))
         return;
-    if (!d->is_on)
-        nodes_conf_tell_others(s, discovery_add);
+    nodes_conf_tell_others(s, discovery_add);
     d->is_on = true;
-    look_up_names(d);
-    for (struct candidate *c = d->first; c; c = c->next)
-        ask_candidate(c);
+}
+
+/* Again and again, because CONFIG SET may change the list. */
+static void
+add_listed(struct sentinel *s)
+{
+    struct discovery *d = s->node->discovery;
+    const struct node_list *list = &s->node->listed->list;
+    if (d->listed_ms && clock_ms() - d->listed_ms < LOOKUP_MS)
+        return;
+    d->listed_ms = clock_ms();
+    for (unsigned i = 0; i < list->count; i++)
+        discovery_add(s, list->nodes[i].host, listed_bus(s, i));
+}
+
+void
+discovery_turn(struct sentinel *s)
+{
+    struct discovery *d = s->node->discovery;
+    bool is_cut_off = s->node->state != NODE_ALONE && !agree_is_fresh(s);
+    if (is_cut_off)
+        note_silence(s);
+    else
+        d->is_on = d->has_warned = false;
+    if (d->is_on || founding_needs_answers(s)) {
+        add_listed(s);
+        look_up_names(d);
+        for (struct candidate *c = d->first; c; c = c->next)
+            ask_candidate(c);
+    } else if (!is_cut_off && agree_silent_ms(s) < clock_ms() - d->added_ms) {
+        forget_all(d); /* not at once: the engine counts as fresh for seconds after a move */
+    }
 }
 
 void
@@ -212,7 +270,7 @@ discovery_close(struct sentinel *s)
     free(s->node->discovery);
 }
 
-/* ---- SENTINEL NODE WHERE --------------------------------------------------------------------- */
+/* ---- SENTINEL NODE WHERE and MEMBERS --------------------------------------------------------- */
 
 void
 discovery_answer(struct client *c, const struct request *q)
@@ -232,4 +290,27 @@ discovery_answer(struct client *c, const struct request *q)
     buf_append(&text, "", 1);
     resp_out_bulk_str(&c->out, text.data);
     buf_destroy(&text);
+}
+
+void
+discovery_answer_members(struct client *c, const struct request *q)
+{
+    struct sentinel *s = c->sentinel;
+    const struct roster *r = &s->node->roster;
+    const struct engine *e = engine_of(s);
+    struct buf ways;
+    bool is_known = roster_find(r, q->argv[3]) || names_have(r->forgotten, q->argv[3]);
+    if (!is_known || !e->record || !agree_is_fresh(s)) {
+        resp_out_null(&c->out);
+        return;
+    }
+    buf_init(&ways);
+    way_write(s, &ways);
+    json_t *told = needed(json_pack("{s:I, s:O, s:s}", "revision", (json_int_t)e->revision,
+        "record", e->record, "ways", ways.data));
+    char *text = needed(json_dumps(told, JSON_COMPACT));
+    resp_out_bulk_str(&c->out, text);
+    free(text);
+    json_decref(told);
+    buf_destroy(&ways);
 }

@@ -7,6 +7,7 @@
  *
  *     the addresses in cluster-config-file         another node may have got one of them
  *     the names there (cluster-announce-hostname)  the name server has the new addresses
+ *     the nodes of cluster-members
  *     the two ends of a CLUSTER MEET
  *     the addresses that other nodes tell
  *
@@ -17,6 +18,14 @@
  * ask next, so an outdated address costs a question and never replaces a right one. It is enough
  * that the addresses above connect the nodes somehow. The engine's certificates keep a node of
  * another cluster out, as always.
+ *
+ * The members may also have moved to other nodes while this one was away (seats.h):
+ *
+ *     SENTINEL NODE MEMBERS id                     only a node that reaches the engine answers,
+ *         {"revision", "record", "ways"}           and only to a node of its own cluster
+ *
+ * A node that forms or joins the cluster of cluster-members asks the same addresses what they have
+ * (listed.h).
  *
  * Process: sentinel, as a cluster's node. Fails: silently, and it asks again; earlier versions
  * answer with an error.
@@ -39,5 +48,7 @@ void discovery_turn(struct sentinel *s);
 void discovery_add(struct sentinel *s, const char *host, int port);
 /* SENTINEL NODE WHERE */
 void discovery_answer(struct client *c, const struct request *q);
+/* SENTINEL NODE MEMBERS */
+void discovery_answer_members(struct client *c, const struct request *q);
 
 #endif

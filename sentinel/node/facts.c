@@ -11,6 +11,7 @@
 #include "sentinel/front/read.h"
 #include "sentinel/front/users.h"
 #include "sentinel/need.h"
+#include "sentinel/node/listed.h"
 #include "sentinel/node/node_change.h"
 
 #define NS 1000000000
@@ -56,6 +57,10 @@ facts_set(struct sentinel *s, const char *name, const char *value)
         n->self.copies = yes;
     else if (n && strcmp(name, "migrates") == 0 && answers)
         n->migrates = yes;
+    else if (n && strcmp(name, "domain") == 0)
+        need_replace(&s->settings.failure_domain, value);
+    else if (n && strcmp(name, "members") == 0)
+        return listed_set(s, value);
     else if (n && strcmp(name, "user") == 0)
         set_user(s, value);
     else if (n && strcmp(name, "password") == 0)
@@ -68,6 +73,8 @@ facts_set(struct sentinel *s, const char *name, const char *value)
         return false;
     else if (strcmp(name, "validity") == 0)
         n->validity = number;
+    else if (strcmp(name, "replicas") == 0)
+        n->listed->replicas = (unsigned)number;
     else if (strcmp(name, "barrier") == 0)
         n->barrier = (unsigned)number;
     else

@@ -10,6 +10,9 @@
  *     validity N            cluster-replica-validity-factor
  *     migrates yes|no       see orphans.h
  *     barrier N             likewise
+ *     domain TEXT           failure-domain; other nodes learn it from the engine (part.h)
+ *     members LIST          cluster-members, as one word (listed.h)
+ *     replicas N            cluster-replicas
  *     user NAME             as whom nodes log in at each other's servers and agents; "": the default user
  *     password WORD         his; behind the line `user`
  *

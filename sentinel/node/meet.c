@@ -17,6 +17,7 @@
 #include "sentinel/node/closing.h"
 #include "sentinel/node/discovery.h"
 #include "sentinel/node/home.h"
+#include "sentinel/node/listed.h"
 #include "sentinel/node/mesh.h"
 #include "sentinel/node/moves.h"
 #include "sentinel/names.h"
@@ -393,7 +394,8 @@ cmd_node(struct client *c, const struct request *q)
         {"close", 4, answer_close}, {"knows", 3, answer_knows}, {"offer", 7, answer_offer},
         {"changed", 4, answer_changed}, {"roster", 6, answer_roster},
         {"take", 6, moves_answer_take}, {"leaves", 4, moves_answer_leaves},
-        {"where", 5, discovery_answer}};
+        {"where", 5, discovery_answer}, {"members", 4, discovery_answer_members},
+        {"who", 3, listed_answer_who}};
     if (!c->sentinel->node) {
         resp_out_error(&c->out, "ERR This sentinel is no agent of a cluster's node");
         return;
@@ -407,5 +409,6 @@ cmd_node(struct client *c, const struct request *q)
     resp_out_error(&c->out,
         "ERR Write: SENTINEL NODE MEET id ip port nodes | COME id nodes | YIELD slot group | "
         "CLOSE slot | KNOWS | OFFER slot group strikes record | CHANGED revision | "
-        "ROSTER engine revision roster | TAKE move source slots | LEAVES line | WHERE ip port");
+        "ROSTER engine revision roster | TAKE move source slots | LEAVES line | WHERE ip port | "
+        "MEMBERS id | WHO");
 }

@@ -25,6 +25,7 @@ struct home;
 struct import;
 struct leading;
 struct link;
+struct listed;
 struct task;
 struct meeting;
 struct moves;
@@ -54,6 +55,7 @@ struct node {
     bool invited;          /* it was told to meet somebody: so it may come back */
     struct endpoint meets; /* whom it still has to meet, as a client was promised; port 0: nobody */
     bool enters;           /* a change that enters it is under way */
+    int64_t refused_ms;    /* when the last such change failed */
     int64_t leaves_ms;     /* since when it is about to start anew, alone; 0: it is not */
     bool has_heirs;        /* the engine that it leaves has other nodes */
     struct edit *waits;    /* changes that wait for the one under way, or for the engine; */
@@ -81,6 +83,11 @@ struct node {
     int64_t served_revision;      /* of the last roster that was looked at for that */
     int64_t emptied_ms;           /* the last look whether it may go, or new roster */
 
+    /* ---- seats.c ---- */
+    int64_t seats_ms;  /* the last look, */
+    int64_t seated_ms; /* and the last one that did not ask this node to join the engine */
+
+    struct listed *listed;  /* listed.c */
     struct import *imports; /* imports.c */
 
     /* ---- release.c ---- */

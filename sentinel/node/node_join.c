@@ -17,9 +17,11 @@
 #include "sentinel/node/node_address.h"
 #include "sentinel/node/node_change.h"
 #include "sentinel/node/nodes_conf.h"
+#include "sentinel/node/succession.h"
 #include "sentinel/node/tasks.h"
 
 #define LEAVE_LAST_MS 1500 /* they look each second */
+#define AGAIN_MS 250       /* from a refused entry to the next attempt */
 #define FORGOTTEN "this node was told to leave the cluster"
 
 /* A node whose address another one has now is not there any more. */
@@ -80,10 +82,13 @@ node_enter(struct sentinel *s, struct roster *r, void *arg)
         bool moved = known->ip[0] && strcmp(known->ip, own.ip) != 0;
         memcpy(own.former_ip, moved ? known->ip : known->former_ip, sizeof own.former_ip);
     }
-    clear_address(r, &own);
-    if (!known && r->count == ROSTER_NODES_MAX)
-        return "the cluster has 1000 nodes, and takes no more";
     bool comes = !known;
+    const char *waits = comes ? succession_place(s, r, &own) : NULL;
+    if (waits)
+        return waits;
+    clear_address(r, &own);
+    if (!roster_find(r, s->id) && r->count == ROSTER_NODES_MAX)
+        return "the cluster has 1000 nodes, and takes no more";
     r->strikes++; /* else that would be a change of its own, of which all nodes hear, too */
     home_strikes(s);
     roster_put(r, &own);
@@ -102,6 +107,7 @@ entered(struct sentinel *s, void *arg, const char *wrong)
     if (wrong && strcmp(wrong, FORGOTTEN) == 0) {
         node_part(s, false);
     } else if (wrong) {
+        n->refused_ms = clock_ms();
         log_verbose("cannot join the cluster yet: %s", wrong);
     } else {
         if (n->state != NODE_MEMBER)
@@ -119,6 +125,8 @@ node_join_turn(struct sentinel *s)
 {
     struct node *n = s->node;
     if (n->state != NODE_JOINS || n->enters || !engine_store(s) || !agree_is_fresh(s))
+        return;
+    if (n->refused_ms && clock_ms() - n->refused_ms < AGAIN_MS)
         return;
     n->enters = true;
     node_change(s, node_enter, entered, NULL);

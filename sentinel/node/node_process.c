@@ -13,9 +13,11 @@
 #include "sentinel/node/emptied.h"
 #include "sentinel/engine/engine.h"
 #include "sentinel/node/facts.h"
+#include "sentinel/node/founding.h"
 #include "sentinel/groups/groups.h"
 #include "sentinel/node/home.h"
 #include "sentinel/node/imports.h"
+#include "sentinel/node/listed.h"
 #include "sentinel/node/meet.h"
 #include "sentinel/node/mesh.h"
 #include "sentinel/node/moves.h"
@@ -27,6 +29,7 @@
 #include "sentinel/node/node_leaders.h"
 #include "sentinel/node/nodes_conf.h"
 #include "sentinel/node/orphans.h"
+#include "sentinel/node/seats.h"
 #include "sentinel/node/tasks.h"
 #include "sentinel/node/release.h"
 
@@ -153,8 +156,10 @@ node_turn(struct sentinel *s)
         return;
     }
     facts_turn(s);
+    listed_turn(s);
     node_change_turn(s);
     discovery_turn(s);
+    founding_turn(s);
     node_join_turn(s);
     if (n->state == NODE_MEMBER)
         node_group_turn(s);
@@ -168,6 +173,7 @@ node_turn(struct sentinel *s)
     mesh_turn(s);
     orphans_turn(s);
     emptied_turn(s);
+    seats_turn(s);
     away_turn(s);
 }
 
@@ -179,6 +185,7 @@ node_open(struct sentinel *s)
     s->node = need(sizeof *s->node);
     s->node->timeout_ms = 15000;
     s->hooks = &hooks;
+    listed_open(s);
 }
 
 void
@@ -216,4 +223,5 @@ node_close(struct sentinel *s)
     drain_close(s);
     closing_close(s);
     home_close(s);
+    listed_close(s);
 }

@@ -198,6 +198,15 @@ roster_count_slots(const struct roster *r, const char *group)
     return slot_set_count(&slots);
 }
 
+bool
+roster_has_slots(const struct roster *r)
+{
+    for (unsigned slot = 0; slot < ROSTER_SLOTS; slot++)
+        if (r->owner[slot])
+            return true;
+    return false;
+}
+
 void
 roster_give(struct roster *r, int slot, const char *group)
 {

@@ -86,6 +86,8 @@ void roster_slots(const struct roster *r, const char *group, struct slot_set *sl
 /* group: NULL: nobody. Marks of the slot go; what the group has there is no leftover any more. */
 void roster_give(struct roster *r, int slot, const char *group);
 unsigned roster_count_slots(const struct roster *r, const char *group);
+/* Has any slot an owner? */
+bool roster_has_slots(const struct roster *r);
 void roster_mark(struct roster *r, int slot, const char *group, const char *other, bool imports);
 /* The slot begins to leave its owner for that group, which takes keys unless old copies are to be deleted there
  * first. If that group is the owner, the slot stays without a mark. */

@@ -64,7 +64,7 @@ is_in_cluster(const struct engine *e)
 {
     const struct cluster_sh *s = cluster_shared(e->control);
     uint64_t now = atomic_load(&s->now);
-    return now != 0 && (s->map[now % 2].nodes > 1 || s->map[now % 2].assigned > 0);
+    return now != 0 && s->map[now % 2].assigned > 0;
 }
 
 /* Why the next server of its group or cluster must not end yet; NULL: it may. A node judges only
@@ -75,7 +75,7 @@ why_group_waits(const struct engine *e)
     const struct votes_sh *v = votes_shared(e->control);
     const struct replica_sh *r = replica_shared(e->control);
     if (e->cluster && !is_in_cluster(e))
-        return "this node is in no cluster yet";
+        return "this node is in no cluster yet, or its cluster has no slots";
     if (!votes_needs_lease(e))
         return NULL;
     const struct replica_role role = replica_role(r);

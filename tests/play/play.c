@@ -32,7 +32,7 @@
 
 enum rule rule_left_out;
 
-enum shown_by { VOTERS, SENTINELS, CLUSTERS };
+enum shown_by { VOTERS, SENTINELS, CLUSTERS, FORMATION };
 static const struct {
     const char *name, *text;
     enum shown_by play;
@@ -583,6 +583,7 @@ which_play(const char *name)
 {
     return strcmp(name, "sentinels") == 0 ? SENTINELS
         : strcmp(name, "clusters") == 0   ? CLUSTERS
+        : strcmp(name, "formation") == 0  ? FORMATION
                                           : VOTERS;
 }
 

@@ -1,0 +1,71 @@
+/* formation.h - how the nodes of cluster-members become a cluster, and how a new node replaces one
+ * that has lost its directory.
+ *
+ * 1. Each node that has no cluster asks all listed nodes what they have (formation_next). It joins
+ *    a node that has a cluster. If all answer and are empty, the first one founds the cluster.
+ * 2. When all have joined, one transaction gives out slots and replicas (formation_deal).
+ * 3. A node that joins later replaces the node that had its name (formation_succeed). If there was
+ *    none, it becomes a replica of a shard that lacks one (formation_shard_for).
+ *
+ * No step remembers anything, so a node that dies between two steps leaves nothing half done.
+ *
+ * Process: any. Locks, clocks, sockets and files: none. Fails: asserts its arguments.
+ */
+#ifndef KVSTASH_TOPOLOGY_FORMATION_H
+#define KVSTASH_TOPOLOGY_FORMATION_H
+
+#include <stdbool.h>
+
+/* What a listed node has said of itself lately. */
+enum listed_state {
+    LISTED_SILENT,
+    LISTED_EMPTY,    /* no cluster, no slots, no keys */
+    LISTED_HAS_KEYS, /* no cluster and no slots */
+    LISTED_IN_CLUSTER,
+};
+
+struct formation_step {
+    enum { FORMATION_WAIT, FORMATION_FOUND, FORMATION_JOIN } action;
+    unsigned node; /* the one to wait for, or to join */
+};
+
+/* What the node at the place `self` of the list does next. It has no cluster. */
+struct formation_step formation_next(
+    const enum listed_state states[], unsigned count, unsigned self);
+
+/* Divides the nodes into count / (1 + replicas) shards, at least one, and returns that number.
+ * Sets master_of[i] to the master of node i, which is i for a master. Nodes with equal domains can
+ * fail together: they get different shards if there are enough, and the masters are spread over
+ * the domains. */
+unsigned formation_deal(
+    const char *const domains[], unsigned count, unsigned replicas, unsigned master_of[]);
+
+/* A shard, as a node that joins sees it. */
+struct shard_sight {
+    unsigned nodes;
+    bool shares_domain; /* one of them is in the new node's failure domain */
+};
+
+/* The shard that gets a new node as its replica. -1: all have enough, and it is a new master. */
+int formation_shard_for(const struct shard_sight shards[], unsigned count, unsigned replicas);
+
+/* The node that had a new node's name, and its shard. */
+struct predecessor_sight {
+    bool is_silent;      /* it gives no sign of life any more */
+    bool engine_is_weak; /* the engine still counts on its member, or is replacing a member */
+    bool other_leads;    /* another node, which lives, is the shard's master */
+    bool all_replaced;   /* each node of the shard has a successor, or lives and has no data */
+    bool may_have_lease; /* the shard's master may still answer clients */
+};
+
+enum succession {
+    SUCCESSION_WAIT_FOR_SILENCE,
+    SUCCESSION_WAIT_FOR_ENGINE, /* the new node takes the old one's member first */
+    SUCCESSION_WAIT_FOR_MASTER,
+    SUCCESSION_FOLLOW,     /* it replaces the old node, as a replica */
+    SUCCESSION_TAKE_SLOTS, /* no node has the shard's keys: it serves the slots without them */
+};
+
+enum succession formation_succeed(const struct predecessor_sight *old);
+
+#endif

@@ -1,0 +1,168 @@
+/* founding.c - see founding.h. */
+#include "sentinel/node/founding.h"
+
+#include <string.h>
+
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
+#include "lib/base/xassert.h"
+#include "sentinel/engine/engine.h"
+#include "sentinel/groups/agree.h"
+#include "sentinel/groups/groups.h"
+#include "sentinel/node/listed.h"
+#include "sentinel/node/meet.h"
+#include "sentinel/node/node_address.h"
+#include "sentinel/node/node_change.h"
+#include "sentinel/node/node_join.h"
+#include "sentinel/node/seats.h"
+
+#define STEP_MS 250
+#define QUIET_MS 3000 /* after a start the log is not told of nodes that have not answered yet */
+
+static bool
+is_to_deal(const struct sentinel *s, const struct roster *r)
+{
+    return s->node->listed->self == 0 && s->node->state == NODE_MEMBER && !roster_has_slots(r);
+}
+
+bool
+founding_needs_answers(const struct sentinel *s)
+{
+    const struct listed *l = s->node->listed;
+    if (l->self < 0)
+        return false;
+    if (s->node->state == NODE_JOINS)
+        return l->succeeds || s->node->invited;
+    return listed_state_of(s, (unsigned)l->self) != LISTED_IN_CLUSTER ||
+        is_to_deal(s, &s->node->roster);
+}
+
+/* ---- without a cluster ----------------------------------------------------------------------- */
+
+static void
+tell_delay(struct sentinel *s, unsigned place, enum listed_state state)
+{
+    static const char *const reasons[] = {
+        [LISTED_SILENT] = "does not answer yet, or loads its files",
+        [LISTED_EMPTY] = "is the first, and founds it when it reaches all others",
+        [LISTED_HAS_KEYS] = "has keys but no cluster: empty it with FLUSHALL, or give it slots",
+    };
+    xassert(state != LISTED_IN_CLUSTER);
+    if (clock_ms() - s->started_ms > QUIET_MS)
+        listed_tell(s, "waits for the cluster of cluster-members: %s (cluster port %d) %s",
+            s->node->listed->list.nodes[place].host, listed_bus(s, place), reasons[state]);
+}
+
+/* The way to the last listed node tells this one its own address. */
+static void
+found_cluster(struct sentinel *s)
+{
+    const struct listed *l = s->node->listed;
+    const struct listed_answer *last = &l->answers[l->list.count - 1];
+    if (!last->id[0])
+        return; /* this node is the only one, and has not reached itself yet */
+    node_learn(s, last->at.ip);
+    if (engine_begin(s))
+        node_join(s);
+}
+
+static void
+seek_cluster(struct sentinel *s)
+{
+    const struct listed *l = s->node->listed;
+    enum listed_state states[NODE_LIST_MAX];
+    for (unsigned i = 0; i < l->list.count; i++)
+        states[i] = listed_state_of(s, i);
+    struct formation_step step = formation_next(states, l->list.count, (unsigned)l->self);
+    if (step.action == FORMATION_WAIT) {
+        tell_delay(s, step.node, states[step.node]);
+    } else if (step.action == FORMATION_FOUND) {
+        found_cluster(s);
+    } else {
+        const struct endpoint *at = &l->answers[step.node].at;
+        struct endpoint agent;
+        endpoint_set(&agent, at->ip, at->port, false);
+        meet_begin(s, &agent, NULL); /* does nothing while the last attempt goes on */
+    }
+}
+
+/* ---- the deal -------------------------------------------------------------------------------- */
+
+/* The listed node at this place, if it has joined, lives, and is a shard of its own. */
+static const struct roster_node *
+find_joined(const struct sentinel *s, const struct roster *r, unsigned place)
+{
+    const struct roster_node *n = roster_find(
+        r, place ? s->node->listed->answers[place].id : s->id);
+    const struct other *agent = n ? other_find(s, n->id) : NULL;
+    bool lives = place == 0 || (agent && agree_lives(s, agent));
+    return n && lives && strcmp(n->group, n->id) == 0 && roster_members(r, n->id) == 1 ? n : NULL;
+}
+
+static const char *
+deal(struct sentinel *s, struct roster *r, void *arg)
+{
+    const struct listed *l = s->node->listed;
+    const char *domains[NODE_LIST_MAX], *ids[NODE_LIST_MAX];
+    unsigned master_of[NODE_LIST_MAX], count = l->list.count;
+    (void)arg;
+    if (!is_to_deal(s, r))
+        return "the cluster has slots";
+    for (unsigned i = 0; i < count; i++) {
+        const struct roster_node *n = find_joined(s, r, i);
+        if (!n)
+            return "a listed node is missing";
+        ids[i] = i ? l->answers[i].id : s->id; /* the roster's own copies move with their nodes */
+        domains[i] = seats_domain_of(s, n);
+    }
+    unsigned shards = formation_deal(domains, count, l->replicas, master_of), slot = 0, dealt = 0;
+    for (unsigned i = 0; i < count; i++) {
+        if (master_of[i] != i) {
+            roster_move(r, ids[i], ids[master_of[i]]);
+            continue;
+        }
+        for (dealt++; slot < ROSTER_SLOTS * dealt / shards; slot++)
+            roster_give(r, (int)slot, ids[i]);
+    }
+    xassert(dealt == shards && slot == ROSTER_SLOTS);
+    return NULL;
+}
+
+static void
+end_deal(struct sentinel *s, void *arg, const char *wrong)
+{
+    (void)arg;
+    s->node->listed->deals = false;
+    if (!wrong)
+        log_notice("the cluster is formed: its %u nodes have their slots and masters",
+            s->node->listed->list.count);
+}
+
+static void
+deal_when_all_have_joined(struct sentinel *s)
+{
+    struct listed *l = s->node->listed;
+    for (unsigned i = 0; i < l->list.count; i++) {
+        if (find_joined(s, &s->node->roster, i))
+            continue;
+        if (clock_ms() - s->node->member_ms > QUIET_MS)
+            listed_tell(s, "deals out the slots when %s (cluster port %d) has joined as a master",
+                l->list.nodes[i].host, listed_bus(s, i));
+        return;
+    }
+    l->deals = true;
+    node_change(s, deal, end_deal, NULL);
+}
+
+void
+founding_turn(struct sentinel *s)
+{
+    struct listed *l = s->node->listed;
+    if (l->deals || clock_ms() - l->acted_ms < STEP_MS || !founding_needs_answers(s))
+        return;
+    l->acted_ms = clock_ms();
+    if (s->node->state == NODE_ALONE)
+        seek_cluster(s);
+    else if (s->node->state == NODE_MEMBER)
+        deal_when_all_have_joined(s);
+}

@@ -1,0 +1,65 @@
+#!/usr/bin/python3
+"""test_cluster_forms.py - nodes of cluster-members form their cluster when all are there and empty,
+and kvstash-cli exports and imports the keys of all its primaries."""
+import os
+import subprocess
+import sys
+
+sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import cluster  # noqa: E402
+import cluster_listed  # noqa: E402
+import harness  # noqa: E402
+
+KEYS = ["key%d" % i for i in range(200)]
+LIBRARY = "#!lua name=lib\nredis.register_function('one', function() return 1 end)"
+
+
+def cli(node, *words, status=0):
+    command = [harness.KVSTASH + "-cli", *words, "-p", str(node.port)]
+    done = subprocess.run(command, capture_output=True, text=True, timeout=harness.WAIT_S)
+    assert done.returncode == status, done.stderr
+    return done.stderr
+
+
+def nodes_wait_for_each_other(nodes):
+    first, second = nodes.start(0), nodes.start(1)
+    awaited = "(cluster port %d) does not answer" % nodes.buses[2]
+    harness.wait_for("the log names the missing node", lambda: awaited in first.read_log())
+    assert len(first.nodes()) == len(second.nodes()) == 1 and not first.is_ready()
+    wrong = first.command("CONFIG", "SET", "cluster-members", "a,b")
+    assert "Each member is HOST" in wrong.text, wrong
+    nodes.start(2)
+    nodes.wait_ready()
+    assert [(min(n.slots()), len(n.slots())) for n in nodes.nodes] == [
+        (0, 5461),
+        (5461, 5461),
+        (10922, 5462),
+    ]
+
+
+def a_backup_has_all_primaries(nodes):
+    client, first = cluster.Client(nodes.nodes), nodes.nodes[0]
+    path = os.path.join(first.dir, "backup.rdb")
+    for key in KEYS:
+        harness.wait_for("a write", lambda k=key: client.ask("SET", k, k) == "OK")
+    for node in nodes.nodes:
+        assert node.ask("FUNCTION", "LOAD", LIBRARY) == b"lib"
+    assert "200 keys, 1 function libraries" in cli(first, "export", "--cluster", "-o", path)
+    for how in [], ["--commands"]:
+        for node in nodes.nodes:
+            assert node.ask("FLUSHALL") == node.ask("FUNCTION", "FLUSH") == "OK"
+        assert "200 keys, 1 function libraries" in cli(first, "import", "--cluster", *how, path)
+        assert [client.ask("GET", key) for key in KEYS] == [key.encode() for key in KEYS]
+        assert [node.ask("FCALL", "one", 0) for node in nodes.nodes] == [1, 1, 1]
+    said = cli(first, "import", "--replace", path, "--state", path + ".state", status=1)
+    assert "--cluster sends each key to its primary" in said, said
+    client.close()
+
+
+def main():
+    with cluster_listed.ListedCluster(3, replicas=0) as nodes:
+        harness.case(nodes_wait_for_each_other, nodes)
+        harness.case(a_backup_has_all_primaries, nodes)
+
+
+harness.run(main)
