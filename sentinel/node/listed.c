@@ -113,6 +113,7 @@ find_own_entry(struct sentinel *s)
 {
     struct listed *l = s->node->listed;
     l->is_stale = false;
+    l->sought_ms = clock_ms();
     l->self = -1;
     for (unsigned i = 0; i < l->list.count && l->self < 0; i++)
         if (is_own_entry(s, i))
@@ -142,7 +143,8 @@ listed_turn(struct sentinel *s)
 {
     struct listed *l = s->node->listed;
     struct peer *server = home_peer(s);
-    if (l->is_stale)
+    /* the machine may get the listed address only after this start */
+    if (l->is_stale || (l->self < 0 && clock_ms() - l->sought_ms > VALID_MS))
         find_own_entry(s);
     if (l->self < 0 || s->node->state != NODE_ALONE || !server) {
         l->keys = LISTED_SILENT;

@@ -33,6 +33,7 @@ struct listed {
     struct listed_answer *answers; /* one for each node of the list */
     int self;                      /* this node's place in the list; -1: it has none */
     bool is_stale;                 /* a setting has changed on which `self` depends */
+    int64_t sought_ms;             /* when `self` was last looked for */
     unsigned replicas;             /* cluster-replicas */
     enum listed_state keys;        /* of the own server: empty or not; silent while it loads */
     int64_t counted_ms;            /* when the server was last asked for them */

@@ -52,6 +52,7 @@ struct node {
     int64_t member_ms;     /* since when it is one */
     int64_t changed_ms;    /* since when cluster-config-file lacks something; 0: it does not */
     int64_t looked_ms;     /* when it last looked for its own address */
+    bool is_new;           /* the roster lacked it when it last entered */
     bool invited;          /* it was told to meet somebody: so it may come back */
     struct endpoint meets; /* whom it still has to meet, as a client was promised; port 0: nobody */
     bool enters;           /* a change that enters it is under way */

@@ -82,7 +82,7 @@ node_enter(struct sentinel *s, struct roster *r, void *arg)
         bool moved = known->ip[0] && strcmp(known->ip, own.ip) != 0;
         memcpy(own.former_ip, moved ? known->ip : known->former_ip, sizeof own.former_ip);
     }
-    bool comes = !known;
+    bool comes = n->is_new = !known;
     const char *waits = comes ? succession_place(s, r, &own) : NULL;
     if (waits)
         return waits;

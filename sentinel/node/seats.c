@@ -13,7 +13,8 @@
 #include "sentinel/node/node_leaders.h"
 
 #define LOOK_MS 500
-#define SETTLE_MS 2000 /* a node joins only after so long: a failover has ended by then */
+#define SETTLE_MS 30000 /* a rolling update has taken the next member away by then */
+#define FIRST_SETTLE_MS 1000
 
 const char *
 seats_domain_of(const struct sentinel *s, const struct roster_node *n)
@@ -76,6 +77,16 @@ own_step(const struct sentinel *s)
     return is_own ? step.action : PLACEMENT_STAY;
 }
 
+/* For how long the step must stay the same before this node joins. In a rolling update the masters
+ * change all the time, and members that followed each change would only load the engine. A master
+ * that has just founded its shard need not wait for that. */
+static int64_t
+settle_ms(const struct sentinel *s)
+{
+    bool has_founded = s->node->is_new && strcmp(node_own_group(s), s->id) == 0;
+    return has_founded ? FIRST_SETTLE_MS : SETTLE_MS;
+}
+
 void
 seats_turn(struct sentinel *s)
 {
@@ -87,5 +98,6 @@ seats_turn(struct sentinel *s)
     enum placement_action step = own_step(s);
     if (step != PLACEMENT_JOIN)
         n->seated_ms = now;
-    grow_move(s, step == PLACEMENT_JOIN && now - n->seated_ms < SETTLE_MS ? PLACEMENT_STAY : step);
+    bool waits = step == PLACEMENT_JOIN && now - n->seated_ms < settle_ms(s);
+    grow_move(s, waits ? PLACEMENT_STAY : step);
 }

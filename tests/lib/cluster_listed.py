@@ -1,6 +1,7 @@
 """cluster_listed.py - nodes that form their cluster by themselves, from cluster-members."""
 import contextlib
 import glob
+import http.client
 import json
 import os
 
@@ -10,8 +11,20 @@ import exporting
 import harness
 
 
+def members(nodes):
+    """The ids that the engine's record lists; none while one joins, or if it does not answer."""
+    (path,) = glob.glob(os.path.join(nodes[0].dir, "kvstash-sentinel-*[0-9]", "engine.json"))
+    with open(path, encoding="ascii") as f:
+        url = json.load(f)["urls"].split(",")[0]
+    with contextlib.suppress(OSError, http.client.HTTPException):
+        record = cluster_engine.read(os.path.dirname(path) + "/", url, "engine")
+        if record and not record["joins"]:
+            return {member["id"] for member in record["members"]}
+    return set()
+
+
 class ListedNode(cluster.Node):
-    """Its name in the list is the cluster port `bus`; each new one has another port for clients."""
+    """Its name in the list is the cluster port `bus`."""
 
     def __init__(self, bus, *options):
         self.bus, self.page_port = bus, harness.free_port()
@@ -44,16 +57,18 @@ class ListedCluster(contextlib.ExitStack):
         return super().__exit__(*failure)
 
     def start(self, place):
-        """A node with an empty directory."""
-        members = " ".join("127.0.0.1@%d" % bus for bus in self.buses)
-        self.places[place] = self.enter_context(
-            ListedNode(
-                self.buses[place],
-                *("--cluster-members", members, "--cluster-replicas", self.replicas),
-                *("--failure-domain", self.domains[place]),
-            )
+        """A node with an empty directory. At even places it has its predecessor's address, as on a
+        machine; at odd ones another, as in a pod."""
+        listed = " ".join("127.0.0.1@%d" % bus for bus in self.buses)
+        node = ListedNode(
+            self.buses[place],
+            *("--cluster-members", listed, "--cluster-replicas", self.replicas),
+            *("--failure-domain", self.domains[place]),
         )
-        return self.places[place]
+        if place in self.places and place % 2 == 0:
+            node.port = self.places[place].port
+        self.places[place] = self.enter_context(node)
+        return node
 
     def wait_ready(self):
         """All nodes are ready, and know each other and no other node."""
@@ -73,13 +88,6 @@ class ListedCluster(contextlib.ExitStack):
         return sorted(shards.values(), key=min)
 
     def engine_members(self):
-        """The places of the nodes that the engine's record lists; None while a member joins."""
-        (path,) = glob.glob(os.path.join(self.living()[0].dir, "kvstash-sentinel-*", "engine.json"))
-        with open(path, encoding="ascii") as f:
-            url = json.load(f)["urls"].split(",")[0]
-        with contextlib.suppress(OSError, KeyError):
-            record = cluster_engine.read(os.path.dirname(path) + "/", url, "engine")
-            if record and not record["joins"]:
-                place_of = {n.id(): p for p, n in self.places.items() if n.is_running()}
-                return {place_of.get(m["id"]) for m in record["members"]}
-        return None
+        """The places of the nodes that have members; None stands for a node that is gone."""
+        place_of = {n.id(): place for place, n in self.places.items() if n.is_running()}
+        return {place_of.get(member) for member in members(self.living())}

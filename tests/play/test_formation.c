@@ -12,12 +12,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/base/xassert.h"
 #include "lib/topology/formation.h"
 #include "lib/topology/node_list.h"
 #include "lib/topology/placement.h"
 #include "lib/topology/rule.h"
 
-#define SEEDS 200
+#define SEEDS "200"
 #define NODES_MAX 12u
 #define SILENT_TICKS 3
 #define LEASE_TICKS 12
@@ -31,6 +32,7 @@ static const char *const machines[] = {"a", "b", "c", "d"};
 static unsigned
 below(unsigned limit)
 {
+    xassert(limit > 0);
     return (unsigned)rand_r(&chance) % limit;
 }
 
@@ -39,7 +41,7 @@ play_seeds(void (*play)(void))
 {
     const char *rule = getenv("PLAY_RULE") ?: "";
     unsigned first = (unsigned)atoi(getenv("PLAY_SEED") ?: "1");
-    unsigned seeds = getenv("PLAY_SEEDS") ? (unsigned)atoi(getenv("PLAY_SEEDS")) : SEEDS;
+    unsigned seeds = (unsigned)atoi(getenv("PLAY_SEEDS") ?: SEEDS);
 #define RULE_ROW(name, play, text)                                                                 \
     rule_left_out = strcmp(rule, #name) ? rule_left_out : RULE_##name;
 #include "lib/topology/tbl_rules.h"

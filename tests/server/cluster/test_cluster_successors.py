@@ -28,18 +28,21 @@ def missing_keys(nodes):
 def wait_for_best_members(nodes):
     """One in each domain, at a master if the domain has one."""
 
+    members = set()
+
     def are_best():
+        nonlocal members
         members = nodes.engine_members()
         masters = {place for place, node in nodes.places.items() if node.leads()}
         harness.remarks.append("members: %s, masters: %s" % (members, masters))
         return (
-            members is not None
-            and None not in members
+            None not in members
             and sorted(DOMAINS[place] for place in members) == ["a", "b", "c"]
             and len(members & masters) == len({DOMAINS[place] for place in masters})
         )
 
     harness.wait_for("the engine's members are in the best places", are_best)
+    return members
 
 
 def shards_and_members_are_spread(nodes):
@@ -67,23 +70,20 @@ def all_directories_are_lost_in_turn(nodes):
         replace(nodes, place)
     nodes.wait_ready()
     assert nodes.shards() == shards and not missing_keys(nodes)
-    wait_for_best_members(nodes)
 
 
 def a_killed_master_is_replaced(nodes):
     shards = nodes.shards()
-    place = next(p for p in nodes.engine_members() if nodes.places[p].leads())
+    place = next(p for p in wait_for_best_members(nodes) if nodes.places[p].leads())
     nodes.places[place].lose()
     new = nodes.start(place)
     nodes.wait_ready()
     assert nodes.shards() == shards and not new.leads() and not missing_keys(nodes)
-    wait_for_best_members(nodes)
 
 
 def a_node_finds_members_that_have_all_moved(nodes):
     """It is away while new nodes replace all three nodes that have a member."""
-    wait_for_best_members(nodes)
-    members = nodes.engine_members()
+    members = wait_for_best_members(nodes)
     nodes.buses.append(cluster.agent_port())
     nodes.domains.append(DOMAINS[0])
     away = nodes.start(len(DOMAINS))
@@ -98,7 +98,7 @@ def a_node_finds_members_that_have_all_moved(nodes):
 
 def a_lost_shard_begins_empty(nodes):
     """Its first successor waits as long as the other node may return with the keys."""
-    members = nodes.engine_members()
+    members = wait_for_best_members(nodes)
     shard = next(s for s in nodes.shards() if len(s) == 2 and len(s & members) < 2)
     master, replica = sorted(shard, key=lambda place: not nodes.places[place].leads())
     slots = nodes.places[master].slots()

@@ -1,0 +1,57 @@
+#!/usr/bin/python3
+"""test_cluster_upgrade.py - a cluster of the last release is upgraded node by node, and gets
+cluster-members on the way. The engine's members move to the masters only when all nodes are new."""
+import os
+import sys
+
+sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import cluster  # noqa: E402
+import cluster_listed  # noqa: E402
+import harness  # noqa: E402
+import released  # noqa: E402
+
+RELEASE = "5a9b743c"
+
+
+class OldNode(cluster.Node):
+    def __init__(self):
+        super().__init__()
+        self.program = released.program(RELEASE)
+        self.bus = self.options[self.options.index("--cluster-port") + 1]
+
+    def arguments(self):
+        return [self.program, *super().arguments()[1:]]
+
+
+def is_settled(c):
+    def has_link(node):
+        return node.leads() or node.info("replication").get("master_link_status") == "up"
+
+    return c.agrees() and all(map(has_link, c.nodes)) and sum(n.leads() for n in c.nodes) == 3
+
+
+def main():
+    with cluster.Cluster(6, replicas=1, node=OldNode) as c:
+        members = " ".join("127.0.0.1@" + node.bus for node in c.nodes)
+        client, keys = cluster.Client(c.nodes), []
+        for node in c.nodes:
+            harness.wait_for("the cluster is whole", lambda: is_settled(c))
+            harness.wait_for("three members", lambda: len(cluster_listed.members(c.nodes)) == 3)
+            assert not any("moved to a better node" in n.read_log() for n in c.nodes)
+            for key in ("%s-%d" % (node.bus, i) for i in range(20)):
+                harness.wait_for("a write", lambda k=key: client.ask("SET", k, k) == "OK")
+                keys.append(key)
+            node.stop()
+            node.program = harness.KVSTASH
+            node.options += ["--cluster-members", members, "--cluster-replicas", "1"]
+            node.start()
+        harness.wait_for("the cluster is whole", lambda: is_settled(c))
+        harness.wait_for(
+            "the members are at the masters",
+            lambda: cluster_listed.members(c.nodes) == {n.id() for n in c.nodes if n.leads()},
+        )
+        assert [client.ask("GET", key) for key in keys] == [key.encode() for key in keys]
+        client.close()
+
+
+harness.run(main)
