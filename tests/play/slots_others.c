@@ -11,6 +11,7 @@
 #include "sentinel/groups/groups.h"
 #include "sentinel/groups/watch.h"
 #include "sentinel/node/discovery.h"
+#include "sentinel/node/listed.h"
 #include "sentinel/node/emptied.h"
 #include "sentinel/node/heir.h"
 #include "sentinel/node/moves.h"
@@ -64,6 +65,8 @@ ABORTS(const char *, others_text, const struct resp_value *map, const char *name
 ABORTS(void, cmd_engine, struct client *c, const struct request *q)
 ABORTS(void, discovery_add, struct sentinel *s, const char *host, int port)
 ABORTS(void, discovery_answer, struct client *c, const struct request *q)
+ABORTS(void, discovery_answer_members, struct client *c, const struct request *q)
+ABORTS(void, listed_answer_who, struct client *c, const struct request *q)
 ABORTS(void, moves_answer_take, struct client *c, const struct request *q)
 ABORTS(void, moves_answer_leaves, struct client *c, const struct request *q)
 ABORTS(void, tasks_away, struct sentinel *s)
