@@ -65,6 +65,9 @@ struct node {
     char **guests;         /* nodes that were told of this one's engine, and may have joined it */
     struct home *home;
 
+    /* Chooses the shard of a node that the roster lacks (succession.h); NULL: its own. */
+    const char *(*place)(struct sentinel *s, struct roster *r, struct roster_node *own);
+
     /* ---- mesh.c ---- */
     struct link *links;
     int64_t told_revision, heard_ms; /* of the roster, as others say; the last look for it */

@@ -17,7 +17,6 @@
 #include "sentinel/node/node_address.h"
 #include "sentinel/node/node_change.h"
 #include "sentinel/node/nodes_conf.h"
-#include "sentinel/node/succession.h"
 #include "sentinel/node/tasks.h"
 
 #define LEAVE_LAST_MS 1500 /* they look each second */
@@ -83,7 +82,7 @@ node_enter(struct sentinel *s, struct roster *r, void *arg)
         memcpy(own.former_ip, moved ? known->ip : known->former_ip, sizeof own.former_ip);
     }
     bool comes = n->is_new = !known;
-    const char *waits = comes ? succession_place(s, r, &own) : NULL;
+    const char *waits = comes && n->place ? n->place(s, r, &own) : NULL;
     if (waits)
         return waits;
     clear_address(r, &own);

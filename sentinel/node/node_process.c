@@ -30,6 +30,7 @@
 #include "sentinel/node/nodes_conf.h"
 #include "sentinel/node/orphans.h"
 #include "sentinel/node/seats.h"
+#include "sentinel/node/succession.h"
 #include "sentinel/node/tasks.h"
 #include "sentinel/node/release.h"
 
@@ -184,6 +185,7 @@ node_open(struct sentinel *s)
     node_group_answer(&hooks);
     s->node = need(sizeof *s->node);
     s->node->timeout_ms = 15000;
+    s->node->place = succession_place;
     s->hooks = &hooks;
     listed_open(s);
 }

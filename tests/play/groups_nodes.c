@@ -24,7 +24,6 @@
 #include "sentinel/node/node_join.h"
 #include "sentinel/node/node_leaders.h"
 #include "sentinel/node/nodes_conf.h"
-#include "sentinel/node/succession.h"
 #include "sentinel/node/tasks_own.h"
 #include "sentinel/route.h"
 #include "tests/play/groups.h"
@@ -111,15 +110,6 @@ agent_lets_end(int i)
 }
 
 /* ---- what else the agent's modules call ------------------------------------------------------ */
-
-const char *
-succession_place(struct sentinel *s, struct roster *r, struct roster_node *own)
-{
-    (void)s;
-    (void)r;
-    (void)own;
-    return NULL; /* these nodes have no cluster-members; test_formation plays those */
-}
 
 bool
 route_source(const char *other, char ip[INET6_ADDRSTRLEN])
