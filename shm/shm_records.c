@@ -121,10 +121,13 @@ shm_records_find(const struct shm_records *t, const uint64_t *key, const void *s
     if (!shm_seq_find(&t->seq, key, t->tie && sought ? tie_first : NULL, &tie, &p->path))
         return false;
     const struct shm_records_leaf_sh *f = leaf_of(&p->path);
+    const uint64_t *records = record_of(t, f, 0), first = key[0];
+    size_t width = t->width;
     unsigned low = 0, high = f->head.count;
     while (low < high) {
         unsigned middle = (low + high) / 2;
-        if (compare(t, record_of(t, f, middle), key, sought) < 0)
+        const uint64_t *record = records + middle * width; /* its first word mostly decides */
+        if (*record != first ? *record < first : compare(t, record, key, sought) < 0)
             low = middle + 1;
         else
             high = middle;

@@ -148,9 +148,12 @@ static unsigned
 last_child(
     const struct shm_seq_node_sh *n, unsigned low, unsigned high, const uint64_t *key, int most)
 {
+    const uint64_t *keys = shm_seq_key(n, 0), first = key[0];
+    size_t words = n->words;
     while (high - low > 1) {
         unsigned middle = (low + high) / 2;
-        if (compare_keys(shm_seq_key(n, middle), key, n->words) <= most)
+        const uint64_t *own = keys + middle * words; /* its first word mostly decides */
+        if (*own != first ? *own < first : compare_keys(own, key, n->words) <= most)
             low = middle;
         else
             high = middle;

@@ -1,7 +1,7 @@
 /* real.c - floating-point numbers as text (contract in real.h).
  *
  * Most scores are whole numbers, whose digits need no arithmetic on fractions. Most other numbers
- * are of a size at which 128-bit integers give their digits exactly, ten times as fast as printf.
+ * are of a size at which 128-bit integers give their digits exactly, much faster than printf.
  */
 #include "lib/base/real.h"
 

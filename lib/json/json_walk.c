@@ -286,7 +286,8 @@ json_at_is_name(const struct json_at *key, const char *name, size_t n)
     const uint8_t *token = json_at_token(key);
     if (n > KEY_SHORT_MAX)
         return is_text(key, name, n);
-    return *token == KEY_SHORT + n && memcmp(token + 1, name, n) == 0;
+    return *token == KEY_SHORT + n && (n == 0 || token[n] == (uint8_t)name[n - 1]) &&
+        memcmp(token + 1, name, n) == 0;
 }
 
 /* Passes members of one token each for key and value whose name is another, as long as the next one

@@ -5,7 +5,8 @@
  *
  *     | id : 31 | 0 | 0 : 32    |    how many groups were ever begun
  *     | id : 31 | 0 | i : 32    |    tokens of the groups from i - lowest_bit(i) to i - 1
- *     | id : 31 | 1 | hash : 32 |    the group of a member; several may have the same key
+ *     | id : 31 | 1 | hash : 32 |    the group of a member; several may have the same key,
+ *                                  and stand in any order
  *
  * A sum of 0 has no record, so an object that keeps losing old members and gaining new ones does
  * not grow. Offsets count tokens from the object's first key on.

@@ -75,11 +75,12 @@ void
 type_json_seq_find(struct json_doc *d, uint32_t token, struct json_piece *piece)
 {
     struct type_json *j = (struct type_json *)d;
+    bool same = j->path.leaf && token - j->first < j->path.leaf->count;
     bool next = j->path.leaf && token == j->first + j->path.leaf->count;
     shm_region_rest(j->seq.region);
     if (next && shm_seq_next(&j->seq, &j->path))
         j->first = token;
-    else
+    else if (!same)
         j->first = token - shm_seq_at(&j->seq, token, &j->path);
     *piece = piece_of(leaf_of(&j->path), j->first);
 }
