@@ -5,10 +5,13 @@ check must find each index whole.
 
     tests/server/command/quick_json_index.py [CHANGES]
 """
+import contextlib
 import copy
 import json
 import os
 import random
+import re
+import struct
 import sys
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
@@ -170,9 +173,34 @@ def check_queue(server, c):
     server.check_region()
 
 
+def places_of(wanted, region):
+    """Where the file has these bytes. It is mostly holes."""
+    end = 0
+    with contextlib.suppress(OSError):  # there are no more data
+        while True:
+            start = region.seek(end, os.SEEK_DATA)
+            end = region.seek(start, os.SEEK_HOLE)
+            data = os.pread(region.fileno(), end - start, start)
+            yield from (start + found.start() for found in re.finditer(re.escape(wanted), data))
+
+
+def check_damage_is_found(server, c):
+    """The region's check is the judge of the other cases, so it must be able to fail."""
+    c.command("JSON.SET", "d", "$", text({"member %04d" % i: i for i in range(777)}))
+    head = struct.pack("<BIII", 0xD8, 2 * 777 + 1, 777, 1)  # json_token.h
+    with open(server.region, "r+b", buffering=0) as region:
+        for good, bad in (b"member 0500", b"Member 0500"), (head, head[:-1] + b"\1"):
+            places = list(places_of(good, region))
+            for new in bad, good:
+                for place in places:
+                    os.pwrite(region.fileno(), new, place)
+                assert ("index" in str(c.command("DEBUG", "CHECK-REGION"))) == (new is bad)
+
+
 def main():
     with harness.Kvstash(workers=1) as server, server.connect() as c:
-        for case in check_random_changes, check_from_entry_and_back, check_queue:
+        for case in check_damage_is_found, check_random_changes, check_from_entry_and_back, \
+                check_queue:
             harness.case(case, server, c)
 
 
