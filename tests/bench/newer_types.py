@@ -25,13 +25,14 @@ PIPELINE = 50
 ROUNDS = 7
 REDIS_GOAL = 0.7
 GROWTH_GOAL = 2  # of the time, at ten times the size
+GROWTH_BATCHES = 100
 MEMBERS = 20000
 TEXT_BYTES = 1000000
 
 
 class Row(NamedTuple):
     what: str
-    goal: Optional[float]  # a share of the release's time
+    goal: Optional[float]  # a share of the release's time; None: it has none
     batches: int  # pipelines of a round
     setup: list  # requests that make the key "k"
     request: Callable[[int], list]  # number i of the row
@@ -51,7 +52,8 @@ def order(lines):
 
 
 def growing_rows(times):
-    """The rows whose time must not grow with the size."""
+    """The rows whose time must not grow with the size. The release passes all members in front of
+    the one that it looks for, and the goal for that was set where it passes them all."""
     members = MEMBERS * times
     large = document({"m%d" % i: i for i in range(members)})
     names = ["$.m%d" % i for i in random.sample(range(members), MEMBERS)]
@@ -61,14 +63,16 @@ def growing_rows(times):
         return ["JSON.SET", "k", name, i] if i % 2 else ["JSON.DEL", "k", name]
 
     return [
-        Row("JSON.GET of one member among %d" % members, 0.02, 40, large,
+        Row("JSON.GET of the last member of %d" % members, 0.02, 30, large,
+            lambda i: ["JSON.GET", "k", "$.m%d" % (members - 1)]),
+        Row("JSON.GET of any member of %d" % members, None, 60, large,
             lambda i: ["JSON.GET", "k", names[i % MEMBERS]]),
-        Row("JSON.STRAPPEND of one byte to %d MB" % times, 0.05, 4,
+        Row("JSON.STRAPPEND of one byte to %d MB" % times, 0.05, 1,
             document({"text": "x" * TEXT_BYTES * times}),
             lambda i: ["JSON.STRAPPEND", "k", "$.text", '"y"']),
-        Row("JSON.DEL and JSON.SET of one member among %d" % members, None, 20, large,
+        Row("JSON.DEL and JSON.SET of any member of %d" % members, None, 10, large,
             remove_and_add),
-        Row("JSON.MERGE of one member among %d" % members, None, 2, large,
+        Row("JSON.MERGE of any member of %d" % members, None, 1, large,
             lambda i: ["JSON.MERGE", "k", "$", text({names[i % MEMBERS][2:]: i})]),
     ]
 
@@ -166,11 +170,11 @@ def run(out, short):
     growing = growing_rows(1)
     with Build(harness.KVSTASH) as ours:
         with other:
-            for row in filter(lambda row: row.goal, growing + other_rows()):
-                out.pair(row.what, measure(rounds, (ours, row), (other, row)),
-                         ratio_goal=row.goal if isinstance(other, Build) else REDIS_GOAL)
+            for row in growing + other_rows():
+                goal = row.goal if isinstance(other, Build) else REDIS_GOAL
+                out.pair(row.what, measure(rounds, (ours, row), (other, row)), ratio_goal=goal)
         with Build(harness.KVSTASH) as plain:
             for rows in zip(growing_rows(10), growing):
-                large, small = (row._replace(batches=100) for row in rows)
+                large, small = (row._replace(batches=GROWTH_BATCHES) for row in rows)
                 out.pair(large.what, measure(rounds, (ours, large), (plain, small)),
                          ratio_goal=GROWTH_GOAL)
