@@ -27,7 +27,8 @@
 #define LOOK_NS 90000000LL           /* a little less than the loop's own interval */
 #define SYNC_NS 900000000LL          /* from the begin of one sync to the next: with a look at the rings a second */
 #define LATE_NS 2000000000LL         /* writers are parked then (they look themselves) */
-#define HELD_MAX (64u << 20)         /* bytes kept until they are synced */
+#define HELD_MAX (64u << 20)         /* bytes kept until they are synced, */
+#define HELD_SHARE 4                 /* and at most a quarter of the memory beside the region */
 
 static void on_written(struct file_job *job);
 
@@ -66,10 +67,12 @@ static void
 trim(struct aof *a)
 {
     bool never = aof_policy(a) == AOF_FSYNC_NO;
+    uint64_t share = a->p->engine.control->private_limit / HELD_SHARE; /* beyond a container's limit the kernel kills */
+    uint64_t most = share < HELD_MAX ? share : HELD_MAX;
     while (a->first && a->first->state == AOF_GROUP_RELEASED) {
         struct log_group *g = a->first;
         bool synced = g->last <= a->durable;
-        if (!synced && !never && a->held_bytes <= HELD_MAX)
+        if (!synced && !never && a->held_bytes <= most)
             break;
         if (!synced) {
             a->let_go = g->last;

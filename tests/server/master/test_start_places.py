@@ -298,6 +298,21 @@ def little_memory():
                 assert server.command("SET", "a", "x" * 10000000) == "OK"
 
 
+def the_log_fits_a_small_limit():
+    """The persister keeps what is not synced yet. A full region leaves it little room for that."""
+    with limited("memory", limit_in_bytes=192 << 20) as is_limited:
+        if not is_limited:
+            return
+        with harness.Kvstash("--appendonly", "yes", workers=1, region_size=0) as server:
+            value, n = os.urandom(60000), 0
+            with server.connect() as c:
+                while c.command("SET", n, value) == "OK":
+                    n += 1
+                    if n % 100 == 0:
+                        assert int(server.info("memory")["mem_aof_buffer"]) < 32 << 20
+            assert n > 1000 and "killed by" not in server.read_log()
+
+
 def groups_of_version_2():
     """Their files are others, and a container sees its own group at the top."""
     with open("/proc/self/cgroup", encoding="ascii") as f:
@@ -324,6 +339,7 @@ def main():
         end_while_loading,
         workers_for_the_cores,
         little_memory,
+        the_log_fits_a_small_limit,
     ]
     if may_mount():
         parts += [
