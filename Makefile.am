@@ -15,7 +15,7 @@ docpagesdir = $(docdir)/docs
 dist_docpages_DATA = \
 	docs/backups.md docs/clients.md docs/cluster.md docs/compatibility.md docs/concepts.md \
 	docs/configuration.md docs/containers.md docs/databases.md \
-	docs/high-availability.md docs/json.md \
+	docs/group.md docs/high-availability.md docs/json.md \
 	docs/kubernetes.md docs/limits.md docs/logs.md docs/long-commands.md docs/maintenance.md \
 	docs/memory.md docs/migration.md docs/monitoring.md docs/newer-commands.md \
 	docs/performance.md docs/persistence.md docs/recovery.md docs/replication.md docs/rewind.md \

@@ -19,8 +19,10 @@ bool
 away_may(struct away *a, const struct control_sh *c, enum control_away why, int64_t patience_ms)
 {
     unsigned answer;
-    bool asks = patience_ms > 0 && config_value(&c->config.live, PARAM_CLUSTER_ENABLED) &&
+    bool is_node = config_value(&c->config.live, PARAM_CLUSTER_ENABLED) &&
         config_value(&c->config.live, PARAM_CLUSTER_AGENT);
+    bool resigns = why == CONTROL_AWAY_FOLLOWED && atomic_load(&c->members) != 0;
+    bool asks = patience_ms > 0 && (is_node || resigns || a->order);
     if (asks && !a->order) {
         a->order = order_give(c, ORDER_AWAY, why);
         a->until_ns = clock_ns() + patience_ms * 1000000;
@@ -29,7 +31,9 @@ away_may(struct away *a, const struct control_sh *c, enum control_away why, int6
     if (waits && clock_ns() < a->until_ns)
         return false;
     if (waits)
-        log_notice("this node waits no longer until its cluster can do without it");
+        log_notice("%s",
+            is_node ? "this node waits no longer until its cluster can do without it"
+                    : "this leader waits no longer for another member to take over");
     away_end(a, c);
     return true;
 }

@@ -48,13 +48,13 @@ patience_s(const struct control_sh *c, unsigned flags)
     return flags & CONTROL_END_NOW ? 0 : config_value(&c->config.live, PARAM_SHUTDOWN_TIMEOUT);
 }
 
-/* Half of the time is left for what follows. */
+/* A fifth of the time is left for the followers. */
 static bool
 may_leave(struct ending *e, const struct control_sh *c, unsigned flags)
 {
     bool followed = replica_count(replica_shared(c), REPLICA_IS_ONLINE, 0) > 0;
     return loading_is_partial(&c->loading) ||
-        away_may(&e->away, c, followed ? CONTROL_AWAY_FOLLOWED : CONTROL_AWAY_END, patience_s(c, flags) * 500);
+        away_may(&e->away, c, followed ? CONTROL_AWAY_FOLLOWED : CONTROL_AWAY_END, patience_s(c, flags) * 800);
 }
 
 /* True: there is nothing to wait for. */
@@ -67,7 +67,7 @@ begin(struct ending *e, const struct heritage *h, struct control_sh *c, unsigned
     if (!e->saves && !followed)
         return true;
     e->offset = UINT64_MAX;
-    e->until_ns = clock_ns() + timeout_s * 1000000000;
+    e->until_ns = e->began_ns + timeout_s * 1000000000;
     if (followed)
         atomic_store(&c->followed_until_ms, e->until_ns / 1000000);
     log_notice("%s before the end; writers are held back", e->saves ? "saving" : "waiting for followers");
@@ -156,6 +156,7 @@ ending_look(struct ending *e, const struct heritage *h, struct control_sh *c)
     if (e->step == ENDING_NOT) {
         e->saves = save_is_due(c, flags);
         e->step = ENDING_LEAVES;
+        e->began_ns = clock_ns();
     }
     if (e->saves && (flags & CONTROL_END_NOSAVE))
         return true; /* a second SHUTDOWN does not want to wait */

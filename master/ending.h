@@ -1,8 +1,8 @@
 /* ending.h - the way to the orderly end: whether the server may end yet, and whether it may end at all.
  *
- * SHUTDOWN and signals ask for the end (ORDER_SHUTDOWN). A cluster's master first hands over to a replica, if it has one, for at
- * most half of shutdown-timeout. If there are followers, or a last save is due, writers are held back
- * first. Then followers get everything that was ever acknowledged, for at most shutdown-timeout; then the persister saves it. If
+ * SHUTDOWN and signals ask for the end (ORDER_SHUTDOWN). A cluster's master, or the leader of a group that votes, first hands
+ * over to a replica. If there are followers, or a last save is due, writers are held back
+ * first. Then followers get everything that was ever acknowledged, until shutdown-timeout is over for both steps; then the persister saves it. If
  * that fails, the end is refused, as in Redis, and everybody goes on. The master's loop calls ending_look until the end has come; nothing here waits.
  *
  * Process: master. Locks: none.
@@ -22,6 +22,7 @@ enum ending_step { ENDING_NOT, ENDING_LEAVES, ENDING_HOLDS, ENDING_FOLLOWED, END
 struct ending {
     enum ending_step step;
     uint64_t number;  /* of the end in progress */
+    int64_t began_ns; /* when it began */
     struct away away; /* LEAVES */
     uint64_t epoch;   /* HOLDS: when it has passed, no writer is under way any more */
     bool saves;       /* a last save is due */

@@ -404,6 +404,29 @@ check_cluster(const struct settings *s, char *error)
     return true;
 }
 
+/* The server's own sentinel watches the servers that vote. */
+static bool
+check_group(const struct settings *s, char *error)
+{
+    static const enum param_id needs[] = {PARAM_LEADER_PORT, PARAM_SENTINEL_PORT, PARAM_SENTINEL_ENGINE, PARAM_SENTINEL_PROMETHEUS_LISTEN};
+    static const enum param_id ports[] = {PARAM_PORT, PARAM_TLS_PORT, PARAM_SENTINEL_PORT, PARAM_LEADER_PORT};
+    if (!settings_text(s, PARAM_GROUP)[0]) {
+        for (size_t i = 0; i < sizeof needs / sizeof needs[0]; i++)
+            if (settings_number(s, needs[i]))
+                return fail(error, "%s: %s is for the server's own sentinel: add `group NAME`, or leave it out", s->where[needs[i]], params[needs[i]].name);
+        return true;
+    }
+    if (!settings_text(s, PARAM_QUORUM_MEMBERS)[0])
+        return fail(error, "%s: group needs quorum-members, which name the group's servers, this one included", s->where[PARAM_GROUP]);
+    if (!settings_number(s, PARAM_PORT) && !settings_number(s, PARAM_TLS_REPLICATION))
+        return fail(error, "with port 0 the servers of a group reach each other over TLS alone: set tls-port and tls-replication yes");
+    for (size_t i = 0; i < sizeof ports / sizeof ports[0]; i++)
+        for (size_t k = 0; k < i; k++)
+            if (settings_number(s, ports[i]) && settings_number(s, ports[i]) == settings_number(s, ports[k]))
+                return fail(error, "%s and %s are both %ld: choose another for one of them", params[ports[k]].name, params[ports[i]].name, (long)settings_number(s, ports[i]));
+    return true;
+}
+
 bool
 settings_check(const struct settings *s, char error[SETTINGS_ERROR_MAX])
 {
@@ -422,5 +445,5 @@ settings_check(const struct settings *s, char error[SETTINGS_ERROR_MAX])
         return fail(error, "port and tls-port are both %ld: choose another for one of them", (long)settings_number(s, PARAM_PORT));
     if (listens && settings_text(s, PARAM_BIND)[0] == '\0' && settings_text(s, PARAM_UNIXSOCKET)[0] == '\0')
         return fail(error, "bind names no address and there is no unixsocket: nobody could connect; set one of them");
-    return check_cluster(s, error) && has_all_that_is_vital(s, error);
+    return check_cluster(s, error) && check_group(s, error) && has_all_that_is_vital(s, error);
 }

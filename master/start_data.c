@@ -167,6 +167,14 @@ name_log(struct start_data *d, struct boot_facts *facts, const struct survey_nam
 static bool
 choose_backup(struct start_data *d, struct boot_facts *facts, const struct survey_names *names)
 {
+    bool is_member = settings_text(d->settings, PARAM_QUORUM_MEMBERS)[0];
+    if (is_member && !d->restore_until && access(d->restore_from, F_OK) != 0 && errno == ENOENT) {
+        log_warning("--restore-from has no effect: there is no %s here. This member gets the "
+                    "backup's data from the one that has restored it",
+            d->restore_from);
+        d->restore_from = NULL; /* all members may have the same arguments */
+        return true;
+    }
     struct restored done = restored_read(names->dir);
     if (!has_outlived(&d->choice, &done))
         done = (struct restored){0};

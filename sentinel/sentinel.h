@@ -65,6 +65,7 @@ struct member {
     struct endpoint at;
     char name[ENDPOINT_TEXT];
     char former[ENDPOINT_TEXT]; /* its previous address, which only a cluster knows; "": none */
+    struct endpoint alias; /* a second address of the same process (group_merge); port 0: none */
 
     /* ---- connections ---- */
     struct peer *commands, *hello; /* for questions; for what sentinels tell each other */
@@ -288,6 +289,8 @@ struct settings {
     char *engine;        /* URLs of one that exists */
     char *engine_prefix; /* of its keys */
     int64_t engine_port;
+    int64_t leader_port;      /* forwarded to the leader of the first group; 0: none */
+    bool is_member;           /* a server with `group` has started it, and writes its file */
     int64_t engine_member_ms; /* who is away for so long gives its place in the engine to another */
 };
 
@@ -298,6 +301,7 @@ struct agree;
 struct engine;
 struct members;
 struct pages;
+struct leader_port;
 struct tls;
 struct node;
 struct store_item;
@@ -338,6 +342,7 @@ struct sentinel {
     struct engine *engine;
     struct members *members;
     struct pages *pages;
+    struct leader_port *leader_port; /* NULL: there is none */
     struct tls *tls;
     struct node *node; /* of a cluster; NULL: it is a sentinel as any other, without hooks */
     const struct node_hooks *hooks;
@@ -345,6 +350,7 @@ struct sentinel {
     char **told;    /* the addresses that this process has told others as its own */
     unsigned fails; /* SENTINEL SIMULATE-FAILURE */
     bool running;   /* the file has been read */
+    bool was_ready; /* it has told its server so (ready.h) */
     bool hurries;   /* the next turn comes at once */
 };
 

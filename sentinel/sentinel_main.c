@@ -40,7 +40,9 @@
 #include "sentinel/node/node_process.h"
 #include "sentinel/groups/outlook.h"
 #include "sentinel/groups/owner.h"
+#include "sentinel/front/leader_port.h"
 #include "sentinel/front/pages.h"
+#include "sentinel/front/ready.h"
 #include "sentinel/front/read.h"
 #include "sentinel/front/save.h"
 #include "sentinel/groups/scripts.h"
@@ -59,6 +61,7 @@ static const char usage[] =
     "usage: kvstash-sentinel FILE [--DIRECTIVE VALUE ...]\n"
     "       kvstash-sentinel -t FILE     looks whether the file has a mistake\n"
     "       kvstash-sentinel --node FILE     is for a cluster: a server starts it\n"
+    "       kvstash-sentinel --member FILE   is for a server with `group`, which starts it\n"
     "       kvstash-sentinel -v | -h\n"
     "FILE is a redis-sentinel's configuration, with a line such as:\n"
     "    sentinel monitor mymaster 10.0.0.1 6379 2\n"
@@ -121,6 +124,10 @@ configure(struct sentinel *s, const char *file, char *const *argv)
     }
     if (s->settings.dir)
         need_replace(&s->settings.dir, path);
+    if (s->settings.is_member)
+        save_read_id(s->id);
+    if (s->settings.leader_port && group_count(s) != 1)
+        refuse("leader-port leads to the leader of one group: write one line `sentinel monitor`");
     if (s->settings.aclfile && users_load(s, s->settings.aclfile, why, sizeof why))
         refuse(why);
     if (!tls_open(s, why, sizeof why) || (s->node && !node_begin(s, why, sizeof why)))
@@ -162,11 +169,13 @@ turn(struct sentinel *s)
     lease_turn(s);
     unwatch_turn(s);
     change_turn(s);
+    leader_port_turn(s);
     outlook_turn(s);
     clients_turn(s);
     members_turn(s);
     scripts_turn(s);
     tls_turn(s);
+    ready_turn(s);
 }
 
 static void
@@ -245,7 +254,8 @@ make_room(struct sentinel *s)
 {
     struct rlimit l;
     rlim_t own = OWN_FILES + SERVER_FILES * group_count(s);
-    rlim_t wanted = (rlim_t)s->settings.max_clients + own;
+    rlim_t each = s->settings.leader_port ? 3 : 1; /* a forwarded connection needs two more */
+    rlim_t wanted = each * (rlim_t)s->settings.max_clients + own;
     if (getrlimit(RLIMIT_NOFILE, &l) != 0 || l.rlim_cur >= wanted)
         return;
     struct rlimit more = {
@@ -256,8 +266,8 @@ make_room(struct sentinel *s)
     setrlimit(RLIMIT_NOFILE, &l);
     if (l.rlim_max >= wanted)
         return;
-    s->settings.max_clients = l.rlim_max > 2 * own ? (int64_t)(l.rlim_max - own)
-                                                   : (int64_t)(l.rlim_max / 2);
+    rlim_t left = l.rlim_max > 2 * own ? l.rlim_max - own : l.rlim_max / 2;
+    s->settings.max_clients = (int64_t)(left / each);
     log_warning("maxclients is %d: this process may have %lu descriptors only (ulimit -Hn)",
         (int)s->settings.max_clients, (unsigned long)l.rlim_max);
 }
@@ -273,7 +283,7 @@ announce(struct sentinel *s)
     save_file(s);
     log_warning("Sentinel ID is %s", s->id);
     for (struct group *g = s->groups; g; g = g->next) {
-        g->insists = INSIST_FILE;
+        g->insists = s->settings.is_member ? INSIST_NOT : INSIST_FILE;
         event_member_text(LOG_LEVEL_WARNING, "+monitor", g->leader, " quorum %d", (int)g->quorum);
     }
 }
@@ -300,7 +310,8 @@ serve(struct sentinel *s)
     signal(SIGPIPE, SIG_IGN);
     signal(SIGHUP, SIG_IGN);                                   /* until all is there */
     s->loop = ev_default_loop(EVBACKEND_EPOLL | EVFLAG_NOENV); /* the one that knows of children */
-    if (!s->loop || !clients_open(s, why, sizeof why) || !pages_open(s, why, sizeof why))
+    if (!s->loop || !clients_open(s, why, sizeof why) || !pages_open(s, why, sizeof why) ||
+        !leader_port_open(s, why, sizeof why))
         refuse(s->loop ? why : "the system has no epoll");
     const char *pidfile = s->settings.pidfile ? s->settings.pidfile
         : s->settings.daemonize               ? "/var/run/redis-sentinel.pid"
@@ -318,6 +329,7 @@ serve(struct sentinel *s)
     run(s);
     supervise_ending();
     save_file(s);
+    leader_port_close(s);
     pages_close(s);
     node_close(s);
     agree_close(s);
@@ -332,7 +344,8 @@ main(int argc, char **argv)
 {
     bool tests = argc > 1 && strcmp(argv[1], "-t") == 0;
     bool node = argc > 1 && strcmp(argv[1], "--node") == 0;
-    int first = 1 + (tests || node);
+    bool member = argc > 1 && strcmp(argv[1], "--member") == 0;
+    int first = 1 + (tests || node || member);
     if (argc > 1 && (strcmp(argv[1], "-v") == 0 || strcmp(argv[1], "--version") == 0)) {
         printf("kvstash-sentinel " KVSTASH_VERSION "\n");
         return 0;
@@ -345,6 +358,7 @@ main(int argc, char **argv)
     static struct sentinel state; /* lives as long as the process */
     struct sentinel *s = &state;
     set_defaults(s);
+    s->settings.is_member = member;
     users_open(s);
     if (node)
         node_open(s);

@@ -24,7 +24,9 @@ candidacy_rest(struct candidacy *c, const struct candidacy_now *now, enum candid
 {
     begin_step(c, CANDIDACY_RESTS, now->ms);
     c->why = why;
-    c->again_ms = now->ms + AGAIN_MS + now->chance_ms;
+    /* the candidate that it has just voted for may have no majority without this follower */
+    bool expects = now->looks && now->ms - now->held_ms < PATIENCE_MS;
+    c->again_ms = now->ms + (expects ? LATER_MS : AGAIN_MS + now->chance_ms);
     return CANDIDACY_REST;
 }
 
@@ -59,22 +61,38 @@ is_settled(struct candidacy *c, const struct candidacy_now *now)
 static bool
 finds_leader(struct candidacy *c, const struct candidacy_now *now)
 {
-    bool known = now->expected || (c->leads == now->promised && !now->looks);
+    bool known = now->expected || c->leads == now->promised;
     if (c->leads != c->found)
         c->found_ms = now->ms;
     c->found = c->leads;
     return c->leads != 0 && (known || now->ms - c->found_ms >= FOLLOW_MS) && RULE(FIND);
 }
 
+/* A follower that is cut off stays one, and goes on answering reads. */
+static bool
+is_last_resort(const struct candidacy *c, const struct candidacy_now *now)
+{
+    xassert(now->looks || !now->overdue);
+    return now->overdue && !c->alive && c->self >= 0 && could_win(c) && RULE(LAST_RESORT);
+}
+
 static enum candidacy_act
 hear_all(struct candidacy *c, const struct candidacy_now *now)
 {
+    if (c->outdated && RULE(NEWEST_LIST)) {
+        candidacy_rest(c, now, CANDIDACY_NO_REASON);
+        c->again_ms = now->ms;
+        return CANDIDACY_REST;
+    }
     c->election.now_ms = now->ms;
     c->result = election_decide(&c->election, &c->elected);
     if (!is_settled(c, now))
         return CANDIDACY_WAIT;
-    if (c->step == CANDIDACY_ASKS && !now->insists && finds_leader(c, now))
+    bool insists = now->insists && c->self >= 0; /* no order helps a server that is no member */
+    if (c->step == CANDIDACY_ASKS && !insists && finds_leader(c, now))
         return CANDIDACY_FOLLOW;
+    if (c->step == CANDIDACY_ASKS && is_last_resort(c, now))
+        return CANDIDACY_LEAVE;
     if (c->step == CANDIDACY_ASKS && now->looks)
         return candidacy_rest(c, now, c->leads ? CANDIDACY_NO_REASON : CANDIDACY_LEADERLESS);
     if (c->self < 0)

@@ -8,6 +8,7 @@
  *                leader has certainly stopped
  *     COPIES     it copies what the member with the newest data has, and this server lacks
  *
+ * If a voter has a newer list of members, the attempt begins anew with that one (membership.h).
  * An attempt that fails begins anew with a higher token. If two members were ordered to lead, the one that
  * holds for the other goes on as if it had no order: else they would overtake each other for ever.
  *
@@ -39,6 +40,7 @@ struct candidacy {
     struct election election;
     unsigned open;  /* members whose answer may come yet */
     unsigned alive; /* members other than this one that lead, or whose leader lives */
+    bool outdated;  /* the newest list that a voter has is not the one that was asked */
     int self;       /* which member this server is; -1: it has not heard itself */
     int leader;     /* the member other than this one that leads under the highest token */
     uint64_t leads; /* that token; 0: none has said that it leads */
@@ -56,6 +58,7 @@ struct candidacy_now {
     bool insists;       /* it has an order to lead, and has not yielded since */
     bool copies;        /* data come from elected.winner */
     bool looks;         /* its leader is silent: it asks who leads, and does not stand itself */
+    bool overdue;       /* it looks, and sentinels should have replaced that leader long ago */
     bool expected;      /* the one that leads is the leader that the configuration names */
     unsigned chance_ms; /* random, below CANDIDACY_CHANCE_MS */
 };
@@ -69,6 +72,7 @@ enum candidacy_act {
     CANDIDACY_COPY, /* copy from elected.winner, and then lead */
     CANDIDACY_LEAD,
     CANDIDACY_FOLLOW, /* follow `leader`: nobody else may tell this server to */
+    CANDIDACY_LEAVE,  /* follow nobody any more, and stand for election as after a start */
 };
 enum candidacy_act candidacy_turn(struct candidacy *c, const struct candidacy_now *now);
 void candidacy_stand(struct candidacy *c, uint64_t token, int64_t now_ms);

@@ -143,32 +143,29 @@ those_with(const struct election *e, unsigned set, enum election_memory worst)
     return found;
 }
 
-/* The list of the last leader is in force until the next one leads. So many members must hold that
- * the others, of either list, are no majority of that one. One list is taken to contain the other.
- * If they differ by one member at most, a majority of the candidate's own list is enough. */
 static unsigned
-needed_in_force(const struct election *e, unsigned filled)
+those_that_hold(const struct election *e)
 {
-    unsigned own = count(e->members), last = filled ? e->answer[newest(e, filled)].in_force : 0;
-    if (last == 0 || !RULE(LIST_IN_FORCE))
-        return 0;
-    unsigned needed = larger(own, last) - last / 2;
-    return needed < own ? needed : own;
+    unsigned all = 0, sure = 0;
+    for (unsigned i = 0; i < ELECTION_MEMBERS; i++) {
+        if (!(e->members >> i & 1) || !e->answer[i].holds)
+            continue;
+        all |= 1u << i;
+        sure |= e->answer[i].needs_all ? 0 : 1u << i;
+    }
+    return all == e->members ? all : sure;
 }
 
 static enum election_result
 decide(const struct election *e, struct elected *r)
 {
-    for (unsigned i = 0; i < ELECTION_MEMBERS; i++)
-        if ((e->members >> i & 1) && e->answer[i].holds)
-            r->here |= 1u << i;
+    r->here = those_that_hold(e);
     unsigned whole = those_with(e, r->here, ELECTION_WHOLE);
     unsigned filled = those_with(e, r->here, ELECTION_LACKS), from = whole;
-    unsigned in_force = needed_in_force(e, filled);
-    r->needed = larger(e->holds_needed, in_force);
+    r->needed = e->holds_needed;
     if (count(r->here) < r->needed && RULE(MAJORITY))
         return ELECTION_NEEDS_MEMBERS;
-    bool has_all = (count(whole) >= larger(e->whole_needed, in_force) || (whole && !RULE(WHOLE))) &&
+    bool has_all = (count(whole) >= e->whole_needed || (whole && !RULE(WHOLE))) &&
         (whole & e->candidates); /* else one leads that may lack what those have */
     if (!has_all && r->here != e->members) {
         if (!filled && RULE(EMPTY_LAST))
@@ -291,18 +288,6 @@ election_explain(const struct election *e, const struct elected *r, enum electio
 }
 
 /* ---- tokens ---------------------------------------------------------------------------------- */
-
-bool
-election_counts(uint64_t own_list, uint64_t its_list)
-{
-    return own_list == its_list || !RULE(SAME_LIST);
-}
-
-bool
-election_names_leader(uint64_t own_list, uint64_t its_list, bool nested)
-{
-    return election_counts(own_list, its_list) || (nested && RULE(OTHER_LIST));
-}
 
 bool
 election_may_hold(uint64_t promised, uint64_t token)

@@ -32,11 +32,11 @@ enum election_memory {
 struct election_answer {
     bool holds; /* it acknowledges nothing more to a leader with a lower token */
     enum election_memory memory;
-    uint64_t data;     /* token of the leader whose data it has; 0: no leader's */
-    uint64_t offset;   /* in that leader's stream; 0: not known */
-    uint64_t led;      /* the last token under which it led; it leads no more */
-    unsigned rank;     /* of two with data of the same leader the one with the lower rank leads */
-    unsigned in_force; /* how many members its last leader had on its list; 0: not known */
+    uint64_t data;   /* token of the leader whose data it has; 0: no leader's */
+    uint64_t offset; /* in that leader's stream; 0: not known */
+    uint64_t led;    /* the last token under which it led; it leads no more */
+    unsigned rank;   /* of two with data of the same leader the one with the lower rank leads */
+    bool needs_all;  /* its vote counts only if all members hold (MEMBERSHIP_VOTE_IF_ALL) */
     /* It has acknowledged something to the leader with this token, which may answer clients until then.
      * The caller's clock. */
     uint64_t bound_to;
@@ -92,12 +92,6 @@ const char *election_explain(const struct election *e, const struct elected *r,
     enum election_result result, const char *const name[ELECTION_MEMBERS],
     char text[ELECTION_TEXT]);
 
-/* Does a member's vote count? Each number stands for the list of members that one of them has; lists differ while
- * somebody changes them. */
-bool election_counts(uint64_t own_list, uint64_t its_list);
-/* Does a member learn from this answer who leads? nested: one list is the other one with more
- * members, as while servers are restarted in turn with a new list. */
-bool election_names_leader(uint64_t own_list, uint64_t its_list, bool nested);
 /* May a member that holds for a token promise this one to a candidate? */
 bool election_may_hold(uint64_t promised, uint64_t token);
 /* The token of the next candidate. highest: of all that it has seen. forgets: a member has lost its

@@ -15,7 +15,8 @@ RULE_ROW(CONFIRMED, VOTERS, "only members that have acknowledged the stream prol
 RULE_ROW(
     OWN_VOTE, VOTERS, "a leader that was taken out of the list of members does not count itself")
 RULE_ROW(HOLD_HIGHER, VOTERS, "a member holds only for a higher token than all before it")
-RULE_ROW(SAME_LIST, VOTERS, "only votes of members with the same list of members count")
+RULE_ROW(
+    SAME_LIST, VOTERS, "a server without a list in force votes only for the list that it wishes")
 RULE_ROW(FOLLOW_HIGHER, VOTERS, "a member follows no leader with a lower token than it holds for")
 RULE_ROW(
     NEW_TOKEN, VOTERS, "a server that has lost its promises draws its token from the time of day")
@@ -24,8 +25,11 @@ RULE_ROW(TAKEN_IN, VOTERS,
 RULE_ROW(
     BROKEN_COPY, VOTERS, "a member whose copy has broken off does not say that its leader lives")
 RULE_ROW(FIND, VOTERS, "a member that nobody has told whom to follow follows the one that leads")
-RULE_ROW(LIST_IN_FORCE, VOTERS, "the members that hold leave no majority of the last leader's list")
-RULE_ROW(OTHER_LIST, VOTERS, "a member follows a leader whose list is shorter or longer")
+RULE_ROW(NEWEST_LIST, VOTERS, "a candidate stands with the newest list that a voter has")
+RULE_ROW(ONE_BY_ONE, VOTERS, "the leader adds or removes one member at a time")
+RULE_ROW(CAUGHT_UP, VOTERS, "the list changes only when its servers have stored it and caught up")
+RULE_ROW(NEWEST_WISH, VOTERS, "the leader follows the newest quorum-members of any member")
+RULE_ROW(LAST_RESORT, VOTERS, "members elect by themselves when sentinels replace no dead leader")
 RULE_ROW(PRIORITY, SENTINELS, "a follower with replica-priority 0 never leads")
 RULE_ROW(KNOWN, SENTINELS, "a follower leads only if the leader knows of it")
 RULE_ROW(
@@ -47,6 +51,9 @@ RULE_ROW(LEFT_OUT, SENTINELS,
     "a server that has lost its data is not asked to lead while another one may have them")
 RULE_ROW(MOVED, SENTINELS, "the last leader may lead again from another address")
 RULE_ROW(ONE_ENTRY, SENTINELS, "a server that is known by name and by address is listed once")
+RULE_ROW(ONE_RUN_ID, SENTINELS, "a voting server that answers at two addresses is listed once")
+RULE_ROW(TOLD_NAMES, SENTINELS, "sentinels tell each other the names of servers, not addresses")
+RULE_ROW(ELECTED, SENTINELS, "sentinels accept the leader that voting servers have elected")
 RULE_ROW(OWN_ADDRESS, SENTINELS, "a node looks up its address before it enters the cluster map")
 RULE_ROW(OLD_FILES, SENTINELS, "a replica that ended in order waits for a master that is away")
 RULE_ROW(MASTER_FILES, SENTINELS, "a restarted replica yields to a master that may have more")

@@ -1,11 +1,12 @@
-/* agent_main.c - the agent's process makes the server a node of a cluster.
+/* agent_main.c - the agent's process runs the server's own sentinel, in a cluster or a `group`.
  *
- * What nodes say to each other, and to the engine that decides, is the matter of a program of its own,
- * kvstash-sentinel --node: it speaks TLS, HTTP and JSON, and sees none of the region. This process gives
- * it its configuration, starts it anew when that changes, and passes its log on.
+ * What sentinels say to each other, and to the engine that decides, is the matter of a program of
+ * its own, kvstash-sentinel --node or --member: it speaks TLS, HTTP and JSON, and sees none of the
+ * region. This process gives it its configuration, starts it anew when that changes, and passes its
+ * log on.
  *
- * Process: agent, one, with cluster-enabled. Locks: CONFIG, to read texts. Crash: the program dies with
- * this process; the successor starts another one, and the server keeps its map meanwhile.
+ * Process: agent, one, with cluster-enabled or group. Locks: CONFIG, to read texts. Crash: the
+ * program dies with this process; the successor starts another one, and the server keeps its map.
  */
 #include <errno.h>
 #include <poll.h>
@@ -20,6 +21,7 @@
 #include "lib/base/log.h"
 #include "replication/cluster/cluster_tasks.h"
 #include "replication/replica/replica.h"
+#include "replication/replica/votes.h"
 #include "runtime/server/config.h"
 #include "runtime/server/control.h"
 #include "runtime/server/engine.h"
@@ -52,7 +54,8 @@ name_program(struct agent *a)
     snprintf(a->program.path, sizeof a->program.path, "%.*s" PROGRAM,
         slash ? (int)(slash - own + 1) : 0, own);
     a->program.argv[0] = PROGRAM;
-    a->program.argv[1] = "--node";
+    a->program.argv[1] = a->engine.cluster ? "--node" : "--member";
+    a->program.label = a->engine.cluster ? "cluster" : "sentinel";
     a->program.argv[2] = a->file;
     a->program.argv[3] = NULL;
 }
@@ -68,17 +71,20 @@ static void
 look_at_parameters(struct agent *a)
 {
     uint64_t generation = atomic_load(&a->engine.control->config.generation) + 1;
+    const struct control_sh *c = a->engine.control;
     bool copies = node_file_copies(&a->engine);
+    /* the last server of a group goes on without quorum-members: its sentinel stays as it is */
+    bool is_last = !a->engine.cluster && !config_value(&c->config.live, PARAM_QUORUM_MEMBERS);
     size_t fixed;
-    if (!config_yes(&a->engine, PARAM_CLUSTER_AGENT) ||
+    if (!votes_runs_sentinel(c) || is_last ||
         (a->config_seen == generation && a->copies == copies) ||
         (a->failed_ms && clock_ms() - a->failed_ms < AGAIN_MS) ||
         !node_file_make(&a->engine, &a->next, &fixed))
         return;
     bool same = is_same(&a->next, buf_pending(&a->next), &a->text, buf_pending(&a->text));
     if (!same && !node_file_write(&a->engine, &a->next, a->file, sizeof a->file)) {
-        log_warning("cannot write %s: %s; the server is no node of a cluster without it", a->file,
-            strerror(errno));
+        log_warning(
+            "cannot write %s: %s; the server has no sentinel without it", a->file, strerror(errno));
         a->failed_ms = clock_ms();
         return;
     }
@@ -114,7 +120,7 @@ look_at_order(struct agent *a)
 {
     struct engine *e = &a->engine;
     struct order_sh *order = order_of(e->control, ORDER_AWAY);
-    if (!order_is_open(order))
+    if (!e->cluster || !order_is_open(order)) /* in a group the replicator answers */
         return;
     struct order_last last = order_last(order);
     if (a->away != last.number || !a->task)
@@ -144,6 +150,8 @@ turn(struct agent *a, const struct heritage *h)
     if (wait[1].revents & POLLHUP)
         usleep(TURN_MS); /* it has just ended */
     program_hear(&a->program);
+    if (a->program.was_ready)
+        atomic_store(&votes_shared(a->engine.control)->sentinel_waits, 0);
     process_turned(slot);
 }
 
@@ -158,7 +166,7 @@ agent_main(const struct heritage *h, unsigned slot)
     program_init(&a.program);
     a.program.wake = h->wake[slot];
     if (!engine_open(&a.engine, h->region, slot)) {
-        log_warning("the cluster's agent has no memory: trying again");
+        log_warning("the agent has no memory: trying again");
         _exit(1);
     }
     config_settle(&a.engine);

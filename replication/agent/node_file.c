@@ -13,11 +13,14 @@
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
 #include "replication/replica/replica.h"
+#include "replication/replica/votes.h"
 #include "runtime/server/config.h"
 #include "runtime/server/control.h"
 
-#define FILE_NAME "kvstash-node.conf"
-#define BUS_BEHIND 10000 /* the agent's port, unless cluster-port names one */
+#define NODE_FILE "kvstash-node.conf"
+#define MEMBER_FILE "kvstash-sentinel.conf"
+#define SENTINEL_BEHIND 20000 /* 6379 and 26379, unless sentinel-port names one */
+#define BUS_BEHIND 10000      /* the agent's port, unless cluster-port names one */
 #define PORT_MAX 65535
 
 struct facts {
@@ -63,13 +66,19 @@ own_address(struct facts *f, char ip[PARAM_TEXT_MAX])
 }
 
 static void
-put_addresses(struct facts *f)
+put_bind(struct facts *f)
 {
-    char bind[PARAM_TEXT_MAX], ip[PARAM_TEXT_MAX];
+    char bind[PARAM_TEXT_MAX];
     config_read_text(f->e, PARAM_BIND, bind);
     if (bind[0])
         buf_printf(f->to, "bind %s\n", bind);
     put_text(f, "bind-source-addr", PARAM_BIND_SOURCE_ADDR);
+}
+
+static void
+put_server(struct facts *f)
+{
+    char ip[PARAM_TEXT_MAX];
     own_address(f, ip);
     /* as others reach it: kvstash-cli brings slots from one server to another in one way */
     bool tls = f->tls_port && (!f->port || config_yes(f->e, PARAM_TLS_REPLICATION));
@@ -171,6 +180,95 @@ put_facts(struct facts *f)
     buf_append_str(f->to, "\n");
 }
 
+/* ---- a cluster's node ------------------------------------------------------------------------ */
+
+/* So far above the server's port, or below it if there is no room. */
+static long
+port_beside(const struct facts *f, long distance)
+{
+    long clients = f->port ? f->port : f->tls_port;
+    return clients + distance <= PORT_MAX ? clients + distance : clients - distance;
+}
+
+static void
+put_node(struct facts *f)
+{
+    f->bus = config_number(f->e, PARAM_CLUSTER_PORT) ?: port_beside(f, BUS_BEHIND);
+    buf_printf(f->to, "%s %ld\n", config_yes(f->e, PARAM_TLS_CLUSTER) ? "port 0\ntls-port" : "port",
+        f->bus);
+    put_server(f);
+    put_announced(f);
+    put_text(f, "node map", PARAM_CLUSTER_CONFIG_FILE);
+}
+
+/* ---- a group's member ------------------------------------------------------------------------ */
+
+/* "sentinel WHAT GROUP", then the value if there is one. */
+static void
+put_option(struct facts *f, const char *what, const char *group, const char *value)
+{
+    if (!value[0])
+        return;
+    buf_printf(f->to, "sentinel %s%s%s", what, group[0] ? " " : "", group);
+    put_word(f, value);
+    buf_append_str(f->to, "\n");
+}
+
+/* The first member stands in for the leader until the servers have told the sentinel who leads. */
+static void
+put_members(struct facts *f, const char *group)
+{
+    struct replica_role member[VOTES_MEMBERS];
+    char text[PARAM_TEXT_MAX];
+    bool has_names = false;
+    config_read_text(f->e, PARAM_QUORUM_MEMBERS, text);
+    unsigned n = votes_split(text, member);
+    for (unsigned i = 0; i < n; i++) {
+        buf_printf(f->to, "sentinel %s %s", i == 0 ? "monitor" : "known-replica", group);
+        put_word(f, member[i].host);
+        buf_printf(f->to, " %u", member[i].port);
+        if (i == 0)
+            buf_printf(f->to, " %u", n / 2 + 1);
+        buf_append_str(f->to, "\n");
+        has_names |= !address_is_ip(member[i].host);
+    }
+    buf_printf(f->to, "sentinel resolve-hostnames yes\nsentinel announce-hostnames %s\n",
+        has_names ? "yes" : "no");
+    buf_printf(f->to, "sentinel down-after-milliseconds %s %ld\nsentinel parallel-syncs %s %u\n",
+        group, (long)config_number(f->e, PARAM_SENTINEL_DOWN_AFTER), group, VOTES_MEMBERS);
+}
+
+/* The sentinel logs in as a replica does. Its clients need the server's password, or that of
+ * masteruser if the server has ACL users instead. */
+static void
+put_passwords(struct facts *f, const char *group)
+{
+    char user[PARAM_TEXT_MAX], password[PARAM_TEXT_MAX], required[PARAM_TEXT_MAX];
+    config_read_login(f->e, user, password);
+    config_read_text(f->e, PARAM_REQUIREPASS, required);
+    put_option(f, "auth-user", group, user);
+    put_option(f, "auth-pass", group, password);
+    put_text(f, "requirepass", required[0] ? PARAM_REQUIREPASS : PARAM_MASTERAUTH);
+    buf_printf(f->to, "protected-mode %s\n", config_yes(f->e, PARAM_PROTECTED_MODE) ? "yes" : "no");
+}
+
+static void
+put_member(struct facts *f)
+{
+    char group[PARAM_TEXT_MAX], own[PARAM_TEXT_MAX];
+    config_read_text(f->e, PARAM_GROUP, group);
+    config_read_text(f->e, PARAM_REPLICA_ANNOUNCE_IP, own);
+    buf_printf(f->to, "%s %ld\nleader-port %ld\n",
+        config_yes(f->e, PARAM_TLS_REPLICATION) ? "port 0\ntls-port" : "port",
+        (long)config_number(f->e, PARAM_SENTINEL_PORT) ?: port_beside(f, SENTINEL_BEHIND),
+        (long)config_number(f->e, PARAM_LEADER_PORT));
+    put_option(f, "announce-ip", "", own);
+    put_members(f, group);
+    put_passwords(f, group);
+    put_text(f, "engine", PARAM_SENTINEL_ENGINE);
+    put_text(f, "prometheus-listen", PARAM_SENTINEL_PROMETHEUS_LISTEN);
+}
+
 /* ---- the file -------------------------------------------------------------------------------- */
 
 bool
@@ -180,22 +278,20 @@ node_file_make(struct engine *e, struct buf *text, size_t *fixed)
     struct facts f = {.e = e,
         .to = text,
         .port = (long)config_number(e, PARAM_PORT),
-        .tls_port = (long)config_number(e, PARAM_TLS_PORT),
-        .bus = (long)config_number(e, PARAM_CLUSTER_PORT)};
-    long clients = f.port ? f.port : f.tls_port;
-    if (!f.bus)
-        f.bus = clients + BUS_BEHIND <= PORT_MAX ? clients + BUS_BEHIND : clients - BUS_BEHIND;
+        .tls_port = (long)config_number(e, PARAM_TLS_PORT)};
     buf_clear(text, SIZE_MAX);
-    buf_printf(text, "# made by the server of its own parameters, at each start\n%s %ld\n",
-        config_yes(e, PARAM_TLS_CLUSTER) ? "port 0\ntls-port" : "port", f.bus);
+    buf_append_str(text, "# made by the server of its own parameters, at each start\n");
+    if (e->cluster)
+        put_node(&f);
+    else
+        put_member(&f);
     put_text(&f, "dir", PARAM_DIR);
     buf_printf(text, "loglevel %s\n", levels[config_number(e, PARAM_LOGLEVEL) % 4]);
-    put_addresses(&f);
-    put_announced(&f);
+    put_bind(&f);
     put_tls(&f);
-    put_text(&f, "node map", PARAM_CLUSTER_CONFIG_FILE);
     *fixed = buf_pending(text);
-    put_facts(&f);
+    if (e->cluster)
+        put_facts(&f);
     return !buf_failed(text);
 }
 
@@ -204,7 +300,7 @@ node_file_write(struct engine *e, const struct buf *text, char *path, size_t siz
 {
     char dir[PARAM_TEXT_MAX], aside[PATH_MAX];
     config_read_text(e, PARAM_DIR, dir);
-    snprintf(path, size, "%s/" FILE_NAME, dir);
+    snprintf(path, size, "%s/%s", dir, e->cluster ? NODE_FILE : MEMBER_FILE);
     snprintf(aside, sizeof aside, "%s.new", path);
     int fd = open(aside, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     if (fd < 0)

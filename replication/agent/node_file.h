@@ -1,4 +1,5 @@
-/* node_file.h - the configuration of `kvstash-sentinel --node`, made of the server's parameters.
+/* node_file.h - the configuration of `kvstash-sentinel --node` or `--member`, made of the server's
+ * parameters.
  *
  * It stands in the data directory, and only this user can read it, since it has passwords.
  *

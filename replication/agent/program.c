@@ -32,17 +32,19 @@ program_init(struct program *p)
 
 /* "123:M 21 Dec 2026 19:57:39.261 * text": the level is passed on, and the time is this record's. */
 static void
-pass_on(const char *line)
+pass_on(struct program *p, const char *line)
 {
     static const char marks[] = ".-*#";
     char mark;
     int text = 0;
-    if (sscanf(line, "%*d:%*c %*d %*s %*d %*s %c %n", &mark, &text) != 1 || !text)
+    if (strcmp(line, PROGRAM_READY) == 0)
+        p->was_ready = true;
+    else if (sscanf(line, "%*d:%*c %*d %*s %*d %*s %c %n", &mark, &text) != 1 || !text)
         log_notice("%s", line);
     else
         log_line(
             strchr(marks, mark) ? (enum log_level)(strchr(marks, mark) - marks) : LOG_LEVEL_NOTICE,
-            "cluster: %s", line + text);
+            "%s: %s", p->label, line + text);
 }
 
 void
@@ -54,14 +56,14 @@ program_hear(struct program *p)
         p->line[p->len += (size_t)n] = '\0';
         while ((end = strchr(line, '\n'))) {
             *end = '\0';
-            pass_on(line);
+            pass_on(p, line);
             line = end + 1;
         }
         p->len = strlen(line);
         memmove(p->line, line, p->len + 1);
         if (p->len < sizeof p->line - 1)
             continue;
-        pass_on(p->line); /* it is too long: in pieces */
+        pass_on(p, p->line); /* it is too long: in pieces */
         p->len = 0;
     }
 }
@@ -132,7 +134,7 @@ complain(const struct program *p, int status)
     if (WIFEXITED(status) && WEXITSTATUS(status) == NO_PROGRAM)
         log_warning(
             "%s cannot be executed: install the package that has it; without it this server "
-            "is no node of a cluster",
+            "has no sentinel, and is no node of a cluster",
             p->path);
     else if (WIFEXITED(status))
         log_warning(

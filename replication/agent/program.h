@@ -16,10 +16,13 @@
 #include "lib/base/log.h"
 
 #define PROGRAM_WAKE "KVSTASH_WAKE" /* also in sentinel/node/tasks.c */
+#define PROGRAM_READY "READY=1"     /* a line of its output; also in sentinel/front/ready.c */
 
 struct program {
     char path[PATH_MAX];
     const char *argv[4]; /* ended by NULL */
+    const char *label;   /* stands before its lines in the server's log */
+    bool was_ready;      /* it has said PROGRAM_READY once */
     int pid;             /* 0: it does not run */
     int wake;            /* the eventfd */
     int said;            /* the end of a pipe where its log comes; -1: none */

@@ -85,14 +85,15 @@ find_ip(struct passage *p, const struct session *s)
 
 /* A follower tells what it holds for, and hears under which token this server leads, where the stream
  * ends, and up to where it is another one's, with the database that is selected there. That of a follower may lack what the leader has: there is no end to wait for, but for a
- * candidate that copies what there is. The last number tells for how many seconds the server has run. */
+ * candidate that copies what there is. Then follow the seconds for which the server has run, and the members in force. */
 static void
 swap_tokens(struct cmd *c, struct link *l, bool copies)
 {
     struct engine *e = c->engine;
     const struct replica_sh *r = replica_shared(e->control);
     struct replica_ids ids;
-    char text[192];
+    struct member_list list;
+    char text[192 + MEMBER_LIST_LINE], members[MEMBER_LIST_LINE];
     int64_t token;
     if (l->is_foreign) { /* it would lose its data, and its token could end this server's lead */
         cmd_error(c, MANAGED_OTHER_GROUP " '%s'", managed_shared(e->control)->group);
@@ -112,11 +113,14 @@ swap_tokens(struct cmd *c, struct link *l, bool copies)
     if (leads && token == 0)
         votes_hear_forgetful(e, l->passage.ip, l->passage.port);
     replica_ids(r, &ids);
-    snprintf(text, sizeof text, "OK %lu %lu %s %lu %lu %d %ld %u", (unsigned long)votes_token(e),
+    votes_list(e, &list);
+    list.named = votes_may_name(list.text, l->passage.ip, l->passage.port);
+    l->passage.list = list.version;
+    snprintf(text, sizeof text, "OK %lu %lu %s %lu %lu %d %ld %s", (unsigned long)votes_token(e),
         leads || copies ? (unsigned long)end : ULONG_MAX, ids.id2, (unsigned long)ids.second,
         (unsigned long)r->leader.applied_db, votes_has_lease(e),
         (long)((clock_wall_ms() - e->control->started_ms) / 1000),
-        (unsigned)atomic_load(&e->control->members));
+        member_list_write(&list, members));
     resp_out_simple(c->out, text);
 }
 

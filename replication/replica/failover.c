@@ -249,10 +249,10 @@ refusal(const struct replica_sh *r, const struct words *w)
     return NULL;
 }
 
-static void
-begin(struct cmd *c, const struct words *w)
+/* NULL: it has begun. */
+static const char *
+begin(struct engine *e, const struct words *w)
 {
-    struct engine *e = c->engine;
     struct failover_sh *f = of(e);
     config_enter(e);
     const char *why = refusal(replica_shared(e->control), w);
@@ -269,10 +269,13 @@ begin(struct cmd *c, const struct words *w)
         hold_writes(e);
     }
     config_leave(e);
-    if (why)
-        cmd_error(c, "%s", why);
-    else
-        resp_out_ok(c->out);
+    return why;
+}
+
+bool
+failover_begin(struct engine *e, const struct replica_role *to, int64_t timeout_ms)
+{
+    return begin(e, &(struct words){.to = *to, .timeout_ms = timeout_ms}) == NULL;
 }
 
 void
@@ -288,8 +291,13 @@ cmd_failover(struct cmd *c)
     if (managed_refuses(c))
         return;
     if (c->argc != 2 || !cmd_arg_is(c, 1, "abort")) {
-        if (read_words(c, &w))
-            begin(c, &w);
+        if (!read_words(c, &w))
+            return;
+        const char *why = begin(c->engine, &w);
+        if (why)
+            cmd_error(c, "%s", why);
+        else
+            resp_out_ok(c->out);
         return;
     }
     if (failover_state(r) == FAILOVER_NONE) {

@@ -24,6 +24,8 @@ failover_state(const struct replica_sh *r)
 {
     return (enum failover_state)atomic_load(&r->failover.state);
 }
+/* As FAILOVER TO host port TIMEOUT. False: the command would reply with an error. */
+bool failover_begin(struct engine *e, const struct replica_role *to, int64_t timeout_ms);
 /* The replicator: looks whether a follower has everything, or whether the time is over. Often. */
 void failover_look(struct engine *e);
 /* May REPLICAOF name this leader, or none? Not while clients' writes wait, as in Redis. Once this server

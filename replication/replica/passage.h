@@ -11,6 +11,7 @@
 #include <stdint.h>
 
 #include "lib/base/fd_pass.h"
+#include "lib/topology/membership.h"
 #include "replication/replica/replica.h"
 
 enum passage_kind {
@@ -36,7 +37,8 @@ struct passage {
     char ip[64];              /* of the follower, as others reach it */
     uint32_t port;            /* on which it listens */
     char peer[64], local[64]; /* the connection's ends, for CLIENT LIST */
-    struct slot_set slots;    /* with PASSAGE_SLOTS */
+    struct membership_version list; /* with PASSAGE_VOTES: of the members that it was told */
+    struct slot_set slots;          /* with PASSAGE_SLOTS */
 };
 
 /* The caller keeps its fd, and closes it. False: the socket is full. */

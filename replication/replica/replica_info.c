@@ -115,6 +115,9 @@ put_votes(struct engine *e, struct buf *text)
     bool answers = atomic_load(&v->leads) != 0 && votes_has_lease(e);
     buf_printf(text, "quorum_answers:%d\r\nquorum_may_lack_writes:%d\r\nquorum_fault:%s\r\n",
         answers, atomic_load(&v->lacks) != 0, why);
+    struct member_list list;
+    votes_list(e, &list);
+    buf_printf(text, "quorum_list:%s\r\n", list.text);
 }
 
 static void

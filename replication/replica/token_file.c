@@ -13,7 +13,7 @@
 #include "lib/base/fd.h"
 
 #define NAME "kvstash.token"
-#define TEXT_MAX 3072
+#define TEXT_MAX 4608
 #define RESTORED                                                                                   \
     (1u << 20) /* more changes of leaders than were missed since the backup's server ended */
 
@@ -29,6 +29,32 @@ read_line(const char *text, const char *word, char *to, size_t size)
     line += strlen(begin);
     size_t n = strcspn(line, "\n");
     snprintf(to, size, "%.*s", (int)(n < size ? n : 0), line);
+}
+
+bool
+member_list_read(struct member_list *list, const char *text)
+{
+    struct member_list read = {0};
+    int named, at = 0;
+    *list = read;
+    if (sscanf(text, "%" SCNu64 " %" SCNu64 " %1d%*1[ ]%n", &read.version.token, &read.version.step,
+            &named, &at) != 3)
+        return false;
+    size_t n = strcspn(text + at, "\r\n");
+    if (at == 0 || n >= sizeof read.text || strspn(text + at, " ") >= n)
+        return false;
+    memcpy(read.text, text + at, n);
+    read.named = named != 0;
+    *list = read;
+    return true;
+}
+
+const char *
+member_list_write(const struct member_list *list, char line[MEMBER_LIST_LINE])
+{
+    snprintf(line, MEMBER_LIST_LINE, "%" PRIu64 " %" PRIu64 " %d %s", list->version.token,
+        list->version.step, list->named, list->text);
+    return line;
 }
 
 static bool
@@ -68,9 +94,12 @@ parse(struct token_file *f, const char *text)
     read_line(text, "members", f->memory.members, sizeof f->memory.members);
     read_line(text, "known-as", f->memory.known_as, sizeof f->memory.known_as);
     read_line(text, "sentinels", f->memory.sentinels, sizeof f->memory.sentinels);
-    more = strstr(text, "\nin-force ");
+    more = strstr(text, "\nwish ");
     if (more)
-        sscanf(more, "\nin-force %1" SCNu32, &f->in_force);
+        sscanf(more, "\nwish %" SCNx64 " %" SCNd64, &f->wish.checksum, &f->wish.since_ms);
+    more = strstr(text, "\nlist ");
+    if (more)
+        member_list_read(&f->list, more + strlen("\nlist "));
     more = strstr(text, "\nleases ");
     if (more)
         sscanf(more, "\nleases %9" SCNu32, &f->memory.leases_ms);
@@ -106,7 +135,7 @@ write_line(char *text, size_t size, const char *word, const char *line)
 bool
 token_file_write(const struct token_file *f, const char *dir)
 {
-    char path[PATH_MAX], aside[PATH_MAX], text[TEXT_MAX];
+    char path[PATH_MAX], aside[PATH_MAX], text[TEXT_MAX], list[MEMBER_LIST_LINE];
     snprintf(path, sizeof path, "%s/" NAME, dir);
     snprintf(aside, sizeof aside, "%s/" NAME ".new", dir);
     int n = snprintf(text, sizeof text, "promised %lu\n", (unsigned long)f->promised);
@@ -123,8 +152,6 @@ token_file_write(const struct token_file *f, const char *dir)
             (unsigned long)f->end.region);
     if (f->restored)
         n += snprintf(text + n, sizeof text - (size_t)n, "restored\n");
-    if (f->in_force)
-        n += snprintf(text + n, sizeof text - (size_t)n, "in-force %" PRIu32 "\n", f->in_force);
     n += write_line(text + n, sizeof text - (size_t)n, "engine", f->memory.engine);
     n += write_line(text + n, sizeof text - (size_t)n, "engine-at", f->memory.engine_at);
     n += write_line(text + n, sizeof text - (size_t)n, "members", f->memory.members);
@@ -133,6 +160,12 @@ token_file_write(const struct token_file *f, const char *dir)
     if (f->memory.leases_ms)
         n += snprintf(
             text + n, sizeof text - (size_t)n, "leases %" PRIu32 "\n", f->memory.leases_ms);
+    if (f->wish.checksum)
+        n += snprintf(text + n, sizeof text - (size_t)n, "wish %" PRIx64 " %" PRId64 "\n",
+            f->wish.checksum, f->wish.since_ms);
+    if (f->list.version.token)
+        n += write_line(
+            text + n, sizeof text - (size_t)n, "list", member_list_write(&f->list, list));
     int fd = open(aside, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
     bool ok = fd >= 0 && fd_write_all(fd, text, (size_t)n) && fsync(fd) == 0;
     if (fd >= 0)
@@ -170,7 +203,8 @@ token_file_restore(const char *dir)
         return false;
     uint64_t now_s = (uint64_t)(clock_wall_ms() / 1000);
     f.data = (f.promised > now_s ? f.promised : now_s) + RESTORED;
-    f.led = f.from = f.in_force = 0;
+    f.led = f.from = 0;
+    f.list = (struct member_list){0}; /* the backup may go to other machines */
     f.restored = true;
     f.end.next = 0;
     return token_file_write(&f, dir);

@@ -8,7 +8,6 @@
  *                          their power at once, this tells whose files are the newest; they may be
  *                          older than it says
  *     led TOKEN            the last one under which it led: its files have what it told clients
- *     in-force NUMBER      how many quorum-members its last leader had; its own list may be newer
  *     whole NUMBER OFFSET ID REGION  if the files have all records before this log sequence number, they have
  *                          all that the server has acknowledged: up to this offset of the stream with this id.
  *                          Written at an orderly end, and with appendfsync always before each
@@ -23,6 +22,9 @@
  *     known-as NAME        the sentinels' name of the group
  *     sentinels ADDRESS .. where all are that watch it
  *     leases MS            no lease that the engine gives is longer
+ *     wish CHECKSUM MS     of its quorum-members, and when they last changed; 0: never
+ *     list TOKEN STEP NAMED ADDRESS ..  the members in force (topology/membership.h); NAMED is 1
+ *                          if this server is one of them
  *
  * 6b70a199 reads the first four, from the file's first 319 bytes, and drops the others.
  *
@@ -35,9 +37,24 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "lib/topology/membership.h"
+
 #define TOKEN_FILE_GROUP 101u  /* bytes of a name, with its end */
 #define TOKEN_FILE_ENGINE 201u /* likewise */
 #define TOKEN_FILE_TEXT 641u   /* of ten addresses */
+#define TOKEN_FILE_LIST 1024u  /* of quorum-members */
+
+/* The servers that vote. */
+struct member_list {
+    struct membership_version version;
+    bool named;                 /* this server was one of them when it got the list */
+    char text[TOKEN_FILE_LIST]; /* in the form of quorum-members */
+};
+
+struct token_wish {
+    uint64_t checksum; /* 0: the server has had no quorum-members */
+    int64_t since_ms;  /* wall clock */
+};
 
 /* What sentinels have a server keep for them. Each text is one line. */
 struct token_memory {
@@ -59,11 +76,18 @@ struct token_file {
     bool managed;
     char group[TOKEN_FILE_GROUP]; /* "": it has no name */
     uint64_t data, from, led;     /* 0: not known; it never led */
-    uint32_t in_force;            /* 0: not known */
     bool restored;
     struct token_end end;
     struct token_memory memory;
+    struct token_wish wish;
+    struct member_list list;
 };
+
+/* "TOKEN STEP NAMED ADDRESS ..", up to the end of the line: also how servers tell a list to each
+ * other. False: the text has another form, and *list is zero. */
+bool member_list_read(struct member_list *list, const char *text);
+#define MEMBER_LIST_LINE (TOKEN_FILE_LIST + 48)
+const char *member_list_write(const struct member_list *list, char line[MEMBER_LIST_LINE]);
 
 /* A directory without the file gives zeros. False, with errno: it cannot be read, or is not ours
  * (EINVAL). */

@@ -31,6 +31,14 @@ votes_must_wait(struct control_sh *c)
     return needs && atomic_load(&votes_shared(c)->leads) == 0;
 }
 
+bool
+votes_runs_sentinel(const struct control_sh *c)
+{
+    const struct config_sh *live = &c->config.live;
+    return config_value(live, PARAM_GROUP) != 0 ||
+        (config_value(live, PARAM_CLUSTER_ENABLED) && config_value(live, PARAM_CLUSTER_AGENT));
+}
+
 /* ---- files ----------------------------------------------------------------------------------- */
 
 static void
@@ -153,12 +161,61 @@ votes_split(const char *text, struct replica_role member[VOTES_MEMBERS])
     return n;
 }
 
+_Static_assert(TOKEN_FILE_LIST == PARAM_TEXT_MAX, "a list has room for quorum-members");
+
+void
+votes_list(struct engine *e, struct member_list *list)
+{
+    struct member_list wish = {0};
+    config_read_text(e, PARAM_QUORUM_MEMBERS, wish.text);
+    config_enter(e);
+    *list = votes_shared(e->control)->list;
+    config_leave(e);
+    list->text[sizeof list->text - 1] = '\0';
+    if (list->version.token == 0 || !wish.text[0])
+        *list = wish;
+}
+
 unsigned
 votes_members(struct engine *e, struct replica_role member[VOTES_MEMBERS])
 {
-    char text[PARAM_TEXT_MAX];
-    config_read_text(e, PARAM_QUORUM_MEMBERS, text);
-    return votes_split(text, member);
+    struct member_list list;
+    votes_list(e, &list);
+    return votes_split(list.text, member);
+}
+
+bool
+votes_names(const char *text, const struct replica_role *at)
+{
+    struct replica_role member[VOTES_MEMBERS];
+    unsigned n = votes_split(text, member);
+    for (unsigned i = 0; i < n; i++)
+        if (member[i].port == at->port && strcasecmp(member[i].host, at->host) == 0)
+            return true;
+    return false;
+}
+
+bool
+votes_may_name(const char *text, const char *ip, uint32_t port)
+{
+    struct replica_role member[VOTES_MEMBERS];
+    unsigned n = votes_split(text, member);
+    bool is_ip = ip[0] == '[' || address_is_ip(ip);
+    for (unsigned i = 0; i < n; i++)
+        if (votes_is_at(&member[i], ip, port) ||
+            (is_ip && member[i].port == port && !address_is_ip(member[i].host)))
+            return true;
+    return false;
+}
+
+bool
+votes_are_related(const char *a, const char *b)
+{
+    struct replica_role member[VOTES_MEMBERS];
+    unsigned in_b = votes_split(b, member), in_a = votes_split(a, member), common = 0;
+    for (unsigned i = 0; i < in_a; i++)
+        common += votes_names(b, &member[i]);
+    return membership_is_related(in_a, in_b, common);
 }
 
 unsigned
@@ -176,49 +233,36 @@ votes_priority(const struct engine *e)
     return listed && !ends ? config_number(e, PARAM_REPLICA_PRIORITY) : 0;
 }
 
-uint64_t
-votes_group(struct engine *e)
+unsigned
+votes_quorum(const struct engine *e, unsigned members)
 {
-    char text[PARAM_TEXT_MAX];
-    unsigned quorum = persist_quorum(e);
-    config_read_text(e, PARAM_QUORUM_MEMBERS, text);
-    return text[0] ? crc64(quorum, text, strlen(text)) : 1;
+    int64_t quorum = config_number(e, PARAM_WRITE_QUORUM);
+    return quorum > 1 ? (unsigned)quorum : members / 2 + 1;
 }
 
-void
-votes_list(struct engine *e, char list[VOTES_LIST])
+uint64_t
+votes_group(const struct engine *e, const char *text)
 {
     struct replica_role member[VOTES_MEMBERS];
-    unsigned n = votes_members(e, member);
-    list[0] = '\0';
-    for (unsigned i = 0; i < n; i++)
-        snprintf(list + i * VOTES_DIGITS, VOTES_DIGITS + 1, "%08x",
-            (uint32_t)crc64(member[i].port, member[i].host, strlen(member[i].host)));
-}
-
-bool
-votes_lists_are_nested(const char *a, const char *b)
-{
-    size_t in_a = strlen(a) / VOTES_DIGITS, in_b = strlen(b) / VOTES_DIGITS, in_both = 0;
-    for (size_t i = 0; i < in_a; i++)
-        for (size_t k = 0; k < in_b; k++)
-            in_both += memcmp(a + i * VOTES_DIGITS, b + k * VOTES_DIGITS, VOTES_DIGITS) == 0;
-    return in_a != in_b && in_both > 0 && in_both == (in_a < in_b ? in_a : in_b);
+    return text[0] ? crc64(votes_quorum(e, votes_split(text, member)), text, strlen(text)) : 1;
 }
 
 static void
 start(struct control_sh *c)
 {
-    struct param_value v = {0};
+    struct votes_sh *v = votes_shared(c);
+    struct param_value wish = {0};
     struct replica_role member[VOTES_MEMBERS];
     char text[PARAM_TEXT_MAX];
     struct token_file f;
-    config_get(&c->config.live, PARAM_QUORUM_MEMBERS, &v);
-    param_format(&params[PARAM_QUORUM_MEMBERS], &v, text);
-    atomic_store(&c->members, votes_split(text, member));
+    bool read = votes_read_file(c, &f);
+    config_get(&c->config.live, PARAM_QUORUM_MEMBERS, &wish);
+    param_format(&params[PARAM_QUORUM_MEMBERS], &wish, text);
+    v->list = read && text[0] ? f.list : (struct member_list){0};
+    atomic_store(&c->members, votes_split(v->list.version.token ? v->list.text : text, member));
     /* of a new region alone; the replicator takes it out of the file while the data are loaded */
-    bool loads = !atomic_load(&votes_shared(c)->known) && votes_read_file(c, &f);
-    votes_shared(c)->end = loads ? f.end : (struct token_end){0};
+    v->end = read && !atomic_load(&v->known) ? f.end : (struct token_end){0};
+    atomic_store(&v->sentinel_waits, votes_runs_sentinel(c));
 }
 
 static const struct part_last lasts[] = {
@@ -289,6 +333,7 @@ votes_describe(struct engine *e, struct votes_answer *a)
     const struct leader_sh *l = &r->leader;
     uint64_t leads = atomic_load(&v->leads);
     int64_t lasts_ns = atomic_load(&v->acked_ns) + VOTES_PROMISE_NS - clock_boot_ns();
+    char wish[PARAM_TEXT_MAX];
     bool has = replica_has_data(r); /* not in the middle of a full copy */
     *a = (struct votes_answer){
         .promised = atomic_load(&v->promised),
@@ -302,14 +347,16 @@ votes_describe(struct engine *e, struct votes_answer *a)
             : lasts_ns < VOTES_PROMISE_NS ? (long)(lasts_ns / 1000000 + 1)
                                           : LASTS_MAX_MS,
         .alive = leads != 0 || is_linked(e, l),
-        .group = votes_group(e),
         .memory = memory_of(v, has),
         .alone_ms = alone_ms(v, l, leads != 0),
         .forgets = atomic_load(&v->promised) == 0,
         .leads = leads,
-        .in_force = (unsigned)atomic_load(&v->in_force),
+        .write_quorum = (unsigned)config_number(e, PARAM_WRITE_QUORUM),
     };
-    votes_list(e, a->list);
+    votes_list(e, &a->list);
+    a->group = votes_group(e, a->list.text);
+    config_read_text(e, PARAM_QUORUM_MEMBERS, wish);
+    a->wish = votes_group(e, wish);
     memcpy(a->server, e->control->run_id, REPLICA_ID);
 }
 
@@ -317,29 +364,32 @@ votes_describe(struct engine *e, struct votes_answer *a)
 #define FORM                                                                                       \
     "granted=%d promised=%lu data=%lu offset=%lu complete=%d led=%lu lasts-ms=%ld alive=%d "       \
     "group=%lx server=%"
-#define FORM_MORE " memory=%d alone-ms=%ld forgets=%d leads=%lu in-force=%u list=%"
-_Static_assert(VOTES_LIST == 72 + 1, "votes_read names the length");
+#define FORM_MORE " memory=%d alone-ms=%ld forgets=%d leads=%lu wish=%lx write-quorum=%u list=%"
 
 void
 votes_write(const struct votes_answer *a, char line[VOTES_ANSWER_MAX])
 {
+    char list[MEMBER_LIST_LINE];
     snprintf(line, VOTES_ANSWER_MAX, FORM "s" FORM_MORE "s", a->granted, (unsigned long)a->promised,
         (unsigned long)a->data, (unsigned long)a->offset, a->complete, (unsigned long)a->led,
         a->lasts_ms, a->alive, (unsigned long)a->group, a->server, (int)a->memory, a->alone_ms,
-        a->forgets, (unsigned long)a->leads, a->in_force, a->list);
+        a->forgets, (unsigned long)a->leads, (unsigned long)a->wish, a->write_quorum,
+        member_list_write(&a->list, list));
 }
 
 bool
 votes_read(const char *line, struct votes_answer *a)
 {
-    unsigned long promised, data, offset, led, group, leads = 0;
-    int memory;
+    unsigned long promised, data, offset, led, group, leads = 0, wish = 0;
+    int memory, list_at = 0;
     *a = (struct votes_answer){0};
-    int n = sscanf(line, FORM "40s" FORM_MORE "72[0-9a-f]", &a->granted, &promised, &data, &offset,
+    int n = sscanf(line, FORM "40s" FORM_MORE "n", &a->granted, &promised, &data, &offset,
         &a->complete, &led, &a->lasts_ms, &a->alive, &group, a->server, &memory, &a->alone_ms,
-        &a->forgets, &leads, &a->in_force, a->list);
-    if (n < 10 || a->in_force > VOTES_MEMBERS || a->lasts_ms < 0 || a->lasts_ms > LASTS_MAX_MS)
+        &a->forgets, &leads, &wish, &a->write_quorum, &list_at);
+    if (n < 10 || a->lasts_ms < 0 || a->lasts_ms > LASTS_MAX_MS)
         return false;
+    if (list_at)
+        member_list_read(&a->list, line + list_at);
     if (n < 13 || memory < ELECTION_WHOLE || memory > ELECTION_EMPTY || a->alone_ms < 0) {
         memory = a->complete ? ELECTION_WHOLE : data ? ELECTION_LACKS : ELECTION_EMPTY;
         a->alone_ms = -1;
@@ -354,6 +404,7 @@ votes_read(const char *line, struct votes_answer *a)
     a->led = led;
     a->group = group;
     a->leads = leads;
+    a->wish = wish;
     return true;
 }
 
@@ -439,24 +490,13 @@ votes_hear(struct engine *e, uint64_t token)
         ;
 }
 
-/* As far as this process can tell: the replicator alone looks names up. */
-static bool
-may_be_member(struct engine *e, const char *ip, uint32_t port)
-{
-    struct replica_role member[VOTES_MEMBERS];
-    unsigned n = votes_members(e, member);
-    for (unsigned i = 0; i < n; i++)
-        if (votes_is_at(&member[i], ip, port) ||
-            (member[i].port == port && !address_is_ip(member[i].host)))
-            return true;
-    return false;
-}
-
 void
 votes_hear_forgetful(struct engine *e, const char *ip, uint32_t port)
 {
     const struct votes_sh *v = votes_shared(e->control);
-    if (votes_on(e) && !votes_has_lease(e) && may_be_member(e, ip, port))
+    struct member_list list;
+    votes_list(e, &list);
+    if (!votes_has_lease(e) && votes_may_name(list.text, ip, port))
         votes_hear(e, atomic_load(&v->leads) + 1);
 }
 

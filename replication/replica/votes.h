@@ -1,6 +1,7 @@
 /* votes.h - which server of a group may lead: tokens and promises.
  *
- * quorum-members names the data servers of a group, the same on each. Somebody orders a promotion at
+ * quorum-members names the data servers of a group; when it changes, the leader brings the list in
+ * force to it step by step (topology/membership.h). Somebody orders a promotion at
  * one of them (REPLICAOF NO ONE): an administrator, or redis-sentinel, which chooses by what it saw
  * seconds ago. The servers themselves see to it that nothing is lost that a client was told, and
  * that never two of them answer clients.
@@ -74,7 +75,9 @@ struct votes_sh {
     _Atomic uint64_t unlisted; /* 1: quorum-members does not name it, as far as that is known */
     /* 1: it started from files, and has neither led nor caught up with a leader since */
     _Atomic uint64_t from_files;
-    _Atomic uint64_t in_force; /* as in kvstash.token (token_file.h) */
+    struct member_list list; /* in force, as in kvstash.token; under CONFIG */
+    /* S of the agent. 1: the server's own sentinel has not had its place in the engine yet */
+    _Atomic uint64_t sentinel_waits;
     /* a leader that no majority follows: bit i says that the member i runs, and refuses its login */
     _Atomic uint64_t refuse;
     /* what the disk was said to have before the last start; ticket: from the load on only whether the files lack
@@ -112,6 +115,9 @@ votes_has_lease(const struct engine *e)
     return clock_boot_ns() < atomic_load(&votes_shared(e->control)->lease_ns);
 }
 
+/* Does the server start a sentinel of its own, as a cluster's node or with `group`? */
+bool votes_runs_sentinel(const struct control_sh *c);
+
 /* ---- a server that neither leads nor follows ---- */
 
 /* It is a follower of nobody: it waits to be elected, or to be told whom to follow. */
@@ -143,20 +149,24 @@ bool votes_ended(const struct control_sh *c, uint64_t next, uint64_t region);
 
 /* Those that such a text names: "host:port", "[::1]:6380", with blanks between. Returns how many. */
 unsigned votes_split(const char *text, struct replica_role member[VOTES_MEMBERS]);
-/* Those that quorum-members names. Returns how many. */
+/* The list in force; quorum-members, with version 0, until a leader has given this server one. */
+void votes_list(struct engine *e, struct member_list *list);
+/* Its members. Returns how many. */
 unsigned votes_members(struct engine *e, struct replica_role member[VOTES_MEMBERS]);
+/* Do two texts in the form of quorum-members belong to one group? */
+bool votes_are_related(const char *a, const char *b);
+/* Does the text have this address, as it is written? */
+bool votes_names(const char *text, const struct replica_role *at);
+/* Could a follower that announces this address be one of them? Workers look no names up. */
+bool votes_may_name(const char *text, const char *ip, uint32_t port);
 /* What sentinels are told: replica-priority, or 0 if this server is about to end, or quorum-members
  * does not name it. It could not lead, and they would wait for it. */
 int64_t votes_priority(const struct engine *e);
-/* Candidates count only members with the same quorum-members and write-quorum: this tells them. 1: the
- * server is of no group; never 0. */
-uint64_t votes_group(struct engine *e);
-/* A checksum of each member's address, as eight hexadecimal digits, without blanks between. */
-#define VOTES_DIGITS 8u
-#define VOTES_LIST (VOTES_MEMBERS * VOTES_DIGITS + 1)
-void votes_list(struct engine *e, char list[VOTES_LIST]);
-/* Does one of two such lists come from the other by adding members? Then both are of one group. */
-bool votes_lists_are_nested(const char *a, const char *b);
+/* So many servers must have a write under a list of that size, the leader included. */
+unsigned votes_quorum(const struct engine *e, unsigned members);
+/* A checksum of such a text and of its write-quorum, by which candidates compare lists. 1: the text
+ * is empty; never 0. */
+uint64_t votes_group(const struct engine *e, const char *text);
 /* Is this the member's address, as it stands there? */
 bool votes_is_at(const struct replica_role *member, const char *ip, uint32_t port);
 
@@ -172,7 +182,7 @@ struct votes_answer {
     uint64_t led;                /* the last token under which it led, and does no more; 0: none */
     long lasts_ms;               /* so long it still holds for its last leader */
     int alive;                   /* it leads, or has a leader that lives, or copies its data */
-    uint64_t group;              /* votes_group */
+    uint64_t group;              /* votes_group of its list */
     char server[REPLICA_ID + 1]; /* its run id: the candidate is a member too, and asks itself */
     /* programs up to 6b70a199 do not say these; votes_read guesses `leads`: */
     enum election_memory memory;
@@ -181,10 +191,11 @@ struct votes_answer {
     int forgets;    /* it has lost its promises, and made none since */
     uint64_t leads; /* the token under which it leads; 0: it does not */
     /* programs up to 5a9b743c do not say these, which count as 0 and "": */
-    unsigned in_force;     /* as in struct election_answer */
-    char list[VOTES_LIST]; /* votes_list */
+    uint64_t wish;           /* votes_group of its quorum-members */
+    unsigned write_quorum;   /* the parameter */
+    struct member_list list; /* votes_list */
 };
-#define VOTES_ANSWER_MAX 512u
+#define VOTES_ANSWER_MAX (512u + MEMBER_LIST_LINE)
 void votes_describe(struct engine *e, struct votes_answer *a);
 /* As a line without its end, and back. False: it is no answer. */
 void votes_write(const struct votes_answer *a, char line[VOTES_ANSWER_MAX]);

@@ -22,7 +22,8 @@
 #define MS 1000000LL
 #define ANSWER_MAX 4096u
 #define SAID_MAX CONNECT_WHY
-#define BACKUP_S 60 /* for sentinels and administrators to say whom its server follows */
+#define ELECTED_NS (3000 * MS) /* the candidate that this server has voted for leads by then */
+#define BACKUP_S 60            /* for sentinels and administrators to say whom its server follows */
 
 struct ask {
     struct candidate *c;
@@ -32,6 +33,7 @@ struct ask {
     bool runs;     /* it has said something, */
     bool answered; /* and that counts as a vote, */
     bool related;  /* or at least tells who leads this group */
+    enum membership_vote vote;
     int64_t at_ns;
     struct votes_answer answer;
     char said[SAID_MAX]; /* why it does not count; "": nothing is known */
@@ -45,7 +47,10 @@ struct candidate {
     uint64_t seen; /* the highest token that somebody has told */
     bool forget;   /* somebody has lost its promises */
     unsigned members;
-    uint64_t group; /* votes_group when they were asked */
+    struct member_list list; /* the newest that this server or a voter has */
+    struct member_list next; /* a newer one that an answer has brought */
+    bool by_wish; /* it asks at the addresses of quorum-members, as the members may have moved */
+    char asked[TOKEN_FILE_LIST]; /* the addresses of this attempt */
     struct ask ask[VOTES_MEMBERS];
     struct rand rand;
     char why[CANDIDATE_WHY]; /* why it cannot lead, as told last */
@@ -60,25 +65,29 @@ end_ask(struct ask *a)
     connect_end(&a->link);
 }
 
-/* Does it vote in this group? */
-static bool
-is_of_group(struct ask *a)
+/* Does it vote in this group, and does it know of a newer list? */
+static void
+weigh_answer(struct ask *a)
 {
-    if (election_counts(votes_group(&a->c->r->engine), a->answer.group))
-        return true;
-    snprintf(
-        a->said, sizeof a->said, "its quorum-members or write-quorum differ from this server's");
-    return false;
-}
-
-static bool
-is_related(const struct ask *a)
-{
-    struct engine *e = &a->c->r->engine;
-    char list[VOTES_LIST];
-    votes_list(e, list);
-    return election_names_leader(
-        votes_group(e), a->answer.group, votes_lists_are_nested(list, a->answer.list));
+    struct candidate *c = a->c;
+    const struct engine *e = &c->r->engine;
+    const struct votes_answer *said = &a->answer;
+    const char *wish = c->r->members.wish.text;
+    bool related = votes_are_related(said->list.text, c->list.text) ||
+        votes_are_related(said->list.text, wish);
+    a->vote = membership_vote(
+        &(struct membership_voter){.same_list = said->group == votes_group(e, c->list.text),
+            .same_wish = said->group == votes_group(e, wish),
+            .related = related && said->write_quorum == config_number(e, PARAM_WRITE_QUORUM),
+            .in_force = said->list.version.token != 0});
+    a->answered = a->vote != MEMBERSHIP_NO_VOTE;
+    a->related = related || a->answered || said->wish == votes_group(e, wish);
+    if (!a->answered)
+        snprintf(a->said, sizeof a->said,
+            "its quorum-members or write-quorum differ from this server's");
+    else if (membership_is_newer(said->list.version, c->next.version) &&
+        votes_is_token(e, said->list.version.token))
+        c->next = said->list;
 }
 
 /* The answer to AUTH passes by, but for an error, which may tell why there is no other. */
@@ -90,8 +99,7 @@ take_lines(struct ask *a)
         if (line[0] == '-')
             snprintf(a->said, sizeof a->said, "%s", line);
         if (line[0] == '+' && votes_read(line + 1, &a->answer)) {
-            a->answered = is_of_group(a);
-            a->related = is_related(a);
+            weigh_answer(a);
             a->at_ns = clock_ns();
             end_ask(a);
         }
@@ -176,7 +184,7 @@ read_answer(const struct candidate *c, const struct ask *a)
         .data = said->data,
         .offset = said->offset,
         .led = said->led,
-        .in_force = said->in_force,
+        .needs_all = a->vote == MEMBERSHIP_VOTE_IF_ALL,
         .bound_to = said->data ? said->data : UINT64_MAX,
         .bound_until_ms = a->at_ns / MS + said->lasts_ms,
         .alone_ms = said->alone_ms};
@@ -198,12 +206,37 @@ look_for_leader(struct candidate *c, unsigned i, uint64_t own_token)
     }
 }
 
+/* Is it a member of the list in force, at an address that the list does not have? */
+static bool
+has_moved(const struct candidate *c, const struct ask *a)
+{
+    return a->answer.list.named && strcmp(a->answer.list.text, c->list.text) == 0 &&
+        !votes_names(c->list.text, &a->link.to);
+}
+
+/* What INFO, errors and sentinels say of this server's place holds for the stored list alone. */
+static void
+note_place(const struct candidate *c, unsigned answered)
+{
+    struct votes_sh *v = votes_shared(c->r->engine.control);
+    if (strcmp(c->asked, c->r->members.list.text) != 0)
+        return;
+    if (c->vote.self >= 0) {
+        atomic_store(&v->self, (uint64_t)c->vote.self + 1);
+        atomic_store(&v->unlisted, 0);
+        v->own = c->ask[c->vote.self].link.to;
+    } else if (answered == c->members) { /* each of them is another server */
+        atomic_store(&v->unlisted, 1);
+    }
+}
+
 static void
 count_answers(struct candidate *c)
 {
     struct candidacy *v = &c->vote;
     uint64_t own = atomic_load(&votes_shared(c->r->engine.control)->leads);
-    unsigned forget = 0, answered = 0;
+    struct replica_role listed[VOTES_MEMBERS];
+    unsigned forget = 0, answered = 0, moved = 0;
     v->open = v->alive = v->election.running = 0;
     v->self = -1;
     v->leads = 0;
@@ -219,20 +252,21 @@ count_answers(struct candidate *c)
         if (is_self(a)) {
             v->self = (int)i;
             v->election.preferred = 1u << i;
-            atomic_store(&votes_shared(c->r->engine.control)->self, i + 1);
-            atomic_store(&votes_shared(c->r->engine.control)->unlisted, 0);
-            votes_shared(c->r->engine.control)->own = a->link.to;
         }
         if (a->answer.promised > c->seen && votes_is_token(&c->r->engine, a->answer.promised))
             c->seen = a->answer.promised;
         forget += a->answer.forgets != 0;
+        moved += v->election.answer[i].holds && has_moved(c, a);
         answered++;
     }
     if (own != 0) /* it has no majority: it steps down at once for a later leader (hold.c) */
         votes_hear(&c->r->engine, v->leads);
-    /* each of them is another server, if the list is still the one that was asked */
-    if (v->self < 0 && answered == c->members && c->group == votes_group(&c->r->engine))
-        atomic_store(&votes_shared(c->r->engine.control)->unlisted, 1);
+    note_place(c, answered);
+    v->outdated = strcmp(c->next.text, c->list.text) != 0;
+    bool may_stand = !c->by_wish || membership_has_moved(votes_split(c->list.text, listed), moved);
+    v->election.candidates = may_stand ? v->election.members : 0;
+    if (own != 0 && c->by_wish && may_stand) /* its list will never have a majority again */
+        votes_hear(&c->r->engine, own + 1);
     c->forget = forget > 0 &&
         (forget < answered || answered < c->members); /* else the group is new */
 }
@@ -319,7 +353,8 @@ tell_why(struct candidate *c)
     char why[CANDIDATE_WHY] = "";
     struct votes_sh *v = votes_shared(c->r->engine.control);
     if (atomic_load(&v->leads) != 0) {
-        atomic_store(&v->refuse, refusing(c));
+        bool same = strcmp(c->asked, c->r->members.list.text) == 0;
+        atomic_store(&v->refuse, same ? refusing(c) : 0);
         return;
     }
     explain(c, why);
@@ -341,14 +376,25 @@ insists(const struct candidate *c)
     return c->order != 0 && c->r->yielded_ns < c->ordered_ns;
 }
 
+/* An attempt begins. */
+static void
+choose_list(struct candidate *c)
+{
+    const struct members *m = &c->r->members;
+    if (!membership_is_newer(c->next.version, m->list.version))
+        c->next = m->list;
+    c->list = c->next;
+    c->by_wish &= c->list.version.token != 0 && strcmp(c->list.text, m->wish.text) != 0;
+    memcpy(c->asked, c->by_wish ? m->wish.text : c->list.text, sizeof c->asked);
+}
+
 static void
 ask_all(struct candidate *c)
 {
     struct replica_role member[VOTES_MEMBERS];
-    c->group = votes_group(&c->r->engine);
-    c->members = votes_members(&c->r->engine, member);
-    election_by_vote(
-        &c->vote.election, (1u << c->members) - 1, persist_quorum(&c->r->engine), insists(c));
+    c->members = votes_split(c->asked, member);
+    election_by_vote(&c->vote.election, (1u << c->members) - 1,
+        votes_quorum(&c->r->engine, c->members), insists(c));
     for (unsigned i = 0; i < c->members; i++) {
         c->ask[i].link.to = member[i];
         ask_member(&c->ask[i], c->vote.token);
@@ -373,6 +419,7 @@ look(struct candidate *c)
         .insists = insists(c),
         .copies = copies(c),
         .looks = c->r->looks,
+        .overdue = c->r->looks && candidate_is_overdue(c->r),
         .expected = replica_role_is_same(&found, &c->r->sh->leader.configured),
         .chance_ms = (unsigned)rand_below(&c->rand, CANDIDACY_CHANCE_MS)};
 }
@@ -410,6 +457,15 @@ begin_copy(struct candidate *c)
 static enum candidate_result
 win(struct candidate *c)
 {
+    struct member_list list = {.version = {.token = c->vote.token, .step = 1}, .named = true};
+    xassert(c->vote.self >= 0);
+    snprintf(list.text, sizeof list.text, "%s", c->asked);
+    votes_shared(c->r->engine.control)->own = c->ask[c->vote.self].link.to;
+    if (!members_adopt(c->r, &list)) {
+        struct candidacy_now now = look(c);
+        candidacy_rest(&c->vote, &now, CANDIDACY_NO_REASON);
+        return CANDIDATE_RESTS; /* the log tells why it cannot be stored */
+    }
     if (c->vote.elected.may_lack)
         log_warning("the members that are here came back from files after a power cut, and nobody "
                     "else came: writes of up to a second before it may be missing, if appendfsync "
@@ -455,7 +511,11 @@ rest(struct candidate *c, enum candidacy_step before)
     if (before == CANDIDACY_RESTS)
         return CANDIDATE_RESTS;
     leave_old_backup(c);
-    tell_why(c);
+    bool has_voted = c->r->looks && clock_ns() - c->r->held_ns < ELECTED_NS;
+    if (!c->by_wish && !has_voted)
+        tell_why(c);
+    /* nobody leads at these addresses, or can: the next attempt tries the other ones */
+    c->by_wish ^= c->vote.why != CANDIDACY_NO_REASON && c->vote.leads == 0;
     for (unsigned i = 0; i < c->members; i++)
         end_ask(&c->ask[i]);
     if (before == CANDIDACY_COPIES)
@@ -476,7 +536,7 @@ go_on(struct candidate *c)
 {
     enum candidacy_step before = c->vote.step;
     if (before != CANDIDACY_RESTS &&
-        c->members == 0) { /* quorum-members has just been taken away */
+        !votes_on(&c->r->engine)) { /* quorum-members has just been taken away */
         candidate_end(c);
         return CANDIDATE_RESTS;
     }
@@ -489,6 +549,7 @@ go_on(struct candidate *c)
     case CANDIDACY_REST:
         return rest(c, before);
     case CANDIDACY_ASK:
+        choose_list(c);
         ask_all(c);
         return CANDIDATE_RUNS;
     case CANDIDACY_STAND:
@@ -502,6 +563,10 @@ go_on(struct candidate *c)
             return CANDIDATE_FINDS;
         candidacy_rest(&c->vote, &now, CANDIDACY_NO_REASON); /* the link has another fault */
         return rest(c, before);
+    case CANDIDACY_LEAVE:
+        log_warning("the leader has been silent for twice down-after-milliseconds, and no sentinel "
+                    "has replaced it: the servers elect the next one themselves");
+        return CANDIDATE_LEAVES;
     case CANDIDACY_WAIT:
         return c->vote.step == CANDIDACY_COPIES ? wait_for_copy(c) : CANDIDATE_RUNS;
     }
@@ -533,9 +598,25 @@ candidate_end(struct candidate *c)
     c->vote.again_ms = 0;
     c->vote.found = 0;
     c->order = 0;
+    c->next.version = (struct membership_version){0};
+    c->by_wish = false;
     c->why[0] = '\0';
     if (atomic_load(&votes_shared(c->r->engine.control)->leads) == 0)
         votes_tell_why(&c->r->engine, "");
+}
+
+bool
+candidate_is_overdue(struct replicator *r)
+{
+    const struct engine *e = &r->engine;
+    const struct leader_sh *l = &r->sh->leader;
+    int64_t down_ms = atomic_load(&l->down_ms);
+    int64_t down_after_ms = config_value(&e->control->config.live, PARAM_GROUP)
+        ? config_number(e, PARAM_SENTINEL_DOWN_AFTER)
+        : (int64_t)managed_shared(e->control)->leases_ms * 5 / 4;
+    return down_after_ms != 0 && replica_role(r->sh).host[0] && votes_priority(e) != 0 &&
+        atomic_load(&l->state) != LEADER_SYNC &&
+        clock_ms() - (down_ms ? down_ms : atomic_load(&l->heard_ms)) > 2 * down_after_ms;
 }
 
 struct replica_role

@@ -23,15 +23,19 @@ struct candidate *candidate_open(struct replicator *r);
 void candidate_close(struct candidate *c);
 
 enum candidate_result {
-    CANDIDATE_RESTS, /* nothing to do for now */
-    CANDIDATE_RUNS,  /* it wants to be called again soon */
-    CANDIDATE_WINS,  /* it may lead with the token that it has promised last */
-    CANDIDATE_FINDS, /* another member leads, which this server is to follow: candidate_leader */
+    CANDIDATE_RESTS,  /* nothing to do for now */
+    CANDIDATE_RUNS,   /* it wants to be called again soon */
+    CANDIDATE_WINS,   /* it may lead with the token that it has promised last */
+    CANDIDATE_FINDS,  /* another member leads, which this server is to follow: candidate_leader */
+    CANDIDATE_LEAVES, /* its leader is overdue, and it could win: it is to follow nobody */
 };
 /* Each turn, as long as this server is to lead, and does not. order: the number of the order to lead,
  * for which others that lead are to stop; 0: there is none. With r->looks it only asks who leads. */
 enum candidate_result candidate_turn(struct candidate *c, uint64_t order);
 struct replica_role candidate_leader(const struct candidate *c);
+/* Has this follower's leader been silent for twice down-after-milliseconds? Sentinels should have
+ * replaced it by then. Never true where no sentinel has told that time. */
+bool candidate_is_overdue(struct replicator *r);
 /* It is not to lead any more, or does now. */
 void candidate_end(struct candidate *c);
 

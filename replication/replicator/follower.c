@@ -15,8 +15,7 @@
 #include "lib/base/decimal.h"
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
-#include "replication/replica/votes.h"
-#include "replication/replicator/clerk.h"
+#include "replication/replica/managed.h"
 #include "replication/replicator/functions_copy.h"
 #include "replication/replicator/listed.h"
 #include "lib/resp/resp_parse.h"
@@ -28,6 +27,7 @@
 #define TURN_BYTES (1u << 20) /* for one follower before the next one's turn */
 #define SIGN_NS 1000000000LL  /* from one sign of life to the next while a copy is waited for */
 #define OWED_NS 10000000000LL /* a dead replicator's followers come again by then */
+#define SILENT_MS 3000        /* a member acknowledges four times a second */
 #define INPUT_MAX 65536u      /* a follower says little */
 #define REPLICA_CLASS 1u      /* of client-output-buffer-limit */
 
@@ -47,9 +47,11 @@ struct follower {
     uint64_t at;   /* the next byte of the stream to send */
     int file;      /* -1: none */
     off_t file_at, file_end;
-    int64_t signed_ns; /* when it was last sent a sign of life */
-    int64_t soft_ns;   /* since when it is beyond the soft limit; 0: it is not */
-    bool gone;         /* it is closed behind the loop that looks at it */
+    int64_t signed_ns;        /* when it was last sent a sign of life */
+    int64_t soft_ns;          /* since when it is beyond the soft limit; 0: it is not */
+    struct members_wish wish; /* as it has told them; "": it has not */
+    bool declines;            /* its priority is 0 */
+    bool gone;                /* it is closed behind the loop that looks at it */
 };
 
 static void on_event(struct ev_loop *loop, ev_io *io, int events);
@@ -424,33 +426,23 @@ answer(struct follower *f)
     }
 }
 
-/* Is this one of the host's addresses? Not as long as its name is being looked up. */
-static bool
-leads_to(const struct replicator *r, const char *host, const char *ip)
+/* Which of these servers is it, from 1 on? 0: none of them. */
+static unsigned
+place_among(const struct follower *f, const struct replica_role at[], unsigned n)
 {
-    const char *address;
-    if (clerk_find(r->clerk, host, &address) != CLERK_KNOWS)
-        return false;
-    while (*address && strcmp(address, ip) != 0)
-        address += strlen(address) + 1;
-    return *address != '\0';
+    struct replica_role announced = {.port = f->asked.port};
+    const char *ip = f->asked.ip + (f->asked.ip[0] == '[');
+    snprintf(announced.host, sizeof announced.host, "%.*s", (int)strcspn(ip, "]"), ip);
+    return members_find(f->r, at, n, &announced);
 }
 
-/* Which of quorum-members is it, from 1 on? 0: none of them. */
+/* Its place in the list in force. */
 static uint32_t
 member_of(const struct follower *f)
 {
-    struct engine *e = &f->r->engine;
     struct replica_role member[VOTES_MEMBERS];
-    const struct passage *p = &f->asked;
-    unsigned n = p->options & PASSAGE_VOTES ? votes_members(e, member) : 0;
-    for (unsigned i = 0; i < n; i++)
-        if (votes_is_at(&member[i], p->ip, p->port))
-            return i + 1;
-    for (unsigned i = 0; i < n; i++)
-        if (member[i].port == p->port && leads_to(f->r, member[i].host, p->ip))
-            return i + 1;
-    return 0;
+    bool votes = f->asked.options & PASSAGE_VOTES;
+    return votes ? place_among(f, member, votes_split(f->r->members.list.text, member)) : 0;
 }
 
 /* A member has one vote, also if it comes again before its old link is seen to be dead. */
@@ -467,6 +459,11 @@ drop_earlier(struct replicator *r, const struct passage *p)
 void
 follower_begin(struct replicator *r, const struct passage *p, int fd)
 {
+    if ((p->options & PASSAGE_VOTES) && membership_is_newer(r->members.list.version, p->list)) {
+        if (fd >= 0)
+            close(fd); /* the list has changed since a worker told it: it comes again */
+        return;
+    }
     drop_earlier(r, p);
     struct follower *f = fd >= 0 ? calloc(1, sizeof *f) : NULL;
     struct follower_sh *sh = make_place(r);
@@ -534,11 +531,31 @@ says_offset(const struct resp_request *q, int i, const char *word, uint64_t *off
     return true;
 }
 
+/* REPLCONF kvstash-wish SINCE-MS priority NUMBER members TEXT. */
+static void
+hear_wish(struct follower *f, const struct resp_request *q)
+{
+    struct managed_others checked;
+    char error[PARAM_ERROR_MAX];
+    uint64_t since_ms, priority;
+    if (q->argc != 7 || !is_word(&q->argv[0], "replconf") ||
+        !says_offset(q, 1, "kvstash-wish", &since_ms) || !says_offset(q, 3, "priority", &priority))
+        return;
+    const struct resp_arg *text = &q->argv[6];
+    f->declines = priority == 0;
+    if (text->len >= sizeof f->wish.text || !param_is_line(text->data, text->len) ||
+        !managed_read_others(text->data, text->len, &checked, error))
+        return;
+    f->wish = (struct members_wish){.since_ms = (int64_t)since_ms};
+    memcpy(f->wish.text, text->data, text->len);
+}
+
 /* REPLCONF ACK offset, and from Redis 7.2 on FACK offset: what its append-only file has synced. */
 static void
 hear(struct follower *f, const struct resp_request *q)
 {
     uint64_t offset, synced;
+    hear_wish(f, q);
     if (q->argc < 3 || !is_word(&q->argv[0], "replconf") || !says_offset(q, 1, "ack", &offset))
         return;
     if (offset > replica_offset(f->r->sh)) {
@@ -722,4 +739,45 @@ follower_close_all(struct replicator *r, const char *why)
         drop(f, why);
     sweep(r);
     tell_needed(r);
+}
+
+/* ---- in a group that votes ------------------------------------------------------------------- */
+
+static bool
+acknowledges(const struct follower *f)
+{
+    return !f->gone && (f->asked.options & PASSAGE_VOTES) && state_of(f) == FOLLOWER_ONLINE &&
+        atomic_load(&f->sh->acked) != 0 && clock_ms() - atomic_load(&f->sh->acked_ms) < SILENT_MS;
+}
+
+unsigned
+follower_caught_up(struct replicator *r, const struct replica_role at[], unsigned n)
+{
+    unsigned all = 0;
+    for (const struct follower *f = r->followers; f; f = f->next)
+        if (acknowledges(f) && atomic_load(&f->sh->acked) >= r->members.since)
+            all |= 1u << place_among(f, at, n) >> 1;
+    return all;
+}
+
+unsigned
+follower_staying(const struct replicator *r, bool may_lead)
+{
+    unsigned all = 0;
+    for (const struct follower *f = r->followers; f; f = f->next)
+        if (acknowledges(f) && !(may_lead && f->declines))
+            all |= 1u << atomic_load(&f->sh->member) >> 1;
+    return all;
+}
+
+const struct members_wish *
+follower_newest_wish(const struct replicator *r, const struct members_wish *own)
+{
+    const struct members_wish *newest = own;
+    for (const struct follower *f = r->followers; f; f = f->next)
+        if (acknowledges(f) && f->wish.text[0] &&
+            membership_wish_wins(
+                atomic_load(&f->sh->member) != 0, f->wish.since_ms, newest->since_ms))
+            newest = &f->wish;
+    return newest;
 }

@@ -30,4 +30,14 @@ bool follower_all_have(const struct replicator *r);
 void follower_watch_all(struct replicator *r);
 void follower_close_all(struct replicator *r, const char *why);
 
+/* ---- in a group that votes; sets of servers are bits ---- */
+
+/* Those of n servers that have stored the list in force, and have all that was written before it. */
+unsigned follower_caught_up(struct replicator *r, const struct replica_role at[], unsigned n);
+/* The members that acknowledge the stream now. may_lead: only those whose priority is not 0. */
+unsigned follower_staying(const struct replicator *r, bool may_lead);
+/* Of the followers' wishes and this server's own. Valid until a follower is closed. */
+const struct members_wish *follower_newest_wish(
+    const struct replicator *r, const struct members_wish *own);
+
 #endif

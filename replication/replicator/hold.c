@@ -139,17 +139,39 @@ hold_has(struct replicator *r, const struct synced *s)
     return store(r, &f);
 }
 
+static void
+publish_list(struct replicator *r, const struct member_list *list)
+{
+    config_enter(&r->engine);
+    of(r)->list = *list;
+    config_leave(&r->engine);
+}
+
 bool
-hold_list(struct replicator *r, uint32_t members)
+hold_list(struct replicator *r, const struct member_list *list)
 {
     struct token_file f = stored(r);
-    if (f.in_force == members || !r->has_token)
+    if (f.list.version.token == 0 && list->version.token == 0)
         return true;
-    f.in_force = members;
-    if (!store(r, &f))
+    f.list = *list;
+    if (!r->has_token || !store(r, &f))
         return false;
-    atomic_store(&of(r)->in_force, members);
+    SHM_POINT();
+    publish_list(r, list);
     return true;
+}
+
+/* A first start is no change: a server with a new disk and an old file must not undo one. */
+int64_t
+hold_wish(struct replicator *r, uint64_t checksum)
+{
+    struct token_file f = stored(r);
+    if (f.wish.checksum == checksum || !r->has_token)
+        return f.wish.since_ms;
+    f.wish.since_ms = f.wish.checksum ? clock_wall_ms() : 0;
+    f.wish.checksum = checksum;
+    write_file(r, &f);
+    return f.wish.since_ms;
 }
 
 void
@@ -157,8 +179,6 @@ hold_watch(struct replicator *r)
 {
     const struct votes_sh *v = of(r);
     uint64_t leads = atomic_load(&v->leads);
-    if (leads != 0 && votes_has_lease(&r->engine)) /* CONFIG SET may have changed it */
-        hold_list(r, atomic_load(&r->engine.control->members));
     struct token_file f = stored(r);
     if (!hold_keeps_all(r)) {
         hold_may_lack(r);
@@ -194,7 +214,8 @@ hold_open(struct replicator *r)
     if (atomic_load(&v->acked_ns) == 0) /* not known: it may have been a moment ago */
         atomic_store(&v->acked_ns, clock_boot_ns());
     if (knows(r)) {
-        atomic_store(&v->in_force, stored(r).in_force);
+        const struct token_file f = stored(r);
+        publish_list(r, &f.list); /* a predecessor may have died before it did */
         forget_data(r);
         hold_may_lack(r);
         return;
@@ -279,7 +300,6 @@ remember_data(struct replicator *r, uint64_t token, bool own)
 void
 hold_own_data(struct replicator *r, uint64_t token)
 {
-    hold_list(r, atomic_load(&r->engine.control->members));
     remember_data(r, token, true);
     hold_data(r, token, true);
 }

@@ -16,9 +16,10 @@ void hold_open(struct replicator *r);
 bool hold_turn(struct replicator *r);
 /* This server holds for the token, and the disk has that. False: it cannot be stored. */
 bool hold_promise(struct replicator *r, uint64_t token);
-/* Its leader, or itself as the leader, has so many quorum-members: the disk knows that before this
- * server acknowledges anything. False: it cannot be stored. */
-bool hold_list(struct replicator *r, uint32_t members);
+/* The disk gets this list of members, and then the region (members.h). False: it cannot be stored. */
+bool hold_list(struct replicator *r, const struct member_list *list);
+/* quorum-members has this checksum now. Returns when it last changed, as struct token_wish. */
+int64_t hold_wish(struct replicator *r, uint64_t checksum);
 /* Is the server to take the role that it is told to? From a sentinel's order on it is managed. */
 bool hold_obeys(struct replicator *r, const struct managed_order *by);
 /* The data are those of the leader with this token. complete: they have all that this server has

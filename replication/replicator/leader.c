@@ -65,6 +65,7 @@ struct leader {
     struct copy_file file;
     struct leader_copy copy; /* what it has, */
     bool loads;              /* and it is being loaded */
+    int64_t told_priority;   /* over this link (tell_wish); -1: none yet */
     bool keeps;              /* the data that it replaces are saved first (lost.h) */
 };
 
@@ -204,6 +205,25 @@ kept(struct leader *l)
     return synced != 0 && hold_has(l->r, &l->synced) ? l->synced.offset : 0;
 }
 
+/* A leader that keeps a list in force learns this server's quorum-members, and whether the server
+ * could take its place. */
+static void
+tell_wish(struct leader *l)
+{
+    const struct members_wish *wish = &l->r->members.wish;
+    int64_t priority = votes_priority(&l->r->engine);
+    char since[24], number[24];
+    if (l->copies || l->terms.list.version.token == 0 || !votes_on(&l->r->engine) ||
+        priority == l->told_priority)
+        return;
+    l->told_priority = priority;
+    snprintf(since, sizeof since, "%ld", (long)wish->since_ms);
+    snprintf(number, sizeof number, "%ld", (long)priority);
+    say_command(&l->link.out,
+        (const char *const[]){
+            "REPLCONF", "kvstash-wish", since, "priority", number, "members", wish->text, NULL});
+}
+
 /* With FACK, as from Redis 7.2 on, for WAITAOF at the leader. */
 static void
 acknowledge(struct leader *l)
@@ -216,6 +236,7 @@ acknowledge(struct leader *l)
     look_at_disk(l);
     snprintf(offset, sizeof offset, "%lu", counts ? (unsigned long)kept(l) : 0);
     snprintf(synced, sizeof synced, "%lu", (unsigned long)l->synced.offset);
+    tell_wish(l);
     const char *fack = counts && l->synced.offset ? "FACK" : NULL;
     say_command(&l->link.out, (const char *const[]){"REPLCONF", "ACK", offset, fack, synced, NULL});
     l->acked_ns = clock_ns();
@@ -350,6 +371,7 @@ static void
 begin_stream(struct leader *l)
 {
     l->at = l->told = l->sh->applied;
+    l->told_priority = -1;
     synced_begin(&l->synced);
     applier_begin(&l->applier);
     replay_set_from_redis(atomic_load(&l->sh->from_redis));
@@ -487,7 +509,7 @@ take_token(struct leader *l, const char *line)
             fail(l, "it has lost data since it was asked");
     } else if ((why = terms_refusal(t, l->r)) != NULL) {
         fail(l, "%s", why);
-    } else if (!hold_promise(l->r, t->token) || !hold_list(l->r, t->members)) {
+    } else if (!hold_promise(l->r, t->token) || !terms_take_list(t, l->r)) {
         refuse(l, "this server's promise to it cannot be stored");
     }
     return l->link.fd >= 0;

@@ -10,6 +10,8 @@
 #include "replication/replica/votes.h"
 #include "replication/replicator/greet.h"
 #include "replication/replicator/lease.h"
+#include "replication/replicator/members.h"
+#include "replication/replicator/resign.h"
 #include "runtime/server/control.h"
 #include "runtime/server/engine.h"
 #include "runtime/server/heritage.h"
@@ -36,11 +38,10 @@ struct replicator {
     uint64_t memory_told; /* which word of sentinels about their group the disk has (managed.h) */
     struct lease lease;
     struct greet greet;
+    struct members members;
+    struct resign resign;
     /* when this server promised its vote last, and when to one that was told to lead; monotonic */
     int64_t held_ns, yielded_ns;
-    uint64_t
-        config; /* generation of the parameters that look_at_members has seen, plus 1; 0: none */
-    uint64_t group; /* votes_group, as seen last; 0: it has not been */
     struct follower *followers;
     uint64_t owed; /* from here on the stream is kept for followers whose links have broken, */
     int64_t owed_until_ns; /* until then */

@@ -7,8 +7,6 @@
  * stream in the region, and followers that come again.
  */
 #include <stdlib.h>
-#include <string.h>
-#include <strings.h>
 #include <unistd.h>
 
 #include "lib/base/clock.h"
@@ -97,60 +95,6 @@ on_after_wait(struct ev_loop *loop, ev_check *c, int events)
     atomic_fetch_add_explicit(&own->progress, 1, memory_order_relaxed);
 }
 
-/* Who leads may have been taken out of the list, or stands there at another place. A candidate learns it by
- * asking itself (candidate.c). */
-static void
-look_for_self(struct replicator *r, const struct replica_role member[], unsigned members)
-{
-    struct votes_sh *v = votes_shared(r->engine.control);
-    uint64_t now = 0;
-    struct replica_role *own = &v->own;
-    if (r->group == 0 && atomic_load(&v->leads) == 0)
-        *own = (struct replica_role){0}; /* it may have another address since its last start */
-    if (own->host[0]) {
-        for (unsigned i = 0; i < members && now == 0; i++)
-            if (own->port == member[i].port && strcasecmp(own->host, member[i].host) == 0)
-                now = i + 1;
-        atomic_store(&v->unlisted, now == 0 && members != 0);
-        atomic_store(&v->self, now);
-        if (now == 0 && members != 0 && atomic_load(&v->leads) != 0)
-            log_warning("this server leads, and quorum-members does not name %s:%u any more: one "
-                        "more of the "
-                        "others must have each write; let another server lead",
-                own->host, own->port);
-    } else {
-        atomic_store(&v->unlisted, 0); /* it finds out when it is to lead */
-    }
-}
-
-/* quorum-members may change at any time. Links begin anew then: who has a vote, and what was promised,
- * is told when they begin. */
-static void
-look_at_members(struct replicator *r)
-{
-    struct replica_role member[VOTES_MEMBERS];
-    uint64_t config = atomic_load(&r->engine.control->config.generation) + 1;
-    if (config == r->config)
-        return;
-    r->config = config; /* before the look: a later change is seen the next time */
-    unsigned members = votes_members(&r->engine, member);
-    look_for_self(r, member, members);
-    atomic_store(&r->engine.control->members, members);
-    uint64_t group = votes_group(&r->engine);
-    if (group == r->group)
-        return;
-    if (members != 0 && persist_quorum(&r->engine) > members)
-        log_warning("write-quorum is more than the %u servers of quorum-members: as a leader this "
-                    "one answers no client",
-            members);
-    if (r->group != 0) {
-        follower_close_all(r, "quorum-members or write-quorum has changed");
-        if (replica_role(r->sh).host[0])
-            leader_follow(r->leader);
-    }
-    r->group = group;
-}
-
 static void
 on_cron(struct ev_loop *loop, ev_timer *t, int events)
 {
@@ -164,7 +108,8 @@ on_cron(struct ev_loop *loop, ev_timer *t, int events)
         usage_publish(&r->engine);
     shm_ring_back_rest(&r->engine.tx, clock_ns());
     sealed_look();
-    look_at_members(r);
+    members_watch(r);
+    resign_watch(r);
     role_close_clients(r);
     lease_watch(r);
     hold_watch(r);
@@ -285,8 +230,8 @@ replicator_main(const struct heritage *h, unsigned slot)
     sealed_start(&r.engine); /* before it hears anybody */
     r.broadcast = broadcast_open(&r);
     start_watchers(&r);
-    look_at_members(&r);
     hold_open(&r);
+    members_open(&r);
     role_open(&r);
     process_up(h, slot);
     ev_run(r.loop, 0);

@@ -327,20 +327,23 @@ is_elected(struct replicator *r, struct wish *w, bool *soon)
     w->found = got == CANDIDATE_FINDS;
     if (w->found)
         w->role = candidate_leader(r->candidate);
-    return got == CANDIDATE_WINS || w->found;
+    if (got == CANDIDATE_LEAVES)
+        w->role = votes_alone;
+    return got == CANDIDATE_WINS || got == CANDIDATE_LEAVES || w->found;
 }
 
 /* A member whose leader is silent or leads no more, or a leader that no majority follows. Another one was elected
  * perhaps, and nobody has told this server: without it that one may have no majority. */
 static bool
-lacks_leader(const struct replicator *r, const struct replica_role *role)
+lacks_leader(struct replicator *r, const struct replica_role *role)
 {
     const struct leader_sh *l = &r->sh->leader;
     int64_t down_ms = atomic_load(&l->down_ms);
+    bool voted = r->held_ns / 1000000 >= down_ms; /* for a candidate: the link is over */
     bool silent = atomic_load(&l->state) != LEADER_SYNC && down_ms != 0 &&
-        clock_ms() - down_ms > SILENT_MS;
+        (voted || clock_ms() - down_ms > SILENT_MS);
     return votes_on(&r->engine) && failover_state(r->sh) == FAILOVER_NONE &&
-        (role->host[0] ? silent : r->lease.told);
+        (role->host[0] ? silent || candidate_is_overdue(r) : r->lease.told);
 }
 
 /* ---- the order ------------------------------------------------------------------------------- */

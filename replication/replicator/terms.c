@@ -18,10 +18,13 @@ terms_read(struct terms *t, const struct replicator *r, const char *line)
     struct replica_ids ids;
     t->answers = 1;
     t->up_s = -1;
-    t->members = 0;
-    if (sscanf(line, "+OK %lu %lu %40s %lu %lu %d %ld %1u", &token, &end, id, &second, &db,
-            &t->answers, &t->up_s, &t->members) < 2)
+    t->list = (struct member_list){0};
+    int list_at = 0;
+    if (sscanf(line, "+OK %lu %lu %40s %lu %lu %d %ld %n", &token, &end, id, &second, &db,
+            &t->answers, &t->up_s, &list_at) < 2)
         return false;
+    if (list_at)
+        member_list_read(&t->list, line + list_at);
     t->token = token;
     t->whole = end;
     replica_ids(r->sh, &ids); /* its stream was called `id` up to that byte */
@@ -75,4 +78,21 @@ terms_refusal(struct terms *t, struct replicator *r)
     if (votes_on(&r->engine) && !lease_rules_counts(promised == 0, t->answers != 0))
         return "it has no majority without this server, which has lost its promises";
     return settle_backup(t, r);
+}
+
+/* A leader of an earlier version has no list in force: the servers' own quorum-members count. */
+bool
+terms_take_list(const struct terms *t, struct replicator *r)
+{
+    struct member_list list = t->list;
+    if (!r->members.wish.text[0])
+        return true;
+    if (list.version.token == 0) {
+        list = (struct member_list){.version.token = t->token, .named = true};
+        memcpy(list.text, r->members.wish.text, sizeof list.text);
+    }
+    const struct member_list *had = &r->members.list;
+    if (!membership_is_newer(list.version, had->version)) /* it stays a member if it has moved */
+        list.named |= had->named;
+    return membership_is_newer(had->version, list.version) || members_adopt(r, &list);
 }

@@ -16,9 +16,9 @@ struct terms {
     /* what it has of this server's own stream ends there; UINT64_MAX: it is not known to have any */
     uint64_t common, common_db;
     /* what else it says; programs up to 6b70a199 do not, which counts as: */
-    int answers;      /* 1: it may answer clients */
-    long up_s;        /* -1; else for how long it has run */
-    unsigned members; /* how many its quorum-members names; 0: up to 5a9b743c it does not say */
+    int answers;             /* 1: it may answer clients */
+    long up_s;               /* -1; else for how long it has run */
+    struct member_list list; /* the members in force; version 0: up to 5a9b743c it does not say */
     char why[120];
 };
 
@@ -27,5 +27,8 @@ bool terms_read(struct terms *t, const struct replicator *r, const char *line);
 
 /* Why this server does not follow such a leader now; NULL: it does. Valid as long as t is. */
 const char *terms_refusal(struct terms *t, struct replicator *r);
+/* Stores the leader's list of members, before this server acknowledges anything to it. False: that
+ * cannot be done. */
+bool terms_take_list(const struct terms *t, struct replicator *r);
 
 #endif

@@ -114,7 +114,8 @@ config_read_login(struct engine *e, char user[PARAM_TEXT_MAX], char password[PAR
 {
     config_read_text(e, PARAM_MASTERUSER, user);
     config_read_text(e, PARAM_MASTERAUTH, password);
-    if (!password[0] && config_yes(e, PARAM_CLUSTER_ENABLED)) {
+    bool has_group = config_value(&e->control->config.live, PARAM_GROUP) != 0; /* one file for all its servers */
+    if (!password[0] && (config_yes(e, PARAM_CLUSTER_ENABLED) || has_group)) {
         user[0] = '\0';
         config_read_text(e, PARAM_REQUIREPASS, password);
     }

@@ -6,6 +6,7 @@
  */
 #include "runtime/server/param_check.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <math.h>
 #include <stdio.h>
@@ -21,6 +22,7 @@
 #include "lib/web/place.h"
 
 #define WORD_MAX 128 /* of a number as text */
+#define GROUP_MAX 100
 
 /* ---- reading -------------------------------------------------------------------------------------------------------- */
 
@@ -285,6 +287,20 @@ param_check_line(int argc, const struct param_arg *argv, struct param_value *v)
     if (!param_is_line(argv[0].data, argv[0].len))
         return not_a_line;
     return put(v, argv[0].data, argv[0].len);
+}
+
+/* Sentinels tell servers no other names (token_file.h). */
+const char *
+param_check_group(int argc, const struct param_arg *argv, struct param_value *v)
+{
+    bool good = argv[0].len <= GROUP_MAX;
+    (void)argc;
+    for (size_t i = 0; good && i < argv[0].len; i++) {
+        char c = argv[0].data[i];
+        good = isalnum((unsigned char)c) || c == '.' || c == '_' || c == '-';
+    }
+    return good ? put(v, argv[0].data, argv[0].len)
+                : "a group's name has up to 100 letters, digits, '.', '_' and '-'";
 }
 
 _Static_assert(PLACE_MAX == PARAM_TEXT_MAX, "a place fits into a parameter");

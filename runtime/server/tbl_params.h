@@ -81,8 +81,8 @@ PARAM_NUMBER(WORKER_TIMEOUT, "worker-timeout", NULL, INT(100, INT32_MAX, "millis
     OWN, SERVER,
     "A process that holds others up and makes no progress for so long is killed; its successor "
     "goes on.")
-PARAM_NUMBER(SHUTDOWN_TIMEOUT, "shutdown-timeout", NULL, INT(0, INT32_MAX, "seconds"), "10", 0,
-    SERVER, "How long an orderly end waits for the server's processes to finish.")
+PARAM_NUMBER(SHUTDOWN_TIMEOUT, "shutdown-timeout", NULL, INT(0, INT32_MAX, "seconds"), "25", 0,
+    SERVER, "How long a shutdown waits for a replica to take over, and for replicas to catch up.")
 PARAM_NUMBER(SHUTDOWN_ON_SIGINT, "shutdown-on-sigint", NULL,
     FLAGS("default", "save", "nosave", "now", "force"), "default", MULTI, SERVER,
     "How SIGINT ends the server: with SHUTDOWN's options.")
@@ -429,6 +429,25 @@ PARAM_TEXT(QUORUM_MEMBERS, "quorum-members", NULL,
     CHECKED(param_check_members, "up to 9 times host:port"), "", MULTI, REPLICATION,
     "The data servers of this group, this one included: they vote who leads, and so lose nothing "
     "that a client was told.")
+PARAM_TEXT(GROUP, "group", NULL,
+    CHECKED(param_check_group, "up to 100 letters, digits, '.', '_' and '-'"), "", IMMUTABLE | OWN,
+    REPLICATION,
+    "With quorum-members: the server starts its own sentinel, and clients ask the sentinels for "
+    "this name.")
+PARAM_NUMBER(LEADER_PORT, "leader-port", NULL, INT(0, 65535, ""), "0", IMMUTABLE | OWN, REPLICATION,
+    "With group: connections to this port are forwarded to the primary, and closed when the "
+    "primary changes; 0 opens none.")
+PARAM_NUMBER(SENTINEL_PORT, "sentinel-port", NULL, INT(0, 65535, ""), "0", IMMUTABLE | OWN,
+    REPLICATION, "With group: the sentinel's port; 0 is port + 20000.")
+PARAM_NUMBER(SENTINEL_DOWN_AFTER, "sentinel-down-after-milliseconds", NULL,
+    INT(100, INT32_MAX, "milliseconds"), "5000", IMMUTABLE | OWN, REPLICATION,
+    "With group: a server that is silent for so long is down.")
+PARAM_TEXT(SENTINEL_ENGINE, "sentinel-engine", NULL,
+    CHECKED(param_check_line, "URLs with commas between them"), "", IMMUTABLE | OWN, REPLICATION,
+    "With group: an etcd that you run; if it is empty, the sentinels start their own.")
+PARAM_TEXT(SENTINEL_PROMETHEUS_LISTEN, "sentinel-prometheus-listen", NULL,
+    CHECKED(param_check_listen, "a port, or an address, ':' and a port"), "", IMMUTABLE | OWN,
+    REPLICATION, "With group: where the sentinel serves its page and its metrics.")
 
 /* ---- observability ------------------------------------------------------------------------------------------------------ */
 

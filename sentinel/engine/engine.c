@@ -332,6 +332,7 @@ count_voters(void *arg, long status, const json_t *answer, const char *why)
         n += votes;
     }
     e->voters = own ? n : 0;
+    e->has_voted = own;
     if (e->voters != had)
         engine_remember(e); /* etcd does not answer after a start without a majority */
 }

@@ -44,6 +44,7 @@ struct engine {
     int64_t since_ms;   /* since when this one can be heard; 0: not yet */
     int voters;         /* of the engine, as the own member last said; 0: that is none, */
     int64_t counted_ms; /* and when it was asked */
+    bool has_voted;     /* the own member has told this process that it votes */
 
     /* ---- grow.c ---- */
     json_t *record;    /* what the engine has about itself; NULL: not read */

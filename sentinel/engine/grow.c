@@ -291,6 +291,33 @@ free_place(const struct sentinel *s)
     return leaves && is_next(s, leaves) ? leaves : NULL;
 }
 
+/* Does the engine count on a sentinel that has not been heard? This one may have to replace it. */
+static bool
+lacks_member(const struct sentinel *s)
+{
+    const json_t *all = grow_members(engine_of(s));
+    for (size_t i = 0; i < json_array_size(all); i++) {
+        const char *id = grow_text(json_array_get(all, i), "id");
+        const struct other *o = other_find(s, id);
+        if ((!o || !o->seen_ms) && !is_gone(s, id))
+            return true;
+    }
+    return false;
+}
+
+bool
+grow_is_settled(const struct sentinel *s)
+{
+    const struct engine *e = engine_of(s);
+    if (e->given || part_is_unfit(s))
+        return true;
+    if (e->member)
+        return e->has_voted && !e->learner[0] && member_of(e, s->id);
+    bool grows = joins(e)[0] && json_array_size(grow_members(e)) < MEMBERS;
+    return e->record && strcmp(joins(e), s->id) != 0 && !grows && !lacks_member(s) &&
+        !free_place(s);
+}
+
 /* ---- questions to the engine ----------------------------------------------------------------- */
 
 static bool

@@ -29,6 +29,8 @@
 #include "sentinel/sentinel.h"
 
 void grow_turn(struct sentinel *s);
+/* Does the own member vote, or is this sentinel not about to get one? */
+bool grow_is_settled(const struct sentinel *s);
 /* Takes the own member out of the engine, which goes on without it: dead members are taken out before, and if
  * there is no other one, another node gets one first. To be called again until it is true. */
 bool grow_leave(struct sentinel *s);

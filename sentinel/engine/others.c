@@ -108,6 +108,8 @@ ask(struct met *m)
     const char *password = x->sentinel_pass ? x->sentinel_pass : x->requirepass;
     end_question(m);
     m->asked_ms = clock_ms();
+    if (x->resolve) /* the name server may have told its new address late */
+        endpoint_renew(&m->at);
     m->peer = peer_open(s->loop, &m->at, x->source ? x->source : "", tls_sentinels(s),
         &(struct peer_callbacks){.lost = lose, .arg = m});
     const char *user = x->sentinel_pass && x->sentinel_user ? x->sentinel_user : "default";

@@ -396,13 +396,13 @@ listen_soon(const struct addrinfo *a, int backlog)
 
 /* One word of `bind`. A '-' in front: it may be missing on this machine. */
 static bool
-bind_one(struct sentinel *s, const char *word, int64_t port, bool tls, char *why, size_t size)
+bind_one(struct sentinel *s, const char *word, const struct clients_port *p, char *why, size_t size)
 {
     bool optional = word[0] == '-';
     const char *host = word + optional;
     char service[16];
     struct addrinfo *found, hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_PASSIVE};
-    snprintf(service, sizeof service, "%d", (int)port);
+    snprintf(service, sizeof service, "%d", (int)p->number);
     hints.ai_family = strcmp(host, "*") == 0 ? AF_INET : strcmp(host, "::*") == 0 ? AF_INET6 : 0;
     int error = getaddrinfo(hints.ai_family ? NULL : host, service, &hints, &found);
     if (error) {
@@ -413,24 +413,24 @@ bind_one(struct sentinel *s, const char *word, int64_t port, bool tls, char *why
     error = errno;
     freeaddrinfo(found);
     if (fd >= 0)
-        add_listener(s, fd, tls);
+        p->take(s, fd);
     else
         snprintf(why, size,
             "cannot listen on %s, port %s: %s; see who uses it with `ss -ltnp`, or "
             "change %s",
-            host, service, strerror(error), tls ? "tls-port" : "port");
+            host, service, strerror(error), p->name);
     return fd >= 0 ||
         (optional && (error == EADDRNOTAVAIL || error == EAFNOSUPPORT || error == EPROTONOSUPPORT));
 }
 
-static bool
-bind_all(struct sentinel *s, int64_t port, bool tls, char *why, size_t size)
+bool
+clients_bind(struct sentinel *s, const struct clients_port *p, char *why, size_t size)
 {
     char copy[1024], *rest = copy, *word;
     int n = 0;
     snprintf(copy, sizeof copy, "%s", s->settings.bind ? s->settings.bind : "* -::*");
-    while (port && (word = strsep(&rest, " ")) && n < BIND_MAX) {
-        if (word[0] && !bind_one(s, word, port, tls, why, size))
+    while (p->number && (word = strsep(&rest, " ")) && n < BIND_MAX) {
+        if (word[0] && !bind_one(s, word, p, why, size))
             return false;
         n++;
     }
@@ -460,12 +460,27 @@ bind_unix(struct sentinel *s, char *why, size_t size)
     return true;
 }
 
+static void
+take_plain(struct sentinel *s, int fd)
+{
+    add_listener(s, fd, false);
+}
+
+static void
+take_tls(struct sentinel *s, int fd)
+{
+    add_listener(s, fd, true);
+}
+
 bool
 clients_open(struct sentinel *s, char *why, size_t size)
 {
     s->clients = need(sizeof *s->clients);
-    return bind_all(s, s->settings.port, false, why, size) &&
-        bind_all(s, s->settings.tls_port, true, why, size) && bind_unix(s, why, size);
+    const char *own = s->settings.is_member ? "sentinel-port" : NULL;
+    const struct clients_port plain = {own ? own : "port", s->settings.port, take_plain};
+    const struct clients_port tls = {own ? own : "tls-port", s->settings.tls_port, take_tls};
+    return clients_bind(s, &plain, why, size) && clients_bind(s, &tls, why, size) &&
+        bind_unix(s, why, size);
 }
 
 void

@@ -70,4 +70,12 @@ void client_close(struct client *c);
 /* Logs it out if the user may do what it is for no more: the user is gone, or has changed. */
 void clients_leave(struct sentinel *s, const struct user *user);
 
+struct clients_port {
+    const char *name;                         /* of its setting, for errors */
+    int64_t number;                           /* 0: nothing listens */
+    void (*take)(struct sentinel *s, int fd); /* gets each listening socket */
+};
+/* Listens at all addresses of `bind`. False, with the reason. */
+bool clients_bind(struct sentinel *s, const struct clients_port *p, char *why, size_t size);
+
 #endif

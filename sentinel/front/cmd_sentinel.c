@@ -8,6 +8,8 @@
 #include "lib/base/decimal.h"
 #include "lib/base/glob.h"
 #include "lib/base/log.h"
+#include "sentinel/engine/engine.h"
+#include "sentinel/engine/grow.h"
 #include "sentinel/groups/agree.h"
 #include "sentinel/groups/change.h"
 #include "sentinel/front/client.h"
@@ -96,6 +98,12 @@ cmd_can_change(const struct group *g, char text[CKQUORUM_TEXT])
     bool few = usable < g->quorum;
     bool alone = !agree_is_fresh(s); /* its engine decides, not how many were known once */
     bool good = outlook_is_good(g, why);
+    if (good && !alone && other_count(g) >= 2 && json_array_size(grow_members(engine_of(s))) == 1) {
+        snprintf(why, sizeof why,
+            "The engine has one member, and would be lost with its machine: it grows to three "
+            "when three sentinels run on three machines");
+        good = false;
+    }
     if (!few && !alone && good)
         snprintf(text, CKQUORUM_TEXT,
             "OK %d usable Sentinels. Quorum and failover authorization can be reached", usable);

@@ -12,6 +12,7 @@
 #include "sentinel/front/client.h"
 #include "sentinel/front/commands.h"
 #include "sentinel/front/metrics.h"
+#include "sentinel/front/ready.h"
 #include "sentinel/need.h"
 #include "sentinel/front/status.h"
 #include "sentinel/tls.h"
@@ -59,13 +60,12 @@ page_health(struct site *site, struct MHD_Connection *c, const struct page *p, c
 static unsigned
 page_ready(struct site *site, struct MHD_Connection *c, const struct page *p, const char **type)
 {
-    const char *why;
-    bool ready = status_is_ready(site->owner, &why);
+    const char *why = ready_why_not(site->owner);
     (void)c;
     (void)p;
     (void)type;
-    buf_printf(&site->text, "%s\n", ready ? "ok" : why);
-    return ready ? MHD_HTTP_OK : MHD_HTTP_SERVICE_UNAVAILABLE;
+    buf_printf(&site->text, "%s\n", why ? why : "ok");
+    return why ? MHD_HTTP_SERVICE_UNAVAILABLE : MHD_HTTP_OK;
 }
 
 static unsigned

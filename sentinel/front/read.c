@@ -278,6 +278,7 @@ take_engine(struct reading *r)
 NUMBER(announce_port, announce_port, 0, 65535)
 NUMBER(port, port, 0, 65535)
 NUMBER(tls_port, tls_port, 0, 65535)
+NUMBER(leader_port, leader_port, 0, 65535)
 NUMBER(engine_port, engine_port, 1001, 64535)
 NUMBER(engine_member_timeout, engine_member_ms, 5000, INT32_MAX)
 NUMBER(backlog, backlog, 1, INT32_MAX)
@@ -447,6 +448,7 @@ take_renamed(struct reading *r)
 static const struct directive of_all[] = {
     {"port", 1, 1, FIRST, take_port, "PORT"},
     {"tls-port", 1, 1, FIRST, take_tls_port, "PORT"},
+    {"leader-port", 1, 1, FIRST, take_leader_port, "PORT"},
     {"bind", 1, 16, FIRST, take_bind, "ADDRESS ..."},
     {"unixsocket", 1, 1, FIRST, take_unix_path, "PATH"},
     {"unixsocketperm", 1, 1, FIRST, take_unix_mode, "MODE"},

@@ -280,6 +280,38 @@ save_text(const char *path, const struct buf *text)
     return false;
 }
 
+/* ---- a sentinel that its server has started -------------------------------------------------- */
+
+/* The servers and the engine tell it everything else again. */
+#define ID_FILE "kvstash-sentinel.id"
+
+void
+save_read_id(char id[SENTINEL_ID + 1])
+{
+    char error[CONF_ERROR_MAX];
+    size_t n = 0;
+    char *text = conf_load(ID_FILE, &n, error);
+    snprintf(id, SENTINEL_ID + 1, "%.*s", n > SENTINEL_ID ? SENTINEL_ID : 0, text ? text : "");
+    if (strspn(id, "0123456789abcdef") != SENTINEL_ID)
+        id[0] = '\0';
+    free(text);
+}
+
+static bool
+save_id(const struct sentinel *s)
+{
+    char saved[SENTINEL_ID + 1];
+    struct buf b;
+    save_read_id(saved);
+    if (strcmp(saved, s->id) == 0)
+        return true;
+    buf_init(&b);
+    buf_printf(&b, "%s\n", s->id);
+    bool good = save_text(ID_FILE, &b);
+    buf_destroy(&b);
+    return good;
+}
+
 bool
 save_file(struct sentinel *s)
 {
@@ -289,6 +321,8 @@ save_file(struct sentinel *s)
     size_t n;
     if (!s->running || s->node) /* its server writes that file; what it learns is elsewhere */
         return true;
+    if (s->settings.is_member)
+        return save_id(s);
     char *old = conf_load(s->settings.file, &n, error);
     if (!old) {
         log_warning("the configuration cannot be saved: %s", error);

@@ -15,5 +15,8 @@
 bool save_file(struct sentinel *s);
 /* A text as a whole file, with the old one's mode. */
 bool save_text(const char *path, const struct buf *text);
+/* A sentinel that a server with `group` has started saves only its id, into a file of its own in
+ * the current directory. This reads it; "": there is none. */
+void save_read_id(char id[SENTINEL_ID + 1]);
 
 #endif

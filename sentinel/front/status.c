@@ -11,6 +11,7 @@
 #include "lib/base/version.h"
 #include "sentinel/groups/agree.h"
 #include "sentinel/front/cmd.h"
+#include "sentinel/front/ready.h"
 #include "sentinel/engine/engine.h"
 #include "sentinel/groups/groups.h"
 #include "sentinel/groups/hello.h"
@@ -243,9 +244,9 @@ tell_alarms(struct sentinel *s)
 {
     json_t *all = json_array();
     const struct members *members = members_look(s);
-    const char *why;
+    const char *why = ready_why_not(s);
     char ends[TLS_ENDS_TEXT];
-    if (!status_is_ready(s, &why)) /* else look_at_group tells of each group */
+    if (why) /* else look_at_group tells of each group */
         ring(all, "%s", why);
     if (tls_ends(s, ends))
         ring(all, "%s", ends);
@@ -258,16 +259,6 @@ tell_alarms(struct sentinel *s)
 }
 
 /* ---- all ------------------------------------------------------------------------------------- */
-
-bool
-status_is_ready(const struct sentinel *s, const char **why)
-{
-    *why = agree_is_fresh(s) ? NULL
-        : engine_of(s)->store
-        ? "the engine does not answer, so no leader can be changed; the log says why"
-        : "there is no engine yet, so no leader can be changed; the log says why";
-    return !*why;
-}
 
 void
 status_write(struct buf *to, struct sentinel *s)

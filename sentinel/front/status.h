@@ -17,8 +17,5 @@
 #define STATUS_ALARMS 20u
 
 void status_write(struct buf *to, struct sentinel *s);
-/* Does the engine answer? Else why not. Balancers send clients to sentinels that are ready, and these
- * tell who leads also while a server is away, of which outlook.h tells. */
-bool status_is_ready(const struct sentinel *s, const char **why);
 
 #endif

@@ -24,6 +24,7 @@
 #include "sentinel/groups/past.h"
 #include "sentinel/front/save.h"
 #include "sentinel/engine/store.h"
+#include "lib/topology/rule.h"
 
 #define PERIOD_MS 1000  /* at least, */
 #define EACH_MS 30      /* and for each other sentinel */
@@ -506,7 +507,8 @@ names_of(const struct sentinel *s, bool down)
     return list;
 }
 
-/* Followers that this sentinel reaches, of groups whose leader it does not reach. */
+/* Followers that this sentinel reaches, of groups whose leader it does not reach. By name if they
+ * have one: an address would stay in the others' lists when the server moves again. */
 static json_t *
 servers_of(const struct sentinel *s)
 {
@@ -517,7 +519,7 @@ servers_of(const struct sentinel *s)
             continue;
         json_t *list = needed(json_array());
         for (const struct member *m = g->followers; m; m = m->next) {
-            member_address(m, name);
+            endpoint_text(&m->at, s->settings.resolve && RULE(TOLD_NAMES), name);
             if (!m->down && m->info_ms)
                 json_array_append_new(list, needed(json_string(name)));
         }

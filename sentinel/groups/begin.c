@@ -9,8 +9,10 @@
 #include "sentinel/groups/agree.h"
 #include "sentinel/groups/event.h"
 #include "sentinel/groups/groups.h"
+#include "sentinel/groups/lease_time.h"
 #include "sentinel/groups/owner.h"
 #include "sentinel/groups/select.h"
+#include "lib/topology/rule.h"
 
 #define RETRY_MS 250       /* before the next attempt: twice as long after each that failed, */
 #define RETRY_MOST_MS 5000 /* and at most so long */
@@ -143,6 +145,28 @@ begin_settle(struct group *g)
     next.changing = false;
     next.leader = leader->at;
     agree_record(g, &next);
+}
+
+/* Answers from before the engine's record may be older than the change that it tells of. */
+const struct member *
+begin_who_is_elected(const struct group *g)
+{
+    const struct member *best = NULL;
+    uint64_t newest = 0;
+    if (g->record.leases || is_in_good_hands(g) || !RULE(ELECTED))
+        return NULL;
+    for (const struct member *m = NULL; (m = member_next(g, m));) {
+        const struct orders *o = &m->orders;
+        if (!m->votes || !m->commands || clock_ms() - o->at_ms > SAID_MS)
+            continue;
+        newest = o->leads > newest ? o->leads : newest;
+        if (o->leads && lease_time_left(o) > 0 && o->at_ms > g->record.seen_ms &&
+            (!best || o->leads > best->orders.leads))
+            best = m;
+    }
+    if (!best || best->orders.leads < newest)
+        return NULL;
+    return member_is_same(best, g->leader) ? g->leader : best;
 }
 
 /* A new engine knows the leader from a sentinel's file alone. That server may never return, or have a new disk,

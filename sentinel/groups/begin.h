@@ -17,6 +17,9 @@ void begin_judge(struct group *g);
 bool begin_may(const struct group *g);
 /* If a change was given up, or its sentinel died, and the leader is well, the leader stays. */
 void begin_settle(struct group *g);
+/* Servers that vote may change their leader without a sentinel: when it ends, or when the engine is
+ * lost. Returns the one that says that it leads and has a lease; NULL: none does. */
+const struct member *begin_who_is_elected(const struct group *g);
 /* A new engine knows the leader from a sentinel's file alone. Returns another server that leads; NULL: none. */
 const struct member *begin_who_leads(const struct group *g);
 /* Writes that leader into the engine. */

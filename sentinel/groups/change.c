@@ -494,9 +494,27 @@ is_in_vain(const struct group *g)
     return m != g->leader && (dead || (!g->record.leases && m->priority == 0 && RULE(NO_VOTE)));
 }
 
+/* The servers' vote is safe without the engine, so clients hear of it at once. */
+static void
+accept_election(struct group *g)
+{
+    const struct member *elected = begin_who_is_elected(g);
+    const struct endpoint from = g->leader->at;
+    bool is_stuck = g->change.state == CHANGE_CLAIMS && !agree_is_fresh(g->sentinel);
+    if (!elected || (g->change.state != CHANGE_NONE && !is_stuck))
+        return;
+    if (!endpoint_is_same(&elected->at, &from)) {
+        switch_to(g, &elected->at);
+        event_reconfig(g, false, &from, &g->leader->at);
+    }
+    if (!endpoint_is_same(&g->record.leader, &g->leader->at))
+        begin_name_leader(g, g->leader);
+}
+
 static void
 turn(struct group *g)
 {
+    accept_election(g);
     struct change *c = &g->change;
     bool again = clock_ms() - c->asked_ms > ASK_AGAIN_MS;
     const struct member *leads = c->state == CHANGE_NONE ? begin_who_leads(g) : NULL;

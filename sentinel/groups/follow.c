@@ -15,6 +15,7 @@
 #include "sentinel/groups/owner.h"
 #include "sentinel/engine/store.h"
 #include "sentinel/groups/watch.h"
+#include "lib/topology/rule.h"
 
 #define SAID_MS 5000
 #define ANSWER_MS 1000 /* an older answer of the engine does not tell how it is now */
@@ -139,6 +140,14 @@ leads_by_record(const struct group *g)
     return !g->record.leases || !g->leader->speaks || g->leader->orders.leads >= g->record.epoch;
 }
 
+/* Servers that vote may have elected this one: the leader must have said since that it leads. */
+static bool
+leads_by_vote(const struct member *leader, const struct member *m)
+{
+    return !leader->votes || !leader->speaks || !RULE(ELECTED) ||
+        (leader->commands && leader->orders.is_leader && leader->orders.at_ms > m->reported_ms);
+}
+
 static enum stray
 how_it_strays(const struct member *m)
 {
@@ -148,7 +157,8 @@ how_it_strays(const struct member *m)
     if (m->role != ROLE_FOLLOWER || (hooks && hooks->is_strange(m)) ||
         g->change.state != CHANGE_NONE || g->record.changing || !agree_is_fresh(g->sentinel) ||
         !is_to_act(m) || leader->down || leader->reported != ROLE_LEADER || !leader->info_ms ||
-        !owner_allows(g) || !leads_by_record(g) || is_itself(m, &leader->at))
+        !owner_allows(g) || !leads_by_record(g) || !leads_by_vote(leader, m) ||
+        is_itself(m, &leader->at))
         return STRAYS_NOT;
     if (m->reported == ROLE_LEADER)
         return STRAYS_LEADS;

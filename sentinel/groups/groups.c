@@ -118,6 +118,9 @@ member_add(struct group *g, const char *host, int64_t port, const char **wrong)
         take_name(known, &at);
         return NULL;
     }
+    for (const struct member *x = NULL; (x = member_next(g, x));)
+        if (x->commands && !x->down && x->alias.port && endpoint_is_same(&x->alias, &at))
+            return NULL;
     struct member *m = make_member(g, &at, ROLE_FOLLOWER);
     append_follower(g, m);
     return m;
@@ -175,10 +178,35 @@ member_remove(struct member *m)
     free_member(m);
 }
 
-bool
-group_merge(struct group *g)
+static bool
+has_told_run_id(const struct member *m)
 {
-    if (g->change.state != CHANGE_NONE || !RULE(ONE_ENTRY))
+    return m->commands && !m->down && m->info_ms >= m->commands_ms && m->run_id[0];
+}
+
+/* Of two addresses at which one process answers, the leader's and one with a name stay. Groups with
+ * leases keep both: the engine's record may name either. */
+static bool
+merge_by_run_id(struct group *g)
+{
+    for (struct member *m = g->followers; m && RULE(ONE_RUN_ID); m = m->next) {
+        if (has_name(&m->at) || !m->votes || !has_told_run_id(m))
+            continue;
+        for (struct member *kept = NULL; (kept = member_next(g, kept));) {
+            if (kept == m || !has_told_run_id(kept) || !member_is_same(kept, m))
+                continue;
+            kept->alias = m->at;
+            member_remove(m);
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool
+merge_by_address(struct group *g)
+{
+    if (!g->sentinel->settings.resolve || !RULE(ONE_ENTRY))
         return false;
     for (struct member *first = NULL; (first = member_next(g, first));) {
         for (struct member *m = first; (m = member_next(g, m));) {
@@ -192,6 +220,12 @@ group_merge(struct group *g)
         }
     }
     return false;
+}
+
+bool
+group_merge(struct group *g)
+{
+    return g->change.state == CHANGE_NONE && (merge_by_address(g) || merge_by_run_id(g));
 }
 
 bool

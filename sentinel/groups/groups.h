@@ -20,8 +20,8 @@ unsigned group_count(const struct sentinel *s);
 void group_reset(struct group *g);
 /* The leader is another one now, a follower or somebody new. The old one becomes a follower. */
 void group_switch(struct group *g, const struct endpoint *leader);
-/* Makes one entry of two that name the same server, one by its name and one by its address. That
- * happens when a name server tells a new address late. True: it has. */
+/* Makes one entry of two that name the same server: by its name and by its address, as when a name
+ * server tells a new address late, or by two addresses with one run id. True: it has. */
 bool group_merge(struct group *g);
 /* Whom clients are told: the promoted follower as soon as it leads. */
 const struct endpoint *group_leader(const struct group *g);

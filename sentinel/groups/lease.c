@@ -21,6 +21,7 @@
 #include "sentinel/need.h"
 #include "sentinel/peer.h"
 
+#define ELECTION_POLL_MS 50 /* while clients wait to hear whom the servers have elected */
 #define POLL_MS 1000
 #define TIMEOUT_MS 3000
 #define DIGITS 24
@@ -234,11 +235,12 @@ static void
 turn(struct group *g)
 {
     int64_t often = lease_time_given(g) / 8;
-    for (struct member *m = NULL; (m = member_next(g, m));)
-        orders_ask(m,
-            (m == group_leading(g) || g->beat.begins) && g->record.leases && often < POLL_MS
-                ? often
-                : POLL_MS);
+    const struct member *leader = group_leading(g);
+    bool elects = group_votes(g) && (!leader->commands || !leader->orders.is_leader);
+    for (struct member *m = NULL; (m = member_next(g, m));) {
+        bool renews = (m == leader || g->beat.begins) && g->record.leases && often < POLL_MS;
+        orders_ask(m, elects ? ELECTION_POLL_MS : renews ? often : POLL_MS);
+    }
     if (!group_leading(g)->speaks || !agree_is_fresh(g->sentinel) || !owner_allows(g))
         return;
     heirs_turn(g);

@@ -45,6 +45,10 @@ lose_hello(void *arg, const char *why)
     event_member_text(LOG_LEVEL_DEBUG, "-pubsub-link", m, " #%s", why);
     peer_close(m->hello);
     m->hello = NULL;
+    if (m->votes) { /* a leader that steps down closes its clients: it is asked again at once */
+        m->orders.is_leader = false;
+        m->group->sentinel->hurries = true;
+    }
 }
 
 static bool
@@ -237,6 +241,7 @@ take_run_id(struct member *m, const char *id, size_t n)
         return;
     if (m->run_id[0] && memcmp(m->run_id, id, n) != 0) {
         event_member(LOG_LEVEL_NOTICE, "+reboot", m);
+        m->alias = (struct endpoint){0};
         if (m->role == ROLE_LEADER && m->group->reboot_after_ms)
             m->reboot_ms = clock_ms();
     }
@@ -428,7 +433,8 @@ watch_order(struct member *m, const struct endpoint *leader)
     }
     peer_ask(m->commands, NULL, NULL, group_command(g, "MULTI"), NULL);
     peer_ask(m->commands, NULL, NULL, group_command(g, "SLAVEOF"), host, port, NULL);
-    peer_ask(m->commands, NULL, NULL, group_command(g, "CONFIG"), "REWRITE", NULL);
+    if (!g->sentinel->settings.is_member) /* such servers find their leader at each start */
+        peer_ask(m->commands, NULL, NULL, group_command(g, "CONFIG"), "REWRITE", NULL);
     peer_ask(m->commands, NULL, NULL, client, "KILL", "TYPE", "normal", NULL);
     peer_ask(m->commands, NULL, NULL, client, "KILL", "TYPE", "pubsub", NULL);
     peer_ask(m->commands, NULL, NULL, group_command(g, "EXEC"), NULL);
@@ -478,7 +484,7 @@ watch_turn(struct sentinel *s)
     for (struct group *g = s->groups; g; g = g->next) {
         for (struct member *m = NULL; (m = member_next(g, m));)
             look_after(m);
-        if (s->settings.resolve && group_merge(g))
+        if (group_merge(g))
             save_file(s);
     }
 }

@@ -67,6 +67,15 @@ is_in_cluster(const struct engine *e)
     return now != 0 && s->map[now % 2].assigned > 0;
 }
 
+/* A cluster of one node has no engine. */
+static bool
+waits_for_sentinel(const struct engine *e)
+{
+    const struct cluster_sh *s = cluster_shared(e->control);
+    return atomic_load(&votes_shared(e->control)->sentinel_waits) &&
+        (!e->cluster || s->map[atomic_load(&s->now) % 2].nodes > 1);
+}
+
 /* Why the next server of its group or cluster must not end yet; NULL: it may. A node judges only
  * itself: else one lost shard would take all nodes out of service. */
 static const char *
@@ -97,6 +106,8 @@ health_is_ready(const struct engine *e, struct buf *why)
     bool loads = loading_is_partial(&c->loading);
     bool ends = atomic_load(&c->persist.refuse_writes) & PERSIST_REFUSE_ENDING;
     const char *waits = why_group_waits(e);
+    if (!waits && waits_for_sentinel(e))
+        waits = "this server's sentinel has not taken its place in the engine yet";
     unsigned up = 0;
     for (unsigned w = 0; w < c->workers; w++)
         up += atomic_load(&e->region->slots[w].state) == SHM_PROC_UP;

@@ -168,6 +168,11 @@ def follows(member, leader):
     return (facts.get("master_port"), facts.get("master_link_status")) == (str(leader.port), "up")
 
 
+def has_list(member, names):
+    """Are these the members in force there?"""
+    return facts_of(member).get("quorum_list") == names
+
+
 def is_told(member, *command):
     """False: a leader that is deposed at this moment has closed its clients, perhaps before it read
     the command; or it loads a copy."""

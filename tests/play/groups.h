@@ -102,6 +102,8 @@ extern unsigned servers_late;
 /* KEPT_FILES: after a power cut. KEPT_ALL_FILES: after an orderly end. */
 enum kept { KEPT_REGION, KEPT_FILES, KEPT_NOTHING, KEPT_ALL_FILES };
 void server_end(int i);
+/* Servers that vote change their leader without a sentinel. */
+void server_hand_over(int from, int to);
 void server_start(int i, enum kept kept);
 /* It has another port from now on, and is not told where that is known. */
 void server_move(int i);

@@ -220,13 +220,39 @@ Test(restarts, the_name_server_tells_a_new_address_late)
         servers[i].networks++;
         server_start(i, KEPT_ALL_FILES);
         play_run_ms(play_between(5000, 20000));
+        bool is_down = round % 4 >= 2; /* then no run id tells that the entries are one server */
+        if (is_down)
+            server_end(i);
         names_renew();
         play_run_ms(10000);
+        for (int s = 0; s < USUAL; s++)
+            EXPECT(!lists_a_server_twice(sentinels[s].groups), "a sentinel lists one server twice");
+        if (is_down)
+            server_start(i, KEPT_ALL_FILES);
+        play_run_ms(3000);
         for (int s = 0; s < USUAL; s++) {
             const struct group *g = sentinels[s].groups;
-            EXPECT(!lists_a_server_twice(g), "a sentinel lists one server twice");
             for (const struct member *m = NULL; (m = member_next(g, m));)
                 EXPECT(m->at.host[0] == 'p' && !m->down, "a sentinel has lost a server's name");
         }
     }
+}
+
+/* The leader is down, and one sentinel has forgotten the followers: the others tell it of them. */
+Test(restarts, sentinels_tell_each_other_names)
+{
+    servers_named = servers_vote = true;
+    next_seed();
+    servers[1].never_leads = servers[2].never_leads = true; /* so the leader stays down */
+    play_run_ms(11000);
+    servers[1].old = servers[2].old = true; /* they name no members themselves */
+    server_end(0);
+    play_run_ms(2000);
+    struct group *g = sentinels[0].groups;
+    while (g->followers)
+        member_remove(g->followers);
+    play_run_ms(10000);
+    EXPECT(member_count(g) == SERVERS - 1, "a sentinel has not heard of the followers");
+    for (const struct member *m = g->followers; m; m = m->next)
+        EXPECT(m->at.host[0] == 'p', "a sentinel knows a server only by its address");
 }

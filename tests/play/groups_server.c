@@ -109,6 +109,14 @@ leave(struct server *x, int role)
 }
 
 void
+server_hand_over(int from, int to)
+{
+    for (int i = 0; i < SERVERS; i++)
+        leave(&servers[i], i == to ? LEADS : to);
+    servers[from].process++; /* it closes its clients */
+}
+
+void
 server_end(int i)
 {
     servers[i].dead = true;

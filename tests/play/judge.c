@@ -105,9 +105,9 @@ judge_elected(int i, bool may_lack)
     int64_t has = history_shared(x->log, confirmed);
     if (has == confirmed.end)
         return;
-    if (x->memory == ELECTION_EMPTY && who_has_more(has, false, x->members) >= 0)
+    if (x->memory == ELECTION_EMPTY && who_has_more(has, false, x->asked.members) >= 0)
         judge_wrong(&tally.lost, "%d is empty and leads, though %d has the data", i,
-            who_has_more(has, false, x->members));
+            who_has_more(has, false, x->asked.members));
     if (!may_lack && x->log.end != 0) /* empty: everybody sees that */
         return;
     if (!is_excused(has)) {
@@ -119,8 +119,8 @@ judge_elected(int i, bool may_lack)
     tell("%" PRId64 " writes are gone, and the log says so", confirmed.end - has);
     given_up.all = confirmed;
     given_up.has = has;
-    given_up.members = x->members;
-    given_up.since = alone_since(x->members, x->candidacy.elected.here);
+    given_up.members = x->asked.members;
+    given_up.since = alone_since(x->asked.members, x->candidacy.elected.here);
     confirmed = history_cut(confirmed, has);
 }
 

@@ -4,6 +4,12 @@
 
 #include "tests/play/history.h"
 #include "lib/topology/election.h"
+#include "lib/topology/membership.h"
+
+struct list {
+    struct membership_version version;
+    unsigned members; /* bits */
+};
 
 enum message_kind {
     MESSAGE_TICK,   /* a node's timer */
@@ -28,7 +34,9 @@ struct message {
     bool yes;         /* ASK: by order. ACK: it has the data. ANSWER: it holds */
     bool alive;       /* ANSWER: it leads, or its leader lives. ACK: it has lost its promises */
     uint64_t leads;   /* ANSWER: the token under which it leads; 0: none */
-    unsigned members; /* ANSWER, STREAM: the list that it has */
+    unsigned members; /* LIST, ACK: quorum-members, */
+    int64_t since;    /* and when they last changed */
+    struct list list; /* ANSWER, STREAM, ACK: the list in force */
     struct history log;
     struct election_answer answer;
 };

@@ -22,11 +22,11 @@
 #include "tests/play/voter.h"
 #include "lib/topology/rule.h"
 
-#define DOWN_AFTER (2 * SECOND)
 #define LIMIT (DOWN_AFTER + 2 * SECOND)
 #define FAILOVER_TIMEOUT (180 * SECOND)
 #define PLANNED (SECOND / 2)
 #define GUIDED (SECOND / 2)
+#define SETTLES (60 * SECOND) /* a list of members becomes the wish, if all servers run */
 #define ROUNDS 50
 #define ALL UINT_MAX
 
@@ -84,10 +84,12 @@ list_quorum(void)
 static bool
 is_seen(int i)
 {
+    unsigned members = group.server[i].role == LEADS ? voter_members(i) : group.members;
     int others = 0;
     for (int k = 0; k < group.n; k++)
-        others += k != i && is_member(k) && voter_runs(k) && world_hears(i, k) && world_hears(k, i);
-    return voter_runs(i) && is_here(i) && others >= count_members() / 2;
+        others += k != i && (members >> k & 1) && voter_runs(k) && world_hears(i, k) &&
+            world_hears(k, i);
+    return voter_runs(i) && is_here(i) && others >= __builtin_popcount(members) / 2;
 }
 
 /* Sentinels give their order once, and wait for what comes of it, as long as that server lives, and does not say
@@ -99,7 +101,7 @@ is_awaited(void)
         return false;
     const struct voter *x = &group.server[chosen];
     return voter_runs(chosen) && is_here(chosen) && x->ordered && x->life == chosen_life &&
-        (x->members >> chosen & 1);
+        (x->asked.members >> chosen & 1 || x->candidacy.since_ms * MS < x->ordered_at);
 }
 
 /* Does a server look for a leader by itself? One that follows a dead leader waits for an order, and so does one that
@@ -132,7 +134,8 @@ look_for_leader(void)
     if (chosen >= 0 && group.server[chosen].role == LEADS)
         chosen = -1; /* this change has ended, whatever others tell that server later */
     if (now - led_at < DOWN_AFTER || now - ordered_at < DOWN_AFTER || !voter_runs(i) ||
-        !is_member(i) || !is_here(i) || is_awaited() || (no_orders && can_choose()))
+        !((group.members | group.former) >> i & 1) || !is_here(i) || is_awaited() ||
+        (no_orders && can_choose()))
         return;
     ordered_at = now;
     chosen = i;
@@ -163,7 +166,8 @@ guide_followers(void)
     for (int i = 0; i < group.n; i++) {
         const struct voter *x = &group.server[i];
         bool strays = x->role == ALONE ? !group.unguided : x->role == LEADS || x->leader != leader;
-        if (i != leader && strays && !voter_insists(i) && is_seen(i))
+        bool stands = voter_insists(i) && x->candidacy.why != CANDIDACY_UNKNOWN;
+        if (i != leader && strays && !stands && is_seen(i))
             voter_follow(i, leader);
     }
 }
@@ -172,7 +176,7 @@ static void
 tick(int i)
 {
     bool stands = group.server[i].candidacy.step != CANDIDACY_RESTS;
-    if (i == 0) {
+    if (i == 0 && !group.unwatched) {
         look_for_leader();
         guide_followers();
     }
@@ -210,7 +214,7 @@ play_run(int64_t us)
         else if (m.kind == MESSAGE_BACK && group.server[m.to].dead)
             start(m.to);
         else if (m.kind == MESSAGE_LIST && m.members == group.members)
-            voter_list(m.to, m.members);
+            voter_wish(m.to, m.members);
         else if (m.kind > MESSAGE_BACK)
             deliver(m);
     }
@@ -281,10 +285,6 @@ mend(void)
     for (int a = 0; a < group.n; a++)
         for (int b = 0; b < group.n; b++)
             world_cut(a, b, is_here(a) != is_here(b));
-    int leader = newest_leader();
-    for (int i = 0; i < group.n; i++)
-        if (is_member(i) || i == leader) /* nobody tells others that were taken out */
-            voter_list(i, group.members);
     int needed = (int)list_quorum();
     world_calm(true);
     for (int i = 0; i < group.n; i++)
@@ -387,24 +387,140 @@ is_healthy(int leader)
             (!voter_runs(i) || (i != leader && (x->role != FOLLOWS || x->leader != leader))))
             return false;
     }
-    return leader >= 0 && group.server[leader].members == group.members && !play_copies();
+    return leader >= 0 && voter_members(leader) == group.members && !play_copies();
 }
 
-/* Somebody adds a server to all lists or takes one out, while the next faults happen. */
+/* Have all members stored the newest wish as their list in force? */
+static bool
+is_settled(void)
+{
+    for (int i = 0; i < group.n; i++)
+        if (is_member(i) && group.server[i].list.members != group.members)
+            return false;
+    return play_leader() >= 0 && is_healthy(play_leader());
+}
+
+/* A member without a disk votes only for its own quorum-members, unless all members run. So the
+ * change is complete only when all servers are back. The operator has written the new line on these
+ * of them. */
+static void
+expect_list(unsigned written)
+{
+    int64_t since = world_now();
+    world_join_all();
+    world_calm(true);
+    for (int i = 0; i < group.n; i++) {
+        group.server[i].stopped = false;
+        if (written >> i & 1)
+            voter_wish(i, group.members);
+        start(i);
+    }
+    for (; !is_settled() && world_now() - since < SETTLES; play_run(100 * MS))
+        since = play_copies() ? world_now() : since;
+    if (!is_settled())
+        judge_wrong(&tally.nobody, "the list in force does not become %x", group.members);
+    for (int i = 0; i < group.n; i++)
+        if (is_member(i)) /* nobody tells those that were taken out */
+            voter_wish(i, group.members);
+    group.former = 0;
+}
+
+/* For a while these servers do not reach the others, and sentinels tell them to lead. */
+static void
+cut_off(unsigned some, int64_t us)
+{
+    tell("%x are cut off", some);
+    for (int a = 0; a < group.n; a++)
+        for (int b = 0; b < group.n; b++)
+            world_cut(a, b, (some >> a & 1) != (some >> b & 1));
+    for (int i = 0; i < group.n; i++)
+        if (some >> i & 1)
+            voter_order(i);
+    play_run(us);
+    world_join_all();
+}
+
+/* Only the leader gets the new line, and at about that moment it loses the other old members. */
+static void
+change_at_leader(int leader)
+{
+    voter_wish(leader, group.members);
+    play_run(between(0, 300 * MS));
+    cut_off(group.former & ~(1u << leader), 5 * SECOND);
+    expect_list(group.members | group.former);
+}
+
+/* Servers are removed while they are down. They return with their old list, and reach only a member
+ * that has lost its disk. */
+static void
+remove_dead_servers(int leader)
+{
+    unsigned removed = group.former & ~group.members;
+    int empty = __builtin_ctz(group.members & ~(1u << leader));
+    for (int i = 0; i < group.n; i++) {
+        if (removed >> i & 1)
+            voter_end(i, IN_ORDER);
+        else
+            voter_wish(i, group.members);
+    }
+    play_run(3 * SECOND);
+    voter_end(empty, WITH_NOTHING);
+    for (int i = 0; i < group.n; i++)
+        start(i);
+    cut_off(removed | 1u << empty, 2 * ELECTION_PATIENCE_MS * MS);
+    expect_list(group.members);
+}
+
+/* Somebody writes another list into the servers' configurations, while the next faults happen. It
+ * may add, remove and replace several servers at once. Or only one server gets it, and nothing else
+ * happens. */
 static void
 change_list(void)
 {
     int leader = play_leader(), who = odds(50) && leader >= 0 ? leader : (int)between(0, group.n);
-    unsigned next = group.members ^ 1u << who;
-    if (group.quorum || group.mixed || group.unguided || __builtin_popcount(next) < 2 ||
-        !is_healthy(leader))
+    unsigned next = odds(40) ? group.members ^ 1u << who : (unsigned)between(0, 1 << group.n);
+    if (group.quorum || group.mixed || group.unguided || next == group.members ||
+        __builtin_popcount(next & group.members) < 2 || !is_healthy(leader))
         return;
     tell("the members are to be %x", next);
+    group.former = group.members;
     group.members = next;
+    if (((next & group.former) >> who & 1) && group.server[who].wish != next && odds(20)) {
+        expect_list(1u << who);
+        return;
+    }
+    if ((next & group.former) >> leader & 1 && odds(60)) {
+        if (next & ~group.former)
+            change_at_leader(leader);
+        else
+            remove_dead_servers(leader);
+        return;
+    }
     for (int i = 0; i < group.n; i++)
         if (is_member(i) || i == leader)
             world_send_later(&(struct message){.kind = MESSAGE_LIST, .to = i, .members = next},
                 between(0, odds(50) ? SECOND : 10 * SECOND));
+}
+
+/* No sentinel does anything, and the leader dies. */
+static void
+lose_sentinels(void)
+{
+    int leader = play_leader();
+    if (group.mixed || !is_healthy(leader) || !is_member(leader) ||
+        (int)list_quorum() >= count_members())
+        return;
+    tell("the sentinels fail");
+    tally.faults++;
+    group.unwatched = true;
+    voter_end(leader, IN_ORDER);
+    int64_t until = world_now() + 2 * DOWN_AFTER + 3 * FOUND;
+    for (; play_leader() < 0 && world_now() < until; play_run(100 * MS))
+        until += play_copies() ? 100 * MS : 0;
+    if (play_leader() < 0)
+        judge_wrong(&tally.nobody, "nobody leads without sentinels");
+    group.unwatched = false;
+    led_at = world_now();
 }
 
 /* One part of the network has to do without the other one, and without sentinels if it can. */
@@ -446,7 +562,7 @@ restart_with_list(int i, enum comes_back comes)
 {
     tally.faults++;
     voter_end(i, comes);
-    voter_list(i, group.members);
+    voter_wish(i, group.members);
     start(i);
 }
 
@@ -468,7 +584,7 @@ split_by_list(void)
 {
     for (int a = 0; a < group.n; a++)
         for (int b = 0; b < group.n; b++)
-            world_cut(a, b, group.server[a].members != group.server[b].members);
+            world_cut(a, b, group.server[a].wish != group.server[b].wish);
     for (int i = 0; i < group.n; i++)
         if (is_member(i) && odds(30))
             voter_order(i);
@@ -487,6 +603,7 @@ grow_by_two(void)
     if (!group.changes || group.mixed || group.n != 5 || count_members() != 3 ||
         !is_healthy(leader) || !is_member(leader))
         return;
+    group.former = old;
     group.members = (1u << group.n) - 1;
     tell("the members are to be %x, by restarts", group.members);
     world_calm(calm);
@@ -504,8 +621,7 @@ grow_by_two(void)
             expect_follower(i, leader);
         play_run(between(0, 3 * SECOND));
     }
-    mend();
-    expect_leader();
+    expect_list(group.members);
     world_calm(false);
 }
 
@@ -532,6 +648,8 @@ rest(void)
         judge_wrong(&tally.restless, "the leader changes, and nothing has happened");
     if (odds(10) && back_at < since)
         change_places();
+    else if (odds(5) && back_at < since && !is_unsettled())
+        lose_sentinels();
     world_calm(false);
     if (odds(5))
         split_during_copy();
@@ -549,13 +667,17 @@ play_group(uint64_t seed, uint64_t faults)
     begin_group(seed);
     play_run(5 * SECOND);
     for (int round = 0; round < ROUNDS && !judge_is_bad && tally.faults < faults; round++) {
-        if (odds(3))
+        if (odds(3) && !group.former)
             faults_restore_backup();
         for (int64_t k = between(1, 4); k > 0; k--) {
             faults_play();
             play_run(
                 odds(30) ? between(0, 200 * MS) : between(0, odds(10) ? 40 * SECOND : 6 * SECOND));
         }
+        if (group.former && odds(50))
+            split_by_list();
+        if (group.former)
+            expect_list(group.members | group.former);
         if (odds(20)) {
             split();
             play_split();

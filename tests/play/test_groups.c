@@ -565,6 +565,45 @@ PLAY(voting_servers_lose_their_leader_and_one_has_no_vote)
     expect_leader(SOON_MS);
 }
 
+static void
+expect_all_name(int leader)
+{
+    for (int i = 0; i < USUAL; i++)
+        cr_assert(!sentinel_runs[i] || sentinels[i].groups->leader->at.port == server_port(leader),
+            "seed %lu: sentinel %d names another leader", (unsigned long)seed, i);
+}
+
+/* The sentinels tell their clients long before down-after-milliseconds, also if the engine is lost,
+ * and none of them orders the new leader back. */
+PLAY(voting_servers_hand_over_before_their_leader_ends)
+{
+    int next = 1 + (int)(seed % 2);
+    if (seed % 3 == 0)
+        end_sentinels(1, USUAL);
+    play_run_ms(play_between(0, 10000));
+    server_hand_over(0, next);
+    play_run_ms(play_between(0, 300));
+    server_end(0);
+    play_run_ms(DOWN_AFTER_MS / 3);
+    expect_all_name(next);
+    play_run_ms(15000);
+    expect_all_name(next);
+    cr_assert(world_leader() == next, "seed %lu: the leader was changed", (unsigned long)seed);
+}
+
+/* The leader names one of its addresses, and an administrator has named the other one. */
+PLAY(voting_servers_with_two_addresses_are_listed_once)
+{
+    const char *wrong;
+    struct group *g = sentinels[0].groups;
+    servers[1].has_two = true;
+    member_add(g, server_ip(1), server_own_port(1), &wrong);
+    play_run_ms(3000);
+    for (int second = 0; second < 25; second++, play_run_ms(1000))
+        cr_assert(member_count(g) == SERVERS - 1, "seed %lu: a server is listed twice",
+            (unsigned long)seed);
+}
+
 /* After ten minutes the group does without it; it returns at that moment, and is cut off with the sentinels. */
 PLAY(a_server_returns_when_the_group_gives_it_up)
 {

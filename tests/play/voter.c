@@ -6,20 +6,50 @@
 
 #include "tests/play/judge.h"
 #include "lib/topology/lease_rules.h"
+#include "lib/topology/rule.h"
 
 struct group group;
+
+static struct list
+list_of(const struct voter *x)
+{
+    return x->list.version.token ? x->list : (struct list){.members = x->wish};
+}
+
+unsigned
+voter_members(int i)
+{
+    return list_of(&group.server[i]).members;
+}
+
+static unsigned
+size_of(unsigned members)
+{
+    return (unsigned)__builtin_popcount(members);
+}
+
+static unsigned
+quorum_of(unsigned members)
+{
+    return group.quorum ? group.quorum : size_of(members) / 2 + 1;
+}
+
+static bool
+are_related(unsigned a, unsigned b)
+{
+    return membership_is_related(size_of(a), size_of(b), size_of(a & b));
+}
 
 unsigned
 voter_quorum(int i)
 {
-    return group.quorum ? group.quorum
-                        : (unsigned)__builtin_popcount(group.server[i].members) / 2 + 1;
+    return quorum_of(voter_members(i));
 }
 
 unsigned
 voter_others(int i)
 {
-    return lease_rules_others(voter_quorum(i), group.server[i].members >> i & 1);
+    return lease_rules_others(voter_quorum(i), voter_members(i) >> i & 1);
 }
 
 bool
@@ -69,9 +99,18 @@ static void
 count_own_data(struct voter *x)
 {
     x->data = x->leads;
-    x->in_force = (unsigned)__builtin_popcount(x->members);
     x->memory = ELECTION_WHOLE;
     x->may_lack = false;
+}
+
+/* Its links begin anew. */
+static void
+adopt_list(struct voter *x, struct list list)
+{
+    x->list = list;
+    x->list_since = x->log.end;
+    memset(x->acked, 0, sizeof x->acked);
+    memset(x->has, 0, sizeof x->has);
 }
 
 static void
@@ -87,8 +126,7 @@ begin_to_lead(int i, bool may_lack)
     x->forgets = x->ordered = false;
     x->copies_until = 0;
     x->may_lack = may_lack && !x->old;
-    memset(x->acked, 0, sizeof x->acked);
-    memset(x->has, 0, sizeof x->has);
+    adopt_list(x, (struct list){{x->old ? 0 : x->leads, !x->old}, x->asked.members});
     if (!x->may_lack)
         count_own_data(x);
     memset(&x->candidacy, 0, sizeof x->candidacy);
@@ -99,7 +137,10 @@ renew(int i)
 {
     struct voter *x = &group.server[i];
     int64_t own = world_own(i);
-    int64_t since = (int64_t)lease_rules_confirmed(x->acked, (unsigned)group.n, voter_others(i));
+    uint64_t acked[NODES];
+    for (int k = 0; k < group.n; k++)
+        acked[k] = voter_members(i) >> k & 1 ? x->acked[k] : 0;
+    int64_t since = (int64_t)lease_rules_confirmed(acked, (unsigned)group.n, voter_others(i));
     if (since > own) /* nobody has to acknowledge anything */
         since = own;
     bool first = x->lease == 0, had = voter_answers(i);
@@ -126,12 +167,35 @@ confirm(int i)
     for (int k = 0; k < group.n; k++) {
         unsigned have = 0;
         for (int j = 0; j < group.n; j++)
-            have += j != i && x->has[j] >= x->has[k];
+            have += j != i && (voter_members(i) >> j & 1) && x->has[j] >= x->has[k];
         if (k != i && have >= voter_others(i) && x->has[k] > best)
             best = x->has[k];
     }
     if (best > 0)
         judge_confirms(x->log, best);
+}
+
+/* As replicator/members.c does it. */
+static void
+step_towards_wish(int i)
+{
+    struct voter *x = &group.server[i];
+    unsigned wish = x->wish, caught_up = 1u << i;
+    int64_t since = x->wish_since;
+    for (int k = 0; k < group.n; k++) {
+        if (x->acked[k] == 0 || world_own(i) - (int64_t)x->acked[k] > SECOND)
+            continue;
+        caught_up |= x->has[k] >= x->list_since ? 1u << k : 0;
+        if (membership_wish_wins(x->list.members >> k & 1, x->wishes_since[k], since)) {
+            wish = x->wishes[k];
+            since = x->wishes_since[k];
+        }
+    }
+    unsigned next = membership_next(x->list.members, wish, caught_up, NODES);
+    if (next == x->list.members)
+        return;
+    tell("%d puts the list %x in force", i, next);
+    adopt_list(x, (struct list){{x->leads, x->list.version.step + 1}, next});
 }
 
 static void
@@ -140,10 +204,10 @@ lead(int i)
     struct voter *x = &group.server[i];
     bool answers = voter_answers(i);
     x->log.end += (world_now() - x->wrote) / MS;
-    if (answers) {
+    if (answers)
         x->alone_since = world_own(i);
-        x->in_force = (unsigned)__builtin_popcount(x->members);
-    }
+    if (answers && !x->old)
+        step_towards_wish(i);
     for (int k = 0; k < group.n; k++)
         if (k != i)
             say(i, k,
@@ -151,7 +215,7 @@ lead(int i)
                     .token = x->leads,
                     .clock = world_own(i),
                     .log = x->log,
-                    .members = x->members,
+                    .list = x->list,
                     .alive = answers});
 }
 
@@ -167,12 +231,14 @@ hear_follower(const struct message *m)
         step_down(m->to, "a member holds for a higher token");
         return;
     }
-    if (m->alive && !voter_answers(m->to) && (x->members >> m->from & 1)) {
+    if (m->alive && !voter_answers(m->to) && (voter_members(m->to) >> m->from & 1)) {
         step_down(m->to, "it has no lease, and a member has lost its promises");
         return;
     }
-    if (!m->yes || !(x->members >> m->from & 1))
+    if (!m->yes || membership_is_newer(x->list.version, m->list.version))
         return;
+    x->wishes[m->from] = m->members;
+    x->wishes_since[m->from] = m->since;
     if ((uint64_t)m->clock > x->acked[m->from])
         x->acked[m->from] = (uint64_t)m->clock;
     if (m->log.end > x->has[m->from])
@@ -198,7 +264,12 @@ static void
 hear_leader(const struct message *m)
 {
     struct voter *x = &group.server[m->to];
-    struct message ack = {.kind = MESSAGE_ACK, .token = m->token, .clock = m->clock};
+    struct message ack = {.kind = MESSAGE_ACK,
+        .token = m->token,
+        .clock = m->clock,
+        .list = m->list,
+        .members = x->wish,
+        .since = x->wish_since};
     if (x->role != FOLLOWS || x->leader != m->from)
         return; /* they have no connection */
     if (!lease_rules_follows(x->promised, m->token)) {
@@ -210,7 +281,8 @@ hear_leader(const struct message *m)
         return; /* a connection keeps the order */
     if (m->token > x->promised)
         x->promised = m->token;
-    x->in_force = (unsigned)__builtin_popcount(m->members);
+    if (!x->old)
+        x->list = m->list.version.token ? m->list : (struct list){{m->token, 0}, x->wish};
     x->heard = world_own(m->to);
     x->heard_clock = (uint64_t)m->clock;
     bool differs = history_shared(x->log, m->log) < x->log.end;
@@ -273,14 +345,13 @@ answer(const struct message *m)
             (x->role == FOLLOWS && x->heard &&
                 lease_rules_lives(x->copies_until != 0, (own - x->heard) / MS)),
         .yes = x->forgets && tells,
-        .members = x->members,
+        .list = list_of(x),
         .leads = tells ? x->leads : 0,
         .answer = {.holds = granted,
             .memory = x->memory,
             .data = x->data,
             .offset = (uint64_t)x->log.end,
             .led = x->role == LEADS ? 0 : x->led,
-            .in_force = tells ? x->in_force : 0,
             .bound_to = x->bound_to,
             .bound_until_ms = (x->bound_until - own) / MS + 1,
             .alone_ms = tells ? (own - x->alone_since) / MS : -1}};
@@ -292,15 +363,16 @@ ask_all(int i)
 {
     struct voter *x = &group.server[i];
     struct candidacy *c = &x->candidacy;
-    election_by_vote(&c->election, x->members, voter_quorum(i), voter_insists(i));
+    election_by_vote(&c->election, x->asked.members, quorum_of(x->asked.members), voter_insists(i));
     if (x->old)
         c->election.patience_ms = NEVER;
-    c->open = x->members;
+    c->open = x->asked.members;
+    c->outdated = false;
     c->alive = 0;
     c->leads = 0;
     c->self = -1;
     for (int k = 0; k < group.n; k++)
-        if (x->members >> k & 1)
+        if (x->asked.members >> k & 1)
             say(i, k,
                 (struct message){.kind = MESSAGE_ASK,
                     .token = c->token,
@@ -310,15 +382,12 @@ ask_all(int i)
 
 /* As replicator/candidate.c does it. */
 static void
-look_for_leader(struct voter *x, const struct message *m)
+look_for_leader(struct voter *x, const struct message *m, bool counts, bool related)
 {
     struct candidacy *c = &x->candidacy;
-    unsigned both = x->members & m->members;
-    bool counts = election_counts(x->members, m->members);
     if (counts ? m->alive : m->leads != 0 && m->answer.alone_ms < LEASE / MS / 4)
         c->alive |= 1u << m->from;
-    if (election_names_leader(x->members, m->members, both == x->members || both == m->members) &&
-        m->leads > c->leads && !x->old) {
+    if ((counts || related) && m->leads > c->leads && !x->old) {
         c->leads = m->leads;
         c->leader = m->from;
     }
@@ -336,13 +405,25 @@ hear_member(const struct message *m)
     if ((c->step != CANDIDACY_ASKS && c->step != CANDIDACY_HOLDS) || m->token != c->token ||
         m->clock != c->since_ms)
         return;
+    bool related = are_related(m->list.members, x->asked.members) ||
+        are_related(m->list.members, x->wish);
+    enum membership_vote vote = membership_vote(
+        &(struct membership_voter){.same_list = m->list.members == x->asked.members,
+            .same_wish = m->list.members == x->wish,
+            .related = related,
+            .in_force = m->list.version.token != 0});
     if (m->from != m->to)
-        look_for_leader(x, m);
-    if (!election_counts(x->members, m->members))
-        return;
-    *a = m->answer;
-    a->bound_until_ms += world_own(m->to) / MS;
+        look_for_leader(x, m, vote != MEMBERSHIP_NO_VOTE, related);
     c->open &= ~(1u << m->from);
+    if (vote == MEMBERSHIP_NO_VOTE)
+        return;
+    if (!x->old && membership_is_newer(m->list.version, x->newest.version) && RULE(NEWEST_LIST)) {
+        x->newest = m->list;
+        c->outdated = x->newest.members != x->asked.members;
+    }
+    *a = m->answer;
+    a->needs_all = vote == MEMBERSHIP_VOTE_IF_ALL;
+    a->bound_until_ms += world_own(m->to) / MS;
     if (m->from == m->to) {
         c->self = m->from;
         c->election.preferred = 1u << m->from;
@@ -373,9 +454,14 @@ stand_for_election(int i)
         .promised = x->promised,
         .held_ms = x->held_at / MS,
         .insists = voter_insists(i),
+        .looks = x->looks,
+        .overdue = x->looks,
         .chance_ms = (unsigned)between(0, CANDIDACY_CHANCE_MS)};
     switch (candidacy_turn(c, &now)) {
     case CANDIDACY_ASK:
+        if (!membership_is_newer(x->newest.version, x->list.version))
+            x->newest = list_of(x);
+        x->asked = x->newest;
         ask_all(i);
         break;
     case CANDIDACY_STAND:
@@ -392,6 +478,10 @@ stand_for_election(int i)
         break;
     case CANDIDACY_FOLLOW:
         voter_follow(i, c->leader);
+        break;
+    case CANDIDACY_LEAVE:
+        tell("%d gives its silent leader up", i);
+        x->role = ALONE;
         break;
     case CANDIDACY_WAIT:
     case CANDIDACY_REST:
@@ -457,7 +547,7 @@ voter_hear(const struct message *m)
 void
 voter_begin(int i)
 {
-    group.server[i] = (struct voter){.members = group.members,
+    group.server[i] = (struct voter){.wish = group.members,
         .memory = ELECTION_EMPTY,
         .forgets = true,
         .hurt = NEVER,
@@ -467,25 +557,34 @@ voter_begin(int i)
 }
 
 void
-voter_list(int i, unsigned members)
+voter_wish(int i, unsigned members)
 {
     struct voter *x = &group.server[i];
-    if (x->members == members)
+    if (x->wish == members)
         return;
-    tell("%d has another list of members: %x", i, members);
-    x->members = members;
-    memset(x->acked, 0, sizeof x->acked); /* its links begin anew */
-    memset(x->has, 0, sizeof x->has);
-    memset(&x->candidacy, 0, sizeof x->candidacy);
+    tell("%d has other quorum-members: %x", i, members);
+    x->wish = members;
+    x->wish_since = world_now();
+}
+
+static bool
+is_overdue(int i)
+{
+    const struct voter *x = &group.server[i];
+    return group.unwatched && !x->old && x->role == FOLLOWS && !x->ordered &&
+        world_own(i) - x->alone_since > 2 * DOWN_AFTER;
 }
 
 void
 voter_tick(int i)
 {
     struct voter *x = &group.server[i];
+    if (x->looks != is_overdue(i) && !x->ordered)
+        memset(&x->candidacy, 0, sizeof x->candidacy);
+    x->looks = is_overdue(i);
     if (x->role == LEADS)
         lead(i);
-    else if (x->role == ALONE || x->ordered)
+    else if (x->role == ALONE || x->ordered || x->looks)
         stand_for_election(i);
     x->wrote = world_now();
 }
@@ -562,7 +661,7 @@ voter_start(int i)
         return;
     voter_begin(i);
     x->life = was.life + 1;
-    x->members = was.members; /* the configuration is no part of the data */
+    x->wish = was.wish; /* the configuration is no part of the data */
     x->old = was.old;
     x->hurt = 0;
     x->bound_to = UINT64_MAX;
@@ -574,7 +673,8 @@ voter_start(int i)
     x->data = was.data;
     x->led = was.leads ? was.leads : was.led;
     x->forgets = was.forgets;
-    x->in_force = was.in_force;
+    x->list = was.list;
+    x->wish_since = was.wish_since;
     x->log = was.log;
     x->memory = was.old && was.memory == ELECTION_WHOLE ? ELECTION_LACKS : was.memory;
     x->hurt = was.hurt;
@@ -587,10 +687,10 @@ voter_restore(int i, struct history backup)
     struct voter *x = &group.server[i];
     uint64_t highest = x->promised;
     x->log = backup;
-    x->in_force = 0;
     x->comes = IN_ORDER;
     voter_start(i);
     x->promised = election_next_token(highest, true, (uint64_t)(world_now() / SECOND));
+    x->asked = list_of(x); /* the others tell it the list in force */
     judge_restored(x->log);
     begin_to_lead(i, false);
 }

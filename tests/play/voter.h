@@ -12,6 +12,7 @@
 
 #define LEASE (1 * SECOND)
 #define FOUND (8 * SECOND) /* until a server that follows nobody has found its leader itself */
+#define DOWN_AFTER (2 * SECOND)
 #define NEVER INT64_MAX
 
 enum role { ALONE, FOLLOWS, LEADS };
@@ -24,19 +25,23 @@ struct voter {
     bool forgets;       /* it has lost its promises, and made none since */
     struct history log;
     enum election_memory memory;
-    unsigned members;  /* its list of them: bits */
-    unsigned in_force; /* how many its last leader had */
+    struct list list;   /* in force */
+    unsigned wish;      /* its quorum-members: bits */
+    int64_t wish_since; /* the world's time when they last changed; 0: never */
     /* ---- in its region ---- */
     enum role role;
     int leader;
     uint64_t leads; /* its token; 0: it does not lead */
     int64_t lease;  /* it answers until then; this time and those below are its own clock's */
     bool may_lack;  /* it was elected so, and no majority follows it yet */
-    uint64_t acked[NODES]; /* as a leader: when the newest stream was sent that each one has */
-    int64_t has[NODES];    /* and how much that is */
-    int64_t heard;         /* something from its leader */
-    uint64_t heard_clock;  /* the leader's clock then */
-    int64_t alone_since;   /* there was a leader that answered */
+    uint64_t acked[NODES];  /* as a leader: when the newest stream was sent that each one has */
+    int64_t has[NODES];     /* and how much that is */
+    unsigned wishes[NODES]; /* what each one has told of its quorum-members */
+    int64_t wishes_since[NODES];
+    int64_t list_since;   /* its stream ended here when its list came into force */
+    int64_t heard;        /* something from its leader */
+    uint64_t heard_clock; /* the leader's clock then */
+    int64_t alone_since;  /* there was a leader that answered */
     uint64_t bound_to;
     int64_t bound_until;
     int64_t copies_until; /* the world's time: it gets a full copy; 0: it does not */
@@ -44,7 +49,9 @@ struct voter {
     int64_t ordered_at, yielded_at, held_at;
     /* ---- in its process ---- */
     struct candidacy candidacy;
-    uint64_t highest; /* token that it has heard of */
+    struct list asked, newest; /* with which it stands; of all that voters have */
+    bool looks;                /* it follows a silent leader, and asks the others */
+    uint64_t highest;          /* token that it has heard of */
     bool others_forget;
     /* ---- what only the play knows ---- */
     bool dead, stopped;
@@ -58,13 +65,15 @@ struct voter {
 /* The group that is played. */
 struct group {
     int n;
-    unsigned members; /* those that every list has, or is to have */
+    unsigned members; /* the newest quorum-members */
+    unsigned former;  /* those of all lists that may still be in force; 0: the change is complete */
     unsigned quorum;  /* write-quorum, the leader included; 0: a majority of the list */
     bool changes;     /* its list of members changes often */
     bool always;      /* appendfsync */
     bool large;       /* a full copy takes half a minute */
     bool mixed;       /* some programs are old: they do not stand lost disks */
     bool unguided;    /* sentinels do not tell servers that follow nobody whom to follow */
+    bool unwatched;   /* the sentinels have failed: members look after their leader themselves */
     struct voter server[NODES];
 };
 extern struct group group;
@@ -89,8 +98,10 @@ void voter_order(int i);
 void voter_follow(int i, int leader);
 void voter_end(int i, enum comes_back comes);
 void voter_start(int i);
-/* Its list of members is another one from now on. */
-void voter_list(int i, unsigned members);
+/* It has other quorum-members from now on. */
+void voter_wish(int i, unsigned members);
+/* The members that it goes by: its list in force, or else its wish. */
+unsigned voter_members(int i);
 /* So many servers of its list have what a client is told. */
 unsigned voter_quorum(int i);
 /* So many besides it, if it leads. */

@@ -15,7 +15,7 @@ sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
 
 # what differs on purpose: where it is, what it is called, what only one of them can change while it runs
-OWN_VALUE = {"port", "dir", "bind", "pidfile", "unixsocket", "logfile", "daemonize", "jemalloc-bg-thread"}
+OWN_VALUE = {"shutdown-timeout", "port", "dir", "bind", "pidfile", "unixsocket", "logfile", "daemonize", "jemalloc-bg-thread"}
 OWN_SET = {"port", "bind", "tls-port", "requirepass", "activedefrag", "maxclients"}
 OWN_WORD = b", allkeys-lrfu, volatile-lrm, allkeys-lrm"  # policies that 7.0 lacks; the last ones where the words are told
 PROBES = ["!!bad", "999999999999999999999", "-5555555555", "", "1 2", "0", "1", "yes", "NO", "100", "1gb", "a\nb"]

@@ -139,6 +139,7 @@ def the_base_takes_too_long():
     with Tapped() as server:
         fill(server)
         assert server.command("CONFIG", "SET", "rdb-key-save-delay", 2000000) == "OK"
+        assert server.command("CONFIG", "SET", "shutdown-timeout", TIMEOUT_S) == "OK"
         switch_on(server)
         begun = time.monotonic()
         server.process.terminate()

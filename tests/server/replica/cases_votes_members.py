@@ -6,7 +6,7 @@ import time
 
 import harness
 import successor
-from replica_group import expect_greeting, follow, follows, lead, leads, led
+from replica_group import expect_greeting, follow, follows, has_list, lead, leads, led
 
 
 LEASE_S = 1.5  # longer than one
@@ -24,12 +24,17 @@ def in_vain(member, leader, why):
 
 
 def a_wrong_list(group):
-    a, _, c = led(group)
+    a, b, c = led(group)
     names = c.command("CONFIG", "GET", "quorum-members")[1].decode()
     nobody = "127.0.0.1:%d" % harness.silent_port()
     own = "127.0.0.1:%d" % c.port
     c.command("CONFIG", "SET", "quorum-members", names.replace(own, nobody))
-    in_vain(c, a, "names no address at which it answers itself")
+    a.expect_logged("stay as they are until %s follows" % nobody)
+    lead(c)  # with the list in force
+    assert c.info()["quorum_list"] == names
+    follow(c, a, b)
+    lead(a)
+    follow(a, b, c)
     c.command("CONFIG", "SET", "quorum-members", names)
     c.command("CONFIG", "SET", "write-quorum", 3)
     in_vain(c, a, "quorum-members or write-quorum differ")
@@ -151,7 +156,7 @@ def a_leader_that_is_taken_out(group):
     needs(a, c)
     for m in (a, b, c):
         assert m.command("CONFIG", "SET", "quorum-members", names) == "OK"
-    harness.wait_for("a lease", lambda: leads(c))
+    harness.wait_for("the old list", lambda: all(has_list(m, names) for m in (a, b, c)))
     follow(c, a, b)
 
 
@@ -162,6 +167,7 @@ def a_follower_that_is_taken_out(group):
     left = " ".join(n for n in names.split() if n != "127.0.0.1:%d" % c.port)
     for m in (a, b, c):
         assert m.command("CONFIG", "SET", "quorum-members", left) == "OK"
+    harness.wait_for("the new list", lambda: all(has_list(m, left) for m in (a, b, c)))
     follow(a, b, c)
     with c.connect() as x:
         x.send("REPLICAOF", "NO", "ONE")

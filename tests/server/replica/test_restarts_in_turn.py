@@ -1,7 +1,8 @@
 #!/usr/bin/python3
 """test_restarts_in_turn.py - what an orchestrator does to a group of quorum-members: it asks
 /ready, adds two members at once, restarts the others in turn, and gives each start the same
-arguments. A former leader keeps its data before a full copy, as far as its disk has room.
+arguments. A leader hands over on SIGTERM. A former leader keeps its data before a full copy, as
+far as its disk has room.
 
     test_restarts_in_turn.py [CASE ...]    only the cases of these names
 """
@@ -9,6 +10,7 @@ import contextlib
 import http.client
 import os
 import random
+import re
 import shutil
 import signal
 import subprocess
@@ -17,7 +19,7 @@ import tempfile
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
-from replica_group import Member, elected, follow, follows, vote  # noqa: E402
+from replica_group import Member, elected, follow, follows, has_list, leads, vote  # noqa: E402
 
 OWN = random.Random(1).randbytes(256 << 10)  # a snapshot cannot compress it
 REPLACED = "dump.rdb.kept-%d0101-000000.replaced"
@@ -62,6 +64,14 @@ def begin(a, b, c):
     wait_until_ready(a, b, c)
 
 
+def names_of(group, host="127.0.0.1"):
+    return " ".join("%s:%d" % (host, m.port) for m in group)
+
+
+def wait_for_list(group, voters):
+    harness.wait_for("the list", lambda: all(has_list(m, names_of(voters)) for m in group))
+
+
 def three_become_five():
     with members(5) as group:
         a, b, c, d, e = group
@@ -74,17 +84,78 @@ def three_become_five():
             m.freeze(signal.SIGSTOP)
         for m in c, d, e:  # a majority of the new list, and none of the list in force
             m.start()
-        c.expect_logged("3 of 5 servers can choose a leader, and it takes 4")
+        c.expect_logged("1 of 3 servers can choose a leader, and it takes 2")
         assert ready(c)[0] == 503
         for m in a, b:
             m.freeze(signal.SIGCONT)
         wait_until_ready(*group)
-        assert all(follows(m, a) for m in (c, d, e)), "they follow a leader with the old list"
+        wait_for_list(group, group)  # the newest wish is c's
         for m in b, a:
             stop(m)
             m.start()
             wait_until_ready(m)
         assert elected(*group).command("GET", "n") == b"2"
+
+
+def a_list_changes_one_member_at_a_time():
+    """One CONFIG SET replaces two of three members, and gives the third a name."""
+    with members(5) as group:
+        a, b, c, d, e = group
+        begin(a, b, c)
+        old, new = names_of([a, b, c]), names_of([a, d, e], "localhost")
+        assert a.command("CONFIG", "SET", "quorum-members", new) == "OK"
+        assert a.command("INCR", "n") == 1 and has_list(a, old), "it waits for d and e"
+        vote([a, d, e], "localhost")
+        for m in d, e:
+            m.start()
+        harness.wait_for("the new list", lambda: all(has_list(m, new) for m in group))
+        lists = re.findall("the members that vote are now (.*)", a.log())
+        assert [len(names.split()) for names in lists[-4:]] == [4, 5, 4, 3], lists
+        for m in b, c, e:
+            m.kill()
+        harness.wait_for("a write", lambda: a.command("SET", "k", 1) == "OK")
+
+
+def all_members_move():
+    """First from files; then with their regions, so that the leader still believes to lead."""
+    with members(3) as group:
+        begin(*group)
+        assert group[0].command("INCR", "n") == 1
+        for end in stop, Member.kill:
+            for m in group:
+                end(m)
+                m.move()
+            vote(group)
+            for m in group:
+                m.start()
+            wait_for_list(group, group)
+            assert elected(*group).command("GET", "n") == b"1"
+
+
+def a_leader_hands_over():
+    """To a member that may lead, without a sentinel. The third one follows by itself."""
+    with members(3) as (a, b, c):
+        b.append("replica-priority 0")
+        begin(a, b, c)
+        assert a.command("INCR", "n") == 1
+        stop(a)
+        harness.wait_for("the next leader", lambda: leads(c) and follows(b, c))
+        assert elected(b, c).command("GET", "n") == b"1"
+        stop(c)
+        assert "is to take over" not in c.log(), "b alone is no majority"
+
+
+def a_member_lacks_the_backup():
+    """All members have the same arguments, and one has the file."""
+    with members(3) as group, harness.Kvstash() as source:
+        assert source.command("SET", "k", "saved") == "OK" == source.command("SAVE")
+        shutil.copy(os.path.join(source.dir, "dump.rdb"), os.path.join(group[1].dir, "backup"))
+        vote(group)
+        for m in group:
+            m.start(None, "--restore-from", os.path.join(m.dir, "backup"))
+        wait_until_ready(*group)
+        assert [m.command("GET", "k") for m in group] == [b"saved"] * 3
+        group[0].expect_logged("This member gets the backup's data")
 
 
 def depose(a, b, c):
@@ -223,6 +294,10 @@ def a_backup_counts_once():
 def main():
     for case in (
         three_become_five,
+        a_list_changes_one_member_at_a_time,
+        all_members_move,
+        a_leader_hands_over,
+        a_member_lacks_the_backup,
         a_leader_keeps_what_only_it_had,
         older_snapshots_make_room,
         a_full_disk_costs_no_member,

@@ -64,6 +64,35 @@ Test(votes, an_answer_is_read_as_it_was_written)
     cr_expect_not(votes_read("granted=1 promised=2", &b));
 }
 
+Test(votes, a_list_of_members_is_read_as_it_was_written)
+{
+    struct votes_answer a = {.server = "f", .write_quorum = 2}, b;
+    struct member_list list;
+    char line[VOTES_ANSWER_MAX];
+    a.list = (struct member_list){.version = {UINT64_MAX, UINT64_MAX}, .named = true};
+    memset(a.list.text, 'x', sizeof a.list.text - 1);
+    votes_write(&a, line);
+    cr_assert(votes_read(line, &b));
+    cr_expect(b.write_quorum == 2 && b.list.named && b.list.version.step == UINT64_MAX);
+    cr_expect_str_eq(b.list.text, a.list.text);
+    memcpy(line + strlen(line), "x", 2);
+    cr_expect(votes_read(line, &b) && b.list.version.token == 0, "a list that is too long is none");
+    cr_expect(member_list_read(&list, "7 1 0 a:1 [::1]:2\nled 3\n") && !list.named);
+    cr_expect_str_eq(list.text, "a:1 [::1]:2");
+    cr_expect_not(member_list_read(&list, "7 1 1"));
+    cr_expect_not(member_list_read(&list, "7 1 1  \n"));
+}
+
+Test(votes, lists_of_one_group_share_two_members)
+{
+    cr_expect(votes_are_related("a:1 b:1 c:1", "A:1 d:1 b:1"));
+    cr_expect(votes_are_related("a:1", "a:1 b:1"));
+    cr_expect_not(votes_are_related("a:1 b:1 c:1", "a:1 b:2 e:1"));
+    cr_expect_not(votes_are_related("", "a:1"));
+    cr_expect(membership_has_moved(3, 2) && !membership_has_moved(4, 2));
+    cr_expect_eq(membership_next(0x7, 0xb, 0xb, 3), 0x3, "a full list shrinks first");
+}
+
 /* What released programs say and store: members of one group may run different versions. */
 Test(votes, texts_of_released_programs_are_read)
 {

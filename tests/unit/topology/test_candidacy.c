@@ -39,5 +39,12 @@ Test(candidacy, a_member_that_has_just_held_for_the_leader_waits_once)
 
 Test(candidacy, a_member_that_follows_a_silent_leader_waits_once)
 {
-    expect_one_wait((struct candidacy_now){.promised = TOKEN, .held_ms = BEGIN_MS, .looks = true});
+    expect_one_wait((struct candidacy_now){.promised = TOKEN - 1, .looks = true});
+}
+
+/* After a handover the new leader has no majority without it. */
+Test(candidacy, a_follower_that_has_voted_for_the_leader_follows_it_at_once)
+{
+    struct candidacy_now now = {.promised = TOKEN, .held_ms = BEGIN_MS, .looks = true};
+    cr_expect_leq(follows_after_ms(now), ROUND_MS);
 }

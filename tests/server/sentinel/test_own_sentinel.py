@@ -1,0 +1,76 @@
+#!/usr/bin/python3
+"""test_own_sentinel.py - with `group` one file makes a member and its sentinel, and leader-port
+leads to the leader before and after it has handed over."""
+import os
+import random
+import socket
+import subprocess
+import sys
+
+sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import harness  # noqa: E402
+from own_sentinels import NAME, leader_of, pods, wait_until_ready, write  # noqa: E402
+
+LARGE = random.Random(1).randbytes(3 << 20)  # more than the sockets and the port hold at once
+MEMBERS = "--quorum-members", "127.0.0.1:1"
+
+
+def wrong_settings():
+    for options, words in (
+        (("--group", "g"), "group needs quorum-members"),
+        (("--group", "a b", *MEMBERS), "letters, digits"),
+        (("--leader-port", "7000"), "add `group NAME`"),
+        (("--group", "g", *MEMBERS, "--leader-port", "6380"), "port and leader-port are both"),
+    ):
+        done = subprocess.run([harness.KVSTASH, "-t", *options], capture_output=True, text=True)
+        assert done.returncode == 1 and words in done.stderr, (options, done.stderr)
+
+
+def bytes_pass_whole(pod):
+    with pod.log_in(pod.leader_port) as c:
+        c.send("SET", "large", LARGE)
+        for _ in range(3):
+            c.send("GET", "large")
+        assert [c.read() for _ in range(4)] == ["OK", LARGE, LARGE, LARGE]
+    with socket.create_connection(("127.0.0.1", pod.leader_port), harness.WAIT_S) as s:
+        s.sendall(b"PING\r\n")
+        s.shutdown(socket.SHUT_WR)
+        assert s.makefile("rb").read().startswith(b"-NOAUTH"), "a half-closed client is answered"
+
+
+def the_port_follows_the_leader(group):
+    old = leader_of(group)
+    others = [p for p in group if p is not old]
+    sentinel_id = old.sentinel("MYID")
+    with others[0].log_in(others[0].leader_port) as c:
+        assert c.command("SET", "k", "before") == "OK"
+        old.stop()
+        c.read_to_end()
+    new = leader_of(others)
+    for p in others:
+        write(p, "port", p.port)
+        assert new.command("MGET", "k", "port") == [b"before", b"%d" % p.port]
+    old.start()
+    harness.wait_for("its sentinel", lambda: old.names(new))
+    assert old.sentinel("MYID") == sentinel_id
+
+
+def main():
+    harness.case(wrong_settings)
+    with pods("sentinel-down-after-milliseconds 600000") as group:  # no failover by sentinels
+        for p in group:
+            p.start()
+        wait_until_ready(*group)
+        for p in group:
+            assert "sentinel: " in p.log() and "engine" in p.log()
+            with harness.Connection(p.sentinel_port) as c:
+                assert c.command("SENTINEL", "MASTER", NAME).text.startswith("NOAUTH")
+        leader = leader_of(group)
+        harness.case(bytes_pass_whole, next(p for p in group if p is not leader))
+        harness.case(the_port_follows_the_leader, group)
+        for p in group:
+            with open(p.file, encoding="utf-8") as f:
+                assert f.read().splitlines() == p.lines, "its settings stay as they are"
+
+
+harness.run(main)

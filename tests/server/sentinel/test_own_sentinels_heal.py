@@ -1,0 +1,177 @@
+#!/usr/bin/python3
+"""test_own_sentinels_heal.py - a group whose servers start their sentinels loses no write in
+rolling updates, with and without disks, and has a leader again after it has lost its engine.
+Servers of the last release become such a group one after the other.
+
+    test_own_sentinels_heal.py [CASE ...]    only the cases of these names
+"""
+import os
+import socket
+import sys
+import tempfile
+import threading
+import time
+
+sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import harness  # noqa: E402
+import released  # noqa: E402
+import tls_parts  # noqa: E402
+from own_sentinels import (  # noqa: E402
+    NAME, PASSWORD, READY_S, leader_of, pods, wait_until_ready, write,
+)  # fmt: skip
+from replica_group import elected, follow  # noqa: E402
+
+DOWN_AFTER = "sentinel-down-after-milliseconds 3000"
+NEW_LINES = "group ", "leader-port ", "sentinel-"
+
+
+class Writer(threading.Thread):
+    """Knows only the leader-ports, as the client of a load balancer does."""
+
+    def __init__(self, group):
+        super().__init__(daemon=True)
+        self.group, self.acknowledged, self.longest_s, self.ends = group, [], 0, False
+
+    def run(self):
+        last, n = time.monotonic(), 0
+        while not self.ends:
+            n += 1
+            pod = self.group[n % len(self.group)]
+            try:
+                reply = pod.ask(pod.leader_port, "SADD", "written", n)
+            except (AssertionError, TimeoutError):
+                continue
+            if reply == 1:
+                self.acknowledged.append(b"%d" % n)
+                self.longest_s = max(self.longest_s, time.monotonic() - last)
+                last = time.monotonic()
+            time.sleep(0.01)
+
+    def check(self):
+        self.ends = True
+        self.join()
+        kept = set(leader_of(self.group).command("SMEMBERS", "written"))
+        assert self.acknowledged and kept >= set(self.acknowledged)
+        print("%d writes, longest pause %.2f s" % (len(self.acknowledged), self.longest_s))
+
+
+def wait_for_engine(group):
+    def is_whole(pod):
+        return str(pod.sentinel("CKQUORUM", NAME)).startswith("OK 3")
+
+    harness.wait_for("three sentinels with one engine", lambda: all(map(is_whole, group)), READY_S)
+    wait_until_ready(*group)
+
+
+def begin(group):
+    for p in group:
+        p.start()
+    wait_for_engine(group)
+
+
+def rolling_updates():
+    with pods(DOWN_AFTER) as group:
+        begin(group)
+        for has_disks in True, False:
+            writer = Writer(group)
+            writer.start()
+            for p in group:
+                p.stop()
+                if not has_disks:
+                    p.lose_disk()
+                p.start()
+                wait_until_ready(p)
+            writer.check()
+            wait_for_engine(group)
+        assert not any("the engine is lost" in p.log() for p in group)
+
+
+def two_disks_are_lost():
+    """With them go two of the engine's three members."""
+    with pods(DOWN_AFTER) as group:
+        begin(group)
+        leader = leader_of(group)
+        write(leader, "k", 1)
+        others = [p for p in group if p is not leader]
+        for p in others:
+            p.stop()
+            p.lose_disk()
+        for p in others:
+            p.start()
+        wait_for_engine(group)
+        assert leader_of(group).command("GET", "k") == b"1"
+
+
+def the_leader_dies_without_an_engine():
+    with pods(DOWN_AFTER, "sentinel-engine http://127.0.0.1:%d" % harness.silent_port()) as group:
+        for p in group:
+            p.start()
+        leader = leader_of(group)
+        write(leader, "k", 1)
+        others = [p for p in group if p is not leader]
+        for p in others:
+            harness.wait_for("the reason", lambda p=p: "place in the engine" in p.ready()[1])
+        leader.kill()
+        assert leader_of(others).command("GET", "k") == b"1"
+        write(others[0], "k", 2)
+        assert any("elect the next one themselves" in p.log() for p in others)
+
+
+def over_tls():
+    """quorum-members name the ports for TLS, so the client's TLS goes through leader-port."""
+    with tempfile.TemporaryDirectory(prefix="kvstash-test-") as folder, pods() as group:
+        authority = tls_parts.Authority(folder)
+        authority.issue("server")
+        ports = [harness.free_port() for _ in group]
+        names = ["127.0.0.1:%d" % port for port in ports]
+        for p, port in zip(group, ports):
+            options = "--tls-replication", "yes", "--quorum-members", *names
+            p.start(None, *authority.options(port), *options)
+        wait_until_ready(*group)
+
+        def ask(port, *command):
+            plain = socket.create_connection(("127.0.0.1", port), harness.WAIT_S)
+            with authority.context("server").wrap_socket(plain, server_hostname="localhost") as s:
+                s.sendall(harness.encode("AUTH", PASSWORD) + harness.encode(*command))
+                replies = s.makefile("rb")
+                return replies.readline(), replies.readline()
+
+        for n, p in enumerate(group, 1):
+            assert ask(p.leader_port, "INCR", "n") == (b"+OK\r\n", b":%d\r\n" % n)
+            assert ask(p.sentinel_port, "PING") == (b"+OK\r\n", b"+PONG\r\n")
+
+
+def the_last_release_becomes_such_a_group():
+    """The leader is upgraded second: a new server follows an old one, then they elect together."""
+    with pods(DOWN_AFTER, 'masterauth "%s"' % PASSWORD) as group:
+        for p in group:
+            p.write([line for line in p.lines if not line.startswith(NEW_LINES)])
+            p.program = released.program("5a9b743c")
+            p.start()
+        leader = elected(*group)
+        first, last = (p for p in group if p is not leader)
+        follow(leader, first, last)
+        assert leader.command("INCR", "n") == 1
+        for n, p in enumerate((first, leader, last), 2):
+            p.stop()
+            p.write(p.lines)
+            p.program = harness.KVSTASH
+            p.start()
+            wait_until_ready(p)
+            assert elected(*group).command("INCR", "n") == n
+        wait_for_engine(group)
+
+
+def main():
+    for case in (
+        rolling_updates,
+        two_disks_are_lost,
+        the_leader_dies_without_an_engine,
+        over_tls,
+        the_last_release_becomes_such_a_group,
+    ):
+        if case.__name__ in sys.argv[1:] or not sys.argv[1:]:
+            harness.case(case)
+
+
+harness.run(main)
