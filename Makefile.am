@@ -20,7 +20,7 @@ dist_docpages_DATA = \
 	docs/memory.md docs/migration.md docs/monitoring.md docs/newer-commands.md \
 	docs/performance.md docs/persistence.md docs/recovery.md docs/replication.md docs/rewind.md \
 	docs/scripting.md docs/security.md docs/sketches.md docs/start.md docs/tracing.md \
-	docs/troubleshooting.md docs/upgrades.md docs/vectors.md
+	docs/time-series.md docs/troubleshooting.md docs/upgrades.md docs/vectors.md
 docpicturesdir = $(docpagesdir)/pictures
 dist_docpictures_DATA = docs/pictures/group.svg docs/pictures/processes.svg docs/pictures/status-page.png
 EXTRA_DIST = GNUmakefile compose.yaml docker-compose.cluster.yml packaging/dashboards .clang-format .clang-tidy .eslintrc.json .dockerignore debian packaging/container shm/README.md runtime/clients/README.md runtime/exec/README.md master/README.md persist/README.md scripts .ci tests/README.md tests/optimized.txt tests/releases.txt tests/soak.txt tests/bench tests/clients tests/lib tests/package tests/proofs tests/server tests/unit/scripts
@@ -60,6 +60,7 @@ include types/stream/module.am
 include types/json/module.am
 include types/vector/module.am
 include types/sketch/module.am
+include types/series/module.am
 include replication/replica/module.am
 include replication/cluster/module.am
 include command/module.am

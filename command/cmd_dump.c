@@ -43,6 +43,7 @@ cmd_dump(struct cmd *c)
     buf_init(&raw);
     buf_init(&payload);
     keyspace_value(c, &ref, shm_entry_type(ref.place.entry), &v);
+    v.alone = true;
     enum rdb_dialect dialect = (enum rdb_dialect)config_number(c->engine, PARAM_RDB_DIALECT);
     rdb_out_byte(&payload, rdb_form_byte(type_save_form(ref.place.entry, false, dialect)));
     type_save_value(&raw, &v, dialect);

@@ -12,6 +12,7 @@
 #include "runtime/exec/apart_value.h"
 #include "runtime/exec/stored.h"
 #include "runtime/value/type_value.h"
+#include "types/series/series_links.h"
 
 /* Does the value part fit an entry with any key? That of a string or a sketch may fill its block, so that a
  * longer key needs the value in a blob: then it is copied. All others leave room for the longest key. */
@@ -113,7 +114,10 @@ rename_key(struct cmd *c, bool nx)
         return 0;
     keyspace_write(c, 0, &from); /* again: an expired `to` may have been deleted */
     unsigned was = keyspace_type(&to), is = keyspace_type(&from);
-    if (!move_value(c, &copy, &from, &to))
+    if (is == SHM_TYPE_SERIES && !series_links_allow_rename(c, &from, &to))
+        return -1;
+    if (!move_value(c, &copy, &from, &to) ||
+        (is == SHM_TYPE_SERIES && !series_links_renamed(c, &from, &to)))
         return -1;
     keyspace_changed(c, &from, KEYSPACE_GENERIC, "rename_from", 1);
     keyspace_changed(c, &to, KEYSPACE_GENERIC, "rename_to", 0);
@@ -185,7 +189,7 @@ cmd_copy(struct cmd *c)
     if (c->tx->want != SHM_WANT_NOTHING)
         return;
     tell_new(c, &to);
-    if (!stored_copy(c, &copy, &from, &to))
+    if (!stored_copy(c, &copy, &from, &to) || (is == SHM_TYPE_SERIES && !series_links_clear(c, &to)))
         return;
     keyspace_changed(c, &to, KEYSPACE_GENERIC, "copy_to", 1);
     keyspace_overwritten(c, &to, was, is);

@@ -24,14 +24,16 @@ const struct directive directives[] = {
     {"loadmodule json", DIRECTIVE_BUILT_IN, NULL, NULL, NULL},
     {"loadmodule redisbloom", DIRECTIVE_BUILT_IN, NULL, NULL, NULL},
     {"loadmodule rebloom", DIRECTIVE_BUILT_IN, NULL, NULL, NULL},
+    {"loadmodule redistimeseries", DIRECTIVE_BUILT_IN,
+        "time series are built in, but COMPACTION_POLICY, NUM_THREADS and other arguments without "
+        "a "
+        "parameter ts-* are not applied",
+        NULL, "Redis 8.0"},
     {"loadmodule vset", DIRECTIVE_BUILT_IN, NULL, NULL, NULL},
     {"loadmodule rediscompat", DIRECTIVE_IGNORED, NULL, NULL, NULL},
     {"loadmodule redisearch", DIRECTIVE_IDLE,
         "search is not built in, so there are no FT commands, and an index stops a load", NULL,
         "Redis 8.0"},
-    {"loadmodule redistimeseries", DIRECTIVE_IDLE,
-        "time series are not built in, so there are no TS commands, and such a key stops a load",
-        NULL, "Redis 8.0"},
     {"loadmodule redisgears", DIRECTIVE_IDLE,
         "triggers are not built in, so there is no TFCALL, and their libraries stop a load", NULL,
         "Redis Stack 7.2"},
@@ -86,12 +88,20 @@ directive_module_param(const char *argument)
         {"ERROR_RATE", "bf-error-rate"},
         {"INITIAL_SIZE", "bf-initial-size"},
         {"CF_MAX_EXPANSIONS", "cf-max-expansions"},
+        {"RETENTION_POLICY", "ts-retention-policy"},
+        {"DUPLICATE_POLICY", "ts-duplicate-policy"},
+        {"ENCODING", "ts-encoding"},
+        {"CHUNK_TYPE", "ts-encoding"},
+        {"CHUNK_SIZE_BYTES", "ts-chunk-size-bytes"},
+        {"IGNORE_MAX_TIME_DIFF", "ts-ignore-max-time-diff"},
+        {"IGNORE_MAX_VAL_DIFF", "ts-ignore-max-val-diff"},
     };
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
         if (strcasecmp(names[i].argument, argument) == 0)
             return names[i].param;
-    return strncasecmp(argument, "bf-", 3) == 0 || strncasecmp(argument, "cf-", 3) == 0 ? argument
-                                                                                        : NULL;
+    bool is_param = strncasecmp(argument, "bf-", 3) == 0 || strncasecmp(argument, "cf-", 3) == 0 ||
+        strncasecmp(argument, "ts-", 3) == 0;
+    return is_param ? argument : NULL;
 }
 
 const char *

@@ -163,9 +163,10 @@ module_path_len(const struct conf_entry *e)
     return len;
 }
 
-/* Names and values in turns. */
+/* Names and values in turns. If the module's row has a text, unknown arguments are only warned of. */
 static bool
-take_module_arguments(const struct reading *r, const struct conf_entry *e, const char *where)
+take_module_arguments(const struct reading *r, const struct directive *d,
+    const struct conf_entry *e, const char *where)
 {
     char words[PARAM_TEXT_MAX], *rest;
     if (snprintf(words, sizeof words, "%s", e->text + module_path_len(e)) >= (int)sizeof words)
@@ -173,6 +174,10 @@ take_module_arguments(const struct reading *r, const struct conf_entry *e, const
     for (char *name = strtok_r(words, " ", &rest); name; name = strtok_r(NULL, " ", &rest)) {
         const char *value = strtok_r(NULL, " ", &rest), *param = directive_module_param(name);
         int id = param ? param_find(param, strlen(param)) : -1;
+        if (id < 0 && d->text) {
+            note_idle(r, d, e, where);
+            continue;
+        }
         if (id < 0)
             return settings_fail(r->error,
                 "%s: the module is built in, but has no argument '%s': leave that out", where,
@@ -209,7 +214,7 @@ take_directive(const struct reading *r, const struct directive *d, const struct 
         break;
     }
     case DIRECTIVE_BUILT_IN:
-        return take_module_arguments(r, e, where);
+        return take_module_arguments(r, d, e, where);
     case DIRECTIVE_SAME:
         return take_param(r, e, param_find(d->text, strlen(d->text)), where);
     case DIRECTIVE_IDLE:

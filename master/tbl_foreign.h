@@ -65,7 +65,9 @@ FOREIGN("array-*", "Redis 8.8", IDLE, NULL, "there are no arrays")
 FOREIGN("search-*", "Redis 8.0", IDLE, NULL, "it belongs to a module, and modules cannot be loaded")
 FOREIGN("bf-*", "Redis 8.0", IDLE, NULL, "it belongs to a module, and modules cannot be loaded")
 FOREIGN("cf-*", "Redis 8.0", IDLE, NULL, "it belongs to a module, and modules cannot be loaded")
-FOREIGN("ts-*", "Redis 8.0", IDLE, NULL, "it belongs to a module, and modules cannot be loaded")
+FOREIGN("ts-compaction-policy", "Redis 8.0", IDLE, "",
+    "a new time series gets no rules; use TS.CREATERULE")
+FOREIGN("ts-*", "Redis 8.0", IDLE, NULL, "time series are built in, and have no such setting")
 
 /* ---- of older versions ------------------------------------------------------------------------------------------------------- */
 

@@ -116,7 +116,7 @@ parts_of(struct replay *r, const struct cmd *c)
     uint32_t bits = 0;
     if (c->nkeys == 0 && !(c->row->flags & CMD_WRITE))
         return 1u << l->own; /* each for itself */
-    if (c->nkeys == 0 || command_keys_hidden(c->row))
+    if (c->nkeys == 0 || command_keys_hidden(c->row) || (c->row->flags & CMD_FOLLOWS_LINKS))
         bits = all_parts(l);
     for (unsigned i = 0; i < c->nkeys; i++)
         bits |= 1u << c->keys[i].shard % l->parts;

@@ -266,7 +266,7 @@ module_begin(struct rdb_write *w, const struct shm_entry_sh *e, uint64_t count)
     struct type_at v = value_of(w, e);
     w->now.flat = (struct type_flat_out){0};
     if (!row->save)
-        rdb_out_length(w->out, type_module_id(row));
+        rdb_out_length(w->out, type_module_id(&v));
     bool ok = !row->begin || row->begin(&v, count, &to);
     type_sink_free(&to);
     return ok && !buf_failed(w->out);

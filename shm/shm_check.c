@@ -604,6 +604,18 @@ check_accounts(struct walk *w)
     }
 }
 
+/* The index of the labels of time series (shm_labels.h). */
+static void
+check_labels(struct walk *w, shm_off block)
+{
+    const uint64_t *roots = block ? reach_whole(w, block, w->r->databases * sizeof *roots, "indexes of labels") : NULL;
+    for (unsigned db = 0; roots && db < w->r->databases; db++) {
+        const struct shm_seq_sh *index = roots[db] ? reach_whole(w, roots[db], sizeof *index, "index of labels") : NULL;
+        if (index)
+            check_ref(w, SHM_REF_SEQ, 0, index);
+    }
+}
+
 static void
 check_shard(struct walk *w, unsigned shard)
 {
@@ -636,6 +648,7 @@ check_shard(struct walk *w, unsigned shard)
                 (unsigned long)shm_timed_count(w->r, shard, db), (unsigned long)w->timed);
         check_keep_word(w, root->tree.keep, &root->tree);
     }
+    check_labels(w, s->series_labels);
     check_keeps(w, s->keeps, 0);
     enter_account(w, 0);
     shm_observe_check(w->r, shard,

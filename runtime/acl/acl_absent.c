@@ -11,10 +11,10 @@ static const struct {
     const char *names;    /* with blanks between; "ts.*" stands for all that begin with "ts." */
 } absent[] = {
     {"search", "@search ft.* _ft.* search.*"},
-    {"timeseries", "@timeseries ts.* timeseries.*"},
     {"array",
         "@array arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen "
         "armget armset arnext arop arring arscan arseek arset"},
+    {NULL, "timeseries.* ts.read"},
     {NULL, "hotkeys hotkeys|* trimslots cluster|syncslots"},
 };
 

@@ -238,6 +238,18 @@ acl_check_reads_all(const struct acl_user *u, const struct command_request *q)
 }
 
 bool
+acl_check_reads_key(const struct acl_user *u, unsigned db, const struct resp_arg *key)
+{
+    for (unsigned i = 0; i < u->selectors; i++) {
+        const struct acl_selector *s = &u->selector[i];
+        if (((s->flags & ACL_ALL_DATABASES) || allows_database(s, db)) &&
+            ((s->flags & ACL_ALL_KEYS) || allows_key(s, key, ACL_KEY_READ)))
+            return true;
+    }
+    return false;
+}
+
+bool
 acl_check_channel(const struct acl_user *u, const char *name, size_t len, bool pattern)
 {
     for (unsigned i = 0; i < u->selectors; i++)

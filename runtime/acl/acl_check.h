@@ -22,6 +22,8 @@ enum acl_denied {
 enum acl_denied acl_check(const struct acl_user *u, const struct command_request *q, int *arg);
 /* Does a selector allow the request and to read all keys besides? */
 bool acl_check_reads_all(const struct acl_user *u, const struct command_request *q);
+/* May he read this key of a database, by whatever command? */
+bool acl_check_reads_key(const struct acl_user *u, unsigned db, const struct resp_arg *key);
 /* May he listen to this channel, or use this pattern? */
 bool acl_check_channel(const struct acl_user *u, const char *name, size_t len, bool pattern);
 

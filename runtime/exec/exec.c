@@ -208,10 +208,26 @@ exec_replay_open(struct cmd *c, struct engine *e, struct session *s, int argc,
     return found ? EXEC_REPLAY_READY : EXEC_REPLAY_NO_MEMORY;
 }
 
+/* A loader's transaction cannot be undone to ask for another shard, so the command gets all at once. They cost no locks. */
+static APART enum exec_result
+load_with_all_shards(struct cmd *c)
+{
+    struct exec_state *x = &c->engine->exec;
+    for (unsigned shard = 0; shard < c->engine->region->nshards; shard++)
+        x->more_shards[shard / 64] |= 1ull << (shard % 64);
+    x->needs_more = true;
+    enum exec_result result = exec_way(c);
+    memset(x->more_shards, 0, sizeof x->more_shards);
+    x->needs_more = false;
+    return result;
+}
+
 enum exec_result
 exec_replay(struct cmd *c)
 {
-    enum exec_result result = exec_way(c);
+    enum exec_result result = (c->row->flags & CMD_FOLLOWS_LINKS) && c->tx->bare
+        ? load_with_all_shards(c)
+        : exec_way(c);
     /* a leader's stream keeps its ticket for the next command (applier_yield) */
     if (c->session->ticket && !(result == EXEC_DONE && c->engine->exec.note))
         long_queue_end_try(c->engine, c->session);

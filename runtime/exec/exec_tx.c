@@ -84,6 +84,15 @@ exec_tx_need_shard(struct engine *e, unsigned shard)
     e->tx.want = SHM_WANT_SHARDS;
 }
 
+bool
+exec_tx_reach_shard(struct engine *e, unsigned shard)
+{
+    if (shm_tx_holds(&e->tx, shard))
+        return true;
+    exec_tx_need_shard(e, shard);
+    return false;
+}
+
 _Static_assert(
     sizeof(struct shm_effect_arg) == sizeof(struct resp_arg), "an argument list is an effect's");
 

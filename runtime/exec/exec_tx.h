@@ -22,6 +22,9 @@ bool exec_tx_change(struct cmd *c, const uint64_t set[EXEC_SHARD_WORDS]);
 /* A command under way needs a shard that it does not hold. It returns at once, is undone, and runs
  * again with that one too. */
 void exec_tx_need_shard(struct engine *e, unsigned shard);
+/* Does the command hold this shard? If not, it calls exec_tx_need_shard. A writing command needs
+ * CMD_FOLLOWS_LINKS for that, so that a loader gives it all shards. */
+bool exec_tx_reach_shard(struct engine *e, unsigned shard);
 /* Logs the command as it came, if it changed something and gave no other effect. */
 void exec_tx_effect(struct cmd *c);
 

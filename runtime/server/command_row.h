@@ -79,6 +79,9 @@ enum command_flag {
 /* It writes in several transactions, and a dead worker's successor may run it again: it goes on
  * where it was (MIGRATE). */
 #define CMD_RESUMES CMD_OWN_FLAG(13)
+/* It may change keys that it does not name, but that its keys are linked to: the other end of a time
+ * series' rule. */
+#define CMD_FOLLOWS_LINKS CMD_OWN_FLAG(14)
 
 /* ACL categories, in the order in which COMMAND shows them. Those that follow from the flags (write, read, admin,
  * dangerous, pubsub, fast, slow, blocking) are not repeated in rows: command_acl() adds them. */
@@ -111,6 +114,7 @@ enum command_acl {
     ACL_CMS = 1 << 24,
     ACL_TOPK = 1 << 25,
     ACL_TDIGEST = 1 << 26,
+    ACL_TIMESERIES = 1 << 27,
 };
 
 /* What becomes of a command between MULTI and EXEC, unless it is refused there (CMD_NO_MULTI). */

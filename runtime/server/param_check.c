@@ -413,3 +413,13 @@ param_check_error_rate(int argc, const struct param_arg *argv, struct param_valu
         return "Value for `bf-error-rate` must be in the range (0.000000, 1.000000)";
     return rate > 0.25 ? put(v, "0.25", 4) : put(v, argv[0].data, argv[0].len);
 }
+
+const char *
+param_check_difference(int argc, const struct param_arg *argv, struct param_value *v)
+{
+    double difference;
+    (void)argc;
+    if (!real_read(argv[0].data, argv[0].len, &difference) || difference < 0 || isinf(difference))
+        return "argument must be a number that is not negative";
+    return put(v, argv[0].data, argv[0].len);
+}

@@ -282,6 +282,21 @@ PARAM_NUMBER(CF_EXPANSION_FACTOR, "cf-expansion-factor", NULL, INT(0, 32768, "")
     "How much larger each further part of a full cuckoo filter is; 0: it does not grow.")
 PARAM_NUMBER(CF_MAX_EXPANSIONS, "cf-max-expansions", NULL, INT(1, 65536, ""), "32", 0, STORAGE,
     "A cuckoo filter of so many parts takes no more items.")
+PARAM_NUMBER(TS_RETENTION_POLICY, "ts-retention-policy", NULL, INT(0, INT64_MAX, "milliseconds"),
+    "0", 0, STORAGE, "RETENTION of a new time series that names none; 0 keeps all samples.")
+PARAM_NUMBER(TS_DUPLICATE_POLICY, "ts-duplicate-policy", NULL,
+    WORD("block", "last", "first", "min", "max", "sum"), "block", 0, STORAGE,
+    "DUPLICATE_POLICY of a new time series that names none.")
+PARAM_NUMBER(TS_ENCODING, "ts-encoding", NULL, WORD("compressed", "uncompressed"), "compressed", 0,
+    STORAGE, "ENCODING of a new time series that names none.")
+PARAM_NUMBER(TS_CHUNK_SIZE_BYTES, "ts-chunk-size-bytes", NULL, INT(48, 1048576, "bytes"), "4096", 0,
+    STORAGE, "CHUNK_SIZE of a new time series that names none, rounded down to a multiple of 8.")
+PARAM_NUMBER(TS_IGNORE_MAX_TIME_DIFF, "ts-ignore-max-time-diff", NULL,
+    INT(0, INT64_MAX, "milliseconds"), "0", 0, STORAGE,
+    "First number of IGNORE for a new time series that names none.")
+PARAM_TEXT(TS_IGNORE_MAX_VAL_DIFF, "ts-ignore-max-val-diff", NULL,
+    CHECKED(param_check_difference, "a number that is not negative"), "0", 0, STORAGE,
+    "Second number of IGNORE for a new time series that names none.")
 PARAM_NUMBER(LAZYFREE_LAZY_EVICTION, "lazyfree-lazy-eviction", NULL, BOOL, "no", 0, STORAGE,
     "Free evicted values in the background; here large values always are.")
 PARAM_NUMBER(LAZYFREE_LAZY_EXPIRE, "lazyfree-lazy-expire", NULL, BOOL, "no", 0, STORAGE,
@@ -325,7 +340,7 @@ PARAM_NUMBER(RDB_SKIP_UNKNOWN, "rdb-skip-unknown", NULL, BOOL, "no", OWN, PERSIS
     "and name them in the log; no: they stop the load.")
 PARAM_TEXT(RDB_SKIP_MODULES, "rdb-skip-modules", NULL, STRING, "", OWN | MULTI, PERSISTENCE,
     "As rdb-skip-unknown, but only for the data of these modules, with blanks between them: "
-    "search, timeseries, array, or the name that the refusal gives. Keys that can be loaded are "
+    "search, array, or the name that the refusal gives. Keys that can be loaded are "
     "never left out.")
 PARAM_NUMBER(RDB_DEL_SYNC_FILES, "rdb-del-sync-files", NULL, BOOL, "no", IDLE, PERSISTENCE,
     "Remove snapshots that were made for replication only.")

@@ -9,6 +9,7 @@ enum type_leaf {
     TYPE_LEAF_STREAM_LARGE = 3, /* one entry in a blob */
     TYPE_LEAF_STREAM_NAMES = 4, /* records of groups and consumers: their names lie in blocks */
     TYPE_LEAF_JSON = 5,         /* tokens of a document */
+    TYPE_LEAF_SERIES = 6,       /* a frame of samples */
 };
 
 /* Tells shm_seq.h how a document's leaves are checked. Once, before any process forks. Here, because
@@ -18,5 +19,7 @@ void type_json_init(void);
 void type_list_init(void);
 /* Told once before any process forks: what leaves of streams refer to. */
 void type_stream_init(void);
+/* Tells shm_seq.h how the leaves of time series are checked. Once, before any process forks. */
+void type_series_init(void);
 
 #endif

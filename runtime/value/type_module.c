@@ -11,9 +11,11 @@
 /* ---- ids ------------------------------------------------------------------------------------- */
 
 uint64_t
-type_module_id(const struct type_ops *row)
+type_module_id(const struct type_at *v)
 {
-    return rdb_form_module_id(row->module.id, row->module.writes);
+    const struct type_ops *row = type_row(v->entry);
+    return rdb_form_module_id(
+        row->module.id, row->module.version ? row->module.version(v) : row->module.writes);
 }
 
 unsigned
@@ -24,6 +26,7 @@ type_module_of(uint64_t id)
     for (unsigned type = SHM_TYPE_JSON; type < SHM_TYPES; type++) {
         const struct type_ops *row = type_row_of(type);
         if (row && row->module.id && strcmp(row->module.id, name) == 0 &&
+            RDB_MODULE_VERSION(id) >= row->module.oldest &&
             RDB_MODULE_VERSION(id) <= row->module.reads)
             return type;
     }

@@ -39,8 +39,8 @@
 
 /* The type whose values have this id, in a version that the type reads; SHM_TYPE_MODULE: none has. */
 unsigned type_module_of(uint64_t id);
-/* As it is written. */
-uint64_t type_module_id(const struct type_ops *row);
+/* The id with which a value is written. */
+uint64_t type_module_id(const struct type_at *v);
 
 /* ---- parts, out ------------------------------------------------------------------------------ */
 

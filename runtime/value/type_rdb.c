@@ -84,7 +84,7 @@ type_rdb_exceeds(unsigned form, struct rdb_read value)
         return NULL;
     const struct type_ops *row = type_row_of(type_module_of(id));
     if (row->exceeds)
-        return row->exceeds(&value);
+        return row->exceeds(&value, RDB_MODULE_VERSION(id));
     while (bytes < SHM_BLOB_MAX && rdb_module_skim(&value, &kind, &n) && kind != RDB_MODULE_EOF)
         bytes += kind == RDB_MODULE_STRING ? n : 0;
     return bytes >= SHM_BLOB_MAX ? "a value of this type must have less than 512 MiB" : NULL;

@@ -22,6 +22,7 @@ static const struct type_ops *const rows[SHM_TYPES] = {
     [SHM_TYPE_COUNT_MIN] = &type_count_min_ops,
     [SHM_TYPE_TOP_K] = &type_top_k_ops,
     [SHM_TYPE_T_DIGEST] = &type_t_digest_ops,
+    [SHM_TYPE_SERIES] = &type_series_ops,
 };
 
 const struct type_ops *

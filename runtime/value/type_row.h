@@ -41,6 +41,7 @@ struct type_at {
     uint16_t shard;
     uint16_t klen; /* bytes that the key takes in its entry (type_string_key_part) */
     uint8_t type;  /* enum shm_type, also while there is no entry */
+    bool alone;    /* `save` leaves out the value's links to other keys (DUMP) */
     struct type_limits limits;
     size_t expect; /* hint: bytes to be added next; a new entry gets room for them */
     /* Builds an entry for the key (expiry as it was) with this encoding and room for vlen bytes of
@@ -123,6 +124,9 @@ struct type_ops {
     struct {
         const char *id;
         uint16_t reads, writes;
+        uint16_t oldest; /* the earliest version that is read */
+        /* The version in which this value is written, if that is not always `writes`. May be NULL. */
+        unsigned (*version)(const struct type_at *v);
     } module;
     struct {
         const char *shown; /* as OBJECT ENCODING says; several may show the same */
@@ -139,7 +143,7 @@ struct type_ops {
     bool (*take)(struct type_take *t, const struct rdb_piece *p);
     /* Of values of modules: the limit that the value in a file exceeds, as a sentence for users (a
      * constant). NULL: none, or the value is damaged. The cursor stands behind the id. May be NULL. */
-    const char *(*exceeds)(struct rdb_read *r);
+    const char *(*exceeds)(struct rdb_read *r, unsigned version);
     /* For values of sequences that may be too large to be taken at once: takes the next part of the
      * value's RDB form (type_save.h) from *place on, 0 at first, and moves it; TYPE_SAVE_END: that was
      * all. Steps of some 2 to 16 KiB. NULL: type_save_value takes it whole, from `give`. */
@@ -169,6 +173,7 @@ struct type_ops {
 extern const struct type_ops type_string_ops, type_list_ops, type_hash_ops, type_stream_ops,
     type_set_ops, type_zset_ops, type_bloom_ops, type_json_ops, type_vectors_ops, type_cuckoo_ops,
     type_count_min_ops, type_top_k_ops, type_t_digest_ops;
+extern const struct type_ops type_series_ops;
 
 /* The row of a type (enum shm_type; fields are strings); NULL: there is no such type yet. */
 const struct type_ops *type_row_of(unsigned type);

@@ -457,7 +457,7 @@ type_save_value(struct buf *raw, const struct type_at *v, enum rdb_dialect diale
 {
     const struct type_ops *row = type_row(v->entry);
     if (row->module.id)
-        type_save_number(raw, type_module_id(row));
+        type_save_number(raw, type_module_id(v));
     save_value(raw, v, dialect);
     if (row->module.id)
         type_save_length(raw, RDB_MODULE_EOF);
@@ -473,7 +473,7 @@ type_save_part(struct buf *raw, const struct type_at *v, uint64_t *place)
         return;
     }
     if (row->module.id && *place == 0)
-        type_save_number(raw, type_module_id(row));
+        type_save_number(raw, type_module_id(v));
     row->save(v, place, raw);
     if (row->module.id && *place == TYPE_SAVE_END)
         type_save_length(raw, RDB_MODULE_EOF);

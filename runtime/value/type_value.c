@@ -26,6 +26,7 @@ type_value_init(void)
     type_json_init();
     type_list_init();
     type_stream_init();
+    type_series_init();
 }
 
 bool

@@ -26,6 +26,7 @@ import scripts
 import servers
 import shares
 import starts
+import time_series
 import tls
 import together
 import values
@@ -427,6 +428,7 @@ SECTIONS = [
     Section("vector-sizes", "Commands on a vector set of any size", vector_sizes.run),
     Section("documents", "CPU per command on JSON documents and sketches", documents.run),
     Section("newer-types", "JSON documents and sketches beside another server", newer_types.run),
+    Section("time-series", "Time series: memory, CPU, and the waits of others", time_series.run),
     Section("together", "Transactions, waiting clients, subscribers", together.together),
     Section("scripts", "CPU per EVALSHA", scripts.run),
     Section("redis-benchmark", "Plain redis-benchmark", values.redis_benchmark),

@@ -13,6 +13,7 @@
 #include "runtime/server/config.h"
 #include "runtime/server/control.h"
 #include "tests/lib/rig.h"
+#include "runtime/value/type_module.h"
 #include "runtime/value/type_rdb.h"
 
 #define EXTENTS 40u
@@ -79,12 +80,50 @@ check_equal(const char *one, const char *other)
     buf_destroy(&reply);
 }
 
+/* A time series has state that only commands use: the open buckets of its rules. Those of the corpus write into the keys d and
+ * e. Afterwards the series loses its links, which DUMP would leave out. */
 static void
-check_taken(void)
+use_series(void)
+{
+    static const char *const lines[] = { "TS.INFO a DEBUG", "TS.GET e LATEST", "TS.ADD a 5 1 ON_DUPLICATE SUM", "TS.INCRBY a 1",
+        "TS.REVRANGE a - + COUNT 9 AGGREGATION twa,last,std.s 7 EMPTY", "TS.RANGE d - + LATEST", "TS.DEL a 20 90",
+        "TS.MRANGE - + WITHLABELS FILTER site=north", "COPY a c", "RENAME a b", "RENAME c a", "DEL b d e" };
+    struct buf reply;
+    buf_init(&reply);
+    for (size_t i = 0; i < sizeof lines / sizeof lines[0]; i++) { /* any of them may be refused */
+        struct rig_line l;
+        rig_line_parse(&rig, &l, lines[i]);
+        run(l.argc, l.argv, &reply);
+        rig_line_free(&l);
+    }
+    buf_destroy(&reply);
+}
+
+/* Gives the series a two destinations, whose links a payload for that key can take up. */
+static void
+prepare_series(void)
+{
+    rig_do(&rig, "DEL d e; TS.CREATE a; TS.CREATE d; TS.CREATE e; TS.CREATERULE a d AGGREGATION sum 1; "
+        "TS.CREATERULE a e AGGREGATION sum 1; DEL a", NULL);
+}
+
+static bool
+is_series(const struct buf *payload)
+{
+    struct rdb_read r = rdb_read_of(payload->data, 1, payload->len);
+    uint64_t id;
+    return payload->data[0] == (char)rdb_form_byte(RDB_FORM_MODULE_2) && rdb_read_length(&r, &id) &&
+        type_module_of(id) == SHM_TYPE_SERIES;
+}
+
+static void
+check_taken(bool series)
 {
     struct buf reply;
     struct resp_arg payload;
     buf_init(&reply);
+    if (series)
+        use_series();
     dump("a", &reply, &payload);
     xassert(restore("b", payload.data, payload.len));
     check_equal("a", "b");
@@ -125,8 +164,11 @@ LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
     buf_append(&payload, bytes + 1, len - 1);
     if (!(bytes[0] & 1))
         type_rdb_save_footer(&payload);
+    bool series = is_series(&payload);
+    if (series)
+        prepare_series();
     if (restore("a", payload.data, payload.len))
-        check_taken();
+        check_taken(series);
     buf_destroy(&payload);
     check_now_and_then();
     return 0;

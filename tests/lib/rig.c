@@ -158,7 +158,7 @@ add_word(struct rig_line *l, const char *bytes, size_t n)
     buf_append(&l->bytes, bytes, n);
 }
 
-enum range_of { NAMES, NAMES_WITH_VALUES, NAMES_WITH_SCORES };
+enum range_of { NAMES, NAMES_WITH_VALUES, NAMES_WITH_SCORES, SAMPLES };
 
 static void
 add_range(struct rig_line *l, const char *spec, enum range_of what)
@@ -167,7 +167,12 @@ add_range(struct rig_line *l, const char *spec, enum range_of what)
     int from, to;
     if (sscanf(spec, "%31[^:]:%d:%d", name, &from, &to) != 3)
         rig_fail("bad range %s", spec);
-    for (int i = from; i < to; i++) {
+    for (int i = from; i <= to && what == SAMPLES; i++) {
+        add_word(l, name, strlen(name));
+        add_word(l, word, (size_t)snprintf(word, sizeof word, "%d", i * 10));
+        add_word(l, word, (size_t)snprintf(word, sizeof word, "%d.25", i * 7 % 100));
+    }
+    for (int i = from; i < to && what != SAMPLES; i++) {
         if (what == NAMES_WITH_SCORES)
             add_word(l, word, (size_t)snprintf(word, sizeof word, "%d", i * 7 % 1000));
         add_word(l, word, (size_t)snprintf(word, sizeof word, "%s%d", name, i));
@@ -264,6 +269,8 @@ add_special(struct rig *k, struct rig_line *l, char *word)
         add_range(l, word + 7, NAMES);
     } else if (strncmp(word, "@scored:", 8) == 0) {
         add_range(l, word + 8, NAMES_WITH_SCORES);
+    } else if (strncmp(word, "@samples:", 9) == 0) {
+        add_range(l, word + 9, SAMPLES);
     } else if (strncmp(word, "@dump:", 6) == 0) {
         snprintf(text, sizeof text, "DUMP %s", word + 6);
         add_dump(k, l, text);

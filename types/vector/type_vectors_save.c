@@ -499,8 +499,9 @@ skim_member(
 }
 
 const char *
-type_vectors_exceeds(struct rdb_read *r)
+type_vectors_exceeds(struct rdb_read *r, unsigned version)
 {
+    (void)version;
     struct type_vectors s;
     struct type_vectors_sh words = {0};
     uint64_t head[AT_FROM + 1] = {0}, n;

@@ -21,6 +21,6 @@ bool type_vectors_give_begin(const struct type_at *at, uint64_t count, struct ty
 bool type_vectors_give_member(
     const struct type_at *at, const struct shm_entry_sh *member, struct type_sink *to);
 bool type_vectors_take(struct type_take *t, const struct rdb_piece *p);
-const char *type_vectors_exceeds(struct rdb_read *r);
+const char *type_vectors_exceeds(struct rdb_read *r, unsigned version);
 
 #endif

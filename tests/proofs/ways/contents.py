@@ -16,10 +16,11 @@ READS = {
     "ReJSON-RL": [["JSON.GET"]],
     "vectorset": [["VRANGE", "-", "+", -1]],
     "TDIS-TYPE": [["TDIGEST.MIN"], ["TDIGEST.MAX"], ["TDIGEST.QUANTILE", 0.1, 0.5, 0.9]],
+    "TSDB-TYPE": [["TS.INFO"], ["TS.RANGE", "-", "+"], ["TS.GET", "LATEST"]],
 }
-DIGESTED_TOO = ("ReJSON-RL", "TDIS-TYPE", "vectorset")
-# Fields of XINFO STREAM that tell how a server stores the stream.
-LAYOUT = {b"radix-tree-keys", b"radix-tree-nodes"}
+DIGESTED_TOO = ("ReJSON-RL", "TDIS-TYPE", "TSDB-TYPE", "vectorset")
+# Fields of XINFO STREAM and TS.INFO that tell how a server stores the value.
+LAYOUT = {b"radix-tree-keys", b"radix-tree-nodes", "memoryUsage", "chunkCount"}
 
 
 def reads(key, kind, digests):
@@ -42,6 +43,15 @@ def flatten(value, path, into):
         into[path] = "nan" if value != value else value
 
 
+def read_series(c, path, info, samples, latest, into):
+    """The index of labels must know the series by each of them."""
+    into.update({(*path, name): repr(part) for name, part in info.items() if name not in LAYOUT})
+    into[(*path, "value")], into[(*path, "latest")] = repr(samples), repr(latest)
+    for name, value in info["labels"].items():
+        if b"=" not in name and not name.endswith(b"!"):
+            assert path[1] in c.command("TS.QUERYINDEX", name + b"=" + value), (path, name)
+
+
 def read_database(c, db, digests, into):
     keys = c.pipeline([["SELECT", db], ["KEYS", "*"]])[1]
     kinds = c.pipeline([["TYPE", key] for key in keys])
@@ -50,12 +60,14 @@ def read_database(c, db, digests, into):
     for key, kind, commands in zip(keys, kinds, asked):
         expiry, *parts = [next(replies) for _ in commands]
         if commands[-1][0] == "DEBUG":
-            into[db, key, "digest"] = parts.pop()
+            into[db, key, "digest with rules" if kind == "TSDB-TYPE" else "digest"] = parts.pop()
         if kind == "none" or parts == [{}]:  # all fields of the hash have expired
             continue
         into[db, key] = (kind, expiry)
         if kind == "stream":
             flatten(parts[0], (db, key), into)
+        elif kind == "TSDB-TYPE":
+            read_series(c, (db, key), *parts, into)
         else:
             into[db, key, "value"] = sorted(parts[0]) if kind == "set" else \
                 repr(parts) if kind == "TDIS-TYPE" else parts  # NaN differs from itself

@@ -52,6 +52,9 @@ JSON = pool([DOCUMENT, "1", '"y"', "[1,2,3]", '{"n":null,"k":2}', "true", "null"
             [DOUBLE_MAX, INT_MAX, UINT_MAX, "-0.0", "5e-324", "1e2", '"\\u0000\\ud83d\\ude00"', "{",
              "[" * 100 + "]" * 100, '"%s"' % ("w" * 9000), str(list(range(3000))), '{"":{}}',
              INDEXED])
+MOMENTS = pool([*range(0, 400, 15), 1000, 1001, 5000], ["*", 2**53, INT_MAX - 1, INT_MAX, -1, "x"])
+AGGREGATORS = pool("avg sum min max count first last range std.p std.s var.p var.s twa twa "
+                   "countNaN countAll", ["min,max", ""])
 IDLE = pool("0", [-1, 10**9, INT_MAX])
 
 BY_NAME = {
@@ -116,6 +119,17 @@ BY_NAME = {
     **{"json.num%sby value" % how: DOUBLES for how in ("incr", "mult", "pow")},
     "build-exploration-factor": pool("10 200", "0 1 1000000"),
     "numlinks": pool("16 16 4", "0 256 300 4096"),
+    "timeseries timestamp": MOMENTS,
+    "timeseries from": pool(MOMENTS[0] + [b"-"], MOMENTS[1]),
+    "timeseries to": pool(MOMENTS[0] + [b"+"], MOMENTS[1]),
+    "timeseries value": pool("1 2 3 0.1 -2.25 21.37 nan", DOUBLES[1]),
+    "timeseries label": pool("a a b c", TEXTS[1][:6] + ["TIMESTAMP", "RETENTION", "ON_DUPLICATE",
+                                                        "UNCOMPRESSED", "LABELS"]),
+    "timeseries retention": pool("0 0 100 700", INTEGERS[1]),
+    "timeseries size": pool("48 4096", "0 100 1048576"),
+    "timeseries aggregator": AGGREGATORS,
+    "timeseries duration": pool("10 30 100", [0, 1, INT_MAX]),
+    "timeseries align": pool("0 7 1003", [-1, INT_MAX]),
     "library-name": pool("one two"),
     "function-code": pool([LIBRARY % (n, n, i) for n in ("one", "two", "three") for i in (1, 2)]),
 }
@@ -138,6 +152,12 @@ def mend(words):
 # For each group of rows: the commands that give key K a value, in one or more variants.
 MANY = " ".join("m%d" % i for i in range(150))
 ENTRIES = "; ".join("XADD K %d-1 a %d" % (i, i) for i in range(1, 9))
+SERIES = "TS.CREATE K DUPLICATE_POLICY LAST LABELS a 1; TS.MADD " + " ".join(
+    "K %d %s" % (i, i % 7 / 4) for i in range(300))
+# The destinations are keys that writes are drawn for, too. Their shards differ from run to run.
+RULES = "; ".join("DEL timeseries:{0}; TS.CREATE timeseries:{0} LABELS b 2; "
+                  "TS.CREATERULE K timeseries:{0} AGGREGATION {1}".format(*rule)
+                  for rule in ((2, "twa 30"), (3, "avg 10 3")))
 FILL = {
     "string": ["SET K a", "SET K 1", "SET K 1 PX 500000000"],
     "bitmap": ["SET K abcdef", "SETBIT K 200000 1"],
@@ -163,5 +183,7 @@ FILL = {
                 # Its weight doubles with each merge, up to the greatest that a digest takes.
                 "TDIGEST.CREATE K COMPRESSION 5; TDIGEST.ADD K 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15"
                 + " 16" * 48 + "; TDIGEST.MERGE K 1 K" * 57],
+    "timeseries": ["TS.ADD K 100 1", SERIES, SERIES.replace("; ", "; %s; " % RULES),
+                   "TS.CREATE K RETENTION 300 DUPLICATE_POLICY SUM; " + RULES],
     "module": ["VADD K VALUES 3 1 0 0 a; VADD K VALUES 3 0 1 0 b SETATTR {}"],
 }

@@ -25,7 +25,7 @@ WITHOUT_KEYS = ("generic", "server", "scripting")  # groups whose rows take keys
 # Rows that hide what others did, or that take long, are drawn less often.
 WEIGHT = {"flushall": 0.01, "flushdb": 0.01, "swapdb": 0.05, "migrate": 0.1, "del": 0.3,
           "unlink": 0.3, "xadd": 4, "xreadgroup": 3, "xgroup|destroy": 0.2, "tdigest.add": 4,
-          "tdigest.reset": 0.2}
+          "tdigest.reset": 0.2, "ts.add": 4, "ts.madd": 2, "ts.deleterule": 0.3}
 # Rows without the flag `write` that may change data.
 ALSO = {"pfcount"}
 NEVER_CHANGES = {

@@ -320,6 +320,21 @@ topk.list = TOPK.RESERVE t 10 {n} 7 0.9; TOPK.INCRBY t *counted; TOPK.LIST t
 topk.query = TOPK.RESERVE t 10; TOPK.QUERY t *members
 topk.reserve = TOPK.RESERVE t {n}
 touch = TOUCH *keys
+ts.add = TS.CREATE t; TS.MADD *samples; TS.ADD t 5 1
+ts.alter = TS.CREATE t; TS.MADD *samples; TS.ALTER t RETENTION 5 LABELS a b
+ts.create = TS.CREATE t *members
+ts.createrule = TS.CREATE t; TS.CREATE u; TS.MADD *samples; TS.CREATERULE t u AGGREGATION avg 9
+ts.decrby = TS.CREATE t; TS.MADD *samples; TS.DECRBY t 1
+ts.del = TS.CREATE t; TS.MADD *samples; TS.DEL t 9 +
+ts.deleterule = TS.CREATE t; TS.CREATE u; TS.CREATERULE t u AGGREGATION avg 9; TS.DELETERULE t u
+ts.get = TS.CREATE t; TS.MADD *samples; TS.GET t
+ts.incrby = TS.CREATE t; TS.MADD *samples; TS.INCRBY t 1
+ts.info = TS.CREATE t; TS.MADD *samples; TS.INFO t DEBUG
+ts.madd = TS.CREATE t; TS.CREATE u; TS.CREATERULE t u AGGREGATION twa 30; TS.MADD *samples
+ts.nrange = TS.CREATE t; TS.MADD *samples; TS.NRANGE 2 t t - +
+ts.nrevrange = TS.CREATE t; TS.MADD *samples; TS.NREVRANGE 2 t t - +
+ts.range = TS.CREATE t; TS.MADD *samples; TS.RANGE t - + AGGREGATION twa 7 EMPTY
+ts.revrange = TS.CREATE t; TS.MADD *samples; TS.REVRANGE t - +
 ttl = TTL zset:{n}
 type = TYPE zset:{n}
 unlink = MSET *fresh; UNLINK *fresh_keys
@@ -427,6 +442,7 @@ def words_of(name, n, pad):
         ],
         "scored": lambda: [w for i in numbers for w in (str(i), "m%d" % i + pad)],
         "counted": lambda: [w for i in numbers for w in ("m%d" % i + pad, "3")],
+        "samples": lambda: [w for i in numbers for w in ("t", str(i * 10), str(i % 97 / 4))],
         "shares": lambda: [str(i / n) for i in numbers],
         "rescored": lambda: [w for i in numbers for w in (str(n - i), "m%d" % i + pad)],
         "level": lambda: [w for i in numbers for w in ("0", "m%d" % i + pad)],

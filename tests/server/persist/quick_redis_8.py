@@ -115,15 +115,19 @@ def check_loadmodule(folder):
                 'loadmodule "/my modules/redisbloom.so" error_rate 0.02 INITIAL_SIZE 7 '
                 'cf-bucket-size 3\n'
                 'loadmodule ./redisearch.so MAXSEARCHRESULTS 10000\n'
-                'loadmodule redistimeseries.Linux-x86_64.1.12.so\n'
+                'loadmodule redistimeseries.Linux-x86_64.1.12.so DUPLICATE_POLICY last\n'
                 'loadmodule /opt/redis-stack/lib/rediscompat.so\n'
                 'array-slice-size 4096\nlookahead 16\n')
     with harness.Kvstash("--config", folder + "/redis.conf", "--loadmodule", "librejson.so") as s:
         for name, value in (("bf-error-rate", b"0.02"), ("bf-initial-size", b"7"),
-                            ("cf-bucket-size", b"3")):
+                            ("cf-bucket-size", b"3"), ("ts-duplicate-policy", b"last")):
             assert s.command("CONFIG", "GET", name)[1] == value
         warnings = [line for line in s.read_log().splitlines() if "loadmodule" in line]
-        assert len(warnings) == 2 and "conf:3" in warnings[0] and "conf:4" in warnings[1], warnings
+        assert len(warnings) == 1 and "conf:3" in warnings[0], warnings
+    with harness.Kvstash("--loadmodule", "redistimeseries.so", "NUM_THREADS", 3, "RETENTION_POLICY",
+                         20) as s:
+        s.expect_logged("are not applied")
+        assert s.command("CONFIG", "GET", "ts-retention-policy")[1] == b"20"
     for line, words in (("redisbloom.so SIZE 1", "no argument 'SIZE'"),
                         ("redisbloom.so ERROR_RATE", "no value"),
                         ("redisbloom.so ERROR_RATE 2", "between 0 and 1"),

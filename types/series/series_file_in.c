@@ -1,0 +1,364 @@
+/* series_file_in.c - reads time series from files and payloads (see series_file.h).
+ *
+ * The bytes may come from RESTORE, so no count, time or state is believed. The parts are gathered
+ * until the last one has come, and are then read in one go.
+ */
+#include <math.h>
+
+#include "lib/format/rdb_read.h"
+#include "runtime/value/type_module.h"
+#include "types/series/gorilla.h"
+#include "types/series/series_file.h"
+#include "types/series/type_series_parts.h"
+
+#define COUNT_MAX (UINT64_C(1) << 62) /* no count of a rule comes near an overflow */
+
+/* A cursor over the parts. After the first fault, r.wrong is set and all parts read as zeros. */
+struct in {
+    struct rdb_read r;
+    unsigned version;
+    struct rdb_string string[2];
+    struct rdb_scratch scratch[2];
+};
+
+static void
+require(struct in *in, bool condition)
+{
+    if (!condition)
+        rdb_read_fail(&in->r, "a time series is damaged");
+}
+
+static bool
+comes(struct in *in, enum rdb_module_opcode part)
+{
+    uint64_t opcode;
+    require(in, !in->r.wrong && rdb_read_length(&in->r, &opcode) && opcode == part);
+    return !in->r.wrong;
+}
+
+static uint64_t
+get_number(struct in *in, uint64_t most)
+{
+    uint64_t n = 0;
+    require(in, comes(in, RDB_MODULE_UINT) && rdb_read_length(&in->r, &n) && n <= most);
+    return in->r.wrong ? 0 : n;
+}
+
+static void
+skip_numbers(struct in *in, unsigned n)
+{
+    while (n-- > 0)
+        get_number(in, UINT64_MAX);
+}
+
+static int64_t
+get_time(struct in *in)
+{
+    return (int64_t)get_number(in, SAMPLE_TIME_MAX);
+}
+
+static double
+get_double(struct in *in)
+{
+    uint64_t bits;
+    return comes(in, RDB_MODULE_DOUBLE) && rdb_read_u64(&in->r, &bits) ? sample_value_of(bits) : 0;
+}
+
+/* Good until the next call with the same `which`, 0 or 1. */
+static struct series_text
+get_text(struct in *in, unsigned which)
+{
+    struct rdb_string *s = &in->string[which];
+    if (!comes(in, RDB_MODULE_STRING) || !rdb_read_string(&in->r, s, &in->scratch[which]))
+        return (struct series_text){"", 0};
+    return (struct series_text){rdb_string_bytes(s), s->len};
+}
+
+static void
+close_in(struct in *in)
+{
+    rdb_scratch_free(&in->scratch[0]);
+    rdb_scratch_free(&in->scratch[1]);
+}
+
+/* ---- rules ----------------------------------------------------------------------------------- */
+
+static uint64_t
+get_count(struct in *in)
+{
+    double count = get_double(in);
+    require(in, count >= 0 && count <= (double)COUNT_MAX);
+    return in->r.wrong ? 0 : (uint64_t)count;
+}
+
+/* Redis has -1 for the times that it does not know yet. */
+static int64_t
+get_known_time(struct in *in)
+{
+    uint64_t time = get_number(in, UINT64_MAX);
+    return time <= SAMPLE_TIME_MAX ? (int64_t)time : 0;
+}
+
+static void
+get_line(struct in *in, struct aggregate *a)
+{
+    a->line.area = get_double(in);
+    a->line.last.time = get_known_time(in);
+    a->line.last.value = get_double(in);
+    int64_t start = get_known_time(in);
+    skip_numbers(in, 1);
+    a->line.since = get_known_time(in);
+    skip_numbers(in, 1);
+    bool is_first = get_number(in, UINT64_MAX);
+    uint64_t seen = get_number(in, COUNT_MAX);
+    skip_numbers(in, 1);
+    a->follows = !is_first && seen > 0;
+    a->count = seen - a->follows;
+    if (a->follows)
+        a->line.since = start;
+}
+
+/* a->count is 1 or 0, and stays so if the state has no count. */
+static void
+get_state(struct in *in, struct aggregate *a)
+{
+    switch ((enum aggregator)a->kind) {
+    case AGGREGATOR_MIN:
+    case AGGREGATOR_MAX:
+    case AGGREGATOR_RANGE:
+        a->extremes.max = get_double(in);
+        a->extremes.min = get_double(in);
+        break;
+    case AGGREGATOR_SUM:
+        a->total.sum = get_double(in);
+        break;
+    case AGGREGATOR_AVG:
+        a->total.sum = get_double(in);
+        a->count = get_count(in);
+        a->total.is_mean = get_number(in, UINT64_MAX) != 0;
+        break;
+    case AGGREGATOR_FIRST:
+    case AGGREGATOR_LAST:
+        a->value = get_double(in);
+        if (a->kind == AGGREGATOR_FIRST && get_number(in, UINT64_MAX))
+            a->count = 0;
+        break;
+    case AGGREGATOR_STD_P:
+    case AGGREGATOR_STD_S:
+    case AGGREGATOR_VAR_P:
+    case AGGREGATOR_VAR_S:
+        a->moments.sum = get_double(in);
+        a->moments.squares = get_double(in);
+        a->count = get_number(in, COUNT_MAX);
+        break;
+    case AGGREGATOR_TWA:
+        get_line(in, a);
+        break;
+    default:
+        a->count = get_count(in);
+    }
+}
+
+static void
+get_rule(struct in *in, struct series_pack *rules)
+{
+    struct series_rule rule = {.destination = get_text(in, 0)};
+    struct series_rule_sh *state = &rule.state;
+    state->buckets.duration = get_time(in);
+    state->buckets.align = get_time(in);
+    enum aggregator kind = (enum aggregator)get_number(in, AGGREGATORS - 1);
+    uint64_t open = get_number(in, UINT64_MAX);
+    bool is_open = open != SERIES_FILE_NO_BUCKET;
+    require(in, state->buckets.duration > 0 && kind != AGGREGATOR_NONE);
+    require(in, !is_open || open <= SAMPLE_TIME_MAX);
+    if (in->r.wrong)
+        return;
+    state->open = is_open ? bucket_start(state->buckets, (int64_t)open) : SERIES_NO_BUCKET;
+    aggregate_begin(&state->aggregate, kind, 0, NULL);
+    state->aggregate.count = in->version < SERIES_FILE_NAN || get_number(in, UINT64_MAX);
+    get_state(in, &state->aggregate);
+    if (!is_open)
+        aggregate_begin(&state->aggregate, kind, 0, NULL);
+    series_pack_rule(rules, &rule);
+}
+
+/* ---- all but the samples --------------------------------------------------------------------- */
+
+struct head {
+    struct series_settings settings;
+    struct series_meta meta;
+    struct series_pack labels, rules;
+    char source[SERIES_META_MAX];
+};
+
+static void
+get_source(struct in *in, struct head *h)
+{
+    struct series_text source = get_text(in, 0);
+    if (source.len <= sizeof h->source)
+        memcpy(h->source, source.bytes, source.len);
+    h->meta.source = (struct series_text){h->source, source.len};
+}
+
+/* h->meta may be longer than SERIES_META_MAX afterwards, and is of no use then. */
+static void
+get_head(struct in *in, struct head *h)
+{
+    struct series_settings *settings = &h->settings;
+    *settings = (struct series_settings){0};
+    h->meta = (struct series_meta){0};
+    h->labels.len = h->rules.len = 0;
+    get_text(in, 0); /* the key's name */
+    settings->retention_ms = get_time(in);
+    settings->chunk_size = (uint32_t)get_number(in, UINT32_MAX);
+    settings->uncompressed = (get_number(in, UINT64_MAX) & SERIES_FILE_PLAIN) != 0;
+    skip_numbers(in, 1); /* the chunks tell the newest sample and the count */
+    get_double(in);
+    skip_numbers(in, 1);
+    settings->policy = (uint8_t)get_number(in, SERIES_POLICIES - 1);
+    if (get_number(in, UINT64_MAX))
+        get_source(in, h);
+    if (in->version >= SERIES_FILE_IGNORE) {
+        settings->ignore_ms = get_time(in);
+        settings->ignore_difference = get_double(in);
+        require(in, settings->ignore_difference >= 0);
+    }
+    for (uint64_t n = get_number(in, UINT64_MAX); n > 0 && !in->r.wrong; n--) {
+        struct series_text name = get_text(in, 0);
+        series_pack_label(&h->labels, (struct series_label){name, get_text(in, 1)});
+    }
+    for (uint64_t n = get_number(in, UINT64_MAX); n > 0 && !in->r.wrong; n--)
+        get_rule(in, &h->rules);
+    h->meta.labels = series_packed(&h->labels);
+    h->meta.rules = series_packed(&h->rules);
+}
+
+const char *
+series_file_exceeds(struct rdb_read *r, unsigned version)
+{
+    struct in in = {.r = *r, .version = version};
+    struct head h;
+    get_head(&in, &h);
+    close_in(&in);
+    return !in.r.wrong && series_meta_bytes(&h.meta) > SERIES_META_MAX
+        ? "the labels and rules of a time series must have at most 4 KiB"
+        : NULL;
+}
+
+/* ---- samples --------------------------------------------------------------------------------- */
+
+/* Fills frames with the samples that come. The last of all becomes the tail. */
+struct filler {
+    struct series series;
+    struct sample waiting[FRAME_SAMPLES];
+    unsigned n;
+};
+
+/* False: the sample is not newer than the one before, or tx->want. */
+static bool
+fill(struct filler *f, struct sample sample)
+{
+    if (sample.time <= (f->n ? f->waiting[f->n - 1].time : SAMPLE_NO_TIME))
+        return false;
+    if (f->n == FRAME_SAMPLES) {
+        if (!series_append_frame(&f->series, f->waiting, f->n))
+            return false;
+        shm_region_progress(f->series.at->region);
+        f->n = 0;
+    }
+    f->waiting[f->n++] = sample;
+    return true;
+}
+
+static bool
+finish(struct filler *f)
+{
+    if (f->n > 1 && !series_append_frame(&f->series, f->waiting, f->n - 1))
+        return false;
+    return f->n == 0 || series_put(&f->series, f->waiting[f->n - 1]);
+}
+
+static bool
+get_plain(struct in *in, struct filler *f)
+{
+    struct sample sample;
+    skip_numbers(in, 1);
+    uint64_t n = get_number(in, UINT64_MAX);
+    skip_numbers(in, 1);
+    struct series_text bytes = get_text(in, 0);
+    if (in->r.wrong || n > bytes.len / sizeof sample)
+        return false;
+    for (uint64_t i = 0; i < n; i++) {
+        memcpy(&sample, bytes.bytes + i * sizeof sample, sizeof sample);
+        if (!fill(f, sample))
+            return false;
+    }
+    return true;
+}
+
+static bool
+get_compressed(struct in *in, struct filler *f)
+{
+    struct sample sample;
+    skip_numbers(in, 1);
+    uint64_t n = get_number(in, UINT64_MAX);
+    uint64_t bits = get_number(in, UINT64_MAX);
+    sample.value = sample_value_of(get_number(in, UINT64_MAX));
+    sample.time = (int64_t)get_number(in, UINT64_MAX);
+    skip_numbers(in, 5); /* what the writer knew of the last sample */
+    struct series_text bytes = get_text(in, 0);
+    struct bits_reader r = {.bytes = (const uint8_t *)bytes.bytes, .size = bytes.len};
+    struct gorilla g = gorilla_begin(sample);
+    if (in->r.wrong)
+        return false;
+    for (uint64_t i = 0; i < n; i++)
+        if ((i > 0 && !gorilla_get(&g, &r, &sample)) || !fill(f, sample))
+            return false;
+    return r.at <= bits;
+}
+
+static bool
+build(struct type_at *at, struct in *in)
+{
+    struct head h;
+    struct filler f;
+    get_head(in, &h);
+    uint64_t chunks = get_number(in, UINT64_MAX);
+    if (in->r.wrong || series_meta_bytes(&h.meta) > SERIES_META_MAX ||
+        !series_create(&f.series, at, &h.settings, &h.meta))
+        return false;
+    for (f.n = 0; chunks > 0; chunks--)
+        if (!(h.settings.uncompressed ? get_plain(in, &f) : get_compressed(in, &f)))
+            return false;
+    return comes(in, RDB_MODULE_EOF) && finish(&f);
+}
+
+/* Of another key's series: its value part, and then its leaves. */
+static bool
+take_node(struct type_at *at, const struct rdb_string *node)
+{
+    struct series s;
+    if (!at->entry)
+        return series_create_like(&s, at, (struct series_text){node->bytes, node->len});
+    series_open(&s, at);
+    return series_append_leaf(&s, (const void *)node->bytes);
+}
+
+bool
+series_file_take(struct type_take *t, const struct rdb_piece *p)
+{
+    if (p->kind == RDB_PIECE_NODE)
+        return take_node(&t->at, &p->value);
+    if (!type_module_write_piece(&t->gathered, p)) {
+        t->at.tx->want = SHM_WANT_HEAP;
+        return false;
+    }
+    if (p->part != RDB_MODULE_EOF)
+        return true;
+    struct in in = {.r = rdb_read_of(t->gathered.data, 0, t->gathered.len), .version = t->version};
+    bool ok = build(&t->at, &in);
+    if (in.r.wrong == rdb_no_memory)
+        t->at.tx->want = SHM_WANT_HEAP;
+    close_in(&in);
+    return ok;
+}

@@ -1,0 +1,254 @@
+/* series_index.c - see series_index.h. */
+#include "types/series/series_index.h"
+
+#include "runtime/exec/cmd_enter.h"
+#include "runtime/server/part.h"
+#include "shm/shm_account.h"
+#include "shm/shm_labels.h"
+#include "shm/shm_records.h"
+
+enum { WORD_LABEL, WORD_POSITION, WORD_NAME, WORDS };
+
+static uint64_t
+hash_of(const struct shm_region *r, struct series_text text)
+{
+    return shm_table_field_position(r, text.bytes, text.len);
+}
+
+/* The odd factor keeps a=b apart from b=a. */
+static uint64_t
+hash_label(const struct shm_region *r, struct series_label label)
+{
+    return hash_of(r, label.name) * UINT64_C(0x9e3779b97f4a7c15) + hash_of(r, label.value);
+}
+
+static struct shm_records
+open_index(struct cmd *c, unsigned shard, struct shm_seq_sh *sh)
+{
+    return (struct shm_records){
+        .seq = {.region = c->engine->region, .tx = c->tx, .shard = shard, .sh = sh, .words = WORDS},
+        .width = WORDS};
+}
+
+/* ---- changing -------------------------------------------------------------------------------- */
+
+static bool
+set_records(struct cmd *c, struct shm_seq_sh *sh, const struct key_ref *key,
+    struct series_text labels, bool wanted)
+{
+    const struct shm_region *r = c->engine->region;
+    struct shm_records index = open_index(c, key->shard, sh);
+    uint64_t record[WORDS] = {
+        [WORD_POSITION] = key->position, [WORD_NAME] = hash_of(r, series_key_name(key))};
+    for (struct series_label label; series_next_label(&labels, &label);) {
+        struct shm_record_place place;
+        record[WORD_LABEL] = hash_label(r, label);
+        if (shm_records_find(&index, record, NULL, &place) != wanted &&
+            !(wanted ? shm_records_insert(&index, &place, record)
+                     : shm_records_remove(&index, &place)))
+            return false;
+    }
+    return true;
+}
+
+bool
+series_index_add(struct cmd *c, const struct key_ref *key, struct series_text labels)
+{
+    if (labels.len == 0)
+        return true;
+    unsigned payer = shm_account_pay(c->tx, SHM_PAYER_NONE);
+    struct shm_seq_sh *sh = shm_labels_make(c->tx, key->shard, key->db);
+    bool ok = sh && set_records(c, sh, key, labels, true);
+    shm_account_pay(c->tx, payer);
+    return ok;
+}
+
+bool
+series_index_remove(struct cmd *c, const struct key_ref *key, struct series_text labels)
+{
+    struct shm_seq_sh *sh = shm_labels_of(c->engine->region, key->shard, key->db);
+    if (!sh)
+        return true;
+    unsigned payer = shm_account_pay(c->tx, SHM_PAYER_NONE);
+    bool ok = set_records(c, sh, key, labels, false) &&
+        (sh->count > 0 || shm_labels_drop(c->tx, key->shard, key->db));
+    shm_account_pay(c->tx, payer);
+    return ok;
+}
+
+/* ---- the part -------------------------------------------------------------------------------- */
+
+static APART bool
+index_key_loaded(struct cmd *c, const struct key_ref *key)
+{
+    struct key_ref now;
+    keyspace_find_at(c, key->db, key->position, key->name, key->name_len, &now);
+    return keyspace_type(&now) != SHM_TYPE_SERIES ||
+        series_index_add(c, key, series_labels_of(now.place.entry));
+}
+
+static APART bool
+index_key_leaves(struct cmd *c, const struct key_ref *key, const struct shm_entry_sh *leaving)
+{
+    return series_index_remove(c, key, series_labels_of(leaving));
+}
+
+/* Only commands of the category keyspace bring a whole series to a key: RESTORE, COPY, RENAME and
+ * MOVE. So SET and all others are spared the look-up. */
+static bool
+index_key_changed(struct cmd *c, const struct key_ref *key, const struct shm_entry_sh *leaving)
+{
+    if (leaving)
+        return !shm_entry_is(leaving, SHM_TYPE_SERIES) || index_key_leaves(c, key, leaving);
+    return !c->row || !(c->row->acl & ACL_KEYSPACE) || index_key_loaded(c, key);
+}
+
+static bool
+index_db_flushed(struct engine *e, unsigned shard, unsigned db)
+{
+    if (shard == PART_ALL)
+        return true;
+    unsigned payer = shm_account_pay(&e->tx, SHM_PAYER_NONE);
+    bool ok = shm_labels_drop(&e->tx, shard, db);
+    shm_account_pay(&e->tx, payer);
+    return ok;
+}
+
+static bool
+index_dbs_swapped(struct cmd *c, unsigned shard, unsigned a, unsigned b)
+{
+    return shm_labels_swap(c->tx, shard, a, b);
+}
+
+const struct part part_series_index = {.name = "series index",
+    .key_changed = index_key_changed,
+    .key_loaded = index_key_loaded,
+    .db_flushed = index_db_flushed,
+    .dbs_swapped = index_dbs_swapped};
+
+/* ---- searching ------------------------------------------------------------------------------- */
+
+struct search {
+    struct cmd *c;
+    const struct series_filters *filters;
+    series_index_fn *fn;
+    void *arg;
+    struct shm_records index; /* of the shard that is being searched */
+    uint64_t position;        /* that is being looked for */
+    struct buf name;          /* for a key that does not lie in one piece */
+    bool stopped;
+};
+
+/* A shm_scan_fn. */
+static void
+visit_entry(void *arg, uint64_t position, struct shm_place *place)
+{
+    struct search *s = arg;
+    struct cmd *c = s->c;
+    struct string_view view;
+    struct series_key key;
+    if (s->stopped || position != s->position || !shm_entry_is(place->entry, SHM_TYPE_SERIES) ||
+        !series_filters_pass(s->filters, series_labels_of(place->entry)))
+        return;
+    type_string_view_key(&view, c->engine->region, place->entry);
+    const char *name = type_string_whole(&view, &s->name);
+    if (!series_has_memory(c, &s->name))
+        s->stopped = true;
+    else if (keyspace_find(c, c->db, name, view.len, false, &key.ref)) /* it may have expired */
+        s->stopped = !series_key_attach(c, &key) || !s->fn(s->arg, &key);
+}
+
+/* Visits the keys of n records, from an index on. */
+static void
+visit_records(struct search *s, uint64_t from, uint64_t n)
+{
+    struct shm_tree keys = shm_tree_of_db(s->c->engine->region, s->index.seq.shard, s->c->db);
+    struct shm_record_place place;
+    if (n > 0)
+        shm_records_at(&s->index, from, &place);
+    for (; n > 0 && !s->stopped; n--) {
+        uint64_t cursor = s->position = place.record[WORD_POSITION];
+        shm_table_scan(&keys, &cursor, visit_entry, s);
+        s->stopped |= !cmd_step(s->c, 1 + s->filters->count / 16);
+        shm_records_next(&s->index, &place);
+    }
+}
+
+/* Counts the records of the matcher's value number i, and tells where they begin. */
+static uint64_t
+find_records(struct search *s, const struct series_filter *matcher, size_t i, uint64_t *from)
+{
+    struct series_label label = {matcher->name, matcher->values[i]};
+    uint64_t hash = hash_label(s->c->engine->region, label);
+    struct shm_record_place place;
+    s->stopped |= !cmd_step(s->c, 1);
+    shm_records_find(&s->index, (uint64_t[WORDS]){hash}, NULL, &place);
+    if (!place.record || place.record[WORD_LABEL] != hash)
+        return *from = 0;
+    *from = shm_records_rank(&s->index, &place);
+    shm_records_find(&s->index, (uint64_t[WORDS]){hash, UINT64_MAX, UINT64_MAX}, NULL, &place);
+    return shm_records_rank(&s->index, &place) - *from;
+}
+
+/* The matcher with the fewest records in the shard. NULL: there are no filters. */
+static const struct series_filter *
+best_matcher(struct search *s)
+{
+    const struct series_filter *best = NULL;
+    uint64_t fewest = UINT64_MAX, from;
+    for (size_t i = 0; i < s->filters->count && fewest > 0; i++) {
+        const struct series_filter *f = &s->filters->all[i];
+        uint64_t records = 0;
+        if (!series_filter_is_matcher(f))
+            continue;
+        for (size_t v = 0; v < f->count && s->filters->count > 1 && !s->stopped; v++)
+            records += find_records(s, f, v, &from);
+        if (records < fewest) {
+            fewest = records;
+            best = f;
+        }
+    }
+    return best;
+}
+
+static void
+search_shard(struct search *s)
+{
+    const struct series_filter *matcher = best_matcher(s);
+    if (!matcher)
+        visit_records(s, 0, s->index.seq.sh->count);
+    for (size_t v = 0; matcher && v < matcher->count && !s->stopped; v++) {
+        uint64_t from, n = find_records(s, matcher, v, &from);
+        visit_records(s, from, n);
+    }
+}
+
+/* Workers cannot ask other nodes, and an answer for some of the series would look whole. */
+static bool
+sees_all_keys(const struct engine *e)
+{
+    for (unsigned i = 0; e->cluster && i < SHM_KEYSLOTS / 64; i++)
+        if (!e->exec.own_slots || e->exec.own_slots[i] != UINT64_MAX)
+            return false;
+    return true;
+}
+
+bool
+series_index_search(
+    struct cmd *c, const struct series_filters *filters, series_index_fn *fn, void *arg)
+{
+    struct search s = {.c = c, .filters = filters, .fn = fn, .arg = arg};
+    const struct shm_region *r = c->engine->region;
+    if (!sees_all_keys(c->engine))
+        return series_error(c, "filters need a node that has all slots; read the series by key");
+    if (!cmd_enter_all_read(c))
+        return false;
+    for (unsigned shard = 0; shard < r->nshards && !s.stopped && !series_failed(c); shard++) {
+        s.index = open_index(c, shard, shm_labels_of(r, shard, c->db));
+        if (s.index.seq.sh)
+            search_shard(&s);
+    }
+    cmd_leave_read(c);
+    buf_destroy(&s.name);
+    return !s.stopped && !series_failed(c);
+}
