@@ -147,6 +147,8 @@ def mend(words):
     """Changes what a row's grammar allows and its command never takes."""
     if words[0] == b"GEOSEARCHSTORE" and b"BYPOLYGON" in words[5:]:
         del words[3:words.index(b"BYPOLYGON", 5)]  # a polygon has no centre
+    if words[0] == b"TS.DELETERULE" and words[1] == words[2]:
+        words[2] = b"timeseries:3"  # a destination of RULES
 
 
 # For each group of rows: the commands that give key K a value, in one or more variants.
