@@ -30,8 +30,9 @@ GREW = 24  # bytes an element: the command has made a large value
 QUIET_NS = 3e5
 BYTES = 64  # of a string, for each element
 SHA = hashlib.sha1(b"return(#KEYS)").hexdigest()
-# Their replies are several, or have binary strings.
-READ_IN_FULL = ("SSUBSCRIBE", "SUNSUBSCRIBE", "BF.SCANDUMP", "CF.SCANDUMP")
+# Their replies are several, or have binary strings or statuses.
+READ_IN_FULL = ("SSUBSCRIBE", "SUNSUBSCRIBE", "BF.SCANDUMP", "CF.SCANDUMP", "TS.GET", "TS.INFO",
+                "TS.NRANGE", "TS.NREVRANGE", "TS.RANGE", "TS.REVRANGE")
 VERBOSE = "GROWTH_VERBOSE" in os.environ
 
 # A line for each case: a command, '=', the requests that it needs before, and at last the one that
