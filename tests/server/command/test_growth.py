@@ -443,7 +443,6 @@ def words_of(name, n, pad):
         ],
         "scored": lambda: [w for i in numbers for w in (str(i), "m%d" % i + pad)],
         "counted": lambda: [w for i in numbers for w in ("m%d" % i + pad, "3")],
-        "samples": lambda: [w for i in numbers for w in ("t", str(i * 10), str(i % 97 / 4))],
         "shares": lambda: [str(i / n) for i in numbers],
         "rescored": lambda: [w for i in numbers for w in (str(n - i), "m%d" % i + pad)],
         "level": lambda: [w for i in numbers for w in ("0", "m%d" % i + pad)],
@@ -512,6 +511,8 @@ class Server:
         for word in text.split():
             if word.startswith("*dump_of_"):
                 args.append(self.info.command("DUMP", "%s:%d" % (word[9:], n)))
+            elif word == "*samples":
+                args += [w for i in range(n) for w in (name, i * 10, i % 97 / 4)]
             elif word[0] == "*" and len(word) > 1:
                 args += words_of(word[1:], n, self.pad)
             elif word == "{n}x":
