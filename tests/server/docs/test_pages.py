@@ -89,6 +89,8 @@ def other_versions():
         ("lib/base/version.h", r'define KVSTASH_VERSION "(.*)"'),
         ("configure.ac", r"AC_INIT\(\[kv-stash\],\[(.*?)\]"),
         ("debian/changelog", r"kvstash \((.*?)\)"),
+        ("packaging/helm/Chart.yaml", r"\nversion: (\S+)"),
+        ("packaging/helm/Chart.yaml", r"appVersion: (\S+)"),
         ("CHANGELOG.md", r"\n## (\S+)"),
         ("README.md", r"Version (\d+\.\d+\.\d+)"),
     ):

@@ -1,0 +1,59 @@
+{{/* kvstash.conf. All pods have the same file; statefulset.yaml adds each pod's own name. */}}
+{{- define "kvstash.config" -}}
+{{- $name := include "kvstash.name" . }}
+{{- $domain := include "kvstash.domain" . }}
+{{- $pods := include "kvstash.pods" . | int -}}
+dir /data
+prometheus-listen 0.0.0.0:9121
+{{- if .Values.tls.existingSecret }}
+port 0
+tls-port 6379
+tls-cert-file /tls/tls.crt
+tls-key-file /tls/tls.key
+tls-ca-cert-file /tls/ca.crt
+tls-auth-clients {{ ternary "yes" "no" .Values.tls.authClients }}
+tls-replication yes
+{{- else }}
+port 6379
+{{- end }}
+{{- if eq .Values.shape "group" }}
+group {{ .Values.group.name }}
+quorum-members{{ range until $pods }} {{ $name }}-{{ . }}.{{ $domain }}:6379{{ end }}
+leader-port 6380
+sentinel-prometheus-listen 0.0.0.0:9122
+{{- with .Values.group.engine }}
+sentinel-engine {{ . }}
+{{- end }}
+{{- else if eq .Values.shape "cluster" }}
+cluster-enabled yes
+cluster-members {{ $name }}-{0..{{ sub $pods 1 }}}.{{ $domain }}
+cluster-replicas {{ int .Values.cluster.replicas }}
+{{- if .Values.tls.existingSecret }}
+tls-cluster yes
+# Certificates have names, and no addresses of pods.
+cluster-preferred-endpoint-type hostname
+{{- end }}
+{{- end }}
+{{- range $parameter, $value := .Values.settings }}
+{{- include "kvstash.checkSetting" $parameter }}
+{{- range ternary $value (list $value) (kindIs "slice" $value) }}
+{{ $parameter }} {{ include "kvstash.settingValue" . }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{- define "kvstash.checkSetting" }}
+{{- $own := list "dir" "port" "tls-port" "requirepass" "prometheus-listen" "group" "quorum-members"
+      "leader-port" "sentinel-port" "replica-announce-ip" "cluster-enabled" "cluster-port"
+      "cluster-members" "cluster-replicas" "cluster-announce-hostname" }}
+{{- if has . $own }}
+{{- fail (printf "settings.%s: the chart sets this parameter; see values.yaml for its own values" .) }}
+{{- end }}
+{{- end }}
+
+{{/* YAML reads yes and no as booleans, and Helm would print a million as 1e+06. */}}
+{{- define "kvstash.settingValue" }}
+{{- if kindIs "bool" . }}{{ ternary "yes" "no" . }}
+{{- else if kindIs "string" . }}{{ . | default "\"\"" }}
+{{- else }}{{ toJson . }}{{ end }}
+{{- end }}

@@ -1,0 +1,55 @@
+{{- if .Values.backup.schedule }}
+{{- $name := include "kvstash.name" . }}
+apiVersion: batch/v1
+kind: CronJob
+metadata:
+  name: {{ $name }}-backup
+  labels: {{- include "kvstash.labels" . | nindent 4 }}
+spec:
+  schedule: {{ .Values.backup.schedule | quote }}
+  concurrencyPolicy: Forbid
+  jobTemplate:
+    spec:
+      # An export fails if a primary changes meanwhile.
+      backoffLimit: 3
+      template:
+        metadata:
+          labels:
+            {{- include "kvstash.labels" . | nindent 12 }}
+            app.kubernetes.io/component: backup
+        spec:
+          {{- include "kvstash.podSpec" . | nindent 10 }}
+          restartPolicy: Never
+          containers:
+            - name: export
+              {{- include "kvstash.container" . | nindent 14 }}
+              command: [kvstash-cli, export]
+              args:
+                {{- include "kvstash.clientOptions" . | splitList " " | toYaml | nindent 16 }}
+                {{- if eq .Values.shape "cluster" }}
+                - --cluster
+                {{- end }}
+                - --quiet
+                - --output
+                - /backups/{{ ternary $name "$(JOB_NAME)" .Values.backup.overwrite }}.rdb
+              env:
+                - name: JOB_NAME
+                  valueFrom:
+                    fieldRef: {fieldPath: "metadata.labels['batch.kubernetes.io/job-name']"}
+                - name: REDISCLI_AUTH
+                  valueFrom:
+                    secretKeyRef: {{- include "kvstash.password" . | nindent 22 }}
+              resources: {{- toYaml .Values.backup.resources | nindent 16 }}
+              volumeMounts:
+                - {name: backups, mountPath: /backups}
+                {{- if .Values.tls.existingSecret }}
+                - {name: tls, mountPath: /tls, readOnly: true}
+                {{- end }}
+          volumes:
+            - name: backups
+              persistentVolumeClaim:
+                claimName: {{ required "backup.schedule needs backup.existingClaim" .Values.backup.existingClaim | quote }}
+            {{- if .Values.tls.existingSecret }}
+            - {{- include "kvstash.tlsVolume" . | nindent 14 }}
+            {{- end }}
+{{- end }}

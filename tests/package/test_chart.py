@@ -1,0 +1,99 @@
+#!/usr/bin/python3
+"""test_chart.py - the Helm chart renders for each shape, the server accepts each configuration, and
+wrong values get a message. It needs helm; scripts/kubernetes runs the chart in a real cluster."""
+import os
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+import textwrap
+
+sys.path.insert(0, os.path.abspath(__file__ + "/../../lib"))
+import harness  # noqa: E402
+
+CHART = os.path.join(harness.TOP, "packaging", "helm")
+PLAIN = "auth.password=secret"
+EVERYTHING = (
+    "auth.existingSecret=login,tls.existingSecret=certificates,persistence.enabled=false,"
+    "metrics.serviceMonitor=true,metrics.alerts=true,backup.schedule=@daily,"
+    "backup.existingClaim=backups,settings.maxmemory=100000000,settings.appendonly=false,"
+    "settings.save={900 1,60 1000},settings.notify-keyspace-events="
+)
+# No Job, no Role and no ServiceAccount.
+KINDS = set(
+    "ConfigMap CronJob PodDisruptionBudget PrometheusRule Secret Service ServiceMonitor "
+    "StatefulSet".split()
+)
+
+
+def run(*command, ok=True, **more):
+    done = subprocess.run(command, capture_output=True, text=True, timeout=harness.WAIT_S, **more)
+    assert (done.returncode == 0) == ok, "%s: %s%s" % (command, done.stdout, done.stderr)
+    return done.stdout if ok else done.stderr
+
+
+def helm(verb, values, *more, ok=True):
+    """Neither verb talks to a cluster; the empty kubeconfig makes sure."""
+    return run("helm", verb, CHART, "--kubeconfig", os.devnull, "--set", values, *more, ok=ok)
+
+
+def check_configuration(manifests, folder):
+    """With the pod's arguments, and with `folder` in the place of its volumes."""
+    config = textwrap.dedent(re.search(r"kvstash.conf: \|\n((?:    .*\n)+)", manifests)[1])
+    with open(folder + "/kvstash.conf", "w", encoding="utf-8") as f:
+        f.write(config.replace(" /tls/", " %s/" % folder).replace(" /data", " " + folder))
+    arguments = re.search(r"args:\n +- /config/kvstash.conf\n((?: +- .*\n)*)", manifests)[1]
+    arguments = arguments.replace("$(POD_NAME)", "release-name-kvstash-0")
+    arguments = re.findall(r"- (.*)", arguments.replace("$(NODE_NAME)", "machine.example"))
+    environment = {**os.environ, "KVSTASH_REQUIREPASS": "secret"}
+    run(harness.KVSTASH, folder + "/kvstash.conf", *arguments, "-t", env=environment)
+    return config
+
+
+def each_shape_renders(folder):
+    for shape, pods in ("single", 1), ("group", 3), ("cluster", 6):
+        helm("lint", "shape=%s,%s" % (shape, EVERYTHING), "--strict")
+        for values in PLAIN, EVERYTHING:
+            manifests = helm("template", "shape=%s,%s" % (shape, values))
+            assert set(re.findall(r"^kind: (.*)", manifests, re.M)) <= KINDS
+            assert "\n  replicas: %d\n" % pods in manifests
+            containers = manifests.count(" image: ")
+            assert containers == 1 + (values == EVERYTHING), "a sidecar"
+            assert manifests.count("readOnlyRootFilesystem: true") == containers
+            config = check_configuration(manifests, folder)
+        for line in "maxmemory 100000000", "appendonly no", "save 60 1000":
+            assert line in config.splitlines(), config
+        assert "alert: KvstashDown" in manifests
+
+
+def wrong_values_are_refused():
+    for values, message in (
+        ("shape=single", "set either auth.password or auth.existingSecret"),
+        (PLAIN + ",auth.existingSecret=login", "set either auth.password"),
+        (PLAIN + ",shape=sentinel", "shape"),
+        (PLAIN + ",clustre.masters=5", "clustre"),
+        (PLAIN + ",group.members=2", "members"),
+        (PLAIN + ",resources.limits=null", "limits"),
+        (PLAIN + ",settings.port=7000", "settings.port: the chart sets this parameter"),
+        (PLAIN + ",settings.maxmemory=1\nport 1", "maxmemory"),
+        (PLAIN + ",backup.schedule=@daily", "needs backup.existingClaim"),
+    ):
+        said = helm("template", values, ok=False)
+        assert message in said, said
+
+
+def main():
+    if not shutil.which("helm"):
+        raise harness.Skip("helm is not installed, and Debian has no package of it")
+    with tempfile.TemporaryDirectory(prefix="kvstash-test-") as folder:
+        run(
+            *"openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes".split(),
+            *("-subj", "/CN=test", "-keyout", folder + "/tls.key", "-out", folder + "/tls.crt"),
+        )
+        shutil.copy(folder + "/tls.crt", folder + "/ca.crt")
+        harness.case(each_shape_renders, folder)
+    harness.case(wrong_values_are_refused)
+
+
+harness.run(main)
