@@ -14,6 +14,7 @@
 #include "sentinel/node/node_address.h"
 #include "sentinel/node/node_change.h"
 #include "sentinel/node/node_join.h"
+#include "sentinel/node/node_leaders.h"
 #include "sentinel/node/seats.h"
 
 #define STEP_MS 250
@@ -88,7 +89,9 @@ seek_cluster(struct sentinel *s)
 
 /* ---- the deal -------------------------------------------------------------------------------- */
 
-/* The listed node at this place, if it has joined, lives, and is a shard of its own. */
+/* The listed node at this place, if it has joined, lives, and leads a shard of its own with a
+ * lease. A master without its first lease would seem to have lost its data beside a replica that
+ * has had one, and nobody could lead that shard. */
 static const struct roster_node *
 find_joined(const struct sentinel *s, const struct roster *r, unsigned place)
 {
@@ -96,7 +99,9 @@ find_joined(const struct sentinel *s, const struct roster *r, unsigned place)
         r, place ? s->node->listed->answers[place].id : s->id);
     const struct other *agent = n ? other_find(s, n->id) : NULL;
     bool lives = place == 0 || (agent && agree_lives(s, agent));
-    return n && lives && strcmp(n->group, n->id) == 0 && roster_members(r, n->id) == 1 ? n : NULL;
+    if (!n || !lives || !node_has_lease(s, n->id))
+        return NULL;
+    return strcmp(n->group, n->id) == 0 && roster_members(r, n->id) == 1 ? n : NULL;
 }
 
 static const char *
