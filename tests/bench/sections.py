@@ -30,6 +30,7 @@ import time_series
 import tls
 import together
 import values
+import vector_pictures
 import vector_sizes
 import vectors
 import watched
@@ -425,6 +426,7 @@ SECTIONS = [
     Section("hashes", "CPU per HGET and HSET", hashes),
     Section("types", "CPU and bytes of each data type", values.types),
     Section("vectors", "Searches in vector sets, at equal recall", vectors.run),
+    Section("vector-pictures", "Searches among pictures, beside FAISS and hnswlib", vector_pictures.run),
     Section("vector-sizes", "Commands on a vector set of any size", vector_sizes.run),
     Section("documents", "CPU per command on JSON documents and sketches", documents.run),
     Section("newer-types", "JSON documents and sketches beside another server", newer_types.run),

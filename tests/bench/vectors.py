@@ -113,10 +113,10 @@ def fill(server, vectors, path):
     shutil.copy(os.path.join(server.dir, "dump.rdb"), path)
 
 
-def search(server, asked, nearest, effort):
+def search(server, asked, nearest, effort, key="v"):
     """Recall, and microseconds for each search."""
     options = "COUNT", NEAREST, "EF", effort, "NOTHREAD"
-    replies, cost = send(server, [("VSIM", "v", "FP32", v, *options) for v in asked])
+    replies, cost = send(server, [("VSIM", key, "FP32", v, *options) for v in asked])
     found = sum(len(right & set(reply)) for right, reply in zip(nearest, replies))
     return found / len(asked) / NEAREST, cost / len(asked)
 

@@ -14,7 +14,8 @@
 #include "types/vector/type_vectors_parts.h"
 #include "types/vector/type_vectors_save.h"
 
-#define TREE 1 /* the one encoding */
+#define TREE 1              /* the one encoding */
+#define BYTES_FROM_DIMS 64u /* fewer floats take as little time as the shortest row of bytes */
 
 /* The value part of the key's entry. */
 struct value_sh {
@@ -26,13 +27,21 @@ struct value_sh {
 /* ---- the set --------------------------------------------------------------------------------- */
 
 static uint32_t
-row_of(const struct type_vectors_sh *w)
+round_up(uint32_t bytes, uint32_t whole)
 {
-    uint32_t bytes = w->code == TYPE_VECTORS_FLOATS ? w->dims * (uint32_t)sizeof(float)
-        : w->code == TYPE_VECTORS_BYTES             ? w->dims
-                                                    : (w->dims + 63) / 64 * 8;
-    uint32_t whole = w->code == TYPE_VECTORS_SIGNS ? 8 : TYPE_VECTORS_ROW;
     return (bytes + whole - 1) / whole * whole;
+}
+
+static void
+set_lengths(struct type_vectors *s)
+{
+    const struct type_vectors_sh *w = &s->words;
+    uint32_t bytes = round_up(w->dims, TYPE_VECTORS_ROW);
+    s->exact = w->code == TYPE_VECTORS_FLOATS
+        ? round_up(w->dims * (uint32_t)sizeof(float), TYPE_VECTORS_ROW)
+        : w->code == TYPE_VECTORS_BYTES ? bytes
+                                        : round_up(w->dims, 64) / 8;
+    s->row = s->exact + (w->has_bytes ? bytes : 0);
 }
 
 void
@@ -44,15 +53,25 @@ type_vectors_open(struct type_vectors *s, struct type_at *at)
         .at = at,
         .root = value.root,
         .places = value.places,
-        .words = value.words,
-        .row = row_of(&value.words)};
+        .words = value.words};
+    set_lengths(s);
+}
+
+/* The words of a new set. */
+static struct type_vectors_sh
+empty_set(const struct type_vectors_sh *kind)
+{
+    struct type_vectors_sh words = *kind;
+    words.entry = words.free = TYPE_VECTORS_NOBODY;
+    words.has_bytes = words.code == TYPE_VECTORS_FLOATS && words.dims >= BYTES_FROM_DIMS;
+    return words;
 }
 
 void
 type_vectors_imagine(struct type_vectors *s, const struct type_vectors_sh *words)
 {
-    *s = (struct type_vectors){.words = *words, .row = row_of(words)};
-    s->words.entry = s->words.free = TYPE_VECTORS_NOBODY;
+    *s = (struct type_vectors){.words = empty_set(words)};
+    set_lengths(s);
 }
 
 bool
@@ -72,8 +91,7 @@ type_vectors_store(struct type_vectors *s)
 bool
 type_vectors_make(struct type_at *at, const struct type_vectors_sh *words, struct type_vectors *s)
 {
-    struct value_sh value = {.words = *words};
-    value.words.entry = value.words.free = TYPE_VECTORS_NOBODY;
+    struct value_sh value = {.words = empty_set(words)};
     value.words.made = (uint32_t)atomic_load(&at->region->locks[at->shard].seq);
     value.root = type_root_new(at->tx, at->shard, 0);
     if (!value.root || !at->grow(at, TREE, sizeof value))
@@ -140,24 +158,16 @@ type_vectors_normalize(float *v, uint32_t dims, float *norm)
     *norm = sum > 0 ? (float)sqrt(sum) : 1;
     if (!isfinite(sum) || !isfinite(*norm) || *norm == 0)
         return false;
-    for (uint32_t i = 0; i < dims; i++)
-        v[i] /= *norm;
+    type_vectors_divide(v, dims, *norm);
     return true;
 }
 
-static void
-seek_bytes(const float *v, uint32_t dims, uint32_t row, struct type_vectors_sought *q)
+float
+type_vectors_round_floats(const struct type_vectors *s, char *code)
 {
-    float most = 0;
-    for (uint32_t i = 0; i < dims; i++)
-        most = fabsf(v[i]) > most ? fabsf(v[i]) : most;
-    float scale = most > 0 ? 127 / most : 0;
-    q->range = most;
-    memset(q->code, 0, row);
-    for (uint32_t i = 0; i < dims; i++) { /* as roundf, which is no instruction */
-        float x = v[i] * scale, part = x - (float)(int32_t)x;
-        q->code[i] = (char)((int32_t)x + (part >= 0.5f) - (part <= -0.5f));
-    }
+    xassert(s->words.has_bytes);
+    memset(code + s->exact, 0, s->row - s->exact);
+    return type_vectors_round((const float *)(void *)code, s->words.dims, code + s->exact);
 }
 
 void
@@ -167,13 +177,13 @@ type_vectors_seek(
     uint32_t dims = s->words.dims;
     q->norm = norm;
     q->range = 0;
-    if (s->words.code == TYPE_VECTORS_BYTES) {
-        seek_bytes(v, dims, s->row, q);
-        return;
-    }
-    memset(q->code, 0, s->row);
+    memset(q->code, 0, s->exact);
+    if (s->words.code == TYPE_VECTORS_BYTES)
+        q->range = type_vectors_round(v, dims, q->code);
     if (s->words.code == TYPE_VECTORS_FLOATS)
         memcpy(q->code, v, dims * sizeof *v);
+    if (s->words.has_bytes)
+        q->range = type_vectors_round_floats(s, q->code);
     for (uint32_t i = 0; s->words.code == TYPE_VECTORS_SIGNS && i < dims; i++)
         if (v[i] > 0)
             q->code[i / 8] = (char)(q->code[i / 8] | 1 << i % 8);
@@ -390,7 +400,8 @@ check(const struct shm_entry_sh *e)
         return "a vector set's words have a wrong length";
     memcpy(&value, shm_entry_value(e), sizeof value);
     if (value.words.dims == 0 || value.words.dims > TYPE_VECTORS_DIMS_MAX ||
-        value.words.code > TYPE_VECTORS_SIGNS || value.places.len > SHM_BLOB_MAX)
+        value.words.code > TYPE_VECTORS_SIGNS || value.places.len > SHM_BLOB_MAX ||
+        (value.words.has_bytes && value.words.code != TYPE_VECTORS_FLOATS))
         return "a vector set's words are damaged";
     return NULL;
 }

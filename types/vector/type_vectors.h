@@ -17,7 +17,9 @@
  * (type_vectors_is_same). Results are looked at again under the lock
  * (type_vectors_search_renew).
  *
- * Vectors are stored with length 1: as bytes (the default), floats or signs.
+ * Vectors are stored with length 1: as bytes (the default), floats or signs. Behind 64 floats or
+ * more, a code has the same vector as bytes. A search walks the graph on these bytes, which reads a
+ * quarter of the memory, and compares only its last candidates as floats. The bytes are in no file.
  *
  * Locks: the shard's, but for searches. Changing calls run inside a transaction. Fails: false with
  * tx->want; where it says so, with private memory short.
@@ -34,7 +36,8 @@ enum type_vectors_code { TYPE_VECTORS_FLOATS = 0, TYPE_VECTORS_BYTES = 1, TYPE_V
 #define TYPE_VECTORS_DIMS_MAX 65536u
 #define TYPE_VECTORS_MATRIX_MAX (64u << 20) /* bytes of REDUCE's matrix, which stands in files */
 #define TYPE_VECTORS_CODE_MAX (16u << 10)   /* bytes of a stored vector: 4,096 floats */
-#define TYPE_VECTORS_ATTRIBUTES_MAX (64u << 10) /* bytes */
+#define TYPE_VECTORS_ROW_MAX (TYPE_VECTORS_CODE_MAX / 4 * 5) /* the same with their bytes */
+#define TYPE_VECTORS_ATTRIBUTES_MAX (64u << 10)              /* bytes */
 #define TYPE_VECTORS_M_MIN 4u
 #define TYPE_VECTORS_M_MAX 4096u /* in files; VADD takes fewer */
 #define TYPE_VECTORS_M 16u
@@ -43,14 +46,15 @@ enum type_vectors_code { TYPE_VECTORS_FLOATS = 0, TYPE_VECTORS_BYTES = 1, TYPE_V
 
 /* The set's own words. T. Not aligned in the entry: read and written as a whole. */
 struct type_vectors_sh {
-    uint32_t dims, from; /* from: dimensions that REDUCE brings down to dims; 0: it does not */
-    uint16_t m;          /* links of a new member on a level */
-    uint8_t code;        /* enum type_vectors_code */
-    uint8_t levels;      /* above the lowest, now */
-    uint32_t entry;      /* the member at which searches begin, of the highest level */
-    uint32_t used, free; /* numbers that were ever given; one that is free */
-    uint32_t attributes; /* members that have some */
-    uint32_t made;       /* the shard's count of transactions then: see type_vectors_is_same */
+    uint32_t dims, from;   /* from: dimensions that REDUCE brings down to dims; 0: it does not */
+    uint16_t m;            /* links of a new member on a level */
+    uint8_t code : 7;      /* enum type_vectors_code */
+    uint8_t has_bytes : 1; /* behind the floats; never in a set that format 12 has made */
+    uint8_t levels;        /* above the lowest, now */
+    uint32_t entry;        /* the member at which searches begin, of the highest level */
+    uint32_t used, free;   /* numbers that were ever given; one that is free */
+    uint32_t attributes;   /* members that have some */
+    uint32_t made;         /* the shard's count of transactions then: see type_vectors_is_same */
 };
 
 /* A set that is there, and a copy of its words. */
@@ -60,7 +64,8 @@ struct type_vectors {
     uint64_t root;      /* tells whether it is still the same set */
     struct shm_blob_sh places;
     struct type_vectors_sh words;
-    uint32_t row; /* bytes of a code, with its zeros at the end */
+    uint32_t row;   /* bytes of a code, with its zeros at the end */
+    uint32_t exact; /* the same without the bytes behind floats */
 };
 
 void type_vectors_open(struct type_vectors *s, struct type_at *at);
@@ -88,7 +93,7 @@ type_vectors_is_same(const struct type_vectors *s, const struct type_vectors *se
 /* What is sought, as members have it. */
 struct type_vectors_sought {
     float range, norm;
-    _Alignas(64) char code[TYPE_VECTORS_CODE_MAX];
+    _Alignas(64) char code[TYPE_VECTORS_ROW_MAX];
 };
 
 /* v gets length 1; one of zeros stays so. False: a component or the length is no number that a float can have. */
@@ -151,6 +156,7 @@ struct type_vectors_search {
     void *arg;
     /* own */
     uint32_t best, room;
+    size_t filtered; /* bytes of attributes since the last rest */
     uint64_t *seen;
     uint32_t *marked, nmarked;
     size_t words;

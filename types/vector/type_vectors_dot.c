@@ -1,6 +1,7 @@
 /* type_vectors_dot.c - products of vectors (see type_vectors_dot.h). */
 #include "types/vector/type_vectors_dot.h"
 
+#include <float.h>
 #include <string.h>
 
 #ifdef __x86_64__
@@ -151,21 +152,53 @@ type_vectors_dot_bytes(void)
 
 /* ---- floats ---------------------------------------------------------------------------------- */
 
-/* Sixteen sums side by side: the order of additions is fixed, so no option has to allow another one. */
-#define LANES 16u
-typedef float lanes __attribute__((vector_size(LANES * sizeof(float)), aligned(1)));
+/* Sixteen sums side by side: the order of additions is fixed, so every processor gives the same
+ * result. Each addition waits for the one before, so wider registers would gain nothing; and gcc
+ * passes a vector that is wider than the processor's registers through the stack. */
+typedef float four __attribute__((vector_size(4 * sizeof(float)), aligned(1)));
 
 EACH_PROCESSOR float
 type_vectors_dot_floats(const void *stored, const float *sought, uint32_t n)
 {
-    const lanes *a = stored, *b = (const lanes *)(const void *)sought;
-    lanes sum = {0};
+    const four *a = stored, *b = (const four *)(const void *)sought;
+    four sum[4] = {0};
     float all = 0;
-    for (uint32_t i = 0; i < n / LANES; i++)
-        sum += a[i] * b[i];
-    for (uint32_t j = 0; j < LANES; j++)
-        all += sum[j];
+    for (size_t i = 0; i < n / 4; i += 4) {
+        sum[0] += a[i] * b[i];
+        sum[1] += a[i + 1] * b[i + 1];
+        sum[2] += a[i + 2] * b[i + 2];
+        sum[3] += a[i + 3] * b[i + 3];
+    }
+    for (unsigned j = 0; j < 16; j++)
+        all += sum[j / 4][j % 4];
     return all;
+}
+
+EACH_PROCESSOR void
+type_vectors_divide(float *v, uint32_t n, float by)
+{
+    for (size_t i = 0; i < n; i++)
+        v[i] /= by;
+}
+
+EACH_PROCESSOR float
+type_vectors_round(const float *restrict v, uint32_t n, char *restrict to)
+{
+    uint32_t most = 0; /* the bits of positive floats have their order, and integers vectorize */
+    float range;
+    for (size_t i = 0; i < n; i++) {
+        uint32_t bits;
+        memcpy(&bits, &v[i], sizeof bits);
+        bits &= INT32_MAX;
+        most = bits > most ? bits : most;
+    }
+    memcpy(&range, &most, sizeof range);
+    float scale = range >= 127 * FLT_MIN ? 127 / range : 0;
+    for (size_t i = 0; i < n; i++) { /* as roundf, which is no instruction */
+        float x = v[i] * scale, part = x - (float)(int32_t)x;
+        to[i] = (char)((int32_t)x + (int32_t)(2 * part));
+    }
+    return range;
 }
 
 /* ---- bits ------------------------------------------------------------------------------------ */

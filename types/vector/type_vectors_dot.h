@@ -24,6 +24,10 @@ type_vectors_dot_fn *type_vectors_dot_way(unsigned i);
 type_vectors_dot_fn *type_vectors_dot_bytes(void);
 /* Of n floats. */
 float type_vectors_dot_floats(const void *stored, const float *sought, uint32_t n);
+/* Divides n floats. */
+void type_vectors_divide(float *v, uint32_t n, float by);
+/* Scales n finite floats so that the largest magnitude, which it returns, is 127, and rounds them. */
+float type_vectors_round(const float *restrict v, uint32_t n, char *restrict to);
 /* How many of 64 * n bits differ. */
 uint32_t type_vectors_differing(const void *stored, const uint64_t *sought, uint32_t n);
 

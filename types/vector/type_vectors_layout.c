@@ -14,7 +14,7 @@ _Static_assert(MEMBER_MAX <= SHM_BLOB_LEAF * SHM_BLOB_FANOUT, "a member's blob h
 const char *
 type_vectors_limit(const struct type_vectors *s, size_t attributes)
 {
-    if (s->row > TYPE_VECTORS_CODE_MAX)
+    if (s->exact > TYPE_VECTORS_CODE_MAX)
         return "a vector may have at most 16384 bytes: 4096 dimensions with NOQUANT, 16384 with Q8";
     if (attributes > TYPE_VECTORS_ATTRIBUTES_MAX)
         return "an element's attributes may have at most 65536 bytes";
@@ -113,10 +113,10 @@ type_vectors_copy_large(
 /* A product over the pieces would save the copy. But the sum of floats would then depend on where
  * the leaves end, and so on the member's level, which differs between a primary and its replicas. */
 const char *
-type_vectors_code_large(const struct type_vectors *s, const struct view *v)
+type_vectors_code_large(const struct type_vectors *s, const struct view *v, uint32_t at, uint32_t n)
 {
-    static _Alignas(64) char code[TYPE_VECTORS_CODE_MAX];
-    xassert(s->row <= sizeof code);
-    type_vectors_copy_large(s, v, v->code, s->row, code);
+    static _Alignas(64) char code[TYPE_VECTORS_ROW_MAX];
+    xassert(n <= sizeof code);
+    type_vectors_copy_large(s, v, v->code + at, n, code);
     return code;
 }

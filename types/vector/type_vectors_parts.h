@@ -21,7 +21,7 @@
 #define LEVELS_MAX 15u
 #define WORD sizeof(uint64_t)
 #define NODE_AND_LINKS_MAX SHM_BLOB_LEAF /* bytes */
-#define MEMBER_MAX (NODE_AND_LINKS_MAX + TYPE_VECTORS_CODE_MAX + TYPE_VECTORS_ATTRIBUTES_MAX)
+#define MEMBER_MAX (NODE_AND_LINKS_MAX + TYPE_VECTORS_ROW_MAX + TYPE_VECTORS_ATTRIBUTES_MAX)
 #define SORTED_MAX 2048u /* members found that are kept in order by inserting */
 
 /* T. Not aligned: read as a whole, written in parts. */
@@ -185,30 +185,48 @@ links_of(const struct view *v, uint32_t level, uint32_t link[TYPE_VECTORS_LINKS_
 
 /* ---- nearness -------------------------------------------------------------------------------- */
 
-/* The code of a member in one piece; that of a large one is valid until the next call. */
-const char *type_vectors_code_large(const struct type_vectors *s, const struct view *v);
+/* n bytes of a member's code, from `at` on, in one piece. Those of a large member are valid until
+ * the next call. */
+const char *type_vectors_code_large(
+    const struct type_vectors *s, const struct view *v, uint32_t at, uint32_t n);
+static inline const char *
+view_code_part(const struct type_vectors *s, const struct view *v, uint32_t at, uint32_t n)
+{
+    return __builtin_expect(v->blob != 0, 0) ? type_vectors_code_large(s, v, at, n)
+                                             : v->at + v->code + at;
+}
 static inline const char *
 view_code(const struct type_vectors *s, const struct view *v)
 {
-    return __builtin_expect(v->blob != 0, 0) ? type_vectors_code_large(s, v) : v->at + v->code;
+    return view_code_part(s, v, 0, s->row);
 }
 
+/* The cosine by the bytes that the codes have from `at` on. */
+static inline float
+near_bytes(const struct type_vectors *s, type_vectors_dot_fn *dot,
+    const struct type_vectors_sought *q, const struct view *v, uint32_t at)
+{
+    int32_t product = dot(view_code_part(s, v, at, s->row - at), q->code + at, s->row - at);
+    return (float)product * (q->range / 127) * (v->node.range / 127);
+}
+
+/* The cosine, as exact as the set has it. */
 static inline float
 near_view(const struct type_vectors *s, type_vectors_dot_fn *dot,
     const struct type_vectors_sought *q, const struct view *v)
 {
-    const char *code = view_code(s, v);
+    if (s->words.code == TYPE_VECTORS_BYTES)
+        return near_bytes(s, dot, q, v, 0);
+    const char *code = view_code_part(s, v, 0, s->exact);
     const void *sought = q->code;
-    switch (s->words.code) {
-    case TYPE_VECTORS_BYTES:
-        return (float)dot(code, sought, s->row) * (q->range / 127) * (v->node.range / 127);
-    case TYPE_VECTORS_FLOATS:
-        return type_vectors_dot_floats(code, sought, s->row / sizeof(float));
-    default:
-        return 1 -
-            2 * (float)type_vectors_differing(code, sought, s->row / WORD) / (float)s->words.dims;
-    }
+    if (s->words.code == TYPE_VECTORS_FLOATS)
+        return type_vectors_dot_floats(code, sought, s->exact / sizeof(float));
+    return 1 -
+        2 * (float)type_vectors_differing(code, sought, s->exact / WORD) / (float)s->words.dims;
 }
+
+/* Writes the bytes behind the floats of an aligned code, and returns their range. */
+float type_vectors_round_floats(const struct type_vectors *s, char *code);
 
 /* What is stored as what is sought. */
 void type_vectors_seek_view(

@@ -19,6 +19,7 @@
 
 enum { FLAG_REDUCES = 1, FLAG_ATTRIBUTES = 2 };
 #define ID(number) ((uint64_t)(number) + 1) /* Redis gives a member with 0 a number of its own */
+#define CODE_UNKNOWN (TYPE_VECTORS_SIGNS + 1)
 #define NUMBERS_MIN 3u
 #define NUMBERS_MAX (2 * SHM_BLOCK_MAX) /* of a member: more links fit no entry */
 #define WORST_TOLD 1u /* the version of a member's numbers that has the worst link of each level */
@@ -59,8 +60,9 @@ type_vectors_give_begin(const struct type_at *at, uint64_t count, struct type_si
 }
 
 static bool
-give_numbers(const struct view *v, struct type_sink *to)
+give_numbers(const struct type_vectors *s, const struct view *v, struct type_sink *to)
 {
+    float range = s->words.has_bytes ? 0 : v->node.range; /* floats have none in files */
     uint32_t link[TYPE_VECTORS_LINKS_MAX], bits[2];
     struct type_vectors_links_sh links;
     uint64_t n = 3;
@@ -76,7 +78,7 @@ give_numbers(const struct view *v, struct type_sink *to)
             ok = type_module_give_number(to, ID(link[i]));
     }
     memcpy(&bits[0], &v->node.norm, sizeof bits[0]);
-    memcpy(&bits[1], &v->node.range, sizeof bits[1]);
+    memcpy(&bits[1], &range, sizeof bits[1]);
     return ok && type_module_give_number(to, (uint64_t)bits[1] << 32 | bits[0]);
 }
 
@@ -98,7 +100,7 @@ type_vectors_give_member(
         return false;
     const char *code = type_vectors_raw(&s, member, &n, &norm, &range);
     return type_module_give_string(to, code, n) && view_entry(&s, member, &v) &&
-        give_numbers(&v, to);
+        give_numbers(&s, &v, to);
 }
 
 struct giving {
@@ -123,7 +125,7 @@ give_content(const struct type_at *at, const struct shm_entry_sh *member, struct
     struct buf *content = &to->whole[1]; /* the code, and the attributes */
     buf_truncate(content, 0);
     struct string_view text = type_vectors_attributes(&s, member);
-    buf_append(content, view_code(&s, &v), s.row);
+    buf_append(content, view_code(&s, &v), s.exact);
     buf_append(content, text.bytes, text.len);
     rdb_string_set(&p.value, content->data, content->len);
     return !buf_failed(content) && to->piece(to->arg, &p);
@@ -255,7 +257,8 @@ take_parts(struct type_take *t, const struct type_vectors *s, const char *string
     const struct taking *k = taking_of(t);
     const char *text = strings + k->name, *code = text + k->attributes;
     struct type_vectors_node_sh *node = &parts->node;
-    static char links[NODE_AND_LINKS_MAX], own[TYPE_VECTORS_CODE_MAX];
+    static char links[NODE_AND_LINKS_MAX];
+    static _Alignas(float) char own[TYPE_VECTORS_ROW_MAX];
     static uint64_t in[NUMBERS_MAX]; /* aligned */
     uint64_t count = k->numbers, at = 2;
     memcpy(in, code + k->code, count * sizeof *in);
@@ -282,6 +285,8 @@ take_parts(struct type_take *t, const struct type_vectors *s, const char *string
     memset(own, 0, s->row);
     memcpy(own, code, k->code);
     tame(s, node, own);
+    if (s->words.has_bytes)
+        node->range = type_vectors_round_floats(s, own);
     return true;
 }
 
@@ -357,7 +362,7 @@ code_bytes(const struct type_vectors_sh *w)
 static void
 take_config(struct type_vectors_sh *words, uint64_t config)
 {
-    words->code = (uint8_t)config;
+    words->code = (uint8_t)config <= TYPE_VECTORS_SIGNS ? config & 3 : CODE_UNKNOWN;
     words->m = (uint16_t)(config >> 8);
     words->m = words->m ? words->m : TYPE_VECTORS_M;
 }

@@ -8,14 +8,16 @@
  *
  * Process: workers, loaders. Locks: none. Crash: changes nothing. Fails: private memory.
  */
+#include <math.h>
 #include <stdlib.h>
 
 #include "types/vector/type_vectors_parts.h"
 
 #define CACHE_LINE 64u
-#define NAME_BYTES 16u   /* of a member, about; its links are not compared */
-#define SCAN_SHARE 4u    /* of the members that a search of this effort would meet */
-#define REST_EVERY 4096u /* members */
+#define NAME_BYTES 16u             /* of a member, about; its links are not compared */
+#define SCAN_SHARE 4u              /* of the members that a search of this effort would meet */
+#define REST_EVERY 4096u           /* members */
+#define REST_FILTERED (256u << 10) /* bytes of attributes */
 
 /* ---- room ------------------------------------------------------------------------------------ */
 
@@ -96,8 +98,15 @@ struct walk {
     const struct type_vectors *s;
     const struct type_vectors_sought *q;
     type_vectors_dot_fn *dot;
-    uint32_t bytes; /* of a member's entry, for fetching it ahead */
+    bool on_bytes; /* it compares the bytes behind floats */
 };
+
+static inline float
+near_on_walk(const struct walk *w, const struct view *v)
+{
+    return w->on_bytes ? near_bytes(w->s, w->dot, w->q, v, w->s->exact)
+                       : near_view(w->s, w->dot, w->q, v);
+}
 
 /* An entry begins anywhere in a cache line, so it may reach into one more. */
 static inline void
@@ -106,6 +115,23 @@ fetch_ahead(const char *from, uint32_t bytes)
     for (uint32_t at = 0; at < bytes; at += CACHE_LINE)
         __builtin_prefetch(from + at);
     __builtin_prefetch(from + bytes - 1);
+}
+
+/* Fetches what the walk will compare of a member. */
+static inline void
+fetch_member(const struct walk *w, const struct shm_entry_sh *e)
+{
+    const struct type_vectors *s = w->s;
+    const uint32_t head = sizeof *e + sizeof(struct type_vectors_node_sh);
+    const char *at = (const char *)e;
+    if (s->row >= SHM_BLOCK_MAX) {
+        fetch_ahead(at, head + NAME_BYTES);
+    } else if (w->on_bytes) {
+        fetch_ahead(at, head + NAME_BYTES);
+        fetch_ahead(at + head + s->exact, NAME_BYTES + s->row - s->exact);
+    } else {
+        fetch_ahead(at, head + NAME_BYTES + s->exact);
+    }
 }
 
 /* Looks at all neighbours that were not met before. Returns the first place that one of them got. */
@@ -127,12 +153,12 @@ look_around(const struct walk *w, uint32_t number, uint32_t level)
     for (uint32_t i = 0; i < n; i++) {
         e[i] = entry_at(w->s, word[i]);
         if (e[i])
-            fetch_ahead((const char *)e[i], w->bytes);
+            fetch_member(w, e[i]);
     }
     for (uint32_t i = 0; i < n; i++) {
         if (!view_entry(w->s, e[i], &v) || v.node.level < level)
             continue;
-        uint32_t place = keep(w->f, near_view(w->s, w->dot, w->q, &v), who[i]);
+        uint32_t place = keep(w->f, near_on_walk(w, &v), who[i]);
         first = place < first ? place : first;
     }
     return first;
@@ -166,7 +192,7 @@ descend(const struct walk *w, uint32_t level)
     struct view v;
     if (!view_number(w->s, number, &v))
         return false;
-    float near = near_view(w->s, w->dot, w->q, &v);
+    float near = near_on_walk(w, &v);
     for (uint32_t l = w->s->words.levels; l > level; l--) {
         f->best = 1;
         f->n = 0;
@@ -193,6 +219,47 @@ search_graph(const struct walk *w, uint32_t level)
     forget_marks(w->f);
 }
 
+/* Orders what a walk on bytes has found by floats. False: the errors of the bytes were too large
+ * for the distances between these members, so the walk may have missed nearer ones. */
+static bool
+order_by_floats(const struct walk *w)
+{
+    struct type_vectors_search *f = w->f;
+    const uint32_t n = f->n;
+    float least = INFINITY, most = -INFINITY; /* of the errors */
+    f->n = 0;
+    for (uint32_t i = 0; i < n; i++) { /* keep writes no further than place i */
+        const struct type_vectors_found rough = f->found[i];
+        const struct shm_entry_sh *next = i + 1 < n
+            ? entry_at(w->s, word_of(w->s, f->found[i + 1].number))
+            : NULL;
+        struct view v;
+        if (next)
+            fetch_member(w, next);
+        if (!view_number(w->s, rough.number, &v))
+            continue;
+        float near = near_on_walk(w, &v), error = near - rough.near;
+        least = error < least ? error : least;
+        most = error > most ? error : most;
+        keep(f, near, rough.number);
+    }
+    return f->n > 0 && 2 * (most - least) < f->found[0].near - f->found[f->n - 1].near;
+}
+
+/* Fills f->found with the nearest members, and their exact distances. */
+static void
+search_nearest(const struct walk *w)
+{
+    if (w->s->words.has_bytes) {
+        struct walk rough = *w;
+        rough.on_bytes = true;
+        search_graph(&rough, 0);
+        if (order_by_floats(w))
+            return;
+    }
+    search_graph(w, 0);
+}
+
 /* ---- everybody ------------------------------------------------------------------------------- */
 
 static bool
@@ -204,7 +271,18 @@ is_wanted(struct type_vectors_search *f, const struct type_vectors *s, const str
     if (n == 0 || n > sizeof f->attributes)
         return false;
     view_copy(s, v, v->attributes, n, f->attributes); /* it may change meanwhile */
+    f->filtered += n;
     return f->wants(f->arg, f->attributes, n);
+}
+
+/* Between two members, when the caller has no view. */
+static void
+rest_if_due(struct type_vectors_search *f, bool is_due)
+{
+    if (f->rest && (is_due || f->filtered >= REST_FILTERED)) {
+        f->filtered = 0;
+        f->rest(f->arg);
+    }
 }
 
 /* Many are not kept in order, but sorted in the end. */
@@ -216,8 +294,7 @@ scan(const struct walk *w)
     bool was_large = false; /* such a member takes as long as hundreds of usual ones */
     for (uint32_t number = 0; number < w->s->words.used; number++) {
         struct view v;
-        if (f->rest && (number % REST_EVERY == REST_EVERY - 1 || was_large))
-            f->rest(f->arg);
+        rest_if_due(f, number % REST_EVERY == REST_EVERY - 1 || was_large);
         bool is_member = view_number(w->s, number, &v);
         was_large = is_member && v.blob;
         if (!is_member || !is_wanted(f, w->s, &v))
@@ -237,12 +314,7 @@ static struct walk
 walk_of(struct type_vectors_search *f, const struct type_vectors *s,
     const struct type_vectors_sought *q)
 {
-    return (struct walk){.f = f,
-        .s = s,
-        .q = q,
-        .dot = type_vectors_dot_bytes(),
-        .bytes = (uint32_t)(sizeof(struct shm_entry_sh) + NAME_BYTES +
-            sizeof(struct type_vectors_node_sh) + (s->row < SHM_BLOCK_MAX ? s->row : 0))};
+    return (struct walk){.f = f, .s = s, .q = q, .dot = type_vectors_dot_bytes()};
 }
 
 /* ---- what is asked for ----------------------------------------------------------------------- */
@@ -271,6 +343,19 @@ type_vectors_search_level(struct type_vectors_search *f, const struct type_vecto
     return true;
 }
 
+static bool
+walk_graph(struct type_vectors_search *f, const struct type_vectors *s,
+    const struct type_vectors_sought *q, uint32_t best)
+{
+    /* Bytes put some of the nearest behind the last place, so such a walk keeps more. */
+    if (!make_room(f, s, s->words.has_bytes ? best + best / 4 + 1 : best))
+        return false;
+    struct walk w = walk_of(f, s, q);
+    search_nearest(&w);
+    f->n = f->n < best ? f->n : best;
+    return true;
+}
+
 bool
 type_vectors_search(struct type_vectors_search *f, const struct type_vectors *s,
     const struct type_vectors_sought *q, uint32_t best, bool exact)
@@ -278,7 +363,7 @@ type_vectors_search(struct type_vectors_search *f, const struct type_vectors *s,
     f->wants = NULL;
     if (exact || best > SORTED_MAX || best >= s->words.used / SCAN_SHARE)
         return scan_all(f, s, q, best);
-    return type_vectors_search_level(f, s, q, best, 0);
+    return walk_graph(f, s, q, best);
 }
 
 /* Leaves those in f->found that are wanted. */
@@ -287,9 +372,11 @@ sift(struct type_vectors_search *f, const struct type_vectors *s)
 {
     uint32_t n = 0;
     struct view v;
-    for (uint32_t i = 0; i < f->n; i++)
+    for (uint32_t i = 0; i < f->n; i++) {
+        rest_if_due(f, false);
         if (view_number(s, f->found[i].number, &v) && is_wanted(f, s, &v))
             f->found[n++] = f->found[i];
+    }
     f->n = n;
 }
 
@@ -301,7 +388,7 @@ type_vectors_search_wanted(struct type_vectors_search *f, const struct type_vect
         wide = wide < effort ? wide : effort > best ? effort : best;
         if (exact || wide > SORTED_MAX || wide >= s->words.used / SCAN_SHARE)
             return scan_all(f, s, q, best);
-        if (!type_vectors_search_level(f, s, q, (uint32_t)wide, 0))
+        if (!walk_graph(f, s, q, (uint32_t)wide))
             return false;
         sift(f, s);
         if (f->n >= best || wide >= effort) {

@@ -25,6 +25,8 @@
 const struct crash_case crash_cases_vector[] = {
     ONE(NULL, "VADD k VALUES 2 1 2 a"),
     ONE(NULL, "VADD k REDUCE 2 VALUES 3 1 2 3 a NOQUANT SETATTR {}"),
+    ONE("VADD k FP32 @bytes:B:280 a NOQUANT",
+        "VADD k FP32 @bytes:A:280 b NOQUANT"), /* with bytes */
     ONE(THREE, "VADD k VALUES 2 2 2 d SETATTR {}"),
     ONE(THREE, "VADD k VALUES 2 2 2 a"),
     ONE(FULL, "VADD k VALUES 2 5 6 z M 4"),

@@ -164,7 +164,9 @@ class Writes:
         if a.name == "data" and row.name.endswith(".loadchunk"):
             return []  # it came with its iterator
         if a.name == "vector":
-            return values.vector(write.words[-1], [self._value(values.COORDINATES) for _ in "xyz"])
+            coordinates = [self._value(values.COORDINATES) for _ in "xyz"]
+            times = 22 if self.rng.random() < 0.2 else 1  # 64 floats and more are stored with bytes
+            return values.vector(write.words[-1], coordinates * times)
         return [self._value(a.pool)]
 
     def _argument(self, row, a, write):
