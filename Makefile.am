@@ -30,7 +30,7 @@ dist_completions_DATA = packaging/completion/kvstash
 # The rooms from server/ to command/ make one library: commands and what runs them call each other.
 noinst_LIBRARIES += libexec.a
 libexec_a_SOURCES =
-EXEC_LIBS = libexec.a libtopology.a libresp.a libtypes.a libshm.a libtypes.a libjson.a libformat.a libresp.a libweb.a libbase.a -lm
+EXEC_LIBS = libexec.a libsearch.a libexec.a libtopology.a libresp.a libtypes.a libshm.a libtypes.a libjson.a libformat.a libresp.a libweb.a libbase.a -lm
 
 include lib/base/module.am
 include lib/web/module.am
@@ -59,6 +59,7 @@ include types/stream/module.am
 include types/json/module.am
 include types/vector/module.am
 include types/sketch/module.am
+include search/module.am
 include replication/replica/module.am
 include replication/cluster/module.am
 include command/module.am

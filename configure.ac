@@ -59,6 +59,8 @@ AC_SEARCH_LIBS([lzf_compress], [lzf], [], [AC_MSG_ERROR([liblzf is missing: inst
 AC_SEARCH_LIBS([config_init], [config], [], [AC_MSG_ERROR([libconfig is missing: install libconfig-dev])])
 AC_SEARCH_LIBS([yaml_parser_parse], [yaml], [], [AC_MSG_ERROR([libyaml is missing: install libyaml-dev])])
 AC_SEARCH_LIBS([pcre2_compile_8], [pcre2-8], [], [AC_MSG_ERROR([PCRE2 is missing: install libpcre2-dev])])
+AC_SEARCH_LIBS([sb_stemmer_new], [stemmer], [], [AC_MSG_ERROR([Snowball is missing: install libstemmer-dev])])
+AC_SEARCH_LIBS([utf8proc_tolower], [utf8proc], [], [AC_MSG_ERROR([utf8proc is missing: install libutf8proc-dev])])
 AC_SEARCH_LIBS([io_uring_queue_init_params], [uring], [], [AC_MSG_ERROR([liburing is missing: install liburing-dev])])
 # the server alone links these: see master/module.am
 AC_CHECK_LIB([microhttpd], [MHD_start_daemon], [:], [AC_MSG_ERROR([libmicrohttpd is missing: install libmicrohttpd-dev])])

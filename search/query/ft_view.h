@@ -1,0 +1,31 @@
+/* ft_view.h - an index as one query sees it: segments, at one generation and one time. */
+#ifndef KVSTASH_SEARCH_QUERY_FT_VIEW_H
+#define KVSTASH_SEARCH_QUERY_FT_VIEW_H
+
+#include "search/index/ft_segment.h"
+
+/* Reads from a key while the owner holds its lock. False: the work has stopped. */
+typedef bool ft_read_fn(void *arg, const struct ft_source *source);
+
+struct ft_view {
+    const struct ft_schema *schema;
+    const struct ft_segment *segments; /* a key lives in one of them at most */
+    uint32_t segment_count;
+    uint64_t generation;
+    int64_t now_ms; /* documents that have expired by then are neither found nor counted */
+    /* For scores: of the documents that live and are not hidden. Lengths are ft_state_length. */
+    uint64_t documents, length_sum;
+    /* Locks the key, and calls read(read_arg, source) if it is there with the index's type. False
+     * stops the work: `read` returned false, or the owner has a reason of its own. The library
+     * needs it for values that no column has: SORTBY on a TEXT that is not SORTABLE, and LOAD. */
+    bool (*read_key)(void *arg, struct ft_text key, ft_read_fn *read, void *read_arg);
+    void *arg;
+};
+
+/* How many documents a query for `*` would find: FT.INFO's num_docs. */
+bool ft_view_count(const struct ft_view *v, uint64_t *count, struct ft_work *w);
+/* FT.TAGVALS: the tags of living documents, sorted, each once; in the work's memory. */
+bool ft_view_tags(const struct ft_view *v, struct ft_text field, struct ft_text **tags,
+    size_t *count, struct ft_work *w);
+
+#endif
