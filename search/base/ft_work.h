@@ -35,6 +35,10 @@ struct ft_text {
 /* The arguments for "%.*s" in an error; a long text is cut. */
 #define FT_SHOW(text) (int)((text).len < 100 ? (text).len : 100), ((text).len ? (text).bytes : "")
 
+struct ft_pair {
+    struct ft_text name, value;
+};
+
 enum ft_stop {
     FT_STOP_NONE,
     FT_STOP_ERROR,  /* bad input, or a limit */
@@ -48,14 +52,19 @@ typedef bool ft_report_fn(void *arg, uint64_t steps);
 struct ft_chunk;
 struct ft_cleanup;
 
+/* Memory that is handed out from chunks, and freed all at once. */
+struct ft_arena {
+    struct ft_chunk *chunks;
+    char *free, *end; /* the unused part of the newest shared chunk */
+    size_t bytes;     /* of all chunks */
+};
+
 struct ft_work {
     ft_report_fn *report; /* may be NULL */
     void *arg;
     uint64_t steps;      /* since the last report */
     size_t memory_max;   /* FT_MEMORY_MAX, unless the owner changes it */
-    size_t memory;       /* bytes allocated */
-    char *free, *end;    /* the unused part of the newest chunk */
-    struct ft_chunk *chunks;
+    struct ft_arena lasting, scratch;
     struct ft_cleanup *cleanups;
     enum ft_stop stop;
     /* Once stopped: the whole error for the client, without "-" and without line breaks. Like
@@ -66,10 +75,22 @@ struct ft_work {
 void ft_work_begin(struct ft_work *w, ft_report_fn *report, void *arg);
 void ft_work_end(struct ft_work *w);
 
-/* These three stop the work, and return false. */
-bool ft_fail(struct ft_work *w, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* These three stop the work, and return false; the macro lets the compiler see that. */
+#define ft_fail(w, ...) (ft_work_set_error(w, __VA_ARGS__), ft_false())
 bool ft_fail_memory(struct ft_work *w);
 bool ft_fail_owner(struct ft_work *w);
+
+/* Stops the work for the reason that has stopped another one. Returns false. */
+bool ft_fail_as(struct ft_work *w, const struct ft_work *other);
+
+/* The parts of ft_fail. */
+void ft_work_set_error(struct ft_work *w, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+static inline bool
+ft_false(void)
+{
+    return false;
+}
 
 /* The slow part of ft_step. */
 bool ft_work_report(struct ft_work *w);
@@ -88,12 +109,28 @@ void *ft_alloc_raw(struct ft_work *w, size_t count, size_t size);
 void *ft_grow(struct ft_work *w, void *items, size_t count, size_t size);
 /* Replaces *text by a copy that lasts until ft_work_end, and has a NUL behind it. */
 bool ft_keep(struct ft_work *w, struct ft_text *text);
+/* Memory for a while, not zeroed. ft_scratch_release frees what was taken since the caller copied
+ * w->scratch as a mark; marks are released in the reverse order of their taking. */
+void *ft_scratch(struct ft_work *w, size_t count, size_t size);
+void ft_scratch_release(struct ft_work *w, struct ft_arena mark);
 /* Has ft_work_end call release(arg). */
 bool ft_defer(struct ft_work *w, void (*release)(void *arg), void *arg);
+
+/* A stable sort that counts its steps. */
+bool ft_sort(struct ft_work *w, void *items, size_t count, size_t size,
+    int (*compare)(const void *a, const void *b, void *arg), void *arg);
 
 bool ft_text_equal(struct ft_text a, struct ft_text b);
 /* By bytes, as memcmp; a prefix comes first. */
 int ft_text_compare(struct ft_text a, struct ft_text b);
+bool ft_text_begins(struct ft_text text, struct ft_text prefix);
+/* Without the white space at both ends. */
+struct ft_text ft_text_trim(struct ft_text text);
+/* Takes the bytes up to the first one of `separators` off *rest. False: *rest is used up. */
+bool ft_text_split(struct ft_text *rest, struct ft_text separators, struct ft_text *piece);
+uint64_t ft_text_hash(struct ft_text text, uint64_t seed);
+/* A seed that clients cannot guess, for a hash table. */
+uint64_t ft_hash_seed(void);
 /* Is it this keyword, in any case? */
 bool ft_text_is(struct ft_text text, const char *keyword);
 

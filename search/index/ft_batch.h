@@ -14,6 +14,7 @@
 #include "search/index/ft_source.h"
 
 #define FT_DOCUMENT_TEXT_MAX (16u << 20) /* bytes of TEXT and TAG values in one document */
+#define FT_BATCH_BYTES_MAX (32u << 20)
 
 /* What a segment knows of a document besides its values. */
 struct ft_facts {
@@ -55,6 +56,7 @@ struct ft_batch {
     const struct ft_schema *schema;
     struct ft_document *documents; /* in the order of their adding */
     uint32_t count;
+    size_t bytes; /* of all values. A build may fail above FT_BATCH_BYTES_MAX */
 };
 
 /* Appends a document, whatever its verdict. The result is good until the next call. The caller

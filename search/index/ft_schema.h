@@ -69,6 +69,7 @@ struct ft_schema {
     struct ft_text filter_text; /* optional */
     struct ft_expression *filter;
     struct ft_locator *filter_inputs; /* one for each property of the filter */
+    uint32_t filter_input_count;
     unsigned language;                /* see ft_words.h */
     bool has_language;                /* LANGUAGE was given */
     double score;
@@ -76,6 +77,7 @@ struct ft_schema {
     bool has_stopwords;                            /* STOPWORDS was given */
     struct ft_text *stopwords;                     /* in lower case, sorted */
     uint32_t stopword_count;
+    size_t stopword_len_max;
     struct ft_synonym *synonyms; /* sorted by word */
     uint32_t synonym_count;
     bool skip_initial_scan;

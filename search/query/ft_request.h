@@ -34,7 +34,7 @@ struct ft_request {
     bool sorted, descending;
     struct ft_property sort;
     bool has_returns;
-    struct ft_property *returns;
+    struct ft_property *returns; /* without RETURN: what a row has besides the fields of a hash */
     uint32_t return_count;
     struct ft_highlight *highlight; /* NULL without HIGHLIGHT and SUMMARIZE */
 };

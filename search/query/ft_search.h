@@ -31,10 +31,6 @@ struct ft_result {
 bool ft_search_run(const struct ft_request *r, const struct ft_view *view, struct ft_result *result,
     struct ft_work *w);
 
-struct ft_pair {
-    struct ft_text name, value;
-};
-
 /* The names and values of one row, complete and in the order of the reply: distances, the fields
  * of RETURN or else the whole key, with highlights. */
 bool ft_search_content(const struct ft_request *r, const struct ft_hit *hit,

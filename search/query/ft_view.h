@@ -25,7 +25,7 @@ struct ft_view {
 /* How many documents a query for `*` would find: FT.INFO's num_docs. */
 bool ft_view_count(const struct ft_view *v, uint64_t *count, struct ft_work *w);
 /* FT.TAGVALS: the tags of living documents, sorted, each once; in the work's memory. */
-bool ft_view_tags(const struct ft_view *v, struct ft_text field, struct ft_text **tags,
+bool ft_view_tags(const struct ft_view *v, struct ft_text name, struct ft_text **tags,
     size_t *count, struct ft_work *w);
 
 #endif

@@ -1,0 +1,251 @@
+/* ft_format.h - the layout of a segment, and the cursors that read it where it lies.
+ *
+ *   head | arrays by document | keys | table of keys | term index | dictionary | postings |
+ *   positions | columns
+ *
+ * Numbers in arrays are aligned, so none lies in two leaves. All else is read as a stream of bytes
+ * and varints (LEB128).
+ *
+ * term        a kind, for tags and missing fields the field's number in 2 bytes, and the text
+ * dictionary  the terms in order, in blocks of FT_TERM_BLOCK. A block begins with the offsets of
+ *             its postings and positions. A term has: bytes shared with the one before it, further
+ *             bytes, these bytes, documents, bytes of postings, bytes of positions
+ * term index  of each block the first 8 bytes as a big-endian number; then each block's offset
+ * postings    the gap to the last document; for text also frequency << 3 | the TEXT field's number,
+ *             where FT_MANY_FIELDS says that a mask follows in two halves. A list of more than
+ *             FT_POSTING_BLOCK has in front of each block: the gap to its last document, its
+ *             bytes, and the bytes of its positions
+ * positions   for each posting of text: its bytes, and the gaps between its positions
+ * columns     a struct ft_column for each field
+ */
+#ifndef KVSTASH_SEARCH_INDEX_FT_FORMAT_H
+#define KVSTASH_SEARCH_INDEX_FT_FORMAT_H
+
+#include "search/base/ft_words.h"
+#include "search/index/ft_segment.h"
+
+#define FT_TERM_BLOCK 16u
+#define FT_POSTING_BLOCK 128u
+#define FT_MANY_FIELDS 7u
+#define FT_TERM_MAX (3u + FT_WORD_MAX)
+
+typedef unsigned __int128 ft_mask; /* a bit for each TEXT field, by its text_number */
+#define FT_ALL_FIELDS (~(ft_mask)0)
+
+enum ft_term_kind { FT_TERM_WORD, FT_TERM_STEM, FT_TERM_TAG, FT_TERM_MISSING };
+
+/* Writes what stands in front of a term's text. Returns its length. */
+static inline size_t
+ft_term_begin(char *term, enum ft_term_kind kind, const struct ft_field *field)
+{
+    term[0] = (char)kind;
+    if (kind <= FT_TERM_STEM)
+        return 1;
+    term[1] = (char)(field->number >> 8);
+    term[2] = (char)field->number;
+    return 3;
+}
+
+static inline bool
+ft_term_is_text(struct ft_text term)
+{
+    return *term.bytes <= FT_TERM_STEM;
+}
+
+/* Its first 8 bytes, as a number that orders like them. */
+uint64_t ft_term_prefix(struct ft_text term);
+/* Writes the term of a tag, as it stands in a document or a query. Returns its length. */
+size_t ft_term_of_tag(char term[FT_TERM_MAX], const struct ft_field *field, struct ft_text tag);
+
+/* Item i of the array at an offset. */
+#define FT_ITEM(segment, type, offset, i)                                                          \
+    (*(const type *)(const void *)ft_segment_at(segment, (offset) + (i) * (uint32_t)sizeof(type)))
+
+void ft_segment_copy(const struct ft_segment *s, uint32_t offset, size_t len, void *to);
+/* The bytes where they lie, or else a copy in the work's memory. */
+bool ft_segment_text(const struct ft_segment *s, uint32_t offset, uint32_t len, struct ft_text *text,
+    struct ft_work *w);
+
+/* ---- streams ---- */
+
+struct ft_stream {
+    const struct ft_segment *segment;
+    const uint8_t *at, *end; /* the unread bytes of the current leaf */
+    uint32_t next;           /* the offset of `end` */
+};
+
+static inline struct ft_stream
+ft_stream_at(const struct ft_segment *s, uint32_t offset)
+{
+    return (struct ft_stream){.segment = s, .next = offset};
+}
+
+static inline uint32_t
+ft_stream_offset(const struct ft_stream *s)
+{
+    return s->next - (uint32_t)(s->end - s->at);
+}
+
+/* Moves to the next leaf, once the current one is used up. */
+void ft_stream_fill(struct ft_stream *s);
+void ft_stream_read(struct ft_stream *s, size_t len, void *to);
+uint64_t ft_stream_long_varint(struct ft_stream *s);
+
+static inline uint64_t
+ft_stream_varint(struct ft_stream *s)
+{
+    if (__builtin_expect(s->at != s->end && *s->at < 0x80, 1))
+        return *s->at++;
+    return ft_stream_long_varint(s);
+}
+
+/* ---- terms ---- */
+
+/* The postings of a term in one segment. */
+struct ft_list {
+    uint32_t count;               /* documents, dead ones too; 0: the segment lacks the term */
+    uint32_t postings, positions; /* offsets; positions is 0 unless the term is text */
+};
+
+struct ft_terms {
+    struct ft_stream stream;
+    uint32_t number; /* of the next term */
+    uint32_t next_postings, next_positions;
+    struct ft_list list;
+    uint32_t len; /* of the term; 0: the cursor is behind the last one */
+    char bytes[FT_TERM_MAX];
+};
+
+static inline struct ft_text
+ft_terms_text(const struct ft_terms *t)
+{
+    return (struct ft_text){t->bytes, t->len};
+}
+
+/* Moves to the first term that is not less than `from`. */
+void ft_terms_seek(struct ft_terms *t, const struct ft_segment *s, struct ft_text from);
+void ft_terms_next(struct ft_terms *t);
+struct ft_list ft_segment_list(const struct ft_segment *s, struct ft_text term);
+
+/* Walks over the terms of several segments that begin with a prefix: in order, each term once. */
+struct ft_walk {
+    struct ft_terms *cursors;
+    struct ft_list *lists; /* of the current term, by segment */
+    uint32_t count;
+    struct ft_text prefix, term;
+};
+
+/* The walk lies in the work's scratch memory. */
+bool ft_walk_begin(struct ft_walk *walk, const struct ft_segment *segments, uint32_t count,
+    struct ft_text prefix, struct ft_work *w);
+/* False: the terms have ended. */
+bool ft_walk_next(struct ft_walk *walk);
+
+/* ---- postings ---- */
+
+struct ft_postings {
+    uint32_t document; /* FT_NO_DOCUMENT: the cursor is behind the last one */
+    uint32_t frequency;
+    ft_mask fields;
+    struct ft_stream stream, positions;
+    bool is_text, has_blocks;
+    uint32_t left, left_in_block; /* postings behind this block, and behind the current one in it */
+    uint32_t block_last, block_end, next_positions;
+    uint32_t positions_behind; /* postings of this block whose positions have not been passed */
+};
+
+/* Moves to the first posting. Tags have the frequency 1, and all fields. */
+void ft_postings_open(struct ft_postings *p, const struct ft_segment *s, struct ft_list list);
+/* Moves into the next block whose last document is not below `from`. False: there is none. */
+bool ft_postings_next_block(struct ft_postings *p, uint32_t from);
+/* Moves p->positions to the gaps of the current posting, which the caller then reads, all of them.
+ * Returns their bytes. */
+uint32_t ft_postings_positions(struct ft_postings *p);
+
+static inline void
+ft_postings_next(struct ft_postings *p)
+{
+    if (!p->left_in_block && !ft_postings_next_block(p, 0))
+        return;
+    p->left_in_block--;
+    p->document += (uint32_t)ft_stream_varint(&p->stream);
+    if (!p->is_text)
+        return;
+    uint32_t code = (uint32_t)ft_stream_varint(&p->stream);
+    p->positions_behind++;
+    p->frequency = code >> 3;
+    p->fields = 1u << (code & 7);
+    if ((code & 7) == FT_MANY_FIELDS) {
+        p->fields = ft_stream_varint(&p->stream);
+        p->fields |= (ft_mask)ft_stream_varint(&p->stream) << 64;
+    }
+}
+
+/* Moves forward to the first posting whose document is not below this one. */
+static inline void
+ft_postings_seek(struct ft_postings *p, uint32_t document)
+{
+    if (p->document < document && p->block_last < document && ft_postings_next_block(p, document))
+        ft_postings_next(p);
+    while (p->document < document)
+        ft_postings_next(p);
+}
+
+/* ---- columns ---- */
+
+/* The values of one field, by document. An item is a double (NUMERIC, GEO), a vector, or a byte:
+ * TAG and SORTABLE TEXT have a zero, and then the text by which the document sorts. */
+struct ft_column {
+    uint32_t count;  /* items */
+    uint32_t starts; /* the first item of each document, and the count; 0: each has one item */
+    uint32_t items;
+    uint32_t order, owners; /* doubles: the items by value; with `starts`, each item's document */
+    uint32_t codes, scales; /* vectors: see ft_vector.h */
+    uint32_t unused;
+};
+
+/* The bytes of an item; 0: the field has no column. */
+uint32_t ft_column_item_bytes(const struct ft_field *field);
+/* Of a field that is newer than the segment it is empty. */
+struct ft_column ft_segment_column(const struct ft_segment *s, const struct ft_field *field);
+
+struct ft_span {
+    uint32_t first, end;
+};
+
+/* The items of a document. */
+static inline struct ft_span
+ft_column_span(const struct ft_segment *s, const struct ft_column *c, uint32_t document)
+{
+    if (!c->starts)
+        return (struct ft_span){document, document + (c->count > 0)};
+    return (struct ft_span){
+        FT_ITEM(s, uint32_t, c->starts, document), FT_ITEM(s, uint32_t, c->starts, document + 1)};
+}
+
+/* ---- documents ---- */
+
+static inline float
+ft_segment_score(const struct ft_segment *s, uint32_t document)
+{
+    return s->head.scores ? FT_ITEM(s, float, s->head.scores, document) : 1;
+}
+
+/* The highest frequency of any word; at least 1. */
+static inline uint32_t
+ft_segment_top_frequency(const struct ft_segment *s, uint32_t document)
+{
+    return s->head.top_frequencies ? FT_ITEM(s, uint16_t, s->head.top_frequencies, document) : 1;
+}
+
+/* The bytes of its key, counted from head.keys. */
+static inline struct ft_span
+ft_segment_key_span(const struct ft_segment *s, uint32_t document)
+{
+    return (struct ft_span){document ? FT_ITEM(s, uint32_t, s->head.key_ends, document - 1) : 0,
+        FT_ITEM(s, uint32_t, s->head.key_ends, document)};
+}
+
+bool ft_segment_hides(const struct ft_segment *s, uint32_t document);
+
+#endif

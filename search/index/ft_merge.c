@@ -1,0 +1,125 @@
+/* ft_merge.c - merges segments (ft_segment_merge of ft_segment.h).
+ *
+ * The living documents keep their order, source after source, so the postings of a term are the
+ * sources' lists one behind the other, with new numbers.
+ */
+#include "search/index/ft_vector.h"
+#include "search/index/ft_writer.h"
+
+static void
+append_from(struct buf *to, struct ft_stream *from, size_t len)
+{
+    if (!len || !buf_reserve(to, len))
+        return;
+    ft_stream_read(from, len, to->data + to->len);
+    to->len += len;
+}
+
+/* Appends some items of the array at an offset. */
+static void
+append_span(
+    struct buf *to, const struct ft_segment *s, uint32_t offset, struct ft_span span, uint32_t size)
+{
+    struct ft_stream from = ft_stream_at(s, offset + span.first * size);
+    append_from(to, &from, (size_t)(span.end - span.first) * size);
+}
+
+/* Returns the steps that it took. */
+static uint64_t
+copy_document(struct ft_writer *wr, const struct ft_segment *s, const struct ft_column *columns,
+    uint32_t document)
+{
+    uint64_t steps = 16;
+    for (uint32_t i = 0; i < wr->schema->field_count; i++) {
+        const struct ft_field *field = &wr->schema->fields[i];
+        const struct ft_column *from = &columns[i];
+        struct ft_column_writer *to = &wr->columns[i];
+        struct ft_span span = ft_column_span(s, from, document);
+        append_span(&to->items, s, from->items, span, ft_column_item_bytes(field));
+        steps += 2 + (span.end - span.first) * ft_column_item_bytes(field) / 32;
+        if (from->codes) {
+            append_span(&to->codes, s, from->codes, span, ft_code_bytes(&field->vector));
+            append_span(&to->scales, s, from->scales, span, sizeof(struct ft_code_scale));
+        }
+    }
+    append_span(&wr->keys, s, s->head.keys, ft_segment_key_span(s, document), 1);
+    ft_writer_document(wr,
+        &(struct ft_entry){.facts = ft_segment_facts(s, document),
+            .length = ft_state_length(ft_segment_state(s, document)),
+            .top_frequency = ft_segment_top_frequency(s, document),
+            .score = ft_segment_score(s, document)});
+    return steps;
+}
+
+static bool
+copy_documents(
+    struct ft_writer *wr, const struct ft_segment *s, uint64_t generation, uint32_t **numbers)
+{
+    struct ft_column *columns = ft_scratch(wr->work, wr->schema->field_count, sizeof *columns);
+    *numbers = ft_alloc_raw(wr->work, s->head.documents, sizeof **numbers);
+    if (!columns || !*numbers)
+        return false;
+    for (uint32_t i = 0; i < wr->schema->field_count; i++)
+        columns[i] = ft_segment_column(s, &wr->schema->fields[i]);
+    for (uint32_t d = 0; d < s->head.documents; d++) {
+        bool lives = ft_state_lives(ft_segment_state(s, d), generation) && !ft_segment_hides(s, d);
+        (*numbers)[d] = lives ? wr->head.documents : FT_NO_DOCUMENT;
+        if (!ft_step(wr->work, lives ? copy_document(wr, s, columns, d) : 1))
+            return false;
+    }
+    return true;
+}
+
+static bool
+copy_postings(
+    struct ft_writer *wr, const struct ft_segment *s, struct ft_list list, const uint32_t *numbers)
+{
+    struct ft_postings p;
+    for (ft_postings_open(&p, s, list); p.document != FT_NO_DOCUMENT; ft_postings_next(&p)) {
+        if (!ft_step(wr->work, 4))
+            return false;
+        if (numbers[p.document] == FT_NO_DOCUMENT)
+            continue;
+        ft_writer_posting(wr, numbers[p.document], p.frequency, p.is_text ? p.fields : 0);
+        if (!p.is_text)
+            continue;
+        uint32_t len = ft_postings_positions(&p);
+        ft_put_varint(&wr->positions, len);
+        append_from(&wr->positions, &p.positions, len);
+        if (buf_failed(&wr->positions))
+            return ft_fail_memory(wr->work);
+    }
+    return true;
+}
+
+static bool
+merge_into(struct ft_writer *wr, const struct ft_segment *sources, uint32_t n, uint64_t generation,
+    uint32_t **numbers)
+{
+    for (uint32_t i = 0; i < n; i++)
+        if (!copy_documents(wr, &sources[i], generation, &numbers[i]))
+            return false;
+    struct ft_walk walk;
+    if (!ft_walk_begin(&walk, sources, n, FT_TEXT(""), wr->work))
+        return false;
+    while (ft_walk_next(&walk)) {
+        for (uint32_t i = 0; i < n; i++)
+            if (walk.lists[i].count && !copy_postings(wr, &sources[i], walk.lists[i], numbers[i]))
+                return false;
+        ft_writer_term(wr, walk.term);
+    }
+    return true;
+}
+
+bool
+ft_segment_merge(const struct ft_schema *schema, const struct ft_segment *sources, uint32_t n,
+    uint64_t generation, struct buf *out, uint32_t ***numbers, struct ft_work *w)
+{
+    struct ft_arena mark = w->scratch;
+    struct ft_writer wr;
+    bool done = ft_writer_begin(&wr, schema, w) && (*numbers = ft_alloc(w, n, sizeof **numbers)) &&
+        merge_into(&wr, sources, n, generation, *numbers) && ft_writer_finish(&wr, out);
+    ft_writer_end(&wr);
+    ft_scratch_release(w, mark);
+    return done;
+}

@@ -1,0 +1,338 @@
+/* ft_schema.c - reads the definition of an index (see ft_schema.h); fields are in ft_field.c.
+ *
+ * The readers allocate from the schema's own work and fail there; the public functions pass the
+ * error on to their caller's.
+ */
+#include "search/index/ft_schema.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "search/base/ft_expression.h"
+#include "search/base/ft_words.h"
+#include "search/index/ft_field.h"
+#include "search/index/ft_source.h"
+
+#define STOPWORDS_MAX 1024u
+#define SYNONYMS_MAX 65536u
+
+static const char *const english_stopwords[] = {"a", "an", "and", "are", "as", "at", "be", "but",
+    "by", "for", "if", "in", "into", "is", "it", "no", "not", "of", "on", "or", "such", "that",
+    "the", "their", "then", "there", "these", "they", "this", "to", "was", "will", "with"};
+
+static int
+compare_texts(const void *a, const void *b)
+{
+    return ft_text_compare(*(const struct ft_text *)a, *(const struct ft_text *)b);
+}
+
+/* ---- options of the index ---- */
+
+static bool
+read_texts(struct ft_args *a, const char *option, uint32_t most, struct ft_text **texts,
+    uint32_t *count)
+{
+    struct ft_args list;
+    if (!ft_args_list(a, option, &list))
+        return false;
+    if (list.count > most)
+        return ft_fail(a->work, "%s takes at most %u words", option, most);
+    if (!(*texts = ft_alloc(a->work, list.count, sizeof **texts)))
+        return false;
+    for (*count = 0; ft_args_left(&list); ++*count) {
+        (*texts)[*count] = ft_args_next(&list);
+        if (!ft_keep(a->work, &(*texts)[*count]))
+            return false;
+    }
+    return true;
+}
+
+static bool
+read_stopwords(struct ft_schema *s, struct ft_args *a)
+{
+    s->has_stopwords = true;
+    if (!read_texts(a, "STOPWORDS", STOPWORDS_MAX, &s->stopwords, &s->stopword_count))
+        return false;
+    for (uint32_t i = 0; i < s->stopword_count; i++)
+        if (!ft_keep_lower(a->work, &s->stopwords[i]))
+            return false;
+    qsort(s->stopwords, s->stopword_count, sizeof *s->stopwords, compare_texts);
+    return true;
+}
+
+static bool
+read_kept(struct ft_args *a, const char *option, struct ft_text *text)
+{
+    return ft_args_text(a, option, text) && ft_keep(a->work, text);
+}
+
+static bool
+read_index_option(struct ft_schema *s, struct ft_args *a)
+{
+    struct ft_work *w = a->work;
+    struct ft_text word;
+    const struct ft_flag flags[] = {{"NOOFFSETS", &s->no_offsets}, {"NOHL", &s->no_highlight},
+        {"NOFREQS", &s->no_freqs}, {"NOFIELDS", &s->no_fields},
+        {"MAXTEXTFIELDS", &s->max_text_fields}, {"SKIPINITIALSCAN", &s->skip_initial_scan},
+        {"ASYNC", NULL}, {0}};
+    if (ft_args_take_flag(a, flags))
+        return true;
+    if (ft_args_take(a, "ON")) {
+        if (!ft_args_text(a, "ON", &word))
+            return false;
+        s->on_json = ft_text_is(word, "JSON");
+        return s->on_json || ft_text_is(word, "HASH") ||
+            ft_fail(w, "Invalid rule type: %.*s", FT_SHOW(word));
+    }
+    if (ft_args_take(a, "PREFIX"))
+        return read_texts(a, "PREFIX", FT_PREFIXES_MAX, &s->prefixes, &s->prefix_count);
+    if (ft_args_take(a, "STOPWORDS"))
+        return read_stopwords(s, a);
+    if (ft_args_take(a, "FILTER"))
+        return read_kept(a, "FILTER", &s->filter_text);
+    if (ft_args_take(a, "LANGUAGE")) {
+        s->has_language = true;
+        return ft_args_text(a, "LANGUAGE", &word) && ft_language_read(word, &s->language, w);
+    }
+    if (ft_args_take(a, "LANGUAGE_FIELD"))
+        return read_kept(a, "LANGUAGE_FIELD", &s->language_field.identifier);
+    if (ft_args_take(a, "SCORE_FIELD"))
+        return read_kept(a, "SCORE_FIELD", &s->score_field.identifier);
+    if (ft_args_take(a, "SCORE"))
+        return ft_args_text(a, "SCORE", &word) &&
+            ((ft_number_read(word, &s->score) && s->score >= 0 && s->score <= 1) ||
+                ft_fail(w, "Invalid score"));
+    if (ft_args_take(a, "INDEXALL"))
+        return (s->index_all = ft_args_take(a, "ENABLE")) || ft_args_take(a, "DISABLE") ||
+            ft_fail(w, "Invalid argument for `INDEXALL`, use ENABLE/DISABLE");
+    if (ft_args_take(a, "TEMPORARY"))
+        return ft_fail_unsupported(w, "TEMPORARY");
+    if (ft_args_take(a, "PAYLOAD_FIELD"))
+        return ft_fail_unsupported(w, "PAYLOAD_FIELD");
+    word = ft_args_next(a);
+    return ft_fail(w, "Unknown argument `%.*s`", FT_SHOW(word));
+}
+
+static bool
+set_defaults(struct ft_schema *s)
+{
+    static struct ft_text all_keys = {"", 0};
+    if (!s->prefix_count) {
+        s->prefixes = &all_keys;
+        s->prefix_count = 1;
+    }
+    if (!s->has_stopwords) {
+        s->stopword_count = sizeof english_stopwords / sizeof *english_stopwords;
+        if (!(s->stopwords = ft_alloc(&s->memory, s->stopword_count, sizeof *s->stopwords)))
+            return false;
+        for (uint32_t i = 0; i < s->stopword_count; i++)
+            s->stopwords[i] = (struct ft_text){english_stopwords[i], strlen(english_stopwords[i])};
+    }
+    for (uint32_t i = 0; i < s->stopword_count; i++)
+        if (s->stopwords[i].len > s->stopword_len_max)
+            s->stopword_len_max = s->stopwords[i].len;
+    return true;
+}
+
+/* Each use of a property in FILTER is an input of its own. */
+static bool
+add_filter_input(void *schema, struct ft_text name, uint32_t *slot)
+{
+    struct ft_schema *s = schema;
+    const struct ft_field *field = ft_schema_field(s, name);
+    if (s->filter_input_count == FT_FIELDS_MAX)
+        return ft_fail(&s->memory, "FILTER uses more than %u properties", FT_FIELDS_MAX);
+    s->filter_inputs =
+        ft_grow(&s->memory, s->filter_inputs, s->filter_input_count, sizeof *s->filter_inputs);
+    if (!s->filter_inputs)
+        return false;
+    *slot = s->filter_input_count++;
+    struct ft_locator *input = &s->filter_inputs[*slot];
+    *input = field ? field->locator : (struct ft_locator){name, NULL};
+    return field || !s->on_json || ft_locator_compile(input, &s->memory);
+}
+
+static bool
+compile_rules(struct ft_schema *s)
+{
+    struct ft_locator *locators[] = {&s->language_field, &s->score_field};
+    for (size_t i = 0; s->on_json && i < 2; i++)
+        if (locators[i]->identifier.bytes && !ft_locator_compile(locators[i], &s->memory))
+            return false;
+    struct ft_scope scope = {.resolve = add_filter_input, .arg = s};
+    if (s->filter_text.bytes)
+        s->filter = ft_expression_read(s->filter_text, &scope, &s->memory);
+    return !s->memory.stop;
+}
+
+/* ---- fields ---- */
+
+static bool
+add_fields(struct ft_schema *s, struct ft_args *a)
+{
+    if (!ft_args_left(a))
+        return ft_fail(a->work, "Fields arguments are missing");
+    while (ft_args_left(a)) {
+        struct ft_field field = {.number = s->field_count, .text_number = s->text_field_count};
+        if (!ft_field_read(&field, s->on_json, a))
+            return false;
+        if (ft_schema_field(s, field.name))
+            return ft_fail(a->work, "Duplicate field in schema - %.*s", FT_SHOW(field.name));
+        if (s->field_count == FT_FIELDS_MAX)
+            return ft_fail(a->work, "Schema is limited to %u fields", FT_FIELDS_MAX);
+        if (field.type == FT_TYPE_TEXT && s->text_field_count++ == FT_TEXT_FIELDS_MAX)
+            return ft_fail(a->work, "Schema is limited to %u TEXT fields", FT_TEXT_FIELDS_MAX);
+        if (!(s->fields = ft_grow(a->work, s->fields, s->field_count, sizeof field)))
+            return false;
+        s->fields[s->field_count++] = field;
+    }
+    return true;
+}
+
+static bool
+read_definition(struct ft_schema *s, struct ft_args *a)
+{
+    while (!ft_args_take(a, "SCHEMA")) {
+        if (!ft_args_left(a))
+            return ft_fail(a->work, "No schema found");
+        if (!read_index_option(s, a))
+            return false;
+    }
+    return set_defaults(s) && add_fields(s, a) && compile_rules(s);
+}
+
+struct ft_schema *
+ft_schema_create(const struct resp_arg *words, size_t n, struct ft_work *w)
+{
+    struct ft_schema *s = calloc(1, sizeof *s);
+    if (!s) {
+        ft_fail_memory(w);
+        return NULL;
+    }
+    s->score = 1;
+    ft_work_begin(&s->memory, NULL, NULL);
+    if (read_definition(s, &(struct ft_args){words, n, 0, &s->memory}))
+        return s;
+    ft_fail_as(w, &s->memory);
+    ft_schema_destroy(s);
+    return NULL;
+}
+
+void
+ft_schema_destroy(struct ft_schema *s)
+{
+    if (s)
+        ft_work_end(&s->memory);
+    free(s);
+}
+
+/* ---- changes ---- */
+
+/* Runs a change that only appends to arrays or replaces them. So the old head undoes a failure. */
+static bool
+change_schema(struct ft_schema *s, bool (*change)(struct ft_schema *, struct ft_args *),
+    const struct resp_arg *words, size_t n, struct ft_work *w)
+{
+    struct ft_schema before = *s;
+    if (change(s, &(struct ft_args){words, n, 0, &s->memory}))
+        return true;
+    ft_fail_as(w, &s->memory);
+    before.memory = s->memory;
+    before.memory.stop = FT_STOP_NONE;
+    *s = before;
+    return false;
+}
+
+static bool
+read_alter(struct ft_schema *s, struct ft_args *a)
+{
+    ft_args_take(a, "SKIPINITIALSCAN");
+    if (!ft_args_take(a, "SCHEMA"))
+        return ft_fail(a->work, "ALTER must be followed by SCHEMA");
+    if (!ft_args_take(a, "ADD"))
+        return ft_fail(a->work, "Unknown action passed to ALTER SCHEMA");
+    return ft_args_left(a) ? add_fields(s, a) : ft_fail(a->work, "No fields provided");
+}
+
+bool
+ft_schema_alter(struct ft_schema *s, const struct resp_arg *words, size_t n, struct ft_work *w)
+{
+    return change_schema(s, read_alter, words, n, w);
+}
+
+static bool
+read_synonyms(struct ft_schema *s, struct ft_args *a)
+{
+    struct ft_synonym synonym;
+    if (!read_kept(a, "SYNUPDATE", &synonym.group))
+        return false;
+    ft_args_take(a, "SKIPINITIALSCAN");
+    if (ft_args_left(a) > SYNONYMS_MAX - s->synonym_count)
+        return ft_fail(a->work, "An index has at most %u synonyms", SYNONYMS_MAX);
+    while (ft_args_left(a)) {
+        synonym.word = ft_args_next(a);
+        if (!ft_keep_lower(a->work, &synonym.word) ||
+            !(s->synonyms = ft_grow(a->work, s->synonyms, s->synonym_count, sizeof synonym)))
+            return false;
+        s->synonyms[s->synonym_count++] = synonym;
+    }
+    return true;
+}
+
+static int
+compare_synonyms(const void *a, const void *b)
+{
+    const struct ft_synonym *x = a, *y = b;
+    int order = ft_text_compare(x->word, y->word);
+    return order ? order : ft_text_compare(x->group, y->group);
+}
+
+bool
+ft_schema_add_synonyms(
+    struct ft_schema *s, const struct resp_arg *words, size_t n, struct ft_work *w)
+{
+    if (!change_schema(s, read_synonyms, words, n, w))
+        return false;
+    if (!s->synonym_count)
+        return true;
+    qsort(s->synonyms, s->synonym_count, sizeof *s->synonyms, compare_synonyms);
+    uint32_t kept = 1;
+    for (uint32_t i = 1; i < s->synonym_count; i++)
+        if (compare_synonyms(&s->synonyms[kept - 1], &s->synonyms[i]))
+            s->synonyms[kept++] = s->synonyms[i];
+    s->synonym_count = kept;
+    return true;
+}
+
+/* ---- questions ---- */
+
+const struct ft_field *
+ft_schema_field(const struct ft_schema *s, struct ft_text name)
+{
+    for (uint32_t i = 0; i < s->field_count; i++)
+        if (ft_text_equal(s->fields[i].name, name))
+            return &s->fields[i];
+    return NULL;
+}
+
+bool
+ft_schema_covers(const struct ft_schema *s, struct ft_text key)
+{
+    for (uint32_t i = 0; i < s->prefix_count; i++)
+        if (ft_text_begins(key, s->prefixes[i]))
+            return true;
+    return false;
+}
+
+bool
+ft_schema_is_stopword(const struct ft_schema *s, struct ft_text word)
+{
+    return word.len <= s->stopword_len_max &&
+        bsearch(&word, s->stopwords, s->stopword_count, sizeof word, compare_texts);
+}
+
+const char *
+ft_schema_language(const struct ft_schema *s)
+{
+    return ft_language_names[s->language];
+}

@@ -1,0 +1,28 @@
+/* ft_matches.h - runs a query over all segments of a view. */
+#ifndef KVSTASH_SEARCH_QUERY_FT_MATCHES_H
+#define KVSTASH_SEARCH_QUERY_FT_MATCHES_H
+
+#include "search/base/ft_value.h"
+#include "search/query/ft_query.h"
+#include "search/query/ft_view.h"
+
+struct ft_match {
+    uint32_t segment, document;
+    uint64_t stamp;
+    double score;    /* 0 unless scores were asked for */
+    double distance; /* with KNN */
+};
+
+/* False: the work has stopped. It must keep no scratch memory. */
+typedef bool ft_match_fn(void *arg, const struct ft_match *match);
+
+/* Visits the living documents that match, in no order; with KNN the k nearest, in their order. */
+bool ft_matches_each(const struct ft_query *q, const struct ft_view *v, bool with_scores,
+    ft_match_fn *visit, void *arg, struct ft_work *w);
+/* The older write first; 0 only for the same document. */
+int ft_match_compare_age(const struct ft_match *a, const struct ft_match *b);
+
+/* Does the view see the document: not dead, not hidden, and not expired? */
+bool ft_view_sees(const struct ft_view *v, const struct ft_segment *s, uint32_t document);
+
+#endif

@@ -1,0 +1,74 @@
+/* ft_property.c - the values of a match (see ft_property.h). */
+#include "search/query/ft_property.h"
+
+#include <math.h>
+
+#include "search/query/ft_probe.h"
+
+bool
+ft_property_find(struct ft_property *p, const struct ft_query *q, struct ft_text name, struct ft_work *w)
+{
+    if (ft_text_begins(name, FT_TEXT("@")) && !ft_schema_field(q->schema, name))
+        name = (struct ft_text){name.bytes + 1, name.len - 1};
+    *p = (struct ft_property){.name = name,
+        .field = ft_schema_field(q->schema, name),
+        .locator = {.identifier = name},
+        .yield = ft_query_yield(q, name)};
+    if (p->field)
+        p->locator = p->field->locator;
+    else if (q->schema->on_json && ft_text_begins(name, FT_TEXT("$")) && !ft_locator_compile(&p->locator, w))
+        return false;
+    return ft_step(w, 8 + q->schema->field_count + q->yield_count);
+}
+
+bool
+ft_property_is_indexed(const struct ft_property *p)
+{
+    return p->yield != FT_NO_YIELD ||
+        (p->field && p->field->type <= FT_TYPE_NUMERIC && ft_column_item_bytes(p->field));
+}
+
+static struct ft_value
+read_distance(struct ft_reader *r, const struct ft_node *node, const struct ft_match *match, struct ft_work *w)
+{
+    double distance = node == r->query->nearest
+        ? match->distance
+        : ft_probe_distance(node->probe, r->segment, &r->column, match->document, node->radius, w);
+    return isnan(distance) ? (struct ft_value){0} : ft_number(distance);
+}
+
+bool
+ft_reader_read(
+    struct ft_reader *r, const struct ft_match *match, struct ft_value *value, struct ft_work *w)
+{
+    const struct ft_segment *s = &r->view->segments[match->segment];
+    uint32_t yield = r->property->yield;
+    const struct ft_field *field = yield == FT_NO_YIELD ? r->property->field : r->query->yields[yield]->field;
+    if (r->segment != s) {
+        r->segment = s;
+        r->column = ft_segment_column(s, field);
+    }
+    struct ft_span span = ft_column_span(s, &r->column, match->document);
+    if (span.first == span.end) {
+        *value = (struct ft_value){0};
+    } else if (yield != FT_NO_YIELD) {
+        *value = read_distance(r, r->query->yields[yield], match, w);
+    } else if (field->type == FT_TYPE_NUMERIC) {
+        *value = ft_number(FT_ITEM(s, double, r->column.items, span.first));
+    } else {
+        uint32_t len = span.end - span.first - 1;
+        value->kind = FT_STRING;
+        return ft_segment_text(s, r->column.items + span.first + 1, len, &value->text, w) &&
+            ft_step(w, 2 + len / 64);
+    }
+    return ft_step(w, 1);
+}
+
+bool
+ft_match_read_key(const struct ft_view *v, const struct ft_match *match, ft_read_fn *read, void *arg,
+    struct ft_work *w)
+{
+    struct ft_text key;
+    return ft_segment_key(&v->segments[match->segment], match->document, &key, w) &&
+        (v->read_key(v->arg, key, read, arg) || ft_fail_owner(w)) && ft_step(w, 64);
+}

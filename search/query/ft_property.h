@@ -1,0 +1,31 @@
+/* ft_property.h - the values of a match that a request names: from the index, or from the key. */
+#ifndef KVSTASH_SEARCH_QUERY_FT_PROPERTY_H
+#define KVSTASH_SEARCH_QUERY_FT_PROPERTY_H
+
+#include "search/query/ft_matches.h"
+
+/* By its name: a distance of the query, else a field of the schema, else a field of the hash or a
+ * JSON path. An "@" in front of the name is dropped. */
+bool ft_property_find(
+    struct ft_property *p, const struct ft_query *q, struct ft_text name, struct ft_work *w);
+/* Is it a distance, or does a column have it? */
+bool ft_property_is_indexed(const struct ft_property *p);
+
+/* Reads one indexed property of match after match. Zero at first, but for its first three fields. */
+struct ft_reader {
+    const struct ft_property *property;
+    const struct ft_query *query;
+    const struct ft_view *view;
+    const struct ft_segment *segment; /* whose column is at hand */
+    struct ft_column column;
+};
+
+/* FT_ABSENT if the match has none. A string may lie in the segment. */
+bool ft_reader_read(
+    struct ft_reader *r, const struct ft_match *match, struct ft_value *value, struct ft_work *w);
+
+/* Calls `read` under the lock of the match's key, if that is still there. */
+bool ft_match_read_key(const struct ft_view *v, const struct ft_match *match, ft_read_fn *read,
+    void *arg, struct ft_work *w);
+
+#endif

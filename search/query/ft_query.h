@@ -1,0 +1,102 @@
+/* ft_query.h - a query as a tree, and its parser.
+ *
+ *     tea -"green tea" @title|body:(pre* | %fuzzy%) @kind:{a | b} @price:[1 (10] ~fresh
+ *     (@kind:{a})=>[KNN 10 @vector $q AS distance]
+ *
+ * The parser resolves names and parameters, so a tree needs only a view to run. It lies in the
+ * work's memory.
+ *
+ * Source: RediSearch's documentation of the syntax and of its dialects.
+ */
+#ifndef KVSTASH_SEARCH_QUERY_FT_QUERY_H
+#define KVSTASH_SEARCH_QUERY_FT_QUERY_H
+
+#include "search/index/ft_format.h"
+#include "search/query/ft_options.h"
+#include "types/geo/geo.h"
+
+#define FT_QUERY_MAX (1u << 20) /* bytes */
+#define FT_CLAUSES_MAX 65536u   /* nodes of a tree; also terms that its patterns expand to */
+#define FT_ANY_SLOP INT32_MAX
+
+struct ft_probe;
+
+enum ft_node_kind {
+    FT_NODE_NOTHING,
+    FT_NODE_ALL,
+    FT_NODE_WORD,
+    FT_NODE_TAG,
+    FT_NODE_MISSING,
+    FT_NODE_RANGE,
+    FT_NODE_GEO,
+    FT_NODE_VECTOR, /* VECTOR_RANGE, or the KNN of a query */
+    FT_NODE_KEYS,
+    FT_NODE_AND,
+    FT_NODE_OR,
+    FT_NODE_NOT,
+    FT_NODE_OPTIONAL,
+};
+
+/* How the text of a word or a tag matches terms. */
+enum ft_form { FT_EXACT, FT_PREFIX, FT_SUFFIX, FT_INFIX, FT_WILDCARD, FT_FUZZY };
+
+struct ft_node {
+    enum ft_node_kind kind;
+    uint32_t number; /* from 0, in its query */
+    double weight;
+    struct ft_node **children;
+    uint32_t child_count;
+    const struct ft_field *field; /* TAG, MISSING, RANGE, GEO, VECTOR */
+    union {
+        struct {                 /* WORD, TAG */
+            struct ft_text text; /* in lower case, unless the tag is CASESENSITIVE */
+            enum ft_form form;
+            unsigned edits; /* FT_FUZZY */
+            bool verbatim;  /* no stems and no synonyms */
+            ft_mask fields; /* WORD */
+        };
+        struct {          /* AND */
+            int32_t slop; /* other words that may lie between those of the children */
+            bool in_order;
+        };
+        struct { /* RANGE; both ends belong to it */
+            double low, high;
+        };
+        struct geo_area area;
+        struct { /* VECTOR */
+            struct ft_probe *probe;
+            double radius;
+            struct ft_text yield_name; /* optional */
+        };
+        struct ft_args keys;
+    };
+};
+
+struct ft_query {
+    const struct ft_schema *schema;
+    struct ft_options options;
+    struct ft_node *root;
+    struct ft_node *nearest; /* NULL without KNN */
+    uint64_t k;
+    struct ft_node **nodes; /* by number; children come before their parents */
+    uint32_t node_count;
+    struct ft_node **yields; /* the VECTOR nodes whose distances have names */
+    uint32_t yield_count;
+    uint32_t fields_end; /* 1 more than the highest number of a field that the request uses */
+};
+
+static inline bool
+ft_node_has_terms(const struct ft_node *node)
+{
+    return node->kind >= FT_NODE_WORD && node->kind <= FT_NODE_MISSING;
+}
+
+struct ft_query *ft_query_read(const struct ft_schema *schema, struct ft_text text,
+    const struct ft_options *options, struct ft_work *w);
+
+/* The place of the distance with this name among the yields, or FT_NO_YIELD. */
+uint32_t ft_query_yield(const struct ft_query *q, struct ft_text name);
+/* Notes that the request reads the field from the index. */
+void ft_query_uses(struct ft_query *q, const struct ft_field *field);
+
+#endif
