@@ -130,7 +130,8 @@ ft_args_params(struct ft_args *a, struct ft_params *params)
 {
     struct ft_args list;
     if (params->pairs)
-        return ft_fail(a->work, "Multiple PARAMS are not allowed. Parameters can be defined only once");
+        return ft_fail(
+            a->work, "Multiple PARAMS are not allowed. Parameters can be defined only once");
     if (!ft_args_list(a, "PARAMS", &list))
         return false;
     if (list.count % 2)

@@ -17,9 +17,19 @@ enum operation { OR, AND, EQ, NE, LE, GE, LT, GT, ADD, SUBTRACT, TIMES, DIVIDE, 
 static const struct {
     const char *sign;
     unsigned strength;
-} operators[] = {[OR] = {"||", 0}, [AND] = {"&&", 1}, [EQ] = {"==", 2}, [NE] = {"!=", 2},
-    [LE] = {"<=", 3}, [GE] = {">=", 3}, [LT] = {"<", 3}, [GT] = {">", 3}, [ADD] = {"+", 4},
-    [SUBTRACT] = {"-", 4}, [TIMES] = {"*", 5}, [DIVIDE] = {"/", 5}, [MODULO] = {"%", 5},
+} operators[] = {[OR] = {"||", 0},
+    [AND] = {"&&", 1},
+    [EQ] = {"==", 2},
+    [NE] = {"!=", 2},
+    [LE] = {"<=", 3},
+    [GE] = {">=", 3},
+    [LT] = {"<", 3},
+    [GT] = {">", 3},
+    [ADD] = {"+", 4},
+    [SUBTRACT] = {"-", 4},
+    [TIMES] = {"*", 5},
+    [DIVIDE] = {"/", 5},
+    [MODULO] = {"%", 5},
     [POWER] = {"^", 6}};
 #define STRONGEST 6u
 
@@ -150,8 +160,8 @@ read_call(struct reader *r, struct ft_text name, struct ft_expression *e)
     if (e->count >= f->least && e->count <= f->most)
         return true;
     if (f->least == f->most)
-        return ft_fail(r->work, "Function '%s' expects %u arguments, but got %zu", f->name, f->least,
-            e->count);
+        return ft_fail(r->work, "Function '%s' expects %u arguments, but got %zu", f->name,
+            f->least, e->count);
     return ft_fail(r->work, "Function '%s' expects between %u and %u arguments, but got %zu",
         f->name, f->least, f->most, e->count);
 }
@@ -164,7 +174,8 @@ read_symbol(struct reader *r, struct ft_expression *e)
         return false;
     if (take_sign(r, "("))
         return read_call(r, name, e);
-    e->constant = ft_text_is(name, "inf") ? ft_number(INFINITY) : (struct ft_value){.kind = FT_NULL};
+    e->constant = ft_text_is(name, "inf") ? ft_number(INFINITY)
+                                          : (struct ft_value){.kind = FT_NULL};
     return ft_text_is(name, "inf") || ft_text_is(name, "null") ||
         ft_fail(r->work, "Unknown symbol '%.*s'", FT_SHOW(name));
 }
@@ -381,7 +392,8 @@ ft_expression_evaluate(const struct ft_expression *e, const struct ft_value *row
     else if (!ft_expression_evaluate(e->operands, row, &first, w))
         return false;
     if (e->node == CASE)
-        return ft_expression_evaluate(&e->operands[ft_value_is_true(&first) ? 1 : 2], row, result, w);
+        return ft_expression_evaluate(
+            &e->operands[ft_value_is_true(&first) ? 1 : 2], row, result, w);
     if (e->node == NEGATE)
         return calculate(SUBTRACT, &zero, &first, result, w);
     *result = ft_number(e->node == NOT ? !ft_value_is_true(&first) : first.kind > FT_NULL);

@@ -32,8 +32,8 @@ static bool
 call_math(struct ft_call *c)
 {
     double number;
-    c->result =
-        ft_number(ft_value_to_number(c->arguments, &number) ? c->function->math(number) : NAN);
+    c->result = ft_number(
+        ft_value_to_number(c->arguments, &number) ? c->function->math(number) : NAN);
     return true;
 }
 
@@ -180,7 +180,17 @@ call_split(struct ft_call *c)
 
 /* ---- times ---- */
 
-enum time_part { MINUTE, HOUR, DAY, MONTH, DAY_OF_WEEK, DAY_OF_MONTH, DAY_OF_YEAR, MONTH_OF_YEAR, YEAR };
+enum time_part {
+    MINUTE,
+    HOUR,
+    DAY,
+    MONTH,
+    DAY_OF_WEEK,
+    DAY_OF_MONTH,
+    DAY_OF_YEAR,
+    MONTH_OF_YEAR,
+    YEAR
+};
 
 static bool
 time_argument(const struct ft_call *c, struct tm *t)
@@ -199,8 +209,11 @@ call_time_part(struct ft_call *c)
     if (!time_argument(c, &t) || t.tm_year < 70)
         return true;
     int part = c->function->part;
-    const int numbers[] = {[DAY_OF_WEEK] = t.tm_wday, [DAY_OF_MONTH] = t.tm_mday,
-        [DAY_OF_YEAR] = t.tm_yday, [MONTH_OF_YEAR] = t.tm_mon, [YEAR] = t.tm_year + 1900};
+    const int numbers[] = {[DAY_OF_WEEK] = t.tm_wday,
+        [DAY_OF_MONTH] = t.tm_mday,
+        [DAY_OF_YEAR] = t.tm_yday,
+        [MONTH_OF_YEAR] = t.tm_mon,
+        [YEAR] = t.tm_year + 1900};
     t.tm_sec = 0;
     t.tm_min = part >= HOUR ? 0 : t.tm_min;
     t.tm_hour = part >= DAY ? 0 : t.tm_hour;

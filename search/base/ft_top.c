@@ -17,7 +17,8 @@ static void
 sift_down(struct ft_top *t, size_t place, const void *item)
 {
     for (size_t child; (child = 2 * place + 1) < t->count; place = child) {
-        if (child + 1 < t->count && t->compare(item_at(t, child), item_at(t, child + 1), t->arg) < 0)
+        if (child + 1 < t->count &&
+            t->compare(item_at(t, child), item_at(t, child + 1), t->arg) < 0)
             child++;
         if (t->compare(item, item_at(t, child), t->arg) >= 0)
             break;

@@ -5,7 +5,7 @@
 #include "search/base/ft_work.h"
 
 struct ft_top {
-    size_t limit, size; /* items, at least 1; bytes of one */
+    size_t limit, size;                                      /* items, at least 1; bytes of one */
     int (*compare)(const void *a, const void *b, void *arg); /* below 0: a comes first */
     void *arg;
     void *items; /* in the work's memory */

@@ -148,7 +148,8 @@ ft_word_normalize(struct ft_text written, char word[FT_WORD_MAX])
         while (at < written.len && written.bytes[at] != '\\')
             at++;
         size_t end = at < written.len ? at : written.len;
-        n += ft_lower((struct ft_text){written.bytes + from, end - from}, word + n, FT_WORD_MAX - n);
+        n += ft_lower(
+            (struct ft_text){written.bytes + from, end - from}, word + n, FT_WORD_MAX - n);
     }
     return n;
 }
@@ -162,7 +163,7 @@ ft_unescape(struct ft_text *text, struct ft_work *w)
     char *to = ft_alloc_raw(w, text->len, 1);
     size_t n = 0;
     for (size_t i = 0; to && i < text->len; i++) {
-        i += from[i] == '\\' && i + 1 < text->len && 
+        i += from[i] == '\\' && i + 1 < text->len &&
             (ispunct((unsigned char)from[i + 1]) || isspace((unsigned char)from[i + 1]));
         to[n++] = from[i];
     }
@@ -185,8 +186,9 @@ run_stemmer(unsigned language, struct ft_text word, struct ft_text *stem, struct
     if (!stemmers[language])
         stemmers[language] = sb_stemmer_new(ft_language_names[language], "UTF_8");
     struct sb_stemmer *stemmer = stemmers[language];
-    const sb_symbol *bytes =
-        stemmer ? sb_stemmer_stem(stemmer, (const sb_symbol *)word.bytes, (int)word.len) : NULL;
+    const sb_symbol *bytes = stemmer
+        ? sb_stemmer_stem(stemmer, (const sb_symbol *)word.bytes, (int)word.len)
+        : NULL;
     if (!bytes)
         return ft_fail_memory(w);
     size_t len = (size_t)sb_stemmer_length(stemmer);

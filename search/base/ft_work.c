@@ -298,5 +298,6 @@ ft_hash_seed(void)
 bool
 ft_text_is(struct ft_text text, const char *keyword)
 {
-    return text.len == strlen(keyword) && (!text.len || !strncasecmp(text.bytes, keyword, text.len));
+    return text.len == strlen(keyword) &&
+        (!text.len || !strncasecmp(text.bytes, keyword, text.len));
 }

@@ -62,8 +62,8 @@ struct ft_arena {
 struct ft_work {
     ft_report_fn *report; /* may be NULL */
     void *arg;
-    uint64_t steps;      /* since the last report */
-    size_t memory_max;   /* FT_MEMORY_MAX, unless the owner changes it */
+    uint64_t steps;    /* since the last report */
+    size_t memory_max; /* FT_MEMORY_MAX, unless the owner changes it */
     struct ft_arena lasting, scratch;
     struct ft_cleanup *cleanups;
     enum ft_stop stop;

@@ -105,8 +105,9 @@ add_vector(struct intake *in, struct ft_text blob)
     const struct ft_vector_format *format = &in->field->vector;
     if (blob.len != ft_vector_bytes(format)) {
         char reason[96];
-        snprintf(reason, sizeof reason, "Could not add vector with blob size %zu (expected size %u)",
-            blob.len, ft_vector_bytes(format));
+        snprintf(reason, sizeof reason,
+            "Could not add vector with blob size %zu (expected size %u)", blob.len,
+            ft_vector_bytes(format));
         return misfit_plainly(in, reason);
     }
     struct ft_arena mark = in->work->scratch;

@@ -105,7 +105,8 @@ find_or_add_term(struct builder *b, struct ft_text text)
 }
 
 static bool
-add_occurrence(struct builder *b, struct ft_text text, const struct ft_field *field, uint16_t frequency)
+add_occurrence(
+    struct builder *b, struct ft_text text, const struct ft_field *field, uint16_t frequency)
 {
     struct term *t = find_or_add_term(b, text);
     if (!t)
@@ -230,8 +231,8 @@ store_vector(struct builder *b, const struct ft_field *field, struct ft_text blo
     if (!numbers || !buf_reserve(&column->codes, code_bytes))
         return ft_fail_memory(b->work);
     ft_vector_decode(&field->vector, blob.bytes, numbers);
-    struct ft_code_scale scale =
-        ft_code_make(&field->vector, numbers, (int8_t *)column->codes.data + column->codes.len);
+    struct ft_code_scale scale = ft_code_make(
+        &field->vector, numbers, (int8_t *)column->codes.data + column->codes.len);
     column->codes.len += code_bytes;
     buf_append(&column->scales, &scale, sizeof scale);
     ft_scratch_release(b->work, mark);

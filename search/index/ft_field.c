@@ -89,8 +89,10 @@ read_vector_format(struct ft_vector_format *v, struct ft_args *a)
     int algorithm = ft_args_try_choice(a, ft_algorithm_names);
     if (algorithm < 0)
         return ft_fail(a->work, "Bad arguments for vector similarity algorithm: Unknown argument");
-    *v = (struct ft_vector_format){
-        .algorithm = (enum ft_algorithm)algorithm, .m = 16, .ef_construction = 200, .ef_runtime = 10};
+    *v = (struct ft_vector_format){.algorithm = (enum ft_algorithm)algorithm,
+        .m = 16,
+        .ef_construction = 200,
+        .ef_runtime = 10};
     struct ft_args list;
     if (!ft_args_list(a, "vector similarity number of parameters", &list))
         return false;
@@ -102,7 +104,10 @@ read_vector_format(struct ft_vector_format *v, struct ft_args *a)
     while (ft_args_left(&list))
         if (!read_vector_parameter(&r))
             return false;
-    const char *missing = r.element < 0 ? "TYPE" : !v->dim ? "DIM" : r.metric < 0 ? "DISTANCE_METRIC" : NULL;
+    const char *missing = r.element < 0 ? "TYPE"
+        : !v->dim                       ? "DIM"
+        : r.metric < 0                  ? "DISTANCE_METRIC"
+                                        : NULL;
     if (missing)
         return ft_fail(a->work,
             "Missing mandatory parameter: cannot create %s index without specifying %s argument",

@@ -63,8 +63,8 @@ size_t ft_term_of_tag(char term[FT_TERM_MAX], const struct ft_field *field, stru
 
 void ft_segment_copy(const struct ft_segment *s, uint32_t offset, size_t len, void *to);
 /* The bytes where they lie, or else a copy in the work's memory. */
-bool ft_segment_text(const struct ft_segment *s, uint32_t offset, uint32_t len, struct ft_text *text,
-    struct ft_work *w);
+bool ft_segment_text(const struct ft_segment *s, uint32_t offset, uint32_t len,
+    struct ft_text *text, struct ft_work *w);
 
 /* ---- streams ---- */
 

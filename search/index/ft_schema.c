@@ -29,8 +29,8 @@ compare_texts(const void *a, const void *b)
 /* ---- options of the index ---- */
 
 static bool
-read_texts(struct ft_args *a, const char *option, uint32_t most, struct ft_text **texts,
-    uint32_t *count)
+read_texts(
+    struct ft_args *a, const char *option, uint32_t most, struct ft_text **texts, uint32_t *count)
 {
     struct ft_args list;
     if (!ft_args_list(a, option, &list))
@@ -142,8 +142,8 @@ add_filter_input(void *schema, struct ft_text name, uint32_t *slot)
     const struct ft_field *field = ft_schema_field(s, name);
     if (s->filter_input_count == FT_FIELDS_MAX)
         return ft_fail(&s->memory, "FILTER uses more than %u properties", FT_FIELDS_MAX);
-    s->filter_inputs =
-        ft_grow(&s->memory, s->filter_inputs, s->filter_input_count, sizeof *s->filter_inputs);
+    s->filter_inputs = ft_grow(
+        &s->memory, s->filter_inputs, s->filter_input_count, sizeof *s->filter_inputs);
     if (!s->filter_inputs)
         return false;
     *slot = s->filter_input_count++;

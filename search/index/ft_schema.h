@@ -70,8 +70,8 @@ struct ft_schema {
     struct ft_expression *filter;
     struct ft_locator *filter_inputs; /* one for each property of the filter */
     uint32_t filter_input_count;
-    unsigned language;                /* see ft_words.h */
-    bool has_language;                /* LANGUAGE was given */
+    unsigned language; /* see ft_words.h */
+    bool has_language; /* LANGUAGE was given */
     double score;
     struct ft_locator language_field, score_field; /* their identifiers are optional */
     bool has_stopwords;                            /* STOPWORDS was given */

@@ -44,7 +44,8 @@ ft_segment_find(const struct ft_segment *s, struct ft_text key)
 }
 
 bool
-ft_segment_key(const struct ft_segment *s, uint32_t document, struct ft_text *key, struct ft_work *w)
+ft_segment_key(
+    const struct ft_segment *s, uint32_t document, struct ft_text *key, struct ft_work *w)
 {
     struct ft_span span = ft_segment_key_span(s, document);
     return ft_segment_text(s, s->head.keys + span.first, span.end - span.first, key, w);
@@ -58,7 +59,8 @@ ft_segment_facts(const struct ft_segment *s, uint32_t document)
     return (struct ft_facts){.stamp = FT_ITEM(s, uint64_t, h->stamps, document),
         .fingerprint = FT_ITEM(s, uint64_t, h->fingerprints, document),
         .expiry_ms = h->expiries ? FT_ITEM(s, int64_t, h->expiries, document) : 0,
-        .field_expiry_ms = h->field_expiries ? FT_ITEM(s, int64_t, h->field_expiries, document) : 0};
+        .field_expiry_ms = h->field_expiries ? FT_ITEM(s, int64_t, h->field_expiries, document)
+                                             : 0};
 }
 
 uint32_t

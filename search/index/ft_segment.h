@@ -33,11 +33,11 @@ struct ft_storage {
 
 /* The beginning of a segment. Offsets count bytes from there; 0: the part is absent. */
 struct ft_head {
-    uint32_t format, size;     /* FT_SEGMENT_FORMAT; bytes */
-    uint32_t documents, terms; /* dead documents count, too */
-    uint64_t length_sum;       /* of all its documents */
-    uint64_t records;          /* postings and numbers */
-    uint64_t seed;             /* of the hash table of keys */
+    uint32_t format, size;                          /* FT_SEGMENT_FORMAT; bytes */
+    uint32_t documents, terms;                      /* dead documents count, too */
+    uint64_t length_sum;                            /* of all its documents */
+    uint64_t records;                               /* postings and numbers */
+    uint64_t seed;                                  /* of the hash table of keys */
     int64_t first_expiry_ms, first_field_expiry_ms; /* the earliest of any document; 0: none */
     uint32_t field_count, key_slots;
     uint32_t states, stamps, fingerprints, expiries, field_expiries, scores, top_frequencies;

@@ -50,8 +50,8 @@ ft_source_match(const struct ft_source *source, const struct json_path *path,
 }
 
 static void
-print_match(const struct ft_source *source, const struct json_place *place, bool bare,
-    struct buf *out)
+print_match(
+    const struct ft_source *source, const struct json_place *place, bool bare, struct buf *out)
 {
     struct json_at at;
     json_at_root(&at, source->json);
@@ -59,7 +59,8 @@ print_match(const struct ft_source *source, const struct json_place *place, bool
     enum json_kind kind = json_at_kind(&at);
     if (bare && kind == JSON_STRING) {
         struct json_parts parts;
-        for (json_parts_begin(&parts, &at); json_parts_fill(&parts); json_parts_take(&parts, parts.n))
+        for (json_parts_begin(&parts, &at); json_parts_fill(&parts);
+             json_parts_take(&parts, parts.n))
             buf_append(out, parts.bytes, parts.n);
     } else if (bare && (kind == JSON_TRUE || kind == JSON_FALSE)) {
         buf_append_str(out, kind == JSON_TRUE ? "1" : "0");

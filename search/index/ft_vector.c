@@ -10,8 +10,12 @@
 
 #define SLACK 1e-6 /* covers the rounding of a distance to a float, and that of the sums */
 
-static const uint8_t element_bytes[] = {[FT_FLOAT32] = 4, [FT_FLOAT64] = 8, [FT_FLOAT16] = 2,
-    [FT_BFLOAT16] = 2, [FT_INT8] = 1, [FT_UINT8] = 1};
+static const uint8_t element_bytes[] = {[FT_FLOAT32] = 4,
+    [FT_FLOAT64] = 8,
+    [FT_FLOAT16] = 2,
+    [FT_BFLOAT16] = 2,
+    [FT_INT8] = 1,
+    [FT_UINT8] = 1};
 
 uint32_t
 ft_vector_bytes(const struct ft_vector_format *f)
@@ -116,7 +120,8 @@ sum_over(const double *a, const double *b, uint32_t n, bool differences)
     uint32_t i = 0;
     for (; i + 4 <= n; i += 4)
         for (uint32_t k = 0; k < 4; k++)
-            sums[k] += differences ? (a[i + k] - b[i + k]) * (a[i + k] - b[i + k]) : a[i + k] * b[i + k];
+            sums[k] += differences ? (a[i + k] - b[i + k]) * (a[i + k] - b[i + k])
+                                   : a[i + k] * b[i + k];
     for (; i < n; i++)
         sums[0] += differences ? (a[i] - b[i]) * (a[i] - b[i]) : a[i] * b[i];
     return sums[0] + sums[1] + (sums[2] + sums[3]);
@@ -161,7 +166,8 @@ ft_code_make(const struct ft_vector_format *f, const double *numbers, int8_t *co
         code[i] = (int8_t)(numbers[i] * per_step + copysign(0.5, numbers[i]));
         lost += (numbers[i] - code[i] * step) * (numbers[i] - code[i] * step);
     }
-    return (struct ft_code_scale){step, sqrt(sum_over(numbers, numbers, f->dim, false)), sqrt(lost)};
+    return (struct ft_code_scale){
+        step, sqrt(sum_over(numbers, numbers, f->dim, false)), sqrt(lost)};
 }
 
 double

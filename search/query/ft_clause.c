@@ -64,7 +64,8 @@ take_tag(struct ft_parser *p, struct ft_atom *atom)
 }
 
 static bool
-make_tag(struct ft_parser *p, const struct ft_field *field, struct ft_atom atom, struct ft_node **node)
+make_tag(
+    struct ft_parser *p, const struct ft_field *field, struct ft_atom atom, struct ft_node **node)
 {
     if (!field_node(p, FT_NODE_TAG, field, node) || !field)
         return *node != NULL;
@@ -86,7 +87,8 @@ ft_clause_tags(struct ft_parser *p, struct ft_name name, struct ft_node **node)
         return false;
     do {
         struct ft_atom atom = {0};
-        if (!take_tag(p, &atom) || !make_tag(p, field, atom, node) || !ft_parser_add(p, &tags, *node))
+        if (!take_tag(p, &atom) || !make_tag(p, field, atom, node) ||
+            !ft_parser_add(p, &tags, *node))
             return false;
     } while (ft_parser_take(p, "|"));
     return ft_parser_expect(p, "}") && ft_parser_join(p, FT_NODE_OR, tags, node);
@@ -180,7 +182,8 @@ make_circle(struct ft_parser *p, struct ft_name name, struct value v[4], struct 
     struct geo_area area = {0};
     const struct ft_field *field;
     if (!value_to_number(p, &v[0], &area.middle.longitude) ||
-        !value_to_number(p, &v[1], &area.middle.latitude) || !value_to_number(p, &v[2], &area.radius))
+        !value_to_number(p, &v[1], &area.middle.latitude) ||
+        !value_to_number(p, &v[2], &area.radius))
         return false;
     for (size_t i = 0; i < sizeof units / sizeof *units; i++)
         if (ft_text_is(v[3].text, units[i].name))
@@ -198,7 +201,8 @@ make_circle(struct ft_parser *p, struct ft_name name, struct value v[4], struct 
 }
 
 static bool
-make_vector(struct ft_parser *p, struct ft_name name, const struct value *blob, struct ft_node **node)
+make_vector(
+    struct ft_parser *p, struct ft_name name, const struct value *blob, struct ft_node **node)
 {
     const struct ft_field *field;
     if (!blob->parameter.bytes)
@@ -209,7 +213,8 @@ make_vector(struct ft_parser *p, struct ft_name name, const struct value *blob, 
 }
 
 static bool
-make_vector_range(struct ft_parser *p, struct ft_name name, struct value v[3], struct ft_node **node)
+make_vector_range(
+    struct ft_parser *p, struct ft_name name, struct value v[3], struct ft_node **node)
 {
     if (!make_vector(p, name, &v[2], node) || !value_to_number(p, &v[1], &(*node)->radius))
         return false;
@@ -282,7 +287,8 @@ invalid_value(struct ft_parser *p, struct ft_text name, struct ft_text value)
 
 /* All but the name of the distance tune an approximate search, and this one is exact. */
 static bool
-set_vector_attribute(struct ft_parser *p, struct ft_node *node, struct ft_text name, struct ft_text value)
+set_vector_attribute(
+    struct ft_parser *p, struct ft_node *node, struct ft_text name, struct ft_text value)
 {
     static const char *const numbers[] = {"EF_RUNTIME", "EPSILON", "BATCH_SIZE", "SHARD_K_RATIO",
         "SEARCH_WINDOW_SIZE", "SEARCH_BUFFER_CAPACITY"};
@@ -313,7 +319,8 @@ set_attribute(struct ft_parser *p, struct ft_node *node, struct ft_text name, st
     bool no = ft_text_is(value, "false") || ft_text_is(value, "0");
     int64_t slop;
     if (ft_text_is(name, "weight"))
-        return (ft_number_read(value, &node->weight) && node->weight >= 0 && isfinite(node->weight)) ||
+        return (ft_number_read(value, &node->weight) && node->weight >= 0 &&
+                   isfinite(node->weight)) ||
             invalid_value(p, name, value);
     if (ft_text_is(name, "slop")) {
         if (!ft_integer_read(value, &slop) || slop < -1 || slop > FT_ANY_SLOP)
@@ -381,6 +388,7 @@ ft_clause_nearest(struct ft_parser *p)
     if (!ft_parser_expect(p, "[") || !take_k(p) || !ft_parser_name(p, &name) ||
         !take_value(p, &blob) || !make_vector(p, name, &blob, node))
         return false;
+    (*node)->radius = INFINITY;
     while (at_value(p)) {
         if (!take_value(p, &option) || !take_value(p, &value))
             return false;
@@ -399,7 +407,7 @@ ft_clause_name_distance(struct ft_parser *p)
     size_t room = node->field->name.len + sizeof "___score";
     char *name = ft_alloc_raw(p->work, room, 1);
     if (name)
-        node->yield_name =
-            (struct ft_text){name, (size_t)snprintf(name, room, "__%s_score", node->field->name.bytes)};
+        node->yield_name = (struct ft_text){
+            name, (size_t)snprintf(name, room, "__%s_score", node->field->name.bytes)};
     return name != NULL;
 }

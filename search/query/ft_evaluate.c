@@ -53,7 +53,8 @@ bool
 ft_evaluate_bounds(struct ft_evaluation *e)
 {
     uint32_t documents = e->segment->head.documents;
-    for (uint32_t i = 0; i < e->query->node_count && ft_step(e->work, 2 + e->lookups[i].count); i++) {
+    for (uint32_t i = 0; i < e->query->node_count && ft_step(e->work, 2 + e->lookups[i].count);
+         i++) {
         uint64_t bound = compute_bound(e, e->query->nodes[i]);
         e->bounds[i] = bound < documents ? (uint32_t)bound : documents;
     }
@@ -83,7 +84,8 @@ produce_term(struct ft_evaluation *e, const struct ft_term *term, double weight,
 }
 
 static bool
-filter_by_term(struct ft_evaluation *e, const struct ft_term *term, double weight, struct ft_set *set)
+filter_by_term(
+    struct ft_evaluation *e, const struct ft_term *term, double weight, struct ft_set *set)
 {
     double factor = factor_of(e, term, weight);
     uint32_t count = set->count;
@@ -168,7 +170,8 @@ unite_alternatives(struct ft_evaluation *e, const struct ft_node *node, uint32_t
 }
 
 static bool
-produce_union(struct ft_evaluation *e, const struct ft_node *node, double weight, struct ft_set *set)
+produce_union(
+    struct ft_evaluation *e, const struct ft_node *node, double weight, struct ft_set *set)
 {
     uint32_t last = 0, present = present_alternatives(e, node, &last);
     return present == 1 ? run_alternative(e, node, last, false, weight, set)
@@ -176,7 +179,8 @@ produce_union(struct ft_evaluation *e, const struct ft_node *node, double weight
 }
 
 static bool
-filter_by_union(struct ft_evaluation *e, const struct ft_node *node, double weight, struct ft_set *set)
+filter_by_union(
+    struct ft_evaluation *e, const struct ft_node *node, double weight, struct ft_set *set)
 {
     uint32_t last = 0, present = present_alternatives(e, node, &last);
     if (present == 1)
@@ -206,8 +210,8 @@ compare_bounds(const void *a, const void *b, void *evaluation)
 }
 
 static bool
-intersect_children(struct ft_evaluation *e, const struct ft_node *node, bool produces, double weight,
-    struct ft_set *set)
+intersect_children(struct ft_evaluation *e, const struct ft_node *node, bool produces,
+    double weight, struct ft_set *set)
 {
     struct ft_node **order = ft_scratch(e->work, node->child_count, sizeof *order);
     if (!order)
@@ -224,7 +228,8 @@ intersect_children(struct ft_evaluation *e, const struct ft_node *node, bool pro
 /* ---- the other nodes ---- */
 
 static bool
-filter_by_column(struct ft_evaluation *e, const struct ft_node *node, double weight, struct ft_set *set)
+filter_by_column(
+    struct ft_evaluation *e, const struct ft_node *node, double weight, struct ft_set *set)
 {
     const struct ft_segment *s = e->segment;
     struct ft_column column = ft_segment_column(s, node->field);
@@ -244,7 +249,8 @@ filter_by_column(struct ft_evaluation *e, const struct ft_node *node, double wei
 
 /* For ranges, places and keys, which do not come in the order of documents. */
 static bool
-produce_marked(struct ft_evaluation *e, const struct ft_node *node, double weight, struct ft_set *set)
+produce_marked(
+    struct ft_evaluation *e, const struct ft_node *node, double weight, struct ft_set *set)
 {
     uint64_t *bitmap = ft_bitmap_create(e->segment->head.documents, e->work);
     if (!bitmap)
@@ -300,7 +306,8 @@ apply_child(struct ft_evaluation *e, const struct ft_node *node, double weight, 
 /* ---- any node ---- */
 
 static bool
-filter_by_kind(struct ft_evaluation *e, const struct ft_node *node, double weight, struct ft_set *set)
+filter_by_kind(
+    struct ft_evaluation *e, const struct ft_node *node, double weight, struct ft_set *set)
 {
     switch (node->kind) {
     case FT_NODE_ALL:
@@ -336,7 +343,8 @@ ft_evaluate_filter(
 }
 
 static bool
-produce_by_kind(struct ft_evaluation *e, const struct ft_node *node, double weight, struct ft_set *set)
+produce_by_kind(
+    struct ft_evaluation *e, const struct ft_node *node, double weight, struct ft_set *set)
 {
     if (ft_node_has_terms(node) || node->kind == FT_NODE_OR)
         return produce_union(e, node, weight, set);

@@ -32,7 +32,8 @@ print_fields(struct buf *out, const struct ft_schema *s, const struct ft_node *n
 {
     bool is_narrowed = node->kind == FT_NODE_WORD && node->fields != FT_ALL_FIELDS;
     for (const struct ft_field *f = s->fields; f < s->fields + s->field_count; f++) {
-        if (f == node->field || (is_narrowed && f->type == FT_TYPE_TEXT && node->fields >> f->text_number & 1)) {
+        if (f == node->field ||
+            (is_narrowed && f->type == FT_TYPE_TEXT && node->fields >> f->text_number & 1)) {
             buf_append_str(out, " @");
             print_text(out, f->name);
         }
@@ -65,8 +66,8 @@ static bool
 print_node(struct buf *out, const struct ft_query *q, const struct ft_node *node, int depth,
     struct ft_work *w)
 {
-    static const char *const kinds[] = {"NOTHING", "ALL", "WORD", "TAG", "MISSING", "NUMERIC", "GEO",
-        "VECTOR", "INKEYS", "INTERSECT", "UNION", "NOT", "OPTIONAL"};
+    static const char *const kinds[] = {"NOTHING", "ALL", "WORD", "TAG", "MISSING", "NUMERIC",
+        "GEO", "VECTOR", "INKEYS", "INTERSECT", "UNION", "NOT", "OPTIONAL"};
     if (out->len > w->memory_max)
         return ft_fail(w, "The explanation has more than %zu MiB", w->memory_max >> 20);
     buf_printf(out, "%*s%s", 2 * depth, "", kinds[node->kind]);

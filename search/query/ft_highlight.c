@@ -137,7 +137,8 @@ find_seeker(struct marker *m, const struct ft_node *node)
     if (node->kind == FT_NODE_WORD)
         return node_seeks_word(m, node) ? node->number + 1 : 0;
     uint32_t found = 0;
-    for (uint32_t i = 0; node->kind != FT_NODE_NOT && !found && i < node->child_count && ft_step(m->work, 1); i++)
+    for (uint32_t i = 0;
+         node->kind != FT_NODE_NOT && !found && i < node->child_count && ft_step(m->work, 1); i++)
         found = find_seeker(m, node->children[i]);
     return found;
 }
@@ -207,7 +208,8 @@ cut_fragment(const struct marker *m, uint32_t hit, uint32_t from)
 {
     uint32_t half = (uint32_t)m->options->fragment_words / 2, last = hit;
     struct fragment f = {{hit - from > half ? hit - half : from, hit}, 0, 0};
-    for (; f.words.end < m->count && f.words.end <= last + half && f.words.end <= hit + 2 * half; f.words.end++) {
+    for (; f.words.end < m->count && f.words.end <= last + half && f.words.end <= hit + 2 * half;
+         f.words.end++) {
         if (!m->words[f.words.end].sought)
             continue;
         f.changes += m->words[f.words.end].sought != m->words[last].sought;
@@ -230,7 +232,8 @@ compare_fragments(const void *p, const void *q, void *arg)
 static void
 write_span(struct marker *m, struct ft_span words)
 {
-    write_words(m, (struct ft_span){m->words[words.first].first, m->words[words.end - 1].end}, words, true);
+    write_words(
+        m, (struct ft_span){m->words[words.first].first, m->words[words.end - 1].end}, words, true);
 }
 
 /* The best fragments, each with the separator behind it; without any, the text's beginning. */
@@ -246,7 +249,8 @@ write_summary(struct marker *m)
         fragments[count] = cut_fragment(m, i, count ? fragments[count - 1].words.end : 0);
         i = fragments[count++].words.end - 1;
     }
-    if (!fragments || !ft_sort(m->work, fragments, count, sizeof *fragments, compare_fragments, NULL))
+    if (!fragments ||
+        !ft_sort(m->work, fragments, count, sizeof *fragments, compare_fragments, NULL))
         return false;
     for (uint32_t i = 0; i < count && i < h->fragments && m->out.len <= m->work->memory_max; i++) {
         write_span(m, fragments[i].words);
@@ -259,14 +263,15 @@ write_summary(struct marker *m)
 }
 
 bool
-ft_highlight_apply(const struct ft_highlight *h, const struct ft_query *q, struct ft_text identifier,
-    struct ft_text *value, struct ft_work *w)
+ft_highlight_apply(const struct ft_highlight *h, const struct ft_query *q,
+    struct ft_text identifier, struct ft_text *value, struct ft_work *w)
 {
     struct marker m = {.options = h, .query = q, .text = *value, .work = w};
     bool summarizes = false;
     for (uint32_t i = 0; i < q->schema->field_count && !m.with_tags && !summarizes; i++) {
         m.field = &q->schema->fields[i];
-        if (m.field->type != FT_TYPE_TEXT || !ft_text_equal(m.field->locator.identifier, identifier))
+        if (m.field->type != FT_TYPE_TEXT ||
+            !ft_text_equal(m.field->locator.identifier, identifier))
             continue;
         m.with_tags = selects(h->tags, m.field, w);
         summarizes = selects(h->summary, m.field, w);
@@ -276,7 +281,8 @@ ft_highlight_apply(const struct ft_highlight *h, const struct ft_query *q, struc
     struct ft_arena mark = w->scratch;
     bool done = split_words(&m) && (!summarizes || write_summary(&m));
     if (done && !summarizes)
-        write_words(&m, (struct ft_span){0, (uint32_t)value->len}, (struct ft_span){0, m.count}, false);
+        write_words(
+            &m, (struct ft_span){0, (uint32_t)value->len}, (struct ft_span){0, m.count}, false);
     *value = (struct ft_text){m.out.data, m.out.len};
     done = done && (!buf_failed(&m.out) || ft_fail_memory(w)) && ft_keep(w, value);
     buf_destroy(&m.out);

@@ -70,7 +70,8 @@ find_matching(struct finder *f, enum ft_term_kind kind, ft_mask fields)
         if (ft_pattern_matches(f->node, text, &steps))
             done = f->expanded++ < FT_CLAUSES_MAX
                 ? add_term(f, walk.lists, fields)
-                : ft_fail(f->work, "The patterns of the query match more than %u terms: narrow them",
+                : ft_fail(f->work,
+                      "The patterns of the query match more than %u terms: narrow them",
                       FT_CLAUSES_MAX);
         done = done && ft_step(f->work, steps);
     }
@@ -153,7 +154,8 @@ find_terms(struct finder *f)
     if (node->form == FT_EXACT)
         return is_word ? find_word(f) : find_exact(f, FT_TERM_TAG, node->text, FT_ALL_FIELDS);
     return ft_pattern_is_void(node) ||
-        find_matching(f, is_word ? FT_TERM_WORD : FT_TERM_TAG, is_word ? node->fields : FT_ALL_FIELDS);
+        find_matching(
+            f, is_word ? FT_TERM_WORD : FT_TERM_TAG, is_word ? node->fields : FT_ALL_FIELDS);
 }
 
 struct ft_lookup *

@@ -23,12 +23,13 @@ struct ft_lookup {
 };
 
 /* One for each node of the query, by its number; in the work's memory. */
-struct ft_lookup *ft_lookup_all(const struct ft_query *q, const struct ft_view *v, struct ft_work *w);
+struct ft_lookup *ft_lookup_all(
+    const struct ft_query *q, const struct ft_view *v, struct ft_work *w);
 
 /* Gets a synonym. False ends the walk. */
 typedef bool ft_synonym_fn(void *arg, struct ft_text word);
 /* Visits the other words of the groups that this word is in, each once. */
-bool ft_synonyms_each(const struct ft_schema *s, struct ft_text word, ft_synonym_fn *visit, void *arg,
-    struct ft_work *w);
+bool ft_synonyms_each(const struct ft_schema *s, struct ft_text word, ft_synonym_fn *visit,
+    void *arg, struct ft_work *w);
 
 #endif

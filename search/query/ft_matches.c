@@ -88,7 +88,7 @@ keep_nearest(struct run *r, const struct ft_set *set)
             continue;
         const struct ft_match *last = ft_top_last(&r->nearest);
         double distance = ft_probe_distance(node->probe, e->segment, &column, set->documents[i],
-            last ? last->distance : INFINITY, e->work);
+            last ? last->distance : node->radius, e->work);
         if (isnan(distance))
             continue;
         struct ft_match match = match_at(r, set, i);
@@ -120,14 +120,16 @@ static bool
 run_segments(struct run r)
 {
     const struct ft_query *q = r.evaluation.query;
-    r.nearest = (struct ft_top){.limit = q->k, .size = sizeof(struct ft_match), .compare = compare_distances};
+    r.nearest = (struct ft_top){
+        .limit = q->k, .size = sizeof(struct ft_match), .compare = compare_distances};
     for (uint32_t i = 0; i < r.view->segment_count; i++)
         if (!run_segment(&r, i))
             return false;
     if (!ft_top_sort(&r.nearest, r.evaluation.work))
         return false;
     for (size_t i = 0; i < r.nearest.count; i++)
-        if (!ft_step(r.evaluation.work, 1) || !r.visit(r.arg, (struct ft_match *)r.nearest.items + i))
+        if (!ft_step(r.evaluation.work, 1) ||
+            !r.visit(r.arg, (struct ft_match *)r.nearest.items + i))
             return false;
     return true;
 }

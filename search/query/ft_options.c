@@ -28,7 +28,8 @@ read_scorer(struct ft_options *o, struct ft_args *a)
     }
     if (ft_args_take(a, "HAMMING"))
         return ft_fail_unsupported(a->work, "SCORER HAMMING");
-    return ft_args_text(a, "SCORER", &name) && ft_fail(a->work, "No such scorer %.*s", FT_SHOW(name));
+    return ft_args_text(a, "SCORER", &name) &&
+        ft_fail(a->work, "No such scorer %.*s", FT_SHOW(name));
 }
 
 static bool
@@ -88,12 +89,14 @@ ft_options_read(struct ft_options *o, struct ft_args *a)
     if (ft_args_take(a, "GEOFILTER"))
         return read_filter(o, a, "GEOFILTER", 5);
     if (ft_args_take(a, "FORMAT"))
-        return ft_args_take(a, "STRING") || ft_fail_unsupported(a->work, "A FORMAT other than STRING");
+        return ft_args_take(a, "STRING") ||
+            ft_fail_unsupported(a->work, "A FORMAT other than STRING");
     int refused = ft_args_try_choice(a, left_out);
     if (refused >= 0)
         return ft_fail_unsupported(a->work, left_out[refused]);
     word = ft_args_peek(a);
-    return ft_fail(a->work, "Unknown argument `%.*s` at position %zu for <main>", FT_SHOW(word), a->at);
+    return ft_fail(
+        a->work, "Unknown argument `%.*s` at position %zu for <main>", FT_SHOW(word), a->at);
 }
 
 bool
@@ -102,10 +105,12 @@ ft_options_read_limit(struct ft_args *a, uint64_t most, uint64_t *offset, uint64
     int64_t first, count;
     if (ft_args_left(a) < 2)
         return ft_fail(a->work, "LIMIT requires two arguments");
-    if (!ft_args_try_integer(a, 0, INT64_MAX, &first) || !ft_args_try_integer(a, 0, INT64_MAX, &count))
+    if (!ft_args_try_integer(a, 0, INT64_MAX, &first) ||
+        !ft_args_try_integer(a, 0, INT64_MAX, &count))
         return ft_fail(a->work, "LIMIT needs two numeric arguments");
     *offset = (uint64_t)first;
     *limit = (uint64_t)count;
     return (*limit <= most && *offset <= most) ||
-        ft_fail(a->work, "%s exceeds maximum of %ju", *limit > most ? "LIMIT" : "OFFSET", (uintmax_t)most);
+        ft_fail(a->work, "%s exceeds maximum of %ju", *limit > most ? "LIMIT" : "OFFSET",
+            (uintmax_t)most);
 }

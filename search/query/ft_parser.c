@@ -93,7 +93,8 @@ ft_parser_number_len(const struct ft_parser *p)
     if (ft_parser_ahead(p, n) == '.' && isdigit(ft_parser_ahead(p, n + 1)))
         n = behind_digits(p, n + 1);
     if (tolower(ft_parser_ahead(p, n)) == 'e') {
-        size_t exponent = n + 1 + (ft_parser_ahead(p, n + 1) == '-' || ft_parser_ahead(p, n + 1) == '+');
+        size_t exponent = n + 1 +
+            (ft_parser_ahead(p, n + 1) == '-' || ft_parser_ahead(p, n + 1) == '+');
         if (isdigit(ft_parser_ahead(p, exponent)))
             n = behind_digits(p, exponent);
     }
@@ -216,8 +217,8 @@ ft_parser_field(
 bool
 ft_parser_fail_empty(struct ft_parser *p)
 {
-    return ft_fail(
-        p->work, "Use `INDEXEMPTY` in field creation in order to index and query for empty strings");
+    return ft_fail(p->work,
+        "Use `INDEXEMPTY` in field creation in order to index and query for empty strings");
 }
 
 struct ft_node *

@@ -18,7 +18,7 @@ struct ft_parser {
     struct ft_text text;
     size_t at;
     unsigned dialect, depth;
-    ft_mask fields; /* the TEXT fields that words are sought in */
+    ft_mask fields;         /* the TEXT fields that words are sought in */
     ft_mask default_fields; /* the same, where no name narrows them */
     struct ft_work *work;
 };
@@ -91,8 +91,8 @@ struct ft_operands {
 /* Leaves NULL out. */
 bool ft_parser_add(struct ft_parser *p, struct ft_operands *operands, struct ft_node *node);
 /* Of no operands *node is NULL; AND and OR of one are that one. */
-bool ft_parser_join(
-    struct ft_parser *p, enum ft_node_kind kind, struct ft_operands operands, struct ft_node **node);
+bool ft_parser_join(struct ft_parser *p, enum ft_node_kind kind, struct ft_operands operands,
+    struct ft_node **node);
 /* Makes *node the only child of a new one. */
 bool ft_parser_wrap(struct ft_parser *p, enum ft_node_kind kind, struct ft_node **node);
 

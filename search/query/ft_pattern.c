@@ -1,7 +1,6 @@
 /* ft_pattern.c - prefixes, suffixes, wildcards and fuzzy words (see ft_pattern.h). */
 #include "search/query/ft_pattern.h"
 
-
 /* Only the last star is ever tried again, so the time is bounded by pattern times text. */
 static bool
 matches_wildcard(struct ft_text pattern, struct ft_text text, uint64_t *steps)

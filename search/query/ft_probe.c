@@ -55,8 +55,8 @@ ft_probe_create(const struct ft_vector_format *format, struct ft_text blob, stru
 
 /* Codes are aligned, so each leaf has a whole number of rows of one. */
 static double
-lower_bound(const struct ft_probe *probe, const struct ft_segment *s, const struct ft_column *column,
-    uint32_t item)
+lower_bound(const struct ft_probe *probe, const struct ft_segment *s,
+    const struct ft_column *column, uint32_t item)
 {
     int32_t product = 0;
     for (uint32_t done = 0, n; done < probe->code_bytes; done += n) {
@@ -72,16 +72,17 @@ lower_bound(const struct ft_probe *probe, const struct ft_segment *s, const stru
 }
 
 double
-ft_probe_distance(struct ft_probe *probe, const struct ft_segment *s, const struct ft_column *column,
-    uint32_t document, double limit, struct ft_work *w)
+ft_probe_distance(struct ft_probe *probe, const struct ft_segment *s,
+    const struct ft_column *column, uint32_t document, double limit, struct ft_work *w)
 {
     double nearest = NAN;
     struct ft_span span = ft_column_span(s, column, document);
-    for (uint32_t item = span.first; item < span.end && ft_step(w, 2 + probe->code_bytes / 64); item++) {
+    for (uint32_t item = span.first; item < span.end && ft_step(w, 2 + probe->code_bytes / 64);
+         item++) {
         if (probe->code_bytes && limit < INFINITY && lower_bound(probe, s, column, item) > limit)
             continue;
-        ft_segment_copy(
-            s, column->items + item * probe->vector_bytes, probe->vector_bytes, probe->stored_bytes);
+        ft_segment_copy(s, column->items + item * probe->vector_bytes, probe->vector_bytes,
+            probe->stored_bytes);
         ft_vector_decode(probe->format, probe->stored_bytes, probe->stored_numbers);
         double distance = ft_vector_distance(probe->format, probe->stored_numbers, probe->numbers);
         if (distance <= limit)

@@ -6,7 +6,8 @@
 #include "search/query/ft_probe.h"
 
 bool
-ft_property_find(struct ft_property *p, const struct ft_query *q, struct ft_text name, struct ft_work *w)
+ft_property_find(
+    struct ft_property *p, const struct ft_query *q, struct ft_text name, struct ft_work *w)
 {
     if (ft_text_begins(name, FT_TEXT("@")) && !ft_schema_field(q->schema, name))
         name = (struct ft_text){name.bytes + 1, name.len - 1};
@@ -16,7 +17,8 @@ ft_property_find(struct ft_property *p, const struct ft_query *q, struct ft_text
         .yield = ft_query_yield(q, name)};
     if (p->field)
         p->locator = p->field->locator;
-    else if (q->schema->on_json && ft_text_begins(name, FT_TEXT("$")) && !ft_locator_compile(&p->locator, w))
+    else if (q->schema->on_json && ft_text_begins(name, FT_TEXT("$")) &&
+        !ft_locator_compile(&p->locator, w))
         return false;
     return ft_step(w, 8 + q->schema->field_count + q->yield_count);
 }
@@ -29,7 +31,8 @@ ft_property_is_indexed(const struct ft_property *p)
 }
 
 static struct ft_value
-read_distance(struct ft_reader *r, const struct ft_node *node, const struct ft_match *match, struct ft_work *w)
+read_distance(struct ft_reader *r, const struct ft_node *node, const struct ft_match *match,
+    struct ft_work *w)
 {
     double distance = node == r->query->nearest
         ? match->distance
@@ -43,7 +46,8 @@ ft_reader_read(
 {
     const struct ft_segment *s = &r->view->segments[match->segment];
     uint32_t yield = r->property->yield;
-    const struct ft_field *field = yield == FT_NO_YIELD ? r->property->field : r->query->yields[yield]->field;
+    const struct ft_field *field = yield == FT_NO_YIELD ? r->property->field
+                                                        : r->query->yields[yield]->field;
     if (r->segment != s) {
         r->segment = s;
         r->column = ft_segment_column(s, field);
@@ -64,9 +68,40 @@ ft_reader_read(
     return ft_step(w, 1);
 }
 
+static bool
+is_json_number(const struct ft_source *source, const struct json_path *path, struct ft_work *w)
+{
+    struct json_matches matches = {0};
+    struct json_token token = {0};
+    if (ft_source_match(source, path, &matches, w) && matches.n) {
+        struct json_at at;
+        json_at_root(&at, source->json);
+        json_match_jump(json_match_at(&matches, 0), &at);
+        json_token_read(json_at_token(&at), &token);
+    }
+    json_match_free(&matches);
+    return json_token_is_number(&token);
+}
+
 bool
-ft_match_read_key(const struct ft_view *v, const struct ft_match *match, ft_read_fn *read, void *arg,
-    struct ft_work *w)
+ft_property_load(const struct ft_property *p, const struct ft_source *source, bool all_matches,
+    struct ft_value *value, struct ft_work *w)
+{
+    struct ft_text text;
+    double number;
+    if (!ft_source_load(source, &p->locator, all_matches, &text, w))
+        return false;
+    *value = text.bytes ? ft_string(text) : (struct ft_value){0};
+    bool is_numeric = p->field && p->field->type == FT_TYPE_NUMERIC;
+    if ((is_numeric || source->json) && ft_number_read(text, &number) &&
+        (is_numeric || is_json_number(source, p->locator.path, w)))
+        *value = ft_number(number);
+    return !w->stop;
+}
+
+bool
+ft_match_read_key(const struct ft_view *v, const struct ft_match *match, ft_read_fn *read,
+    void *arg, struct ft_work *w)
 {
     struct ft_text key;
     return ft_segment_key(&v->segments[match->segment], match->document, &key, w) &&

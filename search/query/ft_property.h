@@ -24,6 +24,10 @@ struct ft_reader {
 bool ft_reader_read(
     struct ft_reader *r, const struct ft_match *match, struct ft_value *value, struct ft_work *w);
 
+/* Reads a property from the key: a number if the schema or the JSON document says so, else a
+ * string; FT_ABSENT if the key has none. For `all_matches` see ft_source_load. */
+bool ft_property_load(const struct ft_property *p, const struct ft_source *source, bool all_matches,
+    struct ft_value *value, struct ft_work *w);
 /* Calls `read` under the lock of the match's key, if that is still there. */
 bool ft_match_read_key(const struct ft_view *v, const struct ft_match *match, ft_read_fn *read,
     void *arg, struct ft_work *w);

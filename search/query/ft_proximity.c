@@ -20,12 +20,13 @@ struct layout {
 };
 
 static bool
-gather_term(struct ft_evaluation *e, const struct ft_term *term, const struct ft_set *set,
-    struct buf *to)
+gather_term(
+    struct ft_evaluation *e, const struct ft_term *term, const struct ft_set *set, struct buf *to)
 {
     struct ft_postings p;
     ft_postings_open(&p, e->segment, term->lists[e->segment_number]);
-    for (uint32_t i = 0; i < set->count && p.document != FT_NO_DOCUMENT && ft_step(e->work, 2); i++) {
+    for (uint32_t i = 0; i < set->count && p.document != FT_NO_DOCUMENT && ft_step(e->work, 2);
+         i++) {
         ft_postings_seek(&p, set->documents[i]);
         if (p.document != set->documents[i] || !(p.fields & term->fields))
             continue;
@@ -85,8 +86,8 @@ sort_places(struct places p, struct ft_work *w)
 
 /* The caller destroys l->all, also after a failure. */
 static bool
-layout_gather(struct layout *l, struct ft_evaluation *e, const struct ft_node *node,
-    const struct ft_set *set)
+layout_gather(
+    struct layout *l, struct ft_evaluation *e, const struct ft_node *node, const struct ft_set *set)
 {
     uint32_t n = node->child_count;
     *l = (struct layout){.children = ft_scratch(e->work, n, sizeof *l->children),
@@ -167,7 +168,8 @@ ft_proximity_filter(struct ft_evaluation *e, const struct ft_node *node, struct 
     uint32_t count = set->count;
     if (count && layout_gather(&l, e, node, set)) {
         set->count = 0;
-        for (uint32_t i = 0; i < count && ft_step(e->work, layout_enter(&l, set->documents[i])); i++)
+        for (uint32_t i = 0; i < count && ft_step(e->work, layout_enter(&l, set->documents[i]));
+             i++)
             if (l.current_count < 2 ||
                 (node->in_order ? near_in_order : near_in_any_order)(
                     l.current, l.current_count, (uint64_t)node->slop, e->work))
@@ -194,7 +196,8 @@ ft_proximity_penalize(struct ft_evaluation *e, const struct ft_node *node, struc
 {
     struct layout l = {0};
     if (node->child_count > 1 && set->count && layout_gather(&l, e, node, set)) {
-        for (uint32_t i = 0; i < set->count && ft_step(e->work, layout_enter(&l, set->documents[i])); i++) {
+        for (uint32_t i = 0;
+             i < set->count && ft_step(e->work, layout_enter(&l, set->documents[i])); i++) {
             double squares = 0;
             for (uint32_t k = 1; k < l.current_count; k++)
                 squares += pow(least_gap(l.current[k - 1], l.current[k]), 2);

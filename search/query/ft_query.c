@@ -53,7 +53,8 @@ make_word(struct ft_parser *p, const struct ft_atom *atom, struct ft_node **node
     char bytes[FT_WORD_MAX];
     bool as_it_is = atom->is_parameter || atom->form == FT_WILDCARD;
     struct ft_text word = {bytes,
-        as_it_is ? ft_lower(atom->text, bytes, sizeof bytes) : ft_word_normalize(atom->text, bytes)};
+        as_it_is ? ft_lower(atom->text, bytes, sizeof bytes)
+                 : ft_word_normalize(atom->text, bytes)};
     *node = NULL;
     if (atom->form == FT_EXACT && !as_it_is && !q->options.no_stopwords &&
         ft_schema_is_stopword(q->schema, word))
@@ -228,7 +229,8 @@ static bool
 parse_signed(struct ft_parser *p, struct ft_node **node)
 {
     bool negates = p->text.bytes[p->at++] == '-';
-    bool done = p->dialect > 1 ? parse_item(p, node) : parse_sequence(p, negates ? "-~\"" : "~", node);
+    bool done = p->dialect > 1 ? parse_item(p, node)
+                               : parse_sequence(p, negates ? "-~\"" : "~", node);
     return done && ft_parser_wrap(p, negates ? FT_NODE_NOT : FT_NODE_OPTIONAL, node);
 }
 
@@ -334,7 +336,8 @@ add_filters(struct ft_parser *p)
     if (!ft_parser_add(p, &operands, q->root))
         return false;
     for (size_t i = 0; i < q->options.filter_count; i++)
-        if (!ft_clause_filter(p, q->options.filters[i], &node) || !ft_parser_add(p, &operands, node))
+        if (!ft_clause_filter(p, q->options.filters[i], &node) ||
+            !ft_parser_add(p, &operands, node))
             return false;
     if (q->options.in_keys.words) {
         if (!(node = ft_parser_node(p, FT_NODE_KEYS)) || !ft_parser_add(p, &operands, node))
@@ -352,9 +355,11 @@ collect_yields(struct ft_query *q, struct ft_work *w)
         if (node->kind != FT_NODE_VECTOR || !node->yield_name.bytes)
             continue;
         if (ft_schema_field(q->schema, node->yield_name))
-            return ft_fail(w, "Property `%.*s` already exists in schema", FT_SHOW(node->yield_name));
+            return ft_fail(
+                w, "Property `%.*s` already exists in schema", FT_SHOW(node->yield_name));
         if (ft_query_yield(q, node->yield_name) != FT_NO_YIELD)
-            return ft_fail(w, "Property `%.*s` specified more than once", FT_SHOW(node->yield_name));
+            return ft_fail(
+                w, "Property `%.*s` specified more than once", FT_SHOW(node->yield_name));
         if (!ft_step(w, q->yield_count + q->schema->field_count) ||
             !(q->yields = ft_grow(w, q->yields, q->yield_count, sizeof node)))
             return false;
@@ -372,7 +377,8 @@ parse_whole(struct ft_parser *p)
     if (ft_parser_peek(p) != FT_END && !parse_query(p, &q->root))
         return false;
     if (p->dialect > 1 && take_arrow_to(p, '[')) {
-        if (!ft_clause_nearest(p) || (take_arrow_to(p, '{') && !ft_clause_attributes(p, q->nearest)))
+        if (!ft_clause_nearest(p) ||
+            (take_arrow_to(p, '{') && !ft_clause_attributes(p, q->nearest)))
             return false;
         if (!q->nearest->yield_name.bytes && !ft_clause_name_distance(p))
             return false;

@@ -35,7 +35,8 @@ rank_of(const struct ft_segment *s, const struct ft_column *column, double value
     uint32_t low = 0, high = column->count;
     while (low < high) {
         uint32_t middle = low + (high - low) / 2;
-        double there = FT_ITEM(s, double, column->items, FT_ITEM(s, uint32_t, column->order, middle));
+        double there = FT_ITEM(
+            s, double, column->items, FT_ITEM(s, uint32_t, column->order, middle));
         if (or_equal ? there <= value : there < value)
             low = middle + 1;
         else

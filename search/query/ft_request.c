@@ -100,10 +100,12 @@ return_defaults(struct ft_request *r, struct ft_work *w)
     if (!(r->returns = ft_alloc(w, q->yield_count + 2, sizeof *r->returns)))
         return false;
     for (uint32_t i = 0; i < q->yield_count; i++)
-        r->returns[r->return_count++] = (struct ft_property){.name = q->yields[i]->yield_name, .yield = i};
+        r->returns[r->return_count++] = (struct ft_property){
+            .name = q->yields[i]->yield_name, .yield = i};
     if (r->sorted && r->sort.yield == FT_NO_YIELD)
         r->returns[r->return_count++] = r->sort;
-    return !r->schema->on_json || ft_property_find(&r->returns[r->return_count++], q, FT_TEXT("$"), w);
+    return !r->schema->on_json ||
+        ft_property_find(&r->returns[r->return_count++], q, FT_TEXT("$"), w);
 }
 
 /* RediSearch has distances first, and then the value of SORTBY; some clients read by position. */
@@ -114,7 +116,8 @@ compare_returns(const void *p, const void *q, void *request)
     const struct ft_property *a = p, *b = q;
     if (a->yield != b->yield)
         return a->yield < b->yield ? -1 : 1;
-    return r->sorted ? ft_text_equal(b->name, r->sort.name) - ft_text_equal(a->name, r->sort.name) : 0;
+    return r->sorted ? ft_text_equal(b->name, r->sort.name) - ft_text_equal(a->name, r->sort.name)
+                     : 0;
 }
 
 bool

@@ -48,16 +48,7 @@ static bool
 load_sort_value(void *collector, const struct ft_source *source)
 {
     struct collector *c = collector;
-    const struct ft_property *sort = &c->request->sort;
-    struct ft_text text;
-    double number;
-    if (!ft_source_load(source, &sort->locator, false, &text, c->work))
-        return false;
-    if (sort->field->type == FT_TYPE_NUMERIC && ft_number_read(text, &number))
-        c->row.sort_value = ft_number(number);
-    else if (text.bytes)
-        c->row.sort_value = ft_string(text);
-    return true;
+    return ft_property_load(&c->request->sort, source, false, &c->row.sort_value, c->work);
 }
 
 static bool
@@ -86,7 +77,8 @@ write_sort_key(const struct ft_value *value, struct ft_text *key, struct ft_work
 {
     char digits[REAL_CHARS];
     bool is_number = value->kind == FT_NUMBER;
-    struct ft_text text = is_number ? (struct ft_text){digits, real_write(value->number, digits)} : value->text;
+    struct ft_text text = is_number ? (struct ft_text){digits, real_write(value->number, digits)}
+                                    : value->text;
     char *bytes = ft_alloc_raw(w, 1 + text.len, 1);
     if (!bytes)
         return false;
@@ -134,10 +126,14 @@ ft_search_run(const struct ft_request *r, const struct ft_view *view, struct ft_
     struct collector c = {.request = r,
         .view = view,
         .sort_reader = {.property = &r->sort, .query = r->query, .view = view},
-        .top = {.limit = r->offset + r->limit, .size = sizeof c.row, .compare = compare_rows, .arg = &c},
+        .top = {.limit = r->offset + r->limit,
+            .size = sizeof c.row,
+            .compare = compare_rows,
+            .arg = &c},
         .work = w};
     bool with_scores = r->limit && (r->with_scores || (!r->sorted && !r->query->nearest));
-    if (!ft_matches_each(r->query, view, with_scores, collect_match, &c, w) || !ft_top_sort(&c.top, w))
+    if (!ft_matches_each(r->query, view, with_scores, collect_match, &c, w) ||
+        !ft_top_sort(&c.top, w))
         return false;
     *result = (struct ft_result){
         .total = c.total, .count = c.top.count > r->offset ? c.top.count - r->offset : 0};

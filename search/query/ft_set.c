@@ -115,7 +115,8 @@ merge_set(struct ft_union *u, const struct ft_set *b)
         for (; i < a->count && a->documents[i] < b->documents[j]; i++)
             ft_set_append(to, a->documents[i], a->scores[i]);
         bool in_both = i < a->count && a->documents[i] == b->documents[j];
-        ft_set_append(to, b->documents[j], in_both ? combine(u, a->scores[i++], b->scores[j]) : b->scores[j]);
+        ft_set_append(
+            to, b->documents[j], in_both ? combine(u, a->scores[i++], b->scores[j]) : b->scores[j]);
     }
     uint32_t rest = a->count - i;
     a->count = to->count + rest;

@@ -56,6 +56,7 @@ ft_bitmap_set(uint64_t *bitmap, uint32_t document)
     bitmap[document / 64] |= UINT64_C(1) << document % 64;
 }
 /* Fills the set with the bitmap's documents, which all get this score. */
-void ft_set_from_bitmap(struct ft_set *set, const uint64_t *bitmap, uint32_t documents, double score);
+void ft_set_from_bitmap(
+    struct ft_set *set, const uint64_t *bitmap, uint32_t documents, double score);
 
 #endif

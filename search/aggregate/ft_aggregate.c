@@ -1,0 +1,392 @@
+/* ft_aggregate.c - reads FT.AGGREGATE, and runs a plan (see ft_aggregate.h and ft_plan.h).
+ *
+ * Each step takes all rows at once. Unless a step orders them, they come as they were written, and
+ * with KNN the nearest first.
+ */
+#include "search/aggregate/ft_aggregate.h"
+
+#include "search/aggregate/ft_fusion.h"
+#include "search/aggregate/ft_group.h"
+#include "search/aggregate/ft_reducers.h"
+#include "search/base/ft_top.h"
+
+/* ---- reading ---- */
+
+static bool
+read_cursor(struct ft_aggregate *aggregate, struct ft_args *a)
+{
+    aggregate->with_cursor = true;
+    for (int64_t number; ft_args_left(a);) {
+        bool is_count = ft_args_take(a, "COUNT");
+        if (!is_count && !ft_args_take(a, "MAXIDLE"))
+            break;
+        if (!ft_args_integer(a, is_count ? "COUNT" : "MAXIDLE", 0, INT64_MAX, &number))
+            return false;
+        *(is_count ? &aggregate->cursor_count : &aggregate->cursor_idle_ms) = (uint64_t)number;
+    }
+    return true;
+}
+
+static bool
+read_aggregate_option(struct ft_aggregate *aggregate, struct ft_options *options, struct ft_args *a)
+{
+    if (ft_plan_take_step(aggregate->plan, a) || a->work->stop)
+        return !a->work->stop;
+    if (ft_args_take(a, "ADDSCORES"))
+        return aggregate->plan->with_scores = true;
+    return ft_args_take(a, "WITHCURSOR") ? read_cursor(aggregate, a) : ft_options_read(options, a);
+}
+
+/* Rows have the query's distances, and with ADDSCORES its score, without LOAD. */
+static bool
+add_query_slots(struct ft_plan *plan, struct ft_work *w)
+{
+    for (uint32_t i = 0; i < plan->query->yield_count; i++) {
+        struct ft_slot slot = {.name = plan->query->yields[i]->yield_name,
+            .origin = FT_FROM_INDEX,
+            .property.yield = i};
+        if (ft_frame_add(&plan->frame, slot, w) == FT_NO_SLOT)
+            return false;
+    }
+    struct ft_slot score = {.name = FT_TEXT("__score"), .origin = FT_SCORE};
+    return !plan->with_scores || ft_frame_add(&plan->frame, score, w) != FT_NO_SLOT;
+}
+
+static bool
+begin_reading(struct ft_aggregate *a, struct ft_work *w)
+{
+    *a = (struct ft_aggregate){.plan = ft_alloc(w, 1, sizeof *a->plan)};
+    return a->plan != NULL;
+}
+
+static bool
+end_reading(struct ft_aggregate *a, struct ft_work *w)
+{
+    struct ft_query *q = a->plan->query;
+    a->request = (struct ft_request){.schema = q->schema,
+        .query = q,
+        .dialect = q->options.dialect,
+        .timeout_ms = q->options.timeout_ms};
+    return ft_plan_compile(a->plan, w);
+}
+
+bool
+ft_aggregate_read(struct ft_aggregate *a, const struct ft_schema *schema,
+    const struct resp_arg *words, size_t n, unsigned dialect, struct ft_work *w)
+{
+    struct ft_args args = {words, n, 0, w};
+    struct ft_options options = ft_options_default(schema, dialect);
+    struct ft_text text;
+    if (!begin_reading(a, w) || !ft_args_text(&args, "the query", &text))
+        return false;
+    while (ft_args_left(&args))
+        if (!ft_step(w, 16) || !read_aggregate_option(a, &options, &args))
+            return false;
+    return (a->plan->query = ft_query_read(schema, text, &options, w)) &&
+        add_query_slots(a->plan, w) && end_reading(a, w);
+}
+
+bool
+ft_hybrid_read(struct ft_aggregate *a, const struct ft_schema *schema, const struct resp_arg *words,
+    size_t n, unsigned dialect, struct ft_work *w)
+{
+    struct ft_options options = ft_options_default(schema, dialect < 2 ? 2 : dialect);
+    return begin_reading(a, w) &&
+        ft_fusion_read(a->plan, schema, &options, &(struct ft_args){words, n, 0, w}) &&
+        end_reading(a, w);
+}
+
+/* ---- loading ---- */
+
+struct pipeline {
+    const struct ft_plan *plan;
+    const struct ft_view *view;
+    const struct ft_frame *frame;
+    struct ft_records rows;
+    uint64_t total;
+    enum { UNLOADED, WANTED, LOADED } * states; /* of the slots of the first frame */
+    struct ft_record *row;                      /* whose key is being read */
+    struct ft_row *shown;                       /* LOAD * adds the fields of a hash to it */
+    struct ft_work *work;
+};
+
+static bool
+add_match(void *pipeline, const struct ft_match *match)
+{
+    struct pipeline *p = pipeline;
+    struct ft_value *values = ft_alloc(p->work, p->frame->count, sizeof *values);
+    if (!values || !(p->rows.at = ft_grow(p->work, p->rows.at, p->rows.count, sizeof *p->rows.at)))
+        return false;
+    p->rows.at[p->rows.count++] = (struct ft_record){*match, values};
+    return ft_step(p->work, 2 + p->frame->count);
+}
+
+static bool
+load_from_key(void *pipeline, const struct ft_source *source)
+{
+    struct pipeline *p = pipeline;
+    bool all_matches = p->plan->query->options.dialect >= 3;
+    for (uint32_t i = 0; i < p->frame->count; i++) {
+        const struct ft_slot *slot = &p->frame->slots[i];
+        if (p->states[i] == WANTED && slot->origin == FT_FROM_KEY &&
+            !ft_property_load(&slot->property, source, all_matches, &p->row->values[i], p->work))
+            return false;
+    }
+    return true;
+}
+
+static bool
+load_slot(struct pipeline *p, uint32_t number)
+{
+    const struct ft_slot *slot = &p->frame->slots[number];
+    struct ft_reader reader = {
+        .property = &slot->property, .query = p->plan->query, .view = p->view};
+    for (size_t i = 0; i < p->rows.count && ft_step(p->work, 1); i++) {
+        const struct ft_match *match = &p->rows.at[i].match;
+        struct ft_value *value = &p->rows.at[i].values[number];
+        if (slot->origin == FT_FROM_INDEX) {
+            ft_reader_read(&reader, match, value, p->work);
+        } else if (slot->origin == FT_SCORE) {
+            *value = ft_number(match->score);
+        } else {
+            value->kind = FT_STRING;
+            ft_segment_key(
+                &p->view->segments[match->segment], match->document, &value->text, p->work);
+        }
+    }
+    return !p->work->stop;
+}
+
+static void
+want_slot(struct pipeline *p, uint32_t number)
+{
+    if (p->frame == &p->plan->frame && p->states[number] == UNLOADED)
+        p->states[number] = WANTED;
+}
+
+/* Reads each row's key once for all wanted slots. */
+static bool
+load_wanted(struct pipeline *p)
+{
+    const struct ft_frame *first = &p->plan->frame;
+    bool reads_keys = false;
+    for (uint32_t i = 0; i < first->count; i++) {
+        if (p->states[i] != WANTED || first->slots[i].origin == FT_COMPUTED)
+            continue;
+        if (first->slots[i].origin == FT_FROM_KEY)
+            reads_keys = true;
+        else if (!load_slot(p, i))
+            return false;
+    }
+    for (size_t i = 0; reads_keys && i < p->rows.count; i++) {
+        p->row = &p->rows.at[i];
+        if (!ft_match_read_key(p->view, &p->row->match, load_from_key, p, p->work))
+            return false;
+    }
+    for (uint32_t i = 0; i < first->count; i++)
+        if (p->states[i] == WANTED)
+            p->states[i] = LOADED;
+    return ft_step(p->work, first->count);
+}
+
+/* ---- steps ---- */
+
+static bool
+run_expression(struct pipeline *p, const struct ft_step *step)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < p->rows.count; i++) {
+        struct ft_record row = p->rows.at[i];
+        struct ft_value result;
+        if (!ft_expression_evaluate(step->expression, row.values, &result, p->work))
+            return false;
+        if (step->kind == FT_APPLY)
+            row.values[step->output] = result;
+        if (step->kind == FT_APPLY || ft_value_is_true(&result))
+            p->rows.at[kept++] = row;
+    }
+    p->total -= p->rows.count - kept;
+    p->rows.count = kept;
+    return true;
+}
+
+/* Equal rows come as they were written, or in reverse if the last key descends. */
+static int
+compare_records(const void *p, const void *q, void *sort)
+{
+    const struct ft_step *step = sort;
+    const struct ft_record *a = p, *b = q;
+    int order = 0;
+    for (uint32_t i = 0; !order && i < step->key_count; i++)
+        order = ft_sort_key_compare(step->keys[i], a->values, b->values);
+    if (order)
+        return order;
+    order = ft_match_compare_age(&a->match, &b->match);
+    return step->key_count && step->keys[step->key_count - 1].descending ? -order : order;
+}
+
+static bool
+run_sort(struct pipeline *p, const struct ft_step *step)
+{
+    struct ft_top top = {step->limit, sizeof *p->rows.at, compare_records, (void *)step, NULL, 0};
+    if (step->limit >= p->rows.count)
+        return ft_sort(p->work, p->rows.at, p->rows.count, top.size, top.compare, top.arg);
+    for (size_t i = 0; top.limit && i < p->rows.count && ft_step(p->work, 2 + step->key_count); i++)
+        if (ft_top_wants(&top, &p->rows.at[i]))
+            ft_top_add(&top, &p->rows.at[i], p->work);
+    p->rows = (struct ft_records){top.items, top.count};
+    return !p->work->stop && ft_top_sort(&top, p->work);
+}
+
+static void
+run_limit(struct ft_records *rows, const struct ft_step *step)
+{
+    uint64_t left = rows->count > step->offset ? rows->count - step->offset : 0;
+    *rows = (struct ft_records){
+        left ? rows->at + step->offset : NULL, left < step->limit ? left : step->limit};
+}
+
+static bool
+run_step(struct pipeline *p, const struct ft_step *step)
+{
+    for (uint32_t i = 0; i < step->input_count; i++)
+        want_slot(p, step->inputs[i]);
+    if (!load_wanted(p))
+        return false;
+    switch (step->kind) {
+    case FT_APPLY:
+    case FT_FILTER:
+        return run_expression(p, step);
+    case FT_SORT:
+        return run_sort(p, step);
+    case FT_LIMIT:
+        run_limit(&p->rows, step);
+        return true;
+    case FT_GROUP:
+        if (!ft_group_rows(step, &p->rows, p->work))
+            return false;
+        p->frame = &step->frame;
+        p->total = p->rows.count;
+        return true;
+    default:
+        return true;
+    }
+}
+
+/* Can the order in which the matches come show in the reply? */
+static bool
+order_shows(const struct ft_plan *plan)
+{
+    for (uint32_t i = 0; i < plan->step_count; i++) {
+        const struct ft_step *step = &plan->steps[i];
+        if (step->kind == FT_LIMIT || step->kind == FT_SORT)
+            return step->kind == FT_LIMIT && step->limit;
+        if (step->kind == FT_GROUP) {
+            bool picks_first = false;
+            for (uint32_t k = 0; k < step->reducer_count; k++)
+                picks_first |= ft_text_is(step->reducers[k].function, "FIRST_VALUE");
+            return picks_first;
+        }
+    }
+    return true;
+}
+
+static bool
+find_rows(struct pipeline *p)
+{
+    const struct ft_plan *plan = p->plan;
+    if (plan->fusion)
+        return ft_fusion_run(plan, p->view, &p->rows, p->work);
+    return ft_matches_each(plan->query, p->view, plan->with_scores, add_match, p, p->work) &&
+        (plan->query->nearest || !order_shows(plan) ||
+            run_sort(p, &(struct ft_step){.limit = UINT64_MAX}));
+}
+
+/* ---- the table ---- */
+
+/* Copies what may lie in a segment. The depth of lists is bounded. */
+static bool
+keep_value(struct ft_value *v, struct ft_work *w)
+{
+    if (v->kind != FT_LIST)
+        return v->kind != FT_STRING || (ft_keep(w, &v->text) && ft_step(w, 1 + v->text.len / 64));
+    struct ft_value *items = ft_alloc_raw(w, v->count, sizeof *items);
+    for (size_t i = 0; items && i < v->count; i++) {
+        items[i] = v->items[i];
+        if (!keep_value(&items[i], w))
+            return false;
+    }
+    v->items = items;
+    return items != NULL;
+}
+
+static bool
+show_cell(struct pipeline *p, struct ft_text name, struct ft_value value)
+{
+    struct ft_row *row = p->shown;
+    if (!keep_value(&value, p->work) ||
+        !(row->cells = ft_grow(p->work, row->cells, row->count, sizeof *row->cells)))
+        return false;
+    row->cells[row->count++] = (struct ft_cell){name, value};
+    return ft_step(p->work, 2);
+}
+
+static bool
+show_hash_field(void *pipeline, struct ft_text name, struct ft_text value)
+{
+    struct pipeline *p = pipeline;
+    for (uint32_t i = 0; i < p->frame->count; i++)
+        if (!p->frame->slots[i].hidden && ft_text_equal(p->frame->slots[i].name, name))
+            return true;
+    return ft_step(p->work, p->frame->count) && ft_keep(p->work, &name) &&
+        show_cell(p, name, ft_string(value));
+}
+
+static bool
+show_hash(void *pipeline, const struct ft_source *source)
+{
+    struct pipeline *p = pipeline;
+    source->each_field(source->arg, show_hash_field, p);
+    return !p->work->stop;
+}
+
+static bool
+show_row(struct pipeline *p, const struct ft_record *row)
+{
+    for (uint32_t i = 0; i < p->frame->count; i++) {
+        const struct ft_slot *slot = &p->frame->slots[i];
+        if (!slot->hidden && row->values[i].kind != FT_ABSENT &&
+            !show_cell(p, slot->name, row->values[i]))
+            return false;
+    }
+    bool shows_hash = p->plan->load_all && p->frame == &p->plan->frame && !p->view->schema->on_json;
+    return ft_step(p->work, 1 + p->frame->count) &&
+        (!shows_hash || ft_match_read_key(p->view, &row->match, show_hash, p, p->work));
+}
+
+bool
+ft_aggregate_run(const struct ft_aggregate *a, const struct ft_view *view, struct ft_table *table,
+    struct ft_work *w)
+{
+    const struct ft_plan *plan = a->plan;
+    struct pipeline p = {.plan = plan, .view = view, .frame = &plan->frame, .work = w};
+    if (!(p.states = ft_alloc(w, plan->frame.count, sizeof *p.states)) || !find_rows(&p))
+        return false;
+    p.total = p.rows.count;
+    for (uint32_t i = 0; i < plan->step_count; i++)
+        if (!run_step(&p, &plan->steps[i]))
+            return false;
+    for (uint32_t i = 0; i < p.frame->count; i++)
+        if (!p.frame->slots[i].hidden)
+            want_slot(&p, i);
+    *table = (struct ft_table){
+        p.total, ft_alloc(w, p.rows.count, sizeof *table->rows), p.rows.count};
+    if (!table->rows || !load_wanted(&p))
+        return false;
+    for (size_t i = 0; i < p.rows.count; i++) {
+        p.shown = &table->rows[i];
+        if (!show_row(&p, &p.rows.at[i]))
+            return false;
+    }
+    return true;
+}
