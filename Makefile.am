@@ -60,6 +60,9 @@ include types/json/module.am
 include types/vector/module.am
 include types/sketch/module.am
 include search/module.am
+include search/store/module.am
+include search/commands/module.am
+include search/indexer/module.am
 include replication/replica/module.am
 include replication/cluster/module.am
 include command/module.am

@@ -48,7 +48,7 @@ enum {
 #define PROCESS(KIND, name, number, most, count, duties) + (number == SHM_PROC_WORKER ? 0 : most)
 #include "shm/tbl_processes.h"
 };
-_Static_assert(OTHERS <= CHILDREN_OTHERS && OTHERS - LOADING_PARTS_MAX <= CHILDREN_LASTING, "there is a slot for each process");
+_Static_assert(CHILDREN_LASTING < CHILDREN_OTHERS && OTHERS - LOADING_PARTS_MAX <= CHILDREN_LASTING, "there is a slot for each process");
 
 void
 children_count(struct heritage *h, const struct config_sh *c)

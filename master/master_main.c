@@ -65,6 +65,7 @@
 #include "runtime/server/order.h"
 #include "runtime/server/redis_version.h"
 #include "shm/shm_check_slots.h"
+#include "shm/shm_search.h"
 #include "shm/shm_mail.h"
 #include "shm/shm_hollow.h"
 #include "shm/shm_proc.h"
@@ -283,6 +284,8 @@ open_directory(int *lock_fd)
 static bool
 is_filled_at_start(unsigned slot)
 {
+    if (heritage_kind(&heritage, slot) == SHM_PROC_INDEXER)
+        return shm_search_is_used(&region);
     return slot < heritage_slots(&heritage) && (handover_has_come() || !heritage_is_offload(&heritage, slot) || shm_mail_is_left(&region, slot));
 }
 

@@ -12,6 +12,7 @@
 #include "runtime/server/handed.h"
 #include "runtime/server/offload.h"
 #include "shm/shm_proc.h"
+#include "shm/shm_search.h"
 
 #define EVENTS 64
 
@@ -80,6 +81,18 @@ vacant_look(const struct heritage *h, const struct control_sh *control)
         n += vacant;
     }
     return n;
+}
+
+bool
+vacant_indexer(const struct heritage *h)
+{
+    unsigned slot = heritage_first(h, SHM_PROC_INDEXER);
+    if (atomic_load(&h->region->slots[slot].state) != SHM_PROC_VACANT)
+        return false;
+    if (!shm_search_is_used(h->region))
+        return true;
+    shm_proc_fill(h->region, slot, true);
+    return false;
 }
 
 int

@@ -21,7 +21,9 @@
 #include "runtime/lua/function_store.h"
 #include "persist/load_foreign.h"
 #include "persist/load_key.h"
+#include "persist/load_search.h"
 #include "runtime/server/control.h"
+#include "search/store/search_files.h"
 
 /* Keys of a transaction: the more, the more of them are of one shard; but they and their records should stay in the second cache. */
 #define BATCH 1024u
@@ -386,6 +388,20 @@ take_module_aux(struct load *d)
     return d->l->own == 0 && load_foreign_aux(&d->in, &foreign) ? take_foreign(d, &foreign, NULL) : LOAD_DONE;
 }
 
+/* Every loader meets the definition of a search index; the first one answers for it. */
+static enum load_result
+take_index(struct load *d, const char *commands, size_t n)
+{
+    struct load_foreign foreign = {.module = "search", .type = SEARCH_FILES_AUX};
+    char why[REPLAY_ERROR_MAX];
+    if (!load_search_check(d->l, commands, n, why)) {
+        snprintf(foreign.why, sizeof foreign.why, "%.127s", why);
+        return d->l->own == 0 ? take_foreign(d, &foreign, NULL) : LOAD_DONE;
+    }
+    enum load_result result = d->l->checks ? LOAD_DONE : load_search_run(d->l, commands, n, d->in.from);
+    return result == LOAD_FAILED ? fail_memory(d) : result;
+}
+
 /* ---- libraries of functions ------------------------------------------------------------------------------------------------------- */
 
 static enum load_result
@@ -449,6 +465,8 @@ take(struct load *d, enum rdb_in_item item)
     case RDB_IN_KEY:
         return take_key(d);
     case RDB_IN_AUX:
+        if (is_named(&d->in.key, SEARCH_FILES_AUX))
+            return take_index(d, rdb_string_bytes(&d->in.value), d->in.value.len);
         take_aux(d);
         return LOAD_DONE;
     case RDB_IN_DATABASE:

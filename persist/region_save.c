@@ -17,6 +17,7 @@
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
 #include "persist/rdb_write.h"
+#include "search/store/search_files.h"
 #include "shm/shm_cut_abort.h"
 #include "shm/shm_epoch.h"
 #include "shm/shm_hollow.h"
@@ -75,6 +76,11 @@ put_header(struct saver *s)
     rdb_out_aux_int(&s->out, "aof-base", 0);
     rdb_out_aux(&s->out, "kvstash-lineage", lineage);
     rdb_out_aux_int(&s->out, "kvstash-ticket", (int64_t)s->cut.ticket - 1);
+    struct buf indexes = {0};
+    search_files_write(s->region, &indexes); /* nobody else uses the region */
+    buf_append(&s->out, indexes.data, indexes.len);
+    s->out.failed |= buf_failed(&indexes);
+    buf_destroy(&indexes);
 }
 
 static bool

@@ -28,6 +28,7 @@
 #include "persist/replaced.h"
 #include "replication/replica/replica.h"
 #include "runtime/server/order.h"
+#include "search/store/search_segments.h"
 #include "shm/shm_cut.h"
 #include "shm/shm_epoch.h"
 #include "shm/shm_gate.h"
@@ -220,6 +221,7 @@ run(struct reread *r, const struct buf *waiting)
     struct shm_region *region = r->p->engine.region;
     struct shm_tx *tx = &r->p->engine.tx;
     tell_data(r, LEADER_DATA_NONE);
+    search_await_readers(&r->p->engine);
     if (!wants(r, LOADING_RELOAD_NOFLUSH))
         keyspace_wipe(&r->p->engine);
     shm_tx_make_bare(tx);

@@ -36,6 +36,7 @@
 #include "replication/replica/replica.h"
 #include "runtime/server/control.h"
 #include "runtime/server/usage.h"
+#include "search/store/search_files.h"
 #include "shm/shm_cut_abort.h"
 #include "shm/shm_lock.h"
 #include "shm/shm_ring.h"
@@ -77,6 +78,7 @@ struct snapshot {
     struct rdb_write write;
     struct slot_sink some; /* between the two, if the order names slots */
     struct buf out;
+    struct buf indexes; /* the definitions of search indexes at the cut */
     struct file_aside *file;
     bool checksum, aborted, failed;
     bool walked; /* all keys are written */
@@ -254,6 +256,9 @@ put_header(struct snapshot *s, enum rdb_dialect dialect)
     }
     if (s->order.purpose != SNAPSHOT_COPY) /* another server's log has other tickets */
         put_ticket(s);
+    buf_append(&s->out, s->indexes.data, s->indexes.len);
+    s->out.failed |= buf_failed(&s->indexes);
+    buf_destroy(&s->indexes);
 }
 
 static void
@@ -313,7 +318,7 @@ try_cut(struct snapshot *s)
 {
     int64_t patience_ns = cut_patience_ns(s);
     feed_before_cut(s->feed);
-    switch (shm_cut_begin(&s->engine->tx, (uint32_t)(patience_ns / 1000), &s->cut)) {
+    switch (shm_cut_begin_with(&s->engine->tx, (uint32_t)(patience_ns / 1000), &s->cut, search_files_write, &s->indexes)) {
     case SHM_CUT_DONE:
         begin_walk(s);
         return;

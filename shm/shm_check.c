@@ -16,6 +16,7 @@
 #include "shm/shm_heads.h"
 #include "shm/shm_keep.h"
 #include "shm/shm_observe.h"
+#include "shm/shm_search.h"
 #include "shm/shm_table.h"
 #include "shm/shm_timed.h"
 
@@ -37,6 +38,7 @@ struct walk {
     uint64_t bytes;       /* of the shard's blocks reached */
     uint64_t counted, expiring, expiry_sum, timed;
     uint64_t kept, keeps; /* the shard's roots that say they have a keep, and keeps that say they have a root */
+    bool search_is_sound;
 };
 
 void
@@ -557,6 +559,20 @@ check_key_slots(struct walk *w, uint64_t keys)
         fault(w, "shard %u: its key slots count %lu keys, its tree %lu", w->shard, (unsigned long)counted, (unsigned long)keys);
 }
 
+/* The other shards' parts are found through the home shard's, which must be sound for that. */
+static void
+check_search(struct walk *w)
+{
+    uint64_t faults = w->result->faults;
+    if (w->shard == shm_region_common(w->r) || (w->shard != SHM_SEARCH_HOME && !w->search_is_sound))
+        return;
+    const char *wrong = shm_search_check(w->r, w->shard, check_ref, w);
+    if (wrong)
+        fault(w, "shard %u: search: %s", w->shard, wrong);
+    if (w->shard == SHM_SEARCH_HOME)
+        w->search_is_sound = w->result->faults == faults;
+}
+
 static void
 check_shard(struct walk *w, unsigned shard)
 {
@@ -587,6 +603,7 @@ check_shard(struct walk *w, unsigned shard)
     check_keeps(w, s->keeps, 0);
     shm_observe_check(w->r, shard,
         &(struct shm_observe_check){.reach = reach_for_others, .ref = check_ref, .arg = w, .result = w->result});
+    check_search(w);
     check_reclaim(w);
     if (w->result->faults == faults)
         check_frozen_blocks(w, s->keeps);

@@ -152,6 +152,12 @@ give_way(struct shm_tx *tx)
 enum shm_cut_result
 shm_cut_begin(struct shm_tx *tx, uint32_t patience_us, struct shm_cut *cut)
 {
+    return shm_cut_begin_with(tx, patience_us, cut, NULL, NULL);
+}
+
+enum shm_cut_result
+shm_cut_begin_with(struct shm_tx *tx, uint32_t patience_us, struct shm_cut *cut, shm_cut_fn *fn, void *arg)
+{
     uint32_t before = tx->patience_us, sum_before = tx->patience_sum_us;
     bool ok = true;
     if (shm_cut_has_leavings(tx->region))
@@ -170,5 +176,7 @@ shm_cut_begin(struct shm_tx *tx, uint32_t patience_us, struct shm_cut *cut)
     }
     if (!ok || !keep_all(tx, cut) || tx->want != SHM_WANT_NOTHING)
         return give_way(tx);
+    if (fn)
+        fn(tx->region, arg);
     return shm_tx_commit(tx) ? SHM_CUT_DONE : give_way(tx);
 }

@@ -36,6 +36,10 @@ enum shm_cut_result {
  * (SHM_LOCK_PATIENT: as long as it takes): others wait meanwhile for the locks that it has. Memory that is on its way
  * (SHM_WANT_POOL) is BUSY too. The order with the log: switch it on first, then cut. */
 enum shm_cut_result shm_cut_begin(struct shm_tx *tx, uint32_t patience_us, struct shm_cut *cut);
+/* The same, and it calls `fn` while it has all locks: for what a snapshot copies at once, and does not walk. After a result other
+ * than DONE, the next try calls it again. */
+typedef void shm_cut_fn(const struct shm_region *r, void *arg);
+enum shm_cut_result shm_cut_begin_with(struct shm_tx *tx, uint32_t patience_us, struct shm_cut *cut, shm_cut_fn *fn, void *arg);
 /* Frees a piece of what a given-up snapshot left in a shard, in a transaction of its own. True if more is left. Housekeeper, persister. */
 bool shm_cut_clean_step(struct shm_tx *tx, uint16_t shard, unsigned blocks);
 /* A command has found no memory in the region: does a snapshot keep some that it would get? Then the snapshot is given up, if it is not

@@ -358,7 +358,7 @@ enum shm_proc_kind {
 #include "shm/tbl_processes.h"
     SHM_PROC_MASTER = 8,
     SHM_PROC_TOOL = 10, /* test programs and checks */
-    SHM_PROC_KINDS
+    SHM_PROC_KINDS = SHM_PROC_INDEXER + 1
 };
 enum shm_proc_state {
     SHM_PROC_VACANT = 0, /* nobody; may be given to a successor */

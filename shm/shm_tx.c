@@ -102,7 +102,8 @@ static bool
 ring_has_room(struct shm_tx *tx)
 {
     const struct shm_ring_sh *ring = &tx->region->rings[tx->slot];
-    xassert(tx->slot < atomic_load_explicit(&tx->region->header->ring_slots, memory_order_relaxed));
+    if (tx->slot >= atomic_load_explicit(&tx->region->header->ring_slots, memory_order_relaxed))
+        return true; /* a process without a ring logs nothing, which publish asserts */
     uint64_t end = atomic_load_explicit(&ring->head, memory_order_relaxed) + SHM_RECORD_UNITS_MAX;
     return end - atomic_load_explicit(&ring->tail, memory_order_acquire) <= SHM_RING_UNITS &&
         (__builtin_expect(end <= tx->ring.end, 1) || shm_ring_back_ahead(tx));
@@ -475,6 +476,7 @@ publish(struct shm_tx *tx)
 {
     struct shm_journal_sh *j = tx->journal;
     struct shm_ring_sh *ring = &tx->region->rings[tx->slot];
+    xassert(tx->slot < atomic_load_explicit(&tx->region->header->ring_slots, memory_order_relaxed));
     uint64_t head = atomic_load_explicit(&ring->head, memory_order_relaxed);
     uint64_t end = head + shm_ring_units(tx->record_len);
     atomic_store_explicit(&j->commit_pos, end, memory_order_relaxed);

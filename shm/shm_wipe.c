@@ -34,6 +34,7 @@ empty_shard(struct shm_region *r, unsigned shard)
     struct shm_shard_sh *s = &r->shards[shard];
     s->used_bytes = s->reclaim_head = s->keeps = s->kept_bytes = s->unlinked_bytes = s->observers = s->timed = 0;
     s->awaited = s->awaited_needed = 0;
+    s->search = 0;
     r->locks[shard].observers = 0;
     memset(s->room, 0, sizeof s->room);
     atomic_store(&r->locks[shard].state, SHM_SHARD_ON);

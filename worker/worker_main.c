@@ -27,6 +27,7 @@
 #include "runtime/server/report.h"
 #include "runtime/server/sealed.h"
 #include "runtime/server/usage.h"
+#include "search/store/search_upkeep.h"
 #include "shm/shm_epoch.h"
 #include "shm/shm_ring_back.h"
 #include "shm/shm_proc.h"
@@ -81,6 +82,7 @@ on_before_wait(struct ev_loop *loop, ev_prepare *p, int events)
     engine_publish(&w->engine);
     atomic_store_explicit(&w->heritage->report->clients, atomic_load(&w->engine.control->slot[w->engine.slot].clients), memory_order_relaxed);
     hold_before_wait(w);
+    search_upkeep(&w->engine);
     if (inbox_waits(w))
         ev_idle_start(w->loop, &w->more);
     count_turn(w);

@@ -61,3 +61,16 @@ glob_match(const char *pattern, size_t plen, const char *text, size_t len)
         p++;
     return p == plen;
 }
+
+bool
+glob_covers_prefix(const char *pattern, size_t plen, const char *prefix, size_t len)
+{
+    bool ends_open = false, only_stars = true;
+    for (size_t p = 0, used = 1; p < plen; p += ends_open ? 1 : used) {
+        ends_open = pattern[p] == '*';
+        only_stars &= ends_open;
+        if (!ends_open)
+            match_one(pattern + p, plen - p, 0, &used);
+    }
+    return ends_open && (only_stars || glob_match(pattern, plen, prefix, len));
+}

@@ -10,4 +10,7 @@
 
 bool glob_match(const char *pattern, size_t plen, const char *text, size_t len);
 
+/* Does the pattern match every text that begins with this prefix? It finds that only of patterns that end with a star. */
+bool glob_covers_prefix(const char *pattern, size_t plen, const char *prefix, size_t len);
+
 #endif

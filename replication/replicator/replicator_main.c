@@ -26,6 +26,7 @@
 #include "runtime/server/report.h"
 #include "runtime/server/sealed.h"
 #include "runtime/server/usage.h"
+#include "search/store/search_upkeep.h"
 #include "shm/shm_crash.h"
 #include "shm/shm_proc.h"
 #include "shm/shm_ring_back.h"
@@ -69,6 +70,7 @@ on_before_wait(struct ev_loop *loop, ev_prepare *p, int events)
         end_as_orphan(r);
         return;
     }
+    search_upkeep(&r->engine);
     failover_look(&r->engine);
     lease_note(r);
     if (hold_turn(r) || role_turn(r))

@@ -10,7 +10,7 @@ static const struct {
     const char *category; /* once kv-stash has it, the row no longer counts; NULL: there is none */
     const char *names;    /* with blanks between; "ts.*" stands for all that begin with "ts." */
 } absent[] = {
-    {"search", "@search ft.* _ft.* search.*"},
+    {NULL, "ft.* _ft.* search.*"},
     {"timeseries", "@timeseries ts.* timeseries.*"},
     {"array",
         "@array arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen "

@@ -185,6 +185,31 @@ acl_check_reads_all(
     return ok;
 }
 
+static bool
+allows_prefix(const struct acl_selector *s, const char *prefix, size_t len, uint32_t rights)
+{
+    for (unsigned i = 0; i < s->keys.n; i++) {
+        const struct acl_item *p = s->keys.at[i];
+        if ((p->what & rights) == rights && glob_covers_prefix(p->text, p->len, prefix, len))
+            return true;
+    }
+    return s->flags & ACL_ALL_KEYS;
+}
+
+bool
+acl_check_prefix(const struct acl_user *u, const struct command_row *row, int argc,
+    const struct resp_arg *argv, const char *prefix, size_t len, uint32_t rights)
+{
+    struct request r = {.row = row, .argc = argc, .argv = argv, .n = -1};
+    bool ok = false;
+    int arg;
+    for (unsigned i = 0; i < u->selectors && !ok; i++)
+        ok = allows_prefix(&u->selector[i], prefix, len, rights) &&
+            ask(&u->selector[i], &r, &arg) == ACL_ALLOWED;
+    forget_keys(&r);
+    return ok;
+}
+
 bool
 acl_check_channel(const struct acl_user *u, const char *name, size_t len, bool pattern)
 {

@@ -23,6 +23,9 @@ enum acl_denied acl_check(const struct acl_user *u, const struct command_row *ro
 /* Does a selector allow the request and to read all keys besides? */
 bool acl_check_reads_all(
     const struct acl_user *u, const struct command_row *row, int argc, const struct resp_arg *argv);
+/* Does a selector allow the request, and these rights (enum acl_key_right) to every key with this prefix? */
+bool acl_check_prefix(const struct acl_user *u, const struct command_row *row, int argc,
+    const struct resp_arg *argv, const char *prefix, size_t len, uint32_t rights);
 /* May he listen to this channel, or use this pattern? */
 bool acl_check_channel(const struct acl_user *u, const char *name, size_t len, bool pattern);
 

@@ -15,9 +15,9 @@
 static const char *const categories[] = {"keyspace", "read", "write", "set", "sortedset", "list",
     "hash", "string", "bitmap", "hyperloglog", "geo", "stream", "pubsub", "admin", "fast", "slow",
     "blocking", "dangerous", "connection", "transaction", "scripting", "json", "bloom", "cuckoo",
-    "cms", "topk", "tdigest"};
+    "cms", "topk", "tdigest", "search"};
 _Static_assert(sizeof categories / sizeof categories[0] == ACL_CATEGORIES, "a name for each");
-_Static_assert(1 << (ACL_CATEGORIES - 1) == ACL_TDIGEST, "in the order of enum command_acl");
+_Static_assert(1 << (ACL_CATEGORIES - 1) == ACL_SEARCH, "in the order of enum command_acl");
 
 static struct {
     struct acl_command command[ACL_COMMANDS_MAX];

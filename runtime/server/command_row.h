@@ -111,6 +111,7 @@ enum command_acl {
     ACL_CMS = 1 << 24,
     ACL_TOPK = 1 << 25,
     ACL_TDIGEST = 1 << 26,
+    ACL_SEARCH = 1 << 27,
 };
 
 /* What becomes of a command between MULTI and EXEC, unless it is refused there (CMD_NO_MULTI). */

@@ -30,6 +30,7 @@ const struct command_row *const command_groups[] = {
     command_rows_list,
     command_rows_pubsub,
     command_rows_scripting,
+    command_rows_search,
     command_rows_server,
     command_rows_set,
     command_rows_sorted_set,

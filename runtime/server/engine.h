@@ -88,6 +88,7 @@ struct engine {
     struct shm_mail_router router; /* publish.c's: who gets what is posted */
     struct script_engine *scripts; /* script_engine.c's; NULL: none ran yet */
     struct functions *functions;   /* function_engine.c's; NULL: none was asked for yet */
+    struct search_catalog *search; /* search_catalog.c's; NULL: it has met no index yet */
     struct admin_log admin;
     struct ack_wait *ack_waits; /* cmd_wait.c's: clients that wait for followers; NULL: none */
     uint64_t acks_seen, synced_seen, role_seen; /* cmd_wait.c's */

@@ -1,0 +1,271 @@
+/* cmd_ft_aggregate.c - FT.AGGREGATE and FT.CURSOR.
+ *
+ * All rows are computed at once. A cursor stores those that the first reply does not have, already
+ * in RESP, so reading it is copying.
+ *
+ * Process: workers. Locks: one key's shard at a time while rows are loaded; the home shard, in a
+ * transaction, for a cursor. Crash: the transaction's.
+ */
+#include "lib/base/decimal.h"
+#include "search/aggregate/ft_aggregate.h"
+#include "search/commands/cmd_ft.h"
+#include "search/commands/search_call.h"
+#include "search/store/search_cursors.h"
+
+#define CURSOR_COUNT 1000u /* rows in one reply, unless COUNT says otherwise */
+
+/* ---- rows ---- */
+
+/* The recursion ends at FT_LIST_DEPTH_MAX. */
+static void
+reply_value(struct resp_out *out, const struct ft_value *v)
+{
+    char digits[FT_NUMBER_CHARS];
+    if (v->kind == FT_NUMBER) {
+        resp_out_bulk(out, digits, ft_number_write(v->number, digits));
+    } else if (v->kind == FT_STRING) {
+        resp_out_bulk(out, v->text.bytes, v->text.len);
+    } else if (v->kind == FT_LIST) {
+        resp_out_array(out, v->count);
+        for (size_t i = 0; i < v->count; i++)
+            reply_value(out, &v->items[i]);
+    } else {
+        resp_out_null(out);
+    }
+}
+
+/* Rows may share a long value, so a reply can be far larger than its table. */
+static bool
+reply_row(struct search_call *call, struct resp_out *out, const struct ft_row *row, size_t mark)
+{
+    const size_t before = out->buf->len;
+    if (out->version == 3) {
+        resp_out_map(out, 2);
+        resp_out_simple(out, "extra_attributes");
+    }
+    resp_out_map(out, row->count);
+    for (const struct ft_cell *cell = row->cells; cell < row->cells + row->count; cell++) {
+        resp_out_bulk(out, cell->name.bytes, cell->name.len);
+        reply_value(out, &cell->value);
+        if (out->buf->len - mark > FT_MEMORY_MAX - FT_LEAF)
+            return ft_fail(&call->work, "The rows of one query may have 512 MiB: use LIMIT");
+    }
+    if (out->version == 3) {
+        resp_out_simple(out, "values");
+        resp_out_array(out, 0);
+    }
+    return ft_step(&call->work, 10 + (out->buf->len - before) / 16);
+}
+
+static bool
+reply_rows(struct search_call *call, const struct ft_table *table, size_t n)
+{
+    struct resp_out *out = call->cmd->out;
+    const size_t mark = out->buf->len;
+    search_call_reply_head(out, table->total, n, n);
+    for (size_t i = 0; i < n; i++)
+        if (!reply_row(call, out, &table->rows[i], mark))
+            return false;
+    search_call_reply_tail(out, table->total);
+    return true;
+}
+
+/* ---- FT.AGGREGATE ---- */
+
+/* As struct shm_search_cursor_sh has them. */
+static bool
+write_rest(struct search_call *call, const struct ft_table *table, size_t first, struct buf *rows)
+{
+    struct resp_out out = *call->cmd->out;
+    out.buf = rows;
+    for (size_t i = first; i < table->count; i++) {
+        const size_t at = rows->len;
+        uint64_t len = 0;
+        buf_append(rows, &len, sizeof len);
+        if (!reply_row(call, &out, &table->rows[i], 0))
+            return false;
+        if (buf_failed(rows))
+            return ft_fail_memory(&call->work);
+        len = rows->len - at - sizeof len;
+        memcpy(rows->data + at, &len, sizeof len);
+    }
+    return true;
+}
+
+/* Replies with the cursor's id. */
+static bool
+store_cursor(struct search_call *call, struct search_upload *rows, struct shm_search_cursor_sh made)
+{
+    struct engine *e = call->cmd->engine;
+    const int64_t now_ms = search_cursors_now_ms();
+    if (!search_call_begin(call, false) || !search_cursors_expire(e, call->index->sh, now_ms))
+        return false;
+    if (search_cursors_count(e->region, call->index->sh) >= SEARCH_CURSORS_MAX)
+        return ft_fail(&call->work, "Too many cursors allocated for index: it may have %u",
+            SEARCH_CURSORS_MAX);
+    struct shm_search_cursor_sh *cursor = search_cursors_add(e, call->index->sh, rows);
+    if (!cursor)
+        return false;
+    cursor->total = made.total;
+    cursor->count = made.count;
+    cursor->protocol = (uint64_t)call->cmd->out->version;
+    cursor->idle_ms = made.idle_ms;
+    cursor->deadline_ms = (uint64_t)now_ms + made.idle_ms;
+    resp_out_int(call->cmd->out, (int64_t)cursor->id);
+    return true;
+}
+
+static bool
+reply_with_cursor(struct search_call *call, const struct ft_aggregate *a, const struct ft_table *t)
+{
+    const bool shorter = a->cursor_idle_ms != 0 && a->cursor_idle_ms < SEARCH_CURSOR_IDLE_MS;
+    const struct shm_search_cursor_sh made = {.total = t->total,
+        .count = a->cursor_count ? a->cursor_count : CURSOR_COUNT,
+        .idle_ms = shorter ? a->cursor_idle_ms : SEARCH_CURSOR_IDLE_MS};
+    const size_t first = t->count < made.count ? t->count : made.count;
+    struct buf rows = {0};
+    struct search_upload upload = {0};
+    resp_out_array(call->cmd->out, 2);
+    if (!reply_rows(call, t, first))
+        return false;
+    if (first == t->count) {
+        resp_out_int(call->cmd->out, 0);
+        return true;
+    }
+    const bool ok = write_rest(call, t, first, &rows) &&
+        search_upload_open(&upload, call->cmd->engine, &rows) && store_cursor(call, &upload, made);
+    search_upload_close(&upload);
+    buf_destroy(&rows);
+    return ok;
+}
+
+static bool
+aggregate(struct search_call *call)
+{
+    const int64_t dialect = config_number(call->cmd->engine, PARAM_SEARCH_DEFAULT_DIALECT);
+    struct ft_aggregate a;
+    struct ft_table table;
+    if (!ft_aggregate_read(&a, call->index->schema, call->words, call->word_count,
+            (unsigned)dialect, &call->work) ||
+        !search_call_view(call, NULL, a.request.timeout_ms) ||
+        !ft_aggregate_run(&a, &call->view.ft, &table, &call->work))
+        return false;
+    return a.with_cursor ? reply_with_cursor(call, &a, &table)
+                         : reply_rows(call, &table, table.count);
+}
+
+void
+cmd_ft_aggregate(struct cmd *c)
+{
+    search_call_run(c, &(struct search_target){.arg = 1, .missing = SEARCH_NO_SUCH_INDEX}, aggregate);
+}
+
+/* ---- FT.CURSOR ---- */
+
+static bool
+read_number(const struct resp_arg *word, int64_t *number)
+{
+    return decimal_read(word->data, word->len, number) && *number >= 0;
+}
+
+/* Begins the transaction. *cursor is NULL if there is none. */
+static bool
+find_cursor(struct search_call *call, struct shm_search_cursor_sh **cursor)
+{
+    int64_t id;
+    if (!read_number(&call->words[0], &id))
+        return ft_fail(&call->work, "Bad cursor ID");
+    if (!search_call_begin(call, false))
+        return false;
+    *cursor = search_cursors_find(call->cmd->engine->region, call->index->sh, (uint64_t)id);
+    return true;
+}
+
+/* The length of the row that begins at *at, which it moves to the row's reply. */
+static uint64_t
+read_length(const struct shm_region *r, const struct shm_search_cursor_sh *cursor, uint64_t *at)
+{
+    uint64_t len;
+    shm_blob_read(r, &cursor->rows, *at, (char *)&len, sizeof len);
+    *at += sizeof len;
+    return len;
+}
+
+static bool
+reply_stored(struct search_call *call, const struct shm_search_cursor_sh *cursor, uint64_t count,
+    uint64_t *end)
+{
+    const struct shm_region *r = call->cmd->engine->region;
+    struct resp_out *out = call->cmd->out;
+    size_t n = 0;
+    for (*end = cursor->start; n < count && *end < cursor->rows.len; n++) {
+        const uint64_t len = read_length(r, cursor, end);
+        *end += len;
+        if (!cmd_step(call->cmd, 1 + len / 1024))
+            return false;
+    }
+    search_call_reply_head(out, cursor->total, n, n);
+    for (uint64_t at = cursor->start; at < *end;) {
+        const uint64_t len = read_length(r, cursor, &at);
+        char *to = resp_out_room(out, len);
+        if (!to)
+            return ft_fail_memory(&call->work);
+        shm_blob_read(r, &cursor->rows, at, to, len);
+        out->buf->len += len;
+        at += len;
+    }
+    search_call_reply_tail(out, cursor->total);
+    return true;
+}
+
+static bool
+read_cursor(struct search_call *call)
+{
+    struct cmd *c = call->cmd;
+    struct shm_search_cursor_sh *cursor = NULL;
+    int64_t count = 0;
+    uint64_t end;
+    if (c->argc != 4 &&
+        !(c->argc == 6 && cmd_arg_is(c, 4, "count") && read_number(&c->argv[5], &count)))
+        return ft_fail(&call->work, "Bad arguments: only COUNT and a number may follow the cursor");
+    if (!find_cursor(call, &cursor))
+        return false;
+    if (!cursor)
+        return ft_fail(&call->work, "Cursor not found, id: %.*s", FT_SHOW(search_text(call->words)));
+    if (cursor->protocol != (uint64_t)c->out->version)
+        return ft_fail(&call->work, "The cursor was made in RESP%d, and must be read in that",
+            (int)cursor->protocol);
+    resp_out_array(c->out, 2);
+    if (!reply_stored(call, cursor, count ? (uint64_t)count : cursor->count, &end))
+        return false;
+    resp_out_int(c->out, end < cursor->rows.len ? (int64_t)cursor->id : 0);
+    if (end == cursor->rows.len)
+        return search_cursors_remove(c->engine, call->index->sh, cursor);
+    return shm_tx_set64(c->tx, &cursor->start, end) &&
+        shm_tx_set64(
+            c->tx, &cursor->deadline_ms, (uint64_t)search_cursors_now_ms() + cursor->idle_ms);
+}
+
+static bool
+delete_cursor(struct search_call *call)
+{
+    struct shm_search_cursor_sh *cursor = NULL;
+    if (!find_cursor(call, &cursor))
+        return false;
+    if (!cursor)
+        return ft_fail(&call->work, "Cursor does not exist");
+    resp_out_ok(call->cmd->out);
+    return search_cursors_remove(call->cmd->engine, call->index->sh, cursor);
+}
+
+void
+cmd_ft_cursor(struct cmd *c)
+{
+    static const struct search_target target = {.arg = 2, .missing = SEARCH_NO_SUCH_INDEX};
+    if (cmd_arg_is(c, 1, "read"))
+        search_call_run(c, &target, read_cursor);
+    else if (cmd_arg_is(c, 1, "del") && c->argc == 4)
+        search_call_run(c, &target, delete_cursor);
+    else
+        cmd_error(c, "Unknown subcommand: FT.CURSOR takes READ index id [COUNT n], or DEL index id");
+}

@@ -1,0 +1,283 @@
+/* cmd_ft_define.c - the commands that define: FT.CREATE, FT.ALTER, FT.SYNUPDATE and FT.ALIAS*.
+ *
+ * Only such commands are logged and sent to replicas; each server indexes for itself. The log has
+ * their plain form, also if they came in the form that Redis sends to its replicas.
+ *
+ * Process: workers, replicator, loaders. Locks: all shards, in a transaction. Crash: the
+ * transaction's.
+ */
+#include <stdlib.h>
+
+#include "runtime/exec/cmd_enter.h"
+#include "search/commands/cmd_ft.h"
+#include "search/commands/search_call.h"
+#include "search/store/search_changes.h"
+#include "shm/shm_gate.h"
+
+/* A database with so few keys is walked at once, so a query in the same transaction finds them. */
+#define WALK_AT_ONCE_KEYS 2048u
+
+/* Logs the command under this name, and replies. */
+static bool
+accept_as(struct cmd *c, const char *name)
+{
+    struct shm_effect_arg *words = calloc((size_t)c->argc, sizeof *words);
+    if (!words) {
+        c->tx->want = SHM_WANT_HEAP;
+        return false;
+    }
+    words[0] = (struct shm_effect_arg){name, strlen(name)};
+    for (int i = 1; i < c->argc; i++)
+        words[i] = (struct shm_effect_arg){cmd_arg(c, i), cmd_arg_len(c, i)};
+    c->dirty++;
+    cmd_effect(c, c->argc, words);
+    free(words);
+    resp_out_ok(c->out);
+    return true;
+}
+
+static uint64_t
+count_keys(const struct shm_region *r, unsigned db)
+{
+    uint64_t keys = 0;
+    for (unsigned shard = 0; shard < r->nshards; shard++)
+        keys += shm_region_dbroot(r, shard, db)->tree.count;
+    return keys;
+}
+
+/* For the index that has just been created or altered. While files are loaded, the walk is left to
+ * the indexer, which then finds each key once, in its last state. */
+static bool
+begin_walk(struct cmd *c, struct ft_text name, bool skips)
+{
+    struct engine *e = c->engine;
+    if (!search_catalog_refresh(e, SHM_SEARCH_HOME))
+        return false;
+    const struct search_index *index = search_catalog_find(e, c->db, name);
+    if (!search_walk_restart(e, index))
+        return false;
+    if (!shm_gate_is_open(e->region))
+        return true;
+    search_wake_indexer(e);
+    if (skips)
+        return search_walk_end(e, index);
+    const bool at_once = count_keys(e->region, c->db) <= WALK_AT_ONCE_KEYS;
+    while (at_once && index->sh->walking)
+        if (!search_walk_step(e, index))
+            return false;
+    return true;
+}
+
+/* ---- FT.CREATE ---- */
+
+static bool
+create_index(struct cmd *c, const struct ft_schema *schema, bool if_new, struct ft_work *w)
+{
+    struct engine *e = c->engine;
+    const struct ft_text name = search_text(&c->argv[1]);
+    if (!search_call_is_permitted(c, schema, 0))
+        return ft_fail(w, SEARCH_NOPERM);
+    if (!cmd_enter_all(c) || !search_catalog_refresh(e, SHM_SEARCH_HOME))
+        return false;
+    if (search_catalog_find(e, c->db, name)) {
+        if (if_new)
+            resp_out_ok(c->out);
+        return if_new || ft_fail(w, "Index already exists");
+    }
+    if (e->search->count >= SEARCH_INDEXES_MAX)
+        return ft_fail(w, "ERR a server has at most %u indexes: drop one", SEARCH_INDEXES_MAX);
+    return search_catalog_create(e, c->db, c->argv + 1, (size_t)c->argc - 1) &&
+        begin_walk(c, name, schema->skip_initial_scan) && accept_as(c, "FT.CREATE");
+}
+
+static void
+create(struct cmd *c, bool if_new)
+{
+    struct ft_work work;
+    if (c->engine->cluster) {
+        cmd_error(c,
+            "ERR FT.CREATE is not supported in cluster mode: a node would search its own keys "
+            "only, and its answers would be incomplete");
+        return;
+    }
+    ft_work_begin(&work, NULL, NULL);
+    struct ft_schema *schema = ft_schema_create(c->argv + 2, (size_t)c->argc - 2, &work);
+    if (!schema || !create_index(c, schema, if_new, &work))
+        search_call_reply_stop(c, &work);
+    if (schema)
+        ft_schema_destroy(schema);
+    ft_work_end(&work);
+}
+
+void
+cmd_ft_create(struct cmd *c)
+{
+    create(c, false);
+}
+
+void
+cmd_ft_create_if_new(struct cmd *c)
+{
+    create(c, true);
+}
+
+/* ---- FT.ALTER and FT.SYNUPDATE ---- */
+
+typedef bool schema_change_fn(
+    struct ft_schema *s, const struct resp_arg *words, size_t n, struct ft_work *w);
+
+/* Tries the change on a copy of the schema, because the transaction may yet be undone. */
+static bool
+extend_definition(struct search_call *call, const char *command, schema_change_fn *change)
+{
+    struct cmd *c = call->cmd;
+    struct search_index *copy = search_catalog_parse(c->engine, call->index->sh);
+    if (!copy)
+        return ft_fail_memory(&call->work);
+    const bool ok = change(copy->schema, call->words, call->word_count, &call->work);
+    search_index_release(copy);
+    struct resp_arg *words = ok ? ft_alloc(&call->work, call->word_count + 1, sizeof *words) : NULL;
+    if (!words)
+        return false;
+    /* The name, not an alias: that may lead to another index later. */
+    words[0] = (struct resp_arg){.data = call->index->name.bytes, .len = call->index->name.len};
+    memcpy(words + 1, call->words, call->word_count * sizeof *words);
+    return search_catalog_extend(c->engine, call->index, command, words, call->word_count + 1);
+}
+
+static bool
+alter(struct search_call *call)
+{
+    /* A walk that is under way cannot be skipped. */
+    const bool skips = cmd_arg_is(call->cmd, 2, "skipinitialscan") && !call->index->sh->walking;
+    return extend_definition(call, "FT.ALTER", ft_schema_alter) &&
+        begin_walk(call->cmd, call->index->name, skips) && accept_as(call->cmd, "FT.ALTER");
+}
+
+/* The words are [SKIPINITIALSCAN] SCHEMA ADD identifier [AS name] ... */
+static bool
+alter_if_new(struct search_call *call)
+{
+    struct cmd *c = call->cmd;
+    int at = cmd_arg_is(c, 2, "skipinitialscan") ? 5 : 4;
+    if (at + 2 < c->argc && cmd_arg_is(c, at + 1, "as"))
+        at += 2;
+    if (at >= c->argc || !ft_schema_field(call->index->schema, search_text(&c->argv[at])))
+        return alter(call);
+    resp_out_ok(c->out);
+    return true;
+}
+
+static bool
+add_synonyms(struct search_call *call)
+{
+    return extend_definition(call, "FT.SYNUPDATE", ft_schema_add_synonyms) &&
+        accept_as(call->cmd, "FT.SYNUPDATE");
+}
+
+static const struct search_target to_extend = {1, SEARCH_UNKNOWN_INDEX, .defines = true};
+
+void
+cmd_ft_alter(struct cmd *c)
+{
+    search_call_run(c, &to_extend, alter);
+}
+
+void
+cmd_ft_alter_if_new(struct cmd *c)
+{
+    search_call_run(c, &to_extend, alter_if_new);
+}
+
+void
+cmd_ft_synupdate(struct cmd *c)
+{
+    search_call_run(c, &to_extend, add_synonyms);
+}
+
+/* ---- aliases ---- */
+
+static struct search_index *
+owner_of_alias(const struct cmd *c)
+{
+    return search_catalog_find_alias(c->engine, c->db, search_text(&c->argv[1]));
+}
+
+/* Gives the alias to the call's index, and takes it from the one that has it. */
+static bool
+update_alias(struct search_call *call)
+{
+    struct cmd *c = call->cmd;
+    const struct search_index *owner = owner_of_alias(c);
+    if (!ft_text_equal(call->index->name, search_text(&c->argv[2])))
+        return ft_fail(&call->work, "Unknown index name (or name is an alias itself)");
+    if (owner && !search_call_is_permitted(c, owner->schema, 0))
+        return ft_fail(&call->work, SEARCH_NOPERM);
+    return (!owner || search_catalog_remove_alias(c->engine, owner, search_text(&c->argv[1]))) &&
+        search_catalog_extend(c->engine, call->index, "FT.ALIASADD", c->argv + 1, 2) &&
+        accept_as(c, owner ? "FT.ALIASUPDATE" : "FT.ALIASADD");
+}
+
+static bool
+add_alias(struct search_call *call)
+{
+    return owner_of_alias(call->cmd) ? ft_fail(&call->work, "Alias already exists")
+                                     : update_alias(call);
+}
+
+static bool
+add_alias_if_new(struct search_call *call)
+{
+    if (!owner_of_alias(call->cmd))
+        return update_alias(call);
+    resp_out_ok(call->cmd->out);
+    return true;
+}
+
+static const struct search_target to_alias = {2, SEARCH_UNKNOWN_INDEX, .defines = true};
+
+void
+cmd_ft_aliasadd(struct cmd *c)
+{
+    search_call_run(c, &to_alias, add_alias);
+}
+
+void
+cmd_ft_aliasadd_if_new(struct cmd *c)
+{
+    search_call_run(c, &to_alias, add_alias_if_new);
+}
+
+void
+cmd_ft_aliasupdate(struct cmd *c)
+{
+    search_call_run(c, &to_alias, update_alias);
+}
+
+static void
+delete_alias(struct cmd *c, bool if_there)
+{
+    if (!cmd_enter_all(c) || !search_catalog_refresh(c->engine, SHM_SEARCH_HOME))
+        return;
+    const struct search_index *owner = owner_of_alias(c);
+    if (!owner && if_there)
+        resp_out_ok(c->out);
+    else if (!owner)
+        cmd_error(c, "Alias does not exist");
+    else if (!search_call_is_permitted(c, owner->schema, 0))
+        cmd_error(c, SEARCH_NOPERM);
+    else if (search_catalog_remove_alias(c->engine, owner, search_text(&c->argv[1])))
+        accept_as(c, "FT.ALIASDEL");
+}
+
+void
+cmd_ft_aliasdel(struct cmd *c)
+{
+    delete_alias(c, false);
+}
+
+void
+cmd_ft_aliasdel_if_there(struct cmd *c)
+{
+    delete_alias(c, true);
+}

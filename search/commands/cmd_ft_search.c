@@ -1,0 +1,233 @@
+/* cmd_ft_search.c - FT.SEARCH, FT.EXPLAIN and FT.TAGVALS.
+ *
+ * FT.SEARCH finds its rows in a view, without locks. Then it locks the rows' shards, all at once,
+ * and reads the keys. If an indexed value of one of them has changed since the view, the row may no
+ * longer match, so the query runs again (search_call.h).
+ *
+ * Process: workers. Locks: as told. Crash: nothing is changed.
+ */
+#include "search/commands/cmd_ft.h"
+#include "search/commands/search_call.h"
+#include "search/query/ft_search.h"
+#include "search/store/search_key.h"
+
+static const struct search_target to_query = {.arg = 1, .missing = SEARCH_NO_SUCH_INDEX};
+
+struct row {
+    const struct ft_hit *hit;
+    uint64_t position;
+    struct ft_pair *pairs;
+    size_t pair_count;
+};
+
+static bool
+read_request(struct search_call *call, struct ft_request *request)
+{
+    const int64_t dialect = config_number(call->cmd->engine, PARAM_SEARCH_DEFAULT_DIALECT);
+    return ft_request_read(
+        request, call->index->schema, call->words, call->word_count, (unsigned)dialect, &call->work);
+}
+
+/* ---- the rows' keys ---- */
+
+/* Sets keys_changed if the key is not the document that the view has. */
+static bool
+check_unchanged(struct search_call *call, const struct ft_hit *hit, const struct search_key *key)
+{
+    const struct ft_view *view = &call->view.ft;
+    struct ft_batch batch = {.schema = view->schema};
+    const struct ft_document *now = ft_batch_add(&batch, hit->key, 0, 0, &key->source, &call->work);
+    if (!now)
+        return false;
+    call->keys_changed = now->verdict != FT_FITS ||
+        (key->expiry_ms != 0 && view->now_ms > key->expiry_ms) ||
+        now->facts.fingerprint !=
+            ft_segment_facts(&view->segments[hit->segment], hit->document).fingerprint;
+    return !call->keys_changed;
+}
+
+/* `unlocked`: others may have written since the view was taken. */
+static bool
+read_row(struct search_call *call, const struct ft_request *request, struct row *row, bool unlocked)
+{
+    const struct engine *e = call->cmd->engine;
+    const bool behind =
+        unlocked && search_view_is_behind(&call->view, shm_region_shard(e->region, row->position));
+    struct search_key key;
+    if (!search_key_open(&key, e, call->index, row->hit->key, row->position, call->view.ft.now_ms,
+            &call->work)) {
+        call->keys_changed = behind;
+        return ft_fail(&call->work,
+            "ERR the index has a key that the database lacks: create the index again, and please "
+            "report this");
+    }
+    const bool ok = (!behind || check_unchanged(call, row->hit, &key)) &&
+        ft_search_content(request, row->hit, &key.source, &row->pairs, &row->pair_count, &call->work);
+    search_key_close(&key);
+    return ok && call->work.stop == FT_STOP_NONE;
+}
+
+static bool
+read_rows(struct search_call *call, const struct ft_request *request, struct row *rows, size_t n)
+{
+    const struct engine *e = call->cmd->engine;
+    struct search_shards shards = {0};
+    bool taken, ok = true;
+    for (size_t i = 0; i < n; i++) {
+        rows[i].position = search_key_position(e, rows[i].hit->key);
+        search_shards_add(&shards, shm_region_shard(e->region, rows[i].position));
+    }
+    if (!search_call_lock(call, &shards, &taken))
+        return false;
+    for (size_t i = 0; ok && i < n; i++)
+        ok = read_row(call, request, &rows[i], taken);
+    search_call_unlock(call, taken);
+    return ok;
+}
+
+/* ---- the reply ---- */
+
+static void
+reply_name(struct resp_out *out, const char *name)
+{
+    if (out->version == 3)
+        resp_out_simple(out, name);
+}
+
+static size_t
+items_of_row(const struct ft_request *request)
+{
+    return 1u + request->with_scores + request->with_sort_keys + !request->no_content;
+}
+
+static void
+reply_row(struct resp_out *out, const struct ft_request *request, const struct row *row)
+{
+    const struct ft_hit *hit = row->hit;
+    if (out->version == 3)
+        resp_out_map(out, items_of_row(request) + 1);
+    reply_name(out, "id");
+    resp_out_bulk(out, hit->key.bytes, hit->key.len);
+    if (request->with_scores) {
+        reply_name(out, "score");
+        resp_out_double(out, hit->score);
+    }
+    if (request->with_sort_keys) {
+        reply_name(out, "sortkey");
+        if (hit->sort_key.bytes)
+            resp_out_bulk(out, hit->sort_key.bytes, hit->sort_key.len);
+        else
+            resp_out_null(out);
+    }
+    if (!request->no_content) {
+        reply_name(out, "extra_attributes");
+        resp_out_map(out, row->pair_count);
+        for (const struct ft_pair *p = row->pairs; p < row->pairs + row->pair_count; p++) {
+            resp_out_bulk(out, p->name.bytes, p->name.len);
+            resp_out_bulk(out, p->value.bytes, p->value.len);
+        }
+    }
+    if (out->version == 3) {
+        resp_out_simple(out, "values");
+        resp_out_array(out, 0);
+    }
+}
+
+static bool
+search(struct search_call *call)
+{
+    struct cmd *c = call->cmd;
+    struct ft_request request;
+    struct ft_result result;
+    if (!read_request(call, &request) || !search_call_view(call, &request, request.timeout_ms) ||
+        !ft_search_run(&request, &call->view.ft, &result, &call->work) ||
+        !cmd_step(c, result.count))
+        return false;
+    struct row *rows = ft_alloc(&call->work, result.count + 1, sizeof *rows);
+    if (!rows)
+        return false;
+    for (size_t i = 0; i < result.count; i++)
+        rows[i].hit = &result.hits[i];
+    if (!request.no_content && result.count > 0 && !read_rows(call, &request, rows, result.count))
+        return false;
+    search_call_reply_head(c->out, result.total, result.count, result.count * items_of_row(&request));
+    for (size_t i = 0; i < result.count; i++)
+        reply_row(c->out, &request, &rows[i]);
+    search_call_reply_tail(c->out, result.total);
+    return true;
+}
+
+void
+cmd_ft_search(struct cmd *c)
+{
+    search_call_run(c, &to_query, search);
+}
+
+/* ---- FT.EXPLAIN and FT.TAGVALS ---- */
+
+static bool
+explain_request(struct search_call *call, struct ft_text *text)
+{
+    struct ft_request request;
+    return read_request(call, &request) && ft_request_explain(&request, text, &call->work);
+}
+
+static bool
+explain(struct search_call *call)
+{
+    struct ft_text text;
+    if (!explain_request(call, &text))
+        return false;
+    resp_out_bulk(call->cmd->out, text.bytes, text.len);
+    return true;
+}
+
+static bool
+explain_in_lines(struct search_call *call)
+{
+    struct resp_out *out = call->cmd->out;
+    struct ft_text text;
+    size_t lines = 0;
+    if (!explain_request(call, &text))
+        return false;
+    const struct resp_deferred array = resp_out_deferred_begin(out);
+    for (size_t at = 0, len; at < text.len; at += len + 1, lines++) {
+        const char *end = memchr(text.bytes + at, '\n', text.len - at);
+        len = end ? (size_t)(end - text.bytes) - at : text.len - at;
+        search_call_reply_word(out, (struct ft_text){text.bytes + at, len});
+    }
+    resp_out_deferred_array(out, array, lines);
+    return true;
+}
+
+static bool
+list_tags(struct search_call *call)
+{
+    struct ft_text *tags;
+    size_t count;
+    if (!search_call_view(call, NULL, -1) ||
+        !ft_view_tags(&call->view.ft, search_text(&call->words[0]), &tags, &count, &call->work))
+        return false;
+    resp_out_set(call->cmd->out, count);
+    for (size_t i = 0; i < count; i++)
+        resp_out_bulk(call->cmd->out, tags[i].bytes, tags[i].len);
+    return true;
+}
+
+void
+cmd_ft_explain(struct cmd *c)
+{
+    search_call_run(c, &to_query, explain);
+}
+
+void
+cmd_ft_explaincli(struct cmd *c)
+{
+    search_call_run(c, &to_query, explain_in_lines);
+}
+
+void
+cmd_ft_tagvals(struct cmd *c)
+{
+    search_call_run(c, &(struct search_target){.arg = 1, .missing = SEARCH_UNKNOWN_INDEX}, list_tags);
+}

@@ -1,0 +1,384 @@
+/* search_call.c - see search_call.h. */
+#include "search/commands/search_call.h"
+
+#include "lib/base/clock.h"
+#include "runtime/acl/acl_check.h"
+#include "runtime/exec/cmd_enter.h"
+#include "runtime/exec/exec_threshold.h"
+#include "search/store/search_changes.h"
+#include "search/store/search_key.h"
+#include "search/store/search_upkeep.h"
+#include "shm/shm_gate.h"
+
+#define UNLOCKED_TRIES 2
+#define STEPS_A_MICROSECOND 40u /* the library's steps for one of cmd_step */
+/* A command that has done much would lose it if it ran again, so it waits longer for a lock. */
+#define LONG_PATIENCE_US 100000u
+#define SAME_WAIT_NS 10000000000LL /* a parked command comes again far sooner */
+
+static bool
+holds_shards(const struct search_call *call)
+{
+    return call->cmd->tx->nlocked > 0;
+}
+
+/* Has exec run the command again a little later. */
+static bool
+come_again(struct search_call *call)
+{
+    call->cmd->again = call->cmd->tx->want == SHM_WANT_NOTHING;
+    return ft_fail_owner(&call->work);
+}
+
+/* ---- steps and time ---- */
+
+static bool
+is_over(const struct search_call *call)
+{
+    if (call->timeout_ms == 0 || (clock_ns() - call->began_ns) / 1000000 < call->timeout_ms)
+        return false;
+    atomic_fetch_add(&search_shared(call->cmd->engine)->timeouts, 1);
+    return true;
+}
+
+static bool
+search_call_report(void *arg, uint64_t steps)
+{
+    struct search_call *call = arg;
+    struct cmd *c = call->cmd;
+    if (!cmd_step(c, steps / STEPS_A_MICROSECOND))
+        return false;
+    if (!holds_shards(call) && !shm_gate_is_open(c->engine->region)) {
+        c->tx->want = SHM_WANT_LOCK; /* a load waits for the view's pin */
+        return false;
+    }
+    return !is_over(call) || ft_fail(&call->work, "Timeout limit was reached");
+}
+
+/* ---- locks ---- */
+
+static bool
+check_index(struct search_call *call, unsigned held_shard)
+{
+    return (search_catalog_refresh(call->cmd->engine, held_shard) && call->index->sh) ||
+        come_again(call);
+}
+
+bool
+search_call_lock(struct search_call *call, const struct search_shards *set, bool *taken)
+{
+    struct engine *e = call->cmd->engine;
+    const uint32_t patience_us = e->exec.patience_us;
+    const bool is_long = call->cmd->steps >= EXEC_LONG_ELEMENTS;
+    *taken = !holds_shards(call);
+    if (!*taken)
+        return true;
+    e->exec.patience_us = is_long ? LONG_PATIENCE_US : patience_us;
+    if (!search_lock(e, set))
+        return ft_fail_owner(&call->work);
+    e->exec.patience_us = patience_us;
+    if (!call->index || check_index(call, e->tx.locked[0]))
+        return true;
+    search_unlock(e);
+    return false;
+}
+
+void
+search_call_unlock(struct search_call *call, bool taken)
+{
+    if (taken)
+        search_unlock(call->cmd->engine);
+}
+
+bool
+search_call_begin(struct search_call *call, bool all_shards)
+{
+    struct cmd *c = call->cmd;
+    search_view_close(&call->view);
+    if (!holds_shards(call) && !(all_shards ? cmd_enter_all(c) : cmd_begin(c, SHM_SEARCH_HOME)))
+        return ft_fail_owner(&call->work);
+    return !call->index || check_index(call, SHM_SEARCH_HOME);
+}
+
+/* ---- the view ---- */
+
+static bool
+search_call_read_key(void *arg, struct ft_text name, ft_read_fn *read, void *read_arg)
+{
+    struct search_call *call = arg;
+    const struct engine *e = call->cmd->engine;
+    const uint64_t position = search_key_position(e, name);
+    const int64_t now_ms = call->view.ft.now_ms;
+    struct search_shards shard = {0};
+    struct search_key key;
+    bool taken, ok = true;
+    search_shards_add(&shard, shm_region_shard(e->region, position));
+    if (!search_call_lock(call, &shard, &taken))
+        return false;
+    if (search_key_open(&key, e, call->index, name, position, now_ms, &call->work)) {
+        ok = (key.expiry_ms != 0 && now_ms > key.expiry_ms) || read(read_arg, &key.source);
+        search_key_close(&key);
+    }
+    search_call_unlock(call, taken);
+    return ok && call->work.stop == FT_STOP_NONE;
+}
+
+struct progress {
+    bool walking;
+    uint32_t whole_fields;
+    double share;
+    uint64_t noted;
+};
+
+static bool
+find_progress(struct search_call *call, struct progress *p)
+{
+    bool taken;
+    if (!search_call_lock(call, SEARCH_HOME_ONLY, &taken))
+        return false;
+    const struct shm_search_index_sh *sh = call->index->sh;
+    *p = (struct progress){sh->walking, (uint32_t)sh->whole_fields, search_walk_progress(sh),
+        search_changes_total(call->cmd->engine->region, sh)};
+    if (sh->format != FT_SEGMENT_FORMAT)
+        *p = (struct progress){.walking = true};
+    search_call_unlock(call, taken);
+    return true;
+}
+
+/* A view holds its locks while it copies, so a query first indexes most of a backlog in batches. It
+ * does as many as it found, because writers may be adding more. */
+static bool
+reduce_backlog(struct search_call *call, uint64_t noted)
+{
+    bool published = !holds_shards(call);
+    for (; published && noted > SEARCH_BATCH_KEYS; noted -= SEARCH_BATCH_KEYS) {
+        struct ft_work work;
+        ft_work_begin(&work, search_call_report, call);
+        published = search_catch_up(call->cmd->engine, call->index, SIZE_MAX, &work);
+        ft_work_end(&work);
+    }
+    return (call->cmd->tx->want == SHM_WANT_NOTHING && call->work.stop == FT_STOP_NONE) ||
+        ft_fail_owner(&call->work);
+}
+
+static bool
+take_view(struct search_call *call, uint64_t noted)
+{
+    struct search_view *v = &call->view;
+    if (!reduce_backlog(call, noted))
+        return false;
+    search_view_open(v, call->cmd->engine, call->index, cmd_now(call->cmd), &call->work);
+    v->ft.read_key = search_call_read_key;
+    v->ft.arg = call;
+    if (!search_view_take(v))
+        return v->outdated && come_again(call);
+    if (!holds_shards(call))
+        search_view_publish(v);
+    return true;
+}
+
+/* The time-out counts from the first try, which the session remembers. */
+static bool
+wait_for_walk(struct search_call *call, double share)
+{
+    struct search_wait *wait = call->may_wait ? part_session(call->cmd->session, PART_search) : NULL;
+    if (wait) {
+        if (wait->since_ns == 0 || call->began_ns - wait->tried_ns > SAME_WAIT_NS) {
+            wait->since_ns = call->began_ns;
+            search_wake_indexer(call->cmd->engine);
+        }
+        wait->tried_ns = call->began_ns;
+        call->began_ns = wait->since_ns;
+        if (!is_over(call))
+            return come_again(call);
+    }
+    return ft_fail(&call->work, "%s: the index is still being built, and has %d%% of the keys; %s",
+        wait ? "Timeout limit was reached" : "Index is not ready", (int)(100 * share),
+        wait ? "try again, or give a longer TIMEOUT"
+             : "a transaction or a script cannot wait for it");
+}
+
+bool
+search_call_view(struct search_call *call, const struct ft_request *request, int64_t timeout_ms)
+{
+    struct progress p;
+    call->timeout_ms =
+        timeout_ms >= 0 ? timeout_ms : config_number(call->cmd->engine, PARAM_SEARCH_TIMEOUT);
+    if (!find_progress(call, &p))
+        return false;
+    if (p.walking &&
+        (p.whole_fields == 0 || !request || ft_request_uses_fields_from(request, p.whole_fields)))
+        return wait_for_walk(call, p.share);
+    return take_view(call, p.noted);
+}
+
+bool
+search_call_view_now(struct search_call *call)
+{
+    struct progress p;
+    return find_progress(call, &p) && take_view(call, p.noted);
+}
+
+/* ---- finding the index ---- */
+
+bool
+search_call_is_permitted(const struct cmd *c, const struct ft_schema *schema, uint32_t rights)
+{
+    const struct session *s = c->session;
+    for (uint32_t i = 0; s->user && !s->unlimited && i < schema->prefix_count; i++)
+        if (!acl_check_prefix(s->user, c->row, c->argc, c->argv, schema->prefixes[i].bytes,
+                schema->prefixes[i].len, ACL_KEY_READ | rights))
+            return false;
+    return true;
+}
+
+/* Leaves call->index NULL if there is none. */
+static bool
+find_index(struct search_call *call, const struct search_target *target)
+{
+    struct cmd *c = call->cmd;
+    const struct ft_text name = search_text(&c->argv[target->arg]);
+    bool taken;
+    if ((target->defines && !search_call_begin(call, true)) ||
+        !search_call_lock(call, SEARCH_HOME_ONLY, &taken))
+        return false;
+    const bool ok = search_catalog_refresh(c->engine, SHM_SEARCH_HOME);
+    search_call_unlock(call, taken);
+    if (!ok)
+        return ft_fail_owner(&call->work);
+    call->index = search_catalog_find(c->engine, c->db, name);
+    if (!call->index)
+        call->index = search_catalog_find_alias(c->engine, c->db, name);
+    if (call->index)
+        search_index_retain(call->index);
+    return true;
+}
+
+static bool
+answer_missing(struct search_call *call, const struct search_target *target)
+{
+    const struct ft_text name = search_text(&call->cmd->argv[target->arg]);
+    switch (target->missing) {
+    case SEARCH_NO_SUCH_INDEX:
+        return ft_fail(&call->work, "%.*s: no such index", FT_SHOW(name));
+    case SEARCH_UNKNOWN_INDEX:
+        return ft_fail(&call->work, "Unknown index name");
+    case SEARCH_UNKNOWN_TO_DROP:
+        return ft_fail(&call->work, "Unknown Index name");
+    case SEARCH_MISSING_IS_FINE:
+        break;
+    }
+    resp_out_ok(call->cmd->out);
+    return true;
+}
+
+static bool
+answer(struct search_call *call, const struct search_target *target, search_call_fn *fn)
+{
+    if (!find_index(call, target))
+        return false;
+    if (!call->index)
+        return answer_missing(call, target);
+    if (!search_call_is_permitted(call->cmd, call->index->schema, target->rights))
+        return ft_fail(&call->work, SEARCH_NOPERM);
+    return fn(call);
+}
+
+/* False: keys have changed under the view, and nothing was replied. */
+static bool
+try_once(struct search_call *call, const struct search_target *target, search_call_fn *fn)
+{
+    struct cmd *c = call->cmd;
+    const size_t mark = c->out->buf->len;
+    ft_work_begin(&call->work, search_call_report, call);
+    if (!answer(call, target, fn)) {
+        buf_truncate(c->out->buf, mark);
+        if (!call->keys_changed)
+            search_call_reply_stop(c, &call->work);
+    }
+    search_view_close(&call->view);
+    ft_work_end(&call->work);
+    if (call->index)
+        search_index_release(call->index);
+    return !call->keys_changed;
+}
+
+void
+search_call_run(struct cmd *c, const struct search_target *target, search_call_fn *fn)
+{
+    const struct search_call first = {.cmd = c,
+        .words = c->argv + target->arg + 1,
+        .word_count = (size_t)(c->argc - target->arg - 1),
+        .may_wait = c->tx->nlocked == 0,
+        .began_ns = clock_ns()};
+    struct search_call call = first;
+    bool done = try_once(&call, target, fn);
+    for (int tries = 1; !done && tries < UNLOCKED_TRIES; tries++) {
+        call = first;
+        done = try_once(&call, target, fn);
+    }
+    if (!done && cmd_enter_all_read(c)) {
+        call = first;
+        done = c->tx->want != SHM_WANT_NOTHING || try_once(&call, target, fn);
+        xassert(done);
+        cmd_leave_read(c);
+    }
+    struct search_wait *wait = part_session_look(c->session, PART_search);
+    if (wait && !c->again && c->tx->want == SHM_WANT_NOTHING)
+        wait->since_ns = 0;
+}
+
+/* ---- replies ---- */
+
+void
+search_call_reply_stop(struct cmd *c, const struct ft_work *w)
+{
+    if (c->again || c->tx->want != SHM_WANT_NOTHING)
+        return;
+    if (w->stop == FT_STOP_MEMORY)
+        c->tx->want = SHM_WANT_HEAP;
+    else
+        cmd_error(c, "%s", w->error);
+}
+
+void
+search_call_reply_word(struct resp_out *out, struct ft_text text)
+{
+    for (size_t i = 0; i < text.len; i++) {
+        if ((unsigned char)text.bytes[i] < ' ' || (unsigned char)text.bytes[i] > '~') {
+            resp_out_bulk(out, text.bytes, text.len);
+            return;
+        }
+    }
+    resp_out_raw(out, "+", 1);
+    resp_out_raw(out, text.bytes, text.len);
+    resp_out_raw(out, "\r\n", 2);
+}
+
+void
+search_call_reply_head(struct resp_out *out, uint64_t total, size_t rows, size_t items)
+{
+    if (out->version == 2) {
+        resp_out_array(out, 1 + items);
+        resp_out_int(out, (int64_t)total);
+        return;
+    }
+    resp_out_map(out, 5);
+    resp_out_simple(out, "attributes");
+    resp_out_array(out, 0);
+    resp_out_simple(out, "format");
+    resp_out_simple(out, "STRING");
+    resp_out_simple(out, "results");
+    resp_out_array(out, rows);
+}
+
+void
+search_call_reply_tail(struct resp_out *out, uint64_t total)
+{
+    if (out->version == 2)
+        return;
+    resp_out_simple(out, "total_results");
+    resp_out_int(out, (int64_t)total);
+    resp_out_simple(out, "warning");
+    resp_out_array(out, 0);
+}

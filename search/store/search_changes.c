@@ -1,0 +1,236 @@
+/* search_changes.c - see search_changes.h. */
+#include "search/store/search_changes.h"
+
+#include "lib/base/clock.h"
+#include "shm/shm_gate.h"
+
+/* A write's stamp is the monotonic clock with this bit. A walk's stamp is made of the key's position
+ * and is lower, so a key that is both walked and written keeps the place of its write. */
+#define STAMP_WRITTEN (1ull << 62)
+#define WALK_STEP_KEYS 512u /* looked at in one step */
+
+uint64_t
+search_changes_total(const struct shm_region *r, const struct shm_search_index_sh *sh)
+{
+    uint64_t total = 0;
+    for (unsigned shard = 0; shard < r->nshards; shard++)
+        total += search_changes_count(shm_search_list(r, sh, shard));
+    return total;
+}
+
+static uint64_t
+this_transaction(const struct shm_tx *tx)
+{
+    return tx->journal->transactions * SHM_SLOTS_MAX + tx->slot;
+}
+
+static bool
+append_record(struct shm_tx *tx, struct shm_search_list_sh *list, unsigned shard,
+    struct shm_search_record_sh record, const char *key)
+{
+    struct shm_search_list_sh grown = *list;
+    struct shm_blob_sh *records = &grown.records;
+    if (records->len + sizeof record + record.key_len > SHM_BLOB_MAX) {
+        tx->want = SHM_WANT_LIMIT;
+        tx->too_long = true;
+        return false;
+    }
+    grown.noted++;
+    grown.writer = this_transaction(tx);
+    return shm_blob_write(tx, shard, records, records->len, (const char *)&record, sizeof record) &&
+        (record.key_len == 0 ||
+            shm_blob_write(tx, shard, records, records->len, key, record.key_len)) &&
+        shm_tx_write(tx, list, &grown, offsetof(struct shm_search_list_sh, start));
+}
+
+/* ---- writes ---- */
+
+/* While files are loaded, an index that came with them needs no records: its walk finds all keys. */
+static bool
+awaits_walk(const struct shm_region *r, const struct shm_search_index_sh *sh)
+{
+    return !shm_gate_is_open(r) && sh->walking && sh->walk_position == 0 && sh->generation == 0;
+}
+
+/* Back pressure. It never holds up a deletion, or a transaction that has passed it once. */
+static bool
+must_wait(const struct cmd *c, const struct shm_search_list_sh *list)
+{
+    return search_changes_count(list) >= SEARCH_LIST_FULL && (c->row->flags & CMD_DENYOOM) &&
+        list->writer != this_transaction(c->tx) && !c->tx->final &&
+        shm_gate_is_open(c->engine->region);
+}
+
+static bool
+note_in_index(struct cmd *c, struct search_index *index, const struct key_ref *key)
+{
+    struct engine *e = c->engine;
+    struct shm_search_list_sh *list = shm_search_list(e->region, index->sh, key->shard);
+    if (awaits_walk(e->region, index->sh))
+        return true;
+    const bool waits = must_wait(c, list);
+    index->noted += waits ? SEARCH_NOTED_DUE : 1;
+    e->search->owes |= index->noted >= SEARCH_NOTED_DUE;
+    if (waits) { /* as for a full mailbox: it runs again when the list's reader has made room */
+        c->tx->want = atomic_load(&search_shared(e)->starved) ? SHM_WANT_LIMIT : SHM_WANT_MAIL;
+        c->tx->lacking = SHM_SEARCH_HOME;
+        return false;
+    }
+    const struct shm_search_record_sh record = {
+        key->position, (uint64_t)clock_ns() | STAMP_WRITTEN, key->name_len};
+    return append_record(c->tx, list, key->shard, record, key->name);
+}
+
+bool
+search_changes_note(struct cmd *c, const struct key_ref *key, const struct shm_entry_sh *leaving)
+{
+    struct engine *e = c->engine;
+    const struct shm_entry_sh *entry = leaving;
+    if (!search_catalog_refresh(e, key->shard))
+        return false;
+    for (size_t i = 0; i < e->search->count; i++) {
+        struct search_index *index = e->search->indexes[i];
+        struct key_ref now;
+        if (index->db != key->db ||
+            !ft_schema_covers(index->schema, (struct ft_text){key->name, key->name_len}))
+            continue;
+        if (!entry && !keyspace_find_at(c, key->db, key->position, key->name, key->name_len, &now))
+            return true; /* it was noted when its value left */
+        entry = entry ? entry : now.place.entry;
+        if (shm_entry_is(entry, search_index_type(index)) && !note_in_index(c, index, key))
+            return false;
+    }
+    return true;
+}
+
+/* ---- readers ---- */
+
+bool
+search_changes_read(const struct shm_region *r, const struct shm_search_list_sh *list, uint64_t *at,
+    struct shm_search_record_sh *record, struct ft_text *key, struct ft_work *w)
+{
+    shm_blob_read(r, &list->records, *at, (char *)record, sizeof *record);
+    char *bytes = ft_alloc_raw(w, record->key_len + 1, 1);
+    if (!bytes)
+        return false;
+    shm_blob_read(r, &list->records, *at + sizeof *record, bytes, record->key_len);
+    *key = (struct ft_text){bytes, record->key_len};
+    *at += sizeof *record + record->key_len;
+    return true;
+}
+
+/* Copies the bytes from `start` on into a new blob. */
+static bool
+copy_rest(struct shm_tx *tx, unsigned shard, const struct shm_blob_sh *from, uint64_t start,
+    struct shm_blob_sh *to)
+{
+    *to = (struct shm_blob_sh){0};
+    while (start + to->len < from->len) {
+        size_t n;
+        const char *bytes = shm_blob_at(tx->region, from, start + to->len, &n);
+        if (!shm_blob_write(tx, shard, to, to->len, bytes, n))
+            return false;
+    }
+    return true;
+}
+
+bool
+search_changes_remove(
+    struct engine *e, struct shm_search_list_sh *list, unsigned shard, uint64_t n, uint64_t end)
+{
+    struct shm_search_list_sh rest = *list;
+    xassert(n <= search_changes_count(list) && end <= list->records.len);
+    rest.published += n;
+    rest.publishes++;
+    rest.start = end;
+    /* Only when most of it has gone, so that a long list is not copied for each batch. */
+    if (list->records.len - end <= end / 4) {
+        rest.start = 0;
+        if (!copy_rest(&e->tx, shard, &list->records, end, &rest.records) ||
+            !shm_blob_free(&e->tx, shard, &list->records))
+            return false;
+    }
+    return shm_tx_write(&e->tx, list, &rest, sizeof rest);
+}
+
+bool
+search_changes_free(struct engine *e, const struct shm_search_index_sh *sh)
+{
+    for (unsigned shard = 0; shard < e->region->nshards; shard++)
+        if (!shm_blob_free(&e->tx, shard, &shm_search_list(e->region, sh, shard)->records))
+            return false;
+    return true;
+}
+
+/* ---- the walk ---- */
+
+struct walk {
+    struct shm_tx *tx;
+    const struct search_index *index;
+    unsigned shard, seen;
+    struct buf long_key;
+};
+
+static void
+walk_key(void *arg, uint64_t position, struct shm_place *place)
+{
+    struct walk *walk = arg;
+    struct shm_tx *tx = walk->tx;
+    struct string_view view;
+    walk->seen++;
+    if (tx->want != SHM_WANT_NOTHING || !shm_entry_is(place->entry, search_index_type(walk->index)))
+        return;
+    type_string_view_key(&view, tx->region, place->entry);
+    const struct ft_text key = {type_string_whole(&view, &walk->long_key), view.len};
+    if (!key.bytes)
+        tx->want = SHM_WANT_HEAP;
+    else if (ft_schema_covers(walk->index->schema, key))
+        append_record(tx, shm_search_list(tx->region, walk->index->sh, walk->shard), walk->shard,
+            (struct shm_search_record_sh){position, position >> 2, key.len}, key.bytes);
+}
+
+bool
+search_walk_restart(struct engine *e, const struct search_index *index)
+{
+    return shm_tx_set64(&e->tx, &index->sh->walking, 1) &&
+        shm_tx_set64(&e->tx, &index->sh->walk_position, 0);
+}
+
+unsigned
+search_walk_shard(const struct engine *e, const struct search_index *index)
+{
+    return shm_region_shard(e->region, index->sh->walk_position);
+}
+
+bool
+search_walk_end(struct engine *e, const struct search_index *index)
+{
+    return shm_tx_set64(&e->tx, &index->sh->walking, 0) &&
+        shm_tx_set64(&e->tx, &index->sh->whole_fields, index->schema->field_count);
+}
+
+bool
+search_walk_step(struct engine *e, const struct search_index *index)
+{
+    struct walk walk = {.tx = &e->tx, .index = index, .shard = search_walk_shard(e, index)};
+    const struct shm_tree tree = shm_tree_of_db(e->region, walk.shard, index->db);
+    uint64_t position = index->sh->walk_position;
+    bool more = tree.sh->root != 0;
+    xassert(index->sh->walking && shm_tx_holds(&e->tx, walk.shard));
+    while (more && walk.seen < WALK_STEP_KEYS)
+        more = shm_table_scan(&tree, &position, walk_key, &walk);
+    buf_destroy(&walk.long_key);
+    if (e->tx.want != SHM_WANT_NOTHING)
+        return false;
+    if (!more && walk.shard + 1 == e->region->nshards)
+        return search_walk_end(e, index);
+    if (!more)
+        position = (uint64_t)(walk.shard + 1) << (64 - e->region->shard_bits);
+    return shm_tx_set64(&e->tx, &index->sh->walk_position, position);
+}
+
+double
+search_walk_progress(const struct shm_search_index_sh *sh)
+{
+    return sh->walking ? (double)(sh->walk_position >> 32) / 0x1p32 : 1;
+}

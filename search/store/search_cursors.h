@@ -1,0 +1,32 @@
+/* search_cursors.h - the cursors of FT.AGGREGATE: rows that are computed and not read yet.
+ *
+ * They lie with their index in the region, so any worker can go on with one, also after a death.
+ * They are not logged or saved.
+ *
+ * Process: workers; the indexer removes idle ones. Locks: the home shard, in a transaction for
+ * changes. Crash: class T. Fails: false or NULL with tx.want.
+ */
+#ifndef KVSTASH_SEARCH_STORE_SEARCH_CURSORS_H
+#define KVSTASH_SEARCH_STORE_SEARCH_CURSORS_H
+
+#include "search/store/search_segments.h"
+
+#define SEARCH_CURSORS_MAX 128u /* of one index */
+#define SEARCH_CURSOR_IDLE_MS 300000u
+
+/* The time that deadlines go by. */
+int64_t search_cursors_now_ms(void);
+unsigned search_cursors_count(const struct shm_region *r, const struct shm_search_index_sh *index);
+/* NULL: there is none, or it has been idle for too long. */
+struct shm_search_cursor_sh *search_cursors_find(
+    const struct shm_region *r, const struct shm_search_index_sh *index, uint64_t id);
+
+/* Adds a cursor with these rows and a new id. The caller fills in the rest, which needs no note. */
+struct shm_search_cursor_sh *search_cursors_add(
+    struct engine *e, struct shm_search_index_sh *index, struct search_upload *rows);
+bool search_cursors_remove(
+    struct engine *e, struct shm_search_index_sh *index, struct shm_search_cursor_sh *cursor);
+/* Removes those whose deadline lies before this time. */
+bool search_cursors_expire(struct engine *e, struct shm_search_index_sh *index, int64_t now_ms);
+
+#endif

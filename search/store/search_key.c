@@ -1,0 +1,86 @@
+/* search_key.c - see search_key.h. */
+#include "search/store/search_key.h"
+
+#include "runtime/value/type_hash_timed.h"
+
+static bool
+make_whole(struct search_key *key, const struct string_view *view, struct buf *copy,
+    struct ft_text *text)
+{
+    *text = (struct ft_text){view->len ? type_string_whole(view, copy) : "", view->len};
+    return text->bytes || ft_fail_memory(key->work);
+}
+
+static bool
+read_field(void *arg, struct ft_text name, struct ft_text *value, int64_t *expiry_ms)
+{
+    struct search_key *key = arg;
+    if (!type_hash_get(&key->value, name.bytes, name.len, &key->field))
+        return false;
+    if (type_hash_is_timed(key->value.entry)) {
+        const int64_t until_ms = type_hash_expiry(&key->value, name.bytes, name.len);
+        *expiry_ms = until_ms > 0 ? until_ms : 0;
+    }
+    return make_whole(key, &key->field, &key->value_copy, value);
+}
+
+struct visitor {
+    struct search_key *key;
+    ft_field_fn *visit;
+    void *arg;
+};
+
+static bool
+visit_field(void *arg, const struct string_view *field, const struct string_view *value)
+{
+    const struct visitor *v = arg;
+    struct ft_text name, text;
+    return make_whole(v->key, field, &v->key->name_copy, &name) &&
+        make_whole(v->key, value, &v->key->value_copy, &text) && v->visit(v->arg, name, text);
+}
+
+static void
+each_field(void *arg, ft_field_fn *visit, void *visit_arg)
+{
+    struct visitor visitor = {arg, visit, visit_arg};
+    type_hash_each(&visitor.key->value, visit_field, &visitor);
+}
+
+uint64_t
+search_key_position(const struct engine *e, struct ft_text name)
+{
+    return shm_table_position(e->region, name.bytes, name.len, e->cluster);
+}
+
+bool
+search_key_open(struct search_key *key, const struct engine *e, const struct search_index *index,
+    struct ft_text name, uint64_t position, int64_t now_ms, struct ft_work *w)
+{
+    const unsigned shard = shm_region_shard(e->region, position);
+    const struct shm_tree tree = shm_tree_of_db(e->region, shard, index->db);
+    struct shm_place place;
+    xassert(shm_tx_holds(&e->tx, shard));
+    if (!shm_table_find(&tree, position, name.bytes, name.len, &place) ||
+        !shm_entry_is(place.entry, search_index_type(index)))
+        return false;
+    const int64_t expiry_ms = shm_entry_expiry(place.entry);
+    key->expiry_ms = expiry_ms == -1 ? 0 : expiry_ms > 0 ? expiry_ms : 1;
+    key->work = w;
+    key->name_copy = key->value_copy = (struct buf){0};
+    type_at_open(&key->value, e->region, shard, place.entry);
+    key->value.now_ms = now_ms;
+    if (index->schema->on_json) {
+        type_json_open(&key->json, &key->value);
+        key->source = (struct ft_source){.json = &key->json.doc};
+    } else {
+        key->source = (struct ft_source){.field = read_field, .each_field = each_field, .arg = key};
+    }
+    return true;
+}
+
+void
+search_key_close(struct search_key *key)
+{
+    buf_destroy(&key->name_copy);
+    buf_destroy(&key->value_copy);
+}

@@ -1,0 +1,79 @@
+/* search_shared.h - the words that search has in the control page, and how it takes locks.
+ *
+ * Process: all. Crash: nothing here is undone. A successor clears its slot's pin, a claim ends by
+ * itself, and a start clears everything.
+ */
+#ifndef KVSTASH_SEARCH_STORE_SEARCH_SHARED_H
+#define KVSTASH_SEARCH_STORE_SEARCH_SHARED_H
+
+#include "runtime/server/control.h"
+#include "runtime/server/engine.h"
+#include "shm/shm_search.h"
+
+/* Class C. */
+struct search_shared_sh {
+    /* By slot: the process may read segments that are retired after this epoch. 0: it reads none. */
+    _Atomic uint64_t pin[SHM_SLOTS_MAX];
+    /* Advisory: until this time (search_claim) another process indexes the changes of the shard, or
+     * merges small segments. They only keep two processes from doing the same work. */
+    _Atomic uint32_t shard_claim[SHM_SHARDS_MAX], merge_claim;
+    _Atomic uint32_t starved; /* 1: the last attempt to publish found the region full */
+    _Atomic uint64_t queries, timeouts;
+};
+
+/* What a session keeps for search: its query waits for the walk over existing keys. */
+struct search_wait {
+    int64_t since_ns, tried_ns; /* since_ns 0: it does not wait */
+};
+
+static inline struct search_shared_sh *
+search_shared(const struct engine *e)
+{
+    return part_shared(e->control, PART_search);
+}
+
+/* NULL: there is none. The caller holds the home shard. */
+static inline struct shm_search_sh *
+search_root(const struct engine *e)
+{
+    return shm_search_at(e->region, e->region->shards[SHM_SEARCH_HOME].search);
+}
+
+/* False: another process has the claim. */
+bool search_claim(_Atomic uint32_t *claim);
+void search_unclaim(_Atomic uint32_t *claim);
+
+/* Has the indexer look for work, and the master start it if there is none. */
+void search_wake_indexer(const struct engine *e);
+
+/* ---- locks ---- */
+
+struct search_shards {
+    uint64_t bits[SHM_SHARDS_MAX / 64];
+};
+#define SEARCH_HOME_ONLY (&(const struct search_shards){{1ull << SHM_SEARCH_HOME}})
+
+static inline void
+search_shards_add(struct search_shards *set, unsigned shard)
+{
+    set->bits[shard / 64] |= 1ull << (shard % 64);
+}
+
+static inline bool
+search_shards_have(const struct search_shards *set, unsigned shard)
+{
+    return set->bits[shard / 64] >> (shard % 64) & 1;
+}
+
+/* Takes those of the shards that the process does not hold yet, for reading and with a command's
+ * patience. They rank above all that it holds. False: tx.want, and it holds none any more. */
+bool search_lock(struct engine *e, const struct search_shards *set);
+void search_unlock(struct engine *e);
+
+/* Begins a transaction that changes no key and logs nothing, so a replica may run it too. With
+ * `frees` it may use the reserve of memory. False: tx.want, and nothing was begun. */
+bool search_begin(struct engine *e, const struct search_shards *set, bool frees);
+/* Commits it if `ok`, else undoes it. False: it was undone, and tx.want may say why. */
+bool search_end(struct engine *e, bool ok);
+
+#endif

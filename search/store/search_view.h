@@ -1,0 +1,88 @@
+/* search_view.h - an index at one moment: its published segments, and a private segment of the keys
+ * that have changed since.
+ *
+ *     search_view_open(&view, e, index, now_ms, &work);
+ *     search_view_take(&view)            locks briefly, copies, and builds the private segment
+ *     search_view_publish(&view)         if it can: later views need not build that again
+ *     ... search view.ft, without locks ...
+ *     search_view_close(&view);
+ *
+ * Taking a view locks the home shard and every shard whose list has records, and then looks at the
+ * lists again. So the view has every committed write, and all of a transaction or none of it. A
+ * caller that holds all shards already, as in MULTI, keeps them and sees its own writes.
+ *
+ * Catching up is the same with only some of the records (search_view_take_batch). The published
+ * state may then have half of a transaction, but the other half is still in the lists.
+ *
+ * Process: workers, replicator, indexer; one view at a time. Locks: as told. Crash: only publishing
+ * changes anything, in one transaction (search_publish.c). Fails: the work stops; if a lock or
+ * memory of the region is the reason, tx.want says so.
+ */
+#ifndef KVSTASH_SEARCH_STORE_SEARCH_VIEW_H
+#define KVSTASH_SEARCH_STORE_SEARCH_VIEW_H
+
+#include "search/query/ft_view.h"
+#include "search/store/search_catalog.h"
+
+#define SEARCH_BATCH_KEYS 256u
+
+/* A key that the view has read. */
+struct search_change {
+    struct ft_text key;
+    uint64_t position, stamp;
+    uint32_t document; /* its number in the batch; FT_NO_DOCUMENT: the key is gone */
+    /* The published document that it replaces; FT_NO_DOCUMENT: none, or that one is still right. */
+    uint32_t old_segment, old_document;
+};
+
+/* What the view knows of one shard's list. */
+struct search_seen {
+    uint64_t published, publishes; /* as the list had them */
+    uint64_t records, end;         /* the view has read so many, up to this byte */
+};
+
+struct search_view {
+    struct ft_view ft;
+    struct engine *engine;
+    struct search_index *index;
+    struct ft_work *work;
+    bool outdated; /* the work has stopped because the index was dropped or changed */
+    /* A copy; its failures include those of the private segment. Its offsets must not be followed. */
+    struct shm_search_index_sh manifest;
+    /* The rest is for search_view.c and search_publish.c. */
+    bool pinned;
+    struct search_shards shards, claimed; /* those that it has read keys of; its advisory claims */
+    struct search_seen *seen;             /* by shard */
+    struct ft_segment *segments;          /* the published ones, and room for the private one */
+    struct shm_search_segment_sh **stored;
+    uint32_t stored_count;
+    struct search_change *changes;
+    uint32_t change_count;
+    uint32_t *table, table_mask; /* finds a change by its position: its number + 1 */
+    struct ft_text *stale;       /* keys of documents with a field whose time is over */
+    size_t stale_count;
+    struct ft_batch batch;
+    struct buf bytes;  /* of the private segment; empty: there is none */
+    uint64_t failures; /* of the batch */
+};
+
+/* The caller keeps the index retained, and the work open, until it has closed the view. */
+void search_view_open(struct search_view *v, struct engine *e, struct search_index *index,
+    int64_t now_ms, struct ft_work *w);
+void search_view_close(struct search_view *v);
+
+bool search_view_take(struct search_view *v);
+/* Takes at most SEARCH_BATCH_KEYS records of shards that no other process has claimed. It stops in
+ * front of a document with more than so many bytes of values. Such a view is only for publishing. */
+bool search_view_take_batch(struct search_view *v, size_t document_bytes_max);
+
+/* Stores the private segment, marks the documents that it replaces, and removes the records. The
+ * caller holds no lock. False: there was nothing to publish, another process was faster, or a lock
+ * or memory was not to be had. The view stays good, and tx.want is left clear. */
+bool search_view_publish(struct search_view *v);
+
+/* May a key of the index in this shard have changed since the view was taken? The caller holds the
+ * shard, and has made sure under that lock that the index is still there. */
+bool search_view_is_behind(const struct search_view *v, unsigned shard);
+
+#endif

@@ -1,0 +1,94 @@
+/* shm_search.c - the region's check of what search keeps (see shm_search.h).
+ *
+ * Process: any, with all shard locks held. Crash: it only reads.
+ */
+#include "shm/shm_search.h"
+
+struct check {
+    const struct shm_region *region;
+    shm_ref_fn *fn;
+    void *arg;
+};
+
+/* NULL: the list ends here, or the block must not be followed. */
+static const void *
+reach_block(const struct check *k, shm_off off)
+{
+    return off && k->fn(k->arg, SHM_REF_BLOCK, off, NULL) ? shm_at(k->region, off) : NULL;
+}
+
+static bool
+reach_blob(const struct check *k, const struct shm_blob_sh *blob)
+{
+    return !blob->root || k->fn(k->arg, SHM_REF_BLOB, 0, blob);
+}
+
+/* Returns how many of their documents live. */
+static uint64_t
+reach_segments(const struct check *k, shm_off first)
+{
+    uint64_t living = 0;
+    for (const struct shm_search_segment_sh *s = reach_block(k, first); s;
+         s = reach_block(k, s->next)) {
+        reach_blob(k, &s->bytes);
+        living += s->documents - s->dead;
+    }
+    return living;
+}
+
+static const char *
+check_list(const struct check *k, const struct shm_search_list_sh *list)
+{
+    reach_blob(k, &list->records);
+    bool is_empty = list->noted == list->published;
+    return list->start > list->records.len || is_empty != (list->records.len == 0)
+        ? "a list of changed keys counts other records than it has"
+        : NULL;
+}
+
+static const char *
+check_index(const struct check *k, const struct shm_search_index_sh *index)
+{
+    reach_blob(k, &index->definition);
+    for (const struct shm_search_cursor_sh *c = reach_block(k, index->cursors); c;
+         c = reach_block(k, c->next))
+        reach_blob(k, &c->rows);
+    if (reach_segments(k, index->segments) != index->documents)
+        return "an index counts other documents than its segments have";
+    if (index->lists.len != k->region->nshards * sizeof(struct shm_search_list_sh) ||
+        !index->lists.root || !reach_blob(k, &index->lists))
+        return "an index has not a list for each shard";
+    return check_list(k, shm_search_list(k->region, index, SHM_SEARCH_HOME));
+}
+
+static const char *
+check_home(const struct check *k)
+{
+    const struct shm_search_sh *root = reach_block(k, k->region->shards[SHM_SEARCH_HOME].search);
+    const char *wrong = NULL;
+    if (!root)
+        return NULL;
+    reach_segments(k, root->retired);
+    for (const struct shm_search_index_sh *index = reach_block(k, root->indexes); index && !wrong;
+         index = reach_block(k, index->next))
+        wrong = check_index(k, index);
+    return wrong;
+}
+
+const char *
+shm_search_check(const struct shm_region *r, unsigned shard, shm_ref_fn *fn, void *arg)
+{
+    const struct check k = {r, fn, arg};
+    if (shard == SHM_SEARCH_HOME)
+        return check_home(&k);
+    const shm_off home = r->shards[SHM_SEARCH_HOME].search;
+    const struct shm_search_sh *root = shm_search_at(r, home);
+    const shm_off first = root ? root->indexes : 0;
+    if (r->shards[shard].search != (first ? home : 0))
+        return "its word does not tell whether there are indexes";
+    const char *wrong = NULL;
+    for (const struct shm_search_index_sh *index = shm_search_at(r, first); index && !wrong;
+         index = shm_search_at(r, index->next))
+        wrong = check_list(&k, shm_search_list(r, index, shard));
+    return wrong;
+}
