@@ -385,6 +385,13 @@ info_modules(struct info *i)
         FIELD(i, "module:name=%s,ver=%d,api=1,filters=0,usedby=[],using=[],options=[]", m->name, m->version);
 }
 
+static void
+info_search(struct info *i)
+{
+    fields(i, "search_number_of_indexes search_indexing search_documents search_segments search_used_memory_indexes "
+              "search_pending_changes search_indexing_failures search_timeouts");
+}
+
 /* ---- commands and errors ---------------------------------------------------------------------------------------------------- */
 
 static void
@@ -493,6 +500,7 @@ static const struct section {
     {"replication", "Replication", info_replication, true},
     {"cpu", "CPU", info_cpu, true},
     {"modules", "Modules", info_modules, true},
+    {"search", "Search", info_search, false},
     {"commandstats", "Commandstats", info_commandstats, false},
     {"errorstats", "Errorstats", info_errorstats, true},
     {"latencystats", "Latencystats", info_latencystats, false},

@@ -23,6 +23,7 @@
 #include "runtime/server/order.h"
 #include "runtime/server/publish.h"
 #include "runtime/server/stats.h"
+#include "search/store/search_shared.h"
 #include "shm/shm_hollow.h"
 #include "shm/shm_observe.h"
 
@@ -462,9 +463,25 @@ NUMBER(partial_refusals)
 
 /* ---- the table ------------------------------------------------------------------------------- */
 
+static double
+of_search(const struct metrics *r, size_t member)
+{
+    uint64_t value;
+    memcpy(&value, (const char *)search_report_read(r->engine) + member, sizeof value);
+    return (double)value;
+}
+
+static double
+search_timeouts(const struct metrics *r, size_t member)
+{
+    (void)member;
+    return (double)atomic_load(&search_shared(r->engine)->timeouts);
+}
+
 #define SLOTS(word) .number = of_slots, .member = offsetof(struct control_slot_sh, word)
 #define LARGEST(word) .number = largest_of_slots, .member = offsetof(struct control_slot_sh, word)
 #define MEMORY(word) .number = of_memory, .member = offsetof(struct usage_memory, word)
+#define SEARCH(word) .number = of_search, .member = offsetof(struct search_report, word)
 #define CPU(word) .number = of_cpu, .member = offsetof(struct usage_cpu, word)
 #define WORD(word)                                                                                 \
     .number = of_control, .member = offsetof(struct control_sh, word) /* of 64 bits */

@@ -24,7 +24,10 @@ const struct directive directives[] = {
     {"loadmodule json", DIRECTIVE_BUILT_IN, NULL, NULL, NULL},
     {"loadmodule redisbloom", DIRECTIVE_BUILT_IN, NULL, NULL, NULL},
     {"loadmodule rebloom", DIRECTIVE_BUILT_IN, NULL, NULL, NULL},
-    {"loadmodule redisearch", DIRECTIVE_BUILT_IN, NULL, NULL, NULL},
+    {"loadmodule redisearch", DIRECTIVE_BUILT_IN,
+        "search is built in, and has the parameters search-timeout and search-default-dialect in "
+        "the place of these arguments",
+        NULL, "Redis 8.0"},
     {"loadmodule vset", DIRECTIVE_BUILT_IN, NULL, NULL, NULL},
     {"loadmodule rediscompat", DIRECTIVE_IGNORED, NULL, NULL, NULL},
     {"loadmodule redistimeseries", DIRECTIVE_IDLE,

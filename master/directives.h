@@ -16,7 +16,8 @@ enum directive_kind {
     DIRECTIVE_USER,        /* a user of the access control lists */
     DIRECTIVE_RENAME,      /* a command gets another name, or none */
     DIRECTIVE_MODULE,      /* loadmodule: the module's own row counts; `text` if it has none */
-    DIRECTIVE_BUILT_IN,    /* a module whose commands are there; its arguments are parameters */
+    DIRECTIVE_BUILT_IN,    /* a module whose commands are there; its arguments are parameters,
+                              or with `text` are idle */
     DIRECTIVE_SAME,        /* the parameter `text` by another name */
     DIRECTIVE_IGNORED,     /* nothing is to be done, and nothing is said */
     DIRECTIVE_IDLE,        /* taken without effect, which the log says once; `text` says why */

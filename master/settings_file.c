@@ -209,7 +209,9 @@ take_directive(const struct reading *r, const struct directive *d, const struct 
         break;
     }
     case DIRECTIVE_BUILT_IN:
-        return take_module_arguments(r, e, where);
+        if (d->text && e->count > 1)
+            note_idle(r, d, e, where);
+        return d->text || take_module_arguments(r, e, where);
     case DIRECTIVE_SAME:
         return take_param(r, e, param_find(d->text, strlen(d->text)), where);
     case DIRECTIVE_IDLE:

@@ -17,6 +17,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/log.h"
 #include "lib/format/rdb_in.h"
+#include "lib/format/rdb_search.h"
 #include "runtime/lua/function_engine.h"
 #include "runtime/lua/function_store.h"
 #include "persist/load_foreign.h"
@@ -52,6 +53,7 @@ struct load {
     uint8_t lineage[16]; /* as the file says */
     bool has_lineage;
     uint64_t ticket;
+    enum load_result translated; /* what became of the last index of RediSearch */
     size_t wrong_at; /* the lowest place where something is wrong; SIZE_MAX: nothing is */
     struct buf wrong;
     char remedy[256];
@@ -380,17 +382,9 @@ take_sizes(struct load *d)
     return LOAD_DONE;
 }
 
-/* Every loader meets the record; the first one answers for it. */
-static enum load_result
-take_module_aux(struct load *d)
-{
-    struct load_foreign foreign;
-    return d->l->own == 0 && load_foreign_aux(&d->in, &foreign) ? take_foreign(d, &foreign, NULL) : LOAD_DONE;
-}
-
 /* Every loader meets the definition of a search index; the first one answers for it. */
 static enum load_result
-take_index(struct load *d, const char *commands, size_t n)
+take_index(struct load *d, const char *commands, size_t n, size_t at)
 {
     struct load_foreign foreign = {.module = "search", .type = SEARCH_FILES_AUX};
     char why[REPLAY_ERROR_MAX];
@@ -398,8 +392,28 @@ take_index(struct load *d, const char *commands, size_t n)
         snprintf(foreign.why, sizeof foreign.why, "%.127s", why);
         return d->l->own == 0 ? take_foreign(d, &foreign, NULL) : LOAD_DONE;
     }
-    enum load_result result = d->l->checks ? LOAD_DONE : load_search_run(d->l, commands, n, d->in.from);
+    enum load_result result = d->l->checks ? LOAD_DONE : load_search_run(d->l, commands, n, at);
     return result == LOAD_FAILED ? fail_memory(d) : result;
+}
+
+static bool
+take_translated(void *arg, const char *commands, size_t n, size_t at)
+{
+    struct load *d = arg;
+    d->translated = take_index(d, commands, n, at);
+    return d->translated == LOAD_DONE;
+}
+
+/* Every loader meets the record; the first one answers for it. */
+static enum load_result
+take_module_aux(struct load *d)
+{
+    struct load_foreign foreign;
+    const struct rdb_read record = rdb_read_of(d->in.r.bytes, d->in.from, d->in.to);
+    d->translated = LOAD_DONE;
+    if (rdb_search_each(record, NULL, NULL))
+        return rdb_search_each(record, take_translated, d) || d->translated != LOAD_DONE ? d->translated : fail_memory(d);
+    return d->l->own == 0 && load_foreign_aux(&d->in, &foreign) ? take_foreign(d, &foreign, NULL) : LOAD_DONE;
 }
 
 /* ---- libraries of functions ------------------------------------------------------------------------------------------------------- */
@@ -466,7 +480,7 @@ take(struct load *d, enum rdb_in_item item)
         return take_key(d);
     case RDB_IN_AUX:
         if (is_named(&d->in.key, SEARCH_FILES_AUX))
-            return take_index(d, rdb_string_bytes(&d->in.value), d->in.value.len);
+            return take_index(d, rdb_string_bytes(&d->in.value), d->in.value.len, d->in.from);
         take_aux(d);
         return LOAD_DONE;
     case RDB_IN_DATABASE:

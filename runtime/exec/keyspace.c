@@ -367,16 +367,18 @@ keyspace_build(struct cmd *c, const struct key_ref *ref, unsigned type, unsigned
 }
 
 static bool
-is_followed(const struct cmd *c)
+is_followed(const struct cmd *c, const struct key_ref *ref)
 {
-    return __builtin_expect(c->engine->exec.events & EVENTS_FOLLOWED, 0);
+    const struct shm_region *r = c->engine->region;
+    return __builtin_expect(c->engine->exec.events & EVENTS_FOLLOWED, 0) ||
+        (__builtin_expect(r->shards[ref->shard].search != 0, 0) && ref->db < r->databases);
 }
 
 /* Tells the parts that the key is about to lose its value. */
 static bool
 tell_leaving(struct cmd *c, const struct key_ref *ref)
 {
-    return !is_followed(c) || parts_key_changed(c, ref, ref->place.entry);
+    return !is_followed(c, ref) || parts_key_changed(c, ref, ref->place.entry);
 }
 
 static bool
@@ -638,14 +640,14 @@ keyspace_tell_change(
         stamp(c, ref);
     if (c->engine->exec.events & EVENTS_TRACKED)
         tell_caches(c, ref, class);
-    if (is_followed(c) && c->tx->want == SHM_WANT_NOTHING)
+    if (is_followed(c, ref) && c->tx->want == SHM_WANT_NOTHING)
         (void)parts_key_changed(c, ref, NULL); /* a failure stands in tx->want */
 }
 
 bool
 keyspace_loaded(struct cmd *c, const struct key_ref *ref)
 {
-    return !is_followed(c) || parts_key_loaded(c, ref);
+    return !is_followed(c, ref) || parts_key_loaded(c, ref);
 }
 
 void

@@ -109,7 +109,7 @@ keyspace_changed(struct cmd *c, const struct key_ref *ref, enum keyspace_class c
     const char *event, uint64_t changes)
 {
     c->dirty += changes;
-    if (__builtin_expect(c->engine->exec.events != 0, 0))
+    if (__builtin_expect(c->engine->exec.events | c->engine->region->shards[ref->shard].search, 0))
         keyspace_tell_change(c, ref, class, event);
     if (shm_observe_any(c->engine->region, ref->shard))
         keyspace_tell_observers(c, ref, class);

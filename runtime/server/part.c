@@ -113,7 +113,8 @@ bool
 parts_open(struct engine *e)
 {
     for (const struct part *const *p = with_keys; *p; p++)
-        if ((*p)->key_changed || (*p)->key_loaded)
+        /* Search is called by the shards' own words, so that it costs nothing without an index. */
+        if (((*p)->key_changed || (*p)->key_loaded) && *p != parts[PART_search])
             e->exec.events = e->exec.events_always = EVENTS_FOLLOWED;
     for (unsigned i = 0; i < PARTS; i++) {
         if (!parts[i]->open || parts[i]->open(e))

@@ -195,15 +195,26 @@ tend_index(struct indexer *x, struct search_index *index)
     return merge_if_due(x, index, chores.generation) || done;
 }
 
+/* What concerns all indexes. */
+static bool
+begin_turn(struct indexer *x)
+{
+    struct engine *e = &x->engine;
+    if (!search_begin(e, SEARCH_HOME_ONLY, true))
+        return false;
+    const bool ok = search_catalog_refresh(e, SHM_SEARCH_HOME) &&
+        (!search_root(e) || search_segments_free_retired(e, true));
+    if (ok)
+        search_report_write(e);
+    return search_end(e, ok);
+}
+
 static bool
 indexer_turn(struct indexer *x)
 {
     struct engine *e = &x->engine;
     bool done = false;
-    x->blocked = !search_begin(e, SEARCH_HOME_ONLY, true) ||
-        !search_end(e,
-            search_catalog_refresh(e, SHM_SEARCH_HOME) &&
-                (!search_root(e) || search_segments_free_retired(e, true)));
+    x->blocked = !begin_turn(x);
     if (x->blocked)
         return false;
     for (size_t i = 0; i < e->search->count && indexer_report(x, 0); i++) {

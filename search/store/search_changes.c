@@ -81,6 +81,14 @@ note_in_index(struct cmd *c, struct search_index *index, const struct key_ref *k
     return append_record(c->tx, list, key->shard, record, key->name);
 }
 
+static const struct shm_entry_sh *
+find_entry(const struct engine *e, const struct key_ref *key)
+{
+    const struct shm_tree tree = shm_tree_of_db(e->region, key->shard, key->db);
+    struct shm_place at;
+    return shm_table_find(&tree, key->position, key->name, key->name_len, &at) ? at.entry : NULL;
+}
+
 bool
 search_changes_note(struct cmd *c, const struct key_ref *key, const struct shm_entry_sh *leaving)
 {
@@ -90,13 +98,11 @@ search_changes_note(struct cmd *c, const struct key_ref *key, const struct shm_e
         return false;
     for (size_t i = 0; i < e->search->count; i++) {
         struct search_index *index = e->search->indexes[i];
-        struct key_ref now;
         if (index->db != key->db ||
             !ft_schema_covers(index->schema, (struct ft_text){key->name, key->name_len}))
             continue;
-        if (!entry && !keyspace_find_at(c, key->db, key->position, key->name, key->name_len, &now))
+        if (!entry && !(entry = find_entry(e, key)))
             return true; /* it was noted when its value left */
-        entry = entry ? entry : now.place.entry;
         if (shm_entry_is(entry, search_index_type(index)) && !note_in_index(c, index, key))
             return false;
     }

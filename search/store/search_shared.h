@@ -8,6 +8,7 @@
 
 #include "runtime/server/control.h"
 #include "runtime/server/engine.h"
+#include "search/store/search_report.h"
 #include "shm/shm_search.h"
 
 /* Class C. */
@@ -18,7 +19,8 @@ struct search_shared_sh {
      * merges small segments. They only keep two processes from doing the same work. */
     _Atomic uint32_t shard_claim[SHM_SHARDS_MAX], merge_claim;
     _Atomic uint32_t starved; /* 1: the last attempt to publish found the region full */
-    _Atomic uint64_t queries, timeouts;
+    _Atomic uint64_t timeouts; /* queries that got the error, since the start */
+    struct search_report report; /* S of the indexer */
 };
 
 /* What a session keeps for search: its query waits for the walk over existing keys. */

@@ -20,6 +20,7 @@
 #include "replication/replica/replica.h"
 #include "runtime/server/control.h"
 #include "runtime/server/usage.h"
+#include "search/store/search_report.h"
 #include "shm/shm_proc.h"
 
 #define SLOW_TOLD 10u
@@ -63,6 +64,22 @@ tell_databases(const struct engine *e, const struct big *big)
                     (json_int_t)big->last_db_bytes[db]));
     }
     return all;
+}
+
+static json_t *
+tell_indexes(const struct engine *e)
+{
+    const struct search_report report = *search_report_read(e);
+    json_t *all = json_array();
+    for (uint64_t i = 0; i < report.indexes && i < SEARCH_REPORT_INDEXES; i++) {
+        const struct search_listed *one = &report.listed[i];
+        size_t len = one->name_len < sizeof one->name ? one->name_len : sizeof one->name;
+        json_array_append_new(all,
+            json_pack("{s:o, s:I, s:I, s:I, s:f}", "name", shown(one->name, len, one->name_len),
+                "db", (json_int_t)one->db, "documents", (json_int_t)one->figures.documents, "bytes",
+                (json_int_t)one->figures.bytes, "built", one->progress));
+    }
+    return json_pack("{s:I, s:o}", "count", (json_int_t)report.indexes, "listed", all);
 }
 
 static json_t *
@@ -231,5 +248,6 @@ status_write(struct buf *out, struct engine *e, struct noted *n, uint64_t from, 
         big_tell(&n->big), "slow", tell_slow(e), "processes", tell_processes(e), "disk",
         tell_disk(e), "links", tell_links(e), "clients",
         clients ? large_tell(&n->large) : json_array());
+    json_object_set_new(all, "indexes", tell_indexes(e));
     json_put(out, all, JSON_COMPACT | JSON_REAL_PRECISION(DIGITS));
 }

@@ -10,6 +10,7 @@
 
 #include "lib/base/xassert.h"
 #include "lib/format/rdb_in.h"
+#include "lib/format/rdb_search.h"
 #include "lib/format/rdb_value.h"
 
 static volatile unsigned touched;
@@ -75,6 +76,8 @@ LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
             if (item == RDB_IN_KEY) {
                 touch(&in.key);
                 look_at_value(&in);
+            } else if (item == RDB_IN_MODULE_AUX) {
+                touched += rdb_search_each(rdb_read_of(in.r.bytes, in.from, in.to), NULL, NULL);
             }
     xassert(item == RDB_IN_END ? in.r.at <= len : in.r.wrong && in.r.wrong_at <= len);
     if (item == RDB_IN_END)

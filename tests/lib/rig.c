@@ -23,6 +23,8 @@
 #include "runtime/server/channels.h"
 #include "runtime/server/config.h"
 #include "runtime/server/control.h"
+#include "search/store/search_files.h"
+#include "search/store/search_merge.h"
 #include "shm/shm_check.h"
 #include "shm/shm_crash.h"
 #include "shm/shm_epoch.h"
@@ -536,6 +538,24 @@ listeners_state(struct rig *k)
 /* ---- a line's run ------------------------------------------------------------------------------------------- */
 
 static void
+merge_segments(struct engine *e)
+{
+    struct ft_work work;
+    const uint32_t patience_us = e->exec.patience_us;
+    ft_work_begin(&work, NULL, NULL);
+    e->exec.patience_us = SHM_LOCK_PATIENT;
+    if (!search_lock(e, SEARCH_HOME_ONLY) || !search_catalog_refresh(e, SHM_SEARCH_HOME))
+        rig_fail("the search indexes cannot be read");
+    search_unlock(e);
+    for (size_t i = 0; i < e->search->count; i++)
+        while (search_merge(e, e->search->indexes[i], SEARCH_MERGE_ANY, &work))
+            ;
+    ft_work_end(&work);
+    e->exec.patience_us = patience_us;
+    e->tx.want = SHM_WANT_NOTHING;
+}
+
+static void
 run_step(struct rig *k, const struct rig_line *l)
 {
     const char *text = l->text;
@@ -559,6 +579,8 @@ run_step(struct rig *k, const struct rig_line *l)
         reclaim_once(k);
     else if (strcmp(text, "!reclaim-all") == 0)
         reclaim_all(k);
+    else if (strcmp(text, "!merge") == 0)
+        merge_segments(&k->engine);
     else if (strcmp(text, "!enter-all") == 0)
         enter_and_leave(k);
     else if (strncmp(text, "!commit ", 8) == 0)
@@ -916,6 +938,10 @@ digest_locked(struct rig *k)
                 ;
         }
     }
+    struct buf indexes = {0};
+    search_files_write(&k->region, &indexes);
+    d.sum += crc64(0, indexes.data, indexes.len);
+    buf_destroy(&indexes);
     return d.sum + listeners_state(k) + waiting_state(k) * 0x9E3779B97F4A7C15ull;
 }
 

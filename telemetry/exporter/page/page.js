@@ -190,6 +190,10 @@ function drawTables(answer) {
     answer.big.complete ? 'no keys' : 'looking through all keys');
     fill('databases', answer.databases.map((d) => [d.db, count(d.keys), count(d.expiring),
         d.bytes ? bytes(d.bytes) : '…']), 'no keys');
+    const more = answer.indexes.count - answer.indexes.listed.length;
+    fill('indexes', answer.indexes.listed.map((x) => [{texts: [x.name]}, x.db,
+        count(x.documents), bytes(x.bytes), Math.floor(100 * x.built) + ' %'])
+        .concat(more ? [[{word: count(more) + ' more'}, '', '', '', '']] : []), 'no indexes');
 }
 
 function drawProcesses(processes) {

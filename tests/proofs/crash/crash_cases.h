@@ -26,6 +26,7 @@ struct crash_case {
     X(set)                                                                                         \
     X(zset)                                                                                        \
     X(stream)                                                                                      \
+    X(search)                                                                                      \
     X(hyperloglog)                                                                                 \
     X(bloom) X(sketches) X(vector) X(json) X(geo) X(sort) X(multi) X(pubsub) X(script) X(function)
 

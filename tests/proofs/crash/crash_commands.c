@@ -203,6 +203,8 @@ make_probes(struct run *t)
         add_probe(t, "FUNCTION LIST WITHCODE%s", "");
     if (strstr(t->c->change, "SUBSCRIBE") && !t->c->steps)
         add_probe(t, "PUBSUB NUMSUB a b c%s", "");
+    if (strstr(t->c->change, "FT.") || (t->c->before && strstr(t->c->before, "FT.")))
+        add_probe(t, "FT.SEARCH i * SORTBY n%s", "");
     add_probe(t, "MGET %s", keys);
     add_probe(t, "EXISTS %s", keys);
     while ((key = strsep(&at, " ")))

@@ -66,6 +66,18 @@ def read_database(c, db, digests, into):
                 into.update({(db, key, "expiry", f): t for f, t in zip(fields, times) if t != -1})
 
 
+def read_indexes(c, db, into):
+    """Of the selected database: definitions, documents, and the aliases that values.py has."""
+    names = c.command("FT._LIST")
+    for name in [*names, "x", "y"] if names and isinstance(names, list) else ():
+        info, synonyms, found = c.pipeline([
+            ["FT.INFO", name], ["FT.SYNDUMP", name],
+            ["FT.SEARCH", name, "*", "NOCONTENT", "LIMIT", 0, 1000, "TIMEOUT", 0]])
+        if isinstance(info, dict):
+            into[db, name, "index"] = (list(info.values())[:4], info.get("stopwords_list"), synonyms,
+                                       sorted(row["id"] for row in found["results"]))
+
+
 def read(server, digests=True):
     """{(database, key, part ...): value}. digests: False for servers of other makers, whose digests
     of modules' values are their own."""
@@ -74,6 +86,7 @@ def read(server, digests=True):
         c.command("HELLO", 3)
         for db in range(DATABASES):
             read_database(c, db, digests, found)
+            read_indexes(c, db, found)
         for library in c.command("FUNCTION", "LIST", "WITHCODE"):
             found["library", library[b"library_name"]] = library[b"library_code"]
     return found

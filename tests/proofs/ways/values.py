@@ -109,6 +109,12 @@ BY_NAME = {
     **{"json.num%sby value" % how: DOUBLES for how in ("incr", "mult", "pow")},
     "build-exploration-factor": pool("10 200", "0 1 1000000"),
     "numlinks": pool("16 16 4", "0 256 300 4096"),
+    # mend() parts these at their blanks.
+    "search index": pool("i i i i j k l"),
+    "search alias": pool("x y"),
+    "search option": pool(["PREFIX 1 search:", "ON JSON", "STOPWORDS 1 a", "LANGUAGE german"]),
+    "search field": pool(["f%d %s" % (n, ("TAG", "TEXT", "NUMERIC SORTABLE")[n % 3])
+                          for n in range(30)], ["a TAG", "v VECTOR", "\0\r\n TEXT"]),
     "library-name": pool("one two"),
     "function-code": pool([LIBRARY % (n, n, i) for n in ("one", "two", "three") for i in (1, 2)]),
 }
@@ -126,6 +132,8 @@ def mend(words):
     """Changes what a row's grammar allows and its command never takes."""
     if words[0] == b"GEOSEARCHSTORE" and b"BYPOLYGON" in words[5:]:
         del words[3:words.index(b"BYPOLYGON", 5)]  # a polygon has no centre
+    if words[0].startswith((b"FT.", b"_FT.")):
+        words[:] = [part for word in words for part in word.split(b" ")]
 
 
 # For each group of rows: the commands that give key K a value, in one or more variants.
@@ -156,5 +164,6 @@ FILL = {
                 # Its weight doubles with each merge, up to the greatest that a digest takes.
                 "TDIGEST.CREATE K COMPRESSION 5; TDIGEST.ADD K 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15"
                 + " 16" * 48 + "; TDIGEST.MERGE K 1 K" * 57],
+    "search": ["FT.CREATE i SCHEMA a TAG; FT.ALIASADD x i; HSET K a 1 b 2"],
     "module": ["VADD K VALUES 3 1 0 0 a; VADD K VALUES 3 0 1 0 b SETATTR {}"],
 }

@@ -258,7 +258,7 @@ class Writes:
         self.groups = ["list", "string"] if row.group in WITHOUT_KEYS else [row.group]
         drawn = (self._write(row) for _ in range(100 * tries))
         for write in itertools.islice((w for w in drawn if mark in w.marks), tries):
-            for key in write.keys[:2] or [b"list:0"]:
+            for key in write.keys[:2] or [b"search:0" if row.group == "search" else b"list:0"]:
                 group, number = key.decode().split(":")
                 yield self._refill(group, int(number))
             if row.group == "scripting":

@@ -9,7 +9,7 @@ import sys
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
 
-MODULES = [b"ReJSON", b"bf", b"vectorset"]
+MODULES = [b"ReJSON", b"bf", b"search", b"vectorset"]
 LATER_SUBCOMMANDS = "client|setinfo client|no-touch client|capa script|show cluster|myshardid"
 DIALECTS = ("", "#!lua5.3\n")
 

@@ -1,0 +1,62 @@
+/* search_report.c - see search_report.h. */
+#include "search/store/search_report.h"
+
+#include "search/store/search_changes.h"
+
+static void
+add_segments(const struct shm_region *r, shm_off first, struct search_figures *f)
+{
+    for (const struct shm_search_segment_sh *sh = shm_search_at(r, first); sh;
+         sh = shm_search_at(r, sh->next)) {
+        f->segments += !sh->retired;
+        f->bytes += sh->bytes.len;
+    }
+}
+
+static void
+add_index(const struct shm_region *r, const struct shm_search_index_sh *sh, struct search_figures *f)
+{
+    f->documents += sh->documents;
+    f->noted += search_changes_total(r, sh);
+    f->failures += sh->failures;
+    f->walking += sh->walking;
+    add_segments(r, sh->segments, f);
+    for (const struct shm_search_cursor_sh *cursor = shm_search_at(r, sh->cursors); cursor;
+         cursor = shm_search_at(r, cursor->next))
+        f->bytes += cursor->rows.len;
+}
+
+static struct search_listed
+list_index(const struct shm_region *r, const struct search_index *index)
+{
+    struct search_listed one = {.name_len = (uint32_t)index->name.len,
+        .db = index->db,
+        .progress = search_walk_progress(index->sh)};
+    memcpy(one.name, index->name.bytes,
+        index->name.len < sizeof one.name ? index->name.len : sizeof one.name);
+    add_index(r, index->sh, &one.figures);
+    return one;
+}
+
+void
+search_report_write(struct engine *e)
+{
+    struct search_report *report = &search_shared(e)->report;
+    struct search_figures total = {0};
+    for (size_t i = 0; i < e->search->count; i++) {
+        add_index(e->region, e->search->indexes[i]->sh, &total);
+        if (i < SEARCH_REPORT_INDEXES)
+            report->listed[i] = list_index(e->region, e->search->indexes[i]);
+    }
+    if (search_root(e))
+        add_segments(e->region, search_root(e)->retired, &total);
+    report->total = total;
+    report->indexes = e->search->count;
+}
+
+const struct search_report *
+search_report_read(const struct engine *e)
+{
+    static const struct search_report none;
+    return shm_search_is_used(e->region) ? &search_shared(e)->report : &none;
+}

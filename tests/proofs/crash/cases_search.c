@@ -1,0 +1,44 @@
+/* cases_search.c - search indexes (see crash_cases.h). The bystander searches the index i. */
+#include <stddef.h>
+
+#include "tests/proofs/crash/crash_cases.h"
+
+#define CREATE " i PREFIX 1 k SCHEMA n NUMERIC t TEXT"
+#define FIND "FT.SEARCH i * NOCONTENT"
+#define KEYS_ONLY "HSET k n 1 t fig; HSET k2 n 2; HSET k3 n 3 t jam"
+#define NOTED "FT.CREATE" CREATE "; " KEYS_ONLY
+#define INDEXED NOTED "; " FIND "; FT.ALIASADD x i"
+#define ONE_MORE(key, n) "; HSET " key " n " n "; " FIND
+#define FOUR_SEGMENTS INDEXED ONE_MORE("k4", "4") ONE_MORE("k5", "5") ONE_MORE("k", "6")
+
+const struct crash_case crash_cases_search[] = {
+    ONE(KEYS_ONLY, "FT.CREATE" CREATE),
+    ONE(INDEXED, "FT.ALTER i SCHEMA ADD g TAG"),
+    ONE(INDEXED, "FT.SYNUPDATE i g fig date"),
+    ONE(INDEXED, "FT.ALIASADD y i"),
+    ONE(INDEXED "; FT.CREATE j SCHEMA n TAG", "FT.ALIASUPDATE x j"),
+    ONE(INDEXED, "FT.ALIASDEL x"),
+    ONE(INDEXED "; HSET k n 7; FT.AGGREGATE i * WITHCURSOR COUNT 1", "FT.DROPINDEX i"),
+    STEPS("FT.CREATE j SCHEMA n TAG; HSET a n 1; HSET b n 2", "FT.DROPINDEX j DD", "k"),
+    FLUSH(INDEXED, "FLUSHALL", "k"),
+    /* a write notes its key; a query publishes; a merge replaces */
+    ONE(INDEXED, "HSET k n 9"),
+    KEYS(INDEXED, "RENAME k k9", "k k9"),
+    ONE(INDEXED "; HSET k n 9; DEL k2; HSET k4 n many", FIND),
+    ONE(FOUR_SEGMENTS, "!merge"),
+    ONE(INDEXED, "FT.AGGREGATE i * LOAD 1 n WITHCURSOR COUNT 1"),
+    /* as Redis sends them */
+    ONE(NULL, "FT._CREATEIFNX" CREATE),
+    ONE(NULL, "_FT._CREATEIFNX" CREATE),
+    ONE(NOTED, "FT._ALTERIFNX i SCHEMA ADD g TAG"),
+    ONE(NOTED, "_FT._ALTERIFNX i SCHEMA ADD g TAG"),
+    ONE(NOTED, "FT._ALIASADDIFNX x i"),
+    ONE(NOTED, "_FT._ALIASADDIFNX x i"),
+    ONE(INDEXED, "FT._ALIASDELIFX x"),
+    ONE(INDEXED, "_FT._ALIASDELIFX x"),
+    ONE(NOTED, "FT._DROPINDEXIFX i _FORCEKEEPDOCS"),
+    ONE(NOTED, "_FT._DROPINDEXIFX i _FORCEKEEPDOCS"),
+    ONE(NOTED, "_FT.ALIASUPDATE x i"),
+    ONE(NOTED, "_FT.SYNUPDATE i g fig date"),
+    END,
+};

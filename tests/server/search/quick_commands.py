@@ -1,0 +1,175 @@
+#!/usr/bin/python3
+"""The commands of search: what they define, their replies in RESP2 and RESP3, and who may run them.
+
+The library's own tests have the syntax of queries, scores and vectors.
+"""
+import os
+import sys
+
+sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import harness  # noqa: E402
+from searching import count, info, keys, play, refused, words  # noqa: E402
+
+
+def definitions(server, c):
+    play(c, "HSET a:1 t pear n 4", "HSET b:1 t pear", "FT.CREATE a PREFIX 1 a: SCHEMA t TEXT",
+         "FT.CREATE b PREFIX 1 b: SCHEMA t TEXT", "FT.ALIASADD live a")
+    assert c.command("FT._LIST") == ["a", "b"] and keys(c, "live", "pear") == ["a:1"]
+    assert refused(c, "FT.CREATE a SCHEMA u TEXT") == "Index already exists"
+    assert refused(c, "FT.ALIASADD live b") == "Alias already exists"
+    assert "alias itself" in refused(c, "FT.ALIASADD other live")
+    play(c, "FT.ALTER live SCHEMA ADD n NUMERIC", "FT.ALIASUPDATE live b")
+    assert keys(c, "a", "@n:[4 4]") == ["a:1"] and keys(c, "live") == ["b:1"]
+    assert "Duplicate" in refused(c, "FT.ALTER a SCHEMA ADD m TAG n TAG")
+    assert len(info(c, "a")["attributes"]) == 2
+    play(c, "FT.SYNUPDATE a fruit pear quince", "FT.ALIASDEL live")
+    assert keys(c, "a", "quince") == ["a:1"]
+    assert c.command("FT.SYNDUMP", "a") == [b"pear", [b"fruit"], b"quince", [b"fruit"]]
+    assert refused(c, "FT.ALIASDEL live") == "Alias does not exist"
+    assert refused(c, "FT.DROPINDEX live") == "Unknown Index name"
+    assert refused(c, "FT.INFO live") == "Unknown index name"
+    assert refused(c, "FT.SEARCH live *") == "live: no such index"
+    assert "only DD" in refused(c, "FT.DROPINDEX a KEEPDOCS")
+    play(c, "FT.DROPINDEX a", "FT.DROPINDEX b DD")
+    assert c.command("KEYS", "*") == [b"a:1"] and c.command("FT._LIST") == []
+
+
+def forms_of_redis(server, c):
+    """Redis sends these to its replicas, and each may come twice."""
+    for ft in "FT.", "_FT.":
+        for line in ("_CREATEIFNX i SCHEMA t TEXT", "_ALTERIFNX i SCHEMA ADD n AS m NUMERIC",
+                     "_ALIASADDIFNX x i", "_ALIASADDIFNX y i", "_ALIASDELIFX y"):
+            play(c, ft + line, ft + line)
+        play(c, ft + "ALIASUPDATE z i", ft + "SYNUPDATE i g a b", "HSET k n 1")
+        assert keys(c, "x", "@m:[1 1]") == keys(c, "z") == ["k"] and refused(c, "FT.INFO y")
+        play(c, *[ft + "_DROPINDEXIFX i _FORCEKEEPDOCS"] * 2)
+        assert c.command("FT._LIST") == [] and c.command("DEL", "k") == 1
+
+
+def deleting_spares_other_keys(server, c):
+    play(c, "FT.CREATE i PREFIX 1 k FILTER @n>0 SCHEMA n NUMERIC", "HSET k1 n 1", "HSET k2 n 0",
+         "HSET k3 n many", "SET k4 1", "HSET other n 1", "FT.DROPINDEX i DD")
+    assert sorted(c.command("KEYS", "*")) == [b"k2", b"k3", b"k4", b"other"]
+
+
+def databases(server, c):
+    play(c, "FT.CREATE i SCHEMA t TAG", "HSET zero t x", "SELECT 1", "FT.CREATE i SCHEMA n NUMERIC",
+         "HSET one n 1", "SWAPDB 0 1", "HSET late t x")
+    assert keys(c, "i", "@t:{x}") == ["zero", "late"]
+    play(c, "FLUSHDB")
+    assert c.command("FT._LIST") == []
+    play(c, "SELECT 0")
+    assert keys(c, "i", "@n:[1 1]") == ["one"]
+
+
+def transactions(server, c):
+    search = "FT.SEARCH i * NOCONTENT"
+    assert play(c, "MULTI", "HSET a t x", "FT.CREATE i SCHEMA t TAG", search, "HSET b t x", "DEL a",
+                search, "FT.DROPINDEX i DD", "DBSIZE", "EXEC")[2::3] == [[1, b"a"], [1, b"b"]]
+    play(c, "FT.CREATE i SCHEMA t TAG")
+    script = "redis.call('HSET', 'k', 't', 'x') return redis.call('FT.SEARCH', 'i', '@t:{x}')"
+    assert c.command("EVAL", script, 0) == [1, b"k", [b"t", b"x"]]
+    assert c.command("EVAL_RO", "return redis.call('FT.SEARCH', 'i', '*')[1]", 0) == 1
+    assert c.command("EVAL", "return redis.call('FT._LIST')", 0) == ["i"]
+
+
+def replies(server, c):
+    play(c, "FT.CREATE i SCHEMA t TEXT g TAG n NUMERIC SORTABLE", "HSET k t pear g Red n 2")
+    search = words("FT.SEARCH i pear WITHSCORES WITHSORTKEYS SORTBY n RETURN 1 g SCORER DOCSCORE")
+    assert c.command(*search) == [1, b"k", b"1", b"#2", [b"g", b"Red"]]
+    assert c.command("FT.TAGVALS", "i", "g") == [b"red"]
+    lines = c.command("FT.EXPLAINCLI", "i", "pear -@g:{x}")
+    assert "\n".join(lines) + "\n" == c.command("FT.EXPLAIN", "i", "pear -@g:{x}").decode()
+    assert c.command("FT.INFO", "i")[8:10] == ["num_docs", 1]
+    play(c, "HSET bad n many")
+    assert info(c, "i")["hash_indexing_failures"] == 1 and b"bad" in info(c, "i")["Index Errors"]
+    assert c.command("FT.CREATE", "two\r\nlines", "SCHEMA", "a\nb", "TAG") == "OK"
+    assert c.command("FT._LIST") == ["i", b"two\r\nlines"]
+    with server.connect() as three:
+        three.command("HELLO", 3)
+        row = {"id": b"k", "score": 1.0, "sortkey": b"#2", "extra_attributes": {b"g": b"Red"},
+               "values": []}
+        assert three.command(*search) == {"attributes": [], "format": "STRING", "results": [row],
+                                          "total_results": 1, "warning": []}
+        assert three.command("FT.INFO", "i")["attributes"][2]["flags"] == ["SORTABLE", "UNF"]
+        rows = play(three, "FT.AGGREGATE i * GROUPBY 1 @g REDUCE COUNT 0 AS c")["results"]
+        assert rows == [{"extra_attributes": {b"g": b"Red", b"c": b"1"}, "values": []}]
+
+
+def cursors(server, c):
+    play(c, "FT.CREATE i SCHEMA n NUMERIC", *["HSET k%d n %d" % (n, n) for n in range(5)])
+    begin = "FT.AGGREGATE i * SORTBY 1 @n WITHCURSOR COUNT 2"
+    rows, cursor = play(c, begin)
+    assert rows[1:] == [[b"n", b"0"], [b"n", b"1"]]
+    one, other = server.connect_all()
+    assert one.command("FT.CURSOR", "READ", "i", cursor, "COUNT", 1) == [[5, [b"n", b"2"]], cursor]
+    assert play(other, "MULTI", "FT.CURSOR READ i %d" % cursor, "EXEC") == \
+        [[[5, [b"n", b"3"], [b"n", b"4"]], 0]]
+    assert "Cursor not found" in refused(c, "FT.CURSOR READ i %d" % cursor)
+    cursor = play(c, begin)[1]
+    one.command("HELLO", 3)
+    assert "RESP2" in refused(one, "FT.CURSOR READ i %d" % cursor)
+    play(c, "FT.CURSOR DEL i %d" % cursor, begin + " MAXIDLE 1")
+    assert refused(c, "FT.CURSOR DEL i %d" % cursor) == "Cursor does not exist"
+    harness.wait_for("the idle one is freed", lambda: info(c, "i")["cursor_stats"][-1] == 0)
+    play(c, *[begin] * 128)
+    assert "Too many cursors" in refused(c, begin)
+    one.close()
+    other.close()
+
+
+def expiry(server, c):
+    """What has expired is gone before anything deletes it."""
+    play(c, "DEBUG SET-ACTIVE-EXPIRE 0", "FT.CREATE i SCHEMA a TAG b TAG", "HSET k a x b x",
+         "HSET gone a x", "HPEXPIRE k 100 FIELDS 1 a", "PEXPIRE gone 100", "FT.SEARCH i *",
+         "SET clock 1 PX 101")
+    harness.wait_for("the time is over", lambda: c.command("GET", "clock") is None)
+    assert play(c, "MULTI", "FT.SEARCH i @a:{x}", "EXEC") == [[0]] and count(c, "i", "@a:{x}") == 0
+    assert play(c, "FT.SEARCH i @b:{x}") == [1, b"k", [b"b", b"x"]]
+    assert info(c, "i")["num_docs"] == 1
+    play(c, "DEBUG SET-ACTIVE-EXPIRE 1")
+
+
+def rights(server, c):
+    play(c, "FT.CREATE own PREFIX 2 ann: ann2: SCHEMA t TEXT", "FT.CREATE all SCHEMA t TEXT",
+         "FT.ALIASADD everything all", "ACL SETUSER ann on nopass %R~ann* +@search")
+    with server.connect() as ann:
+        play(ann, "AUTH ann x", "FT.SEARCH own *", "FT.CREATE new PREFIX 1 ann:x SCHEMA t TEXT")
+        assert ann.command("FT._LIST") == ["own", "new"]
+        for line in ("FT.SEARCH all *", "FT.AGGREGATE everything *", "FT.INFO all",
+                     "FT.TAGVALS all t", "FT.CURSOR READ all 1", "FT.DROPINDEX all",
+                     "FT.DROPINDEX own DD", "FT.CREATE x PREFIX 2 ann: an SCHEMA t TEXT",
+                     "FT.ALTER all SCHEMA ADD n TAG", "FT.ALIASUPDATE everything own",
+                     "FT.ALIASDEL everything", "FT.SYNDUMP all"):
+            assert refused(ann, line).startswith("NOPERM"), line
+        # These match the prefix as a key, but not every key that begins with it.
+        for pattern in "ann:", "*:", "ann?", "ann[:*", "*[^a*":
+            assert c.command("ACL", "SETUSER", "ann", "resetkeys", "~ann2:*", "~" + pattern) == "OK"
+            assert refused(ann, "FT.SEARCH own *").startswith("NOPERM"), pattern
+        play(c, "ACL SETUSER ann allkeys -@search")
+        assert refused(ann, "FT.SEARCH own *").startswith("NOPERM")
+    play(c, "ACL DELUSER ann")
+
+
+def parameters(server, c):
+    play(c, "FT.CREATE i SCHEMA t TEXT u TEXT", "HSET k t red u tea")
+    assert count(c, "i", "@t:red tea") == 0
+    play(c, "FT.CONFIG SET default_dialect 2", "FT.CONFIG SET ON_TIMEOUT FAIL", "FT.CONFIG HELP")
+    assert count(c, "i", "@t:red tea") == 1
+    assert c.command("FT.CONFIG", "GET", "default*") == [["DEFAULT_DIALECT", b"2"]]
+    assert refused(c, "FT.CONFIG SET DEFAULT_DIALECT 9") and refused(c, "FT.CONFIG SET NOGC 1")
+    assert "always fail" in refused(c, "FT.CONFIG SET ON_TIMEOUT RETURN")
+    play(c, "CONFIG SET search-default-dialect 1")
+
+
+def main():
+    with harness.Kvstash() as server:
+        for case in (definitions, forms_of_redis, deleting_spares_other_keys, databases,
+                     transactions, replies, cursors, expiry, rights, parameters):
+            with server.connect() as c:
+                harness.case(case, server, c)
+                server.check_region()
+                play(c, "FLUSHALL")
+
+
+harness.run(main)

@@ -1,0 +1,108 @@
+#!/usr/bin/python3
+"""Definitions in snapshots that this server has not written: RediSearch's in each of its encodings,
+damaged ones, and ones that a cluster's node cannot have.
+
+The records of RediSearch are made here, as its source writes them.
+"""
+import os
+import struct
+import sys
+
+sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import harness  # noqa: E402
+from searching import info, keys, play, refused  # noqa: E402
+
+LETTERS = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"
+USUAL, STOPWORDS, SYNONYMS = 0x73, 0x8, 0x100  # flags of an index
+NOWHERE = 2**64 - 1  # among the sortable fields
+KEY = b"\x04\x03p:1\x02\x01t\x09the sofas\x01g\x03A;b"  # a hash
+SAME = ("FT.CREATE same PREFIX 2 p: q: FILTER exists(@t) SCORE 0.5 STOPWORDS 1 fig SCHEMA "
+        "t TEXT NOSTEM WEIGHT 2 SORTABLE g AS kind TAG SEPARATOR ; CASESENSITIVE INDEXMISSING "
+        "n NUMERIC at GEO f VECTOR FLAT 6 TYPE FLOAT16 DIM 3 DISTANCE_METRIC IP "
+        "h VECTOR HNSW 10 TYPE FLOAT32 DIM 4 DISTANCE_METRIC COSINE M 8 EF_CONSTRUCTION 50")
+
+
+def length(n):
+    return bytes([n]) if n < 64 else b"\x81" + n.to_bytes(8, "big")
+
+
+def part(value):
+    """A text gets the NUL that RediSearch saves with it; bytes stay as they are."""
+    if isinstance(value, int):
+        return b"\x02" + length(value)
+    if isinstance(value, float):
+        return b"\x04" + struct.pack("<d", value)
+    value = value.encode() + b"\0" if isinstance(value, str) else value
+    return b"\x05" + length(len(value)) + value
+
+
+def of_redisearch(encoding, *indexes):
+    name = sum(LETTERS.index(letter) << 6 * (8 - i) for i, letter in enumerate("ft_index0"))
+    parts = [1, len(indexes), *(value for index in indexes for value in index)]
+    return b"\xf7" + length(name << 10 | encoding) + b"".join(map(part, parts)) + b"\0"
+
+
+def whole_index(encoding):
+    """The parts of SAME, with a synonym and an alias."""
+    old = encoding < 25
+    flat = [6, 0, 3, 3, 1, 0] + [100, 1024] * old
+    hnsw = [16, 2, 1, 0, 0, 4, 2, 0] + [100] * old + [8, 50, 10] + [0.01] * (not old)
+    return ["i", USUAL | STOPWORDS | SYNONYMS, 6,
+            "t", 0, 0x1, 0x3, 0, 0, 2.0,
+            "kind", 1, "g", 0x8, 0x200, NOWHERE, 0x7, b";",
+            "n", 0, 0x2, 0, NOWHERE,
+            "at", 0, 0x4, 0, NOWHERE,
+            "f", 0, 0x10, 0, NOWHERE, *flat,
+            "h", 0, 0x10, 0, NOWHERE, *hnsw, *[0] * (encoding >= 27),
+            "HASH", 2, "p:", "q:", 1, "exists(@t)", 0, 0, 0, 0.5, 0, *[0] * (encoding >= 24),
+            1, b"fig", 2, "sofas", 1, "seats", "couch", 1, "seats", 0, 1, "live"]
+
+
+def with_shapes():
+    return ["maps", USUAL, 1, "area", 0, 0x20, 0, NOWHERE, 0, "HASH", 1, "", 0, 0, 0, 0, 1.0, 0, 0,
+            0, 0]
+
+
+def own(*commands):
+    text = b"".join(harness.encode(*command.split()) for command in commands)
+    return b"\xfa\x0ekvstash-search" + length(len(text)) + text
+
+
+def load(server, record):
+    """The reply of DEBUG RELOAD."""
+    with open(os.path.join(server.dir, "dump.rdb"), "wb") as f:
+        f.write(b"REDIS0012" + record + KEY + b"\xff" + bytes(8))
+    return server.command("DEBUG", "RELOAD", "NOSAVE")
+
+
+def is_refused_with(server, record, words):
+    since = len(server.read_log())
+    assert isinstance(load(server, record), harness.Error), words
+    server.expect_logged(words, since)
+
+
+def main():
+    with harness.Kvstash() as server, server.connect() as c:
+        for encoding in range(23, 28):
+            assert load(server, of_redisearch(encoding, whole_index(encoding))) == "OK", encoding
+            assert keys(c, "live", "the couch @kind:{A}") == ["p:1"]
+            play(c, SAME)
+            for name in "index_options", "index_definition", "attributes", "stopwords_list":
+                assert info(c, "i")[name] == info(c, "same")[name], name
+        both = of_redisearch(24, with_shapes(), whole_index(24))
+        is_refused_with(server, both, "GEOSHAPE")
+        is_refused_with(server, of_redisearch(28, whole_index(27)), "ft_index0 of the module")
+        is_refused_with(server, of_redisearch(24, whole_index(24)[:-3]), "rdb-skip-modules search")
+        create = "FT.CREATE i SCHEMA t TEXT"
+        is_refused_with(server, own("SELECT 99", create), "database 99")
+        is_refused_with(server, own("SELECT 0", create, "SET k v"), "definition is damaged")
+        assert c.command("FT._LIST") == ["i", "same"]
+        play(c, "CONFIG SET rdb-skip-modules search")
+        assert load(server, both) == "OK" and c.command("FT._LIST") == ["i"]
+    with harness.Kvstash("--cluster-enabled", "yes", "--cluster-agent", "no") as node, \
+            node.connect() as c:
+        assert "not supported in cluster mode" in refused(c, create)
+        is_refused_with(node, own("SELECT 0", create), "no search in cluster mode")
+
+
+harness.run(main)

@@ -1,0 +1,129 @@
+#!/usr/bin/python3
+"""The life of an index: the walk over existing keys, kills, upgrades, files, replicas, and memory.
+
+    tests/server/search/test_life.py [KEYS]
+"""
+import os
+import signal
+import sys
+
+sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import harness  # noqa: E402
+import searching  # noqa: E402
+from searching import count, info, play, refused  # noqa: E402
+
+KEYS = harness.number(6000)  # more than FT.CREATE walks by itself
+CREATE = "FT.CREATE i PREFIX 1 k: SCHEMA n NUMERIC t TEXT"
+
+
+def write(c, numbers, prefix="k:"):
+    replies = c.pipeline([["HSET", "%s%d" % (prefix, n), "n", n, "g", n % 2,
+                           "t", "all word%d group%d" % (n, n % 50)] for n in numbers])
+    assert all(isinstance(reply, int) for reply in replies), set(replies)
+
+
+def stop_indexer(server):
+    pid = searching.wait_indexer(server)
+    harness.stop_at_rest(pid)
+    return pid
+
+
+def walk(server, c):
+    """A query never gets a part of the result, and writers do not depend on the indexer."""
+    assert searching.indexer_of(server) is None
+    write(c, range(KEYS))
+    play(c, "FT.CREATE first PREFIX 1 none: SKIPINITIALSCAN SCHEMA n NUMERIC")
+    pid = stop_indexer(server)
+    play(c, CREATE)
+    assert info(c, "i")["indexing"] == 1 and float(info(c, "i")["percent_indexed"]) == 0
+    assert refused(c, "FT.SEARCH i * TIMEOUT 20").startswith("Timeout limit was reached")
+    assert "cannot wait" in play(c, "MULTI", "FT.SEARCH i *", "EXEC")[0].text
+    write(c, range(KEYS, 2 * KEYS))
+    with server.connect() as waiter:
+        waiter.send("FT.SEARCH", "i", "all", "LIMIT", 0, 0, "TIMEOUT", 0)
+        os.kill(pid, signal.SIGKILL)
+        assert waiter.read() == [2 * KEYS]
+    pid = stop_indexer(server)
+    play(c, "FT.ALTER i SCHEMA ADD g TAG")
+    assert count(c, "i", "@n:[0 9]") == 10
+    assert "being built" in refused(c, "FT.SEARCH i @g:{1} TIMEOUT 1")
+    os.kill(pid, signal.SIGCONT)
+    assert count(c, "i", "@g:{1}") == KEYS
+    play(c, "FT.DROPINDEX first")
+
+
+def kill_and_upgrade(server, c):
+    """In a transaction a query would fail if the index had to be built again."""
+    def is_whole(total):
+        with server.connect() as new:
+            assert play(new, "MULTI", "FT.SEARCH i all LIMIT 0 0", "EXEC") == [[total]]
+
+    write(c, range(-10, 0))
+    server.kill_everything()
+    server.start()
+    is_whole(2 * KEYS + 10)
+    searching.wait_indexer(server)
+    since = len(server.read_log())
+    server.process.send_signal(signal.SIGUSR2)
+    server.expect_logged("took over from the program before", since)
+    is_whole(2 * KEYS + 10)
+
+
+def replica_and_files(server, c):
+    play(c, "FT.ALIASADD live i", "SELECT 2", "FT.CREATE two SCHEMA t TEXT", "HSET x t y", "SELECT 0")
+    with harness.Kvstash("--appendonly", "yes") as replica:
+        with replica.connect() as r:
+            play(r, "FT.CREATE old SCHEMA t TEXT", "REPLICAOF 127.0.0.1 %d" % server.port)
+            harness.wait_for("it follows", lambda: replica.info()["master_link_status"] == "up")
+            write(c, range(-2000, -10))
+            harness.wait_for("it has all", lambda: c.command("WAIT", 1, 100) == 1)
+            assert r.command("FT._LIST") == ["i"] and count(r, "live", "all") == 2 * KEYS + 2000
+            assert refused(r, "FT.DROPINDEX i").startswith("READONLY")
+            cursor = play(r, "FT.AGGREGATE i '@n:[0 3]' WITHCURSOR COUNT 3 TIMEOUT 0")[1]
+            assert play(r, "FT.CURSOR READ i %d" % cursor)[1] == 0
+            play(c, "FT.CREATE few PREFIX 1 k:-1 SCHEMA n NUMERIC", "FT.DROPINDEX few DD")
+            harness.wait_for("it has all", lambda: c.command("WAIT", 1, 100) == 1)
+            play(r, "REPLICAOF NO ONE")
+            harness.wait_for("its log is on", lambda: replica.info()["aof_rewrite_in_progress"] ==
+                             replica.info()["aof_rewrite_scheduled"] == "0")
+        replica.stop()
+        replica.start()
+        with replica.connect() as r:
+            assert count(r, "live", "all") == count(c, "live") == 2 * KEYS + 2000 - 1111
+            assert play(r, "SELECT 2", "FT.SEARCH two y TIMEOUT 0") == [1, b"x", [b"t", b"y"]]
+    play(c, "SAVE")
+    with harness.Redis("--dir", server.dir) as redis:  # it skips the definitions
+        harness.wait_for("it has loaded", lambda: redis.command("DBSIZE") == c.command("DBSIZE"))
+        redis.command("CONFIG", "SET", "dir", redis.dir)
+
+
+def memory_returns(server, c):
+    play(c, "FT.AGGREGATE i * LOAD * WITHCURSOR COUNT 1 TIMEOUT 0", "HSET k:last n 1", "FLUSHALL")
+    harness.wait_for("all is freed", lambda: server.info("search")["search_used_memory_indexes"] == "0")
+    server.check_region()
+
+
+def cache(server, c):
+    """At maxmemory, under steady writes of new keys and of old ones, a cache keeps its size."""
+    play(c, CREATE)
+    write(c, range(KEYS))
+    count(c, "i")
+    play(c, "CONFIG SET maxmemory-policy allkeys-lru maxmemory " + server.info()["used_memory"])
+    sizes = []
+    for step in range(1, 9):
+        write(c, range(step * KEYS // 3, step * KEYS // 3 + KEYS // 2))
+        size, found = play(c, "MULTI", "DBSIZE", "FT.SEARCH i all LIMIT 0 0 TIMEOUT 0", "EXEC")
+        assert found == [size]
+        sizes.append(size)
+    print("keys at the limit:", sizes)
+    assert int(server.info()["evicted_keys"]) > KEYS and min(sizes) > KEYS // 2, sizes
+
+
+def main():
+    with harness.Kvstash("--repl-diskless-sync-delay", 0) as server:
+        for case in walk, kill_and_upgrade, replica_and_files, memory_returns, cache:
+            with server.connect() as c:
+                harness.case(case, server, c)
+
+
+harness.run(main)
