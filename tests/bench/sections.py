@@ -22,6 +22,7 @@ import own_cores
 import replication
 import rights
 import scripts
+import searches
 import servers
 import shares
 import starts
@@ -424,6 +425,7 @@ SECTIONS = [
     Section("types", "CPU and bytes of each data type", values.types),
     Section("vectors", "Searches in vector sets, at equal recall", vectors.run),
     Section("vector-sizes", "Commands on a vector set of any size", vector_sizes.run),
+    Section("search", "Indexing and queries on real text", searches.run),
     Section("documents", "CPU per command on JSON documents and sketches", documents.run),
     Section("together", "Transactions, waiting clients, subscribers", together.together),
     Section("scripts", "CPU per EVALSHA", scripts.run),
