@@ -54,7 +54,8 @@ check_command(void *arg, int argc, const struct resp_arg *argv)
 }
 
 bool
-load_search_check(const struct loader *l, const char *commands, size_t n, char why[REPLAY_ERROR_MAX])
+load_search_check(
+    const struct loader *l, const char *commands, size_t n, char why[REPLAY_ERROR_MAX])
 {
     struct check k = {.loader = l};
     ft_work_begin(&k.work, NULL, NULL);

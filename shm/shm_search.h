@@ -51,7 +51,7 @@ struct shm_search_index_sh {
     uint64_t documents, length_sum; /* of the living ones */
     uint64_t walking;               /* 1: the walk over existing keys has not ended */
     uint64_t walk_position;         /* it has noted the keys before this position */
-    uint64_t whole_fields; /* so many of the schema's first fields need no walk any more */
+    uint64_t whole_fields;          /* so many of the schema's first fields need no walk any more */
     uint64_t cursors;
     uint64_t failures; /* how often a key had a value that does not fit its field */
     struct shm_search_failure_sh last_failure;
@@ -90,10 +90,10 @@ struct shm_search_segment_sh {
 struct shm_search_cursor_sh {
     uint64_t next;
     uint64_t id;
-    struct shm_blob_sh rows; /* each is its length in 8 bytes, and its reply */
-    uint64_t start;          /* byte at which the next row begins */
-    uint64_t total, count;   /* the number in front of each reply; rows in one reply */
-    uint64_t protocol;       /* of the rows: RESP 2 or 3 */
+    struct shm_blob_sh rows;       /* each is its length in 8 bytes, and its reply */
+    uint64_t start;                /* byte at which the next row begins */
+    uint64_t total, count;         /* the number in front of each reply; rows in one reply */
+    uint64_t protocol;             /* of the rows: RESP 2 or 3 */
     uint64_t idle_ms, deadline_ms; /* the latter by the monotonic clock */
 };
 

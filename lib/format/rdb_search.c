@@ -168,7 +168,10 @@ read_vector(struct reader *d)
     const uint64_t element = read_number(d), dim = read_number(d), metric = read_number(d);
     skip_numbers(d, 1); /* whether a document may have several */
     add_word(to, "VECTOR");
-    add_option(to, algorithm == FLAT ? "FLAT" : algorithm == HNSW ? "HNSW" : "SVS-VAMANA",
+    add_option(to,
+        algorithm == FLAT       ? "FLAT"
+            : algorithm == HNSW ? "HNSW"
+                                : "SVS-VAMANA",
         algorithm == HNSW ? 12 : 6);
     add_word(to, "TYPE");
     add_word(to, NAME_OF(elements, element));

@@ -157,7 +157,8 @@ aggregate(struct search_call *call)
 void
 cmd_ft_aggregate(struct cmd *c)
 {
-    search_call_run(c, &(struct search_target){.arg = 1, .missing = SEARCH_NO_SUCH_INDEX}, aggregate);
+    search_call_run(
+        c, &(struct search_target){.arg = 1, .missing = SEARCH_NO_SUCH_INDEX}, aggregate);
 }
 
 /* ---- FT.CURSOR ---- */
@@ -231,7 +232,8 @@ read_cursor(struct search_call *call)
     if (!find_cursor(call, &cursor))
         return false;
     if (!cursor)
-        return ft_fail(&call->work, "Cursor not found, id: %.*s", FT_SHOW(search_text(call->words)));
+        return ft_fail(
+            &call->work, "Cursor not found, id: %.*s", FT_SHOW(search_text(call->words)));
     if (cursor->protocol != (uint64_t)c->out->version)
         return ft_fail(&call->work, "The cursor was made in RESP%d, and must be read in that",
             (int)cursor->protocol);
@@ -267,5 +269,6 @@ cmd_ft_cursor(struct cmd *c)
     else if (cmd_arg_is(c, 1, "del") && c->argc == 4)
         search_call_run(c, &target, delete_cursor);
     else
-        cmd_error(c, "Unknown subcommand: FT.CURSOR takes READ index id [COUNT n], or DEL index id");
+        cmd_error(
+            c, "Unknown subcommand: FT.CURSOR takes READ index id [COUNT n], or DEL index id");
 }

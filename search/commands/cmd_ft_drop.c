@@ -54,7 +54,8 @@ static bool
 delete_key(struct search_call *call, struct ft_text name)
 {
     struct cmd *c = call->cmd;
-    const unsigned shard = shm_region_shard(c->engine->region, search_key_position(c->engine, name));
+    const unsigned shard = shm_region_shard(
+        c->engine->region, search_key_position(c->engine, name));
     if (shm_tx_holds(c->tx, shard))
         return delete_locked(call, name, shard);
     if (!cmd_begin(c, shard) || !delete_locked(call, name, shard) || !cmd_commit(c))

@@ -159,7 +159,8 @@ static void
 add_sizes(struct map *m, const struct ft_view *view)
 {
     uint64_t documents = 0, terms = 0, records = 0, bytes = 0;
-    for (const struct ft_segment *s = view->segments; s < view->segments + view->segment_count; s++) {
+    for (const struct ft_segment *s = view->segments; s < view->segments + view->segment_count;
+         s++) {
         documents += s->head.documents;
         terms += s->head.terms;
         records += s->head.records;
@@ -172,8 +173,9 @@ add_sizes(struct map *m, const struct ft_view *view)
     resp_out_double(item(m, "vector_index_sz_mb"), 0);
     item_int(m, "total_inverted_index_blocks", view->segment_count);
     add_zeros(m,
-        (const char *const[]){"offset_vectors_sz_mb", "doc_table_size_mb", "sortable_values_size_mb",
-            "key_table_size_mb", "tag_overhead_sz_mb", "text_overhead_sz_mb", NULL});
+        (const char *const[]){"offset_vectors_sz_mb", "doc_table_size_mb",
+            "sortable_values_size_mb", "key_table_size_mb", "tag_overhead_sz_mb",
+            "text_overhead_sz_mb", NULL});
     resp_out_double(item(m, "total_index_memory_sz_mb"), (double)bytes / MIB);
     resp_out_double(item(m, "geoshapes_sz_mb"), 0);
     resp_out_double(

@@ -24,8 +24,8 @@ static bool
 read_request(struct search_call *call, struct ft_request *request)
 {
     const int64_t dialect = config_number(call->cmd->engine, PARAM_SEARCH_DEFAULT_DIALECT);
-    return ft_request_read(
-        request, call->index->schema, call->words, call->word_count, (unsigned)dialect, &call->work);
+    return ft_request_read(request, call->index->schema, call->words, call->word_count,
+        (unsigned)dialect, &call->work);
 }
 
 /* ---- the rows' keys ---- */
@@ -51,8 +51,8 @@ static bool
 read_row(struct search_call *call, const struct ft_request *request, struct row *row, bool unlocked)
 {
     const struct engine *e = call->cmd->engine;
-    const bool behind =
-        unlocked && search_view_is_behind(&call->view, shm_region_shard(e->region, row->position));
+    const bool behind = unlocked &&
+        search_view_is_behind(&call->view, shm_region_shard(e->region, row->position));
     struct search_key key;
     if (!search_key_open(&key, e, call->index, row->hit->key, row->position, call->view.ft.now_ms,
             &call->work)) {
@@ -62,7 +62,8 @@ read_row(struct search_call *call, const struct ft_request *request, struct row 
             "report this");
     }
     const bool ok = (!behind || check_unchanged(call, row->hit, &key)) &&
-        ft_search_content(request, row->hit, &key.source, &row->pairs, &row->pair_count, &call->work);
+        ft_search_content(
+            request, row->hit, &key.source, &row->pairs, &row->pair_count, &call->work);
     search_key_close(&key);
     return ok && call->work.stop == FT_STOP_NONE;
 }
@@ -150,7 +151,8 @@ search(struct search_call *call)
         rows[i].hit = &result.hits[i];
     if (!request.no_content && result.count > 0 && !read_rows(call, &request, rows, result.count))
         return false;
-    search_call_reply_head(c->out, result.total, result.count, result.count * items_of_row(&request));
+    search_call_reply_head(
+        c->out, result.total, result.count, result.count * items_of_row(&request));
     for (size_t i = 0; i < result.count; i++)
         reply_row(c->out, &request, &rows[i]);
     search_call_reply_tail(c->out, result.total);
@@ -229,5 +231,6 @@ cmd_ft_explaincli(struct cmd *c)
 void
 cmd_ft_tagvals(struct cmd *c)
 {
-    search_call_run(c, &(struct search_target){.arg = 1, .missing = SEARCH_UNKNOWN_INDEX}, list_tags);
+    search_call_run(
+        c, &(struct search_target){.arg = 1, .missing = SEARCH_UNKNOWN_INDEX}, list_tags);
 }

@@ -181,7 +181,8 @@ take_view(struct search_call *call, uint64_t noted)
 static bool
 wait_for_walk(struct search_call *call, double share)
 {
-    struct search_wait *wait = call->may_wait ? part_session(call->cmd->session, PART_search) : NULL;
+    struct search_wait *wait = call->may_wait ? part_session(call->cmd->session, PART_search)
+                                              : NULL;
     if (wait) {
         if (wait->since_ns == 0 || call->began_ns - wait->tried_ns > SAME_WAIT_NS) {
             wait->since_ns = call->began_ns;
@@ -202,8 +203,8 @@ bool
 search_call_view(struct search_call *call, const struct ft_request *request, int64_t timeout_ms)
 {
     struct progress p;
-    call->timeout_ms =
-        timeout_ms >= 0 ? timeout_ms : config_number(call->cmd->engine, PARAM_SEARCH_TIMEOUT);
+    call->timeout_ms = timeout_ms >= 0 ? timeout_ms
+                                       : config_number(call->cmd->engine, PARAM_SEARCH_TIMEOUT);
     if (!find_progress(call, &p))
         return false;
     if (p.walking &&

@@ -22,10 +22,10 @@
 
 /* Client libraries compare these errors, so each command has the one that RediSearch 2 gave. */
 enum search_missing {
-    SEARCH_NO_SUCH_INDEX,    /* NAME: no such index */
-    SEARCH_UNKNOWN_INDEX,    /* Unknown index name */
-    SEARCH_UNKNOWN_TO_DROP,  /* Unknown Index name */
-    SEARCH_MISSING_IS_FINE,  /* +OK */
+    SEARCH_NO_SUCH_INDEX,   /* NAME: no such index */
+    SEARCH_UNKNOWN_INDEX,   /* Unknown index name */
+    SEARCH_UNKNOWN_TO_DROP, /* Unknown Index name */
+    SEARCH_MISSING_IS_FINE, /* +OK */
 };
 
 /* Which index a command is about. */

@@ -159,8 +159,8 @@ merge_if_due(struct indexer *x, struct search_index *index, uint64_t generation)
     if (!changed && !rested)
         return false;
     begin_work(x, &work);
-    const bool merged =
-        search_merge(&x->engine, index, rested ? SEARCH_MERGE_RESTED : SEARCH_MERGE_ANY, &work);
+    const bool merged = search_merge(
+        &x->engine, index, rested ? SEARCH_MERGE_RESTED : SEARCH_MERGE_ANY, &work);
     if (!merged) { /* after a failure, too: it would be as costly at the next turn */
         index->seen_generation = generation;
         index->seen_ns = rested ? 0 : now_ns;
@@ -232,8 +232,8 @@ indexer_sleep(struct indexer *x)
     struct engine *e = &x->engine;
     struct pollfd wait_for[] = {{.fd = x->heritage->wake[e->slot], .events = POLLIN},
         {.fd = x->heritage->orders, .events = POLLIN}};
-    const bool soon =
-        x->blocked && shm_gate_is_open(e->region) && !atomic_load(&search_shared(e)->starved);
+    const bool soon = x->blocked && shm_gate_is_open(e->region) &&
+        !atomic_load(&search_shared(e)->starved);
     uint64_t count;
     engine_publish(e);
     usage_publish(e);

@@ -28,7 +28,7 @@ struct search_index {
     size_t alias_count;
     struct ft_schema *schema;
     /* What this process owes the index (search_upkeep.h). */
-    unsigned noted;    /* keys that it has noted since it last caught up */
+    unsigned noted;     /* keys that it has noted since it last caught up */
     bool has_published; /* so small segments may be due for a merge */
     /* The indexer's: when it first saw this generation. */
     uint64_t seen_generation;

@@ -33,8 +33,9 @@ search_cursors_find(
 struct shm_search_cursor_sh *
 search_cursors_add(struct engine *e, struct shm_search_index_sh *index, struct search_upload *rows)
 {
-    struct shm_search_cursor_sh *cursor =
-        search_upload_join(rows, e) ? search_block_create(e, sizeof *cursor) : NULL;
+    struct shm_search_cursor_sh *cursor = search_upload_join(rows, e)
+        ? search_block_create(e, sizeof *cursor)
+        : NULL;
     if (!cursor)
         return NULL;
     cursor->next = index->cursors;

@@ -4,8 +4,8 @@
 #include "runtime/value/type_hash_timed.h"
 
 static bool
-make_whole(struct search_key *key, const struct string_view *view, struct buf *copy,
-    struct ft_text *text)
+make_whole(
+    struct search_key *key, const struct string_view *view, struct buf *copy, struct ft_text *text)
 {
     *text = (struct ft_text){view->len ? type_string_whole(view, copy) : "", view->len};
     return text->bytes || ft_fail_memory(key->work);

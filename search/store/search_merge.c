@@ -122,8 +122,8 @@ list_candidates(struct merge *m, uint32_t *n)
         if (!m->sources)
             return false;
         const uint64_t living = sh->documents - sh->dead;
-        m->sources[(*n)++] =
-            (struct source){sh, sh->dead, living, sh->bytes.len * living / sh->documents};
+        m->sources[(*n)++] = (struct source){
+            sh, sh->dead, living, sh->bytes.len * living / sh->documents};
     }
     return true;
 }
@@ -257,8 +257,8 @@ search_merge(
         m.documents_max = SMALL_DOCUMENTS;
         m.bytes_max = SMALL_BYTES;
     }
-    const bool done =
-        (m.small ? begin_small(&m) : begin_claimed(&m, kind)) && m.count > 0 && merge_sources(&m);
+    const bool done = (m.small ? begin_small(&m) : begin_claimed(&m, kind)) && m.count > 0 &&
+        merge_sources(&m);
     search_unpin(e);
     buf_destroy(&m.bytes);
     return done;

@@ -47,8 +47,8 @@ kill_old_document(
 {
     struct engine *e = v->engine;
     struct shm_search_segment_sh *sh = v->stored[change->old_segment];
-    uint64_t *state =
-        ft_segment_state_word(&v->segments[change->old_segment], change->old_document);
+    uint64_t *state = ft_segment_state_word(
+        &v->segments[change->old_segment], change->old_document);
     if (sh->retired)
         sh = find_moved(v, change->key, &state);
     xassert(ft_state_death(*state) == 0);

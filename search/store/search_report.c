@@ -14,7 +14,8 @@ add_segments(const struct shm_region *r, shm_off first, struct search_figures *f
 }
 
 static void
-add_index(const struct shm_region *r, const struct shm_search_index_sh *sh, struct search_figures *f)
+add_index(
+    const struct shm_region *r, const struct shm_search_index_sh *sh, struct search_figures *f)
 {
     f->documents += sh->documents;
     f->noted += search_changes_total(r, sh);

@@ -10,8 +10,8 @@
 #define UPLOAD_APART_BYTES (256u << 10) /* some 50 us of copying */
 #define PIN_CLAIMED UINT64_MAX
 
-_Static_assert(FT_LEAF == SHM_BLOB_LEAF && FT_FANOUT == SHM_BLOB_FANOUT &&
-        FT_SEGMENT_MAX <= SHM_BLOB_MAX,
+_Static_assert(
+    FT_LEAF == SHM_BLOB_LEAF && FT_FANOUT == SHM_BLOB_FANOUT && FT_SEGMENT_MAX <= SHM_BLOB_MAX,
     "the library reads a segment as a blob");
 
 /* ---- memory of the home shard ---- */
@@ -155,8 +155,9 @@ struct shm_search_segment_sh *
 search_segments_add(
     struct engine *e, struct shm_search_index_sh *index, struct search_upload *upload)
 {
-    struct shm_search_segment_sh *sh =
-        search_upload_join(upload, e) ? search_block_create(e, sizeof *sh) : NULL;
+    struct shm_search_segment_sh *sh = search_upload_join(upload, e)
+        ? search_block_create(e, sizeof *sh)
+        : NULL;
     if (!sh)
         return NULL;
     sh->next = index->segments;

@@ -18,8 +18,8 @@ struct search_shared_sh {
     /* Advisory: until this time (search_claim) another process indexes the changes of the shard, or
      * merges small segments. They only keep two processes from doing the same work. */
     _Atomic uint32_t shard_claim[SHM_SHARDS_MAX], merge_claim;
-    _Atomic uint32_t starved; /* 1: the last attempt to publish found the region full */
-    _Atomic uint64_t timeouts; /* queries that got the error, since the start */
+    _Atomic uint32_t starved;    /* 1: the last attempt to publish found the region full */
+    _Atomic uint64_t timeouts;   /* queries that got the error, since the start */
     struct search_report report; /* S of the indexer */
 };
 

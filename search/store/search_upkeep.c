@@ -18,8 +18,8 @@ search_catch_up(
 {
     struct search_view view;
     search_view_open(&view, e, index, clock_wall_ms(), w);
-    const bool done =
-        search_view_take_batch(&view, document_bytes_max) && search_view_publish(&view);
+    const bool done = search_view_take_batch(&view, document_bytes_max) &&
+        search_view_publish(&view);
     search_view_close(&view);
     return done;
 }

@@ -223,8 +223,8 @@ read_key(struct search_view *v, struct ft_text name, uint64_t position, uint64_t
         return true;
     }
     if (search_key_open(&key, v->engine, v->index, name, position, v->ft.now_ms, v->work)) {
-        struct ft_document *d =
-            ft_batch_add(&v->batch, name, stamp, key.expiry_ms, &key.source, v->work);
+        struct ft_document *d = ft_batch_add(
+            &v->batch, name, stamp, key.expiry_ms, &key.source, v->work);
         search_key_close(&key);
         if (!d || v->work->stop != FT_STOP_NONE)
             return false;
@@ -348,8 +348,8 @@ compare_with_old(struct search_view *v, struct search_change *change)
         count_failure(v, d);
     if (d->verdict != FT_FITS || change->old_document == FT_NO_DOCUMENT)
         return d->verdict == FT_FITS;
-    const struct ft_facts old =
-        ft_segment_facts(&v->segments[change->old_segment], change->old_document);
+    const struct ft_facts old = ft_segment_facts(
+        &v->segments[change->old_segment], change->old_document);
     if (old.stamp > d->facts.stamp) /* the key was walked, not written */
         d->facts.stamp = old.stamp;
     d->skip = old.fingerprint == d->facts.fingerprint && old.expiry_ms == d->facts.expiry_ms &&
