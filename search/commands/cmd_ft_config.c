@@ -1,4 +1,4 @@
-/* cmd_ft_config.c - FT.CONFIG: the parameters of search under the names that RediSearch 2 gave them.
+/* cmd_ft_config.c - FT.CONFIG: the parameters of search under their names in RediSearch 2.
  *
  * Process: workers. Locks, crash: as CONFIG SET.
  */

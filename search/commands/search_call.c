@@ -22,11 +22,12 @@ holds_shards(const struct search_call *call)
     return call->cmd->tx->nlocked > 0;
 }
 
-/* Has exec run the command again a little later. */
+/* The index has changed. Exec undoes the command and runs it again, as it does for a busy lock. */
 static bool
 come_again(struct search_call *call)
 {
-    call->cmd->again = call->cmd->tx->want == SHM_WANT_NOTHING;
+    if (call->cmd->tx->want == SHM_WANT_NOTHING)
+        call->cmd->tx->want = SHM_WANT_LOCK;
     return ft_fail_owner(&call->work);
 }
 
@@ -190,8 +191,9 @@ wait_for_walk(struct search_call *call, double share)
         }
         wait->tried_ns = call->began_ns;
         call->began_ns = wait->since_ns;
-        if (!is_over(call))
-            return come_again(call);
+        call->cmd->again = !is_over(call);
+        if (call->cmd->again)
+            return ft_fail_owner(&call->work);
     }
     return ft_fail(&call->work, "%s: the index is still being built, and has %d%% of the keys; %s",
         wait ? "Timeout limit was reached" : "Index is not ready", (int)(100 * share),
@@ -310,7 +312,7 @@ search_call_run(struct cmd *c, const struct search_target *target, search_call_f
     const struct search_call first = {.cmd = c,
         .words = c->argv + target->arg + 1,
         .word_count = (size_t)(c->argc - target->arg - 1),
-        .may_wait = c->tx->nlocked == 0,
+        .may_wait = c->tx->nlocked == 0 && !target->defines,
         .began_ns = clock_ns()};
     struct search_call call = first;
     bool done = try_once(&call, target, fn);

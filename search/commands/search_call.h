@@ -51,7 +51,7 @@ struct search_call {
     int64_t began_ns, timeout_ms;
 };
 
-/* Writes the reply and returns true; or returns false, after which the work's error is the reply. */
+/* Writes the reply and returns true; or returns false, and the work's error is the reply. */
 typedef bool search_call_fn(struct search_call *call);
 void search_call_run(struct cmd *c, const struct search_target *target, search_call_fn *fn);
 

@@ -187,6 +187,8 @@ tend_index(struct indexer *x, struct search_index *index)
         x->blocked |= !published && work.stop != FT_STOP_ERROR && chores.noted >= SEARCH_LIST_FULL;
         /* Fewer records are a trickle: they wait for the next turn, and make larger segments. */
         done |= published && chores.noted >= SEARCH_NOTED_DUE;
+        if (work.stop == FT_STOP_ERROR || work.stop == FT_STOP_MEMORY)
+            atomic_store(&search_shared(e)->starved, 1); /* or writers would wait without end */
         end_work(x, index, &work);
     }
     x->blocked |= chores.walking && !done;

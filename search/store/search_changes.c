@@ -4,7 +4,7 @@
 #include "lib/base/clock.h"
 #include "shm/shm_gate.h"
 
-/* A write's stamp is the monotonic clock with this bit. A walk's stamp is made of the key's position
+/* A write's stamp is the monotonic clock with this bit. A walk's stamp comes from the position
  * and is lower, so a key that is both walked and written keeps the place of its write. */
 #define STAMP_WRITTEN (1ull << 62)
 #define WALK_STEP_KEYS 512u /* looked at in one step */
@@ -45,7 +45,7 @@ append_record(struct shm_tx *tx, struct shm_search_list_sh *list, unsigned shard
 
 /* ---- writes ---- */
 
-/* While files are loaded, an index that came with them needs no records: its walk finds all keys. */
+/* While files are loaded, an index from them needs no records: its walk finds all keys. */
 static bool
 awaits_walk(const struct shm_region *r, const struct shm_search_index_sh *sh)
 {

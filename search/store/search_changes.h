@@ -16,7 +16,7 @@
 /* A command that needs memory waits while its list has so many records. This bounds what a query
  * has to index by itself. One transaction may add any number. */
 #define SEARCH_LIST_FULL 128u
-/* A process catches up once it has noted so many keys. Fewer are left to queries and the indexer. */
+/* A process catches up once it has noted so many keys. Queries and the indexer do the rest. */
 #define SEARCH_NOTED_DUE 32u
 
 /* Records in a list. With the home shard's lock alone, a writer may be adding more. */

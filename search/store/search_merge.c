@@ -61,7 +61,7 @@ count_fitting(const struct merge *m, const struct source *from, uint32_t n)
     return i;
 }
 
-/* These three get all candidates, the smallest first. They return how many to merge, from *first. */
+/* These three get all candidates, the smallest first, and return how many to merge from *first. */
 
 static uint32_t
 choose_alike(const struct merge *m, struct source **first, uint32_t n)
@@ -246,6 +246,7 @@ bool
 search_merge(
     struct engine *e, struct search_index *index, enum search_merge_kind kind, struct ft_work *w)
 {
+    const bool urgent = e->tx.urgent;
     const uint64_t share = shm_region_room(e->region) / 16;
     struct merge m = {.engine = e,
         .index = index,
@@ -261,5 +262,6 @@ search_merge(
         merge_sources(&m);
     search_unpin(e);
     buf_destroy(&m.bytes);
+    e->tx.urgent = urgent;
     return done;
 }

@@ -104,6 +104,7 @@ search_view_publish(struct search_view *v)
     struct engine *e = v->engine;
     struct search_shards locks = v->shards;
     struct search_upload upload;
+    const bool urgent = e->tx.urgent;
     if (v->change_count == 0)
         return false;
     search_shards_add(&locks, SHM_SEARCH_HOME);
@@ -116,6 +117,7 @@ search_view_publish(struct search_view *v)
     if (done || e->tx.want == SHM_WANT_LIMIT)
         atomic_store_explicit(&search_shared(e)->starved, !done, memory_order_relaxed);
     e->tx.want = SHM_WANT_NOTHING;
+    e->tx.urgent = urgent;
     v->index->has_published |= done;
     e->search->owes |= done;
     return done;

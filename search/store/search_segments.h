@@ -1,13 +1,13 @@
 /* search_segments.h - the segments of an index in the region: add, retire, free.
  *
  * Readers use segments without a lock, and a freed block is used again at once. So a reader pins
- * the region's epoch while it copies the manifest, a segment that leaves its index is retired with a
- * later epoch, and it is freed when no earlier pin is left. The epochs of shm_epoch.h do not serve
- * here: a worker stays in one for a whole turn, also while it waits at the closed gate, so a load
- * could not wait for them before it wipes the shards.
+ * the region's epoch while it copies the manifest, a segment that leaves its index is retired with
+ * a later epoch, and it is freed when no earlier pin is left. The epochs of shm_epoch.h do not
+ * serve here: a worker stays in one for a whole turn, also while it waits at the closed gate, so a
+ * load could not wait for them before it wipes the shards.
  *
- * Process: workers, replicator, indexer. Locks: the home shard, in a transaction for changes, unless
- * a function says otherwise. Crash: class T. Fails: false or NULL with tx.want.
+ * Process: workers, replicator, indexer. Locks: the home shard, in a transaction for changes,
+ * unless a function says otherwise. Crash: class T. Fails: false or NULL with tx.want.
  */
 #ifndef KVSTASH_SEARCH_STORE_SEARCH_SEGMENTS_H
 #define KVSTASH_SEARCH_STORE_SEARCH_SEGMENTS_H

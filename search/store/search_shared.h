@@ -13,12 +13,12 @@
 
 /* Class C. */
 struct search_shared_sh {
-    /* By slot: the process may read segments that are retired after this epoch. 0: it reads none. */
+    /* By slot: the process may read segments that are retired after this epoch. 0: none. */
     _Atomic uint64_t pin[SHM_SLOTS_MAX];
     /* Advisory: until this time (search_claim) another process indexes the changes of the shard, or
      * merges small segments. They only keep two processes from doing the same work. */
     _Atomic uint32_t shard_claim[SHM_SHARDS_MAX], merge_claim;
-    _Atomic uint32_t starved;    /* 1: the last attempt to publish found the region full */
+    _Atomic uint32_t starved;    /* 1: the last attempt to publish found no room */
     _Atomic uint64_t timeouts;   /* queries that got the error, since the start */
     struct search_report report; /* S of the indexer */
 };
@@ -73,7 +73,8 @@ bool search_lock(struct engine *e, const struct search_shards *set);
 void search_unlock(struct engine *e);
 
 /* Begins a transaction that changes no key and logs nothing, so a replica may run it too. With
- * `frees` it may use the reserve of memory. False: tx.want, and nothing was begun. */
+ * `frees` it may use the reserve of memory: it sets tx.urgent.
+ * False: tx.want, and nothing was begun. */
 bool search_begin(struct engine *e, const struct search_shards *set, bool frees);
 /* Commits it if `ok`, else undoes it. False: it was undone, and tx.want may say why. */
 bool search_end(struct engine *e, bool ok);

@@ -47,7 +47,7 @@ struct search_view {
     struct search_index *index;
     struct ft_work *work;
     bool outdated; /* the work has stopped because the index was dropped or changed */
-    /* A copy; its failures include those of the private segment. Its offsets must not be followed. */
+    /* A copy; its failures include those of the private segment. Do not follow its offsets. */
     struct shm_search_index_sh manifest;
     /* The rest is for search_view.c and search_publish.c. */
     bool pinned;
@@ -73,7 +73,7 @@ void search_view_close(struct search_view *v);
 
 bool search_view_take(struct search_view *v);
 /* Takes at most SEARCH_BATCH_KEYS records of shards that no other process has claimed. It stops in
- * front of a document with more than so many bytes of values. Such a view is only for publishing. */
+ * front of a document with more than so many bytes of values. The view is only for publishing. */
 bool search_view_take_batch(struct search_view *v, size_t document_bytes_max);
 
 /* Stores the private segment, marks the documents that it replaces, and removes the records. The

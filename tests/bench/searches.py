@@ -143,8 +143,8 @@ class Server:
                          "DIM %d DISTANCE_METRIC COSINE" % DIMENSIONS).split())
         self.timed([["HSET", "v:%d" % n, "n", n % 100, "v", v] for n, v in enumerate(vectors)],
                    then=self.wait_quiet)
-        return [self.timed([["FT.SEARCH", "v", passes + "=>[KNN 10 @v $q]", "NOCONTENT", "PARAMS", 2,
-                             "q", q, "DIALECT", 2] for q in queries])[0]
+        return [self.timed([["FT.SEARCH", "v", passes + "=>[KNN 10 @v $q]", "NOCONTENT", "PARAMS",
+                             2, "q", q, "DIALECT", 2] for q in queries])[0]
                 for passes in ("*", "@n:[0 9]", "@n:[0 0]")]
 
 

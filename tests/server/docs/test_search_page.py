@@ -11,7 +11,7 @@ import harness  # noqa: E402
 
 
 def examples():
-    """Commands, each with the text behind its arrow. Lines that are indented further continue it."""
+    """Commands, each with the text behind its arrow. Lines with more indent continue it."""
     with open(os.path.join(harness.TOP, "docs", "search.md"), encoding="utf-8") as page:
         for block in re.findall(r"^    \S.*(?:\n        .*)*", page.read(), re.M):
             command, _, reply = block.partition(" -> ")

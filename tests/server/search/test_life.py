@@ -70,7 +70,8 @@ def kill_and_upgrade(server, c):
 
 
 def replica_and_files(server, c):
-    play(c, "FT.ALIASADD live i", "SELECT 2", "FT.CREATE two SCHEMA t TEXT", "HSET x t y", "SELECT 0")
+    play(c, "FT.ALIASADD live i", "SELECT 2", "FT.CREATE two SCHEMA t TEXT", "HSET x t y",
+         "SELECT 0")
     with harness.Kvstash("--appendonly", "yes") as replica:
         with replica.connect() as r:
             play(r, "FT.CREATE old SCHEMA t TEXT", "REPLICAOF 127.0.0.1 %d" % server.port)
@@ -99,7 +100,8 @@ def replica_and_files(server, c):
 
 def memory_returns(server, c):
     play(c, "FT.AGGREGATE i * LOAD * WITHCURSOR COUNT 1 TIMEOUT 0", "HSET k:last n 1", "FLUSHALL")
-    harness.wait_for("all is freed", lambda: server.info("search")["search_used_memory_indexes"] == "0")
+    harness.wait_for("all is freed",
+                     lambda: server.info("search")["search_used_memory_indexes"] == "0")
     server.check_region()
 
 
