@@ -13,7 +13,7 @@ command_fn cmd_ft_dropindex, cmd_ft_dropindex_if_there;
 /* cmd_ft_search.c */
 command_fn cmd_ft_search, cmd_ft_explain, cmd_ft_explaincli, cmd_ft_tagvals;
 /* cmd_ft_aggregate.c */
-command_fn cmd_ft_aggregate, cmd_ft_cursor;
+command_fn cmd_ft_aggregate, cmd_ft_cursor, cmd_ft_hybrid;
 /* cmd_ft_info.c */
 command_fn cmd_ft_info, cmd_ft_list, cmd_ft_syndump;
 /* cmd_ft_config.c */

@@ -1,4 +1,4 @@
-/* cmd_ft_aggregate.c - FT.AGGREGATE and FT.CURSOR.
+/* cmd_ft_aggregate.c - FT.AGGREGATE, FT.CURSOR and FT.HYBRID.
  *
  * All rows are computed at once. A cursor stores those that the first reply does not have, already
  * in RESP, so reading it is copying.
@@ -6,6 +6,7 @@
  * Process: workers. Locks: one key's shard at a time while rows are loaded; the home shard, in a
  * transaction, for a cursor. Crash: the transaction's.
  */
+#include "lib/base/clock.h"
 #include "lib/base/decimal.h"
 #include "search/aggregate/ft_aggregate.h"
 #include "search/commands/cmd_ft.h"
@@ -34,15 +35,11 @@ reply_value(struct resp_out *out, const struct ft_value *v)
     }
 }
 
-/* Rows may share a long value, so a reply can be far larger than its table. */
+/* Rows may share a long value, so a reply can be far larger than its table. It began at `mark`. */
 static bool
-reply_row(struct search_call *call, struct resp_out *out, const struct ft_row *row, size_t mark)
+reply_cells(struct search_call *call, struct resp_out *out, const struct ft_row *row, size_t mark)
 {
     const size_t before = out->buf->len;
-    if (out->version == 3) {
-        resp_out_map(out, 2);
-        resp_out_simple(out, "extra_attributes");
-    }
     resp_out_map(out, row->count);
     for (const struct ft_cell *cell = row->cells; cell < row->cells + row->count; cell++) {
         resp_out_bulk(out, cell->name.bytes, cell->name.len);
@@ -50,11 +47,20 @@ reply_row(struct search_call *call, struct resp_out *out, const struct ft_row *r
         if (out->buf->len - mark > FT_MEMORY_MAX - FT_LEAF)
             return ft_fail(&call->work, "The rows of one query may have 512 MiB: use LIMIT");
     }
-    if (out->version == 3) {
-        resp_out_simple(out, "values");
-        resp_out_array(out, 0);
-    }
     return ft_step(&call->work, 10 + (out->buf->len - before) / 16);
+}
+
+static bool
+reply_row(struct search_call *call, struct resp_out *out, const struct ft_row *row, size_t mark)
+{
+    if (out->version == 2)
+        return reply_cells(call, out, row, mark);
+    resp_out_map(out, 2);
+    resp_out_simple(out, "extra_attributes");
+    const bool ok = reply_cells(call, out, row, mark);
+    resp_out_simple(out, "values");
+    resp_out_array(out, 0);
+    return ok;
 }
 
 static bool
@@ -139,26 +145,71 @@ reply_with_cursor(struct search_call *call, const struct ft_aggregate *a, const 
     return ok;
 }
 
+typedef bool plan_read_fn(struct ft_aggregate *a, const struct ft_schema *schema,
+    const struct resp_arg *words, size_t n, unsigned dialect, struct ft_work *w);
+
+static bool
+compute_table(
+    struct search_call *call, plan_read_fn *read, struct ft_aggregate *a, struct ft_table *table)
+{
+    const int64_t dialect = config_number(call->cmd->engine, PARAM_SEARCH_DEFAULT_DIALECT);
+    return read(a, call->index->schema, call->words, call->word_count, (unsigned)dialect,
+               &call->work) &&
+        search_call_view(call, NULL, a->request.timeout_ms) &&
+        ft_aggregate_run(a, &call->view.ft, table, &call->work);
+}
+
 static bool
 aggregate(struct search_call *call)
 {
-    const int64_t dialect = config_number(call->cmd->engine, PARAM_SEARCH_DEFAULT_DIALECT);
     struct ft_aggregate a;
     struct ft_table table;
-    if (!ft_aggregate_read(&a, call->index->schema, call->words, call->word_count,
-            (unsigned)dialect, &call->work) ||
-        !search_call_view(call, NULL, a.request.timeout_ms) ||
-        !ft_aggregate_run(&a, &call->view.ft, &table, &call->work))
+    if (!compute_table(call, ft_aggregate_read, &a, &table))
         return false;
     return a.with_cursor ? reply_with_cursor(call, &a, &table)
                          : reply_rows(call, &table, table.count);
 }
 
+static const struct search_target to_aggregate = {.arg = 1, .missing = SEARCH_NO_SUCH_INDEX};
+
 void
 cmd_ft_aggregate(struct cmd *c)
 {
-    search_call_run(
-        c, &(struct search_target){.arg = 1, .missing = SEARCH_NO_SUCH_INDEX}, aggregate);
+    search_call_run(c, &to_aggregate, aggregate);
+}
+
+/* ---- FT.HYBRID ---- */
+
+static bool
+hybrid(struct search_call *call)
+{
+    struct resp_out *out = call->cmd->out;
+    const size_t mark = out->buf->len;
+    struct ft_aggregate a;
+    struct ft_table table;
+    if (!compute_table(call, ft_hybrid_read, &a, &table))
+        return false;
+    if (a.with_cursor)
+        return ft_fail(&call->work, "WITHCURSOR is not supported in FT.HYBRID");
+    resp_out_map(out, 4);
+    resp_out_bulk_str(out, "total_results");
+    resp_out_int(out, (int64_t)table.total);
+    resp_out_bulk_str(out, "results");
+    resp_out_array(out, table.count);
+    for (size_t i = 0; i < table.count; i++)
+        if (!reply_cells(call, out, &table.rows[i], mark))
+            return false;
+    resp_out_bulk_str(out, "warnings");
+    resp_out_array(out, 0);
+    resp_out_bulk_str(out, "execution_time");
+    resp_out_double(out, (double)(clock_ns() - call->began_ns) / 1e6);
+    return true;
+}
+
+void
+cmd_ft_hybrid(struct cmd *c)
+{
+    search_call_run(c, &to_aggregate, hybrid);
 }
 
 /* ---- FT.CURSOR ---- */

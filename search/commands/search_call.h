@@ -46,9 +46,10 @@ struct search_call {
     /* The command sets it when keys have changed under its view, and returns false. It then runs
      * again, and the third time with all shards locked. */
     bool keys_changed;
+    int64_t began_ns;
     /* search_call.c's own */
     bool may_wait;
-    int64_t began_ns, timeout_ms;
+    int64_t timeout_ms;
 };
 
 /* Writes the reply and returns true; or returns false, and the work's error is the reply. */

@@ -195,19 +195,6 @@ slot_of(const struct search_view *v, struct ft_text key, uint64_t position)
     }
 }
 
-static size_t
-document_bytes(const struct ft_schema *schema, const struct ft_document *d)
-{
-    size_t bytes = 0;
-    for (uint32_t f = 0; d->verdict == FT_FITS && f < schema->field_count; f++) {
-        const enum ft_type type = schema->fields[f].type;
-        const bool has_texts = type != FT_TYPE_NUMERIC && type != FT_TYPE_GEO;
-        for (uint32_t i = 0; i < d->values[f].count; i++)
-            bytes += sizeof(double) + (has_texts ? d->values[f].texts[i].len : 0);
-    }
-    return bytes;
-}
-
 /* Copies the key's indexed values, unless the view has them. False: the work has stopped, or the
  * document is too large for the budget. */
 static bool
@@ -223,12 +210,13 @@ read_key(struct search_view *v, struct ft_text name, uint64_t position, uint64_t
         return true;
     }
     if (search_key_open(&key, v->engine, v->index, name, position, v->ft.now_ms, v->work)) {
+        const size_t before = v->batch.bytes;
         struct ft_document *d = ft_batch_add(
             &v->batch, name, stamp, key.expiry_ms, &key.source, v->work);
         search_key_close(&key);
         if (!d || v->work->stop != FT_STOP_NONE)
             return false;
-        const size_t bytes = document_bytes(v->index->schema, d);
+        const size_t bytes = v->batch.bytes - before;
         d->skip = bytes > budget->document_bytes;
         if (d->skip)
             return false;

@@ -96,6 +96,14 @@ def replies(server, c):
         assert rows == [{"extra_attributes": {b"g": b"Red", b"c": b"1"}, "values": []}]
 
 
+def hybrid(server, c):
+    play(c, "FT.CREATE i SCHEMA t TEXT v VECTOR FLAT 6 TYPE UINT8 DIM 1 DISTANCE_METRIC L2",
+         "HSET a t fig v 9", "HSET b t jam v 1")
+    reply = play(c, "FT.HYBRID i SEARCH fig VSIM @v $q PARAMS 2 q 0")
+    assert reply[::2] == [b"total_results", b"results", b"warnings", b"execution_time"]
+    assert [row[row.index(b"__key") + 1] for row in reply[3]] == [b"a", b"b"]
+
+
 def cursors(server, c):
     play(c, "FT.CREATE i SCHEMA n NUMERIC", *["HSET k%d n %d" % (n, n) for n in range(5)])
     begin = "FT.AGGREGATE i * SORTBY 1 @n WITHCURSOR COUNT 2"
@@ -165,7 +173,7 @@ def parameters(server, c):
 def main():
     with harness.Kvstash() as server:
         for case in (definitions, forms_of_redis, deleting_spares_other_keys, databases,
-                     transactions, replies, cursors, expiry, rights, parameters):
+                     transactions, replies, hybrid, cursors, expiry, rights, parameters):
             with server.connect() as c:
                 harness.case(case, server, c)
                 server.check_region()
