@@ -44,11 +44,11 @@ static process_main_fn *const entries[SHM_PROC_KINDS] = {
 };
 
 enum {
-    OTHERS = 0
+    OTHERS = -1 /* a server has an agent or an indexer, never both */
 #define PROCESS(KIND, name, number, most, count, duties) + (number == SHM_PROC_WORKER ? 0 : most)
 #include "shm/tbl_processes.h"
 };
-_Static_assert(CHILDREN_LASTING < CHILDREN_OTHERS && OTHERS - LOADING_PARTS_MAX <= CHILDREN_LASTING, "there is a slot for each process");
+_Static_assert(OTHERS <= CHILDREN_OTHERS && OTHERS - LOADING_PARTS_MAX <= CHILDREN_LASTING, "there is a slot for each process");
 
 void
 children_count(struct heritage *h, const struct config_sh *c)
@@ -59,6 +59,8 @@ children_count(struct heritage *h, const struct config_sh *c)
 #define LOADING 0
 #define PROCESS(KIND, name, number, most, count_of, duties) h->count[SHM_PROC_##KIND] = count_of;
 #include "shm/tbl_processes.h"
+    if (h->count[SHM_PROC_AGENT] > 0) /* a cluster has no search */
+        h->count[SHM_PROC_INDEXER] = 0;
 }
 
 /* ---- the child's life --------------------------------------------------------------------------------------------------- */

@@ -18,8 +18,8 @@
 #define CHILDREN_MAX (SHM_SLOTS_MAX + 8)
 /* A new region has so many slots beside its workers', whose number is known by that in regions of released versions: it never changes. */
 #define CHILDREN_OTHERS 14u
-/* Of these so many are in use at every time; loaders get those that are left, which a region that is found needs no more. */
-#define CHILDREN_LASTING 7u
+/* Of these so many are in use at every time; the others load files, which a region that is found needs no more. */
+#define CHILDREN_LASTING 6u
 
 struct child {
     pid_t pid;             /* 0: no child here */

@@ -316,10 +316,7 @@ make_region(struct start_data *d, const struct region_wish *w)
     /* so that files which are given up now are never taken for newer ones */
     atomic_store(&r->header->ticket, d->choice.ticket + 1);
     if (d->choice.what == BOOT_LOAD) {
-        unsigned parts = start_load_parts(&d->choice);
-        d->heritage->count[SHM_PROC_LOADER] = 0;
-        unsigned left = r->nslots - heritage_slots(d->heritage);
-        d->heritage->count[SHM_PROC_LOADER] = parts < left ? parts : left;
+        d->heritage->count[SHM_PROC_LOADER] = start_load_parts(&d->choice);
         atomic_store(&r->header->state, SHM_REGION_LOADING);
         return true;
     }

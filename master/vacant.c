@@ -87,7 +87,8 @@ bool
 vacant_indexer(const struct heritage *h)
 {
     unsigned slot = heritage_first(h, SHM_PROC_INDEXER);
-    if (atomic_load(&h->region->slots[slot].state) != SHM_PROC_VACANT)
+    if (h->count[SHM_PROC_INDEXER] == 0 ||
+        atomic_load(&h->region->slots[slot].state) != SHM_PROC_VACANT)
         return false;
     if (!shm_search_is_used(h->region))
         return true;

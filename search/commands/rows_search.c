@@ -32,7 +32,12 @@
             "The form in which Redis sends a change of an index to its replicas."),                \
             .doc_flags = DOC_SYSCMD, __VA_ARGS__                                                   \
     }
-#define SENT_BOTH(name_, ...) SENT("ft." name_, __VA_ARGS__), SENT("_ft." name_, __VA_ARGS__)
+#define SENT_IF(prefix_)                                                                           \
+    SENT(prefix_ "._aliasaddifnx", cmd_ft_aliasadd_if_new, 3, GROWS, ARGS(ALIAS, INDEX)),          \
+        SENT(prefix_ "._aliasdelifx", cmd_ft_aliasdel_if_there, 2, CMD_WRITE, ARGS(ALIAS)),        \
+        SENT(prefix_ "._alterifnx", cmd_ft_alter_if_new, -5, GROWS, ALTER_ARGS),                   \
+        SENT(prefix_ "._createifnx", cmd_ft_create_if_new, -2, GROWS, CREATE_ARGS),                \
+        SENT(prefix_ "._dropindexifx", cmd_ft_dropindex_if_there, -2, DROPS, DROP_ARGS)
 
 /* clang-format off */
 static const struct command_row ft_config[] = {
@@ -47,6 +52,10 @@ static const struct command_row ft_config[] = {
 };
 
 const struct command_row command_rows_search[] = {
+    SENT_IF("_ft"),
+    SENT("_ft.aliasupdate", cmd_ft_aliasupdate, 3, GROWS, ARGS(ALIAS, INDEX)),
+    SENT("_ft.synupdate", cmd_ft_synupdate, -4, GROWS, SYNONYM_ARGS),
+    SENT_IF("ft"),
     {FT_ROW("ft._list", cmd_ft_list, 1, CMD_READONLY, "2.0.0", "O(N) for N indexes",
         "Lists the indexes of the database.")},
     {FT_ROW("ft.aggregate", cmd_ft_aggregate, -3, CMD_READONLY, "1.1.0", BY_MATCHES,
@@ -91,13 +100,6 @@ const struct command_row command_rows_search[] = {
         "Adds words to a group of synonyms."), SYNONYM_ARGS},
     {FT_ROW("ft.tagvals", cmd_ft_tagvals, 3, CMD_READONLY, "1.0.0", "O(N) for N tags",
         "Lists the distinct tags of a field."), ARGS(INDEX, ARG("field", STRING))},
-    SENT_BOTH("_aliasaddifnx", cmd_ft_aliasadd_if_new, 3, GROWS, ARGS(ALIAS, INDEX)),
-    SENT_BOTH("_aliasdelifx", cmd_ft_aliasdel_if_there, 2, CMD_WRITE, ARGS(ALIAS)),
-    SENT_BOTH("_alterifnx", cmd_ft_alter_if_new, -5, GROWS, ALTER_ARGS),
-    SENT_BOTH("_createifnx", cmd_ft_create_if_new, -2, GROWS, CREATE_ARGS),
-    SENT_BOTH("_dropindexifx", cmd_ft_dropindex_if_there, -2, DROPS, DROP_ARGS),
-    SENT("_ft.aliasupdate", cmd_ft_aliasupdate, 3, GROWS, ARGS(ALIAS, INDEX)),
-    SENT("_ft.synupdate", cmd_ft_synupdate, -4, GROWS, SYNONYM_ARGS),
     {0},
 };
 /* clang-format on */

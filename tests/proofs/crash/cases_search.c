@@ -19,14 +19,14 @@ const struct crash_case crash_cases_search[] = {
     ONE(INDEXED "; FT.CREATE j SCHEMA n TAG", "FT.ALIASUPDATE x j"),
     ONE(INDEXED, "FT.ALIASDEL x"),
     ONE(INDEXED "; HSET k n 7; FT.AGGREGATE i * WITHCURSOR COUNT 1", "FT.DROPINDEX i"),
-    STEPS("FT.CREATE j SCHEMA n TAG; HSET a n 1; HSET b n 2", "FT.DROPINDEX j DD", "k"),
+    ONE(INDEXED, "!talk MULTI | FT.DROPINDEX i DD | EXEC"),
     FLUSH(INDEXED, "FLUSHALL", "k"),
     /* a write notes its key; a query publishes; a merge replaces */
     ONE(INDEXED, "HSET k n 9"),
     KEYS(INDEXED, "RENAME k k9", "k k9"),
     ONE(INDEXED "; HSET k n 9; DEL k2; HSET k4 n many", FIND),
     ONE(FOUR_SEGMENTS, "!merge"),
-    ONE(INDEXED, "FT.AGGREGATE i * LOAD 1 n WITHCURSOR COUNT 1"),
+    ONE(INDEXED, "!talk FT.AGGREGATE i * LOAD 1 n WITHCURSOR COUNT 1 | PING"),
     /* as Redis sends them */
     ONE(NULL, "FT._CREATEIFNX" CREATE),
     ONE(NULL, "_FT._CREATEIFNX" CREATE),

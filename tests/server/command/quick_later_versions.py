@@ -39,7 +39,7 @@ def modules(server, c):
     assert facts(say(c, "HELLO"))[b"modules"] == listed
     lines = say(c, "INFO modules").splitlines()[1:]
     assert [line.split(b",")[0] for line in lines] == [b"module:name=" + m for m in MODULES]
-    for module, command in zip(MODULES, (b"json.set", b"topk.add", b"vadd")):
+    for module, command in zip(MODULES, (b"json.set", b"topk.add", b"ft.search", b"vadd")):
         names = c.command("COMMAND", "LIST", "FILTERBY", "MODULE", module)
         assert command in names and b"get" not in names
     assert "built in" in say(c, "MODULE UNLOAD bf").text
