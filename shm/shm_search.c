@@ -37,8 +37,12 @@ reach_segments(const struct check *k, shm_off first)
 }
 
 static const char *
-check_list(const struct check *k, const struct shm_search_list_sh *list)
+check_list(const struct check *k, const struct shm_search_index_sh *index, unsigned shard)
 {
+    const shm_off *lists = shm_at(k->region, index->lists);
+    const struct shm_search_list_sh *list = reach_block(k, lists[shard]);
+    if (!list)
+        return "an index has no list of changed keys here";
     reach_blob(k, &list->records);
     bool is_empty = list->noted == list->published;
     return list->start > list->records.len || is_empty != (list->records.len == 0)
@@ -55,10 +59,9 @@ check_index(const struct check *k, const struct shm_search_index_sh *index)
         reach_blob(k, &c->rows);
     if (reach_segments(k, index->segments) != index->documents)
         return "an index counts other documents than its segments have";
-    if (index->lists.len != k->region->nshards * sizeof(struct shm_search_list_sh) ||
-        !index->lists.root || !reach_blob(k, &index->lists))
-        return "an index has not a list for each shard";
-    return check_list(k, shm_search_list(k->region, index, SHM_SEARCH_HOME));
+    if (!reach_block(k, index->lists))
+        return "an index has no lists of changed keys";
+    return check_list(k, index, SHM_SEARCH_HOME);
 }
 
 static const char *
@@ -89,6 +92,6 @@ shm_search_check(const struct shm_region *r, unsigned shard, shm_ref_fn *fn, voi
     const char *wrong = NULL;
     for (const struct shm_search_index_sh *index = shm_search_at(r, first); index && !wrong;
          index = shm_search_at(r, index->next))
-        wrong = check_list(&k, shm_search_list(r, index, shard));
+        wrong = check_list(&k, index, shard);
     return wrong;
 }

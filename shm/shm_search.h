@@ -7,7 +7,7 @@
  *                               |        `- cursor -> cursor -> ...
  *                               `- retired segment -> ...
  *
- * The records of a list are memory of the list's shard. Everything else is memory of the home
+ * A list and its records are memory of the list's shard. Everything else is memory of the home
  * shard. None of it belongs to a database, and no snapshot keeps it. The home shard's word refers
  * to the root while there is one; the other shards' words do so while there is an index.
  *
@@ -43,7 +43,7 @@ struct shm_search_index_sh {
     uint64_t revision; /* the root's version when `db` or `definition` changed last */
     uint64_t db;
     struct shm_blob_sh definition; /* commands in RESP; the first one is FT.CREATE */
-    struct shm_blob_sh lists;      /* a struct shm_search_list_sh for each shard */
+    uint64_t lists;                /* a block with the offset of each shard's list */
     /* HOME: the manifest */
     uint64_t format; /* of its segments */
     uint64_t segments;
@@ -69,7 +69,8 @@ struct shm_search_list_sh {
     uint64_t publishes; /* how often keys of this shard were published */
     uint64_t unused;
 };
-_Static_assert(SHM_BLOB_LEAF % sizeof(struct shm_search_list_sh) == 0, "a list lies in one leaf");
+_Static_assert(sizeof(struct shm_search_list_sh) == 64, "a cache line of its own");
+_Static_assert(SHM_SHARDS_MAX * sizeof(shm_off) <= SHM_BLOCK_MAX, "the offsets fit a block");
 
 struct shm_search_record_sh {
     uint64_t position; /* of the key */
@@ -107,8 +108,7 @@ shm_search_at(const struct shm_region *r, shm_off off)
 static inline struct shm_search_list_sh *
 shm_search_list(const struct shm_region *r, const struct shm_search_index_sh *index, unsigned shard)
 {
-    size_t n, at = shard * sizeof(struct shm_search_list_sh);
-    return (struct shm_search_list_sh *)(uintptr_t)shm_blob_at(r, &index->lists, at, &n);
+    return shm_at(r, ((const shm_off *)shm_at(r, index->lists))[shard]);
 }
 
 /* Is there an index, or a retired segment? Needs no lock, and follows no offset. */

@@ -311,7 +311,6 @@ link_to(const struct engine *e, const struct shm_search_index_sh *sh)
 bool
 search_catalog_create(struct engine *e, unsigned db, const struct resp_arg *words, size_t n)
 {
-    static const struct shm_search_list_sh empty[SHM_SHARDS_MAX];
     const struct shm_search_sh *root = make_root(e);
     struct shm_search_index_sh *sh = root ? search_block_create(e, sizeof *sh) : NULL;
     struct buf text = {0};
@@ -322,9 +321,7 @@ search_catalog_create(struct engine *e, unsigned db, const struct resp_arg *word
     sh->format = FT_SEGMENT_FORMAT;
     sh->walking = 1;
     write_command(&text, FT_TEXT("FT.CREATE"), words, n);
-    return store_definition(e, sh, &text) &&
-        shm_blob_create(&e->tx, SHM_SEARCH_HOME, &sh->lists, (const char *)empty,
-            e->region->nshards * sizeof empty[0]) &&
+    return store_definition(e, sh, &text) && search_changes_create(e, sh) &&
         (root->indexes || tell_shards(e, shm_off_of(e->region, root))) &&
         shm_tx_set64(&e->tx, link_to(e, NULL), shm_off_of(e->region, sh));
 }
@@ -372,7 +369,6 @@ drop_index(struct engine *e, struct shm_search_index_sh *sh)
     if (!search_changes_free(e, sh) || !search_cursors_expire(e, sh, INT64_MAX) ||
         !search_segments_retire_all(e, sh) ||
         !shm_blob_free(tx, SHM_SEARCH_HOME, &sh->definition) ||
-        !shm_blob_free(tx, SHM_SEARCH_HOME, &sh->lists) ||
         !shm_tx_set64(tx, link_to(e, sh), sh->next) || !raise_version(e, NULL))
         return false;
     shm_tx_free(tx, shm_off_of(e->region, sh));

@@ -160,11 +160,30 @@ search_changes_remove(
 }
 
 bool
+search_changes_create(struct engine *e, struct shm_search_index_sh *sh)
+{
+    const struct shm_region *r = e->region;
+    sh->lists = shm_tx_alloc(&e->tx, SHM_SEARCH_HOME, r->nshards * sizeof(shm_off));
+    shm_off *lists = shm_search_at(r, sh->lists);
+    for (unsigned shard = 0; lists && shard < r->nshards; shard++) {
+        lists[shard] = shm_tx_alloc(&e->tx, shard, sizeof(struct shm_search_list_sh));
+        if (!lists[shard])
+            return false;
+        *shm_search_list(r, sh, shard) = (struct shm_search_list_sh){0};
+    }
+    return lists != NULL;
+}
+
+bool
 search_changes_free(struct engine *e, const struct shm_search_index_sh *sh)
 {
-    for (unsigned shard = 0; shard < e->region->nshards; shard++)
-        if (!shm_blob_free(&e->tx, shard, &shm_search_list(e->region, sh, shard)->records))
+    for (unsigned shard = 0; shard < e->region->nshards; shard++) {
+        const struct shm_search_list_sh *list = shm_search_list(e->region, sh, shard);
+        if (!shm_blob_free(&e->tx, shard, &list->records))
             return false;
+        shm_tx_free(&e->tx, shm_off_of(e->region, list));
+    }
+    shm_tx_free(&e->tx, sh->lists);
     return true;
 }
 

@@ -38,7 +38,8 @@ bool search_changes_read(const struct shm_region *r, const struct shm_search_lis
 /* Removes the first records, which end at this byte. It needs the home shard too. */
 bool search_changes_remove(
     struct engine *e, struct shm_search_list_sh *list, unsigned shard, uint64_t n, uint64_t end);
-/* Frees the records of an index that is being dropped. */
+/* Make the lists of a new index, and free those of one that is being dropped; with all shards. */
+bool search_changes_create(struct engine *e, struct shm_search_index_sh *sh);
 bool search_changes_free(struct engine *e, const struct shm_search_index_sh *sh);
 
 /* ---- the walk over existing keys; these need the home shard too ---- */
