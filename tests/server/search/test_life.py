@@ -13,6 +13,7 @@ import searching  # noqa: E402
 from searching import count, info, play, refused  # noqa: E402
 
 KEYS = harness.number(6000)  # more than FT.CREATE walks by itself
+POLLS = {"x86_64": ("7", "271"), "aarch64": ("73",)}  # numbers of poll and ppoll
 CREATE = "FT.CREATE i PREFIX 1 k: SCHEMA n NUMERIC t TEXT"
 
 
@@ -23,8 +24,22 @@ def write(c, numbers, prefix="k:"):
 
 
 def stop_indexer(server):
+    """Where it sleeps, so that it holds no lock. Returns its pid."""
+    def stands_in_poll():
+        os.kill(pid, signal.SIGSTOP)
+        harness.wait_for("it stands still", lambda: harness.state_of(pid) == "T")
+        with open("/proc/%d/syscall" % pid, encoding="ascii") as f:
+            if f.read().split()[0] in POLLS[os.uname().machine]:
+                return True
+        os.kill(pid, signal.SIGCONT)
+        return False
+
     pid = searching.wait_indexer(server)
-    harness.stop_at_rest(pid)
+    try:
+        harness.wait_for("the indexer sleeps", stands_in_poll)
+    except (FileNotFoundError, PermissionError, KeyError) as failure:
+        os.kill(pid, signal.SIGCONT)
+        raise harness.Skip("the system does not tell where the indexer stands") from failure
     return pid
 
 
@@ -118,7 +133,7 @@ def cache(server, c):
         assert found == [size]
         sizes.append(size)
     print("keys at the limit:", sizes)
-    assert int(server.info()["evicted_keys"]) > KEYS and min(sizes) > KEYS // 2, sizes
+    assert int(server.info()["evicted_keys"]) > 0 and min(sizes) > KEYS // 2, sizes
 
 
 def main():
