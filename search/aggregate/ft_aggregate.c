@@ -210,15 +210,24 @@ run_expression(struct pipeline *p, const struct ft_step *step)
     return true;
 }
 
+struct sorter {
+    const struct ft_step *step;
+    struct ft_work *work;
+};
+
 /* Equal rows come as they were written, or in reverse if the last key descends. */
 static int
-compare_records(const void *p, const void *q, void *sort)
+compare_records(const void *p, const void *q, void *arg)
 {
-    const struct ft_step *step = sort;
+    const struct sorter *sorter = arg;
+    const struct ft_step *step = sorter->step;
     const struct ft_record *a = p, *b = q;
     int order = 0;
-    for (uint32_t i = 0; !order && i < step->key_count; i++)
+    for (uint32_t i = 0; !order && i < step->key_count; i++) {
+        if (!ft_step(sorter->work, ft_value_cost(&a->values[step->keys[i].slot])))
+            return 0;
         order = ft_sort_key_compare(step->keys[i], a->values, b->values);
+    }
     if (order)
         return order;
     order = ft_match_compare_age(&a->match, &b->match);
@@ -228,10 +237,11 @@ compare_records(const void *p, const void *q, void *sort)
 static bool
 run_sort(struct pipeline *p, const struct ft_step *step)
 {
-    struct ft_top top = {step->limit, sizeof *p->rows.at, compare_records, (void *)step, NULL, 0};
+    struct sorter sorter = {step, p->work};
+    struct ft_top top = {step->limit, sizeof *p->rows.at, compare_records, &sorter, NULL, 0};
     if (step->limit >= p->rows.count)
         return ft_sort(p->work, p->rows.at, p->rows.count, top.size, top.compare, top.arg);
-    for (size_t i = 0; top.limit && i < p->rows.count && ft_step(p->work, 2 + step->key_count); i++)
+    for (size_t i = 0; top.limit && i < p->rows.count && ft_step(p->work, 2); i++)
         if (ft_top_wants(&top, &p->rows.at[i]))
             ft_top_add(&top, &p->rows.at[i], p->work);
     p->rows = (struct ft_records){top.items, top.count};

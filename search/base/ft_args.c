@@ -164,9 +164,3 @@ ft_params_find(
     *value = found->value;
     return ft_step(w, 1 + value->len / 16);
 }
-
-bool
-ft_fail_unsupported(struct ft_work *w, const char *what)
-{
-    return ft_fail(w, "%s is not supported by kv-stash", what);
-}

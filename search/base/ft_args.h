@@ -58,7 +58,5 @@ bool ft_params_find(
 
 /* False: the text is no whole number. */
 bool ft_integer_read(struct ft_text text, int64_t *integer);
-/* Fails with the error for something of RediSearch that kv-stash leaves out. */
-bool ft_fail_unsupported(struct ft_work *w, const char *what);
 
 #endif

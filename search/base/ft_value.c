@@ -7,16 +7,23 @@
 
 #include "lib/base/real.h"
 
+/* Lists share their items, so the memory of a work does not bound the time to go through one. */
+#define LIST_COST_MAX (FT_MEMORY_MAX / 16)
+
 bool
 ft_list(struct ft_value *items, size_t count, struct ft_value *list, struct ft_work *w)
 {
     uint32_t depth = 0;
-    for (size_t i = 0; i < count; i++)
+    uint64_t cost = 0;
+    for (size_t i = 0; i < count; i++) {
         if (items[i].kind == FT_LIST && items[i].depth > depth)
             depth = items[i].depth;
+        if ((cost += ft_value_cost(&items[i])) > LIST_COST_MAX || depth == FT_LIST_DEPTH_MAX)
+            return ft_fail(
+                w, "A list is too large, or more than %u levels deep", FT_LIST_DEPTH_MAX);
+    }
     *list = (struct ft_value){.kind = FT_LIST, .depth = depth + 1, .items = items, .count = count};
-    return depth < FT_LIST_DEPTH_MAX ||
-        ft_fail(w, "Lists lie more than %u deep in one another", FT_LIST_DEPTH_MAX);
+    return ft_step(w, cost);
 }
 
 size_t

@@ -42,7 +42,7 @@ ft_string(struct ft_text text)
     return (struct ft_value){.kind = FT_STRING, .text = text};
 }
 
-/* Fails if lists would lie deeper than FT_LIST_DEPTH_MAX in one another. */
+/* Fails for a list that is deeper than FT_LIST_DEPTH_MAX, or that no reply could hold. */
 bool ft_list(struct ft_value *items, size_t count, struct ft_value *list, struct ft_work *w);
 
 /* As RediSearch shows numbers: a whole one with all digits, others with 12. Returns the length. */

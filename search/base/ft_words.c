@@ -7,7 +7,6 @@
 #include <utf8proc.h>
 
 #include "lib/base/bytes.h"
-#include "search/base/ft_args.h"
 
 #define CACHE_SLOTS 16384u
 #define CACHED_MAX 30u /* bytes of a word or stem; a slot then fills one cache line */

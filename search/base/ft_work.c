@@ -59,47 +59,20 @@ ft_work_end(struct ft_work *w)
 
 /* ---- failures and steps ---- */
 
-static bool
-stop_work(struct ft_work *w, enum ft_stop why, const char *error)
-{
-    if (w->stop == FT_STOP_NONE) {
-        w->stop = why;
-        snprintf(w->error, sizeof w->error, "%s", error);
-    }
-    w->steps = FT_REPORT_STEPS; /* the next ft_step takes the slow path */
-    return false;
-}
-
 void
-ft_work_set_error(struct ft_work *w, const char *format, ...)
+ft_work_stop(struct ft_work *w, enum ft_stop why, const char *format, ...)
 {
-    char error[FT_ERROR_MAX];
+    w->steps = FT_REPORT_STEPS; /* the next ft_step takes the slow path */
+    if (w->stop)
+        return;
+    w->stop = why;
     va_list args;
     va_start(args, format);
-    vsnprintf(error, sizeof error, format, args);
+    vsnprintf(w->error, sizeof w->error, format, args);
     va_end(args);
-    for (char *c = error; *c; c++)
+    for (char *c = w->error; *c; c++)
         if ((unsigned char)*c < ' ')
             *c = ' ';
-    stop_work(w, FT_STOP_ERROR, error);
-}
-
-bool
-ft_fail_memory(struct ft_work *w)
-{
-    return stop_work(w, FT_STOP_MEMORY, "OOM not enough private memory for the search");
-}
-
-bool
-ft_fail_owner(struct ft_work *w)
-{
-    return stop_work(w, FT_STOP_OWNER, "The search was interrupted");
-}
-
-bool
-ft_fail_as(struct ft_work *w, const struct ft_work *other)
-{
-    return stop_work(w, other->stop, other->error);
 }
 
 bool

@@ -75,21 +75,46 @@ struct ft_work {
 void ft_work_begin(struct ft_work *w, ft_report_fn *report, void *arg);
 void ft_work_end(struct ft_work *w);
 
-/* These three stop the work, and return false; the macro lets the compiler see that. */
-#define ft_fail(w, ...) (ft_work_set_error(w, __VA_ARGS__), ft_false())
-bool ft_fail_memory(struct ft_work *w);
-bool ft_fail_owner(struct ft_work *w);
+/* Stops the work, unless it has stopped before. The functions below do the same and return false;
+ * they are inline so that the compiler sees that. */
+void ft_work_stop(struct ft_work *w, enum ft_stop why, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
 
-/* Stops the work for the reason that has stopped another one. Returns false. */
-bool ft_fail_as(struct ft_work *w, const struct ft_work *other);
-
-/* The parts of ft_fail. */
-void ft_work_set_error(struct ft_work *w, const char *format, ...)
-    __attribute__((format(printf, 2, 3)));
 static inline bool
 ft_false(void)
 {
     return false;
+}
+
+#define ft_fail(w, ...) (ft_work_stop(w, FT_STOP_ERROR, __VA_ARGS__), ft_false())
+
+static inline bool
+ft_fail_memory(struct ft_work *w)
+{
+    ft_work_stop(w, FT_STOP_MEMORY, "OOM not enough private memory for the search");
+    return false;
+}
+
+static inline bool
+ft_fail_owner(struct ft_work *w)
+{
+    ft_work_stop(w, FT_STOP_OWNER, "The search was interrupted");
+    return false;
+}
+
+/* For the reason that has stopped another work. */
+static inline bool
+ft_fail_as(struct ft_work *w, const struct ft_work *other)
+{
+    ft_work_stop(w, other->stop, "%s", other->error);
+    return false;
+}
+
+/* For something of RediSearch that kv-stash leaves out. */
+static inline bool
+ft_fail_unsupported(struct ft_work *w, const char *what)
+{
+    return ft_fail(w, "%s is not supported by kv-stash", what);
 }
 
 /* The slow part of ft_step. */

@@ -284,11 +284,15 @@ pass_filter(struct intake *in)
     if (!row)
         return trial_failed(in);
     for (uint32_t i = 0; i < s->filter_input_count; i++) {
+        const struct ft_filter_input *input = &s->filter_inputs[i];
         struct ft_text value = in->document->key;
-        if (!ft_text_equal(s->filter_inputs[i].identifier, FT_TEXT("__key")) &&
-            !load_for_rule(in, &s->filter_inputs[i], &value))
+        double number;
+        if (!ft_text_equal(input->locator.identifier, FT_TEXT("__key")) &&
+            !load_for_rule(in, &input->locator, &value))
             return false;
-        if (value.bytes)
+        if (input->is_numeric && ft_number_read(value, &number))
+            row[i] = ft_number(number);
+        else if (value.bytes)
             row[i] = ft_string(value);
     }
     if (ft_expression_evaluate(s->filter, row, &result, &in->trial) && ft_value_is_true(&result))

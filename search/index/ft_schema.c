@@ -147,9 +147,10 @@ add_filter_input(void *schema, struct ft_text name, uint32_t *slot)
     if (!s->filter_inputs)
         return false;
     *slot = s->filter_input_count++;
-    struct ft_locator *input = &s->filter_inputs[*slot];
-    *input = field ? field->locator : (struct ft_locator){name, NULL};
-    return field || !s->on_json || ft_locator_compile(input, &s->memory);
+    struct ft_filter_input *input = &s->filter_inputs[*slot];
+    input->locator = field ? field->locator : (struct ft_locator){name, NULL};
+    input->is_numeric = field && field->type == FT_TYPE_NUMERIC;
+    return field || !s->on_json || ft_locator_compile(&input->locator, &s->memory);
 }
 
 static bool

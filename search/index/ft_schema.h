@@ -55,6 +55,12 @@ struct ft_field {
     struct ft_vector_format vector;
 };
 
+/* A property that FILTER uses. */
+struct ft_filter_input {
+    struct ft_locator locator;
+    bool is_numeric;
+};
+
 struct ft_synonym {
     struct ft_text word, group; /* the word is in lower case */
 };
@@ -68,7 +74,7 @@ struct ft_schema {
     uint32_t field_count, text_field_count;
     struct ft_text filter_text; /* optional */
     struct ft_expression *filter;
-    struct ft_locator *filter_inputs; /* one for each property of the filter */
+    struct ft_filter_input *filter_inputs;
     uint32_t filter_input_count;
     unsigned language; /* see ft_words.h */
     bool has_language; /* LANGUAGE was given */

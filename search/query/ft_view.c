@@ -10,7 +10,8 @@ ft_view_count(const struct ft_view *v, uint64_t *count, struct ft_work *w)
     struct ft_view timeless = *v;
     timeless.now_ms = INT64_MIN;
     *count = v->documents;
-    for (const struct ft_segment *s = v->segments; s != v->segments + v->segment_count; s++) {
+    for (uint32_t i = 0; i < v->segment_count; i++) {
+        const struct ft_segment *s = &v->segments[i];
         if (!s->head.expiries || v->now_ms <= s->head.first_expiry_ms)
             continue;
         for (uint32_t d = 0; d < s->head.documents && ft_step(w, 1); d++)

@@ -71,9 +71,9 @@ Test(search, a_value_that_does_not_fit_keeps_the_key_out)
     GIVEN("SCHEMA n NUMERIC at GEO v " PLANE("L2"), "a n many", "b n nan", "c n ``", "d at 12,99",
         "e v " ONE, "f v " ONE "\\x00\\x00\\x80\\x7f", "g n -inf", "h other 1");
     KEYS("*", "2 g h");
-    GIVEN("ON JSON SCHEMA $.n AS n NUMERIC $.g AS g TAG $.v AS v " PLANE("L2"), "a {\"n\":\"5\"}",
-        "b {\"g\":5}", "c {\"g\":{}}", "d {\"v\":[1]}", "e {\"v\":[1,1e99]}", "f {\"v\":[1,[2]]}",
-        "g {\"n\":null,\"g\":true,\"v\":null}");
+    const char *on_json = "ON JSON SCHEMA $.n AS n NUMERIC $.g AS g TAG $.v AS v " PLANE("L2");
+    GIVEN(on_json, "a {\"n\":\"5\"}", "b {\"g\":5}", "c {\"g\":{}}", "d {\"v\":[1]}",
+        "e {\"v\":[1,1e99]}", "f {\"v\":[1,[2]]}", "g {\"n\":null,\"g\":true,\"v\":null}");
     KEYS("*", "1 g");
     KEYS("@g:{true}", "1 g");
 }
@@ -83,6 +83,8 @@ Test(search, rules_of_the_index)
     GIVEN("FILTER `@n > 1 && startswith(@__key, 'k')` SCORE_FIELD s SCHEMA n NUMERIC", "k1 n 1",
         "k2 n 2 s 0.5", "k3 n 3", "x n 3", "k4 other 1");
     KEYS("* WITHSCORES SCORER DOCSCORE", "2 k3 1 k2 0.5");
+    GIVEN("FILTER @a<@b SCHEMA a NUMERIC b NUMERIC", "k a 9 b 10", "l a 10 b 9");
+    KEYS("*", "1 k");
     GIVEN("LANGUAGE german LANGUAGE_FIELD in SCHEMA t TEXT", "a t Kirschen",
         "b t manzanas in spanish");
     KEYS("Kirsche", "1 a");
