@@ -206,16 +206,18 @@ struct fragment {
 static struct fragment
 cut_fragment(const struct marker *m, uint32_t hit, uint32_t from)
 {
-    uint32_t half = (uint32_t)m->options->fragment_words / 2, last = hit;
-    struct fragment f = {{hit - from > half ? hit - half : from, hit}, 0, 0};
-    for (; f.words.end < m->count && f.words.end <= last + half && f.words.end <= hit + 2 * half;
-         f.words.end++) {
-        if (!m->words[f.words.end].sought)
+    uint32_t len = (uint32_t)m->options->fragment_words, last = hit;
+    struct fragment f = {.hits = 1};
+    for (uint32_t i = hit + 1; i < m->count && i <= last + len / 2 && i < hit + len; i++) {
+        if (!m->words[i].sought)
             continue;
-        f.changes += m->words[f.words.end].sought != m->words[last].sought;
+        f.changes += m->words[i].sought != m->words[last].sought;
         f.hits++;
-        last = f.words.end;
+        last = i;
     }
+    uint32_t end = last + 1, context = len > end - hit ? (len - (end - hit)) / 2 : 0;
+    f.words.first = hit - from > context ? hit - context : from;
+    f.words.end = m->count - end > context ? end + context : m->count;
     return f;
 }
 

@@ -137,7 +137,7 @@ find_word(struct finder *f)
         return true;
     if (!ft_synonyms_each(f->query->schema, node->text, find_synonym, f, f->work))
         return false;
-    if (!stemmed)
+    if (!stemmed || f->query->options.no_stems)
         return true;
     return ft_stem(f->query->options.language, node->text, &stem, f->work) &&
         ft_keep(f->work, &stem) && find_exact(f, FT_TERM_STEM, stem, stemmed) &&

@@ -134,6 +134,16 @@ run_segments(struct run r)
     return true;
 }
 
+/* A bound for the parts of a document's score. */
+static uint64_t
+count_parts(const struct ft_query *q, const struct ft_lookup *lookups)
+{
+    uint64_t parts = 0;
+    for (uint32_t i = 0; i < q->node_count; i++)
+        parts += ft_node_has_terms(q->nodes[i]) ? lookups[i].count : !q->nodes[i]->child_count;
+    return parts;
+}
+
 static bool
 note_highest(void *highest, const struct ft_match *match)
 {
@@ -156,8 +166,10 @@ ft_matches_each(const struct ft_query *q, const struct ft_view *v, bool with_sco
         .with_scores = with_scores,
         .visit = note_highest,
         .arg = &r.highest_score};
-    if (!r.evaluation.lookups || !r.evaluation.bounds ||
-        (with_scores && q->options.scorer == FT_BM25STD_NORM && !run_segments(r)))
+    if (!r.evaluation.lookups || !r.evaluation.bounds)
+        return false;
+    r.evaluation.scoring.rounds = count_parts(q, r.evaluation.lookups) > 2;
+    if (with_scores && q->options.scorer == FT_BM25STD_NORM && !run_segments(r))
         return false;
     r.visit = visit;
     r.arg = arg;

@@ -5,7 +5,7 @@
 
 static const char *const scorer_names[] = {"BM25STD", "BM25STD.TANH", "BM25STD.NORM", "BM25",
     "TFIDF", "TFIDF.DOCNORM", "DISMAX", "DOCSCORE", NULL};
-static const char *const left_out[] = {"WITHPAYLOADS", "PAYLOAD", "EXPLAINSCORE", "EXPANDER", NULL};
+static const char *const left_out[] = {"WITHPAYLOADS", "PAYLOAD", "EXPLAINSCORE", NULL};
 
 struct ft_options
 ft_options_default(const struct ft_schema *schema, unsigned dialect)
@@ -88,6 +88,9 @@ ft_options_read(struct ft_options *o, struct ft_args *a)
         return read_filter(o, a, "FILTER", 3);
     if (ft_args_take(a, "GEOFILTER"))
         return read_filter(o, a, "GEOFILTER", 5);
+    if (ft_args_take(a, "EXPANDER"))
+        return (o->no_stems = ft_args_take(a, "SYNONYM")) || ft_args_take(a, "DEFAULT") ||
+            ft_fail_unsupported(a->work, "An EXPANDER other than DEFAULT and SYNONYM");
     if (ft_args_take(a, "FORMAT"))
         return ft_args_take(a, "STRING") ||
             ft_fail_unsupported(a->work, "A FORMAT other than STRING");

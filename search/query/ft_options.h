@@ -19,7 +19,7 @@ enum ft_scorer {
 struct ft_options {
     unsigned dialect, language;
     int64_t timeout_ms, slop, tanh_factor;
-    bool verbatim, no_stopwords, in_order;
+    bool verbatim, no_stems, no_stopwords, in_order;
     enum ft_scorer scorer;
     struct ft_params params;
     struct ft_args in_fields, in_keys; /* their `words` are NULL if they are not given */

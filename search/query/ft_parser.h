@@ -18,8 +18,8 @@ struct ft_parser {
     struct ft_text text;
     size_t at;
     unsigned dialect, depth;
-    ft_mask fields;         /* the TEXT fields that words are sought in */
-    ft_mask default_fields; /* the same, where no name narrows them */
+    ft_mask fields;    /* the TEXT fields that words are sought in */
+    unsigned in_field; /* how many names of TEXT fields have narrowed them */
     struct ft_work *work;
 };
 

@@ -75,9 +75,13 @@ make_phrase(struct ft_parser *p, struct ft_text rest, struct ft_node **node)
 {
     struct ft_operands words = {0};
     struct ft_atom word = {.quoted = true};
-    while (ft_word_next(&rest, &word.text))
+    while (ft_word_next(&rest, &word.text)) {
         if (!make_word(p, &word, node) || !ft_parser_add(p, &words, *node))
             return false;
+        /* As in RediSearch; redis-om explains this error to its users. */
+        if (!*node && p->dialect == 1 && words.count < 2)
+            return ft_parser_fail_at(p, "Syntax error", (size_t)(word.text.bytes - p->text.bytes));
+    }
     if (!ft_parser_join(p, FT_NODE_AND, words, node))
         return false;
     if (words.count > 1) {
@@ -188,7 +192,9 @@ parse_in_fields(struct ft_parser *p, ft_mask fields, struct ft_node **node)
 {
     ft_mask outer = p->fields;
     p->fields &= fields;
+    p->in_field++;
     bool done = p->dialect == 1 ? parse_union(p, node) : parse_item(p, node);
+    p->in_field--;
     p->fields = outer;
     return done;
 }
@@ -242,7 +248,7 @@ parse_primary(struct ft_parser *p, struct ft_node **node)
         return parse_missing(p, node);
     if (ft_parser_at_atom(p))
         return parse_words(p, node);
-    if (c == '@')
+    if (c == '@' && (p->dialect == 1 || !p->in_field))
         return parse_field(p, node);
     if (c == '-' || c == '~')
         return parse_signed(p, node);
@@ -250,7 +256,7 @@ parse_primary(struct ft_parser *p, struct ft_node **node)
         return parse_fuzzy(p, node);
     if (ft_parser_take(p, "("))
         return parse_query(p, node) && ft_parser_expect(p, ")");
-    if (p->fields == p->default_fields && ft_parser_take(p, "*"))
+    if (!p->in_field && ft_parser_take(p, "*"))
         return (*node = ft_parser_node(p, FT_NODE_ALL)) != NULL;
     return ft_parser_syntax_error(p);
 }
@@ -400,7 +406,7 @@ ft_query_read(const struct ft_schema *schema, struct ft_text text, const struct 
     q->schema = schema;
     q->options = *options;
     struct ft_parser p = {.query = q, .text = text, .dialect = options->dialect, .work = w};
-    p.fields = p.default_fields = fields_of_option(schema, options->in_fields, w);
+    p.fields = fields_of_option(schema, options->in_fields, w);
     return parse_whole(&p) ? q : NULL;
 }
 

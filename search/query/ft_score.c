@@ -3,7 +3,7 @@
 
 #include <math.h>
 
-#define K1 1.2
+#define K1 ((double)1.2f) /* RediSearch has it as a float, which shows in the last digits */
 #define B 0.75
 
 static bool
@@ -70,5 +70,5 @@ ft_score_finish(
         score /= ft_segment_top_frequency(segment, document);
     else if (s->scorer == FT_TFIDF_DOCNORM)
         score /= fmax(ft_state_length(ft_segment_state(segment, document)), 1);
-    return isnan(score) ? 0 : (float)score;
+    return isnan(score) ? 0 : s->rounds ? (float)score : score;
 }

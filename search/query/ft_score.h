@@ -24,6 +24,9 @@ struct ft_scoring {
     /* A frequency f counts as f / (f + base + per_word * length) if it saturates. */
     bool saturates;
     double base, per_word;
+    /* Segments add the parts of a sum in different orders, and equal documents must have equal
+     * scores. So a sum of more than two parts is rounded to a float. */
+    bool rounds;
 };
 
 struct ft_scoring ft_scoring_of(const struct ft_options *options, const struct ft_view *view);
@@ -48,8 +51,7 @@ ft_score_posting(const struct ft_scoring *s, double factor, const struct ft_segm
 
 /* Is the sum to be divided by the distance of the words? */
 bool ft_score_needs_distance(const struct ft_scoring *s);
-/* The score from the sum. It is rounded to a float: the order of the sum's terms differs between
- * segments, and equal documents must have equal scores. */
+/* The score from the sum. */
 double ft_score_finish(
     const struct ft_scoring *s, double sum, const struct ft_segment *segment, uint32_t document);
 

@@ -120,6 +120,7 @@ Test(search, stems_and_synonyms)
     KEYS("sofa", "2 d e");
     KEYS("couch", "1 e");
     KEYS("sofa VERBATIM", "0");
+    KEYS("bake EXPANDER SYNONYM", "1 d");
 }
 
 Test(search, the_dialects_bind_differently)
@@ -135,6 +136,8 @@ Test(search, the_dialects_bind_differently)
     KEYS("`@g:{x} @n:[1 1] | @n:[3 3]` SORTBY n", "1 a");
     KEYS("`@g:{x} @n:[1 1] | @n:[3 3]` SORTBY n DIALECT 2", "2 a c");
     KEYS("`( ( (@g:{x}) | (-@g:{x|y}) ) (@n:[-inf 3]) )` SORTBY n", "2 a c");
+    KEYS("@t:(@g:{x})", "1 a");
+    KEYS("@t:(@g:{x}) DIALECT 2", "-Syntax error at offset 4 near g");
     KEYS("@none:{x}", "0");
     KEYS("`red @none:{x}` DIALECT 2", "-Unknown field at offset 4 near none");
     KEYS("@n:{x} DIALECT 2", "-Expected a TAG field at offset 0 near n");
@@ -147,6 +150,8 @@ Test(search, phrases_and_patterns)
     KEYS("`\"pepper salt\"`", "1 b");
     KEYS("`\"salts pepper\"`", "1 d");
     KEYS("`\"salt salt\"`", "0");
+    KEYS("`\"salts of pepper\"`", "-Syntax error at offset 7 near of");
+    KEYS("`\"salts of pepper\"` DIALECT 2", "1 d");
     KEYS("`salt pepper` SLOP 0 SORTBY t", "2 b d");
     KEYS("`salt pepper` SLOP 1 INORDER SORTBY t", "2 a d");
     KEYS("`(salt pepper)=>{$slop:3; $inorder:true}` SORTBY t DIALECT 2", "3 a c d");
@@ -357,7 +362,7 @@ Test(search, highlights_and_summaries)
     SEARCH("`fig hon* -(baked pie)` HIGHLIGHT FIELDS 1 t TAGS < > RETURN 1 t DIALECT 2",
         "1 k [t=Baked <figs>, with <honey>]");
     SEARCH("@u:fig HIGHLIGHT RETURN 1 t", "1 k [t=Baked figs, with honey]");
-    SEARCH("fig SUMMARIZE LEN 2 SEPARATOR | HIGHLIGHT RETURN 1 u",
+    SEARCH("fig SUMMARIZE LEN 3 SEPARATOR | HIGHLIGHT RETURN 1 u",
         "1 k [u=two <b>fig</b> three|six <b>fig</b>|]");
     SEARCH("fig HIGHLIGHT FIELDS 1 none", "-No such property `none`");
 }
