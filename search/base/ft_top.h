@@ -1,4 +1,4 @@
-/* ft_top.h - keeps the first `limit` of any number of items, in a heap whose root is the last one. */
+/* ft_top.h - keeps the first `limit` of many items, in a heap whose root is the last one. */
 #ifndef KVSTASH_SEARCH_BASE_FT_TOP_H
 #define KVSTASH_SEARCH_BASE_FT_TOP_H
 

@@ -3,8 +3,8 @@
  * Each term that the documents have gets an entry in a hash table, with a chain of its occurrences.
  * Then the terms are sorted, and their chains become postings.
  *
- * Frequencies are RediSearch's. A word adds the whole part of its field's WEIGHT, at least 1, to its
- * frequency and to the document's length. A word of 4 bytes or more also adds its stem, if that
+ * Frequencies are RediSearch's. A word adds the whole part of its field's WEIGHT, at least 1, to
+ * its frequency and to the document's length. A word of 4 bytes or more also adds its stem, if that
  * differs, with a fifth of the weight. Stop words take no position, and positions run on through
  * the fields.
  */

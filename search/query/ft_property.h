@@ -11,7 +11,7 @@ bool ft_property_find(
 /* Is it a distance, or does a column have it? */
 bool ft_property_is_indexed(const struct ft_property *p);
 
-/* Reads one indexed property of match after match. Zero at first, but for its first three fields. */
+/* Reads one indexed property of match after match. The caller sets the first three fields. */
 struct ft_reader {
     const struct ft_property *property;
     const struct ft_query *query;

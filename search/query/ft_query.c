@@ -1,6 +1,6 @@
 /* ft_query.c - parses the words and the operators of a query (see ft_query.h and ft_parser.h).
  *
- * From dialect 2 on a blank binds tighter than a bar, and a field's name, "-" and "~" take one item:
+ * In dialect 2 a blank binds tighter than a bar, and a field's name, "-" and "~" take one item:
  *
  *     query    = sequence { "|" sequence }
  *     sequence = item { item }

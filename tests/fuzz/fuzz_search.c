@@ -1,4 +1,4 @@
-/* fuzz_search.c - all parsers of search, and what runs behind them. The first line is a schema; each
+/* fuzz_search.c - all parsers of search, and what runs behind them. Line 1 is a schema; each
  * further one begins with a letter that says what it is: a key (k), a merge (m), FT.ALTER (f),
  * FT.SYNUPDATE (y), FT.SEARCH and FT.EXPLAIN (s), FT.AGGREGATE or FT.HYBRID (a). For the words of
  * a line see search_store.h. */
