@@ -224,7 +224,7 @@ rename-command MODULE hidden
         ("mptcp yes", "one path"),
         ("Hash-Seed a", "order of SCAN"),
         ("rdma-rx-size 1", "TCP"),
-        ("search-timeout 1", "module"),
+        ("search-workers 1", "search has only"),
     ):
         status, said = tested(_file(path, "%s\n%s\n" % (line, line)))
         assert status == 0 and said.count("\n") == 2, said
