@@ -19,6 +19,7 @@ dist_docpages_DATA = \
 	docs/kubernetes.md docs/limits.md docs/logs.md docs/long-commands.md docs/maintenance.md \
 	docs/memory.md docs/migration.md docs/monitoring.md docs/newer-commands.md \
 	docs/performance.md docs/persistence.md docs/recovery.md docs/replication.md docs/rewind.md \
+	docs/search.md docs/search-details.md docs/search-queries.md \
 	docs/scripting.md docs/security.md docs/sketches.md docs/start.md docs/tracing.md \
 	docs/time-series.md docs/troubleshooting.md docs/upgrades.md docs/vectors.md
 docpicturesdir = $(docpagesdir)/pictures
@@ -31,7 +32,7 @@ dist_completions_DATA = packaging/completion/kvstash
 # The rooms from server/ to command/ make one library: commands and what runs them call each other.
 noinst_LIBRARIES += libexec.a
 libexec_a_SOURCES =
-EXEC_LIBS = libexec.a libtopology.a libresp.a libtypes.a libshm.a libtypes.a libjson.a libformat.a libresp.a libweb.a libbase.a -lm
+EXEC_LIBS = libexec.a libsearch.a libexec.a libtopology.a libresp.a libtypes.a libshm.a libtypes.a libjson.a libformat.a libresp.a libweb.a libbase.a -lm
 
 include lib/base/module.am
 include lib/web/module.am
@@ -61,6 +62,10 @@ include types/json/module.am
 include types/vector/module.am
 include types/sketch/module.am
 include types/series/module.am
+include search/module.am
+include search/store/module.am
+include search/commands/module.am
+include search/indexer/module.am
 include replication/replica/module.am
 include replication/cluster/module.am
 include command/module.am

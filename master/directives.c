@@ -26,14 +26,14 @@ const struct directive directives[] = {
     {"loadmodule rebloom", DIRECTIVE_BUILT_IN, NULL, NULL, NULL},
     {"loadmodule redistimeseries", DIRECTIVE_BUILT_IN,
         "time series are built in, but COMPACTION_POLICY, NUM_THREADS and other arguments without "
-        "a "
-        "parameter ts-* are not applied",
+        "a parameter ts-* are not applied",
+        NULL, "Redis 8.0"},
+    {"loadmodule redisearch", DIRECTIVE_BUILT_IN,
+        "search is built in, and has the parameters search-timeout and search-default-dialect in "
+        "the place of these arguments",
         NULL, "Redis 8.0"},
     {"loadmodule vset", DIRECTIVE_BUILT_IN, NULL, NULL, NULL},
     {"loadmodule rediscompat", DIRECTIVE_IGNORED, NULL, NULL, NULL},
-    {"loadmodule redisearch", DIRECTIVE_IDLE,
-        "search is not built in, so there are no FT commands, and an index stops a load", NULL,
-        "Redis 8.0"},
     {"loadmodule redisgears", DIRECTIVE_IDLE,
         "triggers are not built in, so there is no TFCALL, and their libraries stop a load", NULL,
         "Redis Stack 7.2"},

@@ -17,6 +17,7 @@
 #include "shm/shm_heads.h"
 #include "shm/shm_keep.h"
 #include "shm/shm_observe.h"
+#include "shm/shm_search.h"
 #include "shm/shm_table.h"
 #include "shm/shm_timed.h"
 
@@ -40,6 +41,7 @@ struct walk {
     uint64_t of_account[SHM_DATABASES_MAX + 1]; /* bytes reached, by account */
     uint64_t counted, expiring, expiry_sum, timed;
     uint64_t kept, keeps; /* the shard's roots that say they have a keep, and keeps that say they have a root */
+    bool search_is_sound;
 };
 
 void
@@ -616,6 +618,20 @@ check_labels(struct walk *w, shm_off block)
     }
 }
 
+/* The other shards' parts are found through the home shard's, which must be sound for that. */
+static void
+check_search(struct walk *w)
+{
+    uint64_t faults = w->result->faults;
+    if (w->shard == shm_region_common(w->r) || (w->shard != SHM_SEARCH_HOME && !w->search_is_sound))
+        return;
+    const char *wrong = shm_search_check(w->r, w->shard, check_ref, w);
+    if (wrong)
+        fault(w, "shard %u: search: %s", w->shard, wrong);
+    if (w->shard == SHM_SEARCH_HOME)
+        w->search_is_sound = w->result->faults == faults;
+}
+
 static void
 check_shard(struct walk *w, unsigned shard)
 {
@@ -653,6 +669,7 @@ check_shard(struct walk *w, unsigned shard)
     enter_account(w, 0);
     shm_observe_check(w->r, shard,
         &(struct shm_observe_check){.reach = reach_for_others, .ref = check_ref, .arg = w, .result = w->result});
+    check_search(w);
     check_reclaim(w);
     enter_account(w, 0);
     if (w->result->faults == faults)

@@ -115,6 +115,7 @@ enum command_acl {
     ACL_TOPK = 1 << 25,
     ACL_TDIGEST = 1 << 26,
     ACL_TIMESERIES = 1 << 27,
+    ACL_SEARCH = 1 << 28,
 };
 
 /* What becomes of a command between MULTI and EXEC, unless it is refused there (CMD_NO_MULTI). */

@@ -23,6 +23,7 @@ import own_cores
 import replication
 import rights
 import scripts
+import searches
 import servers
 import shares
 import starts
@@ -428,6 +429,7 @@ SECTIONS = [
     Section("vectors", "Searches in vector sets, at equal recall", vectors.run),
     Section("vector-pictures", "Searches among pictures, beside FAISS and hnswlib", vector_pictures.run),
     Section("vector-sizes", "Commands on a vector set of any size", vector_sizes.run),
+    Section("search", "Indexing and queries on real text", searches.run),
     Section("documents", "CPU per command on JSON documents and sketches", documents.run),
     Section("newer-types", "JSON documents and sketches beside another server", newer_types.run),
     Section("time-series", "Time series: memory, CPU, and the waits of others", time_series.run),

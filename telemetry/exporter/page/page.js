@@ -194,6 +194,10 @@ function drawTables(answer) {
     document.getElementById('limited').hidden = !counted.length;
     fill('limits', counted.map((d) => [d.db, {word: d.policy}, bytes(d.bytes),
         d.limit ? bytes(d.limit) : 'none', count(d.evicted), count(d.refused)]), '');
+    const more = answer.indexes.count - answer.indexes.listed.length;
+    fill('indexes', answer.indexes.listed.map((x) => [{texts: [x.name]}, x.db,
+        count(x.documents), bytes(x.bytes), Math.floor(100 * x.built) + ' %'])
+        .concat(more ? [[{word: count(more) + ' more'}, '', '', '', '']] : []), 'no indexes');
 }
 
 function drawProcesses(processes) {

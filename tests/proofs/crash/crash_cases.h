@@ -27,6 +27,7 @@ struct crash_case {
     X(zset)                                                                                        \
     X(stream)                                                                                      \
     X(series)                                                                                      \
+    X(search)                                                                                      \
     X(hyperloglog)                                                                                 \
     X(bloom) X(sketches) X(vector) X(json) X(geo) X(sort) X(multi) X(pubsub) X(script) X(function)
 

@@ -130,6 +130,12 @@ BY_NAME = {
     "timeseries aggregator": AGGREGATORS,
     "timeseries duration": pool("10 30 100", [0, 1, INT_MAX]),
     "timeseries align": pool("0 7 1003", [-1, INT_MAX]),
+    # mend() parts these at their blanks.
+    "search index": pool("i i i i j k l"),
+    "search alias": pool("x y"),
+    "search option": pool(["PREFIX 1 search:", "ON JSON", "STOPWORDS 1 a", "LANGUAGE german"]),
+    "search field": pool(["f%d %s" % (n, ("TAG", "TEXT", "NUMERIC SORTABLE")[n % 3])
+                          for n in range(30)], ["a TAG", "v VECTOR", "\0\r\n TEXT"]),
     "library-name": pool("one two"),
     "function-code": pool([LIBRARY % (n, n, i) for n in ("one", "two", "three") for i in (1, 2)]),
 }
@@ -149,6 +155,8 @@ def mend(words):
         del words[3:words.index(b"BYPOLYGON", 5)]  # a polygon has no centre
     if words[0] == b"TS.DELETERULE" and words[1] == words[2]:
         words[2] = b"timeseries:3"  # a destination of RULES
+    if words[0].startswith((b"FT.", b"_FT.")):
+        words[:] = [part for word in words for part in word.split(b" ")]
 
 
 # For each group of rows: the commands that give key K a value, in one or more variants.
@@ -187,5 +195,6 @@ FILL = {
                 + " 16" * 48 + "; TDIGEST.MERGE K 1 K" * 57],
     "timeseries": ["TS.ADD K 100 1", SERIES, SERIES.replace("; ", "; %s; " % RULES),
                    "TS.CREATE K RETENTION 300 DUPLICATE_POLICY SUM; " + RULES],
+    "search": ["FT.CREATE i SCHEMA a TAG; FT.ALIASADD x i; HSET K a 1 b 2"],
     "module": ["VADD K VALUES 3 1 0 0 a; VADD K VALUES 3 0 1 0 b SETATTR {}"],
 }
