@@ -43,7 +43,7 @@ reply_distinct(struct cmd *c, const struct series_matches *matches, const struct
     }
     if (series_has_memory(c, &texts) && !series_failed(c)) {
         struct series_text *all = (void *)texts.data;
-        size_t n = series_sort_unique(c, all, texts.len / sizeof *all, sizeof *all);
+        size_t n = all ? series_sort_unique(c, all, texts.len / sizeof *all, sizeof *all) : 0;
         resp_out_set(c->out, n);
         for (size_t i = 0; i < n; i++)
             series_reply_text(c->out, all[i]);

@@ -310,7 +310,7 @@ increment(struct cmd *c, bool subtracts)
     struct series_key key;
     struct sample sample, newest = {0};
     char digits[DECIMAL_DIGITS];
-    int options_end;
+    int options_end = c->argc;
     bool is_new = !series_key_look(c, 0, true, &key);
     if (is_new && !series_failed(c) && keyspace_found(&key.ref)) {
         series_error_wrong_type(c);

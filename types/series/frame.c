@@ -60,6 +60,7 @@ static void
 put_group(struct bits_writer *w, const uint64_t *residuals, unsigned n)
 {
     unsigned lengths = 0;
+    xassert(n > 0);
     for (unsigned i = 0; i < n; i++)
         lengths += bits_length(residuals[i]);
     unsigned k = lengths / n < K_MAX ? lengths / n : K_MAX;

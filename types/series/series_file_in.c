@@ -31,7 +31,7 @@ require(struct in *in, bool condition)
 static bool
 comes(struct in *in, enum rdb_module_opcode part)
 {
-    uint64_t opcode;
+    uint64_t opcode = 0;
     require(in, !in->r.wrong && rdb_read_length(&in->r, &opcode) && opcode == part);
     return !in->r.wrong;
 }
@@ -60,8 +60,11 @@ get_time(struct in *in)
 static double
 get_double(struct in *in)
 {
-    uint64_t bits;
-    return comes(in, RDB_MODULE_DOUBLE) && rdb_read_u64(&in->r, &bits) ? sample_value_of(bits) : 0;
+    const uint8_t *bytes = NULL;
+    double n = 0;
+    if (comes(in, RDB_MODULE_DOUBLE) && rdb_read_bytes(&in->r, sizeof n, &bytes) && bytes)
+        memcpy(&n, bytes, sizeof n);
+    return n;
 }
 
 /* Good until the next call with the same `which`, 0 or 1. */

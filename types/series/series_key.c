@@ -8,27 +8,6 @@
 #include "lib/base/real.h"
 
 bool
-series_error(struct cmd *c, const char *text)
-{
-    cmd_error(c, "ERR TSDB: %s", text);
-    return false;
-}
-
-bool
-series_error_wrong_type(struct cmd *c)
-{
-    cmd_error(c, "ERR WRONGTYPE Operation against a key holding the wrong kind of value");
-    return false;
-}
-
-bool
-series_error_too_large(struct cmd *c)
-{
-    return series_error(
-        c, "the labels and rules of a series must have at most 4 KiB; use fewer or shorter names");
-}
-
-bool
 series_has_memory(struct cmd *c, const struct buf *b)
 {
     if (buf_failed(b) && !series_failed(c))

@@ -39,10 +39,28 @@ series_failed(const struct cmd *c)
 }
 
 /* Replies "ERR TSDB: " and the text. Always false. */
-bool series_error(struct cmd *c, const char *text);
-bool series_error_wrong_type(struct cmd *c);
+static inline bool
+series_error(struct cmd *c, const char *text)
+{
+    cmd_error(c, "ERR TSDB: %s", text);
+    return false;
+}
+
+static inline bool
+series_error_wrong_type(struct cmd *c)
+{
+    cmd_error(c, "ERR WRONGTYPE Operation against a key holding the wrong kind of value");
+    return false;
+}
+
 /* The labels and rules would exceed SERIES_META_MAX. */
-bool series_error_too_large(struct cmd *c);
+static inline bool
+series_error_too_large(struct cmd *c)
+{
+    return series_error(
+        c, "the labels and rules of a series must have at most 4 KiB; use fewer or shorter names");
+}
+
 /* False, with tx->want set, if private memory was short for the buffer. */
 bool series_has_memory(struct cmd *c, const struct buf *b);
 

@@ -87,7 +87,7 @@ series_labels_of(const struct shm_entry_sh *e)
 static char *
 append_text(char *to, struct series_text text)
 {
-    return text.len ? mempcpy(to, text.bytes, text.len) : to;
+    return text.bytes ? mempcpy(to, text.bytes, text.len) : to;
 }
 
 /* Writes the whole value part. It is put together first, because its parts may lie in the entry. */
