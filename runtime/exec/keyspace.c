@@ -372,16 +372,23 @@ keyspace_build(struct cmd *c, const struct key_ref *ref, unsigned type, unsigned
 static bool
 is_followed(const struct cmd *c, const struct key_ref *ref)
 {
-    const struct shm_region *r = c->engine->region;
-    return __builtin_expect(c->engine->exec.events & EVENTS_FOLLOWED, 0) ||
-        (__builtin_expect(r->shards[ref->shard].search != 0, 0) && ref->db < r->databases);
+    return __builtin_expect(
+        (c->engine->exec.events & EVENTS_FOLLOWED) | keyspace_indexes(c, ref), 0);
+}
+
+/* The tree of function libraries is no database. */
+static bool
+is_in_database(const struct cmd *c, const struct key_ref *ref)
+{
+    return ref->db < c->engine->region->databases;
 }
 
 /* Tells the parts that the key is about to lose its value. */
 static bool
 tell_leaving(struct cmd *c, const struct key_ref *ref)
 {
-    return !is_followed(c, ref) || parts_key_changed(c, ref, ref->place.entry);
+    return !is_followed(c, ref) || !is_in_database(c, ref) ||
+        parts_key_changed(c, ref, ref->place.entry);
 }
 
 static bool
@@ -644,14 +651,15 @@ keyspace_tell_change(
         stamp(c, ref);
     if (c->engine->exec.events & EVENTS_TRACKED)
         tell_caches(c, ref, class);
-    if (is_followed(c, ref) && c->tx->want == SHM_WANT_NOTHING)
+    if ((is_followed(c, ref) || class == KEYSPACE_GENERIC) && is_in_database(c, ref) &&
+        c->tx->want == SHM_WANT_NOTHING)
         (void)parts_key_changed(c, ref, NULL); /* a failure stands in tx->want */
 }
 
 bool
 keyspace_loaded(struct cmd *c, const struct key_ref *ref)
 {
-    return !is_followed(c, ref) || parts_key_loaded(c, ref);
+    return !is_in_database(c, ref) || parts_key_loaded(c, ref);
 }
 
 void

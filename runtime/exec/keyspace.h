@@ -100,6 +100,13 @@ keyspace_overwritten(struct cmd *c, const struct key_ref *ref, unsigned was, uns
 }
 /* Marks who watches the key, and notes that somebody waits for it. */
 void keyspace_tell_observers(struct cmd *c, const struct key_ref *ref, enum keyspace_class class);
+/* Not 0: the key's shard has an index that follows its keys (is_index in runtime/server/part.h). */
+static inline uint64_t
+keyspace_indexes(const struct cmd *c, const struct key_ref *ref)
+{
+    const struct shm_shard_sh *shard = &c->engine->region->shards[ref->shard];
+    return shard->search | shard->series_labels;
+}
 /* Says that this key changed: the one place for whatever depends on it. Every writing command calls it in its transaction, for each
  * key and for each event that Redis would send, in the same order. Class and name are those of Redis's event (NULL: it sends none); `changes` is what it
  * adds to the changes since the last save (0 for a second event of one change). Of `ref` only name, database, position and shard
@@ -109,7 +116,8 @@ keyspace_changed(struct cmd *c, const struct key_ref *ref, enum keyspace_class c
     const char *event, uint64_t changes)
 {
     c->dirty += changes;
-    if (__builtin_expect(c->engine->exec.events | c->engine->region->shards[ref->shard].search, 0))
+    if (class == KEYSPACE_GENERIC ||
+        __builtin_expect(c->engine->exec.events | keyspace_indexes(c, ref), 0))
         keyspace_tell_change(c, ref, class, event);
     if (shm_observe_any(c->engine->region, ref->shard))
         keyspace_tell_observers(c, ref, class);

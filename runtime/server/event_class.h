@@ -31,7 +31,7 @@ enum keyspace_class {
 #define EVENTS_BY_EVENT (1 << 13) /* E */
 /* In exec_state.events alone, so that one test covers everything that may follow a change. */
 #define EVENTS_TRACKED (1 << 16)  /* some client tracks keys (runtime/exec/interest.h) */
-#define EVENTS_FOLLOWED (1 << 17) /* some part has key_changed or key_loaded (part.h) */
+#define EVENTS_FOLLOWED (1 << 17) /* a part that is no index has key_changed (part.h) */
 
 #define EVENTS_STAMPED (1 << 18) /* maxmemory-policy goes by the time of a key's last change */
 

@@ -115,8 +115,7 @@ bool
 parts_open(struct engine *e)
 {
     for (const struct part *const *p = with_keys; *p; p++)
-        /* Search is called by the shards' own words, so that it costs nothing without an index. */
-        if (((*p)->key_changed || (*p)->key_loaded) && *p != parts[PART_search])
+        if ((*p)->key_changed && !(*p)->is_index)
             e->exec.events = e->exec.events_always = EVENTS_FOLLOWED;
     for (unsigned i = 0; i < PARTS; i++) {
         if (!parts[i]->open || parts[i]->open(e))

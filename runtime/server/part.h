@@ -89,6 +89,10 @@ struct part {
      * be reported several times. A change of a stream's consumer groups alone may not be. */
     bool (*key_changed)(
         struct cmd *c, const struct key_ref *key, const struct shm_entry_sh *leaving);
+    /* True: the part has a word in the shard (keyspace_indexes). While all such words are 0, it
+     * needs key_changed only for events of the generic class, such as RENAME's, which may bring its
+     * first key there. So other writes pay nothing for it. */
+    bool is_index;
     /* A key has come whole from a snapshot or a leader's full copy, or from DEBUG POPULATE. The
      * commands of a log come through key_changed. */
     bool (*key_loaded)(struct cmd *c, const struct key_ref *key);

@@ -8,6 +8,7 @@
 #include "search/store/search_changes.h"
 #include "search/store/search_key.h"
 #include "search/store/search_upkeep.h"
+#include "shm/shm_account.h"
 #include "shm/shm_gate.h"
 
 #define UNLOCKED_TRIES 2
@@ -98,6 +99,7 @@ search_call_begin(struct search_call *call, bool all_shards)
     search_view_close(&call->view);
     if (!holds_shards(call) && !(all_shards ? cmd_enter_all(c) : cmd_begin(c, SHM_SEARCH_HOME)))
         return ft_fail_owner(&call->work);
+    shm_account_pay(c->tx, SHM_PAYER_NONE); /* indexes belong to no database */
     return !call->index || check_index(call, SHM_SEARCH_HOME);
 }
 

@@ -13,6 +13,7 @@
 #include "search/store/search_cursors.h"
 #include "search/store/search_segments.h"
 #include "shm/shm_epoch.h"
+#include "shm/shm_account.h"
 
 static bool
 lack_memory(struct engine *e)
@@ -311,6 +312,7 @@ link_to(const struct engine *e, const struct shm_search_index_sh *sh)
 bool
 search_catalog_create(struct engine *e, unsigned db, const struct resp_arg *words, size_t n)
 {
+    shm_account_pay(&e->tx, SHM_PAYER_NONE); /* indexes belong to no database */
     const struct shm_search_sh *root = make_root(e);
     struct shm_search_index_sh *sh = root ? search_block_create(e, sizeof *sh) : NULL;
     struct buf text = {0};

@@ -122,6 +122,7 @@ index_dbs_swapped(struct cmd *c, unsigned shard, unsigned a, unsigned b)
 
 const struct part part_series_index = {.name = "series index",
     .key_changed = index_key_changed,
+    .is_index = true,
     .key_loaded = index_key_loaded,
     .db_flushed = index_db_flushed,
     .dbs_swapped = index_dbs_swapped};
