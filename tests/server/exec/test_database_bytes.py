@@ -44,6 +44,9 @@ def large_command(rng):
         ["COPY", key, other, "DB", db, "REPLACE"], ["RENAME", key, other], ["PEXPIRE", key, 1],
         ["SUNIONSTORE", "s0", "s1", "s2"], ["EVAL", SCRIPT, 1, "l2", db],
         ["RESTORE", key, 0, "damaged", "REPLACE"],
+        rng.choice([["FT.CREATE", "all", "SCHEMA", "5", "TEXT"], ["FT.SEARCH", "all", "*"],
+                    ["FT.AGGREGATE", "all", "*", "WITHCURSOR", "COUNT", 1],
+                    ["FT.DROPINDEX", "all", "DD"]]),
         rng.choice([["SWAPDB", db, rng.choice(USED)], ["FLUSHDB"], ["WATCH", key]])])
 
 
