@@ -69,8 +69,7 @@ settings_take(struct settings *s, int id, const char *text, enum settings_source
     if (is_added(s, id, source, strlen(text))) {
         snprintf(joined, sizeof joined, "%s %s", settings_text(s, (enum param_id)id), text);
         text = joined;
-    }
-    if (id == PARAM_DIR && settings_moves(s) && text[0] != '/') { /* each line goes on from where the last one led */
+    } else if (id == PARAM_DIR && settings_moves(s) && text[0] != '/') { /* each line goes on from where the last one led */
         snprintf(joined, sizeof joined, "%s/%s", settings_text(s, PARAM_DIR), text);
         text = joined;
     }

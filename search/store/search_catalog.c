@@ -281,6 +281,7 @@ static bool
 store_definition(struct engine *e, struct shm_search_index_sh *sh, struct buf *text)
 {
     struct shm_blob_sh blob;
+    shm_account_pay(&e->tx, SHM_PAYER_NONE); /* indexes belong to no database */
     bool ok = (!buf_failed(text) && text->len <= SHM_BLOB_MAX) || lack_memory(e);
     ok = ok && shm_blob_create(&e->tx, SHM_SEARCH_HOME, &blob, text->data, text->len) &&
         shm_blob_free(&e->tx, SHM_SEARCH_HOME, &sh->definition) &&
@@ -312,7 +313,6 @@ link_to(const struct engine *e, const struct shm_search_index_sh *sh)
 bool
 search_catalog_create(struct engine *e, unsigned db, const struct resp_arg *words, size_t n)
 {
-    shm_account_pay(&e->tx, SHM_PAYER_NONE); /* indexes belong to no database */
     const struct shm_search_sh *root = make_root(e);
     struct shm_search_index_sh *sh = root ? search_block_create(e, sizeof *sh) : NULL;
     struct buf text = {0};

@@ -6,6 +6,7 @@
 
 #include "shm/shm_epoch.h"
 #include "shm/shm_gate.h"
+#include "shm/shm_account.h"
 
 #define UPLOAD_APART_BYTES (256u << 10) /* some 50 us of copying */
 #define PIN_CLAIMED UINT64_MAX
@@ -19,6 +20,7 @@ _Static_assert(
 void *
 search_block_create(struct engine *e, size_t bytes)
 {
+    shm_account_pay(&e->tx, SHM_PAYER_NONE); /* indexes belong to no database */
     void *block = shm_search_at(e->region, shm_tx_alloc(&e->tx, SHM_SEARCH_HOME, bytes));
     return block ? memset(block, 0, bytes) : NULL;
 }

@@ -106,7 +106,8 @@ def random_writes(server):
 
 def flush_and_swap(server):
     server.command("FLUSHALL")
-    assert all_bytes(server) == [0] * len(USED)
+    # An estimate for a value that was unlinked before stays until the housekeeper has freed it.
+    harness.wait_for("no database has bytes", lambda: all_bytes(server) == [0] * len(USED))
     with databases.connect(server, 299) as c:
         assert not databases.write(c, 500)
         assert 500 * 1000 < all_bytes(server)[3] < 500 * 1200
