@@ -5,6 +5,8 @@
  *
  * Process: workers. Locks: all shards. Crash: changes are the transaction's.
  */
+#include <string.h>
+
 #include "shm/shm_account.h"
 #include "types/common/cmd_rows.h"
 #include "command/cmd_save.h"
@@ -13,7 +15,6 @@
 #include "runtime/exec/interest.h"
 #include "runtime/exec/keyspace_flush.h"
 #include "runtime/exec/long_read.h"
-#include "runtime/exec/replay.h"
 #include "runtime/server/control.h"
 #include "runtime/server/part.h"
 #include "shm/shm_keep.h"
@@ -21,16 +22,15 @@
 
 /* ---- flushing -------------------------------------------------------------------------------------------------- */
 
-/* --restore-until looks for the usual name in the file. A replica may know only the name that rename-command has given. */
+/* A redis-server with the same rename-command knows only the new name, but --restore-until looks
+ * for the usual one. So in the file a PING with the usual name follows a renamed flush. */
 static void
 log_flush(struct cmd *c)
 {
-    if (cmd_arg_is(c, 0, c->row->name)) {
-        cmd_effect(c, c->argc, (const struct shm_effect_arg *)(const void *)c->argv);
-        return;
-    }
-    replay_effectf(c, REPLAY_FILE, "%s", c->row->name);
-    replay_effectf(c, REPLAY_REPLICAS, "%b", cmd_arg(c, 0), cmd_arg_len(c, 0));
+    const struct shm_effect_arg ping[] = {{"PING", 4}, {c->row->name, strlen(c->row->name)}};
+    cmd_effect(c, c->argc, (const struct shm_effect_arg *)(const void *)c->argv);
+    if (!cmd_arg_is(c, 0, c->row->name) && shm_tx_logging(c->tx))
+        shm_tx_effect(c->tx, c->db | SHM_EFFECT_NOT_STREAM, 2, ping);
 }
 
 /* True: done, and to be committed. */

@@ -94,11 +94,13 @@ count(const char *payload, const struct shm_record_sh *record, uint32_t not)
     return n;
 }
 
-/* p: the first word of an effect. */
+/* p: the first word of an effect. A PING with the usual name follows a renamed flush. */
 static bool
 is_flush(const char *p, const char *end, uint32_t argc)
 {
     uint32_t len = argc == 1 || argc == 2 ? take_u32(&p, end) : 0;
+    if (argc == 2 && len == 4 && memcmp(p, "PING", len) == 0)
+        return is_flush(p + len, end, 1);
     return (len == 8 && strncasecmp(p, "flushall", len) == 0) || (len == 7 && strncasecmp(p, "flushdb", len) == 0);
 }
 

@@ -5,6 +5,7 @@
  * each loader runs what is its own of them. SELECT is each loader's own. As in Redis nothing expires while the log is run
  * again, what a command answers is thrown away, and a command that fails (exec/replay.h), is unknown or has a wrong number of
  * arguments ends nothing. It is counted, and its file gets a second name, so that no rewriting deletes the only record of it.
+ * But an unknown command that a kv-stash wrote ends the load.
  *
  * Meeting costs more than most commands, so a log in which many bring the loaders together is one loader's, until it has fewer of them again.
  * Nobody gives that order: each loader counts the same commands, and comes to the same answer at the same place.
@@ -225,6 +226,9 @@ run_command(struct replay *r)
         return LOAD_DONE;
     switch (exec_replay_open(&c, l->engine, &l->session, q->argc, q->argv, &out)) {
     case EXEC_REPLAY_UNKNOWN:
+        if (r->now->grouped) /* a kv-stash has run it, so a start with its settings loses nothing */
+            return refuse_for(r, "is a command that this server does not have",
+                "start with the version, the modules and the rename-command lines of the server that wrote the log");
         return pass_over(r, "is a command that this version does not have");
     case EXEC_REPLAY_ARITY:
         return pass_over(r, "has a wrong number of arguments");

@@ -90,21 +90,22 @@ damaged(struct scan *s, const char *path, const char *why)
 }
 
 static bool
-is_named(const struct aof_in *in, const char *name)
+is_word(const struct resp_arg *arg, const char *word)
 {
-    return in->argv[0].len == strlen(name) &&
-        strncasecmp(in->argv[0].data, name, in->argv[0].len) == 0;
+    return arg->len == strlen(word) && strncasecmp(arg->data, word, arg->len) == 0;
 }
 
 /* `transaction` has what all commands of the transaction share, and the selected database. */
 static void
 take_command(struct scan *s, const struct aof_in *in, struct aof_flush *transaction)
 {
-    if (in->argc == 2 && is_named(in, "select")) {
+    /* a PING with the usual name follows a flush that rename-command has renamed */
+    const struct resp_arg *name = &in->argv[in->argc == 2 && is_word(in->argv, "ping") ? 1 : 0];
+    if (in->argc == 2 && is_word(in->argv, "select")) {
         decimal_read(in->argv[1].data, in->argv[1].len, &transaction->db);
-    } else if (is_named(in, "flushall") || is_named(in, "flushdb")) {
+    } else if (is_word(name, "flushall") || is_word(name, "flushdb")) {
         struct aof_flush flush = *transaction;
-        flush.db = is_named(in, "flushall") ? -1 : flush.db;
+        flush.db = is_word(name, "flushall") ? -1 : flush.db;
         flush.ticket = in->grouped ? in->group.first : 0;
         buf_append(&s->t->flushes, &flush, sizeof flush);
     }
@@ -119,7 +120,7 @@ scan_commands(struct scan *s, const char *path, struct aof_in *in)
     while ((result = aof_in_next(in)) == AOF_IN_COMMAND) {
         if (in->grouped)
             outdated_s = in->stamp;
-        if (!in->multi || is_named(in, "multi")) {
+        if (!in->multi || is_word(in->argv, "multi")) {
             transaction.second = !in->grouped && in->stamp == outdated_s ? 0 : checked(in->stamp);
             transaction.place = s->begin + in->offset;
             pass(s, transaction.second, transaction.place);

@@ -176,6 +176,22 @@ def replicas():
         harness.wait_for("the old data", lambda: replica.command("GET", "k") == b"copied+")
 
 
+def renamed_commands_are_not_skipped():
+    """Without its rename-command lines a start would lose writes, and bring flushed keys back."""
+    for name, command in ("SET", ("OTHER", "k", "after")), ("FLUSHDB", ("OTHER", "ASYNC")):
+        renamed = "--rename-command", name, "OTHER"
+        with server(*ON, *renamed) as one:
+            one.command("MSET", "k", "before")
+            assert one.command(*command) == "OK"
+            value = one.command("GET", "k")
+            start_with(one, *renamed)
+            assert one.command("GET", "k") == value
+            assert one.info("persistence")["aof_load_skipped_commands"] == "0"
+            assert check(one.dir).count("FLUSHDB of database 0") == (name == "FLUSHDB")
+            said = refusal(server("--restore-from", one.dir + "/appendonlydir"))
+            assert "'OTHER'" in said and "rename-command" in said, said
+
+
 def age(paths, seconds):
     for path in paths:
         os.utime(path, (time.time() - seconds,) * 2)
@@ -303,6 +319,7 @@ def main():
         odd_logs,
         own_directory,
         replicas,
+        renamed_commands_are_not_skipped,
         replaced_logs_stay_for_their_time,
         replaced_logs_make_room,
         a_restore_that_no_file_has_is_repeated,
