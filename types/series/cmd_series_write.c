@@ -236,18 +236,49 @@ reach_all_destinations(struct cmd *c)
 
 /* Replies for triple number k. True: its sample was stored. */
 static bool
-add_triple(struct cmd *c, unsigned k)
+add_triple(struct cmd *c, unsigned k, struct series_key *key)
 {
-    struct series_key key;
     struct sample sample;
     if (!read_sample(c, (int)c->keys[k].arg + 1, &sample))
         return false;
-    if (!series_key_look(c, k, true, &key))
+    if (!series_key_look(c, k, true, key))
         return !series_failed(c) && series_error(c, error_no_series);
-    if (!store(c, &key, sample, series_options_policy(c, &key.series)))
+    if (!store(c, key, sample, series_options_policy(c, &key->series)))
         return false;
-    keyspace_changed(c, &key.ref, KEYSPACE_MODULE, "ts.add", 1);
+    keyspace_changed(c, &key->ref, KEYSPACE_MODULE, "ts.add", 1);
     return true;
+}
+
+/* `gathered` has the word TS.MADD and then triples. Logs them, and leaves only the word. */
+static void
+log_gathered(struct cmd *c, struct buf *gathered)
+{
+    size_t words = gathered->len / sizeof(struct shm_effect_arg);
+    if (!series_has_memory(c, gathered) || words <= 1 || series_failed(c))
+        return;
+    cmd_effect(c, (int)words, (const void *)gathered->data);
+    buf_truncate(gathered, sizeof(struct shm_effect_arg));
+}
+
+/* A series from a file may follow ts-duplicate-policy, which can differ on a replica or at the next
+ * start. Only TS.ADD can name the policy. What BLOCK has stored was no duplicate. */
+static void
+log_triple(struct cmd *c, unsigned k, const struct series *s, struct buf *gathered,
+    char digits[DECIMAL_DIGITS])
+{
+    int i = (int)c->keys[k].arg;
+    enum series_policy policy = series_options_policy(c, s);
+    struct shm_effect_arg words[] = {effect_word("TS.ADD"), effect_arg(c, i),
+        *cmd_arg(c, i + 1) == '*' ? effect_time(cmd_now(c), digits) : effect_arg(c, i + 1),
+        effect_arg(c, i + 2), effect_word("ON_DUPLICATE"),
+        effect_word(series_options_policy_name(policy))};
+    if (s->head.settings.policy != SERIES_POLICY_OF_SERVER || policy == SERIES_POLICY_BLOCK) {
+        buf_append(gathered, words + 1, TRIPLE * sizeof *words);
+        return;
+    }
+    log_gathered(c, gathered);
+    if (!series_failed(c))
+        cmd_effect(c, sizeof words / sizeof *words, words);
 }
 
 void
@@ -267,21 +298,17 @@ cmd_ts_madd(struct cmd *c)
         buf_append(&logged, &name, sizeof name);
     resp_out_array(c->out, c->nkeys);
     for (unsigned k = 0; k < c->nkeys && !series_failed(c); k++) {
-        int i = (int)c->keys[k].arg;
+        struct series_key key;
         if (k % CMD_STEP_BATCH == 0)
             cmd_progress(c);
-        if (!add_triple(c, k) || !logs)
-            continue;
-        struct shm_effect_arg triple[TRIPLE] = {effect_arg(c, i),
-            *cmd_arg(c, i + 1) == '*' ? effect_time(cmd_now(c), digits) : effect_arg(c, i + 1),
-            effect_arg(c, i + 2)};
-        buf_append(&logged, triple, sizeof triple);
+        if (add_triple(c, k, &key) && logs)
+            log_triple(c, k, &key.series, &logged, digits);
     }
     c->failed = false; /* the errors of single samples are not the command's */
     if (c->tx->want == SHM_WANT_SHARDS)
         reach_all_destinations(c);
-    else if (series_has_memory(c, &logged) && logged.len > sizeof name && !series_failed(c))
-        cmd_effect(c, (int)(logged.len / sizeof name), (const void *)logged.data);
+    else
+        log_gathered(c, &logged);
     buf_destroy(&logged);
 }
 

@@ -146,6 +146,17 @@ def check_long(c):
     assert c.command("DUMP", "long") == c.command("DUMP", "moved")
 
 
+def add_under_server_policies(c):
+    """A series from a file has no policy of its own, so the log must tell which one counted."""
+    assert restore(c, "old", 8, written.series(8, CHUNKS, policy=0)) == "OK"
+    link(c, "new", "sums")
+    for i, policy in enumerate(("sum", "first", "max", "block")):
+        c.command("CONFIG", "SET", "ts-duplicate-policy", policy)
+        c.command("TS.MADD", "new", 2 * i, 1, "old", 10, 1, "old", 20, i, "new", 2 * i + 1, 2)
+        c.command("TS.ADD", "old", 25, i)
+    assert c.command("TS.RANGE", "old", 10, 25) == [[10, "2.5"], [20, "2"], [25, "2"]]
+
+
 def check_start():
     """Loaders share a log out by shards, and these rules write across them. The parameters of the
     second start do not change what the first has made."""
@@ -157,6 +168,7 @@ def check_start():
             c.pipeline([["TS.ADD", "raw%d" % (i % 12), i, i] for i in range(2000)] +
                        [["RENAME", "a%d" % i, "c%d" % i] for i in range(12)] +
                        [["TS.INCRBY", "raw%d" % i, 1] for i in range(6)])
+            add_under_server_policies(c)
             digest = c.command("DEBUG", "DIGEST")
         path = os.path.join(server.dir, "appendonlydir")
         assert server.command("WAITAOF", 1, 0, 0) == [1, 0]
