@@ -135,10 +135,21 @@ struct search {
     series_index_fn *fn;
     void *arg;
     struct shm_records index; /* of the shard that is being searched */
-    uint64_t position;        /* that is being looked for */
+    const uint64_t *record;   /* whose key is being looked for */
     struct buf name;          /* for a key that does not lie in one piece */
     bool stopped;
 };
+
+/* Without filters all records are visited, and only that of its first label selects a series. */
+static bool
+is_selected(const struct search *s, struct series_text labels)
+{
+    struct series_label first;
+    if (s->filters->count > 0)
+        return series_filters_pass(s->filters, labels);
+    return series_next_label(&labels, &first) &&
+        hash_label(s->c->engine->region, first) == s->record[WORD_LABEL];
+}
 
 /* A shm_scan_fn. */
 static void
@@ -148,8 +159,9 @@ visit_entry(void *arg, uint64_t position, struct shm_place *place)
     struct cmd *c = s->c;
     struct string_view view;
     struct series_key key;
-    if (s->stopped || position != s->position || !shm_entry_is(place->entry, SHM_TYPE_SERIES) ||
-        !series_filters_pass(s->filters, series_labels_of(place->entry)))
+    if (s->stopped || position != s->record[WORD_POSITION] ||
+        !shm_entry_is(place->entry, SHM_TYPE_SERIES) ||
+        !is_selected(s, series_labels_of(place->entry)))
         return;
     type_string_view_key(&view, c->engine->region, place->entry);
     const char *name = type_string_whole(&view, &s->name);
@@ -168,7 +180,8 @@ visit_records(struct search *s, uint64_t from, uint64_t n)
     if (n > 0)
         shm_records_at(&s->index, from, &place);
     for (; n > 0 && !s->stopped; n--) {
-        uint64_t cursor = s->position = place.record[WORD_POSITION];
+        uint64_t cursor = place.record[WORD_POSITION];
+        s->record = place.record;
         shm_table_scan(&keys, &cursor, visit_entry, s);
         s->stopped |= !cmd_step(s->c, 1 + s->filters->count / 16);
         shm_records_next(&s->index, &place);

@@ -5,6 +5,7 @@
 
 A round tries ranges of one series, the destinations of rules, the index of labels, and odd values.
 """
+import contextlib
 import math
 import os
 import random
@@ -182,6 +183,8 @@ def labels(c, rng):
             c.command("SWAPDB", 0, 1)
             here, there = there, here
         check_filters(c, rng, here)
+        expect(c, ["TS.QUERYLABELS", "VALUES", "c"],
+               sorted({own["c"].encode() for own in here.values() if "c" in own}))
 
 
 def exact_values(c, rng):
@@ -201,6 +204,17 @@ def exact_values(c, rng):
         assert repr(c.command("TS.RANGE", key, "-", "+")) == repr(samples)
 
 
+def many_labels(server, c):
+    """TS.QUERYLABELS without a filter copies a series once. Once for each label would be 500 MB."""
+    words = [word for i in range(450) for word in ("l%d" % i, "v")]
+    c.pipeline([["FLUSHALL"]] + [["TS.CREATE", i, "LABELS", *words] for i in range(300)])
+    assert len(c.command("TS.QUERYLABELS", "LABELS")) == 450
+    for pid in harness.children_of(server.process.pid):
+        with contextlib.suppress(OSError), open("/proc/%d/status" % pid, encoding="ascii") as f:
+            peaks_kb = [int(line.split()[1]) for line in f if line.startswith("VmHWM:")]
+            assert sum(peaks_kb) < 300 << 10, peaks_kb
+
+
 def main():
     first = int(sys.argv[2]) if sys.argv[2:] else 1
     # With a limit, the region's check also recounts the bytes of each database.
@@ -215,6 +229,7 @@ def main():
                 except AssertionError as failure:
                     raise AssertionError(f"seed {seed}, {part.__name__}: {failure}") from failure
                 server.check_region()
+        many_labels(server, c)
 
 
 harness.run(main)
