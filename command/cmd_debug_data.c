@@ -15,6 +15,7 @@
 #include "runtime/exec/keyspace.h"
 #include "runtime/exec/long_read.h"
 #include "runtime/server/refusals.h"
+#include "search/store/search_segments.h"
 #include "shm/shm_check.h"
 #include "runtime/value/type_value.h"
 
@@ -310,7 +311,8 @@ cmd_debug_data_check_region(struct cmd *c)
     struct shm_check_result result;
     if (!cmd_enter_all_read(c))
         return;
-    if (long_read_any(c->engine)) { /* a long command may have memory that is no shard's yet */
+    /* A long command may have memory that is no shard's yet, and so may a new segment of an index. */
+    if (long_read_any(c->engine) || search_has_readers(c->engine)) {
         cmd_leave_read(c);
         c->again = true;
         return;

@@ -113,11 +113,17 @@ oldest_pin(const struct engine *e)
     return oldest;
 }
 
+bool
+search_has_readers(const struct engine *e)
+{
+    return oldest_pin(e) != 0;
+}
+
 void
 search_await_readers(struct engine *e)
 {
     xassert(!shm_gate_is_open(e->region));
-    while (oldest_pin(e) != 0) { /* readers give up when they see the gate closed */
+    while (search_has_readers(e)) { /* readers give up when they see the gate closed */
         shm_region_progress(e->region);
         nanosleep(&(struct timespec){.tv_nsec = 1000000}, NULL);
     }

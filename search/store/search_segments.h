@@ -40,6 +40,9 @@ void search_pin(struct engine *e);
 /* For the indexer, whose claims protect its segments: only a load waits for this pin. */
 void search_pin_claimed(struct engine *e);
 void search_unpin(struct engine *e);
+/* Does a process have a pin? Only such a one uploads a segment. The answer "no" holds for as long
+ * as the caller holds the home shard. */
+bool search_has_readers(const struct engine *e);
 /* Waits until no process reads a segment. The caller has closed the gate, and holds no lock. */
 void search_await_readers(struct engine *e);
 

@@ -136,9 +136,24 @@ def cache(server, c):
     assert int(server.info()["evicted_keys"]) > 0 and min(sizes) > KEYS // 2, sizes
 
 
+def check_beside_merges(server, c):
+    """The indexer stores a large segment before it has a lock. That memory is no leak."""
+    def is_merged():
+        play(c, *["DEBUG CHECK-REGION"] * 20)
+        facts = server.info("search")
+        return (facts["search_documents"], facts["search_segments"]) == ("4", "1")
+
+    play(c, "CONFIG SET maxmemory 0", "FLUSHALL", CREATE)
+    for n in range(4):  # each gets a segment, and together they are too large for a worker's merge
+        c.command("HSET", "k:%d" % n, "t", " ".join("w%dx%d" % (n, i) for i in range(40000)))
+        count(c, "i")
+    harness.wait_for("one segment", is_merged)
+
+
 def main():
     with harness.Kvstash("--repl-diskless-sync-delay", 0) as server:
-        for case in walk, kill_and_upgrade, replica_and_files, memory_returns, cache:
+        for case in (walk, kill_and_upgrade, replica_and_files, memory_returns, cache,
+                     check_beside_merges):
             with server.connect() as c:
                 harness.case(case, server, c)
 
