@@ -137,7 +137,8 @@ def a_leader_hands_over():
     with members(3) as (a, b, c):
         b.append("replica-priority 0")
         begin(a, b, c)
-        assert a.command("INCR", "n") == 1
+        with a.connect() as x:  # it hands over only if both have acknowledged
+            assert x.command("INCR", "n") == 1 and x.command("WAIT", 2, 0) == 2
         stop(a)
         harness.wait_for("the next leader", lambda: leads(c) and follows(b, c))
         assert elected(b, c).command("GET", "n") == b"1"

@@ -44,6 +44,7 @@ def the_port_follows_the_leader(group):
     sentinel_id = old.sentinel("MYID")
     with others[0].log_in(others[0].leader_port) as c:
         assert c.command("SET", "k", "before") == "OK"
+        assert c.command("WAIT", 2, 0) == 2, "it hands over only if both have acknowledged"
         old.stop()
         c.read_to_end()
     new = leader_of(others)
@@ -62,7 +63,8 @@ def main():
             p.start()
         wait_until_ready(*group)
         for p in group:
-            assert "sentinel: " in p.log() and "engine" in p.log()
+            p.expect_logged("sentinel: ")
+            p.expect_logged("engine")
             with harness.Connection(p.sentinel_port) as c:
                 assert c.command("SENTINEL", "MASTER", NAME).text.startswith("NOAUTH")
         leader = leader_of(group)
