@@ -148,7 +148,8 @@ run_between(struct export *e, const char *path)
         return EXIT_FAILURE;
     }
     tell(e, path);
-    return e->refused + e->lessened > 0 || e->source->warning[0] != '\0' ? EXIT_FAILURE : EXIT_SUCCESS;
+    bool missing = source_warn_of_missing(e->source, &e->filter);
+    return missing || e->refused + e->lessened > 0 || e->source->warning[0] != '\0' ? EXIT_FAILURE : EXIT_SUCCESS;
 }
 
 /* A file that the operand names gets JSON lines whatever its suffix, as in earlier versions. */

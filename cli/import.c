@@ -170,7 +170,8 @@ end(struct import *m, const char *why)
                      ? "commands behind the refused one may have been run already: empty the server and begin anew"
                      : "`kvstash-cli import --resume` with the same file goes on");
     tell(m);
-    bool complete = why == NULL && m->pipe.counts.rejected + m->pipe.timeless == 0 && m->source->warning[0] == '\0';
+    bool missing = source_warn_of_missing(m->source, &m->filter);
+    bool complete = why == NULL && !missing && m->pipe.counts.rejected + m->pipe.timeless == 0 && m->source->warning[0] == '\0';
     return complete ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 

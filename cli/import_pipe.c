@@ -310,10 +310,11 @@ put_built(struct import_pipe *p, const struct item *item)
 static bool
 put_value(struct import_pipe *p, const struct item *item)
 {
-    if (p->o->commands)
+    /* A series is one RESTORE in either way, and under another name it would lose its rules. */
+    if (p->o->commands && !item_is_series(item))
         return put_built(p, item);
     if (item->value.len + IMPORT_PAYLOAD_BYTES <= p->bulk_max)
-        return import_request_restore(p, item);
+        return (!p->after_keys || import_pipe_drain(p)) && import_request_restore(p, item);
     return put_built(p, item) && import_pipe_drain(p); /* keys behind it would be done before it has its name */
 }
 

@@ -10,6 +10,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "lib/format/rdb_form.h"
 #include "lib/resp/resp_parse.h"
 
 enum item_kind { ITEM_KEY, ITEM_FUNCTION, ITEM_COMMAND };
@@ -34,6 +35,16 @@ static inline bool
 item_word_is(const struct resp_arg *word, const char *text)
 {
     return word->len == strlen(text) && strncasecmp(word->data, text, word->len) == 0;
+}
+
+/* Is it a key whose value is a time series? */
+static inline bool
+item_is_series(const struct item *item)
+{
+    uint64_t id;
+    struct rdb_read r = rdb_read_of(item->value.data, 0, item->value.len);
+    return item->kind == ITEM_KEY && item->form == RDB_FORM_MODULE_2 && rdb_read_length(&r, &id) &&
+        id == rdb_form_module_id("TSDB-TYPE", RDB_MODULE_VERSION(id));
 }
 
 #endif

@@ -1,6 +1,7 @@
 /* source.c - where export and import get their items from (see source.h): which kind a file is. */
 #include "cli/source.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,6 +9,7 @@
 #include <xxhash.h>
 
 #include "cli/file_kind.h"
+#include "cli/plain.h"
 
 #define PRINT_BYTES 65536u /* at either end */
 
@@ -16,6 +18,29 @@ source_fingerprint(const struct file_map *map)
 {
     size_t n = map->n < PRINT_BYTES ? map->n : PRINT_BYTES;
     return XXH3_64bits_withSeed(map->bytes, n, map->n) ^ (XXH3_64bits(map->bytes + map->n - n, n) << 1);
+}
+
+static void
+warn_of(uint64_t count, const char *what)
+{
+    if (count > 0)
+        plain_printf(stderr, "kvstash-cli: left out: %" PRIu64 " %s\n", count, what);
+}
+
+bool
+source_warn_of_missing(const struct source *s, const struct filter *filter)
+{
+    const struct source_missing *m = &s->missing;
+    uint64_t indexes = filter_wants_keys(filter) ? 0 : m->indexes;
+    if (indexes + m->rules + m->unknown == 0)
+        return false;
+    warn_of(indexes, "definitions of search indexes (--match '*' asks for keys alone)");
+    warn_of(m->rules, "compaction rules of time series");
+    warn_of(m->unknown, "time series' compaction rules, if they have any: TS.INFO was refused");
+    plain_printf(stderr,
+        "kvstash-cli: a snapshot keeps these: make one with SAVE or `redis-cli --rdb FILE`, and "
+        "load it with `kvstash --restore-from FILE`\n");
+    return true;
 }
 
 void

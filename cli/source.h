@@ -20,6 +20,13 @@ enum source_result {
     SOURCE_FAILED,  /* nothing more can be read */
 };
 
+/* What a source has, but cannot give as items. The counts are complete at its end. */
+struct source_missing {
+    uint64_t indexes; /* definitions of search indexes, in all databases */
+    uint64_t rules;   /* of the time series that were given: DUMP leaves them out */
+    uint64_t unknown; /* time series whose rules the server refused to tell */
+};
+
 /* What all sources have; each kind has more behind it. */
 struct source {
     enum source_result (*next)(struct source *s, struct item *item);
@@ -28,6 +35,7 @@ struct source {
     uint64_t total;       /* of bytes or keys; 0: not known */
     bool timed;           /* fields of its hashes expire, as a server says */
     uint64_t fingerprint; /* of a file: tells whether it is the one that an import began with */
+    struct source_missing missing;
     char warning[SOURCE_ERROR_MAX]; /* what is to be told at the end, "" if nothing: something is missing */
     char note[SOURCE_ERROR_MAX]; /* the same of what may be as it was meant */
     char error[SOURCE_ERROR_MAX];
@@ -40,6 +48,9 @@ struct source *source_open(const char *path, bool trust, char *error);
 struct source *source_open_server(const struct link_address *address, const struct filter *filter, int64_t scan_count, char *error);
 /* The same of all primaries of the cluster that the server is a node of. */
 struct source *source_open_cluster(const struct link_address *address, const struct filter *filter, int64_t scan_count, char *error);
+/* Warns on standard error of what the filter asks for and the source could not give. Returns
+ * whether there is any. A filter of keys asks for no indexes, as it asks for no functions. */
+bool source_warn_of_missing(const struct source *s, const struct filter *filter);
 /* Frees the source, too. NULL is allowed. */
 void source_close(struct source *s);
 

@@ -41,6 +41,15 @@ check_slots(struct cluster_source *c)
     return same ? SOURCE_END : SOURCE_FAILED;
 }
 
+/* Each primary has its own series, but all have the same indexes. */
+static void
+add_missing(struct source_missing *sum, const struct source_missing *node)
+{
+    sum->indexes = node->indexes > sum->indexes ? node->indexes : sum->indexes;
+    sum->rules += node->rules;
+    sum->unknown += node->unknown;
+}
+
 static enum source_result
 cluster_next(struct source *source, struct item *item)
 {
@@ -55,6 +64,7 @@ cluster_next(struct source *source, struct item *item)
             memcpy(source->error, c->node->error, sizeof source->error);
         if (result != SOURCE_END)
             return result;
+        add_missing(&source->missing, &c->node->missing);
         if (c->at++ == 0)
             memcpy(source->warning, c->node->warning, sizeof source->warning);
         source_close(c->node);

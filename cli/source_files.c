@@ -19,7 +19,10 @@
 #include "lib/format/aof_in.h"
 #include "lib/format/aof_manifest.h"
 #include "lib/format/rdb_in.h"
+#include "lib/format/rdb_search.h"
 #include "lib/format/rdb_value.h"
+
+#define INDEX_AUX "kvstash-search" /* one field for each index (search/store/search_files.h) */
 
 enum phase { PHASE_OPEN, PHASE_RDB, PHASE_COMMANDS };
 
@@ -132,6 +135,15 @@ give_function(struct files *f, struct item *item)
     item->place = f->part[f->at].before + f->rdb.r.at;
 }
 
+static bool
+count_index(void *arg, const char *commands, size_t n, size_t at)
+{
+    struct source_missing *missing = arg;
+    (void)commands, (void)n, (void)at;
+    missing->indexes++;
+    return true;
+}
+
 /* What follows the damage is left out. */
 static enum source_result
 give_up(struct files *f)
@@ -158,6 +170,12 @@ next_of_rdb(struct files *f, struct item *item)
         case RDB_IN_FUNCTION:
             give_function(f, item);
             return SOURCE_ITEM;
+        case RDB_IN_AUX:
+            f->source.missing.indexes += rdb_in_aux_is(&f->rdb, INDEX_AUX);
+            break;
+        case RDB_IN_MODULE_AUX: /* RediSearch has its indexes here */
+            rdb_search_each(rdb_read_of(f->rdb.r.bytes, f->rdb.from, f->rdb.to), count_index, &f->source.missing);
+            break;
         default:
             break;
         }

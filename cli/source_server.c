@@ -3,6 +3,9 @@
  * One step asks for some keys, and with one write for the values of all of them. Keys that SCAN gives twice are given once. What
  * changes meanwhile may be there or not; each value is whole. Servers older than 7.0 do not know PEXPIRETIME: there the time is
  * reckoned from PTTL.
+ *
+ * No command gives the rules of time series with their open buckets, or the definitions of search
+ * indexes. They are only counted, so that the export can say that they are missing.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -36,6 +39,8 @@ struct server {
     struct resp_value *functions;
     size_t function;
     bool functions_asked;
+    struct buf infos;          /* TS.INFO of the series of this step, not sent yet */
+    size_t info_count;
     struct rdb_seen seen;
     uint64_t given, bytes;
 };
@@ -279,12 +284,70 @@ give_function(struct server *s, struct item *item)
     return false;
 }
 
+/* ---- what is missing ------------------------------------------------------------------------- */
+
+/* INFO counts the indexes of all databases, also of those without keys. */
+static bool
+count_indexes(struct server *s, char *error)
+{
+    static const char field[] = "\nsearch_number_of_indexes:";
+    struct resp_value *info = ask(s, 2, (const char *const[]){ "INFO", "search" });
+    if (info == NULL) {
+        snprintf(error, SOURCE_ERROR_MAX, "%s", s->link.error);
+        return false;
+    }
+    const char *at = info->text != NULL ? strstr(info->text, field) : NULL;
+    s->source.missing.indexes = at != NULL ? strtoull(at + strlen(field), NULL, 10) : 0;
+    resp_value_destroy(info);
+    return true;
+}
+
+static void
+note_series(struct server *s, const struct item *item)
+{
+    if (!item_is_series(item) || !filter_takes(s->filter, item))
+        return;
+    link_request(&s->infos, 2, (struct resp_arg[]){ { .data = "TS.INFO", .len = 7 }, item->key });
+    s->info_count++;
+}
+
+/* A series that was deleted or replaced since its DUMP has no rules to miss. */
+static void
+take_info(struct source_missing *missing, const struct resp_value *info)
+{
+    if (info->type == RESP_ERROR) {
+        missing->unknown += !strstr(info->text, "key does not exist") && !strstr(info->text, "WRONGTYPE");
+        return;
+    }
+    for (size_t i = 0; i + 1 < info->count; i += 2)
+        if (info->child[i].text != NULL && strcmp(info->child[i].text, "rules") == 0)
+            missing->rules += info->child[i + 1].count;
+}
+
+/* Asks about the noted series. No other reply may be under way. False: the connection is lost. */
+static bool
+count_rules(struct server *s)
+{
+    if (s->info_count > 0 && !link_send(&s->link, &s->infos))
+        return false;
+    for (; s->info_count > 0; s->info_count--) {
+        struct resp_value *info = link_read(&s->link);
+        if (info == NULL)
+            return false;
+        take_info(&s->source.missing, info);
+        resp_value_destroy(info);
+    }
+    return true;
+}
+
 /* ---- all ------------------------------------------------------------------------------------------------------------------------------ */
 
 /* Goes on to where a key's value may be read: the next database, keys, values. SOURCE_END: nothing is left. */
 static enum source_result
 advance(struct server *s)
 {
+    if (s->key == s->asked && !count_rules(s))
+        return lost(s);
     while (s->keys == NULL || s->key == s->keys->child[1].count) {
         if (s->selected && s->ended) {
             s->selected = false;
@@ -314,8 +377,12 @@ server_next(struct source *source, struct item *item)
         enum source_result result = advance(s);
         if (result == SOURCE_ITEM)
             result = read_key(s, item, &gone);
-        if (result != SOURCE_ITEM || (!gone && is_new(s, item)))
+        if (result != SOURCE_ITEM)
             return result;
+        if (!gone && is_new(s, item)) {
+            note_series(s, item);
+            return SOURCE_ITEM;
+        }
     }
 }
 
@@ -328,6 +395,7 @@ server_close(struct source *source)
     resp_value_destroy(s->dump);
     resp_value_destroy(s->when);
     resp_value_destroy(s->functions);
+    buf_destroy(&s->infos);
     rdb_seen_free(&s->seen);
     free(s->db);
     free(s);
@@ -347,7 +415,7 @@ source_open_server(const struct link_address *address, const struct filter *filt
     s->step = 1;
     if (!link_open(&s->link, address))
         snprintf(error, SOURCE_ERROR_MAX, "%s", s->link.error);
-    else if (ask_databases(s, error))
+    else if (ask_databases(s, error) && count_indexes(s, error))
         return &s->source;
     server_close(&s->source);
     return NULL;

@@ -53,6 +53,12 @@ def a_backup_has_all_primaries(nodes):
         assert [node.ask("FCALL", "one", 0) for node in nodes.nodes] == [1, 1, 1]
     said = cli(first, "import", "--replace", path, "--state", path + ".state", status=1)
     assert "--cluster sends each key to its primary" in said, said
+    for tag in "abc":  # one on each primary
+        raw, total = "{%s}raw" % tag, "{%s}sum" % tag
+        assert client.ask("TS.CREATE", raw) == client.ask("TS.CREATE", total) == "OK"
+        assert client.ask("TS.CREATERULE", raw, total, "AGGREGATION", "sum", 10) == "OK"
+    said = cli(first, "export", "--cluster", "-o", path, status=1)
+    assert "left out: 3 compaction rules" in said, said
     client.close()
 
 
