@@ -76,6 +76,16 @@ resp_out_error(struct resp_out *out, const char *text)
 void
 resp_out_verrorf(struct resp_out *out, const char *format, va_list ap)
 {
+    /* Usual errors need no memory: "out of memory" as one element of a reply would mislead. */
+    char usual[256];
+    va_list again;
+    va_copy(again, ap);
+    int n = vsnprintf(usual, sizeof usual, format, again);
+    va_end(again);
+    if (n >= 0 && (size_t)n < sizeof usual) {
+        resp_out_error_bytes(out, usual, (size_t)n);
+        return;
+    }
     struct buf text;
     buf_init(&text);
     buf_vprintf(&text, format, ap);

@@ -9,7 +9,7 @@ import tempfile
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
 
-OTHER = {"dir", "port"}
+OTHER = {"dir", "port", "shutdown-timeout"}  # its default leaves time for a handover
 # The port and the address stand in the file, which some name first and others include.
 FILE = ["f.conf"]
 INCLUDED = ["--include", "f.conf"]
