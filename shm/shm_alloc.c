@@ -22,6 +22,7 @@
 #define PREFETCH_BYTES 256u
 #define NEAR_PART 8u    /* an entry may lie in a block larger by this part than its class's */
 #define DENSER_PART 4u  /* the same when it is moved */
+#define FRESH_FROM_BYTES (4 * (int64_t)SHM_SPAN_BYTES)
 #define DENSER_SPANS 4u /* looked at for each class */
 
 enum shm_want
@@ -182,11 +183,13 @@ take_bit(struct shm_tx *tx, struct shm_span_meta_sh *m)
 }
 
 /* Is a fresh span worth having although there is room in others? Where that is to be vacated; and in a transaction with a long undo
- * log, because fresh spans need no notes: so a collection of any size can be copied. */
+ * log, because fresh spans need no notes: so a collection of any size can be copied. But only in a shard in which it has taken much:
+ * a long script that writes many small keys would leave an almost empty span for each size in each shard. */
 static bool
-prefers_fresh(const struct shm_tx *tx, uint32_t room)
+prefers_fresh(const struct shm_tx *tx, unsigned shard, uint32_t room)
 {
-    return is_to_vacate(tx, room) || (shm_tx_is_long(tx) && !shm_tx_is_fresh(tx, meta_of(tx, room)));
+    return is_to_vacate(tx, room) ||
+        (shm_tx_is_long(tx) && tx->used_delta[shard] >= FRESH_FROM_BYTES && !shm_tx_is_fresh(tx, meta_of(tx, room)));
 }
 
 /* Makes sure of a span with room. */
@@ -194,7 +197,7 @@ static bool
 find_room(struct shm_tx *tx, unsigned shard, unsigned class)
 {
     const struct shm_shard_sh *s = &tx->region->shards[shard];
-    if (s->room[class] && !prefers_fresh(tx, s->room[class]))
+    if (s->room[class] && !prefers_fresh(tx, shard, s->room[class]))
         return true;
     if (add_span(tx, shard, class))
         return true;
