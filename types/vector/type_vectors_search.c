@@ -243,7 +243,7 @@ order_by_floats(const struct walk *w)
         most = error > most ? error : most;
         keep(f, near, rough.number);
     }
-    return f->n > 0 && 2 * (most - least) < f->found[0].near - f->found[f->n - 1].near;
+    return f->n > 0 && 4 * (most - least) < f->found[0].near - f->found[f->n - 1].near;
 }
 
 /* Fills f->found with the nearest members, and their exact distances. */
