@@ -62,7 +62,8 @@ FOREIGN("slot-migration-max-failover-repl-bytes", "Valkey 9.0", IDLE, "0",
 /* ---- of the modules that come with Redis 8 -------------------------------------------------------------------------------- */
 
 FOREIGN("array-*", "Redis 8.8", IDLE, NULL, "there are no arrays")
-FOREIGN("search-*", "Redis 8.0", IDLE, NULL, "search has only search-timeout and search-default-dialect")
+FOREIGN("search-*", "Redis 8.0", IDLE, NULL,
+    "search has only search-timeout and search-default-dialect")
 FOREIGN("bf-*", "Redis 8.0", IDLE, NULL, "it belongs to a module, and modules cannot be loaded")
 FOREIGN("cf-*", "Redis 8.0", IDLE, NULL, "it belongs to a module, and modules cannot be loaded")
 FOREIGN("ts-compaction-policy", "Redis 8.0", IDLE, "",

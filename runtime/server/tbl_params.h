@@ -173,8 +173,8 @@ PARAM_NUMBER(SEARCH_TIMEOUT, "search-timeout", NULL, INT(0, INT32_MAX, "millisec
     LIMITS,
     "A search that takes longer, or waits longer for its index to be built, gets an error; 0 sets "
     "no limit. A query's TIMEOUT overrides it.")
-PARAM_NUMBER(SEARCH_DEFAULT_DIALECT, "search-default-dialect", NULL, INT(1, 4, ""), "1", OWN, LIMITS,
-    "The syntax of a search that names no DIALECT.")
+PARAM_NUMBER(SEARCH_DEFAULT_DIALECT, "search-default-dialect", NULL, INT(1, 4, ""), "1", OWN,
+    LIMITS, "The syntax of a search that names no DIALECT.")
 PARAM_NUMBER(SCRIPT_KILL_ROLLBACK, "script-kill-rollback", NULL, BOOL, "no", OWN, LIMITS,
     "Can scripts that have changed data be killed? Their changes are undone then.")
 PARAM_NUMBER(BUSY_SCOPE, "busy-scope", NULL, WORD("shards", "server"), "shards", OWN, LIMITS,

@@ -196,10 +196,12 @@ open_tunnel(struct leader_port *p, int fd)
 static bool
 is_local(const struct sockaddr_storage *a)
 {
-    const struct sockaddr_in *four = (const void *)a;
-    const struct sockaddr_in6 *six = (const void *)a;
-    return a->ss_family == AF_INET ? ntohl(four->sin_addr.s_addr) >> 24 == IN_LOOPBACKNET
-                                   : IN6_IS_ADDR_LOOPBACK(&six->sin6_addr);
+    struct sockaddr_in four;
+    struct sockaddr_in6 six;
+    memcpy(&four, a, sizeof four);
+    memcpy(&six, a, sizeof six);
+    return a->ss_family == AF_INET ? ntohl(four.sin_addr.s_addr) >> 24 == IN_LOOPBACKNET
+                                   : IN6_IS_ADDR_LOOPBACK(&six.sin6_addr);
 }
 
 static void

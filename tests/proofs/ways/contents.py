@@ -86,8 +86,8 @@ def read_indexes(c, db, into):
             ["FT.INFO", name], ["FT.SYNDUMP", name],
             ["FT.SEARCH", name, "*", "NOCONTENT", "LIMIT", 0, 1000, "TIMEOUT", 0]])
         if isinstance(info, dict):
-            into[db, name, "index"] = (list(info.values())[:4], info.get("stopwords_list"), synonyms,
-                                       sorted(row["id"] for row in found["results"]))
+            into[db, name, "index"] = (list(info.values())[:4], info.get("stopwords_list"),
+                                       synonyms, sorted(row["id"] for row in found["results"]))
 
 
 def read(server, digests=True):
