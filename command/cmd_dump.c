@@ -193,6 +193,8 @@ restore_value(struct restore *r, struct type_rdb *d)
         return;
     }
     evict_restore(c->engine, r->ref.db, r->ref.place.clock, r->idle_s, r->freq);
+    if (!keyspace_loaded(c, &r->ref))
+        return;
     keyspace_changed(c, &r->ref, KEYSPACE_GENERIC, "restore", 1);
     keyspace_overwritten(c, &r->ref, was, d->type);
     restore_effect(r);

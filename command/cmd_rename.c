@@ -117,7 +117,7 @@ rename_key(struct cmd *c, bool nx)
     if (is == SHM_TYPE_SERIES && !series_links_allow_rename(c, &from, &to))
         return -1;
     if (!move_value(c, &copy, &from, &to) ||
-        (is == SHM_TYPE_SERIES && !series_links_renamed(c, &from, &to)))
+        (is == SHM_TYPE_SERIES && !series_links_renamed(c, &from, &to)) || !keyspace_loaded(c, &to))
         return -1;
     keyspace_changed(c, &from, KEYSPACE_GENERIC, "rename_from", 1);
     keyspace_changed(c, &to, KEYSPACE_GENERIC, "rename_to", 0);
@@ -189,7 +189,7 @@ cmd_copy(struct cmd *c)
     if (c->tx->want != SHM_WANT_NOTHING)
         return;
     tell_new(c, &to);
-    if (!stored_copy(c, &copy, &from, &to) || (is == SHM_TYPE_SERIES && !series_links_clear(c, &to)))
+    if (!stored_copy(c, &copy, &from, &to) || (is == SHM_TYPE_SERIES && !series_links_clear(c, &to)) || !keyspace_loaded(c, &to))
         return;
     keyspace_changed(c, &to, KEYSPACE_GENERIC, "copy_to", 1);
     keyspace_overwritten(c, &to, was, is);
@@ -215,7 +215,7 @@ cmd_move(struct cmd *c)
         resp_out_int(c->out, 0);
         return;
     }
-    if (!move_value(c, &(struct type_at){0}, &from, &to))
+    if (!move_value(c, &(struct type_at){0}, &from, &to) || !keyspace_loaded(c, &to))
         return;
     keyspace_changed(c, &from, KEYSPACE_GENERIC, "move_from", 1);
     keyspace_changed(c, &to, KEYSPACE_GENERIC, "move_to", 0);

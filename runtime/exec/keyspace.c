@@ -651,8 +651,7 @@ keyspace_tell_change(
         stamp(c, ref);
     if (c->engine->exec.events & EVENTS_TRACKED)
         tell_caches(c, ref, class);
-    if ((is_followed(c, ref) || class == KEYSPACE_GENERIC) && is_in_database(c, ref) &&
-        c->tx->want == SHM_WANT_NOTHING)
+    if (is_followed(c, ref) && is_in_database(c, ref) && c->tx->want == SHM_WANT_NOTHING)
         (void)parts_key_changed(c, ref, NULL); /* a failure stands in tx->want */
 }
 

@@ -116,15 +116,14 @@ keyspace_changed(struct cmd *c, const struct key_ref *ref, enum keyspace_class c
     const char *event, uint64_t changes)
 {
     c->dirty += changes;
-    if (class == KEYSPACE_GENERIC ||
-        __builtin_expect(c->engine->exec.events | keyspace_indexes(c, ref), 0))
+    if (__builtin_expect(c->engine->exec.events | keyspace_indexes(c, ref), 0))
         keyspace_tell_change(c, ref, class, event);
     if (shm_observe_any(c->engine->region, ref->shard))
         keyspace_tell_observers(c, ref, class);
 }
 
-/* In the place of keyspace_changed, for a key that was loaded: only parts learn of it (key_loaded in
- * runtime/server/part.h). False: tx->want. */
+/* A key has got a whole value from elsewhere: only parts learn of it (key_loaded in
+ * runtime/server/part.h). A command calls keyspace_changed too. False: tx->want. */
 bool keyspace_loaded(struct cmd *c, const struct key_ref *ref);
 
 /* Effect DEL of a key, in addition to what the command itself logs (an expired key, say). */

@@ -90,11 +90,10 @@ struct part {
     bool (*key_changed)(
         struct cmd *c, const struct key_ref *key, const struct shm_entry_sh *leaving);
     /* True: the part has a word in the shard (keyspace_indexes). While all such words are 0, it
-     * needs key_changed only for events of the generic class, such as RENAME's, which may bring its
-     * first key there. So other writes pay nothing for it. */
+     * needs no key_changed, so writes pay nothing for it. */
     bool is_index;
-    /* A key has come whole from a snapshot or a leader's full copy, or from DEBUG POPULATE. The
-     * commands of a log come through key_changed. */
+    /* A key has come whole from a snapshot or a leader's full copy, from DEBUG POPULATE, or by
+     * RESTORE, RENAME, COPY or MOVE. These four call key_changed too. */
     bool (*key_loaded)(struct cmd *c, const struct key_ref *key);
     /* A database is about to lose its keys in this shard. All shards are held, and each gets a call.
      * With PART_ALL for both, a load has just wiped all shards (shm_wipe.h), with whatever the part

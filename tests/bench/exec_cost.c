@@ -58,7 +58,7 @@ now_ns(void)
     return (double)t.tv_sec * 1e9 + (double)t.tv_nsec;
 }
 
-/* A word's "%" stands for a number below KEYS in twelve digits, "#" for one in as many as it has, "@" for one that is new. */
+/* A word's "%" stands for a number below KEYS in twelve digits, "#" for one in as many as it has, "^" for one that is new. */
 #define BYTES_16 "0123456789abcdef"
 #define BYTES_64 BYTES_16 BYTES_16 BYTES_16 BYTES_16
 #define WORDS_MAX 12
@@ -113,7 +113,7 @@ static const struct kind {
     {"JSON.GET-filter", {{"JSON.GET", "doc:%", "$.lines[?(@.price>15)].sku"}}, &documents, NO_LIMIT, NULL},
     {"JSON.NUMINCRBY", {{"JSON.NUMINCRBY", "doc:%", "$.lines[1].price", "1"}}, &documents, NO_LIMIT, NULL},
     {"JSON.GET-member", {{"JSON.GET", "object", "$.m#"}}, &object, NO_LIMIT, NULL},
-    {"BF.ADD", {{"BF.ADD", "filter", "item:@"}}, NULL, NO_LIMIT, &filter},
+    {"BF.ADD", {{"BF.ADD", "filter", "item:^"}}, NULL, NO_LIMIT, &filter},
     {"CMS.INCRBY", {{"CMS.INCRBY", "sketch", "item:%", "1"}}, NULL, NO_LIMIT, &sketch},
     {"TOPK.ADD", {{"TOPK.ADD", "top", "item:%"}}, NULL, NO_LIMIT, &top},
     {"TDIGEST.ADD", {{"TDIGEST.ADD", "digest", "#.37"}}, NULL, NO_LIMIT, &digest},
@@ -143,8 +143,8 @@ add_request(struct buf *in, const struct words *w, unsigned keys, const unsigned
     buf_printf(in, "*%d\r\n", n);
     for (int i = 0; i < n; i++) {
         char text[128];
-        size_t at = strcspn(w->word[i], "%#@"), len = strlen(w->word[i]);
-        unsigned number = w->word[i][at] == '@' ? serial++ : next ? *next : (unsigned)random_below(keys);
+        size_t at = strcspn(w->word[i], "%#^"), len = strlen(w->word[i]);
+        unsigned number = w->word[i][at] == '^' ? serial++ : next ? *next : (unsigned)random_below(keys);
         if (at == len)
             snprintf(text, sizeof text, "%s", w->word[i]);
         else

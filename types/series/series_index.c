@@ -93,14 +93,11 @@ index_key_leaves(struct cmd *c, const struct key_ref *key, const struct shm_entr
     return series_index_remove(c, key, series_labels_of(leaving));
 }
 
-/* Only commands of the category keyspace bring a whole series to a key: RESTORE, COPY, RENAME and
- * MOVE. So SET and all others are spared the look-up. */
+/* The commands on series keep the index themselves, and whole series come through key_loaded. */
 static bool
 index_key_changed(struct cmd *c, const struct key_ref *key, const struct shm_entry_sh *leaving)
 {
-    if (leaving)
-        return !shm_entry_is(leaving, SHM_TYPE_SERIES) || index_key_leaves(c, key, leaving);
-    return !c->row || !(c->row->acl & ACL_KEYSPACE) || index_key_loaded(c, key);
+    return !leaving || !shm_entry_is(leaving, SHM_TYPE_SERIES) || index_key_leaves(c, key, leaving);
 }
 
 static bool

@@ -312,6 +312,15 @@ def watches_at_stores(server):
     return point
 
 
+def replace_successor(server, dead):
+    """Its crash point is still set, and it could reach that in the region's check."""
+    harness.wait_for("a successor", lambda: worker_pids(server)[0] != dead)
+    successor = worker_pids(server)[0]
+    with contextlib.suppress(ProcessLookupError):
+        os.kill(successor, signal.SIGKILL)
+    harness.wait_for("the next one", lambda: worker_pids(server)[0] != successor)
+
+
 def taken_comes_back(most):
     """Clients wait, and their worker dies before it has read what others took for them. They get it
     all the same, wherever the successor dies, too. Returns how many did."""
@@ -338,6 +347,7 @@ def taken_comes_back(most):
                 c.close()
             deaths += 1
             if restarts(server) - before < 2:
+                replace_successor(server, pid)
                 return deaths
 
 

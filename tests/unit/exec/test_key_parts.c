@@ -159,7 +159,7 @@ Test(key_parts, commands_of_every_kind)
         rig_do(&k, lines[i], NULL);
         expect_agreement(lines[i]);
     }
-    cr_assert_eq(loaded, 0);
+    cr_assert_eq(loaded, 7); /* RENAME, COPY, RESTORE and MOVE */
 }
 
 Test(key_parts, a_load_and_a_wipe)
