@@ -6,6 +6,7 @@
 #include "runtime/exec/cmd_enter.h"
 #include "runtime/exec/exec_threshold.h"
 #include "search/store/search_changes.h"
+#include "search/store/search_graph.h"
 #include "search/store/search_key.h"
 #include "search/store/search_upkeep.h"
 #include "shm/shm_account.h"
@@ -126,6 +127,37 @@ search_call_read_key(void *arg, struct ft_text name, ft_read_fn *read, void *rea
     return ok && call->work.stop == FT_STOP_NONE;
 }
 
+/* Opens the graph under the home shard, which stays locked. */
+static bool
+lock_graph(
+    struct search_call *call, const struct ft_field *field, struct search_graph *g, bool *taken)
+{
+    if (!search_call_lock(call, SEARCH_HOME_ONLY, taken))
+        return false;
+    if (search_graph_open(g, call->cmd->engine, call->index->sh, field) &&
+        g->sh->horizon <= call->view.ft.generation)
+        return true;
+    search_call_unlock(call, *taken);
+    return ft_view_fail_outdated(&call->view.ft, &call->work);
+}
+
+static bool
+search_call_find_members(void *arg, struct ft_members *members)
+{
+    struct search_call *call = arg;
+    struct search_graph g;
+    bool taken;
+    if (!lock_graph(call, members->field, &g, &taken))
+        return false;
+    search_call_unlock(call, taken);
+    if (!search_graph_search(&g, members, &call->work) ||
+        !lock_graph(call, members->field, &g, &taken))
+        return false;
+    const bool ok = search_graph_name_found(&g, members, &call->work);
+    search_call_unlock(call, taken);
+    return ok;
+}
+
 struct progress {
     bool walking;
     uint32_t whole_fields;
@@ -172,7 +204,9 @@ take_view(struct search_call *call, uint64_t noted)
         return false;
     search_view_open(v, call->cmd->engine, call->index, cmd_now(call->cmd), &call->work);
     v->ft.read_key = search_call_read_key;
+    v->ft.find_members = search_call_find_members;
     v->ft.arg = call;
+    v->ft.is_outdated = holds_shards(call) ? NULL : &call->keys_changed;
     if (!search_view_take(v))
         return v->outdated && come_again(call);
     if (!holds_shards(call))

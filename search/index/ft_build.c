@@ -223,9 +223,11 @@ store_vector(struct builder *b, const struct ft_field *field, struct ft_text blo
 {
     struct ft_column_writer *column = &b->writer.columns[field->number];
     uint32_t code_bytes = ft_code_bytes(&field->vector);
-    buf_append(&column->items, blob.bytes, blob.len);
-    if (!code_bytes)
+    if (!code_bytes) {
+        buf_append(&column->items, blob.bytes, blob.len);
         return true;
+    }
+    buf_append(&column->items, &(uint64_t){ft_vector_hash(blob)}, sizeof(uint64_t));
     struct ft_arena mark = b->work->scratch;
     double *numbers = ft_scratch(b->work, field->vector.dim, sizeof *numbers);
     if (!numbers || !buf_reserve(&column->codes, code_bytes))

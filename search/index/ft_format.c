@@ -263,7 +263,7 @@ ft_column_item_bytes(const struct ft_field *field)
     if (!field->sortable && (field->noindex || field->type == FT_TYPE_TEXT))
         return 0;
     if (field->type == FT_TYPE_VECTOR)
-        return ft_vector_bytes(&field->vector);
+        return ft_code_bytes(&field->vector) ? sizeof(uint64_t) : ft_vector_bytes(&field->vector);
     return field->type == FT_TYPE_NUMERIC || field->type == FT_TYPE_GEO ? sizeof(double) : 1;
 }
 

@@ -193,15 +193,16 @@ ft_postings_seek(struct ft_postings *p, uint32_t document)
 
 /* ---- columns ---- */
 
-/* The values of one field, by document. An item is a double (NUMERIC, GEO), a vector, or a byte:
- * TAG and SORTABLE TEXT have a zero, and then the text by which the document sorts. */
+/* The values of one field, by document. An item is a double (NUMERIC, GEO), a vector, the hash of
+ * a vector that has a code, or a byte: TAG and SORTABLE TEXT have a zero, and then the text by which
+ * the document sorts. */
 struct ft_column {
     uint32_t count;  /* items */
     uint32_t starts; /* the first item of each document, and the count; 0: each has one item */
     uint32_t items;
     uint32_t order, owners; /* doubles: the items by value; with `starts`, each item's document */
     uint32_t codes, scales; /* vectors: see ft_vector.h */
-    uint32_t unused;
+    uint32_t linked;        /* vectors: see ft_graph.h; it may rise at any time */
 };
 
 /* The bytes of an item; 0: the field has no column. */

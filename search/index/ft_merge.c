@@ -3,6 +3,7 @@
  * The living documents keep their order, source after source, so the postings of a term are the
  * sources' lists one behind the other, with new numbers.
  */
+#include "search/index/ft_graph.h"
 #include "search/index/ft_vector.h"
 #include "search/index/ft_writer.h"
 
@@ -119,6 +120,8 @@ ft_segment_merge(const struct ft_schema *schema, const struct ft_segment *source
     struct ft_writer wr;
     bool done = ft_writer_begin(&wr, schema, w) && (*numbers = ft_alloc(w, n, sizeof **numbers)) &&
         merge_into(&wr, sources, n, generation, *numbers) && ft_writer_finish(&wr, out);
+    if (done)
+        ft_graph_carry_over(schema, sources, n, *numbers, out);
     ft_writer_end(&wr);
     ft_scratch_release(w, mark);
     return done;

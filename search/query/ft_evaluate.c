@@ -236,10 +236,12 @@ filter_by_column(
     double score = weight * ft_score_filter(&e->scoring);
     uint32_t count = set->count;
     set->count = 0;
+    if (node->kind == FT_NODE_VECTOR)
+        ft_probe_enter(node->probe, e->view, s);
     for (uint32_t i = 0; i < count && ft_step(e->work, node->kind == FT_NODE_GEO ? 16 : 1); i++) {
         uint32_t d = set->documents[i];
         bool matches = node->kind == FT_NODE_VECTOR
-            ? !isnan(ft_probe_distance(node->probe, s, &column, d, node->radius, e->work))
+            ? ft_probe_is_within(node->probe, d, node->radius, e->work)
             : ft_ranges_match(node, s, &column, d);
         if (matches)
             ft_set_append(set, d, set->scores[i] + score);

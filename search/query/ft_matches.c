@@ -3,8 +3,7 @@
 
 #include <math.h>
 
-#include "search/base/ft_top.h"
-#include "search/query/ft_probe.h"
+#include "search/query/ft_nearest.h"
 #include "search/query/ft_proximity.h"
 
 struct run {
@@ -12,7 +11,6 @@ struct run {
     const struct ft_view *view;
     bool with_scores;
     double highest_score; /* BM25STD.NORM divides by it; 0: nothing is divided */
-    struct ft_top nearest;
     ft_match_fn *visit;
     void *arg;
 };
@@ -37,16 +35,6 @@ ft_match_compare_age(const struct ft_match *a, const struct ft_match *b)
     if (a->segment != b->segment)
         return a->segment < b->segment ? -1 : 1;
     return (a->document > b->document) - (a->document < b->document);
-}
-
-static int
-compare_distances(const void *p, const void *q, void *arg)
-{
-    (void)arg;
-    const struct ft_match *a = p, *b = q;
-    if (a->distance != b->distance)
-        return a->distance < b->distance ? -1 : 1;
-    return ft_match_compare_age(a, b);
 }
 
 static struct ft_match
@@ -78,25 +66,19 @@ visit_set(struct run *r, const struct ft_set *set)
 }
 
 static bool
-keep_nearest(struct run *r, const struct ft_set *set)
+visit_nearest(struct run *r)
 {
-    const struct ft_evaluation *e = &r->evaluation;
-    const struct ft_node *node = e->query->nearest;
-    struct ft_column column = ft_segment_column(e->segment, node->field);
-    for (uint32_t i = 0; i < set->count && ft_step(e->work, 1); i++) {
-        if (!ft_view_sees(r->view, e->segment, set->documents[i]))
-            continue;
-        const struct ft_match *last = ft_top_last(&r->nearest);
-        double distance = ft_probe_distance(node->probe, e->segment, &column, set->documents[i],
-            last ? last->distance : node->radius, e->work);
-        if (isnan(distance))
-            continue;
-        struct ft_match match = match_at(r, set, i);
-        match.distance = distance;
-        if (ft_top_wants(&r->nearest, &match))
-            ft_top_add(&r->nearest, &match, e->work);
+    struct ft_match *matches;
+    size_t count;
+    if (!ft_nearest_find(&r->evaluation, r->with_scores, &matches, &count))
+        return false;
+    for (struct ft_match *m = matches; count > 0; m++, count--) {
+        if (r->highest_score > 0 && isfinite(r->highest_score))
+            m->score /= r->highest_score;
+        if (!ft_step(r->evaluation.work, 1) || !r->visit(r->arg, m))
+            return false;
     }
-    return !e->work->stop;
+    return true;
 }
 
 static bool
@@ -111,7 +93,7 @@ run_segment(struct run *r, uint32_t number)
     bool done = ft_evaluate_bounds(e) && ft_evaluate_produce(e, root, r->with_scores, &set) &&
         (!r->with_scores || !ft_score_needs_distance(&e->scoring) ||
             ft_proximity_penalize(e, root, &set)) &&
-        (e->query->nearest ? keep_nearest : visit_set)(r, &set);
+        visit_set(r, &set);
     ft_scratch_release(e->work, mark);
     return done;
 }
@@ -119,17 +101,10 @@ run_segment(struct run *r, uint32_t number)
 static bool
 run_segments(struct run r)
 {
-    const struct ft_query *q = r.evaluation.query;
-    r.nearest = (struct ft_top){
-        .limit = q->k, .size = sizeof(struct ft_match), .compare = compare_distances};
+    if (r.evaluation.query->nearest)
+        return visit_nearest(&r);
     for (uint32_t i = 0; i < r.view->segment_count; i++)
         if (!run_segment(&r, i))
-            return false;
-    if (!ft_top_sort(&r.nearest, r.evaluation.work))
-        return false;
-    for (size_t i = 0; i < r.nearest.count; i++)
-        if (!ft_step(r.evaluation.work, 1) ||
-            !r.visit(r.arg, (struct ft_match *)r.nearest.items + i))
             return false;
     return true;
 }
@@ -158,6 +133,7 @@ ft_matches_each(const struct ft_query *q, const struct ft_view *v, bool with_sco
     if (q->nearest && !q->k)
         return true;
     struct run r = {.evaluation = {.query = q,
+                        .view = v,
                         .lookups = ft_lookup_all(q, v, w),
                         .scoring = ft_scoring_of(&q->options, v),
                         .bounds = ft_alloc_raw(w, q->node_count, sizeof(uint32_t)),

@@ -11,6 +11,7 @@
 #include "search/index/ft_segment.h"
 #include "search/store/search_changes.h"
 #include "search/store/search_cursors.h"
+#include "search/store/search_graph.h"
 #include "search/store/search_segments.h"
 #include "shm/shm_epoch.h"
 #include "shm/shm_account.h"
@@ -369,7 +370,7 @@ drop_index(struct engine *e, struct shm_search_index_sh *sh)
 {
     struct shm_tx *tx = &e->tx;
     if (!search_changes_free(e, sh) || !search_cursors_expire(e, sh, INT64_MAX) ||
-        !search_segments_retire_all(e, sh) ||
+        !search_segments_retire_all(e, sh) || !search_graph_free_all(e, sh) ||
         !shm_blob_free(tx, SHM_SEARCH_HOME, &sh->definition) ||
         !shm_tx_set64(tx, link_to(e, sh), sh->next) || !raise_version(e, NULL))
         return false;
