@@ -48,7 +48,8 @@ DOCUMENT = '{"a":[1,2,[3],{"b":4},5,6],"n":1,"f":1.5,"s":"x","t":true,"o":{"a":[
 # So many members give an object an index, and these are too long for an entry.
 MEMBERS = "".join('"m%d":"a text of some length",' % i for i in range(150))
 INDEXED = DOCUMENT.replace('{"a"', '{%s"a"' % MEMBERS).replace(" ", "_")
-JSON = pool([DOCUMENT, "1", '"y"', "[1,2,3]", '{"n":null,"k":2}', "true", "null", "2.5"],
+JSON = pool([DOCUMENT, "1", '"y"', "[1,2,3]", '{"n":null,"k":2}', "true", "null", "2.5",
+             "[0.123456789,60001]"],
             [DOUBLE_MAX, INT_MAX, UINT_MAX, "-0.0", "5e-324", "1e2", '"\\u0000\\ud83d\\ude00"', "{",
              "[" * 100 + "]" * 100, '"%s"' % ("w" * 9000), str(list(range(3000))), '{"":{}}',
              INDEXED])
@@ -115,6 +116,7 @@ BY_NAME = {
     "path": pool("$ . $.a $.a .a $..a $.n $..n .f $.s $.t $.o $.new $.*",
                  ["$..*", "$.a[-1]", "$.a[0:2]", "$.a[0,0]", "$.a[?(@>1)]", "$.x.y", "$[", ""]),
     **dict.fromkeys(["json value", "json", "attributes"], JSON),
+    "json.arrpop index": pool(INTEGERS[0] + [b"x"], INTEGERS[1]),
     "json.strappend value": pool(['"y"'], JSON[1]),
     **{"json.num%sby value" % how: DOUBLES for how in ("incr", "mult", "pow")},
     "build-exploration-factor": pool("10 200", "0 1 1000000"),
