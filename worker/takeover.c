@@ -588,7 +588,7 @@ takeover_was_answered(unsigned slot, uint64_t wait, bool again)
         if (conn_owner_state(owner) == CONN_OPEN && conn_owner_slot(owner) == slot &&
             session_of(fd)->wait == wait) {
             count(fd, &read, &sent);
-            bool answered = !waits(fd);
+            bool answered = !waits(fd) && !(session_of(fd)->marks & CONN_WILL_WAIT);
             session_of(fd)->ends |= !answered && !again;
             return answered;
         }

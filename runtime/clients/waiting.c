@@ -20,8 +20,10 @@
 #include "runtime/exec/wait.h"
 #include "runtime/server/channels.h"
 #include "runtime/server/command_table.h"
+#include "runtime/server/conn_table.h"
 #include "runtime/server/stats.h"
 #include "shm/shm_back.h"
+#include "shm/shm_crash.h"
 
 /* A client's own part: session->waiting. */
 struct waiting {
@@ -68,6 +70,21 @@ refuse(struct cmd *c)
         c, "ERR too many clients wait on this worker, or there is no private memory for one more");
 }
 
+/* Others can serve the client from the commit on, before its worker has saved the wait. A successor
+ * then needs the wait's name to tell whose reply it finds in the mailbox. */
+static void
+announce(const struct cmd *c)
+{
+    const struct conn_mark *m = &conn_mark;
+    if (m->out != c->out->buf)
+        return;
+    struct conn_session_sh *saved = conn_table_session((int)m->fd, atomic_load(&m->conn->session));
+    saved->marks |= CONN_WILL_WAIT;
+    SHM_POINT();
+    __atomic_store_n(&saved->wait, waiting_name(c->session), __ATOMIC_RELEASE);
+    SHM_POINT();
+}
+
 bool
 waiting_begin(struct cmd *c, int64_t timeout_ms)
 {
@@ -98,6 +115,7 @@ waiting_begin(struct cmd *c, int64_t timeout_ms)
     x->waiters[cell] = s;
     s->waiting = w;
     s->flags |= SESSION_WAITS;
+    announce(c);
     return true;
 }
 

@@ -225,6 +225,8 @@ note_unusual(const struct cmd *c, struct conn_mark *m, size_t mark)
         conn_mark_once();
         return;
     }
+    if (c->session->waiting) /* it has no reply: it has run when the worker has saved its wait */
+        return;
     if (!m->out->lent) /* the replies have outgrown the memory that others can read */
         atomic_store_explicit(&m->conn->out, 0, memory_order_release);
     write_note(c, m, m->quiet ? mark : m->out->len);
@@ -236,7 +238,8 @@ note_request(const struct cmd *c, size_t mark)
     struct conn_mark *m = &conn_mark;
     if (m->out != c->out->buf) /* nobody's, or a part of another command */
         return;
-    if (__builtin_expect(c->again | c->runs_others | c->session_only | m->quiet | !m->out->lent, 0))
+    bool unusual = c->again | c->runs_others | c->session_only | m->quiet | !m->out->lent;
+    if (__builtin_expect(unusual || c->session->waiting, 0))
         note_unusual(c, m, mark);
     else
         write_note(c, m, m->out->len);

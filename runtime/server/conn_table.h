@@ -109,10 +109,11 @@ conn_letter(uint64_t place)
  * while the other counts. */
 #define CONN_TEXT_MAX 440u
 enum conn_session_mark {
-    CONN_IN_MULTI = 1 << 0, /* the text ends with MULTI and the commands kept since */
-    CONN_ABORTED = 1 << 1,  /* EXEC will refuse them */
-    CONN_WATCHES = 1 << 2,  /* keys */
-    CONN_WAITS = 1 << 3,    /* for data: the text ends with the command, which has no reply yet */
+    CONN_IN_MULTI = 1 << 0,  /* the text ends with MULTI and the commands kept since */
+    CONN_ABORTED = 1 << 1,   /* EXEC will refuse them */
+    CONN_WATCHES = 1 << 2,   /* keys */
+    CONN_WAITS = 1 << 3,     /* for data: the text ends with the command, which has no reply yet */
+    CONN_WILL_WAIT = 1 << 4, /* a request that does not count as run yet has begun `wait` */
 };
 /* While a connection moves, the bits of its marks from this one on have the number of its last
  * command (stats_id) + 1. They are 0 otherwise; older programs pass over them. */
