@@ -489,6 +489,7 @@ class Kvstash(Server):
     """The server under test; its end is checked (see the head)."""
 
     name = "kvstash"
+    program = None  # what the next start runs in the place of KVSTASH, such as a released version
 
     def __init__(self, *options, workers=2, region_size=512 << 20, check=True, saves=False):
         super().__init__(*options)
@@ -503,7 +504,7 @@ class Kvstash(Server):
         workers = ["--workers", str(self.workers)] if self.workers is not None else []
         size = ["--region-size", str(self.region_size)] if self.region_size is not None else []
         announced = ["--redis-version", self.announced] if self.announced else []
-        return [KVSTASH, "--port", str(self.port), *workers, *announced, "--dir", self.dir,
+        return [self.program or KVSTASH, "--port", str(self.port), *workers, *announced, "--dir", self.dir,
                 "--region", self.region, *size, "--enable-debug-command", "yes"] + self.saves
 
     def worker_of(self, connection):

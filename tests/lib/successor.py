@@ -77,9 +77,6 @@ class Upgradable(harness.Kvstash):
         self.program = os.path.join(self.dir, "program")
         shutil.copy(program, self.program)
 
-    def arguments(self):
-        return [self.program] + super().arguments()[1:]
-
     def replace(self, program):
         """None: the file is gone."""
         if program is None:

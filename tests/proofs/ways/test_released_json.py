@@ -63,9 +63,6 @@ class Server(harness.Kvstash):
         super().__init__("--repl-diskless-sync-delay", 0, *options)
         self.program, self.announced = program, "8.8.0"
 
-    def arguments(self):
-        return [self.program, *super().arguments()[1:]]
-
 
 def on_documents(writes, prefix):
     """Gives each write a document of its own, which expires."""

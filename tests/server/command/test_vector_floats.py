@@ -58,15 +58,10 @@ def searches_are_exact(rng):
             check_searches(c, key, queries)
 
 
-class Upgraded(harness.Kvstash):
-    def arguments(self):
-        return [self.program, *super().arguments()[1:]]
-
-
 def sets_of_the_release_go_on(rng):
     """They have no bytes until they are loaded or copied by DUMP."""
     vectors, queries = make(rng, 1)
-    server = Upgraded(workers=1)
+    server = harness.Kvstash(workers=1)
     server.program = released.program("5a9b743c")
     with server:
         with server.connect() as c:

@@ -47,9 +47,6 @@ class Upgraded(harness.Kvstash):
         self.program = released
         self.announced = None  # it does not know that parameter
 
-    def arguments(self):
-        return [self.program] + super().arguments()[1:]
-
 
 def contents(connection):
     """The digest, and each key with its type, length and time to live."""
