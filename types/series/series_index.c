@@ -103,12 +103,7 @@ index_key_changed(struct cmd *c, const struct key_ref *key, const struct shm_ent
 static bool
 index_db_flushed(struct engine *e, unsigned shard, unsigned db)
 {
-    if (shard == PART_ALL)
-        return true;
-    unsigned payer = shm_account_pay(&e->tx, SHM_PAYER_NONE);
-    bool ok = shm_labels_drop(&e->tx, shard, db);
-    shm_account_pay(&e->tx, payer);
-    return ok;
+    return shard == PART_ALL || shm_labels_drop(&e->tx, shard, db);
 }
 
 static bool
