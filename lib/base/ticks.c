@@ -27,10 +27,10 @@ ticks_measure(void)
 #if defined(__x86_64__)
     if (!is_constant())
         return 0;
-    uint64_t from_ns = ticks_now(0), from = __rdtsc(), ns;
+    uint64_t from_ns = ticks_now(0), from = __builtin_ia32_rdtsc(), ns;
     while ((ns = ticks_now(0) - from_ns) < MEASURE_NS)
         ;
-    return (uint64_t)(((unsigned __int128)ns << 32) / (__rdtsc() - from));
+    return (uint64_t)(((unsigned __int128)ns << 32) / (__builtin_ia32_rdtsc() - from));
 #else
     return 0;
 #endif

@@ -10,10 +10,6 @@
 #include <stdint.h>
 #include <time.h>
 
-#if defined(__x86_64__)
-#include <x86intrin.h>
-#endif
-
 /* Nanoseconds of a tick as a fixed-point number with 32 bits behind the point; 0 asks for the monotonic clock. Takes a
  * millisecond: measure once and pass it on. */
 uint64_t ticks_measure(void);
@@ -23,7 +19,7 @@ ticks_now(uint64_t ns_per_tick)
 {
 #if defined(__x86_64__)
     if (__builtin_expect(ns_per_tick != 0, 1))
-        return __rdtsc();
+        return __builtin_ia32_rdtsc(); /* x86intrin.h takes longer to read than most sources */
 #endif
     struct timespec t;
     (void)ns_per_tick;
