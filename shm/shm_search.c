@@ -47,7 +47,7 @@ check_list(const struct check *k, const struct shm_search_index_sh *index, unsig
     if (!list)
         return "an index has no list of changed keys here";
     reach_blob(k, &list->records);
-    bool is_empty = list->noted == list->published;
+    bool is_empty = list->noted == list->published + list->unrecorded;
     return list->start > list->records.len || is_empty != (list->records.len == 0)
         ? "a list of changed keys counts other records than it has"
         : NULL;

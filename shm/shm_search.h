@@ -63,13 +63,13 @@ struct shm_search_index_sh {
 struct shm_search_list_sh {
     /* SHARD */
     struct shm_blob_sh records; /* each is a struct shm_search_record_sh and the key */
-    uint64_t noted;             /* records ever appended */
-    uint64_t writer;            /* tells the transaction that appended the last one */
+    uint64_t noted;             /* changes ever noted */
+    uint64_t writer;            /* tells the transaction that noted the last one */
+    uint64_t unrecorded; /* unpublished deletions that have no record, for want of memory */
     /* SHARD and HOME together; either one is enough to read them */
     uint64_t start;     /* byte of `records` at which the first unpublished one begins */
-    uint64_t published; /* records ever published */
+    uint64_t published; /* changes ever published */
     uint64_t publishes; /* how often keys of this shard were published */
-    uint64_t unused;
 };
 _Static_assert(sizeof(struct shm_search_list_sh) == 64, "a cache line of its own");
 _Static_assert(SHM_SHARDS_MAX * sizeof(shm_off) <= SHM_BLOCK_MAX, "the offsets fit a block");

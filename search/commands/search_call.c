@@ -5,11 +5,12 @@
 #include "runtime/acl/acl_check.h"
 #include "runtime/exec/cmd_enter.h"
 #include "runtime/exec/exec_threshold.h"
+#include "runtime/exec/replay.h"
+#include "runtime/server/order.h"
 #include "search/store/search_changes.h"
 #include "search/store/search_graph.h"
 #include "search/store/search_key.h"
 #include "search/store/search_upkeep.h"
-#include "shm/shm_account.h"
 #include "shm/shm_gate.h"
 
 #define UNLOCKED_TRIES 2
@@ -17,6 +18,7 @@
 /* A command that has done much would lose it if it ran again, so it waits longer for a lock. */
 #define LONG_PATIENCE_US 100000u
 #define SAME_WAIT_NS 10000000000LL /* a parked command comes again far sooner */
+#define SHUTDOWN_PATIENCE_NS 500000000LL
 
 static bool
 holds_shards(const struct search_call *call)
@@ -44,6 +46,14 @@ is_over(const struct search_call *call)
     return true;
 }
 
+/* The server's end waits for each command, and a query may have no time-out. */
+static bool
+holds_up_shutdown(const struct search_call *call)
+{
+    return order_is_open(order_of(call->cmd->engine->control, ORDER_SHUTDOWN)) &&
+        clock_ns() - call->began_ns > SHUTDOWN_PATIENCE_NS && !replay_is(call->cmd);
+}
+
 static bool
 search_call_report(void *arg, uint64_t steps)
 {
@@ -55,6 +65,8 @@ search_call_report(void *arg, uint64_t steps)
         c->tx->want = SHM_WANT_LOCK; /* a load waits for the view's pin */
         return false;
     }
+    if (holds_up_shutdown(call))
+        return ft_fail(&call->work, "ERR the search was stopped: the server is shutting down");
     return !is_over(call) || ft_fail(&call->work, "Timeout limit was reached");
 }
 
@@ -97,10 +109,9 @@ bool
 search_call_begin(struct search_call *call, bool all_shards)
 {
     struct cmd *c = call->cmd;
-    search_view_close(&call->view);
     if (!holds_shards(call) && !(all_shards ? cmd_enter_all(c) : cmd_begin(c, SHM_SEARCH_HOME)))
         return ft_fail_owner(&call->work);
-    shm_account_pay(c->tx, SHM_PAYER_NONE); /* indexes belong to no database */
+    search_view_close(&call->view); /* until the lock is held, its pin covers a cursor's upload */
     return !call->index || check_index(call, SHM_SEARCH_HOME);
 }
 

@@ -326,9 +326,14 @@ ft_segment_build(const struct ft_batch *batch, struct buf *out, struct ft_work *
 {
     struct builder b = {.seed = ft_hash_seed(), .work = w};
     bool done = ft_writer_begin(&b.writer, batch->schema, w);
-    for (uint32_t i = 0; done && i < batch->count; i++)
-        if (batch->documents[i].verdict == FT_FITS && !batch->documents[i].skip)
-            done = index_document(&b, &batch->documents[i]);
+    for (uint32_t i = 0; done && i < batch->count; i++) {
+        const struct ft_document *d = &batch->documents[i];
+        if (batch->enter)
+            batch->enter(batch->arg, d);
+        done = d->verdict != FT_FITS || d->skip || index_document(&b, d);
+    }
+    if (batch->enter)
+        batch->enter(batch->arg, NULL);
     done = done && write_terms(&b) && ft_writer_finish(&b.writer, out);
     ft_writer_end(&b.writer);
     buf_destroy(&b.terms);

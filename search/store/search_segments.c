@@ -6,7 +6,6 @@
 
 #include "shm/shm_epoch.h"
 #include "shm/shm_gate.h"
-#include "shm/shm_account.h"
 
 #define UPLOAD_APART_BYTES (256u << 10) /* some 50 us of copying */
 #define PIN_CLAIMED UINT64_MAX
@@ -20,7 +19,6 @@ _Static_assert(
 void *
 search_block_create(struct engine *e, size_t bytes)
 {
-    shm_account_pay(&e->tx, SHM_PAYER_NONE); /* indexes belong to no database */
     void *block = shm_search_at(e->region, shm_tx_alloc(&e->tx, SHM_SEARCH_HOME, bytes));
     return block ? memset(block, 0, bytes) : NULL;
 }
@@ -78,7 +76,7 @@ static void
 set_pin(struct engine *e, uint64_t epoch)
 {
     xassert(shm_tx_holds(&e->tx, SHM_SEARCH_HOME) && epoch != 0);
-    atomic_store_explicit(&search_shared(e)->pin[e->slot], epoch, memory_order_relaxed);
+    atomic_store_explicit(&search_shared(e)->slot[e->slot].pin, epoch, memory_order_relaxed);
 }
 
 void
@@ -97,7 +95,7 @@ void
 search_unpin(struct engine *e)
 {
     /* release: its reads are over; pairs with the load in oldest_pin */
-    atomic_store_explicit(&search_shared(e)->pin[e->slot], 0, memory_order_release);
+    atomic_store_explicit(&search_shared(e)->slot[e->slot].pin, 0, memory_order_release);
 }
 
 /* 0: there is none. */
@@ -106,7 +104,8 @@ oldest_pin(const struct engine *e)
 {
     uint64_t oldest = 0;
     for (unsigned slot = 0; slot < e->region->nslots; slot++) {
-        uint64_t pin = atomic_load_explicit(&search_shared(e)->pin[slot], memory_order_acquire);
+        const uint64_t pin = atomic_load_explicit(
+            &search_shared(e)->slot[slot].pin, memory_order_acquire);
         if (pin != 0 && (oldest == 0 || pin < oldest))
             oldest = pin;
     }

@@ -22,7 +22,7 @@
 #define KVSTASH_SEARCH_STORE_SEARCH_VIEW_H
 
 #include "search/query/ft_view.h"
-#include "search/store/search_catalog.h"
+#include "search/store/search_changes.h"
 
 #define SEARCH_BATCH_KEYS 256u
 
@@ -31,14 +31,9 @@ struct search_change {
     struct ft_text key;
     uint64_t position, stamp;
     uint32_t document; /* its number in the batch; FT_NO_DOCUMENT: the key is gone */
+    bool set_aside;    /* search_suspects.h: it was not read, and counts as gone */
     /* The published document that it replaces; FT_NO_DOCUMENT: none, or that one is still right. */
     uint32_t old_segment, old_document;
-};
-
-/* What the view knows of one shard's list. */
-struct search_seen {
-    uint64_t published, publishes; /* as the list had them */
-    uint64_t records, end;         /* the view has read so many, up to this byte */
 };
 
 struct search_view {
@@ -51,6 +46,7 @@ struct search_view {
     struct shm_search_index_sh manifest;
     /* The rest is for search_view.c and search_publish.c. */
     bool pinned;
+    bool has_swept; /* it has found all unrecorded deletions of some shard */
     struct search_shards shards, claimed; /* those that it has read keys of; its advisory claims */
     struct search_seen *seen;             /* by shard */
     struct ft_segment *segments;          /* the published ones, and room for the private one */
@@ -73,7 +69,8 @@ void search_view_close(struct search_view *v);
 
 bool search_view_take(struct search_view *v);
 /* Takes at most SEARCH_BATCH_KEYS records of shards that no other process has claimed. It stops in
- * front of a document with more than so many bytes of values. The view is only for publishing. */
+ * front of a document with more than so many bytes of values. Only with SIZE_MAX for these it
+ * takes unrecorded deletions too. The view is only for publishing. */
 bool search_view_take_batch(struct search_view *v, size_t document_bytes_max);
 
 /* Stores the private segment, marks the documents that it replaces, and removes the records. The
