@@ -14,6 +14,8 @@ _Static_assert(
     FT_LEAF == SHM_BLOB_LEAF && FT_FANOUT == SHM_BLOB_FANOUT && FT_SEGMENT_MAX <= SHM_BLOB_MAX,
     "the library reads a segment as a blob");
 
+static unsigned uploads_apart; /* of this process, open now */
+
 /* ---- memory of the home shard ---- */
 
 void *
@@ -46,6 +48,7 @@ search_upload_open(struct search_upload *u, struct engine *e, const struct buf *
         e->tx.want = SHM_WANT_HEAP;
         return false;
     }
+    uploads_apart++;
     if (shm_blob_create(&u->apart->tx, SHM_SEARCH_HOME, &u->blob, bytes->data, bytes->len))
         return true;
     e->tx.want = u->apart->tx.want != SHM_WANT_NOTHING ? u->apart->tx.want : SHM_WANT_LOCK;
@@ -65,6 +68,7 @@ search_upload_close(struct search_upload *u)
 {
     if (u->apart)
         shm_apart_close(u->apart);
+    uploads_apart -= u->apart != NULL;
     free(u->apart);
     u->apart = NULL;
 }
@@ -94,6 +98,8 @@ search_pin_claimed(struct engine *e)
 void
 search_unpin(struct engine *e)
 {
+    /* A load must not wipe the shards while this process has spans apart from them. */
+    xassert(uploads_apart == 0 || shm_tx_holds(&e->tx, SHM_SEARCH_HOME));
     /* release: its reads are over; pairs with the load in oldest_pin */
     atomic_store_explicit(&search_shared(e)->slot[e->slot].pin, 0, memory_order_release);
 }

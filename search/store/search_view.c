@@ -163,6 +163,7 @@ copy_manifest(struct search_view *v)
     for (uint32_t i = 0; i < count; i++) {
         v->stored[i] = shm_at(r, i == 0 ? first : v->stored[i - 1]->next);
         search_segment_open(r, v->stored[i], &v->segments[i]);
+        v->segments[i].all_live = v->stored[i]->dead == 0;
     }
     v->ft.segments = v->segments;
     v->ft.segment_count = v->stored_count = count;

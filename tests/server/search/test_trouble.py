@@ -52,26 +52,19 @@ def full_region(_, c):
     play(c, "FLUSHALL")
 
 
-def cursors_beside_checks(server, c):
-    """A large cursor is stored before its worker has a lock. That memory is no leak."""
-    def store(other, _):
-        reply = play(other, "FT.AGGREGATE i * LOAD 1 @t WITHCURSOR COUNT 1 TIMEOUT 0")
-        play(other, "FT.CURSOR DEL i %d" % reply[1])
-        stored.append(1)
-
-    stored = []
-    play(c, "FT.CREATE i PREFIX 1 k: SCHEMA n NUMERIC",
-         *["HSET k:%d n 1 t %s" % (n, "x" * 4000) for n in range(100)])
-    with harness.Beside(server, store):
-        harness.wait_for("cursors were stored",
-                         lambda: play(c, *["DEBUG CHECK-REGION"] * 5) and len(stored) >= 10)
+def large_cursor(_, c):
+    """It is stored before its worker has a lock. The server asserts that a pin covers that."""
+    play(c, "FT.CREATE i PREFIX 1 k: SCHEMA n NUMERIC", "HSET k:0 n 0")
+    c.command("HSET", "k:1", "n", 1, "t", "x" * 300000)
+    cursor = play(c, "FT.AGGREGATE i * LOAD 1 @t SORTBY 1 @n WITHCURSOR COUNT 1 TIMEOUT 0")[1]
+    assert b"x" * 300000 in play(c, "FT.CURSOR READ i %d" % cursor)[0][1]
     play(c, "FLUSHALL")
 
 
 def deadly_documents(server, c):
     """A build with crash points dies of keys with these names, in their reading or indexing."""
     if c.command("DEBUG", "CRASH-POINT", 0) != "OK":
-        print("skipped: deadly documents need a build with crash points")
+        print("skipped: deadly documents, because this build has no crash points")
         return
     play(c, CREATE, "HSET k:1 t fig", "MULTI", "HSET k:dies-in-reading t fig", "HSET k:2 t fig",
          "HSET k:dies-in-building t fig", "EXEC")
@@ -93,22 +86,21 @@ def endless_query(server, c):
     c.send("FT.SEARCH", "i", "|".join("%%%%%%x%dy%%%%%%" % n for n in range(30000)), "TIMEOUT", 0)
     harness.wait_for("an offload worker has it",
                      lambda: "clients=1" in server.info("processes").get("worker2", ""))
-    server.check = False
     server.process.send_signal(signal.SIGTERM)
     assert "shutting down" in c.read().text
+    assert server.wait_end() == 0
 
 
-def play_cases(*cases):
-    with harness.Kvstash("--shards", 8, region_size=32 << 20) as server:
+def play_cases(server, *cases):
+    with server:
         for case in cases:
             with server.connect() as c:
                 harness.case(case, server, c)
 
 
 def main():
-    play_cases(full_region, deadly_documents, endless_query)
-    os.environ["KVSTASH_RACES"] = "2"  # a build with crash points then pauses at them
-    play_cases(cursors_beside_checks)
+    play_cases(harness.Kvstash("--shards", 8, region_size=32 << 20), full_region, deadly_documents)
+    play_cases(harness.Kvstash("--shards", 8), large_cursor, endless_query)
 
 
 harness.run(main)
