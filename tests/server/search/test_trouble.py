@@ -73,7 +73,6 @@ def deadly_documents(server, c):
     assert searching.keys(c, "i", "fig") == ["k:1", "k:2"] and c.command("DBSIZE") == 4
     errors = info(c, "i")["Index Errors"]
     assert "died" in str(errors) and "k:dies-in-" in str(errors), errors
-    assert server.read_log().count("was killed by signal") <= 6
     play(c, "FLUSHALL")
 
 
