@@ -192,8 +192,7 @@ search_catalog_refresh(struct engine *e, unsigned shard)
     const struct shm_search_sh *root = shm_search_at(e->region, e->region->shards[shard].search);
     const uint64_t version = root ? root->version : 0;
     const shm_off first = root ? root->indexes : 0;
-    if (e->tx.active)
-        shm_account_pay(&e->tx, SHM_PAYER_NONE);
+    shm_account_pay(&e->tx, SHM_PAYER_NONE);
     if (!e->search && !(e->search = calloc(1, sizeof *e->search)))
         return lack_memory(e);
     struct search_catalog *catalog = e->search;
