@@ -84,7 +84,8 @@ class Client(threading.Thread):
     def watch(self):
         """EXEC may always answer null. If it runs, the watched keys are as they were."""
         read = self.workload.command(self.rng, "r")
-        if not read.keys or read.words[0] == "DBSIZE":
+        # As in Redis, WATCH does not see XREADGROUP and XACK change the pending entries.
+        if not read.keys or read.words[0] in ("DBSIZE", "XPENDING"):
             return
         watch = Operation([Command(("WATCH", *(name for _, name in read.keys)))])
         first = Operation([read])
@@ -159,6 +160,7 @@ class Disturber:
         self.servers, self.rng = servers, random.Random(seed)
         self.deaths, self.stops = [], []  # (start, end)
         self.killed = set()  # process ids
+        self.slow_upgrades = 0  # that the master has given up
 
     def _server(self):
         return self.rng.choice([self.servers[0], self.servers[0], *self.servers])
@@ -183,7 +185,19 @@ class Disturber:
         server, start = self._server(), time.time()
         since = len(server.read_log())
         server.process.send_signal(signal.SIGUSR2)
-        server.expect_logged(successor.TOOK_OVER, since)
+
+        def masters_lines():
+            return "\n".join(line for line in server.read_log()[since:].splitlines()
+                             if line.startswith("%d:" % server.process.pid))
+
+        harness.wait_for("the upgrade's end", lambda: any(
+            end in masters_lines() for end in (harness.READY, "does not take over")))
+        said = masters_lines()
+        if successor.TOOK_OVER not in said:
+            # On a machine that is busy enough the old program stays, or comes back.
+            assert "within 10 seconds" in said, said
+            print("an upgrade was too slow:\n" + said, flush=True)
+            self.slow_upgrades += 1
         self._recover(server, start)
 
     def _recover(self, server, start):

@@ -40,7 +40,7 @@ def state(server, key):
 def fill(server):
     assert server.command("BF.RESERVE", "f", RATE, CAPACITY, "NONSCALING") == "OK"
     chunk = (b"\x01" + bytes(63)) * (MIB // 64)
-    for at in range(0, SIZE - MIB, MIB) if FULL_MIB else [SIZE - MIB - MIB // 4]:
+    for at in [*range(0, (FULL_MIB - 1) * MIB, MIB), SIZE - MIB - MIB // 4]:
         assert server.command("BF.LOADCHUNK", "f", 1 + at + MIB, chunk) == "OK"
     assert server.command("BF.MADD", "f", *ITEMS) == [1] * len(ITEMS)
     expected = state(server, "f")
