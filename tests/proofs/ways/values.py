@@ -48,6 +48,7 @@ DOCUMENT = '{"a":[1,2,[3],{"b":4},5,6],"n":1,"f":1.5,"s":"x","t":true,"o":{"a":[
 # So many members give an object an index, and these are too long for an entry.
 MEMBERS = "".join('"m%d":"a text of some length",' % i for i in range(150))
 INDEXED = DOCUMENT.replace('{"a"', '{%s"a"' % MEMBERS).replace(" ", "_")
+LONG_TEXT = DOCUMENT.replace('"x"', '"%s"' % ("x" * 4999))  # in parts, and the last is nearly full
 JSON = pool([DOCUMENT, "1", '"y"', "[1,2,3]", '{"n":null,"k":2}', "true", "null", "2.5",
              "[0.123456789,60001]"],
             [DOUBLE_MAX, INT_MAX, UINT_MAX, "-0.0", "5e-324", "1e2", '"\\u0000\\ud83d\\ude00"', "{",
@@ -183,7 +184,7 @@ FILL = {
     "geo": ["GEOADD K 13.3 38.1 a 13.1 38.05 b 13.5 37.9 c 15 37.5 d"],
     "stream": [ENTRIES + "; XGROUP CREATE K g 0; XREADGROUP GROUP g ann COUNT 5 STREAMS K >"
                "; XACK K g 1-1 2-1"],
-    "json": ["JSON.SET K $ " + DOCUMENT, "JSON.SET K $ " + INDEXED],
+    "json": ["JSON.SET K $ " + DOCUMENT, "JSON.SET K $ " + INDEXED, "JSON.SET K $ " + LONG_TEXT],
     "bf": ["BF.RESERVE K 0.01 4", "BF.RESERVE K 0.01 2 NONSCALING"],
     "cf": ["CF.RESERVE K 4 EXPANSION 1; CF.INSERT K ITEMS a b c d e f g h i"
            "; CF.DEL K a; CF.DEL K b",
@@ -198,5 +199,7 @@ FILL = {
     "timeseries": ["TS.ADD K 100 1", SERIES, SERIES.replace("; ", "; %s; " % RULES),
                    "TS.CREATE K RETENTION 300 DUPLICATE_POLICY SUM; " + RULES],
     "search": ["FT.CREATE i SCHEMA a TAG; FT.ALIASADD x i; HSET K a 1 b 2"],
-    "module": ["VADD K VALUES 3 1 0 0 a; VADD K VALUES 3 0 1 0 b SETATTR {}"],
+    "module": ["VADD K VALUES 3 1 0 0 a; VADD K VALUES 3 0 1 0 b SETATTR {}",
+               "VADD K VALUES 66 %sa NOQUANT; VADD K VALUES 66 %sb NOQUANT"  # with bytes
+               % ("1 0.3 -2 " * 22, "0 1 0.7 " * 22)],
 }
