@@ -136,7 +136,9 @@ static uint32_t
 offset_of(const struct index *x, uint32_t group)
 {
     struct shm_record_place p;
-    uint32_t offset = group ? find_sum(x, group, &p) : 0;
+    if (group == 0)
+        return 0;
+    uint32_t offset = find_sum(x, group, &p);
     for (uint32_t i = group; i > lowest_bit(i); i -= lowest_bit(i))
         offset += find_earlier_sum(x, i - lowest_bit(i), lowest_bit(i), &p);
     return offset;
