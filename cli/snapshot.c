@@ -149,10 +149,12 @@ put_header(struct snapshot *s)
 /* All primaries have the same functions. A primary may have copies of keys whose slot is on its way
  * to it. AUX fields and sizes describe one server, and would be wrong for the file. */
 static bool
-is_wanted(const struct snapshot *s, unsigned primary, const struct rdb_in *in, enum rdb_in_item item)
+is_wanted(
+    const struct snapshot *s, unsigned primary, const struct rdb_in *in, enum rdb_in_item item)
 {
     if (item == RDB_IN_KEY)
-        return s->primaries->of_slot[keyslot_of(rdb_string_bytes(&in->key), in->key.len)] == primary;
+        return s->primaries->of_slot[keyslot_of(rdb_string_bytes(&in->key), in->key.len)] ==
+            primary;
     return item == RDB_IN_DATABASE ||
         (primary == 0 && (item == RDB_IN_FUNCTION || item == RDB_IN_MODULE_AUX));
 }
