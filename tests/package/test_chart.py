@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""test_chart.py - the Helm chart passes helm lint and renders for each shape, without a script, Job,
-sidecar or right at the API, and as Pod Security "restricted" wants it. The server accepts each
+"""test_chart.py - the Helm chart passes helm lint and renders for each shape, without a script,
+Job, sidecar or right at the API, and as Pod Security "restricted" wants it. The server accepts each
 configuration, and wrong values get a message. It needs helm; scripts/kubernetes runs the chart in a
 real cluster, which enforces "restricted"."""
 import os
