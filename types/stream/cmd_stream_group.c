@@ -80,9 +80,9 @@ open_group(struct cmd *c, struct stream_key *key, struct type_stream_group *g)
 static int64_t
 entries_read(const struct cmd *c, const struct stream_key *key, int64_t given)
 {
-    int64_t added = stream_is_there(key) ? (int64_t)key->stream.facts.added : 0;
+    uint64_t added = stream_is_there(key) ? key->stream.facts.added : 0; /* may pass INT64_MAX */
     bool limits = redis_is(c->engine, REDIS_7_2) && !replay_is(c);
-    return limits && given > added ? added : given;
+    return limits && given > 0 && (uint64_t)given > added ? (int64_t)added : given;
 }
 
 /* The log gets the number that was stored, if the client gave another. */

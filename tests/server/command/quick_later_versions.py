@@ -247,6 +247,14 @@ def entries_read_is_limited(server, c):
         for one in (server, replica):
             groups = map(facts, one.command("XINFO", "GROUPS", "x"))
             assert [(g[b"entries-read"], g[b"lag"]) for g in groups] == [(0, 1), (1, 0), (1, 0)]
+        # A stream's count of entries may pass 2^63 - 1, and is no negative limit then.
+        for line in ("XSETID x 1 ENTRIESADDED %d" % (2**63 - 1), "XADD x 2 f v",
+                     "XGROUP SETID x a 0", "XGROUP SETID x b 0 ENTRIESREAD 9",
+                     "XGROUP CREATE x d 0", "WAIT 1 0"):
+            assert not isinstance(say(c, line), harness.Error)
+        for one in (server, replica):
+            groups = map(facts, one.command("XINFO", "GROUPS", "x"))
+            assert [g[b"entries-read"] for g in groups] == [None, 9, 1, None]
 
 
 def old_idempotent_ids_go(server, c):
