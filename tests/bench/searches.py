@@ -19,11 +19,11 @@ import sqlite3
 import time
 
 import harness
+import search_vectors
 import servers
 
 DICTIONARY = "/usr/share/dictd/gcide.dict.dz"
 TEXT_MAX, PRICES, AT_ONCE = 2000, 100000, 50
-DIMENSIONS = 384
 STOP_WORDS = set("and are but for into not such that the their then there these they this was will "
                  "with".split())
 CREATE = ("FT.CREATE i PREFIX 1 d: SCHEMA title TEXT body TEXT kind TAG id TAG "
@@ -137,16 +137,6 @@ class Server:
         pairs = [(self.write(n, d), self.command(Query(id=d.id))) for n, d in changes]
         return 2 * self.timed(list(itertools.chain(*pairs)))[0]
 
-    def nearest(self, vectors, queries):
-        """For a filter that lets all, a tenth and a hundredth through."""
-        self.c.command(*("FT.CREATE v PREFIX 1 v: SCHEMA n NUMERIC v VECTOR FLAT 6 TYPE FLOAT32 "
-                         "DIM %d DISTANCE_METRIC COSINE" % DIMENSIONS).split())
-        self.timed([["HSET", "v:%d" % n, "n", n % 100, "v", v] for n, v in enumerate(vectors)],
-                   then=self.wait_quiet)
-        return [self.timed([["FT.SEARCH", "v", passes + "=>[KNN 10 @v $q]", "NOCONTENT", "PARAMS",
-                             2, "q", q, "DIALECT", 2] for q in queries])[0]
-                for passes in ("*", "@n:[0 9]", "@n:[0 0]")]
-
 
 class Sqlite:
     """The same work: a table with an index for each tag and the number, and FTS5 for the text."""
@@ -235,12 +225,6 @@ def run(out, short):
                    for n in range(count // 20)]
         compare("overwrite a document, then find it", "us CPU",
                 lambda e: e.overwrite_and_find(changes))
-        # Bytes from 0x3c to 0x3f and from 0xbc to 0xbf make floats of a size between 0.01 and 2.
-        floats = bytes(b & 0x83 | 0x3c for b in range(256))
-        vectors = [rng.randbytes(4 * DIMENSIONS).translate(floats) for _ in range(count * 3 // 10)]
-        times = [e.nearest(vectors, vectors[:100]) for e in (ours, *peers)]
-        for share, own, *others in zip(("all", "10 %", "1 %"), *times):
-            out.row("the nearest ten of %d vectors, over %s" % (len(vectors), share), "us CPU", own,
-                    more=(10, *others))
+        search_vectors.run(out, short, [ours, *peers])
         out.row("start and first query after kill -9", "ms", first_query_ms(ours.server), goal=50,
                 more=[None] * (1 + len(peers)))
