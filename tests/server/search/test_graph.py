@@ -7,6 +7,7 @@ A query uses the graph only where that is cheaper than a scan, so the index need
 vectors. They lie in a space of few dimensions, as real ones do. The judge is the scan that
 HYBRID_POLICY ADHOC_BF asks for, and the test checks that one by its own arithmetic.
 """
+import json
 import math
 import os
 import random
@@ -36,14 +37,15 @@ def blob(numbers, field):
     return struct.pack("8f", *numbers) * (FIELDS[field][1] // 8)
 
 
-def create(c, fields, prefix="k:"):
-    play(c, "FT.CREATE i PREFIX 1 %s SCHEMA n NUMERIC " % prefix + " ".join(
+def create(c, fields):
+    play(c, "FT.CREATE i PREFIX 1 k: SCHEMA n NUMERIC " + " ".join(
         "%s VECTOR HNSW 10 TYPE FLOAT32 DISTANCE_METRIC %s DIM %d M %d EF_CONSTRUCTION %d" % (
             name, *FIELDS[name], 4 if name == "poor" else 24) for name in fields))
 
 
 def write(number, numbers, fields=("cosine",)):
-    return ["HSET", "k:%d" % number, "n", number, *(x for f in fields for x in (f, blob(numbers, f)))]
+    values = [x for field in fields for x in (field, blob(numbers, field))]
+    return ["HSET", "k:%d" % number, "n", number, *values]
 
 
 def question(field, asked, passes="*", options="", k=K):
@@ -53,7 +55,7 @@ def question(field, asked, passes="*", options="", k=K):
 
 def rows(reply):
     assert isinstance(reply, list), reply
-    return [(int(key[2:]), float(row[1])) for key, row in zip(reply[1::2], reply[2::2])]
+    return [(int(key[2:][-9:]), float(row[1])) for key, row in zip(reply[1::2], reply[2::2])]
 
 
 def recall(c, field, passes="*", options=""):
@@ -150,9 +152,45 @@ def deaths(server, c, data):
     server.check_region()
 
 
+def several_vectors(c):
+    """Each vector of a JSON document is a member. A key may be longer than a member's block."""
+    play(c, "FT.CREATE i ON JSON SCHEMA $[*] AS cosine VECTOR HNSW 8 TYPE FLOAT32 DIM 64 "
+         "DISTANCE_METRIC COSINE EF_CONSTRUCTION 24")
+    some = {n: [vector() for _ in range(3)] for n in range(10)}
+    filler = ["JSON.SET", "k:" + "0" * 9000 + "99", "$", json.dumps([vector() * 8])]
+    c.pipeline([filler] + [["JSON.SET", "k:%d" % n, "$", json.dumps(
+        [v * 8 for v in some.get(n, [[round(9 * x) for x in vector()]])])] for n in range(5500)])
+    wait_linked(c)
+    for n, vectors in some.items():
+        found = rows(c.command(*question("cosine", blob(vectors[n % 3], "cosine"))))
+        assert found[0][0] == n and found[0][1] < 1e-6 and len(dict(found)) == K, found
+    asked = blob(json.loads(filler[3])[0][:8], "cosine")
+    assert c.command(*question("cosine", asked))[1] == filler[1].encode()
+
+
+def cache(server, c):
+    """At maxmemory the graph loses what is evicted, so the cache keeps its size."""
+    def fill(first):
+        c.pipeline([write(n, vector()) for n in range(first, first + 1500)])
+        wait_linked(c)
+        return c.command("DBSIZE")
+
+    create(c, ["cosine"])
+    fill(0)
+    play(c, "CONFIG SET maxmemory-policy allkeys-random maxmemory " + server.info()["used_memory"])
+    before, sizes = graph_mb(c), [fill(1500 * step) for step in range(1, 5)]
+    assert int(server.info()["evicted_keys"]) > 0 and min(sizes) > 700, sizes
+    harness.wait_for("the graph is as large as its keys need",
+                     lambda: graph_mb(c) / c.command("DBSIZE") < 1.3 * before / 1500)
+
+
 def main():
     data = {n: vector() for n in range(KEYS)}
     with harness.Kvstash(workers=2) as server, server.connect() as c:
+        cache(server, c)
+        play(c, "FLUSHALL", "CONFIG SET maxmemory 0")
+        several_vectors(c)
+        play(c, "FLUSHALL")
         create(c, FIELDS)
         c.pipeline([write(n, v, FIELDS) for n, v in data.items()])
         assert recall(c, "cosine") > 0.9  # whatever is linked by now
