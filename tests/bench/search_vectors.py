@@ -17,7 +17,7 @@ import vectors
 NEAREST, QUERIES, RECALL = 10, 200, 0.98
 EFFORTS = (16, 24, 32, 48, 64, 96, 128, 192, 256)
 FILTERS = {"all": 100, "10 %": 10, "1 %": 1}  # each lets so many of a hundred through
-BYTES_GOALS = {"FLAT": 528, "HNSW": 1148}  # with 384 dimensions
+BYTES_GOALS, GRAPH_GOAL_US = {"FLAT": 528, "HNSW": 1148}, 525  # for the made-up vectors
 
 
 def made_up(numpy, count):
@@ -40,9 +40,10 @@ class Index:
 
     def __init__(self, server, algorithm, members):
         self.server, self.count = server, len(members)
-        server.c.command(*("FT.CREATE v PREFIX 1 v: SCHEMA n NUMERIC v VECTOR %s 6 TYPE FLOAT32 DIM "
-                           "%d DISTANCE_METRIC COSINE" % (algorithm, members.shape[1])).split())
-        writes = [["HSET", "v:%d" % n, "n", n % 100, "v", v.tobytes()] for n, v in enumerate(members)]
+        server.c.command(*("FT.CREATE v PREFIX 1 v: SCHEMA n NUMERIC v VECTOR %s 6 TYPE FLOAT32 "
+                           "DIM %d DISTANCE_METRIC COSINE" % (algorithm, members.shape[1])).split())
+        writes = [["HSET", "v:%d" % n, "n", n % 100, "v", v.tobytes()]
+                  for n, v in enumerate(members)]
         self.add_us = server.timed(writes, then=self.wait_linked)[0]
 
     def info(self):
@@ -57,7 +58,7 @@ class Index:
     def bytes_each(self):
         """RediSearch leaves the vectors out of its total."""
         info = self.info()
-        total, own = (float(info[name]) for name in ("total_index_memory_sz_mb", "vector_index_sz_mb"))
+        total, own = float(info["total_index_memory_sz_mb"]), float(info["vector_index_sz_mb"])
         return (total if "unlinked_vectors" in info else total + own) * 2**20 / self.count
 
     def ask(self, asked, share=100, option=""):
@@ -68,6 +69,9 @@ class Index:
             for q in asked]) for _ in range(3))
         return us, [[int(key[2:]) for key in reply[1:]] for reply in replies]
 
+    def asker(self, asked):
+        return lambda effort: self.ask(asked, option="EF_RUNTIME %d" % effort)
+
     def drop(self):
         assert not isinstance(self.server.c.command("FT.DROPINDEX", "v", "DD"), harness.Error)
         self.server.wait_quiet()
@@ -77,15 +81,15 @@ def recall_of(found, exact):
     return sum(len(set(a) & set(b)) for a, b in zip(found, exact)) / len(exact) / NEAREST
 
 
-def cost_at_recall(search, exact):
-    """Of search(effort). Where the least effort finds more than RECALL, it is that one's cost."""
+def cost_at_recall(search, exact, recall):
+    """Of search(effort). Where the least effort finds more than that, it is that one's cost."""
     points = []
     for effort in EFFORTS:
         us, found = search(effort)
         points.append((recall_of(found, exact), us))
-        if points[-1][0] >= RECALL:
+        if points[-1][0] >= recall:
             break
-    return vectors.cost_at(points, RECALL)
+    return vectors.cost_at(points, recall)
 
 
 def by_faiss(numpy, members, asked):
@@ -103,8 +107,8 @@ def by_faiss(numpy, members, asked):
     return found
 
 
-def by_hnswlib(members, asked, exact):
-    """Microseconds for adding and for a search."""
+def by_hnswlib(members, asked):
+    """Microseconds for adding, and a search for cost_at_recall."""
     import hnswlib
     graph = hnswlib.Index("ip", members.shape[1])
     graph.init_index(len(members), vector_pictures.M, vector_pictures.EFFORT)
@@ -113,9 +117,9 @@ def by_hnswlib(members, asked, exact):
 
     def search(effort):
         graph.set_ef(effort)
-        return min((library_us(lambda q: graph.knn_query(q, NEAREST)[0][0], asked) for _ in range(3)),
-                   key=lambda result: result[0])
-    return add_us, cost_at_recall(search, exact)
+        rounds = [library_us(lambda q: graph.knn_query(q, NEAREST)[0][0], asked) for _ in range(3)]
+        return min(rounds, key=lambda result: result[0])
+    return add_us, search
 
 
 def compare(out, servers, numpy, name, members, asked):
@@ -125,18 +129,19 @@ def compare(out, servers, numpy, name, members, asked):
         out.show()
 
     scans = by_faiss(numpy, members, asked)
-    exact = scans["all"][1]
+    exact, has_goals = scans["all"][1], name == "made up"
     for algorithm, most in BYTES_GOALS.items():
         indexes = [Index(server, algorithm, members) for server in servers]
-        row("%s, a vector" % algorithm, "bytes", Index.bytes_each,
-            goal=most if members.shape[1] == 384 else None)
+        row("%s, a vector" % algorithm, "bytes", Index.bytes_each, goal=most if has_goals else None)
         if algorithm == "HNSW":
-            add_us, search_us = by_hnswlib(members, asked, exact)
+            add_us, search = by_hnswlib(members, asked)
             row("HNSW, adding a vector", "us CPU", lambda i: i.add_us, add_us, ratio_goal=1)
-            row("HNSW, recall %.2f or more" % RECALL, "us CPU", lambda i: cost_at_recall(
-                lambda effort: i.ask(asked, option="EF_RUNTIME %d" % effort), exact), search_us,
-                ratio_goal=1)
-            row("HNSW, found by default", "%", lambda i: 100 * recall_of(i.ask(asked)[1], exact))
+            # Our least effort finds more than RECALL, so the row with a ratio's goal is the second.
+            for recall, goal in ((RECALL, {"goal": GRAPH_GOAL_US if has_goals else None}),
+                                 (recall_of(indexes[0].ask(asked)[1], exact), {"ratio_goal": 1})):
+                row("HNSW, recall %.3f or more" % recall, "us CPU",
+                    lambda i, recall=recall: cost_at_recall(i.asker(asked), exact, recall),
+                    cost_at_recall(search, exact, recall), **goal)
         else:
             assert recall_of(indexes[0].ask(asked)[1], exact) > 0.998  # FAISS adds in floats
         for passes, share in list(FILTERS.items())[algorithm == "HNSW":]:
