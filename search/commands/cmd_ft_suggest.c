@@ -182,8 +182,7 @@ struct get_options {
 };
 
 static const struct option_table get_options = {
-    OPTION_ROWS({OPTION_FLAG("fuzzy", struct get_options, fuzzy)},
-        {OPTION_IGNORED("trim", 0)},
+    OPTION_ROWS({OPTION_FLAG("fuzzy", struct get_options, fuzzy)}, {OPTION_IGNORED("trim", 0)},
         {OPTION_FLAG("withscores", struct get_options, with_scores)},
         {OPTION_FLAG("withpayloads", struct get_options, with_payloads)},
         {OPTION_INT("max", struct get_options, rows, 1, INT32_MAX)})};

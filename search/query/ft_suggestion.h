@@ -19,7 +19,7 @@ struct ft_suggestion {
 
 /* From a client's text; the weight is 0. */
 bool ft_suggestion_create(struct ft_suggestion *s, struct ft_text text, struct ft_work *w);
-/* The entry, in the work's memory. Other entries of this text have the same first *name_len bytes. */
+/* The entry, in the work's memory. Its first *name_len bytes depend only on the text. */
 bool ft_suggestion_write(
     const struct ft_suggestion *s, struct ft_text *entry, size_t *name_len, struct ft_work *w);
 /* *s points into the entry. False is no failure: these bytes are no entry. */

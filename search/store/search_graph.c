@@ -282,8 +282,8 @@ sweep_step(struct turn *t, uint64_t *left)
 {
     struct search_graph *g = &t->graph;
     const struct shm_entry_sh *member = NULL;
-    for (unsigned i = 0; !member && i < SWEEP_MEMBERS && *left > 0; i++) {
-        member = type_vectors_member(&g->set, (uint32_t)--*left);
+    for (unsigned i = 0; !member && i<SWEEP_MEMBERS && * left> 0; i++) {
+        member = type_vectors_member(&g->set, (uint32_t)-- * left);
         member = member && is_garbage(t, member) ? member : NULL;
     }
     return !t->work->stop && shm_tx_set64(g->at.tx, &g->sh->unswept, *left) &&
