@@ -11,6 +11,7 @@
 
 #include <math.h>
 
+#include "lib/base/xassert.h"
 #include "search/base/ft_top.h"
 #include "search/index/ft_graph.h"
 #include "search/query/ft_probe.h"
@@ -230,6 +231,7 @@ ft_nearest_find(struct ft_evaluation *e, bool with_scores, struct ft_match **mat
 {
     const struct ft_view *view = e->view;
     const struct ft_query *q = e->query;
+    xassert(q->k > 0);
     struct nearest n = {.e = e,
         .node = q->nearest,
         .with_scores = with_scores,
