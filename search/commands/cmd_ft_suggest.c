@@ -231,6 +231,7 @@ get(struct dictionary *d)
     int at = 3;
     if (!option_table_read(d->cmd, &get_options, &at, &o))
         return false;
+    xassert(o.rows > 0);
     struct ft_top top = {
         .limit = (size_t)o.rows, .size = sizeof(struct row), .compare = compare_rows};
     if (!collect_rows(d, o.fuzzy, &top))
