@@ -2,7 +2,7 @@
 
     KVSTASH_VECTORS   how many, 30000 if not said; of pictures at most 60000
 
-There are two sets: made-up vectors of 384 dimensions, and the pictures of vector_pictures.py. Each
+There are two sets: made-up vectors of 384 dimensions, and the pictures of vectors.py. Each
 query asks for the ten nearest by cosine. Scans are compared with FAISS's flat index, and graphs
 (M 16, effort 200) with hnswlib. The libraries run inside this process, on one thread, and get one
 query at a time.
@@ -11,7 +11,7 @@ import os
 import time
 
 import harness
-import vector_pictures
+import vector_libraries
 import vectors
 
 NEAREST, QUERIES, RECALL = 10, 200, 0.98
@@ -25,7 +25,7 @@ def made_up(numpy, count):
     rng = numpy.random.default_rng(1)
     inner = rng.normal(size=(100, 48))[rng.integers(100, size=count)] + rng.normal(size=(count, 48))
     found = inner @ rng.normal(size=(48, 384)) + 3 * rng.normal(size=(count, 384))
-    return (found / numpy.linalg.norm(found, axis=1, keepdims=True)).astype(numpy.float32)
+    return vectors.normalized(found, 384)
 
 
 def library_us(work, items):
@@ -109,17 +109,14 @@ def by_faiss(numpy, members, asked):
 
 def by_hnswlib(members, asked):
     """Microseconds for adding, and a search for cost_at_recall."""
-    import hnswlib
-    graph = hnswlib.Index("ip", members.shape[1])
-    graph.init_index(len(members), vector_pictures.M, vector_pictures.EFFORT)
-    graph.set_num_threads(1)
-    add_us = library_us(graph.add_items, [members])[0] / len(members)
+    add_us, (graph,) = library_us(
+        lambda rows: vector_libraries.hnswlib(rows, vectors.M, vectors.BUILD_EFFORT, NEAREST),
+        [members])
 
     def search(effort):
-        graph.set_ef(effort)
-        rounds = [library_us(lambda q: graph.knn_query(q, NEAREST)[0][0], asked) for _ in range(3)]
+        rounds = [library_us(lambda q: graph.find(q, effort)[0], asked) for _ in range(3)]
         return min(rounds, key=lambda result: result[0])
-    return add_us, search
+    return add_us / len(members), search
 
 
 def compare(out, servers, numpy, name, members, asked):
@@ -159,6 +156,5 @@ def run(out, short, servers):
     out.note("%d vectors, the nearest ten; their rows are beside FAISS (scans) and hnswlib" % count)
     made = made_up(numpy, count + QUERIES)
     compare(out, servers, numpy, "made up", made[QUERIES:], made[:QUERIES])
-    compare(out, servers, numpy, "pictures",
-            vector_pictures.pictures(numpy, "train", min(count, 60000)),
-            vector_pictures.pictures(numpy, "t10k", QUERIES))
+    members, asked, _ = vectors.pictures(min(count, 60000))
+    compare(out, servers, numpy, "pictures", members, asked[:QUERIES])
