@@ -89,7 +89,7 @@ def cost_at_recall(search, exact, recall):
         points.append((recall_of(found, exact), us))
         if points[-1][0] >= recall:
             break
-    return vectors.cost_at(points, recall)
+    return vectors.cost_at(points, recall) if len(points) > 1 else points[0][1]
 
 
 def by_faiss(numpy, members, asked):
