@@ -31,7 +31,7 @@ def load(server):
         c.command("SET", b"\xff\x00 binary \xe2\x82", "x" * 200000)
         c.command("SET", "\u202egnp.exe", "")
         c.command("CONFIG", "SET", "slowlog-log-slower-than", -1)
-        c.command("FT.CREATE", SCRIPT, "SCHEMA", "t", "TEXT")
+        c.command("FT.CREATE", "<img src=x>", "SCHEMA", "t", "TEXT")
         c.command("SELECT", 2)
         c.command("RPUSH", "a list", *range(100))
         c.command("SELECT", 0)
@@ -48,7 +48,7 @@ def told(server):
     harness.wait_for("the load's sample", lambda: ask_status(server)["history"]["next"] >= least)
     harness.wait_for("a whole walk over the keys", lambda: ask_status(server)["big"]["complete"])
     harness.wait_for("the indexer's report", lambda: ask_status(server)["indexes"]["listed"] == [
-        {"name": SCRIPT, "db": 0, "documents": 0, "bytes": 0, "built": 1}])
+        {"name": "<img src=x>", "db": 0, "documents": 0, "bytes": 0, "built": 1}])
     now = ask_status(server)
     history = now["history"]
     assert history["begun"] == begun["history"]["begun"]
