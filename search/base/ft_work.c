@@ -264,7 +264,7 @@ ft_text_compare(struct ft_text a, struct ft_text b)
 bool
 ft_text_begins(struct ft_text text, struct ft_text prefix)
 {
-    return text.len >= prefix.len && (!prefix.len || !memcmp(text.bytes, prefix.bytes, prefix.len));
+    return text.len >= prefix.len && bytes_equal(text.bytes, prefix.bytes, prefix.len);
 }
 
 static bool

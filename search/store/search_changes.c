@@ -107,7 +107,10 @@ search_changes_note(struct cmd *c, const struct key_ref *key, const struct shm_e
 {
     struct engine *e = c->engine;
     const struct shm_entry_sh *entry = leaving;
-    if (!search_catalog_refresh(e, key->shard))
+    const struct shm_search_sh *root = shm_at(e->region, e->region->shards[key->shard].search);
+    /* Each write on a server with an index comes here, so the usual case makes no call. */
+    if ((!e->search || e->search->version != root->version) &&
+        !search_catalog_refresh(e, key->shard))
         return false;
     for (size_t i = 0; i < e->search->count; i++) {
         struct search_index *index = e->search->indexes[i];

@@ -38,7 +38,8 @@ search_changes_count(const struct shm_search_list_sh *list)
 /* The same for all lists of an index. */
 uint64_t search_changes_total(const struct shm_region *r, const struct shm_search_index_sh *sh);
 
-/* Notes the key in each index that follows it; the contract is that of key_changed in part.h. */
+/* Notes the key in each index that follows it; the contract is that of key_changed in part.h.
+ * The key's shard has an index. */
 bool search_changes_note(
     struct cmd *c, const struct key_ref *key, const struct shm_entry_sh *leaving);
 
