@@ -173,7 +173,6 @@ struct progress {
     bool walking;
     uint32_t whole_fields;
     double share;
-    uint64_t noted;
 };
 
 static bool
@@ -183,8 +182,7 @@ find_progress(struct search_call *call, struct progress *p)
     if (!search_call_lock(call, SEARCH_HOME_ONLY, &taken))
         return false;
     const struct shm_search_index_sh *sh = call->index->sh;
-    *p = (struct progress){sh->walking, (uint32_t)sh->whole_fields, search_walk_progress(sh),
-        search_changes_total(call->cmd->engine->region, sh)};
+    *p = (struct progress){sh->walking, (uint32_t)sh->whole_fields, search_walk_progress(sh)};
     if (sh->format != FT_SEGMENT_FORMAT)
         *p = (struct progress){.walking = true};
     search_call_unlock(call, taken);
@@ -196,8 +194,8 @@ find_progress(struct search_call *call, struct progress *p)
 static bool
 reduce_backlog(struct search_call *call, uint64_t noted)
 {
-    bool published = !holds_shards(call);
-    for (; published && noted > SEARCH_BATCH_KEYS; noted -= SEARCH_BATCH_KEYS) {
+    for (bool published = true; published && noted > SEARCH_BATCH_KEYS;
+         noted -= SEARCH_BATCH_KEYS) {
         struct ft_work work;
         ft_work_begin(&work, search_call_report, call);
         published = search_catch_up(call->cmd->engine, call->index, SIZE_MAX, &work);
@@ -208,18 +206,20 @@ reduce_backlog(struct search_call *call, uint64_t noted)
 }
 
 static bool
-take_view(struct search_call *call, uint64_t noted)
+take_view(struct search_call *call, uint64_t backlog_max)
 {
     struct search_view *v = &call->view;
-    if (!reduce_backlog(call, noted))
-        return false;
     search_view_open(v, call->cmd->engine, call->index, cmd_now(call->cmd), &call->work);
     v->ft.read_key = search_call_read_key;
     v->ft.find_members = search_call_find_members;
     v->ft.arg = call;
     v->ft.is_outdated = holds_shards(call) ? NULL : &call->keys_changed;
-    if (!search_view_take(v))
-        return v->outdated && come_again(call);
+    if (!search_view_take(v, backlog_max)) {
+        if (call->work.stop != FT_STOP_NONE)
+            return v->outdated && come_again(call);
+        search_view_close(v);
+        return reduce_backlog(call, v->backlog) && take_view(call, UINT64_MAX);
+    }
     if (!holds_shards(call))
         search_view_publish(v);
     return true;
@@ -259,14 +259,13 @@ search_call_view(struct search_call *call, const struct ft_request *request, int
     if (p.walking &&
         (p.whole_fields == 0 || !request || ft_request_uses_fields_from(request, p.whole_fields)))
         return wait_for_walk(call, p.share);
-    return take_view(call, p.noted);
+    return take_view(call, SEARCH_BATCH_KEYS);
 }
 
 bool
 search_call_view_now(struct search_call *call)
 {
-    struct progress p;
-    return find_progress(call, &p) && take_view(call, p.noted);
+    return take_view(call, SEARCH_BATCH_KEYS);
 }
 
 /* ---- finding the index ---- */

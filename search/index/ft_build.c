@@ -23,11 +23,11 @@
 
 struct term {
     uint32_t hash;
-    uint32_t text, len;   /* in builder.texts */
-    uint32_t first, last; /* occurrences */
+    uint32_t text, len;           /* in builder.texts */
+    uint32_t first, last;         /* occurrences */
     uint32_t document, frequency; /* of the last one; in that document */
-    uint32_t stem;        /* the number of that term; its own: the word has no other stem */
-    uint8_t language;     /* 1 more than that of the stem; 0: it has not been looked for */
+    uint32_t stem;                /* the number of that term; its own: the word has no other stem */
+    uint8_t language;             /* 1 more than that of the stem; 0: it has not been looked for */
     bool is_stopword;
 };
 
@@ -353,7 +353,8 @@ sort_terms(struct builder *b, struct ft_keyed *order)
     for (uint32_t i = 0, end = 0; done && i < b->term_count; i = end) {
         while (end < b->term_count && order[end].key == order[i].key)
             end++;
-        done = end - i == 1 || ft_sort(b->work, order + i, end - i, sizeof *order, compare_terms, b);
+        done = end - i == 1 ||
+            ft_sort(b->work, order + i, end - i, sizeof *order, compare_terms, b);
     }
     return done;
 }

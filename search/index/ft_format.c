@@ -221,7 +221,8 @@ decode_block(struct ft_postings *p)
     const bool is_text = p->is_text;
     for (uint32_t i = 0, count = p->count; i < count; i++) {
         p->documents[i] = document += (uint32_t)ft_stream_varint(&in);
-        if (is_text && ((p->codes[i] = (uint32_t)ft_stream_small_varint(&in)) & 7) == FT_MANY_FIELDS) {
+        if (is_text &&
+            ((p->codes[i] = (uint32_t)ft_stream_small_varint(&in)) & 7) == FT_MANY_FIELDS) {
             p->masks[i] = ft_stream_varint(&in);
             p->masks[i] |= (ft_mask)ft_stream_varint(&in) << 64;
         }

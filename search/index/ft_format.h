@@ -159,7 +159,7 @@ struct ft_terms {
     uint32_t number; /* of the next term */
     uint32_t next_postings, next_positions;
     struct ft_list list;
-    uint32_t len; /* of the term; 0: the cursor is behind the last one */
+    uint32_t len;    /* of the term; 0: the cursor is behind the last one */
     uint64_t prefix; /* ft_term_prefix */
     char bytes[FT_TERM_MAX + FT_SLACK];
 };

@@ -27,7 +27,7 @@ struct ft_writer {
     uint32_t count, last_document, block_last;
     size_t term_postings, term_positions, block_postings, block_positions;
     struct ft_column_writer *columns; /* by field; the caller appends to items, codes and scales */
-    char *last_term; /* for the bytes that the next one shares with it */
+    char *last_term;                  /* for the bytes that the next one shares with it */
     size_t last_len;
 };
 

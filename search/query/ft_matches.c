@@ -79,8 +79,7 @@ drop_unseen(const struct ft_view *v, const struct ft_segment *s, struct ft_set *
 
 /* The first match from i on that may come in front of the cutoff. */
 static uint32_t
-pass_over(
-    const struct run *r, const struct ft_column *column, const struct ft_set *set, uint32_t i)
+pass_over(const struct run *r, const struct ft_column *column, const struct ft_set *set, uint32_t i)
 {
     const struct ft_segment *s = r->evaluation.segment;
     const struct ft_cutoff cutoff = *r->cutoff;

@@ -20,7 +20,7 @@
  * has to index by itself. One transaction may add any number. */
 #define SEARCH_LIST_FULL 128u
 /* A process catches up once it has noted so many keys. Queries and the indexer do the rest. */
-#define SEARCH_NOTED_DUE 32u
+#define SEARCH_NOTED_DUE 96u
 
 /* What a view knows of one list. */
 struct search_seen {

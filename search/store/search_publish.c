@@ -92,8 +92,8 @@ remove_records(struct search_view *v)
     struct engine *e = v->engine;
     for (unsigned shard = 0; shard < e->region->nshards; shard++)
         if (search_shards_have(&v->shards, shard) &&
-            !search_changes_remove(e, shm_search_list(e->region, v->index->sh, shard), shard,
-                &v->seen[shard]))
+            !search_changes_remove(
+                e, shm_search_list(e->region, v->index->sh, shard), shard, &v->seen[shard]))
             return false;
     return true;
 }

@@ -16,7 +16,7 @@
 
 /* Only the slot's owner writes it. */
 struct search_slot_sh {
-    _Atomic uint64_t pin; /* it may read segments that are retired after this epoch; 0: none */
+    _Atomic uint64_t pin;     /* it may read segments that are retired after this epoch; 0: none */
     _Atomic uint64_t suspect; /* the document that it indexes (search_suspects.h); 0: none */
     uint64_t padding[6];      /* each query writes its pin, so slots share no cache line */
 };

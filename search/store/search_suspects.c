@@ -29,7 +29,8 @@ static _Atomic uint64_t *
 find_entry(_Atomic uint64_t *row, uint64_t suspect)
 {
     for (unsigned i = 0; i < SEARCH_SUSPECTS_A_ROW; i++)
-        if ((atomic_load_explicit(&row[i], memory_order_relaxed) & ~(uint64_t)DEATHS_MAX) == suspect)
+        if ((atomic_load_explicit(&row[i], memory_order_relaxed) & ~(uint64_t)DEATHS_MAX) ==
+            suspect)
             return &row[i];
     return NULL;
 }

@@ -80,13 +80,25 @@ lock_home(struct search_view *v)
     return false;
 }
 
-/* Adds the shards whose lists have records. False: it had all of them. */
+/* With the home shard. Returns the list's unpublished changes. */
+static uint64_t
+see_list(struct search_view *v, unsigned shard)
+{
+    const struct shm_search_list_sh *list = list_of(v, shard);
+    v->seen[shard] = (struct search_seen){list->published, list->publishes, .end = list->start};
+    return search_changes_count(list);
+}
+
+/* Adds the shards whose lists have changes. False: it had all of them. */
 static bool
 add_pending_shards(struct search_view *v)
 {
     bool grown = false;
+    v->backlog = 0;
     for (unsigned shard = 0; shard < v->engine->region->nshards; shard++) {
-        if (search_changes_count(list_of(v, shard)) == 0 || search_shards_have(&v->shards, shard))
+        const uint64_t count = see_list(v, shard);
+        v->backlog += count;
+        if (count == 0 || search_shards_have(&v->shards, shard))
             continue;
         search_shards_add(&v->shards, shard);
         grown = true;
@@ -97,7 +109,7 @@ add_pending_shards(struct search_view *v)
 /* While the view waits for a lock, a transaction may commit in that shard and in one that seemed to
  * have no records. So it looks again, and takes all shards if it has missed one. */
 static bool
-lock_pending_shards(struct search_view *v)
+lock_pending_shards(struct search_view *v, uint64_t backlog_max)
 {
     struct engine *e = v->engine;
     struct search_shards all = {0};
@@ -105,6 +117,10 @@ lock_pending_shards(struct search_view *v)
         return false;
     if (!add_pending_shards(v) && v->stale_count == 0)
         return true;
+    if (v->backlog > backlog_max) {
+        search_unlock(e);
+        return false;
+    }
     if (!search_lock(e, &v->shards))
         return ft_fail_owner(v->work);
     if (!add_pending_shards(v))
@@ -131,7 +147,7 @@ claim_shards(struct search_view *v)
     uint64_t records = 0;
     for (unsigned i = 0; i < r->nshards && records < SEARCH_BATCH_KEYS; i++) {
         const unsigned shard = (unsigned)((first + i) % r->nshards);
-        const uint64_t count = search_changes_count(list_of(v, shard));
+        const uint64_t count = see_list(v, shard);
         if (count == 0 || atomic_load(&r->locks[shard].state) != SHM_SHARD_ON ||
             (records > 0 && records + count > SEARCH_BATCH_KEYS) ||
             !search_claim(&search_shared(v->engine)->shard_claim[shard]))
@@ -157,8 +173,7 @@ copy_manifest(struct search_view *v)
         count++;
     v->stored = ft_alloc_raw(v->work, count + 1, sizeof(struct shm_search_segment_sh *));
     v->segments = ft_alloc_raw(v->work, count + 1, sizeof *v->segments);
-    v->seen = ft_alloc_raw(v->work, r->nshards, sizeof *v->seen);
-    if (!v->stored || !v->segments || !v->seen)
+    if (!v->stored || !v->segments)
         return false;
     for (uint32_t i = 0; i < count; i++) {
         v->stored[i] = shm_at(r, i == 0 ? first : v->stored[i - 1]->next);
@@ -170,10 +185,6 @@ copy_manifest(struct search_view *v)
     v->ft.generation = v->manifest.generation;
     v->ft.documents = v->manifest.documents;
     v->ft.length_sum = v->manifest.length_sum;
-    for (unsigned shard = 0; shard < r->nshards; shard++) {
-        const struct shm_search_list_sh *list = list_of(v, shard);
-        v->seen[shard] = (struct search_seen){list->published, list->publishes, .end = list->start};
-    }
     search_pin(v->engine);
     v->pinned = true;
     return true;
@@ -301,7 +312,8 @@ sweep_segment(struct search_view *v, const struct ft_segment *s, const struct se
             return false;
         const uint64_t position = search_key_position(v->engine, name);
         if (!search_shards_have(shards, shm_region_shard(v->engine->region, position)) ||
-            search_key_find(v->engine, v->index, name, position) || *slot_of(v, name, position) != 0)
+            search_key_find(v->engine, v->index, name, position) ||
+            *slot_of(v, name, position) != 0)
             continue;
         if (!ft_keep(v->work, &name) || !read_key(v, name, position, 0, budget))
             return false;
@@ -474,7 +486,14 @@ hide_old_documents(struct search_view *v)
 /* ---- the two kinds of views ---- */
 
 static bool
-copy_everything(struct search_view *v)
+make_room_for_lists(struct search_view *v)
+{
+    v->seen = ft_alloc_raw(v->work, v->engine->region->nshards, sizeof *v->seen);
+    return v->seen != NULL;
+}
+
+static bool
+copy_everything(struct search_view *v, uint64_t backlog_max)
 {
     const struct budget unlimited = {UINT64_MAX, SIZE_MAX, SIZE_MAX};
     if (v->engine->tx.nlocked > 0) {
@@ -484,7 +503,7 @@ copy_everything(struct search_view *v)
         add_pending_shards(v);
         return copy_under_locks(v, unlimited);
     }
-    if (!lock_pending_shards(v))
+    if (!lock_pending_shards(v, backlog_max))
         return false;
     bool ok = copy_under_locks(v, unlimited);
     search_unlock(v->engine);
@@ -492,12 +511,14 @@ copy_everything(struct search_view *v)
 }
 
 bool
-search_view_take(struct search_view *v)
+search_view_take(struct search_view *v, uint64_t backlog_max)
 {
     size_t known;
+    if (!make_room_for_lists(v))
+        return false;
     do { /* again only for documents that had a field expire before now_ms, so this ends */
         known = v->stale_count;
-        if (!copy_everything(v))
+        if (!copy_everything(v, backlog_max))
             return false;
         for (uint32_t i = 0; i < v->stored_count; i++)
             if (!find_stale(v, &v->segments[i]))
@@ -512,7 +533,7 @@ search_view_take_batch(struct search_view *v, size_t document_bytes_max)
     const size_t largest = document_bytes_max < (1u << 20) ? document_bytes_max : 1u << 20;
     const struct budget budget = {
         SEARCH_BATCH_KEYS, BATCH_LARGE_DOCUMENTS * largest, document_bytes_max};
-    if (!lock_home(v))
+    if (!make_room_for_lists(v) || !lock_home(v))
         return false;
     claim_shards(v);
     if (!search_lock(v->engine, &v->shards))
