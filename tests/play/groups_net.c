@@ -40,7 +40,6 @@ struct message {
     char text[TEXT];
 };
 
-bool old_addresses_are_silent;
 static struct peer *peers[PEERS_MAX];
 static bool is_cut[NODES][NODES];
 
@@ -196,8 +195,7 @@ arrive(void *arg)
     int i = p->to - SENTINELS;
     if (p->closed) {
         drop(m);
-    } else if (!play_reaches(p->from, p->to) || servers[i].stopped ||
-        (p->process == GONE && old_addresses_are_silent)) {
+    } else if (!play_reaches(p->from, p->to) || servers[i].stopped) {
         play_at(play_now + RETRY, arrive, m);
     } else if (servers[i].dead || servers[i].process != p->process) {
         play_at(play_now + MS, refuse, m);

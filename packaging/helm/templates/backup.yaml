@@ -10,7 +10,7 @@ spec:
   concurrencyPolicy: Forbid
   jobTemplate:
     spec:
-      # A snapshot fails if a primary changes or a slot moves meanwhile.
+      # An export fails if a primary changes meanwhile.
       backoffLimit: 3
       template:
         metadata:
@@ -21,15 +21,16 @@ spec:
           {{- include "kvstash.podSpec" . | nindent 10 }}
           restartPolicy: Never
           containers:
-            - name: snapshot
+            - name: export
               {{- include "kvstash.container" . | nindent 14 }}
-              command: [kvstash-cli, snapshot]
+              command: [kvstash-cli, export]
               args:
                 {{- include "kvstash.clientOptions" . | splitList " " | toYaml | nindent 16 }}
                 {{- if eq .Values.shape "cluster" }}
                 - --cluster
                 {{- end }}
                 - --quiet
+                - --output
                 - /backups/{{ ternary $name "$(JOB_NAME)" .Values.backup.overwrite }}.rdb
               env:
                 - name: JOB_NAME
