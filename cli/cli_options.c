@@ -41,6 +41,7 @@ const struct flag_table cli_flags = {
     .first = "  kvstash-cli check FILE...        Say whether snapshots and append-only files are whole, and mend them\n"
              "  kvstash-cli export FILE          Write keys of a server, or of a file, into a file\n"
              "  kvstash-cli import FILE          Send the keys of a file to a server\n"
+             "  kvstash-cli snapshot FILE        Back up a server or a cluster\n"
              "                                   each with --help; to type commands redis-cli (redis-tools) is more comfortable\n\n",
     .row = rows,
     .rows = sizeof rows / sizeof rows[0],

@@ -57,6 +57,10 @@ refuse_cut(struct export *e, const struct item *item)
 static bool
 put(struct export *e, const struct item *item)
 {
+    if (item->kind == ITEM_INDEX) { /* no sink takes one */
+        e->source->missing.indexes += filter_takes(&e->filter, item);
+        return true;
+    }
     if (!filter_takes(&e->filter, item)) {
         e->filtered++;
         return true;

@@ -91,6 +91,15 @@ copy_input(FILE *to)
     return n == 0 && fflush(to) == 0;
 }
 
+/* A container's /tmp may be read-only. An import writes its state into the current directory. */
+static FILE *
+open_nameless(void)
+{
+    FILE *file = tmpfile();
+    int fd = file == NULL ? open(".", O_TMPFILE | O_RDWR | O_CLOEXEC, 0600) : -1;
+    return fd >= 0 ? fdopen(fd, "w") : file;
+}
+
 const char *
 file_of_input(char *error)
 {
@@ -98,7 +107,7 @@ file_of_input(char *error)
     struct stat st;
     int fd = STDIN_FILENO;
     if (fstat(fd, &st) != 0 || !S_ISREG(st.st_mode)) {
-        FILE *kept = tmpfile(); /* for the program's life */
+        FILE *kept = open_nameless(); /* for the program's life */
         if (kept == NULL || !copy_input(kept)) {
             fail(error, "cannot be kept in a file", "standard input");
             return NULL;

@@ -139,6 +139,8 @@ tell(const struct import *m)
     plain_printf(stderr, "%s: %" PRIu64 " keys", m->path, c->keys);
     if (c->functions > 0)
         plain_printf(stderr, ", %" PRIu64 " function libraries", c->functions);
+    if (c->indexes > 0)
+        plain_printf(stderr, ", %" PRIu64 " search indexes", c->indexes);
     if (c->commands > 0)
         plain_printf(stderr, ", %" PRIu64 " commands", c->commands);
     plain_printf(stderr, " in %.1f s (%.0f/s)\n", seconds, (double)(c->keys + c->commands) / (seconds > 0.001 ? seconds : 0.001));
@@ -170,8 +172,7 @@ end(struct import *m, const char *why)
                      ? "commands behind the refused one may have been run already: empty the server and begin anew"
                      : "`kvstash-cli import --resume` with the same file goes on");
     tell(m);
-    bool missing = source_warn_of_missing(m->source, &m->filter);
-    bool complete = why == NULL && !missing && m->pipe.counts.rejected + m->pipe.timeless == 0 && m->source->warning[0] == '\0';
+    bool complete = why == NULL && m->pipe.counts.rejected + m->pipe.timeless == 0 && m->source->warning[0] == '\0';
     return complete ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 

@@ -9,6 +9,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/decimal.h"
 #include "lib/base/xassert.h"
+#include "cli/import_index.h"
 #include "cli/import_log.h"
 #include "cli/import_request.h"
 #include "cli/json.h"
@@ -87,6 +88,8 @@ count_item(struct import_pipe *p, const struct import_open *w)
 {
     if (w->purpose == IMPORT_FUNCTION) {
         p->counts.functions += w->moves_place; /* once, at the last primary */
+    } else if (w->purpose == IMPORT_INDEX) {
+        p->counts.indexes++;
     } else {
         p->counts.keys++;
         p->state->keys++;
@@ -94,7 +97,7 @@ count_item(struct import_pipe *p, const struct import_open *w)
     return true;
 }
 
-/* The key or library exists: an earlier run may have brought it. */
+/* The key, library or index exists: an earlier run may have brought it. */
 static bool
 take_existing(struct import_pipe *p, const struct import_open *w, const char *name, const char *why)
 {
@@ -158,6 +161,8 @@ take_own_error(struct import_pipe *p, const struct import_open *w, const char *n
     }
     if (w->purpose == IMPORT_FUNCTION && is_library_there(error))
         return take_existing(p, w, name, error);
+    if (w->purpose == IMPORT_INDEX && strstr(error, "already exists") != NULL)
+        return take_existing(p, w, name, "the search index exists (--replace or --skip-existing say what to do)");
     if (w->purpose == IMPORT_PART) {
         if (p->failed_build == w->place)
             return true;
@@ -199,6 +204,7 @@ take_success(struct import_pipe *p, const struct import_open *w, const char *nam
     switch (w->purpose) {
     case IMPORT_RESTORE:
     case IMPORT_FUNCTION:
+    case IMPORT_INDEX:
         return count_item(p, w);
     case IMPORT_RENAME:
         return reply->type == RESP_INT && reply->integer == 0 ? drop_build(p, w, name) : count_item(p, w);
@@ -388,6 +394,8 @@ put_item(struct import_pipe *p, const struct item *item)
         return put_key(p, item);
     case ITEM_FUNCTION:
         return put_function(p, item);
+    case ITEM_INDEX:
+        return p->links.primaries != NULL ? import_pipe_reject(p, item, "a cluster has no search indexes") : import_index_put(p, item);
     case ITEM_COMMAND:
         return import_log_put(p, item);
     }

@@ -26,6 +26,8 @@
 enum import_purpose {
     IMPORT_RESTORE,
     IMPORT_FUNCTION,
+    IMPORT_INDEX,     /* FT.CREATE */
+    IMPORT_INDEX_PART, /* a command behind it */
     IMPORT_COMMAND,
     IMPORT_SELECT,    /* inside a transaction */
     IMPORT_PART,      /* one of the commands that build a key; its reply counts only if it is an error */
@@ -45,7 +47,7 @@ struct import_open {
 };
 
 struct import_counts {
-    uint64_t keys, functions, commands, existing, expired, doubtful, rejected;
+    uint64_t keys, functions, indexes, commands, existing, expired, doubtful, rejected;
 };
 
 /* A transaction of a log. Its MULTI is sent with the first command that is taken. */

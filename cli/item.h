@@ -1,4 +1,4 @@
-/* item.h - what export and import carry: keys with their values as RDB has them, libraries of functions, commands of a log.
+/* item.h - what export and import carry: keys with their values as RDB has them, libraries of functions, search indexes, commands of a log.
  *
  * Everything an item points to belongs to its source and is good until the next one is asked for.
  */
@@ -13,7 +13,7 @@
 #include "lib/format/rdb_form.h"
 #include "lib/resp/resp_parse.h"
 
-enum item_kind { ITEM_KEY, ITEM_FUNCTION, ITEM_COMMAND };
+enum item_kind { ITEM_KEY, ITEM_FUNCTION, ITEM_INDEX, ITEM_COMMAND };
 
 struct item {
     enum item_kind kind;
@@ -23,7 +23,7 @@ struct item {
     struct resp_arg key;    /* KEY */
     int64_t expires_ms;     /* KEY: since 1970; -1: never */
     unsigned form;          /* KEY: enum rdb_form */
-    struct resp_arg value;  /* KEY: as RDB has it, behind type and key; FUNCTION: the code */
+    struct resp_arg value;  /* KEY: as RDB has it, behind type and key; FUNCTION: the code; INDEX: its FT.* commands in RESP */
 
     int argc;               /* COMMAND; SELECT is none, it only changes db */
     const struct resp_arg *argv;

@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "lib/base/clock.h"
 #include "lib/base/crc.h"
 #include "lib/base/fd.h"
 
@@ -25,7 +26,8 @@ fail(struct out_file *o, const char *what)
 static bool
 open_aside(struct out_file *o, const struct stat *replaced)
 {
-    if (asprintf(&o->aside, "%s.new-%d", o->path, (int)getpid()) < 0) {
+    /* In a container each run has the same process id, and a killed one leaves its file. */
+    if (asprintf(&o->aside, "%s.new-%d-%ld", o->path, (int)getpid(), (long)clock_wall_ms()) < 0) {
         o->aside = NULL;
         errno = ENOMEM;
         return fail(o, "cannot be created");

@@ -12,9 +12,10 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "cli/full_copy.h"
 #include "lib/base/clock.h"
+#include "lib/base/fd.h"
 
-#define ANSWER_MAX 1024u    /* bytes of a line before the copy */
 #define ACK_NS 1000000000LL /* the node gives a reader up that is silent for repl-timeout */
 #define LOOK_MS 100
 #define STEP (256u << 10)      /* bytes taken from the file at once */
@@ -37,62 +38,6 @@ lost(struct slot_source *s)
 }
 
 /* ---- the copy -------------------------------------------------------------------------------- */
-
-/* The next line that is not empty, without its end. False: the connection is lost. */
-static bool
-read_line(struct slot_source *s, char line[ANSWER_MAX])
-{
-    struct buf *in = &s->link.in;
-    for (;;) {
-        size_t n = buf_pending(in);
-        const char *head = n ? buf_head(in) : NULL, *end = head ? memchr(head, '\n', n) : NULL;
-        if (!end && n >= ANSWER_MAX)
-            return fail(s, "it answers with a line that has no end");
-        if (!end && !link_receive(&s->link))
-            return lost(s);
-        if (!end)
-            continue;
-        size_t length = (size_t)(end - head);
-        snprintf(line, ANSWER_MAX, "%.*s", (int)length, head);
-        line[strcspn(line, "\r")] = '\0';
-        buf_consume(in, length + 1);
-        if (line[0]) /* empty ones are signs of life */
-            return true;
-    }
-}
-
-static bool
-write_all(int file, const char *bytes, size_t n)
-{
-    while (n > 0) {
-        ssize_t did = write(file, bytes, n);
-        if (did < 0 && errno == EINTR)
-            continue;
-        if (did < 0)
-            return false;
-        bytes += did;
-        n -= (size_t)did;
-    }
-    return true;
-}
-
-static bool
-take_copy(struct slot_source *s, uint64_t left, int file)
-{
-    struct buf *in = &s->link.in;
-    while (left > 0) {
-        size_t n = buf_pending(in) < left ? buf_pending(in) : (size_t)left;
-        if (n == 0 && !link_receive(&s->link))
-            return lost(s);
-        if (n == 0)
-            continue;
-        if (!write_all(file, buf_head(in), n))
-            return fail(s, strerror(errno));
-        buf_consume(in, n);
-        left -= n;
-    }
-    return true;
-}
 
 static bool
 ask(struct slot_source *s, const struct slot_set *slots)
@@ -163,7 +108,7 @@ read_stream(void *arg)
     struct buf *in = &s->link.in;
     do {
         size_t n = buf_pending(in);
-        if (n > 0 && !write_all(s->file, buf_head(in), n)) {
+        if (n > 0 && !fd_write_all(s->file, buf_head(in), n)) {
             tell(s, 0, errno);
             return NULL;
         }
@@ -193,7 +138,6 @@ bool
 slot_source_open(struct slot_source *s, const struct link_address *node,
     const struct slot_set *slots, int copy, int changes)
 {
-    char line[ANSWER_MAX];
     uint64_t bytes, offset;
     pthread_condattr_t clock;
     *s = (struct slot_source){.acked_ns = clock_ns(), .file = changes};
@@ -205,18 +149,13 @@ slot_source_open(struct slot_source *s, const struct link_address *node,
     pthread_cond_init(&s->more, &clock);
     if (!link_open(&s->link, node))
         return lost(s);
-    if (!ask(s, slots) || !read_line(s, line))
+    if (!ask(s, slots))
         return false;
-    if (strcmp(line, "+OK") == 0 && !read_line(s, line))
-        return false;
-    if (sscanf(line, "+FULLRESYNC %*40s %" SCNu64, &offset) != 1)
-        return fail(s, line[0] == '-' ? line + 1 : "it gives no copy of slots");
+    if (!full_copy_await(&s->link, &bytes, &offset) ||
+        !full_copy_receive(&s->link, bytes, copy, NULL))
+        return lost(s);
     atomic_store(&s->offset, offset);
-    if (!read_line(s, line))
-        return false;
-    if (sscanf(line, "$%" SCNu64, &bytes) != 1)
-        return fail(s, "it does not tell how long its copy is");
-    return take_copy(s, bytes, copy) && start(s);
+    return start(s);
 }
 
 void

@@ -38,8 +38,7 @@ source_warn_of_missing(const struct source *s, const struct filter *filter)
     warn_of(m->rules, "compaction rules of time series");
     warn_of(m->unknown, "time series' compaction rules, if they have any: TS.INFO was refused");
     plain_printf(stderr,
-        "kvstash-cli: a snapshot keeps these: make one with SAVE or `redis-cli --rdb FILE`, and "
-        "load it with `kvstash --restore-from FILE`\n");
+        "kvstash-cli: a snapshot keeps these: make one with `kvstash-cli snapshot FILE`\n");
     return true;
 }
 

@@ -42,6 +42,8 @@ struct files {
     struct rdb_in rdb;
     bool vouched;           /* by the checksum of the RDB that is read */
     struct rdb_value value; /* reads values for which nothing vouches */
+    struct buf indexes;     /* struct queued_index, each with its commands */
+    size_t index_given;     /* bytes of them that the last item refers to */
     struct aof_in aof;
 };
 
@@ -135,13 +137,41 @@ give_function(struct files *f, struct item *item)
     item->place = f->part[f->at].before + f->rdb.r.at;
 }
 
+/* One record of RediSearch has all its indexes, so definitions wait in f->indexes. */
+struct queued_index {
+    size_t bytes; /* of the commands that follow */
+    size_t at;    /* in the RDB */
+};
+
 static bool
-count_index(void *arg, const char *commands, size_t n, size_t at)
+queue_index(void *arg, const char *commands, size_t n, size_t at)
 {
-    struct source_missing *missing = arg;
-    (void)commands, (void)n, (void)at;
-    missing->indexes++;
+    struct files *f = arg;
+    buf_append(&f->indexes, &(struct queued_index){ .bytes = n, .at = at }, sizeof(struct queued_index));
+    buf_append(&f->indexes, commands, n);
     return true;
+}
+
+/* The first of an index's commands is SELECT. */
+static enum source_result
+give_index(struct files *f, struct item *item)
+{
+    struct queued_index q;
+    char head[64];
+    int select_bytes = 0;
+    if (buf_failed(&f->indexes))
+        return fail(f, f->rdb.r.at, "out of memory for a search index");
+    memcpy(&q, buf_head(&f->indexes), sizeof q);
+    const char *commands = buf_head(&f->indexes) + sizeof q;
+    f->index_given = sizeof q + q.bytes;
+    *item = (struct item){ .kind = ITEM_INDEX, .expires_ms = -1, .place = f->part[f->at].before + q.at };
+    snprintf(head, sizeof head, "%.*s", (int)(q.bytes < sizeof head ? q.bytes : sizeof head), commands);
+    if (sscanf(head, "*2 $6 SELECT $%*u %" SCNu64 " %n", &item->db, &select_bytes) != 1) {
+        fail(f, q.at, "the definition of a search index is damaged");
+        return SOURCE_SKIPPED;
+    }
+    item->value = (struct resp_arg){ .data = commands + select_bytes, .len = q.bytes - (size_t)select_bytes };
+    return SOURCE_ITEM;
 }
 
 /* What follows the damage is left out. */
@@ -158,7 +188,11 @@ give_up(struct files *f)
 static enum source_result
 next_of_rdb(struct files *f, struct item *item)
 {
+    buf_consume(&f->indexes, f->index_given);
+    f->index_given = 0;
     for (;;) {
+        if (buf_pending(&f->indexes) > 0 || buf_failed(&f->indexes))
+            return give_index(f, item);
         switch (rdb_in_next(&f->rdb)) {
         case RDB_IN_WRONG:
             return f->trust ? give_up(f) : rdb_failed(f);
@@ -171,10 +205,11 @@ next_of_rdb(struct files *f, struct item *item)
             give_function(f, item);
             return SOURCE_ITEM;
         case RDB_IN_AUX:
-            f->source.missing.indexes += rdb_in_aux_is(&f->rdb, INDEX_AUX);
+            if (rdb_in_aux_is(&f->rdb, INDEX_AUX))
+                queue_index(f, rdb_string_bytes(&f->rdb.value), f->rdb.value.len, f->rdb.r.at);
             break;
         case RDB_IN_MODULE_AUX: /* RediSearch has its indexes here */
-            rdb_search_each(rdb_read_of(f->rdb.r.bytes, f->rdb.from, f->rdb.to), count_index, &f->source.missing);
+            rdb_search_each(rdb_read_of(f->rdb.r.bytes, f->rdb.from, f->rdb.to), queue_index, f);
             break;
         default:
             break;
@@ -308,6 +343,7 @@ files_close(struct source *s)
         aof_in_close(&f->aof);
     for (size_t i = 0; i < f->parts; i++)
         file_map_close(&f->part[i].map);
+    buf_destroy(&f->indexes);
     rdb_value_free(&f->value);
     free(f->part);
     free(f);

@@ -79,6 +79,13 @@ static const struct flag import_rows[] = {
     COMMON_ROWS,
 };
 
+static const struct flag snapshot_rows[] = {
+    { "cluster", 0, FLAG_ON, FIELD(cluster), NULL, NULL, 0, 0, "Join the snapshots of all primaries of the cluster that the server is a node of" },
+    CONNECTION_ROWS,
+    LINK_TLS_ROWS(at.tls),
+    COMMON_ROWS,
+};
+
 static const struct flag take_slots_rows[] = {
     { "from", 0, FLAG_TEXT, FIELD(from), "host:port", NULL, 0, 0, "The node that has the slots" },
     { "pipeline", 'P', FLAG_NUMBER, FIELD(pipeline), "number", "256", 1, 100000, "Commands sent ahead of their replies, at most" },
@@ -112,6 +119,15 @@ const struct flag_table import_flags = {
     .summary = "bring what a file holds into a server",
     .row = import_rows,
     .rows = sizeof import_rows / sizeof import_rows[0],
+};
+
+const struct flag_table snapshot_flags = {
+    .program = "kvstash-cli snapshot",
+    .anywhere = true,
+    .operands = "file",
+    .summary = "copy a snapshot of a server, or of all primaries of a cluster, into an RDB file",
+    .row = snapshot_rows,
+    .rows = sizeof snapshot_rows / sizeof snapshot_rows[0],
 };
 
 const struct flag_table take_slots_flags = {

@@ -11,6 +11,7 @@
 #include "cli/check.h"
 #include "cli/export.h"
 #include "cli/import.h"
+#include "cli/snapshot.h"
 #include "cli/take_slots.h"
 #include "cli/tool_options.h"
 
@@ -25,6 +26,7 @@ static const struct tool {
     { "check", &check_flags, 1000, check_main },
     { "export", &export_flags, 1, export_main },
     { "import", &import_flags, 1, import_main },
+    { "snapshot", &snapshot_flags, 1, snapshot_main },
     { "take-slots", &take_slots_flags, 1, take_slots_main },
 };
 

@@ -16,6 +16,7 @@
 #include "runtime/server/control.h"
 #include "runtime/server/refusals.h"
 #include "lib/topology/key_rules.h"
+#include "runtime/value/type_flat.h"
 #include "runtime/value/type_rdb.h"
 #include "runtime/value/type_save.h"
 
@@ -40,9 +41,13 @@ cmd_dump(struct cmd *c)
         resp_out_null(c->out);
         return;
     }
+    keyspace_value(c, &ref, shm_entry_type(ref.place.entry), &v);
+    if (!type_flat_fits_dump(&v)) {
+        cmd_error(c, "ERR " TYPE_FLAT_NO_DUMP);
+        return;
+    }
     buf_init(&raw);
     buf_init(&payload);
-    keyspace_value(c, &ref, shm_entry_type(ref.place.entry), &v);
     v.alone = true;
     enum rdb_dialect dialect = (enum rdb_dialect)config_number(c->engine, PARAM_RDB_DIALECT);
     rdb_out_byte(&payload, rdb_form_byte(type_save_form(ref.place.entry, false, dialect)));

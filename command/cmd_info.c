@@ -390,7 +390,7 @@ static void
 info_search(struct info *i)
 {
     fields(i, "search_number_of_indexes search_indexing search_documents search_segments search_used_memory_indexes "
-              "search_pending_changes search_indexing_failures search_timeouts");
+              "search_pending_changes search_unlinked_vectors search_indexing_failures search_timeouts");
 }
 
 /* ---- commands and errors ---------------------------------------------------------------------------------------------------- */

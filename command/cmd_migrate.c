@@ -80,15 +80,16 @@ struct migration {
     struct migrate_key
         *keys; /* in the order in which they were sent; arg 0: an answer that says nothing */
     unsigned nkeys, answered;
-    int taken;              /* so many of the keys that the command names were looked at */
-    uint64_t node;          /* see migrate_key */
-    unsigned settled;       /* a slot that does not go there, and 1; 0: there was none */
-    unsigned greeting;      /* answers to AUTH and SELECT that are still to come */
-    int64_t last_ns;        /* when something happened last */
-    int64_t refused_ns;     /* since when the other server deletes no key; 0: it does */
-    bool has_line, refused; /* refused: AUTH or SELECT */
-    char line[ANSWER_MAX];  /* the answer that is looked at */
-    char error[ANSWER_MAX]; /* the first one that was an error */
+    int taken;                /* so many of the keys that the command names were looked at */
+    uint64_t node;            /* see migrate_key */
+    unsigned settled;         /* a slot that does not go there, and 1; 0: there was none */
+    unsigned greeting;        /* answers to AUTH and SELECT that are still to come */
+    int64_t last_ns;          /* when something happened last */
+    int64_t refused_ns;       /* since when the other server deletes no key; 0: it does */
+    bool has_line, refused;   /* refused: AUTH or SELECT */
+    char line[ANSWER_MAX];    /* the answer that is looked at */
+    char error[ANSWER_MAX];   /* the first one that was an error */
+    char no_dump[ANSWER_MAX]; /* the error of a DUMP here, whose key stays */
 };
 
 /* ---- arguments ------------------------------------------------------------------------------------------- */
@@ -218,6 +219,10 @@ queue_key(struct cmd *c, struct migration *m, struct migrate_key *key, bool repl
     buf_init(&value);
     key->deletes_ns = 0;
     enum exec_result result = migrate_dump(c, key, &value, &state);
+    key->stays = state == MIGRATE_NO_DUMP;
+    if (key->stays) /* without the '-' and the line's end */
+        snprintf(m->no_dump, sizeof m->no_dump, "%.*s", (int)buf_pending(&value) - 3,
+            buf_head(&value) + 1);
     if (result == EXEC_DONE && state == MIGRATE_DONE) {
         put_restore(c, b, key, &value, replace);
         ok = add_key(m, key) && !buf_failed(b);
@@ -406,6 +411,8 @@ take_keys(struct cmd *c, struct migration *m, const struct options *o)
             m->settled - 1, m->settled - 1);
     else if (m->error[0])
         cmd_error(c, "ERR Target instance replied with error: %s", m->error);
+    else if (m->no_dump[0])
+        cmd_error(c, "%s", m->no_dump);
     else if (m->nkeys > 0)
         resp_out_ok(c->out);
     else
@@ -531,7 +538,7 @@ take_answer(struct cmd *c, struct migration *m, const struct options *o)
         m->refused |= is_error;
         return EXEC_DONE;
     }
-    if (key.arg != 0 && (is_error || m->refused || o->copy))
+    if (key.arg != 0 && (is_error || m->refused || o->copy || key.stays))
         departure_end(c->engine, key.position);
     else if (key.arg != 0)
         result = let_go(c, m, &key);

@@ -16,7 +16,7 @@ static const struct module built_in[] = {
     {"ReJSON", 80800, (const char *const[]){"json", NULL}},
     {"bf", 80800, (const char *const[]){"bf", "cf", "cms", "topk", "tdigest", NULL}},
     {"timeseries", 80800, (const char *const[]){"timeseries", NULL}},
-    {"search", 80400, (const char *const[]){"search", NULL}},
+    {"search", 80400, (const char *const[]){"search", "suggestion", NULL}},
     {"vectorset", 1, (const char *const[]){"module", NULL}},
     {0},
 };

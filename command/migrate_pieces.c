@@ -140,6 +140,12 @@ is_null(const struct buf *reply)
     return buf_pending(reply) < CRC_BYTES || buf_head(reply)[1] == '-';
 }
 
+static bool
+is_error(const struct buf *reply)
+{
+    return buf_pending(reply) > 0 && *buf_head(reply) == '-';
+}
+
 enum exec_result
 migrate_dump(struct cmd *c, struct migrate_key *k, struct buf *value, enum migrate_state *state)
 {
@@ -151,7 +157,9 @@ migrate_dump(struct cmd *c, struct migrate_key *k, struct buf *value, enum migra
     if (result == EXEC_DONE)
         result = run_piece(c, command_find("dump", 4), k, false, value);
     *state = MIGRATE_GONE;
-    if (result == EXEC_DONE && !is_null(value)) {
+    if (result == EXEC_DONE && is_error(value)) {
+        *state = MIGRATE_NO_DUMP;
+    } else if (result == EXEC_DONE && !is_null(value)) {
         *state = MIGRATE_DONE;
         k->crc = crc_of(value);
     }
@@ -171,7 +179,8 @@ is_same(struct cmd *c, const struct key_ref *ref, const struct migrate_key *k)
     buf_init(&payload);
     dump.out = &out;
     cmd_dump(&dump);
-    bool same = !buf_failed(&payload) && !is_null(&payload) && crc_of(&payload) == k->crc;
+    bool same = !buf_failed(&payload) && !is_error(&payload) && !is_null(&payload) &&
+        crc_of(&payload) == k->crc;
     buf_destroy(&payload);
     return same;
 }

@@ -18,6 +18,7 @@ struct cmd;
 struct migrate_key {
     int arg;            /* of the command that names it */
     bool left;          /* the other server may have the copy of a process that has died */
+    bool stays;         /* DUMP has refused it, so the other server only deletes its copy */
     uint64_t position;  /* as departure.h knows it */
     uint64_t crc;       /* of the value that was sent last; */
     int64_t expiry_ms;  /* with it, wall clock; -1: none */
@@ -32,7 +33,8 @@ enum migrate_state {
     MIGRATE_LEFT, /* it sets out again: a process that sent it has died, and the other server may have its copy */
     MIGRATE_BUSY, /* somebody else sends it */
     MIGRATE_CHANGED,
-    MIGRATE_STAYS, /* its slot does not leave this node: nobody would find it at the other one */
+    MIGRATE_STAYS,   /* its slot does not leave this node: nobody would find it at the other one */
+    MIGRATE_NO_DUMP, /* DUMP has answered with an error */
 };
 
 /* How a node is known to a key: its id begins so. */
@@ -43,7 +45,8 @@ uint64_t migrate_node(const struct cluster_node_sh *n);
 
 /* Nobody else may send the key from now on, until departure_end. */
 enum exec_result migrate_begin(struct cmd *c, struct migrate_key *k, enum migrate_state *state);
-/* Its value, as a bulk string. GONE: a client has deleted it, but nobody else may send it yet. */
+/* Its value, as a bulk string. GONE: a client has deleted it, but nobody else may send it yet.
+ * NO_DUMP: `value` has the error reply. */
 enum exec_result migrate_dump(
     struct cmd *c, struct migrate_key *k, struct buf *value, enum migrate_state *state);
 /* The other server has what was sent. Deletes the key here, if it is still the same. GONE: a

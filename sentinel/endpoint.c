@@ -11,12 +11,13 @@
 
 #define KEPT 64u       /* names */
 #define KEPT_MS 5000   /* for so long an answer counts, */
+#define RENEW_MS 500   /* and for so long if the address has failed, */
 #define KEPT_FACTOR 10 /* or for so many times as long as it took */
 
 /* A name that was looked up. */
 static struct known {
     char host[ENDPOINT_HOST], ip[INET6_ADDRSTRLEN]; /* ip "": it has no address */
-    int64_t until_ms;
+    int64_t answered_ms, took_ms;
 } known[KEPT];
 
 /* Writes the first address as text, and frees all. */
@@ -44,15 +45,15 @@ place_of(const char *host)
     for (struct known *k = known; k < known + KEPT; k++) {
         if (strcasecmp(k->host, host) == 0)
             return k;
-        if (k->until_ms < oldest->until_ms)
+        if (k->answered_ms < oldest->answered_ms)
             oldest = k;
     }
     return oldest;
 }
 
-/* The first address of the host as text. */
+/* The first address of the host as text. An answer counts for at least kept_ms. */
 static bool
-look_up(const char *host, bool names, char ip[INET6_ADDRSTRLEN])
+look_up(const char *host, bool names, int64_t kept_ms, char ip[INET6_ADDRSTRLEN])
 {
     if (!host[0] || strlen(host) >= ENDPOINT_HOST)
         return false;
@@ -61,14 +62,15 @@ look_up(const char *host, bool names, char ip[INET6_ADDRSTRLEN])
     if (!names)
         return false;
     struct known *k = place_of(host);
-    int64_t began = clock_ms();
-    if (strcasecmp(k->host, host) != 0 || began >= k->until_ms) {
+    int64_t began = clock_ms(), age_ms = began - k->answered_ms;
+    if (strcasecmp(k->host, host) != 0 ||
+        (age_ms >= kept_ms && age_ms >= k->took_ms * KEPT_FACTOR)) {
         *k = (struct known){.host = ""};
         if (!ask(host, 0, k->ip))
             k->ip[0] = '\0';
-        int64_t took = (clock_ms() - began) * KEPT_FACTOR;
         snprintf(k->host, sizeof k->host, "%s", host);
-        k->until_ms = clock_ms() + (took > KEPT_MS ? took : KEPT_MS);
+        k->answered_ms = clock_ms();
+        k->took_ms = k->answered_ms - began;
     }
     if (k->ip[0])
         memcpy(ip, k->ip, sizeof k->ip);
@@ -92,7 +94,7 @@ endpoint_set(struct endpoint *e, const char *host, int64_t port, bool names)
     if (!is_host(host))
         return ENDPOINT_UNKNOWN;
     snprintf(e->host, sizeof e->host, "%s", host);
-    if (look_up(host, names, e->ip))
+    if (look_up(host, names, KEPT_MS, e->ip))
         return ENDPOINT_RIGHT;
     e->ip[0] = '\0';
     return ENDPOINT_UNKNOWN;
@@ -102,7 +104,7 @@ void
 endpoint_renew(struct endpoint *e)
 {
     char ip[INET6_ADDRSTRLEN];
-    if (look_up(e->host, true, ip))
+    if (look_up(e->host, true, RENEW_MS, ip))
         memcpy(e->ip, ip, sizeof ip);
 }
 
@@ -142,7 +144,7 @@ endpoint_is_host(const struct endpoint *e, const char *host, bool names)
     char ip[INET6_ADDRSTRLEN];
     if (strcasecmp(e->host, host) == 0 || strcmp(e->ip, host) == 0)
         return true;
-    return look_up(host, names, ip) && strcmp(e->ip, ip) == 0;
+    return look_up(host, names, KEPT_MS, ip) && strcmp(e->ip, ip) == 0;
 }
 
 const char *

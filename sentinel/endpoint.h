@@ -30,7 +30,7 @@ enum endpoint_wrong {
 
 /* names: may the host be a name? */
 enum endpoint_wrong endpoint_set(struct endpoint *e, const char *host, int64_t port, bool names);
-/* Looks the name up again, though an answer may be some seconds old; keeps the old address if nobody knows it. */
+/* Looks the name up again, unless it has just done so; keeps the old address if nobody knows it. */
 void endpoint_renew(struct endpoint *e);
 /* The same without waiting: call it again with the same name until it returns true. A process
  * looks up one name at a time, and drops the answer for a name that the caller has given up. */

@@ -324,9 +324,9 @@ extend_last(struct shm_tx *tx, unsigned shard, struct shm_blob_sh *b, uint64_t l
 }
 
 static bool
-too_long(struct shm_tx *tx, uint64_t len)
+too_long(struct shm_tx *tx, uint64_t len, uint64_t max)
 {
-    if (len <= SHM_BLOB_MAX)
+    if (len <= max)
         return false;
     tx->want = SHM_WANT_LIMIT;
     return true;
@@ -337,10 +337,9 @@ write_leaves(struct shm_tx *tx, unsigned shard, struct shm_blob_sh *b, size_t at
 {
     if (n == 0)
         return true;
-    if (n > SHM_BLOB_MAX || at > SHM_BLOB_MAX || too_long(tx, at + n)) {
-        tx->want = SHM_WANT_LIMIT;
+    uint64_t max = b->len > SHM_BLOB_MAX ? b->len : SHM_BLOB_MAX;
+    if (too_long(tx, n, max) || too_long(tx, at, max - n))
         return false;
-    }
     uint64_t len = at + n > b->len ? at + n : b->len;
     size_t first = at / SHM_BLOB_LEAF, last = (at + n - 1) / SHM_BLOB_LEAF;
     unsigned level = level_of(len);
@@ -378,7 +377,7 @@ bool
 shm_blob_create(struct shm_tx *tx, unsigned shard, struct shm_blob_sh *b, const char *bytes, size_t n)
 {
     struct shm_blob_sh new = {0, 0};
-    if (too_long(tx, n))
+    if (too_long(tx, n, SHM_BLOB_MAX))
         return false;
     new.len = n; /* all holes: each leaf is made at its final size */
     if (!shm_blob_write(tx, shard, &new, 0, bytes, n))
@@ -486,7 +485,14 @@ shrink(struct shm_tx *tx, unsigned shard, struct shm_blob_sh *b, uint64_t len)
 bool
 shm_blob_resize(struct shm_tx *tx, unsigned shard, struct shm_blob_sh *b, size_t len)
 {
-    if (too_long(tx, len))
+    return shm_blob_resize_within(tx, shard, b, len, SHM_BLOB_MAX);
+}
+
+bool
+shm_blob_resize_within(struct shm_tx *tx, unsigned shard, struct shm_blob_sh *b, size_t len, uint64_t max)
+{
+    xassert(max <= SHM_BLOB_CAPACITY);
+    if (too_long(tx, len, max))
         return false;
     if (len == 0) {
         if (!shm_blob_free(tx, shard, b))

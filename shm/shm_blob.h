@@ -1,4 +1,4 @@
-/* shm_blob.h - byte strings of any length up to 512 MiB in blocks: large values, long keys, large fields.
+/* shm_blob.h - byte strings in blocks: large values, long keys, large fields. At most 512 MiB, and filters 2 GiB.
  *
  * A blob is {len, root}. Up to 8 KiB: root is one block. Above: root is an index of up to 512 offsets, over leaves of 8 KiB
  * (4 MiB a level-1 index) or over further indexes; offset 0, or one that the index has no room for, is a hole that reads as zeros. The last leaf is a block
@@ -36,6 +36,8 @@ shm_index_room(const struct shm_region *r, const struct shm_index_sh *x)
     return n < SHM_BLOB_FANOUT ? (unsigned)n : SHM_BLOB_FANOUT;
 }
 #define SHM_BLOB_MAX (512ull << 20)
+/* What two levels of indexes can hold. Only shm_blob_resize_within takes a blob beyond SHM_BLOB_MAX. */
+#define SHM_BLOB_CAPACITY ((uint64_t)SHM_BLOB_LEAF * SHM_BLOB_FANOUT * SHM_BLOB_FANOUT)
 
 /* Builds a blob from bytes into *b (private or a noted T place of the caller's). False: tx->want. */
 bool shm_blob_create(struct shm_tx *tx, unsigned shard, struct shm_blob_sh *b, const char *bytes, size_t n);
@@ -44,6 +46,8 @@ bool shm_blob_create(struct shm_tx *tx, unsigned shard, struct shm_blob_sh *b, c
 bool shm_blob_write(struct shm_tx *tx, unsigned shard, struct shm_blob_sh *b, size_t at, const char *bytes, size_t n);
 /* Sets the length; growth reads as zeros. */
 bool shm_blob_resize(struct shm_tx *tx, unsigned shard, struct shm_blob_sh *b, size_t len);
+/* The same with another limit than SHM_BLOB_MAX; max <= SHM_BLOB_CAPACITY. */
+bool shm_blob_resize_within(struct shm_tx *tx, unsigned shard, struct shm_blob_sh *b, size_t len, uint64_t max);
 /* Pushes the blob's memory on the shard's reclaim list, or frees it at once if small. */
 bool shm_blob_free(struct shm_tx *tx, unsigned shard, const struct shm_blob_sh *b);
 /* The contiguous bytes at position `at`: pointer and how many; NULL for a hole (zeros). Needs the lock. */

@@ -625,7 +625,7 @@ check_search(struct walk *w)
     uint64_t faults = w->result->faults;
     if (w->shard == shm_region_common(w->r) || (w->shard != SHM_SEARCH_HOME && !w->search_is_sound))
         return;
-    const char *wrong = shm_search_check(w->r, w->shard, check_ref, w);
+    const char *wrong = shm_search_check(w->r, w->shard, w->entry, check_ref, w);
     if (wrong)
         fault(w, "shard %u: search: %s", w->shard, wrong);
     if (w->shard == SHM_SEARCH_HOME)

@@ -4,8 +4,11 @@
  */
 #include "shm/shm_search.h"
 
+#include "shm/shm_class.h"
+
 struct check {
     const struct shm_region *region;
+    shm_check_entry_fn *entry;
     shm_ref_fn *fn;
     void *arg;
 };
@@ -44,7 +47,7 @@ check_list(const struct check *k, const struct shm_search_index_sh *index, unsig
     if (!list)
         return "an index has no list of changed keys here";
     reach_blob(k, &list->records);
-    bool is_empty = list->noted == list->published;
+    bool is_empty = list->noted == list->published + list->unrecorded;
     return list->start > list->records.len || is_empty != (list->records.len == 0)
         ? "a list of changed keys counts other records than it has"
         : NULL;
@@ -57,6 +60,15 @@ check_index(const struct check *k, const struct shm_search_index_sh *index)
     for (const struct shm_search_cursor_sh *c = reach_block(k, index->cursors); c;
          c = reach_block(k, c->next))
         reach_blob(k, &c->rows);
+    for (const struct shm_search_graph_sh *g = reach_block(k, index->graphs); g;
+         g = reach_block(k, g->next)) {
+        const struct shm_entry_sh *set = reach_block(k, g->set);
+        const char *wrong = set
+            ? k->entry(k->region, set, shm_block_size(k->region, g->set), k->fn, k->arg)
+            : "a graph has no vector set";
+        if (wrong)
+            return wrong;
+    }
     if (reach_segments(k, index->segments) != index->documents)
         return "an index counts other documents than its segments have";
     if (!reach_block(k, index->lists))
@@ -79,9 +91,10 @@ check_home(const struct check *k)
 }
 
 const char *
-shm_search_check(const struct shm_region *r, unsigned shard, shm_ref_fn *fn, void *arg)
+shm_search_check(const struct shm_region *r, unsigned shard, shm_check_entry_fn *entry,
+    shm_ref_fn *fn, void *arg)
 {
-    const struct check k = {r, fn, arg};
+    const struct check k = {r, entry, fn, arg};
     if (shard == SHM_SEARCH_HOME)
         return check_home(&k);
     const shm_off home = r->shards[SHM_SEARCH_HOME].search;

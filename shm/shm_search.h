@@ -4,6 +4,7 @@
  *                               |        |- definition: the commands that made it
  *                               |        |- lists: for each shard, the keys that have changed
  *                               |        |- segment -> segment -> ...
+ *                               |        |- graph -> graph -> ...
  *                               |        `- cursor -> cursor -> ...
  *                               `- retired segment -> ...
  *
@@ -53,6 +54,7 @@ struct shm_search_index_sh {
     uint64_t walk_position;         /* it has noted the keys before this position */
     uint64_t whole_fields;          /* so many of the schema's first fields need no walk any more */
     uint64_t cursors;
+    uint64_t graphs;
     uint64_t failures; /* how often a key had a value that does not fit its field */
     struct shm_search_failure_sh last_failure;
 };
@@ -61,13 +63,13 @@ struct shm_search_index_sh {
 struct shm_search_list_sh {
     /* SHARD */
     struct shm_blob_sh records; /* each is a struct shm_search_record_sh and the key */
-    uint64_t noted;             /* records ever appended */
-    uint64_t writer;            /* tells the transaction that appended the last one */
+    uint64_t noted;             /* changes ever noted */
+    uint64_t writer;            /* tells the transaction that noted the last one */
+    uint64_t unrecorded; /* unpublished deletions that have no record, for want of memory */
     /* SHARD and HOME together; either one is enough to read them */
     uint64_t start;     /* byte of `records` at which the first unpublished one begins */
-    uint64_t published; /* records ever published */
+    uint64_t published; /* changes ever published */
     uint64_t publishes; /* how often keys of this shard were published */
-    uint64_t unused;
 };
 _Static_assert(sizeof(struct shm_search_list_sh) == 64, "a cache line of its own");
 _Static_assert(SHM_SHARDS_MAX * sizeof(shm_off) <= SHM_BLOCK_MAX, "the offsets fit a block");
@@ -85,6 +87,15 @@ struct shm_search_segment_sh {
     uint64_t documents, dead;
     uint64_t retired; /* the region's epoch when it left its index; 0: it has not */
     uint64_t claimed; /* 1: the indexer merges it; nobody else may merge or free it */
+};
+
+/* HOME: of one vector field. Only the indexer changes it. */
+struct shm_search_graph_sh {
+    uint64_t next;
+    uint64_t field;   /* its number in the schema */
+    uint64_t set;     /* an entry without a key, whose value is a vector set */
+    uint64_t horizon; /* it may lack documents that died in this generation or before */
+    uint64_t unswept; /* the sweep has yet to look at the members below this number */
 };
 
 /* HOME: the rows of FT.AGGREGATE that a client has yet to read. */
@@ -120,6 +131,7 @@ shm_search_is_used(const struct shm_region *r)
 
 /* For the region's check, which calls it for the home shard first: reports each block and blob that
  * search has in this shard. Returns NULL, or what is wrong. */
-const char *shm_search_check(const struct shm_region *r, unsigned shard, shm_ref_fn *fn, void *arg);
+const char *shm_search_check(const struct shm_region *r, unsigned shard, shm_check_entry_fn *entry,
+    shm_ref_fn *fn, void *arg);
 
 #endif

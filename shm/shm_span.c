@@ -168,14 +168,20 @@ shm_span_reserve(const struct shm_region *r)
 }
 
 bool
-shm_span_is_scarce(const struct shm_region *r)
+shm_span_has_more_than(const struct shm_region *r, uint64_t spans)
 {
     uint64_t have = atomic_load(&r->header->committed_extents), limit = atomic_load(&r->header->committed_limit);
-    uint64_t reserve = shm_span_reserve(r), sum = limit > have ? (limit - have) * SHM_SPANS_PER_EXTENT : 0;
+    uint64_t sum = limit > have ? (limit - have) * SHM_SPANS_PER_EXTENT : 0;
     sum += shm_hollow_room(r->header);
-    for (uint64_t i = 0; i < have && sum <= reserve; i++)
+    for (uint64_t i = 0; i < have && sum <= spans; i++)
         sum += hint_of(r, i);
-    return sum <= reserve;
+    return sum > spans;
+}
+
+bool
+shm_span_is_scarce(const struct shm_region *r)
+{
+    return !shm_span_has_more_than(r, shm_span_reserve(r));
 }
 
 uint64_t

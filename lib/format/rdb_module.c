@@ -17,9 +17,17 @@ read_binary(struct rdb_read *r, void *number, size_t n)
     return true;
 }
 
+static bool
+is_filter(uint64_t id)
+{
+    char name[RDB_MODULE_NAME];
+    rdb_form_module_name(id, name);
+    return strcmp(name, "MBbloom--") == 0 || strcmp(name, "MBbloomCF") == 0;
+}
+
 /* What stands behind a part's opcode. */
 static bool
-read_part(struct rdb_value *v, struct rdb_read *r)
+read_part(struct rdb_value *v, struct rdb_read *r, bool of_filter)
 {
     float narrow;
     switch (v->piece.part) {
@@ -36,7 +44,8 @@ read_part(struct rdb_value *v, struct rdb_read *r)
     case RDB_MODULE_DOUBLE:
         return read_binary(r, &v->piece.score, sizeof v->piece.score);
     case RDB_MODULE_STRING:
-        return rdb_read_string(r, &v->piece.value, &v->scratch[1]);
+        return of_filter ? rdb_read_filter_string(r, &v->piece.value, &v->scratch[1])
+                         : rdb_read_string(r, &v->piece.value, &v->scratch[1]);
     }
     never_reached("an opcode that was looked at");
 }
@@ -50,13 +59,14 @@ rdb_module_read(struct rdb_value *v, unsigned form, struct rdb_read *r)
         return rdb_form_skip(r, form);
     if (!rdb_read_length(r, &id))
         return false;
+    bool of_filter = is_filter(id);
     do {
         if (!rdb_read_length(r, &part))
             return false;
         if (part > RDB_MODULE_STRING)
             return rdb_read_fail_at(r, r->at - 1, "this opcode of modules' data is not known");
         v->piece.part = (enum rdb_module_opcode)part;
-        if (!read_part(v, r) || !rdb_value_emit(v, RDB_PIECE_PART))
+        if (!read_part(v, r, of_filter) || !rdb_value_emit(v, RDB_PIECE_PART))
             return false;
     } while (part != RDB_MODULE_EOF);
     return true;

@@ -75,15 +75,21 @@ make_room(struct rdb_read *r, struct rdb_scratch *s, size_t n)
     return true;
 }
 
+/* The longest string that a caller takes, and the error for a longer one. */
+struct string_limit {
+    uint64_t bytes;
+    const char *error;
+};
+
 static bool
-read_compressed(struct rdb_read *r, struct rdb_string *s, struct rdb_scratch *scratch)
+read_compressed(struct rdb_read *r, struct rdb_string *s, struct rdb_scratch *scratch, struct string_limit limit)
 {
     uint64_t packed, len;
     size_t at = r->at - 1;
     if (!compressed_head(r, &packed, &len))
         return false;
-    if (len > RDB_STRING_MAX)
-        return rdb_read_fail_at(r, at, "a string is longer than 512 MiB");
+    if (len > limit.bytes)
+        return rdb_read_fail_at(r, at, limit.error);
     if (packed == 0 || len == 0 || len / LZF_EXPANSION_MAX > packed)
         return rdb_read_fail_at(r, at, "a compressed string promises more than its bytes can hold");
     if (!make_room(r, scratch, len))
@@ -108,8 +114,8 @@ read_int(struct rdb_read *r, struct rdb_string *s, uint64_t encoding)
     return true;
 }
 
-bool
-rdb_read_string(struct rdb_read *r, struct rdb_string *s, struct rdb_scratch *scratch)
+static inline bool
+read_string_within(struct rdb_read *r, struct rdb_string *s, struct rdb_scratch *scratch, struct string_limit limit)
 {
     uint64_t v;
     bool encoded;
@@ -117,18 +123,30 @@ rdb_read_string(struct rdb_read *r, struct rdb_string *s, struct rdb_scratch *sc
     if (!rdb_read_any_length(r, &v, &encoded))
         return false;
     if (encoded && v == RDB_ENC_LZF)
-        return read_compressed(r, s, scratch);
+        return read_compressed(r, s, scratch, limit);
     if (encoded && v > RDB_ENC_INT32)
         return rdb_read_fail_at(r, at, "this encoding of strings is not known");
     if (encoded)
         return read_int(r, s, v);
     if (v > rdb_read_left(r))
         return rdb_read_fail_at(r, at, "a string is longer than the data");
-    if (v > RDB_STRING_MAX)
-        return rdb_read_fail_at(r, at, "a string is longer than 512 MiB");
+    if (v > limit.bytes)
+        return rdb_read_fail_at(r, at, limit.error);
     rdb_string_set(s, r->bytes + r->at, v);
     r->at += v;
     return true;
+}
+
+bool
+rdb_read_string(struct rdb_read *r, struct rdb_string *s, struct rdb_scratch *scratch)
+{
+    return read_string_within(r, s, scratch, (struct string_limit){RDB_STRING_MAX, "a string is longer than 512 MiB"});
+}
+
+bool
+rdb_read_filter_string(struct rdb_read *r, struct rdb_string *s, struct rdb_scratch *scratch)
+{
+    return read_string_within(r, s, scratch, (struct string_limit){RDB_FILTER_STRING_MAX, "a filter is longer than 2 GiB"});
 }
 
 /* ---- doubles ------------------------------------------------------------------------------------------------------ */

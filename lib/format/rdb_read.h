@@ -143,6 +143,9 @@ rdb_read_skip_string(struct rdb_read *r)
 
 /* The next string. Its bytes lie in the image, or in the scratch memory until that is used again. */
 bool rdb_read_string(struct rdb_read *r, struct rdb_string *s, struct rdb_scratch *scratch);
+/* The same for the bits of a Bloom or cuckoo filter, which may be longer than RDB_STRING_MAX. */
+#define RDB_FILTER_STRING_MAX (2ull << 30)
+bool rdb_read_filter_string(struct rdb_read *r, struct rdb_string *s, struct rdb_scratch *scratch);
 
 /* A double as text behind a byte of length; 253 to 255 stand for NaN and the infinities (ZSET, old). */
 bool rdb_read_text_double(struct rdb_read *r, double *d);

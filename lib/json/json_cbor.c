@@ -8,9 +8,8 @@
 #include "lib/json/json_cbor.h"
 
 #include <math.h>
-#include <stdio.h>
-#include <stdlib.h>
 
+#include "lib/json/json_float.h"
 #include "lib/json/json_print.h"
 
 #define REST_BYTES (64u << 10) /* of text between two calls of `rest` */
@@ -71,73 +70,13 @@ goes_on(struct decoder *d)
 
 /* ---- numbers --------------------------------------------------------------------------------- */
 
-/* A binary format of IEEE 754's kind. */
-struct float_format {
-    int exponent_bits, fraction_bits;
-};
-static const struct float_format float16 = {5, 10}, bfloat16 = {8, 7}, float32 = {8, 23},
-                                 float64 = {11, 52};
-
-static const struct float_format *
+static const struct json_float *
 float_of_width(unsigned bytes)
 {
-    return bytes == 2 ? &float16 : bytes == 4 ? &float32 : bytes == 8 ? &float64 : NULL;
-}
-
-static int
-least_exponent(const struct float_format *f)
-{
-    return 2 - (1 << (f->exponent_bits - 1));
-}
-
-/* NAN also for infinities. */
-static double
-float_value(uint64_t bits, const struct float_format *f)
-{
-    uint64_t one = 1ull << f->fraction_bits, fraction = bits & (one - 1);
-    int highest = (1 << f->exponent_bits) - 1, exponent = (int)(bits >> f->fraction_bits) & highest;
-    if (exponent == highest)
-        return NAN;
-    double v = ldexp((double)(exponent ? one + fraction : fraction),
-        least_exponent(f) + (exponent ? exponent - 1 : 0) - f->fraction_bits);
-    return bits >> (f->exponent_bits + f->fraction_bits) ? -v : v;
-}
-
-/* The nearest number that the format has. v is not 0. */
-static double
-round_to_format(double v, const struct float_format *f)
-{
-    int exponent = ilogb(v) > least_exponent(f) ? ilogb(v) : least_exponent(f);
-    return ldexp(rint(ldexp(v, f->fraction_bits - exponent)), exponent - f->fraction_bits);
-}
-
-/* RedisJSON rounds ties away from 0 in its formats of 16 bits, and to even in that of 32. */
-static double
-round_to_digits(double v, int digits, bool ties_to_even)
-{
-    static const double powers[] = {1, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9, 1e10, 1e11,
-        1e12, 1e13, 1e14, 1e15, 1e16, 1e17, 1e18, 1e19, 1e20, 1e21, 1e22}; /* all exact */
-    char text[JSON_NUMBER_CHARS];
-    int places = digits - 1 - (int)floor(log10(fabs(v)));
-    if (places >= 0 && (size_t)places < sizeof powers / sizeof *powers)
-        return (ties_to_even ? rint(v * powers[places]) : round(v * powers[places])) /
-            powers[places];
-    snprintf(text, sizeof text, "%.*e", digits - 1, v);
-    return strtod(text, NULL);
-}
-
-/* The decimal with the fewest digits that the format rounds to v. */
-static double
-shortest_decimal(double v, const struct float_format *f)
-{
-    if (f == &float64 || !isfinite(v) || v == 0 || (f != &float32 && v == rint(v)))
-        return v;
-    for (int digits = 1; digits <= 9; digits++) {
-        double decimal = round_to_digits(v, digits, f == &float32);
-        if (round_to_format(decimal, f) == v)
-            return decimal;
-    }
-    return v;
+    return bytes == 2 ? &json_float16
+        : bytes == 4  ? &json_float32
+        : bytes == 8  ? &json_float64
+                      : NULL;
 }
 
 static bool
@@ -170,13 +109,14 @@ struct element_type {
     uint32_t tag;
     uint8_t width; /* bytes */
     bool is_signed;
-    const struct float_format *real; /* NULL: an integer */
+    const struct json_float *real; /* NULL: an integer */
 };
 
 static const struct element_type element_types[] = {{64, 1, false, NULL}, {69, 2, false, NULL},
     {70, 4, false, NULL}, {71, 8, false, NULL}, {72, 1, true, NULL}, {77, 2, true, NULL},
-    {78, 4, true, NULL}, {79, 8, true, NULL}, {84, 2, true, &float16}, {85, 4, true, &float32},
-    {86, 8, true, &float64}, {TAG_BFLOAT16, 2, true, &bfloat16}};
+    {78, 4, true, NULL}, {79, 8, true, NULL}, {84, 2, true, &json_float16},
+    {85, 4, true, &json_float32}, {86, 8, true, &json_float64},
+    {TAG_BFLOAT16, 2, true, &json_bfloat16}};
 
 static bool
 put_element(struct decoder *d, const uint8_t *bytes, const struct element_type *type)
@@ -185,8 +125,9 @@ put_element(struct decoder *d, const uint8_t *bytes, const struct element_type *
     uint64_t bits = negative ? UINT64_MAX : 0;
     for (unsigned i = type->width; i-- > 0;)
         bits = bits << 8 | bytes[i];
-    return type->real ? put_real(d, shortest_decimal(float_value(bits, type->real), type->real))
-                      : put_integer(d, bits, negative);
+    return type->real
+        ? put_real(d, json_float_shortest(json_float_value(bits, type->real), type->real))
+        : put_integer(d, bits, negative);
 }
 
 static bool
@@ -260,7 +201,7 @@ put_simple(struct decoder *d, const struct head *h)
 {
     static const char *const words[] = {"false", "true", "null"};
     if (float_of_width(h->width))
-        return put_real(d, float_value(h->argument, float_of_width(h->width)));
+        return put_real(d, json_float_value(h->argument, float_of_width(h->width)));
     if (h->width || h->argument < SIMPLE_FALSE || h->argument > SIMPLE_NULL)
         return false;
     buf_append_str(d->text, words[h->argument - SIMPLE_FALSE]);

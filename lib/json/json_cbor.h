@@ -2,8 +2,7 @@
  *
  * RedisJSON 8.8 and later store documents so (their encoding 4): items of definite length
  * (RFC 8949), and arrays of numbers as little-endian typed arrays (RFC 8746), with tag 65536 for
- * bfloat16. An element of 16 or 32 bits gets the shortest decimal that means it, as in RedisJSON's
- * replies: 0.1, not 0.10000000149011612.
+ * bfloat16. json_float.h says which number an element of 16 or 32 bits becomes.
  *
  * The text still has to pass json_parse, which checks UTF-8 and names that stand twice.
  *

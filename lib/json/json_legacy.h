@@ -15,6 +15,8 @@
  *   - \w, \d and \b know only ASCII, $ also matches before a final line feed, and a pattern of more
  *     than 1000 bytes matches nothing
  *   - JSON.MERGE leaves the nulls out of a new document or member
+ *   - FPHA rounds nothing
+ *   - arithmetic on integers refuses more results
  *   - paths have no functions, no negative steps, no blanks around steps, and no ` or ~ in names
  *
  * Each place where the rules differ calls one of these functions, and so must any future change of

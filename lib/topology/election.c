@@ -198,6 +198,9 @@ election_decide(const struct election *e, struct elected *r)
     bool chosen = result == ELECTION_WON || result == ELECTION_NEEDS_TIME;
     xassert(chosen == (r->winner >= 0));
     xassert(!chosen || e->answer[r->winner].holds);
+    xassert(!chosen || (e->candidates & r->here) >> r->winner & 1);
+    xassert(!chosen || r->may_lack || e->answer[r->winner].data == 0 ||
+        e->answer[r->winner].memory == ELECTION_WHOLE);
     xassert(!chosen || count(r->here) >= r->needed || !RULE(MAJORITY));
     xassert(result != ELECTION_WON || r->wait_ms == 0);
     return result;

@@ -25,6 +25,14 @@ formation_next(const enum listed_state states[], unsigned count, unsigned self)
     return (struct formation_step){FORMATION_FOUND, self};
 }
 
+/* A master without a token would seem to have lost its data beside a replica that has one, and
+ * nobody could lead that shard. */
+bool
+formation_has_joined(const struct joiner_sight *node)
+{
+    return node->lives && node->is_alone && (node->has_lease || !RULE(FIRST_LEASE));
+}
+
 /* The first node of the list that is in the same domain as this one. */
 static unsigned
 first_in_domain(const char *const domains[], unsigned node)
@@ -63,6 +71,8 @@ formation_deal(const char *const domains[], unsigned count, unsigned replicas, u
             if (shard_of[i] == shard)
                 master_of[i] = master;
     }
+    for (unsigned i = 0; i < count; i++)
+        xassert(master_of[master_of[i]] == master_of[i]);
     return shards;
 }
 

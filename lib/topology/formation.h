@@ -3,7 +3,8 @@
  *
  * 1. Each node that has no cluster asks all listed nodes what they have (formation_next). It joins
  *    a node that has a cluster. If all answer and are empty, the first one founds the cluster.
- * 2. When all have joined, one transaction gives out slots and replicas (formation_deal).
+ * 2. When all have joined (formation_has_joined), one transaction gives out slots and replicas
+ *    (formation_deal).
  * 3. A node that joins later replaces the node that had its name (formation_succeed). If there was
  *    none, it becomes a replica of a shard that lacks one (formation_shard_for).
  *
@@ -32,6 +33,16 @@ struct formation_step {
 /* What the node at the place `self` of the list does next. It has no cluster. */
 struct formation_step formation_next(
     const enum listed_state states[], unsigned count, unsigned self);
+
+/* A listed node in the map of a cluster that has no slots yet. */
+struct joiner_sight {
+    bool lives;
+    bool is_alone;  /* it is the master of a shard of its own, without replicas */
+    bool has_lease; /* as that master, so its data have a token */
+};
+
+/* May it get slots, or a master? */
+bool formation_has_joined(const struct joiner_sight *node);
 
 /* Divides the nodes into count / (1 + replicas) shards, at least one, and returns that number.
  * Sets master_of[i] to the master of node i, which is i for a master. Nodes with equal domains can

@@ -65,8 +65,8 @@ find_joiner(const struct placement_node nodes[], unsigned count, struct member_s
     return step;
 }
 
-struct placement_step
-placement_next(const struct placement_node nodes[], unsigned count)
+static struct placement_step
+find_step(const struct placement_node nodes[], unsigned count)
 {
     const struct placement_step stay = {PLACEMENT_STAY, 0};
     struct member_set set = {.count = 0};
@@ -81,4 +81,15 @@ placement_next(const struct placement_node nodes[], unsigned count)
         return (struct placement_step){
             PLACEMENT_LEAVE, (unsigned)(set.node[find_spare(&set)] - nodes)};
     return set.count == PLACEMENT_MEMBERS ? find_joiner(nodes, count, set) : stay;
+}
+
+struct placement_step
+placement_next(const struct placement_node nodes[], unsigned count)
+{
+    const struct placement_step step = find_step(nodes, count);
+    if (step.action == PLACEMENT_STAY)
+        return step;
+    xassert(step.node < count && nodes[step.node].is_up);
+    xassert(nodes[step.node].is_member == (step.action == PLACEMENT_LEAVE));
+    return step;
 }

@@ -417,8 +417,8 @@ votes_is_token(const struct engine *e, uint64_t token)
 uint64_t
 votes_highest(const struct votes_sh *v)
 {
-    uint64_t backup = votes_backup(v);
-    return backup ? backup : atomic_load(&v->promised);
+    uint64_t data = atomic_load(&v->data), promised = atomic_load(&v->promised);
+    return data > promised ? data : promised;
 }
 
 uint64_t

@@ -207,15 +207,7 @@ bool votes_is_token(const struct engine *e, uint64_t token);
  * replicator has promised that (ORDER_HOLD). 0: this server holds for that token, or for a higher
  * one, already. Each is promised to one candidate alone. */
 uint64_t votes_ask(struct engine *e, uint64_t token, bool ordered);
-/* The token of a backup that was restored here by order (token_file.h), as long as the group has not begun again
- * with it, nor this server followed a leader; 0: there is none. */
-static inline uint64_t
-votes_backup(const struct votes_sh *v)
-{
-    uint64_t data = atomic_load(&v->data);
-    return data > atomic_load(&v->promised) ? data : 0;
-}
-/* A candidate's token is higher than this one: what the server has promised, and that of its backup. */
+/* A candidate's token is higher than this one: what the server has promised, and that of its data. */
 uint64_t votes_highest(const struct votes_sh *v);
 /* The next token for a candidate here: higher than this one, and than all that was asked for. */
 uint64_t votes_claim(struct engine *e, uint64_t above);

@@ -499,7 +499,7 @@ ask_late(struct candidate *c)
 static void
 leave_old_backup(const struct candidate *c)
 {
-    uint64_t backup = votes_backup(votes_shared(c->r->engine.control));
+    uint64_t backup = hold_backup(c->r);
     if (c->vote.why == CANDIDACY_NOT_NEEDED && c->vote.alive && backup &&
         clock_wall_ms() / 1000 - token_file_restored_s(backup) > BACKUP_S)
         hold_leave_backup(c->r);

@@ -6,6 +6,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/log.h"
+#include "lib/base/xassert.h"
 #include "replication/replica/managed.h"
 #include "replication/replicator/clerk.h"
 #include "replication/replicator/follower.h"
@@ -311,11 +312,21 @@ hold_is_restored(struct replicator *r, uint64_t token)
     return f.restored && f.data == token;
 }
 
+/* The tokens alone do not tell: a follower also hears a higher one than it has promised when
+ * sentinels give its leader a new one. */
+uint64_t
+hold_backup(struct replicator *r)
+{
+    uint64_t data = atomic_load(&of(r)->data);
+    return data > atomic_load(&of(r)->promised) && hold_is_restored(r, data) ? data : 0;
+}
+
 void
 hold_leave_backup(struct replicator *r)
 {
     struct votes_sh *v = of(r);
     struct token_file f = stored(r);
+    xassert(f.restored);
     f.restored = false;
     f.data = f.from = f.led = 0;
     write_file(r, &f);

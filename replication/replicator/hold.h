@@ -27,6 +27,9 @@ bool hold_obeys(struct replicator *r, const struct managed_order *by);
 void hold_data(struct replicator *r, uint64_t token, bool complete);
 /* Do its data come from a backup that was restored by order? They lack nothing then. */
 bool hold_is_restored(struct replicator *r, uint64_t token);
+/* The token of such a backup, until the group begins again with it or this server follows a
+ * leader; 0: there is none. */
+uint64_t hold_backup(struct replicator *r);
 /* The group has gone on without the backup that was restored here: it does not count any more. */
 void hold_leave_backup(struct replicator *r);
 /* Does everything that this server acknowledges outlive a power cut (appendfsync always)? */

@@ -396,7 +396,7 @@ leader_settle(struct leader *l)
     if (copied)
         adopt_copy(l);
     if (awaited && copied) {
-        if (!votes_needs_lease(&l->r->engine) && votes_backup(votes_shared(l->r->engine.control)))
+        if (!votes_needs_lease(&l->r->engine) && hold_backup(l->r))
             hold_leave_backup(l->r);
         begin_stream(l);
     } else if (awaited) {

@@ -254,6 +254,7 @@ step_towards(struct replicator *r, const char *wish)
     struct votes_sh *v = votes_shared(r->engine.control);
     struct member_list list = m->list;
     struct servers all;
+    xassert(list.version.token != 0 && wish[0]);
     collect_servers(r, wish, &all);
     unsigned next = membership_next(all.in_force, all.wish, all.caught_up, VOTES_MEMBERS);
     const struct replica_role own = v->own;

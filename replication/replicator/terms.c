@@ -47,7 +47,7 @@ needs_leader(const struct replicator *r)
 static const char *
 settle_backup(const struct terms *t, struct replicator *r)
 {
-    uint64_t backup = votes_backup(votes_shared(r->engine.control));
+    uint64_t backup = hold_backup(r);
     enum lease_backup what = LEASE_BACKUP_IS_LATE;
     if (backup == 0)
         return NULL;

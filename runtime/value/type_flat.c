@@ -4,6 +4,7 @@
  */
 #include "runtime/value/type_flat.h"
 
+#include "lib/format/rdb_module.h"
 #include "lib/format/rdb_out.h"
 #include "runtime/value/type_module.h"
 #include "runtime/value/type_string.h"
@@ -12,38 +13,39 @@
 
 /* Out of its entry, or out of nothing, into a blob. */
 static bool
-make_blob(struct type_at *v, const struct string_view *old, size_t len)
+make_blob(struct type_at *v, const struct string_view *old, size_t len, uint64_t max)
 {
     struct shm_blob_sh b = {0, 0};
     if ((old->len && !shm_blob_write(v->tx, v->shard, &b, 0, old->bytes, old->len)) ||
-        !shm_blob_resize(v->tx, v->shard, &b, len) || !v->grow(v, TYPE_STRING_BLOB, sizeof b))
+        !shm_blob_resize_within(v->tx, v->shard, &b, len, max) ||
+        !v->grow(v, TYPE_STRING_BLOB, sizeof b))
         return false;
     memcpy(shm_entry_value(v->entry), &b, sizeof b); /* a fresh block */
     return true;
 }
 
 static bool
-resize_blob(struct type_at *v, size_t len)
+resize_blob(struct type_at *v, size_t len, uint64_t max)
 {
     struct shm_blob_sh b;
     memcpy(&b, shm_entry_value(v->entry), sizeof b);
-    return shm_blob_resize(v->tx, v->shard, &b, len) &&
+    return shm_blob_resize_within(v->tx, v->shard, &b, len, max) &&
         shm_tx_write(v->tx, shm_entry_value(v->entry), &b, sizeof b);
 }
 
-bool
-type_flat_resize(struct type_at *v, size_t len)
+static bool
+resize_flat(struct type_at *v, size_t len, uint64_t max)
 {
     struct string_view old;
     struct string_plan plan;
     if (v->entry && shm_entry_encoding(v->entry) == TYPE_STRING_BLOB)
-        return resize_blob(v, len);
+        return resize_blob(v, len, max);
     type_string_view_bytes(&old, "", 0);
     if (v->entry)
         type_string_view(&old, v->region, v->entry);
     type_string_plan_raw(&plan, NULL, len, v->klen);
     if (plan.encoding == TYPE_STRING_BLOB)
-        return make_blob(v, &old, len);
+        return make_blob(v, &old, len, max);
     if (!v->grow(v, TYPE_STRING_RAW, len)) /* the old entry stays readable until the commit */
         return false;
     char *to = shm_entry_value(v->entry);
@@ -54,12 +56,18 @@ type_flat_resize(struct type_at *v, size_t len)
 }
 
 bool
+type_flat_resize(struct type_at *v, size_t len)
+{
+    return resize_flat(v, len, SHM_BLOB_MAX);
+}
+
+bool
 type_flat_add(struct type_at *v, const char head[TYPE_FLAT_HEAD], const char *bytes, size_t n)
 {
     struct string_view old = {.len = 0};
     if (v->entry)
         type_string_view(&old, v->region, v->entry);
-    return type_flat_resize(v, old.len + TYPE_FLAT_HEAD + n) &&
+    return resize_flat(v, old.len + TYPE_FLAT_HEAD + n, TYPE_FLAT_SECTIONS_MAX) &&
         type_flat_write(v, old.len, head, TYPE_FLAT_HEAD) &&
         (!bytes || n == 0 || type_flat_write(v, old.len + TYPE_FLAT_HEAD, bytes, n));
 }
@@ -90,6 +98,7 @@ type_flat_write(struct type_at *v, size_t at, const void *bytes, size_t n)
     for (size_t part; n > 0; at += part, from += part, n -= part) {
         part = SHM_BLOB_LEAF - at % SHM_BLOB_LEAF;
         part = part < n ? part : n;
+        shm_region_progress(v->region); /* a loader writes gigabytes in one call */
         if (is_zeros(from, part) && is_hole(v, at))
             continue;
         enum type_change done = type_string_write(v->tx, v->shard, v->entry, at, from, part);
@@ -146,6 +155,31 @@ type_flat_set(struct type_flat_cells *f, size_t at, const void *bytes, size_t n)
         return false;
     memcpy(to, bytes, n);
     return true;
+}
+
+/* ---- limits ---------------------------------------------------------------------------------- */
+
+const char *
+type_flat_exceeds(struct rdb_read *r, unsigned version)
+{
+    uint64_t n, bytes = TYPE_FLAT_HEAD;
+    enum rdb_module_opcode kind;
+    (void)version;
+    _Static_assert(RDB_FILTER_STRING_MAX >= TYPE_FLAT_SECTIONS_MAX, "what is saved can be read");
+    while (
+        bytes <= TYPE_FLAT_SECTIONS_MAX && rdb_module_skim(r, &kind, &n) && kind != RDB_MODULE_EOF)
+        bytes += kind == RDB_MODULE_STRING ? TYPE_FLAT_HEAD + n : 0;
+    return bytes > TYPE_FLAT_SECTIONS_MAX ? "a filter must have less than 2 GiB" : NULL;
+}
+
+bool
+type_flat_fits_dump(const struct type_at *v)
+{
+    struct string_view value;
+    if (!type_row(v->entry)->section)
+        return true;
+    type_string_view(&value, v->region, v->entry);
+    return value.len <= SHM_BLOB_MAX;
 }
 
 /* ---- out ------------------------------------------------------------------------------------- */

@@ -29,9 +29,13 @@
         }                                                                                          \
     }
 
+/* Bytes of all sections together. A value without sections has at most SHM_BLOB_MAX. */
+#define TYPE_FLAT_SECTIONS_MAX SHM_BLOB_CAPACITY
+
 /* Appends a section; the first one makes the value. bytes NULL: n zeros. */
 bool type_flat_add(struct type_at *v, const char head[TYPE_FLAT_HEAD], const char *bytes, size_t n);
-/* Sets the value's length, and makes the value if there is none. What is new is zeros. */
+/* Sets the value's length, up to SHM_BLOB_MAX, and makes the value if there is none. What is new is
+ * zeros. */
 bool type_flat_resize(struct type_at *v, size_t len);
 /* Overwrites n bytes at `at`; the value's length stays. */
 bool type_flat_write(struct type_at *v, size_t at, const void *bytes, size_t n);
@@ -67,6 +71,15 @@ type_flat_cell(const struct type_flat_cells *f, size_t at)
 }
 /* type_flat_write for a few bytes, which keeps f current. */
 bool type_flat_set(struct type_flat_cells *f, size_t at, const void *bytes, size_t n);
+
+/* The row's `exceeds`, for filters: they have one section without bytes, and one for each string. */
+const char *type_flat_exceeds(struct rdb_read *r, unsigned version);
+/* May DUMP take this value, which has any type? It copies under the shard's lock, and RESTORE gets
+ * the payload as one argument, so both refuse sections of more than SHM_BLOB_MAX bytes. */
+bool type_flat_fits_dump(const struct type_at *v);
+#define TYPE_FLAT_NO_DUMP                                                                          \
+    "a filter of more than 512 MiB does not fit a DUMP payload; copy it with SCANDUMP and "        \
+    "LOADCHUNK"
 
 /* The row's `length`: a sketch is one element, whatever it has counted. */
 uint64_t type_flat_length(const struct type_at *v);

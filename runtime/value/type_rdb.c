@@ -13,6 +13,7 @@
 
 #include "lib/base/crc.h"
 #include "lib/format/rdb_module.h"
+#include "runtime/value/type_flat.h"
 #include "runtime/value/type_module.h"
 
 
@@ -75,19 +76,39 @@ module_of(unsigned form, struct rdb_read r)
     return form == RDB_FORM_MODULE_2 && rdb_read_length(&r, &id) ? id : 0;
 }
 
+/* Do the strings of a module's value have SHM_BLOB_MAX bytes or more? The cursor stands behind the id. */
+static bool
+has_long_strings(struct rdb_read value)
+{
+    uint64_t n, bytes = 0;
+    enum rdb_module_opcode kind;
+    while (bytes < SHM_BLOB_MAX && rdb_module_skim(&value, &kind, &n) && kind != RDB_MODULE_EOF)
+        bytes += kind == RDB_MODULE_STRING ? n : 0;
+    return bytes >= SHM_BLOB_MAX;
+}
+
 const char *
 type_rdb_exceeds(unsigned form, struct rdb_read value)
 {
-    uint64_t id, n, bytes = 0;
-    enum rdb_module_opcode kind;
+    uint64_t id;
     if (form != RDB_FORM_MODULE_2 || !rdb_read_length(&value, &id))
         return NULL;
     const struct type_ops *row = type_row_of(type_module_of(id));
     if (row->exceeds)
         return row->exceeds(&value, RDB_MODULE_VERSION(id));
-    while (bytes < SHM_BLOB_MAX && rdb_module_skim(&value, &kind, &n) && kind != RDB_MODULE_EOF)
-        bytes += kind == RDB_MODULE_STRING ? n : 0;
-    return bytes >= SHM_BLOB_MAX ? "a value of this type must have less than 512 MiB" : NULL;
+    return has_long_strings(value) ? "a value of this type must have less than 512 MiB" : NULL;
+}
+
+/* A payload has the limits of a file, and that of type_flat_fits_dump. */
+static const char *
+payload_exceeds(const struct type_rdb *d)
+{
+    struct rdb_read value = d->r;
+    uint64_t id;
+    const char *limit = type_rdb_exceeds(d->form, d->r);
+    if (limit || !type_row_of(d->type)->section || !rdb_read_length(&value, &id))
+        return limit;
+    return has_long_strings(value) ? TYPE_FLAT_NO_DUMP : NULL;
 }
 
 /* Is the value one pack, which Redis takes as it is? A zipmap it makes anew. */
@@ -168,7 +189,7 @@ type_rdb_open(struct type_rdb *d, const char *bytes, size_t n, bool deep)
         return TYPE_RDB_BAD;
     d->type_name = d->form == RDB_FORM_ARRAY ? row->name : rdb_family_name(row->family);
     bool known = type_rdb_type(d->form, module_of(d->form, d->r), &d->type);
-    d->limit = known ? type_rdb_exceeds(d->form, d->r) : NULL;
+    d->limit = known ? payload_exceeds(d) : NULL;
     known = known && !d->limit;
     enum type_rdb_result got = check_value(d, deep || !known);
     d->value.depth = RDB_HEADS; /* what is built is looked at all the same */

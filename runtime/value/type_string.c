@@ -264,7 +264,8 @@ plan_write_blob(struct shm_tx *tx, unsigned shard, const struct string_plan *p, 
 {
     struct shm_blob_sh b = {0, 0};
     size_t head = p->base.len < p->at ? p->base.len : p->at, end = p->at + p->n;
-    if (!shm_blob_resize(tx, shard, &b, p->len) || !blob_copy_base(tx, shard, &b, &p->base, 0, head) ||
+    uint64_t max = p->base.len > SHM_BLOB_MAX ? p->base.len : SHM_BLOB_MAX; /* the copy of a large filter */
+    if (!shm_blob_resize_within(tx, shard, &b, p->len, max) || !blob_copy_base(tx, shard, &b, &p->base, 0, head) ||
         !shm_blob_write(tx, shard, &b, p->at, p->bytes, p->n) ||
         (p->base.len > end && !blob_copy_base(tx, shard, &b, &p->base, end, p->base.len)))
         return false;

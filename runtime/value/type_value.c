@@ -147,13 +147,13 @@ type_value_copy(struct type_take *t, const struct shm_entry_sh *from, unsigned f
 /* ---- check ------------------------------------------------------------------------------------------------- */
 
 static const char *
-check_blob(const char *at, size_t len, shm_ref_fn *fn, void *arg)
+check_blob(const char *at, size_t len, uint64_t max, shm_ref_fn *fn, void *arg)
 {
     struct shm_blob_sh b;
     if (len != sizeof b)
         return "a blob's descriptor has a wrong length";
     memcpy(&b, at, sizeof b);
-    if (b.len > SHM_BLOB_MAX)
+    if (b.len > max)
         return "a blob is longer than any may be";
     if (b.root)
         fn(arg, SHM_REF_BLOB, b.root, &b);
@@ -167,7 +167,7 @@ check_body(const struct shm_region *r, const struct shm_entry_sh *e, shm_ref_fn 
     case TYPE_BODY_INLINE:
         return NULL;
     case TYPE_BODY_BLOB:
-        return check_blob(shm_entry_value(e), shm_entry_vlen(e), fn, arg);
+        return check_blob(shm_entry_value(e), shm_entry_vlen(e), type_row(e)->section ? SHM_BLOB_CAPACITY : SHM_BLOB_MAX, fn, arg);
     case TYPE_BODY_ROOT:
         return type_root_check(r, e, fn, arg);
     case TYPE_BODY_CHAIN:
@@ -185,7 +185,7 @@ type_value_check(const struct shm_region *r, const struct shm_entry_sh *e, size_
     if (shm_entry_bytes(e) > room)
         return "it is longer than its block";
     if (e->flags & SHM_ENTRY_KEYBLOB)
-        wrong = check_blob(shm_entry_key(e), shm_entry_klen(e), fn, arg);
+        wrong = check_blob(shm_entry_key(e), shm_entry_klen(e), SHM_BLOB_MAX, fn, arg);
     if (!wrong)
         wrong = check_body(r, e, fn, arg);
     if (!wrong && type_row(e)->check)

@@ -14,7 +14,7 @@ struct ft_fusion {
     struct ft_text text, field, vector, filter; /* as they are written */
     struct ft_text score_names[BOTH + 1];       /* optional */
     uint32_t score_slots[BOTH];                 /* or FT_NO_SLOT */
-    double k, radius, window;
+    double k, effort, radius, window;
     bool linear;
     double constant, weights[BOTH];
     struct ft_query *vector_query;
@@ -24,7 +24,7 @@ struct ft_fusion {
 
 struct setting {
     const char *name;
-    double *value; /* NULL: it tunes an approximate search, and this one is exact */
+    double *value; /* NULL: it has no effect */
     double least, most;
 };
 
@@ -91,8 +91,8 @@ read_vector_filter(struct ft_fusion *f, struct ft_args *a)
 static bool
 read_vsim(struct ft_fusion *f, struct ft_args *a)
 {
-    const struct setting knn[] = {{"K", &f->k, 1, FT_ROWS_MAX}, {"EF_RUNTIME", NULL, 1, INFINITY},
-        {"SHARD_K_RATIO", NULL, 0, 1}, {0}};
+    const struct setting knn[] = {{"K", &f->k, 1, FT_ROWS_MAX},
+        {"EF_RUNTIME", &f->effort, 1, INFINITY}, {"SHARD_K_RATIO", NULL, 0, 1}, {0}};
     const struct setting range[] = {
         {"RADIUS", &f->radius, 0, INFINITY}, {"EPSILON", NULL, 0, INFINITY}, {0}};
     struct ft_text *score_name = &f->score_names[VECTOR];
@@ -190,8 +190,9 @@ read_queries(struct ft_plan *plan, const struct ft_schema *schema, const struct 
         return false;
     *q->nearest = (struct ft_node){.kind = FT_NODE_VECTOR,
         .field = field,
-        .probe = ft_probe_create(&field->vector, blob, w),
-        .radius = f->radius};
+        .probe = ft_probe_create(field, blob, w),
+        .radius = f->radius,
+        .effort = f->effort};
     return q->nearest->probe != NULL;
 }
 

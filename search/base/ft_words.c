@@ -6,8 +6,6 @@
 #include <string.h>
 #include <utf8proc.h>
 
-#include "lib/base/bytes.h"
-
 #define CACHE_SLOTS 16384u
 #define CACHED_MAX 30u /* bytes of a word or stem; a slot then fills one cache line */
 

@@ -13,6 +13,7 @@
 #include "lib/base/sort_steps.h"
 
 #define ALIGNMENT 16u
+#define RADIX_MIN 96u /* fewer items are sorted by insertion */
 #define CHUNK_BYTES 16384u
 #ifdef __SANITIZE_ADDRESS__
 #define SHARED_MAX 0u /* each allocation has its own chunk, whose bounds the sanitizer knows */
@@ -203,13 +204,54 @@ ft_sort(struct ft_work *w, void *items, size_t count, size_t size,
     return !w->stop;
 }
 
-/* ---- texts ---- */
+static void
+sort_by_insertion(struct ft_keyed *items, uint32_t count)
+{
+    for (uint32_t i = 1, at; i < count; i++) {
+        const struct ft_keyed moved = items[i];
+        for (at = i; at > 0 && items[at - 1].key > moved.key; at--)
+            items[at] = items[at - 1];
+        items[at] = moved;
+    }
+}
+
+/* False: all keys have the same byte there, and nothing was copied. */
+static bool
+sort_by_byte(const struct ft_keyed *from, struct ft_keyed *to, uint32_t count, unsigned shift)
+{
+    uint32_t places[256] = {0};
+    for (uint32_t i = 0; i < count; i++)
+        places[from[i].key >> shift & 0xff]++;
+    if (places[from->key >> shift & 0xff] == count)
+        return false;
+    for (uint32_t byte = 0, sum = 0; byte < 256; byte++) {
+        sum += places[byte];
+        places[byte] = sum - places[byte];
+    }
+    for (uint32_t i = 0; i < count; i++)
+        to[places[from[i].key >> shift & 0xff]++] = from[i];
+    return true;
+}
 
 bool
-ft_text_equal(struct ft_text a, struct ft_text b)
+ft_sort_keyed(struct ft_work *w, struct ft_keyed *items, uint32_t count)
 {
-    return a.len == b.len && ft_text_begins(a, b);
+    if (count < RADIX_MIN) {
+        sort_by_insertion(items, count);
+        return ft_step(w, count);
+    }
+    struct ft_arena mark = w->scratch;
+    struct ft_keyed *halves[2] = {items, ft_scratch(w, count, sizeof *items)};
+    bool moved = false;
+    for (unsigned shift = 0; halves[1] && shift < 64 && ft_step(w, count); shift += 8)
+        moved ^= sort_by_byte(halves[moved], halves[!moved], count, shift);
+    if (moved)
+        memcpy(items, halves[1], count * sizeof *items);
+    ft_scratch_release(w, mark);
+    return !w->stop;
 }
+
+/* ---- texts ---- */
 
 int
 ft_text_compare(struct ft_text a, struct ft_text b)
@@ -222,7 +264,7 @@ ft_text_compare(struct ft_text a, struct ft_text b)
 bool
 ft_text_begins(struct ft_text text, struct ft_text prefix)
 {
-    return text.len >= prefix.len && (!prefix.len || !memcmp(text.bytes, prefix.bytes, prefix.len));
+    return text.len >= prefix.len && bytes_equal(text.bytes, prefix.bytes, prefix.len);
 }
 
 static bool

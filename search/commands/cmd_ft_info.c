@@ -12,6 +12,7 @@
 #include "search/commands/search_call.h"
 #include "search/store/search_changes.h"
 #include "search/store/search_cursors.h"
+#include "search/store/search_graph.h"
 
 #define MIB 1048576.0
 
@@ -154,9 +155,14 @@ add_zeros(struct map *m, const char *const *names)
         resp_out_double(item(m, *names), 0);
 }
 
+/* What a view does not tell. */
+struct figures {
+    uint64_t cursors, all_cursors, graph_bytes, unlinked;
+};
+
 /* A term that several segments have counts for each, and dead documents count until a merge. */
 static void
-add_sizes(struct map *m, const struct ft_view *view)
+add_sizes(struct map *m, const struct ft_view *view, uint64_t graph_bytes)
 {
     uint64_t documents = 0, terms = 0, records = 0, bytes = 0;
     for (const struct ft_segment *s = view->segments; s < view->segments + view->segment_count;
@@ -170,13 +176,13 @@ add_sizes(struct map *m, const struct ft_view *view)
     item_int(m, "num_terms", terms);
     item_int(m, "num_records", records);
     resp_out_double(item(m, "inverted_sz_mb"), (double)bytes / MIB);
-    resp_out_double(item(m, "vector_index_sz_mb"), 0);
+    resp_out_double(item(m, "vector_index_sz_mb"), (double)graph_bytes / MIB);
     item_int(m, "total_inverted_index_blocks", view->segment_count);
     add_zeros(m,
         (const char *const[]){"offset_vectors_sz_mb", "doc_table_size_mb",
             "sortable_values_size_mb", "key_table_size_mb", "tag_overhead_sz_mb",
             "text_overhead_sz_mb", NULL});
-    resp_out_double(item(m, "total_index_memory_sz_mb"), (double)bytes / MIB);
+    resp_out_double(item(m, "total_index_memory_sz_mb"), (double)(bytes + graph_bytes) / MIB);
     resp_out_double(item(m, "geoshapes_sz_mb"), 0);
     resp_out_double(
         item(m, "records_per_doc_avg"), documents ? (double)records / (double)documents : 0);
@@ -202,32 +208,30 @@ add_progress(struct map *m, const struct shm_search_index_sh *manifest)
     map_end(&collector);
 }
 
-struct cursor_counts {
-    uint64_t own, all;
-};
-
 static bool
-count_cursors(struct search_call *call, struct cursor_counts *counts)
+read_figures(struct search_call *call, struct figures *f)
 {
     const struct engine *e = call->cmd->engine;
     bool taken;
     if (!search_call_lock(call, SEARCH_HOME_ONLY, &taken))
         return false;
-    *counts = (struct cursor_counts){search_cursors_count(e->region, call->index->sh), 0};
+    *f = (struct figures){.cursors = search_cursors_count(e->region, call->index->sh),
+        .graph_bytes = search_graph_bytes(e->region, call->index->sh),
+        .unlinked = search_graph_unlinked(e->region, call->index)};
     for (size_t i = 0; i < e->search->count; i++)
-        counts->all += search_cursors_count(e->region, e->search->indexes[i]->sh);
+        f->all_cursors += search_cursors_count(e->region, e->search->indexes[i]->sh);
     search_call_unlock(call, taken);
     return true;
 }
 
 static void
-reply_cursors(struct resp_out *out, struct cursor_counts counts)
+reply_cursors(struct resp_out *out, const struct figures *f)
 {
     struct map m = map_begin(out);
-    item_int(&m, "global_idle", counts.all);
-    item_int(&m, "global_total", counts.all);
+    item_int(&m, "global_idle", f->all_cursors);
+    item_int(&m, "global_total", f->all_cursors);
     item_int(&m, "index_capacity", SEARCH_CURSORS_MAX);
-    item_int(&m, "index_total", counts.own);
+    item_int(&m, "index_total", f->cursors);
     map_end(&m);
 }
 
@@ -249,10 +253,10 @@ tell_info(struct search_call *call)
 {
     const struct ft_schema *s = call->index->schema;
     struct resp_out *out = call->cmd->out;
-    struct cursor_counts cursors;
+    struct figures figures;
     uint64_t documents;
     if (!search_call_view_now(call) || !ft_view_count(&call->view.ft, &documents, &call->work) ||
-        !count_cursors(call, &cursors))
+        !read_figures(call, &figures))
         return false;
     struct map m = map_begin(out);
     item_text(&m, "index_name", call->index->name);
@@ -262,9 +266,10 @@ tell_info(struct search_call *call)
     for (uint32_t i = 0; i < s->field_count; i++)
         reply_field(out, &s->fields[i]);
     item_int(&m, "num_docs", documents);
-    add_sizes(&m, &call->view.ft);
+    add_sizes(&m, &call->view.ft, figures.graph_bytes);
     add_progress(&m, &call->view.manifest);
-    reply_cursors(item(&m, "cursor_stats"), cursors);
+    reply_cursors(item(&m, "cursor_stats"), &figures);
+    item_int(&m, "unlinked_vectors", figures.unlinked);
     if (s->has_stopwords) {
         resp_out_array(item(&m, "stopwords_list"), s->stopword_count);
         for (uint32_t i = 0; i < s->stopword_count; i++)

@@ -1,14 +1,17 @@
 /* rows_search.c - the commands of search.
  *
- * They name no keys, so in MULTI and in scripts they get all shards. The sentences are our own. How
- * rows are written: runtime/server/command_row.h.
+ * Those on indexes name no keys, so in MULTI and in scripts they get all shards. The sentences are
+ * our own. How rows are written: runtime/server/command_row.h.
  */
 #include "runtime/server/command_table.h"
 #include "search/commands/cmd_ft.h"
 
-#define FT_ROW(name_, run_, arity_, flags_, since_, cost_, says_)                                  \
+#define ROW_OF(group_, name_, run_, arity_, flags_, since_, cost_, says_)                          \
     .name = name_, .run = run_, .arity = arity_, .flags = flags_, .acl = ACL_SEARCH,               \
-    .group = "search", .since = since_, .complexity = cost_, .summary = says_
+    .group = group_, .since = since_, .complexity = cost_, .summary = says_
+#define FT_ROW(...) ROW_OF("search", __VA_ARGS__)
+#define SUGGESTION_ROW(...) ROW_OF("suggestion", __VA_ARGS__)
+#define OPTION(name_, token_) TOKEN(name_, token_, .flags = ARG_OPTIONAL)
 #define GROWS (CMD_WRITE | CMD_DENYOOM)
 #define DROPS (CMD_WRITE | CMD_RESUMES)
 #define INDEX ARG("index", STRING)
@@ -94,6 +97,22 @@ const struct command_row command_rows_search[] = {
     {FT_ROW("ft.search", cmd_ft_search, -3, CMD_READONLY, "1.0.0", BY_MATCHES,
         "Finds documents by words, tags, numbers, places and vectors."),
         ARGS(INDEX, QUERY, OPTIONS)},
+    {SUGGESTION_ROW("ft.sugadd", cmd_ft_sugadd, -4, GROWS, "1.0.0", "O(log N) for N suggestions",
+        "Adds a suggestion to a dictionary, or changes its weight."),
+        KEY_AT(1, KEY_RW | KEY_UPDATE),
+        ARGS(ARG("key", KEY), ARG("string", STRING), ARG("score", DOUBLE), OPTION("incr", "INCR"),
+            ARG("payload", STRING, .flags = ARG_OPTIONAL, .token = "PAYLOAD"))},
+    {SUGGESTION_ROW("ft.sugdel", cmd_ft_sugdel, 3, CMD_WRITE, "1.0.0", "O(log N) for N suggestions",
+        "Removes a suggestion from a dictionary."), KEY_AT(1, KEY_RW | KEY_DELETE),
+        ARGS(ARG("key", KEY), ARG("string", STRING))},
+    {SUGGESTION_ROW("ft.sugget", cmd_ft_sugget, -3, CMD_READONLY, "1.0.0",
+        "O(N) for N suggestions with this beginning; with FUZZY for all",
+        "Answers the best suggestions that begin with a text."), KEY_AT(1, KEY_RO | KEY_ACCESS),
+        ARGS(ARG("key", KEY), ARG("prefix", STRING), OPTION("fuzzy", "FUZZY"),
+            OPTION("withscores", "WITHSCORES"), OPTION("withpayloads", "WITHPAYLOADS"),
+            ARG("max", INTEGER, .flags = ARG_OPTIONAL, .token = "MAX"))},
+    {SUGGESTION_ROW("ft.suglen", cmd_ft_suglen, 2, CMD_READONLY, "1.0.0", "O(1)",
+        "Counts the suggestions of a dictionary."), KEY_AT(1, KEY_RO), ARGS(ARG("key", KEY))},
     {FT_ROW("ft.syndump", cmd_ft_syndump, 2, CMD_READONLY, "1.2.0", "O(N) for N synonyms",
         "Lists the synonyms of an index."), ARGS(INDEX)},
     {FT_ROW("ft.synupdate", cmd_ft_synupdate, -4, GROWS, "1.2.0", "O(N) for N synonyms",

@@ -5,10 +5,12 @@
 #include "runtime/acl/acl_check.h"
 #include "runtime/exec/cmd_enter.h"
 #include "runtime/exec/exec_threshold.h"
+#include "runtime/exec/replay.h"
+#include "runtime/server/order.h"
 #include "search/store/search_changes.h"
+#include "search/store/search_graph.h"
 #include "search/store/search_key.h"
 #include "search/store/search_upkeep.h"
-#include "shm/shm_account.h"
 #include "shm/shm_gate.h"
 
 #define UNLOCKED_TRIES 2
@@ -16,6 +18,7 @@
 /* A command that has done much would lose it if it ran again, so it waits longer for a lock. */
 #define LONG_PATIENCE_US 100000u
 #define SAME_WAIT_NS 10000000000LL /* a parked command comes again far sooner */
+#define SHUTDOWN_PATIENCE_NS 500000000LL
 
 static bool
 holds_shards(const struct search_call *call)
@@ -43,6 +46,14 @@ is_over(const struct search_call *call)
     return true;
 }
 
+/* The server's end waits for each command, and a query may have no time-out. */
+static bool
+holds_up_shutdown(const struct search_call *call)
+{
+    return order_is_open(order_of(call->cmd->engine->control, ORDER_SHUTDOWN)) &&
+        clock_ns() - call->began_ns > SHUTDOWN_PATIENCE_NS && !replay_is(call->cmd);
+}
+
 static bool
 search_call_report(void *arg, uint64_t steps)
 {
@@ -54,6 +65,8 @@ search_call_report(void *arg, uint64_t steps)
         c->tx->want = SHM_WANT_LOCK; /* a load waits for the view's pin */
         return false;
     }
+    if (holds_up_shutdown(call))
+        return ft_fail(&call->work, "ERR the search was stopped: the server is shutting down");
     return !is_over(call) || ft_fail(&call->work, "Timeout limit was reached");
 }
 
@@ -96,10 +109,9 @@ bool
 search_call_begin(struct search_call *call, bool all_shards)
 {
     struct cmd *c = call->cmd;
-    search_view_close(&call->view);
     if (!holds_shards(call) && !(all_shards ? cmd_enter_all(c) : cmd_begin(c, SHM_SEARCH_HOME)))
         return ft_fail_owner(&call->work);
-    shm_account_pay(c->tx, SHM_PAYER_NONE); /* indexes belong to no database */
+    search_view_close(&call->view); /* until the lock is held, its pin covers a cursor's upload */
     return !call->index || check_index(call, SHM_SEARCH_HOME);
 }
 
@@ -126,11 +138,41 @@ search_call_read_key(void *arg, struct ft_text name, ft_read_fn *read, void *rea
     return ok && call->work.stop == FT_STOP_NONE;
 }
 
+/* Opens the graph under the home shard, which stays locked. */
+static bool
+lock_graph(
+    struct search_call *call, const struct ft_field *field, struct search_graph *g, bool *taken)
+{
+    if (!search_call_lock(call, SEARCH_HOME_ONLY, taken))
+        return false;
+    if (search_graph_open(g, call->cmd->engine, call->index->sh, field) &&
+        g->sh->horizon <= call->view.ft.generation)
+        return true;
+    search_call_unlock(call, *taken);
+    return ft_view_fail_outdated(&call->view.ft, &call->work);
+}
+
+static bool
+search_call_find_members(void *arg, struct ft_members *members)
+{
+    struct search_call *call = arg;
+    struct search_graph g;
+    bool taken;
+    if (!lock_graph(call, members->field, &g, &taken))
+        return false;
+    search_call_unlock(call, taken);
+    if (!search_graph_search(&g, members, &call->work) ||
+        !lock_graph(call, members->field, &g, &taken))
+        return false;
+    const bool ok = search_graph_name_found(&g, members, &call->work);
+    search_call_unlock(call, taken);
+    return ok;
+}
+
 struct progress {
     bool walking;
     uint32_t whole_fields;
     double share;
-    uint64_t noted;
 };
 
 static bool
@@ -140,8 +182,7 @@ find_progress(struct search_call *call, struct progress *p)
     if (!search_call_lock(call, SEARCH_HOME_ONLY, &taken))
         return false;
     const struct shm_search_index_sh *sh = call->index->sh;
-    *p = (struct progress){sh->walking, (uint32_t)sh->whole_fields, search_walk_progress(sh),
-        search_changes_total(call->cmd->engine->region, sh)};
+    *p = (struct progress){sh->walking, (uint32_t)sh->whole_fields, search_walk_progress(sh)};
     if (sh->format != FT_SEGMENT_FORMAT)
         *p = (struct progress){.walking = true};
     search_call_unlock(call, taken);
@@ -153,8 +194,8 @@ find_progress(struct search_call *call, struct progress *p)
 static bool
 reduce_backlog(struct search_call *call, uint64_t noted)
 {
-    bool published = !holds_shards(call);
-    for (; published && noted > SEARCH_BATCH_KEYS; noted -= SEARCH_BATCH_KEYS) {
+    for (bool published = true; published && noted > SEARCH_BATCH_KEYS;
+         noted -= SEARCH_BATCH_KEYS) {
         struct ft_work work;
         ft_work_begin(&work, search_call_report, call);
         published = search_catch_up(call->cmd->engine, call->index, SIZE_MAX, &work);
@@ -165,16 +206,20 @@ reduce_backlog(struct search_call *call, uint64_t noted)
 }
 
 static bool
-take_view(struct search_call *call, uint64_t noted)
+take_view(struct search_call *call, uint64_t backlog_max)
 {
     struct search_view *v = &call->view;
-    if (!reduce_backlog(call, noted))
-        return false;
     search_view_open(v, call->cmd->engine, call->index, cmd_now(call->cmd), &call->work);
     v->ft.read_key = search_call_read_key;
+    v->ft.find_members = search_call_find_members;
     v->ft.arg = call;
-    if (!search_view_take(v))
-        return v->outdated && come_again(call);
+    v->ft.is_outdated = holds_shards(call) ? NULL : &call->keys_changed;
+    if (!search_view_take(v, backlog_max)) {
+        if (call->work.stop != FT_STOP_NONE)
+            return v->outdated && come_again(call);
+        search_view_close(v);
+        return reduce_backlog(call, v->backlog) && take_view(call, UINT64_MAX);
+    }
     if (!holds_shards(call))
         search_view_publish(v);
     return true;
@@ -214,14 +259,13 @@ search_call_view(struct search_call *call, const struct ft_request *request, int
     if (p.walking &&
         (p.whole_fields == 0 || !request || ft_request_uses_fields_from(request, p.whole_fields)))
         return wait_for_walk(call, p.share);
-    return take_view(call, p.noted);
+    return take_view(call, SEARCH_BATCH_KEYS);
 }
 
 bool
 search_call_view_now(struct search_call *call)
 {
-    struct progress p;
-    return find_progress(call, &p) && take_view(call, p.noted);
+    return take_view(call, SEARCH_BATCH_KEYS);
 }
 
 /* ---- finding the index ---- */

@@ -47,6 +47,7 @@ struct ft_document {
     const char *reason;           /* FT_MISFIT: for FT.INFO */
     const struct ft_field *field; /* FT_MISFIT: the one that is at fault; may be NULL */
     bool skip;                    /* the caller sets it to keep the document out of the segment */
+    uint64_t label;               /* the caller's */
     float score;
     unsigned language;
     struct ft_values *values; /* one for each field of the schema */
@@ -57,6 +58,9 @@ struct ft_batch {
     struct ft_document *documents; /* in the order of their adding */
     uint32_t count;
     size_t bytes; /* of all values. A build may fail above FT_BATCH_BYTES_MAX */
+    /* Optional: a build calls it in front of each document, and with NULL behind the last. */
+    void (*enter)(void *arg, const struct ft_document *document);
+    void *arg;
 };
 
 /* Appends a document, whatever its verdict. The result is good until the next call. The caller

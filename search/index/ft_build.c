@@ -1,6 +1,7 @@
 /* ft_build.c - builds a segment from a batch (ft_segment_build of ft_segment.h).
  *
  * Each term that the documents have gets an entry in a hash table, with a chain of its occurrences.
+ * A word's entry also keeps its stem, and whether it is a stop word, for its next occurrence.
  * Then the terms are sorted, and their chains become postings.
  *
  * Frequencies are RediSearch's. A word adds the whole part of its field's WEIGHT, at least 1, to
@@ -17,13 +18,17 @@
 #define VALUE_GAP 100u /* positions between the texts of a JSON array */
 #define FREQUENCY_MAX (1u << 24)
 #define END_OF_CHAIN UINT32_MAX
+#define FIRST_SLOTS_MAX 16384u
+#define TOO_MANY_WORDS "The documents have too many words for one segment"
 
 struct term {
-    uint64_t prefix;
     uint32_t hash;
-    uint32_t text, len;   /* in builder.texts */
-    uint32_t first, last; /* occurrences */
-    uint32_t frequency;   /* in the document of the last one */
+    uint32_t text, len;           /* in builder.texts */
+    uint32_t first, last;         /* occurrences */
+    uint32_t document, frequency; /* of the last one; in that document */
+    uint32_t stem;                /* the number of that term; its own: the word has no other stem */
+    uint8_t language;             /* 1 more than that of the stem; 0: it has not been looked for */
+    bool is_stopword;
 };
 
 struct occurrence {
@@ -34,8 +39,9 @@ struct occurrence {
 
 struct builder {
     struct ft_writer writer;
-    struct buf terms, texts, occurrences, gaps;
+    struct buf terms, texts, occurrences;
     uint32_t *table, slots; /* 1 more than the numbers of terms; at most half full */
+    uint32_t term_count;
     uint64_t seed;
     struct ft_work *work;
     /* the current document */
@@ -50,12 +56,6 @@ terms_of(const struct builder *b)
     return (void *)b->terms.data;
 }
 
-static uint32_t
-term_count(const struct builder *b)
-{
-    return (uint32_t)(b->terms.len / sizeof(struct term));
-}
-
 static struct ft_text
 text_of(const struct builder *b, const struct term *t)
 {
@@ -63,57 +63,65 @@ text_of(const struct builder *b, const struct term *t)
 }
 
 static bool
-grow_table(struct builder *b)
+grow_table(struct builder *b, uint32_t slots)
 {
     free(b->table);
-    b->slots = b->slots ? 4 * b->slots : 256;
-    if (!(b->table = calloc(b->slots, sizeof *b->table)))
+    b->slots = slots;
+    if (!(b->table = calloc(slots, sizeof *b->table)))
         return ft_fail_memory(b->work);
-    for (uint32_t i = 0; i < term_count(b); i++) {
+    for (uint32_t i = 0; i < b->term_count; i++) {
         uint32_t slot = terms_of(b)[i].hash;
-        while (b->table[slot & (b->slots - 1)])
+        while (b->table[slot & (slots - 1)])
             slot++;
-        b->table[slot & (b->slots - 1)] = i + 1;
+        b->table[slot & (slots - 1)] = i + 1;
     }
     return true;
 }
 
 static struct term *
+add_term(struct builder *b, struct ft_text text, uint32_t hash, uint32_t *entry)
+{
+    struct term *t = (void *)ft_room(&b->terms, sizeof *t);
+    char *bytes = ft_room(&b->texts, text.len + FT_SLACK);
+    if (b->texts.len >= FT_SEGMENT_MAX)
+        ft_fail(b->work, TOO_MANY_WORDS);
+    if (!t || !bytes)
+        ft_fail_memory(b->work);
+    if (b->work->stop)
+        return NULL;
+    memcpy(bytes, text.bytes, text.len);
+    *t = (struct term){hash, (uint32_t)b->texts.len, (uint32_t)text.len, .first = END_OF_CHAIN,
+        .document = FT_NO_DOCUMENT,
+        .is_stopword = *text.bytes == FT_TERM_WORD && text.len > 1 &&
+            ft_schema_is_stopword(b->writer.schema, (struct ft_text){bytes + 1, text.len - 1})};
+    b->terms.len += sizeof *t;
+    b->texts.len += text.len;
+    *entry = ++b->term_count;
+    return b->term_count < b->slots / 2 || grow_table(b, 4 * b->slots) ? t : NULL;
+}
+
+/* The result is good until the next call. */
+static struct term *
 find_or_add_term(struct builder *b, struct ft_text text)
 {
-    if (term_count(b) >= b->slots / 2 && !grow_table(b))
-        return NULL;
     uint32_t hash = (uint32_t)ft_text_hash(text, b->seed), *entry;
     for (uint32_t slot = hash; *(entry = &b->table[slot & (b->slots - 1)]); slot++) {
         struct term *t = &terms_of(b)[*entry - 1];
         if (t->hash == hash && ft_text_equal(text_of(b, t), text))
             return t;
     }
-    struct term fresh = {.prefix = ft_term_prefix(text),
-        .hash = hash,
-        .text = (uint32_t)b->texts.len,
-        .len = (uint32_t)text.len,
-        .first = END_OF_CHAIN};
-    buf_append(&b->texts, text.bytes, text.len);
-    buf_append(&b->terms, &fresh, sizeof fresh);
-    if (buf_failed(&b->texts) || buf_failed(&b->terms)) {
-        ft_fail_memory(b->work);
-        return NULL;
-    }
-    *entry = term_count(b);
-    return &terms_of(b)[*entry - 1];
+    return add_term(b, text, hash, entry);
 }
 
+/* With NULL for the term the work has stopped. */
 static bool
-add_occurrence(
-    struct builder *b, struct ft_text text, const struct ft_field *field, uint16_t frequency)
+add_occurrence(struct builder *b, struct term *t, const struct ft_field *field, uint16_t frequency)
 {
-    struct term *t = find_or_add_term(b, text);
     if (!t)
         return false;
-    if (b->occurrences.len >= 4 * (size_t)FT_SEGMENT_MAX || b->texts.len >= FT_SEGMENT_MAX)
-        return ft_fail(b->work, "The documents have too many words for one segment");
-    if (!buf_reserve(&b->occurrences, sizeof(struct occurrence)))
+    if (b->occurrences.len >= 4 * (size_t)FT_SEGMENT_MAX)
+        return ft_fail(b->work, TOO_MANY_WORDS);
+    if (!ft_room(&b->occurrences, sizeof(struct occurrence)))
         return ft_fail_memory(b->work);
     struct occurrence *all = (void *)b->occurrences.data;
     uint32_t number = (uint32_t)(b->occurrences.len / sizeof *all);
@@ -121,14 +129,20 @@ add_occurrence(
     b->occurrences.len += sizeof *all;
     all[number] = (struct occurrence){
         document, b->position, END_OF_CHAIN, frequency, (uint8_t)field->text_number};
-    if (t->first == END_OF_CHAIN || all[t->last].document != document)
-        t->frequency = 0;
     *(t->first == END_OF_CHAIN ? &t->first : &all[t->last].next) = number;
     t->last = number;
+    t->frequency *= t->document == document;
+    t->document = document;
     t->frequency += t->frequency < FREQUENCY_MAX ? frequency : 0;
     if (t->frequency > b->entry.top_frequency)
         b->entry.top_frequency = t->frequency;
-    return ft_step(b->work, 8 + text.len / 8);
+    return ft_step(b->work, 8 + t->len / 8);
+}
+
+static bool
+add_tag(struct builder *b, struct ft_text term, const struct ft_field *field)
+{
+    return add_occurrence(b, find_or_add_term(b, term), field, 0);
 }
 
 /* ---- fields ---- */
@@ -139,27 +153,46 @@ frequency_of(double weight)
     return weight < 1 ? 1 : weight > UINT16_MAX ? UINT16_MAX : (uint16_t)weight;
 }
 
-/* The word lies behind the first byte of `term`, which the stem then replaces. */
+/* Gives the word's term the number of its stem. The stem replaces the word in `term`. */
+static bool
+find_stem(struct builder *b, uint32_t number, char term[FT_TERM_MAX], size_t len)
+{
+    struct ft_text word = {term + 1, len}, stem;
+    const struct term *found = &terms_of(b)[number];
+    if (!ft_stem(b->language, word, &stem, b->work))
+        return false;
+    if (!ft_text_equal(stem, word)) {
+        ft_term_begin(term, FT_TERM_STEM, NULL);
+        memcpy(term + 1, stem.bytes, stem.len);
+        if (!(found = find_or_add_term(b, (struct ft_text){term, 1 + stem.len})))
+            return false;
+    }
+    terms_of(b)[number].stem = (uint32_t)(found - terms_of(b));
+    terms_of(b)[number].language = (uint8_t)(b->language + 1);
+    return true;
+}
+
+/* The word lies behind the first byte of `term`. */
 static bool
 index_word(struct builder *b, const struct ft_field *field, char term[FT_TERM_MAX], size_t len)
 {
-    struct ft_text word = {term + 1, len}, stem;
-    uint16_t frequency = frequency_of(field->weight);
+    ft_term_begin(term, FT_TERM_WORD, field);
+    struct term *t = find_or_add_term(b, (struct ft_text){term, 1 + len});
+    if (!t || t->is_stopword)
+        return t != NULL;
+    const uint32_t number = (uint32_t)(t - terms_of(b));
+    const uint16_t frequency = frequency_of(field->weight);
     b->position++;
     b->entry.length += b->entry.length < FREQUENCY_MAX ? frequency : 0;
-    ft_term_begin(term, FT_TERM_WORD, field);
-    if (!add_occurrence(b, (struct ft_text){term, 1 + len}, field, frequency))
+    if (!add_occurrence(b, t, field, frequency))
         return false;
     if (field->nostem || len < STEMMED_MIN)
         return true;
-    if (!ft_stem(b->language, word, &stem, b->work))
+    if (t->language != b->language + 1 && !find_stem(b, number, term, len))
         return false;
-    if (ft_text_equal(stem, word))
-        return true;
-    ft_term_begin(term, FT_TERM_STEM, field);
-    memcpy(term + 1, stem.bytes, stem.len);
-    return add_occurrence(
-        b, (struct ft_text){term, 1 + stem.len}, field, frequency_of(field->weight / 5));
+    const uint32_t stem = terms_of(b)[number].stem;
+    return stem == number ||
+        add_occurrence(b, &terms_of(b)[stem], field, frequency_of(field->weight / 5));
 }
 
 static bool
@@ -170,9 +203,9 @@ index_text(struct builder *b, const struct ft_field *field, struct ft_text rest)
     if (!rest.len && field->index_empty)
         return index_word(b, field, term, 0);
     while (ft_word_next(&rest, &written) && ft_step(b->work, 4)) {
-        struct ft_text word = {term + 1, ft_word_normalize(written, term + 1)};
-        if (word.len && !ft_schema_is_stopword(b->writer.schema, word))
-            index_word(b, field, term, word.len);
+        const size_t len = ft_word_normalize(written, term + 1);
+        if (len)
+            index_word(b, field, term, len);
     }
     return !b->work->stop;
 }
@@ -185,7 +218,7 @@ index_tags(struct builder *b, const struct ft_field *field, struct ft_text rest)
     while (ft_text_split(&rest, separators, &tag) && ft_step(b->work, 1)) {
         tag = field->separator ? ft_text_trim(tag) : tag;
         if (tag.len || field->index_empty)
-            add_occurrence(b, (struct ft_text){term, ft_term_of_tag(term, field, tag)}, field, 0);
+            add_tag(b, (struct ft_text){term, ft_term_of_tag(term, field, tag)}, field);
     }
     return !b->work->stop;
 }
@@ -195,8 +228,8 @@ index_terms(struct builder *b, const struct ft_field *field, const struct ft_val
 {
     char term[3];
     if (field->index_missing && !values->present)
-        return add_occurrence(
-            b, (struct ft_text){term, ft_term_begin(term, FT_TERM_MISSING, field)}, field, 0);
+        return add_tag(
+            b, (struct ft_text){term, ft_term_begin(term, FT_TERM_MISSING, field)}, field);
     if (field->noindex || (field->type != FT_TYPE_TEXT && field->type != FT_TYPE_TAG))
         return true;
     for (uint32_t i = 0; i < values->count; i++) {
@@ -223,9 +256,11 @@ store_vector(struct builder *b, const struct ft_field *field, struct ft_text blo
 {
     struct ft_column_writer *column = &b->writer.columns[field->number];
     uint32_t code_bytes = ft_code_bytes(&field->vector);
-    buf_append(&column->items, blob.bytes, blob.len);
-    if (!code_bytes)
+    if (!code_bytes) {
+        buf_append(&column->items, blob.bytes, blob.len);
         return true;
+    }
+    buf_append(&column->items, &(uint64_t){ft_vector_hash(blob)}, sizeof(uint64_t));
     struct ft_arena mark = b->work->scratch;
     double *numbers = ft_scratch(b->work, field->vector.dim, sizeof *numbers);
     if (!numbers || !buf_reserve(&column->codes, code_bytes))
@@ -275,64 +310,92 @@ index_document(struct builder *b, const struct ft_document *d)
 
 /* Writes the posting that begins with this occurrence. Returns the one behind it. */
 static uint32_t
-write_posting(struct builder *b, uint32_t at)
+write_posting(struct builder *b, uint32_t first)
 {
     const struct occurrence *all = (const void *)b->occurrences.data;
-    uint32_t document = all[at].document, frequency = 0, position = 0;
+    const uint32_t document = all[first].document;
+    uint32_t frequency = 0, bytes = 0, position = 0, end = first;
     ft_mask fields = 0;
-    for (b->gaps.len = 0; at != END_OF_CHAIN && all[at].document == document; at = all[at].next) {
-        if (!all[at].frequency)
-            continue;
-        fields |= (ft_mask)1 << all[at].field;
-        frequency += frequency < FREQUENCY_MAX ? all[at].frequency : 0;
-        ft_put_varint(&b->gaps, all[at].position - position);
-        position = all[at].position;
+    for (; end != END_OF_CHAIN && all[end].document == document; end = all[end].next) {
+        fields |= (ft_mask)1 << all[end].field;
+        frequency += frequency < FREQUENCY_MAX ? all[end].frequency : 0;
+        bytes += ft_varint_bytes(all[end].position - position);
+        position = all[end].position;
     }
-    ft_writer_posting(&b->writer, document, frequency, fields);
-    if (fields) {
-        ft_put_varint(&b->writer.positions, b->gaps.len);
-        buf_append(&b->writer.positions, b->gaps.data, b->gaps.len);
-    }
-    return at;
+    ft_writer_posting(&b->writer, document, frequency, frequency ? fields : 0);
+    struct buf *out = &b->writer.positions;
+    char *to = frequency ? ft_room(out, bytes + 2 * FT_VARINT_MAX) : NULL;
+    if (!to)
+        return end;
+    to = ft_varint_write(to, bytes);
+    position = 0;
+    for (uint32_t at = first; at != end; position = all[at].position, at = all[at].next)
+        to = ft_varint_write(to, all[at].position - position);
+    out->len = (size_t)(to - out->data);
+    return end;
 }
 
 static int
 compare_terms(const void *p, const void *q, void *builder)
 {
-    const struct term *a = p, *b = q;
-    if (a->prefix != b->prefix)
-        return a->prefix < b->prefix ? -1 : 1;
-    return ft_text_compare(text_of(builder, a), text_of(builder, b));
+    const struct term *terms = terms_of(builder);
+    const struct ft_keyed *a = p, *b = q;
+    return ft_text_compare(text_of(builder, &terms[a->item]), text_of(builder, &terms[b->item]));
+}
+
+/* By their first bytes, and then each run of terms that have the same. */
+static bool
+sort_terms(struct builder *b, struct ft_keyed *order)
+{
+    for (uint32_t i = 0; i < b->term_count; i++)
+        order[i] = (struct ft_keyed){ft_term_prefix(text_of(b, &terms_of(b)[i])), i};
+    bool done = ft_sort_keyed(b->work, order, b->term_count);
+    for (uint32_t i = 0, end = 0; done && i < b->term_count; i = end) {
+        while (end < b->term_count && order[end].key == order[i].key)
+            end++;
+        done = end - i == 1 ||
+            ft_sort(b->work, order + i, end - i, sizeof *order, compare_terms, b);
+    }
+    return done;
 }
 
 static bool
 write_terms(struct builder *b)
 {
-    if (!ft_sort(b->work, terms_of(b), term_count(b), sizeof(struct term), compare_terms, b))
-        return false;
-    for (uint32_t i = 0; i < term_count(b); i++) {
-        for (uint32_t at = terms_of(b)[i].first; at != END_OF_CHAIN; at = write_posting(b, at))
-            if (!ft_step(b->work, 4))
-                return false;
-        ft_writer_term(&b->writer, text_of(b, &terms_of(b)[i]));
+    struct ft_arena mark = b->work->scratch;
+    struct ft_keyed *order = ft_scratch(b->work, b->term_count, sizeof *order);
+    bool done = order && sort_terms(b, order);
+    for (uint32_t i = 0; done && i < b->term_count; i++) {
+        const struct term *t = &terms_of(b)[order[i].item];
+        for (uint32_t at = t->first; at != END_OF_CHAIN && (done = ft_step(b->work, 4));)
+            at = write_posting(b, at);
+        ft_writer_term(&b->writer, text_of(b, t));
     }
-    return !buf_failed(&b->gaps) || ft_fail_memory(b->work);
+    ft_scratch_release(b->work, mark);
+    return done;
 }
 
 bool
 ft_segment_build(const struct ft_batch *batch, struct buf *out, struct ft_work *w)
 {
     struct builder b = {.seed = ft_hash_seed(), .work = w};
-    bool done = ft_writer_begin(&b.writer, batch->schema, w);
-    for (uint32_t i = 0; done && i < batch->count; i++)
-        if (batch->documents[i].verdict == FT_FITS && !batch->documents[i].skip)
-            done = index_document(&b, &batch->documents[i]);
+    uint32_t slots = 256;
+    while (slots < batch->bytes / 4 && slots < FIRST_SLOTS_MAX)
+        slots *= 4;
+    bool done = ft_writer_begin(&b.writer, batch->schema, w) && grow_table(&b, slots);
+    for (uint32_t i = 0; done && i < batch->count; i++) {
+        const struct ft_document *d = &batch->documents[i];
+        if (batch->enter)
+            batch->enter(batch->arg, d);
+        done = d->verdict != FT_FITS || d->skip || index_document(&b, d);
+    }
+    if (batch->enter)
+        batch->enter(batch->arg, NULL);
     done = done && write_terms(&b) && ft_writer_finish(&b.writer, out);
     ft_writer_end(&b.writer);
     buf_destroy(&b.terms);
     buf_destroy(&b.texts);
     buf_destroy(&b.occurrences);
-    buf_destroy(&b.gaps);
     free(b.table);
     return done;
 }

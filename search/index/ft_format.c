@@ -1,17 +1,7 @@
 /* ft_format.c - cursors over the terms, postings and columns of a segment (see ft_format.h). */
 #include "search/index/ft_format.h"
 
-#include "lib/base/xassert.h"
 #include "search/index/ft_vector.h"
-
-uint64_t
-ft_term_prefix(struct ft_text term)
-{
-    uint64_t prefix = 0;
-    for (size_t i = 0; i < sizeof prefix; i++)
-        prefix = prefix << 8 | (i < term.len ? (uint8_t)term.bytes[i] : 0);
-    return prefix;
-}
 
 size_t
 ft_term_of_tag(char term[FT_TERM_MAX], const struct ft_field *field, struct ft_text tag)
@@ -25,17 +15,6 @@ ft_term_of_tag(char term[FT_TERM_MAX], const struct ft_field *field, struct ft_t
 }
 
 /* ---- streams ---- */
-
-void
-ft_stream_fill(struct ft_stream *s)
-{
-    uint32_t size = s->segment->head.size, len = FT_LEAF - s->next % FT_LEAF;
-    xassert(s->next < size);
-    len = len < size - s->next ? len : size - s->next;
-    s->at = (const uint8_t *)ft_segment_at(s->segment, s->next);
-    s->end = s->at + len;
-    s->next += len;
-}
 
 void
 ft_stream_read(struct ft_stream *s, size_t len, void *to)
@@ -67,9 +46,9 @@ ft_stream_long_varint(struct ft_stream *s)
 static void
 stream_skip(struct ft_stream *s, uint32_t len)
 {
-    if (len < s->end - s->at)
+    if (len <= s->end - s->at)
         s->at += len;
-    else if (len)
+    else
         *s = ft_stream_at(s->segment, ft_stream_offset(s) + len);
 }
 
@@ -110,21 +89,35 @@ ft_terms_next(struct ft_terms *t)
     const struct ft_head *head = &in->segment->head;
     if (t->number == head->terms) {
         t->len = 0;
+        t->prefix = UINT64_MAX; /* no term begins with this byte */
         return;
     }
     if (t->number++ % FT_TERM_BLOCK == 0) {
-        t->next_postings = head->postings + (uint32_t)ft_stream_varint(in);
-        t->next_positions = head->positions + (uint32_t)ft_stream_varint(in);
+        t->next_postings = head->postings + (uint32_t)ft_stream_long_varint(in);
+        t->next_positions = head->positions + (uint32_t)ft_stream_long_varint(in);
     }
-    uint32_t shared = (uint32_t)ft_stream_varint(in);
-    t->len = shared + (uint32_t)ft_stream_varint(in);
+    uint32_t shared = (uint32_t)ft_stream_small_varint(in);
+    t->len = shared + (uint32_t)ft_stream_small_varint(in);
     xassert(shared < t->len && t->len <= FT_TERM_MAX);
-    ft_stream_read(in, t->len - shared, t->bytes + shared);
-    t->list.count = (uint32_t)ft_stream_varint(in);
+    ft_stream_read_short(in, t->len - shared, t->bytes + shared);
+    t->list.count = (uint32_t)ft_stream_small_varint(in);
     t->list.postings = t->next_postings;
-    t->list.positions = ft_term_is_text(ft_terms_text(t)) ? t->next_positions : 0;
-    t->next_postings += (uint32_t)ft_stream_varint(in);
-    t->next_positions += (uint32_t)ft_stream_varint(in);
+    t->next_postings += (uint32_t)ft_stream_small_varint(in);
+    uint32_t positions = (uint32_t)ft_stream_small_varint(in);
+    t->list.positions = positions ? t->next_positions : 0;
+    t->next_positions += positions;
+    t->prefix = ft_term_prefix(ft_terms_text(t));
+}
+
+/* As ft_text_compare, for a cursor's term and another one with this prefix. */
+static int
+terms_compare(const struct ft_terms *t, struct ft_text other, uint64_t prefix)
+{
+    if (t->prefix != prefix)
+        return t->prefix < prefix ? -1 : 1;
+    if (t->len <= sizeof prefix && t->len == other.len)
+        return 0;
+    return ft_text_compare(ft_terms_text(t), other);
 }
 
 static void
@@ -140,7 +133,9 @@ terms_enter_block(struct ft_terms *t, const struct ft_segment *s, uint32_t block
 void
 ft_terms_seek(struct ft_terms *t, const struct ft_segment *s, struct ft_text from)
 {
-    uint64_t sought = ft_term_prefix(from);
+    char padded[8] = {0};
+    memcpy(padded, from.bytes, from.len < sizeof padded ? from.len : sizeof padded);
+    uint64_t sought = ft_term_prefix((struct ft_text){padded, sizeof padded});
     uint32_t low = 0, high = term_blocks(s);
     while (high - low > 1) {
         uint32_t middle = low + (high - low) / 2;
@@ -150,10 +145,11 @@ ft_terms_seek(struct ft_terms *t, const struct ft_segment *s, struct ft_text fro
             terms_enter_block(t, s, middle);
             before = ft_text_compare(ft_terms_text(t), from) <= 0;
         }
-        *(before ? &low : &high) = middle;
+        low = before ? middle : low;
+        high = before ? high : middle;
     }
     terms_enter_block(t, s, low);
-    while (t->len && ft_text_compare(ft_terms_text(t), from) < 0)
+    while (terms_compare(t, from, sought) < 0)
         ft_terms_next(t);
 }
 
@@ -185,74 +181,89 @@ ft_walk_begin(struct ft_walk *walk, const struct ft_segment *segments, uint32_t 
 bool
 ft_walk_next(struct ft_walk *walk)
 {
-    uint32_t first = walk->count; /* of the cursors that have the least term */
-    for (uint32_t i = 0; i < walk->count; i++) {
-        struct ft_terms *t = &walk->cursors[i];
+    struct ft_terms *const cursors = walk->cursors, *least = cursors;
+    for (uint32_t i = 0; i < walk->count; i++)
         if (walk->lists[i].count)
-            ft_terms_next(t);
-        int order = !t->len        ? 1
-            : first == walk->count ? -1
-                                   : ft_text_compare(ft_terms_text(t), walk->term);
-        if (order < 0) {
-            first = i;
-            walk->term = ft_terms_text(t);
-        }
-        walk->lists[i] = order <= 0 ? t->list : (struct ft_list){0};
+            ft_terms_next(&cursors[i]);
+    for (struct ft_terms *t = cursors + 1; t < cursors + walk->count; t++)
+        least = terms_compare(t, ft_terms_text(least), least->prefix) < 0 ? t : least;
+    if (!walk->count || !least->len)
+        return false;
+    walk->term = ft_terms_text(least);
+    for (uint32_t i = 0; i < walk->count; i++) {
+        const struct ft_terms *t = &cursors[i];
+        walk->lists[i] = t->list;
+        walk->lists[i].count *= t == least || terms_compare(t, walk->term, least->prefix) == 0;
     }
-    for (uint32_t i = 0; i < first; i++)
-        walk->lists[i] = (struct ft_list){0};
-    return first < walk->count && ft_text_begins(walk->term, walk->prefix);
+    return !walk->prefix.len || ft_text_begins(walk->term, walk->prefix);
 }
 
 /* ---- postings ---- */
 
 void
-ft_postings_open(struct ft_postings *p, const struct ft_segment *s, struct ft_list list)
+ft_postings_open(
+    struct ft_postings *p, const struct ft_segment *s, struct ft_list list, uint32_t from)
 {
-    *p = (struct ft_postings){.frequency = 1,
-        .fields = FT_ALL_FIELDS,
-        .stream = ft_stream_at(s, list.postings),
-        .is_text = list.positions != 0,
-        .has_blocks = list.count > FT_POSTING_BLOCK,
-        .left = list.count,
-        .block_end = list.postings,
-        .next_positions = list.positions};
-    ft_postings_next(p);
+    p->left = list.count;
+    p->is_text = list.positions != 0;
+    p->has_blocks = list.count > FT_POSTING_BLOCK;
+    p->stream = ft_stream_at(s, list.postings);
+    p->block_last = 0;
+    p->next_positions = list.positions;
+    ft_postings_next_block(p, from);
 }
 
-bool
+static void
+decode_block(struct ft_postings *p)
+{
+    struct ft_stream in = p->stream;
+    uint32_t document = p->block_last;
+    const bool is_text = p->is_text;
+    for (uint32_t i = 0, count = p->count; i < count; i++) {
+        p->documents[i] = document += (uint32_t)ft_stream_varint(&in);
+        if (is_text &&
+            ((p->codes[i] = (uint32_t)ft_stream_small_varint(&in)) & 7) == FT_MANY_FIELDS) {
+            p->masks[i] = ft_stream_varint(&in);
+            p->masks[i] |= (ft_mask)ft_stream_varint(&in) << 64;
+        }
+    }
+    p->stream = in;
+    p->block_last = document;
+}
+
+void
 ft_postings_next_block(struct ft_postings *p, uint32_t from)
 {
-    while (p->left) {
-        p->left_in_block = p->left < FT_POSTING_BLOCK ? p->left : FT_POSTING_BLOCK;
-        p->left -= p->left_in_block;
-        p->positions = ft_stream_at(p->stream.segment, p->next_positions);
-        p->positions_behind = 0;
-        if (!p->has_blocks) {
-            p->block_last = FT_NO_DOCUMENT;
-            return true;
-        }
-        stream_skip(&p->stream, p->block_end - ft_stream_offset(&p->stream));
-        p->document = p->block_last;
-        p->block_last += (uint32_t)ft_stream_varint(&p->stream);
-        uint32_t bytes = (uint32_t)ft_stream_varint(&p->stream);
-        p->next_positions += (uint32_t)ft_stream_varint(&p->stream);
-        p->block_end = ft_stream_offset(&p->stream) + bytes;
-        if (p->block_last >= from)
-            return true;
-    }
-    p->left_in_block = 0;
+    p->at = p->positions_at = 0;
     p->document = FT_NO_DOCUMENT;
-    return false;
+    while ((p->count = p->left < FT_POSTING_BLOCK ? p->left : FT_POSTING_BLOCK)) {
+        const uint32_t positions = p->next_positions;
+        p->left -= p->count;
+        if (p->has_blocks) {
+            const uint32_t last = p->block_last + (uint32_t)ft_stream_varint(&p->stream);
+            const uint32_t bytes = (uint32_t)ft_stream_varint(&p->stream);
+            p->next_positions += (uint32_t)ft_stream_varint(&p->stream);
+            if (last < from) {
+                p->block_last = last;
+                stream_skip(&p->stream, bytes);
+                continue;
+            }
+        }
+        decode_block(p);
+        if (p->block_last >= from) {
+            p->positions = ft_stream_at(p->stream.segment, positions);
+            p->document = p->documents[0];
+            return;
+        }
+    }
 }
 
-uint32_t
-ft_postings_positions(struct ft_postings *p)
+void
+ft_postings_skip_positions(struct ft_postings *p)
 {
-    xassert(p->positions_behind > 0);
-    while (--p->positions_behind)
-        stream_skip(&p->positions, (uint32_t)ft_stream_varint(&p->positions));
-    return (uint32_t)ft_stream_varint(&p->positions);
+    xassert(p->positions_at < p->at);
+    for (; p->positions_at < p->at; p->positions_at++)
+        stream_skip(&p->positions, (uint32_t)ft_stream_small_varint(&p->positions));
 }
 
 /* ---- columns ---- */
@@ -263,7 +274,7 @@ ft_column_item_bytes(const struct ft_field *field)
     if (!field->sortable && (field->noindex || field->type == FT_TYPE_TEXT))
         return 0;
     if (field->type == FT_TYPE_VECTOR)
-        return ft_vector_bytes(&field->vector);
+        return ft_code_bytes(&field->vector) ? sizeof(uint64_t) : ft_vector_bytes(&field->vector);
     return field->type == FT_TYPE_NUMERIC || field->type == FT_TYPE_GEO ? sizeof(double) : 1;
 }
 

@@ -6,6 +6,7 @@
  * Numbers in arrays are aligned, so none lies in two leaves. All else is read as a stream of bytes
  * and varints (LEB128).
  *
+ * stamps      of each document; then the lowest one of each FT_STAMP_BLOCK documents
  * term        a kind, for tags and missing fields the field's number in 2 bytes, and the text
  * dictionary  the terms in order, in blocks of FT_TERM_BLOCK. A block begins with the offsets of
  *             its postings and positions. A term has: bytes shared with the one before it, further
@@ -21,13 +22,18 @@
 #ifndef KVSTASH_SEARCH_INDEX_FT_FORMAT_H
 #define KVSTASH_SEARCH_INDEX_FT_FORMAT_H
 
+#include <endian.h>
+
+#include "lib/base/xassert.h"
 #include "search/base/ft_words.h"
 #include "search/index/ft_segment.h"
 
+#define FT_STAMP_BLOCK 64u
 #define FT_TERM_BLOCK 16u
 #define FT_POSTING_BLOCK 128u
 #define FT_MANY_FIELDS 7u
 #define FT_TERM_MAX (3u + FT_WORD_MAX)
+#define FT_SLACK 32 /* bytes behind a buffer's content, so that a short copy needs no loop */
 
 typedef unsigned __int128 ft_mask; /* a bit for each TEXT field, by its text_number */
 #define FT_ALL_FIELDS (~(ft_mask)0)
@@ -52,8 +58,13 @@ ft_term_is_text(struct ft_text term)
     return *term.bytes <= FT_TERM_STEM;
 }
 
-/* Its first 8 bytes, as a number that orders like them. */
-uint64_t ft_term_prefix(struct ft_text term);
+/* Its first 8 bytes, as a number that orders like them. It reads 8 bytes, also of a shorter term. */
+static inline uint64_t
+ft_term_prefix(struct ft_text term)
+{
+    return be64toh(bytes_load8(term.bytes)) & ~(term.len < 8 ? UINT64_MAX >> 8 * term.len : 0);
+}
+
 /* Writes the term of a tag, as it stands in a document or a query. Returns its length. */
 size_t ft_term_of_tag(char term[FT_TERM_MAX], const struct ft_field *field, struct ft_text tag);
 
@@ -74,10 +85,14 @@ struct ft_stream {
     uint32_t next;           /* the offset of `end` */
 };
 
+/* The offset is at most the segment's size. */
 static inline struct ft_stream
 ft_stream_at(const struct ft_segment *s, uint32_t offset)
 {
-    return (struct ft_stream){.segment = s, .next = offset};
+    const uint32_t leaf_end = (offset / FT_LEAF + 1) * FT_LEAF;
+    const uint32_t next = leaf_end < s->head.size ? leaf_end : s->head.size;
+    const uint8_t *at = (const uint8_t *)(offset < next ? ft_segment_at(s, offset) : "");
+    return (struct ft_stream){s, at, at + (next - offset), next};
 }
 
 static inline uint32_t
@@ -87,16 +102,48 @@ ft_stream_offset(const struct ft_stream *s)
 }
 
 /* Moves to the next leaf, once the current one is used up. */
-void ft_stream_fill(struct ft_stream *s);
+static inline void
+ft_stream_fill(struct ft_stream *s)
+{
+    xassert(s->next < s->segment->head.size);
+    *s = ft_stream_at(s->segment, s->next);
+}
+
 void ft_stream_read(struct ft_stream *s, size_t len, void *to);
 uint64_t ft_stream_long_varint(struct ft_stream *s);
 
+/* Without a branch between one byte and two, which the processor could not predict. */
 static inline uint64_t
 ft_stream_varint(struct ft_stream *s)
 {
-    if (__builtin_expect(s->at != s->end && *s->at < 0x80, 1))
-        return *s->at++;
-    return ft_stream_long_varint(s);
+    if (__builtin_expect(s->end - s->at >= 2 && (s->at[0] & s->at[1]) < 0x80, 1)) {
+        const uint32_t first = s->at[0], second = s->at[1], has_second = first >> 7;
+        s->at += 1 + has_second;
+        return (first & 0x7f) | (second << 7 & -has_second);
+    }
+    struct ft_stream copy = *s; /* so that the caller's stream can stay in registers */
+    const uint64_t value = ft_stream_long_varint(&copy);
+    *s = copy;
+    return value;
+}
+
+/* For numbers that are mostly below 128. */
+static inline uint64_t
+ft_stream_small_varint(struct ft_stream *s)
+{
+    return __builtin_expect(s->at != s->end && *s->at < 0x80, 1) ? *s->at++ : ft_stream_varint(s);
+}
+
+/* As ft_stream_read, but it may write FT_SLACK bytes more. */
+static inline void
+ft_stream_read_short(struct ft_stream *s, size_t len, char *to)
+{
+    if (len > FT_SLACK || s->end - s->at < FT_SLACK) {
+        ft_stream_read(s, len, to);
+    } else {
+        memcpy(to, s->at, FT_SLACK);
+        s->at += len;
+    }
 }
 
 /* ---- terms ---- */
@@ -112,8 +159,9 @@ struct ft_terms {
     uint32_t number; /* of the next term */
     uint32_t next_postings, next_positions;
     struct ft_list list;
-    uint32_t len; /* of the term; 0: the cursor is behind the last one */
-    char bytes[FT_TERM_MAX];
+    uint32_t len;    /* of the term; 0: the cursor is behind the last one */
+    uint64_t prefix; /* ft_term_prefix */
+    char bytes[FT_TERM_MAX + FT_SLACK];
 };
 
 static inline struct ft_text
@@ -143,65 +191,85 @@ bool ft_walk_next(struct ft_walk *walk);
 
 /* ---- postings ---- */
 
+/* It decodes a block at a time. */
 struct ft_postings {
-    uint32_t document; /* FT_NO_DOCUMENT: the cursor is behind the last one */
-    uint32_t frequency;
-    ft_mask fields;
-    struct ft_stream stream, positions;
+    uint32_t document;  /* FT_NO_DOCUMENT: the cursor is behind the last one */
+    uint32_t at, count; /* its place in the block; postings of the block */
+    uint32_t left;      /* postings behind the block */
     bool is_text, has_blocks;
-    uint32_t left, left_in_block; /* postings behind this block, and behind the current one in it */
-    uint32_t block_last, block_end, next_positions;
-    uint32_t positions_behind; /* postings of this block whose positions have not been passed */
+    struct ft_stream stream, positions;
+    uint32_t positions_at; /* the posting in front of whose positions that stream stands */
+    uint32_t block_last, next_positions;
+    uint32_t documents[FT_POSTING_BLOCK], codes[FT_POSTING_BLOCK];
+    ft_mask masks[FT_POSTING_BLOCK]; /* only where the code has FT_MANY_FIELDS */
 };
 
-/* Moves to the first posting. Tags have the frequency 1, and all fields. */
-void ft_postings_open(struct ft_postings *p, const struct ft_segment *s, struct ft_list list);
-/* Moves into the next block whose last document is not below `from`. False: there is none. */
-bool ft_postings_next_block(struct ft_postings *p, uint32_t from);
+/* Moves to the first posting whose block has a document that is not below `from`. */
+void ft_postings_open(
+    struct ft_postings *p, const struct ft_segment *s, struct ft_list list, uint32_t from);
+/* The same among the blocks behind this one. */
+void ft_postings_next_block(struct ft_postings *p, uint32_t from);
+/* For ft_postings_positions: passes those of the postings in front of the current one. */
+void ft_postings_skip_positions(struct ft_postings *p);
+
+/* Of posting i of the block. A tag has the frequency 1, and the first field. */
+static inline uint32_t
+ft_postings_frequency(const struct ft_postings *p, uint32_t i)
+{
+    return p->is_text ? p->codes[i] >> 3 : 1;
+}
+
+static inline ft_mask
+ft_postings_fields(const struct ft_postings *p, uint32_t i)
+{
+    const uint32_t field = p->is_text ? p->codes[i] & 7 : 0;
+    return field == FT_MANY_FIELDS ? p->masks[i] : 1u << field;
+}
+
 /* Moves p->positions to the gaps of the current posting, which the caller then reads, all of them.
  * Returns their bytes. */
-uint32_t ft_postings_positions(struct ft_postings *p);
+static inline uint32_t
+ft_postings_positions(struct ft_postings *p)
+{
+    if (p->positions_at != p->at)
+        ft_postings_skip_positions(p);
+    p->positions_at++;
+    return (uint32_t)ft_stream_small_varint(&p->positions);
+}
 
 static inline void
 ft_postings_next(struct ft_postings *p)
 {
-    if (!p->left_in_block && !ft_postings_next_block(p, 0))
-        return;
-    p->left_in_block--;
-    p->document += (uint32_t)ft_stream_varint(&p->stream);
-    if (!p->is_text)
-        return;
-    uint32_t code = (uint32_t)ft_stream_varint(&p->stream);
-    p->positions_behind++;
-    p->frequency = code >> 3;
-    p->fields = 1u << (code & 7);
-    if ((code & 7) == FT_MANY_FIELDS) {
-        p->fields = ft_stream_varint(&p->stream);
-        p->fields |= (ft_mask)ft_stream_varint(&p->stream) << 64;
-    }
+    if (++p->at < p->count)
+        p->document = p->documents[p->at];
+    else
+        ft_postings_next_block(p, 0);
 }
 
 /* Moves forward to the first posting whose document is not below this one. */
 static inline void
 ft_postings_seek(struct ft_postings *p, uint32_t document)
 {
-    if (p->document < document && p->block_last < document && ft_postings_next_block(p, document))
-        ft_postings_next(p);
+    if (p->document < document && p->block_last < document)
+        ft_postings_next_block(p, document);
+    uint32_t at = p->at;
     while (p->document < document)
-        ft_postings_next(p);
+        p->document = p->documents[++at];
+    p->at = at;
 }
 
 /* ---- columns ---- */
 
-/* The values of one field, by document. An item is a double (NUMERIC, GEO), a vector, or a byte:
- * TAG and SORTABLE TEXT have a zero, and then the text by which the document sorts. */
+/* The values of one field, by document. An item is a double (NUMERIC, GEO), a vector, the hash of
+ * a vector that has a code, or a byte: TAG and SORTABLE TEXT have a zero, and then the text by which
+ * the document sorts. */
 struct ft_column {
     uint32_t count;  /* items */
     uint32_t starts; /* the first item of each document, and the count; 0: each has one item */
     uint32_t items;
     uint32_t order, owners; /* doubles: the items by value; with `starts`, each item's document */
     uint32_t codes, scales; /* vectors: see ft_vector.h */
-    uint32_t unused;
+    uint32_t linked;        /* vectors: see ft_graph.h; it may rise at any time */
 };
 
 /* The bytes of an item; 0: the field has no column. */
@@ -229,6 +297,25 @@ static inline float
 ft_segment_score(const struct ft_segment *s, uint32_t document)
 {
     return s->head.scores ? FT_ITEM(s, float, s->head.scores, document) : 1;
+}
+
+static inline uint32_t
+ft_segment_length(const struct ft_segment *s, uint32_t document)
+{
+    return FT_ITEM(s, uint16_t, s->head.lengths, document);
+}
+
+static inline uint64_t
+ft_segment_stamp(const struct ft_segment *s, uint32_t document)
+{
+    return FT_ITEM(s, uint64_t, s->head.stamps, document);
+}
+
+/* At most the document's stamp, from an array that is small enough to stay in the cache. */
+static inline uint64_t
+ft_segment_stamp_bound(const struct ft_segment *s, uint32_t document)
+{
+    return ft_segment_stamp(s, s->head.documents + document / FT_STAMP_BLOCK);
 }
 
 /* The highest frequency of any word; at least 1. */

@@ -3,16 +3,18 @@
  * The living documents keep their order, source after source, so the postings of a term are the
  * sources' lists one behind the other, with new numbers.
  */
+#include "search/index/ft_graph.h"
 #include "search/index/ft_vector.h"
 #include "search/index/ft_writer.h"
 
-static void
-append_from(struct buf *to, struct ft_stream *from, size_t len)
+static inline void
+append_from(struct buf *b, struct ft_stream *from, size_t len)
 {
-    if (!len || !buf_reserve(to, len))
+    char *to = ft_room(b, len + FT_SLACK);
+    if (!to)
         return;
-    ft_stream_read(from, len, to->data + to->len);
-    to->len += len;
+    ft_stream_read_short(from, len, to);
+    b->len += len;
 }
 
 /* Appends some items of the array at an offset. */
@@ -20,6 +22,8 @@ static void
 append_span(
     struct buf *to, const struct ft_segment *s, uint32_t offset, struct ft_span span, uint32_t size)
 {
+    if (span.first == span.end)
+        return;
     struct ft_stream from = ft_stream_at(s, offset + span.first * size);
     append_from(to, &from, (size_t)(span.end - span.first) * size);
 }
@@ -62,7 +66,8 @@ copy_documents(
     for (uint32_t i = 0; i < wr->schema->field_count; i++)
         columns[i] = ft_segment_column(s, &wr->schema->fields[i]);
     for (uint32_t d = 0; d < s->head.documents; d++) {
-        bool lives = ft_state_lives(ft_segment_state(s, d), generation) && !ft_segment_hides(s, d);
+        bool lives = ft_state_lives(ft_segment_state(s, d), generation) &&
+            !(s->hidden_count && ft_segment_hides(s, d));
         (*numbers)[d] = lives ? wr->head.documents : FT_NO_DOCUMENT;
         if (!ft_step(wr->work, lives ? copy_document(wr, s, columns, d) : 1))
             return false;
@@ -75,19 +80,23 @@ copy_postings(
     struct ft_writer *wr, const struct ft_segment *s, struct ft_list list, const uint32_t *numbers)
 {
     struct ft_postings p;
-    for (ft_postings_open(&p, s, list); p.document != FT_NO_DOCUMENT; ft_postings_next(&p)) {
-        if (!ft_step(wr->work, 4))
+    for (ft_postings_open(&p, s, list, 0); p.count; ft_postings_next_block(&p, 0)) {
+        for (; p.at < p.count; p.at++) {
+            const uint32_t number = numbers[p.documents[p.at]];
+            if (number == FT_NO_DOCUMENT)
+                continue;
+            ft_writer_posting(wr, number, ft_postings_frequency(&p, p.at),
+                p.is_text ? ft_postings_fields(&p, p.at) : 0);
+            if (!p.is_text)
+                continue;
+            const uint32_t len = ft_postings_positions(&p);
+            ft_put_varint(&wr->positions, len);
+            append_from(&wr->positions, &p.positions, len);
+            if (buf_failed(&wr->positions))
+                return ft_fail_memory(wr->work);
+        }
+        if (!ft_step(wr->work, 4 + 2 * p.count))
             return false;
-        if (numbers[p.document] == FT_NO_DOCUMENT)
-            continue;
-        ft_writer_posting(wr, numbers[p.document], p.frequency, p.is_text ? p.fields : 0);
-        if (!p.is_text)
-            continue;
-        uint32_t len = ft_postings_positions(&p);
-        ft_put_varint(&wr->positions, len);
-        append_from(&wr->positions, &p.positions, len);
-        if (buf_failed(&wr->positions))
-            return ft_fail_memory(wr->work);
     }
     return true;
 }
@@ -119,6 +128,8 @@ ft_segment_merge(const struct ft_schema *schema, const struct ft_segment *source
     struct ft_writer wr;
     bool done = ft_writer_begin(&wr, schema, w) && (*numbers = ft_alloc(w, n, sizeof **numbers)) &&
         merge_into(&wr, sources, n, generation, *numbers) && ft_writer_finish(&wr, out);
+    if (done)
+        ft_graph_carry_over(schema, sources, n, *numbers, out);
     ft_writer_end(&wr);
     ft_scratch_release(w, mark);
     return done;

@@ -10,6 +10,7 @@ ft_segment_open(struct ft_segment *s, struct ft_storage storage)
     s->storage = storage;
     s->hidden = NULL;
     s->hidden_count = 0;
+    s->all_live = false;
     memcpy(&s->head, ft_segment_at(s, 0), sizeof s->head);
     xassert(s->head.format == FT_SEGMENT_FORMAT);
 }
@@ -22,7 +23,8 @@ has_key(const struct ft_segment *s, uint32_t document, struct ft_text key)
         return false;
     struct ft_stream in = ft_stream_at(s, s->head.keys + span.first);
     for (size_t done = 0, n; done < key.len; done += n) {
-        ft_stream_fill(&in);
+        if (done)
+            ft_stream_fill(&in);
         n = (size_t)(in.end - in.at) < key.len - done ? (size_t)(in.end - in.at) : key.len - done;
         if (memcmp(in.at, key.bytes + done, n) != 0)
             return false;
@@ -56,7 +58,7 @@ ft_segment_facts(const struct ft_segment *s, uint32_t document)
 {
     const struct ft_head *h = &s->head;
     xassert(document < h->documents);
-    return (struct ft_facts){.stamp = FT_ITEM(s, uint64_t, h->stamps, document),
+    return (struct ft_facts){.stamp = ft_segment_stamp(s, document),
         .fingerprint = FT_ITEM(s, uint64_t, h->fingerprints, document),
         .expiry_ms = h->expiries ? FT_ITEM(s, int64_t, h->expiries, document) : 0,
         .field_expiry_ms = h->field_expiries ? FT_ITEM(s, int64_t, h->field_expiries, document)

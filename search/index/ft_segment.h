@@ -16,7 +16,7 @@
 #include "search/index/ft_batch.h"
 
 /* Changes with the layout of segments, and with the way in which text becomes terms. */
-#define FT_SEGMENT_FORMAT 1u
+#define FT_SEGMENT_FORMAT 3u
 #define FT_SEGMENT_MAX (512u << 20) /* bytes; a build or merge that needs more fails */
 #define FT_LEAF 8192u
 #define FT_FANOUT 512u
@@ -42,7 +42,7 @@ struct ft_head {
     uint32_t field_count, key_slots;
     uint32_t states, stamps, fingerprints, expiries, field_expiries, scores, top_frequencies;
     uint32_t key_ends, keys, key_table, term_index, dictionary, postings, positions, columns;
-    uint32_t unused;
+    uint32_t lengths; /* as in the state words; scores read a quarter of the memory so */
 };
 
 /* An open segment; it may be copied, and needs no closing. */
@@ -53,6 +53,7 @@ struct ft_segment {
      * Ascending, each once. */
     const uint32_t *hidden;
     uint32_t hidden_count;
+    bool all_live; /* the caller may set it if no document has died by its generation */
 };
 
 /* Replaces the content of `out` by a segment of the batch's documents that fit and are not

@@ -158,27 +158,39 @@ ft_code_make(const struct ft_vector_format *f, const double *numbers, int8_t *co
     for (uint32_t i = 0; i < f->dim; i++)
         largest = fabs(numbers[i]) > largest ? fabs(numbers[i]) : largest;
     memset(code, 0, ft_code_bytes(f));
-    /* Outside these sizes squares overflow or vanish: NaN makes every bound minus infinity. */
+    /* Outside these sizes squares overflow or vanish: NaN makes the bounds infinite. */
     if (largest < 0x1p-200 || largest > 0x1p200)
         return (struct ft_code_scale){NAN, NAN, NAN};
     double step = largest / INT8_MAX, per_step = 1 / step;
+    int64_t squares = 0;
     for (uint32_t i = 0; i < f->dim; i++) {
         code[i] = (int8_t)(numbers[i] * per_step + copysign(0.5, numbers[i]));
         lost += (numbers[i] - code[i] * step) * (numbers[i] - code[i] * step);
+        squares += code[i] * code[i];
     }
+    double unit = f->metric == FT_COSINE ? sqrt(sum_over(numbers, numbers, f->dim, false)) : 1;
     return (struct ft_code_scale){
-        step, sqrt(sum_over(numbers, numbers, f->dim, false)), sqrt(lost)};
+        step / unit, step / unit * sqrt((double)squares), sqrt(lost) / unit};
 }
 
-double
-ft_code_bound(const struct ft_vector_format *f, const struct ft_code_scale *a,
+struct ft_bounds
+ft_code_bounds(const struct ft_vector_format *f, const struct ft_code_scale *a,
     const struct ft_code_scale *b, int32_t product)
 {
-    double norms = a->norm * b->norm;
-    double most = a->step * b->step * product + a->lost * b->norm + b->lost * (a->norm + a->lost) +
-        SLACK * norms;
-    double bound = f->metric == FT_IP ? 1 - most
-        : f->metric == FT_COSINE      ? 1 - most / norms
-                                      : a->norm * a->norm + b->norm * b->norm - 2 * most;
-    return isnan(bound) ? -INFINITY : bound - SLACK * fabs(bound) - FLT_MIN;
+    const double dot = a->step * b->step * product;
+    double low, high;
+    if (f->metric == FT_IP) {
+        const double error = a->lost * (b->norm + b->lost) + b->lost * a->norm +
+            SLACK * (a->norm * b->norm + 1);
+        low = 1 - dot - error;
+        high = 1 - dot + error;
+    } else { /* at length 1, COSINE is half of L2 */
+        const double share = f->metric == FT_COSINE ? 0.5 : 1;
+        const double gap = sqrt(fabs(a->norm * a->norm + b->norm * b->norm - 2 * dot));
+        const double error = a->lost + b->lost + SLACK * (a->norm + b->norm);
+        low = gap > error ? share * (gap - error) * (gap - error) - FLT_MIN : 0;
+        high = share * (gap + error) * (gap + error) + FLT_MIN;
+    }
+    /* A distance beyond the floats is infinite. The comparisons fail for NaN, too. */
+    return (struct ft_bounds){low >= -FLT_MAX ? low : -INFINITY, high <= FLT_MAX ? high : INFINITY};
 }

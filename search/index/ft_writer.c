@@ -1,10 +1,19 @@
 /* ft_writer.c - writes the bytes of a segment (see ft_writer.h). */
 #include "search/index/ft_writer.h"
 
-#include "lib/base/xassert.h"
 #include "search/index/ft_vector.h"
 
-#define PUT(to, type, value) buf_append(to, &(type){value}, sizeof(type))
+#define PUT(to, type, value) put(to, &(type){value}, sizeof(type))
+
+static inline void
+put(struct buf *b, const void *bytes, size_t len)
+{
+    char *to = ft_room(b, len);
+    if (to) {
+        memcpy(to, bytes, len);
+        b->len += len;
+    }
+}
 
 bool
 ft_writer_begin(struct ft_writer *wr, const struct ft_schema *schema, struct ft_work *w)
@@ -12,8 +21,9 @@ ft_writer_begin(struct ft_writer *wr, const struct ft_schema *schema, struct ft_
     *wr = (struct ft_writer){.schema = schema,
         .work = w,
         .head = {.format = FT_SEGMENT_FORMAT, .field_count = schema->field_count},
-        .columns = ft_alloc(w, schema->field_count, sizeof *wr->columns)};
-    return wr->columns != NULL;
+        .columns = ft_alloc(w, schema->field_count, sizeof *wr->columns),
+        .last_term = ft_alloc_raw(w, FT_TERM_MAX + FT_SLACK, 1)};
+    return wr->columns && wr->last_term;
 }
 
 /* Calls `visit` for each buffer. */
@@ -23,7 +33,7 @@ each_buffer(struct ft_writer *wr, void (*visit)(struct ft_writer *, struct buf *
     struct buf *own[] = {&wr->states, &wr->stamps, &wr->fingerprints, &wr->expiries,
         &wr->field_expiries, &wr->scores, &wr->top_frequencies, &wr->key_ends, &wr->keys,
         &wr->prefixes, &wr->block_offsets, &wr->dictionary, &wr->postings, &wr->positions,
-        &wr->block, &wr->last_term};
+        &wr->lengths};
     for (size_t i = 0; i < sizeof own / sizeof *own; i++)
         visit(wr, own[i]);
     for (uint32_t i = 0; wr->columns && i < wr->head.field_count; i++) {
@@ -70,6 +80,7 @@ ft_writer_document(struct ft_writer *wr, const struct ft_entry *entry)
     h->documents++;
     h->length_sum += cut_to_16_bits(entry->length);
     PUT(&wr->states, uint64_t, cut_to_16_bits(entry->length));
+    PUT(&wr->lengths, uint16_t, cut_to_16_bits(entry->length));
     PUT(&wr->stamps, uint64_t, entry->facts.stamp);
     PUT(&wr->fingerprints, uint64_t, entry->facts.fingerprint);
     put_expiry(&wr->expiries, entry->facts.expiry_ms, &h->first_expiry_ms);
@@ -94,82 +105,96 @@ ft_writer_document(struct ft_writer *wr, const struct ft_entry *entry)
 /* ---- terms ---- */
 
 static void
-flush_block(struct ft_writer *wr, bool with_header)
+insert_varint(struct buf *b, size_t at, uint64_t value)
 {
-    if (with_header) {
-        ft_put_varint(&wr->postings, wr->last_document - wr->block_last);
-        ft_put_varint(&wr->postings, wr->block.len);
-        ft_put_varint(&wr->postings, wr->positions.len - wr->block_positions);
-    }
-    buf_append(&wr->postings, wr->block.data, wr->block.len);
-    wr->block.len = 0;
-    wr->block_last = wr->last_document;
-    wr->block_positions = wr->positions.len;
+    char bytes[FT_VARINT_MAX];
+    const size_t len = (size_t)(ft_varint_write(bytes, value) - bytes);
+    if (!ft_room(b, len))
+        return;
+    memmove(b->data + at + len, b->data + at, b->len - at);
+    memcpy(b->data + at, bytes, len);
+    b->len += len;
 }
 
 void
-ft_writer_posting(struct ft_writer *wr, uint32_t document, uint32_t frequency, ft_mask fields)
+ft_writer_end_block(struct ft_writer *wr)
 {
-    xassert(!wr->count || document > wr->last_document);
-    if (wr->count && wr->count % FT_POSTING_BLOCK == 0)
-        flush_block(wr, true);
-    ft_put_varint(&wr->block, document - wr->last_document);
-    wr->last_document = document;
-    wr->count++;
-    if (!fields)
-        return;
-    bool single = fields < 1u << FT_MANY_FIELDS && !(fields & (fields - 1));
-    unsigned field = single ? (unsigned)__builtin_ctz((unsigned)fields) : FT_MANY_FIELDS;
-    ft_put_varint(&wr->block, (uint64_t)frequency << 3 | field);
-    if (!single) {
-        ft_put_varint(&wr->block, (uint64_t)fields);
-        ft_put_varint(&wr->block, (uint64_t)(fields >> 64));
+    const size_t at = wr->block_postings, bytes = wr->postings.len - at;
+    insert_varint(&wr->postings, at, wr->positions.len - wr->block_positions);
+    insert_varint(&wr->postings, at, bytes);
+    insert_varint(&wr->postings, at, wr->last_document - wr->block_last);
+    wr->block_last = wr->last_document;
+    wr->block_postings = wr->postings.len;
+    wr->block_positions = wr->positions.len;
+}
+
+/* How many bytes the term shares with the last one. It compares 8 at a time. */
+static size_t
+count_shared(const struct ft_writer *wr, struct ft_text term)
+{
+    const size_t most = wr->last_len < term.len ? wr->last_len : term.len;
+    for (size_t at = 0; at < most; at += 8) {
+        const uint64_t other = bytes_load8(wr->last_term + at) ^ bytes_load8(term.bytes + at);
+        const size_t shared = other ? at + (size_t)__builtin_ctzll(le64toh(other)) / 8 : most;
+        if (other)
+            return shared < most ? shared : most;
     }
+    return most;
+}
+
+static void
+copy_with_slack(char *to, const char *from, size_t len)
+{
+    if (len <= FT_SLACK)
+        memcpy(to, from, FT_SLACK);
+    else
+        memcpy(to, from, len);
 }
 
 void
 ft_writer_term(struct ft_writer *wr, struct ft_text term)
 {
-    if (!wr->count)
+    struct buf *out = &wr->dictionary;
+    char *to = wr->count ? ft_room(out, term.len + FT_SLACK + 7 * FT_VARINT_MAX) : NULL;
+    if (!to)
         return;
-    flush_block(wr, wr->count > FT_POSTING_BLOCK);
-    struct buf *out = &wr->dictionary, *last = &wr->last_term;
+    if (wr->count > FT_POSTING_BLOCK)
+        ft_writer_end_block(wr);
     if (wr->head.terms++ % FT_TERM_BLOCK == 0) {
         PUT(&wr->prefixes, uint64_t, ft_term_prefix(term));
         PUT(&wr->block_offsets, uint32_t, (uint32_t)out->len);
-        ft_put_varint(out, wr->term_postings);
-        ft_put_varint(out, wr->term_positions);
-        last->len = 0;
+        to = ft_varint_write(ft_varint_write(to, wr->term_postings), wr->term_positions);
+        wr->last_len = 0;
     }
-    size_t shared = 0;
-    while (shared < last->len && shared < term.len && last->data[shared] == term.bytes[shared])
-        shared++;
-    ft_put_varint(out, shared);
-    ft_put_varint(out, term.len - shared);
-    buf_append(out, term.bytes + shared, term.len - shared);
-    ft_put_varint(out, wr->count);
-    ft_put_varint(out, wr->postings.len - wr->term_postings);
-    ft_put_varint(out, wr->positions.len - wr->term_positions);
-    last->len = shared;
-    buf_append(last, term.bytes + shared, term.len - shared);
+    const size_t shared = count_shared(wr, term), own = term.len - shared;
+    to = ft_varint_write(ft_varint_write(to, shared), own);
+    copy_with_slack(to, term.bytes + shared, own);
+    to = ft_varint_write(to + own, wr->count);
+    to = ft_varint_write(to, wr->postings.len - wr->term_postings);
+    to = ft_varint_write(to, wr->positions.len - wr->term_positions);
+    out->len = (size_t)(to - out->data);
+    copy_with_slack(wr->last_term, term.bytes, wr->last_len = term.len);
     wr->head.records += wr->count;
     wr->count = wr->last_document = wr->block_last = 0;
-    wr->term_postings = wr->postings.len;
-    wr->term_positions = wr->positions.len;
+    wr->term_postings = wr->block_postings = wr->postings.len;
+    wr->term_positions = wr->block_positions = wr->positions.len;
 }
 
 /* ---- joining the parts ---- */
 
-/* Appends `len` zeros at an aligned offset, and returns that; 0: the work has stopped. */
+/* Appends `len` bytes at an aligned offset, and returns that; 0: the work has stopped. With NULL
+ * they are zeros. */
 static uint32_t
-place_zeros(struct ft_writer *wr, struct buf *out, size_t len, size_t alignment)
+place(struct ft_writer *wr, struct buf *out, const char *bytes, size_t len, size_t alignment)
 {
     size_t offset = (out->len + alignment - 1) & ~(alignment - 1), more = offset + len - out->len;
     if (offset + len > FT_SEGMENT_MAX)
         return ft_fail(wr->work, "A segment would have more than %u MiB", FT_SEGMENT_MAX >> 20);
     if (!buf_reserve(out, more))
         return ft_fail_memory(wr->work);
-    memset(out->data + out->len, 0, more);
+    memset(out->data + out->len, 0, bytes ? more - len : more);
+    if (bytes)
+        memcpy(out->data + offset, bytes, len);
     out->len += more;
     return ft_step(wr->work, len / 64) ? (uint32_t)offset : 0;
 }
@@ -178,9 +203,7 @@ place_zeros(struct ft_writer *wr, struct buf *out, size_t len, size_t alignment)
 static uint32_t
 place_part(struct ft_writer *wr, struct buf *out, struct buf *part, size_t alignment)
 {
-    uint32_t offset = place_zeros(wr, out, part->len, alignment);
-    if (offset && part->len)
-        memcpy(out->data + offset, part->data, part->len);
+    uint32_t offset = place(wr, out, part->data, part->len, alignment);
     buf_destroy(part);
     return offset;
 }
@@ -192,7 +215,7 @@ place_key_table(struct ft_writer *wr, struct buf *out)
     h->seed = ft_hash_seed();
     for (h->key_slots = 2; h->key_slots <= h->documents + h->documents / 2;)
         h->key_slots *= 2;
-    h->key_table = place_zeros(wr, out, h->key_slots * sizeof(uint32_t), 4);
+    h->key_table = place(wr, out, NULL, h->key_slots * sizeof(uint32_t), 4);
     if (wr->work->stop)
         return;
     uint32_t *table = (void *)(out->data + h->key_table);
@@ -206,32 +229,51 @@ place_key_table(struct ft_writer *wr, struct buf *out)
     }
 }
 
-static int
-compare_items(const void *a, const void *b, void *values)
+static void
+add_lowest_stamps(struct ft_writer *wr)
 {
-    double x = ((const double *)values)[*(const uint32_t *)a];
-    double y = ((const double *)values)[*(const uint32_t *)b];
-    return (x > y) - (x < y);
+    for (uint32_t d = 0; d < wr->head.documents && !buf_failed(&wr->stamps);) {
+        uint64_t lowest = UINT64_MAX;
+        do {
+            const uint64_t stamp = bytes_load8(wr->stamps.data + d * sizeof stamp);
+            lowest = stamp < lowest ? stamp : lowest;
+        } while (++d % FT_STAMP_BLOCK && d < wr->head.documents);
+        PUT(&wr->stamps, uint64_t, lowest);
+    }
+}
+
+/* The bits of a double, changed so that they order like it. */
+static uint64_t
+key_of_double(const char *bytes)
+{
+    const uint64_t bits = bytes_load8(bytes);
+    return bits >> 63 ? ~bits : bits | UINT64_C(1) << 63;
 }
 
 static void
 place_order(struct ft_writer *wr, struct buf *out, struct ft_column *c)
 {
     wr->head.records += c->count;
-    c->order = place_zeros(wr, out, c->count * sizeof(uint32_t), 4);
-    c->owners = c->starts ? place_zeros(wr, out, c->count * sizeof(uint32_t), 4) : 0;
+    c->order = place(wr, out, NULL, c->count * sizeof(uint32_t), 4);
+    c->owners = c->starts ? place(wr, out, NULL, c->count * sizeof(uint32_t), 4) : 0;
+    struct ft_arena mark = wr->work->scratch;
+    struct ft_keyed *keys = ft_scratch(wr->work, c->count, sizeof *keys);
     if (wr->work->stop)
         return;
     uint32_t *order = (void *)(out->data + c->order), *owners = (void *)(out->data + c->owners);
     const uint32_t *starts = (const void *)(out->data + c->starts);
     for (uint32_t item = 0, document = 0; item < c->count; item++) {
-        order[item] = item;
+        keys[item] = (struct ft_keyed){
+            key_of_double(out->data + c->items + item * sizeof(double)), item};
         while (c->starts && starts[document + 1] <= item)
             document++;
         if (c->starts)
             owners[item] = document;
     }
-    ft_sort(wr->work, order, c->count, sizeof *order, compare_items, out->data + c->items);
+    ft_sort_keyed(wr->work, keys, c->count);
+    for (uint32_t rank = 0; rank < c->count; rank++)
+        order[rank] = keys[rank].item;
+    ft_scratch_release(wr->work, mark);
 }
 
 static void
@@ -264,9 +306,10 @@ bool
 ft_writer_finish(struct ft_writer *wr, struct buf *out)
 {
     struct ft_head *h = &wr->head;
+    add_lowest_stamps(wr);
     each_buffer(wr, check_buffer);
     buf_clear(out, SIZE_MAX);
-    place_zeros(wr, out, sizeof *h, 8);
+    place(wr, out, NULL, sizeof *h, 8);
     h->states = place_part(wr, out, &wr->states, 8);
     h->stamps = place_part(wr, out, &wr->stamps, 8);
     h->fingerprints = place_part(wr, out, &wr->fingerprints, 8);
@@ -274,6 +317,7 @@ ft_writer_finish(struct ft_writer *wr, struct buf *out)
     h->field_expiries = h->first_field_expiry_ms ? place_part(wr, out, &wr->field_expiries, 8) : 0;
     h->scores = wr->has_scores ? place_part(wr, out, &wr->scores, 4) : 0;
     h->top_frequencies = wr->has_top_frequencies ? place_part(wr, out, &wr->top_frequencies, 2) : 0;
+    h->lengths = place_part(wr, out, &wr->lengths, 2);
     h->key_ends = place_part(wr, out, &wr->key_ends, 4);
     h->keys = place_part(wr, out, &wr->keys, 1);
     place_key_table(wr, out);
@@ -282,7 +326,7 @@ ft_writer_finish(struct ft_writer *wr, struct buf *out)
     h->dictionary = place_part(wr, out, &wr->dictionary, 1);
     h->postings = place_part(wr, out, &wr->postings, 1);
     h->positions = place_part(wr, out, &wr->positions, 1);
-    h->columns = place_zeros(wr, out, h->field_count * sizeof(struct ft_column), 4);
+    h->columns = place(wr, out, NULL, h->field_count * sizeof(struct ft_column), 4);
     for (uint32_t i = 0; i < h->field_count; i++)
         place_column(wr, out, &wr->schema->fields[i]);
     if (wr->work->stop)

@@ -9,6 +9,8 @@
 
 #include "search/index/ft_format.h"
 
+#define FT_VARINT_MAX ((size_t)11) /* bytes that ft_varint_write touches */
+
 struct ft_column_writer {
     struct buf starts, items, codes, scales;
     bool uneven; /* some document has not exactly one item */
@@ -19,14 +21,14 @@ struct ft_writer {
     struct ft_work *work;
     struct ft_head head;
     struct buf states, stamps, fingerprints, expiries, field_expiries, scores, top_frequencies;
-    struct buf key_ends, keys, prefixes, block_offsets, dictionary, postings, positions;
-    struct buf block;     /* the postings of the current block */
-    struct buf last_term; /* for the bytes that the next one shares with it */
+    struct buf lengths, key_ends, keys, prefixes, block_offsets, dictionary, postings, positions;
     bool has_scores, has_top_frequencies;
     /* the current term */
     uint32_t count, last_document, block_last;
-    size_t term_postings, term_positions, block_positions;
+    size_t term_postings, term_positions, block_postings, block_positions;
     struct ft_column_writer *columns; /* by field; the caller appends to items, codes and scales */
+    char *last_term;                  /* for the bytes that the next one shares with it */
+    size_t last_len;
 };
 
 struct ft_entry {
@@ -41,20 +43,67 @@ void ft_writer_end(struct ft_writer *wr);
 
 /* Ends a document: the caller has appended its key to wr->keys, and its items to the columns. */
 void ft_writer_document(struct ft_writer *wr, const struct ft_entry *entry);
-/* With `fields` 0 it is the posting of a tag. Of text the caller appends the positions next. */
-void ft_writer_posting(struct ft_writer *wr, uint32_t document, uint32_t frequency, ft_mask fields);
-/* Ends a term; one without postings is left out. */
+/* Ends a term, behind whose bytes FT_SLACK more can be read. One without postings is left out. */
 void ft_writer_term(struct ft_writer *wr, struct ft_text term);
 bool ft_writer_finish(struct ft_writer *wr, struct buf *out);
 
-static inline void
-ft_put_varint(struct buf *to, uint64_t value)
+/* ---- for each posting, and therefore inline ---- */
+
+/* Where n bytes can be appended. NULL: the buffer has failed. */
+static inline char *
+ft_room(struct buf *b, size_t n)
 {
-    if (to->cap - to->len < 10 && !buf_reserve(to, 10))
+    return b->cap - b->len >= n || buf_reserve(b, n) ? b->data + b->len : NULL;
+}
+
+/* Returns the end of what it has written: at most FT_VARINT_MAX bytes. */
+static inline char *
+ft_varint_write(char *to, uint64_t value)
+{
+    for (; value >= 1u << 14; value >>= 7)
+        *to++ = (char)(value | 0x80);
+    const unsigned has_second = value >= 0x80;
+    to[0] = (char)(value | has_second << 7);
+    to[1] = (char)(value >> 7);
+    return to + 1 + has_second;
+}
+
+static inline void
+ft_put_varint(struct buf *b, uint64_t value)
+{
+    char *to = ft_room(b, FT_VARINT_MAX);
+    if (to)
+        b->len = (size_t)(ft_varint_write(to, value) - b->data);
+}
+
+static inline uint32_t
+ft_varint_bytes(uint32_t value)
+{
+    return (uint32_t)(38 - __builtin_clz(value | 1)) / 7;
+}
+
+/* ft_writer_posting's own: puts the header in front of the current block of postings. */
+void ft_writer_end_block(struct ft_writer *wr);
+
+/* With `fields` 0 it is the posting of a tag. Of text the caller appends the positions next. */
+static inline void
+ft_writer_posting(struct ft_writer *wr, uint32_t document, uint32_t frequency, ft_mask fields)
+{
+    if (wr->count % FT_POSTING_BLOCK == 0 && wr->count)
+        ft_writer_end_block(wr);
+    char *to = ft_room(&wr->postings, 4 * FT_VARINT_MAX);
+    if (!to)
         return;
-    for (; value >= 0x80; value >>= 7)
-        to->data[to->len++] = (char)(value | 0x80);
-    to->data[to->len++] = (char)value;
+    to = ft_varint_write(to, document - wr->last_document);
+    if (fields >= 1u << FT_MANY_FIELDS || (fields & (fields - 1))) {
+        to = ft_varint_write(to, frequency << 3 | FT_MANY_FIELDS);
+        to = ft_varint_write(ft_varint_write(to, (uint64_t)fields), (uint64_t)(fields >> 64));
+    } else if (fields) {
+        to = ft_varint_write(to, frequency << 3 | (unsigned)__builtin_ctz((unsigned)fields));
+    }
+    wr->postings.len = (size_t)(to - wr->postings.data);
+    wr->last_document = document;
+    wr->count++;
 }
 
 #endif

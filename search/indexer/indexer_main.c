@@ -1,8 +1,9 @@
 /* indexer_main.c - the indexer's process: the work on search indexes that no writer does.
  *
  * It walks over the keys that were there before an index, indexes what writers have left in the
- * lists, merges large segments, and frees retired segments and idle cursors. The master starts it
- * when there is an index (master/vacant.h), and it ends when there has been none for a while.
+ * lists, merges large segments, links vectors, and frees retired segments and idle cursors. The
+ * master starts it when there is an index (master/vacant.h), and it ends when there has been none
+ * for a while.
  *
  * It has no log ring, because it changes no key. It stays outside of the region's epochs, because
  * CONFIG SET and the end of the server wait for those.
@@ -19,8 +20,10 @@
 #include "runtime/server/process.h"
 #include "runtime/server/sealed.h"
 #include "runtime/server/usage.h"
+#include "search/index/ft_graph.h"
 #include "search/store/search_changes.h"
 #include "search/store/search_cursors.h"
+#include "search/store/search_graph.h"
 #include "search/store/search_merge.h"
 #include "search/store/search_upkeep.h"
 #include "search/store/search_view.h"
@@ -169,6 +172,23 @@ merge_if_due(struct indexer *x, struct search_index *index, uint64_t generation)
     return merged;
 }
 
+static bool
+tend_graphs(struct indexer *x, struct search_index *index)
+{
+    const struct ft_schema *s = index->schema;
+    bool done = false;
+    for (const struct ft_field *f = s->fields; f < s->fields + s->field_count; f++) {
+        struct ft_work work;
+        if (!ft_field_has_graph(f))
+            continue;
+        begin_work(x, &work);
+        done |= search_graph_tend(&x->engine, index, f, &work);
+        x->blocked |= x->engine.tx.want == SHM_WANT_LOCK;
+        end_work(x, index, &work);
+    }
+    return done;
+}
+
 /* True: it has done something, so there may be more to do. */
 static bool
 tend_index(struct indexer *x, struct search_index *index)
@@ -194,6 +214,8 @@ tend_index(struct indexer *x, struct search_index *index)
     x->blocked |= chores.walking && !done;
     if (chores.has_cursors)
         expire_cursors(e, index);
+    if (!chores.walking && chores.noted < SEARCH_BATCH_KEYS * 4) /* clients wait for those */
+        done |= tend_graphs(x, index);
     return merge_if_due(x, index, chores.generation) || done;
 }
 

@@ -209,7 +209,7 @@ make_vector(
         return ft_parser_fail_at(p, "Syntax error", blob->at);
     return ft_parser_field(p, name, FT_TYPE_VECTOR, &field) &&
         field_node(p, FT_NODE_VECTOR, field, node) &&
-        ((*node)->probe = ft_probe_create(&field->vector, blob->text, p->work));
+        ((*node)->probe = ft_probe_create(field, blob->text, p->work));
 }
 
 static bool
@@ -285,13 +285,13 @@ invalid_value(struct ft_parser *p, struct ft_text name, struct ft_text value)
     return ft_fail(p->work, "Invalid value (%.*s) for `%.*s`", FT_SHOW(value), FT_SHOW(name));
 }
 
-/* All but the name of the distance tune an approximate search, and this one is exact. */
+/* Of those that tune a search, only the effort and the wish for a scan have an effect. */
 static bool
 set_vector_attribute(
     struct ft_parser *p, struct ft_node *node, struct ft_text name, struct ft_text value)
 {
-    static const char *const numbers[] = {"EF_RUNTIME", "EPSILON", "BATCH_SIZE", "SHARD_K_RATIO",
-        "SEARCH_WINDOW_SIZE", "SEARCH_BUFFER_CAPACITY"};
+    static const char *const numbers[] = {
+        "EPSILON", "BATCH_SIZE", "SHARD_K_RATIO", "SEARCH_BUFFER_CAPACITY"};
     double number;
     if (ft_text_is(name, "YIELD_DISTANCE_AS")) {
         if (node->yield_name.bytes)
@@ -304,6 +304,14 @@ set_vector_attribute(
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++)
         if (ft_text_is(name, numbers[i]))
             return (ft_number_read(value, &number) && number > 0) || invalid_value(p, name, value);
+    if (ft_text_is(name, "EF_RUNTIME") || ft_text_is(name, "SEARCH_WINDOW_SIZE")) {
+        if (!ft_number_read(value, &number) || !(number > 0))
+            return invalid_value(p, name, value);
+        node->effort = fmax(node->effort, number);
+        return true;
+    }
+    if (ft_text_is(name, "HYBRID_POLICY") && ft_text_is(value, "ADHOC_BF"))
+        node->effort = INFINITY;
     if (ft_text_is(name, "HYBRID_POLICY"))
         return ft_text_is(value, "BATCHES") || ft_text_is(value, "ADHOC_BF") ||
             invalid_value(p, name, value);

@@ -75,11 +75,17 @@ produce_term(struct ft_evaluation *e, const struct ft_term *term, double weight,
     double factor = factor_of(e, term, weight);
     struct ft_postings p;
     set->count = 0;
-    ft_postings_open(&p, e->segment, term->lists[e->segment_number]);
-    for (; p.document != FT_NO_DOCUMENT && ft_step(e->work, 1); ft_postings_next(&p))
-        if (p.fields & term->fields)
-            ft_set_append(set, p.document,
-                ft_score_posting(&e->scoring, factor, e->segment, p.document, p.frequency));
+    ft_postings_open(&p, e->segment, term->lists[e->segment_number], 0);
+    for (; p.count && ft_step(e->work, p.count); ft_postings_next_block(&p, 0)) {
+        struct ft_set s = *set; /* copies stay in registers */
+        const struct ft_scoring scoring = e->scoring;
+        for (uint32_t i = 0; i < p.count; i++)
+            if (ft_postings_fields(&p, i) & term->fields)
+                ft_set_append(&s, p.documents[i],
+                    ft_score_posting(&scoring, factor, e->segment, p.documents[i],
+                        ft_postings_frequency(&p, i)));
+        set->count = s.count;
+    }
     return !e->work->stop;
 }
 
@@ -91,13 +97,14 @@ filter_by_term(
     uint32_t count = set->count;
     struct ft_postings p;
     set->count = 0;
-    ft_postings_open(&p, e->segment, term->lists[e->segment_number]);
+    ft_postings_open(&p, e->segment, term->lists[e->segment_number], set->documents[0]);
     for (uint32_t i = 0; i < count && p.document != FT_NO_DOCUMENT && ft_step(e->work, 2); i++) {
         ft_postings_seek(&p, set->documents[i]);
-        if (p.document == set->documents[i] && p.fields & term->fields)
+        if (p.document == set->documents[i] && ft_postings_fields(&p, p.at) & term->fields)
             ft_set_append(set, p.document,
                 set->scores[i] +
-                    ft_score_posting(&e->scoring, factor, e->segment, p.document, p.frequency));
+                    ft_score_posting(&e->scoring, factor, e->segment, p.document,
+                        ft_postings_frequency(&p, p.at)));
     }
     return !e->work->stop;
 }
@@ -236,10 +243,12 @@ filter_by_column(
     double score = weight * ft_score_filter(&e->scoring);
     uint32_t count = set->count;
     set->count = 0;
+    if (node->kind == FT_NODE_VECTOR)
+        ft_probe_enter(node->probe, e->view, s);
     for (uint32_t i = 0; i < count && ft_step(e->work, node->kind == FT_NODE_GEO ? 16 : 1); i++) {
         uint32_t d = set->documents[i];
         bool matches = node->kind == FT_NODE_VECTOR
-            ? !isnan(ft_probe_distance(node->probe, s, &column, d, node->radius, e->work))
+            ? ft_probe_is_within(node->probe, d, node->radius, e->work)
             : ft_ranges_match(node, s, &column, d);
         if (matches)
             ft_set_append(set, d, set->scores[i] + score);

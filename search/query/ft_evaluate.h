@@ -17,6 +17,7 @@
 
 struct ft_evaluation {
     const struct ft_query *query;
+    const struct ft_view *view;
     const struct ft_lookup *lookups;
     struct ft_scoring scoring;
     const struct ft_segment *segment;

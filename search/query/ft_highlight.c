@@ -70,6 +70,9 @@ bool
 ft_highlight_check(const struct ft_highlight *h, const struct ft_schema *s, struct ft_work *w)
 {
     struct ft_args lists[] = {h->tags.fields, h->summary.fields};
+    if (s->no_highlight || s->no_offsets)
+        return ft_fail(
+            w, "Cannot use highlight/summarize because NOOFFSETS or NOHL was given for the index");
     for (size_t i = 0; i < 2; i++) {
         while (ft_args_left(&lists[i]) && ft_step(w, s->field_count)) {
             struct ft_text name = ft_args_next(&lists[i]);

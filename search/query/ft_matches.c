@@ -3,8 +3,7 @@
 
 #include <math.h>
 
-#include "search/base/ft_top.h"
-#include "search/query/ft_probe.h"
+#include "search/query/ft_nearest.h"
 #include "search/query/ft_proximity.h"
 
 struct run {
@@ -12,7 +11,7 @@ struct run {
     const struct ft_view *view;
     bool with_scores;
     double highest_score; /* BM25STD.NORM divides by it; 0: nothing is divided */
-    struct ft_top nearest;
+    struct ft_cutoff *cutoff;
     ft_match_fn *visit;
     void *arg;
 };
@@ -39,16 +38,6 @@ ft_match_compare_age(const struct ft_match *a, const struct ft_match *b)
     return (a->document > b->document) - (a->document < b->document);
 }
 
-static int
-compare_distances(const void *p, const void *q, void *arg)
-{
-    (void)arg;
-    const struct ft_match *a = p, *b = q;
-    if (a->distance != b->distance)
-        return a->distance < b->distance ? -1 : 1;
-    return ft_match_compare_age(a, b);
-}
-
 static struct ft_match
 match_at(const struct run *r, const struct ft_set *set, uint32_t i)
 {
@@ -56,7 +45,7 @@ match_at(const struct run *r, const struct ft_set *set, uint32_t i)
     uint32_t document = set->documents[i];
     struct ft_match match = {.segment = e->segment_number,
         .document = document,
-        .stamp = FT_ITEM(e->segment, uint64_t, e->segment->head.stamps, document)};
+        .stamp = ft_segment_stamp(e->segment, document)};
     if (r->with_scores)
         match.score = ft_score_finish(&e->scoring, set->scores[i], e->segment, document);
     if (r->highest_score > 0 && isfinite(r->highest_score))
@@ -64,39 +53,86 @@ match_at(const struct run *r, const struct ft_set *set, uint32_t i)
     return match;
 }
 
-static bool
-visit_set(struct run *r, const struct ft_set *set)
+/* False also where it cannot tell cheaply. */
+static inline bool
+is_behind(const struct ft_cutoff *cutoff, const struct ft_segment *s, uint32_t d, double value)
 {
-    for (uint32_t i = 0; i < set->count; i++) {
-        if (!ft_view_sees(r->view, r->evaluation.segment, set->documents[i]))
+    if (value != cutoff->value)
+        return cutoff->field && !cutoff->descending ? value > cutoff->value : value < cutoff->value;
+    if (cutoff->descending)
+        return ft_segment_stamp(s, d) < cutoff->stamp;
+    return ft_segment_stamp_bound(s, d) > cutoff->stamp || ft_segment_stamp(s, d) > cutoff->stamp;
+}
+
+static void
+drop_unseen(const struct ft_view *v, const struct ft_segment *s, struct ft_set *set)
+{
+    if (s->all_live && !s->hidden_count &&
+        (!s->head.expiries || v->now_ms <= s->head.first_expiry_ms))
+        return;
+    struct ft_set seen = {.documents = set->documents, .scores = set->scores};
+    for (uint32_t i = 0; i < set->count; i++)
+        if (ft_view_sees(v, s, set->documents[i]))
+            ft_set_append(&seen, set->documents[i], set->scores[i]);
+    set->count = seen.count;
+}
+
+/* The first match from i on that may come in front of the cutoff. */
+static uint32_t
+pass_over(const struct run *r, const struct ft_column *column, const struct ft_set *set, uint32_t i)
+{
+    const struct ft_segment *s = r->evaluation.segment;
+    const struct ft_cutoff cutoff = *r->cutoff;
+    const bool is_sum = !r->with_scores ||
+        (r->highest_score == 0 && ft_score_is_sum(&r->evaluation.scoring, s));
+    for (; cutoff.is_set && i < set->count; i++) {
+        const uint32_t d = set->documents[i];
+        const struct ft_span span = ft_column_span(s, column, d);
+        double value = set->scores[i];
+        if (cutoff.field && span.first == span.end)
             continue;
-        struct ft_match match = match_at(r, set, i);
-        if (!ft_step(r->evaluation.work, 1) || !r->visit(r->arg, &match))
-            return false;
+        if (cutoff.field)
+            value = FT_ITEM(s, double, column->items, span.first);
+        else if (!is_sum)
+            value = match_at(r, set, i).score;
+        if (!is_behind(&cutoff, s, d, value))
+            break;
     }
-    return true;
+    return i;
 }
 
 static bool
-keep_nearest(struct run *r, const struct ft_set *set)
+visit_set(struct run *r, struct ft_set *set)
 {
     const struct ft_evaluation *e = &r->evaluation;
-    const struct ft_node *node = e->query->nearest;
-    struct ft_column column = ft_segment_column(e->segment, node->field);
-    for (uint32_t i = 0; i < set->count && ft_step(e->work, 1); i++) {
-        if (!ft_view_sees(r->view, e->segment, set->documents[i]))
-            continue;
-        const struct ft_match *last = ft_top_last(&r->nearest);
-        double distance = ft_probe_distance(node->probe, e->segment, &column, set->documents[i],
-            last ? last->distance : node->radius, e->work);
-        if (isnan(distance))
-            continue;
+    const struct ft_field *field = r->cutoff->field;
+    const struct ft_column column = field ? ft_segment_column(e->segment, field)
+                                          : (struct ft_column){0};
+    drop_unseen(r->view, e->segment, set);
+    r->cutoff->passed_over += set->count;
+    for (uint32_t i = 0; (i = pass_over(r, &column, set, i)) < set->count; i++) {
         struct ft_match match = match_at(r, set, i);
-        match.distance = distance;
-        if (ft_top_wants(&r->nearest, &match))
-            ft_top_add(&r->nearest, &match, e->work);
+        r->cutoff->passed_over--;
+        if (!ft_step(e->work, 1) || !r->visit(r->arg, &match))
+            return false;
     }
-    return !e->work->stop;
+    return ft_step(e->work, set->count / 2);
+}
+
+static bool
+visit_nearest(struct run *r)
+{
+    struct ft_match *matches;
+    size_t count;
+    if (!ft_nearest_find(&r->evaluation, r->with_scores, &matches, &count))
+        return false;
+    for (struct ft_match *m = matches; count > 0; m++, count--) {
+        if (r->highest_score > 0 && isfinite(r->highest_score))
+            m->score /= r->highest_score;
+        if (!ft_step(r->evaluation.work, 1) || !r->visit(r->arg, m))
+            return false;
+    }
+    return true;
 }
 
 static bool
@@ -111,7 +147,7 @@ run_segment(struct run *r, uint32_t number)
     bool done = ft_evaluate_bounds(e) && ft_evaluate_produce(e, root, r->with_scores, &set) &&
         (!r->with_scores || !ft_score_needs_distance(&e->scoring) ||
             ft_proximity_penalize(e, root, &set)) &&
-        (e->query->nearest ? keep_nearest : visit_set)(r, &set);
+        visit_set(r, &set);
     ft_scratch_release(e->work, mark);
     return done;
 }
@@ -119,17 +155,11 @@ run_segment(struct run *r, uint32_t number)
 static bool
 run_segments(struct run r)
 {
-    const struct ft_query *q = r.evaluation.query;
-    r.nearest = (struct ft_top){
-        .limit = q->k, .size = sizeof(struct ft_match), .compare = compare_distances};
-    for (uint32_t i = 0; i < r.view->segment_count; i++)
+    if (r.evaluation.query->nearest)
+        return visit_nearest(&r);
+    /* The last ones are the oldest and largest, so they give a good cutoff soon. */
+    for (uint32_t i = r.view->segment_count; i-- > 0;)
         if (!run_segment(&r, i))
-            return false;
-    if (!ft_top_sort(&r.nearest, r.evaluation.work))
-        return false;
-    for (size_t i = 0; i < r.nearest.count; i++)
-        if (!ft_step(r.evaluation.work, 1) ||
-            !r.visit(r.arg, (struct ft_match *)r.nearest.items + i))
             return false;
     return true;
 }
@@ -155,15 +185,24 @@ bool
 ft_matches_each(const struct ft_query *q, const struct ft_view *v, bool with_scores,
     ft_match_fn *visit, void *arg, struct ft_work *w)
 {
+    return ft_matches_best(q, v, with_scores, &(struct ft_cutoff){0}, visit, arg, w);
+}
+
+bool
+ft_matches_best(const struct ft_query *q, const struct ft_view *v, bool with_scores,
+    struct ft_cutoff *cutoff, ft_match_fn *visit, void *arg, struct ft_work *w)
+{
     if (q->nearest && !q->k)
         return true;
     struct run r = {.evaluation = {.query = q,
+                        .view = v,
                         .lookups = ft_lookup_all(q, v, w),
                         .scoring = ft_scoring_of(&q->options, v),
                         .bounds = ft_alloc_raw(w, q->node_count, sizeof(uint32_t)),
                         .work = w},
         .view = v,
         .with_scores = with_scores,
+        .cutoff = &(struct ft_cutoff){0},
         .visit = note_highest,
         .arg = &r.highest_score};
     if (!r.evaluation.lookups || !r.evaluation.bounds)
@@ -171,6 +210,7 @@ ft_matches_each(const struct ft_query *q, const struct ft_view *v, bool with_sco
     r.evaluation.scoring.rounds = count_parts(q, r.evaluation.lookups) > 2;
     if (with_scores && q->options.scorer == FT_BM25STD_NORM && !run_segments(r))
         return false;
+    r.cutoff = cutoff;
     r.visit = visit;
     r.arg = arg;
     return run_segments(r);

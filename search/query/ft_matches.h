@@ -16,9 +16,23 @@ struct ft_match {
 /* False: the work has stopped. It must keep no scratch memory. */
 typedef bool ft_match_fn(void *arg, const struct ft_match *match);
 
+/* The last row that a caller keeps, which it updates in its visits. Most matches that come behind
+ * this row are then only counted. */
+struct ft_cutoff {
+    bool is_set;
+    const struct ft_field *field; /* rows are sorted by this NUMERIC; NULL: by falling scores */
+    bool descending;              /* of that field, and then of the stamps */
+    double value;                 /* the row's number, or its score */
+    uint64_t stamp;
+    uint64_t passed_over;
+};
+
 /* Visits the living documents that match, in no order; with KNN the k nearest, in their order. */
 bool ft_matches_each(const struct ft_query *q, const struct ft_view *v, bool with_scores,
     ft_match_fn *visit, void *arg, struct ft_work *w);
+/* The same for a caller that keeps only the first rows. */
+bool ft_matches_best(const struct ft_query *q, const struct ft_view *v, bool with_scores,
+    struct ft_cutoff *cutoff, ft_match_fn *visit, void *arg, struct ft_work *w);
 /* The older write first; 0 only for the same document. */
 int ft_match_compare_age(const struct ft_match *a, const struct ft_match *b);
 

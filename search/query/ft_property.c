@@ -34,9 +34,10 @@ static struct ft_value
 read_distance(struct ft_reader *r, const struct ft_node *node, const struct ft_match *match,
     struct ft_work *w)
 {
-    double distance = node == r->query->nearest
-        ? match->distance
-        : ft_probe_distance(node->probe, r->segment, &r->column, match->document, node->radius, w);
+    if (node == r->query->nearest)
+        return ft_number(match->distance);
+    ft_probe_enter(node->probe, r->view, r->segment);
+    double distance = ft_probe_distance(node->probe, match->document, node->radius, w);
     return isnan(distance) ? (struct ft_value){0} : ft_number(distance);
 }
 

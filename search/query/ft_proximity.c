@@ -24,11 +24,11 @@ gather_term(
     struct ft_evaluation *e, const struct ft_term *term, const struct ft_set *set, struct buf *to)
 {
     struct ft_postings p;
-    ft_postings_open(&p, e->segment, term->lists[e->segment_number]);
+    ft_postings_open(&p, e->segment, term->lists[e->segment_number], 0);
     for (uint32_t i = 0; i < set->count && p.document != FT_NO_DOCUMENT && ft_step(e->work, 2);
          i++) {
         ft_postings_seek(&p, set->documents[i]);
-        if (p.document != set->documents[i] || !(p.fields & term->fields))
+        if (p.document != set->documents[i] || !(ft_postings_fields(&p, p.at) & term->fields))
             continue;
         uint32_t len = ft_postings_positions(&p), end = ft_stream_offset(&p.positions) + len;
         if (to->len > e->work->memory_max)

@@ -66,6 +66,7 @@ struct ft_node {
         struct { /* VECTOR */
             struct ft_probe *probe;
             double radius;
+            double effort;             /* EF_RUNTIME of a KNN; 0: that of the field */
             struct ft_text yield_name; /* optional */
         };
         struct ft_args keys;

@@ -57,6 +57,12 @@ ft_score_needs_distance(const struct ft_scoring *s)
     return s->scorer >= FT_BM25 && s->scorer <= FT_TFIDF_DOCNORM;
 }
 
+bool
+ft_score_is_sum(const struct ft_scoring *s, const struct ft_segment *segment)
+{
+    return s->scorer == FT_BM25STD && !s->rounds && !segment->head.scores;
+}
+
 double
 ft_score_finish(
     const struct ft_scoring *s, double sum, const struct ft_segment *segment, uint32_t document)
@@ -69,6 +75,6 @@ ft_score_finish(
     else if (s->scorer == FT_TFIDF)
         score /= ft_segment_top_frequency(segment, document);
     else if (s->scorer == FT_TFIDF_DOCNORM)
-        score /= fmax(ft_state_length(ft_segment_state(segment, document)), 1);
+        score /= fmax(ft_segment_length(segment, document), 1);
     return isnan(score) ? 0 : s->rounds ? (float)score : score;
 }

@@ -45,12 +45,14 @@ ft_score_posting(const struct ft_scoring *s, double factor, const struct ft_segm
 {
     if (!s->saturates || factor == 0)
         return factor * frequency;
-    uint32_t length = ft_state_length(ft_segment_state(segment, document));
+    uint32_t length = ft_segment_length(segment, document);
     return factor * frequency / (frequency + s->base + s->per_word * length);
 }
 
 /* Is the sum to be divided by the distance of the words? */
 bool ft_score_needs_distance(const struct ft_scoring *s);
+/* Is the score of each document in this segment just its sum? */
+bool ft_score_is_sum(const struct ft_scoring *s, const struct ft_segment *segment);
 /* The score from the sum. */
 double ft_score_finish(
     const struct ft_scoring *s, double sum, const struct ft_segment *segment, uint32_t document);

@@ -19,7 +19,8 @@ struct collector {
     struct ft_reader sort_reader;
     struct row row; /* the one that is being read */
     struct ft_top top;
-    uint64_t total;
+    struct ft_cutoff cutoff;
+    uint64_t total; /* of those that were visited */
     struct ft_work *work;
 };
 
@@ -51,6 +52,19 @@ load_sort_value(void *collector, const struct ft_source *source)
     return ft_property_load(&c->request->sort, source, false, &c->row.sort_value, c->work);
 }
 
+/* Only scores and numbers of a column have a cutoff. */
+static void
+move_cutoff(struct collector *c)
+{
+    const struct row *last = ft_top_last(&c->top);
+    c->cutoff.is_set = last &&
+        (!c->request->sorted || (c->cutoff.field && last->sort_value.kind == FT_NUMBER));
+    if (!c->cutoff.is_set)
+        return;
+    c->cutoff.value = c->request->sorted ? last->sort_value.number : last->match.score;
+    c->cutoff.stamp = last->match.stamp;
+}
+
 static bool
 collect_match(void *collector, const struct ft_match *match)
 {
@@ -67,7 +81,12 @@ collect_match(void *collector, const struct ft_match *match)
                 : ft_match_read_key(c->view, match, load_sort_value, c, c->work)))
         return false;
     const struct row *last = ft_top_last(&c->top);
-    return (last && compare_rows(&c->row, last, c) >= 0) || ft_top_add(&c->top, &c->row, c->work);
+    if (last && compare_rows(&c->row, last, c) >= 0)
+        return true;
+    if (!ft_top_add(&c->top, &c->row, c->work))
+        return false;
+    move_cutoff(c);
+    return true;
 }
 
 /* ---- hits ---- */
@@ -132,11 +151,17 @@ ft_search_run(const struct ft_request *r, const struct ft_view *view, struct ft_
             .arg = &c},
         .work = w};
     bool with_scores = r->limit && (r->with_scores || (!r->sorted && !r->query->nearest));
-    if (!ft_matches_each(r->query, view, with_scores, collect_match, &c, w) ||
+    if (!r->limit) {
+        c.cutoff = (struct ft_cutoff){.is_set = true, .value = INFINITY};
+    } else if (r->sorted && r->sort.yield == FT_NO_YIELD && ft_property_is_indexed(&r->sort) &&
+        r->sort.field->type == FT_TYPE_NUMERIC) {
+        c.cutoff = (struct ft_cutoff){.field = r->sort.field, .descending = r->descending};
+    }
+    if (!ft_matches_best(r->query, view, with_scores, &c.cutoff, collect_match, &c, w) ||
         !ft_top_sort(&c.top, w))
         return false;
-    *result = (struct ft_result){
-        .total = c.total, .count = c.top.count > r->offset ? c.top.count - r->offset : 0};
+    *result = (struct ft_result){.total = c.total + c.cutoff.passed_over,
+        .count = c.top.count > r->offset ? c.top.count - r->offset : 0};
     if (!(result->hits = ft_alloc_raw(w, result->count, sizeof *result->hits)))
         return false;
     for (size_t i = 0; i < result->count; i++)

@@ -25,7 +25,7 @@ has_living_document(const struct ft_view *v, const struct ft_list *lists, struct
 {
     for (uint32_t i = 0; i < v->segment_count; i++) {
         struct ft_postings p;
-        ft_postings_open(&p, &v->segments[i], lists[i]);
+        ft_postings_open(&p, &v->segments[i], lists[i], 0);
         for (; p.document != FT_NO_DOCUMENT && ft_step(w, 1); ft_postings_next(&p))
             if (ft_view_sees(v, &v->segments[i], p.document))
                 return true;

@@ -7,6 +7,14 @@
 /* Reads from a key while the owner holds its lock. False: the work has stopped. */
 typedef bool ft_read_fn(void *arg, const struct ft_source *source);
 
+/* A question to the graph of a field (ft_graph.h), and its answer. */
+struct ft_members {
+    const struct ft_field *field;
+    const double *numbers; /* the query's vector */
+    uint32_t count;        /* how many of the nearest are wanted; then how many there are */
+    struct ft_text *names; /* in the work's scratch memory */
+};
+
 struct ft_view {
     const struct ft_schema *schema;
     const struct ft_segment *segments; /* a key lives in one of them at most */
@@ -17,10 +25,26 @@ struct ft_view {
     uint64_t documents, length_sum;
     /* Locks the key, and calls read(read_arg, source) if it is there with the index's type. False
      * stops the work: `read` returned false, or the owner has a reason of its own. The library
-     * needs it for values that no column has: SORTBY on a TEXT that is not SORTABLE, and LOAD. */
+     * needs it for values that no column has: SORTBY on a TEXT that is not SORTABLE, LOAD, and
+     * the exact distances of long vectors. */
     bool (*read_key)(void *arg, struct ft_text key, ft_read_fn *read, void *read_arg);
     void *arg;
+    /* Asks a field's graph; false stops the work. NULL: the owner keeps no graphs. */
+    bool (*find_members)(void *arg, struct ft_members *members);
+    /* Set when the work stops because a key is no longer as the view has it. The owner then runs
+     * the query on a new view. NULL: no key can change. */
+    bool *is_outdated;
 };
+
+static inline bool
+ft_view_fail_outdated(const struct ft_view *v, struct ft_work *w)
+{
+    if (v->is_outdated && !w->stop)
+        *v->is_outdated = true;
+    return ft_fail(w,
+        "ERR the index has a vector that the database lacks: create the index again, and please "
+        "report this");
+}
 
 /* How many documents a query for `*` would find: FT.INFO's num_docs. */
 bool ft_view_count(const struct ft_view *v, uint64_t *count, struct ft_work *w);

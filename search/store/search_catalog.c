@@ -11,9 +11,10 @@
 #include "search/index/ft_segment.h"
 #include "search/store/search_changes.h"
 #include "search/store/search_cursors.h"
+#include "search/store/search_graph.h"
 #include "search/store/search_segments.h"
-#include "shm/shm_epoch.h"
 #include "shm/shm_account.h"
+#include "shm/shm_epoch.h"
 
 static bool
 lack_memory(struct engine *e)
@@ -191,6 +192,7 @@ search_catalog_refresh(struct engine *e, unsigned shard)
     const struct shm_search_sh *root = shm_search_at(e->region, e->region->shards[shard].search);
     const uint64_t version = root ? root->version : 0;
     const shm_off first = root ? root->indexes : 0;
+    shm_account_pay(&e->tx, SHM_PAYER_NONE);
     if (!e->search && !(e->search = calloc(1, sizeof *e->search)))
         return lack_memory(e);
     struct search_catalog *catalog = e->search;
@@ -281,7 +283,6 @@ static bool
 store_definition(struct engine *e, struct shm_search_index_sh *sh, struct buf *text)
 {
     struct shm_blob_sh blob;
-    shm_account_pay(&e->tx, SHM_PAYER_NONE); /* indexes belong to no database */
     bool ok = (!buf_failed(text) && text->len <= SHM_BLOB_MAX) || lack_memory(e);
     ok = ok && shm_blob_create(&e->tx, SHM_SEARCH_HOME, &blob, text->data, text->len) &&
         shm_blob_free(&e->tx, SHM_SEARCH_HOME, &sh->definition) &&
@@ -369,7 +370,7 @@ drop_index(struct engine *e, struct shm_search_index_sh *sh)
 {
     struct shm_tx *tx = &e->tx;
     if (!search_changes_free(e, sh) || !search_cursors_expire(e, sh, INT64_MAX) ||
-        !search_segments_retire_all(e, sh) ||
+        !search_segments_retire_all(e, sh) || !search_graph_free_all(e, sh) ||
         !shm_blob_free(tx, SHM_SEARCH_HOME, &sh->definition) ||
         !shm_tx_set64(tx, link_to(e, sh), sh->next) || !raise_version(e, NULL))
         return false;

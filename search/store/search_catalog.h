@@ -44,7 +44,8 @@ struct search_catalog {
     bool owes; /* some index has `noted` or `has_published` worth a look */
 };
 
-/* Makes e->search a copy of what the region has. The caller holds this shard. */
+/* Makes e->search a copy of what the region has. The caller holds this shard. Each change of an
+ * index begins with this call, so it also names the payer from now on: no database. */
 bool search_catalog_refresh(struct engine *e, unsigned shard);
 /* Refreshes, and tells whether the index is still as it was. The caller holds the home shard. False
  * without tx.want: it is not. */

@@ -3,6 +3,7 @@
 
 #include "lib/base/clock.h"
 #include "shm/shm_gate.h"
+#include "shm/shm_span.h"
 
 /* A write's stamp is the monotonic clock with this bit. A walk's stamp comes from the position
  * and is lower, so a key that is both walked and written keeps the place of its write. */
@@ -61,8 +62,16 @@ must_wait(const struct cmd *c, const struct shm_search_list_sh *list)
         shm_gate_is_open(c->engine->region);
 }
 
+/* Records leave half of the reserve to the journals of deletions. */
 static bool
-note_in_index(struct cmd *c, struct search_index *index, const struct key_ref *key)
+has_room_for_record(const struct shm_region *r, const struct key_ref *key)
+{
+    return shm_span_has_more_than(r, shm_span_reserve(r) / 2 + key->name_len / SHM_SPAN_BYTES);
+}
+
+/* `leaves`: the key loses its value. A new value gets a call of its own. */
+static bool
+note_in_index(struct cmd *c, struct search_index *index, const struct key_ref *key, bool leaves)
 {
     struct engine *e = c->engine;
     struct shm_search_list_sh *list = shm_search_list(e->region, index->sh, key->shard);
@@ -76,6 +85,10 @@ note_in_index(struct cmd *c, struct search_index *index, const struct key_ref *k
         c->tx->lacking = SHM_SEARCH_HOME;
         return false;
     }
+    if (leaves && !has_room_for_record(e->region, key))
+        return shm_tx_set64(c->tx, &list->noted, list->noted + 1) &&
+            shm_tx_set64(c->tx, &list->writer, this_transaction(c->tx)) &&
+            shm_tx_set64(c->tx, &list->unrecorded, list->unrecorded + 1);
     const struct shm_search_record_sh record = {
         key->position, (uint64_t)clock_ns() | STAMP_WRITTEN, key->name_len};
     return append_record(c->tx, list, key->shard, record, key->name);
@@ -94,7 +107,10 @@ search_changes_note(struct cmd *c, const struct key_ref *key, const struct shm_e
 {
     struct engine *e = c->engine;
     const struct shm_entry_sh *entry = leaving;
-    if (!search_catalog_refresh(e, key->shard))
+    const struct shm_search_sh *root = shm_at(e->region, e->region->shards[key->shard].search);
+    /* Each write on a server with an index comes here, so the usual case makes no call. */
+    if ((!e->search || e->search->version != root->version) &&
+        !search_catalog_refresh(e, key->shard))
         return false;
     for (size_t i = 0; i < e->search->count; i++) {
         struct search_index *index = e->search->indexes[i];
@@ -103,7 +119,8 @@ search_changes_note(struct cmd *c, const struct key_ref *key, const struct shm_e
             continue;
         if (!entry && !(entry = find_entry(e, key)))
             return true; /* it was noted when its value left */
-        if (shm_entry_is(entry, search_index_type(index)) && !note_in_index(c, index, key))
+        if (shm_entry_is(entry, search_index_type(index)) &&
+            !note_in_index(c, index, key, leaving != NULL))
             return false;
     }
     return true;
@@ -141,12 +158,14 @@ copy_rest(struct shm_tx *tx, unsigned shard, const struct shm_blob_sh *from, uin
 }
 
 bool
-search_changes_remove(
-    struct engine *e, struct shm_search_list_sh *list, unsigned shard, uint64_t n, uint64_t end)
+search_changes_remove(struct engine *e, struct shm_search_list_sh *list, unsigned shard,
+    const struct search_seen *seen)
 {
     struct shm_search_list_sh rest = *list;
-    xassert(n <= search_changes_count(list) && end <= list->records.len);
-    rest.published += n;
+    const uint64_t end = seen->end;
+    xassert(seen->changes <= search_changes_count(list) && end <= list->records.len);
+    rest.published += seen->changes;
+    rest.unrecorded -= seen->unrecorded;
     rest.publishes++;
     rest.start = end;
     /* Only when most of it has gone, so that a long list is not copied for each batch. */

@@ -4,6 +4,9 @@
  * that were there before an index appends the same records, so there is one way into an index. The
  * transaction that publishes the keys' documents removes the records.
  *
+ * A deletion must not fail for want of memory. In a region that is too full for its record it only
+ * counts itself, and a view of that shard then looks for documents whose keys are gone.
+ *
  * Process: all that write. Locks: the list's shard, in a transaction for changes. Crash: class T.
  * Fails: false with tx.want.
  */
@@ -17,9 +20,16 @@
  * has to index by itself. One transaction may add any number. */
 #define SEARCH_LIST_FULL 128u
 /* A process catches up once it has noted so many keys. Queries and the indexer do the rest. */
-#define SEARCH_NOTED_DUE 32u
+#define SEARCH_NOTED_DUE 96u
 
-/* Records in a list. With the home shard's lock alone, a writer may be adding more. */
+/* What a view knows of one list. */
+struct search_seen {
+    uint64_t published, publishes; /* as the list had them */
+    uint64_t changes, unrecorded;  /* the view has so many, and so many of these had no record */
+    uint64_t end;                  /* it has read the records up to this byte */
+};
+
+/* Unpublished changes of a list. With the home shard's lock alone, a writer may be adding more. */
 static inline uint64_t
 search_changes_count(const struct shm_search_list_sh *list)
 {
@@ -28,16 +38,17 @@ search_changes_count(const struct shm_search_list_sh *list)
 /* The same for all lists of an index. */
 uint64_t search_changes_total(const struct shm_region *r, const struct shm_search_index_sh *sh);
 
-/* Notes the key in each index that follows it; the contract is that of key_changed in part.h. */
+/* Notes the key in each index that follows it; the contract is that of key_changed in part.h.
+ * The key's shard has an index. */
 bool search_changes_note(
     struct cmd *c, const struct key_ref *key, const struct shm_entry_sh *leaving);
 
 /* Reads the record that begins at byte *at, and moves *at behind it. The key is the work's. */
 bool search_changes_read(const struct shm_region *r, const struct shm_search_list_sh *list,
     uint64_t *at, struct shm_search_record_sh *record, struct ft_text *key, struct ft_work *w);
-/* Removes the first records, which end at this byte. It needs the home shard too. */
-bool search_changes_remove(
-    struct engine *e, struct shm_search_list_sh *list, unsigned shard, uint64_t n, uint64_t end);
+/* Removes the changes that a view has taken. It needs the home shard too. */
+bool search_changes_remove(struct engine *e, struct shm_search_list_sh *list, unsigned shard,
+    const struct search_seen *seen);
 /* Make the lists of a new index, and free those of one that is being dropped; with all shards. */
 bool search_changes_create(struct engine *e, struct shm_search_index_sh *sh);
 bool search_changes_free(struct engine *e, const struct shm_search_index_sh *sh);

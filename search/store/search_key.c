@@ -52,22 +52,32 @@ search_key_position(const struct engine *e, struct ft_text name)
     return shm_table_position(e->region, name.bytes, name.len, e->cluster);
 }
 
-bool
-search_key_open(struct search_key *key, const struct engine *e, const struct search_index *index,
-    struct ft_text name, uint64_t position, int64_t now_ms, struct ft_work *w)
+struct shm_entry_sh *
+search_key_find(const struct engine *e, const struct search_index *index, struct ft_text name,
+    uint64_t position)
 {
     const unsigned shard = shm_region_shard(e->region, position);
     const struct shm_tree tree = shm_tree_of_db(e->region, shard, index->db);
     struct shm_place place;
     xassert(shm_tx_holds(&e->tx, shard));
-    if (!shm_table_find(&tree, position, name.bytes, name.len, &place) ||
-        !shm_entry_is(place.entry, search_index_type(index)))
+    return shm_table_find(&tree, position, name.bytes, name.len, &place) &&
+            shm_entry_is(place.entry, search_index_type(index))
+        ? place.entry
+        : NULL;
+}
+
+bool
+search_key_open(struct search_key *key, const struct engine *e, const struct search_index *index,
+    struct ft_text name, uint64_t position, int64_t now_ms, struct ft_work *w)
+{
+    struct shm_entry_sh *entry = search_key_find(e, index, name, position);
+    if (!entry)
         return false;
-    const int64_t expiry_ms = shm_entry_expiry(place.entry);
+    const int64_t expiry_ms = shm_entry_expiry(entry);
     key->expiry_ms = expiry_ms == -1 ? 0 : expiry_ms > 0 ? expiry_ms : 1;
     key->work = w;
     key->name_copy = key->value_copy = (struct buf){0};
-    type_at_open(&key->value, e->region, shard, place.entry);
+    type_at_open(&key->value, e->region, shm_region_shard(e->region, position), entry);
     key->value.now_ms = now_ms;
     if (index->schema->on_json) {
         type_json_open(&key->json, &key->value);

@@ -24,8 +24,11 @@ struct search_key {
 };
 
 uint64_t search_key_position(const struct engine *e, struct ft_text name);
+/* NULL: the index's database has no such key of the index's type. */
+struct shm_entry_sh *search_key_find(const struct engine *e, const struct search_index *index,
+    struct ft_text name, uint64_t position);
 
-/* False: the index's database has no such key of the index's type, and nothing is to be closed.
+/* False: there is no such key, and nothing is to be closed.
  * Fields whose time is over at now_ms are hidden. Want of memory while reading stops the work. */
 bool search_key_open(struct search_key *key, const struct engine *e,
     const struct search_index *index, struct ft_text name, uint64_t position, int64_t now_ms,

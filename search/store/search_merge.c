@@ -15,6 +15,7 @@
 struct source {
     struct shm_search_segment_sh *sh;
     uint64_t dead, living, living_bytes; /* when the merge began */
+    uint64_t stamp;                      /* of its first document */
 };
 
 struct merge {
@@ -123,7 +124,7 @@ list_candidates(struct merge *m, uint32_t *n)
             return false;
         const uint64_t living = sh->documents - sh->dead;
         m->sources[(*n)++] = (struct source){
-            sh, sh->dead, living, sh->bytes.len * living / sh->documents};
+            sh, sh->dead, living, sh->bytes.len * living / sh->documents, 0};
     }
     return true;
 }
@@ -226,13 +227,32 @@ begin_replacing(struct merge *m)
     return true;
 }
 
+static int
+compare_ages(const void *a, const void *b)
+{
+    const struct source *x = a, *y = b;
+    return (x->stamp > y->stamp) - (x->stamp < y->stamp);
+}
+
+/* The oldest first: equal rows come in that order, so a query finds its rows early. */
+static void
+open_sources(struct merge *m)
+{
+    for (uint32_t i = 0; i < m->count; i++) {
+        search_segment_open(m->engine->region, m->sources[i].sh, m->segments);
+        m->sources[i].stamp = ft_segment_facts(m->segments, 0).stamp;
+    }
+    qsort(m->sources, m->count, sizeof *m->sources, compare_ages);
+    for (uint32_t i = 0; i < m->count; i++)
+        search_segment_open(m->engine->region, m->sources[i].sh, &m->segments[i]);
+}
+
 static bool
 merge_sources(struct merge *m)
 {
     struct engine *e = m->engine;
     struct search_upload upload;
-    for (uint32_t i = 0; i < m->count; i++)
-        search_segment_open(e->region, m->sources[i].sh, &m->segments[i]);
+    open_sources(m);
     if (!ft_segment_merge(m->index->schema, m->segments, m->count, m->generation, &m->bytes,
             &m->numbers, m->work))
         return false;

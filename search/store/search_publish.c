@@ -7,8 +7,8 @@
  * A replaced document gets the next generation as that of its death, so it lives on for readers
  * that have copied the manifest before.
  */
-#include "search/store/search_changes.h"
 #include "search/store/search_segments.h"
+#include "search/store/search_suspects.h"
 #include "search/store/search_view.h"
 
 static bool
@@ -92,8 +92,8 @@ remove_records(struct search_view *v)
     struct engine *e = v->engine;
     for (unsigned shard = 0; shard < e->region->nshards; shard++)
         if (search_shards_have(&v->shards, shard) &&
-            !search_changes_remove(e, shm_search_list(e->region, v->index->sh, shard), shard,
-                v->seen[shard].records, v->seen[shard].end))
+            !search_changes_remove(
+                e, shm_search_list(e->region, v->index->sh, shard), shard, &v->seen[shard]))
             return false;
     return true;
 }
@@ -105,7 +105,7 @@ search_view_publish(struct search_view *v)
     struct search_shards locks = v->shards;
     struct search_upload upload;
     const bool urgent = e->tx.urgent;
-    if (v->change_count == 0)
+    if (v->change_count == 0 && !v->has_swept)
         return false;
     search_shards_add(&locks, SHM_SEARCH_HOME);
     const bool done = search_upload_open(&upload, e, &v->bytes) &&
@@ -116,6 +116,8 @@ search_view_publish(struct search_view *v)
     search_upload_close(&upload);
     if (done || e->tx.want == SHM_WANT_LIMIT)
         atomic_store_explicit(&search_shared(e)->starved, !done, memory_order_relaxed);
+    for (uint32_t i = 0; done && i < v->change_count; i++)
+        search_suspects_forget(e, search_suspect(v->index, v->changes[i].position));
     e->tx.want = SHM_WANT_NOTHING;
     e->tx.urgent = urgent;
     v->index->has_published |= done;

@@ -2,6 +2,7 @@
 #include "search/store/search_report.h"
 
 #include "search/store/search_changes.h"
+#include "search/store/search_graph.h"
 
 static void
 add_segments(const struct shm_region *r, shm_off first, struct search_figures *f)
@@ -14,9 +15,11 @@ add_segments(const struct shm_region *r, shm_off first, struct search_figures *f
 }
 
 static void
-add_index(
-    const struct shm_region *r, const struct shm_search_index_sh *sh, struct search_figures *f)
+add_index(const struct shm_region *r, const struct search_index *index, struct search_figures *f)
 {
+    const struct shm_search_index_sh *sh = index->sh;
+    f->unlinked += search_graph_unlinked(r, index);
+    f->bytes += search_graph_bytes(r, sh);
     f->documents += sh->documents;
     f->noted += search_changes_total(r, sh);
     f->failures += sh->failures;
@@ -35,7 +38,7 @@ list_index(const struct shm_region *r, const struct search_index *index)
         .progress = search_walk_progress(index->sh)};
     memcpy(one.name, index->name.bytes,
         index->name.len < sizeof one.name ? index->name.len : sizeof one.name);
-    add_index(r, index->sh, &one.figures);
+    add_index(r, index, &one.figures);
     return one;
 }
 
@@ -45,7 +48,7 @@ search_report_write(struct engine *e)
     struct search_report *report = &search_shared(e)->report;
     struct search_figures total = {0};
     for (size_t i = 0; i < e->search->count; i++) {
-        add_index(e->region, e->search->indexes[i]->sh, &total);
+        add_index(e->region, e->search->indexes[i], &total);
         if (i < SEARCH_REPORT_INDEXES)
             report->listed[i] = list_index(e->region, e->search->indexes[i]);
     }

@@ -16,8 +16,9 @@
 
 struct search_figures {
     uint64_t documents, segments;
-    uint64_t bytes; /* of segments and cursors; the total has those of retired segments too */
-    uint64_t noted; /* changes that are not indexed yet */
+    uint64_t bytes;    /* of segments, graphs and cursors; the total has retired segments too */
+    uint64_t noted;    /* changes that are not indexed yet */
+    uint64_t unlinked; /* documents that wait for a graph */
     uint64_t failures;
     uint64_t walking; /* 1 while the index is being built; the total counts such indexes */
 };

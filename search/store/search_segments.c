@@ -6,7 +6,6 @@
 
 #include "shm/shm_epoch.h"
 #include "shm/shm_gate.h"
-#include "shm/shm_account.h"
 
 #define UPLOAD_APART_BYTES (256u << 10) /* some 50 us of copying */
 #define PIN_CLAIMED UINT64_MAX
@@ -15,12 +14,13 @@ _Static_assert(
     FT_LEAF == SHM_BLOB_LEAF && FT_FANOUT == SHM_BLOB_FANOUT && FT_SEGMENT_MAX <= SHM_BLOB_MAX,
     "the library reads a segment as a blob");
 
+static unsigned uploads_apart; /* of this process, open now */
+
 /* ---- memory of the home shard ---- */
 
 void *
 search_block_create(struct engine *e, size_t bytes)
 {
-    shm_account_pay(&e->tx, SHM_PAYER_NONE); /* indexes belong to no database */
     void *block = shm_search_at(e->region, shm_tx_alloc(&e->tx, SHM_SEARCH_HOME, bytes));
     return block ? memset(block, 0, bytes) : NULL;
 }
@@ -48,6 +48,7 @@ search_upload_open(struct search_upload *u, struct engine *e, const struct buf *
         e->tx.want = SHM_WANT_HEAP;
         return false;
     }
+    uploads_apart++;
     if (shm_blob_create(&u->apart->tx, SHM_SEARCH_HOME, &u->blob, bytes->data, bytes->len))
         return true;
     e->tx.want = u->apart->tx.want != SHM_WANT_NOTHING ? u->apart->tx.want : SHM_WANT_LOCK;
@@ -67,6 +68,7 @@ search_upload_close(struct search_upload *u)
 {
     if (u->apart)
         shm_apart_close(u->apart);
+    uploads_apart -= u->apart != NULL;
     free(u->apart);
     u->apart = NULL;
 }
@@ -78,7 +80,7 @@ static void
 set_pin(struct engine *e, uint64_t epoch)
 {
     xassert(shm_tx_holds(&e->tx, SHM_SEARCH_HOME) && epoch != 0);
-    atomic_store_explicit(&search_shared(e)->pin[e->slot], epoch, memory_order_relaxed);
+    atomic_store_explicit(&search_shared(e)->slot[e->slot].pin, epoch, memory_order_relaxed);
 }
 
 void
@@ -96,8 +98,10 @@ search_pin_claimed(struct engine *e)
 void
 search_unpin(struct engine *e)
 {
+    /* A load must not wipe the shards while this process has spans apart from them. */
+    xassert(uploads_apart == 0 || shm_tx_holds(&e->tx, SHM_SEARCH_HOME));
     /* release: its reads are over; pairs with the load in oldest_pin */
-    atomic_store_explicit(&search_shared(e)->pin[e->slot], 0, memory_order_release);
+    atomic_store_explicit(&search_shared(e)->slot[e->slot].pin, 0, memory_order_release);
 }
 
 /* 0: there is none. */
@@ -106,7 +110,8 @@ oldest_pin(const struct engine *e)
 {
     uint64_t oldest = 0;
     for (unsigned slot = 0; slot < e->region->nslots; slot++) {
-        uint64_t pin = atomic_load_explicit(&search_shared(e)->pin[slot], memory_order_acquire);
+        const uint64_t pin = atomic_load_explicit(
+            &search_shared(e)->slot[slot].pin, memory_order_acquire);
         if (pin != 0 && (oldest == 0 || pin < oldest))
             oldest = pin;
     }

@@ -3,7 +3,6 @@
 
 #include "lib/base/clock.h"
 #include "runtime/exec/exec_tx.h"
-#include "shm/shm_account.h"
 #include "shm/shm_lock.h"
 #include "shm/shm_proc.h"
 
@@ -76,7 +75,6 @@ search_begin(struct engine *e, const struct search_shards *set, bool frees)
     uint16_t ids[SHM_SHARDS_MAX];
     if (!shm_tx_begin(tx))
         return false;
-    shm_account_pay(tx, SHM_PAYER_NONE); /* indexes belong to no database */
     tx->urgent = frees;
     tx->patience_us = TRANSACTION_PATIENCE_US;
     shm_tx_enter(tx, ids, list_missing(e, set, ids));

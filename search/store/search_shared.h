@@ -11,10 +11,20 @@
 #include "search/store/search_report.h"
 #include "shm/shm_search.h"
 
+#define SEARCH_SUSPECT_ROWS 64u
+#define SEARCH_SUSPECTS_A_ROW 8u
+
+/* Only the slot's owner writes it. */
+struct search_slot_sh {
+    _Atomic uint64_t pin;     /* it may read segments that are retired after this epoch; 0: none */
+    _Atomic uint64_t suspect; /* the document that it indexes (search_suspects.h); 0: none */
+    uint64_t padding[6];      /* each query writes its pin, so slots share no cache line */
+};
+
 /* Class C. */
 struct search_shared_sh {
-    /* By slot: the process may read segments that are retired after this epoch. 0: none. */
-    _Atomic uint64_t pin[SHM_SLOTS_MAX];
+    struct search_slot_sh slot[SHM_SLOTS_MAX];
+    _Atomic uint64_t suspects[SEARCH_SUSPECT_ROWS][SEARCH_SUSPECTS_A_ROW];
     /* Advisory: until this time (search_claim) another process indexes the changes of the shard, or
      * merges small segments. They only keep two processes from doing the same work. */
     _Atomic uint32_t shard_claim[SHM_SHARDS_MAX], merge_claim;

@@ -5,6 +5,7 @@
 #include "search/store/search_changes.h"
 #include "search/store/search_merge.h"
 #include "search/store/search_segments.h"
+#include "search/store/search_suspects.h"
 #include "search/store/search_view.h"
 
 #define WRITER_DOCUMENT_BYTES (64u << 10) /* larger documents are left to the indexer */
@@ -117,6 +118,7 @@ static bool
 search_open(struct engine *e)
 {
     search_unpin(e); /* the slot's last owner may have died in a query */
+    search_suspects_inherit(e);
     return true;
 }
 

@@ -1,15 +1,22 @@
 /* search_view.c - taking a view (see search_view.h). */
 #include "search/store/search_view.h"
 
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "search/store/search_changes.h"
 #include "search/store/search_key.h"
 #include "search/store/search_segments.h"
+#include "search/store/search_suspects.h"
 
 /* A batch ends when its documents have so many times the bytes that one of them may have. */
 #define BATCH_LARGE_DOCUMENTS 4u
+
+#ifdef KVSTASH_CRASH_POINTS /* such a build has documents that kill, for the test of that */
+#define DIE_IF(condition) ((condition) ? (void)raise(SIGKILL) : (void)0)
+#else
+#define DIE_IF(condition) ((void)0)
+#endif
 
 /* What may still go into the view. */
 struct budget {
@@ -48,7 +55,7 @@ list_of(const struct search_view *v, unsigned shard)
 bool
 search_view_is_behind(const struct search_view *v, unsigned shard)
 {
-    return list_of(v, shard)->noted != v->seen[shard].published + v->seen[shard].records;
+    return list_of(v, shard)->noted != v->seen[shard].published + v->seen[shard].changes;
 }
 
 /* ---- locks ---- */
@@ -73,13 +80,25 @@ lock_home(struct search_view *v)
     return false;
 }
 
-/* Adds the shards whose lists have records. False: it had all of them. */
+/* With the home shard. Returns the list's unpublished changes. */
+static uint64_t
+see_list(struct search_view *v, unsigned shard)
+{
+    const struct shm_search_list_sh *list = list_of(v, shard);
+    v->seen[shard] = (struct search_seen){list->published, list->publishes, .end = list->start};
+    return search_changes_count(list);
+}
+
+/* Adds the shards whose lists have changes. False: it had all of them. */
 static bool
 add_pending_shards(struct search_view *v)
 {
     bool grown = false;
+    v->backlog = 0;
     for (unsigned shard = 0; shard < v->engine->region->nshards; shard++) {
-        if (search_changes_count(list_of(v, shard)) == 0 || search_shards_have(&v->shards, shard))
+        const uint64_t count = see_list(v, shard);
+        v->backlog += count;
+        if (count == 0 || search_shards_have(&v->shards, shard))
             continue;
         search_shards_add(&v->shards, shard);
         grown = true;
@@ -90,7 +109,7 @@ add_pending_shards(struct search_view *v)
 /* While the view waits for a lock, a transaction may commit in that shard and in one that seemed to
  * have no records. So it looks again, and takes all shards if it has missed one. */
 static bool
-lock_pending_shards(struct search_view *v)
+lock_pending_shards(struct search_view *v, uint64_t backlog_max)
 {
     struct engine *e = v->engine;
     struct search_shards all = {0};
@@ -98,6 +117,10 @@ lock_pending_shards(struct search_view *v)
         return false;
     if (!add_pending_shards(v) && v->stale_count == 0)
         return true;
+    if (v->backlog > backlog_max) {
+        search_unlock(e);
+        return false;
+    }
     if (!search_lock(e, &v->shards))
         return ft_fail_owner(v->work);
     if (!add_pending_shards(v))
@@ -124,7 +147,7 @@ claim_shards(struct search_view *v)
     uint64_t records = 0;
     for (unsigned i = 0; i < r->nshards && records < SEARCH_BATCH_KEYS; i++) {
         const unsigned shard = (unsigned)((first + i) % r->nshards);
-        const uint64_t count = search_changes_count(list_of(v, shard));
+        const uint64_t count = see_list(v, shard);
         if (count == 0 || atomic_load(&r->locks[shard].state) != SHM_SHARD_ON ||
             (records > 0 && records + count > SEARCH_BATCH_KEYS) ||
             !search_claim(&search_shared(v->engine)->shard_claim[shard]))
@@ -150,20 +173,30 @@ copy_manifest(struct search_view *v)
         count++;
     v->stored = ft_alloc_raw(v->work, count + 1, sizeof(struct shm_search_segment_sh *));
     v->segments = ft_alloc_raw(v->work, count + 1, sizeof *v->segments);
-    v->seen = ft_alloc_raw(v->work, r->nshards, sizeof *v->seen);
-    if (!v->stored || !v->segments || !v->seen)
+    if (!v->stored || !v->segments)
         return false;
-    v->stored_count = 0;
-    for (struct shm_search_segment_sh *sh = shm_search_at(r, first); sh;
-         sh = shm_search_at(r, sh->next))
-        v->stored[v->stored_count++] = sh;
-    for (unsigned shard = 0; shard < r->nshards; shard++) {
-        const struct shm_search_list_sh *list = list_of(v, shard);
-        v->seen[shard] = (struct search_seen){list->published, list->publishes, 0, list->start};
+    for (uint32_t i = 0; i < count; i++) {
+        v->stored[i] = shm_at(r, i == 0 ? first : v->stored[i - 1]->next);
+        search_segment_open(r, v->stored[i], &v->segments[i]);
+        v->segments[i].all_live = v->stored[i]->dead == 0;
     }
+    v->ft.segments = v->segments;
+    v->ft.segment_count = v->stored_count = count;
+    v->ft.generation = v->manifest.generation;
+    v->ft.documents = v->manifest.documents;
+    v->ft.length_sum = v->manifest.length_sum;
     search_pin(v->engine);
     v->pinned = true;
     return true;
+}
+
+/* Tells which document the library works on. */
+static void
+enter_document(void *view, const struct ft_document *d)
+{
+    struct search_view *v = view;
+    search_suspects_enter(v->engine, d ? d->label : 0);
+    DIE_IF(d && ft_text_equal(d->key, FT_TEXT("k:dies-in-building")));
 }
 
 static bool
@@ -176,7 +209,7 @@ make_room_for_changes(struct search_view *v, uint64_t records_max)
     count = (count < records_max ? count : records_max) + v->stale_count;
     while (slots < 2 * count)
         slots *= 2;
-    v->batch = (struct ft_batch){.schema = v->index->schema};
+    v->batch = (struct ft_batch){.schema = v->index->schema, .enter = enter_document, .arg = v};
     v->change_count = 0;
     v->changes = ft_alloc_raw(v->work, count + 1, sizeof *v->changes);
     v->table = ft_alloc(v->work, slots, sizeof *v->table);
@@ -195,34 +228,52 @@ slot_of(const struct search_view *v, struct ft_text key, uint64_t position)
     }
 }
 
-/* Copies the key's indexed values, unless the view has them. False: the work has stopped, or the
- * document is too large for the budget. */
+/* Copies the key's indexed values, if it is there. False: as for read_key. */
+static bool
+read_values(struct search_view *v, struct search_change *change, struct budget *budget)
+{
+    const size_t before = v->batch.bytes;
+    const uint64_t suspect = search_suspect(v->index, change->position);
+    struct search_key key;
+    change->set_aside = search_suspects_is_set_aside(v->engine, suspect);
+    if (change->set_aside ||
+        !search_key_open(
+            &key, v->engine, v->index, change->key, change->position, v->ft.now_ms, v->work))
+        return true;
+    search_suspects_enter(v->engine, suspect);
+    DIE_IF(ft_text_equal(change->key, FT_TEXT("k:dies-in-reading")));
+    struct ft_document *d = ft_batch_add(
+        &v->batch, change->key, change->stamp, key.expiry_ms, &key.source, v->work);
+    search_suspects_enter(v->engine, 0);
+    search_key_close(&key);
+    if (!d || v->work->stop != FT_STOP_NONE)
+        return false;
+    const size_t bytes = v->batch.bytes - before;
+    d->label = suspect;
+    d->skip = bytes > budget->document_bytes;
+    if (d->skip)
+        return false;
+    budget->bytes -= bytes < budget->bytes ? bytes : budget->bytes;
+    change->document = v->batch.count - 1;
+    return true;
+}
+
+/* Adds the key's change, unless the view has it. False: the work has stopped, or the document is
+ * too large for the budget. */
 static bool
 read_key(struct search_view *v, struct ft_text name, uint64_t position, uint64_t stamp,
     struct budget *budget)
 {
     uint32_t *slot = slot_of(v, name, position);
-    struct search_change change = {name, position, stamp, FT_NO_DOCUMENT, 0, FT_NO_DOCUMENT};
-    struct search_key key;
+    struct search_change change = {
+        name, position, stamp, .document = FT_NO_DOCUMENT, .old_document = FT_NO_DOCUMENT};
     if (*slot != 0) {
         uint64_t *known = &v->changes[*slot - 1].stamp;
         *known = stamp > *known ? stamp : *known;
         return true;
     }
-    if (search_key_open(&key, v->engine, v->index, name, position, v->ft.now_ms, v->work)) {
-        const size_t before = v->batch.bytes;
-        struct ft_document *d = ft_batch_add(
-            &v->batch, name, stamp, key.expiry_ms, &key.source, v->work);
-        search_key_close(&key);
-        if (!d || v->work->stop != FT_STOP_NONE)
-            return false;
-        const size_t bytes = v->batch.bytes - before;
-        d->skip = bytes > budget->document_bytes;
-        if (d->skip)
-            return false;
-        budget->bytes -= bytes < budget->bytes ? bytes : budget->bytes;
-        change.document = v->batch.count - 1;
-    }
+    if (!read_values(v, &change, budget))
+        return false;
     v->changes[v->change_count++] = change;
     *slot = v->change_count;
     return true;
@@ -233,7 +284,7 @@ read_list(struct search_view *v, unsigned shard, struct budget *budget)
 {
     const struct shm_search_list_sh *list = list_of(v, shard);
     struct search_seen *seen = &v->seen[shard];
-    while (seen->records < search_changes_count(list) && budget->records > 0 && budget->bytes > 0) {
+    while (seen->end < list->records.len && budget->records > 0 && budget->bytes > 0) {
         struct shm_search_record_sh record;
         struct ft_text name;
         uint64_t end = seen->end;
@@ -242,10 +293,56 @@ read_list(struct search_view *v, unsigned shard, struct budget *budget)
             !read_key(v, name, record.position, record.stamp, budget))
             break;
         seen->end = end;
-        seen->records++;
+        seen->changes++;
         budget->records--;
     }
     return v->work->stop == FT_STOP_NONE;
+}
+
+/* Adds the documents whose keys have gone from these shards. False: it has not looked at all. */
+static bool
+sweep_segment(struct search_view *v, const struct ft_segment *s, const struct search_shards *shards,
+    struct budget *budget)
+{
+    for (uint32_t d = 0; d < s->head.documents; d++) {
+        struct ft_text name;
+        if (!ft_state_lives(ft_segment_state(s, d), v->ft.generation))
+            continue;
+        if (budget->records == 0 || !ft_step(v->work, 8) || !ft_segment_key(s, d, &name, v->work))
+            return false;
+        const uint64_t position = search_key_position(v->engine, name);
+        if (!search_shards_have(shards, shm_region_shard(v->engine->region, position)) ||
+            search_key_find(v->engine, v->index, name, position) ||
+            *slot_of(v, name, position) != 0)
+            continue;
+        if (!ft_keep(v->work, &name) || !read_key(v, name, position, 0, budget))
+            return false;
+        budget->records--;
+    }
+    return true;
+}
+
+/* Takes the deletions that have no record. That costs a look at each document. */
+static void
+sweep(struct search_view *v, struct budget *budget)
+{
+    const unsigned nshards = v->engine->region->nshards;
+    struct search_shards shards = {0};
+    v->has_swept = false;
+    for (unsigned shard = 0; shard < nshards; shard++) {
+        if (search_shards_have(&v->shards, shard) && list_of(v, shard)->unrecorded > 0) {
+            search_shards_add(&shards, shard);
+            v->has_swept = true;
+        }
+    }
+    for (uint32_t i = 0; v->has_swept && i < v->stored_count; i++)
+        v->has_swept = sweep_segment(v, &v->segments[i], &shards, budget);
+    for (unsigned shard = 0; v->has_swept && shard < nshards; shard++) {
+        if (search_shards_have(&shards, shard)) {
+            v->seen[shard].unrecorded = list_of(v, shard)->unrecorded;
+            v->seen[shard].changes += v->seen[shard].unrecorded;
+        }
+    }
 }
 
 static bool
@@ -259,22 +356,12 @@ copy_under_locks(struct search_view *v, struct budget budget)
     for (size_t i = 0; i < v->stale_count; i++)
         if (!read_key(v, v->stale[i], search_key_position(v->engine, v->stale[i]), 0, &budget))
             return false;
-    return true;
+    if (budget.document_bytes == SIZE_MAX)
+        sweep(v, &budget);
+    return v->work->stop == FT_STOP_NONE;
 }
 
 /* ---- without the locks ---- */
-
-static void
-open_segments(struct search_view *v)
-{
-    for (uint32_t i = 0; i < v->stored_count; i++)
-        search_segment_open(v->engine->region, v->stored[i], &v->segments[i]);
-    v->ft.segments = v->segments;
-    v->ft.segment_count = v->stored_count;
-    v->ft.generation = v->manifest.generation;
-    v->ft.documents = v->manifest.documents;
-    v->ft.length_sum = v->manifest.length_sum;
-}
 
 /* A field of a hash is gone when its time is over, before anything deletes it and notes the key.
  * This adds such documents to v->stale, unless the view has read their keys. */
@@ -314,13 +401,13 @@ find_old_document(const struct search_view *v, struct search_change *change)
 }
 
 static void
-count_failure(struct search_view *v, const struct ft_document *d)
+count_failure(struct search_view *v, struct ft_text key, const char *reason)
 {
     struct shm_search_failure_sh *last = &v->manifest.last_failure;
     v->failures++;
     v->manifest.failures++;
-    snprintf(last->key, sizeof last->key, "%.*s", FT_SHOW(d->key));
-    snprintf(last->reason, sizeof last->reason, "%s", d->reason);
+    snprintf(last->key, sizeof last->key, "%.*s", FT_SHOW(key));
+    snprintf(last->reason, sizeof last->reason, "%s", reason);
 }
 
 /* Decides what becomes of the key's old document and its new one. True: the new one is needed. */
@@ -328,12 +415,14 @@ static bool
 compare_with_old(struct search_view *v, struct search_change *change)
 {
     find_old_document(v, change);
+    if (change->set_aside)
+        count_failure(v, change->key, SEARCH_SET_ASIDE);
     if (change->document == FT_NO_DOCUMENT)
         return false;
     struct ft_document *d = &v->batch.documents[change->document];
     d->facts.stamp = change->stamp;
     if (d->verdict == FT_MISFIT)
-        count_failure(v, d);
+        count_failure(v, d->key, d->reason);
     if (d->verdict != FT_FITS || change->old_document == FT_NO_DOCUMENT)
         return d->verdict == FT_FITS;
     const struct ft_facts old = ft_segment_facts(
@@ -397,7 +486,14 @@ hide_old_documents(struct search_view *v)
 /* ---- the two kinds of views ---- */
 
 static bool
-copy_everything(struct search_view *v)
+make_room_for_lists(struct search_view *v)
+{
+    v->seen = ft_alloc_raw(v->work, v->engine->region->nshards, sizeof *v->seen);
+    return v->seen != NULL;
+}
+
+static bool
+copy_everything(struct search_view *v, uint64_t backlog_max)
 {
     const struct budget unlimited = {UINT64_MAX, SIZE_MAX, SIZE_MAX};
     if (v->engine->tx.nlocked > 0) {
@@ -407,7 +503,7 @@ copy_everything(struct search_view *v)
         add_pending_shards(v);
         return copy_under_locks(v, unlimited);
     }
-    if (!lock_pending_shards(v))
+    if (!lock_pending_shards(v, backlog_max))
         return false;
     bool ok = copy_under_locks(v, unlimited);
     search_unlock(v->engine);
@@ -415,14 +511,15 @@ copy_everything(struct search_view *v)
 }
 
 bool
-search_view_take(struct search_view *v)
+search_view_take(struct search_view *v, uint64_t backlog_max)
 {
     size_t known;
+    if (!make_room_for_lists(v))
+        return false;
     do { /* again only for documents that had a field expire before now_ms, so this ends */
         known = v->stale_count;
-        if (!copy_everything(v))
+        if (!copy_everything(v, backlog_max))
             return false;
-        open_segments(v);
         for (uint32_t i = 0; i < v->stored_count; i++)
             if (!find_stale(v, &v->segments[i]))
                 return false;
@@ -436,15 +533,12 @@ search_view_take_batch(struct search_view *v, size_t document_bytes_max)
     const size_t largest = document_bytes_max < (1u << 20) ? document_bytes_max : 1u << 20;
     const struct budget budget = {
         SEARCH_BATCH_KEYS, BATCH_LARGE_DOCUMENTS * largest, document_bytes_max};
-    if (!lock_home(v))
+    if (!make_room_for_lists(v) || !lock_home(v))
         return false;
     claim_shards(v);
     if (!search_lock(v->engine, &v->shards))
         return ft_fail_owner(v->work);
     bool ok = copy_under_locks(v, budget);
     search_unlock(v->engine);
-    if (!ok)
-        return false;
-    open_segments(v);
-    return build_private_segment(v);
+    return ok && build_private_segment(v);
 }

@@ -2,7 +2,7 @@
  * that have changed since.
  *
  *     search_view_open(&view, e, index, now_ms, &work);
- *     search_view_take(&view)            locks briefly, copies, and builds the private segment
+ *     search_view_take(&view, max)       locks briefly, copies, and builds the private segment
  *     search_view_publish(&view)         if it can: later views need not build that again
  *     ... search view.ft, without locks ...
  *     search_view_close(&view);
@@ -22,7 +22,7 @@
 #define KVSTASH_SEARCH_STORE_SEARCH_VIEW_H
 
 #include "search/query/ft_view.h"
-#include "search/store/search_catalog.h"
+#include "search/store/search_changes.h"
 
 #define SEARCH_BATCH_KEYS 256u
 
@@ -31,14 +31,9 @@ struct search_change {
     struct ft_text key;
     uint64_t position, stamp;
     uint32_t document; /* its number in the batch; FT_NO_DOCUMENT: the key is gone */
+    bool set_aside;    /* search_suspects.h: it was not read, and counts as gone */
     /* The published document that it replaces; FT_NO_DOCUMENT: none, or that one is still right. */
     uint32_t old_segment, old_document;
-};
-
-/* What the view knows of one shard's list. */
-struct search_seen {
-    uint64_t published, publishes; /* as the list had them */
-    uint64_t records, end;         /* the view has read so many, up to this byte */
 };
 
 struct search_view {
@@ -46,11 +41,13 @@ struct search_view {
     struct engine *engine;
     struct search_index *index;
     struct ft_work *work;
-    bool outdated; /* the work has stopped because the index was dropped or changed */
+    bool outdated;    /* the work has stopped because the index was dropped or changed */
+    uint64_t backlog; /* changes in all lists, when search_view_take looked */
     /* A copy; its failures include those of the private segment. Do not follow its offsets. */
     struct shm_search_index_sh manifest;
     /* The rest is for search_view.c and search_publish.c. */
     bool pinned;
+    bool has_swept;                       /* it has found all unrecorded deletions of some shard */
     struct search_shards shards, claimed; /* those that it has read keys of; its advisory claims */
     struct search_seen *seen;             /* by shard */
     struct ft_segment *segments;          /* the published ones, and room for the private one */
@@ -71,9 +68,12 @@ void search_view_open(struct search_view *v, struct engine *e, struct search_ind
     int64_t now_ms, struct ft_work *w);
 void search_view_close(struct search_view *v);
 
-bool search_view_take(struct search_view *v);
+/* False while the work goes on: it would have to lock shards for more than `backlog_max` changes.
+ * Close the view then. */
+bool search_view_take(struct search_view *v, uint64_t backlog_max);
 /* Takes at most SEARCH_BATCH_KEYS records of shards that no other process has claimed. It stops in
- * front of a document with more than so many bytes of values. The view is only for publishing. */
+ * front of a document with more than so many bytes of values. Only with SIZE_MAX for these it
+ * takes unrecorded deletions too. The view is only for publishing. */
 bool search_view_take_batch(struct search_view *v, size_t document_bytes_max);
 
 /* Stores the private segment, marks the documents that it replaces, and removes the records. The

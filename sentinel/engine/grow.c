@@ -305,12 +305,24 @@ lacks_member(const struct sentinel *s)
     return false;
 }
 
+/* Has the engine all its members without this sentinel? */
+static bool
+is_complete(const struct sentinel *s)
+{
+    const struct engine *e = engine_of(s);
+    return json_array_size(grow_members(e)) >= MEMBERS && !member_of(e, s->id) && !former_own(s) &&
+        !gone_member(s) && !lacks_member(s);
+}
+
 bool
 grow_is_settled(const struct sentinel *s)
 {
     const struct engine *e = engine_of(s);
-    if (e->given || part_is_unfit(s))
+    if (e->given)
         return true;
+    if (part_is_unfit(
+            s)) /* one that was too slow to join tries again, and the engine may need it */
+        return e->vain == 0 || is_complete(s);
     if (e->member)
         return e->has_voted && !e->learner[0] && member_of(e, s->id);
     bool grows = joins(e)[0] && json_array_size(grow_members(e)) < MEMBERS;

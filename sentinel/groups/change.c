@@ -8,6 +8,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/log.h"
+#include "lib/base/xassert.h"
 #include "sentinel/groups/agree.h"
 #include "sentinel/groups/begin.h"
 #include "sentinel/groups/event.h"
@@ -503,6 +504,7 @@ accept_election(struct group *g)
     bool is_stuck = g->change.state == CHANGE_CLAIMS && !agree_is_fresh(g->sentinel);
     if (!elected || (g->change.state != CHANGE_NONE && !is_stuck))
         return;
+    xassert(elected->votes && elected->orders.leads != 0 && !g->record.leases);
     if (!endpoint_is_same(&elected->at, &from)) {
         switch_to(g, &elected->at);
         event_reconfig(g, false, &from, &g->leader->at);

@@ -195,6 +195,7 @@ merge_by_run_id(struct group *g)
         for (struct member *kept = NULL; (kept = member_next(g, kept));) {
             if (kept == m || !has_told_run_id(kept) || !member_is_same(kept, m))
                 continue;
+            xassert(m != g->leader && g->change.state == CHANGE_NONE);
             kept->alias = m->at;
             member_remove(m);
             return true;

@@ -166,18 +166,35 @@ reconnect(struct member *m)
     }
 }
 
+/* A server that starts again may get another address, and then nothing at all may come back from
+ * the old one. */
+static bool
+has_moved(const struct member *m)
+{
+    const struct sentinel *s = m->group->sentinel;
+    struct endpoint now = m->at;
+    if (!s->settings.resolve || !m->commands || m->answered_ms >= m->commands_ms ||
+        clock_ms() - m->commands_ms < s->periods.ping || !RULE(NEW_ADDRESS))
+        return false;
+    endpoint_renew(&now);
+    return strcmp(now.ip, m->at.ip) != 0;
+}
+
 /* Connections that look alive and tell nothing are made anew. */
 static void
 drop_silent(struct member *m)
 {
     const struct periods *p = &m->group->sentinel->periods;
     int64_t now = clock_ms(), half = m->group->down_after_ms / 2;
-    if (m->commands && now - m->commands_ms > p->reconnect && m->waits_ms &&
-        now - m->waits_ms > half && now - m->answered_ms > half) {
+    bool moved = has_moved(m);
+    if (moved ||
+        (m->commands && now - m->commands_ms > p->reconnect && m->waits_ms &&
+            now - m->waits_ms > half && now - m->answered_ms > half)) {
         peer_close(m->commands);
         m->commands = NULL;
     }
-    if (m->hello && now - m->hello_ms > p->reconnect && now - m->heard_ms > 3 * p->publish) {
+    if (moved ||
+        (m->hello && now - m->hello_ms > p->reconnect && now - m->heard_ms > 3 * p->publish)) {
         peer_close(m->hello);
         m->hello = NULL;
     }

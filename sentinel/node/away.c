@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
+#include "lib/topology/rule.h"
 #include "sentinel/engine/engine.h"
 #include "sentinel/engine/members.h"
 #include "sentinel/engine/way.h"
@@ -23,6 +24,7 @@
 #define ORDER_MS 300    /* from one order to a replica to lead to the next */
 #define TOGETHER_MS 400 /* a node that has gone so lately ends together with this one, */
 #define LOOKS_MS 1000   /* and one that is about to do so has gone by then */
+#define READ_MS 300     /* an agent's look at the engine takes less */
 #define TURN_MS 20000   /* a node that has its turn for so long does not come back */
 #define KEPT_MS 60000   /* whose server stayed as it was gives its turn back */
 #define BACK_MS 15000   /* a node that is started again is back by then */
@@ -33,6 +35,7 @@ struct away {
     int64_t taken_ms;             /* when this process took its turn; 0: never */
     int64_t passed_ms;          /* when the own member was last told to lead the engine no more, */
     int64_t ordered_ms;         /* and a replica to lead */
+    int64_t led_ms;             /* when it last led during such a change */
     int64_t begun_ms, asked_ms; /* when the server asked first, and last */
     bool writes, passes;        /* a question about these is under way */
 };
@@ -74,6 +77,13 @@ write_holder(struct sentinel *s, const char *id)
     store_send(t, TIMEOUT_MS, written, s);
 }
 
+bool
+away_is_taken(const struct sentinel *s)
+{
+    const struct away *x = s->node->away;
+    return x->holder[0] && clock_ms() - x->since_ms <= TURN_MS;
+}
+
 static bool
 has_turn(struct sentinel *s)
 {
@@ -81,7 +91,7 @@ has_turn(struct sentinel *s)
     bool own = strcmp(x->holder, s->id) == 0;
     if (own && x->taken_ms)
         return true;
-    if (own || !x->holder[0] || clock_ms() - x->since_ms > TURN_MS) {
+    if (own || !away_is_taken(s)) {
         x->taken_ms = clock_ms();
         write_holder(s, s->id);
     }
@@ -180,6 +190,15 @@ has_copy(const struct member *m)
         tasks_leader_knows(m);
 }
 
+/* The new master serves its slots when its agent has read the change. The engine may be without a
+ * leader for some seconds when this node has ended, so all agents get the time for one look. */
+static bool
+is_change_unread(const struct sentinel *s)
+{
+    const struct away *x = s->node->away;
+    return x->led_ms && clock_ms() - x->led_ms < agree_period_ms(s) + READ_MS && RULE(STAYS);
+}
+
 /* True: not yet. If all nodes are told to end, its replicas go first, and the server waits no longer. */
 static bool
 hands_over(struct sentinel *s)
@@ -189,14 +208,16 @@ hands_over(struct sentinel *s)
     int64_t now = clock_ms();
     bool ready = false;
     if (!g || !node_leads(s))
-        return false;
-    if (g->change.state != CHANGE_NONE)
+        return is_change_unread(s);
+    if (g->change.state != CHANGE_NONE) {
+        x->led_ms = now;
         return true;
+    }
     for (const struct member *m = g->followers; m; m = m->next)
         ready |= has_copy(m);
     if (ready && agree_is_fresh(s) && now - x->begun_ms > LOOKS_MS &&
         now - x->ordered_ms > ORDER_MS) {
-        x->ordered_ms = now;
+        x->ordered_ms = x->led_ms = now;
         change_order(g, NULL); /* if it is refused, again */
     }
     bool names_replicas = names_count(g->beat.linked) > 0 && agree_is_fresh(s); /* lease.c */

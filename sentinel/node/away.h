@@ -24,6 +24,8 @@ void away_close(struct sentinel *s);
 void away_take(struct sentinel *s, const struct store_item *item);
 /* The engine has lost its data, or is another one. */
 void away_restart(struct sentinel *s);
+/* Is it some node's turn to become another program? */
+bool away_is_taken(const struct sentinel *s);
 /* Each turn: gives the turn back. */
 void away_turn(struct sentinel *s);
 

@@ -89,19 +89,19 @@ seek_cluster(struct sentinel *s)
 
 /* ---- the deal -------------------------------------------------------------------------------- */
 
-/* The listed node at this place, if it has joined, lives, and leads a shard of its own with a
- * lease. A master without its first lease would seem to have lost its data beside a replica that
- * has had one, and nobody could lead that shard. */
+/* The listed node at this place. NULL: it has not joined yet. */
 static const struct roster_node *
 find_joined(const struct sentinel *s, const struct roster *r, unsigned place)
 {
     const struct roster_node *n = roster_find(
         r, place ? s->node->listed->answers[place].id : s->id);
-    const struct other *agent = n ? other_find(s, n->id) : NULL;
-    bool lives = place == 0 || (agent && agree_lives(s, agent));
-    if (!n || !lives || !node_has_lease(s, n->id))
+    if (!n)
         return NULL;
-    return strcmp(n->group, n->id) == 0 && roster_members(r, n->id) == 1 ? n : NULL;
+    const struct other *agent = other_find(s, n->id);
+    const struct joiner_sight sight = {.lives = place == 0 || (agent && agree_lives(s, agent)),
+        .is_alone = strcmp(n->group, n->id) == 0 && roster_members(r, n->id) == 1,
+        .has_lease = node_has_lease(s, n->id)};
+    return formation_has_joined(&sight) ? n : NULL;
 }
 
 static const char *

@@ -10,6 +10,7 @@
 #include "sentinel/engine/part.h"
 #include "sentinel/groups/agree.h"
 #include "sentinel/groups/groups.h"
+#include "sentinel/node/away.h"
 #include "sentinel/node/node_leaders.h"
 
 #define LOOK_MS 500
@@ -63,6 +64,8 @@ own_step(const struct sentinel *s)
     size_t members = 0;
     if (s->node->state != NODE_MEMBER || !agree_is_fresh(s) || has_earlier_version(s))
         return PLACEMENT_STAY;
+    if (away_is_taken(s))
+        return PLACEMENT_STAY; /* members are about to restart, and a fourth raises the majority */
     for (unsigned i = 0; i < r->count; i++)
         sorted[i] = &r->nodes[i];
     qsort(sorted, r->count, sizeof(const struct roster_node *), compare_ids);

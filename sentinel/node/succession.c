@@ -99,6 +99,7 @@ succeed(struct sentinel *s, struct roster *r, const struct roster_node *of, stru
                         "lost their directories, so its %u slots begin without keys",
                 old.id, roster_count_slots(r, old.group));
         take_slots(s, r, old.group);
+        xassert(roster_count_slots(r, old.group) == 0);
     } else {
         listed_tell(s, "replaces the node %s, which had its name, %s", old.id, delays[step]);
         return "it waits to replace another node";
@@ -106,6 +107,7 @@ succeed(struct sentinel *s, struct roster *r, const struct roster_node *of, stru
     roster_put(r, own); /* first: a shard without nodes loses its slots */
     roster_remove(r, old.id);
     roster_forget(r, old.id);
+    xassert(roster_find(r, own->id) && !roster_find(r, old.id));
     return NULL;
 }
 

@@ -53,7 +53,8 @@ def order(lines):
 
 def growing_rows(times):
     """The rows whose time must not grow with the size. The release passes all members in front of
-    the one that it looks for, and the goal for that was set where it passes them all."""
+    the one that it looks for. The goal was set where that took it 241 us. That is the last member
+    (225 us on such a machine) and not a random one (115 us), so only the last one is judged."""
     members = MEMBERS * times
     large = document({"m%d" % i: i for i in range(members)})
     names = ["$.m%d" % i for i in random.sample(range(members), MEMBERS)]
@@ -135,9 +136,14 @@ def run_all(c, requests):
 
 
 def cost_us(server, c, batches):
+    """The requests are encoded first, so that the server does not idle between two batches."""
+    encoded = [b"".join(harness.encode(*words) for words in requests) for requests in batches]
     before = servers.spent_ns(server)
-    for requests in batches:
-        run_all(c, requests)
+    for batch in encoded:
+        c.send_raw(batch)
+        for _ in range(PIPELINE):
+            reply = c.read()
+            assert not isinstance(reply, harness.Error), reply
     return (servers.spent_ns(server) - before) / 1000 / len(batches) / PIPELINE
 
 
@@ -168,7 +174,7 @@ def run(out, short):
              "In the rows at ten times the size, the second figure is kv-stash's own at the plain "
              "size" % PIPELINE)
     growing = growing_rows(1)
-    with Build(harness.KVSTASH) as ours:
+    with Build(harness.KVSTASH) as ours, servers.beside_the_generator():
         with other:
             for row in growing + other_rows():
                 goal = row.goal if isinstance(other, Build) else REDIS_GOAL

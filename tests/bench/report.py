@@ -142,7 +142,7 @@ class Report:
             self._has_head = True
         for r in self._pending:
             cells = [r["what"], r["unit"]] + [number(r[c]) for c in ("kvstash", "redis", "ratio", "goal")] + [r["verdict"]]
-            self._tell("| %s |" % " | ".join(cells + [number(r[c]) for c in self._more]))
+            self._tell("| %s |" % " | ".join(cells + [number(r.get(c)) for c in self._more]))
         self._pending = []
 
     def flush(self):

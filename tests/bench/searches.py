@@ -8,6 +8,7 @@ and reply; SQLite runs inside this process on a database in memory, and has only
 the server that --peer names has search, a further column has its figures.
 """
 import collections
+import concurrent.futures
 import contextlib
 import glob
 import gzip
@@ -16,14 +17,15 @@ import os
 import random
 import re
 import sqlite3
+import statistics
 import time
 
 import harness
+import search_vectors
 import servers
 
 DICTIONARY = "/usr/share/dictd/gcide.dict.dz"
 TEXT_MAX, PRICES, AT_ONCE = 2000, 100000, 50
-DIMENSIONS = 384
 STOP_WORDS = set("and are but for into not such that the their then there these they this was will "
                  "with".split())
 CREATE = ("FT.CREATE i PREFIX 1 d: SCHEMA title TEXT body TEXT kind TAG id TAG "
@@ -72,7 +74,8 @@ def make_queries(documents, each, rng):
         "word, tag and range": lambda: Query(word(0, 50), "k%d" % rng.randrange(5),
                                              prices=prices(PRICES * 3 // 10)),
         "tag, sorted by the number": lambda: Query(kind="k%d" % rng.randrange(5), sorts=True)}
-    return {name: [draw() for _ in range(each)] for name, draw in kinds.items()}
+    return {name: [draw() for _ in range(each * (20 if name == "unique tag" else 1))]
+            for name, draw in kinds.items()}  # a few of the shortest would drown in the idle time
 
 
 class Server:
@@ -124,6 +127,17 @@ class Server:
         commands = [self.write(n, d) for n, d in enumerate(documents)]
         return self.timed(commands, then=self.wait_quiet)[0]
 
+    def noting_us(self, documents):
+        """What an index adds to the time of the HSET itself, by the server's statistics."""
+        def hset_us(prefix):
+            self.c.command("CONFIG", "RESETSTAT")
+            self.timed([["HSET", prefix + d.id, "n", d.price] for d in documents])
+            line = self.server.info("commandstats")["cmdstat_hset"]
+            return int(re.search(r"usec=(\d+)", line)[1]) / len(documents)
+
+        self.c.command(*"FT.CREATE w PREFIX 1 w: SKIPINITIALSCAN SCHEMA n NUMERIC".split())
+        return hset_us("w:") - hset_us("x:")
+
     def index_bytes(self):
         info = self.c.command("FT.INFO", "i")
         return float(info[info.index("total_index_memory_sz_mb") + 1]) * 2**20
@@ -136,16 +150,6 @@ class Server:
     def overwrite_and_find(self, changes):
         pairs = [(self.write(n, d), self.command(Query(id=d.id))) for n, d in changes]
         return 2 * self.timed(list(itertools.chain(*pairs)))[0]
-
-    def nearest(self, vectors, queries):
-        """For a filter that lets all, a tenth and a hundredth through."""
-        self.c.command(*("FT.CREATE v PREFIX 1 v: SCHEMA n NUMERIC v VECTOR FLAT 6 TYPE FLOAT32 "
-                         "DIM %d DISTANCE_METRIC COSINE" % DIMENSIONS).split())
-        self.timed([["HSET", "v:%d" % n, "n", n % 100, "v", v] for n, v in enumerate(vectors)],
-                   then=self.wait_quiet)
-        return [self.timed([["FT.SEARCH", "v", passes + "=>[KNN 10 @v $q]", "NOCONTENT", "PARAMS",
-                             2, "q", q, "DIALECT", 2] for q in queries])[0]
-                for passes in ("*", "@n:[0 9]", "@n:[0 0]")]
 
 
 class Sqlite:
@@ -175,7 +179,9 @@ class Sqlite:
         given = [(text, values) for text, values in (
             ("t MATCH ?", [q.words]), ("kind = ?", [q.kind]), ("id = ?", [q.id]),
             ("price BETWEEN ? AND ?", q.prices or [None])) if values[0] is not None]
-        tables = "d" if not q.words else "t" if len(given) == 1 else "t JOIN d ON d.rowid = t.rowid"
+        # Left to itself, SQLite would search the text once for each row of d.
+        both = "t CROSS JOIN d ON d.rowid = t.rowid"
+        tables = "d" if not q.words else "t" if len(given) == 1 else both
         rest = "FROM %s WHERE %s" % (tables, " AND ".join(text for text, _ in given))
         values = [value for _, some in given for value in some]
         order = "ORDER BY rank" if q.words else "ORDER BY price" if q.sorts else ""
@@ -200,12 +206,24 @@ class Sqlite:
 
 
 def first_query_ms(server):
-    """From the start after a kill of all processes until a query has its answer."""
+    """From the start after a kill of all processes until a query has its answer, and the query's
+    own part of that. The harness looks too seldom for this, so a thread asks."""
+    def ask():
+        while time.monotonic() < began + harness.START_S:
+            with contextlib.suppress(OSError, EOFError), server.connect() as c:
+                if c.command("PING") == "PONG":
+                    asked = time.monotonic()
+                    assert c.command("FT.SEARCH", "i", "water", "NOCONTENT")[0] > 0
+                    return [(time.monotonic() - since) * 1000 for since in (began, asked)]
+            time.sleep(0.001)
+        raise AssertionError("no answer after the kill")
+
     server.kill_everything()
-    began = time.monotonic()
-    server.start()
-    assert server.command("FT.SEARCH", "i", "water", "LIMIT", 0, 0)[0] > 0
-    return (time.monotonic() - began) * 1000
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        began = time.monotonic()
+        answered = pool.submit(ask)
+        server.start()
+        return answered.result()
 
 
 def run(out, short):
@@ -229,12 +247,19 @@ def run(out, short):
 
         compare("writing and indexing a document", "us CPU", lambda e: e.load(documents))
         compare("index of a document", "bytes", lambda e: e.index_bytes() / count)
+        out.row("memory of the whole server, for a document", "bytes",
+                servers.memory_bytes(ours.server) / count,
+                more=(None, *(servers.memory_bytes(p.server) / count for p in peers)))
         for name, queries in make_queries(documents, 50 if short else 200, rng).items():
             compare(name, "us CPU", lambda e, queries=queries: e.ask(queries), True)
         changes = [(rng.randrange(count), rng.choice(documents)._replace(id="new%d" % n))
-                   for n in range(count // 20)]
+                   for n in range(min(count // 20, 10000))]
         compare("overwrite a document, then find it", "us CPU",
                 lambda e: e.overwrite_and_find(changes))
+        search_vectors.run(out, short, [ours, *peers])
+        compare("index of a document after that", "bytes", lambda e: e.index_bytes() / count)
+        own, *others = (e.noting_us(documents[:20000]) for e in (ours, *peers))
+        out.row("what an index adds to a write's own time", "us", own, more=(None, *others))
         # Bytes from 0x3c to 0x3f and from 0xbc to 0xbf make floats of a size between 0.01 and 2.
         floats = bytes(b & 0x83 | 0x3c for b in range(256))
         vectors = [rng.randbytes(4 * DIMENSIONS).translate(floats) for _ in range(count * 3 // 10)]
@@ -242,5 +267,6 @@ def run(out, short):
         for share, own, *others in zip(("all", "10 %", "1 %"), *times):
             out.row("the nearest ten of %d vectors, over %s" % (len(vectors), share), "us CPU", own,
                     more=(10, *others))
-        out.row("start and first query after kill -9", "ms", first_query_ms(ours.server), goal=50,
-                more=[None] * (1 + len(peers)))
+        whole, own = map(statistics.median, zip(*(first_query_ms(ours.server) for _ in range(9))))
+        for what, ms in ("start and first query after kill -9", whole), ("that query alone", own):
+            out.row(what, "ms", ms, goal=50, more=[None] * (1 + len(peers)))

@@ -31,7 +31,6 @@ import time_series
 import tls
 import together
 import values
-import vector_pictures
 import vector_sizes
 import vectors
 import watched
@@ -369,18 +368,6 @@ def pauses(server, saves, stretches, *options):
     return found
 
 
-@contextlib.contextmanager
-def beside_the_generator():
-    """This process leaves the servers' core alone meanwhile."""
-    before = os.sched_getaffinity(0)
-    if servers.TWO_CORES:
-        os.sched_setaffinity(0, {1})
-    try:
-        yield
-    finally:
-        os.sched_setaffinity(0, before)
-
-
 def tell_pauses(out, test, found, both):
     calm = {which: [v for v in values if v is not None] for which, values in found.items()}
     if min(map(len, calm.values())) < 2:
@@ -405,7 +392,7 @@ def bgsave_pauses(out, short):
              "stretches of %.1f s: the lower quartile is what counts, because what else the machine does only adds; the median shows how "
              "much that was. Left out: stretches in which the host of a virtual machine stopped it"
              % (keys, fields, stretches * many, STRETCH_S))
-    with servers.Kvstash("--save", "") as ours, servers.Redis("--save", "") as theirs, beside_the_generator():
+    with servers.Kvstash("--save", "") as ours, servers.Redis("--save", "") as theirs, servers.beside_the_generator():
         for server in (ours, theirs):
             filled.fill(keys, server)
             filled.fill(fields, server, test="hfill", fields=fields)
@@ -427,7 +414,6 @@ SECTIONS = [
     Section("hashes", "CPU per HGET and HSET", hashes),
     Section("types", "CPU and bytes of each data type", values.types),
     Section("vectors", "Searches in vector sets, at equal recall", vectors.run),
-    Section("vector-pictures", "Searches among pictures, beside FAISS and hnswlib", vector_pictures.run),
     Section("vector-sizes", "Commands on a vector set of any size", vector_sizes.run),
     Section("search", "Indexing and queries on real text", searches.run),
     Section("documents", "CPU per command on JSON documents and sketches", documents.run),

@@ -1,4 +1,5 @@
 """servers.py - the servers that are compared, pinned to a core, and the load generator on another one."""
+import contextlib
 import ctypes
 import json
 import mmap
@@ -17,6 +18,18 @@ RUN_S = 1200  # no run of the generator takes longer
 def pinned(cores, command):
     """The command on these cores ("0", "0,1"), if there are two."""
     return (["taskset", "-c", cores] if TWO_CORES else []) + command
+
+
+@contextlib.contextmanager
+def beside_the_generator():
+    """This process leaves the servers' core alone meanwhile."""
+    before = os.sched_getaffinity(0)
+    if TWO_CORES:
+        os.sched_setaffinity(0, {1})
+    try:
+        yield
+    finally:
+        os.sched_setaffinity(0, before)
 
 
 def touch_memory(keys):

@@ -23,7 +23,7 @@ NEIGHBOUR = "beside{v}"
 def costs(server, asked, members):
     """Microseconds of processor time for each of some commands."""
     names = random.Random(1).choices(range(members), k=ASKED)
-    found = {}
+    asked, found = [v.tobytes() for v in asked], {}
     for what, requests in {
             "VSIM": [("VSIM", "v", "FP32", v, "EF", 100) for v in asked],
             "VADD": [("VADD", "v", "FP32", v, "new%d" % i) for i, v in enumerate(asked)],
@@ -94,10 +94,10 @@ def run(out, short):
     with contextlib.ExitStack() as started:
         server = started.enter_context(servers.Kvstash(workers=2, region_size=8 << 30))
         server.command("SET", NEIGHBOUR, "x")
-        made, asked, _ = vectors.make(server.dir, members, DIMS, ASKED)
+        made, asked, _ = vectors.generated(server.dir, members, DIMS)
         figures = []
         for begin, end in (0, tenth), (tenth, members):
-            vectors.add(server, made[begin:end], begin)
+            vectors.add(server, made[begin:end], first=begin)
             figures.append((costs(server, asked, end), waits(server)))
     (few_costs, few_waits), (all_costs, all_waits) = figures
     tell(out, all_costs, few_costs, "us CPU")

@@ -1,62 +1,88 @@
-"""vectors.py - searches in vector sets beside Redis 8, at equal recall.
+"""vectors.py - searches in vector sets beside Redis 8, FAISS and hnswlib, at equal recall.
 
-    KVSTASH_REDIS8      a redis-server of version 8; without it the figures of kv-stash stand alone
-    KVSTASH_VECTORS     members, 100000 if not said
-    KVSTASH_DIMENSIONS  of each, 300 if not said
-    KVSTASH_KEPT        a folder for vectors and sets, which take long to make: the next run loads
-                        them from there
+The vectors are pictures of Fashion-MNIST (Zalando Research, MIT licence; Debian's package
+dataset-fashion-mnist), with 784 numbers each.
 
-Each server searches the set that it has made itself, as its users do. A search of Redis finds less
-in its own graph than in that of kv-stash, so there is a second comparison: Redis loads kv-stash's
-snapshot, links and all, and both search the same graph. Redis would take an hour to make a set of a
-million: above OWN_MAX members there is only the second one. The servers search in turns, and what
-counts is their processor time: so other programs on the machine change little."""
-import array
+    KVSTASH_REDIS8      a redis-server of version 8; without it the libraries are the only peers
+    KVSTASH_VECTORS     members, 20000 if not said; there are 60000 pictures
+    KVSTASH_DIMENSIONS  instead of pictures, vectors of this length from vector_data.c
+    KVSTASH_KEPT        a folder for vectors and servers' sets, which take long to make: the next
+                        run loads them from there
+
+Each searches the graph that it has made itself, as its users do, with the same M and effort. Redis
+would take an hour to make a set of a million: above OWN_MAX members it loads kv-stash's snapshot,
+links and all, and the libraries are left out. They all search in turns, and what counts is their
+processor time: so other programs on the machine change little."""
 import contextlib
+import gzip
 import os
 import shutil
 import subprocess
+import tempfile
 
 import report
 import servers
+import vector_libraries
 
 PROGRAM = os.path.join(servers.BUILD, "tests/bench/vector_data")
+PICTURES = "/usr/share/datasets/fashion-mnist/%s-images-idx3-ubyte.gz"
+PIXELS, IDX_HEAD = 784, 16  # of a picture; bytes in front of the first one in a file
 REDIS = os.environ.get("KVSTASH_REDIS8")
 KEPT = os.environ.get("KVSTASH_KEPT")
 OWN_MAX = 100000
+CODES = "Q8", "NOQUANT"
+M, BUILD_EFFORT = 16, 200
 NEAREST = 10
-RECALLS = (0.95, 0.98, 0.99)
-EFFORTS = (10, 14, 20, 28, 40, 56, 80, 110, 160, 220, 320, 450, 640, 900)
+QUERIES = 1000
+RECALLS = (0.96, 0.99)
+EFFORTS = (10, 12, 14, 17, 20, 24, 28, 34, 40, 56, 80, 110, 160, 220, 320, 450, 640, 900)
+RECALL_GAIN_MIN = 0.0003  # of the next effort; bytes alone never find all neighbours
+ROUNDS = 5  # the fastest one counts
 AT_ONCE = 64  # requests under way
 PATIENCE_S = 1200  # while a server loads or saves
-GOAL = 1 / 8  # of the time that Redis takes for a search
+GOAL = 1  # of the time of the fastest peer
 
+
+# ---- vectors: matrices of floats, whose rows have length 1 ---------------------------------------
+
+def numpy():
+    """Only the sections on vectors need this package."""
+    import numpy as module
+    return module
+
+
+def normalized(numbers, dims):
+    rows = numbers.reshape(-1, dims).astype("float32")
+    return rows / numpy().linalg.norm(rows, axis=1, keepdims=True)
+
+
+def pictures(members):
+    """Members, queries, and the numbers of the members nearest to each query."""
+    def read(name, count):
+        with gzip.open(PICTURES % name) as f:
+            pixels = f.read(IDX_HEAD + count * PIXELS)[IDX_HEAD:]
+        assert len(pixels) == count * PIXELS, "there are only %d pictures" % (len(pixels) // PIXELS)
+        return normalized(numpy().frombuffer(pixels, "uint8"), PIXELS)
+
+    stored, asked = read("train", members), read("t10k", QUERIES)
+    return stored, asked, numpy().argpartition(-(asked @ stored.T), NEAREST)[:, :NEAREST]
+
+
+def generated(folder, members, dims):
+    """The same from vector_data.c."""
+    name = os.path.join(folder, "vectors-%d-%d" % (members, dims))
+    if not os.path.exists(name + ".nearest"):
+        subprocess.run([PROGRAM, name, str(members), str(dims), str(QUERIES)], check=True)
+    stored, asked = (normalized(numpy().fromfile(name + ending, "float32"), dims)
+                     for ending in (".members", ".queries"))
+    return stored, asked, numpy().fromfile(name + ".nearest", "int32").reshape(-1, NEAREST)
+
+
+# ---- servers -------------------------------------------------------------------------------------
 
 class Redis(servers.Redis):
     def arguments(self):
         return [REDIS if word == "redis-server" else word for word in super().arguments()]
-
-
-def make(directory, members, dims, queries):
-    name = os.path.join(directory, "vectors-%d-%d-%d" % (members, dims, queries))
-    if not os.path.exists(name + ".nearest"):
-        subprocess.run([PROGRAM, name, str(members), str(dims), str(queries)], check=True)
-    return read(name, dims)
-
-
-def read(name, dims):
-    """Members' and queries' vectors, and the names of the members nearest to each query."""
-    with open(name + ".members", "rb") as f:
-        vectors = f.read()
-    with open(name + ".queries", "rb") as f:
-        asked = f.read()
-    nearest = array.array("i")
-    with open(name + ".nearest", "rb") as f:
-        nearest.frombytes(f.read())
-    size = dims * 4
-    return ([vectors[i:i + size] for i in range(0, len(vectors), size)],
-            [asked[i:i + size] for i in range(0, len(asked), size)],
-            [{b"%d" % n for n in nearest[i:i + NEAREST]} for i in range(0, len(nearest), NEAREST)])
 
 
 def spent(server):
@@ -79,55 +105,57 @@ def send(server, requests):
     return replies, sum(ns - before.get(thread, 0) for thread, ns in spent(server).items()) / 1000
 
 
-def add(server, vectors, first=0, prefix=""):
-    """Microseconds for each."""
-    requests = [("VADD", "v", "FP32", v, "%s%d" % (prefix, i))
+def add(server, vectors, code="Q8", first=0):
+    """Microseconds for each. Their names are the numbers from `first` on."""
+    requests = [("VADD", "v", "FP32", v.tobytes(), i, code, "M", M, "EF", BUILD_EFFORT)
                 for i, v in enumerate(vectors, first)]
     replies, cost = send(server, requests)
     assert set(replies) == {1}, set(map(repr, replies))
     return cost / len(requests)
 
 
-def size_of(server, fill):
-    """Bytes of a member, once fill() has made them."""
-    before = int(server.info("memory")["used_memory"])
-    fill()
-    return (int(server.info("memory")["used_memory"]) - before) / server.command("VCARD", "v")
+class ServedSet:
+    """A running server's set of the members. The server loads it from `path`; if there is no such
+    file, it makes the set and leaves a snapshot there."""
+
+    def __init__(self, server, code, members, path):
+        self.server, self.code = server, code
+        dump = os.path.join(server.dir, "dump.rdb")
+        before = int(server.info("memory")["used_memory"])
+        with server.connect(timeout=PATIENCE_S) as c:
+            if os.path.exists(path):
+                shutil.copy(path, dump)
+                assert c.command("DEBUG", "RELOAD", "NOSAVE") == "OK"
+            else:
+                add(server, members, code)
+                assert c.command("SAVE") == "OK"
+                shutil.copy(dump, path)
+        self.member_bytes = (int(server.info("memory")["used_memory"]) - before) / len(members)
+
+    def search(self, queries, effort):
+        """As vector_libraries.Library.search."""
+        options = "COUNT", NEAREST, "EF", effort, "NOTHREAD"
+        return send(self.server, [("VSIM", "v", "FP32", v.tobytes(), *options) for v in queries])
 
 
-def load(server, path):
-    """The set of a snapshot, which another server may have made."""
-    shutil.copy(path, os.path.join(server.dir, "dump.rdb"))
-    with server.connect(timeout=PATIENCE_S) as c:
-        assert c.command("DEBUG", "RELOAD", "NOSAVE") == "OK"
+# ---- the comparison ------------------------------------------------------------------------------
+
+def wants_more_effort(points):
+    recalls = [0, 0] + [recall for recall, _ in points]
+    return not points or recalls[-3] + RECALL_GAIN_MIN < recalls[-1] < RECALLS[-1]
 
 
-def fill(server, vectors, path):
-    """The set as this server makes it, or has made it before; a snapshot stays at that path."""
-    if os.path.exists(path):
-        load(server, path)
-        return
-    add(server, vectors)
-    with server.connect(timeout=PATIENCE_S) as c:
-        assert c.command("SAVE") == "OK"
-    shutil.copy(os.path.join(server.dir, "dump.rdb"), path)
-
-
-def search(server, asked, nearest, effort, key="v"):
-    """Recall, and microseconds for each search."""
-    options = "COUNT", NEAREST, "EF", effort, "NOTHREAD"
-    replies, cost = send(server, [("VSIM", key, "FP32", v, *options) for v in asked])
-    found = sum(len(right & set(reply)) for right, reply in zip(nearest, replies))
-    return found / len(asked) / NEAREST, cost / len(asked)
-
-
-def search_all(tested, asked, nearest):
-    """For each server its points, from little effort on until the highest recall is reached."""
-    points = [[] for _ in tested]
+def measure(searchers, asked, nearest):
+    """For each searcher its points: recall and microseconds of a search, as the effort grows."""
+    names = [{b"%d" % number for number in row} for row in nearest]
+    points = {searcher: [] for searcher in searchers}
     for effort in EFFORTS:
-        for server, found in zip(tested, points):
-            if not found or found[-1][0] < RECALLS[-1]:
-                found.append(search(server, asked, nearest, effort))
+        due = [searcher for searcher in searchers if wants_more_effort(points[searcher])]
+        rounds = [[searcher.search(asked, effort) for searcher in due] for _ in range(ROUNDS)]
+        for searcher, results in zip(due, zip(*rounds)):
+            found, cost = min(results, key=lambda result: result[1])
+            right = sum(len(true.intersection(row)) for true, row in zip(names, found))
+            points[searcher].append((right / len(asked) / NEAREST, cost / len(asked)))
     return points
 
 
@@ -140,42 +168,53 @@ def cost_at(points, recall):
     return points[0][1] if recall < points[0][0] else None
 
 
-def tell_searches(out, what, points):
-    """Points: ours, and those of Redis."""
+def tell_searches(out, ours, redis, libraries, points):
+    """A row for each code that reaches a recall. Redis counts with the faster of its codes."""
     for recall in RECALLS:
-        found = [cost_at(p, recall) for p in points]
-        if found[0] is not None:
-            out.row("VSIM, recall %.2f%s" % (recall, what), "us CPU", *found,
-                    ratio_goal=GOAL if found[1:] and found[1] else None)
+        costs = {searcher: cost_at(found, recall) for searcher, found in points.items()}
+        peers = [costs[searcher] for searcher in redis + libraries]
+        fastest = min(filter(None, peers), default=None)
+        for own in filter(costs.get, ours):
+            out.row("VSIM, %s, recall %.2f" % (own.code, recall), "us CPU", costs[own], fastest,
+                    ratio_goal=GOAL, more=[cost or "not reached" for cost in peers])
+
+
+def tell_sets(out, ours, redis, new, first):
+    """What further members cost. The libraries have no part in this."""
+    for i, own in enumerate(ours):
+        both = [own, *redis[i:i + 1]]
+        out.row("a member, %s, beside Redis" % own.code, "bytes", *(s.member_bytes for s in both))
+        out.row("VADD, %s, beside Redis" % own.code, "us CPU",
+                *(add(s.server, new, s.code, first) for s in both))
 
 
 def run(out, short):
-    members = int(os.environ.get("KVSTASH_VECTORS", 10000 if short else 100000))
-    dims = int(os.environ.get("KVSTASH_DIMENSIONS", 300))
-    out.note("%d vectors of %d dimensions in groups of all sizes, bytes (Q8), the %d nearest; "
-             "%d requests under way; one worker, all of a server's processes counted"
-             % (members, dims, NEAREST, AT_ONCE))
-    if REDIS:
-        out.compared_with(report.version(REDIS))
-    else:
-        out.note("KVSTASH_REDIS8 names no redis-server of version 8 to compare with")
+    os.environ["OPENBLAS_NUM_THREADS"] = "1"  # idle threads would spin on the servers' core
+    count = int(os.environ.get("KVSTASH_VECTORS", 3000 if short else 20000))
+    dims = int(os.environ.get("KVSTASH_DIMENSIONS", 0))
+    kind = "generated vectors of %d dimensions" % dims if dims else "pictures of Fashion-MNIST"
+    out.note("%d %s, the %d nearest by cosine; M %d. Servers: one worker, %d requests under way, "
+             "all processes counted. The libraries have no network"
+             % (count, kind, NEAREST, M, AT_ONCE))
+    out.note(report.version(REDIS) if REDIS
+             else "KVSTASH_REDIS8 names no redis-server of version 8 to compare with")
     with contextlib.ExitStack() as started:
-        ours = started.enter_context(servers.Kvstash(region_size=8 << 30))
-        folder = KEPT or ours.dir
-        vectors, asked, nearest = make(folder, members, dims, 300 if short else 1000)
-        made, redis_made = [os.path.join(folder, "%s-%d-%d.rdb" % (who, members, dims))
-                            for who in ("kvstash", "redis")]
-        tested, sizes = [ours], [size_of(ours, lambda: fill(ours, vectors, made))]
-        if REDIS:
-            tested.append(started.enter_context(Redis()))
-            sizes.append(size_of(tested[1], lambda: load(tested[1], made)))
-        has_own = REDIS and members <= OWN_MAX
-        if has_own:
-            tested.append(started.enter_context(Redis()))
-            fill(tested[2], vectors, redis_made)
-        points = search_all(tested, asked, nearest)
-        out.row("VADD", "us CPU", *[add(server, asked, prefix="new") for server in tested[:2]])
-        out.row("a member", "bytes", *sizes)
-        if has_own:
-            tell_searches(out, "", [points[0], points[2]])
-        tell_searches(out, ", in the same graph" if REDIS else "", points[:2])
+        started.enter_context(servers.beside_the_generator())
+        folder = KEPT or started.enter_context(tempfile.TemporaryDirectory())
+        members, asked, nearest = generated(folder, count, dims) if dims else pictures(count)
+        has_own = count <= OWN_MAX
+
+        def served(server, code, maker):
+            path = os.path.join(folder, "%s-%s-%d-%d.rdb" % (maker, code, count, dims))
+            return ServedSet(started.enter_context(server), code, members, path)
+
+        ours = [served(servers.Kvstash(region_size=8 << 30), code, "kvstash") for code in CODES]
+        redis = [served(Redis(), code, "redis" if has_own else "kvstash")
+                 for code in CODES if REDIS]
+        libraries = [make(members, M, BUILD_EFFORT, NEAREST)
+                     for make in (vector_libraries.faiss, vector_libraries.hnswlib) if has_own]
+        out.compared_with("the fastest peer")
+        out.add_columns(*("Redis, " + s.code for s in redis), *(each.name for each in libraries))
+        points = measure(ours + redis + libraries, asked, nearest)
+        tell_searches(out, ours, redis, libraries, points)
+        tell_sets(out, ours, redis, asked, count)

@@ -24,6 +24,7 @@
 #include "runtime/server/config.h"
 #include "runtime/server/control.h"
 #include "search/store/search_files.h"
+#include "search/store/search_graph.h"
 #include "search/store/search_merge.h"
 #include "shm/shm_check.h"
 #include "shm/shm_crash.h"
@@ -560,8 +561,21 @@ listeners_state(struct rig *k)
 
 /* ---- a line's run ------------------------------------------------------------------------------------------- */
 
+/* The index's first field has a graph. */
+static bool
+link_step(struct engine *e, struct search_index *index, struct ft_work *w)
+{
+    return search_graph_tend(e, index, index->schema->fields, w);
+}
+
+static bool
+merge_step(struct engine *e, struct search_index *index, struct ft_work *w)
+{
+    return search_merge(e, index, SEARCH_MERGE_ANY, w);
+}
+
 static void
-merge_segments(struct engine *e)
+tend_indexes(struct engine *e, bool (*step)(struct engine *, struct search_index *, struct ft_work *))
 {
     struct ft_work work;
     const uint32_t patience_us = e->exec.patience_us;
@@ -571,7 +585,7 @@ merge_segments(struct engine *e)
         rig_fail("the search indexes cannot be read");
     search_unlock(e);
     for (size_t i = 0; i < e->search->count; i++)
-        while (search_merge(e, e->search->indexes[i], SEARCH_MERGE_ANY, &work))
+        while (step(e, e->search->indexes[i], &work))
             ;
     ft_work_end(&work);
     e->exec.patience_us = patience_us;
@@ -603,7 +617,9 @@ run_step(struct rig *k, const struct rig_line *l)
     else if (strcmp(text, "!reclaim-all") == 0)
         reclaim_all(k);
     else if (strcmp(text, "!merge") == 0)
-        merge_segments(&k->engine);
+        tend_indexes(&k->engine, merge_step);
+    else if (strcmp(text, "!link") == 0)
+        tend_indexes(&k->engine, link_step);
     else if (strcmp(text, "!enter-all") == 0)
         enter_and_leave(k);
     else if (strncmp(text, "!commit ", 8) == 0)

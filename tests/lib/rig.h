@@ -17,7 +17,7 @@
  * A line that begins with '!' is no command but a step:
  * !clock MS (the clock moves on), !db N, !expire (the sweep, once around), !reclaim (one step over each shard),
  * !reclaim-all, !gather N (entries move together, and out of the extents from N on), !commit N (extents),
- * !merge (the indexer merges each search index as far as it can),
+ * !merge (the indexer merges each search index as far as it can), !link (it tends their graphs),
  * !enter-all (an empty transaction over all shards), !talk A | B | C (several commands of one
  * client, of whose replies the last counts), !wait A (a client of RIG_OWN waits with this command; whether it does still, and whether
  * its answer has come, are parts of the state), !listen A | B (a new client says this, and stays: how many listen to what is part of the

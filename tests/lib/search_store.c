@@ -303,8 +303,13 @@ struct ft_view
 store_view(struct store *s)
 {
     store_publish(s);
-    struct ft_view v = {
-        s->schema, s->segments, s->segment_count, s->generation, STORE_NOW_MS, 0, 0, read_key, s};
+    struct ft_view v = {.schema = s->schema,
+        .segments = s->segments,
+        .segment_count = s->segment_count,
+        .generation = s->generation,
+        .now_ms = STORE_NOW_MS,
+        .read_key = read_key,
+        .arg = s};
     for (uint32_t i = 0; i < s->segment_count; i++) {
         for (uint32_t d = 0; d < s->segments[i].head.documents; d++) {
             uint64_t state = ft_segment_state(&s->segments[i], d);

@@ -1,6 +1,8 @@
 #!/usr/bin/python3
-"""test_chart.py - the Helm chart renders for each shape, the server accepts each configuration, and
-wrong values get a message. It needs helm; scripts/kubernetes runs the chart in a real cluster."""
+"""test_chart.py - the Helm chart passes helm lint and renders for each shape, without a script,
+Job, sidecar or right at the API, and as Pod Security "restricted" wants it. The server accepts each
+configuration, and wrong values get a message. It needs helm; scripts/kubernetes runs the chart in a
+real cluster, which enforces "restricted"."""
 import os
 import re
 import shutil
@@ -25,6 +27,16 @@ KINDS = set(
     "ConfigMap CronJob PodDisruptionBudget PrometheusRule Secret Service ServiceMonitor "
     "StatefulSet".split()
 )
+# Each pod has these once.
+CONFINED = (
+    "automountServiceAccountToken: false",
+    "runAsNonRoot: true",
+    "type: RuntimeDefault",
+    "allowPrivilegeEscalation: false",
+    "readOnlyRootFilesystem: true",
+    "drop: [ALL]",
+)
+FORBIDDEN = r"initContainers|helm.sh/hook|serviceAccountName|exec:|host(Path|Network|PID|IPC|Port)"
 
 
 def run(*command, ok=True, **more):
@@ -60,11 +72,20 @@ def each_shape_renders(folder):
             assert "\n  replicas: %d\n" % pods in manifests
             containers = manifests.count(" image: ")
             assert containers == 1 + (values == EVERYTHING), "a sidecar"
-            assert manifests.count("readOnlyRootFilesystem: true") == containers
+            assert [manifests.count(line) for line in CONFINED] == [containers] * len(CONFINED)
+            assert not re.search(FORBIDDEN, manifests)
+            commands = re.findall(r" command:(.*)", manifests)
+            assert commands == [" [kvstash-cli, snapshot]"] * (containers - 1), "a script"
             config = check_configuration(manifests, folder)
         for line in "maxmemory 100000000", "appendonly no", "save 60 1000":
             assert line in config.splitlines(), config
         assert "alert: KvstashDown" in manifests
+
+
+def only_a_kubernetes_that_can_sleep_is_asked_to():
+    for version, sleeps in ("1.29.3", False), ("1.30.1-eks-1", True):
+        manifests = helm("template", "shape=group," + PLAIN, "--kube-version", version)
+        assert ("preStop" in manifests) == sleeps, version
 
 
 def wrong_values_are_refused():
@@ -93,6 +114,7 @@ def main():
         )
         shutil.copy(folder + "/tls.crt", folder + "/ca.crt")
         harness.case(each_shape_renders, folder)
+    harness.case(only_a_kubernetes_that_can_sleep_is_asked_to)
     harness.case(wrong_values_are_refused)
 
 

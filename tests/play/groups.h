@@ -31,6 +31,7 @@
 
 /* ---- network (groups_net.c) ---- */
 
+extern bool old_addresses_are_silent; /* else a connection to one is refused */
 void network_begin(void);
 bool play_reaches(int from, int to);
 void play_cut(int a, int b, bool cut);           /* both directions */

@@ -40,6 +40,7 @@ struct message {
     char text[TEXT];
 };
 
+bool old_addresses_are_silent;
 static struct peer *peers[PEERS_MAX];
 static bool is_cut[NODES][NODES];
 
@@ -195,7 +196,8 @@ arrive(void *arg)
     int i = p->to - SENTINELS;
     if (p->closed) {
         drop(m);
-    } else if (!play_reaches(p->from, p->to) || servers[i].stopped) {
+    } else if (!play_reaches(p->from, p->to) || servers[i].stopped ||
+        (p->process == GONE && old_addresses_are_silent)) {
         play_at(play_now + RETRY, arrive, m);
     } else if (servers[i].dead || servers[i].process != p->process) {
         play_at(play_now + MS, refuse, m);

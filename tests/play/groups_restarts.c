@@ -10,6 +10,7 @@
 
 #include "sentinel/groups/groups.h"
 #include "sentinel/node/node.h"
+#include "sentinel/node/node_leaders.h"
 #include "tests/play/groups.h"
 
 #define SEEDS 20
@@ -125,6 +126,7 @@ Test(restarts, a_master_hands_over_to_a_replica_that_has_just_moved)
         start_node(1, KEPT_ALL_FILES, true);
         run(1000);
         end_node(0, PATIENCE_MS);
+        EXPECT(node_leads(&sentinels[1]), "the master has ended, and the next one does not know");
         run(500);
         EXPECT(server_answers(1), "the master has ended, and its replica does not lead");
     }
@@ -235,6 +237,25 @@ Test(restarts, the_name_server_tells_a_new_address_late)
             for (const struct member *m = NULL; (m = member_next(g, m));)
                 EXPECT(m->at.host[0] == 'p' && !m->down, "a sentinel has lost a server's name");
         }
+    }
+}
+
+/* As in Kubernetes. In a rolling update this server leads a few seconds later. */
+Test(restarts, a_sentinel_does_not_wait_at_a_silent_old_address)
+{
+    servers_named = servers_vote = old_addresses_are_silent = true;
+    next_seed();
+    for (int round = 0; round < SEEDS; round++) {
+        server_end(1);
+        servers[1].networks++;
+        play_run_ms(play_between(1000, 8000));
+        server_start(1, KEPT_ALL_FILES);
+        names_renew();
+        play_run_ms(2500);
+        for (int s = 0; s < USUAL; s++)
+            for (const struct member *m = NULL; (m = member_next(sentinels[s].groups, m));)
+                EXPECT(m->commands && m->answered_ms >= m->commands_ms,
+                    "a sentinel does not reach a server at its new address");
     }
 }
 

@@ -148,6 +148,36 @@ Test(formation, the_deal_spreads_each_shard)
     play_seeds(play_deal);
 }
 
+/* Nodes join as masters, and get their first lease, and with it a token, some time later. Sentinels
+ * let no server without a token lead one that has a token (BLANK), and a new replica has no copy
+ * with which it could lead. */
+static void
+play_first_leases(void)
+{
+    struct joiner_sight nodes[NODES_MAX] = {0};
+    const char *domains[NODES_MAX];
+    unsigned count = 2 + below(NODES_MAX - 1), joined = 0, master_of[NODES_MAX];
+    for (int tick = 0; joined < count; tick++) {
+        EXPECT(tick < 10 * HEAL_TICKS, "the slots are never dealt out");
+        struct joiner_sight *node = &nodes[below(count)];
+        node->has_lease = node->lives;
+        node->lives = node->is_alone = true;
+        joined = 0;
+        for (unsigned i = 0; i < count; i++)
+            joined += formation_has_joined(&nodes[i]);
+    }
+    for (unsigned i = 0; i < count; i++)
+        domains[i] = machines[below(4)];
+    formation_deal(domains, count, 1 + below(2), master_of);
+    for (unsigned i = 0; i < count; i++)
+        EXPECT(nodes[master_of[i]].has_lease || !nodes[i].has_lease, "nobody can lead a shard");
+}
+
+Test(formation, the_deal_waits_for_the_first_leases)
+{
+    play_seeds(play_first_leases);
+}
+
 Test(formation, a_new_node_goes_to_the_shard_that_needs_it_most)
 {
     const struct shard_sight shards[] = {{2, false}, {1, true}, {1, false}, {3, false}};

@@ -9,8 +9,15 @@
 
 #include <stdlib.h>
 
-#include "types/json/json_call.h"
+#include "lib/json/json_float.h"
+#include "lib/json/json_print.h"
+#include "runtime/exec/replay.h"
 #include "runtime/exec/stored.h"
+#include "runtime/server/redis_version.h"
+#include "types/json/json_call.h"
+
+#define TEXT_PER_PROGRESS (64u << 10)              /* bytes */
+#define MSET_TELLS_REFUSALS REDIS_NUMBER(8, 10, 0) /* earlier versions always answer OK */
 
 /* ---- what is set ----------------------------------------------------------------------------- */
 
@@ -156,14 +163,22 @@ reply_set(struct cmd *c, bool refused)
 
 /* ---- JSON.SET -------------------------------------------------------------------------------- */
 
-/* FPHA says how RedisJSON packs arrays of fractions; here it changes nothing. */
+struct set_options {
+    enum only only;
+    const struct json_float *packing; /* FPHA; NULL: numbers stay as they are */
+};
+
 static bool
-read_packing(struct cmd *c, int i)
+read_packing(struct cmd *c, int i, struct set_options *o)
 {
-    static const char *const kinds[] = {"fp16", "bf16", "fp32", "fp64"};
-    for (size_t k = 0; k < sizeof kinds / sizeof *kinds && i < c->argc; k++)
-        if (cmd_arg_is(c, i, kinds[k]))
+    static const struct json_float *const formats[] = {
+        &json_float16, &json_bfloat16, &json_float32, &json_float64};
+    for (size_t k = 0; k < sizeof formats / sizeof *formats && i < c->argc; k++)
+        if (cmd_arg_is(c, i, formats[k]->name)) {
+            /* 0.4.0 logged the option and rounded nothing; later versions log rounded values. */
+            o->packing = replay_is_from_kvstash(c) ? NULL : formats[k];
             return true;
+        }
     if (i < c->argc)
         cmd_error(c, "ERR invalid FPHA type");
     else
@@ -172,68 +187,132 @@ read_packing(struct cmd *c, int i)
 }
 
 static bool
-read_options(struct cmd *c, enum only *only)
+read_options(struct cmd *c, struct set_options *o)
 {
-    *only = ALWAYS;
+    *o = (struct set_options){.only = ALWAYS};
     for (int i = 4; i < c->argc; i++) {
-        if (*only == ALWAYS && (cmd_arg_is(c, i, "nx") || cmd_arg_is(c, i, "xx"))) {
-            *only = cmd_arg_is(c, i, "nx") ? ONLY_NEW : ONLY_THERE;
+        if (o->only == ALWAYS && (cmd_arg_is(c, i, "nx") || cmd_arg_is(c, i, "xx"))) {
+            o->only = cmd_arg_is(c, i, "nx") ? ONLY_NEW : ONLY_THERE;
         } else if (cmd_arg_is(c, i, "format")) {
             if (!json_call_value_format(c, ++i))
                 return false;
         } else if (!cmd_arg_is(c, i, "fpha")) {
             cmd_error_syntax(c);
             return false;
-        } else if (!read_packing(c, ++i)) {
+        } else if (!read_packing(c, ++i, o)) {
             return false;
         }
     }
     return true;
 }
 
-void
-cmd_json_set(struct cmd *c)
+/* A prepared buffer may hold several runs of bytes, each behind its size (size_t). This begins one,
+ * and returns what end_run needs. */
+static size_t
+begin_run(struct buf *runs)
 {
-    struct json_call j;
-    struct setting s = {.event = "json.set"};
-    if (!json_call_path(&j, c, 2) || !read_options(c, &s.only))
-        return;
-    const struct buf *tokens = cmd_prepare(c, json_call_parse_value);
-    if (!tokens)
-        return;
-    s.run = *tokens;
-    s.height = is_root(&j) ? 0 : json_run_height((const uint8_t *)tokens->data, tokens->len);
-    if (!json_call_open(&j, 0, true) || !set(&j, &s) || !json_call_log_if_ambiguous(&j))
-        return;
-    json_call_log_without_options(c);
-    reply_set(c, s.refused);
+    size_t size = 0;
+    buf_append(runs, &size, sizeof size);
+    return runs->len;
 }
 
-/* ---- JSON.MSET ------------------------------------------------------------------------------- */
-
-/* A cmd_prepare_fn: for each triple the size of its value's tokens (size_t), and these. */
-static bool
-parse_values(struct cmd *c, struct buf *values)
+static void
+end_run(struct buf *runs, size_t begin)
 {
-    for (int i = 3; i < c->argc; i += 3) {
-        size_t at = values->len, size = 0;
-        buf_append(values, &size, sizeof size);
-        if (!json_call_parse(c, i, values))
-            return false;
-        size = values->len - at - sizeof size;
-        memcpy(values->data + at, &size, sizeof size);
-    }
-    return true;
+    size_t size = runs->len - begin;
+    if (!buf_failed(runs))
+        memcpy(runs->data + begin - sizeof size, &size, sizeof size);
 }
 
-/* The next value of what parse_values has made. The buffer owns nothing. */
+/* The next run. The buffer owns nothing. */
 static struct buf
-take_value(char **next)
+take_run(char **next)
 {
     struct buf run = {.data = *next + sizeof run.len};
     memcpy(&run.len, *next, sizeof run.len);
     *next = run.data + run.len;
     return run;
+}
+
+/* False: replied, or the buffer has failed. */
+static bool
+parse_rounded(struct cmd *c, const struct json_float *format, struct buf *rounded)
+{
+    struct json_rounding how = {.format = format, .rest = cmd_progress_callback, .arg = c};
+    struct buf exact = {0};
+    char number[JSON_NUMBER_CHARS];
+    bool ok = json_call_parse_value(c, &exact);
+    rounded->failed |= buf_failed(&exact);
+    if (ok && !json_float_round_arrays(rounded, (const uint8_t *)exact.data, exact.len, &how)) {
+        cmd_error(c, "ERR value out of range for %s: %.*s; choose a wider FPHA type", format->name,
+            (int)json_print_number(&how.too_large, number), number);
+        ok = false;
+    }
+    buf_destroy(&exact);
+    return ok && !buf_failed(rounded);
+}
+
+/* A cmd_prepare_fn for FPHA. Two runs: the tokens of the rounded value, and its text for the log. */
+static bool
+parse_packed(struct cmd *c, struct buf *runs)
+{
+    struct set_options o;
+    struct buf rounded = {0};
+    struct json_print print = {.out = runs};
+    xassert(read_options(c, &o) && o.packing); /* cmd_json_set has read them before */
+    bool ok = parse_rounded(c, o.packing, &rounded);
+    size_t begin = begin_run(runs);
+    if (ok)
+        buf_append(runs, rounded.data, rounded.len);
+    end_run(runs, begin);
+    begin = begin_run(runs);
+    for (size_t at = 0; ok && at < rounded.len && !buf_failed(runs); cmd_progress(c))
+        at += json_print_some(&print, (const uint8_t *)rounded.data + at, rounded.len - at,
+            runs->len + TEXT_PER_PROGRESS);
+    end_run(runs, begin);
+    runs->failed |= buf_failed(&rounded);
+    buf_destroy(&rounded);
+    return ok;
+}
+
+void
+cmd_json_set(struct cmd *c)
+{
+    struct json_call j;
+    struct set_options o;
+    if (!json_call_path(&j, c, 2) || !read_options(c, &o))
+        return;
+    const struct buf *prepared = cmd_prepare(c, o.packing ? parse_packed : json_call_parse_value);
+    if (!prepared)
+        return;
+    char *next = prepared->data;
+    struct setting s = {
+        .run = o.packing ? take_run(&next) : *prepared, .only = o.only, .event = "json.set"};
+    s.height = is_root(&j) ? 0 : json_run_height((const uint8_t *)s.run.data, s.run.len);
+    if (!json_call_open(&j, 0, true) || !set(&j, &s) || !json_call_log_if_ambiguous(&j))
+        return;
+    if (o.packing) {
+        struct buf text = take_run(&next);
+        json_call_log_value(c, text.data, text.len);
+    } else if (c->argc > 4) {
+        json_call_log_value(c, cmd_arg(c, 3), cmd_arg_len(c, 3));
+    }
+    reply_set(c, s.refused);
+}
+
+/* ---- JSON.MSET ------------------------------------------------------------------------------- */
+
+/* A cmd_prepare_fn: a run of tokens for each triple's value. */
+static bool
+parse_values(struct cmd *c, struct buf *values)
+{
+    for (int i = 3; i < c->argc; i += 3) {
+        size_t begin = begin_run(values);
+        if (!json_call_parse(c, i, values))
+            return false;
+        end_run(values, begin);
+    }
+    return true;
 }
 
 static bool
@@ -266,7 +345,7 @@ set_all(struct cmd *c, const struct buf *values)
     char *next = values->data;
     bool refused = false;
     for (unsigned k = 0; k < c->nkeys; k++) {
-        struct setting s = {.run = take_value(&next), .event = "json.mset", .many = true};
+        struct setting s = {.run = take_run(&next), .event = "json.mset", .many = true};
         s.height = json_run_height((const uint8_t *)s.run.data, s.run.len);
         if (!read_path_of(&j, c, k) || !json_call_open(&j, k, true) || !set(&j, &s)) {
             /* What was set before has made this path too long: all is undone, and the reply says to split it. */
@@ -279,7 +358,7 @@ set_all(struct cmd *c, const struct buf *values)
         refused |= s.refused;
     }
     if (json_call_log_if_ambiguous(&j))
-        reply_set(c, refused);
+        reply_set(c, refused && redis_is(c->engine, MSET_TELLS_REFUSALS));
 }
 
 void

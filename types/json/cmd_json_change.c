@@ -13,10 +13,12 @@
 #include <math.h>
 #include <stdlib.h>
 
+#include "lib/base/decimal.h"
 #include "lib/base/sort_steps.h"
 #include "types/json/cmd_json.h"
 #include "types/json/json_call.h"
 #include "types/json/json_reply.h"
+#include "lib/json/json_legacy.h"
 #include "lib/json/json_print.h"
 
 #define TEXT_KEEP (64u << 10)
@@ -268,25 +270,19 @@ raise(__int128 base, uint64_t power, __int128 *result)
     return true;
 }
 
-/* Whole numbers stay whole, within the 64 bits that they have: signed, or not if one of them is too large for
- * that. False: the result has no room. */
+/* False: the result needs more than 64 bits. */
 static bool
-calculate(const struct json_token *a, const struct json_token *b, struct buf *to)
+calculate_whole(const struct json_token *a, const struct json_token *b, __int128 *n)
 {
-    __int128 n = 0;
-    if (is_whole(a) && is_whole(b) && !(asked.operation == POWER && whole_of(b) < 0)) {
-        bool big = a->kind == JSON_UNSIGNED || b->kind == JSON_UNSIGNED;
-        bool over = asked.operation == PLUS ? __builtin_add_overflow(whole_of(a), whole_of(b), &n)
-            : asked.operation == TIMES      ? __builtin_mul_overflow(whole_of(a), whole_of(b), &n)
-                                            : !raise(whole_of(a), (uint64_t)whole_of(b), &n);
-        if (over || n < INT64_MIN || n > (big ? (__int128)UINT64_MAX : (__int128)INT64_MAX))
-            return false;
-        if (n < 0)
-            json_token_put_integer(to, (int64_t)n);
-        else
-            json_token_put_unsigned(to, (uint64_t)n);
-        return true;
-    }
+    bool over = asked.operation == PLUS ? __builtin_add_overflow(whole_of(a), whole_of(b), n)
+        : asked.operation == TIMES      ? __builtin_mul_overflow(whole_of(a), whole_of(b), n)
+                                        : !raise(whole_of(a), (uint64_t)whole_of(b), n);
+    return !over && *n >= INT64_MIN && *n <= (__int128)UINT64_MAX;
+}
+
+static bool
+calculate_real(const struct json_token *a, const struct json_token *b, struct buf *to)
+{
     double x = json_token_real(a), y = json_token_real(b);
     double v = asked.operation == PLUS ? x + y : asked.operation == TIMES ? x * y : pow(x, y);
     if (!isfinite(v))
@@ -296,11 +292,39 @@ calculate(const struct json_token *a, const struct json_token *b, struct buf *to
 }
 
 static bool
+is_in_array(const struct target *t)
+{
+    const struct json_place *p = json_match_place(t->j->found, t->place);
+    return p->parent != JSON_NOWHERE && p->member == p->index;
+}
+
+/* Integers stay integers while the result has 64 bits, also where RedisJSON rounds it. Which results
+ * are refused follows RedisJSON: in an array those beyond 64 bits; elsewhere those beyond INT64_MAX,
+ * unless one of the two numbers is beyond it too. False: the result is refused. */
+static bool
 calculate_for(const struct target *t, struct buf *to)
 {
-    struct json_token operand;
-    json_token_read(asked.run, &operand);
-    return calculate(&t->token, &operand, to);
+    const struct json_token *a = &t->token;
+    struct json_token b;
+    __int128 n = 0;
+    json_token_read(asked.run, &b);
+    if (!is_whole(a) || !is_whole(&b) || (asked.operation == POWER && whole_of(&b) < 0))
+        return calculate_real(a, &b, to);
+    bool big = a->kind == JSON_UNSIGNED || b.kind == JSON_UNSIGNED;
+    if (!calculate_whole(a, &b, &n)) {
+        json_legacy_differs(&t->j->work);
+        return big && !is_in_array(t) && calculate_real(a, &b, to);
+    }
+    if (n > INT64_MAX && !big) {
+        json_legacy_differs(&t->j->work);
+        if (!is_in_array(t))
+            return false;
+    }
+    if (n < 0)
+        json_token_put_integer(to, (int64_t)n);
+    else
+        json_token_put_unsigned(to, (uint64_t)n);
+    return true;
 }
 
 static bool
@@ -653,16 +677,13 @@ reply_popped(struct json_call *j, const struct outcome *o, enum json_format form
         resp_out_null(j->c->out);
 }
 
-/* FORMAT concerns only the reply, and released replicas refuse it. */
+/* Released replicas refuse FORMAT, and an index that is no integer. */
 static void
-log_without_format(struct cmd *c)
+log_plain_pop(const struct json_call *j)
 {
-    struct shm_effect_arg words[4];
-    int n = 0;
-    for (int i = 0; i < c->argc; i++)
-        if (i != 2 && i != 3)
-            words[n++] = (struct shm_effect_arg){cmd_arg(c, i), cmd_arg_len(c, i)};
-    cmd_effect(c, n, words);
+    char index[DECIMAL_DIGITS];
+    cmd_effectf(j->c, "JSON.ARRPOP %b %b %b", cmd_arg(j->c, 1), cmd_arg_len(j->c, 1), j->text,
+        j->len, index, decimal_write(asked.from, index));
 }
 
 void
@@ -683,11 +704,14 @@ cmd_json_arrpop(struct cmd *c)
         cmd_error_arity(c);
         return;
     }
-    if ((c->argc == path + 2 && !cmd_arg_int(c, path + 1, &asked.from)) ||
-        !run(&j, c, path, &changer))
+    bool no_integer = c->argc == path + 2 &&
+        !decimal_read(cmd_arg(c, path + 1), cmd_arg_len(c, path + 1), &asked.from);
+    if (no_integer) /* RedisJSON takes the last element then */
+        asked.from = -1;
+    if (!run(&j, c, path, &changer))
         return;
-    if (path > 2 && c->dirty > 0 && !c->effect_given)
-        log_without_format(c);
+    if ((path > 2 || no_integer) && c->dirty > 0 && !c->effect_given)
+        log_plain_pop(&j);
     if (j.path->old) {
         reply_popped(&j, last(&j), format);
     } else {

@@ -494,7 +494,8 @@ cmd_json_merge(struct cmd *c)
         has_null(run)) /* so all keep the nulls */
         cmd_effectf(c, "JSON.SET %b %b %b", cmd_arg(c, 1), cmd_arg_len(c, 1), j.text, j.len,
             cmd_arg(c, 3), cmd_arg_len(c, 3));
-    json_call_log_without_options(c);
+    if (c->argc > 4)
+        json_call_log_value(c, cmd_arg(c, 3), cmd_arg_len(c, 3));
     if (m.refused)
         resp_out_null(c->out);
     else

@@ -107,8 +107,16 @@ json_call_open_document(struct json_call *j)
 bool
 json_call_open(struct json_call *j, unsigned k, bool for_write)
 {
-    if (!keyspace_open(j->c, k, SHM_TYPE_JSON, for_write, &j->ref, &j->at) ||
-        (for_write && !stored_change(j->c, &j->ref, &j->at)))
+    bool there = for_write ? keyspace_write(j->c, k, &j->ref) : keyspace_read(j->c, k, &j->ref);
+    if (there && !shm_entry_is(j->ref.place.entry, SHM_TYPE_JSON)) {
+        /* Programs look for the words of other commands and of 0.4.0, or for those of RedisJSON. */
+        cmd_error(j->c,
+            "WRONGTYPE Operation against a key holding the wrong kind of value: "
+            "Existing key has wrong Redis type");
+        return false;
+    }
+    keyspace_value(j->c, &j->ref, SHM_TYPE_JSON, &j->at);
+    if (for_write && !stored_change(j->c, &j->ref, &j->at))
         return false;
     if (j->at.entry)
         json_call_open_document(j);
@@ -299,12 +307,12 @@ json_call_log_if_ambiguous(struct json_call *j)
 }
 
 void
-json_call_log_without_options(struct cmd *c)
+json_call_log_value(struct cmd *c, const char *text, size_t n)
 {
-    struct shm_effect_arg words[4];
-    if (c->argc == 4 || c->dirty == 0 || c->effect_given)
+    struct shm_effect_arg words[4] = {[3] = {text, n}};
+    if (c->dirty == 0 || c->effect_given)
         return;
-    for (int i = 0; i < 4; i++)
+    for (int i = 0; i < 3; i++)
         words[i] = (struct shm_effect_arg){cmd_arg(c, i), cmd_arg_len(c, i)};
     cmd_effect(c, 4, words);
 }

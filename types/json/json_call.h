@@ -65,9 +65,9 @@ bool json_call_value_format(struct cmd *c, int i);
 /* Call it after the last change. If release 0.4.0 would do something else for the command
  * (lib/json/json_legacy.h), this logs the documents of its keys instead. False: tx->want. */
 bool json_call_log_if_ambiguous(struct json_call *j);
-/* Logs JSON.SET or JSON.MERGE without its options, if it has changed something and is not logged yet.
- * They have had their effect, and replicas of version 0.4.0 refuse FORMAT. */
-void json_call_log_without_options(struct cmd *c);
+/* Logs JSON.SET or JSON.MERGE with this value and without options, if it has changed something and
+ * is not logged yet. The options have had their effect, and replicas of 0.4.0 refuse FORMAT. */
+void json_call_log_value(struct cmd *c, const char *text, size_t n);
 /* Private memory was short. */
 void json_call_no_memory(struct cmd *c);
 /* Moves to match i of the path, while the document is unchanged. */

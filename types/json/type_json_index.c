@@ -117,14 +117,30 @@ groups_of(const struct index *x)
     return find_sum(x, 0, &p);
 }
 
+/* find_sum, where *p is the place of sum number i + distance. Unless groups between them are empty,
+ * the record lies so many places in front, often in the same leaf. */
+static uint32_t
+find_earlier_sum(const struct index *x, uint32_t i, uint32_t distance, struct shm_record_place *p)
+{
+    if (p->record && distance <= p->at && p->at < p->path.leaf->count) {
+        p->record -= distance * x->records.width;
+        p->at -= distance;
+        if (p->record[0] == (x->base | i))
+            return (uint32_t)p->record[1];
+    }
+    return find_sum(x, i, p);
+}
+
 /* The offset at which a group begins. */
 static uint32_t
 offset_of(const struct index *x, uint32_t group)
 {
     struct shm_record_place p;
-    uint32_t offset = 0;
-    for (uint32_t i = group; i > 0; i -= lowest_bit(i))
-        offset += find_sum(x, i, &p);
+    if (group == 0)
+        return 0;
+    uint32_t offset = find_sum(x, group, &p);
+    for (uint32_t i = group; i > lowest_bit(i); i -= lowest_bit(i))
+        offset += find_earlier_sum(x, i - lowest_bit(i), lowest_bit(i), &p);
     return offset;
 }
 

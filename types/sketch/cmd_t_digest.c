@@ -20,7 +20,7 @@
 #define WALKED_PER_STEP 256u
 #define KEPT_MAX (64u << 10) /* bytes of a value whose merged copy is kept */
 #define FEW_NUMBERS 16       /* that need no allocation */
-#define MEMORY_HEAD 8        /* what RedisBloom counts besides the centroids */
+#define MEMORY_HEAD 80       /* what RedisBloom counts besides the centroids */
 
 static void
 error_overflow(struct cmd *c)

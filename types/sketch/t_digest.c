@@ -4,10 +4,13 @@
 #include <float.h>
 #include <math.h>
 #include <stdlib.h>
+#include <string.h>
 
+#include "lib/base/xassert.h"
 #include "shm/shm_region.h"
 
 #define NODES_FIRST 64u
+#define NODES_PER_PROGRESS 4096u
 
 /* ---- memory ---------------------------------------------------------------------------------- */
 
@@ -35,7 +38,7 @@ t_digest_reserve(struct t_digest *d, size_t n)
         return true;
     size_t more = d->allocated ? d->allocated * 2 : NODES_FIRST;
     more = more < n ? n : more;
-    struct t_digest_node *nodes = reallocarray(d->nodes, more, sizeof *nodes);
+    struct t_digest_node *nodes = reallocarray(d->nodes, more + more / 2, sizeof *nodes);
     if (!nodes)
         return false;
     d->nodes = nodes;
@@ -78,16 +81,52 @@ t_digest_add_all(struct t_digest *d, const struct t_digest *from)
 
 /* ---- merging --------------------------------------------------------------------------------- */
 
-static int
-compare_nodes(const void *a, const void *b, void *digest)
+/* Without a branch, which the processor would guess wrong every second time. */
+static inline bool
+is_below(const struct t_digest_node *a, const struct t_digest_node *b)
 {
-    const struct t_digest *d = digest;
+    return (a->mean < b->mean) | ((a->mean == b->mean) & (a->weight < b->weight));
+}
+
+static void
+report_progress(const struct t_digest *d)
+{
     if (d->region)
         shm_region_progress(d->region);
-    const struct t_digest_node *x = a, *y = b;
-    if (x->mean != y->mean)
-        return x->mean < y->mean ? -1 : 1;
-    return (x->weight > y->weight) - (x->weight < y->weight);
+}
+
+/* The first `half` of n nodes are sorted, and so are the others. */
+static void
+merge_halves(const struct t_digest *d, struct t_digest_node *nodes, size_t half, size_t n)
+{
+    struct t_digest_node *spare = d->nodes + d->allocated;
+    size_t left = 0, right = half, to = 0;
+    memcpy(spare, nodes, half * sizeof *spare);
+    while (left < half && right < n) {
+        const struct t_digest_node *heads[] = {&spare[left], &nodes[right]};
+        bool takes_right = is_below(heads[1], heads[0]);
+        nodes[to++] = *heads[takes_right];
+        right += takes_right;
+        left += !takes_right;
+        if (to % NODES_PER_PROGRESS == 0)
+            report_progress(d);
+    }
+    memcpy(nodes + to, spare + left, (half - left) * sizeof *spare);
+}
+
+/* A stable merge sort. With qsort, sorting took most of the time of TDIGEST.ADD. The recursion is
+ * log2(n) deep. */
+static void
+sort_nodes(const struct t_digest *d, struct t_digest_node *nodes, size_t n)
+{
+    size_t half = n / 2;
+    if (half == 0)
+        return;
+    sort_nodes(d, nodes, half);
+    sort_nodes(d, nodes + half, n - half);
+    if (is_below(&nodes[half], &nodes[half - 1]))
+        merge_halves(d, nodes, half, n);
+    report_progress(d);
 }
 
 /* Adds a centroid to its lower neighbour. */
@@ -111,7 +150,8 @@ t_digest_sort(struct t_digest *d)
     for (uint32_t i = 0; i < n; i++)
         if (!isfinite(d->nodes[i].mean))
             d->nodes[i].mean = d->nodes[i].mean < 0 ? d->head.min : d->head.max;
-    qsort_r(d->nodes, n, sizeof d->nodes[0], compare_nodes, d);
+    xassert(n <= d->allocated);
+    sort_nodes(d, d->nodes, n);
 }
 
 /* Joins neighbours. Returns how many remain. */

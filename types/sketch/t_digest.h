@@ -38,7 +38,7 @@ struct shm_region;
 struct t_digest {
     struct t_digest_head head;
     struct t_digest_node *nodes;
-    size_t allocated;
+    size_t allocated; /* nodes; behind them lies room for half as many, which a sort uses */
     /* where a sort reports progress, for it may take seconds; NULL: nowhere */
     const struct shm_region *region;
 };

@@ -50,7 +50,7 @@ static bool
 plan_layer(struct layer_sh *l, uint64_t capacity, double error)
 {
     double per_item = -log(error) / LN2_SQUARED, bits = (double)capacity * per_item;
-    if (!(bits < SHM_BLOB_MAX * 8.0 - 64))
+    if (!(bits < TYPE_FLAT_SECTIONS_MAX * 8.0 - 64))
         return false;
     uint64_t bytes = ((uint64_t)bits + 63) / 64 * 8;
     bytes = bytes ? bytes : 8;
@@ -198,7 +198,7 @@ grow(struct type_at *v, struct layers *w)
         return TYPE_BLOOM_FULL;
     if (w->facts.growth == 0 || last->capacity > UINT64_MAX / w->facts.growth ||
         !plan_layer(&next, last->capacity * w->facts.growth, last->error * TIGHTER) ||
-        w->cells.value.len + TYPE_FLAT_HEAD + next.bytes > SHM_BLOB_MAX)
+        w->cells.value.len + TYPE_FLAT_HEAD + next.bytes > TYPE_FLAT_SECTIONS_MAX)
         return TYPE_BLOOM_TOO_BIG;
     uint32_t layers = w->facts.layers + 1;
     if (!type_flat_add(v, (const char *)&next, NULL, next.bytes) ||
@@ -243,7 +243,7 @@ type_bloom_fits(uint64_t capacity, double error, bool grows)
 {
     struct layer_sh layer;
     return plan_layer(&layer, capacity, first_error(error, grows)) &&
-        layer.bytes + 2ul * TYPE_FLAT_HEAD <= SHM_BLOB_MAX;
+        layer.bytes + 2ul * TYPE_FLAT_HEAD <= TYPE_FLAT_SECTIONS_MAX;
 }
 
 bool
@@ -485,7 +485,8 @@ read_layer(const char *bytes, struct layer_sh *to)
         .bits = l.bits,
         .bytes = l.bytes,
         .power = l.power};
-    return l.per_item > 0 && l.per_item < UINT16_MAX && l.bytes <= SHM_BLOB_MAX && is_sound(to);
+    return l.per_item > 0 && l.per_item < UINT16_MAX && l.bytes <= TYPE_FLAT_SECTIONS_MAX &&
+        is_sound(to);
 }
 
 /* Does the head go together, and is there room for what it describes? */
@@ -502,7 +503,7 @@ judge_head(const struct head_facts *facts, const char *layers, size_t n)
             return false;
         items += l.items;
         bytes += TYPE_FLAT_HEAD + l.bytes;
-        if (bytes > SHM_BLOB_MAX)
+        if (bytes > TYPE_FLAT_SECTIONS_MAX)
             return false;
     }
     return items == facts->items;
@@ -557,5 +558,6 @@ const struct type_ops type_bloom_ops = {
     .length = type_flat_length,
     .give = type_flat_give,
     .take = take,
+    .exceeds = type_flat_exceeds,
     .section = section,
 };

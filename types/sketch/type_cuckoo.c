@@ -59,7 +59,7 @@ table_number(const struct facts_sh *f, uint32_t number)
         t.at += number * (t.bytes + TYPE_FLAT_HEAD);
         return t;
     }
-    for (uint32_t i = 0; i < number && t.at <= SHM_BLOB_MAX; i++) {
+    for (uint32_t i = 0; i < number && t.at <= TYPE_FLAT_SECTIONS_MAX; i++) {
         t.at += t.bytes + TYPE_FLAT_HEAD;
         t.buckets *= f->growth;
         t.bytes *= f->growth;
@@ -79,10 +79,10 @@ open_filter(struct filter *f, const struct type_at *v)
 static bool
 table_fits(const struct facts_sh *f, uint32_t number)
 {
-    if (f->buckets > SHM_BLOB_MAX || number >= TABLES_MAX)
+    if (f->buckets > TYPE_FLAT_SECTIONS_MAX || number >= TABLES_MAX)
         return false;
     struct table t = table_number(f, number);
-    return t.bytes <= SHM_BLOB_MAX && t.at <= SHM_BLOB_MAX - t.bytes;
+    return t.bytes <= TYPE_FLAT_SECTIONS_MAX && t.at <= TYPE_FLAT_SECTIONS_MAX - t.bytes;
 }
 
 static bool
@@ -564,5 +564,6 @@ const struct type_ops type_cuckoo_ops = {
     .length = type_flat_length,
     .give = type_flat_give,
     .take = take,
+    .exceeds = type_flat_exceeds,
     .section = section,
 };

@@ -33,6 +33,9 @@
 /* As files number them. */
 enum type_vectors_code { TYPE_VECTORS_FLOATS = 0, TYPE_VECTORS_BYTES = 1, TYPE_VECTORS_SIGNS = 2 };
 
+/* What "near" means. Keys always have the cosine; the graphs of search indexes have any of these. */
+enum type_vectors_metric { TYPE_VECTORS_COSINE, TYPE_VECTORS_PRODUCT, TYPE_VECTORS_EUCLIDEAN };
+
 #define TYPE_VECTORS_DIMS_MAX 65536u
 #define TYPE_VECTORS_MATRIX_MAX (64u << 20) /* bytes of REDUCE's matrix, which stands in files */
 #define TYPE_VECTORS_CODE_MAX (16u << 10)   /* bytes of a stored vector: 4,096 floats */
@@ -66,6 +69,7 @@ struct type_vectors {
     struct type_vectors_sh words;
     uint32_t row;   /* bytes of a code, with its zeros at the end */
     uint32_t exact; /* the same without the bytes behind floats */
+    uint8_t metric; /* enum type_vectors_metric; the owner may set it unless the set has_bytes */
 };
 
 void type_vectors_open(struct type_vectors *s, struct type_at *at);

@@ -212,7 +212,7 @@ near_bytes(const struct type_vectors *s, type_vectors_dot_fn *dot,
 
 /* The cosine, as exact as the set has it. */
 static inline float
-near_view(const struct type_vectors *s, type_vectors_dot_fn *dot,
+cosine_of(const struct type_vectors *s, type_vectors_dot_fn *dot,
     const struct type_vectors_sought *q, const struct view *v)
 {
     if (s->words.code == TYPE_VECTORS_BYTES)
@@ -223,6 +223,19 @@ near_view(const struct type_vectors *s, type_vectors_dot_fn *dot,
         return type_vectors_dot_floats(code, sought, s->exact / sizeof(float));
     return 1 -
         2 * (float)type_vectors_differing(code, sought, s->exact / WORD) / (float)s->words.dims;
+}
+
+/* By the set's metric; the nearer, the larger. */
+static inline float
+near_view(const struct type_vectors *s, type_vectors_dot_fn *dot,
+    const struct type_vectors_sought *q, const struct view *v)
+{
+    const float cosine = cosine_of(s, dot, q, v);
+    if (__builtin_expect(s->metric == TYPE_VECTORS_COSINE, 1))
+        return cosine;
+    const float norms = q->norm * v->node.norm, gap = q->norm - v->node.norm;
+    return s->metric == TYPE_VECTORS_PRODUCT ? norms * cosine
+                                             : 2 * norms * (cosine - 1) - gap * gap;
 }
 
 /* Writes the bytes behind the floats of an aligned code, and returns their range. */

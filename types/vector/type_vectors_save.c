@@ -131,11 +131,29 @@ give_content(const struct type_at *at, const struct shm_entry_sh *member, struct
     return !buf_failed(content) && to->piece(to->arg, &p);
 }
 
+/* Are the bytes behind a member's floats, if it has any, those that the floats round to? No reply
+ * shows them, so builds with checks look whenever a test asks for a digest or a DUMP. */
+static bool
+bytes_match_floats(const struct type_at *at, const struct shm_entry_sh *member)
+{
+    struct type_vectors s;
+    struct type_vectors_sought again;
+    struct view v;
+    type_vectors_open(&s, (struct type_at *)(uintptr_t)at);
+    if (!s.words.has_bytes)
+        return true;
+    xassert(view_entry(&s, member, &v));
+    type_vectors_seek_view(&s, &v, &again);
+    return type_vectors_round_floats(&s, again.code) == v.node.range &&
+        memcmp(again.code, view_code(&s, &v), s.row) == 0;
+}
+
 static void
 give_one(void *arg, uint64_t position, struct shm_place *place)
 {
     struct giving *g = arg;
     (void)position;
+    xassert_debug(bytes_match_floats(g->at, place->entry));
     g->ok = g->ok &&
         (g->to->content ? give_content : type_vectors_give_member)(g->at, place->entry, g->to);
 }

@@ -19,6 +19,10 @@
 #define REST_EVERY 4096u           /* members */
 #define REST_FILTERED (256u << 10) /* bytes of attributes */
 
+/* A processor follows only some dozen cache lines at once. To fetch all neighbours before the first
+ * is compared took a third longer with 784 dimensions. */
+#define FETCHED_BYTES 2048u /* of members, ahead of the one that is compared */
+
 /* ---- room ------------------------------------------------------------------------------------ */
 
 static bool
@@ -117,13 +121,15 @@ fetch_ahead(const char *from, uint32_t bytes)
     __builtin_prefetch(from + bytes - 1);
 }
 
-/* Fetches what the walk will compare of a member. */
+/* Fetches what the walk will compare of a member, which may have gone (NULL). */
 static inline void
 fetch_member(const struct walk *w, const struct shm_entry_sh *e)
 {
     const struct type_vectors *s = w->s;
     const uint32_t head = sizeof *e + sizeof(struct type_vectors_node_sh);
     const char *at = (const char *)e;
+    if (!e)
+        return;
     if (s->row >= SHM_BLOCK_MAX) {
         fetch_ahead(at, head + NAME_BYTES);
     } else if (w->on_bytes) {
@@ -132,6 +138,14 @@ fetch_member(const struct walk *w, const struct shm_entry_sh *e)
     } else {
         fetch_ahead(at, head + NAME_BYTES + s->exact);
     }
+}
+
+/* How many members the walk fetches before it compares them. */
+static inline uint32_t
+members_ahead(const struct walk *w)
+{
+    uint32_t compared = w->on_bytes ? w->s->row - w->s->exact : w->s->exact;
+    return 1 + FETCHED_BYTES / (compared + CACHE_LINE);
 }
 
 /* Looks at all neighbours that were not met before. Returns the first place that one of them got. */
@@ -144,7 +158,7 @@ look_around(const struct walk *w, uint32_t number, uint32_t level)
     struct view v;
     if (!view_number(w->s, number, &v))
         return first;
-    uint32_t links = links_of(&v, level, link);
+    uint32_t links = links_of(&v, level, link), ahead = members_ahead(w);
     for (uint32_t i = 0; i < links; i++)
         if (mark(w->f, link[i]) && (word[n] = word_of(w->s, link[i]))) {
             __builtin_prefetch(word[n]);
@@ -152,10 +166,14 @@ look_around(const struct walk *w, uint32_t number, uint32_t level)
         }
     for (uint32_t i = 0; i < n; i++) {
         e[i] = entry_at(w->s, word[i]);
-        if (e[i])
+        if (i < ahead)
             fetch_member(w, e[i]);
+        else
+            __builtin_prefetch(e[i]);
     }
     for (uint32_t i = 0; i < n; i++) {
+        if (i + ahead < n)
+            fetch_member(w, e[i + ahead]);
         if (!view_entry(w->s, e[i], &v) || v.node.level < level)
             continue;
         uint32_t place = keep(w->f, near_on_walk(w, &v), who[i]);
@@ -230,12 +248,9 @@ order_by_floats(const struct walk *w)
     f->n = 0;
     for (uint32_t i = 0; i < n; i++) { /* keep writes no further than place i */
         const struct type_vectors_found rough = f->found[i];
-        const struct shm_entry_sh *next = i + 1 < n
-            ? entry_at(w->s, word_of(w->s, f->found[i + 1].number))
-            : NULL;
         struct view v;
-        if (next)
-            fetch_member(w, next);
+        if (i + 1 < n)
+            fetch_member(w, entry_at(w->s, word_of(w->s, f->found[i + 1].number)));
         if (!view_number(w->s, rough.number, &v))
             continue;
         float near = near_on_walk(w, &v), error = near - rough.near;

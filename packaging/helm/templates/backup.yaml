@@ -10,7 +10,7 @@ spec:
   concurrencyPolicy: Forbid
   jobTemplate:
     spec:
-      # An export fails if a primary changes meanwhile.
+      # A snapshot fails if a primary changes or a slot moves meanwhile.
       backoffLimit: 3
       template:
         metadata:
@@ -21,16 +21,15 @@ spec:
           {{- include "kvstash.podSpec" . | nindent 10 }}
           restartPolicy: Never
           containers:
-            - name: export
+            - name: snapshot
               {{- include "kvstash.container" . | nindent 14 }}
-              command: [kvstash-cli, export]
+              command: [kvstash-cli, snapshot]
               args:
                 {{- include "kvstash.clientOptions" . | splitList " " | toYaml | nindent 16 }}
                 {{- if eq .Values.shape "cluster" }}
                 - --cluster
                 {{- end }}
                 - --quiet
-                - --output
                 - /backups/{{ ternary $name "$(JOB_NAME)" .Values.backup.overwrite }}.rdb
               env:
                 - name: JOB_NAME

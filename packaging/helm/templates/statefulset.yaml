@@ -98,6 +98,12 @@ spec:
             periodSeconds: 1
             timeoutSeconds: 3
             failureThreshold: 3
+          {{- if and (gt $pods 1) (semverCompare ">=1.30-0" .Capabilities.KubeVersion.Version) }}
+          # The Service sends new connections here until every machine has heard that the pod ends.
+          lifecycle:
+            preStop:
+              sleep: {seconds: 2}
+          {{- end }}
           resources: {{- toYaml .Values.resources | nindent 12 }}
           volumeMounts:
             - {name: data, mountPath: /data}

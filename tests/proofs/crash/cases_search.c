@@ -10,6 +10,9 @@
 #define INDEXED NOTED "; " FIND "; FT.ALIASADD x i"
 #define ONE_MORE(key, n) "; HSET " key " n " n "; " FIND
 #define FOUR_SEGMENTS INDEXED ONE_MORE("k4", "4") ONE_MORE("k5", "5") ONE_MORE("k", "6")
+#define VECTORS                                                                                    \
+    "FT.CREATE i PREFIX 1 k SCHEMA v VECTOR HNSW 6 TYPE INT8 DIM 2 DISTANCE_METRIC L2; "           \
+    "HSET k v ab; HSET k2 v cd; HSET k3 v ef; " FIND
 
 const struct crash_case crash_cases_search[] = {
     ONE(KEYS_ONLY, "FT.CREATE" CREATE),
@@ -27,6 +30,13 @@ const struct crash_case crash_cases_search[] = {
     ONE(INDEXED "; HSET k n 9; DEL k2; HSET k4 n many", FIND),
     ONE(FOUR_SEGMENTS, "!merge"),
     ONE(INDEXED, "!talk FT.AGGREGATE i * LOAD 1 n WITHCURSOR COUNT 1 | PING"),
+    /* the indexer makes a graph, links vectors, sweeps a dead one out; a drop frees the graph */
+    ONE(VECTORS, "!link"),
+    ONE(VECTORS "; !link; DEL k2; " FIND, "!link"),
+    ONE(VECTORS "; !link", "FT.DROPINDEX i"),
+    ONE(NULL, "FT.SUGADD k fig 1"),
+    ONE("FT.SUGADD k fig 1 PAYLOAD jam", "FT.SUGADD k fig 2 INCR"),
+    ONE("FT.SUGADD k fig 1; FT.SUGADD k plum 1", "FT.SUGDEL k fig"),
     /* as Redis sends them */
     ONE(NULL, "FT._CREATEIFNX" CREATE),
     ONE(NULL, "_FT._CREATEIFNX" CREATE),

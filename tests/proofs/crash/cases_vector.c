@@ -21,12 +21,19 @@
     "VADD k VALUES 2 -3 3 m M 4"
 /* An element that is larger than a block. */
 #define LARGE THREE "; VSETATTR k a @bytes:x:20000"
+/* From 64 floats on, a set keeps them as bytes too. */
+#define FLOATS(byte, name) "VADD k FP32 @bytes:" byte ":280 " name " NOQUANT"
+#define WITH_BYTES FLOATS("A", "a") "; " FLOATS("B", "b")
 
 const struct crash_case crash_cases_vector[] = {
     ONE(NULL, "VADD k VALUES 2 1 2 a"),
     ONE(NULL, "VADD k REDUCE 2 VALUES 3 1 2 3 a NOQUANT SETATTR {}"),
-    ONE("VADD k FP32 @bytes:B:280 a NOQUANT",
-        "VADD k FP32 @bytes:A:280 b NOQUANT"), /* with bytes */
+    ONE(NULL, FLOATS("A", "a")),
+    ONE(WITH_BYTES, FLOATS("C", "c")),
+    ONE(WITH_BYTES, FLOATS("C", "a")),
+    ONE(WITH_BYTES, "VSETATTR k a @bytes:x:20000"),
+    ONE(WITH_BYTES, "VREM k a"),
+    KEYS(WITH_BYTES, "COPY k a", "k a"),
     ONE(THREE, "VADD k VALUES 2 2 2 d SETATTR {}"),
     ONE(THREE, "VADD k VALUES 2 2 2 a"),
     ONE(FULL, "VADD k VALUES 2 5 6 z M 4"),

@@ -1,11 +1,13 @@
 #!/usr/bin/python3
-"""This version loads what 5a9b743c has written and cannot load itself; and that version, as a
-replica during an upgrade, takes this one's stream and files.
+"""This version loads what 5a9b743c has written, also what that cannot load itself; and that
+version, as a replica during an upgrade, takes this one's stream and files.
 
     tests/proofs/ways/test_released.py
 """
+import json
 import math
 import os
+import random
 import shutil
 import sys
 
@@ -35,6 +37,11 @@ DIGESTS = [["TDIGEST.CREATE", "overflown"],
            ["TDIGEST.ADD", "overflown", *range(2000)],
            ["TDIGEST.CREATE", "heavy"], ["TDIGEST.ADD", "heavy", *range(63)],
            *[["TDIGEST.MERGE", "heavy", 1, "heavy"]] * 57]
+MEMBERS = {"m%d" % i: [i, "a text of some length"] for i in range(300)}
+DOCUMENTS = {"small": {"text": "x", "m7": [1.5, None]}, "parts": {"text": "x" * 2500, "m7": []},
+             "leaves": {"text": "\u00e9" * 20000, **MEMBERS, "inner": MEMBERS}}
+SETS = {"bytes": ["Q8"], "floats": ["NOQUANT"], "bits": ["BIN"]}
+DIMS, VECTORS = 70, 60
 TIMES = {b"seen-time", b"active-time"}
 
 
@@ -80,6 +87,53 @@ def its_t_digests(program):
                 assert all(map(math.isfinite, shares)) and shares == sorted(shares), shares
 
 
+def add_vectors(key, numbers):
+    def vector(rng):
+        return [rng.gauss(0, 1) for _ in range(DIMS)]
+    return [["VADD", key, "VALUES", DIMS, *vector(random.Random(i)), i, *SETS[key],
+             "SETATTR", '{"n":%d}' % i] for i in numbers]
+
+
+def changes():
+    """Of each document and vector set."""
+    commands = []
+    for key in DOCUMENTS:
+        commands += [["JSON.STRAPPEND", key, "$.text", '"%s"' % ("y" * n)] for n in (1, 3000)]
+        commands += [["JSON.ARRAPPEND", key, "$..m7", 1], ["JSON.DEL", key, "$..m8"]]
+    for key in SETS:
+        commands += [*add_vectors(key, range(VECTORS, VECTORS + 10)), ["VREM", key, 3]]
+    return commands
+
+
+def nearest(server):
+    """Scores only: members with the same score may stand in any order."""
+    return [server.command("VSIM", key, "ELE", 5, "WITHSCORES", "TRUTH")[1::2] for key in SETS]
+
+
+def its_documents_and_vector_sets(program):
+    """They open whole from its region, snapshot and log, and then change as they do there."""
+    fill = [["JSON.SET", key, "$", json.dumps(value)] for key, value in DOCUMENTS.items()]
+    fill += [words for key in SETS for words in add_vectors(key, range(VECTORS))]
+    from_snapshot, from_log = Server(), Server(*LOGS)
+    with Server(*LOGS, "--appendfsync", "always", program=program) as old, \
+            Server(program=program) as in_place:
+        write(old, fill + [["SAVE"]])
+        shutil.copy(old.dir + "/dump.rdb", from_snapshot.dir)
+        shutil.copytree(old.dir + "/appendonlydir", from_log.dir + "/appendonlydir")
+        write(in_place, fill)
+        in_place.kill_everything()
+        in_place.program = harness.KVSTASH
+        in_place.start()
+        with from_snapshot, from_log:
+            for commands in [], changes():
+                write(old, commands)
+                for new in in_place, from_snapshot, from_log:
+                    write(new, commands)
+                    assert_same(old, new)
+                    assert nearest(old) == nearest(new)
+                    new.check_region()
+
+
 def as_replica(program):
     with Server() as new, Server(program=program) as old:
         replica_pair.follow(old, new)
@@ -95,7 +149,7 @@ def as_replica(program):
 
 def main():
     program = released.program("5a9b743c")
-    for case in its_log, its_t_digests, as_replica:
+    for case in its_log, its_t_digests, its_documents_and_vector_sets, as_replica:
         harness.case(case, program)
 
 

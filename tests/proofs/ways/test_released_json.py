@@ -35,13 +35,16 @@ DIFFERENT = [["JSON.DEL", "K", path] for path in PATHS] + [
     ["JSON.ARRAPPEND", "K", PATHS[0] + ".tags", 1], ["JSON.ARRPOP", "K", PATHS[3] + ".tags"],
     ["JSON.DEL", "K", '$[?(@.x!=5)]'], ["JSON.MERGE", "K", "$.new", "null"],
     ["JSON.MERGE", "K", "$.new", '{"a":null,"b":{"c":null,"d":[null]}}'],
-    ["JSON.MERGE", "K:new", "$", '{"a":null,"b":1}']]
+    ["JSON.MERGE", "K:new", "$", '{"a":null,"b":1}'],
+    ["JSON.SET", "K", "$.o", "[0.123456789,1]", "FPHA", "FP16"]]
 ONLY_OLD = [["JSON.DEL", "K", path] for path in [
     r'$["\q"]', r'$["\u"]', '$.l[?(@.s=~"("||@.n==1)]', r'$.l[?(@.s=~"\b"||@.n==1)]',
     "$.l[?(5||@.n==1)]"]] + [["INCREX", "K:n", "BYINT", 1, "BYINT", 2]]
 ONLY_NEW = [["JSON.DEL", "K", path] for path in [
     "$ .a", "$. a", "$.a ", "$.l [0]", "$.l[\t0]", " a", "$.a~b", "$.l[::-2]", "$.l[:1:,2]",
-    "$.l[?length(@.tags)==1]", '$.l[?match(@.s,"a")]', "$.l[?count(@.*)==6]"]]
+    "$.l[?length(@.tags)==1]", '$.l[?match(@.s,"a")]', "$.l[?count(@.*)==6]"]] + [
+    ["JSON.NUMINCRBY", "K", "$.l[2].w[0]", 1], ["JSON.NUMINCRBY", "K", "$.l[2].big", 5],
+    ["JSON.ARRPOP", "K", "$.l", "last"]]
 OTHER_TYPES = [line.split() for line in """XADD s IDMP p 1 * f v
     XADD s 99999999999999-1 f v
     XGROUP CREATE s g 0 ENTRIESREAD 50

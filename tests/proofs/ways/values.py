@@ -48,7 +48,9 @@ DOCUMENT = '{"a":[1,2,[3],{"b":4},5,6],"n":1,"f":1.5,"s":"x","t":true,"o":{"a":[
 # So many members give an object an index, and these are too long for an entry.
 MEMBERS = "".join('"m%d":"a text of some length",' % i for i in range(150))
 INDEXED = DOCUMENT.replace('{"a"', '{%s"a"' % MEMBERS).replace(" ", "_")
-JSON = pool([DOCUMENT, "1", '"y"', "[1,2,3]", '{"n":null,"k":2}', "true", "null", "2.5"],
+LONG_TEXT = DOCUMENT.replace('"x"', '"%s"' % ("x" * 4999))  # in parts, and the last is nearly full
+JSON = pool([DOCUMENT, "1", '"y"', "[1,2,3]", '{"n":null,"k":2}', "true", "null", "2.5",
+             "[0.123456789,60001]"],
             [DOUBLE_MAX, INT_MAX, UINT_MAX, "-0.0", "5e-324", "1e2", '"\\u0000\\ud83d\\ude00"', "{",
              "[" * 100 + "]" * 100, '"%s"' % ("w" * 9000), str(list(range(3000))), '{"":{}}',
              INDEXED])
@@ -115,6 +117,7 @@ BY_NAME = {
     "path": pool("$ . $.a $.a .a $..a $.n $..n .f $.s $.t $.o $.new $.*",
                  ["$..*", "$.a[-1]", "$.a[0:2]", "$.a[0,0]", "$.a[?(@>1)]", "$.x.y", "$[", ""]),
     **dict.fromkeys(["json value", "json", "attributes"], JSON),
+    "json.arrpop index": pool(INTEGERS[0] + [b"x"], INTEGERS[1]),
     "json.strappend value": pool(['"y"'], JSON[1]),
     **{"json.num%sby value" % how: DOUBLES for how in ("incr", "mult", "pow")},
     "build-exploration-factor": pool("10 200", "0 1 1000000"),
@@ -136,6 +139,7 @@ BY_NAME = {
     "search option": pool(["PREFIX 1 search:", "ON JSON", "STOPWORDS 1 a", "LANGUAGE german"]),
     "search field": pool(["f%d %s" % (n, ("TAG", "TEXT", "NUMERIC SORTABLE")[n % 3])
                           for n in range(30)], ["a TAG", "v VECTOR", "\0\r\n TEXT"]),
+    "suggestion string": pool("fig fig Fig figs plum", TEXTS[1]),
     "library-name": pool("one two"),
     "function-code": pool([LIBRARY % (n, n, i) for n in ("one", "two", "three") for i in (1, 2)]),
 }
@@ -155,7 +159,7 @@ def mend(words):
         del words[3:words.index(b"BYPOLYGON", 5)]  # a polygon has no centre
     if words[0] == b"TS.DELETERULE" and words[1] == words[2]:
         words[2] = b"timeseries:3"  # a destination of RULES
-    if words[0].startswith((b"FT.", b"_FT.")):
+    if words[0].startswith((b"FT.", b"_FT.")) and not words[0].startswith(b"FT.SUG"):
         words[:] = [part for word in words for part in word.split(b" ")]
 
 
@@ -181,7 +185,7 @@ FILL = {
     "geo": ["GEOADD K 13.3 38.1 a 13.1 38.05 b 13.5 37.9 c 15 37.5 d"],
     "stream": [ENTRIES + "; XGROUP CREATE K g 0; XREADGROUP GROUP g ann COUNT 5 STREAMS K >"
                "; XACK K g 1-1 2-1"],
-    "json": ["JSON.SET K $ " + DOCUMENT, "JSON.SET K $ " + INDEXED],
+    "json": ["JSON.SET K $ " + DOCUMENT, "JSON.SET K $ " + INDEXED, "JSON.SET K $ " + LONG_TEXT],
     "bf": ["BF.RESERVE K 0.01 4", "BF.RESERVE K 0.01 2 NONSCALING"],
     "cf": ["CF.RESERVE K 4 EXPANSION 1; CF.INSERT K ITEMS a b c d e f g h i"
            "; CF.DEL K a; CF.DEL K b",
@@ -196,5 +200,8 @@ FILL = {
     "timeseries": ["TS.ADD K 100 1", SERIES, SERIES.replace("; ", "; %s; " % RULES),
                    "TS.CREATE K RETENTION 300 DUPLICATE_POLICY SUM; " + RULES],
     "search": ["FT.CREATE i SCHEMA a TAG; FT.ALIASADD x i; HSET K a 1 b 2"],
-    "module": ["VADD K VALUES 3 1 0 0 a; VADD K VALUES 3 0 1 0 b SETATTR {}"],
+    "suggestion": ["FT.SUGADD K fig 1", "FT.SUGADD K fig 2 PAYLOAD a; FT.SUGADD K plum 3"],
+    "module": ["VADD K VALUES 3 1 0 0 a; VADD K VALUES 3 0 1 0 b SETATTR {}",
+               "VADD K VALUES 66 %sa NOQUANT; VADD K VALUES 66 %sb NOQUANT"  # with bytes
+               % ("1 0.3 -2 " * 22, "0 1 0.7 " * 22)],
 }

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""quick_export_missing.py - export and import keep function libraries, the rules of time series and
-the definitions of search indexes, or else they say how many they left out and exit with 1."""
+"""quick_export_missing.py - snapshot and import keep function libraries, the rules of time series
+and the definitions of search indexes. An export says how many it left out, and exits with 1."""
 import os
 import subprocess
 import sys
@@ -18,7 +18,8 @@ def cli(server, *words, status):
     command = [harness.KVSTASH + "-cli", *words, "-q", "-p", str(server.port)]
     done = subprocess.run(command, capture_output=True, text=True, timeout=harness.WAIT_S)
     assert done.returncode == status, done.stderr
-    assert ("redis-cli --rdb" in done.stderr) == (status == 1), done.stderr
+    advises = words[0] == "export" and status == 1
+    assert ("kvstash-cli snapshot" in done.stderr) == advises, done.stderr
     return done.stderr
 
 
@@ -54,8 +55,8 @@ def assert_all_is_there(c):
 
 
 def files_keep_rules_and_functions(server, c, path):
-    snapshot = os.path.join(server.dir, "dump.rdb")
-    run(c, "SAVE")
+    snapshot = path + ".rdb"
+    cli(server, "snapshot", snapshot, status=0)
     for form in "rdb", "json", "resp":
         cli(server, "export", "--from", snapshot, "-f", form, path, status=0)
         for how in [], ["--commands"]:
@@ -70,12 +71,48 @@ def indexes_are_counted(server, c, path):
     run(c, "SELECT 3", "FT.CREATE without-keys SCHEMA t TAG", "SELECT 0", "SAVE")
     counted = b"search_number_of_indexes:2"  # the indexer writes that figure some time later
     harness.wait_for("INFO counts them", lambda: counted in c.command("INFO", "search"))
-    for words in ["export", path], ["export", "--from", snapshot, path], ["import", snapshot]:
-        if words[0] == "import":
-            words.append("--replace")
+    for words in ["export", path], ["export", "--from", snapshot, path]:
         said = cli(server, *words, status=1)
         assert INDEXES in said and "1 keys" in said and "rules" not in said, said
         cli(server, *words, "--match", "*", status=0)
+
+
+def indexes_are_imported(server, c, path):
+    run(c, "FT.ALTER a SCHEMA ADD n NUMERIC", "FT.SYNUPDATE a g word term", "FT.ALIASADD live a")
+    cli(server, "snapshot", path, status=0)
+    for emptied, how in (True, []), (False, ["--replace"]), (False, ["--skip-existing"]):
+        run(c, *["FLUSHALL"] * emptied)
+        cli(server, "import", *how, path, status=0)
+        assert c.command("FT.SEARCH", "live", "term -@n:[0 1]", "NOCONTENT") == [1, b"h"], how
+    assert "3 rejected: there already" in cli(server, "import", path, status=1)
+    for how, count in (["--match", "*"], 0), (["--db", "0"], 0), (["--db", "3"], 1):
+        run(c, "FLUSHALL", "SELECT 3")
+        cli(server, "import", *how, path, status=0)
+        assert len(c.command("FT._LIST")) == count, how
+    run(c, "SELECT 0")
+
+
+def a_definition_runs_nothing_else(server, c, path):
+    create, other = "FT.CREATE i SCHEMA t TEXT", "SET k v"
+    for commands in ["SELECT 0", create, other], ["SELECT 0", other], ["SELECT 0"], [other]:
+        text = b"".join(harness.encode(*command.split()) for command in commands)
+        length = (0x4000 + len(text)).to_bytes(2, "big")
+        with open(path, "wb") as f:
+            f.write(b"REDIS0010\xfa\x0ekvstash-search" + length + text + b"\xff" + bytes(8))
+        cli(server, "import", path, status=1)
+        with open(path + ".import-rejects", encoding="utf-8") as f:
+            assert "search index is damaged" in f.read(), commands
+        assert c.command("EXISTS", "k") == 0
+
+
+def a_failed_snapshot_leaves_the_last_one(server, c, path):
+    before = os.stat(path).st_ino, sorted(n for n in os.listdir(server.dir) if "exported" in n)
+    run(c, "ACL SETUSER blind -sync")
+    said = cli(server, "snapshot", "--user", "blind", "--pass", "p", path, status=1)
+    assert "NOPERM" in said and "was not written" in said, said
+    assert "cluster support disabled" in cli(server, "snapshot", "--cluster", path, status=1)
+    after = os.stat(path).st_ino, sorted(n for n in os.listdir(server.dir) if "exported" in n)
+    assert before == after, after
 
 
 def main():
@@ -84,6 +121,9 @@ def main():
         exports_from_a_server_warn(server, c, path)
         files_keep_rules_and_functions(server, c, path)
         indexes_are_counted(server, c, path)
+        indexes_are_imported(server, c, path)
+        a_definition_runs_nothing_else(server, c, path)
+        a_failed_snapshot_leaves_the_last_one(server, c, path)
 
 
 harness.run(main)

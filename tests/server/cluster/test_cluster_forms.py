@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 """test_cluster_forms.py - nodes of cluster-members form their cluster when all are there and empty,
-and kvstash-cli exports and imports the keys of all its primaries."""
+and kvstash-cli copies, exports and imports the keys of all its primaries."""
 import os
 import subprocess
 import sys
@@ -59,7 +59,25 @@ def a_backup_has_all_primaries(nodes):
         assert client.ask("TS.CREATERULE", raw, total, "AGGREGATION", "sum", 10) == "OK"
     said = cli(first, "export", "--cluster", "-o", path, status=1)
     assert "left out: 3 compaction rules" in said, said
+    a_snapshot_keeps_the_rules(nodes, client, path)
     client.close()
+
+
+def a_snapshot_keeps_the_rules(nodes, client, path):
+    first, second, last = nodes.nodes
+    assert client.ask("HSETEX", "{a}timed", "EX", 9999, "FIELDS", 1, "f", "v") == 1  # a newer RDB
+    assert client.ask("SET", "long", os.urandom(100000)) == "OK"
+    cli(first, "snapshot", "--cluster", path)
+    for node in nodes.nodes:
+        assert node.ask("FLUSHALL") == node.ask("FUNCTION", "FLUSH") == "OK"
+    assert "208 keys, 1 function libraries" in cli(first, "import", "--cluster", path)
+    assert client.ask("HTTL", "{a}timed", "FIELDS", 1, "f")[0] > 0
+    for tag in "abc":
+        info = client.ask("TS.INFO", "{%s}raw" % tag)
+        assert len(info[info.index("rules") + 1]) == 1, info
+    source = second.ask("CLUSTER", "MYID")
+    assert last.ask("CLUSTER", "SETSLOT", 6000, "IMPORTING", source) == "OK"
+    assert "is moving" in cli(first, "snapshot", "--cluster", path, status=1)
 
 
 def main():

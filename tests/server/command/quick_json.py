@@ -69,9 +69,37 @@ JSON.NUMINCRBY d name 1 -> -ERR Path '$.name' does not exist or does not contain
 JSON.NUMINCRBY d stock x -> -expected value at line 1 column 1
 JSON.NUMINCRBY none $ 1 -> -ERR could not perform this operation on a key that doesn't exist
 JSON.SET n $ [9223372036854775807,18446744073709551615]
-JSON.NUMINCRBY n $[0] 1 -> -ERR numeric overflow
 JSON.NUMINCRBY n $[1] -1 -> "[18446744073709551614]" / [,18446744073709552000]
 JSON.NUMPOWBY n $[0] 2 -> -ERR numeric overflow
+JSON.NUMINCRBY n $[1] 2 -> -ERR numeric overflow
+JSON.NUMINCRBY n $[0] 2
+JSON.GET n -> "[9223372036854775809,18446744073709551614]"
+JSON.SET n $ '{"a":9223372036854775807,"b":9223372036854775808,"c":9223372036854775808}'
+JSON.NUMINCRBY n $.a 1 -> -ERR numeric overflow
+JSON.NUMINCRBY n $.b 1
+JSON.NUMINCRBY n $.c 9223372036854775809
+JSON.GET n $.* -> "[9223372036854775807,9223372036854775809,1.8446744073709552e19]"
+JSON.NUMPOWBY n $.b 100 -> -ERR numeric overflow
+JSON.SET n $ '{"a":[0.123456789,1,2049,1e-9],"b":0.123456789,"c":[[],[0.1,"x",0.1]]}' FPHA FP16
+JSON.GET n $.a $.b -> "{"$.a":[[0.1235,1.0,2048.0,0.0]],"$.b":[0.123456789]}"
+JSON.GET n c -> "[[],[0.0999755859375,"x",0.1]]"
+JSON.SET n $.a [0.123456789,-257,1e38] FPHA bf16 XX -> +OK
+JSON.GET n a -> "[0.1235,-256.0,9.969209968386869e37]"
+JSON.SET n $.a [0.123456789,16777217] FPHA FP32 -> +OK
+JSON.GET n a -> "[0.12345679,16777216.0]"
+JSON.SET n $.a [0.123456789,1,5e-324,1.7976931348623157e308] FPHA FP64 -> +OK
+JSON.GET n a -> "[0.123456789,1.0,5e-324,1.7976931348623157e308]"
+JSON.SET n $.a [65519,-0.0] FPHA FP16 -> +OK
+JSON.SET n $.a [1,65520] FPHA FP16 -> -ERR value out of range for fp16: 65520; choose a wider...
+JSON.SET n $.a [[-3.5e38]] FPHA FP32 -> -ERR value out of range for fp32: -3.5e38...
+JSON.SET n $.a [1.7976931348623157e308] FPHA BF16 -> -ERR value out of range for bf16...
+JSON.SET n $.a [1 FPHA FP16 -> -EOF while parsing a list at line 1 column 2
+JSON.SET n $.a [1] FPHA FP8 -> -ERR invalid FPHA type
+JSON.ARRPOP n a last -> "-0.0"
+JSON.GET n a -> "[65504.0]"
+JSON.ARRPOP n $.b last -> [nil]
+JSON.MSET n $.a {} n $.a.x.y 1 n $.b 2 -> +OK
+JSON.GET n a b -> "{"a":{},"b":2}"
 JSON.STRAPPEND d $.name '"s"' -> [8]
 JSON.STRLEN d name -> 8
 JSON.STRLEN d $.* -> [8 nil nil nil nil nil]
@@ -109,9 +137,9 @@ JSON.DEL e $[*] -> 2
 EXISTS e -> 0
 JSON.DEL d -> 1
 SET text a
-JSON.GET text -> -WRONGTYPE Operation against a key holding the wrong kind of value
-JSON.TYPE text -> -WRONGTYPE Operation against a key holding the wrong kind of value
-JSON.SET text $ 1 -> -WRONGTYPE Operation against a key holding the wrong kind of value
+JSON.GET text -> -WRONGTYPE Operation against a key holding the wrong kind of value...
+JSON.TYPE text -> -WRONGTYPE Operation against a key holding the wrong kind of value...
+JSON.SET text $ 1 -> -WRONGTYPE Operation against a key holding the wrong kind of value...
 JSON.SET e $ 5
 EXPIREAT e 4000000000
 JSON.SET e $ '{"a":1}'
@@ -126,6 +154,8 @@ JSON.DEL jobs '$[?(@.state!="done")]' -> 2
 
 
 def check_bad_input(c):
+    assert c.command("SET", "text", "a") == "OK"
+    assert c.command("JSON.ARRLEN", "text").text.endswith(": Existing key has wrong Redis type")
     deep = '{"a":' * 128 + "1" + "}" * 128
     assert c.command("JSON.SET", "deep", "$", deep).text.startswith("recursion limit exceeded")
     assert c.command("JSON.SET", "deep", "$", deep[5:-1]) == "OK"
@@ -412,6 +442,15 @@ def check_old_log():
             assert "Error occurred" in c.command("JSON.DEL", "d", path).text
 
 
+def check_later_mset():
+    server = harness.Kvstash(workers=1)
+    server.announced = "8.10.0"
+    with server:
+        assert server.command("JSON.MSET", "d", "$", "{}") == "OK"
+        assert server.command("JSON.MSET", "d", "$.a.b", 1, "d", "$.c", 2) is None
+        assert server.command("JSON.GET", "d") == b'{"c":2}'
+
+
 def main():
     with harness.Kvstash("--appendonly", "yes", workers=2) as server, server.connect() as c:
         for version in (2, 3):
@@ -434,6 +473,7 @@ def main():
         check_old_file(server, c)
         check_memory(server)
     check_old_log()
+    check_later_mset()
 
 
 harness.run(main)

@@ -81,7 +81,7 @@ BAD = [
     ("TOPK.RESERVE x 4294967295 4294967295 4294967295 0.9", "ERR Insufficient memory"),
     ("TOPK.RESERVE x 4294967295", "ERR Insufficient memory"),
     ("TDIGEST.CREATE x COMPRESSION 9223372036854775807", "ERR T-Digest: allocation failed"),
-    ("CF.RESERVE x 1073741824 BUCKETSIZE 3", "ERR Insufficient memory"),
+    ("CF.RESERVE x 1073741825", "Capacity must be in the range"),
     ("BF.INSERT x CAPACITY 1073741824 ERROR 1e-9 ITEMS a", "ERR Insufficient memory"),
 ]
 

@@ -31,6 +31,7 @@ def load(server):
         c.command("SET", b"\xff\x00 binary \xe2\x82", "x" * 200000)
         c.command("SET", "\u202egnp.exe", "")
         c.command("CONFIG", "SET", "slowlog-log-slower-than", -1)
+        c.command("FT.CREATE", "<img src=x>", "SCHEMA", "t", "TEXT")
         c.command("SELECT", 2)
         c.command("RPUSH", "a list", *range(100))
         c.command("SELECT", 0)
@@ -46,6 +47,8 @@ def told(server):
     least = max(3, begun["history"]["next"] + 1)
     harness.wait_for("the load's sample", lambda: ask_status(server)["history"]["next"] >= least)
     harness.wait_for("a whole walk over the keys", lambda: ask_status(server)["big"]["complete"])
+    harness.wait_for("the indexer's report", lambda: ask_status(server)["indexes"]["listed"] == [
+        {"name": "<img src=x>", "db": 0, "documents": 0, "bytes": 0, "built": 1}])
     now = ask_status(server)
     history = now["history"]
     assert history["begun"] == begun["history"]["begun"]
@@ -181,7 +184,7 @@ def draws(server):
     assert len(lines) >= 6 and max(len(points.split()) for points in lines) >= 3, lines
     body = page[page.index("<body"):page.index("<template")]
     for table in ("commands", "hot", "big", "slow", "databases", "errors", "clients", "disk",
-                  "prefixes"):
+                  "prefixes", "indexes"):
         rows = re.search('<table id="%s">.*?<tbody>(.*?)</tbody>' % table, body, re.DOTALL).group(1)
         assert rows.count("<td") > 1, (table, rows)
     assert html.escape(SCRIPT, quote=False) in body

@@ -45,8 +45,8 @@ def vector_set(dims, attributes):
 
 
 def huge_filter():
-    """Its string is 528 MiB of zeros, compressed."""
-    runs = 2 << 20
+    """Its string is 2 GiB of zeros, compressed."""
+    runs = (2 << 30) // 264 + 1
     packed = b"\x00\x00" + b"\xe0\xff\x00" * runs
     return (module("MBbloom--", 4, 0, 1)[:-1] + b"\x05\xc3" + length(len(packed))
             + length(1 + 264 * runs) + packed + b"\x00")
@@ -83,7 +83,7 @@ def check_foreign(folder):
              ("array", ARRAY + b"\x01a" + AN_ARRAY, 'key "a"'),
              ("Anybodys1", MODULE + b"\x01o" + module("Anybodys1", 0, 1), 'key "o"'),
              ("ReJSON", MODULE + b"\x01j" + module("ReJSON-RL", 99, b"1"), "encoding 99"),
-             ("bf", MODULE + b"\x01b" + huge_filter(), "512 MiB"),
+             ("bf", MODULE + b"\x01b" + huge_filter(), "2 GiB"),
              ("vectorset", MODULE + b"\x01w" + vector_set(4097, b""), "4096 dimensions"),
              ("vectorset", MODULE + b"\x01x" + vector_set(2, b"x" * 65537), "65536 bytes")]
     names = {name for name, _, _ in cases}

@@ -75,7 +75,7 @@ def main():
         shell = Shell(server, backups)
         with harness.Beside(server, write):
             told = shell.run(cron[0].split(" ", 5)[5].replace(r"\%", "%"))
-            assert re.search(r": \d+ keys\n$", told), told
+            assert told == "", "cron would mail this: " + told
             (nightly,) = os.listdir(backups)
             for line in lines:
                 if line not in cron + restore + ends:

@@ -170,10 +170,34 @@ def parameters(server, c):
     play(c, "CONFIG SET search-default-dialect 1")
 
 
+def suggestions(server, c):
+    def get(line):
+        return play(c, "FT.SUGGET s " + line)
+
+    assert get("a") == [] and play(c, "FT.SUGLEN s") == play(c, "FT.SUGDEL s a") == 0
+    play(c, "FT.SUGADD s Äpfel 4 PAYLOAD red", "FT.SUGADD s äpfelchen 6", "FT.SUGADD s plum 1")
+    assert get("äp") == ["äpfelchen".encode(), "Äpfel".encode()]
+    assert play(c, "FT.SUGADD s Äpfel 2 INCR") == 3
+    assert get("ÄP MAX 1 WITHSCORES WITHPAYLOADS") == ["Äpfel".encode(), b"3", b"red"]
+    assert get("z") == get("plums") == get("lpu") == get("xlux FUZZY") == []
+    for typed in "plums", "lum", "xplu", "pxu", "plm":
+        assert get(typed + " FUZZY WITHPAYLOADS") == [b"plum", None], typed
+    c.pipeline([["FT.SUGADD", "s", "plum%d" % n, n, "PAYLOAD", "x" * n * 50] for n in range(200)])
+    assert get("plum MAX 2 WITHPAYLOADS") == [b"plum", None, b"plum199", b"x" * 9950]
+    for line in "s a nan", "s a inf", "s '' 1", "s a 1 PAYLOAD", "s %s 1" % ("a" * 5000):
+        assert refused(c, "FT.SUGADD " + line).startswith("ERR"), line
+    assert refused(c, "FT.SUGGET s a MAX 0") and play(c, "FT.SUGDEL s PLUM") == 0
+    play(c, "DEL s", "FT.SUGADD s one 1", "ZADD s 0 other")  # a member that is no suggestion
+    assert get("o") == [b"one"] and play(c, "ZREM s other", "FT.SUGDEL s one") == 1
+    assert play(c, "EXISTS s") == 0 and play(c, "SET s 1")
+    assert refused(c, "FT.SUGGET s a").startswith("WRONGTYPE")
+
+
 def main():
     with harness.Kvstash() as server:
         for case in (definitions, forms_of_redis, deleting_spares_other_keys, databases,
-                     transactions, replies, hybrid, cursors, expiry, rights, parameters):
+                     transactions, replies, hybrid, cursors, expiry, rights, parameters,
+                     suggestions):
             with server.connect() as c:
                 harness.case(case, server, c)
                 server.check_region()

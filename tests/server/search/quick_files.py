@@ -6,6 +6,7 @@ The records of RediSearch are made here, as its source writes them.
 """
 import os
 import struct
+import subprocess
 import sys
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
@@ -89,6 +90,12 @@ def main():
             play(c, SAME)
             for name in "index_options", "index_definition", "attributes", "stopwords_list":
                 assert info(c, "i")[name] == info(c, "same")[name], name
+        play(c, "FLUSHALL")
+        command = [harness.KVSTASH + "-cli", "import", "-p", str(server.port), "-"]
+        image = b"REDIS0012" + of_redisearch(27, whole_index(27)) + KEY + b"\xff" + bytes(8)
+        subprocess.run(command, input=image, cwd=server.dir, check=True, timeout=harness.WAIT_S)
+        assert keys(c, "live", "the couch @kind:{A}") == ["p:1"]
+        play(c, SAME)
         both = of_redisearch(24, with_shapes(), whole_index(24))
         is_refused_with(server, both, "GEOSHAPE")
         is_refused_with(server, of_redisearch(28, whole_index(27)), "ft_index0 of the module")

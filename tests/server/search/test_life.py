@@ -3,6 +3,7 @@
 
     tests/server/search/test_life.py [KEYS]
 """
+import itertools
 import os
 import signal
 import sys
@@ -121,19 +122,43 @@ def memory_returns(server, c):
 
 
 def cache(server, c):
-    """At maxmemory, under steady writes of new keys and of old ones, a cache keeps its size."""
-    play(c, CREATE)
-    write(c, range(KEYS))
-    count(c, "i")
-    play(c, "CONFIG SET maxmemory-policy allkeys-lru maxmemory " + server.info()["used_memory"])
-    sizes = []
-    for step in range(1, 9):
-        write(c, range(step * KEYS // 3, step * KEYS // 3 + KEYS // 2))
+    """At maxmemory, under steady overwriting and new keys, a cache keeps its size.
+
+    Replaced documents wait for a merge. If they counted for maxmemory, each round would evict keys
+    for them; if nothing freed them, the index would grow.
+    """
+    def write_cached(numbers, turn):
+        c.pipeline([["HSET", "k:%d" % n, "n", turn, "t",
+                     "all " + " ".join("w%05d" % ((n * 31 + turn * 7 + i * 997) % 9973)
+                                       for i in range(12))] for n in numbers])
+
+    def size_and_bytes():
         size, found = play(c, "MULTI", "DBSIZE", "FT.SEARCH i all LIMIT 0 0 TIMEOUT 0", "EXEC")
         assert found == [size]
-        sizes.append(size)
-    print("keys at the limit:", sizes)
-    assert int(server.info()["evicted_keys"]) > 0 and min(sizes) > KEYS // 2, sizes
+        return size, float(info(c, "i")["total_index_memory_sz_mb"])
+
+    def is_merged():
+        return size_and_bytes()[1] < 1.5 * first_mb
+
+    play(c, CREATE)
+    write_cached(range(KEYS // 2), 0)
+    play(c, "CONFIG SET maxmemory-policy allkeys-lru maxmemory " + server.info()["used_memory"])
+    fresh = (range(n, n + KEYS // 20) for n in itertools.count(KEYS, KEYS))
+    harness.wait_for("keys are evicted", lambda: write_cached(next(fresh), 0) or
+                     server.info()["evicted_keys"] != "0")
+    first, first_mb = size_and_bytes()
+    pid = stop_indexer(server)  # so the replaced documents of large segments stay
+    sizes = []
+    for turn in range(1, 7):
+        if turn == 4:
+            os.kill(pid, signal.SIGCONT)
+        living = [int(key[2:]) for key in c.command("KEYS", "k:*")]
+        write_cached(living[:len(living) * 3 // 4], turn)
+        write_cached(next(fresh), turn)
+        sizes.append(size_and_bytes()[0])
+    print("keys at the limit:", first, sizes)
+    assert all(0.75 * first < size < 1.25 * first for size in sizes), (first, sizes)
+    harness.wait_for("merges have freed the replaced documents", is_merged)
 
 
 def check_beside_merges(server, c):

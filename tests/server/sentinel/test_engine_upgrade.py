@@ -7,8 +7,9 @@ The etcds of 6b70a199 reach each other at ports; in the end nobody needs these. 
 sentinels may not log in at each other, which it needed only to join, the etcds keep their ports.
 Those of 5a9b743c use relays from the start, and must go on with them.
 
-    test_engine_upgrade.py     # new sentinels, with an engine like the last version's
-    EARLIER=FOLDER test_engine_upgrade.py [leases|votes|redis-server]     # its programs are there
+    test_engine_upgrade.py     # an engine with ports; then a group of 5a9b743c that votes
+    test_engine_upgrade.py leases|votes|redis-server ...     # these groups of 5a9b743c
+    EARLIER=FOLDER test_engine_upgrade.py ...     # of the version whose programs are there
 """
 import contextlib
 import json
@@ -21,6 +22,7 @@ import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
+import released  # noqa: E402
 import sentinels as lib  # noqa: E402
 import successor  # noqa: E402
 from replica_group import Member, vote  # noqa: E402
@@ -28,7 +30,7 @@ from replica_group import Member, vote  # noqa: E402
 MOVED = "reach this one over relays now"
 LOCKS = "-sentinel|engine", "-sentinel|relay"
 REMEDY = "name a user who may run SENTINEL ENGINE there"
-KINDS = "leases", "votes", "redis-server"
+RELEASE = "5a9b743c"
 
 
 class Server(Member):
@@ -175,12 +177,12 @@ def watched(members):
 
 
 def main():
-    earlier, new = os.environ.get("EARLIER"), lib.OWN
-    if not earlier:
+    if not sys.argv[1:]:
         with watched([Member("redis-server") for _ in range(2)]) as sentinels:
             look_at_locked_ones(sentinels)
-        return
-    for kind in sys.argv[1:] or KINDS:
+    earlier = os.environ.get("EARLIER") or os.path.dirname(released.program(RELEASE))
+    new = lib.OWN
+    for kind in sys.argv[1:] or ["votes"]:
         members = [Member(kind) if kind == "redis-server" else Server(earlier) for _ in range(3)]
         if kind == "votes":
             vote(members)

@@ -81,6 +81,28 @@ def another_leads(old, new, token, ms=LONG_MS):
     assert new.command("SET", "leader", token) == "OK"
 
 
+def a_newer_token_is_no_backup():
+    """The follower hears the leader's next token only in the stream, and then connects again."""
+    a, b = Member("kvstash"), Member("kvstash")
+    try:
+        a.start()
+        b.start(a)
+        order(a, 1, "adopt", "m")
+        order(b, 1, "follow", "127.0.0.1", a.port, "m")
+        lease(a, 1, LONG_MS)
+        harness.wait_for("the first token", lambda: state(b)["data"] == "1" and follows(b, a))
+        order(a, 2, "adopt")
+        lease(a, 2, LONG_MS)
+        harness.wait_for("the next token", lambda: state(b)["data"] == "2")
+        since = len(b.server.read_log())
+        b.command("CLIENT", "KILL", "TYPE", "master")
+        b.server.expect_logged("following 127.0.0.1", since)
+        assert "backup" not in b.server.read_log()
+    finally:
+        for m in (a, b):
+            m.end()
+
+
 def is_alone(member):
     """Who connects at the moment when it steps down is closed with its other clients."""
     with contextlib.suppress(EOFError, ConnectionError):
@@ -211,6 +233,7 @@ def main():
     finally:
         for m in (a, b):
             m.end()
+    a_newer_token_is_no_backup()
 
 
 harness.run(main)

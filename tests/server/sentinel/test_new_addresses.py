@@ -92,15 +92,29 @@ def restart_elsewhere(places, members, sentinels):
         x.start()
 
 
+def ask_leader(members, sentinels, *words):
+    """On a busy machine a leader may be without a lease for a while, and refuses clients then."""
+    replies = []
+
+    def answers():
+        with contextlib.suppress(EOFError, ConnectionError):
+            replies.append(settle(members, sentinels).command(*words))
+        return replies and not isinstance(replies[-1], harness.Error)
+
+    harness.wait_for("the leader answers", answers)
+    return replies[-1]
+
+
 def lose_all_addresses(places, more, helps=lambda members, sentinels: None, lines=()):
     name_all(places)
     members, sentinels = begin(places, more, lines)
     try:
-        assert settle(members, sentinels).command("SET", "k", 1) == "OK"
+        assert ask_leader(members, sentinels, "SET", "k", 1) == "OK"
         restart_elsewhere(places, members, sentinels)
         helps(members, sentinels)
         harness.wait_for("the group is back", lambda: any(takes_writes(m) for m in members))
-        assert settle(members, sentinels).command("GET", "k") == b"1"
+        value = ask_leader(members, sentinels, "GET", "k")
+        assert value == b"1", value
     finally:
         for x in sentinels + members:
             x.end()

@@ -6,11 +6,13 @@ Servers of the last release become such a group one after the other.
     test_own_sentinels_heal.py [CASE ...]    only the cases of these names
 """
 import os
+import shutil
 import socket
 import sys
 import tempfile
 import threading
 import time
+import unittest.mock
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
@@ -67,6 +69,25 @@ def begin(group):
     for p in group:
         p.start()
     wait_for_engine(group)
+
+
+def a_member_that_cannot_join_is_not_ready():
+    """Else the next one would go, and the engine's majority with it."""
+    with pods(DOWN_AFTER) as group, tempfile.TemporaryDirectory(prefix="kvstash-test-") as folder:
+        begin(group)
+        last = group[-1]
+        last.stop()
+        last.lose_disk()
+        os.symlink(shutil.which("false"), folder + "/etcd")
+        with unittest.mock.patch.dict(os.environ, PATH=folder + ":" + os.environ["PATH"]):
+            last.start()
+        harness.wait_for(
+            "it pauses, and tries again",
+            lambda: "joins the engine:" in last.log().partition("this one tries again")[2],
+        )
+        assert last.ready()[0] == 503
+        os.unlink(folder + "/etcd")
+        wait_for_engine(group)
 
 
 def rolling_updates():
@@ -165,6 +186,7 @@ def the_last_release_becomes_such_a_group():
 def main():
     for case in (
         rolling_updates,
+        a_member_that_cannot_join_is_not_ready,
         two_disks_are_lost,
         the_leader_dies_without_an_engine,
         over_tls,

@@ -1,0 +1,22 @@
+/* full_copy.h - receives the snapshot that a server sends after SYNC or PSYNC.
+ *
+ *     +OK                   for each REPLCONF
+ *     +FULLRESYNC id n      after PSYNC
+ *     $length               then so many bytes of RDB
+ *
+ * The server sends empty lines while it writes the snapshot. The client must not have announced
+ * `capa eof`, because only a copy with a length is read. Process: kvstash-cli. Fails: a sentence in
+ * link->error.
+ */
+#ifndef KVSTASH_CLI_FULL_COPY_H
+#define KVSTASH_CLI_FULL_COPY_H
+
+#include "cli/link.h"
+#include "cli/progress.h"
+
+/* Waits until the copy begins. *offset: its place in the replication stream; 0 after SYNC. */
+bool full_copy_await(struct link *link, uint64_t *bytes, uint64_t *offset);
+/* Writes the copy to `fd`. What follows it stays in link->in. `progress` may be NULL. */
+bool full_copy_receive(struct link *link, uint64_t bytes, int fd, struct progress *progress);
+
+#endif

@@ -1,0 +1,116 @@
+/* ft_graph.c - members' names, and the counts of linked documents (see ft_graph.h). */
+#include "search/index/ft_graph.h"
+
+#include "lib/base/xassert.h"
+#include "search/index/ft_vector.h"
+
+#define ITEM_MAX (FT_CODED_DIM * sizeof(double))
+
+static uint32_t *
+linked_word(const struct ft_vectors *v)
+{
+    const size_t at = v->field->number * sizeof v->column + offsetof(struct ft_column, linked);
+    return (void *)ft_segment_at(v->segment, v->segment->head.columns + (uint32_t)at);
+}
+
+struct ft_vectors
+ft_vectors_open(const struct ft_segment *s, const struct ft_field *field)
+{
+    struct ft_vectors v = {s, field, ft_segment_column(s, field), s->head.documents};
+    if (v.column.count > 0) /* pairs with the release in ft_vectors_set_linked */
+        v.linked = __atomic_load_n(linked_word(&v), __ATOMIC_ACQUIRE);
+    return v;
+}
+
+void
+ft_vectors_set_linked(const struct ft_vectors *v, uint32_t documents)
+{
+    xassert(v->column.count > 0 && documents <= v->segment->head.documents);
+    __atomic_store_n(linked_word(v), documents, __ATOMIC_RELEASE);
+}
+
+static struct ft_text
+copy_item(const struct ft_vectors *v, uint32_t item, char bytes[ITEM_MAX])
+{
+    const uint32_t len = ft_column_item_bytes(v->field);
+    xassert(len <= ITEM_MAX);
+    ft_segment_copy(v->segment, v->column.items + item * len, len, bytes);
+    return (struct ft_text){bytes, len};
+}
+
+void
+ft_vectors_read(const struct ft_vectors *v, uint32_t item, double *numbers)
+{
+    const struct ft_vector_format *format = &v->field->vector;
+    char bytes[FT_GRAPH_DIM_MAX];
+    if (!v->column.codes) {
+        ft_vector_decode(format, copy_item(v, item, bytes).bytes, numbers);
+        return;
+    }
+    const double step = FT_ITEM(v->segment, double, v->column.scales, 3 * item);
+    xassert(format->dim <= sizeof bytes);
+    ft_segment_copy(v->segment, v->column.codes + item * ft_code_bytes(format), format->dim, bytes);
+    for (uint32_t i = 0; i < format->dim; i++)
+        numbers[i] = (int8_t)bytes[i] * step;
+}
+
+static uint64_t
+hash_item(const struct ft_vectors *v, uint32_t item)
+{
+    char bytes[ITEM_MAX];
+    return ft_vector_hash(copy_item(v, item, bytes));
+}
+
+bool
+ft_graph_name(const struct ft_vectors *v, uint32_t document, uint32_t item, struct ft_text *name,
+    struct ft_work *w)
+{
+    const uint64_t hash = hash_item(v, item);
+    const struct ft_span key = ft_segment_key_span(v->segment, document);
+    const size_t key_len = key.end - key.first;
+    char *bytes = ft_scratch(w, sizeof hash + key_len, 1);
+    if (!bytes)
+        return false;
+    memcpy(bytes, &hash, sizeof hash);
+    ft_segment_copy(v->segment, v->segment->head.keys + key.first, key_len, bytes + sizeof hash);
+    *name = (struct ft_text){bytes, sizeof hash + key_len};
+    return true;
+}
+
+uint32_t
+ft_graph_find(const struct ft_vectors *v, struct ft_text name, uint64_t generation)
+{
+    uint64_t hash;
+    xassert(name.len >= sizeof hash);
+    memcpy(&hash, name.bytes, sizeof hash);
+    const uint32_t document = ft_segment_find(
+        v->segment, (struct ft_text){name.bytes + sizeof hash, name.len - sizeof hash});
+    if (document == FT_NO_DOCUMENT ||
+        !ft_state_lives(ft_segment_state(v->segment, document), generation))
+        return FT_NO_DOCUMENT;
+    const struct ft_span span = ft_column_span(v->segment, &v->column, document);
+    for (uint32_t item = span.first; item < span.end; item++)
+        if (hash_item(v, item) == hash)
+            return document;
+    return FT_NO_DOCUMENT;
+}
+
+void
+ft_graph_carry_over(const struct ft_schema *schema, const struct ft_segment *sources, uint32_t n,
+    uint32_t *const *numbers, struct buf *result)
+{
+    struct ft_segment merged;
+    ft_segment_open(&merged, (struct ft_storage){.root = result->data});
+    for (const struct ft_field *f = schema->fields; f < schema->fields + schema->field_count; f++) {
+        if (!ft_field_has_graph(f))
+            continue;
+        uint32_t linked = merged.head.documents;
+        for (uint32_t i = 0; i < n; i++)
+            for (uint32_t d = ft_vectors_open(&sources[i], f).linked; d < sources[i].head.documents;
+                 d++)
+                linked = numbers[i][d] < linked ? numbers[i][d] : linked;
+        const struct ft_vectors to = ft_vectors_open(&merged, f);
+        if (to.column.count > 0)
+            ft_vectors_set_linked(&to, linked);
+    }
+}

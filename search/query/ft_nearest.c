@@ -1,0 +1,261 @@
+/* ft_nearest.c - the k nearest documents (see ft_nearest.h).
+ *
+ * Documents come from a graph, from a scan, or from both: the scan takes those that are not linked
+ * yet. Each has bounds for its distance. It is a candidate unless k others are nearer for sure.
+ * Candidates get their exact distances by ascending lower bound, so few keys are read.
+ *
+ * A graph knows no filter. It is asked for so many members that enough of them should pass, and for
+ * more if they do not. Once that would cost more than a scan of the filter's matches, all is scanned.
+ */
+#include "search/query/ft_nearest.h"
+
+#include <math.h>
+
+#include "lib/base/xassert.h"
+#include "search/base/ft_top.h"
+#include "search/index/ft_graph.h"
+#include "search/query/ft_probe.h"
+#include "search/query/ft_proximity.h"
+
+#define CANDIDATES_MAX 512u
+#define PREFETCH_AHEAD 4u /* documents */
+#define EFFORT_MIN 64u    /* Redis's default of 10 finds only 0.6 of the nearest ten */
+#define SCANS_A_MEMBER 80 /* a graph takes as long for one member as a scan for so many documents */
+
+struct nearest {
+    struct ft_evaluation *e;
+    const struct ft_node *node;
+    bool with_scores;
+    struct ft_vectors *vectors;  /* by segment; `linked` is 0 if no graph is used */
+    struct ft_match *candidates; /* their distances are lower bounds */
+    uint32_t candidate_count;
+    struct ft_top upper_bounds, best;
+    double limit; /* no farther document is among the k */
+};
+
+/* ---- candidates ---- */
+
+static int
+compare_numbers(const void *p, const void *q, void *arg)
+{
+    const double a = *(const double *)p, b = *(const double *)q;
+    (void)arg;
+    return (a > b) - (a < b);
+}
+
+static int
+compare_distances(const void *p, const void *q, void *arg)
+{
+    const struct ft_match *a = p, *b = q;
+    const int order = compare_numbers(&a->distance, &b->distance, arg);
+    return order ? order : ft_match_compare_age(a, b);
+}
+
+static bool
+measure_candidates(struct nearest *n)
+{
+    struct ft_work *w = n->e->work;
+    struct ft_match *m = n->candidates, *end = m + n->candidate_count;
+    n->candidate_count = 0;
+    ft_sort(w, m, (size_t)(end - m), sizeof *m, compare_distances, NULL);
+    for (; m < end && m->distance <= n->limit && !w->stop; m++) {
+        ft_probe_enter(n->node->probe, n->e->view, n->vectors[m->segment].segment);
+        m->distance = ft_probe_distance(n->node->probe, m->document, n->limit, w);
+        if (!isnan(m->distance) && ft_top_wants(&n->best, m))
+            ft_top_add(&n->best, m, w);
+        const struct ft_match *last = ft_top_last(&n->best);
+        n->limit = last ? fmin(n->limit, last->distance) : n->limit;
+    }
+    return !w->stop;
+}
+
+/* The probe has entered the document's segment, and has so afterwards. */
+static bool
+consider(struct nearest *n, uint32_t segment, uint32_t document, double score)
+{
+    const struct ft_evaluation *e = n->e;
+    const struct ft_segment *s = n->vectors[segment].segment;
+    const struct ft_bounds bounds = ft_probe_bounds(n->node->probe, document, e->work);
+    if (!(bounds.low <= n->limit) || !ft_view_sees(e->view, s, document))
+        return ft_step(e->work, 1);
+    if (ft_top_wants(&n->upper_bounds, &bounds.high) &&
+        !ft_top_add(&n->upper_bounds, &bounds.high, e->work))
+        return false;
+    const double *last = ft_top_last(&n->upper_bounds);
+    n->limit = last ? fmin(n->limit, *last) : n->limit;
+    n->candidates[n->candidate_count++] = (struct ft_match){.segment = segment,
+        .document = document,
+        .stamp = ft_segment_facts(s, document).stamp,
+        .score = n->with_scores ? ft_score_finish(&e->scoring, score, s, document) : 0,
+        .distance = bounds.low};
+    if (n->candidate_count < CANDIDATES_MAX)
+        return true;
+    const bool done = measure_candidates(n);
+    ft_probe_enter(n->node->probe, e->view, s);
+    return done;
+}
+
+static bool
+enter_segment(struct nearest *n, uint32_t segment)
+{
+    n->e->segment = n->vectors[segment].segment;
+    n->e->segment_number = segment;
+    return ft_evaluate_bounds(n->e);
+}
+
+/* Of the set, which the filter has let through, those from this document on. */
+static bool
+consider_set(struct nearest *n, uint32_t segment, struct ft_set *set, uint32_t from)
+{
+    struct ft_evaluation *e = n->e;
+    if (n->with_scores && ft_score_needs_distance(&e->scoring) &&
+        !(enter_segment(n, segment) && ft_proximity_penalize(e, e->query->root, set)))
+        return false;
+    ft_probe_enter(n->node->probe, e->view, n->vectors[segment].segment);
+    for (uint32_t i = 0; i < set->count; i++) {
+        if (set->documents[i] < from)
+            continue;
+        if (i + PREFETCH_AHEAD < set->count)
+            ft_probe_prefetch(n->node->probe, set->documents[i + PREFETCH_AHEAD]);
+        if (!consider(n, segment, set->documents[i], n->with_scores ? set->scores[i] : 0))
+            return false;
+    }
+    return true;
+}
+
+static bool
+scan_unlinked(struct nearest *n, uint32_t segment)
+{
+    struct ft_evaluation *e = n->e;
+    const struct ft_vectors *v = &n->vectors[segment];
+    const struct ft_arena mark = e->work->scratch;
+    struct ft_set set;
+    if (v->column.count == 0 || v->linked == v->segment->head.documents)
+        return true;
+    const bool done = enter_segment(n, segment) &&
+        ft_evaluate_produce(e, e->query->root, n->with_scores, &set) &&
+        consider_set(n, segment, &set, v->linked);
+    ft_scratch_release(e->work, mark);
+    return done;
+}
+
+/* ---- the graph ---- */
+
+static int
+compare_documents(const void *p, const void *q, void *arg)
+{
+    const uint32_t a = *(const uint32_t *)p, b = *(const uint32_t *)q;
+    (void)arg;
+    return (a > b) - (a < b);
+}
+
+/* Creates the set of those linked documents of a segment that have one of the members and pass the
+ * filter. Members that it has found leave `names`. */
+static bool
+sift_members(
+    struct nearest *n, uint32_t segment, struct ft_text *names, uint32_t count, struct ft_set *set)
+{
+    struct ft_evaluation *e = n->e;
+    const struct ft_vectors *v = &n->vectors[segment];
+    uint32_t found = 0;
+    if (!ft_set_create(set, count, e->work) || !ft_step(e->work, 16 * (uint64_t)count))
+        return false;
+    for (uint32_t i = 0; i < count && v->linked > 0; i++) {
+        const uint32_t d = names[i].bytes ? ft_graph_find(v, names[i], e->view->generation)
+                                          : FT_NO_DOCUMENT;
+        if (d < v->linked && ft_view_sees(e->view, v->segment, d)) {
+            set->documents[found++] = d;
+            names[i].bytes = NULL;
+        }
+    }
+    if (!ft_sort(e->work, set->documents, found, sizeof(uint32_t), compare_documents, NULL))
+        return false;
+    for (uint32_t i = 0; i < found; i++) /* a document may have several members */
+        if (set->count == 0 || set->documents[set->count - 1] != set->documents[i])
+            ft_set_append(set, set->documents[i], 0);
+    return set->count == 0 ||
+        (enter_segment(n, segment) && ft_evaluate_filter(e, e->query->root, n->with_scores, set));
+}
+
+/* Considers the `effort` nearest members if at least `enough` of them pass; *passed says how many. */
+static bool
+ask_graph(struct nearest *n, uint32_t effort, double enough, uint32_t *passed)
+{
+    const struct ft_view *view = n->e->view;
+    struct ft_work *w = n->e->work;
+    const struct ft_arena mark = w->scratch;
+    struct ft_set *sets = ft_scratch(w, view->segment_count, sizeof *sets);
+    struct ft_members members = {n->node->field, ft_probe_numbers(n->node->probe), effort, NULL};
+    bool done = sets && (view->find_members(view->arg, &members) || ft_fail_owner(w));
+    *passed = 0;
+    for (uint32_t i = 0; done && i < view->segment_count; i++) {
+        done = sift_members(n, i, members.names, members.count, &sets[i]);
+        *passed += done ? sets[i].count : 0;
+    }
+    for (uint32_t i = 0; done && *passed >= enough && i < view->segment_count; i++)
+        done = consider_set(n, i, &sets[i], 0);
+    ft_scratch_release(w, mark);
+    return done;
+}
+
+/* Sets *used, unless a scan is better. */
+static bool
+try_graph(struct nearest *n, bool *used)
+{
+    const struct ft_query *q = n->e->query;
+    const double asked = n->node->effort > 0 ? n->node->effort : n->node->field->vector.ef_runtime;
+    const double wanted = fmax(asked, fmax(EFFORT_MIN, 2 * (double)q->k));
+    double linked = 0, matches = 0; /* the latter at most */
+    for (uint32_t i = 0; i < n->e->view->segment_count; i++) {
+        const struct ft_vectors *v = &n->vectors[i];
+        if (v->linked == 0 || v->column.count == 0)
+            continue;
+        if (!enter_segment(n, i))
+            return false;
+        linked += v->linked;
+        matches += (double)n->e->bounds[q->root->number] * v->linked / v->segment->head.documents;
+    }
+    double effort = matches > 0 ? wanted * linked / matches : INFINITY;
+    while (!*used && effort <= FT_GRAPH_EFFORT_MAX && effort * SCANS_A_MEMBER <= matches) {
+        uint32_t passed;
+        if (!ask_graph(n, (uint32_t)effort, wanted / 2, &passed))
+            return false;
+        *used = passed >= wanted / 2;
+        effort *= wanted / (passed + 1) + 1;
+    }
+    return true;
+}
+
+bool
+ft_nearest_find(struct ft_evaluation *e, bool with_scores, struct ft_match **matches, size_t *count)
+{
+    const struct ft_view *view = e->view;
+    const struct ft_query *q = e->query;
+    xassert(q->k > 0);
+    struct nearest n = {.e = e,
+        .node = q->nearest,
+        .with_scores = with_scores,
+        .vectors = ft_alloc_raw(e->work, view->segment_count + 1, sizeof *n.vectors),
+        .candidates = ft_alloc_raw(e->work, CANDIDATES_MAX, sizeof *n.candidates),
+        .upper_bounds = {.limit = q->k, .size = sizeof(double), .compare = compare_numbers},
+        .best = {.limit = q->k, .size = sizeof **matches, .compare = compare_distances},
+        .limit = q->nearest->radius};
+    bool has_used_graph = false;
+    if (!n.vectors || !n.candidates)
+        return false;
+    /* Before the graph is asked: it then has all that counts as linked here. */
+    for (uint32_t i = 0; i < view->segment_count; i++)
+        n.vectors[i] = ft_vectors_open(&view->segments[i], n.node->field);
+    if (view->find_members && n.limit == INFINITY && !try_graph(&n, &has_used_graph))
+        return false;
+    for (uint32_t i = 0; i < view->segment_count; i++) {
+        n.vectors[i].linked = has_used_graph ? n.vectors[i].linked : 0;
+        if (!scan_unlinked(&n, i))
+            return false;
+    }
+    if (!measure_candidates(&n) || !ft_top_sort(&n.best, e->work))
+        return false;
+    *matches = n.best.items;
+    *count = n.best.count;
+    return true;
+}

@@ -1,0 +1,105 @@
+#!/usr/bin/python3
+"""Indexes in trouble: a full region, a document that kills, and a query that never ends."""
+import os
+import signal
+import sys
+
+sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import harness  # noqa: E402
+import searching  # noqa: E402
+from searching import count, info, play  # noqa: E402
+
+CREATE = "FT.CREATE i PREFIX 1 k: SCHEMA n NUMERIC t TEXT"
+KEYS = 6000
+
+
+def name(n):
+    """Long, so that the records of their deletions need more than the region's reserve."""
+    return "k:%d:%s" % (n, "x" * 300)
+
+
+def fill(c):
+    """With strings of each size, until none fits."""
+    for size in (8000, 500, 20):
+        for first in range(0, 10**7, 200):
+            replies = c.pipeline(
+                [["SET", "%d:%d" % (size, n), "v" * size] for n in range(first, first + 200)])
+            if "OK" not in replies:
+                break
+
+
+def full_region(_, c):
+    """Each way of deleting works, and queries stay right before and after the indexer's repair."""
+    def is_right(numbers):
+        numbers = list(numbers)
+        wanted = [len(numbers), name(numbers[0]).encode()]
+        ask = "FT.SEARCH i * NOCONTENT SORTBY n LIMIT 0 1 TIMEOUT 0"
+        assert play(c, "MULTI", ask, "EXEC") == [wanted] and play(c, ask) == wanted
+
+    play(c, CREATE, "FT.CREATE second PREFIX 1 k: SCHEMA n NUMERIC")
+    assert set(c.pipeline([["HSET", name(n), "n", n] for n in range(KEYS)])) == {1}
+    assert count(c, "i") == count(c, "second") == KEYS
+    fill(c)
+    assert c.command("DEL", *map(name, range(0, KEYS, 2))) == KEYS // 2
+    is_right(range(1, KEYS, 2))
+    fill(c)
+    replies = c.pipeline([["PEXPIREAT", name(n), 1] for n in range(1, KEYS, 4)])
+    assert set(replies) == {1}, set(replies)
+    is_right(range(3, KEYS, 4))
+    fill(c)
+    assert c.command("FT.DROPINDEX", "second", "DD") == "OK"
+    assert count(c, "i") == 0 and play(c, "MULTI", "FT.DROPINDEX i", "EXEC") == ["OK"]
+    play(c, "FLUSHALL")
+
+
+def large_cursor(_, c):
+    """It is stored before its worker has a lock. The server asserts that a pin covers that."""
+    play(c, "FT.CREATE i PREFIX 1 k: SCHEMA n NUMERIC", "HSET k:0 n 0")
+    c.command("HSET", "k:1", "n", 1, "t", "x" * 300000)
+    cursor = play(c, "FT.AGGREGATE i * LOAD 1 @t SORTBY 1 @n WITHCURSOR COUNT 1 TIMEOUT 0")[1]
+    assert b"x" * 300000 in play(c, "FT.CURSOR READ i %d" % cursor)[0][1]
+    play(c, "FLUSHALL")
+
+
+def deadly_documents(server, c):
+    """A build with crash points dies of keys with these names, in their reading or indexing."""
+    if c.command("DEBUG", "CRASH-POINT", 0) != "OK":
+        print("skipped: deadly documents, because this build has no crash points")
+        return
+    play(c, CREATE, "HSET k:1 t fig", "MULTI", "HSET k:dies-in-reading t fig", "HSET k:2 t fig",
+         "HSET k:dies-in-building t fig", "EXEC")
+    harness.wait_for("both are set aside",
+                     lambda: server.info("search")["search_indexing_failures"] == "2")
+    assert searching.keys(c, "i", "fig") == ["k:1", "k:2"] and c.command("DBSIZE") == 4
+    errors = info(c, "i")["Index Errors"]
+    assert "died" in str(errors) and "k:dies-in-" in str(errors), errors
+    play(c, "FLUSHALL")
+
+
+def endless_query(server, c):
+    """The server ends in order, and the client learns why."""
+    play(c, CREATE)
+    c.command("HSET", "k:1", "t", " ".join("word%d" % n for n in range(60000)))
+    count(c, "i")
+    play(c, "PING")
+    c.send("FT.SEARCH", "i", "|".join("%%%%%%x%dy%%%%%%" % n for n in range(30000)), "TIMEOUT", 0)
+    harness.wait_for("an offload worker has it",
+                     lambda: "clients=1" in server.info("processes").get("worker2", ""))
+    server.process.send_signal(signal.SIGTERM)
+    assert "shutting down" in c.read().text
+    assert server.wait_end() == 0
+
+
+def play_cases(server, *cases):
+    with server:
+        for case in cases:
+            with server.connect() as c:
+                harness.case(case, server, c)
+
+
+def main():
+    play_cases(harness.Kvstash("--shards", 8, region_size=32 << 20), full_region, deadly_documents)
+    play_cases(harness.Kvstash("--shards", 8), large_cursor, endless_query)
+
+
+harness.run(main)
