@@ -13,11 +13,9 @@
 #include "lib/json/json_print.h"
 #include "runtime/exec/replay.h"
 #include "runtime/exec/stored.h"
-#include "runtime/server/redis_version.h"
 #include "types/json/json_call.h"
 
-#define TEXT_PER_PROGRESS (64u << 10)              /* bytes */
-#define MSET_TELLS_REFUSALS REDIS_NUMBER(8, 10, 0) /* earlier versions always answer OK */
+#define TEXT_PER_PROGRESS (64u << 10) /* bytes */
 
 /* ---- what is set ----------------------------------------------------------------------------- */
 
@@ -358,7 +356,7 @@ set_all(struct cmd *c, const struct buf *values)
         refused |= s.refused;
     }
     if (json_call_log_if_ambiguous(&j))
-        reply_set(c, refused && redis_is(c->engine, MSET_TELLS_REFUSALS));
+        reply_set(c, refused);
 }
 
 void

@@ -98,7 +98,7 @@ JSON.SET n $.a [1] FPHA FP8 -> -ERR invalid FPHA type
 JSON.ARRPOP n a last -> "-0.0"
 JSON.GET n a -> "[65504.0]"
 JSON.ARRPOP n $.b last -> [nil]
-JSON.MSET n $.a {} n $.a.x.y 1 n $.b 2 -> +OK
+JSON.MSET n $.a {} n $.a.x.y 1 n $.b 2 -> nil
 JSON.GET n a b -> "{"a":{},"b":2}"
 JSON.STRAPPEND d $.name '"s"' -> [8]
 JSON.STRLEN d name -> 8
@@ -442,15 +442,6 @@ def check_old_log():
             assert "Error occurred" in c.command("JSON.DEL", "d", path).text
 
 
-def check_later_mset():
-    server = harness.Kvstash(workers=1)
-    server.announced = "8.10.0"
-    with server:
-        assert server.command("JSON.MSET", "d", "$", "{}") == "OK"
-        assert server.command("JSON.MSET", "d", "$.a.b", 1, "d", "$.c", 2) is None
-        assert server.command("JSON.GET", "d") == b'{"c":2}'
-
-
 def main():
     with harness.Kvstash("--appendonly", "yes", workers=2) as server, server.connect() as c:
         for version in (2, 3):
@@ -473,7 +464,6 @@ def main():
         check_old_file(server, c)
         check_memory(server)
     check_old_log()
-    check_later_mset()
 
 
 harness.run(main)
