@@ -113,7 +113,7 @@ enum conn_session_mark {
     CONN_ABORTED = 1 << 1,   /* EXEC will refuse them */
     CONN_WATCHES = 1 << 2,   /* keys */
     CONN_WAITS = 1 << 3,     /* for data: the text ends with the command, which has no reply yet */
-    CONN_WILL_WAIT = 1 << 4, /* a request that does not count as run yet has begun `wait` */
+    CONN_WILL_WAIT = 1 << 4, /* the client began `wait`; the worker has not saved its request */
 };
 /* While a connection moves, the bits of its marks from this one on have the number of its last
  * command (stats_id) + 1. They are 0 otherwise; older programs pass over them. */

@@ -260,13 +260,6 @@ def run(out, short):
         compare("index of a document after that", "bytes", lambda e: e.index_bytes() / count)
         own, *others = (e.noting_us(documents[:20000]) for e in (ours, *peers))
         out.row("what an index adds to a write's own time", "us", own, more=(None, *others))
-        # Bytes from 0x3c to 0x3f and from 0xbc to 0xbf make floats of a size between 0.01 and 2.
-        floats = bytes(b & 0x83 | 0x3c for b in range(256))
-        vectors = [rng.randbytes(4 * DIMENSIONS).translate(floats) for _ in range(count * 3 // 10)]
-        times = [e.nearest(vectors, vectors[:100]) for e in (ours, *peers)]
-        for share, own, *others in zip(("all", "10 %", "1 %"), *times):
-            out.row("the nearest ten of %d vectors, over %s" % (len(vectors), share), "us CPU", own,
-                    more=(10, *others))
         whole, own = map(statistics.median, zip(*(first_query_ms(ours.server) for _ in range(9))))
         for what, ms in ("start and first query after kill -9", whole), ("that query alone", own):
             out.row(what, "ms", ms, goal=50, more=[None] * (1 + len(peers)))
