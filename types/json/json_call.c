@@ -285,13 +285,35 @@ log_document(struct cmd *c, unsigned k)
     return ok;
 }
 
-/* JSON.MSET often names one key many times in a row. */
-static bool
-repeats_key(const struct cmd *c, unsigned k)
+/* Orders key numbers by the keys' names. Only JSON.MSET has several keys, one in each triple. */
+static int
+compare_keys(const void *a, const void *b, void *command)
 {
-    int i = 1 + 3 * (int)k;
-    return k > 0 && cmd_arg_len(c, i) == cmd_arg_len(c, i - 3) &&
-        memcmp(cmd_arg(c, i), cmd_arg(c, i - 3), cmd_arg_len(c, i)) == 0;
+    const struct cmd *c = command;
+    int x = 1 + 3 * *(const int *)a, y = 1 + 3 * *(const int *)b;
+    size_t n = cmd_arg_len(c, x), m = cmd_arg_len(c, y);
+    return n != m ? (n > m) - (n < m) : memcmp(cmd_arg(c, x), cmd_arg(c, y), n);
+}
+
+/* Logs each document once, though JSON.MSET may name its key many times. */
+static bool
+log_documents(struct cmd *c)
+{
+    struct buf room = {0};
+    if (!buf_reserve(&room, c->nkeys * sizeof(int))) {
+        json_call_no_memory(c);
+        return false;
+    }
+    int *keys = (int *)(void *)room.data;
+    for (unsigned k = 0; k < c->nkeys; k++)
+        keys[k] = (int)k;
+    sort_steps(keys, c->nkeys, sizeof *keys, compare_keys, c, cmd_progress_callback, c);
+    bool ok = true;
+    for (unsigned i = 0; ok && i < c->nkeys; i++)
+        if (i == 0 || compare_keys(&keys[i - 1], &keys[i], c) != 0)
+            ok = log_document(c, (unsigned)keys[i]);
+    buf_destroy(&room);
+    return ok;
 }
 
 bool
@@ -300,10 +322,7 @@ json_call_log_if_ambiguous(struct json_call *j)
     struct cmd *c = j->c;
     if (!j->work.ambiguous || j->work.legacy || c->dirty == 0 || !shm_tx_logging(c->tx))
         return true;
-    for (unsigned k = 0; k < c->nkeys; k++)
-        if (!repeats_key(c, k) && !log_document(c, k))
-            return false;
-    return true;
+    return log_documents(c);
 }
 
 void

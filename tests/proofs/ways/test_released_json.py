@@ -4,6 +4,7 @@ that it had where it ran first: in logs and on replicas, from either version to 
 
     tests/proofs/ways/test_released_json.py
 """
+import glob
 import os
 import shutil
 import sys
@@ -204,6 +205,19 @@ def old_replica(program):
         assert_follows(old, new)
 
 
+def each_document_once():
+    """JSON.MSET logs a document once, however often and in whatever order it names the key."""
+    keys = ["a", "b", "ab", ""]
+    with Server(*LOGS) as server:
+        write(server, [["JSON.SET", key, "$", '{"mark":"x"}'] for key in keys])
+        write(server, [["JSON.MSET", *(word for i in range(50) for key in keys
+                                       for word in (key, r'$["\u00e9"]', i))]])
+        assert_log_loads(server)
+        (name,) = glob.glob(server.dir + "/appendonlydir/*.incr.aof")
+        with open(name, "rb") as log:
+            assert log.read().count(b'"mark"') == 2 * len(keys)
+
+
 def log_of_redis():
     """A log without kv-stash's annotations has today's rules."""
     commands = on_documents(DIFFERENT, "k")
@@ -238,6 +252,7 @@ def main():
     for case in versions_differ, log_of_both, upgrade_in_place, large_objects, old_primary, \
             old_replica:
         harness.case(case, program)
+    harness.case(each_document_once)
     harness.case(log_of_redis)
     harness.case(stream_of_redis)
 
