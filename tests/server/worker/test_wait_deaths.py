@@ -15,6 +15,8 @@ harness.KVSTASH = os.path.join(  # only a build for tests can die where it is to
 )
 LOCKED_S = 0.02  # a push that has no reply by then waits for a lock of the stopped worker
 # The request, its reply, and whether the manual allows a disconnection after it was served.
+# BLMOVE tests `announce` in waiting.c: without it, the successor runs a served request again, and
+# the client gets "b". BLPOP cannot show that, because the successor first puts its element back.
 REQUESTS = [
     (["BLPOP", "queue", 0], [b"queue", b"a"], False),
     (["BLMOVE", "queue", "moved", "LEFT", "RIGHT", 0], b"a", True),
