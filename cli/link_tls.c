@@ -123,7 +123,11 @@ link_tls_send(SSL *ssl, const char *bytes, size_t n)
 {
     ERR_clear_error();
     errno = 0;
-    return result(ssl, SSL_write(ssl, bytes, n > INT32_MAX ? INT32_MAX : (int)n));
+    ssize_t sent = result(ssl, SSL_write(ssl, bytes, n > INT32_MAX ? INT32_MAX : (int)n));
+    if (sent != 0)
+        return sent;
+    errno = EPIPE; /* the server has ended the session; after 0 a caller would try again */
+    return -1;
 }
 
 ssize_t

@@ -9,6 +9,7 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -25,6 +26,8 @@
 #include "lib/format/rdb_out.h"
 
 #define HEADER_BYTES 9 /* "REDIS0010" */
+/* A lost machine closes no connection, and a CronJob starts no backup while the last one runs. */
+#define SILENCE_MS 60000
 
 struct snapshot {
     bool quiet;
@@ -44,13 +47,15 @@ fail(struct snapshot *s, const char *format, ...)
     return false;
 }
 
-/* With rdb-only the server does not count this client as a replica, and sends no stream. */
+/* With rdb-only the server does not count this client as a replica, and sends no stream.
+ * redis-server refuses a SYNC that comes before it has sent the reply to REPLCONF. */
 static bool
 ask_for_copy(struct link *link)
 {
-    static const char words[] = "*3\r\n$8\r\nREPLCONF\r\n$8\r\nrdb-only\r\n$1\r\n1\r\n"
-                                "*1\r\n$4\r\nSYNC\r\n";
-    return link_send_bytes(link, words, sizeof words - 1);
+    static const char replconf[] = "*3\r\n$8\r\nREPLCONF\r\n$8\r\nrdb-only\r\n$1\r\n1\r\n";
+    static const char sync[] = "*1\r\n$4\r\nSYNC\r\n";
+    return link_send_bytes(link, replconf, sizeof replconf - 1) && link_receive(link) &&
+        link_send_bytes(link, sync, sizeof sync - 1);
 }
 
 static bool
@@ -226,9 +231,11 @@ download_cluster(struct snapshot *s, const struct link_address *address)
 int
 snapshot_main(const struct tool_options *o, int count, char **paths)
 {
-    const struct link_address address = cli_address(&o->at);
+    struct link_address address = cli_address(&o->at);
     struct snapshot s = {.quiet = o->quiet};
     (void)count;
+    address.silence_ms = SILENCE_MS;
+    signal(SIGPIPE, SIG_IGN); /* OpenSSL writes without MSG_NOSIGNAL, also when it closes */
     interrupt_catch();
     bool ok = out_file_open(&s.out, paths[0]) || fail(&s, "%s", s.out.error);
     ok = ok && (o->cluster ? download_cluster(&s, &address) : download(&s, &address, s.out.fd));

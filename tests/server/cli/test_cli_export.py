@@ -235,6 +235,13 @@ def pending_entries(redis, top):
 # ---- files that are there ----
 
 
+def snapshot_of_redis(redis, top):
+    path = os.path.join(top, "snapshot.rdb")
+    assert redis.command("SET", "copied", "v") == "OK"
+    run("-p", redis.port, "snapshot", "-q", path)
+    assert '"key":"copied"' in run("export", "-q", "--from", path, "--match", "copied", "-")
+
+
 def targets(top):
     """A FIFO is written to; a link stays, and its file is replaced with its mode; a link to nothing is refused."""
     source, fifo, link, real = (os.path.join(top, name) for name in ("lines.json", "fifo", "link", "real"))
@@ -317,6 +324,7 @@ def main():
             empty_set(redis, top)
             json_lines(redis, top)
             pending_entries(redis, top)
+            snapshot_of_redis(redis, top)
             targets(top)
             processor_time(redis, top)
 

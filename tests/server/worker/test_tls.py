@@ -7,6 +7,7 @@ import random
 import shutil
 import socket
 import ssl
+import struct
 import subprocess
 import sys
 
@@ -83,11 +84,31 @@ def own_programs(server, port, ca):
     assert run("-cli", "GET", "k", options=known) == (0, "v\n")
     assert run("-cli", "export", os.path.join(server.dir, "out"), options=known)[0] == 0
     assert "certificate required" in run("-cli", "PING")[1]
+    status, said = run("-cli", "snapshot", "-a", "password", os.path.join(server.dir, "out"))
+    assert status == 1 and "was not written" in said, said  # it sends again after a lost AUTH
     assert "certificate verify failed" in run("-cli", "PING", options=())[1]
     for pipeline in "1", "50":
         load = ("-t", "set,get", "-n", "2000", "-c", "8", "-d", "20000", "-k", "50", "-P", pipeline)
         status, said = run("-benchmark", *load, options=known)
         assert status == 0 and said.count("2000 commands in") == 2, said
+
+
+def a_snapshot_is_cut_off(ca):
+    """The connection is reset: kvstash-cli says so, and removes the part that it has written."""
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(ca.path("server.crt"), ca.path("server.key"))
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        listener.settimeout(harness.REPLY_S)
+        command = [harness.KVSTASH + "-cli", "snapshot", "-p", str(listener.getsockname()[1])]
+        command += ["--tls", "--cacert", ca.path("ca.crt"), ca.path("cut.rdb")]
+        with subprocess.Popen(command, stderr=subprocess.PIPE, text=True) as cli:
+            with context.wrap_socket(listener.accept()[0], server_side=True) as s:
+                s.recv(1000)
+                s.sendall(b"+OK\r\n$1000\r\nREDIS0010")
+                s.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+            said = cli.communicate(timeout=harness.REPLY_S)[1]
+    assert cli.returncode == 1 and "was not written" in said, (cli.returncode, said)
+    assert not [name for name in os.listdir(ca.dir) if name.startswith("cut.rdb")]
 
 
 def bytes_in_pieces(port, ca):
@@ -354,6 +375,7 @@ def main():
             strangers(server, port, ca)
             nonsense(server, port, ca)
             silent_are_closed(server, port, silent)
+        a_snapshot_is_cut_off(ca)
         alone(ca)
         refused(ca)
 
