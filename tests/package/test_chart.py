@@ -97,6 +97,8 @@ def wrong_values_are_refused():
         (PLAIN + ",group.members=2", "members"),
         (PLAIN + ",resources.limits=null", "limits"),
         (PLAIN + ",settings.port=7000", "settings.port: the chart sets this parameter"),
+        (PLAIN + ",settings.failure-domain=a", "the chart sets this parameter"),
+        (PLAIN + ",shape=cluster,cluster.masters=501", "1002 nodes"),
         (PLAIN + ",settings.maxmemory=1\nport 1", "maxmemory"),
         (PLAIN + ",backup.schedule=@daily", "needs backup.existingClaim"),
     ):

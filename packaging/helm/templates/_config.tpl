@@ -25,6 +25,9 @@ sentinel-prometheus-listen 0.0.0.0:9122
 sentinel-engine {{ . }}
 {{- end }}
 {{- else if eq .Values.shape "cluster" }}
+{{- if gt $pods 1000 }}
+{{- fail (printf "cluster.masters and cluster.replicas give %d nodes: a cluster has at most 1000" $pods) }}
+{{- end }}
 cluster-enabled yes
 cluster-members {{ $name }}-{0..{{ sub $pods 1 }}}.{{ $domain }}
 cluster-replicas {{ int .Values.cluster.replicas }}
@@ -45,7 +48,8 @@ cluster-preferred-endpoint-type hostname
 {{- define "kvstash.checkSetting" }}
 {{- $own := list "dir" "port" "tls-port" "requirepass" "prometheus-listen" "group" "quorum-members"
       "leader-port" "sentinel-port" "replica-announce-ip" "cluster-enabled" "cluster-port"
-      "cluster-members" "cluster-replicas" "cluster-announce-hostname" }}
+      "cluster-members" "cluster-replicas" "cluster-announce-hostname" "failure-domain"
+      "sentinel-prometheus-listen" }}
 {{- if has . $own }}
 {{- fail (printf "settings.%s: the chart sets this parameter; see values.yaml for its own values" .) }}
 {{- end }}
