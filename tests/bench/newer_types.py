@@ -117,9 +117,6 @@ class Build(servers.Kvstash):
         super().__init__(region_size=1 << 30)
         self.program, self.announced = program, None
 
-    def arguments(self):
-        return [self.program if word == harness.KVSTASH else word for word in super().arguments()]
-
 
 def peer():
     """The other server, and its name."""

@@ -1,5 +1,6 @@
 """The processes that serve clients, as tests find and end them: asked over a connection with one
 that lives."""
+import contextlib
 import os
 import select
 import signal
@@ -14,6 +15,16 @@ def of(asker, worker):
                 if x.startswith(name))
     facts = dict(x.split("=") for x in line[len(name):].split(","))
     return int(facts["pid"]), int(facts["restarts"])
+
+
+def pid_by_name(server, worker):
+    """Finds its process by the name that ps shows, so it need not answer. None if it has none."""
+    for pid in harness.children_of(server.process.pid):
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError), open(
+                "/proc/%d/comm" % pid) as f:
+            if f.read() == "kv-worker %d\n" % worker and not harness.is_gone(pid):
+                return pid
+    return None
 
 
 def end(asker, worker):

@@ -19,9 +19,6 @@ class OldNode(cluster.Node):
         self.program = released.program(RELEASE)
         self.bus = self.options[self.options.index("--cluster-port") + 1]
 
-    def arguments(self):
-        return [self.program, *super().arguments()[1:]]
-
 
 def is_settled(c):
     def has_link(node):

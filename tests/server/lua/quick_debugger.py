@@ -1,7 +1,6 @@
 #!/usr/bin/python3
 """There is no debugger of scripts, and nobody who asks for one has a script run for good instead:
 behind a refused SCRIPT DEBUG the connection's scripts are refused too, until it says otherwise."""
-import contextlib
 import os
 import signal
 import subprocess
@@ -10,18 +9,9 @@ import tempfile
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
+import workers  # noqa: E402
 
 DELETE = "return redis.call('del', KEYS[1])"
-
-
-def pid_of(server, worker):
-    """Its process, by the name that ps shows."""
-    for pid in harness.children_of(server.process.pid):
-        with contextlib.suppress(FileNotFoundError, ProcessLookupError), open(
-                "/proc/%d/comm" % pid) as f:
-            if f.read() == "kv-worker %d\n" % worker:
-                return pid
-    return None
 
 
 def refuses(c, *command):
@@ -40,7 +30,7 @@ def scripts_are_refused(server, c):
         assert isinstance(c.command("EXEC")[0], harness.Error)
         with server.connect() as other:
             assert other.command("EVAL", "return 1", 0) == 1
-    os.kill(pid_of(server, server.worker_of(c)), signal.SIGKILL)
+    os.kill(workers.pid_by_name(server, server.worker_of(c)), signal.SIGKILL)
     assert refuses(c, "EVAL", DELETE, 1, "invoice"), "its worker's successor knows it"
     assert c.command("GET", "invoice") == b"1000"
 

@@ -19,21 +19,12 @@ STEP = 4  # stores from one death to the next, at most
 DEATHS = 5  # more than one request may cause
 
 
-def pid_of(server, worker):
-    """Its process, by the name that ps shows, as it may answer nobody; None: it has none now."""
-    for pid in harness.children_of(server.process.pid):
-        with contextlib.suppress(FileNotFoundError, ProcessLookupError), open(
-                "/proc/%d/comm" % pid) as f:
-            if f.read() == "kv-worker %d\n" % worker and not harness.is_gone(pid):
-                return pid
-    return None
-
-
 def end_worker(server, worker):
     """Returns when another process has its place."""
-    pid = pid_of(server, worker)
+    pid = workers.pid_by_name(server, worker)
     os.kill(pid, signal.SIGKILL)
-    harness.wait_for("its successor", lambda: pid_of(server, worker) not in (None, pid))
+    harness.wait_for("its successor",
+                     lambda: workers.pid_by_name(server, worker) not in (None, pid))
 
 
 def connect_two(server, to_one):
@@ -49,7 +40,8 @@ def killed_client_is_closed(server):
     """Though his worker had no time to do it."""
     admin, client = connect_two(server, False)
     number, worker = client.command("CLIENT", "ID"), server.worker_of(client)
-    harness.stop_at_rest(pid_of(server, worker))  # CLIENT KILL waits for the end of a turn
+    # CLIENT KILL waits for the end of a turn
+    harness.stop_at_rest(workers.pid_by_name(server, worker))
     assert admin.command("CLIENT", "KILL", "ID", number) == 1
     end_worker(server, worker)
     assert client.read_to_end() == b""
@@ -88,7 +80,7 @@ def unconfirmed_reply_is_not_sent(server):
     worker = server.worker_of(client)
     client.send("SET", "unconfirmed", 1)
     harness.wait_for("the write", lambda: admin.command("EXISTS", "unconfirmed") == 1)
-    harness.stop_at_rest(pid_of(server, worker))
+    harness.stop_at_rest(workers.pid_by_name(server, worker))
     assert admin.command("REPLICAOF", "127.0.0.1", 1) == "OK"
     end_worker(server, worker)
     assert client.read_to_end() == b""
@@ -101,7 +93,7 @@ def waiting_client_asks_for_no_other_data(server):
     worker = server.worker_of(client)
     client.send("BLMOVE", "from", "to", "LEFT", "LEFT", 0)
     harness.wait_for("it waits", lambda: server.info("clients")["blocked_clients"] == "1")
-    harness.stop_at_rest(pid_of(server, worker))
+    harness.stop_at_rest(workers.pid_by_name(server, worker))
     assert admin.command("RPUSH", "from", "first", "second") == 2
     end_worker(server, worker)
     assert client.read_to_end() == b""
@@ -164,7 +156,7 @@ def questions_of_administrators_are_asked_again(server):
     with server.connect() as c:
         worker = server.worker_of(c)
         for _ in range(DEATHS):
-            pid = pid_of(server, worker)
+            pid = workers.pid_by_name(server, worker)
             c.send_raw(b"".join(harness.encode(*request) for request in requests))
             assert c.read() == b""
             os.kill(pid, signal.SIGKILL)
