@@ -677,7 +677,7 @@ reply_popped(struct json_call *j, const struct outcome *o, enum json_format form
         resp_out_null(j->c->out);
 }
 
-/* Released replicas refuse FORMAT, and an index that is no integer. */
+/* FORMAT concerns only the reply, and released replicas refuse it. */
 static void
 log_plain_pop(const struct json_call *j)
 {
@@ -704,13 +704,10 @@ cmd_json_arrpop(struct cmd *c)
         cmd_error_arity(c);
         return;
     }
-    bool no_integer = c->argc == path + 2 &&
-        !decimal_read(cmd_arg(c, path + 1), cmd_arg_len(c, path + 1), &asked.from);
-    if (no_integer) /* RedisJSON takes the last element then */
-        asked.from = -1;
-    if (!run(&j, c, path, &changer))
+    if ((c->argc == path + 2 && !cmd_arg_int(c, path + 1, &asked.from)) ||
+        !run(&j, c, path, &changer))
         return;
-    if ((path > 2 || no_integer) && c->dirty > 0 && !c->effect_given)
+    if (path > 2 && c->dirty > 0 && !c->effect_given)
         log_plain_pop(&j);
     if (j.path->old) {
         reply_popped(&j, last(&j), format);

@@ -107,16 +107,8 @@ json_call_open_document(struct json_call *j)
 bool
 json_call_open(struct json_call *j, unsigned k, bool for_write)
 {
-    bool there = for_write ? keyspace_write(j->c, k, &j->ref) : keyspace_read(j->c, k, &j->ref);
-    if (there && !shm_entry_is(j->ref.place.entry, SHM_TYPE_JSON)) {
-        /* Programs look for the words of other commands and of 0.4.0, or for those of RedisJSON. */
-        cmd_error(j->c,
-            "WRONGTYPE Operation against a key holding the wrong kind of value: "
-            "Existing key has wrong Redis type");
-        return false;
-    }
-    keyspace_value(j->c, &j->ref, SHM_TYPE_JSON, &j->at);
-    if (for_write && !stored_change(j->c, &j->ref, &j->at))
+    if (!keyspace_open(j->c, k, SHM_TYPE_JSON, for_write, &j->ref, &j->at) ||
+        (for_write && !stored_change(j->c, &j->ref, &j->at)))
         return false;
     if (j->at.entry)
         json_call_open_document(j);

@@ -44,8 +44,7 @@ ONLY_OLD = [["JSON.DEL", "K", path] for path in [
 ONLY_NEW = [["JSON.DEL", "K", path] for path in [
     "$ .a", "$. a", "$.a ", "$.l [0]", "$.l[\t0]", " a", "$.a~b", "$.l[::-2]", "$.l[:1:,2]",
     "$.l[?length(@.tags)==1]", '$.l[?match(@.s,"a")]', "$.l[?count(@.*)==6]"]] + [
-    ["JSON.NUMINCRBY", "K", "$.l[2].w[0]", 1], ["JSON.NUMINCRBY", "K", "$.l[2].big", 5],
-    ["JSON.ARRPOP", "K", "$.l", "last"]]
+    ["JSON.NUMINCRBY", "K", "$.l[2].w[0]", 1], ["JSON.NUMINCRBY", "K", "$.l[2].big", 5]]
 OTHER_TYPES = [line.split() for line in """XADD s IDMP p 1 * f v
     XADD s 99999999999999-1 f v
     XGROUP CREATE s g 0 ENTRIESREAD 50

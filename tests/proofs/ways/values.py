@@ -117,7 +117,6 @@ BY_NAME = {
     "path": pool("$ . $.a $.a .a $..a $.n $..n .f $.s $.t $.o $.new $.*",
                  ["$..*", "$.a[-1]", "$.a[0:2]", "$.a[0,0]", "$.a[?(@>1)]", "$.x.y", "$[", ""]),
     **dict.fromkeys(["json value", "json", "attributes"], JSON),
-    "json.arrpop index": pool(INTEGERS[0] + [b"x"], INTEGERS[1]),
     "json.strappend value": pool(['"y"'], JSON[1]),
     **{"json.num%sby value" % how: DOUBLES for how in ("incr", "mult", "pow")},
     "build-exploration-factor": pool("10 200", "0 1 1000000"),

@@ -95,9 +95,9 @@ JSON.SET n $.a [[-3.5e38]] FPHA FP32 -> -ERR value out of range for fp32: -3.5e3
 JSON.SET n $.a [1.7976931348623157e308] FPHA BF16 -> -ERR value out of range for bf16...
 JSON.SET n $.a [1 FPHA FP16 -> -EOF while parsing a list at line 1 column 2
 JSON.SET n $.a [1] FPHA FP8 -> -ERR invalid FPHA type
-JSON.ARRPOP n a last -> "-0.0"
+JSON.ARRPOP n a last -> -ERR value is not an integer or out of range
+JSON.ARRPOP n a -> "-0.0"
 JSON.GET n a -> "[65504.0]"
-JSON.ARRPOP n $.b last -> [nil]
 JSON.MSET n $.a {} n $.a.x.y 1 n $.b 2 -> nil
 JSON.GET n a b -> "{"a":{},"b":2}"
 JSON.STRAPPEND d $.name '"s"' -> [8]
@@ -137,9 +137,9 @@ JSON.DEL e $[*] -> 2
 EXISTS e -> 0
 JSON.DEL d -> 1
 SET text a
-JSON.GET text -> -WRONGTYPE Operation against a key holding the wrong kind of value...
-JSON.TYPE text -> -WRONGTYPE Operation against a key holding the wrong kind of value...
-JSON.SET text $ 1 -> -WRONGTYPE Operation against a key holding the wrong kind of value...
+JSON.GET text -> -WRONGTYPE Operation against a key holding the wrong kind of value
+JSON.TYPE text -> -WRONGTYPE Operation against a key holding the wrong kind of value
+JSON.SET text $ 1 -> -WRONGTYPE Operation against a key holding the wrong kind of value
 JSON.SET e $ 5
 EXPIREAT e 4000000000
 JSON.SET e $ '{"a":1}'
@@ -154,8 +154,6 @@ JSON.DEL jobs '$[?(@.state!="done")]' -> 2
 
 
 def check_bad_input(c):
-    assert c.command("SET", "text", "a") == "OK"
-    assert c.command("JSON.ARRLEN", "text").text.endswith(": Existing key has wrong Redis type")
     deep = '{"a":' * 128 + "1" + "}" * 128
     assert c.command("JSON.SET", "deep", "$", deep).text.startswith("recursion limit exceeded")
     assert c.command("JSON.SET", "deep", "$", deep[5:-1]) == "OK"
