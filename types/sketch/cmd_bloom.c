@@ -232,10 +232,11 @@ add_items(struct cmd *c, int first, bool create, const struct reserve *asked, bo
     if (!added && !fresh)
         return;
     keyspace_changed(c, &ref, KEYSPACE_MODULE, NULL, added ? added : 1);
-    if (fresh) {
+    if (fresh)
         log_reserve(c, &r);
-        cmd_effect(c, c->argc, (const struct shm_effect_arg *)(const void *)c->argv);
-    }
+    /* Without the items that a full filter refused: their error stops a replica of 0.4.0. */
+    if ((fresh || i < c->argc) && i > first)
+        cmd_effect(c, i, (const struct shm_effect_arg *)(const void *)c->argv);
 }
 
 void

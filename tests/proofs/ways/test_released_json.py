@@ -88,6 +88,8 @@ def write_as_new(server):
     write(server, on_documents(DIFFERENT + ONLY_NEW, "new"))
     write(server, [["MULTI"], *on_documents(DIFFERENT, "multi"), ["EXEC"]])
     write(server, [["TOPK.RESERVE", "top", 2], ["TOPK.INCRBY", "top", "a", 3, "b", "x", "c", 1]])
+    write(server, [["BF.RESERVE", "full", 0.01, 2, "NONSCALING"], ["BF.MADD", "full", 1, 2, 3, 4],
+                   ["BF.INSERT", "fresh", "CAPACITY", 2, "NONSCALING", "ITEMS", 1, 2, 3, 4]])
     write(server, [["JSON.SET", "emptied", "$", "[{}]"], ["JSON.DEL", "emptied", "$[?(@.a!=1)]"],
                    ["JSON.SET", "large", "$", "[%s1]" % ('{"a":1},' * 30000)],
                    ["JSON.SET", "large", "$[?(@.a!=1)]", 2],
