@@ -320,8 +320,8 @@ grow_is_settled(const struct sentinel *s)
     const struct engine *e = engine_of(s);
     if (e->given)
         return true;
-    if (part_is_unfit(
-            s)) /* one that was too slow to join tries again, and the engine may need it */
+    /* one that was too slow to join tries again, and the engine may need it */
+    if (part_is_unfit(s))
         return e->vain == 0 || is_complete(s);
     if (e->member)
         return e->has_voted && !e->learner[0] && member_of(e, s->id);

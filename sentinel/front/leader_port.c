@@ -123,6 +123,16 @@ on_sent(struct wire *w)
         regulate(to->other);
 }
 
+/* Can the leader still be told that the client has ended? `regulate` does that on an open
+ * connection, or once the last bytes are sent. A connection that opens with nothing to send calls
+ * nobody, so it would stay for ever: a load balancer's check makes such connections. */
+static bool
+can_pass_end(const struct side *leader)
+{
+    return leader->is_open &&
+        (leader->wire.state == WIRE_OPEN || buf_pending(&leader->wire.out) > 0);
+}
+
 /* A client that has ended its half of the connection still gets its replies, and so does one whose
  * leader has closed the connection. */
 static void
@@ -130,7 +140,7 @@ on_lost(struct wire *w)
 {
     struct side *lost = (struct side *)w;
     struct tunnel *t = lost->tunnel;
-    if (lost == &t->client && !lost->has_ended && t->leader.is_open) {
+    if (lost == &t->client && !lost->has_ended && can_pass_end(&t->leader)) {
         lost->has_ended = true;
         w->state = WIRE_OPEN;
         regulate(lost);

@@ -12,6 +12,7 @@ import harness  # noqa: E402
 from own_sentinels import NAME, leader_of, pods, wait_until_ready, write  # noqa: E402
 
 LARGE = random.Random(1).randbytes(3 << 20)  # more than the sockets and the port hold at once
+CHECKS = 300  # on loopback about one in ten is closed that early
 MEMBERS = "--quorum-members", "127.0.0.1:1"
 
 
@@ -36,6 +37,14 @@ def bytes_pass_whole(pod):
         s.sendall(b"PING\r\n")
         s.shutdown(socket.SHUT_WR)
         assert s.makefile("rb").read().startswith(b"-NOAUTH"), "a half-closed client is answered"
+
+
+def checks_leave_no_connection(pod, leader):
+    """A load balancer connects and closes, often before the sentinel has reached the leader."""
+    for _ in range(CHECKS):
+        socket.create_connection(("127.0.0.1", pod.leader_port), harness.WAIT_S).close()
+    write(pod, "k", "after the checks")  # so the sentinel has accepted them all
+    harness.wait_for("all are closed", lambda: b"cmd=NULL" not in leader.command("CLIENT", "LIST"))
 
 
 def the_port_follows_the_leader(group):
@@ -68,7 +77,9 @@ def main():
             with harness.Connection(p.sentinel_port) as c:
                 assert c.command("SENTINEL", "MASTER", NAME).text.startswith("NOAUTH")
         leader = leader_of(group)
-        harness.case(bytes_pass_whole, next(p for p in group if p is not leader))
+        follower = next(p for p in group if p is not leader)
+        harness.case(bytes_pass_whole, follower)
+        harness.case(checks_leave_no_connection, follower, leader)
         harness.case(the_port_follows_the_leader, group)
         for p in group:
             with open(p.file, encoding="utf-8") as f:
