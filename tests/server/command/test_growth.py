@@ -45,7 +45,7 @@ SADD set:{n} *members; SADD odd:{n} *others; SADD ints:{n} *numbers; RPUSH list:
 ZADD zset:{n} *scored; ZADD zodd:{n} *rescored; ZADD lex:{n} *level; GEOADD geo:{n} *places
 HSET hash:{n} *fields; SETRANGE string:{n} {bytes} x; MSET *strings; PFADD pf:{n} *members
 EVAL *stream_of 1 stream:{n} {n}; XGROUP CREATE stream:{n} g 0
-JSON.SET doc:{n} $ *document
+JSON.SET doc:{n} $ *document; EVAL *suggestions_of 1 words:{n} {n}
 """
 FEEDS = """
 append = SETRANGE t {bytes} x; APPEND t *blob
@@ -131,6 +131,11 @@ expireat = EXPIREAT zset:{n} 4000000000
 expiretime = EXPIRETIME zset:{n}
 fcall = FUNCTION LOAD REPLACE *library; FCALL growth {n} *keys
 fcall_ro = FUNCTION LOAD REPLACE *library; FCALL_RO growth {n} *keys
+ft.sugadd = COPY words:{n} t; FT.SUGADD t new 1
+ft.sugdel = COPY words:{n} t; FT.SUGDEL t m5
+ft.sugget = FT.SUGGET words:{n} m MAX {n}
+ft.sugget = FT.SUGGET words:{n} m123 FUZZY
+ft.suglen = FT.SUGLEN words:{n}
 geoadd = GEOADD t *places
 geodist = GEODIST geo:{n} m1 m2
 geohash = GEOHASH geo:{n} *members
@@ -471,6 +476,9 @@ def words_of(name, n, pad):
         "pfs": lambda: ["pf:%d" % n] * (n // 100),
         "bitsets": lambda: [w for i in numbers for w in ("SET", "u8", str(i * 64), "7")],
         "bitgets": lambda: [w for i in numbers for w in ("GET", "u8", str(i * 64))],
+        "suggestions_of": lambda: [
+            "for i = 1, ARGV[1] do redis.call('FT.SUGADD', KEYS[1], 'm' .. i, i) end"
+        ],
         "stream_of": lambda: [
             "for i = 1, tonumber(ARGV[1]) do " "redis.call('XADD', KEYS[1], i .. '-0', 'a', i) end"
         ],
