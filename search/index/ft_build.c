@@ -87,7 +87,7 @@ add_term(struct builder *b, struct ft_text text, uint32_t hash, uint32_t *entry)
         ft_fail(b->work, TOO_MANY_WORDS);
     if (!t || !bytes)
         ft_fail_memory(b->work);
-    if (b->work->stop)
+    if (!t || !bytes || b->work->stop)
         return NULL;
     memcpy(bytes, text.bytes, text.len);
     *t = (struct term){hash, (uint32_t)b->texts.len, (uint32_t)text.len, .first = END_OF_CHAIN,
@@ -240,11 +240,32 @@ index_terms(struct builder *b, const struct ft_field *field, const struct ft_val
     return true;
 }
 
-static void
-store_sort_text(struct buf *items, const struct ft_field *field, struct ft_text text)
+/* Is the value one long tag, which its term has byte for byte? */
+static bool
+is_text_of_term(const struct ft_field *field, const struct ft_values *values)
 {
+    const struct ft_text text = values->texts[0];
+    char term[FT_TERM_MAX];
+    if (field->sortable || values->count > 1 || text.len <= FT_INLINE_TAG_MAX)
+        return false;
+    if (field->separator &&
+        (memchr(text.bytes, field->separator, text.len) || ft_text_trim(text).len != text.len))
+        return false;
+    const size_t len = ft_term_of_tag(term, field, text) - FT_TAG_HEAD;
+    return ft_text_equal(text, (struct ft_text){term + FT_TAG_HEAD, len});
+}
+
+static void
+store_sort_text(struct buf *items, const struct ft_field *field, const struct ft_values *values)
+{
+    const struct ft_text text = values->texts[0];
     size_t room = text.len + text.len / 2; /* see ft_keep_lower */
-    buf_append(items, "", 1);
+    if (is_text_of_term(field, values)) {  /* the writer fills in the term's number */
+        buf_append(
+            items, (const char[1 + sizeof(uint32_t)]){FT_TEXT_IN_TERM}, 1 + sizeof(uint32_t));
+        return;
+    }
+    buf_append(items, &(const char){FT_TEXT_INLINE}, 1);
     if (!field->sortable || field->unf)
         buf_append(items, text.bytes, text.len);
     else if (buf_reserve(items, room))
@@ -281,7 +302,7 @@ store_items(struct builder *b, const struct ft_field *field, const struct ft_val
     if (!values->count || !ft_column_item_bytes(field))
         return true;
     if (field->type == FT_TYPE_TEXT || field->type == FT_TYPE_TAG)
-        store_sort_text(items, field, values->texts[0]);
+        store_sort_text(items, field, values);
     else if (field->type != FT_TYPE_VECTOR)
         buf_append(items, values->numbers, values->count * sizeof *values->numbers);
     for (uint32_t i = 0; field->type == FT_TYPE_VECTOR && i < values->count; i++)
@@ -322,12 +343,21 @@ write_posting(struct builder *b, uint32_t first)
         bytes += ft_varint_bytes(all[end].position - position);
         position = all[end].position;
     }
-    ft_writer_posting(&b->writer, document, frequency, frequency ? fields : 0);
+    if (!frequency) {
+        ft_writer_tag_posting(&b->writer, document);
+        return end;
+    }
+    const bool is_single = all[first].next == end;
+    const bool has_mask = fields >= 1u << FT_MANY_FIELDS || (fields & (fields - 1));
+    ft_writer_text_posting(&b->writer, document,
+        frequency << 4 | is_single * FT_ONE_POSITION |
+            (has_mask ? FT_MANY_FIELDS : all[first].field),
+        &fields);
     struct buf *out = &b->writer.positions;
-    char *to = frequency ? ft_room(out, bytes + 2 * FT_VARINT_MAX) : NULL;
+    char *to = ft_room(out, bytes + 2 * FT_VARINT_MAX);
     if (!to)
         return end;
-    to = ft_varint_write(to, bytes);
+    to = is_single ? to : ft_varint_write(to, bytes);
     position = 0;
     for (uint32_t at = first; at != end; position = all[at].position, at = all[at].next)
         to = ft_varint_write(to, all[at].position - position);

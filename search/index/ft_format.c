@@ -43,6 +43,14 @@ ft_stream_long_varint(struct ft_stream *s)
     }
 }
 
+uint32_t
+ft_stream_peek_bytes(struct ft_stream s)
+{
+    const uint32_t first = ft_stream_offset(&s);
+    ft_stream_varint(&s);
+    return ft_stream_offset(&s) - first;
+}
+
 static void
 stream_skip(struct ft_stream *s, uint32_t len)
 {
@@ -82,6 +90,24 @@ term_blocks(const struct ft_segment *s)
     return (s->head.terms + FT_TERM_BLOCK - 1) / FT_TERM_BLOCK;
 }
 
+static void
+read_sizes(struct ft_terms *t)
+{
+    struct ft_stream *in = &t->stream;
+    if (in->at == in->end)
+        ft_stream_fill(in);
+    const uint32_t packed = *in->at++;
+    uint32_t count = packed >> 6, postings = count + (packed >> 3 & 7), positions = packed & 7;
+    if (!packed) {
+        count = (uint32_t)ft_stream_varint(in);
+        postings = (uint32_t)ft_stream_varint(in);
+        positions = (uint32_t)ft_stream_varint(in);
+    }
+    t->list = (struct ft_list){count, t->next_postings, positions ? t->next_positions : 0};
+    t->next_postings += postings;
+    t->next_positions += positions;
+}
+
 void
 ft_terms_next(struct ft_terms *t)
 {
@@ -96,16 +122,14 @@ ft_terms_next(struct ft_terms *t)
         t->next_postings = head->postings + (uint32_t)ft_stream_long_varint(in);
         t->next_positions = head->positions + (uint32_t)ft_stream_long_varint(in);
     }
-    uint32_t shared = (uint32_t)ft_stream_small_varint(in);
-    t->len = shared + (uint32_t)ft_stream_small_varint(in);
+    const uint32_t lengths = (uint32_t)ft_stream_varint(in);
+    uint32_t shared = lengths & FT_MANY_SHARED;
+    if (shared == FT_MANY_SHARED)
+        shared = (uint32_t)ft_stream_varint(in);
+    t->len = shared + (lengths >> 4);
     xassert(shared < t->len && t->len <= FT_TERM_MAX);
     ft_stream_read_short(in, t->len - shared, t->bytes + shared);
-    t->list.count = (uint32_t)ft_stream_small_varint(in);
-    t->list.postings = t->next_postings;
-    t->next_postings += (uint32_t)ft_stream_small_varint(in);
-    uint32_t positions = (uint32_t)ft_stream_small_varint(in);
-    t->list.positions = positions ? t->next_positions : 0;
-    t->next_positions += positions;
+    read_sizes(t);
     t->prefix = ft_term_prefix(ft_terms_text(t));
 }
 
@@ -213,16 +237,33 @@ ft_postings_open(
     ft_postings_next_block(p, from);
 }
 
+/* Without a branch on `is_usual`, which the processor could not predict. */
+static inline uint32_t
+read_code(struct ft_stream *in, uint32_t is_usual, uint32_t usual)
+{
+    const uint32_t next = in->at != in->end ? *in->at : 0x80;
+    const uint32_t code = (usual & -is_usual) | (next & (is_usual - 1));
+    if (__builtin_expect(code >= 0x80, 0))
+        return (uint32_t)ft_stream_varint(in);
+    in->at += !is_usual;
+    return code;
+}
+
 static void
 decode_block(struct ft_postings *p)
 {
     struct ft_stream in = p->stream;
-    uint32_t document = p->block_last;
+    uint32_t document = p->block_last, usual = 0;
+    const uint32_t count = p->count;
     const bool is_text = p->is_text;
-    for (uint32_t i = 0, count = p->count; i < count; i++) {
+    for (uint32_t i = 0; !is_text && i < count; i++)
         p->documents[i] = document += (uint32_t)ft_stream_varint(&in);
-        if (is_text &&
-            ((p->codes[i] = (uint32_t)ft_stream_small_varint(&in)) & 7) == FT_MANY_FIELDS) {
+    for (uint32_t i = 0; is_text && i < count; i++) {
+        const uint32_t gap = (uint32_t)ft_stream_varint(&in);
+        const uint32_t code = p->codes[i] = read_code(&in, gap & 1, usual);
+        p->documents[i] = document += gap >> 1;
+        usual = ft_code_is_usual(code) ? code : usual;
+        if ((code & 7) == FT_MANY_FIELDS) {
             p->masks[i] = ft_stream_varint(&in);
             p->masks[i] |= (ft_mask)ft_stream_varint(&in) << 64;
         }
@@ -262,8 +303,10 @@ void
 ft_postings_skip_positions(struct ft_postings *p)
 {
     xassert(p->positions_at < p->at);
-    for (; p->positions_at < p->at; p->positions_at++)
-        stream_skip(&p->positions, (uint32_t)ft_stream_small_varint(&p->positions));
+    for (; p->positions_at < p->at; p->positions_at++) {
+        const uint32_t first = (uint32_t)ft_stream_varint(&p->positions);
+        stream_skip(&p->positions, p->codes[p->positions_at] & FT_ONE_POSITION ? 0 : first);
+    }
 }
 
 /* ---- columns ---- */
@@ -286,6 +329,31 @@ ft_segment_column(const struct ft_segment *s, const struct ft_field *field)
         ft_segment_copy(
             s, s->head.columns + field->number * (uint32_t)sizeof column, sizeof column, &column);
     return column;
+}
+
+static bool
+copy_tag_of_term(
+    const struct ft_segment *s, uint32_t number, struct ft_text *text, struct ft_work *w)
+{
+    struct ft_terms t;
+    xassert(number < s->head.terms);
+    terms_enter_block(&t, s, number / FT_TERM_BLOCK);
+    while (t.number <= number)
+        ft_terms_next(&t);
+    *text = (struct ft_text){t.bytes + FT_TAG_HEAD, t.len - FT_TAG_HEAD};
+    return ft_keep(w, text) && ft_step(w, 2 * FT_TERM_BLOCK);
+}
+
+bool
+ft_column_text(const struct ft_segment *s, const struct ft_column *c, struct ft_span items,
+    struct ft_text *text, struct ft_work *w)
+{
+    const uint32_t offset = c->items + items.first, len = items.end - items.first - 1;
+    uint32_t number;
+    if (*ft_segment_at(s, offset) == FT_TEXT_INLINE)
+        return ft_segment_text(s, offset + 1, len, text, w) && ft_step(w, 2 + len / 64);
+    ft_segment_copy(s, offset + 1, sizeof number, &number);
+    return copy_tag_of_term(s, number, text, w);
 }
 
 bool

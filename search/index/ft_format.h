@@ -7,16 +7,21 @@
  * and varints (LEB128).
  *
  * stamps      of each document; then the lowest one of each FT_STAMP_BLOCK documents
+ * key table   see ft_key_slot
  * term        a kind, for tags and missing fields the field's number in 2 bytes, and the text
  * dictionary  the terms in order, in blocks of FT_TERM_BLOCK. A block begins with the offsets of
- *             its postings and positions. A term has: bytes shared with the one before it, further
- *             bytes, these bytes, documents, bytes of postings, bytes of positions
+ *             its postings and positions. A term has: own bytes << 4 | bytes shared with the term
+ *             before it, where FT_MANY_SHARED says that this number follows; its own bytes; and the
+ *             sizes of its list (ft_sizes_pack)
  * term index  of each block the first 8 bytes as a big-endian number; then each block's offset
- * postings    the gap to the last document; for text also frequency << 3 | the TEXT field's number,
- *             where FT_MANY_FIELDS says that a mask follows in two halves. A list of more than
- *             FT_POSTING_BLOCK has in front of each block: the gap to its last document, its
- *             bytes, and the bytes of its positions
- * positions   for each posting of text: its bytes, and the gaps between its positions
+ * postings    of a tag the gap to the last document. Of text the gap << 1, and then a code:
+ *             frequency << 4 | FT_ONE_POSITION | the TEXT field's number, where FT_MANY_FIELDS says
+ *             that a mask follows in two halves. With 1 added to the gap no code follows: it is the
+ *             block's last usual one (ft_code_is_usual). A list of more than FT_POSTING_BLOCK has
+ *             in front of each block: the gap to its last document, its bytes, and the bytes of its
+ *             positions
+ * positions   for each posting of text: the gaps between its positions; in front of them their
+ *             bytes, unless there is only one
  * columns     a struct ft_column for each field
  */
 #ifndef KVSTASH_SEARCH_INDEX_FT_FORMAT_H
@@ -31,8 +36,11 @@
 #define FT_STAMP_BLOCK 64u
 #define FT_TERM_BLOCK 16u
 #define FT_POSTING_BLOCK 128u
+#define FT_MANY_SHARED 15u
 #define FT_MANY_FIELDS 7u
-#define FT_TERM_MAX (3u + FT_WORD_MAX)
+#define FT_ONE_POSITION 8u
+#define FT_TAG_HEAD 3u /* bytes of a term in front of a tag's text */
+#define FT_TERM_MAX (FT_TAG_HEAD + FT_WORD_MAX)
 #define FT_SLACK 32 /* bytes behind a buffer's content, so that a short copy needs no loop */
 
 typedef unsigned __int128 ft_mask; /* a bit for each TEXT field, by its text_number */
@@ -49,7 +57,7 @@ ft_term_begin(char *term, enum ft_term_kind kind, const struct ft_field *field)
         return 1;
     term[1] = (char)(field->number >> 8);
     term[2] = (char)field->number;
-    return 3;
+    return FT_TAG_HEAD;
 }
 
 static inline bool
@@ -154,6 +162,16 @@ struct ft_list {
     uint32_t postings, positions; /* offsets; positions is 0 unless the term is text */
 };
 
+/* Most lists are so short that one byte has their three sizes: 2 bits for the documents, 3 for the
+ * bytes that their postings have beyond one each, and 3 for the bytes of positions. For other lists
+ * the byte is 0, and three varints follow. */
+static inline uint8_t
+ft_sizes_pack(uint32_t count, size_t postings, size_t positions)
+{
+    const bool fits = (count < 4) & (postings - count < 8) & (positions < 8);
+    return fits ? (uint8_t)(count << 6 | (postings - count) << 3 | positions) : 0;
+}
+
 struct ft_terms {
     struct ft_stream stream;
     uint32_t number; /* of the next term */
@@ -191,6 +209,13 @@ bool ft_walk_next(struct ft_walk *walk);
 
 /* ---- postings ---- */
 
+/* Most postings of a list have the same such code, which fits into one byte. */
+static inline bool
+ft_code_is_usual(uint32_t code)
+{
+    return (code < 0x80) & ((code & FT_ONE_POSITION) != 0) & ((code & 7) != FT_MANY_FIELDS);
+}
+
 /* It decodes a block at a time. */
 struct ft_postings {
     uint32_t document;  /* FT_NO_DOCUMENT: the cursor is behind the last one */
@@ -216,7 +241,7 @@ void ft_postings_skip_positions(struct ft_postings *p);
 static inline uint32_t
 ft_postings_frequency(const struct ft_postings *p, uint32_t i)
 {
-    return p->is_text ? p->codes[i] >> 3 : 1;
+    return p->is_text ? p->codes[i] >> 4 : 1;
 }
 
 static inline ft_mask
@@ -226,6 +251,9 @@ ft_postings_fields(const struct ft_postings *p, uint32_t i)
     return field == FT_MANY_FIELDS ? p->masks[i] : 1u << field;
 }
 
+/* For ft_postings_positions: the bytes of the varint at which the stream stands. */
+uint32_t ft_stream_peek_bytes(struct ft_stream s);
+
 /* Moves p->positions to the gaps of the current posting, which the caller then reads, all of them.
  * Returns their bytes. */
 static inline uint32_t
@@ -233,8 +261,10 @@ ft_postings_positions(struct ft_postings *p)
 {
     if (p->positions_at != p->at)
         ft_postings_skip_positions(p);
-    p->positions_at++;
-    return (uint32_t)ft_stream_small_varint(&p->positions);
+    struct ft_stream *in = &p->positions;
+    if (!(p->codes[p->positions_at++] & FT_ONE_POSITION))
+        return (uint32_t)ft_stream_small_varint(in);
+    return in->at != in->end && *in->at < 0x80 ? 1 : ft_stream_peek_bytes(*in);
 }
 
 static inline void
@@ -261,16 +291,25 @@ ft_postings_seek(struct ft_postings *p, uint32_t document)
 /* ---- columns ---- */
 
 /* The values of one field, by document. An item is a double (NUMERIC, GEO), a vector, the hash of
- * a vector that has a code, or a byte: TAG and SORTABLE TEXT have a zero, and then the text by which
- * the document sorts. */
+ * a vector that has a code, or a byte: TAG and SORTABLE TEXT have an enum ft_text_form, and then
+ * the text by which the document sorts. */
 struct ft_column {
     uint32_t count;  /* items */
-    uint32_t starts; /* the first item of each document, and the count; 0: each has one item */
+    uint32_t starts; /* the first item of each document, and the count; 0: each has `width` items */
+    uint32_t width;  /* above 1 only for bytes */
     uint32_t items;
     uint32_t order, owners; /* doubles: the items by value; with `starts`, each item's document */
     uint32_t codes, scales; /* vectors: see ft_vector.h */
     uint32_t linked;        /* vectors: see ft_graph.h; it may rise at any time */
 };
+
+enum ft_text_form {
+    FT_TEXT_INLINE,
+    /* 4 bytes have the number of a term with this text. A long tag, such as an id, would otherwise
+     * be stored twice. */
+    FT_TEXT_IN_TERM,
+};
+#define FT_INLINE_TAG_MAX 15u /* bytes; a longer one may be FT_TEXT_IN_TERM, unless SORTABLE */
 
 /* The bytes of an item; 0: the field has no column. */
 uint32_t ft_column_item_bytes(const struct ft_field *field);
@@ -286,12 +325,25 @@ static inline struct ft_span
 ft_column_span(const struct ft_segment *s, const struct ft_column *c, uint32_t document)
 {
     if (!c->starts)
-        return (struct ft_span){document, document + (c->count > 0)};
+        return (struct ft_span){document * c->width, (document + 1) * c->width};
     return (struct ft_span){
         FT_ITEM(s, uint32_t, c->starts, document), FT_ITEM(s, uint32_t, c->starts, document + 1)};
 }
 
+/* The text of a document that has these items, where it lies or in the work's memory. */
+bool ft_column_text(const struct ft_segment *s, const struct ft_column *c, struct ft_span items,
+    struct ft_text *text, struct ft_work *w);
+
 /* ---- documents ---- */
+
+/* The table of keys is probed linearly from this slot. An entry is 0, or has 1 more than a
+ * document's number below FT_KEY_CHECK, and there some bits of its key's hash. */
+#define FT_KEY_CHECK 0xff000000u
+static inline uint32_t
+ft_key_slot(const struct ft_head *h, uint64_t hash)
+{
+    return (uint32_t)((hash >> 32) * h->key_slots >> 32);
+}
 
 static inline float
 ft_segment_score(const struct ft_segment *s, uint32_t document)

@@ -85,12 +85,14 @@ copy_postings(
             const uint32_t number = numbers[p.documents[p.at]];
             if (number == FT_NO_DOCUMENT)
                 continue;
-            ft_writer_posting(wr, number, ft_postings_frequency(&p, p.at),
-                p.is_text ? ft_postings_fields(&p, p.at) : 0);
-            if (!p.is_text)
+            if (!p.is_text) {
+                ft_writer_tag_posting(wr, number);
                 continue;
+            }
+            ft_writer_text_posting(wr, number, p.codes[p.at], &p.masks[p.at]);
             const uint32_t len = ft_postings_positions(&p);
-            ft_put_varint(&wr->positions, len);
+            if (!(p.codes[p.at] & FT_ONE_POSITION))
+                ft_put_varint(&wr->positions, len);
             append_from(&wr->positions, &p.positions, len);
             if (buf_failed(&wr->positions))
                 return ft_fail_memory(wr->work);

@@ -32,16 +32,18 @@ has_key(const struct ft_segment *s, uint32_t document, struct ft_text key)
     return true;
 }
 
-/* The table has 1 more than each document's number, and is probed linearly. */
 uint32_t
 ft_segment_find(const struct ft_segment *s, struct ft_text key)
 {
-    for (uint32_t slot = (uint32_t)ft_text_hash(key, s->head.seed);; slot++) {
-        uint32_t entry = FT_ITEM(s, uint32_t, s->head.key_table, slot & (s->head.key_slots - 1));
+    const struct ft_head *h = &s->head;
+    const uint64_t hash = ft_text_hash(key, h->seed);
+    for (uint32_t slot = ft_key_slot(h, hash);; slot = slot + 1 < h->key_slots ? slot + 1 : 0) {
+        const uint32_t entry = FT_ITEM(s, uint32_t, h->key_table, slot);
         if (!entry)
             return FT_NO_DOCUMENT;
-        if (has_key(s, entry - 1, key))
-            return entry - 1;
+        const uint32_t document = (entry & ~FT_KEY_CHECK) - 1;
+        if (((entry ^ hash) & FT_KEY_CHECK) == 0 && has_key(s, document, key))
+            return document;
     }
 }
 

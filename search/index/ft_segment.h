@@ -16,7 +16,7 @@
 #include "search/index/ft_batch.h"
 
 /* Changes with the layout of segments, and with the way in which text becomes terms. */
-#define FT_SEGMENT_FORMAT 3u
+#define FT_SEGMENT_FORMAT 4u
 #define FT_SEGMENT_MAX (512u << 20) /* bytes; a build or merge that needs more fails */
 #define FT_LEAF 8192u
 #define FT_FANOUT 512u

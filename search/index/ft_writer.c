@@ -33,7 +33,7 @@ each_buffer(struct ft_writer *wr, void (*visit)(struct ft_writer *, struct buf *
     struct buf *own[] = {&wr->states, &wr->stamps, &wr->fingerprints, &wr->expiries,
         &wr->field_expiries, &wr->scores, &wr->top_frequencies, &wr->key_ends, &wr->keys,
         &wr->prefixes, &wr->block_offsets, &wr->dictionary, &wr->postings, &wr->positions,
-        &wr->lengths};
+        &wr->lengths, &wr->tagged};
     for (size_t i = 0; i < sizeof own / sizeof *own; i++)
         visit(wr, own[i]);
     for (uint32_t i = 0; wr->columns && i < wr->head.field_count; i++) {
@@ -95,10 +95,12 @@ ft_writer_document(struct ft_writer *wr, const struct ft_entry *entry)
         uint32_t item_bytes = ft_column_item_bytes(&wr->schema->fields[i]);
         if (!item_bytes)
             continue;
-        if (h->documents == 1)
+        if (h->documents == 1) {
             PUT(&c->starts, uint32_t, 0);
+            c->width = item_bytes == 1 ? (uint32_t)c->items.len : 1;
+        }
         PUT(&c->starts, uint32_t, (uint32_t)(c->items.len / item_bytes));
-        c->uneven |= c->items.len / item_bytes != h->documents;
+        c->uneven |= c->items.len / item_bytes != (size_t)h->documents * c->width;
     }
 }
 
@@ -124,8 +126,38 @@ ft_writer_end_block(struct ft_writer *wr)
     insert_varint(&wr->postings, at, bytes);
     insert_varint(&wr->postings, at, wr->last_document - wr->block_last);
     wr->block_last = wr->last_document;
+    wr->usual_code = 0;
     wr->block_postings = wr->postings.len;
     wr->block_positions = wr->positions.len;
+}
+
+void
+ft_writer_tag_posting(struct ft_writer *wr, uint32_t document)
+{
+    if (wr->count % FT_POSTING_BLOCK == 0 && wr->count)
+        ft_writer_end_block(wr);
+    ft_put_varint(&wr->postings, document - wr->last_document);
+    PUT(&wr->tagged, uint32_t, document);
+    wr->last_document = document;
+    wr->count++;
+}
+
+/* Gives the term's number to those of its documents whose column refers to their one tag. */
+static void
+refer_to_term(struct ft_writer *wr, struct ft_text term)
+{
+    const uint8_t *head = (const uint8_t *)term.bytes;
+    struct ft_column_writer *c = &wr->columns[head[1] << 8 | head[2]];
+    const uint32_t *starts = (const void *)c->starts.data;
+    const uint32_t *documents = (const void *)wr->tagged.data;
+    if (buf_failed(&c->starts) || buf_failed(&c->items))
+        return;
+    for (size_t i = 0; i < wr->tagged.len / sizeof *documents; i++) {
+        char *item = c->items.data + starts[documents[i]];
+        xassert(starts[documents[i]] < starts[documents[i] + 1]);
+        if (*item == FT_TEXT_IN_TERM)
+            memcpy(item + 1, &wr->head.terms, sizeof wr->head.terms);
+    }
 }
 
 /* How many bytes the term shares with the last one. It compares 8 at a time. */
@@ -151,6 +183,16 @@ copy_with_slack(char *to, const char *from, size_t len)
         memcpy(to, from, len);
 }
 
+static char *
+write_sizes(const struct ft_writer *wr, char *to)
+{
+    const size_t postings = wr->postings.len - wr->term_postings;
+    const size_t positions = wr->positions.len - wr->term_positions;
+    if ((*to++ = (char)ft_sizes_pack(wr->count, postings, positions)) != 0)
+        return to;
+    return ft_varint_write(ft_varint_write(ft_varint_write(to, wr->count), postings), positions);
+}
+
 void
 ft_writer_term(struct ft_writer *wr, struct ft_text term)
 {
@@ -160,6 +202,8 @@ ft_writer_term(struct ft_writer *wr, struct ft_text term)
         return;
     if (wr->count > FT_POSTING_BLOCK)
         ft_writer_end_block(wr);
+    if (*term.bytes == FT_TERM_TAG && term.len > FT_TAG_HEAD + FT_INLINE_TAG_MAX)
+        refer_to_term(wr, term);
     if (wr->head.terms++ % FT_TERM_BLOCK == 0) {
         PUT(&wr->prefixes, uint64_t, ft_term_prefix(term));
         PUT(&wr->block_offsets, uint32_t, (uint32_t)out->len);
@@ -167,15 +211,15 @@ ft_writer_term(struct ft_writer *wr, struct ft_text term)
         wr->last_len = 0;
     }
     const size_t shared = count_shared(wr, term), own = term.len - shared;
-    to = ft_varint_write(ft_varint_write(to, shared), own);
+    to = ft_varint_write(to, own << 4 | (shared < FT_MANY_SHARED ? shared : FT_MANY_SHARED));
+    if (shared >= FT_MANY_SHARED)
+        to = ft_varint_write(to, shared);
     copy_with_slack(to, term.bytes + shared, own);
-    to = ft_varint_write(to + own, wr->count);
-    to = ft_varint_write(to, wr->postings.len - wr->term_postings);
-    to = ft_varint_write(to, wr->positions.len - wr->term_positions);
-    out->len = (size_t)(to - out->data);
+    out->len = (size_t)(write_sizes(wr, to + own) - out->data);
     copy_with_slack(wr->last_term, term.bytes, wr->last_len = term.len);
     wr->head.records += wr->count;
-    wr->count = wr->last_document = wr->block_last = 0;
+    wr->count = wr->last_document = wr->block_last = wr->usual_code = 0;
+    wr->tagged.len = 0;
     wr->term_postings = wr->block_postings = wr->postings.len;
     wr->term_positions = wr->block_positions = wr->positions.len;
 }
@@ -213,19 +257,20 @@ place_key_table(struct ft_writer *wr, struct buf *out)
 {
     struct ft_head *h = &wr->head;
     h->seed = ft_hash_seed();
-    for (h->key_slots = 2; h->key_slots <= h->documents + h->documents / 2;)
-        h->key_slots *= 2;
+    h->key_slots = h->documents + h->documents / 2 + 1;
     h->key_table = place(wr, out, NULL, h->key_slots * sizeof(uint32_t), 4);
     if (wr->work->stop)
         return;
+    xassert(h->documents < ~FT_KEY_CHECK); /* FT_SEGMENT_MAX has no room for more */
     uint32_t *table = (void *)(out->data + h->key_table);
     const uint32_t *ends = (const void *)(out->data + h->key_ends);
     for (uint32_t d = 0, first = 0; d < h->documents && ft_step(wr->work, 8); first = ends[d++]) {
         struct ft_text key = {out->data + h->keys + first, ends[d] - first};
-        uint32_t slot = (uint32_t)ft_text_hash(key, h->seed);
-        while (table[slot & (h->key_slots - 1)])
-            slot++;
-        table[slot & (h->key_slots - 1)] = d + 1;
+        const uint64_t hash = ft_text_hash(key, h->seed);
+        uint32_t slot = ft_key_slot(h, hash);
+        while (table[slot])
+            slot = slot + 1 < h->key_slots ? slot + 1 : 0;
+        table[slot] = (uint32_t)(hash & FT_KEY_CHECK) | (d + 1);
     }
 }
 
@@ -283,6 +328,7 @@ place_column(struct ft_writer *wr, struct buf *out, const struct ft_field *field
     if (!from->items.len)
         return;
     struct ft_column c = {.count = (uint32_t)(from->items.len / ft_column_item_bytes(field))};
+    c.width = from->width;
     c.starts = from->uneven ? place_part(wr, out, &from->starts, 4) : 0;
     c.items = place_part(wr, out, &from->items, 8);
     if (field->type == FT_TYPE_NUMERIC || field->type == FT_TYPE_GEO)

@@ -13,7 +13,8 @@
 
 struct ft_column_writer {
     struct buf starts, items, codes, scales;
-    bool uneven; /* some document has not exactly one item */
+    uint32_t width; /* see struct ft_column */
+    bool uneven;    /* some document has not that many items */
 };
 
 struct ft_writer {
@@ -24,7 +25,8 @@ struct ft_writer {
     struct buf lengths, key_ends, keys, prefixes, block_offsets, dictionary, postings, positions;
     bool has_scores, has_top_frequencies;
     /* the current term */
-    uint32_t count, last_document, block_last;
+    uint32_t count, last_document, block_last, usual_code;
+    struct buf tagged; /* its documents, if it is no text */
     size_t term_postings, term_positions, block_postings, block_positions;
     struct ft_column_writer *columns; /* by field; the caller appends to items, codes and scales */
     char *last_term;                  /* for the bytes that the next one shares with it */
@@ -82,25 +84,29 @@ ft_varint_bytes(uint32_t value)
     return (uint32_t)(38 - __builtin_clz(value | 1)) / 7;
 }
 
-/* ft_writer_posting's own: puts the header in front of the current block of postings. */
+/* For the two below: puts the header in front of the current block of postings. */
 void ft_writer_end_block(struct ft_writer *wr);
 
-/* With `fields` 0 it is the posting of a tag. Of text the caller appends the positions next. */
+/* The posting of a tag, or of a missing field. */
+void ft_writer_tag_posting(struct ft_writer *wr, uint32_t document);
+
+/* The posting of a word, whose positions the caller appends next. `fields` counts only if the code
+ * has FT_MANY_FIELDS. */
 static inline void
-ft_writer_posting(struct ft_writer *wr, uint32_t document, uint32_t frequency, ft_mask fields)
+ft_writer_text_posting(
+    struct ft_writer *wr, uint32_t document, uint32_t code, const ft_mask *fields)
 {
     if (wr->count % FT_POSTING_BLOCK == 0 && wr->count)
         ft_writer_end_block(wr);
     char *to = ft_room(&wr->postings, 4 * FT_VARINT_MAX);
     if (!to)
         return;
-    to = ft_varint_write(to, document - wr->last_document);
-    if (fields >= 1u << FT_MANY_FIELDS || (fields & (fields - 1))) {
-        to = ft_varint_write(to, frequency << 3 | FT_MANY_FIELDS);
-        to = ft_varint_write(ft_varint_write(to, (uint64_t)fields), (uint64_t)(fields >> 64));
-    } else if (fields) {
-        to = ft_varint_write(to, frequency << 3 | (unsigned)__builtin_ctz((unsigned)fields));
-    }
+    const bool is_usual = code == wr->usual_code;
+    to = ft_varint_write(to, (document - wr->last_document) << 1 | is_usual);
+    to = ft_varint_write(to, code) - is_usual; /* a usual code has one byte, which is taken back */
+    if ((code & 7) == FT_MANY_FIELDS)
+        to = ft_varint_write(ft_varint_write(to, (uint64_t)*fields), (uint64_t)(*fields >> 64));
+    wr->usual_code = ft_code_is_usual(code) ? code : wr->usual_code;
     wr->postings.len = (size_t)(to - wr->postings.data);
     wr->last_document = document;
     wr->count++;

@@ -61,10 +61,8 @@ ft_reader_read(
     } else if (field->type == FT_TYPE_NUMERIC) {
         *value = ft_number(FT_ITEM(s, double, r->column.items, span.first));
     } else {
-        uint32_t len = span.end - span.first - 1;
         value->kind = FT_STRING;
-        return ft_segment_text(s, r->column.items + span.first + 1, len, &value->text, w) &&
-            ft_step(w, 2 + len / 64);
+        return ft_column_text(s, &r->column, span, &value->text, w);
     }
     return ft_step(w, 1);
 }
