@@ -267,7 +267,9 @@ read_synonyms(struct ft_schema *s, struct ft_args *a)
     struct ft_synonym synonym;
     if (!read_kept(a, "SYNUPDATE", &synonym.group))
         return false;
-    ft_args_take(a, "SKIPINITIALSCAN");
+    if (!ft_args_take(a, "SKIPINITIALSCAN"))
+        s->synonyms_since = 0;
+    synonym.since = s->synonyms_since;
     if (ft_args_left(a) > SYNONYMS_MAX - s->synonym_count)
         return ft_fail(a->work, "An index has at most %u synonyms", SYNONYMS_MAX);
     while (ft_args_left(a)) {
@@ -298,11 +300,23 @@ ft_schema_add_synonyms(
         return true;
     qsort(s->synonyms, s->synonym_count, sizeof *s->synonyms, compare_synonyms);
     uint32_t kept = 1;
-    for (uint32_t i = 1; i < s->synonym_count; i++)
-        if (compare_synonyms(&s->synonyms[kept - 1], &s->synonyms[i]))
+    for (uint32_t i = 1; i < s->synonym_count; i++) {
+        struct ft_synonym *last = &s->synonyms[kept - 1];
+        if (compare_synonyms(last, &s->synonyms[i]))
             s->synonyms[kept++] = s->synonyms[i];
+        else if (s->synonyms[i].since < last->since)
+            last->since = s->synonyms[i].since;
+    }
     s->synonym_count = kept;
+    for (uint32_t i = 0; s->synonyms_since == 0 && i < kept; i++)
+        s->synonyms[i].since = 0;
     return true;
+}
+
+void
+ft_schema_set_synonyms_since(struct ft_schema *s, uint64_t stamp)
+{
+    s->synonyms_since = stamp;
 }
 
 /* ---- questions ---- */

@@ -63,6 +63,7 @@ struct ft_filter_input {
 
 struct ft_synonym {
     struct ft_text word, group; /* the word is in lower case */
+    uint64_t since;             /* it holds for documents whose stamp is at least this */
 };
 
 /* Read-only for all but ft_schema.c. All texts have a NUL behind them. */
@@ -86,6 +87,7 @@ struct ft_schema {
     size_t stopword_len_max;
     struct ft_synonym *synonyms; /* sorted by word */
     uint32_t synonym_count;
+    uint64_t synonyms_since; /* see ft_schema_set_synonyms_since */
     bool skip_initial_scan;
     bool no_offsets, no_highlight, no_freqs, no_fields, max_text_fields, index_all; /* FT.INFO */
     struct ft_work memory; /* owns all of the above */
@@ -102,9 +104,11 @@ void ft_schema_destroy(struct ft_schema *s);
 bool ft_schema_alter(
     struct ft_schema *s, const struct resp_arg *words, size_t n, struct ft_work *w);
 /* FT.SYNUPDATE, likewise: group [SKIPINITIALSCAN] word... Queries expand synonyms, so no document
- * needs to be indexed again. */
+ * needs to be indexed again. Without SKIPINITIALSCAN all synonyms hold for all documents. */
 bool ft_schema_add_synonyms(
     struct ft_schema *s, const struct resp_arg *words, size_t n, struct ft_work *w);
+/* Synonyms that are added next with SKIPINITIALSCAN hold for documents from this stamp on. */
+void ft_schema_set_synonyms_since(struct ft_schema *s, uint64_t stamp);
 
 /* By its name in queries. NULL: there is none. */
 const struct ft_field *ft_schema_field(const struct ft_schema *s, struct ft_text name);

@@ -123,11 +123,8 @@ take_value(struct ft_parser *p, struct value *v)
         v->negated = c == '-';
         p->at++;
     }
-    if (ft_parser_ahead(p, 0) == '$') {
-        p->at++;
-        return ft_parser_word(p, &v->parameter) &&
-            ft_params_find(&p->query->options.params, v->parameter, &v->text, p->work);
-    }
+    if (ft_parser_ahead(p, 0) == '$')
+        return ft_parser_parameter(p, &v->parameter, &v->text);
     size_t first = p->at;
     while (ft_is_letter(c = ft_parser_ahead(p, 0)) || c == '.' || c == '-' || c == '+')
         p->at += c == '\\' && ft_parser_ahead(p, 1) != FT_END ? 2 : 1;
@@ -168,6 +165,8 @@ make_range(struct ft_parser *p, struct ft_name name, struct value low, struct va
         return false;
     (*node)->low = low.open ? nextafter(from, INFINITY) : from;
     (*node)->high = high.open ? nextafter(to, -INFINITY) : to;
+    (*node)->low_is_open = low.open;
+    (*node)->high_is_open = high.open;
     return true;
 }
 

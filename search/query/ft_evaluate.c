@@ -79,8 +79,9 @@ produce_term(struct ft_evaluation *e, const struct ft_term *term, double weight,
     for (; p.count && ft_step(e->work, p.count); ft_postings_next_block(&p, 0)) {
         struct ft_set s = *set; /* copies stay in registers */
         const struct ft_scoring scoring = e->scoring;
+        const struct ft_term wanted = *term;
         for (uint32_t i = 0; i < p.count; i++)
-            if (ft_postings_fields(&p, i) & term->fields)
+            if (ft_term_accepts(&wanted, &p, i))
                 ft_set_append(&s, p.documents[i],
                     ft_score_posting(&scoring, factor, e->segment, p.documents[i],
                         ft_postings_frequency(&p, i)));
@@ -100,7 +101,7 @@ filter_by_term(
     ft_postings_open(&p, e->segment, term->lists[e->segment_number], set->documents[0]);
     for (uint32_t i = 0; i < count && p.document != FT_NO_DOCUMENT && ft_step(e->work, 2); i++) {
         ft_postings_seek(&p, set->documents[i]);
-        if (p.document == set->documents[i] && ft_postings_fields(&p, p.at) & term->fields)
+        if (p.document == set->documents[i] && ft_term_accepts(term, &p, p.at))
             ft_set_append(set, p.document,
                 set->scores[i] +
                     ft_score_posting(&e->scoring, factor, e->segment, p.document,

@@ -113,9 +113,9 @@ struct marker {
 };
 
 static bool
-differs_from_word(void *marker, struct ft_text synonym)
+differs_from_word(void *marker, const struct ft_synonym *synonym)
 {
-    return !ft_text_equal(((struct marker *)marker)->word, synonym);
+    return !ft_text_equal(((struct marker *)marker)->word, synonym->word);
 }
 
 static bool
@@ -241,6 +241,21 @@ write_span(struct marker *m, struct ft_span words)
         m, (struct ft_span){m->words[words.first].first, m->words[words.end - 1].end}, words, true);
 }
 
+/* As in RediSearch, context reaches to a separator. So a word with which the text ends is none, and
+ * a sought word in front of it keeps that separator. */
+static void
+write_fragment(struct marker *m, struct ft_span words)
+{
+    const struct word *last = &m->words[words.end - 1];
+    const bool drops_last = !last->sought && last->end == m->text.len;
+    words.end -= drops_last;
+    write_span(m, words);
+    last -= drops_last;
+    if (drops_last && last->sought)
+        write_bytes(m, last->end, last->end + 1, true);
+    buf_append(&m->out, m->options->separator.bytes, m->options->separator.len);
+}
+
 /* The best fragments, each with the separator behind it; without any, the text's beginning. */
 static bool
 write_summary(struct marker *m)
@@ -257,10 +272,8 @@ write_summary(struct marker *m)
     if (!fragments ||
         !ft_sort(m->work, fragments, count, sizeof *fragments, compare_fragments, NULL))
         return false;
-    for (uint32_t i = 0; i < count && i < h->fragments && m->out.len <= m->work->memory_max; i++) {
-        write_span(m, fragments[i].words);
-        buf_append(&m->out, h->separator.bytes, h->separator.len);
-    }
+    for (uint32_t i = 0; i < count && i < h->fragments && m->out.len <= m->work->memory_max; i++)
+        write_fragment(m, fragments[i].words);
     int64_t words = h->fragments * h->fragment_words;
     if (!count && m->count && words)
         write_span(m, (struct ft_span){0, words < m->count ? (uint32_t)words : m->count});

@@ -8,7 +8,8 @@ struct finder {
     const struct ft_view *view;
     const struct ft_node *node;
     struct ft_lookup *lookup; /* of that node */
-    ft_mask stemmed;          /* the TEXT fields without NOSTEM */
+    ft_mask stemmed;          /* ft_lookup_stemmed_fields */
+    uint64_t since;           /* of the synonym that is being found; else 0 */
     uint32_t expanded;        /* terms of all patterns so far */
     struct ft_work *work;
 };
@@ -17,7 +18,7 @@ static bool
 add_term(struct finder *f, const struct ft_list *lists, ft_mask fields)
 {
     uint32_t segments = f->view->segment_count;
-    struct ft_term term = {.fields = fields};
+    struct ft_term term = {.fields = fields, .since = f->since};
     for (uint32_t i = 0; i < segments; i++)
         term.documents += lists[i].count;
     if (!term.documents)
@@ -104,25 +105,27 @@ ft_synonyms_each(const struct ft_schema *s, struct ft_text word, ft_synonym_fn *
     const struct ft_synonym *own_end = own;
     while (own_end < end && ft_text_equal(own_end->word, word))
         own_end++;
-    struct ft_text visited = word;
+    const struct ft_synonym *due = NULL; /* the entries of a word lie together */
     for (const struct ft_synonym *other = s->synonyms; own < own_end && other < end; other++) {
         if (!ft_step(w, (uint64_t)(own_end - own)))
             return false;
-        if ((other >= own && other < own_end) || ft_text_equal(other->word, visited) ||
-            !share_group(own, own_end, other->group))
+        if ((other >= own && other < own_end) || !share_group(own, own_end, other->group))
             continue;
-        visited = other->word;
-        if (!visit(arg, visited))
+        const bool is_next_word = due && !ft_text_equal(other->word, due->word);
+        if (is_next_word && !visit(arg, due))
             return false;
+        if (!due || is_next_word || other->since < due->since)
+            due = other;
     }
-    return true;
+    return !due || visit(arg, due);
 }
 
 static bool
-find_synonym(void *finder, struct ft_text word)
+find_synonym(void *finder, const struct ft_synonym *synonym)
 {
-    struct finder *f = finder;
-    return find_exact(f, FT_TERM_WORD, word, f->node->fields);
+    struct finder f = *(struct finder *)finder;
+    f.since = synonym->since;
+    return find_exact(&f, FT_TERM_WORD, synonym->word, f.node->fields);
 }
 
 static bool
@@ -137,7 +140,7 @@ find_word(struct finder *f)
         return true;
     if (!ft_synonyms_each(f->query->schema, node->text, find_synonym, f, f->work))
         return false;
-    if (!stemmed || f->query->options.no_stems)
+    if (!stemmed)
         return true;
     return ft_stem(f->query->options.language, node->text, &stem, f->work) &&
         ft_keep(f->work, &stem) && find_exact(f, FT_TERM_STEM, stem, stemmed) &&
@@ -158,16 +161,23 @@ find_terms(struct finder *f)
             f, is_word ? FT_TERM_WORD : FT_TERM_TAG, is_word ? node->fields : FT_ALL_FIELDS);
 }
 
+ft_mask
+ft_lookup_stemmed_fields(const struct ft_query *q)
+{
+    ft_mask stemmed = 0;
+    for (uint32_t i = 0; !q->options.no_stems && i < q->schema->field_count; i++) {
+        const struct ft_field *field = &q->schema->fields[i];
+        if (field->type == FT_TYPE_TEXT && !field->nostem)
+            stemmed |= (ft_mask)1 << field->text_number;
+    }
+    return stemmed;
+}
+
 struct ft_lookup *
 ft_lookup_all(const struct ft_query *q, const struct ft_view *v, struct ft_work *w)
 {
     struct ft_lookup *lookups = ft_alloc(w, q->node_count, sizeof *lookups);
-    struct finder f = {.query = q, .view = v, .work = w};
-    for (uint32_t i = 0; i < q->schema->field_count; i++) {
-        const struct ft_field *field = &q->schema->fields[i];
-        if (field->type == FT_TYPE_TEXT && !field->nostem)
-            f.stemmed |= (ft_mask)1 << field->text_number;
-    }
+    struct finder f = {.query = q, .view = v, .stemmed = ft_lookup_stemmed_fields(q), .work = w};
     for (uint32_t i = 0; lookups && i < q->node_count; i++) {
         f.node = q->nodes[i];
         f.lookup = &lookups[i];

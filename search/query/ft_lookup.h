@@ -14,7 +14,16 @@ struct ft_term {
     struct ft_list *lists; /* by segment */
     uint64_t documents;    /* the sum of their counts */
     ft_mask fields;        /* a posting counts if it has one of these */
+    uint64_t since;        /* and if its document's stamp is at least this */
 };
+
+/* Does posting i of the cursor's block count? */
+static inline bool
+ft_term_accepts(const struct ft_term *term, const struct ft_postings *p, uint32_t i)
+{
+    return (ft_postings_fields(p, i) & term->fields) &&
+        (!term->since || ft_segment_stamp(p->stream.segment, p->documents[i]) >= term->since);
+}
 
 /* The terms of one node that some segment has. */
 struct ft_lookup {
@@ -26,9 +35,13 @@ struct ft_lookup {
 struct ft_lookup *ft_lookup_all(
     const struct ft_query *q, const struct ft_view *v, struct ft_work *w);
 
+/* The TEXT fields in which the query seeks stems. */
+ft_mask ft_lookup_stemmed_fields(const struct ft_query *q);
+
 /* Gets a synonym. False ends the walk. */
-typedef bool ft_synonym_fn(void *arg, struct ft_text word);
-/* Visits the other words of the groups that this word is in, each once. */
+typedef bool ft_synonym_fn(void *arg, const struct ft_synonym *synonym);
+/* Visits the other words of the groups that this word is in. Each comes once, with the group that
+ * it has been in for longest. */
 bool ft_synonyms_each(const struct ft_schema *s, struct ft_text word, ft_synonym_fn *visit,
     void *arg, struct ft_work *w);
 

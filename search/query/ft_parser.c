@@ -162,6 +162,18 @@ take_pattern(struct ft_parser *p, struct ft_atom *atom)
     return ft_params_find(&p->query->options.params, name, &atom->text, p->work);
 }
 
+bool
+ft_parser_parameter(struct ft_parser *p, struct ft_text *name, struct ft_text *value)
+{
+    const size_t at = p->at++;
+    if (!ft_parser_word(p, name))
+        return false;
+    if (p->dialect == 1)
+        return ft_fail(p->work, "Syntax error at offset %zu near %.*s: parameters need DIALECT 2",
+            at, FT_SHOW(*name));
+    return ft_params_find(&p->query->options.params, *name, value, p->work);
+}
+
 static bool
 take_atom_text(struct ft_parser *p, struct ft_atom *atom)
 {
@@ -176,9 +188,7 @@ take_atom_text(struct ft_parser *p, struct ft_atom *atom)
         return take_quoted(p, &atom->text);
     if (!(atom->is_parameter = ft_parser_ahead(p, 0) == '$'))
         return take_written(p, &atom->text);
-    p->at++;
-    return ft_parser_word(p, &name) &&
-        ft_params_find(&p->query->options.params, name, &atom->text, p->work);
+    return ft_parser_parameter(p, &name, &atom->text);
 }
 
 bool

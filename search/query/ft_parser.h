@@ -70,6 +70,8 @@ bool ft_parser_syntax_error(struct ft_parser *p);
 size_t ft_parser_number_len(const struct ft_parser *p);
 /* Takes the word that stands here, without its backslashes. */
 bool ft_parser_word(struct ft_parser *p, struct ft_text *word);
+/* Takes the "$name" that stands here, and finds its value. Dialect 1 has no parameters. */
+bool ft_parser_parameter(struct ft_parser *p, struct ft_text *name, struct ft_text *value);
 /* Takes "@name". */
 bool ft_parser_name(struct ft_parser *p, struct ft_name *name);
 bool ft_parser_at_atom(struct ft_parser *p);

@@ -28,7 +28,7 @@ gather_term(
     for (uint32_t i = 0; i < set->count && p.document != FT_NO_DOCUMENT && ft_step(e->work, 2);
          i++) {
         ft_postings_seek(&p, set->documents[i]);
-        if (p.document != set->documents[i] || !(ft_postings_fields(&p, p.at) & term->fields))
+        if (p.document != set->documents[i] || !ft_term_accepts(term, &p, p.at))
             continue;
         uint32_t len = ft_postings_positions(&p), end = ft_stream_offset(&p.positions) + len;
         if (to->len > e->work->memory_max)

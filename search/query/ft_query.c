@@ -176,34 +176,47 @@ parse_missing(struct ft_parser *p, struct ft_node **node)
     return true;
 }
 
+/* The names in "@a|b:". */
+struct text_fields {
+    ft_mask mask;
+    struct ft_name wrong; /* the first that names no TEXT field; optional */
+};
+
 static bool
-add_text_field(struct ft_parser *p, struct ft_name name, ft_mask *fields)
+add_text_field(struct ft_parser *p, struct ft_name name, struct text_fields *fields)
 {
-    const struct ft_field *field;
+    const struct ft_field *field = ft_schema_field(p->query->schema, name.text);
+    if (!field || field->type != FT_TYPE_TEXT) {
+        fields->wrong = fields->wrong.text.bytes ? fields->wrong : name;
+        return ft_step(p->work, p->query->schema->field_count);
+    }
     if (!ft_parser_field(p, name, FT_TYPE_TEXT, &field))
         return false;
     if (field)
-        *fields |= (ft_mask)1 << field->text_number;
+        fields->mask |= (ft_mask)1 << field->text_number;
     return true;
 }
 
+/* As in RediSearch, a syntax error behind the names comes before the error for a wrong name. */
 static bool
-parse_in_fields(struct ft_parser *p, ft_mask fields, struct ft_node **node)
+parse_in_fields(struct ft_parser *p, struct text_fields fields, struct ft_node **node)
 {
+    const struct ft_field *unused;
     ft_mask outer = p->fields;
-    p->fields &= fields;
+    p->fields &= fields.mask;
     p->in_field++;
     bool done = p->dialect == 1 ? parse_union(p, node) : parse_item(p, node);
     p->in_field--;
     p->fields = outer;
-    return done;
+    return done &&
+        (!fields.wrong.text.bytes || ft_parser_field(p, fields.wrong, FT_TYPE_TEXT, &unused));
 }
 
 static bool
 parse_field(struct ft_parser *p, struct ft_node **node)
 {
     struct ft_name name;
-    ft_mask fields = 0;
+    struct text_fields fields = {0};
     if (!ft_parser_name(p, &name))
         return false;
     while (ft_parser_ahead(p, 0) == ' ')
@@ -240,6 +253,17 @@ parse_signed(struct ft_parser *p, struct ft_node **node)
     return done && ft_parser_wrap(p, negates ? FT_NODE_NOT : FT_NODE_OPTIONAL, node);
 }
 
+/* In dialect 1 it can only be the whole query. */
+static bool
+parse_star(struct ft_parser *p, struct ft_node **node)
+{
+    const size_t at = p->at++;
+    const bool is_first = p->depth == 1 && p->query->node_count == 0;
+    if (p->dialect == 1 && !(is_first && ft_parser_peek(p) == FT_END))
+        return ft_parser_fail_at(p, "Syntax error", is_first ? p->at : at);
+    return (*node = ft_parser_node(p, FT_NODE_ALL)) != NULL;
+}
+
 static bool
 parse_primary(struct ft_parser *p, struct ft_node **node)
 {
@@ -256,9 +280,7 @@ parse_primary(struct ft_parser *p, struct ft_node **node)
         return parse_fuzzy(p, node);
     if (ft_parser_take(p, "("))
         return parse_query(p, node) && ft_parser_expect(p, ")");
-    if (!p->in_field && ft_parser_take(p, "*"))
-        return (*node = ft_parser_node(p, FT_NODE_ALL)) != NULL;
-    return ft_parser_syntax_error(p);
+    return c == '*' && !p->in_field ? parse_star(p, node) : ft_parser_syntax_error(p);
 }
 
 /* Moves past "=>" if this sign follows it. */

@@ -61,6 +61,7 @@ struct ft_node {
         };
         struct { /* RANGE; both ends belong to it */
             double low, high;
+            bool low_is_open, high_is_open; /* the query has named the number outside of it */
         };
         struct geo_area area;
         struct { /* VECTOR */

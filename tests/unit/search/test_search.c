@@ -196,6 +196,51 @@ Test(search, tags)
     ft_work_end(&w);
 }
 
+/* A segment stores a long tag once, if its term has it as it was written. */
+Test(search, long_tags_keep_their_text)
+{
+    GIVEN("SCHEMA g TAG", "a g 0123456789abcdef-2", "b g 0123456789ABCDEF-3",
+        "c g 0123456789abcdef-1,x", "d g 0123456789abcdef-2", "e g ` 0123456789abcdef-4`",
+        "f g 0123456789abcdef-0", "g g short");
+    for (int round = 0; round < 2; round++) {
+        KEYS("* SORTBY g WITHSORTKEYS",
+            "7 e $ 0123456789abcdef-4 b $0123456789ABCDEF-3 f $0123456789abcdef-0 "
+            "c $0123456789abcdef-1,x a $0123456789abcdef-2 d $0123456789abcdef-2 g $short");
+        store_put(store, "first g 0", 0); /* its term moves the numbers of all others */
+        store_publish(store);
+        store_merge(store, 10);
+        store_put(store, "first", 0);
+    }
+}
+
+/* Postings have short forms for the usual field, frequency and number of positions. */
+Test(search, postings_of_every_form)
+{
+    enum { DOCUMENTS = 300 };
+    struct buf line = {0};
+    GIVEN("SCHEMA t0 TEXT t1 TEXT WEIGHT 9 t2 TEXT t3 TEXT t4 TEXT t5 TEXT t6 TEXT t7 TEXT t8 TEXT "
+          "t9 TEXT");
+    for (unsigned n = 0; n < DOCUMENTS; n++, line.len = 0) {
+        buf_printf(&line, "k%u t%u `", n, n / 30);
+        for (unsigned i = 0; i < n % 3 * 70; i++)
+            buf_append_str(&line, "x ");
+        buf_printf(&line, "fig jam %s`%c", n % 5 ? "" : "fig", 0);
+        store_put(store, line.data, 0);
+        if (n % 140 == 0)
+            store_publish(store);
+    }
+    buf_destroy(&line);
+    for (int round = 0; round < 2; round++) {
+        KEYS("`\"fig jam\"` LIMIT 0 0", "300");
+        KEYS("`\"jam fig\"` LIMIT 0 0", "60");
+        KEYS("`\"x fig jam fig\"` LIMIT 0 0", "40");
+        KEYS("`@t1:\"x fig\"` LIMIT 0 0", "20");
+        KEYS("@t6|t7|t9:jam LIMIT 0 0", "90");
+        KEYS("fig SCORER DISMAX WITHSCORES LIMIT 5 2", "300 k55 18 k31 9");
+        store_merge(store, 10);
+    }
+}
+
 Test(search, numbers_and_places)
 {
     GIVEN("SCHEMA n NUMERIC at GEO", "a n -1.5 at 12.37,51.34", "b n 0 at `11.97 51.48`", "c n 2e3",
@@ -364,12 +409,43 @@ Test(search, highlights_and_summaries)
     SEARCH("@u:fig HIGHLIGHT RETURN 1 t", "1 k [t=Baked figs, with honey]");
     SEARCH("fig SUMMARIZE LEN 3 SEPARATOR | HIGHLIGHT RETURN 1 u",
         "1 k [u=two <b>fig</b> three|six <b>fig</b>|]");
+    /* the word with which a text ends is no context */
+    SEARCH("baked SUMMARIZE SEPARATOR | RETURN 1 t", "1 k [t=Baked figs, with|]");
+    SEARCH("six SUMMARIZE LEN 3 SEPARATOR | RETURN 1 u", "1 k [u=five six |]");
     SEARCH("fig HIGHLIGHT FIELDS 1 none", "-No such property `none`");
 }
 
+#define EXPLAIN(line, wanted) expect_reply(line, store_explain(store, line), wanted)
+
 Test(search, explanations)
 {
-    GIVEN("SCHEMA t TEXT g TAG");
-    expect_reply("explain", store_explain(store, "`@t:pe* -@g:{x|y}` DIALECT 2"),
-        "INTERSECT\n  WORD @t PREFIX pe\n  NOT\n    UNION\n      TAG @g x\n      TAG @g y\n");
+    GIVEN("SCHEMA t TEXT g TAG n NUMERIC v " PLANE("L2"));
+    EXPLAIN("`@t:pe* -@g:{x|y}` DIALECT 2",
+        "INTERSECT {\n  @t:PREFIX{pe*}\n  NOT{\n    TAG:@g {\n      x\n      y\n    }\n  }\n}\n");
+    EXPLAIN("pear", "UNION {\n  pear\n  +pear(expanded)\n}\n");
+    EXPLAIN("`~\"ripe figs\"`", "OPTIONAL{\n  EXACT {\n    ripe\n    figs\n  }\n}\n");
+    EXPLAIN("`(a1 b1)=>{$slop: 1; $weight: 2}` VERBATIM",
+        "INTERSECT {\n  a1\n  b1\n} => { $weight: 2; $slop: 1; $inorder: false; }\n");
+    EXPLAIN("`@n:[-1 (0]`", "NUMERIC {-1.000000 <= @n < 0.000000}\n");
+    EXPLAIN("(*) DIALECT 2", "<WILDCARD>\n");
+    EXPLAIN("`%fig%=>[KNN 2 @v $q AS d]`" ORIGIN,
+        "VECTOR {\n  FUZZY{fig}\n} => {K=2 nearest vectors in @v, yields distance as `d`}\n");
+    cr_assert(store_add_synonyms(store, "g figs dates"));
+    EXPLAIN("figs", "UNION {\n  figs\n  dates(expanded)\n  +fig(expanded)\n  fig(expanded)\n}\n");
+}
+
+Test(search, the_dialects_refuse_different_queries)
+{
+    GIVEN("SCHEMA t TEXT g TAG n NUMERIC", "k t fig g x n 1");
+    KEYS("` * `", "1 k");
+    KEYS("(*)", "-Syntax error at offset 1...");
+    KEYS("`* fig`", "-Syntax error at offset 2...");
+    KEYS("`fig | *`", "-Syntax error...");
+    KEYS("$p PARAMS 2 p fig", "-Syntax error at offset 0 near p: parameters need DIALECT 2");
+    KEYS("@g:{$p} PARAMS 2 p x", "-Syntax error...");
+    KEYS("`@n:[0 $p]` PARAMS 2 p 1", "-Syntax error...");
+    KEYS("`@g:(@n:[0 1])`", "1 k");
+    KEYS("`@g:(@n:[0 1])` DIALECT 2", "-Syntax error...");
+    KEYS("@t|g:fig DIALECT 2", "-Expected a TEXT field...");
+    KEYS("`(*) $p` PARAMS 2 p fig DIALECT 2", "1 k");
 }
