@@ -494,6 +494,8 @@ info_processes(struct info *i)
         buf_append_str(i->text, shm_proc_kind_name(kind));
         if (kind == SHM_PROC_WORKER)
             buf_printf(i->text, "%u", s);
+        if (kind == SHM_PROC_INDEXER && s > i->engine->control->first_slot[kind])
+            buf_printf(i->text, "%u", s - i->engine->control->first_slot[kind] + 1);
         buf_printf(i->text, ":pid=%u,state=%s,restarts=%u", atomic_load(&slot->pid), states[state], atomic_load(&slot->restarts));
         if (kind == SHM_PROC_WORKER)
             buf_printf(i->text, ",clients=%lu", (unsigned long)atomic_load(&i->engine->control->slot[s].clients));

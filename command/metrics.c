@@ -478,6 +478,13 @@ of_search(const struct metrics *r, size_t member)
 }
 
 static double
+search_indexes(const struct metrics *r, size_t member)
+{
+    (void)member;
+    return (double)shm_search_count(r->engine->region);
+}
+
+static double
 search_timeouts(const struct metrics *r, size_t member)
 {
     (void)member;

@@ -302,7 +302,7 @@ GAUGE("redis_up", NULL, NULL, "The server can be asked.", .number = one),
         .each = metrics_spike_seconds),
     /* search */
     GAUGE("redis_search_number_of_indexes", "search_number_of_indexes", NULL, "Search indexes.",
-        SEARCH(indexes)),
+        .number = search_indexes),
     GAUGE("kvstash_search_building_indexes", "search_indexing", NULL,
         "Search indexes that do not have all existing keys yet.", SEARCH(total.walking)),
     GAUGE("kvstash_search_documents", "search_documents", NULL, "Documents of all search indexes.",

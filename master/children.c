@@ -43,9 +43,10 @@ static process_main_fn *const entries[SHM_PROC_KINDS] = {
 #include "shm/tbl_processes.h"
 };
 
+/* The first indexer has the agent's slot, because no server has both. Further ones get slots that are left (start_data.c). */
 enum {
-    OTHERS = -1 /* a server has an agent or an indexer, never both */
-#define PROCESS(KIND, name, number, most, count, duties) + (number == SHM_PROC_WORKER ? 0 : most)
+    OTHERS = 0
+#define PROCESS(KIND, name, number, most, count, duties) + (number == SHM_PROC_WORKER || number == SHM_PROC_INDEXER ? 0 : most)
 #include "shm/tbl_processes.h"
 };
 _Static_assert(OTHERS <= CHILDREN_OTHERS && OTHERS - LOADING_PARTS_MAX <= CHILDREN_LASTING, "there is a slot for each process");

@@ -383,7 +383,7 @@ static unsigned
 slots_for(const struct region_wish *w, uint64_t bytes)
 {
     uint64_t room = bytes / SPARE_SLOTS_SHARE / (SHM_JOURNAL_BYTES + sizeof(struct shm_mailbox_sh));
-    unsigned n = workers_for(w, bytes) + (room < w->workers ? (unsigned)room : w->workers) + CHILDREN_OTHERS;
+    unsigned n = workers_for(w, bytes) + (room < w->workers ? (unsigned)room : w->workers) + w->more_indexers + CHILDREN_OTHERS;
     return n < SHM_SLOTS_MAX ? n : SHM_SLOTS_MAX;
 }
 

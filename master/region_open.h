@@ -22,6 +22,7 @@ struct region_wish {
     bool shards_given;      /* else many workers get more, and a small region fewer: each needs spans of its own */
     unsigned workers;       /* that it is to have room for, */
     unsigned offloads;      /* and as many for long commands, if it is not small */
+    unsigned more_indexers; /* beside the first one */
     enum shm_hugepages hugepages;
     bool cluster;           /* of a new region: the order of its keys; a region of the other one is refused */
     bool nameless;          /* the directory cannot hold an identity: the region is known by its place alone */

@@ -198,7 +198,7 @@ serve_run(struct serve *s)
     for (;;) {
         uint64_t count;
         s->children->vacant = s->ready ? vacant_look(s->heritage, control_of(s)) : offloads_vacant(s->heritage);
-        s->children->vacant += vacant_indexer(s->heritage);
+        s->children->vacant += vacant_indexers(s->heritage);
         children_keep(s->children);
         wait_for[OWN_FDS - 1].fd = ports_are_full() ? -1 : vacant_poll();
         poll(wait_for, OWN_FDS + ports_poll(wait_for + OWN_FDS), s->ready && s->ending.step != ENDING_HOLDS ? TICK_MS : QUICK_MS);

@@ -76,6 +76,7 @@ start_data_wish(const struct start_data *d)
         .databases = (unsigned)settings_number(s, PARAM_DATABASES),
         .workers = heritage_workers(d->heritage) - d->heritage->offloads,
         .offloads = d->heritage->offloads,
+        .more_indexers = (unsigned)settings_number(s, PARAM_SEARCH_INDEXERS) - 1,
         .hugepages = (enum shm_hugepages)settings_number(s, PARAM_HUGEPAGES),
         .cluster = settings_number(s, PARAM_CLUSTER_ENABLED) != 0,
         .nameless = d->nameless};
@@ -119,6 +120,21 @@ fit_workers(struct start_data *d, unsigned most, uint64_t bytes)
     resize_count(d->heritage, (unsigned)settings_number(d->settings, PARAM_WORKERS),
         (unsigned)settings_number(d->settings, PARAM_OFFLOAD_WORKERS), handover_work().places,
         most);
+}
+
+/* Indexers come last, so they get the slots that all other processes leave: at least one. */
+static void
+fit_indexers(struct start_data *d)
+{
+    unsigned *count = &d->heritage->count[SHM_PROC_INDEXER];
+    const unsigned most = d->region->nslots - heritage_first(d->heritage, SHM_PROC_INDEXER);
+    if (*count <= most)
+        return;
+    log_warning("search-indexers is %u, but the region was made with room for %u: so many run "
+                "until a new one is made",
+        *count, most);
+    settings_set_number(d->settings, PARAM_SEARCH_INDEXERS, most);
+    *count = most;
 }
 
 /* ---- the choice ---------------------------------------------------------------------------------- */
@@ -501,5 +517,8 @@ start_data_take(struct start_data *d)
     if (d->choice.what == BOOT_LOAD)
         check_end(w.dir);
     region_find_sweep(&w);
-    return d->choice.what == BOOT_ATTACH ? take_region(d, &w) : make_region(d, &w);
+    if (!(d->choice.what == BOOT_ATTACH ? take_region(d, &w) : make_region(d, &w)))
+        return false;
+    fit_indexers(d);
+    return true;
 }

@@ -63,7 +63,7 @@ FOREIGN("slot-migration-max-failover-repl-bytes", "Valkey 9.0", IDLE, "0",
 
 FOREIGN("array-*", "Redis 8.8", IDLE, NULL, "there are no arrays")
 FOREIGN("search-*", "Redis 8.0", IDLE, NULL,
-    "search has only search-timeout and search-default-dialect")
+    "search has only search-timeout, search-default-dialect and search-indexers")
 FOREIGN("bf-*", "Redis 8.0", IDLE, NULL, "it belongs to a module, and modules cannot be loaded")
 FOREIGN("cf-*", "Redis 8.0", IDLE, NULL, "it belongs to a module, and modules cannot be loaded")
 FOREIGN("ts-compaction-policy", "Redis 8.0", IDLE, "",

@@ -83,17 +83,20 @@ vacant_look(const struct heritage *h, const struct control_sh *control)
     return n;
 }
 
-bool
-vacant_indexer(const struct heritage *h)
+unsigned
+vacant_indexers(const struct heritage *h)
 {
-    unsigned slot = heritage_first(h, SHM_PROC_INDEXER);
-    if (h->count[SHM_PROC_INDEXER] == 0 ||
-        atomic_load(&h->region->slots[slot].state) != SHM_PROC_VACANT)
-        return false;
-    if (!shm_search_is_used(h->region))
-        return true;
-    shm_proc_fill(h->region, slot, true);
-    return false;
+    const unsigned first = heritage_first(h, SHM_PROC_INDEXER);
+    unsigned n = 0;
+    for (unsigned slot = first; slot < first + h->count[SHM_PROC_INDEXER]; slot++) {
+        if (atomic_load(&h->region->slots[slot].state) != SHM_PROC_VACANT)
+            continue;
+        if (shm_search_is_used(h->region))
+            shm_proc_fill(h->region, slot, true);
+        else
+            n++;
+    }
+    return n;
 }
 
 int

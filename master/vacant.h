@@ -15,8 +15,8 @@
 
 /* Each turn of the loop. Returns how many workers' places are to stay vacant. */
 unsigned vacant_look(const struct heritage *h, const struct control_sh *control);
-/* Each turn, too. Has the indexer started if there is a search index. True: its place is to stay vacant. */
-bool vacant_indexer(const struct heritage *h);
+/* Each turn, too. Has the indexers started if there is a search index. Returns how many of their places are to stay vacant. */
+unsigned vacant_indexers(const struct heritage *h);
 /* A descriptor to poll for clients who wait there; -1: there is no such place. */
 int vacant_poll(void);
 /* Hands these clients on. */

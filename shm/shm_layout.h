@@ -212,11 +212,12 @@ struct shm_shard_sh {
     uint32_t awaited_needed;       /* those of them whose deletion ends a client's wait */
     /* T: span number + 1 of the first span with room, by class */
     uint32_t room[SHM_CLASSES_MAX];
-    /* last line: T. Each word is the offset of a block that the shard gets when it first needs it, or 0. Formats before 13 have zeros here. */
+    /* last line: T. The first three words are offsets of blocks that the shard gets when it first needs them, or 0. Formats before 13 have zeros here. */
     uint64_t db_bytes;      /* the bytes of each database */
     uint64_t series_labels; /* the index of the labels of time series */
     uint64_t search;        /* what search keeps in this shard */
-    uint64_t unused[5];
+    uint64_t search_indexes; /* in search's home shard: how many there are; INFO reads it without the lock */
+    uint64_t unused[4];
 };
 _Static_assert(sizeof(struct shm_shard_sh) == 9 * 64, "every format has shards of this size");
 

@@ -81,13 +81,12 @@ check_home(const struct check *k)
 {
     const struct shm_search_sh *root = reach_block(k, k->region->shards[SHM_SEARCH_HOME].search);
     const char *wrong = NULL;
-    if (!root)
-        return NULL;
-    reach_segments(k, root->retired);
-    for (const struct shm_search_index_sh *index = reach_block(k, root->indexes); index && !wrong;
-         index = reach_block(k, index->next))
+    uint64_t count = 0;
+    reach_segments(k, root ? root->retired : 0);
+    for (const struct shm_search_index_sh *index = reach_block(k, root ? root->indexes : 0);
+         index && !wrong; index = reach_block(k, index->next), count++)
         wrong = check_index(k, index);
-    return wrong;
+    return wrong || count == shm_search_count(k->region) ? wrong : "it miscounts the indexes";
 }
 
 const char *

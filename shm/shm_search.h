@@ -43,6 +43,7 @@ struct shm_search_index_sh {
     uint64_t id;       /* ascends along the list, and is never used again */
     uint64_t revision; /* the root's version when `db` or `definition` changed last */
     uint64_t db;
+    uint64_t ordinal; /* 1 more than that of the index before it; it selects the index's indexer */
     struct shm_blob_sh definition; /* commands in RESP; the first one is FT.CREATE */
     uint64_t lists;                /* a block with the offset of each shard's list */
     /* HOME: the manifest */
@@ -65,7 +66,7 @@ struct shm_search_list_sh {
     struct shm_blob_sh records; /* each is a struct shm_search_record_sh and the key */
     uint64_t noted;             /* changes ever noted */
     uint64_t writer;            /* tells the transaction that noted the last one */
-    uint64_t unrecorded; /* unpublished deletions that have no record, for want of memory */
+    uint64_t unrecorded;        /* unpublished deletions that have no record, for want of memory */
     /* SHARD and HOME together; either one is enough to read them */
     uint64_t start;     /* byte of `records` at which the first unpublished one begins */
     uint64_t published; /* changes ever published */
@@ -86,10 +87,10 @@ struct shm_search_segment_sh {
     struct shm_blob_sh bytes; /* search/index/ft_segment.h; readers need no lock for them */
     uint64_t documents, dead;
     uint64_t retired; /* the region's epoch when it left its index; 0: it has not */
-    uint64_t claimed; /* 1: the indexer merges it; nobody else may merge or free it */
+    uint64_t claimed; /* 1 more than the slot of an indexer that has begun to merge it; or 0 */
 };
 
-/* HOME: of one vector field. Only the indexer changes it. */
+/* HOME: of one vector field. Only the index's indexer changes it. */
 struct shm_search_graph_sh {
     uint64_t next;
     uint64_t field;   /* its number in the schema */
@@ -127,6 +128,13 @@ static inline bool
 shm_search_is_used(const struct shm_region *r)
 {
     return __atomic_load_n(&r->shards[SHM_SEARCH_HOME].search, __ATOMIC_RELAXED) != 0;
+}
+
+/* How many indexes there are. Needs no lock, but may then see a transaction that is not over. */
+static inline uint64_t
+shm_search_count(const struct shm_region *r)
+{
+    return __atomic_load_n(&r->shards[SHM_SEARCH_HOME].search_indexes, __ATOMIC_RELAXED);
 }
 
 /* For the region's check, which calls it for the home shard first: reports each block and blob that

@@ -37,6 +37,7 @@ empty_shard(struct shm_region *r, unsigned shard)
     s->series_labels = 0;
     s->search = 0;
     r->locks[shard].observers = 0;
+    s->search_indexes = 0;
     s->db_bytes = 0;
     memset(s->room, 0, sizeof s->room);
     atomic_store(&r->locks[shard].state, SHM_SHARD_ON);

@@ -20,5 +20,5 @@ PROCESS(AGENT, agent, 5, 1, IF(CLUSTER_ENABLED) || IF(GROUP), 0)
 PROCESS(EXPORTER, exporter, 6, 1, IF(PROMETHEUS_LISTEN), 0)
 PROCESS(TRACER, tracer, 7, 1, IF(OTEL_TRACES_EXPORTER), 0)
 PROCESS(LOADER, loader, 9, LOADING_PARTS_MAX, LOADING, PASSES)
-PROCESS(INDEXER, indexer, 11, 1, ONE, 0) /* its slot is vacant without a search index */
+PROCESS(INDEXER, indexer, 11, 8, NUMBER(SEARCH_INDEXERS), 0) /* vacant without a search index */
 #undef PROCESS

@@ -175,6 +175,10 @@ PARAM_NUMBER(SEARCH_TIMEOUT, "search-timeout", NULL, INT(0, INT32_MAX, "millisec
     "no limit. A query's TIMEOUT overrides it.")
 PARAM_NUMBER(SEARCH_DEFAULT_DIALECT, "search-default-dialect", NULL, INT(1, 4, ""), "1", OWN,
     LIMITS, "The syntax of a search that names no DIALECT.")
+PARAM_NUMBER(SEARCH_INDEXERS, "search-indexers", NULL, INT(1, 8, "processes"), "1", IMMUTABLE | OWN,
+    LIMITS,
+    "So many processes build and merge search indexes, while there is one. Each index belongs to "
+    "one of them, so more than one only help a server with several large indexes.")
 PARAM_NUMBER(SCRIPT_KILL_ROLLBACK, "script-kill-rollback", NULL, BOOL, "no", OWN, LIMITS,
     "Can scripts that have changed data be killed? Their changes are undone then.")
 PARAM_NUMBER(BUSY_SCOPE, "busy-scope", NULL, WORD("shards", "server"), "shards", OWN, LIMITS,

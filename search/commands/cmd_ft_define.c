@@ -58,7 +58,7 @@ begin_walk(struct cmd *c, struct ft_text name, bool skips)
         return false;
     if (!shm_gate_is_open(e->region))
         return true;
-    search_wake_indexer(e);
+    search_wake_indexer(e, index->ordinal);
     if (skips)
         return search_walk_end(e, index);
     const bool at_once = count_keys(e->region, c->db) <= WALK_AT_ONCE_KEYS;
@@ -128,15 +128,21 @@ typedef bool schema_change_fn(
 
 /* Tries the change on a copy of the schema, because the transaction may yet be undone. */
 static bool
-extend_definition(struct search_call *call, const char *command, schema_change_fn *change)
+try_change(struct search_call *call, schema_change_fn *change)
 {
-    struct cmd *c = call->cmd;
-    struct search_index *copy = search_catalog_parse(c->engine, call->index->sh);
+    struct search_index *copy = search_catalog_parse(call->cmd->engine, call->index->sh);
     if (!copy)
         return ft_fail_memory(&call->work);
     const bool ok = change(copy->schema, call->words, call->word_count, &call->work);
     search_index_release(copy);
-    struct resp_arg *words = ok ? ft_alloc(&call->work, call->word_count + 1, sizeof *words) : NULL;
+    return ok;
+}
+
+static bool
+extend_definition(struct search_call *call, const char *command)
+{
+    struct cmd *c = call->cmd;
+    struct resp_arg *words = ft_alloc(&call->work, call->word_count + 1, sizeof *words);
     if (!words)
         return false;
     /* The name, not an alias: that may lead to another index later. */
@@ -150,7 +156,7 @@ alter(struct search_call *call)
 {
     /* A walk that is under way cannot be skipped. */
     const bool skips = cmd_arg_is(call->cmd, 2, "skipinitialscan") && !call->index->sh->walking;
-    return extend_definition(call, "FT.ALTER", ft_schema_alter) &&
+    return try_change(call, ft_schema_alter) && extend_definition(call, "FT.ALTER") &&
         begin_walk(call->cmd, call->index->name, skips) && accept_as(call->cmd, "FT.ALTER");
 }
 
@@ -168,11 +174,15 @@ alter_if_new(struct search_call *call)
     return true;
 }
 
+/* A load indexes all keys anew, so there SKIPINITIALSCAN leaves none out. */
 static bool
 add_synonyms(struct search_call *call)
 {
-    return extend_definition(call, "FT.SYNUPDATE", ft_schema_add_synonyms) &&
-        accept_as(call->cmd, "FT.SYNUPDATE");
+    struct cmd *c = call->cmd;
+    const bool skips = cmd_arg_is(c, 3, "skipinitialscan") && shm_gate_is_open(c->engine->region);
+    return try_change(call, ft_schema_add_synonyms) &&
+        (!skips || search_catalog_mark_time(c->engine, call->index)) &&
+        extend_definition(call, "FT.SYNUPDATE") && accept_as(c, "FT.SYNUPDATE");
 }
 
 static const struct search_target to_extend = {1, SEARCH_UNKNOWN_INDEX, .defines = true};

@@ -234,7 +234,7 @@ wait_for_walk(struct search_call *call, double share)
     if (wait) {
         if (wait->since_ns == 0 || call->began_ns - wait->tried_ns > SAME_WAIT_NS) {
             wait->since_ns = call->began_ns;
-            search_wake_indexer(call->cmd->engine);
+            search_wake_indexer(call->cmd->engine, call->index->ordinal);
         }
         wait->tried_ns = call->began_ns;
         call->began_ns = wait->since_ns;

@@ -5,11 +5,14 @@
  * master starts it when there is an index (master/vacant.h), and it ends when there has been none
  * for a while.
  *
+ * With `search-indexers` above 1, each index belongs to one of the indexers (search_indexer_slot).
+ * So an index's walk, large merges and graphs always have a single writer.
+ *
  * It has no log ring, because it changes no key. It stays outside of the region's epochs, because
  * CONFIG SET and the end of the server wait for those.
  *
- * Process: indexer, at most one. Locks: the home shard and a few others, briefly. Crash: each step
- * is one transaction, and the successor goes on from the region's state.
+ * Process: indexers. Locks: the home shard and a few others, briefly. Crash: each step is
+ * one transaction, and the successor goes on from the region's state.
  */
 #include <poll.h>
 #include <unistd.h>
@@ -227,7 +230,7 @@ begin_turn(struct indexer *x)
     if (!search_begin(e, SEARCH_HOME_ONLY, true))
         return false;
     const bool ok = search_catalog_refresh(e, SHM_SEARCH_HOME) &&
-        (!search_root(e) || search_segments_free_retired(e, true));
+        (!search_root(e) || search_segments_free_retired(e));
     if (ok)
         search_report_write(e);
     return search_end(e, ok);
@@ -243,6 +246,8 @@ indexer_turn(struct indexer *x)
         return false;
     for (size_t i = 0; i < e->search->count && indexer_report(x, 0); i++) {
         struct search_index *index = e->search->indexes[i];
+        if (search_indexer_slot(e, index->ordinal) != e->slot)
+            continue;
         search_index_retain(index);
         done |= tend_index(x, index);
         search_index_release(index);

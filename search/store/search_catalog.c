@@ -16,6 +16,8 @@
 #include "shm/shm_account.h"
 #include "shm/shm_epoch.h"
 
+#define SINCE "SINCE" /* its one argument is a stamp, in 8 bytes */
+
 static bool
 lack_memory(struct engine *e)
 {
@@ -46,9 +48,8 @@ search_commands_each(struct ft_text text, search_command_fn *fn, void *arg)
     return ok;
 }
 
-void
-search_definition_copy(
-    const struct shm_region *r, const struct shm_search_index_sh *sh, struct buf *out)
+static void
+copy_definition(const struct shm_region *r, const struct shm_search_index_sh *sh, struct buf *out)
 {
     if (!buf_reserve(out, sh->definition.len))
         return;
@@ -57,11 +58,11 @@ search_definition_copy(
 }
 
 static bool
-each_stored_command(
-    const struct engine *e, const struct shm_search_index_sh *sh, search_command_fn *fn, void *arg)
+each_stored_command(const struct shm_region *r, const struct shm_search_index_sh *sh,
+    search_command_fn *fn, void *arg)
 {
     struct buf text = {0};
-    search_definition_copy(e->region, sh, &text);
+    copy_definition(r, sh, &text);
     bool ok = !buf_failed(&text) &&
         search_commands_each((struct ft_text){text.data, text.len}, fn, arg);
     buf_destroy(&text);
@@ -76,6 +77,23 @@ write_command(struct buf *text, struct ft_text name, const struct resp_arg *word
     resp_out_bulk(&out, name.bytes, name.len);
     for (size_t i = 0; i < n; i++)
         resp_out_bulk(&out, words[i].data, words[i].len);
+}
+
+/* Stamps mean nothing in another region. */
+static bool
+copy_unless_stamp(void *out, int argc, const struct resp_arg *argv)
+{
+    const struct ft_text command = search_text(&argv[0]);
+    if (!ft_text_is(command, SINCE))
+        write_command(out, command, argv + 1, (size_t)argc - 1);
+    return true;
+}
+
+bool
+search_definition_export(
+    const struct shm_region *r, const struct shm_search_index_sh *sh, struct buf *out)
+{
+    return each_stored_command(r, sh, copy_unless_stamp, out) && !buf_failed(out);
 }
 
 /* ---- the process's copy ---- */
@@ -125,6 +143,10 @@ apply_command(void *arg, int argc, const struct resp_arg *argv)
     bool ok;
     if (ft_text_is(command, "FT.ALIASADD"))
         return add_alias(index, search_text(&argv[1]));
+    if (ft_text_is(command, SINCE)) {
+        ft_schema_set_synonyms_since(index->schema, bytes_load8(argv[1].data));
+        return true;
+    }
     ft_work_begin(&work, NULL, NULL);
     if (ft_text_is(command, "FT.CREATE")) {
         index->name = search_text(&argv[1]);
@@ -145,10 +167,14 @@ search_catalog_parse(const struct engine *e, struct shm_search_index_sh *sh)
     struct search_index *index = malloc(sizeof *index);
     if (!index)
         return NULL;
-    *index = (struct search_index){
-        .sh = sh, .id = sh->id, .revision = sh->revision, .db = (unsigned)sh->db, .references = 1};
+    *index = (struct search_index){.sh = sh,
+        .id = sh->id,
+        .revision = sh->revision,
+        .ordinal = sh->ordinal,
+        .db = (unsigned)sh->db,
+        .references = 1};
     ft_work_begin(&index->memory, NULL, NULL);
-    if (each_stored_command(e, sh, apply_command, index))
+    if (each_stored_command(e->region, sh, apply_command, index))
         return index;
     search_index_release(index);
     return NULL;
@@ -278,6 +304,13 @@ tell_shards(struct engine *e, shm_off root)
     return true;
 }
 
+static bool
+count_indexes(struct engine *e, int more)
+{
+    uint64_t *count = &e->region->shards[SHM_SEARCH_HOME].search_indexes;
+    return shm_tx_set64(&e->tx, count, *count + (uint64_t)more);
+}
+
 /* Replaces the definition by `text`, which it destroys. */
 static bool
 store_definition(struct engine *e, struct shm_search_index_sh *sh, struct buf *text)
@@ -321,10 +354,13 @@ search_catalog_create(struct engine *e, unsigned db, const struct resp_arg *word
         return false;
     sh->id = shm_epoch_raise(e->region);
     sh->db = db;
+    for (const struct shm_search_index_sh *at = shm_search_at(e->region, root->indexes); at;
+         at = shm_search_at(e->region, at->next))
+        sh->ordinal = at->ordinal + 1;
     sh->format = FT_SEGMENT_FORMAT;
     sh->walking = 1;
     write_command(&text, FT_TEXT("FT.CREATE"), words, n);
-    return store_definition(e, sh, &text) && search_changes_create(e, sh) &&
+    return store_definition(e, sh, &text) && search_changes_create(e, sh) && count_indexes(e, 1) &&
         (root->indexes || tell_shards(e, shm_off_of(e->region, root))) &&
         shm_tx_set64(&e->tx, link_to(e, NULL), shm_off_of(e->region, sh));
 }
@@ -334,9 +370,17 @@ search_catalog_extend(struct engine *e, const struct search_index *index, const 
     const struct resp_arg *words, size_t n)
 {
     struct buf text = {0};
-    search_definition_copy(e->region, index->sh, &text);
+    copy_definition(e->region, index->sh, &text);
     write_command(&text, (struct ft_text){command, strlen(command)}, words, n);
     return store_definition(e, index->sh, &text);
+}
+
+bool
+search_catalog_mark_time(struct engine *e, const struct search_index *index)
+{
+    const uint64_t stamp = search_changes_stamp();
+    const struct resp_arg word = {.data = (const char *)&stamp, .len = sizeof stamp};
+    return search_catalog_extend(e, index, SINCE, &word, 1);
 }
 
 struct without_alias {
@@ -359,7 +403,7 @@ search_catalog_remove_alias(
     struct engine *e, const struct search_index *index, struct ft_text alias)
 {
     struct without_alias copy = {.alias = alias};
-    if (each_stored_command(e, index->sh, copy_unless_alias, &copy))
+    if (each_stored_command(e->region, index->sh, copy_unless_alias, &copy))
         return store_definition(e, index->sh, &copy.text);
     buf_destroy(&copy.text);
     return lack_memory(e);
@@ -372,7 +416,8 @@ drop_index(struct engine *e, struct shm_search_index_sh *sh)
     if (!search_changes_free(e, sh) || !search_cursors_expire(e, sh, INT64_MAX) ||
         !search_segments_retire_all(e, sh) || !search_graph_free_all(e, sh) ||
         !shm_blob_free(tx, SHM_SEARCH_HOME, &sh->definition) ||
-        !shm_tx_set64(tx, link_to(e, sh), sh->next) || !raise_version(e, NULL))
+        !shm_tx_set64(tx, link_to(e, sh), sh->next) || !raise_version(e, NULL) ||
+        !count_indexes(e, -1))
         return false;
     shm_tx_free(tx, shm_off_of(e->region, sh));
     return search_root(e)->indexes || tell_shards(e, 0);
@@ -381,7 +426,7 @@ drop_index(struct engine *e, struct shm_search_index_sh *sh)
 bool
 search_catalog_drop(struct engine *e, const struct search_index *index)
 {
-    return drop_index(e, index->sh) && search_segments_free_retired(e, false);
+    return drop_index(e, index->sh) && search_segments_free_retired(e);
 }
 
 static struct shm_search_index_sh *
@@ -401,7 +446,7 @@ search_catalog_drop_database(struct engine *e, unsigned db)
             return false;
         dropped |= sh->db == db;
     }
-    return !dropped || search_segments_free_retired(e, false);
+    return !dropped || search_segments_free_retired(e);
 }
 
 bool

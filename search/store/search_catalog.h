@@ -2,8 +2,8 @@
  * parsed copy of them.
  *
  * A definition is a list of commands in RESP: FT.CREATE, and then any FT.ALTER, FT.SYNUPDATE and
- * FT.ALIASADD. That is also its form in snapshots. A process parses it again when the root's
- * version has changed.
+ * FT.ALIASADD. That is also its form in snapshots. In the region it may also have "SINCE stamp",
+ * for the synonyms behind it. A process parses it again when the root's version has changed.
  *
  * Process: all that write or search. Locks: any shard's to read, all shards' and a transaction to
  * change. Crash: class T. Fails: false with tx.want.
@@ -21,7 +21,7 @@ struct search_index {
     /* NULL once a refresh has found the index dropped or changed. Follow it only under a lock, and
      * after a refresh under that lock. */
     struct shm_search_index_sh *sh;
-    uint64_t id, revision;
+    uint64_t id, revision, ordinal;
     unsigned db;
     struct ft_text name;
     struct ft_text *aliases;
@@ -71,6 +71,8 @@ bool search_catalog_create(struct engine *e, unsigned db, const struct resp_arg 
 /* Appends a command to the definition. `words` are those behind the command's name. */
 bool search_catalog_extend(struct engine *e, const struct search_index *index, const char *command,
     const struct resp_arg *words, size_t n);
+/* Synonyms that are added next with SKIPINITIALSCAN hold only for keys that are written later. */
+bool search_catalog_mark_time(struct engine *e, const struct search_index *index);
 bool search_catalog_remove_alias(
     struct engine *e, const struct search_index *index, struct ft_text alias);
 bool search_catalog_drop(struct engine *e, const struct search_index *index);
@@ -83,8 +85,8 @@ bool search_catalog_swap_databases(struct engine *e, unsigned a, unsigned b);
 typedef bool search_command_fn(void *arg, int argc, const struct resp_arg *argv);
 /* False: fn returned false, the text is not whole commands, or private memory is short. */
 bool search_commands_each(struct ft_text text, search_command_fn *fn, void *arg);
-/* Appends the stored definition. */
-void search_definition_copy(
+/* Appends the definition as snapshots have it. False: private memory is short. */
+bool search_definition_export(
     const struct shm_region *r, const struct shm_search_index_sh *sh, struct buf *out);
 
 static inline struct ft_text

@@ -19,6 +19,12 @@ search_changes_total(const struct shm_region *r, const struct shm_search_index_s
     return total;
 }
 
+uint64_t
+search_changes_stamp(void)
+{
+    return (uint64_t)clock_ns() | STAMP_WRITTEN;
+}
+
 static uint64_t
 this_transaction(const struct shm_tx *tx)
 {
@@ -90,7 +96,7 @@ note_in_index(struct cmd *c, struct search_index *index, const struct key_ref *k
             shm_tx_set64(c->tx, &list->writer, this_transaction(c->tx)) &&
             shm_tx_set64(c->tx, &list->unrecorded, list->unrecorded + 1);
     const struct shm_search_record_sh record = {
-        key->position, (uint64_t)clock_ns() | STAMP_WRITTEN, key->name_len};
+        key->position, search_changes_stamp(), key->name_len};
     return append_record(c->tx, list, key->shard, record, key->name);
 }
 

@@ -37,6 +37,8 @@ search_changes_count(const struct shm_search_list_sh *list)
 }
 /* The same for all lists of an index. */
 uint64_t search_changes_total(const struct shm_region *r, const struct shm_search_index_sh *sh);
+/* The stamp that a key gets if it is written now. */
+uint64_t search_changes_stamp(void);
 
 /* Notes the key in each index that follows it; the contract is that of key_changed in part.h.
  * The key's shard has an index. */

@@ -18,8 +18,7 @@ search_files_write(const struct shm_region *r, void *out)
         resp_out_array(&commands, 2);
         resp_out_bulk_str(&commands, "SELECT");
         resp_out_bulk_int(&commands, (int64_t)sh->db);
-        search_definition_copy(r, sh, &text);
-        fields->failed |= buf_failed(&text);
+        fields->failed |= !search_definition_export(r, sh, &text);
         rdb_out_byte(fields, RDB_OP_AUX);
         rdb_out_string(fields, SEARCH_FILES_AUX, strlen(SEARCH_FILES_AUX), false);
         rdb_out_string(fields, text.data, text.len, false);

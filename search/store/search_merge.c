@@ -116,7 +116,7 @@ list_candidates(struct merge *m, uint32_t *n)
          sh = shm_search_at(r, sh->next)) {
         if (sh->claimed && m->small)
             continue;
-        /* The indexer finds only claims of merges that it has given up. */
+        /* An index has one indexer, so that finds only claims of merges that were given up. */
         if (sh->claimed && !shm_tx_set64(&m->engine->tx, &sh->claimed, 0))
             return false;
         m->sources = ft_grow(m->work, m->sources, *n, sizeof *m->sources);
@@ -169,7 +169,7 @@ begin_claimed(struct merge *m, enum search_merge_kind kind)
         return false;
     bool ok = choose_sources(m, kind);
     for (uint32_t i = 0; ok && i < m->count; i++)
-        ok = shm_tx_set64(&e->tx, &m->sources[i].sh->claimed, 1);
+        ok = shm_tx_set64(&e->tx, &m->sources[i].sh->claimed, e->slot + 1);
     search_pin_claimed(e);
     return search_end(e, ok);
 }
@@ -214,7 +214,7 @@ replace_sources(struct merge *m, struct search_upload *upload)
             !search_segments_retire(e, m->index->sh, m->sources[i].sh))
             return false;
     search_unpin(e);
-    return search_segments_free_retired(e, !m->small);
+    return search_segments_free_retired(e);
 }
 
 /* The indexer has much to lose, so it waits for the home shard until its work is stopped. */

@@ -15,7 +15,7 @@
 
 enum search_merge_kind {
     SEARCH_MERGE_SMALL,  /* at most a few milliseconds of work */
-    SEARCH_MERGE_ANY,    /* only the indexer may ask for this one and the next */
+    SEARCH_MERGE_ANY,    /* only the index's indexer may ask for this one and the next */
     SEARCH_MERGE_RESTED, /* also segments of unlike sizes: nobody has written for a while */
 };
 

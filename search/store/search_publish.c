@@ -112,7 +112,7 @@ search_view_publish(struct search_view *v)
         search_begin(e, &locks, v->bytes.len == 0) &&
         search_end(e,
             search_catalog_has(e, v->index) && is_first(v) && change_manifest(v, &upload) &&
-                remove_records(v) && search_segments_free_retired(e, false));
+                remove_records(v) && search_segments_free_retired(e));
     search_upload_close(&upload);
     if (done || e->tx.want == SHM_WANT_LIMIT)
         atomic_store_explicit(&search_shared(e)->starved, !done, memory_order_relaxed);

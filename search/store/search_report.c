@@ -55,7 +55,8 @@ search_report_write(struct engine *e)
     if (search_root(e))
         add_segments(e->region, search_root(e)->retired, &total);
     report->total = total;
-    report->indexes = e->search->count;
+    report->listed_count = e->search->count < SEARCH_REPORT_INDEXES ? e->search->count
+                                                                    : SEARCH_REPORT_INDEXES;
 }
 
 const struct search_report *

@@ -1,9 +1,10 @@
 /* search_report.h - figures of the indexes for INFO, the metrics and the status page.
  *
  * Their readers take no lock, so the indexer copies the figures into the control page, about ten
- * times a second. During a long merge they are older. FT.INFO has exact ones.
+ * times a second. During a long merge they are older. FT.INFO has exact ones, and the number of
+ * indexes is always exact (shm_search_count).
  *
- * Process: the indexer writes, any reads. Locks: the writer holds the home shard. Crash: the next
+ * Process: indexers write, any reads. Locks: the writer holds the home shard. Crash: the next
  * report replaces a half-written one. A reader may meet one, and shows a wrong figure for a moment.
  */
 #ifndef KVSTASH_SEARCH_STORE_SEARCH_REPORT_H
@@ -31,7 +32,7 @@ struct search_listed {
 };
 
 struct search_report {
-    uint64_t indexes;
+    uint64_t listed_count;
     struct search_figures total;
     struct search_listed listed[SEARCH_REPORT_INDEXES];
 };

@@ -100,8 +100,14 @@ search_unpin(struct engine *e)
 {
     /* A load must not wipe the shards while this process has spans apart from them. */
     xassert(uploads_apart == 0 || shm_tx_holds(&e->tx, SHM_SEARCH_HOME));
-    /* release: its reads are over; pairs with the load in oldest_pin */
+    /* release: its reads are over; pairs with the load in pin_of */
     atomic_store_explicit(&search_shared(e)->slot[e->slot].pin, 0, memory_order_release);
+}
+
+static uint64_t
+pin_of(const struct engine *e, unsigned slot)
+{
+    return atomic_load_explicit(&search_shared(e)->slot[slot].pin, memory_order_acquire);
 }
 
 /* 0: there is none. */
@@ -110,8 +116,7 @@ oldest_pin(const struct engine *e)
 {
     uint64_t oldest = 0;
     for (unsigned slot = 0; slot < e->region->nslots; slot++) {
-        const uint64_t pin = atomic_load_explicit(
-            &search_shared(e)->slot[slot].pin, memory_order_acquire);
+        const uint64_t pin = pin_of(e, slot);
         if (pin != 0 && (oldest == 0 || pin < oldest))
             oldest = pin;
     }
@@ -214,8 +219,15 @@ search_segments_retire_all(struct engine *e, struct shm_search_index_sh *index)
     return true;
 }
 
+/* A claim outlasts a merge that was given up, but its indexer's pin does not. */
+static bool
+is_being_merged(const struct engine *e, const struct shm_search_segment_sh *sh)
+{
+    return sh->claimed != 0 && pin_of(e, (unsigned)sh->claimed - 1) == PIN_CLAIMED;
+}
+
 bool
-search_segments_free_retired(struct engine *e, bool claimed_too)
+search_segments_free_retired(struct engine *e)
 {
     struct shm_tx *tx = &e->tx;
     struct shm_search_sh *root = search_root(e);
@@ -223,7 +235,7 @@ search_segments_free_retired(struct engine *e, bool claimed_too)
     uint64_t freed = 0;
     for (uint64_t *link = &root->retired; *link;) {
         struct shm_search_segment_sh *sh = shm_at(e->region, *link);
-        if ((pin != 0 && pin < sh->retired) || (sh->claimed && !claimed_too)) {
+        if ((pin != 0 && pin < sh->retired) || is_being_merged(e, sh)) {
             link = &sh->next;
             continue;
         }

@@ -37,7 +37,7 @@ void search_upload_close(struct search_upload *u);
 
 /* The segments that the manifest has now stay readable until search_unpin, which needs no lock. */
 void search_pin(struct engine *e);
-/* For the indexer, whose claims protect its segments: only a load waits for this pin. */
+/* For an indexer: this pin protects only the segments that it has claimed. */
 void search_pin_claimed(struct engine *e);
 void search_unpin(struct engine *e);
 /* Does a process have a pin? Only such a one uploads a segment. The answer "no" holds for as long
@@ -59,8 +59,7 @@ bool search_segments_count_dead(struct engine *e, struct shm_search_segment_sh *
 bool search_segments_retire(
     struct engine *e, struct shm_search_index_sh *index, struct shm_search_segment_sh *sh);
 bool search_segments_retire_all(struct engine *e, struct shm_search_index_sh *index);
-/* Frees the retired segments that nobody reads, and then the root if it holds nothing. Only the
- * indexer, between its merges, may say `claimed_too`. */
-bool search_segments_free_retired(struct engine *e, bool claimed_too);
+/* Frees the retired segments that nobody reads, and then the root if it holds nothing. */
+bool search_segments_free_retired(struct engine *e);
 
 #endif

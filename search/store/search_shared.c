@@ -3,6 +3,7 @@
 
 #include "lib/base/clock.h"
 #include "runtime/exec/exec_tx.h"
+#include "runtime/server/config.h"
 #include "shm/shm_lock.h"
 #include "shm/shm_proc.h"
 
@@ -26,11 +27,18 @@ search_unclaim(_Atomic uint32_t *claim)
     atomic_store_explicit(claim, 0, memory_order_relaxed);
 }
 
+unsigned
+search_indexer_slot(const struct engine *e, uint64_t ordinal)
+{
+    const uint64_t indexers = (uint64_t)config_number(e, PARAM_SEARCH_INDEXERS);
+    return e->control->first_slot[SHM_PROC_INDEXER] + (unsigned)(ordinal % indexers);
+}
+
 void
-search_wake_indexer(const struct engine *e)
+search_wake_indexer(const struct engine *e, uint64_t ordinal)
 {
     const struct engine_hooks *hooks = &e->hooks;
-    const unsigned slot = e->control->first_slot[SHM_PROC_INDEXER];
+    const unsigned slot = search_indexer_slot(e, ordinal);
     if (atomic_load(&e->region->slots[slot].state) == SHM_PROC_VACANT) {
         if (hooks->wake_master)
             hooks->wake_master(hooks->arg);

@@ -30,7 +30,7 @@ struct search_shared_sh {
     _Atomic uint32_t shard_claim[SHM_SHARDS_MAX], merge_claim;
     _Atomic uint32_t starved;    /* 1: the last attempt to publish found no room */
     _Atomic uint64_t timeouts;   /* queries that got the error, since the start */
-    struct search_report report; /* S of the indexer */
+    struct search_report report; /* indexers write it, under the home shard */
 };
 
 /* What a session keeps for search: its query waits for the walk over existing keys. */
@@ -55,8 +55,11 @@ search_root(const struct engine *e)
 bool search_claim(_Atomic uint32_t *claim);
 void search_unclaim(_Atomic uint32_t *claim);
 
-/* Has the indexer look for work, and the master start it if there is none. */
-void search_wake_indexer(const struct engine *e);
+/* The slot of the one indexer that works on the index with this ordinal. The number of indexers
+ * changes only at a start, so two of them never work on the same index. */
+unsigned search_indexer_slot(const struct engine *e, uint64_t ordinal);
+/* Has that indexer look for work, and the master start it if it is not there. */
+void search_wake_indexer(const struct engine *e, uint64_t ordinal);
 
 /* ---- locks ---- */
 

@@ -49,7 +49,7 @@ pay_index(struct engine *e, struct search_index *index)
         ft_work_begin(&work, NULL, NULL);
         if (!search_catch_up(e, index, WRITER_DOCUMENT_BYTES, &work) ||
             index->noted > SEARCH_BATCH_KEYS)
-            search_wake_indexer(e);
+            search_wake_indexer(e, index->ordinal);
         ft_work_end(&work);
         index->noted = 0;
     }

@@ -430,7 +430,8 @@ compare_with_old(struct search_view *v, struct search_change *change)
     if (old.stamp > d->facts.stamp) /* the key was walked, not written */
         d->facts.stamp = old.stamp;
     d->skip = old.fingerprint == d->facts.fingerprint && old.expiry_ms == d->facts.expiry_ms &&
-        old.field_expiry_ms == d->facts.field_expiry_ms;
+        old.field_expiry_ms == d->facts.field_expiry_ms &&
+        old.stamp >= v->index->schema->synonyms_since;
     if (d->skip)
         change->old_document = FT_NO_DOCUMENT;
     return !d->skip;

@@ -22,6 +22,7 @@
 #include "runtime/server/control.h"
 #include "runtime/server/usage.h"
 #include "search/store/search_report.h"
+#include "shm/shm_search.h"
 #include "shm/shm_proc.h"
 
 #define SLOW_TOLD 10u
@@ -81,7 +82,7 @@ tell_indexes(const struct engine *e)
 {
     const struct search_report report = *search_report_read(e);
     json_t *all = json_array();
-    for (uint64_t i = 0; i < report.indexes && i < SEARCH_REPORT_INDEXES; i++) {
+    for (uint64_t i = 0; i < report.listed_count; i++) {
         const struct search_listed *one = &report.listed[i];
         size_t len = one->name_len < sizeof one->name ? one->name_len : sizeof one->name;
         json_array_append_new(all,
@@ -89,7 +90,7 @@ tell_indexes(const struct engine *e)
                 "db", (json_int_t)one->db, "documents", (json_int_t)one->figures.documents, "bytes",
                 (json_int_t)one->figures.bytes, "built", one->progress));
     }
-    return json_pack("{s:I, s:o}", "count", (json_int_t)report.indexes, "listed", all);
+    return json_pack("{s:I, s:o}", "count", (json_int_t)shm_search_count(e->region), "listed", all);
 }
 
 static json_t *

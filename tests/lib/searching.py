@@ -1,7 +1,11 @@
 """What tests of search have in common: short forms of queries, and the indexer's process."""
+import os
 import shlex
+import signal
 
 import harness
+
+POLLS = {"x86_64": ("7", "271"), "aarch64": ("73",)}  # numbers of poll and ppoll
 
 
 def words(line):
@@ -46,15 +50,35 @@ def info(c, index):
     return dict(zip(reply[::2], reply[1::2]))
 
 
-def indexer_of(server):
+def indexer_of(server, name="indexer"):
     """The pid of the indexer; None while none is up."""
-    line = next((v for k, v in server.info("processes").items() if k.startswith("indexer")), "")
+    line = server.info("processes").get(name, "")
     facts = dict(fact.split("=") for fact in line.split(",") if fact)
     return int(facts["pid"]) if facts.get("state") == "up" else None
 
 
-def wait_indexer(server):
+def wait_indexer(server, name="indexer"):
     """Its pid, once it is up."""
     found = []
-    harness.wait_for("the indexer is up", lambda: found.append(indexer_of(server)) or found[-1])
+    harness.wait_for(name + " is up", lambda: found.append(indexer_of(server, name)) or found[-1])
     return found[-1]
+
+
+def stop_indexer(server, name="indexer"):
+    """Where it sleeps, so that it holds no lock. Returns its pid."""
+    def stands_in_poll():
+        os.kill(pid, signal.SIGSTOP)
+        harness.wait_for("it stands still", lambda: harness.state_of(pid) == "T")
+        with open("/proc/%d/syscall" % pid, encoding="ascii") as f:
+            if f.read().split()[0] in POLLS[os.uname().machine]:
+                return True
+        os.kill(pid, signal.SIGCONT)
+        return False
+
+    pid = wait_indexer(server, name)
+    try:
+        harness.wait_for("the indexer sleeps", stands_in_poll)
+    except (FileNotFoundError, PermissionError, KeyError) as failure:
+        os.kill(pid, signal.SIGCONT)
+        raise harness.Skip("the system does not tell where the indexer stands") from failure
+    return pid

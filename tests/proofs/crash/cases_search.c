@@ -17,7 +17,7 @@
 const struct crash_case crash_cases_search[] = {
     ONE(KEYS_ONLY, "FT.CREATE" CREATE),
     ONE(INDEXED, "FT.ALTER i SCHEMA ADD g TAG"),
-    ONE(INDEXED, "FT.SYNUPDATE i g fig date"),
+    ONE(INDEXED, "FT.SYNUPDATE i g SKIPINITIALSCAN fig date"),
     ONE(INDEXED, "FT.ALIASADD y i"),
     ONE(INDEXED "; FT.CREATE j SCHEMA n TAG", "FT.ALIASUPDATE x j"),
     ONE(INDEXED, "FT.ALIASDEL x"),

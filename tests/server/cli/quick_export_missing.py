@@ -69,8 +69,6 @@ def indexes_are_counted(server, c, path):
     snapshot = os.path.join(server.dir, "dump.rdb")
     run(c, "FLUSHALL", "FUNCTION FLUSH", "HSET h t word", "FT.CREATE a SCHEMA t TEXT")
     run(c, "SELECT 3", "FT.CREATE without-keys SCHEMA t TAG", "SELECT 0", "SAVE")
-    counted = b"search_number_of_indexes:2"  # the indexer writes that figure some time later
-    harness.wait_for("INFO counts them", lambda: counted in c.command("INFO", "search"))
     for words in ["export", path], ["export", "--from", snapshot, path]:
         said = cli(server, *words, status=1)
         assert INDEXES in said and "1 keys" in said and "rules" not in said, said

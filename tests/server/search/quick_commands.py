@@ -34,6 +34,31 @@ def definitions(server, c):
     assert c.command("KEYS", "*") == [b"a:1"] and c.command("FT._LIST") == []
 
 
+def synonyms_for_later_writes(server, c):
+    """SKIPINITIALSCAN leaves out the keys that are there, until they are written or loaded."""
+    play(c, "FT.CREATE i SCHEMA t TEXT", "HSET old t pear", "HSET again t pear", "HSET own t fig",
+         "FT.SEARCH i *", "HSET noted t pear", "FT.SYNUPDATE i g SKIPINITIALSCAN fig pear",
+         "HSET new t pear", "HSET again t pear", "FT.SYNUPDATE i g SKIPINITIALSCAN pear plum")
+    assert sorted(keys(c, "i", "fig")) == ["again", "new", "own"]
+    assert sorted(keys(c, "i", "pear fig")) == ["again", "new"]
+    play(c, "DEBUG RELOAD")
+    assert count(c, "i", "fig") == 5
+    play(c, "HSET late t date", "FT.SYNUPDATE i g SKIPINITIALSCAN date")
+    assert count(c, "i", "fig") == 5
+    play(c, "FT.SYNUPDATE i other a b")
+    assert count(c, "i", "fig") == 6
+
+
+def indexes_are_counted_at_once(server, c):
+    def counted_after(*lines):
+        return play(c, *lines, "INFO search").split(b"search_number_of_indexes:")[1].split()[0]
+
+    create = "FT.CREATE %s SCHEMA t TAG"
+    assert counted_after(create % "a", create % "b", "SELECT 1", create % "a") == b"3"
+    assert counted_after("DEBUG RELOAD") == b"3" and counted_after("FLUSHDB") == b"2"
+    assert counted_after("SELECT 0", "FT.DROPINDEX a") == b"1" and counted_after("FLUSHALL") == b"0"
+
+
 def forms_of_redis(server, c):
     """Redis sends these to its replicas, and each may come twice."""
     for ft in "FT.", "_FT.":
@@ -195,9 +220,9 @@ def suggestions(server, c):
 
 def main():
     with harness.Kvstash() as server:
-        for case in (definitions, forms_of_redis, deleting_spares_other_keys, databases,
-                     transactions, replies, hybrid, cursors, expiry, rights, parameters,
-                     suggestions):
+        for case in (definitions, synonyms_for_later_writes, indexes_are_counted_at_once,
+                     forms_of_redis, deleting_spares_other_keys, databases, transactions, replies,
+                     hybrid, cursors, expiry, rights, parameters, suggestions):
             with server.connect() as c:
                 harness.case(case, server, c)
                 server.check_region()

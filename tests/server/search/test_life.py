@@ -11,10 +11,9 @@ import sys
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
 import searching  # noqa: E402
-from searching import count, info, play, refused  # noqa: E402
+from searching import count, info, play, refused, stop_indexer  # noqa: E402
 
 KEYS = harness.number(6000)  # more than FT.CREATE walks by itself
-POLLS = {"x86_64": ("7", "271"), "aarch64": ("73",)}  # numbers of poll and ppoll
 CREATE = "FT.CREATE i PREFIX 1 k: SCHEMA n NUMERIC t TEXT"
 
 
@@ -22,26 +21,6 @@ def write(c, numbers, prefix="k:"):
     replies = c.pipeline([["HSET", "%s%d" % (prefix, n), "n", n, "g", n % 2,
                            "t", "all word%d group%d" % (n, n % 50)] for n in numbers])
     assert all(isinstance(reply, int) for reply in replies), set(replies)
-
-
-def stop_indexer(server):
-    """Where it sleeps, so that it holds no lock. Returns its pid."""
-    def stands_in_poll():
-        os.kill(pid, signal.SIGSTOP)
-        harness.wait_for("it stands still", lambda: harness.state_of(pid) == "T")
-        with open("/proc/%d/syscall" % pid, encoding="ascii") as f:
-            if f.read().split()[0] in POLLS[os.uname().machine]:
-                return True
-        os.kill(pid, signal.SIGCONT)
-        return False
-
-    pid = searching.wait_indexer(server)
-    try:
-        harness.wait_for("the indexer sleeps", stands_in_poll)
-    except (FileNotFoundError, PermissionError, KeyError) as failure:
-        os.kill(pid, signal.SIGCONT)
-        raise harness.Skip("the system does not tell where the indexer stands") from failure
-    return pid
 
 
 def walk(server, c):
