@@ -36,6 +36,7 @@ const struct command_row *const command_groups[] = {
     command_rows_sorted_set,
     command_rows_stream,
     command_rows_string,
+    command_rows_suggestion,
     command_rows_t_digest,
     command_rows_series,
     command_rows_top_k,

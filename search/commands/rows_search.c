@@ -97,6 +97,16 @@ const struct command_row command_rows_search[] = {
     {FT_ROW("ft.search", cmd_ft_search, -3, CMD_READONLY, "1.0.0", BY_MATCHES,
         "Finds documents by words, tags, numbers, places and vectors."),
         ARGS(INDEX, QUERY, OPTIONS)},
+    {FT_ROW("ft.syndump", cmd_ft_syndump, 2, CMD_READONLY, "1.2.0", "O(N) for N synonyms",
+        "Lists the synonyms of an index."), ARGS(INDEX)},
+    {FT_ROW("ft.synupdate", cmd_ft_synupdate, -4, GROWS, "1.2.0", "O(N) for N synonyms",
+        "Adds words to a group of synonyms."), SYNONYM_ARGS},
+    {FT_ROW("ft.tagvals", cmd_ft_tagvals, 3, CMD_READONLY, "1.0.0", "O(N) for N tags",
+        "Lists the distinct tags of a field."), ARGS(INDEX, ARG("field", STRING))},
+    {0},
+};
+
+const struct command_row command_rows_suggestion[] = {
     {SUGGESTION_ROW("ft.sugadd", cmd_ft_sugadd, -4, GROWS, "1.0.0", "O(log N) for N suggestions",
         "Adds a suggestion to a dictionary, or changes its weight."),
         KEY_AT(1, KEY_RW | KEY_UPDATE),
@@ -113,12 +123,6 @@ const struct command_row command_rows_search[] = {
             ARG("max", INTEGER, .flags = ARG_OPTIONAL, .token = "MAX"))},
     {SUGGESTION_ROW("ft.suglen", cmd_ft_suglen, 2, CMD_READONLY, "1.0.0", "O(1)",
         "Counts the suggestions of a dictionary."), KEY_AT(1, KEY_RO), ARGS(ARG("key", KEY))},
-    {FT_ROW("ft.syndump", cmd_ft_syndump, 2, CMD_READONLY, "1.2.0", "O(N) for N synonyms",
-        "Lists the synonyms of an index."), ARGS(INDEX)},
-    {FT_ROW("ft.synupdate", cmd_ft_synupdate, -4, GROWS, "1.2.0", "O(N) for N synonyms",
-        "Adds words to a group of synonyms."), SYNONYM_ARGS},
-    {FT_ROW("ft.tagvals", cmd_ft_tagvals, 3, CMD_READONLY, "1.0.0", "O(N) for N tags",
-        "Lists the distinct tags of a field."), ARGS(INDEX, ARG("field", STRING))},
     {0},
 };
 /* clang-format on */
