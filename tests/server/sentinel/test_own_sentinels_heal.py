@@ -6,6 +6,7 @@ Servers of the last release become such a group one after the other.
     test_own_sentinels_heal.py [CASE ...]    only the cases of these names
 """
 import os
+import shlex
 import shutil
 import socket
 import sys
@@ -15,15 +16,18 @@ import time
 import unittest.mock
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import administrator  # noqa: E402
 import harness  # noqa: E402
 import released  # noqa: E402
 import tls_parts  # noqa: E402
+from cluster_nodes import process_of  # noqa: E402
 from own_sentinels import (  # noqa: E402
     NAME, PASSWORD, READY_S, leader_of, pods, wait_until_ready, write,
 )  # fmt: skip
 from replica_group import elected, follow  # noqa: E402
 
 DOWN_AFTER = "sentinel-down-after-milliseconds 3000"
+LEADS = "this server leads, with token"
 NEW_LINES = "group ", "leader-port ", "sentinel-"
 
 
@@ -138,6 +142,41 @@ def the_leader_dies_without_an_engine():
         assert any("elect the next one themselves" in p.log() for p in others)
 
 
+def a_new_password():
+    """By the commands of the manual. Clients can switch before the last step."""
+    new = "NEW-PASSWORD"
+    with pods(DOWN_AFTER) as group:
+        begin(group)
+        leader = leader_of(group)
+        terms = [p.log().count(LEADS) for p in group]
+        for _, line in administrator.commands("maintenance.md", "Change the password with `group`"):
+            program, *words = shlex.split(line)
+            if program == "export":
+                continue
+            if "requirepass" in words:
+                for p in group:
+                    p.password = new
+                    assert p.names(leader)
+                    write(p, "k", 1)
+            programs = [process_of(p, "kvstash-sentinel") for p in group]
+            for p in group:
+                port, command = (p.sentinel_port, words[2:]) if "-p" in words else (p.port, words)
+                assert p.ask(port, *command) == "OK", line
+            if words[:2] == ["config", "set"]:
+                harness.wait_for("they restart", lambda p=programs: all(map(harness.is_gone, p)))
+                wait_for_engine(group)
+        assert [p.log().count(LEADS) for p in group] == terms, "there was a failover"
+        for p in group:
+            assert "the engine is lost" not in p.log()
+            for port in p.port, p.sentinel_port:
+                with harness.Connection(port) as c:
+                    assert c.command("AUTH", PASSWORD).text.startswith("WRONGPASS")
+        leader.kill()
+        assert leader_of([p for p in group if p is not leader]).command("GET", "k") == b"1"
+        leader.start()  # with its rewritten file
+        wait_for_engine(group)
+
+
 def over_tls():
     """quorum-members name the ports for TLS, so the client's TLS goes through leader-port."""
     with tempfile.TemporaryDirectory(prefix="kvstash-test-") as folder, pods() as group:
@@ -189,6 +228,7 @@ def main():
         a_member_that_cannot_join_is_not_ready,
         two_disks_are_lost,
         the_leader_dies_without_an_engine,
+        a_new_password,
         over_tls,
         the_last_release_becomes_such_a_group,
     ):
