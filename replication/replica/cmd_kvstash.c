@@ -14,6 +14,7 @@
 #include "lib/base/clock.h"
 #include "runtime/clients/clients.h"
 #include "replication/replica/managed.h"
+#include "replication/replica/own_files.h"
 #include "replication/replica/replica_info.h"
 #include "runtime/server/cmd.h"
 #include "runtime/server/order.h"
@@ -56,7 +57,11 @@ describe(struct cmd *c)
     struct votes_answer a;
     struct buf text;
     buf_init(&text);
+    bool loads = own_files_are_loading(e->control);
     votes_describe(e, &a);
+    if (loads &&
+        managed_on(e)) /* a sentinel of 5a9b743c ignores `loading`, and takes 0 for empty */
+        a.data = a.promised;
     buf_printf(&text, "server:%s\r\nmanaged:%d\r\ngroup:%s\r\n", a.server, managed_on(e), m->group);
     buf_printf(&text, "token:%lu\r\nleads:%lu\r\nled:%lu\r\n", (unsigned long)a.promised,
         (unsigned long)atomic_load(&v->leads), (unsigned long)a.led);
@@ -65,6 +70,7 @@ describe(struct cmd *c)
         (long)clock_boot_ns());
     buf_printf(&text, "from_files:%d\r\nends:%d\r\n", atomic_load(&v->from_files) != 0,
         order_is_open(order_of(e->control, ORDER_SHUTDOWN)));
+    buf_printf(&text, "loading:%d\r\n", loads);
     buf_printf(&text, "priority:%ld\r\nvotes:%d\r\nengine:%s\r\n", (long)votes_priority(e),
         votes_on(e), m->engine);
     buf_printf(&text, "members:%s\r\nengine_at:%s\r\nsilent_ms:%ld\r\n", m->members, m->engine_at,
@@ -201,6 +207,8 @@ is_stale(struct cmd *c, const struct words *w)
         cmd_error(c, "STALE This server holds for the token %lu", (unsigned long)promised);
     else if (!votes_is_token(e, w->by.token))
         cmd_error(c, "ERR The token is far ahead of %lu, the last one", (unsigned long)promised);
+    else if ((w->what == LEAD || w->what == ADOPT) && own_files_are_loading(e->control))
+        cmd_error(c, "LOADING This server cannot lead until it has loaded its files");
     else if (w->what == LEAD && atomic_load(&managed_shared(e->control)->held) != w->by.token)
         cmd_error(c,
             "STALE This server was not told to hold under this token, has had a role since, "

@@ -11,10 +11,10 @@
 
 #include "lib/base/log.h"
 #include "runtime/clients/clients.h"
+#include "replication/replica/own_files.h"
 #include "replication/replica/passage.h"
 #include "replication/replica/managed.h"
 #include "runtime/server/cmd.h"
-#include "runtime/server/loading.h"
 #include "runtime/server/order.h"
 #include "runtime/server/param_check.h"
 
@@ -125,15 +125,6 @@ swap_tokens(struct cmd *c, struct link *l, bool copies)
     resp_out_simple(c->out, text);
 }
 
-/* Until a start has loaded its files, the server would describe itself as empty. A candidate that
- * counted it would lead with older data. A server that loads a leader's copy, or reloads, knows
- * what it has. */
-static bool
-loads_own_files(const struct control_sh *c)
-{
-    return loading_is_partial(&c->loading) && !order_is_open(order_of(c, ORDER_RELOAD));
-}
-
 /* A candidate asks for this server's vote; with token 0 only what this server has. Behind the token may
  * stand "ordered 1": somebody told it to lead. */
 static void
@@ -147,7 +138,7 @@ hold(struct cmd *c)
     if (!cmd_arg_int_range(
             c, 2, 0, INT64_MAX, &token, "ERR value is not an integer or out of range"))
         return;
-    if (!s->awaits && loads_own_files(c->engine->control)) {
+    if (!s->awaits && own_files_are_loading(c->engine->control)) {
         cmd_error(c, "LOADING It has no vote until it has loaded its files");
         return;
     }

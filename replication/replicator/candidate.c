@@ -23,7 +23,8 @@
 #define ANSWER_MAX 4096u
 #define SAID_MAX CONNECT_WHY
 #define ELECTED_NS (3000 * MS) /* the candidate that this server has voted for leads by then */
-#define BACKUP_S 60            /* for sentinels and administrators to say whom its server follows */
+#define LOADING_NS (ELECTION_PATIENCE_MS * MS) /* silent for so long, a loading member is absent */
+#define BACKUP_S 60 /* for sentinels and administrators to say whom its server follows */
 
 struct ask {
     struct candidate *c;
@@ -35,6 +36,7 @@ struct ask {
     bool related;  /* or at least tells who leads this group */
     enum membership_vote vote;
     int64_t at_ns;
+    int64_t loading_ns; /* when it last said that it loads its files; 0: it has answered since */
     struct votes_answer answer;
     char said[SAID_MAX]; /* why it does not count; "": nothing is known */
 };
@@ -98,8 +100,11 @@ take_lines(struct ask *a)
         a->runs = true;
         if (line[0] == '-')
             snprintf(a->said, sizeof a->said, "%s", line);
+        if (strncmp(line, "-LOADING", strlen("-LOADING")) == 0)
+            a->loading_ns = clock_ns();
         if (line[0] == '+' && votes_read(line + 1, &a->answer)) {
             weigh_answer(a);
+            a->loading_ns = 0;
             a->at_ns = clock_ns();
             end_ask(a);
         }
@@ -174,7 +179,19 @@ is_twice(const struct ask *a)
 
 /* ---- counting -------------------------------------------------------------------------------- */
 
-/* What a member has said, as topology/election.h wants it. */
+/* A member that still loads its files; NULL: there is none. An earlier attempt may have heard it:
+ * this one does not wait for a late answer. */
+static const struct ask *
+find_loading(const struct candidate *c)
+{
+    for (const struct ask *a = c->ask; a < c->ask + c->members; a++)
+        if (a->loading_ns != 0 && clock_ns() - a->loading_ns < LOADING_NS)
+            return a;
+    return NULL;
+}
+
+/* What a member has said, as topology/election.h wants it. While another one loads its files, the
+ * patience of those that may lack writes does not run. */
 static struct election_answer
 read_answer(const struct candidate *c, const struct ask *a)
 {
@@ -187,7 +204,7 @@ read_answer(const struct candidate *c, const struct ask *a)
         .needs_all = a->vote == MEMBERSHIP_VOTE_IF_ALL,
         .bound_to = said->data ? said->data : UINT64_MAX,
         .bound_until_ms = a->at_ns / MS + said->lasts_ms,
-        .alone_ms = said->alone_ms};
+        .alone_ms = find_loading(c) ? 0 : said->alone_ms};
 }
 
 /* Does another member lead, or its leader live? One with another list has no vote here, but while
@@ -294,6 +311,7 @@ explain(const struct candidate *c, char why[CANDIDATE_WHY])
 {
     char said[SAID_MAX], text[ELECTION_TEXT], names[VOTES_MEMBERS][REPLICA_HOST_MAX + 8];
     const char *name[ELECTION_MEMBERS] = {0};
+    const struct ask *loading = find_loading(c);
     complain(c, said);
     switch (c->vote.why) {
     case CANDIDACY_NO_REASON:
@@ -304,6 +322,12 @@ explain(const struct candidate *c, char why[CANDIDATE_WHY])
             said);
         break;
     case CANDIDACY_LOSES:
+        if (loading && c->vote.result == ELECTION_NEEDS_WHOLE) {
+            snprintf(why, CANDIDATE_WHY,
+                "it waits, because %s:%u still loads its files, which may have the last writes",
+                loading->link.to.host, loading->link.to.port);
+            break;
+        }
         for (unsigned i = 0; i < c->members; i++) {
             snprintf(
                 names[i], sizeof names[i], "%s:%u", c->ask[i].link.to.host, c->ask[i].link.to.port);
@@ -359,7 +383,8 @@ tell_why(struct candidate *c)
     }
     explain(c, why);
     size_t same = strcspn(why, "0123456789");
-    bool waits = c->vote.why == CANDIDACY_LOSES && c->vote.result == ELECTION_NEEDS_WHOLE;
+    bool waits = c->vote.why == CANDIDACY_LOSES && c->vote.result == ELECTION_NEEDS_WHOLE &&
+        !find_loading(c);
     if (why[0] && (waits ? strncmp(why, c->why, same) != 0 : strcmp(why, c->why) != 0))
         log_warning("%s%s", c->r->looks ? "" : "this server cannot lead yet: ", why);
     memcpy(c->why, why, sizeof c->why);

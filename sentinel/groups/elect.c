@@ -5,6 +5,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/log.h"
+#include "lib/base/xassert.h"
 #include "sentinel/groups/change.h"
 #include "sentinel/groups/groups.h"
 #include "sentinel/groups/lease.h"
@@ -14,12 +15,14 @@
 #include "sentinel/groups/owner.h"
 #include "sentinel/groups/select.h"
 #include "sentinel/lines.h"
+#include "sentinel/peer.h"
 #include "lib/topology/election.h"
 #include "lib/topology/rule.h"
 
 #define REPEAT_MS 300 /* an order without an answer */
 #define HOLD_MS 1000  /* for servers that may be dead */
 #define EXPLAIN_MS 3000
+#define COMING_MS 10000     /* a server that is silent for so long is not waited for */
 #define SECOND_MS 1000      /* INFO rounds */
 #define STALE_RANK 1000000u /* above all priorities */
 
@@ -112,7 +115,8 @@ answer_of(const struct member *m, bool first)
     int64_t left = RULE(LAST_LEASE) && !first ? lease_time_left_elsewhere(g) : 0;
     bool stopped = has_stopped(g), begins = elect_is_new(m) && RULE(BEGINS);
     bool whole = o->complete || (begins && select_is_recent(m));
-    return (struct election_answer){.holds = m->commands && o->held == g->change.epoch,
+    bool holds = m->commands && o->held == g->change.epoch;
+    return (struct election_answer){.holds = holds && !orders_say_loading(o),
         .memory = whole                ? ELECTION_WHOLE
             : o->data || o->offset > 0 ? ELECTION_LACKS
                                        : ELECTION_EMPTY,
@@ -145,14 +149,25 @@ has_rival_with_data(const struct group *g, const struct member *than)
     return false;
 }
 
+static bool
+has_loading(const struct group *g)
+{
+    for (const struct member *m = NULL; (m = member_next(g, m));)
+        if (orders_say_loading(&m->orders))
+            return true;
+    return false;
+}
+
 /* A server that has lost the data of a group is not asked while another one may have them. It could not win by
  * what it has. But once it is told to hold it counts as managed, and if it is a new node of a cluster its own
- * agent then has it lead, with a token of its own: that would pass for the newest one. */
+ * agent then has it lead, with a token of its own: that would pass for the newest one.
+ * Outside a cluster it takes writes until it holds, so it is asked if the failover waits for a load. */
 static bool
 is_left_out(const struct member *m)
 {
     const struct group *g = m->group;
-    return lease_has_begun(g) && is_emptied(m) && RULE(LEFT_OUT) && has_rival_with_data(g, m);
+    return lease_has_begun(g) && is_emptied(m) && RULE(LEFT_OUT) && has_rival_with_data(g, m) &&
+        (g->sentinel->node || !has_loading(g));
 }
 
 /* Who is asked to hold: the group's servers that obey this engine, or may. Returns how many. */
@@ -220,6 +235,47 @@ explain(struct group *g, unsigned n)
         g->name, n, memory_count(g), c->epoch);
 }
 
+/* Does it have what the last leader had, as far as a failover can? A replica that started from its
+ * files may have missed any number of writes, even if these files are complete. */
+static bool
+is_up_to_date(const struct member *m)
+{
+    const struct orders *o = &m->orders;
+    return (o->complete || elect_is_new(m)) &&
+        (elect_led_last(m) || (!o->from_files && select_is_recent(m)));
+}
+
+/* Will it soon hold, and tell what it has? It still loads its files, or its answer is on the way, as
+ * after such a load or on a new connection. */
+static bool
+is_coming(const struct member *m)
+{
+    const struct orders *o = &m->orders;
+    int64_t heard_ms = o->at_ms > m->info_ms ? o->at_ms : m->info_ms;
+    bool is_asked = m->commands && o->held != m->group->change.epoch && peer_waits(m->commands) > 0;
+    return (orders_say_loading(o) || is_asked) && clock_ms() - heard_ms < COMING_MS;
+}
+
+/* Is one of them coming? The log names one that loads, once for each attempt. */
+static bool
+awaits_others(struct group *g, struct member *const all[ELECTION_MEMBERS], unsigned n)
+{
+    struct change *c = &g->change;
+    bool awaits = false;
+    for (unsigned i = 0; i < n; i++) {
+        if (!is_coming(all[i]))
+            continue;
+        awaits = true;
+        if (orders_say_loading(&all[i]->orders) && c->explained != c->epoch) {
+            c->explained = c->epoch;
+            log_warning("%s still loads its files, which may have the last writes of %s: the "
+                        "failover waits for it",
+                all[i]->name, g->name);
+        }
+    }
+    return awaits;
+}
+
 struct member *
 elect_choose(struct group *g)
 {
@@ -239,10 +295,13 @@ elect_choose(struct group *g)
     if (n == 0 || (!living && now - c->since_ms < HOLD_MS))
         return NULL;
     enum election_result result = elect(g, all, n, &r);
+    if (!(r.winner >= 0 && is_up_to_date(all[r.winner])) && awaits_others(g, all, n))
+        return NULL;
     if (result == ELECTION_NEEDS_MEMBERS)
         explain(g, n);
     if (result != ELECTION_WON)
         return NULL;
+    xassert(!orders_say_loading(&all[r.winner]->orders));
     if (r.may_lack)
         log_warning("%s is to lead %s, and its data may lack the last writes", all[r.winner]->name,
             g->name);

@@ -131,8 +131,8 @@ has_backup(const struct group *g)
     const struct orders *o = &g->leader->orders;
     bool newer = !g->record.leases;
     for (const struct member *m = g->followers; m; m = m->next)
-        newer |= m->orders.data >= g->record.epoch;
-    return newer && !o->managed && o->data && !o->leads;
+        newer |= m->orders.data >= g->record.epoch && !orders_say_loading(&m->orders);
+    return newer && !o->managed && o->data && !orders_say_loading(o) && !o->leads;
 }
 
 /* Takes the group over, or a new server into it. */
@@ -221,7 +221,8 @@ heirs_may_lead_on(const struct member *leader)
         if (!(m->down && has_waited(m->group)) && !m->orders.at_ms && !m->is_mute &&
             (m->speaks || !m->info_ms))
             return false;
-    return leader->orders.is_leader && !seems_blank(leader) && !has_backup(leader->group);
+    return leader->orders.is_leader && !orders_say_loading(&leader->orders) &&
+        !seems_blank(leader) && !has_backup(leader->group);
 }
 
 /* The leader is back without data, and some sentinels have lost theirs: they know it alone, and learn from the

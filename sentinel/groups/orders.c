@@ -49,7 +49,8 @@ orders_take(struct member *m, const struct resp_value *v)
     o->token = lines_number(v->text, "token");
     o->leads = lines_number(v->text, "leads");
     o->led = lines_number(v->text, "led");
-    o->data = lines_number(v->text, "data");
+    o->data = lines_number(v->text, "loading") ? ORDERS_DATA_LOADING
+                                               : lines_number(v->text, "data");
     o->offset = lines_number(v->text, "offset");
     o->complete = lines_number(v->text, "complete") != 0;
     o->from_files = lines_number(v->text, "from_files") != 0;

@@ -12,6 +12,15 @@
 #include "sentinel/peer.h"
 #include "sentinel/sentinel.h"
 
+/* `data` of a server that still loads its files: they may be newer than those of any other. */
+#define ORDERS_DATA_LOADING UINT64_MAX
+
+static inline bool
+orders_say_loading(const struct orders *o)
+{
+    return o->data == ORDERS_DATA_LOADING;
+}
+
 /* As far as the server has said: has it never led with a token, and no data of a leader that did? */
 static inline bool
 orders_are_blank(const struct orders *o)

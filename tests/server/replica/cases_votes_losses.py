@@ -1,16 +1,13 @@
 """cases_votes_losses.py - members of a group (quorum-members) that come back with less than they
 had, or with a promise that cannot be read; and servers that become a group with the data that they
 have."""
-import concurrent.futures
 import contextlib
 import os
 import signal
 
 import harness
+import slow_loads
 from replica_group import Member, elected, follow, follows, is_held, lead, leads, led, vote
-
-SLOW_LOAD = "--key-load-delay", "500000"
-SLOW_KEYS = ["slow%d" % n for n in range(400)]  # their load outlasts every wait of the test
 
 
 def holds(member, token):
@@ -114,42 +111,26 @@ def power_fails_everywhere(group):
     assert a.command("GET", "told") == b"1", "what a client was told is lost"
 
 
-def is_loading(member):
-    with contextlib.suppress(OSError, EOFError):
-        return member.info("persistence")["loading"] == "1"
-    return False
-
-
 def the_stale_one_loads_first(group):
     """All start at once. c has missed a write, and is ready while the others still load their
     files. They must not count as empty."""
     a, b, c = led(group)
-    with a.connect() as client:
-        client.send_raw(b"".join(harness.encode("SET", key, 1) for key in SLOW_KEYS))
-        assert {client.read() for _ in SLOW_KEYS} == {"OK"}
+    slow_loads.fill(a)
     c.kill()
     assert a.command("SET", "missed", 1) == "OK"
     a.kill()
     b.kill()
     for m in group:
         m.forget()
-    with concurrent.futures.ThreadPoolExecutor() as pool:
-        starts = [pool.submit(m.start, None, *SLOW_LOAD) for m in (a, b)]
-        harness.wait_for("both load", lambda: is_loading(a) and is_loading(b))
-        try:
-            since = len(c.log())
-            c.start()
-            decided = "wait for 127.0.0.1", "this server leads"
-            harness.wait_for("c has asked", lambda: any(w in c.log()[since:] for w in decided))
-        finally:
-            for m in (a, b):
-                assert m.command("CONFIG", "SET", "key-load-delay", 0) == "OK"
-        for start in starts:
-            start.result()
+    with slow_loads.slowly(a), slow_loads.slowly(b):
+        since = len(c.log())
+        c.start()
+        decided = "wait for 127.0.0.1", "this server leads"
+        harness.wait_for("c has asked", lambda: any(w in c.log()[since:] for w in decided))
     elected(*group)
     leader = led(group)[0]
     assert leader.command("GET", "missed") == b"1", "what a client was told is lost"
-    assert leader.command("DEL", *SLOW_KEYS) == len(SLOW_KEYS)
+    assert leader.command("DEL", *slow_loads.KEYS) == len(slow_loads.KEYS)
 
 
 CASES = a_token_without_its_data, a_promise_that_cannot_be_read
