@@ -17,6 +17,7 @@
 #include "sentinel/lines.h"
 #include "sentinel/peer.h"
 #include "lib/topology/election.h"
+#include "lib/topology/replica_rules.h"
 #include "lib/topology/rule.h"
 
 #define REPEAT_MS 300 /* an order without an answer */
@@ -197,6 +198,22 @@ had_no_lease(const struct group *g, struct member *const all[ELECTION_MEMBERS], 
     return followed && memory_count(g) == 0;
 }
 
+/* Has it started from complete files, which the election would prefer, while the last leader is back
+ * after a power cut and may have more? A cluster's replica declines then (node/node_group.c). */
+static bool
+yields_to_leader(const struct member *m)
+{
+    const struct group *g = m->group;
+    const struct orders *own = &m->orders, *last = &g->leader->orders;
+    if (g->sentinel->node || !g->beat.revision || !own->from_files || !own->complete ||
+        elect_led_last(m) || last->held != g->change.epoch || !is_candidate(g->leader))
+        return false;
+    return replica_is_behind(&(struct restart_sight){.offset = own->offset,
+        .master_answers = true,
+        .master_has_data = last->data != 0 && last->data >= own->data,
+        .master_offset = last->offset});
+}
+
 /* An engine that never gave the group a lease may not be the only one, and does not know which servers had
  * the last writes: it needs a majority of those that any of them names. Only a new group's leader is replaced
  * as redis-sentinel does it. */
@@ -214,7 +231,7 @@ elect(const struct group *g, struct member *const all[ELECTION_MEMBERS], unsigne
     }
     for (unsigned i = 0; i < n; i++) {
         e.answer[i] = answer_of(all[i], first);
-        if (!is_candidate(all[i]))
+        if (!is_candidate(all[i]) || yields_to_leader(all[i]))
             e.candidates &= ~(1u << i);
     }
     return election_decide(&e, r);
