@@ -59,8 +59,8 @@ describe(struct cmd *c)
     buf_init(&text);
     bool loads = own_files_are_loading(e->control);
     votes_describe(e, &a);
-    if (loads &&
-        managed_on(e)) /* a sentinel of 5a9b743c ignores `loading`, and takes 0 for empty */
+    /* a sentinel of 5a9b743c ignores `loading`, and takes data:0 for an empty server */
+    if (loads && managed_on(e))
         a.data = a.promised;
     buf_printf(&text, "server:%s\r\nmanaged:%d\r\ngroup:%s\r\n", a.server, managed_on(e), m->group);
     buf_printf(&text, "token:%lu\r\nleads:%lu\r\nled:%lu\r\n", (unsigned long)a.promised,
