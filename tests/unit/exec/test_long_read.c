@@ -694,17 +694,21 @@ stores_whole(const char *line, const char *undo)
     cr_log_info("%s: %lu deaths", line, (unsigned long)deaths);
 }
 
+/* The check after each death reads all keys, so a large value goes when its case has ended. */
 Test(long_read, stores_are_whole)
 {
-    rig_do(&k, "ZADD zset @scored:m:0:11000; RPUSH list @names:1:0:11000", NULL);
-    rig_do(&k, "JSON.SET doc $ @json:10000", NULL);
     stores_whole("JSON.CLEAR doc $..t", "JSON.SET doc $ @json:10000");
+    rig_do(&k, "DEL doc", NULL);
     stores_whole("SUNIONSTORE to set few", "DEL to");
+    rig_do(&k, "DEL to", NULL);
     stores_whole("ZRANGESTORE zset zset 0 10500", "ZADD zset @scored:m:0:11000");
+    rig_do(&k, "DEL zset; RPUSH list @names:1:0:11000", NULL);
     stores_whole("SORT list STORE to", "DEL to");
+    rig_do(&k, "DEL list to", NULL);
     stores_whole("SINTERSTORE string set set", "SET string x");
-    rig_do(&k, "SETRANGE huge 10300000 x", NULL);
+    rig_do(&k, "SET string x", NULL);
     stores_whole("GETSET huge x", "DEL huge; SETRANGE huge 10300000 x");
+    rig_do(&k, "DEL huge", NULL);
     stores_whole(
         "EVAL return(redis.call('SCARD',KEYS[1])+redis.call('SADD','to','a')) 1 set", "DEL to");
     stores_whole(
