@@ -297,7 +297,10 @@ compare_operands(enum operation operation, struct ft_value a, struct ft_value b,
         *string = ft_number(number);
     else if (string && operation != EQ && operation != NE)
         return need_number(string, &number, w);
-    int order = ft_value_compare(&a, &b);
+    /* NaN has a place in a sort, but is neither less than, equal to nor greater than a number. */
+    const bool numbers = a.kind == FT_NUMBER && b.kind == FT_NUMBER;
+    const double order = numbers && isunordered(a.number, b.number) ? (double)NAN
+                                                                    : ft_value_compare(&a, &b);
     *result = ft_number(operation == EQ ? order == 0
             : operation == NE           ? order != 0
             : operation == LE           ? order <= 0

@@ -258,11 +258,13 @@ static bool
 call_parsetime(struct ft_call *c)
 {
     char text[TIME_CHARS], format[TIME_CHARS];
-    struct tm t = {0};
+    struct tm t = {.tm_mday = 1};
     if (!terminated_argument(c, 0, text) || !terminated_argument(c, 1, format))
         return false;
-    if (strptime(text, format, &t))
-        c->result = ft_number((double)timegm(&t));
+    if (!strptime(text, format, &t))
+        return true;
+    const long offset_s = t.tm_gmtoff; /* timegm clears it */
+    c->result = ft_number((double)(timegm(&t) - offset_s));
     return true;
 }
 

@@ -14,6 +14,7 @@
 #include "search/store/search_cursors.h"
 
 #define CURSOR_COUNT 1000u /* rows in one reply, unless COUNT says otherwise */
+#define CURSORS_SHARE 8    /* an index's cursors may take this fraction of maxmemory */
 
 /* ---- rows ---- */
 
@@ -98,9 +99,24 @@ write_rest(struct search_call *call, const struct ft_table *table, size_t first,
     return true;
 }
 
+/* Cursors count for maxmemory. Without a limit, a client that only reads could have all keys
+ * evicted. */
+static bool
+has_room_for(struct search_call *call, size_t bytes)
+{
+    const struct engine *e = call->cmd->engine;
+    const uint64_t room = (uint64_t)config_number(e, PARAM_MAXMEMORY) / CURSORS_SHARE;
+    return room == 0 || search_cursors_bytes(e->region, call->index->sh) + bytes <= room ||
+        ft_fail(&call->work,
+            "OOM the cursors of an index may take 1/%d of maxmemory: "
+            "load fewer fields, use LIMIT, or delete cursors",
+            CURSORS_SHARE);
+}
+
 /* Replies with the cursor's id. */
 static bool
-store_cursor(struct search_call *call, struct search_upload *rows, struct shm_search_cursor_sh made)
+store_cursor(struct search_call *call, struct search_upload *rows, size_t bytes,
+    struct shm_search_cursor_sh made)
 {
     struct engine *e = call->cmd->engine;
     const int64_t now_ms = search_cursors_now_ms();
@@ -109,6 +125,8 @@ store_cursor(struct search_call *call, struct search_upload *rows, struct shm_se
     if (search_cursors_count(e->region, call->index->sh) >= SEARCH_CURSORS_MAX)
         return ft_fail(&call->work, "Too many cursors allocated for index: it may have %u",
             SEARCH_CURSORS_MAX);
+    if (!has_room_for(call, bytes))
+        return false;
     struct shm_search_cursor_sh *cursor = search_cursors_add(e, call->index->sh, rows);
     if (!cursor)
         return false;
@@ -139,7 +157,8 @@ reply_with_cursor(struct search_call *call, const struct ft_aggregate *a, const 
         return true;
     }
     const bool ok = write_rest(call, t, first, &rows) &&
-        search_upload_open(&upload, call->cmd->engine, &rows) && store_cursor(call, &upload, made);
+        search_upload_open(&upload, call->cmd->engine, &rows) &&
+        store_cursor(call, &upload, rows.len, made);
     search_upload_close(&upload);
     buf_destroy(&rows);
     return ok;

@@ -75,7 +75,7 @@ create_index(struct cmd *c, const struct ft_schema *schema, bool if_new, struct 
 {
     struct engine *e = c->engine;
     const struct ft_text name = search_text(&c->argv[1]);
-    if (!search_call_is_permitted(c, schema, 0))
+    if (!search_call_permit(c, 1, schema, 0))
         return ft_fail(w, SEARCH_NOPERM);
     if (!cmd_enter_all(c) || !search_catalog_refresh(e, SHM_SEARCH_HOME))
         return false;
@@ -221,7 +221,7 @@ update_alias(struct search_call *call)
     const struct search_index *owner = owner_of_alias(c);
     if (!ft_text_equal(call->index->name, search_text(&c->argv[2])))
         return ft_fail(&call->work, "Unknown index name (or name is an alias itself)");
-    if (owner && !search_call_is_permitted(c, owner->schema, 0))
+    if (owner && !search_call_permit(c, 1, owner->schema, 0))
         return ft_fail(&call->work, SEARCH_NOPERM);
     return (!owner || search_catalog_remove_alias(c->engine, owner, search_text(&c->argv[1]))) &&
         search_catalog_extend(c->engine, call->index, "FT.ALIASADD", c->argv + 1, 2) &&
@@ -274,7 +274,7 @@ delete_alias(struct cmd *c, bool if_there)
         resp_out_ok(c->out);
     else if (!owner)
         cmd_error(c, "Alias does not exist");
-    else if (!search_call_is_permitted(c, owner->schema, 0))
+    else if (!search_call_permit(c, 1, owner->schema, 0))
         cmd_error(c, SEARCH_NOPERM);
     else if (search_catalog_remove_alias(c->engine, owner, search_text(&c->argv[1])))
         accept_as(c, "FT.ALIASDEL");

@@ -6,9 +6,11 @@
 #include "runtime/server/command_table.h"
 #include "search/commands/cmd_ft.h"
 
+/* A command that drops an index can delete all its keys, so it is dangerous. */
 #define ROW_OF(group_, name_, run_, arity_, flags_, since_, cost_, says_)                          \
-    .name = name_, .run = run_, .arity = arity_, .flags = flags_, .acl = ACL_SEARCH,               \
-    .group = group_, .since = since_, .complexity = cost_, .summary = says_
+    .name = name_, .run = run_, .arity = arity_, .flags = flags_,                                  \
+    .acl = ACL_SEARCH | ((flags_) == DROPS ? ACL_DANGEROUS : 0), .group = group_, .since = since_, \
+    .complexity = cost_, .summary = says_
 #define FT_ROW(...) ROW_OF("search", __VA_ARGS__)
 #define SUGGESTION_ROW(...) ROW_OF("suggestion", __VA_ARGS__)
 #define OPTION(name_, token_) TOKEN(name_, token_, .flags = ARG_OPTIONAL)

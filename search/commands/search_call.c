@@ -2,7 +2,9 @@
 #include "search/commands/search_call.h"
 
 #include "lib/base/clock.h"
+#include "runtime/acl/acl_audit.h"
 #include "runtime/acl/acl_check.h"
+#include "runtime/acl/acl_log.h"
 #include "runtime/exec/cmd_enter.h"
 #include "runtime/exec/exec_threshold.h"
 #include "runtime/exec/replay.h"
@@ -283,6 +285,21 @@ search_call_is_permitted(const struct cmd *c, const struct ft_schema *schema, ui
     return true;
 }
 
+bool
+search_call_permit(const struct cmd *c, int arg, const struct ft_schema *schema, uint32_t rights)
+{
+    if (search_call_is_permitted(c, schema, rights))
+        return true;
+    struct engine *e = c->engine;
+    const struct acl_rule name = {cmd_arg(c, arg), cmd_arg_len(c, arg)};
+    const enum acl_context context = e->exec.in_script ? ACL_IN_SCRIPT
+        : c->inside                                    ? ACL_IN_MULTI
+                                                       : ACL_TOPLEVEL;
+    acl_log_add(e, c->session, ACL_DENIED_KEY, context, name.text, name.len, NULL, 0);
+    acl_audit(e, c->session, "refused key", NULL, &name);
+    return false;
+}
+
 /* Leaves call->index NULL if there is none. */
 static bool
 find_index(struct search_call *call, const struct search_target *target)
@@ -330,7 +347,7 @@ answer(struct search_call *call, const struct search_target *target, search_call
         return false;
     if (!call->index)
         return answer_missing(call, target);
-    if (!search_call_is_permitted(call->cmd, call->index->schema, target->rights))
+    if (!search_call_permit(call->cmd, target->arg, call->index->schema, target->rights))
         return ft_fail(&call->work, SEARCH_NOPERM);
     return fn(call);
 }

@@ -73,6 +73,10 @@ bool search_call_begin(struct search_call *call, bool all_shards);
 
 /* May the client's user read all keys that the schema covers, and has it these rights too? */
 bool search_call_is_permitted(const struct cmd *c, const struct ft_schema *schema, uint32_t rights);
+/* The same, for a command that is refused otherwise: ACL LOG and the audit then get the name in
+ * argument `arg` as the refused key. */
+bool search_call_permit(
+    const struct cmd *c, int arg, const struct ft_schema *schema, uint32_t rights);
 #define SEARCH_NOPERM "NOPERM User does not have the required permissions to query the index"
 
 /* The reply for work that has stopped, unless the command is to run again. */

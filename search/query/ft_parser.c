@@ -73,6 +73,8 @@ ft_parser_fail_at(struct ft_parser *p, const char *what, size_t at)
 bool
 ft_parser_syntax_error(struct ft_parser *p)
 {
+    if (p->dialect == 1 && memmem(p->text.bytes, p->text.len, "=>[", 3))
+        return ft_fail(p->work, "Syntax error at offset %zu: KNN needs DIALECT 2", p->at);
     return ft_parser_fail_at(p, "Syntax error", p->at);
 }
 

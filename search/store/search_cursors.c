@@ -20,6 +20,16 @@ search_cursors_count(const struct shm_region *r, const struct shm_search_index_s
     return n;
 }
 
+uint64_t
+search_cursors_bytes(const struct shm_region *r, const struct shm_search_index_sh *index)
+{
+    uint64_t bytes = 0;
+    for (const struct shm_search_cursor_sh *at = shm_search_at(r, index->cursors); at;
+         at = shm_search_at(r, at->next))
+        bytes += at->rows.len;
+    return bytes;
+}
+
 struct shm_search_cursor_sh *
 search_cursors_find(
     const struct shm_region *r, const struct shm_search_index_sh *index, uint64_t id)

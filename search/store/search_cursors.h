@@ -17,6 +17,8 @@
 /* The time that deadlines go by. */
 int64_t search_cursors_now_ms(void);
 unsigned search_cursors_count(const struct shm_region *r, const struct shm_search_index_sh *index);
+/* Of the rows that all cursors of the index hold. */
+uint64_t search_cursors_bytes(const struct shm_region *r, const struct shm_search_index_sh *index);
 /* NULL: there is none, or it has been idle for too long. */
 struct shm_search_cursor_sh *search_cursors_find(
     const struct shm_region *r, const struct shm_search_index_sh *index, uint64_t id);

@@ -151,6 +151,18 @@ def cursors(server, c):
     other.close()
 
 
+def cursors_leave_room_for_keys(server, c):
+    play(c, "FT.CREATE i SCHEMA n NUMERIC")
+    c.pipeline([["HSET", n, "n", n, "text", "x" * 100000] for n in range(20)])
+    play(c, "CONFIG SET maxmemory 24mb maxmemory-policy allkeys-lru")
+    begin = "FT.AGGREGATE i * LOAD * WITHCURSOR COUNT 1"
+    cursor = play(c, begin)[1]
+    assert refused(c, begin).startswith("OOM the cursors of an index may take 1/8 of maxmemory")
+    play(c, "FT.CURSOR DEL i %d" % cursor, begin)
+    assert c.command("DBSIZE") == 20
+    play(c, "CONFIG SET maxmemory 0 maxmemory-policy noeviction")
+
+
 def expiry(server, c):
     """What has expired is gone before anything deletes it."""
     play(c, "DEBUG SET-ACTIVE-EXPIRE 0", "FT.CREATE i SCHEMA a TAG b TAG", "HSET k a x b x",
@@ -174,12 +186,19 @@ def rights(server, c):
                      "FT.DROPINDEX own DD", "FT.CREATE x PREFIX 2 ann: an SCHEMA t TEXT",
                      "FT.ALTER all SCHEMA ADD n TAG", "FT.ALIASUPDATE everything own",
                      "FT.ALIASDEL everything", "FT.SYNDUMP all"):
+            play(c, "ACL LOG RESET")
             assert refused(ann, line).startswith("NOPERM"), line
+            (entry,) = c.command("ACL", "LOG")
+            assert entry[entry.index(b"object") + 1].decode() in line.split(), (line, entry)
         # These match the prefix as a key, but not every key that begins with it.
         for pattern in "ann:", "*:", "ann?", "ann[:*", "*[^a*":
             assert c.command("ACL", "SETUSER", "ann", "resetkeys", "~ann2:*", "~" + pattern) == "OK"
             assert refused(ann, "FT.SEARCH own *").startswith("NOPERM"), pattern
-        play(c, "ACL SETUSER ann allkeys -@search")
+        play(c, "ACL SETUSER ann allkeys -@dangerous")
+        for name in "FT.DROPINDEX", "FT._DROPINDEXIFX", "_FT._DROPINDEXIFX":
+            assert refused(ann, name + " own DD").startswith("NOPERM"), name
+        play(ann, "FT.SEARCH own *")
+        play(c, "ACL SETUSER ann -@search")
         assert refused(ann, "FT.SEARCH own *").startswith("NOPERM")
     play(c, "ACL DELUSER ann")
 
@@ -222,7 +241,8 @@ def main():
     with harness.Kvstash() as server:
         for case in (definitions, synonyms_for_later_writes, indexes_are_counted_at_once,
                      forms_of_redis, deleting_spares_other_keys, databases, transactions, replies,
-                     hybrid, cursors, expiry, rights, parameters, suggestions):
+                     hybrid, cursors, cursors_leave_room_for_keys, expiry, rights, parameters,
+                     suggestions):
             with server.connect() as c:
                 harness.case(case, server, c)
                 server.check_region()

@@ -52,6 +52,10 @@ Test(aggregate, functions)
     computes("strlen(1)", "!Invalid type for argument 0 in function 'strlen'...");
     computes("timefmt(day(@n))", "1970-01-02T00:00:00Z");
     computes("timefmt(month(parsetime('2024-02-29 13:14', '%F %R')), '%F %R')", "2024-02-01 00:00");
+    computes("timefmt(parsetime('2020-03', '%Y-%m'), '%F')", "2020-03-01");
+    computes("timefmt(parsetime('2020-03-05 12:00 +0200', '%F %R %z'), '%R')", "10:00");
+    computes("sqrt(-1) < 1 || 1 >= sqrt(-1) || sqrt(-1) == sqrt(-1)", "0");
+    computes("sqrt(-1) != 1", "1");
     computes("format('%s %s %s', hour(@n + 61), dayofweek(@n), year(@n))", "90000 5 1970");
     computes("timefmt(1e300)", "nil");
     computes("geodistance(@at, 12.37, 51.34)", "0");
