@@ -67,14 +67,14 @@ ft_parser_fail_at(struct ft_parser *p, const char *what, size_t at)
     if (!ft_word_next(&rest, &near))
         for (rest = p->text; ft_word_next(&rest, &near);)
             continue;
-    return ft_fail(p->work, "%s at offset %zu near %.*s", what, at, FT_SHOW(near));
+    const bool has_knn = p->dialect == 1 && memmem(p->text.bytes, p->text.len, "=>[", 3);
+    return ft_fail(p->work, "%s at offset %zu near %.*s%s", what, at, FT_SHOW(near),
+        has_knn ? ": KNN needs DIALECT 2" : "");
 }
 
 bool
 ft_parser_syntax_error(struct ft_parser *p)
 {
-    if (p->dialect == 1 && memmem(p->text.bytes, p->text.len, "=>[", 3))
-        return ft_fail(p->work, "Syntax error at offset %zu: KNN needs DIALECT 2", p->at);
     return ft_parser_fail_at(p, "Syntax error", p->at);
 }
 

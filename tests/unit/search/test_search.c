@@ -267,7 +267,7 @@ Test(search, wrong_queries_and_options)
     GIVEN("SCHEMA t TEXT g TAG n NUMERIC", "k t pear");
     KEYS("(pear DIALECT 2", "-Syntax error at offset 5 near pear");
     KEYS("@g:{red", "-Syntax error at offset...");
-    KEYS("`*=>[KNN 1 @v $q]`", "-Syntax error at offset 1: KNN needs DIALECT 2");
+    KEYS("`*=>[KNN 1 @v $q]`", "-Syntax error at offset 1 near KNN: KNN needs DIALECT 2");
     KEYS("`@n:[1 2 3]` DIALECT 2", "-Syntax error at offset...");
     KEYS("`pear |`", "-Syntax error at offset...");
     KEYS("pear=>{$size:1}", "-Invalid attribute size");
