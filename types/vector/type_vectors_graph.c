@@ -15,6 +15,7 @@
 #include "types/vector/type_vectors_parts.h"
 
 #define FULL_KEEPS(room) ((room)*3 / 4) /* links that a full member keeps at least */
+#define COPIES(want) (((want) + 1) / 2) /* links to members with one and the same vector */
 #define JOINED 64u   /* of those who have lost the same neighbour, each is compared with so many */
 #define COMPARED 64u /* of those chosen so far: beyond usual lists, and no long one takes long */
 
@@ -28,8 +29,27 @@ make_chosen(struct type_vectors_search *f)
     return f->chosen != NULL;
 }
 
+/* Have two candidates the same vector? */
+static bool
+are_copies(const struct type_vectors *s, const struct type_vectors_found *a,
+    const struct type_vectors_found *b)
+{
+    struct type_vectors_sought q;
+    struct view one, other;
+    if (a->near != b->near || !view_number(s, a->number, &one) ||
+        !view_number(s, b->number, &other))
+        return false;
+    type_vectors_dot_fn *dot = type_vectors_dot_bytes();
+    type_vectors_seek_view(s, &one, &q);
+    return near_view(s, dot, &q, &one) == near_view(s, dot, &q, &other);
+}
+
 /* Of candidates in order those that are nearer to the member than to the first COMPARED chosen before, so that
- * links go into all directions; then the next best, up to `least`. Returns how many. */
+ * links go into all directions; then the next best, up to `least`. Returns how many.
+ *
+ * Members with equal vectors must not link only to each other, or no search leaves them again. So
+ * they get half of the list at most, and a copy of the member, which ties with every candidate,
+ * rejects none. */
 static uint32_t
 choose(struct type_vectors_search *f, const struct type_vectors *s,
     const struct type_vectors_found *found, uint32_t n, uint32_t want, uint32_t least,
@@ -37,14 +57,15 @@ choose(struct type_vectors_search *f, const struct type_vectors *s,
 {
     struct type_vectors_sought *chosen = (struct type_vectors_sought *)(void *)f->chosen;
     type_vectors_dot_fn *dot = type_vectors_dot_bytes();
-    uint32_t k = 0, rest = 0, others[TYPE_VECTORS_LINKS_MAX];
+    uint32_t k = 0, rest = 0, copies = 0, others[TYPE_VECTORS_LINKS_MAX];
     for (uint32_t i = 0; i < n && k < want; i++) {
         struct view v;
         bool good = true;
-        if (!view_number(s, found[i].number, &v))
+        copies = i > 0 && are_copies(s, &found[i - 1], &found[i]) ? copies + 1 : 0;
+        if (copies >= COPIES(want) || !view_number(s, found[i].number, &v))
             continue;
         for (uint32_t j = 0; j < k && j < COMPARED && good; j++)
-            good = near_view(s, dot, &chosen[j], &v) < found[i].near;
+            good = near_view(s, dot, &chosen[j], &v) <= found[i].near;
         if (good) {
             if (k < COMPARED)
                 type_vectors_seek_view(s, &v, &chosen[k]);

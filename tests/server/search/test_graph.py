@@ -168,6 +168,16 @@ def several_vectors(c):
     assert c.command(*question("cosine", asked))[1] == filler[1].encode()
 
 
+def placeholders(c):
+    """Many equal vectors, which come first, do not cut searches off from the others."""
+    create(c, ["euclid"])
+    c.pipeline([write(n, [0] * 8, ["euclid"]) for n in range(300)])
+    wait_linked(c)
+    c.pipeline([write(n, vector(), ["euclid"]) for n in range(300, 6000)])
+    wait_linked(c)
+    assert recall(c, "euclid") > 0.9
+
+
 def cache(server, c):
     """At maxmemory the graph loses what is evicted, so the cache keeps its size."""
     def fill(first):
@@ -190,6 +200,8 @@ def main():
         cache(server, c)
         play(c, "FLUSHALL", "CONFIG SET maxmemory 0")
         several_vectors(c)
+        play(c, "FLUSHALL")
+        placeholders(c)
         play(c, "FLUSHALL")
         create(c, FIELDS)
         c.pipeline([write(n, v, FIELDS) for n, v in data.items()])
