@@ -134,3 +134,15 @@ acl_permit_tells(
     int at;
     return !s->user || acl_check(s->user, &q, &at) == ACL_ALLOWED;
 }
+
+void
+acl_permit_log_key(const struct cmd *c, int arg)
+{
+    struct engine *e = c->engine;
+    const struct acl_rule key = {cmd_arg(c, arg), cmd_arg_len(c, arg)};
+    const enum acl_context context = e->exec.in_script ? ACL_IN_SCRIPT
+        : c->inside                                    ? ACL_IN_MULTI
+                                                       : ACL_TOPLEVEL;
+    acl_log_add(e, c->session, ACL_DENIED_KEY, context, key.text, key.len, NULL, 0);
+    acl_audit(e, c->session, "refused key", NULL, &key);
+}

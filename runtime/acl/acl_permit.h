@@ -25,5 +25,8 @@ bool acl_permit_tells(
     const struct cmd *script, const struct command_row *row, int argc, const struct resp_arg *argv);
 /* May it run the command, and read any key besides (SORT BY and GET)? */
 bool acl_permit_all_keys(const struct cmd *c);
+/* For a command that checks keys by itself: tells ACL LOG and the audit that it was refused the key
+ * in this argument. */
+void acl_permit_log_key(const struct cmd *c, int arg);
 
 #endif

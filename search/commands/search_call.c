@@ -2,9 +2,8 @@
 #include "search/commands/search_call.h"
 
 #include "lib/base/clock.h"
-#include "runtime/acl/acl_audit.h"
 #include "runtime/acl/acl_check.h"
-#include "runtime/acl/acl_log.h"
+#include "runtime/acl/acl_permit.h"
 #include "runtime/exec/cmd_enter.h"
 #include "runtime/exec/exec_threshold.h"
 #include "runtime/exec/replay.h"
@@ -290,13 +289,7 @@ search_call_permit(const struct cmd *c, int arg, const struct ft_schema *schema,
 {
     if (search_call_is_permitted(c, schema, rights))
         return true;
-    struct engine *e = c->engine;
-    const struct acl_rule name = {cmd_arg(c, arg), cmd_arg_len(c, arg)};
-    const enum acl_context context = e->exec.in_script ? ACL_IN_SCRIPT
-        : c->inside                                    ? ACL_IN_MULTI
-                                                       : ACL_TOPLEVEL;
-    acl_log_add(e, c->session, ACL_DENIED_KEY, context, name.text, name.len, NULL, 0);
-    acl_audit(e, c->session, "refused key", NULL, &name);
+    acl_permit_log_key(c, arg);
     return false;
 }
 
