@@ -6,7 +6,7 @@
 #include <string.h>
 #include <utf8proc.h>
 
-#define CACHE_SLOTS 16384u
+#define CACHE_SLOTS 32768u
 #define CACHED_MAX 30u /* bytes of a word or stem; a slot then fills one cache line */
 
 const char *const ft_language_names[] = {"english", "arabic", "armenian", "basque", "catalan",
@@ -152,6 +152,28 @@ ft_word_normalize(struct ft_text written, char word[FT_WORD_MAX])
 }
 
 bool
+ft_word_take(struct ft_text *rest, char word[FT_WORD_MAX], size_t *len)
+{
+    static const bool is_plain[256] = {['0' ... '9'] = true, ['A' ... 'Z'] = true, ['a' ... 'z'] = true};
+    const char *at = rest->bytes, *const end = at + rest->len;
+    while (at < end && ft_is_separator(*at))
+        at++;
+    const size_t left = (size_t)(end - at), most = left < FT_WORD_MAX ? left : FT_WORD_MAX;
+    size_t n = 0;
+    for (; n < most && is_plain[(unsigned char)at[n]]; n++)
+        word[n] = (char)(at[n] | 0x20); /* lower case; digits have this bit */
+    if (n == left || ft_is_separator(at[n])) {
+        *rest = (struct ft_text){at + n, left - n};
+        *len = n;
+        return n > 0;
+    }
+    struct ft_text written = {0};
+    ft_word_next(rest, &written);
+    *len = ft_word_normalize(written, word);
+    return true;
+}
+
+bool
 ft_unescape(struct ft_text *text, struct ft_work *w)
 {
     if (!memchr(text->bytes, '\\', text->len))
@@ -193,11 +215,23 @@ run_stemmer(unsigned language, struct ft_text word, struct ft_text *stem, struct
     return true;
 }
 
+static struct cached_stem *
+slot_of_word(unsigned language, struct ft_text word)
+{
+    static struct cached_stem cache[CACHE_SLOTS];
+    return &cache[ft_text_hash(word, language) % CACHE_SLOTS];
+}
+
+void
+ft_stem_prefetch(unsigned language, struct ft_text word)
+{
+    __builtin_prefetch(slot_of_word(language, word));
+}
+
 bool
 ft_stem(unsigned language, struct ft_text word, struct ft_text *stem, struct ft_work *w)
 {
-    static struct cached_stem cache[CACHE_SLOTS];
-    struct cached_stem *slot = &cache[ft_text_hash(word, language) % CACHE_SLOTS];
+    struct cached_stem *slot = slot_of_word(language, word);
     if (slot->word_len == word.len && slot->language == language &&
         bytes_equal(slot->word, word.bytes, word.len)) {
         *stem = (struct ft_text){slot->stem, slot->stem_len};

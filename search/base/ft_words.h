@@ -26,6 +26,8 @@ bool ft_is_separator(char c);
 bool ft_word_next(struct ft_text *rest, struct ft_text *written);
 /* The written word without its backslashes, in lower case. Returns the length. */
 size_t ft_word_normalize(struct ft_text written, char word[FT_WORD_MAX]);
+/* Both in one, and faster. *len is the word's length. */
+bool ft_word_take(struct ft_text *rest, char word[FT_WORD_MAX], size_t *len);
 /* Replaces *text by a copy without the backslashes in front of punctuation and blanks. */
 bool ft_unescape(struct ft_text *text, struct ft_work *w);
 
@@ -40,5 +42,7 @@ int32_t ft_character_next(struct ft_text *rest);
 
 /* The stem of a word in lower case: at most FT_WORD_MAX bytes, good until the next call. */
 bool ft_stem(unsigned language, struct ft_text word, struct ft_text *stem, struct ft_work *w);
+/* Brings what ft_stem knows of the word into the processor's cache. */
+void ft_stem_prefetch(unsigned language, struct ft_text word);
 
 #endif

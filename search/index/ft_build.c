@@ -15,6 +15,7 @@
 #include "search/index/ft_writer.h"
 
 #define STEMMED_MIN 4u
+#define WORDS_AHEAD 32u
 #define VALUE_GAP 100u /* positions between the texts of a JSON array */
 #define FREQUENCY_MAX (1u << 24)
 #define END_OF_CHAIN UINT32_MAX
@@ -153,12 +154,25 @@ frequency_of(double weight)
     return weight < 1 ? 1 : weight > UINT16_MAX ? UINT16_MAX : (uint16_t)weight;
 }
 
-/* Gives the word's term the number of its stem. The stem replaces the word in `term`. */
-static bool
-find_stem(struct builder *b, uint32_t number, char term[FT_TERM_MAX], size_t len)
+static struct ft_text
+word_of(const struct builder *b, const struct term *t)
 {
-    struct ft_text word = {term + 1, len}, stem;
+    return (struct ft_text){b->texts.data + t->text + 1, t->len - 1};
+}
+
+static bool
+has_stem(const struct ft_field *field, const struct term *t)
+{
+    return !field->nostem && t->len > STEMMED_MIN;
+}
+
+/* Gives the word's term the number of its stem. */
+static bool
+find_stem(struct builder *b, uint32_t number)
+{
     const struct term *found = &terms_of(b)[number];
+    struct ft_text word = word_of(b, found), stem;
+    char term[FT_TERM_MAX];
     if (!ft_stem(b->language, word, &stem, b->work))
         return false;
     if (!ft_text_equal(stem, word)) {
@@ -172,40 +186,58 @@ find_stem(struct builder *b, uint32_t number, char term[FT_TERM_MAX], size_t len
     return true;
 }
 
-/* The word lies behind the first byte of `term`. */
 static bool
-index_word(struct builder *b, const struct ft_field *field, char term[FT_TERM_MAX], size_t len)
+index_word(struct builder *b, const struct ft_field *field, uint32_t number)
 {
-    ft_term_begin(term, FT_TERM_WORD, field);
-    struct term *t = find_or_add_term(b, (struct ft_text){term, 1 + len});
-    if (!t || t->is_stopword)
-        return t != NULL;
-    const uint32_t number = (uint32_t)(t - terms_of(b));
+    struct term *t = &terms_of(b)[number];
     const uint16_t frequency = frequency_of(field->weight);
     b->position++;
     b->entry.length += b->entry.length < FREQUENCY_MAX ? frequency : 0;
     if (!add_occurrence(b, t, field, frequency))
         return false;
-    if (field->nostem || len < STEMMED_MIN)
+    if (!has_stem(field, t))
         return true;
-    if (t->language != b->language + 1 && !find_stem(b, number, term, len))
+    if (t->language != b->language + 1 && !find_stem(b, number))
         return false;
     const uint32_t stem = terms_of(b)[number].stem;
     return stem == number ||
         add_occurrence(b, &terms_of(b)[stem], field, frequency_of(field->weight / 5));
 }
 
+/* Takes the next words that are no stop words off *rest, and gives the numbers of their terms.
+ * Their stems are on the way from memory meanwhile. Returns how many there are. */
+static uint32_t
+take_words(struct builder *b, const struct ft_field *field, struct ft_text *rest,
+    uint32_t numbers[WORDS_AHEAD])
+{
+    char term[FT_TERM_MAX];
+    uint32_t count = 0;
+    size_t len;
+    ft_term_begin(term, FT_TERM_WORD, field);
+    while (count < WORDS_AHEAD && ft_word_take(rest, term + 1, &len) && ft_step(b->work, 4)) {
+        const struct term *t = len ? find_or_add_term(b, (struct ft_text){term, 1 + len}) : NULL;
+        if (!t)
+            continue;
+        if (!t->language && has_stem(field, t))
+            ft_stem_prefetch(b->language, word_of(b, t));
+        numbers[count] = (uint32_t)(t - terms_of(b));
+        count += !t->is_stopword;
+    }
+    return count;
+}
+
 static bool
 index_text(struct builder *b, const struct ft_field *field, struct ft_text rest)
 {
-    char term[FT_TERM_MAX];
-    struct ft_text written;
-    if (!rest.len && field->index_empty)
-        return index_word(b, field, term, 0);
-    while (ft_word_next(&rest, &written) && ft_step(b->work, 4)) {
-        const size_t len = ft_word_normalize(written, term + 1);
-        if (len)
-            index_word(b, field, term, len);
+    uint32_t numbers[WORDS_AHEAD], count = WORDS_AHEAD;
+    if (!rest.len && field->index_empty) {
+        const struct term *t = find_or_add_term(b, (struct ft_text){&(char){FT_TERM_WORD}, 1});
+        return t && index_word(b, field, (uint32_t)(t - terms_of(b)));
+    }
+    while (count == WORDS_AHEAD && !b->work->stop) {
+        count = take_words(b, field, &rest, numbers);
+        for (uint32_t i = 0; i < count && !b->work->stop; i++)
+            index_word(b, field, numbers[i]);
     }
     return !b->work->stop;
 }
@@ -349,10 +381,9 @@ write_posting(struct builder *b, uint32_t first)
     }
     const bool is_single = all[first].next == end;
     const bool has_mask = fields >= 1u << FT_MANY_FIELDS || (fields & (fields - 1));
-    ft_writer_text_posting(&b->writer, document,
-        frequency << 4 | is_single * FT_ONE_POSITION |
-            (has_mask ? FT_MANY_FIELDS : all[first].field),
-        &fields);
+    const uint32_t code = frequency << 4 | is_single * FT_ONE_POSITION |
+        (has_mask ? FT_MANY_FIELDS : all[first].field);
+    ft_writer_text_postings(&b->writer, &document, &code, &fields, 1);
     struct buf *out = &b->writer.positions;
     char *to = ft_room(out, bytes + 2 * FT_VARINT_MAX);
     if (!to)

@@ -103,7 +103,8 @@ read_sizes(struct ft_terms *t)
         postings = (uint32_t)ft_stream_varint(in);
         positions = (uint32_t)ft_stream_varint(in);
     }
-    t->list = (struct ft_list){count, t->next_postings, positions ? t->next_positions : 0};
+    t->list = (struct ft_list){count, t->next_postings, positions ? t->next_positions : 0,
+        t->next_positions + positions};
     t->next_postings += postings;
     t->next_positions += positions;
 }
@@ -192,8 +193,9 @@ ft_walk_begin(struct ft_walk *walk, const struct ft_segment *segments, uint32_t 
     *walk = (struct ft_walk){.cursors = ft_scratch(w, count, sizeof *walk->cursors),
         .lists = ft_scratch(w, count, sizeof *walk->lists),
         .count = count,
+        .holders = ft_scratch(w, count, sizeof *walk->holders),
         .prefix = prefix};
-    if (!walk->cursors || !walk->lists)
+    if (!walk->cursors || !walk->lists || !walk->holders)
         return false;
     for (uint32_t i = 0; i < count; i++) {
         ft_terms_seek(&walk->cursors[i], &segments[i], prefix);
@@ -202,23 +204,54 @@ ft_walk_begin(struct ft_walk *walk, const struct ft_segment *segments, uint32_t 
     return ft_step(w, 64 * (uint64_t)count);
 }
 
+/* Makes the cursors with the least prefix the holders. Which ones these are is as good as random,
+ * so it uses no branch on that. */
+static void
+find_least_prefix(struct ft_walk *walk)
+{
+    const struct ft_terms *cursors = walk->cursors;
+    const uint32_t count = walk->count;
+    uint64_t least = UINT64_MAX;
+    uint32_t *holders = walk->holders, n = 0;
+    for (uint32_t i = 0; i < count; i++)
+        least = cursors[i].prefix < least ? cursors[i].prefix : least;
+    for (uint32_t i = 0; i < count; i++) {
+        holders[n] = i;
+        n += cursors[i].prefix == least;
+    }
+    walk->holder_count = least == UINT64_MAX ? 0 : n;
+}
+
+/* Keeps those of the holders whose whole term is the least. */
+static void
+find_least_term(struct ft_walk *walk)
+{
+    uint32_t n = 1;
+    for (uint32_t i = 1; i < walk->holder_count; i++) {
+        const struct ft_terms *least = &walk->cursors[walk->holders[0]];
+        const int order = terms_compare(
+            &walk->cursors[walk->holders[i]], ft_terms_text(least), least->prefix);
+        n = order < 0 ? 0 : n;
+        if (order <= 0)
+            walk->holders[n++] = walk->holders[i];
+    }
+    walk->holder_count = n;
+}
+
 bool
 ft_walk_next(struct ft_walk *walk)
 {
-    struct ft_terms *const cursors = walk->cursors, *least = cursors;
-    for (uint32_t i = 0; i < walk->count; i++)
-        if (walk->lists[i].count)
-            ft_terms_next(&cursors[i]);
-    for (struct ft_terms *t = cursors + 1; t < cursors + walk->count; t++)
-        least = terms_compare(t, ft_terms_text(least), least->prefix) < 0 ? t : least;
-    if (!walk->count || !least->len)
-        return false;
-    walk->term = ft_terms_text(least);
-    for (uint32_t i = 0; i < walk->count; i++) {
-        const struct ft_terms *t = &cursors[i];
-        walk->lists[i] = t->list;
-        walk->lists[i].count *= t == least || terms_compare(t, walk->term, least->prefix) == 0;
+    for (uint32_t i = 0; i < walk->holder_count; i++) {
+        ft_terms_next(&walk->cursors[walk->holders[i]]);
+        walk->lists[walk->holders[i]].count = 0;
     }
+    find_least_prefix(walk);
+    if (walk->holder_count == 0)
+        return false;
+    find_least_term(walk);
+    for (uint32_t i = 0; i < walk->holder_count; i++)
+        walk->lists[walk->holders[i]] = walk->cursors[walk->holders[i]].list;
+    walk->term = ft_terms_text(&walk->cursors[walk->holders[0]]);
     return !walk->prefix.len || ft_text_begins(walk->term, walk->prefix);
 }
 
@@ -234,6 +267,7 @@ ft_postings_open(
     p->stream = ft_stream_at(s, list.postings);
     p->block_last = 0;
     p->next_positions = list.positions;
+    p->positions_end = list.positions_end;
     ft_postings_next_block(p, from);
 }
 
@@ -280,7 +314,9 @@ ft_postings_next_block(struct ft_postings *p, uint32_t from)
     while ((p->count = p->left < FT_POSTING_BLOCK ? p->left : FT_POSTING_BLOCK)) {
         const uint32_t positions = p->next_positions;
         p->left -= p->count;
-        if (p->has_blocks) {
+        if (!p->has_blocks) {
+            p->next_positions = p->positions_end;
+        } else {
             const uint32_t last = p->block_last + (uint32_t)ft_stream_varint(&p->stream);
             const uint32_t bytes = (uint32_t)ft_stream_varint(&p->stream);
             p->next_positions += (uint32_t)ft_stream_varint(&p->stream);
@@ -300,10 +336,14 @@ ft_postings_next_block(struct ft_postings *p, uint32_t from)
 }
 
 void
-ft_postings_skip_positions(struct ft_postings *p)
+ft_postings_skip_positions(struct ft_postings *p, uint32_t i)
 {
-    xassert(p->positions_at < p->at);
-    for (; p->positions_at < p->at; p->positions_at++) {
+    xassert(p->positions_at <= i && i <= p->count);
+    if (i == p->count) {
+        stream_skip(&p->positions, p->next_positions - ft_stream_offset(&p->positions));
+        p->positions_at = i;
+    }
+    for (; p->positions_at < i; p->positions_at++) {
         const uint32_t first = (uint32_t)ft_stream_varint(&p->positions);
         stream_skip(&p->positions, p->codes[p->positions_at] & FT_ONE_POSITION ? 0 : first);
     }

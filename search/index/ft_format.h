@@ -160,6 +160,7 @@ ft_stream_read_short(struct ft_stream *s, size_t len, char *to)
 struct ft_list {
     uint32_t count;               /* documents, dead ones too; 0: the segment lacks the term */
     uint32_t postings, positions; /* offsets; positions is 0 unless the term is text */
+    uint32_t positions_end;
 };
 
 /* Most lists are so short that one byte has their three sizes: 2 bits for the documents, 3 for the
@@ -198,6 +199,7 @@ struct ft_walk {
     struct ft_terms *cursors;
     struct ft_list *lists; /* of the current term, by segment */
     uint32_t count;
+    uint32_t *holders, holder_count; /* the segments that have it, in their order */
     struct ft_text prefix, term;
 };
 
@@ -224,7 +226,8 @@ struct ft_postings {
     bool is_text, has_blocks;
     struct ft_stream stream, positions;
     uint32_t positions_at; /* the posting in front of whose positions that stream stands */
-    uint32_t block_last, next_positions;
+    uint32_t block_last, next_positions; /* the latter is where the block's positions end */
+    uint32_t positions_end;              /* of the list */
     uint32_t documents[FT_POSTING_BLOCK], codes[FT_POSTING_BLOCK];
     ft_mask masks[FT_POSTING_BLOCK]; /* only where the code has FT_MANY_FIELDS */
 };
@@ -234,8 +237,8 @@ void ft_postings_open(
     struct ft_postings *p, const struct ft_segment *s, struct ft_list list, uint32_t from);
 /* The same among the blocks behind this one. */
 void ft_postings_next_block(struct ft_postings *p, uint32_t from);
-/* For ft_postings_positions: passes those of the postings in front of the current one. */
-void ft_postings_skip_positions(struct ft_postings *p);
+/* Moves p->positions forward to those of posting i of the block; with p->count, behind all. */
+void ft_postings_skip_positions(struct ft_postings *p, uint32_t i);
 
 /* Of posting i of the block. A tag has the frequency 1, and the first field. */
 static inline uint32_t
@@ -260,7 +263,7 @@ static inline uint32_t
 ft_postings_positions(struct ft_postings *p)
 {
     if (p->positions_at != p->at)
-        ft_postings_skip_positions(p);
+        ft_postings_skip_positions(p, p->at);
     struct ft_stream *in = &p->positions;
     if (!(p->codes[p->positions_at++] & FT_ONE_POSITION))
         return (uint32_t)ft_stream_small_varint(in);

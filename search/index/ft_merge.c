@@ -75,30 +75,44 @@ copy_documents(
     return true;
 }
 
+/* Copies the cursor's posting, and the living ones behind it as far as both blocks reach. Their
+ * positions lie in one piece, and need no decoding. */
+static void
+copy_run(struct ft_writer *wr, struct ft_postings *p, const uint32_t *numbers)
+{
+    const uint32_t first = p->at, room = ft_writer_block_room(wr);
+    const uint32_t most = p->count - first < room ? p->count : first + room;
+    uint32_t end = first;
+    for (; end < most && numbers[p->documents[end]] != FT_NO_DOCUMENT; end++)
+        p->documents[end] = numbers[p->documents[end]];
+    ft_writer_text_postings(
+        wr, p->documents + first, p->codes + first, p->masks + first, end - first);
+    if (p->positions_at < first)
+        ft_postings_skip_positions(p, first);
+    struct ft_stream from = p->positions;
+    ft_postings_skip_positions(p, end);
+    append_from(&wr->positions, &from, ft_stream_offset(&p->positions) - ft_stream_offset(&from));
+    p->at = end;
+}
+
 static bool
 copy_postings(
     struct ft_writer *wr, const struct ft_segment *s, struct ft_list list, const uint32_t *numbers)
 {
     struct ft_postings p;
     for (ft_postings_open(&p, s, list, 0); p.count; ft_postings_next_block(&p, 0)) {
-        for (; p.at < p.count; p.at++) {
-            const uint32_t number = numbers[p.documents[p.at]];
-            if (number == FT_NO_DOCUMENT)
-                continue;
-            if (!p.is_text) {
-                ft_writer_tag_posting(wr, number);
-                continue;
-            }
-            ft_writer_text_posting(wr, number, p.codes[p.at], &p.masks[p.at]);
-            const uint32_t len = ft_postings_positions(&p);
-            if (!(p.codes[p.at] & FT_ONE_POSITION))
-                ft_put_varint(&wr->positions, len);
-            append_from(&wr->positions, &p.positions, len);
-            if (buf_failed(&wr->positions))
-                return ft_fail_memory(wr->work);
+        while (p.at < p.count) {
+            if (numbers[p.documents[p.at]] == FT_NO_DOCUMENT)
+                p.at++;
+            else if (p.is_text)
+                copy_run(wr, &p, numbers);
+            else
+                ft_writer_tag_posting(wr, numbers[p.documents[p.at++]]);
         }
         if (!ft_step(wr->work, 4 + 2 * p.count))
             return false;
+        if (p.left == 0) /* most lists have one block */
+            break;
     }
     return true;
 }
@@ -114,8 +128,8 @@ merge_into(struct ft_writer *wr, const struct ft_segment *sources, uint32_t n, u
     if (!ft_walk_begin(&walk, sources, n, FT_TEXT(""), wr->work))
         return false;
     while (ft_walk_next(&walk)) {
-        for (uint32_t i = 0; i < n; i++)
-            if (walk.lists[i].count && !copy_postings(wr, &sources[i], walk.lists[i], numbers[i]))
+        for (const uint32_t *i = walk.holders; i < walk.holders + walk.holder_count; i++)
+            if (!copy_postings(wr, &sources[*i], walk.lists[*i], numbers[*i]))
                 return false;
         ft_writer_term(wr, walk.term);
     }

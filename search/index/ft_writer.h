@@ -84,32 +84,47 @@ ft_varint_bytes(uint32_t value)
     return (uint32_t)(38 - __builtin_clz(value | 1)) / 7;
 }
 
-/* For the two below: puts the header in front of the current block of postings. */
+/* ft_writer_text_postings' own: puts the header in front of the current block of postings. */
 void ft_writer_end_block(struct ft_writer *wr);
 
 /* The posting of a tag, or of a missing field. */
 void ft_writer_tag_posting(struct ft_writer *wr, uint32_t document);
 
-/* The posting of a word, whose positions the caller appends next. `fields` counts only if the code
+/* How many postings the next call of ft_writer_text_postings may have: they lie in one block. */
+static inline uint32_t
+ft_writer_block_room(const struct ft_writer *wr)
+{
+    return FT_POSTING_BLOCK - wr->count % FT_POSTING_BLOCK;
+}
+
+/* Postings of a word, whose positions the caller appends next. A mask counts only where the code
  * has FT_MANY_FIELDS. */
 static inline void
-ft_writer_text_posting(
-    struct ft_writer *wr, uint32_t document, uint32_t code, const ft_mask *fields)
+ft_writer_text_postings(struct ft_writer *wr, const uint32_t *documents, const uint32_t *codes,
+    const ft_mask *masks, uint32_t count)
 {
     if (wr->count % FT_POSTING_BLOCK == 0 && wr->count)
         ft_writer_end_block(wr);
-    char *to = ft_room(&wr->postings, 4 * FT_VARINT_MAX);
+    char *to = ft_room(&wr->postings, 4 * FT_VARINT_MAX * count);
+    uint32_t last = wr->last_document, usual = wr->usual_code;
     if (!to)
         return;
-    const bool is_usual = code == wr->usual_code;
-    to = ft_varint_write(to, (document - wr->last_document) << 1 | is_usual);
-    to = ft_varint_write(to, code) - is_usual; /* a usual code has one byte, which is taken back */
-    if ((code & 7) == FT_MANY_FIELDS)
-        to = ft_varint_write(ft_varint_write(to, (uint64_t)*fields), (uint64_t)(*fields >> 64));
-    wr->usual_code = ft_code_is_usual(code) ? code : wr->usual_code;
+    for (uint32_t i = 0; i < count; i++) {
+        const uint32_t document = documents[i], code = codes[i];
+        const bool is_usual = code == usual;
+        to = ft_varint_write(to, (document - last) << 1 | is_usual);
+        to = ft_varint_write(to, code) - is_usual; /* a usual code has one byte: take it back */
+        if ((code & 7) == FT_MANY_FIELDS) {
+            to = ft_varint_write(to, (uint64_t)masks[i]);
+            to = ft_varint_write(to, (uint64_t)(masks[i] >> 64));
+        }
+        usual = ft_code_is_usual(code) ? code : usual;
+        last = document;
+    }
     wr->postings.len = (size_t)(to - wr->postings.data);
-    wr->last_document = document;
-    wr->count++;
+    wr->last_document = last;
+    wr->usual_code = usual;
+    wr->count += count;
 }
 
 #endif

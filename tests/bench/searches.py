@@ -26,6 +26,7 @@ import servers
 
 DICTIONARY = "/usr/share/dictd/gcide.dict.dz"
 TEXT_MAX, PRICES, AT_ONCE = 2000, 100000, 50
+REST_S = 11  # after ten seconds without writes the indexer merges further; that is no query's cost
 STOP_WORDS = set("and are but for into not such that the their then there these they this was will "
                  "with".split())
 CREATE = ("FT.CREATE i PREFIX 1 d: SCHEMA title TEXT body TEXT kind TAG id TAG "
@@ -103,13 +104,13 @@ class Server:
         assert not wrong, wrong[0]
         return (self.busy_s() - before) * 1e6 / len(commands), replies
 
-    def wait_quiet(self):
-        """Merges belong to the cost of indexing."""
+    def wait_quiet(self, seconds=1):
+        """Until it has rested for so long. Merges belong to the cost of indexing."""
         def is_quiet():
             before = self.busy_s()
             time.sleep(1)
             return self.busy_s() - before < 0.02
-        harness.wait_for("the server rests", is_quiet)
+        harness.wait_for("the server rests", lambda: all(is_quiet() for _ in range(seconds)), 600)
 
     @staticmethod
     def write(number, d):
@@ -125,7 +126,7 @@ class Server:
     def load(self, documents):
         self.c.command(*CREATE)
         commands = [self.write(n, d) for n, d in enumerate(documents)]
-        return self.timed(commands, then=self.wait_quiet)[0]
+        return self.timed(commands, then=lambda: self.wait_quiet(REST_S))[0]
 
     def noting_us(self, documents):
         """What an index adds to the time of the HSET itself, by the server's statistics."""

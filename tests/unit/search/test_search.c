@@ -2,6 +2,8 @@
  * 8.0, but where the manual says otherwise. test_search_random.c has many more of few kinds. */
 #include <stdio.h>
 
+#include "lib/base/rand.h"
+#include "search/base/ft_words.h"
 #include "tests/unit/search/examples.h"
 
 TestSuite(search, .fini = close_store);
@@ -106,6 +108,26 @@ Test(search, words)
     GIVEN("STOPWORDS 1 Pear SCHEMA t TEXT", "k t `to be pear`");
     KEYS("`\"to be\"`", "1 k");
     KEYS("pear", "0");
+}
+
+/* Indexing has a faster way for words of plain ASCII. */
+Test(search, both_ways_of_taking_words_agree)
+{
+    static const char pieces[] = "aZ09_ ,\\@[`{\xc3\x84\xff\x01";
+    static char text[2 * FT_WORD_MAX], fast[FT_WORD_MAX], slow[FT_WORD_MAX];
+    struct rand dice = {.s = {1, 2}};
+    for (size_t round = 0; round < 2000; round++) {
+        const size_t plain = round < 10 ? FT_WORD_MAX - 5 + round : 0, end = plain + round % 9;
+        struct ft_text rest = {text, end}, other = rest, written;
+        size_t len;
+        for (size_t i = 0; i < end; i++)
+            text[i] = pieces[rand_below(&dice, i < plain ? 4 : sizeof pieces)];
+        while (ft_word_next(&other, &written)) {
+            cr_assert(ft_word_take(&rest, fast, &len) && rest.len == other.len);
+            cr_assert(len == ft_word_normalize(written, slow) && memcmp(fast, slow, len) == 0);
+        }
+        cr_assert(!ft_word_take(&rest, fast, &len));
+    }
 }
 
 Test(search, stems_and_synonyms)
