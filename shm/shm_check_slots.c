@@ -117,6 +117,9 @@ is_leaked(const struct shm_region *r, uint64_t span, uint64_t word)
         if (is_chained(r, span, slot) || is_own(r, span, slot) || atomic_load(&r->span_words[span]) != word ||
             atomic_load(&shm_hollow_of(r->header)->taker) == slot + 1)
             return false;
+        /* Its extent is being given back. That waits for an epoch, which the checking process may hold up. */
+        if (span / SHM_SPANS_PER_EXTENT >= atomic_load(&r->header->committed_extents))
+            return false;
         nanosleep(&(struct timespec){.tv_nsec = 1000000}, NULL);
     }
     return true;

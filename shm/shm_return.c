@@ -34,18 +34,30 @@ claim_extent(struct shm_region *r, unsigned slot, uint64_t extent)
     return true;
 }
 
+/* Tells the region's check that this slot's claims among the committed extents are no leak. */
+static void
+set_taker(struct shm_region *r, unsigned slot, bool takes)
+{
+    atomic_store(&shm_hollow_of(r->header)->taker, takes ? slot + 1 : 0);
+}
+
 unsigned
 shm_return_begin(struct shm_region *r, unsigned slot, struct shm_return *t, unsigned n)
 {
     xassert(t->n == 0 && n <= SHM_RETURN_EXTENTS_MAX);
     uint64_t committed = atomic_load(&r->header->committed_extents);
+    t->slot = slot;
+    set_taker(r, slot, true);
     while (t->n < n && t->n < committed && claim_extent(r, slot, committed - t->n - 1))
         t->n++;
-    if (t->n == 0)
+    if (t->n == 0) {
+        set_taker(r, slot, false);
         return 0;
+    }
     t->first = committed - t->n;
     SHM_POINT();
     atomic_store(&r->header->committed_extents, t->first); /* from now on nobody begins to look there */
+    set_taker(r, slot, false);
     SHM_POINT();
     t->epoch = shm_epoch_raise(r);
     return t->n;
@@ -56,10 +68,12 @@ void
 shm_return_cancel(struct shm_region *r, struct shm_return *t)
 {
     uint64_t from = t->first * SHM_SPANS_PER_EXTENT, to = (t->first + t->n) * SHM_SPANS_PER_EXTENT;
+    set_taker(r, t->slot, true);
     atomic_store(&r->header->committed_extents, t->first + t->n);
     for (uint64_t s = from; s < to; s++)
         if (!is_hollow(r, s))
             shm_span_unclaim(r, s, atomic_load(&r->span_words[s]));
+    set_taker(r, t->slot, false);
     t->n = 0;
 }
 

@@ -20,6 +20,7 @@
 struct shm_return {
     uint64_t first;  /* the lowest extent that is on its way */
     unsigned n;      /* how many; 0: none */
+    unsigned slot;   /* that has claimed their spans */
     uint64_t epoch;  /* all others must have passed it */
 };
 

@@ -1,13 +1,16 @@
 /* test_shm_return.c - extents go back to the file system when nobody can look at them any more, and come again. */
 #include <criterion/criterion.h>
+#include <signal.h>
 #include <stdio.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "fixture.h"
+#include "runtime/value/type_value.h"
 #include "shm/shm_alloc.h"
 #include "shm/shm_back.h"
+#include "shm/shm_check.h"
 #include "shm/shm_crash.h"
 #include "shm/shm_epoch.h"
 #include "shm/shm_hollow.h"
@@ -75,6 +78,36 @@ Test(give_back, is_taken_back)
     fixture_check(&f);
     fixture_close(&f);
 }
+
+#ifdef KVSTASH_CRASH_POINTS
+/* However long the housekeeper stands still, the region's check takes its claims for no leak. */
+Test(give_back, is_no_leak_at_any_point)
+{
+    struct fixture f;
+    int status;
+    fixture_open(&f, EXTENTS);
+    for (uint64_t point = 1, stopped = 1; stopped; point += 13) {
+        pid_t pid = fork();
+        if (pid == 0) {
+            struct shm_return t = {0};
+            shm_crash_arm_stop(point);
+            shm_return_begin(&f.region, 2, &t, 1);
+            shm_return_cancel(&f.region, &t);
+            _exit(0);
+        }
+        cr_assert_eq(waitpid(pid, &status, WUNTRACED), pid);
+        stopped = WIFSTOPPED(status);
+        cr_assert(stopped || point > SHM_SPANS_PER_EXTENT);
+        if (stopped) {
+            struct shm_check_result result; /* a failed assert would leave the child stopped */
+            bool ok = shm_check_region(&f.region, type_value_check, &result);
+            cr_assert(kill(pid, SIGCONT) == 0 && waitpid(pid, &status, 0) == pid);
+            cr_assert(ok, "at point %lu: %s", (unsigned long)point, result.first);
+        }
+    }
+    fixture_close(&f);
+}
+#endif
 
 Test(give_back, spares_what_is_used)
 {
