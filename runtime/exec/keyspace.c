@@ -21,6 +21,7 @@
 #include "runtime/server/part.h"
 #include "shm/shm_account.h"
 #include "shm/shm_alloc.h"
+#include "shm/shm_search.h"
 #include "shm/shm_timed.h"
 #include "runtime/value/type_hash.h"
 #include "runtime/value/type_keep.h"
@@ -372,8 +373,11 @@ keyspace_build(struct cmd *c, const struct key_ref *ref, unsigned type, unsigned
 static bool
 is_followed(const struct cmd *c, const struct key_ref *ref)
 {
-    return __builtin_expect(
-        (c->engine->exec.events & EVENTS_FOLLOWED) | keyspace_indexes(c, ref), 0);
+    const struct shm_region *r = c->engine->region;
+    const uint32_t always = c->engine->exec.events & EVENTS_FOLLOWED;
+    return __builtin_expect(always | keyspace_indexes(c, ref), 0) &&
+        (always || r->shards[ref->shard].series_labels ||
+            shm_search_may_cover(r, ref->shard, ref->name, ref->name_len));
 }
 
 /* The tree of function libraries is no database. */

@@ -344,8 +344,19 @@ link_to(const struct engine *e, const struct shm_search_index_sh *sh)
     return link;
 }
 
+static bool
+add_initials(struct engine *e, const struct ft_schema *schema)
+{
+    struct shm_search_sh *root = search_root(e);
+    uint64_t initials = root->indexes ? root->initials : 0;
+    for (uint32_t i = 0; i < schema->prefix_count; i++)
+        initials |= shm_search_initial(schema->prefixes[i].bytes, schema->prefixes[i].len);
+    return shm_tx_set64(&e->tx, &root->initials, initials);
+}
+
 bool
-search_catalog_create(struct engine *e, unsigned db, const struct resp_arg *words, size_t n)
+search_catalog_create(struct engine *e, unsigned db, const struct ft_schema *schema,
+    const struct resp_arg *words, size_t n)
 {
     const struct shm_search_sh *root = make_root(e);
     struct shm_search_index_sh *sh = root ? search_block_create(e, sizeof *sh) : NULL;
@@ -361,6 +372,7 @@ search_catalog_create(struct engine *e, unsigned db, const struct resp_arg *word
     sh->walking = 1;
     write_command(&text, FT_TEXT("FT.CREATE"), words, n);
     return store_definition(e, sh, &text) && search_changes_create(e, sh) && count_indexes(e, 1) &&
+        add_initials(e, schema) &&
         (root->indexes || tell_shards(e, shm_off_of(e->region, root))) &&
         shm_tx_set64(&e->tx, link_to(e, NULL), shm_off_of(e->region, sh));
 }

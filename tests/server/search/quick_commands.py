@@ -59,6 +59,16 @@ def indexes_are_counted_at_once(server, c):
     assert counted_after("SELECT 0", "FT.DROPINDEX a") == b"1" and counted_after("FLUSHALL") == b"0"
 
 
+def prefixes_of_any_bytes(server, c):
+    """A write looks at the first byte of its key before it asks the indexes."""
+    names = [b"", b"a", b"!", b"A1", b"\xe1\xff", b"\0"]
+    for number, prefix in enumerate(reversed(names)):
+        assert c.command("FT.CREATE", number, "PREFIX", 1, prefix, "SCHEMA", "n", "TAG") == "OK"
+        c.pipeline([["HSET", name, "n", "round%d" % number] for name in names])
+        assert count(c, number, "@n:{round%d}" % number) == (1 if prefix else len(names)), prefix
+    assert count(c, 0, "@n:{round%d}" % number) == 1
+
+
 def forms_of_redis(server, c):
     """Redis sends these to its replicas, and each may come twice."""
     for ft in "FT.", "_FT.":
@@ -240,9 +250,9 @@ def suggestions(server, c):
 def main():
     with harness.Kvstash() as server:
         for case in (definitions, synonyms_for_later_writes, indexes_are_counted_at_once,
-                     forms_of_redis, deleting_spares_other_keys, databases, transactions, replies,
-                     hybrid, cursors, cursors_leave_room_for_keys, expiry, rights, parameters,
-                     suggestions):
+                     prefixes_of_any_bytes, forms_of_redis, deleting_spares_other_keys, databases,
+                     transactions, replies, hybrid, cursors, cursors_leave_room_for_keys, expiry,
+                     rights, parameters, suggestions):
             with server.connect() as c:
                 harness.case(case, server, c)
                 server.check_region()
