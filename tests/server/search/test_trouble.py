@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 """Indexes in trouble: a full region, a document that kills, and a query that never ends."""
+import itertools
 import os
 import signal
 import sys
@@ -11,6 +12,7 @@ from searching import count, info, play  # noqa: E402
 
 CREATE = "FT.CREATE i PREFIX 1 k: SCHEMA n NUMERIC t TEXT"
 KEYS = 6000
+FILLERS = itertools.count()  # new names, so that a further fill does not repeat the last one
 
 
 def name(n):
@@ -21,11 +23,9 @@ def name(n):
 def fill(c):
     """With strings of each size, until none fits."""
     for size in (8000, 500, 20):
-        for first in range(0, 10**7, 200):
-            replies = c.pipeline(
-                [["SET", "%d:%d" % (size, n), "v" * size] for n in range(first, first + 200)])
-            if "OK" not in replies:
-                break
+        value = b"v" * size
+        while "OK" in c.pipeline([[b"SET", b"%d" % next(FILLERS), value] for _ in range(200)]):
+            pass
 
 
 def full_region(_, c):
