@@ -30,6 +30,7 @@ struct found {
     int64_t now;
     unsigned db, n, looked;
     bool own; /* only those with SHM_ENTRY_OWN */
+    bool keys_only; /* none for its fields alone */
     bool full;
     size_t len[KEYS];
     struct buf names; /* one behind the other */
@@ -58,7 +59,7 @@ is_kept(const struct found *f, const struct shm_entry_sh *e)
         long_read_has(f->engine, f->db, shm_table_key_position(f->r, e), e))
         return true; /* until then */
     bool itself = (e->flags & SHM_ENTRY_EXPIRES) && shm_entry_expiry(e) < f->now;
-    return (f->own && !(itself && (e->flags & SHM_ENTRY_OWN))) ||
+    return (f->own && !(itself && (e->flags & SHM_ENTRY_OWN))) || (f->keys_only && !itself) ||
         (c && c->is_elsewhere(f->engine, shm_table_key_position(f->r, e)));
 }
 
@@ -105,6 +106,24 @@ is_own(struct cmd *c, unsigned db, const char *name, size_t len)
         (ref.place.entry->flags & SHM_ENTRY_OWN);
 }
 
+/* What the process has counted as expired. */
+struct counts {
+    uint64_t keys, fields;
+};
+
+/* False: the transaction is undone, and the counts are as `before`. *starved tells then whether a
+ * full region was the reason. */
+static bool
+commit_counted(struct cmd *c, struct counts before, bool *starved)
+{
+    if (own_write_commit(c))
+        return true;
+    c->engine->exec.expired = before.keys;
+    c->engine->exec.expired_fields = before.fields;
+    *starved = c->tx->want == SHM_WANT_LIMIT;
+    return false;
+}
+
 /* ---- fields of hashes ---- */
 
 /* Removes a key's expired fields. A large hash is noted for steps of its own, unless there is one: then its turn comes. */
@@ -136,14 +155,14 @@ find_large(struct cmd *c, const struct expire_sweep *sweep, uint64_t position, s
         (ref->place.entry->flags & SHM_ENTRY_MEMBER_TTL);
 }
 
-/* The next step of the large hash. */
+/* The next step of the large hash. In a full region it leaves the hash to a later pass. */
 static uint64_t
-large_step(struct engine *e, struct expire_sweep *sweep)
+large_step(struct engine *e, struct expire_sweep *sweep, bool *starved)
 {
     struct cmd c;
     struct key_ref ref;
     struct type_hash_sweep at = sweep->fields.at;
-    uint64_t before = e->exec.expired_fields;
+    const struct counts before = {e->exec.expired, e->exec.expired_fields};
     uint64_t position = shm_table_position(
         e->region, buf_head(&sweep->fields.key), sweep->fields.key.len, e->cluster);
     uint16_t id = (uint16_t)shm_region_shard(e->region, position);
@@ -153,24 +172,24 @@ large_step(struct engine *e, struct expire_sweep *sweep)
     if (find_large(&c, sweep, position, &ref))
         expire_fields_step(&c, &ref, &at, &more);
     sweep->awaited |= shm_lock_is_awaited(e->region, id);
-    if (!own_write_commit(&c))
+    if (!commit_counted(&c, before, starved) && !*starved)
         return 0;
     sweep->fields.at = at;
-    if (!more) {
+    if (!more || *starved) {
         buf_clear(&sweep->fields.key, 0);
         sweep->fields.any = false;
     }
-    return e->exec.expired_fields - before;
+    return e->exec.expired_fields - before.fields;
 }
 
 /* Deletes the noted keys: looking an expired key up for writing does. Of one that is found, fields have expired. */
 static uint64_t
-delete_noted(
-    struct engine *e, struct expire_sweep *sweep, unsigned shard, unsigned db, struct found *f)
+delete_noted(struct engine *e, struct expire_sweep *sweep, unsigned shard, unsigned db,
+    struct found *f, bool *starved)
 {
     struct cmd c;
     uint16_t id = (uint16_t)shard;
-    uint64_t before = e->exec.expired + e->exec.expired_fields;
+    const struct counts before = {e->exec.expired, e->exec.expired_fields};
     if (!own_write_begin(&c, e, &id, 1, SHM_LOCK_PATIENT))
         return 0;
     const char *name = f->names.data;
@@ -179,12 +198,14 @@ delete_noted(
     for (unsigned i = 0; i < f->n && e->tx.want == SHM_WANT_NOTHING; name += f->len[i++]) {
         struct key_ref ref;
         if ((!own || is_own(&c, db, name, f->len[i])) &&
-            keyspace_find(&c, db, name, f->len[i], true, &ref) && !own &&
+            keyspace_find(&c, db, name, f->len[i], true, &ref) && !own && !f->keys_only &&
             shm_entry_due(ref.place.entry) < cmd_now(&c))
             expire_fields(&c, sweep, &ref);
     }
     sweep->awaited |= shm_lock_is_awaited(e->region, id);
-    return own_write_commit(&c) ? e->exec.expired + e->exec.expired_fields - before : 0;
+    if (!commit_counted(&c, before, starved))
+        return 0;
+    return e->exec.expired - before.keys + e->exec.expired_fields - before.fields;
 }
 
 static void
@@ -216,14 +237,14 @@ find_tree(struct engine *e, struct expire_sweep *sweep)
     return false;
 }
 
-uint64_t
-keyspace_expire_step(struct engine *e, struct expire_sweep *sweep)
+/* Goes through some segments from the cursor on. *starved: the region was too full for that. */
+static uint64_t
+sweep_segments(struct engine *e, struct expire_sweep *sweep, bool keys_only, bool *starved)
 {
-    struct found f = {.engine = e, .r = e->region, .own = shm_mode_role(e->region) == SHM_FOLLOWS};
-    sweep->awaited = false;
-    uint64_t n = sweep->fields.any ? large_step(e, sweep) : 0;
-    if (!find_tree(e, sweep))
-        return n;
+    struct found f = {.engine = e,
+        .r = e->region,
+        .own = shm_mode_role(e->region) == SHM_FOLLOWS,
+        .keys_only = keys_only};
     uint16_t id = (uint16_t)sweep->shard;
     unsigned shard = sweep->shard, db = sweep->db;
     f.db = db;
@@ -236,7 +257,7 @@ keyspace_expire_step(struct engine *e, struct expire_sweep *sweep)
         SHM_WANT_NOTHING) { /* the gate is closed, or the shard off: another one's turn */
         shm_tx_leave_read(&e->tx);
         next_tree(e, sweep);
-        return n;
+        return 0;
     }
     for (unsigned i = 0; i < SEGMENTS && more && !f.full && f.looked < LOOKED; i++) {
         uint64_t at = sweep->cursor;
@@ -248,8 +269,30 @@ keyspace_expire_step(struct engine *e, struct expire_sweep *sweep)
     shm_tx_leave_read(&e->tx);
     if (!more && !f.full)
         next_tree(e, sweep);
-    n += f.n ? delete_noted(e, sweep, shard, db, &f) : 0;
+    uint64_t n = f.n ? delete_noted(e, sweep, shard, db, &f, starved) : 0;
     buf_destroy(&f.names);
+    return n;
+}
+
+uint64_t
+keyspace_expire_step(struct engine *e, struct expire_sweep *sweep)
+{
+    bool starved = false;
+    sweep->awaited = false;
+    uint64_t n = sweep->fields.any ? large_step(e, sweep, &starved) : 0;
+    if (!find_tree(e, sweep))
+        return n;
+    const struct expire_sweep from = *sweep;
+    if (!starved)
+        n += sweep_segments(e, sweep, false, &starved);
+    /* The removal of a field may need memory. The keys of the same segments must not wait for it. */
+    if (starved) {
+        sweep->shard = from.shard;
+        sweep->db = from.db;
+        sweep->cursor = from.cursor;
+        sweep->passes = from.passes;
+        n += sweep_segments(e, sweep, true, &starved);
+    }
     sweep->expired += n;
     return n;
 }

@@ -63,11 +63,12 @@ settle(struct cmd *c, struct key_ref *ref, struct type_at *h, struct gone *g)
     buf_destroy(&g->lengths);
     if (!ok || n == 0)
         return ok;
-    c->engine->exec.expired_fields += n;
     bool emptied = type_hash_length(h) == 0;
     if (emptied && !keyspace_delete(c, ref))
         return false;
     keyspace_changed(c, ref, KEYSPACE_HASH, NULL, 0);
+    if (c->tx->want == SHM_WANT_NOTHING) /* an index may lack the memory to note the change */
+        c->engine->exec.expired_fields += n;
     keyspace_event(c, ref, (enum keyspace_class)(KEYSPACE_HASH | KEYSPACE_EXPIRED), "hexpired");
     if (emptied) {
         h->entry = NULL;

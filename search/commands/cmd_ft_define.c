@@ -123,17 +123,14 @@ cmd_ft_create_if_new(struct cmd *c)
 
 /* ---- FT.ALTER and FT.SYNUPDATE ---- */
 
-typedef bool schema_change_fn(
-    struct ft_schema *s, const struct resp_arg *words, size_t n, struct ft_work *w);
-
 /* Tries the change on a copy of the schema, because the transaction may yet be undone. */
 static bool
-try_change(struct search_call *call, schema_change_fn *change)
+try_alter(struct search_call *call)
 {
     struct search_index *copy = search_catalog_parse(call->cmd->engine, call->index->sh);
     if (!copy)
         return ft_fail_memory(&call->work);
-    const bool ok = change(copy->schema, call->words, call->word_count, &call->work);
+    const bool ok = ft_schema_alter(copy->schema, call->words, call->word_count, &call->work);
     search_index_release(copy);
     return ok;
 }
@@ -156,7 +153,7 @@ alter(struct search_call *call)
 {
     /* A walk that is under way cannot be skipped. */
     const bool skips = cmd_arg_is(call->cmd, 2, "skipinitialscan") && !call->index->sh->walking;
-    return try_change(call, ft_schema_alter) && extend_definition(call, "FT.ALTER") &&
+    return try_alter(call) && extend_definition(call, "FT.ALTER") &&
         begin_walk(call->cmd, call->index->name, skips) && accept_as(call->cmd, "FT.ALTER");
 }
 
@@ -180,7 +177,8 @@ add_synonyms(struct search_call *call)
 {
     struct cmd *c = call->cmd;
     const bool skips = cmd_arg_is(c, 3, "skipinitialscan") && shm_gate_is_open(c->engine->region);
-    return try_change(call, ft_schema_add_synonyms) &&
+    return ft_schema_check_synonyms(
+               call->index->schema, call->words, call->word_count, &call->work) &&
         (!skips || search_catalog_mark_time(c->engine, call->index)) &&
         extend_definition(call, "FT.SYNUPDATE") && accept_as(c, "FT.SYNUPDATE");
 }

@@ -15,6 +15,7 @@
 #include "shm/shm_gate.h"
 
 #define UNLOCKED_TRIES 2
+#define STALE_TRIES 3 /* for one batch: another process may publish keys of its shards first */
 #define STEPS_A_MICROSECOND 40u /* the library's steps for one of cmd_step */
 /* A command that has done much would lose it if it ran again, so it waits longer for a lock. */
 #define LONG_PATIENCE_US 100000u
@@ -207,7 +208,36 @@ reduce_backlog(struct search_call *call, uint64_t noted)
 }
 
 static bool
-take_view(struct search_call *call, uint64_t backlog_max)
+publish_stale(struct search_call *call, struct search_stale *stale, size_t count)
+{
+    struct search_view view;
+    struct ft_work work;
+    ft_work_begin(&work, search_call_report, call);
+    search_view_open(&view, call->cmd->engine, call->index, cmd_now(call->cmd), &work);
+    const bool done = search_view_take_stale(&view, stale, count) && search_view_publish(&view);
+    search_view_close(&view);
+    ft_work_end(&work);
+    return done;
+}
+
+/* Likewise for many hashes whose fields have expired. In a full region the next view takes them. */
+static bool
+reduce_stale(struct search_call *call, struct search_stale *stale, size_t count)
+{
+    for (size_t at = 0; at < count; at += SEARCH_BATCH_KEYS) {
+        const size_t n = count - at < SEARCH_BATCH_KEYS ? count - at : SEARCH_BATCH_KEYS;
+        for (int i = 0; i < STALE_TRIES && !publish_stale(call, stale + at, n); i++) {
+            if (call->cmd->tx->want != SHM_WANT_NOTHING || call->work.stop != FT_STOP_NONE)
+                return ft_fail_owner(&call->work);
+            if (!call->index->sh || atomic_load(&search_shared(call->cmd->engine)->starved))
+                return true;
+        }
+    }
+    return true;
+}
+
+static bool
+take_view(struct search_call *call, uint64_t backlog_max, size_t stale_max)
 {
     struct search_view *v = &call->view;
     search_view_open(v, call->cmd->engine, call->index, cmd_now(call->cmd), &call->work);
@@ -215,11 +245,14 @@ take_view(struct search_call *call, uint64_t backlog_max)
     v->ft.find_members = search_call_find_members;
     v->ft.arg = call;
     v->ft.is_outdated = holds_shards(call) ? NULL : &call->keys_changed;
-    if (!search_view_take(v, backlog_max)) {
+    if (!search_view_take(v, backlog_max, stale_max)) {
         if (call->work.stop != FT_STOP_NONE)
             return v->outdated && come_again(call);
         search_view_close(v);
-        return reduce_backlog(call, v->backlog) && take_view(call, UINT64_MAX);
+        if (v->stale_count > stale_max)
+            return reduce_stale(call, v->stale, v->stale_count) &&
+                take_view(call, SEARCH_BATCH_KEYS, SIZE_MAX);
+        return reduce_backlog(call, v->backlog) && take_view(call, UINT64_MAX, stale_max);
     }
     if (!holds_shards(call))
         search_view_publish(v);
@@ -260,13 +293,13 @@ search_call_view(struct search_call *call, const struct ft_request *request, int
     if (p.walking &&
         (p.whole_fields == 0 || !request || ft_request_uses_fields_from(request, p.whole_fields)))
         return wait_for_walk(call, p.share);
-    return take_view(call, SEARCH_BATCH_KEYS);
+    return search_call_view_now(call);
 }
 
 bool
 search_call_view_now(struct search_call *call)
 {
-    return take_view(call, SEARCH_BATCH_KEYS);
+    return take_view(call, SEARCH_BATCH_KEYS, SEARCH_BATCH_KEYS);
 }
 
 /* ---- finding the index ---- */

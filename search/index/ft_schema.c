@@ -15,6 +15,8 @@
 
 #define STOPWORDS_MAX 1024u
 #define SYNONYMS_MAX 65536u
+/* Words grow in lower case, and the schema's memory must hold all that were accepted. */
+#define SYNONYM_BYTES_MAX (FT_MEMORY_MAX / 4)
 
 static const char *const english_stopwords[] = {"a", "an", "and", "are", "as", "at", "be", "but",
     "by", "for", "if", "in", "into", "is", "it", "no", "not", "of", "on", "or", "such", "that",
@@ -262,24 +264,52 @@ ft_schema_alter(struct ft_schema *s, const struct resp_arg *words, size_t n, str
 }
 
 static bool
+has_room_for_synonyms(const struct ft_schema *s, const struct ft_args *a)
+{
+    return ft_args_left(a) <= SYNONYMS_MAX - s->synonym_count ||
+        ft_fail(a->work, "An index has at most %u synonyms", SYNONYMS_MAX);
+}
+
+static bool
 read_synonyms(struct ft_schema *s, struct ft_args *a)
 {
     struct ft_synonym synonym;
     if (!read_kept(a, "SYNUPDATE", &synonym.group))
         return false;
-    if (!ft_args_take(a, "SKIPINITIALSCAN"))
+    if (!ft_args_take(a, "SKIPINITIALSCAN")) {
         s->synonyms_since = 0;
+        s->synonyms_for_all = s->synonym_count;
+    }
     synonym.since = s->synonyms_since;
-    if (ft_args_left(a) > SYNONYMS_MAX - s->synonym_count)
-        return ft_fail(a->work, "An index has at most %u synonyms", SYNONYMS_MAX);
+    if (!has_room_for_synonyms(s, a))
+        return false;
     while (ft_args_left(a)) {
         synonym.word = ft_args_next(a);
-        if (!ft_keep_lower(a->work, &synonym.word) ||
-            !(s->synonyms = ft_grow(a->work, s->synonyms, s->synonym_count, sizeof synonym)))
+        if (!ft_keep_lower(a->work, &synonym.word))
+            return false;
+        if (s->synonym_count == s->synonym_peak &&
+            !(s->synonyms = ft_grow(a->work, s->synonyms, s->synonym_peak++, sizeof synonym)))
             return false;
         s->synonyms[s->synonym_count++] = synonym;
     }
     return true;
+}
+
+bool
+ft_schema_check_synonyms(
+    const struct ft_schema *s, const struct resp_arg *words, size_t n, struct ft_work *w)
+{
+    struct ft_args a = {words, n, 0, w};
+    struct ft_text group;
+    size_t bytes = s->memory.lasting.bytes;
+    for (size_t i = 0; i < n; i++)
+        bytes += words[i].len;
+    if (bytes > SYNONYM_BYTES_MAX)
+        return ft_fail(w, "The synonyms of an index take at most %zu MiB", SYNONYM_BYTES_MAX >> 20);
+    if (!ft_args_text(&a, "SYNUPDATE", &group))
+        return false;
+    ft_args_take(&a, "SKIPINITIALSCAN");
+    return has_room_for_synonyms(s, &a);
 }
 
 static int
@@ -294,11 +324,40 @@ bool
 ft_schema_add_synonyms(
     struct ft_schema *s, const struct resp_arg *words, size_t n, struct ft_work *w)
 {
-    if (!change_schema(s, read_synonyms, words, n, w))
+    /* Repeated synonyms do not count for the limit. */
+    if (n > SYNONYMS_MAX - s->synonym_count && !ft_schema_sort_synonyms(s))
+        return ft_fail_memory(w);
+    return change_schema(s, read_synonyms, words, n, w);
+}
+
+/* Sorts only the added synonyms, and merges them in from the back. */
+static bool
+merge_added_synonyms(struct ft_schema *s)
+{
+    size_t old = s->synonyms_sorted, n = s->synonym_count - old;
+    struct ft_synonym *added = malloc(n * sizeof *added);
+    if (!added)
         return false;
-    if (!s->synonym_count)
+    memcpy(added, s->synonyms + old, n * sizeof *added);
+    qsort(added, n, sizeof *added, compare_synonyms);
+    while (n > 0) {
+        struct ft_synonym *to = &s->synonyms[old + n - 1];
+        const bool is_old = old > 0 && compare_synonyms(&s->synonyms[old - 1], &added[n - 1]) > 0;
+        *to = is_old ? s->synonyms[--old] : added[--n];
+    }
+    free(added);
+    return true;
+}
+
+bool
+ft_schema_sort_synonyms(struct ft_schema *s)
+{
+    while (s->synonyms_for_all > 0)
+        s->synonyms[--s->synonyms_for_all].since = 0;
+    if (s->synonyms_sorted == s->synonym_count)
         return true;
-    qsort(s->synonyms, s->synonym_count, sizeof *s->synonyms, compare_synonyms);
+    if (!merge_added_synonyms(s))
+        return false;
     uint32_t kept = 1;
     for (uint32_t i = 1; i < s->synonym_count; i++) {
         struct ft_synonym *last = &s->synonyms[kept - 1];
@@ -307,9 +366,7 @@ ft_schema_add_synonyms(
         else if (s->synonyms[i].since < last->since)
             last->since = s->synonyms[i].since;
     }
-    s->synonym_count = kept;
-    for (uint32_t i = 0; s->synonyms_since == 0 && i < kept; i++)
-        s->synonyms[i].since = 0;
+    s->synonym_count = s->synonyms_sorted = kept;
     return true;
 }
 

@@ -85,8 +85,11 @@ struct ft_schema {
     struct ft_text *stopwords;                     /* in lower case, sorted */
     uint32_t stopword_count;
     size_t stopword_len_max;
-    struct ft_synonym *synonyms; /* sorted by word */
+    struct ft_synonym *synonyms; /* by word, after ft_schema_sort_synonyms */
     uint32_t synonym_count;
+    uint32_t synonyms_sorted;  /* so many at the front are in order */
+    uint32_t synonyms_for_all; /* so many at the front lose their `since` at the next sorting */
+    uint32_t synonym_peak;     /* the array has grown to hold so many */
     uint64_t synonyms_since; /* see ft_schema_set_synonyms_since */
     bool skip_initial_scan;
     bool no_offsets, no_highlight, no_freqs, no_fields, max_text_fields, index_all; /* FT.INFO */
@@ -104,9 +107,15 @@ void ft_schema_destroy(struct ft_schema *s);
 bool ft_schema_alter(
     struct ft_schema *s, const struct resp_arg *words, size_t n, struct ft_work *w);
 /* FT.SYNUPDATE, likewise: group [SKIPINITIALSCAN] word... Queries expand synonyms, so no document
- * needs to be indexed again. Without SKIPINITIALSCAN all synonyms hold for all documents. */
+ * needs to be indexed again. Without SKIPINITIALSCAN all synonyms hold for all documents.
+ * It only appends: call ft_schema_sort_synonyms once behind a series, before any query. */
 bool ft_schema_add_synonyms(
     struct ft_schema *s, const struct resp_arg *words, size_t n, struct ft_work *w);
+/* Puts the added synonyms in order, and drops repeated ones. False: private memory is short. */
+bool ft_schema_sort_synonyms(struct ft_schema *s);
+/* Would the sorted schema accept these words of FT.SYNUPDATE? If not, the work has the error. */
+bool ft_schema_check_synonyms(
+    const struct ft_schema *s, const struct resp_arg *words, size_t n, struct ft_work *w);
 /* Synonyms that are added next with SKIPINITIALSCAN hold for documents from this stamp on. */
 void ft_schema_set_synonyms_since(struct ft_schema *s, uint64_t stamp);
 

@@ -113,6 +113,7 @@ search_index_release(struct search_index *index)
     if (index->schema)
         ft_schema_destroy(index->schema);
     ft_work_end(&index->memory);
+    buf_destroy(&index->definition);
     free(index);
 }
 
@@ -161,23 +162,46 @@ apply_command(void *arg, int argc, const struct resp_arg *argv)
     return ok;
 }
 
+/* Applies the commands that the region's definition has behind those of the copy. False: it does
+ * not begin with these, or private memory is short; the copy is then only good for a release. */
+static bool
+follow_definition(const struct engine *e, struct search_index *index)
+{
+    const size_t known = index->definition.len;
+    struct buf text = {0};
+    copy_definition(e->region, index->sh, &text);
+    const bool extends = !buf_failed(&text) && text.len >= known &&
+        (known == 0 || memcmp(text.data, index->definition.data, known) == 0);
+    buf_destroy(&index->definition);
+    index->definition = text;
+    index->revision = index->sh->revision;
+    index->db = (unsigned)index->sh->db;
+    return extends &&
+        search_commands_each(
+            (struct ft_text){text.data + known, text.len - known}, apply_command, index) &&
+        ft_schema_sort_synonyms(index->schema);
+}
+
 struct search_index *
 search_catalog_parse(const struct engine *e, struct shm_search_index_sh *sh)
 {
     struct search_index *index = malloc(sizeof *index);
     if (!index)
         return NULL;
-    *index = (struct search_index){.sh = sh,
-        .id = sh->id,
-        .revision = sh->revision,
-        .ordinal = sh->ordinal,
-        .db = (unsigned)sh->db,
-        .references = 1};
+    *index = (struct search_index){.sh = sh, .id = sh->id, .ordinal = sh->ordinal, .references = 1};
     ft_work_begin(&index->memory, NULL, NULL);
-    if (each_stored_command(e->region, sh, apply_command, index))
+    if (follow_definition(e, index))
         return index;
     search_index_release(index);
     return NULL;
+}
+
+/* Brings the copy up to date if it can. A copy that some caller has retained must not change. */
+static bool
+update_index(const struct engine *e, struct search_index *index)
+{
+    return index->revision == index->sh->revision ||
+        (index->references == 1 && follow_definition(e, index));
 }
 
 static void
@@ -187,7 +211,7 @@ forget_index(struct search_index *index)
     search_index_release(index);
 }
 
-/* Fills the catalog's empty array from the region, and takes from `old` what has not changed. Both
+/* Fills the catalog's empty array from the region, and takes from `old` what is still of use. Both
  * are in the order of ids. */
 static bool
 copy_indexes(struct engine *e, shm_off first, struct search_index **old, size_t old_count)
@@ -199,8 +223,8 @@ copy_indexes(struct engine *e, shm_off first, struct search_index **old, size_t 
          sh = shm_search_at(e->region, sh->next)) {
         while (next < old_count && old[next]->id < sh->id)
             forget_index(old[next++]);
-        bool same = next < old_count && old[next]->id == sh->id &&
-            old[next]->revision == sh->revision;
+        bool same = next < old_count && old[next]->id == sh->id && old[next]->sh == sh &&
+            update_index(e, old[next]);
         struct search_index *index = same ? old[next++] : search_catalog_parse(e, sh);
         ok = index != NULL;
         if (ok)

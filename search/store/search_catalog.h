@@ -3,7 +3,8 @@
  *
  * A definition is a list of commands in RESP: FT.CREATE, and then any FT.ALTER, FT.SYNUPDATE and
  * FT.ALIASADD. That is also its form in snapshots. In the region it may also have "SINCE stamp",
- * for the synonyms behind it. A process parses it again when the root's version has changed.
+ * for the synonyms behind it. When the root's version has changed, a process parses the commands
+ * that were appended, or else all of them again.
  *
  * Process: all that write or search. Locks: any shard's to read, all shards' and a transaction to
  * change. Crash: class T. Fails: false with tx.want.
@@ -27,6 +28,7 @@ struct search_index {
     struct ft_text *aliases;
     size_t alias_count;
     struct ft_schema *schema;
+    struct buf definition; /* the commands that it was made from */
     /* What this process owes the index (search_upkeep.h). */
     unsigned noted;     /* keys that it has noted since it last caught up */
     bool has_published; /* so small segments may be due for a merge */

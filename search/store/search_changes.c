@@ -91,13 +91,20 @@ note_in_index(struct cmd *c, struct search_index *index, const struct key_ref *k
         c->tx->lacking = SHM_SEARCH_HOME;
         return false;
     }
-    if (leaves && !has_room_for_record(e->region, key))
+    const bool urgent = c->tx->urgent;
+    const bool is_scarce = (leaves || urgent) && !has_room_for_record(e->region, key);
+    if (leaves && is_scarce)
         return shm_tx_set64(c->tx, &list->noted, list->noted + 1) &&
             shm_tx_set64(c->tx, &list->writer, this_transaction(c->tx)) &&
             shm_tx_set64(c->tx, &list->unrecorded, list->unrecorded + 1);
     const struct shm_search_record_sh record = {
         key->position, search_changes_stamp(), key->name_len};
-    return append_record(c->tx, list, key->shard, record, key->name);
+    /* Any other change needs its record: it may bring a key into the index, and no sweep finds
+     * that. So it gets no more of the reserve, and may fail like a write that needs memory. */
+    c->tx->urgent = urgent && !is_scarce;
+    const bool ok = append_record(c->tx, list, key->shard, record, key->name);
+    c->tx->urgent = urgent;
+    return ok;
 }
 
 static const struct shm_entry_sh *

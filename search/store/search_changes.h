@@ -5,7 +5,8 @@
  * transaction that publishes the keys' documents removes the records.
  *
  * A deletion must not fail for want of memory. In a region that is too full for its record it only
- * counts itself, and a view of that shard then looks for documents whose keys are gone.
+ * counts itself, and a view of that shard then looks for documents whose keys are gone. Any other
+ * change fails there, even one that needs no memory itself, such as HDEL.
  *
  * Process: all that write. Locks: the list's shard, in a transaction for changes. Crash: class T.
  * Fails: false with tx.want.

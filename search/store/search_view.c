@@ -354,7 +354,7 @@ copy_under_locks(struct search_view *v, struct budget budget)
         if (search_shards_have(&v->shards, shard) && !read_list(v, shard, &budget))
             return false;
     for (size_t i = 0; i < v->stale_count; i++)
-        if (!read_key(v, v->stale[i], search_key_position(v->engine, v->stale[i]), 0, &budget))
+        if (!read_key(v, v->stale[i].key, v->stale[i].position, 0, &budget))
             return false;
     if (budget.document_bytes == SIZE_MAX)
         sweep(v, &budget);
@@ -380,7 +380,7 @@ find_stale(struct search_view *v, const struct ft_segment *s)
         v->stale = ft_grow(v->work, v->stale, v->stale_count, sizeof *v->stale);
         if (!v->stale || !ft_keep(v->work, &key))
             return false;
-        v->stale[v->stale_count++] = key;
+        v->stale[v->stale_count++] = (struct search_stale){key, position};
         search_shards_add(&v->shards, shm_region_shard(v->engine->region, position));
     }
     return true;
@@ -484,7 +484,7 @@ hide_old_documents(struct search_view *v)
     return hidden != NULL;
 }
 
-/* ---- the two kinds of views ---- */
+/* ---- the kinds of views ---- */
 
 static bool
 make_room_for_lists(struct search_view *v)
@@ -511,8 +511,15 @@ copy_everything(struct search_view *v, uint64_t backlog_max)
     return ok;
 }
 
+static int
+compare_positions(const void *a, const void *b)
+{
+    const struct search_stale *x = a, *y = b;
+    return (x->position > y->position) - (x->position < y->position);
+}
+
 bool
-search_view_take(struct search_view *v, uint64_t backlog_max)
+search_view_take(struct search_view *v, uint64_t backlog_max, size_t stale_max)
 {
     size_t known;
     if (!make_room_for_lists(v))
@@ -524,22 +531,52 @@ search_view_take(struct search_view *v, uint64_t backlog_max)
         for (uint32_t i = 0; i < v->stored_count; i++)
             if (!find_stale(v, &v->segments[i]))
                 return false;
+        if (v->stale_count > stale_max && v->engine->tx.nlocked == 0) {
+            qsort(v->stale, v->stale_count, sizeof *v->stale, compare_positions);
+            return false;
+        }
     } while (v->stale_count > known);
     return v->change_count == 0 || (build_private_segment(v) && hide_old_documents(v));
 }
 
-bool
-search_view_take_batch(struct search_view *v, size_t document_bytes_max)
+/* The view holds the home shard, and has chosen its other shards. */
+static bool
+take_chosen_shards(struct search_view *v, size_t document_bytes_max)
 {
     const size_t largest = document_bytes_max < (1u << 20) ? document_bytes_max : 1u << 20;
     const struct budget budget = {
         SEARCH_BATCH_KEYS, BATCH_LARGE_DOCUMENTS * largest, document_bytes_max};
-    if (!make_room_for_lists(v) || !lock_home(v))
-        return false;
-    claim_shards(v);
     if (!search_lock(v->engine, &v->shards))
         return ft_fail_owner(v->work);
     bool ok = copy_under_locks(v, budget);
     search_unlock(v->engine);
     return ok && build_private_segment(v);
+}
+
+bool
+search_view_take_batch(struct search_view *v, size_t document_bytes_max)
+{
+    if (!make_room_for_lists(v) || !lock_home(v))
+        return false;
+    claim_shards(v);
+    return take_chosen_shards(v, document_bytes_max);
+}
+
+bool
+search_view_take_stale(struct search_view *v, struct search_stale *stale, size_t count)
+{
+    if (!make_room_for_lists(v) || !lock_home(v))
+        return false;
+    v->stale = stale;
+    v->stale_count = count;
+    for (size_t i = 0; i < count; i++) {
+        const unsigned shard = shm_region_shard(v->engine->region, stale[i].position);
+        if (search_shards_have(&v->shards, shard))
+            continue;
+        see_list(v, shard);
+        search_shards_add(&v->shards, shard);
+        if (search_claim(&search_shared(v->engine)->shard_claim[shard]))
+            search_shards_add(&v->claimed, shard);
+    }
+    return take_chosen_shards(v, SIZE_MAX);
 }

@@ -2,7 +2,7 @@
  * that have changed since.
  *
  *     search_view_open(&view, e, index, now_ms, &work);
- *     search_view_take(&view, max)       locks briefly, copies, and builds the private segment
+ *     search_view_take(&view, ...)       locks briefly, copies, and builds the private segment
  *     search_view_publish(&view)         if it can: later views need not build that again
  *     ... search view.ft, without locks ...
  *     search_view_close(&view);
@@ -36,6 +36,12 @@ struct search_change {
     uint32_t old_segment, old_document;
 };
 
+/* A key whose document has a field whose time is over. */
+struct search_stale {
+    struct ft_text key;
+    uint64_t position;
+};
+
 struct search_view {
     struct ft_view ft;
     struct engine *engine;
@@ -43,6 +49,8 @@ struct search_view {
     struct ft_work *work;
     bool outdated;    /* the work has stopped because the index was dropped or changed */
     uint64_t backlog; /* changes in all lists, when search_view_take looked */
+    struct search_stale *stale; /* those that it has found; they last as long as the work */
+    size_t stale_count;
     /* A copy; its failures include those of the private segment. Do not follow its offsets. */
     struct shm_search_index_sh manifest;
     /* The rest is for search_view.c and search_publish.c. */
@@ -56,8 +64,6 @@ struct search_view {
     struct search_change *changes;
     uint32_t change_count;
     uint32_t *table, table_mask; /* finds a change by its position: its number + 1 */
-    struct ft_text *stale;       /* keys of documents with a field whose time is over */
-    size_t stale_count;
     struct ft_batch batch;
     struct buf bytes;  /* of the private segment; empty: there is none */
     uint64_t failures; /* of the batch */
@@ -68,13 +74,17 @@ void search_view_open(struct search_view *v, struct engine *e, struct search_ind
     int64_t now_ms, struct ft_work *w);
 void search_view_close(struct search_view *v);
 
-/* False while the work goes on: it would have to lock shards for more than `backlog_max` changes.
- * Close the view then. */
-bool search_view_take(struct search_view *v, uint64_t backlog_max);
+/* False while the work goes on: it would have to lock shards for more than `backlog_max` changes,
+ * or for more than `stale_max` stale documents. These are then in the order of their shards. Close
+ * the view in both cases. */
+bool search_view_take(struct search_view *v, uint64_t backlog_max, size_t stale_max);
 /* Takes at most SEARCH_BATCH_KEYS records of shards that no other process has claimed. It stops in
  * front of a document with more than so many bytes of values. Only with SIZE_MAX for these it
  * takes unrecorded deletions too. The view is only for publishing. */
 bool search_view_take_batch(struct search_view *v, size_t document_bytes_max);
+/* The same with at most SEARCH_BATCH_KEYS stale documents that another view has found, and with
+ * records of their shards. */
+bool search_view_take_stale(struct search_view *v, struct search_stale *stale, size_t count);
 
 /* Stores the private segment, marks the documents that it replaces, and removes the records. The
  * caller holds no lock. False: there was nothing to publish, another process was faster, or a lock

@@ -134,7 +134,7 @@ store_alter(struct store *s, const char *line)
 bool
 store_add_synonyms(struct store *s, const char *line)
 {
-    return redefine(s, line, ft_schema_add_synonyms);
+    return redefine(s, line, ft_schema_add_synonyms) && ft_schema_sort_synonyms(s->schema);
 }
 
 /* ---- keys ---- */

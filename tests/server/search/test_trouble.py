@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Indexes in trouble: a full region, a document that kills, and a query that never ends."""
+"""Indexes in trouble: a full region, a document that kills, floods, and an endless query."""
 import itertools
 import os
 import signal
@@ -52,6 +52,70 @@ def full_region(_, c):
     play(c, "FLUSHALL")
 
 
+def changes_in_full_region(server, c):
+    """Changes in place that find no memory for their records hold up no deletion of keys."""
+    def counter(field):
+        return int(server.info("stats")[field])
+
+    play(c, CREATE, "DEBUG SET-ACTIVE-EXPIRE 0")
+    names = [name(n) for n in range(KEYS)]
+    assert set(c.pipeline([["HSET", key, "n", 1, "t", "fig", "x", 1] for key in names])) == {3}
+    c.command("HSET", name(0), *(word for n in range(1000) for word in (n, n)))  # a large hash
+    assert count(c, "i") == KEYS
+    keys_before, fields_before = counter("expired_keys"), counter("expired_subkeys")
+    c.pipeline([["HPEXPIRE", key, 500, "FIELDS", 1, "t"] for key in names])
+    c.pipeline([["SET", "brief:%d" % n, 1, "PX", 500] for n in range(100)])
+    fill(c)
+    replies = c.pipeline([["HDEL", key, "x"] for key in names])
+    assert all(reply == 1 or reply.text.startswith("OOM") for reply in replies)
+    harness.wait_for("their time is over", lambda: count(c, "i", "fig") == 0)
+    assert set(c.pipeline([["HGET", key, "t"] for key in names])) == {None}
+    play(c, "DEBUG SET-ACTIVE-EXPIRE 1")
+    harness.wait_for("the keys expire", lambda: counter("expired_keys") == keys_before + 100)
+    assert counter("expired_subkeys") <= fields_before + KEYS
+    assert c.command("DEL", *names[100:]) == KEYS - 100 and count(c, "i", "@n:[1 1]") == 100
+    play(c, "FLUSHALL")
+
+
+def many_synonyms(server, c):
+    """A command costs neither a replay of all earlier ones nor a sort of all words."""
+    groups, before_s = 1500, server.busy_s()
+    wanted = sorted((b"%c%d" % (letter, n), [b"g%d" % n]) for letter in b"ab" for n in range(groups))
+    play(c, CREATE, "HSET k:1 t a7",
+         *("FT.SYNUPDATE i g%d b%d A%d b%d" % (n, n, n, n) for n in range(groups)))
+    for _ in "made", "loaded":
+        dump = c.command("FT.SYNDUMP", "i")
+        assert list(zip(dump[::2], dump[1::2])) == wanted and count(c, "i", "b7") == 1
+        play(c, "DEBUG RELOAD")
+    assert server.busy_s() - before_s < 10
+    room = 65536 - 2 * groups
+    assert "at most 65536" in c.command("FT.SYNUPDATE", "i", "g", *range(room + 1)).text
+    for _ in range(3):  # repeated words do not count
+        assert c.command("FT.SYNUPDATE", "i", "g", *range(room // 2)) == "OK"
+    play(c, "DEBUG RELOAD")
+    assert len(c.command("FT.SYNDUMP", "i")) == 2 * (2 * groups + room // 2)
+    play(c, "FLUSHALL")
+
+
+def many_fields_expire(server, c):
+    """A query publishes their documents in batches. FT.INFO counts a term once for each segment,
+    and only the indexer would merge so many documents into one."""
+    play(c, "FT.CREATE i PREFIX 1 k: SCHEMA t TEXT gone TAG", "DEBUG SET-ACTIVE-EXPIRE 0")
+    c.pipeline([["HSET", name(n), "t", "fig", "gone", "x"] for n in range(KEYS)])
+    c.pipeline([["HPEXPIRE", name(n), 500, "FIELDS", 1, "gone"] for n in range(KEYS)])
+    assert count(c, "i") == KEYS
+    indexer = searching.stop_indexer(server)
+    try:
+        harness.wait_for("their time is over",
+                         lambda: c.command("HEXISTS", name(KEYS - 1), "gone") == 0)
+        assert count(c, "i", "@gone:{x}") == 0 and count(c, "i", "fig") == KEYS
+        assert int(info(c, "i")["num_terms"]) > 1
+    finally:
+        os.kill(indexer, signal.SIGCONT)
+    server.check_region()
+    play(c, "DEBUG SET-ACTIVE-EXPIRE 1", "FLUSHALL")
+
+
 def large_cursor(_, c):
     """It is stored before its worker has a lock. The server asserts that a pin covers that."""
     play(c, "FT.CREATE i PREFIX 1 k: SCHEMA n NUMERIC", "HSET k:0 n 0")
@@ -98,8 +162,10 @@ def play_cases(server, *cases):
 
 
 def main():
-    play_cases(harness.Kvstash("--shards", 8, region_size=32 << 20), full_region, deadly_documents)
-    play_cases(harness.Kvstash("--shards", 8), large_cursor, endless_query)
+    play_cases(harness.Kvstash("--shards", 8, region_size=32 << 20),
+               full_region, changes_in_full_region, deadly_documents)
+    play_cases(harness.Kvstash("--shards", 8),
+               many_synonyms, many_fields_expire, large_cursor, endless_query)
 
 
 harness.run(main)
