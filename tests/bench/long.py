@@ -37,6 +37,7 @@ MOST = "{most}"  # four fifths of the elements
 REQUESTS = {
     "copy": "COPY set{a} copy{a} REPLACE", "dump": "DUMP set{a}", "keys": "KEYS nothing*",
     "rename": "RENAME copy{a} copyb", "renamenx": "RENAMENX copy{a} copyb", "get": "GET string{a}",
+    "move": "MOVE copy{a} 1",
     "scan": "SCAN 0 COUNT 100000000 MATCH nothing", "sort": "SORT set{a} LIMIT 0 10",
     "sort_ro": "SORT_RO set{a} LIMIT 0 10", "smembers": "SMEMBERS set{a}",
     "sdiff": "SDIFF set{a} few{a}", "sdiffcard": "SDIFFCARD 2 set{a} few{a}",
@@ -120,6 +121,7 @@ OF_EACH_KIND = ("keys", "smembers", "hgetall", "lrange", "xrange", "zunion", "so
 COPIED = {
     "REN": "set{a}", "GET": "string{a}", "SET": "string{a}", "BL": "list{a}", "BZ": "zset{a}",
     "S": "set{a}", "L": "list{a}", "R": "list{a}", "Z": "zset{a}", "J": "doc{a}", "X": "stream{a}",
+    "MOVE": "set{a}",
 }
 ITEM = '{"n":%d,"name":"item","tags":["red","large"],"old":true}'
 DIMENSIONS = 32
@@ -243,6 +245,8 @@ def prepare(c, request):
         c.command("DEL", "copyb")
         source = next(key for begin, key in COPIED.items() if request.startswith(begin))
         c.command("COPY", source, "copy{a}", "REPLACE")
+    if request.startswith("MOVE"):
+        c.pipeline([["SELECT", 1], ["DEL", "copy{a}"], ["SELECT", 0]])
     if request.startswith("LREM copy"):
         c.pipeline([["LPUSH", "copy{a}", "x"], ["RPUSH", "copy{a}", "x"]])
 
