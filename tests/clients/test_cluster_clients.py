@@ -17,7 +17,7 @@ import time
 sys.path.insert(0, os.path.abspath(__file__ + "/../../lib"))
 import cluster  # noqa: E402
 import harness  # noqa: E402
-from cluster_nodes import wait_for_heirs  # noqa: E402
+from cluster_nodes import three_vote, wait_for_heirs  # noqa: E402
 
 HERE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "clustered")
 PROGRAMS = {  # what runs it, its file, its package of npm
@@ -93,8 +93,8 @@ def main():
                 move_slots(c.nodes[0], c.nodes[1])
                 wait_for_all("when slots have moved", c.nodes, names)
                 wait_for_heirs(*(n for n in c.nodes if not n.leads()))
-                # until the engine has three members it does not outlive one
-                master = c.nodes[1 if "engine: etcd at" in c.nodes[2].read_log() else 2]
+                three_vote(c.nodes)
+                master = c.nodes[2]
                 old = master.id()
                 master.kill_everything()
                 harness.wait_for(

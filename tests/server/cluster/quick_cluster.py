@@ -10,7 +10,7 @@ import time
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import cluster  # noqa: E402
 import harness  # noqa: E402
-from cluster_nodes import wait_for_heirs  # noqa: E402
+from cluster_nodes import three_vote, wait_for_heirs  # noqa: E402
 
 LEASE_S = cluster.TIMEOUT_MS / 1000
 MOVED = 30
@@ -52,7 +52,7 @@ class Writer(threading.Thread):
 
 def main():
     with cluster.Cluster(6, replicas=1) as c:
-        first, second, third = c.nodes[:3]
+        first, second, old = c.nodes[:3]
         writer = Writer(c.nodes)
         writer.start()
         c.cli(
@@ -63,8 +63,7 @@ def main():
         assert all(is_quiet(n) for n in c.nodes)
 
         wait_for_heirs(*(n for n in c.nodes if not n.leads()))
-        # until the engine has three members it does not outlive one
-        old = second if "engine: etcd at" in third.read_log() else third
+        three_vote(c.nodes)
         name, killed = old.id(), time.monotonic()
         old.kill_everything()
         dead = time.monotonic()
