@@ -91,7 +91,9 @@ class Group:
             harness.wait_for("the group is whole", self.is_whole)
         except AssertionError:
             for name, m in self.machines.items():
-                print("---- %s\n%s" % (name, m.run(FACTS, may_fail=True)), flush=True)
+                facts = m.run(FACTS, may_fail=True)
+                print("---- %s\n%s" % (name, facts), flush=True)
+                harness.remarks.append("%s: %s" % (name, " ".join(facts.split())[:200]))
             raise
 
 
@@ -301,7 +303,7 @@ def main():
         group.wait()
         for name in sys.argv[1:] or SECTIONS:
             print("---- %s" % name, flush=True)
-            SECTIONS[name](group)
+            harness.case(SECTIONS[name], group)
 
 
 harness.run(main)
