@@ -29,21 +29,6 @@ make_chosen(struct type_vectors_search *f)
     return f->chosen != NULL;
 }
 
-/* Have two candidates the same vector? */
-static bool
-are_copies(const struct type_vectors *s, const struct type_vectors_found *a,
-    const struct type_vectors_found *b)
-{
-    struct type_vectors_sought q;
-    struct view one, other;
-    if (a->near != b->near || !view_number(s, a->number, &one) ||
-        !view_number(s, b->number, &other))
-        return false;
-    type_vectors_dot_fn *dot = type_vectors_dot_bytes();
-    type_vectors_seek_view(s, &one, &q);
-    return near_view(s, dot, &q, &one) == near_view(s, dot, &q, &other);
-}
-
 /* Of candidates in order those that are nearer to the member than to the first COMPARED chosen before, so that
  * links go into all directions; then the next best, up to `least`. Returns how many.
  *
@@ -61,7 +46,7 @@ choose(struct type_vectors_search *f, const struct type_vectors *s,
     for (uint32_t i = 0; i < n && k < want; i++) {
         struct view v;
         bool good = true;
-        copies = i > 0 && are_copies(s, &found[i - 1], &found[i]) ? copies + 1 : 0;
+        copies = i > 0 && type_vectors_are_copies(s, &found[i - 1], &found[i]) ? copies + 1 : 0;
         if (copies >= COPIES(want) || !view_number(s, found[i].number, &v))
             continue;
         for (uint32_t j = 0; j < k && j < COMPARED && good; j++)

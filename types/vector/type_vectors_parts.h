@@ -245,7 +245,11 @@ float type_vectors_round_floats(const struct type_vectors *s, char *code);
 void type_vectors_seek_view(
     const struct type_vectors *s, const struct view *v, struct type_vectors_sought *q);
 
-/* The `best` nearest of one level. */
+/* Have two candidates of one search the same vector? */
+bool type_vectors_are_copies(const struct type_vectors *s, const struct type_vectors_found *a,
+    const struct type_vectors_found *b);
+
+/* The `best` nearest of one level; more of them if many have the same vector. */
 bool type_vectors_search_level(struct type_vectors_search *f, const struct type_vectors *s,
     const struct type_vectors_sought *q, uint32_t best, uint32_t level);
 

@@ -16,6 +16,7 @@
 #define CACHE_LINE 64u
 #define NAME_BYTES 16u             /* of a member, about; its links are not compared */
 #define SCAN_SHARE 4u              /* of the members that a search of this effort would meet */
+#define CROWDED_SHARE 4u           /* of the places, which copies of one vector take */
 #define REST_EVERY 4096u           /* members */
 #define REST_FILTERED (256u << 10) /* bytes of attributes */
 
@@ -275,6 +276,32 @@ search_nearest(const struct walk *w)
     search_graph(w, 0);
 }
 
+bool
+type_vectors_are_copies(const struct type_vectors *s, const struct type_vectors_found *a,
+    const struct type_vectors_found *b)
+{
+    struct type_vectors_sought q;
+    struct view one, other;
+    if (a->near != b->near || !view_number(s, a->number, &one) ||
+        !view_number(s, b->number, &other))
+        return false;
+    type_vectors_dot_fn *dot = type_vectors_dot_bytes();
+    type_vectors_seek_view(s, &one, &q);
+    return near_view(s, dot, &q, &one) == near_view(s, dot, &q, &other);
+}
+
+/* Copies of one vector that fill the last places may have ended the walk before it found a way out
+ * of them. Returns the width of the walk that is to follow then, else 0. */
+static uint32_t
+next_width(const struct type_vectors_search *f, const struct type_vectors *s)
+{
+    const uint32_t n = f->n;
+    if (n < f->best || n < CROWDED_SHARE || n >= SORTED_MAX ||
+        !type_vectors_are_copies(s, &f->found[n - 1 - n / CROWDED_SHARE], &f->found[n - 1]))
+        return 0;
+    return 4 * n < SORTED_MAX ? 4 * n : SORTED_MAX;
+}
+
 /* ---- everybody ------------------------------------------------------------------------------- */
 
 static bool
@@ -351,10 +378,12 @@ bool
 type_vectors_search_level(struct type_vectors_search *f, const struct type_vectors *s,
     const struct type_vectors_sought *q, uint32_t best, uint32_t level)
 {
-    if (!make_room(f, s, best))
-        return false;
     struct walk w = walk_of(f, s, q);
-    search_graph(&w, level);
+    for (uint32_t width = best; width > 0; width = next_width(f, s)) {
+        if (!make_room(f, s, width))
+            return false;
+        search_graph(&w, level);
+    }
     return true;
 }
 
@@ -363,10 +392,13 @@ walk_graph(struct type_vectors_search *f, const struct type_vectors *s,
     const struct type_vectors_sought *q, uint32_t best)
 {
     /* Bytes put some of the nearest behind the last place, so such a walk keeps more. */
-    if (!make_room(f, s, s->words.has_bytes ? best + best / 4 + 1 : best))
-        return false;
+    uint32_t width = s->words.has_bytes ? best + best / 4 + 1 : best;
     struct walk w = walk_of(f, s, q);
-    search_nearest(&w);
+    for (; width > 0; width = next_width(f, s)) {
+        if (!make_room(f, s, width))
+            return false;
+        search_nearest(&w);
+    }
     f->n = f->n < best ? f->n : best;
     return true;
 }
