@@ -93,3 +93,14 @@ placement_next(const struct placement_node nodes[], unsigned count)
     xassert(nodes[step.node].is_member == (step.action == PLACEMENT_LEAVE));
     return step;
 }
+
+unsigned
+placement_merit(const struct placement_node nodes[], unsigned count, unsigned node)
+{
+    struct member_set set = {.node = {&nodes[node]}, .count = 1};
+    xassert(node < count);
+    for (unsigned i = 0; i < count && set.count < SET_MAX; i++)
+        if (nodes[i].is_member && i != node)
+            set.node[set.count++] = &nodes[i];
+    return score_without(&set, NONE);
+}

@@ -29,5 +29,8 @@ struct placement_step {
 /* The next step. All nodes get the same one if they list the nodes in the same order. Nothing
  * moves while a member is down or missing: the engine replaces that one first. */
 struct placement_step placement_next(const struct placement_node nodes[], unsigned count);
+/* How good the members would be together with that node; more is better. While the engine has
+ * fewer than three members, the best node joins first, which spares later moves. */
+unsigned placement_merit(const struct placement_node nodes[], unsigned count, unsigned node);
 
 #endif

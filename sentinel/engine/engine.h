@@ -60,6 +60,7 @@ struct engine {
     char expels[SENTINEL_ID + 1];   /* whose member is to be taken out (grow_expel); "": nobody's */
     char succeeds[SENTINEL_ID + 1]; /* whose place this sentinel takes (grow_succeed) */
     enum placement_action move;     /* grow_move */
+    unsigned merit;                 /* grow_rate */
     char goes[SENTINEL_ID + 1];     /* whose member is just being taken out, */
     char number[24];                /* and etcd's number for it */
     char refusal[160];              /* why etcd keeps it; "": it has not refused */

@@ -248,6 +248,23 @@ needs_heir(const struct engine *e)
     return json_array_size(grow_members(e)) == 1 && member_of(e, leaver(e));
 }
 
+static bool
+could_join(const struct sentinel *s, const struct other *o, const char *leaves)
+{
+    return agree_lives(s, o) && !member_of(engine_of(s), o->id) && !o->is_unfit &&
+        !has_machine(s, o->at.ip, o->machine, leaves);
+}
+
+/* etcd lets a joiner wait for seconds, and a new cluster gets its masters meanwhile. */
+static bool
+has_better_joiner(const struct sentinel *s, const char *leaves)
+{
+    for (const struct other *o = s->others; o; o = o->next)
+        if (o->merit > engine_of(s)->merit && could_join(s, o, leaves))
+            return true;
+    return false;
+}
+
 /* Is this sentinel the next of those that could have a member, and are there enough? */
 static bool
 is_next(const struct sentinel *s, const char *leaves)
@@ -258,15 +275,12 @@ is_next(const struct sentinel *s, const char *leaves)
     char host[ENDPOINT_HOST];
     int port;
     unsigned alive = 1;
-    bool first = true;
     leaves = inherits ? leaver(e) : leaves;
+    bool first = !has_better_joiner(s, leaves);
     for (const struct other *o = s->others; o; o = o->next) {
-        if (!agree_lives(s, o))
-            continue;
-        alive++;
-        first = first &&
-            (member_of(e, o->id) || o->is_unfit || has_machine(s, o->at.ip, o->machine, leaves) ||
-                strcmp(s->id, o->id) < 0);
+        alive += agree_lives(s, o);
+        if (o->merit == e->merit && strcmp(o->id, s->id) < 0 && could_join(s, o, leaves))
+            first = false;
     }
     if (!first || (alive < MEMBERS && !inherits) || !hello_own_address(s, host, &port))
         return false;
@@ -785,6 +799,16 @@ grow_move(struct sentinel *s, enum placement_action step)
     engine_of(s)->move = step;
 }
 
+void
+grow_rate(struct sentinel *s, const char *id, unsigned merit)
+{
+    if (!id || strcmp(id, s->id) == 0)
+        engine_of(s)->merit = merit;
+    for (struct other *o = s->others; o; o = o->next)
+        if (!id || strcmp(id, o->id) == 0)
+            o->merit = merit;
+}
+
 bool
 grow_is_member(const struct sentinel *s, const char *id)
 {
@@ -849,7 +873,8 @@ grow_turn(struct sentinel *s)
     } else if (!e->member && e->record && engine_name_member(s, ports_are_needed(s))) {
         bool is_joining = strcmp(joins(e), s->id) == 0;
         const char *leaves = free_place(s);
-        if (is_joining && (part_is_unfit(s) || blocks_successor(s)))
+        bool gives_way = !e->succeeds[0] && has_better_joiner(s, "");
+        if (is_joining && (part_is_unfit(s) || blocks_successor(s) || gives_way))
             write_record(s, without(e, ""), "", leaver(e));
         else if (!is_joining && leaves)
             write_record(s, without(e, leaves), s->id, leaver(e));

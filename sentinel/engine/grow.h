@@ -46,6 +46,9 @@ void grow_succeed(struct sentinel *s, const char *id);
 bool grow_misses(const struct sentinel *s, const char *id);
 /* The own member is to join as a fourth one, or to leave as one of four, until the next call. */
 void grow_move(struct sentinel *s, enum placement_action step);
+/* Of the sentinels that could take a free place, the one with the highest merit does, and among
+ * equals the one with the lowest id. A merit is 0 until this is called; NULL stands for all. */
+void grow_rate(struct sentinel *s, const char *id, unsigned merit);
 bool grow_is_member(const struct sentinel *s, const char *id);
 void grow_take(struct sentinel *s, const json_t *value, int64_t revision);
 /* The engine's members, as its record has them: {"id", "client", "relays"}. */

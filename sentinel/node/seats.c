@@ -55,6 +55,27 @@ look_at(const struct sentinel *s, const struct roster_node *n)
         .is_up = is_own ? !part_is_unfit(s) : agent && agree_lives(s, agent) && !agent->is_unfit};
 }
 
+static bool
+may_place(const struct sentinel *s)
+{
+    return s->node->state == NODE_MEMBER && agree_is_fresh(s) && !has_earlier_version(s);
+}
+
+/* Tells the engine which nodes should take its free places first. */
+static void
+rate_nodes(struct sentinel *s)
+{
+    const struct roster *r = &s->node->roster;
+    struct placement_node nodes[ROSTER_NODES_MAX];
+    grow_rate(s, NULL, 0);
+    if (!may_place(s) || json_array_size(grow_members(engine_of(s))) >= PLACEMENT_MEMBERS)
+        return;
+    for (unsigned i = 0; i < r->count; i++)
+        nodes[i] = look_at(s, &r->nodes[i]);
+    for (unsigned i = 0; i < r->count; i++)
+        grow_rate(s, r->nodes[i].id, placement_merit(nodes, r->count, i));
+}
+
 static enum placement_action
 own_step(const struct sentinel *s)
 {
@@ -62,7 +83,7 @@ own_step(const struct sentinel *s)
     const struct roster_node *sorted[ROSTER_NODES_MAX];
     struct placement_node nodes[ROSTER_NODES_MAX];
     size_t members = 0;
-    if (s->node->state != NODE_MEMBER || !agree_is_fresh(s) || has_earlier_version(s))
+    if (!may_place(s))
         return PLACEMENT_STAY;
     if (away_is_taken(s))
         return PLACEMENT_STAY; /* members are about to restart, and a fourth raises the majority */
@@ -98,6 +119,7 @@ seats_turn(struct sentinel *s)
     if (now - n->seats_ms < LOOK_MS * (1 + n->roster.count / 50)) /* a look reads all slots */
         return;
     n->seats_ms = now;
+    rate_nodes(s);
     enum placement_action step = own_step(s);
     if (step != PLACEMENT_JOIN)
         n->seated_ms = now;

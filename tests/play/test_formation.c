@@ -418,6 +418,38 @@ Test(formation, all_disks_are_replaced_in_turn)
     play_seeds(play_replacements);
 }
 
+/* Any node has founded the engine. If the others join by merit, only the founder has to move. */
+static void
+play_first_members(void)
+{
+    struct placement_node nodes[NODES_MAX];
+    unsigned count = 3 + below(NODES_MAX - 2), founder = below(count), moves = 0;
+    for (unsigned i = 0; i < count; i++)
+        nodes[i] = (struct placement_node){.domain = machines[below(4)],
+            .is_member = i == founder,
+            .is_master = below(2),
+            .is_up = true};
+    for (unsigned members = 1; members < PLACEMENT_MEMBERS; members++) {
+        unsigned best = count;
+        for (unsigned i = 0; i < count; i++)
+            if (!nodes[i].is_member &&
+                (best == count ||
+                    placement_merit(nodes, count, i) > placement_merit(nodes, count, best)))
+                best = i;
+        nodes[best].is_member = true;
+    }
+    for (struct placement_step s; (s = placement_next(nodes, count)).action != PLACEMENT_STAY;) {
+        nodes[s.node].is_member = s.action == PLACEMENT_JOIN;
+        moves += s.action == PLACEMENT_JOIN;
+    }
+    EXPECT(moves <= 1, "members have joined at the wrong nodes");
+}
+
+Test(formation, the_best_nodes_join_first)
+{
+    play_seeds(play_first_members);
+}
+
 /* ---- the list -------------------------------------------------------------------------------- */
 
 Test(node_list, reads_names_ports_and_ranges)
