@@ -197,7 +197,7 @@ cmd_reset(struct client *c, const struct request *q)
     for (struct group *g = s->groups; g; g = g->next) {
         if (!glob_match(q->argv[2], q->len[2], g->name, strlen(g->name)))
             continue;
-        group_reset(g);
+        change_reset(g);
         for (struct other *o = s->others, *next; o; o = next) {
             next = o->next;
             if (agree_lives(s, o) || !names_drop(&o->watches, g->name) ||

@@ -622,3 +622,11 @@ change_order(struct group *g, struct member *wanted)
     g->change.wanted = wanted; /* it is chosen when the engine has answered */
     return NULL;
 }
+
+void
+change_reset(struct group *g)
+{
+    if (g->change.state == CHANGE_FOLLOWS)
+        switch_to(g, &g->change.chosen->at);
+    group_reset(g);
+}

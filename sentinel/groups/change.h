@@ -28,6 +28,9 @@ void change_recorded(struct group *g);
 /* SENTINEL FAILOVER. wanted: only this follower is to lead, however old its data are; NULL: the best one.
  * NULL, or an error as redis-sentinel has it. */
 const char *change_order(struct group *g, struct member *wanted);
+/* SENTINEL RESET. A failover that the engine has recorded ends with its new leader: the engine would
+ * not name that one again. Any other is dropped. */
+void change_reset(struct group *g);
 const char *change_state_name(enum change_state state);
 
 #endif

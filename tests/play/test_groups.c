@@ -521,7 +521,7 @@ reset_sentinels(void)
 {
     for (int i = 0; i < USUAL; i++) {
         play_actor = i;
-        group_reset(sentinels[i].groups);
+        change_reset(sentinels[i].groups);
         play_run_ms(play_between(1, 2000));
     }
 }
@@ -571,6 +571,37 @@ expect_all_name(int leader)
     for (int i = 0; i < USUAL; i++)
         cr_assert(!sentinel_runs[i] || sentinels[i].groups->leader->at.port == server_port(leader),
             "seed %lu: sentinel %d names another leader", (unsigned long)seed, i);
+}
+
+/* SENTINEL RESET comes to the sentinel that makes a failover, at any step of it. */
+static void
+reset_during_failover(void)
+{
+    enum change_state step = (enum change_state)play_between(CHANGE_CLAIMS, CHANGE_FOLLOWS + 1);
+    int acting = -1;
+    server_end(0);
+    for (int ms = 0; acting < 0 && ms < SOON_MS; ms++) {
+        play_run_ms(1);
+        for (int i = 0; i < USUAL; i++)
+            acting = sentinels[i].groups->change.state >= step ? i : acting;
+    }
+    if (acting >= 0) { /* else the servers have elected one before any sentinel acted */
+        play_actor = acting;
+        change_reset(sentinels[acting].groups);
+    }
+    play_run_ms(sentinels[0].groups->failover_timeout_ms + SOON_MS);
+    expect_leader(SOON_MS);
+    expect_all_name(world_leader());
+}
+
+PLAY(a_sentinel_is_reset_during_its_failover)
+{
+    reset_during_failover();
+}
+
+PLAY(voting_servers_have_a_sentinel_that_is_reset_during_its_failover)
+{
+    reset_during_failover();
 }
 
 /* The sentinels tell their clients long before down-after-milliseconds, also if the engine is lost,
