@@ -213,7 +213,10 @@ def a_new_version(group):
 
 
 def another_leader(group):
-    group.type("maintenance.md", "Take a machine down")
+    said = commands("maintenance.md", "Take a machine down")
+    type_all(group.machines, said[:2])
+    harness.wait_for("nothing runs on db1", lambda: not group["db1"].processes())
+    type_all(group.machines, said[2:])
     group.wait()
 
 
