@@ -29,7 +29,7 @@ struct found {
     struct shm_region *r;
     int64_t now;
     unsigned db, n, looked;
-    bool own; /* only those with SHM_ENTRY_OWN */
+    bool own;       /* only those with SHM_ENTRY_OWN */
     bool keys_only; /* none for its fields alone */
     bool full;
     size_t len[KEYS];

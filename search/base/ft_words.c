@@ -154,7 +154,8 @@ ft_word_normalize(struct ft_text written, char word[FT_WORD_MAX])
 bool
 ft_word_take(struct ft_text *rest, char word[FT_WORD_MAX], size_t *len)
 {
-    static const bool is_plain[256] = {['0' ... '9'] = true, ['A' ... 'Z'] = true, ['a' ... 'z'] = true};
+    static const bool is_plain[256] = {
+        ['0' ... '9'] = true, ['A' ... 'Z'] = true, ['a' ... 'z'] = true};
     const char *at = rest->bytes, *const end = at + rest->len;
     while (at < end && ft_is_separator(*at))
         at++;

@@ -103,8 +103,8 @@ read_sizes(struct ft_terms *t)
         postings = (uint32_t)ft_stream_varint(in);
         positions = (uint32_t)ft_stream_varint(in);
     }
-    t->list = (struct ft_list){count, t->next_postings, positions ? t->next_positions : 0,
-        t->next_positions + positions};
+    t->list = (struct ft_list){
+        count, t->next_postings, positions ? t->next_positions : 0, t->next_positions + positions};
     t->next_postings += postings;
     t->next_positions += positions;
 }

@@ -90,7 +90,7 @@ struct ft_schema {
     uint32_t synonyms_sorted;  /* so many at the front are in order */
     uint32_t synonyms_for_all; /* so many at the front lose their `since` at the next sorting */
     uint32_t synonym_peak;     /* the array has grown to hold so many */
-    uint64_t synonyms_since; /* see ft_schema_set_synonyms_since */
+    uint64_t synonyms_since;   /* see ft_schema_set_synonyms_since */
     bool skip_initial_scan;
     bool no_offsets, no_highlight, no_freqs, no_fields, max_text_fields, index_all; /* FT.INFO */
     struct ft_work memory; /* owns all of the above */

@@ -396,8 +396,7 @@ search_catalog_create(struct engine *e, unsigned db, const struct ft_schema *sch
     sh->walking = 1;
     write_command(&text, FT_TEXT("FT.CREATE"), words, n);
     return store_definition(e, sh, &text) && search_changes_create(e, sh) && count_indexes(e, 1) &&
-        add_initials(e, schema) &&
-        (root->indexes || tell_shards(e, shm_off_of(e->region, root))) &&
+        add_initials(e, schema) && (root->indexes || tell_shards(e, shm_off_of(e->region, root))) &&
         shm_tx_set64(&e->tx, link_to(e, NULL), shm_off_of(e->region, sh));
 }
 

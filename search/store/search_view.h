@@ -47,8 +47,8 @@ struct search_view {
     struct engine *engine;
     struct search_index *index;
     struct ft_work *work;
-    bool outdated;    /* the work has stopped because the index was dropped or changed */
-    uint64_t backlog; /* changes in all lists, when search_view_take looked */
+    bool outdated;              /* the work has stopped because the index was dropped or changed */
+    uint64_t backlog;           /* changes in all lists, when search_view_take looked */
     struct search_stale *stale; /* those that it has found; they last as long as the work */
     size_t stale_count;
     /* A copy; its failures include those of the private segment. Do not follow its offsets. */

@@ -82,7 +82,7 @@ def changes_in_full_region(server, c):
 def many_synonyms(server, c):
     """A command costs neither a replay of all earlier ones nor a sort of all words."""
     groups, before_s = 1500, server.busy_s()
-    wanted = sorted((b"%c%d" % (letter, n), [b"g%d" % n]) for letter in b"ab" for n in range(groups))
+    wanted = sorted((b"%c%d" % (first, n), [b"g%d" % n]) for first in b"ab" for n in range(groups))
     play(c, CREATE, "HSET k:1 t a7",
          *("FT.SYNUPDATE i g%d b%d A%d b%d" % (n, n, n, n) for n in range(groups)))
     for _ in "made", "loaded":
