@@ -21,7 +21,6 @@
 #include "runtime/server/part.h"
 #include "shm/shm_account.h"
 #include "shm/shm_alloc.h"
-#include "shm/shm_search.h"
 #include "shm/shm_timed.h"
 #include "runtime/value/type_hash.h"
 #include "runtime/value/type_keep.h"
@@ -373,11 +372,8 @@ keyspace_build(struct cmd *c, const struct key_ref *ref, unsigned type, unsigned
 static bool
 is_followed(const struct cmd *c, const struct key_ref *ref)
 {
-    const struct shm_region *r = c->engine->region;
-    const uint32_t always = c->engine->exec.events & EVENTS_FOLLOWED;
-    return __builtin_expect(always | keyspace_indexes(c, ref), 0) &&
-        (always || r->shards[ref->shard].series_labels ||
-            shm_search_may_cover(r, ref->shard, ref->name, ref->name_len));
+    return __builtin_expect(c->engine->exec.events & EVENTS_FOLLOWED, 0) ||
+        keyspace_may_be_indexed(c, ref);
 }
 
 /* The tree of function libraries is no database. */

@@ -12,6 +12,7 @@
 #include "runtime/exec/events.h"
 #include "runtime/server/cmd.h"
 #include "shm/shm_observe.h"
+#include "shm/shm_search.h"
 #include "runtime/value/type_row.h"
 
 /* A key found (or not): valid until the next changing call on its shard. */
@@ -107,6 +108,15 @@ keyspace_indexes(const struct cmd *c, const struct key_ref *ref)
     const struct shm_shard_sh *shard = &c->engine->region->shards[ref->shard];
     return shard->search | shard->series_labels;
 }
+/* False: none of these indexes follows this key. */
+static inline bool
+keyspace_may_be_indexed(const struct cmd *c, const struct key_ref *ref)
+{
+    const struct shm_region *r = c->engine->region;
+    return __builtin_expect(keyspace_indexes(c, ref) != 0, 0) &&
+        (r->shards[ref->shard].series_labels ||
+            shm_search_may_cover(r, ref->shard, ref->name, ref->name_len));
+}
 /* Says that this key changed: the one place for whatever depends on it. Every writing command calls it in its transaction, for each
  * key and for each event that Redis would send, in the same order. Class and name are those of Redis's event (NULL: it sends none); `changes` is what it
  * adds to the changes since the last save (0 for a second event of one change). Of `ref` only name, database, position and shard
@@ -116,7 +126,7 @@ keyspace_changed(struct cmd *c, const struct key_ref *ref, enum keyspace_class c
     const char *event, uint64_t changes)
 {
     c->dirty += changes;
-    if (__builtin_expect(c->engine->exec.events | keyspace_indexes(c, ref), 0))
+    if (__builtin_expect(c->engine->exec.events, 0) || keyspace_may_be_indexed(c, ref))
         keyspace_tell_change(c, ref, class, event);
     if (shm_observe_any(c->engine->region, ref->shard))
         keyspace_tell_observers(c, ref, class);

@@ -79,6 +79,9 @@ static const struct words documents = {{"JSON.SET", "doc:%", "$", DOCUMENT}},
 static const struct words filter = {{"BF.RESERVE", "filter", "0.001", "1000000"}}, sketch = {{"CMS.INITBYDIM", "sketch", "2000", "7"}},
                           top = {{"TOPK.RESERVE", "top", "10", "2000", "7", "0.9"}}, digest = {{"TDIGEST.CREATE", "digest"}},
                           observations = {{"TDIGEST.ADD", "digest", "#.37"}};
+/* The second prefix begins with the same byte as the keys of small_hashes. */
+static const struct words other_index = {{"FT.CREATE", "other", "PREFIX", "1", "item:", "SCHEMA", "f3", "TAG"}},
+                          similar_index = {{"FT.CREATE", "similar", "PREFIX", "1", "hat:", "SCHEMA", "f3", "TAG"}};
 
 /* Kinds of requests, and what is there before: the request `make` once, and one of `fill` for each number below KEYS. */
 static const struct kind {
@@ -121,6 +124,9 @@ static const struct kind {
     {"EVAL", {{"EVAL", "return redis.call('INCR', KEYS[1])", "1", "count:%"}}, NULL, NO_LIMIT, NULL},
     {"PUBLISH", {{"PUBLISH", "channel", "message"}}, NULL, NO_LIMIT, NULL},
     {"PING", {{"PING"}}, NULL, NO_LIMIT, NULL},
+    /* Keys outside of an index. These come last, because the indexes stay. */
+    {"HSET-beside-index", {{"HSET", "hey:%", "f3", BYTES_16}}, &small_hashes, NO_LIMIT, &other_index},
+    {"HSET-beside-similar", {{"HSET", "hey:%", "f3", BYTES_16}}, &small_hashes, NO_LIMIT, &similar_index},
 };
 #define KINDS (sizeof kinds / sizeof kinds[0])
 
