@@ -264,10 +264,11 @@ def old_idempotent_ids_go(server, c):
 
     say(c, "XADD x * f v")
     say(c, "XCFGSET x IDMP-DURATION 1")
-    c.pipeline([["XADD", "x", "MAXLEN", 1, "IDMP", i % 5, "%0100d" % i, "*", "f", "v"]
-                for i in range(200)])
+    adds = [["XADD", "x", "MAXLEN", 1, "IDMP", i % 5, "%0100d" % i, "*", "f", "v"]
+            for i in range(200)]
+    # In one transaction, because the housekeeper removes old ids too.
+    before = len(c.pipeline([["MULTI"], *adds, ["DUMP", "x"], ["EXEC"]])[-1][-1])
     harness.wait_for("their time is over", lambda: tracked() == (0, 0))
-    before = len(say(c, "DUMP x"))
     c.pipeline(["XADD x MAXLEN 1 * f v".split()] * 2000)
     assert len(say(c, "DUMP x")) < 200 < before
 
