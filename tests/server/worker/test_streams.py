@@ -46,10 +46,12 @@ def first_come_first_served(server):
             a, b = server.connect(), server.connect()
             while server.worker_of(b) != server.worker_of(a):
                 b = server.connect()
-            asking.command("CLIENT", "PAUSE", "200", "WRITE")
+            asking.command("CLIENT", "PAUSE", "600000", "WRITE")
             a.send("SET", "o", "first")
-            time.sleep(0.02)
+            harness.wait_for("one waits", lambda: server.info("clients")["blocked_clients"] == "1")
             b.send("SET", "o", "second")
+            harness.wait_for("two wait", lambda: server.info("clients")["blocked_clients"] == "2")
+            asking.command("CLIENT", "UNPAUSE")
             assert a.read() == b.read() == "OK"
             assert asking.command("GET", "o") == b"second"
 
