@@ -23,16 +23,16 @@
 
 #include "shm/shm_blob.h"
 #include "shm/shm_check.h"
+#include "shm/shm_prefixes.h"
 
 #define SHM_SEARCH_HOME 0u
 
 struct shm_search_sh {
     uint64_t version; /* ALL: another number after each change of a member under ALL; never 0 */
     uint64_t indexes; /* ALL: the first index; they follow in the order of their creation */
-    /* ALL: shm_search_initial of each prefix of an index, perhaps also of dropped ones */
-    uint64_t initials;
     uint64_t retired; /* HOME: segments that no index has, but that a reader may still use */
     uint64_t garbage; /* HOME: bytes of these, and the dead documents' share of all others */
+    struct shm_prefixes_sh prefixes; /* ALL: those of all indexes, perhaps also of dropped ones */
 };
 
 struct shm_search_failure_sh {
@@ -132,20 +132,13 @@ shm_search_is_used(const struct shm_region *r)
     return __atomic_load_n(&r->shards[SHM_SEARCH_HOME].search, __ATOMIC_RELAXED) != 0;
 }
 
-/* A bit for the first byte of a key or a prefix; for the empty one, all bits. */
-static inline uint64_t
-shm_search_initial(const char *bytes, size_t len)
-{
-    return len > 0 ? 1ull << (*bytes & 63) : UINT64_MAX;
-}
-
 /* False: no index has a prefix of this key. It spares most other writes the calls of search. The
  * caller holds the key's shard. */
 static inline bool
 shm_search_may_cover(const struct shm_region *r, unsigned shard, const char *key, size_t len)
 {
     const struct shm_search_sh *root = shm_search_at(r, r->shards[shard].search);
-    return root && (root->initials & shm_search_initial(key, len));
+    return root && shm_prefixes_may_match(&root->prefixes, key, len);
 }
 
 /* How many indexes there are. Needs no lock, but may then see a transaction that is not over. */

@@ -368,20 +368,31 @@ link_to(const struct engine *e, const struct shm_search_index_sh *sh)
     return link;
 }
 
+/* Makes the filter anew, from the catalog's prefixes and those of one more schema. */
 static bool
-add_initials(struct engine *e, const struct ft_schema *schema)
+filter_prefixes(struct engine *e, const struct ft_schema *added)
 {
-    struct shm_search_sh *root = search_root(e);
-    uint64_t initials = root->indexes ? root->initials : 0;
-    for (uint32_t i = 0; i < schema->prefix_count; i++)
-        initials |= shm_search_initial(schema->prefixes[i].bytes, schema->prefixes[i].len);
-    return shm_tx_set64(&e->tx, &root->initials, initials);
+    const size_t count = e->search->count;
+    struct shm_prefixes_sh filter;
+    shm_prefixes_init(&filter);
+    for (size_t i = 0; i <= count; i++) {
+        const struct ft_schema *s = i < count ? e->search->indexes[i]->schema : added;
+        for (const struct ft_text *p = s->prefixes; p < s->prefixes + s->prefix_count; p++)
+            shm_prefixes_measure(&filter, p->bytes, p->len);
+    }
+    for (size_t i = 0; i <= count; i++) {
+        const struct ft_schema *s = i < count ? e->search->indexes[i]->schema : added;
+        for (const struct ft_text *p = s->prefixes; p < s->prefixes + s->prefix_count; p++)
+            shm_prefixes_add(&filter, p->bytes, p->len);
+    }
+    return shm_tx_write(&e->tx, &search_root(e)->prefixes, &filter, sizeof filter);
 }
 
 bool
 search_catalog_create(struct engine *e, unsigned db, const struct ft_schema *schema,
     const struct resp_arg *words, size_t n)
 {
+    xassert(e->search->count == shm_search_count(e->region));
     const struct shm_search_sh *root = make_root(e);
     struct shm_search_index_sh *sh = root ? search_block_create(e, sizeof *sh) : NULL;
     struct buf text = {0};
@@ -396,7 +407,8 @@ search_catalog_create(struct engine *e, unsigned db, const struct ft_schema *sch
     sh->walking = 1;
     write_command(&text, FT_TEXT("FT.CREATE"), words, n);
     return store_definition(e, sh, &text) && search_changes_create(e, sh) && count_indexes(e, 1) &&
-        add_initials(e, schema) && (root->indexes || tell_shards(e, shm_off_of(e->region, root))) &&
+        filter_prefixes(e, schema) &&
+        (root->indexes || tell_shards(e, shm_off_of(e->region, root))) &&
         shm_tx_set64(&e->tx, link_to(e, NULL), shm_off_of(e->region, sh));
 }
 

@@ -69,7 +69,7 @@ unsigned search_index_type(const struct search_index *index);
 /* ---- changes; a refresh shows them in the copy ---- */
 
 /* Adds an index whose walk has yet to begin. `words` are those behind the name of FT.CREATE, and
- * `schema` is what they say. */
+ * `schema` is what they say. The caller has refreshed the catalog. */
 bool search_catalog_create(struct engine *e, unsigned db, const struct ft_schema *schema,
     const struct resp_arg *words, size_t n);
 /* Appends a command to the definition. `words` are those behind the command's name. */
