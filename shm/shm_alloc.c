@@ -15,6 +15,7 @@
 #include "lib/base/large.h"
 #include "shm/shm_account.h"
 #include "shm/shm_hollow.h"
+#include "shm/shm_lock.h"
 #include "shm/shm_span.h"
 #include "shm/shm_supply.h"
 
@@ -506,6 +507,26 @@ shm_alloc_give_spare(struct shm_tx *tx, unsigned shard)
             return false;
     }
     return true;
+}
+
+bool
+shm_alloc_give_all_spare(struct shm_tx *tx, uint32_t patience_us)
+{
+    bool found = false;
+    for (uint16_t shard = 0; shard <= shm_region_common(tx->region); shard++) {
+        if (!shm_alloc_has_spare(tx->region, shard) || !shm_tx_begin(tx))
+            continue;
+        tx->patience_us = patience_us;
+        shm_tx_enter(tx, &shard, 1);
+        tx->patience_us = SHM_LOCK_PATIENT;
+        if (tx->want == SHM_WANT_NOTHING && shm_alloc_give_spare(tx, shard)) {
+            found |= shm_tx_commit(tx);
+        } else {
+            found |= tx->want == SHM_WANT_LOCK;
+            shm_tx_abort(tx);
+        }
+    }
+    return found;
 }
 
 bool

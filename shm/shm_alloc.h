@@ -22,10 +22,13 @@ void shm_alloc_release_claims(struct shm_tx *tx, size_t keep);
 bool shm_alloc_settle_apart(struct shm_tx *apart, bool rests);
 /* The spans and blocks of `from`, which was built apart (shm_apart.h), are tx's and the shard's. False: tx->want. */
 bool shm_alloc_adopt(struct shm_tx *tx, struct shm_tx *from, unsigned shard);
-/* Housekeeper: gives back the spans that a shard keeps although no block of them is in use, one of each class at most. False: tx->want.
+/* Gives back the spans that a shard keeps although no block of them is in use, one of each class at most. False: tx->want.
  * The other tells without the lock whether it is worth while. */
 bool shm_alloc_give_spare(struct shm_tx *tx, unsigned shard);
 bool shm_alloc_has_spare(const struct shm_region *r, unsigned shard);
+/* Does that for all shards, in a transaction for each; the caller runs none. It waits so long for a
+ * lock. False: it gave nothing back, and no busy lock was the reason. */
+bool shm_alloc_give_all_spare(struct shm_tx *tx, uint32_t patience_us);
 /* Housekeeper: gives a span of a locked shard so many blocks (shm_trim.h). They have memory, include all that are in use, and
  * one of them is free. False: tx->want. */
 bool shm_alloc_resize_span(struct shm_tx *tx, uint64_t span, uint32_t blocks);

@@ -167,15 +167,28 @@ shm_span_reserve(const struct shm_region *r)
     return wanted < most ? wanted : most;
 }
 
-bool
-shm_span_has_more_than(const struct shm_region *r, uint64_t spans)
+/* Stops counting when it has more than `enough`. */
+static uint64_t
+count_available(const struct shm_region *r, uint64_t enough)
 {
     uint64_t have = atomic_load(&r->header->committed_extents), limit = atomic_load(&r->header->committed_limit);
     uint64_t sum = limit > have ? (limit - have) * SHM_SPANS_PER_EXTENT : 0;
     sum += shm_hollow_room(r->header);
-    for (uint64_t i = 0; i < have && sum <= spans; i++)
+    for (uint64_t i = 0; i < have && sum <= enough; i++)
         sum += hint_of(r, i);
-    return sum > spans;
+    return sum;
+}
+
+uint64_t
+shm_span_available(const struct shm_region *r)
+{
+    return count_available(r, UINT64_MAX);
+}
+
+bool
+shm_span_has_more_than(const struct shm_region *r, uint64_t spans)
+{
+    return count_available(r, spans) > spans;
 }
 
 bool

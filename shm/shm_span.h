@@ -30,7 +30,9 @@ uint64_t shm_span_sweep(struct shm_region *r, unsigned slot);
 /* The last so many spans that can be had are for what makes room or must go on all the same: deletions, undo and redo logs, snapshots,
  * records of clients. */
 uint64_t shm_span_reserve(const struct shm_region *r);
-/* Can more than so many spans be had? By the hints. */
+/* How many spans can be had, by the hints. */
+uint64_t shm_span_available(const struct shm_region *r);
+/* Are these more than so many? That is cheaper to tell. */
 bool shm_span_has_more_than(const struct shm_region *r, uint64_t spans);
 /* Is nothing left but the reserve? By the hints. Who claims for what only grows asks first. */
 bool shm_span_is_scarce(const struct shm_region *r);

@@ -13,6 +13,7 @@
 #include "runtime/exec/evict.h"
 #include "runtime/server/control.h"
 #include "runtime/server/session.h"
+#include "shm/shm_alloc.h"
 #include "shm/shm_cut.h"
 #include "shm/shm_hollow.h"
 #include "shm/shm_reclaim.h"
@@ -25,6 +26,7 @@
 #define ROUND_NS 200000        /* for a round */
 #define MOVING_PART 4u         /* of what is lent lies idle: the housekeeper moves it together, */
 #define MOVING_NS 20000000     /* and so long is waited before more keys go */
+#define SPARE_PATIENCE_US 200u /* for the lock of a shard with empty spans */
 #define VAIN_NS 100000000
 #define UNKNOWN_PART                                                                               \
     2u /* of the data that are left may have gone for what EXEC or a script writes */
@@ -120,6 +122,11 @@ make_room(struct cmd *c, int64_t now_ns)
     if (bytes <= SMALL_MAX && s->short_rounds++ < OWN_ROUNDS &&
         evict_own(c, bytes, now_ns + ROUND_NS))
         return EVICT_FULL_NOW;
+    c->tx->urgent = true;
+    if (shm_alloc_give_all_spare(c->tx, SPARE_PATIENCE_US)) {
+        vain_ns = 0; /* some of them go through the quarantine */
+        return EVICT_FULL_NOW;
+    }
     if (shm_cut_give_way(r))
         return EVICT_FULL_LATER;
     if (evict_may(c->engine))

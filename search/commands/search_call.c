@@ -229,7 +229,7 @@ reduce_stale(struct search_call *call, struct search_stale *stale, size_t count)
         for (int i = 0; i < STALE_TRIES && !publish_stale(call, stale + at, n); i++) {
             if (call->cmd->tx->want != SHM_WANT_NOTHING || call->work.stop != FT_STOP_NONE)
                 return ft_fail_owner(&call->work);
-            if (!call->index->sh || atomic_load(&search_shared(call->cmd->engine)->starved))
+            if (!call->index->sh || search_is_starved(call->cmd->engine))
                 return true;
         }
     }

@@ -211,7 +211,7 @@ tend_index(struct indexer *x, struct search_index *index)
         /* Fewer records are a trickle: they wait for the next turn, and make larger segments. */
         done |= published && chores.noted >= SEARCH_NOTED_DUE;
         if (work.stop == FT_STOP_ERROR || work.stop == FT_STOP_MEMORY)
-            atomic_store(&search_shared(e)->starved, 1); /* or writers would wait without end */
+            search_set_starved(e, true); /* or writers would wait without end */
         end_work(x, index, &work);
     }
     x->blocked |= chores.walking && !done;
@@ -261,8 +261,7 @@ indexer_sleep(struct indexer *x)
     struct engine *e = &x->engine;
     struct pollfd wait_for[] = {{.fd = x->heritage->wake[e->slot], .events = POLLIN},
         {.fd = x->heritage->orders, .events = POLLIN}};
-    const bool soon = x->blocked && shm_gate_is_open(e->region) &&
-        !atomic_load(&search_shared(e)->starved);
+    const bool soon = x->blocked && shm_gate_is_open(e->region) && !search_is_starved(e);
     uint64_t count;
     engine_publish(e);
     usage_publish(e);

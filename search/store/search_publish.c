@@ -115,7 +115,7 @@ search_view_publish(struct search_view *v)
                 remove_records(v) && search_segments_free_retired(e));
     search_upload_close(&upload);
     if (done || e->tx.want == SHM_WANT_LIMIT)
-        atomic_store_explicit(&search_shared(e)->starved, !done, memory_order_relaxed);
+        search_set_starved(e, !done);
     for (uint32_t i = 0; done && i < v->change_count; i++)
         search_suspects_forget(e, search_suspect(v->index, v->changes[i].position));
     e->tx.want = SHM_WANT_NOTHING;

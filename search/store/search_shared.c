@@ -6,10 +6,25 @@
 #include "runtime/server/config.h"
 #include "shm/shm_lock.h"
 #include "shm/shm_proc.h"
+#include "shm/shm_span.h"
 
 #define CLAIM_MS 200u /* far more than a batch takes, and short enough to outwait a dead claimer */
 /* The work before a transaction is lost if a lock stays busy, so it waits longer than a command. */
 #define TRANSACTION_PATIENCE_US 5000u
+
+void
+search_set_starved(const struct engine *e, bool starved)
+{
+    const uint64_t word = starved ? shm_span_available(e->region) + 1 : 0;
+    atomic_store_explicit(&search_shared(e)->starved, word, memory_order_relaxed);
+}
+
+bool
+search_is_starved(const struct engine *e)
+{
+    const uint64_t word = atomic_load_explicit(&search_shared(e)->starved, memory_order_relaxed);
+    return word != 0 && !shm_span_has_more_than(e->region, word - 1);
+}
 
 bool
 search_claim(_Atomic uint32_t *claim)

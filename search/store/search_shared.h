@@ -28,7 +28,7 @@ struct search_shared_sh {
     /* Advisory: until this time (search_claim) another process indexes the changes of the shard, or
      * merges small segments. They only keep two processes from doing the same work. */
     _Atomic uint32_t shard_claim[SHM_SHARDS_MAX], merge_claim;
-    _Atomic uint32_t starved;    /* 1: the last attempt to publish found no room */
+    _Atomic uint64_t starved;    /* 1 more than the spans with which publishing failed last; or 0 */
     _Atomic uint64_t timeouts;   /* queries that got the error, since the start */
     struct search_report report; /* indexers write it, under the home shard */
 };
@@ -54,6 +54,12 @@ search_root(const struct engine *e)
 /* False: another process has the claim. */
 bool search_claim(_Atomic uint32_t *claim);
 void search_unclaim(_Atomic uint32_t *claim);
+
+/* Notes whether an attempt to publish has failed for want of memory. */
+void search_set_starved(const struct engine *e, bool starved);
+/* Did the last attempt fail so, and has no memory come free since? Then writers do not wait for the
+ * next one. Needs no lock. */
+bool search_is_starved(const struct engine *e);
 
 /* The slot of the one indexer that works on the index with this ordinal. The number of indexers
  * changes only at a start, so two of them never work on the same index. */

@@ -129,20 +129,10 @@ reclaim_turn(struct housekeeper *k, uint64_t wanted)
 static void
 spare_turn(struct housekeeper *k)
 {
-    struct shm_region *r = k->engine.region;
-    struct shm_tx *tx = &k->engine.tx;
-    if (clock_ns() - k->spare_ns < SPARE_NS || !shm_gate_is_open(r))
+    if (clock_ns() - k->spare_ns < SPARE_NS || !shm_gate_is_open(k->engine.region))
         return;
     k->spare_ns = clock_ns();
-    for (uint16_t shard = 0; shard <= shm_region_common(r); shard++) {
-        if (!shm_alloc_has_spare(r, shard) || !shm_tx_begin(tx))
-            continue;
-        shm_tx_enter(tx, &shard, 1);
-        if (tx->want == SHM_WANT_NOTHING && shm_alloc_give_spare(tx, shard))
-            shm_tx_commit(tx); /* refused: the next turn tries again */
-        else
-            shm_tx_abort(tx);
-    }
+    shm_alloc_give_all_spare(&k->engine.tx, LOCKS_US);
 }
 
 /* Frees one shard of what clients of dead workers watched or waited for. False: not done, try again. */

@@ -63,8 +63,9 @@ def changes_in_full_region(server, c):
     c.command("HSET", name(0), *(word for n in range(1000) for word in (n, n)))  # a large hash
     assert count(c, "i") == KEYS
     keys_before, fields_before = counter("expired_keys"), counter("expired_subkeys")
-    c.pipeline([["HPEXPIRE", key, 500, "FIELDS", 1, "t"] for key in names])
-    c.pipeline([["SET", "brief:%d" % n, 1, "PX", 500] for n in range(100)])
+    replies = c.pipeline([["HPEXPIRE", key, 500, "FIELDS", 1, "t"] for key in names])
+    assert replies == [[1]] * KEYS
+    assert set(c.pipeline([["SET", "brief:%d" % n, 1, "PX", 500] for n in range(100)])) == {"OK"}
     fill(c)
     replies = c.pipeline([["HDEL", key, "x"] for key in names])
     assert all(reply == 1 or reply.text.startswith("OOM") for reply in replies)

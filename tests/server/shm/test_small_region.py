@@ -142,6 +142,20 @@ def deleted_is_free(c):
                 assert replies[1:] == ["OK", "OK"], (kind, name, limit, replies)
 
 
+def empty_spans_are_free(server, c):
+    """A shard keeps an empty span of each size for a second. No write is refused for these, and no
+    key is evicted."""
+    for policy in ("noeviction", "allkeys-lru") * 3:
+        empty(c)
+        c.command("CONFIG", "SET", "maxmemory-policy", policy)
+        c.command("CONFIG", "RESETSTAT")
+        for size in range(16, 8000, 16):
+            replies = c.pipeline([[["SET", "k%d" % n, "v" * size], ["DEL", "k%d" % n]][step]
+                                  for step in (0, 1) for n in range(30)])
+            assert set(replies) == {"OK", 1}, (policy, size, set(replies))
+        assert server.info("stats")["evicted_keys"] == "0", policy
+
+
 def main():
     with harness.Kvstash(workers=2, region_size=REGION) as server:
         with server.connect() as c:
@@ -151,6 +165,7 @@ def main():
             nothing_may_go(c)
             impossible_writes_empty_nothing(c)
             deleted_is_free(c)
+            empty_spans_are_free(server, c)
 
 
 harness.run(main)
