@@ -70,7 +70,9 @@
 #include "shm/shm_hollow.h"
 #include "shm/shm_proc.h"
 #include "runtime/value/type_value.h"
+#include "lib/web/mhd.h"
 #include "lib/web/place.h"
+#include "telemetry/tracer/libcurl.h"
 
 #define SHUTDOWN_MIN_S 10 /* 0 is common in a redis.conf, where it is about replicas: the log must be closed all the same */
 #define SHUTDOWN_MAX_S 86400
@@ -140,6 +142,21 @@ abandon(const char *why)
 }
 
 /* ---- set-up -------------------------------------------------------------------------------------------------------------- */
+
+/* The master loads them, so that a later child gets the same version, whatever was installed since. */
+static void
+load_libraries(void)
+{
+    char why[SETTINGS_ERROR_MAX];
+    const char *missing;
+    if (heritage.count[SHM_PROC_EXPORTER] > 0 && (missing = mhd_load()))
+        snprintf(why, sizeof why, "prometheus-listen needs libmicrohttpd; install it: %s", missing);
+    else if (heritage.count[SHM_PROC_TRACER] > 0 && (missing = libcurl_load()))
+        snprintf(why, sizeof why, "otel-traces-exporter needs libcurl; install it: %s", missing);
+    else
+        return;
+    refuse(why);
+}
 
 /* Of a cluster, from the program before. */
 static void
@@ -786,6 +803,8 @@ main(int argc, char **argv)
         return 0;
     }
     read_settings();
+    if (!options.given[OPTION_REGIONS] && !options.given[OPTION_CHECK_REGION])
+        load_libraries();
     if (options.given[OPTION_TEST_CONFIG]) {
         if (!places_check(&settings, error))
             refuse(error);

@@ -16,6 +16,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/log.h"
+#include "lib/web/mhd.h"
 #include "lib/web/patience.h"
 
 #define TUNNELS PATIENCE_CONNECTIONS
@@ -99,7 +100,7 @@ hand_over(struct tunnel *t, struct MHD_Daemon *http, const struct sockaddr *peer
             https.tunnel[i].http = -1;
     t->inner = pair[0];
     t->http = pair[1];
-    return MHD_add_connection(http, pair[1], peer, len) == MHD_YES &&
+    return mhd.add_connection(http, pair[1], peer, len) == MHD_YES &&
         watch(t->inner, EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET, EPOLL_CTL_ADD) &&
         watch(t->client, EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET, EPOLL_CTL_ADD);
 }
@@ -278,7 +279,7 @@ https_run(struct MHD_Daemon *http)
 bool
 https_knows(struct MHD_Connection *c)
 {
-    const union MHD_ConnectionInfo *info = MHD_get_connection_info(
+    const union MHD_ConnectionInfo *info = mhd.get_connection_info(
         c, MHD_CONNECTION_INFO_CONNECTION_FD);
     for (unsigned i = 0; https.events >= 0 && info && i < TUNNELS; i++) {
         const struct tunnel *t = &https.tunnel[i];

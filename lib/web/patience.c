@@ -5,6 +5,7 @@
 #include <sys/socket.h>
 
 #include "lib/base/clock.h"
+#include "lib/web/mhd.h"
 
 #define REQUEST_NS                                                                                 \
     5000000000LL /* from the end of the last one, or the beginning of the connection */
@@ -26,7 +27,7 @@ patience_connection(void *cls, struct MHD_Connection *connection, void **place,
         own->since_ns = 0;
     if (what != MHD_CONNECTION_NOTIFY_STARTED)
         return;
-    const union MHD_ConnectionInfo *info = MHD_get_connection_info(
+    const union MHD_ConnectionInfo *info = mhd.get_connection_info(
         connection, MHD_CONNECTION_INFO_CONNECTION_FD);
     for (unsigned i = 0; info && i < PLACES; i++)
         if (places[i].since_ns == 0) {
@@ -43,7 +44,7 @@ patience_completed(void *cls, struct MHD_Connection *connection, void **request,
     (void)cls;
     (void)request;
     (void)how;
-    const union MHD_ConnectionInfo *info = MHD_get_connection_info(
+    const union MHD_ConnectionInfo *info = mhd.get_connection_info(
         connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT);
     struct place *own = info ? info->socket_context : NULL;
     if (own)

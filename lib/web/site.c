@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "lib/base/loopback.h"
+#include "lib/web/mhd.h"
 #include "lib/web/patience.h"
 
 #define STILL_S 10u     /* with a connection on which nothing moves */
@@ -23,7 +24,7 @@
 static bool
 is_called_directly(struct MHD_Connection *c)
 {
-    const char *host = MHD_lookup_connection_value(c, MHD_HEADER_KIND, MHD_HTTP_HEADER_HOST);
+    const char *host = mhd.lookup_connection_value(c, MHD_HEADER_KIND, MHD_HTTP_HEADER_HOST);
     struct in6_addr address;
     char name[INET6_ADDRSTRLEN];
     if (!host)
@@ -41,16 +42,16 @@ is_called_directly(struct MHD_Connection *c)
 enum access
 site_judge(struct site *s, struct MHD_Connection *c, const char *const command[2])
 {
-    const union MHD_ConnectionInfo *peer = MHD_get_connection_info(
+    const union MHD_ConnectionInfo *peer = mhd.get_connection_info(
         c, MHD_CONNECTION_INFO_CLIENT_ADDRESS);
-    char *password = NULL, *name = MHD_basic_auth_get_username_password(c, &password);
+    char *password = NULL, *name = mhd.basic_auth_get_username_password(c, &password);
     struct reader r = {.here = peer && loopback_is(peer->client_addr) && is_called_directly(c),
         .proven = https_knows(c),
         .name = name,
         .password = password};
     enum access access = s->judge(s->owner, &r, command);
-    MHD_free(name);
-    MHD_free(password);
+    mhd.free(name);
+    mhd.free(password);
     return access;
 }
 
@@ -106,14 +107,14 @@ write_page(struct site *s, struct MHD_Connection *c, const char *path, const cha
 static void
 add_headers(struct MHD_Response *r, unsigned status, const char *type)
 {
-    MHD_add_response_header(r, MHD_HTTP_HEADER_CONTENT_TYPE, type);
-    MHD_add_response_header(r, MHD_HTTP_HEADER_CACHE_CONTROL, "no-store");
-    MHD_add_response_header(r, "Content-Security-Policy", ONLY_FROM_HERE);
-    MHD_add_response_header(r, "X-Content-Type-Options", "nosniff");
+    mhd.add_response_header(r, MHD_HTTP_HEADER_CONTENT_TYPE, type);
+    mhd.add_response_header(r, MHD_HTTP_HEADER_CACHE_CONTROL, "no-store");
+    mhd.add_response_header(r, "Content-Security-Policy", ONLY_FROM_HERE);
+    mhd.add_response_header(r, "X-Content-Type-Options", "nosniff");
     if (status == MHD_HTTP_METHOD_NOT_ALLOWED)
-        MHD_add_response_header(r, MHD_HTTP_HEADER_ALLOW, "GET, HEAD");
+        mhd.add_response_header(r, MHD_HTTP_HEADER_ALLOW, "GET, HEAD");
     if (status == MHD_HTTP_UNAUTHORIZED)
-        MHD_add_response_header(
+        mhd.add_response_header(
             r, MHD_HTTP_HEADER_WWW_AUTHENTICATE, "Basic realm=\"kv-stash\", charset=\"UTF-8\"");
 }
 
@@ -137,13 +138,13 @@ answer(void *site, struct MHD_Connection *c, const char *path, const char *metho
     unsigned status = write_page(s, c, path, method, &type);
     if (buf_failed(&s->text))
         return MHD_NO; /* closes the connection */
-    struct MHD_Response *r = MHD_create_response_from_buffer(
+    struct MHD_Response *r = mhd.create_response_from_buffer(
         buf_pending(&s->text), (void *)buf_head(&s->text), MHD_RESPMEM_MUST_COPY);
     if (!r)
         return MHD_NO;
     add_headers(r, status, type);
-    enum MHD_Result queued = MHD_queue_response(c, status, r);
-    MHD_destroy_response(r);
+    enum MHD_Result queued = mhd.queue_response(c, status, r);
+    mhd.destroy_response(r);
     return queued;
 }
 
@@ -152,7 +153,7 @@ answer(void *site, struct MHD_Connection *c, const char *path, const char *metho
 enum metric_form
 site_form(struct MHD_Connection *c)
 {
-    const char *accepts = MHD_lookup_connection_value(c, MHD_HEADER_KIND, MHD_HTTP_HEADER_ACCEPT);
+    const char *accepts = mhd.lookup_connection_value(c, MHD_HEADER_KIND, MHD_HTTP_HEADER_ACCEPT);
     return accepts && strstr(accepts, "application/openmetrics-text") ? METRIC_OPENMETRICS
                                                                       : METRIC_PROMETHEUS;
 }
@@ -181,7 +182,7 @@ site_open(struct site *s, int listener, https_context *context, void *arg)
     struct MHD_OptionItem socket[] = {
         {context ? MHD_OPTION_END : MHD_OPTION_LISTEN_SOCKET, own, NULL},
         {MHD_OPTION_END, 0, NULL}};
-    s->http = MHD_start_daemon(flags, 0, NULL, NULL, answer, s, MHD_OPTION_ARRAY, socket,
+    s->http = mhd.start_daemon(flags, 0, NULL, NULL, answer, s, MHD_OPTION_ARRAY, socket,
         MHD_OPTION_CONNECTION_LIMIT, PATIENCE_CONNECTIONS, MHD_OPTION_NOTIFY_CONNECTION,
         patience_connection, NULL, MHD_OPTION_NOTIFY_COMPLETED, patience_completed, NULL,
         MHD_OPTION_CONNECTION_TIMEOUT, STILL_S, MHD_OPTION_SIGPIPE_HANDLED_BY_APP, 1,
@@ -194,7 +195,7 @@ site_open(struct site *s, int listener, https_context *context, void *arg)
 void
 site_close(struct site *s)
 {
-    MHD_stop_daemon(s->http);
+    mhd.stop_daemon(s->http);
     https_close();
     buf_destroy(&s->text);
 }
@@ -202,7 +203,7 @@ site_close(struct site *s)
 void
 site_events(const struct site *s, int fd[2])
 {
-    fd[0] = MHD_get_daemon_info(s->http, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd;
+    fd[0] = mhd.get_daemon_info(s->http, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd;
     fd[1] = https_events();
 }
 
@@ -212,7 +213,7 @@ site_run(struct site *s)
     MHD_UNSIGNED_LONG_LONG ms;
     patience_look();
     https_run(s->http);
-    MHD_run(s->http);
+    mhd.run(s->http);
     https_run(s->http); /* what it has answered */
-    return MHD_get_timeout(s->http, &ms) == MHD_YES && ms < TURN_MS ? (unsigned)ms : TURN_MS;
+    return mhd.get_timeout(s->http, &ms) == MHD_YES && ms < TURN_MS ? (unsigned)ms : TURN_MS;
 }

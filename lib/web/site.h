@@ -62,8 +62,8 @@ struct site {
     struct MHD_Daemon *http;
 };
 
-/* listener: stays the caller's, as long as the site. context: NULL: in the clear. False: no memory or
- * no descriptors. */
+/* After mhd_load. listener: stays the caller's, as long as the site. context: NULL: in the clear.
+ * False: no memory or no descriptors. */
 bool site_open(struct site *s, int listener, https_context *context, void *arg);
 void site_close(struct site *s);
 /* Two descriptors that are readable when there is something for site_run; -1: none. */

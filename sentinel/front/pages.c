@@ -17,6 +17,7 @@
 #include "sentinel/front/status.h"
 #include "sentinel/tls.h"
 #include "sentinel/front/users.h"
+#include "lib/web/mhd.h"
 #include "lib/web/place.h"
 #include "lib/web/site.h"
 
@@ -163,6 +164,11 @@ pages_open(struct sentinel *s, char *why, size_t size)
     int fd[SITE_EVENTS];
     if (!s->settings.page)
         return true;
+    const char *missing = mhd_load();
+    if (missing) {
+        snprintf(why, size, "prometheus-listen needs libmicrohttpd; install it: %s", missing);
+        return false;
+    }
     struct pages *p = s->pages = need(sizeof *p);
     p->site = (struct site){
         .owner = s, .pages = pages, .places = "/, /metrics, /health and /ready", .judge = judge};

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "lib/base/decimal.h"
+#include "lib/web/mhd.h"
 #include "telemetry/exporter/access.h"
 #include "telemetry/exporter/exposition.h"
 #include "telemetry/exporter/health.h"
@@ -30,7 +31,7 @@ page_metrics(struct site *s, struct MHD_Connection *c, const struct page *p, con
 static bool
 read_number(struct MHD_Connection *c, const char *name, int64_t *n)
 {
-    const char *text = MHD_lookup_connection_value(c, MHD_GET_ARGUMENT_KIND, name);
+    const char *text = mhd.lookup_connection_value(c, MHD_GET_ARGUMENT_KIND, name);
     *n = 0;
     return !text || (decimal_read(text, strlen(text), n) && *n >= 0);
 }

@@ -1,7 +1,6 @@
 /* collector.c - libcurl's side of the tracer (see collector.h). */
 #include "telemetry/tracer/collector.h"
 
-#include <curl/curl.h>
 #include <errno.h>
 #include <jansson.h>
 #include <stdio.h>
@@ -12,6 +11,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/log.h"
 #include "lib/base/rand.h"
+#include "telemetry/tracer/libcurl.h"
 
 #define PATH "/v1/traces"
 #define URL_MAX 2048
@@ -73,23 +73,23 @@ collector_open(void)
     struct collector *c = calloc(1, sizeof *c);
     if (!c)
         return NULL;
-    curl_global_init(CURL_GLOBAL_DEFAULT);
-    c->many = curl_multi_init();
-    c->one = curl_easy_init();
+    libcurl.global_init(CURL_GLOBAL_DEFAULT);
+    c->many = libcurl.multi_init();
+    c->one = libcurl.easy_init();
     if (!c->many || !c->one) {
         collector_close(c);
         return NULL;
     }
-    curl_easy_setopt(c->one, CURLOPT_NOSIGNAL, 1L);
-    curl_easy_setopt(c->one, CURLOPT_PROTOCOLS_STR, "http,https");
-    curl_easy_setopt(c->one, CURLOPT_PROXY, "");
-    curl_easy_setopt(c->one, CURLOPT_QUICK_EXIT, 1L); /* waits for no name that is looked up */
-    curl_easy_setopt(c->one, CURLOPT_POST, 1L);
-    curl_easy_setopt(c->one, CURLOPT_WRITEFUNCTION, keep);
-    curl_easy_setopt(c->one, CURLOPT_WRITEDATA, c);
-    curl_easy_setopt(c->one, CURLOPT_HEADERFUNCTION, hear);
-    curl_easy_setopt(c->one, CURLOPT_HEADERDATA, c);
-    curl_easy_setopt(c->one, CURLOPT_ERRORBUFFER, c->error);
+    libcurl.easy_setopt(c->one, CURLOPT_NOSIGNAL, 1L);
+    libcurl.easy_setopt(c->one, CURLOPT_PROTOCOLS_STR, "http,https");
+    libcurl.easy_setopt(c->one, CURLOPT_PROXY, "");
+    libcurl.easy_setopt(c->one, CURLOPT_QUICK_EXIT, 1L); /* waits for no name that is looked up */
+    libcurl.easy_setopt(c->one, CURLOPT_POST, 1L);
+    libcurl.easy_setopt(c->one, CURLOPT_WRITEFUNCTION, keep);
+    libcurl.easy_setopt(c->one, CURLOPT_WRITEDATA, c);
+    libcurl.easy_setopt(c->one, CURLOPT_HEADERFUNCTION, hear);
+    libcurl.easy_setopt(c->one, CURLOPT_HEADERDATA, c);
+    libcurl.easy_setopt(c->one, CURLOPT_ERRORBUFFER, c->error);
     return c;
 }
 
@@ -97,7 +97,7 @@ static void
 stop(struct collector *c)
 {
     if (c->runs)
-        curl_multi_remove_handle(c->many, c->one);
+        libcurl.multi_remove_handle(c->many, c->one);
     c->runs = false;
 }
 
@@ -105,10 +105,10 @@ void
 collector_close(struct collector *c)
 {
     stop(c);
-    curl_easy_cleanup(c->one);
-    curl_multi_cleanup(c->many);
-    curl_slist_free_all(c->headers);
-    curl_global_cleanup();
+    libcurl.easy_cleanup(c->one);
+    libcurl.multi_cleanup(c->many);
+    libcurl.slist_free_all(c->headers);
+    libcurl.global_cleanup();
     free(c);
 }
 
@@ -117,7 +117,7 @@ collector_close(struct collector *c)
 static void
 add_header(struct collector *c, const char *text)
 {
-    struct curl_slist *longer = curl_slist_append(c->headers, text);
+    struct curl_slist *longer = libcurl.slist_append(c->headers, text);
     c->headers = longer ? longer : c->headers;
 }
 
@@ -148,13 +148,13 @@ add_pair(struct collector *c, const char *pair, size_t n)
     if (name_len == 0 || strspn(name, TOKEN) < name_len ||
         left == 0) /* curl would take what follows */
         return;
-    char *value = curl_easy_unescape(c->one, text, (int)left, &len);
+    char *value = libcurl.easy_unescape(c->one, text, (int)left, &len);
     if (value) {
         snprintf(line, sizeof line, "%.*s: %s", (int)name_len, name, value);
         if (!strpbrk(line, "\r\n"))
             add_header(c, line);
     }
-    curl_free(value);
+    libcurl.free(value);
 }
 
 void
@@ -172,7 +172,7 @@ collector_aim(struct collector *c, const char *endpoint, const char *headers, in
     snprintf(c->told_headers, sizeof c->told_headers, "%s", headers);
     c->timeout_ms = timeout_ms;
     stop(c); /* it is sent again, to the new one */
-    curl_slist_free_all(c->headers);
+    libcurl.slist_free_all(c->headers);
     c->headers = NULL;
     add_header(c, "Content-Type: application/json");
     add_header(c, "Expect:");
@@ -181,9 +181,9 @@ collector_aim(struct collector *c, const char *endpoint, const char *headers, in
         add_pair(c, at, pair);
         at += pair;
     }
-    curl_easy_setopt(c->one, CURLOPT_URL, c->url);
-    curl_easy_setopt(c->one, CURLOPT_HTTPHEADER, c->headers);
-    curl_easy_setopt(c->one, CURLOPT_TIMEOUT_MS, (long)timeout_ms);
+    libcurl.easy_setopt(c->one, CURLOPT_URL, c->url);
+    libcurl.easy_setopt(c->one, CURLOPT_HTTPHEADER, c->headers);
+    libcurl.easy_setopt(c->one, CURLOPT_TIMEOUT_MS, (long)timeout_ms);
     c->pause_ms = 0;
     c->again_ns = 0;
 }
@@ -199,11 +199,11 @@ collector_is_free(const struct collector *c)
 static void
 begin(struct collector *c)
 {
-    curl_easy_setopt(c->one, CURLOPT_POSTFIELDSIZE, (long)c->len);
-    curl_easy_setopt(c->one, CURLOPT_POSTFIELDS, c->message);
+    libcurl.easy_setopt(c->one, CURLOPT_POSTFIELDSIZE, (long)c->len);
+    libcurl.easy_setopt(c->one, CURLOPT_POSTFIELDS, c->message);
     c->error[0] = '\0';
     c->answered = c->answer_len = 0;
-    c->runs = curl_multi_add_handle(c->many, c->one) == CURLM_OK;
+    c->runs = libcurl.multi_add_handle(c->many, c->one) == CURLM_OK;
 }
 
 void
@@ -225,7 +225,7 @@ tell(struct collector *c, CURLcode code, long status)
     }
     if (!c->troubled && code != CURLE_OK)
         log_warning("traces do not reach %s: %s", c->url,
-            c->error[0] ? c->error : curl_easy_strerror(code));
+            c->error[0] ? c->error : libcurl.easy_strerror(code));
     else if (!c->troubled)
         log_warning("%s refuses traces: it answers %ld", c->url, status);
     c->troubled = true;
@@ -245,8 +245,8 @@ static time_t
 date_of(const struct collector *c, const char *header, time_t otherwise)
 {
     struct curl_header *h;
-    time_t date = curl_easy_header(c->one, header, 0, CURLH_HEADER, -1, &h) == CURLHE_OK
-        ? curl_getdate(h->value, NULL)
+    time_t date = libcurl.easy_header(c->one, header, 0, CURLH_HEADER, -1, &h) == CURLHE_OK
+        ? libcurl.getdate(h->value, NULL)
         : -1;
     return date < 0 ? otherwise : date;
 }
@@ -258,7 +258,7 @@ asked_ms(const struct collector *c)
 {
     struct curl_header *h;
     char *end;
-    if (curl_easy_header(c->one, "Retry-After", 0, CURLH_HEADER, -1, &h) != CURLHE_OK)
+    if (libcurl.easy_header(c->one, "Retry-After", 0, CURLH_HEADER, -1, &h) != CURLHE_OK)
         return 0;
     errno = 0;
     long long seconds = strtoll(h->value, &end, 10);
@@ -309,7 +309,7 @@ static bool
 end(struct collector *c, CURLcode code, struct collector_end *how)
 {
     long status = 0;
-    curl_easy_getinfo(c->one, CURLINFO_RESPONSE_CODE, &status);
+    libcurl.easy_getinfo(c->one, CURLINFO_RESPONSE_CODE, &status);
     code = without_length(c, code, status);
     int64_t least_ms = asked_ms(c);
     stop(c);
@@ -332,10 +332,10 @@ collector_wait(struct collector *c, int fd, int timeout_ms, struct collector_end
     int running, left;
     if (c->message && !c->runs && clock_ns() >= c->again_ns)
         begin(c);
-    curl_multi_perform(c->many, &running);
-    curl_multi_poll(c->many, &other, 1, timeout_ms, NULL);
-    curl_multi_perform(c->many, &running);
-    for (CURLMsg *m; (m = curl_multi_info_read(c->many, &left));)
+    libcurl.multi_perform(c->many, &running);
+    libcurl.multi_poll(c->many, &other, 1, timeout_ms, NULL);
+    libcurl.multi_perform(c->many, &running);
+    for (CURLMsg *m; (m = libcurl.multi_info_read(c->many, &left));)
         if (m->msg == CURLMSG_DONE)
             return end(c, m->data.result, how);
     return false;

@@ -21,7 +21,7 @@
 
 struct collector;
 
-/* NULL: no memory. */
+/* After libcurl_load. NULL: no memory. */
 struct collector *collector_open(void);
 void collector_close(struct collector *c);
 /* Whom to send to from now on: the endpoint's address without its path v1/traces; headers as

@@ -14,6 +14,7 @@ import subprocess
 import sys
 import tempfile
 import time
+from unittest import mock
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import frozen  # noqa: E402
@@ -732,10 +733,23 @@ def lost_reloads():
             server.discard()
 
 
+def optional_libraries():
+    """A server loads them only for the feature that needs them, and names one that is broken."""
+    features = {"libcurl.so.4": ("otel-traces-exporter", "otlp"),
+                "libmicrohttpd.so.12": ("prometheus-listen", "127.0.0.1:%d" % harness.free_port())}
+    with tempfile.TemporaryDirectory() as broken, mock.patch.dict(os.environ, LD_LIBRARY_PATH=broken):
+        for library, (name, value) in features.items():
+            open(os.path.join(broken, library), "w").close()
+            refused(harness.Kvstash("--" + name, value), name + " needs", library)
+        with harness.Kvstash() as server, server.connect() as c:
+            assert c.command("PING") == "PONG"
+
+
 def main():
     parts = (snapshots, index_made_at_once, logs, old_log, snapshot_beside_appendonly, torn_logs, damaged_files, directories, full_disk,
              left_regions, foreign_regions, region_of_one_that_ends, region_elsewhere, copied_directory, other_files, other_workers,
-             while_loading, reloads, damaged_reloads, reloads_of_logs, reloads_without_log, lost_reloads, delayed)
+             while_loading, reloads, damaged_reloads, reloads_of_logs, reloads_without_log, lost_reloads, delayed,
+             optional_libraries)
     only = sys.argv[1:] or [part.__name__ for part in parts]
     unknown = set(only) - {part.__name__ for part in parts}
     assert not unknown, "no such part: %s" % unknown
