@@ -3,6 +3,7 @@
 
 #include <fcntl.h>
 #include <linux/close_range.h>
+#include <poll.h>
 #include <sched.h>
 #include <signal.h>
 #include <sys/prctl.h>
@@ -22,6 +23,7 @@
 
 #define MOST (1u << 20) /* a table takes memory for each number up to its highest */
 #define OWN_MOST 4096   /* the server's own numbers are below, or among those of clients */
+#define POLLED 256      /* numbers in one call */
 
 static bool shared;
 
@@ -122,11 +124,18 @@ close_sockets(int listener, bool looks_on)
     if (!shared)
         return;
     int end = conn_table_highest() + OWN_MOST;
-    for (int fd = STDERR_FILENO + 1; fd < end; fd++)
-        if (fcntl(fd, F_GETFD) >= 0 &&
-            (conn_table_is_workers(fd) || conn_table_is_client(fd) ||
-                (fd != listener && listens(fd))))
-            close(fd);
+    for (int first = STDERR_FILENO + 1; first < end; first += POLLED) {
+        struct pollfd numbers[POLLED];
+        for (int i = 0; i < POLLED; i++)
+            numbers[i] = (struct pollfd){.fd = first + i};
+        /* It tells which numbers are not in use. If it fails, each one is looked at. */
+        poll(numbers, POLLED, 0);
+        for (const struct pollfd *p = numbers; p < numbers + POLLED; p++)
+            if (!(p->revents & POLLNVAL) &&
+                (conn_table_is_workers(p->fd) || conn_table_is_client(p->fd) ||
+                    (p->fd != listener && listens(p->fd))))
+                close(p->fd);
+    }
     log_leave();
     conn_table_leave(looks_on);
     shared = false;
