@@ -6,6 +6,8 @@
 #include "search/query/ft_nearest.h"
 #include "search/query/ft_proximity.h"
 
+#define STATES_AHEAD 16u
+
 struct run {
     struct ft_evaluation evaluation;
     const struct ft_view *view;
@@ -71,9 +73,12 @@ drop_unseen(const struct ft_view *v, const struct ft_segment *s, struct ft_set *
         (!s->head.expiries || v->now_ms <= s->head.first_expiry_ms))
         return;
     struct ft_set seen = {.documents = set->documents, .scores = set->scores};
-    for (uint32_t i = 0; i < set->count; i++)
+    for (uint32_t i = 0; i < set->count; i++) {
+        if (i + STATES_AHEAD < set->count) /* in a large segment each state is a cache miss */
+            __builtin_prefetch(ft_segment_state_word(s, set->documents[i + STATES_AHEAD]));
         if (ft_view_sees(v, s, set->documents[i]))
             ft_set_append(&seen, set->documents[i], set->scores[i]);
+    }
     set->count = seen.count;
 }
 

@@ -220,6 +220,7 @@ def first_query_ms(server):
         raise AssertionError("no answer after the kill")
 
     server.kill_everything()
+    server.cores = "0,1"  # this is a wait, not processor time, and its processes start side by side
     with concurrent.futures.ThreadPoolExecutor(1) as pool:
         began = time.monotonic()
         answered = pool.submit(ask)
