@@ -182,6 +182,10 @@ read_queries(struct ft_plan *plan, const struct ft_schema *schema, const struct 
     struct ft_query *q = f->vector_query;
     if (plan->query->nearest || q->nearest)
         return ft_fail(w, "Vector expressions are not allowed in FT.HYBRID SEARCH or FILTER");
+    /* Redis 8.4, the first with FT.HYBRID, gives tags no score. */
+    for (uint32_t i = 0; i < plan->query->node_count; i++)
+        if (plan->query->nodes[i]->kind == FT_NODE_TAG)
+            plan->query->nodes[i]->weight = 0;
     ft_query_uses(q, field);
     if (q->fields_end > plan->query->fields_end)
         plan->query->fields_end = q->fields_end;
@@ -196,7 +200,7 @@ read_queries(struct ft_plan *plan, const struct ft_schema *schema, const struct 
     return q->nearest->probe != NULL;
 }
 
-/* Without LOAD a row has its key and its score. */
+/* Without LOAD a row has its key and its score, the latter under one name. */
 static bool
 add_fusion_slots(struct ft_plan *plan, struct ft_work *w)
 {
@@ -204,6 +208,7 @@ add_fusion_slots(struct ft_plan *plan, struct ft_work *w)
     bool hidden = has_step(plan, FT_LOAD);
     ft_frame_add(&plan->frame,
         (struct ft_slot){.name = FT_TEXT("__key"), .origin = FT_KEY_NAME, .hidden = hidden}, w);
+    hidden |= f->score_names[BOTH].bytes != NULL;
     ft_frame_add(&plan->frame,
         (struct ft_slot){.name = FT_TEXT("__score"), .origin = FT_SCORE, .hidden = hidden}, w);
     for (enum side side = TEXT; side <= BOTH && !w->stop; side++) {

@@ -124,7 +124,7 @@ Test(aggregate, sorting_and_limits)
 
 Test(aggregate, scores_distances_and_their_fusion)
 {
-    GIVEN("SCHEMA t TEXT v " PLANE("L2"), "a t fig v " THREE ZERO, "b t jam v " ONE ZERO);
+    GIVEN("SCHEMA t TEXT g TAG v " PLANE("L2"), "a t fig g x v " THREE ZERO, "b t jam v " ONE ZERO);
     AGGREGATE(
         "`(~@t:(fig))=>[KNN 2 @v $q AS d]` ADDSCORES APPLY `floor(100 * @__score) - @d` AS sum "
         "GROUPBY 2 @d @sum SORTBY 2 @sum DESC" ORIGIN,
@@ -134,6 +134,8 @@ Test(aggregate, scores_distances_and_their_fusion)
     AGGREGATE("SEARCH fig VSIM @v $q YIELD_SCORE_AS near COMBINE LINEAR 4 ALPHA 0.1 BETA 0.9 LOAD "
               "1 @t" ORIGIN,
         "2 [near=0.5 t=jam] [near=0.1 t=fig]");
+    AGGREGATE("SEARCH @g:{x} VSIM @v $q COMBINE LINEAR 6 ALPHA 1 BETA 1 YIELD_SCORE_AS s" ORIGIN,
+        "2 [__key=b s=0.5] [__key=a s=0.1]");
     AGGREGATE("SEARCH none VSIM @v $q RANGE 2 RADIUS 2 LOAD 1 @__key" ORIGIN, "1 [__key=b]");
     AGGREGATE("SEARCH none VSIM @v $q KNN 2 K 1 FILTER @t:fig LOAD 1 @__key" ORIGIN, "1 [__key=a]");
     AGGREGATE("SEARCH fig VSIM @t $q" ORIGIN, "-Expected a VECTOR field `t`");
