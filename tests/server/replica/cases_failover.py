@@ -128,6 +128,9 @@ def successor_dies(leader, follower, other):
         assert leader.command("SET", "after", "all") == "OK"
     finally:
         os.kill(follower.process.pid, signal.SIGCONT)
+    # It may be asking for a full copy by now, which the next case must not count.
+    assert follower.command("REPLICAOF", "NO", "ONE") == "OK"
+    harness.wait_for("it has gone", lambda: leader.command("CLIENT", "LIST").count(b"\n") == 1)
 
 
 def places_are_changed(s):

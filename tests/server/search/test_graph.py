@@ -21,7 +21,7 @@ import searching  # noqa: E402
 from searching import info, play  # noqa: E402
 
 KEYS, K, SCAN = 7000, 10, "HYBRID_POLICY ADHOC_BF"
-FIELDS = {"cosine": ("COSINE", 64, 8), "euclid": ("L2", 8, 8), "product": ("IP", 64, 8),
+FIELDS = {"cosine": ("COSINE", 64, 8), "euclid": ("L2", 8, 8), "product": ("IP", 64, 16),
           "poor": ("L2", 64, 4)}  # metric, dimensions, M
 rng = random.Random(1)
 
