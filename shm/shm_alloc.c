@@ -512,21 +512,19 @@ shm_alloc_give_spare(struct shm_tx *tx, unsigned shard)
 bool
 shm_alloc_give_all_spare(struct shm_tx *tx, uint32_t patience_us)
 {
-    bool found = false;
+    bool gave = false;
     for (uint16_t shard = 0; shard <= shm_region_common(tx->region); shard++) {
         if (!shm_alloc_has_spare(tx->region, shard) || !shm_tx_begin(tx))
             continue;
         tx->patience_us = patience_us;
         shm_tx_enter(tx, &shard, 1);
         tx->patience_us = SHM_LOCK_PATIENT;
-        if (tx->want == SHM_WANT_NOTHING && shm_alloc_give_spare(tx, shard)) {
-            found |= shm_tx_commit(tx);
-        } else {
-            found |= tx->want == SHM_WANT_LOCK;
+        if (tx->want == SHM_WANT_NOTHING && shm_alloc_give_spare(tx, shard))
+            gave |= shm_tx_commit(tx);
+        else
             shm_tx_abort(tx);
-        }
     }
-    return found;
+    return gave;
 }
 
 bool

@@ -26,8 +26,8 @@ bool shm_alloc_adopt(struct shm_tx *tx, struct shm_tx *from, unsigned shard);
  * The other tells without the lock whether it is worth while. */
 bool shm_alloc_give_spare(struct shm_tx *tx, unsigned shard);
 bool shm_alloc_has_spare(const struct shm_region *r, unsigned shard);
-/* Does that for all shards, in a transaction for each; the caller runs none. It waits so long for a
- * lock. False: it gave nothing back, and no busy lock was the reason. */
+/* Does that for all shards, in a transaction for each; the caller runs none. It passes over a shard
+ * whose lock stays busy for patience_us, and overwrites tx->want. True: it gave a span back. */
 bool shm_alloc_give_all_spare(struct shm_tx *tx, uint32_t patience_us);
 /* Housekeeper: gives a span of a locked shard so many blocks (shm_trim.h). They have memory, include all that are in use, and
  * one of them is free. False: tx->want. */

@@ -32,7 +32,7 @@ uint64_t shm_span_sweep(struct shm_region *r, unsigned slot);
 uint64_t shm_span_reserve(const struct shm_region *r);
 /* How many spans can be had, by the hints. */
 uint64_t shm_span_available(const struct shm_region *r);
-/* Are these more than so many? That is cheaper to tell. */
+/* Can more than `spans` be had? It stops counting there. */
 bool shm_span_has_more_than(const struct shm_region *r, uint64_t spans);
 /* Is nothing left but the reserve? By the hints. Who claims for what only grows asks first. */
 bool shm_span_is_scarce(const struct shm_region *r);

@@ -94,6 +94,23 @@ evict_own(struct cmd *c, uint64_t bytes, int64_t until_ns)
     return evict_of(e, shard, part > bytes ? part : bytes, until_ns) > 0;
 }
 
+/* Only in a command's first rounds, because other workers may empty spans again and again. */
+static bool
+take_empty_spans(struct cmd *c, uint64_t bytes)
+{
+    struct session *s = c->session;
+    if (s->short_rounds >= OWN_ROUNDS)
+        return false;
+    c->tx->urgent = true; /* the journal may use the reserve */
+    /* If there are none, the housekeeper may have taken them since the command failed. */
+    if (!shm_alloc_give_all_spare(c->tx, SPARE_PATIENCE_US) &&
+        (s->short_rounds > 0 || bytes > SMALL_MAX || shm_span_is_scarce(c->engine->region)))
+        return false;
+    s->short_rounds++;
+    vain_ns = 0; /* spans that go through the quarantine are worth waiting for */
+    return true;
+}
+
 /* Keys of all shards: for as much as the command brings, then slowly, as the housekeeper gets on. */
 static enum evict_full
 evict_others(struct cmd *c, uint64_t bytes, int64_t now_ns)
@@ -119,14 +136,11 @@ make_room(struct cmd *c, int64_t now_ns)
         wake_housekeeper(r);
         return reclaim(c->engine, now_ns + ROUND_NS);
     }
+    if (take_empty_spans(c, bytes))
+        return EVICT_FULL_NOW;
     if (bytes <= SMALL_MAX && s->short_rounds++ < OWN_ROUNDS &&
         evict_own(c, bytes, now_ns + ROUND_NS))
         return EVICT_FULL_NOW;
-    c->tx->urgent = true;
-    if (shm_alloc_give_all_spare(c->tx, SPARE_PATIENCE_US)) {
-        vain_ns = 0; /* some of them go through the quarantine */
-        return EVICT_FULL_NOW;
-    }
     if (shm_cut_give_way(r))
         return EVICT_FULL_LATER;
     if (evict_may(c->engine))

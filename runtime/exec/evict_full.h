@@ -4,9 +4,9 @@
  * command that finds no memory there is undone, and asks here. In this order:
  *
  * - what was deleted and is only waiting to be freed is freed, and the command waits for it;
+ * - shards give back the empty spans that they keep, which may be half of a small region;
  * - keys make room as at maxmemory, by the same policy: first those of the shard that lacked memory,
  *   because their blocks are of use there at once, and most often of the right size;
- * - shards give back the empty spans that they keep, which may be half of a small region;
  * - if that was not enough, a running snapshot gives way;
  * - then keys of all shards go, while the housekeeper moves together what is left
  *   (housekeeper/compact.h), so that whole spans fall empty.

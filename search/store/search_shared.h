@@ -28,7 +28,7 @@ struct search_shared_sh {
     /* Advisory: until this time (search_claim) another process indexes the changes of the shard, or
      * merges small segments. They only keep two processes from doing the same work. */
     _Atomic uint32_t shard_claim[SHM_SHARDS_MAX], merge_claim;
-    _Atomic uint64_t starved;    /* 1 more than the spans with which publishing failed last; or 0 */
+    _Atomic uint64_t starved;    /* free spans at the last failure to publish, plus 1; or 0 */
     _Atomic uint64_t timeouts;   /* queries that got the error, since the start */
     struct search_report report; /* indexers write it, under the home shard */
 };
@@ -55,7 +55,7 @@ search_root(const struct engine *e)
 bool search_claim(_Atomic uint32_t *claim);
 void search_unclaim(_Atomic uint32_t *claim);
 
-/* Notes whether an attempt to publish has failed for want of memory. */
+/* Notes whether an attempt to publish has failed, as in a full region. */
 void search_set_starved(const struct engine *e, bool starved);
 /* Did the last attempt fail so, and has no memory come free since? Then writers do not wait for the
  * next one. Needs no lock. */
