@@ -72,6 +72,8 @@ def forms(server):
         done = subprocess.run([promtool, "check", "metrics"], input=server.ask("/metrics")[2],
                               text=True, capture_output=True, timeout=harness.REPLY_S, check=False)
         assert done.returncode in (0, 3), done.stderr
+    else:
+        print("skipped: Prometheus's own check of the metrics, because promtool is missing")
 
 
 def numbers(server):

@@ -313,6 +313,8 @@ def directories():
         open(lock, "w").close()
         os.chown(lock, 65534, -1)
         refused(server, "is of another user")
+    else:
+        print("skipped: another user's lock file, because only root can make one")
     with harness.Kvstash() as first:
         second = harness.Kvstash()
         second.options = ["--dir", first.dir]

@@ -72,6 +72,8 @@ def look_at_server():
             assert "CAP_SYS_ADMIN" in refused.stderr, refused
             lesser = look(pid, 1, through=["setpriv", "--bounding-set", "-sys_admin"])
             assert lesser.returncode == 0 or "missing: " in lesser.stderr, lesser
+        else:
+            print("skipped: the tool with fewer rights, because only root can drop them")
         done = under_load(server, lambda: look(pid))
         if done.returncode != 0 and "missing: " in done.stderr:
             raise harness.Skip(done.stderr.splitlines()[0])

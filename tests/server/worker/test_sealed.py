@@ -154,6 +154,8 @@ def inside_others():
         assert len(numbers) > 200, numbers
         with filters.filtered(filters.ALLOW, *numbers, otherwise=filters.REFUSE):
             serves_sealed()
+    else:
+        print("skipped: systemd's filter, because systemd-analyze is missing")
 
 
 def main():

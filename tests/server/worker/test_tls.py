@@ -50,7 +50,9 @@ def real_clients(server, port, ca):
         check=False,
     ).stdout
     assert said == b"$1\r\nv\r\n+OK\r\n", said
-    if redis:
+    if not redis:
+        print("skipped: redis-py over TLS, because python3-redis is missing")
+    else:
         r = redis.Redis(
             port=port,
             ssl=True,

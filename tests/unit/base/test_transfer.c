@@ -24,7 +24,7 @@ rig_open(struct rig *r, bool together)
     memset(r, 0, sizeof *r);
     int error = together ? transfers_open(&r->t) : 0;
     if (error != 0) {
-        fprintf(stderr, "not tested, the kernel refuses io_uring: %s\n", strerror(error));
+        fprintf(stderr, "skipped: the kernel refuses io_uring: %s\n", strerror(error));
         return false;
     }
     cr_assert(r->t.together == together);
