@@ -102,7 +102,7 @@ def link_leads_elsewhere(good):
         shutil.copy(good, server.program + "-2")
         os.symlink("program-2", server.program + ".new")
         os.rename(server.program + ".new", server.program)
-        until = time.time() + PAUSE_MS / 1000
+        until = time.time() + (PAUSE_MS - 1) / 1000  # the server counts whole milliseconds
         assert server.command("CLIENT", "PAUSE", str(PAUSE_MS), "WRITE") == "OK"
         server.process.send_signal(signal.SIGUSR2)
         server.says(successor.TOOK_OVER)
