@@ -21,7 +21,7 @@ lines_value(const char *text, const char *name, size_t *len)
 {
     for (const char *line = text; line; line = strchr(line, '\n')) {
         line += *line == '\n';
-        const char *value = *line == *name ? line_value(line, name, len) : NULL;
+        const char *value = line_value(line, name, len);
         if (value)
             return value;
     }
