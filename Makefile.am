@@ -43,9 +43,16 @@ include shm/module.am
 include runtime/value/module.am
 include lib/topology/module.am
 include runtime/server/module.am
+include runtime/config/module.am
+include runtime/connections/module.am
+include runtime/call/module.am
+include runtime/pubsub/module.am
 include runtime/acl/module.am
 include runtime/observe/module.am
 include runtime/exec/module.am
+include runtime/memory/module.am
+include runtime/long/module.am
+include runtime/watch/module.am
 include runtime/clients/module.am
 include runtime/lua/module.am
 include types/common/module.am

@@ -1,8 +1,8 @@
-/* cmd_acl.h - the subcommands of ACL. Contract: server/cmd.h. */
+/* cmd_acl.h - the subcommands of ACL. Contract: call/cmd.h. */
 #ifndef KVSTASH_COMMAND_CMD_ACL_H
 #define KVSTASH_COMMAND_CMD_ACL_H
 
-#include "runtime/server/cmd.h"
+#include "runtime/call/cmd.h"
 
 extern const struct command_row command_rows_acl[];
 

@@ -8,7 +8,7 @@
 #include "runtime/acl/acl_log.h"
 #include "lib/base/clock.h"
 #include "command/cmd_acl.h"
-#include "runtime/server/redis_version.h"
+#include "runtime/config/redis_version.h"
 
 #define COUNT_DEFAULT 10
 

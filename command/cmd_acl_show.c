@@ -9,8 +9,8 @@
 #include "runtime/acl/acl_check.h"
 #include "runtime/acl/acl_text.h"
 #include "runtime/acl/acl_users.h"
-#include "runtime/server/command_table.h"
-#include "runtime/server/redis_version.h"
+#include "runtime/call/command_table.h"
+#include "runtime/config/redis_version.h"
 
 /* ---- GETUSER --------------------------------------------------------------------------------- */
 

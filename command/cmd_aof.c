@@ -3,7 +3,7 @@
  * Process: workers. Locks: none.
  */
 #include "types/common/cmd_rows.h"
-#include "runtime/server/cmd.h"
+#include "runtime/call/cmd.h"
 #include "runtime/server/control.h"
 #include "runtime/server/order.h"
 

@@ -6,7 +6,7 @@
 #define KVSTASH_COMMAND_CMD_AUTH_H
 
 #include "runtime/acl/acl_users.h"
-#include "runtime/server/cmd.h"
+#include "runtime/call/cmd.h"
 
 /* Must this session log in before anything else? */
 static inline bool

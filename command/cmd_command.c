@@ -14,9 +14,9 @@
 #include "lib/base/glob.h"
 #include "runtime/acl/acl_commands.h"
 #include "types/common/cmd_rows.h"
-#include "runtime/server/cmd.h"
-#include "runtime/server/command_keys.h"
-#include "runtime/server/command_table.h"
+#include "runtime/call/cmd.h"
+#include "runtime/call/command_keys.h"
+#include "runtime/call/command_table.h"
 
 /* ---- names of bits, lowest first ------------------------------------------------------------------------------------ */
 

@@ -1,4 +1,4 @@
-/* cmd_config.c - CONFIG: parameters shown and changed (values: server/config.h).
+/* cmd_config.c - CONFIG: parameters shown and changed (values: config/config.h).
  *
  * "+OK" of CONFIG SET means everywhere: after the change the command waits until every other process that serves has
  * passed a point where it acts on nothing read before (its epoch word), and only then answers. It waits by being run
@@ -17,14 +17,14 @@
 #include "lib/base/glob.h"
 #include "lib/base/log.h"
 #include "command/cmd_acl.h"
-#include "runtime/exec/db_usage.h"
+#include "runtime/memory/db_usage.h"
 #include "types/common/cmd_rows.h"
 #include "runtime/exec/cmd_enter.h"
 #include "runtime/exec/events.h"
 #include "runtime/observe/slot_usage.h"
 #include "replication/replica/replica.h"
-#include "runtime/server/cmd.h"
-#include "runtime/server/config.h"
+#include "runtime/call/cmd.h"
+#include "runtime/config/config.h"
 #include "runtime/server/control.h"
 #include "runtime/server/errand.h"
 #include "runtime/server/order.h"

@@ -14,7 +14,7 @@
 #include "types/common/cmd_rows.h"
 #include "runtime/observe/monitor.h"
 #include "replication/replica/replica_info.h"
-#include "runtime/server/cmd.h"
+#include "runtime/call/cmd.h"
 #include "runtime/server/part.h"
 
 /* Among messages an answer looks like one. */

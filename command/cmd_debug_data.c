@@ -11,9 +11,9 @@
 
 #include "command/digest.h"
 #include "runtime/exec/cmd_enter.h"
-#include "runtime/exec/half_life.h"
+#include "runtime/memory/half_life.h"
 #include "runtime/exec/keyspace.h"
-#include "runtime/exec/long_read.h"
+#include "runtime/long/long_read.h"
 #include "runtime/server/refusals.h"
 #include "search/store/search_segments.h"
 #include "shm/shm_check.h"

@@ -11,7 +11,7 @@
 #include "types/common/cmd_rows.h"
 #include "runtime/exec/cmd_enter.h"
 #include "runtime/exec/departure.h"
-#include "runtime/exec/evict.h"
+#include "runtime/memory/evict.h"
 #include "runtime/exec/keyspace.h"
 #include "runtime/server/control.h"
 #include "runtime/server/refusals.h"

@@ -3,9 +3,9 @@
  * Process: workers. Locks: exec.c took those of the keys. Crash: changes are the transaction's.
  */
 #include "types/common/cmd_rows.h"
-#include "runtime/exec/evict.h"
-#include "runtime/exec/half_life.h"
 #include "runtime/exec/keyspace.h"
+#include "runtime/memory/evict.h"
+#include "runtime/memory/half_life.h"
 #include "runtime/server/control.h"
 #include "runtime/value/type_value.h"
 

@@ -12,11 +12,11 @@
 
 #include "types/common/cmd_rows.h"
 #include "runtime/observe/latency.h"
-#include "runtime/server/cmd.h"
-#include "runtime/server/command_table.h"
+#include "runtime/call/cmd.h"
+#include "runtime/call/command_table.h"
 #include "runtime/server/control.h"
 #include "runtime/server/stats.h"
-#include "runtime/server/redis_version.h"
+#include "runtime/config/redis_version.h"
 
 #define GRAPH_COLUMNS 80u
 #define GRAPH_ROWS 4u

@@ -9,7 +9,7 @@
 #include "lib/base/clock.h"
 #include "types/common/cmd_rows.h"
 #include "runtime/exec/refusal_text.h"
-#include "runtime/server/cmd.h"
+#include "runtime/call/cmd.h"
 #include "runtime/server/control.h"
 #include "runtime/server/usage.h"
 

@@ -2,7 +2,7 @@
 #ifndef KVSTASH_COMMAND_CMD_MIGRATE_H
 #define KVSTASH_COMMAND_CMD_MIGRATE_H
 
-#include "runtime/server/command_row.h"
+#include "runtime/call/command_row.h"
 
 struct session;
 

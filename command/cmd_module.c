@@ -10,7 +10,7 @@
 
 #include <string.h>
 
-#include "runtime/server/redis_version.h"
+#include "runtime/config/redis_version.h"
 
 static const struct module built_in[] = {
     {"ReJSON", 80800, (const char *const[]){"json", NULL}},

@@ -2,7 +2,7 @@
 #ifndef KVSTASH_COMMAND_CMD_MODULE_H
 #define KVSTASH_COMMAND_CMD_MODULE_H
 
-#include "runtime/server/cmd.h"
+#include "runtime/call/cmd.h"
 
 struct module {
     const char *name;          /* as Redis calls it; NULL ends a list */

@@ -2,15 +2,15 @@
  *
  * Blocks belong to a shard. Within one, a renamed or moved value keeps its blocks and only the entry is made anew, so
  * that costs the same at any size. One for another shard, or for a second key, is copied: if it is large, in an offload worker and
- * before the transaction begins (exec/stored.h). MOVE stays in its shard, so it copies only small strings, unless
+ * before the transaction begins (long/stored.h). MOVE stays in its shard, so it copies only small strings, unless
  * database-limit is set.
  *
  * Process: workers. Locks: exec.c took those of both keys. Crash: changes are the transaction's.
  */
 #include "shm/shm_account.h"
 #include "types/common/cmd_rows.h"
-#include "runtime/exec/apart_value.h"
-#include "runtime/exec/stored.h"
+#include "runtime/long/apart_value.h"
+#include "runtime/long/stored.h"
 #include "runtime/value/type_value.h"
 #include "types/series/series_links.h"
 

@@ -9,7 +9,7 @@
 #include "types/common/cmd_rows.h"
 #include "runtime/clients/clients.h"
 #include "runtime/exec/cmd_enter.h"
-#include "runtime/exec/script_busy.h"
+#include "runtime/long/script_busy.h"
 #include "runtime/observe/admin_log.h"
 #include "runtime/server/control.h"
 #include "runtime/server/order.h"

@@ -2,7 +2,7 @@
 #ifndef KVSTASH_COMMAND_CMD_SAVE_H
 #define KVSTASH_COMMAND_CMD_SAVE_H
 
-#include "runtime/server/cmd.h"
+#include "runtime/call/cmd.h"
 
 /* Has the persister save, and waits: false: return, the command comes again (with session->awaits set) and calls this again. */
 bool cmd_save_wait(struct cmd *c, bool *failed);

@@ -6,9 +6,9 @@
 #include <sys/time.h>
 
 #include "lib/base/version.h"
-#include "runtime/server/redis_version.h"
+#include "runtime/config/redis_version.h"
 #include "types/common/cmd_rows.h"
-#include "runtime/server/cmd.h"
+#include "runtime/call/cmd.h"
 #include "runtime/server/control.h"
 
 #define US_PER_S 1000000

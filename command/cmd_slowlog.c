@@ -7,8 +7,8 @@
 #include <stdlib.h>
 
 #include "types/common/cmd_rows.h"
+#include "runtime/call/cmd.h"
 #include "runtime/observe/slowlog.h"
-#include "runtime/server/cmd.h"
 
 #define COUNT_DEFAULT 10
 

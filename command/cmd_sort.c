@@ -25,8 +25,8 @@
 #include "runtime/exec/cmd_enter.h"
 #include "runtime/exec/exec_tx.h"
 #include "runtime/exec/keyspace.h"
-#include "runtime/exec/long_read.h"
-#include "runtime/exec/stored.h"
+#include "runtime/long/long_read.h"
+#include "runtime/long/stored.h"
 #include "types/list/type_list.h"
 #include "types/zset/type_zset.h"
 

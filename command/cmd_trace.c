@@ -3,8 +3,8 @@
 
 #include <string.h>
 
-#include "runtime/server/cmd.h"
-#include "runtime/server/conn_mark.h"
+#include "runtime/call/cmd.h"
+#include "runtime/connections/conn_mark.h"
 
 static void
 take(struct cmd *c, bool once)

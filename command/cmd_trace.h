@@ -10,7 +10,7 @@
 #ifndef KVSTASH_COMMAND_CMD_TRACE_H
 #define KVSTASH_COMMAND_CMD_TRACE_H
 
-#include "runtime/server/command_row.h"
+#include "runtime/call/command_row.h"
 
 command_fn cmd_client_trace;
 

@@ -11,7 +11,7 @@
 
 #include <openssl/types.h>
 
-#include "runtime/server/cmd.h"
+#include "runtime/call/cmd.h"
 
 #define DIGEST_BYTES 20 /* SHA-1 */
 

@@ -10,7 +10,7 @@
 #include <sys/utsname.h>
 
 #include "lib/base/version.h"
-#include "runtime/exec/db_usage.h"
+#include "runtime/memory/db_usage.h"
 #include "runtime/observe/latency.h"
 #include "command/metrics.h"
 #include "replication/replica/replica.h"

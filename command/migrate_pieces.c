@@ -11,7 +11,7 @@
 #include "runtime/exec/exec_way.h"
 #include "runtime/exec/keyspace.h"
 #include "runtime/exec/departure.h"
-#include "runtime/server/command_table.h"
+#include "runtime/call/command_table.h"
 #include "lib/topology/key_rules.h"
 
 #define CRC_BYTES 8u /* of a DUMP, at its end */

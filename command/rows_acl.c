@@ -1,10 +1,10 @@
 /* rows_acl.c - ACL's subcommands.
  *
  * Facts are those that Redis 7.0.15 tells with COMMAND INFO and COMMAND DOCS; the sentences are our
- * own. How rows are written: server/command_row.h.
+ * own. How rows are written: call/command_row.h.
  */
 #include "command/cmd_acl.h"
-#include "runtime/server/command_table.h"
+#include "runtime/call/command_table.h"
 
 #define FOR_ALL (CMD_NOSCRIPT | CMD_LOADING | CMD_STALE)
 #define FOR_ADMINS (CMD_ADMIN | FOR_ALL)

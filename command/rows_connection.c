@@ -1,7 +1,7 @@
 /* rows_connection.c - commands about the connection.
  *
  * Facts are those that Redis 7.0.15 tells with COMMAND INFO and COMMAND DOCS; the sentences are our own. A row
- * without .run waits for its function and does not exist for clients. How rows are written: server/command_row.h.
+ * without .run waits for its function and does not exist for clients. How rows are written: call/command_row.h.
  */
 #include <stddef.h>
 
@@ -10,7 +10,7 @@
 #include "runtime/clients/cmd_tracking.h"
 #include "types/common/cmd_rows.h"
 #include "command/cmd_trace.h"
-#include "runtime/server/command_table.h"
+#include "runtime/call/command_table.h"
 
 static const struct command_row client_rows[] = {
     {.name = "client|caching", .run = cmd_client_caching, .arity = 3, .flags = CMD_NOSCRIPT | CMD_LOADING | CMD_STALE,

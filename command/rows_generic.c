@@ -1,7 +1,7 @@
 /* rows_generic.c - commands on keys, whatever their type.
  *
  * Facts are those that Redis 7.0.15 tells with COMMAND INFO and COMMAND DOCS; the sentences are our own. A row
- * without .run waits for its function and does not exist for clients. How rows are written: server/command_row.h.
+ * without .run waits for its function and does not exist for clients. How rows are written: call/command_row.h.
  */
 #include <stddef.h>
 
@@ -10,8 +10,8 @@
 #include "command/cmd_sort.h"
 #include "types/common/touches.h"
 #include "replication/replica/cmd_wait.h"
-#include "runtime/server/command_keys.h"
-#include "runtime/server/command_table.h"
+#include "runtime/call/command_keys.h"
+#include "runtime/call/command_table.h"
 
 static const struct command_row object_rows[] = {
     {.name = "object|encoding", .run = cmd_object_encoding, .arity = 3, .flags = CMD_READONLY,

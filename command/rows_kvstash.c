@@ -1,12 +1,12 @@
 /* rows_kvstash.c - KVSTASH, with which kvstash-sentinel speaks to servers; redis-server has no such
- * command. How rows are written: server/command_row.h. */
+ * command. How rows are written: call/command_row.h. */
 #include "runtime/clients/cmd_pubsub.h"
 #include "replication/cluster/cluster_tasks.h"
 #include "replication/cluster/cmd_kvstash_map.h"
 #include "replication/cluster/cmd_kvstash_node.h"
 #include "replication/cluster/handover.h"
 #include "replication/replica/cmd_kvstash.h"
-#include "runtime/server/command_table.h"
+#include "runtime/call/command_table.h"
 
 #define FLAGS (CMD_ADMIN | CMD_NOSCRIPT | CMD_NO_MULTI | CMD_LOADING | CMD_STALE | CMD_ALLOW_BUSY)
 

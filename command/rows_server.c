@@ -1,7 +1,7 @@
 /* rows_server.c - commands about the server.
  *
  * Facts are those that Redis 7.0.15 tells with COMMAND INFO and COMMAND DOCS; the sentences are our own. A row
- * without .run waits for its function and does not exist for clients. How rows are written: server/command_row.h.
+ * without .run waits for its function and does not exist for clients. How rows are written: call/command_row.h.
  */
 #include <stddef.h>
 
@@ -14,7 +14,7 @@
 #include "types/common/cmd_rows.h"
 #include "command/cmd_save.h"
 #include "types/common/touches.h"
-#include "runtime/server/command_table.h"
+#include "runtime/call/command_table.h"
 
 static const struct command_row command_rows[] = {
     {.name = "command|count", .run = cmd_command_count, .arity = 2, .flags = CMD_LOADING | CMD_STALE,

@@ -2,7 +2,7 @@
 #include "command/sort_pattern.h"
 
 #include "runtime/exec/exec_tx.h"
-#include "runtime/exec/expire_fields.h"
+#include "runtime/memory/expire_fields.h"
 #include "runtime/value/type_hash.h"
 
 /* As Redis reads patterns: up to a NUL they say what they are, but their names go on behind it. */

@@ -14,7 +14,7 @@
 #ifndef KVSTASH_COMMAND_SORT_PATTERN_H
 #define KVSTASH_COMMAND_SORT_PATTERN_H
 
-#include "runtime/server/cmd.h"
+#include "runtime/call/cmd.h"
 
 struct sort_pattern {
     enum { SORT_PATTERN_NOTHING, SORT_PATTERN_ELEMENT, SORT_PATTERN_KEY } kind;

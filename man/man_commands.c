@@ -8,8 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "runtime/server/help.h"
-#include "runtime/server/command_table.h"
+#include "runtime/call/help.h"
+#include "runtime/call/command_table.h"
 
 #define PAGE_DATE                                                                                  \
     "November 25, 2026" /* of the last change of the table; a fixed one, so that builds are equal */

@@ -13,7 +13,7 @@
 #include "master/directives.h"
 #include "master/options.h"
 #include "master/synonyms.h"
-#include "runtime/server/param.h"
+#include "runtime/config/param.h"
 
 /* Plain text that mdoc does not take for anything else; a sentence begins a line. */
 static void

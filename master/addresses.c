@@ -17,8 +17,8 @@
 #include <unistd.h>
 
 #include "lib/base/clock.h"
-#include "runtime/server/descriptors.h"
-#include "runtime/server/param.h"
+#include "runtime/config/param.h"
+#include "runtime/connections/descriptors.h"
 
 #define SEARCH_S 30
 #define FRESH_NS 1000000000LL /* CONFIG SET may ask twice, if another changes something meanwhile */

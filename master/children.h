@@ -12,7 +12,7 @@
 
 #include "master/deaths.h"
 #include "master/watchdog.h"
-#include "runtime/server/config.h"
+#include "runtime/config/config.h"
 #include "runtime/server/heritage.h"
 
 #define CHILDREN_MAX (SHM_SLOTS_MAX + 8)

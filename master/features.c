@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "runtime/server/command_table.h"
+#include "runtime/call/command_table.h"
 #include "runtime/value/type_row.h"
 
 static void

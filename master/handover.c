@@ -21,7 +21,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/log.h"
-#include "runtime/server/conn_table.h"
+#include "runtime/connections/conn_table.h"
 #include "runtime/server/heritage.h"
 #include "shm/shm_page.h"
 

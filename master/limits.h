@@ -21,7 +21,7 @@ uint64_t limits_private_bytes(void);
 /* Cores that this process and its children may use: by their affinity, and by the time that control groups leave them. At least one. */
 unsigned limits_cores(void);
 
-/* May all workers have one table of descriptors (server/descriptors.h)? Not if their own took more than half of those allowed. */
+/* May all workers have one table of descriptors (connections/descriptors.h)? Not if their own took more than half of those allowed. */
 bool limits_let_share(const struct settings *s);
 /* Descriptors that a process needs beside its clients': listeners and wake-ups of all slots, channels, files. */
 uint32_t limits_own_descriptors(const struct settings *s);

@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "lib/base/host.h"
-#include "runtime/server/descriptors.h"
+#include "runtime/connections/descriptors.h"
 #include "runtime/server/errand.h"
 #include "runtime/server/order.h"
 #include "shm/shm_layout.h"

@@ -7,7 +7,7 @@
 #define KVSTASH_MASTER_OOM_H
 
 #include "master/children.h"
-#include "runtime/server/config.h"
+#include "runtime/config/config.h"
 
 /* Sets the scores of the master and of all children as the parameters say now. */
 void oom_adjust(const struct config_sh *c, const struct children *children);

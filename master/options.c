@@ -13,7 +13,7 @@
 #include <strings.h>
 
 #include "master/directives.h"
-#include "runtime/server/param.h"
+#include "runtime/config/param.h"
 
 const struct option_row option_rows[] = {
     [OPTION_CONFIG] = {"config", 'c', "FILE", "Read the configuration from FILE, which may be a redis.conf; the same as FILE alone. \"-\" is standard input.", -1},

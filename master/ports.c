@@ -1,7 +1,7 @@
 /* ports.c - see ports.h.
  *
  * A listener that goes is shut down, not only closed: workers have it too, and find at their next look
- * that it is none any more. Where processes do not share their descriptors (server/descriptors.h), the
+ * that it is none any more. Where processes do not share their descriptors (connections/descriptors.h), the
  * workers' copies keep the port until the server ends.
  */
 #include "master/ports.h"
@@ -18,8 +18,8 @@
 #include "master/addresses.h"
 #include "master/listen.h"
 #include "master/resize.h"
-#include "runtime/server/conn_table.h"
-#include "runtime/server/handed.h"
+#include "runtime/connections/conn_table.h"
+#include "runtime/connections/handed.h"
 
 #define WAITING_MAX 64u /* handed to a worker that has not taken them yet */
 #define AT_ONCE 256u    /* handed on in one round of the master's loop */

@@ -2,7 +2,7 @@
  *
  * The listeners of the start are the workers' own. Later ones cannot be given to processes that run,
  * so the master listens on them itself and hands each connection to the worker that has the fewest
- * (server/handed.h), until the next start.
+ * (connections/handed.h), until the next start.
  *
  * A change has two steps, as CONFIG SET needs them: addresses are bound, which tells whether they can
  * be had; and once the parameters are in force, the new listeners take the place of the old. Those who

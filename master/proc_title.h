@@ -6,7 +6,7 @@
 #ifndef KVSTASH_MASTER_PROC_TITLE_H
 #define KVSTASH_MASTER_PROC_TITLE_H
 
-#include "runtime/server/config.h"
+#include "runtime/config/config.h"
 
 /* Where clients come: "127.0.0.1:6380", "*:6380", or the unix socket. */
 void proc_title_address(const struct config_sh *c, char *text, size_t room);

@@ -21,7 +21,7 @@
 #include "master/handover.h"
 #include "master/identity.h"
 #include "master/limits.h"
-#include "runtime/server/conn_table.h"
+#include "runtime/connections/conn_table.h"
 #include "runtime/server/control.h"
 #include "runtime/server/control_lasts.h"
 #include "runtime/server/part.h"

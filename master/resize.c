@@ -7,7 +7,7 @@
 #include "lib/base/log.h"
 #include "master/limits.h"
 #include "master/region_open.h"
-#include "runtime/server/descriptors.h"
+#include "runtime/connections/descriptors.h"
 
 /* Data need room beside them: to move, and for a transaction's old content. */
 #define SPARE_PART 8u

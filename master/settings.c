@@ -22,7 +22,7 @@
 #include "master/data_dir.h"
 #include "master/limits.h"
 #include "master/start_dir.h"
-#include "runtime/server/database_limit.h"
+#include "runtime/config/database_limit.h"
 #include "shm/shm_layout.h"
 
 #define ENVIRONMENT_PREFIX "KVSTASH_"

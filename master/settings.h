@@ -11,7 +11,7 @@
 #include "master/directives.h"
 #include "master/options.h"
 #include "master/synonyms.h"
-#include "runtime/server/config.h"
+#include "runtime/config/config.h"
 
 #define SETTINGS_ERROR_MAX 1536
 #define SETTINGS_WHERE_MAX 256

@@ -10,7 +10,7 @@
 
 #include <stdbool.h>
 
-#include "runtime/server/param.h"
+#include "runtime/config/param.h"
 
 /* How a synonym's value becomes that of its parameter. */
 enum synonym_form {

@@ -5,7 +5,7 @@
  *
  * usual: the value with which a line asks for nothing, so that nothing is said of it; NULL: there is none.
  * text: of SAME the parameter that it is here; of IDLE why it has no effect; of UNSUPPORTED what would go wrong, and what to do.
- * Those that tools also read and set by CONFIG are parameters instead (runtime/server/tbl_params.h).
+ * Those that tools also read and set by CONFIG are parameters instead (runtime/config/tbl_params.h).
  * A name may end with '*'. Facts: CONFIG GET of the servers named.
  */
 

@@ -20,7 +20,7 @@
 
 #include "lib/base/buf.h"
 #include "master/tls_files_check.h"
-#include "runtime/server/tls_change.h"
+#include "runtime/config/tls_change.h"
 
 #define FILE_MAX TLS_TEXT_MAX
 #define HASH_DIGITS 8 /* 5ed36f99.0 */

@@ -9,7 +9,7 @@
 #include <time.h>
 
 #include "lib/base/tls_context.h"
-#include "runtime/server/config.h"
+#include "runtime/config/config.h"
 
 #define TLS_SENTENCE_MAX 1280
 

@@ -16,7 +16,7 @@
 #include "master/ports.h"
 #include "master/resize.h"
 #include "master/tls_files.h"
-#include "runtime/server/conn_table.h"
+#include "runtime/connections/conn_table.h"
 #include "runtime/server/order.h"
 
 #define SECOND_NS 1000000000LL

@@ -25,7 +25,7 @@
 #include "master/resize.h"
 #include "master/tls_keeper.h"
 #include "replication/replica/failover.h"
-#include "runtime/server/conn_table.h"
+#include "runtime/connections/conn_table.h"
 #include "runtime/server/control.h"
 #include "runtime/server/order.h"
 #include "shm/shm_proc.h"

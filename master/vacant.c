@@ -9,7 +9,7 @@
 #include "lib/base/log.h"
 #include "master/ports.h"
 #include "master/resize.h"
-#include "runtime/server/handed.h"
+#include "runtime/connections/handed.h"
 #include "runtime/server/offload.h"
 #include "shm/shm_proc.h"
 #include "shm/shm_search.h"

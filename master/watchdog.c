@@ -14,8 +14,8 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/log.h"
-#include "runtime/exec/long_queue.h"
-#include "runtime/exec/long_read.h"
+#include "runtime/long/long_queue.h"
+#include "runtime/long/long_read.h"
 #include "runtime/server/process.h"
 #include "shm/shm_hollow.h"
 #include "shm/shm_lock.h"

@@ -1,8 +1,8 @@
 /* watchdog.h - finds children that make no progress while they stand in the way of others.
  *
  * Who is ready to run, and has had hardly a turn on a busy machine, is not stuck: that is judged by the processor time that it used.
- * In the way is: a journal not IDLE, a lock held, a long command that keeps writers from its keys (exec/long_read.h), a ticket
- * that long commands wait for (exec/long_queue.h), a slot
+ * In the way is: a journal not IDLE, a lock held, a long command that keeps writers from its keys (long/long_read.h), a ticket
+ * that long commands wait for (long/long_queue.h), a slot
  * taken over but not served, an epoch word that keeps memory back while there is none, the housekeeper while somebody waits for
  * memory, and the persister while the log holds records. Nobody else is judged, and nobody when the master itself was late.
  *

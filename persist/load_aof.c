@@ -29,8 +29,8 @@
 #include "lib/format/aof_in.h"
 #include "persist/load_rdb.h"
 #include "runtime/exec/replay.h"
-#include "runtime/server/cmd.h"
-#include "runtime/server/command_keys.h"
+#include "runtime/call/cmd.h"
+#include "runtime/call/command_keys.h"
 #include "runtime/server/control.h"
 
 #define BATCH_ARGS 256u   /* of all commands of a batch */

@@ -4,8 +4,8 @@
  */
 #include "persist/load_key.h"
 
-#include "runtime/exec/evict.h"
 #include "runtime/exec/keyspace.h"
+#include "runtime/memory/evict.h"
 #include "runtime/server/control.h"
 #include "runtime/value/type_rdb.h"
 #include "shm/shm_account.h"

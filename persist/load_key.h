@@ -6,7 +6,7 @@
 #define KVSTASH_PERSIST_LOAD_KEY_H
 
 #include "lib/format/rdb_value.h"
-#include "runtime/server/cmd.h"
+#include "runtime/call/cmd.h"
 #include "shm/shm_table.h"
 
 struct load_key {

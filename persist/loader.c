@@ -15,7 +15,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/log.h"
 #include "lib/base/pause.h"
-#include "runtime/exec/evict.h"
+#include "runtime/memory/evict.h"
 #include "lib/format/aof_manifest.h"
 #include "persist/load_aof.h"
 #include "persist/load_file.h"

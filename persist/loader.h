@@ -11,9 +11,9 @@
 #define KVSTASH_PERSIST_LOADER_H
 
 #include "lib/base/buf.h"
+#include "runtime/call/session.h"
 #include "runtime/server/control.h"
 #include "runtime/server/engine.h"
-#include "runtime/server/session.h"
 
 #define LOADER_REMEDY_MEMORY "give the region (region-size, /dev/shm, control group) or the machine more"
 #define LOADER_REMEDY_CHECK "look at it with kvstash-cli check, move it away, or name another with --restore-from"

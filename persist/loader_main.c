@@ -11,7 +11,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "runtime/exec/db_usage.h"
+#include "runtime/memory/db_usage.h"
 #include "runtime/exec/keyspace_flush.h"
 #include "persist/loader.h"
 #include "runtime/server/process.h"

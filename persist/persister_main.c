@@ -23,7 +23,7 @@
 #include "persist/feed.h"
 #include "persist/persister.h"
 #include "persist/reread.h"
-#include "runtime/server/command_table.h"
+#include "runtime/call/command_table.h"
 #include "runtime/server/process.h"
 #include "runtime/server/report.h"
 #include "runtime/server/usage.h"

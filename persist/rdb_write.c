@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "lib/format/rdb_out.h"
-#include "runtime/exec/evict.h"
+#include "runtime/memory/evict.h"
 #include "runtime/value/type_module.h"
 #include "runtime/value/type_save.h"
 #include "runtime/value/type_value.h"

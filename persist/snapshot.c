@@ -28,7 +28,7 @@
 #include "lib/base/log.h"
 #include "lib/base/probes.h"
 #include "lib/base/slice.h"
-#include "runtime/exec/evict.h"
+#include "runtime/memory/evict.h"
 #include "lib/format/rdb_out.h"
 #include "persist/feed.h"
 #include "persist/rdb_write.h"

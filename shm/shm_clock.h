@@ -1,6 +1,6 @@
 /* shm_clock.h - access clocks: when, or how often, an entry was used, in the 16 bits beside its place in the index.
  *
- * What they say depends on what the policy of eviction asks for (exec/evict.h):
+ * What they say depends on what the policy of eviction asks for (memory/evict.h):
  *
  *   when       0 | seconds : 15             used less than nine hours ago
  *              1 | units of 512 s : 15      longer ago, up to half a year: shm_clock_aged turns the one into the other
@@ -9,7 +9,7 @@
  *
  * The second is Redis's counter, but that its time has 8 bits. The third is the score of LRFU (Lee et al., 2001), the sum of all
  * uses that each count the less the longer ago they were, as its logarithm: since all sink alike, a clock that stands still
- * says it, and the one that says least goes first. Their time is not that of the wall (exec/half_life.h). Whoever uses an entry stores its clock, with the shard's lock or
+ * says it, and the one that says least goes first. Their time is not that of the wall (memory/half_life.h). Whoever uses an entry stores its clock, with the shard's lock or
  * without, by a relaxed store: two at once are as good as one.
  *
  * Process: all that read keys; one struct shm_clock each. Locks: none. Crash: a clock is never torn.

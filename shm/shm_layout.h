@@ -269,7 +269,7 @@ struct shm_redo_sh {
     uint64_t to;
 };
 
-/* The client's request whose effect a transaction was, and where its reply ends (server/conn_table.h): written before the commit, and true
+/* The client's request whose effect a transaction was, and where its reply ends (connections/conn_table.h): written before the commit, and true
  * unless the transaction was undone. */
 struct shm_note_sh {
     _Atomic uint64_t conn;  /* number of the transaction : 32 | descriptor + 1 : 32; 0: nothing is noted */

@@ -9,7 +9,7 @@
  *     receiver   shm_mail_open; then shm_mail_next, shm_mail_read, shm_mail_take until there is none; shm_mail_sleep; ...
  *
  * Who is to get a message may depend on what others change, and then is found out at the commit, under the locks of that: such a
- * message is posted, and the transaction's router asked for its receivers (server/publish.h).
+ * message is posted, and the transaction's router asked for its receivers (pubsub/publish.h).
  *
  * Order: each box has a lock, which it may share with others. A transaction takes those of all its receivers, and holds them to
  * its end. So messages come in one order per receiver, that of the commits, and what goes to several receivers is seen in the same

@@ -171,7 +171,7 @@ shm_region_progress(const struct shm_region *r)
     if (r->progress) /* its only writer is this thread */
         atomic_store_explicit(r->progress, atomic_load_explicit(r->progress, memory_order_relaxed) + 1, memory_order_relaxed);
 }
-/* The same at the beginning of a step that only reads: others may get the caller's locks here (exec/long_read.h), so
+/* The same at the beginning of a step that only reads: others may get the caller's locks here (long/long_read.h), so
  * it holds nothing but pointers into values that are marked. */
 static inline void
 shm_region_rest(const struct shm_region *r)

@@ -41,7 +41,7 @@ struct shm_segment_sh {
     uint16_t count;      /* T: entries */
     uint64_t prefix;     /* those bits, left-aligned */
     uint64_t next_reclaim; /* T: used once the tree is detached */
-    int64_t min_expiry;  /* T: no entry here expires before this time in ms, nor a member of one; SHM_NEVER = none does. Raised by the sweep (exec/expire.c) */
+    int64_t min_expiry;  /* T: no entry here expires before this time in ms, nor a member of one; SHM_NEVER = none does. Raised by the sweep (memory/expire.c) */
     uint64_t unused[4];  /* stays free: a late reader may store clocks here */
     struct shm_bucket_sh bucket[];
 };

@@ -5,7 +5,7 @@
 #include "worker/balance.h"
 
 #include "lib/base/clock.h"
-#include "runtime/server/handed.h"
+#include "runtime/connections/handed.h"
 #include "shm/shm_proc.h"
 
 #define LATE_NS 250000000LL /* without a look at its timer, which is due every 100 ms */

@@ -1,7 +1,7 @@
 /* balance.h - new connections go to the worker with the fewest.
  *
  * The kernel spreads connections over the workers' listeners at random: of 16 clients one worker may get ten and another none, and those ten
- * share one core. So a worker that accepts a connection hands it to the one that has the fewest (server/handed.h).
+ * share one core. So a worker that accepts a connection hands it to the one that has the fewest (connections/handed.h).
  * Workers beyond the number that `workers` says get none.
  *
  * A BPF program could choose in the kernel, but needs a privilege that few services have, and does not

@@ -1,7 +1,7 @@
 /* beside.c - see beside.h. */
 #include "worker/beside.h"
 
-#include "runtime/server/conn_table.h"
+#include "runtime/connections/conn_table.h"
 #include "worker/turn.h"
 
 static bool

@@ -10,7 +10,7 @@
 
 #include "lib/base/buf.h"
 #include "lib/resp/resp_parse.h"
-#include "runtime/server/session.h"
+#include "runtime/call/session.h"
 #include "worker/worker.h"
 
 struct tls_conn;
@@ -19,7 +19,7 @@ struct turn_parked;
 struct conn {
     struct session session;
     struct conn_sh *record;     /* what a successor knows of it (progress.h); NULL: nothing, and it ends with its worker */
-    uint32_t came, went, done;  /* positions: read; sent; the end of the last request that has run (server/conn_table.h) */
+    uint32_t came, went, done;  /* positions: read; sent; the end of the last request that has run (connections/conn_table.h) */
     struct buf words;           /* progress.c's: what the record cannot hold, */
     uint64_t wait;              /* what it waits for, or has waited for last (waiting_name), */
     size_t whole;               /* how many bytes these were when all was written anew, */

@@ -16,7 +16,7 @@
 #define KVSTASH_WORKER_DISCONNECT_H
 
 #include "runtime/clients/clients.h"
-#include "runtime/server/config.h"
+#include "runtime/config/config.h"
 #include "worker/conn.h"
 
 /* It did not read so many bytes, which the limit does not allow (at all, or if soft for so long).

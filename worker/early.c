@@ -5,7 +5,7 @@
 #include <sys/socket.h>
 #include <sys/uio.h>
 
-#include "runtime/server/conn_table.h"
+#include "runtime/connections/conn_table.h"
 #include "shm/shm_awaited.h"
 #include "runtime/value/type_string.h"
 #include "worker/beside.h"

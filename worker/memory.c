@@ -10,7 +10,7 @@
 #include <stdlib.h>
 
 #include "runtime/clients/clients.h"
-#include "runtime/exec/evict.h"
+#include "runtime/memory/evict.h"
 #include "worker/disconnect.h"
 
 #define CLIENTS_LIMIT_MIN (128u << 10) /* less, and nobody could set it back; as in Redis */

@@ -2,7 +2,7 @@
 #include "worker/moves.h"
 
 #include "runtime/clients/moving.h"
-#include "runtime/server/handed.h"
+#include "runtime/connections/handed.h"
 #include "worker/balance.h"
 #include "worker/conn.h"
 #include "worker/progress.h"

@@ -2,9 +2,9 @@
 #include "worker/offload.h"
 
 #include "lib/base/clock.h"
-#include "runtime/server/conn_table.h"
-#include "runtime/server/descriptors.h"
-#include "runtime/server/handed.h"
+#include "runtime/connections/conn_table.h"
+#include "runtime/connections/descriptors.h"
+#include "runtime/connections/handed.h"
 #include "runtime/server/offload.h"
 #include "worker/balance.h"
 #include "worker/beside.h"

@@ -1,7 +1,7 @@
 /* offload.h - a long command runs in a process that has no other clients, so nobody else waits for it.
  *
  * exec finds out, under the locks of a command's keys, that it would touch very many elements
- * (exec/exec_offload.h). It undoes what the command has done, and the worker moves the connection to
+ * (long/exec_offload.h). It undoes what the command has done, and the worker moves the connection to
  * an offload worker (server/offload.h): a worker like all others, in a place beyond their number,
  * that accepts nobody. There the command runs as any command does. As soon as its reply has left, the
  * connection goes to the worker with the fewest clients.
@@ -14,7 +14,7 @@
  *     moves_take: runs the next one   <-- socket --   moves_give
  *
  * What holds at each moment:
- *   - One worker owns the connection, as its record says (server/conn_table.h). Only that one reads,
+ *   - One worker owns the connection, as its record says (connections/conn_table.h). Only that one reads,
  *     writes and runs. So replies keep their order, and nothing runs twice.
  *   - A connection moves only between requests, when all its replies have left. Requests that have
  *     come and have not run move with it (transit.h). No read is under way: io_uring's have all ended
@@ -41,7 +41,7 @@
  * So many long commands run at a time as there are offload workers; further ones wait for them,
  * parked with their worker, for some seconds at most. Then they run where they are, as does one whose
  * client neither reads the earlier replies nor has room to send more. Many long commands let others have
- * their shards in between (exec/long_read.h, exec/stored.h). Whoever needs a shard of another one waits.
+ * their shards in between (long/long_read.h, long/stored.h). Whoever needs a shard of another one waits.
  *
  * Process: worker. Locks: none.
  */

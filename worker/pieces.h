@@ -1,4 +1,4 @@
-/* pieces.h - memory for requests and replies that outlives the worker (server/conn_table.h), lent to
+/* pieces.h - memory for requests and replies that outlives the worker (connections/conn_table.h), lent to
  * connections that have something unfinished.
  *
  * A piece is address space for 2 MB, of which only what was touched is memory. The one that was given
@@ -14,7 +14,7 @@
 #define KVSTASH_WORKER_PIECES_H
 
 #include "lib/base/buf.h"
-#include "runtime/server/conn_table.h"
+#include "runtime/connections/conn_table.h"
 
 struct pieces {
     char *memory;                /* NULL: there is none, and nothing is lent */

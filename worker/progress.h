@@ -1,5 +1,5 @@
 /* progress.h - what a worker writes down of its connections while it serves them, so that another one
- * can go on where it stopped (takeover.h). The records: server/conn_table.h.
+ * can go on where it stopped (takeover.h). The records: connections/conn_table.h.
  *
  * The rules, on which the successor relies:
  *   - before a socket is read, the record names the piece that the bytes will lie in;

@@ -3,7 +3,7 @@
 
 #include <sys/socket.h>
 
-#include "runtime/server/conn_table.h"
+#include "runtime/connections/conn_table.h"
 #include "shm/shm_crash.h"
 #include "shm/shm_proc.h"
 #include "worker/accept.h"

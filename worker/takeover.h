@@ -1,7 +1,7 @@
 /* takeover.h - a worker goes on with the connections of the dead one whose slot it has taken.
  *
- * Their sockets are open still (server/descriptors.h), and their records tell how far each had come
- * (server/conn_table.h, progress.h). The kernel tells the rest, after any death: how many bytes were
+ * Their sockets are open still (connections/descriptors.h), and their records tell how far each had come
+ * (connections/conn_table.h, progress.h). The kernel tells the rest, after any death: how many bytes were
  * read from a socket, and how many it took to be sent.
  *
  *     what the dead one was at                        what the client gets

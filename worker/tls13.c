@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 #include "lib/base/xassert.h"
-#include "runtime/server/conn_table.h"
+#include "runtime/connections/conn_table.h"
 #include "shm/shm_crash.h"
 #include "worker/transit.h"
 

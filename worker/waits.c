@@ -8,9 +8,9 @@
 
 #include "runtime/clients/clients.h"
 #include "runtime/clients/waiting.h"
-#include "runtime/exec/hangup.h"
+#include "runtime/watch/hangup.h"
 #include "replication/replica/managed.h"
-#include "runtime/server/command_table.h"
+#include "runtime/call/command_table.h"
 #include "runtime/server/persist.h"
 #include "shm/shm_mode.h"
 #include "worker/beside.h"

@@ -78,7 +78,7 @@ struct worker {
     struct hot_keys hot_keys;
     struct rooms inputs, replies; /* memory for them that no connection has */
     struct pieces pieces;      /* theirs, where it outlives the worker */
-    struct conn_slot_sh *shared; /* what a successor knows of this worker (server/conn_table.h); NULL: nothing */
+    struct conn_slot_sh *shared; /* what a successor knows of this worker (connections/conn_table.h); NULL: nothing */
     struct buf words;          /* progress.c's */
     struct strays strays;      /* takeover.c's */
     bool gives;                /* connections to workers that have fewer; moves.c's, like the next one */

@@ -22,7 +22,7 @@
 #include "replication/cluster/cluster_tasks.h"
 #include "replication/replica/replica.h"
 #include "replication/replica/votes.h"
-#include "runtime/server/config.h"
+#include "runtime/config/config.h"
 #include "runtime/server/control.h"
 #include "runtime/server/engine.h"
 #include "runtime/server/order.h"

@@ -14,7 +14,7 @@
 #include "lib/base/log.h"
 #include "replication/replica/replica.h"
 #include "replication/replica/votes.h"
-#include "runtime/server/config.h"
+#include "runtime/config/config.h"
 #include "runtime/server/control.h"
 
 #define NODE_FILE "kvstash-node.conf"

@@ -13,7 +13,7 @@
 #include "replication/cluster/cluster_text.h"
 #include "replication/cluster/handover.h"
 #include "replication/replica/managed.h"
-#include "runtime/server/config.h"
+#include "runtime/config/config.h"
 #include "shm/shm_back.h"
 #include "shm/shm_crash.h"
 #include "shm/shm_mode.h"

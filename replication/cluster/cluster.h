@@ -17,7 +17,7 @@
 
 #include "lib/base/buf.h"
 #include "replication/cluster/cluster_map.h"
-#include "runtime/server/cmd.h"
+#include "runtime/call/cmd.h"
 #include "runtime/server/control.h"
 
 struct cluster_sh {

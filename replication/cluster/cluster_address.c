@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "runtime/server/config.h"
+#include "runtime/config/config.h"
 #include "runtime/server/control.h"
 
 enum cluster_endpoint

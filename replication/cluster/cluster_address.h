@@ -9,8 +9,8 @@
 #define KVSTASH_CLUSTER_CLUSTER_ADDRESS_H
 
 #include "replication/cluster/cluster_map.h"
+#include "runtime/call/session.h"
 #include "runtime/server/engine.h"
-#include "runtime/server/session.h"
 
 enum cluster_endpoint { /* in the order of the parameter's words */
     CLUSTER_ENDPOINT_IP,

@@ -10,7 +10,7 @@
 #include "runtime/clients/waiting.h"
 #include "replication/cluster/cluster.h"
 #include "replication/cluster/cluster_address.h"
-#include "runtime/server/command_table.h"
+#include "runtime/call/command_table.h"
 
 /* Of each worker: the map by which it has looked at its listeners last. */
 static _Atomic uint64_t *

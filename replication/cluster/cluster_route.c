@@ -18,8 +18,8 @@
 #include "runtime/exec/exec.h"
 #include "runtime/exec/keyspace.h"
 #include "runtime/exec/multi.h"
-#include "runtime/server/command_keys.h"
-#include "runtime/server/conn_mark.h"
+#include "runtime/call/command_keys.h"
+#include "runtime/connections/conn_mark.h"
 #include "lib/topology/key_rules.h"
 
 enum verdict {

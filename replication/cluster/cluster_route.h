@@ -13,8 +13,8 @@
 #ifndef KVSTASH_CLUSTER_CLUSTER_ROUTE_H
 #define KVSTASH_CLUSTER_CLUSTER_ROUTE_H
 
+#include "runtime/call/command_row.h"
 #include "runtime/exec/exec_slots.h"
-#include "runtime/server/command_row.h"
 
 extern const struct exec_cluster cluster_questions;
 

@@ -6,7 +6,7 @@
 
 #include "lib/base/clock.h"
 #include "replication/cluster/cluster.h"
-#include "runtime/server/config.h"
+#include "runtime/config/config.h"
 #include "runtime/server/control.h"
 #include "shm/shm_back.h"
 #include "shm/shm_proc.h"

@@ -13,7 +13,7 @@
 #define KVSTASH_CLUSTER_CLUSTER_TASKS_H
 
 #include "replication/cluster/cluster_map.h"
-#include "runtime/server/cmd.h"
+#include "runtime/call/cmd.h"
 
 #define CLUSTER_TASKS 16u
 #define CLUSTER_TASK_MS 10000

@@ -12,8 +12,8 @@
 #include "replication/cluster/cluster_address.h"
 #include "replication/cluster/cluster_tasks.h"
 #include "replication/cluster/cluster_text.h"
-#include "runtime/server/command_table.h"
-#include "runtime/server/publish.h"
+#include "runtime/call/command_table.h"
+#include "runtime/pubsub/publish.h"
 
 #define FIRST_MAP_MS 2000
 #define START_MS 10000 /* from the server's start: on a busy machine its agent starts slowly */

@@ -1,8 +1,8 @@
-/* cmd_cluster.h - functions of CLUSTER's subcommands, one for each row. Contract: server/cmd.h. */
+/* cmd_cluster.h - functions of CLUSTER's subcommands, one for each row. Contract: call/cmd.h. */
 #ifndef KVSTASH_CLUSTER_CMD_CLUSTER_H
 #define KVSTASH_CLUSTER_CMD_CLUSTER_H
 
-#include "runtime/server/command_row.h"
+#include "runtime/call/command_row.h"
 
 /* cmd_cluster.c: what the map tells */
 command_fn cmd_cluster_help, cmd_cluster_info, cmd_cluster_links, cmd_cluster_myid,

@@ -7,10 +7,10 @@
 #include "lib/base/keyslot.h"
 #include "replication/cluster/cluster.h"
 #include "replication/cluster/cmd_cluster.h"
+#include "runtime/call/cmd.h"
 #include "runtime/exec/cmd_enter.h"
 #include "runtime/exec/departure.h"
 #include "runtime/exec/exec_tx.h"
-#include "runtime/server/cmd.h"
 
 void
 cmd_cluster_keyslot(struct cmd *c)

@@ -6,7 +6,7 @@
 #include "replication/cluster/cluster_address.h"
 #include "replication/cluster/cmd_cluster.h"
 #include "replication/replica/replica.h"
-#include "runtime/server/cmd.h"
+#include "runtime/call/cmd.h"
 
 /* How far this node is; 0: it has no data yet. Of others nothing is known. */
 static int64_t

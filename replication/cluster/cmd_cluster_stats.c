@@ -11,8 +11,8 @@
 #include "lib/base/decimal.h"
 #include "replication/cluster/cluster.h"
 #include "replication/cluster/cmd_cluster.h"
+#include "runtime/call/cmd.h"
 #include "runtime/observe/slot_usage.h"
-#include "runtime/server/cmd.h"
 
 enum metric { KEYS, CPU, BYTES_IN, BYTES_OUT, METRICS };
 

@@ -2,7 +2,7 @@
 #ifndef KVSTASH_CLUSTER_CMD_KVSTASH_MAP_H
 #define KVSTASH_CLUSTER_CMD_KVSTASH_MAP_H
 
-#include "runtime/server/command_row.h"
+#include "runtime/call/command_row.h"
 
 command_fn cmd_kvstash_map;
 

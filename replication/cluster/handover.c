@@ -9,7 +9,7 @@
 #include "runtime/exec/departure.h"
 #include "replication/replica/replica.h"
 #include "runtime/server/check.h"
-#include "runtime/server/config.h"
+#include "runtime/config/config.h"
 
 static bool
 any(const struct cluster_map_sh *m)

@@ -33,7 +33,7 @@
 #define KVSTASH_CLUSTER_HANDOVER_H
 
 #include "replication/cluster/cluster_map.h"
-#include "runtime/server/command_row.h"
+#include "runtime/call/command_row.h"
 
 command_fn cmd_kvstash_clear, cmd_kvstash_fill, cmd_kvstash_hand, cmd_kvstash_handed,
     cmd_kvstash_keep, cmd_kvstash_release;

@@ -1,13 +1,13 @@
 /* rows_cluster.c - commands about a cluster.
  *
  * Facts are those that Redis 7.0.15 tells with COMMAND INFO and COMMAND DOCS; the sentences are our
- * own. How rows are written: server/command_row.h.
+ * own. How rows are written: call/command_row.h.
  */
 #include <stddef.h>
 
 #include "replication/cluster/cluster_route.h"
 #include "replication/cluster/cmd_cluster.h"
-#include "runtime/server/command_table.h"
+#include "runtime/call/command_table.h"
 
 static const struct command_row cluster_rows[] = {
     {.name = "cluster|addslots",

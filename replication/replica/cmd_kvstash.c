@@ -16,7 +16,7 @@
 #include "replication/replica/managed.h"
 #include "replication/replica/own_files.h"
 #include "replication/replica/replica_info.h"
-#include "runtime/server/cmd.h"
+#include "runtime/call/cmd.h"
 #include "runtime/server/order.h"
 
 #define PORT_MAX 65535

@@ -1,9 +1,9 @@
 /* cmd_kvstash.h - KVSTASH: what kvstash-sentinel says to a server (managed.h). Contract:
- * server/cmd.h. */
+ * call/cmd.h. */
 #ifndef KVSTASH_REPLICA_CMD_KVSTASH_H
 #define KVSTASH_REPLICA_CMD_KVSTASH_H
 
-#include "runtime/server/command_row.h"
+#include "runtime/call/command_row.h"
 
 extern const struct command_row command_rows_kvstash[];
 

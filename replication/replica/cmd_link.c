@@ -14,9 +14,9 @@
 #include "replication/replica/own_files.h"
 #include "replication/replica/passage.h"
 #include "replication/replica/managed.h"
-#include "runtime/server/cmd.h"
+#include "runtime/call/cmd.h"
 #include "runtime/server/order.h"
-#include "runtime/server/param_check.h"
+#include "runtime/config/param_check.h"
 
 #define PORT_MAX 65535
 

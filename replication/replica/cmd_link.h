@@ -1,10 +1,10 @@
-/* cmd_link.h - REPLCONF, PSYNC and SYNC: a follower comes. Contract: server/cmd.h. */
+/* cmd_link.h - REPLCONF, PSYNC and SYNC: a follower comes. Contract: call/cmd.h. */
 #ifndef KVSTASH_REPLICA_CMD_LINK_H
 #define KVSTASH_REPLICA_CMD_LINK_H
 
 #include <stdbool.h>
 
-#include "runtime/server/command_row.h"
+#include "runtime/call/command_row.h"
 
 command_fn cmd_replconf, cmd_psync, cmd_sync;
 

@@ -15,9 +15,9 @@
 #include "replication/replica/managed.h"
 #include "replication/replica/replica.h"
 #include "replication/replica/replica_info.h"
-#include "runtime/server/cmd.h"
+#include "runtime/call/cmd.h"
 #include "runtime/server/order.h"
-#include "runtime/server/param_check.h"
+#include "runtime/config/param_check.h"
 
 #define PORT_MAX 65535
 #define COPY_MS 30000

@@ -1,8 +1,8 @@
-/* cmd_role.h - ROLE and REPLICAOF. Contract: server/cmd.h. */
+/* cmd_role.h - ROLE and REPLICAOF. Contract: call/cmd.h. */
 #ifndef KVSTASH_REPLICA_CMD_ROLE_H
 #define KVSTASH_REPLICA_CMD_ROLE_H
 
-#include "runtime/server/command_row.h"
+#include "runtime/call/command_row.h"
 
 command_fn cmd_replicaof, cmd_role;
 

@@ -3,7 +3,7 @@
 
 #include "runtime/clients/waiting.h"
 #include "replication/replica/replica.h"
-#include "runtime/server/cmd.h"
+#include "runtime/call/cmd.h"
 #include "runtime/server/persist.h"
 
 #define NO_FILE "ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled."

@@ -1,5 +1,5 @@
 /* cmd_wait.h - WAIT and WAITAOF: a client waits until followers have what it has written, or until
- * disks have it. Contract: server/cmd.h.
+ * disks have it. Contract: call/cmd.h.
  *
  * The goal is an offset of the stream (replica/tickets.h). Followers are asked what they have; as
  * soon as one answers, the replicator wakes the workers whose clients wait. For this server's own
@@ -11,7 +11,7 @@
 #ifndef KVSTASH_REPLICA_CMD_WAIT_H
 #define KVSTASH_REPLICA_CMD_WAIT_H
 
-#include "runtime/server/command_row.h"
+#include "runtime/call/command_row.h"
 
 struct engine;
 

@@ -14,7 +14,7 @@
 #define KVSTASH_REPLICA_FAILOVER_H
 
 #include "replication/replica/replica.h"
-#include "runtime/server/command_row.h"
+#include "runtime/call/command_row.h"
 #include "runtime/server/engine.h"
 
 command_fn cmd_failover;

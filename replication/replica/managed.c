@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
-#include "runtime/server/cmd.h"
-#include "runtime/server/config.h"
+#include "runtime/call/cmd.h"
+#include "runtime/config/config.h"
 #include "runtime/server/order.h"
 #include "shm/shm_proc.h"
 

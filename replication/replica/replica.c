@@ -9,7 +9,7 @@
 #include "lib/base/xassert.h"
 #include "replication/replica/managed.h"
 #include "replication/replica/votes.h"
-#include "runtime/server/config.h"
+#include "runtime/config/config.h"
 #include "runtime/server/engine.h"
 #include "runtime/server/order.h"
 #include "shm/shm_mode.h"

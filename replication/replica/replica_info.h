@@ -7,7 +7,7 @@
 
 #include "lib/base/buf.h"
 #include "replication/replica/replica.h"
-#include "runtime/server/cmd.h"
+#include "runtime/call/cmd.h"
 
 /* Until the offset covers every write that was answered before: who finds a follower at the same
  * one may promote it. False: the command comes again. */

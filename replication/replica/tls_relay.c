@@ -17,7 +17,7 @@
 #include "lib/base/buf.h"
 #include "lib/base/fd.h"
 #include "lib/base/tls_session.h"
-#include "runtime/server/conn_table.h"
+#include "runtime/connections/conn_table.h"
 
 #define PIECE (64u << 10)
 #define RECORD TLS_RECORD_ROOM

@@ -10,7 +10,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/crc.h"
 #include "runtime/server/check.h"
-#include "runtime/server/config.h"
+#include "runtime/config/config.h"
 #include "runtime/server/loading.h"
 #include "runtime/server/order.h"
 #include "lib/topology/lease_rules.h"

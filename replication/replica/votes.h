@@ -34,7 +34,7 @@
 #include "replication/replica/token_file.h"
 #include "lib/resp/resp_parse.h"
 #include "runtime/server/engine.h"
-#include "runtime/server/param_check.h"
+#include "runtime/config/param_check.h"
 #include "lib/topology/election.h"
 
 #define VOTES_MEMBERS PARAM_MEMBERS_MAX

@@ -6,15 +6,15 @@
 #include <string.h>
 
 #include "lib/base/ticks.h"
+#include "runtime/call/cmd.h"
+#include "runtime/config/config.h"
 #include "runtime/exec/events.h"
-#include "runtime/exec/evict.h"
 #include "runtime/exec/exec.h"
 #include "runtime/exec/exec_ahead.h"
-#include "runtime/exec/long_queue.h"
 #include "runtime/exec/multi.h"
+#include "runtime/long/long_queue.h"
+#include "runtime/memory/evict.h"
 #include "runtime/observe/monitor.h"
-#include "runtime/server/cmd.h"
-#include "runtime/server/config.h"
 #include "runtime/server/stats.h"
 #include "shm/shm_epoch.h"
 

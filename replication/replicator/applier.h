@@ -13,9 +13,9 @@
 
 #include "replication/replicator/replicator.h"
 #include "lib/resp/resp_parse.h"
+#include "runtime/call/command_row.h"
+#include "runtime/call/session.h"
 #include "runtime/exec/replay.h"
-#include "runtime/server/command_row.h"
-#include "runtime/server/session.h"
 
 enum applied {
     APPLIED,
@@ -43,7 +43,7 @@ void applier_open(struct applier *a, struct replicator *r);
 void applier_close(struct applier *a);
 /* The stream goes on behind what the region says was applied; half a transaction is forgotten. */
 void applier_begin(struct applier *a);
-/* The stream has nothing to run for now: clients' long commands may begin (exec/long_queue.h). */
+/* The stream has nothing to run for now: clients' long commands may begin (long/long_queue.h). */
 void applier_yield(struct applier *a);
 /* The commands that will run next, in this order: the memory that they need is fetched for all at
  * once. */

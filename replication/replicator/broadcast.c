@@ -10,9 +10,9 @@
 #include "lib/base/log.h"
 #include "replication/cluster/cluster.h"
 #include "replication/replicator/node_link.h"
-#include "runtime/server/config.h"
+#include "runtime/config/config.h"
+#include "runtime/pubsub/publish.h"
 #include "runtime/server/mail.h"
-#include "runtime/server/publish.h"
 #include "shm/shm_mail.h"
 
 #define LETTER_KEPT 65536u

@@ -1,7 +1,7 @@
 /* broadcast.h - what this node's clients publish, on its way to the other nodes of the cluster.
  *
  * Workers put each message into the replicator's mailbox, in the order of the commits
- * (server/publish.h). It waits here once, however many nodes there are, until all of them have it; each
+ * (pubsub/publish.h). It waits here once, however many nodes there are, until all of them have it; each
  * has a link of its own (node_link.h) and a place among the messages.
  *
  * So a slow node costs no memory of its own. What is older than cluster-node-timeout is dropped, and

@@ -23,7 +23,7 @@
 #include "lib/base/host.h"
 #include "lib/base/log.h"
 #include "replication/replica/votes.h"
-#include "runtime/server/config.h"
+#include "runtime/config/config.h"
 #include "runtime/server/loading.h"
 #include "runtime/server/process.h"
 

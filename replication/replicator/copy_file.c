@@ -9,7 +9,7 @@
 #include "lib/base/decimal.h"
 #include "lib/base/fd.h"
 #include "replication/replicator/clerk.h"
-#include "runtime/server/config.h"
+#include "runtime/config/config.h"
 
 #define MARK COPY_FILE_MARK
 

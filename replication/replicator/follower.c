@@ -19,7 +19,7 @@
 #include "replication/replicator/functions_copy.h"
 #include "replication/replicator/listed.h"
 #include "lib/resp/resp_parse.h"
-#include "runtime/server/config.h"
+#include "runtime/config/config.h"
 #include "runtime/server/process.h"
 #include "shm/shm_proc.h"
 

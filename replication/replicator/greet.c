@@ -13,7 +13,7 @@
 #include "replication/replicator/connect.h"
 #include "replication/replicator/replicator.h"
 #include "replication/replicator/say.h"
-#include "runtime/server/config.h"
+#include "runtime/config/config.h"
 
 #define ALONE_MS 3000  /* without a leader */
 #define UNSEEN_MS 5000 /* sentinels ask every second */

@@ -24,7 +24,7 @@
 #include "replication/replicator/synced.h"
 #include "replication/replicator/terms.h"
 #include "replication/replicator/tls_client.h"
-#include "runtime/server/config.h"
+#include "runtime/config/config.h"
 #include "runtime/server/loading.h"
 #include "runtime/server/order.h"
 #include "shm/shm_gate.h"

@@ -9,7 +9,7 @@
 #include "replication/replica/managed.h"
 #include "replication/replicator/hold.h"
 #include "replication/replicator/replicator.h"
-#include "runtime/server/config.h"
+#include "runtime/config/config.h"
 #include "lib/topology/lease_rules.h"
 
 #define TELL_MS 1500                  /* a leader without a lease for so long says so */

@@ -9,7 +9,7 @@
 #define KVSTASH_REPLICATOR_LISTED_H
 
 #include "replication/replicator/replicator.h"
-#include "runtime/server/session.h"
+#include "runtime/call/session.h"
 
 /* flag: SESSION_FOLLOWER or SESSION_LEADER. The session tells the rest: fd, id (0: a new one), peer
  * and local ("": the socket is asked). */

@@ -13,7 +13,7 @@
 #include "replication/replica/votes.h"
 #include "replication/replicator/clerk.h"
 #include "lib/resp/resp_parse.h"
-#include "runtime/server/config.h"
+#include "runtime/config/config.h"
 
 #define PIECE (1u << 20)
 

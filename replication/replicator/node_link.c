@@ -14,8 +14,8 @@
 #include "replication/replicator/connect.h"
 #include "replication/replicator/say.h"
 #include "replication/replicator/tls_client.h"
-#include "runtime/server/config.h"
-#include "runtime/server/publish.h"
+#include "runtime/config/config.h"
+#include "runtime/pubsub/publish.h"
 
 #define AGAIN_NS 100000000LL
 #define RECEIVE 16384u /* bytes of answers */

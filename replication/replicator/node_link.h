@@ -17,7 +17,7 @@
 
 #include "replication/cluster/cluster_map.h"
 #include "replication/replicator/replicator.h"
-#include "runtime/server/channels.h"
+#include "runtime/pubsub/channels.h"
 
 /* A message, as the request that is sent. */
 struct message {

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "runtime/server/config.h"
+#include "runtime/config/config.h"
 
 void
 say_command(struct buf *out, const char *const *words)

@@ -15,8 +15,8 @@
 #define KVSTASH_ACL_ACL_AUDIT_H
 
 #include "runtime/acl/acl_rules.h"
+#include "runtime/call/session.h"
 #include "runtime/server/engine.h"
-#include "runtime/server/session.h"
 
 /* who: NULL: the session's user. what: NULL: nothing more to tell. */
 void acl_audit(struct engine *e, const struct session *s, const char *event,

@@ -11,8 +11,8 @@
 #include <strings.h>
 
 #include "lib/base/glob.h"
-#include "runtime/server/command_keys.h"
-#include "runtime/server/command_table.h"
+#include "runtime/call/command_keys.h"
+#include "runtime/call/command_table.h"
 
 #define KEYS_AT_ONCE 16
 

@@ -6,7 +6,7 @@
 #define KVSTASH_ACL_ACL_CHECK_H
 
 #include "runtime/acl/acl_user.h"
-#include "runtime/server/command_databases.h"
+#include "runtime/call/command_databases.h"
 
 /* The later ones tell more: of several selectors' answers the last counts. */
 enum acl_denied {

@@ -8,7 +8,7 @@
 #include <strings.h>
 
 #include "lib/base/xassert.h"
-#include "runtime/server/command_table.h"
+#include "runtime/call/command_table.h"
 
 #define PLACES 1024u /* of rows, by their address: half full at most */
 

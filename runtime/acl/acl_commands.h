@@ -14,7 +14,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "runtime/server/command_row.h"
+#include "runtime/call/command_row.h"
 
 #define ACL_COMMANDS_MAX 1024u
 #define ACL_COMMANDS_FUTURE (ACL_COMMANDS_MAX - 1) /* no command: also those of later versions */

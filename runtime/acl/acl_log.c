@@ -9,7 +9,7 @@
 #include "lib/base/clock.h"
 #include "runtime/server/control.h"
 #include "runtime/server/engine.h"
-#include "runtime/server/session.h"
+#include "runtime/call/session.h"
 #include "shm/shm_back.h"
 #include "shm/shm_lock.h"
 

@@ -7,7 +7,7 @@
 #define KVSTASH_ACL_ACL_PERMIT_H
 
 #include "runtime/acl/acl_users.h"
-#include "runtime/server/command_databases.h"
+#include "runtime/call/command_databases.h"
 
 /* May it run this request, with the rights of its last look at its user? False: `error` has the
  * reply, and ACL LOG has an entry. */

@@ -8,9 +8,9 @@
 #include "runtime/acl/acl_rules.h"
 #include "runtime/acl/acl_start.h"
 #include "runtime/acl/acl_text.h"
-#include "runtime/server/channels.h"
+#include "runtime/config/redis_version.h"
+#include "runtime/pubsub/channels.h"
 #include "runtime/server/control.h"
-#include "runtime/server/redis_version.h"
 #include "runtime/value/type_field.h"
 
 /* The users are those of this start, which all children inherit. */

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "runtime/acl/acl_start.h"
-#include "runtime/server/channels.h"
+#include "runtime/pubsub/channels.h"
 #include "runtime/server/part.h"
 #include "shm/shm_proc.h"
 

@@ -17,7 +17,7 @@
 #define KVSTASH_ACL_ACL_USERS_H
 
 #include "runtime/acl/acl_store.h"
-#include "runtime/server/cmd.h"
+#include "runtime/call/cmd.h"
 #include "runtime/server/control.h"
 
 /* The user of this name, as he is now: to be given back. NULL: there is none (or no memory for

@@ -10,8 +10,8 @@
 #ifndef KVSTASH_CLIENTS_CLIENT_FILTER_H
 #define KVSTASH_CLIENTS_CLIENT_FILTER_H
 
+#include "runtime/call/cmd.h"
 #include "runtime/clients/clients.h"
-#include "runtime/server/cmd.h"
 
 #define CLIENT_CONDITIONS_MAX 28 /* each word once, and once with NOT- before it */
 

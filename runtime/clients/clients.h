@@ -10,8 +10,8 @@
 #ifndef KVSTASH_CLIENTS_CLIENTS_H
 #define KVSTASH_CLIENTS_CLIENTS_H
 
+#include "runtime/call/session.h"
 #include "runtime/server/engine.h"
-#include "runtime/server/session.h"
 
 #define CLIENTS_NAME_MAX                                                                           \
     256 /* of a name as others see it; libraries put the name of a queue into it */

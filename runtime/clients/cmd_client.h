@@ -1,10 +1,10 @@
 /* cmd_client.h - the functions of CLIENT's subcommands, and naming a connection by another command.
- * Contract: server/cmd.h.
+ * Contract: call/cmd.h.
  */
 #ifndef KVSTASH_CLIENTS_CMD_CLIENT_H
 #define KVSTASH_CLIENTS_CMD_CLIENT_H
 
-#include "runtime/server/cmd.h"
+#include "runtime/call/cmd.h"
 
 command_fn cmd_client_getname, cmd_client_id, cmd_client_info, cmd_client_kill, cmd_client_list,
     cmd_client_no_evict, cmd_client_pause, cmd_client_reply, cmd_client_setname, cmd_client_unblock,

@@ -25,8 +25,8 @@
 #include "runtime/exec/exec_way.h"
 #include "runtime/exec/looks.h"
 #include "runtime/exec/multi.h"
-#include "runtime/server/conn_table.h"
-#include "runtime/server/redis_version.h"
+#include "runtime/connections/conn_table.h"
+#include "runtime/config/redis_version.h"
 #include "runtime/server/refusals.h"
 
 #define REFUSAL_MAX 512

@@ -8,12 +8,12 @@
 #include "runtime/clients/cmd_pubsub.h"
 
 #include "lib/base/glob.h"
+#include "runtime/call/cmd.h"
 #include "runtime/clients/clients.h"
 #include "runtime/clients/subscriptions.h"
+#include "runtime/config/redis_version.h"
+#include "runtime/pubsub/publish.h"
 #include "runtime/server/check.h"
-#include "runtime/server/cmd.h"
-#include "runtime/server/publish.h"
-#include "runtime/server/redis_version.h"
 #include "shm/shm_ring.h"
 
 /* ---- listening --------------------------------------------------------------------------------- */

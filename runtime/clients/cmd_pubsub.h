@@ -1,9 +1,9 @@
-/* cmd_pubsub.h - the functions of rows_pubsub.c, in its order. Contract: server/cmd.h.
+/* cmd_pubsub.h - the functions of rows_pubsub.c, in its order. Contract: call/cmd.h.
  */
 #ifndef KVSTASH_CLIENTS_CMD_PUBSUB_H
 #define KVSTASH_CLIENTS_CMD_PUBSUB_H
 
-#include "runtime/server/command_row.h"
+#include "runtime/call/command_row.h"
 
 /* KVSTASH PUBLISH and SPUBLISH: from another node of the cluster. */
 command_fn cmd_kvstash_publish, cmd_kvstash_spublish;

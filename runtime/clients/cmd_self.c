@@ -12,7 +12,7 @@
 
 #include "runtime/clients/clients.h"
 #include "lib/resp/resp_parse.h"
-#include "runtime/server/cmd.h"
+#include "runtime/call/cmd.h"
 #include "runtime/server/part.h"
 
 #define TEXT_MAX 64u   /* of a library's name, with its end */

@@ -1,9 +1,9 @@
 /* cmd_self.h - CLIENT SETINFO and NO-TOUCH, as Redis 7.2 has them, CAPA of Valkey 8, and WRITE-QUORUM.
- * Contract: server/cmd.h. */
+ * Contract: call/cmd.h. */
 #ifndef KVSTASH_CLIENTS_CMD_SELF_H
 #define KVSTASH_CLIENTS_CMD_SELF_H
 
-#include "runtime/server/command_row.h"
+#include "runtime/call/command_row.h"
 
 command_fn cmd_client_capa, cmd_client_no_touch, cmd_client_setinfo, cmd_client_write_quorum;
 

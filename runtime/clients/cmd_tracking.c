@@ -8,11 +8,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "runtime/call/cmd.h"
 #include "runtime/clients/clients.h"
 #include "runtime/clients/tracking.h"
 #include "runtime/exec/cmd_enter.h"
 #include "runtime/exec/events.h"
-#include "runtime/server/cmd.h"
 
 #define PREFIXES(c) (&(c)->engine->tracking->prefixes)
 #define FEW 8 /* prefixes, which are compared one by one */

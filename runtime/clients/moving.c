@@ -13,9 +13,9 @@
 #include "runtime/acl/acl_user.h"
 #include "lib/base/address.h"
 #include "lib/base/clock.h"
+#include "runtime/call/command_table.h"
 #include "runtime/clients/cmd_self.h"
-#include "runtime/server/command_table.h"
-#include "runtime/server/conn_table.h"
+#include "runtime/connections/conn_table.h"
 #include "runtime/server/control.h"
 #include "runtime/server/stats.h"
 

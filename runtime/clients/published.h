@@ -1,6 +1,6 @@
 /* published.h - gives published messages to this worker's clients.
  *
- * A publisher sends one message to each worker that has listeners (server/publish.h).
+ * A publisher sends one message to each worker that has listeners (pubsub/publish.h).
  *
  * Process: worker. Locks: none. Crash: as the connections.
  */

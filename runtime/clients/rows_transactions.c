@@ -2,12 +2,12 @@
  *
  * Facts are those that Redis 7.0.15 tells with COMMAND INFO and COMMAND DOCS; the sentences are our
  * own. A row whose .run is NULL waits for its function and does not exist for clients. How rows are
- * written: server/command_row.h.
+ * written: call/command_row.h.
  */
 #include <stddef.h>
 
+#include "runtime/call/command_table.h"
 #include "runtime/clients/cmd_multi.h"
-#include "runtime/server/command_table.h"
 
 /* clang-format off */
 const struct command_row command_rows_transactions[] = {

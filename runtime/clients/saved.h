@@ -15,8 +15,8 @@
 
 #include "lib/resp/resp_parse.h"
 #include "lib/resp/resp_write.h"
+#include "runtime/call/session.h"
 #include "runtime/server/engine.h"
-#include "runtime/server/session.h"
 
 /* Writes them. */
 void saved_write(const struct engine *e, const struct session *s, struct resp_out *out);

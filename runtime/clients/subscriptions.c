@@ -17,7 +17,7 @@
 #include "lib/base/glob.h"
 #include "lib/base/hashed.h"
 #include "lib/resp/resp_write.h"
-#include "runtime/server/conn_mark.h"
+#include "runtime/connections/conn_mark.h"
 #include "runtime/server/control.h"
 #include "runtime/server/part.h"
 #include "shm/shm_table.h"

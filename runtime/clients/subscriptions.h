@@ -13,8 +13,8 @@
 #ifndef KVSTASH_CLIENTS_SUBSCRIPTIONS_H
 #define KVSTASH_CLIENTS_SUBSCRIPTIONS_H
 
-#include "runtime/server/channels.h"
-#include "runtime/server/cmd.h"
+#include "runtime/call/cmd.h"
+#include "runtime/pubsub/channels.h"
 
 /* Called for each name when it is done. */
 typedef void subscriptions_fn(struct cmd *c, enum channels_kind kind, const char *name, size_t len);

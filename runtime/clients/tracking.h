@@ -1,7 +1,7 @@
 /* tracking.h - client-side caching: clients that keep values, and are told when these are no longer
  * good.
  *
- * What this worker's clients have read stands in private memory (exec/cached.h). When another process,
+ * What this worker's clients have read stands in private memory (watch/cached.h). When another process,
  * or this one, has changed a key that some worker may know of, that worker gets a message (interest.h),
  * tells its clients and forgets the key, as Redis does. So
  *   - a message is looked at behind the reply: no invalidation comes before the value that it follows;
@@ -16,9 +16,9 @@
 #ifndef KVSTASH_CLIENTS_TRACKING_H
 #define KVSTASH_CLIENTS_TRACKING_H
 
+#include "runtime/call/cmd.h"
 #include "runtime/clients/tracking_prefix.h"
 #include "runtime/clients/tracking_redirect.h"
-#include "runtime/server/cmd.h"
 
 struct tracking {
     uint64_t elsewhere; /* keys of other workers, at the last regular look */

@@ -6,7 +6,7 @@
 
 #include "runtime/clients/tracking.h"
 #include "lib/resp/resp_write.h"
-#include "runtime/server/session.h"
+#include "runtime/call/session.h"
 
 #define CHANGED_KEPT 65536u
 

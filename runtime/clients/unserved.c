@@ -103,7 +103,7 @@ unserved_keep(struct engine *e, enum cmd_popped popped, unsigned db, uint64_t pl
 static bool
 put_back(struct engine *e, const struct unserved *u, struct buf *reply)
 {
-    static struct long_ticket *ticket; /* from one try to the next (exec/long_queue.h) */
+    static struct long_ticket *ticket; /* from one try to the next (long/long_queue.h) */
     struct session nobody = {
         .resp = 2, .db = u->db, .flags = SESSION_AUTHENTICATED, .ticket = ticket};
     struct resp_out out = {.buf = reply, .version = 2};

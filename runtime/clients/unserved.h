@@ -13,7 +13,7 @@
 #ifndef KVSTASH_CLIENTS_UNSERVED_H
 #define KVSTASH_CLIENTS_UNSERVED_H
 
-#include "runtime/server/cmd.h"
+#include "runtime/call/cmd.h"
 
 /* These are to be put back: the reply tells what they are, and `place` where the mailbox has them; 0: no more. */
 void unserved_keep(struct engine *e, enum cmd_popped popped, unsigned db, uint64_t place,

@@ -8,7 +8,7 @@
 #ifndef KVSTASH_CLIENTS_WAITED_H
 #define KVSTASH_CLIENTS_WAITED_H
 
-#include "runtime/server/cmd.h"
+#include "runtime/call/cmd.h"
 
 struct waited {
     const struct command_row *row;

@@ -1,7 +1,7 @@
 /* waiting.c - clients that wait for data (see waiting.h).
  *
  * Here are the client's side and its worker's. What other processes see of a wait is in
- * exec/wait.h.
+ * watch/wait.h.
  */
 #include "runtime/clients/waiting.h"
 
@@ -10,18 +10,18 @@
 #include <stdlib.h>
 
 #include "runtime/acl/acl_permit.h"
+#include "runtime/call/command_table.h"
 #include "runtime/clients/clients.h"
 #include "runtime/clients/observing.h"
 #include "runtime/clients/unserved.h"
 #include "runtime/clients/waited.h"
-#include "runtime/exec/exec_offload.h"
+#include "runtime/connections/conn_table.h"
 #include "runtime/exec/own_write.h"
-#include "runtime/exec/serve.h"
-#include "runtime/exec/wait.h"
-#include "runtime/server/channels.h"
-#include "runtime/server/command_table.h"
-#include "runtime/server/conn_table.h"
+#include "runtime/long/exec_offload.h"
+#include "runtime/pubsub/channels.h"
 #include "runtime/server/stats.h"
+#include "runtime/watch/serve.h"
+#include "runtime/watch/wait.h"
 #include "shm/shm_back.h"
 #include "shm/shm_crash.h"
 

@@ -5,7 +5,7 @@
  * shards (shm_observe.h), in the order in which the clients came, and the transaction that finds nothing
  * is the one that leaves them: nothing comes in between.
  *
- * Whoever then changes such a key runs them (exec/serve.h), when all else of his transaction is done and before it
+ * Whoever then changes such a key runs them (watch/serve.h), when all else of his transaction is done and before it
  * commits, on whatever worker the clients are: who waited longest comes first, what one takes the next does
  * not see, and what one gives to another key is handed on in the same step. The reply goes to the client's
  * worker by mail, if and only if the transaction commits (shm_mail.h).
@@ -30,7 +30,7 @@
 #ifndef KVSTASH_CLIENTS_WAITING_H
 #define KVSTASH_CLIENTS_WAITING_H
 
-#include "runtime/server/cmd.h"
+#include "runtime/call/cmd.h"
 
 /* ---- a command that finds nothing ---- */
 

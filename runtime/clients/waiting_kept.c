@@ -8,9 +8,9 @@
 
 #include "runtime/clients/waiting.h"
 #include "runtime/exec/own_write.h"
-#include "runtime/exec/serve.h"
-#include "runtime/exec/wait.h"
 #include "runtime/server/control.h"
+#include "runtime/watch/serve.h"
+#include "runtime/watch/wait.h"
 #include "shm/shm_back.h"
 #include "shm/shm_blob.h"
 #include "shm/shm_observe.h"

@@ -4,10 +4,10 @@
 #include <stdlib.h>
 
 #include "runtime/clients/cmd_multi.h"
-#include "runtime/exec/watch_mark.h"
-#include "runtime/server/conn_mark.h"
+#include "runtime/connections/conn_mark.h"
 #include "runtime/server/control.h"
 #include "runtime/server/part.h"
+#include "runtime/watch/watch_mark.h"
 
 static size_t
 memory_of(const struct session *s)

@@ -1,7 +1,7 @@
 /* watch.h - WATCH: was a key changed since, by whomever?
  *
  * A watched key has an observer in its shard (shm_observe.h), which whoever changes the key marks
- * (exec/watch_mark.h), in the transaction that changes it. EXEC takes the shards of all watched keys with those of its commands
+ * (watch/watch_mark.h), in the transaction that changes it. EXEC takes the shards of all watched keys with those of its commands
  * and looks at the marks: so what it decides on is true until it has committed. Expiry changes a key
  * without anybody's doing; EXEC looks whether it came since.
  *
@@ -11,8 +11,8 @@
 #ifndef KVSTASH_CLIENTS_WATCH_H
 #define KVSTASH_CLIENTS_WATCH_H
 
+#include "runtime/call/cmd.h"
 #include "runtime/clients/observing.h"
-#include "runtime/server/cmd.h"
 
 /* Was a key changed that the session watches? It does watch some, and the transaction holds their
  * shards. It ends the watching if it commits; watch_done then forgets it here too. */

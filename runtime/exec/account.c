@@ -7,6 +7,8 @@
 #include "runtime/exec/account.h"
 
 #include "lib/base/apart.h"
+#include "runtime/call/command_table.h"
+#include "runtime/call/request.h"
 #include "runtime/exec/exec_keys.h"
 #include "runtime/exec/sampling.h"
 #include "runtime/observe/admin_log.h"
@@ -14,8 +16,6 @@
 #include "runtime/observe/monitor.h"
 #include "runtime/observe/slot_usage.h"
 #include "runtime/observe/slowlog.h"
-#include "runtime/server/command_table.h"
-#include "runtime/server/request.h"
 #include "runtime/server/stats.h"
 
 #define ALONE_BELOW_US 1000 /* a slow log that looks for less has every command timed alone */

@@ -11,7 +11,7 @@
 #define KVSTASH_EXEC_ACCOUNT_H
 
 #include "lib/base/ticks.h"
-#include "runtime/server/cmd.h"
+#include "runtime/call/cmd.h"
 #include "runtime/server/control.h"
 #include "runtime/server/stats.h"
 

@@ -2,9 +2,9 @@
 #include "runtime/exec/cmd_enter.h"
 
 #include "runtime/exec/exec_tx.h"
-#include "runtime/exec/long_read.h"
 #include "runtime/exec/own_write.h"
-#include "runtime/exec/script_busy.h"
+#include "runtime/long/long_read.h"
+#include "runtime/long/script_busy.h"
 #include "shm/shm_epoch.h"
 
 bool

@@ -7,7 +7,7 @@
 #ifndef KVSTASH_EXEC_CMD_ENTER_H
 #define KVSTASH_EXEC_CMD_ENTER_H
 
-#include "runtime/server/cmd.h"
+#include "runtime/call/cmd.h"
 
 /* Waits until no other process acts on what it read before this command's change. Call it after the
  * change, and first of all when the command runs again (session->awaits is set). False: return; the

@@ -4,9 +4,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "runtime/exec/interest.h"
+#include "runtime/pubsub/publish.h"
 #include "runtime/server/control.h"
-#include "runtime/server/publish.h"
+#include "runtime/watch/interest.h"
 
 #define CHANNEL_HEAD_MAX 32
 #define CHANNEL_KEPT 4096u

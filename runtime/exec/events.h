@@ -21,7 +21,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "runtime/server/event_class.h"
+#include "runtime/config/event_class.h"
 
 struct engine;
 

@@ -10,23 +10,23 @@
 
 #include "lib/base/apart.h"
 #include "lib/base/probes.h"
+#include "runtime/call/command_table.h"
+#include "runtime/connections/conn_mark.h"
 #include "runtime/exec/account.h"
-#include "runtime/exec/cached.h"
 #include "runtime/exec/exec_ahead.h"
 #include "runtime/exec/exec_keys.h"
 #include "runtime/exec/exec_refuse.h"
 #include "runtime/exec/exec_slots.h"
 #include "runtime/exec/exec_way.h"
 #include "runtime/exec/late.h"
-#include "runtime/exec/long_queue.h"
 #include "runtime/exec/multi.h"
 #include "runtime/exec/sampling.h"
+#include "runtime/long/long_queue.h"
 #include "runtime/observe/admin_log.h"
 #include "runtime/observe/monitor.h"
-#include "runtime/server/command_table.h"
-#include "runtime/server/conn_mark.h"
 #include "runtime/server/part.h"
 #include "runtime/server/refusals.h"
+#include "runtime/watch/cached.h"
 
 static APART enum exec_result
 run_unusual(struct cmd *c)

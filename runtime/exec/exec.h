@@ -14,8 +14,8 @@
 
 #include "lib/resp/resp_parse.h"
 #include "lib/resp/resp_write.h"
+#include "runtime/call/session.h"
 #include "runtime/server/engine.h"
-#include "runtime/server/session.h"
 
 enum exec_result {
     EXEC_DONE, /* one reply was written (or none: CLIENT REPLY OFF) */

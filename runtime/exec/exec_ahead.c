@@ -6,10 +6,10 @@
 
 #include "lib/base/apart.h"
 #include "lib/base/bytes.h"
+#include "runtime/call/command_table.h"
 #include "runtime/exec/account.h"
 #include "runtime/exec/events.h"
-#include "runtime/exec/evict.h"
-#include "runtime/server/command_table.h"
+#include "runtime/memory/evict.h"
 #include "runtime/server/control.h"
 #include "runtime/server/persist.h"
 #include "runtime/value/type_row.h"

@@ -12,8 +12,8 @@
 #define KVSTASH_EXEC_EXEC_AHEAD_H
 
 #include "lib/resp/resp_parse.h"
+#include "runtime/call/session.h"
 #include "runtime/server/engine.h"
-#include "runtime/server/session.h"
 
 /* A new batch; parameters and the log's state are read for it. */
 void exec_ahead_begin(struct engine *e);

@@ -1,7 +1,7 @@
 /* exec_beside.c - see exec_beside.h. */
 #include "runtime/exec/exec_beside.h"
 
-#include "runtime/server/cmd.h"
+#include "runtime/call/cmd.h"
 
 enum exec_result
 exec_beside(const struct check_request *q)

@@ -2,12 +2,12 @@
 #include "runtime/exec/exec_block.h"
 
 #include "lib/base/apart.h"
-#include "runtime/exec/cached.h"
 #include "runtime/exec/exec_keys.h"
-#include "runtime/exec/exec_offload.h"
 #include "runtime/exec/exec_tx.h"
-#include "runtime/exec/long_read.h"
-#include "runtime/exec/stored.h"
+#include "runtime/long/exec_offload.h"
+#include "runtime/long/long_read.h"
+#include "runtime/long/stored.h"
+#include "runtime/watch/cached.h"
 
 void
 exec_block_init(struct exec_block *b, struct cmd *outer)

@@ -21,7 +21,7 @@
 #ifndef KVSTASH_EXEC_EXEC_BLOCK_H
 #define KVSTASH_EXEC_EXEC_BLOCK_H
 
-#include "runtime/server/cmd.h"
+#include "runtime/call/cmd.h"
 
 struct exec_block {
     struct cmd *outer; /* EXEC, or whatever else runs others; it counts their changes */

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "lib/base/apart.h"
-#include "runtime/exec/half_life.h"
+#include "runtime/memory/half_life.h"
 #include "shm/shm_lock.h"
 #include "shm/shm_read.h"
 #include "runtime/value/type_value.h"

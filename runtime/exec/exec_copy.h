@@ -12,7 +12,7 @@
 #ifndef KVSTASH_EXEC_EXEC_COPY_H
 #define KVSTASH_EXEC_EXEC_COPY_H
 
-#include "runtime/server/cmd.h"
+#include "runtime/call/cmd.h"
 
 /* Copies what the command's keys have, and sets c->copy, by which keyspace.h's look-ups answer. */
 bool exec_copy(struct cmd *c);

@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#include "runtime/server/command_keys.h"
+#include "runtime/call/command_keys.h"
 
 /* Room for n keys; false: no private memory. */
 static bool

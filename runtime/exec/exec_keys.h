@@ -5,7 +5,7 @@
 #ifndef KVSTASH_EXEC_EXEC_KEYS_H
 #define KVSTASH_EXEC_EXEC_KEYS_H
 
-#include "runtime/server/cmd.h"
+#include "runtime/call/cmd.h"
 
 /* Fills c->keys as the row tells, in room of the engine that the next call uses again. `ahead`: the
  * first key's position if it is known, else 0. False: no private memory. */

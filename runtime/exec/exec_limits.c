@@ -4,14 +4,14 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "runtime/exec/db_usage.h"
-#include "runtime/exec/evict.h"
+#include "runtime/call/command_databases.h"
+#include "runtime/config/redis_version.h"
 #include "runtime/exec/exec_refuse.h"
 #include "runtime/exec/multi.h"
+#include "runtime/memory/db_usage.h"
+#include "runtime/memory/evict.h"
 #include "runtime/server/check.h"
-#include "runtime/server/command_databases.h"
 #include "runtime/server/control.h"
-#include "runtime/server/redis_version.h"
 #include "runtime/server/refusals.h"
 
 static const char saves_text[] =

@@ -15,11 +15,11 @@
 
 #include "runtime/acl/acl_users.h"
 #include "lib/base/clock.h"
+#include "runtime/call/command_table.h"
 #include "runtime/exec/account.h"
 #include "runtime/exec/exec_beside.h"
 #include "runtime/exec/multi.h"
 #include "runtime/server/check.h"
-#include "runtime/server/command_table.h"
 #include "runtime/server/control.h"
 #include "runtime/server/refusals.h"
 #include "shm/shm_mode.h"

@@ -1,8 +1,8 @@
 /* exec_slots.c - see exec_slots.h. */
 #include "runtime/exec/exec_slots.h"
 
+#include "runtime/call/cmd.h"
 #include "runtime/exec/exec_way.h"
-#include "runtime/server/cmd.h"
 
 #define FOUND_OTHERWISE (CMD_MOVABLE_KEYS | CMD_NOT_KEYS)
 

@@ -3,8 +3,8 @@
 
 #include "lib/base/clock.h"
 #include "runtime/exec/exec_keys.h"
-#include "runtime/exec/long_read.h"
-#include "runtime/exec/serve.h"
+#include "runtime/long/long_read.h"
+#include "runtime/watch/serve.h"
 #include "shm/shm_mode.h"
 
 /* A worker that stood still between the look at the role and this transaction may have missed that the

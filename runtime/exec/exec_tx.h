@@ -6,7 +6,7 @@
 #ifndef KVSTASH_EXEC_EXEC_TX_H
 #define KVSTASH_EXEC_EXEC_TX_H
 
-#include "runtime/server/cmd.h"
+#include "runtime/call/cmd.h"
 
 /* Begins a command's transaction. False: not now (tx->want), also because the server's role is not the
  * one by which the command was let through. */

@@ -10,7 +10,7 @@
 
 #include "lib/base/apart.h"
 #include "runtime/exec/events.h"
-#include "runtime/server/cmd.h"
+#include "runtime/call/cmd.h"
 #include "shm/shm_observe.h"
 #include "shm/shm_search.h"
 #include "runtime/value/type_row.h"

@@ -6,7 +6,7 @@
 #include "runtime/exec/keyspace_flush.h"
 
 #include "runtime/exec/keyspace.h"
-#include "runtime/exec/long_read.h"
+#include "runtime/long/long_read.h"
 #include "runtime/server/control.h"
 #include "runtime/server/part.h"
 #include "shm/shm_account.h"

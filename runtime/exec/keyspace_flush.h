@@ -5,7 +5,7 @@
 #ifndef KVSTASH_EXEC_KEYSPACE_FLUSH_H
 #define KVSTASH_EXEC_KEYSPACE_FLUSH_H
 
-#include "runtime/server/cmd.h"
+#include "runtime/call/cmd.h"
 
 /* Detaches what the database has there; the housekeeper frees it in steps, once a running snapshot
  * is done with it. Parts are told (db_flushed in runtime/server/part.h). False: tx->want. */

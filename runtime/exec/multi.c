@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "runtime/call/command_databases.h"
 #include "runtime/server/check.h"
-#include "runtime/server/command_databases.h"
 #include "runtime/server/part.h"
 
 const struct part part_multi = {.name = "multi",

@@ -10,9 +10,9 @@
 
 #include "lib/base/buf.h"
 #include "lib/resp/resp_parse.h"
-#include "runtime/server/command_row.h"
+#include "runtime/call/command_row.h"
+#include "runtime/call/session.h"
 #include "runtime/server/engine.h"
-#include "runtime/server/session.h"
 
 struct multi_command {
     const struct command_row *row;

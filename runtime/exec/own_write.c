@@ -1,7 +1,7 @@
 /* own_write.c - see own_write.h. */
 #include "runtime/exec/own_write.h"
 
-#include "runtime/exec/serve.h"
+#include "runtime/watch/serve.h"
 
 static const struct command_row row = {.name = "own-write", .flags = CMD_WRITE};
 static struct session nobody = {.flags = SESSION_NO_TOUCH};

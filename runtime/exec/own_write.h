@@ -16,7 +16,7 @@
 #ifndef KVSTASH_EXEC_OWN_WRITE_H
 #define KVSTASH_EXEC_OWN_WRITE_H
 
-#include "runtime/server/cmd.h"
+#include "runtime/call/cmd.h"
 
 /* Begins a transaction that holds these shards (ascending), or all, and may use the reserve of
  * memory. It waits patience_us for each lock; SHM_LOCK_PATIENT: as long as it takes. False: nothing

@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
-#include "runtime/exec/evict.h"
+#include "runtime/memory/evict.h"
 #include "runtime/server/control.h"
 #include "runtime/server/usage.h"
 #include "shm/shm_hollow.h"

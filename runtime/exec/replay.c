@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "runtime/server/config.h"
+#include "runtime/config/config.h"
 
 static bool writer_is_redis;
 

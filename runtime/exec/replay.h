@@ -17,7 +17,7 @@
 #ifndef KVSTASH_EXEC_REPLAY_H
 #define KVSTASH_EXEC_REPLAY_H
 
-#include "runtime/server/cmd.h"
+#include "runtime/call/cmd.h"
 
 #define REPLAY_ERROR_MAX 200u /* bytes of an error's text, with its NUL */
 

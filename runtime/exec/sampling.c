@@ -5,13 +5,13 @@
 #include <string.h>
 
 #include "lib/base/ticks.h"
+#include "runtime/call/command_table.h"
+#include "runtime/call/session.h"
 #include "runtime/exec/account.h"
 #include "runtime/observe/request_log.h"
 #include "runtime/observe/trace.h"
 #include "runtime/observe/trace_ring.h"
-#include "runtime/server/command_table.h"
 #include "runtime/server/engine.h"
-#include "runtime/server/session.h"
 
 /* ---- chance ---------------------------------------------------------------------------------- */
 

@@ -11,7 +11,7 @@
 #define KVSTASH_EXEC_SAMPLING_H
 
 #include "lib/base/apart.h"
-#include "runtime/server/cmd.h"
+#include "runtime/call/cmd.h"
 
 /* A new batch: parameters are looked at anew. */
 void sampling_refresh(struct engine *e);

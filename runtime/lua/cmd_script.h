@@ -1,9 +1,9 @@
-/* cmd_script.h - the functions of rows_scripting.c. Contract: server/cmd.h, server/command_row.h.
+/* cmd_script.h - the functions of rows_scripting.c. Contract: call/cmd.h, call/command_row.h.
  */
 #ifndef KVSTASH_LUA_CMD_SCRIPT_H
 #define KVSTASH_LUA_CMD_SCRIPT_H
 
-#include "runtime/server/command_row.h"
+#include "runtime/call/command_row.h"
 
 command_fn cmd_eval, cmd_eval_ro, cmd_evalsha, cmd_evalsha_ro, cmd_fcall, cmd_fcall_ro,
     cmd_function_delete, cmd_function_dump, cmd_function_flush, cmd_function_kill,

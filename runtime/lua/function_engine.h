@@ -9,8 +9,8 @@
 #ifndef KVSTASH_LUA_FUNCTION_ENGINE_H
 #define KVSTASH_LUA_FUNCTION_ENGINE_H
 
+#include "runtime/call/cmd.h"
 #include "runtime/lua/function_library.h"
-#include "runtime/server/cmd.h"
 
 struct functions {
     struct script_engine script;

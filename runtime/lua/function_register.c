@@ -13,11 +13,11 @@
 #include <strings.h>
 
 #include "lib/base/xassert.h"
+#include "runtime/config/redis_version.h"
 #include "runtime/lua/function_library.h"
 #include "runtime/lua/script_libs.h"
 #include "runtime/lua/script_reply.h"
 #include "runtime/lua/script_vm.h"
-#include "runtime/server/redis_version.h"
 
 static const char environment; /* key: the globals of a text that is loaded */
 

@@ -4,7 +4,7 @@
 #include "runtime/exec/cmd_enter.h"
 #include "runtime/exec/keyspace.h"
 #include "runtime/exec/keyspace_flush.h"
-#include "runtime/server/channels.h"
+#include "runtime/pubsub/channels.h"
 #include "runtime/server/control.h"
 
 uint64_t

@@ -12,7 +12,7 @@
 #ifndef KVSTASH_LUA_FUNCTION_STORE_H
 #define KVSTASH_LUA_FUNCTION_STORE_H
 
-#include "runtime/server/cmd.h"
+#include "runtime/call/cmd.h"
 
 /* Raised by each change, before it is committed: who has read the libraries under a version reads them
  * again under another one. Never 0. */

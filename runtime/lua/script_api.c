@@ -13,6 +13,9 @@
 #include "lib/base/decimal.h"
 #include "lib/base/log.h"
 #include "lib/base/ticks.h"
+#include "runtime/call/command_databases.h"
+#include "runtime/call/command_table.h"
+#include "runtime/config/redis_version.h"
 #include "runtime/exec/exec_limits.h"
 #include "runtime/exec/exec_refuse.h"
 #include "runtime/lua/script_reply.h"
@@ -20,10 +23,7 @@
 #include "runtime/lua/script_vm.h"
 #include "runtime/observe/admin_log.h"
 #include "runtime/observe/monitor.h"
-#include "runtime/server/command_databases.h"
-#include "runtime/server/command_table.h"
 #include "runtime/server/control.h"
-#include "runtime/server/redis_version.h"
 #include "runtime/server/refusals.h"
 
 #define NUMBER_TEXT 32

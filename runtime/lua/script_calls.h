@@ -14,7 +14,7 @@
 #include <stdint.h>
 
 #include "lib/base/buf.h"
-#include "runtime/server/command_row.h"
+#include "runtime/call/command_row.h"
 
 struct engine;
 

@@ -13,11 +13,11 @@
 
 #include "lib/base/buf.h"
 #include "lib/base/hashed.h"
+#include "runtime/call/cmd.h"
 #include "runtime/lua/script_calls.h"
 #include "runtime/lua/script_ops.h"
 #include "runtime/lua/script_sha.h"
 #include "runtime/lua/script_store.h"
-#include "runtime/server/cmd.h"
 
 /* What a script says of itself in its first line ("#!lua flags=no-writes", "#!lua5.3"). */
 enum script_flag {

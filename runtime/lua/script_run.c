@@ -5,18 +5,18 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
+#include "runtime/call/command_databases.h"
 #include "runtime/exec/cmd_enter.h"
 #include "runtime/exec/exec_keys.h"
 #include "runtime/exec/exec_limits.h"
-#include "runtime/exec/exec_offload.h"
 #include "runtime/exec/exec_slots.h"
 #include "runtime/exec/exec_tx.h"
-#include "runtime/exec/long_read.h"
 #include "runtime/exec/looks.h"
+#include "runtime/long/exec_offload.h"
+#include "runtime/long/long_read.h"
 #include "runtime/lua/function_engine.h"
 #include "runtime/lua/function_store.h"
 #include "runtime/lua/script_random.h"
-#include "runtime/server/command_databases.h"
 #include "runtime/server/refusals.h"
 
 #define UNNAMED_SHARDS_MAX 4

@@ -20,7 +20,7 @@
 #define KVSTASH_LUA_SCRIPT_RUN_H
 
 #include "runtime/exec/exec_block.h"
-#include "runtime/exec/script_busy.h"
+#include "runtime/long/script_busy.h"
 #include "runtime/lua/script_engine.h"
 
 struct script_what {

@@ -1,7 +1,7 @@
 /* script_store.c - see script_store.h. */
 #include "runtime/lua/script_store.h"
 
-#include "runtime/server/channels.h"
+#include "runtime/pubsub/channels.h"
 #include "runtime/server/control.h"
 #include "runtime/value/type_field.h"
 

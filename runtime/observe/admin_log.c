@@ -6,9 +6,9 @@
 #include "runtime/acl/acl_user.h"
 #include "lib/base/clock.h"
 #include "lib/base/printable.h"
+#include "runtime/call/session.h"
 #include "runtime/observe/request_log.h"
 #include "runtime/server/part.h"
-#include "runtime/server/session.h"
 
 const struct part part_admin_log = {.name = "admin_log", .regular = admin_log_cron};
 

@@ -14,7 +14,7 @@
 #define KVSTASH_OBSERVE_ADMIN_LOG_H
 
 #include "lib/base/log.h"
-#include "runtime/server/cmd.h"
+#include "runtime/call/cmd.h"
 #include "runtime/server/engine.h"
 
 /* A command has run, and committed; its reply stands in c->out from mark on. Tells it, if it is one

@@ -4,10 +4,10 @@
 
 #include <string.h>
 
-#include "runtime/server/command_table.h"
+#include "runtime/call/command_table.h"
+#include "runtime/call/session.h"
 #include "runtime/server/control.h"
 #include "runtime/server/engine.h"
-#include "runtime/server/session.h"
 
 const struct part part_hot_keys = {.name = "hot_keys", .each = sizeof(struct hot_keys_sh)};
 

@@ -5,10 +5,10 @@
 #include <string.h>
 #include <time.h>
 
+#include "runtime/call/cmd.h"
+#include "runtime/call/secret.h"
 #include "runtime/server/check.h"
-#include "runtime/server/cmd.h"
 #include "runtime/server/control.h"
-#include "runtime/server/secret.h"
 #include "shm/shm_back.h"
 #include "shm/shm_lock.h"
 #include "shm/shm_proc.h"

@@ -12,8 +12,8 @@
 
 #include "lib/base/log.h"
 #include "lib/base/text.h"
-#include "runtime/server/secret.h"
-#include "runtime/server/session.h"
+#include "runtime/call/secret.h"
+#include "runtime/call/session.h"
 
 #define WORDS_MAX 32
 #define WORD_MAX 128u                  /* bytes of a word that are shown */

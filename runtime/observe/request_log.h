@@ -12,7 +12,7 @@
 
 #include "lib/resp/resp_parse.h"
 #include "lib/resp/resp_write.h"
-#include "runtime/server/command_row.h"
+#include "runtime/call/command_row.h"
 #include "runtime/server/engine.h"
 
 /* Logs the request under way (request.h), whose reply stands in out from mark on. row: NULL if its

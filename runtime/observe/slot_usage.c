@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "lib/base/decimal.h"
-#include "runtime/server/config.h"
+#include "runtime/config/config.h"
 #include "runtime/server/part.h"
 #include "shm/shm_back.h"
 #include "shm/shm_table.h"

@@ -11,7 +11,7 @@
 
 #include <stdatomic.h>
 
-#include "runtime/server/cmd.h"
+#include "runtime/call/cmd.h"
 #include "runtime/server/control.h"
 
 struct slot_usage_sh {

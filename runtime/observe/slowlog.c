@@ -11,10 +11,10 @@
 #include <string.h>
 #include <time.h>
 
+#include "runtime/call/secret.h"
+#include "runtime/call/session.h"
 #include "runtime/server/control.h"
 #include "runtime/server/engine.h"
-#include "runtime/server/secret.h"
-#include "runtime/server/session.h"
 #include "shm/shm_back.h"
 #include "shm/shm_lock.h"
 

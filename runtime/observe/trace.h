@@ -13,9 +13,9 @@
 #include "lib/base/probes.h"
 #include "lib/base/ticks.h"
 #include "lib/resp/resp_write.h"
+#include "runtime/call/session.h"
 #include "runtime/server/control.h"
 #include "runtime/server/engine.h"
-#include "runtime/server/session.h"
 
 struct command_row;
 

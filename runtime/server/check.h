@@ -11,9 +11,9 @@
 
 #include "lib/resp/resp_parse.h"
 #include "lib/resp/resp_write.h"
-#include "runtime/server/command_row.h"
+#include "runtime/call/command_row.h"
+#include "runtime/call/session.h"
 #include "runtime/server/engine.h"
-#include "runtime/server/session.h"
 
 /* A request whose command exists and takes so many arguments. */
 struct check_request {

@@ -9,12 +9,12 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "runtime/server/config.h"
+#include "runtime/config/config.h"
+#include "runtime/config/tls_change.h"
 #include "runtime/server/control_lasts.h"
 #include "runtime/server/loading.h"
 #include "runtime/server/part.h"
 #include "runtime/server/persist.h"
-#include "runtime/server/tls_change.h"
 #include "shm/shm_layout.h"
 
 #define CONTROL_RUN_ID 40
@@ -130,7 +130,7 @@ struct control_sh {
     struct config_page_sh config;
     struct tls_change_sh tls;
     _Atomic uint64_t
-        half_life[CONTROL_CLOCKS]; /* C: times of the shards' clocks (exec/half_life.h) */
+        half_life[CONTROL_CLOCKS]; /* C: times of the shards' clocks (memory/half_life.h) */
     _Atomic uint64_t
         region_extents; /* S of the master: as many the region may have (master/resize.h); 0: as when it was made */
 };

@@ -9,7 +9,7 @@
 
 #include "lib/base/build_id.h"
 #include "lib/base/xassert.h"
-#include "runtime/server/conn_table.h"
+#include "runtime/connections/conn_table.h"
 #include "runtime/server/control.h"
 #include "shm/shm_region.h"
 

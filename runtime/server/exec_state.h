@@ -9,9 +9,9 @@
 #include <stdint.h>
 
 #include "lib/base/rand.h"
+#include "runtime/call/request.h"
+#include "runtime/config/database_limit.h"
 #include "runtime/server/control.h"
-#include "runtime/server/database_limit.h"
-#include "runtime/server/request.h"
 #include "shm/shm_ahead.h"
 #include "shm/shm_clock.h"
 
@@ -102,7 +102,7 @@ struct exec_state {
     uint32_t log_errno; /* writing commands are refused: the append-only file cannot be written */
     struct commit_note *note; /* the replicator's; NULL: none */
     uint64_t more_shards[EXEC_SHARD_WORDS];
-    /* Access clocks: what is stored when a key is used; see exec/half_life.h. The first set is that of
+    /* Access clocks: what is stored when a key is used; see memory/half_life.h. The first set is that of
      * maxmemory-policy; the others serve databases with a policy of their own. */
     struct shm_clock clock[EXEC_CLOCK_SETS * CONTROL_CLOCKS];
     uint64_t commands;       /* run and not yet added to the statistics */

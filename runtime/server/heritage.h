@@ -30,7 +30,7 @@ struct heritage {
     struct {
         int give, take; /* two ends */
     } handed
-        [SHM_SLOTS_MAX]; /* of each worker slot: connections that others accepted for it (server/handed.h) */
+        [SHM_SLOTS_MAX]; /* of each worker slot: connections that others accepted for it (connections/handed.h) */
     struct {
         int give, take;
     } passage; /* what the replicator is given (replica/passage.h) */
@@ -38,7 +38,7 @@ struct heritage {
      * replicator fills it and the persister loads it. Empty: it is not in use */
     int copy_memory;
     int hangups
-        [SHM_SLOTS_MAX]; /* of each worker slot: an epoll instance with the sockets of clients that wait (exec/hangup.h) */
+        [SHM_SLOTS_MAX]; /* of each worker slot: an epoll instance with the sockets of clients that wait (watch/hangup.h) */
     int wake
         [SHM_SLOTS_MAX]; /* eventfd of each slot: written by who wants its owner to look at `wanted` */
     int master_wake; /* eventfd: written by who wants the master to look at what it is asked for */

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "runtime/server/cmd.h"
+#include "runtime/call/cmd.h"
 #include "runtime/server/control.h"
 #include "shm/shm_proc.h"
 

@@ -24,8 +24,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "runtime/call/session.h"
 #include "runtime/server/part.h"
-#include "runtime/server/session.h"
 
 enum order_id {
     ORDER_NONE,

@@ -7,11 +7,11 @@
 
 #include <stdlib.h>
 
-#include "runtime/server/cmd.h"
+#include "runtime/call/cmd.h"
+#include "runtime/call/session.h"
+#include "runtime/config/event_class.h"
 #include "runtime/server/control.h"
 #include "runtime/server/engine.h"
-#include "runtime/server/event_class.h"
-#include "runtime/server/session.h"
 #include "shm/shm_account.h"
 #include "shm/shm_back.h"
 

@@ -5,7 +5,7 @@
 #include "runtime/server/persist.h"
 
 #include "lib/base/clock.h"
-#include "runtime/server/cmd.h"
+#include "runtime/call/cmd.h"
 #include "runtime/server/control.h"
 #include "runtime/server/loading.h"
 #include "runtime/server/order.h"

@@ -11,7 +11,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/log.h"
 #include "lib/base/title.h"
-#include "runtime/server/descriptors.h"
+#include "runtime/connections/descriptors.h"
 #include "runtime/server/panic.h"
 #include "shm/shm_crash.h"
 #include "shm/shm_proc.h"

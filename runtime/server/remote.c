@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 #include "lib/base/fd.h"
-#include "runtime/server/conn_table.h"
+#include "runtime/connections/conn_table.h"
 
 #define RECEIVE 16384u
 #define INHERITED_MAX 64u

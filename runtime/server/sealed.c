@@ -6,7 +6,7 @@
 
 #include "lib/base/log.h"
 #include "lib/base/seal.h"
-#include "runtime/server/config.h"
+#include "runtime/config/config.h"
 #include "runtime/server/control.h"
 #include "runtime/server/usage.h"
 

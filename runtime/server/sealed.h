@@ -3,7 +3,7 @@
  * (server/errand.h), a clerk for the replicator (replicator/clerk.h).
  *
  * What is open already stays in reach. For a worker that is all that the master and other workers have
- * open, clients' sockets above all (server/descriptors.h).
+ * open, clients' sockets above all (connections/descriptors.h).
  *
  * Process: worker, replicator. Locks: none.
  */

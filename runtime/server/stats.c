@@ -10,7 +10,7 @@
 
 #include "lib/base/text.h"
 #include "lib/base/xassert.h"
-#include "runtime/server/command_table.h"
+#include "runtime/call/command_table.h"
 #include "runtime/server/control.h"
 #include "runtime/server/engine.h"
 #include "runtime/server/part.h"

@@ -18,7 +18,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "runtime/server/command_row.h"
+#include "runtime/call/command_row.h"
 
 #define STATS_ROWS 640u
 #define STATS_BUCKETS 128u /* four for each power of two of nanoseconds, from 64 ns on */

@@ -12,7 +12,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include "runtime/server/conn_table.h"
+#include "runtime/connections/conn_table.h"
 #include "runtime/server/control.h"
 #include "shm/shm_hollow.h"
 #include "shm/shm_reclaim.h"

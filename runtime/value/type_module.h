@@ -20,7 +20,7 @@
  *        (type_module_save_piece) without id and end mark; for small values it is asked as well.
  *      - Own words and blobs behind the root's offset in the entry's value part: see `blobs`. A
  *        snapshot has them as they were at the cut, because it has the entry.
- *   4. Commands: command/cmd_NAME.c and rows_NAME.c, named in server/command_table.c. They open values by
+ *   4. Commands: command/cmd_NAME.c and rows_NAME.c, named in call/command_table.c. They open values by
  *      keyspace_open, change them through types/, and call keyspace_changed.
  *   5. Tests: replies, copies, snapshots and bad input (tests/server/command/quick_bloom.py is the
  *      smallest example), and a crash case for each writing command (tests/proofs/crash).

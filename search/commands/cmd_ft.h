@@ -2,7 +2,7 @@
 #ifndef KVSTASH_SEARCH_COMMANDS_CMD_FT_H
 #define KVSTASH_SEARCH_COMMANDS_CMD_FT_H
 
-#include "runtime/server/command_row.h"
+#include "runtime/call/command_row.h"
 
 /* cmd_ft_define.c. Those with "if" are the forms in which Redis sends them to replicas. */
 command_fn cmd_ft_create, cmd_ft_create_if_new, cmd_ft_alter, cmd_ft_alter_if_new, cmd_ft_synupdate;

@@ -5,9 +5,9 @@
 #include <ctype.h>
 
 #include "lib/base/glob.h"
-#include "runtime/server/cmd.h"
-#include "runtime/server/command_table.h"
-#include "runtime/server/config.h"
+#include "runtime/call/cmd.h"
+#include "runtime/call/command_table.h"
+#include "runtime/config/config.h"
 #include "search/commands/cmd_ft.h"
 #include "search/store/search_catalog.h"
 

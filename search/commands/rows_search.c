@@ -1,9 +1,9 @@
 /* rows_search.c - the commands of search.
  *
  * Those on indexes name no keys, so in MULTI and in scripts they get all shards. The sentences are
- * our own. How rows are written: runtime/server/command_row.h.
+ * our own. How rows are written: runtime/call/command_row.h.
  */
-#include "runtime/server/command_table.h"
+#include "runtime/call/command_table.h"
 #include "search/commands/cmd_ft.h"
 
 /* A command that drops an index can delete all its keys, so it is dangerous. */

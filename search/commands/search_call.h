@@ -16,7 +16,7 @@
 #ifndef KVSTASH_SEARCH_COMMANDS_SEARCH_CALL_H
 #define KVSTASH_SEARCH_COMMANDS_SEARCH_CALL_H
 
-#include "runtime/server/cmd.h"
+#include "runtime/call/cmd.h"
 #include "search/query/ft_request.h"
 #include "search/store/search_view.h"
 

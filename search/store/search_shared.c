@@ -2,8 +2,8 @@
 #include "search/store/search_shared.h"
 
 #include "lib/base/clock.h"
+#include "runtime/config/config.h"
 #include "runtime/exec/exec_tx.h"
-#include "runtime/server/config.h"
 #include "shm/shm_lock.h"
 #include "shm/shm_proc.h"
 #include "shm/shm_span.h"

@@ -6,7 +6,7 @@
 
 #include "runtime/acl/acl_check.h"
 #include "runtime/acl/acl_users.h"
-#include "runtime/server/command_table.h"
+#include "runtime/call/command_table.h"
 
 /* Without a password protected-mode lets in who is on this machine. */
 static bool

@@ -2,7 +2,7 @@
 #include "telemetry/exporter/alarms.h"
 
 #include "lib/base/clock.h"
-#include "runtime/exec/evict.h"
+#include "runtime/memory/evict.h"
 #include "telemetry/exporter/refused.h"
 #include "command/metrics.h"
 #include "replication/replica/replica.h"

@@ -4,8 +4,8 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "runtime/call/command_table.h"
 #include "runtime/observe/trace_ring.h"
-#include "runtime/server/command_table.h"
 #include "runtime/server/control.h"
 #include "runtime/server/stats.h"
 

@@ -15,7 +15,7 @@
 #include "telemetry/exporter/certificate.h"
 #include "telemetry/exporter/health.h"
 #include "telemetry/exporter/pages.h"
-#include "runtime/server/config.h"
+#include "runtime/config/config.h"
 #include "runtime/server/control.h"
 #include "runtime/server/process.h"
 

@@ -12,7 +12,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/json_put.h"
 #include "lib/base/version.h"
-#include "runtime/exec/db_usage.h"
+#include "runtime/memory/db_usage.h"
 #include "telemetry/exporter/alarms.h"
 #include "telemetry/exporter/health.h"
 #include "lib/web/shown.h"

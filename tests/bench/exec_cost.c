@@ -26,9 +26,9 @@
 
 #include "runtime/acl/acl_store.h"
 #include "lib/base/ticks.h"
+#include "runtime/call/command_table.h"
 #include "runtime/exec/exec.h"
 #include "runtime/exec/exec_ahead.h"
-#include "runtime/server/command_table.h"
 #include "runtime/server/control.h"
 #include "runtime/value/type_value.h"
 

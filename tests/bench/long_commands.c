@@ -1,8 +1,8 @@
 /* long_commands.c - prints the commands that may touch very many elements, one a line: rows with `touches`
- * (server/command_row.h). tests/bench/long.py measures who waits for them. */
+ * (call/command_row.h). tests/bench/long.py measures who waits for them. */
 #include <stdio.h>
 
-#include "runtime/server/command_table.h"
+#include "runtime/call/command_table.h"
 
 int
 main(void)

@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "lib/base/xassert.h"
-#include "runtime/server/config.h"
+#include "runtime/config/config.h"
 #include "runtime/server/control.h"
 #include "tests/lib/rig.h"
 #include "runtime/value/type_module.h"

@@ -29,10 +29,10 @@
 #include <sys/types.h>
 
 #include "lib/base/buf.h"
+#include "runtime/call/session.h"
 #include "runtime/clients/clients.h"
 #include "runtime/exec/exec.h"
 #include "runtime/server/engine.h"
-#include "runtime/server/session.h"
 #include "shm/shm_ring.h"
 
 #define RIG_LISTENERS 4

@@ -11,8 +11,8 @@
 #include "types/common/cmd_rows.h"
 #include "types/string/cmd_string.h"
 #include "types/common/reply_limit.h"
-#include "runtime/exec/stored.h"
-#include "runtime/server/redis_version.h"
+#include "runtime/long/stored.h"
+#include "runtime/config/redis_version.h"
 #include "types/bitmap/type_bitmap.h"
 
 #define PROGRESS_EVERY 65536u /* bits */

@@ -1,14 +1,14 @@
 /* rows_bitmap.c - commands on the bits of strings.
  *
  * Facts are those that Redis 7.0.15 tells with COMMAND INFO and COMMAND DOCS; the sentences are our own. A row
- * without .run waits for its function and does not exist for clients. How rows are written: server/command_row.h.
+ * without .run waits for its function and does not exist for clients. How rows are written: call/command_row.h.
  */
 #include <stddef.h>
 
 #include "types/common/cmd_rows.h"
 #include "types/common/touches.h"
-#include "runtime/server/command_keys.h"
-#include "runtime/server/command_table.h"
+#include "runtime/call/command_keys.h"
+#include "runtime/call/command_table.h"
 
 const struct command_row command_rows_bitmap[] = {
     {.name = "bitcount", .run = cmd_bitcount, .arity = -2, .flags = CMD_READONLY | CMD_COPY_OK, .touches = touches_keys,

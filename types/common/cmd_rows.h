@@ -1,8 +1,8 @@
-/* cmd_rows.h - command functions of this folder, one per row of the table (rows_*.c). Contract: server/cmd.h. */
+/* cmd_rows.h - command functions of this folder, one per row of the table (rows_*.c). Contract: call/cmd.h. */
 #ifndef KVSTASH_COMMAND_CMD_ROWS_H
 #define KVSTASH_COMMAND_CMD_ROWS_H
 
-#include "runtime/server/command_row.h"
+#include "runtime/call/command_row.h"
 
 command_fn cmd_setbit, cmd_getbit, cmd_bitcount, cmd_bitpos, cmd_bitop, cmd_bitrangeintarray, cmd_bitfield, cmd_bitfield_ro;
 

@@ -16,7 +16,7 @@
 #include "runtime/exec/exec_refuse.h"
 #include "runtime/exec/exec_slots.h"
 #include "runtime/exec/keyspace.h"
-#include "runtime/exec/long_read.h"
+#include "runtime/long/long_read.h"
 #include "runtime/value/type_value.h"
 
 #define CURSOR_SHIFT 12     /* a cursor is the leading 52 bits of a position: below 2^53 */

@@ -2,7 +2,7 @@
 #ifndef KVSTASH_COMMAND_CMD_SCAN_H
 #define KVSTASH_COMMAND_CMD_SCAN_H
 
-#include "runtime/server/cmd.h"
+#include "runtime/call/cmd.h"
 
 struct cmd_scan_options {
     int64_t count;                /* entries to look at, about; the caller's default where it is not told */

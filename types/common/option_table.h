@@ -18,7 +18,7 @@
 #ifndef KVSTASH_TYPES_OPTION_TABLE_H
 #define KVSTASH_TYPES_OPTION_TABLE_H
 
-#include "runtime/server/cmd.h"
+#include "runtime/call/cmd.h"
 
 /* Arguments of the request; valid as long as c->argv. */
 struct option_list {

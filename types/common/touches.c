@@ -2,8 +2,8 @@
 #include "types/common/touches.h"
 
 #include "lib/base/decimal.h"
-#include "runtime/exec/exec_offload.h"
 #include "runtime/exec/keyspace.h"
+#include "runtime/long/exec_offload.h"
 #include "runtime/value/type_value.h"
 #include "shm/shm_account.h"
 

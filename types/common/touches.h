@@ -9,8 +9,8 @@
 #ifndef KVSTASH_COMMAND_TOUCHES_H
 #define KVSTASH_COMMAND_TOUCHES_H
 
-#include "runtime/exec/exec_threshold.h"
-#include "runtime/server/cmd.h"
+#include "runtime/call/cmd.h"
+#include "runtime/long/exec_threshold.h"
 
 #define TOUCHES_ELEMENT_BYTES 1024u
 /* So many elements of a list are compared in some 2 ms. */
@@ -44,7 +44,7 @@ uint64_t touches_database(struct cmd *c);
 /* Each byte of one string beside each of another. */
 uint64_t touches_products(struct cmd *c);
 
-/* ---- functions for command_row.stores (exec/stored.h) ---- */
+/* ---- functions for command_row.stores (long/stored.h) ---- */
 
 /* The first key, always. */
 int stores_first(const struct cmd *c, uint64_t elements);
@@ -56,7 +56,7 @@ int stores_alone(const struct cmd *c, uint64_t elements);
 int stores_many(const struct cmd *c, uint64_t elements);
 /* The only one, if so many of its elements are popped, or searched, that it takes milliseconds. A
  * shorter command keeps its lock: where producers push all the time, each long command that lets
- * others in would wait for them afterwards (exec/long_read.h), 10 ms each time. */
+ * others in would wait for them afterwards (long/long_read.h), 10 ms each time. */
 int stores_popped(const struct cmd *c, uint64_t elements);
 int stores_searched(const struct cmd *c, uint64_t elements);
 /* The second one, of SORT with STORE and without other keys (BY, GET). */

@@ -6,7 +6,7 @@
 #define KVSTASH_COMMAND_CMD_GEO_PARTS_H
 
 #include "types/geo/geo.h"
-#include "runtime/server/cmd.h"
+#include "runtime/call/cmd.h"
 #include "runtime/value/type_row.h"
 
 /* Arguments; false: the error reply was written. */

@@ -15,7 +15,7 @@
 #include "types/geo/cmd_geo_parts.h"
 #include "types/zset/zset_result.h"
 #include "runtime/exec/cmd_enter.h"
-#include "runtime/exec/exec_offload.h"
+#include "runtime/long/exec_offload.h"
 #include "runtime/exec/keyspace.h"
 #include "types/zset/type_zset.h"
 

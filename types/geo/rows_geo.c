@@ -1,14 +1,14 @@
 /* rows_geo.c - commands on places, which are scores of sorted sets.
  *
  * Facts are those that Redis 7.0.15 tells with COMMAND INFO and COMMAND DOCS; the sentences are our
- * own. How rows are written: server/command_row.h.
+ * own. How rows are written: call/command_row.h.
  */
 #include <stddef.h>
 
 #include "types/geo/cmd_geo.h"
 #include "types/common/touches.h"
-#include "runtime/server/command_keys.h"
-#include "runtime/server/command_table.h"
+#include "runtime/call/command_keys.h"
+#include "runtime/call/command_table.h"
 
 /* clang-format off */
 const struct command_row command_rows_geo[] = {

@@ -7,7 +7,7 @@
 #include "lib/base/glob.h"
 #include "types/common/cmd_rows.h"
 #include "types/common/cmd_scan.h"
-#include "runtime/exec/expire_fields.h"
+#include "runtime/memory/expire_fields.h"
 
 #define HSCAN_COUNT 10 /* without COUNT */
 #define HSCAN_STEPS 10 /* for each of these, where many fields have expired */

@@ -10,8 +10,8 @@
 #include <stdlib.h>
 
 #include "types/common/cmd_rows.h"
-#include "runtime/exec/expire_fields.h"
 #include "runtime/exec/replay.h"
+#include "runtime/memory/expire_fields.h"
 
 #define EXPIRY_MAX ((1ll << 46) - 1) /* ms; the latest that Redis takes */
 

@@ -1,13 +1,13 @@
 /* rows_hash.c - commands on hashes.
  *
  * Facts are those that Redis 7.0.15 tells with COMMAND INFO and COMMAND DOCS, of newer commands 8.0.6; the sentences are our own. A row
- * without .run waits for its function and does not exist for clients. How rows are written: server/command_row.h.
+ * without .run waits for its function and does not exist for clients. How rows are written: call/command_row.h.
  */
 #include <stddef.h>
 
 #include "types/common/cmd_rows.h"
 #include "types/common/touches.h"
-#include "runtime/server/command_table.h"
+#include "runtime/call/command_table.h"
 
 #define FIELDS                                                                                     \
     ARG("fields", BLOCK, .token = "FIELDS",                                                        \

@@ -1,12 +1,12 @@
 /* rows_hyperloglog.c - commands on HyperLogLogs.
  *
  * Facts are those that Redis 7.0.15 tells with COMMAND INFO and COMMAND DOCS; the sentences are our
- * own. How rows are written: server/command_row.h.
+ * own. How rows are written: call/command_row.h.
  */
 #include <stddef.h>
 
 #include "types/hyperloglog/cmd_hyperloglog.h"
-#include "runtime/server/command_table.h"
+#include "runtime/call/command_table.h"
 
 /* clang-format off */
 const struct command_row command_rows_hyperloglog[] = {

@@ -12,7 +12,7 @@
 #include "lib/json/json_float.h"
 #include "lib/json/json_print.h"
 #include "runtime/exec/replay.h"
-#include "runtime/exec/stored.h"
+#include "runtime/long/stored.h"
 #include "types/json/json_call.h"
 
 #define TEXT_PER_PROGRESS (64u << 10) /* bytes */

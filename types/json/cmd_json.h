@@ -1,9 +1,9 @@
-/* cmd_json.h - the functions of rows_json.c, in its order. Contract: server/cmd.h.
+/* cmd_json.h - the functions of rows_json.c, in its order. Contract: call/cmd.h.
  */
 #ifndef KVSTASH_COMMAND_CMD_JSON_H
 #define KVSTASH_COMMAND_CMD_JSON_H
 
-#include "runtime/server/command_row.h"
+#include "runtime/call/command_row.h"
 
 command_fn cmd_json_arrappend, cmd_json_arrindex, cmd_json_arrinsert, cmd_json_arrlen,
     cmd_json_arrpop, cmd_json_arrtrim, cmd_json_clear, cmd_json_debug_help, cmd_json_debug_memory,

@@ -8,7 +8,7 @@
 #include "lib/base/xassert.h"
 #include "lib/json/json_print.h"
 #include "runtime/exec/replay.h"
-#include "runtime/exec/stored.h"
+#include "runtime/long/stored.h"
 
 #define SHOWN 100         /* bytes of a path in an error, on either side of the fault */
 #define WORK_PER_STEP 64u /* steps of json_work.h in one of cmd_step */

@@ -1,13 +1,13 @@
 /* rows_json.c - commands on JSON documents.
  *
  * Facts are those that Redis 8 tells with COMMAND INFO and COMMAND DOCS; the sentences are our own. How
- * rows are written: server/command_row.h.
+ * rows are written: call/command_row.h.
  */
 #include <stddef.h>
 
 #include "types/json/cmd_json.h"
 #include "types/common/touches.h"
-#include "runtime/server/command_table.h"
+#include "runtime/call/command_table.h"
 
 #define JSON_ROW(name_, run_, arity_, flags_, since_, cost_, says_)                                \
     .name = "json." name_, .run = run_, .arity = arity_, .flags = flags_, .acl = ACL_JSON,         \

@@ -9,8 +9,8 @@
 #include "types/list/lists.h"
 #include "types/common/option_table.h"
 #include "types/common/touches.h"
-#include "runtime/exec/exec_offload.h"
-#include "runtime/exec/stored.h"
+#include "runtime/long/exec_offload.h"
+#include "runtime/long/stored.h"
 
 #define PROGRESS_EVERY 4096u /* elements compared */
 

@@ -6,7 +6,7 @@
 
 #include <stdlib.h>
 
-#include "runtime/exec/stored.h"
+#include "runtime/long/stored.h"
 
 #define PROGRESS_EVERY 1024u /* elements */
 

@@ -2,7 +2,7 @@
  * elements.
  *
  * All run inside the transaction of c, which holds the keys' shards; in a long command lists_pop
- * begins it (exec/stored.h). Replies go to c->out, events and the count of changes through
+ * begins it (long/stored.h). Replies go to c->out, events and the count of changes through
  * keyspace_changed; what the log says is the caller's. Fails: false with tx->want, and the reply is
  * worth nothing.
  */

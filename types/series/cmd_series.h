@@ -2,7 +2,7 @@
 #ifndef KVSTASH_TYPES_CMD_SERIES_H
 #define KVSTASH_TYPES_CMD_SERIES_H
 
-#include "runtime/server/command_row.h"
+#include "runtime/call/command_row.h"
 
 /* cmd_series_write.c */
 command_fn cmd_ts_add, cmd_ts_alter, cmd_ts_create, cmd_ts_decrby, cmd_ts_del, cmd_ts_incrby,

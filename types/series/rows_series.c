@@ -1,11 +1,11 @@
 /* rows_series.c - commands on time series.
  *
  * Facts are those that Redis 8 tells of RedisTimeSeries; the sentences are our own.
- * How rows are written: runtime/server/command_row.h.
+ * How rows are written: runtime/call/command_row.h.
  */
 #include <stddef.h>
 
-#include "runtime/server/command_table.h"
+#include "runtime/call/command_table.h"
 #include "types/series/cmd_series.h"
 
 /* clang-format off */

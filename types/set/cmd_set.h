@@ -1,9 +1,9 @@
-/* cmd_set.h - the functions of rows_set.c, in its order. Contract: server/cmd.h.
+/* cmd_set.h - the functions of rows_set.c, in its order. Contract: call/cmd.h.
  */
 #ifndef KVSTASH_COMMAND_CMD_SET_H
 #define KVSTASH_COMMAND_CMD_SET_H
 
-#include "runtime/server/command_row.h"
+#include "runtime/call/command_row.h"
 
 command_fn cmd_sadd, cmd_scard, cmd_sdiff, cmd_sdiffcard, cmd_sdiffstore, cmd_sinter,
     cmd_sintercard, cmd_sinterstore, cmd_sismember, cmd_smembers, cmd_smismember, cmd_smove,

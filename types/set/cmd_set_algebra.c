@@ -15,7 +15,7 @@
 
 #include "types/set/cmd_set.h"
 #include "runtime/exec/keyspace.h"
-#include "runtime/exec/stored.h"
+#include "runtime/long/stored.h"
 #include "lib/format/rdb_seen.h"
 #include "types/set/type_set.h"
 

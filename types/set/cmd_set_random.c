@@ -9,7 +9,7 @@
 #include "types/set/cmd_set.h"
 #include "types/common/drawn.h"
 #include "types/common/reply_limit.h"
-#include "runtime/exec/stored.h"
+#include "runtime/long/stored.h"
 #include "types/set/type_set.h"
 #include "runtime/value/type_value.h"
 

@@ -2,13 +2,13 @@
  *
  * Facts are those that Redis 7.0.15 tells with COMMAND INFO and COMMAND DOCS; the sentences are our
  * own. A row whose .run is NULL waits for its function and does not exist for clients. How rows are
- * written: server/command_row.h.
+ * written: call/command_row.h.
  */
 #include <stddef.h>
 
 #include "types/set/cmd_set.h"
 #include "types/common/touches.h"
-#include "runtime/server/command_table.h"
+#include "runtime/call/command_table.h"
 
 /* clang-format off */
 const struct command_row command_rows_set[] = {

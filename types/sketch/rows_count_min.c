@@ -1,12 +1,12 @@
 /* rows_count_min.c - commands on count-min sketches.
  *
  * Facts are those that Redis 8 tells with COMMAND INFO and COMMAND DOCS; the sentences are our own.
- * How rows are written: server/command_row.h.
+ * How rows are written: call/command_row.h.
  */
 #include <stddef.h>
 
 #include "types/sketch/cmd_count_min.h"
-#include "runtime/server/command_table.h"
+#include "runtime/call/command_table.h"
 
 /* clang-format off */
 const struct command_row command_rows_count_min[] = {

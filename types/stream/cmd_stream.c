@@ -13,7 +13,7 @@
 #include "types/stream/stream_idmp.h"
 #include "types/stream/stream_removal.h"
 #include "runtime/exec/replay.h"
-#include "runtime/server/redis_version.h"
+#include "runtime/config/redis_version.h"
 
 /* ---- the log ---- */
 

@@ -1,9 +1,9 @@
-/* cmd_stream.h - the functions of rows_stream.c, in its order. Contract: server/cmd.h.
+/* cmd_stream.h - the functions of rows_stream.c, in its order. Contract: call/cmd.h.
  */
 #ifndef KVSTASH_COMMAND_CMD_STREAM_H
 #define KVSTASH_COMMAND_CMD_STREAM_H
 
-#include "runtime/server/command_row.h"
+#include "runtime/call/command_row.h"
 
 command_fn cmd_xack, cmd_xackdel, cmd_xadd, cmd_xautoclaim, cmd_xcfgset, cmd_xclaim, cmd_xdel,
     cmd_xdelex, cmd_xgroup_create, cmd_xgroup_createconsumer, cmd_xgroup_delconsumer,

@@ -4,7 +4,7 @@
  * Process: workers, loaders. Locks: those of the command.
  */
 #include "types/stream/cmd_stream_args.h"
-#include "runtime/exec/exec_offload.h"
+#include "runtime/long/exec_offload.h"
 
 #include <errno.h>
 #include <stdlib.h>

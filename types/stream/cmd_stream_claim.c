@@ -15,7 +15,7 @@
 #include "lib/base/clock.h"
 #include "types/stream/cmd_stream.h"
 #include "types/stream/stream_reading.h"
-#include "runtime/server/redis_version.h"
+#include "runtime/config/redis_version.h"
 
 #define ATTEMPTS 10 /* XAUTOCLAIM looks at so many pending entries for each that it may answer */
 

@@ -4,10 +4,10 @@
  * transaction's.
  */
 #include "runtime/exec/replay.h"
-#include "runtime/server/redis_version.h"
+#include "runtime/config/redis_version.h"
 #include "types/stream/cmd_stream.h"
 #include "types/stream/cmd_stream_args.h"
-#include "runtime/exec/exec_offload.h"
+#include "runtime/long/exec_offload.h"
 
 /* ---- XGROUP ---- */
 

@@ -5,8 +5,8 @@
 #include "types/stream/cmd_stream.h"
 #include "types/stream/cmd_stream_args.h"
 #include "types/stream/stream_idmp.h"
-#include "runtime/exec/exec_offload.h"
-#include "runtime/server/redis_version.h"
+#include "runtime/long/exec_offload.h"
+#include "runtime/config/redis_version.h"
 
 #define FULL_COUNT 10 /* XINFO STREAM FULL without COUNT */
 

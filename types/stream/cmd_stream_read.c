@@ -8,7 +8,7 @@
 #include "runtime/clients/waiting.h"
 #include "types/stream/cmd_stream.h"
 #include "types/stream/stream_reading.h"
-#include "runtime/server/redis_version.h"
+#include "runtime/config/redis_version.h"
 
 struct xread {
     struct stream_reading reading; /* for all streams, but `new` and `after` */

@@ -8,10 +8,10 @@
 #include "types/stream/stream_reading.h"
 
 #include "types/stream/stream_idle.h"
-#include "runtime/exec/exec_offload.h"
+#include "runtime/config/redis_version.h"
 #include "runtime/exec/replay.h"
-#include "runtime/exec/stored.h"
-#include "runtime/server/redis_version.h"
+#include "runtime/long/exec_offload.h"
+#include "runtime/long/stored.h"
 
 /* ---- the log ---- */
 
@@ -372,7 +372,7 @@ stream_reading_ready(struct cmd *c, const struct stream_key *key, const struct s
         (r->group.bytes && r->claim_ms >= 0 && has_idle(c, s, g.self, r->claim_ms, &next_ms));
 }
 
-/* Does the command read the stream before its transaction, while others have the shard (exec/stored.h)? */
+/* Does the command read the stream before its transaction, while others have the shard (long/stored.h)? */
 static bool
 is_apart(const struct cmd *c)
 {

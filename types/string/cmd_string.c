@@ -9,9 +9,9 @@
 #include "types/string/cmd_string.h"
 #include "types/string/string_options.h"
 #include "types/common/touches.h"
-#include "runtime/exec/exec_offload.h"
+#include "runtime/long/exec_offload.h"
 #include "runtime/exec/keyspace.h"
-#include "runtime/exec/stored.h"
+#include "runtime/long/stored.h"
 
 /* ---- storing ---------------------------------------------------------------------------------------------- */
 
@@ -104,7 +104,7 @@ reply_string(struct cmd *c, const struct key_ref *ref,
 }
 
 /* For a command that reads the key's whole string before it changes the key. With a long string it
- * does so before its transaction, which stored_changed begins (exec/stored.h). False: it is to
+ * does so before its transaction, which stored_changed begins (long/stored.h). False: it is to
  * return, and comes again. */
 static bool
 may_read_old(struct cmd *c, const struct key_ref *ref)

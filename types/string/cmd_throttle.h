@@ -2,7 +2,7 @@
 #ifndef KVSTASH_TYPES_CMD_THROTTLE_H
 #define KVSTASH_TYPES_CMD_THROTTLE_H
 
-#include "runtime/server/command_row.h"
+#include "runtime/call/command_row.h"
 
 command_fn cmd_throttle;
 

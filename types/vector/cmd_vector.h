@@ -1,4 +1,4 @@
-/* cmd_vector.h - the functions of rows_vector.c, and what these share. Contract: server/cmd.h.
+/* cmd_vector.h - the functions of rows_vector.c, and what these share. Contract: call/cmd.h.
  */
 #ifndef KVSTASH_COMMAND_CMD_VECTOR_H
 #define KVSTASH_COMMAND_CMD_VECTOR_H

@@ -2,13 +2,13 @@
  *
  * Facts are those that Redis 8 tells with COMMAND INFO and COMMAND DOCS, but that Redis puts these commands
  * into no category for users' rights: here they are in @read and @write. The sentences are our own. How rows
- * are written: server/command_row.h.
+ * are written: call/command_row.h.
  */
 #include <stddef.h>
 
 #include "types/vector/cmd_vector.h"
 #include "types/common/touches.h"
-#include "runtime/server/command_table.h"
+#include "runtime/call/command_table.h"
 
 #define GROUP .group = "module", .since = "8.0.0"
 #define KEY_AND_ELEMENT ARG("key", KEY), ARG("element", STRING)

@@ -7,8 +7,8 @@
 #include <math.h>
 
 #include "lib/base/real.h"
+#include "runtime/config/redis_version.h"
 #include "runtime/exec/keyspace.h"
-#include "runtime/server/redis_version.h"
 #include "runtime/value/type_run.h"
 #include "types/zset/type_zset.h"
 

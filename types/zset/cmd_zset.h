@@ -1,9 +1,9 @@
-/* cmd_zset.h - the functions of rows_sorted_set.c, in its order. Contract: server/cmd.h.
+/* cmd_zset.h - the functions of rows_sorted_set.c, in its order. Contract: call/cmd.h.
  */
 #ifndef KVSTASH_COMMAND_CMD_ZSET_H
 #define KVSTASH_COMMAND_CMD_ZSET_H
 
-#include "runtime/server/command_row.h"
+#include "runtime/call/command_row.h"
 
 command_fn cmd_bzmove, cmd_bzmpop, cmd_bzpopmax, cmd_bzpopmin, cmd_zadd, cmd_zcard, cmd_zcount,
     cmd_zdiff, cmd_zdiffstore, cmd_zincrby, cmd_zinter, cmd_zintercard, cmd_zinterstore,

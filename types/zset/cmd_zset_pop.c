@@ -8,7 +8,7 @@
 
 #include "runtime/clients/waiting.h"
 #include "types/zset/cmd_zset.h"
-#include "runtime/exec/stored.h"
+#include "runtime/long/stored.h"
 #include "types/zset/type_zset.h"
 
 #define PROGRESS_EVERY 4096u /* members */

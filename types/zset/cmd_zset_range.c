@@ -10,8 +10,8 @@
 #include "lib/base/real.h"
 #include "types/zset/cmd_zset.h"
 #include "types/zset/zset_result.h"
-#include "runtime/exec/exec_offload.h"
-#include "runtime/exec/stored.h"
+#include "runtime/long/exec_offload.h"
+#include "runtime/long/stored.h"
 #include "types/zset/type_zset.h"
 
 #define PROGRESS_EVERY 4096u /* members */

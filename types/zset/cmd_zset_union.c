@@ -17,7 +17,7 @@
 #include "types/zset/zset_result.h"
 #include "runtime/exec/cmd_enter.h"
 #include "runtime/exec/keyspace.h"
-#include "runtime/server/redis_version.h"
+#include "runtime/config/redis_version.h"
 #include "types/set/type_set.h"
 #include "types/zset/type_zset.h"
 

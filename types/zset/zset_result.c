@@ -12,7 +12,7 @@
 #include "lib/base/large.h"
 #include "lib/base/real.h"
 #include "lib/base/sort_steps.h"
-#include "runtime/exec/stored.h"
+#include "runtime/long/stored.h"
 #include "types/zset/type_zset.h"
 
 #define PROGRESS_EVERY 1024u /* members, or comparisons */

@@ -9,7 +9,7 @@
 #define KVSTASH_COMMAND_ZSET_RESULT_H
 
 #include "lib/base/buf.h"
-#include "runtime/server/cmd.h"
+#include "runtime/call/cmd.h"
 
 struct zset_member {
     double score;

@@ -1,7 +1,7 @@
 /* age.c - see age.h. */
 #include "worker/housekeeper/age.h"
 
-#include "runtime/exec/half_life.h"
+#include "runtime/memory/half_life.h"
 #include "shm/shm_table.h"
 
 #define PASS_NS 3600000000000LL

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "runtime/exec/long_read.h"
+#include "runtime/long/long_read.h"
 #include "shm/shm_account.h"
 #include "shm/shm_alloc.h"
 #include "shm/shm_span.h"

@@ -9,7 +9,7 @@
  *
  * Process: housekeeper. Locks: one shard at a time, for a few entries. Crash: each step is a
  * transaction. What a snapshot is yet to save is not moved, nor what a long command reads
- * (exec/long_read.h): they know entries by their place.
+ * (long/long_read.h): they know entries by their place.
  */
 #ifndef KVSTASH_HOUSEKEEPER_GATHER_H
 #define KVSTASH_HOUSEKEEPER_GATHER_H

@@ -14,9 +14,9 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/slice.h"
-#include "runtime/exec/evict.h"
+#include "runtime/memory/evict.h"
 #include "runtime/exec/exec_refuse.h"
-#include "runtime/exec/expire.h"
+#include "runtime/memory/expire.h"
 #include "worker/housekeeper/age.h"
 #include "worker/housekeeper/compact.h"
 #include "worker/housekeeper/pool.h"

@@ -24,7 +24,7 @@
 #include <unistd.h>
 
 #include "command/cmd_migrate.h"
-#include "runtime/server/command_table.h"
+#include "runtime/call/command_table.h"
 #include "shm/shm_crash.h"
 #include "tests/proofs/crash/crash_cases.h"
 #include "tests/lib/rig_cut.h"

@@ -17,7 +17,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "runtime/server/command_table.h"
+#include "runtime/call/command_table.h"
 #include "shm/shm_crash.h"
 #include "tests/proofs/crash/crash_cases.h"
 #include "tests/lib/rig.h"

@@ -35,7 +35,7 @@ harness.KVSTASH = os.path.join(
     harness.TOP, os.environ.get("KVSTASH_CHECK", "build-check"), "kvstash"
 )
 SIZE = 60  # elements of a large value
-LONG_FROM = (2, 10, 40)  # elements; each round draws one (runtime/exec/exec_threshold.h)
+LONG_FROM = (2, 10, 40)  # elements; each round draws one (runtime/long/exec_threshold.h)
 PACKED = ("hash-max-listpack-entries", "set-max-intset-entries", "zset-max-listpack-entries")
 CLIENTS = 5
 ROUND = 2500  # operations, at most

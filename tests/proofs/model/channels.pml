@@ -1,4 +1,4 @@
-/* channels.pml - who listens to a channel against who publishes (server/channels.h, subscriptions.h, publish.h).
+/* channels.pml - who listens to a channel against who publishes (pubsub/channels.h, subscriptions.h, publish.h).
  *
  * Two workers have a client each that listens all the time; of the first worker's, a second one comes and goes.
  * Each publisher counts who listens, tells its client so, takes the lock CHANNELS, and counts again: if it is not the same any

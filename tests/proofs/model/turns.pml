@@ -1,4 +1,4 @@
-/* turns.pml - long commands and the requests that wait for them (runtime/exec/long_queue.h).
+/* turns.pml - long commands and the requests that wait for them (runtime/long/long_queue.h).
  *
  * Three clients repeat one request each, on two keys. A set of keys is a number with a bit for each.
  * One try of a request is atomic, because it holds the locks of its keys' shards. A long command

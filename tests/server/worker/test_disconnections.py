@@ -17,7 +17,7 @@ import tls_parts  # noqa: E402
 import workers  # noqa: E402
 
 MB = 1 << 20
-PIECES = 2048  # runtime/server/conn_table.h
+PIECES = 2048  # runtime/connections/conn_table.h
 OPTIONS = "--offload-workers", 0, "--worker-timeout", 60000
 CASES = {}  # by the words with which the manual's line begins
 

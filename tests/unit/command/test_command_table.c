@@ -6,9 +6,9 @@
 #include <string.h>
 
 #include "types/common/cmd_rows.h"
-#include "runtime/server/help.h"
-#include "runtime/server/command_keys.h"
-#include "runtime/server/command_table.h"
+#include "runtime/call/help.h"
+#include "runtime/call/command_keys.h"
+#include "runtime/call/command_table.h"
 
 #define ARG_DEPTH_MAX 6
 

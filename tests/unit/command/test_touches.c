@@ -5,8 +5,8 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
+#include "runtime/call/command_table.h"
 #include "runtime/exec/own_write.h"
-#include "runtime/server/command_table.h"
 #include "tests/lib/rig.h"
 
 #define MEMBERS 120000u

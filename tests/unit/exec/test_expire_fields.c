@@ -3,8 +3,8 @@
 #include <criterion/criterion.h>
 #include <malloc.h>
 
-#include "runtime/exec/expire_fields.h"
 #include "runtime/exec/own_write.h"
+#include "runtime/memory/expire_fields.h"
 #include "shm/shm_crash.h"
 #include "tests/lib/rig.h"
 

@@ -2,7 +2,7 @@
 #include <criterion/criterion.h>
 #include <stdlib.h>
 
-#include "runtime/exec/half_life.h"
+#include "runtime/memory/half_life.h"
 #include "runtime/server/control.h"
 #include "runtime/server/engine.h"
 #include "shm/shm_clock.h"

@@ -8,8 +8,8 @@
 
 #include "lib/base/clock.h"
 #include "runtime/exec/keyspace.h"
-#include "runtime/exec/long_queue.h"
-#include "runtime/exec/long_read.h"
+#include "runtime/long/long_queue.h"
+#include "runtime/long/long_read.h"
 #include "runtime/server/part.h"
 #include "shm/shm_crash.h"
 #include "shm/shm_lock.h"

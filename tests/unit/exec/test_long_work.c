@@ -4,11 +4,11 @@
 
 #include "runtime/exec/cmd_enter.h"
 #include "runtime/exec/exec_keys.h"
-#include "runtime/exec/exec_offload.h"
 #include "runtime/exec/exec_tx.h"
 #include "runtime/exec/exec_way.h"
 #include "runtime/exec/keyspace.h"
-#include "runtime/exec/long_queue.h"
+#include "runtime/long/exec_offload.h"
+#include "runtime/long/long_queue.h"
 #include "tests/lib/rig.h"
 
 static struct rig k;

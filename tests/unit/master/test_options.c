@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "master/options.h"
-#include "runtime/server/param.h"
+#include "runtime/config/param.h"
 
 static struct options o;
 static char error[OPTIONS_ERROR_MAX];

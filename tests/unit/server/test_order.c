@@ -2,7 +2,7 @@
 #include <criterion/criterion.h>
 #include <stdlib.h>
 
-#include "runtime/server/cmd.h"
+#include "runtime/call/cmd.h"
 #include "runtime/server/control.h"
 #include "runtime/server/order.h"
 

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "runtime/server/config.h"
+#include "runtime/config/config.h"
 #include "lib/web/place.h"
 
 static struct param_value v;

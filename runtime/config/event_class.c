@@ -1,0 +1,37 @@
+/* event_class.c - the letters of notify-keyspace-events (see event_class.h). */
+#include "runtime/config/event_class.h"
+
+#include <string.h>
+
+#define ALL_CLASSES 0x3FF /* 'A': all but n, m, o and c */
+
+static const char letters[] = "g$lshzxetdnmKEoc"; /* of each bit */
+static const char shown[] = "g$lshzxetdnocKEm";   /* the order of the usual form */
+
+bool
+events_parse(const char *text, size_t n, int64_t *events)
+{
+    *events = 0;
+    for (size_t i = 0; i < n; i++) {
+        const char *at = text[i] ? strchr(letters, text[i]) : NULL;
+        if (!at && text[i] != 'A')
+            return false;
+        *events |= at ? 1 << (at - letters) : ALL_CLASSES;
+    }
+    return true;
+}
+
+void
+events_format(int64_t events, char text[EVENTS_TEXT_MAX])
+{
+    bool all = (events & ALL_CLASSES) == ALL_CLASSES;
+    if (all) /* Redis shows no 'n' then either */
+        events &= ~(int64_t)(ALL_CLASSES | KEYSPACE_NEW);
+    char *to = text;
+    if (all)
+        *to++ = 'A';
+    for (const char *letter = shown; *letter; letter++)
+        if (events >> (strchr(letters, *letter) - letters) & 1)
+            *to++ = *letter;
+    *to = '\0';
+}

@@ -1,0 +1,44 @@
+/* event_class.h - classes of keyspace events, and their letters in notify-keyspace-events.
+ *
+ * Process: any. Locks: none.
+ */
+#ifndef KVSTASH_SERVER_EVENT_CLASS_H
+#define KVSTASH_SERVER_EVENT_CLASS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+/* Classes of events, each with its letter of notify-keyspace-events. */
+enum keyspace_class {
+    KEYSPACE_GENERIC = 1 << 0,      /* g */
+    KEYSPACE_STRING = 1 << 1,       /* $ */
+    KEYSPACE_LIST = 1 << 2,         /* l */
+    KEYSPACE_SET = 1 << 3,          /* s */
+    KEYSPACE_HASH = 1 << 4,         /* h */
+    KEYSPACE_ZSET = 1 << 5,         /* z */
+    KEYSPACE_EXPIRED = 1 << 6,      /* x */
+    KEYSPACE_EVICTED = 1 << 7,      /* e */
+    KEYSPACE_STREAM = 1 << 8,       /* t */
+    KEYSPACE_MODULE = 1 << 9,       /* d */
+    KEYSPACE_NEW = 1 << 10,         /* n: a key that was not there is */
+    KEYSPACE_MISS = 1 << 11,        /* m: a key that was read is not there */
+    KEYSPACE_OVERWRITTEN = 1 << 14, /* o: a key got a new value in the place of its whole old one */
+    KEYSPACE_TYPE_CHANGED = 1 << 15, /* c: and the new value is of another type */
+};
+/* And where they are told. */
+#define EVENTS_BY_KEY (1 << 12)   /* K */
+#define EVENTS_BY_EVENT (1 << 13) /* E */
+/* In exec_state.events alone, so that one test covers everything that may follow a change. */
+#define EVENTS_TRACKED (1 << 16)  /* some client tracks keys (runtime/watch/interest.h) */
+#define EVENTS_FOLLOWED (1 << 17) /* a part that is no index has key_changed (part.h) */
+
+#define EVENTS_STAMPED (1 << 18) /* maxmemory-policy goes by the time of a key's last change */
+
+/* The letters as bits. False: one of them means nothing. */
+bool events_parse(const char *letters, size_t n, int64_t *events);
+/* The usual form, as CONFIG GET shows it. */
+#define EVENTS_TEXT_MAX 17
+void events_format(int64_t events, char text[EVENTS_TEXT_MAX]);
+
+#endif

@@ -1,0 +1,485 @@
+/* conn_table.c - see conn_table.h. */
+#include "runtime/connections/conn_table.h"
+
+#include <errno.h>
+#include <openssl/crypto.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include "lib/base/xassert.h"
+#include "shm/shm_crash.h"
+
+#define PAGE 4096u
+
+_Static_assert(SHM_SLOTS_MAX < 256, "a slot's number fits into an owner word");
+
+static struct {
+    struct conn_table_sh *head; /* NULL: there is no table */
+    struct conn_table_sh *seen; /* the same, and it stays in a process that has left and looks on */
+    struct conn_sh *conn;
+    struct conn_session_sh *session;
+    struct conn_tls_sh *tls; /* NULL: only workers have it */
+    int file;
+    unsigned slot; /* this process's */
+} table = {.file = -1, .slot = CONN_MASTER};
+
+struct conn_mark conn_mark;
+
+/* ---- where things lie: head, records, sessions, pieces by worker, what TLS needs, a note, transits, spills */
+
+static size_t
+to_page(size_t n)
+{
+    return (n + PAGE - 1) / PAGE * PAGE;
+}
+
+static size_t
+sessions_at(size_t conns)
+{
+    return to_page(sizeof *table.head) + to_page(conns * sizeof *table.conn);
+}
+
+static size_t
+pieces_at(size_t conns)
+{
+    return sessions_at(conns) + to_page(2 * conns * sizeof *table.session);
+}
+
+/* Behind the pieces of as many workers as there can be. */
+static size_t
+tls_at(size_t conns)
+{
+    return pieces_at(conns) + SHM_SLOTS_MAX * (size_t)CONN_PIECES * CONN_PIECE_BYTES;
+}
+
+static size_t
+note_at(size_t conns)
+{
+    return tls_at(conns) + to_page(conns * sizeof *table.tls);
+}
+
+static size_t
+transits_at(size_t conns)
+{
+    return note_at(conns) + PAGE;
+}
+
+static size_t
+spills_at(size_t conns)
+{
+    return transits_at(conns) + conns * CONN_TRANSITS * CONN_PIECE_BYTES;
+}
+
+static size_t
+end_at(size_t conns)
+{
+    return spills_at(conns) + conns * CONN_SPILL_BYTES;
+}
+
+static bool
+map(int file, size_t conns)
+{
+    void *p = mmap(NULL, pieces_at(conns), PROT_READ | PROT_WRITE, MAP_SHARED, file, 0);
+    if (p == MAP_FAILED)
+        return false;
+    madvise(p, pieces_at(conns), MADV_DONTDUMP);
+    table.head = table.seen = p;
+    table.conn = (void *)((char *)p + to_page(sizeof *table.head));
+    table.session = (void *)((char *)p + sessions_at(conns));
+    table.file = file;
+    return true;
+}
+
+bool
+conn_table_make(unsigned conns, unsigned workers)
+{
+    int file = memfd_create("kvstash-connections", MFD_CLOEXEC);
+    if (file < 0 || ftruncate(file, (off_t)end_at(conns)) != 0 || !map(file, conns)) {
+        if (file >= 0)
+            close(file);
+        return false;
+    }
+    *table.head = (struct conn_table_sh){.magic = CONN_TABLE_MAGIC,
+        .version = CONN_TABLE_VERSION,
+        .conns = conns,
+        .workers = workers,
+        .pieces = CONN_PIECES,
+        .piece_bytes = CONN_PIECE_BYTES};
+    return true;
+}
+
+static bool
+read_head(int file, struct conn_table_sh *head)
+{
+    return pread(file, head, sizeof *head, 0) == (ssize_t)sizeof *head &&
+        head->magic == CONN_TABLE_MAGIC && head->version == CONN_TABLE_VERSION &&
+        head->pieces == CONN_PIECES && head->piece_bytes == CONN_PIECE_BYTES;
+}
+
+bool
+conn_table_fits(int file)
+{
+    struct conn_table_sh head;
+    return read_head(file, &head);
+}
+
+/* An older program's table ends behind the pieces, the note or the transits: then it holds nothing of
+ * the parts that follow. */
+bool
+conn_table_attach(int file)
+{
+    struct conn_table_sh head;
+    return read_head(file, &head) && ftruncate(file, (off_t)end_at(head.conns)) == 0 &&
+        map(file, head.conns);
+}
+
+bool
+conn_table_is_busy(void)
+{
+    for (int fd = 0; fd <= conn_table_highest() && table.head; fd++) {
+        const struct conn_sh *c = conn_table_of(fd);
+        uint64_t place = atomic_load(&c->place), out = atomic_load(&c->out);
+        uint32_t once = atomic_load(&c->once), done = (uint32_t)place;
+        bool runs_once = once && (int32_t)(once - done) > 0;
+        bool is_copying = out >> 32 == CONN_SPILLED && (uint32_t)out != place >> 32;
+        if (conn_owner_state(atomic_load(&c->owner)) == CONN_OPEN && (runs_once || is_copying))
+            return true;
+    }
+    return false;
+}
+
+int
+conn_table_file(void)
+{
+    return table.file;
+}
+
+/* Where there is no memory for it, connections over TLS end with this worker. */
+static void
+map_tls(void)
+{
+    size_t at = tls_at(table.head->conns), n = note_at(table.head->conns) - at;
+    void *p = mmap(NULL, n, PROT_READ | PROT_WRITE, MAP_SHARED, table.file, (off_t)at);
+    if (p == MAP_FAILED)
+        return;
+    madvise(p, n, MADV_DONTDUMP);
+    table.tls = p;
+}
+
+void
+conn_table_take(unsigned slot)
+{
+    if (!table.head)
+        return;
+    table.slot = slot;
+    map_tls();
+}
+
+void
+conn_table_leave(bool looks_on)
+{
+    if (!table.head)
+        return;
+    if (!looks_on) {
+        munmap(table.head, pieces_at(table.head->conns));
+        table.seen = NULL;
+    }
+    close(table.file);
+    table.head = NULL;
+    table.file = -1;
+}
+
+bool
+conn_table_note(const void *bytes, size_t n)
+{
+    return table.head && n <= PAGE &&
+        pwrite(table.file, bytes, n, (off_t)note_at(table.head->conns)) == (ssize_t)n;
+}
+
+bool
+conn_table_noted(void *bytes, size_t n)
+{
+    static const char none[PAGE];
+    return table.head && n <= PAGE &&
+        pread(table.file, bytes, n, (off_t)note_at(table.head->conns)) == (ssize_t)n &&
+        conn_table_note(none, n);
+}
+
+struct conn_table_sh *
+conn_table(void)
+{
+    return table.head;
+}
+
+struct conn_sh *
+conn_table_at(int fd)
+{
+    return table.head && fd >= 0 && (unsigned)fd < table.head->conns ? &table.conn[fd] : NULL;
+}
+
+struct conn_sh *
+conn_table_of(int fd)
+{
+    struct conn_sh *c = conn_table_look(fd);
+    xassert(c);
+    return c;
+}
+
+struct conn_sh *
+conn_table_look(int fd)
+{
+    return table.seen && fd >= 0 && (unsigned)fd < table.seen->conns ? &table.conn[fd] : NULL;
+}
+
+struct conn_session_sh *
+conn_table_session(int fd, unsigned which)
+{
+    return &table.session[2 * (size_t)fd + which % 2];
+}
+
+struct conn_tls_sh *
+conn_table_tls(int fd)
+{
+    return table.tls && conn_table_at(fd) ? &table.tls[fd] : NULL;
+}
+
+void
+conn_table_wipe(int fd)
+{
+    struct conn_tls_sh *t = conn_table_tls(fd);
+    if (!t)
+        return;
+    atomic_store_explicit(&t->suite, 0, memory_order_release); /* first: half of a key is none */
+    SHM_POINT();
+    OPENSSL_cleanse(t->way_in, sizeof t->way_in);
+    OPENSSL_cleanse(t->way_out, sizeof t->way_out);
+}
+
+char *
+conn_table_pieces(unsigned slot)
+{
+    size_t bytes = (size_t)CONN_PIECES * CONN_PIECE_BYTES;
+    void *p = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_SHARED, table.file,
+        (off_t)(pieces_at(table.head->conns) + slot * bytes));
+    if (p == MAP_FAILED)
+        return NULL;
+    madvise(p, bytes, MADV_DONTDUMP);
+    return p;
+}
+
+off_t
+conn_table_transit(int fd, enum conn_transit part)
+{
+    size_t number = (size_t)fd * CONN_TRANSITS + part;
+    return (off_t)(transits_at(table.head->conns) + number * CONN_PIECE_BYTES);
+}
+
+off_t
+conn_table_spill(int fd)
+{
+    return (off_t)(spills_at(table.head->conns) + (size_t)fd * CONN_SPILL_BYTES);
+}
+
+int
+conn_table_highest(void)
+{
+    return table.seen ? (int)atomic_load(&table.seen->highest) : 0;
+}
+
+/* ---- owners -------------------------------------------------------------------------------------- */
+
+static uint32_t
+owner_word(enum conn_state state, unsigned to, uint32_t tls)
+{
+    return (uint32_t)state | tls | table.slot << 9 | to << 17;
+}
+
+static void
+raise_highest(uint32_t fd)
+{
+    _Atomic uint32_t *highest = &table.head->highest;
+    uint32_t seen = atomic_load_explicit(highest, memory_order_relaxed);
+    while (seen < fd && !atomic_compare_exchange_weak(highest, &seen, fd))
+        ;
+}
+
+/* False: there is no record for it. */
+static bool
+set_owner(int fd, enum conn_state state, uint32_t tls)
+{
+    struct conn_sh *c = conn_table_at(fd);
+    if (!c)
+        return false;
+    raise_highest((uint32_t)fd); /* before: who looks for its own looks up to there */
+    atomic_store_explicit(&c->owner, owner_word(state, 0, tls), memory_order_release);
+    return true;
+}
+
+int
+conn_table_accept(int listener, struct sockaddr_storage *peer, socklen_t *len, bool tls)
+{
+    const int flags = SOCK_NONBLOCK | SOCK_CLOEXEC;
+    if (!table.head)
+        return accept4(listener, (struct sockaddr *)peer, len, flags);
+    struct conn_slot_sh *own = &table.head->slot[table.slot];
+    _Atomic uint32_t *accepts = &own->accepts;
+    uint32_t before = atomic_load_explicit(accepts, memory_order_relaxed);
+    /* release: the second store comes behind the record's; a system call lies between the first and
+     * what it tells of. Pairs with worker/strays.c */
+    atomic_store_explicit(
+        &own->kind, tls ? CONN_STRAY_TLS : CONN_STRAY_CLEAR, memory_order_relaxed);
+    atomic_store_explicit(accepts, before + 1, memory_order_release);
+    SHM_POINT();
+    int fd = accept4(listener, (struct sockaddr *)peer, len, flags), error = errno;
+    SHM_POINT();
+    if (fd >= 0 && !set_owner(fd, CONN_NEW, tls ? CONN_TLS : 0)) {
+        close(fd);
+        fd = -1;
+        error = EMFILE;
+    }
+    SHM_POINT();
+    atomic_store_explicit(accepts, before + 2, memory_order_release);
+    SHM_POINT();
+    errno = error;
+    return fd;
+}
+
+void
+conn_table_open(int fd)
+{
+    struct conn_sh *c = conn_table_at(fd);
+    if (c)
+        set_owner(fd, CONN_OPEN, atomic_load_explicit(&c->owner, memory_order_relaxed) & CONN_TLS);
+}
+
+void
+conn_table_own(int fd)
+{
+    if (table.slot != CONN_MASTER)
+        set_owner(fd, CONN_OWN, 0);
+}
+
+void
+conn_table_disown(int fd)
+{
+    struct conn_sh *c = conn_table_at(fd);
+    uint32_t own = owner_word(CONN_OWN, 0, 0);
+    if (c)
+        atomic_compare_exchange_strong(&c->owner, &own, CONN_FREE);
+}
+
+void
+conn_table_close(int fd)
+{
+    struct conn_sh *c = conn_table_at(fd);
+    if (c && (atomic_load_explicit(&c->owner, memory_order_relaxed) & CONN_TLS))
+        conn_table_wipe(fd);
+    if (!c || !set_owner(fd, CONN_CLOSING, 0)) {
+        close(fd);
+        return;
+    }
+    uint32_t own = owner_word(CONN_CLOSING, 0, 0);
+    SHM_POINT();
+    close(fd);
+    SHM_POINT();
+    /* the number may be another's by now, who has said so */
+    atomic_compare_exchange_strong(&c->owner, &own, CONN_FREE);
+    SHM_POINT();
+}
+
+/* ---- to another worker ---------------------------------------------------------------------------- */
+
+void
+conn_table_pass(int fd, unsigned slot)
+{
+    struct conn_sh *c = conn_table_of(fd);
+    uint32_t tls = atomic_load_explicit(&c->owner, memory_order_relaxed) & CONN_TLS;
+    atomic_store_explicit(&c->owner, owner_word(CONN_PASSED, slot, tls), memory_order_release);
+    SHM_POINT();
+}
+
+/* Whoever swaps the word first has it: the one that it goes to, or a successor of either end. */
+bool
+conn_table_receive(int fd, bool *tls)
+{
+    struct conn_sh *c = conn_table_at(fd);
+    if (!c)
+        return false;
+    uint32_t seen = atomic_load(&c->owner);
+    while (conn_owner_state(seen) == CONN_PASSED)
+        if (atomic_compare_exchange_weak(
+                &c->owner, &seen, owner_word(CONN_NEW, 0, seen & CONN_TLS))) {
+            *tls = seen & CONN_TLS;
+            SHM_POINT();
+            return true;
+        }
+    return false;
+}
+
+void
+conn_table_move(int fd, unsigned slot)
+{
+    struct conn_sh *c = conn_table_of(fd);
+    uint32_t tls = atomic_load_explicit(&c->owner, memory_order_relaxed) & CONN_TLS;
+    atomic_store_explicit(&c->owner, owner_word(CONN_MOVED, slot, tls), memory_order_release);
+    SHM_POINT();
+}
+
+bool
+conn_table_join(int fd)
+{
+    struct conn_sh *c = conn_table_at(fd);
+    uint32_t seen = c ? atomic_load(&c->owner) : 0;
+    bool joins = conn_owner_state(seen) == CONN_MOVED &&
+        atomic_compare_exchange_strong(&c->owner, &seen, owner_word(CONN_OPEN, 0, seen & CONN_TLS));
+    SHM_POINT();
+    return joins;
+}
+
+bool
+conn_table_serves(int fd)
+{
+    const struct conn_sh *c = conn_table_at(fd);
+    return c && (atomic_load(&c->owner) & ~CONN_TLS) == owner_word(CONN_OPEN, 0, 0);
+}
+
+bool
+conn_table_keep(int fd)
+{
+    bool tls;
+    return conn_table_receive(fd, &tls);
+}
+
+bool
+conn_table_claim(int fd, bool tls)
+{
+    uint32_t nobody = CONN_FREE;
+    struct conn_sh *c = conn_table_at(fd);
+    if (!c)
+        return false;
+    raise_highest((uint32_t)fd);
+    return atomic_compare_exchange_strong(
+        &c->owner, &nobody, owner_word(CONN_NEW, 0, tls ? CONN_TLS : 0));
+}
+
+/* ---- what a descriptor is -------------------------------------------------------------------------- */
+
+bool
+conn_table_is_client(int fd)
+{
+    struct sockaddr_storage a = {0};
+    socklen_t len = sizeof a;
+    if (getsockname(fd, (struct sockaddr *)&a, &len) != 0)
+        return false;
+    bool named = a.ss_family == AF_UNIX && len > sizeof(sa_family_t);
+    len = sizeof a;
+    return (named || a.ss_family == AF_INET || a.ss_family == AF_INET6) &&
+        getpeername(fd, (struct sockaddr *)&a, &len) == 0;
+}
+
+bool
+conn_table_is_workers(int fd)
+{
+    const struct conn_sh *c = conn_table_at(fd);
+    return c && conn_owner_state(atomic_load(&c->owner)) == CONN_OWN;
+}

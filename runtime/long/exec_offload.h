@@ -1,0 +1,43 @@
+/* exec_offload.h - is a command so long that the worker's other clients should not wait for it?
+ *
+ * Some commands touch as many elements as their keys hold, or as they ask for. Before such a one runs,
+ * with its locks taken and its keys known, row->touches tells how many that will be now; or the
+ * command counts them while it runs (cmd_step). From
+ * EXEC_LONG_ELEMENTS on another process is to run it: tx->want is SHM_WANT_OFFLOAD, all is undone,
+ * and the request comes again there (engine_hooks.offload, worker/offload.h). So it is with MULTI and
+ * with a script that calls such a command, or runs for EXEC_LONG_MS by itself: both run as a whole.
+ * That process begins a reading command as long_read.h tells.
+ *
+ * Process: workers. Locks: those of the command's keys are held, if it has any. Crash: nothing is changed.
+ */
+#ifndef KVSTASH_EXEC_EXEC_OFFLOAD_H
+#define KVSTASH_EXEC_EXEC_OFFLOAD_H
+
+#include "runtime/call/cmd.h"
+#include "runtime/long/exec_threshold.h"
+
+/* A command is about to touch so many elements. True: it is not to go on, but to return, and comes again;
+ * tx->want says why. */
+bool exec_offload_large(struct cmd *c, uint64_t elements);
+
+/* The same for a command that is about to wait for data, which it does not do in an offload worker
+ * if its connection can go back. */
+bool exec_offload_back(struct cmd *c);
+
+/* exec_offload_large for a command that finds out while it walks and is at element number n. */
+static inline bool
+exec_offload_at(struct cmd *c, uint64_t n)
+{
+    return n == EXEC_LONG_ELEMENTS && exec_offload_large(c, n);
+}
+
+/* exec_offload_large for a command that is about to run. */
+static inline bool
+exec_offload(struct cmd *c)
+{
+    return __builtin_expect(c->row->touches != NULL, 0) &&
+        (c->engine->hooks.offload || c->engine->exec.reads_long) &&
+        exec_offload_large(c, c->row->touches(c));
+}
+
+#endif

@@ -1,0 +1,71 @@
+/* long_queue.h - long commands, and the writers that wait for them, take turns.
+ *
+ * A long command marks its keys, and a writer that meets a mark is undone and runs again later
+ * (long_read.h). Marks keep the data right. This module decides who comes next, by two rules:
+ *
+ *   1. A request takes a ticket when it is about to mark keys, when it has met a mark, or when it
+ *      finds a lock busy while a long command runs. The ticket has a number, names all the
+ *      request's keys, and says which of them it writes.
+ *   2. A long command does not begin while it conflicts with an older ticket: both name a key, and
+ *      at least one of them writes it.
+ *
+ * So the oldest ticket waits only for the long commands that already run, and nobody starves. Short
+ * commands never wait for a ticket. (The numbers are no log sequence numbers, which older code calls
+ * tickets too.)
+ *
+ * A leader's stream comes before a follower's clients: the replicator's ticket is older than all
+ * others, and the replicator keeps it until it has run all that has arrived.
+ *
+ * A request keeps its ticket only while it runs, or waits for a lock, a mark or its turn. If it
+ * waits for anything else (memory, CLIENT PAUSE, an offload worker), it drops the ticket, so that
+ * long commands do not wait for that too. A client that leaves drops it as well.
+ *
+ * A ticket holds its keys in Bloom filters, so it has one size for any number of keys. It ignores
+ * databases. A false conflict only makes a long command wait for an older request. A process shows
+ * its oldest tickets in the control page, and the next one as soon as it drops one of them.
+ *
+ * Process: workers and the replicator. Locks: none. A request names its keys under their shards'
+ * locks before it marks them, so two conflicting long commands see each other. Crash: the tickets
+ * of a dead process count for nothing, and its successor removes them. The master kills a process
+ * that has tickets and makes no progress (master/watchdog.h).
+ */
+#ifndef KVSTASH_EXEC_LONG_QUEUE_H
+#define KVSTASH_EXEC_LONG_QUEUE_H
+
+#include "runtime/call/cmd.h"
+
+/* In the place of a key's position: the keys that KEYS or SORT BY find by their names. */
+#define LONG_QUEUE_PATTERNS UINT64_MAX
+
+/* ---- for long commands ---- */
+
+/* Gives request c a ticket, unless it has one, and names all its keys there. EXEC has the keys of
+ * its commands. may_write false: it only reads them, whatever its row says. False: no private
+ * memory. */
+bool long_queue_join(struct cmd *c, bool may_write);
+/* Adds to c's ticket that it reads LONG_QUEUE_PATTERNS. */
+void long_queue_add_patterns(struct cmd *c);
+/* True if c's ticket conflicts with no older one. */
+bool long_queue_has_turn(const struct cmd *c);
+
+/* ---- for writers ---- */
+
+/* The running request has met a mark on the key at this position, or needs all marks gone. That
+ * goes into its ticket at long_queue_wait. */
+void long_queue_note_mark(uint64_t position);
+void long_queue_note_all_marks(void);
+
+/* ---- for exec ---- */
+
+/* This try of request c has ended with SHM_WANT_LOCK. It takes a ticket if it has met a mark, or
+ * if any process has marks now (has_marks), and keeps its ticket for the next try. */
+void long_queue_wait(struct cmd *c, bool has_marks);
+/* After each try of a session that has a ticket: drops the ticket, unless the try has ended with
+ * long_queue_wait. */
+void long_queue_end_try(struct engine *e, struct session *s);
+/* The session's request will not run again: drops its ticket, if it has one. */
+void long_queue_leave(struct engine *e, struct session *s);
+/* Does the process of this slot show tickets? */
+bool long_queue_has_tickets(const struct control_sh *c, unsigned slot);
+
+#endif

@@ -1,0 +1,251 @@
+/* script_busy.c - see script_busy.h; the check `busy`. */
+#include "runtime/long/script_busy.h"
+
+#include <string.h>
+
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
+#include "runtime/exec/exec_keys.h"
+#include "runtime/long/long_read.h"
+#include "runtime/server/check.h"
+#include "runtime/server/control.h"
+#include "runtime/server/part.h"
+#include "shm/shm_gate.h"
+
+#define SCOPE_SERVER 1 /* the second word of busy-scope */
+
+/* A dead worker's script may have run: its heir says that none does. */
+const struct part part_script_busy = {.name = "script_busy",
+    .shared = SHM_SLOTS_MAX * sizeof(struct script_busy_sh),
+    .inherit = script_busy_end};
+
+static struct script_busy_sh *
+busy_of(const struct engine *e, unsigned slot)
+{
+    return (struct script_busy_sh *)part_shared(e->control, PART_script_busy) + slot;
+}
+
+/* ---- the script's side ------------------------------------------------------------------------------ */
+
+/* Has it run for longer than the threshold? 0 is none. */
+static bool
+is_slow(const struct engine *e, const struct script_busy_sh *b)
+{
+    int64_t threshold = config_number(e, PARAM_BUSY_REPLY_THRESHOLD);
+    return threshold > 0 && clock_ms() - atomic_load(&b->since_ms) >= threshold;
+}
+
+/* Answers this worker's other clients. False: the worker is to end. */
+static bool
+answer_others(struct engine *e, const char *name)
+{
+    struct exec_state *x = &e->exec;
+    const struct script_busy_sh *b = busy_of(e, e->slot);
+    if (!e->hooks.answer_others)
+        return true;
+    if (!x->slow_script) { /* told now, though locks are held: it may never end; a log record is not waited for */
+        log_warning("a script runs for %lld ms already: %s KILL ends it. Its name: %s",
+            (long long)(clock_ms() - atomic_load(&b->since_ms)),
+            atomic_load(&b->state) & SCRIPT_IS_FUNCTION ? "FUNCTION" : "SCRIPT", name);
+        x->slow_script = true;
+    }
+    x->busy = true;
+    x->passed = NULL;
+    bool goes_on = e->hooks.answer_others(e->hooks.arg);
+    x->busy = false;
+    return goes_on;
+}
+
+static void
+tell_word(struct script_busy_sh *b, const char *text, size_t n)
+{
+    uint32_t len, room = SCRIPT_CALL_MAX - b->len;
+    if (room < sizeof len)
+        return;
+    len = n < room - sizeof len ? (uint32_t)n : room - (uint32_t)sizeof len;
+    memcpy(b->call + b->len, &len, sizeof len);
+    memcpy(b->call + b->len + sizeof len, text, len);
+    b->len += (uint32_t)sizeof len + len;
+}
+
+/* Lets others know what runs. */
+static void
+tell_call(struct script_busy_sh *b, const struct cmd *call, const char *name)
+{
+    uint32_t told = atomic_load(&b->told) | 1; /* a dead worker may have left it odd */
+    atomic_store(&b->told, told);
+    atomic_thread_fence(memory_order_release); /* odd before the words; pairs with copy_call's */
+    b->len = 0;
+    tell_word(b, name, strlen(name));
+    for (int i = 0; i < call->argc; i++)
+        tell_word(b, cmd_arg(call, i), cmd_arg_len(call, i));
+    atomic_store(&b->told, told + 1);
+}
+
+bool
+script_busy_look(const struct cmd *call, uint32_t state, bool first, const char *name)
+{
+    struct engine *e = call->engine;
+    struct script_busy_sh *b = busy_of(e, e->slot);
+    if (first) {
+        atomic_store(&b->since_ms, clock_ms());
+        tell_call(b, call, name);
+    }
+    atomic_store(&b->state, SCRIPT_RUNS | state);
+    bool goes_on = !is_slow(e, b) || answer_others(e, name);
+    return goes_on && atomic_load(&b->kill) != atomic_load(&b->told);
+}
+
+/* Who looks at the state later finds no script, and who had looked before cannot store the kill any more: pairs with
+ * script_kill. */
+bool
+script_busy_leave(struct engine *e)
+{
+    struct script_busy_sh *b = busy_of(e, e->slot);
+    uint32_t told = atomic_load(&b->told);
+    atomic_store(&b->state, SCRIPT_IDLE);
+    return atomic_exchange(&b->kill, told + 1) != told; /* an odd number is no script's */
+}
+
+void
+script_busy_end(struct engine *e)
+{
+    e->exec.slow_script = false;
+    atomic_store(&busy_of(e, e->slot)->state, SCRIPT_IDLE);
+}
+
+/* ---- the others' side --------------------------------------------------------------------------------- */
+
+/* Does a script run there for longer than the threshold? */
+static bool
+is_busy(const struct engine *e, unsigned slot)
+{
+    const struct script_busy_sh *b = busy_of(e, slot);
+    return atomic_load_explicit(&b->state, memory_order_relaxed) != SCRIPT_IDLE && is_slow(e, b);
+}
+
+/* The first such slot from *slot on. */
+static bool
+next_busy(const struct engine *e, unsigned *slot)
+{
+    while (*slot < e->region->nslots && !is_busy(e, *slot))
+        ++*slot;
+    return *slot < e->region->nslots;
+}
+
+static const char *
+busy_text(const struct engine *e, unsigned slot)
+{
+    return atomic_load(&busy_of(e, slot)->state) & SCRIPT_IS_FUNCTION
+        ? "BUSY Redis is busy running a script. You can only call FUNCTION KILL or SHUTDOWN NOSAVE."
+        : "BUSY Redis is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE.";
+}
+
+/* False: it changed meanwhile. */
+static bool
+copy_call(const struct script_busy_sh *b, struct script_busy_sh *copy)
+{
+    uint32_t told = atomic_load(&b->told);
+    copy->len = b->len;
+    memcpy(copy->call, b->call, sizeof copy->call);
+    atomic_thread_fence(memory_order_acquire);
+    return told % 2 == 0 && atomic_load(&b->told) == told && copy->len <= SCRIPT_CALL_MAX;
+}
+
+bool
+script_busy_find_function(const struct engine *e, struct script_busy_function *found)
+{
+    for (unsigned slot = 0; next_busy(e, &slot); slot++) {
+        const struct script_busy_sh *b = busy_of(e, slot);
+        found->ms = clock_ms() - atomic_load(&b->since_ms);
+        if ((atomic_load(&b->state) & SCRIPT_IS_FUNCTION) && copy_call(b, &found->call))
+            return true;
+    }
+    return false;
+}
+
+const char *
+script_busy_anywhere(const struct engine *e)
+{
+    unsigned slot = 0;
+    return next_busy(e, &slot) ? busy_text(e, slot) : NULL;
+}
+
+const char *
+script_busy_refusal(const struct engine *e)
+{
+    if (e->exec.busy)
+        return busy_text(e, e->slot);
+    return config_number(e, PARAM_BUSY_SCOPE) == SCOPE_SERVER ? script_busy_anywhere(e) : NULL;
+}
+
+bool
+check_busy(const struct check_request *q)
+{
+    const char *busy = script_busy_refusal(q->engine);
+    if (busy)
+        resp_out_error(q->out, busy);
+    return busy;
+}
+
+/* Does the process of this slot hold any of the shards? */
+static bool
+holds_any(const struct engine *e, unsigned slot, const uint64_t set[EXEC_SHARD_WORDS])
+{
+    const struct shm_journal_sh *j = shm_region_journal(e->region, slot);
+    for (unsigned i = 0; i < EXEC_SHARD_WORDS; i++)
+        if (atomic_load_explicit(&j->held[i], memory_order_relaxed) & set[i])
+            return true;
+    return false;
+}
+
+const char *
+script_busy_answer(const struct cmd *c)
+{
+    const struct engine *e = c->engine;
+    uint64_t set[EXEC_SHARD_WORDS] = {0};
+    exec_add_shards(c, set);
+    /* a closed gate (shm_gate.h) waits for the script, and everybody for the gate */
+    bool any = c->nkeys == 0 || !shm_gate_is_open(e->region);
+    for (unsigned slot = 0; next_busy(e, &slot); slot++)
+        if (any || holds_any(e, slot, set) || long_read_holds(c, slot))
+            return busy_text(e, slot);
+    return NULL;
+}
+
+/* Why a script cannot be killed so; NULL: it can. */
+static const char *
+unkillable(const struct engine *e, unsigned slot, bool eval)
+{
+    uint32_t state = atomic_load(&busy_of(e, slot)->state);
+    bool stays = (state & SCRIPT_WROTE) && !config_yes(e, PARAM_SCRIPT_KILL_ROLLBACK);
+    if (stays || (state & SCRIPT_SENT))
+        return "UNKILLABLE Sorry the script already executed write commands against the dataset. "
+               "You can either wait the script termination or kill the server in a hard way using "
+               "the SHUTDOWN NOSAVE command.";
+    return eval == ((state & SCRIPT_IS_FUNCTION) != 0) ? busy_text(e, slot) : NULL;
+}
+
+void
+script_kill(struct cmd *c, bool eval)
+{
+    const struct engine *e = c->engine;
+    const char *error = "NOTBUSY No scripts in execution right now.";
+    bool any = false;
+    for (unsigned slot = 0; next_busy(e, &slot); slot++) {
+        struct script_busy_sh *b = busy_of(e, slot);
+        /* Both are read before it is looked at once more: the next script here has another number, and one that leaves
+         * changes the other word. */
+        uint32_t before = atomic_load(&b->kill), script = atomic_load(&b->told);
+        const char *why = is_busy(e, slot) ? unkillable(e, slot, eval) : error;
+        if (why) {
+            error = why;
+            continue;
+        }
+        any |= atomic_compare_exchange_strong(&b->kill, &before, script) || before == script;
+    }
+    if (any)
+        resp_out_ok(c->out);
+    else
+        cmd_error(c, "%s", error);
+}

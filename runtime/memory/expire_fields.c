@@ -1,0 +1,147 @@
+/* expire_fields.c - see expire_fields.h.
+ *
+ * Process: workers, housekeeper. Crash: the transaction's.
+ */
+#include "runtime/memory/expire_fields.h"
+
+#include <stdlib.h>
+
+/* Names of removed fields, one behind the other, until the log has them. */
+struct gone {
+    struct buf names;
+    struct buf lengths; /* size_t each */
+};
+
+static void
+note_gone(void *arg, const struct string_view *field)
+{
+    struct gone *g = arg;
+    buf_append(&g->lengths, &field->len, sizeof field->len);
+    if (!buf_reserve(&g->names, field->len))
+        return;
+    type_string_copy(field, 0, g->names.data + g->names.len, field->len);
+    g->names.len += field->len;
+}
+
+static size_t
+count_of(const struct gone *g)
+{
+    return g->lengths.len / sizeof(size_t);
+}
+
+/* HDEL key field ... False: no private memory. */
+static bool
+log_gone(struct cmd *c, const struct key_ref *ref, const struct gone *g)
+{
+    size_t n = count_of(g);
+    struct shm_effect_arg *args = malloc((n + 2) * sizeof *args);
+    const char *name = g->names.data;
+    if (!args || buf_failed(&g->names) || buf_failed(&g->lengths)) {
+        free(args);
+        c->tx->want = SHM_WANT_HEAP;
+        return false;
+    }
+    args[0] = (struct shm_effect_arg){"HDEL", 4};
+    args[1] = (struct shm_effect_arg){ref->name, ref->name_len};
+    for (size_t i = 0; i < n; i++) {
+        memcpy(&args[i + 2].len, g->lengths.data + i * sizeof(size_t), sizeof(size_t));
+        args[i + 2].data = name;
+        name += args[i + 2].len;
+    }
+    shm_tx_effect(c->tx, ref->db, (int)n + 2, args);
+    free(args);
+    return true;
+}
+
+/* What follows from the removal, unless that has failed. Frees the names in any case. */
+static bool
+settle(struct cmd *c, struct key_ref *ref, struct type_at *h, struct gone *g)
+{
+    size_t n = count_of(g);
+    bool ok = c->tx->want == SHM_WANT_NOTHING && (n == 0 || log_gone(c, ref, g));
+    buf_destroy(&g->names);
+    buf_destroy(&g->lengths);
+    if (!ok || n == 0)
+        return ok;
+    bool emptied = type_hash_length(h) == 0;
+    if (emptied && !keyspace_delete(c, ref))
+        return false;
+    keyspace_changed(c, ref, KEYSPACE_HASH, NULL, 0);
+    if (c->tx->want == SHM_WANT_NOTHING) /* an index may lack the memory to note the change */
+        c->engine->exec.expired_fields += n;
+    keyspace_event(c, ref, (enum keyspace_class)(KEYSPACE_HASH | KEYSPACE_EXPIRED), "hexpired");
+    if (emptied) {
+        h->entry = NULL;
+        keyspace_event(c, ref, KEYSPACE_GENERIC, "del");
+    }
+    return true;
+}
+
+bool
+expire_fields_step(struct cmd *c, struct key_ref *ref, struct type_hash_sweep *s, bool *more)
+{
+    struct type_at h;
+    struct gone g = {0};
+    struct type_hash_sweep before = *s;
+    keyspace_value(c, ref, SHM_TYPE_HASH, &h);
+    bool swept = type_hash_sweep(&h, s, cmd_now(c), note_gone, &g, more);
+    bool ok = settle(c, ref, &h, &g) && swept;
+    *more &= h.entry != NULL;
+    if (!ok)
+        *s = before;
+    return ok;
+}
+
+/* Removes the field if it is there and has expired. False: tx->want. */
+static bool
+remove_expired(struct type_at *h, const char *name, size_t len, struct gone *g)
+{
+    struct string_view field;
+    int64_t now_ms = h->now_ms;
+    h->now_ms = 0; /* all are shown */
+    int64_t expiry_ms = type_hash_expiry(h, name, len);
+    h->now_ms = now_ms;
+    if (expiry_ms < 0 || expiry_ms >= now_ms)
+        return true;
+    type_string_view_bytes(&field, name, len);
+    note_gone(g, &field);
+    return type_hash_delete(h, name, len) == 1;
+}
+
+bool
+expire_fields_named_slowly(
+    struct cmd *c, struct key_ref *ref, struct type_at *h, int first, int step, int n)
+{
+    struct gone g = {0};
+    bool ok = true;
+    for (int i = first; n > 0 && ok; n--, i += step)
+        ok = remove_expired(h, cmd_arg(c, i), cmd_arg_len(c, i), &g);
+    return settle(c, ref, h, &g) && ok;
+}
+
+bool
+expire_field_read(
+    struct cmd *c, struct key_ref *ref, struct type_at *h, const char *name, size_t len)
+{
+    struct gone g = {0};
+    bool stores = c->tx->active && !c->reads_only && !c->engine->exec.follows;
+    if (!stores || !type_hash_hides(h))
+        return true;
+    if (!keyspace_find(c, ref->db, ref->name, ref->name_len, true, ref)) /* to change it */
+        return false;
+    keyspace_value(c, ref, SHM_TYPE_HASH, h);
+    bool ok = remove_expired(h, name, len, &g);
+    return settle(c, ref, h, &g) && ok;
+}
+
+void
+expire_fields_log_kept(struct cmd *c, const struct key_ref *ref, const struct type_at *hash,
+    const struct resp_arg *field)
+{
+    if (!type_hash_is_timed(hash->entry))
+        return;
+    int64_t when_ms = type_hash_expiry(hash, field->data, field->len);
+    if (when_ms >= 0)
+        cmd_effectf(c, "HPEXPIREAT %b %l FIELDS 1 %b", ref->name, ref->name_len, when_ms,
+            field->data, field->len);
+}

@@ -1,0 +1,102 @@
+/* patterns.c - reading the patterns anew, and comparing (see patterns.h).
+ *
+ * The copy is a run of the records themselves, each padded to 8 bytes: their parts tell who listens,
+ * as in the region. Names too long for a record stand behind it.
+ */
+#include "runtime/pubsub/patterns.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/base/buf.h"
+#include "lib/base/glob.h"
+#include "runtime/server/control.h"
+#include "runtime/server/part.h"
+#include "runtime/value/type_string.h"
+
+const struct part part_patterns = {.name = "patterns", .close = patterns_close};
+
+struct patterns {
+    uint64_t changes; /* the count with which they were read */
+    bool read;
+    struct buf bytes; /* of struct pattern */
+};
+
+struct pattern {
+    size_t size; /* of all of it */
+    size_t len;  /* of the text, which follows the entry */
+    uint64_t entry[];
+};
+
+static size_t
+pad8(size_t n)
+{
+    return (n + 7) / 8 * 8;
+}
+
+static void
+copy_record(void *arg, const struct shm_entry_sh *entry)
+{
+    struct engine *e = arg;
+    struct buf *b = &e->patterns->bytes;
+    struct string_view name;
+    type_string_view_key(&name, e->region, entry);
+    size_t record = pad8(shm_entry_bytes(entry));
+    struct pattern p = {.size = sizeof p + record + pad8(name.len), .len = name.len};
+    if (!buf_reserve(b, p.size))
+        return;
+    char *to = b->data + b->len;
+    memcpy(to, &p, sizeof p);
+    memcpy(to + sizeof p, entry, shm_entry_bytes(entry));
+    type_string_copy(&name, 0, to + sizeof p + record, name.len);
+    b->len += p.size;
+}
+
+/* Makes the copy that of now. False: no private memory. */
+static bool
+refresh(struct engine *e)
+{
+    if (!e->patterns)
+        e->patterns = calloc(1, sizeof *e->patterns);
+    struct patterns *p = e->patterns;
+    if (!p)
+        return false;
+    const volatile uint64_t *changes = &e->control->pattern_changes;
+    if (p->read && p->changes == *changes)
+        return true;
+    buf_clear(&p->bytes, SIZE_MAX);
+    channels_lock(e);
+    p->changes =
+        *changes; /* read here: a change under way may yet be undone, and its number come again */
+    channels_each(e, CHANNELS_PATTERNS, copy_record, e);
+    channels_unlock(e);
+    p->read = !buf_failed(&p->bytes);
+    return p->read;
+}
+
+bool
+patterns_add_matching(
+    struct engine *e, const char *channel, size_t len, struct channels_audience *a)
+{
+    const struct pattern *p;
+    if (!refresh(e))
+        return false;
+    const struct buf *b = &e->patterns->bytes;
+    for (size_t at = 0; at < b->len; at += p->size) {
+        p = (const struct pattern *)(const void *)(b->data + at);
+        const struct shm_entry_sh *entry = (const struct shm_entry_sh *)(const void *)p->entry;
+        const char *text = (const char *)p->entry + pad8(shm_entry_bytes(entry));
+        if (glob_match(text, p->len, channel, len))
+            channels_add_entry(e, entry, a);
+    }
+    return true;
+}
+
+void
+patterns_close(struct engine *e)
+{
+    if (e->patterns)
+        buf_destroy(&e->patterns->bytes);
+    free(e->patterns);
+    e->patterns = NULL;
+}

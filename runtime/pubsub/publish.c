@@ -1,0 +1,105 @@
+/* publish.c - posting and routing messages (see publish.h).
+ *
+ * A message is struct mail_published, the channel, the text.
+ */
+#include "runtime/pubsub/publish.h"
+
+#include "lib/base/clock.h"
+#include "runtime/pubsub/patterns.h"
+#include "runtime/server/mail.h"
+
+/* A replicator that is alive says so ten times a second. */
+#define REPLICATOR_AWAY_NS 2000000000LL
+
+static bool
+open_router(struct engine *e)
+{
+    e->router = (struct shm_mail_router){.route = publish_route, .arg = e};
+    e->tx.router = &e->router;
+    return true;
+}
+
+const struct part part_publish = {.name = "publish",
+    .shared = sizeof(struct publish_sh),
+    .open = open_router};
+
+/* False: no private memory. */
+static bool
+find_audience(struct engine *e, enum channels_kind kind, const char *channel, size_t len,
+    struct channels_audience *a)
+{
+    a->clients = a->n = 0;
+    channels_add_listeners(e, kind, channel, len, a);
+    return kind != CHANNELS_PLAIN || patterns_add_matching(e, channel, len, a);
+}
+
+uint64_t
+publish_count(struct engine *e, enum channels_kind kind, const char *channel, size_t clen)
+{
+    struct channels_audience a;
+    if (!find_audience(e, kind, channel, clen, &a))
+        e->tx.want = SHM_WANT_HEAP;
+    return a.clients;
+}
+
+static void
+post(struct engine *e, enum mail_kind mail, const struct mail_published *head, const char *channel,
+    const char *message, size_t len)
+{
+    size_t clen = head->channel_len;
+    char *to = shm_mail_post(&e->tx, mail, SHM_MAIL_PARK, sizeof *head + clen + len);
+    if (!to)
+        return;
+    memcpy(to, head, sizeof *head);
+    memcpy(to + sizeof *head, channel, clen);
+    memcpy(to + sizeof *head + clen, message, len);
+}
+
+void
+publish_post(struct engine *e, enum channels_kind kind, uint64_t count, const char *channel,
+    size_t clen, const char *message, size_t len)
+{
+    const struct mail_published head = {
+        .count = count, .channel_len = (uint32_t)clen, .kind = kind};
+    post(e, MAIL_PUBLISHED, &head, channel, message, len);
+}
+
+void
+publish_broadcast(struct engine *e, enum channels_kind kind, const char *channel, size_t clen,
+    const char *message, size_t len)
+{
+    const struct mail_published head = {.channel_len = (uint32_t)clen, .kind = kind};
+    const struct shm_slot_sh *to = &e->region->slots[e->control->first_slot[SHM_PROC_REPLICATOR]];
+    if (clock_ns() - (int64_t)atomic_load(&to->heartbeat_ns) < REPLICATOR_AWAY_NS)
+        post(e, MAIL_BROADCAST, &head, channel, message, len);
+    else
+        atomic_fetch_add(&publish_shared(e->control)->dropped, 1);
+}
+
+unsigned
+publish_route(void *arg, struct shm_tx *tx, unsigned kind, const char *bytes, size_t len,
+    struct shm_mail_address to[SHM_SLOTS_MAX])
+{
+    struct engine *e = arg;
+    struct channels_audience a;
+    struct mail_published head;
+    if (kind == MAIL_BROADCAST) {
+        to[0] = shm_mail_address(e->region, e->control->first_slot[SHM_PROC_REPLICATOR]);
+        return 1;
+    }
+    xassert(kind == MAIL_PUBLISHED && len >= sizeof head);
+    memcpy(&head, bytes, sizeof head);
+    if (!channels_enter(e))
+        return SHM_MAIL_REFUSED;
+    if (!find_audience(e, head.kind, bytes + sizeof head, head.channel_len, &a)) {
+        tx->want = SHM_WANT_HEAP;
+        return SHM_MAIL_REFUSED;
+    }
+    if (head.count != PUBLISH_UNCOUNTED && a.clients != head.count &&
+        !tx->final) { /* somebody came or went meanwhile */
+        tx->want = SHM_WANT_LOCK;
+        return SHM_MAIL_REFUSED;
+    }
+    memcpy(to, a.worker, a.n * sizeof *to);
+    return a.n;
+}

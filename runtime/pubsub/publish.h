@@ -1,0 +1,57 @@
+/* publish.h - messages on their way from who publishes to who listens.
+ *
+ *   publish_count    who listens? Mostly nobody, and then that was all
+ *   publish_post     hands the message to the caller's transaction: it is sent if and only if that
+ *                    commits
+ *   publish_route    at the commit, under CHANNELS: who gets it now? As many as were counted, or the
+ *                    transaction is undone and run again, so the count told is always true
+ *   each worker that has listeners gets one message and gives it to them (clients/published.h)
+ *
+ * In a cluster clients may listen at any node. So the replicator gets the message, too, and sends it to
+ * the other nodes (replicator/broadcast.h), which publish it to their own clients and tell nobody
+ * else: every message takes one step, and nobody gets it twice.
+ *
+ * Locks: CHANNELS, from the commit on. Order: that of the commits, the same for all who listen.
+ * Crash: as the transaction; see shm_mail.h.
+ */
+#ifndef KVSTASH_SERVER_PUBLISH_H
+#define KVSTASH_SERVER_PUBLISH_H
+
+#include "runtime/pubsub/channels.h"
+#include "runtime/server/control.h"
+#include "runtime/server/part.h"
+
+/* Messages between the cluster's nodes, one for each node that gets it. By kind: CHANNELS_PLAIN,
+ * CHANNELS_SHARD. */
+struct publish_sh {
+    _Atomic uint64_t received[2];  /* C: of the workers */
+    _Atomic uint64_t dropped;      /* C: a node was too slow or away, or the replicator was */
+    _Atomic uint64_t sent[2];      /* S of the replicator, as the rest */
+    _Atomic uint64_t behind;       /* how often a node began to miss messages */
+    _Atomic uint64_t links, waits; /* to nodes that take messages; bytes that wait for nodes */
+};
+
+static inline struct publish_sh *
+publish_shared(const struct control_sh *c)
+{
+    return part_shared(c, PART_publish);
+}
+
+/* How many would get a message. */
+uint64_t publish_count(struct engine *e, enum channels_kind kind, const char *channel, size_t clen);
+/* Needs a transaction under way. `count` is what publish_count said, and was told to the client;
+ * UNCOUNTED: nobody was told. */
+#define PUBLISH_UNCOUNTED UINT64_MAX
+void publish_post(struct engine *e, enum channels_kind kind, uint64_t count, const char *channel,
+    size_t clen, const char *message, size_t len);
+
+/* Likewise hands it over for the cluster's other nodes: all, or with CHANNELS_SHARD those of this group.
+ * While the replicator does not come to it the message is dropped, and counted: it holds up nobody. */
+void publish_broadcast(struct engine *e, enum channels_kind kind, const char *channel, size_t clen,
+    const char *message, size_t len);
+
+/* The router of every engine's transactions. */
+unsigned publish_route(void *arg, struct shm_tx *tx, unsigned kind, const char *bytes, size_t len,
+    struct shm_mail_address to[SHM_SLOTS_MAX]);
+
+#endif

@@ -1,0 +1,68 @@
+/* cached.h - the keys that this worker's clients have read, and may keep in caches of their own.
+ *
+ * A private table has the ids of its clients for each key. When the key changes, the worker tells
+ * them and forgets them (clients/tracking.h).
+ *
+ *   - The worker notes a key, and sets its bit for it (interest.h), before the command reads it. So
+ *     it misses no change.
+ *   - Changes by this worker's clients have numbers. A client may read a key while such a change is
+ *     still on its way back, for example behind a write in one transaction. These reads stand apart
+ *     until the change has come, because it takes back only older ones.
+ *
+ * Process: workers. Locks: none. Crash: private memory, as the connections.
+ */
+#ifndef KVSTASH_EXEC_CACHED_H
+#define KVSTASH_EXEC_CACHED_H
+
+#include "lib/base/hashed.h"
+#include "runtime/call/cmd.h"
+
+struct cached_late;
+struct cached_key {
+    struct hashed_node node;
+    struct cached_late *late; /* reads that stand apart, the latest first */
+    uint64_t *id;             /* of clients, ascending */
+    uint32_t n, nlate, room;  /* room for those that stand apart, too */
+    size_t len;
+    char key[];
+};
+
+struct cached {
+    struct hashed keys;      /* struct cached_key */
+    struct hashed forgotten; /* on their way to be freed */
+    uint64_t items;          /* ids in all */
+    uint64_t changes;        /* number of the last change by a client of this worker, */
+    uint64_t heard;          /* and of the last one that is no longer on its way */
+    uint32_t *known;         /* keys of each hash (interest.h) that are in one of both tables */
+};
+
+/* Makes e->cached, if it is not there. False: no private memory. */
+bool cached_open(struct engine *e);
+
+/* ---- commands of a session that tracks ---- */
+
+/* Notes the keys of a command that is about to read. If there is no memory for that, the client
+ * is closed, because it would miss changes. */
+void cached_note(struct cmd *c);
+/* The same for the keys that a script declares, when it calls a command that reads. Find the
+ * command's own keys afterwards: they use the same room. */
+void cached_note_declared(struct cmd *c, const struct cmd *script);
+/* Afterwards: ends CLIENT CACHING, which holds for one command or one transaction. */
+void cached_noted(struct cmd *c);
+
+/* ---- when a key has changed ---- */
+
+/* NULL: no client has read it. */
+struct cached_key *cached_find(const struct engine *e, const char *key, size_t len);
+/* The change of this number has come: reads from before it stand apart no longer. */
+void cached_settle(struct engine *e, struct cached_key *k, uint64_t change);
+/* Its clients were told. The key goes, unless it was read later. */
+void cached_told(struct engine *e, struct cached_key *k);
+/* Forgets all keys; their memory is freed in steps. */
+void cached_forget_all(struct engine *e);
+/* Frees up to so many forgotten keys. */
+void cached_free_forgotten(struct engine *e, size_t most);
+/* Tells the control page how many there are. */
+void cached_count(struct engine *e);
+
+#endif

@@ -1,0 +1,36 @@
+/* serve.h - a transaction that changes a key serves the clients that wait for it.
+ *
+ * Each command notes the keys that it changed and that clients wait for. When all else is done, and
+ * before the transaction commits, the waiting clients' commands run in it, the oldest first
+ * (clients/waiting.h tells the whole).
+ *
+ * Process: workers; the housekeeper when it deletes expired keys. Locks: the keys' shards, then
+ * CHANNELS. Crash: as the transaction. Fails: tx->want.
+ */
+#ifndef KVSTASH_EXEC_SERVE_H
+#define KVSTASH_EXEC_SERVE_H
+
+#include "runtime/call/cmd.h"
+
+/* The key has changed, and clients may wait for it. */
+void serve_note(struct engine *e, unsigned shard, unsigned db, uint64_t position);
+/* The key has not changed, but a client of this worker is to look at it again: only the wait whose
+ * observers bear this id is served. */
+void serve_note_look(
+    struct engine *e, unsigned shard, unsigned db, uint64_t position, uint64_t wait);
+/* As serve_note, for the keys of a stream's command: groups change without their stream (XGROUP
+ * DESTROY). */
+void serve_note_stream(struct cmd *c);
+/* The same for all keys of a database of a shard that are waited for. */
+void serve_note_all(struct engine *e, unsigned shard, unsigned db);
+
+/* Serves the clients that wait for the noted keys. The commit of c's transaction follows. */
+void serve_noted(struct cmd *c);
+static inline void
+serve_waiting(struct cmd *c)
+{
+    if (__builtin_expect(c->engine->exec.ready_count != 0, 0))
+        serve_noted(c);
+}
+
+#endif

@@ -1,0 +1,20 @@
+/* wait.c - see wait.h. */
+#include "runtime/watch/wait.h"
+
+#include "runtime/server/mail.h"
+
+void
+wait_send(struct engine *e, struct shm_mail_address to, const struct wait_letter *letter,
+    const char *bytes, size_t n)
+{
+    uint64_t *cell = wait_cell(e, to.slot, letter->cell);
+    struct buf b;
+    buf_init(&b);
+    buf_append(&b, letter, sizeof *letter);
+    buf_append(&b, bytes, n);
+    if (buf_failed(&b))
+        e->tx.want = SHM_WANT_HEAP;
+    else if (shm_tx_set64(&e->tx, cell, wait_word(letter->number, WAIT_SERVED)))
+        shm_mail_send(&e->tx, &to, 1, MAIL_SERVED, SHM_MAIL_REACH, buf_head(&b), buf_pending(&b));
+    buf_destroy(&b);
+}
