@@ -9,7 +9,7 @@ services:
       dockerfile: packaging/container/Dockerfile
     image: kvstash
     environment:
-      KVSTASH_REQUIREPASS: ${KVSTASH_PASSWORD:?set KVSTASH_PASSWORD, or nobody but the container itself is served}
+      KVSTASH_REQUIREPASS: ${KVSTASH_PASSWORD:?set KVSTASH_PASSWORD, or only clients inside the container can connect}
       KVSTASH_APPENDONLY: "yes"
     ports:
       - "127.0.0.1:6380:6380"

@@ -83,8 +83,8 @@ look_at_parameters(struct agent *a)
         return;
     bool same = is_same(&a->next, buf_pending(&a->next), &a->text, buf_pending(&a->text));
     if (!same && !node_file_write(&a->engine, &a->next, a->file, sizeof a->file)) {
-        log_warning(
-            "cannot write %s: %s; the server has no sentinel without it", a->file, strerror(errno));
+        log_warning("cannot write %s: %s; the built-in sentinel cannot start without this file",
+            a->file, strerror(errno));
         a->failed_ms = clock_ms();
         return;
     }
@@ -166,7 +166,7 @@ agent_main(const struct heritage *h, unsigned slot)
     program_init(&a.program);
     a.program.wake = h->wake[slot];
     if (!engine_open(&a.engine, h->region, slot)) {
-        log_warning("the agent has no memory: trying again");
+        log_warning("the agent process is out of memory; retrying");
         _exit(1);
     }
     config_settle(&a.engine);

@@ -101,8 +101,8 @@ put_announced(struct facts *f)
     buf_append_str(f->to, "node announced");
     config_read_text(f->e, PARAM_CLUSTER_ANNOUNCE_IP, value);
     if (value[0] && !address_is_ip(value)) { /* CONFIG SET takes any text, as in Redis */
-        log_warning("cluster-announce-ip '%.64s' is no IP address: other nodes are told the one at "
-                    "which they see this node; a name belongs in cluster-announce-hostname",
+        log_warning("cluster-announce-ip '%.64s' is not an IP address, so other nodes use the "
+                    "address they see; for a host name, set cluster-announce-hostname",
             value);
         value[0] = '\0';
     }

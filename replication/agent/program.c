@@ -132,15 +132,13 @@ static void
 complain(const struct program *p, int status)
 {
     if (WIFEXITED(status) && WEXITSTATUS(status) == NO_PROGRAM)
-        log_warning(
-            "%s cannot be executed: install the package that has it; without it this server "
-            "has no sentinel, and is no node of a cluster",
+        log_warning("%s cannot be executed: install its package; without it this server has no "
+                    "sentinel and cannot join a cluster",
             p->path);
     else if (WIFEXITED(status))
-        log_warning(
-            "%s has ended with status %d; it is started again", p->path, WEXITSTATUS(status));
+        log_warning("%s exited with status %d; restarting it", p->path, WEXITSTATUS(status));
     else
-        log_warning("%s was killed by signal %d; it is started again", p->path, WTERMSIG(status));
+        log_warning("%s was killed by signal %d; restarting it", p->path, WTERMSIG(status));
 }
 
 void

@@ -35,7 +35,7 @@ make_map(struct cmd *c, const struct cluster_map_sh *old, cluster_change_fn *cha
     if (m && old)
         memcpy(m, old, cluster_map_bytes(old->nodes));
     if (!m)
-        cmd_error(c, "ERR no private memory for the map");
+        cmd_error(c, "ERR out of process memory for the cluster map");
     if (m && change(c, old, m)) {
         cluster_map_settle(m);
         return m;
@@ -59,7 +59,7 @@ write_map(struct cmd *c, cluster_change_fn *change)
     struct cluster_map_sh *m = make_map(c, now ? &s->map[now % 2] : NULL, change);
     bool done = m && cluster_publish(c->engine, m, now);
     if (m && !done && errno != 0)
-        cmd_error(c, "ERR no memory for the map: %s", strerror(errno));
+        cmd_error(c, "ERR no memory for the cluster map: %s", strerror(errno));
     else if (m && !done)
         c->again = true; /* somebody else was faster */
     if (done)

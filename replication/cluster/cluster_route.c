@@ -242,13 +242,13 @@ tell(const struct question *q, enum verdict v)
 {
     static const char *const texts[] = {
         [TRY_AGAIN] = "TRYAGAIN Multiple keys request during rehashing of slot",
-        [LEAVES] = "TRYAGAIN The slot is on its way to another node",
+        [LEAVES] = "TRYAGAIN The slot is being migrated to another node",
         [CROSS_SLOT] = "CROSSSLOT Keys in request don't hash to the same slot",
         [DOWN] = "CLUSTERDOWN The cluster is down",
         [READS_ONLY] = "CLUSTERDOWN The cluster is down and only accepts read commands",
         [UNSERVED] = "CLUSTERDOWN Hash slot not served",
-        [UNMARKED] = "TRYAGAIN The slot is not on its way here",
-        [LATE] = "ERR Another client copies slots to this node now",
+        [UNMARKED] = "TRYAGAIN The slot is not being migrated to this node",
+        [LATE] = "ERR Another client is copying slots to this node",
     };
     const struct cluster_map_sh *m = q->cmd->engine->map;
     if (v == MOVED)

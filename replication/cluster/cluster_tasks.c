@@ -105,7 +105,7 @@ cluster_tasks_ask(struct cmd *c, const uint64_t *slots, const char *format, ...)
 {
     va_list ap;
     if (c->inside) {
-        cmd_error(c, "ERR The cluster's agent does this: it cannot be part of a script");
+        cmd_error(c, "ERR This command is run by the cluster agent and cannot be part of a script");
         return;
     }
     va_start(ap, format);
@@ -115,7 +115,7 @@ cluster_tasks_ask(struct cmd *c, const uint64_t *slots, const char *format, ...)
     if (id)
         c->session->awaits = id;
     else
-        cmd_error(c, "ERR The cluster's agent has %u other tasks: try again", CLUSTER_TASKS);
+        cmd_error(c, "ERR The cluster agent is busy with %u other tasks: try again", CLUSTER_TASKS);
 }
 
 uint64_t
@@ -176,7 +176,7 @@ cluster_tasks_wait_for(struct cmd *c, cluster_tasks_reply *as)
     }
     config_leave(e);
     if (!t)
-        cmd_error(c, "ERR The cluster's agent does not answer; the server's log tells why");
+        cmd_error(c, "ERR The cluster agent does not answer; see the server log");
     if (!c->again)
         s->awaits = 0;
     return true;
@@ -262,7 +262,7 @@ answer(struct cmd *c, uint64_t id, enum cluster_task_state state)
     if (has_memory)
         resp_out_ok(c->out);
     else
-        cmd_error(c, "ERR There is no shared memory for the answer");
+        cmd_error(c, "ERR Out of shared memory for the reply");
 }
 
 void
@@ -272,7 +272,7 @@ cmd_kvstash_task(struct cmd *c)
     if (!cluster_is_on(c))
         return;
     if (c->argc > 2 &&
-        !cmd_arg_int_range(c, 2, 1, INT64_MAX, &id, "ERR A task has a number from 1 on"))
+        !cmd_arg_int_range(c, 2, 1, INT64_MAX, &id, "ERR The task ID must be a positive integer"))
         return;
     if (c->argc <= 3)
         fetch(c, (uint64_t)id);

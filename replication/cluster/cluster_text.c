@@ -110,7 +110,7 @@ need_number(struct reader *r, int64_t *n, const char *what)
     struct piece p;
     return need_word(r, &p, what) &&
         (read_number(p, INT64_MAX, n) ||
-            fail(r, "%s is a number from 0 on, not '%.*s'", what,
+            fail(r, "%s must be a non-negative integer, not '%.*s'", what,
                 (int)(p.len < SHOWN_MAX ? p.len : SHOWN_MAX), p.at));
 }
 
@@ -127,7 +127,7 @@ static bool
 copy_id(const struct reader *r, char to[CLUSTER_ID + 1], struct piece p)
 {
     if (!is_id(p))
-        return refuse(r, "an id has 40 hexadecimal digits", p);
+        return refuse(r, "a node ID must have 40 hexadecimal digits", p);
     memcpy(to, p.at, CLUSTER_ID);
     return true;
 }
@@ -140,7 +140,7 @@ copy_name(const struct reader *r, char *to, size_t room, struct piece p)
     while (good < p.len && p.at[good] > ' ' && p.at[good] <= '~')
         good++;
     if (good < p.len || p.len >= room)
-        return refuse(r, "no address or name of a host", p);
+        return refuse(r, "invalid address or host name", p);
     memcpy(to, p.at, p.len);
     return true;
 }
@@ -150,7 +150,7 @@ copy_port(const struct reader *r, uint16_t *to, struct piece p)
 {
     int64_t n;
     if (!read_number(p, PORT_MAX, &n))
-        return refuse(r, "a port is a number up to 65535", p);
+        return refuse(r, "a port must be a number up to 65535", p);
     *to = (uint16_t)n;
     return true;
 }
@@ -165,7 +165,7 @@ read_endpoint(const struct reader *r, struct cluster_node_sh *n, struct piece p)
     while (colon > 0 && p.at[colon - 1] != ':')
         colon--;
     if (colon == 0)
-        return refuse(r, "an address has the form ip:port@bus-port", p);
+        return refuse(r, "an address must have the form ip:port@bus-port", p);
     struct piece ip = {p.at, colon - 1}, bus = {p.at + colon, p.len - colon}, port = cut(&bus, '@');
     if (!copy_name(r, n->ip, sizeof n->ip, ip) || !copy_port(r, &n->port, port))
         return false;
@@ -210,11 +210,11 @@ read_flags(struct reader *r, struct cluster_node_sh *n, struct piece p)
         while (i < FLAGS && !is(name, flags[i].name))
             i++;
         if (i == FLAGS)
-            return refuse(r, "no flag", name);
+            return refuse(r, "unknown flag", name);
         n->flags |= flags[i].flag;
     }
     if ((n->flags & CLUSTER_MASTER) && (n->flags & CLUSTER_REPLICA))
-        return fail(r, "the node is master and slave");
+        return fail(r, "the node is flagged both master and slave");
     if (!(n->flags & CLUSTER_MYSELF))
         return true;
     if (r->map->myself != CLUSTER_NOBODY)
@@ -250,7 +250,7 @@ read_node(struct reader *r, struct piece id)
     if (!copy_id(r, n->id, id))
         return false;
     if (cluster_map_find(r->map, n->id, CLUSTER_ID) != CLUSTER_NOBODY)
-        return refuse(r, "the node is there twice", id);
+        return refuse(r, "duplicate node", id);
     if (!need_word(r, &word, "the address") || !read_address(r, n, word) ||
         !need_word(r, &word, "the flags") || !read_flags(r, n, word) ||
         !need_word(r, &word, "the master") || !need_number(r, &n->ping_ms, "the last ping") ||
@@ -261,7 +261,7 @@ read_node(struct reader *r, struct piece id)
     n->connected = is(word, "connected");
     r->map->epoch = n->epoch > r->map->epoch ? n->epoch : r->map->epoch;
     r->map->nodes++;
-    return n->connected || is(word, "disconnected") || refuse(r, "no state of a link", word);
+    return n->connected || is(word, "disconnected") || refuse(r, "invalid link state", word);
 }
 
 /* ---- to whom it belongs, what it has --------------------------------------------------------- */
@@ -278,7 +278,7 @@ read_slot(const struct reader *r, struct piece p, unsigned *slot)
 {
     int64_t n;
     if (!read_number(p, CLUSTER_SLOTS - 1, &n))
-        return refuse(r, "a slot is a number up to 16383", p);
+        return refuse(r, "a slot must be a number up to 16383", p);
     *slot = (unsigned)n;
     return true;
 }
@@ -293,14 +293,14 @@ read_move(struct reader *r, struct piece p)
     p.len--;
     struct piece number = cut(&p, '-');
     if (r->node != r->map->myself)
-        return refuse(r, "only the node itself tells which slots it exchanges", all);
+        return refuse(r, "only the 'myself' node may list migrating or importing slots", all);
     if (p.len < 3 || (p.at[0] != '>' && p.at[0] != '<') || p.at[1] != '-' || p.at[p.len - 1] != ']')
-        return refuse(r, "a slot that moves has the form [slot->-id] or [slot-<-id]", all);
+        return refuse(r, "a migrating slot must have the form [slot->-id] or [slot-<-id]", all);
     struct piece id = {p.at + 2, p.len - 3};
     if (!read_slot(r, number, &slot))
         return false;
     if ((p.at[0] == '>') != (r->map->owner[slot] == r->node))
-        return refuse(r, "a slot goes away from its owner, and comes to another node", all);
+        return refuse(r, "a slot must migrate from its owner to a different node", all);
     return find_node(r, id, &r->map->other[slot]);
 }
 
@@ -313,7 +313,7 @@ read_range(struct reader *r, struct piece p)
     if (!read_slot(r, first, &from) || !read_slot(r, one ? first : p, &to))
         return false;
     if (from > to)
-        return fail(r, "the slots from %u to %u", from, to);
+        return fail(r, "invalid slot range from %u to %u", from, to);
     for (unsigned slot = from; slot <= to; slot++) {
         if (r->map->owner[slot] != CLUSTER_NOBODY)
             return fail(r, "the slot %u has two owners", slot);
@@ -332,7 +332,7 @@ read_relations(struct reader *r, struct piece id)
     if (!is(master, "-") && !find_node(r, master, &n->master))
         return false;
     if (n->master == r->node)
-        return fail(r, "the node follows itself");
+        return fail(r, "the node is a replica of itself");
     for (int i = 0; i < 4; i++) /* ping, pong, epoch, link */
         next_word(r, &word);
     while (next_word(r, &word))

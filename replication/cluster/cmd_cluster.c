@@ -42,8 +42,8 @@ cmd_cluster_map(struct cmd *c)
     c->session->awaits = 0;
     if (!c->engine->map)
         cmd_error(c,
-            "CLUSTERDOWN This node's agent has not told yet what the cluster is; the server's log "
-            "tells why");
+            "CLUSTERDOWN This node has not received the cluster map from its agent yet; see the "
+            "server log");
     return c->engine->map;
 }
 
@@ -123,7 +123,7 @@ cmd_cluster_info(struct cmd *c)
         (unsigned long)m->epoch, (unsigned long)n->epoch);
     put_messages(c->engine, &text);
     if (buf_failed(&text))
-        cmd_error(c, "ERR no private memory");
+        cmd_error(c, "ERR out of process memory");
     else
         resp_out_verbatim(c->out, "txt", buf_head(&text), buf_pending(&text));
     buf_destroy(&text);
@@ -209,7 +209,7 @@ cmd_cluster_nodes(struct cmd *c)
         buf_append(&text, "\n", 1);
     }
     if (buf_failed(&text))
-        cmd_error(c, "ERR no private memory");
+        cmd_error(c, "ERR out of process memory");
     else
         resp_out_verbatim(c->out, "txt", buf_head(&text), buf_pending(&text));
     buf_destroy(&text);

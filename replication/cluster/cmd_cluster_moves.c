@@ -229,7 +229,7 @@ import(struct cmd *c)
         if (!cmd_arg_int_range(
                 c, i, 0, CLUSTER_SLOTS - 1, &from, "ERR Invalid or out of range slot") ||
             !cmd_arg_int_range(c, i + 1, from, CLUSTER_SLOTS - 1, &to,
-                "ERR A range ends with a slot that is not below its first one"))
+                "ERR The end of a range must be a valid slot, not less than its start"))
             return;
         for (; from <= to; from++)
             set[from / 64] |= 1ull << (from % 64);
@@ -258,7 +258,7 @@ ask_about(struct cmd *c, const char *what, bool all)
     if (n == CLUSTER_ID && strspn(id, "0123456789abcdef") == n)
         cluster_tasks_ask(c, NULL, "MIGRATE %s %s", what, id);
     else
-        cmd_error(c, "ERR A migration's ID has 40 hexadecimal digits");
+        cmd_error(c, "ERR A migration ID must have 40 hexadecimal digits");
 }
 
 void
@@ -431,7 +431,7 @@ cmd_cluster_migrateslots(struct cmd *c)
     buf_init(&words);
     if (read_groups(c, m, &last, &words)) {
         if (buf_failed(&words) || buf_pending(&words) > CLUSTER_TASK_TEXT - 2 * CLUSTER_ID)
-            cmd_error(c, "ERR These are too many ranges at once: name one node in each command");
+            cmd_error(c, "ERR Too many slot ranges: send one command per target node");
         else
             cluster_tasks_ask(c, last.slots.word, "MIGRATE EXPORT%.*s %s", (int)buf_pending(&words),
                 buf_head(&words), last.node);

@@ -69,10 +69,10 @@ cmd_kvstash_map(struct cmd *c)
     int64_t generation;
     if (!cluster_is_on(c) ||
         !cmd_arg_int_range(
-            c, 2, 1, INT64_MAX, &generation, "ERR A generation is a number from 1 on"))
+            c, 2, 1, INT64_MAX, &generation, "ERR The generation must be a positive integer"))
         return;
     if (cmd_arg_len(c, 3) > CLUSTER_TEXT_MAX) {
-        cmd_error(c, "ERR The map is longer than %u bytes", CLUSTER_TEXT_MAX);
+        cmd_error(c, "ERR The cluster map is longer than %u bytes", CLUSTER_TEXT_MAX);
         return;
     }
     if ((c->session->awaits || begin(c, (uint64_t)generation)) && cluster_change(c, read_map))

@@ -28,7 +28,7 @@ read_name(struct cmd *c, char name[NAME_BYTES])
 {
     const char *id = cmd_arg(c, 2);
     if (cmd_arg_len(c, 2) != CLUSTER_ID || strspn(id, "0123456789abcdef") < CLUSTER_ID) {
-        cmd_error(c, "ERR A node's name has %u hexadecimal digits", CLUSTER_ID);
+        cmd_error(c, "ERR A node ID must have %u hexadecimal digits", CLUSTER_ID);
         return false;
     }
     snprintf(name, NAME_BYTES, "node-%.*s", (int)CLUSTER_ID, id);

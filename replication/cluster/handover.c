@@ -40,7 +40,7 @@ handover_slots(struct cmd *c, struct slot_set *s)
         return false;
     if (slot_set_read(s, cmd_arg(c, 2), cmd_arg_len(c, 2)))
         return true;
-    cmd_error(c, "ERR Slots are told as numbers and ranges: 0-5460 7000");
+    cmd_error(c, "ERR Slots must be numbers or ranges, for example: 0-5460 7000");
     return false;
 }
 
@@ -49,7 +49,7 @@ static bool
 read_map(struct cmd *c, const struct cluster_map_sh *old, struct slot_set *s)
 {
     if (!old)
-        cmd_error(c, "CLUSTERDOWN This node has no map yet");
+        cmd_error(c, "CLUSTERDOWN This node has no cluster map yet");
     return old && handover_slots(c, s);
 }
 
@@ -82,7 +82,8 @@ hand(struct cmd *c, const struct cluster_map_sh *old, struct cluster_map_sh *m)
         if (!slot_set_has(&s, slot))
             continue;
         if (m->owner[slot] != m->myself || (m->other[slot] != CLUSTER_NOBODY && !is_counted(c))) {
-            cmd_error(c, "ERR This node does not have slot %u for itself", slot);
+            cmd_error(
+                c, "ERR Slot %u is not owned by this node, or is already being migrated", slot);
             return false;
         }
         if (cluster_map_hands(m, slot)) { /* KEEP of that hand-over may still come */
@@ -264,7 +265,7 @@ cmd_kvstash_fill(struct cmd *c)
         return;
     if (!c->session->awaits) {
         if (!take_right(c->engine, c->session)) {
-            cmd_error(c, "ERR Another client copies slots to this node now");
+            cmd_error(c, "ERR Another client is copying slots to this node");
             return;
         }
         c->session->flags |= SESSION_FILLS;

@@ -104,7 +104,7 @@ cmd_kvstash_clear(struct cmd *c)
     if (!cluster_is_on(c))
         return;
     if (!e->map || (cluster_map_myself(e->map)->flags & CLUSTER_REPLICA)) {
-        cmd_error(c, "ERR Only a master that knows its cluster clears slots");
+        cmd_error(c, "ERR Slots can only be cleared on a primary that has a cluster map");
         return;
     }
     if (c->argc == 2) {
@@ -121,7 +121,7 @@ cmd_kvstash_clear(struct cmd *c)
             clear(e, &s);
             resp_out_int(c->out, (int64_t)cluster_count_foreign(e, e->map, &s));
         } else {
-            cmd_error(c, "ERR Another client copies slots to this node now");
+            cmd_error(c, "ERR Another client is copying slots to this node");
         }
     }
 }

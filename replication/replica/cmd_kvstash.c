@@ -78,7 +78,7 @@ describe(struct cmd *c)
     buf_printf(&text, "known_as:%s\r\nleases_ms:%u\r\nsentinels:%s\r\n", m->known_as, m->leases_ms,
         m->sentinels);
     if (buf_failed(&text))
-        cmd_error(c, "ERR no private memory");
+        cmd_error(c, "ERR out of process memory");
     else
         resp_out_bulk(c->out, buf_head(&text), buf_pending(&text));
     buf_destroy(&text);
@@ -99,14 +99,13 @@ static bool
 read_token(struct cmd *c, uint64_t *token, bool frees)
 {
     int64_t n;
-    if (!cmd_arg_int_range(c, 2, 1, INT64_MAX, &n, "ERR The token is a number from 1 on"))
+    if (!cmd_arg_int_range(c, 2, 1, INT64_MAX, &n, "ERR The token must be a positive integer"))
         return false;
     *token = (uint64_t)n;
     if (frees || !votes_on(c->engine))
         return true;
     cmd_error(c,
-        "ERR The servers of quorum-members vote who leads: order a promotion with REPLICAOF "
-        "NO ONE");
+        "ERR The servers in quorum-members elect the primary: use REPLICAOF NO ONE to promote one");
     return false;
 }
 
@@ -131,7 +130,7 @@ read_group(struct cmd *c, int at, struct managed_order *by)
     }
     memcpy(by->group, n ? cmd_arg(c, at) : "", n);
     if (strspn(by->group, GROUP_CHARACTERS) != n) {
-        cmd_error(c, "ERR A group's name has letters, digits and . _ - only");
+        cmd_error(c, "ERR A group name may contain only letters, digits and . _ -");
         return false;
     }
     if (!managed_is_foreign(c->engine, by->group, n))
@@ -204,21 +203,23 @@ is_stale(struct cmd *c, const struct words *w)
     const struct engine *e = c->engine;
     uint64_t promised = atomic_load(&votes_shared(e->control)->promised);
     if (w->by.token < promised)
-        cmd_error(c, "STALE This server holds for the token %lu", (unsigned long)promised);
+        cmd_error(c, "STALE This server has already accepted election token %lu",
+            (unsigned long)promised);
     else if (!votes_is_token(e, w->by.token))
-        cmd_error(c, "ERR The token is far ahead of %lu, the last one", (unsigned long)promised);
+        cmd_error(c, "ERR The token is too far ahead of the last election token, %lu",
+            (unsigned long)promised);
     else if ((w->what == LEAD || w->what == ADOPT) && own_files_are_loading(e->control))
-        cmd_error(c, "LOADING This server cannot lead until it has loaded its files");
+        cmd_error(c, "LOADING This server cannot become primary until it has loaded its files");
     else if (w->what == LEAD && atomic_load(&managed_shared(e->control)->held) != w->by.token)
         cmd_error(c,
-            "STALE This server was not told to hold under this token, has had a role since, "
-            "or has lost its data");
+            "STALE This server was not put on hold with this token, or has since changed role or "
+            "lost its data");
     else if (w->what == ADOPT && replica_told_role(e).host[0])
-        cmd_error(c, "STALE This server does not lead");
+        cmd_error(c, "STALE This server is not the primary");
     else if (w->what == FREE && managed_is_leased(e))
         cmd_error(c,
-            "ERR A sentinel looks after this server, and may have another one lead: say SENTINEL "
-            "REMOVE to all sentinels, or end them all, and then repeat this");
+            "ERR A sentinel manages this server and may promote another one: send SENTINEL REMOVE "
+            "to all sentinels, or stop them all, then try again");
     else
         return false;
     return true;
@@ -262,8 +263,8 @@ cmd_kvstash_role(struct cmd *c)
         return;
     if (atomic_load(&v->promised) != w.by.token) /* or another order has overtaken it */
         cmd_error(c,
-            failed ? "ERR The promise cannot be stored: the server's log tells why"
-                   : "STALE This server holds for another token");
+            failed ? "ERR Cannot save the election token; see the server log"
+                   : "STALE This server has accepted a different election token");
     else
         describe(c);
     managed_hear(c->engine);
@@ -280,9 +281,9 @@ cmd_kvstash_lease(struct cmd *c)
     int64_t clock_ns, ms;
     if (!read_token(c, &token, false) ||
         !cmd_arg_int_range(c, 3, 1, clock_boot_ns(), &clock_ns,
-            "ERR The lease begins at a clock_ns that this server has told") ||
+            "ERR The lease start must be a clock_ns value reported by this server") ||
         !cmd_arg_int_range(c, 4, 1, MANAGED_LEASE_MAX_MS, &ms,
-            "ERR The lease lasts from 1 to 86400000 milliseconds"))
+            "ERR The lease must last from 1 to 86400000 milliseconds"))
         return;
     if (c->argc > 5 && !managed_read_others(cmd_arg(c, 5), cmd_arg_len(c, 5), &others, error)) {
         cmd_error(c, "ERR %s", error);
@@ -293,10 +294,12 @@ cmd_kvstash_lease(struct cmd *c)
         describe(c);
         break;
     case MANAGED_NOT_LED:
-        cmd_error(c, "STALE This server does not lead under the token %lu", (unsigned long)token);
+        cmd_error(c, "STALE This server is not the primary for token %lu", (unsigned long)token);
         break;
     case MANAGED_LATE:
-        cmd_error(c, "LATE The lease has ended, and never begins again: lead under a new token");
+        cmd_error(c,
+            "LATE The lease has expired and cannot be renewed: promote the server with a new "
+            "token");
         break;
     }
 }
@@ -312,7 +315,7 @@ read_text(struct cmd *c, int at, const char *what, char *text, size_t size)
     for (size_t i = 0; i < n && good; i++)
         good = p[i] >= ' ' && p[i] <= '~';
     if (!good) {
-        cmd_error(c, "ERR %s told in at most %zu printable characters", what, size - 1);
+        cmd_error(c, "ERR %s limited to %zu printable characters", what, size - 1);
         return false;
     }
     memcpy(text, p, n);
@@ -324,14 +327,15 @@ void
 cmd_kvstash_engine(struct cmd *c)
 {
     char old[MANAGED_ENGINE_MAX + 1], new[MANAGED_ENGINE_MAX + 1], at[TOKEN_FILE_TEXT] = "";
-    if (!read_text(c, 2, "An engine is", old, sizeof old) ||
-        !read_text(c, 3, "An engine is", new, sizeof new) ||
-        (c->argc > 4 && !read_text(c, 4, "Sentinels are", at, sizeof at)))
+    if (!read_text(c, 2, "The etcd identifier is", old, sizeof old) ||
+        !read_text(c, 3, "The etcd identifier is", new, sizeof new) ||
+        (c->argc > 4 && !read_text(c, 4, "The list of sentinels is", at, sizeof at)))
         return;
     if (managed_change_engine(c->engine, old, new, at))
         describe(c);
     else
-        cmd_error(c, "STALE The engine is '%s'", managed_shared(c->engine->control)->engine);
+        cmd_error(c, "STALE This server is bound to the etcd cluster '%s'",
+            managed_shared(c->engine->control)->engine);
 }
 
 /* ---- GROUP ----------------------------------------------------------------------------------- */
@@ -341,18 +345,20 @@ cmd_kvstash_group(struct cmd *c)
 {
     struct token_memory m = {0};
     int64_t leases_ms = 0;
-    if (!read_text(c, 2, "An engine is", m.engine, sizeof m.engine) ||
-        !read_text(c, 3, "Servers are", m.members, sizeof m.members) ||
-        !read_text(c, 4, "Sentinels are", m.engine_at, sizeof m.engine_at) ||
-        (c->argc > 5 && !read_text(c, 5, "A name is", m.known_as, sizeof m.known_as)) ||
+    if (!read_text(c, 2, "The etcd identifier is", m.engine, sizeof m.engine) ||
+        !read_text(c, 3, "The list of servers is", m.members, sizeof m.members) ||
+        !read_text(c, 4, "The list of sentinels is", m.engine_at, sizeof m.engine_at) ||
+        (c->argc > 5 && !read_text(c, 5, "The name is", m.known_as, sizeof m.known_as)) ||
         (c->argc > 6 &&
             !cmd_arg_int_range(c, 6, 0, MANAGED_LEASE_MAX_MS, &leases_ms,
-                "ERR Leases last from 1 to 86400000 milliseconds; 0: nobody knows")) ||
-        (c->argc > 7 && !read_text(c, 7, "Sentinels are", m.sentinels, sizeof m.sentinels)))
+                "ERR The lease must last from 1 to 86400000 milliseconds, or 0 if unknown")) ||
+        (c->argc > 7 &&
+            !read_text(c, 7, "The list of sentinels is", m.sentinels, sizeof m.sentinels)))
         return;
     m.leases_ms = (uint32_t)leases_ms;
     if (managed_keep(c->engine, &m))
         describe(c);
     else
-        cmd_error(c, "STALE The engine is '%s'", managed_shared(c->engine->control)->engine);
+        cmd_error(c, "STALE This server is bound to the etcd cluster '%s'",
+            managed_shared(c->engine->control)->engine);
 }

@@ -38,8 +38,9 @@ end_session(struct engine *e, struct session *s)
     l->goes = false;
     bool clear = !(s->flags & SESSION_TLS) || e->hooks.keep_tls(e->hooks.arg, s);
     if (!clear || !passage_give(e->passage, &l->passage, s->fd))
-        log_warning("follower %s:%u comes in vain: %s", l->passage.ip, l->passage.port,
-            clear ? "the replicator does not take it" : "its TLS has ended");
+        log_warning("cannot accept replica %s:%u: %s", l->passage.ip, l->passage.port,
+            clear ? "its connection could not be passed to the replicator process"
+                  : "its TLS session was closed");
 }
 
 const struct part part_replica_link = {.name = "replica_link",
@@ -60,7 +61,7 @@ link_of(struct cmd *c)
 {
     struct link *l = part_session(c->session, PART_replica_link);
     if (!l)
-        cmd_error(c, "ERR no private memory");
+        cmd_error(c, "ERR out of process memory");
     return l;
 }
 
@@ -139,7 +140,7 @@ hold(struct cmd *c)
             c, 2, 0, INT64_MAX, &token, "ERR value is not an integer or out of range"))
         return;
     if (!s->awaits && own_files_are_loading(c->engine->control)) {
-        cmd_error(c, "LOADING It has no vote until it has loaded its files");
+        cmd_error(c, "LOADING This server cannot vote until it has loaded its files");
         return;
     }
     if (!s->awaits && token != 0) {
@@ -197,7 +198,7 @@ take_option(struct cmd *c, struct link *l, int i)
         set_option(l, PASSAGE_FUNCTIONS, cmd_arg_len(c, i + 1) > 0);
     } else if (c->engine->cluster && cmd_arg_is(c, i, "kvstash-slots")) {
         if (!slot_set_read(&l->passage.slots, cmd_arg(c, i + 1), cmd_arg_len(c, i + 1))) {
-            cmd_error(c, "ERR Slots are told as numbers and ranges: 0-5460 7000");
+            cmd_error(c, "ERR Slots must be numbers or ranges, for example: 0-5460 7000");
             return false;
         }
         set_option(l, PASSAGE_SLOTS, true);
@@ -298,7 +299,7 @@ lead(struct cmd *c)
     } else if (!cmd_arg_is(c, 1, ids.id)) {
         cmd_error(c, "ERR PSYNC FAILOVER replid must match my replid.");
     } else {
-        log_notice("%s asks this server to lead: failover", c->session->peer);
+        log_notice("failover: %s asked this server to become primary", c->session->peer);
         c->session->awaits = replica_ask_role(c->engine, &none);
         return order_wait(c, &answer);
     }

@@ -114,9 +114,9 @@ is_late(struct cmd *c)
     c->session->awaits = 0;
     c->again = false;
     cmd_error(c,
-        "NOQUORUM This server cannot lead yet: %s. It will as soon as it can, unless REPLICAOF "
-        "names another leader",
-        why[0] ? why : "it copies what it lacks from another member");
+        "NOQUORUM This server cannot become primary yet: %s. It keeps trying, unless REPLICAOF "
+        "names another primary",
+        why[0] ? why : "it is copying missing data from another member");
     return true;
 }
 
@@ -155,5 +155,6 @@ cmd_replicaof(struct cmd *c)
     if (answer == 0)
         resp_out_ok(c->out);
     else if (!managed_refuses(c)) /* else it was managed meanwhile */
-        cmd_error(c, "NOQUORUM Another server leads the group, and this one follows it");
+        cmd_error(
+            c, "NOQUORUM Another server is the group's primary, and this server is its replica");
 }

@@ -90,7 +90,7 @@ failover_end(struct engine *e, bool leads, const char *why)
     atomic_store(&f->state, FAILOVER_NONE);
     config_leave(e);
     if (runs)
-        log_notice("the failover ends: %s", why);
+        log_notice("failover ended: %s", why);
 }
 
 bool
@@ -103,7 +103,7 @@ failover_yields(struct engine *e, const struct replica_role *to)
         (f->to.port != to->port || strcasecmp(f->to.host, to->host) != 0);
     config_leave(e);
     if (other)
-        failover_end(e, false, "REPLICAOF names another leader");
+        failover_end(e, false, "REPLICAOF named another primary");
     return !runs || other;
 }
 
@@ -120,7 +120,7 @@ follow(struct engine *e, const struct replica_role *to)
     }
     config_leave(e);
     if (waits)
-        log_notice("failover: %s:%u is to lead", to->host, to->port);
+        log_notice("failover: promoting %s:%u to primary", to->host, to->port);
 }
 
 /* Is this server to follow the next leader, and nobody has seen to it yet? */
@@ -174,7 +174,7 @@ look_for_successor(struct engine *e, struct failover_sh *f)
         struct replica_role to = f->to;
         follow(e, &to);
     } else if (late) {
-        failover_end(e, false, "no replica had everything in time");
+        failover_end(e, false, "no replica caught up before the timeout");
     }
 }
 
@@ -184,7 +184,7 @@ failover_look(struct engine *e)
     const struct replica_sh *r = replica_shared(e->control);
     bool waits = failover_state(r) == FAILOVER_WAITS;
     if (waits && replica_role(r).host[0]) /* its group has elected another one meanwhile */
-        failover_end(e, false, "this server leads no more");
+        failover_end(e, false, "this server is no longer the primary");
     else if (waits)
         look_for_successor(e, of(e));
     if (lacks_order(e)) /* now, or since a predecessor died */

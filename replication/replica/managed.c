@@ -71,9 +71,8 @@ managed_refuses(struct cmd *c)
     if (!managed_on(c->engine))
         return false;
     cmd_error(c,
-        "ERR kvstash-sentinel says whom this server follows. Use SENTINEL FAILOVER there; or take "
-        "the "
-        "server back with KVSTASH ROLE %lu free",
+        "ERR kvstash-sentinel manages this server's role. Send SENTINEL FAILOVER to a sentinel, or "
+        "take manual control with KVSTASH ROLE %lu free",
         (unsigned long)atomic_load(&votes_shared(c->engine->control)->promised));
     return true;
 }

@@ -58,7 +58,7 @@ check_masterdown(const struct check_request *q)
         return false;
     if (alone)
         resp_out_error(
-            q->out, "MASTERDOWN No server leads this group now, as far as this one knows.");
+            q->out, "MASTERDOWN This server knows of no primary in its group right now.");
     else
         resp_out_error(q->out,
             "MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'.");

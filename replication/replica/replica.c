@@ -338,7 +338,7 @@ is_so(const struct follower_sh *f, enum replica_fact fact, uint64_t than)
     case REPLICA_HAS_SPOKEN:
         return atomic_load(&f->acked_ms) >= (int64_t)than;
     }
-    never_reached("a fact that is none");
+    never_reached("unknown replication condition");
 }
 
 unsigned

@@ -110,8 +110,8 @@ put_votes(struct engine *e, struct buf *text)
     votes_read_why(e, why);
     if (!can_log_in(e))
         snprintf(why, sizeof why, /* sentinels know it by its first word (told.c) */
-            "masterauth does not log in at this server itself, so it will not at the next leader: "
-            "set the password that all servers of the group have");
+            "masterauth does not match this server's own password, so the next primary will reject "
+            "it: set it to the password shared by all servers of the group");
     bool answers = atomic_load(&v->leads) != 0 && votes_has_lease(e);
     buf_printf(text, "quorum_answers:%d\r\nquorum_may_lack_writes:%d\r\nquorum_fault:%s\r\n",
         answers, atomic_load(&v->lacks) != 0, why);

@@ -61,7 +61,7 @@ look_errno(struct tls_relay *t, int result, bool reads)
         return;
     }
     if (result < 0 && errno == EPROTO) {
-        snprintf(t->fault, sizeof t->fault, "TLS fails: a record cannot be read");
+        snprintf(t->fault, sizeof t->fault, "TLS error: cannot read a record");
         t->deaf = true;
     }
     t->in_ended |= reads;
@@ -246,7 +246,7 @@ on_event(struct ev_loop *loop, ev_io *io, int events)
 static void
 end_handshake(struct tls_relay *t)
 {
-    snprintf(t->fault, sizeof t->fault, "it does not speak TLS on this port: no answer for %.0f s",
+    snprintf(t->fault, sizeof t->fault, "no TLS response for %.0f s: check that the port uses TLS",
         HANDSHAKE_LOOKS * LOOK_S);
     t->in_ended = t->deaf = true;
     carry(t);

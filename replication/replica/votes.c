@@ -541,14 +541,14 @@ check_lease(const struct check_request *q)
     if (!still)
         return false;
     if (!votes_on(q->engine)) {
-        resp_out_error(q->out, "MASTERDOWN This leader has no lease from kvstash-sentinel now.");
+        resp_out_error(
+            q->out, "MASTERDOWN This primary has no lease from kvstash-sentinel right now.");
         return true;
     }
     votes_missing(q->engine, missing);
     resp_out_errorf(q->out,
-        "MASTERDOWN This server leads, but no majority of its group follows it, so it may not "
-        "answer: "
-        "%s",
+        "MASTERDOWN This primary cannot serve clients because no majority of its group is "
+        "connected: %s",
         missing);
     return true;
 }
@@ -600,7 +600,7 @@ votes_missing(struct engine *e, char text[VOTES_WHY])
     unsigned away = name_members(e, MEMBER_AWAY, "start ", text);
     unsigned copies = name_members(e, MEMBER_COPIES, "wait for the data to reach ", text);
     unsigned refuse = name_members(e, MEMBER_REFUSES,
-        "set requirepass and masterauth here, whose password is refused, to that of ", text);
+        "fix the rejected password: set requirepass and masterauth here to match ", text);
     return away + copies + refuse;
 }
 

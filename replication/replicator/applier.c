@@ -77,7 +77,7 @@ refuse(struct applier *a, const struct resp_request *q, const char *format, ...)
 static enum applied
 lack_memory(struct applier *a, const struct resp_request *q)
 {
-    refuse(a, q, "needs more private memory than there is");
+    refuse(a, q, "ran out of process memory");
     return APPLIED_NO_MEMORY;
 }
 
@@ -152,7 +152,7 @@ run(struct applier *a, struct cmd *c, const struct resp_request *q, uint64_t end
     if (result == EXEC_CLOSE || buf_failed(&a->replies))
         return lack_memory(a, q);
     if (!note.stored && (a->error[0] || !has_no_error(a))) {
-        refuse(a, q, "was answered with an error: %s", a->error);
+        refuse(a, q, "failed with an error: %s", a->error);
         return strncmp(a->error, "OOM ", 4) == 0 ? APPLIED_NO_MEMORY : APPLIED_NOT;
     }
     a->calls.count++;
@@ -184,7 +184,7 @@ applier_run(struct applier *a, const struct resp_request *q, uint64_t end)
     buf_clear(&a->replies, REPLIES_KEPT);
     switch (exec_replay_open(&c, &a->r->engine, &a->session, q->argc, q->argv, &out)) {
     case EXEC_REPLAY_UNKNOWN:
-        why = "is a command that this version does not have";
+        why = "is not a known command in this version";
         break;
     case EXEC_REPLAY_ARITY:
         why = "has a wrong number of arguments";

@@ -72,7 +72,8 @@ put_node(struct broadcast *b, const struct node_address *address)
         n = calloc(1, sizeof *n);
         struct node_link *link = n ? node_link_open(b->r, address) : NULL;
         if (!link) {
-            log_warning("no private memory to publish at the node %s", address->id);
+            log_warning(
+                "cannot forward Pub/Sub messages to node %s: out of process memory", address->id);
             free(n);
             return;
         }
@@ -214,7 +215,7 @@ miss(struct broadcast *b, struct node *n)
     const struct node_address *a = node_link_node(n->link);
     if (n->missed++ == 0) {
         atomic_fetch_add(&b->sh->behind, 1);
-        log_warning("the node %s:%u misses what is published here: it is away, or too slow",
+        log_warning("dropping Pub/Sub messages for node %s:%u: it is unreachable or too slow",
             a->at.host, a->at.port);
     }
     atomic_fetch_add(&b->sh->dropped, 1);
@@ -253,7 +254,7 @@ serve_all(struct broadcast *b)
         node_link_serve(n->link);
         if (n->missed == 0 || !node_link_is_up(n->link) || node_link_first(n->link))
             continue;
-        log_notice("the node %s:%u has missed %" PRIu64 " messages, and gets them again",
+        log_notice("node %s:%u missed %" PRIu64 " Pub/Sub messages and is receiving them again",
             node_link_node(n->link)->at.host, node_link_node(n->link)->at.port, n->missed);
         n->missed = 0;
     }

@@ -297,10 +297,10 @@ complain(const struct candidate *c, char text[SAID_MAX])
     text[0] = '\0';
     for (unsigned i = 0; i < c->members && !text[0]; i++) {
         const struct ask *a = &c->ask[i];
-        const char *said = !a->answered        ? a->said
-            : is_twice(a)                      ? "another member's address leads there too"
+        const char *said = !a->answered ? a->said
+            : is_twice(a) ? "it is listed twice in quorum-members, under different addresses"
             : c->vote.election.answer[i].holds ? ""
-                                               : "it holds for another candidate";
+                                               : "it has voted for another candidate";
         if (said[0])
             snprintf(text, SAID_MAX, "; %.100s:%u: %.120s", a->link.to.host, a->link.to.port, said);
     }
@@ -318,13 +318,13 @@ explain(const struct candidate *c, char why[CANDIDATE_WHY])
         why[0] = '\0';
         break;
     case CANDIDACY_UNKNOWN:
-        snprintf(why, CANDIDATE_WHY, "quorum-members names no address at which it answers itself%s",
-            said);
+        snprintf(why, CANDIDATE_WHY,
+            "none of the addresses in quorum-members reaches this server%s", said);
         break;
     case CANDIDACY_LOSES:
         if (loading && c->vote.result == ELECTION_NEEDS_WHOLE) {
             snprintf(why, CANDIDATE_WHY,
-                "it waits, because %s:%u still loads its files, which may have the last writes",
+                "waiting for %s:%u to load its files, which may contain the latest writes",
                 loading->link.to.host, loading->link.to.port);
             break;
         }
@@ -337,20 +337,20 @@ explain(const struct candidate *c, char why[CANDIDATE_WHY])
         snprintf(why, CANDIDATE_WHY, "%s%s", text, said);
         break;
     case CANDIDACY_NOT_NEEDED:
-        snprintf(why, CANDIDATE_WHY, "another one leads, or may");
+        snprintf(why, CANDIDATE_WHY, "another server is, or may still be, the primary");
         break;
     case CANDIDACY_YIELDS:
-        snprintf(why, CANDIDATE_WHY, "it holds for another candidate");
+        snprintf(why, CANDIDATE_WHY, "it has voted for another candidate");
         break;
     case CANDIDACY_NO_COPY:
-        snprintf(why, CANDIDATE_WHY, "it gets no copy from %s:%u",
+        snprintf(why, CANDIDATE_WHY, "it cannot sync from %s:%u",
             c->ask[c->vote.elected.winner].link.to.host,
             c->ask[c->vote.elected.winner].link.to.port);
         break;
     case CANDIDACY_LEADERLESS:
         snprintf(why, CANDIDATE_WHY,
-            "nobody leads the group: start its last leader, or say REPLICAOF NO ONE to "
-            "a server that runs");
+            "the group has no primary: start the last primary, or send REPLICAOF NO ONE to a "
+            "running server");
         break;
     }
 }
@@ -386,7 +386,7 @@ tell_why(struct candidate *c)
     bool waits = c->vote.why == CANDIDACY_LOSES && c->vote.result == ELECTION_NEEDS_WHOLE &&
         !find_loading(c);
     if (why[0] && (waits ? strncmp(why, c->why, same) != 0 : strcmp(why, c->why) != 0))
-        log_warning("%s%s", c->r->looks ? "" : "this server cannot lead yet: ", why);
+        log_warning("%s%s", c->r->looks ? "" : "this server cannot become primary yet: ", why);
     memcpy(c->why, why, sizeof c->why);
     votes_tell_why(&c->r->engine, why);
 }
@@ -492,9 +492,9 @@ win(struct candidate *c)
         return CANDIDATE_RESTS; /* the log tells why it cannot be stored */
     }
     if (c->vote.elected.may_lack)
-        log_warning("the members that are here came back from files after a power cut, and nobody "
-                    "else came: writes of up to a second before it may be missing, if appendfsync "
-                    "was everysec, and more with no");
+        log_warning(
+            "all available members restarted from their files after a power cut: up to a second of "
+            "writes may be missing with appendfsync everysec, and more with appendfsync no");
     atomic_store(&votes_shared(c->r->engine.control)->lacks, c->vote.elected.may_lack);
     return CANDIDATE_WINS;
 }
@@ -589,13 +589,13 @@ go_on(struct candidate *c)
         candidacy_rest(&c->vote, &now, CANDIDACY_NO_REASON); /* the link has another fault */
         return rest(c, before);
     case CANDIDACY_LEAVE:
-        log_warning("the leader has been silent for twice down-after-milliseconds, and no sentinel "
-                    "has replaced it: the servers elect the next one themselves");
+        log_warning("the primary has not responded for twice down-after-milliseconds, and no "
+                    "sentinel has replaced it: the servers are electing a new primary themselves");
         return CANDIDATE_LEAVES;
     case CANDIDACY_WAIT:
         return c->vote.step == CANDIDACY_COPIES ? wait_for_copy(c) : CANDIDATE_RUNS;
     }
-    never_reached("an act that is none");
+    never_reached("unknown election action");
 }
 
 /* ---- from outside ---------------------------------------------------------------------------- */

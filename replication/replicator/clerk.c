@@ -238,7 +238,7 @@ clerk_close(struct clerk *c)
 static _Noreturn void
 begin_anew(void)
 {
-    log_warning("the replicator's clerk has died: both begin anew");
+    log_warning("the replicator's helper process died; restarting both processes");
     _exit(1);
 }
 

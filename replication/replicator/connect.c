@@ -58,13 +58,13 @@ open_socket(const struct replicator *r, const struct replica_role *to, char why[
         return open_to(found, why);
     switch (clerk_find(r->clerk, to->host, &text)) {
     case CLERK_ASKS:
-        snprintf(why, CONNECT_WHY, "its name is being looked up");
+        snprintf(why, CONNECT_WHY, "its host name is still being resolved");
         return SOON;
     case CLERK_FAILS:
-        snprintf(why, CONNECT_WHY, "its name cannot be looked up: %.200s", text);
+        snprintf(why, CONNECT_WHY, "cannot resolve its host name: %.200s", text);
         return -1;
     case CLERK_KNOWS:
-        snprintf(why, CONNECT_WHY, "its name has no address");
+        snprintf(why, CONNECT_WHY, "its host name resolves to no address");
         break;
     }
     for (; *text && fd < 0; text += strlen(text) + 1) /* the first that does not refuse at once */

@@ -21,7 +21,7 @@ copy_file_begin(
     int64_t n = 0;
     c->marked = strncmp(length, "EOF:", 4) == 0 && strlen(length) == 4 + MARK;
     if (!c->marked && (!decimal_read(length, strlen(length), &n) || n < 0)) {
-        snprintf(why, LEADER_FAULT, "it announces a copy of '%.60s' bytes", length);
+        snprintf(why, LEADER_FAULT, "invalid full sync size '%.60s'", length);
         return false;
     }
     memcpy(c->mark, length + 4 * c->marked, c->marked ? MARK : 0);
@@ -29,7 +29,8 @@ copy_file_begin(
     if (c->fd < 0) {
         int error = errno;
         config_read_text(&r->engine, PARAM_DIR, dir);
-        snprintf(why, LEADER_FAULT, "its copy finds no place in %.300s: %s", dir, strerror(error));
+        snprintf(why, LEADER_FAULT, "cannot create the full sync file in %.300s: %s", dir,
+            strerror(error));
         return false;
     }
     c->left = (uint64_t)n;

@@ -78,9 +78,9 @@ drop(struct follower *f, const char *why)
     if (f->gone)
         return;
     if (f->asked.options & PASSAGE_ONCE)
-        log_verbose("copy for %s: %s", f->asked.ip, why);
+        log_verbose("snapshot transfer to %s: %s", f->asked.ip, why);
     else
-        log_notice("follower %s:%u: %s", f->asked.ip, f->asked.port, why);
+        log_notice("cannot accept replica %s:%u: %s", f->asked.ip, f->asked.port, why);
     f->gone = true;
     listed_end(f->r, &f->session);
     ev_io_stop(f->r->loop, &f->io);
@@ -208,7 +208,7 @@ send_file(struct follower *f)
         if (n < 0 && errno == EINTR)
             continue;
         if (n <= 0 && errno != EAGAIN) {
-            drop(f, n == 0 ? "its copy's file became shorter" : strerror(errno));
+            drop(f, n == 0 ? "the full sync file was truncated" : strerror(errno));
             return false;
         }
         if (n < 0)
@@ -234,11 +234,11 @@ end_copy(struct follower *f)
     close(f->file);
     f->file = -1;
     if (f->asked.options & PASSAGE_ONCE) {
-        drop(f, "it has its copy");
+        drop(f, "transfer complete");
         return;
     }
-    log_notice("follower %s:%u has its copy, and goes on with the stream at offset %lu",
-        f->asked.ip, f->asked.port, (unsigned long)f->at);
+    log_notice("replica %s:%u finished its full sync; streaming from offset %lu", f->asked.ip,
+        f->asked.port, (unsigned long)f->at);
     go_online(f);
 }
 
@@ -252,7 +252,7 @@ send_stream(struct follower *f)
         size_t n = shm_stream_read(
             r->engine.region, &r->sh->stream, f->at, f->out.data + f->out.len, PIECE);
         if (n == SIZE_MAX) {
-            drop(f, "what it has not read yet is not kept any more");
+            drop(f, "the data it needs is no longer in the replication backlog");
             return;
         }
         if (n == 0)
@@ -341,7 +341,7 @@ follower_copy(struct replicator *r, const struct passage *p, int fd)
         if (f->gone || f->copy != p->number || f->file >= 0)
             continue;
         if (length < 0 || (f->file = fcntl(fd, F_DUPFD_CLOEXEC, 0)) < 0)
-            drop(f, "its copy's file cannot be had");
+            drop(f, "cannot open the full sync file");
         else
             begin_copy(f, p->from, length);
     }
@@ -411,7 +411,8 @@ answer(struct follower *f)
             buf_printf(&f->out, " %s", ids.id);
         buf_append_str(&f->out, "\r\n");
         go_online(f);
-        log_notice("follower %s:%u goes on at offset %lu", p->ip, p->port, (unsigned long)f->at);
+        log_notice("replica %s:%u resumes with a partial sync at offset %lu", p->ip, p->port,
+            (unsigned long)f->at);
     } else if ((~p->options & (PASSAGE_ONCE | PASSAGE_FUNCTIONS)) == 0 &&
         (f->file = functions_copy(&r->engine)) >= 0) {
         begin_copy(f, 0, lseek(f->file, 0, SEEK_END));
@@ -422,7 +423,7 @@ answer(struct follower *f)
         if (p->from != 0)
             atomic_fetch_add(&r->sh->refused, 1);
         ask_for_copy(f);
-        log_notice("follower %s:%u gets a full copy", p->ip, p->port);
+        log_notice("replica %s:%u is starting a full sync", p->ip, p->port);
     }
 }
 
@@ -452,7 +453,7 @@ drop_earlier(struct replicator *r, const struct passage *p)
     for (struct follower *f = r->followers; f; f = f->next)
         if ((p->options & f->asked.options & PASSAGE_VOTES) && f->asked.port == p->port &&
             strcmp(f->asked.ip, p->ip) == 0)
-            lose(f, "it has come again");
+            lose(f, "it opened a new connection");
     sweep(r);
 }
 
@@ -468,8 +469,8 @@ follower_begin(struct replicator *r, const struct passage *p, int fd)
     struct follower *f = fd >= 0 ? calloc(1, sizeof *f) : NULL;
     struct follower_sh *sh = make_place(r);
     if (!f || !sh) {
-        log_warning("follower %s:%u: %s", p->ip, p->port,
-            f ? "there are as many as can be" : "no private memory");
+        log_warning("cannot accept replica %s:%u: %s", p->ip, p->port,
+            f ? "too many replicas" : "out of process memory");
         free(f);
         if (fd >= 0)
             close(fd);
@@ -559,7 +560,7 @@ hear(struct follower *f, const struct resp_request *q)
     if (q->argc < 3 || !is_word(&q->argv[0], "replconf") || !says_offset(q, 1, "ack", &offset))
         return;
     if (offset > replica_offset(f->r->sh)) {
-        drop(f, "it says that it has more than there is");
+        drop(f, "it acknowledged an offset beyond the end of the replication stream");
         return;
     }
     atomic_store(&f->sh->acked, offset);
@@ -588,19 +589,19 @@ parse(struct follower *f)
             resp_parser_release(&f->parser, &f->in);
     } while (!f->gone && (got == RESP_PARSE_REQUEST || got == RESP_PARSE_FULL));
     if (!f->gone && got != RESP_PARSE_MORE)
-        drop(f, "it does not speak the protocol");
+        drop(f, "protocol error");
 }
 
 static void
 receive(struct follower *f)
 {
     if (!buf_reserve(&f->in, 4096) || buf_pending(&f->in) > INPUT_MAX) {
-        drop(f, "it says too much");
+        drop(f, "it exceeded the input buffer limit");
         return;
     }
     ssize_t n = recv(f->fd, f->in.data + f->in.len, 4096, 0);
     if (n == 0) {
-        lose(f, "it has gone");
+        lose(f, "connection lost");
     } else if (n < 0 && errno != EAGAIN && errno != EINTR) {
         lose(f, strerror(errno));
     } else if (n > 0) {
@@ -675,7 +676,7 @@ look_for_copy(struct follower *f)
         return;
     }
     if (made && (ended & 1))
-        drop(f, "its copy could not be made");
+        drop(f, "cannot create the snapshot for its full sync");
     else if (made && f->late)
         ask_for_copy(f);
     f->late = made && !f->late;
@@ -687,7 +688,7 @@ watch(struct follower *f, int64_t now)
     int64_t timeout_ms = config_number(&f->r->engine, PARAM_REPL_TIMEOUT) * 1000;
     enum follower_state state = state_of(f);
     if (listed_killed(&f->session)) {
-        lose(f, "CLIENT KILL has closed it");
+        lose(f, "connection closed by CLIENT KILL");
         return;
     }
     if (atomic_load(&f->sh->member) == 0) /* the members' names may be known by now */
@@ -696,7 +697,7 @@ watch(struct follower *f, int64_t now)
         look_for_copy(f);
     if (is_online(f)) {
         if (now / 1000000 - atomic_load(&f->sh->acked_ms) > timeout_ms)
-            lose(f, "it says nothing for repl-timeout");
+            lose(f, "no data received within repl-timeout");
         else if (is_beyond_limits(f, now))
             drop(f, "it reads too slowly (client-output-buffer-limit replica)");
     } else if (state == FOLLOWER_WAITS && !f->gone && now - f->signed_ns > SIGN_NS) {

@@ -55,8 +55,8 @@ store(struct replicator *r, const struct token_file *f)
         return true;
     int error = errno;
     config_read_text(&r->engine, PARAM_DIR, dir);
-    log_warning("%s/kvstash.token cannot be written: %s; give the directory room, and to the "
-                "server's user: without it this server has no vote, and takes no sentinel's orders",
+    log_warning("%s/kvstash.token cannot be written: %s; check permissions and free disk space. "
+                "Until then this server cannot vote or accept role changes from sentinels",
         dir, strerror(error));
     return false;
 }
@@ -223,8 +223,8 @@ hold_open(struct replicator *r)
     }
     int error = errno;
     config_read_text(&r->engine, PARAM_DIR, dir);
-    log_warning("%s/kvstash.token cannot be read: %s; this server has no vote without it. Let the "
-                "server's user read it; if it is damaged, delete it while another server leads",
+    log_warning("%s/kvstash.token cannot be read: %s; this server cannot vote without it. Check "
+                "its permissions; if it is damaged, delete it while another server is the primary",
         dir, strerror(error));
 }
 
@@ -269,7 +269,7 @@ manage(struct replicator *r, const struct managed_order *by, bool on)
         return false;
     SHM_POINT();
     if (on && !atomic_load(&m->on))
-        log_notice("kvstash-sentinel says from now on whom this server follows");
+        log_notice("kvstash-sentinel now manages this server's role");
     atomic_store(&v->promised, by->token);
     settle(r, &f);
     return true;
@@ -330,10 +330,9 @@ hold_leave_backup(struct replicator *r)
     f.restored = false;
     f.data = f.from = f.led = 0;
     write_file(r, &f);
-    log_warning(
-        "another server leads the group, and was not ended for the backup that was restored here: "
-        "this one gets its data. To go back to the backup end all servers of the group, and start "
-        "this one first, with --restore-from");
+    log_warning("the backup restored here will be replaced by the data of the group's primary, "
+                "which was not stopped for the restore. To restore the backup, stop all servers of "
+                "the group, then start this one first, with --restore-from");
     atomic_store(&v->complete, 0);
     atomic_store(&v->data, 0);
 }
@@ -366,7 +365,7 @@ leave_all(struct replicator *r)
 {
     if (replica_role(r->sh).host[0])
         leader_follow(r->leader);
-    follower_close_all(r, "this server holds for another candidate");
+    follower_close_all(r, "this server has voted for another candidate");
 }
 
 /* The disk gets what sentinels want to ask later (KVSTASH ENGINE, GROUP). If it does not take it, they go on
@@ -414,7 +413,7 @@ end_management(struct replicator *r, const struct managed_order *by)
     atomic_store(&of(r)->led, 0); /* the last leader of its next group may have the same token */
     atomic_store(&of(r)->leads, 0);
     atomic_store(&of(r)->began, 0);
-    log_notice("kvstash-sentinel manages this server no more");
+    log_notice("kvstash-sentinel no longer manages this server");
     return true;
 }
 

@@ -120,7 +120,7 @@ end_link(struct leader *l, int64_t most_ns, const char *format, __builtin_va_lis
     vsnprintf(why, sizeof why, format, ap);
     if (strcmp(why, l->why) != 0)
         log_warning(
-            "link to the leader %s:%u: %s; trying again", l->link.to.host, l->link.to.port, why);
+            "link to the primary %s:%u: %s; trying again", l->link.to.host, l->link.to.port, why);
     memcpy(l->why, why, sizeof l->why);
     show_fault(l, why);
     hang_up(l);
@@ -316,7 +316,7 @@ on_connected(struct leader *l)
     l->applier.session.fd = l->link.fd;
     listed_begin(l->r, &l->applier.session, SESSION_LEADER);
     if (config_yes(&l->r->engine, PARAM_TLS_REPLICATION) && !connect_secure(&l->link)) {
-        refuse(l, "no TLS (tls-replication): %s", l->link.why);
+        refuse(l, "cannot set up TLS (tls-replication): %s", l->link.why);
         return;
     }
     introduce(l);
@@ -344,10 +344,10 @@ load_copy(struct leader *l)
     l->loads = order_ask(&l->r->engine, ORDER_RELOAD,
                    LOADING_RELOAD_COPY | (l->keeps ? 0 : LOADING_RELOAD_NOSAVE)) != 0;
     if (!l->loads) {
-        fail(l, "another load runs"); /* DEBUG RELOAD */
+        fail(l, "cannot load the full sync while other data is loading"); /* DEBUG RELOAD */
         return;
     }
-    log_notice("full copy from %s:%u: %lu bytes have come; loading them", l->link.to.host,
+    log_notice("full sync from %s:%u: received %lu bytes; loading them", l->link.to.host,
         l->link.to.port, (unsigned long)atomic_load(&l->sh->copy_read));
 }
 
@@ -364,7 +364,7 @@ adopt_copy(struct leader *l)
         hold_data(l->r, copy->token, copy->whole || hold_is_restored(l->r, copy->token));
     atomic_store(&l->sh->data, LEADER_DATA_APPLIED);
     atomic_store(&l->sh->begins_anew, 0);
-    follower_close_all(l->r, "the data are another leader's now");
+    follower_close_all(l->r, "a full sync replaced this server's data");
 }
 
 static void
@@ -379,7 +379,7 @@ begin_stream(struct leader *l)
     set_state(l, LEADER_CONNECTED);
     acknowledge(l); /* also reads on */
     come_again(l);  /* to what has come already */
-    log_notice("following %s:%u from offset %lu on", l->link.to.host, l->link.to.port,
+    log_notice("replicating from %s:%u at offset %lu", l->link.to.host, l->link.to.port,
         (unsigned long)l->at);
 }
 
@@ -401,7 +401,7 @@ leader_settle(struct leader *l)
         begin_stream(l);
     } else if (awaited) {
         atomic_store(&l->sh->begins_anew, 0); /* it would say the same again */
-        refuse(l, "its copy cannot be loaded: %s", c->loading.error);
+        refuse(l, "the full sync cannot be loaded: %s", c->loading.error);
     }
     return true;
 }
@@ -416,7 +416,7 @@ take_copy(struct leader *l)
         load_copy(l);
         break;
     case COPY_FILE_FAILS:
-        refuse(l, "its copy cannot be written: %s", strerror(errno));
+        refuse(l, "the full sync file cannot be written: %s", strerror(errno));
         break;
     }
 }
@@ -452,7 +452,7 @@ go_on(struct leader *l, const char *id)
         memcpy(ids.id2, ids.id, sizeof ids.id2);
         ids.second = l->sh->applied + 1;
         memcpy(ids.id, id, REPLICA_ID);
-        follower_close_all(l->r, "the stream has another name now");
+        follower_close_all(l->r, "the replication ID changed");
         replica_cut(l->r->sh, &l->r->stream); /* the leader may go on with other bytes */
         replica_set_ids(l->r->sh, &ids);
     }
@@ -467,7 +467,7 @@ take_psync(struct leader *l, const char *line)
     /* that it leads already was the answer to a link that broke: this server must not lead again */
     bool refused = line[0] == '-' && !strstr(line, "can't be sent to a master");
     if (line[0] != '$')
-        failover_end(&l->r->engine, refused, refused ? line : "this server follows");
+        failover_end(&l->r->engine, refused, refused ? line : "this server is now a replica");
     if (sscanf(line, "+FULLRESYNC %40s %lu", id, &offset) == 2 && strlen(id) == REPLICA_ID) {
         l->copy = (struct leader_copy){.ids.second = UINT64_MAX, .offset = offset};
         memcpy(l->copy.ids.id, id, sizeof id);
@@ -480,7 +480,7 @@ take_psync(struct leader *l, const char *line)
     } else if (line[0] == '$') {
         begin_copy(l, line + 1);
     } else {
-        fail(l, "it answers PSYNC with '%.200s'", line);
+        fail(l, "unexpected reply to PSYNC: '%.200s'", line);
     }
 }
 
@@ -496,21 +496,23 @@ take_token(struct leader *l, const char *line)
     if (!terms_read(t, l->r, line)) {
         if (strstr(line, MANAGED_OTHER_GROUP))
             fail(l,
-                "it is no server of this one's group: %.140s; if the group has a new name, say "
-                "KVSTASH ROLE %lu free here",
+                "it is not in this server's group: %.140s; if the group was renamed, run KVSTASH "
+                "ROLE %lu free here",
                 line + 1,
                 (unsigned long)atomic_load(&votes_shared(l->r->engine.control)->promised));
         else if (managed_on(&l->r->engine))
             fail(l, "kvstash-sentinel does not manage it yet");
         else
-            refuse(l, "it has no vote, and cannot lead a group of quorum-members");
+            refuse(l,
+                "it does not support voting, so it cannot be the primary of a quorum-members "
+                "group");
     } else if (l->copies) {
         if (t->token != l->copies_token || t->whole < l->copies_end)
-            fail(l, "it has lost data since it was asked");
+            fail(l, "it has lost data since the election started");
     } else if ((why = terms_refusal(t, l->r)) != NULL) {
         fail(l, "%s", why);
     } else if (!hold_promise(l->r, t->token) || !terms_take_list(t, l->r)) {
-        refuse(l, "this server's promise to it cannot be stored");
+        refuse(l, "cannot save its election token or member list in kvstash.token");
     }
     return l->link.fd >= 0;
 }
@@ -543,7 +545,7 @@ take_answer(struct leader *l, const char *line)
         if (refused && !l->copies && strncmp(line, "-NOAUTH", 7) != 0 &&
             strncmp(line, "-NOPERM", 7) != 0 &&
             strncmp(line, "-ERR operation not permitted", 28) != 0)
-            fail(l, "it answers PING with '%.200s'", line);
+            fail(l, "unexpected reply to PING: '%.200s'", line);
         else
             l->line = l->logs_in ? LINE_AUTH : LINE_CONF;
         break;
@@ -589,7 +591,7 @@ begin_anew(struct leader *l, const char *why)
     atomic_fetch_add(&l->sh->divergences, 1);
     atomic_store(&l->sh->begins_anew, 1);
     l->pause_ns = l->copy_pause_ns;
-    refuse(l, "what it sends %s; a full copy is to mend that", why);
+    refuse(l, "a replicated command %s; requesting a full sync to recover", why);
     l->copy_pause_ns = l->pause_ns;
 }
 
@@ -624,7 +626,7 @@ run(struct leader *l, const struct resp_request *q, size_t place)
     if (got == APPLIED_NOT)
         begin_anew_for_command(l);
     if (got == APPLIED_NO_MEMORY)
-        refuse(l, "what it sends cannot be run: %s", l->applier.why);
+        refuse(l, "a replicated command cannot be run: %s", l->applier.why);
     if (got != APPLIED)
         return false;
     l->at = end;
@@ -683,7 +685,7 @@ run_stream(struct leader *l)
             return;
         }
         if (n == 0 && got == RESP_PARSE_BAD) {
-            begin_anew(l, "is no command");
+            begin_anew(l, "is not valid RESP");
             return;
         }
         if (n == 0 || !run_batch(l, q, n))
@@ -702,7 +704,7 @@ take(struct leader *l)
         char *line = connect_line(&l->link);
         if (!line) {
             if (buf_pending(&l->link.in) > LINE_BYTES)
-                refuse(l, "a line of more than %u bytes in place of a reply", LINE_BYTES);
+                refuse(l, "reply line is longer than %u bytes", LINE_BYTES);
             return;
         }
         if (line[0]) /* an empty one is a sign of life */
@@ -725,7 +727,7 @@ receive(struct leader *l)
     } else if (n == 0 || (n < 0 && errno != EAGAIN && errno != EINTR)) {
         fail(l, "%s%s", n == 0 ? "it has closed the connection" : strerror(errno),
             l->line == LINE_PING && !l->link.tls
-                ? "; it has said nothing: if its port is for TLS, tls-replication must be yes"
+                ? "; no data was received: if its port uses TLS, tls-replication must be yes"
                 : "");
     } else if (n > 0) {
         replicator_count(l->r, (size_t)n, 0);
@@ -851,14 +853,14 @@ leader_watch(struct leader *l)
     if (!settled && !l->loads)
         return; /* a load that was asked for before this process began */
     if (listed_killed(&l->applier.session)) {
-        fail(l, "CLIENT KILL has closed it");
+        fail(l, "connection closed by CLIENT KILL");
     } else if (state == LEADER_CONNECT && votes_is_alone(&l->link.to)) {
         return; /* it follows nobody */
     } else if (state == LEADER_CONNECT && now - l->tried_ns >= l->pause_ns) {
         connect_now(l);
     } else if (state != LEADER_CONNECT && settled &&
         now / 1000000 - atomic_load(&l->sh->heard_ms) > timeout_ms) {
-        fail(l, "it says nothing for repl-timeout");
+        fail(l, "no data received within repl-timeout");
     } else if (state == LEADER_CONNECTED && (look_at_disk(l) || now - l->acked_ns >= ACK_NS)) {
         acknowledge(l);
     } else if (!settled && now - l->acked_ns >= ACK_NS) {

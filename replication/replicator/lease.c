@@ -123,7 +123,7 @@ lease_watch(struct replicator *r)
         atomic_store(&v->refuse, 0);
         if (atomic_load(&v->leads) != 0) {
             votes_tell_why(&r->engine, "");
-            log_notice("this server answers its clients again");
+            log_notice("this server is serving clients again");
         }
     }
     if (answers)
@@ -135,11 +135,12 @@ lease_watch(struct replicator *r)
     r->lease.refuse = refuse;
     if (votes_missing(&r->engine, missing) > 0)
         snprintf(why, sizeof why,
-            "no majority of the group follows this leader, so it answers no client: %s", missing);
+            "this primary is not serving clients because no majority of the group is connected: %s",
+            missing);
     else
         snprintf(why, sizeof why,
-            "no majority of the group acknowledges what this leader says, so it answers no client: "
-            "look at the followers' disks and at the network");
+            "this primary is not serving clients because no majority of the group acknowledges its "
+            "replication stream: check the replicas' disks and the network");
     votes_tell_why(&r->engine, why);
     log_warning("%s", why);
 }

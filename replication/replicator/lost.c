@@ -89,12 +89,12 @@ keep_commands(struct replicator *r, uint64_t token, uint64_t n, const struct buf
     snprintf(path, sizeof path, "%s/lost-%lu.aof", dir, (unsigned long)token);
     bool written = !buf_failed(commands) && write_file(r, token, commands);
     if (written)
-        log_warning("the new leader lacks %lu commands of this server: they are in %s, which "
-                    "stays until you delete it",
+        log_warning("the new primary lacks %lu commands from this server: they are in %s, which is "
+                    "kept until you delete it",
             (unsigned long)n, path);
     else
-        log_warning(
-            "the new leader lacks %lu commands of this server, and %s cannot be written: %s",
+        log_warning("the new primary lacks %lu commands from this server, and they cannot be saved "
+                    "to %s: %s",
             (unsigned long)n, path, strerror(buf_failed(commands) ? ENOMEM : errno));
     if (atomic_exchange(&v->lost_under, token) != token) /* else its copy has been begun again */
         atomic_fetch_add(&v->lost, n);

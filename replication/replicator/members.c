@@ -87,8 +87,8 @@ find_self(struct replicator *r, const struct replica_role member[], unsigned n)
     atomic_store(&v->unlisted, place == 0 && n != 0);
     atomic_store(&v->self, place);
     if (place == 0 && n != 0 && atomic_load(&v->leads) != 0)
-        log_warning("this server leads, and quorum-members does not name %s:%u any more: one more "
-                    "of the others must have each write; let another server lead",
+        log_warning("this primary (%s:%u) is no longer in quorum-members, so each write needs one "
+                    "more replica to acknowledge it; fail over to another server",
             v->own.host, v->own.port);
 }
 
@@ -107,8 +107,8 @@ apply_list(struct replicator *r)
     m->group = votes_group(&r->engine, m->list.text);
     m->since = replica_offset(r->sh);
     if (n != 0 && votes_quorum(&r->engine, n) > n)
-        log_warning("write-quorum is more than the %u servers of quorum-members: as a leader this "
-                    "one answers no client",
+        log_warning("write-quorum is more than the %u servers of quorum-members: this server "
+                    "cannot serve clients as a primary",
             n);
 }
 
@@ -129,7 +129,7 @@ members_adopt(struct replicator *r, const struct member_list *list)
     if (!hold_list(r, list))
         return false;
     if (strcmp(list->text, had->text) != 0)
-        log_notice("the members that vote are now %s", list->text);
+        log_notice("the voting members are now %s", list->text);
     apply_list(r);
     return true;
 }
@@ -239,12 +239,12 @@ tell_wait(struct members *m, const struct servers *all, const char *wish)
     m->told = true;
     write_servers(all, all->wish & ~all->caught_up, missing);
     if (missing[0])
-        log_warning("the members that vote stay as they are until %s follows this leader and has "
-                    "caught up; the newest quorum-members are %s",
+        log_warning("the voting members will not change until %s replicates from this primary and "
+                    "has caught up; the requested quorum-members are %s",
             missing, wish);
     else
-        log_warning("the members that vote stay as they are: the next list would be too long. "
-                    "Remove servers from quorum-members before you add others");
+        log_warning("cannot change the voting members: the list would be too long. Remove servers "
+                    "from quorum-members before you add others");
 }
 
 static void

@@ -82,8 +82,8 @@ fail(struct node_link *l, const char *format, ...)
     vsnprintf(why, sizeof why, format, ap);
     __builtin_va_end(ap);
     if (strcmp(why, l->why) != 0)
-        log_warning("publishing at the node %s:%u: %s; trying again", l->node.at.host,
-            l->node.at.port, why);
+        log_warning("cannot forward Pub/Sub messages to node %s:%u: %s; trying again",
+            l->node.at.host, l->node.at.port, why);
     memcpy(l->why, why, sizeof l->why);
     hang_up(l);
     int64_t most_ns = node_link_limit_ns(l->r) / 4;
@@ -172,7 +172,7 @@ greet(struct node_link *l)
         return;
     }
     if (l->node.tls && !connect_secure(&l->link)) {
-        fail(l, "no TLS (tls-replication): %.200s", l->link.why);
+        fail(l, "cannot set up TLS (tls-replication): %.200s", l->link.why);
         return;
     }
     l->answers = 1 + say_login(&l->r->engine, &l->link.out);
@@ -204,18 +204,19 @@ static bool
 take_line(struct node_link *l, const char *line)
 {
     if (l->state == GREETS && line[0] == '-') {
-        fail(l, "it says '%.200s'", line + 1);
+        fail(l, "it replied '%.200s'", line + 1);
         return false;
     }
     if (l->state == UP && line[0] == '-' && strcmp(line, l->why) != 0) {
-        log_warning("the node %s:%u did not take a message: %s", l->node.at.host, l->node.at.port,
+        log_warning("node %s:%u rejected a Pub/Sub message: %s", l->node.at.host, l->node.at.port,
             line + 1);
         snprintf(l->why, sizeof l->why, "%s", line);
     }
     l->answers -= l->answers > 0;
     if (l->state == GREETS && l->answers == 0) {
         if (l->why[0])
-            log_notice("publishing at the node %s:%u again", l->node.at.host, l->node.at.port);
+            log_notice("forwarding Pub/Sub messages to node %s:%u again", l->node.at.host,
+                l->node.at.port);
         l->why[0] = '\0';
         l->pause_ns = AGAIN_NS;
         l->state = UP;
@@ -231,7 +232,7 @@ take_lines(struct node_link *l)
         if (!take_line(l, line))
             return;
     if (buf_pending(&l->link.in) >= ANSWER_MAX)
-        fail(l, "a line of more than %u bytes in place of an answer", ANSWER_MAX);
+        fail(l, "reply line is longer than %u bytes", ANSWER_MAX);
 }
 
 /* True: there may be more. */
@@ -352,7 +353,7 @@ void
 node_link_skip(struct node_link *l)
 {
     if (l->sent > 0)
-        fail(l, "it takes no more");
+        fail(l, "it has stopped accepting messages");
     l->first = l->first->next;
     pass(l);
 }

@@ -237,7 +237,7 @@ replicator_main(const struct heritage *h, unsigned slot)
     role_open(&r);
     process_up(h, slot);
     ev_run(r.loop, 0);
-    follower_close_all(&r, "the server ends");
+    follower_close_all(&r, "the server is shutting down");
     broadcast_close(r.broadcast);
     candidate_close(r.candidate);
     leader_close(r.leader);

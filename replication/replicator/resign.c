@@ -34,7 +34,7 @@ try_next(struct replicator *r)
     struct replica_role to = {.port = best->port};
     memcpy(to.host, best->ip, sizeof best->ip);
     r->resign.tried |= 1u << (atomic_load(&best->member) - 1);
-    log_notice("this leader is about to end: %s:%u is to take over", to.host, to.port);
+    log_notice("this primary is shutting down: asking %s:%u to take over", to.host, to.port);
     return failover_begin(&r->engine, &to, CATCH_UP_MS);
 }
 

@@ -132,7 +132,7 @@ follow(struct replicator *r, const struct replica_role *role)
     }
     atomic_store(&v->leads, 0); /* what it has is known now */
     candidate_end(r->candidate);
-    follower_close_all(r, "this server follows another one now");
+    follower_close_all(r, "this server is switching to another primary");
     atomic_store(&l->renames, 0);
     if (!atomic_load(&v->closes) && leads) /* else when these are closed: they must not run first */
         end_pause(r);
@@ -223,7 +223,7 @@ lead(struct replicator *r)
         leader_leave(r->leader);
         if (!votes_on(&r->engine)) /* else with its first lease (lease.c) */
             atomic_store(&r->sh->leader.down_ms, 0);
-        follower_close_all(r, "the stream has another name now");
+        follower_close_all(r, "the replication ID changed");
         atomic_store(&votes_shared(r->engine.control)->began,
             managed_on(&r->engine) ? atomic_load(&v->promised) : 0);
         rename_stream(r);
@@ -240,9 +240,10 @@ lead(struct replicator *r)
         return false;
     shm_mode_set_role(r->engine.region, r->engine.slot, SHM_LEADS);
     if (votes_needs_lease(&r->engine))
-        log_notice("this server leads, with token %lu", (unsigned long)atomic_load(&v->leads));
+        log_notice("this server is now the primary, with token %lu",
+            (unsigned long)atomic_load(&v->leads));
     else
-        log_notice("this server leads");
+        log_notice("this server is now the primary");
     return true;
 }
 
@@ -288,7 +289,8 @@ role_step_down(struct replicator *r)
 {
     if (!follow(r, &votes_alone))
         return false;
-    log_warning("this server leads no more: another one of the group may");
+    log_warning(
+        "this server is no longer the primary: another member of the group may have been elected");
     role_close_clients(r); /* at once: none of them has ordered this */
     return true;
 }
@@ -418,7 +420,8 @@ role_turn(struct replicator *r)
     if (!(w.role.host[0] ? follow(r, &w.role) : lead(r)))
         return true;
     if (w.found)
-        log_notice("%s:%u leads the group: this server follows it", w.role.host, w.role.port);
+        log_notice("%s:%u is the group's primary: this server becomes its replica", w.role.host,
+            w.role.port);
     if (w.ordered) {
         atomic_store(&managed_shared(r->engine.control)->held, 0);
         order_answer(order(r), w.number, w.found);

@@ -55,10 +55,11 @@ settle_backup(const struct terms *t, struct replicator *r)
         what = lease_rules_backup(
             token_file_restored_s(backup), t->up_s, t->asked_ms / 1000, clock_wall_ms() / 1000);
     if (what == LEASE_BACKUP_ASK_AGAIN)
-        return "its answer came too late to tell whether the group takes the backup";
+        return "its reply came too late to decide whether the group should use the restored backup";
     if (what == LEASE_BACKUP_COUNTS) {
         hold_promise(r, backup); /* it hears that, and leads no more */
-        return "it has begun since a backup was restored here, whose data the group is to have";
+        return "it started after a backup was restored here, so the backup takes precedence over "
+               "its data";
     }
     hold_leave_backup(r);
     return NULL;
@@ -69,14 +70,16 @@ terms_refusal(struct terms *t, struct replicator *r)
 {
     uint64_t promised = atomic_load(&votes_shared(r->engine.control)->promised);
     if (t->whole == UINT64_MAX && needs_leader(r))
-        return "it does not lead";
+        return "it is not a primary";
     if (!lease_rules_follows(promised, t->token) || !votes_is_token(&r->engine, t->token)) {
-        snprintf(t->why, sizeof t->why, "it leads with token %lu, and this server holds for %lu",
+        snprintf(t->why, sizeof t->why,
+            "its election token is %lu, but this server has accepted token %lu",
             (unsigned long)t->token, (unsigned long)promised);
         return t->why;
     }
     if (votes_on(&r->engine) && !lease_rules_counts(promised == 0, t->answers != 0))
-        return "it has no majority without this server, which has lost its promises";
+        return "it has no majority without this server, which lost its voting record and cannot be "
+               "counted";
     return settle_backup(t, r);
 }
 

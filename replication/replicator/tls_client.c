@@ -11,7 +11,7 @@ tls_client_begin(struct replicator *r, const char *host, int *fd, char why[TLS_C
         return NULL;
     struct tls_relay *relay = tls_relay_open(r->loop, ssl, NULL, *fd, fd, NULL, NULL);
     if (!relay) {
-        snprintf(why, TLS_CLIENT_WHY, "no memory or no descriptors for TLS");
+        snprintf(why, TLS_CLIENT_WHY, "out of memory or file descriptors for TLS");
         SSL_free(ssl);
     }
     return relay;

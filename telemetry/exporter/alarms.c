@@ -19,24 +19,22 @@ static const struct alarm {
     unsigned warns_of;          /* what need not be said once commands are refused for it */
 } alarms[] = {
     {"redis_aof_last_write_status", NULL, 0,
-        "the append-only file cannot be written, so writing commands are refused: the log says "
-        "why",
+        "the append-only file cannot be written, so write commands are refused: see the server log",
         REFUSED_DISK},
-    {"redis_rdb_last_bgsave_status", NULL, 0, "the last snapshot failed: the log says why",
+    {"redis_rdb_last_bgsave_status", NULL, 0, "the last snapshot failed: see the server log",
         REFUSED_DISK},
-    {"kvstash_log_unsynced_seconds", NULL, LATE_S, "changes are %.0f s late on the disk", 0},
+    {"kvstash_log_unsynced_seconds", NULL, LATE_S,
+        "writes have been waiting %.0f s to be synced to disk", 0},
     {"kvstash_aof_load_skipped_commands", NULL, 1,
-        "%.0f commands of the append-only file could not be run, and were left out: the log names "
-        "them",
+        "%.0f commands of the append-only file failed to load and were skipped: see the server log",
         0},
     {"redis_memory_used_bytes", "redis_memory_max_bytes", NEARLY,
-        "%.0f %% of maxmemory is in use: at the limit commands that write are refused",
-        REFUSED_MEMORY},
+        "%.0f %% of maxmemory is in use: at the limit, write commands are refused", REFUSED_MEMORY},
     {"kvstash_region_taken_bytes", "kvstash_region_limit_bytes", NEARLY,
-        "%.0f %% of the region is in use: when it is full commands that write are refused",
+        "%.0f %% of the region is in use: when it is full, write commands are refused",
         REFUSED_MEMORY},
     {"redis_connected_clients", "redis_max_clients", NEARLY,
-        "%.0f %% of maxclients are connected: more are refused", 0},
+        "%.0f %% of maxclients are connected: at the limit, new connections are refused", 0},
 };
 
 /* A cache is full when it is well. */
@@ -68,7 +66,8 @@ tell_link(json_t *all, const struct engine *e)
     if (role.host[0] && down_ms != 0 && down_s >= LATE_S &&
         atomic_load(&r->leader.state) != LEADER_SYNC)
         json_array_append_new(all,
-            json_sprintf("for %.0f s there is no link to the master: the log says why", down_s));
+            json_sprintf(
+                "the link to the primary has been down for %.0f s: see the server log", down_s));
 }
 
 /* The link may be up again by now, so this alarm outlasts the full copy. */
@@ -78,8 +77,8 @@ tell_divergence(json_t *all, const struct engine *e)
     int64_t then_ms = atomic_load(&replica_shared(e->control)->leader.diverged_ms);
     if (then_ms != 0 && clock_ms() - then_ms <= LEADER_DIVERGED_MS)
         json_array_append_new(all,
-            json_sprintf("%.0f s ago this replica could not run a command of its master, and "
-                         "needed a full copy: the log says why",
+            json_sprintf("%.0f s ago this replica could not run a command from its primary and "
+                         "needed a full sync: see the server log",
                 (double)(clock_ms() - then_ms) / 1e3));
 }
 

@@ -60,8 +60,8 @@ exporter_main(const struct heritage *h, unsigned slot)
     bool opened = engine_open(&x.engine, h->region, slot);
     bool tls = opened && config_yes(&x.engine, PARAM_PROMETHEUS_TLS) && h->tls;
     if (!opened || !pages_open(&x, h->metrics_listener, tls ? certificate_context : NULL, h->tls)) {
-        log_warning(
-            "the exporter has no memory or no descriptors for its HTTP server: trying again");
+        log_warning("the exporter cannot start its HTTP server: out of memory or file descriptors; "
+                    "retrying");
         _exit(1);
     }
     process_up(h, slot);

@@ -54,7 +54,7 @@ health_is_live(const struct engine *e, struct buf *why)
     for (unsigned w = 0; w < workers; w++)
         still += silence_s(e, w) >= STILL_S;
     if (still == workers)
-        buf_printf(why, "none of %u workers has shown life for %d seconds\n", workers, STILL_S);
+        buf_printf(why, "none of %u workers has responded for %d seconds\n", workers, STILL_S);
     return finish(why, still < workers);
 }
 
@@ -84,16 +84,17 @@ why_group_waits(const struct engine *e)
     const struct votes_sh *v = votes_shared(e->control);
     const struct replica_sh *r = replica_shared(e->control);
     if (e->cluster && !is_in_cluster(e))
-        return "this node is in no cluster yet, or its cluster has no slots";
+        return "this node has not joined a cluster yet, or its cluster has no slots assigned";
     if (!votes_needs_lease(e))
         return NULL;
     const struct replica_role role = replica_role(r);
     if (!role.host[0])
-        return votes_has_lease(e) ? NULL : "this primary has no lease, so it answers no client";
+        return votes_has_lease(e) ? NULL
+                                  : "this primary has no lease, so it is not serving clients";
     if (votes_is_alone(&role))
-        return "this server neither leads nor follows a primary";
+        return "this server is not a primary and has no primary to replicate from";
     if (atomic_load(&r->leader.state) != LEADER_CONNECTED)
-        return "this replica has no link to its primary, or waits for a full copy";
+        return "this replica has no link to its primary, or is waiting for a full sync";
     if (!atomic_load(&v->complete) || atomic_load(&v->from_files))
         return "this replica has not caught up with its primary";
     return NULL;
@@ -107,16 +108,16 @@ health_is_ready(const struct engine *e, struct buf *why)
     bool ends = atomic_load(&c->persist.refuse_writes) & PERSIST_REFUSE_ENDING;
     const char *waits = why_group_waits(e);
     if (!waits && waits_for_sentinel(e))
-        waits = "this server's sentinel has not taken its place in the engine yet";
+        waits = "this server's sentinel has not joined the etcd cluster yet";
     unsigned up = 0;
     for (unsigned w = 0; w < c->workers; w++)
         up += atomic_load(&e->region->slots[w].state) == SHM_PROC_UP;
     if (loads)
-        buf_printf(why, "data are loaded: %.1f %% so far\n", loading_progress(&c->loading).percent);
+        buf_printf(why, "loading data: %.1f %% so far\n", loading_progress(&c->loading).percent);
     if (ends)
-        buf_append_str(why, "the server ends\n");
+        buf_append_str(why, "the server is shutting down\n");
     if (up == 0)
-        buf_printf(why, "none of %u workers serves\n", c->workers);
+        buf_printf(why, "none of %u workers is running\n", c->workers);
     if (waits)
         buf_printf(why, "%s\n", waits);
     return finish(why, !loads && !ends && up > 0 && !waits);

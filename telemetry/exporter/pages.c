@@ -45,7 +45,7 @@ page_status(struct site *s, struct MHD_Connection *c, const struct page *p, cons
     (void)p;
     (void)type;
     if (!read_number(c, "begun", &begun) || !read_number(c, "from", &from)) {
-        buf_append_str(&s->text, "begun, from: numbers of an earlier answer\n");
+        buf_append_str(&s->text, "'begun' and 'from' must be numbers from an earlier response\n");
         return MHD_HTTP_BAD_REQUEST;
     }
     bool knows = begun == x->noted.history.begun_ms;

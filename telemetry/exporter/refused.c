@@ -16,7 +16,7 @@ refused_tell(json_t *alarms, const struct engine *e)
         if (!refusal_lasts(e, limit, TOLD_MS, &is))
             continue;
         refusal_text(e, limit, why);
-        json_array_append_new(alarms, json_sprintf("commands that write are refused: %s", why));
+        json_array_append_new(alarms, json_sprintf("write commands are refused: %s", why));
         met |= limit == REFUSAL_SNAPSHOT || limit == REFUSAL_LOG ? REFUSED_DISK : REFUSED_MEMORY;
     }
     return met;

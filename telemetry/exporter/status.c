@@ -145,7 +145,7 @@ tell_links(const struct engine *e)
         [LEADER_CONNECT] = "not connected",
         [LEADER_CONNECTING] = "connecting",
         [LEADER_HANDSHAKE] = "connecting",
-        [LEADER_SYNC] = "sends a full copy",
+        [LEADER_SYNC] = "sending a full sync",
         [LEADER_CONNECTED] = "connected"};
     const struct replica_sh *r = replica_shared(e->control);
     const struct replica_role role = replica_role(r);
@@ -163,8 +163,8 @@ tell_links(const struct engine *e)
             json_array_append_new(all,
                 json_pack("{s:s, s:o, s:I, s:s, s:I}", "kind", "replica", "host",
                     shown(f->ip, strnlen(f->ip, sizeof f->ip), 0), "port", (json_int_t)f->port,
-                    "state", state == FOLLOWER_ONLINE ? "connected" : "gets a full copy", "behind",
-                    state == FOLLOWER_ONLINE && end > has ? (json_int_t)(end - has) : 0));
+                    "state", state == FOLLOWER_ONLINE ? "connected" : "receiving a full sync",
+                    "behind", state == FOLLOWER_ONLINE && end > has ? (json_int_t)(end - has) : 0));
     }
     return all;
 }

@@ -72,12 +72,12 @@ tell_missing(void)
         const char *name, *what_for;
     } rights[] = {
         {CAP_BPF_BIT, "CAP_BPF", "to load a program into the kernel"},
-        {CAP_PERFMON_BIT, "CAP_PERFMON", "to let it look at others"},
+        {CAP_PERFMON_BIT, "CAP_PERFMON", "to trace other processes"},
     };
     static const struct {
         const char *path, *what;
     } needed[] = {
-        {"/sys/kernel/btf/vmlinux", "a kernel that describes itself (CONFIG_DEBUG_INFO_BTF)"},
+        {"/sys/kernel/btf/vmlinux", "a kernel with BTF type information (CONFIG_DEBUG_INFO_BTF)"},
         {"/sys/bus/event_source/devices/uprobe", "a kernel with probes (CONFIG_UPROBE_EVENTS)"},
     };
     for (size_t i = 0; i < sizeof rights / sizeof rights[0]; i++)
@@ -86,7 +86,8 @@ tell_missing(void)
             missing = true;
         }
     if (missing)
-        tell_right("CAP_SYS_ADMIN", "which Linux wants since July 2025, and which is enough alone");
+        tell_right("CAP_SYS_ADMIN",
+            "which Linux requires since July 2025, and which is sufficient on its own");
     for (size_t i = 0; i < sizeof needed / sizeof needed[0]; i++)
         if (access(needed[i].path, F_OK) != 0) {
             fprintf(stderr, "missing: %s\n", needed[i].what);
@@ -102,8 +103,7 @@ tell_refused(int error)
     bool right = (error == EPERM || error == EACCES) &&
         !(own_capabilities() >> CAP_SYS_ADMIN_BIT & 1);
     if (right)
-        tell_right(
-            "CAP_SYS_ADMIN", "without which Linux puts no probes into programs since July 2025");
+        tell_right("CAP_SYS_ADMIN", "which Linux requires for attaching probes since July 2025");
     return right;
 }
 
@@ -132,8 +132,10 @@ attach(struct bpf_object *o, const char *server)
         if (!l) {
             int error = errno;
             if (!tell_refused(error))
-                fprintf(stderr, "cannot look at %s: %s%s\n", name, strerror(error),
-                    error == ENOENT ? "; was the server built with probes (configure tells)?" : "");
+                fprintf(stderr, "cannot trace %s: %s%s\n", name, strerror(error),
+                    error == ENOENT
+                        ? "; was the server built with probes (see the output of configure)?"
+                        : "");
             return false;
         }
     }
@@ -203,7 +205,7 @@ show_head(const char *title, const struct found *f)
     char mean[16], sum[16];
     put_time(mean, (double)f->times.ns / (double)f->count);
     put_time(sum, (double)f->times.ns);
-    printf("%s: %" PRIu64 ", mean %s, together %s\n", title, f->count, mean, sum);
+    printf("%s: %" PRIu64 ", mean %s, total %s\n", title, f->count, mean, sum);
 }
 
 /* The most frequent ones of a kind, each with its histogram; title has room for what names it. */
@@ -227,7 +229,7 @@ show_commands(void)
     static const struct {
         enum times_what what;
         const char *title;
-    } phases[] = {{TIMES_LOCK, "  of it waits for locks"}, {TIMES_COMMIT, "  of it commits"}};
+    } phases[] = {{TIMES_LOCK, "  of which lock waits"}, {TIMES_COMMIT, "  of which commits"}};
     unsigned shown = 0;
     for (size_t i = 0; i < found_count && shown < COMMANDS_SHOWN; i++) {
         if (found[i].key.what != TIMES_COMMAND)
@@ -251,9 +253,9 @@ show_all(void)
     qsort(found, found_count, sizeof found[0], by_count);
     show_commands();
     show(TIMES_SHARD, "waits for lock %u", SHARDS_SHOWN);
-    show(TIMES_READY, "worker %u could run, but others had its core", SIZE_MAX);
-    show(TIMES_INSIDE, "worker %u slept in the midst of a command", SIZE_MAX);
-    show(TIMES_IDLE, "worker %u had nothing to do", SIZE_MAX);
+    show(TIMES_READY, "worker %u waited for a CPU", SIZE_MAX);
+    show(TIMES_INSIDE, "worker %u slept during a command", SIZE_MAX);
+    show(TIMES_IDLE, "worker %u was idle", SIZE_MAX);
     show(TIMES_SYNC, "syncs of the append-only file", 1);
     show(TIMES_SNAPSHOT, "snapshots", 1);
 }
@@ -275,13 +277,14 @@ look(const char *server, unsigned seconds)
     if (!o || bpf_object__load(o) != 0) {
         int error = errno;
         if (!tell_missing())
-            fprintf(stderr, "the kernel does not take the program: %s\n", strerror(error));
+            fprintf(stderr, "the kernel rejected the BPF program: %s\n", strerror(error));
         return 1;
     }
     if (!attach(o, server))
         return 1;
     signal(SIGINT, on_signal);
-    fprintf(stderr, "looking for %u seconds; Ctrl-C shows what there is\n", seconds);
+    fprintf(stderr, "tracing for %u seconds; press Ctrl-C to stop early and show the results\n",
+        seconds);
     sleep(seconds);
     read_all(o);
     bpf_object__close(o);
@@ -297,16 +300,16 @@ main(int argc, char **argv)
     long pid = argc > 1 ? strtol(argv[1], &end, 10) : 0;
     unsigned long seconds = argc > 2 ? strtoul(argv[2], &end, 10) : SECONDS;
     if (argc < 2 || argc > 3 || *end || pid <= 0 || seconds == 0 || seconds > 86400) {
-        printf("kvstash-trace PID [SECONDS]: where the time of a server with this process goes, "
-               "and of all\n"
-               "others that run the same program:\n"
-               "commands and their phases, waits for locks, workers without a core, syncs, "
-               "snapshots; needs root, or CAP_BPF, CAP_PERFMON and, since 2025, CAP_SYS_ADMIN\n");
+        printf(
+            "kvstash-trace PID [SECONDS]: show where a server spends its time: commands and their\n"
+            "phases, lock waits, CPU waits, disk syncs and snapshots.\n"
+            "Traces all processes that run the same executable as PID.\n"
+            "It needs root, or CAP_BPF, CAP_PERFMON and, since 2025, CAP_SYS_ADMIN\n");
         return argc == 2 && strcmp(argv[1], "--help") == 0 ? 0 : 2;
     }
     snprintf(server, sizeof server, "/proc/%ld/exe", pid);
     if (access(server, R_OK) != 0) {
-        fprintf(stderr, "cannot look at process %ld: %s\n", pid, strerror(errno));
+        fprintf(stderr, "cannot trace process %ld: %s\n", pid, strerror(errno));
         tell_missing();
         return 1;
     }

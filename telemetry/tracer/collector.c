@@ -219,15 +219,15 @@ tell(struct collector *c, CURLcode code, long status)
 {
     if (code == CURLE_OK && status / 100 == 2) {
         if (c->troubled)
-            log_notice("traces reach %s again", c->url);
+            log_notice("sending traces to %s works again", c->url);
         c->troubled = false;
         return;
     }
     if (!c->troubled && code != CURLE_OK)
-        log_warning("traces do not reach %s: %s", c->url,
+        log_warning("cannot send traces to %s: %s", c->url,
             c->error[0] ? c->error : libcurl.easy_strerror(code));
     else if (!c->troubled)
-        log_warning("%s refuses traces: it answers %ld", c->url, status);
+        log_warning("%s rejected traces with HTTP status %ld", c->url, status);
     c->troubled = true;
 }
 
@@ -295,8 +295,8 @@ count_rejected(struct collector *c)
     long long n = digits ? strtoll(digits, NULL, 10) : json_integer_value(spans);
     c->rejected += n > 0 ? (uint64_t)n : 0;
     if ((n > 0 || (why && why[0])) && (!c->told_ns || clock_ns() - c->told_ns > TOLD_NS)) {
-        log_warning("%s took traces, but refused %lu of their spans: %.200s", c->url,
-            (unsigned long)c->rejected, why && why[0] ? why : "it does not say why");
+        log_warning("%s accepted traces, but rejected %lu of their spans: %.200s", c->url,
+            (unsigned long)c->rejected, why && why[0] ? why : "no reason given");
         c->told_ns = clock_ns();
         c->rejected = 0;
     }

@@ -132,8 +132,7 @@ count_dropped(struct tracer *t)
     t->dropped = dropped;
     if (t->untold == 0 || clock_ns() - t->told_ns < TOLD_MS * MS)
         return;
-    log_notice("%lu traced requests were dropped: there were more than are sent, or the collector "
-               "was slow",
+    log_notice("%lu traced requests were dropped: too many to send, or the collector was too slow",
         (unsigned long)t->untold);
     t->untold = 0;
     t->told_ns = clock_ns();
@@ -180,7 +179,7 @@ tracer_main(const struct heritage *h, unsigned slot)
     buf_init(&t.message);
     t.collector = collector_open();
     if (!t.collector || !engine_open(&t.engine, h->region, slot)) {
-        log_warning("the tracer has no memory: trying again");
+        log_warning("the tracer process is out of memory; retrying");
         _exit(1);
     }
     config_settle(&t.engine);

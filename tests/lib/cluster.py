@@ -14,8 +14,10 @@ SLOTS = 16384
 TIMEOUT_MS = 3000  # cluster-node-timeout
 # a node says so after some seconds; what it was told to do may happen later
 LATE = (
-    *("It is not done yet", "engine does not answer", "agent does not answer"),
-    "agent has not told yet",
+    *("has not completed yet", "etcd does not answer", "agent does not answer"),
+    *("It is not done yet", "engine does not answer"),  # older releases
+    "has not received the cluster map",
+    "agent has not told yet",  # older releases
 )
 CREATIONS = 3
 

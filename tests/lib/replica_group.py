@@ -204,7 +204,7 @@ def lead(member):
         told = member.command("REPLICAOF", "NO", "ONE")
         if told != "OK" and told.text.startswith("LOADING"):
             return False
-        assert told == "OK" or "It will as soon as it can" in told.text, told
+        assert told == "OK" or "unless REPLICAOF names another" in told.text, told
         return True
 
     harness.wait_for("it takes the order", takes_order)

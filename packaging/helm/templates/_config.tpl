@@ -51,7 +51,7 @@ cluster-preferred-endpoint-type hostname
       "cluster-members" "cluster-replicas" "cluster-announce-hostname" "failure-domain"
       "sentinel-prometheus-listen" }}
 {{- if has . $own }}
-{{- fail (printf "settings.%s: the chart sets this parameter; see values.yaml for its own values" .) }}
+{{- fail (printf "settings.%s: the chart sets this parameter; use the matching option in values.yaml instead" .) }}
 {{- end }}
 {{- end }}
 

@@ -4,14 +4,14 @@
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
 {{- $shape := dig "metadata" "annotations" "kvstash/shape" $.Values.shape . }}
 {{- if ne $shape $.Values.shape }}
-{{- fail (printf "this release has the shape %s: install another one, and import a backup" $shape) }}
+{{- fail (printf "this release has the shape %s, which cannot be changed: install a new release and import a backup" $shape) }}
 {{- end }}
 {{- $fewer := sub .spec.replicas $pods }}
 {{- if and (eq $shape "cluster") (gt $fewer 0) (not $.Values.cluster.allowShrink) }}
 {{- fail "this would remove pods with their keys: move their slots away, then set cluster.allowShrink" }}
 {{- end }}
 {{- if and (eq $shape "group") (gt $fewer 1) }}
-{{- fail "remove one member of the group in each upgrade: the others need their majority" }}
+{{- fail "remove only one member of the group per upgrade, so that the others keep a majority" }}
 {{- end }}
 {{- end }}
 apiVersion: apps/v1

@@ -29,7 +29,7 @@ const charts = [
         ['used', (s) => s.memory], ['maxmemory', (s) => s.maxmemory || null]],
     numbers: [['resident, with processes and buffers', (s) => s.resident]]},
     {title: 'Hit ratio', show: share, most: 1, lines: [
-        ['of the reads of ' + HITS_S + ' s', (s) => s.hit_ratio]]},
+        ['of reads in the last ' + HITS_S + ' s', (s) => s.hit_ratio]]},
     {title: 'Clients', show: count, lines: [
         ['connected', (s) => s.clients], ['blocked', (s) => s.blocked]]},
     {title: 'CPU', show: (v) => v.toFixed(2) + ' cores', lines: [
@@ -169,10 +169,10 @@ const quoted = (arg) => /^[^\s"]+$/.test(arg) ? arg : '"' + arg.replace(/"/g, '\
 function drawTables(answer) {
     fill('commands', commandRows(answer.commands), 'none yet');
     fill('hot', answer.hot.map((k) => [k.db, {texts: [k.key]}, count(k.rate)]),
-        'no key is asked for more than others');
+        'no hot keys');
     fill('big', answer.big.keys.map((k) =>
         [k.db, {texts: [k.key]}, {word: k.type}, bytes(k.bytes)]),
-    answer.big.complete ? 'no keys' : 'looking through all keys');
+    answer.big.complete ? 'no keys' : 'scanning keys');
     fill('slow', answer.slow.map((s) => [moment(s.time_s), micros(s.us),
         {texts: s.args.map(quoted).concat(s.more ? '…' : [])}, {word: s.client}]),
     'nothing took longer than slowlog-log-slower-than');
@@ -187,7 +187,7 @@ function drawTables(answer) {
     fill('prefixes', answer.big.prefixes.map((p) => [
         p.prefix === null ? {word: 'all others'} : p.prefix ? {texts: [p.prefix]}
             : {word: 'without a prefix'}, count(p.keys), bytes(p.bytes)]),
-    answer.big.complete ? 'no keys' : 'looking through all keys');
+    answer.big.complete ? 'no keys' : 'scanning keys');
     fill('databases', answer.databases.map((d) => [d.db, count(d.keys), count(d.expiring),
         d.bytes || d.policy ? bytes(d.bytes) : '…']), 'no keys');
     const counted = answer.databases.filter((d) => d.policy);
@@ -240,7 +240,7 @@ function draw(answer) {
         : answer.refuses ? 'serving, but writes are refused' : 'serving',
     server.ready && !answer.refuses);
     document.getElementById('about').textContent = 'version ' + server.version + ', port ' +
-        server.port + ', up ' + duration(server.uptime_s) + ', limit of memory ' +
+        server.port + ', up ' + duration(server.uptime_s) + ', memory limit ' +
         bytes(server.maxmemory || server.region);
     document.title = (answer.alarms.length || !server.ready ? '(!) ' : '') +
         'kv-stash ' + location.hostname + ':' + server.port;

@@ -115,7 +115,7 @@ def failed_commands_are_counted_and_kept():
         assert server.info("persistence")["aof_load_skipped_commands"] == "25"
         assert server.metrics()[0]["kvstash_aof_load_skipped_commands", ()] == 25
         assert "25 commands of the append-only file" in server.ask("/status")[2]
-        server.expect_logged("25 commands failed and were left out")
+        server.expect_logged("25 commands failed and were skipped")
         server.expect_logged("'NO.SUCH' is a command that this version does not have")
         server.expect_logged("'SET' has a wrong number of arguments")
         first = server.dir + "/appendonlydir/appendonly.aof.1.incr.aof"
@@ -182,7 +182,7 @@ def diverged_replica_copies_anew():
             assert replica.command("MGET", "half") == [None]
             assert int(replica.info("replication")["replica_divergences"]) >= 3
             assert replica.metrics()[0]["kvstash_replica_divergences_total", ()] >= 3
-            assert "could not run a command of its master" in replica.ask("/status")[2]
+            assert "could not run a command from its primary" in replica.ask("/status")[2]
 
 
 def main():

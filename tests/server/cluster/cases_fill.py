@@ -6,7 +6,7 @@ import harness
 import workers
 from cluster_agent import error, key_slot
 
-LATE = "ERR Another client copies slots to this node now"
+LATE = "ERR Another client is copying slots to this node"
 KEYS = 3000  # more than go at once
 ALL = "0-16383"
 

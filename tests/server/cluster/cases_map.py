@@ -140,12 +140,12 @@ def maps(cluster):
         error(c.command("KVSTASH", "MAP", cluster.generation, text + "\n"), stale)
         later = cluster.generation + 1
         for wrong, why in (
-                ("x" + text, "line 1: an id has 40 hexadecimal digits: 'x%s'" % one.id),
+                ("x" + text, "line 1: a node ID must have 40 hexadecimal digits: 'x%s'" % one.id),
                 (text.replace("myself,", ""), "line 3: no node is 'myself'"),
                 (text + "f" * 40 + " 127.0.0.1:1@2 master - 0 0 1 connected 5",
                  "line 4: the slot 5 has two owners"),
                 (text.replace("connected 0-", "connected 16384-"),
-                 "line 1: a slot is a number up to 16383: '16384'"),
+                 "line 1: a slot must be a number up to 16383: '16384'"),
                 ("", "line 0: no node is 'myself'")):
             error(c.command("KVSTASH", "MAP", later, wrong), "ERR " + why)
         assert c.command("GET", key_of(cluster, one)) is not None

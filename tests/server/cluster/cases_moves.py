@@ -9,7 +9,7 @@ from cluster_agent import error, key_slot
 from replica_group import is_held
 
 TRYAGAIN = "TRYAGAIN Multiple keys request during rehashing of slot"
-NOT_MARKED = "TRYAGAIN The slot is not on its way here"
+NOT_MARKED = "TRYAGAIN The slot is not being migrated to this node"
 KEYS = 300
 
 
@@ -248,7 +248,7 @@ def offered(cluster):
         assert agent.command(*release) == 1
         assert agent.command("KVSTASH", "KEEP", slot) == "OK"
         error(agent.command("KVSTASH", "HAND", slot, two.id),
-              "ERR This node does not have slot %d for itself" % slot)
+              "ERR Slot %d is not owned by this node, or is already being migrated" % slot)
         one.moves.clear()
         cluster.tell()
 
@@ -265,7 +265,7 @@ def broken_off(cluster):
         two.moves[slot] = one
         cluster.tell(two)
         got = migrate(cluster, c, names[0])
-        error(got, "ERR Slot %d stays at this node: say CLUSTER SETSLOT %d MIGRATING first"
+        error(got, "ERR Slot %d is not being migrated: run CLUSTER SETSLOT %d MIGRATING first"
               % (slot, slot))
         assert c.command("GET", names[0]) == b"old"
         assert d.command("CLUSTER", "COUNTKEYSINSLOT", slot) == 0

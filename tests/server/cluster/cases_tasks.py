@@ -86,7 +86,7 @@ def too_many(cluster):
     with server.connect() as agent:
         fetched = [fetch(agent) for _ in clients]
         error(server.command("CLUSTER", "SAVECONFIG"),
-              "ERR The cluster's agent has 16 other tasks: try again")
+              "ERR The cluster agent is busy with 16 other tasks: try again")
         for task in fetched:
             agent.command("KVSTASH", "TASK", task[0], "done")
     assert all(c.answer() == "OK" for c in clients)
@@ -140,7 +140,7 @@ def already_so(cluster):
 def silence(cluster):
     """An agent that does not answer, for ten seconds."""
     reply = cluster.nodes[0].server.command("CLUSTER", "SAVECONFIG")
-    error(reply, "ERR The cluster's agent does not answer; the server's log tells why")
+    error(reply, "ERR The cluster agent does not answer; see the server log")
 
 
 CASES = tasks, a_dead_agent, too_many, wrong, already_so, silence

@@ -36,11 +36,11 @@ def cut(one, two, machine, name):
     """The link ends though nothing comes from the other side; messages are dropped, not kept."""
     begun = len(one.read_log())
     machine.pull()
-    publish_until("it misses messages", one, lambda: "the node %s misses" % name in
+    publish_until("it misses messages", one, lambda: "for node %s: it is" % name in
                   one.read_log()[begun:])
     machine.plug()
     link(one)
-    one.expect_logged("publishing at the node %s again" % name, begun)
+    one.expect_logged("Pub/Sub messages to node %s again" % name, begun)
     harness.wait_for("the old link has ended", lambda: two.command(
         "CLIENT", "LIST").count(b"name=node-") == 1)
 

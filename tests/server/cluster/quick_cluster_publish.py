@@ -180,9 +180,9 @@ def too_slow(cluster):
                 assert sent < 100, "more is kept than may be"
         finally:
             send_all(two, signal.SIGCONT)
-        told = "the node %s misses what is published here" % two.name
+        told = "dropping Pub/Sub messages for node %s" % two.name
         one.server.expect_logged(told)
-        one.server.expect_logged("the node %s has missed" % two.name)
+        one.server.expect_logged("node %s missed" % two.name)
         one.server.command("PUBLISH", "news", "0 %d" % sent)
         for listener in at_two:
             listener.take_to(0, sent)

@@ -144,7 +144,7 @@ def restart_each(c):
         for n in c.nodes:
             led, since = n.leads(), len(n.read_log())
             n.stop()
-            assert not led or "this server leads no more" in n.read_log()[since:], n.at
+            assert not led or "is no longer the primary" in n.read_log()[since:], n.at
             n.start()
 
 

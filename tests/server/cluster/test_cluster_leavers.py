@@ -36,7 +36,7 @@ def silent():
             os.kill(pid, signal.SIGSTOP)
         with master.connect(timeout=harness.WAIT_S) as c:
             c.send("CLUSTER", "RESET")
-            harness.wait_for("silence", lambda: "engine does not answer" in master.read_log())
+            harness.wait_for("silence", lambda: "etcd does not answer" in master.read_log())
             for pid in stopped:
                 os.kill(pid, signal.SIGCONT)
             got = c.read()
@@ -54,7 +54,7 @@ def comes_back(a, b, c):
         assert len(c.nodes()) == 1
         meet(c, a)
         harness.wait_for("all know all", lambda: [len(n.nodes()) for n in (a, b, c)] == [3] * 3)
-    assert "it is started again" not in c.read_log(), "an agent that began anew has died"
+    assert "; restarting it" not in c.read_log(), "an agent that began anew has died"
 
 
 def asked_meanwhile():
@@ -68,7 +68,7 @@ def asked_meanwhile():
         harness.wait_for("it leaves", lambda: len(known(path)) == 1)
         harness.wait_for("a slot", lambda: c.command("CLUSTER", "ADDSLOTS", 5) == "OK")
         assert a.read() == "OK"
-        harness.wait_for("it has begun anew", lambda: "begins anew" in c.read_log())
+        harness.wait_for("it has begun anew", lambda: "restarts as a new node" in c.read_log())
         harness.wait_for("it is alone", lambda: list(c.nodes()) == [old])
         assert c.slots() == {5}
 
@@ -113,7 +113,7 @@ def upgraded():
     with started(3) as (a, b, c):
         grown((a, b, c))
         c.kill_everything()
-        b.expect_logged("cannot reach the engine's member", 0)
+        b.expect_logged("cannot reach etcd on sentinel", 0)
         since = len(b.read_log())
         b.process.send_signal(signal.SIGUSR2)
         b.expect_logged("took over from the program before", since)
@@ -139,7 +139,7 @@ def last_member():
     with started(2) as (a, b):
         b.kill_everything()
         got = reset(a)
-        assert isinstance(got, harness.Error) and "no other node lives" in got.text, got
+        assert isinstance(got, harness.Error) and "no other node is up" in got.text, got
         takes_changes(a)
         assert len(a.nodes()) == 2
         b.start()

@@ -76,7 +76,7 @@ def files_are_older(other, master, replica):
     harness.wait_for("the replica leads", lambda: replica.command("SET", "a", "new") == "OK")
     replica.kill_everything()
     master.start()
-    harness.wait_for("the log says why", lambda: "leads by itself" in master.read_log())
+    harness.wait_for("the log says why", lambda: "promoted automatically" in master.read_log())
     harness.wait_for(  # cluster-require-full-coverage
         "the others serve nothing either",
         lambda: isinstance(other.command("GET", OTHER_KEY), harness.Error),
@@ -132,7 +132,7 @@ def lose_lease(node):
     """For a moment it does not lead."""
     begun = len(node.read_log())
     with agent_stands(node):
-        node.expect_logged("this server leads no more", begun)
+        node.expect_logged("is no longer the primary", begun)
     harness.wait_for("it leads again", lambda: node.command("SET", "a", "1") == "OK")
 
 

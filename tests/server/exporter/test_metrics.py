@@ -170,7 +170,7 @@ def ends(server):
         c.pipeline([("SET", "key%d" % i, i) for i in range(2000)])
         c.command("CONFIG", "SET", "rdb-key-save-delay", 10000)
         c.send("SHUTDOWN", "SAVE")
-        why = 503, "the server ends\n"
+        why = 503, "the server is shutting down\n"
         harness.wait_for("not ready", lambda: server.ask("/ready")[::2] == why)
         assert server.ask("/health")[0] == 200
         assert server.command("SHUTDOWN", "ABORT") == "OK"

@@ -122,7 +122,7 @@ def refused():
         errors = c.pipeline([("SET", "r", "x" * 1000)] * 50)
         assert all(r.text.startswith("OOM ") for r in errors), errors
         harness.wait_for("the alarm",
-                         lambda: told_of("maxmemory (1 MB) is in use; raise it"))
+                         lambda: told_of("maxmemory (1 MB) is reached; raise it"))
         since = ask_status(server)["history"]["next"]
         harness.wait_for("two samples", lambda: ask_status(server)["history"]["next"] > since + 1)
         history = ask_status(server)["history"]
@@ -156,7 +156,7 @@ def alarms(server):
         os.mkdir(os.path.join(server.dir, "dump.rdb"))
         c.command("BGSAVE")
         harness.wait_for("the save fails",
-                         lambda: told_now() == ["the last snapshot failed: the log says why"])
+                         lambda: told_now() == ["the last snapshot failed: see the server log"])
         os.rmdir(os.path.join(server.dir, "dump.rdb"))
 
 
@@ -190,7 +190,7 @@ def draws(server):
     assert html.escape(SCRIPT, quote=False) in body
     assert "<img" not in body and "<script" not in body
     assert "<title>(!) kv-stash 127.0.0.1:%d</title>" % server.port in page
-    assert '<li>the last snapshot failed: the log says why</li>' in body
+    assert '<li>the last snapshot failed: see the server log</li>' in body
     assert "gnp.exe" in body and "\u202e" not in page, "a key turns what follows"
 
 
@@ -237,7 +237,7 @@ def links(server):
         return [(link["kind"], link["port"], link["state"]) for link in ask_status(which)["links"]]
 
     def alarm():
-        return any("no link to the master" in text for text in ask_status(server)["alarms"])
+        return any("primary has been down" in text for text in ask_status(server)["alarms"])
     assert of(server) == []
     with harness.Kvstash() as master:
         server.command("REPLICAOF", "127.0.0.1", master.port)

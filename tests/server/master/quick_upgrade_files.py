@@ -42,8 +42,8 @@ def save_is_done(program):
 def followers_go_on(program):
     with successor.Upgradable() as leader, successor.Upgradable() as follower:
         pair.follow(follower, leader)
-        leader.expect_logged("has its copy")
-        follower.expect_logged("from offset")  # 0, unless the leader sent a PING before the copy
+        leader.expect_logged("finished its full sync")
+        follower.expect_logged("at offset")  # 0, unless the leader sent a PING before the copy
         for server in (leader, follower):
             begun = [len(s.read_log()) for s in (leader, follower)]
             with pair.Load(leader):
@@ -53,7 +53,7 @@ def followers_go_on(program):
             pair.wait_for_all(follower, leader)
             pair.same_data(leader, follower)
             said = leader.read_log()[begun[0]:] + follower.read_log()[begun[1]:]
-            assert "full copy" not in said, said
+            assert "full sync" not in said, said
 
 
 def main():

@@ -50,7 +50,7 @@ def under_load(server, run):
 
 
 def count_of(what, text):
-    found = re.search("^%s: ([0-9]+), mean .* together" % what, text, re.M)
+    found = re.search("^%s: ([0-9]+), mean .* total" % what, text, re.M)
     return int(found[1]) if found else 0
 
 
@@ -84,8 +84,8 @@ def look_at_server():
         sets, gets = count_of("set", done.stdout), count_of("get", done.stdout)
         # probes are attached one after the other, and the load does not wait for the last
         assert sets > 10 and gets > 10 and sets / 2 < gets < sets * 2, done.stdout
-        assert 0 < count_of("  of it commits", done.stdout) <= sets + 10, done.stdout
-        assert re.search(r"^worker \d+ (had nothing|could run)", done.stdout, re.M), done.stdout
+        assert 0 < count_of("  of which commits", done.stdout) <= sets + 10, done.stdout
+        assert re.search(r"^worker \d+ (was idle|waited for a CPU)", done.stdout, re.M), done.stdout
         assert count_of("syncs of the append-only file", done.stdout) >= 1, done.stdout
         assert re.search(r"^  from +[\d.]+ [num]s \|#+ *\| \d+$", done.stdout, re.M), done.stdout
 

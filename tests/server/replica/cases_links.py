@@ -233,7 +233,7 @@ def more_databases(follower, leader):
     with leader.connect() as c:
         c.command("SELECT", 9)
         c.command("SET", "far", "away")
-    follower.expect_logged("what it sends cannot be run: 'SELECT'")
+    follower.expect_logged("a replicated command cannot be run: 'SELECT'")
     link_error(follower)
     assert follower.command("GET", "far") is None
     follower.command("REPLICAOF", "NO", "ONE")
@@ -256,7 +256,7 @@ def errors_cost_copies(follower, leader):
                 ("SET", "later", 1),
             ]
         )
-    follower.expect_logged("'EXEC' was answered with an error: ERR DB index is out of range")
+    follower.expect_logged("'EXEC' failed with an error: ERR DB index is out of range")
     time.sleep(2)
     assert follower.command("MGET", "k", "j", "later") == [b"old", None, None]
     assert link_error(follower)
@@ -266,7 +266,7 @@ def errors_cost_copies(follower, leader):
     copies = pair.full_copies(leader)
     assert follower.command("SET", "n", "own") == "OK"
     assert leader.command("INCR", "n") == 1
-    follower.expect_logged("'INCR' was answered with an error: ERR value is not an integer")
+    follower.expect_logged("'INCR' failed with an error: ERR value is not an integer")
     pair.wait_for_all(follower, leader)
     pair.same_data(leader, follower)
     assert pair.full_copies(leader) == copies + 1
@@ -313,7 +313,7 @@ def endless_line(s):
             for _ in range(100):
                 link.sendall(b"x" * 65536)
                 time.sleep(0.01)
-        follower.expect_logged("a line of more than")
+        follower.expect_logged("reply line is longer than")
         follower.command("REPLICAOF", "NO", "ONE")
 
 

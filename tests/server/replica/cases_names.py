@@ -37,7 +37,7 @@ def nobody_waits(server, follower, name_server):
 
 def unknown(server):
     server.command("REPLICAOF", "x" * 64, 6379)  # longer than a part of a name may be
-    server.expect_logged("its name cannot be looked up")
+    server.expect_logged("cannot resolve its host name")
     server.command("REPLICAOF", "NO", "ONE")
 
 

@@ -125,7 +125,7 @@ def the_stale_one_loads_first(group):
     with slow_loads.slowly(a), slow_loads.slowly(b):
         since = len(c.log())
         c.start()
-        decided = "wait for 127.0.0.1", "this server leads"
+        decided = "wait for 127.0.0.1", "this server is now the primary"
         harness.wait_for("c has asked", lambda: any(w in c.log()[since:] for w in decided))
     elected(*group)
     leader = led(group)[0]

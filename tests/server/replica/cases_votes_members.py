@@ -29,7 +29,7 @@ def a_wrong_list(group):
     nobody = "127.0.0.1:%d" % harness.silent_port()
     own = "127.0.0.1:%d" % c.port
     c.command("CONFIG", "SET", "quorum-members", names.replace(own, nobody))
-    a.expect_logged("stay as they are until %s follows" % nobody)
+    a.expect_logged("will not change until %s replicates" % nobody)
     lead(c)  # with the list in force
     assert c.info()["quorum_list"] == names
     follow(c, a, b)
@@ -48,7 +48,7 @@ def one_vote_each(group):
         again.command("REPLCONF", "listening-port", b.port)
         again.command("REPLCONF", "kvstash-token", a.info()["quorum_token"])
         again.send("PSYNC", "?", -1)
-        a.expect_logged("it has come again")
+        a.expect_logged("it opened a new connection")
         links = []
 
         def has_link():  # the old one is closed before the new one is listed
@@ -137,7 +137,7 @@ def a_leader_that_is_taken_out(group):
     c, a, b = led(group)
     names = c.command("CONFIG", "GET", "quorum-members")[1].decode()
     left = names.replace("127.0.0.1:%d" % c.port, "").strip()
-    gone = "does not name 127.0.0.1:%d any more" % c.port
+    gone = "(127.0.0.1:%d) is no longer in quorum-members" % c.port
     for m in (a, b, c):
         assert m.command("CONFIG", "SET", "quorum-members", left) == "OK"
     harness.wait_for("a warning", lambda: gone in c.log()[c.server.earlier:])

@@ -133,7 +133,7 @@ def nobody_waits_for_ever(group):
     expired = expired_by(leader)
     for m in others:
         m.freeze(signal.SIGSTOP)
-    leader.expect_logged("no majority of the group follows this leader")
+    leader.expect_logged("no majority of the group is connected")
     for command in ("GET", "k"), ("SET", "k", 2), ("EVAL", "return redis.call('GET', 'k')", 0):
         with leader.connect() as c:  # it is told, or the connection's time is over
             told = c.command(*command)
@@ -163,7 +163,7 @@ def with_an_old_password(group):
     leader.start(None, "--requirepass", "old", "--masterauth", "old")
 
     def names_both(text):
-        named = text.partition("is refused, to that of ")[2]
+        named = text.partition("masterauth here to match ")[2]
         return all(str(m.port) in named for m in others) and "start " not in text
     harness.wait_for("the reason", lambda: names_both(leader.info()["quorum_fault"]))
     harness.wait_for("clients are told it", lambda: names_both(leader.command("GET", "k").text))
@@ -333,7 +333,7 @@ def a_backup_in_a_living_group(group):
     c.start(a, "--restore-from", backup)
     follow(a, c)
     assert leads(a) and a.command("GET", "state") == b"new", "the group's data are replaced"
-    c.expect_logged("end all servers of the group")
+    c.expect_logged("stop all servers of the group")
     for m in a, b, c:  # nor does the backup win later
         cut_power(m)
     c.start()

@@ -7,7 +7,7 @@ import harness
 from replica_group import Member, facts_of, follow, is_told, leads, led, vote
 from sentinels import NAME, Sentinel
 
-VOTERS = "Without the leader 1 of 3 servers would be left"  # that of redis has no vote
+VOTERS = "Without the primary 1 of 3 servers would be left"  # that of redis has no vote
 
 
 def says(sentinel, words):
@@ -96,7 +96,7 @@ def counts_whom_it_forgot(sentinel, group):
     harness.wait_for("it is gone", lambda: leader.info()["connected_slaves"] == "1")
     allow(sentinel, "narrow", "word")
     assert sentinel.command("SENTINEL", "RESET", NAME) == 1
-    harness.wait_for("nobody could lead", lambda: says(sentinel, "start the others"))
+    harness.wait_for("nobody could lead", lambda: says(sentinel, "start the other servers"))
     away.start(leader)
     harness.wait_for("another one could lead", lambda: sentinel.can_change(1))
 

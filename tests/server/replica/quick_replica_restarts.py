@@ -64,7 +64,7 @@ def restarts(leader, follower):
                 .decode()
                 .endswith(" %d" % leader.port)
             )
-            said = "full copy" if server is leader else "gets a full copy"
+            said = "full sync" if server is leader else "is starting a full sync"
             assert said not in server.read_log()[server.begun:], "a full copy after %s" % (
                 "kill -9" if kills else "an end"
             )
@@ -101,7 +101,7 @@ def nothing_to_pass_on():
         assert last.command("GET", "own") is None
         pair.wait_for_all(last, leader)
         pair.same_data(last, leader)
-        assert "could not be made" not in middle.read_log()
+        assert "cannot create the snapshot" not in middle.read_log()
 
 
 def from_files(*options):
@@ -121,7 +121,7 @@ def from_files(*options):
             pair.same_data(leader, follower)
             if not options:  # a log does not say where the stream goes on
                 assert (
-                    "full copy" not in server.read_log()[server.begun:]
+                    "full sync" not in server.read_log()[server.begun:]
                 ), "a full copy after a start from a snapshot"
 
 

@@ -58,7 +58,7 @@ def stop(member):
 def begin(a, b, c):
     vote([a, b, c])
     a.start()
-    assert ready(a) == (503, "this server neither leads nor follows a primary\n")
+    assert ready(a) == (503, "this server is not a primary and has no primary to replicate from\n")
     b.start(a)
     c.start(a)
     wait_until_ready(a, b, c)
@@ -84,7 +84,7 @@ def three_become_five():
             m.freeze(signal.SIGSTOP)
         for m in c, d, e:  # a majority of the new list, and none of the list in force
             m.start()
-        c.expect_logged("1 of 3 servers can choose a leader, and it takes 2")
+        c.expect_logged("1 of 3 servers can vote, but electing a primary needs 2")
         assert ready(c)[0] == 503
         for m in a, b:
             m.freeze(signal.SIGCONT)
@@ -109,7 +109,7 @@ def a_list_changes_one_member_at_a_time():
         for m in d, e:
             m.start()
         harness.wait_for("the new list", lambda: all(has_list(m, new) for m in group))
-        lists = re.findall("the members that vote are now (.*)", a.log())
+        lists = re.findall("the voting members are now (.*)", a.log())
         assert [len(names.split()) for names in lists[-4:]] == [4, 5, 4, 3], lists
         for m in b, c, e:
             m.kill()
@@ -143,7 +143,7 @@ def a_leader_hands_over():
         harness.wait_for("the next leader", lambda: leads(c) and follows(b, c))
         assert elected(b, c).command("GET", "n") == b"1"
         stop(c)
-        assert "is to take over" not in c.log(), "b alone is no majority"
+        assert "shutting down: asking" not in c.log(), "b alone is no majority"
 
 
 def a_member_lacks_the_backup():

@@ -99,12 +99,12 @@ def no_other_one_can_lead(leader, others, sentinel):
         os.kill(pid, signal.SIGSTOP)
     with sentinel.connect() as c:
         c.send("SENTINEL", "FAILOVER", NAME)
-        tried, down = "+selected-slave slave", "this server leads no more"
+        tried, down = "+selected-slave slave", "is no longer the primary"
         harness.wait_for("it is tried", lambda: tried in sentinel.log()[since:])
         harness.wait_for("the old leader steps down", lambda: down in leader.log()[before:])
         why = c.read().text
-        assert why.startswith("NOGOODSLAVE The leader stays: "), why
-        assert "did not promise" in why and any(str(m.port) in why for m in others), why
+        assert why.startswith("NOGOODSLAVE The primary was not changed: "), why
+        assert "did not agree" in why and any(str(m.port) in why for m in others), why
     harness.wait_for("it leads again", lambda: takes_writes(leader))
     for pid in replicators:
         os.kill(pid, signal.SIGCONT)
@@ -119,7 +119,7 @@ def etcds(sentinels):
 
 def votes_again(sentinel):
     """Since its last start."""
-    return "votes now" in sentinel.log().rsplit("Sentinel ID is", 1)[1]
+    return "now a voting member" in sentinel.log().rsplit("Sentinel ID is", 1)[1]
 
 
 def the_elected_one_dies(members, old, sentinels):

@@ -96,7 +96,7 @@ def a_newer_token_is_no_backup():
         harness.wait_for("the next token", lambda: state(b)["data"] == "2")
         since = len(b.server.read_log())
         b.command("CLIENT", "KILL", "TYPE", "master")
-        b.server.expect_logged("following 127.0.0.1", since)
+        b.server.expect_logged("replicating from 127.0.0.1", since)
         assert "backup" not in b.server.read_log()
     finally:
         for m in (a, b):
@@ -185,7 +185,7 @@ def another_engine_gets_them(a, b):
         ask(m, "GROUP", "lost", names, "", NAME, SHORT_MS, "127.0.0.1:%d" % harness.silent_port())
     sentinel = Sentinel(a, own=True)
     try:
-        says = "to each server, the leader first: KVSTASH ROLE %d free"
+        says = "on each server, the primary first: KVSTASH ROLE %d free"
         harness.wait_for("it says what to do", lambda: says % 8 in sentinel.log())
         order(b, 9, "hold", NAME)
         harness.wait_for("it says what to do now", lambda: says % 9 in sentinel.log())

@@ -31,7 +31,7 @@ PORT, SENTINEL_PORT = 6379, 26379
 LEASE_S = DOWN_MS / 1000 * 0.8
 CUT_OFF = 2  # the seed with which the leader is, and takes writes until its lease is over
 SLOW_S = 0.5  # what a busy machine may add
-LEADS = re.compile(r"this server leads, with token (\d+)")
+LEADS = re.compile(r"this server is now the primary, with token (\d+)")
 EVENTS = (
     *("+sdown", "+odown", "+try-failover", "+elected-leader", "+selected-slave"),
     *("+failover-state-wait-promotion", "+promoted-slave", "+switch-master"),

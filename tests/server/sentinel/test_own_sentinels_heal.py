@@ -27,7 +27,7 @@ from own_sentinels import (  # noqa: E402
 from replica_group import elected, follow  # noqa: E402
 
 DOWN_AFTER = "sentinel-down-after-milliseconds 3000"
-LEADS = "this server leads, with token"
+LEADS = "this server is now the primary, with token"
 NEW_LINES = "group ", "leader-port ", "sentinel-"
 
 
@@ -87,7 +87,7 @@ def a_member_that_cannot_join_is_not_ready():
             last.start()
         harness.wait_for(
             "it pauses, and tries again",
-            lambda: "joins the engine:" in last.log().partition("this one tries again")[2],
+            lambda: "joining the etcd cluster" in last.log().partition("this one retries")[2],
         )
         assert last.ready()[0] == 503
         os.unlink(folder + "/etcd")
@@ -108,7 +108,7 @@ def rolling_updates():
                 wait_until_ready(p)
             writer.check()
             wait_for_engine(group)
-        assert not any("the engine is lost" in p.log() for p in group)
+        assert not any("the etcd cluster is lost" in p.log() for p in group)
 
 
 def two_disks_are_lost():
@@ -135,11 +135,11 @@ def the_leader_dies_without_an_engine():
         write(leader, "k", 1)
         others = [p for p in group if p is not leader]
         for p in others:
-            harness.wait_for("the reason", lambda p=p: "place in the engine" in p.ready()[1])
+            harness.wait_for("the reason", lambda p=p: "not joined the etcd" in p.ready()[1])
         leader.kill()
         assert leader_of(others).command("GET", "k") == b"1"
         write(others[0], "k", 2)
-        assert any("elect the next one themselves" in p.log() for p in others)
+        assert any("electing a new primary themselves" in p.log() for p in others)
 
 
 def a_new_password():
@@ -167,7 +167,7 @@ def a_new_password():
                 wait_for_engine(group)
         assert [p.log().count(LEADS) for p in group] == terms, "there was a failover"
         for p in group:
-            assert "the engine is lost" not in p.log()
+            assert "the etcd cluster is lost" not in p.log()
             for port in p.port, p.sentinel_port:
                 with harness.Connection(port) as c:
                     assert c.command("AUTH", PASSWORD).text.startswith("WRONGPASS")

@@ -23,7 +23,7 @@ from slow_loads import (  # noqa: E402
     OPTIONS, expect_everywhere, expect_no_writes, fill, loading, slowly, takes_writes,
 )  # fmt: skip
 
-WAITS = "still loads its files"
+WAITS = "to load its files"
 NEWEST = "newest"
 
 

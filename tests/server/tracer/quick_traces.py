@@ -133,7 +133,7 @@ def malformed_is_refused(c):
                 "0g" + good[2:], good.replace("-", "_"), traceparent(0),
                 good.replace(PARENT, "0" * 16), "00-" + good):
         error = c.command("CLIENT", "TRACE", "NEXT", bad)
-        assert isinstance(error, harness.Error) and "no traceparent" in error.text, (bad, error)
+        assert isinstance(error, harness.Error) and "invalid W3C" in error.text, (bad, error)
     later = "01" + good[2:] + "-more"  # of a later version
     assert c.command("CLIENT", "TRACE", "NEXT", later) == "OK"
     for words in (["NEXT"], ["OFF", "x"], ["SOON", good], []):
@@ -231,7 +231,7 @@ def rejected_spans_are_counted(port, more):
             harness.wait_for("the count", lambda n=number, r=rejected: [
                 metric_of(port, "kvstash_traced_requests_total"),
                 metric_of(port, "kvstash_trace_spans_rejected_total")] == [n + 1, r])
-        server.expect_logged("took traces, but refused 2 of their spans: too")
+        server.expect_logged("accepted traces, but rejected 2 of their spans: too")
 
 
 def metric_of(port, name):
@@ -255,10 +255,10 @@ def gone_costs_nothing():
             assert c.command("MSET", *["x"] * 100) == "OK"
         c.command("DEBUG", "POPULATE", "10")
         assert time.monotonic() - begin < 5
-        server.expect_logged("traces do not reach http://127.0.0.1:%d/v1/traces" % port)
+        server.expect_logged("cannot send traces to http://127.0.0.1:%d/v1/traces" % port)
         with Collector(port) as late:
             wait_for_root(late, 0xabc7, "echo")
-        server.expect_logged("traces reach")
+        server.expect_logged("/v1/traces works again")
 
 
 def resets(connection):
@@ -366,7 +366,7 @@ def name_that_is_looked_up_holds_nobody():
             server, c = stack.enter_context(traced(
                 "http://collector.invalid:4318", "1", "--otel-exporter-otlp-timeout", "300"))
         harness.wait_for("the look-up's end", lambda: c.command("PING") and  # until chance is there
-                         "traces do not reach http://collector.invalid:4318" in server.read_log())
+                         "cannot send traces to http://collector.invalid:4318" in server.read_log())
         with Collector() as good:
             c.command("CONFIG", "SET", "otel-exporter-otlp-endpoint", good.url)
             c.command("CLIENT", "TRACE", "NEXT", traceparent(0xabc9))
@@ -377,7 +377,7 @@ def name_that_is_looked_up_holds_nobody():
 def endpoint_has_no_secret(c):
     for url in "http://me:secret@127.0.0.1:1", "HTTPS://me@x/":
         error = c.command("CONFIG", "SET", "otel-exporter-otlp-endpoint", url)
-        assert isinstance(error, harness.Error) and "no user and password" in error.text, error
+        assert isinstance(error, harness.Error) and "a user or password" in error.text, error
         assert "secret" not in error.text
 
 

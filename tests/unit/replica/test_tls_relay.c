@@ -159,7 +159,7 @@ Test(tls_relay, tells_faults)
     cr_assert(t && write(clear, "secret", 6) == 6 && write(wire[1], "-ERR what?\r\n", 12) == 12);
     turn();
     cr_assert(recv(clear, &byte, 1, 0) == 0);
-    cr_assert(strstr(tls_relay_fault(t), "does not speak TLS"), "%s", tls_relay_fault(t));
+    cr_assert(strstr(tls_relay_fault(t), "no TLS response"), "%s", tls_relay_fault(t));
     char said[65536];
     ssize_t n = recv(wire[1], said, sizeof said, 0);
     cr_assert(n > 0 && !memmem(said, (size_t)n, "secret", 6));
