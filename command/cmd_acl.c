@@ -80,7 +80,7 @@ take_rules(struct cmd *c, int first, struct rules *r)
         cmd_error(c, "ERR Unmatched parenthesis in acl selector starting at '%.*s'.",
             (int)cmd_arg_len(c, first + open), cmd_arg(c, first + open));
     else
-        cmd_error(c, "ERR no private memory for the rules");
+        cmd_error(c, "ERR out of process memory for the rules");
     forget_rules(r);
     return false;
 }

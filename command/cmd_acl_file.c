@@ -62,7 +62,7 @@ cmd_acl_save(struct cmd *c)
         return;
     buf_init(&text);
     if (!c->session->awaits && !cmd_acl_lines(c, &text))
-        cmd_error(c, "ERR no private memory for the users");
+        cmd_error(c, "ERR out of process memory for the users");
     else if (errand_run(c, ERRAND_SAVE_USERS, &text, &error)) {
         if (error)
             cmd_error(c,
@@ -109,7 +109,7 @@ take(struct cmd *c, const struct acl_file *f)
     struct acl_user *named = acl_file_find(f, ACL_DEFAULT, strlen(ACL_DEFAULT)),
                     *first = named ? named : acl_start_plain();
     if (!first) {
-        cmd_error(c, "ERR no private memory for the users");
+        cmd_error(c, "ERR out of process memory for the users");
         return false;
     }
     first->id = acl_start_find(ACL_DEFAULT, strlen(ACL_DEFAULT))->id;

@@ -66,7 +66,7 @@ cmd_acl_log(struct cmd *c)
     size_t n = want > 0 ? (size_t)want : 0;
     struct acl_log_entry *all = acl_log_copy(c->engine, &n);
     if (!all) {
-        cmd_error(c, "ERR no private memory for the entries");
+        cmd_error(c, "ERR out of process memory for the entries");
         return;
     }
     resp_out_array(c->out, n);

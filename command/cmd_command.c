@@ -356,7 +356,7 @@ list_filter(struct cmd *c, struct list_filter *f)
         for (size_t i = 0; !buf_failed(&f->pattern) && i < len; i++)
             f->pattern.data[i] = (char)tolower((unsigned char)f->pattern.data[i]);
         if (buf_failed(&f->pattern)) {
-            cmd_error(c, "ERR no private memory for the pattern");
+            cmd_error(c, "ERR out of process memory for the pattern");
             return false;
         }
     } else if (cmd_arg_is(c, 3, "module")) {
@@ -444,7 +444,7 @@ getkeys(struct cmd *c, bool with_flags)
     }
     struct command_key *keys = malloc((size_t)n * sizeof *keys);
     if (!keys) {
-        cmd_error(c, "ERR no private memory for the keys");
+        cmd_error(c, "ERR out of process memory for the keys");
         return;
     }
     command_keys_find(row, c->argc - 2, c->argv + 2, keys, n);

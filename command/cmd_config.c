@@ -222,7 +222,7 @@ put_values(struct cmd *c, struct config_sh *next)
         }
         config_put(next, id, &v);
         if ((p->flags & PARAM_VITAL) && config_is_idle(next, id, text))
-            return set_failed(c, p->name, strlen(p->name), "this version cannot do that");
+            return set_failed(c, p->name, strlen(p->name), "not supported by this version");
     }
     return true;
 }
@@ -334,7 +334,7 @@ rewrite(struct cmd *c, enum errand_kind kind)
     }
     buf_init(&users);
     if (!c->session->awaits && acl_store_changes(c->engine) > 0 && !config_yes(c->engine, PARAM_ACLFILE) && !cmd_acl_lines(c, &users))
-        cmd_error(c, "ERR no private memory for the users");
+        cmd_error(c, "ERR out of process memory for the users");
     else if (errand_run(c, kind, &users, &error)) {
         if (error)
             cmd_error(c, "ERR Rewriting config file: %s", errand_error_text(error));

@@ -310,7 +310,7 @@ static void
 debug_panic(struct cmd *c)
 {
     (void)c;
-    never_reached("DEBUG PANIC was asked for");
+    never_reached("crash requested by DEBUG PANIC");
 }
 
 static void
@@ -323,7 +323,7 @@ static void
 debug_oom(struct cmd *c)
 {
     (void)c;
-    never_reached("DEBUG OOM was asked for");
+    never_reached("crash requested by DEBUG OOM");
 }
 
 #ifdef KVSTASH_CRASH_POINTS
@@ -388,8 +388,8 @@ static const struct subcommand {
     void (*run)(struct cmd *c);
     const char *form, *says;
 } subcommands[] = {
-    {"assert", 0, 0, debug_assert, "ASSERT", "End this worker by a failed assertion."},
-    {"change-repl-id", 0, 0, just_ok, "CHANGE-REPL-ID", "Accepted; there is no replication yet."},
+    {"assert", 0, 0, debug_assert, "ASSERT", "Crash this worker with a failed assertion."},
+    {"change-repl-id", 0, 0, just_ok, "CHANGE-REPL-ID", "Accepted for compatibility."},
     {"check-region", 0, 0, cmd_debug_data_check_region, "CHECK-REGION", "Walk the whole region and check every reference and count."},
     {"client-eviction", 0, 0, debug_client_eviction, "CLIENT-EVICTION", "Classes of clients by memory, with maxmemory-clients."},
     {"config-rewrite-force-all", 0, 0, cmd_config_rewrite_all, "CONFIG-REWRITE-FORCE-ALL",
@@ -403,29 +403,29 @@ static const struct subcommand {
     {"error", 1, 1, debug_error, "ERROR <text>", "An error reply with this text."},
     {"help", 0, 0, debug_help, "HELP", "This text."},
     {"htstats", 1, 2, cmd_debug_data_htstats, "HTSTATS <db>", "Size and use of a database's index."},
-    {"htstats-key", 1, 2, cmd_debug_data_htstats_key, "HTSTATS-KEY <key>", "The same of a large collection."},
-    {"loadaof", 0, 0, debug_loadaof, "LOADAOF", "Write the log to its end, and load it in the place of the data."},
+    {"htstats-key", 1, 2, cmd_debug_data_htstats_key, "HTSTATS-KEY <key>", "Hash table statistics of a large collection."},
+    {"loadaof", 0, 0, debug_loadaof, "LOADAOF", "Flush the append-only file and reload the data from it."},
     {"log", 1, 1, debug_log, "LOG <text>", "Write the text to the log."},
-    {"object", 1, 1, cmd_debug_data_object, "OBJECT <key>", "Where and how a value lies."},
-    {"oom", 0, 0, debug_oom, "OOM", "End this worker as if private memory had run out."},
-    {"panic", 0, 0, debug_panic, "PANIC", "End this worker as if it had met the impossible."},
-    {"pause-cron", 1, 1, just_ok, "PAUSE-CRON <0|1>", "Accepted; regular work goes on."},
+    {"object", 1, 1, cmd_debug_data_object, "OBJECT <key>", "Show where and how a value is stored."},
+    {"oom", 0, 0, debug_oom, "OOM", "Crash this worker as if it were out of memory."},
+    {"panic", 0, 0, debug_panic, "PANIC", "Crash this worker with a panic."},
+    {"pause-cron", 1, 1, just_ok, "PAUSE-CRON <0|1>", "Accepted; background tasks keep running."},
     {"populate", 1, 3, cmd_debug_data_populate, "POPULATE <count> [<prefix> [<size>]]", "Add keys prefix:0 to prefix:<count - 1>."},
     {"protocol", 1, 1, debug_protocol, "PROTOCOL <type>", "A reply of this type."},
     {"quicklist-packed-threshold", 1, 1, debug_packed_threshold, "QUICKLIST-PACKED-THRESHOLD <bytes>", "Accepted; lists have one form."},
-    {"reload", 0, -1, debug_reload, "RELOAD [<option> ...]", "Save, and load in the place of the data. MERGE, NOFLUSH, NOSAVE."},
-    {"replicate", 1, -1, just_ok, "REPLICATE <command> [<arg> ...]", "Accepted; there is no replication yet."},
+    {"reload", 0, -1, debug_reload, "RELOAD [<option> ...]", "Save a snapshot and reload it. Options: MERGE, NOFLUSH, NOSAVE."},
+    {"replicate", 1, -1, just_ok, "REPLICATE <command> [<arg> ...]", "Accepted for compatibility."},
     {"replybuffer", 2, 2, debug_replybuffer, "REPLYBUFFER <PEAK-RESET-TIME|RESIZING> <value>", "Accepted; nothing to set."},
-    {"segfault", 0, 0, debug_segfault, "SEGFAULT", "End this worker by a wild store."},
-    {"set-active-expire", 1, 1, debug_set_active_expire, "SET-ACTIVE-EXPIRE <0|1>", "Whether expired keys are swept unasked."},
+    {"segfault", 0, 0, debug_segfault, "SEGFAULT", "Crash this worker with an invalid memory write."},
+    {"set-active-expire", 1, 1, debug_set_active_expire, "SET-ACTIVE-EXPIRE <0|1>", "Whether expired keys are removed in the background."},
     {"set-disable-deny-scripts", 1, 1, debug_deny_scripts, "SET-DISABLE-DENY-SCRIPTS <0|1>", "With 1, scripts may call every command."},
     {"set-skip-checksum-validation", 1, 1, debug_skip_sums, "SET-SKIP-CHECKSUM-VALIDATION <0|1>",
-        "Whether RESTORE and FUNCTION RESTORE take what has a wrong checksum; files' are always looked at."},
-    {"sleep", 1, 1, debug_sleep, "SLEEP <seconds>", "Stop this worker; the others go on."},
+        "Whether RESTORE and FUNCTION RESTORE accept a wrong checksum; files are always checked."},
+    {"sleep", 1, 1, debug_sleep, "SLEEP <seconds>", "Pause this worker; the others keep running."},
 #ifdef KVSTASH_CRASH_POINTS
-    {"system-call", 1, 1, debug_system_call, "SYSTEM-CALL <OPEN|EXEC|FORK>", "This worker tries what it may not do."},
+    {"system-call", 1, 1, debug_system_call, "SYSTEM-CALL <OPEN|EXEC|FORK>", "Make this worker attempt a forbidden system call."},
 #endif
-    {"stringmatch-test", 0, 0, debug_stringmatch_test, "STRINGMATCH-TEST", "Random patterns against random texts."},
+    {"stringmatch-test", 0, 0, debug_stringmatch_test, "STRINGMATCH-TEST", "Fuzz the pattern matcher."},
 };
 #define SUBCOMMANDS (sizeof subcommands / sizeof subcommands[0])
 

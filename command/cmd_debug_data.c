@@ -21,7 +21,7 @@
 
 #define LRU_CLOCK_MAX ((1u << 24) - 1) /* as Redis shows its access clock */
 
-static const char no_memory[] = "ERR no private memory for the digest";
+static const char no_memory[] = "ERR out of process memory for the digest";
 
 /* ---- digests ------------------------------------------------------------------------------------------------------ */
 
@@ -197,7 +197,7 @@ cmd_debug_data_populate(struct cmd *c)
         else
             cmd_error(c, "OOM command not allowed when used memory > 'maxmemory'.");
     } else {
-        cmd_error(c, "ERR no private memory for the values");
+        cmd_error(c, "ERR out of process memory for the values");
     }
     free(p.key);
     free(p.value);

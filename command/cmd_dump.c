@@ -216,7 +216,7 @@ is_answered(struct restore *r)
         return false;
     bool found = keyspace_write(c, 0, &r->ref);
     if (!key_may_arrive(departure_has(c->engine, r->ref.position)))
-        cmd_error(c, "TRYAGAIN This key is on its way to another node");
+        cmd_error(c, "TRYAGAIN This key is being migrated to another node");
     else if (cluster_gives_keys(m, keyslot_of(cmd_arg(c, 1), cmd_arg_len(c, 1))) && key_is_outdated(found))
         resp_out_ok(c->out);
     else
@@ -257,9 +257,9 @@ cmd_restore(struct cmd *c)
         break;
     case TYPE_RDB_UNKNOWN:
         if (d.limit)
-            cmd_error(c, "ERR the value is beyond a limit: %s", d.limit);
+            cmd_error(c, "ERR the value exceeds a limit: %s", d.limit);
         else
-            cmd_error(c, "ERR the value is sound, but type '%s' has no commands here yet", d.type_name);
+            cmd_error(c, "ERR the value is valid, but type '%s' is not supported yet", d.type_name);
         break;
     }
     type_rdb_close(&d);

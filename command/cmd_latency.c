@@ -31,7 +31,7 @@ copy_table(struct cmd *c)
     if (copy)
         latency_copy(c->engine, copy);
     else
-        cmd_error(c, "ERR no private memory for the events");
+        cmd_error(c, "ERR out of process memory for the events");
     return copy;
 }
 
@@ -186,7 +186,7 @@ reply_graph(struct cmd *c, const struct latency_event_sh *e)
     buf_append_str(&text, "\n");
     draw(&text, s, n, low, high);
     if (buf_failed(&text))
-        cmd_error(c, "ERR no private memory for the graph");
+        cmd_error(c, "ERR out of process memory for the graph");
     else
         resp_out_verbatim(c->out, "txt", buf_head(&text), buf_pending(&text));
     buf_destroy(&text);
@@ -237,8 +237,7 @@ cmd_latency_doctor(struct cmd *c)
         return;
     buf_init(&text);
     if (config_number(c->engine, PARAM_LATENCY_MONITOR_THRESHOLD) == 0) {
-        buf_append_str(&text, "Delays are not watched: latency-monitor-threshold is 0. To have those of 100 ms and more kept, say "
-                              "CONFIG SET latency-monitor-threshold 100.\n");
+        buf_append_str(&text, "Latency monitoring is off: latency-monitor-threshold is 0. To record delays of 100 ms or more, run CONFIG SET latency-monitor-threshold 100.\n");
     } else {
         for (unsigned i = 0; i < LATENCY_EVENTS; i++)
             describe(&text, &l->event[i]);
@@ -249,7 +248,7 @@ cmd_latency_doctor(struct cmd *c)
                                   "take longest. expire-cycle: many keys expired at once.\n");
     }
     if (buf_failed(&text))
-        cmd_error(c, "ERR no private memory for the report");
+        cmd_error(c, "ERR out of process memory for the report");
     else
         resp_out_verbatim(c->out, "txt", buf_head(&text), buf_pending(&text));
     buf_destroy(&text);

@@ -138,7 +138,7 @@ refused_text(const struct cmd *c, char text[REFUSAL_LIMITS * REFUSED_MAX])
         if (!refusal_lasts(c->engine, (enum refusal_limit)i, LATELY_MS, &is))
             continue;
         refusal_text(c->engine, (enum refusal_limit)i, why);
-        n += snprintf(text + n, REFUSED_MAX, "Commands that write are refused (%lu so far, the last one %ld s ago): %s.\n",
+        n += snprintf(text + n, REFUSED_MAX, "Write commands are refused (%lu so far, the last one %ld s ago): %s.\n",
             (unsigned long)is.count, (long)((clock_wall_ms() - is.last_ms) / 1000), why);
     }
     return n;
@@ -151,21 +151,21 @@ use_text(const struct cmd *c, char *text, size_t room)
     struct usage_memory m;
     usage_memory(c->engine, &m);
     if (m.extents - m.lent > m.lent + m.lent / 2 && m.extents - m.lent > (m.blocks < LITTLE ? RESERVE_LITTLE : RESERVE_MOST))
-        return snprintf(text, room, "The data lie in %lu bytes, and %lu more are held, free since more was in use.%s\n",
+        return snprintf(text, room, "The data occupies %lu bytes; another %lu are free but still held after an earlier peak.%s\n",
             (unsigned long)m.lent, (unsigned long)(m.extents - m.lent),
-            config_yes(c->engine, PARAM_ACTIVEDEFRAG) ? "" : " CONFIG SET activedefrag yes makes them go back.");
+            config_yes(c->engine, PARAM_ACTIVEDEFRAG) ? "" : " CONFIG SET activedefrag yes releases them.");
     if (m.blocks < LITTLE)
         return snprintf(text, room, "There is too little data to judge.\n");
     if (is_fragmented(c, &m))
-        return snprintf(text, room, "The data take %lu bytes, but lie scattered over %lu.%s\n", (unsigned long)m.allocated,
-            (unsigned long)m.lent, config_yes(c->engine, PARAM_ACTIVEDEFRAG) ? "" : " CONFIG SET activedefrag yes moves them together.");
+        return snprintf(text, room, "The data needs %lu bytes, but is fragmented over %lu.%s\n", (unsigned long)m.allocated,
+            (unsigned long)m.lent, config_yes(c->engine, PARAM_ACTIVEDEFRAG) ? "" : " CONFIG SET activedefrag yes defragments it.");
     if (m.kept > m.blocks / FRAGMENTED_PART)
-        return snprintf(text, room, "%lu of %lu bytes are not the data's: a running snapshot keeps them until it ends.\n",
+        return snprintf(text, room, "%lu of %lu bytes are old versions that a running snapshot keeps until it finishes.\n",
             (unsigned long)m.kept, (unsigned long)m.blocks);
     if (m.clients > m.blocks)
         return snprintf(text, room, "Clients' buffers take %lu bytes, the data %lu: see CLIENT LIST for the largest.\n",
             (unsigned long)m.clients, (unsigned long)m.blocks);
-    return snprintf(text, room, "Nothing stands out.\n");
+    return snprintf(text, room, "No memory problems found.\n");
 }
 
 void

@@ -390,9 +390,9 @@ take_keys(struct cmd *c, struct migration *m, const struct options *o)
         !m->refused) { /* another client sends the next one */
         if (c->inside) {
             cmd_migrate_end(c->session);
-            cmd_error(c, "TRYAGAIN Another client moves this key to another server now");
+            cmd_error(c, "TRYAGAIN Another client is migrating this key to another server");
         } else if (is_late(m, o)) {
-            fail(c, "waiting for another client that moves the key");
+            fail(c, "waiting for another client that is migrating the key");
         } else {
             c->again = true;
         }
@@ -405,9 +405,9 @@ take_keys(struct cmd *c, struct migration *m, const struct options *o)
     if (result == EXEC_AGAIN) /* from the beginning, perhaps in another process */
         c->again = true;
     else if (result != EXEC_DONE)
-        cmd_error(c, "ERR no private memory for the values");
+        cmd_error(c, "ERR out of process memory for the values");
     else if (m->settled)
-        cmd_error(c, "ERR Slot %u stays at this node: say CLUSTER SETSLOT %u MIGRATING first",
+        cmd_error(c, "ERR Slot %u is not being migrated: run CLUSTER SETSLOT %u MIGRATING first",
             m->settled - 1, m->settled - 1);
     else if (m->error[0])
         cmd_error(c, "ERR Target instance replied with error: %s", m->error);
@@ -463,7 +463,7 @@ begin(struct cmd *c, const struct options *o)
     struct migration *m = calloc(1, sizeof *m);
     c->session->migration = m;
     if (!m) {
-        cmd_error(c, "ERR no private memory for the values");
+        cmd_error(c, "ERR out of process memory for the values");
         return false;
     }
     m->engine = c->engine;
@@ -558,7 +558,7 @@ take_answers(struct cmd *c, struct migration *m, const struct options *o)
             return true;
         if (result == EXEC_DONE)
             continue;
-        cmd_error(c, "ERR no private memory for the values");
+        cmd_error(c, "ERR out of process memory for the values");
         cmd_migrate_end(c->session);
         return true;
     }

@@ -84,7 +84,7 @@ cmd_lolwut(struct cmd *c)
     }
     buf_printf(&text, "kv-stash " KVSTASH_VERSION ", Redis ver. %s\n", c->engine->control->redis_version);
     if (buf_failed(&text))
-        cmd_error(c, "ERR no private memory for the drawing");
+        cmd_error(c, "ERR out of process memory for the drawing");
     else
         resp_out_verbatim(c->out, "txt", buf_head(&text), buf_pending(&text));
     buf_destroy(&text);

@@ -71,7 +71,7 @@ reply_newest(struct cmd *c, const char *all, size_t n, size_t want, bool traced)
 {
     const char **at = malloc(n * sizeof *at + 1);
     if (!at) {
-        cmd_error(c, "ERR no private memory for the entries");
+        cmd_error(c, "ERR out of process memory for the entries");
         return;
     }
     for (size_t i = 0; i < n; i++) {
@@ -94,7 +94,7 @@ reply_log(struct cmd *c, enum slowlog_kind kind, int64_t want, bool traced)
     if (all)
         reply_newest(c, all, n, want < 0 ? n : (size_t)want, traced);
     else
-        cmd_error(c, "ERR no private memory for the entries");
+        cmd_error(c, "ERR out of process memory for the entries");
     free(all);
 }
 

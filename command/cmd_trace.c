@@ -12,7 +12,7 @@ take(struct cmd *c, bool once)
     struct request_next *next = &c->session->next;
     const char *wrong = traceparent_read(&next->trace, cmd_arg(c, 3), cmd_arg_len(c, 3));
     if (wrong) {
-        cmd_error(c, "ERR this is no traceparent of W3C Trace Context: %s", wrong);
+        cmd_error(c, "ERR invalid W3C Trace Context traceparent: %s", wrong);
         return;
     }
     next->once = once;
@@ -34,8 +34,6 @@ cmd_client_trace(struct cmd *c)
         memset(&c->session->next.trace, 0, sizeof c->session->next.trace);
         resp_out_ok(c->out);
     } else {
-        cmd_error(c,
-            "ERR CLIENT TRACE takes NEXT or CONNECTION and a traceparent of W3C Trace Context, or "
-            "OFF");
+        cmd_error(c, "ERR CLIENT TRACE takes NEXT <traceparent>, CONNECTION <traceparent> or OFF");
     }
 }

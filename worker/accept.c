@@ -156,7 +156,7 @@ tell_why(struct worker *w, int error)
 {
     if (w->accept_told == 0 || ev_now(w->loop) - w->accept_told > ACCEPT_TOLD_S) {
         w->accept_told = ev_now(w->loop);
-        log_warning("new connections wait: %s; raise the limit (ulimit -n) or lower maxclients", strerror(error));
+        log_warning("cannot accept new connections: %s; raise the limit (ulimit -n) or lower maxclients", strerror(error));
     }
 }
 

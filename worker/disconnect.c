@@ -37,22 +37,22 @@ static const struct kind {
         " closed: the machine has no memory for its requests or replies",
         "were closed because the machine has no memory for their requests or replies"},
     [DISCONNECT_MISSED] = {LOG_LEVEL_WARNING, 5, S, "Client ",
-        " closed: memory was short, and it would have missed messages without knowing",
+        " closed: out of memory for its messages, which would have been lost silently",
         "were closed because memory was short, and they would have missed messages"},
     [DISCONNECT_PROTOCOL] = {LOG_LEVEL_VERBOSE, 5, S, "Protocol error from client: ", "",
         "were closed for a protocol error"},
     [DISCONNECT_HTTP] = {LOG_LEVEL_WARNING, 1, 60 * S,
         "Possible SECURITY ATTACK detected. It looks like somebody is sending POST or Host: "
-        "commands to this server, as a web page does that tries to reach it through the browser of "
-        "somebody who may (Cross Protocol Scripting). Connection aborted: ",
+        "commands to this server, possibly from a web page in a user's browser (Cross Protocol "
+        "Scripting). Connection aborted: ",
         "", "were disconnected because they sent POST or Host:"},
     [DISCONNECT_IDLE] = {LOG_LEVEL_VERBOSE, 5, S, "Closing idle client: ", "",
         "were closed because they were idle"},
     [DISCONNECT_USER] = {LOG_LEVEL_VERBOSE, 5, S, "Client ",
-        " closed: its user was deleted, or may not listen to its channels any more",
-        "were closed because of a change of their users"},
+        " closed: its user was deleted or lost access to a subscribed channel",
+        "were closed because their ACL users changed"},
     [DISCONNECT_TLS] = {LOG_LEVEL_WARNING, 1, S,
-        "Error accepting a client connection: no TLS with a client: ", "", "got no TLS connection"},
+        "Error accepting a client connection: TLS failed: ", "", "failed to connect over TLS"},
     [DISCONNECT_TOO_MANY] = {LOG_LEVEL_WARNING, 1, S, "Client refused: ", "",
         "were refused because the max number of clients was reached"},
     [DISCONNECT_PROTECTED] = {LOG_LEVEL_WARNING, 1, S, "Client refused: ", "",
@@ -184,9 +184,8 @@ disconnect_memory(struct conn *c, uint64_t bytes)
     if (!may_tell(c->worker, DISCONNECT_MEMORY))
         return;
     snprintf(why.text, sizeof why.text,
-        ": its buffers take %lu bytes, and those of all clients may take %lu (maxmemory-clients, "
-        "or "
-        "what the machine can spare)",
+        ": its buffers use %lu bytes, and the limit for all clients is %lu (maxmemory-clients, or "
+        "available memory)",
         (unsigned long)bytes, (unsigned long)why.limit);
     tell(c, DISCONNECT_MEMORY, &why);
 }
@@ -198,8 +197,8 @@ disconnect_largest(struct worker *w, const struct client_view *v, uint64_t all, 
     if (!may_tell(w, DISCONNECT_MEMORY))
         return;
     snprintf(why.text, sizeof why.text,
-        ": it is the largest; the buffers of all clients take %lu bytes, and may take %lu "
-        "(maxmemory-clients, or what the machine can spare)",
+        ": it is the largest; the buffers of all clients use %lu bytes, and the limit is %lu "
+        "(maxmemory-clients, or available memory)",
         (unsigned long)all, (unsigned long)limit);
     tell_view(w, DISCONNECT_MEMORY, v, &why);
 }
@@ -226,8 +225,8 @@ disconnect_idle(struct conn *c, int64_t silent_s, int64_t timeout_s)
     struct reason why = {.size = (uint64_t)silent_s, .limit = (uint64_t)timeout_s};
     if (!may_tell(c->worker, DISCONNECT_IDLE))
         return;
-    snprintf(why.text, sizeof why.text, ": silent for %ld s, and timeout allows %ld",
-        (long)silent_s, (long)timeout_s);
+    snprintf(why.text, sizeof why.text, ": idle for %ld s, and timeout allows %ld", (long)silent_s,
+        (long)timeout_s);
     tell(c, DISCONNECT_IDLE, &why);
 }
 
@@ -249,7 +248,7 @@ disconnect_asked(struct conn *c)
     if (c->session.end == SESSION_END_TOLD || !may_tell(c->worker, ends[c->session.end]))
         return;
     if (c->session.end == SESSION_END_BEHIND)
-        snprintf(why.text, sizeof why.text, ": commands came faster than it read MONITOR's lines");
+        snprintf(why.text, sizeof why.text, ": it read MONITOR output too slowly");
     tell(c, ends[c->session.end], &why);
 }
 

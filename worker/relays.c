@@ -20,7 +20,7 @@ on_over(void *arg, struct tls_relay *t)
     struct relay *r = arg;
     const char *fault = tls_relay_fault(t);
     if (fault[0])
-        log_warning("link to the follower at %s: %s", r->peer, fault);
+        log_warning("link to the replica at %s: %s", r->peer, fault);
     tls_relay_close(t);
     r->worker->relays--;
     free(r);

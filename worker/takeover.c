@@ -759,9 +759,8 @@ static void
 tell(const struct takeover *t, int64_t since_ns)
 {
     if (t->on + t->closed > 0)
-        log_notice(
-            "worker %u goes on with %u connections of its predecessor, %u of them in the midst of "
-            "requests or replies, after %ld us; %u could not go on",
+        log_notice("worker %u took over %u connections from its predecessor, %u of them in the "
+                   "middle of a request or reply, in %ld us; %u were lost",
             t->worker->engine.slot, t->on, t->busy, (long)(clock_ns() - since_ns) / 1000,
             t->closed);
 }

@@ -313,7 +313,7 @@ speaks_tls(struct conn *c)
         return true;
     }
     t->broken = true;
-    disconnect_tls(c, "it speaks in the clear, to the port for TLS");
+    disconnect_tls(c, "the client sent plain text to the TLS port");
     return false;
 }
 
@@ -459,7 +459,7 @@ tls_is_over(struct conn *c, ev_tstamp now)
     if (now - c->opened < HANDSHAKE_S &&
         recv(c->session.fd, &byte, 1, MSG_PEEK | MSG_DONTWAIT) == 1)
         return false; /* it is this worker that is late */
-    disconnect_tls(c, "it stopped in the handshake");
+    disconnect_tls(c, "the client stalled during the handshake");
     return true;
 }
 

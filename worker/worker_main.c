@@ -323,7 +323,7 @@ open_transfers(struct worker *w)
     if (w->transfers.together)
         conn_table_own(w->transfers.ring.ring_fd);
     if (error != 0)
-        log_verbose("io_uring is not to be had (%s): each socket is read and written by a system call of its own", strerror(error));
+        log_verbose("io_uring is not available (%s); using one system call per socket read or write", strerror(error));
 }
 
 static void

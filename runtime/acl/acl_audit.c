@@ -138,6 +138,6 @@ acl_audit_write(void)
         log_end(&r);
     }
     if (lost > 0)
-        log_notice("users: %u more lines in the same turn", lost);
+        log_notice("users: %u more audit lines were suppressed", lost);
     noted = lost = 0;
 }

@@ -103,7 +103,7 @@ take_user(struct acl_file *f, const struct line *l, struct acl_rule *words, int 
     if (u && f->partial && buf_pending(&f->errors) > before)
         acl_rules_apply(u, "reset", strlen("reset"), channels);
     if (!u || rules == -2 || !add(f, u)) {
-        buf_append_str(&f->errors, "no private memory. ");
+        buf_append_str(&f->errors, "out of process memory. ");
         acl_user_free(u);
     }
     buf_destroy(&joined);

@@ -33,7 +33,7 @@ acl_wrong_text(enum acl_wrong w)
             "hexadecimal characters",
         [ACL_WRONG_SUB_ARGUMENT] = "Allowing first-arg of a subcommand is not supported",
         [ACL_WRONG_DATABASE] = "The provided database ID is out of range",
-        [ACL_WRONG_MEMORY] = "no private memory",
+        [ACL_WRONG_MEMORY] = "out of process memory",
     };
     return texts[w];
 }

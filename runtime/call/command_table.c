@@ -202,7 +202,7 @@ command_rename(const char *from, const char *to, const char **why)
     if (!s)
         return is_to_come(from);
     *why = to[0] && command_find(to, strlen(to)) ? "another command has that name"
-        : renames == RENAMED_MAX                 ? "too many are renamed"
+        : renames == RENAMED_MAX                 ? "too many renamed commands"
                                                  : NULL;
     if (*why)
         return false;

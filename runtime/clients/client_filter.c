@@ -244,7 +244,7 @@ read_ids(struct cmd *c, int i, struct client_condition *k)
         return 0;
     }
     if (buf_failed(&k->ids)) {
-        cmd_error(c, "ERR no private memory for the ids");
+        cmd_error(c, "ERR out of process memory for the ids");
         return 0;
     }
     return i - first;

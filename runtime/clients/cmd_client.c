@@ -44,7 +44,7 @@ cmd_client_set_name(struct cmd *c, const struct resp_arg *name)
     }
     char *copy = name->len ? strndup(name->data, name->len) : NULL;
     if (name->len && !copy) {
-        cmd_error(c, "ERR no private memory for the name");
+        cmd_error(c, "ERR out of process memory for the name");
         return false;
     }
     free(c->session->name);
@@ -90,7 +90,7 @@ reply_lines(struct cmd *c, const struct client_filter *f, bool only_me)
         buf_append_str(&text, "\n");
     }
     if (!all || buf_failed(&text))
-        cmd_error(c, "ERR no private memory for the list of clients");
+        cmd_error(c, "ERR out of process memory for the list of clients");
     else
         resp_out_verbatim(
             c->out, "txt", buf_pending(&text) ? buf_head(&text) : "", buf_pending(&text));

@@ -45,7 +45,7 @@ cmd_multi(struct cmd *c)
     if (c->session->multi)
         cmd_error(c, "ERR MULTI calls can not be nested");
     else if (!multi_begin(c->session))
-        cmd_error(c, "ERR no private memory for a transaction");
+        cmd_error(c, "ERR out of process memory for a transaction");
     else
         resp_out_ok(c->out);
 }

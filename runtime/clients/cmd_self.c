@@ -151,7 +151,7 @@ cmd_client_capa(struct cmd *c)
 {
     struct self *self = part_session(c->session, PART_self);
     if (!self) {
-        cmd_error(c, "ERR no private memory");
+        cmd_error(c, "ERR out of process memory");
         return;
     }
     for (int i = 2; i < c->argc; i++) {
@@ -186,9 +186,9 @@ cmd_client_setinfo(struct cmd *c)
         cmd_error(c, "ERR %s cannot contain spaces, newlines or special characters.",
             library ? "lib-name" : "lib-ver");
     } else if (n >= TEXT_MAX) {
-        cmd_error(c, "ERR at most %u characters are kept of a library's name", TEXT_MAX - 1);
+        cmd_error(c, "ERR a library name can have at most %u characters", TEXT_MAX - 1);
     } else if (!self) {
-        cmd_error(c, "ERR no private memory");
+        cmd_error(c, "ERR out of process memory");
     } else {
         char *to = library ? self->library : self->version;
         memcpy(to, cmd_arg(c, 3), n);
@@ -217,9 +217,8 @@ cmd_client_write_quorum(struct cmd *c)
 {
     int64_t servers;
     if (!cmd_arg_int_range(c, 2, 0, SERVERS_MAX, &servers,
-            "ERR CLIENT WRITE-QUORUM takes the number of servers that must have a write before "
-            "this "
-            "connection is told of it, 1 to 65; 0 for what the parameter write-quorum says"))
+            "ERR CLIENT WRITE-QUORUM takes the number of servers that must have a write before it "
+            "is acknowledged, 1 to 65, or 0 to use the write-quorum setting"))
         return;
     choose_quorum(c->engine, c->session, (unsigned)servers);
     resp_out_ok(c->out);

@@ -247,7 +247,7 @@ turn_on(struct cmd *c, const struct options *o)
         return;
     ok = ok && (!(o->flags & SESSION_BCAST) || add_prefixes(c, o->prefixes));
     if (!ok || !tracking_begin(c->engine, s, o->flags)) {
-        cmd_error(c, "ERR no private memory for tracking");
+        cmd_error(c, "ERR out of process memory for tracking");
         return;
     }
     s->redirect = 0;

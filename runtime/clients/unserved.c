@@ -90,8 +90,8 @@ unserved_keep(struct engine *e, enum cmd_popped popped, unsigned db, uint64_t pl
             1, sizeof *u + (WORDS_IN_FRONT + 2 * (value->child[1].count + 1)) * sizeof u->argv[0]);
     if (!u) {
         resp_value_destroy(value);
-        log_warning(
-            "no private memory to put back what was taken for a client that has gone: it is lost");
+        log_warning("elements popped for a client that disconnected are lost: out of memory while "
+                    "restoring them");
         return;
     }
     *u = (struct unserved){.next = e->exec.unserved, .reply = value, .place = place, .db = db};
@@ -115,8 +115,8 @@ put_back(struct engine *e, const struct unserved *u, struct buf *reply)
     if (done && buf_head(reply)[0] == '-') {
         done = strncmp(buf_head(reply), "-OOM", 4) != 0;
         if (done)
-            log_warning(
-                "what was taken for a client that has gone cannot be put back, and is lost: %.*s",
+            log_warning("elements popped for a client that disconnected could not be restored and "
+                        "are lost: %.*s",
                 (int)strcspn(buf_head(reply) + 1, "\r"), buf_head(reply) + 1);
     }
     return done;

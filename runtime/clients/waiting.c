@@ -66,8 +66,7 @@ free_cell(struct engine *e)
 static void
 refuse(struct cmd *c)
 {
-    cmd_error(
-        c, "ERR too many clients wait on this worker, or there is no private memory for one more");
+    cmd_error(c, "ERR cannot block: this worker has too many blocked clients or is out of memory");
 }
 
 /* Others can serve the client from the commit on, before its worker has saved the wait. A successor

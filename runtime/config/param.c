@@ -355,12 +355,12 @@ param_allowed(const struct param *p, char text[PARAM_TEXT_MAX])
         return;
     case PARAM_INT:
         if (p->max >= INT32_MAX)
-            snprintf(text, PARAM_TEXT_MAX, "a number from %ld on", (long)p->min);
+            snprintf(text, PARAM_TEXT_MAX, "a number of at least %ld", (long)p->min);
         else
             snprintf(text, PARAM_TEXT_MAX, "a number from %ld to %ld", (long)p->min, (long)p->max);
         return;
     case PARAM_MEMORY:
-        snprintf(text, PARAM_TEXT_MAX, "bytes from %ld on, as a number with or without b, k, kb, m, mb, g or gb", (long)p->min);
+        snprintf(text, PARAM_TEXT_MAX, "at least %ld bytes, as a number with or without b, k, kb, m, mb, g or gb", (long)p->min);
         return;
     case PARAM_PERCENT:
         snprintf(text, PARAM_TEXT_MAX, "bytes, as a number with or without b, k, kb, m, mb, g or gb, or 0%% to 100%%");

@@ -121,7 +121,7 @@ param_check_members(int argc, const struct param_arg *argv, struct param_value *
         int64_t port;
         if (!colon || colon == argv[i].data ||
             !decimal_read(colon + 1, (size_t)(end - colon - 1), &port) || port < 1 || port > 65535)
-            return "Each member is a host and a port, such as 10.0.0.1:6379 or [::1]:6379.";
+            return "Each member must be a host and a port, such as 10.0.0.1:6379 or [::1]:6379.";
         error = put(v, argv[i].data, argv[i].len);
     }
     return error;
@@ -200,7 +200,7 @@ param_check_file_prefix(int argc, const struct param_arg *argv, struct param_val
     const char *error = param_check_file_name(argc, argv, v);
     if (error || (aof_name_increment(longest, v->text, INT64_MAX) && aof_name_ok(longest)))
         return error;
-    return "names that begin with it would be too long, or can't stand in a manifest";
+    return "the name is too long or has characters that are not allowed in a manifest";
 }
 
 const char *
@@ -300,7 +300,7 @@ param_check_group(int argc, const struct param_arg *argv, struct param_value *v)
         good = isalnum((unsigned char)c) || c == '.' || c == '_' || c == '-';
     }
     return good ? put(v, argv[0].data, argv[0].len)
-                : "a group's name has up to 100 letters, digits, '.', '_' and '-'";
+                : "a group name must be at most 100 letters, digits, '.', '_' and '-'";
 }
 
 _Static_assert(PLACE_MAX == PARAM_TEXT_MAX, "a place fits into a parameter");
@@ -367,8 +367,7 @@ param_check_endpoint(int argc, const struct param_arg *argv, struct param_value 
         while (at < end && !strchr("/?#@", *at))
             at++;
         if (at < end && *at == '@')
-            return "argument must have no user and password: otel-exporter-otlp-headers can have "
-                   "them";
+            return "argument must not contain a user or password: put credentials in otel-exporter-otlp-headers";
         return put(v, text, argv[0].len);
     }
     return "argument must be an address that begins with http:// or https://";

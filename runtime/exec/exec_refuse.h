@@ -11,13 +11,12 @@
 
 #define EXEC_OOM_TEXT "OOM command not allowed when used memory > 'maxmemory'."
 #define EXEC_TOO_LONG_TEXT                                                                         \
-    "ERR this command would make a value of more than 512 MB, or changes more at once than can "   \
-    "be taken back if it fails: split it into several"
+    "ERR this command would create a value of more than 512 MB, or change too much to roll back "  \
+    "on failure: split it into several commands"
 
 #define EXEC_FINAL_TEXT                                                                            \
-    "ERR the script has sent keys to another server, but its changes here could not be "           \
-    "committed: "                                                                                  \
-    "these keys are at both servers"
+    "ERR the script has sent keys to another server, but its local changes could not be "          \
+    "committed: these keys now exist on both servers"
 
 /* Is the request like the last one that exec_may_run let pass, and no check has to ask each request
  * (CHECK_EACH)? Requests for data, and those that only say something, change nothing that the other checks

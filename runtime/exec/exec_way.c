@@ -47,10 +47,10 @@ refuse_shard(struct cmd *c, unsigned shard)
 {
     bool off = atomic_load(&c->engine->region->locks[shard].state) == SHM_SHARD_OFF;
     cmd_error(c,
-        "ERR shard %u is %s: processes died in it again and again. The other shards serve; this "
-        "one %s.",
+        "ERR shard %u is %s: processes crashed in it repeatedly. Other shards are not affected; "
+        "this one %s.",
         shard, off ? "switched off" : "read-only",
-        off ? "is lost until the data is loaded anew" : "takes writes again after a restart");
+        off ? "is unavailable until the data is reloaded" : "accepts writes again after a restart");
 }
 
 /* Apart, because its array would cost every command with one key a guarded stack. */

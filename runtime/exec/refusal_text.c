@@ -77,9 +77,9 @@ maxmemory_text(const struct engine *e, char text[REFUSAL_TEXT_MAX])
     bool never = config_number(e, PARAM_MAXMEMORY_POLICY) == EVICT_NEVER;
     size_text((uint64_t)config_number(e, PARAM_MAXMEMORY), size);
     snprintf(text, REFUSAL_TEXT_MAX,
-        "maxmemory (%s) is in use; raise it with CONFIG SET maxmemory%s", size,
-        never ? ", or set a maxmemory-policy that lets keys go"
-              : ": no key may go by maxmemory-policy");
+        "maxmemory (%s) is reached; raise it with CONFIG SET maxmemory%s", size,
+        never ? ", or set a maxmemory-policy that evicts keys"
+              : ": maxmemory-policy finds no key to evict");
 }
 
 void
@@ -103,32 +103,31 @@ refusal_text(const struct engine *e, enum refusal_limit limit, char text[REFUSAL
         return;
     case REFUSAL_FILE_SYSTEM:
         snprintf(text, REFUSAL_TEXT_MAX,
-            "the system gives the region no more than %s of %s; make its file system (/dev/shm) or "
-            "the memory of its control group larger",
+            "the system limits the region to %s of %s; enlarge its file system (/dev/shm) or raise "
+            "the memory limit of its control group",
             got, most);
         return;
     case REFUSAL_SNAPSHOT:
         snprintf(text, REFUSAL_TEXT_MAX,
-            "the last snapshot failed; give its disk room and send BGSAVE, or set "
+            "the last snapshot failed; free disk space and send BGSAVE, or set "
             "stop-writes-on-bgsave-error to no");
         return;
     case REFUSAL_LOG:
         snprintf(text, REFUSAL_TEXT_MAX,
-            "the append-only file cannot be written (%s); give its disk room, and it goes on by "
-            "itself",
+            "the append-only file cannot be written (%s); free disk space, and writes resume "
+            "automatically",
             error ? strerror(error) : "a moment ago");
         return;
     case REFUSAL_DATABASE:
         snprintf(text, REFUSAL_TEXT_MAX,
-            "a database is above its limit, and INFO databases tells which; delete some of its "
-            "keys, or raise the limit with CONFIG SET database-limit");
+            "a database is above its limit (see INFO databases); delete some of its keys, or raise "
+            "the limit with CONFIG SET database-limit");
         return;
     case REFUSAL_PROCESS:
     case REFUSAL_LIMITS:
         break;
     }
     snprintf(text, REFUSAL_TEXT_MAX,
-        "the system has no private memory for this server; end other programs, or raise the limit "
-        "of "
-        "its control group");
+        "the server is out of process memory; stop other programs, or raise the limit of its "
+        "control group");
 }

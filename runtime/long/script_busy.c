@@ -44,7 +44,7 @@ answer_others(struct engine *e, const char *name)
     if (!e->hooks.answer_others)
         return true;
     if (!x->slow_script) { /* told now, though locks are held: it may never end; a log record is not waited for */
-        log_warning("a script runs for %lld ms already: %s KILL ends it. Its name: %s",
+        log_warning("a script has been running for %lld ms; stop it with %s KILL. Script name: %s",
             (long long)(clock_ms() - atomic_load(&b->since_ms)),
             atomic_load(&b->state) & SCRIPT_IS_FUNCTION ? "FUNCTION" : "SCRIPT", name);
         x->slow_script = true;

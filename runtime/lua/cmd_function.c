@@ -191,7 +191,7 @@ cmd_function_dump(struct cmd *c)
         rdb_function_write(&payload, l->code, l->len, compress ? RDB_COMPRESS : RDB_PLAIN);
     type_rdb_save_footer(&payload);
     if (buf_failed(&payload))
-        cmd_error(c, "ERR no private memory for functions");
+        cmd_error(c, "ERR out of process memory for functions");
     else
         resp_out_bulk(c->out, buf_head(&payload), buf_pending(&payload));
     buf_destroy(&payload);

@@ -167,7 +167,7 @@ cmd_script_show(struct cmd *c)
         found = script_store_find(c->engine, sha, &text);
     }
     if (buf_failed(&text))
-        cmd_error(c, "ERR no private memory for the script");
+        cmd_error(c, "ERR out of process memory for the script");
     else if (found)
         resp_out_bulk(c->out, buf_pending(&text) ? buf_head(&text) : "", buf_pending(&text));
     else
@@ -208,5 +208,5 @@ cmd_script_debug(struct cmd *c)
         return;
     }
     c->session->flags |= SESSION_DEBUGS;
-    cmd_error(c, "ERR scripts have no debugger here");
+    cmd_error(c, "ERR the script debugger is not supported");
 }

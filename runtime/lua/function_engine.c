@@ -48,7 +48,7 @@ const struct part part_functions = {.name = "functions",
     .undone = undone,
     .db_flushed = db_flushed};
 
-#define NO_MEMORY "no private memory for functions"
+#define NO_MEMORY "out of process memory for functions"
 
 /* ---- their Lua ----------------------------------------------------------------------------------- */
 

@@ -21,7 +21,7 @@
 #define NAME_RULE                                                                                  \
     "Library names can only contain letters, numbers, or underscores(_) and must be at least one " \
     "character long"
-#define NO_MEMORY "no private memory for functions"
+#define NO_MEMORY "out of process memory for functions"
 
 /* ---- the set ----------------------------------------------------------------------------------- */
 

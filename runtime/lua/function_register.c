@@ -145,7 +145,7 @@ describe(lua_State *lua, struct function *f, int at)
     const char *text = lua_tolstring(lua, at, &f->description_len);
     f->description = malloc(f->description_len + 1);
     if (!f->description)
-        raise(lua, "no private memory for functions");
+        raise(lua, "out of process memory for functions");
     memcpy(f->description, text, f->description_len);
 }
 
@@ -260,5 +260,5 @@ function_register_all(struct script_vm *vm, int function)
     if (lua_both_protect(vm->lua, load_library, &function) == 0)
         return;
     lua_pop(vm->lua, 1);
-    buf_append_str(vm->owner->loading->error, "no private memory for functions");
+    buf_append_str(vm->owner->loading->error, "out of process memory for functions");
 }

@@ -20,7 +20,7 @@ static const struct command_row function_rows[] = {
         .flags = CMD_NOSCRIPT | CMD_SEES_MORE,
         .acl = ACL_SCRIPTING, .group = "scripting", .since = "7.0.0",
         .complexity = "O(N) for N functions",
-        .summary = "Answers all libraries in serialized form."},
+        .summary = "Returns all libraries in serialized form."},
     {.name = "function|flush", .run = cmd_function_flush, .arity = -2, .flags = CMD_LOGGED | CMD_WRITE | CMD_NOSCRIPT,
         .acl = ACL_SCRIPTING, .group = "scripting", .since = "7.0.0",
         .complexity = "O(N) for N functions", .summary = "Removes all libraries.",
@@ -53,14 +53,14 @@ static const struct command_row function_rows[] = {
     {.name = "function|restore", .run = cmd_function_restore, .arity = -3,
         .flags = CMD_LOGGED | CMD_WRITE | CMD_DENYOOM | CMD_NOSCRIPT,
         .acl = ACL_SCRIPTING, .group = "scripting", .since = "7.0.0",
-        .complexity = "O(N) for N functions", .summary = "Loads what FUNCTION DUMP answered.",
+        .complexity = "O(N) for N functions", .summary = "Loads a FUNCTION DUMP payload.",
         TIPS("request_policy:all_shards", "response_policy:all_succeeded"),
         ARGS(
             ARG("serialized-value", STRING), ARG("policy", ONEOF, .flags = ARG_OPTIONAL, ARGS(
                 TOKEN("flush", "FLUSH"), TOKEN("append", "APPEND"), TOKEN("replace", "REPLACE"))))},
     {.name = "function|stats", .run = cmd_function_stats, .arity = 2, .flags = CMD_NOSCRIPT | CMD_ALLOW_BUSY,
         .acl = ACL_SCRIPTING, .group = "scripting", .since = "7.0.0", .complexity = "O(1)",
-        .summary = "Tells about the function that runs, and about the engines.",
+        .summary = "Returns the running function and library statistics.",
         TIPS("nondeterministic_output", "request_policy:all_shards", "response_policy:special")},
     {0},
 };
@@ -74,12 +74,12 @@ static const struct command_row script_rows[] = {
                 TOKEN("yes", "YES"), TOKEN("sync", "SYNC"), TOKEN("no", "NO"))))},
     {.name = "script|exists", .run = cmd_script_exists, .arity = -3, .flags = CMD_NOSCRIPT,
         .acl = ACL_SCRIPTING, .group = "scripting", .since = "2.6.0",
-        .complexity = "O(N) for N scripts asked for", .summary = "Tells which scripts are loaded.",
+        .complexity = "O(N) for N scripts asked for", .summary = "Shows which scripts are loaded.",
         TIPS("request_policy:all_shards", "response_policy:agg_logical_and"),
         ARGS(ARG("sha1", STRING, .flags = ARG_MULTIPLE))},
     {.name = "script|flush", .run = cmd_script_flush, .arity = -2, .flags = CMD_LOGGED | CMD_NOSCRIPT,
         .acl = ACL_SCRIPTING, .group = "scripting", .since = "2.6.0",
-        .complexity = "O(N) for N scripts", .summary = "Forgets all loaded scripts.",
+        .complexity = "O(N) for N scripts", .summary = "Removes all loaded scripts.",
         TIPS("request_policy:all_nodes", "response_policy:all_succeeded"),
         HISTORY({"6.2.0", "ASYNC and SYNC"}),
         ARGS(
@@ -105,7 +105,7 @@ static const struct command_row script_rows[] = {
 static const struct command_row script_own_rows[] = {
     {.name = "script|show", .run = cmd_script_show, .arity = 3, .flags = CMD_NOSCRIPT | CMD_STALE,
         .acl = ACL_SCRIPTING, .group = "scripting", .since = "8.0.0", .like = "script|exists",
-        .complexity = "O(N) for a text of N bytes", .summary = "Answers the text of a loaded script.",
+        .complexity = "O(N) for a text of N bytes", .summary = "Returns the source of a script.",
         ARGS(ARG("sha1", STRING))},
     {0},
 };
@@ -116,10 +116,10 @@ const struct command_row command_rows_scripting[] = {
             CMD_MOVABLE_KEYS | CMD_MAY_REPLICATE,
         .only_reads = cmd_eval_only_reads,
         .acl = ACL_SCRIPTING, .group = "scripting", .since = "2.6.0",
-        .complexity = "As the script says", .summary = "Runs a Lua script.",
+        .complexity = "Depends on the script", .summary = "Runs a Lua script.",
         KEY_SPECS(0, 0, 0,
             KEYS_COUNTED(2, KEY_RW | KEY_ACCESS | KEY_UPDATE,
-                .notes = "Taken for read and changed: only the script knows")),
+                .notes = "Assumed to be read and written: it depends on the script")),
         ARGS(
             ARG("script", STRING), ARG("numkeys", INTEGER),
             ARG("key", KEY, .flags = ARG_OPTIONAL | ARG_MULTIPLE),
@@ -128,9 +128,9 @@ const struct command_row command_rows_scripting[] = {
         .flags = CMD_READONLY | CMD_NOSCRIPT | CMD_STALE | CMD_SKIP_MONITOR | CMD_IN_TX |
             CMD_NO_MANDATORY_KEYS | CMD_MOVABLE_KEYS,
         .acl = ACL_SCRIPTING, .group = "scripting", .since = "7.0.0",
-        .complexity = "As the script says", .summary = "Runs a Lua script that changes nothing.",
+        .complexity = "Depends on the script", .summary = "Runs a Lua script that changes nothing.",
         KEY_SPECS(0, 0, 0,
-            KEYS_COUNTED(2, KEY_RO | KEY_ACCESS, .notes = "Taken for read: only the script knows")),
+            KEYS_COUNTED(2, KEY_RO | KEY_ACCESS, .notes = "Assumed to be read by the script")),
         ARGS(
             ARG("script", STRING), ARG("numkeys", INTEGER),
             ARG("key", KEY, .flags = ARG_OPTIONAL | ARG_MULTIPLE),
@@ -140,7 +140,7 @@ const struct command_row command_rows_scripting[] = {
             CMD_MOVABLE_KEYS | CMD_MAY_REPLICATE,
         .only_reads = cmd_evalsha_only_reads,
         .acl = ACL_SCRIPTING, .group = "scripting", .since = "2.6.0",
-        .complexity = "As the script says",
+        .complexity = "Depends on the script",
         .summary = "Runs a loaded Lua script, named by its SHA1.",
         KEY_SPECS(0, 0, 0, KEYS_COUNTED(2, KEY_RW | KEY_ACCESS | KEY_UPDATE)),
         ARGS(
@@ -151,7 +151,7 @@ const struct command_row command_rows_scripting[] = {
         .flags = CMD_READONLY | CMD_NOSCRIPT | CMD_STALE | CMD_SKIP_MONITOR | CMD_IN_TX |
             CMD_NO_MANDATORY_KEYS | CMD_MOVABLE_KEYS,
         .acl = ACL_SCRIPTING, .group = "scripting", .since = "7.0.0",
-        .complexity = "As the script says",
+        .complexity = "Depends on the script",
         .summary = "Runs a loaded Lua script that changes nothing, named by its SHA1.",
         KEY_SPECS(0, 0, 0, KEYS_COUNTED(2, KEY_RO | KEY_ACCESS)),
         ARGS(
@@ -163,10 +163,10 @@ const struct command_row command_rows_scripting[] = {
             CMD_MOVABLE_KEYS | CMD_MAY_REPLICATE,
         .only_reads = cmd_fcall_only_reads,
         .acl = ACL_SCRIPTING, .group = "scripting", .since = "7.0.0",
-        .complexity = "As the function says", .summary = "Calls a function of a library.",
+        .complexity = "Depends on the function", .summary = "Calls a function of a library.",
         KEY_SPECS(0, 0, 0,
             KEYS_COUNTED(2, KEY_RW | KEY_ACCESS | KEY_UPDATE,
-                .notes = "Taken for read and changed: only the script knows")),
+                .notes = "Assumed to be read and written: it depends on the script")),
         ARGS(
             ARG("function", STRING), ARG("numkeys", INTEGER),
             ARG("key", KEY, .flags = ARG_OPTIONAL | ARG_MULTIPLE),
@@ -175,19 +175,19 @@ const struct command_row command_rows_scripting[] = {
         .flags = CMD_READONLY | CMD_NOSCRIPT | CMD_STALE | CMD_SKIP_MONITOR | CMD_IN_TX |
             CMD_NO_MANDATORY_KEYS | CMD_MOVABLE_KEYS,
         .acl = ACL_SCRIPTING, .group = "scripting", .since = "7.0.0",
-        .complexity = "As the function says",
+        .complexity = "Depends on the function",
         .summary = "Calls a function of a library that changes nothing.",
         KEY_SPECS(0, 0, 0,
-            KEYS_COUNTED(2, KEY_RO | KEY_ACCESS, .notes = "Taken for read: only the script knows")),
+            KEYS_COUNTED(2, KEY_RO | KEY_ACCESS, .notes = "Assumed to be read by the script")),
         ARGS(
             ARG("function", STRING), ARG("numkeys", INTEGER),
             ARG("key", KEY, .flags = ARG_OPTIONAL | ARG_MULTIPLE),
             ARG("arg", STRING, .flags = ARG_OPTIONAL | ARG_MULTIPLE))},
     {.name = "function", .arity = -2,
-        .group = "scripting", .since = "7.0.0", .complexity = "As the subcommand says",
+        .group = "scripting", .since = "7.0.0", .complexity = "Depends on the subcommand",
         .summary = "Loads, lists and removes libraries of functions.", .subs = function_rows},
     {.name = "script", .arity = -2,
-        .group = "scripting", .since = "2.6.0", .complexity = "As the subcommand says",
-        .summary = "Loads, looks for and forgets scripts.", .subs = script_rows, .own_subs = script_own_rows},
+        .group = "scripting", .since = "2.6.0", .complexity = "Depends on the subcommand",
+        .summary = "Manages Lua scripts.", .subs = script_rows, .own_subs = script_own_rows},
     {0},
 };

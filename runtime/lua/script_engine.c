@@ -161,7 +161,7 @@ script_engine_of(struct cmd *c)
     else if (s && !s->run && (s->generation != now || !script_engine_make_room(s)))
         script_engine_end(s);
     if (!s || (!script_engine_has_begun(s) && !script_engine_begin(e, s))) {
-        cmd_error(c, "ERR no private memory for scripts");
+        cmd_error(c, "ERR out of process memory for scripts");
         return NULL;
     }
     s->generation = now;
@@ -371,7 +371,7 @@ keep(struct cmd *c, struct script_engine *s, const char sha[SCRIPT_SHA], uint32_
     }
     free(it);
     vm->ops->forget(vm, function);
-    cmd_error(c, "ERR no private memory for scripts");
+    cmd_error(c, "ERR out of process memory for scripts");
     return NULL;
 }
 

@@ -119,8 +119,8 @@ trace_ring_back(const struct shm_region *r)
         const struct trace_ring_sh *ring = trace_ring_of(c, worker);
         if (shm_back(r, ring, sizeof *ring))
             continue;
-        log_warning(
-            "requests are not traced: no memory for that in %s: %s", r->path, strerror(errno));
+        log_warning("requests are not traced: cannot allocate the trace buffer in %s: %s", r->path,
+            strerror(errno));
         return false;
     }
     return true;

@@ -134,6 +134,6 @@ errand_run(struct cmd *c, enum errand_kind kind, struct buf *text, int *error)
 const char *
 errand_error_text(int error)
 {
-    return error == EMEDIUMTYPE ? "the server writes no YAML; edit the file and send SIGHUP"
+    return error == EMEDIUMTYPE ? "the server cannot rewrite YAML; edit the file and send SIGHUP"
                                 : strerror(error);
 }

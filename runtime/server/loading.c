@@ -90,7 +90,6 @@ loading_tell_skipped(const struct loading_sh *l)
 {
     uint64_t skipped = loading_skipped(l);
     if (skipped > 0)
-        log_warning("%s: %lu commands failed and were left out, so the data may lack their changes; "
-                    "the lines above name the first ones, and the files that are kept",
+        log_warning("%s: %lu commands failed and were skipped, so their changes may be missing; see the lines above for the first failures and the backup files",
             l->path, (unsigned long)skipped);
 }

@@ -59,7 +59,7 @@ tell_last_words(uint32_t pid, char words[SHM_PANIC_BYTES])
         if (*p < ' ')
             *p = ' ';
     if (words[0])
-        log_warning("last words of process %u, which had this place before: %s", pid, words);
+        log_warning("last message of process %u, which this process replaces: %s", pid, words);
 }
 
 static void

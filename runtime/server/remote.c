@@ -253,8 +253,8 @@ remote_tls_fault(const struct remote *r)
         return r->why;
     if (!r->ssl || SSL_is_init_finished(r->ssl))
         return NULL;
-    return r->ended ? "it closes the connection in the handshake"
-                    : "it does not answer in the handshake";
+    return r->ended ? "the peer closed the connection during the handshake"
+                    : "the handshake timed out";
 }
 
 /* ---- both ------------------------------------------------------------------------------------ */

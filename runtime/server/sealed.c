@@ -17,7 +17,8 @@ sealed_start(struct engine *e)
         return;       /* the master has told it */
     usage_publish(e); /* it keeps the file that it reads open */
     if (!seal_process(&e->control->slot[e->slot].refused_calls))
-        log_warning("this process keeps all system calls: %s", strerror(errno));
+        log_warning(
+            "cannot restrict the system calls of this process (seal-workers): %s", strerror(errno));
 }
 
 void
@@ -25,7 +26,7 @@ sealed_look(void)
 {
     char call[SEAL_NAME_MAX];
     while (seal_look(call))
-        log_warning("this process was refused the system call %s (seal-workers): please report it, "
+        log_warning("seal-workers blocked the system call %s in this process; please report this "
                     "if something does not work",
             call);
 }

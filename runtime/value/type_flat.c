@@ -169,7 +169,7 @@ type_flat_exceeds(struct rdb_read *r, unsigned version)
     while (
         bytes <= TYPE_FLAT_SECTIONS_MAX && rdb_module_skim(r, &kind, &n) && kind != RDB_MODULE_EOF)
         bytes += kind == RDB_MODULE_STRING ? TYPE_FLAT_HEAD + n : 0;
-    return bytes > TYPE_FLAT_SECTIONS_MAX ? "a filter must have less than 2 GiB" : NULL;
+    return bytes > TYPE_FLAT_SECTIONS_MAX ? "a filter must be smaller than 2 GiB" : NULL;
 }
 
 bool

@@ -429,7 +429,7 @@ type_hash_chain_check(const struct shm_region *r, const struct shm_entry_sh *e, 
     memcpy(&chain, shm_entry_value(e), sizeof chain);
     for (shm_off at = chain.head; at && blocks <= chain.blocks; blocks++) {
         if (at < r->header->off_extents || at + sizeof(struct hash_block_sh) > r->bytes)
-            return "a chain leads outside";
+            return "a hash's block chain points out of bounds";
         if (!fn(arg, SHM_REF_BLOCK, at, NULL))
             return NULL; /* it was told */
         const struct hash_block_sh *b = shm_at(r, at);
@@ -439,5 +439,5 @@ type_hash_chain_check(const struct shm_region *r, const struct shm_entry_sh *e, 
         before = at;
         at = b->next;
     }
-    return pairs == chain.count && blocks == chain.blocks && before == chain.tail ? NULL : "a chain's counts are wrong, or its end";
+    return pairs == chain.count && blocks == chain.blocks && before == chain.tail ? NULL : "a hash's block chain has wrong counts or a wrong tail";
 }

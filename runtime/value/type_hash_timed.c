@@ -350,7 +350,7 @@ type_hash_timed_check(const struct shm_entry_sh *e)
 {
     size_t least = type_hash_is_tree(e) ? sizeof(struct hash_timed_sh) : TYPE_HASH_TIMED_HEAD;
     if (type_hash_is_timed(e) != ((e->flags & SHM_ENTRY_MEMBER_TTL) != 0))
-        return "a hash's encoding and flag differ about expiries of its fields";
+        return "a hash's encoding and its field expiry flag disagree";
     return type_hash_is_timed(e) && shm_entry_vlen(e) < least ? "a hash's value part is too short"
                                                               : NULL;
 }

@@ -96,7 +96,7 @@ type_rdb_exceeds(unsigned form, struct rdb_read value)
     const struct type_ops *row = type_row_of(type_module_of(id));
     if (row->exceeds)
         return row->exceeds(&value, RDB_MODULE_VERSION(id));
-    return has_long_strings(value) ? "a value of this type must have less than 512 MiB" : NULL;
+    return has_long_strings(value) ? "a value of this type must be smaller than 512 MiB" : NULL;
 }
 
 /* A payload has the limits of a file, and that of type_flat_fits_dump. */
@@ -140,9 +140,9 @@ take_piece(void *arg, const struct rdb_piece *p)
 enum type_rdb_result
 type_rdb_build(struct type_take *t, struct rdb_value *v, unsigned form, struct rdb_read *r)
 {
-    static const char *const refused[] = {[SHM_TYPE_SET] = "a member stands twice in a set",
-        [SHM_TYPE_ZSET] = "a member stands twice in a sorted set", [SHM_TYPE_HASH] = "a field stands twice in a hash",
-        [SHM_TYPE_STREAM] = "a stream's parts do not go together"};
+    static const char *const refused[] = {[SHM_TYPE_SET] = "a member appears twice in a set",
+        [SHM_TYPE_ZSET] = "a member appears twice in a sorted set", [SHM_TYPE_HASH] = "a field appears twice in a hash",
+        [SHM_TYPE_STREAM] = "a stream's structure is inconsistent"};
     static_assert(RDB_STRING_MAX <= SHM_BLOB_MAX, "what can be read can be kept");
     size_t at = r->at;
     t->version = RDB_MODULE_VERSION(module_of(form, *r));

@@ -166,10 +166,10 @@ type_root_check(const struct shm_region *r, const struct shm_entry_sh *e, shm_re
     unsigned sequences = type_root_sequence_count(e);
     size_t n = sizeof(struct type_root_sh) + sequences * sizeof(struct shm_seq_sh);
     if (shm_entry_vlen(e) < sizeof off + type_row(e)->blobs * sizeof(struct shm_blob_sh))
-        return "a large value names no root block";
+        return "a large value has no root block";
     memcpy(&off, shm_entry_value(e), sizeof off);
     if (off < r->header->off_extents || off + n > r->bytes)
-        return "a large value's root lies outside";
+        return "a large value's root is out of bounds";
     if (!fn(arg, SHM_REF_BLOCK, off, NULL))
         return NULL; /* it was told */
     struct type_root_sh *root = shm_at(r, off);

@@ -84,5 +84,5 @@ type_run_check(const struct shm_entry_sh *e, unsigned each)
         at += size;
     if (at != used)
         return "a run has a damaged element";
-    return n == (uint64_t)type_run_count(e) * each ? NULL : "a run counts wrongly";
+    return n == (uint64_t)type_run_count(e) * each ? NULL : "a run has a wrong element count";
 }

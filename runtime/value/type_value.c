@@ -154,7 +154,7 @@ check_blob(const char *at, size_t len, uint64_t max, shm_ref_fn *fn, void *arg)
         return "a blob's descriptor has a wrong length";
     memcpy(&b, at, sizeof b);
     if (b.len > max)
-        return "a blob is longer than any may be";
+        return "a blob exceeds the maximum length";
     if (b.root)
         fn(arg, SHM_REF_BLOB, b.root, &b);
     return NULL;

@@ -458,7 +458,7 @@ class Server:
 
     def check_log(self):
         """A sanitizer's report of a process that was replaced, or what a sealed worker wanted: no client need have noticed."""
-        wrong = "runtime error:|Sanitizer: " + ("" if self.may_be_refused else "|was refused the system call")
+        wrong = "runtime error:|Sanitizer: " + ("" if self.may_be_refused else "|(?:was refused|blocked) the system call")
         report = [line for line in self.read_log().splitlines() if re.search(wrong, line)]
         assert not report, "%s: %s" % (self.name, report[0])
 

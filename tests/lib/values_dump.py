@@ -164,7 +164,7 @@ DEEP_BAD = [
 # sound values of types that have no commands yet
 # Of other types; one that has no commands is told apart from a damaged one.
 OTHERS = {"list": b"\x01\x01\x01a", "set": b"\x02\x01\x01a", "zset": b"\x05\x01\x01a" + bytes(8), "stream": b"\x0f\x00\x00\x00\x00\x00"}
-NO_COMMANDS = b"-ERR the value is sound, but type '%s' has no commands here yet\r\n"
+NO_COMMANDS = b"-ERR the value is valid, but type '%s' is not supported yet\r\n"
 
 
 def sanitize(pair):

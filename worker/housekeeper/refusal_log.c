@@ -18,8 +18,8 @@ tell(const struct engine *e, enum refusal_limit limit, bool still, uint64_t coun
     refusal_text(e, limit, why);
     if (still)
         snprintf(so_far, sizeof so_far, ", %lu so far", (unsigned long)count);
-    log_begin(&r, LOG_LEVEL_WARNING, "commands that write are %srefused%s: %s",
-        still ? "still " : "", so_far, why);
+    log_begin(&r, LOG_LEVEL_WARNING, "write commands are %srefused%s: %s", still ? "still " : "",
+        so_far, why);
     log_put_said(&r, "limit", "%s", refusals_word(limit));
     log_put_said(&r, "refused", "%lu", (unsigned long)count);
     log_end(&r);
@@ -30,7 +30,7 @@ tell_end(enum refusal_limit limit, uint64_t count, int64_t ms)
 {
     struct log_record r;
     log_begin(&r, LOG_LEVEL_NOTICE,
-        "commands that write are taken again (%s): %lu were refused within %ld s",
+        "write commands are accepted again (%s): %lu were refused within %ld s",
         refusals_word(limit), (unsigned long)count, (long)(ms / 1000 + 1));
     log_put_said(&r, "limit", "%s", refusals_word(limit));
     log_put_said(&r, "refused", "%lu", (unsigned long)count);

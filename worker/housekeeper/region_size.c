@@ -30,13 +30,14 @@ region_size_turn(struct shm_region *r, const struct control_sh *c)
         return 0;
     static uint64_t told;
     if (now > wanted && told != wanted)
-        log_notice("the region has %lu MB and may have %lu: what falls free goes back", mb(r, now),
-            mb(r, wanted));
+        log_notice("the region uses %lu MB, above its limit of %lu MB; memory is released as it "
+                   "becomes free",
+            mb(r, now), mb(r, wanted));
     told = now > wanted ? wanted : 0;
     if (now != atomic_load(&r->header->allowed_extents)) {
         limit(r, now);
         if (now == wanted)
-            log_notice("the region may take %lu MB from now on", mb(r, now));
+            log_notice("the region's size limit is now %lu MB", mb(r, now));
     }
     return has > wanted ? has - wanted : 0;
 }

@@ -141,7 +141,7 @@ forget_memory(struct run *t)
 static bool
 is_oom(const struct buf *reply)
 {
-    static const char *const words[] = {"-OOM", "-ERR Insufficient memory", "-ERR no private memory"};
+    static const char *const words[] = {"-OOM", "-ERR Insufficient memory", "-ERR no private memory", "-ERR out of process memory"};
     for (size_t i = 0; i < sizeof words / sizeof words[0]; i++)
         if (reply->len > strlen(words[i]) && memcmp(reply->data, words[i], strlen(words[i])) == 0)
             return true;

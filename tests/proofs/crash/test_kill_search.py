@@ -78,7 +78,7 @@ def main():
             harness.wait_for("clients go on", lambda: any(t.error for t in threads) or
                              sum(one.turns for one in clients) >= due)
         stack.close()
-        assert "last words" not in server.read_log() and "signal 11" not in server.read_log()
+        assert "last message" not in server.read_log() and "signal 11" not in server.read_log()
         print("%d deaths, %d turns with right answers, %d lost connections" % (
             deaths, sum(one.turns for one in clients), sum(one.lost for one in clients)))
 

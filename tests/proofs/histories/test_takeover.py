@@ -238,7 +238,7 @@ def held_replies_stay_held():
         )
         harness.stop_at_rest(worker)  # it is done with those who asked
         os.kill(worker, signal.SIGKILL)
-        server.expect_logged("1 of them in the midst of requests or replies")
+        server.expect_logged("1 of them in the middle of a request or reply")
         assert not select.select([c.sock], [], [], 0.5)[0], "it left before the disk had it"
         os.kill(persister, signal.SIGCONT)
         assert c.read() == 2 and c.command("GET", "a") == b"2"

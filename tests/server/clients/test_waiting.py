@@ -247,7 +247,7 @@ def who_left_is_no_fault(server, clients):
     harness.wait_for("the script's end", lambda: writer.command("SCRIPT", "KILL") == "OK")
     assert "Script killed by user" in clients[1].read().text
     harness.wait_for("it is back", lambda: writer.command("LPOP", "l") == b"x")
-    assert "memory was short" not in server.read_log()
+    assert "memory for its messages" not in server.read_log()
 
 
 def times_end(server, clients):

@@ -28,7 +28,7 @@ def slow_script(cluster):
         assert agent.command("SET", "b", 1) == "OK"  # in a slot of the first node
         assert slow.command("WATCH", "key") == "OK"  # so no offload worker runs its script
         slow.send("EVAL", SCRIPT, 1, "key")
-        server.expect_logged("a script runs for", since)
+        server.expect_logged("has been running", since)
         agent.send("KVSTASH", "CLEAR", "0-16383", fills)
         node.send("KVSTASH", "PUBLISH", "news", "text")
         early = select.select([agent.sock, node.sock], [], [], 0.1)[0]

@@ -351,7 +351,7 @@ def handshake_breaks_off(server):
         assert target.wait_for(b"\x16\x03").startswith(b"\x16\x03")  # a record of the handshake
         assert other.command("GET", "k") == b"v"
         target.peer.close()
-        assert a.read() == Error(IN_TLS + "it closes the connection in the handshake")
+        assert a.read() == Error(IN_TLS + "the peer closed the connection during the handshake")
         assert other.command("GET", "k") == b"v"
 
 
@@ -365,7 +365,7 @@ def other_certificates(servers, source, target):
         assert server.command("CONFIG", "SET", *words) == "OK"
 
     change(source, "tls-client-cert-file", cert, "tls-client-key-file", key)
-    keeps(source, target, "it does not take this server's certificate")
+    keeps(source, target, "it rejected this server's certificate")
     change(target, "tls-ca-cert-file", ca)
     sends(source, target, target.tls_port)
     change(target, "tls-cert-file", cert, "tls-key-file", key)

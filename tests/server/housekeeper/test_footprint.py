@@ -82,7 +82,7 @@ def grown(server, c, kind):
     print("%s: %.1f MB used, %.1f MB held at rest, %.1f MB before" %
           (kind, used / MIB, file_bytes(server) / MIB, most / MIB))
     assert c.command("DEBUG", "CHECK-REGION") is not None and c.command("DBSIZE") == LITTLE
-    assert b"more are held" not in c.command("MEMORY", "DOCTOR")
+    assert b"but still held" not in c.command("MEMORY", "DOCTOR")
 
 
 def texts(chance):

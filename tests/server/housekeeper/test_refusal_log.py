@@ -12,9 +12,9 @@ sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
 
 MIB = 1 << 20
-BEGUN = "commands that write are refused: "
-STILL = "commands that write are still refused, "
-OVER = "commands that write are taken again (%s): "
+BEGUN = "write commands are refused: "
+STILL = "write commands are still refused, "
+OVER = "write commands are accepted again (%s): "
 
 
 def is_refused(reply, code):
@@ -34,7 +34,7 @@ def refused(c, code, size=30000):
 
 
 class Maxmemory:
-    word, says = "maxmemory", "maxmemory (20 MB) is in use; raise it with CONFIG SET maxmemory"
+    word, says = "maxmemory", "maxmemory (20 MB) is reached; raise it with CONFIG SET maxmemory"
 
     def begin(self, _, c):
         c.command("CONFIG", "SET", "maxmemory", "20mb")
@@ -54,7 +54,7 @@ class MaxmemoryInScripts(Maxmemory):
             reply = c.command("EVAL", script, "0")
             assert isinstance(reply, harness.Error) and "OOM " in reply.text, reply
 
-    says = "maxmemory (1 MB) is in use; raise it"
+    says = "maxmemory (1 MB) is reached; raise it"
 
 
 class Region:
@@ -70,7 +70,7 @@ class Region:
 class Snapshot:
     """A directory stands where the file should go."""
 
-    word, says = "snapshot", "the last snapshot failed; give its disk room and send BGSAVE"
+    word, says = "snapshot", "the last snapshot failed; free disk space and send BGSAVE"
 
     def save(self, server, c, status):
         c.command("BGSAVE")
@@ -123,7 +123,7 @@ def told(server, c, way):
     begun = lines(server, since, BEGUN)
     assert len(begun) == 1 and way.says in begun[0] and " # " in begun[0], begun
     doctor = c.command("MEMORY", "DOCTOR").decode()
-    assert doctor.startswith("Commands that write are refused (") and way.says in doctor, doctor
+    assert doctor.startswith("Write commands are refused (") and way.says in doctor, doctor
     way.end(server, c)
     harness.wait_for("a write", lambda: c.command("SET", "after", "x") == "OK")
     over = OVER % way.word

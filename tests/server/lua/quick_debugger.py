@@ -16,7 +16,7 @@ DELETE = "return redis.call('del', KEYS[1])"
 
 def refuses(c, *command):
     answer = c.command(*command)
-    return isinstance(answer, harness.Error) and "no debugger" in answer.text
+    return isinstance(answer, harness.Error) and "debugger" in answer.text
 
 
 def scripts_are_refused(server, c):

@@ -57,10 +57,10 @@ def beside(server, script, lines):
     """Which of the others are refused depends on what the script holds; none waits."""
     slow, other = server.connect_all()
     other.command("SET", "held", "1")
-    logged = server.read_log().count("a script runs for")
+    logged = server.read_log().count("has been running")
     slow.send("EVAL", *script)
     harness.wait_for(
-        "the script is slow", lambda: server.read_log().count("a script runs for") > logged
+        "the script is slow", lambda: server.read_log().count("has been running") > logged
     )
     refused = OF_ALL + CHANGES * (script != SCRIPTS[0]) + OF_DATA * (script == SCRIPTS[2])
     for line in refused:

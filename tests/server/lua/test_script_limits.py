@@ -22,10 +22,10 @@ UNTIL_ERRORS = """
 
 def begin(server, c, script=ENDLESS, *args):
     """Sends a script and sees it run for too long."""
-    logged = server.read_log().count("a script runs for")
+    logged = server.read_log().count("has been running")
     c.send("EVAL", script, *(args or ("1", "held")))
     harness.wait_for("the script is slow",
-                     lambda: server.read_log().count("a script runs for") > logged)
+                     lambda: server.read_log().count("has been running") > logged)
 
 
 def end(killer, c):

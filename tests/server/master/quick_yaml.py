@@ -56,7 +56,7 @@ REFUSED = [
     ("server:\n\tshards: 8\n", 2, "not tabs"),
     ("server:\n  listen_addr: :63800000\n", 2, "address:port"),
     ("server:\n  maxmemory: 1gb\n", 2, "belongs to 'storage'"),
-    ("server:6380\n", 1, "a blank after the colon"),
+    ("server:6380\n", 1, "a space after the colon"),
     ("server:\n  shards: \u00a08\n", 2, "no-break space"),
     ("requirepass: {}\n", 1, "takes one value"),
     ("nonsense: {}\n", 1, "no setting"),
@@ -70,13 +70,13 @@ REFUSED = [
     ("user: ann on\n", 1, "only a redis.conf"),
     ("server: 6380\n", 1, "is a group"),
     ("limits:\n  max_clients: many\n", 2, "maxclients is 'many'"),
-    ("limits:\n  max_clients: 1\n  max_clients: 2\n", 3, "stands twice"),
+    ("limits:\n  max_clients: 1\n  max_clients: 2\n", 3, "appears twice"),
     ("timeout: 1\n---\nrequirepass: x\n", 3, "second document"),
     ("persistence:\n snapshot:\n  interval_seconds: 0\n", 3, "at least 1"),
     ("persistence:\n snapshot:\n  enabled: maybe\n", 3, "true or false"),
     ("timeout: 1\nrequirepass: a\x01\n", 2, "UTF-8"),
     ("bind: " + "[" * 100000, 1, "a list of values"),
-    ("a: " + "{a: " * 100000, 1, "no settings inside"),
+    ("a: " + "{a: " * 100000, 1, "cannot contain nested settings"),
 ]
 
 
@@ -123,7 +123,7 @@ def whole_file():
         server.expect_logged("config.yaml:9: limits.max_pipeline has no effect")
         with open(server.path, encoding="utf-8") as f:
             before = f.read()
-        assert "writes no YAML" in c.command("CONFIG", "REWRITE").text
+        assert "cannot rewrite YAML" in c.command("CONFIG", "REWRITE").text
         with open(server.path, encoding="utf-8") as f:
             assert f.read() == before
         save(server.path, before.replace("700", "600").replace("300", "200"))
@@ -168,7 +168,7 @@ def environment(folder):
     with FromFile("server:\n  auth_password: from the file\n") as server, server.connect() as c:
         assert c.command("AUTH", "from outside") == "OK"
         assert value_of(c, "loglevel") == "debug"
-        assert "belongs to no parameter" not in server.read_log()
+        assert "matches no setting" not in server.read_log()
 
 
 def main():

@@ -97,7 +97,7 @@ def commands(server):
     """What really goes wrong in a command."""
     for what, cause in (
         ("segfault", r"signal: 11 \(SIGSEGV\) at address 0x0"),
-        ("panic", r"signal: 6 \(SIGABRT\), ASSERTION FAILED: never reached: DEBUG PANIC was asked"),
+        ("panic", r"signal: 6 \(SIGABRT\), ASSERTION FAILED: never reached: crash requested by"),
         ("assert", r"signal: 6 \(SIGABRT\), ASSERTION FAILED: "),
     ):
         since = len(server.read_log())

@@ -11,7 +11,7 @@ import sys
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
 
-LOST = "did not end in order"
+LOST = "did not shut down cleanly"
 
 
 def refused(server, port, *more):
@@ -98,7 +98,7 @@ def endless_script():
         server.command("SET", "precious", "1")
         with server.connect() as slow:
             slow.send("EVAL", "redis.call('set', 'half', '1') while true do end", "0")
-            server.expect_logged("a script runs for")
+            server.expect_logged("has been running")
             server.process.send_signal(signal.SIGTERM)
             assert server.wait_end() == 0
         assert not os.path.exists(server.region)

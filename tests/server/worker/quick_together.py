@@ -74,7 +74,7 @@ def in_order(server):
 def main():
     for wanted in ("yes", "no"):
         with harness.Kvstash("--io-uring", wanted, "--loglevel", "verbose", workers=1) as server:
-            refused = "io_uring is not to be had" in server.read_log()
+            refused = "io_uring is not available" in server.read_log()
             if refused:
                 print("skipped: the kernel refuses io_uring: only tested without")
             assert has_ring(server) == (wanted == "yes" and not refused)

@@ -251,8 +251,8 @@ def out_of_descriptors(server):
     time.sleep(1)
     assert harness.busy_s(pids) - before < 0.5, "workers spin without descriptors"
     assert first.command("PING") == second.command("PING") == "PONG"
-    server.expect_logged("new connections wait")
-    assert server.read_log().count("new connections wait") <= 2
+    server.expect_logged("cannot accept new connections")
+    assert server.read_log().count("cannot accept new connections") <= 2
     for pid in pids:
         resource.prlimit(pid, resource.RLIMIT_NOFILE, old)
     for c in waiting:

@@ -16,7 +16,7 @@ harness.KVSTASH = os.path.join(  # only a build for tests has DEBUG SYSTEM-CALL
     harness.TOP, os.environ.get("KVSTASH_CHECK", "build-check"), "kvstash"
 )
 NO_NAME = "x" * 64  # longer than a part of a name may be: nobody is asked for it
-REFUSED = "was refused the system call"
+REFUSED = "blocked the system call"
 # Those of x86-64 that Docker 20.10 to 27 do not let a container make without further capabilities.
 DOCKER = """
     acct add_key bpf clock_settime delete_module fanotify_init finit_module fsconfig fsmount fsopen
@@ -111,7 +111,7 @@ def filters_of_others():
     with filters.filtered(filters.KILL, "seccomp"):
         with harness.Kvstash() as server, server.connect() as c:
             assert tries(c) == ["DONE", "ENOENT", "DONE"]
-            server.expect_logged("workers keep all system calls")
+            server.expect_logged("cannot restrict the workers' system calls")
 
 
 def of_systemd(group):
@@ -163,7 +163,7 @@ def main():
         server.may_be_refused = True
         if isinstance(server.command("DEBUG", "SYSTEM-CALL", "open"), harness.Error):
             raise harness.Skip("%s has no DEBUG SYSTEM-CALL" % harness.KVSTASH)
-        if "workers keep all system calls" in server.read_log():
+        if "cannot restrict the workers' system calls" in server.read_log():
             raise harness.Skip("nothing to seal workers with: the log says why")
     with harness.Kvstash() as server:
         server.may_be_refused = True

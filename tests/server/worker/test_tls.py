@@ -193,8 +193,8 @@ def resumed(port, ca):
 
 def strangers(server, port, ca):
     """Those who do not get in, and what the log says of them."""
-    lacks = "no TLS with a client: peer did not return a certificate addr=127.0.0.1:"
-    told = "no TLS with a client: it speaks in the clear, to the port for TLS"
+    lacks = "TLS failed: peer did not return a certificate addr=127.0.0.1:"
+    told = "TLS failed: the client sent plain text to the TLS port"
 
     def without_certificate():
         assert "Error" in ca.cli(port, "ping", client=None)
@@ -242,7 +242,7 @@ def silent_are_closed(server, port, silent):
         s.settimeout(harness.WAIT_S)
         assert s.recv(1) == b""
         s.close()
-    told = "no TLS with a client: it stopped in the handshake"
+    told = "TLS failed: the client stalled during the handshake"
     # they were only counted if a line about another client had come in the second before
     if told not in server.read_log():
         with harness.Connection(port) as c:
@@ -326,23 +326,24 @@ def refused(ca):
     for changed, why in (
         (
             ["--tls-key-file", ca.path("other.key")],
-            "--tls-key-file: tls-key-file '%s' does not fit the certificate" % ca.path("other.key"),
+            "--tls-key-file: tls-key-file '%s' does not match the certificate"
+            % ca.path("other.key"),
         ),
-        (["--tls-key-file", encrypted], "is encrypted, and there is no password for it"),
+        (["--tls-key-file", encrypted], "is encrypted, and no password is set for it"),
         (
             ["--tls-key-file", encrypted, "--tls-key-file-pass", "wrong"],
-            "is encrypted with another password than the one given",
+            "cannot be decrypted with the given password",
         ),
         (
             ["--tls-cert-file", ca.path("none.crt")],
             "cannot be read by the server (user %d): No such file" % os.geteuid(),
         ),
         (["--tls-cert-file", ca.path("server.key")], "has no certificate in PEM format"),
-        (["--tls-cert-file", "/dev/zero"], "it is no regular file"),
-        (["--tls-cert-file", ""], "name the file, since there is a tls-port"),
+        (["--tls-cert-file", "/dev/zero"], "it is not a regular file"),
+        (["--tls-cert-file", ""], "required because there is a tls-port"),
         (
             ["--tls-ca-cert-file", ""],
-            "say whose certificates clients may show, or set tls-auth-clients to no",
+            "set one to verify client certificates, or set tls-auth-clients to no",
         ),
         (["--tls-ca-cert-dir", ca.dir], "run openssl rehash on it"),
         (["--tls-protocols", "TLSv1.2 SSLv3"], "allowed: TLSv1, TLSv1.1, TLSv1.2 and TLSv1.3"),

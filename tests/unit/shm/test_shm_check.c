@@ -90,12 +90,12 @@ Test(check, compares_a_spans_meta_with_its_class)
     struct fixture f;
     open_filled(&f);
     struct shm_span_meta_sh *m = &f.region.span_metas[shm_span_of(&f.region, shm_off_of(&f.region, find(&f, "k1").entry))];
-    EXPECT_WITH(&f, m->blocks, 1u << 31, "meta of span");
-    EXPECT_WITH(&f, m->hint, 16, "meta of span");
-    EXPECT_WITH(&f, m->owner, m->owner ^ 1, "meta of span");
+    EXPECT_WITH(&f, m->blocks, 1u << 31, "metadata of span");
+    EXPECT_WITH(&f, m->hint, 16, "metadata of span");
+    EXPECT_WITH(&f, m->owner, m->owner ^ 1, "metadata of span");
     EXPECT_WITH(&f, m->class, m->class + 1, "not its own");
     EXPECT_WITH(&f, m->used, m->used - 1, "used");
-    EXPECT_WITH(&f, m->bitmap[15], 0, "behind its last");
+    EXPECT_WITH(&f, m->bitmap[15], 0, "past its last");
     fixture_close(&f);
 }
 
@@ -125,7 +125,7 @@ Test(check, looks_for_each_key_where_a_lookup_does)
     struct fixture f;
     open_filled(&f);
     struct shm_place p = find(&f, "k1");
-    const char *lost = "where its key is looked for";
+    const char *lost = "wrong bucket for its key";
     EXPECT_WITH(&f, *shm_entry_key(p.entry), 'K', lost);
     EXPECT_WITH(&f, *p.slot, *p.slot ^ 1ull << 60, lost);
     f.region.hash_seed++;
@@ -175,7 +175,7 @@ Test(check, follows_the_blocks_of_a_hash, .timeout = 600)
     struct hash_block_sh *first = shm_at(&f.region, chain.head);
     EXPECT_WITH(&f, first->used, SHM_BLOCK_MAX, "a chain's block is damaged");
     EXPECT_WITH(&f, first->prev, chain.tail, "a chain's block is damaged");
-    expect_with(&f, shm_entry_value(e) + offsetof(struct hash_chain_sh, tail), chain.head, 8, "or its end");
+    expect_with(&f, shm_entry_value(e) + offsetof(struct hash_chain_sh, tail), chain.head, 8, "a wrong tail");
     chain.blocks = UINT32_MAX;
     memcpy(shm_entry_value(e), &chain, sizeof chain);
     first->next = chain.head;
@@ -188,7 +188,7 @@ Test(check, looks_at_journals_and_rings)
     struct fixture f;
     struct shm_error e;
     fixture_open(&f, 8);
-    EXPECT_WITH(&f, f.region.header->mode, 1ull << SHM_MODE_LOG_SHIFT, "has no rings");
+    EXPECT_WITH(&f, f.region.header->mode, 1ull << SHM_MODE_LOG_SHIFT, "has no ring buffers");
     cr_assert(shm_ring_commit(&f.region, f.region.nslots, &e), "%s", e.text);
     EXPECT_WITH(&f, shm_region_journal(&f.region, 1)->state, 77, "journal of slot 1");
     EXPECT_WITH(&f, f.region.rings[1].head, 1ull << 60, "log ring of slot 1");
