@@ -11,7 +11,7 @@ needed(void *p)
 {
     if (p)
         return p;
-    log_warning("no memory: this sentinel ends");
+    log_warning("out of memory: this sentinel is exiting");
     exit(1);
 }
 

@@ -75,7 +75,7 @@ read_answers(struct wire *wire)
     }
     p->closed = NULL;
     if (result != RESP_READ_MORE)
-        p->callbacks.lost(p->callbacks.arg, "it does not speak the protocol of Redis");
+        p->callbacks.lost(p->callbacks.arg, "the other side does not speak the Redis protocol");
 }
 
 static void

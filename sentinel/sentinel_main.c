@@ -59,9 +59,9 @@
 
 static const char usage[] =
     "usage: kvstash-sentinel FILE [--DIRECTIVE VALUE ...]\n"
-    "       kvstash-sentinel -t FILE     looks whether the file has a mistake\n"
-    "       kvstash-sentinel --node FILE     is for a cluster: a server starts it\n"
-    "       kvstash-sentinel --member FILE   is for a server with `group`, which starts it\n"
+    "       kvstash-sentinel -t FILE     check the file for errors\n"
+    "       kvstash-sentinel --node FILE     internal: started by a cluster node\n"
+    "       kvstash-sentinel --member FILE   internal: started by a server with `group`\n"
     "       kvstash-sentinel -v | -h\n"
     "FILE is a redis-sentinel's configuration, with a line such as:\n"
     "    sentinel monitor mymaster 10.0.0.1 6379 2\n"
@@ -127,14 +127,15 @@ configure(struct sentinel *s, const char *file, char *const *argv)
     if (s->settings.is_member)
         save_read_id(s->id);
     if (s->settings.leader_port && group_count(s) != 1)
-        refuse("leader-port leads to the leader of one group: write one line `sentinel monitor`");
+        refuse("leader-port forwards to the primary of one group: configure exactly one `sentinel "
+               "monitor` line");
     if (s->settings.aclfile && users_load(s, s->settings.aclfile, why, sizeof why))
         refuse(why);
     if (!tls_open(s, why, sizeof why) || (s->node && !node_begin(s, why, sizeof why)))
         refuse(why);
     if (access(s->settings.file, W_OK) != 0) {
         snprintf(why, sizeof why,
-            "%s cannot be written by this user (%u): %s. A sentinel keeps there what it learns",
+            "%s cannot be written by this user (%u): %s. A sentinel saves its state in that file",
             s->settings.file, (unsigned)geteuid(), strerror(errno));
         refuse(why);
     }
@@ -268,7 +269,7 @@ make_room(struct sentinel *s)
         return;
     rlim_t left = l.rlim_max > 2 * own ? l.rlim_max - own : l.rlim_max / 2;
     s->settings.max_clients = (int64_t)(left / each);
-    log_warning("maxclients is %d: this process may have %lu descriptors only (ulimit -Hn)",
+    log_warning("maxclients is %d: this process is limited to %lu file descriptors (ulimit -Hn)",
         (int)s->settings.max_clients, (unsigned long)l.rlim_max);
 }
 
@@ -304,7 +305,7 @@ serve(struct sentinel *s)
 {
     char why[WHY];
     if (s->settings.daemonize && !daemon_begin())
-        refuse("cannot go to the background");
+        refuse("cannot daemonize");
     open_log(&s->settings);
     make_room(s);
     signal(SIGPIPE, SIG_IGN);
@@ -312,7 +313,7 @@ serve(struct sentinel *s)
     s->loop = ev_default_loop(EVBACKEND_EPOLL | EVFLAG_NOENV); /* the one that knows of children */
     if (!s->loop || !clients_open(s, why, sizeof why) || !pages_open(s, why, sizeof why) ||
         !leader_port_open(s, why, sizeof why))
-        refuse(s->loop ? why : "the system has no epoll");
+        refuse(s->loop ? why : "cannot create an epoll instance");
     const char *pidfile = s->settings.pidfile ? s->settings.pidfile
         : s->settings.daemonize               ? "/var/run/redis-sentinel.pid"
                                               : NULL;
@@ -364,7 +365,7 @@ main(int argc, char **argv)
         node_open(s);
     configure(s, argv[first], argv + first + 1);
     if (tests)
-        printf("%s has no mistake\n", s->settings.file);
+        printf("%s is valid\n", s->settings.file);
     else
         serve(s);
     return 0;

@@ -70,13 +70,13 @@ tls_set(struct sentinel *s, const char *name, const char *value, char *why, size
         yes |= strcasecmp(value, "optional") == 0;
     } else if (strcasecmp(name, "tls-ca-cert-dir") == 0) {
         snprintf(
-            why, size, "a sentinel reads one file of authorities: name it with tls-ca-cert-file");
+            why, size, "a sentinel reads CA certificates from a single file: use tls-ca-cert-file");
         return false;
     } else {
         t->own_order = yes;
     }
     if (!yes && !no)
-        snprintf(why, size, "'%.64s' is no word for it", value);
+        snprintf(why, size, "'%.64s' is not a valid value", value);
     return yes || no;
 }
 
@@ -164,9 +164,9 @@ tls_read_anew(struct sentinel *s)
 {
     char why[PATH_MAX + TLS_PEM_WHY_MAX];
     if (!tls_open(s, why, sizeof why))
-        log_warning("TLS goes on with the certificate that it had: %s", why);
+        log_warning("TLS reload failed, keeping the current certificate: %s", why);
     else if (s->tls->server || s->tls->client || s->tls->page)
-        log_notice("TLS: certificate and key were read anew");
+        log_notice("TLS: certificate and key were reloaded");
     s->tls->told_ms = 0;
 }
 
@@ -186,8 +186,8 @@ tls_ends(const struct sentinel *s, char text[TLS_ENDS_TEXT])
         return false;
     strftime(day, sizeof day, "%Y-%m-%d %H:%M:%S", gmtime_r(&end, &tm));
     snprintf(text, TLS_ENDS_TEXT,
-        "this sentinel's certificate %s on %s UTC: put a new one in its place and send SIGHUP",
-        end > now ? "ends" : "has ended", day);
+        "this sentinel's certificate %s on %s UTC: replace it and send SIGHUP",
+        end > now ? "expires" : "expired", day);
     return true;
 }
 

@@ -37,11 +37,10 @@ advice(int error)
 {
     switch (error) {
     case EBUSY:
-        return "; it is mounted by itself, so no other file can take its place: mount its "
-               "directory";
+        return "; the file is a mount point and cannot be replaced: mount its directory instead";
     case EACCES:
     case EPERM:
-        return "; this user needs the right to write into its directory";
+        return "; this user needs write permission on its directory";
     default:
         return "";
     }

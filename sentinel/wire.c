@@ -33,9 +33,9 @@ explain(unsigned long error)
 {
     switch (ERR_GET_REASON(error)) {
     case SSL_R_CERTIFICATE_VERIFY_FAILED:
-        return "no authority in the own tls-ca-cert-file has signed its certificate";
+        return "the peer's certificate is not signed by a CA in the local tls-ca-cert-file";
     case SSL_R_TLSV1_ALERT_UNKNOWN_CA:
-        return "no authority in its tls-ca-cert-file has signed the certificate of this side";
+        return "the local certificate is not signed by a CA in the peer's tls-ca-cert-file";
     default:
         return ERR_reason_error_string(error);
     }
@@ -52,7 +52,7 @@ judge(struct wire *w, int result)
     return fail(w,
         error == SSL_ERROR_ZERO_RETURN ? "the other side closed the connection"
             : reason                   ? reason
-                                       : "TLS ended");
+                                       : "the TLS connection was closed");
 }
 
 static void
@@ -98,7 +98,7 @@ pull(struct wire *w)
 {
     do {
         if (buf_pending(&w->in) > IN_MAX || !buf_reserve(&w->in, STEP))
-            return fail(w, "the other side sends more than it may");
+            return fail(w, "the other side sent too much data");
         char *to = w->in.data + w->in.len;
         ssize_t n;
         if (w->tls) {
@@ -192,7 +192,7 @@ begin_tls(struct wire *w, SSL_CTX *tls, bool connects)
 {
     w->tls = SSL_new(tls);
     if (!w->tls || SSL_set_fd(w->tls, w->io.fd) != 1)
-        return fail(w, "no memory for TLS");
+        return fail(w, "out of memory for TLS");
     if (connects)
         SSL_set_connect_state(w->tls);
     else
@@ -229,7 +229,7 @@ wire_connect(struct wire *w, struct ev_loop *loop, const struct endpoint *to, co
     open_wire(w, loop, fd);
     w->state = WIRE_CONNECTS;
     if (fd < 0)
-        fail(w, len ? strerror(errno) : "nobody knows the host's address");
+        fail(w, len ? strerror(errno) : "cannot resolve the host name");
     else if (from_len && bind(fd, (struct sockaddr *)&from, from_len) != 0)
         fail(w, strerror(errno));
     else if (connect(fd, (struct sockaddr *)&a, len) != 0 && errno != EINPROGRESS)

@@ -132,5 +132,5 @@ candidacy_turn(struct candidacy *c, const struct candidacy_now *now)
         return now->ms - c->since_ms > COPY_MS ? candidacy_rest(c, now, CANDIDACY_NO_COPY)
                                                : CANDIDACY_WAIT;
     }
-    never_reached("a step that is none");
+    never_reached("invalid election step");
 }

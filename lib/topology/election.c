@@ -256,16 +256,16 @@ election_explain(const struct election *e, const struct elected *r, enum electio
     text[0] = '\0';
     switch (result) {
     case ELECTION_WON:
-        add(&w, "%s can lead", name[r->winner]);
+        add(&w, "%s can become the primary", name[r->winner]);
         break;
     case ELECTION_NEEDS_MEMBERS:
-        add(&w, "%u of %u servers can choose a leader, and it takes %u: ", count(r->here),
+        add(&w, "%u of %u servers can vote, but electing a primary needs %u: ", count(r->here),
             count(e->members), r->needed);
         add_help(&w, away, busy, name, " or ");
         break;
     case ELECTION_NEEDS_DATA:
         add_names(&w, r->here, name, " and ");
-        add(&w, " %s no data, and the group's may be elsewhere: ",
+        add(&w, " %s no data, and another server may have the group's data: ",
             count(r->here) == 1 ? "has" : "have");
         add_help(&w, away, busy, name, " and ");
         break;
@@ -273,17 +273,20 @@ election_explain(const struct election *e, const struct elected *r, enum electio
         add_names(&w, r->here, name, " and ");
         if (r->wait_ms == 0) {
             add(&w,
-                " may lack the last writes, and one has an earlier version, which waits for all: ");
+                " may lack the last writes, and one runs an older version that waits for all "
+                "servers: ");
             add_help(&w, away, busy, name, " and ");
             break;
         }
         add(&w,
-            " may lack the last writes, and %s has %" PRId64 " s to come before one of them leads",
+            " may lack the last writes; %s has %" PRId64
+            " s to return before one of them is promoted",
             count(away | busy) == 1 ? "the missing server" : "each missing server",
             (r->wait_ms + 999) / 1000);
         break;
     case ELECTION_NEEDS_TIME:
-        add(&w, "%s leads in %" PRId64 " ms, when the last leader has certainly stopped",
+        add(&w,
+            "%s becomes the primary in %" PRId64 " ms, when the old primary's lease has expired",
             name[r->winner], r->wait_ms);
         break;
     }

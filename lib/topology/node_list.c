@@ -71,7 +71,7 @@ add_node(struct node_list *list, const char *word)
         node.bus = port + BUS_ABOVE <= PORT_MAX ? port + BUS_ABOVE : port - BUS_ABOVE;
     for (const struct listed_node *n = list->nodes; n < list->nodes + list->count; n++)
         if (strcasecmp(n->host, node.host) == 0 && (n->bus == node.bus || !n->bus || !node.bus))
-            return "A member stands twice in the list. Members on one host need their ports.";
+            return "A member is listed twice. Members on the same host need explicit ports.";
     if (list->count == NODE_LIST_MAX)
         return "Too many members: a cluster has at most 1000 nodes.";
     list->nodes[list->count++] = node;
@@ -104,7 +104,7 @@ const char *
 node_list_read(struct node_list *list, const char *text)
 {
     *list = (struct node_list){.nodes = malloc(NODE_LIST_MAX * sizeof *list->nodes)};
-    const char *wrong = list->nodes ? NULL : "There is no memory for the list.";
+    const char *wrong = list->nodes ? NULL : "Out of memory for the member list.";
     for (text += strspn(text, " "); *text && !wrong; text += strspn(text, " ")) {
         char word[WORD_MAX];
         size_t len = strcspn(text, " ");

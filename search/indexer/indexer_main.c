@@ -87,7 +87,7 @@ end_work(struct indexer *x, const struct search_index *index, struct ft_work *wo
     const bool failed = full || work->stop == FT_STOP_ERROR || work->stop == FT_STOP_MEMORY;
     if (failed && (x->complained_ns == 0 || clock_ns() - x->complained_ns > COMPLAINT_NS)) {
         x->complained_ns = clock_ns();
-        log_warning("search index number %lu of database %u cannot be kept up: %s",
+        log_warning("search index number %lu of database %u cannot be kept up to date: %s",
             (unsigned long)index->id, index->db, full ? "the region is full" : work->error);
     }
     ft_work_end(work);
@@ -279,7 +279,7 @@ indexer_main(const struct heritage *h, unsigned slot)
     if (!process_take(h, slot))
         return false;
     if (!engine_open(&x.engine, h->region, slot))
-        never_reached("a new process has memory for its engine");
+        never_reached("out of memory for the command context of a new process");
     x.heritage = h;
     x.engine.tx.gate = SHM_TX_TURNS_BACK;
     x.used_ns = shm_search_is_used(h->region) ? clock_ns() : clock_ns() - UNUSED_NS;

@@ -25,7 +25,7 @@ static bool
 fail(const char *what)
 {
     const char *reason = ERR_reason_error_string(ERR_peek_last_error());
-    log_warning("cannot make a certificate for the engine: %s: %s", what, reason ? reason : "?");
+    log_warning("cannot create a certificate for etcd: %s: %s", what, reason ? reason : "?");
     return false;
 }
 

@@ -71,15 +71,14 @@ take_version(void *arg, long status, const json_t *answer, const char *why)
     e->busy = false;
     if (status != 200 || !version) {
         if (!e->troubled && e->store)
-            log_notice("waits for the engine at %s: %s", e->urls, why);
+            log_notice("waiting for etcd at %s: %s", e->urls, why);
         e->troubled = true;
         return;
     }
     e->is_good = !is_harmful(version);
     if (!e->is_good)
-        log_warning(
-            "the engine at %s is etcd %s, which may lose data: use 3.4.22, 3.5.6 or a newer "
-            "one; no leader can be changed meanwhile",
+        log_warning("etcd at %s is version %s, which may lose data: use 3.4.22, 3.5.6 or a newer "
+                    "one; no failover is possible until then",
             e->urls, version);
 }
 
@@ -209,7 +208,7 @@ look_for_data(struct engine *e)
 {
     if (!e->member || count_urls(e->urls) == 1 || etcd_has_data(&e->etcd))
         return;
-    log_warning("%s/data is lost: the engine's other members have all, and copy it", e->etcd.dir);
+    log_warning("%s/data is lost: restoring it from the other etcd members", e->etcd.dir);
     e->member = false;
     e->learner[0] = '\0';
 }
@@ -225,7 +224,7 @@ recall(struct sentinel *s)
     const char *urls = json_string_value(json_object_get(all, "urls"));
     const char *ways = json_string_value(json_object_get(all, "ways"));
     if (!urls) {
-        log_warning("%s is damaged: this sentinel looks for the engine anew", e->file);
+        log_warning("%s is damaged: this sentinel will discover its etcd cluster again", e->file);
         json_decref(all);
         return false;
     }
@@ -307,7 +306,7 @@ found(struct sentinel *s)
     engine_remember(e);
     way_add(s, s->id, e->etcd.client);
     open_store(s);
-    log_notice("founds an engine: etcd at %s, its data in %s", e->etcd.client, e->etcd.dir);
+    log_notice("creating an etcd cluster at %s, with data in %s", e->etcd.client, e->etcd.dir);
 }
 
 /* ---- other sentinels ------------------------------------------------------------------------- */
@@ -382,7 +381,7 @@ put_aside(struct sentinel *s, const char *why)
         snprintf(old, sizeof old, "%s.left-%lld", e->etcd.dir, (long long)clock_wall_ms());
     }
     if (rename(e->etcd.dir, old) == 0)
-        log_warning("%s; what it had is in %s", why, old);
+        log_warning("%s; the old etcd data was moved to %s", why, old);
 }
 
 /* Gives the own engine up. */
@@ -429,7 +428,7 @@ join(struct sentinel *s, const char *urls, const char *authority, const char *ke
     engine_remember(e);
     way_read(s, ways);
     open_store(s);
-    log_notice("uses the engine of the other sentinels: %s", urls);
+    log_notice("using the etcd cluster of the other sentinels: %s", urls);
 }
 
 /* How the authority's certificate compares with the own engine's; 0 also if one has none. */
@@ -494,7 +493,7 @@ engine_weigh(struct sentinel *s, const struct resp_value *told)
     bool owns = strcmp(others_text(told, "owns"), "yes") == 0;
     bool lost = is_lost(s) && compare_authority(e, authority) != 0;
     if (e->store && (lost || is_better(e, urls, authority, owns)))
-        leave(s, "the other sentinels have an engine, too: this one goes over to it");
+        leave(s, "the other sentinels have a different etcd cluster: switching to it");
     if (!e->store)
         join(s, urls, authority, others_text(told, "key"), others_text(told, "ways"));
     else if (!agree_is_fresh(s) && !e->member && compare_authority(e, authority) == 0) {
@@ -538,7 +537,7 @@ give_up_lost(struct sentinel *s)
     if (begins(e))
         e->unfit_until_ms = clock_ms() + UNFIT_MS; /* another sentinel is to try */
     e->mute += e->is_new && e->mute < MUTE_MAX;
-    leave(s, "the engine is lost: this sentinel looks for another one");
+    leave(s, "the etcd cluster is lost: looking for another one");
 }
 
 /* A sentinel's file was copied, with its ID: part.c has chosen this one. */
@@ -546,8 +545,8 @@ static void
 take_new_id(struct sentinel *s)
 {
     struct engine *e = s->engine;
-    log_warning("another sentinel has the ID %s, too, as if its file had been copied: this one "
-                "takes a new ID",
+    log_warning("another sentinel also has the ID %s (was the configuration file copied?): "
+                "generating a new ID",
         s->id);
     sentinel_make_id(s->id);
     e->etcd.name[0] = '\0';
@@ -556,7 +555,7 @@ take_new_id(struct sentinel *s)
     e->twin_heard_ms = 0;
     e->voters = 0; /* the other one's member lives: the engine does not end here */
     if (!e->given && e->store)
-        leave(s, "what this sentinel had of the engine belongs to another one");
+        leave(s, "this sentinel's etcd data belongs to another sentinel");
     save_file(s);
 }
 
@@ -656,7 +655,7 @@ engine_is_same(const struct sentinel *s, const struct resp_value *told)
 void
 engine_drop(struct sentinel *s)
 {
-    put_aside(s, "this node has left the engine");
+    put_aside(s, "this node has left the etcd cluster");
 }
 
 /* ---- SENTINEL ENGINE ------------------------------------------------------------------------- */

@@ -185,11 +185,10 @@ ended(struct ev_loop *loop, ev_child *child, int events)
     if (e->pause_ms > PAUSE_MAX_MS)
         e->pause_ms = PAUSE_MAX_MS;
     if (WIFEXITED(child->rstatus) && WEXITSTATUS(child->rstatus) == 127)
-        log_warning(
-            "there is no etcd: install the package etcd-server, or name one that runs with a "
-            "line `engine URL`");
+        log_warning("etcd was not found: install the package etcd-server, or point to a running "
+                    "etcd with the directive `engine URL`");
     else
-        log_warning("etcd has ended; it is started again. %s/etcd.log says why", e->dir);
+        log_warning("etcd exited and will be restarted; see %s/etcd.log", e->dir);
 }
 
 void

@@ -35,9 +35,9 @@
 #define TOLD_MS 60000 /* then the log is told again what this sentinel waits for */
 #define VOTES_ALREADY "etcdserver: can only promote a learner member"
 #define IS_REMOVED "etcdserver: member not found"
-#define LEAVES "this node leaves"
-#define MOVES "it has moved to a better node"
-#define REPLACED "it was replaced while it was away"
+#define LEAVES "this node is leaving the cluster"
+#define MOVES "a better placed node has taken it over"
+#define REPLACED "it was replaced while it was down"
 
 /* ---- the record ------------------------------------------------------------------------------ */
 
@@ -357,9 +357,9 @@ is_good(struct sentinel *s, long status, const char *why, const char *what)
     if (is_joining && (e->waits_for != what || clock_ms() - e->told_ms > TOLD_MS)) {
         e->waits_for = what;
         e->told_ms = clock_ms();
-        log_notice("waits to join the engine, which does not %s yet: %s", what, why);
+        log_notice("waiting to join the etcd cluster, which cannot %s yet: %s", what, why);
     } else {
-        log_verbose("the engine does not %s yet: %s", what, why);
+        log_verbose("etcd cannot %s yet: %s", what, why);
     }
     return false;
 }
@@ -379,7 +379,7 @@ static void
 listed(void *arg, long status, const json_t *answer, const char *why)
 {
     struct sentinel *s = arg;
-    if (is_good(s, status, why, "tell its members"))
+    if (is_good(s, status, why, "list its members"))
         engine_of(s)->next(s, json_object_get(answer, "members"));
 }
 
@@ -395,7 +395,7 @@ static void
 removed(void *arg, long status, const json_t *answer, const char *why)
 {
     (void)answer;
-    is_good(arg, status, why, "let a member go");
+    is_good(arg, status, why, "remove a member");
 }
 
 static bool
@@ -427,7 +427,7 @@ added(void *arg, long status, const json_t *answer, const char *why)
     size_t i;
     const json_t *m;
     struct buf b;
-    if (!is_good(s, status, why, "take this member"))
+    if (!is_good(s, status, why, "add this member"))
         return;
     const char *id = grow_text(json_object_get(answer, "member"), "ID");
     buf_init(&b);
@@ -448,7 +448,7 @@ added(void *arg, long status, const json_t *answer, const char *why)
     e->is_late = false;
     way_add(s, s->id, e->etcd.client);
     engine_remember(e);
-    log_notice("joins the engine: etcd at %s, its data in %s", e->etcd.client, e->etcd.dir);
+    log_notice("joining the etcd cluster as %s, with data in %s", e->etcd.client, e->etcd.dir);
 }
 
 /* Is it to go before this sentinel joins? What an earlier attempt has left, this one's or another's,
@@ -486,7 +486,7 @@ retire(struct sentinel *s, const char *why)
     e->learner[0] = '\0';
     aim(s);
     engine_remember(e);
-    log_notice("this sentinel's member of the engine ends: %s", why);
+    log_notice("stopping this sentinel's etcd member: %s", why);
 }
 
 /* Does the engine still know the own member? Then its record is to have it. */
@@ -508,7 +508,7 @@ take_vote(struct sentinel *s)
     e->vain = 0;
     aim(s); /* from now on it is asked first */
     engine_remember(e);
-    log_notice("this member of the engine votes now");
+    log_notice("this sentinel's etcd is now a voting member");
 }
 
 /* The next attempt begins with a new member and without data. After some attempts another sentinel may have the
@@ -517,15 +517,15 @@ static void
 fail_to_join(struct sentinel *s)
 {
     struct engine *e = engine_of(s);
-    retire(s, "it got no vote");
+    retire(s, "it was not promoted to a voting member");
     e->vain += e->vain < VAIN_MAX;
     if (e->vain < VAIN_MOST)
         return;
     int64_t rest_ms = REST_MS << (e->vain - VAIN_MOST);
     e->unfit_until_ms = clock_ms() + rest_ms;
-    log_warning("etcd ends here whenever it joins the engine, or is too slow, so another sentinel "
-                "gets its place; if there is none, this one tries again in %d s. Perhaps its "
-                "version is older than that of the other members: %s/etcd.log says why",
+    log_warning("the local etcd keeps exiting or is too slow to join, so another sentinel takes "
+                "its place; if there is none, this one retries in %d s. Its version may be older "
+                "than that of the other members: see %s/etcd.log",
         (int)(rest_ms / 1000), e->etcd.dir);
 }
 
@@ -566,7 +566,7 @@ promoted(void *arg, long status, const json_t *answer, const char *why)
 {
     struct sentinel *s = arg;
     (void)answer;
-    if (strcmp(why, VOTES_ALREADY) == 0 || is_good(s, status, why, "let this member vote")) {
+    if (strcmp(why, VOTES_ALREADY) == 0 || is_good(s, status, why, "promote this member")) {
         engine_of(s)->busy = false;
         take_vote(s);
     } else if (strcmp(why, IS_REMOVED) == 0) {
@@ -583,7 +583,7 @@ served(void *arg, long status, const json_t *answer, const char *why)
 {
     struct sentinel *s = arg;
     (void)answer;
-    if (is_good(s, status, why, "answer at this member"))
+    if (is_good(s, status, why, "answer through this member"))
         ask(s, "promote", json_pack("{s:s}", "ID", engine_of(s)->learner), promoted);
     else
         note_delay(s);
@@ -596,11 +596,12 @@ moved(void *arg, long status, const json_t *answer, const char *why)
 {
     struct sentinel *s = arg;
     (void)answer;
-    if (!is_good(s, status, why, "give this member another URL"))
+    if (!is_good(s, status, why, "update this member's URL"))
         return;
     engine_name_member(s, false);
     engine_remember(engine_of(s));
-    log_notice("the engine's other members reach this one over relays now, and it needs no ports");
+    log_notice("the other etcd members now reach this one through the sentinel port; it needs no "
+               "ports of its own");
 }
 
 /* etcd has listened on its sockets, too, since this version started it: it goes on as it is. Its
@@ -648,7 +649,7 @@ let_go(void *arg, long status, const json_t *answer, const char *why)
     struct sentinel *s = arg;
     struct engine *e = engine_of(s);
     e->refusal[0] = '\0';
-    if (!is_good(s, status, why, "let a member go"))
+    if (!is_good(s, status, why, "remove a member"))
         snprintf(e->refusal, sizeof e->refusal, "%s", why);
     else if (strcmp(e->goes, s->id) == 0)
         retire(s, e->leaves ? LEAVES : MOVES);
@@ -761,10 +762,10 @@ grow_trouble(const struct sentinel *s)
     if (!e->expels[0] && (!e->leaves || is_out(s)))
         return NULL;
     if (!agree_is_fresh(s))
-        return "the cluster's engine does not answer, and other nodes may need this one's part";
+        return "etcd does not answer, and other nodes may still need this node's etcd member";
     if (e->refusal[0])
         return e->refusal;
-    return "this node has the cluster's engine, and no other one has taken it over yet";
+    return "this node runs the cluster's etcd, and no other node has taken it over yet";
 }
 
 void

@@ -77,7 +77,7 @@ refusal(struct question *q, long status, const json_t *answer)
     const char *line = answer || !q->answer.data ? "" : q->answer.data;
     while (*line && n < q->answer.len && n < REFUSAL_MAX && isprint((unsigned char)line[n]))
         n++;
-    snprintf(q->error, sizeof q->error, "it answers with HTTP status %ld%s%.*s", status,
+    snprintf(q->error, sizeof q->error, "the reply has HTTP status %ld%s%.*s", status,
         n ? ": " : "", (int)n, line);
     return q->error;
 }
@@ -88,18 +88,19 @@ finish(struct http *h, struct question *q, CURLcode result)
     long status = 0;
     json_error_t wrong;
     json_t *answer = NULL;
-    const char *why = q->local && result == CURLE_COULDNT_CONNECT ? "its etcd has not begun yet"
-        : q->error[0]                                             ? q->error
-                                                                  : curl_easy_strerror(result);
+    const char *why = q->local && result == CURLE_COULDNT_CONNECT
+        ? "the local etcd has not started yet"
+        : q->error[0] ? q->error
+                      : curl_easy_strerror(result);
     curl_easy_getinfo(q->one, CURLINFO_RESPONSE_CODE, &status);
     if (q->is_void) {
         status = 0;
-        why = "this sentinel has given it up";
+        why = "this sentinel cancelled the request";
     } else if (result == CURLE_OK) {
         answer = json_loadb(q->answer.data ? q->answer.data : "", q->answer.len, 0, &wrong);
         why = status != STATUS_OK ? refusal(q, status, answer)
             : answer              ? ""
-                                  : "its answer is no JSON";
+                                  : "the reply is not valid JSON";
     } else {
         status = 0;
     }
@@ -262,7 +263,7 @@ http_close(struct http *h)
 {
     for (struct question *q = h->questions, *next; q; q = next) {
         next = q->next;
-        q->done(q->arg, 0, NULL, "this sentinel ends");
+        q->done(q->arg, 0, NULL, "this sentinel is shutting down");
         free_question(h, q);
     }
     while (h->routes)

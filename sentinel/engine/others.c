@@ -61,7 +61,7 @@ static void
 blame(struct met *m, const char *why)
 {
     if (!m->blamed)
-        log_warning("the sentinel at %s:%d does not tell where its engine is: %s", m->at.host,
+        log_warning("cannot get the etcd address from the sentinel at %s:%d: %s", m->at.host,
             m->at.port, why);
     m->blamed = true;
 }
@@ -75,7 +75,8 @@ take_engine(void *arg, const struct resp_value *v)
     m->is_unfit = strcmp(part, "unfit") == 0;
     if (v->type == RESP_ERROR && strstr(v->text, "unknown subcommand")) {
         if (!m->foreign)
-            log_warning("the sentinel at %s:%d is a redis-sentinel: end it, or both change leaders",
+            log_warning(
+                "the sentinel at %s:%d is a redis-sentinel: stop it, or both will run failovers",
                 m->at.host, m->at.port);
         m->foreign = true;
     } else if (v->type == RESP_ERROR) {

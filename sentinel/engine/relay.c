@@ -277,7 +277,7 @@ enter(struct ev_loop *loop, ev_io *io, int events)
         return;
     if (t->count == 0) {
         t->failed++;
-        snprintf(t->why, sizeof t->why, "nobody has told its address yet");
+        snprintf(t->why, sizeof t->why, "its address is not known yet");
         close(fd);
         return;
     }

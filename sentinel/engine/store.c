@@ -253,8 +253,8 @@ explain(const char *why)
         "CommonName of client", "user name is empty", "invalid auth token"};
     for (unsigned i = 0; i < sizeof of_users / sizeof *of_users; i++)
         if (strstr(why, of_users[i]))
-            return "it has users, and its JSON gateway knows none of them by a certificate: switch "
-                   "them off with `etcdctl auth disable`, or name an etcd without users";
+            return "etcd has authentication enabled, and its JSON gateway cannot identify users by "
+                   "certificate: run `etcdctl auth disable`, or use an etcd without users";
     return why;
 }
 

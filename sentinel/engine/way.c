@@ -235,9 +235,8 @@ remedy(const char *why)
     static const char *const refusals[] = {"NOAUTH", "WRONGPASS", "NOPERM"};
     for (unsigned i = 0; i < sizeof refusals / sizeof *refusals; i++)
         if (strstr(why, refusals[i]))
-            return "; name a user who may run SENTINEL ENGINE there, with `sentinel sentinel-user` "
-                   "and "
-                   "`sentinel sentinel-pass`";
+            return "; set `sentinel sentinel-user` and `sentinel sentinel-pass` to a user who may "
+                   "run SENTINEL ENGINE there";
     return "";
 }
 
@@ -254,10 +253,10 @@ look_after(struct sentinel *s, struct way *w, const struct endpoint *at)
     }
     bool troubled = fails && clock_ms() - w->failed_ms > BLAMED_MS;
     if (troubled && !w->troubled)
-        log_warning("cannot reach the engine's member at the sentinel %s (%s, port %d): %s%s",
-            w->id, at->host, at->port, why, remedy(why));
+        log_warning("cannot reach etcd on sentinel %s (%s, port %d): %s%s", w->id, at->host,
+            at->port, why, remedy(why));
     else if (!fails && w->troubled)
-        log_notice("reaches the engine's member at the sentinel %s again", w->id);
+        log_notice("reconnected to etcd on sentinel %s", w->id);
     w->troubled = troubled;
 }
 
@@ -457,19 +456,20 @@ cmd_relay(struct client *c, const struct request *q)
     if (strcasecmp(q->argv[3], relay_kind_names[kind]) != 0 ||
         (!secure && strcasecmp(q->argv[7], "PLAIN") != 0)) {
         resp_out_error(
-            &c->out, "ERR Write: SENTINEL RELAY id PEER|CLIENT own-id own-host own-port TLS|PLAIN");
+            &c->out, "ERR Usage: SENTINEL RELAY id PEER|CLIENT own-id own-host own-port TLS|PLAIN");
         return;
     }
     if (secure && c->wire.tls) {
-        resp_out_error(&c->out, "ERR This connection is encrypted already: write PLAIN");
+        resp_out_error(&c->out, "ERR This connection is already encrypted: use PLAIN");
         return;
     }
     if (strcmp(q->argv[2], s->id) != 0) { /* it has got another one's address */
-        resp_out_errorf(&c->out, "ERR This is the sentinel %s", s->id);
+        resp_out_errorf(&c->out, "ERR Wrong sentinel ID: this is sentinel %s", s->id);
         return;
     }
     if (!may_relay(c, secure)) {
-        resp_out_error(&c->out, "NOPERM this user may not have the engine's key");
+        resp_out_error(
+            &c->out, "NOPERM this user has no permissions to access etcd (needs +sentinel|engine)");
         return;
     }
     way_heard(s, q->argv[4], q->argv[5], atoi(q->argv[6]));
@@ -483,5 +483,5 @@ cmd_relay(struct client *c, const struct request *q)
         return;
     }
     free(g);
-    resp_out_error(&c->out, "ERR This sentinel's etcd does not run, or not yet");
+    resp_out_error(&c->out, "ERR This sentinel's etcd is not running");
 }

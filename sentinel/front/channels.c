@@ -79,7 +79,7 @@ static void
 begin(struct client *c, const struct request *q, char ***list, bool patterns)
 {
     if ((unsigned)q->argc + names_count(*list) > NAMES_MAX) {
-        resp_out_errorf(&c->out, "ERR a client may subscribe to %u channels", NAMES_MAX);
+        resp_out_errorf(&c->out, "ERR a client may subscribe to at most %u channels", NAMES_MAX);
         return;
     }
     for (int i = 1; i < q->argc; i++) {

@@ -100,8 +100,8 @@ cmd_can_change(const struct group *g, char text[CKQUORUM_TEXT])
     bool good = outlook_is_good(g, why);
     if (good && !alone && other_count(g) >= 2 && json_array_size(grow_members(engine_of(s))) == 1) {
         snprintf(why, sizeof why,
-            "The engine has one member, and would be lost with its machine: it grows to three "
-            "when three sentinels run on three machines");
+            "The etcd cluster has only one member and would be lost with its machine: run three "
+            "sentinels on three machines to get three members");
         good = false;
     }
     if (!few && !alone && good)
@@ -124,7 +124,7 @@ void
 cmd_greet(struct client *c, const struct request *q)
 {
     if (q->argc - 2 > MEMORY_GREETS) {
-        resp_out_errorf(&c->out, "ERR SENTINEL GREET takes %d words at most", MEMORY_GREETS);
+        resp_out_errorf(&c->out, "ERR SENTINEL GREET takes %d arguments at most", MEMORY_GREETS);
         return;
     }
     memory_greeted(c->sentinel, q->argv + 2, q->argc - 2);
@@ -165,9 +165,9 @@ tell_outcome(struct client *c)
     else if (outcome == OUTCOME_DONE)
         resp_out_ok(&c->out);
     else if (outcome == OUTCOME_RUNS)
-        resp_out_errorf(&c->out, "INPROG The leader is still being changed: %s", why);
+        resp_out_errorf(&c->out, "INPROG The failover is still in progress: %s", why);
     else
-        resp_out_errorf(&c->out, "NOGOODSLAVE The leader stays: %s", why);
+        resp_out_errorf(&c->out, "NOGOODSLAVE The primary was not changed: %s", why);
     return true;
 }
 
@@ -273,6 +273,6 @@ cmd_simulate_failure(struct client *c, const struct request *q)
         }
     }
     c->sentinel->fails = fails;
-    log_warning("Failure simulation: this sentinel will end in the middle of its next failover");
+    log_warning("Failure simulation: this sentinel will exit in the middle of its next failover");
     resp_out_ok(&c->out);
 }

@@ -218,9 +218,8 @@ static void
 on_client(struct ev_loop *loop, ev_io *io, int events)
 {
     static const char full[] = "-ERR max number of clients reached\r\n";
-    static const char denied[] =
-        "-DENIED leader-port is in protected mode, so only clients of "
-        "its machine may connect: set a password, or protected-mode no\r\n";
+    static const char denied[] = "-DENIED leader-port is in protected mode, so only local clients "
+                                 "may connect: set a password, or protected-mode no\r\n";
     struct leader_port *p = io->data;
     struct sockaddr_storage from = {0};
     socklen_t len = sizeof from;

@@ -176,7 +176,7 @@ pages_open(struct sentinel *s, char *why, size_t size)
     if (p->listener < 0)
         return false;
     if (!site_open(&p->site, p->listener, s->settings.page_tls ? context : NULL, s)) {
-        snprintf(why, size, "no memory or no descriptors for prometheus-listen");
+        snprintf(why, size, "cannot serve prometheus-listen: out of memory or file descriptors");
         return false;
     }
     site_events(&p->site, fd);
@@ -189,8 +189,8 @@ pages_open(struct sentinel *s, char *why, size_t size)
     ev_timer_init(&p->timer, waited, 0, 0); /* the first turn, when all else is there */
     p->timer.data = p;
     ev_timer_start(s->loop, &p->timer);
-    log_notice("shows its page and metrics at http%s://%s/", s->settings.page_tls ? "s" : "",
-        s->settings.page);
+    log_notice("serving the status page and metrics at http%s://%s/",
+        s->settings.page_tls ? "s" : "", s->settings.page);
     return true;
 }
 

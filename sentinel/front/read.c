@@ -78,7 +78,7 @@ number(struct reading *r, const char *text, int64_t least, int64_t most, int64_t
     if (decimal_read(text, strlen(text), value) && *value >= least && *value <= most)
         return true;
     if (most == INT64_MAX)
-        return bad(r, "'%.64s' is not a number from %lld on", text, (long long)least);
+        return bad(r, "'%.64s' is not a number of at least %lld", text, (long long)least);
     return bad(
         r, "'%.64s' is not a number from %lld to %lld", text, (long long)least, (long long)most);
 }
@@ -114,8 +114,9 @@ take_monitor(struct reading *r)
         return false;
     return group_add(r->s, r->argv[1], r->argv[2], port, quorum, &wrong) ||
         bad(r, "%s%s", wrong,
-            strstr(wrong, "resolve") ? " Name an address, or set `sentinel resolve-hostnames yes`."
-                                     : "");
+            strstr(wrong, "resolve")
+                ? " Use an IP address, or set `sentinel resolve-hostnames yes`."
+                : "");
 }
 
 /* It is run from `dir`. */
@@ -186,8 +187,8 @@ static bool
 take_myid(struct reading *r)
 {
     if (strlen(r->argv[1]) != SENTINEL_ID)
-        return bad(
-            r, "an id has %d characters; without this line the sentinel makes one", SENTINEL_ID);
+        return bad(r, "an id must have %d characters; remove this line to have one generated",
+            SENTINEL_ID);
     memcpy(r->s->id, r->argv[1], SENTINEL_ID);
     return true;
 }
@@ -201,8 +202,8 @@ take_replica(struct reading *r)
     if (!g || !number(r, r->argv[3], 0, 65535, &port))
         return false;
     if (!member_add(g, r->argv[2], port, &wrong) && !wrong)
-        log_warning("%s lists the replica %s:%" PRId64 " of %s twice, perhaps by name and by "
-                    "address: it counts once",
+        log_warning("%s lists the replica %s:%" PRId64
+                    " of %s twice, perhaps by name and by address: ignoring the duplicate",
             r->s->settings.file, r->argv[2], port, g->name);
     return !wrong || bad(r, "%s", wrong);
 }
@@ -218,7 +219,7 @@ take_sentinel(struct reading *r)
     if (r->argc < 5) /* of old versions, which did not write the id */
         return true;
     if (strlen(r->argv[4]) != SENTINEL_ID)
-        return bad(r, "an id has %d characters", SENTINEL_ID);
+        return bad(r, "an id must have %d characters", SENTINEL_ID);
     endpoint_set(&at, r->argv[2], port, r->s->settings.resolve);
     struct other *o = other_add(r->s, r->argv[4]);
     o->at = at;
@@ -264,8 +265,8 @@ take_engine(struct reading *r)
 {
     if (strchr(r->argv[1], '@'))
         return bad(r,
-            "an address with a user and a password would show in logs; give a certificate "
-            "with tls-cert-file and tls-key-file");
+            "a user and password in the URL would show in logs; use a client certificate "
+            "(tls-cert-file and tls-key-file)");
     need_replace(&r->s->settings.engine, r->argv[1]);
     return true;
 }
@@ -318,7 +319,8 @@ static const struct directive of_sentinel[] = {
 static bool
 take_include(struct reading *r)
 {
-    return bad(r, "the command line includes no files: write this line into the sentinel's file");
+    return bad(r,
+        "include is not allowed on the command line: put it in the sentinel's configuration file");
 }
 
 static bool
@@ -381,7 +383,7 @@ take_word(struct reading *r, const char *const *words, int64_t *value)
             return true;
         }
     }
-    return bad(r, "'%.64s' is no word for it", r->argv[1]);
+    return bad(r, "'%.64s' is not a valid value", r->argv[1]);
 }
 
 static bool
@@ -412,7 +414,7 @@ take_unix_mode(struct reading *r)
     char *end;
     r->s->settings.unix_mode = strtol(r->argv[1], &end, 8);
     return (*end == '\0' && r->s->settings.unix_mode >= 0 && r->s->settings.unix_mode <= 0777) ||
-        bad(r, "'%.64s' is no octal mode up to 777", r->argv[1]);
+        bad(r, "'%.64s' is not an octal mode up to 777", r->argv[1]);
 }
 
 static bool
@@ -431,8 +433,8 @@ static bool
 take_fact(struct reading *r)
 {
     if (!facts_set(r->s, r->argv[1], r->argv[2]))
-        log_warning(
-            "passes over what the server says of itself: '%.64s %.64s'", r->argv[1], r->argv[2]);
+        log_warning("ignoring an unknown or invalid setting from the local server: '%.64s %.64s'",
+            r->argv[1], r->argv[2]);
     return true; /* the node does without it, and could not do without the others */
 }
 
@@ -440,8 +442,8 @@ static bool
 take_renamed(struct reading *r)
 {
     return bad(r,
-        "commands of the sentinel itself keep their names: forbid them with a line `user "
-        "default on nopass &* +@all -%.64s`",
+        "the sentinel's own commands cannot be renamed: forbid them with a line `user default on "
+        "nopass &* +@all -%.64s`",
         r->argv[1]);
 }
 
@@ -553,18 +555,17 @@ take_line(struct sentinel *s, const struct line *l, enum phase phase, char why[W
     struct reading r = {.s = s, .argc = l->argc - own, .argv = l->argv + own};
     const struct directive *d = own ? FIND(of_sentinel, r.argv[0]) : FIND(of_all, r.argv[0]);
     if (!d) {
-        snprintf(
-            why, WHY_MAX, "there is no directive '%s%.64s'", own ? "sentinel " : "", r.argv[0]);
+        snprintf(why, WHY_MAX, "unknown directive '%s%.64s'", own ? "sentinel " : "", r.argv[0]);
         return !own && is_without_effect(r.argv[0]);
     }
     if (d->phase != phase)
         return true;
     if (r.argc - 1 < d->least || r.argc - 1 > d->most)
-        bad(&r, "it has %d words behind its name", r.argc - 1);
+        bad(&r, "wrong number of arguments (%d)", r.argc - 1);
     else if (d->take(&r))
         return true;
     snprintf(
-        why, WHY_MAX, "%.300s; write: %s%s %s", r.why, own ? "sentinel " : "", d->name, d->usage);
+        why, WHY_MAX, "%.300s; usage: %s%s %s", r.why, own ? "sentinel " : "", d->name, d->usage);
     return false;
 }
 

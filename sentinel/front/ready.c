@@ -14,10 +14,10 @@ const char *
 ready_why_not(const struct sentinel *s)
 {
     if (!engine_of(s)->store)
-        return "there is no engine yet, so no leader can be changed; the log says why";
+        return "etcd is not set up yet, so no failover is possible; see the log";
     if (!agree_is_fresh(s))
-        return "the engine does not answer, so no leader can be changed; the log says why";
-    return grow_is_settled(s) ? NULL : "this sentinel's member of the engine has no vote yet";
+        return "etcd does not answer, so no failover is possible; see the log";
+    return grow_is_settled(s) ? NULL : "this sentinel's etcd is not a voting member yet";
 }
 
 void

@@ -54,16 +54,16 @@ age_s(int64_t since_ms)
 static const char *
 step_of(const struct group *g)
 {
-    static const char *const steps[] = {[CHANGE_CLAIMS] = "asks the engine whether it may act",
-        [CHANGE_SELECTS] = "chooses a follower",
-        [CHANGE_CATCHES] = "lets a follower catch up",
-        [CHANGE_HOLDS] = "waits until the old leader surely answers nobody",
-        [CHANGE_PROMOTES] = "waits until the follower leads",
-        [CHANGE_RECORDS] = "tells the engine who leads",
-        [CHANGE_FOLLOWS] = "has the others follow the new leader"};
+    static const char *const steps[] = {[CHANGE_CLAIMS] = "claiming the failover in etcd",
+        [CHANGE_SELECTS] = "selecting a replica",
+        [CHANGE_CATCHES] = "waiting for a replica to catch up",
+        [CHANGE_HOLDS] = "waiting until the old primary has stopped serving",
+        [CHANGE_PROMOTES] = "promoting the replica",
+        [CHANGE_RECORDS] = "recording the new primary in etcd",
+        [CHANGE_FOLLOWS] = "pointing the replicas to the new primary"};
     if (g->change.state != CHANGE_NONE)
         return steps[g->change.state];
-    return g->record.changing ? "another sentinel changes the leader" : "";
+    return g->record.changing ? "another sentinel is running the failover" : "";
 }
 
 /* Who sees to it that an old leader answers nobody. */
@@ -213,7 +213,7 @@ look_at_group(const struct group *g, json_t *all)
     const struct member *leader = group_leading(g), *rival = owner_rival(g);
     char said[CKQUORUM_TEXT], fault[FAULT_TEXT];
     for (struct member *m = NULL; (m = member_next(g, m));) {
-        const char *role = m == leader ? "leader" : "follower";
+        const char *role = m == leader ? "primary" : "replica";
         if (told_fault(m, fault)) {
             ring(all, "%s: the %s %s %s", g->name, role, m->name, fault);
         } else if (m->down) {
@@ -222,8 +222,8 @@ look_at_group(const struct group *g, json_t *all)
         } else if (m != leader && !m->link_up && !leader->down) {
             lines_copy(m->info, "master_link_error", fault, sizeof fault);
             if (fault[0]) /* else it begins to follow */
-                ring(all, "%s: the follower %s gets nothing from its leader: %s", g->name, m->name,
-                    fault);
+                ring(all, "%s: the replica %s cannot replicate from its primary: %s", g->name,
+                    m->name, fault);
         }
         if (told_lost(m) > 0)
             ring(all,
@@ -231,12 +231,13 @@ look_at_group(const struct group *g, json_t *all)
                 g->name, m->name, (unsigned long)told_lost(m));
     }
     if (!g->followers) /* else cmd_can_change tells what they lack */
-        ring(all, "%s: there is no follower that could take the leader's place", g->name);
+        ring(all, "%s: there is no replica to fail over to", g->name);
     if (rival)
-        ring(all, "%s: %s belongs to another engine, so this sentinel changes nothing", g->name,
-            rival->name);
+        ring(all,
+            "%s: %s belongs to another etcd cluster, so this sentinel does not manage the group",
+            g->name, rival->name);
     else if (agree_is_fresh(g->sentinel) && !cmd_can_change(g, said))
-        ring(all, "%s: nobody could take the leader's place: %s", g->name, said);
+        ring(all, "%s: no failover is possible: %s", g->name, said);
 }
 
 static json_t *
@@ -252,7 +253,7 @@ tell_alarms(struct sentinel *s)
         ring(all, "%s", ends);
     for (unsigned i = 0; i < members->n; i++)
         if (members->member[i].known && !members->member[i].up)
-            ring(all, "the engine's member %s does not answer", members->member[i].url);
+            ring(all, "the etcd member %s does not answer", members->member[i].url);
     for (const struct group *g = s->groups; g; g = g->next)
         look_at_group(g, all);
     return all;

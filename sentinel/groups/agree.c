@@ -425,7 +425,7 @@ note_trouble(struct sentinel *s, const char *why)
     if (s->agree->troubled || agree_is_fresh(s))
         return;
     s->agree->troubled = true;
-    log_warning("the engine does not answer: %s; no leader can be changed meanwhile", why);
+    log_warning("etcd does not answer: %s; no failover is possible until it does", why);
 }
 
 /* Another engine, or one that was restored from a copy: what was known of revisions is void, and all
@@ -438,8 +438,7 @@ check_identity(struct sentinel *s, const struct store_answer *a)
     x->cluster = a->cluster;
     if (!x->revision || goes_on)
         return true;
-    log_warning("the engine is another one, or was restored from a copy: it gets what this "
-                "sentinel knows");
+    log_warning("etcd was replaced or restored from a backup: writing this sentinel's state to it");
     owner_restart(s, same);
     agree_restart(s);
     agree_hurry(s);
@@ -458,7 +457,7 @@ take_answer(struct sentinel *s, const struct store_answer *a)
         x->back_ms = clock_ms();
     x->answered_ms = clock_ms();
     if (x->troubled)
-        log_notice("the engine answers again");
+        log_notice("etcd answers again");
     x->troubled = false;
     take_items(s, a);
 }

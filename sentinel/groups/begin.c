@@ -85,9 +85,9 @@ begin_judge(struct group *g)
         event_member_text(
             LOG_LEVEL_WARNING, "+odown", g->leader, " #quorum %u/%" PRId64, holds, g->quorum);
         if (awaits_order(g))
-            log_warning("no replica of %s leads by itself, because its data may be old or "
-                        "cluster-replica-no-failover is set: start that master again, or say "
-                        "CLUSTER FAILOVER FORCE to a replica",
+            log_warning("no replica of %s is promoted automatically, because its data may be stale "
+                        "or cluster-replica-no-failover is set: restart that primary, or run "
+                        "CLUSTER FAILOVER FORCE on a replica",
                 g->leader->name);
     } else {
         g->change.failed = 0;

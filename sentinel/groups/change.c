@@ -82,8 +82,8 @@ take_pause(void *arg, const struct resp_value *v)
     if (v->type != RESP_ERROR || strncmp(v->text, "NOPERM", strlen("NOPERM")) != 0 ||
         g->change.state != CHANGE_CATCHES)
         return;
-    log_warning("the leader of %s is not changed: %s refuses CLIENT PAUSE, and acknowledged writes "
-                "could be lost. Give this sentinel's user there +client|pause and +client|unpause",
+    log_warning("cannot fail over %s: %s refuses CLIENT PAUSE, and acknowledged writes could be "
+                "lost. Give this sentinel's user there +client|pause and +client|unpause",
         g->name, g->leader->name);
     g->leader->lacks_pause = true;
     give_up(g, "-failover-abort-not-permitted");
@@ -233,7 +233,8 @@ take_role(void *arg, const struct resp_value *v)
         tell_engine(g);
         return;
     }
-    log_warning("%s does not lead: %s", m->name, v->type == RESP_ERROR ? v->text : "it says so");
+    log_warning("cannot promote %s: %s", m->name,
+        v->type == RESP_ERROR ? v->text : "it does not report itself as primary");
     give_up(g, "-failover-abort-slave-timeout");
 }
 
@@ -343,8 +344,8 @@ catch_up(struct group *g)
     if (clock_ms() - c->since_ms < (is_unguarded(g) ? SYNC_MS : CATCH_MS))
         return;
     bool stays = is_unguarded(g) && c->catches && g->leader->commands;
-    log_warning("%s has not caught up with the leader of %s in time: %s", c->chosen->name, g->name,
-        stays ? "the leader stays" : "it leads all the same");
+    log_warning("%s has not caught up with the primary of %s in time: %s", c->chosen->name, g->name,
+        stays ? "keeping the current primary" : "promoting it anyway");
     if (stays)
         give_up(g, "-failover-abort-slave-timeout");
     else
@@ -606,17 +607,15 @@ change_order(struct group *g, struct member *wanted)
     if (wanted ? !select_may_lead(wanted) : !select_best(g))
         return "NOGOODSLAVE No suitable replica to promote";
     if (!agree_is_fresh(g->sentinel) || !g->record.revision)
-        return "NOQUORUM The engine does not answer, so nobody may change the leader; the log of "
-               "this sentinel says why";
+        return "NOQUORUM No failover is possible because etcd does not answer; see this sentinel's "
+               "log";
     if (!owner_allows(g))
-        return "NOQUORUM The servers do not belong to this sentinel's engine, or not yet; its log "
-               "says why";
+        return "NOQUORUM The servers do not belong to this sentinel's etcd cluster, or not yet; "
+               "see its log";
     if (g->leader->lacks_pause && !g->leader->down)
-        return "NOPERM The leader's writers cannot be stopped, and acknowledged writes could be "
-               "lost: "
+        return "NOPERM Cannot pause writes on the primary, and acknowledged writes could be lost: "
                "give this sentinel's user (sentinel auth-user) +client|pause and +client|unpause "
-               "at "
-               "all servers of the group";
+               "on all servers of the group";
     log_warning("Executing user requested FAILOVER of '%s'", g->name);
     claim(g, true);
     g->change.wanted = wanted; /* it is chosen when the engine has answered */

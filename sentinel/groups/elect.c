@@ -34,7 +34,7 @@ held(void *arg, const struct resp_value *v)
     if (orders_take(m, v))
         m->orders.held = m->orders.token;
     else if (v->type == RESP_ERROR)
-        log_warning("%s does not hold: %s", m->name, v->text);
+        log_warning("%s refused to prepare for the failover: %s", m->name, v->text);
 }
 
 /* May it lead by the engine's record, perhaps under an address that it had before? */
@@ -245,10 +245,9 @@ explain(struct group *g, unsigned n)
     if (g->beat.revision || c->explained == c->epoch || clock_ms() - c->since_ms < EXPLAIN_MS)
         return;
     c->explained = c->epoch;
-    log_warning(
-        "%s: %u of %u servers answer, and these sentinels have lost what they knew: without "
-        "a majority the last writes may be elsewhere. Start the others, or say to each server "
-        "KVSTASH ROLE %" PRIu64 " free",
+    log_warning("%s: only %u of %u servers answer, and the sentinels have lost their state: "
+                "without a majority a failover may lose the last writes. Start the others, or run "
+                "on each server: KVSTASH ROLE %" PRIu64 " free",
         g->name, n, memory_count(g), c->epoch);
 }
 
@@ -285,8 +284,8 @@ awaits_others(struct group *g, struct member *const all[ELECTION_MEMBERS], unsig
         awaits = true;
         if (orders_say_loading(&all[i]->orders) && c->explained != c->epoch) {
             c->explained = c->epoch;
-            log_warning("%s still loads its files, which may have the last writes of %s: the "
-                        "failover waits for it",
+            log_warning("the failover is waiting for %s to load its files, which may have the last "
+                        "writes of %s",
                 all[i]->name, g->name);
         }
     }
@@ -320,8 +319,8 @@ elect_choose(struct group *g)
         return NULL;
     xassert(!orders_say_loading(&all[r.winner]->orders));
     if (r.may_lack)
-        log_warning("%s is to lead %s, and its data may lack the last writes", all[r.winner]->name,
-            g->name);
+        log_warning("promoting %s to primary of %s, although it may lack the last writes",
+            all[r.winner]->name, g->name);
     /* by order: the leader's writers were stopped for this one */
     if (c->catches && m && m->commands && m->orders.held == c->epoch && is_candidate(m) &&
         m->orders.offset >= c->catches)

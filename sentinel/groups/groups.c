@@ -300,8 +300,9 @@ group_add(struct sentinel *s, const char *name, const char *host, int64_t port, 
     if (!*wrong)
         *wrong = group_find(s, name)        ? "Duplicate master name."
             : strlen(name) > GROUP_NAME_MAX ? "The master name is too long."
-            : !is_name(name) ? "The master name has blanks, quotes, commas or control characters."
-                             : NULL;
+            : !is_name(name)
+            ? "The master name must not contain spaces, quotes, commas or control characters."
+            : NULL;
     if (*wrong)
         return NULL;
     struct group *g = need(sizeof *g), **end = &s->groups;

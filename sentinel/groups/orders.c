@@ -91,7 +91,7 @@ orders_told(void *arg, const struct resp_value *v)
     if (orders_take(m, v) || v->type != RESP_ERROR || now - m->orders.complained_ms < COMPLAIN_MS)
         return;
     m->orders.complained_ms = now; /* orders are repeated */
-    log_warning("%s does not obey: %s", m->name, v->text);
+    log_warning("%s rejected a command from this sentinel: %s", m->name, v->text);
 }
 
 /* One that does not tell its state is led like a redis-server, until the next connection to it. */
@@ -112,8 +112,8 @@ stated(void *arg, const struct resp_value *v)
     m->speaks = !m->is_mute;
     m->votes = lines_number(m->info, "quorum_members") != 0; /* it needs no leases then */
     if (denied && !m->votes)
-        log_warning("%s: %s; without the right +kvstash its group has no leases, and an old leader "
-                    "may answer beside a new one",
+        log_warning("%s: %s; without the +kvstash permission its group has no leases, so an old "
+                    "primary may keep serving after a failover",
             m->name, v->text);
 }
 

@@ -15,9 +15,9 @@ name_missing(const struct group *g, char text[OUTCOME_TEXT])
         if (m->speaks && (!m->commands || m->orders.held != g->change.epoch))
             n += (size_t)snprintf(text + n, OUTCOME_TEXT - n, "%s%s", n ? ", " : "", m->name);
     if (n == 0)
-        snprintf(text, OUTCOME_TEXT, "no follower has the leader's data");
+        snprintf(text, OUTCOME_TEXT, "no replica has the primary's data");
     else if (n < OUTCOME_TEXT)
-        snprintf(text + n, OUTCOME_TEXT - n, " did not promise to follow a new leader");
+        snprintf(text + n, OUTCOME_TEXT - n, " did not agree to accept a new primary");
 }
 
 static void
@@ -27,17 +27,17 @@ explain(const struct group *g, char text[OUTCOME_TEXT])
     if (c->state == CHANGE_HOLDS)
         name_missing(g, text);
     else if (c->state == CHANGE_CLAIMS && g->record.epoch >= c->epoch)
-        snprintf(text, OUTCOME_TEXT, "another sentinel changes the leader");
+        snprintf(text, OUTCOME_TEXT, "another sentinel is running the failover");
     else if (c->state == CHANGE_CLAIMS || c->state == CHANGE_RECORDS)
-        snprintf(text, OUTCOME_TEXT, "the sentinels' engine did not answer");
+        snprintf(text, OUTCOME_TEXT, "etcd did not answer");
     else if (c->chosen && c->state >= CHANGE_PROMOTES)
-        snprintf(text, OUTCOME_TEXT, "%s did not begin to lead", c->chosen->name);
+        snprintf(text, OUTCOME_TEXT, "%s did not become the primary", c->chosen->name);
     else if (g->leader->lacks_pause)
         snprintf(text, OUTCOME_TEXT, "%s refuses CLIENT PAUSE", g->leader->name);
     else if (c->state == CHANGE_CATCHES)
-        snprintf(text, OUTCOME_TEXT, "%s lacks the leader's last writes", c->chosen->name);
+        snprintf(text, OUTCOME_TEXT, "%s lacks the primary's last writes", c->chosen->name);
     else
-        snprintf(text, OUTCOME_TEXT, "no follower was ready to lead");
+        snprintf(text, OUTCOME_TEXT, "no replica was ready for promotion");
 }
 
 void

@@ -44,7 +44,7 @@ add_remedy(char text[OUTLOOK_TEXT], const struct member *m)
     char fault[FAULT_TEXT];
     const char * or = text[0] ? " or " : "";
     if (told_fault(m, fault)) {
-        add(text, "%shelp %s, which %s", or, m->name, fault);
+        add(text, "%sfix %s, which %s", or, m->name, fault);
     } else {
         told_silence(m, fault);
         add(text, "%sstart %s%s", or, m->name, fault);
@@ -82,11 +82,11 @@ look_at_voters(const struct group *g, char text[OUTLOOK_TEXT])
     if (here >= needed)
         return;
     add(text,
-        "Without the leader %u of %u servers would be left, and a majority of %u is needed: %s",
+        "Without the primary %u of %u servers would be left, and a majority of %u is needed: %s",
         here, all, needed,
         away[0]       ? away
             : all < 3 ? "add a third one to quorum-members"
-                      : "start the others that quorum-members names"); /* not known here */
+                      : "start the other servers in quorum-members"); /* not known here */
 }
 
 static void
@@ -102,12 +102,11 @@ look_at_followers(const struct group *g, char text[OUTLOOK_TEXT])
             add_remedy(away, m);
     }
     if (away[0])
-        add(text, "No server that answers could take the leader's place: %s", away);
+        add(text, "No reachable server could replace the primary: %s", away);
     else
         add(text,
-            "No server may take the leader's place: set replica-priority above 0 on one that is "
-            "not "
-            "about to end");
+            "No server may replace the primary: set replica-priority above 0 on one that is not "
+            "shutting down");
 }
 
 /* No server takes an order under a lower one than its own. */
@@ -129,24 +128,23 @@ outlook_is_good(const struct group *g, char text[OUTLOOK_TEXT])
     text[0] = '\0';
     if (rival)
         add(text,
-            "%s belongs to another engine, which may have a leader elsewhere. If that engine is "
-            "lost, say "
-            "to each server, the leader first: KVSTASH ROLE %lu free",
+            "%s belongs to another etcd cluster, which may have a primary elsewhere. If that etcd "
+            "cluster is lost, run on each server, the primary first: KVSTASH ROLE %lu free",
             rival->name, (unsigned long)highest_token(g));
     else if (!g->followers && told_fault(g->leader, fault))
         add(text, "%s %s", g->leader->name, fault);
     else if (g->leader->down && !agree_is_fresh(g->sentinel))
         add(text,
-            "Neither %s nor enough of the other sentinels are reached: start them. If all have new "
-            "addresses, say to one sentinel where the servers are: SENTINEL GREET %s HOST:PORT ...",
+            "Cannot reach %s or enough of the other sentinels: start them. If all addresses have "
+            "changed, give one sentinel the servers' addresses: SENTINEL GREET %s HOST:PORT ...",
             g->leader->name, g->name);
     else if (!g->followers && g->leader->down && !g->leader->info_ms)
         add(text, "%s has never answered, and no other server of %s is known here: start it",
             g->leader->name, g->name);
     else if (!g->followers && g->leader->down && g->leader->reported == ROLE_FOLLOWER)
         add(text,
-            "%s leads nobody, it follows %s:%d: say SENTINEL REMOVE %s, then SENTINEL MONITOR with "
-            "that leader",
+            "%s is not a primary but a replica of %s:%d: run SENTINEL REMOVE %s, then SENTINEL "
+            "MONITOR with that primary",
             g->leader->name, g->leader->follows_host, g->leader->follows_port, g->name);
     else if (g->followers && group_votes(g))
         look_at_voters(g, text);
@@ -173,9 +171,9 @@ look(struct group *g)
     g->outlook_crc = crc;
     g->outlook_ms = 0;
     if (bad)
-        log_warning("%s: nobody could take the leader's place. %s", g->name, text);
+        log_warning("%s: no failover is possible. %s", g->name, text);
     else
-        log_notice("%s: another server could take the leader's place again", g->name);
+        log_notice("%s: failover is possible again", g->name);
 }
 
 void

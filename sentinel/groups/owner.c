@@ -187,8 +187,8 @@ change(struct member *m, const char *engine)
         clock_ms() - e->identified_ms < TIMEOUT_MS)
         return;
     if (m->orders.engine[0] && engine[0])
-        log_notice("%s belonged to the engine '%s', and goes over to '%s'", m->name,
-            m->orders.engine, engine);
+        log_notice(
+            "moving %s from the etcd cluster '%s' to '%s'", m->name, m->orders.engine, engine);
     m->orders.claimed_ms = clock_ms();
     peer_ask(m->commands, orders_heard, m, "KVSTASH", "ENGINE", m->orders.engine, engine,
         m->orders.names ? at : NULL, NULL);
@@ -242,13 +242,13 @@ complain(struct group *g, const struct member *m)
 {
     if (m && !g->is_rivals)
         log_warning(
-            "%s belongs to another engine, '%s', so this sentinel changes nothing in %s. %s",
+            "%s belongs to another etcd cluster, '%s', so this sentinel does not manage %s. %s",
             m->name, m->orders.engine, g->name,
             engine_of(g->sentinel)->given
-                ? "Set the directive `engine` to that one"
-                : "It goes over to that one when another sentinel tells where it is");
+                ? "Point the directive `engine` to that etcd cluster"
+                : "It will switch to that etcd cluster when another sentinel reports its address");
     else if (!m && g->is_rivals && owner_allows(g))
-        log_notice("%s belongs to this sentinel's engine now", g->name);
+        log_notice("%s belongs to this sentinel's etcd cluster now", g->name);
     g->is_rivals = m || (g->is_rivals && !owner_allows(g));
 }
 

@@ -18,11 +18,11 @@
 static const struct {
     const char *name, *sentence;
 } causes[CAUSES] = {
-    [CAUSE_ORDER] = {"order", "SENTINEL FAILOVER was said"},
-    [CAUSE_SILENT] = {"silent", "the leader did not answer"},
-    [CAUSE_REFUSES] = {"refuses", "the leader answered, but did not serve"},
-    [CAUSE_DEPOSED] = {"deposed", "the leader said that it leads no more"},
-    [CAUSE_RESTARTED] = {"restarted", "the leader had been started anew"},
+    [CAUSE_ORDER] = {"order", "requested with SENTINEL FAILOVER"},
+    [CAUSE_SILENT] = {"silent", "the primary did not answer"},
+    [CAUSE_REFUSES] = {"refuses", "the primary answered, but was not serving clients"},
+    [CAUSE_DEPOSED] = {"deposed", "the primary stepped down"},
+    [CAUSE_RESTARTED] = {"restarted", "the primary was restarted"},
 };
 
 const char *

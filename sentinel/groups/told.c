@@ -67,8 +67,8 @@ told_fault(const struct member *m, char text[FAULT_TEXT])
         return false;
     if (barred)
         snprintf(text, FAULT_TEXT,
-            "does not take this sentinel's password: set that one there, or another one here by "
-            "SENTINEL SET %s auth-pass PASSWORD",
+            "rejects this sentinel's password: change it on the server, or run SENTINEL SET %s "
+            "auth-pass PASSWORD",
             m->group->name);
     else
         snprintf(text, FAULT_TEXT, "answers %s", m->refusal[0] ? m->refusal : said);

@@ -480,7 +480,7 @@ static void
 forgive(struct sentinel *s, int64_t gap)
 {
     log_warning("this process did not run for %" PRId64 ".%" PRId64
-                " s; all servers get the full time to answer again",
+                " s; resetting the timeouts of all servers",
         gap / 1000, gap % 1000 / 100);
     for (struct group *g = s->groups; g; g = g->next) {
         for (struct member *m = NULL; (m = member_next(g, m));) {

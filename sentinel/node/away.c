@@ -239,7 +239,7 @@ tasks_away(struct sentinel *s)
     bool may = !(ends && hands_over(s)) && engine_bears_it(s, ends);
     t->step = may || now - t->since_ms > ANSWER_MS ? STEP_ANSWERS : STEP_ASKS;
     t->how = may ? "done" : "failed";
-    snprintf(t->text, sizeof t->text, "%s", may ? "" : "ERR Not yet: ask again");
+    snprintf(t->text, sizeof t->text, "%s", may ? "" : "ERR The node is not ready yet: try again");
 }
 
 void

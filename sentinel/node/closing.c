@@ -90,7 +90,7 @@ unmark(struct sentinel *s, struct roster *r, void *arg)
     const struct closing *c = arg;
     const struct roster_node *own = roster_find(r, s->id);
     if (!own || !node_leads(s)) /* the master may take keys again */
-        return "it leads no more";
+        return "this node is no longer a primary";
     if (roster_is_owner(r, c->slot, own->group))
         return NULL; /* it has got the slot, and may be marked as giving it away */
     roster_unmark(r, c->slot, own->group);

@@ -214,9 +214,9 @@ note_silence(struct sentinel *s)
 {
     struct discovery *d = s->node->discovery;
     if (!d->has_warned && agree_silent_ms(s) >= WARN_MS) {
-        log_warning("this node does not reach enough others of its cluster: start them. If all "
-                    "have new addresses, say CLUSTER MEET to one node with the address of each "
-                    "other one");
+        log_warning(
+            "this node cannot reach enough nodes of its cluster: start them. If all addresses have "
+            "changed, run CLUSTER MEET on one node with the address of each other node");
         d->has_warned = true;
     }
     if (d->is_on || !(d->has_warned || misses_members(s)))

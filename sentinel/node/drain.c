@@ -51,13 +51,14 @@ drain_close(struct sentinel *s)
 static void
 end(struct drain *d, enum step step, const char *why)
 {
-    snprintf(d->why, sizeof d->why, "its keys cannot go: %s", why); /* it may be the peer's */
+    snprintf(d->why, sizeof d->why, "cannot migrate the slot's keys: %s",
+        why); /* it may be the peer's */
     peer_close(d->peer);
     d->peer = NULL;
     d->step = step;
     if (step == DONE && d->moved > 0)
-        log_notice("slot %d leaves this node: %u keys have gone to its new master first", d->slot,
-            d->moved);
+        log_notice("handing over slot %d: its remaining %u keys were migrated to the new owner",
+            d->slot, d->moved);
 }
 
 /* ---- 2. the keys ----------------------------------------------------------------------------- */
@@ -116,7 +117,7 @@ listed(void *arg, const struct resp_value *v)
     struct drain *d = arg;
     const struct roster_node *to = node_leader(d->sentinel, d->to);
     if (v->type != RESP_ARRAY || !to)
-        end(d, FAILED, v->type == RESP_ERROR ? v->text : "the new master has gone");
+        end(d, FAILED, v->type == RESP_ERROR ? v->text : "the target primary is gone");
     else if (v->count == 0)
         end(d, DONE, "");
     else
@@ -142,7 +143,7 @@ mark(struct sentinel *s, struct roster *r, void *arg)
     if (!roster_is_owner(r, d->slot, node_group_in(s, r)) || !node_leads(s))
         return "the slot has another owner now";
     if (to && strcmp(to, d->to) != 0) /* which may have keys */
-        return "the slot is on its way to another node: say CLUSTER SETSLOT STABLE first";
+        return "the slot is migrating to another node: run CLUSTER SETSLOT STABLE first";
     if (!to)
         roster_open(r, d->slot, d->to);
     return NULL;

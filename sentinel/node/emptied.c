@@ -73,7 +73,7 @@ joined(struct sentinel *s, void *arg, const char *wrong)
     (void)arg;
     if (!wrong && master)
         log_notice(
-            "this master has no slot any more, and becomes a replica of %s, which got the last one",
+            "this primary has no slots left and becomes a replica of %s, which took its last slot",
             master->id);
 }
 

@@ -95,7 +95,7 @@ read_anew(struct sentinel *s)
         return;
     n->facts_ns = written_ns;
     if (!read_facts(s, why))
-        log_warning("cannot read what has changed: %s", why);
+        log_warning("cannot reload the local server's settings: %s", why);
 }
 
 static bool

@@ -44,13 +44,14 @@ static void
 tell_delay(struct sentinel *s, unsigned place, enum listed_state state)
 {
     static const char *const reasons[] = {
-        [LISTED_SILENT] = "does not answer yet, or loads its files",
-        [LISTED_EMPTY] = "is the first, and founds it when it reaches all others",
+        [LISTED_SILENT] = "does not answer yet, or is loading its data",
+        [LISTED_EMPTY] =
+            "is listed first, and will create the cluster when it reaches all other nodes",
         [LISTED_HAS_KEYS] = "has keys but no cluster: empty it with FLUSHALL, or give it slots",
     };
     xassert(state != LISTED_IN_CLUSTER);
     if (clock_ms() - s->started_ms > QUIET_MS)
-        listed_tell(s, "waits for the cluster of cluster-members: %s (cluster port %d) %s",
+        listed_tell(s, "waiting for cluster-members to form a cluster: %s (cluster port %d) %s",
             s->node->listed->list.nodes[place].host, listed_bus(s, place), reasons[state]);
 }
 
@@ -112,7 +113,7 @@ deal(struct sentinel *s, struct roster *r, void *arg)
     unsigned master_of[NODE_LIST_MAX], count = l->list.count;
     (void)arg;
     if (!is_to_deal(s, r))
-        return "the cluster has slots";
+        return "the cluster already has slots assigned";
     for (unsigned i = 0; i < count; i++) {
         const struct roster_node *n = find_joined(s, r, i);
         if (!n)
@@ -139,7 +140,7 @@ end_deal(struct sentinel *s, void *arg, const char *wrong)
     (void)arg;
     s->node->listed->deals = false;
     if (!wrong)
-        log_notice("the cluster is formed: its %u nodes have their slots and masters",
+        log_notice("the cluster is formed: its %u nodes have their slots and roles",
             s->node->listed->list.count);
 }
 
@@ -151,7 +152,8 @@ deal_when_all_have_joined(struct sentinel *s)
         if (find_joined(s, &s->node->roster, i))
             continue;
         if (clock_ms() - s->node->member_ms > QUIET_MS)
-            listed_tell(s, "deals out the slots when %s (cluster port %d) has joined as a master",
+            listed_tell(s,
+                "slots will be assigned when %s (cluster port %d) has joined as a primary",
                 l->list.nodes[i].host, listed_bus(s, i));
         return;
     }

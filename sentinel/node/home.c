@@ -94,7 +94,7 @@ home_order(struct sentinel *s, peer_answer *answer, void *arg, const char *what,
 static void
 empty(struct home *h)
 {
-    log_notice("the own server was a replica: it gives the copied data up");
+    log_notice("the local server is no longer a replica: deleting the replicated data");
     peer_ask(h->peer, NULL, NULL, "FLUSHALL", NULL);
     h->followed = h->empties = false;
 }
@@ -115,8 +115,8 @@ logged_in(void *arg, const struct resp_value *v)
 {
     (void)arg;
     if (v->type == RESP_ERROR)
-        log_warning("cannot log in at another process of the cluster: %s; set masterauth, and "
-                    "masteruser, to what all nodes take",
+        log_warning("cannot authenticate to another process of the cluster: %s; set masterauth and "
+                    "masteruser to credentials that all nodes accept",
             v->text);
 }
 
@@ -152,7 +152,7 @@ lose(void *arg, const char *why)
 {
     struct sentinel *s = arg;
     struct home *h = s->node->home;
-    log_verbose("the own server has closed the connection: %s", why);
+    log_verbose("the local server has closed the connection: %s", why);
     peer_close(h->peer);
     h->peer = NULL;
     h->busy = h->struck = h->looks = false;
@@ -246,7 +246,7 @@ pushed(void *arg, const struct resp_value *v)
     if (v->type == RESP_ERROR) {
         h->refused_ms = clock_ms();
         if (!h->is_blamed && strncmp(v->text, "LOADING", 7) != 0)
-            log_warning("the own server does not take the cluster's map: %s", v->text);
+            log_warning("the local server rejected the cluster map: %s", v->text);
         h->is_blamed = true;
         return;
     }

@@ -120,8 +120,8 @@ find_own_entry(struct sentinel *s)
             l->self = (int)i;
     if (l->list.count > 0 && l->self < 0)
         listed_tell(s,
-            "cluster-members does not list this node with its cluster port %d, so it joins no "
-            "cluster by itself: list its address, or set cluster-announce-hostname to its name",
+            "cluster-members does not list this node with its cluster port %d, so it will not join "
+            "automatically: list its address, or set cluster-announce-hostname to its name",
             s->node->self.bus);
 }
 
@@ -198,7 +198,8 @@ listed_hear(struct sentinel *s, const struct endpoint *at, const struct resp_val
     struct roster_node n = {0};
     unsigned state;
     if (v->type == RESP_ERROR)
-        listed_tell(s, "the listed node at %s does not say what it has: %.150s", at->host, v->text);
+        listed_tell(s, "cannot get the state of the node at %s in cluster-members: %.150s",
+            at->host, v->text);
     if (v->type != RESP_BULK ||
         sscanf(v->text, "%40s %1u %5d %255s", a.id, &state, &n.bus, n.host) != 4 ||
         state > LISTED_IN_CLUSTER)

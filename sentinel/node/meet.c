@@ -94,7 +94,7 @@ static void
 refuse(struct sentinel *s, const char *why)
 {
     struct meeting *m = s->node->meeting;
-    snprintf(m->why, sizeof m->why, "ERR The node with the cluster port %d at %s: %.200s",
+    snprintf(m->why, sizeof m->why, "ERR Cannot meet the node with cluster port %d at %s: %.200s",
         m->at.port, m->at.host, why);
     finish(s, m->why);
 }
@@ -106,8 +106,8 @@ lose(void *arg, const char *why)
     struct meeting *m = s->node->meeting;
     hang_up(m);
     snprintf(m->why, sizeof m->why,
-        "ERR Nothing answers at %s on the cluster port %d: %.200s; name the port if it is not the "
-        "server's plus 10000",
+        "ERR Nothing answers at %s on the cluster port %d: %.200s; specify the cluster port if it "
+        "is not the server's port plus 10000",
         m->at.host, m->at.port, why);
 }
 
@@ -153,7 +153,7 @@ take_answer(void *arg, const struct resp_value *v)
         if (m->joins)
             node_join(s);
         else
-            refuse(s, "it does not tell where its engine is");
+            refuse(s, "it did not report its etcd address");
     } else if (engine_is_same(s, v)) {
         way_read(s, others_text(v, "ways")); /* to the engine's members */
         discovery_add(s, m->at.host, m->at.port);
@@ -218,7 +218,7 @@ meet_turn(struct sentinel *s)
     if (m->joins && (s->node->state == NODE_MEMBER || took_ms > PATIENCE_MS)) {
         finish(s, NULL); /* an engine that needs longer is waited for all the same */
     } else if (!m->joins && (away_ms > PATIENCE_MS || took_ms > SLOW_MS)) {
-        finish(s, m->why[0] ? m->why : "ERR The other node does not answer in time");
+        finish(s, m->why[0] ? m->why : "ERR The other node did not answer in time");
     } else if (!m->joins) {
         if (m->done && took_ms > PATIENCE_MS && away_ms <= 2 * AGAIN_MS)
             go_on_alone(s);
@@ -286,7 +286,7 @@ answer_meet(struct client *c, const struct request *q)
         node_join(s);
         tell_engine(c, q, id);
     } else {
-        resp_out_error(&c->out, "ERR It cannot found an engine: its log tells why");
+        resp_out_error(&c->out, "ERR The node cannot create an etcd cluster: see its log");
     }
 }
 
@@ -303,8 +303,8 @@ answer_come(struct client *c, const struct request *q)
         resp_out_simple(&c->out, "GO");
     } else {
         resp_out_error(&c->out,
-            "ERR Both nodes are in clusters of several nodes, which cannot "
-            "become one: say CLUSTER RESET to the nodes of one of them");
+            "ERR Both nodes are in clusters of several nodes, which cannot be merged: run CLUSTER "
+            "RESET on the nodes of one of them");
     }
 }
 
@@ -380,7 +380,7 @@ answer_roster(struct client *c, const struct request *q)
     if (mesh_take(c->sentinel, strtoull(q->argv[3], NULL, 10), atoll(q->argv[4]), q->argv[5]))
         resp_out_ok(&c->out);
     else
-        resp_out_error(&c->out, "ERR This is no roster");
+        resp_out_error(&c->out, "ERR Invalid cluster map");
 }
 
 void
@@ -397,7 +397,7 @@ cmd_node(struct client *c, const struct request *q)
         {"where", 5, discovery_answer}, {"members", 4, discovery_answer_members},
         {"who", 3, listed_answer_who}};
     if (!c->sentinel->node) {
-        resp_out_error(&c->out, "ERR This sentinel is no agent of a cluster's node");
+        resp_out_error(&c->out, "ERR This sentinel is not the agent of a cluster node");
         return;
     }
     for (size_t i = 0; i < sizeof says / sizeof says[0]; i++) {
@@ -407,8 +407,7 @@ cmd_node(struct client *c, const struct request *q)
         return;
     }
     resp_out_error(&c->out,
-        "ERR Write: SENTINEL NODE MEET id ip port nodes | COME id nodes | YIELD slot group | "
-        "CLOSE slot | KNOWS | OFFER slot group strikes record | CHANGED revision | "
-        "ROSTER engine revision roster | TAKE move source slots | LEAVES line | WHERE ip port | "
-        "MEMBERS id | WHO");
+        "ERR Usage: SENTINEL NODE MEET id ip port nodes | COME id nodes | YIELD slot group | CLOSE "
+        "slot | KNOWS | OFFER slot group strikes record | CHANGED revision | ROSTER etcd-id "
+        "revision map | TAKE move source slots | LEAVES line | WHERE ip port | MEMBERS id | WHO");
 }

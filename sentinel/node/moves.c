@@ -70,9 +70,9 @@ end(struct slot_move *m, enum moves_state state)
 {
     moves_enter(&m->facts, state);
     if (state == MOVES_FAILED)
-        log_warning("slots do not come from %.8s: %s", m->facts.source, m->facts.why);
+        log_warning("importing slots from %.8s failed: %s", m->facts.source, m->facts.why);
     else if (state == MOVES_DONE)
-        log_notice("%u slots have come from %.8s; their clients waited for %" PRId64 " ms",
+        log_notice("imported %u slots from %.8s; their clients waited for %" PRId64 " ms",
             slot_set_count(&m->facts.slots), m->facts.source, m->facts.pause_ms);
 }
 
@@ -115,15 +115,15 @@ change(struct sentinel *s, struct roster *r, void *arg)
     const struct roster_node *leader = node_leader(s, m->from);
     if (m->facts.state != MOVES_CHANGES || r->strikes != m->strikes ||
         node_epoch_of(s, m->from) != m->epoch || clock_ms() - m->hands_ms > MOVES_CONSENT_MS)
-        return "ERR it was too late";
+        return "ERR the slot handover expired before it was recorded";
     if (!node_leads(s) || node_epoch_of(s, own) != m->own_epoch)
-        return "ERR this node does not lead, or leads anew";
+        return "ERR this node is no longer a primary, or was re-elected during the migration";
     for (int slot = -1; (slot = slot_set_next(&m->facts.slots, slot)) >= 0;) {
         if (roster_is_owner(r, slot, own))
             continue;
         if (!roster_is_owner(r, slot, m->from) || !leader ||
             strcmp(leader->id, m->facts.source) != 0)
-            return "ERR the slots have another master now";
+            return "ERR the slots have another owner now";
         roster_give(r, slot, own);
         roster_add_leftover(r, m->from, (unsigned)slot);
     }
@@ -260,11 +260,11 @@ note(struct sentinel *s, struct roster *r, void *arg)
     const char *own = node_group_in(s, r);
     for (int slot = -1; (slot = slot_set_next(&m->facts.slots, slot)) >= 0;) {
         if (roster_leaves(r, slot)) /* keys that came so would be deleted with the copies */
-            return "some slots move key by key now";
+            return "some of the slots are now being migrated key by key";
         if (roster_owner(r, slot) && !roster_is_owner(r, slot, own))
             roster_add_leftover(r, own, (unsigned)slot);
     }
-    return roster_find(r, s->id) ? NULL : "this node is no member of the cluster any more";
+    return roster_find(r, s->id) ? NULL : "this node is no longer a member of the cluster";
 }
 
 static void
@@ -278,9 +278,9 @@ noted(struct sentinel *s, void *arg, const char *wrong)
     if (is_over(m) || (!wrong && source && start(m, source)))
         return;
     if (wrong || !source)
-        moves_note(&m->facts, "%s", wrong ? wrong : "the node that has the slots has left");
+        moves_note(&m->facts, "%s", wrong ? wrong : "the source node has left the cluster");
     else
-        moves_note(&m->facts, "no program can be started: %s", strerror(errno));
+        moves_note(&m->facts, "cannot start the migration process: %s", strerror(errno));
     try_again(m);
 }
 
@@ -290,7 +290,8 @@ begin(struct slot_move *m)
     const struct sentinel *s = m->sentinel;
     const struct roster_node *source = node_leader(s, m->from);
     if (!source || !node_leads(s)) {
-        moves_note(&m->facts, "%s", source ? "this node does not lead" : "nobody has them");
+        moves_note(
+            &m->facts, "%s", source ? "this node is not a primary" : "no primary owns the slots");
         end(m, MOVES_FAILED);
         return;
     }
@@ -367,19 +368,20 @@ refusal(const struct sentinel *s, const struct slot_set *slots)
 {
     const struct roster *r = &s->node->roster;
     if (s->node->state == NODE_JOINS)
-        return "TRYAGAIN This node is just coming back to its cluster";
+        return "TRYAGAIN This node is still rejoining its cluster";
     if (!node_leads(s))
-        return "ERR Slots come to masters only";
+        return "ERR Only a primary can import slots";
     for (int slot = -1; (slot = slot_set_next(slots, slot)) >= 0;) {
         const char *owner = roster_owner(r, slot);
         if (!owner)
-            return "ERR Some slots have no owner: CLUSTER ADDSLOTS takes them";
+            return "ERR Some slots have no owner: assign them with CLUSTER ADDSLOTS";
         if (strcmp(owner, node_own_group(s)) == 0)
             return "ERR This node is already the owner of some of the slots";
         if (roster_marked(r, slot, owner))
-            return "ERR Some slots move key by key already: CLUSTER SETSLOT STABLE ends that";
+            return "ERR Some slots are already being migrated key by key: cancel that with CLUSTER "
+                   "SETSLOT STABLE";
         if (moves_has(s, (unsigned)slot))
-            return "ERR Some slots are on their way here already";
+            return "ERR Some slots are already being imported by this node";
     }
     return NULL;
 }
@@ -492,7 +494,7 @@ moves_answer_leaves(struct client *c, const struct request *q)
     if (moves_away_hear(c->sentinel->node->moves->away, q->argv[3], text))
         resp_out_simple(&c->out, text);
     else
-        resp_out_error(&c->out, "ERR It is no line about a move of slots");
+        resp_out_error(&c->out, "ERR Invalid slot migration status line");
 }
 
 /* The slots that the asker has; NULL: *why. */
@@ -502,10 +504,11 @@ take_from(struct sentinel *s, const char *source, const struct slot_set *slots, 
     const struct roster *r = &s->node->roster;
     const struct roster_node *from = roster_find(r, source);
     const struct roster_node *leader = from ? node_leader(s, from->group) : NULL;
-    *why = leader && leader == from ? refusal(s, slots) : "ERR The asker does not lead";
+    *why = leader && leader == from ? refusal(s, slots)
+                                    : "ERR The requesting node is not a primary";
     for (int slot = -1; !*why && (slot = slot_set_next(slots, slot)) >= 0;)
         if (!roster_is_owner(r, slot, from->group))
-            *why = "ERR Some slots are another node's";
+            *why = "ERR Some slots belong to another node";
     return *why ? NULL : add(s, from->group, slots);
 }
 
@@ -516,7 +519,7 @@ moves_answer_take(struct client *c, const struct request *q)
     struct slot_move *m = find(s, q->argv[3], q->len[3]);
     struct slot_set slots;
     struct buf line;
-    const char *why = "ERR It is no name of a move, or these are no slots";
+    const char *why = "ERR Invalid migration ID or slot list";
     if (!m && q->len[3] == SENTINEL_ID && strspn(q->argv[3], "0123456789abcdef") == SENTINEL_ID &&
         slot_set_read(&slots, q->argv[5], q->len[5]))
         m = take_from(s, q->argv[4], &slots, &why);

@@ -128,7 +128,10 @@ answered(void *arg, const struct resp_value *v)
         return;
     for (struct leaving *l = a->first; l; l = l->next)
         if (l->waits)
-            fail(l, v->type == RESP_ERROR ? v->text : "the other node does not know such moves");
+            fail(l,
+                v->type == RESP_ERROR
+                    ? v->text
+                    : "the other node does not support this kind of slot migration");
 }
 
 /* ---- what clients want ----------------------------------------------------------------------- */
@@ -258,8 +261,8 @@ moves_away_turn(struct moves_away *a)
     for (struct leaving *l = a->first; l; l = l->next) {
         if (moves_is_over(&l->facts) || clock_ms() - l->heard_ms <= SILENT_MS)
             continue;
-        fail(l, "its agent does not speak of the slots any more");
-        log_warning("slots that are to go to %.8s stay, as far as is known: %s", l->facts.dest,
-            l->facts.why);
+        fail(l, "the target node stopped reporting progress");
+        log_warning("migrating slots to %.8s appears to have failed, so they stay here: %s",
+            l->facts.dest, l->facts.why);
     }
 }

@@ -117,9 +117,9 @@ last_error(struct moves_program *p, int status, char text[2 * ERROR_MAX])
     hear_error(p->loop, &p->complained, EV_READ); /* what came with the end */
     size_t n = buf_pending(&p->error);
     if (status == NOT_FOUND)
-        return "there is no program " MOVES_PROGRAM;
+        return "cannot find the program " MOVES_PROGRAM;
     if (n == 0)
-        return MOVES_PROGRAM " has ended early";
+        return MOVES_PROGRAM " exited unexpectedly";
     snprintf(text, 2 * ERROR_MAX, "%.*s", (int)n, buf_head(&p->error));
     const char *colon = strstr(text, ": ");
     return colon ? colon + 2 : text;

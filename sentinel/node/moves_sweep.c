@@ -98,7 +98,7 @@ struck_off(struct sentinel *s, void *arg, const char *wrong)
     (void)s;
     w->asks = false;
     if (!wrong)
-        log_notice("what moves had left here of %u slots is deleted: other nodes serve them",
+        log_notice("deleted the keys that migrations left in %u slots, which other nodes serve",
             slot_set_count(&w->slots));
 }
 

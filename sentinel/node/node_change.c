@@ -34,7 +34,7 @@ struct edit {
     bool writes;               /* the transaction under way */
 };
 
-static const char was_read[] = "the newest roster was read"; /* and nothing is to be written */
+static const char was_read[] = "the newest map was read"; /* and nothing is to be written */
 static void attempt(struct edit *e);
 
 /* This node has another roster. */
@@ -165,8 +165,8 @@ attempt(struct edit *e)
     bool alone = n->state == NODE_ALONE;
     if (!alone && clock_ms() - e->since_ms > PATIENCE_MS) {
         finish(e,
-            "ERR The cluster's engine does not answer, so nothing can be changed now: the "
-            "server's log tells more");
+            "ERR The cluster cannot be changed now because etcd does not answer: see the server's "
+            "log");
         return;
     }
     if (!alone && (!engine_store(s) || (n->state == NODE_JOINS && e->edit != node_enter))) {

@@ -167,7 +167,7 @@ begin_group(struct sentinel *s, const struct roster_node *own)
         at = l->at;
     struct group *g = group_add(s, own->group, at.host, at.port, 1, &wrong);
     if (!g) {
-        log_warning("cannot watch the own group at %s:%d: %s", at.host, at.port, wrong);
+        log_warning("cannot monitor this node's shard at %s:%d: %s", at.host, at.port, wrong);
         return NULL;
     }
     g->epoch = l ? 0 : n->epoch > 0 ? n->epoch : 1;

@@ -21,7 +21,7 @@
 
 #define LEAVE_LAST_MS 1500 /* they look each second */
 #define AGAIN_MS 250       /* from a refused entry to the next attempt */
-#define FORGOTTEN "this node was told to leave the cluster"
+#define FORGOTTEN "this node was asked to leave the cluster"
 
 /* A node whose address another one has now is not there any more. */
 static void
@@ -53,7 +53,8 @@ bring_slots(const struct sentinel *s, struct roster *r)
     }
     if (lost > 0)
         log_warning(
-            "%u slots of this node have another owner in the cluster, and stay there", lost);
+            "%u slots of this node already have another owner in the cluster, which keeps them",
+            lost);
 }
 
 /* Each start does this, since the address may be another one. */
@@ -87,7 +88,7 @@ node_enter(struct sentinel *s, struct roster *r, void *arg)
         return waits;
     clear_address(r, &own);
     if (!roster_find(r, s->id) && r->count == ROSTER_NODES_MAX)
-        return "the cluster has 1000 nodes, and takes no more";
+        return "the cluster has reached its limit of 1000 nodes";
     r->strikes++; /* else that would be a change of its own, of which all nodes hear, too */
     home_strikes(s);
     roster_put(r, &own);
@@ -110,7 +111,7 @@ entered(struct sentinel *s, void *arg, const char *wrong)
         log_verbose("cannot join the cluster yet: %s", wrong);
     } else {
         if (n->state != NODE_MEMBER)
-            log_notice("this node is a member of a cluster of %u", n->roster.count);
+            log_notice("this node is a member of a cluster of %u node(s)", n->roster.count);
         n->state = NODE_MEMBER;
         n->member_ms = clock_ms();
         n->invited = false;
@@ -158,7 +159,7 @@ node_part(struct sentinel *s, bool with_slots)
     n->state = NODE_ALONE;
     n->leaves_ms = clock_ms();
     if (n->has_heirs && engine_of(s)->member)
-        log_notice("this node has left the cluster, and waits until the engine can do without it");
+        log_notice("this node has left the cluster, and is waiting until etcd no longer needs it");
     nodes_conf_save(s);
 }
 
@@ -166,11 +167,11 @@ node_part(struct sentinel *s, bool with_slots)
 static _Noreturn void
 start_anew(struct sentinel *s)
 {
-    log_notice("this node is in no cluster any more, and begins anew");
+    log_notice("this node is no longer in a cluster, and restarts as a new node");
     engine_drop(s);
     tasks_close_others(s);
     execl("/proc/self/exe", "kvstash-sentinel", "--node", s->settings.file, (char *)NULL);
-    log_warning("cannot begin anew: %s", strerror(errno));
+    log_warning("cannot restart as a new node: %s", strerror(errno));
     _exit(1); /* the server's agent starts another one */
 }
 

@@ -77,7 +77,7 @@ node_set(struct sentinel *s, int argc, char *const *argv, char *why, size_t size
     const char *name = argv[0];
     bool good = false;
     if (!n) {
-        snprintf(why, size, "only kvstash-sentinel --node knows what a node is");
+        snprintf(why, size, "this directive is only valid with kvstash-sentinel --node");
         return false;
     }
     if (strcmp(name, "server") == 0) {
@@ -92,7 +92,7 @@ node_set(struct sentinel *s, int argc, char *const *argv, char *why, size_t size
         good = true;
     }
     if (!good)
-        snprintf(why, size, "'%.64s' is not said so of a node", name);
+        snprintf(why, size, "invalid node setting '%.64s'", name);
     return good;
 }
 

@@ -158,15 +158,15 @@ nodes_conf_read(struct sentinel *s, const char *path, char *why, size_t size)
         good = i == WORDS && take_line(s, words, line);
         if (!good)
             snprintf(why, size,
-                "%s:%u: this is no line of a cluster's node; put a copy of the file there, or "
-                "remove it, and the node begins without slots",
+                "%s:%u: invalid cluster node line; restore the file from a backup, or remove it to "
+                "start the node without slots",
                 path, number);
     }
     free(text);
     s->node->unread_nodes = others;
     if (good && old && others > 0) {
-        snprintf(
-            why, size, "this node is in a cluster with the port %d: set cluster-port %d", old, old);
+        snprintf(why, size,
+            "this node joined its cluster with cluster port %d: set cluster-port %d", old, old);
         return false;
     }
     return good;

@@ -16,13 +16,13 @@ enter(struct sentinel *s, struct roster *r, void *arg)
     const struct consent *c = arg;
     const char *own = node_group_in(s, r);
     if (!node_leads(s))
-        return "it does not lead";
+        return "this node is not a primary";
     if (roster_is_owner(r, c->slot, own))
         return NULL;
     if (!roster_owner(r, c->slot) || !consent_counts(s, r, c))
-        return "the slot's master may serve it again";
+        return "the slot's owner may have resumed serving it";
     if (roster_leaves(r, c->slot))
-        return "another master may have keys of the slot";
+        return "another primary may have keys of the slot";
     roster_give(r, c->slot, own);
     return NULL;
 }
@@ -35,7 +35,7 @@ entered(struct sentinel *s, void *arg, const char *wrong)
     o->writes = false;
     o->failed = wrong != NULL;
     if (wrong)
-        log_verbose("slot %d, which was offered, is not taken: %s", o->consent.slot, wrong);
+        log_verbose("cannot take over the offered slot %d: %s", o->consent.slot, wrong);
 }
 
 const char *
@@ -48,14 +48,14 @@ offers_take(struct sentinel *s, const struct consent *offered)
     if (roster_is_owner(r, offered->slot, own))
         return "OK";
     if (o->writes)
-        return same ? "WAIT" : "ERR It takes another slot just now";
+        return same ? "WAIT" : "ERR The target node is busy taking over another slot";
     if (same && o->failed) {
         o->failed = false;
-        return "ERR The slot's master may serve it again";
+        return "ERR The slot's owner may have resumed serving it";
     }
     if (!node_leads(s) || !from || strcmp(from, offered->from) != 0 ||
         !roster_is_owner(r, offered->slot, from) || moves_has(s, (unsigned)offered->slot))
-        return "ERR It was not told to import the slot";
+        return "ERR The target node is not importing the slot";
     *o = (struct offer){.consent = *offered, .writes = true};
     o->consent.at_ms = clock_ms();
     node_change_led(s, o->consent.from, enter, entered, &o->consent);

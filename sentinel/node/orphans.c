@@ -85,7 +85,8 @@ joined(struct sentinel *s, void *arg, const char *wrong)
     const struct roster_node *master = node_leader(s, s->node->orphan);
     (void)arg;
     if (!wrong && master)
-        log_notice("this replica goes over to the master %s, whose own ones are down", master->id);
+        log_notice(
+            "this replica is moving to the primary %s, whose own replicas are down", master->id);
 }
 
 /* An orphan that is there for long gets this node, if that is the one to go. */

@@ -150,7 +150,7 @@ enum asked
 release_slot(struct sentinel *s, int slot, const char *to, const char **why)
 {
     struct release *r = release_one(s, slot, to);
-    *why = "it is not its own, or goes to another node";
+    *why = "the node does not own the slot, or is migrating it to another node";
     if (r && r->step == DRAINS) {
         enum asked result = drain_slot(s, slot, to, !r->marked, why);
         if (result != ASKED_DONE)
@@ -198,7 +198,7 @@ struck(struct sentinel *s, void *arg, const char *wrong)
     slot_set_keep(&n->stuck, &own);
     if (wrong || slot_set_count(&n->stuck) == 0)
         return; /* again in a later turn */
-    log_notice("%u slots that were to leave this node stay: nobody has taken them",
+    log_notice("%u slots that were being handed over stay on this node: no other node took them",
         slot_set_count(&n->stuck));
     release_keep(s, &n->stuck);
 }

@@ -79,9 +79,9 @@ static const char *
 succeed(struct sentinel *s, struct roster *r, const struct roster_node *of, struct roster_node *own)
 {
     static const char *const delays[] = {
-        [SUCCESSION_WAIT_FOR_SILENCE] = "when that one is silent",
-        [SUCCESSION_WAIT_FOR_ENGINE] = "when the engine has all its members again",
-        [SUCCESSION_WAIT_FOR_MASTER] = "when its shard has a master. If no replica takes over, "
+        [SUCCESSION_WAIT_FOR_SILENCE] = "when the old node stops answering",
+        [SUCCESSION_WAIT_FOR_ENGINE] = "when etcd has all its members again",
+        [SUCCESSION_WAIT_FOR_MASTER] = "when its shard has a primary. If no replica takes over, "
                                        "start the shard's nodes, or run CLUSTER FAILOVER FORCE",
     };
     const struct roster_node old = *of;
@@ -92,17 +92,18 @@ succeed(struct sentinel *s, struct roster *r, const struct roster_node *of, stru
     if (step == SUCCESSION_FOLLOW) {
         xassert(roster_members(r, old.group) > 1);
         memcpy(own->group, old.group, sizeof own->group);
-        listed_tell(s, "replaces the node %s, which had its name, as a replica", old.id);
+        listed_tell(s, "this node replaces the node %s of the same name, as a replica", old.id);
     } else if (step == SUCCESSION_TAKE_SLOTS) {
         if (roster_count_slots(r, old.group) > 0)
-            log_warning("replaces the node %s, which had its name. All nodes of that shard have "
-                        "lost their directories, so its %u slots begin without keys",
+            log_warning("this node replaces the node %s of the same name. All nodes of that shard "
+                        "have lost their data directories, so its %u slots start empty",
                 old.id, roster_count_slots(r, old.group));
         take_slots(s, r, old.group);
         xassert(roster_count_slots(r, old.group) == 0);
     } else {
-        listed_tell(s, "replaces the node %s, which had its name, %s", old.id, delays[step]);
-        return "it waits to replace another node";
+        listed_tell(
+            s, "this node will replace the node %s of the same name %s", old.id, delays[step]);
+        return "this node is waiting to replace another node";
     }
     roster_put(r, own); /* first: a shard without nodes loses its slots */
     roster_remove(r, old.id);

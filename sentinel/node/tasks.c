@@ -44,7 +44,7 @@ take_task(void *arg, const struct resp_value *v)
         return;
     if (v->type == RESP_ERROR) {
         if (!t->refused_ms && strncmp(v->text, "LOADING", 7) != 0)
-            log_warning("the own server hands no CLUSTER commands over: %s", v->text);
+            log_warning("cannot fetch pending CLUSTER commands from the local server: %s", v->text);
         t->refused_ms = clock_ms();
         return;
     }
@@ -207,7 +207,7 @@ run(struct sentinel *s)
         verbs[i].run(s);
         return;
     }
-    tasks_fail(s, "ERR The cluster's agent does not know CLUSTER %.64s", t->words[0]);
+    tasks_fail(s, "ERR The cluster's agent does not support CLUSTER %.64s", t->words[0]);
 }
 
 static void
@@ -216,12 +216,12 @@ give_up(struct sentinel *s)
     const struct task *t = s->node->task;
     const char *why = grow_trouble(s);
     if (!why && t->now.looked && strcmp(t->words[0], "FORGET") == 0)
-        why = "the node is forgotten, but the cluster's engine still needs it: let it run, and say "
-              "this again";
+        why = "the node is forgotten, but etcd still needs it: keep it running, and repeat this "
+              "command";
     if (!why && s->node->state != NODE_ALONE && !agree_is_fresh(s))
-        why = "the cluster's engine does not answer";
-    tasks_fail(s, "ERR It is not done yet: %s",
-        why ? why : "the server's log tells what the node waits for");
+        why = "etcd does not answer";
+    tasks_fail(s, "ERR The command has not completed yet: %s",
+        why ? why : "see the server's log for what the node is waiting for");
 }
 
 static int64_t

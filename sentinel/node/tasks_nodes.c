@@ -55,10 +55,10 @@ forget(struct sentinel *s, struct roster *r, void *arg)
     const struct roster_node *leader = node_leader(s, n->group);
     if (leader == NULL || strcmp(leader->id, id) == 0) {
         if (roster_members(r, n->group) > 1)
-            return "ERR Other nodes replicate this one: have one of them lead first (CLUSTER "
+            return "ERR Other nodes replicate this one: promote one of them first (CLUSTER "
                    "FAILOVER)";
         if (roster_count_slots(r, n->group) > 0 && !tasks_is_gone(s, n))
-            return "ERR The node has slots, and lives: move them first, or say CLUSTER RESET to it";
+            return "ERR The node is up and owns slots: move them first, or run CLUSTER RESET on it";
     }
     roster_remove(r, id);
     roster_forget(r, id);

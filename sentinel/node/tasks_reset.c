@@ -43,8 +43,8 @@ keeps_engine(struct sentinel *s)
         some |= strcmp(r->nodes[i].id, s->id) != 0 && lives(s, &r->nodes[i]);
     if (!some)
         tasks_fail(s,
-            "ERR This node has the cluster's engine, and no other node lives that could take it "
-            "over: start one, or say CLUSTER FORGET for those that are gone");
+            "ERR This node runs the cluster's etcd, and no other node is up to take it over: start "
+            "one, or run CLUSTER FORGET for those that are gone");
     return true;
 }
 
@@ -86,8 +86,8 @@ hands_over(struct sentinel *s)
         return true;
     const char *wrong = change_order(g, NULL);
     if (wrong && clock_ms() - t->now.hands_ms > HAND_MS)
-        tasks_fail(
-            s, "ERR Other nodes replicate this one, and none of them can lead now: %s", wrong);
+        tasks_fail(s,
+            "ERR Other nodes replicate this one, and none of them can be promoted now: %s", wrong);
     return true;
 }
 
@@ -128,8 +128,9 @@ left(struct sentinel *s, void *arg, const char *wrong)
         return;
     }
     if (wrong)
-        log_warning(
-            "CLUSTER RESET: other nodes are to be told CLUSTER FORGET %s: %s", s->id, wrong);
+        log_warning("CLUSTER RESET could not remove this node from the cluster map; run CLUSTER "
+                    "FORGET %s on another node: %s",
+            s->id, wrong);
     else
         mesh_tell(s, s->node->roster.revision);
     node_part(s, false);
@@ -194,5 +195,5 @@ tasks_save(struct sentinel *s)
     if (nodes_conf_save(s))
         tasks_succeed(s);
     else
-        tasks_fail(s, "ERR error saving the cluster node config: the server's log tells why");
+        tasks_fail(s, "ERR error saving the cluster node config: see the server's log");
 }

@@ -39,7 +39,7 @@ add_slots(struct sentinel *s, struct roster *r, void *arg)
     const char *own = node_group_in(s, r);
     int slot, last;
     if (!node_leads(s))
-        return "ERR A replica owns no slots: say it to its master";
+        return "ERR A replica owns no slots: send this command to its primary";
     for (char **word = (char **)arg + 1; *word; word++) {
         if (!roster_read_range(*word, &slot, &last))
             return "ERR Invalid or out of range slot";
@@ -47,7 +47,7 @@ add_slots(struct sentinel *s, struct roster *r, void *arg)
             if (roster_owner(r, slot) && !roster_is_owner(r, slot, own))
                 return tasks_refuse(s, "ERR Slot %d is already busy", slot);
             if (!roster_owner(r, slot) && moves_has(s, (unsigned)slot))
-                return tasks_refuse(s, "ERR Slot %d is on its way here by CLUSTER MIGRATION", slot);
+                return tasks_refuse(s, "ERR Slot %d is being imported by CLUSTER MIGRATION", slot);
             if (!roster_owner(r, slot))
                 roster_give(r, slot, own);
         }
@@ -196,12 +196,11 @@ goes_on(struct sentinel *s)
     t->now.silent = keys == CLOSING_SILENT;
     if (keys <= 0)
         return keys == CLOSING_WAITS;
-    log_notice(
-        "slot %d stays open: the master to which it goes has %" PRId64 " of its keys", slot, keys);
+    log_notice("slot %d stays open: the target primary has %" PRId64 " of its keys", slot, keys);
     if (strcmp(t->words[2], "MIGRATING") == 0)
         tasks_fail(s,
-            "ERR Slot %d is on its way to another node, which has %" PRId64
-            " of its keys: redis-cli --cluster fix ends that",
+            "ERR Slot %d is migrating to another node, which has %" PRId64
+            " of its keys: run redis-cli --cluster fix",
             slot, keys);
     else
         tasks_succeed(s);
@@ -218,7 +217,7 @@ refuse_end(struct sentinel *s, const struct roster *r, int slot, const char *to)
     if (!goes || (to && strcmp(goes, to) == 0) || t->now.silent)
         return NULL;
     t->now.outdated = ended_for(s, r, t->words) != NULL;
-    return tasks_refuse(s, "TRYAGAIN Slot %d is on its way to another node", slot);
+    return tasks_refuse(s, "TRYAGAIN Slot %d is migrating to another node", slot);
 }
 
 /* redis-cli ends at the first error, and leaves its work half done. So if other nodes have changed the slot since
@@ -264,7 +263,7 @@ set_mark(struct sentinel *s, struct roster *r, void *arg)
         return wrong;
     now->outdated = comes && roster_has_leftover(r, own, slot);
     if (now->outdated)
-        return tasks_refuse(s, "TRYAGAIN Old keys of slot %d are deleted first", slot);
+        return tasks_refuse(s, "TRYAGAIN Old keys of slot %d are still being deleted", slot);
     r->strikes += now->offer != OFFER_NONE; /* the server will serve it again: see marked */
     if (!other)
         roster_unmark(r, slot, own);
@@ -374,10 +373,10 @@ set_owner(struct sentinel *s, struct roster *r, void *arg)
         return NULL;
     }
     if (moves_has(s, (unsigned)slot))
-        return tasks_refuse(s, "ERR Slot %d is on its way here by CLUSTER MIGRATION", slot);
+        return tasks_refuse(s, "ERR Slot %d is being imported by CLUSTER MIGRATION", slot);
     now->outdated = !consent_counts(s, r, &now->consent);
     if (now->outdated)
-        return tasks_refuse(s, "TRYAGAIN Slot %d has just got another owner", slot);
+        return tasks_refuse(s, "TRYAGAIN Slot %d has just changed owner", slot);
     roster_give(r, slot, next);
     return NULL;
 }
@@ -422,7 +421,7 @@ give(struct sentinel *s)
         t->now.looked = true;
         node_look(s, looked, NULL);
     } else {
-        tasks_fail(s, "ERR Slot %d stays where it is: its owner, %s:%d: %s", slot, leader->ip,
+        tasks_fail(s, "ERR Slot %d was not released by its owner, %s:%d: %s", slot, leader->ip,
             leader->port, why);
     }
 }

@@ -8,7 +8,7 @@ import cluster_engine  # noqa: E402
 import harness  # noqa: E402
 from cluster import Node
 
-VOTES = "this member of the engine votes now"
+VOTES = ("is now a voting member", "votes now")  # the second in older releases
 
 
 def bus(node):
@@ -116,7 +116,7 @@ def three_vote(nodes):
     """The engine outlives any one of them. Its founder votes at once, and says nothing."""
     harness.wait_for(
         "three members of the engine",
-        lambda: sum(VOTES in n.read_log() for n in nodes) >= 2,
+        lambda: sum(any(text in n.read_log() for text in VOTES) for n in nodes) >= 2,
     )
 
 

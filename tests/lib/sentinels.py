@@ -138,7 +138,9 @@ class Sentinel:
 
     def votes(self):
         """Its etcd does, in the engine."""
-        return "votes now" in self.log() or "founds an engine" in self.log()
+        texts = ("is now a voting member", "creating an etcd cluster")
+        in_older_releases = ("votes now", "founds an engine")
+        return any(text in self.log() for text in texts + in_older_releases)
 
     def names(self, member):
         """Does it answer, and call this one the leader?"""

@@ -248,7 +248,7 @@ housekeeper_main(const struct heritage *h, unsigned slot)
     if (!process_take(h, slot))
         return false;
     if (!engine_open(&k.engine, h->region, slot))
-        never_reached("a new process has memory for its engine");
+        never_reached("out of memory for the command context of a new process");
     k.engine.tx.gate = SHM_TX_TURNS_BACK; /* who closed the gate may wait for memory */
     k.engine.tx.urgent = true; /* what it does makes room */
     config_settle(&k.engine);

@@ -23,17 +23,17 @@ function trouble(server) {
 
 function leaderRole(server, group) {
     if (group.guard === 'leases')
-        return server.lease_ms ? 'leads, with a lease of ' + millis(server.lease_ms)
-            : 'leads, waits for its lease';
-    return 'leads';
+        return server.lease_ms ? 'primary, with a lease of ' + millis(server.lease_ms)
+            : 'primary, waiting for its lease';
+    return 'primary';
 }
 
 function followerRole(server) {
     if (server.chosen)
-        return 'is to lead';
+        return 'being promoted';
     if (!server.linked)
-        return 'has no link to its leader';
-    return server.priority ? 'follows' : 'follows, may not lead';
+        return 'not connected to its primary';
+    return server.priority ? 'replica' : 'replica, never promoted';
 }
 
 function drawServer(server, role) {
@@ -57,7 +57,7 @@ function drawLease(box, server, group) {
 
 function lag(server) {
     if (server.copies)
-        return 'full copy';
+        return 'full sync';
     return server.behind === undefined || !server.up ? '' : bytes(server.behind) + ' behind';
 }
 
@@ -75,7 +75,7 @@ function drawFollower(server) {
 
 const guards = {
     votes: 'the servers vote: no acknowledged write is lost',
-    leases: 'the leader has a lease: an old one answers nobody',
+    leases: 'leases: a replaced primary cannot serve clients',
     none: 'no leases, as with redis-sentinel',
 };
 
@@ -90,7 +90,7 @@ function drawGroup(group) {
     card.querySelector('.tree').prepend(leader);
     card.querySelector('.followers').append(...group.followers.map(drawFollower));
     if (untold > 0)
-        card.append('and ' + untold + ' more followers');
+        card.append('and ' + untold + ' more replicas');
     return card;
 }
 
@@ -108,15 +108,15 @@ function drawTables(answer) {
     fill('sentinels', answer.sentinels.map((s) => [{texts: [s.address]},
         {word: s.own ? 'this one' : s.up ? 'up' : 'silent for ' + duration(s.silent_s)}]), '');
     fill('engine', answer.engine.members.map((m) => [{texts: [m.url]},
-        {word: !m.known ? 'asked now' : !m.up ? 'does not answer' : m.leads ? 'leads' : 'up'},
+        {word: !m.known ? 'checking' : !m.up ? 'does not answer' : m.leads ? 'primary' : 'up'},
         m.up ? bytes(m.bytes) : '–']), 'there is none yet');
 }
 
 function draw(answer) {
     const ill = answer.groups.filter((group) => !isWell(group)).length;
-    const state = ill ? ill + ' of ' + answer.watched + ' groups without a leader that answers'
-        : answer.watched === 1 ? 'the group has a leader'
-            : answer.watched + ' groups, each has a leader';
+    const state = ill ? ill + ' of ' + answer.watched + ' groups without a reachable primary'
+        : answer.watched === 1 ? 'the group has a primary'
+            : answer.watched + ' groups, each has a primary';
     tellState(state, !ill);
     document.getElementById('about').textContent = 'version ' + answer.version + ', port ' +
         answer.port + ', up ' + duration(answer.uptime_s);

@@ -41,7 +41,7 @@ def logs_in_later(node):
     with node.connect() as c:
         assert c.command("CONFIG", "SET", "masterauth", "wrong", "requirepass", "right") == "OK"
         assert c.command("CLIENT", "KILL", "TYPE", "normal") > 0
-        node.expect_logged("hands no CLUSTER commands over: NOAUTH")
+        node.expect_logged("CLUSTER commands from the local server: NOAUTH")
         assert c.command("CONFIG", "SET", "masterauth", "right") == "OK"
         harness.wait_for("its agent obeys", lambda: c.command("CLUSTER", "SAVECONFIG") == "OK")
 

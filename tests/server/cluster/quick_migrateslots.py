@@ -16,8 +16,8 @@ FIELDS = """name operation slot_ranges target_node source_node create_time last_
 SYNTAX = "ERR syntax error"
 RANGE = "ERR Invalid or out of range slot"
 NONE = "ERR No migrations ongoing"
-NO_MOVE = "ERR It is no name of a move, or these are no slots"
-NO_LINE = "ERR It is no line about a move of slots"
+NO_MOVE = "ERR Invalid migration ID or slot list"
+NO_LINE = "ERR Invalid slot migration status line"
 MEMBER = "is a member of a cluster"  # until then a new agent takes no slots
 NOBODY = "0123456789" * 4
 PROGRAMS = "kvstash", "kvstash-sentinel", "kvstash-cli"
@@ -98,8 +98,8 @@ def agents(one, two):
         for words, expected in (
             (("TAKE", name, one.id(), "x"), NO_MOVE),
             (("TAKE", "|" * 40, one.id(), "0"), NO_MOVE),
-            (("TAKE", name, NOBODY, "0"), "ERR The asker does not lead"),
-            (("TAKE", name, one.id(), "0 6000"), "ERR Some slots are another node's"),
+            (("TAKE", name, NOBODY, "0"), "ERR The requesting node is not a primary"),
+            (("TAKE", name, one.id(), "0 6000"), "ERR Some slots belong to another node"),
             (("LEAVES", ""), NO_LINE),
             (("LEAVES", "|" * 99), NO_LINE),
             (("LEAVES", line + "flies|" + times), NO_LINE),
@@ -260,7 +260,7 @@ def late(one, two, folder):
     harness.wait_for("the answer", lambda: os.path.exists(heard) and os.stat(heard).st_size)
     with open(heard, encoding="ascii") as f:
         assert f.read() == "stop\n"
-    assert facts()["last_error"] == "ERR it was too late", facts()
+    assert facts()["last_error"].startswith("ERR the slot handover expired"), facts()
     assert slot in one.slots()
 
 

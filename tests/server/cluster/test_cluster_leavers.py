@@ -117,7 +117,7 @@ def upgraded():
         since = len(b.read_log())
         b.process.send_signal(signal.SIGUSR2)
         b.expect_logged("took over from the program before", since)
-        assert "waits no longer until its cluster" not in b.read_log(), "its agent never agreed"
+        assert "stopped waiting for the cluster" not in b.read_log(), "its agent never agreed"
         takes_changes(a)
 
 

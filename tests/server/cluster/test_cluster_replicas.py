@@ -81,7 +81,7 @@ def master_without_replicas(rich, poor, stays, late, dies):
     link = "master_link_status"
     harness.wait_for("its copy", lambda: gone.info("replication").get(link) == "up")
     harness.wait_for("the other one knows", lambda: len(replicas(nodes, rich)) == 1)
-    gone.expect_logged("goes over to the master " + poor.id())
+    gone.expect_logged("is moving to the primary " + poor.id())
     return gone
 
 

@@ -105,13 +105,13 @@ def a_lost_shard_begins_empty(nodes):
     for place in shard:
         nodes.places[place].lose()
     first = nodes.start(master)
-    harness.wait_for("it waits", lambda: "when its shard has a master" in first.read_log())
+    harness.wait_for("it waits", lambda: "when its shard has a primary" in first.read_log())
     assert not first.is_ready()
     nodes.start(replica)
     nodes.wait_ready()
     assert shard in nodes.shards()
     assert missing_keys(nodes) == {key for key in KEYS if cluster.slot_of(key) in slots}
-    assert any("begin without keys" in nodes.places[place].read_log() for place in shard)
+    assert any("slots start empty" in nodes.places[place].read_log() for place in shard)
 
 
 def main():

@@ -34,7 +34,7 @@ def main():
         for node in c.nodes:
             harness.wait_for("the cluster is whole", lambda: is_settled(c))
             harness.wait_for("three members", lambda: len(cluster_listed.members(c.nodes)) == 3)
-            assert not any("moved to a better node" in n.read_log() for n in c.nodes)
+            assert not any("a better " in n.read_log() for n in c.nodes)
             for key in ("%s-%d" % (node.bus, i) for i in range(20)):
                 harness.wait_for("a write", lambda k=key: client.ask("SET", k, k) == "OK")
                 keys.append(key)

@@ -262,7 +262,7 @@ def a_full_disk_costs_no_member():
         leader = depose(a, b, c)
         fill_up(disk)
         rejoin(a, leader)
-        a.expect_logged("it loads the full copy, and these writes are lost")
+        a.expect_logged("the full sync proceeds, and these writes are lost")
         assert not snapshots(disk)
 
 

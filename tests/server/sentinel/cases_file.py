@@ -9,25 +9,25 @@ PORT = harness.silent_port()  # of all servers here: none is to be found
 GOOD = "port %d\nsentinel monitor m 127.0.0.1 %d 2\n" % (PORT, PORT)
 # a line, and what the message says of it
 WRONG = (
-    ("prot 1", "there is no directive 'prot'"),
-    ("hz2 1", "there is no directive 'hz2'"),
-    ("sentinel monitr m 127.0.0.1 PORT 2", "there is no directive 'sentinel monitr'"),
+    ("prot 1", "unknown directive 'prot'"),
+    ("hz2 1", "unknown directive 'hz2'"),
+    ("sentinel monitr m 127.0.0.1 PORT 2", "unknown directive 'sentinel monitr'"),
     ("sentinel", "a directive is missing"),
-    ("port 99999", "'99999' is not a number from 0 to 65535; write: port PORT"),
-    ("sentinel monitor n 127.0.0.1 PORT", "write: sentinel monitor NAME IP PORT QUORUM"),
-    ("sentinel monitor n 127.0.0.1 PORT 0", "'0' is not a number from 1"),
+    ("port 99999", "'99999' is not a number from 0 to 65535; usage: port PORT"),
+    ("sentinel monitor n 127.0.0.1 PORT", "usage: sentinel monitor NAME IP PORT QUORUM"),
+    ("sentinel monitor n 127.0.0.1 PORT 0", "'0' is not a number of at least 1"),
     ("sentinel monitor n localhost PORT 1", "sentinel resolve-hostnames yes"),
     ("sentinel monitor m 127.0.0.1 PORT 2", "Duplicate master name"),
     ("sentinel down-after-milliseconds n 1000", "a line `sentinel monitor n IP PORT QUORUM`"),
-    ("sentinel down-after-milliseconds m 0", "'0' is not a number from 1"),
+    ("sentinel down-after-milliseconds m 0", "'0' is not a number of at least 1"),
     ("sentinel notification-script m /none", "No such file"),
-    ("sentinel myid abc", "an id has 40 characters"),
+    ("sentinel myid abc", "an id must have 40 characters"),
     ("sentinel resolve-hostnames maybe", "neither yes nor no"),
     ('requirepass "a', "a quote is never closed"),
     ("user bob on +nothing", "Unknown command or category"),
     ("rename-command INFO x", "forbid them with a line `user"),
     ("tls-port 1", "tls-cert-file"),
-    ("engine http://me:secret@127.0.0.1:PORT", "an address with a user and a password"),
+    ("engine http://me:secret@127.0.0.1:PORT", "a user and password in the URL"),
 )
 # lines of Valkey's sentinel.conf that redis-sentinel does not know, and some of a server's
 TAKEN = ("SENTINEL primary-reboot-down-after-period m 0", "loglevel nothing", "acllog-max-len 128",
@@ -53,7 +53,7 @@ def mistakes(w):
         assert ":3: '" in text or "tls" in line or "quote" in text, text
     with open(path, "w", encoding="utf-8") as f:
         f.write(GOOD)
-    assert says(path) == (0, path + " has no mistake\n"), says(path)
+    assert says(path) == (0, path + " is valid\n"), says(path)
     status, text = says(path, "--port", "x")
     assert status == 1 and "the command line: 'port x'" in text, text
     for line in TAKEN:
@@ -70,7 +70,7 @@ def one_replica_twice(w):
         for host in "127.0.0.1", "localhost", "127.0.0.1":
             f.write("sentinel known-replica m %s %d\n" % (host, PORT + 1))
     status, text = says(path)
-    assert status == 0 and "it counts once" in text, text
+    assert status == 0 and "ignoring the duplicate" in text, text
 
 
 def takes_what_it_wrote(w):
@@ -108,15 +108,15 @@ def includes(w):
     write(more.replace("*", "1"), "SENTINEL primary-reboot-down-after-period m 0\n")
     for line in "include " + part, "dir %s\ninclude part.conf" % directory, "Include '%s'" % part:
         write(path, "%s\ninclude %s\nsentinel parallel-syncs m 2\n" % (line, more))
-        assert says(path) == (0, path + " has no mistake\n"), says(path)
+        assert says(path) == (0, path + " is valid\n"), says(path)
     write(path, "include %s\nsentinel monitor m 127.0.0.1 %d 2\n" % (part, PORT))
     assert says(path)[0] == 0, says(path)
     write(more.replace("*", "1"), "port 1\nprot 2\n")
     for text, told in (
-        ("include " + more, "more-1.conf:2: 'prot 2': there is no directive"),
+        ("include " + more, "more-1.conf:2: 'prot 2': unknown directive"),
         ("include " + path, "files include each other more than 16 deep"),
         ("include %s/none.conf" % directory, "none.conf"),
-        ("include", "write: include PATH"),
+        ("include", "usage: include PATH"),
     ):
         write(path, text + "\n")
         status, got = says(path)

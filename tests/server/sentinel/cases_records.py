@@ -57,7 +57,7 @@ def refuses_more_encryption(client, own):
     text = "*%d\r\n" % len(words) + "".join("$%d\r\n%s\r\n" % (len(w), w) for w in words)
     client.sock.sendall(client.record(text.encode()))
     told = client.take(lambda: client.tls.read(65536))
-    assert b"encrypted already" in told, told
+    assert b"already encrypted" in told, told
 
 
 def serves(port):

@@ -108,7 +108,7 @@ def a_server_that_never_returns(w):
 
 def a_follower_of_another_group(w):
     """Where nobody votes it may follow one to copy its data. CKQUORUM says what to do."""
-    told = "%s:%d leads nobody, it follows %s:%d" % (*w.follower.at, *w.leader.at)
+    told = "%s:%d is not a primary but a replica of %s:%d" % (*w.follower.at, *w.leader.at)
     with w.own[0].connect() as c:
         assert c.command("SENTINEL", "MONITOR", "named", *w.follower.at, 1) == "OK"
         assert c.command("SENTINEL", "SET", "named", "down-after-milliseconds", DOWN_MS) == "OK"

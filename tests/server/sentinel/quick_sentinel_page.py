@@ -141,7 +141,7 @@ def fails_over(sentinel, old, new):
     assert sentinel.command(*quorum, 2) == "OK"  # the alarm ends when another one leads
     old.kill()
     harness.wait_for("an alarm", lambda: any(
-        "the leader 127.0.0.1:%d does not answer" % old.port in alarm
+        "the primary 127.0.0.1:%d does not answer" % old.port in alarm
         for alarm in sentinel.status()["alarms"]))
     assert sentinel.command(*quorum, 1) == "OK"
     harness.wait_for("another one leads", lambda: sentinel.names(new))
@@ -152,7 +152,7 @@ def fails_over(sentinel, old, new):
     harness.wait_for("the group is drawn anew", lambda: is_drawn(sentinel, new, old))
     change, = sentinel.status()["past"]
     assert (change["from"], change["to"]) == tuple("127.0.0.1:%d" % m.port for m in (old, new))
-    assert change["why"] == "the leader did not answer" and DOWN_MS < change["pause_ms"] < LONG_MS
+    assert change["why"] == "the primary did not answer" and DOWN_MS < change["pause_ms"] < LONG_MS
     assert sentinel.value("kvstash_sentinel_failovers_total", reason="silent") == 1
     pause = sentinel.value("kvstash_sentinel_last_failover_pause_seconds")
     assert pause == change["pause_ms"] / 1000
@@ -198,7 +198,8 @@ def hands_over(sentinel, old, new):
     sentinel.fail_over()
     harness.wait_for("it leads", lambda: is_drawn(sentinel, new, old))
     last = max(sentinel.status()["past"], key=lambda p: p["at_ms"])
-    assert last["why"] == "SENTINEL FAILOVER was said" and last["pause_ms"] < LONG_MS, last
+    assert last["why"] == "requested with SENTINEL FAILOVER", last
+    assert last["pause_ms"] < LONG_MS, last
     assert sentinel.value("kvstash_sentinel_failovers_total", reason="order") == 1
     told = sentinel.command("INFO", "failovers").decode()
     assert "reason=order" in told and "reason=silent" in told, told
@@ -269,7 +270,7 @@ def draws(sentinel, leader, follower):
     body = page[page.index("<body"):page.index("<template")]
     assert "&lt;b&gt;orders&lt;/b&gt;" in body and "<b>" not in body, body
     assert re.search('<li[^>]*><span class="lag">[0-9]+ B behind</span>', body), body
-    assert "SENTINEL FAILOVER was said" in body, body
+    assert "requested with SENTINEL FAILOVER" in body, body
     assert re.search("does not answer|has not answered for", body), body
     assert sentinel.command("SENTINEL", "REMOVE", MARKUP) == "OK"
 
@@ -281,7 +282,7 @@ def tells_that_nobody_follows(sentinel):
         alone.start()
         assert sentinel.command("SENTINEL", "MONITOR", "alone", *alone.at, 1) == "OK"
         harness.wait_for("an alarm", lambda: any(
-            "alone: there is no follower" in alarm for alarm in sentinel.status()["alarms"]))
+            "alone: there is no replica" in alarm for alarm in sentinel.status()["alarms"]))
         assert sentinel.command("SENTINEL", "REMOVE", "alone") == "OK"
     finally:
         alone.end()
@@ -326,7 +327,7 @@ def speaks_tls(directory):
 
         def warns():
             text = exporting.ask(port, "/status", tls=ours.context("client"))[2]
-            return any("certificate ends" in alarm for alarm in json.loads(text)["alarms"])
+            return any("certificate expires" in alarm for alarm in json.loads(text)["alarms"])
         assert warns(), "it ends in two days"
         ours.issue("server", days=60)
         sentinel.send_signal(signal.SIGHUP)

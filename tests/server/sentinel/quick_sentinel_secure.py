@@ -139,7 +139,7 @@ def take_another_password(sentinels):
     ):
         for s in sentinels:
             assert s.command(*words) == "OK", words
-    founder = next(s for s in sentinels if "founds an engine" in s.log())
+    founder = next(s for s in sentinels if "creating an etcd" in s.log())
     founder.kill()
     founder.start()
     harness.wait_for("they agree again", lambda: all(s.can_change(2) for s in sentinels))
@@ -159,7 +159,7 @@ def take_other_certificates(ca, sentinels, members):
         assert m.command("CONFIG", "SET", *words) == "OK"
     for s in sentinels:
         s.process.send_signal(signal.SIGHUP)
-        harness.wait_for("they are read", lambda s=s: "were read anew" in s.log())
+        harness.wait_for("they are read", lambda s=s: "were reloaded" in s.log())
     for s in sentinels:
         s.kill()
         s.start()
@@ -203,7 +203,7 @@ def main():
         assert members[1].command("ROLE")[0] == b"master"
         harness.wait_for("the first one follows", lambda: is_follower(members[0]))
         needs_the_right_to_pause(sentinels[0], members)
-        a_relay_ends_with_its_right(next(s for s in sentinels if "founds an engine" in s.log()))
+        a_relay_ends_with_its_right(next(s for s in sentinels if "creating an etcd" in s.log()))
         take_another_password(sentinels)
         take_other_certificates(ca, sentinels, members)
         an_old_password_is_told(sentinels, members)

@@ -220,7 +220,7 @@ def main():
         moves(sentinels[0])  # and with it the only member
         harness.wait_for("the engine again", lambda: has_engine(sentinels[0]))
         sentinels.append(begin_copy(sentinels[0], members[0]))
-        harness.wait_for("the copy parts", lambda: "takes a new ID" in sentinels[1].log())
+        harness.wait_for("the copy parts", lambda: "generating a new ID" in sentinels[1].log())
         sentinels.append(begin(members[0]))
         restart_a_learner(sentinels)
         harness.wait_for("all know the engine", lambda: all(s.can_change() for s in sentinels))

@@ -72,11 +72,11 @@ def main():
         assert len([n for n in os.listdir(broken.dir) if ".left" in n]) == 1
         assert late.log().count("cannot write") == 1, late.log()  # it has tried once a second
         assert late.log().count("can be written again") == 1, late.log()
-        harness.wait_for("it gives up", lambda: "another sentinel gets" in old.log())
-        harness.wait_for("others vote", lambda: all("votes now" in s.log() for s in others))
+        harness.wait_for("it gives up", lambda: "another sentinel takes" in old.log())
+        harness.wait_for("others vote", lambda: all("now a voting" in s.log() for s in others))
         harness.wait_for("all agree", lambda: all(s.can_change() for s in sentinels))
         twin = start(6, known_as=5)
-        harness.wait_for("it takes a new ID", lambda: "takes a new ID" in twin.log())
+        harness.wait_for("it takes a new ID", lambda: "generating a new ID" in twin.log())
         harness.wait_for("it is one more", lambda: is_one_of(twin, 6))
         assert last.command("SENTINEL", "MYID") == b"%040x" % 5
         first.kill()  # two of three members are enough

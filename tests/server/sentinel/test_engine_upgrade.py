@@ -27,9 +27,9 @@ import sentinels as lib  # noqa: E402
 import successor  # noqa: E402
 from replica_group import Member, vote  # noqa: E402
 
-MOVED = "reach this one over relays now"
+MOVED = "reach this one through the sentinel port"
 LOCKS = "-sentinel|engine", "-sentinel|relay"
-REMEDY = "name a user who may run SENTINEL ENGINE there"
+REMEDY = "a user who may run SENTINEL ENGINE there"
 RELEASE = "5a9b743c"
 
 

@@ -31,7 +31,7 @@ def begin(leader):
 def expect_three(sentinels):
     harness.wait_for("they meet", lambda: all(s.can_change("3") for s in sentinels))
     assert len({s.command("SENTINEL", "MYID") for s in sentinels}) == 3
-    assert sum("takes a new ID" in s.log() for s in sentinels) >= 2
+    assert sum("generating a new ID" in s.log() for s in sentinels) >= 2
 
 
 def the_file_is_copied(leader, sentinels):

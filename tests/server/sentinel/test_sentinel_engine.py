@@ -77,7 +77,7 @@ def look_at_a_given_one(members):
         engine.start()
         harness.wait_for(
             "the loss is noticed",
-            lambda: any("gets what this sentinel knows" in s.log() for s in sentinels))
+            lambda: any("writing this sentinel's state" in s.log() for s in sentinels))
         harness.wait_for("they agree again", lambda: all(knows(s, 1) for s in sentinels))
         harness.wait_for("the leader stays", lambda: {s.leader() for s in sentinels} == {leader.at})
         return hand_over(members, sentinels, leader)

@@ -94,8 +94,8 @@ Test(election, after_a_power_cut_earlier_versions_wait_for_all)
     enum election_result result = election_decide(&e, &r);
     cr_expect_eq(result, ELECTION_NEEDS_WHOLE);
     cr_expect_str_eq(election_explain(&e, &r, result, name, text),
-        "kv1 and kv2 may lack the last writes, and one has an earlier version, which waits for "
-        "all: "
+        "kv1 and kv2 may lack the last writes, and one runs an older version that waits for "
+        "all servers: "
         "start kv3");
     e.answer[2].holds = true;
     expect(&e, ELECTION_WON, 0, true);
@@ -162,13 +162,13 @@ Test(election, a_reason_names_who_is_missing)
     e.answer[1].holds = true;
     enum election_result result = election_decide(&e, &r);
     cr_expect_str_eq(election_explain(&e, &r, result, name, text),
-        "1 of 3 servers can choose a leader, and it takes 2: start kv1 or kv3");
+        "1 of 3 servers can vote, but electing a primary needs 2: start kv1 or kv3");
     e.running = 2 | 4; /* it loads its data */
     cr_expect_str_eq(election_explain(&e, &r, result, name, text),
-        "1 of 3 servers can choose a leader, and it takes 2: start kv1, or wait for kv3");
+        "1 of 3 servers can vote, but electing a primary needs 2: start kv1, or wait for kv3");
     e.running = 7;
     cr_expect_str_eq(election_explain(&e, &r, result, name, text),
-        "1 of 3 servers can choose a leader, and it takes 2: wait for kv1 or kv3");
+        "1 of 3 servers can vote, but electing a primary needs 2: wait for kv1 or kv3");
 }
 
 Test(election, tokens_rise)
