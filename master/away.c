@@ -32,8 +32,8 @@ away_may(struct away *a, const struct control_sh *c, enum control_away why, int6
         return false;
     if (waits)
         log_notice("%s",
-            is_node ? "this node waits no longer until its cluster can do without it"
-                    : "this leader waits no longer for another member to take over");
+            is_node ? "stopped waiting for the cluster to take over from this node"
+                    : "this primary stopped waiting for another member to take over");
     away_end(a, c);
     return true;
 }

@@ -71,7 +71,7 @@ age(const struct survey_file *f, char text[128])
         snprintf(text, 128, "lineage %02x%02x%02x%02x, ticket %lu", f->lineage[0], f->lineage[1], f->lineage[2], f->lineage[3],
             (unsigned long)f->ticket);
     else
-        snprintf(text, 128, "written by another program: it tells no ticket");
+        snprintf(text, 128, "written by another program: position unknown");
     return text;
 }
 
@@ -119,23 +119,23 @@ from_log(struct boot_choice *c, const struct boot_facts *f, const char *why)
     if (bad) {
         say(c, BOOT_REFUSE, "%s", bad->why);
     } else if (is_stale(s)) {
-        say(c, BOOT_REFUSE, "appendonly is yes, but %s holds changes that the log %s lacks (snapshot: %s; log: %s); to go on with the snapshot say "
-                            "--restore-from %s, to go on with the log move the snapshot away", s->rdb.path, s->log.path, age(&s->rdb, rdb),
+        say(c, BOOT_REFUSE, "appendonly is yes, but %s holds changes that the append-only file %s lacks (snapshot: %s; log: %s); to use the snapshot, "
+            "start with --restore-from %s; to use the append-only file, move the snapshot away", s->rdb.path, s->log.path, age(&s->rdb, rdb),
             age(&s->log, log), s->rdb.path);
     } else if (s->log.there) {
         load(c, LOADING_AOF, &s->log, why);
     } else if (s->log_old.there) {
-        load(c, LOADING_AOF, &s->log_old, "appendonly is yes; this file of the old form becomes the base of a log of many files");
+        load(c, LOADING_AOF, &s->log_old, "appendonly is yes; this old-format file becomes the base of a multi-part append-only file");
         c->upgrade = true;
         c->path = s->log.path;
     } else {
-        say(c, BOOT_EMPTY, "starting empty: appendonly is yes, and there is neither a live region nor a log");
+        say(c, BOOT_EMPTY, "starting empty: appendonly is yes, and there is neither a live region nor an append-only file");
         if (s->log_loose)
-            warn(c, "%s is missing, so the files beside it are NOT loaded: they are kept; to take their data stop the server, say kvstash-cli check "
-                    "--fix and their directory, and start once with --restore-from and that", s->log.path);
+            warn(c, "%s is missing, so the files beside it are NOT loaded, but they are kept; to load them, stop the server, run kvstash-cli check "
+                "--fix on their directory, and start once with --restore-from that directory", s->log.path);
         else if (s->rdb.there)
-            warn(c, "%s is there and is NOT loaded, because appendonly is yes (as with Redis 7.0); it is kept as %s: to take its data stop the "
-                    "server and start once with --restore-from and that file", s->rdb.path, s->rdb.kept);
+            warn(c, "%s exists but is NOT loaded, because appendonly is yes (as with Redis 7.0); it is kept as %s: to load it, stop the server and "
+                "start once with --restore-from that file", s->rdb.path, s->rdb.kept);
     }
 }
 
@@ -151,7 +151,7 @@ from_snapshot(struct boot_choice *c, const struct boot_facts *f, const char *why
         say(c, BOOT_EMPTY, "starting empty: there is neither a live region nor the snapshot %s", s->rdb.path);
     const struct survey_file *log = s->log.there ? &s->log : &s->log_old;
     if (c->what != BOOT_REFUSE && !f->appendonly && log->there)
-        warn(c, "the log %s is there and is not loaded, because appendonly is no", log->path);
+        warn(c, "the append-only file %s exists but is not loaded, because appendonly is no", log->path);
 }
 
 /* As Redis does: the log if there is to be one, else the snapshot. */
@@ -176,16 +176,16 @@ from_named(struct boot_choice *c, const struct boot_facts *f)
         say(c, BOOT_REFUSE, "--restore-from: %s", f->named->why);
         return;
     }
-    load(c, f->forced, f->named, "--restore-from names it");
+    load(c, f->forced, f->named, "requested with --restore-from");
     c->restore = f->until;
     /* no rewrite deletes a backup, nor a log that moves aside */
     c->restore.read_only = f->until.stops || strcmp(f->named->path, f->files->log.path) != 0;
     if (f->until.stops)
         c->bytes = f->until.bytes;
     if (f->region.found == BOOT_FOUND_VALID)
-        warn(c, "the region %s (%s) is given up for it", f->region.path, region_age(&f->region, mine));
+        warn(c, "the region %s (%s) is replaced by the restored data", f->region.path, region_age(&f->region, mine));
     if (f->region.found == BOOT_FOUND_ELSEWHERE && !f->region.why[0])
-        warn(c, "the data in the region %s are given up for it; remove that file to have its memory back", f->region.path);
+        warn(c, "the data in the region %s are replaced by the restored data; remove that file to free its memory", f->region.path);
 }
 
 /* ---- with a region --------------------------------------------------------------------------------------------------------------- */
@@ -271,14 +271,14 @@ attach(struct boot_choice *c, const struct boot_facts *f)
 {
     const struct boot_region *r = &f->region;
     char mine[128];
-    say(c, BOOT_ATTACH, "starting from the region %s (%s): it is the newest", r->path, region_age(r, mine));
+    say(c, BOOT_ATTACH, "starting from the region %s (%s): it has the newest data", r->path, region_age(r, mine));
     const struct survey_file *file = f->appendonly && f->files->log.there ? &f->files->log : &f->files->rdb;
     if (file->there && (!file->ours || file->continued) && !file->why[0])
-        warn(c, "%s is not loaded, because the region is alive; --restore-from %s would take it instead", file->path,
+        warn(c, "%s is not loaded, because the region still holds the data; --restore-from %s would load it instead", file->path,
             file->kept[0] ? file->kept : file->path);
     else if (may_be_wanted(f))
-        warn(c, "%s is not loaded, though it was moved, linked or changed after the death of the last server here: the region has all of it, and "
-                "later changes. To go back to it start once with --restore-from %s", file->path, file->kept[0] ? file->kept : file->path);
+        warn(c, "%s is not loaded, though it was moved, linked or changed after the previous server died: the region has all of it, and later changes. "
+            "To load the file instead, start once with --restore-from %s", file->path, file->kept[0] ? file->kept : file->path);
 }
 
 /* Where the region's data are if the chosen file cannot be used, and how to go on with them. */
@@ -288,16 +288,16 @@ tell_way_back(struct boot_choice *c, const struct boot_facts *f)
     const struct boot_region *r = &f->region;
     bool attaches = r->whose == BOOT_OWN || (r->whose == BOOT_OLDER && !f->ended);
     snprintf(c->way_back, sizeof c->way_back, "Nothing is changed: the data are still in the region %s. %s", r->path,
-        f->named ? "To go on with them start without --restore-from"
-        : attaches ? "To go on with them move the file away"
-                   : "To go back to them move the file away: the next start keeps them as a snapshot, and its log says how to load that");
+        f->named ? "To use them, start without --restore-from"
+        : attaches ? "To use them, move the file away"
+                   : "To recover them, move the file away: the next start saves them as a snapshot and logs how to load it");
 }
 
 static void
 from_newest(struct boot_choice *c, const struct boot_facts *f)
 {
-    static const char came[] = "it came into the directory after the death of the last server here";
-    static const char anew[] = "the directory was emptied after the death of the last server here";
+    static const char came[] = "it was put into the directory after the previous server died";
+    static const char anew[] = "the directory was emptied after the previous server died";
     const struct survey *s = f->files;
     bool log = f->appendonly && (s->log.there || s->log_old.there || !s->rdb.there);
     if (f->goes_on)
@@ -311,7 +311,7 @@ from_newest(struct boot_choice *c, const struct boot_facts *f)
     else if (snapshot_came(f))
         from_snapshot(c, f, came);
     else if (f->region.whose == BOOT_OLDER && f->ended)
-        from_files(c, f, "the directory has gone on in another region since, whose server ended in order");
+        from_files(c, f, "a server with another region has used the directory since, and shut down cleanly");
     else
         attach(c, f);
     size_t n = strlen(c->text);
@@ -327,7 +327,7 @@ warn_of_unreadable(struct boot_choice *c, const struct boot_facts *f)
 {
     for (unsigned i = 0; i < FILES && !c->warning[0]; i++)
         if (file_of(f, i)->why[0])
-            warn(c, "not looked at for this start: %s", file_of(f, i)->why);
+            warn(c, "ignoring a file that this start does not need: %s", file_of(f, i)->why);
 }
 
 static uint64_t
@@ -388,11 +388,11 @@ boot_decide(struct boot_choice *c, const struct boot_facts *f)
         say(c, BOOT_REFUSE, "%s", r->why);
     else if (r->found == BOOT_FOUND_ELSEWHERE)
         say(c, BOOT_REFUSE, "the newest data of this directory are in the region %s, where its last server left them; start with --region %s, as the "
-                            "user who owns it, to go on with them, or with --restore-from to begin with what a file holds", r->path, r->path);
+            "user who owns it, to use them, or with --restore-from to load a file instead", r->path, r->path);
     else if (r->found == BOOT_FOUND_VALID)
         from_newest(c, f);
     else if (r->loads_snapshot && f->files->rdb.there)
-        from_snapshot(c, f, "the last start had begun to load it, in place of the log");
+        from_snapshot(c, f, "the previous start had begun to load it instead of the append-only file");
     else
         from_files(c, f, NULL);
     if (c->what == BOOT_REFUSE)

@@ -74,7 +74,7 @@ take_one(struct settings *s, const char *name, const char *said, const char *liv
         return;
     config_get(&s->values, id, &v);
     if (!param_parse_text(&params[id], live, strlen(live), &v, why)) {
-        log_warning("%s is not kept as CONFIG SET had it: %s", name, why);
+        log_warning("cannot keep the value of %s set with CONFIG SET: %s", name, why);
         return;
     }
     config_put(&s->values, id, &v);

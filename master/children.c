@@ -212,8 +212,8 @@ slot_of(const struct children *c, pid_t pid)
 const char *
 children_hopeless(const struct children *c)
 {
-    return c->filtered < FILTERED_MAX ? NULL : "a filter of system calls kills the server's processes again and again (signal SIGSYS): allow what it "
-                                               "refuses, or have it answer with an error (of systemd: SystemCallErrorNumber=EPERM)";
+    return c->filtered < FILTERED_MAX ? NULL : "a system call filter keeps killing the server's processes (signal SIGSYS): allow the blocked call, or "
+        "make the filter return an error (systemd: SystemCallErrorNumber=EPERM)";
 }
 
 void
@@ -264,7 +264,7 @@ kill_standbys(struct children *c)
         if (!pid || watchdog_owns_slot(&c->watch, pid))
             continue;
         if (kill_child(&c->child[i]))
-            log_warning("process %d does not take over a slot that has no owner: killed", (int)pid);
+            log_warning("standby process %d did not replace a dead process in time: killed", (int)pid);
     }
 }
 
@@ -278,7 +278,7 @@ children_watch(struct children *c, int64_t timeout_ms)
             continue;
         deaths_who(c->heritage, &c->report[i], who); /* before its end */
         if (kill_child(&c->child[i]))
-            log_warning("process %d holds up others and made no progress for %ld ms: killed. It was %s", (int)stuck, (long)timeout_ms, who);
+            log_warning("process %d blocked other processes and made no progress for %ld ms: killed. It was %s", (int)stuck, (long)timeout_ms, who);
     }
     if (watchdog_orphan(&c->watch, c->orphan_ms) && count_well(c) >= c->wanted - c->vacant) {
         kill_standbys(c);
@@ -301,7 +301,7 @@ children_kill_behind(struct children *c, uint64_t epoch)
             continue;
         deaths_who(c->heritage, &c->report[i], who);
         if (kill_child(&c->child[i]))
-            log_warning("process %d runs a command that does not end, and the server is to end: killed. It was %s", (int)pid, who);
+            log_warning("process %d is blocking the shutdown with a long-running command: killed. It was %s", (int)pid, who);
     }
 }
 
@@ -366,7 +366,7 @@ children_end(struct children *c, unsigned timeout_ms)
             continue;
         char who[DEATHS_WHO];
         deaths_who(c->heritage, &c->report[i], who);
-        log_warning("process %d did not end in time: killed. It was %s", (int)c->child[i].pid, who);
+        log_warning("process %d did not stop in time: killed. It was %s", (int)c->child[i].pid, who);
         kill(c->child[i].pid, SIGKILL);
         waitpid(c->child[i].pid, NULL, 0);
         c->child[i].pid = 0;

@@ -58,7 +58,7 @@ data_dir_lock(int fd, const char *path)
         if (errno != EWOULDBLOCK || waited >= WAIT_MS)
             return false;
         if (waited == QUIET_MS)
-            log_notice("%s is in use by another server: waiting up to %d s for its end", path,
+            log_notice("%s is in use by another server: waiting up to %d s for it to stop", path,
                 WAIT_MS / 1000);
         nanosleep(&(struct timespec){.tv_nsec = STEP_MS * 1000000}, NULL);
     }
@@ -85,8 +85,8 @@ fail_taken(const struct data_dir_wish *w, int lock_fd, struct shm_error *e)
     snprintf(snapshot, sizeof snapshot, "%.280s/%.255s", w->dir, w->dbfilename);
     bool has = strcmp(w->dbfilename, "dump.rdb") != 0 && stat(snapshot, &st) == 0;
     return fail(e,
-        "the data directory %.100s is in use by a running server (process %s); stop it, or name "
-        "another directory with --dir: two servers need two, so write 'dir %.100s' for this "
+        "the data directory %.100s is in use by a running server (process %s); stop it, or choose "
+        "another directory with --dir: each server needs its own, so set 'dir %.100s' for this "
         "one%s%.60s%s",
         w->dir, pid[0] ? pid : "unknown", own, has ? ", and move " : "", has ? w->dbfilename : "",
         has ? " there first" : "");
@@ -100,16 +100,16 @@ take(const struct data_dir_wish *w, int fd, const char *path, struct shm_error *
     struct stat st;
     if (fstat(fd, &st) == 0 && st.st_uid != geteuid())
         return fail(e,
-            "the data directory %.200s is of another user (%u owns its lock file); start the "
-            "server as that user, or let that one save and end in order, and then give the "
-            "directory with all its files to user %u",
+            "the data directory %.200s belongs to another user (%u owns its lock file); start the "
+            "server as that user, or save and shut down that user's server, then chown the "
+            "directory and its files to user %u",
             w->dir, (unsigned)st.st_uid, (unsigned)geteuid());
     if (!data_dir_lock(fd, path))
         return fail_taken(w, fd, e);
     int n = snprintf(pid, sizeof pid, "%d\n%s", (int)getpid(), w->unnamed ? UNNAMED : "");
     if (ftruncate(fd, 0) != 0 || pwrite(fd, pid, (size_t)n, 0) != n)
         return fail(e,
-            "cannot write %.200s: %s; give the data directory room, or name another with --dir",
+            "cannot write %.200s: %s; free disk space, or choose another directory with --dir",
             path, strerror(errno));
     return true;
 }
@@ -120,15 +120,15 @@ data_dir_take(const struct data_dir_wish *w, int *lock_fd, struct shm_error *e)
     char path[512];
     *lock_fd = -1;
     if (!data_dir_make(w->dir) && !(w->may_lack && is_unwritable(errno)))
-        return fail(e, "cannot make the data directory %.200s: %s; name another with --dir", w->dir,
-            strerror(errno));
+        return fail(e, "cannot create the data directory %.200s: %s; choose another with --dir",
+            w->dir, strerror(errno));
     snprintf(path, sizeof path, "%s/kvstash.lock", w->dir);
     int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (fd < 0 && w->may_lack && is_unwritable(errno))
         return true;
     if (fd < 0)
         return fail(e,
-            "cannot open %.200s: %s; name another directory with --dir, or give this one to user "
+            "cannot open %.200s: %s; choose another directory with --dir, or give this one to user "
             "%u (chown)",
             path, strerror(errno), (unsigned)geteuid());
     if (!take(w, fd, path, e)) {

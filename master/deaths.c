@@ -182,7 +182,8 @@ tell_crash(const struct report *r, pid_t pid, const char *who, const char *doing
         log_put_said(&line, "command", "%s", doing);
     log_end(&line);
     tell_stack(r, pid);
-    log_warning("Please report this crash with the lines since \"crashed by signal\"");
+    log_warning(
+        "Please report this crash, and include the log from the line \"crashed by signal\" onward");
 }
 
 /* ---- a death -----------------------------------------------------------------------------------
@@ -198,7 +199,7 @@ put_heir(const struct heritage *h, const struct death *d, char text[96])
     else if (heir != (uint32_t)d->pid && heir != 0)
         snprintf(text, 96, "; process %u serves in its place", heir);
     else
-        snprintf(text, 96, "; nobody serves in its place yet");
+        snprintf(text, 96, "; no process has replaced it yet");
 }
 
 static void
@@ -218,7 +219,7 @@ killer(const struct death *d)
         return "";
     return d->killed_ns
         ? ", by this server"
-        : ", by somebody else: a person, or the kernel when memory was short (see dmesg)";
+        : ", from outside the server: by a user or the kernel's OOM killer (see dmesg)";
 }
 
 static void
@@ -234,7 +235,7 @@ tell(const struct heritage *h, const struct death *d)
     if (d->signal)
         snprintf(how, sizeof how, "was killed by signal %d (%s)", d->signal, name);
     else
-        snprintf(how, sizeof how, "ended with status %d", d->status);
+        snprintf(how, sizeof how, "exited with status %d", d->status);
     log_begin(&r, LOG_LEVEL_WARNING, "process %d %s%s: %s%s%s%s", (int)d->pid, how, killer(d), who,
         ran, heir, clients);
     log_put_said(&r, "died", "%d", (int)d->pid);
@@ -321,7 +322,7 @@ tell_own(void)
     alarm(OWN_REPORT_S);
     if (config_value(&control->config.live, PARAM_CRASH_LOG_ENABLED))
         tell_crash(&master, getpid(), "the master", "");
-    log_warning("the master ends by this crash, and all processes with it; %s",
+    log_warning("the master process crashed, so all server processes stop; %s",
         shm_region_fate(of_master->region));
     raise(number);
 }

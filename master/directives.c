@@ -16,7 +16,7 @@ const struct directive directives[] = {
     {"list-max-ziplist-value", DIRECTIVE_IGNORED, NULL, NULL, NULL},
     {"lua-replicate-commands", DIRECTIVE_IGNORED, NULL, NULL, NULL},
     {"loadmodule", DIRECTIVE_MODULE,
-        "modules cannot be loaded: leave it out, if nobody needs the module's commands", NULL,
+        "modules cannot be loaded: remove this line if you do not need the module's commands", NULL,
         NULL},
     /* modules, by the names of their files without "lib" in front and ".so" behind */
     {"loadmodule rejson", DIRECTIVE_BUILT_IN, NULL, NULL, NULL},
@@ -26,22 +26,24 @@ const struct directive directives[] = {
     {"loadmodule rebloom", DIRECTIVE_BUILT_IN, NULL, NULL, NULL},
     {"loadmodule redistimeseries", DIRECTIVE_BUILT_IN,
         "time series are built in, but COMPACTION_POLICY, NUM_THREADS and other arguments without "
-        "a parameter ts-* are not applied",
+        "a ts-* setting are not applied",
         NULL, "Redis 8.0"},
     {"loadmodule redisearch", DIRECTIVE_BUILT_IN,
-        "search is built in, and has the parameters search-timeout and search-default-dialect in "
-        "the place of these arguments",
+        "search is built in; use the settings search-timeout and search-default-dialect instead of "
+        "these arguments",
         NULL, "Redis 8.0"},
     {"loadmodule vset", DIRECTIVE_BUILT_IN, NULL, NULL, NULL},
     {"loadmodule rediscompat", DIRECTIVE_IGNORED, NULL, NULL, NULL},
     {"loadmodule redisgears", DIRECTIVE_IDLE,
-        "triggers are not built in, so there is no TFCALL, and their libraries stop a load", NULL,
-        "Redis Stack 7.2"},
+        "triggers are not built in, so there is no TFCALL, and a file with their libraries fails "
+        "to load",
+        NULL, "Redis Stack 7.2"},
     {"loadmodule redisgraph", DIRECTIVE_IDLE,
-        "graphs are not built in, so there are no GRAPH commands, and such a key stops a load",
+        "graphs are not built in, so there are no GRAPH commands, and a file with graph keys fails "
+        "to load",
         NULL, "Redis Stack 6.2"},
     {"sentinel", DIRECTIVE_UNSUPPORTED,
-        "this is no Sentinel: start kvstash-sentinel with this file", NULL, NULL},
+        "this is a Sentinel setting: start kvstash-sentinel with this file", NULL, NULL},
 #include "master/tbl_foreign.h"
     {0},
 };

@@ -20,7 +20,7 @@
 static bool
 refuse(struct ending *e, struct control_sh *c, const char *why)
 {
-    log_warning("%s: the server goes on", why);
+    log_warning("%s: the server keeps running", why);
     atomic_fetch_and(&c->persist.refuse_writes, ~(uint32_t)PERSIST_REFUSE_ENDING);
     atomic_store(&c->followed_until_ms, 0);
     order_answer(order_of(c, ORDER_SHUTDOWN), e->number, 0);
@@ -70,7 +70,7 @@ begin(struct ending *e, const struct heritage *h, struct control_sh *c, unsigned
     e->until_ns = e->began_ns + timeout_s * 1000000000;
     if (followed)
         atomic_store(&c->followed_until_ms, e->until_ns / 1000000);
-    log_notice("%s before the end; writers are held back", e->saves ? "saving" : "waiting for followers");
+    log_notice("%s before shutdown; writes are paused", e->saves ? "saving" : "waiting for replicas");
     atomic_fetch_or(&c->persist.refuse_writes, PERSIST_REFUSE_ENDING); /* and then: the raise; pairs with persist_look, which a batch begins with */
     e->epoch = shm_epoch_raise(h->region);
     e->step = ENDING_HOLDS;
@@ -115,11 +115,11 @@ tell_followers(const struct replica_sh *r, uint64_t offset)
         if (acked >= offset)
             continue;
         lack++;
-        log_warning("Lagging replica %.*s:%u: it lacks %lu bytes, and has said nothing for %ld ms", (int)sizeof f->ip, f->ip, f->port,
+        log_warning("Lagging replica %.*s:%u: %lu bytes behind, no reply for %ld ms", (int)sizeof f->ip, f->ip, f->port,
             (unsigned long)(offset - acked), (long)(clock_ms() - atomic_load(&f->acked_ms)));
     }
     if (online > 0)
-        log_notice("%u of %u replicas are in sync at the end", online - lack, online);
+        log_notice("%u of %u replicas are in sync at shutdown", online - lack, online);
 }
 
 /* Followers get all that was written. True: they have it, or the time is over. */
@@ -152,7 +152,7 @@ ending_look(struct ending *e, const struct heritage *h, struct control_sh *c)
         return false;
     e->number = last.number;
     if (flags & CONTROL_END_ABORT)
-        return refuse(e, c, "the shutdown was given up on request");
+        return refuse(e, c, "shutdown cancelled on request");
     if (e->step == ENDING_NOT) {
         e->saves = save_is_due(c, flags);
         e->step = ENDING_LEAVES;
@@ -168,8 +168,8 @@ ending_look(struct ending *e, const struct heritage *h, struct control_sh *c)
         e->until_ns = 0;
     if (is_stuck(e, h, c)) {
         if (shm_region_is_unnamed(h->region))
-            return refuse(e, c, "the last save makes no progress, and the data are nowhere else");
-        log_warning("the last save makes no progress: the server ends without it");
+            return refuse(e, c, "the final save makes no progress, and shutting down would lose data");
+        log_warning("the final save makes no progress: shutting down without it");
         return true;
     }
     if (e->step == ENDING_HOLDS && shm_epoch_passed(h->region, e->epoch, h->region->nslots))
@@ -183,7 +183,7 @@ ending_look(struct ending *e, const struct heritage *h, struct control_sh *c)
         return false;
     if (!failed || (flags & CONTROL_END_FORCE))
         return true;
-    return refuse(e, c, "the data could not be saved before the end");
+    return refuse(e, c, "the data could not be saved before shutdown");
 }
 
 bool

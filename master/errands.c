@@ -95,14 +95,14 @@ static void
 tell(enum errand_kind kind, int error, const char *path)
 {
     static const char *const names[] = {[ERRAND_REWRITE] = "CONFIG REWRITE",
-        [ERRAND_REWRITE_ALL] = "CONFIG REWRITE of all",
+        [ERRAND_REWRITE_ALL] = "CONFIG REWRITE (all settings)",
         [ERRAND_SAVE_USERS] = "ACL SAVE",
         [ERRAND_LOAD_USERS] = "ACL LOAD"};
     if (error)
         log_warning("%s failed: %s: %s%s", names[kind], path, errand_error_text(error),
-            error == EBUSY ? "; it is mounted by itself, so no other file can take its place: "
-                             "mount its directory"
-                           : "");
+            error == EBUSY
+                ? "; the file is a mount point and cannot be replaced: mount its directory instead"
+                : "");
     else
         log_notice(
             "%s: the file was %s", names[kind], kind == ERRAND_LOAD_USERS ? "read" : "written");

@@ -284,7 +284,7 @@ handover_back(const char *why)
 static void
 on_signal(int number)
 {
-    return_now(number == SIGALRM ? "it did not serve within 10 seconds"
+    return_now(number == SIGALRM ? "it was not ready within 10 seconds"
             : number == SIGSEGV  ? "it crashed (SIGSEGV)"
             : number == SIGABRT  ? "it crashed (SIGABRT)"
             : number == SIGBUS   ? "it crashed (SIGBUS)"
@@ -601,7 +601,8 @@ handover_keep(const struct shm_region *r)
     kept.fd = fcntl(r->fd, F_DUPFD_CLOEXEC, 3);
     void *page = malloc(kept.place.bytes);
     if (kept.fd < 0 || !page) {
-        log_warning("no memory for what the old program needs of the region: it cannot come back");
+        log_warning("out of memory for the region's rollback data: this upgrade cannot fall back "
+                    "to the old binary");
         free(page);
         close_way_back();
         return;
@@ -618,7 +619,8 @@ handover_keep_end(void)
     free(kept.page);
     kept.page = NULL;
     close(kept.fd);
-    log_notice("the region has another format now: the old program cannot come back");
+    log_notice("the region was converted to a new format: this upgrade cannot fall back to the old "
+               "binary");
     close_way_back();
 }
 

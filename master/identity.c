@@ -19,7 +19,7 @@
 static bool
 fail(struct shm_error *e, const char *path, const char *what, const char *remedy)
 {
-    snprintf(e->text, sizeof e->text, "cannot %s %.300s, which tells whose data the directory holds: %s; %s", what, path, strerror(errno), remedy);
+    snprintf(e->text, sizeof e->text, "cannot %s %.300s, which identifies the data directory: %s; %s", what, path, strerror(errno), remedy);
     return false;
 }
 
@@ -44,7 +44,7 @@ identity_read(struct identity *id, const char *dir, struct shm_error *e)
     if (fd >= 0)
         close(fd);
     if (n < 0)
-        return fail(e, path, "read", "let the server's user read it");
+        return fail(e, path, "read", "make it readable by the server's user");
     take_line(&rest, id->lineage, sizeof id->lineage);
     take_line(&rest, id->region, sizeof id->region);
     take_line(&rest, id->path, sizeof id->path);
@@ -80,7 +80,7 @@ replace(const struct identity *now, const char *dir, struct shm_error *e)
     bool ok = fd >= 0 && fd_write_all(fd, text, (size_t)n) && fsync(fd) == 0;
     if (fd >= 0)
         close(fd);
-    return (ok && rename(aside, path) == 0 && fd_sync_directory(dir)) || fail(e, path, "write", "give the directory room, and to the server's user");
+    return (ok && rename(aside, path) == 0 && fd_sync_directory(dir)) || fail(e, path, "write", "check permissions and free disk space");
 }
 
 bool

@@ -230,7 +230,7 @@ limits_fit_clients(struct settings *s, uint32_t own)
     if (l.rlim_cur >= clients + own)
         return;
     clients = l.rlim_cur > own ? l.rlim_cur - own : 1;
-    log_warning("only %lu descriptors are allowed: maxclients is %lu; raise the limit (ulimit -n) for more", (unsigned long)l.rlim_cur,
+    log_warning("only %lu file descriptors are allowed: maxclients is %lu; raise the limit (ulimit -n) for more", (unsigned long)l.rlim_cur,
         (unsigned long)clients);
     settings_set_number(s, PARAM_MAXCLIENTS, (int64_t)clients);
 }

@@ -104,7 +104,7 @@ open_address(const struct heritage *h, int *column, const char *address, unsigne
             continue;
         error = errno;
         fail(e, "listen on", address, port,
-            error == EADDRINUSE ? "another server has it: stop that or choose another --port or --tls-port" : "choose another address or port");
+            error == EADDRINUSE ? "the port is in use: stop the other server or choose another --port or --tls-port" : "choose another address or port");
         while (slot-- > 0)
             close(column[slot]);
         break;
@@ -146,7 +146,7 @@ listen_open(struct heritage *h, const char *bind, unsigned port, unsigned tls_po
         return false;
     h->listener = calloc((size_t)heritage_workers(h) * (h->addresses ? h->addresses : 1), sizeof(int));
     if (!h->listener) {
-        snprintf(e->text, sizeof e->text, "no private memory for the table of listening sockets");
+        snprintf(e->text, sizeof e->text, "out of memory for the table of listening sockets");
         return false;
     }
     for (unsigned slot = 0; slot < heritage_workers(h); slot++)
@@ -178,7 +178,7 @@ make_room(const struct sockaddr_un *a, struct shm_error *e)
     if (lstat(a->sun_path, &st) != 0)
         return true;
     if (!S_ISSOCK(st.st_mode)) {
-        snprintf(e->text, sizeof e->text, "%s is there and is no socket; choose another --unixsocket", a->sun_path);
+        snprintf(e->text, sizeof e->text, "%s exists and is not a socket; choose another --unixsocket", a->sun_path);
         return false;
     }
     int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
@@ -186,7 +186,7 @@ make_room(const struct sockaddr_un *a, struct shm_error *e)
     if (fd >= 0)
         close(fd);
     if (served)
-        snprintf(e->text, sizeof e->text, "another server has the unix socket %s: stop that or choose another --unixsocket", a->sun_path);
+        snprintf(e->text, sizeof e->text, "another server is using the unix socket %s: stop it or choose another --unixsocket", a->sun_path);
     else
         unlink(a->sun_path);
     return !served;

@@ -108,7 +108,7 @@ log_refusal(const char *why)
     if (!log_is_open && syslog)
         log_open_syslog(settings_text(&settings, PARAM_SYSLOG_IDENT), (unsigned)settings_number(&settings, PARAM_SYSLOG_FACILITY));
     if (log_is_open || log_open_file(path))
-        log_warning("the server does not start: %s", why);
+        log_warning("the server cannot start: %s", why);
 }
 
 /* If another program was here before, that goes on. */
@@ -169,7 +169,7 @@ take_map(void)
     bool fits = region.cluster && fstat(fd, &st) == 0 && st.st_size > 0 && st.st_size <= CLUSTER_CARRY_MAX;
     char *text = fits ? malloc((size_t)st.st_size) : NULL;
     if (text && (pread(fd, text, (size_t)st.st_size, 0) != st.st_size || !cluster_take(&region, text, (size_t)st.st_size)))
-        log_warning("the cluster's map of the program before is not taken over: nothing is served until this node's agent tells it anew");
+        log_warning("cannot take over the cluster map from the previous binary: no keys are served until this node's agent sends it again");
     free(text);
     close(fd);
 }
@@ -187,7 +187,7 @@ fill_control(void)
     struct control_sh *c = region.shared;
     uint8_t id[CONTROL_RUN_ID / 2];
     if (getrandom(id, sizeof id, 0) != sizeof id)
-        abandon("no randomness from the kernel");
+        abandon("cannot get random bytes from the kernel");
     control_lasts_list(c);
     for (size_t i = 0; i < sizeof id; i++)
         snprintf(c->run_id + 2 * i, 3, "%02x", id[i]);
@@ -269,7 +269,7 @@ open_listeners(void)
         leave(e.text);
     ports_begin(&settings.values);
     if (heritage.addresses == 0 && !unix_path[0])
-        leave("this machine has none of the addresses that --bind names: nobody could connect; name another");
+        leave("this machine has none of the addresses in --bind, so no client could connect; choose another");
     if (heritage.count[SHM_PROC_EXPORTER] > 0 && !listen_open_metrics(&heritage, settings_text(&settings, PARAM_PROMETHEUS_LISTEN), &e))
         leave(e.text);
 }
@@ -286,13 +286,12 @@ open_directory(int *lock_fd)
     if (!data_dir_take(&w, lock_fd, &e))
         refuse(e.text);
     if (data_dir_was_made())
-        log_warning("the data directory %s was missing: it is made, and empty. If it lies on a disk of its own, that is not mounted", dir);
+        log_warning("the data directory %s was missing and has been created empty. If it should be on a separate disk, check that the disk is mounted", dir);
     if (settings.redis && settings.source[PARAM_DIR] == SETTINGS_DEFAULT && access("kvstash.id", F_OK) == 0)
-        log_warning("the data are those in %s, because it is there; those that a server has had in the directory around it are not looked at: to use "
-                    "them write 'dir ./' into the redis.conf", dir);
+        log_warning("using the existing data directory %s; data in its parent directory are ignored: to use those, set 'dir ./' in redis.conf", dir);
     data.nameless = *lock_fd < 0;
     if (data.nameless)
-        log_notice("nothing can be written in the data directory %s, and nothing is to be: the data live in memory alone", dir);
+        log_notice("the data directory %s is not writable and persistence is off: data are kept in memory only", dir);
     settle_directory(data.nameless && access(dir, X_OK) != 0 ? "." : dir);
 }
 
@@ -313,14 +312,14 @@ tell_room(void)
     uint64_t room = shm_region_room(&region);
     bool given = settings.source[PARAM_REGION_SIZE] != SETTINGS_DEFAULT, unnamed = shm_region_is_unnamed(&region);
     if (unnamed)
-        log_notice("/dev/shm is too small for the data, so they live in memory that ends with the server: if all of it is killed, what no snapshot or "
-                   "log holds is lost, as with redis-server; kvstash(8) tells under CONTAINERS how to keep it");
+        log_notice("/dev/shm is too small for the data, so they are kept in memory that is freed when the server stops: if all its processes are "
+            "killed, data not in a snapshot or append-only file are lost, as with redis-server; see CONTAINERS in kvstash(8)");
     if ((uint64_t)settings_number(&settings, PARAM_MAXMEMORY) > room || (!given && region_open_is_small(room)))
-        log_warning("all data together have %lu MB, the region's size; to have more %s", (unsigned long)(room >> 20),
+        log_warning("data are limited to %lu MB, the region's size; for more, %s", (unsigned long)(room >> 20),
             given     ? "raise region-size"
             : unnamed ? "raise the memory limit"
-                      : "make /dev/shm larger (docker run --shm-size, shm_size in a compose file, in Kubernetes a volume of medium Memory there), "
-                        "and the memory limit if that is less");
+                      : "make /dev/shm larger (docker run --shm-size, shm_size in a compose file, in Kubernetes a volume of medium Memory there), and "
+                          "raise the memory limit if it is lower");
 }
 
 static void
@@ -331,7 +330,7 @@ tell_region(void)
     log_notice("region %s: %s, takes %lu MB now and up to %lu MB, pages: %s%s", region.path,
         data.attached ? "found and recovered" : "made", (unsigned long)(taken >> 20),
         (unsigned long)(shm_region_room(&region) >> 20), pages,
-        strcmp(pages, "thp") == 0 ? " (4k where it gives memory back)" : "");
+        strcmp(pages, "thp") == 0 ? " (4k where memory is released)" : "");
 }
 
 static void
@@ -344,7 +343,7 @@ open_region(int *lock_fd)
         refuse(data.why);
     handover_has_places(heritage_workers(&heritage));
     if (data.choice.what != BOOT_ATTACH && handover_may_return())
-        leave("the region that the server had is not found any more");
+        leave("cannot find the region that the server used before the upgrade");
     open_listeners(); /* a port that is taken is the commonest refusal: it must come before anything is changed */
     if (!start_data_take(&data))
         refuse(data.why);
@@ -372,26 +371,26 @@ open_sockets(void)
     for (unsigned s = 0; s < region.nslots; s++) {
         heritage.wake[s] = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
         if (heritage.wake[s] < 0)
-            abandon("out of descriptors: raise the limit (ulimit -n)");
+            abandon("out of file descriptors: raise the limit (ulimit -n)");
     }
     for (unsigned s = 0; s < heritage_workers(&heritage); s++) {
         int pair[2];
         heritage.hangups[s] = epoll_create1(EPOLL_CLOEXEC);
         if (heritage.hangups[s] < 0 || socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, pair) != 0)
-            abandon("out of descriptors: raise the limit (ulimit -n)");
+            abandon("out of file descriptors: raise the limit (ulimit -n)");
         heritage.handed[s].give = pair[0];
         heritage.handed[s].take = pair[1];
     }
     int passage[2];
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, passage) != 0)
-        abandon("out of descriptors: raise the limit (ulimit -n)");
+        abandon("out of file descriptors: raise the limit (ulimit -n)");
     heritage.passage.give = passage[0];
     heritage.passage.take = passage[1];
     heritage.copy_memory = memfd_create("kvstash-full-copy", MFD_CLOEXEC);
     if (heritage.copy_memory < 0)
-        abandon("out of descriptors: raise the limit (ulimit -n)");
+        abandon("out of file descriptors: raise the limit (ulimit -n)");
     if (!limits_let_share(&settings))
-        log_notice("few descriptors are allowed for so many workers, so a worker's clients are disconnected when it dies; raise the limit (ulimit -n)");
+        log_notice("the open file limit is too low for this many workers, so a worker's clients are disconnected when it dies; raise the limit (ulimit -n)");
     else if (!descriptors_share(heritage_workers(&heritage), handover_connections()))
         log_notice("this system does not let processes share descriptors: a worker's clients are disconnected when it dies");
     handover_take_connections(conn_table_file() == handover_connections());
@@ -412,8 +411,8 @@ take_to_check(void)
     bool served = flock(region.fd, LOCK_EX | LOCK_NB) != 0;
     if (!served && !region_open_holds_nothing(&region))
         return;
-    snprintf(e.text, sizeof e.text, served ? "a server runs on the region %s: stop it, or let it check itself with DEBUG CHECK-REGION"
-                                           : "the region %s is not whole: its making was cut off, and the next start makes it anew", path);
+    snprintf(e.text, sizeof e.text, served ? "a server runs on the region %s: stop it, or check it online with DEBUG CHECK-REGION"
+                                           : "the region %s is incomplete: its creation was interrupted; the next start creates it again", path);
     refuse(e.text);
 }
 
@@ -523,7 +522,7 @@ open_channels(void)
     int channel[2];
     heritage.master_wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     if (heritage.master_wake < 0 || pipe2(channel, O_CLOEXEC | O_NONBLOCK) != 0)
-        refuse("out of descriptors: raise the limit (ulimit -n)");
+        refuse("out of file descriptors: raise the limit (ulimit -n)");
     fcntl(channel[1], F_SETPIPE_SZ, LOG_PIPE_BYTES); /* if it may: what does not fit is dropped */
     heritage.log_pipe = channel[1];
     return channel[0];
@@ -551,21 +550,21 @@ tell_warnings(void)
     size_t at = 0;
     int id = 0;
     if (settings.passed_over[0])
-        log_warning("%s: passed over, with all else that only the new program understands", settings.passed_over);
+        log_warning("%s: ignored, as are all other settings that only the new binary supports", settings.passed_over);
     for (const char *v = settings_stranger(&at); v; v = settings_stranger(&at))
-        log_warning("the environment variable %.*s belongs to no parameter", (int)strcspn(v, "="), v);
+        log_warning("the environment variable %.*s matches no setting and is ignored", (int)strcspn(v, "="), v);
     while (settings_idle(&settings, &id, text))
         log_warning("%s", text);
     for (id = 0; id < PARAM_COUNT; id++) {
         const char *value = params[id].text >= 0 ? settings_text(&settings, (enum param_id)id) : "";
         if (text_first_wrong(value, strlen(value)) < strlen(value))
-            log_warning("%s: %s has bytes that are no UTF-8, as if the file were in a code page (cp1252?): clients must send the very same bytes",
+            log_warning("%s: %s has bytes that are not UTF-8 (is the file in cp1252?): clients must send exactly the same bytes",
                 settings.where[id], params[id].name);
     }
     if (users_doubt()[0])
         log_warning("%s", users_doubt());
     if (settings.source[PARAM_REQUIREPASS] != SETTINGS_DEFAULT && !settings_text(&settings, PARAM_REQUIREPASS)[0])
-        log_warning("%s: requirepass is empty: everybody is let in without a password", settings.where[PARAM_REQUIREPASS]);
+        log_warning("%s: requirepass is empty: anyone can connect without a password", settings.where[PARAM_REQUIREPASS]);
 }
 
 static void
@@ -590,9 +589,9 @@ tell_who_reads_metrics(void)
         settings_number(&settings, PARAM_TLS_AUTH_CLIENTS))
         return; /* a certificate is shown instead */
     if (settings_number(&settings, PARAM_PROTECTED_MODE))
-        log_notice("there is no password, so metrics are shown to this machine only (protected-mode): give one with requirepass");
+        log_notice("there is no password, so metrics are shown to this machine only (protected-mode): set one with requirepass");
     else
-        log_warning("there is no password, and protected-mode is no: whoever reaches %s reads metrics, keys and the slow log", where);
+        log_warning("there is no password, and protected-mode is no: anyone who can reach %s can read metrics, keys and the slow log", where);
 }
 
 static void
@@ -604,9 +603,9 @@ tell_who_is_let_in(void)
     if (settings_number(&settings, PARAM_PROTECTED_MODE) && options.given[OPTION_TEST_CONFIG])
         return; /* as by default */
     if (settings_number(&settings, PARAM_PROTECTED_MODE))
-        log_notice("there is no password, so clients of other machines are refused (protected-mode): give one with requirepass");
+        log_notice("there is no password, so clients on other machines are refused (protected-mode): set one with requirepass");
     else
-        log_warning("there is no password, and protected-mode is no: whoever reaches port %ld is served", (long)port);
+        log_warning("there is no password, and protected-mode is no: anyone who can reach port %ld can run commands", (long)port);
 }
 
 static void
@@ -633,7 +632,7 @@ start(struct serve *s)
 {
     int lock_fd;
     if (settings_number(&settings, PARAM_DAEMONIZE) && !handover_has_come() && !daemon_begin())
-        refuse("cannot go to the background: no process or pipe for it");
+        refuse("cannot daemonize: failed to create a process or pipe");
     serve_hold_signals();
     supervise_begin(settings_number(&settings, PARAM_SUPERVISED));
     if (handover_has_come())
@@ -641,16 +640,16 @@ start(struct serve *s)
     allowed_find();
     open_log();
     if (handover_refusal())
-        log_warning("the new program did not take over: %s; kv-stash " KVSTASH_VERSION " goes on", handover_refusal());
+        log_warning("the new program did not take over: %s; kv-stash " KVSTASH_VERSION " keeps running", handover_refusal());
     log_notice("kv-stash " KVSTASH_VERSION " starts, PID: %d", (int)getpid());
     tell_warnings();
     tell_status_page();
     tell_who_reads_metrics();
     tell_who_is_let_in();
     if (allowed_missing()[0])
-        log_notice("a filter of system calls would kill who uses %s: the server does without", allowed_missing());
+        log_notice("a system call filter forbids %s: the server runs without using that", allowed_missing());
     if (settings_number(&settings, PARAM_SEAL_WORKERS) && seal_missing())
-        log_warning("workers keep all system calls, as with seal-workers no: %s", seal_missing());
+        log_warning("cannot restrict the workers' system calls, running as with seal-workers no: %s", seal_missing());
     else
         seal_prepare();
     int log_pipe = open_channels();
@@ -661,9 +660,9 @@ start(struct serve *s)
     log_follow_level(&((struct control_sh *)region.shared)->config.live.number[PARAM_LOGLEVEL]);
     log_follow_form(&((struct control_sh *)region.shared)->config.live.number[PARAM_LOG_FORMAT]);
     if (!serve_open(s, log_pipe))
-        abandon("cannot set the signals up: no descriptor for them");
+        abandon("cannot set up signal handling: out of file descriptors");
     if (!errand_open())
-        abandon("no descriptor or memory for what workers ask of the master");
+        abandon("cannot set up requests from workers to the master process: out of file descriptors or memory");
     if (!children_init(&children, &heritage))
         abandon("no memory for the table of children");
     s->upgrade = (struct upgrade){.heritage = &heritage, .children = &children, .options = &options,
@@ -724,11 +723,11 @@ finish(const struct serve *s)
     if (s->ending.stuck)
         log_warning("the data were not saved: %s", shm_region_fate(&region));
     else if (!whole)
-        log_warning("the append-only file does not hold all that was answered: %s", shm_region_fate(&region));
+        log_warning("some acknowledged writes are missing from the append-only file: %s", shm_region_fate(&region));
     log_follow_level(NULL); /* the words go with the region */
     log_follow_form(NULL);
     if (whole && !data.nameless && !partial && !votes_ended(control, next_ticket(), region.header->hash_seed))
-        log_warning("kvstash.token cannot be written: after the next start the group takes this server's data for incomplete");
+        log_warning("kvstash.token cannot be written: after the next start the group will treat this server's data as incomplete");
     if (whole && !data.nameless && !partial)
         identity_ended(settings_text(&settings, PARAM_DIR));
     shm_region_close(&region, whole && (partial || !keep));

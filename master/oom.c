@@ -42,7 +42,7 @@ set_score(pid_t pid, int score)
     if (ok || failed || errno == ENOENT)
         return;
     failed = true;
-    log_warning("cannot set the out-of-memory score of process %d to %d: %s; oom-score-adj has no full effect", (int)pid, score,
+    log_warning("cannot set the out-of-memory score of process %d to %d: %s; oom-score-adj is not fully applied", (int)pid, score,
         strerror(errno));
 }
 

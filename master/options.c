@@ -17,19 +17,19 @@
 
 const struct option_row option_rows[] = {
     [OPTION_CONFIG] = {"config", 'c', "FILE", "Read the configuration from FILE, which may be a redis.conf; the same as FILE alone. \"-\" is standard input.", -1},
-    [OPTION_REDIS_CONF] = {"redis-conf", '\0', "FILE", "Read the configuration from a redis.conf, whatever it looks like.", -1},
-    [OPTION_TEST_CONFIG] = {"test-config", 't', NULL, "Check the configuration, report the first mistake, and exit.", -1},
+    [OPTION_REDIS_CONF] = {"redis-conf", '\0', "FILE", "Read FILE as a redis.conf, without detecting its format.", -1},
+    [OPTION_TEST_CONFIG] = {"test-config", 't', NULL, "Check the configuration, report the first error, and exit.", -1},
     [OPTION_RESTORE_FROM] = {"restore-from", 'r', "FILE",
-        "Begin with the data of FILE, unless they were restored here already: a snapshot, a log's manifest, directory or file, or a copy of a data directory.", -1},
+        "Start with the data in FILE, unless already restored here. FILE is a snapshot, an append-only file (or its manifest or directory), or a copy of a data directory.", -1},
     [OPTION_RESTORE_UNTIL] = {"restore-until", '\0', "TIME",
-        "With --restore-from and a directory: load its append-only file only as far as just before TIME, which is last-flush, flush@TIME, "
-        "seconds since 1970, or ISO 8601 (in the local zone, if it names none).", -1},
+        "With --restore-from and a directory: load its append-only file up to just before TIME, which is last-flush, flush@TIME, seconds since 1970, "
+        "or ISO 8601 (local time unless a zone is given).", -1},
     [OPTION_CHECK_REGION] = {"check-region", '\0', NULL, "Check the region's file while no server runs, report its content, and exit.", -1},
     [OPTION_REGIONS] = {"regions", '\0', NULL,
         "List the regions in shared memory: size, age, whether a server runs, data directory. Then exit.", -1},
     [OPTION_REHEARSE] = {"rehearse", '\0', NULL,
         "Check whether this binary could upgrade the server that runs with the same options, and exit.", -1},
-    [OPTION_FEATURES] = {"features", '\0', NULL, "List the commands and the types of values that this binary has, one a line, and exit.", -1},
+    [OPTION_FEATURES] = {"features", '\0', NULL, "List the commands and data types that this binary supports, one per line, and exit.", -1},
     [OPTION_VERSION] = {"version", 'v', NULL, "Show the version and exit.", -1},
     [OPTION_HELP] = {"help", 'h', NULL, "Show this help and exit.", -1},
     {"port", 'p', "PORT", "The same as --port.", PARAM_PORT},
@@ -79,7 +79,7 @@ static bool
 set_file(struct parse *p, const char *file)
 {
     if (p->o->file)
-        return fail(p, "two configuration files are named: %s and %s; name one", p->o->file, file);
+        return fail(p, "two configuration files were given: %s and %s; use only one", p->o->file, file);
     p->o->file = file;
     return true;
 }
@@ -279,7 +279,7 @@ options_parse(struct options *o, int argc, char **argv, char error[OPTIONS_ERROR
         letters += strlen(argv[i]);
     *o = (struct options){.settings = calloc(letters + 1, sizeof *o->settings)}; /* a letter sets one parameter at most */
     if (!o->settings)
-        return fail(&p, "no memory for the command line");
+        return fail(&p, "out of memory while reading the command line");
     while (p.at < argc) {
         const char *a = argv[p.at++];
         bool ok = true;
@@ -301,7 +301,7 @@ options_parse(struct options *o, int argc, char **argv, char error[OPTIONS_ERROR
             return false;
     }
     if (o->restore_until && !o->restore_from)
-        return fail(&p, "--restore-until needs --restore-from and the data directory, which may be this server's own");
+        return fail(&p, "--restore-until needs --restore-from with a data directory, which may be this server's own");
     return true;
 }
 
@@ -355,7 +355,7 @@ options_help(void)
             r->argument ? " " : "", r->argument ? r->argument : "");
         printf("  %-28s %s\n", left, r->says);
     }
-    puts("\nparameters, each an option --NAME VALUE (kvstash.conf(5) says more):");
+    puts("\nparameters, each an option --NAME VALUE (see kvstash.conf(5)):");
     for (int i = 0; i < PARAM_COUNT; i++) {
         if (params[i].flags & (PARAM_HIDDEN | PARAM_IDLE))
             continue;

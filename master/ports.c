@@ -213,7 +213,7 @@ ports_prepare(const struct heritage *h, const struct config_sh *wish, int *id)
         return moves ? "Unable to listen on this port. Check server logs."
                      : "Failed to bind to specified addresses.";
     }
-    return is_deaf(wish) ? refuse_bind(id, "this machine has none of them") : NULL;
+    return is_deaf(wish) ? refuse_bind(id, "this machine has none of these addresses") : NULL;
 }
 
 /* ---- handing on ------------------------------------------------------------------------------ */

@@ -242,10 +242,10 @@ sweep(void *arg, const struct region_file *f)
     if (f->user != geteuid() || f->served || regions_whose(f, arg) != BOOT_NOBODYS ||
         !remove_region(f))
         return;
-    log_notice("the region %s of the data directory %s is removed, which gives %lu MB back: %s",
-        f->path, f->home.dir[0] ? f->home.dir : "(not known)", (unsigned long)(f->bytes >> 20),
-        !regions_is_of_this_boot(&f->header) ? "it is from before this machine's last start"
-            : atomic_load(&f->header.state) == SHM_REGION_CREATING ? "its creation was cut off"
+    log_notice("the region %s of the data directory %s was removed, freeing %lu MB: %s", f->path,
+        f->home.dir[0] ? f->home.dir : "(not known)", (unsigned long)(f->bytes >> 20),
+        !regions_is_of_this_boot(&f->header)                       ? "it predates the last reboot"
+            : atomic_load(&f->header.state) == SHM_REGION_CREATING ? "its creation was interrupted"
                                                                    : "that directory is gone");
 }
 

@@ -27,7 +27,7 @@ put_age(char text[32], int64_t ms)
 static void
 put_path(char text[1024], const char *path)
 {
-    snprintf(text, 1024, "%s", path[0] ? path : "(an older version did not note it)");
+    snprintf(text, 1024, "%s", path[0] ? path : "(not recorded by an older version)");
     for (char *p = text; *p; p++)
         if ((unsigned char)*p < ' ' || *p == 0x7f)
             *p = '?';
@@ -46,8 +46,7 @@ show(void *arg, const struct region_file *f)
         snprintf(server, sizeof server, "runs, process %lu",
             (unsigned long)atomic_load(&f->header.master_pid));
     else
-        snprintf(
-            server, sizeof server, "%s", regions_is_nobodys(f) ? "none will return" : "was killed");
+        snprintf(server, sizeof server, "%s", regions_is_nobodys(f) ? "orphaned" : "was killed");
     put_path(path, f->path);
     put_path(dir, f->home.dir);
     printf(LINE, size, age, server, path, dir);

@@ -61,9 +61,9 @@ bool
 region_open_claim(const struct shm_region *r, struct shm_error *e)
 {
     if (!data_dir_lock(r->fd, r->path))
-        return fail(e, "a server runs on the region %s; stop it, or name another with --region", r->path);
+        return fail(e, "a server runs on the region %s; stop it, or choose another with --region", r->path);
     if (shm_region_was_removed(r))
-        return fail(e, "the region %s was removed by another start at the same moment; name another with --region", r->path);
+        return fail(e, "the region %s was removed by another server starting at the same time; choose another with --region", r->path);
     return true;
 }
 
@@ -97,11 +97,11 @@ recover(struct shm_region *r)
 static bool
 tell_death(const struct shm_region *r, struct shm_error *e)
 {
-    char where[64] = "behind the journals";
+    char where[64] = "after the journals";
     for (unsigned slot = r->nslots; slot-- > 0;)
         if (atomic_load(&shm_region_journal(r, slot)->state) != SHM_JOURNAL_IDLE)
             snprintf(where, sizeof where, "on the journal of slot %u", slot);
-    return fail(e, "the region %s is damaged: recovery dies %s; remove the file to start from the data directory", r->path, where);
+    return fail(e, "the region %s is damaged: recovery crashes %s; remove the file to start from the data directory", r->path, where);
 }
 
 bool
@@ -109,7 +109,7 @@ region_open_attach(struct shm_region *r, unsigned tries, struct shm_error *e)
 {
     for (int status = recover(r); status != 0; status = recover(r)) {
         if (status < 0)
-            return fail(e, "no process to recover the region %s: %s; start again when the machine has room for one", r->path, strerror(errno));
+            return fail(e, "cannot start a process to recover the region %s: %s; check memory and process limits, then start again", r->path, strerror(errno));
         if (--tries == 0)
             return tell_death(r, e);
     }
@@ -162,7 +162,7 @@ upgrade(struct shm_region *r, const struct region_wish *w, struct shm_error *e)
     bool done = from < SHM_CORE_COMMON ? shm_upgrade(r, bytes, control_lasts_take, e)
                                        : shm_page_renew(r, bytes, control_lasts_take, e);
     if (done && from < SHM_CORE_VERSION)
-        log_notice("the region %s had format %u of an older version, and has %u now: nothing of its data has changed", r->path, from, SHM_CORE_VERSION);
+        log_notice("the region %s was converted from format %u to format %u; its data are unchanged", r->path, from, SHM_CORE_VERSION);
     return done;
 }
 
@@ -178,11 +178,11 @@ static bool
 is_servable(const struct shm_region *r, const struct region_wish *w, struct shm_error *e)
 {
     if (region_open_workers(r) == 0)
-        return fail(e, "the region %s was made by another version of this program; start that one and let it save, or remove the file to start "
-                       "from what the data directory %s holds", r->path, w->dir);
+        return fail(e, "the region %s was made by another version of this program; start that one and let it save, or remove the file to start from "
+            "the files in the data directory %s", r->path, w->dir);
     if (r->cluster != w->cluster)
-        return fail(e, "the region %s was made with cluster-enabled %s, and has its keys in another order; start with cluster-enabled %s and end the "
-                       "server with SIGTERM, which saves them, or remove the file to start from what the data directory %s holds",
+        return fail(e, "the region %s was made with cluster-enabled %s, and stores its keys differently; start with cluster-enabled %s and stop the "
+            "server with SIGTERM, which saves them, or remove the file to start from the files in the data directory %s",
             r->path, r->cluster ? "yes" : "no", r->cluster ? "yes" : "no", w->dir);
     return true;
 }
@@ -198,7 +198,7 @@ judge(struct shm_region *r, const struct region_wish *w, const struct region_pla
     if (region_open_holds_nothing(r))
         return BOOT_FOUND_NONE;
     if (p->whose == BOOT_OTHERS) {
-        fail(why, "the region %s does not belong to the data directory %s; name the right --dir, or another --region", p->path, w->dir);
+        fail(why, "the region %s does not belong to the data directory %s; correct --dir, or choose another --region", p->path, w->dir);
         return BOOT_FOUND_FOREIGN;
     }
     return is_servable(r, w, why) ? BOOT_FOUND_VALID : BOOT_FOUND_USELESS;
@@ -298,8 +298,8 @@ is_copy_of_served(const struct shm_region *r, const struct region_place *p)
 static void
 tell_original(const struct region_wish *w, const struct region_place *p, struct shm_error *why)
 {
-    fail(why, "%.60s is a copy of %.60s, whose server was killed and left newer data: start it there, or here with --region %.255s to take "
-              "them over, or with --restore-from to begin with what a file holds", w->dir, p->copy_of, p->elsewhere);
+    fail(why, "%.60s is a copy of %.60s, whose server was killed and left newer data: start it there, or here with --region %.255s to take them over, "
+        "or with --restore-from to load a file instead", w->dir, p->copy_of, p->elsewhere);
 }
 
 bool
@@ -344,9 +344,9 @@ region_open_rehearse(const struct region_wish *w, struct shm_error *e)
     struct region_place p;
     if (!region_find(&p, w, e) || !shm_region_attach(&r, p.path, e))
         return false;
-    bool can = region_open_holds_nothing(&r) ? fail(e, "the region %s is not whole", p.path)
+    bool can = region_open_holds_nothing(&r) ? fail(e, "the region %s is incomplete", p.path)
         : handover_has_come() && !handover_lock(r.fd)
-        ? fail(e, "the configuration means the region %s, and the server has another one: that takes a restart", p.path)
+        ? fail(e, "the configuration selects the region %s, but the server uses another one: changing it requires a restart", p.path)
         : is_servable(&r, w, e);
     shm_region_close(&r, false);
     return can;
@@ -361,8 +361,7 @@ huge_pages_missing(struct shm_region *r, const struct region_wish *w, struct shm
     bool huge = shm_region_commit(r, 1) == 1 && r->header->page_kind != SHM_PAGES_4K;
     if (huge || w->hugepages != SHM_HUGEPAGES_ALWAYS)
         return false;
-    fail(e, "hugepages is 'always', but %s gets no huge pages; reserve them (vm.nr_hugepages for the whole region-size, and a "
-            "mounted hugetlbfs), or say hugepages auto", r->path);
+    fail(e, "hugepages is 'always', but %s gets no huge pages; reserve them (vm.nr_hugepages for the whole region-size, and a mounted hugetlbfs), or set hugepages auto", r->path);
     return true;
 }
 
@@ -442,10 +441,10 @@ give_name(struct shm_region *r, const struct region_wish *w, const struct region
             return true;
         }
         if (errno != EEXIST)
-            return fail(e, "cannot name the region %s: %s; name another place with --region", path, strerror(errno));
+            return fail(e, "cannot create the region file %s: %s; choose another path with --region", path, strerror(errno));
     }
-    return fail(e, "the region's name %s is taken, and all others like it; name another with --region, or remove what kvstash --regions shows as "
-                   "nobody's", place->path);
+    return fail(e, "the region name %s and all its alternatives are taken; choose another with --region, or remove the regions that kvstash --regions "
+        "shows as orphaned", place->path);
 }
 
 bool

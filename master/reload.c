@@ -68,7 +68,7 @@ static void
 tell_changes(const struct settings *last, const struct settings *now)
 {
     if (settings_text(last, PARAM_REQUIREPASS)[0] && !settings_text(now, PARAM_REQUIREPASS)[0])
-        log_warning("requirepass is gone from the configuration: everybody is let in without a password");
+        log_warning("requirepass was removed from the configuration: anyone can connect without a password");
     if (!renames_equal(last, now))
         log_warning("rename-command has changed in the configuration: it takes effect at the next start");
 }
@@ -83,13 +83,13 @@ reload(struct settings *last, const struct options *o, struct control_sh *contro
     bool good = settings_load(&now, o, error) && settings_check(&now, error) && tls_keeper_check(&now, error);
     atomic_store(&control->config.reload_refused, !good);
     if (!good) {
-        log_warning("SIGHUP: nothing is changed: %s", error);
+        log_warning("SIGHUP: reload failed, configuration unchanged: %s", error);
         return true;
     }
     limits_fit_clients(&now, control->descriptors);
     hand_over(last, &now, control);
     tell_changes(last, &now);
     *last = now;
-    log_notice("SIGHUP: the configuration was read anew");
+    log_notice("SIGHUP: the configuration was reloaded");
     return true;
 }

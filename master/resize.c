@@ -75,12 +75,13 @@ refuse_size(const struct shm_region *r, uint64_t bytes)
         snprintf(why, sizeof why, "the data need at least %lumb", mb(least) + 1);
     else if (bytes > machine)
         snprintf(why, sizeof why,
-            "there are only %lumb for the region: give its file system or the control group more",
+            "there are only %lumb for the region: enlarge its file system or raise the cgroup "
+            "memory limit",
             mb(machine));
     else if (bytes > made)
         snprintf(why, sizeof why,
-            "the region was made with room for %lumb: end the server in order, and start it with "
-            "this size",
+            "the region was made with room for %lumb: shut the server down cleanly and start it "
+            "with this size",
             mb(made));
     else
         return NULL;
@@ -93,14 +94,14 @@ refuse_workers(const struct heritage *h, int64_t workers)
     static char why[256];
     unsigned most = region_open_workers(h->region);
     if (workers == 0)
-        return "0 counts at a start: give a number";
+        return "0 (automatic) is only valid at startup: give a number";
     if (workers <= heritage_workers(h) - h->offloads)
         return NULL;
     if (!descriptors_are_shared())
         return "this system does not let processes share descriptors, so clients would be "
                "disconnected: restart the server with this number";
     snprintf(why, sizeof why,
-        "the region was made with room for %u: end the server in order, and start it with this "
+        "the region was made with room for %u: shut the server down cleanly and start it with this "
         "number",
         most);
     return workers > most ? why : NULL;

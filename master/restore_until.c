@@ -45,9 +45,9 @@ restore_until_read(struct restore_until *u, const char *text)
         text + (flush ? strlen(FLUSH_AT) : 0), &u->second);
     if (result == TIME_TEXT_BAD)
         return fail(u,
-            "'%.100s' is no time; say last-flush, seconds (not milliseconds) since 1970, or a date "
-            "and time such as 2026-12-26T14:05:00, with Z or +01:00 at its end for another zone "
-            "than the local one",
+            "'%.100s' is not a valid time; use last-flush, seconds (not milliseconds) since 1970, "
+            "or a date and time such as 2026-12-26T14:05:00, with Z or +01:00 appended if it is "
+            "not local time",
             text);
     if (result == TIME_TEXT_UNCLEAR)
         return fail(u,
@@ -71,7 +71,7 @@ name_manifest(struct restore_until *u, const char *from, const struct survey_nam
     int n;
     if (stat(from, &st) != 0 || access(from, R_OK) != 0)
         return fail(
-            u, "%s: %s; name the data directory with --restore-from", from, strerror(errno));
+            u, "%s: %s; specify the data directory with --restore-from", from, strerror(errno));
     if (S_ISDIR(st.st_mode)) {
         n = snprintf(u->manifest, room, "%s/%s.manifest", from, names->appendfilename);
         if (access(u->manifest, F_OK) != 0)
@@ -81,8 +81,8 @@ name_manifest(struct restore_until *u, const char *from, const struct survey_nam
         n = snprintf(u->manifest, room, "%s", from);
     } else {
         return fail(u,
-            "%s is a single file; name a data directory with an append-only file, or restore the "
-            "whole file without --restore-until",
+            "%s is a single file; specify a data directory with an append-only file, or restore "
+            "the whole file without --restore-until",
             from);
     }
     return (size_t)n < room || fail(u, "%.64s...: the path is too long", from);
@@ -143,8 +143,8 @@ refuse(struct restore_until *u, const char *from, struct aof_times *t)
             u->kind == RESTORE_UNTIL_TIME ? "does not reach" : "has no flush at",
             time_text_utc(u->second, when), u->zone);
     bool any = aof_times_print(t, &ranges);
-    fail(u, "the log in %s %s; %s%s%s%s. kvstash-cli check %s lists times and flushes", from, what,
-        any ? "it reaches " : "it reaches no time, because it has no commands with a time",
+    fail(u, "the append-only file in %s %s; %s%s%s%s. kvstash-cli check %s lists times and flushes",
+        from, what, any ? "it reaches " : "it has no timestamped commands",
         any ? buf_head(&ranges) : "", t->damage[0] ? "; a part cannot be read: " : "", t->damage,
         from);
     buf_destroy(&ranges);
@@ -159,10 +159,10 @@ search(struct restore_until *u, const char *from, const struct aof_logs *logs, s
         const char *log =
             logs->manifest[u->kind == RESTORE_UNTIL_FLUSH_AT ? i : logs->count - 1 - i];
         if (!aof_times_scan(t, log))
-            return fail(u, "no memory to read %s; free memory", log);
+            return fail(u, "out of memory while reading %s", log);
         if (u->kind == RESTORE_UNTIL_LAST_FLUSH && t->damage[0])
             return fail(u,
-                "the last flush may lie in a part that cannot be read: %s; name a time, or "
+                "the last flush may be in a part that cannot be read: %s; specify a time, or "
                 "flush@TIME, as kvstash-cli check %s lists them",
                 t->damage, from);
         if (!take_place(u, t))
@@ -184,11 +184,11 @@ restore_until_find(struct restore_until *u, const char *from, const struct surve
     if (!name_manifest(u, from, names))
         return false;
     bool found = aof_logs_find(&logs, u->manifest) ||
-        fail(u, "no memory to list the logs in %s; free memory", from);
+        fail(u, "out of memory while listing the append-only files in %s", from);
     if (found && logs.count == 0)
         found = fail(u,
-            "%s is missing, and only an append-only file leads back in time; restore a snapshot "
-            "without --restore-until",
+            "%s is missing, and point-in-time restore needs an append-only file; restore a "
+            "snapshot without --restore-until",
             u->manifest);
     found = found && search(u, from, &logs, &times);
     aof_times_destroy(&times);
@@ -203,9 +203,10 @@ restore_until_tell(const struct restore_until *u)
     if (u->found_s != 0)
         time_text_utc(u->found_s, when);
     log_notice("restoring the data as they were just before %s%s%s; keys whose time to live has "
-               "ended since then expire now",
+               "run out since then expire now",
         u->kind == RESTORE_UNTIL_TIME ? "" : "the flush at ", when, u->zone);
     if (u->ambiguous)
-        log_warning(
-            "the clock was set back, so the log has %s more than once: the last one counts", when);
+        log_warning("the clock was set back, so the append-only file has %s more than once: using "
+                    "the last occurrence",
+            when);
 }

@@ -199,9 +199,9 @@ rewrite_file(
     if (ok && redis && buf_pending(users)) {
         ok = rewrite_users(&text, users) && settings_read_text(&in_file, buf_head(&text), buf_pending(&text), path, redis, error);
         if (!ok)
-            log_warning("the users cannot be written: %s", error);
+            log_warning("the users cannot be written to the configuration file: %s", error);
         else if (users_repeated(&in_file)) {
-            log_warning("the users cannot be written: they stand in a file that %s includes, too: move them to it, or to an aclfile", path);
+            log_warning("the users cannot be written: some are defined in a file that %s includes: move them to the main file or to an aclfile", path);
             ok = false;
         }
     }

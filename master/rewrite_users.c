@@ -31,8 +31,8 @@ rewrite_users_are_plain(const struct buf *users, const char *requirepass)
     acl_user_free(u);
     buf_destroy(&plain);
     if (!same)
-        log_warning("the configuration file's syntax has no place for users: name an aclfile, and "
-                    "use ACL SAVE");
+        log_warning(
+            "this configuration file format cannot store users: set aclfile and use ACL SAVE");
     return same;
 }
 

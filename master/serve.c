@@ -86,7 +86,7 @@ become_ready(struct serve *s)
     s->ready = true;
     int64_t away_ns = handover_end();
     if (away_ns) {
-        log_notice("took over from the program before: nobody was served for %ld ms", (long)(away_ns / 1000000));
+        log_notice("took over from the program before this one: clients were paused for %ld ms", (long)(away_ns / 1000000));
         deaths_watch_master(s->heritage);
     }
     log_notice("Ready to accept connections on port %u: %u workers", control_of(s)->port, resize_workers(s->heritage, control_of(s)));
@@ -103,7 +103,7 @@ tell_supervisor(struct serve *s)
     if (now - s->told_ns < LOOK_NS || !(ends || s->load.runs))
         return;
     s->told_ns = now;
-    supervise_extend(ends ? "Saving, then ending" : "Loading");
+    supervise_extend(ends ? "Saving, then shutting down" : "Loading");
 }
 
 /* A server that cannot write its files says so and ends, if it has not begun yet; later on it goes on, and tries again. */
@@ -128,8 +128,8 @@ look_at_file(struct serve *s)
         return;
     s->file_gone = true;
     atomic_store(&control_of(s)->region_file_gone, 1);
-    log_warning("the region's file %s was deleted by somebody: the server goes on, but if it is killed, its data are lost; save them and "
-                "restart it (for a user with logins, RemoveIPC=no in logind.conf keeps such files)", s->heritage->region->path);
+    log_warning("the region's file %s was deleted: the server keeps running, but if it is killed, its data are lost; save them and restart it (for a "
+        "user with logins, RemoveIPC=no in logind.conf keeps such files)", s->heritage->region->path);
 }
 
 /* Parameters or children have changed: what depends on both. */
@@ -154,7 +154,7 @@ ask_end(struct serve *s, int sig)
     bool insists = sig == SIGINT && s->ending.step != ENDING_NOT;
     unsigned flags = (unsigned)config_value(&control->config.live, sig == SIGINT ? PARAM_SHUTDOWN_ON_SIGINT : PARAM_SHUTDOWN_ON_SIGTERM);
     supervise_ending();
-    log_notice("received %s", sig == SIGTERM ? "SIGTERM" : insists ? "SIGINT again: the save is given up" : "SIGINT");
+    log_notice("received %s", sig == SIGTERM ? "SIGTERM" : insists ? "SIGINT again: the save is cancelled" : "SIGINT");
     uint64_t number = order_give(control, ORDER_SHUTDOWN, flags);
     if (insists)
         order_amend(order_of(control, ORDER_SHUTDOWN), number, CONTROL_END_SAVE, CONTROL_END_NOSAVE | CONTROL_END_NOW);
@@ -213,15 +213,15 @@ serve_run(struct serve *s)
         usage_publish_master(control_of(s));
         s->failed = start_load_watch(&s->load);
         if (s->failed)
-            return "the data cannot be loaded: finishing";
+            return "the data cannot be loaded: shutting down";
         s->failed = hopeless_start(s);
         if (s->failed)
-            return "the server cannot start: finishing";
+            return "the server cannot start: shutting down";
         s->failed = children_hopeless(s->children);
         if (s->failed)
-            return "the server cannot go on: finishing";
+            return "the server cannot continue: shutting down";
         if (s->children->unserved > 0 && handover_may_return())
-            handover_back("a process of it died before it served");
+            handover_back("one of its processes died before it was ready");
         tell_supervisor(s);
         become_ready(s);
         if (s->ready && s->ending.step == ENDING_NOT)
@@ -231,13 +231,13 @@ serve_run(struct serve *s)
             s->reload_waits = false;
             bool refused = atomic_load(&control_of(s)->config.reload_refused) != 0;
             if (s->ready)
-                supervise_ready(refused ? "Ready to accept connections; the configuration has a mistake, and was not taken" : "Ready to accept connections");
+                supervise_ready(refused ? "Ready to accept connections; the configuration has an error and was not reloaded" : "Ready to accept connections");
         }
         act_on_changes(s);
         errands_do(control_of(s), s->options, s->asked);
         tls_keeper_look(s->heritage, control_of(s));
         if (ending_look(&s->ending, s->heritage, control_of(s)))
-            return s->end_signal == SIGTERM ? "SIGTERM: finishing" : s->end_signal == SIGINT ? "SIGINT: finishing" : "SHUTDOWN: finishing";
+            return s->end_signal == SIGTERM ? "SIGTERM: shutting down" : s->end_signal == SIGINT ? "SIGINT: shutting down" : "SHUTDOWN: shutting down";
         if (ending_is_held_up(&s->ending, config_value(&control_of(s)->config.live, PARAM_WORKER_TIMEOUT)))
             children_kill_behind(s->children, s->ending.epoch);
     }

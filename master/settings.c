@@ -123,7 +123,7 @@ static bool
 has_a_value(const char *variable, const char *text, int id, char *error)
 {
     if (!text[0] && id == PARAM_REQUIREPASS)
-        return fail(error, "%s is empty, which would let everybody in: give it a password, or unset it", variable);
+        return fail(error, "%s is empty, which would let anyone connect: set it to a password, or unset it", variable);
     if (!text[0] && (params[id].flags & PARAM_VITAL))
         return fail(error, "%s is empty: give it a value, or unset it", variable);
     return true;
@@ -318,7 +318,7 @@ settings_load(struct settings *s, const struct options *o, char error[SETTINGS_E
     if (o->as_redis)
         settings_set_number(s, PARAM_PORT, REDIS_PORT);
     if (o->file && o->redis_conf)
-        return fail(error, "two configuration files are named: %s and --redis-conf %s; name one", o->file, o->redis_conf);
+        return fail(error, "two configuration files were given: %s and --redis-conf %s; use only one", o->file, o->redis_conf);
     if (o->file && !settings_read_file(s, o->file, false, error))
         return false;
     if (o->redis_conf && !settings_read_file(s, o->redis_conf, true, error))
@@ -351,7 +351,7 @@ settings_idle(const struct settings *s, int *id, char text[SETTINGS_ERROR_MAX])
         int i = *id - PARAM_COUNT;
         if (!s->idle[i].name[0])
             continue;
-        snprintf(text, SETTINGS_ERROR_MAX, "%s: %s, which %s has, is '%s' without effect: %s", s->idle[i].where, s->idle[i].name,
+        snprintf(text, SETTINGS_ERROR_MAX, "%s: %s (a setting of %s) is '%s' but has no effect: %s", s->idle[i].where, s->idle[i].name,
             directives[i].since, s->idle[i].value, directives[i].text);
         ++*id;
         return true;
@@ -375,7 +375,7 @@ has_all_that_is_vital(const struct settings *s, char *error)
     for (int id = 0; id < PARAM_COUNT; id++) {
         if (!(params[id].flags & PARAM_VITAL) || !config_is_idle(&s->values, id, value))
             continue;
-        return fail(error, "%s: %s is '%s', and this version cannot do that: leave it out to do without", s->where[id],
+        return fail(error, "%s: %s is '%s', which this version does not support: remove the setting", s->where[id],
             params[id].name, value);
     }
     return true;
@@ -392,14 +392,14 @@ check_cluster(const struct settings *s, char *error)
         return true;
     for (size_t i = 0; i < sizeof others / sizeof others[0]; i++)
         if (settings_text(s, others[i])[0])
-            return fail(error, "%s: %s does not go together with cluster-enabled yes, where the cluster says who follows whom; leave it out",
+            return fail(error, "%s: %s cannot be used with cluster-enabled yes, where the cluster assigns primaries and replicas; remove it",
                 s->where[others[i]], params[others[i]].name);
     const char *ip = settings_text(s, PARAM_CLUSTER_ANNOUNCE_IP);
     if (ip[0] && !address_is_ip(ip))
-        return fail(error, "%s: cluster-announce-ip '%.64s' is no IP address, and other nodes could not connect to it; a name belongs in cluster-announce-hostname",
+        return fail(error, "%s: cluster-announce-ip '%.64s' is not an IP address, so other nodes could not connect to it; a host name belongs in cluster-announce-hostname",
             s->where[PARAM_CLUSTER_ANNOUNCE_IP], ip);
     if (!settings_number(s, PARAM_PORT) && !settings_number(s, PARAM_TLS_REPLICATION))
-        return fail(error, "with port 0 the nodes of a cluster reach each other over TLS alone: set tls-port, tls-replication yes and tls-cluster yes");
+        return fail(error, "with port 0 the nodes of a cluster reach each other over TLS only: set tls-port, tls-replication yes and tls-cluster yes");
     return true;
 }
 
@@ -412,13 +412,13 @@ check_group(const struct settings *s, char *error)
     if (!settings_text(s, PARAM_GROUP)[0]) {
         for (size_t i = 0; i < sizeof needs / sizeof needs[0]; i++)
             if (settings_number(s, needs[i]))
-                return fail(error, "%s: %s is for the server's own sentinel: add `group NAME`, or leave it out", s->where[needs[i]], params[needs[i]].name);
+                return fail(error, "%s: %s applies only to the built-in sentinel: add `group NAME`, or remove it", s->where[needs[i]], params[needs[i]].name);
         return true;
     }
     if (!settings_text(s, PARAM_QUORUM_MEMBERS)[0])
-        return fail(error, "%s: group needs quorum-members, which name the group's servers, this one included", s->where[PARAM_GROUP]);
+        return fail(error, "%s: group needs quorum-members, a list of the group's servers, this one included", s->where[PARAM_GROUP]);
     if (!settings_number(s, PARAM_PORT) && !settings_number(s, PARAM_TLS_REPLICATION))
-        return fail(error, "with port 0 the servers of a group reach each other over TLS alone: set tls-port and tls-replication yes");
+        return fail(error, "with port 0 the servers of a group reach each other over TLS only: set tls-port and tls-replication yes");
     for (size_t i = 0; i < sizeof ports / sizeof ports[0]; i++)
         for (size_t k = 0; k < i; k++)
             if (settings_number(s, ports[i]) && settings_number(s, ports[i]) == settings_number(s, ports[k]))
@@ -439,10 +439,10 @@ settings_check(const struct settings *s, char error[SETTINGS_ERROR_MAX])
         return fail(error, "%s: database-limit: %s", s->where[PARAM_DATABASE_LIMIT], why);
     bool listens = settings_number(s, PARAM_PORT) != 0 || settings_number(s, PARAM_TLS_PORT) != 0;
     if (!listens && settings_text(s, PARAM_UNIXSOCKET)[0] == '\0')
-        return fail(error, "port is 0 and there is no unixsocket: nobody could connect; set one of them");
+        return fail(error, "port is 0 and there is no unixsocket: no client could connect; set one of them");
     if (settings_number(s, PARAM_PORT) == settings_number(s, PARAM_TLS_PORT) && listens)
         return fail(error, "port and tls-port are both %ld: choose another for one of them", (long)settings_number(s, PARAM_PORT));
     if (listens && settings_text(s, PARAM_BIND)[0] == '\0' && settings_text(s, PARAM_UNIXSOCKET)[0] == '\0')
-        return fail(error, "bind names no address and there is no unixsocket: nobody could connect; set one of them");
+        return fail(error, "bind has no address and there is no unixsocket: no client could connect; set one of them");
     return check_cluster(s, error) && check_group(s, error) && has_all_that_is_vital(s, error);
 }

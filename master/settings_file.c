@@ -49,7 +49,7 @@ include_one(const struct reading *r, const char *path, const char *where)
     struct reading inner = *r;
     if (++inner.depth > DEPTH_MAX)
         return settings_fail(
-            r->error, "%s: files include each other more than %d deep", where, DEPTH_MAX);
+            r->error, "%s: includes are nested more than %d deep", where, DEPTH_MAX);
     return read_path(&inner, path, true);
 }
 
@@ -128,7 +128,7 @@ take_user(const struct reading *r, const char *rules, const char *where)
     size_t place = strlen(where) + 1, n = strlen(rules) + 1;
     if (s->users_len + place + n > sizeof s->users)
         return settings_fail(r->error,
-            "%s: the lines of users have more than %u bytes: put them into an aclfile", where,
+            "%s: the user lines exceed %u bytes: put them into an aclfile", where,
             SETTINGS_USERS_MAX);
     memcpy(s->users + s->users_len, where, place);
     memcpy(s->users + s->users_len + place, rules, n);
@@ -180,8 +180,7 @@ take_module_arguments(const struct reading *r, const struct directive *d,
         }
         if (id < 0)
             return settings_fail(r->error,
-                "%s: the module is built in, but has no argument '%s': leave that out", where,
-                name);
+                "%s: the module is built in, but has no argument '%s': remove it", where, name);
         if (!value)
             return settings_fail(
                 r->error, "%s: the module's argument %s has no value", where, name);
@@ -238,9 +237,9 @@ is_in_its_group(
         return true;
     if (!e->group)
         return settings_fail(
-            r->error, "%s: %s stands in no group, but belongs to '%s'", where, e->name, group);
-    return settings_fail(r->error, "%s: %s stands in group '%s', but belongs to '%s'", where,
-        e->name, e->group, group);
+            r->error, "%s: %s is outside any group, but belongs to '%s'", where, e->name, group);
+    return settings_fail(
+        r->error, "%s: %s is in group '%s', but belongs to '%s'", where, e->name, e->group, group);
 }
 
 static bool
@@ -256,7 +255,7 @@ take_param(const struct reading *r, const struct conf_entry *e, int id, const ch
         (p->flags & (PARAM_MULTI | PARAM_VITAL)) !=
             PARAM_MULTI) /* a template whose variable was empty */
         return settings_fail(
-            r->error, "%s: %s has no value; an empty one is written \"\"", where, e->name);
+            r->error, "%s: %s has no value; for an empty value, write \"\"", where, e->name);
     if (r->syntax == SYNTAX_REDIS)
         return settings_take(
             r->settings, id, directive_word(p->name, e->text), r->source, where, r->error);
@@ -285,8 +284,8 @@ is_set_once(const struct reading *r, int id, bool by_synonym, unsigned line, con
     struct origin before = r->origins[id];
     r->origins[id] = (struct origin){line, by_synonym};
     return !before.line || (before.by_synonym && by_synonym) ||
-        settings_fail(r->error, "%s: line %u has set %s already, by another name: keep one", where,
-            before.line, params[id].name);
+        settings_fail(r->error, "%s: line %u has set %s already, under another name: keep one",
+            where, before.line, params[id].name);
 }
 
 /* A key of a YAML file is a synonym, a parameter (id), or a group that has no line inside it. */
@@ -301,8 +300,9 @@ take_yaml(const struct reading *r, const struct conf_entry *e, int id, const cha
     if (id >= 0 && !is_set_once(r, id, y != NULL, e->line, where))
         return false;
     if (y ? e->count != 1 : id >= 0 && e->count == 0)
-        return settings_fail(r->error, "%s: %s takes one value, and has %u; an empty one is \"\"",
-            where, key, e->count);
+        return settings_fail(r->error,
+            "%s: %s takes one value, but has %u; for an empty value, write \"\"", where, key,
+            e->count);
     if (y) {
         bool is_secret = y->form == SYNONYM_SAME && (params[y->param].flags & PARAM_SECRET);
         const char *text = is_secret ? e->written : e->text; /* the password "true" stays that */
@@ -315,7 +315,7 @@ take_yaml(const struct reading *r, const struct conf_entry *e, int id, const cha
             settings_fail(r->error, "%s: %s is a group: indent its settings below it", where, key);
     if (directive_find(key, strlen(key)))
         return settings_fail(r->error,
-            "%s: only a redis.conf can have '%s'; users may stand in an aclfile", where, key);
+            "%s: only a redis.conf can have '%s'; users can be defined in an aclfile", where, key);
     return settings_fail(
         r->error, "%s: there is no setting '%s'; kvstash.conf(5) lists all", where, key);
 }

@@ -99,8 +99,8 @@ keep_geometry(const struct start_data *d, enum param_id id, uint32_t has)
     if (settings_number(d->settings, id) == has)
         return;
     if (d->settings->source[id] != SETTINGS_DEFAULT)
-        log_warning("%s is %ld, but the region was made with %u, which stands", params[id].name,
-            (long)settings_number(d->settings, id), has);
+        log_warning("%s is %ld, but the region was made with %u, which stays in effect",
+            params[id].name, (long)settings_number(d->settings, id), has);
     settings_set_number(d->settings, id, has);
 }
 
@@ -109,9 +109,8 @@ static void
 fit_workers(struct start_data *d, unsigned most, uint64_t bytes)
 {
     if (settings_number(d->settings, PARAM_WORKERS) > most) {
-        log_warning(
-            "workers is %ld, but the region was made with room for %u: so many serve until a "
-            "new one is made",
+        log_warning("workers is %ld, but the region was made with room for %u: using that many "
+                    "until the region is recreated",
             (long)settings_number(d->settings, PARAM_WORKERS), most);
         settings_set_number(d->settings, PARAM_WORKERS, most);
     }
@@ -130,8 +129,8 @@ fit_indexers(struct start_data *d)
     const unsigned most = d->region->nslots - heritage_first(d->heritage, SHM_PROC_INDEXER);
     if (*count <= most)
         return;
-    log_warning("search-indexers is %u, but the region was made with room for %u: so many run "
-                "until a new one is made",
+    log_warning("search-indexers is %u, but the region was made with room for %u: using that many "
+                "until the region is recreated",
         *count, most);
     settings_set_number(d->settings, PARAM_SEARCH_INDEXERS, most);
     *count = most;
@@ -200,7 +199,7 @@ choose_backup(struct start_data *d, struct boot_facts *facts, const struct surve
         return fail(d, "%s. Nothing is changed", d->until.why);
     if (done.checksum != 0 && done.checksum == d->backup.checksum) {
         log_warning("--restore-from has no effect: %s was restored here already, and the newer "
-                    "data count. To restore it again delete %s/" RESTORED_NAME,
+                    "data are used. To restore it again delete %s/" RESTORED_NAME,
             d->restore_from, names->dir);
         d->restore_from = NULL;
         d->backup = (struct restored){0};
@@ -250,7 +249,7 @@ prove_files(struct start_data *d)
     bool has_data = d->found.found == BOOT_FOUND_VALID || d->found.found == BOOT_FOUND_USELESS;
     if (d->choice.what != BOOT_LOAD || !has_data)
         return true;
-    log_notice("reading %s to its end, before the region is given up for it", d->choice.path);
+    log_notice("verifying %s before it replaces the data in the region", d->choice.path);
     return prove_whole(d->choice.source, d->choice.path, why, sizeof why) ||
         fail(d, "%s. %s", why, d->choice.way_back);
 }
@@ -292,11 +291,11 @@ save_region(struct start_data *d, const char *name)
         _exit(region_save(d->region, dir, name, why, SHM_ERROR_BYTES) ? 0 : 1);
     }
     while (pid > 0 && waitpid(pid, &status, WNOHANG) == 0) {
-        supervise_extend("Keeping the data of the region that is given up");
+        supervise_extend("Saving the region's data before replacing them");
         nanosleep(&(struct timespec){.tv_nsec = LOOK_NS}, NULL);
     }
     if (status != 0)
-        fail(d, "%s; to go on without them remove the region %s. Nothing is changed",
+        fail(d, "%s; to start without these data, remove the region %s. Nothing is changed",
             pid < 0                           ? strerror(errno)
                 : WIFEXITED(status) && why[0] ? why
                                               : "the process that reads them died",
@@ -323,14 +322,10 @@ keep_region(struct start_data *d)
         return fail(d, "%s has too many files named %s; move some away", dir, name);
     if (!save_region(d, name)) {
         snprintf(why, sizeof why, "%.1000s", d->why);
-        return fail(d,
-            "the data of the region, which this start does not go on with, cannot be kept as "
-            "%s/%s: %s",
-            dir, name, why);
+        return fail(d, "cannot save the unused region's data to %s/%s: %s", dir, name, why);
     }
-    log_warning(
-        "the %lu keys that the region %s had are kept as %s/%s; to go back to them start once "
-        "with --restore-from and that file",
+    log_warning("the %lu keys in the region %s are kept as %s/%s; to restore them, start once with "
+                "--restore-from that file",
         (unsigned long)d->found.keys, d->found.path, dir, name);
     return true;
 }
@@ -354,7 +349,7 @@ keep_snapshot(struct start_data *d)
         log_warning("%s is not loaded, and cannot be linked to %s: %s", rdb->path, rdb->kept,
             strerror(errno));
     else if (keep)
-        log_notice("%s has something that is not loaded: it is kept as %s", rdb->path, rdb->kept);
+        log_notice("%s contains data that are not loaded: it is kept as %s", rdb->path, rdb->kept);
     if (!keep || kept_look(AT_FDCWD, rdb->kept).inode)
         d->may_replace = kept_look(AT_FDCWD, rdb->path);
     /* The second name has changed the file's times. If this start ends early, the next one must not take it
@@ -372,7 +367,7 @@ make_region(struct start_data *d, const struct region_wish *w)
     struct shm_error e;
     struct shm_region *r = d->region;
     if (d->found.found == BOOT_FOUND_VALID && !d->choice.keep_region)
-        log_notice("the region %s is given up: it has no keys", r->path);
+        log_notice("the region %s is discarded: it has no keys", r->path);
     if (!region_open_create(r, w, &d->place, &e))
         return fail(d, "%s", e.text);
     keep_geometry(d, PARAM_SHARDS, r->nshards);
@@ -380,8 +375,8 @@ make_region(struct start_data *d, const struct region_wish *w)
         &r->header->committed_extents); /* the first one showed its pages */
     if (shm_region_commit(r, POOL_AT_START - has) != POOL_AT_START - has)
         return abandon(d,
-            "not enough memory for the smallest region; free memory, or give /dev/shm or the "
-            "control group more");
+            "not enough memory for the smallest region; free memory, enlarge /dev/shm, or raise "
+            "the cgroup memory limit");
     /* so that files which are given up now are never taken for newer ones */
     atomic_store(&r->header->ticket, d->choice.ticket + 1);
     if (d->choice.what == BOOT_LOAD) {
@@ -437,8 +432,8 @@ tell_of_lost_writes(const char *dir)
     unsigned files = survey_lost(dir, &bytes);
     if (files > 0)
         log_warning(
-            "%s has files lost-TOKEN.aof (%u, with %lu bytes) of writes that a new primary "
-            "lacked. The server never deletes them: run them again or not, then delete them",
+            "%s has lost-TOKEN.aof files (%u, with %lu bytes) holding writes that a new primary "
+            "lacked. The server never deletes them: replay them if needed, then delete them",
             dir, files, (unsigned long)bytes);
 }
 
@@ -454,9 +449,9 @@ tell_of_restore(const struct start_data *d, const char *dir)
     if (d->restore_from || last.checksum == 0 || has_outlived(&d->choice, &last))
         return;
     if (d->choice.what == BOOT_EMPTY || restored_checksum(d->choice.file) != last.checksum)
-        log_warning("this start does NOT have the data of the last --restore-from: no file got "
-                    "them. To repeat that restore, start with the same options; to end this "
-                    "warning, delete %s/" RESTORED_NAME,
+        log_warning("the server does NOT have the data of the last --restore-from: they were never "
+                    "saved to disk. To repeat that restore, start with the same options; to "
+                    "silence this warning, delete %s/" RESTORED_NAME,
             dir);
 }
 
@@ -471,15 +466,14 @@ tell(const struct start_data *d)
     if (d->choice.warning[0])
         log_warning("%s", d->choice.warning);
     if (d->choice.what == BOOT_EMPTY && survey_others(&names, others, sizeof others))
-        log_warning("not looked at in %s, as no parameter names it: %s; if its data are wanted, "
-                    "end this server, "
-                    "and start once with --restore-from and that file",
+        log_warning("ignored in %s, because no setting refers to it: %s; to load it, stop the "
+                    "server and start once with --restore-from that file",
             names.dir, others);
     if (d->place.lost[0])
-        log_warning("the last server of %s did not end in order, and its region %s is gone, as "
-                    "after a restart of the machine or of a "
-                    "container with a /dev/shm of its own: what files do not hold is lost; "
-                    "kvstash(8) tells under CONTAINERS how to keep it",
+        log_warning(
+            "the previous server of %s did not shut down cleanly, and its region %s is gone, as "
+            "after a reboot or a restart of a container with its own /dev/shm: data not saved to "
+            "disk are lost; see CONTAINERS in kvstash(8) for how to keep the region",
             settings_text(d->settings, PARAM_DIR), d->place.lost);
 }
 
@@ -492,8 +486,7 @@ check_end(const char *dir)
     struct shm_error e;
     if (identity_read(&id, dir, &e) && id.region[0] &&
         !token_file_check_end(dir, strtoull(id.region, NULL, 16)))
-        log_warning("%s/kvstash.token cannot be written: %s; give the server's user the right to "
-                    "write there, and room",
+        log_warning("%s/kvstash.token cannot be written: %s; check permissions and free disk space",
             dir, strerror(errno));
 }
 
@@ -509,9 +502,8 @@ start_data_take(struct start_data *d)
     keep_snapshot(d);
     if (d->restore_from && d->choice.what == BOOT_LOAD && !token_file_restore(w.dir)) {
         fail(d,
-            "kvstash.token cannot be written, so the other servers of this one's group would "
-            "replace the backup's data; give its user the right to write in the data directory, "
-            "and room");
+            "kvstash.token cannot be written, so the other servers in the group would replace the "
+            "backup's data; check permissions and free disk space in the data directory");
         return leave(d);
     }
     if (d->choice.what == BOOT_LOAD)

@@ -149,7 +149,7 @@ end(struct start_load *s)
     replica_loaded(s->heritage->region, heritage_rings(s->heritage));
     atomic_store(&l->phase, LOADING_DONE);
     shm_gate_open(s->heritage->region);
-    log_notice("%s loaded in %.3f seconds by %u processes: %lu keys of snapshots, %lu commands; %lu keys had expired", l->path,
+    log_notice("%s loaded in %.3f seconds by %u processes: %lu keys from snapshots, %lu commands; %lu keys had expired", l->path,
         loading_progress(l).passed_s, atomic_load(&l->parts), SUM(l, keys), SUM(l, commands), SUM(l, expired));
     loading_tell_skipped(l);
     return NULL;

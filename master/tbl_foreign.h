@@ -14,13 +14,13 @@
 /* ---- what would open the server or lose data if it were passed over ---------------------------------------------------- */
 
 FOREIGN("tls-auth-clients-user", "Valkey 8.1", UNSUPPORTED, "off",
-    "a client would be the user default, whatever his certificate says: leave it out, and let "
-    "clients log in")
+    "clients would be the default user regardless of their certificate: remove the setting and "
+    "have clients use AUTH")
 FOREIGN("unixsocketgroup", "Valkey 8.0", UNSUPPORTED, "",
-    "the socket has the group that the server runs with: start the server with this one, and leave "
-    "the line out")
+    "the socket gets the group that the server runs as: start the server with that group and "
+    "remove the setting")
 FOREIGN("import-mode", "Valkey 8.1", UNSUPPORTED, "no",
-    "keys would expire while they are imported: leave it out if that is meant")
+    "keys would expire while they are imported: remove the setting if that is acceptable")
 
 /* ---- without effect -------------------------------------------------------------------------------------------------------- */
 
@@ -30,14 +30,16 @@ FOREIGN(
     "lua-enable-deprecated-api", "Redis 7.2", IDLE, "no", "scripts have the functions of Redis 7.0")
 FOREIGN(
     "lua-enable-insecure-api", "Valkey 8.1", IDLE, "no", "scripts have the functions of Redis 7.0")
-FOREIGN("events-per-io-thread", "Valkey 8.0", IDLE, "2", "workers take the place of threads")
-FOREIGN("io-threads-always-active", "Valkey 8.0", IDLE, "no", "workers take the place of threads")
-FOREIGN(
-    "min-io-threads-avoid-copy-reply", "Valkey 9.0", IDLE, "7", "workers take the place of threads")
+FOREIGN("events-per-io-thread", "Valkey 8.0", IDLE, "2",
+    "the server uses worker processes, not I/O threads")
+FOREIGN("io-threads-always-active", "Valkey 8.0", IDLE, "no",
+    "the server uses worker processes, not I/O threads")
+FOREIGN("min-io-threads-avoid-copy-reply", "Valkey 9.0", IDLE, "7",
+    "the server uses worker processes, not I/O threads")
 FOREIGN("min-string-size-avoid-copy-reply*", "Valkey 9.0", IDLE, NULL,
-    "workers take the place of threads")
-FOREIGN("hash-seed", "Valkey 9.0", IDLE, "", "the order of SCAN does not follow from a seed")
-FOREIGN("mptcp", "Valkey 9.0", IDLE, "no", "clients connect over TCP with one path")
+    "the server uses worker processes, not I/O threads")
+FOREIGN("hash-seed", "Valkey 9.0", IDLE, "", "the order of SCAN does not depend on a seed")
+FOREIGN("mptcp", "Valkey 9.0", IDLE, "no", "Multipath TCP is not supported")
 FOREIGN("rdma-port", "Valkey 8.1", IDLE, "0", "clients connect over TCP, TLS or a unix socket")
 FOREIGN("rdma-*", "Valkey 8.1", IDLE, NULL, "clients connect over TCP, TLS or a unix socket")
 FOREIGN("enable-debug-assert", "Valkey 8.0", IDLE, "no", "it is for the server's own tests")
@@ -46,7 +48,7 @@ FOREIGN("debug-context", "Valkey 8.0", IDLE, "", "it is for the server's own tes
 /* ---- replication, cluster ------------------------------------------------------------------------------------------------ */
 
 FOREIGN("repl-rdb-channel", "Redis 8.0", IDLE, "yes",
-    "a full copy and what follows it use one connection")
+    "a full sync and the replication stream share one connection")
 FOREIGN("repl-mptcp", "Valkey 9.0", IDLE, "no", "replication uses TCP")
 FOREIGN("cluster-announce-client-*", "Valkey 8.0", IDLE, NULL,
     "all clients get the address of cluster-announce-ip")
@@ -55,13 +57,13 @@ FOREIGN("cluster-config-save-behavior", "Valkey 9.1", IDLE, "sync",
 FOREIGN("cluster-message-gossip-perc", "Valkey 9.0", IDLE, "10", "nodes do not gossip")
 FOREIGN("cluster-ping-interval", "Redis 7.2", IDLE, "0", "nodes do not gossip")
 FOREIGN("cluster-slot-migration-*", "Redis 8.4", IDLE, NULL,
-    "moves of slots have limits of their own, and the last 32 are remembered")
+    "slot migrations have their own limits, and the last 32 are remembered")
 FOREIGN("slot-migration-max-failover-repl-bytes", "Valkey 9.0", IDLE, "0",
-    "a move of slots ends when the target has everything")
+    "a slot migration completes when the target has all the data")
 
 /* ---- of the modules that come with Redis 8 -------------------------------------------------------------------------------- */
 
-FOREIGN("array-*", "Redis 8.8", IDLE, NULL, "there are no arrays")
+FOREIGN("array-*", "Redis 8.8", IDLE, NULL, "arrays are not supported")
 FOREIGN("search-*", "Redis 8.0", IDLE, NULL,
     "search has only search-timeout, search-default-dialect and search-indexers")
 FOREIGN("bf-*", "Redis 8.0", IDLE, NULL, "it belongs to a module, and modules cannot be loaded")
@@ -72,5 +74,5 @@ FOREIGN("ts-*", "Redis 8.0", IDLE, NULL, "time series are built in, and have no 
 
 /* ---- of older versions ------------------------------------------------------------------------------------------------------- */
 
-FOREIGN("gopher-enabled", "Redis 6.0", IDLE, "no", "Gopher is not spoken")
+FOREIGN("gopher-enabled", "Redis 6.0", IDLE, "no", "Gopher is not supported")
 #undef FOREIGN

@@ -70,7 +70,7 @@ add_file(struct buf *to, const char *path)
     if (fd < 0 || fstat(fd, &st) != 0)
         why = strerror(errno);
     else if (!S_ISREG(st.st_mode))
-        why = "it is no regular file";
+        why = "it is not a regular file";
     else if (st.st_size > FILE_MAX)
         why = "it is larger than 2 MiB";
     while (!why) {
@@ -82,7 +82,7 @@ add_file(struct buf *to, const char *path)
         to->len += (size_t)n;
     }
     if (!why && !is_as_before(fd, &st))
-        why = "it is just being written: try again";
+        why = "it is still being written: try again";
     if (fd >= 0)
         close(fd);
     return why;
@@ -131,7 +131,7 @@ read_directory(struct buf *to, const struct config_sh *c, struct tls_trouble *t)
         return fail(t, c, PARAM_TLS_CA_CERT_DIR, "has a certificate that cannot be read: %s", why);
     return n > 0 ||
         fail(t, c, PARAM_TLS_CA_CERT_DIR,
-            "has no certificates under their hashes: run openssl rehash on it");
+            "has no certificates with hashed file names: run openssl rehash on it");
 }
 
 /* ---- the material ---------------------------------------------------------------------------- */
@@ -145,7 +145,7 @@ add_part(struct tls_material *m, struct buf *b, const struct config_sh *c, enum 
     if (b->cap)
         OPENSSL_cleanse(b->data, b->cap);
     buf_destroy(b);
-    return ok || fail(t, c, id, "is too long together with the other files of TLS");
+    return ok || fail(t, c, id, "is too large in combination with the other TLS files");
 }
 
 static bool
@@ -211,19 +211,19 @@ has_names(const struct config_sh *c, struct tls_trouble *t)
     for (unsigned i = 0; i < 2; i++) {
         enum param_id id = i == 0 ? PARAM_TLS_CERT_FILE : PARAM_TLS_KEY_FILE;
         if (!text_of(c, id)[0])
-            return fail(
-                t, c, id, "is empty: name the file, since %s%s%s", before, params[by].name, behind);
+            return fail(t, c, id, "is empty: it is required because %s%s%s", before,
+                params[by].name, behind);
     }
     if (text_of(c, PARAM_TLS_CA_CERT_FILE)[0] || text_of(c, PARAM_TLS_CA_CERT_DIR)[0])
         return true;
     if (config_value(c, PARAM_TLS_AUTH_CLIENTS))
         return fail(t, c, PARAM_TLS_CA_CERT_FILE,
-            "is empty, and so is tls-ca-cert-dir: say whose certificates clients may show, or set "
+            "is empty, and so is tls-ca-cert-dir: set one to verify client certificates, or set "
             "tls-auth-clients to no");
     return !config_value(c, PARAM_TLS_REPLICATION) ||
         fail(t, c, PARAM_TLS_CA_CERT_FILE,
-            "is empty, and so is tls-ca-cert-dir: say whose certificates a leader may show, since "
-            "tls-replication is yes");
+            "is empty, and so is tls-ca-cert-dir: set one to verify the primary's certificate, "
+            "since tls-replication is yes");
 }
 
 /* Of what is sent along clients take what they need (RFC 8446 4.4.2): an old root that has signed a
@@ -276,5 +276,5 @@ tls_files_read(struct tls_material *m, const struct config_sh *c,
         return true;
     strftime(day, sizeof day, "%Y-%m-%d %H:%M:%S", gmtime_r(&ends->own, &tm));
     return fail(
-        trouble, c, PARAM_TLS_CERT_FILE, "has a certificate that ended on %s UTC: renew it", day);
+        trouble, c, PARAM_TLS_CERT_FILE, "has a certificate that expired on %s UTC: renew it", day);
 }

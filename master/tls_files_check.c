@@ -173,20 +173,20 @@ compare(const certificates *sent, const certificates *trusted, const certificate
     const certificates *trusted_before, struct tls_fault *f)
 {
     static const char damaged[] =
-        "is damaged: a certificate in it is like one that is in force, but for some bytes";
+        "is damaged: a certificate in it differs by only a few bytes from one in use";
     if (!are_signed(sent, true))
         return fail(f, TLS_CERT,
             "is damaged: a certificate in it is not signed by the one that it names as its issuer");
     if (!are_signed(trusted, false))
-        return fail(f, TLS_TRUSTED, "is damaged: an authority's certificate has a wrong signature");
+        return fail(f, TLS_TRUSTED, "is damaged: a CA certificate has an invalid signature");
     if (are_damaged(sent, sent_before))
         return fail(f, TLS_CERT, damaged);
     if (are_damaged(trusted, trusted_before))
         return fail(f, TLS_TRUSTED, damaged);
     return !lacks_issuer(sent, trusted, sent_before) ||
         fail(f, TLS_CERT,
-            "lacks the certificate of an issuer that is sent to clients now: was it written to its "
-            "end?");
+            "lacks an issuer certificate that is currently sent to clients: is the file "
+            "truncated?");
 }
 
 bool
@@ -203,9 +203,9 @@ tls_files_check(SSL_CTX *ctx, const struct tls_material *next, const struct tls_
     sk_X509_pop_free(sent_before, X509_free);
     sk_X509_pop_free(trusted_before, X509_free);
     if (good && !is_whole_key(ctx))
-        good = fail(f, TLS_KEY, "is damaged: its private and its public half do not fit");
+        good = fail(f, TLS_KEY, "is damaged: its private and public keys do not match");
     if (good && !is_prime(next))
-        good = fail(f, TLS_DH_PARAMS, "is damaged: its number is no prime");
+        good = fail(f, TLS_DH_PARAMS, "is damaged: its modulus is not prime");
     ERR_clear_error();
     return good;
 }

@@ -70,9 +70,8 @@ tell_ended(void)
     if (keeper.ends.others > time(NULL))
         return;
     strftime(day, sizeof day, "%Y-%m-%d", gmtime_r(&keeper.ends.others, &tm));
-    log_notice(
-        "TLS: tls-cert-file has a certificate behind the server's own that ended on %s: clients "
-        "that know a newer one do not need it",
+    log_notice("TLS: tls-cert-file has a chain certificate that expired on %s: clients that know a "
+               "newer one do not need it",
         day);
 }
 
@@ -93,7 +92,8 @@ tls_keeper_open(struct heritage *h, const struct settings *s, char error[SETTING
         return true;
     h->tls = tls_vault_create(); /* which CONFIG SET tls-port may fill */
     if (!h->tls || !tls_vault_turn_keys(h->tls))
-        return settings_fail(error, "TLS cannot begin: no memory or no randomness");
+        return settings_fail(
+            error, "cannot initialize TLS: out of memory or no random bytes available");
     keeper.turned_ns = clock_ns();
     keeper.vault = h->tls;
     if (!speaks)
@@ -179,10 +179,10 @@ read_anew(struct tls_vault *vault)
         tls_vault_put(vault, &keeper.found);
         keeper.ends = ends;
         keeper.told = 0;
-        log_notice("TLS: certificate and key were read anew");
+        log_notice("TLS: certificate and key were reloaded");
         tell_ended();
     } else {
-        log_warning("TLS goes on with the certificate that it had: %s", trouble.text);
+        log_warning("TLS reload failed, keeping the current certificate: %s", trouble.text);
     }
     wipe();
 }
@@ -225,8 +225,8 @@ warn_of(const char *certificate, time_t end, time_t now)
         return;
     keeper.told = now;
     strftime(day, sizeof day, "%Y-%m-%d %H:%M:%S", gmtime_r(&end, &tm));
-    log_warning("TLS: the certificate%s %s on %s UTC: put a new one in its place and send SIGHUP",
-        certificate, end > now ? "ends" : "has ended", day);
+    log_warning("TLS: the certificate%s %s on %s UTC: replace it and send SIGHUP", certificate,
+        end > now ? "expires" : "has expired", day);
 }
 
 /* Once a day. */

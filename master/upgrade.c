@@ -60,7 +60,7 @@ cause(const struct upgrade *u)
 static void
 refuse(struct upgrade *u, const char *why)
 {
-    log_warning("%s: %s does not take over: %s; the server goes on as it was", cause(u),
+    log_warning("%s: %s does not take over: %s; the server keeps running unchanged", cause(u),
         handover_program(), why);
     u->refused = u->places;
     supervise_ready("Ready to accept connections; the last upgrade was refused: see the log");
@@ -75,9 +75,9 @@ obstacle(const struct upgrade *u)
     if (o->standard_input || (o->file && strcmp(o->file, "-") == 0))
         return "the configuration came from standard input, and cannot be read again";
     if (atomic_load(&control_of(u)->region_file_gone))
-        return "the region's file was deleted, and no other program would find it";
+        return "the region's file was deleted, so the new binary could not find it";
     if (!handover_program()[0])
-        return "the path of this program is not known, because /proc is not there";
+        return "the path of this program is not known, because /proc is not mounted";
     return NULL;
 }
 
@@ -172,7 +172,7 @@ begin(struct upgrade *u)
         refuse(u, strerror(errno));
         return;
     }
-    log_notice("%s: %s is asked whether it could take over", cause(u), handover_program());
+    log_notice("%s: checking whether %s can take over", cause(u), handover_program());
     fflush(stdout);
     pid_t pid = fork();
     if (pid == 0)
@@ -226,12 +226,12 @@ listen_to(struct upgrade *u)
     const char *line = last_line(u);
     if (silent) {
         kill(-u->rehearsal, SIGKILL);
-        refuse(u, "it has not answered within 10 seconds");
+        refuse(u, "it did not answer within 10 seconds");
     } else if (strcmp(line, UPGRADE_GOOD) == 0) {
         u->step = UPGRADE_WAITS;
         u->until_ns = clock_ns() + MIGRATE_NS;
     } else {
-        refuse(u, line[0] ? line : "it ended without an answer");
+        refuse(u, line[0] ? line : "it exited without an answer");
     }
 }
 
@@ -287,7 +287,7 @@ go(struct upgrade *u)
     oom_leave();
     tls_keeper_leave(u->heritage);
     handover_go(program, since_ns, &work);
-    log_warning("neither %s nor this program can be executed: the server ends; %s", program,
+    log_warning("neither %s nor this program can be executed: the server stops; %s", program,
         shm_region_fate(u->heritage->region));
     exit(1);
 }

@@ -56,8 +56,8 @@ users_look(const char *path, const struct buf *text)
     doubt[0] = '\0';
     if (wrong < len)
         snprintf(doubt, sizeof doubt,
-            "%s:%zu: the line has bytes that are no UTF-8, as if the file were in a code page "
-            "(cp1252?): save it as UTF-8, or clients must send the very same bytes",
+            "%s:%zu: the line has bytes that are not UTF-8 (is the file in cp1252?): save it as "
+            "UTF-8, or clients must send exactly the same bytes",
             path, line);
     free(plain);
 }
@@ -67,8 +67,7 @@ static void
 tell_partial(const char *mistakes, size_t n)
 {
     snprintf(doubt, sizeof doubt,
-        "users whose rules only the new program understands are switched off: %.*s", (int)n,
-        mistakes);
+        "users whose rules only the new binary supports are disabled: %.*s", (int)n, mistakes);
 }
 
 /* This program comes back, and another version may have written the file. Where that says nothing of the
@@ -203,7 +202,7 @@ take_lines(const struct settings *s, char error[SETTINGS_ERROR_MAX])
     const char *repeated = users_repeated(s);
     if (repeated) {
         const char *name = repeated + strlen(repeated) + 1;
-        return settings_fail(error, "%s: Duplicate user %.*s: a line before has the same name",
+        return settings_fail(error, "%s: Duplicate user %.*s: an earlier line has the same name",
             repeated, (int)strcspn(name, " "), name);
     }
     for (const char *where = s->users, *line; where < s->users + s->users_len;
@@ -228,8 +227,8 @@ users_begin(const struct settings *s, char error[SETTINGS_ERROR_MAX])
     acl_start_clear();
     if (file && s->users_len > 0)
         return settings_fail(error,
-            "%s: aclfile and lines `user` (%s) do not go together: move all users into the file, "
-            "or leave it out",
+            "%s: aclfile and `user` lines (%s) cannot be combined: move all users into the file, "
+            "or remove aclfile",
             s->where[PARAM_ACLFILE], s->users);
     if (file ? !take_file(s, error) : !take_lines(s, error))
         return false;

@@ -240,9 +240,9 @@ watchdog_shards(struct watchdog *w)
         if (state == w->shard_state[i])
             continue;
         w->shard_state[i] = (uint8_t)state;
-        log_warning("shard %u is %s: processes died in it again and again; the other shards serve. "
-                    "Look at the crashes above "
-                    "in this log, and at DEBUG CHECK-REGION",
+        log_warning(
+            "shard %u is %s: processes crashed repeatedly while using it; the other shards remain "
+            "available. See the crashes above in this log, and run DEBUG CHECK-REGION",
             i, state == SHM_SHARD_OFF ? "switched off" : "read-only");
     }
 }

@@ -62,7 +62,7 @@ put_off(struct aof_task *t, int error)
     if (of_increment)
         aof_fail(a, a->phase, error, a->dir.why);
     else if (t->work != work_settle) /* of a base: what is written meanwhile is named by both manifests */
-        log_warning("%s; it is tried again", a->dir.why);
+        log_warning("%s; retrying", a->dir.why);
     a->retry_ns = clock_ns() + AOF_RETRY_NS;
     t->work = work_settle;
     t->waits = true;
@@ -129,7 +129,7 @@ aof_fail(struct aof *a, enum aof_phase phase, int error, const char *why)
 {
     struct persist_sh *s = a->p->shared;
     if (atomic_load(&s->aof_errno) != (uint32_t)error)
-        log_warning("the append-only file cannot be written, so writing commands are refused until it can: %s", why);
+        log_warning("the append-only file cannot be written, so write commands are refused until it can: %s", why);
     atomic_store(&s->aof_errno, (uint32_t)error);
     aof_wake_workers(a, UINT64_MAX); /* reads wait no longer */
     a->phase = phase;
@@ -140,7 +140,7 @@ void
 aof_recovered(struct aof *a)
 {
     if (atomic_exchange(&a->p->shared->aof_errno, 0) != 0)
-        log_notice("the append-only file can be written again; writing commands are served");
+        log_notice("the append-only file can be written again; write commands are accepted");
 }
 
 struct aof_head
@@ -266,11 +266,11 @@ keep_other_log(struct aof *a)
     snprintf(kept, sizeof kept, "%s.kept-%ld", a->p->append_dir, (long)(clock_wall_ms() / 1000));
     if (renameat(a->p->dir, a->p->append_dir, a->p->dir, kept) != 0 && errno != ENOENT) {
         int error = errno;
-        snprintf(a->dir.why, sizeof a->dir.why, "cannot keep the log that was not loaded, %.200s, as %.200s: %s", a->p->append_dir, kept, strerror(error));
+        snprintf(a->dir.why, sizeof a->dir.why, "cannot rename the unused append-only directory %.200s to %.200s: %s", a->p->append_dir, kept, strerror(error));
         return error;
     }
     atomic_store(&s->other_log, 0);
-    log_warning("the log in %s was not loaded: it is kept as %s; to begin with its data, start once with --restore-from and that directory",
+    log_warning("the append-only file in %s was not loaded: it is kept as %s; to load it, start once with --restore-from that directory",
         a->p->append_dir, kept);
     return 0;
 }
@@ -308,7 +308,7 @@ static void
 then_first(struct aof *a, int error)
 {
     if (error == ENODATA) { /* what was written is gone: all of it anew */
-        log_warning("%s; a new one is written", a->dir.why);
+        log_warning("%s; writing a new append-only file", a->dir.why);
         aof_publish_nothing(a);
         aof_begin_task(a, AOF_PREPARING, aof_work_open, then_opened);
         return;
@@ -426,7 +426,7 @@ then_renewed(struct aof *a, int error)
     aof_use_tail(a, &a->fresh);
     aof_publish_place(a);
     aof_set_durable(a, a->tail.last, a->tail.offset);
-    log_notice("the append-only file goes on with its increment %ld", (long)a->tail.sequence);
+    log_notice("the append-only file continues with incremental file %ld", (long)a->tail.sequence);
     be_running(a);
 }
 
@@ -468,7 +468,7 @@ mark_end(struct aof *a)
     aof_group_render(line, &a->tail.head, &(struct aof_group){.first = last + 1, .last = last, .durable = last, .hash = aof_group_hash(NULL, 0)});
     ssize_t n = pwrite(a->tail.fd, line, sizeof line, (off_t)a->tail.offset);
     if (n == (ssize_t)sizeof line)
-        return fdatasync(a->tail.fd) != 0 ? aof_dir_fail(&a->dir, "sync at its end", &a->tail) : 0;
+        return fdatasync(a->tail.fd) != 0 ? aof_dir_fail(&a->dir, "do the final sync of", &a->tail) : 0;
     int error = n < 0 ? errno : ENOSPC;
     if (n > 0 && ftruncate(a->tail.fd, (off_t)a->tail.offset) != 0)
         error = errno; /* a part of the line stays: it will be cut off as a torn write */
@@ -481,7 +481,7 @@ work_close(struct aof *a)
 {
     int error = 0;
     if (a->tail.fd >= 0)
-        error = fdatasync(a->tail.fd) != 0 ? aof_dir_fail(&a->dir, "sync at its end", &a->tail) : mark_end(a);
+        error = fdatasync(a->tail.fd) != 0 ? aof_dir_fail(&a->dir, "do the final sync of", &a->tail) : mark_end(a);
     if (a->tail.fd >= 0)
         close(a->tail.fd);
     a->tail = (struct aof_tail){.fd = -1};

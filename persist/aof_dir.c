@@ -45,13 +45,13 @@ write_manifest_file(struct aof_dir *d, const struct buf *text, const char *name)
     snprintf(temp, sizeof temp, TEMP_PREFIX "%s", name);
     int fd = openat(d->fd, temp, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, AOF_DIR_FILE_MODE);
     if (fd < 0)
-        return fail(d, "make the file", temp);
+        return fail(d, "create the file", temp);
     int error = 0;
     if (!fd_write_all(fd, buf_head(text), buf_pending(text)) || fsync(fd) != 0)
         error = fail(d, "write the file", temp);
     close(fd);
     if (error == 0 && renameat(d->fd, temp, d->fd, name) != 0)
-        error = fail(d, "put the manifest in its place", name);
+        error = fail(d, "replace the manifest", name);
     if (error)
         unlinkat(d->fd, temp, 0);
     d->unsure = error == 0 && fsync(d->fd) != 0;
@@ -68,7 +68,7 @@ replace_manifest(struct aof_dir *d, struct aof_manifest *m)
     aof_manifest_format(m, &text);
     d->unsure = false;
     errno = ENOMEM;
-    int error = buf_failed(&text) || !aof_name_manifest(name, d->prefix) ? fail(d, "make the text of", "the manifest")
+    int error = buf_failed(&text) || !aof_name_manifest(name, d->prefix) ? fail(d, "generate", "the manifest")
                                                                          : write_manifest_file(d, &text, name);
     buf_destroy(&text);
     if (error && !d->unsure) {
@@ -112,7 +112,7 @@ read_manifest(struct aof_dir *d)
     struct aof_error e;
     errno = ENAMETOOLONG;
     if (!aof_name_manifest(name, d->prefix))
-        return fail(d, "name the manifest of", d->prefix);
+        return fail(d, "build the manifest name for", d->prefix);
     int fd = openat(d->fd, name, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
     if (fd < 0)
         return errno == ENOENT ? 0 : fail(d, "open the manifest", name);
@@ -137,12 +137,12 @@ aof_dir_open(struct aof_dir *d, int data_dir, const char *name, const char *pref
     aof_manifest_init(&d->manifest);
     d->fd = -1;
     if (mkdirat(data_dir, name, 0755) != 0 && errno != EEXIST)
-        return fail(d, "make the directory", name);
+        return fail(d, "create the directory", name);
     d->fd = openat(data_dir, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC); /* may be a link: to another disk */
     if (d->fd < 0)
         return fail(d, "open the directory", name);
     if (fsync(data_dir) != 0)
-        return fail(d, "sync the data directory with", name);
+        return fail(d, "sync the data directory containing", name);
     int error = read_manifest(d);
     d->keep = (struct aof_keep){.rules = d->keep.rules};
     for (size_t i = 0; i < d->manifest.files; i++)
@@ -219,7 +219,7 @@ resume_file(struct aof_dir *d, const char *name, const struct persist_place_sh *
 {
     struct stat st;
     if (fstat(tail->fd, &st) != 0)
-        return fail(d, "look at", name);
+        return fail(d, "stat", name);
     if (st.st_size == 0)
         return ENODATA;
     void *bytes = mmap(NULL, (size_t)st.st_size, PROT_READ, MAP_SHARED, tail->fd, 0);
@@ -230,7 +230,7 @@ resume_file(struct aof_dir *d, const char *name, const struct persist_place_sh *
     if (error)
         return error;
     if ((uint64_t)st.st_size > tail->offset) {
-        log_notice("%s: %lu bytes behind the last whole group are cut off", name, (unsigned long)((uint64_t)st.st_size - tail->offset));
+        log_notice("%s: truncating %lu bytes after the last complete group of commands", name, (unsigned long)((uint64_t)st.st_size - tail->offset));
         if (ftruncate(tail->fd, (off_t)tail->offset) != 0)
             return fail(d, "cut", name);
     }
@@ -241,7 +241,7 @@ int
 aof_dir_resume(struct aof_dir *d, const struct persist_place_sh *place, struct aof_tail *tail)
 {
     const struct aof_file *f = aof_manifest_last_increment(&d->manifest);
-    snprintf(d->why, sizeof d->why, "the append-only file does not hold what was written to it");
+    snprintf(d->why, sizeof d->why, "the append-only file is missing data that were written to it");
     if (!f || (uint64_t)f->sequence < place->increment)
         return ENODATA;
     *tail = (struct aof_tail){.sequence = f->sequence, .fd = openat(d->fd, f->name, O_RDWR | O_NOFOLLOW | O_CLOEXEC)};
@@ -265,7 +265,7 @@ aof_dir_increment(struct aof_dir *d, const struct aof_head *head, struct aof_tai
         .last = head->first_ticket - 1};
     errno = ENAMETOOLONG;
     if (!aof_name_increment(name, d->prefix, tail->sequence))
-        return fail(d, "name the next part of", d->prefix);
+        return fail(d, "build the next file name for", d->prefix);
     tail->fd = openat(d->fd, name, O_RDWR | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, AOF_DIR_FILE_MODE);
     if (tail->fd < 0)
         return fail(d, "make", name);
@@ -346,7 +346,7 @@ delete_file(struct aof_dir *d, const struct aof_file *f)
         aof_keep_forget(d, f->sequence);
     if (unlinkat(d->fd, f->name, 0) == 0 || errno == ENOENT)
         return true;
-    log_warning("cannot delete %s, which is not needed any more: %s; it is tried again after the next rewriting", f->name, strerror(errno));
+    log_warning("cannot delete %s, which is no longer needed: %s; retrying after the next rewrite", f->name, strerror(errno));
     return false;
 }
 
@@ -373,7 +373,7 @@ delete_history_but(struct aof_dir *d, const struct aof_manifest *needed)
     if (m.files == before)
         aof_manifest_destroy(&m);
     else if (replace_manifest(d, &m) != 0)
-        log_warning("files that were deleted stay in the manifest until the next rewriting: %s", d->why);
+        log_warning("deleted files stay listed in the append-only manifest until the next rewrite: %s", d->why);
     d->unsure = false; /* both manifests load the same */
 }
 

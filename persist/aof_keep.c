@@ -48,8 +48,8 @@ aof_keep_note_flush(const struct aof_dir *d, int64_t sequence)
         return;
     int fd = openat(d->fd, name, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, AOF_DIR_FILE_MODE);
     if (fd < 0 || futimens(fd, NULL) != 0)
-        log_warning("%s cannot be written: %s; the next rewrite may delete the log with this "
-                    "flush, so copy it now if you may need it",
+        log_warning("%s cannot be written: %s; the next rewrite may delete the append-only file "
+                    "that can undo this flush, so copy it now if you may need it",
             name, strerror(errno));
     if (fd >= 0)
         close(fd);
@@ -140,7 +140,8 @@ aof_keep_add(struct aof_dir *d, int64_t first, int64_t followed_s)
     }
     const struct aof_file *last = aof_manifest_last_increment(&log.files);
     if (last && is_wanted(d) && !(ok && write_manifest(d, &log, last->sequence)))
-        log_warning("the log that this rewrite replaces cannot be kept: %s", strerror(errno));
+        log_warning(
+            "the append-only file that this rewrite replaces cannot be kept: %s", strerror(errno));
     aof_manifest_destroy(&log.files);
 }
 
@@ -182,7 +183,7 @@ read_one(const struct aof_dir *d, int64_t sequence, struct all_replaced *all, in
         return true;
     int error = aof_replaced_read(&r->log, d->fd, r->name);
     if (error == EBADMSG)
-        log_warning("%s is damaged, so the replaced log that it names is deleted", r->name);
+        log_warning("%s is damaged, so the old append-only file that it lists is deleted", r->name);
     if (error)
         return error == EBADMSG;
     int64_t own_s = last_flush_s(d, &r->log.files), keep_s = d->keep.rules.keep_s;
@@ -214,7 +215,7 @@ static void
 give_up(const struct aof_dir *d, struct all_replaced *all, struct replaced *r, const char *why)
 {
     if (why)
-        log_warning("the replaced log %s (%lu bytes%s) is deleted before its time: %s", r->name,
+        log_warning("the old append-only file %s (%lu bytes%s) is deleted early: %s", r->name,
             (unsigned long)r->bytes, r->has_flush ? ", with a flush" : "", why);
     unlinkat(d->fd, r->name, 0);
     r->given_up = true;
@@ -245,8 +246,8 @@ apply_rules(const struct aof_dir *d, struct all_replaced *all)
     for (struct replaced *r = all->log; r < all->log + all->count; r++)
         if (r->until_s <= now_s)
             give_up(d, all, r, NULL);
-    shrink_to(d, all, d->keep.rules.max_bytes, "replaced logs exceed aof-keep-max-size");
-    shrink_to(d, all, room, "the disk is short of room");
+    shrink_to(d, all, d->keep.rules.max_bytes, "old append-only files exceed aof-keep-max-size");
+    shrink_to(d, all, room, "disk space is low");
 }
 
 static bool

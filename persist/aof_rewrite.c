@@ -53,7 +53,7 @@ ended(struct aof *a, bool ok)
 static void
 failed(struct aof *a, const char *why)
 {
-    log_warning("the append-only file has no new base: %s", why);
+    log_warning("the append-only file rewrite failed: %s", why);
     ended(a, false);
 }
 
@@ -102,7 +102,7 @@ on_done(void *arg, const struct snapshot_result *r)
     if (r->ok && !a->base_dropped)
         a->base_ready = true;
     else
-        failed(a, r->ok || r->aborted ? "it was given up" : r->why);
+        failed(a, r->ok || r->aborted ? "it was cancelled" : r->why);
 }
 
 /* ---- the cut ----------------------------------------------------------------------------------------------------------------- */
@@ -204,7 +204,7 @@ begin(struct aof *a)
     atomic_store(&shared(a)->rewrite_begun_s, a->base_begun_s);
     atomic_store(&shared(a)->rewrite_runs, 1);
     order_answer(order_of(control(a), ORDER_REWRITE), a->base_asked, 0);
-    log_notice("the append-only file gets a new base");
+    log_notice("rewriting the append-only file");
 }
 
 /* Has the file grown enough? */
@@ -274,7 +274,7 @@ make_way_for_save(struct aof *a)
     if (!optional || a->base_ready || a->base_dropped || a->made_way || !save_is_awaited(a))
         return;
     a->made_way = true; /* once: saves in a row would never let it end */
-    log_notice("the rewriting of the append-only file makes way for a save, and begins again behind it");
+    log_notice("the append-only file rewrite is interrupted for a save, and restarts after it");
     aof_rewrite_abort(a);
     order_give(control(a), ORDER_REWRITE, 0);
 }
@@ -308,7 +308,7 @@ aof_rewrite_abort(struct aof *a)
 {
     a->merge.until = UINT64_MAX;
     if (a->base_ready) {
-        failed(a, "it was given up"); /* a file that no manifest names; the next one takes its place */
+        failed(a, "it was cancelled"); /* a file that no manifest names; the next one takes its place */
     } else if (a->base_runs) { /* it may have been too late for that */
         a->base_dropped = true;
         snapshot_abort(a->p->snapshot);

@@ -31,12 +31,12 @@ aof_way_back_tell(const struct aof *a, const struct log_group *g)
     const struct aof_keep_rules rules = aof_way_back_rules(a);
     bool stays = rules.forever || atomic_load(&a->p->shared->aof_current_size) < rules.max_bytes;
     for (unsigned i = 0; i < g->flushes && i < TOLD_MAX; i++)
-        log_notice("data were flushed; to go back, stop the server and start it with "
-                   "--restore-from %s --restore-until last-flush (after further flushes: "
-                   "--restore-until flush@%s) %s",
+        log_notice(
+            "data were flushed; to undo this, stop the server and start it with --restore-from %s "
+            "--restore-until last-flush (after further flushes: --restore-until flush@%s) %s",
             a->p->dir_path, time_text_utc(a->merge.second, when),
             stays ? "within an hour"
-                  : "before the next rewrite: the log exceeds aof-keep-max-size");
+                  : "before the next rewrite: the append-only file exceeds aof-keep-max-size");
 }
 
 static int

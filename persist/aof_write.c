@@ -113,7 +113,7 @@ tell_unsynced(struct aof *a)
     bool late = since != 0 && clock_ns() - since > LATE_NS;
     if (late && !a->late) {
         atomic_fetch_add(&s->aof_delayed_fsync, 1);
-        log_notice("the disk is late: the oldest record of the append-only file is not synced for more than 2 s, and writing commands wait");
+        log_notice("the disk is slow: fsync of the append-only file is more than 2 s overdue, so write commands are waiting");
     }
     a->late = late;
     store(&s->aof_buffered, a->held_bytes);

@@ -54,7 +54,8 @@ give(struct persister *p)
     int fd = take_file(p);
     bool ok = fd >= 0 && passage_give(p->heritage->passage.give, &message, fd);
     if (!ok)
-        log_warning("a copy for followers cannot be given to the replicator: %s", strerror(errno));
+        log_warning(
+            "cannot pass the full sync snapshot to the replicator process: %s", strerror(errno));
     if (fd >= 0)
         close(fd);
     return ok;

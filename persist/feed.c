@@ -80,7 +80,7 @@ first_ticket(struct feed *f)
         return mark + 1; /* a predecessor's */
     shm_stream_show(&f->stream, NO_MARK);
     if (!shm_ring_switch(r, f->p->engine.slot, SHM_RING_STREAM, true, &e)) {
-        log_warning("no followers can be served: %s", e.text);
+        log_warning("cannot serve replicas: %s", e.text);
         return 0;
     }
     return atomic_load(&r->header->ticket);
@@ -157,7 +157,7 @@ tell_lack(struct feed *f)
     if (now - f->told_ns < TOLD_NS)
         return;
     f->told_ns = now;
-    log_warning("no memory for the replication stream: followers get a full copy");
+    log_warning("no memory for the replication stream: replicas will need a full sync");
 }
 
 /* True: there is more. */

@@ -107,7 +107,7 @@ open_work(struct file_job *job)
     f->fd = is_memory(f) ? fcntl(f->dir, F_DUPFD_CLOEXEC, 0)
                          : openat(f->dir, f->temp, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0644);
     if (f->fd < 0)
-        return fail(f, "make the file", f->temp);
+        return fail(f, "create the file", f->temp);
     return 0;
 }
 
@@ -167,7 +167,7 @@ end_direct(struct file_aside *f)
 {
     f->direct = false;
     if (fcntl(f->fd, F_SETFL, 0) != 0)
-        fail(f, "change the way of writing of the file", f->temp);
+        fail(f, "change the write mode of the file", f->temp);
 }
 
 static size_t
@@ -268,11 +268,10 @@ keep_other(struct file_aside *f)
         return true;
     kept_name(f->dir, f->name, kept, sizeof kept);
     if (!kept[0] || !kept_make(f->dir, f->name, kept)) {
-        fail(f, "keep, under another name, what somebody else has put into the place of", f->name);
+        fail(f, "back up the externally replaced file", f->name);
         return false;
     }
-    log_warning("%s is not the file that this server loaded or saved last: it is kept as %s; to begin with its data, start once with "
-                "--restore-from and that file", f->name, kept);
+    log_warning("%s is not the file that this server loaded or saved last: it is kept as %s; to load it, start once with --restore-from that file", f->name, kept);
     return true;
 }
 
@@ -286,9 +285,9 @@ put_in_place(struct file_aside *f)
         last_save_write(f->dir, &written);
     int old = openat(f->dir, f->name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
     if (old < 0 && errno != ENOENT)
-        log_notice("%s cannot be opened to be let go of in pieces, which may hold others up for milliseconds: %s", f->name, strerror(errno));
+        log_notice("cannot open %s to free its disk space gradually, so other disk writes may stall briefly: %s", f->name, strerror(errno));
     if (renameat(f->dir, f->temp, f->dir, f->name) != 0)
-        fail(f, "put into its place the file", f->name);
+        fail(f, "rename the temporary file to", f->name);
     else if (fsync(f->dir) != 0)
         fail(f, "sync the directory of the file", f->name);
     else
@@ -362,7 +361,7 @@ finish_done(struct file_job *job)
     struct file_aside *f = ((struct aside_job *)job)->file;
     struct file_aside_end end = {.kept = f->kept, .error = f->error, .why = f->why, .bytes = f->bytes, .file = f->file};
     if (!f->error && f->short_of_memory)
-        end = (struct file_aside_end){.error = ENOMEM, .why = "there is no private memory for what is to be written", .bytes = f->bytes};
+        end = (struct file_aside_end){.error = ENOMEM, .why = "out of memory for the write buffer", .bytes = f->bytes};
     f->finished(f->arg, &end);
     while (f->spare)
         free_job((struct file_job *)take_spare(f));
@@ -465,6 +464,6 @@ file_aside_sweep(int dir)
     }
     while ((e = readdir(d)))
         if (is_temp(e->d_name) && unlinkat(dir, e->d_name, 0) == 0)
-            log_notice("the unfinished file %s of a process that died was removed", e->d_name);
+            log_notice("removed the unfinished file %s, left by a process that died", e->d_name);
     closedir(d);
 }

@@ -83,8 +83,8 @@ static enum load_result
 refuse_database(struct replay *r)
 {
     char what[64];
-    snprintf(what, sizeof what, "names a database that is not there: there are %u", r->l->engine->region->databases);
-    return refuse_for(r, what, "start with --databases as large as the log's server had");
+    snprintf(what, sizeof what, "selects a database that does not exist: there are %u", r->l->engine->region->databases);
+    return refuse_for(r, what, "start with --databases as high as on the server that wrote the file");
 }
 
 static bool
@@ -136,7 +136,7 @@ keep_file(struct replay *r)
     if (linkat(AT_FDCWD, path, AT_FDCWD, kept, AT_SYMLINK_FOLLOW) == 0 || errno == EEXIST)
         log_warning("%s has commands that cannot be run; it is kept as %s", path, kept);
     else
-        log_warning("%s has commands that cannot be run, and cannot be given a second name: %s; copy it before the log is rewritten",
+        log_warning("%s has commands that cannot be run, and cannot be hard-linked as a backup: %s; copy it before the next rewrite",
             path, strerror(errno));
 }
 
@@ -149,7 +149,7 @@ leave_out(struct replay *r, const char *what, const char *detail)
     if (l->errors++ < ERRORS_TOLD)
         log_warning("%s: byte %lu: '%.*s' %s%s%s", r->f->path, (unsigned long)r->now->offset,
             (int)(name->len < NAME_SHOWN ? name->len : NAME_SHOWN), name->data, what, detail,
-            l->errors == ERRORS_TOLD ? "; further ones are not told" : "");
+            l->errors == ERRORS_TOLD ? "; further errors are not logged" : "");
     if (!r->kept && !l->sh->restore.read_only)
         keep_file(r);
 }
@@ -175,7 +175,7 @@ look_at_reply(struct replay *r, const struct cmd *c)
         return LOAD_DONE;
     if (strcmp(error, "ERR DB index is out of range") == 0)
         return refuse_database(r);
-    leave_out(r, "was answered with an error, ", error);
+    leave_out(r, "failed with an error, ", error);
     return LOAD_DONE;
 }
 
@@ -193,7 +193,7 @@ run_now(struct replay *r, struct cmd *c)
     if (tx->broken)
         return refuse(r, "holds a damaged value");
     if (result != EXEC_DONE)
-        return refuse(r, "cannot be run while a log is loaded");
+        return refuse(r, "cannot be run while loading an append-only file");
     enum load_result looked = look_at_reply(r, c);
     buf_truncate(&l->replies, l->replies.len - buf_pending(&l->replies));
     l->commands++;
@@ -228,12 +228,12 @@ run_command(struct replay *r)
     case EXEC_REPLAY_UNKNOWN:
         if (r->now->grouped) /* a kv-stash has run it, so a start with its settings loses nothing */
             return refuse_for(r, "is a command that this server does not have",
-                "start with the version, the modules and the rename-command lines of the server that wrote the log");
+                "start with the version, the modules and the rename-command lines of the server that wrote the file");
         return pass_over(r, "is a command that this version does not have");
     case EXEC_REPLAY_ARITY:
         return pass_over(r, "has a wrong number of arguments");
     case EXEC_REPLAY_NO_MEMORY:
-        return refuse(r, "needs more private memory than there is");
+        return refuse(r, "needs more process memory than is available");
     case EXEC_REPLAY_READY:
         break;
     }
@@ -361,13 +361,13 @@ end_torn(struct replay *r, bool last)
         return LOAD_FAILED;
     }
     if (!last) {
-        loading_fail(l->sh, "%s: byte %lu: %s, but other files of the log follow it; " LOADER_REMEDY_CHECK, r->f->path, (unsigned long)in->whole,
+        loading_fail(l->sh, "%s: byte %lu: %s, but other parts of the append-only file follow it; " LOADER_REMEDY_CHECK, r->f->path, (unsigned long)in->whole,
             in->error.text);
         return LOAD_FAILED;
     }
     if (!config_yes(l->engine, PARAM_AOF_LOAD_TRUNCATED)) {
-        loading_fail(l->sh, "%s: byte %lu: %s, and aof-load-truncated is no; make the file shorter with kvstash-cli check --fix, or say "
-                            "aof-load-truncated yes", r->f->path, (unsigned long)in->whole, in->error.text);
+        loading_fail(l->sh, "%s: byte %lu: %s, and aof-load-truncated is no; truncate the file with kvstash-cli check --fix, or set aof-load-truncated "
+            "yes", r->f->path, (unsigned long)in->whole, in->error.text);
         return LOAD_FAILED;
     }
     l->torn = true;
@@ -389,7 +389,7 @@ end_of_file(struct replay *r, enum aof_in_result how, bool last)
     case AOF_IN_TORN:
         return end_torn(r, last);
     case AOF_IN_NO_MEMORY:
-        loading_fail(l->sh, "%s: no memory to read a command at byte %lu; free memory", r->f->path, (unsigned long)in->at);
+        loading_fail(l->sh, "%s: out of memory while reading the command at byte %lu", r->f->path, (unsigned long)in->at);
         return LOAD_FAILED;
     default:
         loading_fail(l->sh, "%s: byte %lu: %s; " LOADER_REMEDY_CHECK, r->f->path, (unsigned long)in->error.offset, in->error.text);

@@ -40,10 +40,11 @@ load_file_open(struct load_file *f, const char *path, char *why, size_t room)
     *f = (struct load_file){.path = path, .bytes = ""};
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     if (fd < 0)
-        return fail(why, room, path, strerror(errno), errno == EACCES ? "let the server's user read it, or move it away" : "put it back, or move away what names it");
+        return fail(why, room, path, strerror(errno),
+            errno == EACCES ? "make it readable by the server's user, or move it away" : "put it back, or move away the file that refers to it");
     bool ok = fstat(fd, &st) == 0 && S_ISREG(st.st_mode);
     if (!ok) {
-        fail(why, room, path, "is no ordinary file", "move it away");
+        fail(why, room, path, "is not a regular file", "move it away");
     } else if (st.st_size > 0) {
         void *map = mmap(NULL, (size_t)st.st_size, PROT_READ, MAP_PRIVATE, fd, 0);
         ok = map != MAP_FAILED;

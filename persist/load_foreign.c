@@ -49,7 +49,7 @@ load_foreign_aux(const struct rdb_in *in, struct load_foreign *f)
         return false;
     name_module(in->module, f);
     snprintf(f->why, sizeof f->why,
-        "data of a module beside the keys, such as an index, which this version cannot hold");
+        "auxiliary module data, such as an index, which this version does not support");
     return true;
 }
 

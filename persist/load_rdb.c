@@ -87,7 +87,7 @@ tell_wrong(struct load *d)
         if (part != l->own && !loader_await(l, part, l->base + d->wrong_at))
             return LOAD_ANEW;
     buf_append(&d->wrong, "", 1);
-    loading_fail(l->sh, "%s: %s; %s", d->f->path, buf_failed(&d->wrong) ? "damaged, and no memory to tell where" : buf_head(&d->wrong), d->remedy);
+    loading_fail(l->sh, "%s: %s; %s", d->f->path, buf_failed(&d->wrong) ? "damaged (out of memory for the details)" : buf_head(&d->wrong), d->remedy);
     return LOAD_FAILED;
 }
 
@@ -145,8 +145,7 @@ take_foreign(struct load *d, const struct load_foreign *f, const struct load_key
         buf_destroy(&text);
         return LOAD_DONE;
     }
-    snprintf(remedy, sizeof remedy, "load it with redis-server, or leave out such data of this module with rdb-skip-modules %s, "
-        "or of all modules with rdb-skip-unknown yes", f->module);
+    snprintf(remedy, sizeof remedy, "load it with redis-server, or skip this module's data with rdb-skip-modules %s, or that of all modules with rdb-skip-unknown yes", f->module);
     return fail(d, d->in.from, &text, remedy);
 }
 
@@ -163,7 +162,7 @@ took(struct load *d, const struct load_key *key, enum load_key_result got)
         d->empty++;
         return LOAD_DONE;
     case LOAD_KEY_THERE:
-        return fail_key(d, key, key->from, "a key stands twice", LOADER_REMEDY_CHECK);
+        return fail_key(d, key, key->from, "duplicate key", LOADER_REMEDY_CHECK);
     case LOAD_KEY_DAMAGED:
         return fail_key(d, key, d->keys.wrong_at, d->keys.wrong, LOADER_REMEDY_CHECK);
     case LOAD_KEY_MEMORY:
@@ -429,7 +428,7 @@ refuse_library(struct load *d, const struct buf *why)
         return LOAD_DONE;
     buf_init(&text);
     buf_printf(&text, "byte %lu: a library of functions cannot be loaded: %.*s", (unsigned long)d->in.r.at, (int)buf_pending(why), buf_head(why));
-    return fail(d, d->in.r.at, &text, "load the file with redis-server, or leave it out with rdb-skip-unknown yes");
+    return fail(d, d->in.r.at, &text, "load the file with redis-server, or skip the library with rdb-skip-unknown yes");
 }
 
 /* In the shard of its name, which is this loader's. */
@@ -511,7 +510,7 @@ check_sum(struct load *d)
     if (!checked || rdb_in_sum_fits(&d->in))
         return LOAD_DONE;
     buf_init(&text);
-    buf_printf(&text, "byte %lu: the checksum does not fit: something before it was changed", (unsigned long)d->in.summed);
+    buf_printf(&text, "byte %lu: the checksum does not match: the file is damaged", (unsigned long)d->in.summed);
     return fail(d, d->in.summed, &text, LOADER_REMEDY_CHECK);
 }
 
@@ -539,10 +538,10 @@ static void
 tell(const struct load *d)
 {
     if (d->skipped)
-        log_warning("%s: %lu items that this version cannot hold were left out, as %s says", d->f->path, (unsigned long)d->skipped,
+        log_warning("%s: %lu items that this version does not support were left out, because of %s", d->f->path, (unsigned long)d->skipped,
             d->skip_foreign ? "rdb-skip-unknown" : "rdb-skip-modules");
     if (d->empty)
-        log_warning("%s: %lu keys with empty values were passed over", d->f->path, (unsigned long)d->empty);
+        log_warning("%s: %lu keys with empty values were skipped", d->f->path, (unsigned long)d->empty);
 }
 
 enum load_result

@@ -24,7 +24,7 @@ check_database(struct check *k, int argc, const struct resp_arg *argv)
         !decimal_read(argv[1].data, argv[1].len, &db) || db < 0)
         return false;
     return db < databases ||
-        ft_fail(&k->work, "it is of database %ld, but there are %u", (long)db, databases);
+        ft_fail(&k->work, "it belongs to database %ld, but there are only %u", (long)db, databases);
 }
 
 /* A file must not make the server run any other command. */

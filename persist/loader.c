@@ -149,12 +149,12 @@ loader_cut_torn(struct loader *l)
     if (!l->torn)
         return true;
     if (cut && truncate(l->torn_path, (off_t)l->torn_at) != 0) {
-        loading_fail(l->sh, "%s: its end is not whole from byte %lu on, and cannot be cut off: %s; let the server's user write the file, or make it "
-                            "shorter with kvstash-cli check --fix", l->torn_path, (unsigned long)l->torn_at, strerror(errno));
+        loading_fail(l->sh, "%s: the file is incomplete from byte %lu on, and cannot be truncated: %s; make it writable by the server's user, or "
+            "truncate it with kvstash-cli check --fix", l->torn_path, (unsigned long)l->torn_at, strerror(errno));
         return false;
     }
-    log_warning("%s: its end is not whole, as after a crash of the machine: loaded up to byte %lu%s", l->torn_path, (unsigned long)l->torn_at,
-        cut ? ", and cut there" : "; the file stays as it is");
+    log_warning("%s: the end of the file is incomplete, as after a machine crash: loaded up to byte %lu%s", l->torn_path, (unsigned long)l->torn_at,
+        cut ? ", and truncated there" : "; the file stays as it is");
     return true;
 }
 
@@ -189,7 +189,7 @@ read_manifest(struct loader *l, struct aof_manifest *m)
     if (got == AOF_MANIFEST_BAD)
         loading_fail(l->sh, "%s: line %u: %s; correct the manifest, or move the directory away", l->sh->path, error.line, error.text);
     else if (got == AOF_MANIFEST_NO_MEMORY)
-        loading_fail(l->sh, "%s: no memory to read it; free memory", l->sh->path);
+        loading_fail(l->sh, "%s: out of memory while reading it", l->sh->path);
     return got == AOF_MANIFEST_OK;
 }
 
@@ -221,9 +221,9 @@ load_log(struct loader *l)
     const struct aof_file **file = calloc(m.files + 1, sizeof *file);
     size_t n = file ? files_in_order(&m, file) : 0;
     if (!file)
-        loading_fail(l->sh, "no private memory for the list of files in %s; free memory", l->sh->path);
+        loading_fail(l->sh, "out of memory while listing the files in %s", l->sh->path);
     else if (l->sh->restore.stops && (n == 0 || strcmp(file[0]->name, l->sh->restore.first) != 0))
-        loading_fail(l->sh, "%s: its server has just rewritten this log; start again", l->sh->path);
+        loading_fail(l->sh, "%s: a running server has just rewritten this append-only file; start again", l->sh->path);
     else
         result = LOAD_DONE;
     for (size_t i = 0; i < n && result == LOAD_DONE && !loader_is_past_stop(l, 0); i++) {

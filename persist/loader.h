@@ -15,8 +15,8 @@
 #include "runtime/server/control.h"
 #include "runtime/server/engine.h"
 
-#define LOADER_REMEDY_MEMORY "give the region (region-size, /dev/shm, control group) or the machine more"
-#define LOADER_REMEDY_CHECK "look at it with kvstash-cli check, move it away, or name another with --restore-from"
+#define LOADER_REMEDY_MEMORY "raise region-size, enlarge /dev/shm, raise the cgroup limit, or add memory"
+#define LOADER_REMEDY_CHECK "inspect it with kvstash-cli check, move it away, or load another file with --restore-from"
 
 struct loader {
     struct engine *engine;

@@ -104,7 +104,7 @@ attempt(struct load *p)
     struct loader *l = &p->loader;
     l->attempt = atomic_load(&l->sh->attempt);
     if (l->attempt > ATTEMPTS_MAX)
-        loading_fail(l->sh, "%s: the processes that loaded it died %u times (the log has their last words); if the disk is sound, "
+        loading_fail(l->sh, "%s: the processes that loaded it died %u times (see the server log); if the disk is healthy, "
                             LOADER_REMEDY_CHECK, l->sh->path, ATTEMPTS_MAX);
     bool done = atomic_load(&own_words(p)->finished) == l->attempt; /* by the predecessor */
     if (!done && (!join(p) || loader_run(l) != LOAD_DONE || !finish(p)))

@@ -66,7 +66,7 @@ open_directory(struct persister *p)
     p->lock = openat(p->dir, LOCK_FILE, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
     bool read_only = p->lock < 0 && (errno == EROFS || errno == EACCES || errno == EPERM); /* then no predecessor writes there either */
     if (p->lock < 0 && !read_only)
-        give_up(p, "open in the data directory the file", LOCK_FILE);
+        give_up(p, "open the data directory's file", LOCK_FILE);
 }
 
 /* Waits for the end of the predecessor's threads. */
@@ -82,7 +82,7 @@ take_files_over(struct persister *p)
             _exit(0);
         if (!told && clock_ns() - since > LOCK_TOLD_NS) {
             told = true;
-            log_notice("the persister waits for its predecessor's last write to end");
+            log_notice("waiting for the previous persister process to finish its last write");
         }
         shm_region_progress(p->engine.region);
         nanosleep(&(struct timespec){.tv_nsec = LOCK_TRY_NS}, NULL);

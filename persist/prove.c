@@ -18,8 +18,8 @@ static bool
 fail(const struct proof *p, const char *path, const char *what)
 {
     snprintf(p->why, p->room,
-        "%s: %s; name a whole one (kvstash-cli check tells what can be saved of this one)", path,
-        what);
+        "%s: %s; use an intact file (kvstash-cli check shows what can be recovered from this one)",
+        path, what);
     return false;
 }
 
@@ -63,8 +63,8 @@ prove_file(const struct proof *p, enum loading_source source, const char *path, 
     load_file_close(&f);
     if (check.result == AOF_IN_END || (last && check.result == AOF_IN_TORN))
         return ok;
-    return fail(
-        p, path, check.result == AOF_IN_NO_MEMORY ? "no memory to read it" : check.error.text);
+    return fail(p, path,
+        check.result == AOF_IN_NO_MEMORY ? "out of memory while reading it" : check.error.text);
 }
 
 static bool

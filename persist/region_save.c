@@ -100,7 +100,7 @@ tell_progress(struct saver *s)
     if (now - s->told_ns < TELL_NS)
         return;
     s->told_ns = now;
-    log_notice("keeping the region's data: %lu keys, %lu MB", (unsigned long)s->walk.keys,
+    log_notice("saving the region's data: %lu keys, %lu MB", (unsigned long)s->walk.keys,
         (unsigned long)(s->bytes >> 20));
 }
 
@@ -169,7 +169,7 @@ region_save(struct shm_region *r, int dir, const char *name, char *why, size_t r
     s = (struct saver){.region = r, .told_ns = clock_ns()};
     buf_init(&s.out);
     if (!shm_tx_open(&s.tx, r, SLOT)) {
-        snprintf(why, room, "no private memory");
+        snprintf(why, room, "out of process memory");
         return false;
     }
     s.tx.urgent = true; /* a full region can be saved, too */
@@ -178,7 +178,7 @@ region_save(struct shm_region *r, int dir, const char *name, char *why, size_t r
     bool ok = made && write_file(&s, dir, name);
     if (!ok)
         snprintf(why, room, "%s",
-            !made       ? "there is no memory in it for a snapshot, or a shard is switched off"
+            !made       ? "the region has no free memory for a snapshot, or a shard is switched off"
                 : errno ? strerror(errno)
                         : "a shard is switched off");
     shm_cut_abort_any(r);

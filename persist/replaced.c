@@ -103,10 +103,10 @@ replaced_keep(int dir, const char *file)
     snprintf(kept, sizeof kept, "%s" SUFFIX, stem);
     if (!kept_make(dir, file, kept))
         return false;
-    log_warning("this server may have writes that the new leader lacks: its data are kept as %s in "
-                "its directory. Start another server with --restore-from and that file to read "
-                "them. The file stays until there are %u newer ones or the disk is full; move it "
-                "away to keep it longer",
+    log_warning(
+        "this server may have writes that the new primary lacks: its data are kept as %s in its "
+        "directory. Start another server with --restore-from that file to read them. The file "
+        "stays until there are %u newer ones or the disk is full; move it away to keep it longer",
         kept, FILES_MAX);
     prune(dir, file, kept);
     return true;

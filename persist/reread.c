@@ -87,7 +87,7 @@ wants(const struct reread *r, unsigned option)
 static const char *
 name(const struct reread *r)
 {
-    return wants(r, LOADING_RELOAD_COPY) ? "full copy" : wants(r, LOADING_RELOAD_LOG) ? "DEBUG LOADAOF" : "DEBUG RELOAD";
+    return wants(r, LOADING_RELOAD_COPY) ? "full sync" : wants(r, LOADING_RELOAD_LOG) ? "DEBUG LOADAOF" : "DEBUG RELOAD";
 }
 
 /* ---- answers ----------------------------------------------------------------------------------------------------------------- */
@@ -134,7 +134,7 @@ static void
 lose(struct reread *r)
 {
     if (wants(r, LOADING_RELOAD_COPY)) { /* the leader still has them: this server is empty until they come again */
-        log_warning("%s: %s; this server is empty until another one comes", name(r), r->sh->error);
+        log_warning("%s: %s; this server is empty until the next full sync", name(r), r->sh->error);
         keyspace_wipe(&r->p->engine);
         shm_span_sweep(r->p->engine.region, r->p->engine.slot); /* a bare transaction that fails leaves its claims */
         atomic_store(&r->sh->phase, LOADING_IDLE);
@@ -142,7 +142,7 @@ lose(struct reread *r)
         answer(r, LOADING_RELOAD_FAILED);
         return;
     }
-    log_warning("%s failed when the data in memory had been given up already: the server ends; the next start loads its files", name(r));
+    log_warning("%s failed after the data in memory were discarded: shutting down; the next start loads the data from disk", name(r));
     r->step = LOST;
 }
 
@@ -211,7 +211,7 @@ go_on_waiting(struct reread *r, const struct buf *waiting)
     struct engine *e = &r->p->engine;
     if (waiting && waiting_restore(e, waiting, !wants(r, LOADING_RELOAD_NOFLUSH)))
         return;
-    log_warning("%s: what clients wait for is lost, for want of memory or because a process died: they are answered with UNBLOCKED",
+    log_warning("%s: lost track of blocked clients (out of memory, or a process died): they get an UNBLOCKED error",
         name(r));
     waiting_end_all(e);
 }
@@ -277,7 +277,7 @@ keep_snapshot(struct reread *r)
         return true;
     config_read_text(&r->p->engine, PARAM_DBFILENAME, file);
     if (!replaced_keep(dir, file)) {
-        loading_fail(r->sh, "this server may have writes that the leader lacks, and cannot keep %.200s under a second name: %s", file,
+        loading_fail(r->sh, "this server may have writes that the primary lacks, and cannot keep %.200s as a backup: %s", file,
             strerror(errno));
         refuse(r, r->sh->error);
         return false;
@@ -345,8 +345,7 @@ after_full_disk(struct reread *r)
         begin_save(r);
         return;
     }
-    log_warning("this server may have writes that the new leader lacks, and its disk has no room "
-                "for a snapshot: it loads the full copy, and these writes are lost");
+    log_warning("this server may have writes that the new primary lacks, and its disk has no room for a snapshot: the full sync proceeds, and these writes are lost");
     r->keeps = r->save_failed = false;
 }
 
@@ -397,7 +396,7 @@ wait_for_log(struct reread *r)
     if (aof_is_written(r->p->aof)) {
         begin_load(r);
     } else if (clock_ns() - r->since_ns > WRITTEN_NS) {
-        refuse(r, "the log cannot be written to its end");
+        refuse(r, "cannot finish writing the append-only file");
     }
 }
 
@@ -420,7 +419,7 @@ after_save(struct reread *r)
     r->save_failed = false;
     if (wants(r, LOADING_RELOAD_COPY))
         snprintf(r->sh->error, sizeof r->sh->error,
-            "this server may have writes that the leader lacks, and cannot save them first: its log says why");
+            "this server may have writes that the primary lacks, and cannot save them first: see the server log");
     shm_gate_open(r->p->engine.region);
     answer(r, LOADING_SAVE_FAILED);
 }

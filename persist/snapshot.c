@@ -140,7 +140,7 @@ nap(struct snapshot *s)
 static const char *
 purpose_name(const struct snapshot *s)
 {
-    static const char *const names[] = {"snapshot", "base of the append-only file", "copy for followers"};
+    static const char *const names[] = {"snapshot", "base of the append-only file", "full sync snapshot"};
     return names[s->order.purpose];
 }
 
@@ -151,7 +151,7 @@ report(struct snapshot *s, const struct snapshot_result *r)
         log_notice("%s %s: %lu keys, %lu bytes in %.3f s", purpose_name(s), s->name, (unsigned long)r->keys, (unsigned long)r->bytes,
             (double)(clock_ns() - s->began_ns) / 1e9);
     else if (r->aborted)
-        log_notice("%s %s: given up at key %lu", purpose_name(s), s->name, (unsigned long)r->keys);
+        log_notice("%s %s: cancelled at key %lu", purpose_name(s), s->name, (unsigned long)r->keys);
     else
         log_warning("%s %s failed: %s", purpose_name(s), s->name, r->why);
     s->step = IDLE;
@@ -273,7 +273,7 @@ begin_walk(struct snapshot *s)
     s->file = file_aside_begin(s->thread, s->order.dir, s->name, config_yes(s->engine, incremental), s->order.replaces);
     if (!s->file) {
         shm_cut_abort(s->engine->region, s->cut.epoch);
-        fail(s, "no private memory");
+        fail(s, "out of process memory");
         return;
     }
     PROBE(snapshot__start);
@@ -416,10 +416,10 @@ walk_step(struct snapshot *s, size_t budget)
         rest_for(s, AGAIN_S);
         return false;
     case TYPE_WALK_BROKEN:
-        fail(s, "there is no memory for the old versions of what changes meanwhile, or the data were loaded anew");
+        fail(s, "no memory for old versions of keys changed during the snapshot, or the data were reloaded");
         return false;
     case TYPE_WALK_FAILED:
-        fail(s, "%s", rdb_write_failed(&s->write) ? "no private memory" : "a shard is switched off");
+        fail(s, "%s", rdb_write_failed(&s->write) ? "out of process memory" : "a shard is switched off");
         return false;
     }
     never_reached("all results are above");
@@ -564,7 +564,7 @@ snapshot_clear(struct snapshot *s)
 bool
 snapshot_begin(struct snapshot *s, const struct snapshot_order *o)
 {
-    static const char *const doing[] = {"a save", "a rewriting of the append-only file", "a copy for followers"};
+    static const char *const doing[] = {"a save", "a rewrite of the append-only file", "a full sync snapshot"};
     if (s->step != IDLE)
         return false;
     xassert(strlen(o->name) < sizeof s->name);

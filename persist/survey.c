@@ -123,7 +123,7 @@ is_there(struct survey_file *f, mode_t *mode)
         return true;
     }
     if (errno != ENOENT && errno != ENOTDIR)
-        cannot(f, "%s: %s; let the server's user reach it", f->path, strerror(errno));
+        cannot(f, "%s: %s; make it accessible to the server's user", f->path, strerror(errno));
     return false;
 }
 
@@ -137,7 +137,7 @@ survey_rdb(struct survey_file *f)
     f->file = kept_look(AT_FDCWD, f->path);
     kept_name(AT_FDCWD, f->path, f->kept, sizeof f->kept);
     if (S_ISDIR(mode)) {
-        cannot(f, "%s is a directory, and dbfilename names it for the snapshot; move it away, or say another dbfilename", f->path);
+        cannot(f, "%s is a directory, but dbfilename must be a file; move it away, or change dbfilename", f->path);
     } else if (load_file_open(&file, f->path, f->why, sizeof f->why)) {
         look_at_rdb(f, &file);
         load_file_close(&file);
@@ -315,8 +315,7 @@ survey_take(struct survey *s, const struct survey_names *names)
     }
     snprintf(dir, sizeof dir, "%s/%s", names->dir, names->appenddirname);
     if (stat(dir, &st) == 0 && !S_ISDIR(st.st_mode))
-        cannot(&s->log, "%s is no directory, and appenddirname names it for the append-only files; move it away, or say another "
-                        "appenddirname", dir);
+        cannot(&s->log, "%s is not a directory, but appenddirname must be one; move it away, or change appenddirname", dir);
     survey_rdb(&s->rdb);
     s->tells_saved = look_for_saved(&s->rdb, names->dir);
     if (!s->log.why[0])
@@ -337,7 +336,7 @@ ends_with(const char *text, const char *end)
 static bool
 lacks_manifest(struct survey_file *f, const char *path)
 {
-    return cannot(f, "%s is missing; kvstash-cli check --fix %.*s makes it anew", path, (int)(strrchr(path, '/') - path), path);
+    return cannot(f, "%s is missing; kvstash-cli check --fix %.*s recreates it", path, (int)(strrchr(path, '/') - path), path);
 }
 
 /* Names the file that the directory stands for. Where several may be meant, the newest may be any of them. */
@@ -360,11 +359,11 @@ find_inside(struct survey_file *f, const char *dir, const struct survey_names *n
     const struct survey_file *all[] = {&inside.log, &inside.log_old, &inside.rdb}, *one = NULL;
     for (size_t i = 0; i < sizeof all / sizeof all[0]; i++)
         if (one && all[i]->there)
-            return cannot(f, "%s has more than one file with data: name %s or %s", dir, one->path, all[i]->path);
+            return cannot(f, "%s has more than one file with data: specify %s or %s", dir, one->path, all[i]->path);
         else if (all[i]->there)
             one = all[i];
     if (!one)
-        return cannot(f, "%s has neither a log nor a snapshot %s: name the file that is meant", dir, names->dbfilename);
+        return cannot(f, "%s has neither an append-only file nor a snapshot %s: specify the file to load", dir, names->dbfilename);
     memcpy(f->path, one->path, sizeof f->path);
     return true;
 }
@@ -438,8 +437,8 @@ keep_loose(const char *dir)
     snprintf(kept, sizeof kept, "%s.kept-%ld", dir, (long)time(NULL));
     if (rename(dir, kept) != 0)
         return false;
-    log_warning("%s has files of a log without its manifest, which are NOT loaded: they are kept in %s; to take their data stop the server, say "
-                "kvstash-cli check --fix and that directory, and start once with --restore-from and that", dir, kept);
+    log_warning("%s has append-only files without a manifest, which are NOT loaded: they are kept in %s; to load them, stop the server, run "
+        "kvstash-cli check --fix on that directory, and start once with --restore-from that directory", dir, kept);
     return true;
 }
 
@@ -455,7 +454,7 @@ survey_upgrade(struct survey *s, const struct survey_names *names, char why[SURV
     ok = ok && write_manifest(s->log.path, names->appendfilename) && fd_sync_directory(dir);
     ok = ok && rename(s->log_old.path, to) == 0 && fd_sync_directory(dir) && fd_sync_directory(names->dir);
     if (!ok)
-        snprintf(why, SURVEY_WHY_MAX, "%s cannot become the base of a log in %s: %s; give the directory room and its owner", s->log_old.path, dir,
+        snprintf(why, SURVEY_WHY_MAX, "%s cannot become the base of an append-only file in %s: %s; check permissions and free disk space", s->log_old.path, dir,
             strerror(errno));
     s->log.there |= ok;
     return ok;

@@ -78,7 +78,7 @@ reach(struct walk *w, shm_off off, const char *what)
 {
     struct shm_region *r = w->r;
     if (off < r->header->off_extents || off % 8 || shm_span_of(r, off) >= w->spans) {
-        fault(w, "shard %u: %s at %lx lies outside", w->shard, what, (unsigned long)off);
+        fault(w, "shard %u: %s at %lx lies outside the region's data area", w->shard, what, (unsigned long)off);
         return NULL;
     }
     uint64_t span = shm_span_of(r, off);
@@ -124,7 +124,7 @@ static bool
 reach_rest(struct walk *w, shm_off off, size_t n, const char *what)
 {
     if (shm_span_of(w->r, off) != shm_span_of(w->r, off + n - 1)) {
-        fault(w, "shard %u: %s at %lx goes on behind its span", w->shard, what, (unsigned long)off);
+        fault(w, "shard %u: %s at %lx extends past its span", w->shard, what, (unsigned long)off);
         return false;
     }
     for (size_t at = room_of(w, off); at < n; at += room_of(w, off))
@@ -179,7 +179,7 @@ check_keep_word(struct walk *w, uint64_t keep, const void *root)
     w->kept++;
     if (keep < w->r->header->off_extents || !is_inside(w, keep, sizeof(struct shm_keep_sh)) ||
         ((const struct shm_keep_sh *)shm_at(w->r, keep))->home != shm_off_of(w->r, root))
-        fault(w, "shard %u: the root at %lx has a keep that is another's", w->shard, (unsigned long)shm_off_of(w->r, root));
+        fault(w, "shard %u: the root at %lx refers to another root's snapshot record", w->shard, (unsigned long)shm_off_of(w->r, root));
 }
 
 static void
@@ -281,7 +281,7 @@ check_entry(struct walk *w, const struct shm_tree *t, const struct shm_segment_s
     bool misplaced = t && (shm_entry_type(e) == SHM_TYPE_FIELD) != (t->position_of == shm_table_entry_field_position);
     const char *wrong = misplaced ? "it is of a type that does not belong here" : w->entry(w->r, e, room_of(w, off), check_ref, w);
     if (!wrong && t && w->result->faults == faults && !is_found(t, s, bucket, slot))
-        wrong = "it does not lie where its key is looked for";
+        wrong = "it is in the wrong bucket for its key";
     if (wrong)
         fault(w, "shard %u: entry at %lx: %s", w->shard, (unsigned long)off, wrong);
     if (e->flags & SHM_ENTRY_EXPIRES) {
@@ -292,7 +292,7 @@ check_entry(struct walk *w, const struct shm_tree *t, const struct shm_segment_s
         return; /* its value part may be short */
     w->timed += shm_entry_due(e) != SHM_ENTRY_NEVER;
     if (shm_entry_earliest(e) >= 0 && shm_entry_earliest(e) < s->min_expiry)
-        fault(w, "shard %u: entry at %lx expires before its segment's earliest", w->shard, (unsigned long)off);
+        fault(w, "shard %u: entry at %lx expires before its segment's earliest expiry time", w->shard, (unsigned long)off);
 }
 
 /* All at once, because nearly each entry is a cache miss: measured with a million keys, the check takes half the time. */
@@ -357,7 +357,7 @@ check_child(struct walk *w, const struct part *p, uint64_t word, unsigned above)
     if (t->magic == SHM_SEGMENT_MAGIC) {
         const struct shm_segment_sh *s = (const struct shm_segment_sh *)(const void *)t;
         if (p->t && word != shm_table_segment_word(off, s->buckets, s->depth))
-            fault(w, "shard %u: segment at %lx is not what the word %lx says", w->shard, (unsigned long)off, (unsigned long)word);
+            fault(w, "shard %u: segment at %lx does not match its reference %lx", w->shard, (unsigned long)off, (unsigned long)word);
         check_segment(w, p, s, room_of(w, off));
     } else if (t->magic != SHM_NODE_MAGIC) {
         fault(w, "shard %u: tree block at %lx has magic %x", w->shard, (unsigned long)word, t->magic);
@@ -409,7 +409,7 @@ check_old(struct walk *w, const struct shm_keep_sh *k)
             return;
         next = l->next;
         if (l->count < 1 || l->count > SHM_LIMBO_ENTRIES) {
-            fault(w, "shard %u: list of old versions at %lx has %lu", w->shard, (unsigned long)off, (unsigned long)l->count);
+            fault(w, "shard %u: list of old versions at %lx has an invalid count of %lu", w->shard, (unsigned long)off, (unsigned long)l->count);
             return;
         }
         for (unsigned i = 0; i < l->count; i++)
@@ -441,7 +441,7 @@ check_home(struct walk *w, const struct shm_keep_sh *k, shm_off off)
     struct shm_tree_sh *t = is_inside(w, k->home, sizeof *t) ? shm_at(w->r, k->home) : NULL;
     bool flushed = t == &k->own;
     if (!t || t->keep != off) {
-        fault(w, "shard %u: keep at %lx and its tree do not know each other", w->shard, (unsigned long)off);
+        fault(w, "shard %u: snapshot record at %lx and its tree do not refer to each other", w->shard, (unsigned long)off);
         return;
     }
     if (k->orphan && !reach(w, k->home, "root of an orphan"))
@@ -461,7 +461,7 @@ check_kept_blob(struct walk *w, const struct shm_keep_sh *k, shm_off off)
 {
     const struct shm_index_sh *x = is_inside(w, k->home, shm_index_bytes(1)) ? shm_at(w->r, k->home) : NULL;
     if (k->home != k->blob.root || (k->home && (!x || x->magic != SHM_INDEX_MAGIC || x->keep != off)))
-        fault(w, "shard %u: keep at %lx and its blob do not know each other", w->shard, (unsigned long)off);
+        fault(w, "shard %u: snapshot record at %lx and its blob do not refer to each other", w->shard, (unsigned long)off);
     else if (k->orphan && k->home)
         check_ref(w, SHM_REF_BLOB, 0, &k->blob);
     if (k->overlay.root)
@@ -476,7 +476,7 @@ check_frozen(struct walk *w, const struct shm_keep_sh *k, shm_off off)
     const struct shm_check_seq s = sequences(w);
     const struct shm_tree_sh *t = is_inside(w, k->home, sizeof *t) ? shm_at(w->r, k->home) : NULL;
     if (k->home && (!t || t->keep != off))
-        fault(w, "shard %u: keep at %lx and its sequences' value do not know each other", w->shard, (unsigned long)off);
+        fault(w, "shard %u: snapshot record at %lx and its sequences' value do not refer to each other", w->shard, (unsigned long)off);
     else if (k->orphan && reach(w, k->home, "root of an orphan"))
         for (unsigned i = 0; i < SHM_KEEP_SEQUENCES; i++)
             shm_check_seq(&s, &k->frozen[i]);
@@ -510,7 +510,7 @@ check_keeps(struct walk *w, shm_off first, unsigned level)
             return;
         next = k->next;
         if (k->magic != SHM_KEEP_MAGIC || k->kind < SHM_KEEP_DB || k->kind > SHM_KEEP_SEQ || (k->kind == SHM_KEEP_DB) != (level == 0)) {
-            fault(w, "shard %u: keep at %lx is damaged", w->shard, (unsigned long)off);
+            fault(w, "shard %u: snapshot record at %lx is damaged", w->shard, (unsigned long)off);
             return;
         }
         w->keeps += k->home != 0;
@@ -556,7 +556,7 @@ check_room(struct walk *w, unsigned class)
     for (uint32_t number = w->r->shards[w->shard].room[class]; number; before = number, number = next) {
         const struct shm_span_meta_sh *m = &w->r->span_metas[number - 1];
         if (number > w->spans || !is_own_span(w, number - 1) || m->class != class || !m->listed || m->prev != before) {
-            fault(w, "shard %u: the list of spans with room for class %u is broken behind span %ld", w->shard, class, (long)before - 1);
+            fault(w, "shard %u: the list of spans with room for class %u is broken after span %ld", w->shard, class, (long)before - 1);
             return;
         }
         w->seen[number - 1].listed = true;
@@ -645,7 +645,7 @@ check_shard(struct walk *w, unsigned shard)
     if (s->timed && !reach_whole(w, s->timed, w->r->databases * sizeof(uint64_t), "counts of keys whose members expire"))
         return;
     if (atomic_load(&w->r->locks[shard].seq) & 1)
-        fault(w, "shard %u: its sequence is odd although nobody changes it", shard);
+        fault(w, "shard %u: its sequence is odd although no write is in progress", shard);
     for (unsigned db = 0; db < shm_region_trees(w->r, shard); db++) {
         const struct shm_dbroot_sh *root = shm_region_dbroot(w->r, shard, db);
         bool common = shard == shm_region_common(w->r);
@@ -657,7 +657,7 @@ check_shard(struct walk *w, unsigned shard)
         if (w->r->cluster && !common && db == 0)
             check_key_slots(w, root->tree.count);
         if (w->expiring != root->expires || w->expiry_sum != root->expiry_sum)
-            fault(w, "shard %u database %u: counts %lu keys with expiry, has %lu, or their times have another sum", shard, db,
+            fault(w, "shard %u database %u: counts %lu keys with expiry, has %lu, or the sum of their expiry times is wrong", shard, db,
                 (unsigned long)root->expires, (unsigned long)w->expiring);
         if (w->timed != shm_timed_count(w->r, shard, db))
             fault(w, "shard %u database %u: counts %lu keys whose members expire, has %lu", shard, db,
@@ -675,7 +675,7 @@ check_shard(struct walk *w, unsigned shard)
     if (w->result->faults == faults)
         check_frozen_blocks(w, s->keeps);
     if (w->kept != w->keeps)
-        fault(w, "shard %u: %lu roots have a keep, %lu keeps have a root", shard, (unsigned long)w->kept, (unsigned long)w->keeps);
+        fault(w, "shard %u: %lu roots have a snapshot record, %lu records have a root", shard, (unsigned long)w->kept, (unsigned long)w->keeps);
     for (unsigned class = 0; class < SHM_CLASSES; class++)
         check_room(w, class);
     if (w->bytes != s->used_bytes)
@@ -695,7 +695,7 @@ compare_bits(struct walk *w, uint64_t span, const struct shm_span_meta_sh *m)
         uint64_t behind = blocks < 64 ? ~0ull << blocks : 0, lost = m->bitmap[i] & ~w->seen[span].blocks[i] & ~behind;
         used += (unsigned)__builtin_popcountll(m->bitmap[i] & ~behind);
         if (~m->bitmap[i] & behind)
-            fault(w, "shard %u: span %lu has free blocks behind its last", m->owner, (unsigned long)span);
+            fault(w, "shard %u: span %lu has free blocks past its last block", m->owner, (unsigned long)span);
         for (; lost; lost &= lost - 1)
             fault(w, "shard %u: span %lu block %u of class %u is in use but nothing refers to it", m->owner, (unsigned long)span,
                 i * 64 + (unsigned)__builtin_ctzll(lost), m->class);
@@ -710,7 +710,7 @@ check_span(struct walk *w, uint64_t span, unsigned shard)
     const struct shm_span_meta_sh *m = &w->r->span_metas[span];
     w->shard = shard;
     if (!is_own_span(w, span) || m->owner != shard || m->blocks == 0 || m->blocks > shm_class_blocks(m->class) || m->hint >= 16) {
-        fault(w, "shard %u: the meta of span %lu is damaged: class %u, owner %u, %u blocks, hint %u", shard, (unsigned long)span, m->class, m->owner,
+        fault(w, "shard %u: the metadata of span %lu is damaged: class %u, owner %u, %u blocks, hint %u", shard, (unsigned long)span, m->class, m->owner,
             m->blocks, m->hint);
         return;
     }
@@ -762,12 +762,12 @@ shm_check_region(struct shm_region *r, shm_check_entry_fn *entry, struct shm_che
     /* straight from the system: only the pages of spans in use are ever touched */
     w.seen = mmap(NULL, seen_bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
     if (w.seen == MAP_FAILED) {
-        fault(&w, "no private memory for the walk: %lu bytes", (unsigned long)seen_bytes);
+        fault(&w, "out of process memory for the check: %lu bytes", (unsigned long)seen_bytes);
         return false;
     }
     for (unsigned shard = 0; shard <= shm_region_common(r); shard++) {
         if (is_off(r, shard))
-            fault(&w, "shard %u is switched off%s", shard, shm_heads_check(r, shard) ? "" : ": its lists or trees begin with what is not its own");
+            fault(&w, "shard %u is switched off%s", shard, shm_heads_check(r, shard) ? "" : ": its lists or trees start at blocks that are not its own");
         else
             check_shard(&w, shard);
     }

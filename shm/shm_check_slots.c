@@ -42,14 +42,14 @@ bool
 shm_check_slots(const struct shm_region *r, struct shm_check_result *result)
 {
     if (shm_ring_logging(r) && atomic_load(&r->header->ring_slots) == 0)
-        shm_check_fault(result, "the log is on, but has no rings");
+        shm_check_fault(result, "the write log is enabled, but has no ring buffers");
     for (unsigned slot = 0; slot < r->nslots; slot++) {
         uint32_t state = atomic_load(&shm_region_journal(r, slot)->state);
         const char *wrong = mail_fault(r, slot);
         if (state > SHM_JOURNAL_COMMITTED)
-            shm_check_fault(result, "journal of slot %u: its state is %u, which means nothing", slot, state);
+            shm_check_fault(result, "journal of slot %u: its state is %u, which is invalid", slot, state);
         if (is_ring_broken(r, slot))
-            shm_check_fault(result, "log ring of slot %u: its head and tail are further apart than it is long", slot);
+            shm_check_fault(result, "log ring of slot %u: its head and tail are further apart than its size", slot);
         if (wrong)
             shm_check_fault(result, "mailbox of slot %u: %s", slot, wrong);
     }
@@ -136,7 +136,7 @@ check_claims(const struct shm_region *r, uint64_t spans, struct shm_check_result
         if (state == SHM_SPAN_CLAIMED && is_leaked(r, s, word))
             shm_check_fault(result, "span %lu is claimed by slot %u, which does not use it", (unsigned long)s, slot);
         if (state > SHM_SPAN_QUARANTINE) /* one that is UNCOMMITTED has given its memory back (shm_hollow.h) */
-            shm_check_fault(result, "span %lu has the word %lx", (unsigned long)s, (unsigned long)word);
+            shm_check_fault(result, "span %lu has an invalid state word %lx", (unsigned long)s, (unsigned long)word);
     }
 }
 

@@ -216,7 +216,7 @@ check_chain(const struct shm_region *r, unsigned shard, const struct chain_sh *c
         off = o->next;
     }
     if (chain->last != before)
-        shm_check_fault(k->result, "shard %u: a chain of observers ends elsewhere", shard);
+        shm_check_fault(k->result, "shard %u: a chain of observers ends at the wrong entry", shard);
     return n;
 }
 

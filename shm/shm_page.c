@@ -70,7 +70,8 @@ make_room(struct shm_region *r, const struct shm_page_place_sh *place, struct sh
         int why = errno;
         snprintf(e->text, sizeof e->text,
             "the region %s was served by another version and needs %lu MB more to be served by "
-            "this one: %s; give its file system room, or start the other version and let it save",
+            "this one: %s; free space in its file system, or start the other version and let it "
+            "save",
             r->path, (unsigned long)(place->bytes >> 20) + 1, strerror(why));
         int back = ftruncate(r->fd, (off_t)r->bytes); /* a longer file does no harm */
         (void)back;

@@ -78,8 +78,8 @@ shm_region_fate(const struct shm_region *r)
 {
     static char text[sizeof r->path + 64];
     if (is_unnamed(r->path))
-        return "what no file holds is lost, as the region has no name";
-    snprintf(text, sizeof text, "the region %s stays, and the next start goes on with it", r->path);
+        return "data not saved to disk are lost, because the region has no file";
+    snprintf(text, sizeof text, "the region %s stays, and the next start uses its data", r->path);
     return text;
 }
 
@@ -280,8 +280,8 @@ static bool
 commit_front(struct shm_region *r, uint64_t bytes, struct shm_error *e)
 {
     return fallocate(r->fd, 0, 0, (off_t)bytes) == 0 ||
-        fail(e, "cannot get %lu bytes for the fixed part of the region %s: %s; give it a larger file system, or fewer workers, or another place with "
-                "--region", (unsigned long)bytes, r->path, strerror(errno));
+        fail(e, "cannot get %lu bytes for the fixed part of the region %s: %s; enlarge its file system, use fewer workers, or choose another path with "
+            "--region", (unsigned long)bytes, r->path, strerror(errno));
 }
 
 static int
@@ -303,11 +303,11 @@ create_file(struct shm_region *r, const struct shm_header_sh *h, struct shm_erro
 {
     r->fd = new_file(r->path);
     if (r->fd < 0)
-        return fail(e, "cannot create the region file %s: %s; let user %u write there, or name another place in memory with --region", r->path,
+        return fail(e, "cannot create the region file %s: %s; let user %u write there, or choose another path on a memory file system with --region", r->path,
             strerror(errno), (unsigned)geteuid());
     if (ftruncate(r->fd, (off_t)h->bytes) != 0)
         return fail(e, "cannot make the region file %s %lu bytes long: %s; choose a smaller --region-size, or another place with --region", r->path,
-            (unsigned long)h->bytes, errno == EFBIG ? "a limit of file sizes is in force (ulimit -f)" : strerror(errno));
+            (unsigned long)h->bytes, errno == EFBIG ? "the file size limit is too low (ulimit -f)" : strerror(errno));
     if (!commit_front(r, SHM_EXTENT_BYTES, e) || !shm_region_map(r, e))
         return false;
     memcpy(r->base, h, sizeof *h);
@@ -367,13 +367,13 @@ shm_region_create(struct shm_region *r, const struct shm_region_options *o, stru
     h.slots = o->slots;
     h.bytes = align_up((o->room > o->bytes ? o->room : o->bytes) + ring_room(&h), SHM_EXTENT_BYTES);
     if (!geometry(&h, o->shared_bytes) || extents_within(&h, o->bytes) < LEAST_EXTENTS)
-        return fail(e, "there are %lu MB for the region, and it needs at least %lu MB for %u process slots and %u shards; give /dev/shm or the "
-                       "control group more, or take fewer --workers or --shards", (unsigned long)(o->bytes >> 20),
+        return fail(e, "there are %lu MB for the region, and it needs at least %lu MB for %u process slots and %u shards; enlarge /dev/shm, raise the "
+            "cgroup memory limit, or use fewer --workers or --shards", (unsigned long)(o->bytes >> 20),
             (unsigned long)((h.off_extent_hints + LEAST_EXTENTS * ALL_BYTES_PER_EXTENT) >> 20) + 1, h.slots, h.shards);
     h.layout_crc = shm_region_geometry_crc(&h);
     if (getrandom(&h.hash_seed, sizeof h.hash_seed, 0) != sizeof h.hash_seed ||
         getrandom(h.lineage, sizeof h.lineage, 0) != sizeof h.lineage)
-        return fail(e, "no randomness from the kernel: %s", strerror(errno));
+        return fail(e, "cannot get random bytes from the kernel: %s", strerror(errno));
     if (o->lineage)
         memcpy(h.lineage, o->lineage, sizeof h.lineage);
     shm_region_boot_id(h.boot_id);
@@ -400,8 +400,8 @@ check_file(int fd, const char *path, struct stat *st, struct shm_error *e)
     if (fstat(fd, st) != 0)
         return fail(e, "cannot examine %s: %s", path, strerror(errno));
     if (!S_ISREG(st->st_mode) || st->st_uid != geteuid() || (st->st_mode & 0777) != 0600 || st->st_nlink != !is_unnamed(path))
-        return fail(e, "%s is no region of this user, which is a regular file of uid %u, mode 0600, with one link; "
-                       "name another with --region, or move this one away", path, (unsigned)geteuid());
+        return fail(e, "%s is not a region of this user: it must be a regular file of uid %u, mode 0600, with one link; choose another with --region, "
+            "or move this one away", path, (unsigned)geteuid());
     return true;
 }
 
@@ -410,7 +410,7 @@ check_header(const struct shm_header_sh *h, uint64_t bytes, const char *path, st
 {
     struct shm_header_sh expected = *h;
     if (h->magic != SHM_MAGIC && h->magic != SHM_MAGIC_CLUSTER)
-        return fail(e, "%s is there and is no region of kv-stash; name another file with --region, or move this one away", path);
+        return fail(e, "%s exists but is not a kv-stash region; choose another file with --region, or move this one away", path);
     if (h->core_version < SHM_CORE_OLDEST || h->core_version > SHM_CORE_VERSION)
         return fail(e, "%s has region format %u, this program reads %u to %u; start the program that wrote it, or remove "
                        "the file to start from the data directory", path, h->core_version, SHM_CORE_OLDEST, SHM_CORE_VERSION);
@@ -419,8 +419,7 @@ check_header(const struct shm_header_sh *h, uint64_t bytes, const char *path, st
         h->databases > SHM_DATABASES_MAX || h->slots < 1 || h->slots > SHM_SLOTS_MAX ||
         h->shards != 1u << h->shard_bits || h->shared_bytes > bytes || !geometry(&expected, h->shared_bytes) ||
         shm_region_geometry_crc(&expected) != h->layout_crc || shm_region_geometry_crc(h) != h->layout_crc)
-        return fail(e, "%s has a damaged header: its geometry does not fit its size of %lu bytes; remove the file to "
-                       "start from the data directory", path, (unsigned long)bytes);
+        return fail(e, "%s has a damaged header: its geometry does not match its size of %lu bytes; remove the file to start from the data directory", path, (unsigned long)bytes);
     uint64_t committed = atomic_load(&h->committed_extents), allowed = atomic_load(&h->allowed_extents);
     if (atomic_load(&h->state) > SHM_REGION_GATED || committed > allowed || allowed > h->extents || atomic_load(&h->ring_slots) > h->slots)
         return fail(e, "%s has a damaged header: state %u, %lu of %lu extents in use (%lu allowed), log rings for %u of %u slots; remove the file to "
@@ -446,7 +445,7 @@ shm_region_attach(struct shm_region *r, const char *path, struct shm_error *e)
     if (!check_file(r->fd, path, &st, e))
         goto close_it;
     if (pread(r->fd, &h, sizeof h, 0) != (ssize_t)sizeof h) {
-        fail(e, "%s is there and is too short for a region of kv-stash; name another file with --region, or move this one away", path);
+        fail(e, "%s exists but is too short for a kv-stash region; choose another file with --region, or move this one away", path);
         goto close_it;
     }
     shm_upgrade_finish(r->fd, &h, (uint64_t)st.st_size);

@@ -49,7 +49,7 @@ check_list(const struct check *k, const struct shm_search_index_sh *index, unsig
     reach_blob(k, &list->records);
     bool is_empty = list->noted == list->published + list->unrecorded;
     return list->start > list->records.len || is_empty != (list->records.len == 0)
-        ? "a list of changed keys counts other records than it has"
+        ? "a list of changed keys has a wrong record count"
         : NULL;
 }
 
@@ -70,7 +70,7 @@ check_index(const struct check *k, const struct shm_search_index_sh *index)
             return wrong;
     }
     if (reach_segments(k, index->segments) != index->documents)
-        return "an index counts other documents than its segments have";
+        return "an index's document count does not match its segments";
     if (!reach_block(k, index->lists))
         return "an index has no lists of changed keys";
     return check_list(k, index, SHM_SEARCH_HOME);
@@ -86,7 +86,7 @@ check_home(const struct check *k)
     for (const struct shm_search_index_sh *index = reach_block(k, root ? root->indexes : 0);
          index && !wrong; index = reach_block(k, index->next), count++)
         wrong = check_index(k, index);
-    return wrong || count == shm_search_count(k->region) ? wrong : "it miscounts the indexes";
+    return wrong || count == shm_search_count(k->region) ? wrong : "the index count is wrong";
 }
 
 const char *
@@ -100,7 +100,7 @@ shm_search_check(const struct shm_region *r, unsigned shard, shm_check_entry_fn 
     const struct shm_search_sh *root = shm_search_at(r, home);
     const shm_off first = root ? root->indexes : 0;
     if (r->shards[shard].search != (first ? home : 0))
-        return "its word does not tell whether there are indexes";
+        return "the shard's index marker does not match its indexes";
     const char *wrong = NULL;
     for (const struct shm_search_index_sh *index = shm_search_at(r, first); index && !wrong;
          index = shm_search_at(r, index->next))

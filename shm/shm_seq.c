@@ -626,7 +626,7 @@ shm_seq_leaf_check(
     const struct shm_leaf_ops *ops = leaf->kind < SHM_LEAF_KINDS ? leaf_ops[leaf->kind] : NULL;
     if (ops)
         return ops->check(r, leaf, shm_block_size(r, shm_off_of(r, leaf)), fn, arg);
-    return leaf->refers || leaf->kind ? "it is of a kind that nobody knows" : NULL;
+    return leaf->refers || leaf->kind ? "its kind is unknown" : NULL;
 }
 
 struct shm_leaf_sh *

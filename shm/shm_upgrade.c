@@ -63,8 +63,7 @@ lengthen(struct shm_region *r, const struct shm_header_sh *new, struct shm_error
         (void)back;
         snprintf(e->text, sizeof e->text,
             "the region %s was made by an older version and needs %lu MB more to be served by this "
-            "one: %s; "
-            "give its file system room, or start the older version and let it save",
+            "one: %s; free space in its file system, or start the older version and let it save",
             r->path, (unsigned long)(new->bytes - old) >> 20, strerror(why));
         return false;
     }

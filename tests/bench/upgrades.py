@@ -26,7 +26,7 @@ REST_S = 5.0  # from one request of each other client to the next
 BETWEEN_S = 1.0  # from one upgrade to the next
 LONGEST_S = 30
 VALUE = 1000  # bytes
-SERVED = "nobody was served for "
+SERVED = "clients were paused for "
 
 
 class Client:

@@ -148,7 +148,7 @@ class Round:
 
     def check_servers(self):
         for server in self.servers:
-            pattern = r"process (\d+) (?:was killed|ended with)(?!.*a standby).*"
+            pattern = r"process (\d+) (?:was killed|exited with)(?!.*a standby).*"
             for death in re.finditer(pattern, server.read_log()):
                 assert int(death[1]) in self.disturber.killed, death[0]
         if self.mode.log:

@@ -221,7 +221,7 @@ def mistakes(directory):
         ("user a on +nothing\n", "c.conf:2: user a: '+nothing': Unknown command"),
         ("user a on (~x +get\n", "c.conf:2: user a: a parenthesis"),
         ("user a on\nuser a off\n", "c.conf:3: Duplicate user a: "),
-        ("aclfile %s\nuser a on\n" % users, "do not go together"),
+        ("aclfile %s\nuser a on\n" % users, "cannot be combined"),
         ("aclfile %s\n" % users, "users:1: Error in applying operation '+no'"),
     ):
         write(users, "user a on +no\n")

@@ -212,7 +212,7 @@ def bad_places():
 def warns():
     """A start says when others could read everything, or nothing."""
     command = [harness.KVSTASH, "-t", "--prometheus-listen", "0.0.0.0:9121"]
-    for more, text in ((["--protected-mode", "no"], "whoever reaches 0.0.0.0:9121 reads metrics"),
+    for more, text in ((["--protected-mode", "no"], "reach 0.0.0.0:9121 can read metrics"),
                        ([], "metrics are shown to this machine only"),
                        (["--requirepass", "word"], "")):
         done = subprocess.run(command + more, capture_output=True, text=True, check=True)

@@ -87,7 +87,7 @@ def renewed(server):
             harness.wait_for("the certificate of " + name,
                              lambda n=name: server.fetch("/health")[2] == n)
         wrong = c.command("CONFIG", "SET", "tls-key-file", server.ca.path("second.key"))
-        assert "does not fit the certificate" in wrong.text, wrong
+        assert "does not match the certificate" in wrong.text, wrong
         assert c.command("CONFIG", "SET", "requirepass", "") == "OK"
     assert server.fetch("/metrics", "client")[0] == 200
 
@@ -138,7 +138,7 @@ def refused(ca):
     """A start without a certificate says what lacks."""
     command = [harness.KVSTASH, "-t", "--prometheus-listen", "9121", "--prometheus-tls", "yes"]
     for more, text in (
-            ([], "tls-cert-file '' is empty: name the file, since prometheus-tls is yes"),
+            ([], "tls-cert-file '' is empty: it is required because prometheus-tls is yes"),
             (["--tls-cert-file", ca.path("server.crt"), "--tls-key-file", ca.path("none"),
               "--tls-auth-clients", "no"], "none' cannot be read by the server")):
         done = subprocess.run(command + more, capture_output=True, text=True, check=False)

@@ -69,7 +69,7 @@ class Limited(harness.Kvstash):
 
 def without_a_shared_table():
     with Limited() as server:
-        server.expect_logged("few descriptors are allowed")
+        server.expect_logged("the open file limit is too low")
         ends_with_its_connection(server, server.connect())
 
 

@@ -79,8 +79,8 @@ def scripts(folder):
     """New programs that fail before they are one of ours, and what the log says of each."""
     texts = {
         "refuses": ("#!/bin/sh\necho kvstash: not today >&2\nexit 1\n", "not today"),
-        "crashes": ("#!/bin/sh\nkill -SEGV $$\n", "it ended without an answer"),
-        "hangs": ("#!/bin/sh\nsleep 1000\n", "it has not answered within 10 seconds"),
+        "crashes": ("#!/bin/sh\nkill -SEGV $$\n", "it exited without an answer"),
+        "hangs": ("#!/bin/sh\nsleep 1000\n", "it did not answer within 10 seconds"),
         "is none": ("This is no program.\n", "it cannot be executed"),
     }
     for name, (text, _) in texts.items():
@@ -92,13 +92,13 @@ def scripts(folder):
 FAULTS = {
     "crashes in the master": ({"control_lasts_take": "crash"}, "it crashed"),
     "refuses to start": ({"children_init": "no"}, "no memory for the table of children"),
-    "crashes in a child": ({"worker_main": "crash"}, "a process of it died before it served"),
-    "hangs in the master": ({"control_lasts_take": "hang"}, "it did not serve within 10 seconds"),
+    "crashes in a child": ({"worker_main": "crash"}, "processes died before it was ready"),
+    "hangs in the master": ({"control_lasts_take": "hang"}, "it was not ready within 10 seconds"),
     "crashes in the persister": (
-        {"persister_main": "crash"}, "a process of it died before it served"
+        {"persister_main": "crash"}, "processes died before it was ready"
     ),
     "crashes when all serve": ({"handover_end": "crash"}, "it crashed"),
-    "hangs in a child": ({"worker_main": "hang"}, "it did not serve within 10 seconds"),
+    "hangs in a child": ({"worker_main": "hang"}, "it was not ready within 10 seconds"),
 }
 
 

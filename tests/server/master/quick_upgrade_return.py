@@ -86,7 +86,7 @@ def users_of_the_new_program(failing, rule):
                 assert c.command("AUTH", "bob", "b") == "OK"
                 assert c.command("GET", "key") == b"value"
             assert rule or idle.command("GET", "key") == b"value"
-        assert "users whose rules only the new program understands" in server.read_log()
+        assert "users whose rules only the new binary supports" in server.read_log()
         write(file, "\n".join(lines) + "\n")
         server.replace(harness.KVSTASH)
         server.process.send_signal(signal.SIGUSR2)

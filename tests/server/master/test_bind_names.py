@@ -76,7 +76,7 @@ FOUND = (
 )
 REFUSED = (
     ("127.0.0.1 elsewhere", ""),
-    ("-elsewhere", "this machine has none of them"),
+    ("-elsewhere", "this machine has none of these"),
     ("127.0.0.*", "address '127.0.0.*': "),
     ("127.0.0.1 -a..b", "address 'a..b': "),
 )
@@ -120,7 +120,7 @@ def slowly(server):
             with other:
                 assert other.command("SET", "k", "v") == "OK"
                 assert other.command("CONFIG", "SET", "slowlog-max-len", "7") == "OK"
-        server.expect_logged("the configuration was read anew", since=logged)
+        server.expect_logged("the configuration was reloaded", since=logged)
         assert "slow.test" not in server.read_log()[logged:] or time.monotonic() - begun > 1
         assert "address 'slow.test': " in c.read().text
         assert is_same_place(server)

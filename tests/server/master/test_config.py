@@ -107,17 +107,17 @@ def mistakes(directory):
     path = os.path.join(directory, "bad.conf")
     for text, expected in [
             ("server: {\n  port = 99999;\n};\n", ["bad.conf:2", "port is '99999'", "0 to 65535"]),
-            ("server: {\n  port = ;\n};\n", ["bad.conf:2", "syntax error", "stand in quotes"]),
+            ("server: {\n  port = ;\n};\n", ["bad.conf:2", "syntax error", "must be in quotes"]),
             ("server: {\n\n  foo = 1;\n};\n", ["bad.conf:3", "no parameter 'foo'"]),
             ("storage: {\n  port = 1;\n};\n", ["bad.conf:2", "'storage'", "'server'"]),
-            ("port = 1;\n", ["bad.conf:1", "port stands in no group, but belongs to 'server'"]),
+            ("port = 1;\n", ["bad.conf:1", "port is outside any group, but belongs to 'server'"]),
             ("observability: {\n  loglevel = \"loud\";\n};\n", ["bad.conf:2", "'loud'", "debug, verbose, notice, warning"]),
             ("storage: { maxmemory = [1, 2]; };\n", ["bad.conf:1", "2 values"]),
             ("storage: { shards = 3; };\n", ["shards is 3", "power of two"]),
             ("server: { port = 0; };\n", ["port is 0", "unixsocket"]),
             ("server: { requirepass = \"%s\"; };\n" % ("s" * 2000), ["(hidden)", "1023"]),
             ("server: {", ["bad.conf:1", "syntax error"]),
-            ("\nstorage: { maxmemory = 64mb; };\n", ["bad.conf:2", "64mb is no number", "stand in quotes"]),
+            ("\nstorage: { maxmemory = 64mb; };\n", ["bad.conf:2", "64mb is not a number", "must be in quotes"]),
     ]:
         with open(path, "w") as f:
             f.write(text)
@@ -140,7 +140,7 @@ def mistakes(directory):
         with open(path, "wb") as f:
             f.write(data)
         status, said = tested(path)
-        assert status == (0 if good else 1) and ("zero bytes" in said) != good, said
+        assert status == (0 if good else 1) and ("NUL bytes" in said) != good, said
     for arguments, expected in [
             (["/nonexistent/file"], "cannot read /nonexistent/file"), (["--port", "x"], "--port"), (["--nosuch"], "unknown option"),
             (["--appendonly", "on"], "'on': argument must be 'yes' or 'no'"), (["--daemonize", "1"], "daemonize is '1'"),
@@ -164,7 +164,7 @@ def order_of_sources(directory):
             got = dict(zip(got[::2], got[1::2]))
             assert got == {b"timeout": b"1", b"tcp-keepalive": b"2", b"hz": b"13", b"save": b"900 1 300 10", b"appendonly": b"yes",
                            b"client-output-buffer-limit": b"normal 1 2 3 slave 268435456 67108864 60 pubsub 33554432 8388608 60"}, got
-            server.expect_logged("the environment variable KVSTASH_TIMEOUTS belongs to no parameter")
+            server.expect_logged("the environment variable KVSTASH_TIMEOUTS matches no setting")
             server.expect_logged("activerehashing is 'no', which is kept and shown, but has no effect")
     finally:
         del os.environ["KVSTASH_TCP_KEEPALIVE"], os.environ["KVSTASH_HZ"], os.environ["KVSTASH_TIMEOUTS"]
@@ -173,7 +173,7 @@ def order_of_sources(directory):
             assert c.command("AUTH", "a bA") == "OK"
             assert c.command("CONFIG", "GET", "save")[1] == b"900 1 300 10" and c.command("CONFIG", "GET", "timeout")[1] == b"7"
     status, said = tested(environment={"KVSTASH_TIMEOUTS": "3"})
-    assert status == 0 and "KVSTASH_TIMEOUTS belongs to no parameter" in said and said.endswith("is good\n"), said
+    assert status == 0 and "KVSTASH_TIMEOUTS matches no setting" in said and said.endswith("is good\n"), said
     assert tested(os.path.join(harness.TOP, "kvstash.conf")) == (0, "the configuration is good\n")
     if os.access("/etc/redis/redis.conf", os.R_OK):
         assert tested("--redis-conf", "/etc/redis/redis.conf") == (0, "the configuration is good\n")
@@ -245,7 +245,7 @@ def reloaded(directory):
             assert "databases has changed" in server.read_log() and "port has changed" not in server.read_log()
             write("server: { timeout = 3; hz = x; };\n")
             server.process.send_signal(signal.SIGHUP)
-            until(lambda: "nothing is changed" in server.read_log())
+            until(lambda: "configuration unchanged" in server.read_log())
             assert c.command("CONFIG", "GET", "timeout")[1] == b"2"
 
 
@@ -262,7 +262,7 @@ def rewritten_and_reloaded(directory):
         with open(path) as f:
             assert server.dir in f.read()
         server.process.send_signal(signal.SIGHUP)
-        until(lambda: "the configuration was read anew" in server.read_log())
+        until(lambda: "the configuration was reloaded" in server.read_log())
         assert "has changed" not in server.read_log(), server.read_log()
 
 
@@ -330,7 +330,7 @@ def refusals(directory):
     if not can:
         print("skipped: a small /dev/shm needs mount namespaces")
         return
-    refused(["fixed part", "larger file system"], "--region", os.path.join(small, "region"), wrap=("unshare", "-m", "sh", "-c", script, small))
+    refused(["fixed part", "enlarge its file system"], "--region", os.path.join(small, "region"), wrap=("unshare", "-m", "sh", "-c", script, small))
 
 
 def own_address():
@@ -368,7 +368,7 @@ def unix_socket(directory):
         assert os.stat(path).st_mode & 0o777 == 0o700
         with harness.Connection(path=path) as c:
             assert c.command("PING") == "PONG" and b"flags=U" in c.command("CLIENT", "INFO")
-        refused(["another server has the unix socket", "--unixsocket"], "--unixsocket", path)
+        refused(["another server is using the unix socket", "--unixsocket"], "--unixsocket", path)
         assert server.command("PING") == "PONG"
     assert not os.path.exists(path)
     with socket.socket(socket.AF_UNIX) as dead:
@@ -377,7 +377,7 @@ def unix_socket(directory):
         pass
     with open(path, "w") as f:
         f.write("precious")
-    refused(["is no socket", "--unixsocket"], "--unixsocket", path)
+    refused(["is not a socket", "--unixsocket"], "--unixsocket", path)
     with open(path) as f:
         assert f.read() == "precious"
 
@@ -428,11 +428,11 @@ def watched():
     """The region's file loses its name: said once, and service goes on."""
     with harness.Kvstash(workers=1) as server:
         os.unlink(server.region)
-        until(lambda: "was deleted by somebody" in server.read_log())
+        until(lambda: "was deleted: the server" in server.read_log())
         with server.connect() as c:
             assert c.command("SET", "a", "1") == "OK"
         assert server.info("server")["region_file_gone"] == "1"
-    assert server.log.count("was deleted by somebody") == 1
+    assert server.log.count("was deleted: the server") == 1
 
 
 def scores():
@@ -461,7 +461,7 @@ def few_descriptors(workers, limit):
     arguments = server.arguments
     server.arguments = lambda: ["sh", "-c", "ulimit -n %d && exec \"$@\"" % limit, "sh"] + arguments()
     with server:
-        server.expect_logged("only %d descriptors are allowed: maxclients is" % limit)
+        server.expect_logged("only %d file descriptors are allowed: maxclients is" % limit)
         pid = int(server.info("processes")["worker0"].split("pid=")[1].split(",")[0])
         own = len(os.listdir("/proc/%d/fd" % pid)) - 1  # and this client's
         assert 1 < int(server.command("CONFIG", "GET", "maxclients")[1]) <= limit - own, own

@@ -192,7 +192,7 @@ def command_lines(directory):
     refused(
         ["more.conf:1: cannot read the file /nonexistent"], _file(more, "include /nonexistent\n")
     )
-    refused(["include each other"], _file(more, "include %s\n" % more))
+    refused(["includes are nested"], _file(more, "include %s\n" % more))
     refused(["needs a value"], "--requirepass", "--port", "1")
     refused(["no such command"], "--rename-command", "NOSUCH", "x")
 
@@ -221,7 +221,7 @@ rename-command MODULE hidden
     good("--set-max-listpack-entries", "128", "--port", "7000")
     for line, why in (
         ("set-max-listpack-entries 500", "compact form"),
-        ("mptcp yes", "one path"),
+        ("mptcp yes", "Multipath TCP"),
         ("Hash-Seed a", "order of SCAN"),
         ("rdma-rx-size 1", "TCP"),
         ("search-workers 1", "search has only"),
@@ -280,7 +280,7 @@ def protection(directory):
     refused(["KVSTASH_REQUIREPASS is empty"], environment={"KVSTASH_REQUIREPASS": ""})
     refused(["KVSTASH_REPLICAOF is empty"], environment={"KVSTASH_REPLICAOF": ""})
     status, said = tested("--protected-mode", "no", "--bind", "0.0.0.0")
-    assert status == 0 and "whoever reaches port" in said, said
+    assert status == 0 and "anyone who can reach port" in said, said
     good("--replicaof", "no", "one", "--tls-port", "0", "--cluster-enabled", "no")
     good("--cluster-announce-ip", "cache.example")
     for arguments in (
@@ -337,7 +337,7 @@ def forms_of_text(directory):
                 )
     refused(["t.conf:2", "port is 'x'"], _file(path, b"hz 10\rport x\r"))
     status, said = tested(_file(path, "port 1\nrequirepass geheim\u00fc\n".encode("cp1252")))
-    assert status == 0 and "t.conf:2: requirepass has bytes that are no UTF-8" in said, said
+    assert status == 0 and "t.conf:2: requirepass has bytes that are not UTF-8" in said, said
     users = "user default on nopass ~* &* +@all\nuser j\u00fcrgen on >p ~* +@all\n"
     for form, odd in (("cp1252", True), ("utf-8-sig", False), ("utf-16", False)):
         acl = _file(os.path.join(directory, "t.acl"), users.replace("\n", "\r\n").encode(form))
@@ -395,7 +395,7 @@ def protection_read_anew():
             written = f.read()
         _file(path, written.replace("requirepass old", "rename-command FLUSHALL \"\""))
         server.process.send_signal(signal.SIGHUP)
-        server.expect_logged("requirepass is gone from the configuration")
+        server.expect_logged("requirepass was removed from the configuration")
         server.expect_logged("rename-command has changed in the configuration")
         harness.wait_for("nobody is asked", lambda: server.command("PING") == "PONG")
         assert server.command("CONFIG", "REWRITE") == "OK"
@@ -418,7 +418,7 @@ def mistake_read_anew():
                 "a reload",
                 lambda status=status: server.info("server")["config_reload_status"] == status,
             )
-        server.expect_logged("SIGHUP: nothing is changed: %s:5: timeout is 'x'" % path)
+        server.expect_logged("configuration unchanged: %s:5: timeout is 'x'" % path)
         harness.wait_for("9", lambda: server.command("CONFIG", "GET", "timeout")[1] == b"9")
 
 

@@ -129,7 +129,7 @@ def read_anew(server):
     assert "offload-workers" not in server.file("redis.conf")
     server.command("CONFIG", "SET", "maxmemory", "1gb")
     os.kill(int(server.file("data/inner/the.pid")), signal.SIGHUP)
-    harness.wait_for("a reload", lambda: "was read anew" in server.file(log))
+    harness.wait_for("a reload", lambda: "was reloaded" in server.file(log))
     assert "takes effect at the next start" not in server.file(log), server.file(log)
     harness.wait_for(
         "the included value",
@@ -173,7 +173,7 @@ def without_dir(top):
                 pass
         for _ in range(2):
             value, log = value_in(place, port)
-            assert value == (None if own else b"1") and ("write 'dir ./'" in log) == own, log
+            assert value == (None if own else b"1") and ("set 'dir ./'" in log) == own, log
             os.makedirs(default, exist_ok=True)  # another server may make it later
     os.rename(default, default + "-elsewhere")
     os.symlink("not-mounted", default)

@@ -98,7 +98,7 @@ def log_went_on():
         killed(server)
         served_by_redis(server, ("SET", "theirs", "2"))
         server.start()
-        server.expect_logged("the 1 keys that the region %s had are kept as " % server.region, server.begun)
+        server.expect_logged("the 1 keys in the region %s are kept as " % server.region, server.begun)
         assert server.command("MGET", "ours", "theirs") == [b"1", b"2"]
         for end in (server.kill_everything, server.stop):
             assert server.command("INCR", "ours")
@@ -215,7 +215,7 @@ def torn_and_read_only():
     put_log(server, torn)
     server.tap.arm(["trunc"], error=errno.EACCES, match="appendonlydir/*")
     try:
-        refused(server, "incr.aof: its end is not whole from byte %d on" % len(encode("SET", "a", "1")), "Permission denied", "--fix")
+        refused(server, "incr.aof: the file is incomplete from byte %d on" % len(encode("SET", "a", "1")), "Permission denied", "--fix")
     except AssertionError:
         server.discard()
         raise
@@ -250,7 +250,7 @@ def fewer_databases():
         put_log(server, encode("SET", "k", "of 0") + encode(*command) + encode("SET", "k", "of 12"))
         before = contents(log_dir(server))
         try:
-            refused(server, "'%s' names a database that is not there: there are 12" % command[0], "--databases")
+            refused(server, "'%s' selects a database that does not exist: there are 12" % command[0], "--databases")
             assert contents(log_dir(server)) == before
             server.options[-1] = "13"
             with server:
@@ -378,7 +378,7 @@ def saved_before_its_first_base():
         server.kill_everything()
         os.unlink(server.region)  # as a restart of the machine does
         server.tap.disarm()
-        refused(server, "dump.rdb holds changes that the log", "--restore-from")
+        refused(server, "dump.rdb holds changes that the append-only file", "--restore-from")
         server.options += ["--restore-from", server.dir + "/dump.rdb"]
         server.start()
         assert server.command("MGET", "a", "b") == [b"1", b"2"]

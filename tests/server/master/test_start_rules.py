@@ -201,7 +201,8 @@ def pod_without_a_volume():
             s.kill_everything()
         with ContainerOfPod(data, port=old.port) as new:
             assert new.command("DBSIZE") == 0
-            logged(new, "region %s of the data directory %s is removed" % (old.region_file(), data))
+            logged(new,
+                   "region %s of the data directory %s was removed" % (old.region_file(), data))
             with neighbour:
                 assert neighbour.command("GET", "a") == b"1"
         old.discard()
@@ -221,7 +222,7 @@ def emptied_directory():
             assert server.command("DBSIZE") == 0
             (file,) = glob.glob(data + "/dump.rdb.kept-*")
             logged(server, "are kept as " + file)
-            assert ("was missing: it is made" in this_start(server)) == remove
+            assert ("was missing and has been" in this_start(server)) == remove
             server.stop()
             server.options += ["--restore-from", file]
             server.start()
@@ -244,7 +245,7 @@ def emptied_by_others():
                 if not remove:
                     frozen.copy_files(other.process, other.dir, server.dir, dirs_exist_ok=True)
             with harness.Kvstash(region_size=64 << 20):
-                assert "none will return" not in listed()[os.path.basename(server.region)]
+                assert "orphaned" not in listed()[os.path.basename(server.region)]
             server.start()
             assert server.command("GET", "a") == (None if remove else b"old")
             goes_back(server, a=b"new")
@@ -308,9 +309,9 @@ def regions_of_others():
         assert "runs, process %d" % running.process.pid in lines[own]
         assert killed["there"].dir in lines[names["there"]]
         assert "was killed" in lines[names["there"]] and "was killed" in lines[names["renamed"]]
-        assert "none will return" in lines[names["gone"]]
+        assert "orphaned" in lines[names["gone"]]
         with harness.Kvstash(**small) as server:
-            logged(server, "%s is removed" % killed["gone"].dir)
+            logged(server, "%s was removed" % killed["gone"].dir)
             assert names["gone"] not in listed()
             assert {names["there"], names["renamed"], names["copied"], own} <= set(listed())
     os.rename(killed["renamed"].dir + "-away", killed["renamed"].dir)
@@ -341,7 +342,7 @@ def disk_that_is_not_mounted():
             assert server.command("SET", "a", "1") == "OK"
             server.kill_everything()
             with harness.Kvstash("--dir", data + "/redis", region_size=64 << 20) as other:
-                logged(other, "the data directory %s/redis was missing: it is made" % data)
+                logged(other, "the data directory %s/redis was missing and has been" % data)
                 assert other.command("DBSIZE") == 0
             server.start()
             assert server.command("GET", "a") == b"1"
@@ -629,7 +630,7 @@ def one_directory_for_two():
             f.write(b"REDIS0010\xfe\x00\x00\x01a\x01b\xff" + bytes(8))
         own = os.path.join(first.dir, str(second.port))
         told = refused(second)
-        assert "write 'dir %s'" % own in told and "move second.rdb there" in told, told
+        assert "set 'dir %s'" % own in told and "move second.rdb there" in told, told
         os.mkdir(own)
         os.rename(os.path.join(first.dir, "second.rdb"), os.path.join(own, "second.rdb"))
         second.options[1] = own

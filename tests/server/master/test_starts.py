@@ -186,8 +186,8 @@ def logs():
     for i, options in enumerate(((), ("--aof-use-rdb-preamble", "no"), ("--aof-timestamp-enabled", "yes"))):
         with Files(*options, seed=10 + i, keys=KEYS) as files:
             loads_equal(files, "--appendonly", "yes", said="appendonlydir/appendonly.aof.manifest loaded")
-            loads_equal(files, "--restore-from", files.path("appendonlydir"), said="--restore-from names it")
-            loads_equal(files, "--restore-from", files.path("appendonlydir", "appendonly.aof.manifest"), said="--restore-from names it")
+            loads_equal(files, "--restore-from", files.path("appendonlydir"), said="requested with --restore-from")
+            loads_equal(files, "--restore-from", files.path("appendonlydir", "appendonly.aof.manifest"), said="requested with --restore-from")
             loads_equal(files, "--restore-from", files.path("dump.rdb"), said="dump.rdb loaded")
 
 
@@ -200,7 +200,7 @@ def old_log():
         shutil.rmtree(folder)
         with open(files.path("appendonly.aof"), "wb") as f:
             f.write(data)
-        loads_equal(files, "--restore-from", files.path("appendonly.aof"), said="--restore-from names it")
+        loads_equal(files, "--restore-from", files.path("appendonly.aof"), said="requested with --restore-from")
         with files.server("--appendonly", "yes") as server:
             assert state(server) == files.state
             assert not os.path.exists(os.path.join(server.dir, "appendonly.aof"))
@@ -236,7 +236,7 @@ def torn_logs():
                     f.write(tail)
                 server.start()
                 assert state(server) == files.state
-                server.expect_logged("its end is not whole")
+                server.expect_logged("the end of the file is incomplete")
             server = files.server("--appendonly", "yes", "--aof-load-truncated", "no")
             size = os.path.getsize(increment(server))
             with open(increment(server), "ab") as f:
@@ -297,14 +297,14 @@ def flip(path, at):
 def directories():
     server = harness.Kvstash("--appendonly", "yes")
     open(os.path.join(server.dir, "appendonlydir"), "w").close()
-    refused(server, "appendonlydir is no directory", "appenddirname")
+    refused(server, "appendonlydir is not a directory", "appenddirname")
     server = harness.Kvstash()
     os.mkdir(os.path.join(server.dir, "dump.rdb"))
     refused(server, "dump.rdb is a directory", "dbfilename")
     server = harness.Kvstash()
     server.options = ["--dir", os.path.join(server.dir, "log", "under", "a", "file")]
     open(server.log_path, "w").close()
-    refused(server, "cannot make the data directory")
+    refused(server, "cannot create the data directory")
     server = harness.Kvstash("--restore-from", "/nowhere/at/all.rdb")
     refused(server, "--restore-from: /nowhere/at/all.rdb: No such file")
     if os.geteuid() == 0:
@@ -312,7 +312,7 @@ def directories():
         lock = os.path.join(server.dir, "kvstash.lock")
         open(lock, "w").close()
         os.chown(lock, 65534, -1)
-        refused(server, "is of another user")
+        refused(server, "belongs to another user")
     else:
         print("skipped: another user's lock file, because only root can make one")
     with harness.Kvstash() as first:
@@ -339,7 +339,7 @@ def full_disk():
             except OSError:
                 pass
         server.options = ["--dir", small]
-        refused(server, "No space left on device", "room")
+        refused(server, "No space left on device", "free disk space")
     finally:
         subprocess.run(["umount", small], check=False)
         server.discard()  # its directory could not be removed with a file system in it
@@ -382,12 +382,12 @@ def left_regions():
         server.kill_everything()
         server.start()
         assert server.command("GET", "only") == b"in the region"
-        server.expect_logged("is not loaded, because the region is alive", server.begun)
+        server.expect_logged("is not loaded, because the region still holds the data", server.begun)
         server.kill_everything()
         server.options += ["--restore-from", os.path.join(server.dir, "dump.rdb")]
         server.start()
         assert state(server) == files.state
-        server.expect_logged("is given up for it", server.begun)
+        server.expect_logged("is replaced by the restored data", server.begun)
 
 
 def foreign_regions():
@@ -410,7 +410,7 @@ def foreign_regions():
         server.kill_everything()
         elsewhere = harness.Kvstash("--dir", server.dir, "--restore-from", dump)
         elsewhere.start()
-        elsewhere.expect_logged("the data in the region %s are given up for it" % server.region)
+        elsewhere.expect_logged("the data in the region %s are replaced by the restored data" % server.region)
         elsewhere.command("SET", "b", "2")
         assert elsewhere.command("SAVE") == "OK"
         elsewhere.stop()
@@ -490,7 +490,7 @@ def other_files():
             for more in ([], ["--restore-from", dump]):
                 second.options = more
                 status, log = status_and_log(second)
-                assert status == 1 and "name another" in log and second.region in log, log
+                assert status == 1 and "choose another" in log and second.region in log, log
                 assert os.path.getsize(second.region) == size
         second.region = running.region
         second.options = ["--restore-from", dump]
@@ -586,7 +586,7 @@ def while_loading():
         os.kill(loader, signal.SIGKILL)
         harness.wait_for("the load", lambda: harness.READY in this_start(server))
         server.expect_logged("process %d was killed by signal 9" % loader, server.begun)
-        assert ": %d keys of snapshots" % LOADED_KEYS in this_start(server), "what the dead loader had counted is counted again"
+        assert ": %d keys from snapshots" % LOADED_KEYS in this_start(server), "what the dead loader had counted is counted again"
         assert server.command("DEBUG", "DIGEST") == digest and server.command("DBSIZE") == LOADED_KEYS
         harness.wait_for("the loaders' end", lambda: not pids_of(server, "loader"))
         server.stop()
@@ -638,7 +638,7 @@ def damaged_reloads():
             f.write(good)
         at = len(server.read_log())
         assert server.command("DEBUG", "RELOAD", "NOSAVE", "NOFLUSH") == RELOAD_ERROR
-        log_since(server, at, "a key stands twice", "nothing was changed")
+        log_since(server, at, "duplicate key", "nothing was changed")
         assert state(server) == files.state
         for options in (("NOSAVE",), ()):
             assert server.command("DEBUG", "RELOAD", *options) == "OK"
@@ -725,7 +725,7 @@ def lost_reloads():
                     reply = None
                 assert reply is None or "LOADING" in str(reply), reply
             assert server.wait_end() == 1
-            log_since(server, at, "DEBUG RELOAD failed when the data in memory had been given up", "dump.rdb: byte ", "a key stands twice")
+            log_since(server, at, "DEBUG RELOAD failed after the data in memory were discarded", "dump.rdb: byte ", "duplicate key")
             assert not os.path.exists(server.region)
             assert open(path, "rb").read() == twice
             server.start()

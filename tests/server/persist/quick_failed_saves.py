@@ -10,7 +10,7 @@ import harness  # noqa: E402
 
 OPTIONS = ("--enable-protected-configs", "yes")
 GOOD, BAD = "good.rdb", "folder.rdb"
-NO_END = ("the data could not be saved before the end", "Error trying to save the DB, can't exit")
+NO_END = ("the data could not be saved before shutdown", "Error trying to save the DB, can't exit")
 
 
 class Tried:

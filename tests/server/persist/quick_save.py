@@ -142,7 +142,7 @@ def errors():
         # the end is refused too, but for FORCE
         assert c.command("SHUTDOWN") == harness.Error("ERR Errors trying to SHUTDOWN. Check logs.")
         server.process.send_signal(signal.SIGTERM)
-        harness.wait_for("refusal", lambda: server.read_log().count("the data could not be saved before the end") == 2)
+        harness.wait_for("refusal", lambda: server.read_log().count("the data could not be saved before shutdown") == 2)
         assert c.command("GET", "a") == b"3"
         c.command("CONFIG", "SET", "dbfilename", "good.rdb")
         assert c.command("SAVE") == "OK" and c.command("SET", "a", 4) == "OK" and c.command("PING") == "PONG"

@@ -81,7 +81,7 @@ def ends_with_failing_disk(policy, ops):
             wait_for("its record, or its refusal", lambda: last_ticket(server) > ticket or select.select([c.sock], [], [], 0)[0])
             server.process.send_signal(signal.SIGTERM)
             assert server.wait_end() == 1
-        server.expect_logged("does not hold all that was answered: the region %s stays" % server.region)
+        server.expect_logged("writes are missing from the append-only file: the region %s stays" % server.region)
         server.tap.disarm()
         server.start()
         server.expect_logged("starting from the region", server.begun)
@@ -200,7 +200,7 @@ def persister_has_no_files():
             assert "did not start: status 1" in str(e), e
         assert time.monotonic() - begin < 15
         told = server.read_log()[server.begun:]
-        assert "the server cannot start" in told and "kvstash: the persister cannot open in the data directory the file persister.lock" in told, told
+        assert "the server cannot start" in told and "kvstash: the persister cannot open the data directory's file persister.lock" in told, told
         server.tap.disarm()
         server.start()
         server.expect_logged("starting from the region", server.begun)

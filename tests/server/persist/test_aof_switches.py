@@ -129,7 +129,7 @@ def save_beside_a_rewriting():
         assert server.command("BGREWRITEAOF") == "Background append only file rewriting started"
         wait_for("its first keys", lambda: server.info("persistence")["current_save_keys_processed"] != "0")
         assert server.command("SAVE") == "OK"
-        server.expect_logged("makes way for a save")
+        server.expect_logged("is interrupted for a save")
         assert server.command("CONFIG", "SET", "rdb-key-save-delay", "0") == "OK"
         wait_for("a new base", lambda: rewritten(server) and server.info("persistence")["aof_last_bgrewrite_status"] == "ok")
         judge(server)

@@ -29,7 +29,7 @@ def switch_on(server):
 
 
 def wait_for_base(server):
-    server.expect_logged("gets a new base", since=server.begun)
+    server.expect_logged("rewriting the append-only file", since=server.begun)
 
 
 def restart(server, status=0):

@@ -77,7 +77,7 @@ def as_redis():
 
 def unknown_types(folder):
     said = refused(folder, seed("v9_module"))
-    assert "data of a module" in said, said
+    assert "auxiliary module data" in said, said
     with loaded(seed("v9_module"), "--rdb-skip-unknown", "yes") as server:
         assert server.command("DBSIZE") == 0
         server.expect_logged("left out")
@@ -92,7 +92,7 @@ def record(kind, key, value):
 def damage(folder):
     twice = b"\x13\x13\x00\x00\x00\x04\x00\x81f\x02\x81v\x02\x81f\x02\x81w\x02\xff"
     cut = b"\x0d\x0d\x00\x00\x00\x02\x00\x81f\x02\x85v\x02\xff"
-    for value, what in ((twice, "a field stands twice in a hash"), (cut, "a listpack is damaged")):
+    for value, what in ((twice, "a field appears twice in a hash"), (cut, "a listpack is damaged")):
         path = os.path.join(folder, "damaged.rdb")
         with open(path, "wb") as f:
             f.write(b"REDIS0010\xfe\x00" + record(0, b"good", b"\x01v") + record(16, b"bad", value) + b"\xff" + bytes(8))

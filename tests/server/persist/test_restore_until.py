@@ -101,7 +101,7 @@ def times_as_people_type_them():
         assert "single file" in refusal(restored(folder + "/appendonly.aof.1.incr.aof", T))
         assert "needs --restore-from" in refusal(server("--restore-until", T))
         os.unlink(folder + "/appendonly.aof.manifest")
-        assert "only an append-only file" in refusal(restored(folder, T))
+        assert "needs an append-only file" in refusal(restored(folder, T))
 
 
 def odd_logs():
@@ -244,7 +244,7 @@ def replaced_logs_make_room():
         one.tap.arm(["write"], error=errno.ENOSPC, match="appendonlydir/*incr*")
         one.command("SET", "k", 1)
         wait_until_only(one, [])
-        one.expect_logged("with a flush) is deleted before its time: the disk is short of room")
+        one.expect_logged("with a flush) is deleted early: disk space is low")
         one.tap.disarm()
         harness.wait_for("writes are served", lambda: one.command("SET", "k", 2) == "OK")
 
@@ -308,7 +308,7 @@ def lost_writes_are_told_of():
         with open("%s/lost-%d.aof" % (one.dir, token), "wb") as f:
             f.write(harness.encode("SET", "k", "v"))
     with one:
-        one.expect_logged("lost-TOKEN.aof (2, with 54 bytes)")
+        one.expect_logged("lost-TOKEN.aof files (2, with 54 bytes)")
         assert len(glob.glob(one.dir + "/lost-*.aof")) == 2
 
 

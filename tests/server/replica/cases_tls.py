@@ -199,7 +199,7 @@ def ended_certificate(s):
     made.ca.issue("old", days=-1)
     for leader in s.ours, s.redis:
         follower = made.kvstash(client="old")
-        follower.expect_logged("the certificate of tls-client-cert-file has ended")
+        follower.expect_logged("the certificate of tls-client-cert-file has expired")
         tls.point(follower, leader)
         follower.expect_logged("it rejected this server's certificate: ")
         assert is_down(follower)
@@ -232,7 +232,7 @@ def missing_files(_):
     try:
         done.start()
     except AssertionError:
-        assert "name the file, since tls-replication is yes" in done.read_log(), done.read_log()
+        assert "required because tls-replication is yes" in done.read_log(), done.read_log()
     else:
         raise AssertionError("it serves without a certificate")
     finally:

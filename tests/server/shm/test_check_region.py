@@ -69,7 +69,7 @@ class Region:
 def header(region):
     for change in [(COMMITTED_EXTENTS, u64(1 << 20)), (COMMITTED_EXTENTS, u64(1 << 40)), (STATE, u32(9)), (RING_SLOTS, u32(1 << 31))]:
         region.expect("damaged header", change)
-    region.expect("is not whole", (STATE, u32(0)))
+    region.expect("is incomplete", (STATE, u32(0)))
 
 
 def journals(region):
@@ -87,7 +87,7 @@ def journals(region):
 
 def spans(region):
     meta = region.at["span_metas"] + region.with_room * META_BYTES
-    region.expect("the meta of span %d is damaged" % region.with_room, (meta + META_BLOCKS, u32(1 << 31)))
+    region.expect("the metadata of span %d is damaged" % region.with_room, (meta + META_BLOCKS, u32(1 << 31)))
 
 
 def deaths(region):

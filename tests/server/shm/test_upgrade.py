@@ -83,7 +83,7 @@ def check(released, fill, is_todays, *options):
         server.program = harness.KVSTASH
         server.start()
         if not is_todays:
-            server.expect_logged("nothing of its data has changed", server.begun)
+            server.expect_logged("its data are unchanged", server.begun)
         with server.connect() as c:
             c.command("SELECT", 5)
             c.command("FLUSHDB")

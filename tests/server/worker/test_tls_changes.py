@@ -39,7 +39,7 @@ def replaced(server, port, ca):
         wrong = set_files(server, ca, "server", "second")
         assert wrong.text.startswith(
             "ERR CONFIG SET failed (possibly related to argument 'tls-key-file') - "
-        ) and wrong.text.endswith("does not fit the certificate"), wrong
+        ) and wrong.text.endswith("does not match the certificate"), wrong
         assert server.command("CONFIG", "GET", "tls-cert-file")[1] == ca.path("second.crt").encode()
         with server.connect() as c:  # other parameters of a refused command stay too
             reply = c.command("CONFIG", "SET", "hz", "33", "tls-cert-file", ca.path("none"))
@@ -76,14 +76,14 @@ def read_anew(server, port, ca):
     with tls_parts.Connection(port, ca.context("client")) as kept:
         before = kept.sock.getpeercert()["serialNumber"]
         ca.issue("server")
-        hang_up(server, "TLS: certificate and key were read anew")
+        hang_up(server, "TLS: certificate and key were reloaded")
         with tls_parts.Connection(port, ca.context("client")) as c:
             after = c.sock.getpeercert()["serialNumber"]
             assert after != before
         ca.issue("server", days=-1)
-        hang_up(server, "SIGHUP: nothing is changed: --tls-cert-file: tls-cert-file '")
-        server.expect_logged("has a certificate that ended on ")
-        assert "has a certificate that ended on " in set_files(server, ca, "server").text
+        hang_up(server, "configuration unchanged: --tls-cert-file: tls-cert-file '")
+        server.expect_logged("has a certificate that expired on ")
+        assert "has a certificate that expired on " in set_files(server, ca, "server").text
         with tls_parts.Connection(port, ca.context("client")) as c:
             assert c.sock.getpeercert()["serialNumber"] == after
         assert kept.command("PING") == "PONG"
@@ -143,7 +143,7 @@ def main():
         f.write("hz 10\n")
     server.options = ["--redis-conf", f.name, *ca.options(port)]
     with server:
-        server.expect_logged("TLS: the certificate ends on ")
+        server.expect_logged("TLS: the certificate expires on ")
         replaced(server, port, ca)
         at_once(server, port, ca)
         read_anew(server, port, ca)

@@ -100,7 +100,7 @@ def refused(server, port, ca):
         own = read(ca.path("second.crt")).split(end)[0] + end
         reply = c.command("CONFIG", "SET", "tls-cert-file", ca.write("damaged", own),
                           "tls-key-file", ca.path("second.key"))
-        assert "was it written to its end?" in reply.text, reply
+        assert "is the file truncated?" in reply.text, reply
         without_old = ca.write("short", own + read(ca.path("issuer.crt")))
         assert c.command("CONFIG", "SET", "tls-cert-file", without_old,
                          "tls-key-file", ca.path("second.key")) == "OK"
@@ -134,7 +134,7 @@ def main():
     ca = Chain(os.path.join(server.dir, "ca"))
     server.options = [*ca.options(port), "--tls-ca-cert-file", ca.path("trusted.crt")]
     with server:
-        server.expect_logged("a certificate behind the server's own that ended on ")
+        server.expect_logged("a chain certificate that expired on ")
         assert shown(port, ca) == "server"
         refused(server, port, ca)
         assert server.command("CONFIG", "SET", "tls-cert-file", ca.path("server.crt"),

@@ -213,7 +213,7 @@ Test(file_aside, a_directory_that_is_gone_is_told, .init = start)
     cr_assert_eq(rmdir(path), 0);
     struct seen seen = write_file('a', true);
     cr_assert_eq(seen.error, ENOENT);
-    cr_assert(strstr(seen.why, "cannot make the file temp-"), "%s", seen.why);
+    cr_assert(strstr(seen.why, "cannot create the file temp-"), "%s", seen.why);
     file_thread_stop(thread);
 }
 
