@@ -139,7 +139,7 @@ open_all(struct load *l, const struct link_address *address)
     l->bytes = malloc((size_t)l->together * READ_BYTES);
     l->epoll = epoll_create1(EPOLL_CLOEXEC);
     if (l->conn == NULL || l->idle == NULL || l->bytes == NULL || l->epoll < 0)
-        return fail(l, "Out of memory or files for the connections");
+        return fail(l, "Out of memory or file descriptors for the connections");
     for (unsigned i = 0; i < l->conns; i++) {
         l->conn[i].fd = -1;
         buf_init(&l->conn[i].unsent);
@@ -350,7 +350,7 @@ was_read(struct load *l, unsigned i, const struct transfer *t, uint64_t came_ns)
         return false;
     uint64_t before = count->replies;
     if (!bench_reply_scan(&c->scan, &l->requests.shape[0].hint, t->data, n, count))
-        return fail(l, "The server sent bytes that are no reply");
+        return fail(l, "The server sent an invalid reply");
     if (count->replies - before > c->waiting)
         return fail(l, "The server sent more replies than it got requests");
     if (count->replies == before)

@@ -56,7 +56,7 @@ add_test(struct bench *b, const char *text, size_t len, char *error)
 {
     if (!bench_test_exists(text, len) || b->tests == TESTS_MAX) {
         snprintf(error, FLAG_ERROR_MAX, "--test: '%.*s' is %s; see --help", (int)(len < 60 ? len : 60), text,
-                 b->tests == TESTS_MAX ? "one too many" : "no test");
+                 b->tests == TESTS_MAX ? "one too many" : "not a known test");
         return false;
     }
     b->test[b->tests++] = (struct test_name){ text, len };
@@ -148,7 +148,7 @@ measured_pid(const struct link *link, const struct resp_value *info, char *why)
     pid_t pid = bench_process_find(link->fd, pid_in_info(info), why);
     if (pid == 0 || bench_cpu_read(&cpu, pid))
         return pid;
-    snprintf(why, BENCH_PROCESS_WHY_MAX, "/proc does not tell the times of process %d", (int)pid);
+    snprintf(why, BENCH_PROCESS_WHY_MAX, "/proc does not show the CPU time of process %d", (int)pid);
     return 0;
 }
 
@@ -165,7 +165,7 @@ meet(struct server *s)
     if (reply == NULL)
         fprintf(stderr, "kvstash-benchmark: %s\n", link.error);
     else if ((s->pid = measured_pid(&link, reply, why)) == 0)
-        fprintf(stderr, "kvstash-benchmark: no processor time of %s: %s\n", s->name, why);
+        fprintf(stderr, "kvstash-benchmark: cannot measure the CPU time of %s: %s\n", s->name, why);
     ok = reply != NULL;
     resp_value_destroy(reply);
     link_close(&link);

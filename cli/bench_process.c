@@ -40,7 +40,7 @@ find_unix(int fd, pid_t told, char *why)
     struct ucred peer = { .pid = 0 };
     if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &(socklen_t){ sizeof peer }) == 0 && peer.pid > 0 && own_number(peer.pid) == told)
         return peer.pid;
-    snprintf(why, BENCH_PROCESS_WHY_MAX, "the process that listens at its socket is not to be seen from here, or is another one");
+    snprintf(why, BENCH_PROCESS_WHY_MAX, "the process listening on its socket is not visible from here, or is not the server");
     return 0;
 }
 
@@ -92,11 +92,10 @@ find_tcp(unsigned port, pid_t told, char *why)
     if (found > 0)
         return told;
     if (found < 0)
-        snprintf(why, BENCH_PROCESS_WHY_MAX, "the files of process %d may not be seen: run this as the server's user, or connect by its unix socket",
+        snprintf(why, BENCH_PROCESS_WHY_MAX, "no permission to list the open files of process %d: run this as the server's user, or connect by its unix socket",
                  (int)told);
     else
-        snprintf(why, BENCH_PROCESS_WHY_MAX, "it says that it is process %d, which does not listen at port %u here: it is in a container, or behind a "
-                 "proxy", (int)told, port);
+        snprintf(why, BENCH_PROCESS_WHY_MAX, "it reports process ID %d, which does not listen on port %u here: it is in a container, or behind a proxy", (int)told, port);
     return 0;
 }
 
@@ -110,7 +109,7 @@ bench_process_find(int fd, pid_t told, char *why)
         struct sockaddr_storage room;
     } peer;
     if (told <= 0) {
-        snprintf(why, BENCH_PROCESS_WHY_MAX, "INFO does not tell its process_id");
+        snprintf(why, BENCH_PROCESS_WHY_MAX, "INFO does not report a process_id");
         return 0;
     }
     if (getpeername(fd, &peer.any, &(socklen_t){ sizeof peer }) != 0) {

@@ -258,7 +258,7 @@ print_warnings(const struct bench_result *r)
     if (r->count.errors > 0)
         printf("  %llu error replies; the first: %s\n", (unsigned long long)r->count.errors, r->count.first_error);
     if (r->count.nulls > 0)
-        printf("  %llu of the replies were null (keys that are not there: see --fill)\n", (unsigned long long)r->count.nulls);
+        printf("  %llu of the replies were null (keys that do not exist: see --fill)\n", (unsigned long long)r->count.nulls);
 }
 
 void

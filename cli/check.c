@@ -83,7 +83,7 @@ cut(const char *path, size_t to, char *error)
     int fd = open(path, O_WRONLY | O_CLOEXEC);
     bool ok = fd >= 0 && ftruncate(fd, (off_t)to) == 0 && fsync(fd) == 0;
     if (!ok)
-        snprintf(error, FILE_MAP_ERROR_MAX, "%.300s: cannot be cut: %s", path, strerror(errno));
+        snprintf(error, FILE_MAP_ERROR_MAX, "%.300s: cannot be truncated: %s", path, strerror(errno));
     if (fd >= 0)
         close(fd);
     return ok;
@@ -95,13 +95,13 @@ fix_tail(struct check *c, const char *path, const struct file_map *m, size_t who
 {
     char kept[PATH_MAX], error[FILE_MAP_ERROR_MAX];
     snprintf(kept, sizeof kept, "%.*s.cut-at-%zu", PATH_MAX - 32, path, whole);
-    if (!check_may(c, path, "cut %zu bytes from offset %zu on, and keep them in %s", m->n - whole, whole, kept))
+    if (!check_may(c, path, "truncate %zu bytes starting at offset %zu, and save them in %s", m->n - whole, whole, kept))
         return false;
     if (!file_create(kept, m->bytes + whole, m->n - whole, error) || !cut(path, whole, error)) {
         check_unreadable(c, error);
         return false;
     }
-    check_say(path, "cut at offset %zu: whole now", whole);
+    check_say(path, "truncated at offset %zu: the file is now valid", whole);
     return true;
 }
 
@@ -122,7 +122,7 @@ check_order(struct check *c, const char *path, const struct aof_check *a)
     if (c->have_head && memcmp(c->head.lineage, a->head.lineage, sizeof a->head.lineage) != 0)
         check_wrong(c, path, "belongs to another data set (lineage) than the files before it");
     if (c->have_head && a->head.first_ticket <= c->last_ticket)
-        check_wrong(c, path, "begins with ticket %llu, but the files before it reach %llu", (unsigned long long)a->head.first_ticket,
+        check_wrong(c, path, "begins with sequence number %llu, but the files before it end at %llu", (unsigned long long)a->head.first_ticket,
                     (unsigned long long)c->last_ticket);
     c->head = a->head;
     c->have_head = true;
@@ -136,21 +136,21 @@ say_aof(const char *path, const struct aof_check *a, size_t n)
     char size[24];
     progress_bytes(size, (double)n);
     if (a->annotated)
-        check_say(path, "append-only file with checksums, %s: %llu commands (%llu in MULTI), %llu groups, tickets %llu to %llu", size,
+        check_say(path, "append-only file with checksums, %s: %llu commands (%llu in MULTI), %llu groups, sequence numbers %llu to %llu", size,
                   (unsigned long long)a->commands, (unsigned long long)a->transactions, (unsigned long long)a->groups,
                   (unsigned long long)a->first_ticket, (unsigned long long)a->last_ticket);
     else
         check_say(path, "append-only file, %s: %llu commands (%llu transactions)", size, (unsigned long long)a->commands,
                   (unsigned long long)a->transactions);
     if (a->annotated && a->ungrouped > 0)
-        check_say(path, "%llu commands at the end are in no group: another server appended them, no checksum covers them",
+        check_say(path, "%llu commands at the end have no checksum: another server appended them",
                   (unsigned long long)a->ungrouped);
 }
 
 static void
 say_saved(const char *path, const struct aof_check *a, size_t n)
 {
-    check_say(path, "whole up to offset %zu: %llu commands can be saved%s%s; %zu bytes behind them", a->whole,
+    check_say(path, "valid up to offset %zu: %llu commands can be recovered%s%s; %zu bytes follow them", a->whole,
               (unsigned long long)a->commands, a->commands > 0 ? ", the last: " : "", a->last, n - a->whole);
 }
 
@@ -162,14 +162,14 @@ judge_aof(struct check *c, const char *path, const struct file_map *m, const str
     check_wrong(c, path, "offset %llu: %s", (unsigned long long)a->error.offset, a->error.text);
     say_saved(path, a, m->n);
     if (torn)
-        check_say(path, a->annotated ? "a torn tail: nothing behind it says that it was ever durable, as after a power cut"
-                                     : "a torn tail: the writer stopped before all of it was written");
+        check_say(path, a->annotated ? "a torn tail: the end of the file was probably never synced to disk, as after a power failure"
+                                     : "a torn tail: the writer stopped before finishing its last write");
     else if (a->result == AOF_IN_TORN)
-        check_say(path, "the file ends too early and is not the last of its log: what follows it does not fit without what is missing");
+        check_say(path, "the file is truncated and is not the last append-only file: the later files depend on the missing data");
     else
-        check_say(path, "this is damage, no torn tail: it was whole once");
+        check_say(path, "this is corruption, not an interrupted write: the data was once complete");
     if (!torn && c->o->fix && !c->o->lose_rest)
-        check_say(path, "not touched: only --lose-rest cuts here, and gives up all that follows");
+        check_say(path, "not changed: use --lose-rest to truncate here, which discards everything after this point");
     if ((torn || c->o->lose_rest) && fix_tail(c, path, m, a->whole))
         c->status = before;
 }
@@ -184,7 +184,7 @@ check_aof(struct check *c, const char *path, const struct file_map *m, size_t fr
     aof_check_run(&a, m->bytes, m->n, from, on_progress, &p);
     progress_end(&p);
     if (a.result == AOF_IN_NO_MEMORY) {
-        check_unreadable(c, "out of memory for the words of a command");
+        check_unreadable(c, "out of memory for the arguments of a command");
         return;
     }
     say_aof(path, &a, m->n);

@@ -35,7 +35,7 @@ check_listed(struct check *c, const char *manifest, const struct aof_file *f, bo
     char path[PATH_MAX];
     beside(manifest, f->name, path);
     if (access(path, F_OK) != 0)
-        check_wrong(c, path, "the %s with number %lld is missing; what is in it is lost, unless the file is found", kind_of(f),
+        check_wrong(c, path, "the %s with number %lld is missing; its data is lost unless the file is found", kind_of(f),
                     (long long)f->sequence);
     else
         check_data(c, path, last);
@@ -55,7 +55,7 @@ check_listed_all(struct check *c, const char *manifest, const struct aof_manifes
         history += m->file[i].type == AOF_FILE_HISTORY;
     }
     if (history > 0)
-        check_say(manifest, "%zu files are history: no start needs them, the server deletes them in time", history);
+        check_say(manifest, "%zu files are history: they are not needed at startup, and the server will delete them", history);
 }
 
 /* ---- making a manifest anew ----------------------------------------------------------------------------------------------- */
@@ -93,17 +93,17 @@ rescue(struct aof_manifest *m, const char *path, const struct file_map *map)
     char error[FILE_MAP_ERROR_MAX];
     bool readable = map && read_unsealed(&lines, map), found = manifest_find(m, path, error);
     if (found && readable && !(covers(&lines, m) && covers(m, &lines))) {
-        snprintf(error, sizeof error, "its lines do not name the files that its directory holds");
+        snprintf(error, sizeof error, "the manifest does not match the files in its directory");
         aof_manifest_destroy(m);
         found = false;
     }
     aof_manifest_destroy(&lines);
     if (found)
-        check_say(path, "the files of its directory fit together without it");
+        check_say(path, "the manifest can be rebuilt from the files in its directory");
     else
-        check_say(path, "it cannot be made anew: %s", error);
+        check_say(path, "the manifest cannot be rebuilt: %s", error);
     if (!found && readable)
-        check_say(path, "its lines can be read without the checksum: if they are as they should be, delete the first, which is the checksum");
+        check_say(path, "only the checksum is wrong: if the entries are correct, delete the first line, which holds the checksum");
     for (size_t i = 0; i < m->files; i++)
         check_say(path, "  %s %s", kind_of(&m->file[i]), m->file[i].name);
     return found;
@@ -116,7 +116,7 @@ rewrite(struct check *c, const char *path, const struct aof_manifest *m, const s
     char kept[PATH_MAX], error[FILE_MAP_ERROR_MAX];
     struct buf text;
     snprintf(kept, sizeof kept, "%.*s.was-%lld", PATH_MAX - 32, path, (long long)getpid());
-    if (old ? !check_may(c, path, "write it anew like this, and keep the old one in %s", kept) : !check_may(c, path, "write it like this"))
+    if (old ? !check_may(c, path, "rewrite the manifest as shown, and keep the old one in %s", kept) : !check_may(c, path, "write the manifest as shown"))
         return;
     buf_init(&text);
     aof_manifest_format(m, &text);
@@ -129,7 +129,7 @@ rewrite(struct check *c, const char *path, const struct aof_manifest *m, const s
         check_unreadable(c, error);
         return;
     }
-    check_say(path, "written anew");
+    check_say(path, "manifest rewritten");
     c->status = CHECK_WHOLE;
 }
 
@@ -146,7 +146,7 @@ check_manifest(struct check *c, const char *path, const struct file_map *map)
     }
     bool ok = result == AOF_MANIFEST_OK;
     if (ok) {
-        check_say(path, "manifest of %zu files%s", m.files, m.sealed ? ", its checksum is right" : "");
+        check_say(path, "manifest of %zu files%s", m.files, m.sealed ? ", its checksum is correct" : "");
     } else {
         if (map)
             check_wrong(c, path, "line %u, offset %llu: %s", e.line, (unsigned long long)e.offset, e.text);

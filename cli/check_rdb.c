@@ -43,7 +43,7 @@ say_damage(struct check *c, const char *path, const struct rdb_in *in, const str
     buf_init(&text);
     rdb_in_complain(in, &text);
     check_wrong(c, path, "%.*s", (int)buf_pending(&text), buf_failed(&text) ? "" : buf_head(&text));
-    check_say(path, "%llu keys before that can be saved: kvstash-cli export --from", (unsigned long long)n->keys);
+    check_say(path, "%llu keys before the damage can be recovered: kvstash-cli export --from", (unsigned long long)n->keys);
     buf_destroy(&text);
 }
 
@@ -69,14 +69,13 @@ static bool
 check_sum(struct check *c, const char *path, const struct rdb_in *in, const struct counts *n)
 {
     if (!rdb_in_sum_fits(in)) {
-        check_wrong(c, path, "offset %zu: the RDB's checksum does not fit: some byte in front of it is not as it was written; which, "
-                    "cannot be told. All %llu keys can be read",
+        check_wrong(c, path, "offset %zu: the RDB checksum does not match: the file is damaged somewhere before this offset. All %llu keys can be read",
                     in->summed, (unsigned long long)n->keys);
         return false;
     }
     check_say(path, "RDB version %u: %llu keys, %llu with an expiry, %llu function libraries; %s", in->version,
               (unsigned long long)n->keys, (unsigned long long)n->expires, (unsigned long long)n->functions,
-              in->sum != 0 ? "its checksum is right" : "it has no checksum");
+              in->sum != 0 ? "its checksum is correct" : "it has no checksum");
     return true;
 }
 
@@ -91,7 +90,7 @@ check_rdb(struct check *c, const char *path, const struct file_map *m, size_t *e
     enum rdb_in_item item = rdb_in_open(&in, m->bytes, m->n) ? read_records(c, path, &in, &n, &p) : RDB_IN_WRONG;
     progress_end(&p);
     if (n.damaged > 0)
-        check_wrong(c, path, "%llu values are damaged; the others can be saved: kvstash-cli export --from", (unsigned long long)n.damaged);
+        check_wrong(c, path, "%llu values are damaged; the others can be recovered: kvstash-cli export --from", (unsigned long long)n.damaged);
     if (item == RDB_IN_WRONG)
         say_damage(c, path, &in, &n);
     else

@@ -148,7 +148,7 @@ check_role(struct survey *s, const char *info)
     else if (server_has(s, "psync") && server_has(s, "replicaof"))
         s->can_replicate = true;
     else if (s->findings[UNCHECKED] == unchecked) /* the server has answered the question */
-        report(s, NOTE, "it offers no PSYNC or no REPLICAOF, so you cannot move by replication");
+        report(s, NOTE, "PSYNC or REPLICAOF is unavailable, so you cannot migrate by replication");
 }
 
 static void
@@ -197,8 +197,7 @@ check_indexes(struct survey *s)
         return;
     struct resp_value *list = ask(s, RESP_ARRAY, "FT._LIST");
     for (size_t i = 0; list && i < list->count; i++)
-        report(s, FAILS,
-            "the search index %s cannot be held; rdb-skip-modules search leaves it out",
+        report(s, FAILS, "the search index %s is not supported; rdb-skip-modules search skips it",
             text_at(list, i));
     resp_value_destroy(list);
 }
@@ -228,7 +227,7 @@ count_key(struct survey *s, const char *type, uint64_t db, const char *key)
     while (t < s->type + s->types && strncmp(t->name, type, sizeof t->name - 1) != 0)
         t++;
     if (t == s->type + TYPES_MAX) {
-        s->broken = "the server names more types than any Redis has";
+        s->broken = "the server reports too many different key types";
         return;
     }
     if (t == s->type + s->types) {

@@ -70,8 +70,8 @@ run(struct check_target *t, char *const argv[], const struct buf *input, struct 
     int status = ready ? spawn(argv, in, out) : -1;
     if (status < 0 || !read_text(out, said)) {
         snprintf(t->error, sizeof t->error,
-            "cannot run %s: %s; this check needs the server's program beside kvstash-cli, or on "
-            "PATH",
+            "cannot run %s: %s; this check needs the kvstash binary in the same directory as "
+            "kvstash-cli, or on PATH",
             t->program, strerror(errno));
         status = -1;
     }
@@ -91,7 +91,7 @@ check_target_open(struct check_target *t)
         t, (char *[]){t->program, (char[]){"--features"}, NULL}, &(struct buf){0}, &t->features);
     if (status > 0)
         snprintf(t->error, sizeof t->error,
-            "%s --features fails: install the same version as that of kvstash-cli", t->program);
+            "%s --features failed: install the same version as kvstash-cli", t->program);
     return status == 0;
 }
 

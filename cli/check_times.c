@@ -62,13 +62,16 @@ check_times(struct check *c, const char *path)
     struct buf ranges;
     buf_init(&ranges);
     if (!aof_logs_find(&logs, path) || !say_flushes(c, path, &logs, &times))
-        check_unreadable(c, "out of memory for the times of the log");
+        check_unreadable(c, "out of memory for the timestamps of the append-only file");
     else if (aof_times_print(&times, &ranges))
         check_say(path, "--restore-until reaches %s", buf_head(&ranges));
     else
-        check_say(path, "--restore-until reaches no time: the log has no commands with a time");
+        check_say(path,
+            "--restore-until cannot be used: the append-only file has no timestamped commands");
     if (times.damage[0] && c->status == CHECK_WHOLE) /* else it was told already */
-        check_say(path, "an earlier log, which no start needs, is not whole: %s", times.damage);
+        check_say(path,
+            "an earlier append-only file, not needed at startup, is damaged or incomplete: %s",
+            times.damage);
     buf_destroy(&ranges);
     aof_times_destroy(&times);
     aof_logs_destroy(&logs);

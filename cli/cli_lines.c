@@ -44,9 +44,10 @@ word_clear(void)
 static enum outcome
 word_help(void)
 {
-    puts("A line is a command for the server: words, \"with escapes like \\n or \\x00\" or 'as they are'.\n"
-         "A number in front repeats it. COMMAND DOCS <name> describes a command.\n"
-         "Here only: help, clear, quit, exit.");
+    puts("Each line is sent to the server as a command. Quote arguments \"with escapes like \\n"
+         " or \\x00\" or 'literally'.\n"
+         "A leading number repeats the command. COMMAND DOCS <name> describes a command.\n"
+         "Built-in commands: help, clear, quit, exit.");
     return LINE_DONE;
 }
 

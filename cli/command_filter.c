@@ -53,7 +53,7 @@ load(struct command_filter *cf, const struct link_address *address)
         p->first = is_fixed(&c->child[AT_FLAGS]) && p->step > 0 ? c->child[AT_FIRST].integer : 0;
     }
     if (cf->places == 0) {
-        snprintf(cf->link.error, sizeof cf->link.error, "the server does not tell its commands (COMMAND), so keys cannot be told in those of a log");
+        snprintf(cf->link.error, sizeof cf->link.error, "cannot find the keys in the append-only file's commands: the server did not answer COMMAND");
         return false;
     }
     qsort(cf->place, cf->places, sizeof *cf->place, by_name);

@@ -107,7 +107,7 @@ run(struct export *e)
             break;
         }
         if (item.kind == ITEM_COMMAND && filter_wants_keys(&e->filter))
-            return "a log's commands cannot be told by key or type: let a server load the log, and export from there";
+            return "an append-only file cannot be filtered by key or type: load the file into a server and export from there";
         if (!put(e, &item))
             return e->sink_error;
         if (interrupt_seen())
@@ -125,11 +125,11 @@ tell(const struct export *e, const char *path)
     if (e->commands > 0)
         plain_printf(stderr, ", %" PRIu64 " commands", e->commands);
     if (e->filtered > 0)
-        plain_printf(stderr, "; %" PRIu64 " not asked for", e->filtered);
+        plain_printf(stderr, "; %" PRIu64 " filtered out", e->filtered);
     if (e->refused > 0)
         plain_printf(stderr, "; %" PRIu64 " could not be exported", e->refused);
     if (e->lessened > 0)
-        plain_printf(stderr, "; %" PRIu64 " without the times of their fields", e->lessened);
+        plain_printf(stderr, "; %" PRIu64 " without their field expiry times", e->lessened);
     fputc('\n', stderr);
     if (e->source->warning[0] != '\0')
         plain_printf(stderr, "kvstash-cli: %s\n", e->source->warning);
@@ -182,7 +182,7 @@ export_main(const struct tool_options *o, int count, char **paths)
         return EXIT_USAGE;
     }
     if (o->from != NULL && o->cluster) {
-        plain_printf(stderr, "kvstash-cli export: --from and --cluster exclude each other\n");
+        plain_printf(stderr, "kvstash-cli export: --from and --cluster cannot be used together\n");
         return EXIT_USAGE;
     }
     e.source = o->from != NULL ? source_open(o->from, true, e.source_error)

@@ -100,7 +100,7 @@ field_times_make(struct field_times *t, const struct item *item, enum field_time
         buf_append(&t->value, &m.least_ms, sizeof m.least_ms);
     rdb_out_length(&t->value, t->read.count);
     if (!ok || !read_with(t, item, write_field, &m) || buf_failed(&t->value)) {
-        snprintf(told, FIELD_TIMES_TOLD_MAX, "its value is damaged, or memory is short");
+        snprintf(told, FIELD_TIMES_TOLD_MAX, "cannot read its value: damaged, or out of memory");
         return false;
     }
     *made = *item;

@@ -66,13 +66,13 @@ file_named(char path[PATH_MAX], const char *given, char *error)
             snprintf(path, PATH_MAX, "%.*s/%.*s.manifest", PATH_MAX - NAME_MAX - 16, given, (int)log_stem(d->d_name), d->d_name);
     closedir(dir);
     if (manifests == 0 && loose > 0) {
-        snprintf(error, FILE_MAP_ERROR_MAX, "%.300s is missing: kvstash-cli check --fix makes it of the files beside it", path);
+        snprintf(error, FILE_MAP_ERROR_MAX, "%.300s is missing: kvstash-cli check --fix rebuilds it from the files in its directory", path);
         return false;
     }
     if (manifests == 0 && snprintf(inside, sizeof inside, "%s/" LOG_DIRECTORY, given) < (int)sizeof inside && is_directory(inside))
         return file_named(path, inside, error);
     if (manifests != 1)
-        snprintf(error, FILE_MAP_ERROR_MAX, "%.300s: is a directory with %s manifest in it: name the file that is meant", given,
+        snprintf(error, FILE_MAP_ERROR_MAX, "%.300s: is a directory with %s manifest in it: specify a file", given,
                  manifests == 0 ? "no" : "more than one");
     return manifests == 1;
 }
@@ -122,6 +122,6 @@ file_kind_unknown(const struct file_map *m)
         return "is empty";
     size_t n = m->n < TEXT_LOOK ? m->n : TEXT_LOOK;
     if (!memchr(m->bytes, '\0', n) && text_first_wrong(m->bytes, n) + UTF8_MAX > n)
-        return "is a text, but no JSON and no append-only file: if it has commands as one types them, kvstash-cli runs them from its standard input";
-    return "is no RDB, no append-only file, no manifest and no JSON: its beginning is damaged, or it is something else";
+        return "is text, but not JSON or an append-only file: if it contains plain commands, pipe it to kvstash-cli's standard input";
+    return "is not an RDB, append-only, manifest or JSON file: its header is damaged, or the format is unknown";
 }

@@ -49,7 +49,7 @@ file_map_open(struct file_map *m, const char *path, char *error)
     if (fd < 0 || fstat(fd, &st) != 0) {
         fail(error, "cannot be opened", path);
     } else if (!S_ISREG(st.st_mode)) {
-        snprintf(error, FILE_MAP_ERROR_MAX, "%.300s: is no regular file", path);
+        snprintf(error, FILE_MAP_ERROR_MAX, "%.300s: is not a regular file", path);
     } else {
         void *at = st.st_size > 0 ? mmap(NULL, (size_t)st.st_size, PROT_READ, MAP_PRIVATE, fd, 0) : NULL;
         close(fd);
@@ -63,7 +63,7 @@ file_map_open(struct file_map *m, const char *path, char *error)
         m->mtime_ns = st.st_mtim.tv_sec * INT64_C(1000000000) + st.st_mtim.tv_nsec;
         m->device = st.st_dev;
         m->inode = st.st_ino;
-        return decode(m) || fail(error, "has no memory for it", path);
+        return decode(m) || fail(error, "cannot be decoded", path);
     }
     if (fd >= 0)
         close(fd);
@@ -109,7 +109,7 @@ file_of_input(char *error)
     if (fstat(fd, &st) != 0 || !S_ISREG(st.st_mode)) {
         FILE *kept = open_nameless(); /* for the program's life */
         if (kept == NULL || !copy_input(kept)) {
-            fail(error, "cannot be kept in a file", "standard input");
+            fail(error, "cannot be copied to a temporary file", "standard input");
             return NULL;
         }
         fd = fileno(kept);
@@ -160,7 +160,7 @@ file_replace(const char *path, const char *bytes, size_t n, char *error)
     if (fd < 0)
         return fail(error, "cannot be created", aside);
     if (!same_mode(fd, path)) {
-        fail(error, "cannot get the mode of the file that it is to replace", aside);
+        fail(error, "cannot be given the permissions of the file it replaces", aside);
         close(fd);
         unlink(aside);
         return false;

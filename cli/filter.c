@@ -62,7 +62,7 @@ fill_types(unsigned *types, const char *flag, const char *text, char *error)
 {
     if (text == NULL || each_word(text, add_type, types))
         return true;
-    snprintf(error, FLAG_ERROR_MAX, "--%s is '%.60s': must be types out of string, list, set, zset, hash, stream, module", flag, text);
+    snprintf(error, FLAG_ERROR_MAX, "--%s is '%.60s': must be one or more of string, list, set, zset, hash, stream, module", flag, text);
     return false;
 }
 
@@ -72,7 +72,7 @@ fill_set(struct filter_set *set, const char *flag, const char *text, char *error
     set->given = text != NULL;
     if (text == NULL || each_word(text, add_db, set))
         return true;
-    snprintf(error, FLAG_ERROR_MAX, "--%s is '%.60s': must be numbers of databases, at most %u", flag, text, FILTER_DATABASES_MAX);
+    snprintf(error, FLAG_ERROR_MAX, "--%s is '%.60s': must be database numbers, at most %u", flag, text, FILTER_DATABASES_MAX);
     return false;
 }
 

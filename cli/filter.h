@@ -37,7 +37,7 @@ const char *filter_one_type(const struct filter *f);
 bool filter_takes(const struct filter *f, const struct item *item);
 /* Does a command touch databases that are asked for, and others, too (FLUSHALL, SWAPDB)? Then it can be neither taken nor left. */
 bool filter_cuts(const struct filter *f, const struct item *item);
-#define FILTER_CUTS "it touches databases that are asked for and others, too"
+#define FILTER_CUTS "the command affects both selected and excluded databases"
 /* Does it ask for keys by name or type? By type? By name? */
 bool filter_wants_keys(const struct filter *f);
 bool filter_wants_types(const struct filter *f);

@@ -23,7 +23,7 @@ fail(struct link *link, const char *what, const char *why)
 static bool
 receive(struct link *link)
 {
-    return interrupt_seen() ? fail(link, "its snapshot", "interrupted") : link_receive(link);
+    return interrupt_seen() ? fail(link, "snapshot transfer", "interrupted") : link_receive(link);
 }
 
 /* The next line, without its end. */
@@ -34,7 +34,7 @@ read_line(struct link *link, char line[LINE_MAX_BYTES])
     const char *end;
     while (buf_pending(in) == 0 || !(end = memchr(buf_head(in), '\n', buf_pending(in)))) {
         if (buf_pending(in) >= LINE_MAX_BYTES)
-            return fail(link, "it sends no snapshot", "its answer has no end");
+            return fail(link, "the server sent no snapshot", "its reply line is too long");
         if (!receive(link))
             return false;
     }
@@ -56,7 +56,7 @@ full_copy_await(struct link *link, uint64_t *bytes, uint64_t *offset)
     } while (!line[0] || strcmp(line, "+OK") == 0 ||
         sscanf(line, "+FULLRESYNC %*40s %" SCNu64, offset) == 1);
     return sscanf(line, "$%" SCNu64, bytes) == 1 ||
-        fail(link, "it sends no snapshot", line + (line[0] == '-'));
+        fail(link, "the server sent no snapshot", line + (line[0] == '-'));
 }
 
 bool

@@ -56,7 +56,7 @@ take_command(struct import *m, const struct item *item, const char **why)
 {
     struct link_address address = cli_address(&m->o->at);
     if (filter_wants_types(&m->filter)) {
-        *why = "a log's commands cannot be told by type: leave --type out, or let a server load the log and export from there";
+        *why = "an append-only file cannot be filtered by type: omit --type, or load the file into a server and export from there";
         return false;
     }
     if (!filter_wants_names(&m->filter) || filter_is_bracket(item))
@@ -68,7 +68,7 @@ take_command(struct import *m, const struct item *item, const char **why)
         m->filtered++;
         return true;
     case COMMAND_FILTER_BETWEEN:
-        return import_pipe_reject(&m->pipe, item, "a part of its keys only is asked for, or it has none and touches all");
+        return import_pipe_reject(&m->pipe, item, "the command affects both selected and excluded keys, or the whole database");
     case COMMAND_FILTER_LOST:
         *why = m->commands.error;
         return false;
@@ -144,19 +144,19 @@ tell(const struct import *m)
     if (c->commands > 0)
         plain_printf(stderr, ", %" PRIu64 " commands", c->commands);
     plain_printf(stderr, " in %.1f s (%.0f/s)\n", seconds, (double)(c->keys + c->commands) / (seconds > 0.001 ? seconds : 0.001));
-    tell_number(c->existing, m->o->skip_existing ? "left out: there already" : "rejected: there already");
+    tell_number(c->existing, m->o->skip_existing ? "left out: already present" : "rejected: already present");
     tell_number(c->rejected - (m->o->skip_existing ? 0 : c->existing) - m->unreadable, "rejected by the server");
     tell_number(m->unreadable, "cannot be read");
-    tell_number(c->expired, "left out: expired already");
-    tell_number(m->filtered, "left out: not asked for");
-    tell_number(c->doubtful, "were sent by an earlier run that did not see the reply: keys are there, commands were applied once or twice");
-    tell_number(m->late, "commands gave keys a time that has passed: they expired at once, also where a later command gave them more time. To have "
-                         "those too, let a server load the log, and import from there");
+    tell_number(c->expired, "left out: already expired");
+    tell_number(m->filtered, "left out: excluded by a filter");
+    tell_number(c->doubtful, "were sent by an earlier run but not acknowledged: the keys exist, and commands were applied once or twice");
+    tell_number(m->late, "commands set an expiry time in the past: those keys expired at once, even if a later command extended the time. To keep "
+                         "them, load the file into a server and import from there");
     if (m->pipe.timeless > 0)
-        plain_printf(stderr, "  %" PRIu64 " hashes without the times of their fields, which the server does not know; the first is %s\n", m->pipe.timeless,
+        plain_printf(stderr, "  %" PRIu64 " hashes without their field expiry times, which the server does not support; the first is %s\n", m->pipe.timeless,
                      m->pipe.first_timeless);
     if (c->rejected > 0)
-        plain_printf(stderr, "  what was rejected, and why, is in %s\n", m->rejects);
+        plain_printf(stderr, "  rejected items and the reasons are listed in %s\n", m->rejects);
     if (m->source->warning[0] != '\0')
         plain_printf(stderr, "kvstash-cli: %s\n", m->source->warning);
     if (m->source->note[0] != '\0')
@@ -169,8 +169,8 @@ end(struct import *m, const char *why)
     progress_end(&m->progress);
     if (why != NULL)
         plain_printf(stderr, "kvstash-cli: %s\nkvstash-cli: the import is not complete; %s\n", why, m->pipe.refused && m->pipe.counts.commands > 0
-                     ? "commands behind the refused one may have been run already: empty the server and begin anew"
-                     : "`kvstash-cli import --resume` with the same file goes on");
+                     ? "commands after the refused one may have been run already: empty the server and start again"
+                     : "run `kvstash-cli import --resume` with the same file to continue");
     tell(m);
     bool complete = why == NULL && m->pipe.counts.rejected + m->pipe.timeless == 0 && m->source->warning[0] == '\0';
     return complete ? EXIT_SUCCESS : EXIT_FAILURE;
@@ -225,7 +225,7 @@ import_main(const struct tool_options *o, int count, char **paths)
     char error[SOURCE_ERROR_MAX];
     (void)count;
     if (o->replace && o->skip_existing) {
-        plain_printf(stderr, "kvstash-cli import: --replace and --skip-existing exclude each other\n");
+        plain_printf(stderr, "kvstash-cli import: --replace and --skip-existing cannot be used together\n");
         return EXIT_USAGE;
     }
     if (!filter_make(&m.filter, o, error)) {

@@ -17,8 +17,8 @@
 #include "lib/format/aof_check.h"
 
 #define TEXT_MAX 256u
-#define EXISTS "the key exists (--replace or --skip-existing say what to do)"
-#define TOO_LONG "it has a text that is longer than the server takes (proto-max-bulk-len)"
+#define EXISTS "the key exists (use --replace or --skip-existing)"
+#define TOO_LONG "it contains a string longer than the server accepts (proto-max-bulk-len)"
 
 /* ---- rejects -------------------------------------------------------------------------------------------------------------------- */
 
@@ -162,7 +162,7 @@ take_own_error(struct import_pipe *p, const struct import_open *w, const char *n
     if (w->purpose == IMPORT_FUNCTION && is_library_there(error))
         return take_existing(p, w, name, error);
     if (w->purpose == IMPORT_INDEX && strstr(error, "already exists") != NULL)
-        return take_existing(p, w, name, "the search index exists (--replace or --skip-existing say what to do)");
+        return take_existing(p, w, name, "the search index exists (use --replace or --skip-existing)");
     if (w->purpose == IMPORT_PART) {
         if (p->failed_build == w->place)
             return true;
@@ -254,7 +254,7 @@ import_pipe_drain_to(struct import_pipe *p, size_t left)
             return false;
     }
     buf_compact(&p->names);
-    return import_state_write(p->state) || import_request_stop(p, "the state of the import cannot be written any more: is the disk full?");
+    return import_state_write(p->state) || import_request_stop(p, "cannot write the import state file: is the disk full?");
 }
 
 bool
@@ -386,7 +386,7 @@ put_item(struct import_pipe *p, const struct item *item)
     if (is_too_long(p, item))
         return import_pipe_reject(p, item, TOO_LONG);
     if (p->links.primaries != NULL && item->kind == ITEM_COMMAND)
-        return import_request_stop(p, "a log's commands cannot go into a cluster: let a server load the log, and export from there");
+        return import_request_stop(p, "an append-only file cannot be imported into a cluster: load the file into a server and export from there");
     if (p->links.primaries != NULL && item->kind == ITEM_KEY && item->db != 0)
         return import_pipe_reject(p, item, "a cluster has only database 0");
     switch (item->kind) {
@@ -395,7 +395,7 @@ put_item(struct import_pipe *p, const struct item *item)
     case ITEM_FUNCTION:
         return put_function(p, item);
     case ITEM_INDEX:
-        return p->links.primaries != NULL ? import_pipe_reject(p, item, "a cluster has no search indexes") : import_index_put(p, item);
+        return p->links.primaries != NULL ? import_pipe_reject(p, item, "search indexes are not supported in a cluster") : import_index_put(p, item);
     case ITEM_COMMAND:
         return import_log_put(p, item);
     }

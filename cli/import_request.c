@@ -71,7 +71,7 @@ import_request_send(struct import_pipe *p)
         return true;
     p->state->sent = p->place > p->state->sent ? p->place : p->state->sent;
     if (!import_state_write(p->state))
-        return import_request_stop(p, "the state of the import cannot be written any more: is the disk full?");
+        return import_request_stop(p, "cannot write the import state file: is the disk full?");
     p->unsent = false;
     for (struct import_link *link = p->links.link; link < p->links.link + p->links.count; link++) {
         if (buf_failed(&link->out))
@@ -131,7 +131,7 @@ note(struct import_pipe *p, struct import_open open, struct resp_arg name)
     xassert(p->count < p->cap);
     buf_append(&p->names, name.data, name.len);
     if (buf_failed(&p->names))
-        return import_request_stop(p, "out of memory for what is under way");
+        return import_request_stop(p, "out of memory for pending requests");
     open.name = name.len;
     open.link = p->link;
     p->open[(p->first + p->count) % p->cap] = open;

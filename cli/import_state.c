@@ -32,9 +32,9 @@ read_state(struct import_state *s, uint64_t fingerprint, char *error)
     char text[TEXT_MAX] = "";
     ssize_t n = pread(s->fd, text, sizeof text - 1, 0);
     if (n <= 0 || sscanf(text, READ_FORM, &s->fingerprint, &s->done, &s->sent, &s->keys, &s->rejected) != 5)
-        snprintf(error, FILE_MAP_ERROR_MAX, "%.300s: is no state of an import", s->path);
+        snprintf(error, FILE_MAP_ERROR_MAX, "%.300s: is not an import state file", s->path);
     else if (s->fingerprint != fingerprint)
-        snprintf(error, FILE_MAP_ERROR_MAX, "%.300s: belongs to another file, or the file was changed since: begin anew without --resume", s->path);
+        snprintf(error, FILE_MAP_ERROR_MAX, "%.300s: belongs to another file, or the file was changed since: start again without --resume", s->path);
     else
         return true;
     return false;
@@ -46,14 +46,14 @@ import_state_open(struct import_state *s, const char *path, uint64_t fingerprint
     *s = (struct import_state){ .fd = open(path, O_RDWR | O_CLOEXEC | (resume ? 0 : O_CREAT | O_TRUNC), 0666), .path = strdup(path) };
     bool ok = s->fd >= 0 && s->path != NULL;
     if (!ok && resume && errno == ENOENT)
-        snprintf(error, FILE_MAP_ERROR_MAX, "%.300s: is not there: no import to go on with", path);
+        snprintf(error, FILE_MAP_ERROR_MAX, "%.300s: not found: there is no import to resume", path);
     else if (!ok)
-        snprintf(error, FILE_MAP_ERROR_MAX, "%.300s: the state of the import cannot be kept: %s", path, strerror(errno));
+        snprintf(error, FILE_MAP_ERROR_MAX, "%.300s: cannot save the import state: %s", path, strerror(errno));
     else if (resume)
         ok = read_state(s, fingerprint, error);
     s->fingerprint = fingerprint;
     if (ok && !import_state_write(s)) {
-        snprintf(error, FILE_MAP_ERROR_MAX, "%.300s: the state of the import cannot be kept: %s", path, strerror(errno));
+        snprintf(error, FILE_MAP_ERROR_MAX, "%.300s: cannot save the import state: %s", path, strerror(errno));
         ok = false;
     }
     if (!ok)

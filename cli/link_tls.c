@@ -80,7 +80,8 @@ link_tls_open(int fd, const struct link_tls_options *o, char *why, size_t size)
         (o->name == NULL || SSL_set_tlsext_host_name(ssl, o->name) == 1) && SSL_connect(ssl) == 1)
         return ssl;
     const char *reason = ERR_reason_error_string(ERR_peek_last_error());
-    snprintf(why, size, "no TLS: %s", reason != NULL ? reason : "the server closed the connection");
+    snprintf(
+        why, size, "TLS failed: %s", reason != NULL ? reason : "the server closed the connection");
     SSL_free(ssl);
     return NULL;
 }

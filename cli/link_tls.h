@@ -21,19 +21,18 @@ struct link_tls_options {
 
 /* Rows of a table of flags (flag.h); `in` is the options' struct link_tls_options. */
 #define LINK_TLS_ROWS(in)                                                                          \
-    {"tls", 0, FLAG_ON, FIELD(in.on), NULL, NULL, 0, 0, "Speak TLS"},                              \
+    {"tls", 0, FLAG_ON, FIELD(in.on), NULL, NULL, 0, 0, "Connect with TLS"},                       \
         {"cacert", 0, FLAG_TEXT, FIELD(in.trusted), "file", NULL, 0, 0,                            \
-            "Authorities that the server's certificate may come from; without this and "           \
-            "--cacertdir "                                                                         \
-            "those of the system"},                                                                \
+            "CA certificates to verify the server with; without this or --cacertdir, the "         \
+            "system's are used"},                                                                  \
         {"cacertdir", 0, FLAG_TEXT, FIELD(in.trusted_dir), "directory", NULL, 0, 0,                \
-            "Directory of such certificates under their hashes"},                                  \
+            "Directory of CA certificates, named by hash"},                                        \
         {"insecure", 0, FLAG_ON, FIELD(in.insecure), NULL, NULL, 0, 0,                             \
-            "Take any certificate, also an impostor's"},                                           \
-        {"cert", 0, FLAG_TEXT, FIELD(in.cert), "file", NULL, 0, 0, "Certificate to show"},         \
-        {"key", 0, FLAG_TEXT, FIELD(in.key), "file", NULL, 0, 0, "Its private key"},               \
-        {"sni", 0, FLAG_TEXT, FIELD(in.name), "host", NULL, 0, 0,                                  \
-            "Name that the server is called by"},                                                  \
+            "Do not verify the server's certificate (insecure)"},                                  \
+        {"cert", 0, FLAG_TEXT, FIELD(in.cert), "file", NULL, 0, 0, "Client certificate"},          \
+        {"key", 0, FLAG_TEXT, FIELD(in.key), "file", NULL, 0, 0,                                   \
+            "Private key of the client certificate"},                                              \
+        {"sni", 0, FLAG_TEXT, FIELD(in.name), "host", NULL, 0, 0, "Server name to send (SNI)"},    \
         {"tls-ciphers", 0, FLAG_TEXT, FIELD(in.ciphers), "list", NULL, 0, 0,                       \
             "Ciphers up to TLS 1.2"},                                                              \
     {                                                                                              \

@@ -87,9 +87,9 @@ read_directory(struct found *f)
     if (!ok)
         snprintf(f->error, FILE_MAP_ERROR_MAX, "out of memory");
     else if (f->m->files == 0)
-        snprintf(f->error, FILE_MAP_ERROR_MAX, "the directory holds no files of its name");
+        snprintf(f->error, FILE_MAP_ERROR_MAX, "the directory has no files that match the manifest's name");
     else if (f->bases > 1)
-        snprintf(f->error, FILE_MAP_ERROR_MAX, "the directory holds several bases: move those away that are older than the last");
+        snprintf(f->error, FILE_MAP_ERROR_MAX, "the directory has several bases: move all but the newest base file away");
     return ok && f->m->files > 0 && f->bases <= 1;
 }
 
@@ -171,14 +171,14 @@ split_at_base(struct found *f)
             file->type = AOF_FILE_HISTORY;
             break;
         case AGE_UNKNOWN:
-            snprintf(f->error, FILE_MAP_ERROR_MAX, "nothing tells whether %.120s is older than %.120s, and would be applied twice: if it is, move "
-                     "it away", file->name, base->name);
+            snprintf(f->error, FILE_MAP_ERROR_MAX, "cannot determine whether %.120s is older than %.120s, and would be applied twice: if it is, move "
+                                                   "it away", file->name, base->name);
             return SIZE_MAX;
         }
     }
     if (last == NULL)
         return f->m->files;
-    snprintf(f->error, FILE_MAP_ERROR_MAX, "all increments are older than %.120s: the one that belongs to it is missing", base->name);
+    snprintf(f->error, FILE_MAP_ERROR_MAX, "all incremental files are older than %.120s: its own incremental file is missing", base->name);
     return SIZE_MAX;
 }
 
@@ -189,7 +189,7 @@ begin_without_base(struct found *f)
     struct origin o = origin_of(f, &f->m->file[0]);
     if (o.lineage[0] != '\0' && o.ticket == 1)
         return 0;
-    snprintf(f->error, FILE_MAP_ERROR_MAX, "the directory holds no base, and %.120s does not begin with the first change", f->m->file[0].name);
+    snprintf(f->error, FILE_MAP_ERROR_MAX, "the directory has no base file, and %.120s does not begin with the first change", f->m->file[0].name);
     return SIZE_MAX;
 }
 
@@ -204,7 +204,7 @@ has_gap(const struct found *f, size_t from)
         if (file->type != AOF_FILE_INCREMENT)
             continue;
         if (before != 0 && file->sequence != before + 1) {
-            snprintf(f->error, FILE_MAP_ERROR_MAX, "there is a gap in front of %.120s", file->name);
+            snprintf(f->error, FILE_MAP_ERROR_MAX, "there is a gap in the files before %.120s", file->name);
             return true;
         }
         before = file->sequence;
@@ -229,7 +229,7 @@ manifest_find(struct aof_manifest *m, const char *path, char *error)
     const char *name = strrchr(path, '/') == NULL ? path : strrchr(path, '/') + 1;
     aof_manifest_init(m);
     if (file_manifest_stem(name) == 0 || strlen(name) > AOF_NAME_MAX) {
-        snprintf(error, FILE_MAP_ERROR_MAX, "its name does not end in .manifest, and so does not tell which files are its own");
+        snprintf(error, FILE_MAP_ERROR_MAX, "its name does not end in .manifest, so its files cannot be identified");
         return false;
     }
     snprintf(f.prefix, sizeof f.prefix, "%.*s", (int)file_manifest_stem(name), name);

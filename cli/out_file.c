@@ -35,7 +35,7 @@ open_aside(struct out_file *o, const struct stat *replaced)
     o->fd = open(o->aside, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
     if (o->fd < 0)
         return fail(o, "cannot be created");
-    return replaced == NULL || fchmod(o->fd, replaced->st_mode & 07777) == 0 || fail(o, "its mode cannot be given to the new file");
+    return replaced == NULL || fchmod(o->fd, replaced->st_mode & 07777) == 0 || fail(o, "its permissions cannot be copied to the new file");
 }
 
 /* It is the file behind a symbolic link that is replaced, not the link. */
@@ -47,7 +47,7 @@ follow_link(struct out_file *o)
         return true;
     char *real = realpath(o->path, NULL);
     if (real == NULL)
-        return fail(o, "is a symbolic link that leads to no file; name the file itself");
+        return fail(o, "is a symbolic link to a missing file; specify the file itself");
     free(o->path);
     o->path = real;
     return true;
@@ -118,7 +118,7 @@ out_file_commit(struct out_file *o)
 {
     bool ok = out_file_flush(o, true);
     if (ok && o->aside != NULL)
-        ok = (fsync(o->fd) == 0 && rename(o->aside, o->path) == 0 && fd_sync_parent(o->path)) || fail(o, "cannot be put in place");
+        ok = (fsync(o->fd) == 0 && rename(o->aside, o->path) == 0 && fd_sync_parent(o->path)) || fail(o, "cannot be renamed into place");
     destroy(o, ok);
     return ok;
 }

@@ -44,7 +44,7 @@ take_ranges(struct primaries *p, const struct resp_value *reply)
     memset(p->of_slot, 0xff, sizeof p->of_slot);
     for (size_t i = 0; i < reply->count; i++)
         if (!take_range(p, &reply->child[i]))
-            return "the reply is no list of slots";
+            return "the reply is not a list of slots";
     for (unsigned slot = 0; slot < SLOT_SET_SLOTS; slot++)
         if (p->of_slot[slot] == NOBODY)
             return "some slots have no primary; `redis-cli --cluster check` lists them";
@@ -57,7 +57,7 @@ take_reply(const struct link_address *address, const struct resp_value *reply, c
     struct primaries *p = NULL;
     const char *wrong = "out of memory";
     if (reply->type != RESP_ARRAY || reply->count > SLOT_SET_SLOTS) {
-        wrong = reply->type == RESP_ERROR ? reply->text : "the reply is no list of slots";
+        wrong = reply->type == RESP_ERROR ? reply->text : "the reply is not a list of slots";
     } else if ((p = calloc(1, sizeof *p + reply->count * sizeof *p->all))) {
         p->asked = *address;
         wrong = take_ranges(p, reply);

@@ -77,7 +77,7 @@ static enum sink_result
 json_put(struct sink *s, const struct item *item)
 {
     struct text *t = (struct text *)s;
-    char why[VALUE_ERROR_MAX] = "a command of a log has no JSON form: let a server load the log, and export from there";
+    char why[VALUE_ERROR_MAX] = "an append-only file's commands cannot be written as JSON: load the file into a server and export from there";
     bool ok = item->kind != ITEM_COMMAND && value_to_json(&t->out.buf, &t->value, item, why);
     return judge(t, ok, why);
 }

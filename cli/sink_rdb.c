@@ -80,7 +80,7 @@ put_timed(struct rdb *r, const struct item *item)
         return SINK_REFUSED;
     }
     put_key(r, &plain);
-    snprintf(r->sink.error, SINK_ERROR_MAX, "when its fields expire, which RDB version 10 cannot say, but json and resp can: %s", told);
+    snprintf(r->sink.error, SINK_ERROR_MAX, "field expiry times, which RDB version 10 cannot store (use json or resp): %s", told);
     return told[0] == '\0' || r->timed ? SINK_TAKEN : SINK_LESSENED;
 }
 
@@ -90,13 +90,13 @@ rdb_put(struct sink *s, const struct item *item)
     struct rdb *r = (struct rdb *)s;
     enum sink_result result = SINK_TAKEN;
     if (item->kind == ITEM_COMMAND) {
-        snprintf(s->error, SINK_ERROR_MAX, "a command of a log has no place in an RDB: let a server load the log, and export from there");
+        snprintf(s->error, SINK_ERROR_MAX, "an append-only file's commands cannot be written as RDB: load the file into a server and export from there");
         return SINK_REFUSED;
     }
     if (item->kind == ITEM_KEY && field_times_in(item->form)) {
         result = put_timed(r, item);
     } else if (item->kind == ITEM_KEY && !form_is_written(r, item->form)) {
-        snprintf(s->error, SINK_ERROR_MAX, "its encoding (%u) is newer than RDB version 10, which is written: use json or resp", item->form);
+        snprintf(s->error, SINK_ERROR_MAX, "its encoding (%u) is newer than RDB version 10, the output format: use json or resp", item->form);
         return SINK_REFUSED;
     } else if (item->kind == ITEM_KEY) {
         put_key(r, item);
@@ -248,7 +248,7 @@ log_finish(struct sink *s)
     l->increment = NULL;
     ok = ok && write_manifest(l, increment, s->error);
     if (ok && (rename(l->aside, l->path) != 0 || !fd_sync_parent(l->path))) {
-        snprintf(s->error, SINK_ERROR_MAX, "%.300s: cannot be put in place: %s", l->path, strerror(errno));
+        snprintf(s->error, SINK_ERROR_MAX, "%.300s: cannot be renamed into place: %s", l->path, strerror(errno));
         ok = false;
     }
     if (!ok) {
@@ -264,7 +264,7 @@ sink_aof_open(const char *path, bool timed, char *error)
 {
     char base[PATH_MAX];
     if (strcmp(path, "-") == 0) {
-        snprintf(error, SINK_ERROR_MAX, "a log is a directory and has no place in standard output: name a directory, or take --format resp");
+        snprintf(error, SINK_ERROR_MAX, "--format aof writes a directory and cannot use standard output: specify a directory, or use --format resp");
         return NULL;
     }
     struct log *l = calloc(1, sizeof *l);
@@ -276,7 +276,7 @@ sink_aof_open(const char *path, bool timed, char *error)
     snprintf(l->path, sizeof l->path, "%s", path);
     snprintf(l->aside, sizeof l->aside, "%.*s.new-%d", PATH_MAX - 32, path, (int)getpid());
     if (access(path, F_OK) == 0 || mkdir(l->aside, 0777) != 0) {
-        snprintf(error, SINK_ERROR_MAX, "%.300s: %s", path, access(path, F_OK) == 0 ? "is there already: a log is written into a new directory"
+        snprintf(error, SINK_ERROR_MAX, "%.300s: %s", path, access(path, F_OK) == 0 ? "already exists: --format aof needs a new directory"
                                                                                     : strerror(errno));
         free(l);
         return NULL;

@@ -268,7 +268,7 @@ slot_source_next(struct slot_source *s, struct item *item, int wait_ms)
             break;
         case RESP_PARSE_BAD:
         case RESP_PARSE_NOMEM:
-            fail(s, "what it sends is no command, or memory is short");
+            fail(s, "invalid command from the source node, or out of memory");
             return SLOT_SOURCE_LOST;
         }
     }

@@ -108,10 +108,10 @@ check_no_slot_moves(struct snapshot *s, unsigned primary)
     if (!nodes)
         fail(s, "%s", link.error);
     else if (nodes->type != RESP_BULK)
-        fail(s, "CLUSTER NODES: %s", nodes->text ? nodes->text : "the reply is no text");
+        fail(s, "CLUSTER NODES: %s", nodes->text ? nodes->text : "the reply is not a string");
     else if (strstr(nodes->text, "->-") || strstr(nodes->text, "-<-"))
-        fail(s, "a slot of %s:%" PRId64 " is moving: try again when it has arrived", address.host,
-            address.port);
+        fail(s, "a slot of %s:%" PRId64 " is moving: try again when the migration has finished",
+            address.host, address.port);
     else
         ok = true;
     resp_value_destroy(nodes);
@@ -128,7 +128,9 @@ check_slots(struct snapshot *s)
     struct primaries *now = primaries_ask(&s->primaries->asked, s->error);
     bool ok = now &&
         (primaries_are_same(now, s->primaries) ||
-            fail(s, "slots got another primary meanwhile, so keys may be missing: try again"));
+            fail(s,
+                "slots moved to another primary during the snapshot, so keys may be missing: try "
+                "again"));
     free(now);
     return ok;
 }

@@ -34,7 +34,7 @@ source_warn_of_missing(const struct source *s, const struct filter *filter)
     uint64_t indexes = filter_wants_keys(filter) ? 0 : m->indexes;
     if (indexes + m->rules + m->unknown == 0)
         return false;
-    warn_of(indexes, "definitions of search indexes (--match '*' asks for keys alone)");
+    warn_of(indexes, "definitions of search indexes (--match '*' selects only keys)");
     warn_of(m->rules, "compaction rules of time series");
     warn_of(m->unknown, "time series' compaction rules, if they have any: TS.INFO was refused");
     plain_printf(stderr,

@@ -36,7 +36,8 @@ check_slots(struct cluster_source *c)
     bool same = now && primaries_are_same(now, c->primaries);
     if (now && !same)
         snprintf(c->source.error, SOURCE_ERROR_MAX,
-            "slots got another primary during the export, so keys may be missing: export again");
+            "slots moved to another primary during the export, so keys may be missing: export "
+            "again");
     free(now);
     return same ? SOURCE_END : SOURCE_FAILED;
 }

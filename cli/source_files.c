@@ -79,12 +79,11 @@ judge_rdb(struct files *f, const struct file_map *m)
     enum source_result result = SOURCE_ITEM;
     f->vouched = fits && f->rdb.sum != 0;
     if (!fits && f->trust)
-        snprintf(f->source.warning, SOURCE_ERROR_MAX, "%.300s: the RDB is damaged: what could be read of it may be wrong", f->part[f->at].path);
+        snprintf(f->source.warning, SOURCE_ERROR_MAX, "%.300s: the RDB is damaged: the data read from it may be wrong", f->part[f->at].path);
     else if (item == RDB_IN_WRONG)
         result = rdb_failed(f);
     else if (!fits)
-        result = fail(f, f->rdb.summed, "the RDB's checksum does not fit: some byte in front of it is wrong. See kvstash-cli check; export --from "
-                      "reads it all the same");
+        result = fail(f, f->rdb.summed, "the RDB checksum does not match: the file is damaged. Run kvstash-cli check; export --from can still read it");
     rdb_in_close(&f->rdb);
     return result;
 }
@@ -233,10 +232,10 @@ end_commands(struct files *f, enum aof_in_result result)
     if (result == AOF_IN_END)
         return SOURCE_END;
     if (result == AOF_IN_NO_MEMORY)
-        return fail(f, f->aof.at, "out of memory for the words of a command");
+        return fail(f, f->aof.at, "out of memory for the arguments of a command");
     if (result == AOF_IN_BAD || f->at + 1 < f->parts)
         return fail(f, f->aof.error.offset, f->aof.error.text);
-    snprintf(f->source.warning, SOURCE_ERROR_MAX, "%.300s: the tail of %zu bytes from offset %zu on is torn, and was left out", p->path,
+    snprintf(f->source.warning, SOURCE_ERROR_MAX, "%.300s: the tail of %zu bytes at offset %zu is torn (incomplete) and was left out", p->path,
              p->map.n - f->aof.whole, f->aof.whole);
     return SOURCE_END;
 }
@@ -249,7 +248,7 @@ next_of_commands(struct files *f, struct item *item)
         int64_t db;
         if (is_select(&f->aof)) {
             if (!decimal_read(f->aof.argv[1].data, f->aof.argv[1].len, &db) || db < 0)
-                return fail(f, f->aof.offset, "SELECT of what is no database");
+                return fail(f, f->aof.offset, "SELECT has an invalid database number");
             f->db = (uint64_t)db;
             continue;
         }

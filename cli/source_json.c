@@ -134,7 +134,7 @@ lines_next(struct source *s, struct item *item)
     const char *line = l->spread ? next_spread(l, &n) : next_line(l, &n);
     if (line == NULL && l->inside) {
         l->inside = false;
-        snprintf(s->error, SOURCE_ERROR_MAX, "%s: the %s has no end: the file may have been cut", l->path, l->keyed ? "object" : "array");
+        snprintf(s->error, SOURCE_ERROR_MAX, "%s: the %s is not closed: the file may be truncated", l->path, l->keyed ? "object" : "array");
         return SOURCE_SKIPPED;
     }
     if (line == NULL)
@@ -142,13 +142,14 @@ lines_next(struct source *s, struct item *item)
     item->place = l->at;
     size_t wrong = text_first_wrong(line, n);
     if (wrong < n) {
-        snprintf(s->error, SOURCE_ERROR_MAX, "%s: line %" PRIu64 ": byte %zu is 0x%02x, which is no UTF-8: the file is in a code page, such as cp1252; "
-                 "iconv -f cp1252 -t utf-8 converts it", l->path, l->line, wrong, (unsigned char)line[wrong]);
+        snprintf(s->error, SOURCE_ERROR_MAX, "%s: line %" PRIu64 ": byte %zu is 0x%02x, which is not UTF-8: the file is in "
+                                                                 "a code page, such as cp1252; iconv -f cp1252 -t utf-8 "
+                                                                 "converts it", l->path, l->line, wrong, (unsigned char)line[wrong]);
         return SOURCE_SKIPPED;
     }
     bool ok = value_from_json(&l->reader, line, n, item, error);
     if (l->reader.unknown[0] != '\0')
-        snprintf(s->note, SOURCE_ERROR_MAX, "%s: members that are not known were passed over: %s", l->path, l->reader.unknown);
+        snprintf(s->note, SOURCE_ERROR_MAX, "%s: ignored unknown JSON members: %s", l->path, l->reader.unknown);
     if (ok)
         return SOURCE_ITEM;
     snprintf(s->error, SOURCE_ERROR_MAX, "%s: line %" PRIu64 ": %s", l->path, l->line, error);

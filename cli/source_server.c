@@ -106,7 +106,7 @@ ask_databases(struct server *s, char *error)
     if (info == NULL)
         snprintf(error, SOURCE_ERROR_MAX, "%s", s->link.error);
     else if (!ok)
-        snprintf(error, SOURCE_ERROR_MAX, "INFO keyspace: %.300s", info->text != NULL ? info->text : "no text");
+        snprintf(error, SOURCE_ERROR_MAX, "INFO keyspace: %.300s", info->text != NULL ? info->text : "unexpected reply");
     resp_value_destroy(info);
     if (!ok)
         return false;
@@ -155,7 +155,7 @@ scan(struct server *s)
         return false;
     if (reply->type != RESP_ARRAY || reply->count != 2 || reply->child[0].text == NULL || reply->child[1].type != RESP_ARRAY ||
         strlen(reply->child[0].text) >= sizeof s->cursor) {
-        snprintf(s->link.error, sizeof s->link.error, "SCAN: %.300s", reply->text != NULL ? reply->text : "no such reply was expected");
+        snprintf(s->link.error, sizeof s->link.error, "SCAN: %.300s", reply->text != NULL ? reply->text : "unexpected reply from the server");
         resp_value_destroy(reply);
         return false;
     }
@@ -199,14 +199,14 @@ take_dump(struct server *s, struct item *item)
     if (d->type == RESP_ERROR)
         return d->text;
     if (d->type != RESP_BULK || d->len < FOOTER_BYTES + 1)
-        return "a payload that is damaged";
+        return "damaged DUMP payload";
     memcpy(&version, d->text + d->len - FOOTER_BYTES, sizeof version); /* little-endian */
     memcpy(&sum, d->text + d->len - sizeof sum, sizeof sum);
     if (sum != 0 && sum != crc64(0, d->text, d->len - sizeof sum))
-        return "a payload that is damaged";
+        return "damaged DUMP payload";
     item->form = rdb_form_of_byte((uint8_t)d->text[0], version >= RDB_VERSION_VALKEY);
     if (item->form >= RDB_FORMS)
-        return "a type of value that this program does not know";
+        return "unknown value type";
     item->value = (struct resp_arg){ .data = d->text + 1, .len = d->len - 1 - FOOTER_BYTES };
     return NULL;
 }
@@ -258,10 +258,10 @@ ask_functions(struct server *s)
     s->functions = ask(s, 3, (const char *const[]){ "FUNCTION", "LIST", "WITHCODE" });
     if (s->functions == NULL || s->functions->type == RESP_ARRAY)
         return s->functions != NULL;
-    const char *error = s->functions->text != NULL ? s->functions->text : "no such reply was expected";
+    const char *error = s->functions->text != NULL ? s->functions->text : "unexpected reply from the server";
     if (strncmp(error, "ERR unknown command", 19) != 0)
         snprintf(s->source.warning, SOURCE_ERROR_MAX,
-                 "libraries of functions are missing, if the server has any: FUNCTION LIST: %.300s; --match '*' asks for keys alone", error);
+                 "function libraries are missing, if the server has any: FUNCTION LIST: %.300s; --match '*' selects only keys", error);
     resp_value_destroy(s->functions);
     s->functions = NULL;
     return true;

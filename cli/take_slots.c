@@ -77,7 +77,7 @@ create(struct take *t, struct nameless *f)
     char name[] = "kvstash-take-XXXXXX";
     f->fd = mkostemp(name, O_CLOEXEC);
     if (f->fd < 0)
-        return fail(t, "no file for the copy can be made here: %s", strerror(errno));
+        return fail(t, "cannot create a temporary file for the slot data: %s", strerror(errno));
     unlink(name);
     snprintf(f->path, sizeof f->path, "/proc/self/fd/%d", f->fd);
     return true;
@@ -179,7 +179,7 @@ settle(struct take *t)
         line[0] = '\0';
     if (f)
         fclose(f);
-    return fail(t, "the server refuses %" PRIu64 " of what has come; the first: %s",
+    return fail(t, "the server rejected %" PRIu64 " of the migrated items; the first: %s",
         t->pipe.counts.rejected, line);
 }
 
@@ -234,7 +234,7 @@ take_command(struct take *t, struct item *item)
     case COMMAND_FILTER_LEFT:
         return true;
     case COMMAND_FILTER_BETWEEN:
-        return fail(t, "the other node has run %.*s, which touches more than these slots",
+        return fail(t, "the source node ran %.*s, which affects more than the migrating slots",
             (int)(item->argv[0].len < 32 ? item->argv[0].len : 32), item->argv[0].data);
     case COMMAND_FILTER_LOST:
         break;
@@ -301,17 +301,17 @@ static bool
 hand_over(struct take *t)
 {
     if (ask_agent("near", "go") != GO_ON)
-        return fail(t, "the slots stay where they are");
+        return fail(t, "migration cancelled: the slots stay where they are");
     int64_t end = say(t, &t->there, "HAND", t->ranges, t->id);
     t->hands = end >= 0;
     if (end < 0 || !follow(t, (uint64_t)end, INT64_MAX))
         return false;
     enum answer answer = ask_agent("ready", "done");
     if (answer == STOP)
-        return fail(t, "the slots stay where they are");
+        return fail(t, "migration cancelled: the slots stay where they are");
     t->hands = false;
     if (answer == NOBODY) /* somebody else finds out what has become of it */
-        return fail(t, "the agent has ended before it said whose the slots are");
+        return fail(t, "the agent exited before confirming which node owns the slots");
     return say(t, &t->there, "HANDED", t->ranges, t->id) >= 0;
 }
 
@@ -384,7 +384,7 @@ read_node(struct take *t)
     t->node.path = NULL;
     t->node.silence_ms = SILENCE_MS;
     return link_address_read(&t->node, t->o.from ? t->o.from : "", t->host) ||
-        fail(t, "--from names the node that has the slots: host:port");
+        fail(t, "--from must be the host:port of the node that owns the slots");
 }
 
 int
@@ -400,7 +400,7 @@ take_slots_main(const struct tool_options *o, int count, char **ranges)
     buf_init(&text);
     if (!slot_set_read(&t.slots, ranges[0], strlen(ranges[0])) || !read_node(&t)) {
         plain_printf(stderr, "kvstash-cli take-slots: %s\n",
-            t.why[0] ? t.why : "slots are told as numbers and ranges: 0-5460,7000");
+            t.why[0] ? t.why : "slots must be numbers and ranges, such as 0-5460,7000");
         return EXIT_USAGE;
     }
     slot_set_write(&t.slots, &text);

@@ -9,36 +9,36 @@
 /* Where the server is: without defaults, because the flags in front of the tool's name have said it already. */
 #define CONNECTION_ROWS                                                                                                       \
     { "host", 'h', FLAG_TEXT, FIELD(at.host), "host", NULL, 0, 0, "Name or address of the server" },                          \
-    { "port", 'p', FLAG_NUMBER, FIELD(at.port), "port", NULL, 1, 65535, "Its TCP port" },                                     \
+    { "port", 'p', FLAG_NUMBER, FIELD(at.port), "port", NULL, 1, 65535, "TCP port of the server" },                                     \
     { "socket", 's', FLAG_TEXT, FIELD(at.path), "path", NULL, 0, 0, "Unix socket of the server, instead of host and port" },  \
     LOGIN_ROWS
 
 #define LOGIN_ROWS                                                                                                            \
     { "pass", 'a', FLAG_TEXT, FIELD(at.password), "password", NULL, 0, 0,                                                     \
-      "Password; better given in the environment, where other users of the machine can't see it" },                          \
+      "Password; safer to set in the environment, where other users of the machine can't see it" },                          \
     { "user", 0, FLAG_TEXT, FIELD(at.user), "name", NULL, 0, 0, "User that the password belongs to, instead of the default one" }
 
 #define FILTER_ROWS                                                                                                           \
-    { "match", 'm', FLAG_TEXT, FIELD(match), "pattern", NULL, 0, 0, "Only keys that match the pattern, as KEYS takes it" },   \
+    { "match", 'm', FLAG_TEXT, FIELD(match), "pattern", NULL, 0, 0, "Only keys that match the pattern, in the syntax of KEYS" },   \
     { "no-match", 'M', FLAG_TEXT, FIELD(no_match), "pattern", NULL, 0, 0, "Only keys that do not match the pattern" },        \
     { "type", 't', FLAG_TEXT, FIELD(type), "types", NULL, 0, 0,                                                               \
-      "Only keys of these types: string, list, set, zset, hash, stream, module; with commas between" },                      \
-    { "no-type", 'T', FLAG_TEXT, FIELD(no_type), "types", NULL, 0, 0, "Only keys of other types" },                           \
-    { "db", 'n', FLAG_TEXT, FIELD(db), "numbers", NULL, 0, 0, "Only these databases, with commas between" },                  \
-    { "no-db", 'N', FLAG_TEXT, FIELD(no_db), "numbers", NULL, 0, 0, "Only other databases" }
+      "Only keys of these types: string, list, set, zset, hash, stream, module; comma-separated" },                      \
+    { "no-type", 'T', FLAG_TEXT, FIELD(no_type), "types", NULL, 0, 0, "Exclude keys of these types" },                           \
+    { "db", 'n', FLAG_TEXT, FIELD(db), "numbers", NULL, 0, 0, "Only these databases, comma-separated" },                  \
+    { "no-db", 'N', FLAG_TEXT, FIELD(no_db), "numbers", NULL, 0, 0, "Exclude these databases" }
 
 #define COMMON_ROWS                                                                                                           \
     { "quiet", 'q', FLAG_ON, FIELD(quiet), NULL, NULL, 0, 0, "Show no progress" },                                            \
-    { "help", 0, FLAG_ON, FIELD(at.help), NULL, NULL, 0, 0, "Show the options and end" }
+    { "help", 0, FLAG_ON, FIELD(at.help), NULL, NULL, 0, 0, "Show the options and exit" }
 
 static const struct flag check_rows[] = {
     { "fix", 'f', FLAG_ON, FIELD(fix), NULL, NULL, 0, 0,
-      "Cut a torn tail off, write a broken manifest anew where that can be done without guessing; asks first" },
-    { "yes", 'y', FLAG_ON, FIELD(yes), NULL, NULL, 0, 0, "Do not ask" },
+      "Truncate an incomplete last write, and rebuild a broken manifest if that is safe; asks first" },
+    { "yes", 'y', FLAG_ON, FIELD(yes), NULL, NULL, 0, 0, "Do not ask for confirmation" },
     { "lose-rest", 0, FLAG_ON, FIELD(lose_rest), NULL, NULL, 0, 0,
-      "With --fix: cut at damage in the middle, too, and lose what follows it" },
+      "With --fix: also truncate at damage in the middle of a file, losing everything after it" },
     { "server", 0, FLAG_TEXT, FIELD(server), "host:port", NULL, 0, 0,
-      "Instead of files: say what of this running Redis will work with kv-stash, and change nothing" },
+      "Check this running Redis for compatibility with kv-stash, instead of checking files; changes nothing" },
     LOGIN_ROWS,
     LINK_TLS_ROWS(at.tls),
     COMMON_ROWS,
@@ -46,13 +46,13 @@ static const struct flag check_rows[] = {
 
 static const struct flag export_rows[] = {
     { "format", 'f', FLAG_TEXT, FIELD(format), "format", NULL, 0, 0,
-      "What to write: rdb, aof, json or resp; without this flag what the suffix of --output says, else json" },
+      "Output format: rdb, aof, json or resp; by default taken from the suffix of --output, else json" },
     { "output", 'o', FLAG_TEXT, FIELD(file), "file", NULL, 0, 0, "The file to write, instead of the operand" },
     { "from", 0, FLAG_TEXT, FIELD(from), "file", NULL, 0, 0,
       "Read this file (RDB, append-only file, manifest, JSON lines, commands) instead of a server" },
-    { "cluster", 0, FLAG_ON, FIELD(cluster), NULL, NULL, 0, 0, "Read all primaries of the cluster that the server is a node of" },
+    { "cluster", 0, FLAG_ON, FIELD(cluster), NULL, NULL, 0, 0, "Read all primaries of the server's cluster" },
     FILTER_ROWS,
-    { "scan-count", 0, FLAG_NUMBER, FIELD(scan_count), "number", "500", 1, 1000000, "Keys asked for in one step" },
+    { "scan-count", 0, FLAG_NUMBER, FIELD(scan_count), "number", "500", 1, 1000000, "Number of keys to request at a time" },
     CONNECTION_ROWS,
     LINK_TLS_ROWS(at.tls),
     COMMON_ROWS,
@@ -66,21 +66,21 @@ static const struct flag import_rows[] = {
     { "commands", 'c', FLAG_ON, FIELD(commands), NULL, NULL, 0, 0,
       "Build values with commands instead of RESTORE, for servers that do not know a value's encoding" },
     { "cluster", 0, FLAG_ON, FIELD(cluster), NULL, NULL, 0, 0,
-      "Send each key to its primary in the cluster that the server is a node of, and functions to all primaries" },
+      "Send each key to its primary in the server's cluster, and functions to all primaries" },
     FILTER_ROWS,
-    { "pipeline", 'P', FLAG_NUMBER, FIELD(pipeline), "number", "256", 1, 100000, "Commands sent ahead of their replies, at most" },
+    { "pipeline", 'P', FLAG_NUMBER, FIELD(pipeline), "number", "256", 1, 100000, "Maximum number of pipelined commands" },
     { "state", 0, FLAG_TEXT, FIELD(state), "file", NULL, 0, 0,
-      "Where the place reached is kept, for --resume; without this flag FILE.import-state" },
-    { "resume", 0, FLAG_ON, FIELD(resume), NULL, NULL, 0, 0, "Go on where an import of the same file ended" },
+      "File that records progress for --resume; by default FILE.import-state" },
+    { "resume", 0, FLAG_ON, FIELD(resume), NULL, NULL, 0, 0, "Resume an interrupted import of the same file" },
     { "rejects", 0, FLAG_TEXT, FIELD(rejects), "file", NULL, 0, 0,
-      "Where keys and commands that the server refused are listed; without this flag FILE.import-rejects" },
+      "File that lists the keys and commands the server rejected; by default FILE.import-rejects" },
     CONNECTION_ROWS,
     LINK_TLS_ROWS(at.tls),
     COMMON_ROWS,
 };
 
 static const struct flag snapshot_rows[] = {
-    { "cluster", 0, FLAG_ON, FIELD(cluster), NULL, NULL, 0, 0, "Join the snapshots of all primaries of the cluster that the server is a node of" },
+    { "cluster", 0, FLAG_ON, FIELD(cluster), NULL, NULL, 0, 0, "Merge the snapshots of all primaries of the server's cluster" },
     CONNECTION_ROWS,
     LINK_TLS_ROWS(at.tls),
     COMMON_ROWS,
@@ -88,7 +88,7 @@ static const struct flag snapshot_rows[] = {
 
 static const struct flag take_slots_rows[] = {
     { "from", 0, FLAG_TEXT, FIELD(from), "host:port", NULL, 0, 0, "The node that has the slots" },
-    { "pipeline", 'P', FLAG_NUMBER, FIELD(pipeline), "number", "256", 1, 100000, "Commands sent ahead of their replies, at most" },
+    { "pipeline", 'P', FLAG_NUMBER, FIELD(pipeline), "number", "256", 1, 100000, "Maximum number of pipelined commands" },
     CONNECTION_ROWS,
     LINK_TLS_ROWS(at.tls),
     COMMON_ROWS,
@@ -98,7 +98,7 @@ const struct flag_table check_flags = {
     .program = "kvstash-cli check",
     .anywhere = true,
     .operands = "file ...",
-    .summary = "say whether RDB files, append-only files, manifests and JSON lines are whole, and make them so where that is possible",
+    .summary = "check RDB files, append-only files, manifests and JSON lines, and repair them where possible",
     .row = check_rows,
     .rows = sizeof check_rows / sizeof check_rows[0],
 };
@@ -116,7 +116,7 @@ const struct flag_table import_flags = {
     .program = "kvstash-cli import",
     .anywhere = true,
     .operands = "file",
-    .summary = "bring what a file holds into a server",
+    .summary = "load the contents of a file into a server",
     .row = import_rows,
     .rows = sizeof import_rows / sizeof import_rows[0],
 };
@@ -134,7 +134,7 @@ const struct flag_table take_slots_flags = {
     .program = "kvstash-cli take-slots",
     .anywhere = true,
     .operands = "ranges",
-    .summary = "bring the keys of slots from another node of a cluster to this one; the node's agent runs it",
+    .summary = "move the keys of slots from another node of a cluster to this one; the node's agent runs it",
     .row = take_slots_rows,
     .rows = sizeof take_slots_rows / sizeof take_slots_rows[0],
 };

@@ -40,11 +40,11 @@ run(const struct tool *t, const struct cli_options *at, int count, char **words)
     int first = flag_parse(t->flags, &o, count, words, error);
     int files = count - first + (o.file != NULL);
     if (first >= 0 && o.server && (files > 0 || o.fix)) {
-        snprintf(error, sizeof error, "--server takes no file, and fixes nothing; see --help");
+        snprintf(error, sizeof error, "--server cannot be used with a file or with --fix; see --help");
         first = -1;
     }
     if (first >= 0 && !o.at.help && ((files == 0 && !o.server) || files > t->operands_max)) {
-        snprintf(error, sizeof error, "%s; see --help", files == 0 ? "which file?" : "too many files");
+        snprintf(error, sizeof error, "%s; see --help", files == 0 ? "missing file argument" : "too many files");
         first = -1;
     }
     if (first < 0) {

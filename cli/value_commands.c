@@ -400,7 +400,7 @@ put_key(struct making *m, struct rdb_value *v, char *error)
 {
     const struct rdb_form_row *row = rdb_form(m->item->form);
     if (row == NULL || m->item->form == RDB_FORM_MODULE_1) {
-        snprintf(error, VALUE_ERROR_MAX, "a module's value of the old form (or one of an unknown type) cannot be made by commands");
+        snprintf(error, VALUE_ERROR_MAX, "a module value in the old format, or a value of unknown type, cannot be converted to commands");
         return false;
     }
     if (row->family == RDB_MODULE) {

@@ -343,7 +343,7 @@ value_to_json(struct buf *to, struct rdb_value *v, const struct item *item, char
         ok = put_key(to, v, item, error);
     }
     if (ok && buf_failed(to)) {
-        snprintf(error, VALUE_ERROR_MAX, "out of memory for its line");
+        snprintf(error, VALUE_ERROR_MAX, "out of memory for its JSON line");
         ok = false;
     }
     if (!ok)

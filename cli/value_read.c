@@ -61,7 +61,7 @@ put_bytes(struct reading *g, struct json_part part)
     if (part.n >= LARGE_BYTES && json_base64(part, &bytes)) {
         rdb_out_length(g->out, base64_length(bytes.data, bytes.len));
         return base64_decode(bytes.data, bytes.len, g->out) ||
-            reading_wrong(g, "base64 that is none is in its value, or memory is short");
+            reading_wrong(g, "invalid base64 in its value, or out of memory");
     }
     if (!reading_bytes(g, part, &bytes))
         return false;
@@ -83,7 +83,7 @@ static bool
 open_array(struct reading *g, struct json_part value, struct json_items *items)
 {
     if (!json_open(items, value, '[') || items->count == 0)
-        return reading_wrong(g, "its value is no array, or an empty one");
+        return reading_wrong(g, "its value must be a non-empty array");
     rdb_out_length(g->out, items->count);
     return true;
 }
@@ -122,7 +122,7 @@ put_score(struct reading *g, struct json_part part)
         : part;
     if (isinf(score) && !json_is(part, "inf") && !json_is(part, "-inf") &&
         !json_double(bare, &score))
-        return reading_wrong(g, "a score is no number");
+        return reading_wrong(g, "a score is not a number");
     buf_append(g->out, &score, sizeof score);
     return true;
 }
@@ -183,12 +183,12 @@ open_field(struct reading *g, struct json_part part, struct field *f)
     struct json_items parts;
     struct json_part expiry;
     if (!json_open(&parts, part, '[') || parts.count < 2 || parts.count > 3)
-        return reading_wrong(g, "a field is no pair");
+        return reading_wrong(g, "a field is not a name-value pair");
     json_next(&parts, NULL, &f->name);
     json_next(&parts, NULL, &f->value);
     return !json_next(&parts, NULL, &expiry) ||
         (json_int(expiry, &f->expires_ms) && f->expires_ms > 0) ||
-        reading_wrong(g, "a field's expiry is no whole number above 0");
+        reading_wrong(g, "a field's expiry is not a whole number above 0");
 }
 
 /* False: there is none any more, or it is wrong (*ok). */
@@ -254,10 +254,10 @@ read_module(struct reading *g, struct json_part value)
     if (!reading_members(g, value, names, member, MEMBERS) || !member[FORM].at || !member[RDB].at ||
         !json_int(member[FORM], &form) || form < 0 || form >= RDB_FORMS ||
         !reading_bytes(g, member[RDB], &bytes))
-        return reading_wrong(g, "a module's value needs form and rdb");
+        return reading_wrong(g, "a module value needs 'form' and 'rdb'");
     const struct rdb_form_row *row = rdb_form((unsigned)form);
     if (!row || row->family != RDB_MODULE)
-        return reading_wrong(g, "its form is none of a module's");
+        return reading_wrong(g, "its 'form' is not a module value type");
     g->form = (unsigned)form;
     buf_append(g->out, bytes.data, bytes.len);
     return true;
@@ -273,7 +273,7 @@ is_document(struct reading *g, struct json_part text)
     buf_destroy(&tokens);
     if (!ok)
         snprintf(g->error, VALUE_ERROR_MAX,
-            "no server takes its document: %s at line %zu column %zu of the value",
+            "invalid JSON document: %s at line %zu column %zu of the value",
             e.what ? e.what : "out of memory", e.line, e.column);
     return ok;
 }
@@ -321,8 +321,8 @@ is_sound(struct reading *g)
     v->depth = RDB_DEEP;
     if (rdb_value_read(v, g->form, &r) && r.at == r.n)
         return true;
-    snprintf(g->error, VALUE_ERROR_MAX, "its value is wrong: %s",
-        r.wrong ? r.wrong : "something stands behind its end");
+    snprintf(g->error, VALUE_ERROR_MAX, "its value is invalid: %s",
+        r.wrong ? r.wrong : "unexpected data after the end of the value");
     return false;
 }
 
@@ -372,14 +372,13 @@ take_expiry(struct reading *g, struct json_part own, struct item *item)
 {
     if (!read_expiry(own, &item->expires_ms))
         return reading_wrong(
-            g, "'expires_ms' is no whole number from 0 (without quotes), and not null");
+            g, "'expires_ms' must be a non-negative integer (without quotes) or null");
     if (item->expires_ms >= 0)
         return true;
     item->expires_ms = g->expires_ms;
     if (g->untold.at)
         snprintf(g->error, VALUE_ERROR_MAX,
-            "%.*s seems to say when the key expires, and cannot be read: give \"expires_ms\" "
-            "(since 1970) or \"ttl\" (seconds), or leave it out",
+            "%.*s looks like an expiry time but cannot be parsed: use \"expires_ms\" (since 1970) or \"ttl\" (seconds), or leave it out",
             (int)(g->untold.n < 60 ? g->untold.n : 60), g->untold.at);
     return !g->untold.at;
 }
@@ -400,9 +399,9 @@ read_line(struct reading *g, struct json_part line, struct item *item)
         return reading_bytes(g, m[VALUE], &item->value);
     }
     if (!m[KEY].at || !reading_bytes(g, m[KEY], &item->key))
-        return reading_wrong(g, "'key' is missing, or is no string");
+        return reading_wrong(g, "'key' is missing, or is not a string");
     if (m[DB].at && (!json_int(m[DB], &db) || db < 0))
-        return reading_wrong(g, "'db' is no number of a database");
+        return reading_wrong(g, "'db' is not a valid database number");
     if (!take_expiry(g, m[EXPIRES], item))
         return false;
     item->db = (uint64_t)db;

@@ -15,7 +15,7 @@
 static bool
 read_id(struct reading *g, struct json_part part, struct rdb_id *id)
 {
-    static const char wrong[] = "an id of its stream is none";
+    static const char wrong[] = "its stream has an invalid ID";
     char text[ID_TEXT_MAX], *end;
     if (part.n < 2 || part.at[0] != '"' || part.n > sizeof text)
         return reading_wrong(g, wrong);
@@ -86,7 +86,7 @@ read_entry(struct reading *g, struct rdb_stream_out *s, struct json_part entry)
     struct rdb_id id;
     return open_entry(g, entry, &id, &fields) && take_words(g, fields) &&
         (rdb_stream_out_entry(s, id, g->r->words, count_words(&fields) / 2) ||
-            reading_wrong(g, "the ids of its stream do not rise"));
+            reading_wrong(g, "its stream IDs are not in ascending order"));
 }
 
 /* ---- groups ---------------------------------------------------------------------------------- */
@@ -115,7 +115,7 @@ read_pending(struct reading *g, struct json_part part, struct pending *p)
         json_next(&three, NULL, &deliveries);
     if (!are_three || !json_int(delivered, &p->delivered_ms) ||
         !json_int(deliveries, &p->deliveries) || p->deliveries < 0)
-        return reading_wrong(g, "a pending entry is not an id, a time and a number");
+        return reading_wrong(g, "a pending entry must have an ID, a time and a delivery count");
     return read_id(g, id, &p->id);
 }
 
@@ -129,7 +129,7 @@ open_consumer(struct reading *g, struct json_part part, struct json_part m[CONSU
 {
     return (reading_members(g, part, consumer_names, m, CONSUMER_MEMBERS) && m[PENDING].at &&
                json_open(pending, m[PENDING], '[')) ||
-        reading_wrong(g, "'pending' of a consumer is missing, or is no array");
+        reading_wrong(g, "'pending' of a consumer is missing, or is not an array");
 }
 
 /* The pending entries of a group's consumers, sorted. *all is the caller's, also after a failure. */
@@ -165,7 +165,7 @@ read_consumer(struct reading *g, struct rdb_stream_out *s, struct json_part part
     if (!m[NAME].at || !reading_bytes(g, m[NAME], &name))
         return reading_wrong(g, "a consumer has no name");
     if (!m[SEEN].at || !json_int(m[SEEN], &seen_ms))
-        return reading_wrong(g, "'seen_ms' of a consumer is missing, or is no whole number");
+        return reading_wrong(g, "'seen_ms' of a consumer is missing, or is not a whole number");
     rdb_stream_out_consumer(s, &name, seen_ms, pending.count);
     while (json_next(&pending, NULL, &part)) {
         if (!read_pending(g, part, &p))
@@ -193,7 +193,7 @@ open_group(struct reading *g, struct json_part part, struct group *group)
         !json_open(&group->consumers, m[CONSUMERS], '['))
         return reading_wrong(g, "a group has no name or no consumers");
     if (!m[READ].at || !json_int(m[READ], &group->entries_read))
-        return reading_wrong(g, "'entries_read' of a group is missing, or is no whole number");
+        return reading_wrong(g, "'entries_read' of a group is missing, or is not a whole number");
     return m[LAST].at ? read_id(g, m[LAST], &group->last)
                       : reading_wrong(g, "'last_id' of a group is missing");
 }
@@ -237,14 +237,14 @@ open_stream(struct reading *g, struct json_part value, struct json_part m[STREAM
     struct json_items *entries, struct json_items *groups)
 {
     if (!reading_members(g, value, stream_names, m, STREAM_MEMBERS))
-        return reading_wrong(g, "its value is no object");
+        return reading_wrong(g, "its value is not an object");
     for (unsigned i = 0; i < STREAM_MEMBERS; i++)
         if (!m[i].at) {
             snprintf(g->error, VALUE_ERROR_MAX, "'%s' is missing in its value", stream_names[i]);
             return false;
         }
     return (json_open(entries, m[ENTRIES], '[') && json_open(groups, m[GROUPS], '[')) ||
-        reading_wrong(g, "'entries' or 'groups' of its stream is no array");
+        reading_wrong(g, "'entries' or 'groups' of its stream is not an array");
 }
 
 static bool
@@ -253,7 +253,7 @@ read_about(
 {
     int64_t length, added;
     if (!json_int(m[LENGTH], &length) || !json_int(m[ADDED], &added) || length < 0 || added < 0)
-        return reading_wrong(g, "a number of its stream is no whole number from 0");
+        return reading_wrong(g, "a counter of its stream is not a non-negative integer");
     about->length = (uint64_t)length;
     about->added = (uint64_t)added;
     return read_id(g, m[LAST_ID], &about->last) && read_id(g, m[FIRST_ID], &about->first) &&
@@ -284,7 +284,7 @@ put_stream(struct reading *g, struct rdb_stream_out *s, const struct rdb_stream_
     while (ok && json_next(&entries, NULL, &part))
         ok = read_entry(g, s, part);
     if (ok && s->length != about->length)
-        ok = reading_wrong(g, "the length of its stream is not the number of its entries");
+        ok = reading_wrong(g, "the length of its stream does not match the number of its entries");
     if (ok)
         rdb_stream_out_entries_end(s, about, groups.count);
     while (ok && json_next(&groups, NULL, &part))

@@ -130,10 +130,10 @@ explain_syntax(const struct conf_source *source, const config_t *c, char *error)
     line += strspn(line, " \t");
     size_t name = strcspn(line, " \t\r\n"), len = strcspn(line, "\r\n");
     if (isalpha((unsigned char)line[0]) && name < len && conf_is_redis(line, len))
-        snprintf(error, CONF_ERROR_MAX, "%s:%u: this line has the form of a redis.conf, but the file has libconfig's: write %.*s = \"...\"; "
-            "between the braces of its group, which kvstash.conf(5) names", at.file, at.file_line, (int)name, line);
+        snprintf(error, CONF_ERROR_MAX, "%s:%u: this line uses redis.conf syntax, but the file uses libconfig syntax: write %.*s = "
+                                        "\"...\"; between the braces of its group; see kvstash.conf(5)", at.file, at.file_line, (int)name, line);
     else
-        snprintf(error, CONF_ERROR_MAX, "%s:%u: %s; texts, and sizes with a unit, stand in quotes", at.file, at.file_line,
+        snprintf(error, CONF_ERROR_MAX, "%s:%u: %s; strings and sizes with a unit must be in quotes", at.file, at.file_line,
             config_error_text(c));
 }
 
@@ -158,7 +158,7 @@ conf_read_text(const char *text, size_t n, const char *file, conf_entry_fn *fn, 
     struct conf_source source;
     error[0] = '\0';
     if (memchr(text, '\0', n)) {
-        snprintf(error, CONF_ERROR_MAX, "%s: has zero bytes; must be UTF-8 text", file);
+        snprintf(error, CONF_ERROR_MAX, "%s: contains NUL bytes; must be UTF-8 text", file);
         return false;
     }
     bool ok = conf_source_open(&source, text, n, file, error) && read_source(&source, fn, arg, error);
@@ -206,7 +206,7 @@ conf_load(const char *path, size_t *n, char error[CONF_ERROR_MAX])
         close(fd);
     char *decoded = text ? text_decode(text, *n, n) : NULL;
     if (text && !decoded)
-        snprintf(error, CONF_ERROR_MAX, "cannot read %s: no memory", path);
+        snprintf(error, CONF_ERROR_MAX, "cannot read %s: out of memory", path);
     free(text);
     return decoded;
 }

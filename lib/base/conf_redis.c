@@ -117,7 +117,7 @@ read_line(struct line *l, struct conf_entry *e, conf_entry_fn *fn, void *arg, ch
     skip_blanks(l);
     while (l->at < l->end) {
         if (!take_word(l)) {
-            snprintf(error, CONF_ERROR_MAX, "%s:%u: the value of '%s' has unbalanced quotes, a zero byte, or is too long", e->file, e->line, name);
+            snprintf(error, CONF_ERROR_MAX, "%s:%u: the value of '%s' has unbalanced quotes, a NUL byte, or is too long", e->file, e->line, name);
             return false;
         }
         skip_blanks(l);

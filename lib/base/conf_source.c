@@ -158,7 +158,7 @@ take_word(struct scan *s)
         }
         if (n >= CONF_NUMBER_MAX || !is_number(s->at, n))
             return scan_fail(s, "syntax error: ", s->at, n,
-                " is no number; texts, and sizes with a unit, stand in quotes");
+                " is not a number; strings and sizes with a unit must be in quotes");
     }
     buf_printf(&s->to->text, "%zu", buf_pending(&s->to->written));
     buf_append(&s->to->written, s->at, n);
@@ -178,10 +178,10 @@ include(struct scan *s, const char *name, size_t n)
 {
     char *path = strndup(name, n), why[CONF_ERROR_MAX];
     if (!path)
-        return scan_fail(s, "no memory to include ", name, n, "");
+        return scan_fail(s, "out of memory while including ", name, n, "");
     buf_append(&s->to->files, &path, sizeof path);
     if (s->depth == DEPTH_MAX)
-        return scan_fail(s, "files include each other more than 10 deep: ", name, n, "");
+        return scan_fail(s, "includes are nested more than 10 deep: ", name, n, "");
     size_t length;
     char *text = conf_load(path, &length, why);
     if (!text)
@@ -196,7 +196,7 @@ include(struct scan *s, const char *name, size_t n)
         .error = s->error};
     put_origin(&inner);
     bool ok = memchr(text, '\0', length)
-        ? scan_fail(&inner, "has zero bytes; must be UTF-8 text", "", 0, "")
+        ? scan_fail(&inner, "contains NUL bytes; must be UTF-8 text", "", 0, "")
         : scan(&inner);
     free(text);
     s->at = name + n + 1;
@@ -236,7 +236,7 @@ scan(struct scan *s)
         size_t n = opaque(s);
         if (buf_pending(&s->to->text) > TEXT_MAX)
             return scan_fail(
-                s, "it has more than 16 MB with the files that it includes", "", 0, "");
+                s, "it is larger than 16 MB with the files that it includes", "", 0, "");
         if (n > 0)
             pass(s, n);
         else if (!is_word(*s->at) && *s->at != '@')
@@ -266,7 +266,7 @@ conf_source_open(
         !buf_failed(&s->files))
         return true;
     if (ok)
-        snprintf(error, CONF_ERROR_MAX, "%s: no memory for it", file);
+        snprintf(error, CONF_ERROR_MAX, "%s: out of memory", file);
     return false;
 }
 

@@ -17,7 +17,7 @@
 #define DEPTH_MAX 4      /* of mappings in mappings */
 #define KEY_PATH_MAX 128 /* of a key with its groups and their dots */
 #define KEYS_MAX 1024
-#define FORM_OF_A_SETTING "a setting is written 'name: value' in YAML, with a blank after the colon"
+#define FORM_OF_A_SETTING "a setting is written 'name: value' in YAML, with a space after the colon"
 #define NBSP "\xc2\xa0"
 
 struct reading {
@@ -76,15 +76,15 @@ scalar_mistake(const yaml_event_t *e)
     const char *text = (const char *)e->data.scalar.value, *tag = (const char *)e->data.scalar.tag;
     yaml_scalar_style_t style = e->data.scalar.style;
     if (strlen(text) != e->data.scalar.length)
-        return "a text has a zero byte: take it out";
+        return "a string contains a NUL byte: remove it";
     if (e->data.scalar.anchor || (tag && strcmp(tag, YAML_STR_TAG) != 0))
-        return "anchors and tags are not read: put a value that begins with & or ! in quotes";
+        return "anchors and tags are not supported: put a value that begins with & or ! in quotes";
     if (style == YAML_SINGLE_QUOTED_SCALAR_STYLE || style == YAML_DOUBLE_QUOTED_SCALAR_STYLE)
         return NULL;
     if (style != YAML_PLAIN_SCALAR_STYLE || (text[0] && e->end_mark.line != e->start_mark.line))
-        return "a value goes on in the next line: check the indentation, or put it in quotes";
+        return "a value continues on the next line: check the indentation, or put it in quotes";
     if (strstr(text, NBSP)) /* copied from a web page */
-        return "the line has a no-break space: type a plain one";
+        return "the line has a no-break space: replace it with a normal space";
     if (strstr(text, "${"))
         return "variables are not expanded: set the parameter's own KVSTASH_ variable instead";
     return NULL;
@@ -98,7 +98,7 @@ next_event(struct reading *r)
     if (!yaml_parser_parse(&r->parser, &r->event))
         return refuse_syntax(r);
     if (r->event.type == YAML_ALIAS_EVENT)
-        wrong = "aliases are not read: write the value itself, in quotes if it begins with *";
+        wrong = "aliases are not supported: write the value itself, in quotes if it begins with *";
     else if (r->event.type == YAML_SCALAR_EVENT)
         wrong = scalar_mistake(&r->event);
     return !wrong || refuse_line(r, line_of_event(r), "%s", wrong);
@@ -175,7 +175,7 @@ note_key(struct reading *r, const char *group)
         wrong = "is too long for the name of a setting";
     for (unsigned i = 0; i < r->keys && !wrong; i++)
         if (strcasecmp(r->seen[i], path) == 0)
-            wrong = "stands twice: keep one";
+            wrong = "appears twice: keep one";
     if (!wrong)
         return memcpy(r->seen[r->keys++], path, sizeof path);
     refuse_line(r, line_of_event(r), "'%s' %s", path, wrong);
@@ -187,7 +187,7 @@ static bool
 read_mapping(struct reading *r, const char *group, int depth) /* NOLINT(misc-no-recursion) */
 {
     if (depth == DEPTH_MAX)
-        return refuse_line(r, line_of_event(r), "'%s' has no settings inside it", group);
+        return refuse_line(r, line_of_event(r), "'%s' cannot contain nested settings", group);
     while (next_event(r)) {
         if (r->event.type == YAML_MAPPING_END_EVENT)
             return true;
@@ -221,7 +221,8 @@ read_stream(struct reading *r)
         if (type != YAML_MAPPING_START_EVENT)
             continue;
         if (has_settings)
-            return refuse_line(r, line_of_event(r), "a second document begins: take the --- out");
+            return refuse_line(
+                r, line_of_event(r), "a second document is not allowed: remove the ---");
         has_settings = true;
         if (!read_mapping(r, NULL, 0))
             return false;
@@ -236,7 +237,7 @@ conf_yaml_read_text(const char *text, size_t n, const char *file, conf_entry_fn 
     struct reading *r = calloc(1, sizeof *r);
     error[0] = '\0';
     if (!r || !yaml_parser_initialize(&r->parser)) {
-        snprintf(error, CONF_ERROR_MAX, "cannot read %s: no memory", file);
+        snprintf(error, CONF_ERROR_MAX, "cannot read %s: out of memory", file);
         free(r);
         return false;
     }

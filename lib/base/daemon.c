@@ -30,7 +30,7 @@ wait_for_report(int from)
     text[n] = '\0';
     if (strcmp(text, "ready") == 0)
         _exit(0);
-    fprintf(stderr, "kvstash: %s\n", text[0] ? text : "the daemon ended before it was ready");
+    fprintf(stderr, "kvstash: %s\n", text[0] ? text : "the daemon exited before it was ready");
     fflush(stderr);
     _exit(1);
 }

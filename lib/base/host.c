@@ -18,5 +18,5 @@ host_find(const char *name, struct buf *addresses)
                 a->ai_addr, a->ai_addrlen, address, sizeof address, NULL, 0, NI_NUMERICHOST) == 0)
             buf_append(addresses, address, strlen(address) + 1);
     freeaddrinfo(all);
-    return buf_failed(addresses) ? "no private memory" : NULL;
+    return buf_failed(addresses) ? "out of process memory" : NULL;
 }

@@ -147,7 +147,7 @@ void
 log_reopen(void)
 {
     if (own.path[0] && !log_open_file(own.path))
-        log_warning("cannot open the log file %s anew: %s; the old one is written on", own.path, strerror(errno));
+        log_warning("cannot reopen the log file %s: %s; still writing to the old one", own.path, strerror(errno));
 }
 
 void

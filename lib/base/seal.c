@@ -79,7 +79,7 @@ static uint64_t told[CALLS_MAX / 64];
 const char *
 seal_missing(void)
 {
-    return allowed(ALLOWED_SEAL) ? NULL : "a filter of system calls does not let them";
+    return allowed(ALLOWED_SEAL) ? NULL : "an existing system call filter does not allow it";
 }
 
 static void
@@ -250,7 +250,7 @@ seal_look(char name[SEAL_NAME_MAX])
         int call = (int)(i * 64) + __builtin_ctzll(fresh);
         char *known = seccomp_syscall_resolve_num_arch(SCMP_ARCH_NATIVE, call);
         told[i] |= fresh & -fresh;
-        snprintf(name, SEAL_NAME_MAX, "%s", known ? known : "one without a name");
+        snprintf(name, SEAL_NAME_MAX, "%s", known ? known : "(unknown)");
         free(known);
         return true;
     }
@@ -265,7 +265,7 @@ seal_missing(void)
 #if defined(__x86_64__) || defined(__aarch64__)
     return "this program was built without libseccomp, or with a sanitizer";
 #else
-    return "this program knows the system calls of x86-64 and arm64 alone";
+    return "system call filtering is supported only on x86-64 and arm64";
 #endif
 }
 

@@ -74,7 +74,7 @@ supervise_reloading(void)
 void
 supervise_ending(void)
 {
-    notify("STOPPING=1\nSTATUS=Saving, then ending\n");
+    notify("STOPPING=1\nSTATUS=Saving, then shutting down\n");
 }
 
 void

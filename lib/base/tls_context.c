@@ -67,7 +67,7 @@ fail_ssl(struct tls_fault *f, enum tls_part part, const char *what)
 {
     const char *reason = ERR_reason_error_string(ERR_peek_last_error());
     f->part = part;
-    snprintf(f->why, sizeof f->why, "%s (%s)", what, reason ? reason : "no reason is known");
+    snprintf(f->why, sizeof f->why, "%s (%s)", what, reason ? reason : "unknown error");
     return false;
 }
 
@@ -113,7 +113,7 @@ take_certificate(
         ok = fail_ssl(f, part, "has a certificate that cannot be used");
     for (int i = 1; ok && i < sk_X509_num(all); i++)
         if (SSL_CTX_add1_chain_cert(ctx, sk_X509_value(all, i)) != 1)
-            ok = fail_ssl(f, part, "has further certificates that cannot be used");
+            ok = fail_ssl(f, part, "has chain certificates that cannot be used");
     sk_X509_pop_free(all, X509_free);
     return ok;
 }
@@ -147,14 +147,14 @@ take_key(SSL_CTX *ctx, const struct tls_material *m, enum tls_part part, struct 
     bool ok = key != NULL;
     BIO_free(b);
     if (!ok && p.asked && p.len == 0)
-        fail(f, part, "is encrypted, and there is no password for it");
+        fail(f, part, "is encrypted, and no password is set for it");
     else if (!ok && p.asked)
-        fail(f, part, "is encrypted with another password than the one given");
+        fail(f, part, "cannot be decrypted with the given password");
     else if (!ok)
         fail(f, part, "has no private key in PEM format");
     /* with a certificate in its place already, a key that does not fit is refused */
     if (ok && (SSL_CTX_use_PrivateKey(ctx, key) != 1 || SSL_CTX_check_private_key(ctx) != 1))
-        ok = fail(f, part, "does not fit the certificate");
+        ok = fail(f, part, "does not match the certificate");
     EVP_PKEY_free(key);
     return ok;
 }
@@ -288,7 +288,7 @@ static SSL_CTX *
 begin(const SSL_METHOD *side, struct tls_fault *fault)
 {
     SSL_CTX *ctx = SSL_CTX_new(side);
-    *fault = (struct tls_fault){.part = TLS_CERT, .why = "cannot be used: no memory"};
+    *fault = (struct tls_fault){.part = TLS_CERT, .why = "cannot be used: out of memory"};
     ERR_clear_error();
     if (!ctx)
         return NULL;

@@ -56,16 +56,16 @@ fault_between(const char *text, size_t len)
     if (is_binary(text, len))
         return "is in binary form (DER or PKCS #12): convert it to PEM with openssl x509 or pkcs12";
     if (memchr(text, '\0', len))
-        return "is damaged or was not written to its end (it has bytes that are 0)";
+        return "is damaged or truncated (it contains NUL bytes)";
     for (const char *line = text, *next; line < end; line = next) {
         const char *newline = memchr(line, '\n', (size_t)(end - line));
         size_t n = (size_t)((newline ? newline : end) - line);
         next = newline ? newline + 1 : end;
         bool ends = begins_with(line, n, END);
         if (ends && !inside)
-            return "is damaged (a block in it ends that did not begin)";
+            return "is damaged (an END line has no BEGIN line)";
         if (!inside && !newline && is_begun(line, n))
-            return "was not written to its end (its last line is the beginning of a block)";
+            return "is truncated (its last line begins a PEM block)";
         inside = !ends && (inside || (begins_with(line, n, BEGIN) && ends_with_dashes(line, n)));
     }
     return NULL;
@@ -110,8 +110,8 @@ STACK_OF(X509) * tls_pem_read(const char *text, size_t len, char why[TLS_PEM_WHY
     if (!has_ended()) {
         const char *reason = ERR_reason_error_string(ERR_peek_last_error());
         snprintf(why, TLS_PEM_WHY_MAX,
-            "is damaged or was not written to its end, behind %d whole certificates (%s)",
-            sk_X509_num(all), reason ? reason : "no reason is known");
+            "is damaged or truncated after %d complete certificates (%s)", sk_X509_num(all),
+            reason ? reason : "unknown error");
         sk_X509_pop_free(all, X509_free);
         all = NULL;
     }

@@ -37,13 +37,13 @@ make_context(const struct tls_vault *vault, uint64_t *seen, struct tls_fault *fa
 static bool
 renew_context(const struct tls_vault *vault, char why[TLS_SESSION_WHY])
 {
-    struct tls_fault fault = {.why = "are not read yet"};
+    struct tls_fault fault = {.why = "are not loaded yet"};
     uint64_t seen;
     if (client.context && !tls_vault_is_newer(vault, client.seen))
         return true;
     SSL_CTX *next = vault ? make_context(vault, &seen, &fault) : NULL;
     if (!next) {
-        snprintf(why, TLS_SESSION_WHY, "the files of TLS %.200s", fault.why);
+        snprintf(why, TLS_SESSION_WHY, "the TLS files %.200s", fault.why);
         return false;
     }
     SSL_CTX_free(client.context);
@@ -68,7 +68,7 @@ tls_session_begin(const struct tls_vault *vault, const char *host, char why[TLS_
         return NULL;
     SSL *ssl = SSL_new(client.context);
     if (!ssl) {
-        snprintf(why, TLS_SESSION_WHY, "no memory for TLS");
+        snprintf(why, TLS_SESSION_WHY, "out of memory for TLS");
         return NULL;
     }
     say_name(ssl, host);
@@ -90,14 +90,14 @@ tls_session_fault(const SSL *ssl, char why[TLS_SESSION_WHY])
 {
     unsigned long error = ERR_peek_last_error();
     int reason = ERR_GET_REASON(error);
-    const char *text = ERR_reason_error_string(error), *what = "TLS fails";
+    const char *text = ERR_reason_error_string(error), *what = "TLS failed";
     if (reason == SSL_R_CERTIFICATE_VERIFY_FAILED) {
         what = "its certificate is not trusted";
         text = X509_verify_cert_error_string(SSL_get_verify_result(ssl));
     } else if (is_about_certificate(reason - SSL_AD_REASON_OFFSET)) { /* an alert of the peer's */
-        what = "it does not take this server's certificate";
+        what = "it rejected this server's certificate";
     } else if (reason == SSL_R_WRONG_VERSION_NUMBER && !SSL_is_init_finished(ssl)) {
-        what = "it does not speak TLS on this port";
+        what = "no TLS response (check that the port uses TLS)";
     }
-    snprintf(why, TLS_SESSION_WHY, "%s: %s", what, text ? text : "no reason is known");
+    snprintf(why, TLS_SESSION_WHY, "%s: %s", what, text ? text : "unknown error");
 }

@@ -43,19 +43,19 @@ traceparent_read(struct traceparent *t, const char *text, size_t n)
     if (n < LENGTH)
         return "it is too short";
     if (text[2] != '-' || text[AT_SPAN - 1] != '-' || text[AT_FLAGS - 1] != '-')
-        return "its parts are not where they belong";
+        return "it is not in the form version-traceid-parentid-flags";
     if (!read_bytes(&version, text, 1) || version == 0xff)
-        return "its version is none";
+        return "its version is invalid";
     if (version == 0 ? n > LENGTH : n > LENGTH && text[LENGTH] != '-')
         return "it is too long";
     if (!read_bytes(read.id, text + AT_ID, sizeof read.id) ||
         !read_bytes(span, text + AT_SPAN, sizeof span) ||
         !read_bytes(&read.flags, text + AT_FLAGS, 1))
-        return "it has other characters than lower-case hexadecimal digits";
+        return "it has characters other than lower-case hexadecimal digits";
     for (size_t i = 0; i < sizeof span; i++)
         read.span = read.span << 8 | span[i];
     if (read.span == 0 || memcmp(read.id, zero, sizeof zero) == 0)
-        return "an id of zeros is none";
+        return "an all-zero ID is invalid";
     *t = read;
     return NULL;
 }

@@ -115,7 +115,7 @@ read_command(struct aof_in *in, size_t at, size_t limit, size_t *end)
     if (step != STEP_OK)
         return step;
     if (count < 1 || count > RESP_ARGS_MAX / 2)
-        return BAD(in, head, "a command of %llu words", (unsigned long long)count);
+        return BAD(in, head, "invalid argument count %llu in a command", (unsigned long long)count);
     for (uint32_t i = 0; i < count; i++) {
         if (i == in->args_cap && !args_grow(in))
             return STEP_NO_MEMORY;
@@ -142,13 +142,13 @@ enter_group(struct aof_in *in, const struct aof_line *line)
     const struct aof_group *g = &line->group;
     size_t from = in->at + line->bytes;
     if (g->first <= in->last_ticket)
-        return BAD(in, in->at, "the group's tickets begin at %llu, but %llu was before it", (unsigned long long)g->first,
+        return BAD(in, in->at, "the command group starts at sequence number %llu, but the previous one ended at %llu", (unsigned long long)g->first,
                    (unsigned long long)in->last_ticket);
     if (g->bytes > in->n - from)
         return STEP_SHORT;
     const struct iovec piece = { .iov_base = (char *)in->bytes + from, .iov_len = g->bytes };
     if (!(in->flags & AOF_IN_TRUST) && aof_group_hash(&piece, 1) != g->hash)
-        return BAD(in, in->at, "the group of %llu bytes from here (tickets %llu to %llu) has another checksum than when it was written",
+        return BAD(in, in->at, "checksum mismatch in the group of %llu bytes that starts here (sequence numbers %llu to %llu)",
                    (unsigned long long)g->bytes, (unsigned long long)g->first, (unsigned long long)g->last);
     in->group = *g;
     in->group_offset = in->at;
@@ -166,7 +166,7 @@ static enum step
 enter_file(struct aof_in *in, const struct aof_line *line)
 {
     if (in->annotated || in->foreign || in->at != 0)
-        return BAD(in, in->at, "a head line (#KVA) that is not the first of the file");
+        return BAD(in, in->at, "a header line (#KVA) is not the first line of the file");
     in->annotated = true;
     in->head = line->head;
     in->last_ticket = line->head.first_ticket > 0 ? line->head.first_ticket - 1 : 0;
@@ -183,10 +183,10 @@ read_line(struct aof_in *in, size_t at, size_t limit, bool comments, struct aof_
     if (line->kind == AOF_LINE_SHORT)
         return STEP_SHORT;
     if (line->kind == AOF_LINE_BAD)
-        return BAD(in, at, "a line of ours (#KV) that is not as it was written%s",
-                   in->annotated ? "" : ", or whose file does not begin with a head line");
+        return BAD(in, at, "a #KV annotation line is damaged%s",
+                   in->annotated ? "" : ", or the file has no header line");
     if (line->kind == AOF_LINE_COMMENT && !comments)
-        return BAD(in, at, "a comment that is none of ours, in or between groups");
+        return BAD(in, at, "unexpected comment in or between command groups");
     return STEP_OK;
 }
 
@@ -201,11 +201,11 @@ take_line(struct aof_in *in)
         return step;
     bool own = line.kind == AOF_LINE_HEAD || line.kind == AOF_LINE_GROUP;
     if (own && in->group_end > 0)
-        return BAD(in, in->at, "a head or group inside a group");
+        return BAD(in, in->at, "unexpected header or group inside a group");
     if (line.kind == AOF_LINE_HEAD)
         return enter_file(in, &line);
     if (line.kind == AOF_LINE_GROUP && in->foreign)
-        return BAD(in, in->at, "a group behind commands that are in none");
+        return BAD(in, in->at, "a checksummed group follows commands without a checksum");
     if (line.kind == AOF_LINE_GROUP)
         return enter_group(in, &line);
     if (line.kind == AOF_LINE_STAMP)
@@ -226,7 +226,7 @@ find_exec(struct aof_in *in, size_t at, size_t limit, size_t *end)
             struct aof_line line;
             step = read_line(in, at, limit, in->group_end == 0, &line);
             if (line.kind == AOF_LINE_HEAD || line.kind == AOF_LINE_GROUP)
-                return BAD(in, at, "a head or group inside MULTI");
+                return BAD(in, at, "unexpected header or group inside MULTI");
             at += line.bytes;
             continue;
         }

@@ -192,14 +192,14 @@ split_line(struct reading *r, char *line, size_t n, struct said *said)
                               : word_is(&word, "type") ? &said->type
                                                        : NULL;
         if (to != NULL && to->data != NULL)
-            return BAD(r, "the line says '%.*s' twice", (int)word.len, word.data);
+            return BAD(r, "the line contains '%.*s' twice", (int)word.len, word.data);
         if (to != NULL)
             *to = value;
     }
     if (more < 0)
-        return BAD(r, "a quote is not closed, or something stands right behind one");
+        return BAD(r, "a quote is not closed, or is not followed by a space");
     if (said->file.data == NULL || said->sequence.data == NULL || said->type.data == NULL)
-        return BAD(r, "the line does not say all of file, seq and type");
+        return BAD(r, "the line must contain file, seq and type");
     return AOF_MANIFEST_OK;
 }
 
@@ -212,11 +212,11 @@ judge_line(struct reading *r, const struct said *said, struct aof_file *f)
     memcpy(f->name, said->file.data, said->file.len);
     f->name[said->file.len] = '\0';
     if (!aof_name_ok(f->name))
-        return BAD(r, "'%.100s' is no name of a file: a path is not allowed here", f->name);
+        return BAD(r, "'%.100s' is not a valid file name: a path is not allowed here", f->name);
     if (!decimal_read(said->sequence.data, said->sequence.len, &f->sequence) || f->sequence < 0)
-        return BAD(r, "seq is no whole number from 0");
+        return BAD(r, "seq is not a non-negative integer");
     if (said->type.len != 1 || memchr("bhi", *said->type.data, 3) == NULL)
-        return BAD(r, "type is neither b (base) nor h (history) nor i (increment)");
+        return BAD(r, "type must be b (base), h (history) or i (incremental)");
     f->type = (enum aof_file_type)*said->type.data;
     return AOF_MANIFEST_OK;
 }
@@ -228,10 +228,10 @@ take_file(struct reading *r, const struct aof_file *f)
     if (f->type == AOF_FILE_BASE && aof_manifest_base(r->m) != NULL)
         return BAD(r, "a second base file, '%.100s'", f->name);
     if (f->type == AOF_FILE_INCREMENT && f->sequence <= aof_manifest_sequence(r->m, AOF_FILE_INCREMENT))
-        return BAD(r, "the increments' sequence does not rise: %lld after %lld", (long long)f->sequence,
+        return BAD(r, "incremental files are out of order: seq %lld after %lld", (long long)f->sequence,
                    (long long)aof_manifest_sequence(r->m, AOF_FILE_INCREMENT));
     if (named(r->m, f->name) != NULL)
-        return BAD(r, "the file '%.100s' is named a second time", f->name);
+        return BAD(r, "the file '%.100s' is listed twice", f->name);
     return aof_manifest_add(r->m, f->name, f->sequence, f->type) ? AOF_MANIFEST_OK : AOF_MANIFEST_NO_MEMORY;
 }
 
@@ -242,10 +242,10 @@ read_seal(struct reading *r, const char *line, size_t n)
     char want[SEAL_BYTES + 1];
     size_t from = r->at + n + 1;
     if (r->line != 1)
-        return BAD(r, "the manifest's checksum stands in another line than the first");
+        return BAD(r, "the manifest's checksum is not on the first line");
     snprintf(want, sizeof want, SEAL_HEAD "%016llx", (unsigned long long)XXH3_64bits(r->bytes + from, r->n - from));
     if (n != SEAL_BYTES || memcmp(line, want, n) != 0)
-        return BAD(r, "the manifest was changed after it was written: its checksum does not fit");
+        return BAD(r, "the manifest was changed after it was written: its checksum does not match");
     r->m->sealed = true;
     return AOF_MANIFEST_OK;
 }
@@ -280,7 +280,7 @@ read_lines(struct reading *r)
         const char *line = r->bytes + r->at, *end = memchr(line, '\n', r->n - r->at);
         r->line++;
         if (end == NULL)
-            return BAD(r, "the last line has no end: the manifest is cut off");
+            return BAD(r, "the last line is incomplete: the manifest is truncated");
         result = read_line(r, line, (size_t)(end - line));
         r->at = (size_t)(end - r->bytes) + 1;
     }

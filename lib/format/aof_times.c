@@ -224,7 +224,8 @@ aof_times_scan(struct aof_times *t, const char *manifest)
     buf_clear(&t->flushes, SIZE_MAX);
     int error = aof_replaced_read(&log, AT_FDCWD, manifest);
     if (error)
-        damaged(&s, manifest, error == EBADMSG ? "it is damaged, or no manifest" : strerror(error));
+        damaged(&s, manifest,
+            error == EBADMSG ? "it is damaged, or is not a manifest" : strerror(error));
     else
         scan_log(&s, manifest, &log);
     aof_manifest_destroy(&log.files);

@@ -163,7 +163,7 @@ rdb_form_skip_module(struct rdb_read *r)
         if (op == RDB_MODULE_EOF)
             return true;
         if (op > RDB_MODULE_STRING)
-            return rdb_read_fail_at(r, r->at - 1, "this opcode of modules' data is not known");
+            return rdb_read_fail_at(r, r->at - 1, "unknown opcode in module data");
         if (!(op == RDB_MODULE_FLOAT ? rdb_read_bytes(r, 4, &p) : skip_parts(r, parts[op])))
             return false;
     }
@@ -202,7 +202,7 @@ skip_array(struct rdb_read *r)
         if (!skip_parts(r, "l") || !rdb_read_length(r, &kind))
             return false;
         if (kind >= sizeof values / sizeof values[0])
-            return rdb_read_fail_at(r, r->at - 1, "this kind of an array's element is not known");
+            return rdb_read_fail_at(r, r->at - 1, "unknown array element type");
         if (!skip_parts(r, values[kind]))
             return false;
     }
@@ -214,9 +214,9 @@ rdb_form_skip(struct rdb_read *r, unsigned type)
 {
     const struct rdb_form_row *row = rdb_form(type);
     if (!row)
-        return rdb_read_fail(r, "this type of value is not known");
+        return rdb_read_fail(r, "unknown value type");
     if (type == RDB_FORM_MODULE_1)
-        return rdb_read_fail(r, "a module's value in the old form does not say where it ends: nobody but the module can read on");
+        return rdb_read_fail(r, "a module value in the old format cannot be read or skipped without the module");
     if (type == RDB_FORM_ARRAY)
         return skip_array(r);
     if (!skip_parts(r, row->head) || (row->element && !skip_counted(r, row->element)))

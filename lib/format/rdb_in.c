@@ -45,12 +45,12 @@ rdb_in_open(struct rdb_in *in, const void *image, size_t n)
     if (!rdb_in_is_rdb(image, n))
         return rdb_read_fail(&in->r, "this is not an RDB file: it does not begin with REDIS or VALKEY");
     if (n < RDB_HEAD)
-        return rdb_read_fail(&in->r, "the file ends within its head");
+        return rdb_read_fail(&in->r, "the file ends within its header");
     in->valkey = is_valkeys(image, n);
     size_t magic = in->valkey ? sizeof RDB_MAGIC_VALKEY - 1 : sizeof RDB_MAGIC - 1;
     in->version = version_of(in->r.bytes + magic, (unsigned)(RDB_HEAD - magic));
     if (in->version < (in->valkey ? RDB_VERSION_VALKEY : 1))
-        return rdb_read_fail_at(&in->r, magic, "there is no such version of RDB");
+        return rdb_read_fail_at(&in->r, magic, "invalid RDB version");
     in->r.at = RDB_HEAD;
     return true;
 }
@@ -167,7 +167,7 @@ read_end(struct rdb_in *in)
     if (in->version >= RDB_VERSION_SUM)
         return rdb_read_u64(&in->r, &in->sum);
     /* no such old file is the head of an AOF; but a version that is damaged looks like this */
-    return in->r.at == in->r.n || rdb_read_fail(&in->r, "something follows the end mark of a version that has no checksum");
+    return in->r.at == in->r.n || rdb_read_fail(&in->r, "unexpected data after the end marker (this RDB version has no checksum)");
 }
 
 #define OP_FIRST RDB_OP_SLOT_INFO
@@ -208,7 +208,7 @@ skip_other(struct rdb_in *in, size_t at)
 {
     const struct rdb_form_row *row = rdb_form(in->type);
     if (!row)
-        return rdb_read_fail_at(&in->r, at, "this type of value is not known");
+        return rdb_read_fail_at(&in->r, at, "unknown value type");
     if (row->family == RDB_MODULE && in->type != RDB_FORM_ARRAY)
         note_module(in);
     return rdb_form_skip(&in->r, in->type);
@@ -249,7 +249,7 @@ rdb_in_next(struct rdb_in *in)
         begin_key(in);
     while (!r->wrong) {
         if (r->at == r->n) {
-            rdb_read_fail(r, "the file ends without an end mark");
+            rdb_read_fail(r, "the file ends without an end marker");
             break;
         }
         uint8_t byte = r->bytes[r->at++];
@@ -294,9 +294,9 @@ rdb_in_complain(const struct rdb_in *in, struct buf *text)
 {
     const struct rdb_form_row *row = rdb_form(in->type);
     char module[RDB_MODULE_NAME];
-    buf_printf(text, "byte %zu: %s", in->r.wrong_at, in->r.wrong ? in->r.wrong : "nothing wrong");
+    buf_printf(text, "byte %zu: %s", in->r.wrong_at, in->r.wrong ? in->r.wrong : "no error");
     if (in->version > (in->valkey ? RDB_VERSION_VALKEY : RDB_VERSION_MAX))
-        buf_printf(text, " (the file is of a newer %s: version %u of RDB, of which only what version %u has too can be read)",
+        buf_printf(text, " (the file is from a newer %s: RDB version %u; only the features of version %u can be read)",
             in->valkey ? "Valkey" : "Redis", in->version, in->valkey ? RDB_VERSION_VALKEY : RDB_VERSION_MAX);
     else if (in->valkey)
         buf_printf(text, " (the file is Valkey's, version %u of RDB)", in->version);

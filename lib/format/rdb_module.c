@@ -64,7 +64,7 @@ rdb_module_read(struct rdb_value *v, unsigned form, struct rdb_read *r)
         if (!rdb_read_length(r, &part))
             return false;
         if (part > RDB_MODULE_STRING)
-            return rdb_read_fail_at(r, r->at - 1, "this opcode of modules' data is not known");
+            return rdb_read_fail_at(r, r->at - 1, "unknown opcode in module data");
         v->piece.part = (enum rdb_module_opcode)part;
         if (!read_part(v, r, of_filter) || !rdb_value_emit(v, RDB_PIECE_PART))
             return false;

@@ -28,9 +28,9 @@ rdb_read_long_length(struct rdb_read *r, uint8_t b, uint64_t *v, bool *encoded)
     *encoded = b >> 6 == 3;
     *v = more > 1 ? 0 : b & 0x3F;
     if (!more && !*encoded)
-        return rdb_read_fail_at(r, r->at - 1, "no length begins with this byte");
+        return rdb_read_fail_at(r, r->at - 1, "invalid length encoding");
     if (rdb_read_left(r) < more)
-        return rdb_read_fail(r, "the data end too early");
+        return rdb_read_fail(r, "unexpected end of data");
     for (; more > 0; more--)
         *v = *v << 8 | r->bytes[r->at++];
     return true;
@@ -46,7 +46,7 @@ compressed_head(struct rdb_read *r, uint64_t *packed, uint64_t *len)
     if (!rdb_read_length(r, packed) || !rdb_read_length(r, len))
         return false;
     if (*packed > rdb_read_left(r))
-        return rdb_read_fail_at(r, at, "a compressed string is longer than the data");
+        return rdb_read_fail_at(r, at, "a compressed string extends past the end of the data");
     return true;
 }
 
@@ -58,7 +58,7 @@ rdb_read_skip_encoded(struct rdb_read *r, uint64_t encoding)
     if (encoding <= RDB_ENC_INT32)
         return rdb_read_bytes(r, 1ull << encoding, &p);
     if (encoding != RDB_ENC_LZF)
-        return rdb_read_fail_at(r, r->at - 1, "this encoding of strings is not known");
+        return rdb_read_fail_at(r, r->at - 1, "unknown string encoding");
     return compressed_head(r, &packed, &len) && rdb_read_bytes(r, packed, &p);
 }
 
@@ -91,7 +91,7 @@ read_compressed(struct rdb_read *r, struct rdb_string *s, struct rdb_scratch *sc
     if (len > limit.bytes)
         return rdb_read_fail_at(r, at, limit.error);
     if (packed == 0 || len == 0 || len / LZF_EXPANSION_MAX > packed)
-        return rdb_read_fail_at(r, at, "a compressed string promises more than its bytes can hold");
+        return rdb_read_fail_at(r, at, "a compressed string declares an impossible length");
     if (!make_room(r, scratch, len))
         return false;
     if (lzf_decompress(r->bytes + r->at, (unsigned)packed, scratch->bytes, (unsigned)len) != len)
@@ -125,11 +125,11 @@ read_string_within(struct rdb_read *r, struct rdb_string *s, struct rdb_scratch 
     if (encoded && v == RDB_ENC_LZF)
         return read_compressed(r, s, scratch, limit);
     if (encoded && v > RDB_ENC_INT32)
-        return rdb_read_fail_at(r, at, "this encoding of strings is not known");
+        return rdb_read_fail_at(r, at, "unknown string encoding");
     if (encoded)
         return read_int(r, s, v);
     if (v > rdb_read_left(r))
-        return rdb_read_fail_at(r, at, "a string is longer than the data");
+        return rdb_read_fail_at(r, at, "a string extends past the end of the data");
     if (v > limit.bytes)
         return rdb_read_fail_at(r, at, limit.error);
     rdb_string_set(s, r->bytes + r->at, v);

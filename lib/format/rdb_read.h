@@ -74,7 +74,7 @@ static inline bool
 rdb_read_bytes(struct rdb_read *r, uint64_t n, const uint8_t **p)
 {
     if (n > rdb_read_left(r))
-        return rdb_read_fail(r, "the data end too early");
+        return rdb_read_fail(r, "unexpected end of data");
     *p = r->bytes + r->at;
     r->at += n;
     return true;
@@ -99,7 +99,7 @@ static inline bool
 rdb_read_any_length(struct rdb_read *r, uint64_t *v, bool *encoded)
 {
     if (r->at == r->n)
-        return rdb_read_fail(r, "the data end too early");
+        return rdb_read_fail(r, "unexpected end of data");
     uint8_t b = r->bytes[r->at++];
     *encoded = false;
     *v = b;
@@ -119,7 +119,7 @@ rdb_read_length(struct rdb_read *r, uint64_t *v)
     size_t at = r->at;
     if (!rdb_read_any_length(r, v, &encoded))
         return false;
-    return !encoded || rdb_read_fail_at(r, at, "a length is wanted, and an encoding stands there");
+    return !encoded || rdb_read_fail_at(r, at, "expected a length, found a string encoding");
 }
 
 /* Steps over a string in one of the encoded forms, whose head is behind. */
@@ -136,7 +136,7 @@ rdb_read_skip_string(struct rdb_read *r)
     if (encoded)
         return rdb_read_skip_encoded(r, v);
     if (v > rdb_read_left(r))
-        return rdb_read_fail(r, "a string is longer than the data");
+        return rdb_read_fail(r, "a string extends past the end of the data");
     r->at += v;
     return true;
 }

@@ -104,7 +104,7 @@ expect(struct reader *d, enum rdb_module_opcode kind)
     uint64_t opcode;
     return !d->r.wrong && rdb_read_length(&d->r, &opcode) &&
         (opcode == kind || (kind == RDB_MODULE_UINT && opcode == RDB_MODULE_SINT) ||
-            rdb_read_fail(&d->r, "a part of another kind"));
+            rdb_read_fail(&d->r, "an unexpected data type"));
 }
 
 static uint64_t
@@ -247,7 +247,7 @@ read_field(struct reader *d)
     const uint64_t type = read_number(d), options = read_number(d);
     skip_numbers(d, 1); /* its place among the sortable fields */
     if (options & FIELD_DYNAMIC)
-        rdb_read_fail(&d->r, "a field that another module has made");
+        rdb_read_fail(&d->r, "a field created by another module");
     read_type(d, type);
     for (size_t i = 0; i < sizeof flags / sizeof flags[0]; i++)
         if (options & flags[i].bit)

@@ -145,7 +145,7 @@ node_entry(struct rdb_value *v, struct rdb_read *r, struct node *node, uint64_t 
     if (fields == 0)
         return rdb_read_fail(r, "an entry of a stream has no fields");
     if (fields > node->pack.n || !count_entry(v, node, (struct rdb_id){node->id.ms + ms, node->id.seq + seq}, deleted))
-        return rdb_read_fail(r, "a stream's entries do not ascend, or are not as many as it says");
+        return rdb_read_fail(r, "a stream's entries are out of order, or their count is wrong");
     v->piece.count = fields;
     if (!deleted && !rdb_value_emit(v, RDB_PIECE_ENTRY))
         return false;
@@ -195,7 +195,7 @@ read_node(struct rdb_value *v, struct rdb_read *r)
     if (!rdb_read_string(r, &key, &v->scratch[1]))
         return false;
     if (!key.bytes || key.len != ID_BYTES)
-        return rdb_read_fail(r, "the id of a stream's node has not 16 bytes");
+        return rdb_read_fail(r, "a stream node's ID is not 16 bytes long");
     node.id = id_of((const uint8_t *)key.bytes);
     if (!rdb_value_open_pack(v, r, RDB_LISTPACK, &node.pack))
         return false;
@@ -225,7 +225,7 @@ read_pending(struct rdb_read *r, struct group *g)
     if (!rdb_read_length(r, &g->n))
         return false;
     if (g->n > rdb_read_left(r) / PENDING_BYTES)
-        return rdb_read_fail(r, "a group's pending entries are more than the data");
+        return rdb_read_fail(r, "a group's pending entries extend past the end of the data");
     g->pending = malloc(g->n * sizeof *g->pending + 1);
     if (!g->pending)
         return rdb_read_fail(r, rdb_no_memory);
@@ -235,7 +235,7 @@ read_pending(struct rdb_read *r, struct group *g)
         if (!read_raw_id(r, &p->id) || !rdb_read_u64(r, &p->delivered_ms) || !rdb_read_length(r, &p->deliveries))
             return false;
         if (i > 0 && !id_less(g->pending[i - 1].id, p->id))
-            return rdb_read_fail(r, "a group's pending entries do not ascend");
+            return rdb_read_fail(r, "a group's pending entries are out of order");
     }
     return true;
 }
@@ -262,7 +262,7 @@ read_owned(struct rdb_value *v, struct rdb_read *r, const struct group *g)
         return false;
     struct pending *p = find_pending(g, id);
     if (!p || p->owned)
-        return rdb_read_fail(r, p ? "a pending entry has two owners" : "a consumer's pending entry is not his group's");
+        return rdb_read_fail(r, p ? "a pending entry has two owners" : "a consumer's pending entry is not in its group's pending list");
     p->owned = true;
     v->piece.id = id;
     v->piece.seen_ms = (int64_t)p->delivered_ms;
@@ -276,7 +276,7 @@ read_consumer(struct rdb_value *v, struct rdb_read *r, unsigned form, const stru
     uint64_t seen_ms, active_ms = UINT64_MAX, n;
     if (!rdb_read_string(r, &v->piece.name, &v->scratch[2]) || !rdb_read_u64(r, &seen_ms) ||
         (form >= RDB_FORM_STREAM_LISTPACKS_3 && !rdb_read_u64(r, &active_ms)) ||
-        !rdb_value_unseen(&v->seen[1], r, &v->piece.name, "a consumer stands twice in a group"))
+        !rdb_value_unseen(&v->seen[1], r, &v->piece.name, "a consumer appears twice in a group"))
         return false;
     v->piece.seen_ms = (int64_t)seen_ms;
     v->piece.active_ms = form >= RDB_FORM_STREAM_LISTPACKS_3 ? (int64_t)active_ms : (int64_t)seen_ms;
@@ -336,7 +336,7 @@ read_group(struct rdb_value *v, struct rdb_read *r, unsigned form)
     uint64_t read = UINT64_MAX;
     if (!rdb_read_string(r, &v->piece.name, &v->scratch[2]) || !read_id(r, &v->piece.id) ||
         (form != RDB_FORM_STREAM_LISTPACKS && !rdb_read_length(r, &read)) ||
-        !rdb_value_unseen(&v->seen[0], r, &v->piece.name, "a group stands twice in a stream"))
+        !rdb_value_unseen(&v->seen[0], r, &v->piece.name, "a group appears twice in a stream"))
         return false;
     if (form == RDB_FORM_STREAM_LISTPACKS)
         read = guess_read(v, v->piece.id);
@@ -373,7 +373,7 @@ read_idmp(struct rdb_value *v, struct rdb_read *r)
     if (!rdb_read_length(r, &duration_s) || !rdb_read_length(r, &most) || !rdb_read_length(r, &producers))
         return false;
     if (duration_s > UINT32_MAX || most > UINT32_MAX)
-        return rdb_read_fail(r, "a stream remembers ids of producers for too long, or too many");
+        return rdb_read_fail(r, "a stream's IDMP duration or size is out of range");
     p->count = duration_s;
     p->read = (int64_t)most;
     p->added = 0;
@@ -433,7 +433,7 @@ read_facts(struct rdb_value *v, struct rdb_read *r, unsigned form)
         (!read_id(r, &p->first) || !read_id(r, &p->deleted) || !rdb_read_length(r, &p->added)))
         return false;
     if (v->depth == RDB_DEEP && length != v->count)
-        return rdb_read_fail(r, "a stream has not as many entries as it says");
+        return rdb_read_fail(r, "a stream's length does not match its number of entries");
     v->count = length;
     v->last = p->id;
     return rdb_value_emit(v, RDB_PIECE_STREAM);

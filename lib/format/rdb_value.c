@@ -48,7 +48,7 @@ deliver_element(struct rdb_value *v)
 static bool
 deliver_member(struct rdb_value *v, struct rdb_read *r)
 {
-    if (v->depth == RDB_DEEP && !rdb_value_unseen(&v->seen[0], r, &v->piece.value, "a member stands twice in a set"))
+    if (v->depth == RDB_DEEP && !rdb_value_unseen(&v->seen[0], r, &v->piece.value, "a member appears twice in a set"))
         return false;
     return deliver_element(v);
 }
@@ -58,7 +58,7 @@ deliver_scored(struct rdb_value *v, struct rdb_read *r)
 {
     if (isnan(v->piece.score))
         return rdb_read_fail(r, "a score is not a number");
-    if (v->depth == RDB_DEEP && !rdb_value_unseen(&v->seen[0], r, &v->piece.value, "a member stands twice in a sorted set"))
+    if (v->depth == RDB_DEEP && !rdb_value_unseen(&v->seen[0], r, &v->piece.value, "a member appears twice in a sorted set"))
         return false;
     count(v, 1);
     return rdb_value_emit(v, RDB_PIECE_SCORED);
@@ -67,7 +67,7 @@ deliver_scored(struct rdb_value *v, struct rdb_read *r)
 static bool
 deliver_field(struct rdb_value *v, struct rdb_read *r)
 {
-    if (v->depth == RDB_DEEP && !rdb_value_unseen(&v->seen[0], r, &v->piece.name, "a field stands twice in a hash"))
+    if (v->depth == RDB_DEEP && !rdb_value_unseen(&v->seen[0], r, &v->piece.name, "a field appears twice in a hash"))
         return false;
     count(v, 1);
     return rdb_value_emit(v, RDB_PIECE_FIELD);
@@ -269,7 +269,7 @@ read_intset(struct rdb_value *v, struct rdb_read *r)
     for (uint64_t i = 0; rdb_value_walks(v) && i < n; i++) {
         int64_t number = rdb_pack_little((const uint8_t *)s.bytes + sizeof head + i * width, width);
         if (i > 0 && number <= before)
-            return rdb_read_fail_at(r, at, "a set's integers do not ascend");
+            return rdb_read_fail_at(r, at, "a set's integers are out of order");
         rdb_string_set_int(&v->piece.value, number);
         if (!deliver_element(v))
             return false;
@@ -298,7 +298,7 @@ read_node(struct rdb_value *v, struct rdb_read *r, uint64_t base)
         return read_element(v, r, base);
     if (container == NODE_PACKED)
         return read_pack(v, r, RDB_LISTPACK, RDB_LIST, false);
-    return rdb_read_fail_at(r, at, "this kind of a list's node is not known");
+    return rdb_read_fail_at(r, at, "unknown list node type");
 }
 
 /* ---- all ---------------------------------------------------------------------------------------------------------- */

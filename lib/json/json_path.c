@@ -154,7 +154,7 @@ read_escape(struct reader *r, bool for_regex)
 {
     const char *from = r->at;
     if (for_regex && !r->path->lenient && r->end - from > 1 && from[1] == 'b')
-        return refuse(r, from, "\\b is a backspace here; write \\\\b for the edge of a word");
+        return refuse(r, from, "\\b is a backspace here; write \\\\b for a word boundary");
     bool is_letter = r->end - from > 1 && from[1] == 'u' && json_legacy_applies(r->work);
     size_t n = is_letter ? 0 : json_parse_escape(&r->path->scratch, from, (size_t)(r->end - from));
     if (n == 0 && r->end - from > 1 && (from[1] == '\'' || r->path->lenient)) {
@@ -287,7 +287,7 @@ read_value_argument(struct reader *r, uint32_t *test)
     if (!read_operand(r, test))
         return false;
     return !is_query(test_at(r, *test)) || test_at(r, *test)->fixed ||
-        refuse(r, from, "this argument may be several values; use value() or count()");
+        refuse(r, from, "this argument may match several values; use value() or count()");
 }
 
 static bool
@@ -414,7 +414,7 @@ read_comparison(struct reader *r, uint32_t *test)
         {">=", JSON_TEST_MORE_EQUAL}, {"<", JSON_TEST_LESS}, {">", JSON_TEST_MORE}};
     uint32_t left, right;
     if (r->tests++ == TESTS_MAX)
-        return refuse(r, r->at, "a path has 1024 conditions at most");
+        return refuse(r, r->at, "a path is limited to 1024 conditions");
     if (take(r, "match("))
         return read_regex_function(r, JSON_REGEX_MATCH, test);
     if (take(r, "search("))
@@ -516,7 +516,7 @@ read_selector(struct reader *r, uint32_t *selector)
     struct json_selector s = {.kind = JSON_SELECT_ALL};
     int c = peek_word(r);
     if (r->selectors++ == SELECTORS_MAX)
-        return refuse(r, r->at, "a path has 1048576 selectors at most");
+        return refuse(r, r->at, "a path is limited to 1048576 selectors");
     if (c == '"' || c == '\'') {
         if (!read_quoted(r, false))
             return false;
@@ -570,7 +570,7 @@ read_name(struct reader *r, uint32_t *selectors, bool *fixed)
             json_legacy_differs(r->work);
     if (r->at > from && r->at[-1] == '~') /* other dialects ask for an object's names so */
         return refuse(
-            r, r->at - 1, "~ is no operator here; put a name that ends with it in quotes");
+            r, r->at - 1, "~ is not an operator here; put a name that ends with it in quotes");
     *selectors = add_name(r, from, (size_t)(r->at - from));
     return r->at > from;
 }
@@ -593,7 +593,7 @@ read_steps(struct reader *r, uint32_t *first, bool *fixed)
         note_blank(r);
         r->at += bracket;
         if (n == STEPS_MAX)
-            return refuse(r, r->at, "a path has 256 steps at most");
+            return refuse(r, r->at, "a path is limited to 256 steps");
         if (!(bracket ? read_brackets(r, &s.selectors, fixed) : read_name(r, &s.selectors, fixed)))
             return false;
         uint32_t new = add(r, &s, sizeof s, "", 0);
@@ -640,7 +640,7 @@ read_path(struct reader *r)
 {
     size_t n = (size_t)(r->end - r->text);
     if (n > TEXT_MAX)
-        return refuse(r, r->text + TEXT_MAX, "a path has 64 MB at most");
+        return refuse(r, r->text + TEXT_MAX, "a path is limited to 64 MB");
     if (n == 0 || !json_work_add(r->work, n * STEPS_PER_BYTE))
         return false;
     size_t damaged = text_first_wrong(r->text, n); /* its names may become a document's */

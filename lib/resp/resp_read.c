@@ -325,7 +325,7 @@ take_bulk(struct resp_reader *r, const char *s)
     size_t n = r->bulk_len;
     r->bulk = NULL;
     if (memcmp(s + n, "\r\n", 2) != 0)
-        return fail(r, "a string longer than announced");
+        return fail(r, "string longer than its declared length");
     if (v->type == RESP_VERBATIM) {
         if (s[3] != ':')
             return fail(r, "verbatim string without format");

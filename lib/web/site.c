@@ -64,10 +64,12 @@ judge(struct site *s, struct MHD_Connection *c, const struct page *p)
         const char *why;
     } answers[] = {
         [ACCESS_GIVEN] = {MHD_HTTP_OK, ""},
-        [ACCESS_UNKNOWN] = {MHD_HTTP_UNAUTHORIZED, "a user of the server and his password\n"},
-        [ACCESS_DENIED] = {MHD_HTTP_FORBIDDEN, "this user may not run the command for it\n"},
+        [ACCESS_UNKNOWN] = {MHD_HTTP_UNAUTHORIZED,
+            "authentication required: send the name and password of a server user\n"},
+        [ACCESS_DENIED] = {MHD_HTTP_FORBIDDEN,
+            "this user may not run the command that this page requires\n"},
         [ACCESS_PROTECTED] = {MHD_HTTP_FORBIDDEN,
-            "the server has no password, so it answers its own machine only (protected-mode)\n"},
+            "the server has no password, so it accepts only local requests (protected-mode)\n"},
     };
     enum access access = p->command[0] ? site_judge(s, c, p->command) : ACCESS_GIVEN;
     buf_append_str(&s->text, answers[access].why);
@@ -90,11 +92,11 @@ write_page(struct site *s, struct MHD_Connection *c, const char *path, const cha
     while (p->path && strcmp(path, p->path) != 0)
         p++;
     if (!only_asks(method)) {
-        buf_append_str(&s->text, "only GET and HEAD are answered\n");
+        buf_append_str(&s->text, "only GET and HEAD are supported\n");
         return MHD_HTTP_METHOD_NOT_ALLOWED;
     }
     if (!p->path) {
-        buf_printf(&s->text, "there are %s\n", s->places);
+        buf_printf(&s->text, "not found; available paths: %s\n", s->places);
         return MHD_HTTP_NOT_FOUND;
     }
     unsigned status = judge(s, c, p);

@@ -11,7 +11,7 @@ struct ft_step *
 ft_plan_add_step(struct ft_plan *plan, enum ft_step_kind kind, struct ft_work *w)
 {
     if (plan->step_count == FT_STEPS_MAX) {
-        ft_fail(w, "An aggregation has at most %u steps", FT_STEPS_MAX);
+        ft_fail(w, "An aggregation can have at most %u steps", FT_STEPS_MAX);
         return NULL;
     }
     if (!(plan->steps = ft_grow(w, plan->steps, plan->step_count, sizeof *plan->steps)))
@@ -113,7 +113,7 @@ ft_frame_add(struct ft_frame *frame, struct ft_slot slot, struct ft_work *w)
     if (old != FT_NO_SLOT)
         frame->slots[old].replaced = frame->slots[old].hidden = true;
     if (frame->count == FT_SLOTS_MAX)
-        ft_fail(w, "A row has at most %u properties", FT_SLOTS_MAX);
+        ft_fail(w, "A row can have at most %u properties", FT_SLOTS_MAX);
     if (!ft_step(w, 8 + frame->count) ||
         !(frame->slots = ft_grow(w, frame->slots, frame->count, sizeof slot)))
         return FT_NO_SLOT;

@@ -293,7 +293,7 @@ read_arguments(struct ft_reducer *r, struct ft_args list, const struct ft_scope 
         r->by.descending = !ft_args_take(&list, "ASC") && ft_args_take(&list, "DESC");
     }
     return !ft_args_left(&list) ||
-        ft_fail(list.work, "Bad arguments for %s: there are too many", kind->name);
+        ft_fail(list.work, "Bad arguments for %s: too many arguments", kind->name);
 }
 
 bool

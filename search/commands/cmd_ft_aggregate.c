@@ -46,7 +46,7 @@ reply_cells(struct search_call *call, struct resp_out *out, const struct ft_row 
         resp_out_bulk(out, cell->name.bytes, cell->name.len);
         reply_value(out, &cell->value);
         if (out->buf->len - mark > FT_MEMORY_MAX - FT_LEAF)
-            return ft_fail(&call->work, "The rows of one query may have 512 MiB: use LIMIT");
+            return ft_fail(&call->work, "The rows of one query are limited to 512 MiB: use LIMIT");
     }
     return ft_step(&call->work, 10 + (out->buf->len - before) / 16);
 }
@@ -108,8 +108,8 @@ has_room_for(struct search_call *call, size_t bytes)
     const uint64_t room = (uint64_t)config_number(e, PARAM_MAXMEMORY) / CURSORS_SHARE;
     return room == 0 || search_cursors_bytes(e->region, call->index->sh) + bytes <= room ||
         ft_fail(&call->work,
-            "OOM the cursors of an index may take 1/%d of maxmemory: "
-            "load fewer fields, use LIMIT, or delete cursors",
+            "OOM the cursors of an index are limited to 1/%d of maxmemory: load fewer fields, use "
+            "LIMIT, or delete cursors",
             CURSORS_SHARE);
 }
 
@@ -123,7 +123,7 @@ store_cursor(struct search_call *call, struct search_upload *rows, size_t bytes,
     if (!search_call_begin(call, false) || !search_cursors_expire(e, call->index->sh, now_ms))
         return false;
     if (search_cursors_count(e->region, call->index->sh) >= SEARCH_CURSORS_MAX)
-        return ft_fail(&call->work, "Too many cursors allocated for index: it may have %u",
+        return ft_fail(&call->work, "Too many cursors allocated for index: the limit is %u",
             SEARCH_CURSORS_MAX);
     if (!has_room_for(call, bytes))
         return false;
@@ -305,7 +305,8 @@ read_cursor(struct search_call *call)
         return ft_fail(
             &call->work, "Cursor not found, id: %.*s", FT_SHOW(search_text(call->words)));
     if (cursor->protocol != (uint64_t)c->out->version)
-        return ft_fail(&call->work, "The cursor was made in RESP%d, and must be read in that",
+        return ft_fail(&call->work,
+            "The cursor was created in RESP%d and must be read with the same protocol",
             (int)cursor->protocol);
     resp_out_array(c->out, 2);
     if (!reply_stored(call, cursor, count ? (uint64_t)count : cursor->count, &end))

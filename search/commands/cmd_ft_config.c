@@ -73,8 +73,8 @@ cmd_ft_config_set(struct cmd *c)
     while (s->name && !ft_text_is(name, s->name))
         s++;
     if (!s->name)
-        cmd_error(c, "Invalid option `%.*s`: FT.CONFIG GET * lists those that kv-stash has",
-            FT_SHOW(name));
+        cmd_error(
+            c, "Invalid option `%.*s`: FT.CONFIG GET * lists the supported options", FT_SHOW(name));
     else if (!s->fixed)
         set_parameter(c, params[s->param].name);
     else if (ft_text_is(search_text(&c->argv[3]), s->fixed))

@@ -85,7 +85,7 @@ create_index(struct cmd *c, const struct ft_schema *schema, bool if_new, struct 
         return if_new || ft_fail(w, "Index already exists");
     }
     if (e->search->count >= SEARCH_INDEXES_MAX)
-        return ft_fail(w, "ERR a server has at most %u indexes: drop one", SEARCH_INDEXES_MAX);
+        return ft_fail(w, "ERR a server can have at most %u indexes: drop one", SEARCH_INDEXES_MAX);
     return search_catalog_create(e, c->db, schema, c->argv + 1, (size_t)c->argc - 1) &&
         begin_walk(c, name, schema->skip_initial_scan) && accept_as(c, "FT.CREATE");
 }

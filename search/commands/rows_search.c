@@ -34,7 +34,7 @@
 #define SENT(name_, run_, arity_, flags_, ...)                                                     \
     {                                                                                              \
         FT_ROW(name_, run_, arity_, flags_, "2.0.0", "O(1)",                                       \
-            "The form in which Redis sends a change of an index to its replicas."),                \
+            "Replicates an index change; used internally by Redis."),                              \
             .doc_flags = DOC_SYSCMD, __VA_ARGS__                                                   \
     }
 #define SENT_IF(prefix_)                                                                           \
@@ -47,7 +47,7 @@
 /* clang-format off */
 static const struct command_row ft_config[] = {
     {FT_ROW("ft.config|get", cmd_ft_config_get, 3, CMD_LOADING | CMD_STALE, "1.0.0", "O(1)",
-        "Answers the parameters of search."), ARGS(ARG("option", PATTERN))},
+        "Returns the parameters of search."), ARGS(ARG("option", PATTERN))},
     {FT_ROW("ft.config|help", cmd_help, 2, CMD_LOADING | CMD_STALE, "1.0.0", "O(1)",
         "Lists the subcommands.")},
     {FT_ROW("ft.config|set", cmd_ft_config_set, 4,
@@ -67,7 +67,7 @@ const struct command_row command_rows_search[] = {
         "Groups, sorts and transforms the documents that a query finds."),
         ARGS(INDEX, QUERY, OPTIONS)},
     {FT_ROW("ft.aliasadd", cmd_ft_aliasadd, 3, GROWS, "1.0.0", "O(1)",
-        "Gives an index a further name."), ARGS(ALIAS, INDEX)},
+        "Adds an alias to an index."), ARGS(ALIAS, INDEX)},
     {FT_ROW("ft.aliasdel", cmd_ft_aliasdel, 2, CMD_WRITE, "1.0.0", "O(1)",
         "Removes an alias."), ARGS(ALIAS)},
     {FT_ROW("ft.aliasupdate", cmd_ft_aliasupdate, 3, GROWS, "1.0.0", "O(1)",
@@ -88,14 +88,14 @@ const struct command_row command_rows_search[] = {
         "O(1); with DD O(N) for N documents",
         "Drops an index, and with DD deletes its keys."), DROP_ARGS},
     {FT_ROW("ft.explain", cmd_ft_explain, -3, CMD_READONLY, "1.0.0", "O(1)",
-        "Answers how a query is read."), ARGS(INDEX, QUERY, OPTIONS)},
+        "Returns the parsed form of a query."), ARGS(INDEX, QUERY, OPTIONS)},
     {FT_ROW("ft.explaincli", cmd_ft_explaincli, -3, CMD_READONLY, "1.0.0", "O(1)",
-        "Answers how a query is read, as a list of lines."), ARGS(INDEX, QUERY, OPTIONS)},
+        "Returns the parsed form of a query, as a list of lines."), ARGS(INDEX, QUERY, OPTIONS)},
     {FT_ROW("ft.hybrid", cmd_ft_hybrid, -3, CMD_READONLY, "8.4.0", BY_MATCHES,
         "Ranks documents by a text query and a vector query together."),
         ARGS(INDEX, TOKEN("search", "SEARCH"), QUERY, OPTIONS)},
     {FT_ROW("ft.info", cmd_ft_info, 2, CMD_READONLY, "1.0.0", "O(1)",
-        "Answers the definition, size and progress of an index."), ARGS(INDEX)},
+        "Returns the definition, size and progress of an index."), ARGS(INDEX)},
     {FT_ROW("ft.search", cmd_ft_search, -3, CMD_READONLY, "1.0.0", BY_MATCHES,
         "Finds documents by words, tags, numbers, places and vectors."),
         ARGS(INDEX, QUERY, OPTIONS)},
@@ -119,7 +119,7 @@ const struct command_row command_rows_suggestion[] = {
         ARGS(ARG("key", KEY), ARG("string", STRING))},
     {SUGGESTION_ROW("ft.sugget", cmd_ft_sugget, -3, CMD_READONLY, "1.0.0",
         "O(N) for N suggestions with this beginning; with FUZZY for all",
-        "Answers the best suggestions that begin with a text."), KEY_AT(1, KEY_RO | KEY_ACCESS),
+        "Returns the best suggestions that begin with a prefix."), KEY_AT(1, KEY_RO | KEY_ACCESS),
         ARGS(ARG("key", KEY), ARG("prefix", STRING), OPTION("fuzzy", "FUZZY"),
             OPTION("withscores", "WITHSCORES"), OPTION("withpayloads", "WITHPAYLOADS"),
             ARG("max", INTEGER, .flags = ARG_OPTIONAL, .token = "MAX"))},

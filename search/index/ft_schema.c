@@ -267,7 +267,7 @@ static bool
 has_room_for_synonyms(const struct ft_schema *s, const struct ft_args *a)
 {
     return ft_args_left(a) <= SYNONYMS_MAX - s->synonym_count ||
-        ft_fail(a->work, "An index has at most %u synonyms", SYNONYMS_MAX);
+        ft_fail(a->work, "An index can have at most %u synonyms", SYNONYMS_MAX);
 }
 
 static bool
@@ -305,7 +305,8 @@ ft_schema_check_synonyms(
     for (size_t i = 0; i < n; i++)
         bytes += words[i].len;
     if (bytes > SYNONYM_BYTES_MAX)
-        return ft_fail(w, "The synonyms of an index take at most %zu MiB", SYNONYM_BYTES_MAX >> 20);
+        return ft_fail(
+            w, "The synonyms of an index are limited to %zu MiB", SYNONYM_BYTES_MAX >> 20);
     if (!ft_args_text(&a, "SYNUPDATE", &group))
         return false;
     ft_args_take(&a, "SKIPINITIALSCAN");

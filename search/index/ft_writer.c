@@ -233,7 +233,7 @@ place(struct ft_writer *wr, struct buf *out, const char *bytes, size_t len, size
 {
     size_t offset = (out->len + alignment - 1) & ~(alignment - 1), more = offset + len - out->len;
     if (offset + len > FT_SEGMENT_MAX)
-        return ft_fail(wr->work, "A segment would have more than %u MiB", FT_SEGMENT_MAX >> 20);
+        return ft_fail(wr->work, "An index segment would exceed %u MiB", FT_SEGMENT_MAX >> 20);
     if (!buf_reserve(out, more))
         return ft_fail_memory(wr->work);
     memset(out->data + out->len, 0, bytes ? more - len : more);

@@ -12,7 +12,7 @@
 
 #include "search/store/search_catalog.h"
 
-#define SEARCH_SET_ASIDE "Three processes died while they indexed this key, so it is left out"
+#define SEARCH_SET_ASIDE "Three processes died while indexing this key, so it is left out"
 
 /* Names a key of an index; never 0. `position` is the key's. */
 uint64_t search_suspect(const struct search_index *index, uint64_t position);

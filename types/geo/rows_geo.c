@@ -15,7 +15,7 @@ const struct command_row command_rows_geo[] = {
     {.name = "geoadd", .run = cmd_geoadd, .arity = -5, .flags = CMD_WRITE | CMD_DENYOOM,
         .acl = ACL_GEO, .group = "geo", .since = "3.2.0",
         .complexity = "O(log N) for each member of a sorted set of N",
-        .summary = "Adds members at places on the globe to a sorted set.",
+        .summary = "Adds members with coordinates to a sorted set.",
         KEY_AT(1, KEY_RW | KEY_UPDATE), HISTORY({"6.2.0", "CH, NX and XX"}),
         ARGS(
             ARG("key", KEY), ARG("condition", ONEOF, .flags = ARG_OPTIONAL, .since = "6.2.0", ARGS(
@@ -25,32 +25,32 @@ const struct command_row command_rows_geo[] = {
                 ARG("longitude", DOUBLE), ARG("latitude", DOUBLE), ARG("member", STRING))))},
     {.name = "geodist", .run = cmd_geodist, .arity = -4, .flags = CMD_READONLY,
         .acl = ACL_GEO, .group = "geo", .since = "3.2.0", .complexity = "O(1) for each of the two",
-        .summary = "Answers the distance of two members.", KEY_AT(1, KEY_RO | KEY_ACCESS),
+        .summary = "Returns how far apart two members are.", KEY_AT(1, KEY_RO | KEY_ACCESS),
         ARGS(
             ARG("key", KEY), ARG("member1", STRING), ARG("member2", STRING),
             ARG("unit", ONEOF, .flags = ARG_OPTIONAL, ARGS(
                 TOKEN("m", "M"), TOKEN("km", "KM"), TOKEN("ft", "FT"), TOKEN("mi", "MI"))))},
     {.name = "geohash", .run = cmd_geohash, .arity = -2, .flags = CMD_READONLY,
         .acl = ACL_GEO, .group = "geo", .since = "3.2.0", .complexity = "O(1) for each member",
-        .summary = "Answers the places of members as geohash strings.",
+        .summary = "Returns the positions of members as geohash strings.",
         KEY_AT(1, KEY_RO | KEY_ACCESS),
         ARGS(ARG("key", KEY), ARG("member", STRING, .flags = ARG_MULTIPLE))},
     {.name = "geopos", .run = cmd_geopos, .arity = -2, .flags = CMD_READONLY,
         .acl = ACL_GEO, .group = "geo", .since = "3.2.0", .complexity = "O(1) for each member",
-        .summary = "Answers the longitudes and latitudes of members.",
+        .summary = "Returns the longitudes and latitudes of members.",
         KEY_AT(1, KEY_RO | KEY_ACCESS),
         ARGS(ARG("key", KEY), ARG("member", STRING, .flags = ARG_MULTIPLE))},
     {.name = "georadius", .run = cmd_georadius, .arity = -6,
         .flags = CMD_WRITE | CMD_DENYOOM | CMD_MOVABLE_KEYS | CMD_MAY_STORE, .find_keys = command_keys_georadius,
         .touches = touches_later, .acl = ACL_GEO, .group = "geo", .since = "3.2.0",
         .complexity = "O(log N + M) for N members, of which M lie around the area",
-        .summary = "Answers or stores the members within a distance from a place.",
+        .summary = "Returns or stores the members within a distance from a place.",
         KEY_SPECS(1, 1, 1,
             KEY_SPEC(1, 0, 1, KEY_RO | KEY_ACCESS),
             KEY_BEHIND("STORE", 6, KEY_OW | KEY_UPDATE),
             KEY_BEHIND("STOREDIST", 6, KEY_OW | KEY_UPDATE)),
         DEPRECATED("6.2.0", "`GEOSEARCH` and `GEOSEARCHSTORE` with BYRADIUS"),
-        HISTORY({"6.2.0", "ANY behind COUNT"}, {"7.0.0", "Units in upper case"}),
+        HISTORY({"6.2.0", "ANY after COUNT"}, {"7.0.0", "Units in upper case"}),
         ARGS(
             ARG("key", KEY), ARG("longitude", DOUBLE), ARG("latitude", DOUBLE),
             ARG("radius", DOUBLE), ARG("unit", ONEOF, ARGS(
@@ -68,9 +68,9 @@ const struct command_row command_rows_geo[] = {
     {.name = "georadius_ro", .run = cmd_georadius_ro, .arity = -6, .flags = CMD_READONLY,
         .touches = touches_later, .acl = ACL_GEO, .group = "geo", .since = "3.2.10",
         .complexity = "O(log N + M) for N members, of which M lie around the area",
-        .summary = "Answers the members within a distance from a place.",
+        .summary = "Returns the members within a distance from a place.",
         KEY_AT(1, KEY_RO | KEY_ACCESS), DEPRECATED("6.2.0", "`GEOSEARCH` with BYRADIUS"),
-        HISTORY({"6.2.0", "ANY behind COUNT"}),
+        HISTORY({"6.2.0", "ANY after COUNT"}),
         ARGS(
             ARG("key", KEY), ARG("longitude", DOUBLE), ARG("latitude", DOUBLE),
             ARG("radius", DOUBLE), ARG("unit", ONEOF, ARGS(
@@ -87,7 +87,7 @@ const struct command_row command_rows_geo[] = {
         .flags = CMD_WRITE | CMD_DENYOOM | CMD_MOVABLE_KEYS | CMD_MAY_STORE, .find_keys = command_keys_georadius,
         .touches = touches_later, .acl = ACL_GEO, .group = "geo", .since = "3.2.0",
         .complexity = "O(log N + M) for N members, of which M lie around the area",
-        .summary = "Answers or stores the members within a distance from another.",
+        .summary = "Returns or stores the members within a distance from another.",
         KEY_SPECS(1, 1, 1,
             KEY_SPEC(1, 0, 1, KEY_RO | KEY_ACCESS),
             KEY_BEHIND("STORE", 5, KEY_OW | KEY_UPDATE),
@@ -111,7 +111,7 @@ const struct command_row command_rows_geo[] = {
     {.name = "georadiusbymember_ro", .run = cmd_georadiusbymember_ro, .arity = -5, .flags = CMD_READONLY,
         .touches = touches_later, .acl = ACL_GEO, .group = "geo", .since = "3.2.10",
         .complexity = "O(log N + M) for N members, of which M lie around the area",
-        .summary = "Answers the members within a distance from another.",
+        .summary = "Returns the members within a distance from another.",
         KEY_AT(1, KEY_RO | KEY_ACCESS),
         DEPRECATED("6.2.0", "`GEOSEARCH` with BYRADIUS and FROMMEMBER"),
         ARGS(
@@ -129,7 +129,7 @@ const struct command_row command_rows_geo[] = {
     {.name = "geosearch", .run = cmd_geosearch, .arity = -7, .flags = CMD_READONLY,
         .touches = touches_later, .acl = ACL_GEO, .group = "geo", .since = "6.2.0",
         .complexity = "O(log N + M) for N members, of which M lie around the area",
-        .summary = "Answers the members inside a circle, a box or a polygon.",
+        .summary = "Returns the members inside a circle, a box or a polygon.",
         KEY_AT(1, KEY_RO | KEY_ACCESS), HISTORY({"7.0.0", "Units in upper case"}),
         ARGS(
             ARG("key", KEY), ARG("from", ONEOF, ARGS(

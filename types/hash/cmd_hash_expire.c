@@ -107,7 +107,7 @@ option_at(struct cmd *c, int i, unsigned taken, const struct request *q)
     else if (o == end)
         cmd_error(c, "ERR unknown argument: %.*s", (int)c->argv[i].len, cmd_arg(c, i));
     else if (q->flags & o->not_with)
-        cmd_error(c, "ERR %s does not go with the options before it", o->word);
+        cmd_error(c, "ERR %s cannot be combined with the options before it", o->word);
     else if ((o->flag & TIMES) && i + 1 == c->argc)
         cmd_error_syntax(c);
     else

@@ -285,8 +285,8 @@ void
 cmd_json_debug_help(struct cmd *c)
 {
     resp_out_array(c->out, 2);
-    resp_out_bulk_str(c->out, "MEMORY <key> [path] - answers how many bytes of memory values take");
-    resp_out_bulk_str(c->out, "HELP                - answers this list");
+    resp_out_bulk_str(c->out, "MEMORY <key> [path] - reports the memory usage of values in bytes");
+    resp_out_bulk_str(c->out, "HELP                - shows this list");
 }
 
 /* ---- JSON.ARRINDEX --------------------------------------------------------------------------- */

@@ -50,9 +50,8 @@ json_call_stopped(struct json_call *j)
     case JSON_STOP_STEPS:
     case JSON_STOP_PLACES:
         cmd_error(j->c,
-            "ERR the path leads to too many places, or looks at too much; at most %u places are "
-            "met "
-            "on the way",
+            "ERR the path matches or scans too many values; the limit is %u matches, including "
+            "intermediate ones",
             JSON_PLACES_MAX);
         break;
     case JSON_STOP_REGEX:

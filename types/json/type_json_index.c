@@ -537,9 +537,9 @@ type_json_index_check(const struct type_at *v)
             continue;
         struct index x = index_of(&j, json_token_index_id(json_at_token(&at)));
         if (offset_of(&x, groups_of(&x)) != json_token_below(json_at_token(&at)) - 1)
-            return "the index of a JSON object counts other tokens than the object has";
+            return "the index of a JSON object has a wrong token count";
         if (end_of(&x) - rank_of(&x, x.base | NAMES) != members_of(&at) || !finds_all_members(&at))
-            return "the index of a JSON object has other members than the object";
+            return "the index of a JSON object does not match its members";
         records += end_of(&x) - rank_of(&x, x.base);
     }
     return records == j.index->count ? NULL : "a JSON document has an index without an object";

@@ -329,7 +329,7 @@ check_leaf(const struct shm_region *r, const struct shm_leaf_sh *leaf, size_t ro
         if ((n = json_token_size(tokens_in(f) + at)) > f->used - at)
             return "a token of a JSON document is damaged";
     if (count != leaf->count)
-        return "a leaf of a JSON document counts other tokens than it has";
+        return "a leaf of a JSON document has a wrong token count";
     return has_its_marks(f) ? NULL : "a leaf of a JSON document has wrong marks";
 }
 

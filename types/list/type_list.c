@@ -223,12 +223,12 @@ check(const struct shm_entry_sh *e)
     if (shm_entry_encoding(e) != TYPE_LIST_PACK)
         return NULL;
     if (shm_entry_vlen(e) < COUNT_BYTES)
-        return "a list without a count";
+        return "a list has no element count";
     struct pack p = pack_of(&v);
     for (size_t at = 0, n; at < p.used; at += n, p.count--)
         if (!(n = type_elements_check(p.run + at, p.used - at)) || p.run[at] == TYPE_ELEMENT_BLOB)
             return "an element of a list is damaged";
-    return p.count ? "a list counts more elements than it has" : NULL;
+    return p.count ? "a list has fewer elements than its stored count" : NULL;
 }
 
 const struct type_ops type_list_ops = {

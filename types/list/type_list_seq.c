@@ -445,7 +445,7 @@ check_leaf(const struct shm_region *r, const struct shm_leaf_sh *leaf, size_t ro
     (void)r;
     if (f->from > f->to || f->to > f->room || HEAD + f->room > room ||
         (f->room > FULL && leaf->count != 1))
-        return "a leaf of a list has wrong ends";
+        return "a leaf of a list has invalid bounds";
     for (size_t at = f->from, n; at < f->to; at += n, count++) {
         if (!(n = type_elements_check(f->bytes + at, f->to - at)))
             return "an element of a list is damaged";
@@ -455,7 +455,7 @@ check_leaf(const struct shm_region *r, const struct shm_leaf_sh *leaf, size_t ro
             return "a long element of a list is damaged";
         fn(arg, SHM_REF_BLOB, b.blob.root, &b.blob);
     }
-    return count == leaf->count ? NULL : "a leaf of a list counts other elements than it has";
+    return count == leaf->count ? NULL : "a leaf of a list has a wrong element count";
 }
 
 void

@@ -244,7 +244,7 @@ series_file_exceeds(struct rdb_read *r, unsigned version)
     get_head(&in, &h);
     close_in(&in);
     return !in.r.wrong && series_meta_bytes(&h.meta) > SERIES_META_MAX
-        ? "the labels and rules of a time series must have at most 4 KiB"
+        ? "the labels and rules of a time series can take at most 4 KiB"
         : NULL;
 }
 

@@ -58,7 +58,7 @@ static inline bool
 series_error_too_large(struct cmd *c)
 {
     return series_error(
-        c, "the labels and rules of a series must have at most 4 KiB; use fewer or shorter names");
+        c, "the labels and rules of a series can take at most 4 KiB; use fewer or shorter names");
 }
 
 /* False, with tx->want set, if private memory was short for the buffer. */

@@ -329,12 +329,12 @@ const char *
 series_check(const struct shm_entry_sh *e)
 {
     if (shm_entry_vlen(e) < META_AT)
-        return "a time series has no head";
+        return "a time series has no header";
     struct series_head_sh head = head_of(e);
     if (head.tail > SERIES_TAIL_MAX || tail_offset(&head) > META_AT + SERIES_META_MAX ||
         value_bytes(&head) != shm_entry_vlen(e) || head.settings.policy >= SERIES_POLICIES ||
         head.settings.retention_ms < 0)
-        return "the head of a time series is damaged";
+        return "the header of a time series is damaged";
     struct sample tail[SERIES_TAIL_MAX];
     memcpy(tail, shm_entry_value(e) + tail_offset(&head), head.tail * sizeof *tail);
     for (unsigned i = 0; i < head.tail; i++)

@@ -380,7 +380,7 @@ check_leaf(const struct shm_region *r, const struct shm_leaf_sh *head, size_t ro
     if (leaf->first != samples[0].time || leaf->last != samples[n - 1].time ||
         sample_bits_of(summary.min) != sample_bits_of(leaf->summary.min) ||
         sample_bits_of(summary.max) != sample_bits_of(leaf->summary.max))
-        return "a frame of a time series has other samples than its head says";
+        return "a frame of a time series does not match its header";
     return NULL;
 }
 

@@ -454,7 +454,7 @@ check_ints(const struct shm_entry_sh *e)
     struct ints s = ints_of(e);
     for (size_t i = 1; i < s.n; i++)
         if (int_at(&s, i - 1) >= int_at(&s, i))
-            return "a set's integers do not ascend";
+            return "a set's integers are out of order";
     return NULL;
 }
 

@@ -52,7 +52,7 @@ make(struct cmd *c, struct type_at *v, const struct reserve *r)
     if (type_bloom_fits((uint64_t)r->capacity, r->error, !r->fixed))
         return type_bloom_make(v, (uint64_t)r->capacity, r->error, (uint32_t)growth, !r->fixed);
     cmd_error(c,
-        "ERR Insufficient memory to create filter: a filter has at most 2 GiB; lower the "
+        "ERR Insufficient memory to create filter: a filter can take at most 2 GiB; lower the "
         "capacity, raise the error rate, or spread the items over several keys");
     return false;
 }

@@ -61,8 +61,8 @@ make(struct cmd *c, struct key_ref *ref, uint64_t width, uint64_t depth)
     }
     if (!type_count_min_fits(width, depth)) {
         cmd_error(c,
-            "CMS: Insufficient memory to create the key: a sketch has at most 512 MiB; lower the "
-            "width or the depth");
+            "CMS: Insufficient memory to create the key: a sketch can take at most 512 MiB; lower "
+            "the width or the depth");
         return;
     }
     keyspace_value(c, ref, SHM_TYPE_COUNT_MIN, &v);

@@ -43,7 +43,7 @@ make(struct cmd *c, struct type_at *v, const struct reserve *r)
         cmd_error(c, "ERR Could not create filter");
     else if (!type_cuckoo_fits((uint64_t)r->capacity, (uint32_t)r->slots))
         cmd_error(c,
-            "ERR Insufficient memory to create filter: a filter has at most 2 GiB; lower the "
+            "ERR Insufficient memory to create filter: a filter can take at most 2 GiB; lower the "
             "capacity, or spread the items over several keys");
     else
         return type_cuckoo_make(

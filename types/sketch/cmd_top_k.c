@@ -72,8 +72,8 @@ cmd_topk_reserve(struct cmd *c)
         return;
     if (!type_top_k_fits(&t)) {
         cmd_error(c,
-            "ERR Insufficient memory to create topk data structure: it has at most 512 MiB; lower "
-            "k, the width or the depth");
+            "ERR Insufficient memory to create topk data structure: it can take at most 512 MiB; "
+            "lower k, the width or the depth");
         return;
     }
     keyspace_value(c, &ref, SHM_TYPE_TOP_K, &v);

@@ -95,7 +95,7 @@ check_node(const struct shm_region *r, const struct shm_leaf_sh *head, size_t ro
         return "a node of a stream is damaged";
     return entries == head->count && deleted == leaf->deleted
         ? NULL
-        : "a node of a stream has another number of entries";
+        : "a node of a stream has a wrong entry count";
 }
 
 static bool

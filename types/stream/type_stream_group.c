@@ -343,7 +343,7 @@ check_names(const struct shm_region *r, const struct shm_leaf_sh *leaf, size_t r
     for (unsigned i = 0; i < leaf->count; i++) {
         shm_off self = f->word[(size_t)(f->from + i) * NAMES_WIDTH + NAME];
         if (!fn(arg, SHM_REF_BLOCK, self, NULL))
-            return "the name of a stream's group is nowhere";
+            return "the name of a stream's group is missing";
         if (name_blob(name_at(r, self), &blob) && !fn(arg, SHM_REF_BLOB, blob.root, &blob))
             return "the long name of a stream's group is damaged";
     }

@@ -397,12 +397,12 @@ check(const struct shm_entry_sh *e)
 {
     struct value_sh value;
     if (shm_entry_vlen(e) != sizeof value)
-        return "a vector set's words have a wrong length";
+        return "a vector set's header has a wrong length";
     memcpy(&value, shm_entry_value(e), sizeof value);
     if (value.words.dims == 0 || value.words.dims > TYPE_VECTORS_DIMS_MAX ||
         value.words.code > TYPE_VECTORS_SIGNS || value.places.len > SHM_BLOB_MAX ||
         (value.words.has_bytes && value.words.code != TYPE_VECTORS_FLOATS))
-        return "a vector set's words are damaged";
+        return "a vector set's header is damaged";
     return NULL;
 }
 

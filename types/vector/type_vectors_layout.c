@@ -19,7 +19,7 @@ type_vectors_limit(const struct type_vectors *s, size_t attributes)
     if (attributes > TYPE_VECTORS_ATTRIBUTES_MAX)
         return "an element's attributes may have at most 65536 bytes";
     if (sizeof(struct type_vectors_node_sh) + LINKS_BYTES(2u * s->words.m) > NODE_AND_LINKS_MAX)
-        return "an element's links may have at most 8192 bytes, and M asks for more";
+        return "an element's links may have at most 8192 bytes; use a smaller M";
     return NULL;
 }
 

@@ -82,7 +82,7 @@ def indexes_are_imported(server, c, path):
         run(c, *["FLUSHALL"] * emptied)
         cli(server, "import", *how, path, status=0)
         assert c.command("FT.SEARCH", "live", "term -@n:[0 1]", "NOCONTENT") == [1, b"h"], how
-    assert "3 rejected: there already" in cli(server, "import", path, status=1)
+    assert "3 rejected: already present" in cli(server, "import", path, status=1)
     for how, count in (["--match", "*"], 0), (["--db", "0"], 0), (["--db", "3"], 1):
         run(c, "FLUSHALL", "SELECT 3")
         cli(server, "import", *how, path, status=0)

@@ -91,7 +91,7 @@ def into_ours(top):
             c.command("DEL", "h")
             knows = c.command("COMMAND", "INFO", "HPEXPIREAT") != [None] or name == "h.json.rdb"
             told = cli(ours.port, "import", os.path.join(top, name), status=0 if knows else 1)
-            assert knows or "without the times of their fields" in told, told
+            assert knows or "without their field expiry times" in told, told
             assert knows or "'h': 'a' (2100-01-01T00:00:00Z)" in told, told
             got = c.command("HGETALL", "h")
             assert dict(zip(got[::2], got[1::2])) == VALUES, got
@@ -109,7 +109,7 @@ def main():
         server.payload = VALKEY[:-1] + b"\0"
         path = os.path.join(top, "bad.json")
         told = cli(server.server_address[1], "export", path, "--format", "json", status=1)
-        assert "a payload that is damaged" in told, told
+        assert "damaged DUMP payload" in told, told
         server.shutdown()
         into_ours(top)
 

@@ -57,7 +57,7 @@ def torn(log):
     for cut in range(1, 160, 3):
         write(path, right[:-cut])
         ours = run(path)
-        saved = int(re.search(r"whole up to offset (\d+)|$", ours.stdout).group(1) or len(right) - cut)
+        saved = int(re.search(r"valid up to offset (\d+)|$", ours.stdout).group(1) or len(right) - cut)
         redis = subprocess.run(["redis-check-aof", path], capture_output=True, text=True, check=False, timeout=harness.START_S)
         theirs = int(re.search(r"ok_up_to=(\d+)", redis.stdout).group(1))
         assert (ours.returncode, saved) == (redis.returncode, theirs), "%d bytes cut:\n%s%s" % (cut, ours.stdout, redis.stdout)
@@ -80,7 +80,7 @@ def flipped(top):
             wrong = right[:at] + bytes([right[at] ^ mask]) + right[at + 1:]
             write(path, wrong)
             ours = run(path)
-            saved = int(re.search(r"whole up to offset (\d+)|$", ours.stdout).group(1) or len(right))
+            saved = int(re.search(r"valid up to offset (\d+)|$", ours.stdout).group(1) or len(right))
             redis = subprocess.run(["redis-check-aof", path], capture_output=True, text=True, check=False, timeout=harness.START_S)
             theirs = re.search(r"ok_up_to=(\d+)", redis.stdout)
             theirs = int(theirs.group(1)) if theirs else 0
@@ -117,7 +117,7 @@ def damaged(log):
     at = right.index(b"$3\r\nSET", 1000)
     write(path, right[:at] + b"%" + right[at + 1:])
     told = check(os.path.join(log, MANIFEST), "--fix", "--yes", status=1)
-    assert "offset %d: '$' expected" % at in told and "not touched" in told, told
+    assert "offset %d: '$' expected" % at in told and "not changed" in told, told
     assert read(path) == right[:at] + b"%" + right[at + 1:]
     check(os.path.join(log, MANIFEST), "--fix", "--yes", "--lose-rest")
     assert len(read(path)) < at and right.startswith(read(path))
@@ -135,16 +135,16 @@ def manifests(log):
     path, right = os.path.join(log, MANIFEST), read(os.path.join(log, MANIFEST))
     write(path, right.replace(b"seq 1 type i", b"seq ! type i"))
     told = check(path, "--fix", "--yes")
-    assert "line 2, offset 44: seq is no whole number" in told, told
+    assert "line 2, offset 44: seq is not a non-negative integer" in told, told
     sealed = read(path)
-    assert sealed.startswith(b"#KVM ") and sealed.endswith(right) and "checksum is right" in check(path), sealed
+    assert sealed.startswith(b"#KVM ") and sealed.endswith(right) and "checksum is correct" in check(path), sealed
     write(path, sealed.replace(b"type i", b"type h"))
     assert "was changed after it was written" in check(path, status=1)
     redis = subprocess.run(["redis-check-aof", path], capture_output=True, text=True, check=False, timeout=harness.START_S)
     assert redis.returncode == 0, redis.stdout  # it cannot see that
     write(os.path.join(log, "appendonly.aof.5.incr.aof"), b"")
     write(path, b"x\n")
-    assert "cannot be made anew" in check(path, "--fix", "--yes", status=1)
+    assert "cannot be rebuilt" in check(path, "--fix", "--yes", status=1)
     assert read(path) == b"x\n"
     write(path, right)
 
@@ -153,9 +153,9 @@ def rdb(top):
     path, right = os.path.join(top, "dump.rdb"), read(os.path.join(top, "dump.rdb"))
     at = right.index(b"v" * 15) + 3
     write(path, right[:at] + b"w" + right[at + 1:])
-    assert "checksum does not fit" in check(path, "--fix", "--yes", status=1)
+    assert "checksum does not match" in check(path, "--fix", "--yes", status=1)
     write(path, right[:-60])
-    assert "keys before that can be saved" in check(path, "--fix", "--yes", status=1)
+    assert "keys before the damage can be recovered" in check(path, "--fix", "--yes", status=1)
     assert read(path) == right[:-60]
     check(os.path.join(top, "nosuch"), status=3)
     assert "is a directory with no manifest in it" in check(top, status=3)
@@ -175,7 +175,7 @@ def other_files(top):
     assert "line 5" in told and "2 can be read, 1 cannot" in told, told
     path = os.path.join(top, "notes.txt")
     write(path, b"hello\n")
-    assert "is a text, but no JSON and no append-only file" in check(path, "--fix", "--yes", status=1)
+    assert "is text, but not JSON or an append-only file" in check(path, "--fix", "--yes", status=1)
     assert read(path) == b"hello\n"
 
 

@@ -71,11 +71,11 @@ def manifests(top):
     log = lay_out(top, PREFIX, [1, 2])  # an old append-only file that became the base
     run("check", "--fix", "--yes", log)
     assert loaded(log) == b"12"
-    for number, increments, why in ((2, [2, 3], "nothing tells whether %s.2.incr.aof is older" % PREFIX), (2, [1], "are older than"),
-                                    (1, [1, 3], "there is a gap in front of")):
+    for number, increments, why in ((2, [2, 3], "cannot determine whether %s.2.incr.aof is older" % PREFIX), (2, [1], "are older than"),
+                                    (1, [1, 3], "there is a gap in the files before")):
         log = lay_out(top, base % number, increments)
         told = run("check", "--fix", "--yes", log, status=1)
-        assert "cannot be made anew" in told and why in told, told
+        assert "cannot be rebuilt" in told and why in told, told
         assert read(os.path.join(log, PREFIX + ".manifest")) == b"x\n"
     log, lines = lay_out(top, base % 1, [1]), "file %s seq 1 type b\nfile %s.1.incr.aof seq 1 type %%s\n" % (base % 1, PREFIX)
     for kind, status in (("i", 0), ("h", 1)):  # an increment that is history by mistake would be deleted
@@ -83,9 +83,9 @@ def manifests(top):
         told = run("check", "--fix", "--yes", log, status=status)
         assert ("delete the first" in told) == (status == 1), told
     os.unlink(os.path.join(log, base % 1))
-    assert "holds no base" in run("check", "--fix", "--yes", log, status=1)
+    assert "has no base" in run("check", "--fix", "--yes", log, status=1)
     write(os.path.join(log, PREFIX + ".manifest"), "#KVM 0000000000000000\n")  # without its checksum it names nothing
-    assert "cannot be made anew" in run("check", "--fix", "--yes", log, status=1)
+    assert "cannot be rebuilt" in run("check", "--fix", "--yes", log, status=1)
 
 
 def manifest_of_ours(top):
@@ -179,11 +179,11 @@ def empty_set(redis, top):
 def json_lines(redis, top):
     """What would be a damaged value, or a key that stays for ever by mistake, is refused by name."""
     path = os.path.join(top, "lines.json")
-    lines = (('"hash","value":{"a":"1","a":"2"}', "a field stands twice"), ('"hash","value":[["a","1"],["a","2"]]', "a field stands twice"),
-             ('"set","value":["a",{"base64":"YQ=="}]', "a member stands twice"), ('"zset","value":[["a",1],["a",2]]', "a member stands twice"),
-             ('"module","value":{"form":7,"rdb":{"base64":"AAAA"}}', "something stands behind its end"),
-             ('"string","value":"x","expires_ms":"4102444800123"', "'expires_ms' is no whole number"),
-             ('"string","value":"x","expires_ms":true', "'expires_ms' is no whole number"))
+    lines = (('"hash","value":{"a":"1","a":"2"}', "a field appears twice"), ('"hash","value":[["a","1"],["a","2"]]', "a field appears twice"),
+             ('"set","value":["a",{"base64":"YQ=="}]', "a member appears twice"), ('"zset","value":[["a",1],["a",2]]', "a member appears twice"),
+             ('"module","value":{"form":7,"rdb":{"base64":"AAAA"}}', "unexpected data after the end of the value"),
+             ('"string","value":"x","expires_ms":"4102444800123"', "'expires_ms' must be a non-negative integer"),
+             ('"string","value":"x","expires_ms":true', "'expires_ms' must be a non-negative integer"))
     for line, why in lines:
         write(path, '{"key":"k","type":%s}\n' % line)
         assert why in run("check", path, status=1), line
@@ -258,7 +258,7 @@ def targets(top):
     run("export", "-q", "--from", source, link)
     assert os.readlink(link) == "real" and read(real) == got[0] and stat.S_IMODE(os.stat(real).st_mode) == 0o640
     os.unlink(real)
-    assert "leads to no file" in run("export", "-q", "--from", source, link, status=1)
+    assert "link to a missing file" in run("export", "-q", "--from", source, link, status=1)
     assert os.readlink(link) == "real" and not [name for name in os.listdir(top) if ".new-" in name]
     os.symlink("/proc/self/fd/1", os.path.join(top, "out"))  # as /dev/stdout is
     piped = subprocess.run([CLI, "export", "-q", "--from", source, os.path.join(top, "out")], capture_output=True, check=True, timeout=harness.REPLY_S)
@@ -300,7 +300,7 @@ def in_a_container(top):
         try:
             harness.wait_for("its socket", lambda: os.path.exists(path))
             processes, told = measured("-p", port)
-            assert processes is None and "says that it is process 1, which does not listen" in told, told
+            assert processes is None and "reports process ID 1, which does not listen" in told, told
             assert measured("-s", path) == (1, "")
         finally:
             process.kill()
@@ -311,7 +311,7 @@ def processor_time(redis, top):
     with socket.create_server(("127.0.0.1", 0)) as proxy:
         threading.Thread(target=forward, args=(proxy, redis.port), daemon=True).start()
         processes, told = measured("-p", proxy.getsockname()[1])
-        assert processes is None and "no processor time" in told and "does not listen at port" in told, told
+        assert processes is None and "cannot measure the CPU time" in told and "does not listen on port" in told, told
     in_a_container(top)
 
 

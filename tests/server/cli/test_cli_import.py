@@ -157,7 +157,7 @@ def forms_of_json(server, top):
         run(server, "import", path)
         assert [server.command("LRANGE", "k%d" % i, 2, 3) for i in range(3)] == [[b'\\"', b"%d" % i] for i in range(3)], text
     text = json.dumps(items, indent=2)
-    for damaged, line, keys in ((text.replace('"list"', '"last"', 1), "line 2: ", 2), (text[:-1], "the array has no end", 3),
+    for damaged, line, keys in ((text.replace('"list"', '"last"', 1), "line 2: ", 2), (text[:-1], "the array is not closed", 3),
                                 (text[:-20], "line %d: " % (text.count("\n") - 10), 2)):
         with open(path, "w", encoding="ascii") as f:
             f.write(damaged)
@@ -176,10 +176,10 @@ def lines_of_others(server, top):
     fresh(server)
     told = run(server, "import", path, status=1)
     assert all(3500 < server.command("TTL", k) <= 3600 for k in ("dump", "riot")) and server.command("TTL", "none") == -1
-    assert 'passed over: "size", "event"' in told and server.command("EXISTS", "wrong") == 0, told
+    assert 'unknown JSON members: "size", "event"' in told and server.command("EXISTS", "wrong") == 0, told
     assert 'line 4: "ttl_minutes"' in rejects(path)[0]["error"], rejects(path)
     write_lines(path, [dict(key, key="dump", size=1)])
-    assert 'passed over: "size"' in run(server, "import", "--replace", path)
+    assert 'unknown JSON members: "size"' in run(server, "import", "--replace", path)
     fresh(server)
 
 
@@ -218,7 +218,7 @@ def under_their_keys(server, top):
         assert server.command("TTL", "s") > 0 and server.command("SMEMBERS", "type") == [b"]"]
     with open(path, "w", encoding="utf-8") as f:
         f.write(json.dumps(items)[:-1])
-    assert "rejected" in run(server, "import", "--replace", path, status=1) and "the object has no end" in rejects(path)[0]["error"]
+    assert "rejected" in run(server, "import", "--replace", path, status=1) and "the object is not closed" in rejects(path)[0]["error"]
 
 
 def standard_input(server, top):
@@ -235,7 +235,7 @@ def standard_input(server, top):
 def other_files(server, top):
     """What no data are is told by what it is."""
     path = os.path.join(top, "other")
-    for begin, why in ((b"\x1f\x8b\x08\0", "gunzip"), (b"PK\x03\x04", "unzip"), (b"SET a b\n", "standard input"), (b"\x01\0\x02\0\x03", "something else")):
+    for begin, why in ((b"\x1f\x8b\x08\0", "gunzip"), (b"PK\x03\x04", "unzip"), (b"SET a b\n", "standard input"), (b"\x01\0\x02\0\x03", "the format is unknown")):
         with open(path, "wb") as f:
             f.write(begin)
         assert why in run(server, "import", path, status=1), begin
@@ -323,7 +323,7 @@ def passed_times(server, top):
     path = os.path.join(top, "times.aof")
     write_log(path, [["SET", "a", "1", "PXAT", "1600000000000"], ["PERSIST", "a"], ["SET", "b", "1", "PXAT", "4102444800000"]])
     fresh(server)
-    assert "1 commands gave keys a time that has passed" in run(server, "import", path)
+    assert "1 commands set an expiry time in the past" in run(server, "import", path)
     assert server.command("KEYS", "*") == [b"b"]
 
 
@@ -344,7 +344,7 @@ def functions(server, top):
     path = os.path.join(top, "functions.json")
     fresh(server, ["FUNCTION", "LOAD", LIBRARY], ["SET", "a", "1"], ["ACL", "SETUSER", "nofun", "on", ">p", "~*", "+@all", "-function"])
     told = run(server, "export", "--user", "nofun", "--pass", "p", path, status=1)
-    assert "libraries of functions are missing" in told and "1 keys" in told, told
+    assert "function libraries are missing" in told and "1 keys" in told, told
     run(server, "export", "--user", "nofun", "--pass", "p", "--match", "*", path)
     run(server, "export", path)
     run(server, "import", "--skip-existing", path)

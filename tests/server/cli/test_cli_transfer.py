@@ -121,7 +121,7 @@ def redis_reads(source, top):
                     run("-p", target.port, "import", log)
                     assert target.command("DEBUG", "DIGEST") == server.command("DEBUG", "DIGEST")
                     _, told = run("export", "--from", log, os.path.join(top, "x.json"), status=1)
-                    assert "could not be exported" in told and "no JSON form" in told, told
+                    assert "could not be exported" in told and "cannot be written as JSON" in told, told
 
 
 def old_versions(target, top):
@@ -158,7 +158,7 @@ def filters(source, target, top):
     for wrong in (["-t", "strings"], ["-n", "x"], ["-n", "1,"], ["-f", "xml"]):
         run("-p", source.port, "export", *wrong, path, status=2)
     _, told = run("-p", target.port, "import", "-t", "set", os.path.join(top, "all.resp"), status=1)
-    assert "cannot be told by type" in told, told
+    assert "cannot be filtered by type" in told, told
     commands(target, top)
 
 
@@ -197,7 +197,7 @@ def existing(target, top):
             fresh(target)
             target.command("SET", "a", "old")
             _, told = run("-p", target.port, "import", *how, *flags, path, status=status)
-            assert target.command("GET", "a") == value and "expired already" in told, told
+            assert target.command("GET", "a") == value and "already expired" in told, told
             assert target.command("SMEMBERS", b"\xff") == ["ä😀".encode()] and target.command("EXISTS", "gone") == 0
             assert target.command("DBSIZE") == 2, target.command("KEYS", "*")
             if status == 1:
@@ -243,11 +243,11 @@ def refused(source, target, top):
     with open(notes, "w", encoding="utf-8") as f:
         f.write("hello\n")
     _, told = run("-p", target.port, "import", notes, status=1)
-    assert "is a text, but no JSON and no append-only file" in told, told
+    assert "is text, but not JSON or an append-only file" in told, told
     _, told = run("-p", target.port, "import", os.path.dirname(notes), status=1)
     assert "is a directory with no manifest in it" in told, told
     _, told = run("-p", source.port, "export", "-f", "aof", "-", status=1)
-    assert "has no place in standard output" in told and not os.path.exists("-"), told
+    assert "cannot use standard output" in told and not os.path.exists("-"), told
     assert os.listdir(os.path.dirname(notes)) == ["notes.txt"]
 
 

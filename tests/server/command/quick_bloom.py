@@ -19,8 +19,8 @@ WRONG = [
     ("0.1 0", CAPACITY),
     ("0.1 9223372036854775807", CAPACITY),
     ("1e-300 1073741824",
-     "ERR Insufficient memory to create filter: a filter has at most 2 GiB; lower the capacity, "
-     "raise the error rate, or spread the items over several keys"),
+     "ERR Insufficient memory to create filter: a filter can take at most 2 GiB; "
+     "lower the capacity, raise the error rate, or spread the items over several keys"),
     ("0.1 10 EXPANSION", "ERR no expansion"),
     ("0.1 10 EXPANSION x", "ERR bad expansion"),
     ("0.1 10 EXPANSION -1", "ERR expansion must be in the range [0, 32768]"),

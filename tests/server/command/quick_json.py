@@ -162,8 +162,8 @@ def check_bad_input(c):
     assert c.command("JSON.GET", "deep").decode() == deep[5:-1]
     wide = "[" * 100 + ",".join(["1"] * 20000) + "]" * 100
     assert c.command("JSON.SET", "wide", "$", wide) == "OK"
-    assert "too many places" in c.command("JSON.MGET", "deep", "wide", "$..*..*..*").text
-    assert "too many places" in c.command("JSON.DEL", "wide", "$..*..*..*").text
+    assert "too many values" in c.command("JSON.MGET", "deep", "wide", "$..*..*..*").text
+    assert "too many values" in c.command("JSON.DEL", "wide", "$..*..*..*").text
     assert c.command("JSON.GET", "wide").decode() == wide
     for path in b"$.\xff", b"\xff", b"$['\xed\xa0\x80']":
         for name in "JSON.SET", "JSON.MERGE":
@@ -172,7 +172,7 @@ def check_bad_input(c):
     assert "Error occurred" in c.command("JSON.GET", "deep", "$[?(%s)]" % many).text
     assert c.command("JSON.SET", "first", "$", '{"a":1}') == "OK"
     reply = c.command("JSON.MSET", "first", "$.a", "2", "wide", "$..*..*..*", "2")
-    assert "too many places" in reply.text and c.command("JSON.GET", "first") == b'{"a":1}'
+    assert "too many values" in reply.text and c.command("JSON.GET", "first") == b'{"a":1}'
     reply = c.command("JSON.MSET", "first", "$.a", wide, "first", "$..*..*..*", "2")
     assert "split it" in reply.text and c.command("JSON.GET", "first") == b'{"a":1}'
 

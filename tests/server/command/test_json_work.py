@@ -75,7 +75,7 @@ def check_comparisons(t):
     t.set({"list": ["b"] * 20000, "long": "a" * 1000000, "same": "a" * 1000000})
     assert t.get("$.list[?(@ < $.long)]") == []
     for condition in "$.same < $.long", "length($.long) == 1", "@ < $.list[*]":
-        t.refused("looks at too much", "GET", "$.list[?(%s)]" % condition)
+        t.refused("scans too many", "GET", "$.list[?(%s)]" % condition)
     members = {"k%d" % i: i for i in range(50000)}
     turned = dict(reversed(members.items()))
     t.set([{**turned, "k7": 0}, turned, members])
@@ -86,12 +86,12 @@ def check_comparisons(t):
 def check_whole_command(t):
     """Each path alone, and each match alone, is harmless."""
     t.set([[{"a": i} for i in range(20000)]])
-    t.refused("looks at too much", "GET", *("$..x%d" % i for i in range(20000)))
+    t.refused("scans too many", "GET", *("$..x%d" % i for i in range(20000)))
     again = "$[%s]" % ",".join(["0"] * 100000)
     for name, *words in ("GET",), ("RESP",), ("ARRINDEX", "1"), ("DEBUG",):
-        t.refused("looks at too much", name, again, *words)
+        t.refused("scans too many", name, again, *words)
     t.set([["x" * 1000000]])
-    t.refused("looks at too much", "ARRPOP", again)
+    t.refused("scans too many", "ARRPOP", again)
     assert t.run("ARRLEN", "$[0]") == [1]
 
 

@@ -46,7 +46,7 @@ Test(conf, values_become_words)
 Test(conf, mistakes_have_file_and_line)
 {
     cr_assert_not(read_conf("a: {\n b = ;\n};"));
-    cr_assert_str_eq(error, "f:2: syntax error; texts, and sizes with a unit, stand in quotes");
+    cr_assert_str_eq(error, "f:2: syntax error; strings and sizes with a unit must be in quotes");
     cr_assert_not(conf_read_text("a\0b", 3, "f", note, NULL, error));
     cr_assert_not(read_conf("stop = 1; b = 2;"));
     cr_assert_str_eq(error, "", "the caller has said why");

@@ -121,7 +121,7 @@ refused(const char *line, const char *why)
 Test(value_json, mistakes)
 {
     refused("", "column 0: unexpected token");
-    refused("{\"db\":0,\"key\":\"z\",\"type\":\"zset\",\"value\":[[\"a\",[1e999]]]}", "a score is no number");
+    refused("{\"db\":0,\"key\":\"z\",\"type\":\"zset\",\"value\":[[\"a\",[1e999]]]}", "a score is not a number");
     refused("{", "column 1: string or '}' expected");
     refused("{\"a\"", "':' expected");
     refused("{\"a\":1", "'}' expected");
@@ -144,23 +144,23 @@ Test(value_json, mistakes)
     refused(KEY "\"string\",\"value\":true}", "a string, or {\"base64\"");
     refused(KEY "\"string\",\"value\":{\"base64\":\"AA\"}}", "a string, or {\"base64\"");
     refused(KEY "\"string\",\"value\":\"\\ud800\"}", "invalid Unicode");
-    refused(KEY "\"string\",\"value\":\"x\",\"db\":-1}", "'db' is no number");
-    refused(KEY "\"string\",\"value\":\"x\",\"expires_ms\":1.5}", "'expires_ms' is no whole number");
-    refused(KEY "\"list\",\"value\":[]}", "an empty one");
+    refused(KEY "\"string\",\"value\":\"x\",\"db\":-1}", "'db' is not a valid database number");
+    refused(KEY "\"string\",\"value\":\"x\",\"expires_ms\":1.5}", "'expires_ms' must be a non-negative integer");
+    refused(KEY "\"list\",\"value\":[]}", "a non-empty array");
     refused(KEY "\"zset\",\"value\":[[\"a\"]]}", "neither a pair of text and score");
-    refused(KEY "\"zset\",\"value\":[[\"a\",\"b\"]]}", "a score is no number");
+    refused(KEY "\"zset\",\"value\":[[\"a\",\"b\"]]}", "a score is not a number");
     refused(KEY "\"hash\",\"value\":{}}", "it is empty");
-    refused(KEY "\"hash\",\"value\":[[\"a\"]]}", "a field is no pair");
+    refused(KEY "\"hash\",\"value\":[[\"a\"]]}", "a field is not a name-value pair");
     refused(KEY "\"hash\",\"value\":[[\"a\",\"b\",0]]}", "a field's expiry");
-    refused(KEY "\"hash\",\"value\":{\"a\":\"1\",\"a\":\"2\"}}", "a field stands twice");
-    refused(KEY "\"set\",\"value\":[\"a\",\"a\"]}", "a member stands twice");
-    refused(KEY "\"string\",\"value\":\"x\",\"expires_ms\":\"7\"}", "'expires_ms' is no whole number");
-    refused(KEY "\"module\",\"value\":{\"form\":4,\"rdb\":\"\"}}", "none of a module's");
+    refused(KEY "\"hash\",\"value\":{\"a\":\"1\",\"a\":\"2\"}}", "a field appears twice");
+    refused(KEY "\"set\",\"value\":[\"a\",\"a\"]}", "a member appears twice");
+    refused(KEY "\"string\",\"value\":\"x\",\"expires_ms\":\"7\"}", "'expires_ms' must be a non-negative integer");
+    refused(KEY "\"module\",\"value\":{\"form\":4,\"rdb\":\"\"}}", "not a module value type");
     refused(KEY "\"stream\",\"value\":{\"entries\":[]}}", "'groups' is missing");
     refused(KEY "\"stream\",\"value\":{\"entries\":[[\"2-0\",[\"f\",\"v\"]],[\"1-0\",[\"f\",\"v\"]]],\"groups\":[],\"length\":2,\"entries_added\":2,"
-                "\"last_id\":\"2-0\",\"first_id\":\"2-0\",\"max_deleted_id\":\"0-0\"}}", "do not rise");
+                "\"last_id\":\"2-0\",\"first_id\":\"2-0\",\"max_deleted_id\":\"0-0\"}}", "not in ascending order");
     refused(KEY "\"stream\",\"value\":{\"entries\":[],\"groups\":[],\"length\":1,\"entries_added\":2,\"last_id\":\"x\",\"first_id\":\"2-0\","
-                "\"max_deleted_id\":\"0-0\"}}", "an id of its stream is none");
+                "\"max_deleted_id\":\"0-0\"}}", "its stream has an invalid ID");
 }
 
 /* The expiry that a member gives, in milliseconds from now; -1: none. */
@@ -221,7 +221,7 @@ Test(value_json, members_that_are_not_known)
     for (size_t i = 0; i < sizeof times / sizeof times[0]; i++) {
         char line[200], name[50];
         snprintf(line, sizeof line, "{\"key\":\"k\",%s,\"type\":\"string\",\"value\":\"v\"}", times[i]);
-        snprintf(name, sizeof name, "%.*s seems to say when the key expires", (int)(strchr(times[i], ':') - times[i]), times[i]);
+        snprintf(name, sizeof name, "%.*s looks like an expiry time", (int)(strchr(times[i], ':') - times[i]), times[i]);
         refused(line, name);
     }
 }

@@ -40,25 +40,25 @@ Test(aof_manifest, what_redis_writes)
 Test(aof_manifest, mistakes)
 {
     check("", "line 0 offset 0: the manifest is empty");
-    check("file a seq 1 type b", "line 1 offset 0: the last line has no end");
-    check("file a seq 1 type b\n\n", "line 2 offset 20: the line does not say all");
-    check("file a seq 1\n", "line 1 offset 0: the line does not say all");
+    check("file a seq 1 type b", "line 1 offset 0: the last line is incomplete");
+    check("file a seq 1 type b\n\n", "line 2 offset 20: the line must contain");
+    check("file a seq 1\n", "line 1 offset 0: the line must contain");
     check("file a seq 1 type\n", "line 1 offset 0: the last word of the line has no value");
     check("file \"a seq 1 type b\n", "line 1 offset 0: a quote is not closed");
-    check("file a/b seq 1 type b\n", "line 1 offset 0: 'a/b' is no name of a file");
-    check("file \"\" seq 1 type b\n", "line 1 offset 0: '' is no name of a file");
-    check("file .. seq 1 type b\n", "line 1 offset 0: '..' is no name of a file");
+    check("file a/b seq 1 type b\n", "line 1 offset 0: 'a/b' is not a valid file name");
+    check("file \"\" seq 1 type b\n", "line 1 offset 0: '' is not a valid file name");
+    check("file .. seq 1 type b\n", "line 1 offset 0: '..' is not a valid file name");
     check("file \"a\\x00\" seq 1 type b\n", "line 1 offset 0: the file's name is longer than 255 bytes or holds a NUL");
-    check("file a seq 1x type b\n", "line 1 offset 0: seq is no whole number");
-    check("file a seq -1 type b\n", "line 1 offset 0: seq is no whole number");
-    check("file a seq 1 type x\n", "line 1 offset 0: type is neither");
-    check("file a seq 1 type \"\\x00\"\n", "line 1 offset 0: type is neither");
-    check("file a seq 1 type bh\n", "line 1 offset 0: type is neither");
-    check("file a file b seq 1 type b\n", "line 1 offset 0: the line says 'file' twice");
+    check("file a seq 1x type b\n", "line 1 offset 0: seq is not a non-negative integer");
+    check("file a seq -1 type b\n", "line 1 offset 0: seq is not a non-negative integer");
+    check("file a seq 1 type x\n", "line 1 offset 0: type must be");
+    check("file a seq 1 type \"\\x00\"\n", "line 1 offset 0: type must be");
+    check("file a seq 1 type bh\n", "line 1 offset 0: type must be");
+    check("file a file b seq 1 type b\n", "line 1 offset 0: the line contains 'file' twice");
     check("file a seq 1 type b\nfile c seq 2 type b\n", "line 2 offset 20: a second base file, 'c'");
-    check("file a seq 2 type i\nfile c seq 2 type i\n", "line 2 offset 20: the increments' sequence does not rise: 2 after 2");
-    check("file a seq 2 type i\nfile a seq 3 type i\n", "line 2 offset 20: the file 'a' is named a second time");
-    check("file a seq 1 type b\n#KVM 0123456789abcdef\n", "line 2 offset 20: the manifest's checksum stands in another line");
+    check("file a seq 2 type i\nfile c seq 2 type i\n", "line 2 offset 20: incremental files are out of order: seq 2 after 2");
+    check("file a seq 2 type i\nfile a seq 3 type i\n", "line 2 offset 20: the file 'a' is listed twice");
+    check("file a seq 1 type b\n#KVM 0123456789abcdef\n", "line 2 offset 20: the manifest's checksum is not on the first line");
     check("#KVM 0123456789abcdef\nfile a seq 1 type b\n", "line 1 offset 0: the manifest was changed after it was written");
     check("#KVM 0123456789abcde\n", "line 1 offset 0: the manifest was changed");
 }

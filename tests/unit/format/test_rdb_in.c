@@ -222,24 +222,24 @@ Test(rdb_in, says_what_is_wrong)
 {
     COMPLAINS("", "byte 0: this is not an RDB file: it does not begin with REDIS or VALKEY");
     COMPLAINS("REDIX0009", "byte 0: this is not an RDB file: it does not begin with REDIS or VALKEY");
-    COMPLAINS("REDIS00", "byte 0: the file ends within its head");
-    COMPLAINS("REDIS0015\x1d\1k", "byte 9: this type of value is not known (the file is of a newer Redis: version 15 of RDB, of which only what version "
-                                   "14 has too can be read) (key \"k\" in database 0, type 29)");
-    COMPLAINS("VALKEY080\x17\1k", "byte 9: this type of value is not known (the file is Valkey's, version 80 of RDB) (key \"k\" in database 0, type 23)");
-    COMPLAINS("REDIS00x1", "byte 5: there is no such version of RDB");
-    COMPLAINS("VALKEY001", "byte 6: there is no such version of RDB (the file is Valkey's, version 1 of RDB)");
-    COMPLAINS("REDIS0010", "byte 9: the file ends without an end mark");
-    COMPLAINS("REDIS0010\xff" "1234567", "byte 10: the data end too early");
-    COMPLAINS("REDIS0010\x00\x05" "abc", "byte 10: a string is longer than the data");
+    COMPLAINS("REDIS00", "byte 0: the file ends within its header");
+    COMPLAINS("REDIS0015\x1d\1k", "byte 9: unknown value type (the file is from a newer Redis: RDB version 15; only the features of version "
+                                   "14 can be read) (key \"k\" in database 0, type 29)");
+    COMPLAINS("VALKEY080\x17\1k", "byte 9: unknown value type (the file is Valkey's, version 80 of RDB) (key \"k\" in database 0, type 23)");
+    COMPLAINS("REDIS00x1", "byte 5: invalid RDB version");
+    COMPLAINS("VALKEY001", "byte 6: invalid RDB version (the file is Valkey's, version 1 of RDB)");
+    COMPLAINS("REDIS0010", "byte 9: the file ends without an end marker");
+    COMPLAINS("REDIS0010\xff" "1234567", "byte 10: unexpected end of data");
+    COMPLAINS("REDIS0010\x00\x05" "abc", "byte 10: a string extends past the end of the data");
     COMPLAINS("REDIS0010\xfe\x02\x01\x03" "a\"\n\x05",
-        "byte 17: the data end too early (key \"a\\\"\\x0a\" in database 2, type list)");
-    COMPLAINS("REDIS0010\x08\x01k", "byte 9: this type of value is not known (key \"k\" in database 0, type 8)");
+        "byte 17: unexpected end of data (key \"a\\\"\\x0a\" in database 2, type list)");
+    COMPLAINS("REDIS0010\x08\x01k", "byte 9: unknown value type (key \"k\" in database 0, type 8)");
     COMPLAINS("REDIS0010\x06\x01k\x81\x7d\x36\x9e\x6b\x37\xcd\x2c\x01\x00",
-        "byte 12: a module's value in the old form does not say where it ends: nobody but the module can read on"
+        "byte 12: a module value in the old format cannot be read or skipped without the module"
         " (key \"k\" in database 0, type module-v1 of module fTaeazfNL)");
-    COMPLAINS("REDIS0010\x00\x01k\x82", "byte 12: no length begins with this byte (key \"k\" in database 0, type string)");
-    COMPLAINS("REDIS0010\x00\x01k\xc4", "byte 12: this encoding of strings is not known (key \"k\" in database 0, type string)");
-    COMPLAINS("REDIS0010\x01\x01k\xc0\x01", "byte 12: a length is wanted, and an encoding stands there (key \"k\" in database 0, type list)");
+    COMPLAINS("REDIS0010\x00\x01k\x82", "byte 12: invalid length encoding (key \"k\" in database 0, type string)");
+    COMPLAINS("REDIS0010\x00\x01k\xc4", "byte 12: unknown string encoding (key \"k\" in database 0, type string)");
+    COMPLAINS("REDIS0010\x01\x01k\xc0\x01", "byte 12: expected a length, found a string encoding (key \"k\" in database 0, type list)");
 }
 
 /* Whatever the bytes are, reading ends and stays inside (the sanitizers watch); with a checksum no flip goes unseen. */

@@ -292,15 +292,15 @@ Test(rdb_value, plain_forms)
     READS(ZSET, "\x04\x01" "a\xfe\x01" "b\xff\x01" "c\x03" "1.5\x01" "d\x16" "-1.7976931348623157e+1", "a=inf b=-inf c=1.5 d=-17.976931348623157 ");
     READS(ZSET_2, "\x02\x01" "a\0\0\0\0\0\0\xf8\x3f\x01" "b\0\0\0\0\0\0\xf0\xff", "a=1.5 b=-inf ");
     READS(MODULE_2, "\x81\0\0\0\0\0\0\x04\x01" "\x02\x02\x05\x01x\x03" "\0\0\x20\x3f\x04\0\0\0\0\0\0\xf8\x3f\x00", "2 x 0.625 1.5 end ");
-    WRONG(MODULE_2, "\x01\x06\x00", "!this opcode of modules' data is not known", true);
+    WRONG(MODULE_2, "\x01\x06\x00", "!unknown opcode in module data", true);
     WRONG(ZSET, "\x01\x01" "a\xfd", "!a score is not a number", true);
     WRONG(ZSET, "\x01\x01" "a\x03" "1.x", "!a score is not a number", true);
     WRONG(ZSET, "\x01\x01" "a\x00", "!a score is not a number", true);
     WRONG(ZSET_2, "\x01\x01" "a\0\0\0\0\0\0\xf8\x7f", "!a score is not a number", true);
-    WRONG(SET, "\x02\x01" "7\xc0\x07", "!a member stands twice in a set", false);
-    WRONG(HASH, "\x02\x01" "f\x01v\x01" "f\x01w", "!a field stands twice in a hash", false);
-    WRONG(ZSET_2, "\x02\x01" "a\0\0\0\0\0\0\xf8\x3f\x01" "a\0\0\0\0\0\0\0\0", "!a member stands twice in a sorted set", false);
-    WRONG(MODULE_2, "\x81\0\0\0\0\0\0\x04\x01\x06", "!this opcode of modules' data is not known", true);
+    WRONG(SET, "\x02\x01" "7\xc0\x07", "!a member appears twice in a set", false);
+    WRONG(HASH, "\x02\x01" "f\x01v\x01" "f\x01w", "!a field appears twice in a hash", false);
+    WRONG(ZSET_2, "\x02\x01" "a\0\0\0\0\0\0\xf8\x3f\x01" "a\0\0\0\0\0\0\0\0", "!a member appears twice in a sorted set", false);
+    WRONG(MODULE_2, "\x81\0\0\0\0\0\0\x04\x01\x06", "!unknown opcode in module data", true);
 }
 
 Test(rdb_value, ziplists_in_every_encoding)
@@ -352,7 +352,7 @@ Test(rdb_value, old_packs)
     ADD(&b, "\xff");
     reads(RDB_FORM_HASH_ZIPMAP, &b, "f=vvvvvvvvvvvvvvvvvvvv ");
     WRONG(HASH_ZIPMAP, "\x0b\x01\x01" "f\xfe\x01\x00\x00\x00\x00" "v\xff", "!a zipmap is damaged", true);
-    WRONG(HASH_ZIPMAP, "\x0c\x02\x01" "f\x01\x00" "a\x01" "f\x01\x00" "b\xff", "!a field stands twice in a hash", false);
+    WRONG(HASH_ZIPMAP, "\x0c\x02\x01" "f\x01\x00" "a\x01" "f\x01\x00" "b\xff", "!a field appears twice in a hash", false);
     add_zip(&b, "f v g");
     wrong(RDB_FORM_HASH_ZIPLIST, &b, "!a ziplist is damaged", true);
     add_zip(&b, "a 1 b x");
@@ -360,7 +360,7 @@ Test(rdb_value, old_packs)
     add_zip(&b, "a nan");
     wrong(RDB_FORM_ZSET_ZIPLIST, &b, "!a score is not a number", true);
     add_zip(&b, "f v f w");
-    wrong(RDB_FORM_HASH_ZIPLIST, &b, "!a field stands twice in a hash", false);
+    wrong(RDB_FORM_HASH_ZIPLIST, &b, "!a field appears twice in a hash", false);
 }
 
 Test(rdb_value, listpacks)
@@ -378,11 +378,11 @@ Test(rdb_value, listpacks)
     add_listpack(&b, "c");
     reads(RDB_FORM_LIST_QUICKLIST_2, &b, "a b plain c ");
     ADD(&b, "\x01\x03\x01?");
-    wrong(RDB_FORM_LIST_QUICKLIST_2, &b, "!this kind of a list's node is not known", true);
+    wrong(RDB_FORM_LIST_QUICKLIST_2, &b, "!unknown list node type", true);
     add_listpack(&b, "a b a");
-    wrong(RDB_FORM_SET_LISTPACK, &b, "!a member stands twice in a set", false);
+    wrong(RDB_FORM_SET_LISTPACK, &b, "!a member appears twice in a set", false);
     add_listpack(&b, "a 1 a 2");
-    wrong(RDB_FORM_ZSET_LISTPACK, &b, "!a member stands twice in a sorted set", false);
+    wrong(RDB_FORM_ZSET_LISTPACK, &b, "!a member appears twice in a sorted set", false);
     add_listpack(&b, "a 1 b");
     wrong(RDB_FORM_ZSET_LISTPACK, &b, "!a listpack is damaged", true);
     WRONG(HASH_LISTPACK, "\xc0\x01", "!a listpack is damaged", true);
@@ -400,9 +400,9 @@ Test(rdb_value, integers)
     add_intset(&b, 8, 2, tens);
     reads(RDB_FORM_SET_INTSET, &b, "-10000000000 10000000000 ");
     add_intset(&b, 2, 2, twice);
-    wrong(RDB_FORM_SET_INTSET, &b, "!a set's integers do not ascend", true);
+    wrong(RDB_FORM_SET_INTSET, &b, "!a set's integers are out of order", true);
     add_intset(&b, 2, 2, falling);
-    wrong(RDB_FORM_SET_INTSET, &b, "!a set's integers do not ascend", true);
+    wrong(RDB_FORM_SET_INTSET, &b, "!a set's integers are out of order", true);
     add_intset(&b, 3, 2, numbers);
     wrong(RDB_FORM_SET_INTSET, &b, "!a set of integers is damaged", true);
     add_intset(&b, 2, 0, numbers);
@@ -489,11 +489,11 @@ Test(rdb_value, damaged_streams)
         {"1 0 9 f 0 2 0 7 v 4", "!a stream's listpack is damaged"},
         {"1 0 -1 f 0 2 0 7 v 4", "!a stream's listpack is damaged"},
         {"1 0 0 0 2 0 7 3", "!an entry of a stream has no fields"},
-        {"1 0 1 f 0 0 0 7 5000 v 4", "!a stream's entries do not ascend, or are not as many as it says"},
-        {"0 0 1 f 0 2 0 7 v 4", "!a stream's entries do not ascend, or are not as many as it says"},
-        {"2 0 1 f 0 2 0 7 v 4 2 0 7 v 4", "!a stream's entries do not ascend, or are not as many as it says"},
-        {"1 0 1 f 0 2 -5 -1 v 4", "!a stream's entries do not ascend, or are not as many as it says"},
-        {"1 1 1 f 0 3 -1 0 v 4 2 0 7 v 4", "!a stream's entries do not ascend, or are not as many as it says"},
+        {"1 0 1 f 0 0 0 7 5000 v 4", "!a stream's entries are out of order, or their count is wrong"},
+        {"0 0 1 f 0 2 0 7 v 4", "!a stream's entries are out of order, or their count is wrong"},
+        {"2 0 1 f 0 2 0 7 v 4 2 0 7 v 4", "!a stream's entries are out of order, or their count is wrong"},
+        {"1 0 1 f 0 2 -5 -1 v 4", "!a stream's entries are out of order, or their count is wrong"},
+        {"1 1 1 f 0 3 -1 0 v 4 2 0 7 v 4", "!a stream's entries are out of order, or their count is wrong"},
     };
     struct buf b = {0};
     for (size_t i = 0; i < sizeof lies / sizeof lies[0]; i++) {
@@ -502,19 +502,19 @@ Test(rdb_value, damaged_streams)
         wrong(RDB_FORM_STREAM_LISTPACKS, &b, lies[i].what, true);
     }
     ADD(&b, "\x01\x02id\x00");
-    wrong(RDB_FORM_STREAM_LISTPACKS, &b, "!the id of a stream's node has not 16 bytes", true);
+    wrong(RDB_FORM_STREAM_LISTPACKS, &b, "!a stream node's ID is not 16 bytes long", true);
     add_entries(&b);
     ADD(&b, "\x04\x09\x07\x00");
-    wrong(RDB_FORM_STREAM_LISTPACKS, &b, "!a stream has not as many entries as it says", false);
+    wrong(RDB_FORM_STREAM_LISTPACKS, &b, "!a stream's length does not match its number of entries", false);
 #define GROUP "\x00\x00\x09\x07\x01\x01g\x05\x01\x01" ID("\x07", "\x01") "\x11\0\0\0\0\0\0\0\x02"
     WRONG(STREAM_LISTPACKS, GROUP "\x00", "!a pending entry has no owner", false);
-    WRONG(STREAM_LISTPACKS, GROUP "\x01\x01" "a\x20\0\0\0\0\0\0\0\x01" ID("\x07", "\x02"), "!a consumer's pending entry is not his group's", true);
+    WRONG(STREAM_LISTPACKS, GROUP "\x01\x01" "a\x20\0\0\0\0\0\0\0\x01" ID("\x07", "\x02"), "!a consumer's pending entry is not in its group's pending list", true);
     WRONG(STREAM_LISTPACKS, GROUP "\x01\x01" "a\x20\0\0\0\0\0\0\0\x02" ID("\x07", "\x01") ID("\x07", "\x01"), "!a pending entry has two owners", true);
-    WRONG(STREAM_LISTPACKS, GROUP "\x02\x01" "a\x20\0\0\0\0\0\0\0\x00\x01" "a\x20\0\0\0\0\0\0\0\x00", "!a consumer stands twice in a group", true);
-    WRONG(STREAM_LISTPACKS, "\x00\x00\x09\x07\x02\x01g\x05\x01\x00\x00\x01g\x05\x01\x00\x00", "!a group stands twice in a stream", true);
+    WRONG(STREAM_LISTPACKS, GROUP "\x02\x01" "a\x20\0\0\0\0\0\0\0\x00\x01" "a\x20\0\0\0\0\0\0\0\x00", "!a consumer appears twice in a group", true);
+    WRONG(STREAM_LISTPACKS, "\x00\x00\x09\x07\x02\x01g\x05\x01\x00\x00\x01g\x05\x01\x00\x00", "!a group appears twice in a stream", true);
     WRONG(STREAM_LISTPACKS, "\x00\x00\x09\x07\x01\x01g\x05\x01\x02" ID("\x07", "\x01") "\x11\0\0\0\0\0\0\0\x02" ID("\x07", "\x01") "\x11\0\0\0\0\0\0\0\x02",
-        "!a group's pending entries do not ascend", true);
-    WRONG(STREAM_LISTPACKS, "\x00\x00\x09\x07\x01\x01g\x05\x01\x81\xff\xff\xff\xff\xff\xff\xff\xff", "!a group's pending entries are more than the data", true);
+        "!a group's pending entries are out of order", true);
+    WRONG(STREAM_LISTPACKS, "\x00\x00\x09\x07\x01\x01g\x05\x01\x81\xff\xff\xff\xff\xff\xff\xff\xff", "!a group's pending entries extend past the end of the data", true);
 }
 
 Test(rdb_value, many_members)

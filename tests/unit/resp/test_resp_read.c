@@ -125,7 +125,7 @@ Test(resp_read, lies)
     check("$4294967297\r\n", "invalid bulk length");
     check("=3\r\nabc\r\n", "invalid bulk length");
     check("=4\r\nabcd\r\n", "verbatim string without format");
-    check("$3\r\nabcde", "a string longer than announced");
+    check("$3\r\nabcde", "string longer than its declared length");
     check("*-2\r\n", "invalid number of values");
     check("%-1\r\n", "invalid number of values");
     check("*67108865\r\n", "invalid number of values");
