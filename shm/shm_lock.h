@@ -1,6 +1,7 @@
 /* shm_lock.h - the one place where locks of the region are taken, and where a dead holder is noticed.
  *
- * Lock ids: shards 0 .. nshards-1, then registries; the id is the rank: a process takes ids in ascending order only.
+ * Lock ids: shards 0 .. nshards-1, then registries; the id is the rank: a process waits for ids in ascending order only.
+ * It may take a free shard out of rank (shm_tx_try_enter).
  *
  *   rank                        lock                     protects
  *   0 .. nshards-1              shard                    the shard's T structures

@@ -250,31 +250,67 @@ remember_lock(struct shm_tx *tx, unsigned id)
     return true;
 }
 
+/* Lists a lock that was just taken in the journal, and makes its sequence odd. */
+static inline void
+open_for_changes(struct shm_tx *tx, unsigned id)
+{
+    unsigned word = id / 64;
+    SHM_POINT();
+    atomic_store_explicit(&tx->journal->held[word], tx->locked_bits[word], memory_order_relaxed);
+    if (tx->held_high <= word)
+        tx->held_high = word + 1;
+    SHM_TX_ORDER();
+    SHM_POINT();
+    _Atomic uint64_t *seq = &tx->region->locks[id].seq;
+    atomic_store_explicit(seq, atomic_load_explicit(seq, memory_order_relaxed) | 1, memory_order_relaxed);
+    atomic_thread_fence(memory_order_release); /* odd before any change; pairs with shm_read's acquire fences */
+    SHM_POINT();
+}
+
 void
 shm_tx_enter(struct shm_tx *tx, const uint16_t *ids, unsigned n)
 {
-    struct shm_journal_sh *j = tx->journal;
     xassert(tx->active);
     for (unsigned i = 0; i < n; i++) {
-        unsigned id = ids[i], word = id / 64;
+        unsigned id = ids[i];
         if (!remember_lock(tx, id))
             return;
         if (tx->bare)
             continue;
         if (tx->nlocked == 1) /* who switches the log then passes over this lock, and so sees this transaction end */
             tx->logging = shm_ring_logging(tx->region);
-        SHM_POINT();
-        atomic_store_explicit(&j->held[word], tx->locked_bits[word], memory_order_relaxed);
-        if (tx->held_high <= word)
-            tx->held_high = word + 1;
-        SHM_TX_ORDER();
-        SHM_POINT();
-        _Atomic uint64_t *seq = &tx->region->locks[id].seq;
-        atomic_store_explicit(seq, atomic_load_explicit(seq, memory_order_relaxed) | 1, memory_order_relaxed);
-        atomic_thread_fence(memory_order_release); /* odd before any change; pairs with shm_read's acquire fences */
-        SHM_POINT();
+        open_for_changes(tx, id);
         look_at_state(tx, id, SHM_SHARD_ON);
     }
+}
+
+/* A process that closes the gate or changes the mode then takes each lock once, in ascending order.
+ * A transaction that began earlier must stay out of the shards which that process has passed. */
+static bool
+is_overtaken(const struct shm_tx *tx)
+{
+    return !shm_gate_is_open(tx->region) || (tx->active && atomic_load(&tx->region->header->mode) != tx->mode);
+}
+
+bool
+shm_tx_try_enter(struct shm_tx *tx, unsigned shard)
+{
+    struct shm_lock_sh *lock = shm_lock_at(tx->region, shard);
+    xassert(shard < tx->region->nshards && !shm_tx_holds(tx, shard));
+    if (tx->bare || tx->nlocked == 0 || !shm_lock_take_free(lock))
+        return false;
+    if (is_overtaken(tx) || atomic_load_explicit(&lock->state, memory_order_relaxed) != SHM_SHARD_ON) {
+        shm_lock_drop(tx->region, shard);
+        return false;
+    }
+    unsigned place = tx->nlocked++;
+    for (; place > 0 && tx->locked[place - 1] > shard; place--) /* the list stays sorted */
+        tx->locked[place] = tx->locked[place - 1];
+    tx->locked[place] = (uint16_t)shard;
+    tx->locked_bits[shard / 64] |= 1ull << (shard % 64);
+    if (tx->active)
+        open_for_changes(tx, shard);
+    return true;
 }
 
 void

@@ -140,7 +140,7 @@ struct shm_savepoint {
     uint64_t undo_end, undo_room;
     size_t nfreed, nclaims, record_len, outbox_len;
     uint32_t record_effects;
-    int64_t used_delta[SHM_SHARDS_MAX + 1]; /* by place in tx->locked */
+    int64_t used_delta[SHM_SHARDS_MAX + 1]; /* by shard */
 };
 
 /* Binds a handle to a slot that this process owns. False if private memory is short. */
@@ -161,6 +161,9 @@ bool shm_tx_begin(struct shm_tx *tx);
  * SHM_WANT_SHARD and tx->refused: nothing of it may be looked at, the caller aborts. With tx->patience_us set, a lock that
  * is not to be had in that time sets SHM_WANT_LOCK: the caller aborts (or leaves) as well, and tries again later. */
 void shm_tx_enter(struct shm_tx *tx, const uint16_t *ids, unsigned n);
+/* Adds a shard of any rank to the locks that a transaction or a reader holds, if its lock is free. It never
+ * waits, so it cannot deadlock. False: nothing has changed, and the caller must start again to get the shard. */
+bool shm_tx_try_enter(struct shm_tx *tx, unsigned shard);
 void shm_tx_enter_all(struct shm_tx *tx); /* every shard */
 /* The commit, with everything that must happen if and only if it commits. False (and aborted) only if
  * tx->want says why: private or pool memory for the log record or for mail was short, or a mailbox full (SHM_WANT_MAIL:

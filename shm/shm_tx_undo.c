@@ -276,7 +276,7 @@ shm_tx_savepoint(struct shm_tx *tx, struct shm_savepoint *sp)
         (tx->region->nshards + 1) * sizeof sp->used_delta[0]); /* of shards that are locked later */
     for (unsigned i = 0; i < tx->nlocked; i++)
         if (tx->locked[i] <= shm_region_common(tx->region))
-            sp->used_delta[i] = tx->used_delta[tx->locked[i]];
+            sp->used_delta[tx->locked[i]] = tx->used_delta[tx->locked[i]];
 }
 
 void
@@ -302,6 +302,6 @@ shm_tx_rollback_to(struct shm_tx *tx, const struct shm_savepoint *sp)
     tx->want = SHM_WANT_NOTHING;
     for (unsigned i = 0; i < tx->nlocked; i++)
         if (tx->locked[i] <= shm_region_common(tx->region))
-            tx->used_delta[tx->locked[i]] = sp->used_delta[i];
+            tx->used_delta[tx->locked[i]] = sp->used_delta[tx->locked[i]];
     shm_account_rewind(tx);
 }

@@ -10,8 +10,8 @@
  * of a transaction, and let others have the locks until its first change (long_read.h).
  *
  * If a command finds no memory, the whole block is undone, and then refused or run again. If it
- * needs a shard which nobody expected, the whole is undone and runs again with that shard as well
- * (exec_tx_need_shard).
+ * needs a shard which nobody expected and whose lock is busy, the whole is undone and runs again
+ * with that shard as well (exec_tx_reach_shard).
  *
  * What must not happen twice or under locks has no place in a block: see cmd_multi.c.
  *

@@ -85,11 +85,20 @@ exec_tx_need_shard(struct engine *e, unsigned shard)
 }
 
 bool
-exec_tx_reach_shard(struct engine *e, unsigned shard)
+exec_tx_clock_is_current(const struct cmd *c)
 {
-    if (shm_tx_holds(&e->tx, shard))
+    return c->time_ms == 0 || c->time_ms == clock_wall_ms();
+}
+
+bool
+exec_tx_reach_shard(struct cmd *c, unsigned shard)
+{
+    if (shm_tx_holds(c->tx, shard))
         return true;
-    exec_tx_need_shard(e, shard);
+    if (c->tx->want == SHM_WANT_NOTHING && shm_tx_try_enter(c->tx, shard) &&
+        exec_tx_clock_is_current(c))
+        return true;
+    exec_tx_need_shard(c->engine, shard);
     return false;
 }
 

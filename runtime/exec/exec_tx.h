@@ -22,9 +22,13 @@ bool exec_tx_change(struct cmd *c, const uint64_t set[EXEC_SHARD_WORDS]);
 /* A command under way needs a shard that it does not hold. It returns at once, is undone, and runs
  * again with that one too. */
 void exec_tx_need_shard(struct engine *e, unsigned shard);
-/* Does the command hold this shard? If not, it calls exec_tx_need_shard. A writing command needs
- * CMD_FOLLOWS_LINKS for that, so that a loader gives it all shards. */
-bool exec_tx_reach_shard(struct engine *e, unsigned shard);
+/* May the command use a shard that it has locked just now? Not if its clock is out of date: another
+ * client may have seen a key expire there which the command would still find. */
+bool exec_tx_clock_is_current(const struct cmd *c);
+/* Makes sure that the command holds this shard, without waiting. False: it has called
+ * exec_tx_need_shard. A writing command needs CMD_FOLLOWS_LINKS for that, so that a loader gives it
+ * all shards. */
+bool exec_tx_reach_shard(struct cmd *c, unsigned shard);
 /* Logs the command as it came, if it changed something and gave no other effect. */
 void exec_tx_effect(struct cmd *c);
 

@@ -433,8 +433,10 @@ run_with_more(struct cmd *c)
 {
     struct exec_state *x = &c->engine->exec;
     enum exec_result result = EXEC_AGAIN;
-    while (result == EXEC_AGAIN && c->tx->want == SHM_WANT_SHARDS)
+    while (result == EXEC_AGAIN && c->tx->want == SHM_WANT_SHARDS) {
+        x->restarts++;
         result = run_anew(c);
+    }
     memset(x->more_shards, 0, sizeof x->more_shards);
     x->needs_more = false;
     return result;

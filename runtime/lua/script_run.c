@@ -195,11 +195,14 @@ script_take_shards(struct cmd *c, const uint64_t set[EXEC_SHARD_WORDS])
     if (tx->nlocked == 0 || ids[0] > tx->locked[tx->nlocked - 1]) {
         if (tx->active || tx->reading || exec_tx_begin(c->engine))
             exec_tx_enter(c->engine, ids, n);
-        /* Others may have written there since the script read its clock. */
-        if (c->time_ms != 0 && tx->want == SHM_WANT_NOTHING && clock_wall_ms() != c->time_ms)
+        if (tx->want == SHM_WANT_NOTHING && !exec_tx_clock_is_current(c))
             need_shards(c->engine, ids, n);
     } else {
-        need_shards(c->engine, ids, n);
+        unsigned reached = 0;
+        while (reached < n && exec_tx_reach_shard(c, ids[reached]))
+            reached++;
+        if (reached < n)
+            need_shards(c->engine, ids, n);
     }
     return tx->want == SHM_WANT_NOTHING;
 }

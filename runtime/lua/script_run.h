@@ -4,7 +4,7 @@
  *     script_run(c, s, &what)        replies; or tx->want says that all is undone and comes again
  *
  * The shards of the declared keys are taken at once. A command that needs another one takes it if that
- * goes in order; else everything is undone and run again with that shard as well, so that nothing of the
+ * goes in order or the lock is free; else everything is undone and run again with it, so that nothing of the
  * first run shows: not in the data, the log, the statistics, or what the script sees of time and chance.
  * So it is when it begins anew in an offload worker. Only what the ACL refuses it counts in each run: in
  * ACL LOG, and in INFO's acl_access_denied_*.

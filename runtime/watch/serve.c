@@ -138,17 +138,13 @@ ask_the_same(const struct words *a, const struct words *b)
     return same;
 }
 
-/* Are the shards of its keys held? If not, all is run again with them. */
+/* Takes the shards of its keys. False: the whole transaction runs again with them. */
 static bool
-holds_keys(struct cmd *c)
+reach_keys(struct cmd *c)
 {
     bool all = true;
-    for (unsigned i = 0; i < c->nkeys; i++) {
-        if (shm_tx_holds(c->tx, c->keys[i].shard))
-            continue;
-        exec_tx_need_shard(c->engine, c->keys[i].shard);
-        all = false;
-    }
+    for (unsigned i = 0; i < c->nkeys; i++)
+        all &= exec_tx_reach_shard(c, c->keys[i].shard);
     return all;
 }
 
@@ -176,7 +172,7 @@ run(struct cmd *outer, const struct shm_observer_sh *o, const struct words *w, s
     xassert(c.row);
     if (!exec_find_keys(&c, 0))
         c.tx->want = SHM_WANT_HEAP;
-    else if (holds_keys(&c))
+    else if (reach_keys(&c))
         c.row->run(&c);
     if (c.tx->want == SHM_WANT_NOTHING)
         exec_tx_effect(&c);

@@ -8,7 +8,7 @@ series_links_reach(struct cmd *c, struct series_text name)
 {
     struct engine *e = c->engine;
     uint64_t position = shm_table_position(e->region, name.bytes, name.len, e->cluster);
-    return exec_tx_reach_shard(e, shm_region_shard(e->region, position));
+    return exec_tx_reach_shard(c, shm_region_shard(e->region, position));
 }
 
 bool

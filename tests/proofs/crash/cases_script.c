@@ -14,7 +14,9 @@ const struct crash_case crash_cases_script[] = {
     /* only Lua 5.3 can read the text, so it runs there */
     KEYS(ABCD, "EVAL " WRITES_FOUR "redis.call('set',KEYS[1],7//2) 4 a b c d", "a b c d"),
     KEYS(ABCD, "EVAL_RO return(redis.call('get',KEYS[1])) 1 a", "a b c d"),
-    /* a key that it has not declared: all is undone, and it runs again with that shard too */
+    /* keys that it has not declared; one of the two orders takes a lock out of rank */
+    KEYS(ABCD, "EVAL redis.call('del',KEYS[1])redis.call('append','b',3)redis.call('del','a') 1 d",
+        "a b c d"),
     KEYS(ABCD, "EVAL redis.call('del',KEYS[1])redis.call('append','b',3)redis.call('lpop','d') 1 a",
         "a b c d"),
     KEYS(ABCD, "EVAL redis.call('rename','d','e')redis.call('set','a','x')redis.call('del','c') 0",

@@ -75,11 +75,34 @@ inline one_transaction()
     logging = false
 }
 
+#ifdef OUT_OF_RANK
+/* A script changes shard 1 and then needs shard 0. If that is busy, it starts again in rank. */
+inline script()
+{
+    logging = true;
+    tx_begin();
+    tx_enter(1);
+    tx_set(1, ghost[1] + 1);
+    tx_try_enter(0);
+    if
+    :: IN(locked, 0) -> tx_set(0, ghost[0] + 1); tx_commit(); txs--
+    :: else -> tx_abort()
+    fi;
+    logging = false
+}
+#endif
+
 proctype writer(byte me; byte slot; byte txs)
 {
     byte i, locked, drawn, set;
     bool logging;
     {
+#ifdef OUT_OF_RANK
+        if
+        :: slot == 0 -> script()
+        :: else
+        fi;
+#endif
         do
         :: txs > 0 -> txs--; one_transaction()
         :: else -> break

@@ -60,6 +60,7 @@
 #define cut_before_log_on 27
 #define idle_before_undo 28
 #define last_ticket_not_settled 29
+#define waits_out_of_rank 30
 #ifndef MUTATION
 #define MUTATION 0
 #endif
@@ -414,9 +415,8 @@ inline tx_begin()
     state[slot] = ACTIVE
 }
 
-inline tx_enter(s)
+inline open_for_changes(s)
 {
-    lock_take(s);
 #if MUTATION == held_after_change
     locked = locked | 1 << s;
 #else
@@ -424,6 +424,26 @@ inline tx_enter(s)
 #endif
 #if MUTATION != seq_odd_after_change
     seq[s] = seq[s] | 1
+#endif
+}
+
+inline tx_enter(s)
+{
+    lock_take(s);
+    open_for_changes(s)
+}
+
+/* shm_tx_try_enter: `locked` shows whether it got the shard. */
+inline tx_try_enter(s)
+{
+#if MUTATION == waits_out_of_rank
+    tx_enter(s)
+#else
+    if
+    :: atomic { shard[s].owner == NOBODY && !shard[s].died -> shard[s].owner = me; CHECK(s) };
+        open_for_changes(s)
+    :: shard[s].owner != NOBODY || shard[s].died
+    fi
 #endif
 }
 

@@ -28,11 +28,30 @@ def counts(c, name):
     return ""
 
 
+# Takes milliseconds, so the script must start again if it needs another shard afterwards.
+SLOW = " redis.call('ping') for i = 1, 500000 do end "
+
+
+def restarts(c):
+    return int(c.command("INFO", "stats").split(b"command_restarts:")[1].split()[0])
+
+
+def runs_once(c):
+    """Free locks are taken in any order. Only a tick of the clock during a call restarts it."""
+    calls, before = 400, restarts(c)
+    script = "for i = 1, 3 do redis.call('incr', KEYS[1] .. ':' .. i) end"
+    for i in range(calls):
+        assert c.command("EVAL", script, 1, "once%d" % i) is None
+        assert c.command("GET", "once%d:1" % i) == b"1"
+    assert restarts(c) - before < calls / 2, "locks in rank alone need nearly two restarts a call"
+
+
 def statistics(server, c):
     """Undeclared keys have a script run again; its calls count once all the same."""
     c.command("CONFIG", "RESETSTAT")
     many = "for i = 1, 50 do redis.call('incr', 'n' .. i) end redis.pcall('lpush', 'n1', 'x')"
-    c.command("EVAL", many, "0")
+    c.command("EVAL", SLOW + many, "0")
+    harness.wait_for("the restarts are counted", lambda: restarts(c) > 0)
     assert counts(c, "cmdstat_incr").startswith("calls=50,")
     assert counts(c, "cmdstat_lpush").endswith("rejected_calls=0,failed_calls=1")
     assert counts(c, "errorstat_WRONGTYPE") == "count=1"
@@ -45,7 +64,7 @@ def statistics(server, c):
             waits.send("BLMOVE", "src", "dst%d" % i, "LEFT", "RIGHT", 0)
             harness.wait_for("it waits", lambda: server.info("clients")["blocked_clients"] == "1")
             c.command("EVAL", "redis.log(redis.LOG_WARNING, 'said ' .. ARGV[1] .. '.')"
-                      " redis.call('lpush', KEYS[1], 'x')", "1", "src", i)
+                      " redis.call('lpush', KEYS[1], 'x')" + SLOW, "1", "src", i)
             assert waits.read() == b"x"
             server.expect_logged("said %d." % i)
             assert server.read_log().count("said %d." % i) == 1
@@ -94,6 +113,7 @@ def main():
     with harness.Kvstash("--busy-reply-threshold", 50, workers=2) as server:
         with server.connect() as c:
             many_writes(server, c)
+            runs_once(c)
             statistics(server, c)
         running_function(server)
         memory_of_lua(server)

@@ -4,6 +4,7 @@
 
 #include "fixture.h"
 #include "shm/shm_apart.h"
+#include "shm/shm_lock.h"
 
 static bool
 put_keys(struct shm_tx *tx, int from, int to, const char *value)
@@ -44,6 +45,48 @@ Test(tx, savepoint_behind_fresh_spans)
     uint64_t after = fixture_digest(&f.region);
     cr_assert(shm_tx_commit(&f.tx));
     cr_assert_eq(fixture_digest(&f.region), after);
+    fixture_check(&f);
+    fixture_close(&f);
+}
+
+/* A lock out of rank moves the others in the list; a savepoint must still know each shard's bytes. */
+Test(tx, savepoint_before_locks_out_of_rank)
+{
+    struct fixture f;
+    struct shm_savepoint sp;
+    fixture_open(&f, 24);
+    uint16_t last = (uint16_t)(f.region.nshards - 1);
+    cr_assert(shm_tx_begin(&f.tx));
+    shm_tx_enter(&f.tx, &last, 1);
+    f.tx.used_delta[last] = 64;
+    shm_tx_savepoint(&f.tx, &sp);
+    for (unsigned shard = last; shard-- > 0;)
+        cr_assert(shm_tx_try_enter(&f.tx, shard));
+    cr_assert(put_keys(&f.tx, 0, 500, "undone"));
+    shm_tx_rollback_to(&f.tx, &sp);
+    for (unsigned shard = 0; shard <= last; shard++) {
+        cr_assert_eq(f.tx.locked[shard], shard);
+        cr_assert_eq(f.tx.used_delta[shard], shard == last ? 64 : 0);
+    }
+    shm_tx_abort(&f.tx);
+    fixture_check(&f);
+    fixture_close(&f);
+}
+
+Test(tx, no_lock_out_of_rank_if_it_is_held_or_the_mode_has_changed)
+{
+    struct fixture f;
+    fixture_open(&f, 24);
+    cr_assert(shm_tx_begin(&f.tx));
+    shm_tx_enter(&f.tx, &(uint16_t){1}, 1);
+    shm_lock_take(&f.region, f.tx.slot, 0);
+    cr_assert_not(shm_tx_try_enter(&f.tx, 0));
+    shm_lock_drop(&f.region, 0);
+    atomic_fetch_xor(&f.region.header->mode, SHM_MODE_LOG_MASK);
+    cr_assert_not(shm_tx_try_enter(&f.tx, 0));
+    atomic_fetch_xor(&f.region.header->mode, SHM_MODE_LOG_MASK);
+    cr_assert(shm_tx_try_enter(&f.tx, 0));
+    cr_assert(shm_tx_commit(&f.tx));
     fixture_check(&f);
     fixture_close(&f);
 }
