@@ -5,6 +5,7 @@
 #include "fixture.h"
 #include "shm/shm_apart.h"
 #include "shm/shm_lock.h"
+#include "shm/shm_ring.h"
 
 static bool
 put_keys(struct shm_tx *tx, int from, int to, const char *value)
