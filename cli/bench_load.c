@@ -10,6 +10,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -459,16 +460,30 @@ is_over(const struct load *l)
     return all_sent && l->idles == l->conns;
 }
 
+static volatile sig_atomic_t stop_requested;
+
+static void
+request_stop(int number)
+{
+    (void)number;
+    stop_requested = 1;
+}
+
 static bool
 run(struct load *l)
 {
+    stop_requested = 0;
+    signal(SIGUSR1, request_stop);
     l->begin_ns = l->schedule_ns = l->shown_ns = l->last_reply_ns = (uint64_t)clock_ns();
     l->end_ns = l->limit != UINT64_MAX ? UINT64_MAX : l->begin_ns + (uint64_t)(l->options->seconds * 1e9);
     if (l->batch_ns == 0 && !begin_idle(l))
         return false;
-    while (!is_over(l))
+    while (!is_over(l)) {
         if (!turn(l))
             return false;
+        if (stop_requested)
+            l->end_ns = l->begin_ns;
+    }
     l->result->seconds = (double)(l->last_reply_ns - l->begin_ns) / 1e9;
     return true;
 }

@@ -3,7 +3,7 @@
 
 Every figure of a pair is the median of rounds that alternate between the two servers, and its ratio the median of the rounds'
 ratios: whatever else the machine does meets both. Servers run on core 0, the load generator (kvstash-benchmark) on core 1.
-The figures are Markdown tables with goal and verdict in each row. --save writes them to results/, --json FILE gets the same rows.
+The figures are Markdown tables with goal and verdict in each row. --json FILE gets the same rows.
 
 Sections are the functions of sections.py, one row each in SECTIONS.
 """
@@ -16,6 +16,7 @@ import sys
 sys.dont_write_bytecode = True
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../lib"))
+import manual  # noqa: E402
 import report  # noqa: E402
 import sections  # noqa: E402
 import servers  # noqa: E402
@@ -30,13 +31,16 @@ def arguments():
     parser.add_argument("--json", metavar="FILE", help="write the rows there as well")
     parser.add_argument("--peer", metavar="PROGRAM", default="redis-server",
                         help="compare with this server, which takes redis-server's options")
-    parser.add_argument("--save", action="store_true", help="write each section's page into tests/bench/results")
+    parser.add_argument("--manual", metavar="PROGRAM", nargs="+",
+                        help="run `summary` beside each of these servers, and write the table of docs/performance.md")
     parser.add_argument("section", nargs="*", help="run only these; behind `long`, words in capitals name the rows: long SORT MULTI")
     options = parser.parse_args()
     options.words = [word for word in options.section if word.isupper()]
     options.section = [word for word in options.section if not word.isupper()]
-    if options.words and (options.save or options.section not in (["long"], ["long-10m"])):
-        parser.error("only `long` and `long-10m` have rows to be named, and a part cannot be saved")
+    if options.words and options.section not in (["long"], ["long-10m"], ["applications"]):
+        parser.error("only `long`, `long-10m` and `applications` have rows to be named")
+    if options.manual and (options.short or options.section):
+        parser.error("--manual takes neither --short nor sections")
     known = {s.name for s in sections.SECTIONS}
     for name in options.section:
         if name not in known:
@@ -47,8 +51,11 @@ def arguments():
 def main():
     options = arguments()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # an exception, so that servers are ended
+    if options.manual:
+        manual.write_table(options.manual)
+        return
     servers.PEER["program"] = options.peer
-    out = report.Report(options.short, options.save, options.peer, options.words)
+    out = report.Report(options.short, options.peer, options.words)
     out.heading()
     for section in sections.SECTIONS:
         if not options.section or section.name in options.section:

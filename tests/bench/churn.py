@@ -3,10 +3,8 @@ gone, and what a client waits meanwhile.
 
 A byte lives if it is of a key or of its present value. What an empty server takes is not
 counted."""
-import contextlib
 import itertools
 import random
-import threading
 
 import filled
 import servers
@@ -24,34 +22,7 @@ GATHERS = ("--activedefrag", "yes", "--active-defrag-ignore-bytes", "1mb",
            "--active-defrag-threshold-lower", "1", "--active-defrag-cycle-min", "10",
            "--shards", "16")
 SETTLED_S = 20  # longer than the longest pause between walks
-READS = ("-t", "get", "-c", 4, "--rate", 1000, "--seconds", 2)
-
-
-class Reader(threading.Thread):
-    """Has a steady load of GETs run, stretch after stretch."""
-
-    def __init__(self, server, keys):
-        super().__init__()
-        self.server, self.keys, self.ending = server, keys, False
-        self.stretches, self.error = [], None
-        self.start()
-
-    def run(self):
-        try:
-            while not self.ending:
-                self.stretches += servers.load(self.server, "-k", self.keys, *READS)
-        except Exception as e:  # told by the caller
-            self.error = e
-
-    def close(self):
-        self.ending = True
-        self.join()
-        assert not self.error, self.error
-
-    def waits_ms(self):
-        """The longest of all, and p99.9 in the median stretch."""
-        p999 = sorted(s["p999_us"] for s in self.stretches)
-        return max(s["max_us"] for s in self.stretches) / 1000, p999[len(p999) // 2] / 1000
+READS = ("-t", "get", "-c", 4, "--rate", 1000)
 
 
 def send(c, commands):
@@ -98,10 +69,11 @@ def after(server, keys, change):
     keys to come; the longest wait, and p99.9."""
     with server, server.connect() as c:
         empty, _, reserve = filled.settled(server, filled.SETTLE_S)
-        with contextlib.closing(Reader(server, keys)) as reader:
+        with servers.load_meanwhile(server, "-k", keys, *READS) as reads:
             live = change(server, c, keys)
             held, _, more = filled.settled(server, SETTLED_S)
-        return [(held - empty) / live, (held - empty - more + reserve) / live, *reader.waits_ms()]
+        return [(held - empty) / live, (held - empty - more + reserve) / live,
+                reads["max_us"] / 1000, reads["p999_us"] / 1000]
 
 
 def churn(out, short):

@@ -5,7 +5,6 @@ The lag is told by a key that carries a clock. Each millisecond one client adds 
 at the leader, between the other writes, and another one waits for it at the follower (XREAD). The
 difference is the lag; what both clients wait for is in it."""
 import contextlib
-import statistics
 import threading
 import time
 
@@ -20,7 +19,7 @@ CPU_GOAL = 0.5  # ours over redis-server's
 CLOCK, TICK_S = "clock", 0.001
 COPY_RATE = 10000  # writes a second while a full copy is made
 LOOK_S = 0.3       # from one look at the memory to the next: they hold the servers up
-STRETCH_S = 0.5    # of that load, whose latency is looked at
+CALM_S = 2         # of that load before the copy
 COPY_S = 600       # no copy takes longer
 AT_ONCE = ("--repl-diskless-sync-delay", 0)  # redis-server's copies begin without a pause
 
@@ -109,13 +108,14 @@ def stream(out, keys, seconds, rounds):
     out.note("%d SET/s of 64 bytes on %d keys, pipelines of 16, 50 connections; the leader on one "
              "core, the follower and the load generator on the other. The lag is that of a key "
              "with a clock, from the client that writes it to the one that reads it at the "
-             "follower; medians of %d rounds of %g s in turn" % (RATE, keys, rounds, seconds))
+             "follower, over one run. Processor time: medians of %d rounds of %g s in turn"
+             % (RATE, keys, rounds, seconds))
     with leader_and_follower(servers.Kvstash) as ours, \
             leader_and_follower(servers.Redis, *AT_ONCE) as theirs:
         for pair in ours, theirs:
             filled.fill(keys, pair[0])
             follow(*pair)
-        both = together.in_turn((ours, theirs), rounds, lambda p: lag_ms(p, keys, seconds))
+        both = [lag_ms(pair, keys, rounds * seconds) for pair in (ours, theirs)]
         for what, a, b in zip(("p50", "p99", "longest"), *both):
             out.row("lag, " + what, "ms", a, b, goal=LAG_GOAL_MS if what == "p99" else None)
         both = together.in_turn((ours, theirs), rounds, lambda p: cost_us(p, keys, seconds))
@@ -124,30 +124,6 @@ def stream(out, keys, seconds, rounds):
 
 
 # ---- a full copy -----------------------------------------------------------------------------
-
-class Writer(threading.Thread):
-    """A steady load of SETs on the leader, stretch after stretch; looks at both servers' memory."""
-
-    def __init__(self, pair, keys):
-        super().__init__()
-        self.pair, self.ending, self.error = pair, False, None
-        self.load = ("-t", "set", "-k", keys, "--rate", COPY_RATE, "--seconds", STRETCH_S)
-        self.p999_ms = []
-        self.start()
-
-    def run(self):
-        try:
-            while not self.ending:
-                result, = servers.load(self.pair[0], *self.load, urgent=True)
-                self.p999_ms.append(result["p999_us"] / 1000)
-        except Exception as e:  # told by close
-            self.error = e
-
-    def close(self):
-        self.ending = True
-        self.join()
-        assert not self.error, self.error
-
 
 class Memory(threading.Thread):
     """The most that each of the servers takes until close."""
@@ -176,30 +152,28 @@ def copy_of(kind, options, keys):
     with leader_and_follower(kind, *options) as pair:
         filled.fill(keys, pair[0])
         time.sleep(filled.SETTLE_S)
-        with contextlib.closing(Writer(pair, keys)) as calm:
-            time.sleep(4 * STRETCH_S)
+        writes = ("-t", "set", "-k", keys, "--rate", COPY_RATE)
+        calm, = servers.load(pair[0], *writes, "--seconds", CALM_S, urgent=True)
         with contextlib.closing(Memory(pair)) as memory, \
-                contextlib.closing(Writer(pair, keys)) as busy:
+                servers.load_meanwhile(pair[0], *writes) as busy:
             before = [servers.cpu_s(server) for server in pair]
             took_s = follow(*pair)
             cpu_s = [servers.cpu_s(server) - was for server, was in zip(pair, before)]
         grown = [(most - was) / 1e6 for most, was in zip(memory.most, memory.before)]
-        return (took_s, *cpu_s, *grown, statistics.median(calm.p999_ms),
-                statistics.median(busy.p999_ms), max(busy.p999_ms))
+        return (took_s, *cpu_s, *grown, calm["p999_us"] / 1000, busy["p999_us"] / 1000,
+                busy["max_us"] / 1000)
 
 
 def full_copy(out, keys):
     out.note("A full copy of %d keys with values of 64 bytes, under %d SET/s on them: from "
              "REPLICAOF until the follower is on the stream. Memory: the most that is taken beyond "
-             "what was there before. p99.9 is that of stretches of %g s"
-             % (keys, COPY_RATE, STRETCH_S))
+             "what was there before" % (keys, COPY_RATE))
     ours = copy_of(servers.Kvstash, (), keys)
     theirs = copy_of(servers.Redis, AT_ONCE, keys)
     rows = (("time", "s"), ("leader's processor time", "s CPU"),
             ("follower's processor time", "s CPU"), ("leader's extra memory", "MB"),
-            ("follower's memory", "MB"), ("p99.9 of SETs before it, median", "ms"),
-            ("p99.9 of SETs meanwhile, median", "ms"),
-            ("p99.9 of SETs meanwhile, worst stretch", "ms"))
+            ("follower's memory", "MB"), ("p99.9 of SETs before it", "ms"),
+            ("p99.9 of SETs meanwhile", "ms"), ("longest SET meanwhile", "ms"))
     for (what, unit), a, b in zip(rows, ours, theirs):
         out.row("full copy: " + what, unit, a, b)
 

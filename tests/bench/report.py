@@ -1,14 +1,10 @@
-"""report.py - the rows of a benchmark as Markdown and JSON, with the machine, the commit and the date above them.
-
-A report that is saved leaves a page for each section in tests/bench/results, in the place of the section's last one: SECTION.md, or
-SECTION-PEER.md beside another server than redis-server."""
+"""report.py - the rows of a benchmark as Markdown and JSON, with the machine, the commit and the date above them."""
 import os
 import platform
 import subprocess
 import time
 
 TOP = os.path.abspath(__file__ + "/../../..")
-RESULTS = os.path.join(TOP, "tests", "bench", "results")
 
 
 def _first(path, key):
@@ -54,16 +50,14 @@ def number(value):
 class Report:
     """Collects rows; a section's table is printed when it is whole."""
 
-    def __init__(self, short, save=False, peer="redis-server", words=()):
+    def __init__(self, short, peer="redis-server", words=()):
         self.short = short
         self._words = words
         self._peer = peer
         self._is_other = peer != "redis-server"
-        self._save = save
         self.rows = []
         self.facts = {"machine": machine(), "commit": commit(), "date": time.strftime("%Y-%m-%d %H:%M UTC", time.gmtime())}
         self._section = ""
-        self._page = []
         self._pending = []
         self._more, self._has_head = (), False
         self._other = self._peer_name()
@@ -78,22 +72,18 @@ class Report:
     def heading(self):
         for name, value in self.facts.items():
             print("%s: %s" % (name, value))
+        print("peer: %s" % version(self._peer))
         if self.short:
             print("short run: the figures are coarse")
 
     def _tell(self, text):
         print(text, flush=True)
-        self._page.append(text)
 
     def section(self, name, title):
         self._section = name
         peer = "--peer %s " % os.path.basename(self._peer) if self._is_other else ""
         command = " ".join(["scripts/bench", *["--short"] * self.short, peer + name, *self._words])
         print("\n### %s\n\n%s\n" % (title, command), flush=True)
-        facts = [self.facts["machine"], "commit %s, %s" % (self.facts["commit"], self.facts["date"])]
-        if self._is_other:
-            facts.insert(0, version(self._peer))
-        self._page = ["# %s\n" % title, "`%s`: %s\n" % (command, "; ".join(facts))]
 
     def note(self, text):
         self._tell(text + "\n")
@@ -146,13 +136,8 @@ class Report:
         self._pending = []
 
     def flush(self):
-        """Prints what is left of the section's table, and saves its page."""
+        """Prints what is left of the section's table."""
         self.show()
-        if self._save:
-            os.makedirs(RESULTS, exist_ok=True)
-            name = self._section + ("-" + self._peer_name() if self._is_other else "")
-            with open(os.path.join(RESULTS, name + ".md"), "w", encoding="utf-8") as f:
-                f.write("\n".join(self._page).rstrip() + "\n")
         self._more, self._has_head, self._other = (), False, self._peer_name()
 
     def as_dict(self):

@@ -64,9 +64,9 @@ class Index:
     def ask(self, asked, share=100, option=""):
         query = "%s=>[KNN %d @v $q %s]" % (
             "*" if share == 100 else "@n:[0 (%d]" % share, NEAREST, option)
-        us, replies = min(self.server.timed([
+        us, replies = sorted(self.server.timed([
             ["FT.SEARCH", "v", query, "NOCONTENT", "PARAMS", 2, "q", q.tobytes(), "DIALECT", 2]
-            for q in asked]) for _ in range(3))
+            for q in asked]) for _ in range(3))[1]
         return us, [[int(key[2:]) for key in reply[1:]] for reply in replies]
 
     def asker(self, asked):
@@ -115,7 +115,7 @@ def by_hnswlib(members, asked):
 
     def search(effort):
         rounds = [library_us(lambda q: graph.find(q, effort)[0], asked) for _ in range(3)]
-        return min(rounds, key=lambda result: result[0])
+        return sorted(rounds, key=lambda result: result[0])[1]
     return add_us / len(members), search
 
 
@@ -133,9 +133,8 @@ def compare(out, servers, numpy, name, members, asked):
         if algorithm == "HNSW":
             add_us, search = by_hnswlib(members, asked)
             row("HNSW, adding a vector", "us CPU", lambda i: i.add_us, add_us, ratio_goal=1)
-            # Our least effort finds more than RECALL, so the row with a ratio's goal is the second.
             for recall, goal in ((RECALL, {"goal": GRAPH_GOAL_US if has_goals else None}),
-                                 (recall_of(indexes[0].ask(asked)[1], exact), {"ratio_goal": 1})):
+                                 (0.96, {"ratio_goal": 1}), (0.99, {"ratio_goal": 1})):
                 row("HNSW, recall %.3f or more" % recall, "us CPU",
                     lambda i, recall=recall: cost_at_recall(i.asker(asked), exact, recall),
                     cost_at_recall(search, exact, recall), **goal)

@@ -1,14 +1,14 @@
 """sections.py - what scripts/bench measures: one function for each section, with its goals beside the measurement."""
 import collections
 import contextlib
-import itertools
 import os
 import re
 import statistics
 import subprocess
-import threading
 import time
 
+import applications
+import builds
 import churn
 import clustered
 import cores
@@ -26,7 +26,9 @@ import scripts
 import searches
 import servers
 import shares
+import snapshots
 import starts
+import summary
 import time_series
 import tls
 import together
@@ -39,10 +41,6 @@ Section = collections.namedtuple("Section", "name title run")
 
 VALUES_BYTES = 128 << 20  # what the values of a filled server take at most, whatever their size
 MEMORY_SPARE = 1 << 30    # room in the region beyond the values, where memory is measured: keys, index, reserve
-HASH_SHARE = 5            # where pauses are measured: keys for each field of one large hash
-STRETCH_S = 0.1           # of a load whose latency is looked at: so short that most are missed by what takes the core twice a second
-STRETCHES_MIN = 20        # that the machine's host left alone, for a judgement;
-STRETCHES_TRIED = 5       # times as many as are wanted, at most
 
 
 def rounds(short, many=5):
@@ -265,148 +263,10 @@ def lock_death(out, short):
     out.row("lock owner's death to the waiter's lock, p50", "us", float(found.group(1)), goal=200)
 
 
-# ---- snapshots -------------------------------------------------------------------------------------------------------
-
-class Snapshots(threading.Thread):
-    """Asks for one snapshot after the other while a load runs; their lengths, and the memory taken meanwhile."""
-
-    def __init__(self, server, how_many):
-        super().__init__()
-        self.server, self.how_many = server, how_many
-        self.walls, self.memory, self.error = [], 0, None
-
-    def run(self):
-        try:
-            with self.server.connect() as c:
-                before = servers.memory_bytes(self.server)
-                for _ in range(self.how_many):
-                    begun = time.monotonic()
-                    assert c.command("BGSAVE") == "Background saving started"
-                    while b"rdb_bgsave_in_progress:1" in c.command("INFO", "persistence"):
-                        self.memory = max(self.memory, servers.memory_bytes(self.server) - before)
-                        time.sleep(0.02)
-                    self.walls.append(time.monotonic() - begun)
-                assert b"rdb_last_bgsave_status:ok" in c.command("INFO", "persistence")
-        except Exception as e:  # told by the caller
-            self.error = e
-
-
-def under_writes(server, keys, rate, seconds, saves):
-    """The server's processor time, and the snapshots made meanwhile."""
-    snapshots = Snapshots(server, saves)
-    before = servers.cpu_s(server)
-    snapshots.start()
-    servers.load(server, "-t", "set", "-k", keys, "--rate", rate, "--seconds", seconds)
-    snapshots.join()
-    assert not snapshots.error, snapshots.error
-    return servers.cpu_s(server) - before, snapshots
-
-
-def snapshot_of(server, keys, rate, seconds):
-    """What one snapshot costs under writes: a dict."""
-    with server:
-        filled.fill(keys, server)
-        time.sleep(filled.SETTLE_S)
-        quiet_cpu, _ = under_writes(server, keys, rate, seconds, 0)
-        busy_cpu, s = under_writes(server, keys, rate, seconds, 1)
-        return {"cpu": busy_cpu - quiet_cpu, "wall": s.walls[0], "memory": max(s.memory, 0) / 1e6}
-
-
-def bgsave(out, short):
-    keys, rate, seconds, many = (200000, 5000, 3, 1) if short else (5000000, 10000, 15, 3)
-    out.note("%d keys of 16 bytes with 64-byte values, %d SET/s on them, one BGSAVE within %d s; its processor time is that of the whole "
-             "server less that of the same load without it; memory: the most that was taken beyond what was there before. Medians of "
-             "%d rounds" % (keys, rate, seconds, many))
-    rows = [[snapshot_of(kind("--save", ""), keys, rate, seconds) for kind in (servers.Kvstash, servers.Redis)] for _ in range(many)]
-    for name, what, unit, goal in (("cpu", "CPU of a snapshot", "s", 0.25), ("wall", "time from BGSAVE to its end", "s", 0.35),
-                                   ("memory", "extra memory", "MB", 0.1)):
-        out.row(what, unit, *(statistics.median(r[which][name] for r in rows) for which in (0, 1)), ratio_goal=goal)
-
-
-class Saver(threading.Thread):
-    """Looks at a server as a load runs; with `saves` it has one snapshot made after the other. Ends with the last one's end."""
-
-    def __init__(self, server, saves):
-        super().__init__()
-        self.server, self.saves, self.ending, self.error = server, saves, False, None
-
-    def run(self):
-        try:
-            with self.server.connect() as c:
-                while not self.ending:
-                    time.sleep(0.05)
-                    running = b"rdb_bgsave_in_progress:1" in c.command("INFO", "persistence")
-                    if self.saves and not running and not self.ending:
-                        assert c.command("BGSAVE") == "Background saving started"
-                while b"rdb_bgsave_in_progress:1" in c.command("INFO", "persistence"):
-                    time.sleep(0.05)
-        except Exception as e:  # told by the caller
-            self.error = e
-
-
-def taken_ticks():
-    """How long the host of a virtual machine has let others have its processors, in ticks."""
-    with open("/proc/stat", encoding="ascii") as f:
-        return int(f.readline().split()[8])
-
-
-def pauses(server, saves, stretches, *options):
-    """p99.9 of each stretch of a paced load, in us, while snapshots run or while none does, until there are so many; None: one that the
-    host disturbed."""
-    saver = Saver(server, saves)
-    found = []
-    saver.start()
-    try:
-        while len(found) - found.count(None) < stretches and len(found) < STRETCHES_TRIED * stretches:
-            before = taken_ticks()
-            p999 = servers.load(server, *options, "--seconds", STRETCH_S, urgent=True)[0]["p999_us"]
-            found.append(p999 if taken_ticks() == before else None)
-    finally:
-        saver.ending = True
-        saver.join()
-    assert not saver.error, saver.error
-    return found
-
-
-def tell_pauses(out, test, found, both):
-    calm = {which: [v for v in values if v is not None] for which, values in found.items()}
-    if min(map(len, calm.values())) < 2:
-        out.note("%s: the machine's host left too few stretches alone" % test)
-        return
-    quarter = {which: statistics.quantiles(values, n=4, method="inclusive")[0] for which, values in calm.items()}
-    for saves, when in ((False, "no snapshot"), (True, "snapshots")):
-        what = "p99.9 of %s, %s" % (test, when)
-        out.row(what, "us", *(quarter[server, saves] for server in both))
-        out.row(what + ", median", "us", *(statistics.median(calm[server, saves]) for server in both))
-        out.row("left out", "%", *(100 * (1 - len(calm[server, saves]) / len(found[server, saves])) for server in both))
-    judged = min(len(calm[both[0], saves]) for saves in (False, True)) >= STRETCHES_MIN
-    out.row("%s: times as long with snapshots" % test, "", *(quarter[server, True] / quarter[server, False] for server in both),
-            goal=1.2 if judged else None)
-
-
-def bgsave_pauses(out, short):
-    keys, rates, stretches, many = (200000, (2500,), 4, 2) if short else (5000000, (10000, 2500), 20, 4)
-    fields = keys // HASH_SHARE
-    out.note("%d keys of 16 bytes with 64-byte values and a hash of %d fields; commands on one of them at a steady rate, without snapshots "
-             "and with one after the other, in turn for both servers, each with all its processes on one core. p99.9 of each of %d "
-             "stretches of %.1f s: the lower quartile is what counts, because what else the machine does only adds; the median shows how "
-             "much that was. Left out: stretches in which the host of a virtual machine stopped it"
-             % (keys, fields, stretches * many, STRETCH_S))
-    with servers.Kvstash("--save", "") as ours, servers.Redis("--save", "") as theirs, servers.beside_the_generator():
-        for server in (ours, theirs):
-            filled.fill(keys, server)
-            filled.fill(fields, server, test="hfill", fields=fields)
-        time.sleep(filled.SETTLE_S)
-        tests = (("SET", ("-t", "set", "-k", keys)), ("HSET into the hash", ("-t", "hset", "-k", fields, "--fields", fields)))
-        for rate, (test, options) in itertools.product(rates, tests):
-            found = collections.defaultdict(list)
-            for _, server, saves in itertools.product(range(many), (ours, theirs), (False, True)):
-                os.sync()  # what the last one left in the system's cache is not this one's load
-                found[server, saves] += pauses(server, saves, stretches, "--rate", rate, *options)
-            tell_pauses(out, "%s, %d/s" % (test, rate), found, (ours, theirs))
-
-
 SECTIONS = [
+    Section("summary", "The table of docs/performance.md", summary.run),
+    Section("applications", "Real libraries with their defaults", applications.run),
+    Section("builds", "Another build beside the tuned one", builds.run),
     Section("get-set", "CPU per GET and SET", get_set),
     Section("traces", "What traces cost", observed.traces),
     Section("shares", "CPU of common commands", shares.run),
@@ -435,8 +295,8 @@ SECTIONS = [
     Section("long-10m", "Who waits for a command over ten million elements", long.run_10m),
     Section("growth", "Latency while the table grows", growth),
     Section("growth-cost", "Processor time of each command while the table grows", growth_cost),
-    Section("bgsave", "A snapshot under writes", bgsave),
-    Section("bgsave-pauses", "Writers' latency while snapshots run", bgsave_pauses),
+    Section("bgsave", "A snapshot under writes", snapshots.costs),
+    Section("bgsave-pauses", "Writers' latency while snapshots run", snapshots.pauses),
     Section("load", "Loading files at a start", starts.load),
     Section("attach", "A start on a region that was left", starts.attach),
     Section("replication", "A follower's lag, cost and full copy", replication.run),

@@ -4,6 +4,7 @@ import ctypes
 import json
 import mmap
 import os
+import signal
 import subprocess
 
 import harness
@@ -113,19 +114,47 @@ def spent_ns(server):
     """Processor time of a server's living processes, more exactly than cpu_s."""
     total = 0
     for pid in server.processes():
-        with open("/proc/%d/schedstat" % pid, encoding="ascii") as f:
-            total += int(f.read().split()[0])
+        for task in os.listdir("/proc/%d/task" % pid):
+            with open("/proc/%d/task/%s/schedstat" % (pid, task), encoding="ascii") as f:
+                total += int(f.read().split()[0])
     return total
+
+
+def _start_load(server, options, urgent):
+    command = pinned("1", ["nice", "-n", "-20"] * urgent + [BENCHMARK, "--json", "-p", str(server.port)] + [str(o) for o in options])
+    return subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+
+
+def _results_of(process):
+    try:
+        out, errors = process.communicate(timeout=RUN_S)
+    finally:
+        process.kill()
+    assert process.returncode == 0, "%s: status %d: %s%s" % (" ".join(process.args), process.returncode, errors, out[-500:])
+    return [json.loads(line) for line in out.splitlines()]
 
 
 def load(server, *options, urgent=False):
     """Runs kvstash-benchmark on core 1; its results, one dict each. urgent: with precedence there, if that is allowed, because
     what else runs on the generator's core would count as the server's latency."""
-    command = pinned("1", ["nice", "-n", "-20"] * urgent + [BENCHMARK, "--json", "-p", str(server.port)] + [str(o) for o in options])
-    done = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, timeout=RUN_S, check=False)
-    if done.returncode != 0:
-        raise AssertionError("%s: status %d: %s%s" % (" ".join(command), done.returncode, done.stderr, done.stdout[-500:]))
-    return [json.loads(line) for line in done.stdout.splitlines()]
+    return _results_of(_start_load(server, options, urgent))
+
+
+def _catches(pid, number):
+    with open("/proc/%d/status" % pid, encoding="ascii") as f:
+        return int(f.read().split("SigCgt:")[1].split()[0], 16) >> (number - 1) & 1
+
+
+@contextlib.contextmanager
+def load_meanwhile(server, *options):
+    """Runs one test as long as the with-block. Afterwards the dict has its result, so percentiles are those of the whole run."""
+    process, result = _start_load(server, (*options, "--seconds", RUN_S), urgent=True), {}
+    try:
+        harness.wait_for("the load has begun", lambda: process.poll() is not None or _catches(process.pid, signal.SIGUSR1))
+        yield result
+    finally:
+        process.send_signal(signal.SIGUSR1)
+        result.update(*_results_of(process))
 
 
 def pairs(ours, theirs, *options):

@@ -1,8 +1,6 @@
 """time_series.py - time series: bytes a sample, processor time, and how long others wait.
 
-Redis 7 has no time series. The other column has figures that were measured once with
-RedisTimeSeries 8.10 in redis-server 8.8, and of a range of times the least. They are from another
-run on a busy machine, so ratios of time are only a guide."""
+No peer runs beside it, so the goals are fixed numbers."""
 import itertools
 import math
 import random
@@ -20,7 +18,7 @@ START = 1798761600000
 STEP_MS = 10000
 WAIT_GOAL_MS = 50
 THERMOMETER_GOAL = 1.5  # bytes a sample
-SHORT_REDIS_BYTES = 5700
+SHORT_GOAL_BYTES = 1140
 # A script makes the short series: a client in Python would take minutes for their samples.
 FILL_SHORT = """for i = tonumber(ARGV[1]), tonumber(ARGV[2]) do
     local key, words = 'sensor:' .. i, {}
@@ -46,9 +44,9 @@ def ratios(rng):
     return (repr(100 * rng.randint(200, 400) / rng.randint(990, 1010)) for _ in itertools.count())
 
 
-# Each with Redis's bytes a sample, and the share of these that is the goal.
-KINDS = [("thermometer, 2 decimals", thermometer, 6.28, 0.35), ("counter", counter, 2.50, 0.65),
-         ("computed ratios", ratios, 7.29, 1.15)]
+# Each with its goal in bytes a sample.
+KINDS = [("thermometer, 2 decimals", thermometer, 2.198), ("counter", counter, 1.625),
+         ("computed ratios", ratios, 8.38)]
 
 
 def fill(c, key, values, n):
@@ -86,29 +84,28 @@ def cost_ns(server, c, requests, pipeline=1):
 
 def long_series(out, c, n):
     """Leaves the thermometer in the key s."""
-    for name, values, redis, goal in reversed(KINDS):
+    for name, values, goal in reversed(KINDS):
         fill(c, "s", values(random.Random(1)), n)
         each = c.command("MEMORY", "USAGE", "s", "SAMPLES", 0) / n
-        out.row("%s, %d samples" % (name, n), "bytes a sample", each, redis, ratio_goal=goal)
-    out.row("the same, against a fixed goal", "bytes a sample", each, goal=THERMOMETER_GOAL)
+        out.row("%s, %d samples" % (name, n), "bytes a sample", each, goal=goal)
+    out.row("the same, against a second goal", "bytes a sample", each, goal=THERMOMETER_GOAL)
 
 
 def commands(out, server, c, n, calls):
     rng, end = random.Random(2), START + n * STEP_MS
-    for samples, redis, goal, span in (6, 50, 0.6, min(n, 30000)), (2160, 17, 0.1, n):
+    for samples, goal, span in (6, 30, min(n, 30000)), (2160, 1.7, n):
         query = ["TS.RANGE", "s", START, START + span * STEP_MS - 1, "AGGREGATION", "avg",
                  samples * STEP_MS]
         out.row("TS.RANGE, avg of %d, in %d samples" % (samples, n), "ns CPU a sample",
-                cost_ns(server, c, [query] * 20) / span, redis, ratio_goal=goal)
+                cost_ns(server, c, [query] * 20) / span, goal=goal)
     c.command("COPY", "s", "t", "REPLACE")
     adds = [["TS.ADD", "t", end + i * STEP_MS, value]
             for i, value in zip(range(calls), thermometer(rng))]
     out.row("TS.ADD, pipeline 16, behind %d samples" % n, "ns CPU", cost_ns(server, c, adds, 16),
-            2000, ratio_goal=0.5)
+            goal=1000)
     late = [["TS.ADD", "t", START + i * STEP_MS + STEP_MS // 2, "21.37"]
             for i in rng.sample(range(n), calls // 10)]
-    out.row("a late sample among %d" % n, "ns CPU", cost_ns(server, c, late, 16), 19000,
-            ratio_goal=0.3)
+    out.row("a late sample among %d" % n, "ns CPU", cost_ns(server, c, late, 16), goal=5700)
     c.command("DEL", "t")
 
 
@@ -153,14 +150,14 @@ def short_series(out, count):
                 assert c.command("EVAL", script, 0, first, first + 99) is None
             made = n
             out.row("%d series with 5 labels and 1 to 100 samples" % n, "bytes a series",
-                    (used(server) - empty) / n, SHORT_REDIS_BYTES, ratio_goal=0.2)
+                    (used(server) - empty) / n, goal=SHORT_GOAL_BYTES)
             out.row("TS.MGET of one of them", "ns CPU", cost_ns(
                 server, c, [["TS.MGET", "FILTER", "kind=temperature", "id=77"]] * 200))
 
 
 def run(out, short):
     scale = 10 if short else 1
-    out.note("one worker; all of a server's processes counted; Redis's figures are older")
+    out.note("one worker; all of a server's processes counted")
     with servers.Kvstash() as server, server.connect() as c:
         for n in SAMPLES // scale, 10 * SAMPLES // scale:
             long_series(out, c, n)

@@ -157,7 +157,7 @@ def together(out, short):
         both = (ours, theirs)
         (a,), (b,) = in_turn(both, rounds, lambda s: transactions(s, seconds))
         out.row("MULTI, 10 SETs, EXEC; %d on their way" % BATCH, "us CPU", a, b, ratio_goal=1)
-        a, b = in_turn(both, rounds, lambda s: wake_ups(s, 200 if short else 2000))
+        a, b = (wake_ups(s, 200 if short else 10000) for s in both)
         for what, x, y in zip(("p50", "p99"), a, b):
             out.row("LPUSH to a waiting BRPOP's reply, " + what, "us", x, y, ratio_goal=1)
         waiting = 1000 if short else 10000

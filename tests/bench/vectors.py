@@ -153,7 +153,7 @@ def measure(searchers, asked, nearest):
         due = [searcher for searcher in searchers if wants_more_effort(points[searcher])]
         rounds = [[searcher.search(asked, effort) for searcher in due] for _ in range(ROUNDS)]
         for searcher, results in zip(due, zip(*rounds)):
-            found, cost = min(results, key=lambda result: result[1])
+            found, cost = sorted(results, key=lambda result: result[1])[ROUNDS // 2]
             right = sum(len(true.intersection(row)) for true, row in zip(names, found))
             points[searcher].append((right / len(asked) / NEAREST, cost / len(asked)))
     return points
@@ -194,7 +194,8 @@ def run(out, short):
     dims = int(os.environ.get("KVSTASH_DIMENSIONS", 0))
     kind = "generated vectors of %d dimensions" % dims if dims else "pictures of Fashion-MNIST"
     out.note("%d %s, the %d nearest by cosine; M %d. Servers: one worker, %d requests under way, "
-             "all processes counted. The libraries have no network"
+             "all processes counted. The libraries have no network. Times are medians, "
+             "interpolated between the two measured recalls around the row's"
              % (count, kind, NEAREST, M, AT_ONCE))
     out.note(report.version(REDIS) if REDIS
              else "KVSTASH_REDIS8 names no redis-server of version 8 to compare with")

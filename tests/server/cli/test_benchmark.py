@@ -146,6 +146,16 @@ def passwords():
         assert status == 1
 
 
+def a_signal_stops_the_test(server):
+    before = calls(server, "set")
+    words = [BENCHMARK, "--json", "-p", str(server.port), "-t", "set", "--rate", "500", "--seconds", str(2 * RUN_S)]
+    with subprocess.Popen(words, stdout=subprocess.PIPE) as load:
+        harness.wait_for("the test runs", lambda: calls(server, "set") > before)
+        load.send_signal(signal.SIGUSR1)
+        result = json.loads(load.communicate(timeout=RUN_S)[0])
+    assert load.returncode == 0 and result["commands"] == calls(server, "set") - before
+
+
 def pairs(ours, theirs):
     rows = results("-p", ours.port, "--against", "127.0.0.1:%d" % theirs.port, "-t", "set", "-n", 2000, "--rounds", 3, "-P", 4)
     runs, pair = rows[:-1], rows[-1]
@@ -169,6 +179,7 @@ def main():
         paced_latency_counts_from_the_schedule(redis)
         the_generators_own_pause_is_nobodys_latency(redis)
         errors_are_seen(redis)
+        a_signal_stops_the_test(redis)
         with harness.Kvstash(workers=2) as kvstash:
             fill_writes_every_key(kvstash)
             tests_send_what_they_say(kvstash)

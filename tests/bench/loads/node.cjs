@@ -1,0 +1,166 @@
+// node.cjs NAME PORT UNITS - the loads of ../applications.py that run on Node.js.
+//
+// A load connects, and returns its senders: functions that each do one unit. A load with consumers
+// also says how often these call consumed() for each unit.
+"use strict";
+const assert = require("assert");
+const { EventEmitter, once } = require("events");
+const net = require("net");
+const Redis = require("ioredis");
+
+const address = { host: "127.0.0.1", port: Number(process.argv[3]) };
+const units = Number(process.argv[4]);
+const progress = new EventEmitter();
+let outstanding = 0;
+
+function consumed(count = 1) {
+    outstanding -= count;
+    if (outstanding === 0) progress.emit("drained");
+}
+
+function job(number) {
+    return { number, customer: `customer-${number}`, body: "j".repeat(200) };
+}
+
+async function connect(count) {
+    const connections = [];
+    while (connections.length < count) {
+        connections.push(new Redis(address));
+        await once(connections.at(-1), "ready");
+    }
+    return connections;
+}
+
+async function forever(step) {
+    for (;;) await step();
+}
+
+async function bullmq(queues) {
+    const { Queue, Worker } = require("bullmq");
+    const senders = [];
+    for (let i = 0; i < 8; i++) {
+        const queue = new Queue(`jobs-${i % queues}`, { connection: address });
+        const options = { connection: address, concurrency: 8 };
+        const worker = new Worker(queue.name, async () => "ok", options);
+        worker.on("completed", () => consumed());
+        await queue.waitUntilReady();
+        await worker.waitUntilReady();
+        senders.push(n => queue.add("job", job(n), { removeOnComplete: 1000 }));
+    }
+    return { senders, deliveries: 1 };
+}
+
+async function bull() {
+    const Queue = require("bull");
+    const senders = [];
+    for (let i = 0; i < 4; i++) {
+        const queue = new Queue("jobs", { redis: address });
+        queue.on("completed", () => consumed());
+        queue.process(8, async () => "ok");
+        await queue.isReady();
+        senders.push(n => queue.add(job(n), { removeOnComplete: true }));
+    }
+    return { senders, deliveries: 1 };
+}
+
+async function listQueue() {
+    for (const c of await connect(25)) {
+        forever(() => c.brpop("high", "normal", "low", 0).then(() => consumed()));
+    }
+    const push = c => n =>
+        c.multi().sadd("lists", "normal").lpush("normal", JSON.stringify(job(n))).exec();
+    return { senders: (await connect(8)).map(push), deliveries: 1 };
+}
+
+async function streamGroup() {
+    const readers = await connect(16);
+    await readers[0].xgroup("CREATE", "log", "readers", 0, "MKSTREAM");
+    for (const [name, c] of readers.entries()) {
+        forever(async () => {
+            const [[, entries]] = await c.xreadgroup(
+                "GROUP", "readers", name, "COUNT", 10, "BLOCK", 0, "STREAMS", "log", ">");
+            consumed(await c.xack("log", "readers", entries.map(([id]) => id)));
+        });
+    }
+    const add = c => n => c.xadd("log", "MAXLEN", "~", 100000, "*", "job", JSON.stringify(job(n)));
+    return { senders: (await connect(8)).map(add), deliveries: 1 };
+}
+
+async function chat() {
+    for (const c of await connect(10)) await c.on("message", () => consumed()).subscribe("chat:a");
+    for (const c of await connect(10)) await c.on("pmessage", () => consumed()).psubscribe("chat*");
+    const publish = c => n => c.publish("chat:a", JSON.stringify(job(n)));
+    return { senders: (await connect(8)).map(publish), deliveries: 20 };
+}
+
+async function rateLimiter() {
+    const { RateLimiterRedis } = require("rate-limiter-flexible");
+    const limit = c => {
+        const limiter = new RateLimiterRedis({ storeClient: c, points: units, duration: 60 });
+        return n => limiter.consume(`customer-${n % 5000}`);
+    };
+    return { senders: (await connect(32)).map(limit) };
+}
+
+async function locks() {
+    const Redlock = require("redlock");
+    const lock = c => {
+        const manager = new Redlock([c]);
+        return n => manager.lock(`lock:${n}`, 10000).then(held => held.unlock());
+    };
+    return { senders: (await connect(32)).map(lock) };
+}
+
+async function pages() {
+    const count = 2000;
+    const html = Buffer.alloc(30000, "h");
+    const visitors = await connect(32);
+    for (let n = 0; n < count; n++) await visitors[0].setex(`html:${n}`, 3600, html);
+    const visit = c => async n => {
+        const key = `html:${n * 13 % count}`;
+        if (n % 10 === 0) await c.setex(key, 3600, html);
+        else assert.strictEqual((await c.getBuffer(key)).length, html.length);
+    };
+    return { senders: visitors.map(visit) };
+}
+
+// A web request that opens its own connection to read and renew a session.
+async function webRequest(n) {
+    const socket = net.connect(address);
+    const key = `session:${n % 5000}`;
+    for (const line of ["SELECT 1", `GET ${key}`, `SETEX ${key} 3600 ${"s".repeat(300)}`]) {
+        socket.write(`${line}\r\n`);
+        assert.doesNotMatch(String(await once(socket, "data")), /^-/);
+    }
+    await once(socket.end(), "close");
+}
+
+const LOADS = {
+    "bullmq": () => bullmq(1),
+    "bullmq-8-queues": () => bullmq(8),
+    "list-queue": listQueue,
+    "stream-group": streamGroup,
+    "rate-limiter": rateLimiter,
+    "connections": () => ({ senders: Array(16).fill(webRequest) }),
+    bull, chat, locks, pages,
+};
+
+async function main() {
+    const { senders, deliveries = 0 } = await LOADS[process.argv[2]]();
+    const latencies = [];
+    let started = 0;
+    outstanding = units * deliveries;
+    console.log("ready");
+    await once(process.stdin, "data");
+    await Promise.all(senders.map(async send => {
+        while (started < units) {
+            const begun = performance.now();
+            await send(started++);
+            latencies.push(performance.now() - begun);
+        }
+    }));
+    if (outstanding > 0) await once(progress, "drained");
+    process.stdout.write(`${JSON.stringify(latencies)}\n`, () => process.exit(0));
+}
+
+main();
