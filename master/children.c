@@ -43,7 +43,7 @@ static process_main_fn *const entries[SHM_PROC_KINDS] = {
 #include "shm/tbl_processes.h"
 };
 
-/* The first indexer has the agent's slot, because no server has both. Further ones get slots that are left (start_data.c). */
+/* If all of these run, the first indexer takes the slot of a loader (start_data.c) or of a spare worker (resize_workers_max). */
 enum {
     OTHERS = 0
 #define PROCESS(KIND, name, number, most, count, duties) + (number == SHM_PROC_WORKER || number == SHM_PROC_INDEXER ? 0 : most)
@@ -60,7 +60,7 @@ children_count(struct heritage *h, const struct config_sh *c)
 #define LOADING 0
 #define PROCESS(KIND, name, number, most, count_of, duties) h->count[SHM_PROC_##KIND] = count_of;
 #include "shm/tbl_processes.h"
-    if (h->count[SHM_PROC_AGENT] > 0) /* a cluster has no search */
+    if (config_value(c, PARAM_CLUSTER_ENABLED)) /* a cluster has no search */
         h->count[SHM_PROC_INDEXER] = 0;
 }
 

@@ -88,11 +88,20 @@ refuse_size(const struct shm_region *r, uint64_t bytes)
     return why;
 }
 
+unsigned
+resize_workers_max(const struct heritage *h, const struct shm_region *r)
+{
+    unsigned others = heritage_first(h, SHM_PROC_LOADER) - heritage_workers(h);
+    unsigned room = r->nslots - others - (h->count[SHM_PROC_INDEXER] > 0);
+    unsigned most = region_open_workers(r);
+    return room < most ? room : most;
+}
+
 static const char *
 refuse_workers(const struct heritage *h, int64_t workers)
 {
     static char why[256];
-    unsigned most = region_open_workers(h->region);
+    unsigned most = resize_workers_max(h, h->region);
     if (workers == 0)
         return "0 (automatic) is only valid at startup: give a number";
     if (workers <= heritage_workers(h) - h->offloads)
@@ -161,7 +170,7 @@ unsigned
 resize_places(const struct heritage *h, const struct control_sh *control)
 {
     int64_t wanted = config_value(&control->config.live, PARAM_WORKERS);
-    unsigned most = region_open_workers(h->region);
+    unsigned most = resize_workers_max(h, h->region);
     unsigned places = wanted < most ? (unsigned)wanted : most;
     return places > heritage_workers(h) - h->offloads ? places : 0;
 }

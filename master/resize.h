@@ -41,4 +41,7 @@ unsigned resize_workers(const struct heritage *h, const struct control_sh *contr
 /* and for how many there are to be places; 0: there are enough. */
 unsigned resize_places(const struct heritage *h, const struct control_sh *control);
 
+/* How many workers fit into this region beside the other lasting processes and one indexer. */
+unsigned resize_workers_max(const struct heritage *h, const struct shm_region *r);
+
 #endif

@@ -121,6 +121,15 @@ fit_workers(struct start_data *d, unsigned most, uint64_t bytes)
         most);
 }
 
+/* Loaders leave the indexers their slots. */
+static void
+fit_loaders(struct start_data *d)
+{
+    const unsigned wanted = start_load_parts(&d->choice), taken = heritage_slots(d->heritage);
+    const unsigned most = d->region->nslots > taken ? d->region->nslots - taken : 1;
+    d->heritage->count[SHM_PROC_LOADER] = wanted < most ? wanted : most;
+}
+
 /* Indexers come last, so they get the slots that all other processes leave: at least one. */
 static void
 fit_indexers(struct start_data *d)
@@ -232,7 +241,7 @@ start_data_choose(struct start_data *d)
         return leave(d);
     }
     if (d->choice.what == BOOT_ATTACH)
-        fit_workers(d, region_open_workers(d->region), shm_region_room(d->region));
+        fit_workers(d, resize_workers_max(d->heritage, d->region), shm_region_room(d->region));
     else
         fit_workers(d, (unsigned)params[PARAM_WORKERS].max, region_open_bytes(&w, d->place.path));
     return true;
@@ -380,7 +389,7 @@ make_region(struct start_data *d, const struct region_wish *w)
     /* so that files which are given up now are never taken for newer ones */
     atomic_store(&r->header->ticket, d->choice.ticket + 1);
     if (d->choice.what == BOOT_LOAD) {
-        d->heritage->count[SHM_PROC_LOADER] = start_load_parts(&d->choice);
+        fit_loaders(d);
         atomic_store(&r->header->state, SHM_REGION_LOADING);
         return true;
     }

@@ -47,6 +47,16 @@ def checks_leave_no_connection(pod, leader):
     harness.wait_for("all are closed", lambda: b"cmd=NULL" not in leader.command("CLIENT", "LIST"))
 
 
+def existing_keys_are_indexed(leader, follower):
+    books = 3000  # more than FT.CREATE indexes by itself
+    fill = "for i = 1, ARGV[1] do redis.call('HSET', 'book:' .. i, 'title', 'hello') end"
+    assert leader.command("EVAL", fill, 0, books) is None
+    assert leader.command(*"FT.CREATE books PREFIX 1 book: SCHEMA title TEXT".split()) == "OK"
+    search = "FT.SEARCH books hello LIMIT 0 0".split()
+    for p in (leader, follower):
+        harness.wait_for("the index is built", lambda p=p: p.command(*search) == [books])
+
+
 def the_port_follows_the_leader(group):
     old = leader_of(group)
     others = [p for p in group if p is not old]
@@ -73,13 +83,14 @@ def main():
         wait_until_ready(*group)
         for p in group:
             p.expect_logged("sentinel: ")
-            p.expect_logged("engine")
+            p.expect_logged("etcd")
             with harness.Connection(p.sentinel_port) as c:
                 assert c.command("SENTINEL", "MASTER", NAME).text.startswith("NOAUTH")
         leader = leader_of(group)
         follower = next(p for p in group if p is not leader)
         harness.case(bytes_pass_whole, follower)
         harness.case(checks_leave_no_connection, follower, leader)
+        harness.case(existing_keys_are_indexed, leader, follower)
         harness.case(the_port_follows_the_leader, group)
         for p in group:
             with open(p.file, encoding="utf-8") as f:
