@@ -17,11 +17,11 @@
 #include "runtime/long/long_queue.h"
 #include "runtime/long/long_read.h"
 #include "runtime/server/process.h"
+#include "shm/shm_headroom.h"
 #include "shm/shm_hollow.h"
 #include "shm/shm_lock.h"
 #include "shm/shm_proc.h"
 #include "shm/shm_ring.h"
-#include "shm/shm_span.h"
 
 #define MS 1000000LL
 #define LATE_NS                                                                                    \
@@ -68,8 +68,10 @@ static bool
 memory_is_short(const struct shm_region *r)
 {
     const struct shm_header_sh *h = r->header;
-    return atomic_load(&h->free_spans) + shm_hollow_room(h) <= shm_span_reserve(r) &&
-        atomic_load(&h->committed_extents) >= atomic_load(&h->committed_limit);
+    uint64_t have = atomic_load(&h->committed_extents), limit = atomic_load(&h->committed_limit);
+    uint64_t uncommitted = limit > have ? (limit - have) * SHM_SPANS_PER_EXTENT : 0;
+    return atomic_load(&h->free_spans) + shm_hollow_room(h) + uncommitted <=
+        shm_headroom_floor(r, SHM_RANK_CLIENT);
 }
 
 /* Are there records that the persister has not dealt with? Their writers will wait for it. */

@@ -11,6 +11,7 @@
 #include "persist/aof_render.h"
 #include "persist/log_merge.h"
 #include "replication/replica/managed.h"
+#include "runtime/memory/room.h"
 #include "runtime/server/process.h"
 #include "shm/shm_back.h"
 #include "shm/shm_proc.h"
@@ -117,6 +118,7 @@ end(struct feed *f, bool keep)
     f->on = f->cuts = false;
     if (!keep)
         shm_stream_reset(&f->stream, f->stream.at, NO_MARK);
+    atomic_store(&f->p->engine.control->stream_bytes, shm_stream_memory(&f->sh->stream));
     if (!aof_needs_rings(f->p->aof)) /* what nobody will read any more */
         shm_ring_open(&f->merge.reader, r, atomic_load(&r->header->ticket), UINT64_MAX);
 }
@@ -171,6 +173,7 @@ take(struct feed *f)
     enum shm_ring_result got = log_merge_take(&f->merge, g, GROUP_BYTES);
     f->db = g->db;
     size_t n = buf_pending(&g->bytes) - AOF_GROUP_LINE;
+    room_for_stream(&f->p->engine, n);
     if (n > 0 && !shm_stream_append(&f->stream, buf_head(&g->bytes) + AOF_GROUP_LINE, n)) {
         tell_lack(f);
         f->db = AOF_RENDER_NO_DB;

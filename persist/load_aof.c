@@ -32,6 +32,7 @@
 #include "runtime/call/cmd.h"
 #include "runtime/call/command_keys.h"
 #include "runtime/server/control.h"
+#include "shm/shm_alloc.h"
 
 #define BATCH_ARGS 256u   /* of all commands of a batch */
 #define TOLD_EVERY 8u     /* batches between two looks at the others, and at what is to be freed */
@@ -179,13 +180,29 @@ look_at_reply(struct replay *r, const struct cmd *c)
     return LOAD_DONE;
 }
 
+/* Loaders are at different places of the log, so together they may hold more than the server ever did. In the next attempt the first
+ * one runs everything. */
+static enum load_result
+begin_anew_alone(struct loader *l)
+{
+    uint64_t attempt = l->attempt;
+    if (atomic_compare_exchange_strong(&l->sh->attempt, &attempt, attempt + 1))
+        log_notice("%s: the region is too full to load it in parallel; loading it again with one process", l->sh->path);
+    shm_alloc_release_claims(&l->engine->tx, 0);
+    return LOAD_ANEW;
+}
+
 static enum load_result
 run_now(struct replay *r, struct cmd *c)
 {
     struct loader *l = r->l;
     struct shm_tx *tx = &l->engine->tx;
     replay_set_from_redis(!r->now->grouped);
+    if ((c->row->flags & CMD_WRITE) && !loader_make_room(l, r->alone, r->now->end - r->now->offset))
+        return refuse_for(r, "needs more private memory than there is", "free memory");
     enum exec_result result = exec_replay(c);
+    if (tx->want == SHM_WANT_LIMIT && l->parts > 1 && l->attempt == 1)
+        return begin_anew_alone(l);
     if (tx->want == SHM_WANT_LIMIT || tx->want == SHM_WANT_HEAP || buf_failed(&l->replies)) {
         loading_fail(l->sh, "%s: byte %lu: out of memory; " LOADER_REMEDY_MEMORY, r->f->path, (unsigned long)r->now->offset);
         return LOAD_FAILED;
@@ -211,7 +228,8 @@ run_together(struct replay *r, struct cmd *c, uint32_t parts)
     if (!mine)
         return LOAD_DONE;
     enum load_result result = run_now(r, c);
-    loader_met(r->l, r->now->offset);
+    if (result == LOAD_DONE)
+        loader_met(r->l, r->now->offset);
     return result;
 }
 
@@ -268,6 +286,8 @@ share_out(struct replay *r, bool alone)
 static enum load_result
 count(struct replay *r)
 {
+    if (r->l->attempt > 1 && r->l->parts > 1)
+        return share_out(r, true);
     if (++r->counted < COUNTED)
         return LOAD_DONE;
     bool alone = r->shared > MEETINGS_MAX;

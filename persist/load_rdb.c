@@ -31,6 +31,7 @@
 #define BATCH 1024u
 /* Keys of a batch that are fetched at once. With fewer, memory is waited for; with more, what is fetched is driven out again: the
  * headers of segments all fall into one set of the first cache, which holds a dozen. */
+#define ROOM_BYTES 16384u /* of the file between two looks at the free memory */
 #define GROUP 16u
 #define BYTES_A_KEY 16u  /* of a file, at least, where the index is made for all of them */
 #define PRESIZE_MIN 64u  /* keys of a shard that the index is made for at once */
@@ -218,17 +219,33 @@ enter_own(struct loader *l)
         shm_tx_enter(&l->engine->tx, &(uint16_t){(uint16_t)i}, 1);
 }
 
+/* Between two keys of a batch. */
+static bool
+make_room(struct loader *l, uint64_t bytes)
+{
+    bool ok = shm_tx_commit(&l->engine->tx) && loader_make_room(l, false, bytes);
+    enter_own(l);
+    return ok;
+}
+
 /* Puts the batch in, by shard; once something is wrong, only what stands before that. */
 static enum load_result
 put_batch(struct load *d)
 {
     enum load_result result = LOAD_DONE;
+    size_t unchecked = ROOM_BYTES;
     for (unsigned i = 0; i < d->n; i++) {
         const struct load_key *key = &d->batch[d->order[i]];
         if (i % GROUP == 0)
             fetch(d, d->order + i, d->n - i < GROUP ? d->n - i : GROUP);
         if (key->from >= d->wrong_at)
             continue;
+        unchecked += key->to - key->from;
+        if (unchecked >= ROOM_BYTES && result == LOAD_DONE) {
+            unchecked = 0;
+            if (!make_room(d->l, key->to - key->from))
+                return took(d, key, LOAD_KEY_MEMORY);
+        }
         enum load_key_result got = load_key(&d->keys, key);
         if (took(d, key, got) != LOAD_DONE)
             result = LOAD_FAILED;

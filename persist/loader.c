@@ -112,6 +112,15 @@ loader_reclaim(struct loader *l, bool alone)
 }
 
 bool
+loader_make_room(struct loader *l, bool alone, uint64_t bytes)
+{
+    unsigned step = alone ? 1 : l->parts;
+    if (l->room.step != step)
+        l->room = (struct room_loader){.first = l->own, .step = step};
+    return (alone && l->own != 0) || room_make_for_loader(&l->room, l->engine, bytes);
+}
+
+bool
 loader_read_lineage(const char text[32], uint8_t lineage[16])
 {
     static const char digits[] = "0123456789abcdef";
@@ -205,7 +214,8 @@ load_one(struct loader *l, const char *path, bool last)
     load_file_all(&f);
     enum load_result result = load_aof(l, &f, last);
     l->base += f.n;
-    loader_at(l, 0);
+    if (result == LOAD_DONE) /* else its shards are half changed, and no other part may enter them */
+        loader_at(l, 0);
     load_file_close(&f);
     return result;
 }
@@ -263,6 +273,7 @@ loader_run(struct loader *l)
     l->torn = false;
     l->keys = l->expired = l->commands = l->errors = 0;
     l->session.db = 0;
+    l->room = (struct room_loader){0};
     l->engine->tx.broken = false;
     switch (atomic_load(&l->sh->source)) {
     case LOADING_RDB:

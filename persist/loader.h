@@ -12,6 +12,7 @@
 
 #include "lib/base/buf.h"
 #include "runtime/call/session.h"
+#include "runtime/memory/room_make.h"
 #include "runtime/server/control.h"
 #include "runtime/server/engine.h"
 
@@ -30,6 +31,7 @@ struct loader {
     bool keeps;             /* what is in memory stays: a check finds the keys that are there */
     bool replace;           /* keys of an RDB file that are there already give way (DEBUG RELOAD MERGE); else they are damage */
     bool expires_nothing;   /* keys of an RDB file whose time has passed are loaded: the leader will delete them */
+    struct room_loader room;
     struct session session; /* on whose behalf commands run */
     struct buf replies;     /* thrown away, but for errors */
     uint64_t base;          /* bytes of the files before the current one */
@@ -96,6 +98,9 @@ void loader_met(struct loader *l, uint64_t offset);
 /* Frees a bounded number of blocks of what was unlinked in this part's shards; the housekeeper stands outside the gate. alone: the first
  * part has all shards now, the others none. */
 void loader_reclaim(struct loader *l, bool alone);
+/* Between transactions, while no other part can enter this one's shards: makes room for about `bytes`. alone: as above. False: no
+ * private memory. */
+bool loader_make_room(struct loader *l, bool alone, uint64_t bytes);
 /* 32 hexadecimal digits. */
 bool loader_read_lineage(const char text[32], uint8_t lineage[16]);
 /* The decimal number at the front of n bytes; 0: there is none. */

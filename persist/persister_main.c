@@ -29,6 +29,7 @@
 #include "runtime/server/usage.h"
 #include "shm/shm_crash.h"
 #include "shm/shm_epoch.h"
+#include "shm/shm_headroom.h"
 #include "shm/shm_proc.h"
 #include "shm/shm_recover.h"
 #include "shm/shm_ring_back.h"
@@ -265,6 +266,7 @@ persister_main(const struct heritage *h, unsigned slot)
         give_up(&p, "make", "its event loop");
     p.engine.doing = &h->report->doing;
     p.engine.hangups = h->hangups;
+    shm_headroom_set_rank(SHM_RANK_SERVER);
     p.engine.tx.urgent = true; /* a full server can be saved, too */
     shm_crash_watch(&p.shared->crash_asked);
     config_settle(&p.engine);

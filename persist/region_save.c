@@ -20,6 +20,7 @@
 #include "search/store/search_files.h"
 #include "shm/shm_cut_abort.h"
 #include "shm/shm_epoch.h"
+#include "shm/shm_headroom.h"
 #include "shm/shm_hollow.h"
 #include "shm/shm_lock.h"
 
@@ -172,6 +173,7 @@ region_save(struct shm_region *r, int dir, const char *name, char *why, size_t r
         snprintf(why, room, "out of process memory");
         return false;
     }
+    shm_headroom_set_rank(SHM_RANK_SERVER);
     s.tx.urgent = true; /* a full region can be saved, too */
     shm_epoch_enter(r, SLOT);
     bool made = cut(&s);

@@ -34,6 +34,7 @@
 #include "persist/rdb_write.h"
 #include "persist/slot_sink.h"
 #include "replication/replica/replica.h"
+#include "runtime/memory/room.h"
 #include "runtime/server/control.h"
 #include "runtime/server/usage.h"
 #include "search/store/search_files.h"
@@ -85,6 +86,7 @@ struct snapshot {
     char why[FILE_ASIDE_WHY_MAX];
     uint64_t crc, bytes;
     int64_t began_ns, told_ns;
+    int64_t short_ns; /* since when it waits for memory; 0: it does not */
     struct slice_work work;
 };
 
@@ -211,6 +213,19 @@ fail(struct snapshot *s, const char *format, ...)
     drop(s);
 }
 
+/* After a transaction has failed. True: it lacked memory that may yet come, and is tried again. */
+static bool
+awaits_room(struct snapshot *s)
+{
+    if (s->engine->tx.want != SHM_WANT_LIMIT)
+        return false;
+    if (s->short_ns == 0)
+        s->short_ns = clock_ns();
+    room_ask(s->engine, 0); /* even without hope: a large command's journal may hold the reserve for a moment */
+    rest_for(s, AGAIN_S);
+    return clock_ns() - s->short_ns < ROOM_PATIENCE_NS;
+}
+
 /* ---- the cut --------------------------------------------------------------------------------------------------------------- */
 
 /* The last ticket that is in the file. Changes draw none while the log is off, so the snapshot draws one for them: with `kvstash-unlogged` it
@@ -327,6 +342,8 @@ try_cut(struct snapshot *s)
         rest_for(s, AGAIN_S + CUT_REST * (double)patience_ns / 1e9);
         return;
     case SHM_CUT_FAILED:
+        if (awaits_room(s))
+            return;
         fail(s, "%s", s->engine->tx.want == SHM_WANT_SHARD ? "a shard is switched off" : "no memory for the snapshot");
     }
 }
@@ -406,6 +423,7 @@ walk_step(struct snapshot *s, size_t budget)
         rdb_write_undo(&s->write);
     switch (got) {
     case TYPE_WALK_MORE:
+        s->short_ns = 0;
         if (buf_pending(&s->out) >= CHUNK_BYTES || buf_failed(&s->out))
             send(s);
         return true;
@@ -419,6 +437,8 @@ walk_step(struct snapshot *s, size_t budget)
         fail(s, "no memory for old versions of keys changed during the snapshot, or the data were reloaded");
         return false;
     case TYPE_WALK_FAILED:
+        if (awaits_room(s))
+            return false;
         fail(s, "%s", rdb_write_failed(&s->write) ? "out of process memory" : "a shard is switched off");
         return false;
     }
@@ -453,7 +473,7 @@ walk_turn(struct snapshot *s)
         drop(s);
     else if (file_thread_bytes(s->thread) >= BEHIND_BYTES)
         rest(s); /* until a job is done */
-    else if (!ev_is_active(&s->again) && is_serving(s))
+    else if (!ev_is_active(&s->again) && is_serving(s) && !room_wanted(s->engine->control))
         nap(s);
 }
 
@@ -575,6 +595,7 @@ snapshot_begin(struct snapshot *s, const struct snapshot_order *o)
     s->aborted = s->failed = s->walked = false;
     s->why[0] = '\0';
     s->crc = s->bytes = 0;
+    s->short_ns = 0;
     s->checksum = config_yes(s->engine, PARAM_RDBCHECKSUM);
     s->cut.ticket = s->walk.keys = 0;
     s->some = (struct slot_sink){.region = s->engine->region, .slots = o->slots};

@@ -14,6 +14,7 @@
 
 #include "lib/base/large.h"
 #include "shm/shm_account.h"
+#include "shm/shm_headroom.h"
 #include "shm/shm_hollow.h"
 #include "shm/shm_lock.h"
 #include "shm/shm_span.h"
@@ -23,6 +24,7 @@
 #define PREFETCH_BYTES 256u
 #define NEAR_PART 8u    /* an entry may lie in a block larger by this part than its class's */
 #define DENSER_PART 4u  /* the same when it is moved */
+#define SQUEEZE_PART 1u /* and when a loader or replica is short of spans */
 #define FRESH_FROM_BYTES (4 * (int64_t)SHM_SPAN_BYTES)
 #define DENSER_SPANS 4u /* looked at for each class */
 
@@ -243,6 +245,14 @@ alloc_in(struct shm_tx *tx, unsigned shard, uint32_t number)
     return off;
 }
 
+shm_off
+shm_alloc_in_span(struct shm_tx *tx, uint64_t span)
+{
+    unsigned shard = meta_of(tx, (uint32_t)span + 1)->owner;
+    xassert(tx->active && shm_tx_holds(tx, shard));
+    return alloc_in(tx, shard, (uint32_t)span + 1);
+}
+
 static shm_off
 alloc_class(struct shm_tx *tx, unsigned shard, unsigned class)
 {
@@ -276,6 +286,17 @@ last_near(unsigned class, unsigned part)
     return class;
 }
 
+/* A full server has filled the last span of each class, and a copy of its data spreads otherwise over the shards. So the copy uses up
+ * the last span of a larger class. Where a class has more room than that, compaction wastes less. */
+static unsigned
+squeezed_class(const struct shm_tx *tx, const uint32_t *room, unsigned class)
+{
+    for (unsigned other = class, last = last_near(class, SQUEEZE_PART); other <= last; other++)
+        if (room[other] && meta_of(tx, room[other])->next == 0)
+            return other;
+    return class;
+}
+
 /* A shard has a span for each size of its entries, filled half on average: where there are many sizes and few entries, that is more
  * than what lies in them. So before a class claims another span, room in those of its neighbours is used up. */
 shm_off
@@ -288,6 +309,8 @@ shm_alloc_entry(struct shm_tx *tx, unsigned shard, size_t n)
         unsigned last = last_near(class, NEAR_PART);
         while (room[other] == 0 && other < last)
             other++;
+        if (room[other] == 0 && shm_headroom_must_squeeze(tx))
+            other = squeezed_class(tx, room, class);
     }
     return alloc_class(tx, shard, room[other] ? other : class);
 }
@@ -453,6 +476,14 @@ give_back(struct shm_tx *tx, struct shm_shard_sh *s, uint64_t span, struct shm_s
     uint64_t epoch = atomic_load_explicit(&tx->region->header->epoch, memory_order_relaxed);
     atomic_store(&tx->region->header->quarantined, epoch);
     return shm_tx_set64(tx, &m->unused[0], epoch); /* read by the audit */
+}
+
+bool
+shm_alloc_give_span(struct shm_tx *tx, uint64_t span)
+{
+    struct shm_span_meta_sh *m = meta_of(tx, (uint32_t)span + 1);
+    xassert(tx->active && shm_tx_holds(tx, m->owner) && m->used == 0);
+    return give_back(tx, &tx->region->shards[m->owner], span, m);
 }
 
 static bool

@@ -32,11 +32,15 @@ bool shm_alloc_give_all_spare(struct shm_tx *tx, uint32_t patience_us);
 /* Housekeeper: gives a span of a locked shard so many blocks (shm_trim.h). They have memory, include all that are in use, and
  * one of them is free. False: tx->want. */
 bool shm_alloc_resize_span(struct shm_tx *tx, uint64_t span, uint32_t blocks);
-/* A block for an entry of n bytes: a somewhat larger one, if that saves claiming a span. 0: tx->want. */
+/* A block for an entry or a blob's leaf of n bytes: a somewhat larger one, if that saves claiming a span. 0: tx->want. */
 shm_off shm_alloc_entry(struct shm_tx *tx, unsigned shard, size_t n);
 /* A block of at least n bytes for the entry that lies in `old`, in a span that is filled better than its own: what is moved so leaves
  * sparse spans empty, and is never moved back. If its own span is to be vacated, in any other. 0 with tx->want NOTHING: there is none. */
 shm_off shm_alloc_denser(struct shm_tx *tx, unsigned shard, shm_off old, size_t n);
+/* A block of this span of a locked shard, which has room. 0: tx->want. */
+shm_off shm_alloc_in_span(struct shm_tx *tx, uint64_t span);
+/* Gives back an empty span of a locked shard. False: tx->want. */
+bool shm_alloc_give_span(struct shm_tx *tx, uint64_t span);
 /* Clears the bits of the freed blocks, lists spans that became empty, adds up used_bytes. False: tx->want. */
 bool shm_alloc_settle_blocks(struct shm_tx *tx);
 static inline bool

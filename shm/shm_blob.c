@@ -20,6 +20,7 @@
 #include <string.h>
 
 #include "lib/base/bytes_copy.h"
+#include "shm/shm_alloc.h"
 #include "shm/shm_cut_abort.h"
 #include "shm/shm_keep.h"
 
@@ -202,7 +203,7 @@ leaf_replace(struct shm_tx *tx, unsigned shard, struct ref ref, const struct lea
 {
     uint64_t old = *ref.at;
     bool grows = old && c->need > c->valid;
-    shm_off off = shm_tx_alloc(tx, shard, grows ? min_size(2 * c->need, SHM_BLOB_LEAF) : c->need);
+    shm_off off = shm_alloc_entry(tx, shard, grows ? min_size(2 * c->need, SHM_BLOB_LEAF) : c->need);
     if (!off)
         return false;
     char *leaf = shm_at(tx->region, off);
@@ -356,7 +357,7 @@ write_leaves(struct shm_tx *tx, unsigned shard, struct shm_blob_sh *b, size_t at
         if (!ref_of_leaf(tx, shard, b, level, i, &ref))
             return false;
         if (k && keep_needs_leaf(tx->region, k, i, &c) && !keep_leaf(tx, shard, k, i, ref, &c))
-            return shm_keep_failed(tx);
+            return false;
         if (!leaf_apply(tx, shard, ref, &c))
             return false;
     }

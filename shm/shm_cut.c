@@ -50,12 +50,8 @@ keeps_memory(const struct shm_region *r, unsigned shard)
 bool
 shm_cut_make_room(struct shm_region *r)
 {
-    return shm_span_is_scarce(r) && shm_cut_give_way(r);
-}
-
-bool
-shm_cut_give_way(struct shm_region *r)
-{
+    if (!shm_span_is_scarce(r))
+        return false;
     for (unsigned shard = 0; shard < r->nshards; shard++) {
         if (keeps_memory(r, shard)) {
             shm_cut_abort_any(r);

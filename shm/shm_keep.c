@@ -31,16 +31,6 @@ shm_keep_needs_slowly(const struct shm_keep_sh *k, const struct shm_region *r, u
     return shm_entry_age(e, k->epoch) > 0 && position >= k->saved_to && !k->walked && !shm_cut_is_broken(r, k->epoch);
 }
 
-bool
-shm_keep_failed(struct shm_tx *tx)
-{
-    if (tx->want == SHM_WANT_LIMIT) {
-        shm_cut_abort_any(tx->region);
-        tx->want = SHM_WANT_POOL;
-    }
-    return false;
-}
-
 /* ---- old versions --------------------------------------------------------------------------------------------- */
 
 static shm_entry_memory_fn *entry_memory;
@@ -98,7 +88,7 @@ list_old(struct shm_tx *tx, unsigned shard, struct shm_keep_sh *k, shm_off entry
 bool
 shm_keep_old(struct shm_tx *tx, const struct shm_tree *t, struct shm_entry_sh *e)
 {
-    return list_old(tx, t->shard, shm_keep_of(tx->region, t->sh), shm_off_of(tx->region, e)) || shm_keep_failed(tx);
+    return list_old(tx, t->shard, shm_keep_of(tx->region, t->sh), shm_off_of(tx->region, e));
 }
 
 bool
@@ -148,7 +138,7 @@ shm_keep_freeze(struct shm_tx *tx, struct shm_keep_sh *k, struct shm_tree_sh *ho
 bool
 shm_keep_part(struct shm_tx *tx, unsigned shard, struct shm_keep_sh *k, shm_off off, enum shm_part what)
 {
-    return list_old(tx, shard, k, off | what) || shm_keep_failed(tx);
+    return list_old(tx, shard, k, off | what);
 }
 
 bool

@@ -17,8 +17,8 @@
  *
  * Only the head of each list is worked on and taken off, so new ones are put behind it.
  *
- * Locks: the shard's; all changes inside a transaction, class T. Fails: false with tx->want. Memory that is not to be had
- * within the limit never is the writer's error: the snapshot is given up (shm_cut_abort) and the command runs again.
+ * Locks: the shard's; all changes inside a transaction, class T. Fails: false with tx->want. A writer that finds no
+ * memory for an old version waits for the snapshot, and gives it up in the end (runtime/memory/room_command.h).
  */
 #ifndef KVSTASH_SHM_KEEP_H
 #define KVSTASH_SHM_KEEP_H
@@ -107,9 +107,6 @@ bool shm_keep_has_alone(struct shm_tx *tx, unsigned shard, struct shm_keep_sh *k
 bool shm_keep_flush(struct shm_tx *tx, unsigned shard, struct shm_dbroot_sh *root, bool *taken);
 /* The contents of a database's root came from another root. */
 bool shm_keep_moved(struct shm_tx *tx, struct shm_dbroot_sh *to);
-/* What a failed call of these means for the writer: want of memory within the limit gives the snapshot up and lets the
- * command run again. Returns false. */
-bool shm_keep_failed(struct shm_tx *tx);
 
 /* ---- who walks or gives up ---- */
 

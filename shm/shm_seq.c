@@ -300,7 +300,7 @@ own_nodes(const struct shm_seq *s, struct shm_path *p, unsigned end)
         if (!is_needed(s, p->node[l]->birth))
             continue;
         if (!(p->node[l] = copy_block(s, p, l, p->node[l])))
-            return shm_keep_failed(s->tx);
+            return false;
         p->node[l]->birth = birth_now(s);
     }
     return true;
@@ -315,7 +315,7 @@ shm_seq_own(const struct shm_seq *s, struct shm_path *p)
     if (!is_needed(s, p->leaf->birth))
         return true;
     if (!(p->leaf = copy_block(s, p, levels, p->leaf)))
-        return shm_keep_failed(s->tx);
+        return false;
     p->leaf->birth = birth_now(s);
     return true;
 }
@@ -607,6 +607,13 @@ shm_seq_set_leaf_ops(unsigned kind, const struct shm_leaf_ops *ops)
 {
     xassert(kind < SHM_LEAF_KINDS);
     leaf_ops[kind] = ops;
+}
+
+void
+shm_seq_leaf_blobs(struct shm_leaf_sh *leaf, shm_leaf_blob_fn *fn, void *arg)
+{
+    if (leaf->refers && leaf_ops[leaf->kind]->blobs)
+        leaf_ops[leaf->kind]->blobs(leaf, fn, arg);
 }
 
 bool

@@ -167,16 +167,22 @@ bool shm_seq_release_blob(const struct shm_seq *s, uint32_t birth, const struct 
 
 /* ---- what leaves refer to --------------------------------------------------------------------------------------- */
 
+/* `descriptor` is a struct shm_blob_sh in a leaf, of any alignment. */
+typedef void shm_leaf_blob_fn(void *arg, void *descriptor);
 struct shm_leaf_ops {
     /* Frees what the elements refer to, not the block; only leaves that say `refers` are asked about. False: tx->want. */
     bool (*free)(struct shm_tx *tx, unsigned shard, const struct shm_leaf_sh *leaf);
     /* For the region's check: judges a leaf, whose block has `room` bytes, and reports what it refers to (shm_check.h). */
     const char *(*check)(const struct shm_region *r, const struct shm_leaf_sh *leaf, size_t room,
         shm_ref_fn *fn, void *arg);
+    /* Calls fn for each blob that may be moved. May be NULL. */
+    void (*blobs)(struct shm_leaf_sh *leaf, shm_leaf_blob_fn *fn, void *arg);
 };
 /* Told once before any process forks; by kind: 0 .. SHM_LEAF_KINDS - 1. NULL: its leaves refer to nothing. */
 #define SHM_LEAF_KINDS 8u
 void shm_seq_set_leaf_ops(unsigned kind, const struct shm_leaf_ops *ops);
+/* Calls fn for each blob of the leaf that may be moved. */
+void shm_seq_leaf_blobs(struct shm_leaf_sh *leaf, shm_leaf_blob_fn *fn, void *arg);
 /* Frees a leaf with all that it refers to. */
 bool shm_seq_leaf_free(struct shm_tx *tx, unsigned shard, struct shm_leaf_sh *leaf);
 

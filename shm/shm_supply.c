@@ -12,18 +12,18 @@
 
 #include "lib/base/clock.h"
 #include "shm/shm_alloc.h"
+#include "shm/shm_headroom.h"
 #include "shm/shm_span.h"
 
 #define POOL_STEP_NS 200000
 #define STALLED_NS 1000000000
 #define MUCH 2048u /* ticks: less than a millisecond of work */
 
-/* Is what is left the reserve, and not for this? What the journal needs is never refused for it. */
+/* Are the remaining spans for others? Journals and indexes are never refused for that. */
 static bool
 is_reserved(const struct shm_tx *tx, unsigned class)
 {
-    return !tx->urgent && (!tx->bare || tx->rest) && class < SHM_CLASS_KEEP &&
-        shm_span_is_scarce(tx->region);
+    return class < SHM_CLASS_KEEP && !shm_headroom_may_claim(tx);
 }
 
 static uint64_t
@@ -72,9 +72,9 @@ shm_supply_span(struct shm_tx *tx, unsigned class, uint64_t *word)
         return span;
     if (tx->bare || tx->final || (tx->stays && has_done_much(tx)))
         for (int64_t since_ns = clock_ns();
-             span == UINT64_MAX && waits(tx, since_ns) && pause_for(tx);)
+             span == UINT64_MAX && !is_reserved(tx, class) && waits(tx, since_ns) && pause_for(tx);)
             span = claim(tx, class, word);
     if (span == UINT64_MAX)
-        tx->want = shm_alloc_want(tx->region);
+        tx->want = is_reserved(tx, class) ? SHM_WANT_LIMIT : shm_alloc_want(tx->region);
     return span;
 }

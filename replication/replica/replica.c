@@ -10,14 +10,13 @@
 #include "replication/replica/managed.h"
 #include "replication/replica/votes.h"
 #include "runtime/config/config.h"
+#include "runtime/memory/room.h"
 #include "runtime/server/engine.h"
 #include "runtime/server/order.h"
 #include "shm/shm_mode.h"
 #include "shm/shm_ring.h"
-#include "shm/shm_span.h"
 #include "shm/shm_tx.h"
 
-#define SCARCE_BYTES (1u << 20) /* of the stream are kept in a full region */
 
 static void
 new_id(char id[REPLICA_ID + 1])
@@ -208,15 +207,12 @@ copy_needs(const struct replica_copy_sh *c)
 void
 replica_trim(const struct replica_sh *r, struct shm_stream *s, uint64_t backlog)
 {
-    uint64_t from = s->at > backlog ? s->at - backlog : 0;
     uint64_t needed = atomic_load(&r->needed), copy = copy_needs(&r->copy);
     const struct shm_region *region = s->region;
     struct control_sh *control = region->shared;
     needed = copy < needed ? copy : needed;
-    needed = needed < from ? needed : from;
-    if (s->at - needed > SCARCE_BYTES && shm_span_is_scarce(region))
-        needed = s->at - SCARCE_BYTES; /* writers need the memory more than who reads slowly */
-    shm_stream_trim(s, needed);
+    uint64_t kept = room_stream_keeps(region, backlog, needed < s->at ? s->at - needed : 0);
+    shm_stream_trim(s, s->at > kept ? s->at - kept : 0);
     atomic_store_explicit(&control->stream_bytes, shm_stream_memory(s->sh), memory_order_relaxed);
 }
 

@@ -14,6 +14,7 @@
 #include "runtime/exec/multi.h"
 #include "runtime/long/long_queue.h"
 #include "runtime/memory/evict.h"
+#include "runtime/memory/room_command.h"
 #include "runtime/observe/monitor.h"
 #include "runtime/server/stats.h"
 #include "shm/shm_epoch.h"
@@ -46,6 +47,7 @@ void
 applier_begin(struct applier *a)
 {
     multi_end(&a->r->engine, &a->session);
+    room_command_end(&a->r->engine, &a->session);
     a->session.db = (unsigned)a->r->sh->leader.applied_db;
 }
 

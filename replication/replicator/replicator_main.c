@@ -26,6 +26,7 @@
 #include "runtime/server/usage.h"
 #include "search/store/search_upkeep.h"
 #include "shm/shm_crash.h"
+#include "shm/shm_headroom.h"
 #include "shm/shm_proc.h"
 #include "shm/shm_ring_back.h"
 
@@ -217,6 +218,7 @@ replicator_main(const struct heritage *h, unsigned slot)
         _exit(1);
     r.engine.doing = &h->report->doing;
     r.engine.exec.applies = true;
+    shm_headroom_set_rank(SHM_RANK_SERVER);
     r.engine.exec.reads_long = true; /* clients read while it makes a large value */
     r.engine.hooks = (struct engine_hooks){.arg = &r, .wake = wake_other};
     r.sh = replica_shared(r.engine.control);

@@ -22,6 +22,7 @@
 #include "runtime/exec/multi.h"
 #include "runtime/exec/sampling.h"
 #include "runtime/long/long_queue.h"
+#include "runtime/memory/room_command.h"
 #include "runtime/observe/admin_log.h"
 #include "runtime/observe/monitor.h"
 #include "runtime/server/part.h"
@@ -163,9 +164,8 @@ end_try(struct engine *e, struct session *s, enum exec_result result)
         parts_request_end(e, s); /* some part may keep something for the next request, too */
     }
     s->awaits = 0;
-    s->short_ns = s->short_next_ns = 0;
-    s->short_freed = 0;
-    s->short_rounds = 0;
+    if (s->short_ns)
+        room_command_end(e, s);
 }
 
 enum exec_result
@@ -228,6 +228,8 @@ exec_replay(struct cmd *c)
     enum exec_result result = (c->row->flags & CMD_FOLLOWS_LINKS) && c->tx->bare
         ? load_with_all_shards(c)
         : exec_way(c);
+    if (c->session->short_ns && result != EXEC_AGAIN)
+        room_command_end(c->engine, c->session);
     /* a leader's stream keeps its ticket for the next command (applier_yield) */
     if (c->session->ticket && !(result == EXEC_DONE && c->engine->exec.note))
         long_queue_end_try(c->engine, c->session);

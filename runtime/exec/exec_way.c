@@ -14,7 +14,7 @@
 #include "lib/base/apart.h"
 #include "lib/base/clock.h"
 #include "runtime/exec/cmd_enter.h"
-#include "runtime/memory/evict_full.h"
+#include "runtime/memory/room_command.h"
 #include "runtime/exec/exec_copy.h"
 #include "runtime/exec/exec_keys.h"
 #include "runtime/long/exec_offload.h"
@@ -40,6 +40,7 @@
 #include "shm/shm_lock.h"
 #include "shm/shm_read.h"
 #include "runtime/value/type_value.h"
+#include "shm/shm_headroom.h"
 
 /* A shard in which processes died again and again: nothing of it is touched, the others serve. */
 static void
@@ -134,9 +135,16 @@ hope(struct cmd *c)
 {
     if (c->tx->want != SHM_WANT_LIMIT || c->tx->too_long)
         return;
-    enum evict_full room = evict_full(c);
-    c->engine->exec.has_room = room == EVICT_FULL_NOW;
-    c->tx->want = room == EVICT_FULL_REFUSE ? SHM_WANT_LIMIT : SHM_WANT_POOL;
+    enum room_answer room = room_command_ask(c);
+    c->engine->exec.has_room = room == ROOM_NOW;
+    c->tx->want = room == ROOM_REFUSE ? SHM_WANT_LIMIT : SHM_WANT_POOL;
+}
+
+static void
+refuse_journal(struct cmd *c)
+{
+    refusals_count(c->engine->region, refusals_of(c->tx));
+    cmd_error(c, "OOM the region is too full to make a change of this size atomically: delete or change fewer keys or elements at once");
 }
 
 /* It cannot come again, whatever the transaction wanted. */
@@ -163,6 +171,8 @@ uncommitted(struct cmd *c, size_t mark)
     buf_truncate(c->out->buf, mark);
     if (tx->final)
         return refuse_final(c);
+    bool long_journal = tx->want == SHM_WANT_LIMIT && tx->undo_end > SHM_TX_LONG_UNDO &&
+        (c->row->flags & (CMD_WRITE | CMD_DENYOOM)) == CMD_WRITE;
     hope(c);
     if (exec_way_comes_again(tx))
         return EXEC_AGAIN;
@@ -170,6 +180,8 @@ uncommitted(struct cmd *c, size_t mark)
         refuse_shard(c, tx->refused);
     else if (tx->too_long)
         cmd_error(c, "%s", EXEC_TOO_LONG_TEXT);
+    else if (long_journal)
+        refuse_journal(c);
     else
         exec_way_refuse(c->engine, c->out);
     c->failed = true;
@@ -442,14 +454,21 @@ run_with_more(struct cmd *c)
     return result;
 }
 
-/* The region was full, and keys have made room. It ends: evict_full gives a command a few tries at once. */
+/* The region was full, and keys have made room. It ends: room_command_ask gives a command a few tries at once. */
 static APART enum exec_result
 run_with_room(struct cmd *c)
 {
     enum exec_result result = EXEC_AGAIN;
     while (result == EXEC_AGAIN && c->engine->exec.has_room) {
         c->engine->exec.has_room = false;
+        bool borrows = room_command_may_borrow(c->engine);
+        if (borrows)
+            shm_headroom_set_rank(SHM_RANK_BORROWER);
         result = run_anew(c);
+        if (result == EXEC_AGAIN && c->tx->want == SHM_WANT_SHARDS)
+            result = run_with_more(c);
+        if (borrows)
+            shm_headroom_set_rank(SHM_RANK_CLIENT);
     }
     return result;
 }
@@ -472,10 +491,10 @@ exec_way(struct cmd *c)
         return result;
     if (c->prepared == CMD_PREPARED_WANTED)
         result = run_prepared(c);
-    if (result == EXEC_AGAIN && c->engine->exec.has_room)
-        result = run_with_room(c);
     if (result == EXEC_AGAIN && c->tx->want == SHM_WANT_SHARDS)
         result = run_with_more(c);
+    if (result == EXEC_AGAIN && c->engine->exec.has_room)
+        result = run_with_room(c);
     if (result != EXEC_AGAIN)
         return result;
     bool waits_for_lock = c->tx->want == SHM_WANT_LOCK;

@@ -18,14 +18,11 @@
 #include "runtime/long/long_read.h"
 #include "runtime/exec/own_write.h"
 #include "runtime/server/control.h"
-#include "runtime/server/part.h"
 #include "runtime/server/usage.h"
 #include "shm/shm_account.h"
 #include "shm/shm_cut.h"
 #include "shm/shm_reclaim.h"
 #include "runtime/value/type_value.h"
-
-const struct part part_evict = {.name = "evict", .close = evict_close};
 
 #define POOL 16u                  /* candidates remembered */
 #define NAME_KEPT 4096u           /* bytes of private memory for a key's name */
@@ -40,6 +37,7 @@ const struct part part_evict = {.name = "evict", .close = evict_close};
 #define OWN_STEPS 64u             /* of a command that makes its own room behind the turn's time */
 #define AHEAD_NS 1000000          /* of the housekeeper's turn */
 #define JUDGED_EVERY 64u          /* keys that go */
+#define CHOICE_MIN 32u            /* keys of a shard; among fewer, the worst may be a good one */
 #define US_PER_TENACITY 50
 #define TENACITY_LINEAR 10
 #define TENACITY_WHOLE 100
@@ -95,6 +93,7 @@ struct evict {
     struct group *group;  /* whose keys go now */
     struct pool own;      /* of the one shard that is looked at, */
     bool in_one;          /* if only one is */
+    bool for_region;      /* keys that a snapshot may keep are no candidates */
     unsigned reclaim_shard;
     unsigned judged;      /* keys that went since short_is_better was asked for */
     bool short_is_better; /* half_life.h */
@@ -322,7 +321,9 @@ choice(const struct engine *e, const struct group *g, unsigned shard, unsigned d
 {
     const volatile struct shm_dbroot_sh *root = shm_region_dbroot(e->region, shard, db);
     uint64_t keys = g->policy->volatile_only ? root->expires : root->tree.count;
-    return keys > 0 && database_limit_of(&e->exec.limits, db) == g->of ? keys : 0;
+    if (keys == 0 || (e->evict->for_region && root->tree.keep))
+        return 0;
+    return database_limit_of(&e->exec.limits, db) == g->of ? keys : 0;
 }
 
 /* The same over all databases. */
@@ -960,6 +961,15 @@ evict_may(struct engine *e)
     return any;
 }
 
+static bool
+has_wide_choice(const struct engine *e, unsigned shard)
+{
+    uint64_t keys = 0;
+    for (unsigned i = 0; i < e->evict->ngroups && shard < e->region->nshards; i++)
+        keys += choice_in(e, &e->evict->groups[i], shard);
+    return keys >= CHOICE_MIN;
+}
+
 uint64_t
 evict_of(struct engine *e, unsigned shard, uint64_t bytes, int64_t until_ns)
 {
@@ -967,15 +977,17 @@ evict_of(struct engine *e, unsigned shard, uint64_t bytes, int64_t until_ns)
     if (!may_evict(e))
         return 0;
     events_look(e); /* who is to know of the keys that go */
+    bool in_shard = has_wide_choice(e, shard);
+    e->evict->for_region = true;
     for (unsigned misses = 0; freed < bytes && misses < MISSES_MAX;) {
         uint64_t before = freed;
-        if (!(shard < e->region->nshards ? evict_one_of(e, (uint16_t)shard, &freed)
-                                         : evict_one(e, &freed)))
+        if (!(in_shard ? evict_one_of(e, (uint16_t)shard, &freed) : evict_one(e, &freed)))
             break;
         misses = freed > before ? 0 : misses + 1;
         if (is_over(e, until_ns))
             break;
     }
+    e->evict->for_region = false;
     return freed;
 }
 

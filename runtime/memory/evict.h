@@ -64,10 +64,10 @@ bool evict_is_stuck(struct engine *e, unsigned db);
 void evict_excess(struct engine *e);
 /* Does the policy of any database let keys go? */
 bool evict_has_policy(struct engine *e);
-/* For evict_full.c, at any time but in a transaction. May any key go, and is there one? */
+/* For a full region, at any time but in a transaction. May any key go, and is there one? */
 bool evict_may(struct engine *e);
-/* Lets keys go for so many bytes, of one shard, or of any (EVICT_ANYWHERE); one at least, whatever the time. Returns about how many. */
-#define EVICT_ANYWHERE UINT32_MAX
+/* Evicts keys of a shard for so many bytes, or of all shards if it has few; one at least, whatever
+ * the time. Keys that a snapshot has yet to save stay. Returns about how many bytes it freed. */
 uint64_t evict_of(struct engine *e, unsigned shard, uint64_t bytes, int64_t until_ns);
 /* Frees some of what was unlinked. False: nothing is. */
 bool evict_reclaim(struct engine *e);

@@ -3,8 +3,7 @@
  * The copy goes to the snapshot, the entry stays where it is and is marked as born now: whoever has found it goes on with
  * the same place. Its bytes change under the shard's odd sequence only, as ever.
  *
- * Process: writers, persister. Locks: the shard's. Crash: class T. Fails: tx->want; want of memory within the limit gives the
- * snapshot up (shm_keep_failed).
+ * Process: writers, persister. Locks: the shard's. Crash: class T. Fails: tx->want.
  */
 #include "runtime/value/type_keep.h"
 
@@ -100,5 +99,5 @@ type_keep_copy(struct shm_tx *tx, const struct shm_tree *t, struct shm_entry_sh 
         ok = type_keep_large(tx, t->shard, shm_keep_of(tx->region, t->sh), copy, false);
     else if (ok)
         ok = type_copy_own_value(tx, t->shard, e, copy) && shm_keep_old(tx, t, copy);
-    return (ok && type_entry_set_birth(tx, e, now)) || shm_keep_failed(tx);
+    return ok && type_entry_set_birth(tx, e, now);
 }

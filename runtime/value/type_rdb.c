@@ -130,11 +130,30 @@ plain_count(unsigned form, struct rdb_read r)
     return plain && rdb_read_length(&r, &count) ? count : 0;
 }
 
+/* Blocks become free at the commit, and a growing index leaves several times its size behind. A loader undoes nothing, so it
+ * commits on the way. */
+static bool
+free_outgrown(struct shm_tx *tx)
+{
+    enum { OUTGROWN_MAX = 64 };
+    uint16_t shards[SHM_LOCKS_MAX];
+    unsigned n = tx->nlocked;
+    if (!tx->bare || !tx->journal || tx->nfreed < OUTGROWN_MAX)
+        return true;
+    memcpy(shards, tx->locked, n * sizeof *shards);
+    bool ok = shm_tx_commit(tx);
+    shm_tx_begin(tx);
+    shm_tx_enter(tx, shards, n);
+    if (!ok)
+        tx->want = SHM_WANT_HEAP;
+    return ok;
+}
+
 static bool
 take_piece(void *arg, const struct rdb_piece *p)
 {
     struct type_take *t = arg;
-    return type_row_of(t->at.type)->take(t, p);
+    return type_row_of(t->at.type)->take(t, p) && free_outgrown(t->at.tx);
 }
 
 enum type_rdb_result

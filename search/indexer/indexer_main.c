@@ -20,6 +20,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/log.h"
 #include "lib/base/slice.h"
+#include "runtime/memory/room.h"
 #include "runtime/server/process.h"
 #include "runtime/server/sealed.h"
 #include "runtime/server/usage.h"
@@ -31,6 +32,7 @@
 #include "search/store/search_upkeep.h"
 #include "search/store/search_view.h"
 #include "shm/shm_gate.h"
+#include "shm/shm_headroom.h"
 
 #define SECOND_NS 1000000000LL
 #define REST_NS (10 * SECOND_NS) /* without writes, an index is merged further; without an index, */
@@ -85,6 +87,8 @@ end_work(struct indexer *x, const struct search_index *index, struct ft_work *wo
 {
     const bool full = x->engine.tx.want == SHM_WANT_LIMIT;
     const bool failed = full || work->stop == FT_STOP_ERROR || work->stop == FT_STOP_MEMORY;
+    if (full)
+        room_ask(&x->engine, 0);
     if (failed && (x->complained_ns == 0 || clock_ns() - x->complained_ns > COMPLAINT_NS)) {
         x->complained_ns = clock_ns();
         log_warning("search index number %lu of database %u cannot be kept up to date: %s",
@@ -281,6 +285,7 @@ indexer_main(const struct heritage *h, unsigned slot)
     if (!engine_open(&x.engine, h->region, slot))
         never_reached("out of memory for the command context of a new process");
     x.heritage = h;
+    shm_headroom_set_rank(SHM_RANK_INDEX);
     x.engine.tx.gate = SHM_TX_TURNS_BACK;
     x.used_ns = shm_search_is_used(h->region) ? clock_ns() : clock_ns() - UNUSED_NS;
     slice_set(SLICE_LONG); /* makes way at once for a worker that wakes on its core */

@@ -3,6 +3,7 @@
 
 #include "lib/base/clock.h"
 #include "shm/shm_gate.h"
+#include "shm/shm_headroom.h"
 #include "shm/shm_span.h"
 
 /* A write's stamp is the monotonic clock with this bit. A walk's stamp comes from the position
@@ -68,11 +69,13 @@ must_wait(const struct cmd *c, const struct shm_search_list_sh *list)
         shm_gate_is_open(c->engine->region);
 }
 
-/* Records leave half of the reserve to the journals of deletions. */
+/* Records leave room for the journals of deletions: for a long one, all the headroom. */
 static bool
-has_room_for_record(const struct shm_region *r, const struct key_ref *key)
+has_room_for_record(const struct shm_tx *tx, const struct key_ref *key, bool leaves)
 {
-    return shm_span_has_more_than(r, shm_span_reserve(r) / 2 + key->name_len / SHM_SPAN_BYTES);
+    const bool is_long = leaves && tx->undo_end > SHM_UNDO_FIXED;
+    const uint64_t spans = shm_headroom_floor(tx->region, is_long ? SHM_RANK_CLIENT : SHM_RANK_INDEX);
+    return shm_span_has_more_than(tx->region, spans + key->name_len / SHM_SPAN_BYTES);
 }
 
 /* `leaves`: the key loses its value. A new value gets a call of its own. */
@@ -92,7 +95,7 @@ note_in_index(struct cmd *c, struct search_index *index, const struct key_ref *k
         return false;
     }
     const bool urgent = c->tx->urgent;
-    const bool is_scarce = (leaves || urgent) && !has_room_for_record(e->region, key);
+    const bool is_scarce = (leaves || urgent) && !has_room_for_record(c->tx, key, leaves);
     if (leaves && is_scarce)
         return shm_tx_set64(c->tx, &list->noted, list->noted + 1) &&
             shm_tx_set64(c->tx, &list->writer, this_transaction(c->tx)) &&

@@ -3,14 +3,16 @@
 
 #include <stdlib.h>
 
+#include "runtime/memory/room.h"
 #include "search/store/search_segments.h"
+#include "shm/shm_headroom.h"
 
 #define FAN_IN 4u
 #define SOURCES_MAX 32u
 #define DEAD_MIN 16u /* fewer dead documents are not worth a merge of their own */
 #define SMALL_DOCUMENTS 1024u
 #define SMALL_BYTES (1u << 20)
-#define SEGMENT_BYTES_MAX (256u << 20) /* and a sixteenth of the region */
+#define SEGMENT_BYTES_MAX (256u << 20) /* and half of the region's headroom */
 
 struct source {
     struct shm_search_segment_sh *sh;
@@ -256,9 +258,14 @@ merge_sources(struct merge *m)
     if (!ft_segment_merge(m->index->schema, m->segments, m->count, m->generation, &m->bytes,
             &m->numbers, m->work))
         return false;
+    /* A merge frees more than it takes, so it may use more of the headroom than the index. */
+    const enum shm_rank rank = shm_headroom_set_rank(SHM_RANK_SERVER);
     const bool done = search_upload_open(&upload, e, &m->bytes) && begin_replacing(m) &&
         search_end(e, replace_sources(m, &upload));
     search_upload_close(&upload);
+    shm_headroom_set_rank(rank);
+    if (!done && e->tx.want == SHM_WANT_LIMIT)
+        room_ask(e, m->bytes.len);
     return done;
 }
 
@@ -267,7 +274,7 @@ search_merge(
     struct engine *e, struct search_index *index, enum search_merge_kind kind, struct ft_work *w)
 {
     const bool urgent = e->tx.urgent;
-    const uint64_t share = shm_region_room(e->region) / 16;
+    const uint64_t share = shm_headroom_spans(e->region) * SHM_SPAN_BYTES / 2;
     struct merge m = {.engine = e,
         .index = index,
         .work = w,

@@ -7,9 +7,11 @@
  * A replaced document gets the next generation as that of its death, so it lives on for readers
  * that have copied the manifest before.
  */
+#include "runtime/memory/room.h"
 #include "search/store/search_segments.h"
 #include "search/store/search_suspects.h"
 #include "search/store/search_view.h"
+#include "shm/shm_headroom.h"
 
 static bool
 is_first(const struct search_view *v)
@@ -108,12 +110,16 @@ search_view_publish(struct search_view *v)
     if (v->change_count == 0 && !v->has_swept)
         return false;
     search_shards_add(&locks, SHM_SEARCH_HOME);
+    const enum shm_rank rank = shm_headroom_set_rank(SHM_RANK_INDEX);
     const bool done = search_upload_open(&upload, e, &v->bytes) &&
         search_begin(e, &locks, v->bytes.len == 0) &&
         search_end(e,
             search_catalog_has(e, v->index) && is_first(v) && change_manifest(v, &upload) &&
                 remove_records(v) && search_segments_free_retired(e));
     search_upload_close(&upload);
+    shm_headroom_set_rank(rank);
+    if (!done && e->tx.want == SHM_WANT_LIMIT)
+        room_ask(e, v->bytes.len);
     if (done || e->tx.want == SHM_WANT_LIMIT)
         search_set_starved(e, !done);
     for (uint32_t i = 0; done && i < v->change_count; i++)

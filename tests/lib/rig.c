@@ -19,7 +19,7 @@
 #include "runtime/exec/exec_ahead.h"
 #include "runtime/memory/expire.h"
 #include "runtime/watch/wait.h"
-#include "worker/housekeeper/gather.h"
+#include "runtime/memory/gather.h"
 #include "runtime/pubsub/channels.h"
 #include "runtime/config/config.h"
 #include "runtime/server/control.h"
@@ -373,10 +373,14 @@ sweep_once(struct rig *k)
 static void
 gather_once(struct rig *k, unsigned vacate_from)
 {
-    struct gather walk = {.db = 0};
     atomic_store(&k->region.header->vacate_from, vacate_from);
-    while (gather_step(&walk, &k->engine) == GATHER_MORE)
-        ;
+    for (unsigned shard = 0; shard < k->region.nshards; shard++) {
+        struct gather walk;
+        gather_open(&walk, &k->engine, shard, true);
+        while (gather_step(&walk) == GATHER_MORE)
+            ;
+        gather_close(&walk);
+    }
     atomic_store(&k->region.header->vacate_from, 0);
 }
 

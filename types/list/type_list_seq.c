@@ -435,6 +435,15 @@ free_blobs(struct shm_tx *tx, unsigned shard, const struct shm_leaf_sh *leaf)
     return true;
 }
 
+static void
+each_blob(struct shm_leaf_sh *leaf, shm_leaf_blob_fn *fn, void *arg)
+{
+    struct leaf_sh *f = (void *)leaf;
+    for (uint8_t *p = f->bytes + f->from; p < f->bytes + f->to; p += type_elements_size(p))
+        if (p[0] == TYPE_ELEMENT_BLOB)
+            fn(arg, p + 1);
+}
+
 static const char *
 check_leaf(const struct shm_region *r, const struct shm_leaf_sh *leaf, size_t room, shm_ref_fn *fn,
     void *arg)
@@ -461,6 +470,6 @@ check_leaf(const struct shm_region *r, const struct shm_leaf_sh *leaf, size_t ro
 void
 type_list_init(void)
 {
-    static const struct shm_leaf_ops ops = {.free = free_blobs, .check = check_leaf};
+    static const struct shm_leaf_ops ops = {.free = free_blobs, .check = check_leaf, .blobs = each_blob};
     shm_seq_set_leaf_ops(TYPE_LIST_LEAF, &ops);
 }

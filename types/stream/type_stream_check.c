@@ -105,6 +105,13 @@ free_large(struct shm_tx *tx, unsigned shard, const struct shm_leaf_sh *head)
     return shm_blob_free(tx, shard, &blob.blob);
 }
 
+static void
+blob_of_large(struct shm_leaf_sh *head, shm_leaf_blob_fn *fn, void *arg)
+{
+    struct type_stream_leaf_sh *leaf = (void *)head;
+    fn(arg, leaf->run);
+}
+
 static const char *
 check_large(const struct shm_region *r, const struct shm_leaf_sh *head, size_t room, shm_ref_fn *fn,
     void *arg)
@@ -124,7 +131,7 @@ void
 type_stream_init(void)
 {
     static const struct shm_leaf_ops node = {.check = check_node},
-                                     large = {free_large, check_large};
+                                     large = {free_large, check_large, blob_of_large};
     shm_seq_set_leaf_ops(TYPE_LEAF_STREAM, &node);
     shm_seq_set_leaf_ops(TYPE_LEAF_STREAM_LARGE, &large);
     shm_seq_set_leaf_ops(TYPE_LEAF_STREAM_NAMES, &type_stream_names_ops);

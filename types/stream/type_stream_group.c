@@ -350,7 +350,7 @@ check_names(const struct shm_region *r, const struct shm_leaf_sh *leaf, size_t r
     return NULL;
 }
 
-const struct shm_leaf_ops type_stream_names_ops = {free_names, check_names};
+const struct shm_leaf_ops type_stream_names_ops = {.free = free_names, .check = check_names};
 
 /* ---- how far a group has read ---- */
 

@@ -4,22 +4,17 @@
 #include "lib/base/clock.h"
 #include "runtime/observe/latency.h"
 #include "runtime/server/control.h"
-#include "shm/shm_alloc.h"
 #include "shm/shm_hollow.h"
 
 #define TURN_NS 500000
 #define PAUSE_MIN_NS 1000000000LL
 #define PAUSE_MAX_NS (16 * PAUSE_MIN_NS)
-#define HURRY 100    /* percent of a core */
-#define FREE_PART 8u /* less than this part of the spans is free: short */
-#define IDLE_PART 4u /* more than this part of what is lent lies idle: worth a hurry */
 #define USE_PART 16u /* of what lies idle: worth moving; so much more is worth another walk */
 
 struct held {
     uint64_t lent, used, idle; /* bytes */
     uint64_t stuck;            /* extents that are free and cannot go back */
     bool shrinks;              /* the region has more than it may */
-    bool is_short;             /* no more is to be had */
 };
 
 static struct held
@@ -33,7 +28,6 @@ look_at_memory(const struct shm_region *r, uint64_t stuck, uint64_t beyond)
     for (unsigned i = 0; i < r->nshards; i++)
         h.used += *(volatile const uint64_t *)&r->shards[i].used_bytes;
     h.idle = (h.lent > h.used ? h.lent - h.used : 0) + h.stuck * SHM_EXTENT_BYTES;
-    h.is_short = shm_alloc_want(r) == SHM_WANT_LIMIT && free <= spans / FREE_PART;
     return h;
 }
 
@@ -56,12 +50,9 @@ share_for(const struct engine *e, uint64_t idle, uint64_t used)
 
 /* How much of a core to take now, in percent. */
 static int64_t
-effort(struct compact *c, const struct engine *e, const struct held *h)
+effort(const struct engine *e, const struct held *h)
 {
-    c->hurries = (c->walks && c->hurries) || (h->is_short && h->idle > h->lent / IDLE_PART);
-    if (h->shrinks && !c->hurries)
-        return config_number(e, PARAM_ACTIVE_DEFRAG_CYCLE_MAX);
-    return c->hurries ? HURRY : share_for(e, h->idle, h->used);
+    return h->shrinks ? config_number(e, PARAM_ACTIVE_DEFRAG_CYCLE_MAX) : share_for(e, h->idle, h->used);
 }
 
 /* The last extents are to fall empty, as many as there is no need for. That holds in pauses too, until
@@ -78,16 +69,30 @@ vacate(struct shm_region *r, uint64_t extents)
 static void
 end_walk(struct compact *c, const struct held *h, int64_t now_ns)
 {
-    bool useful = c->walk.bytes > h->idle / USE_PART || c->walk.incomplete ||
-        (h->stuck > 0 && c->walk.moved > 0);
+    bool useful = c->bytes > h->idle / USE_PART || c->incomplete ||
+        (h->stuck > 0 && c->moved > 0);
     int64_t longer = 2 * c->pause_ns < PAUSE_MAX_NS ? 2 * c->pause_ns : PAUSE_MAX_NS;
-    c->pause_ns = useful        ? (c->hurries ? 0 : PAUSE_MIN_NS)
-        : longer < PAUSE_MIN_NS ? PAUSE_MIN_NS
-                                : longer;
-    c->walk = (struct gather){.db = 0};
+    c->pause_ns = useful || longer < PAUSE_MIN_NS ? PAUSE_MIN_NS : longer;
+    gather_close(&c->walk);
+    c->moved = c->bytes = 0;
+    c->incomplete = false;
     c->walks = false;
     c->idle = h->idle;
     c->ended_ns = now_ns;
+}
+
+static enum gather_result
+next_shard(struct compact *c, struct engine *e)
+{
+    unsigned next = c->walk.move.shard + 1;
+    c->moved += c->walk.move.moved;
+    c->bytes += c->walk.move.bytes;
+    c->incomplete |= c->walk.incomplete;
+    gather_close(&c->walk);
+    if (next == e->region->nshards)
+        return GATHER_DONE;
+    gather_open(&c->walk, e, next, true);
+    return GATHER_MORE;
 }
 
 /* Steps until the turn's time is over. */
@@ -95,20 +100,25 @@ static enum gather_result
 walk(struct compact *c, struct engine *e, int64_t until_ns)
 {
     enum gather_result r = GATHER_MORE;
-    while (r == GATHER_MORE && clock_ns() < until_ns)
-        r = gather_step(&c->walk, e);
+    if (!c->walks)
+        gather_open(&c->walk, e, 0, true);
+    c->walks = true;
+    while (r == GATHER_MORE && clock_ns() < until_ns) {
+        r = gather_step(&c->walk);
+        if (r == GATHER_DONE)
+            r = next_shard(c, e);
+    }
     return r;
 }
 
 /* A pause is longer the less the last walks were of use, and ends when more lies idle than behind the
- * last one: at once if memory is short. */
+ * last one. */
 static bool
 is_over(const struct compact *c, const struct held *h, int64_t now_ns)
 {
-    bool urgent = h->is_short && h->idle > h->lent / IDLE_PART;
     return now_ns >= c->rests_ns ||
         (!c->walks && h->idle > c->idle + c->idle / USE_PART &&
-            (urgent || now_ns > c->ended_ns + PAUSE_MIN_NS));
+            now_ns > c->ended_ns + PAUSE_MIN_NS);
 }
 
 /* For INFO. */
@@ -126,7 +136,7 @@ compact_turn(struct compact *c, struct engine *e, uint64_t stuck, uint64_t beyon
     struct held h = look_at_memory(e->region, stuck, beyond);
     if (!is_over(c, &h, now_ns))
         return c->walks;
-    int64_t percent = effort(c, e, &h);
+    int64_t percent = effort(e, &h);
     if (percent == 0) {
         if (c->walks)
             end_walk(c, &h, now_ns);
@@ -134,16 +144,15 @@ compact_turn(struct compact *c, struct engine *e, uint64_t stuck, uint64_t beyon
         tell(e, 0, 0);
         return false;
     }
-    uint64_t moved = c->walk.moved;
+    uint64_t moved = c->moved;
     vacate(e->region, h.stuck);
-    c->walks = true;
     enum gather_result r = walk(c, e, now_ns + TURN_NS);
     int64_t took_ns = clock_ns() - now_ns;
     latency_add(e, "active-defrag-cycle", (uint64_t)took_ns);
-    tell(e, r == GATHER_DONE ? 0 : percent, c->walk.moved - moved);
+    tell(e, r == GATHER_DONE ? 0 : percent, c->moved - moved);
     if (r == GATHER_DONE)
         end_walk(c, &h, now_ns);
     c->rests_ns = now_ns + took_ns +
-        (r == GATHER_DONE ? c->pause_ns : took_ns * (HURRY - percent) / percent);
+        (r == GATHER_DONE ? c->pause_ns : took_ns * (100 - percent) / percent);
     return c->walks;
 }

@@ -17,6 +17,7 @@
 #include "runtime/memory/evict.h"
 #include "runtime/exec/exec_refuse.h"
 #include "runtime/memory/expire.h"
+#include "runtime/memory/room_make.h"
 #include "worker/housekeeper/age.h"
 #include "worker/housekeeper/compact.h"
 #include "worker/housekeeper/pool.h"
@@ -33,6 +34,7 @@
 #include "shm/shm_cut.h"
 #include "shm/shm_epoch.h"
 #include "shm/shm_gate.h"
+#include "shm/shm_headroom.h"
 #include "shm/shm_observe.h"
 #include "shm/shm_reclaim.h"
 #include "shm/shm_ring_back.h"
@@ -54,6 +56,7 @@ struct housekeeper {
     struct engine engine;
     struct pool pool;
     struct expire_sweep sweep;
+    struct room_maker room;
     struct compact compact;
     struct shm_trim trim;
     struct age age;
@@ -216,12 +219,16 @@ turn(struct housekeeper *k)
     uint64_t wanted = atomic_load(&r->header->commit_wanted);
     struct shm_slot_sh *slot = &r->slots[k->engine.slot];
     k->engine.tx.patience_sum_us = LOCKS_US;
+    k->pool.maxmemory = (uint64_t)config_number(&k->engine, PARAM_MAXMEMORY);
     bool reclaiming = shm_gate_is_open(r) && (clean_turn(k) | reclaim_turn(k, wanted)), hungry = pool_step(&k->pool, clock_ns(), reclaiming);
     spare_turn(k);
     observers_turn(k);
     bool busy = reclaiming | (shm_gate_is_open(r) && expire_timed(k, wanted));
     evict_look(&k->engine, (uint32_t)(clock_wall_ms() / 1000));
     busy |= shm_gate_is_open(r) && evict_ahead(&k->engine);
+    enum room_work room = shm_gate_is_open(r) ? room_make_turn(&k->room, &k->engine) : ROOM_WORK_NONE;
+    busy |= room == ROOM_WORK_SOON;
+    hungry |= room == ROOM_WORK_NOW;
     age_turn(&k->age, &k->engine, clock_ns());
     busy |= shm_gate_is_open(r) && stream_ids_turn(&k->stream_ids, &k->engine, clock_ns());
     uint64_t beyond = region_size_turn(r, k->engine.control);
@@ -250,6 +257,7 @@ housekeeper_main(const struct heritage *h, unsigned slot)
     if (!engine_open(&k.engine, h->region, slot))
         never_reached("out of memory for the command context of a new process");
     k.engine.tx.gate = SHM_TX_TURNS_BACK; /* who closed the gate may wait for memory */
+    shm_headroom_set_rank(SHM_RANK_SERVER);
     k.engine.tx.urgent = true; /* what it does makes room */
     config_settle(&k.engine);
     pool_init(&k.pool, h->region, slot);

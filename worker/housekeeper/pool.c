@@ -16,6 +16,8 @@
 #define GROWN_SPANS 16u                /* so many more in use: the data grow */
 #define REST_NS (2 * SECOND_NS)
 #define LARGE_EXTENTS 128u             /* a server that has so many has its front in huge pages */
+#define LARGE_EXTENTS_LIMITED 768u     /* with maxmemory: their 15 MB are then 1 % */
+#define BEYOND_PART 25u                /* of maxmemory may be committed ahead beyond it */
 #define SPANS(bytes) ((uint64_t)(bytes) / SHM_SPAN_BYTES)
 #define STEP_EXTENTS 4u
 #define SECOND_NS 1000000000LL
@@ -62,6 +64,15 @@ adapt(struct pool *p, uint64_t used, int64_t now_ns)
     p->reserve = wanted > p->reserve || min < SPANS(POOL_MIN) ? wanted : p->reserve - (p->reserve - wanted + 1) / 2;
     p->used_before = used;
     p->second_ns = now_ns;
+}
+
+static void
+limit_reserve(struct pool *p, uint64_t used)
+{
+    uint64_t limit = SPANS(p->maxmemory + p->maxmemory / BEYOND_PART);
+    uint64_t most = limit > used + SHM_SPANS_PER_EXTENT ? limit - used : SHM_SPANS_PER_EXTENT;
+    if (p->maxmemory != 0 && p->reserve > most)
+        p->reserve = most;
 }
 
 /* Has the kernel zero a huge page, which it then gives to the next who wants one: shm_region_commit.
@@ -189,10 +200,12 @@ pool_step(struct pool *p, int64_t now_ns, bool reclaiming)
     uint64_t all = atomic_load(&h->committed_extents) * SHM_SPANS_PER_EXTENT - shm_hollow_spans(h);
     if (missed)
         p->grown_ns = now_ns;
-    adapt(p, all > spare ? all - spare : 0, now_ns);
+    uint64_t used = all > spare ? all - spare : 0;
+    adapt(p, used, now_ns);
+    limit_reserve(p, used);
     uint64_t enough = reclaiming && !missed && p->reserve > SPANS(POOL_MIN) / 2 ? SPANS(POOL_MIN) / 2 : p->reserve;
     uint64_t large = needed(p, now_ns);
-    if (!p->has_huge_front && all >= LARGE_EXTENTS * SHM_SPANS_PER_EXTENT) {
+    if (!p->has_huge_front && all / SHM_SPANS_PER_EXTENT >= (p->maxmemory ? LARGE_EXTENTS_LIMITED : LARGE_EXTENTS)) {
         p->has_huge_front = true;
         shm_back_huge(p->region);
     }

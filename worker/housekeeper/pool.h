@@ -7,6 +7,8 @@
  * extents that have been beyond the reserve for a while go back to the file system, from the end (shm_return.h): at rest less than one
  * is beyond it. Where the last one is in use, free spans before it lose their memory (shm_hollow.h).
  *
+ * With maxmemory the reserve is no more than what is left below 1.04 times that limit, but at least one extent while the data grow.
+ *
  * When the file system has no more, the limit of the region is set to what is committed: writers then get -OOM instead
  * of waiting for memory that will not come; the limit is tried again each second.
  *
@@ -23,6 +25,7 @@
 struct pool {
     struct shm_region *region;
     unsigned slot;
+    uint64_t maxmemory;        /* bytes, 0: none; the caller's to set */
     uint64_t reserve;          /* spans to keep free */
     uint64_t wanted_before;    /* commit_wanted at the last step: somebody who found nothing counts more than counts do */
     uint64_t used_before;      /* spans in use at the beginning of this second */

@@ -277,7 +277,7 @@ proctype writer(byte ops)
             DROP(1)
 #endif
 #ifdef GIVES_UP
-        :: broken = epoch /* no memory for an old version: shm_keep_failed */
+        :: broken = epoch /* no memory for an old version: room_command.c */
 #endif
         fi;
         DROP(s);

@@ -74,9 +74,7 @@ def changes_in_full_region(server, c):
     play(c, "DEBUG SET-ACTIVE-EXPIRE 1")
     harness.wait_for("the keys expire", lambda: counter("expired_keys") == keys_before + 100)
     assert counter("expired_subkeys") <= fields_before + KEYS
-    for first in 100, 101:  # the journal of one command has only the region's reserve
-        assert c.command("DEL", *names[first::2]) == (KEYS - 100) // 2
-    assert count(c, "i", "@n:[1 1]") == 100
+    assert c.command("DEL", *names[100:]) == KEYS - 100 and count(c, "i", "@n:[1 1]") == 100
     play(c, "FLUSHALL")
 
 

@@ -1,0 +1,256 @@
+/* gather.c - see gather.h.
+ *
+ * A cursor advances only if the transaction's budget was enough for all that lay there. Otherwise
+ * the next step looks at the same blocks again, and those that have moved cost nothing.
+ */
+#include "runtime/memory/gather.h"
+
+#include "runtime/long/long_read.h"
+#include "runtime/value/type_hash.h"
+#include "shm/shm_account.h"
+#include "shm/shm_records.h"
+
+#define STEP_LOOKS 64 /* buckets and leaves in one transaction */
+
+struct step {
+    struct gather *gather;
+    struct shm_move *move;
+    struct shm_region *region;
+    int looks;
+    struct shm_entry_sh *large; /* the bucket's first value with a root block, */
+    uint64_t large_position;    /* and its position */
+};
+
+static bool
+may_look(struct step *s)
+{
+    return s->looks-- > 0 && shm_move_may_go_on(s->move);
+}
+
+/* ---- entries ---- */
+
+static void
+gather_chain(struct step *s, char *chain)
+{
+    void *ref = chain + offsetof(struct hash_chain_sh, head);
+    shm_off old;
+    memcpy(&old, ref, sizeof old);
+    while (old && shm_move_may_go_on(s->move)) {
+        const shm_off now = shm_move_block(s->move, ref);
+        struct hash_block_sh *block = shm_at(s->region, now);
+        char *back = block->next
+            ? (char *)shm_at(s->region, block->next) + offsetof(struct hash_block_sh, prev)
+            : chain + offsetof(struct hash_chain_sh, tail);
+        if (now != old)
+            shm_tx_write(s->move->tx, back, &now, sizeof now);
+        ref = &block->next;
+        old = block->next;
+    }
+}
+
+/* Moves an entry with all that it refers to, except for a root block. */
+static void
+gather_entry(struct step *s, struct shm_place *p)
+{
+    const shm_off entry = shm_off_of(s->region, p->entry);
+    if (shm_move_wants_entry(s->move, entry)) {
+        /* A collection keeps only some of its room to grow, or each move would enlarge it. */
+        const size_t bytes = shm_entry_bytes(p->entry), own = shm_block_size(s->region, entry);
+        const size_t room = bytes + bytes / 4 < own ? bytes + bytes / 4 : own;
+        shm_move_entry(s->move, p, type_is_flat(p->entry) ? bytes : room);
+    }
+    const enum type_body body = type_body(p->entry);
+    if (p->entry->flags & SHM_ENTRY_KEYBLOB)
+        shm_move_blob(s->move, shm_entry_key(p->entry));
+    if (body == TYPE_BODY_BLOB)
+        shm_move_blob(s->move, shm_entry_value(p->entry));
+    else if (body == TYPE_BODY_CHAIN)
+        gather_chain(s, shm_entry_value(p->entry));
+}
+
+/* ---- large values ---- */
+
+static void
+gather_member(void *arg, uint64_t position, struct shm_place *p)
+{
+    (void)position;
+    gather_entry(arg, p);
+}
+
+static void
+skip_segment(void *arg, struct shm_segment_sh *segment)
+{
+    (void)arg;
+    (void)segment;
+}
+
+/* Members of a sorted set move with their records, {score, member}, which refer to them too. */
+static void
+gather_ordered(struct step *s, const struct shm_tree *members, struct shm_records_leaf_sh *leaf)
+{
+    for (size_t i = leaf->from; i < (size_t)leaf->from + leaf->head.count; i++) {
+        uint64_t *ref = &leaf->word[2 * i + 1];
+        const struct shm_entry_sh *member = shm_at(s->region, *ref);
+        struct shm_place p;
+        if (!shm_move_may_go_on(s->move) || !shm_move_wants_entry(s->move, *ref))
+            continue;
+        const bool found = shm_table_find_entry(
+            members, members->position_of(s->region, member), member, &p);
+        xassert(found);
+        gather_entry(s, &p);
+        if (p.entry != member)
+            shm_tx_set64(s->move->tx, ref, shm_off_of(s->region, p.entry));
+    }
+}
+
+/* One bucket or leaf of a part. False: that was its last one. */
+static bool
+gather_part(struct step *s, struct type_root_sh *root, unsigned part, uint64_t *place)
+{
+    const struct shm_tree members = shm_tree_of_fields(s->region, s->move->shard, &root->members);
+    const struct type_ops *row = type_row(s->large);
+    if (part == 0) {
+        shm_move_index(s->move, &members, *place);
+        if (!shm_move_may_go_on(s->move))
+            return true;
+        return row->sequences > 0 ? shm_table_walk(&members, place, skip_segment, NULL)
+                                  : shm_table_scan(&members, place, gather_member, s);
+    }
+    struct shm_seq_sh *sequence = type_root_sequences(root) + part - 1;
+    if (*place >= sequence->count)
+        return false;
+    struct shm_leaf_sh *leaf = shm_move_leaf(s->move, sequence, place);
+    if (row->has_members)
+        gather_ordered(s, &members, (void *)leaf);
+    return *place < sequence->count;
+}
+
+/* True: s->large is done. */
+static bool
+gather_large(struct step *s, struct gather_cursor *at)
+{
+    if (type_root(s->region, s->large)->members.keep) {
+        s->gather->incomplete = true;
+        return true;
+    }
+    struct type_root_sh *root = shm_at(
+        s->region, shm_move_block(s->move, shm_entry_value(s->large)));
+    while (at->part <= type_root_sequence_count(s->large)) {
+        uint64_t place = at->place;
+        if (!may_look(s))
+            return false;
+        const bool more = gather_part(s, root, at->part, &place);
+        if (!shm_move_may_go_on(s->move))
+            return false;
+        at->place = more ? place : 0;
+        at->part += !more;
+    }
+    return true;
+}
+
+/* ---- keys ---- */
+
+static void
+gather_key(void *arg, uint64_t position, struct shm_place *p)
+{
+    struct step *s = arg;
+    if (long_read_has(s->gather->engine, s->gather->at.db, position, p->entry)) {
+        s->gather->incomplete = true;
+        return;
+    }
+    gather_entry(s, p);
+    if (type_body(p->entry) == TYPE_BODY_ROOT && type_row(p->entry)->blobs == 0 &&
+        (!s->large || position < s->large_position)) {
+        s->large = p->entry;
+        s->large_position = position;
+    }
+}
+
+/* True: the tree is done. */
+static bool
+gather_keys(struct step *s, const struct shm_tree *keys, struct gather_cursor *at)
+{
+    const struct shm_segment_sh *segment = NULL;
+    while (may_look(s)) {
+        uint64_t next = at->key;
+        if (shm_table_segment(keys, next) != segment) {
+            shm_move_index(s->move, keys, next);
+            segment = shm_table_segment(keys, next);
+        }
+        s->large = NULL;
+        shm_table_scan(keys, &next, gather_key, s);
+        if (!shm_move_may_go_on(s->move))
+            return false;
+        if (s->large) {
+            if (s->large_position != at->key)
+                *at = (struct gather_cursor){.db = at->db, .key = s->large_position};
+            if (!gather_large(s, at))
+                return false;
+            next = at->key + 1;
+        }
+        if (next == 0 || shm_region_shard(s->region, next) != keys->shard)
+            return true;
+        *at = (struct gather_cursor){.db = at->db, .key = next};
+    }
+    return false;
+}
+
+static void
+begin_database(struct gather *g, unsigned db)
+{
+    const uint64_t first = (uint64_t)g->move.shard << 1 << (63 - g->engine->region->shard_bits);
+    g->at = (struct gather_cursor){.db = db, .key = first};
+}
+
+static void
+gather_locked(struct gather *g)
+{
+    struct shm_region *r = g->engine->region;
+    struct step s = {.gather = g, .move = &g->move, .region = r, .looks = STEP_LOOKS};
+    shm_move_begin(&g->move);
+    while (g->at.db < r->databases && shm_move_may_go_on(&g->move)) {
+        const struct shm_tree keys = shm_tree_of_db(r, g->move.shard, g->at.db);
+        g->incomplete |= keys.sh->keep != 0;
+        if (keys.sh->root && !keys.sh->keep) {
+            shm_account_pay(g->move.tx, shm_payer_of_db(g->at.db));
+            if (!gather_keys(&s, &keys, &g->at))
+                return;
+        }
+        begin_database(g, g->at.db + 1);
+    }
+}
+
+void
+gather_open(struct gather *g, struct engine *e, unsigned shard, bool merges)
+{
+    xassert(shard < e->region->nshards);
+    g->engine = e;
+    g->incomplete = false;
+    shm_move_open(&g->move, &e->tx, shard, merges);
+    begin_database(g, 0);
+}
+
+enum gather_result
+gather_step(struct gather *g)
+{
+    struct shm_tx *tx = g->move.tx;
+    const struct gather_cursor before = g->at;
+    const uint16_t shard = (uint16_t)g->move.shard;
+    if (!shm_tx_begin(tx))
+        return GATHER_LATER;
+    shm_tx_enter(tx, &shard, 1);
+    if (tx->want == SHM_WANT_NOTHING)
+        gather_locked(g);
+    if (tx->want != SHM_WANT_NOTHING)
+        shm_tx_abort(tx);
+    else if (shm_tx_commit(tx))
+        return g->at.db == tx->region->databases ? GATHER_DONE : GATHER_MORE;
+    g->at = before;
+    return tx->want == SHM_WANT_SHARD ? GATHER_DONE : GATHER_LATER;
+}
+
+void
+gather_close(struct gather *g)
+{
+    shm_move_close(&g->move);
+}

@@ -1,0 +1,44 @@
+/* gather.h - compaction: a walk over one shard that empties its sparsest spans.
+ *
+ * A span holds blocks of one size. A server that was full of values of a thousand bytes, and lost
+ * nine in ten, would need as many spans as before, because each still has a block in use.
+ * shm_move.h decides which blocks move; this walk finds them, in the order of the index.
+ *
+ * These stay where they are: vector sets, names of consumers and their groups, search indexes,
+ * what a snapshot has yet to save, and what a long command reads (long/long_read.h).
+ *
+ * Process: housekeeper, loaders. Locks: the shard's, for a bounded step. Crash: each step is a
+ * transaction.
+ */
+#ifndef KVSTASH_MEMORY_GATHER_H
+#define KVSTASH_MEMORY_GATHER_H
+
+#include "runtime/server/engine.h"
+#include "shm/shm_move.h"
+
+struct gather {
+    struct engine *engine;
+    struct shm_move move; /* the plan, and what has moved */
+    bool incomplete;      /* the walk has skipped what a snapshot or a long command needs */
+    struct gather_cursor {
+        unsigned db;
+        uint64_t key;   /* the position of the next key; of a large value at that position: */
+        unsigned part;  /* 0: its members; then its sequences */
+        uint64_t place; /* a position or an index in that part */
+    } at;
+};
+
+enum gather_result {
+    GATHER_MORE,
+    GATHER_DONE,  /* the walk is over */
+    GATHER_LATER, /* the lock is busy, or memory is short; nothing was done */
+};
+
+/* Plans a walk; g->move.sources tells what it may gain. `merges`: see shm_move_open. */
+void gather_open(struct gather *g, struct engine *e, unsigned shard, bool merges);
+/* Outside of a transaction. */
+enum gather_result gather_step(struct gather *g);
+/* At any time; also for a struct of zeros. */
+void gather_close(struct gather *g);
+
+#endif

@@ -1,0 +1,161 @@
+/* room.c - see room.h. */
+#include "runtime/memory/room.h"
+
+#include <linux/futex.h>
+#include <sys/syscall.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "lib/base/clock.h"
+#include "runtime/memory/evict.h"
+#include "runtime/server/control.h"
+#include "shm/shm_cut.h"
+#include "shm/shm_headroom.h"
+#include "shm/shm_span.h"
+
+#define REQUEST_NS 250000000LL     /* a request expires */
+#define REPORT_NS 1000000000LL     /* a report does, */
+#define REPORT_PART 16u            /* also when this part of the headroom was deleted */
+#define STREAM_MIN (1u << 20)      /* bytes of backlog that a full region keeps, at least */
+#define STREAM_PART 4u             /* of the region: keys are evicted for no longer a stream */
+#define STREAM_WAIT_NS 200000000LL /* well below a group's lease, which the stream carries */
+#define STREAM_STEP_NS 500000
+
+const struct part part_evict = {.name = "evict", .shared = sizeof(struct room_sh), .close = evict_close};
+
+static struct room_sh *
+room_shared(const struct control_sh *c)
+{
+    return part_shared(c, PART_evict);
+}
+
+uint64_t
+room_used_bytes(const struct shm_region *r)
+{
+    uint64_t sum = 0;
+    for (unsigned i = 0; i < r->nshards; i++)
+        sum += *(const volatile uint64_t *)&r->shards[i].used_bytes;
+    return sum;
+}
+
+bool
+room_is_tended(const struct engine *e)
+{
+    return e->control->first_slot[SHM_PROC_HOUSEKEEPER] != 0;
+}
+
+void
+room_wake(const struct engine *e)
+{
+    atomic_fetch_add(&e->region->header->commit_wanted, 1);
+    syscall(SYS_futex, &e->region->header->commit_wanted, FUTEX_WAKE, 1, NULL, NULL, 0);
+}
+
+uint64_t
+room_wanted(const struct control_sh *c)
+{
+    const struct room_sh *sh = room_shared(c);
+    const uint64_t spans = atomic_load(&sh->wanted_spans);
+    return spans > 0 && clock_ns() - atomic_load(&sh->wanted_ns) < REQUEST_NS ? spans : 0;
+}
+
+void
+room_set_exhausted(struct engine *e, bool exhausted)
+{
+    struct room_sh *sh = room_shared(e->control);
+    if (exhausted)
+        atomic_store(&sh->exhausted_bytes, room_used_bytes(e->region));
+    atomic_store(&sh->exhausted_ns, exhausted ? clock_ns() : 0);
+}
+
+bool
+room_is_exhausted(const struct engine *e)
+{
+    const struct room_sh *sh = room_shared(e->control);
+    const uint64_t slack = shm_headroom_spans(e->region) * SHM_SPAN_BYTES / REPORT_PART;
+    const int64_t reported_ns = atomic_load(&sh->exhausted_ns);
+    return reported_ns != 0 && clock_ns() - reported_ns < REPORT_NS &&
+        room_used_bytes(e->region) + slack >= atomic_load(&sh->exhausted_bytes);
+}
+
+bool
+room_may_evict(struct engine *e)
+{
+    const uint64_t stream_spans = atomic_load(&e->control->stream_bytes) / SHM_SPAN_BYTES;
+    return stream_spans <= shm_headroom_region_spans(e->region) / STREAM_PART && evict_may(e);
+}
+
+bool
+room_ask(struct engine *e, uint64_t bytes)
+{
+    struct room_sh *sh = room_shared(e->control);
+    const uint64_t spans = shm_headroom_floor(e->region, SHM_RANK_CLIENT) + bytes / SHM_SPAN_BYTES +
+        2;
+    if (spans >= room_wanted(e->control)) {
+        atomic_store(&sh->wanted_ns, clock_ns());
+        atomic_store(&sh->wanted_spans, spans);
+    }
+    if (!room_is_tended(e) || (room_is_exhausted(e) && !room_may_evict(e)))
+        return false;
+    room_wake(e);
+    return true;
+}
+
+void
+room_withdraw(struct engine *e)
+{
+    atomic_store(&room_shared(e->control)->wanted_spans, 0);
+}
+
+/* ---- the replication stream ---- */
+
+void
+room_for_stream(struct engine *e, uint64_t bytes)
+{
+    const struct shm_region *r = e->region;
+    const uint64_t spans = shm_span_reserve(r) + bytes / SHM_SPAN_BYTES + 1;
+    if (bytes < SHM_SPAN_BYTES || shm_span_has_more_than(r, spans))
+        return;
+    /* A snapshot is this process's work too, and must go on to free its memory. */
+    const int64_t until_ns = shm_cut_has_leavings(r) ? 0 : clock_ns() + STREAM_WAIT_NS;
+    while (!shm_span_has_more_than(r, spans) && room_ask(e, bytes) && room_may_evict(e) &&
+        clock_ns() < until_ns) {
+        shm_region_progress(r);
+        nanosleep(&(struct timespec){.tv_nsec = STREAM_STEP_NS}, NULL);
+    }
+    room_withdraw(e);
+}
+
+static uint64_t
+full_backlog(const struct shm_region *r)
+{
+    const uint64_t share = shm_headroom_spans(r) * SHM_SPAN_BYTES / 4;
+    return share > STREAM_MIN ? share : STREAM_MIN;
+}
+
+uint64_t
+room_stream_keeps(const struct shm_region *r, uint64_t backlog, uint64_t needed)
+{
+    struct room_sh *sh = room_shared(r->shared);
+    const uint64_t least = full_backlog(r);
+    const bool cut = atomic_load(&sh->stream_cut_ns) && atomic_exchange(&sh->stream_cut_ns, 0);
+    if (cut && needed > least)
+        needed = least;
+    if (backlog > least && (room_wanted(r->shared) || !shm_headroom_admits(r, SHM_RANK_CLIENT)))
+        backlog = least;
+    return backlog > needed ? backlog : needed;
+}
+
+bool
+room_ask_stream(struct engine *e, int64_t waited_ns)
+{
+    struct room_sh *sh = room_shared(e->control);
+    const int64_t cut_ns = atomic_load(&sh->stream_cut_ns);
+    if (atomic_load(&e->control->stream_bytes) <= full_backlog(e->region) + 2ull * SHM_SPAN_BYTES)
+        return false;
+    if (cut_ns != 0)
+        return clock_ns() - cut_ns < REPORT_NS; /* later, the stream has no writer */
+    if (waited_ns > ROOM_PATIENCE_NS)
+        atomic_store(&sh->stream_cut_ns, clock_ns());
+    return true;
+}

@@ -1,0 +1,54 @@
+/* room.h - how any process asks for memory in a full region.
+ *
+ * A process that lacks spans calls room_ask, and tries again for as long as that gives hope. The
+ * housekeeper frees, compacts and evicts meanwhile (room_make.h), and reports when nothing more can
+ * be gained. README.md lists who asks, and what each does without hope.
+ *
+ * Process: all with an engine. Locks: none. Crash: requests and reports expire, and their writers
+ * repeat them; so one that is lost in a race or a death does no harm.
+ */
+#ifndef KVSTASH_MEMORY_ROOM_H
+#define KVSTASH_MEMORY_ROOM_H
+
+#include "runtime/server/engine.h"
+
+/* A write waits this long for a snapshot or a slow replica; then these lose their memory. */
+#define ROOM_PATIENCE_NS 5000000000LL
+
+/* In the control page, as the piece of part_evict. C; times are monotonic. */
+struct room_sh {
+    _Atomic uint64_t wanted_spans; /* that should be free; the largest request */
+    _Atomic int64_t wanted_ns;
+    _Atomic int64_t exhausted_ns;     /* when the housekeeper found nothing to gain; 0: it gains */
+    _Atomic uint64_t exhausted_bytes; /* that were in use then */
+    _Atomic int64_t stream_cut_ns;    /* when a write stopped waiting for replicas; 0: answered */
+};
+
+/* Asks for room for `bytes` besides the headroom. False: the housekeeper can free nothing. */
+bool room_ask(struct engine *e, uint64_t bytes);
+/* The caller needs no more. Others that still wait repeat their requests. */
+void room_withdraw(struct engine *e);
+/* Wakes the housekeeper. */
+void room_wake(const struct engine *e);
+/* Is there a housekeeper? Tools and unit tests have none. */
+bool room_is_tended(const struct engine *e);
+/* The free spans that some process waits for; 0: none waits. */
+uint64_t room_wanted(const struct control_sh *c);
+/* The housekeeper's report, and whether it still holds. */
+void room_set_exhausted(struct engine *e, bool exhausted);
+bool room_is_exhausted(const struct engine *e);
+/* May keys be evicted for the region's sake? Not for a replica that lags without end. */
+bool room_may_evict(struct engine *e);
+/* The bytes of all blocks in use, summed without locks. */
+uint64_t room_used_bytes(const struct shm_region *r);
+
+/* ---- the replication stream ---- */
+
+/* Its writer, before it appends `bytes`: if they do not fit, asks and waits briefly. */
+void room_for_stream(struct engine *e, uint64_t bytes);
+/* Its writer: how many bytes to keep, with this backlog, if replicas need the last `needed`. */
+uint64_t room_stream_keeps(const struct shm_region *r, uint64_t backlog, uint64_t needed);
+/* Will the stream give memory back? After ROOM_PATIENCE_NS this call makes it do so. */
+bool room_ask_stream(struct engine *e, int64_t waited_ns);
+
+#endif

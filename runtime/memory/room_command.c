@@ -1,0 +1,187 @@
+/* room_command.c - see room_command.h. */
+#include "runtime/memory/room_command.h"
+
+#include "lib/base/clock.h"
+#include "runtime/call/session.h"
+#include "runtime/memory/evict.h"
+#include "runtime/memory/room.h"
+#include "shm/shm_alloc.h"
+#include "shm/shm_cut.h"
+#include "shm/shm_cut_abort.h"
+#include "shm/shm_headroom.h"
+#include "shm/shm_reclaim.h"
+#include "shm/shm_span.h"
+
+#define QUICK_ROUNDS 6u        /* that a command runs again without asking the housekeeper */
+#define EVICT_MIN (8u << 10)   /* bytes; the next small writes then need not be undone */
+#define ROUND_NS 200000        /* for freeing or evicting */
+#define SPARE_PATIENCE_US 200u /* for the lock of a shard with empty spans */
+#define VAIN_NS 100000000
+#define UNKNOWN_PART 3u /* of the data may be evicted for what EXEC or a script writes */
+
+/* Until then this process's writes do not wait for spans in quarantine: one did, and was refused.
+ * In a full region the index leaves a span there now and then, and each refusal would wait. */
+static int64_t vain_ns;
+
+static uint64_t
+request_bytes(const struct cmd *c)
+{
+    uint64_t sum = 0;
+    for (int i = 0; i < c->argc; i++)
+        sum += c->argv[i].len;
+    return sum;
+}
+
+static bool
+fits_rank(const struct shm_region *r, enum shm_rank rank, uint64_t bytes)
+{
+    return shm_span_has_more_than(r, shm_headroom_floor(r, rank) + bytes / SHM_SPAN_BYTES);
+}
+
+/* Would a client have room without the running snapshot? That takes a span of each shard for its
+ * lists, and may need another for the first old version. */
+static bool
+is_displaced_by_snapshot(const struct shm_region *r)
+{
+    uint64_t kept = 0;
+    if (!shm_cut_has_leavings(r))
+        return false;
+    for (unsigned i = 0; i < r->nshards; i++)
+        kept += *(const volatile uint64_t *)&r->shards[i].kept_bytes;
+    return shm_span_available(r) + kept / SHM_SPAN_BYTES + 2ull * r->nshards >
+        shm_headroom_floor(r, SHM_RANK_CLIENT);
+}
+
+bool
+room_command_may_borrow(struct engine *e)
+{
+    return !e->exec.applies && (room_may_evict(e) || is_displaced_by_snapshot(e->region));
+}
+
+static enum room_answer
+free_unlinked(struct engine *e, uint64_t bytes, int64_t until_ns)
+{
+    room_wake(e);
+    while (evict_reclaim(e) && clock_ns() < until_ns)
+        if (fits_rank(e->region, SHM_RANK_CLIENT, bytes))
+            return ROOM_NOW;
+    return ROOM_LATER;
+}
+
+/* True: another run is worth while. */
+static bool
+help_itself(struct cmd *c, uint64_t bytes, int64_t until_ns)
+{
+    struct engine *e = c->engine;
+    const unsigned shard = c->nkeys == 1 ? c->keys[0].shard : e->tx.lacking;
+    if (shm_alloc_give_all_spare(c->tx, SPARE_PATIENCE_US)) {
+        vain_ns = 0; /* these spans are worth waiting for, if they go through the quarantine */
+        return true;
+    }
+    if (fits_rank(e->region, SHM_RANK_CLIENT, bytes)) /* freed since, or it needs more */
+        return c->session->short_rounds == 0;
+    if (!fits_rank(e->region, SHM_RANK_BORROWER, bytes) || !room_command_may_borrow(e))
+        return false;
+    evict_of(e, shard, bytes > EVICT_MIN ? bytes : EVICT_MIN, until_ns);
+    return true;
+}
+
+/* A short request may need much, as a script or SETRANGE does. All that is known is that the free
+ * spans were too few, so it asks for more at each try. */
+static bool
+ask_housekeeper(struct cmd *c, uint64_t bytes)
+{
+    const struct shm_region *r = c->engine->region;
+    const uint64_t spans = shm_span_available(r), least = shm_headroom_floor(r, SHM_RANK_CLIENT);
+    const uint64_t more = spans > least ? (spans - least) * SHM_SPAN_BYTES / 4 * 5 : 0;
+    if (c->session->short_freed == 0)
+        c->session->short_freed = room_used_bytes(r) + 1;
+    return room_ask(c->engine, bytes > more ? bytes : more);
+}
+
+/* True: the command waits for a snapshot's memory. A write that would be refused anyway leaves the
+ * snapshot alone, because a failed one stops all writes (MISCONF). */
+static bool
+ask_snapshot(struct cmd *c, bool has_hope, int64_t waited_ns)
+{
+    struct shm_region *r = c->engine->region;
+    const bool tended = room_is_tended(c->engine);
+    if (!shm_cut_has_leavings(r) ||
+        (tended && !has_hope && !c->tx->urgent && !is_displaced_by_snapshot(r)))
+        return false;
+    if (!tended || waited_ns > ROOM_PATIENCE_NS)
+        shm_cut_abort_any(r);
+    return true;
+}
+
+static bool
+has_reason_to_wait(struct cmd *c, uint64_t bytes, int64_t now_ns)
+{
+    struct engine *e = c->engine;
+    const int64_t waited_ns = now_ns - c->session->short_ns;
+    /* A replica's refusal ends its link, and its indexer may yet free memory. */
+    bool waits = ask_housekeeper(c, bytes) || (e->exec.applies && waited_ns < ROOM_PATIENCE_NS);
+    waits |= ask_snapshot(c, waits || e->exec.applies, waited_ns);
+    waits |= room_ask_stream(e, waited_ns);
+    if (waits)
+        return true;
+    if ((now_ns > vain_ns || c->tx->urgent) && shm_reclaim_is_under_way(e->region)) {
+        room_wake(e);
+        return true;
+    }
+    /* Memory may have become free since the command failed. */
+    return fits_rank(e->region, SHM_RANK_CLIENT, bytes) &&
+        c->session->short_rounds++ < QUICK_ROUNDS + 2;
+}
+
+/* One impossible write must not empty a cache. */
+static bool
+is_too_large(const struct cmd *c, uint64_t bytes)
+{
+    const struct shm_region *r = c->engine->region;
+    const uint64_t before = c->session->short_freed;
+    if (bytes / SHM_SPAN_BYTES + shm_headroom_floor(r, SHM_RANK_BORROWER) >=
+        shm_headroom_region_spans(r))
+        return true;
+    return !(c->row->flags & CMD_WRITE) && room_used_bytes(r) < before - before / UNKNOWN_PART &&
+        room_may_evict(c->engine);
+}
+
+enum room_answer
+room_command_ask(struct cmd *c)
+{
+    struct session *s = c->session;
+    const int64_t now_ns = clock_ns();
+    const uint64_t bytes = request_bytes(c);
+    const bool urgent = c->tx->urgent, is_quick = s->short_rounds < QUICK_ROUNDS;
+    enum room_answer answer = ROOM_REFUSE;
+    if (c->tx->bare || is_too_large(c, bytes))
+        return ROOM_REFUSE;
+    if (s->short_ns == 0)
+        s->short_ns = now_ns;
+    if (now_ns - s->short_ns > ROOM_COMMAND_MAX_S * 1000000000LL)
+        return ROOM_REFUSE;
+    if (shm_reclaim_has_unlinked(c->engine->region))
+        answer = free_unlinked(c->engine, bytes, now_ns + ROUND_NS);
+    else if (is_quick && help_itself(c, bytes, now_ns + ROUND_NS))
+        answer = ROOM_NOW;
+    else if (has_reason_to_wait(c, bytes, now_ns))
+        answer = ROOM_LATER;
+    else
+        vain_ns = now_ns + VAIN_NS;
+    c->tx->urgent = urgent; /* the transactions in between had other rights */
+    if (answer == ROOM_NOW && !is_quick)
+        return ROOM_LATER;
+    s->short_rounds += answer == ROOM_NOW;
+    return answer;
+}
+
+void
+room_command_end(struct engine *e, struct session *s)
+{
+    if (s->short_freed != 0)
+        room_withdraw(e);
+    s->short_ns = 0;
+    s->short_freed = 0;
+    s->short_rounds = 0;
+}

@@ -1,0 +1,35 @@
+/* room_command.h - what becomes of a command that found the region full.
+ *
+ * The command, a client's or the primary's, has been undone. In this order:
+ *
+ * 1. It frees what was deleted, and takes back the empty spans that shards keep.
+ * 2. If the policy allows it, it evicts about its own size, and runs again at once. The freed blocks
+ *    may have another size, so that run may borrow from the headroom (shm_headroom.h). A command
+ *    whose room is occupied by a snapshot's old versions may borrow, too.
+ * 3. It asks (room.h), and waits for the housekeeper, for a snapshot, or for replicas.
+ *
+ * It is refused when none of these can help, and after ROOM_COMMAND_MAX_S at the latest.
+ *
+ * Process: workers, replicator. Locks: none is held; takes one shard at a time. Crash: see evict.h.
+ */
+#ifndef KVSTASH_MEMORY_ROOM_COMMAND_H
+#define KVSTASH_MEMORY_ROOM_COMMAND_H
+
+#include "runtime/call/cmd.h"
+
+#define ROOM_COMMAND_MAX_S 10
+
+enum room_answer {
+    ROOM_REFUSE,
+    ROOM_LATER, /* run it again in a while */
+    ROOM_NOW,   /* run it again at once */
+};
+
+/* Overwrites c->tx->want. A command gets ROOM_NOW a bounded number of times. */
+enum room_answer room_command_ask(struct cmd *c);
+/* May the run after ROOM_NOW have SHM_RANK_BORROWER? */
+bool room_command_may_borrow(struct engine *e);
+/* A command that has asked (s->short_ns != 0) has its reply. */
+void room_command_end(struct engine *e, struct session *s);
+
+#endif

@@ -1,0 +1,285 @@
+/* room_make.c - see room_make.h. */
+#include "runtime/memory/room_make.h"
+
+#include <time.h>
+
+#include "lib/base/clock.h"
+#include "runtime/memory/evict.h"
+#include "runtime/memory/room.h"
+#include "runtime/server/control.h"
+#include "shm/shm_alloc.h"
+#include "shm/shm_headroom.h"
+#include "shm/shm_mode.h"
+#include "shm/shm_reclaim.h"
+#include "shm/shm_span.h"
+#include "shm/shm_spill.h"
+
+#define TURN_NS 1000000
+#define REST_NS 100000000
+#define PINNED_NS 60000000000LL
+#define SPARE_PATIENCE_US 200u
+#define FAILURES_MAX 16u /* then another shard has its turn: a script may hold this one */
+/* A walk visits all keys of a shard, so it must gain at least this part of its spans: */
+#define GAIN_PART 16u
+#define GAIN_PART_PRESSED 128u
+/* This part of an average shard is evicted before a walk: */
+#define BATCH_PART_MIN 32u
+#define BATCH_PART_MAX 8u
+#define RECLAIM_BLOCKS 512u
+#define LOOKS_PER_HEADROOM 256u /* of a loader, while it stores that many bytes */
+#define QUARANTINE_WAITS 1000u  /* of a loader, a millisecond each */
+
+/* With no more free spans than this, compaction begins. */
+static uint64_t
+tight_spans(const struct shm_region *r)
+{
+    return shm_headroom_floor(r, SHM_RANK_CLIENT) + shm_headroom_spans(r);
+}
+
+/* ---- the housekeeper ---- */
+
+static uint64_t
+lacking_spans(const struct engine *e)
+{
+    const uint64_t least = shm_headroom_floor(e->region, SHM_RANK_CLIENT);
+    const uint64_t wanted = room_wanted(e->control), goal = wanted > least ? wanted : least;
+    const uint64_t spans = shm_span_available(e->region);
+    return goal > spans ? goal - spans : 0;
+}
+
+/* Spans that become free without help. Most claimed ones are journals of running transactions, but
+ * some stay, so they do not count while a process waits. Nor do long records of the log, if the
+ * persister may be the one that waits. */
+static uint64_t
+returning_spans(const struct shm_region *r, bool claimed, bool logged)
+{
+    const uint64_t end = atomic_load(&r->header->committed_extents) * SHM_SPANS_PER_EXTENT;
+    uint64_t n = shm_reclaim_expected(r) / SHM_SPAN_BYTES;
+    for (uint64_t span = 0; span < end; span++) {
+        const uint64_t word = atomic_load_explicit(&r->span_words[span], memory_order_relaxed);
+        const unsigned state = shm_span_word_state(word);
+        n += state == SHM_SPAN_QUARANTINE || (claimed && state == SHM_SPAN_CLAIMED) ||
+            (logged && state == SHM_SPAN_USED && shm_span_word_owner(word) == SHM_SPILL_OWNER);
+    }
+    return n;
+}
+
+/* The bytes to evict from one shard. */
+static uint64_t
+batch_bytes(struct engine *e)
+{
+    const struct shm_region *r = e->region;
+    const bool nobody_waits = room_wanted(e->control) == 0;
+    if (lacking_spans(e) == 0 || !room_may_evict(e))
+        return 0;
+    shm_alloc_give_all_spare(&e->tx, SPARE_PATIENCE_US);
+    const uint64_t returning = returning_spans(r, nobody_waits, nobody_waits);
+    const uint64_t lacking = lacking_spans(e), shard = room_used_bytes(r) / r->nshards;
+    if (lacking <= returning)
+        return 0;
+    const uint64_t bytes = (lacking - returning) * SHM_SPAN_BYTES / r->nshards;
+    const uint64_t least = shard / BATCH_PART_MIN + SHM_SPAN_BYTES, most = shard / BATCH_PART_MAX;
+    return bytes < least || most < least ? least : bytes < most ? bytes : most;
+}
+
+/* Begins a walk if it gains more than this part of the shard. */
+static bool
+begin_walk(struct room_maker *m, struct engine *e, uint64_t part)
+{
+    const struct shm_move *plan = &m->walk.move;
+    uint64_t *pinned = &m->pinned[m->shard];
+    /* A primary that packed as tightly as it can would hold more than its replica. */
+    gather_open(&m->walk, e, m->shard,
+        shm_mode_role(e->region) == SHM_FOLLOWS && room_wanted(e->control) > 0);
+    if (*pinned > plan->sources)
+        *pinned = plan->sources;
+    if (plan->sources - *pinned <= plan->shard_spans / part) {
+        gather_close(&m->walk);
+        return false;
+    }
+    m->phase = ROOM_COMPACTS;
+    m->failures = 0;
+    return true;
+}
+
+static void
+note_gain(struct room_maker *m, struct engine *e)
+{
+    m->fruitless = 0;
+    room_set_exhausted(e, false);
+}
+
+static enum room_work
+end_round(struct room_maker *m, struct engine *e)
+{
+    const bool later = m->blocked || room_may_evict(e) ||
+        returning_spans(e->region, false, true) > shm_headroom_spans(e->region) / GAIN_PART;
+    m->fruitless = 0;
+    m->blocked = false;
+    if (later && m->pressed)
+        return ROOM_WORK_SOON;
+    if (m->pressed)
+        room_set_exhausted(e, true);
+    m->rests_ns = clock_ns() + REST_NS;
+    return ROOM_WORK_NONE;
+}
+
+static enum room_work
+choose_shard(struct room_maker *m, struct engine *e)
+{
+    const struct shm_region *r = e->region;
+    const bool is_wanted = room_wanted(e->control) > 0;
+    if (!is_wanted && shm_span_has_more_than(r, tight_spans(r)))
+        return ROOM_WORK_NONE;
+    const bool lacks = lacking_spans(e) > 0;
+    const bool pressed = lacks && (is_wanted || !shm_headroom_admits(r, SHM_RANK_BORROWER));
+    if (clock_ns() < m->rests_ns && !(pressed && !room_is_exhausted(e)) &&
+        !(lacks && room_may_evict(e)))
+        return ROOM_WORK_NONE;
+    if (pressed != m->pressed)
+        m->fruitless = 0;
+    m->pressed = pressed;
+    if (m->fruitless++ == r->nshards)
+        return end_round(m, e);
+    m->shard = (m->shard + 1) % r->nshards;
+    if (begin_walk(m, e, pressed && !room_may_evict(e) ? GAIN_PART_PRESSED : GAIN_PART))
+        return ROOM_WORK_NOW;
+    m->to_evict = batch_bytes(e);
+    if (m->to_evict > 0)
+        m->phase = ROOM_EVICTS;
+    return ROOM_WORK_NOW;
+}
+
+static void
+evict_batch(struct room_maker *m, struct engine *e, int64_t until_ns)
+{
+    const uint64_t freed = lacking_spans(e) > 0 ? evict_of(e, m->shard, m->to_evict, until_ns) : 0;
+    if (freed > 0)
+        note_gain(m, e);
+    m->to_evict -= freed > 0 && freed < m->to_evict ? freed : m->to_evict;
+    if (m->to_evict == 0 && !begin_walk(m, e, GAIN_PART_PRESSED))
+        m->phase = ROOM_CHOOSES;
+}
+
+static enum room_work
+compact_shard(struct room_maker *m, struct engine *e)
+{
+    const enum gather_result result = gather_step(&m->walk);
+    const uint64_t moved = m->walk.move.moved;
+    m->failures = result == GATHER_LATER ? m->failures + 1 : 0;
+    if (result != GATHER_DONE && m->failures < FAILURES_MAX)
+        return result == GATHER_MORE ? ROOM_WORK_NOW : ROOM_WORK_SOON;
+    atomic_fetch_add_explicit(&e->control->slot[e->slot].defrag_hits, moved, memory_order_relaxed);
+    if (result == GATHER_DONE && moved > 0) {
+        m->pinned[m->shard] = 0;
+        note_gain(m, e);
+    } else if (result == GATHER_LATER || m->walk.incomplete) {
+        m->blocked = true;
+    } else { /* planned again, because the walk may have given back empty spans */
+        gather_close(&m->walk);
+        gather_open(&m->walk, e, m->shard, false);
+        m->pinned[m->shard] = m->walk.move.sources;
+    }
+    gather_close(&m->walk);
+    m->phase = ROOM_CHOOSES;
+    return ROOM_WORK_NOW;
+}
+
+enum room_work
+room_make_turn(struct room_maker *m, struct engine *e)
+{
+    const int64_t until_ns = clock_ns() + TURN_NS;
+    enum room_work work = ROOM_WORK_NOW;
+    if (until_ns > m->forgets_ns) {
+        memset(m->pinned, 0, sizeof m->pinned);
+        m->forgets_ns = until_ns + PINNED_NS;
+    }
+    do {
+        if (m->phase == ROOM_EVICTS)
+            evict_batch(m, e, until_ns);
+        else
+            work = m->phase == ROOM_CHOOSES ? choose_shard(m, e) : compact_shard(m, e);
+    } while (work == ROOM_WORK_NOW && clock_ns() < until_ns);
+    return work == ROOM_WORK_NOW && lacking_spans(e) == 0 ? ROOM_WORK_SOON : work;
+}
+
+/* ---- loaders ---- */
+
+static bool
+tidy_shard(struct engine *e, uint16_t shard)
+{
+    struct shm_tx *tx = &e->tx;
+    struct gather walk;
+    enum gather_result result = GATHER_MORE;
+    for (bool more = true; more;) {
+        shm_tx_begin(tx);
+        shm_tx_enter(tx, &shard, 1);
+        shm_alloc_give_spare(tx, shard);
+        more = shm_reclaim_step(tx, shard, RECLAIM_BLOCKS);
+        if (!shm_tx_commit(tx))
+            return false;
+    }
+    gather_open(&walk, e, shard, shm_span_is_scarce(e->region));
+    while (walk.move.sources > walk.move.shard_spans / GAIN_PART_PRESSED && result == GATHER_MORE)
+        result = gather_step(&walk);
+    gather_close(&walk);
+    return result != GATHER_LATER;
+}
+
+/* The index of the data that this load replaces may still be in quarantine. */
+static void
+await_quarantine(struct engine *e, uint64_t spans)
+{
+    const struct shm_region *r = e->region;
+    for (unsigned i = 0; i < QUARANTINE_WAITS && !shm_span_has_more_than(r, spans) &&
+         !shm_reclaim_has_unlinked(r) && returning_spans(r, false, false) > 0;
+         i++) {
+        room_wake(e);
+        shm_region_progress(r);
+        nanosleep(&(struct timespec){.tv_nsec = TURN_NS}, NULL);
+    }
+}
+
+/* Was much deleted? A short command may then have filled that room, as COPY does. */
+static bool
+has_shrunk(struct room_loader *l, const struct shm_region *r, uint64_t much_bytes)
+{
+    uint64_t used = 0, unlinked = 0;
+    for (unsigned i = l->first; i < r->nshards; i += l->step) {
+        used += r->shards[i].used_bytes;
+        unlinked += r->shards[i].unlinked_bytes;
+    }
+    used -= unlinked < used ? unlinked : used;
+    const bool shrunk = used + much_bytes < l->used_peak;
+    if (shrunk || used > l->used_peak)
+        l->used_peak = used;
+    return shrunk;
+}
+
+bool
+room_make_for_loader(struct room_loader *l, struct engine *e, uint64_t bytes)
+{
+    const struct shm_region *r = e->region;
+    const uint64_t headroom_bytes = shm_headroom_spans(r) * SHM_SPAN_BYTES;
+    const uint64_t needed = 4 * bytes / SHM_SPAN_BYTES; /* short elements take more than in files */
+    xassert(e->tx.bare && !e->tx.active && l->step > 0);
+    if (!has_shrunk(l, r, headroom_bytes / 2) ||
+        shm_span_has_more_than(r, shm_headroom_region_spans(r) / 2)) {
+        if ((uint64_t)e->tx.grown + bytes < headroom_bytes / LOOKS_PER_HEADROOM)
+            return true;
+        e->tx.grown = 0;
+        const uint64_t spans = shm_span_available(r);
+        if (l->free_peak != 0 && l->free_peak <= spans)
+            l->free_peak = spans + 1;
+        /* Data that really fill the region are compacted a logarithmic number of times. */
+        if (spans > tight_spans(r) + needed ||
+            (l->free_peak != 0 && spans > l->free_peak * 3 / 4 + needed))
+            return true;
+    }
+    for (unsigned shard = l->first; shard < r->nshards; shard += l->step)
+        if (!tidy_shard(e, (uint16_t)shard))
+            return false;
+    await_quarantine(e, shm_span_reserve(r) + needed);
+    l->free_peak = shm_span_available(r) + 1;
+    return true;
+}

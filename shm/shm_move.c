@@ -1,0 +1,336 @@
+/* shm_move.c - see shm_move.h. */
+#include "shm/shm_move.h"
+
+#include <stdlib.h>
+
+#include "shm/shm_alloc.h"
+#include "shm/shm_blob.h"
+#include "shm/shm_span.h"
+
+#define BUDGET_BYTES (64 << 10) /* of one transaction: its notes fit the journal's fixed part */
+#define BLOCK_COST 1024         /* bytes that a move counts for besides the block's own */
+
+struct shm_move_span {
+    uint32_t span;
+    uint16_t used, blocks;
+    uint8_t class;
+};
+
+/* ---- the plan ---- */
+
+static bool
+is_own(const struct shm_move *m, uint64_t span, unsigned *class)
+{
+    const uint64_t word = atomic_load_explicit(
+        &m->tx->region->span_words[span], memory_order_relaxed);
+    *class = shm_span_word_class(word);
+    return shm_span_word_state(word) == SHM_SPAN_USED && shm_span_word_owner(word) == m->shard &&
+        *class < SHM_CLASSES && *class != SHM_CLASS_KEEP;
+}
+
+/* Lists the shard's spans that have room; returns how many. */
+static uint32_t
+list_spans(struct shm_move *m)
+{
+    const struct shm_region *r = m->tx->region;
+    const uint64_t end = atomic_load(&r->header->committed_extents) * SHM_SPANS_PER_EXTENT;
+    uint32_t n = 0, capacity = 0;
+    for (uint32_t span = 0; span < end; span++) {
+        unsigned class;
+        if (!is_own(m, span, &class))
+            continue;
+        const volatile struct shm_span_meta_sh *meta = &r->span_metas[span];
+        const uint16_t used = (uint16_t)meta->used, blocks = (uint16_t)meta->blocks;
+        m->shard_spans++;
+        if (used >= blocks || (m->vacates && used > 0 && shm_span_is_to_vacate(r, span)))
+            continue;
+        if (n == capacity) {
+            capacity = 2 * capacity + 64;
+            struct shm_move_span *more = realloc(m->spans, capacity * sizeof *more);
+            if (!more)
+                break;
+            m->spans = more;
+        }
+        m->spans[n++] = (struct shm_move_span){span, used, blocks, (uint8_t) class};
+    }
+    return n;
+}
+
+static int
+compare_spans(const void *a, const void *b)
+{
+    const struct shm_move_span *x = a, *y = b;
+    if (x->class != y->class)
+        return x->class - y->class;
+    return x->used != y->used ? y->used - x->used : (x->span > y->span) - (x->span < y->span);
+}
+
+static void
+flip_source(struct shm_move *m, uint32_t span)
+{
+    m->is_source[span / 64] ^= 1ull << (span % 64);
+}
+
+/* Plans the class that begins at spans[first]; returns where the next one begins. */
+static uint32_t
+plan_class(struct shm_move *m, uint32_t first, uint32_t n)
+{
+    const struct shm_move_span *s = m->spans;
+    uint64_t free_blocks = 0;
+    uint32_t end = first;
+    for (; end < n && s[end].class == s[first].class; end++)
+        free_blocks += (uint64_t)(s[end].blocks - s[end].used);
+    uint32_t source = end;
+    while (source > first && free_blocks >= s[source - 1].blocks) {
+        free_blocks -= s[--source].blocks;
+        flip_source(m, s[source].span);
+    }
+    m->classes[s[first].class] = (struct shm_move_class){first, source, end};
+    m->sources += end - source;
+    m->sources += m->merges && source == first + 1 && s[first].used <= s[first].blocks / 2;
+    return end;
+}
+
+void
+shm_move_open(struct shm_move *m, struct shm_tx *tx, unsigned shard, bool merges)
+{
+    /* Vacating claims spans and so may fail, which a loader could not undo. */
+    *m = (struct shm_move){.tx = tx, .shard = shard, .merges = merges, .vacates = !tx->bare};
+    shm_region_progress(tx->region);
+    const uint32_t n = list_spans(m);
+    if (n == 0)
+        return;
+    m->is_source = calloc(m->tx->region->header->spans / 64 + 1, sizeof *m->is_source);
+    if (!m->is_source)
+        return;
+    qsort(m->spans, n, sizeof *m->spans, compare_spans);
+    for (uint32_t first = 0; first < n;)
+        first = plan_class(m, first, n);
+}
+
+void
+shm_move_close(struct shm_move *m)
+{
+    free(m->spans);
+    free(m->is_source);
+    m->spans = NULL;
+    m->is_source = NULL;
+}
+
+/* The meta of a planned span that still has its shard and class, and room; else NULL. */
+static const struct shm_span_meta_sh *
+checked_meta(const struct shm_move *m, const struct shm_move_span *s)
+{
+    const struct shm_span_meta_sh *meta = &m->tx->region->span_metas[s->span];
+    unsigned class;
+    return is_own(m, s->span, &class) && class == s->class && meta->listed ? meta : NULL;
+}
+
+bool
+shm_move_may_go_on(const struct shm_move *m)
+{
+    return m->budget > 0 && m->tx->want == SHM_WANT_NOTHING;
+}
+
+void
+shm_move_begin(struct shm_move *m)
+{
+    xassert(m->tx->active && shm_tx_holds(m->tx, m->shard));
+    m->budget = BUDGET_BYTES;
+    for (struct shm_move_class *c = m->classes; c < m->classes + SHM_CLASSES; c++) {
+        while (c->end > c->source && m->spans[c->end - 1].used == 0 && shm_move_may_go_on(m)) {
+            const struct shm_move_span *s = &m->spans[--c->end];
+            const struct shm_span_meta_sh *meta = checked_meta(m, s);
+            flip_source(m, s->span);
+            m->budget -= BLOCK_COST;
+            if (meta && meta->used == 0)
+                shm_alloc_give_span(m->tx, s->span);
+        }
+    }
+}
+
+/* ---- blocks ---- */
+
+static bool
+is_source(const struct shm_move *m, uint64_t span)
+{
+    return m->is_source && (m->is_source[span / 64] >> (span % 64) & 1);
+}
+
+static bool
+must_vacate(const struct shm_move *m, uint64_t span)
+{
+    return m->vacates && shm_span_is_to_vacate(m->tx->region, span);
+}
+
+static shm_off
+alloc_in_target(struct shm_move *m, uint64_t from)
+{
+    struct shm_move_class *c = &m->classes[m->tx->region->span_metas[from].class];
+    for (; c->target < c->end; c->target++) {
+        const struct shm_move_span *s = &m->spans[c->target];
+        if (c->target == c->source) {
+            flip_source(m, s->span);
+            c->source++;
+        }
+        if (s->span == from)
+            break;
+        if (checked_meta(m, s))
+            return shm_alloc_in_span(m->tx, s->span);
+    }
+    return 0;
+}
+
+/* Keeps a block from moving for ever within the extents that it should leave. */
+static shm_off
+unless_to_vacate(struct shm_move *m, shm_off block)
+{
+    if (!block || !must_vacate(m, shm_span_of(m->tx->region, block)))
+        return block;
+    shm_tx_free(m->tx, block);
+    m->vacates = false;
+    return 0;
+}
+
+static void
+move_bytes(struct shm_move *m, shm_off to, shm_off from, size_t n)
+{
+    const struct shm_region *r = m->tx->region;
+    memcpy(shm_at(r, to), shm_at(r, from), n);
+    shm_tx_free(m->tx, from);
+    m->budget -= (int64_t)n + BLOCK_COST;
+    m->moved++;
+    m->bytes += shm_block_size(r, from);
+}
+
+/* Returns the block's new place, or its old one. */
+static shm_off
+relocate(struct shm_move *m, shm_off block)
+{
+    const struct shm_region *r = m->tx->region;
+    const uint64_t span = shm_span_of(r, block);
+    shm_off to = 0;
+    if (!shm_move_may_go_on(m))
+        return block;
+    if (is_source(m, span))
+        to = alloc_in_target(m, span);
+    else if (must_vacate(m, span) && r->span_metas[span].class < SHM_CLASS_KEEP)
+        to = unless_to_vacate(m, shm_tx_alloc(m->tx, m->shard, shm_block_size(r, block)));
+    if (!to)
+        return block;
+    move_bytes(m, to, block, shm_block_size(r, block));
+    return to;
+}
+
+shm_off
+shm_move_block(struct shm_move *m, void *ref)
+{
+    shm_off block;
+    memcpy(&block, ref, sizeof block);
+    const shm_off to = block ? relocate(m, block) : 0;
+    if (to != block)
+        shm_tx_write(m->tx, ref, &to, sizeof to);
+    return to;
+}
+
+bool
+shm_move_wants_entry(const struct shm_move *m, shm_off entry)
+{
+    const uint64_t span = shm_span_of(m->tx->region, entry);
+    const struct shm_span_meta_sh *meta = &m->tx->region->span_metas[span];
+    return is_source(m, span) || must_vacate(m, span) ||
+        (m->merges && meta->listed && !meta->next && !meta->prev &&
+            meta->used <= meta->blocks / 2 && !shm_span_is_to_vacate(m->tx->region, span));
+}
+
+void
+shm_move_entry(struct shm_move *m, struct shm_place *p, size_t bytes)
+{
+    const shm_off entry = shm_off_of(m->tx->region, p->entry);
+    const uint64_t span = shm_span_of(m->tx->region, entry);
+    if (!shm_move_wants_entry(m, entry) || !shm_move_may_go_on(m))
+        return;
+    const shm_off to = is_source(m, span)
+        ? alloc_in_target(m, span)
+        : unless_to_vacate(m, shm_alloc_denser(m->tx, m->shard, entry, bytes));
+    if (!to)
+        return;
+    move_bytes(m, to, entry, shm_entry_bytes(p->entry));
+    shm_table_replace(m->tx, p, to);
+}
+
+/* ---- trees of blocks ---- */
+
+/* Returns the number of children. */
+static unsigned
+move_children(struct shm_move *m, struct shm_index_sh *x)
+{
+    const unsigned n = shm_index_room(m->tx->region, x);
+    xassert(x->magic == SHM_INDEX_MAGIC);
+    for (unsigned i = 0; i < n && shm_move_may_go_on(m); i++)
+        shm_move_block(m, &x->child[i]);
+    return n;
+}
+
+void
+shm_move_blob(struct shm_move *m, void *descriptor)
+{
+    const struct shm_region *r = m->tx->region;
+    struct shm_blob_sh b;
+    memcpy(&b, descriptor, sizeof b);
+    const bool has_index = b.root && b.len > SHM_BLOB_LEAF;
+    if (has_index && ((const struct shm_index_sh *)shm_at(r, b.root))->keep)
+        return;
+    b.root = shm_move_block(m, (char *)descriptor + offsetof(struct shm_blob_sh, root));
+    if (!has_index)
+        return;
+    struct shm_index_sh *x = shm_at(r, b.root);
+    const unsigned n = move_children(m, x);
+    for (unsigned i = 0; i < n && x->level == 2; i++)
+        if (x->child[i])
+            move_children(m, shm_at(r, x->child[i]));
+}
+
+void
+shm_move_index(struct shm_move *m, const struct shm_tree *t, uint64_t position)
+{
+    uint64_t *words = &t->sh->root, word;
+    unsigned n = 1;
+    if ((m->vacates || atomic_load(&t->region->header->vacate_from) == 0) &&
+        !shm_table_gather(m->tx, t, position))
+        return;
+    word = *words;
+    for (unsigned bits = t->skip_bits; word && !shm_table_is_segment(word); bits += SHM_NODE_BITS) {
+        struct shm_node_sh *node = shm_at(t->region, word);
+        words = (uint64_t *)(void *)node->child;
+        n = SHM_NODE_CHILDREN;
+        word = words[shm_table_child(position, bits)];
+    }
+    const shm_off segment = shm_table_off(word), to = word ? relocate(m, segment) : 0;
+    for (unsigned i = 0; i < n && to != segment; i++) /* several children may share a segment */
+        if (words[i] == word && !shm_tx_set64(m->tx, &words[i], word - segment + to))
+            return;
+}
+
+static void
+move_element_blob(void *arg, void *descriptor)
+{
+    shm_move_blob(arg, descriptor);
+}
+
+struct shm_leaf_sh *
+shm_move_leaf(struct shm_move *m, struct shm_seq_sh *sh, uint64_t *index)
+{
+    const struct shm_seq s = {.region = m->tx->region, .sh = sh};
+    struct shm_path path;
+    const unsigned in_leaf = shm_seq_at(&s, *index, &path);
+    shm_off at = relocate(m, shm_seq_root(sh));
+    if (at != shm_seq_root(sh))
+        shm_tx_set64(m->tx, &sh->root, sh->root - shm_seq_root(sh) + at);
+    for (unsigned level = 0; level < shm_seq_levels(sh); level++)
+        at = shm_move_block(m, &shm_seq_children(shm_at(s.region, at))[path.at[level]]);
+    struct shm_leaf_sh *leaf = shm_at(s.region, at);
+    shm_seq_leaf_blobs(leaf, move_element_blob, m);
+    *index += leaf->count - in_leaf;
+    return leaf;
+}
