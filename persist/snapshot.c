@@ -439,7 +439,8 @@ walk_step(struct snapshot *s, size_t budget)
     case TYPE_WALK_FAILED:
         if (awaits_room(s))
             return false;
-        fail(s, "%s", rdb_write_failed(&s->write) ? "out of process memory" : "a shard is switched off");
+        fail(s, "%s", s->engine->tx.want == SHM_WANT_LIMIT ? "the region is full"
+                : rdb_write_failed(&s->write) ? "out of process memory" : "a shard is switched off");
         return false;
     }
     never_reached("all results are above");

@@ -292,17 +292,27 @@ look_at(struct engine *e, const struct shm_tree *t, unsigned db, struct shm_segm
     return n;
 }
 
+/* Positions are hashes, so a random one hits a segment in proportion to its keys. Hash tags break
+ * that in a cluster. NULL: the tree is empty. */
+static struct shm_segment_sh *
+random_segment(struct engine *e, const struct shm_tree *t)
+{
+    const uint64_t chance[2] = {rand_next(&e->exec.random), rand_next(&e->exec.random)};
+    const uint64_t first = (uint64_t)t->shard << 1 << (63 - t->skip_bits);
+    struct shm_place at;
+    if (!e->cluster)
+        return shm_table_segment(t, first | chance[0] >> t->skip_bits);
+    return shm_table_random(t, chance, &at) ? at.segment : NULL;
+}
+
 /* Looks at a few keys of a tree, from a random place on. Volatile ones may be rare: segments without
  * any say so. */
 static unsigned
 look_around(struct engine *e, const struct shm_tree *t, unsigned db, unsigned most)
 {
-    struct rand *random = &e->exec.random;
-    const uint64_t chance[2] = {rand_next(random), rand_next(random)};
-    struct shm_place at;
-    if (!shm_table_random(t, chance, &at))
+    struct shm_segment_sh *s = random_segment(e, t);
+    if (!s)
         return 0;
-    struct shm_segment_sh *s = at.segment;
     unsigned n = 0;
     for (unsigned i = 0; i < SEGMENTS_MAX && n == 0; i++) {
         if (!e->evict->group->policy->volatile_only || s->min_expiry != SHM_NEVER)
