@@ -356,6 +356,8 @@ shm_tx_try_alloc_table(struct shm_tx *tx, unsigned shard, size_t n)
     size_t claimed = tx->nclaims;
     if (tx->want != SHM_WANT_NOTHING)
         return 0;
+    if (claims && tx->undo_end > SHM_UNDO_FIXED && !shm_headroom_admits(tx->region, SHM_RANK_CLIENT))
+        return 0; /* the journal of a long deletion needs the headroom more */
     shm_off off = alloc_class(tx, shard, class);
     if (!off && claims && tx->undo_end == noted && tx->nclaims == claimed)
         tx->want = SHM_WANT_NOTHING; /* the claim failed; what comes behind it leaves a note or a claim */

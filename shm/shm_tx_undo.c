@@ -21,6 +21,7 @@
 #include "shm/shm_span.h"
 #include "shm/shm_supply.h"
 
+#define NOTED_BITS 14u
 #define NOTE_MAX 4096u /* bytes per undo record */
 
 /* ---- the journal's spans ------------------------------------------------------------------------------- */
@@ -124,6 +125,37 @@ undo_has_link(struct shm_tx *tx, unsigned link)
     return atomic_load(list) || shm_journal_span_add(tx, list);
 }
 
+/* A long deletion changes the same counts and bitmaps again and again, and in a full region its log has only the headroom. The first
+ * note of a word since the last savepoint is enough, so this cache remembers recent ones. That leaves about a fifth of the log. */
+static struct {
+    const struct shm_tx *tx;
+    uint64_t generation; /* entries of others are void */
+    struct {
+        uint64_t header, generation;
+    } word[1u << NOTED_BITS];
+} noted;
+
+static void
+forget_noted(const struct shm_tx *tx)
+{
+    if (noted.tx == tx)
+        noted.tx = NULL;
+}
+
+/* If not, the caller notes it or fails. */
+static bool
+was_noted(const struct shm_tx *tx, uint64_t header)
+{
+    size_t i = header * 0x9E3779B97F4A7C15u >> (64 - NOTED_BITS);
+    noted.generation += noted.tx != tx;
+    noted.tx = tx;
+    if (noted.word[i].header == header && noted.word[i].generation == noted.generation)
+        return true;
+    noted.word[i].header = header;
+    noted.word[i].generation = noted.generation;
+    return false;
+}
+
 /* Makes the next piece of the undo log the current one: a filler to the end of this piece, then a chained span. */
 static APART bool
 undo_next_piece(struct shm_tx *tx)
@@ -165,6 +197,22 @@ shm_tx_is_fresh(const struct shm_tx *tx, const void *p)
     return shm_span_word_state(word) == SHM_SPAN_CLAIMED && shm_span_word_owner(word) == tx->slot;
 }
 
+enum note_need { NOTE_WRITE, NOTE_SKIP, NOTE_FAILED };
+
+/* For a record that does not fit the journal's fixed part. */
+static APART enum note_need
+prepare_chained(struct shm_tx *tx, uint64_t header, uint64_t padded)
+{
+    if (tx->undo_end <= SHM_TX_LONG_UNDO) /* each long transaction comes through here first */
+        forget_noted(tx);
+    else if (tx->urgent && padded == 8 && was_noted(tx, header))
+        return NOTE_SKIP;
+    if (tx->undo_end + padded + 8 <= tx->undo_room || undo_next_piece(tx))
+        return NOTE_WRITE;
+    forget_noted(tx);
+    return NOTE_FAILED;
+}
+
 /* One undo record of at most NOTE_MAX bytes. */
 static inline bool
 note_piece(struct shm_tx *tx, char *p, size_t n)
@@ -172,9 +220,12 @@ note_piece(struct shm_tx *tx, char *p, size_t n)
     uint64_t padded = (n + 7) / 8 * 8, header = shm_undo_header(shm_off_of(tx->region, p), n);
     if (shm_tx_is_fresh(tx, p))
         return true;
-    if (tx->undo_end + padded + 8 > tx->undo_room && !undo_next_piece(tx))
-        return false;
     shm_region_progress(tx->region);
+    if (tx->undo_end + padded + 8 > SHM_UNDO_FIXED) {
+        enum note_need need = prepare_chained(tx, header, padded);
+        if (need != NOTE_WRITE)
+            return need == NOTE_SKIP;
+    }
     char *to = shm_recover_undo_at(tx->region, tx->journal, tx->undo_end);
     SHM_POINT();
     bytes_copy(to, p, n);
@@ -263,6 +314,7 @@ shm_tx_savepoint(struct shm_tx *tx, struct shm_savepoint *sp)
 {
     xassert(tx->active);
     shm_account_charge(tx);
+    forget_noted(tx);
     tx->noting_claims |= tx->nclaims > 0;
     sp->undo_end =
         tx->undo_end; /* one by one: the struct has room for many more shards than there are */
@@ -288,6 +340,7 @@ shm_tx_rollback_to(struct shm_tx *tx, const struct shm_savepoint *sp)
         return;
     }
     shm_recover_undo(tx->region, tx->journal, tx->undo_end, sp->undo_end);
+    forget_noted(tx);
     tx->undo_end = sp->undo_end;
     tx->values_end = UINT64_MAX; /* what comes may reach its old end with other things */
     tx->undo_room = sp->undo_room;

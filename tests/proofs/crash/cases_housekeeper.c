@@ -24,5 +24,10 @@ const struct crash_case crash_cases_housekeeper[] = {
     KEYS("SET x @bytes:x:2000000; MSET @pairs:a:0:900; HSET k @pairs:f:0:900; DEL x; !reclaim-all; "
          "DEL @names:a:0:850; HDEL k @names:f:0:300",
         "!gather 1", "k a895"),
+    /* blobs, chains, sequences and members of a sorted set */
+    KEYS("SET x @bytes:x:2000000; SET b @bytes:b:20000; RPUSH l @bytes:l:9000 @names:e:0:20; "
+         "ZADD z @scored:m:0:130; HSET h @pairs:f:0:200; XADD s 1-1 f @bytes:s:9000; DEL x; "
+         "!reclaim-all",
+        "!gather 1", "b l z h s"),
     END,
 };

@@ -1,0 +1,177 @@
+#!/usr/bin/python3
+"""A full region keeps headroom: what a server holds, it can save, load, replicate and delete, for
+every shape of value. A cache evicts in proportion to a write. Arguments select cases."""
+import itertools
+import os
+import random
+import sys
+
+sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import harness  # noqa: E402
+
+MIB = 1 << 20
+REGION = 32 * MIB
+LOG = ("--appendonly", "yes", "--appendfsync", "no", "--auto-aof-rewrite-percentage", "0")
+CACHE = ("--maxmemory-policy", "allkeys-lru")
+NOISE = random.Random(1).randbytes(20000).hex().encode()
+
+
+def members(count, size):
+    return [b"%d:" % i + NOISE[:size] for i in range(count)]
+
+
+def pairs(count, size):
+    return [word for pair in enumerate(members(count, size)) for word in pair]
+
+
+# Each stores blocks of other sizes, in another structure.
+SHAPES = [("SET", NOISE[:2500]), ("SET", NOISE[:11000]), ("RPUSH", *members(6, 900)),
+          ("HSET", *pairs(6, 600)), ("RPUSH", NOISE[:10000]), ("ZADD", *pairs(5, 800)),
+          ("XADD", "1-1", "f", NOISE[:3500]), ("SADD", *members(4, 1300)),
+          ("XADD", "1-1", "f", NOISE[:13000]), ("HSET", *pairs(40, 60)),
+          ("JSON.SET", "$", b'["%s"]' % b'","'.join(members(30, 300)))]
+
+
+def number(server, field):
+    return int(server.info("everything")[field])
+
+
+def fill(c, prefix, shape, batch=100):
+    """Stores shape() under new keys until nine in ten are refused; returns the stored keys."""
+    stored = []
+    for first in itertools.count(0, batch):
+        keys = ["%s:%d" % (prefix, first + i) for i in range(batch)]
+        replies = c.pipeline([(s[0], key, *s[1:]) for key in keys for s in [shape()]])
+        errors = [r for r in replies if isinstance(r, harness.Error)]
+        assert all(e.text.startswith("OOM") for e in errors), errors[0]
+        stored += [key for key, r in zip(keys, replies) if not isinstance(r, harness.Error)]
+        if len(errors) > 0.9 * batch:
+            return stored
+
+
+def write(c, prefix, count, size):
+    for first in range(0, count, 100):
+        replies = c.pipeline([("SET", "%s:%d" % (prefix, i), NOISE[:size])
+                              for i in range(first, min(first + 100, count))])
+        assert set(replies) == {"OK"}, set(replies)
+
+
+def follow(replica, primary):
+    assert replica.command("REPLICAOF", "127.0.0.1", primary.port) == "OK"
+    harness.wait_for("the link", lambda: replica.info("replication")["master_link_status"] == "up")
+
+
+def has_followed(replica, primary, c):
+    assert c.command("WAIT", 1, 30000) == 1
+    harness.wait_for("equal data", lambda: replica.command("DEBUG", "DIGEST") ==
+                     primary.command("DEBUG", "DIGEST"))
+    assert (number(primary, "sync_full"), number(primary, "sync_partial_ok")) == (1, 0)
+
+
+def loads_again(server):
+    """From its log, and from a snapshot."""
+    digest = server.command("DEBUG", "DIGEST")
+    server.stop()
+    server.start()
+    harness.wait_for("the load", lambda: number(server, "loading") == 0)
+    assert server.command("DEBUG", "DIGEST") == digest
+    assert server.command("DEBUG", "RELOAD") == "OK"
+    assert server.command("DEBUG", "DIGEST") == digest
+
+
+def shapes_replace_each_other():
+    """The few survivors of each shape lie in many spans, unless they are moved."""
+    with harness.Kvstash(*LOG, region_size=REGION) as server:
+        with harness.Kvstash(region_size=REGION) as replica, server.connect() as c:
+            follow(replica, server)
+            keys = []
+            for turn, shape in enumerate(SHAPES):
+                doomed = [key for i, key in enumerate(keys) if i % 16]
+                assert c.command("DEL", "absent", *doomed) == len(doomed)
+                keys = fill(c, turn, lambda: shape)
+                idle = number(server, "allocator_frag_bytes")
+                assert idle < REGION / 5, (turn, idle)
+            has_followed(replica, server, c)
+        loads_again(server)
+
+
+def mixed_sizes():
+    """The primary fills the last span of each size, and copies spread differently over shards."""
+    chance = random.Random(2)
+    with harness.Kvstash(*LOG, region_size=REGION) as server:
+        with harness.Kvstash(region_size=REGION) as replica, server.connect() as c:
+            follow(replica, server)
+            fill(c, "k", lambda: ("SET", NOISE[:int(chance.lognormvariate(7, 1.2))]))
+            has_followed(replica, server, c)
+        loads_again(server)
+
+
+def one_large_set():
+    """Its index is outgrown again and again while it loads."""
+    with harness.Kvstash(*LOG, region_size=24 * MIB) as server:
+        with server.connect() as c:
+            for first in itertools.count(0, 2000):
+                if c.command("SADD", "s", *range(first, first + 2000)) != 2000:
+                    break
+        loads_again(server)
+
+
+def one_del_for_all():
+    with harness.Kvstash(region_size=REGION) as server, server.connect() as c:
+        keys = fill(c, "k", lambda: ("SET", NOISE[:300]), 1000)
+        assert c.command("DEL", *keys) == len(keys)
+
+
+def save(server):
+    assert server.command("BGSAVE") == "Background saving started"
+    harness.wait_for("the snapshot", lambda: number(server, "rdb_bgsave_in_progress") == 0)
+    assert server.info("persistence")["rdb_last_bgsave_status"] == "ok"
+
+
+def refused_writes_spare_the_snapshot():
+    with harness.Kvstash(region_size=REGION) as server, server.connect() as c:
+        keys = fill(c, "k", lambda: SHAPES[0])
+
+        def change(other, turn):
+            other.pipeline([("SETRANGE", key, 0, turn) for key in keys[turn % 50::50]] +
+                           [("SET", turn, NOISE)])
+        with harness.Beside(server, change):
+            save(server)
+            save(server)
+
+
+def busy_cache():
+    with harness.Kvstash(*CACHE, region_size=REGION) as server, server.connect() as c:
+        write(c, "old", 30000, 1000)
+        before = c.command("DBSIZE")
+        for size in 60, 5000, 40000:
+            write(c, "size%d" % size, 1, size)
+        assert 0.98 * before < c.command("DBSIZE") < 30000
+        with harness.Kvstash(*CACHE, region_size=REGION) as replica:
+            with harness.Beside(server, lambda other, turn: write(other, turn, 1, 700)):
+                save(server)
+                follow(replica, server)
+            write(c, "new", 10000, 3000)
+            has_followed(replica, server, c)
+
+
+def indexed_cache():
+    with harness.Kvstash(*CACHE, region_size=24 * MIB) as server, server.connect() as c:
+        assert c.command("FT.CREATE", "i", "SCHEMA", "t", "TAG") == "OK"
+        for first in range(0, 50000, 100):
+            replies = c.pipeline([("HSET", i, "t", b"%d" % i + NOISE[:60], "a", NOISE[:60],
+                                   "b", NOISE[:200]) for i in range(first, first + 100)])
+            assert set(replies) == {3}, set(replies)
+        found, keys = c.pipeline([["MULTI"], "FT.SEARCH i * LIMIT 0 0 TIMEOUT 0".split(),
+                                  ["DBSIZE"], ["EXEC"]])[-1]
+        assert found == [keys] and 5000 < keys < 50000, (found, keys)
+
+
+def main():
+    for case in (shapes_replace_each_other, mixed_sizes, one_large_set, one_del_for_all,
+                 refused_writes_spare_the_snapshot, busy_cache, indexed_cache):
+        if case.__name__ in sys.argv or len(sys.argv) == 1:
+            case()
+
+
+harness.run(main)
