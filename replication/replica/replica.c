@@ -17,7 +17,6 @@
 #include "shm/shm_ring.h"
 #include "shm/shm_tx.h"
 
-
 static void
 new_id(char id[REPLICA_ID + 1])
 {

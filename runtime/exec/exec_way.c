@@ -144,7 +144,9 @@ static void
 refuse_journal(struct cmd *c)
 {
     refusals_count(c->engine->region, refusals_of(c->tx));
-    cmd_error(c, "OOM the region is too full to make a change of this size atomically: delete or change fewer keys or elements at once");
+    cmd_error(c,
+        "OOM the region is too full to make a change of this size atomically: delete or change "
+        "fewer keys or elements at once");
 }
 
 /* It cannot come again, whatever the transaction wanted. */

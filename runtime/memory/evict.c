@@ -17,12 +17,18 @@
 #include "runtime/exec/keyspace.h"
 #include "runtime/long/long_read.h"
 #include "runtime/exec/own_write.h"
+#include "runtime/memory/room.h"
 #include "runtime/server/control.h"
+#include "runtime/server/part.h"
 #include "runtime/server/usage.h"
 #include "shm/shm_account.h"
 #include "shm/shm_cut.h"
 #include "shm/shm_reclaim.h"
 #include "runtime/value/type_value.h"
+
+const struct part part_evict = {.name = "evict",
+    .shared = sizeof(struct room_sh),
+    .close = evict_close};
 
 #define POOL 16u                  /* candidates remembered */
 #define NAME_KEPT 4096u           /* bytes of private memory for a key's name */
@@ -964,7 +970,7 @@ bool
 evict_may(struct engine *e)
 {
     bool any = false;
-    if (!may_evict(e))
+    if (!may_evict(e) || room_stream_is_too_long(e))
         return false;
     for (unsigned i = 0; i < e->evict->ngroups && !any; i++)
         any = has_choice(e, &e->evict->groups[i]);

@@ -7,7 +7,6 @@
 #include <unistd.h>
 
 #include "lib/base/clock.h"
-#include "runtime/memory/evict.h"
 #include "runtime/server/control.h"
 #include "shm/shm_cut.h"
 #include "shm/shm_headroom.h"
@@ -20,8 +19,6 @@
 #define STREAM_PART 4u             /* of the region: keys are evicted for no longer a stream */
 #define STREAM_WAIT_NS 200000000LL /* well below a group's lease, which the stream carries */
 #define STREAM_STEP_NS 500000
-
-const struct part part_evict = {.name = "evict", .shared = sizeof(struct room_sh), .close = evict_close};
 
 static struct room_sh *
 room_shared(const struct control_sh *c)
@@ -79,10 +76,10 @@ room_is_exhausted(const struct engine *e)
 }
 
 bool
-room_may_evict(struct engine *e)
+room_stream_is_too_long(const struct engine *e)
 {
     const uint64_t stream_spans = atomic_load(&e->control->stream_bytes) / SHM_SPAN_BYTES;
-    return stream_spans <= shm_headroom_region_spans(e->region) / STREAM_PART && evict_may(e);
+    return stream_spans > shm_headroom_region_spans(e->region) / STREAM_PART;
 }
 
 bool
@@ -95,7 +92,7 @@ room_ask(struct engine *e, uint64_t bytes)
         atomic_store(&sh->wanted_ns, clock_ns());
         atomic_store(&sh->wanted_spans, spans);
     }
-    if (!room_is_tended(e) || (room_is_exhausted(e) && !room_may_evict(e)))
+    if (!room_is_tended(e) || room_is_exhausted(e))
         return false;
     room_wake(e);
     return true;
@@ -118,8 +115,7 @@ room_for_stream(struct engine *e, uint64_t bytes)
         return;
     /* A snapshot is this process's work too, and must go on to free its memory. */
     const int64_t until_ns = shm_cut_has_leavings(r) ? 0 : clock_ns() + STREAM_WAIT_NS;
-    while (!shm_span_has_more_than(r, spans) && room_ask(e, bytes) && room_may_evict(e) &&
-        clock_ns() < until_ns) {
+    while (!shm_span_has_more_than(r, spans) && room_ask(e, bytes) && clock_ns() < until_ns) {
         shm_region_progress(r);
         nanosleep(&(struct timespec){.tv_nsec = STREAM_STEP_NS}, NULL);
     }

@@ -37,8 +37,6 @@ uint64_t room_wanted(const struct control_sh *c);
 /* The housekeeper's report, and whether it still holds. */
 void room_set_exhausted(struct engine *e, bool exhausted);
 bool room_is_exhausted(const struct engine *e);
-/* May keys be evicted for the region's sake? Not for a replica that lags without end. */
-bool room_may_evict(struct engine *e);
 /* The bytes of all blocks in use, summed without locks. */
 uint64_t room_used_bytes(const struct shm_region *r);
 
@@ -48,6 +46,8 @@ uint64_t room_used_bytes(const struct shm_region *r);
 void room_for_stream(struct engine *e, uint64_t bytes);
 /* Its writer: how many bytes to keep, with this backlog, if replicas need the last `needed`. */
 uint64_t room_stream_keeps(const struct shm_region *r, uint64_t backlog, uint64_t needed);
+/* Does a replica lag so far that no more keys should be evicted for it? */
+bool room_stream_is_too_long(const struct engine *e);
 /* Will the stream give memory back? After ROOM_PATIENCE_NS this call makes it do so. */
 bool room_ask_stream(struct engine *e, int64_t waited_ns);
 

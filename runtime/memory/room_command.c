@@ -55,7 +55,7 @@ is_displaced_by_snapshot(const struct shm_region *r)
 bool
 room_command_may_borrow(struct engine *e)
 {
-    return !e->exec.applies && (room_may_evict(e) || is_displaced_by_snapshot(e->region));
+    return !e->exec.applies && (evict_may(e) || is_displaced_by_snapshot(e->region));
 }
 
 static enum room_answer
@@ -96,6 +96,8 @@ ask_housekeeper(struct cmd *c, uint64_t bytes)
     const uint64_t more = spans > least ? (spans - least) * SHM_SPAN_BYTES / 4 * 5 : 0;
     if (c->session->short_freed == 0)
         c->session->short_freed = room_used_bytes(r) + 1;
+    if (evict_may(c->engine)) /* the policy or the keys may be newer than the report */
+        room_set_exhausted(c->engine, false);
     return room_ask(c->engine, bytes > more ? bytes : more);
 }
 
@@ -144,7 +146,7 @@ is_too_large(const struct cmd *c, uint64_t bytes)
         shm_headroom_region_spans(r))
         return true;
     return !(c->row->flags & CMD_WRITE) && room_used_bytes(r) < before - before / UNKNOWN_PART &&
-        room_may_evict(c->engine);
+        evict_may(c->engine);
 }
 
 enum room_answer

@@ -70,7 +70,7 @@ batch_bytes(struct engine *e)
 {
     const struct shm_region *r = e->region;
     const bool nobody_waits = room_wanted(e->control) == 0;
-    if (lacking_spans(e) == 0 || !room_may_evict(e))
+    if (lacking_spans(e) == 0 || !evict_may(e))
         return 0;
     shm_alloc_give_all_spare(&e->tx, SPARE_PATIENCE_US);
     const uint64_t returning = returning_spans(r, nobody_waits, nobody_waits);
@@ -112,7 +112,7 @@ note_gain(struct room_maker *m, struct engine *e)
 static enum room_work
 end_round(struct room_maker *m, struct engine *e)
 {
-    const bool later = m->blocked || room_may_evict(e) ||
+    const bool later = m->blocked || evict_may(e) ||
         returning_spans(e->region, false, true) > shm_headroom_spans(e->region) / GAIN_PART;
     m->fruitless = 0;
     m->blocked = false;
@@ -133,8 +133,7 @@ choose_shard(struct room_maker *m, struct engine *e)
         return ROOM_WORK_NONE;
     const bool lacks = lacking_spans(e) > 0;
     const bool pressed = lacks && (is_wanted || !shm_headroom_admits(r, SHM_RANK_BORROWER));
-    if (clock_ns() < m->rests_ns && !(pressed && !room_is_exhausted(e)) &&
-        !(lacks && room_may_evict(e)))
+    if (clock_ns() < m->rests_ns && !(pressed && !room_is_exhausted(e)) && !(lacks && evict_may(e)))
         return ROOM_WORK_NONE;
     if (pressed != m->pressed)
         m->fruitless = 0;
@@ -142,7 +141,7 @@ choose_shard(struct room_maker *m, struct engine *e)
     if (m->fruitless++ == r->nshards)
         return end_round(m, e);
     m->shard = (m->shard + 1) % r->nshards;
-    if (begin_walk(m, e, pressed && !room_may_evict(e) ? GAIN_PART_PRESSED : GAIN_PART))
+    if (begin_walk(m, e, pressed && !evict_may(e) ? GAIN_PART_PRESSED : GAIN_PART))
         return ROOM_WORK_NOW;
     m->to_evict = batch_bytes(e);
     if (m->to_evict > 0)

@@ -21,13 +21,13 @@ struct room_maker {
     enum { ROOM_CHOOSES, ROOM_EVICTS, ROOM_COMPACTS } phase;
     unsigned shard;
     struct gather walk;
-    unsigned failures;   /* of the walk's last steps */
-    uint64_t to_evict;   /* bytes */
-    unsigned fruitless;  /* shards in a row that gained nothing */
-    bool pressed;        /* they were visited while a process waited, or memory was very short */
-    bool blocked;        /* some of them may gain later */
-    int64_t rests_ns;    /* until then, unless a process waits */
-    int64_t forgets_ns;  /* when `pinned` is cleared */
+    unsigned failures;  /* of the walk's last steps */
+    uint64_t to_evict;  /* bytes */
+    unsigned fruitless; /* shards in a row that gained nothing */
+    bool pressed;       /* they were visited while a process waited, or memory was very short */
+    bool blocked;       /* some of them may gain later */
+    int64_t rests_ns;   /* until then, unless a process waits */
+    int64_t forgets_ns; /* when `pinned` is cleared */
     uint64_t pinned[SHM_SHARDS_MAX]; /* sparse spans that the last walk could not empty */
 };
 

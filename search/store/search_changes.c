@@ -74,7 +74,8 @@ static bool
 has_room_for_record(const struct shm_tx *tx, const struct key_ref *key, bool leaves)
 {
     const bool is_long = leaves && tx->undo_end > SHM_UNDO_FIXED;
-    const uint64_t spans = shm_headroom_floor(tx->region, is_long ? SHM_RANK_CLIENT : SHM_RANK_INDEX);
+    const uint64_t spans = shm_headroom_floor(
+        tx->region, is_long ? SHM_RANK_CLIENT : SHM_RANK_INDEX);
     return shm_span_has_more_than(tx->region, spans + key->name_len / SHM_SPAN_BYTES);
 }
 

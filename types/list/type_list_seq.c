@@ -470,6 +470,7 @@ check_leaf(const struct shm_region *r, const struct shm_leaf_sh *leaf, size_t ro
 void
 type_list_init(void)
 {
-    static const struct shm_leaf_ops ops = {.free = free_blobs, .check = check_leaf, .blobs = each_blob};
+    static const struct shm_leaf_ops ops = {
+        .free = free_blobs, .check = check_leaf, .blobs = each_blob};
     shm_seq_set_leaf_ops(TYPE_LIST_LEAF, &ops);
 }

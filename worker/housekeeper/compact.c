@@ -52,7 +52,8 @@ share_for(const struct engine *e, uint64_t idle, uint64_t used)
 static int64_t
 effort(const struct engine *e, const struct held *h)
 {
-    return h->shrinks ? config_number(e, PARAM_ACTIVE_DEFRAG_CYCLE_MAX) : share_for(e, h->idle, h->used);
+    return h->shrinks ? config_number(e, PARAM_ACTIVE_DEFRAG_CYCLE_MAX)
+                      : share_for(e, h->idle, h->used);
 }
 
 /* The last extents are to fall empty, as many as there is no need for. That holds in pauses too, until
@@ -69,8 +70,7 @@ vacate(struct shm_region *r, uint64_t extents)
 static void
 end_walk(struct compact *c, const struct held *h, int64_t now_ns)
 {
-    bool useful = c->bytes > h->idle / USE_PART || c->incomplete ||
-        (h->stuck > 0 && c->moved > 0);
+    bool useful = c->bytes > h->idle / USE_PART || c->incomplete || (h->stuck > 0 && c->moved > 0);
     int64_t longer = 2 * c->pause_ns < PAUSE_MAX_NS ? 2 * c->pause_ns : PAUSE_MAX_NS;
     c->pause_ns = useful || longer < PAUSE_MIN_NS ? PAUSE_MIN_NS : longer;
     gather_close(&c->walk);

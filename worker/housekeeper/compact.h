@@ -20,10 +20,10 @@ struct compact {
     bool walks;
     bool incomplete;       /* as in struct gather, for the shards so far; */
     uint64_t moved, bytes; /* likewise */
-    uint64_t idle;    /* bytes that lay idle when the last one ended, */
-    int64_t ended_ns; /* and when that was */
-    int64_t pause_ns; /* after a walk */
-    int64_t rests_ns; /* until then */
+    uint64_t idle;         /* bytes that lay idle when the last one ended, */
+    int64_t ended_ns;      /* and when that was */
+    int64_t pause_ns;      /* after a walk */
+    int64_t rests_ns;      /* until then */
 };
 
 /* Some steps. stuck: extents that could be given back, were the last ones not in use (pool.h); beyond: so
