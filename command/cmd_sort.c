@@ -68,9 +68,10 @@ struct sorting {
 static bool
 may_lead_away(struct cmd *c, const char *option)
 {
+    static const struct acl_keys all = {.name = "", .is_prefix = true, .rights = ACL_KEY_READ};
     if (c->engine->cluster)
         cmd_error(c, "ERR %s option of SORT denied in Cluster mode.", option);
-    else if (!acl_permit_all_keys(c))
+    else if (!acl_permit_keys(c, &all))
         cmd_error(c, "ERR %s option of SORT denied due to insufficient ACL permissions.", option);
     else
         return true;

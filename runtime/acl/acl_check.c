@@ -221,57 +221,42 @@ acl_check(const struct acl_user *u, const struct command_request *q, int *arg)
     return worst;
 }
 
-bool
-acl_check_reads_all(const struct acl_user *u, const struct command_request *q)
+static bool
+allows_found(const struct acl_selector *s, const struct acl_keys *keys)
 {
-    struct request r = {.whole = q, .row = q->row, .argc = q->argc, .argv = q->argv, .n = -1};
-    bool ok = false;
-    for (unsigned i = 0; i < u->selectors && !ok; i++) {
-        const struct acl_selector *s = &u->selector[i];
-        int arg, all = acl_items_find(&s->keys, "*", 1);
-        bool reads = (s->flags & ACL_ALL_KEYS) ||
-            (all >= 0 && (s->keys.at[all]->what & ACL_KEY_READ));
-        ok = reads && ask(s, &r, &arg) == ACL_ALLOWED;
+    if (s->flags & ACL_ALL_KEYS)
+        return true;
+    if (!keys->is_prefix)
+        return allows_key(
+            s, &(struct resp_arg){.data = keys->name, .len = keys->len}, keys->rights);
+    for (unsigned i = 0; i < s->keys.n; i++) {
+        const struct acl_item *p = s->keys.at[i];
+        if ((p->what & keys->rights) == keys->rights &&
+            glob_covers_prefix(p->text, p->len, keys->name, keys->len))
+            return true;
     }
-    forget_keys(&r);
-    return ok;
+    return false;
 }
 
 static bool
-allows_prefix(const struct acl_selector *s, const char *prefix, size_t len, uint32_t rights)
+allows_some_read(const struct acl_selector *s, unsigned db)
 {
-    for (unsigned i = 0; i < s->keys.n; i++) {
-        const struct acl_item *p = s->keys.at[i];
-        if ((p->what & rights) == rights && glob_covers_prefix(p->text, p->len, prefix, len))
-            return true;
-    }
-    return s->flags & ACL_ALL_KEYS;
+    return ((s->flags & ACL_ALL_DATABASES) || allows_database(s, db)) &&
+        (s->firsts.n > 0 || acl_commands_has_reader(&s->commands));
 }
 
 bool
-acl_check_prefix(const struct acl_user *u, const struct command_request *q, const char *prefix,
-    size_t len, uint32_t rights)
+acl_check_keys(
+    const struct acl_user *u, const struct command_request *q, const struct acl_keys *keys)
 {
     struct request r = {.whole = q, .row = q->row, .argc = q->argc, .argv = q->argv, .n = -1};
     bool ok = false;
     int arg;
-    for (unsigned i = 0; i < u->selectors && !ok; i++)
-        ok = allows_prefix(&u->selector[i], prefix, len, rights) &&
-            ask(&u->selector[i], &r, &arg) == ACL_ALLOWED;
+    for (const struct acl_selector *s = u->selector; s < u->selector + u->selectors && !ok; s++)
+        ok = allows_found(s, keys) &&
+            (q->row ? ask(s, &r, &arg) == ACL_ALLOWED : allows_some_read(s, q->db));
     forget_keys(&r);
     return ok;
-}
-
-bool
-acl_check_reads_key(const struct acl_user *u, unsigned db, const struct resp_arg *key)
-{
-    for (unsigned i = 0; i < u->selectors; i++) {
-        const struct acl_selector *s = &u->selector[i];
-        if (((s->flags & ACL_ALL_DATABASES) || allows_database(s, db)) &&
-            ((s->flags & ACL_ALL_KEYS) || allows_key(s, key, ACL_KEY_READ)))
-            return true;
-    }
-    return false;
 }
 
 bool

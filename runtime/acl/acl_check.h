@@ -20,13 +20,18 @@ enum acl_denied {
 
 /* *arg: the argument that is denied him, if one is; else 0. */
 enum acl_denied acl_check(const struct acl_user *u, const struct command_request *q, int *arg);
-/* Does a selector allow the request and to read all keys besides? */
-bool acl_check_reads_all(const struct acl_user *u, const struct command_request *q);
-/* May he read this key of a database, by whatever command? */
-bool acl_check_reads_key(const struct acl_user *u, unsigned db, const struct resp_arg *key);
-/* Does a selector allow the request, and these rights (enum acl_key_right) to every key with this prefix? */
-bool acl_check_prefix(const struct acl_user *u, const struct command_request *q, const char *prefix,
-    size_t len, uint32_t rights);
+
+/* Keys that a command finds by itself: one key, or all that begin with a prefix. */
+struct acl_keys {
+    const char *name;
+    size_t len;
+    bool is_prefix;
+    uint32_t rights; /* enum acl_key_right */
+};
+/* Does one and the same selector allow the request, its database, and these keys? For tracking,
+ * q->row is NULL: that stands for any command that reads in q->db. */
+bool acl_check_keys(
+    const struct acl_user *u, const struct command_request *q, const struct acl_keys *keys);
 /* May he listen to this channel, or use this pattern? */
 bool acl_check_channel(const struct acl_user *u, const char *name, size_t len, bool pattern);
 

@@ -22,6 +22,7 @@ _Static_assert(1 << (ACL_CATEGORIES - 1) == ACL_SEARCH, "in the order of enum co
 static struct {
     struct acl_command command[ACL_COMMANDS_MAX];
     unsigned count;
+    struct acl_set readers;
     struct {
         const struct command_row *row;
         unsigned number;
@@ -57,6 +58,8 @@ add(const struct command_row *row, uint32_t its, int container)
     if (container >= 0)
         all.command[container].has_subs = true;
     all.command[all.count] = (struct acl_command){row->name, its, container, false};
+    if ((its & ACL_READ) || strcmp(row->name, "client|tracking") == 0)
+        all.readers.word[all.count / 64] |= 1ull << (all.count % 64);
     all.by_row[place].number = all.count++;
     all.by_row[place].row = row;
 }
@@ -103,6 +106,16 @@ const struct acl_command *
 acl_commands_at(unsigned number)
 {
     return &all.command[number];
+}
+
+bool
+acl_commands_has_reader(const struct acl_set *s)
+{
+    fill();
+    for (unsigned i = 0; i < ACL_COMMANDS_MAX / 64; i++)
+        if (s->word[i] & all.readers.word[i])
+            return true;
+    return false;
 }
 
 unsigned

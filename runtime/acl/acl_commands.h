@@ -47,6 +47,8 @@ int acl_commands_find(const char *name, size_t len);
 void acl_commands_put(struct acl_set *s, unsigned command, bool allow);
 /* The same for all of these categories. */
 void acl_commands_put_all(struct acl_set *s, uint32_t categories, bool allow);
+/* Does the set have a command of @read, or CLIENT TRACKING, which reads the names of keys? */
+bool acl_commands_has_reader(const struct acl_set *s);
 
 /* ---- categories ---- */
 #define ACL_CATEGORIES 29

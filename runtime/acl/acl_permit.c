@@ -25,8 +25,7 @@ ask(struct engine *e, struct session *s, enum acl_context context, const struct 
         [ACL_DENIED_KEY] = "refused key",
         [ACL_DENIED_CHANNEL] = "refused channel"};
     int at;
-    bool limited = s->user && !s->unlimited;
-    enum acl_denied denied = limited ? acl_check(s->user, q, &at) : ACL_ALLOWED;
+    enum acl_denied denied = acl_permit_is_limited(s) ? acl_check(s->user, q, &at) : ACL_ALLOWED;
     if (!denied)
         return denied;
     struct acl_rule what = {q->row->name, strlen(q->row->name)};
@@ -119,10 +118,17 @@ acl_permit_called(struct engine *e, struct session *s, const struct command_row 
 }
 
 bool
-acl_permit_all_keys(const struct cmd *c)
+acl_permit_keys(const struct cmd *c, const struct acl_keys *keys)
 {
     const struct command_request q = request_in(c->engine, c->db, c->row, c->argc, c->argv);
-    return !c->session->user || acl_check_reads_all(c->session->user, &q);
+    return !acl_permit_is_limited(c->session) || acl_check_keys(c->session->user, &q, keys);
+}
+
+bool
+acl_permit_tracked(const struct session *s, unsigned db, const struct acl_keys *keys)
+{
+    return !acl_permit_is_limited(s) ||
+        acl_check_keys(s->user, &(struct command_request){.db = db}, keys);
 }
 
 bool
@@ -136,10 +142,10 @@ acl_permit_tells(
 }
 
 void
-acl_permit_log_key(const struct cmd *c, int arg)
+acl_permit_log_key(const struct cmd *c, const char *name, size_t len)
 {
     struct engine *e = c->engine;
-    const struct acl_rule key = {cmd_arg(c, arg), cmd_arg_len(c, arg)};
+    const struct acl_rule key = {name, len};
     const enum acl_context context = e->exec.in_script ? ACL_IN_SCRIPT
         : c->inside                                    ? ACL_IN_MULTI
                                                        : ACL_TOPLEVEL;

@@ -6,6 +6,7 @@
 #ifndef KVSTASH_ACL_ACL_PERMIT_H
 #define KVSTASH_ACL_ACL_PERMIT_H
 
+#include "runtime/acl/acl_check.h"
 #include "runtime/acl/acl_users.h"
 #include "runtime/call/command_databases.h"
 
@@ -23,10 +24,19 @@ const char *acl_permit_called(struct engine *e, struct session *s, const struct 
 /* The same, only asked (redis.acl_check_cmd). */
 bool acl_permit_tells(
     const struct cmd *script, const struct command_row *row, int argc, const struct resp_arg *argv);
-/* May it run the command, and read any key besides (SORT BY and GET)? */
-bool acl_permit_all_keys(const struct cmd *c);
-/* For a command that checks keys by itself: tells ACL LOG and the audit that it was refused the key
- * in this argument. */
-void acl_permit_log_key(const struct cmd *c, int arg);
+
+/* Does the session's user lack any right? Loaders and the replicator have no user. */
+static inline bool
+acl_permit_is_limited(const struct session *s)
+{
+    return s->user && !s->unlimited;
+}
+/* The check for every command that uses keys which its arguments do not name. It neither replies
+ * nor logs. */
+bool acl_permit_keys(const struct cmd *c, const struct acl_keys *keys);
+/* Tells ACL LOG and the audit that such a command was refused because of this name. */
+void acl_permit_log_key(const struct cmd *c, const char *name, size_t len);
+/* May a client that tracks be told that these keys of a database have changed? */
+bool acl_permit_tracked(const struct session *s, unsigned db, const struct acl_keys *keys);
 
 #endif

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "lib/base/decimal.h"
+#include "runtime/acl/acl_permit.h"
 #include "runtime/clients/clients.h"
 #include "runtime/clients/tracking_prefix.h"
 #include "runtime/watch/cached.h"
@@ -69,11 +70,22 @@ tracking_push(struct engine *e, struct session *s, const char *keys, size_t len)
     buf_destroy(&b);
 }
 
-/* Tells the key's clients, but for one that changed it itself and does not want to hear of it, and
- * forgets them, and the key if nobody has read it later. */
-static void
-let_go(struct engine *e, struct cached_key *k, uint64_t changed_by)
+/* A database that no rule names, if the sender has not said which. */
+static unsigned
+database_of(const struct mail_changed *change)
 {
+    return change->db_plus_1 ? change->db_plus_1 - 1u : SHM_DATABASES_MAX;
+}
+
+/* Tells the key's clients, but for one that changed it itself and does not want to hear of it, and
+ * forgets them, and the key if nobody has read it later. A client without rights to the changed key
+ * stays: it has read a key of that name in another database. `change` is NULL if the table is full. */
+static void
+let_go(struct engine *e, struct cached_key *k, const struct mail_changed *change)
+{
+    /* EXISTS and STRLEN are tracked too, and need no right to read the value. */
+    const struct acl_keys key = {.name = k->key, .len = k->len, .rights = 0};
+    uint32_t kept = 0;
     struct buf b;
     buf_init(&b);
     struct resp_out out = {.buf = &b, .version = 3};
@@ -83,14 +95,18 @@ let_go(struct engine *e, struct cached_key *k, uint64_t changed_by)
         struct session *s = clients_find(e, k->id[i]);
         if (!s || !(s->flags & SESSION_TRACKING) || (s->flags & SESSION_BCAST))
             continue;
-        if ((s->flags & SESSION_NOLOOP) && s->id == changed_by)
+        if (change && !acl_permit_tracked(s, database_of(change), &key)) {
+            k->id[kept++] = s->id;
+            continue;
+        }
+        if (change && (s->flags & SESSION_NOLOOP) && s->id == change->client)
             continue;
         if (buf_failed(&b))
             tracking_push(e, s, "", 0);
         else
             tracking_push(e, s, buf_head(&b), buf_pending(&b));
     }
-    cached_told(e, k);
+    cached_told(e, k, kept);
     buf_destroy(&b);
 }
 
@@ -107,9 +123,9 @@ tell_one(struct engine *e, const struct mail_changed *head, const char *key, siz
         e->cached->heard = head->one - 1;
     if (k) {
         cached_settle(e, k, numbered ? head->one - 1 : UINT64_MAX);
-        let_go(e, k, head->client);
+        let_go(e, k, head);
     }
-    tracking_prefix_changed(&e->tracking->prefixes, key, klen, head->client);
+    tracking_prefix_changed(&e->tracking->prefixes, database_of(head), key, klen, head->client);
 }
 
 /* A letter of this round; its bytes follow, padded to 8. */
@@ -321,7 +337,7 @@ tracking_limit(struct engine *e)
         struct hashed_node *n = hashed_random(keys, rand_next(&e->exec.random));
         struct cached_key *k = HASHED_OWNER(n, struct cached_key, node);
         cached_settle(e, k, UINT64_MAX);
-        let_go(e, k, 0);
+        let_go(e, k, NULL);
     }
     publish_counts(e);
 }

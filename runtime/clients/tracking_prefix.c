@@ -6,6 +6,7 @@
 
 #include "runtime/clients/tracking.h"
 #include "lib/resp/resp_write.h"
+#include "runtime/acl/acl_permit.h"
 #include "runtime/call/session.h"
 
 #define CHANGED_KEPT 65536u
@@ -22,6 +23,7 @@ struct tracking_prefix {
 struct changed {
     uint64_t client;
     size_t len;
+    unsigned db;
 };
 
 static size_t
@@ -144,9 +146,10 @@ tracking_prefix_each(const struct tracking_prefixes *p, const struct session *s,
 /* ---- what has changed --------------------------------------------------------------------------- */
 
 void
-tracking_prefix_changed(struct tracking_prefixes *p, const char *key, size_t klen, uint64_t client)
+tracking_prefix_changed(
+    struct tracking_prefixes *p, unsigned db, const char *key, size_t klen, uint64_t client)
 {
-    const struct changed c = {.client = client, .len = klen};
+    const struct changed c = {.client = client, .len = klen, .db = db};
     if (!p->first || !buf_reserve(&p->changed, sizeof c + pad8(klen)))
         return;
     buf_append(&p->changed, &c, sizeof c);
@@ -163,7 +166,14 @@ by_key(const void *a, const void *b)
     return order ? order : x < y ? -1 : x > y; /* of one key the last change comes last */
 }
 
-/* The keys in order, of each the last change; *n how many. NULL: no private memory. */
+static bool
+same_name(const struct changed *a, const struct changed *b)
+{
+    return a->len == b->len && memcmp(a + 1, b + 1, a->len) == 0;
+}
+
+/* The changes in the order of their keys; of a run in one database only the last. *n: how many.
+ * NULL: no private memory. */
 static const struct changed **
 in_order(const struct buf *b, size_t *n)
 {
@@ -179,8 +189,7 @@ in_order(const struct buf *b, size_t *n)
     }
     qsort(key, all, sizeof(const struct changed *), by_key);
     for (size_t i = 0; i < all; i++) {
-        bool same = i + 1 < all && key[i]->len == key[i + 1]->len &&
-            memcmp(key[i] + 1, key[i + 1] + 1, key[i]->len) == 0;
+        bool same = i + 1 < all && key[i]->db == key[i + 1]->db && same_name(key[i], key[i + 1]);
         if (!same)
             key[left++] = key[i];
     }
@@ -188,20 +197,33 @@ in_order(const struct buf *b, size_t *n)
     return key;
 }
 
-/* An array of the keys that fit, without those that `spared` changed. False: there is none. */
+static bool
+is_visible(const struct changed *c, const struct tracking_prefix *p, const struct session *s)
+{
+    const struct acl_keys key = {
+        .name = (const char *)(c + 1), .len = c->len, .rights = ACL_KEY_READ};
+    return c->len >= p->text.len && memcmp(key.name, p->bytes, p->text.len) == 0 &&
+        (!s || acl_permit_tracked(s, c->db, &key));
+}
+
+/* An array of the keys that fit and that the session is to hear of; for NULL, of all that fit.
+ * False: there is none. */
 static bool
 write_keys(struct buf *b, const struct tracking_prefix *p, const struct changed **key, size_t n,
-    uint64_t spared)
+    const struct session *s)
 {
     struct resp_out out = {.buf = b, .version = 3};
     size_t fit = 0;
     buf_clear(b, SIZE_MAX);
     struct resp_deferred place = resp_out_deferred_begin(&out);
-    for (size_t i = 0; i < n; i++) {
-        if (key[i]->len < p->text.len || memcmp(key[i] + 1, p->bytes, p->text.len) != 0 ||
-            (spared && key[i]->client == spared))
+    for (size_t i = 0; i < n;) {
+        const struct changed *last = NULL;
+        for (const struct changed *first = key[i]; i < n && same_name(first, key[i]); i++)
+            if (is_visible(key[i], p, s))
+                last = key[i];
+        if (!last || (s && (s->flags & SESSION_NOLOOP) && last->client == s->id))
             continue;
-        resp_out_bulk(&out, key[i] + 1, key[i]->len);
+        resp_out_bulk(&out, last + 1, last->len);
         fit++;
     }
     resp_out_deferred_array(&out, place, fit);
@@ -214,11 +236,11 @@ tell_one(struct engine *e, const struct tracking_prefix *p, const struct changed
     struct buf all, own;
     buf_init(&all);
     buf_init(&own);
-    bool any = write_keys(&all, p, key, n, 0);
+    bool any = write_keys(&all, p, key, n, NULL);
     for (size_t i = 0; i < p->n && any; i++) {
         struct session *s = (struct session *)(uintptr_t)p->client[i];
-        struct buf *b = s->flags & SESSION_NOLOOP ? &own : &all;
-        if (b == &own && !write_keys(b, p, key, n, s->id))
+        struct buf *b = (s->flags & SESSION_NOLOOP) || acl_permit_is_limited(s) ? &own : &all;
+        if (b == &own && !write_keys(b, p, key, n, s))
             continue;
         if (buf_failed(b))
             tracking_push(e, s, "", 0);

@@ -2,7 +2,7 @@
  *
  * Changed keys are collected while a worker goes through its mail; at the end each prefix's clients get
  * one message with all that fit it, in order, each once. A client with NOLOOP is spared what it
- * changed last itself.
+ * changed last itself. A client hears only of keys that its user may read in their database.
  *
  * Private memory, one thread.
  */
@@ -35,7 +35,7 @@ void tracking_prefix_each(const struct tracking_prefixes *p, const struct sessio
     void (*fn)(void *arg, const struct resp_arg *text), void *arg);
 
 void tracking_prefix_changed(
-    struct tracking_prefixes *p, const char *key, size_t klen, uint64_t client);
+    struct tracking_prefixes *p, unsigned db, const char *key, size_t klen, uint64_t client);
 /* Tells what has changed since the last call. */
 void tracking_prefix_tell(struct engine *e);
 void tracking_prefix_close(struct tracking_prefixes *p);

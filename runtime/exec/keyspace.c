@@ -628,7 +628,7 @@ tell_caches(struct cmd *c, const struct key_ref *ref, enum keyspace_class class)
 {
     bool nobody = class == KEYSPACE_EXPIRED ||
         !c->session; /* time has changed it, not the client */
-    interest_tell(c->engine, ref->name, ref->name_len, nobody ? 0 : c->session->id);
+    interest_tell(c->engine, ref->db, ref->name, ref->name_len, nobody ? 0 : c->session->id);
 }
 
 /* Sets the clock of a key that has changed. The change may have moved or deleted its entry. */

@@ -112,6 +112,8 @@ struct control_sh {
         stream_bytes; /* S of its writer: memory of the replication stream, which maxmemory does not count */
     /* C: bytes of search indexes that merges will free, which maxmemory does not count */
     _Atomic uint64_t search_garbage_bytes;
+    /* C: likewise, the bytes of cursors (search/store/search_cursors.h) */
+    _Atomic uint64_t search_cursor_bytes;
     _Atomic uint64_t master_user_us, master_system_us;
     _Atomic uint32_t members; /* C: of the group that votes who leads (replica/votes.h); 0: none */
     _Atomic uint32_t alone;   /* S of the replicator: 1: it neither leads that group nor follows */

@@ -62,6 +62,7 @@ usage_counted(const struct engine *e)
     const struct shm_region *r = e->region;
     uint64_t used = startup(r) + shm_region_used(r), others = shm_reclaim_expected(r);
     others += atomic_load_explicit(&e->control->search_garbage_bytes, memory_order_relaxed);
+    others += atomic_load_explicit(&e->control->search_cursor_bytes, memory_order_relaxed);
     for (unsigned i = 0; i < r->nshards; i++)
         others += *(volatile uint64_t *)&r->shards[i].kept_bytes;
     return used > others ? used - others : 0;

@@ -239,11 +239,12 @@ cached_noted(struct cmd *c)
 /* ---- forgetting ------------------------------------------------------------------------------ */
 
 void
-cached_told(struct engine *e, struct cached_key *k)
+cached_told(struct engine *e, struct cached_key *k, uint32_t kept)
 {
-    e->cached->items -= k->n;
-    k->n = 0;
-    if (k->late)
+    xassert(kept <= k->n);
+    e->cached->items -= k->n - kept;
+    k->n = kept;
+    if (k->late || kept > 0)
         return;
     hashed_remove(&e->cached->keys, &k->node);
     free_key(e, k);

@@ -56,8 +56,8 @@ void cached_noted(struct cmd *c);
 struct cached_key *cached_find(const struct engine *e, const char *key, size_t len);
 /* The change of this number has come: reads from before it stand apart no longer. */
 void cached_settle(struct engine *e, struct cached_key *k, uint64_t change);
-/* Its clients were told. The key goes, unless it was read later. */
-void cached_told(struct engine *e, struct cached_key *k);
+/* Its clients were told, except the first `kept` ids. The key goes if no client is left. */
+void cached_told(struct engine *e, struct cached_key *k, uint32_t kept);
 /* Forgets all keys; their memory is freed in steps. */
 void cached_forget_all(struct engine *e);
 /* Frees up to so many forgotten keys. */

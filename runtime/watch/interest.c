@@ -76,9 +76,9 @@ send(struct engine *e, uint64_t bits, const struct mail_changed *head, const cha
 }
 
 void
-interest_tell(struct engine *e, const char *key, size_t klen, uint64_t client)
+interest_tell(struct engine *e, unsigned db, const char *key, size_t klen, uint64_t client)
 {
-    struct mail_changed head = {.client = client, .one = 1};
+    struct mail_changed head = {.client = client, .db_plus_1 = db + 1, .one = 1};
     const struct interest_sh *i = interest(e);
     atomic_thread_fence(memory_order_seq_cst); /* the change, then the look */
     uint64_t bits = atomic_load(&i->hash[interest_hash(e, key, klen)]) | atomic_load(&i->broadcast);

@@ -56,7 +56,7 @@ bool interest_inherit(struct engine *e);
 /* ---- who changes keys, in the transaction ---- */
 
 /* This key was changed, by a client (0: by none). */
-void interest_tell(struct engine *e, const char *key, size_t klen, uint64_t client);
+void interest_tell(struct engine *e, unsigned db, const char *key, size_t klen, uint64_t client);
 /* All keys of a database or of all were. */
 void interest_tell_all(struct engine *e, uint64_t client);
 

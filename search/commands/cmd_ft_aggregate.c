@@ -14,7 +14,6 @@
 #include "search/store/search_cursors.h"
 
 #define CURSOR_COUNT 1000u /* rows in one reply, unless COUNT says otherwise */
-#define CURSORS_SHARE 8    /* an index's cursors may take this fraction of maxmemory */
 
 /* ---- rows ---- */
 
@@ -99,18 +98,31 @@ write_rest(struct search_call *call, const struct ft_table *table, size_t first,
     return true;
 }
 
-/* Cursors count for maxmemory. Without a limit, a client that only reads could have all keys
- * evicted. */
+/* The caller holds the home shard. */
 static bool
-has_room_for(struct search_call *call, size_t bytes)
+check_budget(struct search_call *call, size_t bytes)
 {
-    const struct engine *e = call->cmd->engine;
-    const uint64_t room = (uint64_t)config_number(e, PARAM_MAXMEMORY) / CURSORS_SHARE;
-    return room == 0 || search_cursors_bytes(e->region, call->index->sh) + bytes <= room ||
+    return search_cursors_fit_budget(call->cmd->engine, bytes) ||
         ft_fail(&call->work,
-            "OOM the cursors of an index are limited to 1/%d of maxmemory: load fewer fields, use "
-            "LIMIT, or delete cursors",
-            CURSORS_SHARE);
+            "OOM all cursors together are limited to 1/%u of maxmemory or of the region: load "
+            "fewer fields, use LIMIT, or delete cursors",
+            SEARCH_CURSORS_SHARE);
+}
+
+/* Before the upload, which would have keys evicted if it found the region full. */
+static bool
+check_room(struct search_call *call, size_t bytes)
+{
+    bool taken;
+    if (!search_call_lock(call, SEARCH_HOME_ONLY, &taken))
+        return false;
+    const bool ok = check_budget(call, bytes);
+    search_call_unlock(call, taken);
+    if (ok && !search_cursors_fit_region(call->cmd->engine->region, bytes))
+        return ft_fail(&call->work,
+            "OOM the region is too full for a cursor: use LIMIT instead, or set maxmemory well "
+            "below region-size");
+    return ok;
 }
 
 /* Replies with the cursor's id. */
@@ -125,7 +137,7 @@ store_cursor(struct search_call *call, struct search_upload *rows, size_t bytes,
     if (search_cursors_count(e->region, call->index->sh) >= SEARCH_CURSORS_MAX)
         return ft_fail(&call->work, "Too many cursors allocated for index: the limit is %u",
             SEARCH_CURSORS_MAX);
-    if (!has_room_for(call, bytes))
+    if (!check_budget(call, bytes))
         return false;
     struct shm_search_cursor_sh *cursor = search_cursors_add(e, call->index->sh, rows);
     if (!cursor)
@@ -156,7 +168,7 @@ reply_with_cursor(struct search_call *call, const struct ft_aggregate *a, const 
         resp_out_int(call->cmd->out, 0);
         return true;
     }
-    const bool ok = write_rest(call, t, first, &rows) &&
+    const bool ok = write_rest(call, t, first, &rows) && check_room(call, rows.len) &&
         search_upload_open(&upload, call->cmd->engine, &rows) &&
         store_cursor(call, &upload, rows.len, made);
     search_upload_close(&upload);

@@ -3,12 +3,16 @@
  * Only such commands are logged and sent to replicas; each server indexes for itself. The log has
  * their plain form, also if they came in the form that Redis sends to its replicas.
  *
+ * Indexes and aliases share their names. Redis and older releases allowed both under one name, so
+ * replayed commands still may; the name then means the index.
+ *
  * Process: workers, replicator, loaders. Locks: all shards, in a transaction. Crash: the
  * transaction's.
  */
 #include <stdlib.h>
 
 #include "runtime/exec/cmd_enter.h"
+#include "runtime/exec/replay.h"
 #include "search/commands/cmd_ft.h"
 #include "search/commands/search_call.h"
 #include "search/store/search_changes.h"
@@ -84,6 +88,8 @@ create_index(struct cmd *c, const struct ft_schema *schema, bool if_new, struct 
             resp_out_ok(c->out);
         return if_new || ft_fail(w, "Index already exists");
     }
+    if (search_catalog_find_alias(e, c->db, name) && !replay_is(c))
+        return ft_fail(w, "Index already exists: the name is an alias; remove it with FT.ALIASDEL");
     if (e->search->count >= SEARCH_INDEXES_MAX)
         return ft_fail(w, "ERR a server can have at most %u indexes: drop one", SEARCH_INDEXES_MAX);
     return search_catalog_create(e, c->db, schema, c->argv + 1, (size_t)c->argc - 1) &&
@@ -221,6 +227,8 @@ update_alias(struct search_call *call)
         return ft_fail(&call->work, "Unknown index name (or name is an alias itself)");
     if (owner && !search_call_permit(c, 1, owner->schema, 0))
         return ft_fail(&call->work, SEARCH_NOPERM);
+    if (search_catalog_find(c->engine, c->db, search_text(&c->argv[1])) && !replay_is(c))
+        return ft_fail(&call->work, "Alias conflicts with an existing index name");
     return (!owner || search_catalog_remove_alias(c->engine, owner, search_text(&c->argv[1]))) &&
         search_catalog_extend(c->engine, call->index, "FT.ALIASADD", c->argv + 1, 2) &&
         accept_as(c, owner ? "FT.ALIASUPDATE" : "FT.ALIASADD");

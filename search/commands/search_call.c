@@ -2,7 +2,6 @@
 #include "search/commands/search_call.h"
 
 #include "lib/base/clock.h"
-#include "runtime/acl/acl_check.h"
 #include "runtime/acl/acl_permit.h"
 #include "runtime/exec/cmd_enter.h"
 #include "runtime/exec/replay.h"
@@ -307,13 +306,14 @@ search_call_view_now(struct search_call *call)
 bool
 search_call_is_permitted(const struct cmd *c, const struct ft_schema *schema, uint32_t rights)
 {
-    const struct session *s = c->session;
-    const struct command_request q = {
-        c->row, c->argc, c->argv, s->db, c->engine->region->databases};
-    for (uint32_t i = 0; s->user && !s->unlimited && i < schema->prefix_count; i++)
-        if (!acl_check_prefix(s->user, &q, schema->prefixes[i].bytes, schema->prefixes[i].len,
-                ACL_KEY_READ | rights))
+    for (uint32_t i = 0; i < schema->prefix_count; i++) {
+        const struct acl_keys keys = {.name = schema->prefixes[i].bytes,
+            .len = schema->prefixes[i].len,
+            .is_prefix = true,
+            .rights = ACL_KEY_READ | rights};
+        if (!acl_permit_keys(c, &keys))
             return false;
+    }
     return true;
 }
 
@@ -322,7 +322,7 @@ search_call_permit(const struct cmd *c, int arg, const struct ft_schema *schema,
 {
     if (search_call_is_permitted(c, schema, rights))
         return true;
-    acl_permit_log_key(c, arg);
+    acl_permit_log_key(c, cmd_arg(c, arg), cmd_arg_len(c, arg));
     return false;
 }
 

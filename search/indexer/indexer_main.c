@@ -149,13 +149,15 @@ walk_on(struct engine *e, const struct search_index *index, struct chores *chore
     return steps > 0;
 }
 
+/* Removes the idle ones, or all if keys will soon need their memory. */
 static void
 expire_cursors(struct engine *e, const struct search_index *index)
 {
+    const int64_t before_ms = search_cursors_fit_region(e->region, 0) ? search_cursors_now_ms()
+                                                                      : INT64_MAX;
     if (search_begin(e, SEARCH_HOME_ONLY, true))
-        search_end(e,
-            search_catalog_has(e, index) &&
-                search_cursors_expire(e, index->sh, search_cursors_now_ms()));
+        search_end(
+            e, search_catalog_has(e, index) && search_cursors_expire(e, index->sh, before_ms));
 }
 
 /* Only after a change, and once more after a rest: looking costs a transaction. */
@@ -235,6 +237,7 @@ begin_turn(struct indexer *x)
         return false;
     const bool ok = search_catalog_refresh(e, SHM_SEARCH_HOME) &&
         (!search_root(e) || search_segments_free_retired(e));
+    search_cursors_recount(e);
     if (ok)
         search_report_write(e);
     return search_end(e, ok);

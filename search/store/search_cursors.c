@@ -1,8 +1,15 @@
 /* search_cursors.c - see search_cursors.h. */
 #include "search/store/search_cursors.h"
 
+#include <sys/random.h>
+
 #include "lib/base/clock.h"
-#include "shm/shm_epoch.h"
+#include "runtime/config/config.h"
+#include "shm/shm_span.h"
+
+#define FREE_PART 10u     /* of the region must be free; more than where eviction begins */
+#define OVERHEAD_PART 64u /* of the rows' length, for the blocks that refer to them */
+#define ID_BITS 46        /* Lua writes numbers with 14 digits */
 
 int64_t
 search_cursors_now_ms(void)
@@ -20,15 +27,55 @@ search_cursors_count(const struct shm_region *r, const struct shm_search_index_s
     return n;
 }
 
-uint64_t
-search_cursors_bytes(const struct shm_region *r, const struct shm_search_index_sh *index)
+/* ---- memory ---- */
+
+/* Rather too much than too little: blocks are rounded up. */
+static uint64_t
+cost_of(uint64_t row_bytes)
 {
+    const uint64_t rounding = row_bytes < SHM_BLOCK_MAX ? row_bytes : SHM_BLOCK_MAX;
+    return 2 * sizeof(struct shm_search_cursor_sh) + row_bytes + row_bytes / OVERHEAD_PART +
+        rounding;
+}
+
+static uint64_t
+cost_of_all(const struct engine *e)
+{
+    const struct shm_region *r = e->region;
     uint64_t bytes = 0;
-    for (const struct shm_search_cursor_sh *at = shm_search_at(r, index->cursors); at;
-         at = shm_search_at(r, at->next))
-        bytes += at->rows.len;
+    xassert(shm_tx_holds(&e->tx, SHM_SEARCH_HOME));
+    const shm_off first = search_root(e) ? search_root(e)->indexes : 0;
+    for (const struct shm_search_index_sh *index = shm_search_at(r, first); index;
+         index = shm_search_at(r, index->next))
+        for (const struct shm_search_cursor_sh *at = shm_search_at(r, index->cursors); at;
+             at = shm_search_at(r, at->next))
+            bytes += cost_of(at->rows.len);
     return bytes;
 }
+
+bool
+search_cursors_fit_budget(const struct engine *e, size_t bytes)
+{
+    const uint64_t maxmemory = (uint64_t)config_number(e, PARAM_MAXMEMORY);
+    const uint64_t region = shm_region_room(e->region);
+    const uint64_t limit = maxmemory != 0 && maxmemory < region ? maxmemory : region;
+    return cost_of_all(e) + cost_of(bytes) <= limit / SEARCH_CURSORS_SHARE;
+}
+
+bool
+search_cursors_fit_region(const struct shm_region *r, size_t bytes)
+{
+    const uint64_t wanted = shm_region_room(r) / FREE_PART + cost_of(bytes);
+    return shm_span_has_more_than(r, shm_span_reserve(r) + wanted / SHM_SPAN_BYTES);
+}
+
+void
+search_cursors_recount(const struct engine *e)
+{
+    atomic_store(&e->control->search_cursor_bytes, cost_of_all(e));
+}
+
+/* ---- the list of an index ---- */
 
 struct shm_search_cursor_sh *
 search_cursors_find(
@@ -40,17 +87,30 @@ search_cursors_find(
     return at && (int64_t)at->deadline_ms >= search_cursors_now_ms() ? at : NULL;
 }
 
+/* A client must not guess another one's id, or meet its old id after a restart or a failover. */
+static uint64_t
+draw_id(struct engine *e, const struct shm_search_index_sh *index)
+{
+    uint64_t id;
+    do {
+        if (getrandom(&id, sizeof id, GRND_NONBLOCK) != (ssize_t)sizeof id)
+            id = rand_next(&e->exec.random);
+        id >>= 64 - ID_BITS;
+    } while (id == 0 || search_cursors_find(e->region, index, id));
+    return id;
+}
+
 struct shm_search_cursor_sh *
 search_cursors_add(struct engine *e, struct shm_search_index_sh *index, struct search_upload *rows)
 {
+    atomic_store(&e->control->search_cursor_bytes, cost_of_all(e) + cost_of(rows->bytes->len));
     struct shm_search_cursor_sh *cursor = search_upload_join(rows, e)
         ? search_block_create(e, sizeof *cursor)
         : NULL;
     if (!cursor)
         return NULL;
     cursor->next = index->cursors;
-    /* The time keeps a client from meeting its old id on another server. Doubles hold 53 bits. */
-    cursor->id = (uint64_t)e->region->header->created_ms + shm_epoch_raise(e->region);
+    cursor->id = draw_id(e, index);
     cursor->rows = rows->blob;
     return shm_tx_set64(&e->tx, &index->cursors, shm_off_of(e->region, cursor)) ? cursor : NULL;
 }

@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#include "runtime/acl/acl_check.h"
+#include "runtime/acl/acl_permit.h"
 #include "types/series/series_index.h"
 #include "types/series/series_links.h"
 
@@ -18,9 +18,8 @@ struct finder {
 static bool
 may_read(const struct cmd *c, struct series_text name)
 {
-    const struct acl_user *user = c->session->user;
-    return !user ||
-        acl_check_reads_key(user, c->db, &(struct resp_arg){.data = name.bytes, .len = name.len});
+    const struct acl_keys key = {.name = name.bytes, .len = name.len, .rights = ACL_KEY_READ};
+    return acl_permit_keys(c, &key);
 }
 
 /* A series_index_fn. */
@@ -31,11 +30,13 @@ copy_match(void *arg, struct series_key *key)
     struct cmd *c = f->c;
     struct series_match m = {.name = series_key_name(&key->ref), .texts_at = f->store->len};
     if (f->wanted != SERIES_WANT_NAMES && !may_read(c, m.name)) {
-        if (f->wanted != SERIES_WANT_LABELS)
-            cmd_error(c,
-                "NOPERM TSDB: current user doesn't have read permission to one or more keys that "
-                "match the specified filter");
-        return f->wanted == SERIES_WANT_LABELS;
+        if (f->wanted == SERIES_WANT_LABELS)
+            return true;
+        acl_permit_log_key(c, m.name.bytes, m.name.len);
+        cmd_error(c,
+            "NOPERM TSDB: current user doesn't have read permission to one or more keys that "
+            "match the specified filter");
+        return false;
     }
     buf_append(f->store, m.name.bytes, m.name.len);
     if (f->wanted == SERIES_WANT_LABELS || f->q->with_labels || f->q->selected_from ||

@@ -167,7 +167,7 @@ def cursors_leave_room_for_keys(server, c):
     play(c, "CONFIG SET maxmemory 24mb maxmemory-policy allkeys-lru")
     begin = "FT.AGGREGATE i * LOAD * WITHCURSOR COUNT 1"
     cursor = play(c, begin)[1]
-    assert refused(c, begin).startswith("OOM the cursors of an index are limited to 1/8")
+    assert refused(c, begin).startswith("OOM all cursors together are limited to 1/8")
     play(c, "FT.CURSOR DEL i %d" % cursor, begin)
     assert c.command("DBSIZE") == 20
     play(c, "CONFIG SET maxmemory 0 maxmemory-policy noeviction")
