@@ -93,6 +93,25 @@ find_row(const struct cmd *c, const struct option_table *table, int arg)
 }
 
 bool
+option_table_has(const struct cmd *c, const struct option_table *table, int arg)
+{
+    return find_row(c, table, arg) != NULL;
+}
+
+/* The values begin at *at, and the arguments end before `end`. */
+static bool
+read_values(struct cmd *c, const struct option_table *table, const struct option_row *row, int *at,
+    int end, void *into)
+{
+    if (row->values > end - *at)
+        return refuse(c, row->missing ? row->missing : table->syntax_error, "ERR syntax error");
+    if (!row->read(c, row, at, (char *)into + row->offset))
+        return false;
+    xassert(*at <= end);
+    return true;
+}
+
+bool
 option_table_read(struct cmd *c, const struct option_table *table, int *at, void *into)
 {
     uint32_t excluded = 0;
@@ -105,12 +124,28 @@ option_table_read(struct cmd *c, const struct option_table *table, int *at, void
         ++*at;
         if (!row && table->unknown == OPTION_UNKNOWN_SKIPPED)
             continue;
-        if (!row || row->values > c->argc - *at || (row->excludes & excluded))
+        if (!row || (row->excludes & excluded))
             return refuse(c, table->syntax_error, "ERR syntax error");
         excluded |= row->excludes;
-        if (!row->read(c, row, at, (char *)into + row->offset))
+        if (!read_values(c, table, row, at, c->argc, into))
             return false;
-        xassert(*at <= c->argc);
+    }
+    return true;
+}
+
+bool
+option_table_search(struct cmd *c, const struct option_table *table, int from, int to, void *into)
+{
+    if (from >= to)
+        return true;
+    if (!cmd_step(c, (uint64_t)(to - from)))
+        return false;
+    for (const struct option_row *row = table->rows; row->word; row++) {
+        int word = from;
+        while (word < to && !cmd_arg_is(c, word, row->word))
+            word++;
+        if (word < to && !read_values(c, table, row, &(int){word + 1}, to, into))
+            return false;
     }
     return true;
 }

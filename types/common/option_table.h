@@ -40,9 +40,10 @@ struct option_row {
     int64_t min, max;
     double low, high;
     const char *const *choices;
-    /* A row may add these two behind its macro. */
-    const char *error; /* the reply to a bad value, with its code; NULL: the usual one */
-    uint32_t excludes; /* of all options that share a bit, only one may come, and only once */
+    /* A row may add these behind its macro. */
+    const char *missing; /* the reply if too few arguments follow; NULL: the table's syntax_error */
+    const char *error;   /* the reply to a bad value, with its code; NULL: the usual one */
+    uint32_t excludes;   /* of all options that share a bit, only one may come, and only once */
 };
 
 /* What becomes of a word that no row has. */
@@ -64,6 +65,13 @@ struct option_table {
  * *at is then the first argument that was not read. Each option counts as a step. False: an error
  * was replied, or cmd_step said so; the command returns at once. */
 bool option_table_read(struct cmd *c, const struct option_table *table, int *at, void *into);
+/* Reads the way in which RedisTimeSeries does; not for new commands. Row by row, it looks for the
+ * word in the arguments from `from` up to, but without, `to`. The first one counts, even among the
+ * values of another option. Other words are skipped. False: as above. */
+bool option_table_search(
+    struct cmd *c, const struct option_table *table, int from, int to, void *into);
+/* Is this argument the word of a row? For lists that end at the next option. */
+bool option_table_has(const struct cmd *c, const struct option_table *table, int arg);
 
 /* ---- rows: each names the word, the struct and its member ---- */
 
@@ -93,6 +101,8 @@ bool option_table_read(struct cmd *c, const struct option_table *table, int *at,
 /* WORD and at least so many arguments, which an option_fn of the caller reads. */
 #define OPTION_CUSTOM(word_, type, member, read_, values_) \
     .word = (word_), .read = (read_), .values = (values_), .offset = offsetof(type, member)
+/* The same, but the function gets the whole struct. */
+#define OPTION_CALL(word_, read_, values_) .word = (word_), .read = (read_), .values = (values_)
 /* WORD and so many arguments, which change nothing. */
 #define OPTION_IGNORED(word_, values_) \
     .word = (word_), .read = option_read_nothing, .values = (values_)

@@ -7,6 +7,7 @@
 #include <math.h>
 
 #include "lib/base/decimal.h"
+#include "types/common/option_table.h"
 #include "types/series/cmd_series.h"
 #include "types/series/series_index.h"
 #include "types/series/series_links.h"
@@ -196,10 +197,11 @@ cmd_ts_add(struct cmd *c)
     }
     if (is_new && (series_failed(c) || !create(c, 4, c->argc, &key)))
         return;
-    uint8_t policy = (uint8_t)series_options_policy(c, &key.series);
-    int override = is_new ? 0 : series_options_find(c, 4, c->argc, "on_duplicate");
-    if ((override && !series_options_read_policy(c, override, c->argc, &policy)) ||
-        !store(c, &key, sample, policy))
+    uint8_t override = SERIES_POLICY_OF_SERVER;
+    if (!is_new && !series_options_read_on_duplicate(c, 4, &override))
+        return;
+    enum series_policy policy = override ? override : series_options_policy(c, &key.series);
+    if (!store(c, &key, sample, policy))
         return;
     keyspace_changed(c, &key.ref, KEYSPACE_MODULE, "ts.add", 1);
     if (!shm_tx_logging(c->tx))
@@ -314,21 +316,29 @@ cmd_ts_madd(struct cmd *c)
 
 /* ---- TS.INCRBY and TS.DECRBY ----------------------------------------------------------------- */
 
+struct increment_options {
+    const struct resp_arg *timestamp;
+};
+
+static const struct option_table increment_options = {
+    OPTION_ROWS({OPTION_STRING("timestamp", struct increment_options, timestamp),
+        .missing = SERIES_ERROR("invalid timestamp")})};
+
 /* Reads the amount, and the time. *options_end: where the options of a new series end. */
 static bool
 read_increment(struct cmd *c, struct sample *sample, int *options_end)
 {
-    int i = series_options_find(c, 3, c->argc, "timestamp");
+    struct increment_options o = {0};
     if (!series_read_value(series_arg(c, 2), &sample->value) || isnan(sample->value))
         return series_error(c, "invalid increase/decrease value");
+    if (!option_table_search(c, &increment_options, 3, c->argc, &o))
+        return false;
     /* Redis logs TIMESTAMP behind the labels, where it is not meant as one. */
-    *options_end = i > 0 && i == c->argc - 2 ? i : c->argc;
-    if (i == 0) {
-        sample->time = cmd_now(c);
-        return true;
-    }
-    return i + 1 < c->argc ? read_time(c, i + 1, &sample->time)
-                           : series_error(c, "invalid timestamp");
+    *options_end = o.timestamp == &c->argv[c->argc - 1] ? c->argc - 2 : c->argc;
+    if (o.timestamp)
+        return read_time(c, (int)(o.timestamp - c->argv), &sample->time);
+    sample->time = cmd_now(c);
+    return true;
 }
 
 static void

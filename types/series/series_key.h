@@ -38,6 +38,8 @@ series_failed(const struct cmd *c)
     return c->tx->want != SHM_WANT_NOTHING;
 }
 
+#define SERIES_ERROR(text) ("ERR TSDB: " text) /* for rows of options */
+
 /* Replies "ERR TSDB: " and the text. Always false. */
 static inline bool
 series_error(struct cmd *c, const char *text)

@@ -4,6 +4,7 @@
 #include "lib/base/decimal.h"
 #include "lib/base/real.h"
 #include "runtime/server/control.h"
+#include "types/common/option_table.h"
 
 #define CHUNK_SIZE_MIN 48
 #define CHUNK_SIZE_MAX 1048576
@@ -12,15 +13,6 @@
 /* In the same order as the words of ts-duplicate-policy. */
 static const char *const policy_names[SERIES_POLICIES] =
     {[SERIES_POLICY_BLOCK] = "block", "last", "first", "min", "max", "sum"};
-
-int
-series_options_find(const struct cmd *c, int from, int to, const char *word)
-{
-    for (int i = from; i < to; i++)
-        if (cmd_arg_is(c, i, word))
-            return i;
-    return 0;
-}
 
 static enum series_policy
 policy_of_server(const struct cmd *c)
@@ -61,14 +53,6 @@ series_options_defaults(struct cmd *c)
 
 /* ---- reading --------------------------------------------------------------------------------- */
 
-/* Each reader gets the place of its word, and the end of the options. */
-
-static bool
-is_integer(const struct cmd *c, int i, int to, int64_t *n)
-{
-    return i < to && decimal_read(cmd_arg(c, i), cmd_arg_len(c, i), n);
-}
-
 /* Filters could not name a value with these characters. */
 static bool
 is_label(struct series_label label)
@@ -79,11 +63,13 @@ is_label(struct series_label label)
 }
 
 static bool
-read_labels(struct cmd *c, int i, int to, struct series_options *o)
+read_labels(struct cmd *c, const struct option_row *row, int *at, void *into)
 {
+    struct series_options *o = into;
+    (void)row;
     o->has_labels = true;
-    for (i++; i + 1 < to; i += 2) {
-        struct series_label label = {series_arg(c, i), series_arg(c, i + 1)};
+    for (; *at + 1 < o->end; *at += 2) {
+        struct series_label label = {series_arg(c, *at), series_arg(c, *at + 1)};
         series_pack_label(&o->labels, label);
         if (o->labels.len > SERIES_META_MAX)
             return series_error_too_large(c);
@@ -93,22 +79,31 @@ read_labels(struct cmd *c, int i, int to, struct series_options *o)
     return true;
 }
 
+/* A value that is no integer gets the same error as a missing one. */
 static bool
-read_retention(struct cmd *c, int i, int to, struct series_options *o)
+read_integer(struct cmd *c, const struct option_row *row, int *at, int64_t *n)
 {
-    if (!is_integer(c, i + 1, to, &o->settings.retention_ms))
-        return series_error(c, "Couldn't parse RETENTION");
+    return cmd_arg_int_range(c, (*at)++, INT64_MIN, INT64_MAX, n, row->missing);
+}
+
+static bool
+read_retention(struct cmd *c, const struct option_row *row, int *at, void *into)
+{
+    struct series_options *o = into;
+    if (!read_integer(c, row, at, &o->settings.retention_ms))
+        return false;
     if (o->settings.retention_ms < 0)
         cmd_error(c, "TSDB: Couldn't parse RETENTION");
     return o->settings.retention_ms >= 0;
 }
 
 static bool
-read_chunk_size(struct cmd *c, int i, int to, struct series_options *o)
+read_chunk_size(struct cmd *c, const struct option_row *row, int *at, void *into)
 {
+    struct series_options *o = into;
     int64_t size;
-    if (!is_integer(c, i + 1, to, &size))
-        return series_error(c, "Couldn't parse CHUNK_SIZE");
+    if (!read_integer(c, row, at, &size))
+        return false;
     o->settings.chunk_size = (uint32_t)size;
     return (size >= CHUNK_SIZE_MIN && size <= CHUNK_SIZE_MAX && size % CHUNK_SIZE_STEP == 0) ||
         series_error(c, "CHUNK_SIZE value must be a multiple of 8 in the range [48 .. 1048576]");
@@ -116,71 +111,86 @@ read_chunk_size(struct cmd *c, int i, int to, struct series_options *o)
 
 /* The older form of ENCODING. */
 static bool
-read_encoding_word(struct cmd *c, int i, int to, struct series_options *o)
+read_encoding_word(struct cmd *c, const struct option_row *row, int *at, void *into)
 {
-    (void)to;
-    o->settings.uncompressed = cmd_arg_is(c, i, "uncompressed");
-    return true;
+    struct series_options *o = into;
+    o->settings.uncompressed = cmd_arg_is(c, *at - 1, "uncompressed");
+    return option_read_nothing(c, row, at, into);
 }
 
 static bool
-read_encoding(struct cmd *c, int i, int to, struct series_options *o)
+read_encoding(struct cmd *c, const struct option_row *row, int *at, void *into)
 {
-    if (i + 1 == to) {
+    struct series_options *o = into;
+    (void)row;
+    if (*at == o->end) {
         cmd_error_arity(c);
         return false;
     }
-    o->settings.uncompressed = cmd_arg_is(c, i + 1, "uncompressed");
-    return o->settings.uncompressed || cmd_arg_is(c, i + 1, "compressed") ||
+    const int i = (*at)++;
+    o->settings.uncompressed = cmd_arg_is(c, i, "uncompressed");
+    return o->settings.uncompressed || cmd_arg_is(c, i, "compressed") ||
         series_error(c, "unknown ENCODING parameter");
 }
 
-bool
-series_options_read_policy(struct cmd *c, int i, int to, uint8_t *policy)
+static bool
+read_policy(struct cmd *c, const struct option_row *row, int *at, void *into)
 {
-    if (i + 1 == to)
-        return series_error(c, "Couldn't parse DUPLICATE_POLICY");
+    uint8_t *policy = into;
+    (void)row;
+    const int i = (*at)++;
     for (*policy = SERIES_POLICY_BLOCK; *policy < SERIES_POLICIES; ++*policy)
-        if (cmd_arg_is(c, i + 1, policy_names[*policy]))
+        if (cmd_arg_is(c, i, policy_names[*policy]))
             return true;
     return series_error(c, "Unknown DUPLICATE_POLICY");
 }
 
 static bool
-read_policy(struct cmd *c, int i, int to, struct series_options *o)
+read_ignore(struct cmd *c, const struct option_row *row, int *at, void *into)
 {
-    return series_options_read_policy(c, i, to, &o->settings.policy);
-}
-
-static bool
-read_ignore(struct cmd *c, int i, int to, struct series_options *o)
-{
-    struct series_settings *s = &o->settings;
-    if (i + 2 >= to || !is_integer(c, i + 1, to, &s->ignore_ms) ||
-        !real_read(cmd_arg(c, i + 2), cmd_arg_len(c, i + 2), &s->ignore_difference))
+    struct series_settings *s = into;
+    if (!read_integer(c, row, at, &s->ignore_ms))
+        return false;
+    const struct series_text difference = series_arg(c, (*at)++);
+    if (!real_read(difference.bytes, difference.len, &s->ignore_difference))
         return series_error(c, "Couldn't parse IGNORE");
     return (s->ignore_ms >= 0 && s->ignore_difference >= 0) ||
         series_error(c, "IGNORE arguments cannot be negative");
 }
 
+/* clang-format off */
+static const struct option_table create_options = {OPTION_ROWS(
+    {OPTION_CALL("labels", read_labels, 0)},
+    {OPTION_CALL("retention", read_retention, 1),
+        .missing = SERIES_ERROR("Couldn't parse RETENTION")},
+    {OPTION_CALL("chunk_size", read_chunk_size, 1),
+        .missing = SERIES_ERROR("Couldn't parse CHUNK_SIZE")},
+    {OPTION_CALL("compressed", read_encoding_word, 0)},
+    {OPTION_CALL("uncompressed", read_encoding_word, 0)},
+    {OPTION_CALL("encoding", read_encoding, 0)},
+    {OPTION_CUSTOM("duplicate_policy", struct series_options, settings.policy, read_policy, 1),
+        .missing = SERIES_ERROR("Couldn't parse DUPLICATE_POLICY")},
+    {OPTION_CUSTOM("ignore", struct series_options, settings, read_ignore, 2),
+        .missing = SERIES_ERROR("Couldn't parse IGNORE")})};
+
+static const struct option_table add_options = {OPTION_ROWS(
+    {OPTION_CALL("on_duplicate", read_policy, 1),
+        .missing = SERIES_ERROR("Couldn't parse DUPLICATE_POLICY")})};
+/* clang-format on */
+
 bool
 series_options_read(struct cmd *c, int from, int to, struct series_options *o)
 {
-    static const struct {
-        const char *word;
-        bool (*read)(struct cmd *c, int i, int to, struct series_options *o);
-    } options[] = {{"labels", read_labels}, {"retention", read_retention},
-        {"chunk_size", read_chunk_size}, {"compressed", read_encoding_word},
-        {"uncompressed", read_encoding_word}, {"encoding", read_encoding},
-        {"duplicate_policy", read_policy}, {"ignore", read_ignore}};
     o->has_labels = false;
     o->labels.len = 0;
-    for (size_t k = 0; k < sizeof options / sizeof *options; k++) {
-        int i = series_options_find(c, from, to, options[k].word);
-        if (i && !options[k].read(c, i, to, o))
-            return false;
-    }
-    return true;
+    o->end = to;
+    return option_table_search(c, &create_options, from, to, o);
+}
+
+bool
+series_options_read_on_duplicate(struct cmd *c, int from, uint8_t *policy)
+{
+    return option_table_search(c, &add_options, from, c->argc, policy);
 }
 
 /* ---- the log --------------------------------------------------------------------------------- */

@@ -14,18 +14,17 @@ struct series_options {
     struct series_settings settings;
     bool has_labels;
     struct series_pack labels;
+    int end; /* the argument after the last option */
 };
 
-/* The first argument from `from` up to, but without, `to` that is this word; 0: there is none. */
-int series_options_find(const struct cmd *c, int from, int to, const char *word);
 /* What the parameters ts-* give a new series. */
 struct series_settings series_options_defaults(struct cmd *c);
 /* Reads these arguments. o->settings has what stays if they do not name it. False: an error was
- * replied. */
+ * replied, or series_failed. */
 bool series_options_read(struct cmd *c, int from, int to, struct series_options *o);
 
-/* Reads the policy behind the word at argument i. False: an error was replied. */
-bool series_options_read_policy(struct cmd *c, int i, int to, uint8_t *policy);
+/* Sets *policy if ON_DUPLICATE is among the arguments from `from` on. False: as above. */
+bool series_options_read_on_duplicate(struct cmd *c, int from, uint8_t *policy);
 /* The policy that counts for a series; never SERIES_POLICY_OF_SERVER. */
 enum series_policy series_options_policy(const struct cmd *c, const struct series *s);
 /* In lower case. */

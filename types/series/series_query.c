@@ -5,23 +5,9 @@
 
 #include "lib/base/decimal.h"
 #include "lib/base/real.h"
+#include "types/common/option_table.h"
 
-struct reader {
-    struct cmd *c;
-    struct series_query *q;
-    unsigned options;
-    int lists;
-    int at;                           /* the next argument */
-    int align_at, stamp_at, empty_at; /* judged when all options are known */
-};
-
-static bool is_option(const struct reader *r);
-
-static bool
-has_more(const struct reader *r, int n)
-{
-    return r->c->argc - r->at >= n;
-}
+static const struct option_table *table_of(const struct series_query *q);
 
 static bool
 is_integer(const struct cmd *c, int i, int64_t *n)
@@ -39,21 +25,15 @@ error_arity(struct cmd *c)
 /* ---- options of ranges ----------------------------------------------------------------------- */
 
 static bool
-read_latest(struct reader *r)
+read_count(struct cmd *c, const struct option_row *row, int *at, void *into)
 {
-    return r->q->latest = true;
-}
-
-static bool
-read_count(struct reader *r)
-{
+    struct series_query *q = into;
+    (void)row;
     int64_t count;
-    if (!has_more(r, 1))
-        return series_error(r->c, "COUNT argument is missing");
-    if (!is_integer(r->c, r->at++, &count))
-        return series_error(r->c, "Couldn't parse COUNT");
-    r->q->count = (uint64_t)count;
-    return count > 0 || series_error(r->c, "Invalid COUNT value");
+    if (!is_integer(c, (*at)++, &count))
+        return series_error(c, "Couldn't parse COUNT");
+    q->count = (uint64_t)count;
+    return count > 0 || series_error(c, "Invalid COUNT value");
 }
 
 static int
@@ -64,34 +44,35 @@ compare_times(const void *a, const void *b)
 }
 
 static bool
-read_times(struct reader *r)
+read_times(struct cmd *c, const struct option_row *row, int *at, void *into)
 {
-    struct series_query *q = r->q;
+    struct series_query *q = into;
+    (void)row;
     int64_t time;
-    for (q->ntimes = 0; has_more(r, 1) && is_integer(r->c, r->at, &time) && time >= 0; r->at++) {
+    for (q->ntimes = 0; *at < c->argc && is_integer(c, *at, &time) && time >= 0; ++*at) {
         if (q->ntimes == SERIES_QUERY_TIMES)
-            return series_error(r->c, "FILTER_BY_TS takes at most 128 timestamps");
+            return series_error(c, "FILTER_BY_TS takes at most 128 timestamps");
         q->times[q->ntimes++] = time;
     }
     qsort(q->times, q->ntimes, sizeof *q->times, compare_times);
-    return q->ntimes > 0 || series_error(r->c, "FILTER_BY_TS one or more arguments are missing");
+    return q->ntimes > 0 || series_error(c, "FILTER_BY_TS one or more arguments are missing");
 }
 
 static bool
-read_bound(struct reader *r, double *bound, const char *error)
+read_bound(struct cmd *c, int *at, double *bound, const char *error)
 {
-    struct series_text text = series_arg(r->c, r->at++);
-    return real_read(text.bytes, text.len, bound) || series_error(r->c, error);
+    struct series_text text = series_arg(c, (*at)++);
+    return real_read(text.bytes, text.len, bound) || series_error(c, error);
 }
 
 static bool
-read_values(struct reader *r)
+read_values(struct cmd *c, const struct option_row *row, int *at, void *into)
 {
-    if (!has_more(r, 2))
-        return series_error(r->c, "FILTER_BY_VALUE one or more arguments are missing");
-    r->q->by_value = true;
-    return read_bound(r, &r->q->min, "Couldn't parse MIN") &&
-        read_bound(r, &r->q->max, "Couldn't parse MAX");
+    struct series_query *q = into;
+    (void)row;
+    q->by_value = true;
+    return read_bound(c, at, &q->min, "Couldn't parse MIN") &&
+        read_bound(c, at, &q->max, "Couldn't parse MAX");
 }
 
 bool
@@ -116,46 +97,42 @@ series_query_read_aggregators(struct cmd *c, int i, struct series_query *q)
 }
 
 static bool
-read_aggregation(struct reader *r)
+read_aggregation(struct cmd *c, const struct option_row *row, int *at, void *into)
 {
+    struct series_query *q = into;
+    (void)row;
     int64_t duration;
-    if (!has_more(r, r->lists + 1) || !is_integer(r->c, r->at + r->lists, &duration))
-        return series_error(r->c, "Couldn't parse AGGREGATION");
-    r->q->aggregators_at = r->at;
-    for (int i = 0; i < r->lists; i++)
-        if (!series_query_read_aggregators(r->c, r->at++, r->q))
+    if (c->argc - *at <= q->lists || !is_integer(c, *at + q->lists, &duration))
+        return series_error(c, "Couldn't parse AGGREGATION");
+    q->aggregators_at = *at;
+    for (int i = 0; i < q->lists; i++)
+        if (!series_query_read_aggregators(c, (*at)++, q))
             return false;
-    return series_read_duration(r->c, r->at++, &r->q->buckets.duration);
+    return series_read_duration(c, (*at)++, &q->buckets.duration);
 }
 
 static bool
-note_align(struct reader *r)
+note_value(struct cmd *c, const struct option_row *row, int *at, void *into)
 {
-    r->align_at = r->at++;
-    return r->at <= r->c->argc || error_arity(r->c);
+    int *place = into;
+    (void)row;
+    *place = (*at)++;
+    return *place < c->argc || error_arity(c);
 }
 
 static bool
-note_stamp(struct reader *r)
+note_word(struct cmd *c, const struct option_row *row, int *at, void *into)
 {
-    r->stamp_at = r->at++;
-    return r->at <= r->c->argc || error_arity(r->c);
-}
-
-static bool
-note_empty(struct reader *r)
-{
-    r->empty_at = r->at - 1;
-    return true;
+    int *place = into;
+    *place = *at - 1;
+    return option_read_nothing(c, row, at, into);
 }
 
 /* `range`: the argument at which the range begins. */
 static bool
-judge_align(struct reader *r, int range)
+judge_align(struct cmd *c, struct series_query *q, int range)
 {
-    struct cmd *c = r->c;
-    struct series_query *q = r->q;
-    int i = r->align_at;
+    int i = q->align_at;
     if (q->naggregators == 0)
         return series_error(c, "ALIGN parameter can only be used with AGGREGATION");
     if (cmd_arg_is(c, i, "start") || cmd_arg_is(c, i, "-")) {
@@ -173,158 +150,147 @@ judge_align(struct reader *r, int range)
 }
 
 static bool
-judge_stamp(struct reader *r)
+judge_stamp(struct cmd *c, struct series_query *q)
 {
     static const char *const words[][3] = {[SERIES_STAMP_START] = {"start", "low", "-"},
         [SERIES_STAMP_MID] = {"mid", "mid", "~"},
         [SERIES_STAMP_END] = {"end", "high", "+"}};
     for (unsigned stamp = SERIES_STAMP_START; stamp <= SERIES_STAMP_END; stamp++)
         for (unsigned i = 0; i < 3; i++)
-            if (cmd_arg_is(r->c, r->stamp_at, words[stamp][i])) {
-                r->q->stamp = stamp;
+            if (cmd_arg_is(c, q->stamp_at, words[stamp][i])) {
+                q->stamp = stamp;
                 return true;
             }
-    return series_error(r->c, "unknown BUCKETTIMESTAMP parameter");
+    return series_error(c, "unknown BUCKETTIMESTAMP parameter");
 }
 
 /* BUCKETTIMESTAMP and EMPTY stand right behind AGGREGATION, and mean nothing without it. */
 static bool
-judge_aggregation(struct reader *r)
+judge_aggregation(struct cmd *c, struct series_query *q)
 {
-    int behind = r->q->aggregators_at + r->lists + 1;
-    if (r->empty_at && r->empty_at != behind && r->empty_at != behind + 2)
+    int behind = q->aggregators_at + q->lists + 1;
+    if (q->empty_at && q->empty_at != behind && q->empty_at != behind + 2)
+        return series_error(c, "EMPTY flag should be the 3rd or 5th flag after AGGREGATION flag");
+    if (q->stamp_at && q->stamp_at != behind + 1 && q->stamp_at != behind + 2)
         return series_error(
-            r->c, "EMPTY flag should be the 3rd or 5th flag after AGGREGATION flag");
-    if (r->stamp_at && r->stamp_at != behind + 1 && r->stamp_at != behind + 2)
-        return series_error(
-            r->c, "BUCKETTIMESTAMP flag should be the 3rd or 4th flag after AGGREGATION flag");
-    r->q->empty = r->empty_at != 0;
-    return !r->stamp_at || judge_stamp(r);
+            c, "BUCKETTIMESTAMP flag should be the 3rd or 4th flag after AGGREGATION flag");
+    q->empty = q->empty_at != 0;
+    return !q->stamp_at || judge_stamp(c, q);
 }
 
 /* ---- options of commands with filters -------------------------------------------------------- */
 
-static bool
-read_with_labels(struct reader *r)
+static int
+next_option(const struct cmd *c, const struct series_query *q, int from)
 {
-    return r->q->with_labels = true;
+    while (from < c->argc && !option_table_has(c, table_of(q), from))
+        from++;
+    return from;
 }
 
 static bool
-read_exclude_empty(struct reader *r)
+read_selected(struct cmd *c, const struct option_row *row, int *at, void *into)
 {
-    return r->q->exclude_empty = true;
+    struct series_query *q = into;
+    (void)row;
+    q->selected_from = *at;
+    q->selected_to = *at = next_option(c, q, *at);
+    return *at > q->selected_from ||
+        series_error(c, "SELECT_LABELS should have at least 1 parameter");
 }
 
 static bool
-read_selected(struct reader *r)
+read_filters(struct cmd *c, const struct option_row *row, int *at, void *into)
 {
-    r->q->selected_from = r->at;
-    while (has_more(r, 1) && !is_option(r))
-        r->at++;
-    r->q->selected_to = r->at;
-    return r->at > r->q->selected_from ||
-        series_error(r->c, "SELECT_LABELS should have at least 1 parameter");
-}
-
-static bool
-read_filters(struct reader *r)
-{
-    if (r->q->group_by)
-        return series_error(r->c, "GROUPBY should always come after filter");
-    r->q->filters_from = r->at;
-    while (has_more(r, 1) && !is_option(r))
-        r->at++;
-    r->q->filters_to = r->at;
+    struct series_query *q = into;
+    (void)row;
+    if (q->group_by)
+        return series_error(c, "GROUPBY should always come after filter");
+    q->filters_from = *at;
+    q->filters_to = *at = next_option(c, q, *at);
     return true;
 }
 
 static bool
-read_group(struct reader *r)
+read_group(struct cmd *c, const struct option_row *row, int *at, void *into)
 {
-    if (!has_more(r, 3) || !cmd_arg_is(r->c, r->at + 1, "reduce"))
-        return error_arity(r->c);
-    struct series_text name = series_arg(r->c, r->at + 2);
+    struct series_query *q = into;
+    (void)row;
+    if (c->argc - *at < 3 || !cmd_arg_is(c, *at + 1, "reduce"))
+        return error_arity(c);
+    struct series_text name = series_arg(c, *at + 2);
     enum aggregator kind = aggregator_find(name.bytes, name.len);
-    r->q->group_by = r->at;
-    r->q->reducer = kind;
-    r->at += 3;
+    q->group_by = *at;
+    q->reducer = kind;
+    *at += 3;
     return (kind != AGGREGATOR_NONE && kind != AGGREGATOR_FIRST && kind != AGGREGATOR_LAST &&
                kind != AGGREGATOR_TWA) ||
-        series_error(r->c, "Invalid reducer type");
+        series_error(c, "Invalid reducer type");
 }
 
 static bool
-judge_filters(struct reader *r)
+judge_filters(struct cmd *c, struct series_query *q)
 {
-    const struct series_query *q = r->q;
     if (!q->filters_from)
-        return r->options & SERIES_QUERY_RANGE ? series_error(r->c, "missing FILTER argument")
-                                               : error_arity(r->c);
+        return q->options & SERIES_QUERY_RANGE ? series_error(c, "missing FILTER argument")
+                                               : error_arity(c);
     if (q->with_labels && q->selected_from)
-        return series_error(r->c, "cannot accept WITHLABELS and SELECT_LABELS together");
+        return series_error(c, "cannot accept WITHLABELS and SELECT_LABELS together");
     if (q->group_by && q->naggregators > 1)
-        return series_error(r->c, "GROUPBY is not allowed when multiple aggregators are specified");
+        return series_error(c, "GROUPBY is not allowed when multiple aggregators are specified");
     return !q->group_by || !q->exclude_empty ||
-        series_error(r->c, "EXCLUDEEMPTY is not allowed with GROUPBY");
+        series_error(c, "EXCLUDEEMPTY is not allowed with GROUPBY");
 }
 
 /* ---- all options ----------------------------------------------------------------------------- */
 
-static const struct option {
-    const char *word;
-    unsigned needs; /* enum series_query_options */
-    bool (*read)(struct reader *r);
-} all_options[] = {
-    {"latest", 0, read_latest},
-    {"count", SERIES_QUERY_RANGE, read_count},
-    {"filter_by_ts", SERIES_QUERY_RANGE, read_times},
-    {"filter_by_value", SERIES_QUERY_RANGE, read_values},
-    {"aggregation", SERIES_QUERY_RANGE, read_aggregation},
-    {"align", SERIES_QUERY_RANGE, note_align},
-    {"buckettimestamp", SERIES_QUERY_RANGE, note_stamp},
-    {"empty", SERIES_QUERY_RANGE, note_empty},
-    {"withlabels", SERIES_QUERY_FILTERS, read_with_labels},
-    {"selected_labels", SERIES_QUERY_FILTERS, read_selected},
-    {"filter", SERIES_QUERY_FILTERS, read_filters},
-    {"groupby", SERIES_QUERY_FILTERS | SERIES_QUERY_RANGE, read_group},
-    {"excludeempty", SERIES_QUERY_FILTERS | SERIES_QUERY_RANGE, read_exclude_empty},
-};
+/* clang-format off */
+#define LATEST_ROW {OPTION_FLAG("latest", struct series_query, latest)}
+#define RANGE_ROWS \
+    {OPTION_CALL("count", read_count, 1), .missing = SERIES_ERROR("COUNT argument is missing")}, \
+    {OPTION_CALL("filter_by_ts", read_times, 0)}, \
+    {OPTION_CALL("filter_by_value", read_values, 2), \
+        .missing = SERIES_ERROR("FILTER_BY_VALUE one or more arguments are missing")}, \
+    {OPTION_CALL("aggregation", read_aggregation, 0)}, \
+    {OPTION_CUSTOM("align", struct series_query, align_at, note_value, 0)}, \
+    {OPTION_CUSTOM("buckettimestamp", struct series_query, stamp_at, note_value, 0)}, \
+    {OPTION_CUSTOM("empty", struct series_query, empty_at, note_word, 0)}
+#define FILTER_ROWS \
+    {OPTION_FLAG("withlabels", struct series_query, with_labels)}, \
+    {OPTION_CALL("selected_labels", read_selected, 0)}, \
+    {OPTION_CALL("filter", read_filters, 0)}
 
-/* Of the next argument. NULL: it is no option of this command. */
-static const struct option *
-find_option(const struct reader *r)
-{
-    for (size_t i = 0; i < sizeof all_options / sizeof *all_options; i++)
-        if ((all_options[i].needs & ~r->options) == 0 &&
-            cmd_arg_is(r->c, r->at, all_options[i].word))
-            return &all_options[i];
-    return NULL;
-}
+static const struct option_table tables[] = {
+    [SERIES_QUERY_RANGE] = {.unknown = OPTION_UNKNOWN_SKIPPED,
+        OPTION_ROWS(LATEST_ROW, RANGE_ROWS)},
+    [SERIES_QUERY_FILTERS] = {.unknown = OPTION_UNKNOWN_SKIPPED,
+        OPTION_ROWS(LATEST_ROW, FILTER_ROWS)},
+    [SERIES_QUERY_RANGE | SERIES_QUERY_FILTERS] = {.unknown = OPTION_UNKNOWN_SKIPPED,
+        OPTION_ROWS(LATEST_ROW, RANGE_ROWS, FILTER_ROWS,
+            {OPTION_CALL("groupby", read_group, 0)},
+            {OPTION_FLAG("excludeempty", struct series_query, exclude_empty)})}};
+/* clang-format on */
 
-static bool
-is_option(const struct reader *r)
+static const struct option_table *
+table_of(const struct series_query *q)
 {
-    return find_option(r) != NULL;
+    xassert(q->options > 0 && q->options < sizeof tables / sizeof *tables);
+    return &tables[q->options];
 }
 
 bool
 series_query_read(struct cmd *c, int first, unsigned options, int lists, struct series_query *q)
 {
-    struct reader r = {.c = c, .q = q, .options = options, .lists = lists, .at = first};
-    *q = (struct series_query){.to = SAMPLE_TIME_MAX, .count = UINT64_MAX};
+    int at = first;
+    *q = (struct series_query){
+        .to = SAMPLE_TIME_MAX, .count = UINT64_MAX, .options = options, .lists = lists};
     if (options & SERIES_QUERY_RANGE) {
         if (!series_read_range(c, first, &q->from, &q->to))
             return false;
-        r.at += 2;
+        at += 2;
     }
-    while (has_more(&r, 1)) {
-        const struct option *option = find_option(&r);
-        r.at++;
-        if (option && !option->read(&r))
-            return false;
-    }
-    return (q->naggregators == 0 || judge_aggregation(&r)) &&
-        (!r.align_at || judge_align(&r, first)) &&
-        (!(options & SERIES_QUERY_FILTERS) || judge_filters(&r));
+    return option_table_read(c, table_of(q), &at, q) &&
+        (q->naggregators == 0 || judge_aggregation(c, q)) &&
+        (!q->align_at || judge_align(c, q, first)) &&
+        (!(options & SERIES_QUERY_FILTERS) || judge_filters(c, q));
 }

@@ -16,6 +16,7 @@ struct series_query {
     int64_t from, to; /* both included */
     uint64_t count;   /* rows at most */
     bool reverse, latest;
+    unsigned options; /* enum series_query_options */
     /* FILTER_BY_TS, in order; FILTER_BY_VALUE */
     unsigned ntimes;
     int64_t times[SERIES_QUERY_TIMES];
@@ -24,7 +25,9 @@ struct series_query {
     /* AGGREGATION */
     unsigned naggregators;
     uint8_t aggregators[SERIES_QUERY_AGGREGATORS];
-    int aggregators_at; /* the argument that has the first list of them */
+    int aggregators_at;               /* the argument that has the first list of them */
+    int lists;                        /* how many lists there are */
+    int align_at, stamp_at, empty_at; /* arguments that are judged when all options are known */
     struct buckets buckets;
     enum { SERIES_STAMP_START, SERIES_STAMP_MID, SERIES_STAMP_END } stamp;
     bool empty;
@@ -41,7 +44,7 @@ enum series_query_options { SERIES_QUERY_RANGE = 1, SERIES_QUERY_FILTERS = 2 };
 
 /* Reads the arguments from `first` on; with SERIES_QUERY_RANGE these begin with both ends of the
  * range. AGGREGATION has `lists` lists of aggregators, and *q gets the last. False: an error was
- * replied. */
+ * replied, or series_failed. */
 bool series_query_read(
     struct cmd *c, int first, unsigned options, int lists, struct series_query *q);
 /* Reads argument i as a list such as "min,max". False: an error was replied. */
