@@ -25,8 +25,8 @@ const struct directive directives[] = {
     {"loadmodule redisbloom", DIRECTIVE_BUILT_IN, NULL, NULL, NULL},
     {"loadmodule rebloom", DIRECTIVE_BUILT_IN, NULL, NULL, NULL},
     {"loadmodule redistimeseries", DIRECTIVE_BUILT_IN,
-        "time series are built in, but COMPACTION_POLICY, NUM_THREADS and other arguments without "
-        "a ts-* setting are not applied",
+        "time series are built in, but NUM_THREADS and other arguments without a ts-* setting "
+        "are not applied",
         NULL, "Redis 8.0"},
     {"loadmodule redisearch", DIRECTIVE_BUILT_IN,
         "search is built in; use the settings search-timeout and search-default-dialect instead of "
@@ -90,6 +90,7 @@ directive_module_param(const char *argument)
         {"ERROR_RATE", "bf-error-rate"},
         {"INITIAL_SIZE", "bf-initial-size"},
         {"CF_MAX_EXPANSIONS", "cf-max-expansions"},
+        {"COMPACTION_POLICY", "ts-compaction-policy"},
         {"RETENTION_POLICY", "ts-retention-policy"},
         {"DUPLICATE_POLICY", "ts-duplicate-policy"},
         {"ENCODING", "ts-encoding"},

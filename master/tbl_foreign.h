@@ -68,8 +68,6 @@ FOREIGN("search-*", "Redis 8.0", IDLE, NULL,
     "search has only search-timeout, search-default-dialect and search-indexers")
 FOREIGN("bf-*", "Redis 8.0", IDLE, NULL, "it belongs to a module, and modules cannot be loaded")
 FOREIGN("cf-*", "Redis 8.0", IDLE, NULL, "it belongs to a module, and modules cannot be loaded")
-FOREIGN("ts-compaction-policy", "Redis 8.0", IDLE, "",
-    "a new time series gets no rules; use TS.CREATERULE")
 FOREIGN("ts-*", "Redis 8.0", IDLE, NULL, "time series are built in, and have no such setting")
 
 /* ---- of older versions ------------------------------------------------------------------------------------------------------- */

@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "lib/base/decimal.h"
+#include "runtime/config/compaction_policy.h"
 #include "runtime/config/database_limit.h"
 #include "runtime/config/event_class.h"
 #include "runtime/config/param_check.h"

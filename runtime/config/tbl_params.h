@@ -286,6 +286,11 @@ PARAM_NUMBER(TS_RETENTION_POLICY, "ts-retention-policy", NULL, INT(0, INT64_MAX,
 PARAM_NUMBER(TS_DUPLICATE_POLICY, "ts-duplicate-policy", NULL,
     WORD("block", "last", "first", "min", "max", "sum"), "block", 0, STORAGE,
     "Default DUPLICATE_POLICY of a new time series.")
+PARAM_TEXT(TS_COMPACTION_POLICY, "ts-compaction-policy", NULL,
+    CHECKED(compaction_policy_check, "rules such as avg:1M:7d, separated by semicolons"), "", 0,
+    STORAGE,
+    "Compaction rules for each time series that TS.ADD, TS.INCRBY or TS.DECRBY creates, as "
+    "aggregator:bucket:retention[:alignment] with the units m (milliseconds), s, M, h and d.")
 PARAM_NUMBER(TS_ENCODING, "ts-encoding", NULL, WORD("compressed", "uncompressed"), "compressed", 0,
     STORAGE, "Default ENCODING of a new time series.")
 PARAM_NUMBER(TS_CHUNK_SIZE_BYTES, "ts-chunk-size-bytes", NULL, INT(48, 1048576, "bytes"), "4096", 0,

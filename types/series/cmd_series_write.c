@@ -7,8 +7,10 @@
 #include <math.h>
 
 #include "lib/base/decimal.h"
+#include "runtime/exec/replay.h"
 #include "types/common/option_table.h"
 #include "types/series/cmd_series.h"
+#include "types/series/series_compaction.h"
 #include "types/series/series_index.h"
 #include "types/series/series_links.h"
 #include "types/series/series_options.h"
@@ -36,19 +38,18 @@ effect_time(int64_t time, char digits[DECIMAL_DIGITS])
 
 /* ---- making and altering --------------------------------------------------------------------- */
 
-/* Gives an absent key a series with the options between two arguments. False: an error was replied,
- * or series_failed. */
+/* Gives an absent key a series with the options between two arguments. With `compacts` it gets the
+ * rules of ts-compaction-policy, and is logged. False: an error was replied, or series_failed. */
 static bool
-create(struct cmd *c, int from, int to, struct series_key *key)
+create(struct cmd *c, int from, int to, bool compacts, struct series_key *key)
 {
     struct series_options o;
     o.settings = series_options_defaults(c);
     if (!series_options_read(c, from, to, &o))
         return false;
     struct series_meta meta = {.labels = series_packed(&o.labels)};
-    keyspace_value(c, &key->ref, SHM_TYPE_SERIES, &key->at);
-    return series_create(&key->series, &key->at, &o.settings, &meta) &&
-        series_index_add(c, &key->ref, meta.labels);
+    return compacts ? series_compaction_create(c, key, &o.settings, meta.labels)
+                    : series_options_create(c, key, &o.settings, &meta);
 }
 
 void
@@ -59,11 +60,10 @@ cmd_ts_create(struct cmd *c)
         series_error(c, "key already exists");
         return;
     }
-    if (series_failed(c) || !create(c, 2, c->argc, &key))
+    if (series_failed(c) || !create(c, 2, c->argc, false, &key))
         return;
     keyspace_changed(c, &key.ref, KEYSPACE_MODULE, "ts.create", 1);
-    series_options_log(
-        c, (struct shm_effect_arg[]){effect_word("TS.CREATE"), effect_arg(c, 1)}, 2, &key.series);
+    series_options_log_create(c, &key);
     resp_out_ok(c->out);
 }
 
@@ -121,13 +121,21 @@ read_sample(struct cmd *c, int i, struct sample *sample)
     return read_time(c, i, &sample->time);
 }
 
+/* Does IGNORE apply to a sample that is stored with this policy? An older release ignored samples
+ * only under the series' own policy, and those that it has logged must not be lost. */
+static bool
+may_ignore(const struct cmd *c, const struct series *s, enum series_policy policy)
+{
+    return policy == SERIES_POLICY_LAST && !s->head.has_source &&
+        (series_options_policy(c, s) == policy || !replay_is_from_kvstash(c));
+}
+
 /* IGNORE: is the sample so close to the newest one that it is left out? */
 static bool
-is_ignored(const struct cmd *c, const struct series *s, struct sample newest, struct sample sample)
+is_ignored(const struct series *s, struct sample newest, struct sample sample)
 {
     const struct series_settings *settings = &s->head.settings;
-    return series_options_policy(c, s) == SERIES_POLICY_LAST && !s->head.has_source &&
-        sample.time >= newest.time && sample.time - newest.time <= settings->ignore_ms &&
+    return sample.time >= newest.time && sample.time - newest.time <= settings->ignore_ms &&
         fabs(sample.value - newest.value) <= settings->ignore_difference;
 }
 
@@ -149,13 +157,13 @@ resolve_duplicate(enum series_policy policy, double old, double *value)
 /* Stores a sample, and replies its time. False: nothing was stored. Then an error was replied, or
  * the newest time if the sample is ignored, or series_failed. */
 static bool
-store(struct cmd *c, struct series_key *key, struct sample sample, enum series_policy policy)
+store(struct cmd *c, struct series_key *key, struct sample sample, enum series_policy policy,
+    bool ignores)
 {
     const struct series *s = &key->series;
     struct sample newest = {.time = SAMPLE_NO_TIME};
     double old;
-    if (series_newest(s, &newest) && policy == SERIES_POLICY_LAST &&
-        is_ignored(c, s, newest, sample)) {
+    if (series_newest(s, &newest) && ignores && is_ignored(s, newest, sample)) {
         resp_out_int(c->out, newest.time);
         return false;
     }
@@ -195,13 +203,14 @@ cmd_ts_add(struct cmd *c)
         series_error(c, error_no_series);
         return;
     }
-    if (is_new && (series_failed(c) || !create(c, 4, c->argc, &key)))
+    bool compacts = is_new && series_compaction_applies(c);
+    if (is_new && (series_failed(c) || !create(c, 4, c->argc, compacts, &key)))
         return;
     uint8_t override = SERIES_POLICY_OF_SERVER;
     if (!is_new && !series_options_read_on_duplicate(c, 4, &override))
         return;
     enum series_policy policy = override ? override : series_options_policy(c, &key.series);
-    if (!store(c, &key, sample, policy))
+    if (!store(c, &key, sample, policy, may_ignore(c, &key.series, policy)))
         return;
     keyspace_changed(c, &key.ref, KEYSPACE_MODULE, "ts.add", 1);
     if (!shm_tx_logging(c->tx))
@@ -210,7 +219,7 @@ cmd_ts_add(struct cmd *c)
         effect_time(sample.time, digits), effect_arg(c, 3), effect_word("ON_DUPLICATE"),
         effect_word(series_options_policy_name(policy))};
     bool names_policy = override || key.series.head.settings.policy == SERIES_POLICY_OF_SERVER;
-    log_sample(c, words, names_policy ? 6 : 4, is_new ? &key.series : NULL);
+    log_sample(c, words, names_policy ? 6 : 4, is_new && !compacts ? &key.series : NULL);
 }
 
 /* ---- TS.MADD --------------------------------------------------------------------------------- */
@@ -245,7 +254,8 @@ add_triple(struct cmd *c, unsigned k, struct series_key *key)
         return false;
     if (!series_key_look(c, k, true, key))
         return !series_failed(c) && series_error(c, error_no_series);
-    if (!store(c, key, sample, series_options_policy(c, &key->series)))
+    enum series_policy policy = series_options_policy(c, &key->series);
+    if (!store(c, key, sample, policy, may_ignore(c, &key->series, policy)))
         return false;
     keyspace_changed(c, &key->ref, KEYSPACE_MODULE, "ts.add", 1);
     return true;
@@ -353,8 +363,9 @@ increment(struct cmd *c, bool subtracts)
         series_error_wrong_type(c);
         return;
     }
+    bool compacts = is_new && series_compaction_applies(c);
     if (series_failed(c) || !read_increment(c, &sample, &options_end) ||
-        (is_new && !create(c, 3, options_end, &key)))
+        (is_new && !create(c, 3, options_end, compacts, &key)))
         return;
     series_newest(&key.series, &newest);
     if (sample.time < newest.time) {
@@ -367,13 +378,14 @@ increment(struct cmd *c, bool subtracts)
         return;
     }
     sample.value = subtracts ? newest.value - sample.value : newest.value + sample.value;
-    if (!store(c, &key, sample, SERIES_POLICY_LAST))
+    bool ignores = may_ignore(c, &key.series, series_options_policy(c, &key.series));
+    if (!store(c, &key, sample, SERIES_POLICY_LAST, ignores))
         return;
     keyspace_changed(c, &key.ref, KEYSPACE_GENERIC, subtracts ? "ts.decrby" : "ts.incrby", 1);
     struct shm_effect_arg words[] = {effect_word(subtracts ? "TS.DECRBY" : "TS.INCRBY"),
         effect_arg(c, 1), effect_arg(c, 2), effect_word("TIMESTAMP"),
         effect_time(sample.time, digits)};
-    log_sample(c, words, 5, is_new ? &key.series : NULL);
+    log_sample(c, words, 5, is_new && !compacts ? &key.series : NULL);
 }
 
 void

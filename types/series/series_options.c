@@ -5,6 +5,7 @@
 #include "lib/base/real.h"
 #include "runtime/server/control.h"
 #include "types/common/option_table.h"
+#include "types/series/series_index.h"
 
 #define CHUNK_SIZE_MIN 48
 #define CHUNK_SIZE_MAX 1048576
@@ -49,6 +50,15 @@ series_options_defaults(struct cmd *c)
     bool checked = real_read(difference, strlen(difference), &settings.ignore_difference);
     xassert(checked);
     return settings;
+}
+
+bool
+series_options_create(struct cmd *c, struct series_key *key, const struct series_settings *settings,
+    const struct series_meta *meta)
+{
+    keyspace_value(c, &key->ref, SHM_TYPE_SERIES, &key->at);
+    return series_create(&key->series, &key->at, settings, meta) &&
+        series_index_add(c, &key->ref, meta->labels);
 }
 
 /* ---- reading --------------------------------------------------------------------------------- */
@@ -238,4 +248,12 @@ series_options_log(struct cmd *c, const struct shm_effect_arg *words, int n, con
     if (series_has_memory(c, &args))
         cmd_effect(c, (int)(args.len / sizeof *words), (const void *)args.data);
     buf_destroy(&args);
+}
+
+void
+series_options_log_create(struct cmd *c, const struct series_key *key)
+{
+    const struct shm_effect_arg words[] = {
+        {"TS.CREATE", strlen("TS.CREATE")}, {key->ref.name, key->ref.name_len}};
+    series_options_log(c, words, 2, &key->series);
 }

@@ -30,6 +30,11 @@ enum series_policy series_options_policy(const struct cmd *c, const struct serie
 /* In lower case. */
 const char *series_options_policy_name(enum series_policy policy);
 
+/* Gives the absent key->ref a series, and indexes its labels. False: series_failed. */
+bool series_options_create(struct cmd *c, struct series_key *key,
+    const struct series_settings *settings, const struct series_meta *meta);
+/* Logs TS.CREATE for a series, with all its options. */
+void series_options_log_create(struct cmd *c, const struct series_key *key);
 /* Logs the command that has made a series: the n words, and then all options of the series. So a
  * replica, and a start with other parameters, make the same. */
 void series_options_log(

@@ -209,6 +209,22 @@ remake_neighbours(struct work *w, const struct change *change, int64_t current)
         remake_open(w, current);
 }
 
+/* The open bucket is that of the source's newest sample, so a deletion can move it back. */
+static void
+reopen_newest(struct work *w)
+{
+    struct series_rule_sh *rule = &w->rule.state;
+    struct sample newest;
+    if (!series_newest(&w->source->series, &newest)) {
+        aggregate_begin(&rule->aggregate, rule->aggregate.kind, 0, NULL);
+        rule->open = SERIES_NO_BUCKET;
+    } else if (newest.time < rule->open) {
+        int64_t start = bucket_start(rule->buckets, newest.time);
+        remove_buckets(w, bucket_time(start), bucket_time(start));
+        remake_open(w, start);
+    }
+}
+
 static void
 follow_other(struct work *w, const struct change *change)
 {
@@ -228,6 +244,7 @@ follow_other(struct work *w, const struct change *change)
         remake_open(w, current);
     if (interpolates(w))
         remake_neighbours(w, change, current);
+    reopen_newest(w);
 }
 
 /* ---- all rules ------------------------------------------------------------------------------- */
@@ -254,7 +271,7 @@ follow(struct cmd *c, struct series_key *key, const struct change *change)
     w.source = key;
     for (rules.len = 0; series_next_rule(&meta.rules, &w.rule);) {
         w.link = LINK_UNKNOWN;
-        /* After a deletion, the newest sample may be older than the open bucket. */
+        /* Older releases left the open bucket ahead of the newest sample after a deletion. */
         if (change->kind == CHANGE_APPENDED && change->from >= w.rule.state.open)
             follow_append(&w, change->sample);
         else

@@ -38,6 +38,7 @@ const struct crash_case crash_cases_series[] = {
     KEYS(RULES, "TS.ADD k 1000 1", ALL), /* three buckets close; a gets its 33rd sample */
     KEYS(RULES, "TS.ADD k 105 1", ALL),
     KEYS(RULES, "TS.DEL k 50 250", ALL),
+    KEYS(RULES, "TS.DEL k 250 +", ALL), /* earlier buckets open again */
     KEYS(RULES "; DEL b", "TS.ADD k 1000 1", ALL),
     KEYS(RULES, "RENAME k d", ALL " d"),
     KEYS(RULES, "RENAME b another", ALL " another"),

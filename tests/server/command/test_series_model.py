@@ -116,6 +116,15 @@ def ranges(c, rng):
     assert c.command("TS.INFO", "s")["totalSamples"] == len(series.values)
 
 
+def check_closed(c, made, samples):
+    """A destination has all buckets before that of the source's newest sample."""
+    newest = samples[-1][0] if samples else 0
+    for i, (kind, duration, align) in enumerate(made):
+        rows = model.buckets(samples, 0, model.TIME_MAX, [kind], duration, align, False)
+        closed = [row[0] for row in rows if row[0] < newest - (newest - align) % duration]
+        assert [row[0] for row in c.command("TS.RANGE", i, "-", "+")] == closed, made[i]
+
+
 def rules(c, rng):
     """A destination has the buckets of its source. A last sample has closed all others."""
     writer = Writer(c, rng, model.Series())
@@ -128,6 +137,7 @@ def rules(c, rng):
     writer.append(100)
     for _ in range(25):
         writer.change()
+        check_closed(c, made, writer.series.samples())
         if rng.random() < 0.05:
             assert c.command("DEBUG", "RELOAD") == "OK"
     assert c.command("TS.ADD", "s", 10**5, 1) and writer.series.add(10**5, 1, "block")
