@@ -87,7 +87,7 @@ put_parameter(const struct param *p)
     if (p->flags & PARAM_PROTECTED)
         puts("Protected: CONFIG SET needs\n.Ic enable-protected-configs .");
     if (p->flags & PARAM_IMMUTABLE)
-        puts("Set at the start only.");
+        puts("Can only be set at the start.");
     if (p->flags & PARAM_OWN)
         puts("Not known to Redis 7.0.");
     if (p->flags & PARAM_IDLE)
@@ -109,7 +109,7 @@ put_parameters(void)
 static void
 put_foreign(void)
 {
-    static const char *const become[] = {[DIRECTIVE_IGNORED] = "Taken", [DIRECTIVE_IDLE] = "Without effect", [DIRECTIVE_UNSUPPORTED] = "Refused"};
+    static const char *const become[] = {[DIRECTIVE_IGNORED] = "Accepted", [DIRECTIVE_IDLE] = "Without effect", [DIRECTIVE_UNSUPPORTED] = "Refused"};
     puts(".Bl -tag -width Ds");
     for (const struct directive *d = directives; d->name; d++) {
         if (!d->since)
