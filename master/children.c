@@ -18,6 +18,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/log.h"
+#include "lib/base/test_record.h"
 #include "master/handover.h"
 #include "runtime/connections/descriptors.h"
 #include "runtime/server/control.h"
@@ -216,6 +217,14 @@ children_hopeless(const struct children *c)
         "make the filter return an error (systemd: SystemCallErrorNumber=EPERM)";
 }
 
+static void
+record_crash(const struct children *c, unsigned i, const char *cause)
+{
+    char who[DEATHS_WHO];
+    deaths_who(c->heritage, &c->report[i], who);
+    test_record_crash(c->child[i].pid, who, cause);
+}
+
 void
 children_reap(struct children *c)
 {
@@ -228,6 +237,8 @@ children_reap(struct children *c)
                 continue;
             if (info.si_code != CLD_EXITED || info.si_status != 0)
                 deaths_add(&c->dead, &info, &c->report[i], c->child[i].killed_ns);
+            if (info.si_code != CLD_EXITED && info.si_status != SIGKILL) /* it had no handler */
+                record_crash(c, i, strsignal(info.si_status));
             c->unserved += atomic_load(&c->report[i].served) == 0 && c->child[i].killed_ns == 0;
             bool filtered = info.si_code != CLD_EXITED && info.si_status == SIGSYS;
             c->filtered = filtered ? c->filtered + 1 : 0;
@@ -247,11 +258,14 @@ children_reap(struct children *c)
 
 /* True: for the first time. One that hangs in the kernel ends only when that lets it go, and is not spoken of until then. */
 static bool
-kill_child(struct child *child)
+kill_child(struct children *c, unsigned i, const char *cause)
 {
+    struct child *child = &c->child[i];
     bool first = child->killed_ns == 0;
-    if (first)
+    if (first) {
         child->killed_ns = clock_ns();
+        record_crash(c, i, cause);
+    }
     kill(child->pid, SIGKILL);
     return first;
 }
@@ -263,7 +277,7 @@ kill_standbys(struct children *c)
         pid_t pid = c->child[i].pid;
         if (!pid || watchdog_owns_slot(&c->watch, pid))
             continue;
-        if (kill_child(&c->child[i]))
+        if (kill_child(c, i, "killed by the master, took no free slot"))
             log_warning("standby process %d did not replace a dead process in time: killed", (int)pid);
     }
 }
@@ -277,10 +291,12 @@ children_watch(struct children *c, int64_t timeout_ms)
         if (c->child[i].pid != stuck)
             continue;
         deaths_who(c->heritage, &c->report[i], who); /* before its end */
-        if (kill_child(&c->child[i]))
+        if (kill_child(c, i, "killed by the master, made no progress"))
             log_warning("process %d blocked other processes and made no progress for %ld ms: killed. It was %s", (int)stuck, (long)timeout_ms, who);
     }
-    if (watchdog_orphan(&c->watch, c->orphan_ms) && count_well(c) >= c->wanted - c->vacant) {
+    if (c->watch.orphan_ns != 0 && count_well(c) < c->wanted - c->vacant)
+        c->watch.orphan_ns = clock_ns(); /* a standby that is yet to be forked gets its full time */
+    if (watchdog_orphan(&c->watch, c->orphan_ms)) {
         kill_standbys(c);
         c->orphan_ms = c->orphan_ms * 2 < ORPHAN_MAX_MS ? c->orphan_ms * 2 : ORPHAN_MAX_MS;
     } else if (c->watch.orphan_ns == 0) {
@@ -300,7 +316,7 @@ children_kill_behind(struct children *c, uint64_t epoch)
         if (slot < 0 || atomic_load(&c->heritage->region->slots[slot].epoch) >= epoch)
             continue;
         deaths_who(c->heritage, &c->report[i], who);
-        if (kill_child(&c->child[i]))
+        if (kill_child(c, i, "killed by the master, held up the shutdown"))
             log_warning("process %d is blocking the shutdown with a long-running command: killed. It was %s", (int)pid, who);
     }
 }
@@ -367,6 +383,8 @@ children_end(struct children *c, unsigned timeout_ms)
         char who[DEATHS_WHO];
         deaths_who(c->heritage, &c->report[i], who);
         log_warning("process %d did not stop in time: killed. It was %s", (int)c->child[i].pid, who);
+        if (timeout_ms >= KILLED_MS) /* a failed start waits too briefly to prove a hang */
+            record_crash(c, i, "killed by the master, did not exit");
         kill(c->child[i].pid, SIGKILL);
         waitpid(c->child[i].pid, NULL, 0);
         c->child[i].pid = 0;

@@ -21,6 +21,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/log.h"
+#include "lib/base/test_record.h"
 #include "runtime/connections/conn_table.h"
 #include "runtime/server/heritage.h"
 #include "shm/shm_page.h"
@@ -284,6 +285,8 @@ handover_back(const char *why)
 static void
 on_signal(int number)
 {
+    if (number != SIGALRM)
+        test_record_signal(number, NULL);
     return_now(number == SIGALRM ? "it was not ready within 10 seconds"
             : number == SIGSEGV  ? "it crashed (SIGSEGV)"
             : number == SIGABRT  ? "it crashed (SIGABRT)"

@@ -12,6 +12,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "lib/base/test_record.h"
+
 #define RACE_PAUSE_NS 100000
 
 static uint64_t armed_at;
@@ -90,7 +92,10 @@ void
 shm_crash_races(unsigned one_in)
 {
     race_one_in = one_in;
-    race_random = (uint64_t)getpid() * 0x9E3779B97F4A7C15ull | 1;
+    uint64_t seed = (uint64_t)getpid();
+    if (one_in != 0)
+        test_record_draw(&seed);
+    race_random = seed * 0x9E3779B97F4A7C15ull | 1;
 }
 
 void

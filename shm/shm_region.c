@@ -28,6 +28,7 @@
 #include <unistd.h>
 
 #include "lib/base/crc.h"
+#include "lib/base/test_record.h"
 #include "shm/shm_back.h"
 #include "shm/shm_crash.h"
 #include "shm/shm_hollow.h"
@@ -374,6 +375,7 @@ shm_region_create(struct shm_region *r, const struct shm_region_options *o, stru
     if (getrandom(&h.hash_seed, sizeof h.hash_seed, 0) != sizeof h.hash_seed ||
         getrandom(h.lineage, sizeof h.lineage, 0) != sizeof h.lineage)
         return fail(e, "cannot get random bytes from the kernel: %s", strerror(errno));
+    test_record_draw(&h.hash_seed); /* it also identifies the region, so each gets its own */
     if (o->lineage)
         memcpy(h.lineage, o->lineage, sizeof h.lineage);
     shm_region_boot_id(h.boot_id);

@@ -8,6 +8,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "lib/base/test_record.h"
+
 static void (*last_words_hook)(const char *);
 
 void
@@ -23,6 +25,7 @@ xassert_fail(const char *what, const char *file, int line, const char *function)
     int n = snprintf(text, sizeof text, "ASSERTION FAILED: %s, in %s at %s:%d\n", what, function, file, line);
     if (n > (int)sizeof text - 1)
         n = (int)sizeof text - 1;
+    test_record_assertion(text);
     if (last_words_hook)
         last_words_hook(text);
     ssize_t written = write(STDERR_FILENO, text, (size_t)n);

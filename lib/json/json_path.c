@@ -538,7 +538,7 @@ read_selector(struct reader *r, uint32_t *selector)
 static bool
 read_brackets(struct reader *r, uint32_t *selectors, bool *fixed)
 {
-    uint32_t last = 0, new;
+    uint32_t last = 0, new = 0;
     do {
         if (!read_selector(r, &new))
             return false;

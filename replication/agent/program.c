@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "lib/base/clock.h"
+#include "lib/base/test_record.h"
 
 #define PAUSE_MIN_MS 500
 #define PAUSE_MAX_MS 30000 /* if it ends again and again */
@@ -145,8 +146,11 @@ void
 program_turn(struct program *p)
 {
     int status;
-    if (p->pid && waitpid(p->pid, &status, WNOHANG) == p->pid) {
+    pid_t pid = p->pid;
+    if (pid && waitpid(pid, &status, WNOHANG) == pid) {
         forget(p);
+        if (WIFSIGNALED(status) && WTERMSIG(status) != SIGKILL && WTERMSIG(status) != SIGTERM)
+            test_record_crash(pid, p->path, strsignal(WTERMSIG(status)));
         complain(p, status);
         p->pause_ms = clock_ms() - p->began_ms > PAUSE_MAX_MS ? 0 : 2 * p->pause_ms;
         p->pause_ms = p->pause_ms < PAUSE_MIN_MS ? PAUSE_MIN_MS

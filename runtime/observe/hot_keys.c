@@ -45,8 +45,10 @@ hot_keys_note(struct hot_keys *h, const struct engine *e, const struct session *
     const struct control_slot_sh *slot = &e->control->slot[e->slot];
     uint64_t load = atomic_load_explicit(&slot->ops_a_second, memory_order_relaxed);
     int64_t at = h->before + n;
-    do {                   /* ends: `at` grows */
-        if (h->stands_for) /* the first one of all stands for nothing known */
+    if (!h->stands_for)
+        h->rand = e->exec.random; /* which a test may have seeded */
+    do {                          /* ends: `at` grows */
+        if (h->stands_for)        /* the first one of all stands for nothing known */
             note(h, e, s, &requests[at]);
         h->stands_for = (uint32_t)(load / HOT_KEYS_A_SECOND) + 1;
         at += 1 + (int64_t)rand_below(&h->rand, 2ull * h->stands_for - 1);

@@ -8,10 +8,23 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/base/test_record.h"
 #include "runtime/server/control.h"
 #include "runtime/server/part.h"
 
 #define PATIENCE_US 1000 /* of a process that does not set its own */
+
+/* In a test the generators follow its seed, and differ by region, slot and owner of the slot. */
+static void
+seed_for_test(struct engine *e)
+{
+    uint64_t owner = (uint64_t)e->slot << 32 | e->tx.generation;
+    struct rand from = {{e->region->hash_seed, (owner + 1) * 0x9E3779B97F4A7C15ull}};
+    e->exec.random.s[0] = rand_next(&from);
+    e->exec.request.random.s[0] = rand_next(&from);
+    for (size_t i = 0; i < sizeof e->exec.clock / sizeof e->exec.clock[0]; i++)
+        e->exec.clock[i].random.s[0] = rand_next(&from);
+}
 
 bool
 engine_open(struct engine *e, struct shm_region *r, unsigned slot)
@@ -26,6 +39,8 @@ engine_open(struct engine *e, struct shm_region *r, unsigned slot)
     e->exec.patience_us = PATIENCE_US;
     if (!shm_tx_open(&e->tx, r, slot))
         return false;
+    if (test_record_seed() != 0)
+        seed_for_test(e);
     if (parts_open(e))
         return true;
     shm_tx_close(&e->tx);

@@ -11,6 +11,8 @@
 #include <ucontext.h>
 #include <unistd.h>
 
+#include "lib/base/test_record.h"
+
 #define STACK_BYTES 65536
 
 /* The process's own report and slot: a signal handler has no other way to them. */
@@ -109,6 +111,7 @@ on_signal(int number, siginfo_t *info, void *context)
     uintptr_t address = sent ? 0 : (uintptr_t)info->si_addr;
     if (report->signal != 0) /* a fault while the first one is written down, which stays */
         end_now();
+    test_record_signal(number, info);
     if (own)
         tell_slot(number, address);
     report->address = address;

@@ -11,6 +11,7 @@
 
 #include "lib/base/rand.h"
 #include "lib/base/sort_steps.h"
+#include "lib/base/test_record.h"
 
 #define ALIGNMENT 16u
 #define RADIX_MIN 96u /* fewer items are sorted by insertion */
@@ -307,6 +308,8 @@ uint64_t
 ft_hash_seed(void)
 {
     static struct rand state;
+    if ((state.s[0] | state.s[1]) == 0)
+        state.s[0] = test_record_seed();
     return rand_next(&state);
 }
 

@@ -63,6 +63,8 @@ PEER = {"program": "redis-server"}  # what kv-stash is compared with: scripts/be
 
 
 class Redis(harness.Redis):
+    any_version = True
+
     def __init__(self, *options, cores="0"):
         super().__init__("--maxclients", "20000", *options, program=PEER["program"])
         self.cores = cores

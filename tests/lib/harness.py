@@ -4,6 +4,7 @@ and the end of a server looked at.
 The idea: a test is one function given to run(); servers are context managers whose end is part of the test. When the
 with-block of a Kvstash ends, the region check must find nothing, SIGTERM must lead to exit status 0, and the region's
 file must be gone. What went wrong is an exception; run() then prints it with every server's log and exits 1.
+A crash of any process fails the test too, unless it is declared (crashes.py).
 
     #!/usr/bin/python3
     import harness
@@ -22,6 +23,7 @@ The server under test is $KVSTASH, or build/kvstash. Every wait has an end: STAR
 """
 import collections
 import contextlib
+import functools
 import os
 import random
 import re
@@ -36,6 +38,8 @@ import time
 import traceback
 
 sys.dont_write_bytecode = True
+import crashes  # noqa: E402
+import seeds  # noqa: E402
 
 TOP = os.path.abspath(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", ".."))
 KVSTASH = os.environ.get("KVSTASH", os.path.join(TOP, "build", "kvstash"))
@@ -46,6 +50,8 @@ REPLY_S = 120
 READY = "Ready to accept connections"
 BULK = ord("$")
 STARTS = 3  # attempts: another program may take the port between finding it and binding it
+# A region also works as a file on disk, so tests run in a container with 64 MB of /dev/shm.
+REGIONS = os.environ.get("KVTEST_REGIONS") or ("/dev/shm" if shutil.disk_usage("/dev/shm").total >= 2 << 30 else "/var/tmp")
 
 servers = []  # all that were started, for the logs of a failed test
 remarks = collections.deque(maxlen=3)  # the last error replies, and what else explains a failure
@@ -97,12 +103,18 @@ def is_gone(pid):
 EPOLL_WAITS = {"x86_64": ("232", "281"), "aarch64": ("22",)}  # numbers of system calls
 
 
+def suspend(pid):
+    """SIGSTOP. Declares that the master may kill this process if others wait too long for it."""
+    crashes.expect("killed by the master, (made no progress|took no free slot)", pid)
+    os.kill(pid, signal.SIGSTOP)
+
+
 def stop_at_rest(pid):
     """SIGSTOP between two turns of its loop, where it has no lock and no epoch that others would
     wait for. A process whose reply has just come may still be in its turn."""
 
     def stands_in_its_wait():
-        os.kill(pid, signal.SIGSTOP)
+        suspend(pid)
         wait_for("process %d stands still" % pid, lambda: state_of(pid) == "T")
         try:
             with open("/proc/%d/syscall" % pid, encoding="ascii") as f:
@@ -458,6 +470,7 @@ class Server:
 
     def check_log(self):
         """A sanitizer's report of a process that was replaced, or what a sealed worker wanted: no client need have noticed."""
+        crashes.add_from_log(self.read_log())
         wrong = "runtime error:|Sanitizer: " + ("" if self.may_be_refused else "|(?:was refused|blocked) the system call")
         report = [line for line in self.read_log().splitlines() if re.search(wrong, line)]
         assert not report, "%s: %s" % (self.name, report[0])
@@ -497,7 +510,7 @@ class Kvstash(Server):
         self.workers = workers  # None: not given
         self.region_size = region_size  # None: not given
         self.check = check  # False: the test breaks what stop() looks at (password, debug commands)
-        self.region = os.path.join("/dev/shm", os.path.basename(self.dir))
+        self.region = os.path.join(REGIONS, os.path.basename(self.dir))
         self.announced = "7.0.15"  # as the redis-server that tests compare with; None: not given
 
     def arguments(self):
@@ -578,16 +591,27 @@ class Kvstash(Server):
             os.unlink(self.region)
 
 
+@functools.cache
+def redis_version():
+    return re.search(r"v=(\S+)", subprocess.check_output(["redis-server", "--version"], text=True))[1]
+
+
 class Redis(Server):
     """redis-server 7.0.15, to compare with, or another program; nothing on disk."""
 
     name = "redis-server"
+    any_version = False
 
     def __init__(self, *options, program="redis-server"):
         super().__init__(*options)
         self.program = program
         if not shutil.which(program):
             raise Skip("no %s here" % program)
+
+    def start(self):
+        if self.program == "redis-server" and not self.any_version and not redis_version().startswith("7.0."):
+            raise Skip("this compares with Redis 7.0, and redis-server is %s" % redis_version())
+        super().start()
 
     def arguments(self):
         return [self.program, "--port", str(self.port), "--bind", "127.0.0.1", "--dir", self.dir, "--save", "",
@@ -688,7 +712,7 @@ def told(failure):
         *(os.path.basename(at[-1].filename), at[-1].lineno, at[-1].line),
         *(type(failure).__name__, what),
     )
-    return "; ".join([text, *remarks])
+    return "; ".join([text, *remarks, "KVTEST_SEED=%d" % seeds.SEED])
 
 
 def run(main):

@@ -2,6 +2,8 @@
 each of these once, in order."""
 import threading
 
+import harness
+
 KINDS = [("SUBSCRIBE", "news"), ("PSUBSCRIBE", "n*"), ("SSUBSCRIBE", "shard")]
 END = b"end"
 
@@ -20,6 +22,10 @@ class Publisher(threading.Thread):
                     self.publish(c)
             except (EOFError, ConnectionError):  # nobody knows what became of the last one
                 pass
+
+    def wait_for_progress(self):
+        goal = len(self.answered) + 50
+        harness.wait_for("more messages", lambda: len(self.answered) >= goal)
 
     def publish(self, c):
         while not self.stop:

@@ -4,7 +4,7 @@ import subprocess
 
 import harness
 
-BUILD_S = 4800  # scripts/test has the compiler give way to all other tests
+BUILD_S = 4800  # on a busy machine
 NO_HISTORY = 3  # exit status of scripts/released
 
 

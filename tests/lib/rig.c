@@ -88,12 +88,10 @@ rig_open(struct rig *k, unsigned extents)
 {
     static const _Atomic int64_t level =
         LOG_LEVEL_WARNING; /* each FLUSHALL leaves a line otherwise */
-    char path[64];
     struct shm_error e;
     memset(k, 0, sizeof *k);
     log_follow_level(&level);
-    snprintf(path, sizeof path, "/dev/shm/kvstash-test-%d", (int)getpid());
-    struct shm_region_options o = {.path = path,
+    struct shm_region_options o = {.path = SHM_UNNAMED,
         .bytes = REGION_BYTES,
         .shards = 4,
         .databases = 3,
@@ -108,7 +106,6 @@ rig_open(struct rig *k, unsigned extents)
     atomic_store(&k->page->clock_ms, CLOCK_START_MS);
     if (!shm_region_create(&k->region, &o, &e))
         rig_fail("%s", e.text);
-    unlink(path);
     if (shm_region_commit(&k->region, extents) != extents)
         rig_fail("no memory for %u extents", extents);
     shm_region_limit(&k->region, extents);

@@ -67,7 +67,7 @@ def wait_indexer(server, name="indexer"):
 def stop_indexer(server, name="indexer"):
     """Where it sleeps, so that it holds no lock. Returns its pid."""
     def stands_in_poll():
-        os.kill(pid, signal.SIGSTOP)
+        harness.suspend(pid)
         harness.wait_for("it stands still", lambda: harness.state_of(pid) == "T")
         with open("/proc/%d/syscall" % pid, encoding="ascii") as f:
             if f.read().split()[0] in POLLS[os.uname().machine]:

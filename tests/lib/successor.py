@@ -15,6 +15,8 @@ import threading
 
 import harness
 
+CRASH = ": (SIGILL$|Trace/breakpoint trap)"  # how a planted crash is recorded
+CRASHES_MAX = 30  # each child that tries to take the slot crashes, until the upgrade is undone
 TOOK_OVER = "took over from the program before"  # a server's log says it
 with open(os.path.join(harness.TOP, "lib/base/version.h"), encoding="ascii") as header:
     VERSION = re.search(r'define KVSTASH_VERSION "(.*)"', header.read())[1]
@@ -125,6 +127,12 @@ class Newcomer(Counter):
                 assert reply == self.count, (reply, self.count)
         except Exception as e:  # told by the main thread
             self.error = e
+
+
+def wait_for_progress(counters):
+    """Until each has had more replies, or has failed."""
+    goals = [(c, c.count + 10) for c in counters]
+    harness.wait_for("the clients count", lambda: all(c.error or c.count >= n for c, n in goals))
 
 
 def check(counters, server):

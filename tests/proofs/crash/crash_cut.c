@@ -92,7 +92,7 @@ dies(void (*what)(void), enum rig_slot slot, uint64_t n)
         engine_close(&k.engine);
         _exit(0);
     }
-    if (waitpid(pid, &status, 0) != pid || (!WIFSIGNALED(status) && WEXITSTATUS(status) != 0))
+    if (waitpid(pid, &status, 0) != pid || (WIFSIGNALED(status) ? WTERMSIG(status) != SIGKILL : status != 0))
         rig_fail("a child at point %lu ended with status %x", (unsigned long)n, status);
     return WIFSIGNALED(status);
 }

@@ -188,7 +188,7 @@ inherit(struct rig *k, uint64_t n)
             shm_proc_leave(&k->region, RIG_VICTIM);
         _exit(took ? 0 : 3);
     }
-    if (waitpid(pid, &status, 0) != pid || (WIFEXITED(status) && WEXITSTATUS(status) != 0))
+    if (waitpid(pid, &status, 0) != pid || (WIFSIGNALED(status) ? WTERMSIG(status) != SIGKILL : status != 0))
         rig_fail("an heir ended with %x", status);
     return WIFEXITED(status);
 }

@@ -19,6 +19,7 @@ sys.dont_write_bytecode = True
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
+import seeds  # noqa: E402
 import keyspace  # noqa: E402
 import workers  # noqa: E402
 
@@ -114,7 +115,7 @@ def main():
     p.add_argument("--deaths", type=int, default=500)
     p.add_argument("--workers", type=int, default=4)
     p.add_argument("--connections", type=int, default=8)
-    p.add_argument("--seed", type=int, default=int(time.time()))
+    p.add_argument("--seed", type=int, default=seeds.SEED)
     args = p.parse_args()
     kvstash = harness.Kvstash(workers=args.workers, region_size=1 << 30)
     with harness.Redis() as theirs, kvstash as ours:

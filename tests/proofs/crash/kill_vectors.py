@@ -20,6 +20,7 @@ sys.dont_write_bytecode = True
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
+import seeds  # noqa: E402
 import vector_sets  # noqa: E402
 import workers  # noqa: E402
 
@@ -154,7 +155,7 @@ def main():
     p.add_argument("--deaths", type=int, default=1000)
     p.add_argument("--members", type=int, default=1000, help="elements of each writer")
     p.add_argument("--workers", type=int, default=3)
-    p.add_argument("--seed", type=int, default=int(time.time()))
+    p.add_argument("--seed", type=int, default=seeds.SEED)
     args = p.parse_args()
     rng = random.Random(args.seed)
     made = vector_sets.make_vectors(rng, VECTORS + QUERIES)

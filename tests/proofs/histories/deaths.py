@@ -10,8 +10,9 @@ import threading
 import time
 
 import harness
+import seeds
 
-SEED = 11
+SEED = seeds.SEED
 
 
 class Client(threading.Thread):

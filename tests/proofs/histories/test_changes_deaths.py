@@ -15,11 +15,12 @@ import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
+import seeds  # noqa: E402
 import tls_parts  # noqa: E402
 
 CLIENTS, USERS = 6, 2
 DEATHS = int(sys.argv[1]) if len(sys.argv) > 1 else 6
-SEED = int(sys.argv[2]) if len(sys.argv) > 2 else 1
+SEED = int(sys.argv[2]) if len(sys.argv) > 2 else seeds.SEED
 SCRIPT = "return redis.call('INCR', KEYS[1])"
 TAKEN = ("-incr", "+incr"), ("resetkeys", "~*")  # and given back
 

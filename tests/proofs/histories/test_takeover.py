@@ -23,13 +23,14 @@ import time
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import filters  # noqa: E402
 import harness  # noqa: E402
+import seeds  # noqa: E402
 import messages  # noqa: E402
 import tls_parts  # noqa: E402
 
 harness.KVSTASH = os.path.join(  # only a build for tests can die where it is told
     harness.TOP, os.environ.get("KVSTASH_CHECK", "build-check"), "kvstash"
 )
-SEED = 5
+SEED = seeds.SEED
 BUSY, IDLE = 12, 100
 AT_ONCE = 100  # requests on their way, at most
 WORK_MS = 8  # of work, to three times as many, in a worker's life
@@ -208,7 +209,7 @@ def requests_behind_a_death(server, connect):
         c.command("PING")
     pids = worker_pids(server)
     for pid in pids:
-        os.kill(pid, signal.SIGSTOP)
+        harness.suspend(pid)
     for c in clients:
         c.send_raw(harness.encode("INCR", "behind") * 10)
     for pid in pids:
@@ -276,7 +277,7 @@ def expected_batch(turn):
 def dies_at_stores(server, connect, most, *whom):
     """Until a batch of requests is over before the worker is; returns how many deaths that took.
     most: stores from one death to the next."""
-    rng = random.Random()
+    rng = seeds.generator()
     server.command("FLUSHALL")
     server.command("SET", "large", LARGE)
     deaths, point, turn = restarts(server), 0, 0
@@ -324,7 +325,7 @@ def replace_successor(server, dead):
 def taken_comes_back(most):
     """Clients wait, and their worker dies before it has read what others took for them. They get it
     all the same, wherever the successor dies, too. Returns how many did."""
-    rng, point, deaths, items = random.Random(), 0, 0, [b"a", b"b", b"c"]
+    rng, point, deaths, items = seeds.generator(), 0, 0, [b"a", b"b", b"c"]
     with harness.Kvstash(workers=2) as server:
         while True:
             point, before = point + rng.randint(1, most), restarts(server)
@@ -337,7 +338,7 @@ def taken_comes_back(most):
                 "they wait", lambda: server.info("clients")["blocked_clients"] == str(len(items))
             )
             pid = worker_pids(server)[0]
-            os.kill(pid, signal.SIGSTOP)
+            harness.suspend(pid)
             for item in items:
                 assert writer.command("RPUSH", "queue", item) == 1
             os.kill(pid, signal.SIGKILL)
@@ -353,7 +354,7 @@ def taken_comes_back(most):
 
 def they_leave(writer, pid, waiting, items):
     """They are served while their worker stands still."""
-    os.kill(pid, signal.SIGSTOP)
+    harness.suspend(pid)
     assert writer.command("RPUSH", "queue", *items) == len(items)
     for c in waiting:
         c.close()
@@ -364,7 +365,7 @@ def they_leave(writer, pid, waiting, items):
 def what_the_gone_missed_is_back(most):
     """Clients wait, and leave when something was taken for them. It is in its place again, wherever
     their worker dies over it, and its successor. Returns how often one died."""
-    rng, point, deaths, items = random.Random(), 0, 0, [b"a", b"b", b"c"]
+    rng, point, deaths, items = seeds.generator(), 0, 0, [b"a", b"b", b"c"]
     with harness.Kvstash(workers=2) as server:
         admin, writer = server.connect_all()
         while True:

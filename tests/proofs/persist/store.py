@@ -52,7 +52,7 @@ class Store:
         self.workers, self.region_size = workers, region_size
         self.program = program or harness.KVSTASH
         self.environment = environment
-        self.region = "/dev/shm/kvstash-test-%d-%s" % (os.getpid(), os.path.basename(directory))
+        self.region = "%s/kvstash-test-%d-%s" % (harness.REGIONS, os.getpid(), os.path.basename(directory))
         self.log_path = directory.rstrip("/") + ".log"
         self.process, self.port = None, 0
         self.family = set()  # processes of the last start that were seen

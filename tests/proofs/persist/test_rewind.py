@@ -19,11 +19,12 @@ import time
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import aof_server  # noqa: E402
 import harness  # noqa: E402
+import seeds  # noqa: E402
 import released  # noqa: E402
 import rewinding  # noqa: E402
 
 SECONDS = int(sys.argv[1]) if sys.argv[1:] else 3
-SEED = int(sys.argv[2]) if sys.argv[2:] else 1
+SEED = int(sys.argv[2]) if sys.argv[2:] else seeds.SEED
 REST_S = 0.15  # before a second ends
 
 

@@ -7,6 +7,7 @@ import threading
 import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import crashes  # noqa: E402
 import harness  # noqa: E402
 
 
@@ -160,6 +161,7 @@ def death_of_a_worker(server):
     spare.close()
     assert monitor.command("MONITOR") == "OK"
     before = int(server.info()["total_commands_processed"])
+    crashes.expect("worker .*: SIGSEGV$")
     b.send("DEBUG", "SEGFAULT")
     try:
         b.read()
@@ -179,7 +181,7 @@ def death_of_a_worker(server):
 def nobody_waits_for_a_worker_that_stands_still(server):
     """New clients, half of whom the kernel gives to the sleeper's socket, are served by the other worker meanwhile."""
     pid = int(server.info("processes")["worker0"].split("pid=")[1].split(",")[0])
-    os.kill(pid, signal.SIGSTOP)
+    harness.suspend(pid)
     harness.wait_for("it stands still", lambda: harness.state_of(pid) == "T")
     others = [server.connect() for _ in range(40)]
     for c in others:

@@ -76,7 +76,7 @@ def agents_die(one, other):
     for n in one, other:
         n.expect_logged("serves on port")  # a server is ready before its agent
     dead = [cluster_nodes.process_of(n, "kvstash-sentinel") for n in (one, other)]
-    os.kill(dead[1], signal.SIGSTOP)
+    harness.suspend(dead[1])
     assert one.command(*order_to_meet(other)) == "OK"
     for pid in reversed(dead):
         os.kill(pid, signal.SIGKILL)

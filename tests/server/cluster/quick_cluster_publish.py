@@ -248,7 +248,7 @@ def silent(cluster):
     before = numbers(one).get("cluster_stats_messages_dropped", 0)
     with listeners([two]) as (heard,), one.server.connect() as p:
         pid = pids(one.server)["replicator"]
-        os.kill(pid, signal.SIGSTOP)
+        harness.suspend(pid)
         try:
             assert publish_many(p, 0)()
             assert numbers(one)["cluster_stats_messages_dropped"] > before

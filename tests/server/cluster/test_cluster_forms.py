@@ -2,6 +2,7 @@
 """test_cluster_forms.py - nodes of cluster-members form their cluster when all are there and empty,
 and kvstash-cli copies, exports and imports the keys of all its primaries."""
 import os
+import random
 import subprocess
 import sys
 
@@ -66,7 +67,7 @@ def a_backup_has_all_primaries(nodes):
 def a_snapshot_keeps_the_rules(nodes, client, path):
     first, second, last = nodes.nodes
     assert client.ask("HSETEX", "{a}timed", "EX", 9999, "FIELDS", 1, "f", "v") == 1  # a newer RDB
-    assert client.ask("SET", "long", os.urandom(100000)) == "OK"
+    assert client.ask("SET", "long", random.randbytes(100000)) == "OK"
     cli(first, "snapshot", "--cluster", path)
     for node in nodes.nodes:
         assert node.ask("FLUSHALL") == node.ask("FUNCTION", "FLUSH") == "OK"

@@ -33,7 +33,7 @@ def silent():
         stopped = [pid for n in (a, replica) for pid in agents(n)]
         assert len(stopped) == 2, stopped
         for pid in stopped:
-            os.kill(pid, signal.SIGSTOP)
+            harness.suspend(pid)
         with master.connect(timeout=harness.WAIT_S) as c:
             c.send("CLUSTER", "RESET")
             harness.wait_for("silence", lambda: "etcd does not answer" in master.read_log())

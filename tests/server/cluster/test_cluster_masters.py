@@ -49,7 +49,7 @@ def leads_by_order_alone(other, replica):
 def without_a_copy(other, master, replica):
     """The master dies as soon as it has got its first replica. That one has no copy yet."""
     name, keys = master.id(), master.command("DBSIZE")
-    os.kill(process_of(master, "kvstash replicator"), signal.SIGSTOP)  # it would send one
+    harness.suspend(process_of(master, "kvstash replicator"))  # it would send one
     words = "CLUSTER", "REPLICATE", name
     harness.wait_for("the order", lambda: replica.command(*words) == "OK")
     master.kill_everything()

@@ -79,7 +79,7 @@ def transaction_cut_off(new, old):
     stopped = process_of(old, "kvstash-sentinel"), process_of(old, "kvstash replicator")
     with old.connect() as c:
         for pid in stopped:
-            os.kill(pid, signal.SIGSTOP)
+            harness.suspend(pid)
         c.pipeline([("MULTI",), ("LPOP", "queue"), ("CLUSTER", "SAVECONFIG")])
         c.send("EXEC")
         harness.wait_for("the change", lambda: "cmdstat_lpop" in old.info("commandstats"))
@@ -102,7 +102,7 @@ def nothing_that_replicas_lack(master, replica):
     assert master.command("SET", "{%s}old" % KEY, 1) == "OK"
     replicator = process_of(replica, "kvstash replicator")
     with master.connect() as c:
-        os.kill(replicator, signal.SIGSTOP)
+        harness.suspend(replicator)
         c.send("SET", KEY, "old")
         harness.wait_for("the change", lambda: is_held(master, "GET", KEY))
         assert is_held(master, "CLUSTER", "GETKEYSINSLOT", slot, 10)

@@ -89,7 +89,7 @@ def standing(nodes):
     etcds = [child for agent in agents for child in harness.children_of(agent)]
     try:
         for pid in etcds:
-            os.kill(pid, signal.SIGSTOP)
+            harness.suspend(pid)
         yield
     finally:
         for pid in etcds:
@@ -385,7 +385,7 @@ def server_hangs(hung, other):
 
     harness.wait_for("a good cluster", lambda: is_state(False))
     for pid in pids:
-        os.kill(pid, signal.SIGSTOP)
+        harness.suspend(pid)
     try:
         harness.wait_for("it counts as failed", lambda: is_state(True))
     finally:

@@ -21,6 +21,7 @@ import time
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import cluster_agent  # noqa: E402
 import harness  # noqa: E402
+import seeds  # noqa: E402
 import successor  # noqa: E402
 import tls_parts  # noqa: E402
 import workers  # noqa: E402
@@ -127,7 +128,7 @@ def begin_anew(cluster):
 def dies_at_stores(cluster, step, *whom):
     """Until MIGRATE is over before the worker is; returns how many deaths that took."""
     one, two = cluster.nodes
-    rng, point, deaths = random.Random(), 0, 0
+    rng, point, deaths = seeds.generator(), 0, 0
     while True:
         point += rng.randint(1, step)
         begin_anew(cluster)
@@ -216,7 +217,7 @@ def dies_over_tls(cluster):
     two.tls_port = road.port
     begin_anew(cluster)
     with workers.connect_to(one.server, 0) as mover, workers.connect_to(one.server, 1) as other:
-        assert other.command("SET", DELETED, os.urandom(HANDSHAKE)) == "OK"
+        assert other.command("SET", DELETED, random.randbytes(HANDSHAKE)) == "OK"
         mover.send("MIGRATE", "127.0.0.1", road.port, "", 0, 60000, "KEYS", *KEYS)
         harness.wait_for("copies on the way", lambda: len(road.came) > HANDSHAKE)
         assert other.pipeline([("DEL", DELETED), ("SET", CHANGED, "new")]) == [1, "OK"]

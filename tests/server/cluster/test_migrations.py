@@ -94,7 +94,7 @@ def stop_engine(c):
     """For a while no transaction ends; what was asked of it may happen later."""
     found = [p for n in c.nodes for p, line in processes(n.process.pid).items() if "etcd " in line]
     for pid in found:
-        os.kill(pid, signal.SIGSTOP)
+        harness.suspend(pid)
     time.sleep(random.uniform(0, ENGINE_S))
     for pid in found:
         os.kill(pid, signal.SIGCONT)

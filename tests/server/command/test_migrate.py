@@ -4,6 +4,7 @@ or gone: no key is lost, none changes hands half, and the worker serves others m
 over TLS."""
 import functools
 import os
+import random
 import signal
 import socket
 import sys
@@ -323,7 +324,7 @@ def keeps(source, target, reason):
 def both_ports(source, target):
     """The large value fills the socket. A plain port gets keys whatever tls-cluster says, also if
     it wants a password first."""
-    sends(source, target, target.tls_port, os.urandom(16 << 20))
+    sends(source, target, target.tls_port, random.randbytes(16 << 20))
     if socket.getaddrinfo("localhost", None)[0][4][0] == HOST:
         sends(source, target, target.tls_port, host="localhost")
     else:

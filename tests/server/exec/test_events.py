@@ -10,10 +10,11 @@ import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
+import seeds  # noqa: E402
 import grammar  # noqa: E402
 
 COMMANDS = int(os.environ.get("EVENTS_COMMANDS", "4000"))
-SEED = int(os.environ.get("EVENTS_SEED", "1"))
+SEED = seeds.SEED
 LATE_S = 0.1  # after its end the event of an expired key has come, on an idle server
 # Which events they send is chance, or depends on when they come.
 LEFT_OUT = {"randomkey", "config|set", "debug", "flushall", "swapdb", "hello", "reset",

@@ -11,6 +11,7 @@ import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
+import seeds  # noqa: E402
 import workers  # noqa: E402
 
 VALUE = "x" * 200
@@ -18,7 +19,7 @@ ROOM = 600000  # bytes above what the empty server uses
 POLICIES = ("volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl", "allkeys-lru",
             "allkeys-lfu", "allkeys-random")
 OWN_POLICY = "allkeys-lrfu"  # which redis-server does not have
-SEED = 5
+SEED = seeds.SEED
 PART = 500  # keys that are set with one pipeline
 SLACK = 200000  # bytes: clients' buffers come and go
 WAIT_MAX_S = 5.0  # a client's longest wait, on a machine that many others use

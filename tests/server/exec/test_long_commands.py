@@ -5,6 +5,7 @@ import os
 import sys
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import crashes  # noqa: E402
 import harness  # noqa: E402
 
 ELEMENTS = 200000
@@ -52,6 +53,8 @@ def main():
     with harness.Kvstash(workers=1, region_size=1 << 30) as server, server.connect() as c:
         fill(c)
         assert c.command("CONFIG", "SET", "worker-timeout", TIMEOUT_MS) == "OK"
+        # So short a timeout is less than one call of the kernel for more memory may take.
+        crashes.expect("housekeeper.*made no progress", times=len(LONG))
         for command in LONG:
             try:
                 c.send(*command)
@@ -60,8 +63,6 @@ def main():
                 raise AssertionError("the worker died in %r" % (command[:9],)) from end
             assert not reply.startswith(b"-"), (command[:3], reply)
         assert c.command("CONFIG", "SET", "worker-timeout", 5000) == "OK"
-        killed = [line for line in server.read_log().splitlines() if "made no progress" in line]
-        assert not [line for line in killed if "housekeeper" not in line], killed
 
 
 harness.run(main)

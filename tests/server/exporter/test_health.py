@@ -52,7 +52,7 @@ def silent(pid):
     """Nobody answers, though the kernel takes connections."""
     everybody = [pid] + harness.children_of(pid)
     for process in everybody:
-        os.kill(process, signal.SIGSTOP)
+        harness.suspend(process)
     try:
         assert health(pid)[0] == 1
     finally:

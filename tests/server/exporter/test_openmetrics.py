@@ -4,7 +4,6 @@ switched on that adds to it, and whatever clients have called users, commands, e
 themselves."""
 import os
 import sys
-import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import collector  # noqa: E402
@@ -62,7 +61,8 @@ def main():
             be_odd(server)
             # requests before the tracer has begun leave none
             harness.wait_for("traces", lambda: server.command("PING") == "PONG" and traces.spans)
-            time.sleep(0.3)
+            harness.wait_for("an exemplar", lambda: any(
+                s.exemplar for s in families(server)["kvstash_command_duration_seconds"].samples))
             found = families(server)
     errors = {s.labels["err"]: s.value for s in found["redis_errors"].samples}
     assert errors["caf\u00e9"] == errors['quote"'] == errors["back\\slash"] == 1, errors

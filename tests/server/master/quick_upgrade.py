@@ -9,9 +9,9 @@ import subprocess
 import sys
 import tempfile
 import threading
-import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import crashes  # noqa: E402
 import harness  # noqa: E402
 import successor  # noqa: E402
 
@@ -31,7 +31,7 @@ def upgrade_under_load(folder):
         for c in clients:
             c.start()
         for turn, program in enumerate([os.path.join(folder, "next"), harness.KVSTASH]):
-            time.sleep(0.2)
+            successor.wait_for_progress(clients)
             server.replace(program)
             server.process.send_signal(signal.SIGUSR2)
             server.says(successor.TOOK_OVER, turn + 1)
@@ -39,7 +39,7 @@ def upgrade_under_load(folder):
             version = (successor.NEXT, successor.VERSION)[turn]
             assert info["redis_build_id"] == "kvstash-" + version, info
             assert info["process_id"] == str(pid) and server.is_running(), info
-        time.sleep(0.2)
+        successor.wait_for_progress(clients)
         successor.check(clients, server)
         assert WENT_ON not in server.read_log()
 
@@ -88,14 +88,15 @@ def scripts(folder):
     return {name: words for name, (_, words) in texts.items()}
 
 
+CHILD_DIED = "one of its processes died before it was ready"
 # After a good rehearsal: which function does what, and what the old program says of it.
 FAULTS = {
     "crashes in the master": ({"control_lasts_take": "crash"}, "it crashed"),
     "refuses to start": ({"children_init": "no"}, "no memory for the table of children"),
-    "crashes in a child": ({"worker_main": "crash"}, "processes died before it was ready"),
+    "crashes in a child": ({"worker_main": "crash"}, CHILD_DIED),
     "hangs in the master": ({"control_lasts_take": "hang"}, "it was not ready within 10 seconds"),
     "crashes in the persister": (
-        {"persister_main": "crash"}, "processes died before it was ready"
+        {"persister_main": "crash"}, CHILD_DIED
     ),
     "crashes when all serve": ({"handover_end": "crash"}, "it crashed"),
     "hangs in a child": ({"worker_main": "hang"}, "it was not ready within 10 seconds"),
@@ -107,6 +108,10 @@ def goes_on(program, words, failed):
     try:
         with successor.Upgradable() as server, server.connect() as idle:
             assert idle.command("SET", "key", program or "none") == "OK"
+            if program and os.path.basename(program).startswith("crashes "):
+                crashes.expect(successor.CRASH, times=successor.CRASHES_MAX)
+            if program and program.endswith("hangs in a child"):  # all of them, round after round
+                crashes.expect("took no free slot", times=5 * successor.CRASHES_MAX)
             server.replace(program)
             server.process.send_signal(signal.SIGUSR2)
             server.says(words)
@@ -145,6 +150,7 @@ def script_of_the_package(folder):
     # The script sees by the handlers of signals who serves; AddressSanitizer has one of its own.
     os.environ["ASAN_OPTIONS"] = os.environ.get("ASAN_OPTIONS", "") + ":handle_segv=0"
     with successor.Upgradable() as server:
+        crashes.expect(successor.CRASH, server.process.pid)
         server.replace(os.path.join(folder, "crashes in the master"))
         assert status(server.process.pid) == 1
         server.replace(os.path.join(folder, "next"))

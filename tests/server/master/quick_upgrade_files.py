@@ -19,9 +19,9 @@ def disk_has_all(program):
         counters = [successor.Counter(server, i) for i in range(4)]
         for c in counters:
             c.start()
-        time.sleep(0.2)
+        successor.wait_for_progress(counters)
         server.upgrade(program)
-        time.sleep(0.2)
+        successor.wait_for_progress(counters)
         successor.check(counters, server)
         server.kill_everything()
         os.unlink(server.region)

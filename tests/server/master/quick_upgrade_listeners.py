@@ -5,7 +5,6 @@ of changes as before."""
 import os
 import sys
 import tempfile
-import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
@@ -48,11 +47,11 @@ def main():
         for thread in [publisher, *listeners]:
             thread.start()
         for program in (os.path.join(folder, "next"), harness.KVSTASH):
-            time.sleep(0.2)
+            publisher.wait_for_progress()
             server.upgrade(program)
             assert tracker.read() == FORGET
             is_told_of_changes(tracker, writer)
-        time.sleep(0.2)
+        publisher.wait_for_progress()
         print("%d messages, two upgrades" % messages.judge(server, publisher, listeners))
 
 

@@ -10,6 +10,7 @@ import tempfile
 import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import crashes  # noqa: E402
 import harness  # noqa: E402
 import successor  # noqa: E402
 
@@ -145,6 +146,7 @@ def clients_of_new_places(hanging):
             return len(clients) >= 50 and workers == {0, 1, 2}
 
         harness.wait_for("clients at all workers", all_workers_have_clients)
+        crashes.expect("SIGSEGV", server.process.pid)
         server.process.send_signal(signal.SIGSEGV)
         server.says(WENT_ON)
         for i, c in enumerate(clients):
@@ -182,6 +184,7 @@ def main():
             users_of_the_new_program(failing, rule)
         link_leads_elsewhere(good)
         successor.make(failing, CHECK, worker_main="crash", ending_look="no")
+        crashes.expect("worker .*" + successor.CRASH, times=successor.CRASHES_MAX)
         end_is_not_forgotten(failing)
         successor.make(failing, CHECK, handover_end="hang")
         clients_of_new_places(failing)

@@ -9,6 +9,7 @@ import signal
 import sys
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import crashes  # noqa: E402
 import harness  # noqa: E402
 
 CLIENTS = 12
@@ -85,6 +86,7 @@ def signals(server):
     """Each fatal signal, sent to a worker."""
     for name in SIGNALS:
         pid, number = pid_of(server, "worker0"), getattr(signal, name)
+        crashes.expect(name + " from outside", pid)
         kill(server, pid, number)
         assert "signal %d (%s)" % (number, name) in death_of(server, pid)
         log = server.read_log()
@@ -104,6 +106,7 @@ def commands(server):
         with server.connect() as c:
             pid = pid_of(server, "worker%d" % server.worker_of(c))
             wait_for_standby(server)
+            crashes.expect("SIGSEGV$" if what == "segfault" else "in debug_" + what, pid)
             c.send("debug", what)
             assert c.read_to_end() == b""
         assert "which ran debug" in death_of(server, pid)
@@ -122,6 +125,7 @@ def quietly(server):
     server.command("CONFIG", "SET", "crash-log-enabled", "no")
     since = len(server.read_log())
     pid = pid_of(server, "worker0")
+    crashes.expect("SIGSEGV from outside", pid)
     os.kill(pid, signal.SIGSEGV)
     death_of(server, pid)
     assert "stack of" not in server.read_log()[since:]
@@ -131,6 +135,7 @@ def quietly(server):
 def the_master(server):
     """Its end is the server's; the data stay, and the next start has them."""
     server.command("SET", "kept", "1")
+    crashes.expect("SIGSEGV from outside", server.process.pid)
     server.process.send_signal(signal.SIGSEGV)
     assert server.wait_end() == -signal.SIGSEGV
     log = server.read_log()

@@ -136,7 +136,7 @@ def with_password():
         shown = server.info("processes")["persister"]
         persister = int(shown.split("pid=")[1].split(",")[0])
         with server.connect() as writer, server.connect() as c:
-            os.kill(persister, signal.SIGSTOP)
+            harness.suspend(persister)
             sender = threading.Thread(
                 target=writer.send_raw, args=(harness.encode("SET", "k", "x") * 50000,))
             sender.start()

@@ -9,6 +9,7 @@ import subprocess
 import sys
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import crashes  # noqa: E402
 import harness  # noqa: E402
 
 LOST = "did not shut down cleanly"
@@ -97,6 +98,7 @@ def endless_script():
     with harness.Kvstash("--worker-timeout", "300", saves=True, check=False) as server:
         server.command("SET", "precious", "1")
         with server.connect() as slow:
+            crashes.expect("worker .* ran eval: killed by the master, held up the shutdown")
             slow.send("EVAL", "redis.call('set', 'half', '1') while true do end", "0")
             server.expect_logged("has been running")
             server.process.send_signal(signal.SIGTERM)

@@ -14,6 +14,7 @@ import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import filters  # noqa: E402
+import crashes  # noqa: E402
 import harness  # noqa: E402
 import tls_parts  # noqa: E402
 from filters import filtered  # noqa: E402
@@ -44,6 +45,7 @@ def luxuries_that_are_refused():
 
 def necessities_that_kill():
     """Without the persister there is no server: it says so and ends, in bounded time."""
+    crashes.expect("Bad system call", times=30)
     with filtered(filters.KILL, "timerfd_create"):
         server = harness.Kvstash()
         server.port = harness.free_port()

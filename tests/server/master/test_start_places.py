@@ -5,6 +5,7 @@ cores, odd launchers, limits. What needs a mount or a control group of its own i
 this user may not make one."""
 import contextlib
 import os
+import random
 import resource
 import signal
 import subprocess
@@ -304,7 +305,7 @@ def the_log_fits_a_small_limit():
         if not is_limited:
             return
         with harness.Kvstash("--appendonly", "yes", workers=1, region_size=0) as server:
-            value, n = os.urandom(60000), 0
+            value, n = random.randbytes(60000), 0
             with server.connect() as c:
                 while c.command("SET", n, value) == "OK":
                     n += 1

@@ -29,6 +29,7 @@ for d in /*; do
 done
 mount --bind "$1" "/mnt$2"
 shift 2
+PATH=$PATH:/usr/sbin
 exec chroot /mnt "$@"
 """
 
@@ -135,6 +136,9 @@ def another_disk():
     """A server is killed, and the next one at its address has another disk under the same path,
     in the same root directory or in another container's: the first disk may be mounted again."""
     for kind in Container, ContainerOfPod:
+        if kind is ContainerOfPod and not os.path.exists("/proc/sys/net/core/netdev_max_backlog"):
+            print("skipped: another container's disk: in a network namespace both are of one pod")
+            continue
         with tempfile.TemporaryDirectory() as parent:
             data = os.path.join(parent, "data")
             with kind(data) as old:

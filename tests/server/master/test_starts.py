@@ -543,7 +543,7 @@ def stopped_loader(server):
         assert time.monotonic() < end, server.read_log()
         try:
             for pid in pids_of(server, "loader"):
-                os.kill(pid, signal.SIGSTOP)
+                harness.suspend(pid)
                 if server.info("persistence")["loading"] == "1":
                     return pid
                 os.kill(pid, signal.SIGCONT)

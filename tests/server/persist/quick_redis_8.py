@@ -2,6 +2,7 @@
 """What people bring from Redis 8 and Redis Stack: loadmodule lines, rules of users, and snapshots
 and logs with data that kv-stash cannot hold. And a replica whose data directory is read-only."""
 import os
+import random
 import shutil
 import struct
 import subprocess
@@ -166,7 +167,7 @@ class ReadOnly(harness.Kvstash):
 def check_read_only_replica():
     with harness.Kvstash() as first, harness.Kvstash() as second, ReadOnly() as replica:
         assert isinstance(replica.command("SAVE"), harness.Error)
-        for primary, value in (first, os.urandom(1 << 20)), (second, b"a shorter copy"):
+        for primary, value in (first, random.randbytes(1 << 20)), (second, b"a shorter copy"):
             assert primary.command("SET", "k", value) == "OK"
             assert replica.command("REPLICAOF", "127.0.0.1", primary.port) == "OK"
             harness.wait_for("the copy", lambda v=value: replica.command("GET", "k") == v)

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """SAVE, BGSAVE, save points and the end: replies and errors as in Redis, files that redis-check-rdb and redis-server take."""
 import os
+import random
 import signal
 import sys
 import time
@@ -34,9 +35,9 @@ def fill(c):
     c.command("SET", "", "the empty key")
     c.command("SET", "empty value", "")
     c.command("SET", "k" * 3000, "a long key")
-    c.command("SET", "blob", os.urandom(100000))
+    c.command("SET", "blob", random.randbytes(100000))
     c.command("SET", "document", b"".join(b'{"number": %d, "name": "some text"}, ' % i for i in range(5000)))
-    c.command("SET", "changing", b"=" * 100000 + os.urandom(100000) + b"-" * 100000)
+    c.command("SET", "changing", b"=" * 100000 + random.randbytes(100000) + b"-" * 100000)
     c.command("SET", "expires", "later", "PX", 100000000)
     c.command("HSET", "small", "f", "v", "n", "-7", "empty", "")
     c.command("HSET", "chain", *[b"%d" % i for i in range(800)])

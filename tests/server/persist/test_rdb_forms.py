@@ -294,7 +294,7 @@ def old_forms():
 
 def main():
     if not os.path.exists(PRINT):
-        raise harness.Skip("%s is not built (scripts/test builds it)" % PRINT)
+        raise harness.Skip("%s is not built (.ci/run builds it)" % PRINT)
     forms = set()
     with Redis() as r:
         for compression in ("yes", "no"):

@@ -7,6 +7,7 @@ replaced logs stay. tests/proofs/persist/test_rewind.py compares digests under w
 import errno
 import glob
 import os
+import random
 import re
 import shlex
 import shutil
@@ -234,7 +235,7 @@ def replaced_logs_make_room():
         rewrite(one)
         one.command("FLUSHALL")
         for _ in range(3):
-            one.command("SET", "k", os.urandom(100000))
+            one.command("SET", "k", random.randbytes(100000))
             one.command("DEL", "k")
             rewrite(one)
         flushed, _, newest = replaced(one)

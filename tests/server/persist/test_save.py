@@ -128,7 +128,7 @@ def fill(c):
         c.pipeline([("SET", "expires:%d" % i, i, "PX", 10 ** 9 + i) for i in range(300)])
         for h in range(3):
             c.command("HSET", "hash:%d" % h, *["f%d" % i for i in range(8000)])
-        c.command("SET", "blob", os.urandom(300000))
+        c.command("SET", "blob", random.randbytes(300000))
         c.pipeline([("HSET", "small:%d" % i, "a", i, "b", "x" * 30) for i in range(300)])
         c.command("HSET", "chain", *["%d" % i for i in range(1000)])
     c.command("SELECT", 0)
@@ -306,7 +306,7 @@ def full_disk():
         with harness.Kvstash(*OPTIONS, "--dir", small) as server, server.connect() as c:
             c.command("SET", "a", "1")
             assert c.command("SAVE") == "OK"
-            c.command("SET", "large", os.urandom(3 << 20))
+            c.command("SET", "large", random.randbytes(3 << 20))
             c.command("CONFIG", "SET", "save", "3600 1")
             assert c.command("SAVE") == harness.Error("ERR")
             server.expect_logged("No space left on device")
@@ -331,10 +331,10 @@ def large():
     with harness.Kvstash(*OPTIONS, region_size=1 << 30) as server, server.connect() as c:
         for i in range(0, 1000000, 20000):
             c.command("HSET", "hash", *[x for k in range(i, i + 20000) for x in ("field:%d" % k, k)])
-        c.command("SET", "string", os.urandom(64 << 20))
+        c.command("SET", "string", random.randbytes(64 << 20))
         c.command("SET", "repeated", b"abc" * (1 << 20))
         c.command("SET", "too long to be packed", b"abcd" * (5 << 20))
-        c.command("HSET", "large fields", "a", os.urandom(3 << 20), "b", "small", "c", os.urandom(100000), "d", "text " * 50000)
+        c.command("HSET", "large fields", "a", random.randbytes(3 << 20), "b", "small", "c", random.randbytes(100000), "d", "text " * 50000)
         c.command("PEXPIRE", "hash", 10 ** 9)
         assert c.command("SAVE") == "OK"
         saved.expect(server, os.path.join(server.dir, "dump.rdb"))

@@ -87,7 +87,7 @@ def exchange(leader, follower, *words):
 
 def breaks_off(leader, follower, pid):
     """While the follower stands still, writes wait; then all is as before."""
-    os.kill(pid, signal.SIGSTOP)
+    harness.suspend(pid)
     try:
         with leader.connect() as c:
             c.command("SET", "behind", 1)

@@ -113,7 +113,7 @@ def stopped_follower(s):
     processes = [follower.process.pid] + harness.children_of(follower.process.pid)
     with pair.Load(leader):
         for p in processes:
-            os.kill(p, signal.SIGSTOP)
+            harness.suspend(p)
         time.sleep(1)
         for p in reversed(processes):
             os.kill(p, signal.SIGCONT)
@@ -326,7 +326,7 @@ def killed_in_load(s):
         leader.command("SET", "k", 1)
         before = follower.info("processes")
         persister = int(before["persister"].split("pid=")[1].split(",")[0])
-        os.kill(persister, signal.SIGSTOP)
+        harness.suspend(persister)
         try:
             follower.command("REPLICAOF", "127.0.0.1", leader.port)
             follower.expect_logged("loading them")
@@ -352,7 +352,7 @@ def a_copy_that_a_successor_loads(s):
         leader.command("SET", "new", 1)
         follower.command("SET", "old", 1)
         persister = pair.pids(follower)["persister"]
-        os.kill(persister, signal.SIGSTOP)
+        harness.suspend(persister)
         follower.command("REPLICAOF", "127.0.0.1", leader.port)
         follower.expect_logged("loading them")
         os.kill(persister, signal.SIGKILL)

@@ -63,7 +63,7 @@ def given_late(a, b):
         busy.send_raw(harness.encode("DEBUG", "SLEEP", 1) + 100 * harness.encode("PING"))
         time.sleep(0.2)
         pid = of(admin, 0)[0]
-        os.kill(pid, signal.SIGSTOP)
+        harness.suspend(pid)
         freeze(b, signal.SIGSTOP)
         writer.send("XADD", "stream", "*", "field", "new")
         harness.wait_for("it", lambda: b"cmdstat_xadd" in admin.command("INFO", "commandstats"))
@@ -93,7 +93,7 @@ def flush(a, b):
     persister = process_of(a, "kvstash persister")
     with a.connect() as c, a.connect() as admin:
         freeze(b, signal.SIGSTOP)
-        os.kill(persister, signal.SIGSTOP)
+        harness.suspend(persister)
         c.send("FLUSHALL")
         harness.wait_for("the change", lambda: is_held(a, "DBSIZE"))
         admin.send("REPLICAOF", "127.0.0.1", b.port)
@@ -111,10 +111,10 @@ def lead_twice(a, b):
     the reply sees it lead before and after that."""
     with connect_to(a, 0) as c, connect_to(a, 1) as admin:
         (worker, _), replicator = of(admin, 0), process_of(b, "kvstash replicator")
-        os.kill(replicator, signal.SIGSTOP)
+        harness.suspend(replicator)
         c.send("SET", "lost", 1)
         harness.wait_for("the change", lambda: is_held(a, "GET", "lost"))
-        os.kill(worker, signal.SIGSTOP)
+        harness.suspend(worker)
         os.kill(replicator, signal.SIGKILL)  # with what has come to its socket
         for leader, follower, told in (b, a, admin), (a, b, b):
             (admin if leader is a else b).command("REPLICAOF", "NO", "ONE")

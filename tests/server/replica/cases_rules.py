@@ -53,7 +53,7 @@ def expired(leader, follower):
     replica_pair.wait_for_all(follower, leader)
     pids = [follower.process.pid] + harness.children_of(follower.process.pid)
     for pid in pids:
-        os.kill(pid, signal.SIGSTOP)
+        harness.suspend(pid)
     assert leader.command("INCR", "short") == 42
     assert leader.command("PERSIST", "short") == 1
     time.sleep(SOON_MS / 1000 + 0.1)

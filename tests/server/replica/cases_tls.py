@@ -60,7 +60,7 @@ def large_copy(s):
             lambda: int(follower.info("replication").get("master_sync_read_bytes", 0)) > 0,
         )
         for p in processes:
-            os.kill(p, signal.SIGSTOP)
+            harness.suspend(p)
         for _ in range(100):
             assert leader.command("PING") == "PONG"
         for p in reversed(processes):

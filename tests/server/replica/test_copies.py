@@ -60,7 +60,7 @@ class Stops:
             server = self.rng.choice(self.servers)
             pid = self.rng.choice([server.process.pid] + harness.children_of(server.process.pid))
             with contextlib.suppress(ProcessLookupError):
-                os.kill(pid, signal.SIGSTOP)
+                harness.suspend(pid)
                 try:
                     time.sleep(self.rng.choice((0.001, 0.01, 0.1)) * self.rng.random())
                 finally:

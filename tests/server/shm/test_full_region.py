@@ -12,6 +12,7 @@ import sys
 import tempfile
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import crashes  # noqa: E402
 import harness  # noqa: E402
 
 BATCH = 2000
@@ -57,6 +58,7 @@ def others_go_on(server, c, keys):
 
 def clients_come_after_a_death(server):
     connections = server.connect_all()
+    crashes.expect("worker .*: SIGSEGV$")
     connections[0].send("DEBUG", "SEGFAULT")
     with contextlib.suppress(OSError):
         connections[0].read_to_end()

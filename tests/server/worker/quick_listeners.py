@@ -7,13 +7,12 @@ Who listens to channels gets each message once, in order, wherever the worker di
 successor: from one death to the next are up to so many stores. Who keeps values is told to forget
 them, and is told of changes as before."""
 import os
-import random
 import select
-import signal
 import sys
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
+import seeds  # noqa: E402
 import workers  # noqa: E402
 
 FIRST, OTHER = 0, 1  # the worker that dies, and the one of who publishes
@@ -58,7 +57,7 @@ def publish(publisher, begin, end, listeners):
 
 def messages_wait_for_the_successor(server, publisher, listeners):
     pid = workers.of(publisher, FIRST)[0]
-    os.kill(pid, signal.SIGSTOP)
+    harness.suspend(pid)
     publish(publisher, 0, MANY, listeners)
     workers.end(publisher, FIRST)
     publish(publisher, MANY, 2 * MANY, listeners)
@@ -91,7 +90,7 @@ def deaths(publisher):
 
 def each_message_comes_once(server, publisher, listeners, most, *whom):
     """Wherever the worker dies over it, or its successor. Returns how often that was."""
-    rng, point, turn, begun = random.Random(), 0, listeners[0].next, deaths(publisher)
+    rng, point, turn, begun = seeds.generator(), 0, listeners[0].next, deaths(publisher)
     with workers.connect_to(server, FIRST) as c:
         while True:
             point, before = point + rng.randint(1, most), deaths(publisher)

@@ -22,7 +22,7 @@ def stopped(pid):
     """Between two turns. The master may end it meanwhile: then a successor does its work."""
     harness.wait_for("it sleeps", lambda: harness.state_of(pid) in "SZX")
     with contextlib.suppress(ProcessLookupError):
-        os.kill(pid, signal.SIGSTOP)
+        harness.suspend(pid)
     try:
         harness.wait_for("it stands still",
                          lambda: harness.is_gone(pid) or harness.state_of(pid) == "T")

@@ -4,7 +4,6 @@ be closed, run for ever what kills workers, forget what a request did to the ses
 reply that nobody has confirmed."""
 import contextlib
 import os
-import random
 import select
 import signal
 import sys
@@ -12,6 +11,7 @@ import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
+import seeds  # noqa: E402
 import replica_pair as pair  # noqa: E402
 import workers  # noqa: E402
 
@@ -109,7 +109,7 @@ ANSWERS = ["OK", "QUEUED", "QUEUED", ["OK", 1], 2, "OK", "PONG"]
 
 def sessions_are_what_requests_made_them(server):
     """Wherever the worker dies: a client is served as before, or closed."""
-    rng, point, deaths, closed = random.Random(), 0, 0, 0
+    rng, point, deaths, closed = seeds.generator(), 0, 0, 0
     while True:
         point += rng.randint(1, STEP)
         server.command("FLUSHALL")
@@ -136,7 +136,7 @@ def clients_wait_for_memory(server):
     """The successor needs some for their records, and the housekeeper has not added it yet."""
     admin, client = connect_two(server, False)
     housekeeper = pair.pids(server)["housekeeper"]
-    os.kill(housekeeper, signal.SIGSTOP)
+    harness.suspend(housekeeper)
     admin.send("DEBUG", "POPULATE", 300000, "key", 100)
     assert not select.select([admin.sock], [], [], 1)[0], "there was enough memory"
     end_worker(server, server.worker_of(client))

@@ -3,6 +3,7 @@
 each cipher, in the midst of large requests and replies, and when either side has changed its keys.
 Those of TLS 1.2 are closed, and resume their session."""
 import os
+import random
 import signal
 import ssl
 import subprocess
@@ -21,7 +22,7 @@ SUITES = [
     "TLS_CHACHA20_POLY1305_SHA256",
 ]
 OTHER = "TLS_AES_128_CCM_SHA256"  # which Python's clients do not offer
-LARGE = os.urandom(1 << 20)
+LARGE = random.randbytes(1 << 20)
 
 
 def worker_pid(server):

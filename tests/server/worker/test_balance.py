@@ -68,7 +68,7 @@ def on_the_way_to_a_stopped_one(server, then):
     held = [c for c in one_by_one(server, port=server.port) if server.worker_of(c) != 0 or c.close()]
     pid = int(server.info("processes")["worker0"].split("pid=")[1].split(",")[0])
     harness.wait_for("worker 0 has none", lambda: per_worker(server)[0] <= 1)
-    os.kill(pid, signal.SIGSTOP)
+    harness.suspend(pid)
     many = [server.connect() for _ in range(16)]
     for c in many:
         c.send("PING")

@@ -12,6 +12,7 @@ import tempfile
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import filters  # noqa: E402
+import crashes  # noqa: E402
 import harness  # noqa: E402
 import tls_parts  # noqa: E402
 import workers  # noqa: E402
@@ -163,6 +164,7 @@ def deadly_request(server):
         for number in signals:
             harness.wait_for("the script runs", runs)
             (pid,) = [p for p in workers.all_of(server) if not harness.is_gone(p)]
+            crashes.expect("SIGSEGV from outside", pid)
             os.kill(pid, number)
             harness.wait_for("its death", lambda: harness.is_gone(pid))
         assert is_closed(c)
@@ -210,6 +212,7 @@ def no_piece_left(server):
 def repeated_crashes(_):
     def is_closed_by_a_crash():
         crasher = server.connect()
+        crashes.expect("in debug_panic")
         crasher.send("DEBUG", "PANIC")
         assert is_closed(crasher)
         return workers.has_answer(idle)

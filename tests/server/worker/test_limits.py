@@ -272,7 +272,7 @@ def messages_are_not_left_out(server):
     pid = int(server.info("processes")["worker0"].split("pid=")[1].split(",")[0])
     with open("/proc/%d/statm" % pid, encoding="ascii") as f:
         used = int(f.read().split()[0]) * resource.getpagesize()
-    os.kill(pid, signal.SIGSTOP)  # so that it takes all of them at once
+    harness.suspend(pid)  # so that it takes all of them at once
     old = resource.prlimit(pid, resource.RLIMIT_AS, (used + (1 << 20), resource.RLIM_INFINITY))
     for m in messages:
         publisher.command("PUBLISH", "channel", m)

@@ -13,6 +13,7 @@ import sys
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
+import seeds  # noqa: E402
 import tls_parts  # noqa: E402
 
 try:
@@ -20,8 +21,8 @@ try:
 except ImportError:
     redis = None
 
-LARGE = os.urandom(3 << 20)
-SEED = 1
+LARGE = random.randbytes(3 << 20)
+SEED = seeds.SEED
 
 
 def real_clients(server, port, ca):

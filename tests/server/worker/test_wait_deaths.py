@@ -41,7 +41,7 @@ def dies_at(server, point, request, reply, may_close):
     client.send_raw(arm + harness.encode(*request))
     harness.wait_for("a stop", lambda: harness.state_of(pid) == "T" or is_blocked(writer))
     stopped = harness.state_of(pid) == "T"
-    os.kill(pid, signal.SIGSTOP)
+    harness.suspend(pid)
     writer.send("RPUSH", "queue", "a", "b")
     select.select([writer.sock], [], [], LOCKED_S)
     os.kill(pid, signal.SIGKILL)

@@ -31,14 +31,11 @@ struct bench {
 static void
 bench_open(struct bench *b)
 {
-    char path[64];
     struct shm_error e;
     memset(b, 0, sizeof *b);
-    snprintf(path, sizeof path, "/dev/shm/kvstash-test-%d", (int)getpid());
-    struct shm_region_options o = {.path = path, .bytes = 256u << 20, .shards = 4, .databases = 4, .slots = 2,
+    struct shm_region_options o = {.path = SHM_UNNAMED, .bytes = 256u << 20, .shards = 4, .databases = 4, .slots = 2,
         .shared_bytes = control_bytes(2), .hugepages = SHM_HUGEPAGES_NEVER};
     cr_assert(shm_region_create(&b->region, &o, &e), "%s", e.text);
-    unlink(path);
     cr_assert_eq(shm_region_commit(&b->region, 24), 24);
     shm_region_limit(&b->region, 24);
     type_value_init();

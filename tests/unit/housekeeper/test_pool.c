@@ -23,13 +23,10 @@ struct here {
 static void
 open_here(struct here *h)
 {
-    char path[64];
     struct shm_error e;
-    snprintf(path, sizeof path, "/dev/shm/kvstash-test-%d", (int)getpid());
-    struct shm_region_options o = {.path = path, .bytes = 512u * MIB, .shards = 4, .databases = 2, .slots = 5, .shared_bytes = 4096,
+    struct shm_region_options o = {.path = SHM_UNNAMED, .bytes = 512u * MIB, .shards = 4, .databases = 2, .slots = 5, .shared_bytes = 4096,
         .hugepages = SHM_HUGEPAGES_NEVER};
     cr_assert(shm_region_create(&h->region, &o, &e), "%s", e.text);
-    unlink(path);
     h->now_ns = 3600000000000; /* a clock that has run for an hour */
     pool_init(&h->pool, &h->region, SLOT);
 }

@@ -15,13 +15,10 @@
 void
 fixture_open(struct fixture *f, unsigned extents)
 {
-    char path[64];
     struct shm_error e;
-    snprintf(path, sizeof path, "/dev/shm/kvstash-test-%d", (int)getpid());
-    struct shm_region_options o = {.path = path, .bytes = 256u << 20, .shards = 4, .databases = 2, .slots = 5,
+    struct shm_region_options o = {.path = SHM_UNNAMED, .bytes = 256u << 20, .shards = 4, .databases = 2, .slots = 5,
         .shared_bytes = 4096, .hugepages = SHM_HUGEPAGES_NEVER};
     cr_assert(shm_region_create(&f->region, &o, &e), "%s", e.text);
-    unlink(path);
     cr_assert_eq(shm_region_commit(&f->region, extents), extents);
     shm_region_limit(&f->region, extents);
     cr_assert(shm_tx_open(&f->tx, &f->region, 0));

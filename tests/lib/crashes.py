@@ -1,0 +1,76 @@
+"""crashes.py - fails a test if a process of ours crashes in it, unless the test declares the crash.
+
+Importing this module creates the file of lib/base/test_record.h. Every program started afterwards
+records its fatal signals and failed assertions there, and a master the children that it kills.
+A SIGKILL from the test, or at a crash point, is not recorded. The lines look like these:
+
+    712 kvstash worker 0 127.0.0.1:6380: SIGSEGV
+    713 kvstash persister 127.0.0.1:6380: ASSERTION FAILED: n > 0, in take at persist/log.c:80
+    714 the housekeeper: killed by the master, made no progress
+"""
+import atexit
+import os
+import re
+import sys
+import tempfile
+
+import seeds
+
+LINE_BYTES, LINES = 256, 16384
+LOGGED = re.compile(r"crashed by signal: \d+ \((\w+)\)(.*?); process (\d+), (.*)")
+
+_declared = []  # (pattern, pid, times)
+_logged = {}  # {pid: line}
+_owner = os.getpid()
+_fd, _path = tempfile.mkstemp(prefix="kvstash-record-")
+
+
+def expect(pattern, pid=None, times=1):
+    """Declares up to `times` crashes whose lines match the pattern, of this process or of any."""
+    _declared.append((pattern, pid, times))
+
+
+def add_from_log(text):
+    """Released versions, and servers with an emptied environment, only log their crashes."""
+    for name, cause, pid, who in LOGGED.findall(text):
+        _logged[pid] = "%s %s: %s%s" % (pid, who, name, cause)
+
+
+def recorded():
+    """{pid: line}. The first line of a process is the cause; an assertion also raises SIGABRT."""
+    data = os.pread(_fd, LINE_BYTES * LINES, LINE_BYTES)
+    found = {}
+    for at in range(0, len(data), LINE_BYTES):
+        if data[at]:
+            line = data[at:at + LINE_BYTES].rstrip(b"\0\n").decode(errors="replace")
+            found.setdefault(line.split()[0], line)
+    return {**_logged, **found}
+
+
+def undeclared():
+    left = recorded()
+    for pattern, pid, times in sorted(_declared, key=lambda d: d[1] is None):
+        fitting = [p for p in left if pid in (None, int(p)) and re.search(pattern, left[p])]
+        for p in fitting[:times]:
+            del left[p]
+    return list(left.values())
+
+
+@atexit.register
+def _fail_for_undeclared():
+    """At exit, so that it also holds for tests that skip or do not use harness.run."""
+    if os.getpid() != _owner:
+        return
+    if os.path.exists(_path):
+        os.unlink(_path)
+    if lines := undeclared():
+        sys.stdout.flush()
+        print("FAIL: undeclared crash (KVTEST_SEED=%d): %s" % (seeds.SEED, "; ".join(lines[:10])),
+              file=sys.stderr, flush=True)
+        os._exit(1)
+
+
+os.write(_fd, seeds.TEXT.encode()[:200])
+os.ftruncate(_fd, LINE_BYTES * LINES)
+os.fchmod(_fd, 0o666)  # some tests start servers as another user
+os.environ["KVTEST_RECORD"] = _path
