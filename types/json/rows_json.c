@@ -72,7 +72,7 @@ const struct command_row command_rows_json[] = {
         "Empties arrays and objects and sets numbers to 0."), KEY_CHANGED,
         ARGS(ARG("key", KEY), MAYBE_PATH)},
     {.name = "json.debug", .arity = -2, .acl = ACL_JSON, .group = "json", .since = "1.0.0",
-        .complexity = "Depends on subcommand.", .summary = "A container for debugging commands.",
+        .complexity = "Depends on the subcommand", .summary = "A container for debugging commands.",
         .subs = json_debug},
     {JSON_ROW("del", cmd_json_del, -2, CHANGES, "1.0.0", BY_PATH, "Removes values."), KEY_CHANGED,
         ARGS(ARG("key", KEY), MAYBE_PATH)},
