@@ -341,7 +341,6 @@ set_all(struct cmd *c, const struct buf *values)
 {
     struct json_call j;
     char *next = values->data;
-    bool refused = false;
     for (unsigned k = 0; k < c->nkeys; k++) {
         struct setting s = {.run = take_run(&next), .event = "json.mset", .many = true};
         s.height = json_run_height((const uint8_t *)s.run.data, s.run.len);
@@ -353,10 +352,9 @@ set_all(struct cmd *c, const struct buf *values)
             }
             return;
         }
-        refused |= s.refused;
     }
     if (json_call_log_if_ambiguous(&j))
-        reply_set(c, refused);
+        resp_out_ok(c->out);
 }
 
 void

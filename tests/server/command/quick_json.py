@@ -98,7 +98,7 @@ JSON.SET n $.a [1] FPHA FP8 -> -ERR invalid FPHA type
 JSON.ARRPOP n a last -> -ERR value is not an integer or out of range
 JSON.ARRPOP n a -> "-0.0"
 JSON.GET n a -> "[65504.0]"
-JSON.MSET n $.a {} n $.a.x.y 1 n $.b 2 -> nil
+JSON.MSET n $.a {} n $.a.x.y 1 n $.b 2 -> +OK
 JSON.GET n a b -> "{"a":{},"b":2}"
 JSON.STRAPPEND d $.name '"s"' -> [8]
 JSON.STRLEN d name -> 8
