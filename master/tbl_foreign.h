@@ -65,7 +65,7 @@ FOREIGN("slot-migration-max-failover-repl-bytes", "Valkey 9.0", IDLE, "0",
 
 FOREIGN("array-*", "Redis 8.8", IDLE, NULL, "arrays are not supported")
 FOREIGN("search-*", "Redis 8.0", IDLE, NULL,
-    "search has only search-timeout, search-default-dialect and search-indexers")
+    "search has only the settings that CONFIG GET search-* lists")
 FOREIGN("bf-*", "Redis 8.0", IDLE, NULL, "it belongs to a module, and modules cannot be loaded")
 FOREIGN("cf-*", "Redis 8.0", IDLE, NULL, "it belongs to a module, and modules cannot be loaded")
 FOREIGN("ts-*", "Redis 8.0", IDLE, NULL, "time series are built in, and have no such setting")

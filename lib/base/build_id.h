@@ -9,5 +9,7 @@
 
 /* The first eight bytes of it; 0: the program was linked without one. */
 uint64_t build_id(void);
+/* The same for the first loaded library whose path contains `name`; 0 also if there is none. */
+uint64_t build_id_of_library(const char *name);
 
 #endif

@@ -169,6 +169,21 @@ PARAM_NUMBER(SEARCH_TIMEOUT, "search-timeout", NULL, INT(0, INT32_MAX, "millisec
     "no limit. A query's TIMEOUT overrides it.")
 PARAM_NUMBER(SEARCH_DEFAULT_DIALECT, "search-default-dialect", NULL, INT(1, 4, ""), "1", OWN,
     LIMITS, "Default DIALECT for searches.")
+PARAM_NUMBER(SEARCH_DEFAULT_SCORER, "search-default-scorer", NULL,
+    WORD("BM25STD", "BM25STD.TANH", "BM25STD.NORM", "BM25", "TFIDF", "TFIDF.DOCNORM", "DISMAX",
+        "DOCSCORE"),
+    "BM25STD", OWN, LIMITS, "Default SCORER for searches.")
+PARAM_NUMBER(SEARCH_MIN_PREFIX, "search-min-prefix", NULL, INT(1, INT64_MAX, "bytes"), "2", OWN,
+    LIMITS, "A shorter prefix, suffix or infix in a search matches nothing.")
+PARAM_NUMBER(SEARCH_MAX_PREFIX_EXPANSIONS, "search-max-prefix-expansions", NULL,
+    INT(1, INT64_MAX, "terms"), "65536", OWN, LIMITS,
+    "A search gets an error if one of its prefixes, patterns or fuzzy words matches more terms.")
+PARAM_NUMBER(SEARCH_MAX_SEARCH_RESULTS, "search-max-search-results", NULL,
+    INT(-1, INT64_MAX, "rows"), "1000000", OWN, LIMITS,
+    "Largest offset and count in the LIMIT of FT.SEARCH; -1 sets no limit.")
+PARAM_NUMBER(SEARCH_MAX_AGGREGATE_RESULTS, "search-max-aggregate-results", NULL,
+    INT(-1, INT64_MAX, "rows"), "-1", OWN, LIMITS,
+    "Largest offset and count in a LIMIT of FT.AGGREGATE and FT.HYBRID; -1 sets no limit.")
 PARAM_NUMBER(SEARCH_INDEXERS, "search-indexers", NULL, INT(1, 8, "processes"), "1", IMMUTABLE | OWN,
     LIMITS,
     "Number of processes that build and merge search indexes, if any exist. Each index belongs to "

@@ -30,7 +30,7 @@ read_cursor(struct ft_aggregate *aggregate, struct ft_args *a)
 static bool
 read_aggregate_option(struct ft_aggregate *aggregate, struct ft_options *options, struct ft_args *a)
 {
-    if (ft_plan_take_step(aggregate->plan, a) || a->work->stop)
+    if (ft_plan_take_step(aggregate->plan, options, a) || a->work->stop)
         return !a->work->stop;
     if (ft_args_take(a, "ADDSCORES"))
         return aggregate->plan->with_scores = true;
@@ -72,10 +72,10 @@ end_reading(struct ft_aggregate *a, struct ft_work *w)
 
 bool
 ft_aggregate_read(struct ft_aggregate *a, const struct ft_schema *schema,
-    const struct resp_arg *words, size_t n, unsigned dialect, struct ft_work *w)
+    const struct resp_arg *words, size_t n, struct ft_settings settings, struct ft_work *w)
 {
     struct ft_args args = {words, n, 0, w};
-    struct ft_options options = ft_options_default(schema, dialect);
+    struct ft_options options = ft_options_default(schema, settings);
     struct ft_text text;
     if (!begin_reading(a, w) || !ft_args_text(&args, "the query", &text))
         return false;
@@ -88,9 +88,10 @@ ft_aggregate_read(struct ft_aggregate *a, const struct ft_schema *schema,
 
 bool
 ft_hybrid_read(struct ft_aggregate *a, const struct ft_schema *schema, const struct resp_arg *words,
-    size_t n, unsigned dialect, struct ft_work *w)
+    size_t n, struct ft_settings settings, struct ft_work *w)
 {
-    struct ft_options options = ft_options_default(schema, dialect < 2 ? 2 : dialect);
+    settings.dialect = settings.dialect < 2 ? 2 : settings.dialect;
+    struct ft_options options = ft_options_default(schema, settings);
     return begin_reading(a, w) &&
         ft_fusion_read(a->plan, schema, &options, &(struct ft_args){words, n, 0, w}) &&
         end_reading(a, w);
@@ -135,6 +136,25 @@ load_from_key(void *pipeline, const struct ft_source *source)
     return true;
 }
 
+struct null_check {
+    const struct ft_property *property;
+    struct ft_value *value;
+    struct ft_work *work;
+};
+
+/* Columns have no nulls, but for an expression a null is a value and a missing one is an error. */
+static bool
+load_if_null(void *arg, const struct ft_source *source)
+{
+    const struct null_check *check = arg;
+    struct ft_value found;
+    if (!ft_property_load(check->property, source, false, &found, check->work))
+        return false;
+    if (found.kind == FT_NULL)
+        *check->value = found;
+    return true;
+}
+
 static bool
 load_slot(struct pipeline *p, uint32_t number)
 {
@@ -145,7 +165,10 @@ load_slot(struct pipeline *p, uint32_t number)
         const struct ft_match *match = &p->rows.at[i].match;
         struct ft_value *value = &p->rows.at[i].values[number];
         if (slot->origin == FT_FROM_INDEX) {
-            ft_reader_read(&reader, match, value, p->work);
+            struct null_check check = {&slot->property, value, p->work};
+            if (ft_reader_read(&reader, match, value, p->work) && value->kind == FT_ABSENT &&
+                slot->is_operand && p->view->schema->on_json)
+                ft_match_read_key(p->view, match, load_if_null, &check, p->work);
         } else if (slot->origin == FT_SCORE) {
             *value = ft_number(match->score);
         } else {
@@ -314,10 +337,13 @@ find_rows(struct pipeline *p)
 
 /* ---- the table ---- */
 
-/* Copies what may lie in a segment. The depth of lists is bounded. */
+/* Gives a value its form in the reply, and copies what may lie in a segment.
+ * The depth of lists is bounded. */
 static bool
 keep_value(struct ft_value *v, struct ft_work *w)
 {
+    if (v->shown)
+        *v = ft_string(*v->shown);
     if (v->kind != FT_LIST)
         return v->kind != FT_STRING || (ft_keep(w, &v->text) && ft_step(w, 1 + v->text.len / 64));
     struct ft_value *items = ft_alloc_raw(w, v->count, sizeof *items);

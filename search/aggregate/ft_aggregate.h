@@ -43,10 +43,10 @@ struct ft_table {
 
 /* From the words behind the index's name, as ft_request_read. */
 bool ft_aggregate_read(struct ft_aggregate *a, const struct ft_schema *schema,
-    const struct resp_arg *words, size_t n, unsigned dialect, struct ft_work *w);
+    const struct resp_arg *words, size_t n, struct ft_settings settings, struct ft_work *w);
 /* The same for FT.HYBRID (ft_fusion.h), whose queries have at least dialect 2. */
 bool ft_hybrid_read(struct ft_aggregate *a, const struct ft_schema *schema,
-    const struct resp_arg *words, size_t n, unsigned dialect, struct ft_work *w);
+    const struct resp_arg *words, size_t n, struct ft_settings settings, struct ft_work *w);
 /* The table stays good when the view's segments are gone. */
 bool ft_aggregate_run(const struct ft_aggregate *a, const struct ft_view *view,
     struct ft_table *table, struct ft_work *w);

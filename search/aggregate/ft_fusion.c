@@ -60,6 +60,9 @@ read_settings(struct ft_args *a, const char *clause, const struct setting *setti
 static bool
 read_search(struct ft_fusion *f, struct ft_options *options, struct ft_args *a)
 {
+    int64_t count;
+    if (ft_args_left(a) && ft_integer_read(ft_args_peek(a), &count) && !ft_args_take(a, "2"))
+        return ft_fail(a->work, "FT.HYBRID takes 2 subqueries: SEARCH and VSIM");
     if (!ft_args_take(a, "SEARCH"))
         return ft_fail(a->work, "SEARCH argument is required");
     bool done = ft_args_text(a, "SEARCH", &f->text);
@@ -147,7 +150,8 @@ read_tail(struct ft_plan *plan, struct ft_options *options, struct ft_args *a)
             read_combine(plan->fusion, a);
         else if (ft_args_take(a, "WITHCURSOR"))
             ft_fail_unsupported(a->work, "WITHCURSOR in FT.HYBRID");
-        else if (!ft_args_take(a, "NOSORT") && !ft_plan_take_step(plan, a) && !a->work->stop)
+        else if (!ft_args_take(a, "NOSORT") && !ft_plan_take_step(plan, options, a) &&
+            !a->work->stop)
             ft_options_read(options, a);
     }
     if (a->work->stop || has_step(plan, FT_LIMIT))

@@ -50,6 +50,11 @@ read_sort(struct ft_plan *plan, struct ft_step *step, struct ft_args *a)
         (ft_args_take(a, "MAX") && !ft_args_integer(a, "MAX", 0, INT64_MAX, &most)))
         return false;
     step->limit = (uint64_t)most;
+    if (step->words.count == 0) { /* nothing is sorted, and only MAX cuts */
+        step->kind = FT_LIMIT;
+        plan->step_count -= most == 0;
+        return true;
+    }
     /* A LIMIT right in front of SORTBY is meant for the sorted rows. */
     if (plan->step_count > 1 && step[-1].kind == FT_LIMIT &&
         (plan->step_count == 2 || step[-2].kind != FT_SORT)) {
@@ -61,7 +66,7 @@ read_sort(struct ft_plan *plan, struct ft_step *step, struct ft_args *a)
 }
 
 bool
-ft_plan_take_step(struct ft_plan *plan, struct ft_args *a)
+ft_plan_take_step(struct ft_plan *plan, const struct ft_options *options, struct ft_args *a)
 {
     static const char *const keywords[] = {
         "LOAD", "APPLY", "FILTER", "GROUPBY", "SORTBY", "LIMIT", NULL};
@@ -84,7 +89,8 @@ ft_plan_take_step(struct ft_plan *plan, struct ft_args *a)
     case FT_SORT:
         return read_sort(plan, step, a);
     default:
-        return ft_options_read_limit(a, INT64_MAX, &step->offset, &step->limit);
+        return ft_options_read_limit(
+            a, options->settings.aggregate_rows_max, &step->offset, &step->limit);
     }
 }
 
@@ -127,8 +133,8 @@ static enum ft_origin
 origin_of(const struct ft_query *q, const struct ft_property *p, bool is_load)
 {
     const struct ft_field *field = p->field;
-    if (!field && p->yield == FT_NO_YIELD)
-        return ft_text_equal(p->name, FT_TEXT("__key")) ? FT_KEY_NAME : FT_FROM_KEY;
+    if (ft_property_is_key(p))
+        return FT_KEY_NAME;
     if (!ft_property_is_indexed(p))
         return FT_FROM_KEY;
     bool differs = field && (q->schema->on_json || (field->sortable && !field->unf));
@@ -205,9 +211,12 @@ static bool
 compile_expression(struct compiler *c)
 {
     struct ft_step *step = c->step;
-    struct ft_scope scope = {resolve_input, c, c->plan->query->options.params};
+    struct ft_scope scope = {
+        .resolve = resolve_input, .arg = c, .params = c->plan->query->options.params};
     if (!(step->expression = ft_expression_read(step->text, &scope, c->work)))
         return false;
+    for (uint32_t i = 0; i < step->input_count; i++)
+        c->frame->slots[step->inputs[i]].is_operand = true;
     struct ft_slot output = {.name = step->alias.bytes ? step->alias : step->text};
     return step->kind == FT_FILTER ||
         (step->output = ft_frame_add(c->frame, output, c->work)) != FT_NO_SLOT;

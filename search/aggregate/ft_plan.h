@@ -28,6 +28,7 @@ struct ft_slot {
     enum ft_origin origin;
     struct ft_property property; /* FT_FROM_INDEX, FT_FROM_KEY */
     bool hidden;                 /* the reply leaves it out */
+    bool is_operand;             /* an expression reads it */
     bool replaced;               /* a later slot has its name */
 };
 
@@ -93,7 +94,7 @@ struct ft_plan {
 };
 
 /* Reads a step if the next word begins one. False: it does not, or the work has stopped. */
-bool ft_plan_take_step(struct ft_plan *plan, struct ft_args *a);
+bool ft_plan_take_step(struct ft_plan *plan, const struct ft_options *options, struct ft_args *a);
 /* Appends a step of which the caller sets the rest. */
 struct ft_step *ft_plan_add_step(struct ft_plan *plan, enum ft_step_kind kind, struct ft_work *w);
 /* Appends a slot, which replaces any of the same name. FT_NO_SLOT: the work has stopped. */

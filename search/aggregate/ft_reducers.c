@@ -302,6 +302,8 @@ ft_reducer_compile(struct ft_reducer *r, const struct ft_scope *scope, struct ft
     for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++)
         if (ft_text_is(r->function, kinds[i].name))
             r->kind = &kinds[i];
+    if (ft_text_is(r->function, "COLLECT"))
+        return ft_fail_unsupported(w, "REDUCE COLLECT");
     if (!r->kind)
         return ft_fail(w, "No such reducer: %.*s", FT_SHOW(r->function));
     r->input = r->by.slot = FT_NO_SLOT;

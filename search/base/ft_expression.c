@@ -38,6 +38,7 @@ struct ft_expression {
     enum operation operation; /* of an operand of a CHAIN: what joins it to those before it */
     struct ft_value constant; /* CONSTANT; PROPERTY: its name */
     uint32_t slot;
+    bool missing_is_false; /* PROPERTY: see struct ft_scope */
     const struct ft_function *function;
     struct ft_expression *operands;
     size_t count;
@@ -206,6 +207,7 @@ read_operand(struct reader *r, struct ft_expression *e)
     if (!take_sign(r, "@"))
         return read_symbol(r, e);
     e->node = PROPERTY;
+    e->missing_is_false = r->scope->missing_is_false;
     return read_name(r, &e->constant.text) &&
         r->scope->resolve(r->scope->arg, e->constant.text, &e->slot);
 }
@@ -284,7 +286,8 @@ calculate(enum operation operation, const struct ft_value *left, const struct ft
     return true;
 }
 
-/* A string beside a number counts as a number. If it is none, they are unequal, and unordered. */
+/* A string beside a number counts as a number. If it is none, they are unordered, and equal only if
+ * the number is shown as that string. */
 static bool
 compare_operands(enum operation operation, struct ft_value a, struct ft_value b,
     struct ft_value *result, struct ft_work *w)
@@ -292,8 +295,15 @@ compare_operands(enum operation operation, struct ft_value a, struct ft_value b,
     struct ft_value *string = a.kind == FT_STRING && b.kind == FT_NUMBER ? &a
         : a.kind == FT_NUMBER && b.kind == FT_STRING                     ? &b
                                                                          : NULL;
+    const struct ft_value *other = string == &a ? &b : &a;
     double number;
-    if (string && ft_value_to_number(string, &number))
+    if (a.kind == FT_ABSENT || b.kind == FT_ABSENT) {
+        *result = ft_number(0);
+        return true;
+    }
+    if (string && other->shown && ft_text_equal(*other->shown, string->text))
+        *string = *other;
+    else if (string && ft_value_to_number(string, &number))
         *string = ft_number(number);
     else if (string && operation != EQ && operation != NE)
         return need_number(string, &number, w);
@@ -310,13 +320,25 @@ compare_operands(enum operation operation, struct ft_value a, struct ft_value b,
     return ft_step(w, ft_value_cost(&a));
 }
 
+/* Operand i of a chain. It is FT_ABSENT if it is missing, and that counts as false. */
+static bool
+evaluate_operand(const struct ft_expression *chain, size_t i, const struct ft_value *row,
+    struct ft_value *result, struct ft_work *w)
+{
+    const struct ft_expression *e = &chain->operands[i];
+    if (!e->missing_is_false || chain->operands[1].operation >= ADD)
+        return ft_expression_evaluate(e, row, result, w);
+    *result = row[e->slot];
+    return ft_step(w, 2);
+}
+
 static bool
 evaluate_logic(const struct ft_expression *e, const struct ft_value *row, struct ft_value *result,
     struct ft_work *w)
 {
     bool decisive = e->operands[1].operation == OR, truth = !decisive;
     for (size_t i = 0; i < e->count && truth != decisive; i++) {
-        if (!ft_expression_evaluate(&e->operands[i], row, result, w))
+        if (!evaluate_operand(e, i, row, result, w))
             return false;
         truth = ft_value_is_true(result);
     }
@@ -331,12 +353,12 @@ evaluate_chain(const struct ft_expression *e, const struct ft_value *row, struct
     if (e->operands[1].operation <= AND)
         return evaluate_logic(e, row, result, w);
     bool from_right = e->operands[1].operation == POWER;
-    if (!ft_expression_evaluate(&e->operands[from_right ? e->count - 1 : 0], row, result, w))
+    if (!evaluate_operand(e, from_right ? e->count - 1 : 0, row, result, w))
         return false;
     for (size_t i = 1; i < e->count; i++) {
         enum operation operation = e->operands[i].operation;
         struct ft_value next;
-        if (!ft_expression_evaluate(&e->operands[from_right ? e->count - 1 - i : i], row, &next, w))
+        if (!evaluate_operand(e, from_right ? e->count - 1 - i : i, row, &next, w))
             return false;
         bool done = from_right ? calculate(POWER, &next, result, result, w)
             : operation >= ADD ? calculate(operation, result, &next, result, w)
@@ -361,6 +383,7 @@ evaluate_call(const struct ft_expression *e, const struct ft_value *row, struct 
     struct ft_call call = {e->function, arguments, e->count, {.kind = FT_NULL}, w};
     done = done && e->function->run(&call);
     *result = call.result;
+    result->shown = NULL; /* a function may have copied it from an argument */
     ft_scratch_release(w, mark);
     return done;
 }

@@ -24,6 +24,9 @@ struct ft_scope {
     bool (*resolve)(void *arg, struct ft_text name, uint32_t *slot);
     void *arg;
     struct ft_params params;
+    /* A property that a row lacks is false beside && and ||, and makes a comparison false. Without
+     * this, and anywhere else but in exists(), it is an error. */
+    bool missing_is_false;
 };
 
 /* The result lies in the work's memory, and points into the text and the parameters. */

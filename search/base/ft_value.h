@@ -28,6 +28,8 @@ struct ft_value {
             size_t count;
         };
     };
+    /* Optional: what a reply has in its place, such as all matches of a JSON path. */
+    const struct ft_text *shown;
 };
 
 static inline struct ft_value

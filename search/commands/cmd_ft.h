@@ -9,7 +9,7 @@ command_fn cmd_ft_create, cmd_ft_create_if_new, cmd_ft_alter, cmd_ft_alter_if_ne
 command_fn cmd_ft_aliasadd, cmd_ft_aliasadd_if_new, cmd_ft_aliasupdate;
 command_fn cmd_ft_aliasdel, cmd_ft_aliasdel_if_there;
 /* cmd_ft_drop.c */
-command_fn cmd_ft_dropindex, cmd_ft_dropindex_if_there;
+command_fn cmd_ft_drop, cmd_ft_dropindex, cmd_ft_dropindex_if_there;
 /* cmd_ft_search.c */
 command_fn cmd_ft_search, cmd_ft_explain, cmd_ft_explaincli, cmd_ft_tagvals;
 /* cmd_ft_aggregate.c */
@@ -18,6 +18,10 @@ command_fn cmd_ft_aggregate, cmd_ft_cursor, cmd_ft_hybrid;
 command_fn cmd_ft_info, cmd_ft_list, cmd_ft_syndump;
 /* cmd_ft_suggest.c */
 command_fn cmd_ft_sugadd, cmd_ft_sugdel, cmd_ft_sugget, cmd_ft_suglen;
+/* cmd_ft_spelling.c */
+command_fn cmd_ft_spellcheck, cmd_ft_dictdump;
+/* cmd_ft_profile.c */
+command_fn cmd_ft_profile;
 /* cmd_ft_config.c */
 command_fn cmd_ft_config_get, cmd_ft_config_set;
 

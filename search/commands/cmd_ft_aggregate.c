@@ -177,26 +177,27 @@ reply_with_cursor(struct search_call *call, const struct ft_aggregate *a, const 
 }
 
 typedef bool plan_read_fn(struct ft_aggregate *a, const struct ft_schema *schema,
-    const struct resp_arg *words, size_t n, unsigned dialect, struct ft_work *w);
+    const struct resp_arg *words, size_t n, struct ft_settings settings, struct ft_work *w);
 
 static bool
 compute_table(
     struct search_call *call, plan_read_fn *read, struct ft_aggregate *a, struct ft_table *table)
 {
-    const int64_t dialect = config_number(call->cmd->engine, PARAM_SEARCH_DEFAULT_DIALECT);
-    return read(a, call->index->schema, call->words, call->word_count, (unsigned)dialect,
+    return read(a, call->index->schema, call->words, call->word_count, search_call_settings(call),
                &call->work) &&
         search_call_view(call, NULL, a->request.timeout_ms) &&
         ft_aggregate_run(a, &call->view.ft, table, &call->work);
 }
 
-static bool
-aggregate(struct search_call *call)
+bool
+cmd_ft_aggregate_answer(struct search_call *call)
 {
     struct ft_aggregate a;
     struct ft_table table;
     if (!compute_table(call, ft_aggregate_read, &a, &table))
         return false;
+    if (a.with_cursor && call->profile)
+        return ft_fail_unsupported(&call->work, "WITHCURSOR in FT.PROFILE");
     return a.with_cursor ? reply_with_cursor(call, &a, &table)
                          : reply_rows(call, &table, table.count);
 }
@@ -206,7 +207,7 @@ static const struct search_target to_aggregate = {.arg = 1, .missing = SEARCH_NO
 void
 cmd_ft_aggregate(struct cmd *c)
 {
-    search_call_run(c, &to_aggregate, aggregate);
+    search_call_run(c, &to_aggregate, cmd_ft_aggregate_answer);
 }
 
 /* ---- FT.HYBRID ---- */

@@ -21,12 +21,27 @@ static const struct setting {
     {"TIMEOUT", NULL, PARAM_SEARCH_TIMEOUT},
     {"DEFAULT_DIALECT", NULL, PARAM_SEARCH_DEFAULT_DIALECT},
     {"ON_TIMEOUT", .fixed = "fail"},
-    {"MAXSEARCHRESULTS", .fixed = "1000000"},
-    {"MAXEXPANSIONS", .fixed = "65536"},
-    {"MAXPREFIXEXPANSIONS", .fixed = "65536"},
+    {"MAXSEARCHRESULTS", NULL, PARAM_SEARCH_MAX_SEARCH_RESULTS},
+    {"MAXAGGREGATERESULTS", NULL, PARAM_SEARCH_MAX_AGGREGATE_RESULTS},
+    {"MAXEXPANSIONS", NULL, PARAM_SEARCH_MAX_PREFIX_EXPANSIONS},
+    {"MAXPREFIXEXPANSIONS", NULL, PARAM_SEARCH_MAX_PREFIX_EXPANSIONS},
+    {"MINPREFIX", NULL, PARAM_SEARCH_MIN_PREFIX},
+    {"DEFAULT_SCORER", NULL, PARAM_SEARCH_DEFAULT_SCORER},
     {"CURSOR_MAX_IDLE", .fixed = "300000"},
     {0},
 };
+
+static void
+reply_parameter(struct cmd *c, enum param_id id)
+{
+    const int64_t value = config_number(c->engine, id);
+    if (params[id].kind == PARAM_WORD)
+        resp_out_bulk_str(c->out, params[id].words[value]);
+    else if (value < 0)
+        resp_out_bulk_str(c->out, "unlimited");
+    else
+        resp_out_bulk_int(c->out, value);
+}
 
 void
 cmd_ft_config_get(struct cmd *c)
@@ -47,7 +62,7 @@ cmd_ft_config_get(struct cmd *c)
         if (s->fixed)
             resp_out_bulk_str(c->out, s->fixed);
         else
-            resp_out_bulk_int(c->out, config_number(c->engine, s->param));
+            reply_parameter(c, s->param);
     }
     if (c->out->version == 2)
         resp_out_deferred_array(c->out, all, count);
@@ -73,8 +88,8 @@ cmd_ft_config_set(struct cmd *c)
     while (s->name && !ft_text_is(name, s->name))
         s++;
     if (!s->name)
-        cmd_error(
-            c, "Invalid option `%.*s`: FT.CONFIG GET * lists the supported options", FT_SHOW(name));
+        cmd_error(c, "Invalid option `%.*s`: not supported; FT.CONFIG GET * lists the options",
+            FT_SHOW(name));
     else if (!s->fixed)
         set_parameter(c, params[s->param].name);
     else if (ft_text_is(search_text(&c->argv[3]), s->fixed))

@@ -1,4 +1,4 @@
-/* cmd_ft_drop.c - FT.DROPINDEX, which with DD deletes the index's keys too.
+/* cmd_ft_drop.c - FT.DROPINDEX and the older FT.DROP, which can delete the index's keys too.
  *
  * DD deletes the keys that a view has, each in a transaction of its own, and drops the index last.
  * So other clients go on meanwhile, and after a death the command can run again. The log gets a DEL
@@ -95,34 +95,41 @@ drop_with_keys(struct search_call *call)
     return drop(call);
 }
 
-/* Old versions of redis-py send an empty word in the place of DD; Redis sends _FORCEKEEPDOCS to its
- * replicas. */
+/* FT.DROPINDEX deletes the keys with DD, and FT.DROP (`is_old`) unless it has KEEPDOCS. Old
+ * versions of redis-py send an empty word for no option; Redis sends _FORCEKEEPDOCS to replicas. */
 static void
-drop_index(struct cmd *c, enum search_missing missing)
+drop_index(struct cmd *c, enum search_missing missing, bool is_old)
 {
-    const bool deletes = c->argc == 3 && cmd_arg_is(c, 2, "dd");
+    const bool is_plain = c->argc == 2 || cmd_arg_len(c, 2) == 0;
+    const bool has_option = !is_plain && cmd_arg_is(c, 2, is_old ? "keepdocs" : "dd");
     if (c->argc > 3) {
         cmd_error_arity(c);
-    } else if (deletes) {
+    } else if (is_old ? is_plain : has_option) {
         /* A command of a log is one transaction, with which the place in the log is noted. */
         search_call_run(
             c, &(struct search_target){1, missing, replay_is(c), ACL_KEY_WRITE}, drop_with_keys);
-    } else if (c->argc == 2 || cmd_arg_len(c, 2) == 0 || cmd_arg_is(c, 2, "_forcekeepdocs")) {
+    } else if (is_plain || has_option || cmd_arg_is(c, 2, "_forcekeepdocs")) {
         search_call_run(c, &(struct search_target){1, missing, .defines = true}, drop);
     } else {
-        cmd_error(c, "Unknown argument `%.*s`: FT.DROPINDEX takes only DD",
-            FT_SHOW(search_text(&c->argv[2])));
+        cmd_error(c, "Unknown argument `%.*s`: %s", FT_SHOW(search_text(&c->argv[2])),
+            is_old ? "FT.DROP takes only KEEPDOCS" : "FT.DROPINDEX takes only DD");
     }
 }
 
 void
 cmd_ft_dropindex(struct cmd *c)
 {
-    drop_index(c, SEARCH_UNKNOWN_TO_DROP);
+    drop_index(c, SEARCH_UNKNOWN_TO_DROP, false);
 }
 
 void
 cmd_ft_dropindex_if_there(struct cmd *c)
 {
-    drop_index(c, SEARCH_MISSING_IS_FINE);
+    drop_index(c, SEARCH_MISSING_IS_FINE, false);
+}
+
+void
+cmd_ft_drop(struct cmd *c)
+{
+    drop_index(c, SEARCH_UNKNOWN_TO_DROP, true);
 }

@@ -82,7 +82,7 @@ reply_options(struct resp_out *out, const struct ft_schema *s)
 {
     const struct flag flags[] = {{s->no_freqs, "NOFREQS"}, {s->no_fields, "NOFIELDS"},
         {s->no_offsets, "NOOFFSETS"}, {s->no_highlight || s->no_offsets, "NOHL"},
-        {s->max_text_fields, "MAXTEXTFIELDS"}};
+        {s->max_text_fields, "MAXTEXTFIELDS"}, {s->unicode_words, "UNICODEWORDS"}};
     const struct resp_deferred array = resp_out_deferred_begin(out);
     resp_out_deferred_array(out, array, reply_flags(out, flags, sizeof flags / sizeof flags[0]));
 }
@@ -191,9 +191,9 @@ add_sizes(struct map *m, const struct ft_view *view, uint64_t graph_bytes)
 }
 
 static void
-add_progress(struct map *m, const struct shm_search_index_sh *manifest)
+add_progress(struct map *m, const struct shm_search_index_sh *manifest, const struct ft_schema *s)
 {
-    const bool anew = manifest->format != FT_SEGMENT_FORMAT;
+    const bool anew = manifest->format != s->format;
     item_int(m, "hash_indexing_failures", manifest->failures);
     resp_out_double(item(m, "total_indexing_time"), 0);
     item_int(m, "indexing", manifest->walking || anew);
@@ -267,7 +267,7 @@ tell_info(struct search_call *call)
         reply_field(out, &s->fields[i]);
     item_int(&m, "num_docs", documents);
     add_sizes(&m, &call->view.ft, figures.graph_bytes);
-    add_progress(&m, &call->view.manifest);
+    add_progress(&m, &call->view.manifest, s);
     reply_cursors(item(&m, "cursor_stats"), &figures);
     item_int(&m, "unlinked_vectors", figures.unlinked);
     if (s->has_stopwords) {

@@ -23,9 +23,8 @@ struct row {
 static bool
 read_request(struct search_call *call, struct ft_request *request)
 {
-    const int64_t dialect = config_number(call->cmd->engine, PARAM_SEARCH_DEFAULT_DIALECT);
     return ft_request_read(request, call->index->schema, call->words, call->word_count,
-        (unsigned)dialect, &call->work);
+        search_call_settings(call), &call->work);
 }
 
 /* ---- the rows' keys ---- */
@@ -95,6 +94,15 @@ reply_name(struct resp_out *out, const char *name)
         resp_out_simple(out, name);
 }
 
+static void
+reply_text_or_nil(struct resp_out *out, struct ft_text text)
+{
+    if (text.bytes)
+        resp_out_bulk(out, text.bytes, text.len);
+    else
+        resp_out_null(out);
+}
+
 static size_t
 items_of_row(const struct ft_request *request)
 {
@@ -115,17 +123,14 @@ reply_row(struct resp_out *out, const struct ft_request *request, const struct r
     }
     if (request->with_sort_keys) {
         reply_name(out, "sortkey");
-        if (hit->sort_key.bytes)
-            resp_out_bulk(out, hit->sort_key.bytes, hit->sort_key.len);
-        else
-            resp_out_null(out);
+        reply_text_or_nil(out, hit->sort_key);
     }
     if (!request->no_content) {
         reply_name(out, "extra_attributes");
         resp_out_map(out, row->pair_count);
         for (const struct ft_pair *p = row->pairs; p < row->pairs + row->pair_count; p++) {
             resp_out_bulk(out, p->name.bytes, p->name.len);
-            resp_out_bulk(out, p->value.bytes, p->value.len);
+            reply_text_or_nil(out, p->value);
         }
     }
     if (out->version == 3) {
@@ -134,8 +139,8 @@ reply_row(struct resp_out *out, const struct ft_request *request, const struct r
     }
 }
 
-static bool
-search(struct search_call *call)
+bool
+cmd_ft_search_answer(struct search_call *call)
 {
     struct cmd *c = call->cmd;
     struct ft_request request;
@@ -162,7 +167,7 @@ search(struct search_call *call)
 void
 cmd_ft_search(struct cmd *c)
 {
-    search_call_run(c, &to_query, search);
+    search_call_run(c, &to_query, cmd_ft_search_answer);
 }
 
 /* ---- FT.EXPLAIN and FT.TAGVALS ---- */

@@ -17,7 +17,8 @@
 #include "types/common/option_table.h"
 #include "types/zset/type_zset.h"
 
-#define ROWS 5 /* of FT.SUGGET, unless MAX says otherwise */
+#define ROWS 5        /* of FT.SUGGET, unless MAX says otherwise */
+#define TRIM_RATIO 10 /* of the best score to the lowest that TRIM keeps */
 
 struct dictionary {
     struct cmd *cmd;
@@ -177,12 +178,13 @@ cmd_ft_sugdel(struct cmd *c)
 /* ---- reading ---- */
 
 struct get_options {
-    bool fuzzy, with_scores, with_payloads;
+    bool fuzzy, trims, with_scores, with_payloads;
     int64_t rows;
 };
 
 static const struct option_table get_options = {
-    OPTION_ROWS({OPTION_FLAG("fuzzy", struct get_options, fuzzy)}, {OPTION_IGNORED("trim", 0)},
+    OPTION_ROWS({OPTION_FLAG("fuzzy", struct get_options, fuzzy)},
+        {OPTION_FLAG("trim", struct get_options, trims)},
         {OPTION_FLAG("withscores", struct get_options, with_scores)},
         {OPTION_FLAG("withpayloads", struct get_options, with_payloads)},
         {OPTION_INT("max", struct get_options, rows, 1, INT32_MAX)})};
@@ -236,9 +238,13 @@ get(struct dictionary *d)
         .limit = (size_t)o.rows, .size = sizeof(struct row), .compare = compare_rows};
     if (!collect_rows(d, o.fuzzy, &top))
         return false;
+    const struct row *rows = top.items;
+    while (o.trims && top.count > 1 && rows[0].score > 0 &&
+        rows[top.count - 1].score < rows[0].score / TRIM_RATIO)
+        top.count--;
     resp_out_array(out, top.count * (1u + o.with_scores + o.with_payloads));
     for (size_t i = 0; i < top.count; i++) {
-        const struct row *row = (const struct row *)top.items + i;
+        const struct row *row = &rows[i];
         const struct ft_text entry = {type_string_whole(&row->entry, &d->whole), row->entry.len};
         struct ft_suggestion s;
         if (!entry.bytes)

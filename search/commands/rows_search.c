@@ -5,6 +5,7 @@
  */
 #include "runtime/call/command_table.h"
 #include "search/commands/cmd_ft.h"
+#include "types/set/cmd_set.h"
 
 /* A command that drops an index can delete all its keys, so it is dangerous. */
 #define ROW_OF(group_, name_, run_, arity_, flags_, since_, cost_, says_)                          \
@@ -84,6 +85,9 @@ const struct command_row command_rows_search[] = {
         ARGS(ARG("action", ONEOF, ARGS(TOKEN("read", "READ"), TOKEN("del", "DEL"))), INDEX,
             ARG("cursor", INTEGER),
             ARG("count", INTEGER, .flags = ARG_OPTIONAL, .token = "COUNT"))},
+    {FT_ROW("ft.drop", cmd_ft_drop, -2, DROPS, "1.0.0", "O(N) for N documents; with KEEPDOCS O(1)",
+        "Drops an index, and deletes its keys unless KEEPDOCS is given."),
+        ARGS(INDEX, OPTION("keepdocs", "KEEPDOCS"))},
     {FT_ROW("ft.dropindex", cmd_ft_dropindex, -2, DROPS, "2.0.0",
         "O(1); with DD O(N) for N documents",
         "Drops an index, and with DD deletes its keys."), DROP_ARGS},
@@ -96,8 +100,17 @@ const struct command_row command_rows_search[] = {
         ARGS(INDEX, TOKEN("search", "SEARCH"), QUERY, OPTIONS)},
     {FT_ROW("ft.info", cmd_ft_info, 2, CMD_READONLY, "1.0.0", "O(1)",
         "Returns the definition, size and progress of an index."), ARGS(INDEX)},
+    {FT_ROW("ft.profile", cmd_ft_profile, -5, CMD_READONLY, "2.2.0", BY_MATCHES,
+        "Runs a query, and reports the time and the matches of each clause."),
+        ARGS(INDEX,
+            ARG("kind", ONEOF, ARGS(TOKEN("search", "SEARCH"), TOKEN("aggregate", "AGGREGATE"))),
+            OPTION("limited", "LIMITED"), ARG("query", STRING, .token = "QUERY"), OPTIONS)},
     {FT_ROW("ft.search", cmd_ft_search, -3, CMD_READONLY, "1.0.0", BY_MATCHES,
         "Finds documents by words, tags, numbers, places and vectors."),
+        ARGS(INDEX, QUERY, OPTIONS)},
+    {FT_ROW("ft.spellcheck", cmd_ft_spellcheck, -3, CMD_READONLY, "1.4.0",
+        "O(N) for each unknown word, with N words in the index and the dictionaries",
+        "Suggests corrections for the words of a query that no document has."),
         ARGS(INDEX, QUERY, OPTIONS)},
     {FT_ROW("ft.syndump", cmd_ft_syndump, 2, CMD_READONLY, "1.2.0", "O(N) for N synonyms",
         "Lists the synonyms of an index."), ARGS(INDEX)},
@@ -109,6 +122,15 @@ const struct command_row command_rows_search[] = {
 };
 
 const struct command_row command_rows_suggestion[] = {
+    {SUGGESTION_ROW("ft.dictadd", cmd_sadd, -3, GROWS, "1.4.0", "O(1) for each word",
+        "Adds words to a spelling dictionary."), KEY_AT(1, KEY_RW | KEY_INSERT),
+        ARGS(ARG("key", KEY), ARG("member", STRING, .flags = ARG_MULTIPLE))},
+    {SUGGESTION_ROW("ft.dictdel", cmd_srem, -3, CMD_WRITE, "1.4.0", "O(1) for each word",
+        "Removes words from a spelling dictionary."), KEY_AT(1, KEY_RW | KEY_DELETE),
+        ARGS(ARG("key", KEY), ARG("member", STRING, .flags = ARG_MULTIPLE))},
+    {SUGGESTION_ROW("ft.dictdump", cmd_ft_dictdump, 2, CMD_READONLY, "1.4.0",
+        "O(N log N) for N words", "Lists the words of a spelling dictionary."),
+        KEY_AT(1, KEY_RO | KEY_ACCESS), ARGS(ARG("key", KEY))},
     {SUGGESTION_ROW("ft.sugadd", cmd_ft_sugadd, -4, GROWS, "1.0.0", "O(log N) for N suggestions",
         "Adds a suggestion to a dictionary, or changes its weight."),
         KEY_AT(1, KEY_RW | KEY_UPDATE),
@@ -121,6 +143,7 @@ const struct command_row command_rows_suggestion[] = {
         "O(N) for N suggestions with this beginning; with FUZZY for all",
         "Returns the best suggestions that begin with a prefix."), KEY_AT(1, KEY_RO | KEY_ACCESS),
         ARGS(ARG("key", KEY), ARG("prefix", STRING), OPTION("fuzzy", "FUZZY"),
+            OPTION("trim", "TRIM"),
             OPTION("withscores", "WITHSCORES"), OPTION("withpayloads", "WITHPAYLOADS"),
             ARG("max", INTEGER, .flags = ARG_OPTIONAL, .token = "MAX"))},
     {SUGGESTION_ROW("ft.suglen", cmd_ft_suglen, 2, CMD_READONLY, "1.0.0", "O(1)",

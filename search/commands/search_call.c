@@ -15,7 +15,6 @@
 
 #define UNLOCKED_TRIES 2
 #define STALE_TRIES 3 /* for one batch: another process may publish keys of its shards first */
-#define STEPS_A_MICROSECOND 40u /* the library's steps for one of cmd_step */
 /* A command that has done much would lose it if it ran again, so it waits longer for a lock. */
 #define LONG_PATIENCE_US 100000u
 #define SAME_WAIT_NS 10000000000LL /* a parked command comes again far sooner */
@@ -34,6 +33,20 @@ come_again(struct search_call *call)
     if (call->cmd->tx->want == SHM_WANT_NOTHING)
         call->cmd->tx->want = SHM_WANT_LOCK;
     return ft_fail_owner(&call->work);
+}
+
+struct ft_settings
+search_call_settings(const struct search_call *call)
+{
+    const struct engine *e = call->cmd->engine;
+    /* A limit of -1 becomes the largest number. */
+    return (struct ft_settings){.dialect = (unsigned)config_number(e, PARAM_SEARCH_DEFAULT_DIALECT),
+        .scorer = (unsigned)config_number(e, PARAM_SEARCH_DEFAULT_SCORER),
+        .prefix_min = (uint64_t)config_number(e, PARAM_SEARCH_MIN_PREFIX),
+        .expansions_max = (uint64_t)config_number(e, PARAM_SEARCH_MAX_PREFIX_EXPANSIONS),
+        .search_rows_max = (uint64_t)config_number(e, PARAM_SEARCH_MAX_SEARCH_RESULTS),
+        .aggregate_rows_max = (uint64_t)config_number(e, PARAM_SEARCH_MAX_AGGREGATE_RESULTS),
+        .profile = call->profile};
 }
 
 /* ---- steps and time ---- */
@@ -60,7 +73,7 @@ search_call_report(void *arg, uint64_t steps)
 {
     struct search_call *call = arg;
     struct cmd *c = call->cmd;
-    if (!cmd_step(c, steps / STEPS_A_MICROSECOND))
+    if (!cmd_step(c, steps / SEARCH_STEPS_A_MICROSECOND))
         return false;
     if (!holds_shards(call) && !shm_gate_is_open(c->engine->region)) {
         c->tx->want = SHM_WANT_LOCK; /* a load waits for the view's pin */
@@ -184,7 +197,7 @@ find_progress(struct search_call *call, struct progress *p)
         return false;
     const struct shm_search_index_sh *sh = call->index->sh;
     *p = (struct progress){sh->walking, (uint32_t)sh->whole_fields, search_walk_progress(sh)};
-    if (sh->format != FT_SEGMENT_FORMAT)
+    if (sh->format != call->index->schema->format)
         *p = (struct progress){.walking = true};
     search_call_unlock(call, taken);
     return true;

@@ -20,6 +20,8 @@
 #include "search/query/ft_request.h"
 #include "search/store/search_view.h"
 
+#define SEARCH_STEPS_A_MICROSECOND 40u /* the library's steps for one of cmd_step */
+
 /* Client libraries compare these errors, so each command has the one that RediSearch 2 gave. */
 enum search_missing {
     SEARCH_NO_SUCH_INDEX,   /* NAME: no such index */
@@ -47,6 +49,7 @@ struct search_call {
      * again, and the third time with all shards locked. */
     bool keys_changed;
     int64_t began_ns;
+    struct ft_profile *profile; /* set by FT.PROFILE */
     /* search_call.c's own */
     bool may_wait;
     int64_t timeout_ms;
@@ -55,6 +58,12 @@ struct search_call {
 /* Writes the reply and returns true; or returns false, and the work's error is the reply. */
 typedef bool search_call_fn(struct search_call *call);
 void search_call_run(struct cmd *c, const struct search_target *target, search_call_fn *fn);
+
+/* The answers of FT.SEARCH and FT.AGGREGATE, which FT.PROFILE runs too. */
+search_call_fn cmd_ft_search_answer, cmd_ft_aggregate_answer;
+
+/* The server's parameters as they are now. */
+struct ft_settings search_call_settings(const struct search_call *call);
 
 /* Takes call->view, once the walk over existing keys has brought all that the request needs. With
  * `request` NULL the command needs every field. `timeout_ms` is that of struct ft_request. */

@@ -178,8 +178,10 @@ take_json_scalar(struct intake *in, const struct json_at *at)
         return true;
     if (json_token_is_number(&token) && type == FT_TYPE_NUMERIC)
         return add_number(in, json_token_real(&token));
-    if ((token.kind == JSON_TRUE || token.kind == JSON_FALSE) && type == FT_TYPE_TAG)
+    if ((token.kind == JSON_TRUE || token.kind == JSON_FALSE) && type == FT_TYPE_TAG) {
+        in->values->first_is_boolean |= in->values->count == 0;
         return add_string(in, token.kind == JSON_TRUE ? FT_TEXT("true") : FT_TEXT("false"));
+    }
     if (token.kind != JSON_STRING || type == FT_TYPE_NUMERIC || type == FT_TYPE_VECTOR)
         return misfit_plainly(in, "Invalid JSON type for the field's type");
     struct ft_text text;
@@ -261,9 +263,9 @@ take_json_field(struct intake *in)
 
 /* The value lasts as long as the trial; it is absent if the key or the index has none. */
 static bool
-load_for_rule(struct intake *in, const struct ft_locator *locator, struct ft_text *value)
+load_for_rule(struct intake *in, const struct ft_locator *locator, struct ft_value *value)
 {
-    *value = (struct ft_text){0};
+    *value = (struct ft_value){0};
     if (!locator->identifier.bytes)
         return true;
     struct ft_text found;
@@ -271,11 +273,11 @@ load_for_rule(struct intake *in, const struct ft_locator *locator, struct ft_tex
         return ft_source_load(in->source, locator, false, value, &in->trial) || trial_failed(in);
     if (!find_in_hash(in, locator->identifier, &found))
         return true;
-    *value = found;
-    return ft_keep(&in->trial, value) || trial_failed(in);
+    *value = ft_string(found);
+    return ft_keep(&in->trial, &value->text) || trial_failed(in);
 }
 
-/* An expression that cannot be evaluated, as for a property that the key lacks, is false. */
+/* An expression that cannot be evaluated is false. */
 static bool
 pass_filter(struct intake *in)
 {
@@ -285,15 +287,13 @@ pass_filter(struct intake *in)
         return trial_failed(in);
     for (uint32_t i = 0; i < s->filter_input_count; i++) {
         const struct ft_filter_input *input = &s->filter_inputs[i];
-        struct ft_text value = in->document->key;
         double number;
+        row[i] = ft_string(in->document->key);
         if (!ft_text_equal(input->locator.identifier, FT_TEXT("__key")) &&
-            !load_for_rule(in, &input->locator, &value))
+            !load_for_rule(in, &input->locator, &row[i]))
             return false;
-        if (input->is_numeric && ft_number_read(value, &number))
+        if (input->is_numeric && ft_value_to_number(&row[i], &number))
             row[i] = ft_number(number);
-        else if (value.bytes)
-            row[i] = ft_string(value);
     }
     if (ft_expression_evaluate(s->filter, row, &result, &in->trial) && ft_value_is_true(&result))
         return true;
@@ -306,15 +306,15 @@ static bool
 take_score_and_language(struct intake *in)
 {
     struct ft_document *d = in->document;
-    struct ft_text score, language;
+    struct ft_value score, language;
     double number;
     if (!load_for_rule(in, &in->schema->score_field, &score) ||
         !load_for_rule(in, &in->schema->language_field, &language))
         return false;
-    if (ft_number_read(score, &number) && fabs(number) < 1e30)
+    if (ft_value_to_number(&score, &number) && fabs(number) < 1e30)
         d->score = (float)number;
-    if (language.bytes)
-        ft_language_find(language, &d->language);
+    if (language.kind == FT_STRING)
+        ft_language_find(language.text, &d->language);
     fingerprint(in, &d->score, sizeof d->score);
     fingerprint(in, &d->language, sizeof d->language);
     return true;
@@ -331,7 +331,8 @@ take_document(struct intake *in)
         bool ignored = in->field->noindex && !in->field->sortable;
         if (!ignored && !(in->source->json ? take_json_field(in) : take_hash_field(in)))
             return;
-        uint32_t end_of_field = in->values->count * 2 + in->values->present;
+        uint32_t end_of_field = in->values->count * 4 + in->values->first_is_boolean * 2u +
+            in->values->present;
         fingerprint(in, &end_of_field, sizeof end_of_field);
     }
 }

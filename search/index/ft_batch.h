@@ -32,8 +32,9 @@ enum ft_verdict {
 
 /* The values of one field of one document. */
 struct ft_values {
-    bool present;   /* the key has the field, if only as an empty array or null */
-    uint32_t count; /* above 1 only for JSON */
+    bool present;          /* the key has the field, if only as an empty array or null */
+    bool first_is_boolean; /* TAG of JSON */
+    uint32_t count;        /* above 1 only for JSON */
     union {
         struct ft_text *texts; /* TEXT, TAG; VECTOR: the elements as a hash has them */
         double *numbers;       /* NUMERIC; GEO: cells */

@@ -16,7 +16,7 @@
 
 #define STEMMED_MIN 4u
 #define WORDS_AHEAD 32u
-#define VALUE_GAP 100u /* positions between the texts of a JSON array */
+#define VALUE_GAP 99u /* positions between the texts of a JSON array */
 #define FREQUENCY_MAX (1u << 24)
 #define END_OF_CHAIN UINT32_MAX
 #define FIRST_SLOTS_MAX 16384u
@@ -204,17 +204,17 @@ index_word(struct builder *b, const struct ft_field *field, uint32_t number)
         add_occurrence(b, &terms_of(b)[stem], field, frequency_of(field->weight / 5));
 }
 
-/* Takes the next words that are no stop words off *rest, and gives the numbers of their terms.
+/* Takes the next words that are no stop words, and gives the numbers of their terms.
  * Their stems are on the way from memory meanwhile. Returns how many there are. */
 static uint32_t
-take_words(struct builder *b, const struct ft_field *field, struct ft_text *rest,
+take_words(struct builder *b, const struct ft_field *field, struct ft_words *words,
     uint32_t numbers[WORDS_AHEAD])
 {
     char term[FT_TERM_MAX];
     uint32_t count = 0;
     size_t len;
     ft_term_begin(term, FT_TERM_WORD, field);
-    while (count < WORDS_AHEAD && ft_word_take(rest, term + 1, &len) && ft_step(b->work, 4)) {
+    while (count < WORDS_AHEAD && ft_words_take(words, term + 1, &len) && ft_step(b->work, 4)) {
         const struct term *t = len ? find_or_add_term(b, (struct ft_text){term, 1 + len}) : NULL;
         if (!t)
             continue;
@@ -230,12 +230,15 @@ static bool
 index_text(struct builder *b, const struct ft_field *field, struct ft_text rest)
 {
     uint32_t numbers[WORDS_AHEAD], count = WORDS_AHEAD;
+    struct ft_words words = {.rest = rest,
+        .rules = ft_schema_word_rules(b->writer.schema, b->language),
+        .work = b->work};
     if (!rest.len && field->index_empty) {
         const struct term *t = find_or_add_term(b, (struct ft_text){&(char){FT_TERM_WORD}, 1});
         return t && index_word(b, field, (uint32_t)(t - terms_of(b)));
     }
     while (count == WORDS_AHEAD && !b->work->stop) {
-        count = take_words(b, field, &rest, numbers);
+        count = take_words(b, field, &words, numbers);
         for (uint32_t i = 0; i < count && !b->work->stop; i++)
             index_word(b, field, numbers[i]);
     }
@@ -297,7 +300,8 @@ store_sort_text(struct buf *items, const struct ft_field *field, const struct ft
             items, (const char[1 + sizeof(uint32_t)]){FT_TEXT_IN_TERM}, 1 + sizeof(uint32_t));
         return;
     }
-    buf_append(items, &(const char){FT_TEXT_INLINE}, 1);
+    buf_append(
+        items, &(const char){values->first_is_boolean ? FT_TEXT_BOOLEAN : FT_TEXT_INLINE}, 1);
     if (!field->sortable || field->unf)
         buf_append(items, text.bytes, text.len);
     else if (buf_reserve(items, room))

@@ -140,6 +140,27 @@ read_weight(struct ft_field *f, struct ft_args *a)
             ft_fail(a->work, "Bad arguments for weight: Value is outside acceptable bounds"));
 }
 
+/* Is the word so many places ahead a type, or AS? */
+static bool
+follows_a_name(struct ft_args a, size_t ahead)
+{
+    if (ft_args_left(&a) <= ahead)
+        return false;
+    a.at += ahead;
+    return ft_args_take(&a, "AS") || ft_args_take(&a, "GEOSHAPE") ||
+        ft_args_try_choice(&a, ft_type_names) >= 0;
+}
+
+/* A field may be named like an option, as in "weight NUMERIC". It may also be named like a type, so
+ * in "SORTABLE text TEXT" the first word is an option. */
+static bool
+at_next_field(struct ft_args a)
+{
+    static const char *const with_argument[] = {"WEIGHT", "SEPARATOR", "PHONETIC", NULL};
+    return follows_a_name(a, 1) &&
+        (!follows_a_name(a, 2) || ft_args_try_choice(&a, with_argument) >= 0);
+}
+
 /* False: the next word is no option of this type, or the work has stopped. */
 static bool
 take_field_option(struct ft_field *f, struct ft_args *a)
@@ -199,7 +220,7 @@ ft_field_read(struct ft_field *f, bool on_json, struct ft_args *a)
     f->separator = on_json || type != FT_TYPE_TAG ? 0 : ',';
     if (type == FT_TYPE_VECTOR && !read_vector_format(&f->vector, a))
         return false;
-    while (take_field_option(f, a))
+    while (!at_next_field(*a) && take_field_option(f, a))
         continue;
     if (w->stop)
         return false;

@@ -8,7 +8,7 @@ ft_term_of_tag(char term[FT_TERM_MAX], const struct ft_field *field, struct ft_t
 {
     size_t n = ft_term_begin(term, FT_TERM_TAG, field);
     if (!field->case_sensitive)
-        return n + ft_lower(tag, term + n, FT_WORD_MAX);
+        return n + ft_tag_fold(tag, term + n);
     size_t len = tag.len < FT_WORD_MAX ? tag.len : FT_WORD_MAX;
     memcpy(term + n, tag.bytes, len);
     return n + len;
@@ -390,7 +390,7 @@ ft_column_text(const struct ft_segment *s, const struct ft_column *c, struct ft_
 {
     const uint32_t offset = c->items + items.first, len = items.end - items.first - 1;
     uint32_t number;
-    if (*ft_segment_at(s, offset) == FT_TEXT_INLINE)
+    if (*ft_segment_at(s, offset) != FT_TEXT_IN_TERM)
         return ft_segment_text(s, offset + 1, len, text, w) && ft_step(w, 2 + len / 64);
     ft_segment_copy(s, offset + 1, sizeof number, &number);
     return copy_tag_of_term(s, number, text, w);

@@ -304,13 +304,24 @@ struct ft_column {
     uint32_t order, owners; /* doubles: the items by value; with `starts`, each item's document */
     uint32_t codes, scales; /* vectors: see ft_vector.h */
     uint32_t linked;        /* vectors: see ft_graph.h; it may rise at any time */
+    /* Vectors with a graph. `hashes` has the hash of each item, ascending, and `owners` the
+     * document of each hash. `buckets` has where each ft_column_bucket begins, and the count. */
+    uint32_t hashes, buckets;
+    uint32_t different; /* hashes; also the number of buckets */
 };
+
+static inline uint32_t
+ft_column_bucket(const struct ft_column *c, uint64_t hash)
+{
+    return (uint32_t)((hash >> 32) * c->different >> 32);
+}
 
 enum ft_text_form {
     FT_TEXT_INLINE,
     /* 4 bytes have the number of a term with this text. A long tag, such as an id, would otherwise
      * be stored twice. */
     FT_TEXT_IN_TERM,
+    FT_TEXT_BOOLEAN, /* "true" or "false", inline, from a boolean of JSON */
 };
 #define FT_INLINE_TAG_MAX 15u /* bytes; a longer one may be FT_TEXT_IN_TERM, unless SORTABLE */
 

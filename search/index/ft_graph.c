@@ -54,45 +54,40 @@ ft_vectors_read(const struct ft_vectors *v, uint32_t item, double *numbers)
         numbers[i] = (int8_t)bytes[i] * step;
 }
 
-static uint64_t
-hash_item(const struct ft_vectors *v, uint32_t item)
+uint64_t
+ft_graph_name(const struct ft_vectors *v, uint32_t item)
 {
     char bytes[ITEM_MAX];
     return ft_vector_hash(copy_item(v, item, bytes));
 }
 
-bool
-ft_graph_name(const struct ft_vectors *v, uint32_t document, uint32_t item, struct ft_text *name,
-    struct ft_work *w)
+/* The first of these places whose hash is above `name`, or with `or_equal` not below it. */
+static uint32_t
+first_hash_above(const struct ft_vectors *v, struct ft_span places, uint64_t name, bool or_equal)
 {
-    const uint64_t hash = hash_item(v, item);
-    const struct ft_span key = ft_segment_key_span(v->segment, document);
-    const size_t key_len = key.end - key.first;
-    char *bytes = ft_scratch(w, sizeof hash + key_len, 1);
-    if (!bytes)
-        return false;
-    memcpy(bytes, &hash, sizeof hash);
-    ft_segment_copy(v->segment, v->segment->head.keys + key.first, key_len, bytes + sizeof hash);
-    *name = (struct ft_text){bytes, sizeof hash + key_len};
-    return true;
+    while (places.first < places.end) {
+        const uint32_t middle = places.first + (places.end - places.first) / 2;
+        const uint64_t hash = FT_ITEM(v->segment, uint64_t, v->column.hashes, middle);
+        if (hash > name || (or_equal && hash == name))
+            places.end = middle;
+        else
+            places.first = middle + 1;
+    }
+    return places.first;
 }
 
-uint32_t
-ft_graph_find(const struct ft_vectors *v, struct ft_text name, uint64_t generation)
+struct ft_span
+ft_graph_find(const struct ft_vectors *v, uint64_t name)
 {
-    uint64_t hash;
-    xassert(name.len >= sizeof hash);
-    memcpy(&hash, name.bytes, sizeof hash);
-    const uint32_t document = ft_segment_find(
-        v->segment, (struct ft_text){name.bytes + sizeof hash, name.len - sizeof hash});
-    if (document == FT_NO_DOCUMENT ||
-        !ft_state_lives(ft_segment_state(v->segment, document), generation))
-        return FT_NO_DOCUMENT;
-    const struct ft_span span = ft_column_span(v->segment, &v->column, document);
-    for (uint32_t item = span.first; item < span.end; item++)
-        if (hash_item(v, item) == hash)
-            return document;
-    return FT_NO_DOCUMENT;
+    if (v->column.count == 0)
+        return (struct ft_span){0, 0};
+    xassert(v->column.buckets != 0);
+    const uint32_t bucket = ft_column_bucket(&v->column, name);
+    struct ft_span places = {FT_ITEM(v->segment, uint32_t, v->column.buckets, bucket),
+        FT_ITEM(v->segment, uint32_t, v->column.buckets, bucket + 1)};
+    places.first = first_hash_above(v, places, name, true);
+    places.end = first_hash_above(v, places, name, false);
+    return places;
 }
 
 void

@@ -1,9 +1,9 @@
 /* ft_graph.h - what segments have to do with the graph of a vector field.
  *
- * The owner keeps the graph (search/store/search_graph.h). Each vector of a document is a member,
- * whose name is a hash of the vector and then the key. So a member stays right when a merge moves
- * its document, or when other fields of the key change. A member that no living document has is
- * garbage, and queries pass over it.
+ * The owner keeps the graph (search/store/search_graph.h). Each different vector is one member,
+ * whose name is a hash of the vector, and each segment lists its documents by these hashes. So
+ * copies of a vector take no links or candidates from other vectors, and a member stays right when
+ * documents move. A member that no living document has is garbage, and queries pass over it.
  *
  * Each column counts its leading documents that are linked: all their vectors are members. The
  * owner raises that count, and queries scan the documents behind it.
@@ -37,11 +37,18 @@ void ft_vectors_read(const struct ft_vectors *v, uint32_t item, double *numbers)
 /* Writes into the segment, without a lock. The graph's changes have been committed. */
 void ft_vectors_set_linked(const struct ft_vectors *v, uint32_t documents);
 
-/* The name of the member for one of the document's items, in the work's scratch memory. */
-bool ft_graph_name(const struct ft_vectors *v, uint32_t document, uint32_t item,
-    struct ft_text *name, struct ft_work *w);
-/* The member's document, if it is in this segment and lives. Else FT_NO_DOCUMENT. */
-uint32_t ft_graph_find(const struct ft_vectors *v, struct ft_text name, uint64_t generation);
+/* The name of the item's member. */
+uint64_t ft_graph_name(const struct ft_vectors *v, uint32_t item);
+/* The places of the member's documents in this segment, for ft_graph_document. The documents
+ * ascend; dead ones are among them, and one that has the vector twice comes twice. */
+struct ft_span ft_graph_find(const struct ft_vectors *v, uint64_t name);
+
+static inline uint32_t
+ft_graph_document(const struct ft_vectors *v, uint32_t place)
+{
+    return FT_ITEM(v->segment, uint32_t, v->column.owners, place);
+}
+
 /* Gives the result of a merge the counts of its sources. `numbers`: see ft_segment_merge. */
 void ft_graph_carry_over(const struct ft_schema *schema, const struct ft_segment *sources,
     uint32_t n, uint32_t *const *numbers, struct buf *result);

@@ -11,11 +11,11 @@
 #include "search/base/ft_expression.h"
 #include "search/base/ft_words.h"
 #include "search/index/ft_field.h"
-#include "search/index/ft_source.h"
+#include "search/index/ft_segment.h"
 
 #define STOPWORDS_MAX 1024u
 #define SYNONYMS_MAX 65536u
-/* Words grow in lower case, and the schema's memory must hold all that were accepted. */
+/* Words grow when they are folded, and the schema's memory must hold all that were accepted. */
 #define SYNONYM_BYTES_MAX (FT_MEMORY_MAX / 4)
 
 static const char *const english_stopwords[] = {"a", "an", "and", "are", "as", "at", "be", "but",
@@ -50,13 +50,10 @@ read_texts(
 }
 
 static bool
-read_stopwords(struct ft_schema *s, struct ft_args *a)
+fold_stopwords(struct ft_schema *s)
 {
-    s->has_stopwords = true;
-    if (!read_texts(a, "STOPWORDS", STOPWORDS_MAX, &s->stopwords, &s->stopword_count))
-        return false;
     for (uint32_t i = 0; i < s->stopword_count; i++)
-        if (!ft_keep_lower(a->work, &s->stopwords[i]))
+        if (!ft_keep_folded(&s->memory, ft_schema_word_rules(s, s->language), &s->stopwords[i]))
             return false;
     qsort(s->stopwords, s->stopword_count, sizeof *s->stopwords, compare_texts);
     return true;
@@ -76,7 +73,7 @@ read_index_option(struct ft_schema *s, struct ft_args *a)
     const struct ft_flag flags[] = {{"NOOFFSETS", &s->no_offsets}, {"NOHL", &s->no_highlight},
         {"NOFREQS", &s->no_freqs}, {"NOFIELDS", &s->no_fields},
         {"MAXTEXTFIELDS", &s->max_text_fields}, {"SKIPINITIALSCAN", &s->skip_initial_scan},
-        {"ASYNC", NULL}, {0}};
+        {"UNICODEWORDS", &s->unicode_words}, {"ASYNC", NULL}, {0}};
     if (ft_args_take_flag(a, flags))
         return true;
     if (ft_args_take(a, "ON")) {
@@ -88,13 +85,16 @@ read_index_option(struct ft_schema *s, struct ft_args *a)
     }
     if (ft_args_take(a, "PREFIX"))
         return read_texts(a, "PREFIX", FT_PREFIXES_MAX, &s->prefixes, &s->prefix_count);
-    if (ft_args_take(a, "STOPWORDS"))
-        return read_stopwords(s, a);
+    if (ft_args_take(a, "STOPWORDS")) {
+        s->has_stopwords = true;
+        return read_texts(a, "STOPWORDS", STOPWORDS_MAX, &s->stopwords, &s->stopword_count);
+    }
     if (ft_args_take(a, "FILTER"))
         return read_kept(a, "FILTER", &s->filter_text);
     if (ft_args_take(a, "LANGUAGE")) {
         s->has_language = true;
-        return ft_args_text(a, "LANGUAGE", &word) && ft_language_read(word, &s->language, w);
+        return ft_args_text(a, "LANGUAGE", &word) &&
+            (ft_language_find(word, &s->language) || ft_fail(w, "Invalid language"));
     }
     if (ft_args_take(a, "LANGUAGE_FIELD"))
         return read_kept(a, "LANGUAGE_FIELD", &s->language_field.identifier);
@@ -129,6 +129,8 @@ set_defaults(struct ft_schema *s)
             return false;
         for (uint32_t i = 0; i < s->stopword_count; i++)
             s->stopwords[i] = (struct ft_text){english_stopwords[i], strlen(english_stopwords[i])};
+    } else if (!fold_stopwords(s)) {
+        return false;
     }
     for (uint32_t i = 0; i < s->stopword_count; i++)
         if (s->stopwords[i].len > s->stopword_len_max)
@@ -162,7 +164,7 @@ compile_rules(struct ft_schema *s)
     for (size_t i = 0; s->on_json && i < 2; i++)
         if (locators[i]->identifier.bytes && !ft_locator_compile(locators[i], &s->memory))
             return false;
-    struct ft_scope scope = {.resolve = add_filter_input, .arg = s};
+    struct ft_scope scope = {.resolve = add_filter_input, .arg = s, .missing_is_false = true};
     if (s->filter_text.bytes)
         s->filter = ft_expression_read(s->filter_text, &scope, &s->memory);
     return !s->memory.stop;
@@ -193,6 +195,18 @@ add_fields(struct ft_schema *s, struct ft_args *a)
 }
 
 static bool
+set_format(struct ft_schema *s)
+{
+    uint32_t fingerprint;
+    if (!ft_words_fingerprint(s->language, &fingerprint, &s->memory))
+        return false;
+    if (s->language == FT_CHINESE || s->language_field.identifier.bytes)
+        fingerprint ^= ft_chinese_version();
+    s->format = (uint64_t)fingerprint << 32 | FT_SEGMENT_FORMAT;
+    return true;
+}
+
+static bool
 read_definition(struct ft_schema *s, struct ft_args *a)
 {
     while (!ft_args_take(a, "SCHEMA")) {
@@ -201,7 +215,7 @@ read_definition(struct ft_schema *s, struct ft_args *a)
         if (!read_index_option(s, a))
             return false;
     }
-    return set_defaults(s) && add_fields(s, a) && compile_rules(s);
+    return set_defaults(s) && add_fields(s, a) && compile_rules(s) && set_format(s);
 }
 
 struct ft_schema *
@@ -285,7 +299,7 @@ read_synonyms(struct ft_schema *s, struct ft_args *a)
         return false;
     while (ft_args_left(a)) {
         synonym.word = ft_args_next(a);
-        if (!ft_keep_lower(a->work, &synonym.word))
+        if (!ft_keep_folded(a->work, ft_schema_word_rules(s, s->language), &synonym.word))
             return false;
         if (s->synonym_count == s->synonym_peak &&
             !(s->synonyms = ft_grow(a->work, s->synonyms, s->synonym_peak++, sizeof synonym)))
@@ -395,6 +409,14 @@ ft_schema_covers(const struct ft_schema *s, struct ft_text key)
         if (ft_text_begins(key, s->prefixes[i]))
             return true;
     return false;
+}
+
+unsigned
+ft_schema_word_rules(const struct ft_schema *s, unsigned language)
+{
+    return (s->language == FT_TURKISH ? FT_DOTLESS_I : 0u) |
+        (s->unicode_words ? FT_UNICODE_WORDS : 0u) |
+        (language == FT_CHINESE ? FT_UNICODE_WORDS | FT_CHINESE_WORDS : 0u);
 }
 
 bool

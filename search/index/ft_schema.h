@@ -62,13 +62,16 @@ struct ft_filter_input {
 };
 
 struct ft_synonym {
-    struct ft_text word, group; /* the word is in lower case */
+    struct ft_text word, group; /* the word is folded */
     uint64_t since;             /* it holds for documents whose stamp is at least this */
 };
 
 /* Read-only for all but ft_schema.c. All texts have a NUL behind them. */
 struct ft_schema {
-    bool on_json;
+    /* FT_SEGMENT_FORMAT, and in the upper half a fingerprint of the libraries that make words. An
+     * index that was stored with another format must be built again. */
+    uint64_t format;
+    bool on_json, unicode_words;
     struct ft_text *prefixes; /* at least one; the empty one stands for all keys */
     uint32_t prefix_count;
     struct ft_field *fields;
@@ -82,7 +85,7 @@ struct ft_schema {
     double score;
     struct ft_locator language_field, score_field; /* their identifiers are optional */
     bool has_stopwords;                            /* STOPWORDS was given */
-    struct ft_text *stopwords;                     /* in lower case, sorted */
+    struct ft_text *stopwords;                     /* folded, sorted */
     uint32_t stopword_count;
     size_t stopword_len_max;
     struct ft_synonym *synonyms; /* by word, after ft_schema_sort_synonyms */
@@ -123,7 +126,10 @@ void ft_schema_set_synonyms_since(struct ft_schema *s, uint64_t stamp);
 const struct ft_field *ft_schema_field(const struct ft_schema *s, struct ft_text name);
 /* Does the key begin with one of the prefixes? */
 bool ft_schema_covers(const struct ft_schema *s, struct ft_text key);
-/* The word is in lower case. */
+/* The rules (ft_words.h) for a document or a query in this language. Only the index's own language
+ * decides on case, so that a word always finds its own spelling. */
+unsigned ft_schema_word_rules(const struct ft_schema *s, unsigned language);
+/* The word is folded. */
 bool ft_schema_is_stopword(const struct ft_schema *s, struct ft_text word);
 /* The name of the index's language, in lower case. */
 const char *ft_schema_language(const struct ft_schema *s);

@@ -15,8 +15,9 @@
 #include "lib/base/buf.h"
 #include "search/index/ft_batch.h"
 
-/* Changes with the layout of segments, and with the way in which text becomes terms. */
-#define FT_SEGMENT_FORMAT 4u
+/* Changes with the layout of segments, and with the way in which values become terms. It is the
+ * lower half of an index's format (struct ft_schema). */
+#define FT_SEGMENT_FORMAT 5u
 #define FT_SEGMENT_MAX (512u << 20) /* bytes; a build or merge that needs more fails */
 #define FT_LEAF 8192u
 #define FT_FANOUT 512u

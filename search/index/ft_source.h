@@ -6,6 +6,7 @@
 #define KVSTASH_SEARCH_INDEX_FT_SOURCE_H
 
 #include "lib/json/json_match.h"
+#include "search/base/ft_value.h"
 #include "search/index/ft_schema.h"
 
 /* Gets a field of a hash. False ends the walk. */
@@ -29,10 +30,11 @@ bool ft_locator_compile(struct ft_locator *l, struct ft_work *w);
 bool ft_source_match(const struct ft_source *source, const struct json_path *path,
     struct json_matches *matches, struct ft_work *w);
 
-/* The value as replies show it, in the work's memory; value->bytes is NULL if the key has none.
- * Of JSON it is the first match: a string without quotes, true and false as 1 and 0, and all else
- * as JSON text. With `all_matches` (dialect 3) it is a JSON array of the matches. */
+/* The value, in the work's memory; FT_ABSENT if the key has none. A hash has strings. Of JSON it is
+ * the first match: null, a string, a number that is shown with its own digits, 1 for true, 0 for
+ * false, or the text of an array or object. With `all_matches` (dialect 3) an array gives its first
+ * element, and the value is shown as a JSON array of all matches. */
 bool ft_source_load(const struct ft_source *source, const struct ft_locator *locator,
-    bool all_matches, struct ft_text *value, struct ft_work *w);
+    bool all_matches, struct ft_value *value, struct ft_work *w);
 
 #endif

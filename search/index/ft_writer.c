@@ -1,6 +1,7 @@
 /* ft_writer.c - writes the bytes of a segment (see ft_writer.h). */
 #include "search/index/ft_writer.h"
 
+#include "search/index/ft_graph.h"
 #include "search/index/ft_vector.h"
 
 #define PUT(to, type, value) put(to, &(type){value}, sizeof(type))
@@ -321,6 +322,53 @@ place_order(struct ft_writer *wr, struct buf *out, struct ft_column *c)
     ft_scratch_release(wr->work, mark);
 }
 
+/* Fills `keys` with each vector's hash and document, in the order of both. */
+static bool
+sort_hashes(struct ft_writer *wr, const struct buf *out, const struct ft_column *c,
+    uint32_t item_bytes, struct ft_keyed *keys)
+{
+    const uint32_t *starts = (const void *)(out->data + c->starts);
+    for (uint32_t item = 0, document = 0; item < c->count && ft_step(wr->work, 4); item++) {
+        const struct ft_text bytes = {out->data + c->items + (size_t)item * item_bytes, item_bytes};
+        while (c->starts && starts[document + 1] <= item)
+            document++;
+        keys[item] = (struct ft_keyed){ft_vector_hash(bytes), c->starts ? document : item};
+    }
+    return !wr->work->stop && ft_sort_keyed(wr->work, keys, c->count);
+}
+
+static void
+place_sorted_hashes(
+    struct ft_writer *wr, struct buf *out, struct ft_column *c, const struct ft_keyed *keys)
+{
+    for (uint32_t i = 0; i < c->count; i++)
+        c->different += i == 0 || keys[i].key != keys[i - 1].key;
+    c->hashes = place(wr, out, NULL, c->count * sizeof(uint64_t), 8);
+    c->owners = place(wr, out, NULL, c->count * sizeof(uint32_t), 4);
+    c->buckets = place(wr, out, NULL, (c->different + 1) * sizeof(uint32_t), 4);
+    if (wr->work->stop)
+        return;
+    uint64_t *hashes = (void *)(out->data + c->hashes);
+    uint32_t *owners = (void *)(out->data + c->owners), *buckets = (void *)(out->data + c->buckets);
+    for (uint32_t i = 0; i < c->count; i++) {
+        hashes[i] = keys[i].key;
+        owners[i] = keys[i].item;
+        buckets[ft_column_bucket(c, keys[i].key) + 1]++;
+    }
+    for (uint32_t i = 0; i < c->different; i++)
+        buckets[i + 1] += buckets[i];
+}
+
+static void
+place_hashes(struct ft_writer *wr, struct buf *out, struct ft_column *c, uint32_t item_bytes)
+{
+    const struct ft_arena mark = wr->work->scratch;
+    struct ft_keyed *keys = ft_scratch(wr->work, c->count, sizeof *keys);
+    if (keys && !wr->work->stop && sort_hashes(wr, out, c, item_bytes, keys))
+        place_sorted_hashes(wr, out, c, keys);
+    ft_scratch_release(wr->work, mark);
+}
+
 static void
 place_column(struct ft_writer *wr, struct buf *out, const struct ft_field *field)
 {
@@ -333,6 +381,8 @@ place_column(struct ft_writer *wr, struct buf *out, const struct ft_field *field
     c.items = place_part(wr, out, &from->items, 8);
     if (field->type == FT_TYPE_NUMERIC || field->type == FT_TYPE_GEO)
         place_order(wr, out, &c);
+    if (ft_field_has_graph(field))
+        place_hashes(wr, out, &c, ft_column_item_bytes(field));
     if (from->codes.len) {
         c.codes = place_part(wr, out, &from->codes, FT_CODE_ALIGNMENT);
         c.scales = place_part(wr, out, &from->scales, 8);

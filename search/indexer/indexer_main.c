@@ -105,7 +105,7 @@ find_chores(struct engine *e, const struct search_index *index, struct chores *c
         return false;
     const bool there = search_catalog_has(e, index);
     if (there)
-        *chores = (struct chores){.other_format = index->sh->format != FT_SEGMENT_FORMAT,
+        *chores = (struct chores){.other_format = index->sh->format != index->schema->format,
             .walking = index->sh->walking,
             .has_cursors = index->sh->cursors != 0,
             .walk_shard = search_walk_shard(e, index),
@@ -115,7 +115,15 @@ find_chores(struct engine *e, const struct search_index *index, struct chores *c
     return there;
 }
 
-/* Another version of the program has written the segments. */
+/* Graphs do not depend on words, so they outlast a change of libraries. */
+static bool
+drop_outdated_graphs(struct engine *e, struct shm_search_index_sh *sh)
+{
+    return (uint32_t)sh->format == FT_SEGMENT_FORMAT ||
+        (search_graph_free_all(e, sh) && shm_tx_set64(&e->tx, &sh->graphs, 0));
+}
+
+/* Another version of the program, or of its libraries, has written the segments. */
 static bool
 begin_anew(struct engine *e, const struct search_index *index)
 {
@@ -123,7 +131,8 @@ begin_anew(struct engine *e, const struct search_index *index)
     return search_begin(e, SEARCH_HOME_ONLY, true) &&
         search_end(e,
             search_catalog_has(e, index) && search_segments_retire_all(e, index->sh) &&
-                shm_tx_set64(tx, &index->sh->format, FT_SEGMENT_FORMAT) &&
+                drop_outdated_graphs(e, index->sh) && shm_tx_set64(tx, &index->sh->failures, 0) &&
+                shm_tx_set64(tx, &index->sh->format, index->schema->format) &&
                 shm_tx_set64(tx, &index->sh->documents, 0) &&
                 shm_tx_set64(tx, &index->sh->length_sum, 0) &&
                 shm_tx_set64(tx, &index->sh->whole_fields, 0) && search_walk_restart(e, index));

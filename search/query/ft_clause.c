@@ -7,6 +7,8 @@
 #include "search/query/ft_parser.h"
 #include "search/query/ft_probe.h"
 
+#define JOINED_TAG_MAX (4 * (size_t)FT_WORD_MAX) /* bytes; no later one reaches the term */
+
 /* Without a field the node matches nothing. */
 static bool
 field_node(struct ft_parser *p, enum ft_node_kind kind, const struct ft_field *field,
@@ -35,6 +37,8 @@ take_bare_tag(struct ft_parser *p, struct ft_atom *atom)
     bool star_before = ft_parser_ahead(p, 0) == '*';
     size_t first = p->at += star_before, end = first;
     for (int c; (c = ft_parser_ahead(p, 0)) != FT_END && c != '|' && c != '}' && c != '*';) {
+        if (c == '$' && end > first && end < p->at) /* a blank, and then a parameter */
+            break;
         bool signs_number = c == '-' && isdigit(ft_parser_ahead(p, 1));
         if (c && strchr("\"$%()-:;@[]{~", c) && !signs_number)
             return ft_parser_syntax_error(p);
@@ -51,7 +55,7 @@ take_bare_tag(struct ft_parser *p, struct ft_atom *atom)
 }
 
 static bool
-take_tag(struct ft_parser *p, struct ft_atom *atom)
+take_tag_part(struct ft_parser *p, struct ft_atom *atom)
 {
     skip_blanks(p);
     size_t star = ft_parser_ahead(p, 0) == '*';
@@ -61,6 +65,42 @@ take_tag(struct ft_parser *p, struct ft_atom *atom)
     if (!(is_atom ? ft_parser_atom(p, atom) : take_bare_tag(p, atom)))
         return false;
     return atom->is_parameter || atom->form == FT_WILDCARD || ft_unescape(&atom->text, p->work);
+}
+
+static bool
+at_further_part(struct ft_parser *p, const struct ft_atom *last)
+{
+    skip_blanks(p);
+    const int c = ft_parser_ahead(p, 0);
+    return last->form == FT_EXACT && !last->quoted && (c == '$' || ft_is_letter(c));
+}
+
+/* Parameters and words in a row are one tag, with a blank between them. */
+static bool
+take_tag(struct ft_parser *p, struct ft_atom *atom)
+{
+    if (!take_tag_part(p, atom))
+        return false;
+    if (!at_further_part(p, atom))
+        return true;
+    struct ft_atom part = *atom;
+    struct buf joined = {0};
+    bool done = true;
+    for (; done;
+         done = take_tag_part(p, &part) && (part.form == FT_EXACT || ft_parser_syntax_error(p))) {
+        if (joined.len < JOINED_TAG_MAX) {
+            buf_append(&joined, part.text.bytes,
+                part.text.len < JOINED_TAG_MAX ? part.text.len : JOINED_TAG_MAX);
+            buf_append_str(&joined, " ");
+        }
+        if (!at_further_part(p, &part))
+            break;
+    }
+    atom->text = (struct ft_text){joined.data, joined.len - 1};
+    done = done && (!buf_failed(&joined) || ft_fail_memory(p->work)) &&
+        ft_keep(p->work, &atom->text) && ft_step(p->work, joined.len);
+    buf_destroy(&joined);
+    return done;
 }
 
 static bool

@@ -4,6 +4,7 @@
 #include <math.h>
 
 #include "lib/base/xassert.h"
+#include "lib/base/clock.h"
 #include "search/query/ft_probe.h"
 #include "search/query/ft_proximity.h"
 #include "search/query/ft_ranges.h"
@@ -338,6 +339,25 @@ filter_by_kind(
     }
 }
 
+typedef bool evaluate_fn(
+    struct ft_evaluation *e, const struct ft_node *node, double weight, struct ft_set *set);
+
+static bool
+evaluate_node(struct ft_evaluation *e, evaluate_fn *evaluate, const struct ft_node *node,
+    double weight, struct ft_set *set)
+{
+    struct ft_cost *costs = e->query->costs;
+    const int64_t began_ns = costs ? clock_ns() : 0;
+    const struct ft_arena mark = e->work->scratch;
+    const bool done = ft_step(e->work, 8) && evaluate(e, node, weight * node->weight, set);
+    ft_scratch_release(e->work, mark);
+    if (costs) {
+        costs[node->number].time_ns += clock_ns() - began_ns;
+        costs[node->number].documents += set->count;
+    }
+    return done;
+}
+
 bool
 ft_evaluate_filter(
     struct ft_evaluation *e, const struct ft_node *node, double weight, struct ft_set *set)
@@ -346,10 +366,7 @@ ft_evaluate_filter(
         set->count = 0;
         return true;
     }
-    struct ft_arena mark = e->work->scratch;
-    bool done = ft_step(e->work, 8) && filter_by_kind(e, node, weight * node->weight, set);
-    ft_scratch_release(e->work, mark);
-    return done;
+    return evaluate_node(e, filter_by_kind, node, weight, set);
 }
 
 static bool
@@ -374,10 +391,7 @@ produce_into(struct ft_evaluation *e, const struct ft_node *node, double weight,
     set->count = 0;
     if (!bound_of(e, node))
         return true;
-    struct ft_arena mark = e->work->scratch;
-    bool done = ft_step(e->work, 8) && produce_by_kind(e, node, weight * node->weight, set);
-    ft_scratch_release(e->work, mark);
-    return done;
+    return evaluate_node(e, produce_by_kind, node, weight, set);
 }
 
 bool

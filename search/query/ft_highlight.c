@@ -104,7 +104,7 @@ struct marker {
     const struct ft_query *query;
     const struct ft_field *field;
     struct ft_text text;
-    struct ft_text word, stem; /* the current word, in lower case */
+    struct ft_text word, stem; /* the current word, folded */
     struct word *words;
     uint32_t count;
     bool with_tags;
@@ -123,7 +123,7 @@ node_seeks_word(struct marker *m, const struct ft_node *node)
 {
     uint64_t steps = 0;
     struct ft_text stem;
-    if (!(node->fields >> m->field->text_number & 1) || ft_pattern_is_void(node))
+    if (!(node->fields >> m->field->text_number & 1) || ft_pattern_is_void(m->query, node))
         return false;
     bool matches = ft_pattern_matches(node, m->word, &steps);
     if (!ft_step(m->work, steps) || matches || node->form != FT_EXACT || node->verbatim)
@@ -150,11 +150,12 @@ static bool
 split_words(struct marker *m)
 {
     char word[FT_WORD_MAX], stem[FT_WORD_MAX];
-    struct ft_text rest = m->text, written;
+    struct ft_words text = {.rest = m->text, .rules = m->query->word_rules, .work = m->work};
+    struct ft_text written;
     if (!(m->words = ft_scratch(m->work, m->text.len / 2 + 1, sizeof *m->words)))
         return false;
-    while (ft_word_next(&rest, &written) && ft_step(m->work, 8)) {
-        m->word = (struct ft_text){word, ft_word_normalize(written, word)};
+    while (ft_words_next(&text, &written) && ft_step(m->work, 8)) {
+        m->word = (struct ft_text){word, ft_word_normalize(written, text.rules, word)};
         if (!ft_stem(m->query->options.language, m->word, &m->stem, m->work))
             return false;
         m->stem.bytes = memcpy(stem, m->stem.bytes, m->stem.len);
@@ -251,7 +252,7 @@ write_fragment(struct marker *m, struct ft_span words)
     words.end -= drops_last;
     write_span(m, words);
     last -= drops_last;
-    if (drops_last && last->sought)
+    if (drops_last && last->sought && ft_is_separator(m->text.bytes[last->end]))
         write_bytes(m, last->end, last->end + 1, true);
     buf_append(&m->out, m->options->separator.bytes, m->options->separator.len);
 }

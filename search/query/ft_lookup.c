@@ -57,6 +57,18 @@ find_exact(struct finder *f, enum ft_term_kind kind, struct ft_text text, ft_mas
 }
 
 static bool
+count_expansion(struct finder *f)
+{
+    const uint64_t each = f->query->options.settings.expansions_max;
+    const uint64_t all = each > FT_CLAUSES_MAX ? each : FT_CLAUSES_MAX;
+    return (f->lookup->count < each && f->expanded++ < all) ||
+        ft_fail(f->work,
+            "The patterns of the query match more than %ju terms: narrow them, or raise "
+            "search-max-prefix-expansions",
+            (uintmax_t)(f->lookup->count < each ? all : each));
+}
+
+static bool
 find_matching(struct finder *f, enum ft_term_kind kind, ft_mask fields)
 {
     char bytes[FT_TERM_MAX];
@@ -69,11 +81,7 @@ find_matching(struct finder *f, enum ft_term_kind kind, ft_mask fields)
         uint64_t steps = 4 + walk.count;
         struct ft_text text = {walk.term.bytes + head, walk.term.len - head};
         if (ft_pattern_matches(f->node, text, &steps))
-            done = f->expanded++ < FT_CLAUSES_MAX
-                ? add_term(f, walk.lists, fields)
-                : ft_fail(f->work,
-                      "The patterns of the query match more than %u terms: narrow them",
-                      FT_CLAUSES_MAX);
+            done = count_expansion(f) && add_term(f, walk.lists, fields);
         done = done && ft_step(f->work, steps);
     }
     ft_scratch_release(f->work, mark);
@@ -156,7 +164,7 @@ find_terms(struct finder *f)
         return find_exact(f, FT_TERM_MISSING, FT_TEXT(""), FT_ALL_FIELDS);
     if (node->form == FT_EXACT)
         return is_word ? find_word(f) : find_exact(f, FT_TERM_TAG, node->text, FT_ALL_FIELDS);
-    return ft_pattern_is_void(node) ||
+    return ft_pattern_is_void(f->query, node) ||
         find_matching(
             f, is_word ? FT_TERM_WORD : FT_TERM_TAG, is_word ? node->fields : FT_ALL_FIELDS);
 }

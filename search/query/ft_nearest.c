@@ -18,8 +18,9 @@
 #include "search/query/ft_proximity.h"
 
 #define CANDIDATES_MAX 512u
-#define PREFETCH_AHEAD 4u /* documents */
-#define EFFORT_MIN 64u    /* Redis's default of 10 finds only 0.6 of the nearest ten */
+#define COPIES_AT_ONCE 128u /* documents of one member that go through the filter together */
+#define PREFETCH_AHEAD 4u   /* documents */
+#define EFFORT_MIN 64u      /* Redis's default of 10 finds only 0.6 of the nearest ten */
 #define SCANS_A_MEMBER 80 /* a graph takes as long for one member as a scan for so many documents */
 
 struct nearest {
@@ -149,35 +150,84 @@ compare_documents(const void *p, const void *q, void *arg)
     return (a > b) - (a < b);
 }
 
-/* Creates the set of those linked documents of a segment that have one of the members and pass the
- * filter. Members that it has found leave `names`. */
-static bool
-sift_members(
-    struct nearest *n, uint32_t segment, struct ft_text *names, uint32_t count, struct ft_set *set)
+/* Moves linked, visible documents from *places to the set, until that has `count`. */
+static void
+take_documents(const struct nearest *n, struct ft_span *places, uint32_t count, struct ft_set *set)
 {
-    struct ft_evaluation *e = n->e;
-    const struct ft_vectors *v = &n->vectors[segment];
-    uint32_t found = 0;
-    if (!ft_set_create(set, count, e->work) || !ft_step(e->work, 16 * (uint64_t)count))
-        return false;
-    for (uint32_t i = 0; i < count && v->linked > 0; i++) {
-        const uint32_t d = names[i].bytes ? ft_graph_find(v, names[i], e->view->generation)
-                                          : FT_NO_DOCUMENT;
-        if (d < v->linked && ft_view_sees(e->view, v->segment, d)) {
-            set->documents[found++] = d;
-            names[i].bytes = NULL;
-        }
+    const struct ft_vectors *v = &n->vectors[n->e->segment_number];
+    while (places->first < places->end && set->count < count && ft_step(n->e->work, 2)) {
+        const uint32_t d = ft_graph_document(v, places->first++);
+        if (d < v->linked && ft_view_sees(n->e->view, v->segment, d) &&
+            (set->count == 0 || set->documents[set->count - 1] != d))
+            ft_set_append(set, d, 0);
     }
-    if (!ft_sort(e->work, set->documents, found, sizeof(uint32_t), compare_documents, NULL))
-        return false;
-    for (uint32_t i = 0; i < found; i++) /* a document may have several members */
-        if (set->count == 0 || set->documents[set->count - 1] != set->documents[i])
-            ft_set_append(set, set->documents[i], 0);
-    return set->count == 0 ||
-        (enter_segment(n, segment) && ft_evaluate_filter(e, e->query->root, n->with_scores, set));
 }
 
-/* Considers the `effort` nearest members if at least `enough` of them pass; *passed says how many. */
+/* Appends at most `most` of a member's documents. They are equally near, and a placeholder may have
+ * millions, so of many it takes only the first ones that pass the filter. */
+static bool
+take_member(struct nearest *n, struct ft_span places, uint32_t most, struct ft_set *set)
+{
+    struct ft_evaluation *e = n->e;
+    const uint32_t end = set->count + most;
+    if (places.end - places.first <= most) {
+        take_documents(n, &places, end, set);
+        return !e->work->stop;
+    }
+    const struct ft_arena mark = e->work->scratch;
+    struct ft_set some;
+    bool done = ft_set_create(&some, COPIES_AT_ONCE, e->work);
+    while (done && places.first < places.end && set->count < end) {
+        some.count = 0;
+        take_documents(n, &places, COPIES_AT_ONCE, &some);
+        done = !e->work->stop && ft_evaluate_filter(e, e->query->root, 0, &some);
+        for (uint32_t i = 0; done && i < some.count && set->count < end; i++)
+            ft_set_append(set, some.documents[i], 0);
+    }
+    ft_scratch_release(e->work, mark);
+    return done;
+}
+
+static bool
+sort_without_repeats(struct ft_set *set, struct ft_work *w)
+{
+    const uint32_t count = set->count;
+    if (!ft_sort(w, set->documents, count, sizeof(uint32_t), compare_documents, NULL))
+        return false;
+    set->count = 0;
+    for (uint32_t i = 0; i < count; i++)
+        if (set->count == 0 || set->documents[set->count - 1] != set->documents[i])
+            ft_set_append(set, set->documents[i], 0);
+    return true;
+}
+
+/* Creates the set of those linked documents of a segment that have one of the members and pass the
+ * filter: at most `most` for each member. */
+static bool
+sift_members(struct nearest *n, uint32_t segment, const struct ft_members *members, uint32_t most,
+    struct ft_set *set)
+{
+    struct ft_evaluation *e = n->e;
+    const uint32_t count = n->vectors[segment].linked > 0 ? members->count : 0;
+    struct ft_span *places = ft_scratch(e->work, count + 1, sizeof *places);
+    uint32_t room = 0;
+    if (!places || !ft_step(e->work, 16 * (uint64_t)count))
+        return false;
+    for (uint32_t i = 0; i < count; i++) {
+        places[i] = ft_graph_find(&n->vectors[segment], members->names[i]);
+        room += places[i].end - places[i].first < most ? places[i].end - places[i].first : most;
+    }
+    *set = (struct ft_set){0};
+    if (room == 0)
+        return true;
+    bool done = ft_set_create(set, room, e->work) && enter_segment(n, segment);
+    for (uint32_t i = 0; done && i < count; i++)
+        done = take_member(n, places[i], most, set);
+    return done && sort_without_repeats(set, e->work) && /* a document may have several members */
+        ft_evaluate_filter(e, e->query->root, n->with_scores, set);
+}
+
+/* Considers the `effort` nearest members if `enough` documents pass; *passed says how many do. */
 static bool
 ask_graph(struct nearest *n, uint32_t effort, double enough, uint32_t *passed)
 {
@@ -189,11 +239,11 @@ ask_graph(struct nearest *n, uint32_t effort, double enough, uint32_t *passed)
     bool done = sets && (view->find_members(view->arg, &members) || ft_fail_owner(w));
     *passed = 0;
     for (uint32_t i = 0; done && i < view->segment_count; i++) {
-        done = sift_members(n, i, members.names, members.count, &sets[i]);
+        done = sift_members(n, i, &members, (uint32_t)ceil(enough), &sets[i]);
         *passed += done ? sets[i].count : 0;
     }
     for (uint32_t i = 0; done && *passed >= enough && i < view->segment_count; i++)
-        done = consider_set(n, i, &sets[i], 0);
+        done = sets[i].count == 0 || consider_set(n, i, &sets[i], 0);
     ft_scratch_release(w, mark);
     return done;
 }

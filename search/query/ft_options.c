@@ -8,9 +8,11 @@ static const char *const scorer_names[] = {"BM25STD", "BM25STD.TANH", "BM25STD.N
 static const char *const left_out[] = {"WITHPAYLOADS", "PAYLOAD", "EXPLAINSCORE", NULL};
 
 struct ft_options
-ft_options_default(const struct ft_schema *schema, unsigned dialect)
+ft_options_default(const struct ft_schema *schema, struct ft_settings settings)
 {
-    return (struct ft_options){.dialect = dialect,
+    return (struct ft_options){.settings = settings,
+        .dialect = settings.dialect,
+        .scorer = (enum ft_scorer)settings.scorer,
         .language = schema->language,
         .timeout_ms = -1,
         .slop = -1,
@@ -77,9 +79,7 @@ ft_options_read(struct ft_options *o, struct ft_args *a)
         return ft_args_integer(a, "SLOP", INT32_MIN, FT_ANY_SLOP, &o->slop);
     if (ft_args_take(a, "LANGUAGE"))
         return ft_args_text(a, "LANGUAGE", &word) &&
-            (ft_language_find(word, &o->language) ||
-                (ft_text_is(word, "chinese") ? ft_fail_unsupported(a->work, "LANGUAGE chinese")
-                                             : ft_fail(a->work, "No such language")));
+            (ft_language_find(word, &o->language) || ft_fail(a->work, "No such language"));
     if (ft_args_take(a, "INFIELDS"))
         return ft_args_list(a, "INFIELDS", &o->in_fields);
     if (ft_args_take(a, "INKEYS"))

@@ -5,6 +5,7 @@
 #include "search/base/ft_args.h"
 #include "search/query/ft_request.h"
 
+/* The parameter search-default-scorer has its words in this order. */
 enum ft_scorer {
     FT_BM25STD,
     FT_BM25STD_TANH,
@@ -17,6 +18,7 @@ enum ft_scorer {
 };
 
 struct ft_options {
+    struct ft_settings settings;
     unsigned dialect, language;
     int64_t timeout_ms, slop, tanh_factor;
     bool verbatim, no_stems, no_stopwords, in_order;
@@ -27,7 +29,7 @@ struct ft_options {
     size_t filter_count;
 };
 
-struct ft_options ft_options_default(const struct ft_schema *schema, unsigned dialect);
+struct ft_options ft_options_default(const struct ft_schema *schema, struct ft_settings settings);
 /* Reads the next option, of which a word is left. One that is none of these is an error. */
 bool ft_options_read(struct ft_options *o, struct ft_args *a);
 /* Reads the two numbers behind LIMIT. */

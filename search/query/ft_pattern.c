@@ -33,8 +33,8 @@ matches_wildcard(struct ft_text pattern, struct ft_text text, uint64_t *steps)
     return !pattern.len;
 }
 
-/* After their common beginning, one edit has to mend the first difference. With at most three
- * edits that gives at most 40 calls. */
+/* After their common beginning, one edit has to mend the first difference. With at most four
+ * edits that gives at most 121 calls. */
 static bool
 within_edits(struct ft_text a, struct ft_text b, unsigned edits, uint64_t *steps)
 {
@@ -88,10 +88,8 @@ ft_pattern_prefix(const struct ft_node *node)
 }
 
 bool
-ft_pattern_is_void(const struct ft_node *node)
+ft_pattern_is_void(const struct ft_query *q, const struct ft_node *node)
 {
-    struct ft_text rest = node->text;
-    if (rest.len)
-        ft_character_next(&rest);
-    return node->form >= FT_PREFIX && node->form <= FT_INFIX && !rest.len;
+    return node->form >= FT_PREFIX && node->form <= FT_INFIX &&
+        node->text.len < q->options.settings.prefix_min;
 }

@@ -2,7 +2,7 @@
  *
  * In a wildcard "?" is one character, "*" any number of them, and a backslash makes the next one
  * literal. A fuzzy word matches within its Levenshtein distance, counted in characters. As in
- * RediSearch, a prefix, suffix or infix of less than two characters matches nothing.
+ * RediSearch, a prefix, suffix or infix of less than two bytes, by default, matches nothing.
  */
 #ifndef KVSTASH_SEARCH_QUERY_FT_PATTERN_H
 #define KVSTASH_SEARCH_QUERY_FT_PATTERN_H
@@ -14,6 +14,6 @@ bool ft_pattern_matches(const struct ft_node *node, struct ft_text text, uint64_
 /* What every match begins with. */
 struct ft_text ft_pattern_prefix(const struct ft_node *node);
 /* Is it too short to match anything? */
-bool ft_pattern_is_void(const struct ft_node *node);
+bool ft_pattern_is_void(const struct ft_query *q, const struct ft_node *node);
 
 #endif

@@ -24,6 +24,13 @@ ft_property_find(
 }
 
 bool
+ft_property_is_key(const struct ft_property *p)
+{
+    return !p->field && p->yield == FT_NO_YIELD &&
+        ft_text_equal(p->locator.identifier, FT_TEXT("__key"));
+}
+
+bool
 ft_property_is_indexed(const struct ft_property *p)
 {
     return p->yield != FT_NO_YIELD ||
@@ -39,6 +46,16 @@ read_distance(struct ft_reader *r, const struct ft_node *node, const struct ft_m
     ft_probe_enter(node->probe, r->view, r->segment);
     double distance = ft_probe_distance(node->probe, match->document, node->radius, w);
     return isnan(distance) ? (struct ft_value){0} : ft_number(distance);
+}
+
+/* RediSearch shows the boolean of a SORTABLE field as a word. */
+static struct ft_value
+boolean_value(const struct ft_field *field, bool truth)
+{
+    static const struct ft_text words[] = {{"false", 5}, {"true", 4}};
+    struct ft_value value = ft_number(truth);
+    value.shown = field->sortable ? &words[truth] : NULL;
+    return value;
 }
 
 bool
@@ -60,42 +77,28 @@ ft_reader_read(
         *value = read_distance(r, r->query->yields[yield], match, w);
     } else if (field->type == FT_TYPE_NUMERIC) {
         *value = ft_number(FT_ITEM(s, double, r->column.items, span.first));
+    } else if (FT_ITEM(s, char, r->column.items, span.first) == FT_TEXT_BOOLEAN) {
+        *value = boolean_value(field, FT_ITEM(s, char, r->column.items, span.first + 1) == 't');
     } else {
-        value->kind = FT_STRING;
+        *value = (struct ft_value){.kind = FT_STRING};
         return ft_column_text(s, &r->column, span, &value->text, w);
     }
     return ft_step(w, 1);
-}
-
-static bool
-is_json_number(const struct ft_source *source, const struct json_path *path, struct ft_work *w)
-{
-    struct json_matches matches = {0};
-    struct json_token token = {0};
-    if (ft_source_match(source, path, &matches, w) && matches.n) {
-        struct json_at at;
-        json_at_root(&at, source->json);
-        json_match_jump(json_match_at(&matches, 0), &at);
-        json_token_read(json_at_token(&at), &token);
-    }
-    json_match_free(&matches);
-    return json_token_is_number(&token);
 }
 
 bool
 ft_property_load(const struct ft_property *p, const struct ft_source *source, bool all_matches,
     struct ft_value *value, struct ft_work *w)
 {
-    struct ft_text text;
     double number;
-    if (!ft_source_load(source, &p->locator, all_matches, &text, w))
+    if (!ft_source_load(source, &p->locator, all_matches, value, w))
         return false;
-    *value = text.bytes ? ft_string(text) : (struct ft_value){0};
-    bool is_numeric = p->field && p->field->type == FT_TYPE_NUMERIC;
-    if ((is_numeric || source->json) && ft_number_read(text, &number) &&
-        (is_numeric || is_json_number(source, p->locator.path, w)))
+    if (!all_matches) /* steps show all numbers alike */
+        value->shown = NULL;
+    if (!source->json && p->field && p->field->type == FT_TYPE_NUMERIC &&
+        ft_value_to_number(value, &number))
         *value = ft_number(number);
-    return !w->stop;
+    return true;
 }
 
 bool

@@ -8,6 +8,8 @@
  * JSON path. An "@" in front of the name is dropped. */
 bool ft_property_find(
     struct ft_property *p, const struct ft_query *q, struct ft_text name, struct ft_work *w);
+/* Is it __key, the name of the key? */
+bool ft_property_is_key(const struct ft_property *p);
 /* Is it a distance, or does a column have it? */
 bool ft_property_is_indexed(const struct ft_property *p);
 
@@ -24,8 +26,7 @@ struct ft_reader {
 bool ft_reader_read(
     struct ft_reader *r, const struct ft_match *match, struct ft_value *value, struct ft_work *w);
 
-/* Reads a property from the key: a number if the schema or the JSON document says so, else a
- * string; FT_ABSENT if the key has none. For `all_matches` see ft_source_load. */
+/* Reads a property from the key, as ft_source_load does; that of a NUMERIC field is a number. */
 bool ft_property_load(const struct ft_property *p, const struct ft_source *source, bool all_matches,
     struct ft_value *value, struct ft_work *w);
 /* Calls `read` under the lock of the match's key, if that is still there. */

@@ -15,6 +15,7 @@
  */
 #include "search/query/ft_query.h"
 
+#include "lib/base/clock.h"
 #include "search/base/ft_expression.h"
 #include "search/query/ft_parser.h"
 
@@ -52,9 +53,8 @@ make_word(struct ft_parser *p, const struct ft_atom *atom, struct ft_node **node
     const struct ft_query *q = p->query;
     char bytes[FT_WORD_MAX];
     bool as_it_is = atom->is_parameter || atom->form == FT_WILDCARD;
-    struct ft_text word = {bytes,
-        as_it_is ? ft_lower(atom->text, bytes, sizeof bytes)
-                 : ft_word_normalize(atom->text, bytes)};
+    struct ft_text word = {
+        bytes, (as_it_is ? ft_word_fold : ft_word_normalize)(atom->text, q->word_rules, bytes)};
     *node = NULL;
     if (atom->form == FT_EXACT && !as_it_is && !q->options.no_stopwords &&
         ft_schema_is_stopword(q->schema, word))
@@ -75,7 +75,8 @@ make_phrase(struct ft_parser *p, struct ft_text rest, struct ft_node **node)
 {
     struct ft_operands words = {0};
     struct ft_atom word = {.quoted = true};
-    while (ft_word_next(&rest, &word.text)) {
+    struct ft_words text = {.rest = rest, .rules = p->query->word_rules, .work = p->work};
+    while (ft_words_next(&text, &word.text)) {
         if (!make_word(p, &word, node) || !ft_parser_add(p, &words, *node))
             return false;
         /* As in RediSearch; redis-om explains this error to its users. */
@@ -89,6 +90,31 @@ make_phrase(struct ft_parser *p, struct ft_text rest, struct ft_node **node)
         (*node)->in_order = true;
     }
     return true;
+}
+
+/* Adds the words into which the query's rules split an atom. Its stars stay at its ends. */
+static bool
+add_words_of_atom(struct ft_parser *p, struct ft_atom atom, struct ft_operands *words)
+{
+    struct ft_words pieces = {.run = atom.text, .rules = p->query->word_rules, .work = p->work};
+    const bool star_behind = atom.form == FT_PREFIX || atom.form == FT_INFIX;
+    bool star_before = atom.form == FT_SUFFIX || atom.form == FT_INFIX;
+    struct ft_text next;
+    struct ft_node *node;
+    if (atom.form != FT_EXACT) /* the dictionary does not know parts of words */
+        pieces.rules &= ~(unsigned)FT_CHINESE_WORDS;
+    bool has_next = atom.form != FT_WILDCARD && ft_words_next(&pieces, &next);
+    /* Plain punctuation is left out. A parameter is not: the query would find more without it. */
+    if (!has_next && (atom.form != FT_EXACT || atom.is_parameter || !atom.text.len))
+        return make_word(p, &atom, &node) && ft_parser_add(p, words, node);
+    for (; has_next; star_before = false) {
+        atom.text = next;
+        has_next = ft_words_next(&pieces, &next);
+        atom.form = ft_form_of_stars(star_before, star_behind && !has_next);
+        if (!make_word(p, &atom, &node) || !ft_parser_add(p, words, node))
+            return false;
+    }
+    return !p->work->stop;
 }
 
 /* Is the next thing a word without stars or quotes? */
@@ -113,7 +139,7 @@ parse_words(struct ft_parser *p, struct ft_node **node)
             return false;
         if (atom.quoted && atom.form == FT_EXACT && atom.text.len)
             return make_phrase(p, atom.text, node);
-        if (!make_word(p, &atom, node) || !ft_parser_add(p, &words, *node))
+        if (!add_words_of_atom(p, atom, &words))
             return false;
     } while (is_run && at_plain_word(p));
     return ft_parser_join(p, FT_NODE_AND, words, node);
@@ -427,9 +453,16 @@ ft_query_read(const struct ft_schema *schema, struct ft_text text, const struct 
         return NULL;
     q->schema = schema;
     q->options = *options;
+    q->word_rules = ft_schema_word_rules(schema, options->language);
     struct ft_parser p = {.query = q, .text = text, .dialect = options->dialect, .work = w};
     p.fields = fields_of_option(schema, options->in_fields, w);
-    return parse_whole(&p) ? q : NULL;
+    if (!parse_whole(&p))
+        return NULL;
+    if (options->settings.profile) {
+        *options->settings.profile = (struct ft_profile){q, clock_ns()};
+        q->costs = ft_alloc(w, q->node_count, sizeof *q->costs);
+    }
+    return w->stop ? NULL : q;
 }
 
 uint32_t

@@ -16,7 +16,7 @@
 #include "types/geo/geo.h"
 
 #define FT_QUERY_MAX (1u << 20) /* bytes */
-#define FT_CLAUSES_MAX 65536u   /* nodes of a tree; also terms that its patterns expand to */
+#define FT_CLAUSES_MAX 65536u   /* nodes of a tree; by default also the terms of all its patterns */
 #define FT_ANY_SLOP INT32_MAX
 
 struct ft_probe;
@@ -49,7 +49,7 @@ struct ft_node {
     const struct ft_field *field; /* TAG, MISSING, RANGE, GEO, VECTOR */
     union {
         struct {                 /* WORD, TAG */
-            struct ft_text text; /* in lower case, unless the tag is CASESENSITIVE */
+            struct ft_text text; /* folded, unless the tag is CASESENSITIVE */
             enum ft_form form;
             unsigned edits; /* FT_FUZZY */
             bool verbatim;  /* no stems and no synonyms */
@@ -74,9 +74,17 @@ struct ft_node {
     };
 };
 
+/* The work on one node and its children, summed over all segments. */
+struct ft_cost {
+    int64_t time_ns;
+    uint64_t documents; /* that it produced or let through, dead ones included */
+};
+
 struct ft_query {
     const struct ft_schema *schema;
     struct ft_options options;
+    unsigned word_rules;   /* ft_words.h */
+    struct ft_cost *costs; /* by node, for FT.PROFILE; else NULL */
     struct ft_node *root;
     struct ft_node *nearest; /* NULL without KNN */
     uint64_t k;

@@ -4,6 +4,7 @@
 #include "search/query/ft_highlight.h"
 #include "search/query/ft_property.h"
 
+#define DEFAULT_ROWS 10u
 #define RETURNS_MAX 4096u
 
 /* What can be resolved only once the query is known. */
@@ -32,7 +33,7 @@ read_search_option(struct ft_request *r, struct pending *p, struct ft_args *a)
     const struct ft_flag flags[] = {{"NOCONTENT", &r->no_content}, {"WITHSCORES", &r->with_scores},
         {"WITHSORTKEYS", &r->with_sort_keys}, {0}};
     if (ft_args_take(a, "LIMIT"))
-        return ft_options_read_limit(a, FT_ROWS_MAX, &r->offset, &r->limit);
+        return ft_options_read_limit(a, p->options.settings.search_rows_max, &r->offset, &r->limit);
     if (ft_args_take_flag(a, flags))
         return true;
     if (ft_args_take(a, "SORTBY"))
@@ -122,12 +123,13 @@ compare_returns(const void *p, const void *q, void *request)
 
 bool
 ft_request_read(struct ft_request *r, const struct ft_schema *schema, const struct resp_arg *words,
-    size_t n, unsigned dialect, struct ft_work *w)
+    size_t n, struct ft_settings settings, struct ft_work *w)
 {
     struct ft_args a = {words, n, 0, w};
-    struct pending p = {.options = ft_options_default(schema, dialect)};
+    struct pending p = {.options = ft_options_default(schema, settings)};
     struct ft_text text;
-    *r = (struct ft_request){.schema = schema, .limit = 10};
+    *r = (struct ft_request){.schema = schema,
+        .limit = settings.search_rows_max < DEFAULT_ROWS ? settings.search_rows_max : DEFAULT_ROWS};
     if (!ft_args_text(&a, "the query", &text))
         return false;
     while (ft_args_left(&a))

@@ -9,11 +9,26 @@
 
 #include "search/index/ft_source.h"
 
-#define FT_ROWS_MAX 1000000u /* for LIMIT, and for the k of KNN */
+#define FT_ROWS_MAX 1000000u /* for the k of KNN */
 #define FT_NO_YIELD UINT32_MAX
 
 struct ft_query;
 struct ft_highlight;
+
+/* What the parser tells FT.PROFILE. */
+struct ft_profile {
+    const struct ft_query *query; /* it counts its costs */
+    int64_t parsed_ns;            /* by the monotonic clock */
+};
+
+/* What the server sets for a request. */
+struct ft_settings {
+    unsigned dialect, scorer; /* unless the request names others; the latter is an enum ft_scorer */
+    uint64_t prefix_min;      /* bytes of a prefix, suffix or infix */
+    uint64_t expansions_max;  /* terms of one pattern */
+    uint64_t search_rows_max, aggregate_rows_max; /* for both numbers of LIMIT */
+    struct ft_profile *profile;                   /* optional */
+};
 
 /* A value that the request names in RETURN, SORTBY or LOAD. */
 struct ft_property {
@@ -39,10 +54,9 @@ struct ft_request {
     struct ft_highlight *highlight; /* NULL without HIGHLIGHT and SUMMARIZE */
 };
 
-/* From the words behind the index's name; the first one is the query. `dialect` holds unless the
- * words name another. */
+/* From the words behind the index's name; the first one is the query. */
 bool ft_request_read(struct ft_request *r, const struct ft_schema *schema,
-    const struct resp_arg *words, size_t n, unsigned dialect, struct ft_work *w);
+    const struct resp_arg *words, size_t n, struct ft_settings settings, struct ft_work *w);
 
 /* Does the request use a field with this number or a higher one? A word without a field's name
  * uses all TEXT fields. After FT.ALTER only such requests need to wait for the walk. */

@@ -42,7 +42,7 @@ ft_score_term(const struct ft_scoring *s, uint64_t documents)
     double n = fmax(fmin((double)documents, s->documents), 1);
     if (is_standard(s))
         return (K1 + 1) * log(1 + (fmax(s->documents - n, 0) + 0.5) / (n + 0.5));
-    return s->scorer == FT_DISMAX ? 1 : floor(log2(1 + s->documents / n));
+    return s->scorer == FT_DISMAX ? 1 : floor(log2(1 + (s->documents + 1) / n));
 }
 
 double

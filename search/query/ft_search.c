@@ -32,8 +32,8 @@ compare_rows(const void *p, const void *q, void *collector)
     const struct ft_request *r = ((const struct collector *)collector)->request;
     const struct row *a = p, *b = q;
     if (r->sorted) {
-        if ((a->sort_value.kind == FT_ABSENT) != (b->sort_value.kind == FT_ABSENT))
-            return a->sort_value.kind == FT_ABSENT ? 1 : -1;
+        if ((a->sort_value.kind <= FT_NULL) != (b->sort_value.kind <= FT_NULL))
+            return a->sort_value.kind <= FT_NULL ? 1 : -1;
         int order = ft_value_compare(&a->sort_value, &b->sort_value);
         order = order ? order : ft_match_compare_age(&a->match, &b->match);
         return r->descending ? -order : order;
@@ -49,7 +49,11 @@ static bool
 load_sort_value(void *collector, const struct ft_source *source)
 {
     struct collector *c = collector;
-    return ft_property_load(&c->request->sort, source, false, &c->row.sort_value, c->work);
+    struct ft_value *value = &c->row.sort_value;
+    const bool done = ft_property_load(
+        &c->request->sort, source, c->request->dialect >= 3, value, c->work);
+    value->shown = NULL; /* the sort key is the first value */
+    return done;
 }
 
 /* Only scores and numbers of a column have a cutoff. */
@@ -95,9 +99,10 @@ static bool
 write_sort_key(const struct ft_value *value, struct ft_text *key, struct ft_work *w)
 {
     char digits[REAL_CHARS];
-    bool is_number = value->kind == FT_NUMBER;
-    struct ft_text text = is_number ? (struct ft_text){digits, real_write(value->number, digits)}
-                                    : value->text;
+    const bool is_number = value->kind == FT_NUMBER && !value->shown;
+    struct ft_text text = value->shown ? *value->shown : value->text;
+    if (is_number)
+        text = (struct ft_text){digits, real_write(value->number, digits)};
     char *bytes = ft_alloc_raw(w, 1 + text.len, 1);
     if (!bytes)
         return false;
@@ -134,7 +139,7 @@ make_hit(const struct collector *c, const struct row *row, struct ft_hit *hit)
         return false;
     if (c->request->query->yield_count && !(hit->distances = read_distances(c, m)))
         return false;
-    return !c->request->with_sort_keys || row->sort_value.kind == FT_ABSENT ||
+    return !c->request->with_sort_keys || row->sort_value.kind <= FT_NULL ||
         write_sort_key(&row->sort_value, &hit->sort_key, w);
 }
 
@@ -183,7 +188,7 @@ static bool
 add_pair(struct content *c, struct ft_pair pair, struct ft_text identifier)
 {
     const struct ft_request *r = c->request;
-    if (r->highlight &&
+    if (r->highlight && pair.value.bytes &&
         !ft_highlight_apply(r->highlight, r->query, identifier, &pair.value, c->work))
         return false;
     if (!(c->pairs = ft_grow(c->work, c->pairs, c->count, sizeof pair)))
@@ -197,15 +202,20 @@ add_property(struct content *c, const struct ft_property *p, const struct ft_hit
     const struct ft_source *source)
 {
     struct ft_pair pair = {.name = p->name};
-    if (p->yield == FT_NO_YIELD) {
-        if (!ft_source_load(source, &p->locator, c->request->dialect >= 3, &pair.value, c->work))
-            return false;
-    } else if (!isnan(hit->distances[p->yield])) {
-        struct ft_value distance = ft_number(hit->distances[p->yield]);
-        if (!ft_value_to_text(&distance, &pair.value, c->work))
-            return false;
-    }
-    return !pair.value.bytes || add_pair(c, pair, p->locator.identifier);
+    struct ft_value value = {0};
+    if (ft_property_is_key(p))
+        value = ft_string(hit->key);
+    else if (p->yield == FT_NO_YIELD)
+        ft_source_load(source, &p->locator, c->request->dialect >= 3, &value, c->work);
+    else if (!isnan(hit->distances[p->yield]))
+        value = ft_number(hit->distances[p->yield]);
+    if (c->work->stop || value.kind == FT_ABSENT)
+        return !c->work->stop;
+    if (value.shown)
+        pair.value = *value.shown;
+    else if (value.kind != FT_NULL && !ft_value_to_text(&value, &pair.value, c->work))
+        return false;
+    return add_pair(c, pair, p->locator.identifier);
 }
 
 static bool

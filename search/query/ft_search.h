@@ -32,7 +32,7 @@ bool ft_search_run(const struct ft_request *r, const struct ft_view *view, struc
     struct ft_work *w);
 
 /* The names and values of one row, complete and in the order of the reply: distances, the fields
- * of RETURN or else the whole key, with highlights. */
+ * of RETURN or else the whole key, with highlights. An absent value is a null of JSON. */
 bool ft_search_content(const struct ft_request *r, const struct ft_hit *hit,
     const struct ft_source *source, struct ft_pair **pairs, size_t *count, struct ft_work *w);
 

@@ -51,7 +51,8 @@ ft_view_tags(const struct ft_view *v, struct ft_text name, struct ft_text **tags
         struct ft_text tag = {walk.term.bytes + prefix.len, walk.term.len - prefix.len};
         if (!has_living_document(v, walk.lists, w))
             continue;
-        done = ft_keep(w, &tag) && (*tags = ft_grow(w, *tags, *count, sizeof tag));
+        done = (field->case_sensitive ? ft_keep : ft_keep_unfolded)(w, &tag) &&
+            (*tags = ft_grow(w, *tags, *count, sizeof tag));
         if (done)
             (*tags)[(*count)++] = tag;
     }

@@ -12,7 +12,7 @@ struct ft_members {
     const struct ft_field *field;
     const double *numbers; /* the query's vector */
     uint32_t count;        /* how many of the nearest are wanted; then how many there are */
-    struct ft_text *names; /* in the work's scratch memory */
+    uint64_t *names;       /* in the work's scratch memory */
 };
 
 struct ft_view {

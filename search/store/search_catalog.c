@@ -8,7 +8,6 @@
 #include <stdlib.h>
 
 #include "lib/resp/resp_write.h"
-#include "search/index/ft_segment.h"
 #include "search/store/search_changes.h"
 #include "search/store/search_cursors.h"
 #include "search/store/search_graph.h"
@@ -403,7 +402,7 @@ search_catalog_create(struct engine *e, unsigned db, const struct ft_schema *sch
     for (const struct shm_search_index_sh *at = shm_search_at(e->region, root->indexes); at;
          at = shm_search_at(e->region, at->next))
         sh->ordinal = at->ordinal + 1;
-    sh->format = FT_SEGMENT_FORMAT;
+    sh->format = schema->format;
     sh->walking = 1;
     write_command(&text, FT_TEXT("FT.CREATE"), words, n);
     return store_definition(e, sh, &text) && search_changes_create(e, sh) && count_indexes(e, 1) &&

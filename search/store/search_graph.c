@@ -32,7 +32,7 @@ search_graph_open(struct search_graph *g, struct engine *e, const struct shm_sea
     const struct ft_field *field)
 {
     static const uint8_t metrics[] = {[FT_L2] = TYPE_VECTORS_EUCLIDEAN,
-        [FT_IP] = TYPE_VECTORS_PRODUCT,
+        [FT_IP] = TYPE_VECTORS_INVERTED,
         [FT_COSINE] = TYPE_VECTORS_COSINE};
     g->sh = shm_search_at(e->region, index->graphs);
     while (g->sh && g->sh->field != field->number)
@@ -93,23 +93,11 @@ seek(const struct type_vectors *set, const double *numbers)
             sqrtf((float)type_vectors_dot_bytes()(sought.code, sought.code, set->row));
 }
 
-/* In the work's scratch memory. */
-static bool
-copy_name(const struct search_graph *g, const struct shm_entry_sh *member, struct ft_text *name,
-    struct ft_work *w)
+static uint64_t
+name_of_member(const struct shm_entry_sh *member)
 {
-    const size_t len = shm_entry_key_length(member);
-    char *bytes = ft_scratch(w, len, 1);
-    if (!bytes)
-        return false;
-    if (member->flags & SHM_ENTRY_KEYBLOB) {
-        const struct shm_blob_sh blob = shm_entry_key_blob(member);
-        shm_blob_read(g->at.region, &blob, 0, bytes, len);
-    } else {
-        memcpy(bytes, shm_entry_key(member), len);
-    }
-    *name = (struct ft_text){bytes, len};
-    return true;
+    xassert(shm_entry_key_length(member) == sizeof(uint64_t));
+    return bytes_load8(shm_entry_key(member));
 }
 
 /* ---- queries ---- */
@@ -118,8 +106,11 @@ bool
 search_graph_search(
     const struct search_graph *g, const struct ft_members *members, struct ft_work *w)
 {
-    seek(&g->set, members->numbers);
-    return type_vectors_search(&room, &g->set, &sought, members->count, false) || ft_fail_memory(w);
+    struct type_vectors set = g->set;
+    if (set.metric == TYPE_VECTORS_INVERTED)
+        set.metric = TYPE_VECTORS_PRODUCT;
+    seek(&set, members->numbers);
+    return type_vectors_search(&room, &set, &sought, members->count, false) || ft_fail_memory(w);
 }
 
 bool
@@ -131,8 +122,8 @@ search_graph_name_found(const struct search_graph *g, struct ft_members *members
         return false;
     for (uint32_t i = 0; i < room.n; i++) {
         const struct shm_entry_sh *member = type_vectors_member(&g->set, room.found[i].number);
-        if (member && !copy_name(g, member, &members->names[members->count++], w))
-            return false;
+        if (member)
+            members->names[members->count++] = name_of_member(member);
     }
     return ft_step(w, steps);
 }
@@ -150,7 +141,7 @@ struct turn {
     uint64_t generation;
     struct ft_vectors *vectors;
     uint32_t segment_count;
-    uint64_t living_max;              /* vectors */
+    uint64_t living_max;              /* different vectors */
     const struct ft_vectors *longest; /* has the most unlinked documents; NULL: none has any */
     bool longest_has_dead;
 };
@@ -176,7 +167,9 @@ copy_manifest(struct turn *t)
     for (sh = first; sh; sh = shm_search_at(r, sh->next), segment++, v++) {
         search_segment_open(r, sh, segment);
         *v = ft_vectors_open(segment, t->field);
-        t->living_max += v->column.count - (v->column.starts || !v->column.count ? 0 : sh->dead);
+        const uint64_t living = v->column.count -
+            (v->column.starts || !v->column.count ? 0 : sh->dead);
+        t->living_max += living < v->column.different ? living : v->column.different;
         if (unlinked_of(v) > unlinked_of(t->longest)) {
             t->longest = v;
             t->longest_has_dead = sh->dead > 0;
@@ -207,9 +200,11 @@ has_time(const struct turn *t)
 
 /* Also when the member is there already. */
 static bool
-link_vector(struct turn *t, struct ft_text name, uint32_t item, double *numbers)
+link_vector(struct turn *t, uint32_t item, double *numbers)
 {
     static struct type_vectors_plan plan;
+    const uint64_t hash = ft_graph_name(t->longest, item);
+    const struct ft_text name = {(const char *)&hash, sizeof hash};
     struct engine *e = t->engine;
     struct type_vectors *set = &t->graph.set;
     if (!search_lock(e, SEARCH_HOME_ONLY))
@@ -242,11 +237,8 @@ link_document(struct turn *t, uint32_t document)
     const struct ft_arena mark = t->work->scratch;
     double *numbers = ft_scratch(t->work, t->field->vector.dim, sizeof *numbers);
     bool ok = numbers != NULL;
-    for (uint32_t item = span.first; ok && item < span.end; item++) {
-        struct ft_text name;
-        ok = ft_work_report(t->work) && ft_graph_name(v, document, item, &name, t->work) &&
-            link_vector(t, name, item, numbers);
-    }
+    for (uint32_t item = span.first; ok && item < span.end; item++)
+        ok = ft_work_report(t->work) && link_vector(t, item, numbers);
     ft_scratch_release(t->work, mark);
     return ok;
 }
@@ -265,15 +257,16 @@ link_some(struct turn *t)
 }
 
 static bool
-is_garbage(struct turn *t, const struct shm_entry_sh *member)
+is_garbage(const struct turn *t, const struct shm_entry_sh *member)
 {
-    const struct ft_arena mark = t->work->scratch;
-    struct ft_text name;
-    bool garbage = copy_name(&t->graph, member, &name, t->work);
-    for (uint32_t i = 0; garbage && i < t->segment_count; i++)
-        garbage = ft_graph_find(&t->vectors[i], name, t->generation) == FT_NO_DOCUMENT;
-    ft_scratch_release(t->work, mark);
-    return garbage;
+    for (const struct ft_vectors *v = t->vectors; v < t->vectors + t->segment_count; v++) {
+        const struct ft_span places = ft_graph_find(v, name_of_member(member));
+        for (uint32_t i = places.first; i < places.end; i++)
+            if (ft_state_lives(
+                    ft_segment_state(v->segment, ft_graph_document(v, i)), t->generation))
+                return false;
+    }
+    return true;
 }
 
 /* In a transaction: moves the sweep on, but not past more than one member that it removes. */
@@ -308,7 +301,7 @@ begin_turn(struct turn *t, uint64_t *unswept)
 {
     struct engine *e = t->engine;
     struct search_graph *g = &t->graph;
-    if (!search_catalog_has(e, t->index) || t->index->sh->format != FT_SEGMENT_FORMAT ||
+    if (!search_catalog_has(e, t->index) || t->index->sh->format != t->index->schema->format ||
         !copy_manifest(t))
         return false;
     if (!search_graph_open(g, e, t->index->sh, t->field) &&
@@ -353,7 +346,7 @@ uint64_t
 search_graph_unlinked(const struct shm_region *r, const struct search_index *index)
 {
     const struct ft_schema *s = index->schema;
-    const shm_off first = index->sh->format == FT_SEGMENT_FORMAT ? index->sh->segments : 0;
+    const shm_off first = index->sh->format == s->format ? index->sh->segments : 0;
     uint64_t count = 0;
     for (const struct ft_field *f = s->fields; f < s->fields + s->field_count; f++) {
         for (const struct shm_search_segment_sh *sh = shm_search_at(r, first);

@@ -136,8 +136,8 @@ static bool
 choose_sources(struct merge *m, enum search_merge_kind kind)
 {
     uint32_t n = 0;
-    if (!search_catalog_has(m->engine, m->index) || m->index->sh->format != FT_SEGMENT_FORMAT ||
-        !list_candidates(m, &n))
+    if (!search_catalog_has(m->engine, m->index) ||
+        m->index->sh->format != m->index->schema->format || !list_candidates(m, &n))
         return false;
     if (n == 0)
         return true;

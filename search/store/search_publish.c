@@ -21,7 +21,7 @@ is_first(const struct search_view *v)
         if (search_shards_have(&v->shards, shard) &&
             shm_search_list(r, v->index->sh, shard)->publishes != v->seen[shard].publishes)
             return false;
-    return v->manifest.format == FT_SEGMENT_FORMAT;
+    return v->manifest.format == v->index->schema->format;
 }
 
 /* Where a merge has put the key's living document. */

@@ -166,7 +166,7 @@ copy_manifest(struct search_view *v)
     const struct shm_region *r = v->engine->region;
     v->manifest = *v->index->sh;
     /* Another program has written them; the indexer is about to build the index anew. */
-    const shm_off first = v->manifest.format == FT_SEGMENT_FORMAT ? v->manifest.segments : 0;
+    const shm_off first = v->manifest.format == v->index->schema->format ? v->manifest.segments : 0;
     uint32_t count = 0;
     for (const struct shm_search_segment_sh *sh = shm_search_at(r, first); sh;
          sh = shm_search_at(r, sh->next))

@@ -322,6 +322,12 @@ store_view(struct store *s)
 
 /* ---- queries ---- */
 
+static const struct ft_settings settings = {.dialect = 1,
+    .prefix_min = 2,
+    .expansions_max = 65536,
+    .search_rows_max = FT_ROWS_MAX,
+    .aggregate_rows_max = UINT64_MAX};
+
 void
 store_limit_steps(struct store *s, uint64_t steps)
 {
@@ -374,7 +380,7 @@ print_content(
     buf_append_str(&s->reply, " [");
     for (size_t i = 0; i < count; i++) {
         print_text(&s->reply, i ? " " : "", pairs[i].name);
-        print_text(&s->reply, "=", pairs[i].value);
+        print_text(&s->reply, "=", pairs[i].value.bytes ? pairs[i].value : FT_TEXT("nil"));
     }
     buf_append_str(&s->reply, "]");
     return true;
@@ -386,7 +392,7 @@ run_search(struct store *s, struct words words, struct ft_work *w)
     struct ft_view view = store_view(s);
     struct ft_request r;
     struct ft_result result;
-    if (!ft_request_read(&r, s->schema, words.at, words.count, 1, w) ||
+    if (!ft_request_read(&r, s->schema, words.at, words.count, settings, w) ||
         !ft_search_run(&r, &view, &result, w))
         return false;
     buf_printf(&s->reply, "%ju", (uintmax_t)result.total);
@@ -433,7 +439,7 @@ run_aggregate(struct store *s, struct words words, struct ft_work *w)
     struct ft_table table;
     bool is_hybrid = words.count && ft_text_is(text_of(words.at[0]), "SEARCH");
     if (!(is_hybrid ? ft_hybrid_read : ft_aggregate_read)(
-            &a, s->schema, words.at, words.count, 1, w) ||
+            &a, s->schema, words.at, words.count, settings, w) ||
         !ft_aggregate_run(&a, &view, &table, w))
         return false;
     buf_printf(&s->reply, "%ju", (uintmax_t)table.total);
@@ -459,7 +465,7 @@ run_explain(struct store *s, struct words words, struct ft_work *w)
 {
     struct ft_request r;
     struct ft_text text;
-    if (!ft_request_read(&r, s->schema, words.at, words.count, 1, w) ||
+    if (!ft_request_read(&r, s->schema, words.at, words.count, settings, w) ||
         !ft_request_explain(&r, &text, w))
         return false;
     print_text(&s->reply, "", text);

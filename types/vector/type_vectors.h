@@ -34,7 +34,15 @@
 enum type_vectors_code { TYPE_VECTORS_FLOATS = 0, TYPE_VECTORS_BYTES = 1, TYPE_VECTORS_SIGNS = 2 };
 
 /* What "near" means. Keys always have the cosine; the graphs of search indexes have any of these. */
-enum type_vectors_metric { TYPE_VECTORS_COSINE, TYPE_VECTORS_PRODUCT, TYPE_VECTORS_EUCLIDEAN };
+enum type_vectors_metric {
+    TYPE_VECTORS_COSINE,
+    TYPE_VECTORS_EUCLIDEAN,
+    /* Only for searches. Links chosen by it all go to a few long vectors, and strand the others. */
+    TYPE_VECTORS_PRODUCT,
+    /* Euclidean, after each x is replaced by x / |x|^2. It chooses the links of a graph that is
+     * searched by the product (the Moebius transformation of Zhou et al., NeurIPS 2019). */
+    TYPE_VECTORS_INVERTED,
+};
 
 #define TYPE_VECTORS_DIMS_MAX 65536u
 #define TYPE_VECTORS_MATRIX_MAX (64u << 20) /* bytes of REDUCE's matrix, which stands in files */

@@ -18,6 +18,7 @@
 #include "types/vector/type_vectors.h"
 #include "types/vector/type_vectors_dot.h"
 
+#define INVERTED_NORM_MIN 1e-18f /* the square of its inverse still fits a float */
 #define LEVELS_MAX 15u
 #define WORD sizeof(uint64_t)
 #define NODE_AND_LINKS_MAX SHM_BLOB_LEAF /* bytes */
@@ -233,9 +234,14 @@ near_view(const struct type_vectors *s, type_vectors_dot_fn *dot,
     const float cosine = cosine_of(s, dot, q, v);
     if (__builtin_expect(s->metric == TYPE_VECTORS_COSINE, 1))
         return cosine;
-    const float norms = q->norm * v->node.norm, gap = q->norm - v->node.norm;
-    return s->metric == TYPE_VECTORS_PRODUCT ? norms * cosine
-                                             : 2 * norms * (cosine - 1) - gap * gap;
+    float a = q->norm, b = v->node.norm;
+    if (s->metric == TYPE_VECTORS_PRODUCT)
+        return a * b * cosine;
+    if (s->metric == TYPE_VECTORS_INVERTED) {
+        a = 1 / (a + INVERTED_NORM_MIN);
+        b = 1 / (b + INVERTED_NORM_MIN);
+    }
+    return 2 * a * b * (cosine - 1) - (a - b) * (a - b);
 }
 
 /* Writes the bytes behind the floats of an aligned code, and returns their range. */

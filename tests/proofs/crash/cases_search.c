@@ -23,6 +23,7 @@ const struct crash_case crash_cases_search[] = {
     ONE(INDEXED, "FT.ALIASDEL x"),
     ONE(INDEXED "; HSET k n 7; FT.AGGREGATE i * WITHCURSOR COUNT 1", "FT.DROPINDEX i"),
     ONE(INDEXED, "!talk MULTI | FT.DROPINDEX i DD | EXEC"),
+    ONE(NOTED, "FT.DROP i KEEPDOCS"),
     FLUSH(INDEXED, "FLUSHALL", "k"),
     /* a write notes its key; a query publishes; a merge replaces */
     ONE(INDEXED, "HSET k n 9"),
@@ -37,6 +38,8 @@ const struct crash_case crash_cases_search[] = {
     ONE(NULL, "FT.SUGADD k fig 1"),
     ONE("FT.SUGADD k fig 1 PAYLOAD jam", "FT.SUGADD k fig 2 INCR"),
     ONE("FT.SUGADD k fig 1; FT.SUGADD k plum 1", "FT.SUGDEL k fig"),
+    ONE(NULL, "FT.DICTADD k fig"),
+    ONE("FT.DICTADD k fig plum", "FT.DICTDEL k fig"),
     /* as Redis sends them */
     ONE(NULL, "FT._CREATEIFNX" CREATE),
     ONE(NULL, "_FT._CREATEIFNX" CREATE),

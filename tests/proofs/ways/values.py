@@ -158,7 +158,7 @@ def mend(words):
         del words[3:words.index(b"BYPOLYGON", 5)]  # a polygon has no centre
     if words[0] == b"TS.DELETERULE" and words[1] == words[2]:
         words[2] = b"timeseries:3"  # a destination of RULES
-    if words[0].startswith((b"FT.", b"_FT.")) and not words[0].startswith(b"FT.SUG"):
+    if words[0].startswith((b"FT.", b"_FT.")) and not words[0].startswith((b"FT.SUG", b"FT.DICT")):
         words[:] = [part for word in words for part in word.split(b" ")]
 
 
@@ -199,7 +199,8 @@ FILL = {
     "timeseries": ["TS.ADD K 100 1", SERIES, SERIES.replace("; ", "; %s; " % RULES),
                    "TS.CREATE K RETENTION 300 DUPLICATE_POLICY SUM; " + RULES],
     "search": ["FT.CREATE i SCHEMA a TAG; FT.ALIASADD x i; HSET K a 1 b 2"],
-    "suggestion": ["FT.SUGADD K fig 1", "FT.SUGADD K fig 2 PAYLOAD a; FT.SUGADD K plum 3"],
+    "suggestion": ["FT.SUGADD K fig 1", "FT.SUGADD K fig 2 PAYLOAD a; FT.SUGADD K plum 3",
+                   "FT.DICTADD K a b c d e"],
     "module": ["VADD K VALUES 3 1 0 0 a; VADD K VALUES 3 0 1 0 b SETATTR {}",
                "VADD K VALUES 66 %sa NOQUANT; VADD K VALUES 66 %sb NOQUANT"  # with bytes
                % ("1 0.3 -2 " * 22, "0 1 0.7 " * 22)],

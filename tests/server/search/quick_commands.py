@@ -135,6 +135,8 @@ def hybrid(server, c):
     play(c, "FT.CREATE i SCHEMA t TEXT v VECTOR FLAT 6 TYPE UINT8 DIM 1 DISTANCE_METRIC L2",
          "HSET a t fig v 9", "HSET b t jam v 1")
     reply = play(c, "FT.HYBRID i SEARCH fig VSIM @v $q PARAMS 2 q 0")
+    assert play(c, "FT.HYBRID i 2 SEARCH fig VSIM @v $q PARAMS 2 q 0")[:4] == reply[:4]
+    assert "2 subqueries" in refused(c, "FT.HYBRID i 3 SEARCH fig VSIM @v $q PARAMS 2 q 0")
     assert reply[::2] == [b"total_results", b"results", b"warnings", b"execution_time"]
     assert [row[row.index(b"__key") + 1] for row in reply[3]] == [b"a", b"b"]
 
@@ -218,10 +220,57 @@ def parameters(server, c):
     assert count(c, "i", "@t:red tea") == 0
     play(c, "FT.CONFIG SET default_dialect 2", "FT.CONFIG SET ON_TIMEOUT FAIL", "FT.CONFIG HELP")
     assert count(c, "i", "@t:red tea") == 1
-    assert c.command("FT.CONFIG", "GET", "default*") == [["DEFAULT_DIALECT", b"2"]]
+    assert c.command("FT.CONFIG", "GET", "default_d*") == [["DEFAULT_DIALECT", b"2"]]
     assert refused(c, "FT.CONFIG SET DEFAULT_DIALECT 9") and refused(c, "FT.CONFIG SET NOGC 1")
     assert "always fail" in refused(c, "FT.CONFIG SET ON_TIMEOUT RETURN")
     play(c, "CONFIG SET search-default-dialect 1")
+
+
+def limits(server, c):
+    play(c, "FT.CREATE i SCHEMA t TEXT", "HSET a t pear", "HSET b t plum")
+    before = play(c, "CONFIG GET search-m* search-default-scorer")
+    assert play(c, "FT.CONFIG GET MAXAGG*") == [["MAXAGGREGATERESULTS", b"unlimited"]]
+    assert count(c, "i", "p*") == 0
+    play(c, "FT.CONFIG SET MINPREFIX 1", "FT.CONFIG SET MAXSEARCHRESULTS -1")
+    assert play(c, "FT.SEARCH i p* LIMIT 0 %d" % (2**63 - 1))[0] == 2
+    play(c, "FT.CONFIG SET MAXSEARCHRESULTS 1", "FT.CONFIG SET MAXAGGREGATERESULTS 1",
+         "FT.CONFIG SET MAXEXPANSIONS 1", "FT.CONFIG SET DEFAULT_SCORER tfidf")
+    assert play(c, "FT.SEARCH i pe*|pl* NOCONTENT WITHSCORES") == [2, b"a", b"2"]
+    assert "search-max-prefix-expansions" in refused(c, "FT.SEARCH i p*")
+    for command in "FT.SEARCH", "FT.AGGREGATE":
+        assert refused(c, command + " i * LIMIT 0 2") == "LIMIT exceeds maximum of 1"
+    assert c.command("CONFIG", "SET", *before) == "OK"
+
+
+def old_commands(server, c):
+    play(c, "HSET k t x", "FT.CREATE i SCHEMA t TAG")
+    assert "only KEEPDOCS" in refused(c, "FT.DROP i DD")
+    assert play(c, "FT.DROP i KEEPDOCS", "DBSIZE") == 1
+    assert play(c, "FT.CREATE i SCHEMA t TAG", "FT.DROP i ''", "DBSIZE") == 0
+    assert "'FT.ADD': it is not supported" in refused(c, "FT.ADD i k 1 FIELDS t x")
+
+
+def less_usual_syntax(server, c):
+    play(c, "FT.CREATE i SCHEMA t TEXT SORTABLE weight NUMERIC SORTABLE tag TAG separator AS s TEXT"
+         " nostem NUMERIC", *["HSET k%d tag 'no %d x'" % (n, n) for n in range(11)])
+    assert [f[3] for f in info(c, "i")["attributes"]] == ["t", "weight", "tag", "s", "nostem"]
+    for tag in "$a $b x", "no  $b x | $a":
+        assert play(c, "FT.SEARCH i '@tag:{%s}' PARAMS 4 a no b 7 DIALECT 2 RETURN 3 __key AS id"
+                    % tag) == [1, b"k7", [b"id", b"k7"]]
+    assert [len(play(c, "FT.AGGREGATE i * SORTBY 0" + more)) for more in ("", " MAX 2")] == [12, 3]
+
+
+def profiles(server, c):
+    play(c, "FT.CREATE i SCHEMA t TEXT", "HSET a t 'fig jam'", "HSET b t fig")
+    for kind in "SEARCH", "AGGREGATE":
+        assert play(c, f"FT.PROFILE i {kind} LIMITED QUERY -jam")[0] == play(c, f"FT.{kind} i -jam")
+    for wrong in "HYBRID QUERY x", "SEARCH LIMITED QUERY", "AGGREGATE QUERY * WITHCURSOR":
+        assert refused(c, "FT.PROFILE i " + wrong)
+    (shard,) = play(c, "HELLO 3", "FT.PROFILE i SEARCH QUERY fig|jam")["Profile"]["Shards"]
+    union = shard["Iterators profile"]
+    assert union["Type"] == "UNION" and union["Time"] <= shard["Total profile time"]
+    assert [(child["Term"], child["Number of reading operations"])
+            for child in union["Child iterators"]] == [("fig", 2), ("jam", 1)]
 
 
 def suggestions(server, c):
@@ -238,6 +287,7 @@ def suggestions(server, c):
         assert get(typed + " FUZZY WITHPAYLOADS") == [b"plum", None], typed
     c.pipeline([["FT.SUGADD", "s", "plum%d" % n, n, "PAYLOAD", "x" * n * 50] for n in range(200)])
     assert get("plum MAX 2 WITHPAYLOADS") == [b"plum", None, b"plum199", b"x" * 9950]
+    assert get("plum TRIM") == [b"plum"] and len(get("plu TRIM")) == 5
     for line in "s a nan", "s a inf", "s '' 1", "s a 1 PAYLOAD", "s %s 1" % ("a" * 5000):
         assert refused(c, "FT.SUGADD " + line).startswith("ERR"), line
     assert refused(c, "FT.SUGGET s a MAX 0") and play(c, "FT.SUGDEL s PLUM") == 0
@@ -252,7 +302,8 @@ def main():
         for case in (definitions, synonyms_for_later_writes, indexes_are_counted_at_once,
                      prefixes_of_any_bytes, forms_of_redis, deleting_spares_other_keys, databases,
                      transactions, replies, hybrid, cursors, cursors_leave_room_for_keys, expiry,
-                     rights, parameters, suggestions):
+                     rights, parameters, limits, old_commands, less_usual_syntax, profiles,
+                     suggestions):
             with server.connect() as c:
                 harness.case(case, server, c)
                 server.check_region()

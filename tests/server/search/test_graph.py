@@ -21,7 +21,7 @@ import searching  # noqa: E402
 from searching import info, play  # noqa: E402
 
 KEYS, K, SCAN = 7000, 10, "HYBRID_POLICY ADHOC_BF"
-FIELDS = {"cosine": ("COSINE", 64, 8), "euclid": ("L2", 8, 8), "product": ("IP", 64, 16),
+FIELDS = {"cosine": ("COSINE", 64, 8), "euclid": ("L2", 8, 8), "product": ("IP", 64, 8),
           "poor": ("L2", 64, 4)}  # metric, dimensions, M
 rng = random.Random(1)
 
@@ -153,7 +153,7 @@ def deaths(server, c, data):
 
 
 def several_vectors(c):
-    """Each vector of a JSON document is a member. A key may be longer than a member's block."""
+    """Each vector of a JSON document is a member. A key may be longer than a block."""
     play(c, "FT.CREATE i ON JSON SCHEMA $[*] AS cosine VECTOR HNSW 8 TYPE FLOAT32 DIM 64 "
          "DISTANCE_METRIC COSINE EF_CONSTRUCTION 24")
     some = {n: [vector() for _ in range(3)] for n in range(10)}
@@ -176,6 +176,28 @@ def placeholders(c):
     c.pipeline([write(n, vector(), ["euclid"]) for n in range(300, 6000)])
     wait_linked(c)
     assert recall(c, "euclid") > 0.9
+
+
+def copies(c):
+    """Equal vectors are one member, which stays while any of its documents lives."""
+    def nearest(numbers, *clauses):
+        return rows(c.command(*question("euclid", blob(numbers, "euclid"), *clauses)))
+
+    create(c, ["euclid"])
+    different = [vector() for _ in range(300)]
+    c.pipeline([write(n, v, ["euclid"]) for n, v in enumerate(different)])
+    wait_linked(c)
+    size = graph_mb(c)
+    c.pipeline([write(n, different[0 if n < 700 else n % 300], ["euclid"])
+                for n in range(300, 7500)])
+    wait_linked(c)
+    assert graph_mb(c) < 1.5 * size
+    asked = [vector() for _ in range(50)]
+    assert sum(nearest(v)[-1][1] == nearest(v, "*", SCAN)[-1][1] for v in asked) >= 48
+    late = nearest(different[0], "@n:[600 +inf]")  # hundreds of copies fail the filter first
+    assert len(late) == K and all(n >= 600 and distance == 0 for n, distance in late), late
+    c.command("DEL", *("k:%d" % n for n in range(700)))
+    assert [distance for _, distance in nearest(different[0])] == [0] * K
 
 
 def cache(server, c):
@@ -202,6 +224,8 @@ def main():
         several_vectors(c)
         play(c, "FLUSHALL")
         placeholders(c)
+        play(c, "FLUSHALL")
+        copies(c)
         play(c, "FLUSHALL")
         create(c, FIELDS)
         c.pipeline([write(n, v, FIELDS) for n, v in data.items()])

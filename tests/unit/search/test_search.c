@@ -47,7 +47,6 @@ Test(search, wrong_schemas_are_refused)
     refused("SCHEMA g GEOSHAPE", "GEOSHAPE is not supported...");
     refused("SCHEMA t TEXT PHONETIC dm:en", "PHONETIC is not supported...");
     refused("TEMPORARY 5 SCHEMA t TEXT", "TEMPORARY is not supported...");
-    refused("LANGUAGE chinese SCHEMA t TEXT", "LANGUAGE chinese is not supported...");
     refused("bad\\x0d\\x0aword SCHEMA t TEXT", "Unknown argument `bad  word`");
     char *texts = repeated("SCHEMA", " f%u TEXT", 129, ""),
          *tags = repeated("SCHEMA", " f%u TAG", 1025, "");
@@ -116,18 +115,22 @@ Test(search, both_ways_of_taking_words_agree)
     static const char pieces[] = "aZ09_ ,\\@[`{\xc3\x84\xff\x01";
     static char text[2 * FT_WORD_MAX], fast[FT_WORD_MAX], slow[FT_WORD_MAX];
     struct rand dice = {.s = {1, 2}};
+    struct ft_work work;
+    ft_work_begin(&work, NULL, NULL);
     for (size_t round = 0; round < 2000; round++) {
         const size_t plain = round < 10 ? FT_WORD_MAX - 5 + round : 0, end = plain + round % 9;
-        struct ft_text rest = {text, end}, other = rest, written;
+        struct ft_text other = {text, end}, written;
+        struct ft_words words = {.rest = other, .work = &work};
         size_t len;
         for (size_t i = 0; i < end; i++)
             text[i] = pieces[rand_below(&dice, i < plain ? 4 : sizeof pieces)];
         while (ft_word_next(&other, &written)) {
-            cr_assert(ft_word_take(&rest, fast, &len) && rest.len == other.len);
-            cr_assert(len == ft_word_normalize(written, slow) && memcmp(fast, slow, len) == 0);
+            cr_assert(ft_words_take(&words, fast, &len) && words.rest.len == other.len);
+            cr_assert(len == ft_word_normalize(written, 0, slow) && memcmp(fast, slow, len) == 0);
         }
-        cr_assert(!ft_word_take(&rest, fast, &len));
+        cr_assert(!ft_words_take(&words, fast, &len));
     }
+    ft_work_end(&work);
 }
 
 Test(search, stems_and_synonyms)
