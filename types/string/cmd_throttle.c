@@ -10,6 +10,7 @@
  */
 #include "types/string/cmd_throttle.h"
 
+#include "runtime/call/cmd_clock.h"
 #include "types/string/cmd_string.h"
 
 #define NS_PER_MS 1000000
@@ -110,10 +111,11 @@ cmd_throttle(struct cmd *c)
 {
     struct throttle t;
     struct key_ref ref;
-    int64_t now_ns = cmd_now(c) * NS_PER_MS, debt_ns, arrival_ns;
+    int64_t debt_ns, arrival_ns;
     if (!read_throttle(c, &t))
         return;
     keyspace_write(c, 0, &ref);
+    int64_t now_ns = cmd_clock_ns(c); /* under the lock, so never before the last request's */
     if (c->tx->want != SHM_WANT_NOTHING || !read_debt(c, &ref, now_ns, &debt_ns))
         return;
     bool limited = t.cost_ns > t.tolerance_ns - debt_ns;

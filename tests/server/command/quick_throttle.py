@@ -8,6 +8,7 @@ import glob
 import os
 import random
 import sys
+import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
@@ -52,7 +53,7 @@ def state(c):
     first = int(c.command("GET", "k"))
     c.command("CL.THROTTLE", "k", 4, 1, 1000, 2)
     assert int(c.command("GET", "k")) == first + 2000 * NS
-    assert c.command("PEXPIRETIME", "k") == first // 10**6 + 2000 * 1000
+    assert c.command("PEXPIRETIME", "k") == -(-first // 10**6) + 2000 * 1000
     for past in 0, -INT_MAX - 1, first - 2000 * NS:
         c.command("SET", "k", past)
         assert c.command("CL.THROTTLE", "k", 4, 1, 1000) == [0, 5, 4, -1, 1000]
@@ -60,6 +61,16 @@ def state(c):
     assert c.command("CL.THROTTLE", "k", 4, 1, 1000)[:3] == [1, 5, 0]
     harness.wait_for("a token comes back", lambda: c.command("CL.THROTTLE", "t", 0, 50, 1)[0] == 0)
     harness.wait_for("the key expires", lambda: c.command("EXISTS", "t") == 0)
+
+
+def high_rate(c):
+    """A token comes back every 50 microseconds, and the client is slower than that."""
+    request = ["CL.THROTTLE", "fast", 0, 20000, 1]
+    for send in (lambda: c.command(*request), lambda: at_once(c, [request])[0],
+                 lambda: c.command("EVAL", "return redis.call(unpack(ARGV))", 1, "fast", *request)):
+        for _ in range(100):
+            assert send()[0] == 0
+            time.sleep(100e-6)
 
 
 def bad_input(c):
@@ -92,7 +103,7 @@ def logged(server, c):
 
 def main():
     with harness.Kvstash("--appendonly", "yes") as server, server.connect() as c:
-        for case in replies, state, bad_input:
+        for case in replies, state, high_rate, bad_input:
             harness.case(case, c)
         harness.case(logged, server, c)
 
