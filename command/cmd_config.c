@@ -24,6 +24,7 @@
 #include "runtime/observe/slot_usage.h"
 #include "replication/replica/replica.h"
 #include "runtime/call/cmd.h"
+#include "runtime/config/param_doubt.h"
 #include "runtime/config/config.h"
 #include "runtime/server/control.h"
 #include "runtime/server/errand.h"
@@ -227,15 +228,18 @@ put_values(struct cmd *c, struct config_sh *next)
     return true;
 }
 
-/* Names in the log, once, what was set and has no effect. Not under the lock: logging is a system call. */
+/* Warns of doubtful values, and once of each setting without effect. Not under the lock: logging is a system call. */
 static void
-tell_idle(struct cmd *c)
+warn_of_values(struct cmd *c)
 {
     char value[PARAM_TEXT_MAX];
     for (int i = 2; i < c->argc; i += 2) {
         int id = param_find(cmd_arg(c, i), cmd_arg_len(c, i));
         if (config_tell_idle(&c->engine->control->config, id, value))
             log_warning(CONFIG_IDLE_TEXT, params[id].name, value, params[id].says);
+        const char *doubt = param_doubt(id, cmd_arg(c, i + 1), cmd_arg_len(c, i + 1));
+        if (doubt)
+            log_warning("CONFIG SET: %s %s", params[id].name, doubt);
     }
 }
 
@@ -295,7 +299,7 @@ cmd_config_set(struct cmd *c)
         return;
     }
     events_look(c->engine); /* others see it with their next batch */
-    tell_idle(c);
+    warn_of_values(c);
     persist_ask(c->engine);
     await_others(c);
 }

@@ -128,6 +128,8 @@ from_log(struct boot_choice *c, const struct boot_facts *f, const char *why)
         load(c, LOADING_AOF, &s->log_old, "appendonly is yes; this old-format file becomes the base of a multi-part append-only file");
         c->upgrade = true;
         c->path = s->log.path;
+    } else if (f->in_former_dir && s->rdb.there && s->rdb.ours && !s->rdb.why[0] && !s->log_loose) {
+        load(c, LOADING_RDB, &s->rdb, "appendonly is yes, but the previous container wrote only this snapshot");
     } else {
         say(c, BOOT_EMPTY, "starting empty: appendonly is yes, and there is neither a live region nor an append-only file");
         if (s->log_loose)

@@ -96,6 +96,7 @@ struct boot_facts {
     bool ended;   /* the directory's last server ended in order, on whatever machine */
     bool goes_on; /* it has not ended at all: another program takes its process over */
     bool appendonly;
+    bool in_former_dir; /* an older image may have ignored appendonly here (settings_image.c) */
     const struct survey *files;
     /* --restore-from; NOTHING: not given (or named->why) */
     enum loading_source forced;

@@ -18,7 +18,7 @@ const struct directive directives[] = {
     {"loadmodule", DIRECTIVE_MODULE,
         "modules cannot be loaded: remove this line if you do not need the module's commands", NULL,
         NULL},
-    /* modules, by the names of their files without "lib" in front and ".so" behind */
+    /* modules, by the names of their files without ".so" and the prefixes of directive_of_module */
     {"loadmodule rejson", DIRECTIVE_BUILT_IN, NULL, NULL, NULL},
     {"loadmodule redisjson", DIRECTIVE_BUILT_IN, NULL, NULL, NULL},
     {"loadmodule json", DIRECTIVE_BUILT_IN, NULL, NULL, NULL},
@@ -32,6 +32,12 @@ const struct directive directives[] = {
         "search is built in; use the settings search-timeout and search-default-dialect instead of "
         "these arguments",
         NULL, "Redis 8.0"},
+    {"loadmodule search", DIRECTIVE_BUILT_IN,
+        "search is built in; use the settings search-timeout and search-indexers instead of these "
+        "arguments",
+        NULL, "Valkey 8.1"},
+    {"loadmodule bloom", DIRECTIVE_BUILT_IN, NULL, NULL, NULL},
+    {"loadmodule cell", DIRECTIVE_BUILT_IN, NULL, NULL, NULL},
     {"loadmodule vset", DIRECTIVE_BUILT_IN, NULL, NULL, NULL},
     {"loadmodule rediscompat", DIRECTIVE_IGNORED, NULL, NULL, NULL},
     {"loadmodule redisgears", DIRECTIVE_IDLE,
@@ -73,11 +79,14 @@ directive_find(const char *name, size_t len)
 const struct directive *
 directive_of_module(const char *path, size_t len)
 {
+    static const char *const prefixes[] = {"lib", "valkey", "redis_", "redis-", "_", "-"};
     char name[64];
     const char *slash = memrchr(path, '/', len), *file = slash ? slash + 1 : path;
-    size_t n = strcspn(file, ".- "); /* a version may follow: rejson.Linux-x86_64.2.6.so */
-    size_t lib = strncmp(file, "lib", 3) == 0 ? 3 : 0;
-    snprintf(name, sizeof name, "loadmodule %.*s", (int)(n - lib), file + lib);
+    for (size_t i = 0; i < sizeof prefixes / sizeof prefixes[0]; i++)
+        if (strncasecmp(file, prefixes[i], strlen(prefixes[i])) == 0)
+            file += strlen(prefixes[i]);
+    /* a version may follow: rejson.Linux-x86_64.2.6.so */
+    snprintf(name, sizeof name, "loadmodule %.*s", (int)strcspn(file, ".- "), file);
     return directive_find(name, strlen(name));
 }
 

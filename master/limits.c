@@ -197,7 +197,7 @@ own_descriptors(const struct settings *s, uint32_t each_worker)
     uint32_t addresses = 1;
     for (const char *p = settings_text(s, PARAM_BIND); *p; p++)
         addresses += *p == ' ';
-    if (settings_number(s, PARAM_TLS_PORT))
+    if (settings_number(s, PARAM_TLS_PORT) || s->extra_port)
         addresses *= 2;
     return DESCRIPTORS_FEW + (uint32_t)settings_number(s, PARAM_WORKERS) * (addresses + each_worker) +
         (uint32_t)settings_number(s, PARAM_OFFLOAD_WORKERS) * each_worker;

@@ -16,6 +16,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "lib/base/log.h"
 #include "master/addresses.h"
 #include "master/handover.h"
 #include "lib/web/place.h"
@@ -129,20 +130,42 @@ open_port(struct heritage *h, int (*columns)[SHM_SLOTS_MAX], const struct addres
     return true;
 }
 
+/* Nobody has asked for this port, so the server starts without it if another program has it. */
+static bool
+open_extra(struct heritage *h, int (*columns)[SHM_SLOTS_MAX], const struct addresses *found, const struct listen_ports *ports, int backlog)
+{
+    struct shm_error e;
+    unsigned before = h->addresses;
+    bool fits = before + found->count <= HERITAGE_ADDRESSES_MAX;
+    if (fits && open_port(h, columns, found, ports->extra, backlog, &e)) {
+        log_notice("no port is set: listening on both %u and %u", ports->extra, ports->clear);
+        return true;
+    }
+    log_warning("cannot listen on the extra port %u: %s; clients must use port %u", ports->extra,
+        fits ? strerror(errno) : "bind has too many addresses", ports->clear);
+    for (; h->addresses > before; h->addresses--)
+        for (unsigned slot = 0; slot < heritage_workers(h); slot++)
+            if (columns[h->addresses - 1][slot] >= 0)
+                close(columns[h->addresses - 1][slot]);
+    return false;
+}
+
 bool
-listen_open(struct heritage *h, const char *bind, unsigned port, unsigned tls_port, int backlog, struct shm_error *e)
+listen_open(struct heritage *h, const char *bind, struct listen_ports *ports, int backlog, struct shm_error *e)
 {
     int columns[HERITAGE_LISTENERS_MAX][SHM_SLOTS_MAX];
     struct addresses found = {0};
     h->addresses = 0;
-    if ((port || tls_port) && !addresses_find(&found, bind)) {
+    if ((ports->clear || ports->tls) && !addresses_find(&found, bind)) {
         snprintf(e->text, sizeof e->text, "cannot listen on %s; correct --bind", found.error);
         return false;
     }
-    if (!open_port(h, columns, &found, port, backlog, e))
+    if (!open_port(h, columns, &found, ports->clear, backlog, e))
         return false;
+    if (ports->extra && !open_extra(h, columns, &found, ports, backlog))
+        ports->extra = 0;
     h->clear = h->addresses;
-    if (!open_port(h, columns, &found, tls_port, backlog, e))
+    if (!open_port(h, columns, &found, ports->tls, backlog, e))
         return false;
     h->listener = calloc((size_t)heritage_workers(h) * (h->addresses ? h->addresses : 1), sizeof(int));
     if (!h->listener) {

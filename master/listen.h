@@ -9,9 +9,14 @@
 
 #include "runtime/server/heritage.h"
 
-/* Opens all sockets of the addresses that `bind` means (addresses.h; name servers are waited for) for the workers' slots, each address with both
+struct listen_ports {
+    unsigned clear, tls;
+    unsigned extra; /* a second port without TLS; if it cannot be opened, listen_open warns and sets it to 0 */
+};
+
+/* Opens all sockets of the addresses that `bind` means (addresses.h; name servers are waited for) for the workers' slots, each address with all
  * ports; a port of 0 is none. False with a message. */
-bool listen_open(struct heritage *h, const char *bind, unsigned port, unsigned tls_port, int backlog, struct shm_error *e);
+bool listen_open(struct heritage *h, const char *bind, struct listen_ports *ports, int backlog, struct shm_error *e);
 /* Binds a socket to an address of addresses_find, without listening yet; shares: others of this server's have the port. -1 with errno. */
 int listen_bind(const char *address, unsigned port, bool shares);
 /* The exporter's socket. where: "address:port", as the parameter prometheus-listen has it. */

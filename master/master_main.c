@@ -262,12 +262,14 @@ open_listeners(void)
     struct shm_error e;
     const char *unix_path = settings_text(&settings, PARAM_UNIXSOCKET);
     unsigned port = (unsigned)settings_number(&settings, PARAM_PORT), tls_port = (unsigned)settings_number(&settings, PARAM_TLS_PORT);
+    /* CONFIG SET may have chosen a port before an upgrade */
+    struct listen_ports ports = {port, tls_port, port == settings_number(&asked, PARAM_PORT) ? settings.extra_port : 0};
     limits_fit_clients(&settings, limits_own_descriptors(&settings));
     int backlog = (int)settings_number(&settings, PARAM_TCP_BACKLOG);
-    if (!listen_open(&heritage, settings_text(&settings, PARAM_BIND), port, tls_port, backlog, &e) ||
+    if (!listen_open(&heritage, settings_text(&settings, PARAM_BIND), &ports, backlog, &e) ||
         (unix_path[0] && !listen_open_unix(&heritage, unix_path, (unsigned)settings_number(&settings, PARAM_UNIXSOCKETPERM), backlog, &e)))
         leave(e.text);
-    ports_begin(&settings.values);
+    ports_begin(&settings.values, ports.extra);
     if (heritage.addresses == 0 && !unix_path[0])
         leave("this machine has none of the addresses in --bind, so no client could connect; choose another");
     if (heritage.count[SHM_PROC_EXPORTER] > 0 && !listen_open_metrics(&heritage, settings_text(&settings, PARAM_PROMETHEUS_LISTEN), &e))
@@ -282,7 +284,7 @@ open_directory(int *lock_fd)
     const char *dir = settings_text(&settings, PARAM_DIR);
     const struct data_dir_wish w = {.dir = dir, .dbfilename = settings_text(&settings, PARAM_DBFILENAME), .port = port_of_clients(),
         .may_lack = !settings_text(&settings, PARAM_SAVE)[0] && !settings_number(&settings, PARAM_APPENDONLY),
-        .unnamed = !settings.where[PARAM_DIR][0]};
+        .unnamed = settings.dir_unnamed};
     if (!data_dir_take(&w, lock_fd, &e))
         refuse(e.text);
     if (data_dir_was_made())
@@ -478,7 +480,7 @@ rehearse(void)
     if (!region_open_rehearse(&w, &e))
         refuse(e.text);
     /* asked by hand, it would find the server's own ports taken */
-    if (handover_has_come() && !listen_open(&heritage, settings_text(&settings, PARAM_BIND), port, tls_port, -1, &e))
+    if (handover_has_come() && !listen_open(&heritage, settings_text(&settings, PARAM_BIND), &(struct listen_ports){port, tls_port, 0}, -1, &e))
         refuse(e.text);
     puts(UPGRADE_GOOD);
 }
@@ -553,6 +555,8 @@ tell_warnings(void)
         log_warning("%s: ignored, as are all other settings that only the new binary supports", settings.passed_over);
     for (const char *v = settings_stranger(&at); v; v = settings_stranger(&at))
         log_warning("the environment variable %.*s matches no setting and is ignored", (int)strcspn(v, "="), v);
+    for (unsigned i = 0; i < settings.warnings; i++)
+        log_warning("%s", settings.warning[i]);
     while (settings_idle(&settings, &id, text))
         log_warning("%s", text);
     for (id = 0; id < PARAM_COUNT; id++) {

@@ -42,6 +42,7 @@ static struct {
     struct addresses found; /* what the wish's bind means */
     /* no worker had room for more, or there was no descriptor: not polled until the next look */
     bool full;
+    unsigned extra; /* see ports_begin */
 } ports;
 
 static void
@@ -59,8 +60,9 @@ is_same(const struct place *a, const struct place *b)
 }
 
 void
-ports_begin(const struct config_sh *c)
+ports_begin(const struct config_sh *c, unsigned extra)
 {
+    ports.extra = extra;
     for (enum kind kind = CLEAR; kind < KINDS; kind++)
         say(&ports.live[kind], c, kind);
 }
@@ -134,7 +136,8 @@ static int
 bind_one(const struct heritage *h, enum kind kind, const char *address, unsigned port)
 {
     int fd = listen_bind(address, port, false);
-    if (fd >= 0 || errno != EADDRINUSE || port != ports.live[kind].port)
+    bool is_open = port == ports.live[kind].port || (kind == CLEAR && port == ports.extra);
+    if (fd >= 0 || errno != EADDRINUSE || !is_open)
         return fd;
     fd = listen_bind(address, port, true);
     if (fd < 0 || is_own(h, kind, fd))
@@ -142,6 +145,19 @@ bind_one(const struct heritage *h, enum kind kind, const char *address, unsigned
     close(fd);
     errno = EADDRINUSE;
     return -1;
+}
+
+static void
+bind_extra(const struct heritage *h, struct place *p)
+{
+    for (unsigned i = 0; i < ports.found.count && p->fds < HERITAGE_ADDRESSES_MAX; i++) {
+        const char *address = ports.found.at[i].text;
+        int fd = bind_one(h, CLEAR, address, ports.extra);
+        if (fd >= 0)
+            p->fd[p->fds++] = fd;
+        else if (!addresses_is_missing(errno))
+            log_warning("cannot listen on %s port %u: %s", address, ports.extra, strerror(errno));
+    }
 }
 
 static bool
@@ -158,6 +174,8 @@ bind_all(const struct heritage *h, enum kind kind, struct place *p)
             return false;
         }
     }
+    if (kind == CLEAR && ports.extra && p->port == ports.live[CLEAR].port)
+        bind_extra(h, p);
     return true;
 }
 
@@ -316,6 +334,8 @@ replace(const struct heritage *h, const struct control_sh *control, enum kind ki
         ports_hand_on(h, control, live->fd[i], kind == TLS);
     close_own(live);
     close_workers(h, control, kind);
+    if (kind == CLEAR && next->port != live->port)
+        ports.extra = 0;
     *live = *next;
     next->fds = 0;
 }

@@ -18,8 +18,9 @@
 #include "runtime/server/control.h"
 #include "runtime/server/heritage.h"
 
-/* The workers' listeners are open, as the parameters say. */
-void ports_begin(const struct config_sh *c);
+/* The workers' listeners are open, as the parameters say. extra: a second port without TLS that is
+ * open too, or 0. It follows `bind`, and closes when `port` changes. */
+void ports_begin(const struct config_sh *c, unsigned extra);
 
 /* Finds what the wish's bind means, before ports_prepare. False: a name server is being asked, to be
  * called again with the same wish. */

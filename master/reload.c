@@ -69,6 +69,8 @@ tell_changes(const struct settings *last, const struct settings *now)
 {
     if (settings_text(last, PARAM_REQUIREPASS)[0] && !settings_text(now, PARAM_REQUIREPASS)[0])
         log_warning("requirepass was removed from the configuration: anyone can connect without a password");
+    for (unsigned i = 0; i < now->warnings; i++)
+        log_warning("%s", now->warning[i]);
     if (!renames_equal(last, now))
         log_warning("rename-command has changed in the configuration: it takes effect at the next start");
 }

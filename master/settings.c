@@ -23,9 +23,11 @@
 #include "master/limits.h"
 #include "master/start_dir.h"
 #include "runtime/config/database_limit.h"
+#include "runtime/config/param_doubt.h"
 #include "shm/shm_layout.h"
 
 #define ENVIRONMENT_PREFIX "KVSTASH_"
+#define DEFAULT_PREFIX "KVSTASH_DEFAULT_"
 #define REDIS_PORT 6379
 
 #define fail settings_fail
@@ -38,6 +40,17 @@ settings_fail(char error[SETTINGS_ERROR_MAX], const char *format, ...)
     vsnprintf(error, SETTINGS_ERROR_MAX, format, ap);
     va_end(ap);
     return false;
+}
+
+void
+settings_warn(struct settings *s, const char *format, ...)
+{
+    va_list ap;
+    if (s->warnings == SETTINGS_WARNINGS_MAX)
+        return;
+    va_start(ap, format);
+    vsnprintf(s->warning[s->warnings++], SETTINGS_ERROR_MAX, format, ap);
+    va_end(ap);
 }
 
 /* ---- one parameter ------------------------------------------------------------------------------------------------------ */
@@ -79,6 +92,9 @@ settings_take(struct settings *s, int id, const char *text, enum settings_source
         return fail(error, "%s: %s is '%.200s': %s; allowed: %s", where, params[id].name,
             params[id].flags & PARAM_SECRET ? "(hidden)" : text, why, allowed);
     }
+    if (id == PARAM_DIR && s->source[id] >= SETTINGS_FILE && s->source[id] != source && !start_dir_is_same(settings_text(s, PARAM_DIR), v.text))
+        settings_warn(s, "%s: dir %s overrides dir %s from %s, whose data are not loaded; remove one of the two settings", where, v.text,
+            settings_text(s, PARAM_DIR), s->where[id]);
     config_put(&s->values, id, &v);
     s->source[id] = (uint8_t)source;
     snprintf(s->where[id], sizeof s->where[id], "%s", where);
@@ -104,9 +120,9 @@ settings_set_text(struct settings *s, enum param_id id, const char *text)
 
 /* KVSTASH_MAXMEMORY_POLICY for maxmemory-policy. */
 static const char *
-environment_of(const char *name, char variable[128])
+environment_of(const char *prefix, const char *name, char variable[128])
 {
-    size_t n = (size_t)snprintf(variable, 128, ENVIRONMENT_PREFIX "%s", name);
+    size_t n = (size_t)snprintf(variable, 128, "%s%s", prefix, name);
     for (size_t i = 0; i < n; i++)
         variable[i] = variable[i] == '-' ? '_' : (char)toupper((unsigned char)variable[i]);
     return getenv(variable);
@@ -129,27 +145,33 @@ has_a_value(const char *variable, const char *text, int id, char *error)
     return true;
 }
 
+static bool
+read_variables(struct settings *s, const char *prefix, enum settings_source source, char *error)
+{
+    char variable[128];
+    for (int id = 0; id < PARAM_COUNT; id++) {
+        const char *names[] = {params[id].alias, params[id].name};
+        for (int i = 0; i < 2; i++) {
+            const char *text = names[i] ? environment_of(prefix, names[i], variable) : NULL;
+            if (text && is_of_a_service(text))
+                continue;
+            if (text && !(has_a_value(variable, text, id, error) && settings_take(s, id, text, source, variable, error)))
+                return false;
+        }
+    }
+    return true;
+}
+
 /* A parameter's own variable counts more than that of its synonym. */
 static bool
 read_environment(struct settings *s, char *error)
 {
-    char variable[128];
     for (const struct synonym *y = synonyms; y < synonyms + SYNONYMS_COUNT; y++) {
         const char *text = y->variable ? getenv(y->variable) : NULL;
         if (text && !(has_a_value(y->variable, text, y->param, error) && settings_take_synonym(s, y, text, SETTINGS_ENVIRONMENT, y->variable, error)))
             return false;
     }
-    for (int id = 0; id < PARAM_COUNT; id++) {
-        const char *names[] = {params[id].alias, params[id].name};
-        for (int i = 0; i < 2; i++) {
-            const char *text = names[i] ? environment_of(names[i], variable) : NULL;
-            if (text && is_of_a_service(text))
-                continue;
-            if (text && !(has_a_value(variable, text, id, error) && settings_take(s, id, text, SETTINGS_ENVIRONMENT, variable, error)))
-                return false;
-        }
-    }
-    return true;
+    return read_variables(s, ENVIRONMENT_PREFIX, SETTINGS_ENVIRONMENT, error);
 }
 
 /* KVSTASH_SERVICE_HOST, KVSTASH_SERVICE_PORT_REDIS, KVSTASH_PORT_6380_TCP_ADDR and their like. */
@@ -165,24 +187,35 @@ is_about_a_service(const char *variable)
     return false;
 }
 
+/* variable: NAME=VALUE. */
+static bool
+has_name(const char *variable, const char *name)
+{
+    return name && strncmp(variable, name, strlen(name)) == 0 && variable[strlen(name)] == '=';
+}
+
+static bool
+sets_param(const char *variable, const char *param)
+{
+    char name[128];
+    return param && ((environment_of(ENVIRONMENT_PREFIX, param, name) && has_name(variable, name)) ||
+                        (environment_of(DEFAULT_PREFIX, param, name) && has_name(variable, name)));
+}
+
 const char *
 settings_stranger(size_t *at)
 {
     while (environ[*at]) {
         const char *variable = environ[(*at)++];
-        char name[128];
         const char *value = strchr(variable, '=');
         if (strncmp(variable, ENVIRONMENT_PREFIX, strlen(ENVIRONMENT_PREFIX)) != 0 || !value || is_of_a_service(value + 1) ||
             is_about_a_service(variable))
             continue;
-        bool known = false;
+        bool known = has_name(variable, SETTINGS_FORMER_DIR) || has_name(variable, SETTINGS_EXTRA_PORT);
         for (const struct synonym *y = synonyms; y < synonyms + SYNONYMS_COUNT && !known; y++)
-            known = y->variable && strlen(y->variable) == (size_t)(value - variable) && strncmp(variable, y->variable, strlen(y->variable)) == 0;
+            known = has_name(variable, y->variable);
         for (int id = 0; id < PARAM_COUNT && !known; id++)
-            for (int i = 0; i < 2 && !known; i++) {
-                const char *its = i ? params[id].alias : params[id].name;
-                known = its && environment_of(its, name) && strncmp(variable, name, strlen(name)) == 0 && variable[strlen(name)] == '=';
-            }
+            known = sets_param(variable, params[id].name) || sets_param(variable, params[id].alias);
         if (!known)
             return variable;
     }
@@ -286,6 +319,18 @@ choose_dir(struct settings *s)
     s->source[PARAM_DIR] = SETTINGS_FILE;
 }
 
+/* Only the values that count in the end: a variable may have replaced a file's placeholder. */
+static void
+warn_of_doubts(struct settings *s)
+{
+    for (int id = 0; id < PARAM_COUNT; id++) {
+        const char *text = params[id].text >= 0 ? settings_text(s, (enum param_id)id) : "";
+        const char *doubt = s->where[id][0] ? param_doubt(id, text, strlen(text)) : NULL;
+        if (doubt)
+            settings_warn(s, "%s: %s %s", s->where[id], params[id].name, doubt);
+    }
+}
+
 static void
 begin(struct settings *s)
 {
@@ -293,6 +338,8 @@ begin(struct settings *s)
     memset(s->where, 0, sizeof s->where);
     s->users_len = 0;
     s->renames = 0;
+    s->warnings = 0;
+    s->extra_port = 0;
     s->directives = false;
     s->redis = false;
     memset(s->idle, 0, sizeof s->idle);
@@ -317,6 +364,8 @@ settings_load(struct settings *s, const struct options *o, char error[SETTINGS_E
     begin(s);
     if (o->as_redis)
         settings_set_number(s, PARAM_PORT, REDIS_PORT);
+    if (!read_variables(s, DEFAULT_PREFIX, SETTINGS_DEFAULT_VARIABLE, error))
+        return false;
     if (o->file && o->redis_conf)
         return fail(error, "two configuration files were given: %s and --redis-conf %s; use only one", o->file, o->redis_conf);
     if (o->file && !settings_read_file(s, o->file, false, error))
@@ -325,9 +374,12 @@ settings_load(struct settings *s, const struct options *o, char error[SETTINGS_E
         return false;
     if (o->standard_input && !settings_read_file(s, "-", false, error))
         return false;
-    if (!read_environment(s, error) || !read_command_line(s, o, error))
+    if (!read_environment(s, error) || !read_command_line(s, o, error) || !settings_read_extra_port(s, error))
         return false;
     choose_dir(s);
+    s->dir_unnamed = !s->where[PARAM_DIR][0];
+    settings_keep_former_dir(s);
+    warn_of_doubts(s);
     settle_places(s);
     fill_in(s);
     return true;

@@ -1,4 +1,5 @@
 /* settings.h - what the server is told to be: defaults, then the file, then the environment, then the command line.
+ * Variables named KVSTASH_DEFAULT_* rank just below the file; the container image uses them.
  *
  * A file has libconfig's syntax, redis.conf's or YAML's, which is seen by its name and first words. Lines of a redis.conf that are no
  * parameters: directives.h. Other names for parameters, in YAML and in the environment: synonyms.h.
@@ -17,8 +18,11 @@
 #define SETTINGS_WHERE_MAX 256
 #define SETTINGS_RENAMES_MAX 64
 #define SETTINGS_USERS_MAX (256u << 10) /* more stand in an aclfile */
+#define SETTINGS_WARNINGS_MAX 32
+#define SETTINGS_FORMER_DIR "KVSTASH_FORMER_DIR" /* variables of settings_image.c */
+#define SETTINGS_EXTRA_PORT "KVSTASH_EXTRA_PORT"
 
-enum settings_source { SETTINGS_DEFAULT, SETTINGS_FILE, SETTINGS_ENVIRONMENT, SETTINGS_COMMAND_LINE };
+enum settings_source { SETTINGS_DEFAULT, SETTINGS_DEFAULT_VARIABLE, SETTINGS_FILE, SETTINGS_ENVIRONMENT, SETTINGS_COMMAND_LINE };
 
 struct settings {
     struct config_sh values;
@@ -39,6 +43,11 @@ struct settings {
         char where[SETTINGS_WHERE_MAX], name[64], value[64];
     } idle[DIRECTIVES_MAX];      /* of each directive: the line that has no effect; name "": there is none */
     char idle_synonym[SYNONYMS_COUNT][SETTINGS_WHERE_MAX]; /* where each one without effect stands; "": nowhere */
+    char warning[SETTINGS_WARNINGS_MAX][SETTINGS_ERROR_MAX]; /* about doubtful values, for the log */
+    unsigned warnings;
+    unsigned extra_port;         /* a second port for clients without TLS; 0: none */
+    bool in_former_dir;          /* dir is that of SETTINGS_FORMER_DIR */
+    bool dir_unnamed;            /* for the data directory's lock file: data_dir_is_unnamed */
 };
 
 /* Reads everything anew. */
@@ -73,6 +82,11 @@ bool settings_take(struct settings *s, int id, const char *text, enum settings_s
 bool settings_take_synonym(struct settings *s, const struct synonym *y, const char *text, enum settings_source source, const char *where,
     char error[SETTINGS_ERROR_MAX]);
 bool settings_fail(char error[SETTINGS_ERROR_MAX], const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* Adds a warning for the log. Those beyond SETTINGS_WARNINGS_MAX are dropped. */
+void settings_warn(struct settings *s, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* After all sources are read (settings_image.c): goes back to the directory where an older image left the data; sets extra_port. */
+void settings_keep_former_dir(struct settings *s);
+bool settings_read_extra_port(struct settings *s, char error[SETTINGS_ERROR_MAX]);
 /* A file in any syntax; "-": standard input, which is read once. redis: whatever it looks like, it is a redis.conf. */
 bool settings_read_file(struct settings *s, const char *path, bool redis, char error[SETTINGS_ERROR_MAX]);
 /* The text of a file, on top of what is there. */

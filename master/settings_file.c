@@ -18,6 +18,7 @@
 #include "lib/base/conf_yaml.h"
 #include "master/settings.h"
 #include "master/start_dir.h"
+#include "runtime/config/param_doubt.h"
 
 #define DEPTH_MAX 16               /* of files that include files */
 #define INCLUDE_MAX (4 * PATH_MAX) /* a name and the place where it lies */
@@ -133,6 +134,9 @@ take_user(const struct reading *r, const char *rules, const char *where)
     memcpy(s->users + s->users_len, where, place);
     memcpy(s->users + s->users_len + place, rules, n);
     s->users_len += place + n;
+    const char *doubt = param_doubt_placeholder(rules);
+    if (doubt)
+        settings_warn(s, "%s: the user line %s", where, doubt);
     return true;
 }
 
@@ -233,13 +237,28 @@ static bool
 is_in_its_group(
     const struct reading *r, const struct conf_entry *e, const char *group, const char *where)
 {
-    if (e->group ? strcmp(e->group, group) == 0 : r->syntax != SYNTAX_LIBCONFIG)
+    if (!e->group || strcmp(e->group, group) == 0)
         return true;
-    if (!e->group)
-        return settings_fail(
-            r->error, "%s: %s is outside any group, but belongs to '%s'", where, e->name, group);
     return settings_fail(
         r->error, "%s: %s is in group '%s', but belongs to '%s'", where, e->name, e->group, group);
+}
+
+/* A parameter that takes one value, written as a list or over several lines. In YAML that happens
+ * by accident, and a secret would then differ from what its author sees. */
+static bool
+check_single(const struct reading *r, const struct conf_entry *e, int id, const char *where)
+{
+    if ((params[id].flags & PARAM_MULTI) || !(e->is_list || e->is_wrapped))
+        return true;
+    const char *problem = e->is_list ? "is a list, but takes one value"
+                                     : "continues on the next line";
+    if (r->syntax == SYNTAX_YAML && (params[id].flags & PARAM_SECRET))
+        return settings_fail(
+            r->error, "%s: %s %s: write the value on one line, in quotes", where, e->name, problem);
+    settings_warn(r->settings, "%s: %s %s: %s", where, e->name, problem,
+        e->is_list ? "its only item is used; write it without the list"
+                   : "the lines are joined; if that is not intended, correct the indentation");
+    return true;
 }
 
 static bool
@@ -256,6 +275,8 @@ take_param(const struct reading *r, const struct conf_entry *e, int id, const ch
             PARAM_MULTI) /* a template whose variable was empty */
         return settings_fail(
             r->error, "%s: %s has no value; for an empty value, write \"\"", where, e->name);
+    if (!check_single(r, e, id, where))
+        return false;
     if (r->syntax == SYNTAX_REDIS)
         return settings_take(
             r->settings, id, directive_word(p->name, e->text), r->source, where, r->error);
@@ -306,7 +327,8 @@ take_yaml(const struct reading *r, const struct conf_entry *e, int id, const cha
     if (y) {
         bool is_secret = y->form == SYNONYM_SAME && (params[y->param].flags & PARAM_SECRET);
         const char *text = is_secret ? e->written : e->text; /* the password "true" stays that */
-        return settings_take_synonym(r->settings, y, text, r->source, where, r->error);
+        return (id < 0 || check_single(r, e, id, where)) &&
+            settings_take_synonym(r->settings, y, text, r->source, where, r->error);
     }
     if (id >= 0)
         return take_param(r, e, id, where);

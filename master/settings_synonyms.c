@@ -10,8 +10,6 @@
 #include "lib/web/place.h"
 #include "master/settings.h"
 
-#define ALL_ADDRESSES "0.0.0.0"
-
 /* One value of a synonym, and where it stands. */
 struct given {
     struct settings *settings;
@@ -31,21 +29,13 @@ static bool
 take_listen(const struct given *g, const struct synonym *y)
 {
     char whole[PLACE_MAX], address[PLACE_MAX];
-    const char *text = g->text + (g->text[0] == ':' && g->text[1] != ':');
+    const char *text = g->text;
     const char *wrong = place_read(text, strlen(text), whole);
     if (wrong)
         return settings_fail(g->error, "%s: %s is '%.200s': %s", g->where, y->key, g->text, wrong);
     const char *port = place_split(whole, address);
-    bool names_address = strchr(text, ':') != NULL;
+    bool names_address = text[0] != ':' && strchr(text, ':');
     return take_as(g, PARAM_PORT, port) && (!names_address || take_as(g, PARAM_BIND, address));
-}
-
-static bool
-take_address(const struct given *g, const struct synonym *y)
-{
-    char text[PARAM_TEXT_MAX];
-    snprintf(text, sizeof text, "%s%s", g->text[0] == ':' ? ALL_ADDRESSES : "", g->text);
-    return take_as(g, y->param, text);
 }
 
 static bool
@@ -84,8 +74,6 @@ settings_take_synonym(struct settings *s, const struct synonym *y, const char *t
         return take_as(&g, y->param, directive_word(params[y->param].name, text));
     case SYNONYM_LISTEN:
         return take_listen(&g, y);
-    case SYNONYM_ADDRESS:
-        return take_address(&g, y);
     case SYNONYM_SAVES:
         return take_saves(&g, y);
     case SYNONYM_INTERVAL:

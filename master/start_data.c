@@ -232,6 +232,10 @@ start_data_choose(struct start_data *d)
         .ended = d->place.ended,
         .goes_on = handover_has_come(),
         .appendonly = settings_number(d->settings, PARAM_APPENDONLY) != 0,
+        /* a member that has lost its append-only file must not vote with older data */
+        .in_former_dir = d->settings->in_former_dir &&
+            !settings_text(d->settings, PARAM_QUORUM_MEMBERS)[0] &&
+            !settings_number(d->settings, PARAM_CLUSTER_ENABLED),
         .files = &d->files};
     boot_decide(&d->choice, &facts);
     if (d->restore_from && !choose_backup(d, &facts, &names))

@@ -4,6 +4,7 @@
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "master/data_dir.h"
@@ -23,6 +24,18 @@ start_dir_path(char *to, size_t size, const char *name)
 {
     bool absolute = name[0] == '/';
     snprintf(to, size, "%s%s%s", absolute ? "" : home(), absolute ? "" : "/", name);
+}
+
+bool
+start_dir_is_same(const char *a, const char *b)
+{
+    char path_a[2 * PATH_MAX], path_b[2 * PATH_MAX];
+    struct stat x, y;
+    start_dir_path(path_a, sizeof path_a, a);
+    start_dir_path(path_b, sizeof path_b, b);
+    if (stat(path_a, &x) != 0 || stat(path_b, &y) != 0)
+        return strcmp(path_a, path_b) == 0;
+    return x.st_dev == y.st_dev && x.st_ino == y.st_ino;
 }
 
 /* "-" is no name. */

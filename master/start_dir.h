@@ -19,5 +19,7 @@
 void start_dir_path(char *to, size_t size, const char *name);
 /* Changes into dir; make: it may be missing. The files that options name stay those that they are. */
 void start_dir_leave(struct options *o, const char *dir, bool make);
+/* Do two names, absolute or relative to where the server was started, mean the same directory? */
+bool start_dir_is_same(const char *a, const char *b);
 
 #endif

@@ -20,7 +20,7 @@ const struct synonym synonyms[] = {
         "300 sets save to \"300 1\""},
     {"persistence.aof.enabled", NULL, SYNONYM_SAME, PARAM_APPENDONLY, NULL},
     {"persistence.aof.fsync", NULL, SYNONYM_SAME, PARAM_APPENDFSYNC, NULL},
-    {"observability.prometheus_listen", NULL, SYNONYM_ADDRESS, PARAM_PROMETHEUS_LISTEN,
+    {"observability.prometheus_listen", NULL, SYNONYM_SAME, PARAM_PROMETHEUS_LISTEN,
         "\":9100\" sets prometheus-listen to \"0.0.0.0:9100\""},
     {"observability.log_level", "KVSTASH_LOG_LEVEL", SYNONYM_SAME, PARAM_LOGLEVEL,
         "loglevel, where info stands for notice, and warn and error for warning"},

@@ -16,7 +16,6 @@
 enum synonym_form {
     SYNONYM_SAME,     /* as it is */
     SYNONYM_LISTEN,   /* "host:port" sets `bind` and `port`, ":port" sets `port` alone */
-    SYNONYM_ADDRESS,  /* ":port" stands for all addresses */
     SYNONYM_SAVES,    /* no: `save` has no save point; yes: it keeps its own */
     SYNONYM_INTERVAL, /* seconds: one save point, for one change */
     SYNONYM_IDLE,     /* it sets nothing, and the log says why */

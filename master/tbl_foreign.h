@@ -70,6 +70,16 @@ FOREIGN("bf-*", "Redis 8.0", IDLE, NULL, "it belongs to a module, and modules ca
 FOREIGN("cf-*", "Redis 8.0", IDLE, NULL, "it belongs to a module, and modules cannot be loaded")
 FOREIGN("ts-*", "Redis 8.0", IDLE, NULL, "time series are built in, and have no such setting")
 
+/* ---- of Valkey's modules -------------------------------------------------------------------- */
+
+FOREIGN("bf.bloom-capacity", "Valkey 8.1", SAME, NULL, "bf-initial-size")
+FOREIGN("bf.bloom-expansion", "Valkey 8.1", SAME, NULL, "bf-expansion-factor")
+FOREIGN("bf.bloom-fp-rate", "Valkey 8.1", SAME, NULL, "bf-error-rate")
+FOREIGN("bf.*", "Valkey 8.1", IDLE, NULL, "Bloom filters are built in, and have no such setting")
+FOREIGN("json.*", "Valkey 8.1", IDLE, NULL, "JSON is built in, and has no such setting")
+FOREIGN("search.*", "Valkey 8.1", IDLE, NULL,
+    "search has only search-timeout, search-default-dialect and search-indexers")
+
 /* ---- of older versions ------------------------------------------------------------------------------------------------------- */
 
 FOREIGN("gopher-enabled", "Redis 6.0", IDLE, "no", "Gopher is not supported")

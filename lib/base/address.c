@@ -51,3 +51,20 @@ address_is_ip(const char *text)
     struct in6_addr any;
     return inet_pton(AF_INET, text, &any) == 1 || inet_pton(AF_INET6, text, &any) == 1;
 }
+
+bool
+address_is_host(const char *text, size_t len)
+{
+    static const char letters[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
+                                  "0123456789-._";
+    char host[256];
+    size_t bracket = len > 2 && text[0] == '[' && text[len - 1] == ']';
+    if (len == 0 || len >= sizeof host || memchr(text, '\0', len))
+        return false;
+    memcpy(host, text + bracket, len - 2 * bracket);
+    host[len - 2 * bracket] = '\0';
+    if (!strchr(host, ':'))
+        return !host[strspn(host, letters)];
+    host[strcspn(host, "%")] = '\0';
+    return address_is_ip(host);
+}

@@ -17,5 +17,8 @@ void address_text(const struct sockaddr_storage *a, char text[ADDRESS_TEXT]);
 bool address_ends(int fd, char local[ADDRESS_TEXT], char peer[ADDRESS_TEXT]);
 /* Is the text one IPv4 or IPv6 address, without a port? */
 bool address_is_ip(const char *text);
+/* Could these `len` bytes be a host: a name, an IPv4 address, or an IPv6 address with or without
+ * brackets and a zone? Names may contain '_', as those of containers do. Nothing is looked up. */
+bool address_is_host(const char *text, size_t len);
 
 #endif

@@ -98,6 +98,7 @@ read_setting(struct reading *r, const char *group, const config_setting_t *s)
         return false;
     }
     e.count = v.plain.count;
+    e.is_list = config_setting_is_aggregate(s);
     return r->fn(r->arg, &e);
 }
 

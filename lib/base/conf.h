@@ -26,6 +26,8 @@ struct conf_entry {
     unsigned count;           /* words that the value was written as */
     const char *file;
     unsigned line;
+    bool is_list;             /* the value was written as a list, perhaps of one word */
+    bool is_wrapped;          /* YAML: the value has no quotes and continues on another line */
 };
 
 /* Called for each entry in the order of the file; false stops the reading (the callee has said why). */

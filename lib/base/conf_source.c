@@ -83,6 +83,16 @@ opaque(const struct scan *s)
     return close ? (size_t)(close - s->at) + 1 : left;
 }
 
+/* libconfig fails on a comment that ends the text without a line break. */
+static void
+pass_opaque(struct scan *s, size_t n)
+{
+    bool is_comment = *s->at != '"';
+    pass(s, n);
+    if (is_comment && s->depth == 0 && s->at == s->end && s->at[-1] != '\n')
+        buf_append(&s->to->text, "\n", 1);
+}
+
 static bool
 is_word(char c)
 {
@@ -238,7 +248,7 @@ scan(struct scan *s)
             return scan_fail(
                 s, "it is larger than 16 MB with the files that it includes", "", 0, "");
         if (n > 0)
-            pass(s, n);
+            pass_opaque(s, n);
         else if (!is_word(*s->at) && *s->at != '@')
             pass(s, 1);
         else if (*s->at == '@' ? !take_at(s) : !take_word(s))

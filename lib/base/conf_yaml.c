@@ -68,21 +68,25 @@ refuse_syntax(const struct reading *r)
     return refuse_line(r, line, "%s; save the file as UTF-8 text", problem);
 }
 
+static bool
+is_quoted(const yaml_event_t *e)
+{
+    return e->data.scalar.style == YAML_SINGLE_QUOTED_SCALAR_STYLE ||
+        e->data.scalar.style == YAML_DOUBLE_QUOTED_SCALAR_STYLE;
+}
+
 /* YAML changes some texts without a word, and a password would then not be what its author sees.
  * Returns the advice for such a scalar, or NULL. */
 static const char *
 scalar_mistake(const yaml_event_t *e)
 {
     const char *text = (const char *)e->data.scalar.value, *tag = (const char *)e->data.scalar.tag;
-    yaml_scalar_style_t style = e->data.scalar.style;
     if (strlen(text) != e->data.scalar.length)
         return "a string contains a NUL byte: remove it";
     if (e->data.scalar.anchor || (tag && strcmp(tag, YAML_STR_TAG) != 0))
         return "anchors and tags are not supported: put a value that begins with & or ! in quotes";
-    if (style == YAML_SINGLE_QUOTED_SCALAR_STYLE || style == YAML_DOUBLE_QUOTED_SCALAR_STYLE)
+    if (is_quoted(e))
         return NULL;
-    if (style != YAML_PLAIN_SCALAR_STYLE || (text[0] && e->end_mark.line != e->start_mark.line))
-        return "a value continues on the next line: check the indentation, or put it in quotes";
     if (strstr(text, NBSP)) /* copied from a web page */
         return "the line has a no-break space: replace it with a normal space";
     if (strstr(text, "${"))
@@ -122,6 +126,16 @@ is_null(const struct reading *r)
     return is_plain_word(r, "", "~") || is_plain_word(r, "null", "null");
 }
 
+/* No setting has line breaks: those between lines become spaces, and the last ones are dropped. */
+static void
+join_lines(char *text)
+{
+    for (size_t len = strlen(text); len > 0 && text[len - 1] == '\n'; len--)
+        text[len - 1] = '\0';
+    for (char *at = strchr(text, '\n'); at; at = strchr(at, '\n'))
+        *at = ' ';
+}
+
 /* Adds the current event to the entry's words. */
 static bool
 add_word(struct reading *r, struct conf_entry *e)
@@ -133,6 +147,11 @@ add_word(struct reading *r, struct conf_entry *e)
         return refuse_line(r, line_of_event(r), "the value of '%s' is too long", e->name);
     snprintf(r->value + len, sizeof r->value - len, "%s%s", e->count++ > 0 ? " " : "",
         (const char *)r->event.data.scalar.value);
+    bool is_block = r->event.data.scalar.style != YAML_PLAIN_SCALAR_STYLE;
+    if (!is_quoted(&r->event) && (is_block || r->event.end_mark.line != r->event.start_mark.line)) {
+        e->is_wrapped = true;
+        join_lines(r->value + len);
+    }
     return true;
 }
 
@@ -144,6 +163,7 @@ read_value(struct reading *r, struct conf_entry e)
     e.text = e.written = r->value;
     if (r->event.type == YAML_SEQUENCE_START_EVENT) {
         bool ok;
+        e.is_list = true;
         while ((ok = next_event(r)) && r->event.type != YAML_SEQUENCE_END_EVENT)
             if (!add_word(r, &e))
                 return false;

@@ -6,9 +6,11 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/base/address.h"
 #include "lib/base/decimal.h"
 
 #define HERE "127.0.0.1:"
+#define ALL "0.0.0.0"
 
 const char *
 place_split(const char *whole, char address[PLACE_MAX])
@@ -27,12 +29,12 @@ place_read(const char *text, size_t len, char whole[PLACE_MAX])
     int64_t n;
     if (len >= PLACE_MAX - sizeof HERE || memchr(text, '\0', len))
         return wrong;
-    bool alone = !memchr(text, ':', len);
-    snprintf(whole, PLACE_MAX, "%s%.*s", alone ? HERE : "", (int)len, text);
+    const char *implied = !memchr(text, ':', len) ? HERE : text[0] == ':' ? ALL : "";
+    snprintf(whole, PLACE_MAX, "%s%.*s", implied, (int)len, text);
     const char *port = place_split(whole, address);
     if (!decimal_read(port, strlen(port), &n) || n < 1 || n > 65535)
         return wrong;
-    bool bad = address[0] == '\0' || strpbrk(address, " []") ||
-        (whole[0] != '[' && strchr(address, ':'));
+    bool bad = !(strcmp(address, "*") == 0 || address_is_host(address, strlen(address))) ||
+        strpbrk(address, " []") || (whole[0] != '[' && strchr(address, ':'));
     return bad ? wrong : NULL;
 }

@@ -1,5 +1,5 @@
-/* place.h - where pages are served, as the directive prometheus-listen has it: "PORT", "ADDRESS:PORT" or
- * "[ADDRESS]:PORT".
+/* place.h - where pages are served, as the directive prometheus-listen has it: "PORT", ":PORT",
+ * "ADDRESS:PORT" or "[ADDRESS]:PORT".
  *
  * Process: all. Locks: none.
  */
@@ -10,7 +10,8 @@
 
 #define PLACE_MAX 1024 /* bytes of a place, with its end */
 
-/* Writes the whole form: a port alone is one of 127.0.0.1. NULL, or what is wrong, as a sentence. */
+/* Writes the whole form: a port alone is one of 127.0.0.1, ":PORT" one of 0.0.0.0.
+ * NULL, or what is wrong, as a sentence. */
 const char *place_read(const char *text, size_t len, char whole[PLACE_MAX]);
 /* Splits the whole form: copies the address, and returns the port. */
 const char *place_split(const char *whole, char address[PLACE_MAX]);

@@ -268,20 +268,30 @@ param_parse(const struct param *p, int argc, const struct param_arg *argv, struc
     return ok;
 }
 
+/* Is it a list of hosts or names? Their items never contain a comma, so commas may separate them. */
+static bool
+takes_commas(const struct param *p)
+{
+    return p == &params[PARAM_BIND] || p == &params[PARAM_QUORUM_MEMBERS] || p == &params[PARAM_CLUSTER_MEMBERS] ||
+        p == &params[PARAM_RDB_SKIP_MODULES];
+}
+
 bool
 param_parse_text(const struct param *p, const char *text, size_t len, struct param_value *v, char error[PARAM_ERROR_MAX])
 {
     struct param_arg args[PARAM_ARGS_MAX] = {{text, len}};
-    int n = 1;
-    for (size_t i = 0; (p->flags & PARAM_MULTI) && i < len; i++) {
-        if (text[i] != ' ')
+    bool commas = takes_commas(p) && memchr(text, ',', len);
+    int n = 0;
+    for (size_t i = 0, begin = 0; (p->flags & PARAM_MULTI) && i <= len; i++) {
+        if (i < len && text[i] != ' ' && !(commas && text[i] == ','))
             continue;
         if (n == PARAM_ARGS_MAX)
             return fail(error, "more than %d arguments", PARAM_ARGS_MAX);
-        args[n - 1].len = (size_t)(text + i - args[n - 1].data);
-        args[n++] = (struct param_arg){text + i + 1, len - i - 1};
+        if (i > begin || !commas)
+            args[n++] = (struct param_arg){text + begin, i - begin};
+        begin = i + 1;
     }
-    return param_parse(p, n, args, v, error);
+    return param_parse(p, n > 0 ? n : 1, args, v, error);
 }
 
 /* ---- writing ----------------------------------------------------------------------------------------------------------- */

@@ -14,6 +14,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "lib/base/address.h"
 #include "lib/base/decimal.h"
 #include "lib/topology/node_list.h"
 #include "lib/base/real.h"
@@ -108,9 +109,13 @@ param_check_bind(int argc, const struct param_arg *argv, struct param_value *v)
     return error;
 }
 
+/* A group works while a majority of its hosts are valid, so fewer bad ones only cause a warning
+ * (param_doubt.h). */
 const char *
 param_check_members(int argc, const struct param_arg *argv, struct param_value *v)
 {
+    static const char wrong[] = "Each member must be a host and a port, such as 10.0.0.1:6379 or [::1]:6379.";
+    int valid = 0;
     const char *error = argc > PARAM_MEMBERS_MAX ? "Too many members: at most 9 servers can vote."
                                                  : NULL;
     if (argc == 1 && argv[0].len == 0)
@@ -121,10 +126,11 @@ param_check_members(int argc, const struct param_arg *argv, struct param_value *
         int64_t port;
         if (!colon || colon == argv[i].data ||
             !decimal_read(colon + 1, (size_t)(end - colon - 1), &port) || port < 1 || port > 65535)
-            return "Each member must be a host and a port, such as 10.0.0.1:6379 or [::1]:6379.";
+            return wrong;
+        valid += address_is_host(argv[i].data, (size_t)(colon - argv[i].data));
         error = put(v, argv[i].data, argv[i].len);
     }
-    return error;
+    return !error && valid < argc && 2 * valid <= argc ? wrong : error;
 }
 
 const char *

@@ -27,7 +27,7 @@ def nodes_wait_for_each_other(nodes):
     awaited = "(cluster port %d) does not answer" % nodes.buses[2]
     harness.wait_for("the log names the missing node", lambda: awaited in first.read_log())
     assert len(first.nodes()) == len(second.nodes()) == 1 and not first.is_ready()
-    wrong = first.command("CONFIG", "SET", "cluster-members", "a,b")
+    wrong = first.command("CONFIG", "SET", "cluster-members", "a;b")
     assert "Each member is HOST" in wrong.text, wrong
     nodes.start(2)
     nodes.wait_ready()

@@ -202,7 +202,7 @@ def still_open(s):
 
 def bad_places():
     """What is no place to listen on stops the start."""
-    for place in ("0", "70000", "x", "127.0.0.1:", ":9121", "::1:9121", "[::1]9121", "a:9121x"):
+    for place in ("0", "70000", "x", "127.0.0.1:", ":", "::1:9121", "[::1]9121", "a:9121x"):
         command = [harness.KVSTASH, "--dir", "/nonexistent", "--prometheus-listen", place]
         done = subprocess.run(command, capture_output=True, text=True, timeout=harness.START_S,
                               check=False)

@@ -110,7 +110,7 @@ def mistakes(directory):
             ("server: {\n  port = ;\n};\n", ["bad.conf:2", "syntax error", "must be in quotes"]),
             ("server: {\n\n  foo = 1;\n};\n", ["bad.conf:3", "no parameter 'foo'"]),
             ("storage: {\n  port = 1;\n};\n", ["bad.conf:2", "'storage'", "'server'"]),
-            ("port = 1;\n", ["bad.conf:1", "port is outside any group, but belongs to 'server'"]),
+            ("prot = 1;\n", ["bad.conf:1", "no parameter 'prot'"]),
             ("observability: {\n  loglevel = \"loud\";\n};\n", ["bad.conf:2", "'loud'", "debug, verbose, notice, warning"]),
             ("storage: { maxmemory = [1, 2]; };\n", ["bad.conf:1", "2 values"]),
             ("storage: { shards = 3; };\n", ["shards is 3", "power of two"]),

@@ -1,0 +1,77 @@
+/* param_doubt.c - see param_doubt.h. */
+#include "runtime/config/param_doubt.h"
+
+#include <ctype.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "lib/base/address.h"
+#include "runtime/config/param.h"
+
+const char *
+param_doubt_placeholder(const char *text)
+{
+    static const char *const brackets[][2] = {{"${", "}"}, {"$(", ")"}, {"{{", "}}"}};
+    bool found = text[0] == '$' && isupper((unsigned char)text[1]) &&
+        !text[1 + strspn(text + 1, "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_")];
+    for (size_t i = 0; i < sizeof brackets / sizeof brackets[0] && !found; i++) {
+        const char *open = strstr(text, brackets[i][0]);
+        found = open && strstr(open, brackets[i][1]);
+    }
+    return found ? "seems to contain a variable, but variables are not expanded: the text is used "
+                   "literally; replace the variable with its value"
+                 : NULL;
+}
+
+static const char *
+doubt_secret(const char *text)
+{
+    size_t len = strlen(text);
+    if (len > 1 && strchr("\"'", text[0]) && text[len - 1] == text[0])
+        return "begins and ends with quotes, which count as part of the value; remove them if that "
+               "is not intended";
+    if (len > 0 && (isspace((unsigned char)text[0]) || isspace((unsigned char)text[len - 1])))
+        return "begins or ends with a space or line break, which counts as part of the value; "
+               "remove it if that is not intended";
+    return NULL;
+}
+
+static const char *
+doubt_host(const char *host, size_t len)
+{
+    if (len == 0 || address_is_host(host, len))
+        return NULL;
+    return "has a host that is neither a host name nor an IP address, so connections to it will "
+           "fail; correct the host";
+}
+
+static const char *
+doubt_members(char *text)
+{
+    const char *doubt = NULL;
+    char *rest;
+    for (char *m = strtok_r(text, ", ", &rest); m && !doubt; m = strtok_r(NULL, ", ", &rest)) {
+        const char *colon = strrchr(m, ':');
+        doubt = doubt_host(m, colon ? (size_t)(colon - m) : 0);
+    }
+    return doubt;
+}
+
+const char *
+param_doubt(int id, const char *text, size_t len)
+{
+    char value[PARAM_TEXT_MAX];
+    if (params[id].text < 0 || len >= sizeof value)
+        return NULL;
+    snprintf(value, sizeof value, "%.*s", (int)len, text);
+    const char *doubt = param_doubt_placeholder(value);
+    if (doubt)
+        return doubt;
+    if (params[id].flags & PARAM_SECRET)
+        return doubt_secret(value);
+    if (id == PARAM_REPLICAOF)
+        return doubt_host(value, strcspn(value, " "));
+    if (id == PARAM_REPLICA_ANNOUNCE_IP || id == PARAM_CLUSTER_ANNOUNCE_IP)
+        return doubt_host(value, strlen(value));
+    return id == PARAM_QUORUM_MEMBERS ? doubt_members(value) : NULL;
+}

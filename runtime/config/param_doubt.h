@@ -1,0 +1,20 @@
+/* param_doubt.h - values that are valid, but probably not what their author meant.
+ *
+ * Earlier releases served with such values, so they cause a warning and not an error. Files,
+ * variables, options and CONFIG SET all use these checks.
+ *
+ * Process: all. Locks: none. Fails: never.
+ */
+#ifndef KVSTASH_CONFIG_PARAM_DOUBT_H
+#define KVSTASH_CONFIG_PARAM_DOUBT_H
+
+#include <stddef.h>
+
+/* Checks `len` bytes that param_parse_text has accepted for the parameter `id`. Returns NULL, or a
+ * static warning to print after the parameter's name. The warning never quotes the value. */
+const char *param_doubt(int id, const char *text, size_t len);
+
+/* The same for any text, such as the rules of a user: does it contain ${NAME} or the like? */
+const char *param_doubt_placeholder(const char *text);
+
+#endif
