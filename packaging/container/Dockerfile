@@ -31,13 +31,17 @@ COPY --from=build /out/usr/bin/ /usr/bin/
 RUN kvstash --version && kvstash-cli --version
 COPY packaging/container/start.sh /usr/local/bin/kvstash-start
 COPY packaging/container/health.sh /usr/local/bin/kvstash-health
-# the command line counts more, so options may follow the image's name: docker run kvstash --maxmemory 1gb
-ENV KVSTASH_DIR=/data
+# A configuration file, other variables and options all override this default.
+ENV KVSTASH_DEFAULT_DIR=/data
+# Images up to 0.5.0 wrote here even if a file named another directory.
+ENV KVSTASH_FORMER_DIR=/data
+# Clients of Redis's image expect this port. It is open unless a port is set.
+ENV KVSTASH_EXTRA_PORT=6379
 # by number, so that Kubernetes sees with runAsNonRoot that it is not root
 USER 999
 WORKDIR /data
 VOLUME /data
-EXPOSE 6380
+EXPOSE 6379 6380
 # the server saves before it ends
 STOPSIGNAL SIGTERM
 HEALTHCHECK --interval=10s --timeout=5s --start-period=30s CMD ["kvstash-health"]

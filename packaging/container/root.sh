@@ -5,10 +5,18 @@ set -eu
 apt-get update -qq
 apt-get install -y -qq --no-install-recommends ca-certificates etcd-server libev4 libconfig9 libyaml-0-2 libcurl4 libicu72 libjansson4 liblzf1 libmicrohttpd12 libpcre2-8-0 libssl3 libstemmer0d liburing2 libutf8proc2 redis-tools
 rm -rf /var/lib/apt/lists/*
-for name in redis-server valkey-server redis-sentinel valkey-sentinel docker-entrypoint.sh; do
+for name in redis-server valkey-server redis-stack-server redis-sentinel valkey-sentinel docker-entrypoint.sh; do
     ln -s kvstash-start /usr/local/bin/$name
 done
 ln -s redis-cli /usr/bin/valkey-cli
 useradd --system --uid 999 --home-dir /data --shell /usr/sbin/nologin kvstash
 # open to all, as the container may run as any user (--user, OpenShift); files in it are their owner's alone
 install -d -m 1777 -o kvstash -g kvstash /data
+# A new named volume takes its permissions from the image's directory, or else only root could write
+# to it. start.sh recognizes these directories by their sticky bit.
+for product in redis valkey; do
+    install -d -m 1777 -o kvstash -g kvstash /bitnami /bitnami/$product /bitnami/$product/data
+    mkdir -p /opt/bitnami/scripts/$product
+    ln -s /usr/local/bin/kvstash-start /opt/bitnami/scripts/$product/run.sh
+    ln -s /usr/local/bin/kvstash-start /opt/bitnami/scripts/$product/entrypoint.sh
+done

@@ -47,6 +47,50 @@ build_ours() {
     build --build-arg OPTIONS="--disable-lto CFLAGS=-O1" -f packaging/container/Dockerfile "$@" .
 }
 
+# build_with FOLDER OPTION ...: our image, with that folder's programs in place of the first stage
+build_with() {
+    local context=$store/context
+    rm -rf "$context"
+    mkdir -p "$context/packaging" "$context/out/usr/bin"
+    cp -r packaging/container "$context/packaging"
+    install -s "$1"/kvstash{,-cli,-sentinel} "$context/out/usr/bin"
+    sed -n '/^FROM.*slim/,$ { s/--from=build //; p; }' packaging/container/Dockerfile >"$context/Dockerfile"
+    build "${@:2}" "$context"
+}
+
+# podman-compose finds podman in the path.
+make_podman() {
+    mkdir -p "$store/bin"
+    printf '#!/bin/sh\nexec %q --root %q --runroot %q --runtime %q "$@"\n' "$(command -v podman)" \
+        "$store/images" "$store/run" "$(command -v runc)" >"$store/bin/podman"
+    chmod +x "$store/bin/podman"
+}
+
+# compose WORD ...: for the caller's $project and $file
+compose() {
+    PATH=$store/bin:$PATH podman-compose -p "${project:?}" -f "${file:?}" \
+        --podman-run-args="--pull=never ${limits[*]}" "$@" >>"$log" 2>&1
+}
+
+# becomes TEXT COMMAND...: the command's output contains the text within a minute
+becomes() {
+    local end=$((SECONDS + 60)) said
+    until said=$("${@:2}" 2>&1) && [[ $said == *"$1"* ]]; do
+        if [ $SECONDS -ge $end ]; then
+            tail -n 40 "$log"
+            echo "FAILED: ${*:2} says '$said', not '$1'"
+            exit 1
+        fi
+        sleep 1
+    done
+}
+
+remove_services() {
+    pod rm -fa -t 5 >/dev/null
+    pod volume prune -f >/dev/null
+    pod network prune -f >/dev/null
+}
+
 # let_go: nothing runs or is mounted any more
 let_go() {
     [ -z "${name:-}" ] || pod rm -f -t 20 "$name" >/dev/null 2>&1 || true

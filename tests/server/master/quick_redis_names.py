@@ -28,7 +28,7 @@ class Container(harness.Kvstash):
         if not os.path.islink(link):
             os.symlink(first, link)
         path = os.path.dirname(link) + ":" + os.environ["PATH"]
-        return ["env", "PATH=" + path, "sh", START, *self.command_words, *rest]
+        return ["env", "PATH=" + path, START, *self.command_words, *rest]
 
 
 class Redis(harness.Redis):
@@ -46,9 +46,14 @@ def commands():
             assert c.command("CONFIG", "GET", "appendonly") == [b"appendonly", expected], words
 
 
+def defaults(**values):
+    return {"KVSTASH_DEFAULT_" + name: value for name, value in values.items()}
+
+
 def words_of_images():
-    """What the image's first program makes of commands and variables for other images."""
-    password = {"KVSTASH_PORT": "6379", "KVSTASH_APPENDONLY": "yes", "KVSTASH_REQUIREPASS": "x y"}
+    """What the image's first program makes of commands and variables for other images. A case
+    has the command and variables, those that result, and perhaps words of the message."""
+    password = defaults(PORT="6379", APPENDONLY="yes", REQUIREPASS="x y")
     server, sentinel = ["kvstash", "redis-server"], ["kvstash-sentinel", "/s.conf"]
     cases = [
         (["/usr/local/bin/docker-entrypoint.sh", "redis-server", "--save", ""], {},
@@ -56,7 +61,8 @@ def words_of_images():
         (["/usr/bin/valkey-server", "--port", "1 2"], {}, [*server, "--port", "1 2"], {}),
         (["redis-server", "/s.conf", "--sentinel"], {}, sentinel, {}),
         (["redis-sentinel", "/s.conf"], {}, sentinel, {}),
-        (["--hz", "20"], {"REDIS_PASSWORD": "x"}, ["kvstash", "--hz", "20"], {}),
+        (["--hz", "20"], {"REDIS_PASSWORD": "x"}, ["kvstash", "--hz", "20"], {},
+         "ignored: REDIS_PASSWORD"),
         ([], {"REDIS_PASSWORD": "x y"}, ["kvstash"], password),
         ([], {"VALKEY_PASSWORD": "x y"}, ["kvstash"], password),
         ([], {"REDIS_PASSWORD": "x", "KVSTASH_REQUIREPASS": "x y"}, ["kvstash"],
@@ -65,17 +71,40 @@ def words_of_images():
          {"KVSTASH_REQUIREPASS": "x y"}),
         ([], {"REDIS_DISABLE_COMMANDS": "FLUSHALL,KEYS"},
          ["kvstash", "--rename-command", "FLUSHALL", "", "--rename-command", "KEYS", ""], {}),
-        ([], {"ALLOW_EMPTY_PASSWORD": "yes", "REDIS_TLS_ENABLED": "yes"}, [], {}),
+        ([], {"ALLOW_EMPTY_PASSWORD": "yes", "REDIS_TLS_ENABLED": "yes"}, [], {}, "certificate"),
         ([], {"REDIS_PASSWORD": "x y", "REDIS_MASTER_HOST": "db", "KVSTASH_PORT": "tcp://1.2.3.4:1",
-              "REDIS_REPLICATION_MODE": "master"}, ["kvstash"], password),
+              "REDIS_REPLICATION_MODE": "master"}, ["kvstash"],
+         {**password, **defaults(MASTERAUTH="x y"), "KVSTASH_PORT": "tcp://1.2.3.4:1"}),
         (["/bin/sh", "-c", "exec redis-server --hz 20"], {}, [*server, "--hz", "20"], {}),
         (["printf", "%s\\0", "a program"], {}, ["a program"], {}),
         (["--dir=/a/b"], {}, ["kvstash", "--dir=/a/b"], {}),
         (["./secret"], {}, ["kvstash", "./secret"], {}),
         ([], {"ALLOW_EMPTY_PASSWORD": "yes", "REDIS_AOF_ENABLED": "no", "REDIS_MASTER_HOST": "db",
               "REDIS_REPLICATION_MODE": "slave"},
-         ["kvstash"], {"KVSTASH_PORT": "6379", "KVSTASH_APPENDONLY": "no", "KVSTASH_MASTERAUTH": "",
-                       "KVSTASH_PROTECTED_MODE": "no", "KVSTASH_REPLICAOF": "db 6379"}),
+         ["kvstash"], defaults(PORT="6379", APPENDONLY="no", PROTECTED_MODE="no",
+                               REPLICAOF="db 6379")),
+        *(([], {name: "--requirepass *"}, ["kvstash", "--requirepass", "*"], {}, name)
+          for name in ("REDIS_ARGS", "REDIS_EXTRA_FLAGS", "VALKEY_EXTRA_FLAGS")),
+        (["valkey-server", "a.conf", "--hz", "1"], {"VALKEY_EXTRA_FLAGS": "--hz 2"},
+         [*server, "a.conf", "--hz", "1", "--hz", "2"], {}),
+        (["sh", "-c", "redis-server $REDIS_ARGS"], {"REDIS_ARGS": "--hz 2"},
+         [*server, "--hz", "2"], {}),
+        (["/opt/bitnami/scripts/valkey/run.sh", "--hz", "2"], {"VALKEY_PASSWORD_FILE": "secret"},
+         ["kvstash", "--hz", "2"], password),
+        ([], {"ALLOW_EMPTY_PASSWORD": "false", "REDIS_ALLOW_REMOTE_CONNECTIONS": "no",
+              "REDIS_RDB_POLICY_DISABLED": "yes"}, ["kvstash"],
+         defaults(PORT="6379", APPENDONLY="yes", BIND="127.0.0.1 -::1", SAVE="")),
+        ([], {"VALKEY_TLS_ENABLED": "yes", "VALKEY_TLS_CERT_FILE": "c", "VALKEY_TLS_CA_FILE": "a"},
+         ["kvstash"], defaults(PORT="0", TLS_PORT="6379", TLS_CERT_FILE="c", TLS_CA_CERT_FILE="a")),
+        ([], {"REDIS_REPLICA_PORT": "tcp://1.2.3.4:1", "REDIS_SENTINEL_SERVICE_HOST": "1.2.3.4",
+              "REDIS_CLUSTER_PORT_1_TCP_PORT": "1", "REDIS_PASWORD": "x y"}, ["kvstash"], {},
+         "ignored: REDIS_PASWORD ("),
+        *(([], {name: "x y"}, [], {}, name) for name in (
+            "VALKEY_NODES", "REDIS_SENTINEL_HOST", "REDIS_AOF_ENABLED", "REDIS_REPLICATION_MODE")),
+        ([], {"REDIS_REPLICATION_MODE": "replica"}, [], {}, "Set REDIS_MASTER_HOST"),
+        ([], {"REDIS_PASSWORD_FILE": "missing"}, [], {}, "REDIS_PASSWORD_FILE"),
+        (["/opt/bitnami/scripts/redis-cluster/run.sh"], {}, [], {}, "KVSTASH_CLUSTER_MEMBERS"),
+        (["keydb-server", "a.conf"], {}, [], {}, "Write it as 'redis-server"),
     ]
     with tempfile.TemporaryDirectory(prefix="kvstash-test-") as top:
         for name in ("kvstash", "kvstash-sentinel"):
@@ -87,11 +116,13 @@ def words_of_images():
         with open(os.path.join(top, "secret"), "w", encoding="ascii") as f:
             f.write("x y\n")
         cases.append((["-c", "redis-server --hz 20"], {}, [*server, "--hz", "20"], {}))
-        for words, given, wanted, variables in cases:
+        for words, given, wanted, variables, *message in cases:
             path = {"PATH": top + ":" + os.environ["PATH"]}
-            shell = ["sh"] if words[:1] == ["-c"] else ["sh", START]
+            shell = ["sh"] if words[:1] == ["-c"] else [START]
             done = subprocess.run([*shell, *words], env={**path, **given}, check=False, cwd=top,
                                   capture_output=True, timeout=harness.REPLY_S)
+            assert "".join(message) in done.stderr.decode() and b"x y" not in done.stderr, done
+            assert wanted or done.returncode == 1, done
             said = done.stdout.decode().split("\0")[:-1]
             assert said[:len(wanted)] == wanted, (words, given, done)
             assert dict(v.split("=", 1) for v in said[len(wanted):]) == variables, (words, said)
