@@ -459,13 +459,14 @@ static void
 walk_turn(struct snapshot *s)
 {
     int64_t until = clock_ns() + TURN_NS, delay_us = config_number(s->engine, PARAM_RDB_KEY_SAVE_DELAY);
+    bool hurries = room_wanted(s->engine->control) > 0; /* writers may wait for the memory that it holds */
     evict_look(s->engine, (uint32_t)(clock_wall_ms() / 1000)); /* clocks are told as they are now */
     if (s->walked)
         complete(s);
     else if (delay_us > 0)
         walk_slowly(s, delay_us);
     else
-        while (file_thread_bytes(s->thread) < BEHIND_BYTES && walk_step(s, TYPE_WALK_BUDGET) && slice_yield(&s->work) < until)
+        while (file_thread_bytes(s->thread) < BEHIND_BYTES && walk_step(s, TYPE_WALK_BUDGET) && (hurries ? clock_ns() : slice_yield(&s->work)) < until)
             ;
     if (s->step != WALKS)
         return;
@@ -474,7 +475,7 @@ walk_turn(struct snapshot *s)
         drop(s);
     else if (file_thread_bytes(s->thread) >= BEHIND_BYTES)
         rest(s); /* until a job is done */
-    else if (!ev_is_active(&s->again) && is_serving(s) && !room_wanted(s->engine->control))
+    else if (!ev_is_active(&s->again) && is_serving(s) && !hurries)
         nap(s);
 }
 

@@ -12,9 +12,12 @@
 #include <stdlib.h>
 
 #include "lib/base/large.h"
+#include "shm/shm_headroom.h"
 #include "shm/shm_ring.h"
+#include "shm/shm_span.h"
 #include "shm/shm_spill.h"
 
+#define STREAMED_PART 8u
 #define KEPT_BYTES (1u << 20)
 
 bool
@@ -70,9 +73,26 @@ shm_tx_effect(struct shm_tx *tx, unsigned db, int argc, const struct shm_effect_
         tx->record_flags |= SHM_RECORD_PART;
 }
 
+/* The replication stream will need as much again, and replicas would need a full sync if that were
+ * not free. A record that is a large part of the region is accepted at that price. */
+static bool
+leaves_room_for_stream(struct shm_tx *tx)
+{
+    const struct shm_region *r = tx->region;
+    uint64_t spans = tx->record_len / SHM_SPAN_BYTES;
+    if (tx->urgent || tx->final || !shm_ring_used_for(r, SHM_RING_STREAM) ||
+        spans > shm_headroom_region_spans(r) / STREAMED_PART ||
+        shm_span_has_more_than(r, shm_headroom_floor(r, SHM_RANK_INDEX) + 2 * spans))
+        return true;
+    tx->want = SHM_WANT_LIMIT;
+    return false;
+}
+
 bool
 shm_tx_record_spill(struct shm_tx *tx)
 {
+    if (!leaves_room_for_stream(tx))
+        return false;
     if (!shm_spill_write(tx, tx->record, tx->record_len, SHM_SPILL_OWNER, &tx->spilled)) {
         if (tx->want == SHM_WANT_LIMIT && shm_ring_filled(&tx->region->rings[tx->slot]) > 0)
             tx->want = SHM_WANT_RING; /* what earlier records took comes back when they are read */

@@ -125,6 +125,8 @@ has_reason_to_wait(struct cmd *c, uint64_t bytes, int64_t now_ns)
     bool waits = ask_housekeeper(c, bytes) || (e->exec.applies && waited_ns < ROOM_PATIENCE_NS);
     waits |= ask_snapshot(c, waits || e->exec.applies, waited_ns);
     waits |= room_ask_stream(e, waited_ns);
+    if (waits && c->session->short_rounds >= QUICK_ROUNDS)
+        c->session->short_rounds = QUICK_ROUNDS - 1; /* it may borrow again after the wait */
     if (waits)
         return true;
     if ((now_ns > vain_ns || c->tx->urgent) && shm_reclaim_is_under_way(e->region)) {

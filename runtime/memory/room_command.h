@@ -25,7 +25,7 @@ enum room_answer {
     ROOM_NOW,   /* run it again at once */
 };
 
-/* Overwrites c->tx->want. A command gets ROOM_NOW a bounded number of times. */
+/* Overwrites c->tx->want. A command gets ROOM_NOW a bounded number of times in a row. */
 enum room_answer room_command_ask(struct cmd *c);
 /* May the run after ROOM_NOW have SHM_RANK_BORROWER? */
 bool room_command_may_borrow(struct engine *e);

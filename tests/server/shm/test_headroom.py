@@ -152,6 +152,9 @@ def busy_cache():
                 save(server)
                 follow(replica, server)
             write(c, "new", 10000, 3000)
+            for key in range(3):  # about as large as the headroom
+                assert c.command("WAIT", 1, 30000) == 1
+                assert c.command("SET", key, NOISE * 50) == "OK"
             has_followed(replica, server, c)
 
 
