@@ -20,6 +20,7 @@
 #include "replication/replicator/listed.h"
 #include "lib/resp/resp_parse.h"
 #include "runtime/config/config.h"
+#include "runtime/memory/room.h"
 #include "runtime/server/process.h"
 #include "shm/shm_proc.h"
 
@@ -27,6 +28,7 @@
 #define TURN_BYTES (1u << 20) /* for one follower before the next one's turn */
 #define SIGN_NS 1000000000LL  /* from one sign of life to the next while a copy is waited for */
 #define OWED_NS 10000000000LL /* a dead replicator's followers come again by then */
+#define OWED_FULL_NS 1500000000LL /* writes that lack memory wait no longer for them */
 #define SILENT_MS 3000        /* a member acknowledges four times a second */
 #define INPUT_MAX 65536u      /* a follower says little */
 #define REPLICA_CLASS 1u      /* of client-output-buffer-limit */
@@ -154,11 +156,14 @@ hard_limit(struct replicator *r)
 static void
 tell_needed(struct replicator *r)
 {
-    uint64_t needed = UINT64_MAX, hard = hard_limit(r);
+    uint64_t needed = UINT64_MAX, hard = hard_limit(r), first = atomic_load(&r->sh->stream.first);
+    if (room_wanted(r->engine.control) > 0 && r->owed_until_ns - clock_ns() < OWED_NS - OWED_FULL_NS)
+        r->owed_until_ns = 0;
     if (clock_ns() < r->owed_until_ns && (!hard || replica_offset(r->sh) - r->owed <= hard))
         needed = r->owed;
     for (const struct follower *f = r->followers; f; f = f->next)
-        needed = needs(f) < needed ? needs(f) : needed;
+        if (needs(f) >= first && needs(f) < needed) /* else it needs a full sync anyway */
+            needed = needs(f);
     atomic_store(&r->sh->needed, needed);
 }
 

@@ -116,6 +116,27 @@ def one_large_set():
         loads_again(server)
 
 
+def large_keys_in_turns():
+    """No two fit together, but loaders that share the log would hold several at once."""
+    with harness.Kvstash(*LOG, region_size=24 * MIB) as server:
+        with server.connect() as c:
+            for key in range(6):
+                c.command("DEL", key - 1)
+                while isinstance(c.command("APPEND", key, NOISE), int):
+                    pass
+        loads_again(server)
+
+
+def stalled_replica():
+    """It reads nothing. It neither empties the cache nor stops it."""
+    with harness.Kvstash(*CACHE, region_size=REGION) as server:
+        with server.connect() as c, server.connect() as stalled:
+            stalled.send("PSYNC", "?", "-1")
+            harness.wait_for("its copy", lambda: number(server, "sync_full") == 1)
+            write(c, "k", 6000, 8000)
+            assert c.command("DBSIZE") * 8000 > REGION / 4
+
+
 def one_del_for_all():
     with harness.Kvstash(region_size=REGION) as server, server.connect() as c:
         keys = fill(c, "k", lambda: ("SET", NOISE[:300]), 1000)
@@ -171,8 +192,9 @@ def indexed_cache():
 
 
 def main():
-    for case in (shapes_replace_each_other, mixed_sizes, one_large_set, one_del_for_all,
-                 refused_writes_spare_the_snapshot, busy_cache, indexed_cache):
+    for case in (shapes_replace_each_other, mixed_sizes, one_large_set, large_keys_in_turns,
+                 stalled_replica, one_del_for_all, refused_writes_spare_the_snapshot, busy_cache,
+                 indexed_cache):
         if case.__name__ in sys.argv or len(sys.argv) == 1:
             case()
 
