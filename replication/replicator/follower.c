@@ -24,14 +24,14 @@
 #include "runtime/server/process.h"
 #include "shm/shm_proc.h"
 
-#define PIECE (64u << 10)     /* of the stream, taken from the region at once */
-#define TURN_BYTES (1u << 20) /* for one follower before the next one's turn */
-#define SIGN_NS 1000000000LL  /* from one sign of life to the next while a copy is waited for */
-#define OWED_NS 10000000000LL /* a dead replicator's followers come again by then */
+#define PIECE (64u << 10)         /* of the stream, taken from the region at once */
+#define TURN_BYTES (1u << 20)     /* for one follower before the next one's turn */
+#define SIGN_NS 1000000000LL      /* from one sign of life to the next while a copy is waited for */
+#define OWED_NS 10000000000LL     /* a dead replicator's followers come again by then */
 #define OWED_FULL_NS 1500000000LL /* writes that lack memory wait no longer for them */
-#define SILENT_MS 3000        /* a member acknowledges four times a second */
-#define INPUT_MAX 65536u      /* a follower says little */
-#define REPLICA_CLASS 1u      /* of client-output-buffer-limit */
+#define SILENT_MS 3000            /* a member acknowledges four times a second */
+#define INPUT_MAX 65536u          /* a follower says little */
+#define REPLICA_CLASS 1u          /* of client-output-buffer-limit */
 
 struct follower {
     struct replicator *r;
@@ -157,7 +157,8 @@ static void
 tell_needed(struct replicator *r)
 {
     uint64_t needed = UINT64_MAX, hard = hard_limit(r), first = atomic_load(&r->sh->stream.first);
-    if (room_wanted(r->engine.control) > 0 && r->owed_until_ns - clock_ns() < OWED_NS - OWED_FULL_NS)
+    if (room_wanted(r->engine.control) > 0 &&
+        r->owed_until_ns - clock_ns() < OWED_NS - OWED_FULL_NS)
         r->owed_until_ns = 0;
     if (clock_ns() < r->owed_until_ns && (!hard || replica_offset(r->sh) - r->owed <= hard))
         needed = r->owed;
