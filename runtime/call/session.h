@@ -109,10 +109,10 @@ struct session {
      * WAIT */
     uint64_t written;
     int64_t owes; /* bytes of room that the command which is run again has yet to make (evict.h) */
-    /* evict_full.c's, of a command that found the region full and is run again; short_ns 0: none */
-    int64_t short_ns, short_next_ns; /* since when; when more keys may go */
-    uint64_t short_freed;            /* bytes that have gone for it */
-    unsigned short_rounds;
+    /* of a command that found the region full and runs again (memory/room_command.h) */
+    int64_t short_ns;      /* since when; 0: there is none */
+    uint64_t short_used;   /* bytes in use when it first asked the housekeeper, plus 1; or 0 */
+    unsigned short_rounds; /* times that it ran again at once */
     /* the order whose answer the command that is run again waits for (order_awaits), or a number of
      * its own; 0: no command waits */
     uint64_t awaits;

@@ -19,7 +19,7 @@
  *     which waits, and keys or fields whose time is over
  *   - FLUSHALL, FLUSHDB, SWAPDB: keyspace_flush.c, cmd_flush.c
  *   - the sweep of expired keys, and eviction: they pass over such a key (expire.c, evict.c)
- *   - the housekeeper, which moves entries together: it passes over them, too (housekeeper/gather.c)
+ *   - the housekeeper, which moves entries together: it passes over them, too (memory/gather.c)
  *   - a load that replaces all data waits until no such command runs (persist/reread.c). Meanwhile the
  *     command enters through the closed gate
  * A snapshot, and growth of the index, leave values where they are.

@@ -94,8 +94,8 @@ ask_housekeeper(struct cmd *c, uint64_t bytes)
     const struct shm_region *r = c->engine->region;
     const uint64_t spans = shm_span_available(r), least = shm_headroom_floor(r, SHM_RANK_CLIENT);
     const uint64_t more = spans > least ? (spans - least) * SHM_SPAN_BYTES / 4 * 5 : 0;
-    if (c->session->short_freed == 0)
-        c->session->short_freed = room_used_bytes(r) + 1;
+    if (c->session->short_used == 0)
+        c->session->short_used = room_used_bytes(r) + 1;
     if (evict_may(c->engine)) /* the policy or the keys may be newer than the report */
         room_set_exhausted(c->engine, false);
     return room_ask(c->engine, bytes > more ? bytes : more);
@@ -143,7 +143,7 @@ static bool
 is_too_large(const struct cmd *c, uint64_t bytes)
 {
     const struct shm_region *r = c->engine->region;
-    const uint64_t before = c->session->short_freed;
+    const uint64_t before = c->session->short_used;
     if (bytes / SHM_SPAN_BYTES + shm_headroom_floor(r, SHM_RANK_BORROWER) >=
         shm_headroom_region_spans(r))
         return true;
@@ -183,9 +183,9 @@ room_command_ask(struct cmd *c)
 void
 room_command_end(struct engine *e, struct session *s)
 {
-    if (s->short_freed != 0)
+    if (s->short_used != 0)
         room_withdraw(e);
     s->short_ns = 0;
-    s->short_freed = 0;
+    s->short_used = 0;
     s->short_rounds = 0;
 }
