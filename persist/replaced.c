@@ -113,6 +113,21 @@ replaced_keep(int dir, const char *file)
 }
 
 bool
+replaced_keep_for_good(int dir, const char *file)
+{
+    char kept[NAME_MAX + 1];
+    kept_name(dir, file, kept, sizeof kept);
+    errno = ENAMETOOLONG;
+    if (!kept[0] || !kept_make(dir, file, kept))
+        return false;
+    log_warning("the group's data replace those that this server had before it joined. They are "
+                "kept as %s in its directory until you delete that file; `kvstash-cli import` "
+                "adds them to the group",
+        kept);
+    return true;
+}
+
+bool
 replaced_make_room(int dir, const char *file)
 {
     const struct older older = find_older(dir, file, "");

@@ -19,6 +19,9 @@
  * not kept, and nothing was deleted. */
 bool replaced_keep(int dir, const char *file);
 
+/* The same under a name without `.replaced`, which the server never deletes. */
+bool replaced_keep_for_good(int dir, const char *file);
+
 /* Deletes the oldest one, because the disk is full. False: there is none that can be deleted. */
 bool replaced_make_room(int dir, const char *file);
 

@@ -28,6 +28,7 @@
 #include "persist/persister.h"
 #include "persist/replaced.h"
 #include "replication/replica/replica.h"
+#include "replication/replica/votes.h"
 #include "runtime/server/order.h"
 #include "search/store/search_segments.h"
 #include "shm/shm_cut.h"
@@ -267,6 +268,14 @@ is_good(struct reread *r)
     return false;
 }
 
+/* Are the data from before this server joined its group, with no `replicaof` that gives them up? Then no other server has any of them. */
+static bool
+is_only_copy(const struct reread *r)
+{
+    const struct engine *e = &r->p->engine;
+    return votes_on(e) && !votes_had_leader(e->control) && !replica_shared(e->control)->leader.configured.host[0];
+}
+
 /* Keeps the snapshot that was just saved of the data that a full copy replaces. False: the order was answered. */
 static bool
 keep_snapshot(struct reread *r)
@@ -276,7 +285,7 @@ keep_snapshot(struct reread *r)
     if (!r->keeps)
         return true;
     config_read_text(&r->p->engine, PARAM_DBFILENAME, file);
-    if (!replaced_keep(dir, file)) {
+    if (!(is_only_copy(r) ? replaced_keep_for_good(dir, file) : replaced_keep(dir, file))) {
         loading_fail(r->sh, "this server may have writes that the primary lacks, and cannot keep %.200s as a backup: %s", file,
             strerror(errno));
         refuse(r, r->sh->error);
@@ -357,7 +366,7 @@ wait_for_save(struct reread *r)
         return;
     r->save_failed = answer != 0;
     r->step = SAVED;
-    if (r->save_failed && r->keeps && r->p->saves.disk_full)
+    if (r->save_failed && r->keeps && r->p->saves.disk_full && !is_only_copy(r))
         after_full_disk(r);
 }
 

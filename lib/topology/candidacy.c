@@ -76,6 +76,15 @@ is_last_resort(const struct candidacy *c, const struct candidacy_now *now)
     return now->overdue && !c->alive && c->self >= 0 && could_win(c) && RULE(LAST_RESORT);
 }
 
+/* Keys from before the group may belong to no replication stream, so that no candidate can copy
+ * them. Each attempt would also delay their server's own candidacy. */
+static bool
+lacks_keys(const struct candidacy *c)
+{
+    return c->election.answer[c->elected.winner].keys == ELECTION_OWN_KEYS &&
+        c->election.answer[c->self].keys == ELECTION_NO_KEYS;
+}
+
 static enum candidacy_act
 hear_all(struct candidacy *c, const struct candidacy_now *now)
 {
@@ -99,6 +108,8 @@ hear_all(struct candidacy *c, const struct candidacy_now *now)
         return candidacy_rest(c, now, CANDIDACY_UNKNOWN);
     if (!could_win(c))
         return candidacy_rest(c, now, CANDIDACY_LOSES);
+    if (lacks_keys(c))
+        return candidacy_rest(c, now, CANDIDACY_NO_KEYS);
     if (c->step == CANDIDACY_ASKS)
         return c->alive && !now->insists ? candidacy_rest(c, now, CANDIDACY_NOT_NEEDED)
                                          : CANDIDACY_STAND;

@@ -29,6 +29,7 @@ enum candidacy_why {
     CANDIDACY_NOT_NEEDED, /* another one leads, or may */
     CANDIDACY_YIELDS,     /* it holds for another candidate */
     CANDIDACY_NO_COPY,    /* elected.winner does not send its data */
+    CANDIDACY_NO_KEYS,    /* elected.winner has keys from before the group, and stands itself */
     CANDIDACY_LEADERLESS, /* it only looked who leads, and nobody does */
 };
 

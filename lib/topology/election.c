@@ -35,6 +35,7 @@ election_by_vote(struct election *e, unsigned members, unsigned write_quorum, bo
     *e = (struct election){.members = members,
         .candidates = members,
         .holds_needed = majority,
+        .ordered = ordered,
         .whole_needed = larger(whole, majority),
         .patience_ms = ELECTION_PATIENCE_MS + (ordered ? 0 : ELECTION_ORDERED_FIRST_MS)};
 }
@@ -156,6 +157,40 @@ those_that_hold(const struct election *e)
     return all == e->members ? all : sure;
 }
 
+static unsigned
+those_with_keys(const struct election *e, unsigned set, enum election_keys least)
+{
+    unsigned found = 0;
+    for (unsigned i = 0; i < ELECTION_MEMBERS; i++)
+        if ((set >> i & 1) && e->answer[i].keys >= least)
+            found |= 1u << i;
+    return found;
+}
+
+static bool
+origins_differ(const struct election *e, unsigned set)
+{
+    uint64_t seen = 0;
+    for (unsigned i = 0; i < ELECTION_MEMBERS; i++) {
+        uint64_t origin = set >> i & 1 ? e->answer[i].origin : 0;
+        if (origin != 0 && seen != 0 && origin != seen)
+            return true;
+        seen = origin ? origin : seen;
+    }
+    return false;
+}
+
+/* No member has a leader's data. Returns those whose data the group may begin with; 0: an
+ * administrator must choose. */
+static unsigned
+founders(const struct election *e, unsigned here)
+{
+    unsigned owners = those_with_keys(e, here, ELECTION_OWN_KEYS);
+    if (origins_differ(e, owners))
+        return e->ordered ? owners & e->preferred : 0;
+    return owners ? those_with_keys(e, here, ELECTION_COPIED_KEYS) : here;
+}
+
 static enum election_result
 decide(const struct election *e, struct elected *r)
 {
@@ -177,7 +212,9 @@ decide(const struct election *e, struct elected *r)
             return ELECTION_NEEDS_WHOLE;
     }
     if (!has_all)
-        from = filled && RULE(EMPTY_LAST) ? filled : r->here;
+        from = filled && RULE(EMPTY_LAST) ? filled : founders(e, r->here);
+    if (!from)
+        return ELECTION_NEEDS_CHOICE;
     int winner = newest(e, from & e->candidates);
     if (winner < 0)
         return ELECTION_NEEDS_MEMBERS;
@@ -268,6 +305,12 @@ election_explain(const struct election *e, const struct elected *r, enum electio
         add(&w, " %s no data, and another server may have the group's data: ",
             count(r->here) == 1 ? "has" : "have");
         add_help(&w, away, busy, name, " and ");
+        break;
+    case ELECTION_NEEDS_CHOICE:
+        add(&w,
+            "several servers have keys from before the group: send REPLICAOF NO ONE to the one "
+            "whose keys the group should have, ");
+        add_names(&w, those_with_keys(e, r->here, ELECTION_OWN_KEYS), name, " or ");
         break;
     case ELECTION_NEEDS_WHOLE:
         add_names(&w, r->here, name, " and ");

@@ -29,9 +29,18 @@ enum election_memory {
     ELECTION_EMPTY, /* nothing: it has lost its files, or is new */
 };
 
+/* Keys of a server whose data are no leader's: mostly from before the group. */
+enum election_keys {
+    ELECTION_NO_KEYS,
+    ELECTION_COPIED_KEYS, /* it is a replica of another server */
+    ELECTION_OWN_KEYS,    /* it follows nobody, so it stands for election itself */
+};
+
 struct election_answer {
     bool holds; /* it acknowledges nothing more to a leader with a lower token */
     enum election_memory memory;
+    enum election_keys keys;
+    uint64_t origin; /* identifies the history of own keys from before the group; else 0 */
     uint64_t data;   /* token of the leader whose data it has; 0: no leader's */
     uint64_t offset; /* in that leader's stream; 0: not known */
     uint64_t led;    /* the last token under which it led; it leads no more */
@@ -53,6 +62,7 @@ struct election {
     unsigned preferred;    /* of equals this one leads; 0: any */
     unsigned holds_needed; /* so many must hold, */
     unsigned whole_needed; /* and so many with whole data, unless all members hold */
+    bool ordered;          /* somebody told the preferred one to lead */
     int64_t now_ms;
     int64_t patience_ms; /* members that may lack writes wait so long for the others */
 };
@@ -65,6 +75,7 @@ enum election_result {
     ELECTION_WON,
     ELECTION_NEEDS_MEMBERS, /* too few members hold */
     ELECTION_NEEDS_DATA,    /* those that hold are empty, and others may have the data */
+    ELECTION_NEEDS_CHOICE,  /* members of a new group have keys of different origins */
     ELECTION_NEEDS_WHOLE, /* those that hold may lack writes; the others have wait_ms to come, 0: any time */
     ELECTION_NEEDS_TIME, /* the last leader may answer clients for wait_ms yet */
 };

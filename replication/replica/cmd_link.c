@@ -127,7 +127,7 @@ swap_tokens(struct cmd *c, struct link *l, bool copies)
 }
 
 /* A candidate asks for this server's vote; with token 0 only what this server has. Behind the token may
- * stand "ordered 1": somebody told it to lead. */
+ * stand "ordered 1": somebody told it to lead; and last "keys 1" (votes_write). */
 static void
 hold(struct cmd *c)
 {
@@ -154,7 +154,7 @@ hold(struct cmd *c)
     votes_describe(c->engine, &a);
     a.granted = asked && !failed && a.promised == (uint64_t)token;
     a.promised = votes_highest(votes_shared(c->engine->control));
-    votes_write(&a, line);
+    votes_write(&a, cmd_arg_is(c, c->argc - 2, "keys"), line);
     resp_out_simple(c->out, line);
 }
 

@@ -11,6 +11,7 @@
 #include "lib/base/crc.h"
 #include "runtime/server/check.h"
 #include "runtime/config/config.h"
+#include "runtime/lua/function_store.h"
 #include "runtime/server/loading.h"
 #include "runtime/server/order.h"
 #include "lib/topology/lease_rules.h"
@@ -325,6 +326,38 @@ is_linked(const struct engine *e, const struct leader_sh *l)
         lease_rules_lives(copies, clock_ms() - atomic_load(&l->heard_ms));
 }
 
+bool
+votes_has_outside_data(const struct engine *e)
+{
+    const struct shm_region *r = e->region;
+    if (atomic_load(&votes_shared(e->control)->data) != 0)
+        return false;
+    for (unsigned shard = 0; shard < r->nshards; shard++)
+        for (unsigned db = 0; db < r->databases; db++)
+            if (*(volatile uint64_t *)&shm_region_dbroot(r, shard, db)->tree.count != 0)
+                return true;
+    return function_store_count(e) != 0;
+}
+
+/* The replication ID tells the origin: servers that load snapshots of one stream share it. A server
+ * with a list in force has been a member before, so its keys are the group's. */
+static void
+describe_keys(const struct engine *e, struct votes_answer *a)
+{
+    const struct replica_sh *r = replica_shared(e->control);
+    const struct replica_role role = replica_role(r);
+    struct replica_ids ids;
+    if (!votes_has_outside_data(e))
+        return;
+    if (role.host[0] && !votes_is_alone(&role)) {
+        a->keys = replica_has_data(r) ? ELECTION_COPIED_KEYS : ELECTION_NO_KEYS;
+        return;
+    }
+    replica_ids(r, &ids);
+    a->keys = ELECTION_OWN_KEYS;
+    a->origin = a->list.version.token == 0 ? crc64(0, ids.id, REPLICA_ID) | 1 : 0;
+}
+
 void
 votes_describe(struct engine *e, struct votes_answer *a)
 {
@@ -354,6 +387,7 @@ votes_describe(struct engine *e, struct votes_answer *a)
         .write_quorum = (unsigned)config_number(e, PARAM_WRITE_QUORUM),
     };
     votes_list(e, &a->list);
+    describe_keys(e, a);
     a->group = votes_group(e, a->list.text);
     config_read_text(e, PARAM_QUORUM_MEMBERS, wish);
     a->wish = votes_group(e, wish);
@@ -365,16 +399,34 @@ votes_describe(struct engine *e, struct votes_answer *a)
     "granted=%d promised=%lu data=%lu offset=%lu complete=%d led=%lu lasts-ms=%ld alive=%d "       \
     "group=%lx server=%"
 #define FORM_MORE " memory=%d alone-ms=%ld forgets=%d leads=%lu wish=%lx write-quorum=%u list=%"
+#define FORM_KEYS "keys=%d origin=%lx " /* in front, because the list ends the line */
 
 void
-votes_write(const struct votes_answer *a, char line[VOTES_ANSWER_MAX])
+votes_write(const struct votes_answer *a, bool with_keys, char line[VOTES_ANSWER_MAX])
 {
     char list[MEMBER_LIST_LINE];
-    snprintf(line, VOTES_ANSWER_MAX, FORM "s" FORM_MORE "s", a->granted, (unsigned long)a->promised,
-        (unsigned long)a->data, (unsigned long)a->offset, a->complete, (unsigned long)a->led,
-        a->lasts_ms, a->alive, (unsigned long)a->group, a->server, (int)a->memory, a->alone_ms,
-        a->forgets, (unsigned long)a->leads, (unsigned long)a->wish, a->write_quorum,
-        member_list_write(&a->list, list));
+    int at = with_keys
+        ? snprintf(line, VOTES_ANSWER_MAX, FORM_KEYS, (int)a->keys, (unsigned long)a->origin)
+        : 0;
+    snprintf(line + at, VOTES_ANSWER_MAX - (size_t)at, FORM "s" FORM_MORE "s", a->granted,
+        (unsigned long)a->promised, (unsigned long)a->data, (unsigned long)a->offset, a->complete,
+        (unsigned long)a->led, a->lasts_ms, a->alive, (unsigned long)a->group, a->server,
+        (int)a->memory, a->alone_ms, a->forgets, (unsigned long)a->leads, (unsigned long)a->wish,
+        a->write_quorum, member_list_write(&a->list, list));
+}
+
+/* Returns the rest of the line. */
+static const char *
+read_keys(const char *line, struct votes_answer *a)
+{
+    unsigned long origin;
+    int keys, end = 0;
+    if (sscanf(line, FORM_KEYS "%n", &keys, &origin, &end) != 2 || keys < ELECTION_NO_KEYS ||
+        keys > ELECTION_OWN_KEYS)
+        return line;
+    a->keys = (enum election_keys)keys;
+    a->origin = origin;
+    return line + end;
 }
 
 bool
@@ -383,6 +435,7 @@ votes_read(const char *line, struct votes_answer *a)
     unsigned long promised, data, offset, led, group, leads = 0, wish = 0;
     int memory, list_at = 0;
     *a = (struct votes_answer){0};
+    line = read_keys(line, a);
     int n = sscanf(line, FORM "40s" FORM_MORE "n", &a->granted, &promised, &data, &offset,
         &a->complete, &led, &a->lasts_ms, &a->alive, &group, a->server, &memory, &a->alone_ms,
         &a->forgets, &leads, &wish, &a->write_quorum, &list_at);

@@ -194,11 +194,18 @@ struct votes_answer {
     uint64_t wish;           /* votes_group of its quorum-members */
     unsigned write_quorum;   /* the parameter */
     struct member_list list; /* votes_list */
+    /* programs up to 0.5.0 do not say these, which count as 0: */
+    enum election_keys keys;
+    uint64_t origin;
 };
 #define VOTES_ANSWER_MAX (512u + MEMBER_LIST_LINE)
 void votes_describe(struct engine *e, struct votes_answer *a);
-/* As a line without its end, and back. False: it is no answer. */
-void votes_write(const struct votes_answer *a, char line[VOTES_ANSWER_MAX]);
+/* Has this server keys or libraries of functions that no leader of a group is known to have
+ * written? Takes no lock. */
+bool votes_has_outside_data(const struct engine *e);
+/* As a line without its end, and back. with_keys: the candidate has asked for `keys` and `origin`;
+ * older ones could not read them. False: it is no answer. */
+void votes_write(const struct votes_answer *a, bool with_keys, char line[VOTES_ANSWER_MAX]);
 bool votes_read(const char *line, struct votes_answer *a);
 /* Each promotion's token is a little higher than the one before. What is far ahead is an error or
  * garbage, and would use up all numbers. */

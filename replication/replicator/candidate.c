@@ -157,8 +157,8 @@ ask_member(struct ask *a, uint64_t token)
     snprintf(number, sizeof number, "%lu", (unsigned long)token);
     say_login(&a->c->r->engine, &a->link.out);
     say_command(&a->link.out,
-        (const char *const[]){
-            "REPLCONF", "kvstash-hold", number, a->c->order ? "ordered" : NULL, "1", NULL});
+        (const char *const[]){"REPLCONF", "kvstash-hold", number, a->c->order ? "ordered" : "keys",
+            "1", a->c->order ? "keys" : NULL, "1", NULL});
 }
 
 static bool
@@ -198,6 +198,8 @@ read_answer(const struct candidate *c, const struct ask *a)
     const struct votes_answer *said = &a->answer;
     return (struct election_answer){.holds = is_self(a) || c->vote.token == 0 || said->granted,
         .memory = said->memory,
+        .keys = said->keys,
+        .origin = said->origin,
         .data = said->data,
         .offset = said->offset,
         .led = said->led,
@@ -344,6 +346,11 @@ explain(const struct candidate *c, char why[CANDIDATE_WHY])
         break;
     case CANDIDACY_NO_COPY:
         snprintf(why, CANDIDATE_WHY, "it cannot sync from %s:%u",
+            c->ask[c->vote.elected.winner].link.to.host,
+            c->ask[c->vote.elected.winner].link.to.port);
+        break;
+    case CANDIDACY_NO_KEYS:
+        snprintf(why, CANDIDATE_WHY, "it is empty, and %s:%u has keys from before the group",
             c->ask[c->vote.elected.winner].link.to.host,
             c->ask[c->vote.elected.winner].link.to.port);
         break;

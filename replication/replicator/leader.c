@@ -67,6 +67,7 @@ struct leader {
     bool loads;              /* and it is being loaded */
     int64_t told_priority;   /* over this link (tell_wish); -1: none yet */
     bool keeps;              /* the data that it replaces are saved first (lost.h) */
+    bool changed_group;      /* the data are from a group with other members than the leader's */
 };
 
 static void
@@ -372,6 +373,7 @@ begin_stream(struct leader *l)
 {
     l->at = l->told = l->sh->applied;
     l->told_priority = -1;
+    l->changed_group = false;
     synced_begin(&l->synced);
     applier_begin(&l->applier);
     replay_set_from_redis(atomic_load(&l->sh->from_redis));
@@ -459,6 +461,17 @@ go_on(struct leader *l, const char *id)
     begin_stream(l);
 }
 
+/* A full copy comes. Could it replace data that exist nowhere else? */
+static bool
+needs_snapshot(struct leader *l)
+{
+    const struct engine *e = &l->r->engine;
+    if (votes_on(e) && (l->changed_group || votes_has_outside_data(e)))
+        return true;
+    return votes_needs_lease(e) && !l->copies &&
+        !lost_keep(l->r, l->terms.common, l->terms.common_db);
+}
+
 static void
 take_psync(struct leader *l, const char *line)
 {
@@ -472,8 +485,7 @@ take_psync(struct leader *l, const char *line)
         l->copy = (struct leader_copy){.ids.second = UINT64_MAX, .offset = offset};
         memcpy(l->copy.ids.id, id, sizeof id);
         memset(l->copy.ids.id2, '0', REPLICA_ID);
-        l->keeps = votes_needs_lease(&l->r->engine) && !l->copies &&
-            !lost_keep(l->r, l->terms.common, l->terms.common_db);
+        l->keeps = needs_snapshot(l);
         set_state(l, LEADER_SYNC);
     } else if (strncmp(line, "+CONTINUE", 9) == 0) {
         go_on(l, line + 9);
@@ -482,6 +494,15 @@ take_psync(struct leader *l, const char *line)
     } else {
         fail(l, "unexpected reply to PSYNC: '%.200s'", line);
     }
+}
+
+static bool
+take_list(struct leader *l)
+{
+    const struct member_list *had = &l->r->members.list, *next = &l->terms.list;
+    l->changed_group |= had->version.token != 0 && next->version.token != 0 &&
+        !votes_are_related(had->text, next->text);
+    return terms_take_list(&l->terms, l->r);
 }
 
 /* In a group that votes, or under sentinels: does this server follow it? Then the disk knows that before anything is
@@ -511,7 +532,7 @@ take_token(struct leader *l, const char *line)
             fail(l, "it has lost data since the election started");
     } else if ((why = terms_refusal(t, l->r)) != NULL) {
         fail(l, "%s", why);
-    } else if (!hold_promise(l->r, t->token) || !terms_take_list(t, l->r)) {
+    } else if (!hold_promise(l->r, t->token) || !take_list(l)) {
         refuse(l, "cannot save its election token or member list in kvstash.token");
     }
     return l->link.fd >= 0;

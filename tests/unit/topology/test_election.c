@@ -112,6 +112,27 @@ Test(election, empty_servers_lead_only_if_all_are_empty)
     expect(&e, ELECTION_WON, 0, false); /* a new group */
 }
 
+Test(election, a_new_group_begins_with_the_keys_of_one_origin)
+{
+    struct election e = three();
+    for (unsigned i = 0; i < 3; i++)
+        e.answer[i] = (struct election_answer){.memory = ELECTION_EMPTY, .holds = true};
+    e.preferred = 1;
+    e.answer[0].offset = 500;
+    e.answer[1].keys = ELECTION_OWN_KEYS;
+    e.answer[1].origin = 7;
+    expect(&e, ELECTION_WON, 1, false);
+    e.answer[2] = e.answer[1];
+    e.answer[2].offset = 100;
+    expect(&e, ELECTION_WON, 2, false);
+    e.answer[2].origin = 9;
+    expect(&e, ELECTION_NEEDS_CHOICE, -1, false);
+    e.preferred = 2;
+    expect(&e, ELECTION_WON, 1, false);
+    e.ordered = false;
+    expect(&e, ELECTION_NEEDS_CHOICE, -1, false);
+}
+
 /* replica-priority 0 */
 Test(election, who_may_not_lead_does_not_keep_the_others_from_it)
 {
