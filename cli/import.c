@@ -19,6 +19,8 @@
 #include "cli/interrupt.h"
 #include "cli/plain.h"
 #include "cli/source.h"
+#include "lib/base/keyslot.h"
+#include "lib/format/rdb_module.h"
 
 enum { EXIT_USAGE = 2 };
 
@@ -34,6 +36,7 @@ struct import {
     struct progress progress;
     uint64_t resume_at, filtered, unreadable;
     uint64_t late; /* commands of a log that give a key a time which has passed */
+    uint64_t split_rules; /* of time series, whose two keys are in different slots */
     int64_t begun_ns;
 };
 
@@ -48,6 +51,18 @@ is_late(const struct item *item)
     for (int i = 3; i + 1 < item->argc && at == 0 && item_word_is(&item->argv[0], "SET"); i++)
         at = item_word_is(&item->argv[i], "PXAT") ? i + 1 : 0;
     return at > 0 && decimal_read(item->argv[at].data, item->argv[at].len, &ms) && ms <= clock_wall_ms();
+}
+
+/* Is it the destination of a compaction rule whose source is in another slot? Each rule has a destination of its own. */
+static bool
+has_source_elsewhere(const struct item *item)
+{
+    struct rdb_scratch scratch = { 0 };
+    struct rdb_string source;
+    bool elsewhere = item_is_series(item) && rdb_module_series_source(rdb_read_of(item->value.data, 0, item->value.len), &source, &scratch) &&
+                     keyslot_of(rdb_string_bytes(&source), source.len) != keyslot_of(item->key.data, item->key.len);
+    rdb_scratch_free(&scratch);
+    return elsewhere;
 }
 
 /* A command of a log, if all its keys are asked for. */
@@ -96,6 +111,7 @@ take(struct import *m, struct item *item, const char **why)
     }
     if (filter_cuts(&m->filter, item))
         return import_pipe_reject(&m->pipe, item, FILTER_CUTS);
+    m->split_rules += m->o->cluster && has_source_elsewhere(item);
     if (item->kind != ITEM_COMMAND)
         return import_pipe_put(&m->pipe, item);
     m->late += is_late(item);
@@ -152,6 +168,8 @@ tell(const struct import *m)
     tell_number(c->doubtful, "were sent by an earlier run but not acknowledged: the keys exist, and commands were applied once or twice");
     tell_number(m->late, "commands set an expiry time in the past: those keys expired at once, even if a later command extended the time. To keep "
                          "them, load the file into a server and import from there");
+    tell_number(m->split_rules, "compaction rules join time series in different slots, and end when these are on different nodes: give both "
+                                "keys one hash tag with RENAME on the source server, and import again");
     if (m->pipe.timeless > 0)
         plain_printf(stderr, "  %" PRIu64 " hashes without their field expiry times, which the server does not support; the first is %s\n", m->pipe.timeless,
                      m->pipe.first_timeless);
@@ -172,7 +190,7 @@ end(struct import *m, const char *why)
                      ? "commands after the refused one may have been run already: empty the server and start again"
                      : "run `kvstash-cli import --resume` with the same file to continue");
     tell(m);
-    bool complete = why == NULL && m->pipe.counts.rejected + m->pipe.timeless == 0 && m->source->warning[0] == '\0';
+    bool complete = why == NULL && m->pipe.counts.rejected + m->pipe.timeless + m->split_rules == 0 && m->source->warning[0] == '\0';
     return complete ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 

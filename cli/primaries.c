@@ -95,6 +95,26 @@ primaries_address(const struct primaries *p, unsigned primary)
 }
 
 bool
+primaries_has_strays(const struct primaries *p, unsigned primary, char *what)
+{
+    static const char field[] = "\ncluster_stray_keys:";
+    const struct resp_arg words[] = {{.data = "CLUSTER", .len = 7}, {.data = "INFO", .len = 4}};
+    const struct link_address address = primaries_address(p, primary);
+    struct link link;
+    struct resp_value *info = link_open(&link, &address) ? link_command(&link, 2, words) : NULL;
+    const char *at = info && info->type == RESP_BULK ? strstr(info->text, field) : NULL;
+    unsigned long keys = at ? strtoul(at + strlen(field), NULL, 10) : 0;
+    if (keys > 0)
+        snprintf(what, LINK_ERROR_MAX,
+            "%lu keys on %s:%ld, whose slots other nodes serve; to move them there, run redis-cli "
+            "--cluster fix --cluster-search-multiple-owners",
+            keys, address.host, (long)address.port);
+    resp_value_destroy(info);
+    link_close(&link);
+    return keys > 0;
+}
+
+bool
 primaries_are_same(const struct primaries *a, const struct primaries *b)
 {
     return a->count == b->count && memcmp(a->of_slot, b->of_slot, sizeof a->of_slot) == 0 &&

@@ -25,6 +25,9 @@ struct primaries {
 struct primaries *primaries_ask(const struct link_address *address, char *error);
 /* How to connect to one of them; it borrows from p. */
 struct link_address primaries_address(const struct primaries *p, unsigned primary);
+/* Asks one of them whether it has keys of others' slots that no migration has left there. If so,
+ * `what` (LINK_ERROR_MAX bytes) gets their number and the remedy. False also if it does not say. */
+bool primaries_has_strays(const struct primaries *p, unsigned primary, char *what);
 /* Do both give each slot to the same address? */
 bool primaries_are_same(const struct primaries *a, const struct primaries *b);
 

@@ -18,6 +18,7 @@
 
 #include "cli/full_copy.h"
 #include "cli/interrupt.h"
+#include "cli/library_set.h"
 #include "cli/out_file.h"
 #include "cli/plain.h"
 #include "cli/primaries.h"
@@ -34,6 +35,8 @@ struct snapshot {
     struct out_file out;
     struct primaries *primaries;
     struct file_map *parts; /* the snapshot of each primary */
+    struct library_set libraries;
+    bool incomplete; /* the file is written, but lacks something */
     char error[2 * LINK_ERROR_MAX];
 };
 
@@ -153,17 +156,34 @@ put_header(struct snapshot *s)
     return true;
 }
 
-/* All primaries have the same functions. A primary may have copies of keys whose slot is on its way
- * to it. AUX fields and sizes describe one server, and would be wrong for the file. */
-static bool
-is_wanted(
-    const struct snapshot *s, unsigned primary, const struct rdb_in *in, enum rdb_in_item item)
+static void
+leave_out(struct snapshot *s, const char *what)
 {
+    plain_printf(stderr, "kvstash-cli: left out: %s\n", what);
+    s->incomplete = true;
+}
+
+static bool
+is_new_library(struct snapshot *s, unsigned primary, const struct rdb_string *code)
+{
+    enum library_verdict verdict = library_set_add(
+        &s->libraries, &s->primaries->all[primary], rdb_string_bytes(code), code->len);
+    if (verdict == LIBRARY_LEFT_OUT)
+        leave_out(s, s->libraries.why);
+    return verdict == LIBRARY_NEW;
+}
+
+/* A primary may have copies of keys whose slot is on its way to it. AUX fields and sizes describe
+ * one server, and would be wrong for the file. */
+static bool
+is_wanted(struct snapshot *s, unsigned primary, const struct rdb_in *in, enum rdb_in_item item)
+{
+    if (item == RDB_IN_FUNCTION)
+        return is_new_library(s, primary, &in->value);
     if (item == RDB_IN_KEY)
         return s->primaries->of_slot[keyslot_of(rdb_string_bytes(&in->key), in->key.len)] ==
             primary;
-    return item == RDB_IN_DATABASE ||
-        (primary == 0 && (item == RDB_IN_FUNCTION || item == RDB_IN_MODULE_AUX));
+    return item == RDB_IN_DATABASE || (primary == 0 && item == RDB_IN_MODULE_AUX);
 }
 
 /* A long record does not go through the buffer. */
@@ -223,6 +243,10 @@ download_cluster(struct snapshot *s, const struct link_address *address)
     while (ok && mapped < count && (ok = download_part(s, mapped)))
         mapped++;
     ok = ok && check_slots(s) && join_parts(s);
+    for (unsigned i = 0; ok && i < count; i++)
+        if (primaries_has_strays(s->primaries, i, s->error))
+            leave_out(s, s->error);
+    library_set_destroy(&s->libraries);
     while (mapped > 0)
         file_map_close(&s->parts[--mapped]);
     free(s->parts);
@@ -244,7 +268,7 @@ snapshot_main(const struct tool_options *o, int count, char **paths)
     if (!ok)
         out_file_abandon(&s.out);
     else if (out_file_commit(&s.out))
-        return EXIT_SUCCESS;
+        return s.incomplete ? EXIT_FAILURE : EXIT_SUCCESS;
     plain_printf(
         stderr, "kvstash-cli: %s; %s was not written\n", ok ? s.out.error : s.error, paths[0]);
     return EXIT_FAILURE;

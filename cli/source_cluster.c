@@ -1,13 +1,13 @@
 /* source_cluster.c - items out of all primaries of a cluster, one after the other (see source.h).
  *
  * A slot that moves meanwhile could be missed on both of its nodes. So the source fails at its end
- * if any slot has another primary than at its beginning. All primaries have the same libraries of
- * functions: those of the first one count.
+ * if any slot has another primary than at its beginning.
  */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/library_set.h"
 #include "cli/primaries.h"
 #include "cli/source.h"
 
@@ -18,6 +18,7 @@ struct cluster_source {
     struct primaries *primaries;
     const struct filter *filter;
     int64_t scan_count;
+    struct library_set libraries;
     unsigned at;         /* the primary that is being read */
     struct source *node; /* NULL: it is not connected yet */
 };
@@ -59,8 +60,16 @@ cluster_next(struct source *source, struct item *item)
         if (!c->node && !(c->node = open_node(c, c->at, source->error)))
             return SOURCE_FAILED;
         enum source_result result = c->node->next(c->node, item);
-        if (result == SOURCE_ITEM && item->kind == ITEM_FUNCTION && c->at > 0)
-            continue;
+        if (result == SOURCE_ITEM && item->kind == ITEM_FUNCTION) {
+            enum library_verdict verdict = library_set_add(
+                &c->libraries, &c->primaries->all[c->at], item->value.data, item->value.len);
+            if (verdict == LIBRARY_NEW)
+                return SOURCE_ITEM;
+            if (verdict == LIBRARY_KNOWN || !filter_takes(c->filter, item))
+                continue;
+            snprintf(source->error, sizeof source->error, "%s", c->libraries.why);
+            return SOURCE_SKIPPED;
+        }
         if (result == SOURCE_SKIPPED || result == SOURCE_FAILED)
             memcpy(source->error, c->node->error, sizeof source->error);
         if (result != SOURCE_END)
@@ -70,6 +79,8 @@ cluster_next(struct source *source, struct item *item)
             memcpy(source->warning, c->node->warning, sizeof source->warning);
         source_close(c->node);
         c->node = NULL;
+        if (primaries_has_strays(c->primaries, c->at - 1, source->error))
+            return SOURCE_SKIPPED;
     }
     return check_slots(c);
 }
@@ -79,6 +90,7 @@ cluster_close(struct source *source)
 {
     struct cluster_source *c = (struct cluster_source *)source;
     source_close(c->node);
+    library_set_destroy(&c->libraries);
     free(c->primaries);
     free(c);
 }

@@ -66,7 +66,7 @@ static const struct flag import_rows[] = {
     { "commands", 'c', FLAG_ON, FIELD(commands), NULL, NULL, 0, 0,
       "Build values with commands instead of RESTORE, for servers that do not know a value's encoding" },
     { "cluster", 0, FLAG_ON, FIELD(cluster), NULL, NULL, 0, 0,
-      "Send each key to its primary in the server's cluster, and functions to all primaries" },
+      "Send each key to its primary in the server's cluster, and functions to all primaries with slots" },
     FILTER_ROWS,
     { "pipeline", 'P', FLAG_NUMBER, FIELD(pipeline), "number", "256", 1, 100000, "Maximum number of pipelined commands" },
     { "state", 0, FLAG_TEXT, FIELD(state), "file", NULL, 0, 0,

@@ -16,6 +16,7 @@
 #include "replication/replica/replica_info.h"
 #include "runtime/call/cmd.h"
 #include "runtime/server/part.h"
+#include "runtime/exec/replay.h"
 
 /* Among messages an answer looks like one. */
 static void
@@ -58,7 +59,7 @@ cmd_select(struct cmd *c)
         cmd_error(c, "ERR value is out of range, value must between %d and %d", INT32_MIN, INT32_MAX);
         return;
     }
-    if (db != 0 && c->engine->cluster) {
+    if (db != 0 && replay_has_cluster_limits(c)) {
         cmd_error(c, "ERR SELECT is not allowed in cluster mode");
         return;
     }

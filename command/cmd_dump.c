@@ -19,6 +19,7 @@
 #include "runtime/value/type_flat.h"
 #include "runtime/value/type_rdb.h"
 #include "runtime/value/type_save.h"
+#include "command/cmd_dump.h"
 
 #define SANITIZE_NO 0 /* the first of sanitize-dump-payload's words */
 #define RESTORE_ARGS_MAX 8 /* of a logged RESTORE */
@@ -32,7 +33,7 @@ error_bad_format(struct cmd *c)
 /* ---- DUMP ------------------------------------------------------------------------------------------------------- */
 
 void
-cmd_dump(struct cmd *c)
+cmd_dump_reply(struct cmd *c, bool with_links)
 {
     struct key_ref ref;
     struct type_at v;
@@ -48,7 +49,7 @@ cmd_dump(struct cmd *c)
     }
     buf_init(&raw);
     buf_init(&payload);
-    v.alone = true;
+    v.alone = !with_links;
     enum rdb_dialect dialect = (enum rdb_dialect)config_number(c->engine, PARAM_RDB_DIALECT);
     rdb_out_byte(&payload, rdb_form_byte(type_save_form(ref.place.entry, false, dialect)));
     type_save_value(&raw, &v, dialect);
@@ -64,6 +65,12 @@ cmd_dump(struct cmd *c)
     }
     buf_destroy(&raw);
     buf_destroy(&payload);
+}
+
+void
+cmd_dump(struct cmd *c)
+{
+    cmd_dump_reply(c, false);
 }
 
 /* ---- RESTORE: arguments --------------------------------------------------------------------------------------------- */

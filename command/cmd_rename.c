@@ -13,6 +13,7 @@
 #include "runtime/long/stored.h"
 #include "runtime/value/type_value.h"
 #include "types/series/series_links.h"
+#include "runtime/exec/replay.h"
 
 /* Does the value part fit an entry with any key? That of a string or a sketch may fill its block, so that a
  * longer key needs the value in a blob: then it is copied. All others leave room for the longest key. */
@@ -170,7 +171,7 @@ cmd_copy(struct cmd *c)
     bool replace;
     if (!copy_options(c, &db, &replace))
         return;
-    if (c->engine->cluster && (c->db != 0 || db != 0)) {
+    if (replay_has_cluster_limits(c) && (c->db != 0 || db != 0)) {
         cmd_error(c, "ERR Copying to another database is not allowed in cluster mode");
         return;
     }
@@ -201,7 +202,7 @@ cmd_move(struct cmd *c)
 {
     struct key_ref from, to;
     unsigned db;
-    if (c->engine->cluster) {
+    if (replay_has_cluster_limits(c)) {
         cmd_error(c, "ERR MOVE is not allowed in cluster mode");
         return;
     }

@@ -29,6 +29,7 @@
 #include "runtime/long/stored.h"
 #include "types/list/type_list.h"
 #include "types/zset/type_zset.h"
+#include "runtime/exec/replay.h"
 
 #define PROGRESS_EVERY 4096u /* elements, comparisons */
 #define REST_EVERY 256u      /* comparisons */
@@ -69,7 +70,7 @@ static bool
 may_lead_away(struct cmd *c, const char *option)
 {
     static const struct acl_keys all = {.name = "", .is_prefix = true, .rights = ACL_KEY_READ};
-    if (c->engine->cluster)
+    if (replay_has_cluster_limits(c))
         cmd_error(c, "ERR %s option of SORT denied in Cluster mode.", option);
     else if (!acl_permit_keys(c, &all))
         cmd_error(c, "ERR %s option of SORT denied due to insufficient ACL permissions.", option);

@@ -17,6 +17,7 @@
 #include "runtime/lua/script_store.h"
 #include "runtime/observe/slowlog.h"
 #include "runtime/observe/trace_ring.h"
+#include "replication/cluster/cluster.h"
 #include "replication/replica/replica.h"
 #include "replication/replica/votes.h"
 #include "runtime/pubsub/channels.h"
@@ -146,6 +147,11 @@ NUMBER(uptime_s)
 NUMBER(in_cluster)
 {
     return r->engine->cluster;
+}
+
+NUMBER(stray_keys)
+{
+    return (double)cluster_count_strays(r->engine);
 }
 
 /* ---- messages between the cluster's nodes ---- */

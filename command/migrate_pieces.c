@@ -5,7 +5,7 @@
 #include "lib/base/decimal.h"
 #include "lib/base/keyslot.h"
 #include "replication/cluster/cluster.h"
-#include "types/common/cmd_rows.h"
+#include "command/cmd_dump.h"
 #include "runtime/exec/exec_keys.h"
 #include "runtime/exec/exec_tx.h"
 #include "runtime/exec/exec_way.h"
@@ -146,6 +146,29 @@ is_error(const struct buf *reply)
     return buf_pending(reply) > 0 && *buf_head(reply) == '-';
 }
 
+/* Links go along inside a cluster, where the other keys of the slot follow. The map may know the
+ * target under another address than the command names, so an open slot counts too. */
+static void
+dump_key(struct cmd *c)
+{
+    const struct migrate_key *k = key_of(c);
+    const struct cluster_map_sh *m = c->engine->map;
+    bool is_open = m && m->other[shm_table_keyslot(k->position)] != CLUSTER_NOBODY;
+    cmd_dump_reply(c, k->node != 0 || is_open);
+}
+
+static const struct command_row *
+dump_row(void)
+{
+    static struct command_row row;
+    if (!row.run) {
+        row = *command_find("dump", 4);
+        row.run = dump_key;
+        row.arity = 3;
+    }
+    return &row;
+}
+
 enum exec_result
 migrate_dump(struct cmd *c, struct migrate_key *k, struct buf *value, enum migrate_state *state)
 {
@@ -155,7 +178,7 @@ migrate_dump(struct cmd *c, struct migrate_key *k, struct buf *value, enum migra
     k->expiry_ms = number_in(&expiry);
     buf_destroy(&expiry);
     if (result == EXEC_DONE)
-        result = run_piece(c, command_find("dump", 4), k, false, value);
+        result = run_piece(c, dump_row(), k, true, value);
     *state = MIGRATE_GONE;
     if (result == EXEC_DONE && is_error(value)) {
         *state = MIGRATE_NO_DUMP;
@@ -178,7 +201,7 @@ is_same(struct cmd *c, const struct key_ref *ref, const struct migrate_key *k)
         return false;
     buf_init(&payload);
     dump.out = &out;
-    cmd_dump(&dump);
+    dump_key(&dump);
     bool same = !buf_failed(&payload) && !is_error(&payload) && !is_null(&payload) &&
         crc_of(&payload) == k->crc;
     buf_destroy(&payload);

@@ -176,6 +176,9 @@ look_at_reply(struct replay *r, const struct cmd *c)
         return LOAD_DONE;
     if (strcmp(error, "ERR DB index is out of range") == 0)
         return refuse_database(r);
+    if (strstr(error, "not allowed in cluster mode")) /* SWAPDB would spoil the counts of keys in slots */
+        return refuse_for(r, "needs several databases, and a cluster has only database 0",
+            "start without cluster-enabled, run BGREWRITEAOF, then enable it again");
     leave_out(r, "failed with an error, ", error);
     return LOAD_DONE;
 }

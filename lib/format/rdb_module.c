@@ -148,3 +148,17 @@ rdb_module_aux_is_empty(struct rdb_read r)
             return kind == RDB_MODULE_EOF;
     return false;
 }
+
+bool
+rdb_module_series_source(struct rdb_read r, struct rdb_string *source, struct rdb_scratch *scratch)
+{
+    /* key, retention, chunk size, options, last time and value, samples, policy, "has a source" */
+    enum { PARTS_BEFORE = 9 };
+    enum rdb_module_opcode kind = RDB_MODULE_EOF;
+    uint64_t n = 0;
+    bool ok = rdb_read_length(&r, &n);
+    for (unsigned i = 0; ok && i < PARTS_BEFORE; i++)
+        ok = rdb_module_skim(&r, &kind, &n);
+    return ok && kind == RDB_MODULE_UINT && n == 1 && rdb_read_length(&r, &n) &&
+        n == RDB_MODULE_STRING && rdb_read_string(&r, source, scratch);
+}

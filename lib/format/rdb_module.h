@@ -20,4 +20,9 @@ bool rdb_module_skim(struct rdb_read *r, enum rdb_module_opcode *kind, uint64_t 
  * zero? Modules write such records to say that they have no index, dictionary or function. */
 bool rdb_module_aux_is_empty(struct rdb_read r);
 
+/* Reads from a time series (TSDB-TYPE, from its id on) the key whose compaction it is. The name lies
+ * in the image or in `scratch`. False: it has no source, or is damaged. */
+bool rdb_module_series_source(
+    struct rdb_read r, struct rdb_string *source, struct rdb_scratch *scratch);
+
 #endif

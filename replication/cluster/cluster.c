@@ -30,6 +30,7 @@ start(struct control_sh *c)
 {
     atomic_store(&cluster_shared(c)->now, 0);
     atomic_store(&cluster_shared(c)->fills, 0);
+    atomic_store(&cluster_shared(c)->strays, 0);
 }
 
 static bool
@@ -156,6 +157,14 @@ cluster_count_foreign(
         else if (keys[slot] != 0 && cluster_is_foreign(m, slot) && (!of || slot_set_has(of, slot)))
             n += keys[slot];
     return n;
+}
+
+uint64_t
+cluster_count_strays(const struct engine *e)
+{
+    uint64_t found = atomic_load(&cluster_shared(e->control)->strays);
+    uint64_t foreign = found ? cluster_questions.count_elsewhere(e) : 0;
+    return found < foreign ? found : foreign;
 }
 
 /* ---- writing --------------------------------------------------------------------------------- */

@@ -24,6 +24,7 @@ struct cluster_sh {
     _Atomic uint64_t now;         /* C: map[now % 2] counts; 0: there is none */
     _Atomic uint32_t hands_left;  /* C: 1: who had slots handed over has gone (handover.h) */
     _Atomic uint64_t fills;       /* C: the client that copies slots to this node; 0: none did */
+    _Atomic uint64_t strays;      /* C: keys that KVSTASH STRAYS found last */
     struct cluster_map_sh map[2]; /* last: has no memory before there is a map */
 };
 
@@ -68,6 +69,10 @@ cluster_gives_keys(const struct cluster_map_sh *m, unsigned slot)
 struct slot_set;
 uint64_t cluster_count_foreign(
     const struct engine *e, const struct cluster_map_sh *m, const struct slot_set *of);
+
+/* How many of these keys no migration has left here (sentinel/node/strays.h). The number may be a
+ * second old. Any process may ask. */
+uint64_t cluster_count_strays(const struct engine *e);
 
 /* Is nothing served, or reads alone, because some slots have no node that answers, and none that is about
  * to? */

@@ -21,6 +21,7 @@
 #include "runtime/call/command_keys.h"
 #include "runtime/connections/conn_mark.h"
 #include "lib/topology/key_rules.h"
+#include "types/series/series_key.h"
 
 enum verdict {
     HERE,
@@ -101,14 +102,50 @@ compare(struct question *q, const struct resp_arg *key)
 }
 
 static bool
-is_here(struct question *q, const struct resp_arg *key, uint64_t position)
+find_key(struct question *q, const struct resp_arg *key, uint64_t position, struct key_ref *ref)
 {
     const struct engine *e = q->cmd->engine;
-    struct key_ref ref;
-    bool found = keyspace_find(q->cmd, 0, key->data, key->len, false, &ref);
+    bool found = keyspace_find(q->cmd, 0, key->data, key->len, false, ref);
     q->departs |= departure_has(e, position);
     q->returned |= !found && departure_has_returned(e, position);
-    return departure_is_here(e, position, found);
+    return found;
+}
+
+/* A key of the same slot is in the same shard, whose lock is held. */
+static void
+count_link(struct question *q, struct series_text name)
+{
+    const struct engine *e = q->cmd->engine;
+    const struct resp_arg key = {.data = name.bytes, .len = name.len};
+    struct key_ref ref;
+    if (!name.bytes || keyslot_of(name.bytes, name.len) != q->slot)
+        return;
+    uint64_t position = shm_table_position(e->region, name.bytes, name.len, true);
+    q->several = true;
+    q->gone += !departure_is_here(e, position, find_key(q, &key, position, &ref));
+}
+
+/* The other ends of a series' rules count as keys of the request. A command that missed one would
+ * take it for deleted, and end the rule. */
+static void
+count_links(struct question *q, struct series_key *key)
+{
+    if (!(q->flags & (CMD_FOLLOWS_LINKS | CMD_MAY_REPLICATE)) || !series_key_attach(q->cmd, key))
+        return;
+    struct series_meta meta = series_meta(&key->series);
+    count_link(q, meta.source);
+    for (struct series_rule rule; series_next_rule(&meta.rules, &rule);)
+        count_link(q, rule.destination);
+}
+
+static bool
+is_here(struct question *q, const struct resp_arg *name, uint64_t position)
+{
+    struct series_key key;
+    bool found = find_key(q, name, position, &key.ref);
+    if (found)
+        count_links(q, &key);
+    return departure_is_here(q->cmd->engine, position, found);
 }
 
 /* A key whose shard is busy counts as being here: the command looks again when it has the lock. */

@@ -122,6 +122,7 @@ cmd_cluster_info(struct cmd *c)
     buf_printf(&text, "cluster_current_epoch:%lu\r\ncluster_my_epoch:%lu\r\n",
         (unsigned long)m->epoch, (unsigned long)n->epoch);
     put_messages(c->engine, &text);
+    put_some(&text, "stray_keys", cluster_count_strays(c->engine));
     if (buf_failed(&text))
         cmd_error(c, "ERR out of process memory");
     else

@@ -16,6 +16,8 @@
  *                                here in such slots
  *     KVSTASH CLEAR slots n      deletes them, unless another connection than number n fills slots now.
  *                                The answer is how many are left
+ *     KVSTASH STRAYS slots       no migration explains keys in these slots, which may be "". The answer
+ *                                is how many lie here, and their slots
  *
  * A connection that fills slots ends the rights of all before it: when FILL has answered, no request is
  * under way any more by which an earlier one writes or deletes. So what is late, because its program or
@@ -36,7 +38,7 @@
 #include "runtime/call/command_row.h"
 
 command_fn cmd_kvstash_clear, cmd_kvstash_fill, cmd_kvstash_hand, cmd_kvstash_handed,
-    cmd_kvstash_keep, cmd_kvstash_release;
+    cmd_kvstash_keep, cmd_kvstash_release, cmd_kvstash_strays;
 
 /* A client has gone that had slots handed over: its agent need not wait to keep them. */
 struct engine;

@@ -1,4 +1,4 @@
-/* slot_clear.c - KVSTASH CLEAR: deletes what lies here in slots that other nodes serve (handover.h).
+/* slot_clear.c - KVSTASH CLEAR and STRAYS: keys in slots that other nodes serve (handover.h).
  *
  * The node's agent knows which of these keys a move has left behind (sentinel/node/moves_sweep.h). Some go
  * with each call, so that nobody waits long for the shard's lock.
@@ -124,4 +124,31 @@ cmd_kvstash_clear(struct cmd *c)
             cmd_error(c, "ERR Another client is copying slots to this node");
         }
     }
+}
+
+void
+cmd_kvstash_strays(struct cmd *c)
+{
+    const struct engine *e = c->engine;
+    struct slot_set asked = {{0}}, found = {{0}};
+    struct buf text;
+    if (!cluster_is_on(c) || (cmd_arg_len(c, 2) > 0 && !handover_slots(c, &asked)))
+        return;
+    const volatile uint32_t *keys = e->region->keyslots;
+    for (int slot = -1; e->map && (slot = slot_set_next(&asked, slot)) >= 0;)
+        if (keys[slot] != 0 && cluster_is_foreign(e->map, (unsigned)slot))
+            slot_set_add(&found, (unsigned)slot);
+    uint64_t count = e->map ? cluster_count_foreign(e, e->map, &found) : 0;
+    atomic_store(&cluster_shared(e->control)->strays, count);
+    buf_init(&text);
+    slot_set_write(&found, &text);
+    buf_append(&text, "", 1);
+    if (buf_failed(&text)) {
+        cmd_error(c, "ERR out of process memory");
+    } else {
+        resp_out_array(c->out, 2);
+        resp_out_int(c->out, (int64_t)count);
+        resp_out_bulk_str(c->out, buf_head(&text));
+    }
+    buf_destroy(&text);
 }

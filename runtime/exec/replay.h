@@ -28,6 +28,14 @@ replay_is(const struct cmd *c)
     return c->tx->bare || c->engine->exec.applies || cmd_fills(c);
 }
 
+/* Do a cluster's limits on databases and patterns apply? A log may be from before the server was a
+ * node, so loaders run it as it ran then, and judge the result (persist/loader_main.c). */
+static inline bool
+replay_has_cluster_limits(const struct cmd *c)
+{
+    return c->engine->cluster && !c->tx->bare;
+}
+
 /* Says who wrote the commands that this process replays from now on. At first it is kv-stash. */
 void replay_set_from_redis(bool from_redis);
 /* Is the command replayed, and has a kv-stash of any version written it? */

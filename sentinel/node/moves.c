@@ -22,6 +22,8 @@
 #include "sentinel/names.h"
 #include "sentinel/need.h"
 #include "sentinel/tls.h"
+#include "sentinel/node/libraries.h"
+#include "sentinel/node/strays.h"
 
 #define KEPT 32u /* moves that have ended */
 #define RETRIES_MAX 5u
@@ -37,6 +39,7 @@ struct slot_move {
     char from[SENTINEL_ID + 1]; /* the group that has the slots */
     int64_t hands_ms;           /* since when clients wait; this and what follows: monotonic */
     int64_t not_before_ms;
+    int64_t near_ms;       /* since when the program waits for `go`; 0: it does not */
     int64_t told_ms;       /* when the other node's agent was last told of it, */
     enum moves_state told; /* and what */
     bool known;            /* that one knows how it ended */
@@ -87,6 +90,7 @@ try_again(struct slot_move *m)
         return;
     }
     m->facts.retries++;
+    m->near_ms = 0;
     m->facts.left = 0;
     moves_enter(&m->facts, MOVES_WAITS);
     m->not_before_ms = clock_ms() + RETRY_MS;
@@ -161,6 +165,15 @@ let_hand(struct slot_move *m)
     moves_program_say(&m->program, "go\n");
 }
 
+/* Libraries come last, so that those are included which were loaded during the copy. */
+static void
+try_to_hand(struct slot_move *m)
+{
+    if (m->facts.state == MOVES_FOLLOWS && m->near_ms != 0 &&
+        libraries_are_copied(m->sentinel, m->from, m->near_ms))
+        let_hand(m);
+}
+
 /* The keys are here, and clients wait. */
 static void
 begin_change(struct slot_move *m)
@@ -180,9 +193,10 @@ take_line(void *arg, const char *line)
     else if (state == MOVES_FOLLOWS && strncmp(line, "behind ", 7) == 0)
         m->facts.left = strtoull(line + 7, NULL, 10);
     else if (state == MOVES_FOLLOWS && strcmp(line, "near") == 0)
-        let_hand(m);
+        m->near_ms = clock_ms();
     else if (state == MOVES_HANDS && strcmp(line, "ready") == 0)
         begin_change(m);
+    try_to_hand(m);
 }
 
 /* "host:port" */
@@ -295,6 +309,17 @@ begin(struct slot_move *m)
         end(m, MOVES_FAILED);
         return;
     }
+    if (!strays_are_counted(m->sentinel, m->not_before_ms)) {
+        m->sentinel->hurries = true;
+        return;
+    }
+    if (strays_are_in(s, &m->facts.slots)) {
+        moves_note(&m->facts,
+            "the target has stray keys in these slots, which would be deleted: first "
+            "run " STRAYS_REMEDY);
+        end(m, MOVES_FAILED);
+        return;
+    }
     memcpy(m->facts.source, source->id, sizeof m->facts.source);
     m->facts.started_ms = m->facts.started_ms ? m->facts.started_ms : clock_wall_ms();
     moves_enter(&m->facts, MOVES_COPIES);
@@ -337,6 +362,7 @@ add(struct sentinel *s, const char *from, const struct slot_set *slots)
     struct slot_move *m = need(sizeof *m);
     const struct roster_node *leader = node_leader(s, from);
     *m = (struct slot_move){.next = s->node->moves->first, .sentinel = s};
+    m->not_before_ms = clock_ms();
     m->facts.created_ms = clock_wall_ms();
     moves_enter(&m->facts, MOVES_WAITS);
     m->program = (struct moves_program){
@@ -583,6 +609,7 @@ moves_turn(struct sentinel *s)
     struct slot_move *next = NULL;
     bool runs = false;
     for (struct slot_move *m = s->node->moves->first; m; m = m->next) {
+        try_to_hand(m);
         if (m->facts.state == MOVES_TELLS && home_knows(s, m->version))
             finish(m);
         s->hurries |= m->facts.state == MOVES_TELLS; /* clients wait: a turn behind each event */

@@ -109,6 +109,8 @@ struct node {
     struct drain *drain;
     struct closing *closing;
     struct moves *moves;
+    struct libraries *libraries;
+    struct strays *strays;
 };
 
 #endif

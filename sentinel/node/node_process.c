@@ -33,6 +33,8 @@
 #include "sentinel/node/succession.h"
 #include "sentinel/node/tasks.h"
 #include "sentinel/node/release.h"
+#include "sentinel/node/libraries.h"
+#include "sentinel/node/strays.h"
 
 /* ---- the file -------------------------------------------------------------------------------- */
 
@@ -169,6 +171,8 @@ node_turn(struct sentinel *s)
     home_turn(s);
     closing_turn(s);
     release_turn(s);
+    libraries_turn(s);
+    strays_turn(s);
     moves_turn(s);
     meet_turn(s);
     mesh_turn(s);
@@ -199,6 +203,8 @@ node_start(struct sentinel *s)
     home_open(s);
     closing_open(s);
     drain_open(s);
+    libraries_open(s);
+    strays_open(s);
     moves_open(s);
     meet_open(s);
     discovery_open(s);
@@ -219,6 +225,8 @@ node_close(struct sentinel *s)
     away_close(s);
     mesh_close(s);
     imports_close(s);
+    libraries_close(s);
+    strays_close(s);
     moves_close(s);
     discovery_close(s);
     meet_close(s);

@@ -17,6 +17,7 @@
 #include "sentinel/node/home.h"
 #include "sentinel/node/node_leaders.h"
 #include "lib/topology/key_rules.h"
+#include "sentinel/node/libraries.h"
 
 #define MASTERS_ONLY "ERR Please use SETSLOT only with masters."
 #define OFFER_MS 1000 /* then the slot is marked; clients wait meanwhile */
@@ -337,6 +338,15 @@ offer(struct sentinel *s)
     return now->offer == OFFER_GOES; /* if it is taken, the roster tells */
 }
 
+static bool
+awaits_libraries(struct sentinel *s)
+{
+    const struct task *t = s->node->task;
+    const struct roster *r = &s->node->roster;
+    return strcmp(t->words[2], "IMPORTING") == 0 && !refuse_mark(s, r, t->words) &&
+        !libraries_are_copied(s, tasks_named_group(s, r, t->words[3]), t->since_ms);
+}
+
 /* A master that another one has replaced marks nothing. */
 static void
 mark(struct sentinel *s)
@@ -346,7 +356,7 @@ mark(struct sentinel *s)
     if (strcmp(t->words[2], "IMPORTING") == 0 &&
         roster_has_leftover(&s->node->roster, node_own_group(s), atoi(t->words[1])))
         return; /* old keys would come back to life */
-    if (goes_on(s) || offer(s))
+    if (awaits_libraries(s) || goes_on(s) || offer(s))
         return;
     t->step = STEP_RUNS;
     node_change_led(s, node_own_group(s), set_mark, marked, t->words);

@@ -13,6 +13,7 @@
 #include "sentinel/node/discovery.h"
 #include "sentinel/node/listed.h"
 #include "sentinel/node/emptied.h"
+#include "sentinel/node/libraries.h"
 #include "sentinel/node/heir.h"
 #include "sentinel/node/moves.h"
 #include "sentinel/node/node_address.h"
@@ -32,6 +33,7 @@
 ANSWERS(SSL_CTX *, tls_any, NULL, const struct sentinel *s)
 ANSWERS(const char *, grow_trouble, NULL, const struct sentinel *s)
 ANSWERS(enum heir, heir_of, HEIR_NEEDLESS, const struct sentinel *s, const struct roster_node *n)
+ANSWERS(bool, libraries_are_copied, true, struct sentinel *s, const char *group, int64_t since_ms)
 ANSWERS(bool, moves_has, false, const struct sentinel *s, unsigned slot)
 ANSWERS(bool, save_text, true, const char *path, const struct buf *text)
 ANSWERS(void, peer_keep_login, , struct peer *p, peer_login *log_in, void *arg)

@@ -1,0 +1,14 @@
+/* cmd_dump.h - DUMP's reply, for MIGRATE.
+ *
+ * Process: workers. Locks: as DUMP.
+ */
+#ifndef KVSTASH_COMMAND_CMD_DUMP_H
+#define KVSTASH_COMMAND_CMD_DUMP_H
+
+#include "runtime/call/cmd.h"
+
+/* Replies with the serialized value of the command's first key. with_links: as a snapshot has it,
+ * including the rules of a time series; RESTORE takes both forms. */
+void cmd_dump_reply(struct cmd *c, bool with_links);
+
+#endif

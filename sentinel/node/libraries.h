@@ -1,0 +1,23 @@
+/* libraries.h - libraries of functions travel with slots.
+ *
+ * Before either kind of migration lets this node serve a key, its server loads the source's
+ * libraries that it lacks. If both have a library with different code, a node without slots takes
+ * the source's, and a node with slots keeps its own. FUNCTION LOAD reaches replicas and files.
+ *
+ * Process: sentinel, as a cluster's node. Fails: logged, and the migration goes on, because its
+ * source may be dead, or a restricted masteruser may lack the right to FUNCTION.
+ */
+#ifndef KVSTASH_SENTINEL_LIBRARIES_H
+#define KVSTASH_SENTINEL_LIBRARIES_H
+
+#include "sentinel/node/node.h"
+
+void libraries_open(struct sentinel *s);
+void libraries_close(struct sentinel *s);
+/* Each turn. */
+void libraries_turn(struct sentinel *s);
+/* Has a copy from this group's primary ended that began at this time (clock_ms) or later? If not,
+ * one begins; call again until it returns true, which takes some seconds at most. */
+bool libraries_are_copied(struct sentinel *s, const char *group, int64_t since_ms);
+
+#endif
