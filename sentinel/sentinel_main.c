@@ -162,6 +162,8 @@ static void
 turn(struct sentinel *s)
 {
     s->hurries = false;
+    read_changes(s);
+    atomic_store(&log_level, s->settings.log_level);
     watch_turn(s);
     agree_turn(s);
     node_turn(s);

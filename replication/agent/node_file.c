@@ -249,7 +249,6 @@ put_passwords(struct facts *f, const char *group)
     put_option(f, "auth-user", group, user);
     put_option(f, "auth-pass", group, password);
     put_text(f, "requirepass", required[0] ? PARAM_REQUIREPASS : PARAM_MASTERAUTH);
-    buf_printf(f->to, "protected-mode %s\n", config_yes(f->e, PARAM_PROTECTED_MODE) ? "yes" : "no");
 }
 
 static void
@@ -286,12 +285,14 @@ node_file_make(struct engine *e, struct buf *text, size_t *fixed)
     else
         put_member(&f);
     put_text(&f, "dir", PARAM_DIR);
-    buf_printf(text, "loglevel %s\n", levels[config_number(e, PARAM_LOGLEVEL) % 4]);
     put_bind(&f);
     put_tls(&f);
     *fixed = buf_pending(text);
+    buf_printf(text, "loglevel %s\n", levels[config_number(e, PARAM_LOGLEVEL) % 4]);
     if (e->cluster)
         put_facts(&f);
+    else
+        buf_printf(text, "protected-mode %s\n", config_yes(e, PARAM_PROTECTED_MODE) ? "yes" : "no");
     return !buf_failed(text);
 }
 

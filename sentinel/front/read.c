@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "lib/base/conf.h"
@@ -798,15 +799,29 @@ read_settings(struct sentinel *s, const char *file, char *const *argv, char why[
     return good;
 }
 
-bool
-read_facts(struct sentinel *s, char why[READ_WHY])
+static bool
+may_change(const struct line *l)
 {
+    return strcmp(l->argv[0], "fact") == 0 || strcmp(l->argv[0], "loglevel") == 0 ||
+        strcmp(l->argv[0], "protected-mode") == 0;
+}
+
+void
+read_changes(struct sentinel *s)
+{
+    static struct timespec seen;
     char *const none[] = {NULL};
+    char why[READ_WHY];
     struct line *lines = NULL;
+    struct stat file;
+    if (!(s->node || s->settings.is_member) || stat(s->settings.file, &file) != 0 ||
+        (file.st_mtim.tv_sec == seen.tv_sec && file.st_mtim.tv_nsec == seen.tv_nsec))
+        return;
+    seen = file.st_mtim;
     bool good = load_lines(s->settings.file, none, &lines, why);
     for (const struct line *l = lines; l && good; l = l->next)
-        if (strcmp(l->argv[0], "fact") == 0)
-            good = take_line(s, l, FIRST, why);
+        good = !may_change(l) || take_line(s, l, FIRST, why);
     free_lines(lines);
-    return good;
+    if (!good)
+        log_warning("cannot reload the local server's settings: %s", why);
 }

@@ -15,9 +15,8 @@
 /* argv: words behind the file's name on the command line, "--port 26380 --sentinel monitor ...";
  * they count as the file's last lines. */
 bool read_settings(struct sentinel *s, const char *file, char *const *argv, char why[READ_WHY]);
-/* Of a node's file: takes the lines `fact ...` again (facts.h). */
-bool read_facts(struct sentinel *s, char why[READ_WHY]);
-/* What a directive of `sentinel` is written like; NULL: there is none of this name. */
-const char *read_usage(const char *name);
+/* If the server that started this sentinel has written its file again, takes the lines that need no
+ * restart: loglevel, protected-mode, and a node's facts (facts.h). Failures are logged. */
+void read_changes(struct sentinel *s);
 
 #endif

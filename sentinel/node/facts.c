@@ -4,17 +4,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 
 #include "lib/base/decimal.h"
-#include "lib/base/log.h"
-#include "sentinel/front/read.h"
 #include "sentinel/front/users.h"
 #include "sentinel/need.h"
 #include "sentinel/node/listed.h"
 #include "sentinel/node/node_change.h"
 
-#define NS 1000000000
 #define TIMEOUT_MOST_MS INT32_MAX /* 24 days; the server takes more */
 
 /* All nodes have the same login, or none could follow another. So it also is who may log in here. */
@@ -82,22 +78,6 @@ facts_set(struct sentinel *s, const char *name, const char *value)
     return true;
 }
 
-static void
-read_anew(struct sentinel *s)
-{
-    struct node *n = s->node;
-    struct stat file;
-    char why[READ_WHY];
-    if (stat(s->settings.file, &file) != 0)
-        return; /* the data directory is gone, of which the server complains */
-    int64_t written_ns = (int64_t)file.st_mtim.tv_sec * NS + file.st_mtim.tv_nsec;
-    if (written_ns == n->facts_ns)
-        return;
-    n->facts_ns = written_ns;
-    if (!read_facts(s, why))
-        log_warning("cannot reload the local server's settings: %s", why);
-}
-
 static bool
 is_told(const struct roster_node *known, const struct roster_node *self)
 {
@@ -131,7 +111,6 @@ void
 facts_turn(struct sentinel *s)
 {
     struct node *n = s->node;
-    read_anew(s);
     const struct roster_node *known = roster_find(&n->roster, s->id);
     if (n->state == NODE_JOINS || n->tells || !known || is_told(known, &n->self))
         return; /* who joins enters all of them */

@@ -1,7 +1,7 @@
 /* facts.h - what a server says of itself to its node, and may change while the node runs.
  *
  * They are lines `fact NAME VALUE` of the node's file. The server writes the file anew when one of them
- * changes, and the node reads them again. All else in the file holds as long as this process runs.
+ * changes, and the node reads them again (read_changes).
  *
  *     host NAME             that clients may be told; "": none
  *     no-failover yes|no    yes: as a replica it leads by order only
@@ -27,7 +27,7 @@
 
 /* False: there is no such fact, or it has another form. */
 bool facts_set(struct sentinel *s, const char *name, const char *value);
-/* Each turn: reads the file if it is a new one, and has the roster say the same. */
+/* Each turn: has the roster say the same. */
 void facts_turn(struct sentinel *s);
 
 #endif

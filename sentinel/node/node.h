@@ -40,8 +40,7 @@ struct node {
     char *user, *password; /* for servers; NULL: none */
     char *map_file;        /* cluster-config-file */
     bool announces_ip;
-    int64_t facts_ns;   /* when the file was written that facts were read of (facts.h) */
-    bool tells;         /* a change is under way that has the roster say them */
+    bool tells;         /* a change is under way that has the roster say the facts (facts.h) */
     int64_t timeout_ms; /* cluster-node-timeout */
     int64_t validity;   /* cluster-replica-validity-factor; 0: data are never too old */
     struct roster roster;

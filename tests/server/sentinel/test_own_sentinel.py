@@ -57,6 +57,18 @@ def existing_keys_are_indexed(leader, follower):
         harness.wait_for("the index is built", lambda p=p: p.command(*search) == [books])
 
 
+def a_new_log_level_disconnects_nobody(pod):
+    def is_passed_on(level):
+        with open(pod.dir + "/kvstash-sentinel.conf", encoding="utf-8") as f:
+            return "loglevel %s\n" % level in f.read()
+
+    with pod.log_in(pod.leader_port) as c:
+        for level in "verbose", "notice":  # a restart for the first would precede the second
+            assert pod.command("CONFIG", "SET", "loglevel", level) == "OK"
+            harness.wait_for("the sentinel's file", lambda level=level: is_passed_on(level))
+        assert c.command("PING") == "PONG"
+
+
 def the_port_follows_the_leader(group):
     old = leader_of(group)
     others = [p for p in group if p is not old]
@@ -91,6 +103,7 @@ def main():
         harness.case(bytes_pass_whole, follower)
         harness.case(checks_leave_no_connection, follower, leader)
         harness.case(existing_keys_are_indexed, leader, follower)
+        harness.case(a_new_log_level_disconnects_nobody, follower)
         harness.case(the_port_follows_the_leader, group)
         for p in group:
             with open(p.file, encoding="utf-8") as f:
