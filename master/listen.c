@@ -44,7 +44,7 @@ open_one(const struct addrinfo *a, bool first, int backlog)
     if (fd < 0)
         return -1;
     if (a->ai_family == AF_INET6)
-        setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &on, sizeof on);
+        setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &(int){!(a->ai_flags & AI_V4MAPPED)}, sizeof(int));
     setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
     if ((first || setsockopt(fd, SOL_SOCKET, SO_REUSEPORT, &on, sizeof on) == 0) && bind(fd, a->ai_addr, a->ai_addrlen) == 0 &&
         (!first || setsockopt(fd, SOL_SOCKET, SO_REUSEPORT, &on, sizeof on) == 0) && (backlog < 0 || listen(fd, backlog) == 0))
@@ -178,18 +178,19 @@ listen_open(struct heritage *h, const char *bind, struct listen_ports *ports, in
     return true;
 }
 
+static int
+open_exclusive(const struct addrinfo *a, int backlog)
+{
+    return open_one(a, true, backlog);
+}
+
 bool
 listen_open_metrics(struct heritage *h, const char *where, struct shm_error *e)
 {
-    char address[PLACE_MAX];
-    const char *port = place_split(where, address);
-    struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_PASSIVE | AI_NUMERICSERV}, *found;
-    int rc = getaddrinfo(address, port, &hints, &found);
-    h->metrics_listener = rc == 0 ? open_one(found, true, METRICS_BACKLOG) : -1;
+    const char *why;
+    h->metrics_listener = place_listen(where, open_exclusive, METRICS_BACKLOG, &why);
     if (h->metrics_listener < 0)
-        snprintf(e->text, sizeof e->text, "cannot listen on %s: %s; correct prometheus-listen", where, rc == 0 ? strerror(errno) : gai_strerror(rc));
-    if (rc == 0)
-        freeaddrinfo(found);
+        snprintf(e->text, sizeof e->text, "cannot listen on %s: %s; correct prometheus-listen", where, why);
     return h->metrics_listener >= 0;
 }
 

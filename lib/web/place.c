@@ -1,6 +1,8 @@
 /* place.c - see place.h. */
 #include "lib/web/place.h"
 
+#include <errno.h>
+#include <netdb.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -37,4 +39,29 @@ place_read(const char *text, size_t len, char whole[PLACE_MAX])
     bool bad = !(strcmp(address, "*") == 0 || address_is_host(address, strlen(address))) ||
         strpbrk(address, " []") || (whole[0] != '[' && strchr(address, ':'));
     return bad ? wrong : NULL;
+}
+
+int
+place_listen(const char *whole, place_open_fn *open_socket, int backlog, const char **why)
+{
+    const struct addrinfo hints = {
+        .ai_socktype = SOCK_STREAM, .ai_flags = AI_PASSIVE | AI_NUMERICSERV};
+    char address[PLACE_MAX];
+    const char *port = place_split(whole, address);
+    const bool all = strcmp(address, "*") == 0;
+    const char *const hosts[] = {all ? "::" : address, all ? "0.0.0.0" : NULL, NULL};
+    int fd = -1;
+    for (const char *const *host = hosts; *host && fd < 0; host++) {
+        struct addrinfo *found;
+        int error = getaddrinfo(*host, port, &hints, &found);
+        if (error) {
+            *why = gai_strerror(error);
+            continue;
+        }
+        found->ai_flags = all ? AI_V4MAPPED : 0;
+        fd = open_socket(found, backlog);
+        *why = strerror(errno);
+        freeaddrinfo(found);
+    }
+    return fd;
 }

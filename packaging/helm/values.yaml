@@ -67,6 +67,9 @@ backup:
       cpu: 100m
       memory: 64Mi
 
+# Lets an upgrade of a group or cluster begin while a pod is not ready. A second pod may stop then.
+allowUnready: false
+
 # Must be longer than a handover and a save together.
 terminationGracePeriodSeconds: 120
 

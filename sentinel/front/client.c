@@ -371,7 +371,8 @@ clients_listen(const struct addrinfo *a, int backlog)
         return -1;
     setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int));
     if (a->ai_family == AF_INET6)
-        setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &(int){1}, sizeof(int));
+        setsockopt(
+            fd, IPPROTO_IPV6, IPV6_V6ONLY, &(int){!(a->ai_flags & AI_V4MAPPED)}, sizeof(int));
     if (bind(fd, a->ai_addr, a->ai_addrlen) == 0 && listen(fd, backlog) == 0)
         return fd;
     int error = errno;

@@ -140,15 +140,10 @@ waited(struct ev_loop *loop, ev_timer *timer, int events)
 static int
 listen_at(const char *place, char *why, size_t size)
 {
-    char host[PLACE_MAX];
-    struct addrinfo *found, hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_PASSIVE};
-    int error = getaddrinfo(host, place_split(place, host), &hints, &found);
-    int fd = error ? -1 : clients_listen(found, BACKLOG);
+    const char *error;
+    int fd = place_listen(place, clients_listen, BACKLOG, &error);
     if (fd < 0)
-        snprintf(why, size, "cannot listen on %s: %s; correct prometheus-listen", place,
-            error ? gai_strerror(error) : strerror(errno));
-    if (!error)
-        freeaddrinfo(found);
+        snprintf(why, size, "cannot listen on %s: %s; correct prometheus-listen", place, error);
     return fd;
 }
 

@@ -3,7 +3,9 @@
 Job, sidecar or right at the API, and as Pod Security "restricted" wants it. The server accepts each
 configuration, and wrong values get a message. It needs helm; scripts/kubernetes runs the chart in a
 real cluster, which enforces "restricted"."""
+import json
 import os
+import pathlib
 import re
 import shutil
 import subprocess
@@ -16,6 +18,7 @@ import harness  # noqa: E402
 
 CHART = os.path.join(harness.TOP, "packaging", "helm")
 PLAIN = "auth.password=secret"
+PROBES = "prometheus-listen *:9121"  # IPv4 and IPv6
 EVERYTHING = (
     "auth.existingSecret=login,tls.existingSecret=certificates,persistence.enabled=false,"
     "metrics.serviceMonitor=true,metrics.alerts=true,backup.schedule=@daily,"
@@ -45,9 +48,9 @@ def run(*command, ok=True, **more):
     return done.stdout if ok else done.stderr
 
 
-def helm(verb, values, *more, ok=True):
+def helm(verb, values, *more, ok=True, chart=CHART):
     """Neither verb talks to a cluster; the empty kubeconfig makes sure."""
-    return run("helm", verb, CHART, "--kubeconfig", os.devnull, "--set", values, *more, ok=ok)
+    return run("helm", verb, chart, "--kubeconfig", os.devnull, "--set", values, *more, ok=ok)
 
 
 def check_configuration(manifests, folder):
@@ -77,7 +80,7 @@ def each_shape_renders(folder):
             commands = re.findall(r" command:(.*)", manifests)
             assert commands == [" [kvstash-cli, snapshot]"] * (containers - 1), "a script"
             config = check_configuration(manifests, folder)
-        for line in "maxmemory 100000000", "appendonly no", "save 60 1000":
+        for line in "maxmemory 100000000", "appendonly no", "save 60 1000", PROBES:
             assert line in config.splitlines(), config
         assert "alert: KvstashDown" in manifests
 
@@ -106,6 +109,47 @@ def wrong_values_are_refused():
         assert message in said, said
 
 
+def wrong_names_are_refused():
+    for name, message in ("my.cache", "no dots"), ("1st", "a letter"), ("n" * 37, "1023 bytes"):
+        place = "--name-template", name, "--namespace", "s" * 30
+        said = helm("template", PLAIN + ",shape=group,group.members=9", *place, ok=False)
+        assert message in said, said
+
+
+def it_can_be_a_dependency(folder):
+    shutil.copytree(CHART, folder + "/charts/kvstash")
+    needs = {"name": "kvstash", "version": "*", "condition": "kvstash.enabled"}
+    parent = {"apiVersion": "v2", "name": "shop", "version": "1.0.0", "dependencies": [needs]}
+    pathlib.Path(folder, "Chart.yaml").write_text(json.dumps(parent), "utf-8")
+    assert "StatefulSet" in helm("template", "kvstash.enabled=true,kvstash." + PLAIN, chart=folder)
+
+
+def an_upgrade_stops_one_pod_at_a_time(folder):
+    """In this copy of the chart a value stands in for the running StatefulSet."""
+    shutil.copytree(CHART, folder)
+    template = pathlib.Path(folder, "templates/statefulset.yaml")
+    text = re.sub(r"lookup .* \$name", ".Values.global", template.read_text("utf-8"))
+    template.write_text(text, "utf-8")
+    four = PLAIN + ",shape=group,image.tag=a,group.members=4"
+    checksum = re.search('kvstash/config: "(.*)"', helm("template", four))[1]
+    pod = {
+        "metadata": {"annotations": {"kvstash/config": checksum}},
+        "spec": {"containers": [{"image": "kvstash:a"}]},
+    }
+    for ready, change, ok, expected in (
+        (4, "image.tag=b", True, "kvstash:b"),
+        (3, "image.tag=b", False, "only 3 of 4 pods are ready"),
+        (3, "image.tag=b,allowUnready=true", True, "kvstash:b"),
+        (4, "group.members=3", True, checksum),
+        (4, "group.members=3,image.tag=b", False, "group.members=4 first"),
+        (4, "group.members=3,settings.timeout=5", False, "group.members=4 first"),
+    ):
+        running = {"spec": {"replicas": 4, "template": pod}, "status": {"readyReplicas": ready}}
+        state = "--set-json", "global=" + json.dumps(running)
+        said = helm("template", four + "," + change, *state, ok=ok, chart=folder)
+        assert expected in said, said
+
+
 def main():
     if not shutil.which("helm"):
         raise harness.Skip("helm is not installed, and Debian has no package of it")
@@ -116,6 +160,9 @@ def main():
         )
         shutil.copy(folder + "/tls.crt", folder + "/ca.crt")
         harness.case(each_shape_renders, folder)
+        harness.case(it_can_be_a_dependency, folder + "/parent")
+        harness.case(an_upgrade_stops_one_pod_at_a_time, folder + "/copy")
+    harness.case(wrong_names_are_refused)
     harness.case(only_a_kubernetes_that_can_sleep_is_asked_to)
     harness.case(wrong_values_are_refused)
 

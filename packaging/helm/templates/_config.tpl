@@ -4,7 +4,7 @@
 {{- $domain := include "kvstash.domain" . }}
 {{- $pods := include "kvstash.pods" . | int -}}
 dir /data
-prometheus-listen 0.0.0.0:9121
+prometheus-listen *:9121
 {{- if .Values.tls.existingSecret }}
 port 0
 tls-port 6379
@@ -18,9 +18,14 @@ port 6379
 {{- end }}
 {{- if eq .Values.shape "group" }}
 group {{ .Values.group.name }}
-quorum-members{{ range until $pods }} {{ $name }}-{{ . }}.{{ $domain }}:6379{{ end }}
+{{- $members := list }}
+{{- range until $pods }}{{ $members = append $members (printf "%s-%d.%s:6379" $name . $domain) }}{{ end }}
+{{- if gt (len (join " " $members)) 1023 }}
+{{- fail "the members' names exceed the 1023 bytes of quorum-members: choose a shorter release name or namespace" }}
+{{- end }}
+quorum-members {{ join " " $members }}
 leader-port 6380
-sentinel-prometheus-listen 0.0.0.0:9122
+sentinel-prometheus-listen *:9122
 {{- with .Values.group.engine }}
 sentinel-engine {{ . }}
 {{- end }}

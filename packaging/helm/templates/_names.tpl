@@ -4,6 +4,9 @@
 {{- if gt (len $name) 45 }}
 {{- fail (printf "the name %s has more than 45 characters: choose a shorter release name" $name) }}
 {{- end }}
+{{- if not (regexMatch "^[a-z][-a-z0-9]*$" $name) }}
+{{- fail (printf "%s is not a valid name for a Service: choose a release name that begins with a letter and has no dots" $name) }}
+{{- end }}
 {{- $name }}
 {{- end }}
 

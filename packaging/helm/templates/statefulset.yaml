@@ -1,5 +1,6 @@
 {{- $name := include "kvstash.name" . }}
 {{- $pods := include "kvstash.pods" . | int }}
+{{- $checksum := include "kvstash.config" . | sha256sum }}
 {{- /* Helm reads the running StatefulSet with its caller's rights. */}}
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
 {{- $shape := dig "metadata" "annotations" "kvstash/shape" $.Values.shape . }}
@@ -12,6 +13,20 @@
 {{- end }}
 {{- if and (eq $shape "group") (gt $fewer 1) }}
 {{- fail "remove only one member of the group per upgrade, so that the others keep a majority" }}
+{{- end }}
+{{- /* With podManagementPolicy Parallel, an update waits neither for lower pods nor for removed ones. */}}
+{{- $ready := dig "status" "readyReplicas" 0 . | int }}
+{{- if and (ne $shape "single") (lt $ready (int .spec.replicas)) (not $.Values.allowUnready) }}
+{{- fail (printf "only %d of %d pods are ready, and an upgrade would stop another one: wait, or set allowUnready" $ready (int .spec.replicas)) }}
+{{- end }}
+{{- if and (eq $shape "group") (eq $fewer 1) }}
+{{- $before := deepCopy $.Values }}
+{{- $_ := set $before.group "members" .spec.replicas }}
+{{- $checksum = include "kvstash.config" (dict "Values" $before "Release" $.Release) | sha256sum }}
+{{- $sameImage := eq (first .spec.template.spec.containers).image (include "kvstash.image" $) }}
+{{- if not (and $sameImage (eq $checksum (get .spec.template.metadata.annotations "kvstash/config"))) }}
+{{- fail (printf "pods must not restart while a member is removed: upgrade with group.members=%d first" (int .spec.replicas)) }}
+{{- end }}
 {{- end }}
 {{- end }}
 apiVersion: apps/v1
@@ -33,7 +48,7 @@ spec:
       labels:
         {{- merge (include "kvstash.selector" . | fromYaml) .Values.podLabels | toYaml | nindent 8 }}
       annotations:
-        kvstash/config: {{ include "kvstash.config" . | sha256sum | quote }}
+        kvstash/config: {{ quote $checksum }}
         {{- with .Values.podAnnotations }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
