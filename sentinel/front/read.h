@@ -18,5 +18,7 @@ bool read_settings(struct sentinel *s, const char *file, char *const *argv, char
 /* If the server that started this sentinel has written its file again, takes the lines that need no
  * restart: loglevel, protected-mode, and a node's facts (facts.h). Failures are logged. */
 void read_changes(struct sentinel *s);
+/* What a directive of `sentinel` is written like; NULL: there is none of this name. */
+const char *read_usage(const char *name);
 
 #endif

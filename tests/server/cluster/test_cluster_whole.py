@@ -1,0 +1,219 @@
+#!/usr/bin/python3
+"""test_cluster_whole.py - a cluster holds all that one server does. Keys of every type, a library
+and a compaction rule go into a cluster, through both kinds of move to new shards, and through each
+backup and restore. After each step all are written again, and compared with a server that stayed
+alone."""
+import contextlib
+import itertools
+import os
+import pathlib
+import shutil
+import subprocess
+import sys
+
+sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import cluster  # noqa: E402
+import cluster_nodes  # noqa: E402
+import harness  # noqa: E402
+
+CLI = os.path.join(os.path.dirname(os.path.abspath(harness.KVSTASH)), "kvstash-cli")
+SLOT = cluster.slot_of("{t}")
+LIBRARY = """#!lua name=%s
+redis.register_function('%s', function(keys) return redis.call('INCRBY', keys[1], %d) end)"""
+CREATE = """JSON.SET {t}json $ [] | CMS.INITBYDIM {t}cms 20 2 | TOPK.RESERVE {t}topk 50
+    | TDIGEST.CREATE {t}digest | XGROUP CREATE {t}stream g 0 MKSTREAM
+    | SET {t}string a PXAT 99999999999999 | HSET {t}hash f v
+    | HPEXPIREAT {t}hash 9999999999999 FIELDS 1 f | TS.CREATE {t}raw | TS.CREATE {t}sums
+    | TS.CREATERULE {t}raw {t}sums AGGREGATION sum 100"""
+# @ is a number that grows. MIGRATE sends a relative TTL, so only its presence is compared.
+USE = """APPEND {t}string @ | GET {t}string | EXPIRE {t}string 9 NX | HINCRBY {t}hash n @
+    | HPEXPIRETIME {t}hash FIELDS 1 f | RPUSH {t}list @ | LRANGE {t}list 0 -1 | SADD {t}set @
+    | SORT {t}set | ZADD {t}zset @ @ | ZRANGE {t}zset 0 -1 | PFADD {t}hll @ | PFCOUNT {t}hll
+    | XADD {t}stream @-1 f v | XREADGROUP GROUP g c STREAMS {t}stream > | XPENDING {t}stream g
+    | JSON.ARRAPPEND {t}json $ @ | JSON.GET {t}json | BF.ADD {t}bloom @ | BF.CARD {t}bloom
+    | CF.ADD {t}cuckoo @ | CF.COUNT {t}cuckoo 60 | CMS.INCRBY {t}cms a @ | TOPK.ADD {t}topk a
+    | TOPK.LIST {t}topk WITHCOUNT | TDIGEST.ADD {t}digest @ | TDIGEST.MIN {t}digest
+    | VADD {t}vectors VALUES 2 1 @ @ | VCARD {t}vectors | TS.ADD {t}raw @ 1
+    | TS.RANGE {t}sums - + LATEST | FCALL count 1 {t}counter"""
+numbers = itertools.count(60, 60)
+
+
+def run(server, commands):
+    with server.connect() as c:
+        replies = c.pipeline([command.split() for command in commands.split("|")])
+    assert not any(isinstance(r, harness.Error) for r in replies), replies
+    return replies
+
+
+def compare(alone, *servers):
+    commands = USE.replace("@", str(next(numbers)))
+    expected = run(alone, commands)
+    for server in servers:
+        replies = run(server, commands)
+        assert replies == expected, [pair for pair in zip(replies, expected) if pair[0] != pair[1]]
+
+
+def load(server, name, step):
+    code = LIBRARY % (name, name, step)
+    assert server.command("FUNCTION", "LOAD", "REPLACE", code) == name.encode()
+
+
+def execute(*words, status=0):
+    done = subprocess.run(words, capture_output=True, text=True, timeout=harness.WAIT_S)
+    assert done.returncode == status, done
+    return done.stdout + done.stderr
+
+
+def tool(name, server, *words, status=0):
+    return execute(CLI, name, "-p", str(server.port), *words, status=status)
+
+
+def settle(nodes):
+    """All serve by one map, and know each other's first epoch."""
+
+    def view(node):
+        return frozenset((i, words[5], *words[7:]) for i, words in node.nodes().items())
+
+    def serves(node):
+        lease_ms = int(node.info("replication").get("sentinel_lease_ms", 0))
+        return lease_ms > 0 and cluster_nodes.info(node)["cluster_state"] == "ok"
+
+    harness.wait_for("one map", lambda: all(map(serves, nodes)) and len(set(map(view, nodes))) == 1)
+
+
+def move(nodes, source, target):
+    since = len(source.read_log())
+    cluster.import_slots(target, SLOT, SLOT)
+    source.expect_logged("deleted the keys that migrations left", since)
+    settle(nodes)
+
+
+def other_databases_stop_the_start():
+    def expect_refusal(server, words):
+        server.stop()
+        folder = pathlib.Path(server.dir, "appendonlydir")
+        before = {f: f.read_bytes() for f in folder.iterdir()}
+        assert words in execute(*server.arguments(), *server.options, *as_node, status=1)
+        assert before == {f: f.read_bytes() for f in folder.iterdir()}
+        server.start()
+
+    as_node = "--cluster-enabled", "yes", "--cluster-port", str(cluster.agent_port())
+    with harness.Kvstash("--appendonly", "yes", workers=1) as server:
+        run(server, "SET a 0 | SELECT 1 | MSET a 1 b 1")
+        expect_refusal(server, "2 keys in database 1")
+        run(server, "SELECT 1 | MOVE b 0 | COPY a c DB 0 | FLUSHDB")
+        run(server, "RPUSH l b | SORT l BY * GET * STORE sorted")
+        digest = server.command("DEBUG", "DIGEST")
+        server.stop()
+        server.options += as_node
+        server.start()
+        assert server.command("DEBUG", "DIGEST") == digest
+        server.stop()
+        server.options = server.options[: -len(as_node)]
+        server.start()
+        run(server, "SWAPDB 0 1 | SWAPDB 0 1")
+        expect_refusal(server, "BGREWRITEAOF")
+
+
+def into_a_cluster(alone, nodes):
+    tool("snapshot", alone, alone.dir + "/one.rdb")
+    tool("import", nodes[0], "--cluster", alone.dir + "/one.rdb")
+    compare(alone, nodes[0])
+
+
+def at_once_to_a_new_shard(alone, nodes):
+    load(nodes[1], "count", 1000)  # without slots it takes the source's code
+    move(nodes, nodes[0], nodes[1])
+    compare(alone, nodes[1])
+
+
+def key_by_key_to_a_new_shard(alone, nodes):
+    _, source, target = nodes
+    migrate = "MIGRATE", "127.0.0.1", target.port, "", 0, 60000, "KEYS"
+    assert target.ask("CLUSTER", "SETSLOT", SLOT, "IMPORTING", source.id()) == "OK"
+    assert source.ask("CLUSTER", "SETSLOT", SLOT, "MIGRATING", target.id()) == "OK"
+    assert source.command(*migrate, "{t}raw") == "OK"
+    with contextlib.closing(cluster.Client([source])) as client:
+        for write in ("TS.ADD", "{t}raw", 10**6, 1), ("TS.ADD", "{t}sums", 10**6, 1):
+            assert client.command(*write).text.startswith("TRYAGAIN")
+    assert source.command(*migrate, *source.command("CLUSTER", "GETKEYSINSLOT", SLOT, 99)) == "OK"
+    assert target.ask("CLUSTER", "SETSLOT", SLOT, "NODE", target.id()) == "OK"
+    settle(nodes)
+    compare(alone, target)
+
+
+def one_file_of_all_primaries(alone, nodes):
+    first, _, owner = nodes
+    file = alone.dir + "/all"
+    load(first, "count", 1000)
+    for name in "snapshot", "export":
+        assert "library 'count'" in tool(name, first, "--cluster", file, status=1)
+    run(first, "FUNCTION FLUSH")
+    load(first, "both", 1)
+    load(owner, "both", 1)
+    said = tool("export", first, "--cluster", file, status=1)
+    assert "2 function libraries" in said and "1 compaction rules" in said, said
+    tool("snapshot", first, "--cluster", file)
+    with harness.Kvstash("--restore-from", file, workers=1) as restored:
+        compare(alone, owner, restored)
+
+
+def a_backup_from_before_a_move(alone, nodes):
+    new, _, old = nodes
+    keys = alone.command("DBSIZE")
+    cluster.import_slots(old, 0, 0)  # so that backups still visit it
+    tool("snapshot", old, alone.dir + "/old.rdb")
+    move(nodes, old, new)
+    assert not any("clients cannot reach" in n.read_log() for n in nodes), "leftovers are no strays"
+    run(new, "FLUSHALL")  # as in its own backup
+    cluster_nodes.three_vote(nodes)
+    old.stop()
+    old.options += ["--restore-from", alone.dir + "/old.rdb"]
+    old.start()
+    old.expect_logged("clients cannot reach %d keys" % keys)
+    settle(nodes)
+    assert cluster_nodes.info(old)["cluster_stray_keys"] == str(keys)
+    for name in "snapshot", "export":
+        said = tool(name, new, "--cluster", alone.dir + "/all", status=1)
+        assert "left out: %d keys" % keys in said, said
+    old.ask("CLUSTER", "MIGRATION", "IMPORT", SLOT, SLOT)
+    old.expect_logged("the target has stray keys")
+    execute("redis-cli", "--cluster", "fix", new.at, "--cluster-search-multiple-owners")
+    settle(nodes)
+    assert "cluster_stray_keys" not in cluster_nodes.info(old)
+    compare(alone, next(n for n in nodes if SLOT in n.slots()))
+
+
+def rules_across_slots_are_counted(alone, nodes):
+    run(alone, "TS.CREATE a | TS.CREATE b | TS.CREATERULE a b AGGREGATION sum 100")
+    tool("snapshot", alone, alone.dir + "/one.rdb")
+    said = tool("import", nodes[0], "--cluster", "--replace", alone.dir + "/one.rdb", status=1)
+    assert " 1 compaction rules" in said, said
+
+
+def new_node():
+    return cluster.Node("--cluster-allow-replica-migration", "no", "--cluster-node-timeout", 15000)
+
+
+def main():
+    harness.case(other_databases_stop_the_start)
+    if not (shutil.which("etcd") and shutil.which("redis-cli")):
+        raise harness.Skip("etcd or redis-cli is not installed")
+    with harness.Kvstash(workers=1) as alone, cluster_nodes.started(3, new_node) as nodes:
+        load(alone, "count", 1)
+        run(alone, CREATE)
+        compare(alone)
+        assert nodes[0].ask("CLUSTER", "ADDSLOTSRANGE", 0, cluster.SLOTS - 1) == "OK"
+        settle(nodes)
+        for step in (
+            into_a_cluster,
+            at_once_to_a_new_shard,
+            key_by_key_to_a_new_shard,
+            one_file_of_all_primaries,
+            a_backup_from_before_a_move,
+            rules_across_slots_are_counted,
+        ):
+            harness.case(step, alone, nodes)
+
+
+harness.run(main)
