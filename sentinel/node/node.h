@@ -15,7 +15,7 @@
 #ifndef KVSTASH_SENTINEL_NODE_H
 #define KVSTASH_SENTINEL_NODE_H
 
-#include "sentinel/node/offers.h"
+#include "sentinel/node/release.h"
 #include "sentinel/node/roster.h"
 #include "sentinel/sentinel.h"
 
@@ -32,6 +32,13 @@ struct moves;
 struct release;
 
 enum node_state { NODE_ALONE, NODE_JOINS, NODE_MEMBER };
+
+/* The offer of a slot that this node takes, or has refused (offers.h). */
+struct offer {
+    struct consent consent;
+    bool writes; /* the change for it is under way */
+    bool failed; /* it was refused; the other one has not heard of that yet */
+};
 
 struct node {
     enum node_state state;

@@ -21,13 +21,6 @@
 
 #include "sentinel/node/release.h"
 
-/* The one that this node takes, or has refused. */
-struct offer {
-    struct consent consent;
-    bool writes; /* the change for it is under way */
-    bool failed; /* it was refused; the other one has not heard of that yet */
-};
-
 /* Returns the answer to OFFER: OK, WAIT, or an error. */
 const char *offers_take(struct sentinel *s, const struct consent *offered);
 
