@@ -46,7 +46,7 @@ Test(votes, an_answer_is_read_as_it_was_written)
                         b;
     char line[VOTES_ANSWER_MAX];
     memset(a.server, 'f', REPLICA_ID);
-    votes_write(&a, line);
+    votes_write(&a, false, line);
     cr_assert(votes_read(line, &b));
     cr_expect(b.granted && b.complete && b.alive);
     cr_expect_eq(b.promised, a.promised);
@@ -58,7 +58,7 @@ Test(votes, an_answer_is_read_as_it_was_written)
     cr_expect_eq(b.leads, a.leads);
     cr_expect_str_eq(b.server, a.server);
     a.lasts_ms = 1000000;
-    votes_write(&a, line);
+    votes_write(&a, false, line);
     cr_expect_not(votes_read(line, &b), "a candidate would wait for ever");
     cr_expect_not(votes_read("OK", &b));
     cr_expect_not(votes_read("granted=1 promised=2", &b));
@@ -71,7 +71,7 @@ Test(votes, a_list_of_members_is_read_as_it_was_written)
     char line[VOTES_ANSWER_MAX];
     a.list = (struct member_list){.version = {UINT64_MAX, UINT64_MAX}, .named = true};
     memset(a.list.text, 'x', sizeof a.list.text - 1);
-    votes_write(&a, line);
+    votes_write(&a, false, line);
     cr_assert(votes_read(line, &b));
     cr_expect(b.write_quorum == 2 && b.list.named && b.list.version.step == UINT64_MAX);
     cr_expect_str_eq(b.list.text, a.list.text);
@@ -109,7 +109,7 @@ Test(votes, texts_of_released_programs_are_read)
                                  "lasts-ms=0 alive=1 group=1 server=0123456789abcdef";
     struct votes_answer b;
     cr_expect(votes_read(leader, &b) && b.leads == 18, "nobody would follow it after a restart");
-    votes_write(&a, line);
+    votes_write(&a, false, line);
     cr_expect_eq(strncmp(line, answer, strlen(answer)), 0, "they read the beginning of ours");
     cr_assert(mkdtemp(dir));
     snprintf(path, sizeof path, "%s/kvstash.token", dir);
@@ -209,4 +209,17 @@ Test(votes, a_promise_outlives_its_server)
     unlink(path);
     rmdir(dir);
     cr_expect_not(token_file_write(&f, dir));
+}
+
+Test(votes, only_a_candidate_that_asks_hears_of_keys)
+{
+    struct votes_answer a = {.server = "id", .keys = ELECTION_OWN_KEYS, .origin = 0xabc}, b;
+    char line[VOTES_ANSWER_MAX];
+    votes_write(&a, true, line);
+    cr_assert(votes_read(line, &b));
+    cr_expect(b.keys == a.keys && b.origin == a.origin);
+    votes_write(&a, false, line);
+    cr_expect_eq(strstr(line, "granted="), line);
+    cr_assert(votes_read(line, &b));
+    cr_expect_eq(b.keys, ELECTION_NO_KEYS);
 }
