@@ -196,7 +196,7 @@ def stays_in_its_cluster(machine):
 def new_addresses(machines):
     shut_down(machines)
     start_at(machines, ["10.0.0.11", "10.0.0.12", "10.0.0.13"])
-    hint = "grep 'say CLUSTER MEET' /var/log/kvstash/%d.log"
+    hint = "grep 'run CLUSTER MEET' /var/log/kvstash/%d.log"
     for m in machines.values():
         for port in PORTS:
             harness.wait_for("the hint", lambda m=m, p=port: m.answers(hint % p))
