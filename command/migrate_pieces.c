@@ -11,6 +11,7 @@
 #include "runtime/exec/exec_way.h"
 #include "runtime/exec/keyspace.h"
 #include "runtime/exec/departure.h"
+#include "runtime/exec/write_hold.h"
 #include "runtime/call/command_table.h"
 #include "lib/topology/key_rules.h"
 
@@ -51,6 +52,8 @@ run_piece(struct cmd *c, const struct command_row *row, const struct migrate_key
     buf_clear(reply, SIZE_MAX);
     if (c->inside)
         return run_inside(c, &piece);
+    if ((row->flags & CMD_WRITE) && write_hold_is_on(c->engine))
+        return EXEC_AGAIN; /* the hold began while the other server was answering */
     enum exec_result result = exec_find_keys(&piece, 0) ? exec_way(&piece) : EXEC_CLOSE;
     c->tx->want = SHM_WANT_NOTHING; /* it is judged */
     return result;

@@ -21,7 +21,7 @@ static bool
 refuse(struct ending *e, struct control_sh *c, const char *why)
 {
     log_warning("%s: the server keeps running", why);
-    atomic_fetch_and(&c->persist.refuse_writes, ~(uint32_t)PERSIST_REFUSE_ENDING);
+    atomic_fetch_and(&c->persist.refuse_writes, ~(uint32_t)(PERSIST_REFUSE_ENDING | PERSIST_REFUSE_FINAL));
     atomic_store(&c->followed_until_ms, 0);
     order_answer(order_of(c, ORDER_SHUTDOWN), e->number, 0);
     e->step = ENDING_NOT;
@@ -172,8 +172,10 @@ ending_look(struct ending *e, const struct heritage *h, struct control_sh *c)
         log_warning("the final save makes no progress: shutting down without it");
         return true;
     }
-    if (e->step == ENDING_HOLDS && shm_epoch_passed(h->region, e->epoch, h->region->nslots))
+    if (e->step == ENDING_HOLDS && shm_epoch_passed(h->region, e->epoch, h->region->nslots)) {
+        atomic_fetch_or(&c->persist.refuse_writes, PERSIST_REFUSE_FINAL);
         e->step = ENDING_FOLLOWED;
+    }
     if (e->step == ENDING_FOLLOWED && is_followed(e, h, c)) {
         if (!e->saves)
             return true;

@@ -18,6 +18,7 @@
 #include "runtime/exec/exec.h"
 #include "runtime/exec/keyspace.h"
 #include "runtime/exec/multi.h"
+#include "runtime/exec/write_hold.h"
 #include "runtime/call/command_keys.h"
 #include "runtime/connections/conn_mark.h"
 #include "lib/topology/key_rules.h"
@@ -336,7 +337,7 @@ role_holds(const struct check_request *q)
     if (e->exec.map_follows)
         return !e->exec.map_reads && (q->flags & CMD_READONLY) &&
             config_yes(e, PARAM_REPLICA_SERVE_STALE_DATA);
-    if ((q->flags & CMD_WRITE) || (e->exec.stale && !(q->row->flags & CMD_STALE)))
+    if (write_hold_may_write(q) || (e->exec.stale && !(q->row->flags & CMD_STALE)))
         return true;
     return !(q->session->flags & SESSION_READONLY) && !(q->row->flags & CMD_NOT_KEYS) &&
         cluster_route_slot(q, &slot);

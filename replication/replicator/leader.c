@@ -10,7 +10,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
-#include "runtime/exec/exec_refuse.h"
+#include "runtime/exec/write_hold.h"
 #include "replication/replica/failover.h"
 #include "replication/replica/managed.h"
 #include "replication/replicator/applier.h"
@@ -637,8 +637,7 @@ run(struct leader *l, const struct resp_request *q, size_t place)
     }
     bool asks = asks_for_ack(q);
     uint64_t mark = votes_mark(q);
-    if (!asks &&
-        exec_is_paused(&l->r->engine)) { /* as in Redis CLIENT PAUSE holds the stream too */
+    if (!asks && write_hold_is_on(&l->r->engine)) {
         atomic_store(&l->sh->heard_ms, clock_ms()); /* nobody listens */
         applier_yield(&l->applier);
         return false;

@@ -17,6 +17,7 @@
 #include "runtime/clients/waited.h"
 #include "runtime/connections/conn_table.h"
 #include "runtime/exec/own_write.h"
+#include "runtime/exec/write_hold.h"
 #include "runtime/long/exec_offload.h"
 #include "runtime/pubsub/channels.h"
 #include "runtime/server/stats.h"
@@ -245,7 +246,7 @@ waiting_look(struct engine *e, struct session *s)
     struct cmd c;
     unsigned n = 0;
     s->waiting->look_ms = s->waiting->every_ms;
-    if (!keys)
+    if (!keys || write_hold_is_on(e))
         return;
     observing_add_shards(e, keys, set);
     for (unsigned shard = 0; shard < e->region->nshards; shard++)

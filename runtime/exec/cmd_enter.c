@@ -3,6 +3,7 @@
 
 #include "runtime/exec/exec_tx.h"
 #include "runtime/exec/own_write.h"
+#include "runtime/exec/write_hold.h"
 #include "runtime/long/long_read.h"
 #include "runtime/long/script_busy.h"
 #include "shm/shm_epoch.h"
@@ -85,6 +86,7 @@ cmd_commit(struct cmd *c)
 {
     if (c->inside)
         return c->tx->want == SHM_WANT_NOTHING;
+    write_hold_assert_commit(c);
     return own_write_commit(c);
 }
 

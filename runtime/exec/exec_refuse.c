@@ -19,6 +19,7 @@
 #include "runtime/exec/account.h"
 #include "runtime/exec/exec_beside.h"
 #include "runtime/exec/multi.h"
+#include "runtime/exec/write_hold.h"
 #include "runtime/server/check.h"
 #include "runtime/server/control.h"
 #include "runtime/server/refusals.h"
@@ -124,9 +125,7 @@ is_refused(const struct check_request *q, bool *each)
 bool
 exec_rests(const struct engine *e)
 {
-    return exec_is_paused(e) || lease_is_missing(e) ||
-        (atomic_load_explicit(&e->control->persist.refuse_writes, memory_order_relaxed) &
-            PERSIST_REFUSE_ENDING);
+    return write_hold_is_on(e) || lease_is_missing(e);
 }
 
 bool

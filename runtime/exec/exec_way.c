@@ -26,6 +26,7 @@
 #include "runtime/long/long_read.h"
 #include "runtime/exec/looks.h"
 #include "runtime/exec/multi.h"
+#include "runtime/exec/write_hold.h"
 #include "runtime/long/prepared.h"
 #include "runtime/long/script_busy.h"
 #include "runtime/watch/serve.h"
@@ -286,6 +287,7 @@ commit(struct cmd *c, size_t mark)
     if (!tx->active) {
         ok = false;
     } else if (ok) {
+        write_hold_assert_commit(c);
         note_request(c, mark);
         ok = __builtin_expect(!c->engine->exec.note, 1) ? trace_commit(c->engine) : commit_noted(c);
         if (!ok)

@@ -39,8 +39,6 @@ bool lease_holds(const struct check_request *q);
 /* Does this server lead such a group, and has no lease? Another one may lead by now: so nothing expires
  * here, and nothing is evicted. */
 bool lease_is_missing(const struct engine *e);
-/* Does the pause that is on hold this request back (clients/pausing.c)? */
-bool pausing_holds(const struct check_request *q);
 /* In a cluster: this server has just begun to follow another one, or to lead, and its map names the new
  * master in a moment. */
 bool role_holds(const struct check_request *q);

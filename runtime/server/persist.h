@@ -37,6 +37,7 @@ struct persist_place_sh {
 enum persist_refuse {
     PERSIST_REFUSE_RDB = 1 << 0,    /* the last BGSAVE failed, and no save was good since: refused, if so configured */
     PERSIST_REFUSE_ENDING = 1 << 1, /* the last save before the server's end is made: they wait */
+    PERSIST_REFUSE_FINAL = 1 << 2,  /* with ENDING: running writes have finished, so no client may commit a change any more */
 };
 
 /* Saves: snapshots in the file dbfilename. */

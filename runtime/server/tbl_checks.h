@@ -52,14 +52,14 @@ HOLD(room, q->session->owes > 0) /* keys are evicted for it, a few at a time */
 HOLD(gate,
     q->engine->exec.gated && !(q->flags & CMD_LOADING) && !q->row->ends_script &&
         loading_answer(q->engine) != LOADING_GO_ON)
-HOLD(disk, q->engine->exec.writes_wait && (q->flags & CMD_WRITE))
+HOLD(disk, (q->engine->exec.writes_wait && write_hold_may_write(q))) /* and the last save */
 HOLD(role,
     q->engine->map &&
         (q->engine->exec.follows != q->engine->exec.map_follows || q->engine->exec.stale ||
             q->engine->exec.map_follows != q->engine->exec.map_reads) &&
         role_holds(q))
 HOLD(handover, (q->engine->exec.hands_over && handover_holds(q)))
-HOLD(pause, exec_is_paused(q->engine) && pausing_holds(q))
+HOLD(pause, exec_is_paused(q->engine) && write_hold_pauses(q))
 
 #undef CHECK
 #undef CHECK_EACH

@@ -1,0 +1,56 @@
+/* write_hold.c - see write_hold.h. */
+#include "runtime/exec/write_hold.h"
+
+#include "runtime/exec/exec_refuse.h"
+#include "runtime/exec/multi.h"
+
+static bool
+command_may_write(
+    struct engine *e, const struct command_row *row, int argc, const struct resp_arg *argv)
+{
+    return (row->flags & (CMD_WRITE | CMD_MAY_REPLICATE)) && !(row->flags & CMD_PUBSUB) &&
+        !(row->only_reads && row->only_reads(e, argc, argv));
+}
+
+static bool
+command_publishes(const struct command_row *row)
+{
+    return (row->flags & CMD_PUBSUB) && (row->flags & CMD_MAY_REPLICATE);
+}
+
+/* NULL: the request runs no queued commands. */
+static const struct multi *
+transaction_of(const struct check_request *q)
+{
+    return q->row->in_multi == IN_MULTI_EXEC ? q->session->multi : NULL;
+}
+
+bool
+write_hold_may_write(const struct check_request *q)
+{
+    const struct multi *m = transaction_of(q);
+    for (int i = 0; m && i < m->count; i++)
+        if (command_may_write(q->engine, m->command[i].row, m->command[i].argc, m->command[i].argv))
+            return true;
+    return command_may_write(q->engine, q->row, q->argc, q->argv);
+}
+
+bool
+write_hold_pauses(const struct check_request *q)
+{
+    const struct multi *m = transaction_of(q);
+    if (atomic_load(&q->engine->control->pause_all) || write_hold_may_write(q))
+        return true;
+    for (int i = 0; m && i < m->count; i++)
+        if (command_publishes(m->command[i].row))
+            return true;
+    return command_publishes(q->row);
+}
+
+bool
+write_hold_is_on(const struct engine *e)
+{
+    return exec_is_paused(e) ||
+        (atomic_load_explicit(&e->control->persist.refuse_writes, memory_order_relaxed) &
+            PERSIST_REFUSE_ENDING);
+}

@@ -1,0 +1,43 @@
+/* write_hold.h - which requests may write, and when writes have to wait.
+ *
+ * A shutdown, a late disk, CLIENT PAUSE WRITE, a failover and a change of role all hold writes
+ * back. They share one answer to "may this request write?", so no way to write slips past one of
+ * them. The answer errs on the side of holding: a script counts unless it declares no-writes.
+ *
+ * Whoever needs writes to have stopped sets its flag, raises the epoch, and waits until the epoch
+ * has passed (shm/shm_epoch.h). Requests that were running then have committed, also in offload
+ * workers; parked ones are checked again before they run.
+ *
+ * Process: workers, replicator. Locks: none may be held for the questions about a request.
+ * Fails: a client's commit after the point of the last save is asserted.
+ */
+#ifndef KVSTASH_EXEC_WRITE_HOLD_H
+#define KVSTASH_EXEC_WRITE_HOLD_H
+
+#include "lib/base/xassert.h"
+#include "runtime/call/cmd.h"
+#include "runtime/server/check.h"
+#include "runtime/server/control.h"
+
+/* May the request change data? EXEC may if one of its commands may. */
+bool write_hold_may_write(const struct check_request *q);
+/* Does the current pause hold the request? As in Redis, a pause of writes also holds PUBLISH,
+ * because it would move the replication offset. */
+bool write_hold_pauses(const struct check_request *q);
+/* Is a pause or a shutdown holding writes? For writes that no new request starts: the later steps
+ * of MIGRATE, a blocked client's timer, a primary's stream, expiry and eviction. */
+bool write_hold_is_on(const struct engine *e);
+
+/* Call it just before the command commits. If the assertion fails, the transaction is undone and
+ * the client gets no acknowledgement. The server's own sessions have no id and acknowledge nothing. */
+static inline void
+write_hold_assert_commit(const struct cmd *c)
+{
+    /* relaxed: the epoch orders it after all commits that are allowed */
+    uint32_t refuse = atomic_load_explicit(
+        &c->engine->control->persist.refuse_writes, memory_order_relaxed);
+    if (__builtin_expect(refuse & PERSIST_REFUSE_FINAL, 0))
+        xassert(c->dirty == 0 || c->session->id == 0 || c->engine->exec.applies);
+}
+
+#endif
