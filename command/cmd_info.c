@@ -277,7 +277,7 @@ info_persistence(struct info *i)
     buf_append_str(i->text, "async_loading:0\r\n");
     persistence_snapshot(i);
     persistence_saves(i);
-    fields(i, "rdb_last_load_keys_expired rdb_last_load_keys_loaded aof_load_skipped_commands");
+    fields(i, "rdb_last_load_keys_expired rdb_last_load_keys_loaded aof_load_skipped_commands aof_kept_size");
     persistence_rewriting(i);
     FIELD(i, "aof_last_write_status:%s", atomic_load(&c->persist.aof_errno) ? "err" : "ok");
     fields(i, "aof_last_cow_size module_fork_in_progress module_fork_last_cow_size");

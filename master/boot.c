@@ -363,6 +363,20 @@ is_replaceable(const struct boot_choice *c, const struct boot_facts *f)
     return f->files->tells_saved ? rdb->saved : is_of(rdb, log->lineage) && rdb->ticket <= log->ticket;
 }
 
+/* Is it certain that the data have every write of a log that is switched off? A higher ticket does not prove it: an earlier start may have
+ * passed the log over. Version 0.5.0 could begin a new log without a new ticket, so the manifest must also be older than the snapshot. */
+static bool
+contains_log(const struct boot_choice *c, const struct boot_facts *f)
+{
+    const struct survey_file *rdb = &f->files->rdb, *log = &f->files->log;
+    const struct boot_region *r = &f->region;
+    if (f->appendonly || f->named || log->why[0] || log->continued)
+        return false;
+    if (c->what == BOOT_ATTACH)
+        return r->whose == BOOT_OWN && r->log_begun && is_own_log(r, log) && !is_newer(r, log);
+    return is_loaded(c, rdb) && is_of(log, rdb->lineage) && rdb->log_ticket != 0 && rdb->log_ticket == log->ticket && log->put_ns <= rdb->put_ns;
+}
+
 /* Everything that this start does not go on with stays somewhere. */
 static void
 keep_rest(struct boot_choice *c, const struct boot_facts *f)
@@ -371,7 +385,8 @@ keep_rest(struct boot_choice *c, const struct boot_facts *f)
     c->keep_region = (r->found == BOOT_FOUND_VALID || r->keepable) && c->what != BOOT_ATTACH && r->keys > 0;
     c->keep_snapshot = f->files->rdb.kept[0] && !is_replaceable(c, f);
     bool own = c->what == BOOT_ATTACH && f->appendonly && (r->log_follows || is_own_log(r, &f->files->log));
-    c->keep_log = f->files->log_loose || f->files->log.there;
+    c->contains_log = contains_log(c, f);
+    c->keep_log = f->files->log_loose || (f->files->log.there && !c->contains_log);
     c->keep_log = c->keep_log && !own && (!is_loaded(c, &f->files->log) || f->until.stops);
 }
 

@@ -217,6 +217,7 @@ fill_control(void)
     c->persist.save.file = data.may_replace;
     if (data.choice.keep_log) /* a region that is found may know so already */
         atomic_store(&c->persist.other_log, 1);
+    atomic_store(&c->persist.log_ticket, data.choice.contains_log ? data.files.log.ticket : 0);
     atomic_store(&c->persist.save.beside_other, data.choice.what == BOOT_EMPTY && data.choice.keep_snapshot);
     const char *file = options.file ? options.file : options.redis_conf;
     char *absolute = file && strcmp(file, "-") != 0 ? realpath(file, NULL) : NULL;

@@ -128,7 +128,6 @@ take_place(struct restore_until *u, const struct aof_times *t)
         return false;
     u->load.bytes = flush.place;
     u->found_s = flush.second;
-    u->flush_ticket = flush.ticket;
     return true;
 }
 

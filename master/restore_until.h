@@ -22,9 +22,8 @@ struct restore_until {
     /* restore_until_find */
     char manifest[LOADING_PATH_MAX];
     struct loading_restore load;
-    int64_t found_s;       /* of the flush, or `second`; 0: the log does not tell */
-    uint64_t flush_ticket; /* see struct aof_flush */
-    bool ambiguous;        /* the clock was set back, so the log has this second more than once */
+    int64_t found_s; /* of the flush, or `second`; 0: the log does not tell */
+    bool ambiguous;  /* the clock was set back, so the log has this second more than once */
     char why[SURVEY_WHY_MAX];
 };
 

@@ -56,8 +56,7 @@ restored_read(const char *dir)
     if (fd < 0)
         return (struct restored){0};
     bool whole = read(fd, line, LINE_BYTES) == LINE_BYTES &&
-        sscanf(line, "%" SCNx64 " %" SCNx64 " %" SCNx64, &r.checksum, &r.ticket, &r.flush_ticket) ==
-            3;
+        sscanf(line, "%" SCNx64 " %" SCNx64, &r.checksum, &r.ticket) == 2;
     close(fd);
     return whole ? r : (struct restored){0};
 }
@@ -67,7 +66,7 @@ restored_note(const char *dir, const struct restored *r)
 {
     char line[LINE_BYTES + 1];
     int n = snprintf(line, sizeof line, "%016" PRIx64 " %016" PRIx64 " %016" PRIx64 "\n",
-        r->checksum, r->ticket, r->flush_ticket);
+        r->checksum, r->ticket, UINT64_MAX);
     int fd = open_note(dir, O_WRONLY | O_CREAT | O_TRUNC);
     if (fd < 0)
         return false;

@@ -2,7 +2,7 @@
  *
  * A pod has the same arguments at every start. Without this file each start would go back to the
  * backup, and give up what was written since. It has one line: the numbers of struct restored, in
- * hexadecimal.
+ * hexadecimal, and a third one for version 0.5.0, which repeats last-flush for higher tickets.
  *
  * The master writes it when the backup is loaded, before any client is served, and so before any
  * file has the restored data. If the region is lost then, the restore must be repeated. So the
@@ -19,9 +19,8 @@
 #define RESTORED_NAME "kvstash.restored"
 
 struct restored {
-    uint64_t checksum;     /* of the backup; 0: none */
-    uint64_t ticket;       /* data with this ticket or a higher one come from the restore */
-    uint64_t flush_ticket; /* of the flush before which --restore-until has stopped, or 0 */
+    uint64_t checksum; /* of the backup; 0: none */
+    uint64_t ticket;   /* data with this ticket or a higher one come from the restore */
 };
 
 /* Of the file's bytes; for a log, of its manifest and of the size and end of its files. 0: the file

@@ -164,24 +164,19 @@ name_backup(struct start_data *d, struct boot_facts *facts, const struct survey_
     d->backup.checksum = facts->forced == LOADING_NOTHING ? 0 : restored_checksum(&d->named);
 }
 
-/* `done` is the restore that the present data come from. last-flush is a new restore only if there
- * has been a new flush. False: d->until.why. */
+/* `done` is the restore that the present data come from. False: d->until.why. */
 static bool
 name_log(struct start_data *d, struct boot_facts *facts, const struct survey_names *names,
-    struct restored *done)
+    const struct restored *done)
 {
     struct restore_until *u = &d->until;
     if (!restore_until_read(u, d->restore_until))
         return false;
     d->backup.checksum = restored_checksum_until(d->restore_from, u);
-    bool repeated = d->backup.checksum == done->checksum;
-    if (repeated && u->kind != RESTORE_UNTIL_LAST_FLUSH)
+    if (d->backup.checksum == done->checksum)
         return true;
     if (!restore_until_find(u, d->restore_from, names))
-        return repeated;
-    if (u->flush_ticket > done->flush_ticket)
-        done->checksum = 0;
-    d->backup.flush_ticket = u->flush_ticket;
+        return false;
     facts->forced = survey_manifest(&d->named, u->manifest);
     facts->until = u->load;
     return true;
@@ -210,6 +205,10 @@ choose_backup(struct start_data *d, struct boot_facts *facts, const struct surve
         log_warning("--restore-from has no effect: %s was restored here already, and the newer "
                     "data are used. To restore it again delete %s/" RESTORED_NAME,
             d->restore_from, names->dir);
+        if (d->restore_until && d->until.kind == RESTORE_UNTIL_LAST_FLUSH)
+            log_warning("last-flush counts once; to undo a later flush, use --restore-until "
+                        "flush@TIME, as kvstash-cli check %s lists it",
+                d->restore_from);
         d->restore_from = NULL;
         d->backup = (struct restored){0};
         return true;

@@ -254,31 +254,10 @@ work_resume(struct aof *a)
     return error;
 }
 
-/* A log that the data do not come from moves aside, before its files would become this one's history. The word is cleared here: a successor
- * looks at it when this thread has ended. */
-static int
-keep_other_log(struct aof *a)
-{
-    struct persist_sh *s = a->p->shared;
-    char kept[PARAM_TEXT_MAX + 64];
-    if (!atomic_load(&s->other_log))
-        return 0;
-    snprintf(kept, sizeof kept, "%s.kept-%ld", a->p->append_dir, (long)(clock_wall_ms() / 1000));
-    if (renameat(a->p->dir, a->p->append_dir, a->p->dir, kept) != 0 && errno != ENOENT) {
-        int error = errno;
-        snprintf(a->dir.why, sizeof a->dir.why, "cannot rename the unused append-only directory %.200s to %.200s: %s", a->p->append_dir, kept, strerror(error));
-        return error;
-    }
-    atomic_store(&s->other_log, 0);
-    log_warning("the append-only file in %s was not loaded: it is kept as %s; to load it, start once with --restore-from that directory",
-        a->p->append_dir, kept);
-    return 0;
-}
-
 int
 aof_work_open(struct aof *a)
 {
-    int error = keep_other_log(a);
+    int error = aof_aside_move(a);
     return error ? error : open_dir(a);
 }
 
@@ -505,8 +484,10 @@ then_closed(struct aof *a, int error)
         a->phase = AOF_OFF;
         return;
     }
-    if (error == 0 && a->published)
+    if (error == 0 && a->published) {
         atomic_store(&s->log_changes, a->close_changes);
+        atomic_store(&s->log_ticket, persist_place(s).ticket);
+    }
     aof_publish_nothing(a);
     a->published = false;
     a->base_again_ns = 0;
@@ -547,6 +528,7 @@ void
 aof_begin_anew(struct aof *a)
 {
     xassert(aof_is_at_rest(a));
+    atomic_store(&a->p->shared->log_ticket, 0);
     if (a->phase != AOF_OFF) {
         aof_rewrite_abort(a);
         a->task.then = then_nothing; /* one that waits for the disk: another one begins behind it */
@@ -655,6 +637,7 @@ aof_turn(struct aof *a)
     follow_parameter(a);
     aof_rewrite_turn(a);
     aof_way_back_turn(a);
+    aof_aside_turn(a);
     if (a->phase == AOF_OFF && (!a->closing || a->p->draining)) /* at the server's end aof_finish tries again what could not begin */
         return false;
     aof_release_groups(a);

@@ -1,5 +1,5 @@
 /* aof_parts.h - what the append-only file's modules share: aof.c (phases), aof_write.c (groups on their way), aof_rewrite.c
- * (new bases), aof_way_back.c (flushes and replaced logs). Nobody else includes it. */
+ * (new bases), aof_way_back.c (flushes and replaced logs), aof_aside.c (logs that were not loaded). Nobody else includes it. */
 #ifndef KVSTASH_PERSIST_AOF_PARTS_H
 #define KVSTASH_PERSIST_AOF_PARTS_H
 
@@ -35,12 +35,23 @@ struct aof_task {
     bool waits;                                /* for the directory to be synced (aof.c) */
 };
 
+/* The job that measures the logs which were moved aside. */
+struct aof_aside {
+    struct file_job job; /* first */
+    const struct persister *p;
+    bool runs;
+    bool other_log;  /* the shared flag when the job began: it falls when a log is moved */
+    uint64_t bytes;  /* the job's result */
+    int64_t next_ns; /* when to measure again */
+};
+
 struct aof {
     struct persister *p;
     struct file_thread *writer, *syncer;
     struct log_merge merge;
     enum aof_phase phase;
     struct aof_task task;
+    struct aof_aside aside;
     struct aof_dir dir;             /* the task's while one runs */
     struct aof_tail tail;           /* offset and last: what is written */
     struct aof_tail fresh;          /* of a task: the increment to be */
@@ -121,6 +132,12 @@ void aof_measure(struct aof *a);
 void aof_tell_size(struct aof *a);
 /* Nothing that is held is needed any more. */
 void aof_forget_groups(struct aof *a);
+
+/* ---- aof_aside.c ---- */
+/* On the thread: renames the directory's log if the data may lack some of it. 0, or an errno with a->dir.why. */
+int aof_aside_move(struct aof *a);
+/* Keeps aof_kept_size up to date. */
+void aof_aside_turn(struct aof *a);
 
 /* ---- aof_write.c ---- */
 /* Is there something to be taken from the rings, and may it be? */

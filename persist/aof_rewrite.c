@@ -194,6 +194,10 @@ begin(struct aof *a)
 {
     char name[AOF_NAME_MAX + 1];
     struct snapshot_order order = {.purpose = SNAPSHOT_AOF_BASE, .dir = a->dir.fd, .name = name, .cut = on_cut, .done = on_done, .arg = a};
+    /* A first base may have changes that drew no ticket. Its log must not end with the same ticket as the one before it, which a snapshot
+     * may claim to contain (put_ticket in snapshot.c). */
+    if (a->phase == AOF_NEEDS_BASE && !snapshot_runs(a->p->snapshot))
+        atomic_fetch_add(&a->p->engine.region->header->ticket, 1);
     if (!aof_dir_base_name(&a->dir, name) || !snapshot_begin(a->p->snapshot, &order))
         return; /* another snapshot runs: later */
     a->base_runs = true;

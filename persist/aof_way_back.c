@@ -33,7 +33,8 @@ aof_way_back_tell(const struct aof *a, const struct log_group *g)
     for (unsigned i = 0; i < g->flushes && i < TOLD_MAX; i++)
         log_notice(
             "data were flushed; to undo this, stop the server and start it with --restore-from %s "
-            "--restore-until last-flush (after further flushes: --restore-until flush@%s) %s",
+            "--restore-until last-flush (if you have used that before, or after further flushes: "
+            "--restore-until flush@%s) %s",
             a->p->dir_path, time_text_utc(a->merge.second, when),
             stays ? "within an hour"
                   : "before the next rewrite: the append-only file exceeds aof-keep-max-size");

@@ -271,17 +271,18 @@ run_command(struct replay *r)
 /* ---- one loader or all ------------------------------------------------------------------------------------------------------ */
 
 /* Hands all shards over to the first loader, or each its own back: all meet, so that everything before this place was run. That is at the
- * last command's end, where no other meeting is. */
+ * last command's end, where no other meeting is; each direction has its own byte, because both happen there if the file ends. */
 static enum load_result
 share_out(struct replay *r, bool alone)
 {
+    const uint64_t place = r->done - (alone ? 2 : 1);
     bool first;
     if (alone == r->alone)
         return LOAD_DONE;
-    if (!loader_meet(r->l, all_parts(r->l), r->done - 1, &first))
+    if (!loader_meet(r->l, all_parts(r->l), place, &first))
         return LOAD_ANEW;
     if (first)
-        loader_met(r->l, r->done - 1);
+        loader_met(r->l, place);
     r->alone = alone;
     return LOAD_DONE;
 }
@@ -315,10 +316,10 @@ look_around(struct replay *r)
 {
     if (++r->batches % TOLD_EVERY)
         return LOAD_DONE;
-    loader_at(r->l, r->done);
     shm_region_progress(r->l->engine->region);
     if (!r->l->checks)
         loader_reclaim(r->l, r->alone);
+    loader_at(r->l, r->done); /* last: from now on another loader may run the next command in this one's shards */
     return loader_given_up(r->l) ? LOAD_ANEW : LOAD_DONE;
 }
 

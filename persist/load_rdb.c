@@ -410,6 +410,8 @@ take_index(struct load *d, const char *commands, size_t n, size_t at)
         snprintf(foreign.why, sizeof foreign.why, "%.127s", why);
         return d->l->own == 0 ? take_foreign(d, &foreign, NULL) : LOAD_DONE;
     }
+    if (d->n && flush(d) != LOAD_DONE) /* to meet is to say that all keys before this place are loaded */
+        return LOAD_FAILED;
     enum load_result result = d->l->checks ? LOAD_DONE : load_search_run(d->l, commands, n, at);
     return result == LOAD_FAILED ? fail_memory(d) : result;
 }
@@ -497,8 +499,8 @@ take(struct load *d, enum rdb_in_item item)
     case RDB_IN_KEY:
         return take_key(d);
     case RDB_IN_AUX:
-        if (is_named(&d->in.key, SEARCH_FILES_AUX))
-            return take_index(d, rdb_string_bytes(&d->in.value), d->in.value.len, d->in.from);
+        if (is_named(&d->in.key, SEARCH_FILES_AUX)) /* the loaders meet at the record's last byte */
+            return take_index(d, rdb_string_bytes(&d->in.value), d->in.value.len, d->in.r.at - 1);
         take_aux(d);
         return LOAD_DONE;
     case RDB_IN_DATABASE:

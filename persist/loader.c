@@ -76,6 +76,9 @@ bool
 loader_meet(struct loader *l, uint32_t parts, uint64_t offset, bool *mine)
 {
     unsigned first = (unsigned)__builtin_ctz(parts);
+    /* At a place that was used before, nobody would wait, and two parts would change the same data. */
+    xassert(l->base + offset >= l->met);
+    l->met = l->base + offset + 1;
     *mine = first == l->own;
     loader_at(l, offset);
     if (!*mine)
@@ -269,7 +272,7 @@ enum load_result
 loader_run(struct loader *l)
 {
     enum load_result result = LOAD_DONE;
-    l->base = 0;
+    l->base = l->met = 0;
     l->torn = false;
     l->keys = l->expired = l->commands = l->errors = 0;
     l->session.db = 0;

@@ -35,6 +35,7 @@ struct loader {
     struct session session; /* on whose behalf commands run */
     struct buf replies;     /* thrown away, but for errors */
     uint64_t base;          /* bytes of the files before the current one */
+    uint64_t met;           /* just past the place of this part's last meeting, of all files together */
     uint64_t keys, expired, commands, errors; /* done by this part */
     bool torn;              /* the last file's tail is not whole, and was left out from torn_at on */
     uint64_t torn_at;

@@ -229,7 +229,7 @@ awaits_room(struct snapshot *s)
 /* ---- the cut --------------------------------------------------------------------------------------------------------------- */
 
 /* The last ticket that is in the file. Changes draw none while the log is off, so the snapshot draws one for them: with `kvstash-unlogged` it
- * tells a later start that the append-only file lacks them. */
+ * tells a later start that the append-only file lacks them. `kvstash-log-ticket` says that the snapshot contains the log which ends there. */
 static void
 put_ticket(struct snapshot *s)
 {
@@ -243,6 +243,9 @@ put_ticket(struct snapshot *s)
     rdb_out_aux_int(&s->out, "kvstash-ticket", (int64_t)ticket);
     if (!logged && !base)
         rdb_out_aux_int(&s->out, "kvstash-unlogged", 1);
+    uint64_t log_ticket = logged ? ticket : atomic_load(&control->persist.log_ticket);
+    if (log_ticket != 0 && !base)
+        rdb_out_aux_int(&s->out, "kvstash-log-ticket", (int64_t)log_ticket);
 }
 
 static void

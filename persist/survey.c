@@ -66,6 +66,8 @@ look_at_rdb(struct survey_file *f, const struct load_file *file)
     while (item != RDB_IN_WRONG && (item = rdb_in_next(&in)) == RDB_IN_AUX) {
         if (rdb_in_aux_is(&in, "kvstash-ticket"))
             ticket = loader_read_number(rdb_string_bytes(&in.value), in.value.len);
+        else if (rdb_in_aux_is(&in, "kvstash-log-ticket"))
+            f->log_ticket = loader_read_number(rdb_string_bytes(&in.value), in.value.len);
         else if (rdb_in_aux_is(&in, "kvstash-unlogged"))
             f->unlogged = true;
         else if (rdb_in_aux_is(&in, "kvstash-lineage") && in.value.len == 32)

@@ -29,6 +29,7 @@ struct scan {
     bool empty;     /* the log has no base, and no command was read yet */
     bool damaged;   /* it has more, which cannot be read; a torn end is no damage */
     int64_t last_s; /* of the last command, or of the base; 0: unknown */
+    int64_t base_s; /* of the base, until a command with a time or one of ours follows it; else 0 */
     uint64_t begin; /* place of the current file */
     uint64_t end;   /* of what was read whole */
 };
@@ -66,14 +67,17 @@ checked(int64_t second)
     return second > 0 && second <= SECOND_MAX ? second : 0;
 }
 
-/* Commands of this second begin at the place. With 0 their time is unknown, or the log ends. */
+/* Commands of this second begin at the place. With 0 their time is unknown, so they may
+ * belong to the last second. */
 static void
 pass(struct scan *s, int64_t second, uint64_t place)
 {
-    if (s->empty && second != 0)
+    if (second != 0 && s->last_s != 0)
+        reach(s->t, s->last_s + 1, second, place);
+    else if (second != 0 && (s->empty || (s->base_s != 0 && second > s->base_s)))
         reach(s->t, second, second, place);
-    else if (s->last_s != 0)
-        reach(s->t, s->last_s + 1, second != 0 ? second : s->last_s + 1, place);
+    if (second != 0)
+        s->base_s = 0;
     s->empty = false;
     s->last_s = second;
 }
@@ -106,7 +110,6 @@ take_command(struct scan *s, const struct aof_in *in, struct aof_flush *transact
     } else if (is_word(name, "flushall") || is_word(name, "flushdb")) {
         struct aof_flush flush = *transaction;
         flush.db = is_word(name, "flushall") ? -1 : flush.db;
-        flush.ticket = in->grouped ? in->group.first : 0;
         buf_append(&s->t->flushes, &flush, sizeof flush);
     }
 }
@@ -118,8 +121,10 @@ scan_commands(struct scan *s, const char *path, struct aof_in *in)
     enum aof_in_result result;
     int64_t outdated_s = 0; /* the last time of ours says nothing of what Redis has appended */
     while ((result = aof_in_next(in)) == AOF_IN_COMMAND) {
-        if (in->grouped)
+        if (in->grouped) {
             outdated_s = in->stamp;
+            s->base_s = 0;
+        }
         if (!in->multi || is_word(in->argv, "multi")) {
             transaction.second = !in->grouped && in->stamp == outdated_s ? 0 : checked(in->stamp);
             transaction.place = s->begin + in->offset;
@@ -207,11 +212,16 @@ scan_log(struct scan *s, const char *manifest, const struct aof_log *log)
     const struct aof_file *base = aof_manifest_base(m);
     s->empty = !base;
     bool whole = !base || scan_file(s, manifest, base->name);
+    s->base_s = s->last_s;
     for (size_t i = 0; i < m->files && whole; i++)
         if (m->file[i].type == AOF_FILE_INCREMENT)
             whole = scan_file(s, manifest, m->file[i].name);
-    if (!s->damaged) /* else the last second may have had more writes */
-        pass(s, whole ? checked(log->followed_s) : 0, s->end);
+    if (s->damaged) /* the last second may have had more writes */
+        return;
+    if (whole && checked(log->followed_s) != 0)
+        pass(s, log->followed_s, s->end);
+    else if (s->last_s != 0)
+        pass(s, s->last_s + 1, s->end);
 }
 
 bool

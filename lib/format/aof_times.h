@@ -11,6 +11,10 @@
  * Commands without a time, as older versions wrote them, leave a gap up to the next time. If the
  * clock was set back, a log reaches some seconds twice; the later place counts.
  *
+ * Redis writes one #TS line a second, and does not repeat it in the increment that a rewrite
+ * begins. So the commands between a base and the first line are before that line's second. The
+ * seconds in between are not reached: the log looks the same if times were switched on later.
+ *
  * A place is a number of bytes of the log's files, one behind the other, and never lies inside a
  * transaction. A scan reads all commands, and of a base only its head.
  *
@@ -25,10 +29,9 @@
 #include "lib/format/aof_manifest.h"
 
 struct aof_flush {
-    int64_t second;  /* 0: the log does not tell */
-    int64_t db;      /* of FLUSHDB; -1: FLUSHALL */
-    uint64_t place;  /* in front of it, or of its transaction */
-    uint64_t ticket; /* of its group; 0: another program wrote it */
+    int64_t second; /* 0: the log does not tell */
+    int64_t db;     /* of FLUSHDB; -1: FLUSHALL */
+    uint64_t place; /* in front of it, or of its transaction */
 };
 
 /* Zero it, and fill in the first part. */

@@ -99,6 +99,8 @@ struct persist_sh {
     _Atomic int64_t trouble_since_ns;      /* S: monotonic; when the first of them did; 0: the last one served, or none was there yet */
     char trouble[PERSIST_TROUBLE_MAX];     /* S: why the last of them did; a text whenever it is read */
     _Atomic uint64_t log_changes;          /* S: while the log is off: control_changes() when it held everything */
+    _Atomic uint64_t log_ticket;           /* S, at first the master's: while the log is off: its last ticket, if the data contain all of it; else 0 */
+    _Atomic uint64_t aof_kept_size;        /* S: bytes of the logs that were moved aside (persist/aof_aside.c) */
 };
 
 /* The place that is whole. Exact for the persister; others may read one that is being overwritten, which is good enough to show. */

@@ -11,6 +11,7 @@ import subprocess
 import sys
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import aof_server  # noqa: E402
 import harness  # noqa: E402
 
 KEYS = 500
@@ -199,12 +200,61 @@ def backups_as_they_come():
         server.start()
 
 
+def log_is_kept_only_if_the_data_may_lack_it():
+    """The log is switched on by CONFIG SET after each start."""
+    def switch(on):
+        assert server.command("CONFIG", "SET", "appendonly", "yes" if on else "no") == "OK"
+        if on:
+            harness.wait_for("the first base", lambda: aof_server.rewritten(server))
+        else:
+            server.expect_logged("the append-only file is off", since=server.begun)
+
+    def restart(how):
+        with server.connect() as c:
+            c.send("SHUTDOWN", how)
+            assert server.wait_end() == 0
+        server.start()
+
+    def shows(size):
+        harness.wait_for("INFO", lambda: server.info("persistence")["aof_kept_size"] == str(size))
+
+    with harness.Kvstash() as server:
+        switch(True)
+        fill(server, "a")
+        restart("SAVE")
+        switch(True)
+        server.kill_everything()
+        server.start()
+        switch(True)
+        restart("SAVE")
+        switch(True)
+        switch(False)
+        fill(server, "b")
+        restart("SAVE")
+        restart("SAVE")
+        fill(server, "c")  # only the next base has these
+        switch(True)
+        assert not kept(server, "appendonlydir")
+        restart("NOSAVE")
+        fill(server, "d")
+        restart("SAVE")  # this snapshot is newer than the log, but lacks its keys
+        switch(True)
+        (name,) = kept(server, "appendonlydir")
+        path = os.path.join(server.dir, name)
+        with harness.Kvstash("--restore-from", path) as other:
+            assert other.command("GET", "c0") == b"0"
+        shows(sum(f.stat().st_size for f in os.scandir(path)))
+        shutil.rmtree(path)
+        shows(0)
+
+
 def main():
     for part in (
         advice_is_followed,
         passed_over_snapshot_is_kept,
         file_that_is_put_there,
         log_that_is_passed_over,
+        log_is_kept_only_if_the_data_may_lack_it,
         log_without_its_manifest,
         log_without_its_manifest_beside_an_old_one,
         backups_as_they_come,

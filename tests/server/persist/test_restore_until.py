@@ -110,7 +110,7 @@ def odd_logs():
         write_log(folder, [0, "SET k a", 50, "SET k b", 20, "SET k c", 30, "SET k d"])
         assert value_at(folder, T + 25, said="the clock was set back") == b"c"
         write_log(folder, [0, "SET k a"], ["SET k untimed", 20, "SET k b", 30, "SET k c"])
-        gap = "22:13:20Z to 2023-11-14T22:13:21Z, and 2023-11-14T22:13:41Z to"
+        gap = "22:13:20Z to 2023-11-14T22:13:20Z, and 2023-11-14T22:13:41Z to"
         assert gap in refusal(restored(folder, T + 20))
         write_log(folder, [0, "SET k a", "NO.SUCH", 5, "SET k b", "MULTI", "SET k c", "FLUSHALL",
                            "EXEC", "SELECT 3", "FLUSHDB", 9, "FLUSHALL"])
@@ -128,8 +128,21 @@ def odd_logs():
         assert "cannot be read" in refusal(restored(folder, "last-flush"))
 
 
+def rewritten_by_redis():
+    """The increment has no time for the rest of the base's second."""
+    with tempfile.TemporaryDirectory() as folder:
+        for later in 1, 5:
+            write_log(folder, [0, "SET k base"], ["SET k rest", later, "SET k mistake"])
+            with open(folder + "/appendonly.aof.manifest", "r+", encoding="ascii") as f:
+                text = f.read().replace("type i", "type b", 1)
+                f.seek(0)
+                f.write(text)
+            assert value_at(folder, T + later) == b"rest"
+        assert "it reaches 2023-11-14T22:13:25Z to" in refusal(restored(folder, T + 1))
+
+
 def own_directory():
-    """The same options at each start go back once for each flush."""
+    """The same options at each start go back once, also after another flush."""
     with server(*ON) as one:
         back = "--restore-from", one.dir, "--restore-until", "last-flush"
         one.command("SET", "k", "first")
@@ -149,8 +162,10 @@ def own_directory():
         assert one.command("GET", "k") == b"second"
         one.expect_logged("--restore-from has no effect", since=one.begun)
         one.command("FLUSHDB")
+        one.command("SET", "k", "third")
         start_with(one, *back)
-        assert one.command("GET", "k") == b"second"
+        assert one.command("GET", "k") == b"third"
+        one.expect_logged("flush@TIME", since=one.begun)
         first = re.search(r"flush@\S+", check(one.dir))[0]
         start_with(one, *back[:3], first)
         assert one.command("GET", "k") == b"first"
@@ -318,6 +333,7 @@ def main():
         the_manual,
         times_as_people_type_them,
         odd_logs,
+        rewritten_by_redis,
         own_directory,
         replicas,
         renamed_commands_are_not_skipped,
