@@ -189,7 +189,7 @@ def disk_is_late(sync_us, from_the_start):
 
             def waits():
                 """Does a write wait, while reads are answered?"""
-                c.send("INCR", "n")
+                c.send(*(("INCR", "n") if from_the_start else ("EVAL", "return redis.call('incr', 'n')", 0)))
                 reads = 0
                 while not select.select([c.sock], [], [], 0.01)[0]:
                     assert reader.command("GET", "other") is None
