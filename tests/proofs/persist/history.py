@@ -21,6 +21,7 @@ import socket
 import time
 
 import store  # noqa: F401  (finds harness)
+import sending
 from harness import Connection, Error, encode
 
 DATABASES = 3
@@ -300,8 +301,8 @@ class Note:
 class Client:
     """A connection: its notes, and its socket while there is one."""
 
-    def __init__(self, number, rng):
-        self.number, self.rng = number, rng
+    def __init__(self, number, rng, way):
+        self.number, self.rng, self.way = number, rng, way
         self.prefix = b"c%d:" % number
         self.database = number % DATABASES
         self.seq = 1
@@ -430,9 +431,10 @@ def difference(state, d):
 class History:
     """Clients, the load that they make, and the judgement."""
 
-    def __init__(self, clients, seed, depth=8, pause_s=0.0, first=0):
+    def __init__(self, clients, seed, depth=8, pause_s=0.0, first=0, ways=("command",)):
+        """ways: how the clients send their writes, in turns (sending.py)."""
         rng = random.Random(seed)
-        self.clients = [Client(first + n, random.Random(rng.random())) for n in range(clients)]
+        self.clients = [Client(first + n, random.Random(rng.random()), ways[n % len(ways)]) for n in range(clients)]
         self.rng = rng
         self.depth = depth            # commands in a batch, at most
         self.pause_s = pause_s        # between a connection's batches
@@ -494,7 +496,7 @@ class History:
         now_ms, now_ns = int(time.time() * 1000), time.monotonic_ns()
         for _ in range(c.rng.randrange(1, self.depth + 1)):
             note = c.draw(self.wheel, now_ms, now_ns)
-            commands = note.request(c.prefix)
+            commands = sending.requests(c.way, note.request(c.prefix))
             parts += [encode(*x) for x in commands]
             c.pending += [(note, False)] * (len(commands) - 1) + [(note, True)]
         c.out += b"".join(parts)
@@ -524,7 +526,7 @@ class History:
                 at = at_next
                 done += 1
                 if counts:
-                    c.answer(note, reply, self.refusals, now_ns)
+                    c.answer(note, sending.outcome(c.way, [reply]), self.refusals, now_ns)
                     self.operations += 1
                     self.refused += note.refused
         except BlockingIOError:

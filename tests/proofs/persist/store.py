@@ -61,10 +61,13 @@ class Store:
         return [self.program, "--port", str(self.port), "--workers", str(self.workers), "--dir", self.directory, "--region", self.region,
                 "--region-size", str(self.region_size), "--enable-debug-command", "yes"]
 
+    def next_port(self):
+        return harness.free_port()
+
     def launch(self):
         """Starts it and does not wait."""
         os.makedirs(self.directory, exist_ok=True)
-        self.port = harness.free_port()
+        self.port = self.next_port()
         self.log_from = os.path.getsize(self.log_path) if os.path.exists(self.log_path) else 0
         with open(self.log_path, "ab") as log:
             self.process = subprocess.Popen(self.arguments() + self.options, stdin=subprocess.DEVNULL, stdout=log, stderr=subprocess.STDOUT,
