@@ -173,7 +173,7 @@ void
 cmd_debug_data_populate(struct cmd *c)
 {
     int64_t count, size = 0;
-    c->again = c->engine->exec.writes_wait && !c->inside; /* DEBUG's row does not say that it writes */
+    c->again = c->engine->exec.writes_wait; /* DEBUG's row does not say that it writes */
     if (c->again || !arg_positive(c, 2, &count) || (c->argc == 5 && !arg_positive(c, 4, &size)))
         return;
     if ((uint64_t)size > cmd_bulk_max(c)) {

@@ -17,6 +17,7 @@
 #include "lib/base/address.h"
 #include "runtime/clients/clients.h"
 #include "runtime/exec/exec_refuse.h"
+#include "runtime/exec/write_hold.h"
 #include "runtime/server/part.h"
 #include "worker/accept.h"
 #include "worker/beside.h"
@@ -673,7 +674,7 @@ has_left(const struct conn *c)
         return false;
     if (n < 0 && !c->parked)
         return true;
-    return (n <= 0 || (c->tls && waits_was_left(c))) && turn_waits_long(c) && exec_is_paused(&c->worker->engine);
+    return (n <= 0 || (c->tls && waits_was_left(c))) && turn_waits_long(c) && write_hold_is_paused(&c->worker->engine);
 }
 
 bool

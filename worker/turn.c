@@ -20,6 +20,7 @@
 #include "runtime/exec/exec.h"
 #include "runtime/exec/exec_ahead.h"
 #include "runtime/exec/exec_refuse.h"
+#include "runtime/exec/write_hold.h"
 #include "runtime/long/long_read.h"
 #include "runtime/observe/hot_keys.h"
 #include "runtime/observe/trace.h"
@@ -244,7 +245,7 @@ park(struct conn *c, const struct resp_request *request, int next, int end)
         w->parked_end = &c->next_parked;
         ev_timer_again(w->loop, &w->retry);
     }
-    set_paused(c, exec_is_paused(&w->engine) || order_awaited(&c->session) == ORDER_SHUTDOWN);
+    set_paused(c, write_hold_is_paused(&w->engine) || order_awaited(&c->session) == ORDER_SHUTDOWN);
     return RAN_PARKED;
 }
 

@@ -134,13 +134,6 @@ exec_keeps_all(const struct engine *e)
     return __builtin_expect(shm_mode_role(e->region) == SHM_FOLLOWS, 0) || exec_rests(e);
 }
 
-bool
-exec_is_paused(const struct engine *e)
-{
-    int64_t until = atomic_load_explicit(&e->control->pause_until_ms, memory_order_relaxed);
-    return __builtin_expect(until != 0, 0) && clock_wall_ms() < until;
-}
-
 /* Does it wait, and come again? */
 static bool
 is_held(const struct check_request *q)

@@ -46,7 +46,5 @@ void exec_note_refusal(struct engine *e, struct session *s, const struct command
 bool exec_rests(const struct engine *e);
 /* The same, or because it follows another one. */
 bool exec_keeps_all(const struct engine *e);
-/* Does CLIENT PAUSE hold some commands back now? */
-bool exec_is_paused(const struct engine *e);
 
 #endif

@@ -1,7 +1,7 @@
 /* write_hold.c - see write_hold.h. */
 #include "runtime/exec/write_hold.h"
 
-#include "runtime/exec/exec_refuse.h"
+#include "lib/base/clock.h"
 #include "runtime/exec/multi.h"
 
 static bool
@@ -48,9 +48,16 @@ write_hold_pauses(const struct check_request *q)
 }
 
 bool
+write_hold_is_paused(const struct engine *e)
+{
+    int64_t until = atomic_load_explicit(&e->control->pause_until_ms, memory_order_relaxed);
+    return __builtin_expect(until != 0, 0) && clock_wall_ms() < until;
+}
+
+bool
 write_hold_is_on(const struct engine *e)
 {
-    return exec_is_paused(e) ||
+    return write_hold_is_paused(e) ||
         (atomic_load_explicit(&e->control->persist.refuse_writes, memory_order_relaxed) &
             PERSIST_REFUSE_ENDING);
 }

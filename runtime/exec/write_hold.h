@@ -21,6 +21,8 @@
 
 /* May the request change data? EXEC may if one of its commands may. */
 bool write_hold_may_write(const struct check_request *q);
+/* Does CLIENT PAUSE hold some commands back now? */
+bool write_hold_is_paused(const struct engine *e);
 /* Does the current pause hold the request? As in Redis, a pause of writes also holds PUBLISH,
  * because it would move the replication offset. */
 bool write_hold_pauses(const struct check_request *q);

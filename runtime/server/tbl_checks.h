@@ -59,7 +59,7 @@ HOLD(role,
             q->engine->exec.map_follows != q->engine->exec.map_reads) &&
         role_holds(q))
 HOLD(handover, (q->engine->exec.hands_over && handover_holds(q)))
-HOLD(pause, exec_is_paused(q->engine) && write_hold_pauses(q))
+HOLD(pause, write_hold_is_paused(q->engine) && write_hold_pauses(q))
 
 #undef CHECK
 #undef CHECK_EACH
