@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""This version loads what 5a9b743c has written, also what that cannot load itself; and that
-version, as a replica during an upgrade, takes this one's stream and files.
+"""This version loads what 0.4.0 and 0.5.0 have written, also what 0.4.0 cannot load itself; and
+each, as a replica during an upgrade, takes this one's stream and files.
 
     tests/proofs/ways/test_released.py
 """
@@ -151,6 +151,8 @@ def main():
     program = released.program("5a9b743c")
     for case in its_log, its_t_digests, its_documents_and_vector_sets, as_replica:
         harness.case(case, program)
+    for case in its_log, its_documents_and_vector_sets, as_replica:
+        harness.case(case, released.program("e5f2332d"))
 
 
 harness.run(main)

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""test_cluster_upgrade.py - a cluster of the last release is upgraded node by node, and gets
+"""test_cluster_upgrade.py - a cluster of a released version is upgraded node by node, and gets
 cluster-members on the way. The engine's members move to the masters only when all nodes are new."""
 import os
 import sys
@@ -10,13 +10,14 @@ import cluster_listed  # noqa: E402
 import harness  # noqa: E402
 import released  # noqa: E402
 
-RELEASE = "5a9b743c"
+RELEASES = "e5f2332d", "5a9b743c"
+KEEPS_MEMBERS = "5a9b743c"  # it cannot move the members of etcd
 
 
 class OldNode(cluster.Node):
-    def __init__(self):
+    def __init__(self, release):
         super().__init__()
-        self.program = released.program(RELEASE)
+        self.program = released.program(release)
         self.bus = self.options[self.options.index("--cluster-port") + 1]
 
 
@@ -27,14 +28,15 @@ def is_settled(c):
     return c.agrees() and all(map(has_link, c.nodes)) and sum(n.leads() for n in c.nodes) == 3
 
 
-def main():
-    with cluster.Cluster(6, replicas=1, node=OldNode) as c:
+def upgrade_from(release):
+    with cluster.Cluster(6, replicas=1, node=lambda: OldNode(release)) as c:
         members = " ".join("127.0.0.1@" + node.bus for node in c.nodes)
         client, keys = cluster.Client(c.nodes), []
         for node in c.nodes:
             harness.wait_for("the cluster is whole", lambda: is_settled(c))
             harness.wait_for("three members", lambda: len(cluster_listed.members(c.nodes)) == 3)
-            assert not any("a better " in n.read_log() for n in c.nodes)
+            if release == KEEPS_MEMBERS:
+                assert not any("a better " in n.read_log() for n in c.nodes)
             for key in ("%s-%d" % (node.bus, i) for i in range(20)):
                 harness.wait_for("a write", lambda k=key: client.ask("SET", k, k) == "OK")
                 keys.append(key)
@@ -49,6 +51,11 @@ def main():
         )
         assert [client.ask("GET", key) for key in keys] == [key.encode() for key in keys]
         client.close()
+
+
+def main():
+    for release in RELEASES:
+        harness.case(upgrade_from, release)
 
 
 harness.run(main)

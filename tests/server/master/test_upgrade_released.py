@@ -5,6 +5,7 @@ The other tests of SIGUSR2 replace a program by a copy of itself. Here the new p
 connection table and the clients' records that another version has written.
 """
 import os
+import random
 import sys
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
@@ -13,7 +14,7 @@ import released  # noqa: E402
 import successor  # noqa: E402
 import workers  # noqa: E402
 
-RELEASED = "5a9b743c", "6b70a199"  # earlier ones exit on SIGUSR2
+RELEASED = "e5f2332d", "5a9b743c", "6b70a199"  # earlier ones exit on SIGUSR2
 MB = 1 << 20
 ENTRY = [b"1-1", [b"f", b"v"]]
 LIBRARY = "#!lua name=lib\nredis.register_function('f', function() return 7 end)"
@@ -99,7 +100,7 @@ class Clients:
 
 def large_reply_outlives_its_worker(server):
     """The released program has made the connection table without room for copies of replies."""
-    value = os.urandom(20 * MB)
+    value = random.randbytes(20 * MB)
     with server.connect() as c:
         c.command("SET", "large", value)
         c.send("GETDEL", "large")

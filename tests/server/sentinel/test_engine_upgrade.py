@@ -7,8 +7,8 @@ The etcds of 6b70a199 reach each other at ports; in the end nobody needs these. 
 sentinels may not log in at each other, which it needed only to join, the etcds keep their ports.
 Those of 5a9b743c use relays from the start, and must go on with them.
 
-    test_engine_upgrade.py     # an engine with ports; then a group of 5a9b743c that votes
-    test_engine_upgrade.py leases|votes|redis-server ...     # these groups of 5a9b743c
+    test_engine_upgrade.py     # an engine with ports; then a group of each release that votes
+    test_engine_upgrade.py leases|votes|redis-server ...     # these groups of each release
     EARLIER=FOLDER test_engine_upgrade.py ...     # of the version whose programs are there
 """
 import contextlib
@@ -30,7 +30,7 @@ from replica_group import Member, vote  # noqa: E402
 MOVED = "reach this one through the sentinel port"
 LOCKS = "-sentinel|engine", "-sentinel|relay"
 REMEDY = "a user who may run SENTINEL ENGINE there"
-RELEASE = "5a9b743c"
+RELEASES = "e5f2332d", "5a9b743c"
 
 
 class Server(Member):
@@ -180,7 +180,13 @@ def main():
     if not sys.argv[1:]:
         with watched([Member("redis-server") for _ in range(2)]) as sentinels:
             look_at_locked_ones(sentinels)
-    earlier = os.environ.get("EARLIER") or os.path.dirname(released.program(RELEASE))
+    if "EARLIER" in os.environ:
+        return upgrade_from(os.environ["EARLIER"])
+    for commit in RELEASES:
+        upgrade_from(os.path.dirname(released.program(commit)))
+
+
+def upgrade_from(earlier):
     new = lib.OWN
     for kind in sys.argv[1:] or ["votes"]:
         members = [Member(kind) if kind == "redis-server" else Server(earlier) for _ in range(3)]

@@ -35,8 +35,9 @@ ALL_TYPES = FILL + [
     ["FUNCTION", "LOAD", "#!lua name=lib\nredis.register_function('f', function() return 7 end)"],
 ]
 # commit: what that version can store
-RELEASED = {"824b2bb": FILL, "f60c9d8": ALL_TYPES, "6b70a199": ALL_TYPES, "5a9b743c": ALL_TYPES}
-TODAYS_FORMAT = set()  # those of them whose region has this version's format
+RELEASED = {"824b2bb": FILL, "f60c9d8": ALL_TYPES, "6b70a199": ALL_TYPES, "5a9b743c": ALL_TYPES,
+            "e5f2332d": ALL_TYPES}
+TODAYS_FORMAT = {"e5f2332d"}  # those of them whose region has this version's format
 
 
 class Upgraded(harness.Kvstash):
