@@ -54,7 +54,7 @@ def order(lines):
 def growing_rows(times):
     """The rows whose time must not grow with the size. The release passes all members in front of
     the one that it looks for. The goal was set where that took it 241 us. That is the last member
-    (225 us on such a machine) and not a random one (115 us), so only the last one is judged."""
+    (225 us on such a machine) and not a random one (115 us), for which the same time is 0.04."""
     members = MEMBERS * times
     large = document({"m%d" % i: i for i in range(members)})
     names = ["$.m%d" % i for i in random.sample(range(members), MEMBERS)]
@@ -66,7 +66,7 @@ def growing_rows(times):
     return [
         Row("JSON.GET of the last member of %d" % members, 0.02, 30, large,
             lambda i: ["JSON.GET", "k", "$.m%d" % (members - 1)]),
-        Row("JSON.GET of any member of %d" % members, None, 60, large,
+        Row("JSON.GET of any member of %d" % members, 0.04, 60, large,
             lambda i: ["JSON.GET", "k", names[i % MEMBERS]]),
         Row("JSON.STRAPPEND of one byte to %d MB" % times, 0.05, 1,
             document({"text": "x" * TEXT_BYTES * times}),

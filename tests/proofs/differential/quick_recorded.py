@@ -67,12 +67,14 @@ def is_same(words, ours, theirs):
     return words[0] == b"HELLO"
 
 
-def is_documented(c, words, ours, theirs):
-    """Is it a difference in the data that docs/newer-commands.md lists?"""
+def is_documented(c, words, ours, theirs, trimmed):
+    """Is it one of the two differences in the data that docs/newer-commands.md lists? Equality
+    would be wrong here: replicas get these writes as older commands, which released versions
+    understand, and a primary must keep what its replicas keep."""
     if words[0] == b"XNACK" and ours[:1] == theirs[:1] == b":":  # it does not count deleted entries
         deleted = sum(c.command("XRANGE", words[1], w, w) == [] for w in words if b"-" in w)
         return 0 < int(theirs[1:]) - int(ours[1:]) <= deleted
-    if words[:2] == [b"XINFO", b"STREAM"]:  # trimming with DELREF or ACKED raises this id
+    if words[:2] == [b"XINFO", b"STREAM"] and words[2] in trimmed:
         raised = re.compile(rb"max-deleted-entry-id\r\n.*\n.*\n")
         return raised.sub(b"", ours) == raised.sub(b"", theirs)
     return False
@@ -83,18 +85,22 @@ def main():
         record(*sys.argv[2:])
         return
     differences = collections.Counter()
-    count, diverged = 0, False
+    count, diverged, trimmed = 0, False, set()
     server = harness.Kvstash()
     server.announced = "8.8.0"
     with server, server.connect() as c:
         for count, (words, theirs) in enumerate(recorded(), 1):
             diverged &= words != [b"FLUSHALL"]  # until then one difference causes others
+            if words == [b"FLUSHALL"]:
+                trimmed.clear()
+            if words[0] in (b"XADD", b"XTRIM") and {b"DELREF", b"ACKED"} & set(words):
+                trimmed.add(words[1])  # only this raises max-deleted-entry-id
             c.send(*words)
             ours = c.read_raw()
             if diverged or is_same(words, ours, theirs):
                 continue
             diverged = True
-            if is_documented(c, words, ours, theirs):
+            if is_documented(c, words, ours, theirs, trimmed):
                 continue
             differences[words[0]] += 1
             if differences[words[0]] <= SHOWN:

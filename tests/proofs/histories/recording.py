@@ -160,7 +160,6 @@ class Disturber:
         self.servers, self.rng = servers, random.Random(seed)
         self.deaths, self.stops = [], []  # (start, end)
         self.killed = set()  # process ids
-        self.slow_upgrades = 0  # that the master has given up
 
     def _server(self):
         return self.rng.choice([self.servers[0], self.servers[0], *self.servers])
@@ -192,12 +191,7 @@ class Disturber:
 
         harness.wait_for("the upgrade's end", lambda: any(
             end in masters_lines() for end in (harness.READY, "does not take over")))
-        said = masters_lines()
-        if successor.TOOK_OVER not in said:
-            # On a machine that is busy enough the old program stays, or comes back.
-            assert "within 10 seconds" in said, said
-            print("an upgrade was too slow:\n" + said, flush=True)
-            self.slow_upgrades += 1
+        assert successor.TOOK_OVER in masters_lines(), masters_lines()
         self._recover(server, start)
 
     def _recover(self, server, start):
@@ -208,7 +202,7 @@ class Disturber:
     def stop(self):
         pid, start = self._child(self._server()), time.time()
         with contextlib.suppress(ProcessLookupError):
-            os.kill(pid, signal.SIGSTOP)
+            harness.suspend(pid)
             time.sleep(self.rng.random() * 0.1)
             os.kill(pid, signal.SIGCONT)
         self.stops.append((start, time.time()))

@@ -137,7 +137,6 @@ class Round:
         self.counts["operations"] = sum(map(len, timelines))
         self.counts["refused"] = sum(op.refused for op in itertools.chain(*timelines))
         self.counts["disconnected"] = len(lost)
-        self.counts["slow upgrades"] = self.disturber.slow_upgrades
         return overtakers
 
     def wait_for_replica(self):
@@ -182,7 +181,6 @@ def main():
             del harness.servers[1:]
             print(harness.running.pop(), *one.workload.families, dict(one.counts), flush=True)
             total += one.counts
-    assert total["slow upgrades"] <= 1 + total["upgrade"] // 10, "many upgrades fail: %s" % total
     print("all histories hold: %s; at most %d long operations overtook one" % (dict(total), most))
 
 

@@ -191,7 +191,8 @@ class Writes:
         for a in row.arguments:
             self._argument(row, a, write)
         values.mend(write.words)
-        return None if any(map(self.lacks.search, write.marks)) else write
+        marks = [*write.marks, " ".join(write.marks)]  # each, and their combination
+        return None if any(map(self.lacks.search, marks)) else write
 
     # ---- steps
 

@@ -138,6 +138,9 @@ def deadly_documents(server, c):
     assert searching.keys(c, "i", "fig") == ["k:1", "k:2"] and c.command("DBSIZE") == 4
     errors = info(c, "i")["Index Errors"]
     assert "died" in str(errors) and "k:dies-in-" in str(errors), errors
+    # Three deaths set a document aside, but each counts only when the successor starts. Until then
+    # the two workers and the indexer may each begin with it once more.
+    assert int(server.info()["process_restarts"]) <= 2 * (3 + 3)
     play(c, "FLUSHALL")
 
 
