@@ -10,10 +10,10 @@ build: # all programs, optimized, into build/
 	./scripts/build
 deps: # Debian's packages for the build and the tests
 	./scripts/setup test
-test: # everything that CI runs
+test: # unit tests, and real servers with every feature
 	./scripts/test
 test-integration: # the tests with real servers and clients
-	./scripts/test quick tests
+	./.ci/run quick tests
 test-load: # a short load beside redis-server
 	./scripts/bench --short get-set
 test-chaos: # kills workers under load, and checks every reply

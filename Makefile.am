@@ -24,7 +24,7 @@ dist_docpages_DATA = \
 	docs/time-series.md docs/troubleshooting.md docs/upgrades.md docs/vectors.md
 docpicturesdir = $(docpagesdir)/pictures
 dist_docpictures_DATA = docs/pictures/group.svg docs/pictures/processes.svg docs/pictures/status-page.png
-EXTRA_DIST = GNUmakefile compose.yaml docker-compose.cluster.yml packaging/dashboards .clang-format .clang-tidy .eslintrc.json .dockerignore debian packaging/container packaging/helm shm/README.md runtime/clients/README.md runtime/exec/README.md master/README.md persist/README.md scripts .ci tests/README.md tests/optimized.txt tests/releases.txt tests/soak.txt tests/bench tests/clients tests/lib tests/package tests/proofs tests/server tests/unit/scripts
+EXTRA_DIST = GNUmakefile compose.yaml docker-compose.cluster.yml packaging/dashboards .clang-format .clang-tidy .eslintrc.json .dockerignore debian packaging/container packaging/helm shm/README.md runtime/clients/README.md runtime/exec/README.md master/README.md persist/README.md scripts .ci tests/README.md tests/optimized.txt tests/releases.txt tests/short.txt tests/soak.txt tests/timed.txt tests/bench tests/clients tests/lib tests/package tests/proofs tests/server tests/unit/scripts
 
 completionsdir = $(datadir)/bash-completion/completions
 dist_completions_DATA = packaging/completion/kvstash
@@ -96,10 +96,10 @@ include tests/fuzz/module.am
 # scripts/sanitize optimizes these libraries more than the rest.
 $(libbase_a_OBJECTS) $(libjson_a_OBJECTS) $(libshm_a_OBJECTS) $(libtypes_a_OBJECTS): CFLAGS += $(HOT_CFLAGS)
 
-# the rest of check_PROGRAMS are tools of scripts/test
+# the rest of check_PROGRAMS are tools of the tests
 TESTS = $(filter tests/unit/%,$(check_PROGRAMS))
 
-# These tools, and the unit tests that are too slow for sanitizers or skip with them; scripts/test runs the others with them.
+# These tools, and the unit tests that are too slow for sanitizers or skip with them.
 test-tools: $(filter-out $(TESTS),$(check_PROGRAMS)) tests/unit/shm/test_shm_crash tests/unit/base/test_seal
 unit-tests: $(TESTS)
 .PHONY: test-tools unit-tests

@@ -23,6 +23,7 @@ struct record {
 };
 
 static struct record *record;
+static const char *expected;
 static struct sigaction previous[NSIG];
 
 static void
@@ -37,7 +38,7 @@ void
 test_record_crash(pid_t pid, const char *name, const char *cause)
 {
     char line[LINE_BYTES] = "", digits[16] = "", *first = digits + sizeof digits - 1;
-    if (!record)
+    if (!record || (expected && strstr(cause, expected)))
         return;
     for (*--first = ' '; pid > 0; pid /= 10)
         *--first = (char)('0' + pid % 10);
@@ -53,6 +54,12 @@ test_record_crash(pid_t pid, const char *name, const char *cause)
             return;
         }
     }
+}
+
+void
+test_record_expect(const char *text)
+{
+    expected = text;
 }
 
 void

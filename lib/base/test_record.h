@@ -24,6 +24,9 @@
 void test_record_signal(int number, const siginfo_t *info);
 void test_record_assertion(const char *text);
 void test_record_crash(pid_t pid, const char *name, const char *cause);
+/* Declares, in a test in C, that this process may crash with a cause that contains the text. The
+ * text is not copied. */
+void test_record_expect(const char *text);
 
 /* The test's seed. 0 without a record, and in builds without --enable-debug: the caller then
  * takes its randomness from the kernel. Do not derive ids or secrets from it. */

@@ -31,6 +31,7 @@ class Authority:
     def renew(self):
         """What it issues from now on, who knows the old one does not trust."""
         made = "req -x509 -newkey %s -nodes -subj /CN=authority -days 2" % ON_P256
+        made += " -addext keyUsage=critical,keyCertSign,cRLSign"  # Python 3.13 insists on it
         openssl("%s -keyout %s -out %s" % (made, self.path("ca.key"), self.path("ca.crt")))
 
     def path(self, name):

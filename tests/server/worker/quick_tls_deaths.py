@@ -109,9 +109,10 @@ def older_version_resumes(server, port, ca):
     with tls_parts.Connection(port, context) as old:
         assert old.command("PING") == "PONG"
         kill_worker(server)
-        assert old.read_to_end() == b""
         with tls_parts.Connection(port, context, old.sock.session) as c:
             assert c.command("PING") == "PONG" and c.sock.session_reused
+        # Last, because the client's OpenSSL discards a session once it sees such an end.
+        assert old.read_to_end() == b""
 
 
 def goodbyes_are_heard(server, port, ca):
@@ -149,14 +150,14 @@ def upgrade(ca, folder):
             c.connect = lambda: tls_parts.Connection(port, ca.context())
             c.start()
         older = ca.context(version=ssl.TLSVersion.TLSv1_2)
-        closed = tls_parts.Connection(port, older)
         for next_one in program, harness.KVSTASH:
-            time.sleep(0.2)
-            server.upgrade(next_one)
-            assert closed.read_to_end() == b""
-            closed = tls_parts.Connection(port, older, closed.sock.session)
-            assert closed.command("PING") == "PONG" and closed.sock.session_reused
-        closed.close()
+            successor.wait_for_progress(counters)
+            with tls_parts.Connection(port, older) as closed:
+                assert closed.command("PING") == "PONG"
+                server.upgrade(next_one)
+                with tls_parts.Connection(port, older, closed.sock.session) as c:
+                    assert c.command("PING") == "PONG" and c.sock.session_reused
+                assert closed.read_to_end() == b""
         all_move(server)
         successor.check(counters, server)
         assert idle.command("CLIENT", "GETNAME") == b"idle"

@@ -51,6 +51,7 @@ side(const SSL_METHOD *method, const char *suite, BIO *reads, BIO *writes)
 {
     SSL_CTX *ctx = SSL_CTX_new(method);
     cr_assert(SSL_CTX_set_ciphersuites(ctx, suite) == 1);
+    SSL_CTX_set_security_level(ctx, 0); /* newer versions of OpenSSL allow CCM_8 only then */
     SSL_CTX_set_num_tickets(ctx, 2);
     if (method == TLS_server_method())
         certify(ctx);
@@ -75,8 +76,8 @@ shake_hands(const char *suite)
     pair.client = side(TLS_client_method(), suite, pair.out, pair.in);
     SSL_set_accept_state(server);
     SSL_set_connect_state(pair.client);
-    while (SSL_do_handshake(pair.client) != 1)
-        cr_assert(SSL_do_handshake(server) != 1);
+    for (unsigned turn = 0; SSL_do_handshake(pair.client) != 1; turn++)
+        cr_assert(turn < 10 && SSL_do_handshake(server) != 1, "%s", suite);
     cr_assert(SSL_write(pair.client, "first", 5) == 5 && SSL_do_handshake(server) == 1);
     long n = BIO_get_mem_data(pair.out, &tickets);
     cr_assert(n > 0 && tls_records_take(&pair.ours, server, tickets, (size_t)n), "%s", suite);

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "fixture.h"
+#include "lib/base/test_record.h"
 #include "shm/shm_lock.h"
 #include "shm/shm_proc.h"
 #include "shm/shm_recover.h"
@@ -115,6 +116,7 @@ follows_alive(struct fixture *f)
     if (pid == 0) {
         close(STDERR_FILENO);
         signal(SIGABRT, SIG_DFL);
+        test_record_expect("in shm_recover_undo");
         f->tx.slot = 2; /* any but the dead one's */
         (void)read_a(f);
         _exit(0);
