@@ -50,6 +50,7 @@ SETTINGS = {
 }
 MEMORY = {"ample": 3, "limit": 20, "full": 24, "emptied": 24}  # MB written of each size
 SIZES = 1500, 3000, 6000
+BURST_MB = 8
 PAUSE_S = 0.02  # between a client's batches
 BATCHES = 5  # of each client, before and after an event
 CRASH = re.compile(r".*(crashed|[Aa]ssert|runtime error:|Sanitizer: |killed by signal (?!9\b)).*")
@@ -137,6 +138,8 @@ class Round:
         self.shape = SHAPES[shape](
             directory, [*files, "--maxmemory-policy", policy, *limit * (memory == "limit")])
         may_refuse = policy == "noeviction" and memory in ("limit", "full")
+        self.evicts = policy != "noeviction" and memory in ("limit", "full")
+        self.burst_sizes = itertools.count(2000, 300)
         self.app = application.Application(seed, policy, may_refuse, not self.shape.has_slots)
         # Its judge needs keys that stay, and one server that answers or closes the connection.
         self.history = None
@@ -204,14 +207,17 @@ class Round:
             wait_for("answers to all clients", lambda: all_have_reached(goal))
 
         batches, stop = dict.fromkeys(self.app.steps, 0), threading.Event()
-        with concurrent.futures.ThreadPoolExecutor(len(batches) + 1) as pool:
+        with concurrent.futures.ThreadPoolExecutor(len(batches) + 2) as pool:
             try:
                 clients = [pool.submit(self.run_client, step, batches, stop) for step in batches]
                 if self.history:
                     self.history.connect(self.shape.port())
                     clients.append(pool.submit(self.run_history, stop))
                 let_clients_work()
-                event(self.shape, self.shape.settle())
+                primary = self.shape.settle()
+                if self.evicts:  # a burst of new keys, so that the event meets eviction
+                    clients.append(pool.submit(self.fill, BURST_MB, next(self.burst_sizes)))
+                event(self.shape, primary)
                 self.judge_logs()
                 self.shape.settle()
                 let_clients_work()
