@@ -14,11 +14,11 @@ ON = ("--appendonly", "yes", "--auto-aof-rewrite-percentage", "0")
 
 
 class Tapped(harness.Kvstash):
-    """A server whose file calls go through a tap."""
-    journal = True  # no follower can write one: its replicator's clerk closes the file
+    """A server whose file calls go through a tap. No journal on a replica or after a restore: the replicator's clerk closes that file."""
 
-    def __init__(self, *options, **more):
+    def __init__(self, *options, journal=False, **more):
         super().__init__(*options, **more)
+        self.journal = journal
         self.tap = file_tap.Tap(self.dir)
 
     def start(self):

@@ -147,7 +147,7 @@ def grows():
 
 def replies_wait():
     """always: a reply leaves when a sync has ended that began after the command; so does that of a read of it, and others go on."""
-    with Tapped(*ON, "--appendfsync", "always") as server:
+    with Tapped(*ON, "--appendfsync", "always", journal=True) as server:
         with server.connect() as a, server.connect() as b, contextlib.ExitStack() as stack:
             others = [stack.enter_context(server.connect()) for _ in range(3)]  # a key of each: one may share the shard of k, not all
             others[0].command("SET", "quiet", "1")

@@ -208,13 +208,9 @@ def persister_has_no_files():
         judge(server)
 
 
-class Follower(Tapped):
-    journal = False
-
-
 def copy_comes_while_the_disk_works():
     """A leader's copy replaces the data while the log's last records are being synced."""
-    with harness.Kvstash() as leader, Follower(*ON, "--appendfsync", "always") as server:
+    with harness.Kvstash() as leader, Tapped(*ON, "--appendfsync", "always") as server:
         assert leader.command("SET", "of", "the leader") == "OK"
         assert server.command("SET", "own", 1) == "OK"
         wait_for("its first base", lambda: rewritten(server))
