@@ -241,8 +241,12 @@ allows_found(const struct acl_selector *s, const struct acl_keys *keys)
 static bool
 allows_some_read(const struct acl_selector *s, unsigned db)
 {
-    return ((s->flags & ACL_ALL_DATABASES) || allows_database(s, db)) &&
-        (s->firsts.n > 0 || acl_commands_has_reader(&s->commands));
+    if (!(s->flags & ACL_ALL_DATABASES) && !allows_database(s, db))
+        return false;
+    for (unsigned i = 0; i < s->firsts.n; i++)
+        if (acl_commands_at(s->firsts.at[i]->what)->categories & ACL_READ)
+            return true;
+    return acl_commands_has_reader(&s->commands);
 }
 
 bool

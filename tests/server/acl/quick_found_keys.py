@@ -51,6 +51,10 @@ def broadcasts(server, c):
         assert invalidated_before(app, b"bz") == [b"a1", b"all", b"b2"]
         play(c, "ACL SETUSER app clearselectors", "SET b2 2", "SELECT 1", "SET az 1")
         assert invalidated_before(app, b"az") == []
+    with log_in(server, c, "'(~* +select|0)' '(~z +get|z)'") as app:
+        play(app, "CLIENT TRACKING ON BCAST")
+        play(c, "SET secret 1", "SET z 1")
+        assert invalidated_before(app, b"z") == []
 
 
 def tracked_keys(server, c):
