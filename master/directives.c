@@ -29,7 +29,7 @@ const struct directive directives[] = {
         "are not applied",
         NULL, "Redis 8.0"},
     {"loadmodule redisearch", DIRECTIVE_BUILT_IN,
-        "search is built in; use the settings search-timeout and search-default-dialect instead of "
+        "search is built in; use the settings that CONFIG GET search-* lists instead of "
         "these arguments",
         NULL, "Redis 8.0"},
     {"loadmodule search", DIRECTIVE_BUILT_IN,

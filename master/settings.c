@@ -89,6 +89,10 @@ settings_take(struct settings *s, int id, const char *text, enum settings_source
     config_get(&s->values, id, &v);
     if (!param_parse_text(&params[id], text, strlen(text), &v, why)) {
         param_allowed(&params[id], allowed);
+        if (param_was_ignored(id)) {
+            settings_warn(s, "%s: %s '%.200s' is invalid and ignored: %s; allowed: %s", where, params[id].name, text, why, allowed);
+            return true;
+        }
         return fail(error, "%s: %s is '%.200s': %s; allowed: %s", where, params[id].name,
             params[id].flags & PARAM_SECRET ? "(hidden)" : text, why, allowed);
     }
@@ -324,7 +328,9 @@ static void
 warn_of_doubts(struct settings *s)
 {
     for (int id = 0; id < PARAM_COUNT; id++) {
-        const char *text = params[id].text >= 0 ? settings_text(s, (enum param_id)id) : "";
+        char number[24];
+        snprintf(number, sizeof number, "%jd", (intmax_t)settings_number(s, (enum param_id)id));
+        const char *text = params[id].text >= 0 ? settings_text(s, (enum param_id)id) : number;
         const char *doubt = s->where[id][0] ? param_doubt(id, text, strlen(text)) : NULL;
         if (doubt)
             settings_warn(s, "%s: %s %s", s->where[id], params[id].name, doubt);

@@ -185,10 +185,10 @@ take_module_arguments(const struct reading *r, const struct directive *d,
         if (id < 0)
             return settings_fail(r->error,
                 "%s: the module is built in, but has no argument '%s': remove it", where, name);
-        if (!value)
+        if (!value && !param_was_ignored(id))
             return settings_fail(
                 r->error, "%s: the module's argument %s has no value", where, name);
-        if (!settings_take(r->settings, id, value, r->source, where, r->error))
+        if (!settings_take(r->settings, id, value ? value : "", r->source, where, r->error))
             return false;
     }
     return true;
@@ -267,6 +267,8 @@ take_param(const struct reading *r, const struct conf_entry *e, int id, const ch
     const struct param *p = &params[id];
     if (!is_in_its_group(r, e, param_group_names[p->group], where))
         return false;
+    if (e->count != 1 && param_was_ignored(id))
+        return settings_take(r->settings, id, e->text, r->source, where, r->error);
     if (e->count > 1 && !(p->flags & PARAM_MULTI))
         return settings_fail(
             r->error, "%s: %s has %u values, but takes one", where, e->name, e->count);

@@ -78,7 +78,7 @@ FOREIGN("bf.bloom-fp-rate", "Valkey 8.1", SAME, NULL, "bf-error-rate")
 FOREIGN("bf.*", "Valkey 8.1", IDLE, NULL, "Bloom filters are built in, and have no such setting")
 FOREIGN("json.*", "Valkey 8.1", IDLE, NULL, "JSON is built in, and has no such setting")
 FOREIGN("search.*", "Valkey 8.1", IDLE, NULL,
-    "search has only search-timeout, search-default-dialect and search-indexers")
+    "search has only the settings that CONFIG GET search-* lists")
 
 /* ---- of older versions ------------------------------------------------------------------------------------------------------- */
 

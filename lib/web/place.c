@@ -36,8 +36,10 @@ place_read(const char *text, size_t len, char whole[PLACE_MAX])
     const char *port = place_split(whole, address);
     if (!decimal_read(port, strlen(port), &n) || n < 1 || n > 65535)
         return wrong;
-    bool bad = !(strcmp(address, "*") == 0 || address_is_host(address, strlen(address))) ||
-        strpbrk(address, " []") || (whole[0] != '[' && strchr(address, ':'));
+    const char *host = address + (address[0] == '-'); /* YAML passes the address on to `bind` */
+    bool is_any = strcmp(host, "*") == 0 || strcmp(host, "::*") == 0;
+    bool bad = !(is_any || address_is_host(host, strlen(host))) || strpbrk(address, " []") ||
+        (whole[0] != '[' && strchr(address, ':'));
     return bad ? wrong : NULL;
 }
 

@@ -179,11 +179,16 @@ take() {
 # is_yes KEY [DEFAULT]
 is_yes() {
     take "$1" || value=${2:-no}
+    value=${value//[\"\'[:space:]]/} # a compose file's list and an env_file keep quotes
     case ${value,,} in
-    yes | true | 1) return 0 ;;
-    no | false | 0) return 1 ;;
+    yes | y | true | on | 1) return 0 ;;
+    no | n | false | off | 0) return 1 ;;
     esac
-    fail "${given[$1]} must be yes or no."
+    # Older images started with any value of these two, and "no" is their safe meaning.
+    [[ $1 == @(ALLOW_EMPTY_PASSWORD|REDIS_RDB_POLICY_DISABLED) ]] ||
+        fail "${given[$1]} must be yes or no."
+    say "${given[$1]} is neither yes nor no, so it counts as no."
+    return 1
 }
 
 set_default() { export "KVSTASH_DEFAULT_$1=$2"; }
@@ -260,7 +265,7 @@ translate_replication() {
         take REDIS_MASTER_PORT_NUMBER || value=6379
         set_default REPLICAOF "$host $value"
         ;;
-    *) fail "$name must be master, primary, slave or replica." ;;
+    *) say "$name is ignored, because it is not master, primary, slave or replica." ;;
     esac
     # A primary needs it too, because a failover can make it a replica.
     if take REDIS_MASTER_PASSWORD || take REDIS_PASSWORD; then set_default MASTERAUTH "$value"; fi
@@ -391,6 +396,13 @@ use_stack_dir() {
     if [[ $dir -ef $former ]] || ! has_data "$former"; then export KVSTASH_DIR=$dir; fi
 }
 
+# Redis's image keeps its data in the service's working_dir, so the volume may be there.
+warn_of_working_dir() {
+    [[ ${KVSTASH_DEFAULT_DIR:-} == /data && -z ${KVSTASH_DIR:-} && ! . -ef /data ]] || return 0
+    say "the working directory is $PWD, but the data go to /data unless dir is an absolute path." \
+        "If your volume is at $PWD, set KVSTASH_DIR=$PWD."
+}
+
 # ---- programs ------------------------------------------------------------------------------------
 
 # report WHY: lists what was applied, and what was not.
@@ -444,6 +456,7 @@ start_server() {
     options+=("$@")
     take_options VALKEY_EXTRA_FLAGS "$@"
     use_stack_dir
+    warn_of_working_dir
     report "$why"
     exec kvstash "${first[@]}" "${options[@]}"
 }

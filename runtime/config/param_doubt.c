@@ -3,6 +3,7 @@
 
 #include <ctype.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "lib/base/address.h"
@@ -61,9 +62,15 @@ const char *
 param_doubt(int id, const char *text, size_t len)
 {
     char value[PARAM_TEXT_MAX];
-    if (params[id].text < 0 || len >= sizeof value)
+    if (len >= sizeof value)
         return NULL;
     snprintf(value, sizeof value, "%.*s", (int)len, text);
+    if (id == PARAM_SEARCH_MAX_PREFIX_EXPANSIONS &&
+        strtoll(value, NULL, 10) < strtoll(params[id].fallback, NULL, 10))
+        return "has no effect below its default, because searches never drop matching words; "
+               "remove the setting";
+    if (params[id].text < 0)
+        return NULL;
     const char *doubt = param_doubt_placeholder(value);
     if (doubt)
         return doubt;
@@ -74,4 +81,12 @@ param_doubt(int id, const char *text, size_t len)
     if (id == PARAM_REPLICA_ANNOUNCE_IP || id == PARAM_CLUSTER_ANNOUNCE_IP)
         return doubt_host(value, strlen(value));
     return id == PARAM_QUORUM_MEMBERS ? doubt_members(value) : NULL;
+}
+
+bool
+param_was_ignored(int id)
+{
+    return id == PARAM_TS_COMPACTION_POLICY || id == PARAM_SEARCH_DEFAULT_SCORER ||
+        id == PARAM_SEARCH_MIN_PREFIX || id == PARAM_SEARCH_MAX_PREFIX_EXPANSIONS ||
+        id == PARAM_SEARCH_MAX_SEARCH_RESULTS || id == PARAM_SEARCH_MAX_AGGREGATE_RESULTS;
 }

@@ -8,6 +8,7 @@
 #ifndef KVSTASH_CONFIG_PARAM_DOUBT_H
 #define KVSTASH_CONFIG_PARAM_DOUBT_H
 
+#include <stdbool.h>
 #include <stddef.h>
 
 /* Checks `len` bytes that param_parse_text has accepted for the parameter `id`. Returns NULL, or a
@@ -16,5 +17,9 @@ const char *param_doubt(int id, const char *text, size_t len);
 
 /* The same for any text, such as the rules of a user: does it contain ${NAME} or the like? */
 const char *param_doubt_placeholder(const char *text);
+
+/* Did an earlier release start with any value of this parameter, because it ignored it? Then an
+ * invalid value in the configuration is skipped with a warning. CONFIG SET still refuses it. */
+bool param_was_ignored(int id);
 
 #endif

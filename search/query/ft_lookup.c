@@ -56,16 +56,18 @@ find_exact(struct finder *f, enum ft_term_kind kind, struct ft_text text, ft_mas
     return done && ft_step(f->work, 64 * (uint64_t)f->view->segment_count);
 }
 
+/* The setting only raises the limit. Redis drops the terms beyond its default of 200 without an
+ * error, so a low value from its configuration must not make queries fail. */
 static bool
 count_expansion(struct finder *f)
 {
-    const uint64_t each = f->query->options.settings.expansions_max;
-    const uint64_t all = each > FT_CLAUSES_MAX ? each : FT_CLAUSES_MAX;
-    return (f->lookup->count < each && f->expanded++ < all) ||
+    const uint64_t asked = f->query->options.settings.expansions_max;
+    const uint64_t limit = asked > FT_CLAUSES_MAX ? asked : FT_CLAUSES_MAX;
+    return f->expanded++ < limit ||
         ft_fail(f->work,
             "The patterns of the query match more than %ju terms: narrow them, or raise "
             "search-max-prefix-expansions",
-            (uintmax_t)(f->lookup->count < each ? all : each));
+            (uintmax_t)limit);
 }
 
 static bool

@@ -19,6 +19,10 @@ VERDICTS = [
     ("quorum-members", "a_1:1, [::1]:2,c/d:3", 0, "neither a host name"),
     ("prometheus-listen", ":9100", 0, "is good"),
     ("prometheus-listen", "a,b:9100", 1, "address:port"),
+    ("ts-compaction-policy", "avg:1w:0", 0, "invalid and ignored"),
+    ("search-default-scorer", "HAMMING", 0, "invalid and ignored"),
+    ("search-max-search-results", "unlimited", 0, "invalid and ignored"),
+    ("search-max-prefix-expansions", "200", 0, "no effect below"),
 ]
 MODULES = {
     "JSON.GET": "rejson.so libjson.so libvalkey_json.so",
@@ -45,7 +49,11 @@ def at_the_start(folder):
         for got, said in results:
             assert got == status and words in said and "HIDDEN" not in said, (name, value, said)
     assert "not expanded" in check(folder, text="user ann on >${HIDDEN}")[1]
+    for line in "ts-compaction-policy a b", "loadmodule redistimeseries.so COMPACTION_POLICY a":
+        status, said = check(folder, text=line)
+        assert status == 0 and "invalid and ignored" in said, said
     assert "is a list" in check(folder, text="timeout: [5]")[1]
+    assert check(folder, text='server.listen_addr: "[::*]:7000"')[0] == 0
     assert "expanded" not in check(folder, "--requirepass", "$x{y", text="requirepass ${A}")[1]
 
 

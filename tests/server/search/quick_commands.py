@@ -236,7 +236,8 @@ def limits(server, c):
     play(c, "FT.CONFIG SET MAXSEARCHRESULTS 1", "FT.CONFIG SET MAXAGGREGATERESULTS 1",
          "FT.CONFIG SET MAXEXPANSIONS 1", "FT.CONFIG SET DEFAULT_SCORER tfidf")
     assert play(c, "FT.SEARCH i pe*|pl* NOCONTENT WITHSCORES") == [2, b"a", b"2"]
-    assert "search-max-prefix-expansions" in refused(c, "FT.SEARCH i p*")
+    assert count(c, "i", "p*") == 2
+    server.expect_logged("search-max-prefix-expansions has no effect below")
     for command in "FT.SEARCH", "FT.AGGREGATE":
         assert refused(c, command + " i * LIMIT 0 2") == "LIMIT exceeds maximum of 1"
     assert c.command("CONFIG", "SET", *before) == "OK"
