@@ -127,6 +127,16 @@ def large_keys_in_turns():
         loads_again(server)
 
 
+def sparse_bitmaps():
+    """Their zeros take no memory, and would not fit."""
+    with harness.Kvstash(*LOG, region_size=24 * MIB) as server:
+        for key, length in enumerate([8192, 16383, 20000] + [5 * MIB] * 5):
+            assert server.command("SETBIT", key, 8 * length, key % 2) == 0
+            if key % 3:
+                assert server.command("SETRANGE", key, 8190, "abc") == length + 1
+        loads_again(server)
+
+
 def stalled_replica():
     """It reads nothing. It neither empties the cache nor stops it."""
     with harness.Kvstash(*CACHE, region_size=REGION) as server:
@@ -194,7 +204,7 @@ def indexed_cache():
 def main():
     for case in (shapes_replace_each_other, mixed_sizes, one_large_set, large_keys_in_turns,
                  stalled_replica, one_del_for_all, refused_writes_spare_the_snapshot, busy_cache,
-                 indexed_cache):
+                 indexed_cache, sparse_bitmaps):
         if case.__name__ in sys.argv or len(sys.argv) == 1:
             case()
 
