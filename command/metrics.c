@@ -26,6 +26,7 @@
 #include "runtime/pubsub/publish.h"
 #include "runtime/server/stats.h"
 #include "search/store/search_shared.h"
+#include "shm/shm_headroom.h"
 #include "shm/shm_hollow.h"
 #include "shm/shm_observe.h"
 
@@ -246,9 +247,12 @@ NUMBER(region_limit)
     return (double)(atomic_load(&r->engine->region->header->committed_limit) * SHM_EXTENT_BYTES);
 }
 
+/* With the headroom, so that an alert at a share of the limit comes before writes are refused. */
 NUMBER(region_taken)
 {
-    return (double)shm_hollow_backed_bytes(r->engine->region->header) - region_free(r, 0);
+    const struct shm_region *region = r->engine->region;
+    const uint64_t headroom = shm_headroom_floor(region, SHM_RANK_CLIENT) * SHM_SPAN_BYTES;
+    return (double)(shm_hollow_backed_bytes(region->header) + headroom) - region_free(r, 0);
 }
 
 NUMBER(refused_writes)

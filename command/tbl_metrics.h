@@ -83,7 +83,7 @@ GAUGE("redis_up", NULL, NULL, "1 if the server is reachable.", .number = one),
         "Bytes of the region available for data; lower while the system is out of memory.",
         .number = region_limit),
     GAUGE("kvstash_region_taken_bytes", NULL, "bytes",
-        "Bytes of the region that data have taken; it is full at about 92 percent of kvstash_region_limit_bytes.",
+        "Bytes of the region that data and the headroom take; it is full at kvstash_region_limit_bytes.",
         .number = region_taken),
     /* persistence */
     GAUGE("redis_loading_dump_file", "loading", NULL, "1 while data are loaded from files.",

@@ -142,6 +142,15 @@ def refused():
         assert "larger region-size" in told_of("the region (")[0]
 
 
+def nearly_full():
+    """The alarm precedes refusals, also where the headroom is more than a tenth of the region."""
+    with exporting.Exporting(region_size=32 << 20) as server, server.connect() as c:
+        keys = iter(range(1000))
+        while not any("of the region is in use" in a for a in ask_status(server)["alarms"]):
+            assert c.command("SET", next(keys), "x" * 200000) == "OK"
+        assert c.command("DBSIZE") > 40 and c.command("SET", "more", "x" * 200000) == "OK"
+
+
 def alarms(server):
     """What somebody should look at is told, and only that."""
     def told_now():
@@ -261,6 +270,7 @@ def main():
         slowest(server)
         prefixes_and_clients(server)
         refused()
+        nearly_full()
         if not shutil.which("chromium"):
             raise harness.Skip("chromium is not installed")
         alarms(server)
