@@ -12,6 +12,7 @@
 #include "search/commands/cmd_ft.h"
 #include "search/commands/search_call.h"
 #include "search/store/search_cursors.h"
+#include "shm/shm_headroom.h"
 
 #define CURSOR_COUNT 1000u /* rows in one reply, unless COUNT says otherwise */
 
@@ -117,11 +118,12 @@ check_room(struct search_call *call, size_t bytes)
     if (!search_call_lock(call, SEARCH_HOME_ONLY, &taken))
         return false;
     const bool ok = check_budget(call, bytes);
+    const bool fits = search_cursors_fit_region(call->cmd->engine, bytes);
     search_call_unlock(call, taken);
-    if (ok && !search_cursors_fit_region(call->cmd->engine->region, bytes))
+    if (ok && !fits)
         return ft_fail(&call->work,
-            "OOM the region is too full for a cursor: use LIMIT instead, or set maxmemory well "
-            "below region-size");
+            "OOM the region is too full for a cursor of this size: use LIMIT, delete cursors, or "
+            "set maxmemory well below region-size");
     return ok;
 }
 
@@ -168,10 +170,13 @@ reply_with_cursor(struct search_call *call, const struct ft_aggregate *a, const 
         resp_out_int(call->cmd->out, 0);
         return true;
     }
+    /* In a full region check_room admits only what the headroom can spare. */
+    const enum shm_rank rank = shm_headroom_set_rank(SHM_RANK_BORROWER);
     const bool ok = write_rest(call, t, first, &rows) && check_room(call, rows.len) &&
         search_upload_open(&upload, call->cmd->engine, &rows) &&
         store_cursor(call, &upload, rows.len, made);
     search_upload_close(&upload);
+    shm_headroom_set_rank(rank);
     buf_destroy(&rows);
     return ok;
 }

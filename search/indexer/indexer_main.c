@@ -162,11 +162,10 @@ walk_on(struct engine *e, const struct search_index *index, struct chores *chore
 static void
 expire_cursors(struct engine *e, const struct search_index *index)
 {
-    const int64_t before_ms = search_cursors_fit_region(e->region, 0) ? search_cursors_now_ms()
-                                                                      : INT64_MAX;
-    if (search_begin(e, SEARCH_HOME_ONLY, true))
-        search_end(
-            e, search_catalog_has(e, index) && search_cursors_expire(e, index->sh, before_ms));
+    if (!search_begin(e, SEARCH_HOME_ONLY, true))
+        return;
+    const int64_t before_ms = search_cursors_fit_region(e, 0) ? search_cursors_now_ms() : INT64_MAX;
+    search_end(e, search_catalog_has(e, index) && search_cursors_expire(e, index->sh, before_ms));
 }
 
 /* Only after a change, and once more after a rest: looking costs a transaction. */

@@ -5,9 +5,11 @@
 
 #include "lib/base/clock.h"
 #include "runtime/config/config.h"
+#include "shm/shm_headroom.h"
 #include "shm/shm_span.h"
 
 #define FREE_PART 10u     /* of the region must be free; more than where eviction begins */
+#define HEADROOM_PART 8u  /* of the headroom is for cursors, however full the region is */
 #define OVERHEAD_PART 64u /* of the rows' length, for the blocks that refer to them */
 #define ID_BITS 46        /* Lua writes numbers with 14 digits */
 
@@ -63,8 +65,12 @@ search_cursors_fit_budget(const struct engine *e, size_t bytes)
 }
 
 bool
-search_cursors_fit_region(const struct shm_region *r, size_t bytes)
+search_cursors_fit_region(const struct engine *e, size_t bytes)
 {
+    const struct shm_region *r = e->region;
+    const uint64_t total = cost_of_all(e) + (bytes > 0 ? cost_of(bytes) : 0);
+    if (total <= shm_headroom_spans(r) * SHM_SPAN_BYTES / HEADROOM_PART)
+        return true;
     const uint64_t wanted = shm_region_room(r) / FREE_PART + cost_of(bytes);
     return shm_span_has_more_than(r, shm_span_reserve(r) + wanted / SHM_SPAN_BYTES);
 }

@@ -4,7 +4,7 @@
  * They are not logged or saved.
  *
  * Cursors must not displace keys. So they have one budget for the server, which maxmemory does not
- * count, and a region that is nearly full has no cursors.
+ * count, and a region that is nearly full has room only for small ones.
  *
  * Process: workers; the indexer removes idle ones. Locks: the home shard, in a transaction for
  * changes. Crash: class T. Fails: false or NULL with tx.want.
@@ -27,8 +27,8 @@ struct shm_search_cursor_sh *search_cursors_find(
 
 /* Does the budget allow one more cursor with so many bytes of rows? */
 bool search_cursors_fit_budget(const struct engine *e, size_t bytes);
-/* Would the region still be well short of evicting, with so many more bytes? Needs no lock. */
-bool search_cursors_fit_region(const struct shm_region *r, size_t bytes);
+/* With so many more bytes, would all cursors be small, or the region well short of evicting? */
+bool search_cursors_fit_region(const struct engine *e, size_t bytes);
 /* Corrects the bytes that maxmemory does not count. The indexer calls it each turn. A removal does
  * not, because keys would be evicted until its commit has freed the rows. */
 void search_cursors_recount(const struct engine *e);

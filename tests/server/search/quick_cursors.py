@@ -44,13 +44,24 @@ def near_maxmemory(server, c):
 
 def in_a_full_region(c):
     play(c, "CONFIG SET maxmemory-policy noeviction")
-    n = 500
-    while c.command("SET", n, "x" * 50000) == "OK":
-        n += 1
-    harness.wait_for("cursors give way", lambda: info(c, "i0")["cursor_stats"][-1] == 0)
-    while c.command("SET", n, "x" * 50000) == "OK":
-        n += 1
+    keys = iter(range(500, 10**6))
+
+    def full_without_cursors():
+        cursors = sum(info(c, "i%d" % i)["cursor_stats"][-1] for i in range(INDEXES))
+        while c.command("SET", next(keys), "x" * 50000) == "OK":
+            pass
+        return cursors == 0
+    harness.wait_for("cursors give way", full_without_cursors)
     assert "too full for a cursor" in refused(c, BEGIN % 0)
+
+
+def small_ones_in_a_full_region(c):
+    begin = "FT.AGGREGATE i0 * LOAD 1 n TIMEOUT 0 WITHCURSOR COUNT 1"
+    _, cursor = c.command(*words(begin))
+    play(c, begin + " MAXIDLE 1")
+    harness.wait_for("the idle one goes", lambda: info(c, "i0")["cursor_stats"][-1] == 1)
+    rows, cursor = c.command("FT.CURSOR", "READ", "i0", cursor, "COUNT", 100)
+    assert len(rows) > 1 and cursor == 0, (rows, cursor)
 
 
 def main():
@@ -63,6 +74,7 @@ def main():
         near_maxmemory(server, c)
         assert server.info("stats")["evicted_keys"] == "0"
         in_a_full_region(c)
+        small_ones_in_a_full_region(c)
 
 
 harness.run(main)
