@@ -10,6 +10,7 @@ import sys
 import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import crashes  # noqa: E402
 import harness  # noqa: E402
 from harness import wait_for  # noqa: E402
 from aof_server import ON, Tapped, judge, loads_alone, persister_pid, rewritten, state, written  # noqa: E402
@@ -72,6 +73,7 @@ def all_wait_for_the_disk():
 
 def ends_with_failing_disk(policy, ops):
     """An orderly end whose log cannot be written says so, and leaves the data in the region for the next start."""
+    crashes.expect("the persister: killed by the master, did not exit")  # it retries until shutdown-timeout
     with Tapped(*ON, "--appendfsync", policy, "--shutdown-timeout", "1", check=False) as server:
         assert server.command("SET", "a", "1") == "OK"
         server.tap.arm(ops, error=errno.ENOSPC, match="appendonlydir/*")

@@ -11,6 +11,7 @@ import sys
 import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import crashes  # noqa: E402
 import harness  # noqa: E402
 from aof_server import Tapped, persister_pid, written  # noqa: E402
 
@@ -136,6 +137,7 @@ def while_the_last_log_is_closed():
 
 
 def the_base_takes_too_long():
+    crashes.expect("the persister.*did not exit")  # at shutdown-timeout
     with Tapped() as server:
         fill(server)
         assert server.command("CONFIG", "SET", "rdb-key-save-delay", 2000000) == "OK"

@@ -149,7 +149,7 @@ def outlives_its_processes(a, b):
     assert b.command("GET", "k") == b"1", "the lease goes on"
     engine = "http://127.0.0.1:%d" % harness.silent_port()
     assert ask(b, "ENGINE", "", engine)["engine"] == engine
-    assert is_refused("is '%s'" % engine, ask, b, "ENGINE", "", "other")
+    assert is_refused("etcd cluster '%s'" % engine, ask, b, "ENGINE", "", "other")
     b.kill()
     b.forget()
     b.start()

@@ -10,6 +10,7 @@ import subprocess
 import sys
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import crashes  # noqa: E402
 import harness  # noqa: E402
 
 # as shm/shm_layout.h has them
@@ -75,6 +76,7 @@ def header(region):
 def journals(region):
     """Undo and redo logs that lead nowhere, and states that recovery would take for something else."""
     at = region.at["journals"]
+    crashes.expect("ASSERTION FAILED.* in shm_recover_", times=4)  # the check tries each recovery in a child
     for state in ACTIVE, COMMITTED:
         region.expect("recovery dies on the journal of slot 0", (at, u32(state)), (at + UNDO_BYTES, u64(1 << 60)), (at + REDO_COUNT, u64(3)),
                       (at + REDO, b"\x77" * 72))
