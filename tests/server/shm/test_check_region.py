@@ -78,11 +78,11 @@ def journals(region):
     at = region.at["journals"]
     crashes.expect("ASSERTION FAILED.* in shm_recover_", times=4)  # the check tries each recovery in a child
     for state in ACTIVE, COMMITTED:
-        region.expect("recovery dies on the journal of slot 0", (at, u32(state)), (at + UNDO_BYTES, u64(1 << 60)), (at + REDO_COUNT, u64(3)),
+        region.expect("recovery crashes on the journal of slot 0", (at, u32(state)), (at + UNDO_BYTES, u64(1 << 60)), (at + REDO_COUNT, u64(3)),
                       (at + REDO, b"\x77" * 72))
     for slot in 1, 2:
         own = at + slot * JOURNAL_BYTES
-        region.expect("recovery dies on the journal of slot %d" % slot, (own, u32(ACTIVE)), (own + UNDO_BYTES, u64(1 << 20)))
+        region.expect("recovery crashes on the journal of slot %d" % slot, (own, u32(ACTIVE)), (own + UNDO_BYTES, u64(1 << 20)))
     region.expect("journal of slot 1: its state is 77", (at + JOURNAL_BYTES, u32(77)))
     region.expect("mailbox of slot 0", (region.at["mailboxes"], u64(100)))
 

@@ -139,7 +139,7 @@ WAYS = [
     ),
     (mistyped_password, "-", PROTOCOL, r"unbalanced quotes.*'AUTH \(redacted\)'"),
     (browser, "#", "Possible SECURITY ATTACK detected", r"POST or Host:"),
-    (silence, "-", "Closing idle client", r"silent for \d s, and timeout allows 1"),
+    (silence, "-", "Closing idle client", r"idle for \d s, and timeout allows 1"),
     (user_deleted, "-", " closed: its user was deleted", r"user=bob"),
     (too_many, "#", "max number of clients reached", r"maxclients"),
 ]
