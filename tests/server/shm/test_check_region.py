@@ -76,7 +76,7 @@ def header(region):
 def journals(region):
     """Undo and redo logs that lead nowhere, and states that recovery would take for something else."""
     at = region.at["journals"]
-    crashes.expect("ASSERTION FAILED.* in shm_recover_", times=4)  # the check tries each recovery in a child
+    crashes.expect(r"ASSERTION FAILED.*/shm_(recover|span)\.c", times=4)  # the check tries each recovery in a child
     for state in ACTIVE, COMMITTED:
         region.expect("recovery crashes on the journal of slot 0", (at, u32(state)), (at + UNDO_BYTES, u64(1 << 60)), (at + REDO_COUNT, u64(3)),
                       (at + REDO, b"\x77" * 72))
