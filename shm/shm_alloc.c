@@ -287,13 +287,18 @@ last_near(unsigned class, unsigned part)
 }
 
 /* A full server has filled the last span of each class, and a copy of its data spreads otherwise over the shards. So the copy uses up
- * the last span of a larger class. Where a class has more room than that, compaction wastes less. */
+ * the last span of a larger class. Where a class has more room than that, compaction wastes less. If no span may be claimed,
+ * any larger block is better than none. */
 static unsigned
 squeezed_class(const struct shm_tx *tx, const uint32_t *room, unsigned class)
 {
     for (unsigned other = class, last = last_near(class, SQUEEZE_PART); other <= last; other++)
         if (room[other] && meta_of(tx, room[other])->next == 0)
             return other;
+    if (!shm_headroom_may_claim(tx))
+        for (unsigned other = class; other < SHM_CLASS_KEEP; other++)
+            if (room[other])
+                return other;
     return class;
 }
 

@@ -65,6 +65,6 @@ bool
 shm_headroom_must_squeeze(const struct shm_tx *tx)
 {
     const struct shm_region *r = tx->region;
-    return (is_loading(tx) || own_rank == SHM_RANK_SERVER) &&
+    return (is_loading(tx) || own_rank == SHM_RANK_SERVER || own_rank == SHM_RANK_INDEX) &&
         !shm_headroom_admits(r, SHM_RANK_CLIENT);
 }
