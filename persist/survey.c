@@ -166,7 +166,7 @@ is_continued(const struct load_file *file, size_t end)
 static void
 look_at_groups(struct survey_file *f, const struct load_file *file, const struct aof_head *head)
 {
-    struct aof_group group, last = {.last = head->first_ticket - 1};
+    struct aof_group group = {0}, last = {.last = head->first_ticket - 1};
     size_t tail = TAIL_BYTES, end = AOF_HEAD_LINE;
     for (bool found = false; !found; tail *= 8) {
         size_t from = file->n > tail ? file->n - tail : 0;

@@ -156,7 +156,7 @@ static void
 log_xadd(struct cmd *c, const struct stream_options *o, const struct type_stream *s)
 {
     struct threshold t;
-    struct rewrite r[3];
+    struct rewrite r[3] = {0};
     char id[TYPE_STREAM_ID_TEXT];
     unsigned n = rewrite_trim(o, s, &t, r);
     if (o->auto_id || o->auto_seq)
@@ -250,7 +250,7 @@ cmd_xtrim(struct cmd *c)
     struct stream_options o;
     struct stream_key key;
     struct threshold t;
-    struct rewrite r[2];
+    struct rewrite r[2] = {0};
     if (!stream_options(c, false, &o) || !stream_open(c, 0, true, &key))
         return;
     if (stream_is_there(&key) && o.references) {
