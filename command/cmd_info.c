@@ -559,7 +559,7 @@ cmd_info(struct cmd *c)
         sections[s].write(&i);
     }
     if (buf_failed(&text))
-        cmd_error(c, "ERR out of process memory for the text");
+        cmd_error(c, "ERR out of process memory for the INFO reply");
     else
         resp_out_verbatim(c->out, "txt", buf_pending(&text) ? buf_head(&text) : "", buf_pending(&text));
     buf_destroy(&text);

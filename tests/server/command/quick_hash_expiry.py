@@ -31,7 +31,7 @@ HPERSIST h FIELDS 3 a a d -> [1 -1 -2]
 OBJECT ENCODING h -> "listpackex"
 # options may stand behind the fields
 HEXPIREAT h 4000000010 FIELDS 1 a NX -> [1]
-HEXPIRE h 10 FIELDS 1 a NX XX -> -ERR xx does not go with the options before it
+HEXPIRE h 10 FIELDS 1 a NX XX -> -ERR xx cannot be combined with the options before it
 HEXPIRE h 10 FIELDS 0 a -> -ERR Parameter `numFields` should be greater than 0
 HEXPIRE h 10 FIELDS 2 a -> -ERR The `numfields` parameter must match the number of arguments
 HEXPIRE h 10 FIELDS 9223372036854775807 a -> -ERR The `numfields` parameter must...
@@ -64,7 +64,7 @@ HGETEX h PERSIST FIELDS 1 a -> ["5"]
 HGETEX h FIELDS 2 a b -> ["5" "3"]
 HEXPIRETIME h FIELDS 2 a b -> [-1 4000000200]
 HGETEX h PXAT 1 FIELDS 2 a a -> ["5" nil]
-HGETEX h EX 10 PERSIST FIELDS 1 b -> -ERR persist does not go with the options before it
+HGETEX h EX 10 PERSIST FIELDS 1 b -> -ERR persist cannot be combined with the options before it
 HGETEX h FIELDS 1 b EX -> -ERR syntax error
 HGETEX none EXAT 4000000010 FIELDS 2 a b -> [nil nil]
 HGETDEL h FIELDS 3 b b nope -> ["3" nil nil]
@@ -89,7 +89,7 @@ HGETALL h -> ["b" "4"] / {"b" "4"}
 HSETEX none PXAT 1 FIELDS 1 a 1 -> 1
 EXISTS none -> 0
 HSETEX h FIELDS 2 a 1 b -> -ERR The `numfields` parameter must match the number of arguments
-HSETEX h EX 10 KEEPTTL FIELDS 1 a 1 -> -ERR keepttl does not go with the options before it
+HSETEX h EX 10 KEEPTTL FIELDS 1 a 1 -> -ERR keepttl cannot be combined with the options before it
 HSETEX h EX 10 a b -> -ERR unknown argument: a
 
 DEL h
