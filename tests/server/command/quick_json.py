@@ -354,8 +354,10 @@ def check_logged_options(server, c):
     expected_end = harness.encode("JSON.SET", "logged", "$", "[1]") + \
         harness.encode("JSON.MERGE", "logged", "$[0]", "2")
     folder = pathlib.Path(server.dir, "appendonlydir")
+    # The two may be written in different groups, each after a line of annotation.
     harness.wait_for("both in the log", lambda: any(
-        file.read_bytes().endswith(expected_end) for file in folder.glob("*.incr.aof")))
+        re.sub(rb"(?m)^#.*\n", b"", file.read_bytes()).endswith(expected_end)
+        for file in folder.glob("*.incr.aof")))
 
 
 def check_strings(server, c):
