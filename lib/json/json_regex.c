@@ -29,6 +29,7 @@
 #define STEPS_PER_MATCH 32u
 #define STEPS_PER_ITEM 2u
 #define STEPS_PER_STATE 6u
+#define STEPS_PER_SCRIPT_BYTE 3u /* measured: a script run looks up the script of each character */
 #define READ_BYTES_PER_STEP 3u
 #define STEPS_PER_COMPILED_BYTE 64u
 #define CLASS_BYTES_PER_STEP 8u   /* PCRE2 goes through a class's ranges one by one */
@@ -196,7 +197,7 @@ count_backtracking(pcre2_callout_block *at, void *arg)
     if (r->refers_back)
         steps += (a->furthest - at->start_match) / 16;
     if (r->has_script_run)
-        steps += a->furthest - at->start_match;
+        steps += (a->furthest - at->start_match) * STEPS_PER_SCRIPT_BYTE;
     if (repeats_graphemes(r, at))
         steps += a->n - now;
     return json_work_add(a->work, steps) && a->work->done < a->give_up_at ? 0 : PCRE2_ERROR_CALLOUT;
