@@ -102,8 +102,9 @@ scan_reply(struct scan *s)
 
 /* ---- SCAN and KEYS -------------------------------------------------------------------------------------------------- */
 
-/* Walks on from a position until `want` entries were seen and the cursor has moved, or a lock is not to be had behind a cursor that has;
- * *next is where to go on then, 0 at the end. False: it has not moved (tx->want). */
+/* Walks on from a position until `want` entries were seen and the cursor has moved; *next is where to go on then, 0 at the end.
+ * At a busy shard a long walk ends early. A short one returns false and runs again (tx->want): clients count on one call
+ * for a small database, as in Redis. */
 static bool
 scan_from(struct scan *s, uint64_t *next, uint64_t want)
 {
@@ -115,7 +116,7 @@ scan_from(struct scan *s, uint64_t *next, uint64_t want)
         uint64_t until = s->seen + SCAN_HOLD;
         until = until < want ? until : want;
         if (!cmd_enter_read(s->c, shard)) {
-            if (position >> CURSOR_SHIFT == first)
+            if (s->seen < SCAN_HOLD || position >> CURSOR_SHIFT == first)
                 return false;
             s->c->tx->want = SHM_WANT_NOTHING; /* what was seen is an answer */
             break;

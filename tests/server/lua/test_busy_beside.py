@@ -80,6 +80,24 @@ def beside(server, script, lines):
     other.close()
 
 
+def small_scan_is_whole(server):
+    """SCAN of a few keys never ends early at the shard that a script holds."""
+    slow, other = server.connect_all()
+    keys = [b"k%d" % i for i in range(4)]
+    other.pipeline([["FLUSHALL"], *(["SET", key, 1] for key in keys)])
+    for key in keys:
+        logged = server.read_log().count("has been running")
+        slow.send("EVAL", SCRIPTS[1][0], 1, key)
+        harness.wait_for(
+            "the script is slow", lambda: server.read_log().count("has been running") > logged
+        )
+        assert other.command("SCAN", 0) == harness.Error(BUSY)
+        assert other.command("SCRIPT", "KILL") == "OK"
+        assert "killed" in slow.read().text
+        cursor, found = other.command("SCAN", 0)
+        assert (cursor, sorted(found)) == (b"0", keys)
+
+
 def main():
     with harness.Kvstash("--busy-reply-threshold", "100") as server:
         with server.connect() as c:
@@ -87,6 +105,7 @@ def main():
         assert len(lines) > 300
         for script in SCRIPTS:
             beside(server, script, lines)
+        small_scan_is_whole(server)
 
 
 harness.run(main)

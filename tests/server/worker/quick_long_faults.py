@@ -131,6 +131,10 @@ def answer(c, request, way):
         more = c.sock.recv(1 << 20)
         assert more, "the connection was closed"
         got += more
+    if words[0] == "SCAN":  # a long walk may end at a shard that the housekeeper holds
+        cursor, keys = got.split(b"\r\n")[2:4]
+        if cursor != b"0" and keys == b"*0":
+            return answer(c, " ".join(["SCAN", cursor.decode(), *words[2:]]), way)
     return bytes(got)
 
 
