@@ -230,5 +230,5 @@ def own_deaths(server):
     return [
         line
         for line in server.read_log()[server.earlier:].splitlines()
-        if re.search(r"signal (?!9\b)\d+|(?i:assertion)|exit status [1-9]|exited with [1-9]", line)
+        if re.search(r"signal (?!9\b)\d+|(?i:assertion)|exited with status [1-9]", line)
     ]

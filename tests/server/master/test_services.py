@@ -27,10 +27,8 @@ def luxuries_that_kill():
     ):
         with harness.Kvstash(saves=True) as server:
             assert server.command("SET", "a", "1") == "OK" == server.command("SAVE")
-            time.sleep(0.5)
-            assert (
-                "killed by signal" not in server.read_log() and "sched_setattr" in server.read_log()
-            )
+            server.expect_logged("sched_setattr", since=0)
+            assert "killed by signal" not in server.read_log()
 
 
 def luxuries_that_are_refused():
