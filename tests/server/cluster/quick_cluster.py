@@ -53,6 +53,7 @@ class Writer(threading.Thread):
 def main():
     with cluster.Cluster(6, replicas=1) as c:
         first, second, old = c.nodes[:3]
+        three_vote(c.nodes)  # until then, one slow member stops etcd
         writer = Writer(c.nodes)
         writer.start()
         c.cli(
@@ -63,7 +64,6 @@ def main():
         assert all(is_quiet(n) for n in c.nodes)
 
         wait_for_heirs(*(n for n in c.nodes if not n.leads()))
-        three_vote(c.nodes)
         name, killed = old.id(), time.monotonic()
         old.kill_everything()
         dead = time.monotonic()
