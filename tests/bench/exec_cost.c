@@ -11,6 +11,7 @@
  * as a worker does (parse, look ahead, run) and prints nanoseconds a request: the least of ROUNDS (default 150), which is
  * what the machine's other work disturbs least. Used to judge changes of the hot path; serves no clients. scripts/build
  * lets the compiler count what runs here, so a command that should be laid out as a common one needs a line in the table.
+ * Without KIND it also runs the applications of training.h, unmeasured.
  *
  * `scripts/bench instructions` counts instructions, which do not depend on the machine's other work: callgrind counts what
  * runs below run_batch, and that is divided by the 12,800 requests of a round. To see where they go, by function:
@@ -31,9 +32,11 @@
 #include "runtime/exec/exec_ahead.h"
 #include "runtime/server/control.h"
 #include "runtime/value/type_value.h"
+#include "tests/bench/training.h"
 
 #define BATCH 32
 #define BATCHES 400 /* of a round */
+#define TRAINING_JOBS 2000 /* for each round */
 #define AT_ONCE 100 /* batches whose requests are written before the first is run */
 
 static struct shm_region region;
@@ -280,6 +283,8 @@ main(int argc, char **argv)
     config_put(&engine.control->config.live, PARAM_SAVE, &(struct param_value){0}); /* no persister is there to save */
     if (argc > 4)
         change_user(&s, argc - 4, argv + 4);
+    if (argc <= 3 && !cluster)
+        training_run(&engine, rounds * TRAINING_JOBS);
     const struct words *filled = NULL;
     unsigned found = 0;
     for (const struct kind *k = kinds; k < kinds + KINDS; k++) {
