@@ -9,6 +9,8 @@
  * path (DEBUG CRASH-POINT). With PAUSE_US a connection waits so long between batches, so that the machine is not full and
  * waits tell about the server. Counted: disconnects of connections whose worker was not killed (must be none), the longest
  * wait of others after each death, beside the longest wait of as long a time without a death, and how long until a new worker serves.
+ * The summary also has the longest wait of the whole run for a batch whose worker was not killed, and the longest time for which this
+ * program itself did not run: if they are alike, the machine stood still.
  *
  * Ends with a summary line and status 0, or says what was wrong and ends with 1. All bounds are in the arguments.
  */
@@ -34,6 +36,8 @@
 #define CONNS_MAX 64
 #define WORKERS_MAX 64
 #define WINDOW_NS 50000000LL /* after a death: in it the others' waits are counted */
+#define REPORTED_NS 500000000LL
+#define LONG_PAUSE_NS 10000000LL /* between batches; from here on a late start does not matter */
 #define SERVE_LIMIT_NS 5000000000LL
 
 enum conn_state { IDENTIFY, RESOLVE, LOAD, PAUSE };
@@ -53,6 +57,7 @@ struct conn {
     unsigned answered;              /* whole replies received */
     size_t checked;                 /* bytes of `in` compared so far */
     int64_t sent_ns;
+    uint64_t sent_after;            /* deaths that were over by then */
     int64_t came_ns;                /* when the newest bytes of `in` did */
     int64_t due_ns;                 /* PAUSE: when the next batch begins */
     uint64_t shared_acked[MODEL_SHARED], shared_unknown[MODEL_SHARED];
@@ -83,6 +88,9 @@ struct run {
     unsigned dying;                 /* slot whose owner is to die, until another serves; WORKERS_MAX: none */
     struct death now;               /* the last death; at_ns 0: window closed */
     int64_t calm_from_ns, calm_longest_ns;
+    uint64_t replaced;              /* `died` when the last successor was seen to serve */
+    int64_t longest_ns, stall_ns;   /* of the whole run: wait of others; pause of this program */
+    int64_t looked_ns;
     int64_t *waits, *calms, *serves;
     unsigned nwaits, ncalms, nserves;
     uint64_t operations, batches, reconnects;
@@ -148,6 +156,7 @@ ask(struct run *r, struct conn *c, enum conn_state state)
     c->checked = 0;
     buf_clear(&c->in, SIZE_MAX);
     c->sent_ns = clock_ns();
+    c->sent_after = r->replaced;
     push(r, c);
 }
 
@@ -217,6 +226,11 @@ static void
 note_wait(struct run *r, const struct conn *c)
 {
     int64_t now = c->came_ns, waited = now - c->sent_ns;
+    if (r->slot_died[c->worker] <= c->sent_after && waited > r->longest_ns) {
+        r->longest_ns = waited;
+        if (waited > REPORTED_NS)
+            fprintf(stderr, "after death %lu a client of worker %u waited %.0f ms\n", (unsigned long)r->died, c->worker, (double)waited / 1e6);
+    }
     if (r->now.at_ns && now - r->now.at_ns < WINDOW_NS && c->worker != r->now.slot) {
         if (waited > r->now.longest_ns)
             r->now.longest_ns = waited;
@@ -460,7 +474,11 @@ static void
 load_once(struct run *r, int timeout_ms)
 {
     struct epoll_event ev[64];
-    int n = epoll_wait(r->epoll, ev, 64, r->pause_ns ? 1 : timeout_ms);
+    int n = epoll_wait(r->epoll, ev, 64, r->pause_ns && r->pause_ns < LONG_PAUSE_NS ? 1 : timeout_ms < 10 ? timeout_ms : 10);
+    int64_t now = clock_ns();
+    if (r->looked_ns && now - r->looked_ns > r->stall_ns)
+        r->stall_ns = now - r->looked_ns;
+    r->looked_ns = now;
     for (int i = 0; i < n; i++) {
         if (ev[i].data.ptr == &r->control)
             on_control(r);
@@ -577,6 +595,7 @@ one_death(struct run *r, unsigned workers, bool crash_points, unsigned number)
             fail("worker %u: nobody serves its slot %lld ms after a death", slot, SERVE_LIMIT_NS / 1000000);
     }
     r->dying = WORKERS_MAX;
+    r->replaced = r->died;
     if (!armed && r->now.at_ns)
         r->serves[r->nserves++] = clock_ns() - at;
     if (!r->now.at_ns) {
@@ -706,9 +725,10 @@ main(int argc, char **argv)
     finish(&r, dial(r.port));
     printf("deaths=%u workers=%u crash_points=%s operations=%lu reconnects=%lu lost=0 half_done=0 foreign_disconnects=0 "
            "longest_wait_p50_ms=%.2f longest_wait_p90_ms=%.2f without_death_p50_ms=%.2f without_death_p90_ms=%.2f "
-           "new_worker_p50_ms=%.1f new_worker_p90_ms=%.1f\n",
+           "new_worker_p50_ms=%.1f new_worker_p90_ms=%.1f longest_wait_max_ms=%.1f own_stall_max_ms=%.1f\n",
         deaths, workers, crash_points ? "yes" : "no", (unsigned long)r.operations, (unsigned long)r.reconnects,
         quantile_ms(r.waits, r.nwaits, 0.5), quantile_ms(r.waits, r.nwaits, 0.9), quantile_ms(r.calms, r.ncalms, 0.5),
-        quantile_ms(r.calms, r.ncalms, 0.9), quantile_ms(r.serves, r.nserves, 0.5), quantile_ms(r.serves, r.nserves, 0.9));
+        quantile_ms(r.calms, r.ncalms, 0.9), quantile_ms(r.serves, r.nserves, 0.5), quantile_ms(r.serves, r.nserves, 0.9),
+        (double)r.longest_ns / 1e6, (double)r.stall_ns / 1e6);
     return 0;
 }
