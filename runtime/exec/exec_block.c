@@ -19,17 +19,23 @@ exec_block_init(struct exec_block *b, struct cmd *outer)
 }
 
 bool
+exec_block_expect_next(struct exec_block *b, struct cmd *c)
+{
+    c->engine = b->outer->engine;
+    if (!exec_find_keys(c, 0))
+        return false;
+    exec_add_shards(c, b->shards);
+    if (c->nkeys == 0 && (c->row->flags & (CMD_WRITE | CMD_READONLY))) /* it may look everywhere */
+        for (unsigned i = 0; i < c->engine->region->nshards; i++)
+            b->shards[i / 64] |= 1ull << (i % 64);
+    return true;
+}
+
+bool
 exec_block_expect(
     struct exec_block *b, const struct command_row *row, int argc, const struct resp_arg *argv)
 {
-    struct cmd c = {.row = row, .argc = argc, .argv = argv, .engine = b->outer->engine};
-    if (!exec_find_keys(&c, 0))
-        return false;
-    exec_add_shards(&c, b->shards);
-    if (c.nkeys == 0 && (row->flags & (CMD_WRITE | CMD_READONLY))) /* it may look everywhere */
-        for (unsigned i = 0; i < c.engine->region->nshards; i++)
-            b->shards[i / 64] |= 1ull << (i % 64);
-    return true;
+    return exec_block_expect_next(b, &(struct cmd){.row = row, .argc = argc, .argv = argv});
 }
 
 /* False: the block needs a transaction, or cannot go on (tx->want). */
@@ -125,9 +131,11 @@ exec_block_run(struct exec_block *b, struct cmd *c)
     c->db = c->session->db;
     c->time_ms = cmd_now(b->outer);
     c->inside = true;
-    if (c->session->flags & SESSION_TRACKING)
+    if (c->session->flags & SESSION_TRACKING) {
         cached_note_declared(c, b->outer);
-    if (!exec_find_keys(c, 0)) {
+        c->nkeys = 0; /* the outer command's keys have overwritten them */
+    }
+    if (c->nkeys == 0 && !exec_find_keys(c, 0)) {
         tx->want = SHM_WANT_HEAP;
         return false;
     }

@@ -35,6 +35,9 @@ void exec_block_init(struct exec_block *b, struct cmd *outer);
 /* False: no private memory. */
 bool exec_block_expect(
     struct exec_block *b, const struct command_row *row, int argc, const struct resp_arg *argv);
+/* The same for the command that runs next. It keeps its keys for exec_block_run, so nobody may look
+ * for another command's keys in between. */
+bool exec_block_expect_next(struct exec_block *b, struct cmd *c);
 /* Takes the expected shards, with marks if the block suits them; no lock if none is expected.
  * False: tx->want. */
 bool exec_block_enter(struct exec_block *b);

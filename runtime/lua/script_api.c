@@ -28,7 +28,7 @@
 
 #define NUMBER_TEXT 32
 #define WHOLE_MAX 1e16
-#define FEW 8
+#define FEW 16
 #define SAID_MAX (1u << 20) /* bytes; as much as the log takes at once */
 #define REPL_AOF 1
 #define REPL_REPLICA 2
@@ -101,23 +101,29 @@ explain_error(lua_State *lua)
 
 /* ---- redis.call, redis.pcall ------------------------------------------------------------------------- */
 
-/* Pushes the text of the number at the index, as "%.17g" makes it: which takes long, and most are whole. */
-static void
-push_number(lua_State *lua, int index)
+/* Room for the first arguments of a call, so that most calls leave no garbage in Lua. */
+struct few {
+    struct resp_arg argv[FEW];
+    char number[FEW][NUMBER_TEXT];
+};
+
+/* Writes the text of the number at the index, as "%.17g" makes it: which takes long, and most are whole. */
+static size_t
+write_number(lua_State *lua, int index, char text[NUMBER_TEXT])
 {
-    char text[NUMBER_TEXT];
     lua_Number x = lua_tonumber(lua, index);
     bool whole = lua_both_is_integer(lua, index) ||
         (fabs(x) < WHOLE_MAX && x == trunc(x) && !(x == 0 && signbit(x)));
     size_t n = whole ? decimal_write(lua_both_whole(lua, index), text)
-                     : (size_t)snprintf(text, sizeof text, "%.17g", x);
-    lua_pushlstring(lua, text, n);
+                     : (size_t)snprintf(text, NUMBER_TEXT, "%.17g", x);
+    text[n] = '\0';
+    return n;
 }
 
 /* The call's arguments, which stay on the stack meanwhile, in `few` if they have room there; numbers are written with all
  * their digits. NULL: an error is on top. */
 static struct resp_arg *
-arguments(lua_State *lua, struct resp_arg few[FEW], int *argc)
+arguments(lua_State *lua, struct few *few, int *argc)
 {
     int n = *argc = lua_gettop(lua);
     if (n <= 0) {
@@ -125,12 +131,19 @@ arguments(lua_State *lua, struct resp_arg few[FEW], int *argc)
         return NULL;
     }
     /* Lua gives a C function LUA_MINSTACK places, also when its arguments fill the stack's limit. */
-    struct resp_arg *argv = n <= FEW ? few : lua_newuserdata(lua, (size_t)n * sizeof *argv);
+    struct resp_arg *argv = n <= FEW ? few->argv : lua_newuserdata(lua, (size_t)n * sizeof *argv);
     for (int i = 1; i <= n; i++) {
-        if (lua_type(lua, i) == LUA_TNUMBER) {
-            push_number(lua, i);
+        int type = lua_type(lua, i);
+        if (type == LUA_TNUMBER && i <= FEW) {
+            char *text = few->number[i - 1];
+            argv[i - 1] = (struct resp_arg){.data = text, .len = write_number(lua, i, text)};
+            continue;
+        }
+        if (type == LUA_TNUMBER) {
+            char text[NUMBER_TEXT];
+            lua_pushlstring(lua, text, write_number(lua, i, text));
             lua_replace(lua, i);
-        } else if (lua_type(lua, i) != LUA_TSTRING) {
+        } else if (type != LUA_TSTRING) {
             push_error(lua, "Lua redis lib command arguments must be strings or integers");
             return NULL;
         }
@@ -190,7 +203,7 @@ call_command(lua_State *lua, struct script_engine *s, const struct command_row *
     uint64_t ns_per_tick = run->block.outer->engine->exec.ns_per_tick;
     uint64_t begin = ticks_now(ns_per_tick);
     buf_clear(run->reply, 1 << 16);
-    if (!exec_block_expect(&run->block, row, argc, argv))
+    if (!exec_block_expect_next(&run->block, &c))
         tx->want = SHM_WANT_HEAP;
     bool ran = tx->want == SHM_WANT_NOTHING &&
         script_take_shards(run->block.outer, run->block.shards);
@@ -243,10 +256,10 @@ call(lua_State *lua, bool raises)
 {
     struct script_engine *s = engine_of(lua);
     struct script_run *run = run_of(lua, "call/pcall");
-    struct resp_arg few[FEW];
+    struct few few;
     char text[512];
     int argc;
-    const struct resp_arg *argv = arguments(lua, few, &argc);
+    const struct resp_arg *argv = arguments(lua, &few, &argc);
     if (!argv)
         return raises ? lua_error(lua) : 1;
     const struct command_row *row = command_find(argv[0].data, argv[0].len);
@@ -397,10 +410,10 @@ redis_log(lua_State *lua)
 static int
 redis_acl_check_cmd(lua_State *lua)
 {
-    struct resp_arg few[FEW];
+    struct few few;
     int argc;
     const struct script_run *run = run_of(lua, "acl_check_cmd");
-    const struct resp_arg *argv = arguments(lua, few, &argc);
+    const struct resp_arg *argv = arguments(lua, &few, &argc);
     if (!argv)
         return lua_error(lua);
     const struct command_row *row = command_find(argv[0].data, argv[0].len);

@@ -12,6 +12,7 @@
 
 #define NESTING_MAX 1990 /* of what a script returns; redis-server's stack ends there */
 #define REPLY_PART 2     /* times the memory of scripts: more has the same values often */
+#define SAFE_DIGITS 18   /* so many cannot overflow */
 #define FORMAT_BYTES 3   /* of a verbatim string, and a colon */
 
 /* ---- a reply as a value ------------------------------------------------------------------------------ */
@@ -28,6 +29,17 @@ read_line(const char *at)
     /* no line has another one; a sanitizer's strstr would look at the whole reply for each */
     const char *end = rawmemchr(at, '\r');
     return (struct line){.text = at, .n = (size_t)(end - at), .behind = end + 2};
+}
+
+/* The server has written this number itself, so it needs none of strtoll's costly checks. */
+static int64_t
+number_of(struct line line)
+{
+    bool negative = line.text[0] == '-';
+    uint64_t n = 0;
+    for (size_t i = negative; i < line.n; i++)
+        n = n * 10 + (uint64_t)(line.text[i] - '0');
+    return (int64_t)(negative ? 0 - n : n);
 }
 
 /* {name = text} */
@@ -68,7 +80,7 @@ script_reply_push_error(lua_State *lua, const char *text, size_t n)
 static const char *
 push_string(lua_State *lua, struct line head, bool verbatim)
 {
-    size_t n = strtoul(head.text, NULL, 10);
+    size_t n = (size_t)number_of(head);
     if (head.text[0] == '-') {
         lua_pushboolean(lua, 0);
         return head.behind;
@@ -90,7 +102,7 @@ push_string(lua_State *lua, struct line head, bool verbatim)
 static const char *
 push_array(lua_State *lua, struct line head)
 {
-    long n = strtol(head.text, NULL, 10);
+    long n = number_of(head);
     const char *at = head.behind;
     if (n < 0) {
         lua_pushboolean(lua, 0);
@@ -108,7 +120,7 @@ push_array(lua_State *lua, struct line head)
 static const char *
 push_keyed(lua_State *lua, struct line head, bool map)
 {
-    long n = strtol(head.text, NULL, 10);
+    long n = number_of(head);
     const char *at = head.behind;
     lua_createtable(lua, 0, 1);
     lua_newtable(lua);
@@ -143,7 +155,8 @@ script_reply_push(lua_State *lua, const char *at)
         lua_pop(lua, 1);
         return script_reply_push(lua, at);
     case ':':
-        lua_both_push_whole(lua, strtoll(line.text, NULL, 10));
+        lua_both_push_whole(
+            lua, line.n <= SAFE_DIGITS ? number_of(line) : strtoll(line.text, NULL, 10));
         break;
     case '+':
         push_named(lua, "ok", line.text, line.n);
