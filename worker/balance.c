@@ -4,14 +4,29 @@
  */
 #include "worker/balance.h"
 
+#include <linux/filter.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+#include <sys/socket.h>
+
 #include "lib/base/clock.h"
+#include "runtime/clients/clients.h"
+#include "runtime/connections/descriptors.h"
 #include "runtime/connections/handed.h"
 #include "shm/shm_proc.h"
+#include "worker/worker.h"
 
 #define LATE_NS 250000000LL /* without a look at its timer, which is due every 100 ms */
 #define SLACK 4             /* a quarter more than the fewest, and one, is even */
 #define FAR 2               /* so many times as many, */
 #define FAR_MORE 16         /* and so many, are far more */
+#define BY_LOAD 0           /* the first word of worker-balance */
+#define TICK_MIN_NS 50000000 /* the timer catches up after a delay; less time says little */
+#define SUBSCRIBER_GROUP 32u
+#define SPARE_RECORDS 4u /* for clients that other workers send at the same moment */
+
+_Static_assert(SHM_SLOTS_MAX <= SPREAD_WORKERS_MAX, "a view has room for all workers");
 
 static bool
 is_up(const struct worker *w, unsigned slot)
@@ -59,11 +74,59 @@ balance_is_to_rest(const struct worker *w)
     return w->engine.slot >= serving(w);
 }
 
-/* The slot whose worker has the fewest; this one's if no other has clearly fewer. `up`: an heir that is not there yet gets none. */
-static unsigned
-emptiest(const struct worker *w, bool up)
+bool
+balance_packs(const struct worker *w)
 {
-    unsigned own = w->engine.slot, best = own, workers = serving(w);
+    return w->balance.may_pack && config_number(&w->engine, PARAM_WORKER_BALANCE) == BY_LOAD;
+}
+
+void
+balance_reserve(struct worker *w)
+{
+    if (balance_packs(w) && !w->offloads)
+        clients_reserve(&w->engine);
+}
+
+static bool
+has_records_for(const struct worker *w, unsigned slot, uint64_t clients)
+{
+    return clients + SPARE_RECORDS < atomic_load(&w->engine.control->slot[slot].client_records);
+}
+
+bool
+balance_has_record(const struct worker *w, unsigned slot)
+{
+    unsigned waiting = handed_waiting(w->heritage, slot); /* first: these become clients */
+    return has_records_for(w, slot, waiting + clients_of(w, slot));
+}
+
+static bool
+is_ready(const struct worker *w, unsigned slot)
+{
+    bool answers = slot == w->engine.slot ||
+        (is_up(w, slot) && !is_busy(w, slot) && !balance_is_late(w, slot));
+    return answers && has_records_for(w, slot, clients_of(w, slot));
+}
+
+/* ---- new clients ----------------------------------------------------------------------------- */
+
+/* So many of the first workers get new clients: those that the load needs, and more until one of
+ * them can take a client. */
+static unsigned
+candidates(const struct worker *w)
+{
+    unsigned workers = serving(w), width = atomic_load(&w->engine.control->spread_width);
+    for (unsigned slot = 0; slot < workers && width < workers && balance_packs(w); slot++)
+        if (clients_of(w, slot) < SPREAD_CLIENTS_MAX && is_ready(w, slot))
+            return MAX(width, slot + 1);
+    return workers;
+}
+
+/* Of the first `workers`, the slot that has the fewest; this one's if no other has clearly fewer. `up`: an heir that is not there yet gets none. */
+static unsigned
+emptiest(const struct worker *w, unsigned workers, bool up)
+{
+    unsigned own = w->engine.slot, best = own;
     uint64_t mine = own < workers ? clients_of(w, own) : UINT64_MAX, fewest = mine;
     for (unsigned i = 1; i <= workers && fewest > 0; i++) {
         unsigned slot = (own + i) % workers;
@@ -82,7 +145,7 @@ emptiest(const struct worker *w, bool up)
 unsigned
 balance_receiver(const struct worker *w)
 {
-    return emptiest(w, true);
+    return emptiest(w, candidates(w), true);
 }
 
 bool
@@ -94,6 +157,144 @@ balance_is_far(const struct worker *w, unsigned receiver)
 bool
 balance_hand_over(const struct worker *w, int fd, bool tls)
 {
-    unsigned slot = emptiest(w, false);
+    unsigned slot = emptiest(w, tls ? serving(w) : candidates(w), false);
     return slot != w->engine.slot && handed_give(w->heritage, slot, fd, tls);
+}
+
+/* Has the kernel choose the first listener of each address, which saves handing connections over.
+ * With an index out of range it chooses by hash again: SO_ATTACH_REUSEPORT_CBPF in socket(7). If
+ * the call fails, connections still reach their worker. */
+static void
+steer(struct worker *w)
+{
+    const struct heritage *h = w->heritage;
+    bool first = balance_packs(w) && candidates(w) == 1;
+    struct sock_filter index = BPF_STMT(BPF_RET | BPF_K, first ? 0 : UINT32_MAX);
+    struct sock_fprog program = {.len = 1, .filter = &index};
+    if (w->balance.steered == first)
+        return;
+    w->balance.steered = first;
+    for (unsigned i = 0; i < h->clear; i++)
+        setsockopt(h->listener[i], SOL_SOCKET, SO_ATTACH_REUSEPORT_CBPF, &program, sizeof program);
+}
+
+/* ---- clients that will not move again -------------------------------------------------------- */
+
+/* Full groups of such clients that a worker has, with `more` clients added. */
+static uint64_t
+pinned_groups(const struct worker *w, unsigned slot, enum balance_pin pin, unsigned more)
+{
+    const struct control_slot_sh *s = &w->engine.control->slot[slot];
+    if (pin == BALANCE_PIN_TRACKING)
+        return atomic_load(&s->tracking_clients) + more;
+    return (atomic_load(&s->listening) + more) / SUBSCRIBER_GROUP;
+}
+
+bool
+balance_has_pinned(const struct worker *w)
+{
+    return (pinned_groups(w, w->engine.slot, BALANCE_PIN_SUBSCRIBER, 0) > 0 ||
+               pinned_groups(w, w->engine.slot, BALANCE_PIN_TRACKING, 0) > 0) &&
+        balance_packs(w) && !w->offloads;
+}
+
+static inline bool
+is_word(const struct resp_arg *arg, const char *word)
+{
+    return arg->len == strlen(word) && strncasecmp(arg->data, word, arg->len) == 0;
+}
+
+enum balance_pin
+balance_pin_of(const struct resp_request *request)
+{
+    const struct resp_arg *a = request->argv;
+    if (request->argc > 1 &&
+        (is_word(a, "subscribe") || is_word(a, "psubscribe") || is_word(a, "ssubscribe")))
+        return BALANCE_PIN_SUBSCRIBER;
+    if (request->argc > 2 && is_word(a, "client") && is_word(&a[1], "tracking") &&
+        is_word(&a[2], "on"))
+        return BALANCE_PIN_TRACKING;
+    return BALANCE_PIN_NONE;
+}
+
+unsigned
+balance_pin_receiver(const struct worker *w, enum balance_pin pin)
+{
+    unsigned best = w->engine.slot;
+    uint64_t fewest = pinned_groups(w, best, pin, 0);
+    for (unsigned slot = 0; slot < serving(w); slot++) {
+        if (pinned_groups(w, slot, pin, 0) >= fewest || !is_ready(w, slot))
+            continue;
+        uint64_t groups = pinned_groups(w, slot, pin, handed_waiting(w->heritage, slot));
+        if (groups < fewest && balance_has_record(w, slot)) {
+            best = slot;
+            fewest = groups;
+        }
+    }
+    return best;
+}
+
+/* ---- the load -------------------------------------------------------------------------------- */
+
+void
+balance_start(struct worker *w)
+{
+    /* Most tests need clients on every worker. They cannot use the parameter, because they also
+     * start earlier releases and compare rewritten configuration files. */
+    bool even = secure_getenv("KVTEST_EVEN") != NULL;
+    w->balance = (struct balance){.may_pack = w->shared && descriptors_are_shared() && !even,
+        .tick_ns = clock_ns(),
+        .busy_ns = atomic_load(&w->engine.control->slot[w->engine.slot].turn_ns),
+        .steered = -1};
+    balance_reserve(w);
+}
+
+static void
+publish_load(struct worker *w, int64_t now_ns)
+{
+    struct balance *b = &w->balance;
+    struct control_slot_sh *own = &w->engine.control->slot[w->engine.slot];
+    uint64_t busy_ns = atomic_load(&own->turn_ns);
+    uint64_t percent = (busy_ns - b->busy_ns) * 100 / (uint64_t)(now_ns - b->tick_ns);
+    atomic_store(&own->load_percent, (uint32_t)MIN(percent, 100));
+    /* Subscribers send nothing. They count as one client, so that a lone publisher moves away. */
+    atomic_store(&own->active_clients, b->active + (atomic_load(&own->listening) > 0));
+    b->active = 0;
+    b->tick_ns = now_ns;
+    b->busy_ns = busy_ns;
+}
+
+static void
+apply_rules(struct worker *w, unsigned workers)
+{
+    struct control_sh *control = w->engine.control;
+    uint32_t seen = atomic_load(&control->spread_width);
+    struct spread_view v = {
+        .workers = workers, .width = MIN(MAX(seen, 1), workers), .self = w->engine.slot};
+    for (unsigned slot = 0; slot < workers; slot++)
+        v.worker[slot] = (struct spread_worker){.ready = is_ready(w, slot),
+            .load = atomic_load(&control->slot[slot].load_percent),
+            .active = atomic_load(&control->slot[slot].active_clients),
+            .clients = (unsigned)clients_of(w, slot)};
+    unsigned width = spread_tick(&w->balance.spread, &v);
+    if (atomic_load(&control->slot[v.self].listening) > 0) /* the subscribers' turn: they stay */
+        spread_deal(&w->balance.spread, false);
+    if (width != seen) /* if another worker was faster, its decision stands */
+        atomic_compare_exchange_strong(&control->spread_width, &seen, width);
+}
+
+void
+balance_tick(struct worker *w, int64_t now_ns)
+{
+    unsigned workers = serving(w);
+    if (!w->balance.may_pack || now_ns - w->balance.tick_ns < TICK_MIN_NS)
+        return;
+    publish_load(w, now_ns);
+    balance_reserve(w);
+    if (balance_packs(w) && w->engine.slot < workers)
+        apply_rules(w, workers);
+    else
+        w->balance.spread = (struct spread){0};
+    if (w->engine.slot < MIN(workers, 2)) /* the second worker notices when the first is stuck */
+        steer(w);
 }

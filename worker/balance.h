@@ -1,23 +1,58 @@
-/* balance.h - new connections go to the worker with the fewest.
+/* balance.h - which worker serves a client.
  *
- * The kernel spreads connections over the workers' listeners at random: of 16 clients one worker may get ten and another none, and those ten
- * share one core. So a worker that accepts a connection hands it to the one that has the fewest (connections/handed.h).
- * Workers beyond the number that `workers` says get none.
+ * With `worker-balance even`, a worker that accepts a connection hands it to the one with the fewest
+ * clients (connections/handed.h): the kernel's random choice may give one worker ten of 16.
  *
- * A BPF program could choose in the kernel, but needs a privilege that few services have, and does not
- * reach unix sockets.
+ * With `load`, the same holds among the workers that the load needs, and active clients move as it
+ * changes (spread.h, moves.h). While one worker is enough, the kernel gives it all new TCP
+ * connections. Clients that cannot move later are spread before they get into that state:
  *
- * Process: worker. Locks: none.
+ *     TLS (before 1.3)   evenly, when they connect
+ *     CLIENT TRACKING    evenly, before that command
+ *     subscribers        in groups, before their first subscription: a message wakes every worker
+ *                        that has one of its subscribers
+ *
+ * A blocked client moves between two commands. Workers beyond the number that `workers` says get
+ * no clients.
+ *
+ * Process: worker. Locks: none. Crash: all shared numbers are hints, and are renewed at each tick.
  */
 #ifndef KVSTASH_WORKER_BALANCE_H
 #define KVSTASH_WORKER_BALANCE_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
-#include "worker/worker.h"
+#include "lib/resp/resp_parse.h"
+#include "worker/spread.h"
 
-/* Hands a connection that was just accepted, and on which nothing was said yet, to the worker that has clearly fewer than this one. False: there is none, or it has no room;
- * the connection is the caller's as before. Otherwise it is not any more. */
+struct worker;
+
+/* A state that ties a client to its worker. */
+enum balance_pin { BALANCE_PIN_NONE, BALANCE_PIN_SUBSCRIBER, BALANCE_PIN_TRACKING };
+
+struct balance {
+    bool may_pack; /* clients can move, and no test has asked for even spreading */
+    struct spread spread;
+    unsigned active;  /* clients that have sent something since the last tick */
+    int64_t tick_ns;  /* time of that tick, */
+    uint64_t busy_ns; /* and the slot's turn_ns then */
+    int steered;      /* the last choice given to the kernel: 1 the first worker, 0 any, -1 none */
+};
+
+void balance_start(struct worker *w);
+/* Ten times a second: publishes this worker's load and plans its moves. */
+void balance_tick(struct worker *w, int64_t now_ns);
+/* Are clients placed by load? */
+bool balance_packs(const struct worker *w);
+/* A client has arrived: keeps room for more, if there is memory. */
+void balance_reserve(struct worker *w);
+/* Does the slot's worker have a record for another client? In a full region it may get no more,
+ * and would have to close the connection. */
+bool balance_has_record(const struct worker *w, unsigned slot);
+
+/* Hands a connection that was just accepted, and not read yet, to a better worker. False: there is
+ * none, or it has no room; the connection is still the caller's. */
 bool balance_hand_over(const struct worker *w, int fd, bool tls);
 
 /* Are this worker's clients to go to others, because `workers` is a smaller number by now? */
@@ -26,6 +61,13 @@ bool balance_is_to_rest(const struct worker *w);
 unsigned balance_receiver(const struct worker *w);
 /* Has this worker so many more than that one that it is worth while to move them? */
 bool balance_is_far(const struct worker *w, unsigned receiver);
+
+/* Does this worker have so many tied clients that the next one may belong elsewhere? */
+bool balance_has_pinned(const struct worker *w);
+/* The state that this request would put its client into. */
+enum balance_pin balance_pin_of(const struct resp_request *request);
+/* The slot for the next client with that state; it may be this worker's. */
+unsigned balance_pin_receiver(const struct worker *w, enum balance_pin pin);
 
 /* Has the slot's worker not come to its regular work for a while? It may be stopped, or dead without an heir. */
 bool balance_is_late(const struct worker *w, unsigned slot);

@@ -26,6 +26,7 @@
 #include "worker/hold.h"
 #include "worker/memory.h"
 #include "worker/monitors.h"
+#include "worker/moves.h"
 #include "worker/offload.h"
 #include "worker/progress.h"
 #include "worker/tls.h"
@@ -99,6 +100,7 @@ make(struct worker *w, int fd, uint32_t session_flags, uint64_t id, int64_t crea
         c->next->prev = c;
     w->conns = c;
     ev_io_init(&c->io, on_event, fd, 0);
+    balance_reserve(w);
     return c;
 }
 
@@ -505,6 +507,7 @@ was_read(struct conn *c, ssize_t n)
         c->came += (uint32_t)n;
         progress_moves(c, false);
         note_input(c);
+        collect_note(&c->worker->collect, ev_now(c->worker->loop), ev_now(c->worker->loop) - c->active);
         c->active = ev_now(c->worker->loop);
         count(&slot_of(c)->reads, 1);
         count(&slot_of(c)->bytes_in, (uint64_t)n);
@@ -638,7 +641,7 @@ on_event(struct ev_loop *loop, ev_io *io, int events)
         return;
     if (c->session.flags & SESSION_WAITS)
         waits_heard(c);
-    else
+    else if (!moves_before_read(c))
         turn_readable(c);
 }
 

@@ -4,6 +4,7 @@
 #include "runtime/clients/moving.h"
 #include "runtime/connections/handed.h"
 #include "worker/balance.h"
+#include "worker/beside.h"
 #include "worker/conn.h"
 #include "worker/progress.h"
 #include "worker/takeover.h"
@@ -115,10 +116,27 @@ moves_give(struct conn *c, unsigned slot)
     return true;
 }
 
+bool
+moves_before_read(struct conn *c)
+{
+    struct worker *w = c->worker;
+    struct balance *b = &w->balance;
+    if (c->counted_ns == b->tick_ns)
+        return false;
+    c->counted_ns = b->tick_ns;
+    b->active++;
+    if (b->spread.planned == 0 || beside_runs(w) || w->draining)
+        return false;
+    int to = spread_deal(&b->spread, moves_can(c));
+    return to >= 0 && balance_has_record(w, (unsigned)to) && moves_give(c, (unsigned)to);
+}
+
 void
 moves_look(struct worker *w)
 {
     bool rests = balance_is_to_rest(w);
+    if (!rests && balance_packs(w))
+        return;
     unsigned to = balance_receiver(w), moved = 0;
     w->gives = to != w->engine.slot && (rests || w->gives || balance_is_far(w, to));
     if (!w->gives || !w->shared || w->crons < w->moves_again)

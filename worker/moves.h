@@ -1,9 +1,9 @@
 /* moves.h - connections go from one worker to another while their clients stay connected.
  *
  * So a changed number of workers (master/resize.h) counts for clients that are there already: a
- * worker beyond the number gives away all that it has, and one that has far more than another gives
- * until they are even. The other worker goes on as it would after a death (takeover.h), by the
- * connection's record.
+ * worker beyond the number gives away all that it has. Active clients follow the load (spread.h); with
+ * `worker-balance even`, a worker that has far more than another gives until they are even. The other
+ * worker goes on as it would after a death (takeover.h), by the connection's record.
  *
  * A connection moves when it is at rest: all that came has run, and all replies have left. One with
  * a state that ends with its process, or that waits for data, stays, and its worker stays for it:
@@ -21,6 +21,9 @@
 
 /* Regular work. */
 void moves_look(struct worker *w);
+/* The connection has input, so it counts as active. True: it has moved for the load's sake, and is
+ * freed. */
+bool moves_before_read(struct conn *c);
 /* Is this worker beyond the number, and has had no client for a while? Regular work. */
 bool moves_are_over(struct worker *w);
 /* Could another worker go on with the connection, once its replies have left? */

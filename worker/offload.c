@@ -50,12 +50,26 @@ offload_note(struct conn *c)
     }
 }
 
+bool
+offload_before_pin(struct conn *c, const struct resp_request *request)
+{
+    struct worker *w = c->worker;
+    enum balance_pin pin = balance_pin_of(request);
+    if (pin == BALANCE_PIN_NONE || !may_move(w, &c->session) ||
+        balance_pin_receiver(w, pin) == w->engine.slot)
+        return false;
+    c->pin = pin;
+    offload_note(c);
+    return true;
+}
+
 void
 offload_forget(struct conn *c)
 {
     if (c->offload_since != 0)
         c->worker->offload_waits--;
     c->offload_since = 0;
+    c->pin = BALANCE_PIN_NONE;
 }
 
 /* It runs here after all, at its next try. */
@@ -96,6 +110,14 @@ give(struct conn *c)
         if (!moves_may(c) || is_stuck(c))
             keep(c);
         return; /* its replies have yet to leave */
+    }
+    if (c->pin != BALANCE_PIN_NONE) {
+        unsigned to = balance_pin_receiver(w, c->pin);
+        if (to == w->engine.slot)
+            offload_forget(c); /* its next try decides again */
+        else if (!moves_give(c, to))
+            keep(c);
+        return;
     }
     int slot = receiver(w, &starts);
     if (slot < 0) {

@@ -4,7 +4,7 @@
  * (long/exec_offload.h). It undoes what the command has done, and the worker moves the connection to
  * an offload worker (server/offload.h): a worker like all others, in a place beyond their number,
  * that accepts nobody. There the command runs as any command does. As soon as its reply has left, the
- * connection goes to the worker with the fewest clients.
+ * connection goes to an ordinary worker (balance.h).
  *
  *     worker                                          offload worker
  *     exec: SHM_WANT_OFFLOAD; the command is parked
@@ -56,6 +56,9 @@ void offload_start(struct worker *w);
 void offload_up(struct worker *w);
 /* The last command of the connection is not to run here: its next try is in another place. */
 void offload_note(struct conn *c);
+/* True: this request would tie the client to a worker that has more such clients than another
+ * (balance.h). The caller parks it, and it moves there as a long command would. */
+bool offload_before_pin(struct conn *c, const struct resp_request *request);
 /* Does the connection wait for that? */
 static inline bool
 offload_awaits(const struct conn *c)

@@ -11,6 +11,8 @@
 #include "runtime/server/control.h"
 #include "runtime/server/engine.h"
 #include "runtime/server/heritage.h"
+#include "worker/balance.h"
+#include "worker/collect.h"
 #include "worker/rates.h"
 #include "worker/rooms.h"
 #include "worker/strays.h"
@@ -74,6 +76,8 @@ struct worker {
     ev_tstamp accept_told;     /* last message about a failed accept; 0: none */
     struct log_quota disconnects[DISCONNECT_KINDS]; /* lines about each kind in the log */
     struct rates rates;
+    struct balance balance;
+    struct collect collect;
     uint64_t turn_from;        /* in ticks (base/ticks.h): since when the loop has something to do */
     struct hot_keys hot_keys;
     struct rooms inputs, replies; /* memory for them that no connection has */

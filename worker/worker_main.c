@@ -85,6 +85,7 @@ on_before_wait(struct ev_loop *loop, ev_prepare *p, int events)
     search_upkeep(&w->engine);
     if (inbox_waits(w))
         ev_idle_start(w->loop, &w->more);
+    ev_set_io_collect_interval(loop, collect_interval(&w->collect, ev_now(loop)));
     count_turn(w);
     shm_epoch_leave(w->engine.region, w->engine.slot);
 }
@@ -192,6 +193,8 @@ on_cron(struct ev_loop *loop, ev_timer *t, int events)
     shm_ring_back_rest(&w->engine.tx, now_ns);
     memory_look(w);
     disconnect_cron(w);
+    balance_tick(w, now_ns);
+    w->collect.most_s = (double)config_number(&w->engine, PARAM_REQUEST_BATCH_DELAY) / 1e6;
     moves_look(w);
     sealed_look();
     if (w->strays.n > 0)
@@ -383,6 +386,7 @@ worker_main(const struct heritage *h, unsigned slot)
     w.turn_from = ticks_now(w.engine.control->ns_per_tick);
     begin_turn(&w);
     takeover_finish(&w);
+    balance_start(&w);
     offload_up(&w);
     sealed_start(&w.engine);
     process_up(h, slot);

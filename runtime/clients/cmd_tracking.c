@@ -10,6 +10,7 @@
 
 #include "runtime/call/cmd.h"
 #include "runtime/clients/clients.h"
+#include "runtime/clients/moving.h"
 #include "runtime/clients/tracking.h"
 #include "runtime/exec/cmd_enter.h"
 #include "runtime/exec/events.h"
@@ -29,7 +30,7 @@ does_exist(struct cmd *c, uint64_t id)
 {
     size_t n = 0;
     bool found = clients_find(c->engine, id);
-    struct client_view *all = found ? NULL : clients_all(c->engine, &n);
+    struct client_view *all = found ? NULL : moving_and_all(c->engine, &n);
     for (size_t i = 0; all && i < n; i++)
         found |= all[i].copy.id == id;
     free(all);

@@ -68,6 +68,13 @@ PARAM_NUMBER(DATABASES, "databases", NULL, INT(1, INT32_MAX, ""), "16", IMMUTABL
 PARAM_NUMBER(WORKERS, "workers", NULL, INT(0, 100, "processes"), "0", ASKED | OWN, SERVER,
     "Number of processes that serve clients; 0 starts one per core. Clients stay connected when it "
     "changes.")
+PARAM_NUMBER(WORKER_BALANCE, "worker-balance", NULL, WORD("load", "even"), "load", OWN, SERVER,
+    "With load, clients share as few workers as their load needs, which saves processor time. With "
+    "even, all workers get the same number of clients.")
+PARAM_NUMBER(REQUEST_BATCH_DELAY, "request-batch-delay", NULL, INT(0, 1000, "microseconds"), "150",
+    OWN, SERVER,
+    "While many clients are active, a worker may pause this long to read several requests at once. "
+    "Values up to 50 disable the pause.")
 PARAM_NUMBER(OFFLOAD_WORKERS, "offload-workers", NULL, INT(0, 16, "processes"), "4",
     IMMUTABLE | OWN, SERVER,
     "Maximum number of long commands that run at once, each in a separate process started on "
@@ -177,7 +184,8 @@ PARAM_NUMBER(SEARCH_MIN_PREFIX, "search-min-prefix", NULL, INT(1, INT64_MAX, "by
     LIMITS, "A shorter prefix, suffix or infix in a search matches nothing.")
 PARAM_NUMBER(SEARCH_MAX_PREFIX_EXPANSIONS, "search-max-prefix-expansions", NULL,
     INT(1, INT64_MAX, "terms"), "65536", OWN, LIMITS,
-    "A search gets an error if one of its prefixes, patterns or fuzzy words matches more terms.")
+    "A search gets an error if one of its prefixes, patterns or fuzzy words matches more terms. "
+    "Values below the default have no effect.")
 PARAM_NUMBER(SEARCH_MAX_SEARCH_RESULTS, "search-max-search-results", NULL,
     INT(-1, INT64_MAX, "rows"), "1000000", OWN, LIMITS,
     "Largest offset and count in the LIMIT of FT.SEARCH; -1 sets no limit.")

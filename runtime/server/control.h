@@ -60,7 +60,9 @@ struct control_slot_sh {
         turn_ns_a_second; /* of the worker's loop, over the last 1.6 s */
     _Atomic uint64_t script_vm,
         function_vm; /* bytes of the Lua that runs scripts, and of that which runs functions */
-    _Atomic uint64_t connections; /* total */
+    _Atomic uint64_t client_records;               /* used and free ones (clients_reserve) */
+    _Atomic uint32_t load_percent, active_clients; /* in the last 100 ms (worker/spread.h) */
+    _Atomic uint64_t connections;                  /* total */
     _Atomic uint64_t commands;
     _Atomic uint64_t hits, misses, expired, evicted;
     _Atomic uint64_t changes;         /* of data, as rdb_changes_since_last_save counts them */
@@ -125,6 +127,10 @@ struct control_sh {
     _Atomic uint32_t
         scripts_call_all; /* C: DEBUG SET-DISABLE-DENY-SCRIPTS: scripts may call every command */
     _Atomic uint64_t stats_generation; /* C: raised by each reset of commands' statistics */
+    /* C: number of workers that the load needs (worker/spread.h); 0 counts as 1 */
+    _Atomic uint32_t spread_width;
+    /* C: latest wall clock that any command has used (cmd_read_clock); raised only */
+    _Alignas(64) _Atomic int64_t command_clock_ms;
     struct control_slot_sh slot[SHM_SLOTS_MAX];
     struct control_slot_sh
         before; /* under CONFIG: the totals at the last CONFIG RESETSTAT, which readers subtract */

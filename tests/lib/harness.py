@@ -53,6 +53,9 @@ STARTS = 3  # attempts: another program may take the port between finding it and
 # A region also works as a file on disk, so tests run in a container with 64 MB of /dev/shm.
 REGIONS = os.environ.get("KVTEST_REGIONS") or ("/dev/shm" if shutil.disk_usage("/dev/shm").total >= 2 << 30 else "/var/tmp")
 
+# Most tests need clients that stay on several workers, as with `worker-balance even`.
+os.environ["KVTEST_EVEN"] = "1"
+
 servers = []  # all that were started, for the logs of a failed test
 remarks = collections.deque(maxlen=3)  # the last error replies, and what else explains a failure
 running = []  # the name of the case that runs, if the program has several
@@ -76,6 +79,14 @@ class Error:
 
     def __repr__(self):
         return "Error(%r)" % self.text
+
+
+def balance_by_load(wanted=True):
+    """Servers that start from now on obey worker-balance, so by default their clients share few
+    workers and move. With False they spread their clients evenly again."""
+    os.environ.pop("KVTEST_EVEN", None)
+    if not wanted:
+        os.environ["KVTEST_EVEN"] = "1"
 
 
 def wait_for(what, condition, seconds=WAIT_S):
