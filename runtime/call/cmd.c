@@ -22,6 +22,16 @@
 #define EARLY_BYTES (64u << 10) /* of a value that is sent from where it lies */
 
 int64_t
+cmd_read_clock(const struct engine *e)
+{
+    _Atomic int64_t *latest = &e->control->command_clock_ms;
+    int64_t now = clock_wall_ms(), seen = atomic_load(latest);
+    while (seen < now && !atomic_compare_exchange_weak(latest, &seen, now))
+        ;
+    return now;
+}
+
+int64_t
 cmd_now(struct cmd *c)
 {
     struct exec_state *x = &c->engine->exec;
@@ -29,7 +39,7 @@ cmd_now(struct cmd *c)
         return c->time_ms;
     /* Commands of a group are short and follow each other, so the clock of one is right for the next. */
     if (x->group_calls == 0 || x->wall_ms == 0)
-        x->wall_ms = clock_wall_ms();
+        x->wall_ms = cmd_read_clock(c->engine);
     return c->time_ms = x->wall_ms;
 }
 

@@ -127,6 +127,9 @@ cmd_needs_others(const struct cmd *c)
 
 /* The command's one time: wall clock in ms, read under the locks at first use. */
 int64_t cmd_now(struct cmd *c);
+/* Reads the wall clock, in milliseconds, for a command's time_ms, and lets other processes know that
+ * this time is in use (exec_tx_clock_is_current). */
+int64_t cmd_read_clock(const struct engine *e);
 /* Does it write into slots that are on their way here? Then the other node says what expires: a key whose
  * time is over may have got more of it there. */
 static inline bool

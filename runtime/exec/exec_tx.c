@@ -4,6 +4,7 @@
 #include "lib/base/clock.h"
 #include "runtime/exec/exec_keys.h"
 #include "runtime/long/long_read.h"
+#include "runtime/server/control.h"
 #include "runtime/watch/serve.h"
 #include "shm/shm_mode.h"
 
@@ -69,8 +70,8 @@ exec_tx_change(struct cmd *c, const uint64_t set[EXEC_SHARD_WORDS])
     if (!exec_tx_begin(e))
         return false;
     enter_at_last(e, ids, exec_list_shards(all, e->exec.more_shards, ids));
-    if (!c->inside)                   /* a block has one clock */
-        c->time_ms = clock_wall_ms(); /* before it is asked what has expired */
+    if (!c->inside)                             /* a block has one clock */
+        c->time_ms = cmd_read_clock(c->engine); /* before it is asked what has expired */
     if (e->tx.want == SHM_WANT_NOTHING && long_read_is_outdated(e))
         e->tx.want = SHM_WANT_LOCK;
     return e->tx.want == SHM_WANT_NOTHING;
@@ -87,7 +88,10 @@ exec_tx_need_shard(struct engine *e, unsigned shard)
 bool
 exec_tx_clock_is_current(const struct cmd *c)
 {
-    return c->time_ms == 0 || c->time_ms == clock_wall_ms();
+    int64_t behind_ms = c->time_ms == 0 ? 0 : clock_wall_ms() - c->time_ms;
+    /* A command that saw a key expire had published its clock before it left the shard. */
+    return behind_ms == 0 ||
+        (behind_ms == 1 && atomic_load(&c->engine->control->command_clock_ms) <= c->time_ms);
 }
 
 bool

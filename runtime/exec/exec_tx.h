@@ -23,7 +23,8 @@ bool exec_tx_change(struct cmd *c, const uint64_t set[EXEC_SHARD_WORDS]);
  * again with that one too. */
 void exec_tx_need_shard(struct engine *e, unsigned shard);
 /* May the command use a shard that it has locked just now? Not if its clock is out of date: another
- * client may have seen a key expire there which the command would still find. */
+ * client may have seen a key expire there which the command would still find. The previous
+ * millisecond is good enough as long as no command has used a later one. */
 bool exec_tx_clock_is_current(const struct cmd *c);
 /* Makes sure that the command holds this shard, without waiting. False: it has called
  * exec_tx_need_shard. A writing command needs CMD_FOLLOWS_LINKS for that, so that a loader gives it

@@ -12,7 +12,6 @@
 #include <string.h>
 
 #include "lib/base/apart.h"
-#include "lib/base/clock.h"
 #include "runtime/exec/cmd_enter.h"
 #include "runtime/memory/room_command.h"
 #include "runtime/exec/exec_copy.h"
@@ -323,7 +322,7 @@ run_in_place(struct cmd *c, size_t mark)
     c->tx->want = SHM_WANT_NOTHING;
     buf_truncate(c->out->buf, mark);
     stored_leave(c);
-    c->time_ms = clock_wall_ms(); /* others may have seen its keys expire */
+    c->time_ms = cmd_read_clock(c->engine); /* others may have seen its keys expire */
     stored_stay_in_place(true);
     enum exec_result result = run_writing(c);
     stored_stay_in_place(false);

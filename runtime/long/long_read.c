@@ -487,7 +487,7 @@ long_read_add_names(struct cmd *c, const struct resp_arg *prefix)
     }
     if (!e->region->rest)
         return true;
-    c->time_ms = clock_wall_ms(); /* before it is asked what has expired */
+    c->time_ms = cmd_read_clock(c->engine); /* before it is asked what has expired */
     if (long_read_is_outdated(e)) {
         c->tx->want = SHM_WANT_LOCK;
         return false;
@@ -557,7 +557,7 @@ long_read_begin_block(struct cmd *outer)
 {
     bool is_exec = outer->row->in_multi == IN_MULTI_EXEC;
     struct long_read_sh *l = new_marks(outer);
-    outer->time_ms = clock_wall_ms();
+    outer->time_ms = cmd_read_clock(outer->engine);
     bool marked = is_exec ? mark_queued_keys(outer, l) : mark_keys(outer, l);
     if (!marked || !long_queue_join(outer, is_exec) || !has_turn(outer)) {
         outer->time_ms = 0; /* it takes its locks anew, and reads the clock then */

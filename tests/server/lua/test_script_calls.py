@@ -29,7 +29,7 @@ def counts(c, name):
 
 
 # Takes milliseconds, so the script must start again if it needs another shard afterwards.
-SLOW = " redis.call('ping') for i = 1, 500000 do end "
+SLOW = " redis.call('ping') for i = 1, 1000000 do end "
 
 
 def restarts(c):
@@ -37,7 +37,7 @@ def restarts(c):
 
 
 def runs_once(c):
-    """Free locks are taken in any order. Only a tick of the clock during a call restarts it."""
+    """Free locks are taken in any order. Only two ticks of the clock during a call restart it."""
     calls, before = 400, restarts(c)
     script = "for i = 1, 3 do redis.call('incr', KEYS[1] .. ':' .. i) end"
     for i in range(calls):

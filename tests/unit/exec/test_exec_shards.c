@@ -7,6 +7,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "lib/base/clock.h"
+#include "runtime/exec/exec_tx.h"
 #include "runtime/server/control.h"
 #include "shm/shm_table.h"
 #include "tests/lib/rig.h"
@@ -145,4 +147,21 @@ Test(exec_shards, several_keys_are_of_one_moment, .timeout = 600)
     cr_assert(waitpid(writer, &status, 0) == writer && status == 0);
     cr_assert(
         copied > 0 && changes > 0, "%u reads without locks, %u changes seen", copied, changes);
+}
+
+Test(exec_clock, the_last_millisecond_is_current_until_a_command_uses_a_later_one)
+{
+    static struct control_sh control;
+    static struct engine own = {.control = &control};
+    struct cmd c = {.engine = &own};
+    bool current;
+    do { /* until the clock has not ticked during the question */
+        c.time_ms = clock_wall_ms() - 1;
+        current = exec_tx_clock_is_current(&c);
+    } while (clock_wall_ms() != c.time_ms + 1);
+    cr_assert(current);
+    c.time_ms = clock_wall_ms() - 2;
+    cr_assert_not(exec_tx_clock_is_current(&c));
+    c.time_ms = cmd_read_clock(&own) - 1;
+    cr_assert_not(exec_tx_clock_is_current(&c));
 }
