@@ -2,11 +2,12 @@
 
     scripts/bench --peer valkey-server applications [WORD ...]    words select rows: BULL, AOF
 
-A program of loads/ gets the port and a number of units (jobs, messages, requests). It connects,
-prints "ready", and waits for a line. Then it works, and prints the latency of each unit in
-milliseconds as one JSON array. A queue's latency is the time that adding a job takes. Servers and
-clients share all cores, and each run has a new server."""
+The programs of loads/ do a number of units (jobs, messages, requests), and print the latency of
+each in milliseconds as one JSON array. A queue's latency is the time that adding a job takes.
+Servers and clients share all cores. Each load has new servers, which take turns. The loads on
+Node.js warm up before each run, so that neither compilation nor the first allocations count."""
 import collections
+import contextlib
 import itertools
 import json
 import os
@@ -27,6 +28,7 @@ PROGRAMS = {"sidekiq": ["ruby", "sidekiq_jobs.rb"],
             "celery": ["/usr/bin/python3", "-B", "celery_jobs.py"]}
 WORKERS = (1, 2, 8)
 GOAL = 0.8
+WARM_UP = 0.2  # as a share of the run
 
 Run = collections.namedtuple("Run", "cpu_us per_s runs_a_call latencies_ms")
 
@@ -46,19 +48,54 @@ def runs_a_call(server):
     return 1 + int(info.get("command_restarts", 0)) / calls if calls else None
 
 
-def measure(server, name, units):
-    program = ["timeout", str(servers.RUN_S), *PROGRAMS.get(name, ["node", "node.cjs", name])]
+def start(*program):
     environment = dict(os.environ, NODE_PATH=os.path.join(CACHE, "node_modules"))
-    with server, subprocess.Popen([*program, str(server.port), str(units)], cwd=LOADS, text=True,
-                                  env=environment, stdin=subprocess.PIPE,
-                                  stdout=subprocess.PIPE) as load:
-        assert load.stdout.readline() == "ready\n", "%s did not start" % name
-        begun, spent = time.monotonic(), servers.spent_ns(server)
-        print(file=load.stdin, flush=True)
-        line = load.stdout.readline()
-        took, spent = time.monotonic() - begun, servers.spent_ns(server) - spent
-        assert load.wait() == 0, "%s failed" % name
-        return Run(spent / units / 1000, units / took, runs_a_call(server), json.loads(line))
+    return subprocess.Popen(["timeout", str(servers.RUN_S), *map(str, program)], cwd=LOADS,
+                            text=True, env=environment, stdin=subprocess.PIPE,
+                            stdout=subprocess.PIPE)
+
+
+def timed(load, server, units):
+    begun, spent = time.monotonic(), servers.spent_ns(server)
+    print(server.port, units, file=load.stdin, flush=True)
+    line = load.stdout.readline()
+    took, spent = time.monotonic() - begun, servers.spent_ns(server) - spent
+    assert line, "%s failed" % load.args
+    return Run(spent / units / 1000, units / took, runs_a_call(server), json.loads(line))
+
+
+@contextlib.contextmanager
+def running(name, each):
+    """Starts these servers. Yields a function of a server and a number of units that returns a
+    Run."""
+    def in_own_process(server, units):
+        server.command("FLUSHALL")
+        with start(*PROGRAMS[name], server.port, units) as load:
+            assert load.stdout.readline() == "ready\n", "%s did not start" % name
+            found = timed(load, server, units)
+            assert load.wait() == 0, "%s failed" % name
+            return found
+
+    def in_node(server, units):
+        timed(node, server, max(1, int(units * WARM_UP)))
+        return timed(node, server, units)
+
+    install()
+    with contextlib.ExitStack() as stack:
+        for server in each:
+            stack.enter_context(server)
+        node = None if name in PROGRAMS else stack.enter_context(start("node", "node.cjs", name))
+        yield in_node if node else in_own_process
+
+
+def contenders(workers, options, programs=(None,)):
+    """The peer, then each kvstash (None: this build) with each number of workers."""
+    cores = ",".join(map(str, os.sched_getaffinity(0)))
+    each = [servers.Redis(*options, cores=cores)]
+    for program, count in itertools.product(programs, workers):
+        each.append(servers.Kvstash(*options, workers=count, cores=cores))
+        each[-1].program = program
+    return each
 
 
 def combined(runs):
@@ -70,14 +107,10 @@ def combined(runs):
 
 def compare(name, workers, options, rounds, scale):
     """A Run for the peer, then one for each number of workers: medians, and all latencies."""
-    install()
-    cores = ",".join(map(str, os.sched_getaffinity(0)))
-
-    def one_round():
-        each = [servers.Redis(*options, cores=cores),
-                *(servers.Kvstash(*options, workers=n, cores=cores) for n in workers)]
-        return [measure(server, name, int(UNITS[name] * scale)) for server in each]
-    return [combined(runs) for runs in zip(*(one_round() for _ in range(rounds)))]
+    each = contenders(workers, options)
+    with running(name, each) as measure:
+        found = [[measure(s, int(UNITS[name] * scale)) for s in each] for _ in range(rounds)]
+    return [combined(runs) for runs in zip(*found)]
 
 
 def p99(found):

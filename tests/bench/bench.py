@@ -16,6 +16,8 @@ import sys
 sys.dont_write_bytecode = True
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../lib"))
+import application_table  # noqa: E402
+import harness  # noqa: E402
 import manual  # noqa: E402
 import report  # noqa: E402
 import sections  # noqa: E402
@@ -33,6 +35,9 @@ def arguments():
                         help="compare with this server, which takes redis-server's options")
     parser.add_argument("--manual", metavar="PROGRAM", nargs="+",
                         help="run `summary` beside each of these servers, and write the table of docs/performance.md")
+    parser.add_argument("--before", metavar="PROGRAM",
+                        help="run the applications beside the peer and this earlier kvstash, and write their table in docs/workers.md")
+    parser.add_argument("--minutes", type=float, default=30, help="the time that --before may take (default 30)")
     parser.add_argument("section", nargs="*", help="run only these; behind `long`, words in capitals name the rows: long SORT MULTI")
     options = parser.parse_args()
     options.words = [word for word in options.section if word.isupper()]
@@ -51,10 +56,14 @@ def arguments():
 def main():
     options = arguments()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # an exception, so that servers are ended
+    harness.balance_by_load()
     if options.manual:
         manual.write_table(options.manual)
         return
     servers.PEER["program"] = options.peer
+    if options.before:
+        application_table.write(options.before, options.minutes)
+        return
     out = report.Report(options.short, options.peer, options.words)
     out.heading()
     for section in sections.SECTIONS:

@@ -309,4 +309,5 @@ def main():
         measure(count)
 
 
+harness.balance_by_load()
 harness.run(main)

@@ -173,4 +173,5 @@ def main():
             row("  " + event, at)
 
 
+harness.balance_by_load()
 harness.run(main)

@@ -118,7 +118,7 @@ def workers(out, short):
              "what they cost more than one is not the server's" % many)
     out.compared_with("one worker")
     with contextlib.ExitStack() as stack:
-        two, one, other = (stack.enter_context(servers.Kvstash(workers=n, cores="0,1")) for n in (2, 1, 1))
+        two, one, other = (stack.enter_context(servers.Kvstash("--worker-balance", "even", workers=n, cores="0,1")) for n in (2, 1, 1))
         filled.fill(keys, two, one, other)
         for pipeline in (1, 16):
             def load(server, *cores):

@@ -145,4 +145,5 @@ def main():
             assert load.dropped == 0
 
 
+harness.balance_by_load()
 harness.run(main)

@@ -92,7 +92,8 @@ def run(out, short):
     out.note("%d vectors of %d dimensions; beside them: the first %d" % (members, DIMS, tenth))
     out.compared_with("a tenth")
     with contextlib.ExitStack() as started:
-        server = started.enter_context(servers.Kvstash(workers=2, region_size=8 << 30))
+        even = ("--worker-balance", "even")  # for a client on each worker
+        server = started.enter_context(servers.Kvstash(*even, workers=2, region_size=8 << 30))
         server.command("SET", NEIGHBOUR, "x")
         made, asked, _ = vectors.generated(server.dir, members, DIMS)
         figures = []

@@ -1,16 +1,18 @@
-// node.cjs NAME PORT UNITS - the loads of ../applications.py that run on Node.js.
+// node.cjs NAME - the loads of ../applications.py that run on Node.js.
 //
+// For each line "PORT UNITS" of its input it does that work and prints the latencies.
 // A load connects, and returns its senders: functions that each do one unit. A load with consumers
 // also says how often these call consumed() for each unit.
 "use strict";
 const assert = require("assert");
 const { EventEmitter, once } = require("events");
 const net = require("net");
+const readline = require("readline");
 const Redis = require("ioredis");
 
-const address = { host: "127.0.0.1", port: Number(process.argv[3]) };
-const units = Number(process.argv[4]);
 const progress = new EventEmitter();
+let address;
+let started = 0;
 let outstanding = 0;
 
 function consumed(count = 1) {
@@ -96,7 +98,7 @@ async function chat() {
 async function rateLimiter() {
     const { RateLimiterRedis } = require("rate-limiter-flexible");
     const limit = c => {
-        const limiter = new RateLimiterRedis({ storeClient: c, points: units, duration: 60 });
+        const limiter = new RateLimiterRedis({ storeClient: c, points: 1e9, duration: 60 });
         return n => limiter.consume(`customer-${n % 5000}`);
     };
     return { senders: (await connect(32)).map(limit) };
@@ -115,7 +117,8 @@ async function pages() {
     const count = 2000;
     const html = Buffer.alloc(30000, "h");
     const visitors = await connect(32);
-    for (let n = 0; n < count; n++) await visitors[0].setex(`html:${n}`, 3600, html);
+    await Promise.all(Array.from({ length: count }, (_, n) =>
+        visitors[n % visitors.length].setex(`html:${n}`, 3600, html)));
     const visit = c => async n => {
         const key = `html:${n * 13 % count}`;
         if (n % 10 === 0) await c.setex(key, 3600, html);
@@ -145,22 +148,30 @@ const LOADS = {
     bull, chat, locks, pages,
 };
 
-async function main() {
-    const { senders, deliveries = 0 } = await LOADS[process.argv[2]]();
+async function work({ senders, deliveries = 0 }, units) {
     const latencies = [];
-    let started = 0;
+    const end = started + units;
     outstanding = units * deliveries;
-    console.log("ready");
-    await once(process.stdin, "data");
     await Promise.all(senders.map(async send => {
-        while (started < units) {
+        while (started < end) {
             const begun = performance.now();
             await send(started++);
             latencies.push(performance.now() - begun);
         }
     }));
     if (outstanding > 0) await once(progress, "drained");
-    process.stdout.write(`${JSON.stringify(latencies)}\n`, () => process.exit(0));
+    return latencies;
+}
+
+async function main() {
+    const loads = {};
+    for await (const line of readline.createInterface({ input: process.stdin })) {
+        const [port, units] = line.split(" ").map(Number);
+        address = { host: "127.0.0.1", port };
+        loads[port] ??= await LOADS[process.argv[2]]();
+        console.log(JSON.stringify(await work(loads[port], units)));
+    }
+    process.exit(0);
 }
 
 main();
