@@ -59,7 +59,6 @@ offload_before_pin(struct conn *c, const struct resp_request *request)
         balance_pin_receiver(w, pin) == w->engine.slot)
         return false;
     c->pin = pin;
-    offload_note(c);
     return true;
 }
 

@@ -57,7 +57,7 @@ void offload_up(struct worker *w);
 /* The last command of the connection is not to run here: its next try is in another place. */
 void offload_note(struct conn *c);
 /* True: this request would tie the client to a worker that has more such clients than another
- * (balance.h). The caller parks it, and it moves there as a long command would. */
+ * (balance.h). The caller treats it as a long command (offload_note), and it moves there. */
 bool offload_before_pin(struct conn *c, const struct resp_request *request);
 /* Does the connection wait for that? */
 static inline bool

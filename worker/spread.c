@@ -58,6 +58,7 @@ surplus(const struct spread_view *v, unsigned width)
 {
     const struct spread_worker *self = &v->worker[v->self];
     unsigned sum = 0;
+    xassert(width > 0);
     for (unsigned i = 0; i < width; i++)
         sum += v->worker[i].load;
     unsigned mean = sum / width;

@@ -321,6 +321,7 @@ run(struct conn *c, const struct resp_request *request, int first, int end)
             hear_first(c->worker);
         if (__builtin_expect(has_pinned, 0) && offload_before_pin(c, &request[i])) {
             progress_end(c);
+            offload_note(c);
             return park(c, request, i, end);
         }
         size_t mark = c->out.len;
