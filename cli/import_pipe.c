@@ -387,7 +387,7 @@ put_item(struct import_pipe *p, const struct item *item)
         return import_pipe_reject(p, item, TOO_LONG);
     if (p->links.primaries != NULL && item->kind == ITEM_COMMAND)
         return import_request_stop(p, "an append-only file cannot be imported into a cluster: load the file into a server and export from there");
-    if (p->links.primaries != NULL && item->kind == ITEM_KEY && item->db != 0)
+    if (p->links.primaries != NULL && (item->kind == ITEM_KEY || item->kind == ITEM_INDEX) && item->db != 0)
         return import_pipe_reject(p, item, "a cluster has only database 0");
     switch (item->kind) {
     case ITEM_KEY:
@@ -395,7 +395,7 @@ put_item(struct import_pipe *p, const struct item *item)
     case ITEM_FUNCTION:
         return put_function(p, item);
     case ITEM_INDEX:
-        return p->links.primaries != NULL ? import_pipe_reject(p, item, "search indexes are not supported in a cluster") : import_index_put(p, item);
+        return import_index_put(p, item);
     case ITEM_COMMAND:
         return import_log_put(p, item);
     }

@@ -174,12 +174,14 @@ is_new_library(struct snapshot *s, unsigned primary, const struct rdb_string *co
 }
 
 /* A primary may have copies of keys whose slot is on its way to it. AUX fields and sizes describe
- * one server, and would be wrong for the file. */
+ * one server, and would be wrong for the file; but all primaries have the same search indexes. */
 static bool
 is_wanted(struct snapshot *s, unsigned primary, const struct rdb_in *in, enum rdb_in_item item)
 {
     if (item == RDB_IN_FUNCTION)
         return is_new_library(s, primary, &in->value);
+    if (item == RDB_IN_AUX)
+        return primary == 0 && rdb_in_aux_is(in, "kvstash-search");
     if (item == RDB_IN_KEY)
         return s->primaries->of_slot[keyslot_of(rdb_string_bytes(&in->key), in->key.len)] ==
             primary;

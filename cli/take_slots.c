@@ -210,8 +210,11 @@ take_copy(struct take *t)
 static bool
 is_the_nodes_own(const struct item *item)
 {
-    static const char *const names[] = {
-        "ping", "replconf", "select", "publish", "spublish", "function", "script"};
+    static const char *const names[] = {"ping", "replconf", "select", "publish", "spublish",
+        "function", "script",
+        /* each node gets these from its own agent */
+        "ft.create", "ft.alter", "ft.synupdate", "ft.dropindex", "ft.aliasadd", "ft.aliasupdate",
+        "ft.aliasdel"};
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
         if (item_word_is(&item->argv[0], names[i]))
             return true;

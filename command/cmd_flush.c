@@ -7,7 +7,9 @@
  */
 #include <string.h>
 
+#include "search/commands/search_cluster.h"
 #include "shm/shm_account.h"
+#include "shm/shm_search.h"
 #include "types/common/cmd_rows.h"
 #include "command/cmd_save.h"
 #include "runtime/exec/cmd_enter.h"
@@ -57,11 +59,38 @@ flush(struct cmd *c, unsigned from, unsigned to)
     return true;
 }
 
+/* For a command that waits afterwards. */
+static bool
+flush_and_commit(struct cmd *c, unsigned from, unsigned to)
+{
+    if (!flush(c, from, to) || !cmd_commit(c))
+        return false;
+    c->engine->exec.changes += c->dirty;
+    c->engine->exec.freed_lazily += c->freed_lazily;
+    engine_publish(c->engine);
+    c->session->awaits_reply = cmd_needs_others(c) ? (int64_t)c->engine->exec.led : 0;
+    return true;
+}
+
+static void
+end_flush(struct cmd *c)
+{
+    if (!search_cluster_flushed(c))
+        return;
+    persist_waited(c, (uint64_t)c->session->awaits_reply);
+    resp_out_ok(c->out);
+}
+
 void
 cmd_flushdb(struct cmd *c)
 {
-    if (flush(c, c->db, c->db + 1))
-        resp_out_ok(c->out);
+    bool has_indexes = search_cluster_is_asked(c) || shm_search_count(c->engine->region) > 0;
+    if (c->inside || !has_indexes || !search_cluster_decides(c)) {
+        if (flush(c, c->db, c->db + 1))
+            resp_out_ok(c->out);
+    } else if (c->session->awaits || flush_and_commit(c, c->db, c->db + 1)) {
+        end_flush(c);
+    }
 }
 
 void
@@ -73,18 +102,10 @@ cmd_flushall(struct cmd *c)
             resp_out_ok(c->out);
         return;
     }
-    if (!c->session->awaits) {
-        if (!flush(c, 0, c->engine->region->databases) || !cmd_commit(c))
-            return;
-        c->engine->exec.changes += c->dirty;
-        c->engine->exec.freed_lazily += c->freed_lazily;
-        engine_publish(c->engine);
-        c->session->awaits_reply = cmd_needs_others(c) ? (int64_t)c->engine->exec.led : 0;
-    }
-    if (!cmd_save_emptied(c))
+    if (!c->session->awaits && !flush_and_commit(c, 0, c->engine->region->databases))
         return;
-    persist_waited(c, (uint64_t)c->session->awaits_reply);
-    resp_out_ok(c->out);
+    if (search_cluster_is_asked(c) || cmd_save_emptied(c))
+        end_flush(c);
 }
 
 /* ---- SWAPDB ------------------------------------------------------------------------------------------------------- */

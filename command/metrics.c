@@ -150,6 +150,26 @@ NUMBER(in_cluster)
     return r->engine->cluster;
 }
 
+NUMBER(fanout_parts)
+{
+    return (double)atomic_load(&cluster_shared(r->engine->control)->fanout.parts);
+}
+
+NUMBER(fanout_bytes)
+{
+    return (double)atomic_load(&cluster_shared(r->engine->control)->fanout.bytes);
+}
+
+NUMBER(fanout_retries)
+{
+    return (double)atomic_load(&cluster_shared(r->engine->control)->fanout.retries);
+}
+
+NUMBER(fanout_failures)
+{
+    return (double)atomic_load(&cluster_shared(r->engine->control)->fanout.failures);
+}
+
 NUMBER(stray_keys)
 {
     return (double)cluster_count_strays(r->engine);

@@ -1,5 +1,6 @@
 /* rows_kvstash.c - KVSTASH, with which kvstash-sentinel speaks to servers; redis-server has no such
  * command. How rows are written: call/command_row.h. */
+#include "replication/cluster/fanout_part.h"
 #include "runtime/clients/cmd_pubsub.h"
 #include "replication/cluster/cluster_tasks.h"
 #include "replication/cluster/cmd_kvstash_map.h"
@@ -7,10 +8,24 @@
 #include "replication/cluster/handover.h"
 #include "replication/replica/cmd_kvstash.h"
 #include "runtime/call/command_table.h"
+#include "search/commands/search_cluster.h"
 
 #define FLAGS (CMD_ADMIN | CMD_NOSCRIPT | CMD_NO_MULTI | CMD_LOADING | CMD_STALE | CMD_ALLOW_BUSY)
+/* These need the data, and may run twice. */
+#define DATA_FLAGS (CMD_ADMIN | CMD_NOSCRIPT | CMD_NO_MULTI | CMD_RESUMES)
+#define PART_ARGS                                                                                  \
+    ARGS(ARG("head", STRING), ARG("context", STRING), ARG("word", STRING, .flags = ARG_MULTIPLE))
 
 const struct command_row command_rows_kvstash[] = {
+    {.name = "kvstash|catalog",
+        .run = cmd_kvstash_catalog,
+        .arity = -2,
+        .flags = DATA_FLAGS | CMD_STALE,
+        .group = "server",
+        .since = "7.0.15",
+        .complexity = "O(N) for N indexes",
+        .summary = "Returns the digest or the text of the definitions of search indexes.",
+        ARGS(TOKEN("text", "TEXT", .flags = ARG_OPTIONAL))},
     {.name = "kvstash|clear",
         .run = cmd_kvstash_clear,
         .arity = -2,
@@ -21,6 +36,15 @@ const struct command_row command_rows_kvstash[] = {
         .summary = "Counts keys in slots that other nodes serve, or deletes them.",
         ARGS(ARG("slots", BLOCK, .flags = ARG_OPTIONAL,
             ARGS(ARG("slots", STRING), ARG("client-id", INTEGER))))},
+    {.name = "kvstash|define",
+        .run = cmd_kvstash_define,
+        .arity = 3,
+        .flags = DATA_FLAGS | CMD_WRITE,
+        .group = "server",
+        .since = "7.0.15",
+        .complexity = "That of the command",
+        .summary = "Changes a search index on this node alone.",
+        ARGS(ARG("command", STRING))},
     {.name = "kvstash|engine",
         .run = cmd_kvstash_engine,
         .arity = -4,
@@ -116,6 +140,15 @@ const struct command_row command_rows_kvstash[] = {
         .complexity = "O(N) for N clients",
         .summary = "Opens a node's connection for publishing here, and closes its earlier ones.",
         ARGS(ARG("node-id", STRING))},
+    {.name = "kvstash|part",
+        .run = cmd_kvstash_part,
+        .arity = -6,
+        .flags = DATA_FLAGS,
+        .group = "server",
+        .since = "7.0.15",
+        .complexity = "That of the command",
+        .summary = "Returns this node's part of a query over the cluster.",
+        PART_ARGS},
     {.name = "kvstash|publish",
         .run = cmd_kvstash_publish,
         .arity = 4,
@@ -188,5 +221,14 @@ const struct command_row command_rows_kvstash[] = {
             ARG("result", ONEOF, .flags = ARG_OPTIONAL,
                 ARGS(TOKEN("done", "DONE"), TOKEN("failed", "FAILED"))),
             ARG("text", STRING, .flags = ARG_OPTIONAL))},
+    {.name = "kvstash|writepart",
+        .run = cmd_kvstash_part,
+        .arity = -6,
+        .flags = DATA_FLAGS | CMD_WRITE,
+        .group = "server",
+        .since = "7.0.15",
+        .complexity = "That of the command",
+        .summary = "Deletes this node's documents of an index that is being dropped.",
+        PART_ARGS},
     {0},
 };

@@ -61,8 +61,6 @@ children_count(struct heritage *h, const struct config_sh *c)
 #define LOADING 0
 #define PROCESS(KIND, name, number, most, count_of, duties) h->count[SHM_PROC_##KIND] = count_of;
 #include "shm/tbl_processes.h"
-    if (config_value(c, PARAM_CLUSTER_ENABLED)) /* a cluster has no search */
-        h->count[SHM_PROC_INDEXER] = 0;
 }
 
 /* ---- the child's life --------------------------------------------------------------------------------------------------- */

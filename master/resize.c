@@ -92,7 +92,7 @@ unsigned
 resize_workers_max(const struct heritage *h, const struct shm_region *r)
 {
     unsigned others = heritage_first(h, SHM_PROC_LOADER) - heritage_workers(h);
-    unsigned room = r->nslots - others - (h->count[SHM_PROC_INDEXER] > 0);
+    unsigned room = r->nslots - others - 1; /* an indexer needs one */
     unsigned most = region_open_workers(r);
     return room < most ? room : most;
 }

@@ -23,6 +23,8 @@ check_database(struct check *k, int argc, const struct resp_arg *argv)
     if (argc != 2 || !ft_text_is(search_text(&argv[0]), "SELECT") ||
         !decimal_read(argv[1].data, argv[1].len, &db) || db < 0)
         return false;
+    if (db > 0 && k->loader->engine->cluster)
+        return ft_fail(&k->work, "it belongs to database %ld, but a cluster has only 0", (long)db);
     return db < databases ||
         ft_fail(&k->work, "it belongs to database %ld, but there are only %u", (long)db, databases);
 }
@@ -60,8 +62,6 @@ load_search_check(
     struct check k = {.loader = l};
     ft_work_begin(&k.work, NULL, NULL);
     bool ok = search_commands_each((struct ft_text){commands, n}, check_command, &k) && k.schema;
-    if (ok && l->engine->cluster)
-        ok = ft_fail(&k.work, "there is no search in cluster mode");
     if (!ok)
         snprintf(why, REPLAY_ERROR_MAX, "the search index \"%.*s\" cannot be loaded: %.110s",
             (int)(k.name.len < 40 ? k.name.len : 40), k.name.bytes ? k.name.bytes : "",

@@ -5,6 +5,7 @@
 #include "runtime/connections/conn_table.h"
 #include "runtime/connections/descriptors.h"
 #include "runtime/connections/handed.h"
+#include "runtime/exec/fanout.h"
 #include "runtime/server/offload.h"
 #include "worker/balance.h"
 #include "worker/beside.h"
@@ -120,7 +121,9 @@ give(struct conn *c)
     }
     int slot = receiver(w, &starts);
     if (slot < 0) {
-        if (clock_ms() - c->offload_since > (starts ? START_MS : FULL_MS))
+        /* A part does not queue: the offload workers may have coordinators that wait for it. */
+        if (clock_ms() - c->offload_since > (starts ? START_MS : FULL_MS) ||
+            (!starts && fanout_is_link(&c->session)))
             keep(c);
         return;
     }

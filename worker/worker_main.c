@@ -43,6 +43,7 @@
 #include "worker/moves.h"
 #include "worker/offload.h"
 #include "worker/relays.h"
+#include "worker/remote_wake.h"
 #include "worker/takeover.h"
 #include "worker/tls.h"
 #include "worker/turn.h"
@@ -344,6 +345,7 @@ start_watchers(struct worker *w)
     ev_io_start(w->loop, &w->orders);
     ev_io_start(w->loop, &w->wake);
     turn_start(w);
+    remote_wake_start(w);
     waits_start(w);
     relays_start(w);
     accept_start(w);

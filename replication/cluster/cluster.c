@@ -11,6 +11,8 @@
 #include "replication/cluster/cluster_leave.h"
 #include "replication/cluster/cluster_route.h"
 #include "replication/cluster/cluster_text.h"
+#include "replication/cluster/fanout_link.h"
+#include "replication/cluster/fanout_query.h"
 #include "replication/cluster/handover.h"
 #include "replication/replica/managed.h"
 #include "runtime/config/config.h"
@@ -31,6 +33,7 @@ start(struct control_sh *c)
     atomic_store(&cluster_shared(c)->now, 0);
     atomic_store(&cluster_shared(c)->fills, 0);
     atomic_store(&cluster_shared(c)->strays, 0);
+    memset(&cluster_shared(c)->fanout, 0, sizeof cluster_shared(c)->fanout);
 }
 
 static bool
@@ -42,10 +45,25 @@ open_engine(struct engine *e)
 }
 
 static void
+close_engine(struct engine *e)
+{
+    (void)e;
+    fanout_link_close_idle(0);
+}
+
+static void
 regular(struct engine *e)
 {
     if (e->cluster)
         cluster_leave(e);
+    fanout_query_tidy();
+}
+
+static void
+end_session(struct engine *e, struct session *s)
+{
+    fanout_query_end(s);
+    handover_session_end(e, s);
 }
 
 const struct part part_cluster = {.name = "cluster",
@@ -55,7 +73,9 @@ const struct part part_cluster = {.name = "cluster",
     .start = start,
     .open = open_engine,
     .regular = regular,
-    .session_end = handover_session_end,
+    .close = close_engine,
+    .session = sizeof(struct fanout_session),
+    .session_end = end_session,
     .request_end = cluster_request_end};
 
 /* ---- reading --------------------------------------------------------------------------------- */

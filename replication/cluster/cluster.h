@@ -21,10 +21,13 @@
 #include "runtime/server/control.h"
 
 struct cluster_sh {
-    _Atomic uint64_t now;         /* C: map[now % 2] counts; 0: there is none */
-    _Atomic uint32_t hands_left;  /* C: 1: who had slots handed over has gone (handover.h) */
-    _Atomic uint64_t fills;       /* C: the client that copies slots to this node; 0: none did */
-    _Atomic uint64_t strays;      /* C: keys that KVSTASH STRAYS found last */
+    _Atomic uint64_t now;        /* C: map[now % 2] counts; 0: there is none */
+    _Atomic uint32_t hands_left; /* C: 1: who had slots handed over has gone (handover.h) */
+    _Atomic uint64_t fills;      /* C: the client that copies slots to this node; 0: none did */
+    _Atomic uint64_t strays;     /* C: keys that KVSTASH STRAYS found last */
+    struct {
+        _Atomic uint64_t parts, bytes, retries, failures;
+    } fanout;                     /* C: counts of this node as a coordinator (fanout_query.h) */
     struct cluster_map_sh map[2]; /* last: has no memory before there is a map */
 };
 

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "lib/base/keyslot.h"
+#include "replication/cluster/fanout_query.h"
 #include "runtime/clients/cmd_self.h"
 #include "replication/cluster/cluster.h"
 #include "replication/cluster/cluster_address.h"
@@ -422,7 +423,8 @@ count_elsewhere(const struct engine *e)
 const struct exec_cluster cluster_questions = {.has_keys = has_keys,
     .refuses_call = refuses_call,
     .is_elsewhere = is_elsewhere,
-    .count_elsewhere = count_elsewhere};
+    .count_elsewhere = count_elsewhere,
+    .fanout = &cluster_fanout};
 
 /* ---- what a client says of its requests ------------------------------------------------------ */
 

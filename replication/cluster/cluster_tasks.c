@@ -1,9 +1,11 @@
 /* cluster_tasks.c - see cluster_tasks.h. */
 #include "replication/cluster/cluster_tasks.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/base/base64.h"
 #include "lib/base/clock.h"
 #include "replication/cluster/cluster.h"
 #include "runtime/config/config.h"
@@ -76,10 +78,14 @@ lets_leave(const char *words)
 
 /* Returns its id; 0: there is no room. */
 static uint64_t
-add(struct engine *e, const uint64_t *slots, const char *format, va_list words)
+add(struct engine *e, const uint64_t *slots, const struct buf *long_word, const char *format,
+    va_list words)
 {
     config_enter(e);
     struct cluster_task_sh *t = free_place(e);
+    const size_t len = long_word ? long_word->len : 0;
+    if (t && len > 0 && !shm_back(e->region, answer_of(e, t), len))
+        t = NULL;
     uint64_t id = t ? ++tasks_of(e)->last : 0;
     if (t) {
         t->id = 0;
@@ -87,6 +93,9 @@ add(struct engine *e, const uint64_t *slots, const char *format, va_list words)
         t->state = CLUSTER_TASK_OPEN;
         t->worker = e->slot;
         t->until_ms = clock_ms() + (lets_leave(format) ? CLUSTER_LEAVE_MS : CLUSTER_TASK_MS);
+        t->long_word = (uint32_t)len;
+        if (len > 0)
+            memcpy(answer_of(e, t), long_word->data, len);
         t->ranges = slots != NULL;
         if (slots)
             memcpy(t->slots, slots, sizeof t->slots);
@@ -109,7 +118,7 @@ cluster_tasks_ask(struct cmd *c, const uint64_t *slots, const char *format, ...)
         return;
     }
     va_start(ap, format);
-    uint64_t id = add(c->engine, slots, format, ap);
+    uint64_t id = add(c->engine, slots, NULL, format, ap);
     va_end(ap);
     c->again = id != 0;
     if (id)
@@ -123,7 +132,7 @@ cluster_tasks_give(struct engine *e, const char *format, ...)
 {
     va_list ap;
     va_start(ap, format);
-    uint64_t id = add(e, NULL, format, ap);
+    uint64_t id = add(e, NULL, NULL, format, ap);
     va_end(ap);
     return id;
 }
@@ -182,6 +191,55 @@ cluster_tasks_wait_for(struct cmd *c, cluster_tasks_reply *as)
     return true;
 }
 
+__attribute__((format(printf, 3, 4))) static uint64_t
+add_long(struct engine *e, const struct buf *long_word, const char *format, ...)
+{
+    va_list ap;
+    va_start(ap, format);
+    uint64_t id = add(e, NULL, long_word, format, ap);
+    va_end(ap);
+    return id;
+}
+
+void
+cluster_tasks_change_catalog(struct cmd *c, uint64_t digest, const struct buf *command)
+{
+    struct buf word = {0};
+    if (c->inside) {
+        cmd_error(c, "ERR in a cluster a transaction or a script cannot change a search index");
+        return;
+    }
+    if (command && command->len > (size_t)CLUSTER_TASK_ANSWER / 4 * 3) {
+        cmd_error(c, "ERR in a cluster this command is limited to 48 KiB: divide it into several");
+        return;
+    }
+    if (command)
+        base64_encode(&word, command->data, command->len);
+    if (buf_failed(&word) || (command && buf_failed(command))) {
+        c->tx->want = SHM_WANT_HEAP;
+    } else {
+        /* If all places are taken, the command starts over; they are free within CLUSTER_TASK_MS. */
+        c->session->awaits = add_long(c->engine, &word, "CATALOG %" PRIu64, digest);
+        c->again = command || c->session->awaits;
+    }
+    buf_destroy(&word);
+}
+
+static void
+reply_unless_outdated(struct cmd *c, const char *text)
+{
+    if (strcmp(text, "OUTDATED") != 0)
+        resp_out_ok(c->out);
+}
+
+void
+cluster_tasks_await_catalog(struct cmd *c)
+{
+    const size_t mark = c->out->buf->len;
+    cluster_tasks_wait_for(c, reply_unless_outdated);
+    c->again = c->out->buf->len == mark && !buf_failed(c->out->buf);
+}
+
 /* ---- the agent ------------------------------------------------------------------------------- */
 
 /* Under CONFIG: the oldest one that this agent has not fetched, and no answer was given to. */
@@ -223,7 +281,9 @@ reply_task(struct cmd *c, const struct cluster_task_sh *t)
     }
     for (unsigned from = 0, to; t->ranges && next_range(t->slots, &from, &to); from = to, n++)
         resp_out_bulkf(c->out, "%u-%u", from, to - 1);
-    resp_out_deferred_array(c->out, place, n);
+    if (t->long_word > 0)
+        resp_out_bulk(c->out, answer_of(c->engine, t), t->long_word);
+    resp_out_deferred_array(c->out, place, n + (t->long_word > 0));
 }
 
 static void

@@ -33,6 +33,7 @@ struct cluster_task_sh {
     uint32_t state;                /* enum cluster_task_state */
     uint32_t worker;               /* slot of the one whose client waits */
     uint32_t ranges;               /* 1: its words end with the slots */
+    uint32_t long_word;            /* bytes of a last word, which lies in the answer's place */
     char words[CLUSTER_TASK_TEXT]; /* with blanks between them */
     uint64_t slots[CLUSTER_SLOTS / 64];
 };
@@ -57,6 +58,10 @@ void cluster_tasks_ask(struct cmd *c, const uint64_t *slots, const char *format,
 uint64_t cluster_tasks_give(struct engine *e, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 enum cluster_task_state cluster_tasks_take(struct engine *e, uint64_t id);
+
+/* Members of struct fanout. The task is CATALOG digest [the command in base64]. */
+void cluster_tasks_change_catalog(struct cmd *c, uint64_t digest, const struct buf *command);
+void cluster_tasks_await_catalog(struct cmd *c);
 
 command_fn cmd_kvstash_task;
 

@@ -7,6 +7,7 @@
 #include "runtime/acl/acl_audit.h"
 #include "runtime/acl/acl_check.h"
 #include "runtime/acl/acl_log.h"
+#include "runtime/call/command_table.h"
 #include "runtime/server/check.h"
 
 static struct command_request
@@ -151,4 +152,16 @@ acl_permit_log_key(const struct cmd *c, const char *name, size_t len)
                                                        : ACL_TOPLEVEL;
     acl_log_add(e, c->session, ACL_DENIED_KEY, context, key.text, key.len, NULL, 0);
     acl_audit(e, c->session, "refused key", NULL, &key);
+}
+
+bool
+acl_permit_node(struct cmd *c)
+{
+    static const struct resp_arg psync[] = {
+        {.data = "psync", .len = 5}, {.data = "?", .len = 1}, {.data = "-1", .len = 2}};
+    if (!acl_permit_is_limited(c->session) ||
+        acl_permit_tells(c, command_find_row("psync", 5), 3, psync))
+        return true;
+    cmd_error(c, "NOPERM this command needs the permission to run PSYNC");
+    return false;
 }

@@ -39,4 +39,8 @@ void acl_permit_log_key(const struct cmd *c, const char *name, size_t len);
 /* May a client that tracks be told that these keys of a database have changed? */
 bool acl_permit_tracked(const struct session *s, unsigned db, const struct acl_keys *keys);
 
+/* For commands between nodes that skip the checks of keys: the user must be allowed to run PSYNC,
+ * which gives all keys too. False: an error was replied. */
+bool acl_permit_node(struct cmd *c);
+
 #endif

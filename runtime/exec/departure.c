@@ -241,19 +241,32 @@ departure_any(const struct control_sh *c)
     return n > 0;
 }
 
-uint32_t
-departure_slot_keys(const struct engine *e, unsigned slot)
+static uint32_t
+count_in_slot(const struct engine *e, unsigned slot, uint64_t without_marks)
 {
-    uint32_t here = *(volatile uint32_t *)&e->region->keyslots[slot], n = 0;
-    for (unsigned w = 0; w < e->control->workers && here == 0; w++) {
+    uint32_t n = 0;
+    for (unsigned w = 0; w < e->control->workers; w++) {
         struct departure_sh *t = table_of(e->control, w);
         unsigned used = atomic_load(&t->used);
         for (unsigned i = 0; i < used && i < DEPARTURE_MAX; i++) {
             uint64_t key = atomic_load(&t->key[i]);
-            n += key != 0 && shm_table_keyslot(key) == slot;
+            n += key != 0 && !(key & without_marks) && shm_table_keyslot(key) == slot;
         }
     }
-    return here ? here : n;
+    return n;
+}
+
+uint32_t
+departure_slot_keys(const struct engine *e, unsigned slot)
+{
+    uint32_t here = *(volatile uint32_t *)&e->region->keyslots[slot];
+    return here ? here : count_in_slot(e, slot, 0);
+}
+
+uint32_t
+departure_count(const struct engine *e, unsigned slot)
+{
+    return count_in_slot(e, slot, GOES);
 }
 
 bool

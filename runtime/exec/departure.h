@@ -86,4 +86,7 @@ uint32_t departure_slot_keys(const struct engine *e, unsigned slot);
 /* Is the key this server's? there: it was found. */
 bool departure_is_here(const struct engine *e, uint64_t position, bool there);
 
+/* How many keys of the slot are being sent and have not gone, also deleted ones. */
+uint32_t departure_count(const struct engine *e, unsigned slot);
+
 #endif

@@ -28,6 +28,7 @@ struct exec_cluster {
     bool (*is_elsewhere)(const struct engine *e, uint64_t position);
     /* How many such keys are there? */
     uint64_t (*count_elsewhere)(const struct engine *e);
+    const struct fanout *fanout; /* fanout.h */
 };
 
 /* Has this node the position's slot for itself, and serves it? Only in a cluster. */

@@ -25,6 +25,25 @@ static struct {
     unsigned n;
 } inherited;
 
+static struct {
+    remote_watch_fn *watch;
+    void *arg;
+} watcher;
+
+void
+remote_set_watcher(remote_watch_fn *watch, void *arg)
+{
+    watcher.watch = watch;
+    watcher.arg = arg;
+}
+
+void
+remote_watch(struct remote *r)
+{
+    if (watcher.watch)
+        watcher.watch(watcher.arg, r, true);
+}
+
 void
 remote_init(struct remote *r)
 {
@@ -77,6 +96,8 @@ void
 remote_close(struct remote *r)
 {
     int error = errno;
+    if (r->watcher)
+        watcher.watch(watcher.arg, r, false);
     if (r->ssl) {
         if (!r->ended && SSL_is_init_finished(r->ssl))
             SSL_shutdown(r->ssl); /* says goodbye, as far as the socket takes it */
@@ -117,6 +138,7 @@ static bool
 receive_plain(struct remote *r, bool *moved)
 {
     ssize_t n;
+    unsigned calls = 0;
     do {
         if (!buf_reserve(&r->in, RECEIVE)) {
             errno = ENOMEM;
@@ -127,7 +149,7 @@ receive_plain(struct remote *r, bool *moved)
             r->in.len += (size_t)n;
             *moved = true;
         }
-    } while (n == (ssize_t)RECEIVE);
+    } while (n == (ssize_t)RECEIVE && ++calls < MOVE_RECORDS);
     if (n == 0)
         errno = ECONNRESET;
     return n > 0 || would_wait(n);

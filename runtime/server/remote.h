@@ -39,6 +39,7 @@ struct remote {
     bool connected;
     struct buf out; /* what is still to be sent */
     struct buf in;
+    void *watcher;                   /* remote_watch_fn's own */
     struct sockaddr_storage address; /* of the other server */
     socklen_t address_len;
     enum remote_transport transport; /* nothing of `out` leaves while it is EITHER */
@@ -72,5 +73,11 @@ bool remote_line(struct remote *r, char *line, size_t cap);
 void remote_inherit(int fd);
 /* Have the others read all? late: it does not matter any more. */
 bool remote_inherited_ended(bool late);
+
+/* Has parked commands run again when the next bytes arrive. Not for REMOTE_EITHER. */
+void remote_watch(struct remote *r);
+/* The process's event loop does that. `wanted` is false before the socket is closed. */
+typedef void remote_watch_fn(void *arg, struct remote *r, bool wanted);
+void remote_set_watcher(remote_watch_fn *watch, void *arg);
 
 #endif

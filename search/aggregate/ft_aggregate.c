@@ -7,6 +7,7 @@
 
 #include "search/aggregate/ft_fusion.h"
 #include "search/aggregate/ft_group.h"
+#include "search/aggregate/ft_pipeline.h"
 #include "search/aggregate/ft_reducers.h"
 #include "search/base/ft_top.h"
 
@@ -99,22 +100,10 @@ ft_hybrid_read(struct ft_aggregate *a, const struct ft_schema *schema, const str
 
 /* ---- loading ---- */
 
-struct pipeline {
-    const struct ft_plan *plan;
-    const struct ft_view *view;
-    const struct ft_frame *frame;
-    struct ft_records rows;
-    uint64_t total;
-    enum { UNLOADED, WANTED, LOADED } * states; /* of the slots of the first frame */
-    struct ft_record *row;                      /* whose key is being read */
-    struct ft_row *shown;                       /* LOAD * adds the fields of a hash to it */
-    struct ft_work *work;
-};
-
 static bool
 add_match(void *pipeline, const struct ft_match *match)
 {
-    struct pipeline *p = pipeline;
+    struct ft_pipeline *p = pipeline;
     struct ft_value *values = ft_alloc(p->work, p->frame->count, sizeof *values);
     if (!values || !(p->rows.at = ft_grow(p->work, p->rows.at, p->rows.count, sizeof *p->rows.at)))
         return false;
@@ -125,11 +114,11 @@ add_match(void *pipeline, const struct ft_match *match)
 static bool
 load_from_key(void *pipeline, const struct ft_source *source)
 {
-    struct pipeline *p = pipeline;
+    struct ft_pipeline *p = pipeline;
     bool all_matches = p->plan->query->options.dialect >= 3;
     for (uint32_t i = 0; i < p->frame->count; i++) {
         const struct ft_slot *slot = &p->frame->slots[i];
-        if (p->states[i] == WANTED && slot->origin == FT_FROM_KEY &&
+        if (p->states[i] == FT_WANTED && slot->origin == FT_FROM_KEY &&
             !ft_property_load(&slot->property, source, all_matches, &p->row->values[i], p->work))
             return false;
     }
@@ -156,7 +145,7 @@ load_if_null(void *arg, const struct ft_source *source)
 }
 
 static bool
-load_slot(struct pipeline *p, uint32_t number)
+load_slot(struct ft_pipeline *p, uint32_t number)
 {
     const struct ft_slot *slot = &p->frame->slots[number];
     struct ft_reader reader = {
@@ -167,10 +156,12 @@ load_slot(struct pipeline *p, uint32_t number)
         if (slot->origin == FT_FROM_INDEX) {
             struct null_check check = {&slot->property, value, p->work};
             if (ft_reader_read(&reader, match, value, p->work) && value->kind == FT_ABSENT &&
-                slot->is_operand && p->view->schema->on_json)
+                slot->is_operand && p->plan->query->schema->on_json)
                 ft_match_read_key(p->view, match, load_if_null, &check, p->work);
         } else if (slot->origin == FT_SCORE) {
             *value = ft_number(match->score);
+        } else if (!p->view) {
+            *value = ft_string(match->key);
         } else {
             value->kind = FT_STRING;
             ft_segment_key(
@@ -181,20 +172,19 @@ load_slot(struct pipeline *p, uint32_t number)
 }
 
 static void
-want_slot(struct pipeline *p, uint32_t number)
+want_slot(struct ft_pipeline *p, uint32_t number)
 {
-    if (p->frame == &p->plan->frame && p->states[number] == UNLOADED)
-        p->states[number] = WANTED;
+    if (p->frame == &p->plan->frame && p->states[number] == FT_UNLOADED)
+        p->states[number] = FT_WANTED;
 }
 
-/* Reads each row's key once for all wanted slots. */
-static bool
-load_wanted(struct pipeline *p)
+bool
+ft_pipeline_load(struct ft_pipeline *p)
 {
     const struct ft_frame *first = &p->plan->frame;
     bool reads_keys = false;
     for (uint32_t i = 0; i < first->count; i++) {
-        if (p->states[i] != WANTED || first->slots[i].origin == FT_COMPUTED)
+        if (p->states[i] != FT_WANTED || first->slots[i].origin == FT_COMPUTED)
             continue;
         if (first->slots[i].origin == FT_FROM_KEY)
             reads_keys = true;
@@ -207,15 +197,15 @@ load_wanted(struct pipeline *p)
             return false;
     }
     for (uint32_t i = 0; i < first->count; i++)
-        if (p->states[i] == WANTED)
-            p->states[i] = LOADED;
+        if (p->states[i] == FT_WANTED)
+            p->states[i] = FT_LOADED;
     return ft_step(p->work, first->count);
 }
 
 /* ---- steps ---- */
 
 static bool
-run_expression(struct pipeline *p, const struct ft_step *step)
+run_expression(struct ft_pipeline *p, const struct ft_step *step)
 {
     size_t kept = 0;
     for (size_t i = 0; i < p->rows.count; i++) {
@@ -258,7 +248,7 @@ compare_records(const void *p, const void *q, void *arg)
 }
 
 static bool
-run_sort(struct pipeline *p, const struct ft_step *step)
+run_sort(struct ft_pipeline *p, const struct ft_step *step)
 {
     struct sorter sorter = {step, p->work};
     struct ft_top top = {step->limit, sizeof *p->rows.at, compare_records, &sorter, NULL, 0};
@@ -279,12 +269,12 @@ run_limit(struct ft_records *rows, const struct ft_step *step)
         left ? rows->at + step->offset : NULL, left < step->limit ? left : step->limit};
 }
 
-static bool
-run_step(struct pipeline *p, const struct ft_step *step)
+bool
+ft_pipeline_step(struct ft_pipeline *p, const struct ft_step *step)
 {
     for (uint32_t i = 0; i < step->input_count; i++)
         want_slot(p, step->inputs[i]);
-    if (!load_wanted(p))
+    if (!ft_pipeline_load(p))
         return false;
     switch (step->kind) {
     case FT_APPLY:
@@ -325,7 +315,7 @@ order_shows(const struct ft_plan *plan)
 }
 
 static bool
-find_rows(struct pipeline *p)
+find_rows(struct ft_pipeline *p)
 {
     const struct ft_plan *plan = p->plan;
     if (plan->fusion)
@@ -357,7 +347,7 @@ keep_value(struct ft_value *v, struct ft_work *w)
 }
 
 static bool
-show_cell(struct pipeline *p, struct ft_text name, struct ft_value value)
+show_cell(struct ft_pipeline *p, struct ft_text name, struct ft_value value)
 {
     struct ft_row *row = p->shown;
     if (!keep_value(&value, p->work) ||
@@ -370,7 +360,7 @@ show_cell(struct pipeline *p, struct ft_text name, struct ft_value value)
 static bool
 show_hash_field(void *pipeline, struct ft_text name, struct ft_text value)
 {
-    struct pipeline *p = pipeline;
+    struct ft_pipeline *p = pipeline;
     for (uint32_t i = 0; i < p->frame->count; i++)
         if (!p->frame->slots[i].hidden && ft_text_equal(p->frame->slots[i].name, name))
             return true;
@@ -381,13 +371,25 @@ show_hash_field(void *pipeline, struct ft_text name, struct ft_text value)
 static bool
 show_hash(void *pipeline, const struct ft_source *source)
 {
-    struct pipeline *p = pipeline;
+    struct ft_pipeline *p = pipeline;
     source->each_field(source->arg, show_hash_field, p);
     return !p->work->stop;
 }
 
 static bool
-show_row(struct pipeline *p, const struct ft_record *row)
+show_all_fields(struct ft_pipeline *p, const struct ft_record *row)
+{
+    if (p->view)
+        return ft_match_read_key(p->view, &row->match, show_hash, p, p->work);
+    const struct ft_value *hash = &row->values[p->frame->count];
+    for (size_t i = 0; i + 1 < hash->count; i += 2)
+        if (!show_hash_field(p, hash->items[i].text, hash->items[i + 1].text))
+            return false;
+    return true;
+}
+
+static bool
+show_row(struct ft_pipeline *p, const struct ft_record *row)
 {
     for (uint32_t i = 0; i < p->frame->count; i++) {
         const struct ft_slot *slot = &p->frame->slots[i];
@@ -395,34 +397,54 @@ show_row(struct pipeline *p, const struct ft_record *row)
             !show_cell(p, slot->name, row->values[i]))
             return false;
     }
-    bool shows_hash = p->plan->load_all && p->frame == &p->plan->frame && !p->view->schema->on_json;
-    return ft_step(p->work, 1 + p->frame->count) &&
-        (!shows_hash || ft_match_read_key(p->view, &row->match, show_hash, p, p->work));
+    bool shows_hash = p->plan->load_all && p->frame == &p->plan->frame &&
+        !p->plan->query->schema->on_json;
+    return ft_step(p->work, 1 + p->frame->count) && (!shows_hash || show_all_fields(p, row));
+}
+
+bool
+ft_pipeline_begin(struct ft_pipeline *p, const struct ft_plan *plan, const struct ft_view *view,
+    struct ft_work *w)
+{
+    *p = (struct ft_pipeline){.plan = plan, .view = view, .frame = &plan->frame, .work = w};
+    p->states = ft_alloc(w, plan->frame.count, sizeof *p->states);
+    return p->states != NULL;
+}
+
+bool
+ft_pipeline_find(struct ft_pipeline *p)
+{
+    const bool done = find_rows(p);
+    p->total = p->rows.count;
+    return done;
+}
+
+bool
+ft_pipeline_finish(struct ft_pipeline *p, uint32_t first_step, struct ft_table *table)
+{
+    for (uint32_t i = first_step; i < p->plan->step_count; i++)
+        if (!ft_pipeline_step(p, &p->plan->steps[i]))
+            return false;
+    for (uint32_t i = 0; i < p->frame->count; i++)
+        if (!p->frame->slots[i].hidden)
+            want_slot(p, i);
+    *table = (struct ft_table){
+        p->total, ft_alloc(p->work, p->rows.count, sizeof *table->rows), p->rows.count};
+    if (!table->rows || !ft_pipeline_load(p))
+        return false;
+    for (size_t i = 0; i < p->rows.count; i++) {
+        p->shown = &table->rows[i];
+        if (!show_row(p, &p->rows.at[i]))
+            return false;
+    }
+    return true;
 }
 
 bool
 ft_aggregate_run(const struct ft_aggregate *a, const struct ft_view *view, struct ft_table *table,
     struct ft_work *w)
 {
-    const struct ft_plan *plan = a->plan;
-    struct pipeline p = {.plan = plan, .view = view, .frame = &plan->frame, .work = w};
-    if (!(p.states = ft_alloc(w, plan->frame.count, sizeof *p.states)) || !find_rows(&p))
-        return false;
-    p.total = p.rows.count;
-    for (uint32_t i = 0; i < plan->step_count; i++)
-        if (!run_step(&p, &plan->steps[i]))
-            return false;
-    for (uint32_t i = 0; i < p.frame->count; i++)
-        if (!p.frame->slots[i].hidden)
-            want_slot(&p, i);
-    *table = (struct ft_table){
-        p.total, ft_alloc(w, p.rows.count, sizeof *table->rows), p.rows.count};
-    if (!table->rows || !load_wanted(&p))
-        return false;
-    for (size_t i = 0; i < p.rows.count; i++) {
-        p.shown = &table->rows[i];
-        if (!show_row(&p, &p.rows.at[i]))
-            return false;
-    }
-    return true;
+    struct ft_pipeline p;
+    return ft_pipeline_begin(&p, a->plan, view, w) && ft_pipeline_find(&p) &&
+        ft_pipeline_finish(&p, 0, table);
 }

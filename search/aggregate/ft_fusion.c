@@ -270,36 +270,42 @@ rank_match(void *ranking, const struct ft_match *match)
     return !ft_top_wants(&r->top, match) || ft_top_add(&r->top, match, r->work);
 }
 
-/* The nearest come in their order, and are not more than the window. */
-static bool
-list_match(void *ranking, const struct ft_match *match)
-{
-    struct ranking *r = ranking;
-    return ft_top_add(&r->top, match, r->work);
-}
-
-/* Appends a record for each match of one side, with that side's share of the score. */
-static bool
-add_side(const struct ft_plan *plan, const struct ft_view *view, enum side side,
+/* The nearest are never more than the window. */
+bool
+ft_fusion_find(const struct ft_plan *plan, const struct ft_view *view, unsigned list,
     struct ft_records *rows, struct ft_work *w)
 {
     const struct ft_fusion *f = plan->fusion;
-    struct ranking r = {{side == TEXT ? (size_t)f->window : SIZE_MAX, sizeof(struct ft_match),
-                            compare_scores, NULL, NULL, 0},
-        w};
-    if (side == TEXT ? !ft_matches_each(plan->query, view, true, rank_match, &r, w) ||
-                !ft_top_sort(&r.top, w)
-                     : !ft_matches_each(f->vector_query, view, false, list_match, &r, w))
+    const struct ft_query *q = list == TEXT ? plan->query : f->vector_query;
+    struct ranking r = {
+        {(size_t)f->window, sizeof(struct ft_match), compare_scores, NULL, NULL, 0}, w};
+    if (!ft_matches_each(q, view, list == TEXT, rank_match, &r, w))
+        return false;
+    *rows = (struct ft_records){ft_alloc(w, r.top.count + 1, sizeof *rows->at), r.top.count};
+    for (size_t i = 0; rows->at && i < r.top.count && ft_step(w, 2 + plan->frame.count); i++)
+        rows->at[i] = (struct ft_record){((struct ft_match *)r.top.items)[i],
+            ft_alloc(w, plan->frame.count, sizeof *rows->at->values)};
+    return !w->stop;
+}
+
+/* Appends the best records of one side, with that side's share of the score. */
+static bool
+add_side(const struct ft_plan *plan, struct ft_records list, enum side side,
+    struct ft_records *rows, struct ft_work *w)
+{
+    const struct ft_fusion *f = plan->fusion;
+    const size_t most = side == TEXT ? (size_t)f->window : f->vector_query->k;
+    if (!ft_sort(w, list.at, list.count, sizeof *list.at,
+            side == TEXT ? compare_scores : ft_match_compare_distance, NULL))
         return false;
     bool is_l2 = f->vector_query->nearest->field->vector.metric == FT_L2;
-    for (size_t i = 0; i < r.top.count; i++) {
-        struct ft_record row = {((struct ft_match *)r.top.items)[i],
-            ft_alloc(w, plan->frame.count, sizeof *row.values)};
+    for (size_t i = 0; i < list.count && i < most; i++) {
+        struct ft_record row = list.at[i];
         double distance = row.match.distance;
         double score = side == TEXT ? row.match.score
             : is_l2                 ? 1 / (1 + distance)
                                     : 1 - distance / 2;
-        if (!row.values || !(rows->at = ft_grow(w, rows->at, rows->count, sizeof row)))
+        if (!(rows->at = ft_grow(w, rows->at, rows->count, sizeof row)))
             return false;
         if (f->score_slots[side] != FT_NO_SLOT)
             row.values[f->score_slots[side]] = ft_number(score);
@@ -313,7 +319,18 @@ bool
 ft_fusion_run(const struct ft_plan *plan, const struct ft_view *view, struct ft_records *rows,
     struct ft_work *w)
 {
-    if (!add_side(plan, view, TEXT, rows, w) || !add_side(plan, view, VECTOR, rows, w) ||
+    struct ft_records lists[FT_FUSION_LISTS];
+    return ft_fusion_find(plan, view, TEXT, &lists[TEXT], w) &&
+        ft_fusion_find(plan, view, VECTOR, &lists[VECTOR], w) &&
+        ft_fusion_join(plan, lists, rows, w);
+}
+
+bool
+ft_fusion_join(const struct ft_plan *plan, struct ft_records lists[FT_FUSION_LISTS],
+    struct ft_records *rows, struct ft_work *w)
+{
+    if (!add_side(plan, lists[TEXT], TEXT, rows, w) ||
+        !add_side(plan, lists[VECTOR], VECTOR, rows, w) ||
         !ft_sort(w, rows->at, rows->count, sizeof *rows->at, compare_documents, NULL))
         return false;
     size_t kept = 0;

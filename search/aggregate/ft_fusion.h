@@ -22,4 +22,12 @@ bool ft_fusion_read(struct ft_plan *plan, const struct ft_schema *schema,
 bool ft_fusion_run(const struct ft_plan *plan, const struct ft_view *view, struct ft_records *rows,
     struct ft_work *w);
 
+/* The same in two steps. List 0 has the best matches of the text, list 1 those of the vector. A list
+ * that is joined may have those of several shards, in any order. */
+#define FT_FUSION_LISTS 2u
+bool ft_fusion_find(const struct ft_plan *plan, const struct ft_view *view, unsigned list,
+    struct ft_records *rows, struct ft_work *w);
+bool ft_fusion_join(const struct ft_plan *plan, struct ft_records lists[FT_FUSION_LISTS],
+    struct ft_records *rows, struct ft_work *w);
+
 #endif

@@ -54,7 +54,11 @@ struct ft_sort_key {
 
 struct ft_reducer_kind;
 
+/* In a cluster each shard may reduce its own rows, and the coordinator combine these results. */
+enum ft_phase { FT_WHOLE, FT_PARTIAL, FT_COMBINE };
+
 struct ft_reducer {
+    enum ft_phase phase;
     struct ft_text function, alias; /* as they are written; the alias is optional */
     struct ft_args arguments;
     const struct ft_reducer_kind *kind;

@@ -234,12 +234,58 @@ gather_inputs(struct reduction *r)
 }
 
 bool
+ft_reducer_can_combine(const struct ft_reducer *r)
+{
+    bool (*const run)(struct reduction *) = r->kind->run;
+    return run == reduce_count || run == reduce_sum || run == reduce_average || run == reduce_min ||
+        run == reduce_max;
+}
+
+/* A list of two numbers: the result, for AVG the sum; and how many values it stands for. */
+static bool
+reduce_partially(struct reduction *r)
+{
+    const struct ft_reducer_kind *kind = r->reducer->kind;
+    struct ft_value *pair = ft_alloc_raw(r->work, 2, sizeof *pair);
+    if (!pair || !(kind->run == reduce_average ? reduce_sum : kind->run)(r))
+        return false;
+    pair[0] = r->result;
+    pair[1] = ft_number((double)(kind->input == NO_INPUT ? r->row_count : r->count));
+    return ft_list(pair, 2, &r->result, r->work);
+}
+
+static bool
+combine_partials(struct reduction *r)
+{
+    bool (*const run)(struct reduction *) = r->reducer->kind->run;
+    double total = 0;
+    if (!(r->values = ft_scratch(r->work, r->row_count, sizeof *r->values)))
+        return false;
+    for (size_t i = 0; i < r->row_count; i++) {
+        const struct ft_value *pair = &r->rows[i][r->reducer->input];
+        if (pair->kind != FT_LIST || pair->count != 2 || pair->items[0].kind != FT_NUMBER ||
+            pair->items[1].kind != FT_NUMBER)
+            return ft_fail(r->work, "ERR a shard's result of REDUCE is damaged");
+        if (pair->items[1].number > 0)
+            r->values[r->count++] = pair->items[0];
+        total += pair->items[1].number;
+    }
+    if (run == reduce_min || run == reduce_max)
+        return run(r);
+    reduce_sum(r);
+    r->result.number /= run == reduce_average && total > 0 ? total : 1;
+    return true;
+}
+
+bool
 ft_reducer_run(const struct ft_reducer *r, struct ft_value *const *rows, size_t count,
     struct ft_value *result, struct ft_work *w)
 {
     struct reduction reduction = {r, rows, count, NULL, 0, {.kind = FT_NULL}, w};
     struct ft_arena mark = w->scratch;
-    bool done = (r->kind->input <= ROWS || gather_inputs(&reduction)) && r->kind->run(&reduction);
+    bool done = r->phase == FT_COMBINE ? combine_partials(&reduction)
+                                       : (r->kind->input <= ROWS || gather_inputs(&reduction)) &&
+            (r->phase == FT_PARTIAL ? reduce_partially : r->kind->run)(&reduction);
     ft_scratch_release(w, mark);
     *result = reduction.result;
     return done && ft_step(w, 4);

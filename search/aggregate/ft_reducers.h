@@ -18,4 +18,7 @@ bool ft_reducer_run(const struct ft_reducer *r, struct ft_value *const *rows, si
 /* Orders by a key; no value comes last in both directions. */
 int ft_sort_key_compare(struct ft_sort_key key, const struct ft_value *a, const struct ft_value *b);
 
+/* Can it run in two phases? */
+bool ft_reducer_can_combine(const struct ft_reducer *r);
+
 #endif

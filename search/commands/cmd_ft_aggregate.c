@@ -9,8 +9,10 @@
 #include "lib/base/clock.h"
 #include "lib/base/decimal.h"
 #include "search/aggregate/ft_aggregate.h"
+#include "search/aggregate/ft_aggregate_parts.h"
 #include "search/commands/cmd_ft.h"
 #include "search/commands/search_call.h"
+#include "search/commands/search_fanout.h"
 #include "search/store/search_cursors.h"
 #include "shm/shm_headroom.h"
 
@@ -184,14 +186,28 @@ reply_with_cursor(struct search_call *call, const struct ft_aggregate *a, const 
 typedef bool plan_read_fn(struct ft_aggregate *a, const struct ft_schema *schema,
     const struct resp_arg *words, size_t n, struct ft_settings settings, struct ft_work *w);
 
+/* A part packs its rows instead, and leaves the table empty. */
 static bool
 compute_table(
     struct search_call *call, plan_read_fn *read, struct ft_aggregate *a, struct ft_table *table)
 {
-    return read(a, call->index->schema, call->words, call->word_count, search_call_settings(call),
-               &call->work) &&
-        search_call_view(call, NULL, a->request.timeout_ms) &&
-        ft_aggregate_run(a, &call->view.ft, table, &call->work);
+    struct ft_work *w = &call->work;
+    *table = (struct ft_table){0};
+    if (!read(a, call->index->schema, call->words, call->word_count, search_call_settings(call), w))
+        return false;
+    if (search_fanout_coordinates(call)) {
+        const struct fanout_request all = {.timeout_ms = a->request.timeout_ms};
+        struct fanout_parts parts;
+        return search_fanout_gather(call, all, ft_aggregate_parts_need_scores(a), &parts) &&
+            ft_aggregate_parts_merge(a, parts.all, parts.count, table, w);
+    }
+    if (!search_call_view(call, NULL, a->request.timeout_ms))
+        return false;
+    if (!call->part)
+        return ft_aggregate_run(a, &call->view.ft, table, w);
+    return call->asked.only_counts
+        ? search_fanout_count(call, a->request.query)
+        : ft_aggregate_parts_pack(a, &call->view.ft, &call->part->out, w);
 }
 
 bool
@@ -257,19 +273,6 @@ read_number(const struct resp_arg *word, int64_t *number)
     return decimal_read(word->data, word->len, number) && *number >= 0;
 }
 
-/* Begins the transaction. *cursor is NULL if there is none. */
-static bool
-find_cursor(struct search_call *call, struct shm_search_cursor_sh **cursor)
-{
-    int64_t id;
-    if (!read_number(&call->words[0], &id))
-        return ft_fail(&call->work, "Bad cursor ID");
-    if (!search_call_begin(call, false))
-        return false;
-    *cursor = search_cursors_find(call->cmd->engine->region, call->index->sh, (uint64_t)id);
-    return true;
-}
-
 /* The length of the row that begins at *at, which it moves to the row's reply. */
 static uint64_t
 read_length(const struct shm_region *r, const struct shm_search_cursor_sh *cursor, uint64_t *at)
@@ -308,20 +311,10 @@ reply_stored(struct search_call *call, const struct shm_search_cursor_sh *cursor
 }
 
 static bool
-read_cursor(struct search_call *call)
+read_cursor(struct search_call *call, struct shm_search_cursor_sh *cursor, int64_t count)
 {
     struct cmd *c = call->cmd;
-    struct shm_search_cursor_sh *cursor = NULL;
-    int64_t count = 0;
     uint64_t end;
-    if (c->argc != 4 &&
-        !(c->argc == 6 && cmd_arg_is(c, 4, "count") && read_number(&c->argv[5], &count)))
-        return ft_fail(&call->work, "Bad arguments: only COUNT and a number may follow the cursor");
-    if (!find_cursor(call, &cursor))
-        return false;
-    if (!cursor)
-        return ft_fail(
-            &call->work, "Cursor not found, id: %.*s", FT_SHOW(search_text(call->words)));
     if (cursor->protocol != (uint64_t)c->out->version)
         return ft_fail(&call->work,
             "The cursor was created in RESP%d and must be read with the same protocol",
@@ -337,26 +330,78 @@ read_cursor(struct search_call *call)
             c->tx, &cursor->deadline_ms, (uint64_t)search_cursors_now_ms() + cursor->idle_ms);
 }
 
+/* Sets *found, and then replies. */
 static bool
-delete_cursor(struct search_call *call)
+use_own_cursor(struct search_call *call, uint64_t id, int64_t count, bool *found)
 {
-    struct shm_search_cursor_sh *cursor = NULL;
-    if (!find_cursor(call, &cursor))
+    struct cmd *c = call->cmd;
+    bool taken;
+    /* Looks without a transaction first, because the command may have to wait for other nodes. */
+    if (!search_call_lock(call, SEARCH_HOME_ONLY, &taken))
         return false;
-    if (!cursor)
-        return ft_fail(&call->work, "Cursor does not exist");
-    resp_out_ok(call->cmd->out);
-    return search_cursors_remove(call->cmd->engine, call->index->sh, cursor);
+    *found = search_cursors_find(c->engine->region, call->index->sh, id) != NULL;
+    search_call_unlock(call, taken);
+    if (!*found || !search_call_begin(call, false))
+        return !*found;
+    struct shm_search_cursor_sh *cursor = search_cursors_find(
+        c->engine->region, call->index->sh, id);
+    if (!cursor) {
+        c->tx->want = SHM_WANT_LOCK; /* it has just gone: the command runs again */
+        return false;
+    }
+    if (cmd_arg_is(c, 1, "read"))
+        return read_cursor(call, cursor, count);
+    resp_out_ok(c->out);
+    return search_cursors_remove(c->engine, call->index->sh, cursor);
+}
+
+/* The same with the nodes that the id fits. The part of the one that has the cursor is its reply. */
+static bool
+use_remote_cursor(struct search_call *call, uint64_t id, bool *found)
+{
+    const struct fanout_request request = {
+        .kind = FANOUT_NODES, .prefix = id % (1u << FANOUT_PREFIX_BITS), .timeout_ms = -1};
+    struct fanout_parts parts;
+    if (!search_fanout_gather(call, request, false, &parts))
+        return false;
+    for (size_t i = 0; i < parts.count && !*found; i++)
+        if ((*found = parts.all[i].left > 0))
+            resp_out_raw(call->cmd->out, parts.all[i].at, parts.all[i].left);
+    return true;
+}
+
+static bool
+use_cursor(struct search_call *call)
+{
+    struct cmd *c = call->cmd;
+    int64_t id, count = 0;
+    bool found;
+    if (c->argc != 4 &&
+        !(c->argc == 6 && cmd_arg_is(c, 4, "count") && read_number(&c->argv[5], &count)))
+        return ft_fail(&call->work, "Bad arguments: only COUNT and a number may follow the cursor");
+    if (!read_number(&call->words[0], &id))
+        return ft_fail(&call->work, "Bad cursor ID");
+    if (call->part && call->part->has_leaving) /* it names no slots */
+        return ft_fail(&call->work, FANOUT_DAMAGED);
+    if (!use_own_cursor(call, (uint64_t)id, count, &found) ||
+        (!found && search_fanout_coordinates(call) &&
+            !use_remote_cursor(call, (uint64_t)id, &found)))
+        return false;
+    if (found && call->part)
+        buf_append(&call->part->out, c->out->buf->data, c->out->buf->len);
+    if (found || call->part)
+        return true;
+    return cmd_arg_is(c, 1, "read")
+        ? ft_fail(&call->work, "Cursor not found, id: %.*s", FT_SHOW(search_text(call->words)))
+        : ft_fail(&call->work, "Cursor does not exist");
 }
 
 void
 cmd_ft_cursor(struct cmd *c)
 {
     static const struct search_target target = {.arg = 2, .missing = SEARCH_NO_SUCH_INDEX};
-    if (cmd_arg_is(c, 1, "read"))
-        search_call_run(c, &target, read_cursor);
-    else if (cmd_arg_is(c, 1, "del") && c->argc == 4)
-        search_call_run(c, &target, delete_cursor);
+    if (cmd_arg_is(c, 1, "read") || (cmd_arg_is(c, 1, "del") && c->argc == 4))
+        search_call_run(c, &target, use_cursor);
     else
         cmd_error(
             c, "Unknown subcommand: FT.CURSOR takes READ index id [COUNT n], or DEL index id");

@@ -15,6 +15,7 @@
 #include "runtime/exec/replay.h"
 #include "search/commands/cmd_ft.h"
 #include "search/commands/search_call.h"
+#include "search/commands/search_cluster.h"
 #include "search/store/search_changes.h"
 #include "shm/shm_gate.h"
 
@@ -83,6 +84,11 @@ create_index(struct cmd *c, const struct ft_schema *schema, bool if_new, struct 
         return ft_fail(w, SEARCH_NOPERM);
     if (!cmd_enter_all(c) || !search_catalog_refresh(e, SHM_SEARCH_HOME))
         return false;
+    /* A log from before the server was a node counts on its FLUSHALL to have dropped the index. */
+    const struct search_index *old = search_catalog_find(e, c->db, name);
+    if (old && !if_new && e->cluster && !replay_has_cluster_limits(c) &&
+        !(search_catalog_drop(e, old) && search_catalog_refresh(e, SHM_SEARCH_HOME)))
+        return false;
     if (search_catalog_find(e, c->db, name)) {
         if (if_new)
             resp_out_ok(c->out);
@@ -92,6 +98,8 @@ create_index(struct cmd *c, const struct ft_schema *schema, bool if_new, struct 
         return ft_fail(w, "Index already exists: the name is an alias; remove it with FT.ALIASDEL");
     if (e->search->count >= SEARCH_INDEXES_MAX)
         return ft_fail(w, "ERR a server can have at most %u indexes: drop one", SEARCH_INDEXES_MAX);
+    if (search_cluster_decides(c))
+        return search_cluster_propose(c, "FT.CREATE", c->argv[1], c->argv + 2, (size_t)c->argc - 2);
     return search_catalog_create(e, c->db, schema, c->argv + 1, (size_t)c->argc - 1) &&
         begin_walk(c, name, schema->skip_initial_scan) && accept_as(c, "FT.CREATE");
 }
@@ -100,12 +108,8 @@ static void
 create(struct cmd *c, bool if_new)
 {
     struct ft_work work;
-    if (c->engine->cluster) {
-        cmd_error(c,
-            "ERR FT.CREATE is not supported in cluster mode: a node would search its own keys "
-            "only, and its answers would be incomplete");
+    if (search_cluster_awaits(c))
         return;
-    }
     ft_work_begin(&work, NULL, NULL);
     struct ft_schema *schema = ft_schema_create(c->argv + 2, (size_t)c->argc - 2, &work);
     if (!schema || !create_index(c, schema, if_new, &work))
@@ -155,10 +159,19 @@ extend_definition(struct search_call *call, const char *command)
 }
 
 static bool
+propose_extension(struct search_call *call, const char *command)
+{
+    const struct resp_arg name = {.data = call->index->name.bytes, .len = call->index->name.len};
+    return search_cluster_propose(call->cmd, command, name, call->words, call->word_count);
+}
+
+static bool
 alter(struct search_call *call)
 {
     /* A walk that is under way cannot be skipped. */
     const bool skips = cmd_arg_is(call->cmd, 2, "skipinitialscan") && !call->index->sh->walking;
+    if (search_cluster_decides(call->cmd))
+        return try_alter(call) && propose_extension(call, "FT.ALTER");
     return try_alter(call) && extend_definition(call, "FT.ALTER") &&
         begin_walk(call->cmd, call->index->name, skips) && accept_as(call->cmd, "FT.ALTER");
 }
@@ -183,9 +196,11 @@ add_synonyms(struct search_call *call)
 {
     struct cmd *c = call->cmd;
     const bool skips = cmd_arg_is(c, 3, "skipinitialscan") && shm_gate_is_open(c->engine->region);
-    return ft_schema_check_synonyms(
-               call->index->schema, call->words, call->word_count, &call->work) &&
-        (!skips || search_catalog_mark_time(c->engine, call->index)) &&
+    if (!ft_schema_check_synonyms(call->index->schema, call->words, call->word_count, &call->work))
+        return false;
+    if (search_cluster_decides(c))
+        return propose_extension(call, "FT.SYNUPDATE");
+    return (!skips || search_catalog_mark_time(c->engine, call->index)) &&
         extend_definition(call, "FT.SYNUPDATE") && accept_as(c, "FT.SYNUPDATE");
 }
 
@@ -229,6 +244,8 @@ update_alias(struct search_call *call)
         return ft_fail(&call->work, SEARCH_NOPERM);
     if (search_catalog_find(c->engine, c->db, search_text(&c->argv[1])) && !replay_is(c))
         return ft_fail(&call->work, "Alias conflicts with an existing index name");
+    if (search_cluster_decides(c))
+        return search_cluster_propose(c, "FT.ALIASUPDATE", c->argv[1], c->argv + 2, 1);
     return (!owner || search_catalog_remove_alias(c->engine, owner, search_text(&c->argv[1]))) &&
         search_catalog_extend(c->engine, call->index, "FT.ALIASADD", c->argv + 1, 2) &&
         accept_as(c, owner ? "FT.ALIASUPDATE" : "FT.ALIASADD");
@@ -273,7 +290,8 @@ cmd_ft_aliasupdate(struct cmd *c)
 static void
 delete_alias(struct cmd *c, bool if_there)
 {
-    if (!cmd_enter_all(c) || !search_catalog_refresh(c->engine, SHM_SEARCH_HOME))
+    if (search_cluster_awaits(c) || !cmd_enter_all(c) ||
+        !search_catalog_refresh(c->engine, SHM_SEARCH_HOME))
         return;
     const struct search_index *owner = owner_of_alias(c);
     if (!owner && if_there)
@@ -282,6 +300,8 @@ delete_alias(struct cmd *c, bool if_there)
         cmd_error(c, "Alias does not exist");
     else if (!search_call_permit(c, 1, owner->schema, 0))
         cmd_error(c, SEARCH_NOPERM);
+    else if (search_cluster_decides(c))
+        search_cluster_propose(c, "FT.ALIASDEL", c->argv[1], NULL, 0);
     else if (search_catalog_remove_alias(c->engine, owner, search_text(&c->argv[1])))
         accept_as(c, "FT.ALIASDEL");
 }

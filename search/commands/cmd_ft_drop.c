@@ -12,6 +12,8 @@
 #include "runtime/exec/replay.h"
 #include "search/commands/cmd_ft.h"
 #include "search/commands/search_call.h"
+#include "search/commands/search_cluster.h"
+#include "search/commands/search_fanout.h"
 #include "search/store/search_key.h"
 
 #define KEY_STEPS 2u /* of cmd_step */
@@ -20,7 +22,14 @@ static bool
 drop(struct search_call *call)
 {
     struct cmd *c = call->cmd;
-    if (!search_call_begin(call, true) || !search_catalog_drop(c->engine, call->index))
+    const struct resp_arg name = {.data = call->index->name.bytes, .len = call->index->name.len};
+    if (call->part) /* the coordinator drops it, when all shards have deleted their keys */
+        return true;
+    if (!search_call_begin(call, true))
+        return false;
+    if (search_cluster_decides(c))
+        return search_cluster_propose(c, "FT.DROPINDEX", name, NULL, 0);
+    if (!search_catalog_drop(c->engine, call->index))
         return false;
     c->dirty++;
     cmd_effectf(c, "FT.DROPINDEX %b", call->index->name.bytes, call->index->name.len);
@@ -87,6 +96,13 @@ static bool
 drop_with_keys(struct search_call *call)
 {
     const struct ft_view *view = &call->view.ft;
+    struct fanout_parts parts;
+    if (search_cluster_decides(call->cmd) && !call->may_wait)
+        return drop(call); /* it refuses a transaction, before any key is deleted */
+    if (search_fanout_coordinates(call))
+        return search_fanout_gather(
+                   call, (struct fanout_request){.kind = FANOUT_WRITE}, false, &parts) &&
+            drop(call);
     if (!search_call_view(call, NULL, 0) || !cmd_step(call->cmd, KEY_STEPS * view->documents))
         return false;
     for (uint32_t i = 0; i < view->segment_count; i++)

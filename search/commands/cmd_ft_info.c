@@ -10,6 +10,7 @@
 #include "runtime/exec/cmd_enter.h"
 #include "search/commands/cmd_ft.h"
 #include "search/commands/search_call.h"
+#include "search/commands/search_totals.h"
 #include "search/store/search_changes.h"
 #include "search/store/search_cursors.h"
 #include "search/store/search_graph.h"
@@ -155,29 +156,17 @@ add_zeros(struct map *m, const char *const *names)
         resp_out_double(item(m, *names), 0);
 }
 
-/* What a view does not tell. */
-struct figures {
-    uint64_t cursors, all_cursors, graph_bytes, unlinked;
-};
-
-/* A term that several segments have counts for each, and dead documents count until a merge. */
 static void
-add_sizes(struct map *m, const struct ft_view *view, uint64_t graph_bytes)
+add_sizes(struct map *m, const uint64_t *sums)
 {
-    uint64_t documents = 0, terms = 0, records = 0, bytes = 0;
-    for (const struct ft_segment *s = view->segments; s < view->segments + view->segment_count;
-         s++) {
-        documents += s->head.documents;
-        terms += s->head.terms;
-        records += s->head.records;
-        bytes += s->head.size;
-    }
+    const uint64_t documents = sums[SEARCH_STORED], records = sums[SEARCH_RECORDS];
+    const uint64_t bytes = sums[SEARCH_BYTES], graph_bytes = sums[SEARCH_GRAPH_BYTES];
     item_int(m, "max_doc_id", documents);
-    item_int(m, "num_terms", terms);
+    item_int(m, "num_terms", sums[SEARCH_TERMS]);
     item_int(m, "num_records", records);
     resp_out_double(item(m, "inverted_sz_mb"), (double)bytes / MIB);
     resp_out_double(item(m, "vector_index_sz_mb"), (double)graph_bytes / MIB);
-    item_int(m, "total_inverted_index_blocks", view->segment_count);
+    item_int(m, "total_inverted_index_blocks", sums[SEARCH_SEGMENTS]);
     add_zeros(m,
         (const char *const[]){"offset_vectors_sz_mb", "doc_table_size_mb",
             "sortable_values_size_mb", "key_table_size_mb", "tag_overhead_sz_mb",
@@ -191,13 +180,12 @@ add_sizes(struct map *m, const struct ft_view *view, uint64_t graph_bytes)
 }
 
 static void
-add_progress(struct map *m, const struct shm_search_index_sh *manifest, const struct ft_schema *s)
+add_progress(struct map *m, const struct search_totals *f)
 {
-    const bool anew = manifest->format != s->format;
-    item_int(m, "hash_indexing_failures", manifest->failures);
+    item_int(m, "hash_indexing_failures", f->sums[SEARCH_FAILURES]);
     resp_out_double(item(m, "total_indexing_time"), 0);
-    item_int(m, "indexing", manifest->walking || anew);
-    resp_out_double(item(m, "percent_indexed"), anew ? 0 : search_walk_progress(manifest));
+    item_int(m, "indexing", f->sums[SEARCH_WALKING] > 0);
+    resp_out_double(item(m, "percent_indexed"), f->progress);
     item_int(m, "number_of_uses", 0);
     item_int(m, "cleaning", 0);
     struct map collector = map_begin(item(m, "gc_stats"));
@@ -208,42 +196,27 @@ add_progress(struct map *m, const struct shm_search_index_sh *manifest, const st
     map_end(&collector);
 }
 
-static bool
-read_figures(struct search_call *call, struct figures *f)
-{
-    const struct engine *e = call->cmd->engine;
-    bool taken;
-    if (!search_call_lock(call, SEARCH_HOME_ONLY, &taken))
-        return false;
-    *f = (struct figures){.cursors = search_cursors_count(e->region, call->index->sh),
-        .graph_bytes = search_graph_bytes(e->region, call->index->sh),
-        .unlinked = search_graph_unlinked(e->region, call->index)};
-    for (size_t i = 0; i < e->search->count; i++)
-        f->all_cursors += search_cursors_count(e->region, e->search->indexes[i]->sh);
-    search_call_unlock(call, taken);
-    return true;
-}
-
 static void
-reply_cursors(struct resp_out *out, const struct figures *f)
+reply_cursors(struct resp_out *out, const struct search_totals *f)
 {
     struct map m = map_begin(out);
-    item_int(&m, "global_idle", f->all_cursors);
-    item_int(&m, "global_total", f->all_cursors);
+    item_int(&m, "global_idle", f->sums[SEARCH_ALL_CURSORS]);
+    item_int(&m, "global_total", f->sums[SEARCH_ALL_CURSORS]);
     item_int(&m, "index_capacity", SEARCH_CURSORS_MAX);
-    item_int(&m, "index_total", f->cursors);
+    item_int(&m, "index_total", f->sums[SEARCH_CURSORS]);
     map_end(&m);
 }
 
 static void
-reply_errors(struct resp_out *out, const struct shm_search_index_sh *manifest)
+reply_errors(struct resp_out *out, const struct search_totals *f)
 {
-    const struct shm_search_failure_sh *last = &manifest->last_failure;
-    const char *reason = manifest->failures ? last->reason : "N/A";
+    const struct shm_search_failure_sh *last = &f->last_failure;
+    const char *reason = f->sums[SEARCH_FAILURES] ? last->reason : "N/A";
     struct map m = map_begin(out);
-    item_int(&m, "indexing failures", manifest->failures);
+    item_int(&m, "indexing failures", f->sums[SEARCH_FAILURES]);
     item_text(&m, "last indexing error", (struct ft_text){reason, strlen(reason)});
-    resp_out_bulk_str(item(&m, "last indexing error key"), manifest->failures ? last->key : "N/A");
+    resp_out_bulk_str(
+        item(&m, "last indexing error key"), f->sums[SEARCH_FAILURES] ? last->key : "N/A");
     resp_out_simple(item(&m, "background indexing status"), "OK");
     map_end(&m);
 }
@@ -253,11 +226,11 @@ tell_info(struct search_call *call)
 {
     const struct ft_schema *s = call->index->schema;
     struct resp_out *out = call->cmd->out;
-    struct figures figures;
-    uint64_t documents;
-    if (!search_call_view_now(call) || !ft_view_count(&call->view.ft, &documents, &call->work) ||
-        !read_figures(call, &figures))
+    struct search_totals figures;
+    if (!search_totals_read(call, &figures))
         return false;
+    if (call->part)
+        return true;
     struct map m = map_begin(out);
     item_text(&m, "index_name", call->index->name);
     reply_options(item(&m, "index_options"), s);
@@ -265,17 +238,17 @@ tell_info(struct search_call *call)
     resp_out_array(item(&m, "attributes"), s->field_count);
     for (uint32_t i = 0; i < s->field_count; i++)
         reply_field(out, &s->fields[i]);
-    item_int(&m, "num_docs", documents);
-    add_sizes(&m, &call->view.ft, figures.graph_bytes);
-    add_progress(&m, &call->view.manifest, s);
+    item_int(&m, "num_docs", figures.sums[SEARCH_DOCUMENTS]);
+    add_sizes(&m, figures.sums);
+    add_progress(&m, &figures);
     reply_cursors(item(&m, "cursor_stats"), &figures);
-    item_int(&m, "unlinked_vectors", figures.unlinked);
+    item_int(&m, "unlinked_vectors", figures.sums[SEARCH_UNLINKED]);
     if (s->has_stopwords) {
         resp_out_array(item(&m, "stopwords_list"), s->stopword_count);
         for (uint32_t i = 0; i < s->stopword_count; i++)
             resp_out_bulk(out, s->stopwords[i].bytes, s->stopwords[i].len);
     }
-    reply_errors(item(&m, "Index Errors"), &call->view.manifest);
+    reply_errors(item(&m, "Index Errors"), &figures);
     map_end(&m);
     return true;
 }

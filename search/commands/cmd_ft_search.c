@@ -8,16 +8,17 @@
  */
 #include "search/commands/cmd_ft.h"
 #include "search/commands/search_call.h"
+#include "search/commands/search_fanout.h"
+#include "search/query/ft_pack.h"
 #include "search/query/ft_search.h"
+#include "search/query/ft_search_parts.h"
 #include "search/store/search_key.h"
 
 static const struct search_target to_query = {.arg = 1, .missing = SEARCH_NO_SUCH_INDEX};
 
 struct row {
-    const struct ft_hit *hit;
+    struct ft_hit *hit;
     uint64_t position;
-    struct ft_pair *pairs;
-    size_t pair_count;
 };
 
 static bool
@@ -62,7 +63,7 @@ read_row(struct search_call *call, const struct ft_request *request, struct row 
     }
     const bool ok = (!behind || check_unchanged(call, row->hit, &key)) &&
         ft_search_content(
-            request, row->hit, &key.source, &row->pairs, &row->pair_count, &call->work);
+            request, row->hit, &key.source, &row->hit->pairs, &row->hit->pair_count, &call->work);
     search_key_close(&key);
     return ok && call->work.stop == FT_STOP_NONE;
 }
@@ -110,9 +111,8 @@ items_of_row(const struct ft_request *request)
 }
 
 static void
-reply_row(struct resp_out *out, const struct ft_request *request, const struct row *row)
+reply_row(struct resp_out *out, const struct ft_request *request, const struct ft_hit *hit)
 {
-    const struct ft_hit *hit = row->hit;
     if (out->version == 3)
         resp_out_map(out, items_of_row(request) + 1);
     reply_name(out, "id");
@@ -127,8 +127,8 @@ reply_row(struct resp_out *out, const struct ft_request *request, const struct r
     }
     if (!request->no_content) {
         reply_name(out, "extra_attributes");
-        resp_out_map(out, row->pair_count);
-        for (const struct ft_pair *p = row->pairs; p < row->pairs + row->pair_count; p++) {
+        resp_out_map(out, hit->pair_count);
+        for (const struct ft_pair *p = hit->pairs; p < hit->pairs + hit->pair_count; p++) {
             resp_out_bulk(out, p->name.bytes, p->name.len);
             reply_text_or_nil(out, p->value);
         }
@@ -139,27 +139,62 @@ reply_row(struct resp_out *out, const struct ft_request *request, const struct r
     }
 }
 
+/* In the call's view, with their content. */
+static bool
+find_hits(struct search_call *call, const struct ft_request *request, struct ft_result *result)
+{
+    if (!ft_search_run(request, &call->view.ft, result, &call->work) ||
+        !cmd_step(call->cmd, result->count))
+        return false;
+    if (request->no_content || result->count == 0)
+        return true;
+    struct row *rows = ft_alloc(&call->work, result->count, sizeof *rows);
+    for (size_t i = 0; rows && i < result->count; i++)
+        rows[i].hit = &result->hits[i];
+    return rows && read_rows(call, request, rows, result->count);
+}
+
+static bool
+pack_hits(struct search_call *call, struct ft_request *request)
+{
+    struct ft_result result;
+    if (!search_call_view(call, request, request->timeout_ms))
+        return false;
+    if (call->asked.only_counts)
+        return search_fanout_count(call, request->query);
+    ft_search_parts_widen(request);
+    return find_hits(call, request, &result) &&
+        ft_search_parts_pack(request, &call->view.ft, &result, &call->part->out, &call->work);
+}
+
+static bool
+compute_result(struct search_call *call, const struct ft_request *request, struct ft_result *result)
+{
+    const struct fanout_request all = {.timeout_ms = request->timeout_ms};
+    struct fanout_parts parts;
+    if (!search_fanout_coordinates(call))
+        return search_call_view(call, request, request->timeout_ms) &&
+            find_hits(call, request, result);
+    return search_fanout_gather(call, all, ft_search_needs_scores(request), &parts) &&
+        ft_search_parts_merge(request, parts.all, parts.count, result, &call->work);
+}
+
 bool
 cmd_ft_search_answer(struct search_call *call)
 {
     struct cmd *c = call->cmd;
     struct ft_request request;
     struct ft_result result;
-    if (!read_request(call, &request) || !search_call_view(call, &request, request.timeout_ms) ||
-        !ft_search_run(&request, &call->view.ft, &result, &call->work) ||
-        !cmd_step(c, result.count))
+    if (!read_request(call, &request))
         return false;
-    struct row *rows = ft_alloc(&call->work, result.count + 1, sizeof *rows);
-    if (!rows)
-        return false;
-    for (size_t i = 0; i < result.count; i++)
-        rows[i].hit = &result.hits[i];
-    if (!request.no_content && result.count > 0 && !read_rows(call, &request, rows, result.count))
+    if (call->part)
+        return pack_hits(call, &request);
+    if (!compute_result(call, &request, &result))
         return false;
     search_call_reply_head(
         c->out, result.total, result.count, result.count * items_of_row(&request));
     for (size_t i = 0; i < result.count; i++)
-        reply_row(c->out, &request, &rows[i]);
+        reply_row(c->out, &request, &result.hits[i]);
     search_call_reply_tail(c->out, result.total);
     return true;
 }
@@ -208,16 +243,31 @@ explain_in_lines(struct search_call *call)
 }
 
 static bool
+find_tags(struct search_call *call, struct ft_text **tags, size_t *count)
+{
+    struct fanout_parts parts;
+    if (search_fanout_coordinates(call))
+        return search_fanout_gather(
+                   call, (struct fanout_request){.timeout_ms = -1}, false, &parts) &&
+            ft_search_parts_unite(parts.all, parts.count, tags, count, &call->work);
+    return search_call_view(call, NULL, -1) &&
+        ft_view_tags(&call->view.ft, search_text(&call->words[0]), tags, count, &call->work);
+}
+
+static bool
 list_tags(struct search_call *call)
 {
     struct ft_text *tags;
     size_t count;
-    if (!search_call_view(call, NULL, -1) ||
-        !ft_view_tags(&call->view.ft, search_text(&call->words[0]), &tags, &count, &call->work))
+    if (!find_tags(call, &tags, &count))
         return false;
     resp_out_set(call->cmd->out, count);
-    for (size_t i = 0; i < count; i++)
-        resp_out_bulk(call->cmd->out, tags[i].bytes, tags[i].len);
+    for (size_t i = 0; i < count; i++) {
+        if (call->part)
+            ft_pack_text(&call->part->out, tags[i]);
+        else
+            resp_out_bulk(call->cmd->out, tags[i].bytes, tags[i].len);
+    }
     return true;
 }
 

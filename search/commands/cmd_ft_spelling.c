@@ -10,6 +10,8 @@
 #include "runtime/exec/keyspace.h"
 #include "search/commands/cmd_ft.h"
 #include "search/commands/search_call.h"
+#include "search/commands/search_fanout.h"
+#include "search/query/ft_pack.h"
 #include "search/query/ft_spelling.h"
 #include "search/store/search_key.h"
 #include "types/set/type_set.h"
@@ -93,30 +95,127 @@ load_dictionary_locked(struct search_call *call, struct ft_dictionary *d, uint64
     if (!shm_table_find(&tree, position, d->name.bytes, d->name.len, &place) ||
         !shm_entry_is(place.entry, SHM_TYPE_SET) ||
         (shm_entry_expiry(place.entry) != -1 && cmd_now(c) > shm_entry_expiry(place.entry)))
-        return ft_fail(&call->work, "Dict does not exist: %.*s", FT_SHOW(d->name));
+        return true;
     type_at_open(&set, c->engine->region, shard, place.entry);
     return copy_words(c, &set, d, &call->work);
 }
 
+/* It stays empty if there is none. */
 static bool
 load_dictionary(struct search_call *call, struct ft_dictionary *d)
 {
     const struct cmd *c = call->cmd;
-    const struct acl_keys key = {.name = d->name.bytes, .len = d->name.len, .rights = ACL_KEY_READ};
     const uint64_t position = search_key_position(c->engine, d->name);
     struct search_shards shard = {0};
     bool taken;
-    if (!acl_permit_keys(c, &key)) {
-        acl_permit_log_key(c, key.name, key.len);
-        return ft_fail(&call->work, "NOPERM No permissions to read the dictionary's key '%.*s'",
-            FT_SHOW(d->name));
-    }
+    if (call->part && !fanout_of(c)->covers(call->part, d->name.bytes, d->name.len))
+        return true;
     search_shards_add(&shard, shm_region_shard(c->engine->region, position));
     if (!search_call_lock(call, &shard, &taken))
         return false;
     const bool done = load_dictionary_locked(call, d, position);
     search_call_unlock(call, taken);
     return done;
+}
+
+static bool
+permit_dictionary(struct search_call *call, struct ft_text name)
+{
+    const struct acl_keys key = {.name = name.bytes, .len = name.len, .rights = ACL_KEY_READ};
+    if (acl_permit_keys(call->cmd, &key))
+        return true;
+    acl_permit_log_key(call->cmd, key.name, key.len);
+    return ft_fail(
+        &call->work, "NOPERM No permissions to read the dictionary's key '%.*s'", FT_SHOW(name));
+}
+
+/* ---- the words of the index ---- */
+
+struct findings {
+    struct ft_spelling spelling;
+    uint64_t documents;
+    struct ft_misspelling *words; /* by node of the query, from ft_spelling_find */
+};
+
+static bool
+find_own_words(struct search_call *call, struct findings *f)
+{
+    const struct ft_spelling *s = &f->spelling;
+    if (!search_call_view(call, NULL, s->query->options.timeout_ms))
+        return false;
+    f->documents = call->view.ft.documents;
+    for (size_t i = 0; i < s->dictionary_count; i++)
+        if (!load_dictionary(call, &s->dictionaries[i]))
+            return false;
+    for (uint32_t i = 0; i < s->query->node_count; i++)
+        if (!ft_spelling_find(s, s->query->nodes[i], &call->view.ft, &f->words[i], &call->work))
+            return false;
+    return true;
+}
+
+static void
+pack_findings(struct buf *out, const struct findings *f)
+{
+    pack_number(out, f->documents);
+    for (size_t i = 0; i < f->spelling.dictionary_count; i++) {
+        const struct ft_dictionary *d = &f->spelling.dictionaries[i];
+        pack_number(out, d->count);
+        for (size_t k = 0; k < d->count; k++)
+            ft_pack_text(out, d->words[k]);
+    }
+    for (uint32_t i = 0; i < f->spelling.query->node_count; i++) {
+        const struct ft_misspelling *m = &f->words[i];
+        pack_number(out, m->word.bytes != NULL);
+        pack_number(out, m->count);
+        for (size_t k = 0; k < m->count; k++) {
+            ft_pack_text(out, m->corrections[k].word);
+            pack_double(out, m->corrections[k].score);
+        }
+    }
+}
+
+static bool
+add_findings(struct unpack *in, struct findings *f, struct ft_work *w)
+{
+    f->documents += unpack_number(in);
+    for (size_t i = 0; i < f->spelling.dictionary_count; i++) {
+        struct ft_dictionary *d = &f->spelling.dictionaries[i];
+        for (size_t n = unpack_count(in); n > 0; n--) {
+            if (!ft_step(w, 4) || !(d->words = ft_grow(w, d->words, d->count, sizeof *d->words)))
+                return false;
+            d->words[d->count++] = ft_unpack_text(in);
+        }
+    }
+    for (uint32_t i = 0; i < f->spelling.query->node_count; i++) {
+        struct ft_misspelling *m = &f->words[i];
+        if (!unpack_number(in)) /* this shard has the word */
+            m->word.bytes = NULL;
+        for (size_t n = unpack_count(in); n > 0; n--) {
+            m->corrections = ft_grow(w, m->corrections, m->count, sizeof *m->corrections);
+            if (!m->corrections || !ft_step(w, 4))
+                return false;
+            m->corrections[m->count].word = ft_unpack_text(in);
+            m->corrections[m->count++].score = unpack_double(in);
+        }
+    }
+    return ft_unpack_end(in, w);
+}
+
+static bool
+gather_words(struct search_call *call, struct findings *f)
+{
+    const struct ft_query *q = f->spelling.query;
+    const struct fanout_request all = {.timeout_ms = q->options.timeout_ms};
+    struct fanout_parts parts;
+    if (!search_fanout_gather(call, all, false, &parts))
+        return false;
+    for (uint32_t i = 0; i < q->node_count; i++)
+        if (q->nodes[i]->kind == FT_NODE_WORD)
+            f->words[i].word = q->nodes[i]->text;
+    for (size_t i = 0; i < parts.count; i++)
+        if (!add_findings(&parts.all[i], f, &call->work))
+            return false;
+    return true;
 }
 
 /* ---- FT.SPELLCHECK ---- */
@@ -142,8 +241,9 @@ reply_misspelling(struct resp_out *out, const struct ft_misspelling *m)
 }
 
 static bool
-reply_misspellings(struct search_call *call, const struct ft_spelling *s)
+reply_misspellings(struct search_call *call, const struct findings *f)
 {
+    const struct ft_spelling *s = &f->spelling;
     struct resp_out *out = call->cmd->out;
     const size_t mark = out->buf->len;
     size_t count = 0;
@@ -153,8 +253,8 @@ reply_misspellings(struct search_call *call, const struct ft_spelling *s)
     }
     const struct resp_deferred all = resp_out_deferred_begin(out);
     for (uint32_t i = 0; i < s->query->node_count; i++) {
-        struct ft_misspelling m;
-        if (!ft_spelling_check(s, s->query->nodes[i], &call->view.ft, &m, &call->work))
+        struct ft_misspelling m = f->words[i];
+        if (!ft_spelling_finish(s, s->query->nodes[i], f->documents, &m, &call->work))
             return false;
         if (!m.word.bytes)
             continue;
@@ -172,14 +272,25 @@ static bool
 spellcheck(struct search_call *call)
 {
     struct ft_args args = {call->words, call->word_count, 0, &call->work};
-    struct ft_spelling s;
-    if (!ft_spelling_read(&s, call->index->schema, search_call_settings(call), &args) ||
-        !search_call_view(call, NULL, s.query->options.timeout_ms))
+    struct findings f = {0};
+    struct ft_spelling *s = &f.spelling;
+    if (!ft_spelling_read(s, call->index->schema, search_call_settings(call), &args) ||
+        !(f.words = ft_alloc(&call->work, s->query->node_count, sizeof *f.words)))
         return false;
-    for (size_t i = 0; i < s.dictionary_count; i++)
-        if (!load_dictionary(call, &s.dictionaries[i]))
+    for (size_t i = 0; !call->part && i < s->dictionary_count; i++)
+        if (!permit_dictionary(call, s->dictionaries[i].name))
             return false;
-    return reply_misspellings(call, &s);
+    if (!(search_fanout_coordinates(call) ? gather_words : find_own_words)(call, &f))
+        return false;
+    if (call->part) {
+        pack_findings(&call->part->out, &f);
+        return true;
+    }
+    for (size_t i = 0; i < s->dictionary_count; i++)
+        if (s->dictionaries[i].count == 0)
+            return ft_fail(
+                &call->work, "Dict does not exist: %.*s", FT_SHOW(s->dictionaries[i].name));
+    return reply_misspellings(call, &f);
 }
 
 void

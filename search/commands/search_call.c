@@ -7,6 +7,8 @@
 #include "runtime/exec/replay.h"
 #include "runtime/long/exec_threshold.h"
 #include "runtime/server/order.h"
+#include "search/commands/search_cluster.h"
+#include "search/commands/search_fanout.h"
 #include "search/store/search_changes.h"
 #include "search/store/search_graph.h"
 #include "search/store/search_key.h"
@@ -39,6 +41,11 @@ struct ft_settings
 search_call_settings(const struct search_call *call)
 {
     const struct engine *e = call->cmd->engine;
+    if (call->part) {
+        struct ft_settings settings = call->asked.settings;
+        settings.profile = call->profile;
+        return settings;
+    }
     /* A limit of -1 becomes the largest number. */
     return (struct ft_settings){.dialect = (unsigned)config_number(e, PARAM_SEARCH_DEFAULT_DIALECT),
         .scorer = (unsigned)config_number(e, PARAM_SEARCH_DEFAULT_SCORER),
@@ -147,6 +154,8 @@ search_call_read_key(void *arg, struct ft_text name, ft_read_fn *read, void *rea
     if (search_key_open(&key, e, call->index, name, position, now_ms, &call->work)) {
         ok = (key.expiry_ms != 0 && now_ms > key.expiry_ms) || read(read_arg, &key.source);
         search_key_close(&key);
+    } else if (taken && call->part && call->part->has_leaving) {
+        ok = ft_view_fail_outdated(&call->view.ft, &call->work); /* it may be on another node now */
     }
     search_call_unlock(call, taken);
     return ok && call->work.stop == FT_STOP_NONE;
@@ -268,7 +277,7 @@ take_view(struct search_call *call, uint64_t backlog_max, size_t stale_max)
     }
     if (!holds_shards(call))
         search_view_publish(v);
-    return true;
+    return !call->part || search_fanout_narrow(call);
 }
 
 /* The time-out counts from the first try, which the session remembers. */
@@ -298,6 +307,7 @@ bool
 search_call_view(struct search_call *call, const struct ft_request *request, int64_t timeout_ms)
 {
     struct progress p;
+    timeout_ms = call->part ? call->asked.timeout_ms : timeout_ms;
     call->timeout_ms = timeout_ms >= 0 ? timeout_ms
                                        : config_number(call->cmd->engine, PARAM_SEARCH_TIMEOUT);
     if (!find_progress(call, &p))
@@ -333,7 +343,8 @@ search_call_is_permitted(const struct cmd *c, const struct ft_schema *schema, ui
 bool
 search_call_permit(const struct cmd *c, int arg, const struct ft_schema *schema, uint32_t rights)
 {
-    if (search_call_is_permitted(c, schema, rights))
+    /* The node that the client asked has checked what the agent applies. */
+    if (c->row->run == cmd_kvstash_define || search_call_is_permitted(c, schema, rights))
         return true;
     acl_permit_log_key(c, cmd_arg(c, arg), cmd_arg_len(c, arg));
     return false;
@@ -384,6 +395,8 @@ answer(struct search_call *call, const struct search_target *target, search_call
 {
     if (!find_index(call, target))
         return false;
+    if (call->part)
+        return search_fanout_answer(call, fn);
     if (!call->index)
         return answer_missing(call, target);
     if (!search_call_permit(call->cmd, target->arg, call->index->schema, target->rights))
@@ -413,7 +426,10 @@ try_once(struct search_call *call, const struct search_target *target, search_ca
 void
 search_call_run(struct cmd *c, const struct search_target *target, search_call_fn *fn)
 {
+    if (search_cluster_awaits(c))
+        return;
     const struct search_call first = {.cmd = c,
+        .part = fanout_part(c),
         .words = c->argv + target->arg + 1,
         .word_count = (size_t)(c->argc - target->arg - 1),
         .may_wait = c->tx->nlocked == 0 && !target->defines,
@@ -433,6 +449,7 @@ search_call_run(struct cmd *c, const struct search_target *target, search_call_f
     struct search_wait *wait = part_session_look(c->session, PART_search);
     if (wait && !c->again && c->tx->want == SHM_WANT_NOTHING)
         wait->since_ns = 0;
+    fanout_end(c);
 }
 
 /* ---- replies ---- */

@@ -17,6 +17,7 @@
 #define KVSTASH_SEARCH_COMMANDS_SEARCH_CALL_H
 
 #include "runtime/call/cmd.h"
+#include "search/query/ft_counts.h"
 #include "search/query/ft_request.h"
 #include "search/store/search_view.h"
 
@@ -38,6 +39,15 @@ struct search_target {
     uint32_t rights; /* to the index's keys, besides reading them: enum acl_key_right */
 };
 
+/* The coordinator's request for a part (search_fanout.h). */
+struct search_asked {
+    struct ft_settings settings;
+    int64_t timeout_ms;
+    bool only_counts;
+    struct ft_shard shard;
+    bool had_other_keys; /* than the part covers, when it began */
+};
+
 struct search_call {
     struct cmd *cmd;
     struct search_index *index;
@@ -50,8 +60,9 @@ struct search_call {
     bool keys_changed;
     int64_t began_ns;
     struct ft_profile *profile; /* set by FT.PROFILE */
-    /* search_call.c's own */
-    bool may_wait;
+    struct fanout_part *part;   /* NULL unless a coordinator has asked for one, */
+    struct search_asked asked;  /* with this */
+    bool may_wait;              /* it holds no locks: not in MULTI or a script */
     int64_t timeout_ms;
 };
 

@@ -1,6 +1,8 @@
 /* ft_lookup.c - finds the terms of a query's words and tags (see ft_lookup.h). */
 #include "search/query/ft_lookup.h"
 
+#include "lib/base/crc.h"
+#include "search/query/ft_counts.h"
 #include "search/query/ft_pattern.h"
 
 struct finder {
@@ -15,7 +17,7 @@ struct finder {
 };
 
 static bool
-add_term(struct finder *f, const struct ft_list *lists, ft_mask fields)
+add_term(struct finder *f, struct ft_text text, const struct ft_list *lists, ft_mask fields)
 {
     uint32_t segments = f->view->segment_count;
     struct ft_term term = {.fields = fields, .since = f->since};
@@ -24,6 +26,11 @@ add_term(struct finder *f, const struct ft_list *lists, ft_mask fields)
     if (!term.documents)
         return true;
     struct ft_lookup *l = f->lookup;
+    if (f->view->shard) {
+        const uint64_t place = htole64((uint64_t)f->node->number << 32 | l->sought);
+        term.id = crc64(crc64(1, &place, sizeof place), text.bytes, text.len);
+        term.documents = ft_counts_of_term(&f->view->shard->counts, term.id);
+    }
     if (!(term.lists = ft_alloc_raw(f->work, segments, sizeof *lists)) ||
         !(l->terms = ft_grow(f->work, l->terms, l->count, sizeof term)))
         return false;
@@ -51,7 +58,8 @@ find_exact(struct finder *f, enum ft_term_kind kind, struct ft_text text, ft_mas
     struct ft_list *lists = ft_scratch(f->work, f->view->segment_count, sizeof *lists);
     for (uint32_t i = 0; lists && i < f->view->segment_count; i++)
         lists[i] = ft_segment_list(&f->view->segments[i], term);
-    bool done = lists && add_term(f, lists, fields);
+    f->lookup->sought++;
+    bool done = lists && add_term(f, term, lists, fields);
     ft_scratch_release(f->work, mark);
     return done && ft_step(f->work, 64 * (uint64_t)f->view->segment_count);
 }
@@ -83,7 +91,7 @@ find_matching(struct finder *f, enum ft_term_kind kind, ft_mask fields)
         uint64_t steps = 4 + walk.count;
         struct ft_text text = {walk.term.bytes + head, walk.term.len - head};
         if (ft_pattern_matches(f->node, text, &steps))
-            done = count_expansion(f) && add_term(f, walk.lists, fields);
+            done = count_expansion(f) && add_term(f, walk.term, walk.lists, fields);
         done = done && ft_step(f->work, steps);
     }
     ft_scratch_release(f->work, mark);

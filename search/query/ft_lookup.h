@@ -12,7 +12,8 @@
 
 struct ft_term {
     struct ft_list *lists; /* by segment */
-    uint64_t documents;    /* the sum of their counts */
+    uint64_t documents;    /* the sum of their counts; in a cluster, of all shards */
+    uint64_t id;           /* only in a cluster: the same in all shards */
     ft_mask fields;        /* a posting counts if it has one of these */
     uint64_t since;        /* and if its document's stamp is at least this */
 };
@@ -29,6 +30,7 @@ ft_term_accepts(const struct ft_term *term, const struct ft_postings *p, uint32_
 struct ft_lookup {
     struct ft_term *terms;
     uint32_t count;
+    uint32_t sought; /* exact terms, found or not: a node may seek one text twice */
 };
 
 /* One for each node of the query, by its number; in the work's memory. */

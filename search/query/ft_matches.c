@@ -3,6 +3,7 @@
 
 #include <math.h>
 
+#include "search/query/ft_counts.h"
 #include "search/query/ft_nearest.h"
 #include "search/query/ft_proximity.h"
 
@@ -33,11 +34,28 @@ ft_view_sees(const struct ft_view *v, const struct ft_segment *s, uint32_t docum
 int
 ft_match_compare_age(const struct ft_match *a, const struct ft_match *b)
 {
+    if (a->key.bytes)
+        return ft_text_compare(a->key, b->key);
     if (a->stamp != b->stamp)
         return a->stamp < b->stamp ? -1 : 1;
     if (a->segment != b->segment)
         return a->segment < b->segment ? -1 : 1;
     return (a->document > b->document) - (a->document < b->document);
+}
+
+int
+ft_match_compare_distance(const void *p, const void *q, void *arg)
+{
+    const struct ft_match *a = p, *b = q;
+    (void)arg;
+    return (a->distance > b->distance) - (a->distance < b->distance) ?: ft_match_compare_age(a, b);
+}
+
+double
+ft_match_normalized(const struct ft_query *q, const struct ft_match *m, double highest)
+{
+    const bool divides = q->options.scorer == FT_BM25STD_NORM && highest > 0 && isfinite(highest);
+    return divides ? m->score / highest : m->score;
 }
 
 static struct ft_match
@@ -100,7 +118,7 @@ pass_over(const struct run *r, const struct ft_column *column, const struct ft_s
             value = FT_ITEM(s, double, column->items, span.first);
         else if (!is_sum)
             value = match_at(r, set, i).score;
-        if (!is_behind(&cutoff, s, d, value))
+        if ((r->view->shard && value == cutoff.value) || !is_behind(&cutoff, s, d, value))
             break;
     }
     return i;
@@ -118,7 +136,8 @@ visit_set(struct run *r, struct ft_set *set)
     for (uint32_t i = 0; (i = pass_over(r, &column, set, i)) < set->count; i++) {
         struct ft_match match = match_at(r, set, i);
         r->cutoff->passed_over--;
-        if (!ft_step(e->work, 1) || !r->visit(r->arg, &match))
+        if (!ft_step(e->work, 1) || !ft_match_name(r->view, &match, e->work) ||
+            !r->visit(r->arg, &match))
             return false;
     }
     return ft_step(e->work, set->count / 2);
@@ -171,12 +190,14 @@ run_segments(struct run r)
 
 /* A bound for the parts of a document's score. */
 static uint64_t
-count_parts(const struct ft_query *q, const struct ft_lookup *lookups)
+count_parts(const struct ft_query *q, const struct ft_view *v, const struct ft_lookup *lookups)
 {
-    uint64_t parts = 0;
-    for (uint32_t i = 0; i < q->node_count; i++)
-        parts += ft_node_has_terms(q->nodes[i]) ? lookups[i].count : !q->nodes[i]->child_count;
-    return parts;
+    uint64_t parts = 0, terms = 0;
+    for (uint32_t i = 0; i < q->node_count; i++) {
+        terms += lookups[i].count;
+        parts += !ft_node_has_terms(q->nodes[i]) && !q->nodes[i]->child_count;
+    }
+    return parts + (v->shard ? v->shard->counts.term_count : terms);
 }
 
 static bool
@@ -212,9 +233,13 @@ ft_matches_best(const struct ft_query *q, const struct ft_view *v, bool with_sco
         .arg = &r.highest_score};
     if (!r.evaluation.lookups || !r.evaluation.bounds)
         return false;
-    r.evaluation.scoring.rounds = count_parts(q, r.evaluation.lookups) > 2;
+    r.evaluation.scoring.rounds = count_parts(q, v, r.evaluation.lookups) > 2;
     if (with_scores && q->options.scorer == FT_BM25STD_NORM && !run_segments(r))
         return false;
+    if (v->shard) {
+        v->shard->highest_score = r.highest_score;
+        r.highest_score = 0;
+    }
     r.cutoff = cutoff;
     r.visit = visit;
     r.arg = arg;

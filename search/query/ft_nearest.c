@@ -44,21 +44,13 @@ compare_numbers(const void *p, const void *q, void *arg)
     return (a > b) - (a < b);
 }
 
-static int
-compare_distances(const void *p, const void *q, void *arg)
-{
-    const struct ft_match *a = p, *b = q;
-    const int order = compare_numbers(&a->distance, &b->distance, arg);
-    return order ? order : ft_match_compare_age(a, b);
-}
-
 static bool
 measure_candidates(struct nearest *n)
 {
     struct ft_work *w = n->e->work;
     struct ft_match *m = n->candidates, *end = m + n->candidate_count;
     n->candidate_count = 0;
-    ft_sort(w, m, (size_t)(end - m), sizeof *m, compare_distances, NULL);
+    ft_sort(w, m, (size_t)(end - m), sizeof *m, ft_match_compare_distance, NULL);
     for (; m < end && m->distance <= n->limit && !w->stop; m++) {
         ft_probe_enter(n->node->probe, n->e->view, n->vectors[m->segment].segment);
         m->distance = ft_probe_distance(n->node->probe, m->document, n->limit, w);
@@ -89,6 +81,8 @@ consider(struct nearest *n, uint32_t segment, uint32_t document, double score)
         .stamp = ft_segment_facts(s, document).stamp,
         .score = n->with_scores ? ft_score_finish(&e->scoring, score, s, document) : 0,
         .distance = bounds.low};
+    if (!ft_match_name(e->view, &n->candidates[n->candidate_count - 1], e->work))
+        return false;
     if (n->candidate_count < CANDIDATES_MAX)
         return true;
     const bool done = measure_candidates(n);
@@ -288,7 +282,7 @@ ft_nearest_find(struct ft_evaluation *e, bool with_scores, struct ft_match **mat
         .vectors = ft_alloc_raw(e->work, view->segment_count + 1, sizeof *n.vectors),
         .candidates = ft_alloc_raw(e->work, CANDIDATES_MAX, sizeof *n.candidates),
         .upper_bounds = {.limit = q->k, .size = sizeof(double), .compare = compare_numbers},
-        .best = {.limit = q->k, .size = sizeof **matches, .compare = compare_distances},
+        .best = {.limit = q->k, .size = sizeof **matches, .compare = ft_match_compare_distance},
         .limit = q->nearest->radius};
     bool has_used_graph = false;
     if (!n.vectors || !n.candidates)

@@ -3,6 +3,8 @@
 
 #include <math.h>
 
+#include "search/query/ft_counts.h"
+
 #define K1 ((double)1.2f) /* RediSearch has it as a float, which shows in the last digits */
 #define B 0.75
 
@@ -15,9 +17,11 @@ is_standard(const struct ft_scoring *s)
 struct ft_scoring
 ft_scoring_of(const struct ft_options *options, const struct ft_view *view)
 {
-    double mean = view->documents ? (double)view->length_sum / (double)view->documents : 0;
+    const uint64_t documents = view->shard ? view->shard->counts.documents : view->documents;
+    const uint64_t length_sum = view->shard ? view->shard->counts.length_sum : view->length_sum;
+    double mean = documents ? (double)length_sum / (double)documents : 0;
     struct ft_scoring s = {.scorer = options->scorer,
-        .documents = (double)view->documents,
+        .documents = (double)documents,
         .tanh_factor = (double)options->tanh_factor,
         .saturates = options->scorer <= FT_BM25};
     if (s.scorer == FT_BM25) {

@@ -8,16 +8,11 @@
 #include "search/query/ft_highlight.h"
 #include "search/query/ft_property.h"
 
-struct row {
-    struct ft_match match;
-    struct ft_value sort_value;
-};
-
 struct collector {
     const struct ft_request *request;
     const struct ft_view *view;
     struct ft_reader sort_reader;
-    struct row row; /* the one that is being read */
+    struct ft_rank row; /* the one that is being read */
     struct ft_top top;
     struct ft_cutoff cutoff;
     uint64_t total; /* of those that were visited */
@@ -26,11 +21,9 @@ struct collector {
 
 /* ---- order ---- */
 
-static int
-compare_rows(const void *p, const void *q, void *collector)
+int
+ft_rank_compare(const struct ft_request *r, const struct ft_rank *a, const struct ft_rank *b)
 {
-    const struct ft_request *r = ((const struct collector *)collector)->request;
-    const struct row *a = p, *b = q;
     if (r->sorted) {
         if ((a->sort_value.kind <= FT_NULL) != (b->sort_value.kind <= FT_NULL))
             return a->sort_value.kind <= FT_NULL ? 1 : -1;
@@ -43,6 +36,12 @@ compare_rows(const void *p, const void *q, void *collector)
     if (!r->query->nearest && a->match.score != b->match.score)
         return a->match.score > b->match.score ? -1 : 1;
     return ft_match_compare_age(&a->match, &b->match);
+}
+
+static int
+compare_rows(const void *a, const void *b, void *collector)
+{
+    return ft_rank_compare(((const struct collector *)collector)->request, a, b);
 }
 
 static bool
@@ -60,7 +59,7 @@ load_sort_value(void *collector, const struct ft_source *source)
 static void
 move_cutoff(struct collector *c)
 {
-    const struct row *last = ft_top_last(&c->top);
+    const struct ft_rank *last = ft_top_last(&c->top);
     c->cutoff.is_set = last &&
         (!c->request->sorted || (c->cutoff.field && last->sort_value.kind == FT_NUMBER));
     if (!c->cutoff.is_set)
@@ -84,7 +83,7 @@ collect_match(void *collector, const struct ft_match *match)
                 ? ft_reader_read(&c->sort_reader, match, &c->row.sort_value, c->work)
                 : ft_match_read_key(c->view, match, load_sort_value, c, c->work)))
         return false;
-    const struct row *last = ft_top_last(&c->top);
+    const struct ft_rank *last = ft_top_last(&c->top);
     if (last && compare_rows(&c->row, last, c) >= 0)
         return true;
     if (!ft_top_add(&c->top, &c->row, c->work))
@@ -129,11 +128,12 @@ read_distances(const struct collector *c, const struct ft_match *match)
 }
 
 static bool
-make_hit(const struct collector *c, const struct row *row, struct ft_hit *hit)
+make_hit(const struct collector *c, const struct ft_rank *row, struct ft_hit *hit)
 {
     const struct ft_match *m = &row->match;
     struct ft_work *w = c->work;
-    *hit = (struct ft_hit){.segment = m->segment, .document = m->document, .score = m->score};
+    *hit = (struct ft_hit){
+        .rank = *row, .segment = m->segment, .document = m->document, .score = m->score};
     if (!ft_segment_key(&c->view->segments[m->segment], m->document, &hit->key, w) ||
         !ft_keep(w, &hit->key) || !ft_step(w, 8))
         return false;
@@ -141,6 +141,12 @@ make_hit(const struct collector *c, const struct row *row, struct ft_hit *hit)
         return false;
     return !c->request->with_sort_keys || row->sort_value.kind <= FT_NULL ||
         write_sort_key(&row->sort_value, &hit->sort_key, w);
+}
+
+bool
+ft_search_needs_scores(const struct ft_request *r)
+{
+    return r->limit && (r->with_scores || (!r->sorted && !r->query->nearest));
 }
 
 bool
@@ -155,7 +161,7 @@ ft_search_run(const struct ft_request *r, const struct ft_view *view, struct ft_
             .compare = compare_rows,
             .arg = &c},
         .work = w};
-    bool with_scores = r->limit && (r->with_scores || (!r->sorted && !r->query->nearest));
+    bool with_scores = ft_search_needs_scores(r);
     if (!r->limit) {
         c.cutoff = (struct ft_cutoff){.is_set = true, .value = INFINITY};
     } else if (r->sorted && r->sort.yield == FT_NO_YIELD && ft_property_is_indexed(&r->sort) &&
@@ -170,7 +176,7 @@ ft_search_run(const struct ft_request *r, const struct ft_view *view, struct ft_
     if (!(result->hits = ft_alloc_raw(w, result->count, sizeof *result->hits)))
         return false;
     for (size_t i = 0; i < result->count; i++)
-        if (!make_hit(&c, (const struct row *)c.top.items + r->offset + i, &result->hits[i]))
+        if (!make_hit(&c, (const struct ft_rank *)c.top.items + r->offset + i, &result->hits[i]))
             return false;
     return true;
 }

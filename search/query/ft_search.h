@@ -11,15 +11,25 @@
 #ifndef KVSTASH_SEARCH_QUERY_FT_SEARCH_H
 #define KVSTASH_SEARCH_QUERY_FT_SEARCH_H
 
+#include "search/query/ft_matches.h"
 #include "search/query/ft_request.h"
 #include "search/query/ft_view.h"
 
+/* The values that decide a row's place. Its texts may lie in a segment. */
+struct ft_rank {
+    struct ft_match match;
+    struct ft_value sort_value;
+};
+
 struct ft_hit {
+    struct ft_rank rank;
     struct ft_text key;
     uint32_t segment, document; /* its place in the view, for ft_segment_facts */
     double score;
     const double *distances; /* one for each that the query yields; NaN: this hit has none */
     struct ft_text sort_key; /* WITHSORTKEYS: "#number" or "$text"; absent: the reply has nil */
+    struct ft_pair *pairs;   /* for the caller to set, from ft_search_content */
+    size_t pair_count;
 };
 
 struct ft_result {
@@ -27,6 +37,11 @@ struct ft_result {
     struct ft_hit *hits; /* those that LIMIT asks for, in the order of the reply */
     size_t count;
 };
+
+/* Below 0: a comes first. */
+int ft_rank_compare(const struct ft_request *r, const struct ft_rank *a, const struct ft_rank *b);
+/* Do scores show in the reply, or decide its order? */
+bool ft_search_needs_scores(const struct ft_request *r);
 
 bool ft_search_run(const struct ft_request *r, const struct ft_view *view, struct ft_result *result,
     struct ft_work *w);

@@ -1,6 +1,8 @@
 /* ft_spelling.c - see ft_spelling.h. */
 #include "search/query/ft_spelling.h"
 
+#include <stdlib.h>
+
 #include "search/query/ft_matches.h"
 #include "search/query/ft_pattern.h"
 
@@ -41,13 +43,14 @@ ft_spelling_read(struct ft_spelling *s, const struct ft_schema *schema, struct f
     return done && (s->query = ft_query_read(schema, text, &options, a->work));
 }
 
-/* The check of one word. ft_spelling_check sees at its end whether the work has stopped. */
+/* The check of one word. Its caller sees at the end whether the work has stopped. */
 struct checker {
     const struct ft_spelling *spelling;
     const struct ft_view *view;
     struct ft_node pattern; /* the word, as a fuzzy one */
     struct ft_misspelling *result;
     struct ft_work *work;
+    size_t indexed; /* the result's first corrections are from the index, sorted by word */
 };
 
 /* The living documents that have a folded word in these fields; it stops counting at `most`. */
@@ -104,9 +107,31 @@ search_index_words(const struct checker *c)
             ? count_documents(c, word, c->pattern.fields, UINT64_MAX)
             : 0;
         if (count > 0 && ft_keep_unfolded(c->work, &word))
-            add_correction(c, word, (double)count / (double)c->view->documents);
+            add_correction(c, word, (double)count);
     }
     ft_scratch_release(c->work, mark);
+}
+
+static int
+compare_words(const void *p, const void *q)
+{
+    const struct ft_correction *a = p, *b = q;
+    return ft_text_compare(a->word, b->word);
+}
+
+static int
+order_words(const void *a, const void *b, void *arg)
+{
+    (void)arg;
+    return compare_words(a, b);
+}
+
+static bool
+is_indexed(const struct checker *c, struct ft_text folded)
+{
+    struct ft_correction key = {.word = folded};
+    return c->indexed > 0 && ft_keep_unfolded(c->work, &key.word) &&
+        bsearch(&key, c->result->corrections, c->indexed, sizeof key, compare_words);
 }
 
 /* Adds the corrections that the index lacks. False: the dictionary excludes the word. */
@@ -119,7 +144,7 @@ search_dictionary(const struct checker *c, const struct ft_dictionary *d)
             bytes, ft_word_fold(d->words[i], c->spelling->query->word_rules, bytes)};
         if (d->excludes && ft_text_equal(word, c->pattern.text))
             return false;
-        if (!d->excludes && is_similar(c, word) && !count_documents(c, word, c->pattern.fields, 1))
+        if (!d->excludes && is_similar(c, word) && !is_indexed(c, word))
             add_correction(c, d->words[i], 0);
     }
     return true;
@@ -149,21 +174,50 @@ sort_corrections(struct ft_misspelling *r, struct ft_work *w)
     return true;
 }
 
+static struct ft_node
+fuzzy_pattern(const struct ft_spelling *s, struct ft_node word)
+{
+    word.form = FT_FUZZY;
+    word.edits = s->edits;
+    return word;
+}
+
 bool
-ft_spelling_check(const struct ft_spelling *s, const struct ft_node *node,
+ft_spelling_find(const struct ft_spelling *s, const struct ft_node *node,
     const struct ft_view *view, struct ft_misspelling *result, struct ft_work *w)
 {
-    struct checker c = {s, view, *node, result, w};
+    const struct checker c = {s, view, fuzzy_pattern(s, *node), result, w, 0};
     *result = (struct ft_misspelling){0};
     if (node->kind != FT_NODE_WORD || node->form != FT_EXACT ||
         count_documents(&c, node->text, FT_ALL_FIELDS, 1))
         return !w->stop;
-    c.pattern.form = FT_FUZZY;
-    c.pattern.edits = s->edits;
-    for (size_t i = 0; i < s->dictionary_count; i++)
-        if (!search_dictionary(&c, &s->dictionaries[i]))
-            return !w->stop;
     search_index_words(&c);
     result->word = node->text;
+    return !w->stop;
+}
+
+bool
+ft_spelling_finish(const struct ft_spelling *s, const struct ft_node *node, uint64_t documents,
+    struct ft_misspelling *result, struct ft_work *w)
+{
+    struct checker c = {s, NULL, fuzzy_pattern(s, *node), result, w, 0};
+    struct ft_correction *all = result->corrections;
+    if (!result->word.bytes || !ft_sort(w, all, result->count, sizeof *all, order_words, NULL))
+        return !w->stop;
+    for (size_t i = 0; i < result->count; i++) {
+        if (c.indexed > 0 && ft_text_equal(all[c.indexed - 1].word, all[i].word))
+            all[c.indexed - 1].score += all[i].score;
+        else
+            all[c.indexed++] = all[i];
+    }
+    result->count = c.indexed;
+    for (size_t i = 0; i < result->count; i++)
+        all[i].score /= (double)documents;
+    for (size_t i = 0; i < s->dictionary_count; i++) {
+        if (!search_dictionary(&c, &s->dictionaries[i])) {
+            *result = (struct ft_misspelling){0};
+            return !w->stop;
+        }
+    }
     return !w->stop && ft_keep_unfolded(w, &result->word) && sort_corrections(result, w);
 }

@@ -39,8 +39,13 @@ struct ft_misspelling {
 /* From the words behind the index's name. Results lie in the work's memory. */
 bool ft_spelling_read(struct ft_spelling *s, const struct ft_schema *schema,
     struct ft_settings settings, struct ft_args *a);
-/* Checks any node of the query. */
-bool ft_spelling_check(const struct ft_spelling *s, const struct ft_node *node,
+/* Looks any node of the query up in the index. The scores are numbers of documents so far. */
+bool ft_spelling_find(const struct ft_spelling *s, const struct ft_node *node,
     const struct ft_view *view, struct ft_misspelling *result, struct ft_work *w);
+
+/* Completes that result with the dictionaries, for an index of so many documents. In a cluster the
+ * result has the corrections of all shards, one after the other. */
+bool ft_spelling_finish(const struct ft_spelling *s, const struct ft_node *node, uint64_t documents,
+    struct ft_misspelling *result, struct ft_work *w);
 
 #endif

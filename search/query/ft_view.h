@@ -34,6 +34,7 @@ struct ft_view {
     /* Set when the work stops because a key is no longer as the view has it. The owner then runs
      * the query on a new view. NULL: no key can change. */
     bool *is_outdated;
+    struct ft_shard *shard; /* ft_counts.h; NULL: the view has the whole index */
 };
 
 static inline bool

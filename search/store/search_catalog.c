@@ -7,6 +7,7 @@
 
 #include <stdlib.h>
 
+#include "lib/resp/definitions.h"
 #include "lib/resp/resp_write.h"
 #include "search/store/search_changes.h"
 #include "search/store/search_cursors.h"
@@ -132,6 +133,19 @@ add_alias(struct search_index *index, struct ft_text alias)
     return true;
 }
 
+static bool
+add_to_digest(struct search_index *index, int argc, const struct resp_arg *argv)
+{
+    struct buf text = {0};
+    copy_unless_stamp(&text, argc, argv);
+    const uint64_t digest = definitions_digest(text.data, text.len);
+    const bool ok = !buf_failed(&text);
+    buf_destroy(&text);
+    index->digest += digest;
+    index->checksum += ft_text_is(search_text(&argv[0]), "FT.ALIASADD") ? 0 : digest;
+    return ok;
+}
+
 /* Only commands that were accepted are stored, so only want of memory makes one fail here. */
 static bool
 apply_command(void *arg, int argc, const struct resp_arg *argv)
@@ -141,6 +155,8 @@ apply_command(void *arg, int argc, const struct resp_arg *argv)
     const size_t n = (size_t)argc - 2;
     struct ft_work work;
     bool ok;
+    if (!add_to_digest(index, argc, argv))
+        return false;
     if (ft_text_is(command, "FT.ALIASADD"))
         return add_alias(index, search_text(&argv[1]));
     if (ft_text_is(command, SINCE)) {
@@ -404,6 +420,7 @@ search_catalog_create(struct engine *e, unsigned db, const struct ft_schema *sch
         sh->ordinal = at->ordinal + 1;
     sh->format = schema->format;
     sh->walking = 1;
+    atomic_store(&search_shared(e)->flushed_ms, 0);
     write_command(&text, FT_TEXT("FT.CREATE"), words, n);
     return store_definition(e, sh, &text) && search_changes_create(e, sh) && count_indexes(e, 1) &&
         filter_prefixes(e, schema) &&
@@ -493,6 +510,41 @@ search_catalog_drop_database(struct engine *e, unsigned db)
         dropped |= sh->db == db;
     }
     return !dropped || search_segments_free_retired(e);
+}
+
+/* Appends an index without documents. */
+static bool
+copy_empty(struct engine *e, const struct shm_search_index_sh *old)
+{
+    struct shm_search_index_sh *sh = search_block_create(e, sizeof *sh);
+    struct buf text = {0};
+    if (!sh)
+        return false;
+    sh->id = shm_epoch_raise(e->region);
+    sh->db = old->db;
+    sh->ordinal = old->ordinal;
+    sh->format = old->format;
+    sh->walking = old->walking;
+    sh->whole_fields = old->whole_fields;
+    copy_definition(e->region, old, &text);
+    return store_definition(e, sh, &text) && search_changes_create(e, sh) && count_indexes(e, 1) &&
+        shm_tx_set64(&e->tx, link_to(e, NULL), shm_off_of(e->region, sh));
+}
+
+bool
+search_catalog_empty_database(struct engine *e, unsigned db)
+{
+    struct shm_search_index_sh *sh = first_index(e);
+    const unsigned payer = shm_account_pay(&e->tx, SHM_PAYER_NONE);
+    bool ok = true, emptied = false;
+    for (uint64_t left = shm_search_count(e->region); ok && sh && left > 0; left--) {
+        emptied |= sh->db == db;
+        ok = sh->db != db || (copy_empty(e, sh) && drop_index(e, sh));
+        sh = shm_search_at(e->region, sh->next);
+    }
+    ok = ok && (!emptied || search_segments_free_retired(e));
+    shm_account_pay(&e->tx, payer);
+    return ok;
 }
 
 bool

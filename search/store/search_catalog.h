@@ -29,6 +29,8 @@ struct search_index {
     size_t alias_count;
     struct ft_schema *schema;
     struct buf definition; /* the commands that it was made from */
+    /* definitions_digest of them, and of all but the aliases: the same on all nodes of a cluster */
+    uint64_t digest, checksum;
     /* What this process owes the index (search_upkeep.h). */
     unsigned noted;     /* keys that it has noted since it last caught up */
     bool has_published; /* so small segments may be due for a merge */
@@ -81,6 +83,8 @@ bool search_catalog_remove_alias(
     struct engine *e, const struct search_index *index, struct ft_text alias);
 bool search_catalog_drop(struct engine *e, const struct search_index *index);
 bool search_catalog_drop_database(struct engine *e, unsigned db);
+/* Replaces each index of the database by an empty one with the same definition. */
+bool search_catalog_empty_database(struct engine *e, unsigned db);
 bool search_catalog_swap_databases(struct engine *e, unsigned a, unsigned b);
 
 /* ---- definitions as text ---- */

@@ -5,6 +5,7 @@
 
 #include "lib/base/clock.h"
 #include "runtime/config/config.h"
+#include "runtime/exec/fanout.h"
 #include "shm/shm_headroom.h"
 #include "shm/shm_span.h"
 
@@ -102,6 +103,9 @@ draw_id(struct engine *e, const struct shm_search_index_sh *index)
         if (getrandom(&id, sizeof id, GRND_NONBLOCK) != (ssize_t)sizeof id)
             id = rand_next(&e->exec.random);
         id >>= 64 - ID_BITS;
+        if (e->cluster)
+            id = id >> FANOUT_PREFIX_BITS << FANOUT_PREFIX_BITS |
+                e->exec.cluster->fanout->own_prefix(e);
     } while (id == 0 || search_cursors_find(e->region, index, id));
     return id;
 }

@@ -1,7 +1,7 @@
 /* search_cursors.h - the cursors of FT.AGGREGATE: rows that are computed and not read yet.
  *
  * They lie with their index in the region, so any worker can go on with one, also after a death.
- * They are not logged or saved.
+ * They are not logged or saved. In a cluster the low FANOUT_PREFIX_BITS of an id tell its node.
  *
  * Cursors must not displace keys. So they have one budget for the server, which maxmemory does not
  * count, and a region that is nearly full has room only for small ones.

@@ -30,12 +30,14 @@ struct search_shared_sh {
     _Atomic uint32_t shard_claim[SHM_SHARDS_MAX], merge_claim;
     _Atomic uint64_t starved;    /* free spans at the last failure to publish, plus 1; or 0 */
     _Atomic uint64_t timeouts;   /* queries that got the error, since the start */
+    _Atomic int64_t flushed_ms;  /* in a cluster: the last flush since an FT.CREATE; 0: none */
     struct search_report report; /* indexers write it, under the home shard */
 };
 
 /* What a session keeps for search: its query waits for the walk over existing keys. */
 struct search_wait {
     int64_t since_ns, tried_ns; /* since_ns 0: it does not wait */
+    bool reports_flush;         /* search_cluster_flushed waits for the agent */
 };
 
 static inline struct search_shared_sh *

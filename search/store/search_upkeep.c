@@ -99,7 +99,10 @@ search_db_flushed(struct engine *e, unsigned shard, unsigned db)
 {
     if (shard == PART_ALL)
         atomic_store(&e->control->search_garbage_bytes, 0);
-    return shard != SHM_SEARCH_HOME || search_catalog_drop_database(e, db);
+    if (shard != SHM_SEARCH_HOME)
+        return true;
+    /* In a cluster the other shards may still have documents (search_cluster.h). */
+    return e->cluster ? search_catalog_empty_database(e, db) : search_catalog_drop_database(e, db);
 }
 
 static bool

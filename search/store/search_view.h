@@ -53,7 +53,7 @@ struct search_view {
     size_t stale_count;
     /* A copy; its failures include those of the private segment. Do not follow its offsets. */
     struct shm_search_index_sh manifest;
-    /* The rest is for search_view.c and search_publish.c. */
+    /* The rest is for search_view.c and search_publish.c; search_fanout.c hides documents. */
     bool pinned;
     bool has_swept;                       /* it has found all unrecorded deletions of some shard */
     struct search_shards shards, claimed; /* those that it has read keys of; its advisory claims */

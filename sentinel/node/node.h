@@ -117,6 +117,7 @@ struct node {
     struct moves *moves;
     struct libraries *libraries;
     struct strays *strays;
+    struct catalog *catalog;
 };
 
 #endif

@@ -7,6 +7,7 @@
 #include "lib/base/decimal.h"
 #include "sentinel/groups/agree.h"
 #include "sentinel/node/away.h"
+#include "sentinel/node/catalog.h"
 #include "sentinel/node/closing.h"
 #include "sentinel/node/discovery.h"
 #include "sentinel/node/drain.h"
@@ -127,6 +128,7 @@ take_item(struct sentinel *s, const struct store_item *item)
     if (strncmp(item->key, BEAT_KEY, strlen(BEAT_KEY)) == 0)
         node_leaders_beat(n, item->key + strlen(BEAT_KEY), item->value);
     away_take(s, item);
+    catalog_take(s, item);
     if (strcmp(item->key, NODE_MAP_KEY) != 0)
         return;
     if (n->leaves_ms)
@@ -144,6 +146,7 @@ restart(struct sentinel *s)
     n->state = NODE_JOINS;
     node_leaders_restart(s);
     away_restart(s);
+    catalog_restart(s);
 }
 
 /* ---- turns ----------------------------------------------------------------------------------- */
@@ -172,6 +175,7 @@ node_turn(struct sentinel *s)
     closing_turn(s);
     release_turn(s);
     libraries_turn(s);
+    catalog_turn(s);
     strays_turn(s);
     moves_turn(s);
     meet_turn(s);
@@ -204,6 +208,7 @@ node_start(struct sentinel *s)
     closing_open(s);
     drain_open(s);
     libraries_open(s);
+    catalog_open(s);
     strays_open(s);
     moves_open(s);
     meet_open(s);
@@ -226,6 +231,7 @@ node_close(struct sentinel *s)
     mesh_close(s);
     imports_close(s);
     libraries_close(s);
+    catalog_close(s);
     strays_close(s);
     moves_close(s);
     discovery_close(s);

@@ -89,6 +89,7 @@ answer(struct sentinel *s, const char *how)
 {
     struct task *t = s->node->task;
     struct peer *home = home_peer(s);
+    tasks_catalog_end(s);
     t->step = STEP_ANSWERS;
     t->how = how;
     if (!home || s->node->leaves_ms)
@@ -158,6 +159,7 @@ static const struct verb {
     {"ADDSLOTS", tasks_add_slots},
     {"AWAY", tasks_away},
     {"BUMPEPOCH", tasks_bump_epoch},
+    {"CATALOG", tasks_catalog},
     {"DELSLOTS", tasks_drop_slots},
     {"FAILOVER", tasks_failover},
     {"FLUSHSLOTS", tasks_drop_slots},
@@ -330,6 +332,7 @@ void
 tasks_close(struct sentinel *s)
 {
     struct task *t = s->node->task;
+    tasks_catalog_end(s);
     ev_timer_stop(s->loop, &t->timer);
     ev_io_stop(s->loop, &t->wake);
     names_clear(&t->words);

@@ -5,6 +5,7 @@
  *     tasks_nodes.c    which nodes there are, and who replicates whom
  *     tasks_reset.c    the node leaves, and what concerns it alone
  *     tasks_moves.c    CLUSTER MIGRATION
+ *     tasks_catalog.c  search indexes
  *     away.c           the server ends, or gets another program
  *
  * A function for an order runs when the order comes, and again in each turn while the step is
@@ -98,5 +99,11 @@ void tasks_set_epoch(struct sentinel *s);
 void tasks_bump_epoch(struct sentinel *s);
 void tasks_migrate(struct sentinel *s);
 void tasks_away(struct sentinel *s);
+
+/* ---- tasks_catalog.c ---- */
+
+void tasks_catalog(struct sentinel *s);
+/* Frees what that keeps, when any task ends. */
+void tasks_catalog_end(struct sentinel *s);
 
 #endif

@@ -10,6 +10,7 @@ import time
 import applications
 import builds
 import churn
+import cluster_search
 import clustered
 import cores
 import documents
@@ -306,6 +307,7 @@ SECTIONS = [
     Section("users", "What users and their rights cost", rights.run),
     Section("cluster-mode", "CPU per GET and SET at a node of a cluster", clustered.mode),
     Section("cluster", "CPU per GET and SET with three nodes", clustered.nodes_in_pairs),
+    Section("cluster-queries", "Time of a query over three shards", cluster_search.latency),
     Section("tls", "CPU per GET and per handshake over TLS", tls.run),
     Section("metrics", "CPU per GET and SET while metrics are read", watched.run),
 ]

@@ -5,6 +5,7 @@
  */
 #include "lib/base/sort_steps.h"
 #include "types/series/cmd_series.h"
+#include "types/series/series_fanout.h"
 #include "types/series/series_filter.h"
 #include "types/series/series_matches.h"
 #include "types/series/series_reply.h"
@@ -27,7 +28,7 @@ cmd_ts_queryindex(struct cmd *c)
         for (size_t i = 0; i < matches.count; i++)
             series_reply_text(c->out, matches.all[i].name);
     }
-    series_matches_free(&matches);
+    series_matches_free(c, &matches);
 }
 
 /* Replies the names of all labels; with `name`, the values of that one. */
@@ -74,7 +75,7 @@ cmd_ts_querylabels(struct cmd *c)
     struct series_text name = series_arg(c, filter - 1);
     if (series_matches_find(c, &q, SERIES_WANT_LABELS, &matches))
         reply_distinct(c, &matches, of_values ? &name : NULL);
-    series_matches_free(&matches);
+    series_matches_free(c, &matches);
 }
 
 /* Begins the entry of a series or a group: its name, and then so many parts. */
@@ -122,7 +123,7 @@ cmd_ts_mget(struct cmd *c)
             series_reply_sample(c->out, m->newest.time == SAMPLE_NO_TIME ? NULL : &m->newest);
         }
     }
-    series_matches_free(&matches);
+    series_matches_free(c, &matches);
 }
 
 /* ---- ranges ---------------------------------------------------------------------------------- */
@@ -140,6 +141,8 @@ struct ranges {
 static bool
 compute(struct ranges *r, const struct series_match *m)
 {
+    if (r->matches.are_gathered)
+        return series_fanout_rows(r->c, &r->q, m, &r->rows);
     return series_reply_check(
         r->c, series_rows_compute(r->c, &r->q, &r->matches.store, &m->excerpt, &r->rows), r->mark);
 }
@@ -296,7 +299,7 @@ ranges_by_labels(struct cmd *c, bool reverse)
         else if (whole)
             resp_out_deferred_map(c->out, place, r.entries);
     }
-    series_matches_free(&r.matches);
+    series_matches_free(c, &r.matches);
     buf_destroy(&r.rows.data);
 }
 

@@ -2,6 +2,7 @@
 #include "types/series/series_index.h"
 
 #include "runtime/exec/cmd_enter.h"
+#include "runtime/exec/fanout.h"
 #include "runtime/server/part.h"
 #include "shm/shm_account.h"
 #include "shm/shm_labels.h"
@@ -229,24 +230,12 @@ search_shard(struct search *s)
     }
 }
 
-/* Workers cannot ask other nodes, and an answer for some of the series would look whole. */
-static bool
-sees_all_keys(const struct engine *e)
-{
-    for (unsigned i = 0; e->cluster && i < SHM_KEYSLOTS / 64; i++)
-        if (!e->exec.own_slots || e->exec.own_slots[i] != UINT64_MAX)
-            return false;
-    return true;
-}
-
 bool
 series_index_search(
     struct cmd *c, const struct series_filters *filters, series_index_fn *fn, void *arg)
 {
     struct search s = {.c = c, .filters = filters, .fn = fn, .arg = arg};
     const struct shm_region *r = c->engine->region;
-    if (!sees_all_keys(c->engine))
-        return series_error(c, "filters need a node that has all slots; read the series by key");
     if (!cmd_enter_all_read(c))
         return false;
     for (unsigned shard = 0; shard < r->nshards && !s.stopped && !series_failed(c); shard++) {
@@ -254,6 +243,8 @@ series_index_search(
         if (s.index.seq.sh)
             search_shard(&s);
     }
+    if (fanout_part(c) && !series_failed(c))
+        fanout_of(c)->list_leaving(c, fanout_part(c));
     cmd_leave_read(c);
     buf_destroy(&s.name);
     return !s.stopped && !series_failed(c);

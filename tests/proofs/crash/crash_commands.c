@@ -438,6 +438,7 @@ check_complete(void)
     for (size_t r = 0; r < command_count(); r++) {
         const struct command_row *row = command_at(r);
         bool found = !(row->flags & CMD_WRITE) || !row->run || row->run == cmd_migrate; /* it runs DELs */
+        found |= strncmp(row->name, "kvstash|", 8) == 0; /* these run FT.* commands */
         for (unsigned i = 0; i < crash_cases_count() && !found; i++)
             found = is_about(crash_case_at(i), row->name);
         if (!found)

@@ -16,6 +16,7 @@ import cluster
 import sending
 import values
 import writes
+from cluster import is_late
 from harness import Error, encode
 from history import Broken
 
@@ -45,7 +46,7 @@ class Unavailable(ConnectionError):
 
 
 def available(reply):
-    if isinstance(reply, Error) and UNAVAILABLE.search(reply.text):
+    if isinstance(reply, Error) and (UNAVAILABLE.search(reply.text) or is_late(reply.text)):
         raise Unavailable(reply.text)
     return reply
 
@@ -159,23 +160,27 @@ class Writer:
 
 
 class Application:
-    """may_refuse: writes that need memory may get OOM. searches: False in a cluster."""
+    """may_refuse: writes that need memory may get OOM."""
 
-    def __init__(self, seed, policy, may_refuse, searches):
+    def __init__(self, seed, policy, may_refuse):
         self.policy, self.may_refuse = policy, may_refuse
-        self.indexes = range(INDEXES if searches else 0)
+        self.indexes = range(INDEXES)
         self.rng = random.Random(seed)
         self.writers = [Writer(way, tag, seed, policy, may_refuse)
                         for way, tag in zip(sending.WAYS, TAGS)]
-        self.steps = [writer.step for writer in self.writers] + [self.read_cursor] * searches
+        self.steps = [writer.step for writer in self.writers] + [self.read_cursor]
         self.digests = {}  # of the keys with a value of each type
         self.ballast = []  # keys that only take memory
 
-    def set_up(self, connection):
+    def create_indexes(self, connection):
+        """It may be repeated: on a busy machine a cluster's agent gives up waiting."""
         schema = "SCHEMA", "n", "NUMERIC", "parity", "TAG", "text", "TEXT"
-        must(connection, [("FUNCTION", "LOAD", sending.LIBRARY)] + [
-            ("FT.CREATE", "index%d" % i, "PREFIX", 1, "doc:%d:" % i, *schema)
-            for i in self.indexes])
+        for i in self.indexes:
+            must(connection, [
+                ("FT._CREATEIFNX", "index%d" % i, "PREFIX", 1, "doc:%d:" % i, *schema)])
+
+    def set_up(self, connection):
+        must(connection, [("FUNCTION", "LOAD", sending.LIBRARY)])
         for writer in self.writers:
             writer.set_up(connection)
         for group in sorted(set(values.FILL) - {"search", "suggestion"}):

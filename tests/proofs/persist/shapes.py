@@ -67,7 +67,6 @@ class Node(store.Store):
 
 class Single:
     fails_over = False
-    has_slots = False
 
     def __init__(self, directory, options):
         self.directory, self.options = directory, options
@@ -150,7 +149,6 @@ class Cluster(Single):
     """A primary with a replica has the data. A second primary has one slot, and founds etcd."""
 
     fails_over = True
-    has_slots = True
 
     def start(self):
         def order(node, *words):
@@ -166,7 +164,8 @@ class Cluster(Single):
         buses = [cluster.agent_port() for _ in range(3)]
         # With write-quorum a failover after a kill loses no acknowledged write.
         founder, *self.nodes = [self.node("--cluster-enabled", "yes", "--cluster-port", bus,
-                                          "--write-quorum", 2) for bus in buses]
+                                          "--write-quorum", quorum)
+                                for bus, quorum in zip(buses, (1, 2, 2))]
         for node in self.started:
             node.start(LIMIT_S)
         for node in self.nodes:

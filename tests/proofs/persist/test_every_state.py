@@ -141,7 +141,7 @@ class Round:
         may_refuse = policy == "noeviction" and memory in ("limit", "full")
         self.evicts = policy != "noeviction" and memory in ("limit", "full")
         self.burst_sizes = itertools.count(2000, 300)
-        self.app = application.Application(seed, policy, may_refuse, not self.shape.has_slots)
+        self.app = application.Application(seed, policy, may_refuse)
         # Its judge needs keys that stay, and one server that answers or closes the connection.
         self.history = None
         if policy == "noeviction" and not self.shape.fails_over:
@@ -174,6 +174,7 @@ class Round:
     def set_up(self):
         self.shape.start()
         self.shape.settle()
+        self.on_primary(self.app.create_indexes)
         self.on_primary(self.app.set_up)
         if self.history:
             self.on_primary(self.history.prefill)
@@ -245,6 +246,7 @@ class Round:
         self.judge_logs()
         for node in nodes:
             with node.connect() as c:
+                c.command("READONLY")  # a replica in a cluster needs it; the others may refuse it
                 if found := self.app.index_difference(c):
                     return "%s: %s" % (os.path.basename(node.directory), found)
         if len(nodes) > 1 and len({node.command("DEBUG", "DIGEST") for node in nodes}) > 1:

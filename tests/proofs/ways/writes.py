@@ -81,7 +81,8 @@ def writing_rows(server):
     """In the order of their names, so that a seed always gives the same commands."""
     with server.connect() as c:
         c.command("HELLO", 3)
-        facts = [row for command in c.command("COMMAND") for row in [command, *command[9]]]
+        facts = [row for command in c.command("COMMAND") for row in [command, *command[9]]
+                 if command[0] != b"kvstash"]  # its writes run FT.* commands for a cluster
         docs = c.command("COMMAND", "DOCS")
     for doc in list(docs.values()):
         docs.update(doc.get(b"subcommands", {}))

@@ -28,6 +28,11 @@ def is_settled(c):
     return c.agrees() and all(map(has_link, c.nodes)) and sum(n.leads() for n in c.nodes) == 3
 
 
+def create_index(c):
+    primary = next(n for n in c.nodes if n.leads())
+    return primary.ask("FT._CREATEIFNX", "i", "SCHEMA", "t", "TEXT")
+
+
 def upgrade_from(release):
     with cluster.Cluster(6, replicas=1, node=lambda: OldNode(release)) as c:
         members = " ".join("127.0.0.1@" + node.bus for node in c.nodes)
@@ -40,6 +45,8 @@ def upgrade_from(release):
             for key in ("%s-%d" % (node.bus, i) for i in range(20)):
                 harness.wait_for("a write", lambda k=key: client.ask("SET", k, k) == "OK")
                 keys.append(key)
+            if node is c.nodes[-1]:
+                assert node.at in create_index(c).text
             node.stop()
             node.program = harness.KVSTASH
             node.options += ["--cluster-members", members, "--cluster-replicas", "1"]
@@ -50,6 +57,7 @@ def upgrade_from(release):
             lambda: cluster_listed.members(c.nodes) == {n.id() for n in c.nodes if n.leads()},
         )
         assert [client.ask("GET", key) for key in keys] == [key.encode() for key in keys]
+        assert create_index(c) == "OK"
         client.close()
 
 

@@ -11,7 +11,7 @@ import sys
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
-from searching import info, keys, play, refused  # noqa: E402
+from searching import info, keys, play  # noqa: E402
 
 LETTERS = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"
 USUAL, STOPWORDS, SYNONYMS = 0x73, 0x8, 0x100  # flags of an index
@@ -108,8 +108,8 @@ def main():
         assert load(server, both) == "OK" and c.command("FT._LIST") == ["i"]
     with harness.Kvstash("--cluster-enabled", "yes", "--cluster-agent", "no") as node, \
             node.connect() as c:
-        assert "not supported in cluster mode" in refused(c, create)
-        is_refused_with(node, own("SELECT 0", create), "no search in cluster mode")
+        is_refused_with(node, own("SELECT 1", create), "database 1")
+        assert load(node, own("SELECT 0", create)) == "OK" and len(c.command("FT._LIST")) == 1
 
 
 harness.run(main)

@@ -1,0 +1,65 @@
+/* catalog.h - the search indexes of a cluster: their definitions in etcd, and on this node's server.
+ *
+ * The key "catalog" has {"text": lib/resp/definitions.h in base64, "task": who wrote it, "time":
+ * when, in Unix seconds}. tasks_catalog.c changes it for clients. Each primary's agent compares its
+ * server with it, and sends the commands that are missing (search/commands/search_cluster.h). These
+ * reach replicas and files as usual. It reads etcd first, so an old copy never drops an index.
+ *
+ * The catalog wins, so a dropped index does not come back with a node that was away. But a node adds
+ * the names that the catalog lacks if it has just joined or restored a backup, or if etcd has no
+ * catalog. A node that knows no other has only its server's definitions.
+ *
+ * Process: sentinel, as a cluster's node. Fails: logged; it tries again each second.
+ */
+#ifndef KVSTASH_SENTINEL_CATALOG_H
+#define KVSTASH_SENTINEL_CATALOG_H
+
+#include "sentinel/engine/store.h"
+#include "sentinel/node/node.h"
+
+#define CATALOG_BYTES_MAX (1u << 20) /* in base64 it fits etcd's default limit of 1.5 MiB */
+#define CATALOG_TASK_BYTES 128u
+
+struct catalog {
+    /* as etcd had it last */
+    struct buf text;
+    uint64_t digest;
+    int64_t revision; /* 0: there is none */
+    int64_t time_s;
+    char task[CATALOG_TASK_BYTES];
+
+    uint64_t sent, answered; /* numbers of transactions, of which one runs at a time */
+    uint64_t written;        /* the last one that has changed the catalog */
+    bool is_busy;
+    int64_t failed_ms;
+    struct catalog_change *change; /* tasks_catalog.c's; NULL: it has no task */
+
+    /* ---- the own server ---- */
+    struct peer *server; /* not home_peer: CLIENT PAUSE may hold these commands back */
+    enum { CATALOG_IDLE, CATALOG_ASKS_SERVER, CATALOG_ASKS_ETCD } step;
+    uint64_t awaited;  /* CATALOG_ASKS_ETCD: the transaction */
+    int64_t due_ms;    /* of the next comparison */
+    bool has_offered;  /* its names, if the catalog was to get them */
+    char refusal[256]; /* its last error, until it equals the catalog */
+};
+
+void catalog_open(struct sentinel *s);
+void catalog_close(struct sentinel *s);
+void catalog_turn(struct sentinel *s);
+/* Any item that was read from etcd. */
+void catalog_take(struct sentinel *s, const struct store_item *item);
+/* etcd is another one, or has lost its data. */
+void catalog_restart(struct sentinel *s);
+
+/* Has etcd answered the transaction with this number, or a later one? If not, it is asked; call
+ * again. The next transaction has the number `sent` + 1. */
+bool catalog_is_read(struct sentinel *s, uint64_t number);
+/* Replaces the catalog unless somebody has changed it. False: not now. Else it is transaction
+ * number `sent`; once that is read, `written` or `task` tells whether it happened. */
+bool catalog_write(struct sentinel *s, const struct buf *text, const char *task);
+/* Sends a server the commands that turn one catalog into another, and returns how many. `answer`
+ * gets `s`. */
+unsigned catalog_send_changes(struct sentinel *s, struct peer *server, const struct buf *from,
+    const struct buf *to, peer_answer *answer);
+
+#endif
