@@ -15,6 +15,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "lib/topology/member_list.h"
 #include "sentinel/endpoint.h"
 
 #define SENTINEL_ID 40
@@ -115,6 +116,11 @@ struct member {
     enum move move;
     int64_t moved_ms;
     bool promoted;
+
+    /* ---- is it in this group? (identity.h) ---- */
+    bool unverified;   /* the first INFO of this connection is awaited */
+    bool is_foreign;   /* the last INFO came from a server of another group */
+    uint64_t group_id; /* in the last INFO that was accepted; 0: none */
 };
 
 struct rename {
@@ -246,6 +252,8 @@ struct group {
     int64_t idle_ms;          /* since when its leader says that it does not lead (begin.h) */
     int64_t unwatched_ms;     /* when it was removed (unwatch.h) */
     bool doubts;              /* the engine is asked whether a server strays (follow.h) */
+    uint64_t id;              /* as its voting servers state it (identity.h); 0: not known */
+    char voters[MEMBER_LIST_TEXT]; /* their list in force; "": not known */
 };
 
 /* Another sentinel, as the engine or the file tells. */

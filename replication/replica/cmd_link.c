@@ -85,6 +85,37 @@ find_ip(struct passage *p, const struct session *s)
         memcpy(p->ip, s->peer, n < sizeof p->ip ? n : sizeof p->ip - 1);
 }
 
+/* Checks a peer's statement about its group, and returns its ID in *id. False: an error was replied. */
+static bool
+admit_peer(struct cmd *c, int at, uint64_t *id)
+{
+    struct group_id peer;
+    char room[GROUP_ID_TEXT];
+    if (!group_id_read(&peer, cmd_arg(c, at), cmd_arg_len(c, at), room)) {
+        cmd_error(c, "ERR kvstash-member must have the form ID|MEMBERS|QUORUM-MEMBERS");
+        return false;
+    }
+    *id = peer.id;
+    if (votes_is_own_group(c->engine, &peer))
+        return true;
+    cmd_error(c, VOTES_OTHER_GROUP);
+    return false;
+}
+
+/* REPLCONF kvstash-member: a voting replica states its group, and the reply states this server's. */
+static void
+swap_groups(struct cmd *c, struct link *l)
+{
+    char text[GROUP_ID_TEXT];
+    struct member_list list;
+    votes_list(c->engine, &list);
+    l->passage.list = list.version;
+    set_option(l, PASSAGE_MEMBER, true);
+    l->is_foreign = !admit_peer(c, 2, &l->passage.group_id);
+    if (!l->is_foreign)
+        resp_out_simple(c->out, votes_write_group(c->engine, text));
+}
+
 /* A follower tells what it holds for, and hears under which token this server leads, where the stream
  * ends, and up to where it is another one's, with the database that is selected there. That of a follower may lack what the leader has: there is no end to wait for, but for a
  * candidate that copies what there is. Then follow the seconds for which the server has run, and the members in force. */
@@ -117,7 +148,9 @@ swap_tokens(struct cmd *c, struct link *l, bool copies)
     replica_ids(r, &ids);
     votes_list(e, &list);
     list.named = votes_may_name(list.text, l->passage.ip, l->passage.port);
-    l->passage.list = list.version;
+    /* if the ID has changed since swap_groups, the replicator closes the link, and it begins again */
+    if (!(l->passage.options & PASSAGE_MEMBER))
+        l->passage.list = list.version;
     snprintf(text, sizeof text, "OK %lu %lu %s %lu %lu %d %ld %s", (unsigned long)votes_token(e),
         leads || copies ? (unsigned long)end : ULONG_MAX, ids.id2, (unsigned long)ids.second,
         (unsigned long)r->leader.applied_db, votes_has_lease(e),
@@ -127,7 +160,7 @@ swap_tokens(struct cmd *c, struct link *l, bool copies)
 }
 
 /* A candidate asks for this server's vote; with token 0 only what this server has. Behind the token may
- * stand "ordered 1": somebody told it to lead; and last "keys 1" (votes_write). */
+ * stand "ordered 1": somebody told it to lead; "kvstash-member" with its group; and last "keys 1" (votes_write). */
 static void
 hold(struct cmd *c)
 {
@@ -139,6 +172,10 @@ hold(struct cmd *c)
     if (!cmd_arg_int_range(
             c, 2, 0, INT64_MAX, &token, "ERR value is not an integer or out of range"))
         return;
+    uint64_t id;
+    for (int i = 3; i + 1 < c->argc && !s->awaits; i += 2)
+        if (cmd_arg_is(c, i, "kvstash-member") && !admit_peer(c, i + 1, &id))
+            return;
     if (!s->awaits && own_files_are_loading(c->engine->control)) {
         cmd_error(c, "LOADING This server cannot vote until it has loaded its files");
         return;
@@ -233,6 +270,10 @@ cmd_replconf(struct cmd *c)
     }
     if (!(l = link_of(c)))
         return;
+    if (c->argc == 3 && cmd_arg_is(c, 1, "kvstash-member")) {
+        swap_groups(c, l);
+        return;
+    }
     bool copies = c->argc == 3 && cmd_arg_is(c, 1, "kvstash-copy");
     if (c->argc == 3 && votes_needs_lease(c->engine) &&
         (copies || cmd_arg_is(c, 1, "kvstash-token"))) {

@@ -26,6 +26,7 @@ enum passage_option {
     PASSAGE_FUNCTIONS = 1 << 3, /* functions alone */
     PASSAGE_VOTES = 1 << 4,     /* it has told its token (votes.h) */
     PASSAGE_SLOTS = 1 << 5,     /* a copy of some slots' keys: they move to another node */
+    PASSAGE_MEMBER = 1 << 6,    /* it has stated its group, so it is newer than 0.5.0 */
 };
 
 struct passage {
@@ -38,6 +39,7 @@ struct passage {
     uint32_t port;            /* on which it listens */
     char peer[64], local[64]; /* the connection's ends, for CLIENT LIST */
     struct membership_version list; /* with PASSAGE_VOTES: of the members that it was told */
+    uint64_t group_id;              /* with PASSAGE_MEMBER; 0: it has none */
     struct slot_set slots;          /* with PASSAGE_SLOTS */
 };
 

@@ -117,7 +117,10 @@ put_votes(struct engine *e, struct buf *text)
         answers, atomic_load(&v->lacks) != 0, why);
     struct member_list list;
     votes_list(e, &list);
-    buf_printf(text, "quorum_list:%s\r\n", list.text);
+    char wish[PARAM_TEXT_MAX];
+    config_read_text(e, PARAM_QUORUM_MEMBERS, wish);
+    buf_printf(text, "quorum_list:%s\r\nquorum_configured:%s\r\nquorum_group_id:%016lx\r\n",
+        list.text, wish, (unsigned long)list.id);
 }
 
 static void

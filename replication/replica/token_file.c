@@ -31,32 +31,6 @@ read_line(const char *text, const char *word, char *to, size_t size)
     snprintf(to, size, "%.*s", (int)(n < size ? n : 0), line);
 }
 
-bool
-member_list_read(struct member_list *list, const char *text)
-{
-    struct member_list read = {0};
-    int named, at = 0;
-    *list = read;
-    if (sscanf(text, "%" SCNu64 " %" SCNu64 " %1d%*1[ ]%n", &read.version.token, &read.version.step,
-            &named, &at) != 3)
-        return false;
-    size_t n = strcspn(text + at, "\r\n");
-    if (at == 0 || n >= sizeof read.text || strspn(text + at, " ") >= n)
-        return false;
-    memcpy(read.text, text + at, n);
-    read.named = named != 0;
-    *list = read;
-    return true;
-}
-
-const char *
-member_list_write(const struct member_list *list, char line[MEMBER_LIST_LINE])
-{
-    snprintf(line, MEMBER_LIST_LINE, "%" PRIu64 " %" PRIu64 " %d %s", list->version.token,
-        list->version.step, list->named, list->text);
-    return line;
-}
-
 static bool
 parse(struct token_file *f, const char *text)
 {
@@ -100,6 +74,9 @@ parse(struct token_file *f, const char *text)
     more = strstr(text, "\nlist ");
     if (more)
         member_list_read(&f->list, more + strlen("\nlist "));
+    more = strstr(text, "\nid ");
+    if (more && f->list.version.token)
+        sscanf(more, "\nid %16" SCNx64, &f->list.id);
     more = strstr(text, "\nleases ");
     if (more)
         sscanf(more, "\nleases %9" SCNu32, &f->memory.leases_ms);
@@ -166,6 +143,8 @@ token_file_write(const struct token_file *f, const char *dir)
     if (f->list.version.token)
         n += write_line(
             text + n, sizeof text - (size_t)n, "list", member_list_write(&f->list, list));
+    if (f->list.id)
+        n += snprintf(text + n, sizeof text - (size_t)n, "id %016" PRIx64 "\n", f->list.id);
     int fd = open(aside, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
     bool ok = fd >= 0 && fd_write_all(fd, text, (size_t)n) && fsync(fd) == 0;
     if (fd >= 0)

@@ -25,6 +25,7 @@
  *     wish CHECKSUM MS     of its quorum-members, and when they last changed; 0: never
  *     list TOKEN STEP NAMED ADDRESS ..  the members in force (topology/membership.h); NAMED is 1
  *                          if this server is one of them
+ *     id HEX               the group's ID (topology/group_id.h); 0.5.0 drops this line
  *
  * 6b70a199 reads the first four, from the file's first 319 bytes, and drops the others.
  *
@@ -37,19 +38,11 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "lib/topology/membership.h"
+#include "lib/topology/member_list.h"
 
 #define TOKEN_FILE_GROUP 101u  /* bytes of a name, with its end */
 #define TOKEN_FILE_ENGINE 201u /* likewise */
 #define TOKEN_FILE_TEXT 641u   /* of ten addresses */
-#define TOKEN_FILE_LIST 1024u  /* of quorum-members */
-
-/* The servers that vote. */
-struct member_list {
-    struct membership_version version;
-    bool named;                 /* this server was one of them when it got the list */
-    char text[TOKEN_FILE_LIST]; /* in the form of quorum-members */
-};
 
 struct token_wish {
     uint64_t checksum; /* 0: the server has had no quorum-members */
@@ -82,12 +75,6 @@ struct token_file {
     struct token_wish wish;
     struct member_list list;
 };
-
-/* "TOKEN STEP NAMED ADDRESS ..", up to the end of the line: also how servers tell a list to each
- * other. False: the text has another form, and *list is zero. */
-bool member_list_read(struct member_list *list, const char *text);
-#define MEMBER_LIST_LINE (TOKEN_FILE_LIST + 48)
-const char *member_list_write(const struct member_list *list, char line[MEMBER_LIST_LINE]);
 
 /* A directory without the file gives zeros. False, with errno: it cannot be read, or is not ours
  * (EINVAL). */

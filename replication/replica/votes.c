@@ -162,7 +162,7 @@ votes_split(const char *text, struct replica_role member[VOTES_MEMBERS])
     return n;
 }
 
-_Static_assert(TOKEN_FILE_LIST == PARAM_TEXT_MAX, "a list has room for quorum-members");
+_Static_assert(MEMBER_LIST_TEXT == PARAM_TEXT_MAX, "a list has room for quorum-members");
 
 void
 votes_list(struct engine *e, struct member_list *list)
@@ -209,14 +209,26 @@ votes_may_name(const char *text, const char *ip, uint32_t port)
     return false;
 }
 
-bool
-votes_are_related(const char *a, const char *b)
+const char *
+votes_write_group(struct engine *e, char text[GROUP_ID_TEXT])
 {
-    struct replica_role member[VOTES_MEMBERS];
-    unsigned in_b = votes_split(b, member), in_a = votes_split(a, member), common = 0;
-    for (unsigned i = 0; i < in_a; i++)
-        common += votes_names(b, &member[i]);
-    return membership_is_related(in_a, in_b, common);
+    struct member_list list;
+    char wish[PARAM_TEXT_MAX];
+    votes_list(e, &list);
+    config_read_text(e, PARAM_QUORUM_MEMBERS, wish);
+    return group_id_write(&(struct group_id){list.id, list.text, wish}, text);
+}
+
+bool
+votes_is_own_group(struct engine *e, const struct group_id *peer)
+{
+    struct member_list list;
+    char wish[PARAM_TEXT_MAX];
+    if (!votes_on(e))
+        return peer->id == 0;
+    votes_list(e, &list);
+    config_read_text(e, PARAM_QUORUM_MEMBERS, wish);
+    return group_id_matches(&(struct group_id){list.id, list.text, wish}, peer);
 }
 
 unsigned
@@ -399,15 +411,15 @@ votes_describe(struct engine *e, struct votes_answer *a)
     "granted=%d promised=%lu data=%lu offset=%lu complete=%d led=%lu lasts-ms=%ld alive=%d "       \
     "group=%lx server=%"
 #define FORM_MORE " memory=%d alone-ms=%ld forgets=%d leads=%lu wish=%lx write-quorum=%u list=%"
-#define FORM_KEYS "keys=%d origin=%lx " /* in front, because the list ends the line */
+#define FORM_KEYS "keys=%d origin=%lx id=%lx " /* in front, because the list ends the line */
 
 void
 votes_write(const struct votes_answer *a, bool with_keys, char line[VOTES_ANSWER_MAX])
 {
     char list[MEMBER_LIST_LINE];
-    int at = with_keys
-        ? snprintf(line, VOTES_ANSWER_MAX, FORM_KEYS, (int)a->keys, (unsigned long)a->origin)
-        : 0;
+    int at = with_keys ? snprintf(line, VOTES_ANSWER_MAX, FORM_KEYS, (int)a->keys,
+                             (unsigned long)a->origin, (unsigned long)a->list.id)
+                       : 0;
     snprintf(line + at, VOTES_ANSWER_MAX - (size_t)at, FORM "s" FORM_MORE "s", a->granted,
         (unsigned long)a->promised, (unsigned long)a->data, (unsigned long)a->offset, a->complete,
         (unsigned long)a->led, a->lasts_ms, a->alive, (unsigned long)a->group, a->server,
@@ -419,13 +431,14 @@ votes_write(const struct votes_answer *a, bool with_keys, char line[VOTES_ANSWER
 static const char *
 read_keys(const char *line, struct votes_answer *a)
 {
-    unsigned long origin;
+    unsigned long origin, id;
     int keys, end = 0;
-    if (sscanf(line, FORM_KEYS "%n", &keys, &origin, &end) != 2 || keys < ELECTION_NO_KEYS ||
+    if (sscanf(line, FORM_KEYS "%n", &keys, &origin, &id, &end) != 3 || keys < ELECTION_NO_KEYS ||
         keys > ELECTION_OWN_KEYS)
         return line;
     a->keys = (enum election_keys)keys;
     a->origin = origin;
+    a->list.id = id;
     return line + end;
 }
 
@@ -441,8 +454,9 @@ votes_read(const char *line, struct votes_answer *a)
         &a->forgets, &leads, &wish, &a->write_quorum, &list_at);
     if (n < 10 || a->lasts_ms < 0 || a->lasts_ms > LASTS_MAX_MS)
         return false;
-    if (list_at)
-        member_list_read(&a->list, line + list_at);
+    uint64_t id = a->list.id;
+    if (list_at && member_list_read(&a->list, line + list_at))
+        a->list.id = id;
     if (n < 13 || memory < ELECTION_WHOLE || memory > ELECTION_EMPTY || a->alone_ms < 0) {
         memory = a->complete ? ELECTION_WHOLE : data ? ELECTION_LACKS : ELECTION_EMPTY;
         a->alone_ms = -1;

@@ -36,6 +36,7 @@
 #include "runtime/server/engine.h"
 #include "runtime/config/param_check.h"
 #include "lib/topology/election.h"
+#include "lib/topology/group_id.h"
 
 #define VOTES_MEMBERS PARAM_MEMBERS_MAX
 #define VOTES_LEASE_NS 1000000000LL
@@ -153,8 +154,11 @@ unsigned votes_split(const char *text, struct replica_role member[VOTES_MEMBERS]
 void votes_list(struct engine *e, struct member_list *list);
 /* Its members. Returns how many. */
 unsigned votes_members(struct engine *e, struct replica_role member[VOTES_MEMBERS]);
-/* Do two texts in the form of quorum-members belong to one group? */
-bool votes_are_related(const char *a, const char *b);
+/* This server's statement about its group, for other servers. Returns text. Takes CONFIG. */
+const char *votes_write_group(struct engine *e, char text[GROUP_ID_TEXT]);
+/* Is a server that states this in the same group? If not, it gets the error below. Takes CONFIG. */
+bool votes_is_own_group(struct engine *e, const struct group_id *peer);
+#define VOTES_OTHER_GROUP "ERR This server belongs to another group"
 /* Does the text have this address, as it is written? */
 bool votes_names(const char *text, const struct replica_role *at);
 /* Could a follower that announces this address be one of them? Workers look no names up. */
@@ -203,7 +207,7 @@ void votes_describe(struct engine *e, struct votes_answer *a);
 /* Has this server keys or libraries of functions that no leader of a group is known to have
  * written? Takes no lock. */
 bool votes_has_outside_data(const struct engine *e);
-/* As a line without its end, and back. with_keys: the candidate has asked for `keys` and `origin`;
+/* As a line without its end, and back. with_keys: the candidate has asked for `keys`, `origin` and the ID;
  * older ones could not read them. False: it is no answer. */
 void votes_write(const struct votes_answer *a, bool with_keys, char line[VOTES_ANSWER_MAX]);
 bool votes_read(const char *line, struct votes_answer *a);

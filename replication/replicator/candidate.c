@@ -48,11 +48,12 @@ struct candidate {
     int64_t ordered_ns;
     uint64_t seen; /* the highest token that somebody has told */
     bool forget;   /* somebody has lost its promises */
+    uint64_t id;   /* the group's, as this server or a voter has it; 0: none has */
     unsigned members;
     struct member_list list; /* the newest that this server or a voter has */
     struct member_list next; /* a newer one that an answer has brought */
     bool by_wish; /* it asks at the addresses of quorum-members, as the members may have moved */
-    char asked[TOKEN_FILE_LIST]; /* the addresses of this attempt */
+    char asked[MEMBER_LIST_TEXT]; /* the addresses of this attempt */
     struct ask ask[VOTES_MEMBERS];
     struct rand rand;
     char why[CANDIDATE_WHY]; /* why it cannot lead, as told last */
@@ -75,14 +76,23 @@ weigh_answer(struct ask *a)
     const struct engine *e = &c->r->engine;
     const struct votes_answer *said = &a->answer;
     const char *wish = c->r->members.wish.text;
-    bool related = votes_are_related(said->list.text, c->list.text) ||
-        votes_are_related(said->list.text, wish);
+    struct group_id peer = {
+        said->list.id, said->list.text, said->wish == votes_group(e, wish) ? wish : ""};
+    if (!group_id_matches(&(struct group_id){c->id, c->list.text, wish}, &peer)) {
+        snprintf(a->said, sizeof a->said, "it belongs to another group");
+        a->answer = (struct votes_answer){0};
+        return;
+    }
+    bool related = member_list_is_related(said->list.text, c->list.text) ||
+        member_list_is_related(said->list.text, wish);
     a->vote = membership_vote(
         &(struct membership_voter){.same_list = said->group == votes_group(e, c->list.text),
             .same_wish = said->group == votes_group(e, wish),
             .related = related && said->write_quorum == config_number(e, PARAM_WRITE_QUORUM),
             .in_force = said->list.version.token != 0});
     a->answered = a->vote != MEMBERSHIP_NO_VOTE;
+    if (a->answered && c->id == 0)
+        c->id = said->list.id;
     a->related = related || a->answered || said->wish == votes_group(e, wish);
     if (!a->answered)
         snprintf(a->said, sizeof a->said,
@@ -102,7 +112,11 @@ take_lines(struct ask *a)
             snprintf(a->said, sizeof a->said, "%s", line);
         if (strncmp(line, "-LOADING", strlen("-LOADING")) == 0)
             a->loading_ns = clock_ns();
-        if (line[0] == '+' && votes_read(line + 1, &a->answer)) {
+        if (strcmp(line, "-" VOTES_OTHER_GROUP) == 0) {
+            snprintf(a->said, sizeof a->said, "it belongs to another group");
+            a->runs = false;
+            end_ask(a);
+        } else if (line[0] == '+' && votes_read(line + 1, &a->answer)) {
             weigh_answer(a);
             a->loading_ns = 0;
             a->at_ns = clock_ns();
@@ -142,7 +156,7 @@ on_event(struct ev_loop *loop, ev_io *io, int events)
 static void
 ask_member(struct ask *a, uint64_t token)
 {
-    char number[24];
+    char number[24], group[GROUP_ID_TEXT];
     end_ask(a);
     a->answered = a->related = a->runs = a->up = false;
     a->answer = (struct votes_answer){0};
@@ -158,7 +172,7 @@ ask_member(struct ask *a, uint64_t token)
     say_login(&a->c->r->engine, &a->link.out);
     say_command(&a->link.out,
         (const char *const[]){"REPLCONF", "kvstash-hold", number, a->c->order ? "ordered" : "keys",
-            "1", a->c->order ? "keys" : NULL, "1", NULL});
+            "1", "kvstash-member", votes_write_group(&a->c->r->engine, group), "keys", "1", NULL});
 }
 
 static bool
@@ -416,6 +430,7 @@ choose_list(struct candidate *c)
     if (!membership_is_newer(c->next.version, m->list.version))
         c->next = m->list;
     c->list = c->next;
+    c->id = m->list.id;
     c->by_wish &= c->list.version.token != 0 && strcmp(c->list.text, m->wish.text) != 0;
     memcpy(c->asked, c->by_wish ? m->wish.text : c->list.text, sizeof c->asked);
 }
@@ -491,6 +506,8 @@ win(struct candidate *c)
 {
     struct member_list list = {.version = {.token = c->vote.token, .step = 1}, .named = true};
     xassert(c->vote.self >= 0);
+    list.id = group_id_choose(
+        c->id, c->vote.elected.here == c->vote.election.members, rand_next(&c->rand));
     snprintf(list.text, sizeof list.text, "%s", c->asked);
     votes_shared(c->r->engine.control)->own = c->ask[c->vote.self].link.to;
     if (!members_adopt(c->r, &list)) {

@@ -788,3 +788,12 @@ follower_newest_wish(const struct replicator *r, const struct members_wish *own)
             newest = &f->wish;
     return newest;
 }
+
+uint64_t
+follower_group_id(const struct replicator *r)
+{
+    for (const struct follower *f = r->followers; f; f = f->next)
+        if (acknowledges(f) && atomic_load(&f->sh->member) != 0 && f->asked.group_id != 0)
+            return f->asked.group_id;
+    return 0;
+}

@@ -72,12 +72,15 @@ write_own(struct replicator *r, char text[OWN_TEXT])
 static void
 write_greeting(struct replicator *r, struct token_memory *m)
 {
-    char own[OWN_TEXT], *rest = NULL;
+    char own[OWN_TEXT], id[24], *rest = NULL;
     const char *words[WORDS] = {"SENTINEL", "GREET"};
     unsigned n = 2;
     write_own(r, own);
     if (own[0])
         words[n++] = own;
+    snprintf(id, sizeof id, "id=%016lx", (unsigned long)r->members.list.id);
+    if (r->members.list.id != 0)
+        words[n++] = id;
     if (m->known_as[0])
         words[n++] = m->known_as; /* a sentinel of an earlier version passes over it */
     for (char *x = strtok_r(m->members, " ", &rest); x && n < WORDS - 1;

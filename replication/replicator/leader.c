@@ -263,10 +263,12 @@ static void
 introduce(struct leader *l)
 {
     struct engine *e = &l->r->engine;
-    char ip[PARAM_TEXT_MAX], port[16], token[24];
+    char ip[PARAM_TEXT_MAX], port[16], token[24], group[GROUP_ID_TEXT];
     config_read_text(e, PARAM_REPLICA_ANNOUNCE_IP, ip);
     snprintf(port, sizeof port, "%ld", (long)say_own_port(e));
     l->terms.asked_ms = clock_wall_ms();
+    l->terms.admitted = false;
+    l->terms.group_id = 0;
     say_command(&l->link.out, (const char *const[]){"PING", NULL});
     l->logs_in = say_login(e, &l->link.out);
     l->confs = 0;
@@ -282,6 +284,8 @@ introduce(struct leader *l)
         conf(l, "kvstash-server", e->control->run_id);
     if (managed_on(e) && managed_shared(e->control)->group[0])
         conf(l, "kvstash-group", managed_shared(e->control)->group);
+    if (votes_on(e))
+        conf(l, "kvstash-member", votes_write_group(e, group));
     if (votes_needs_lease(e)) { /* the last one: take_token reads its answer */
         snprintf(token, sizeof token, "%lu",
             (unsigned long)atomic_load(&votes_shared(e->control)->promised));
@@ -501,8 +505,16 @@ take_list(struct leader *l)
 {
     const struct member_list *had = &l->r->members.list, *next = &l->terms.list;
     l->changed_group |= had->version.token != 0 && next->version.token != 0 &&
-        !votes_are_related(had->text, next->text);
+        (had->id == 0 || had->id != next->id) && !member_list_is_related(had->text, next->text);
     return terms_take_list(&l->terms, l->r);
+}
+
+static void
+fail_for_group(struct leader *l)
+{
+    fail(l,
+        "that address leads to a server of another group. To move this server to that group, "
+        "start it with an empty directory");
 }
 
 /* In a group that votes, or under sentinels: does this server follow it? Then the disk knows that before anything is
@@ -527,6 +539,8 @@ take_token(struct leader *l, const char *line)
             refuse(l,
                 "it does not support voting, so it cannot be the primary of a quorum-members "
                 "group");
+    } else if (terms_is_foreign(t, l->r)) {
+        fail_for_group(l);
     } else if (l->copies) {
         if (t->token != l->copies_token || t->whole < l->copies_end)
             fail(l, "it has lost data since the election started");
@@ -579,7 +593,9 @@ take_answer(struct leader *l, const char *line)
     case LINE_CONF: /* an option that it does not know does no harm */
         if (l->confs == l->own_confs && !l->copies)
             take_writer(l, line);
-        if (--l->confs == 0 && take_token(l, line))
+        if (l->confs == 2 && !terms_read_group(&l->terms, l->r, line))
+            fail_for_group(l);
+        else if (--l->confs == 0 && take_token(l, line))
             ask_for_stream(l);
         break;
     case LINE_PSYNC:

@@ -9,6 +9,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/crc.h"
 #include "lib/base/log.h"
+#include "lib/base/rand.h"
 #include "lib/base/xassert.h"
 #include "replication/replicator/clerk.h"
 #include "replication/replicator/follower.h"
@@ -116,7 +117,7 @@ static bool
 is_same_list(const struct member_list *a, const struct member_list *b)
 {
     return a->version.token == b->version.token && a->version.step == b->version.step &&
-        a->named == b->named && strcmp(a->text, b->text) == 0;
+        a->id == b->id && a->named == b->named && strcmp(a->text, b->text) == 0;
 }
 
 bool
@@ -216,22 +217,22 @@ collect_servers(struct replicator *r, const char *wish, struct servers *all)
 
 /* False: the text has no room for them. */
 static bool
-write_servers(const struct servers *all, unsigned set, char text[TOKEN_FILE_LIST])
+write_servers(const struct servers *all, unsigned set, char text[MEMBER_LIST_TEXT])
 {
     size_t n = 0;
     text[0] = '\0';
-    for (unsigned i = 0; i < all->n && n < TOKEN_FILE_LIST; i++)
+    for (unsigned i = 0; i < all->n && n < MEMBER_LIST_TEXT; i++)
         if (set >> i & 1)
-            n += (size_t)snprintf(text + n, TOKEN_FILE_LIST - n,
+            n += (size_t)snprintf(text + n, MEMBER_LIST_TEXT - n,
                 strchr(all->at[i].host, ':') ? "%s[%s]:%u" : "%s%s:%u", n ? " " : "",
                 all->at[i].host, all->at[i].port);
-    return n < TOKEN_FILE_LIST;
+    return n < MEMBER_LIST_TEXT;
 }
 
 static void
 tell_wait(struct members *m, const struct servers *all, const char *wish)
 {
-    char missing[TOKEN_FILE_LIST];
+    char missing[MEMBER_LIST_TEXT];
     if (m->waits_ms == 0)
         m->waits_ms = clock_ms();
     if (m->told || clock_ms() - m->waits_ms < TELL_MS)
@@ -271,6 +272,19 @@ step_towards(struct replicator *r, const char *wish)
         v->own = own;
 }
 
+/* A group that began under 0.5.0 gets its ID here. */
+static void
+give_id(struct replicator *r)
+{
+    struct member_list list = r->members.list;
+    unsigned self = 1u << atomic_load(&votes_shared(r->engine.control)->self) >> 1;
+    bool all = (follower_staying(r, false) | self) == (1u << member_list_count(list.text)) - 1;
+    list.id = group_id_choose(follower_group_id(r), all, rand_next(&(struct rand){0}));
+    list.version.step++;
+    if (list.id != 0)
+        members_adopt(r, &list);
+}
+
 void
 members_watch(struct replicator *r)
 {
@@ -287,6 +301,8 @@ members_watch(struct replicator *r)
         members_adopt(r, &list);
         return;
     }
+    if (m->list.id == 0 && votes_has_lease(&r->engine))
+        give_id(r);
     const struct members_wish wish = *follower_newest_wish(r, &m->wish);
     if (strcmp(wish.text, m->list.text) == 0) {
         m->waits_ms = 0;

@@ -16,7 +16,7 @@ struct replicator;
 /* A server's quorum-members. */
 struct members_wish {
     int64_t since_ms; /* when they last changed, by its wall clock; 0: never */
-    char text[TOKEN_FILE_LIST];
+    char text[MEMBER_LIST_TEXT];
 };
 
 struct members {

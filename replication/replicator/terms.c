@@ -11,6 +11,24 @@
 #include "lib/topology/lease_rules.h"
 
 bool
+terms_read_group(struct terms *t, struct replicator *r, const char *line)
+{
+    struct group_id peer;
+    char room[GROUP_ID_TEXT];
+    if (line[0] != '+' || !group_id_read(&peer, line + 1, strlen(line + 1), room))
+        return strcmp(line, "-" VOTES_OTHER_GROUP) != 0;
+    t->group_id = peer.id;
+    t->admitted = votes_is_own_group(&r->engine, &peer);
+    return t->admitted;
+}
+
+bool
+terms_is_foreign(const struct terms *t, struct replicator *r)
+{
+    return !t->admitted && !votes_is_own_group(&r->engine, &(struct group_id){0, t->list.text, ""});
+}
+
+bool
 terms_read(struct terms *t, const struct replicator *r, const char *line)
 {
     unsigned long token = 0, end = 0, second = 0, db = 0;
@@ -25,6 +43,7 @@ terms_read(struct terms *t, const struct replicator *r, const char *line)
         return false;
     if (list_at)
         member_list_read(&t->list, line + list_at);
+    t->list.id = t->group_id;
     t->token = token;
     t->whole = end;
     replica_ids(r->sh, &ids); /* its stream was called `id` up to that byte */
@@ -95,6 +114,7 @@ terms_take_list(const struct terms *t, struct replicator *r)
         memcpy(list.text, r->members.wish.text, sizeof list.text);
     }
     const struct member_list *had = &r->members.list;
+    list.id = had->id ? had->id : list.id;
     if (!membership_is_newer(list.version, had->version)) /* it stays a member if it has moved */
         list.named |= had->named;
     return membership_is_newer(had->version, list.version) || members_adopt(r, &list);

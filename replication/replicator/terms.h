@@ -19,9 +19,15 @@ struct terms {
     int answers;             /* 1: it may answer clients */
     long up_s;               /* -1; else for how long it has run */
     struct member_list list; /* the members in force; version 0: up to 5a9b743c it does not say */
+    bool admitted;     /* it has stated its group, which is this server's; 0.5.0 states none */
+    uint64_t group_id; /* then: its ID, or 0 */
     char why[120];
 };
 
+/* Reads the answer to REPLCONF kvstash-member. False: the other server is in another group. */
+bool terms_read_group(struct terms *t, struct replicator *r, const char *line);
+/* After terms_read: is it a server of 0.5.0 whose list shows that it is in another group? */
+bool terms_is_foreign(const struct terms *t, struct replicator *r);
 /* Reads the answer to REPLCONF kvstash-token. False: the other server knows no tokens. */
 bool terms_read(struct terms *t, const struct replicator *r, const char *line);
 

@@ -92,6 +92,15 @@ take_engine(void *arg, const struct resp_value *v)
     end_question(m);
 }
 
+/* The address may have passed to a sentinel of another group, whose etcd this one must not join. */
+static void
+take_id(void *arg, const struct resp_value *v)
+{
+    struct met *m = arg;
+    if (v->type == RESP_BULK && strcmp(v->text, m->id) != 0)
+        end_question(m);
+}
+
 static void
 lose(void *arg, const char *why)
 {
@@ -116,6 +125,7 @@ ask(struct met *m)
     const char *user = x->sentinel_pass && x->sentinel_user ? x->sentinel_user : "default";
     if (password)
         peer_ask(m->peer, NULL, NULL, "AUTH", user, password, NULL);
+    peer_ask(m->peer, take_id, m, "SENTINEL", "MYID", NULL);
     peer_ask(m->peer, take_engine, m, "SENTINEL", "ENGINE", NULL);
 }
 

@@ -245,7 +245,7 @@ order(struct group *g)
 {
     struct change *c = &g->change;
     struct member *m = c->chosen;
-    if (!m->commands)
+    if (!member_takes_orders(m))
         return;
     if (g->record.leases) {
         if (clock_ms() - m->orders.ordered_ms > REPEAT_MS)
@@ -358,7 +358,7 @@ static void
 lead_old_leader(struct group *g)
 {
     struct change *c = &g->change;
-    if (c->deposed || g->leader->down || !g->leader->commands)
+    if (c->deposed || g->leader->down || !member_takes_orders(g->leader))
         return;
     c->deposed = true;
     follow_order(g->leader, &c->chosen->at);

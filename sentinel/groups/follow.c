@@ -92,7 +92,8 @@ follow_new(struct group *g)
             continue;
         }
         left |= !m->down;
-        if (m->move != MOVE_NONE || !m->commands || m->down || copies >= g->parallel_syncs)
+        if (m->move != MOVE_NONE || !member_takes_orders(m) || m->down ||
+            copies >= g->parallel_syncs)
             continue;
         m->move = MOVE_SENT;
         m->moved_ms = now;

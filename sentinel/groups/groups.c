@@ -369,6 +369,8 @@ group_reset(struct group *g)
     g->change = (struct change){0};
     g->odown = false;
     g->is_reset = true;
+    g->id = 0;
+    g->voters[0] = '\0';
 }
 
 void

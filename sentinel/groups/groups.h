@@ -68,6 +68,12 @@ member_hears_hello(const struct member *m)
 {
     return !m->group->sentinel->node;
 }
+/* Is it connected, and not suspected of being in another group (identity.h)? */
+static inline bool
+member_takes_orders(const struct member *m)
+{
+    return m->commands && !m->unverified;
+}
 static inline bool
 member_is_connected(const struct member *m)
 {

@@ -13,6 +13,7 @@
 #include "sentinel/groups/event.h"
 #include "sentinel/groups/groups.h"
 #include "sentinel/groups/hello.h"
+#include "sentinel/groups/identity.h"
 #include "sentinel/groups/orders.h"
 #include "sentinel/groups/lease_time.h"
 #include "sentinel/groups/owner.h"
@@ -301,7 +302,7 @@ memory_greeted(struct sentinel *s, char *const words[], int n)
 {
     bool by_hand = !strchr(words[0], '/'); /* else they are as the server knew them once */
     for (struct group *g = s->groups; g && !s->node; g = g->next) {
-        if (!is_meant(g, words, n))
+        if (!identity_admits_greeting(g, words, n) || !is_meant(g, words, n))
             continue;
         bool wants = !g->followers || (by_hand && g->leader->down);
         for (int i = 0; i < n && wants; i++)

@@ -14,6 +14,7 @@
 #include "sentinel/groups/groups.h"
 #include "sentinel/groups/hello.h"
 #include "sentinel/groups/heirs.h"
+#include "sentinel/groups/identity.h"
 #include "sentinel/lines.h"
 #include "sentinel/need.h"
 #include "sentinel/peer.h"
@@ -137,6 +138,17 @@ ping(struct member *m)
 }
 
 static void
+subscribe_hello(struct member *m)
+{
+    if (m->hello || m->unverified || !member_hears_hello(m))
+        return;
+    m->hello = connect_to(
+        m, &(struct peer_callbacks){.lost = lose_hello, .told = take_hello, .arg = m}, "pubsub");
+    m->hello_ms = m->heard_ms = clock_ms();
+    peer_ask(m->hello, NULL, NULL, group_command(m->group, "SUBSCRIBE"), HELLO_CHANNEL, NULL);
+}
+
+static void
 reconnect(struct member *m)
 {
     int64_t now = clock_ms();
@@ -154,16 +166,14 @@ reconnect(struct member *m)
         m->refusal[0] = '\0';
         m->orders = (struct orders){0};
         m->asked_ms = 0;
+        m->unverified = identity_is_known(m->group);
+        if (m->unverified) /* first, so that no other reply of a stranger is read */
+            watch_ask(m);
         if (m->group->auth_user)
             ask_right(m);
         ping(m);
     }
-    if (!m->hello && member_hears_hello(m)) {
-        m->hello = connect_to(m,
-            &(struct peer_callbacks){.lost = lose_hello, .told = take_hello, .arg = m}, "pubsub");
-        m->hello_ms = m->heard_ms = now;
-        peer_ask(m->hello, NULL, NULL, group_command(m->group, "SUBSCRIBE"), HELLO_CHANNEL, NULL);
-    }
+    subscribe_hello(m);
 }
 
 /* A server that starts again may get another address, and then nothing at all may come back from
@@ -356,13 +366,33 @@ take_lines(struct member *m, const char *text, enum role *role)
     return changed;
 }
 
+/* False: the server is in another group, and was disconnected. */
+static bool
+verify_group(struct member *m, const char *info)
+{
+    bool was_foreign = m->is_foreign, was_unverified = m->unverified;
+    m->is_foreign = !identity_admits(m, info);
+    m->unverified = false;
+    if (!m->is_foreign) {
+        if (was_unverified)
+            subscribe_hello(m);
+        return true;
+    }
+    snprintf(m->lost, sizeof m->lost, "its address leads to a server of another group");
+    if (!was_foreign)
+        log_warning("%s counts as down for %s: %s", m->name, m->group->name, m->lost);
+    m->orders = (struct orders){0};
+    member_disconnect(m);
+    return false;
+}
+
 static void
 take_info(void *arg, const struct resp_value *v)
 {
     struct member *m = arg;
     enum role role = ROLE_LEADER;
     m->asked_ms = 0;
-    if (v->type != RESP_BULK && v->type != RESP_VERBATIM)
+    if ((v->type != RESP_BULK && v->type != RESP_VERBATIM) || !verify_group(m, v->text))
         return;
     need_replace(&m->info, v->text);
     bool changed = take_lines(m, v->text, &role);
@@ -425,11 +455,12 @@ ask(struct member *m)
     int64_t period = m->group->down_after_ms < p->ping ? m->group->down_after_ms : p->ping;
     if (!m->commands || peer_waits(m->commands) >= PENDING_MAX)
         return;
-    if (!m->info_ms || now - m->info_ms > info_period(m))
+    if (!m->info_ms || m->unverified || now - m->info_ms > info_period(m))
         watch_ask(m);
     if (now - m->answered_ms > period && now - m->pinged_ms > period / 2)
         ping(m);
-    if (member_hears_hello(m) && !is_paused(m) && now - m->published_ms > p->publish)
+    if (member_hears_hello(m) && !m->unverified && !is_paused(m) &&
+        now - m->published_ms > p->publish)
         hello_send(m);
 }
 
@@ -442,7 +473,7 @@ watch_order(struct member *m, const struct endpoint *leader)
     const char *client = group_command(g, "CLIENT");
     char port[16] = "ONE";
     const char *host = "NO";
-    if (!m->commands)
+    if (!member_takes_orders(m))
         return;
     if (leader) {
         host = endpoint_shown(leader, g->sentinel->settings.announce_names);

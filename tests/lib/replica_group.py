@@ -261,7 +261,8 @@ def expect_greeting(server, port, wrap=lambda sock: sock):
     wrap: makes the sentinel's connection one over TLS."""
     names = server.command("CONFIG", "GET", "quorum-members")[1].decode()
     own = "127.0.0.1/%d/%s" % (port, server.info("server")["run_id"])
-    expected = harness.encode("SENTINEL", "GREET", own, "mymaster", *names.split())
+    group_id = "id=" + server.info()["quorum_group_id"]
+    expected = harness.encode("SENTINEL", "GREET", own, group_id, "mymaster", *names.split())
     with socket.create_server(("127.0.0.1", 0)) as sentinel:
         at = "127.0.0.1:%d" % sentinel.getsockname()[1]
         assert b"engine:one" in server.command("KVSTASH", "ENGINE", "", "one")

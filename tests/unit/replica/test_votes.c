@@ -85,10 +85,10 @@ Test(votes, a_list_of_members_is_read_as_it_was_written)
 
 Test(votes, lists_of_one_group_share_two_members)
 {
-    cr_expect(votes_are_related("a:1 b:1 c:1", "A:1 d:1 b:1"));
-    cr_expect(votes_are_related("a:1", "a:1 b:1"));
-    cr_expect_not(votes_are_related("a:1 b:1 c:1", "a:1 b:2 e:1"));
-    cr_expect_not(votes_are_related("", "a:1"));
+    cr_expect(member_list_is_related("a:1 b:1 c:1", "A:1 d:1 b:1"));
+    cr_expect(member_list_is_related("a:1", "a:1 b:1"));
+    cr_expect_not(member_list_is_related("a:1 b:1 c:1", "a:1 b:2 e:1"));
+    cr_expect_not(member_list_is_related("", "a:1"));
     cr_expect(membership_has_moved(3, 2) && !membership_has_moved(4, 2));
     cr_expect_eq(membership_next(0x7, 0xb, 0xb, 3), 0x3, "a full list shrinks first");
 }
