@@ -40,7 +40,8 @@ struct feed {
     uint64_t ask_at;
     uint64_t asked_behind; /* end of the last GETACK for replies that wait */
     int64_t pinged_ns, told_ns;
-    uint64_t hearer; /* the newest follower at the last ping: replica_newest */
+    uint64_t hearer;   /* the newest follower at the last ping: replica_newest */
+    uint64_t handover; /* votes_sh.handover at the last ping */
 };
 
 struct feed *
@@ -208,19 +209,27 @@ has_quorum(const struct feed *f)
     return persist_quorum(&f->p->engine) > 1;
 }
 
-/* In a group that votes a PING says who leads (replica/votes.h). */
+static void
+ping_with(struct feed *f, const char *prefix, uint64_t number)
+{
+    char word[32], text[64];
+    int n = snprintf(word, sizeof word, "%s%lu", prefix, (unsigned long)number);
+    snprintf(text, sizeof text, "*2\r\n$4\r\nPING\r\n$%d\r\n%s\r\n", n, word);
+    add(f, text);
+}
+
+/* In a group that votes a PING says who leads, and who is to lead next (replica/votes.h). */
 static void
 ping(struct feed *f)
 {
     uint64_t token = atomic_load(&votes_shared(f->p->engine.control)->leads);
-    char number[24], text[64];
     if (token == 0) {
         add(f, "*1\r\n$4\r\nPING\r\n");
         return;
     }
-    int n = snprintf(number, sizeof number, VOTES_MARK "%lu", (unsigned long)token);
-    snprintf(text, sizeof text, "*2\r\n$4\r\nPING\r\n$%d\r\n%s\r\n", n, number);
-    add(f, text);
+    ping_with(f, VOTES_MARK, token);
+    if (f->handover != 0)
+        ping_with(f, VOTES_HANDOVER, f->handover);
 }
 
 static int64_t
@@ -236,9 +245,11 @@ static bool
 is_ping_due(struct feed *f, int64_t now)
 {
     uint64_t newest = votes_needs_lease(&f->p->engine) ? replica_newest(f->sh) : 0;
-    if (newest <= f->hearer && now - f->pinged_ns < ping_period_ns(f))
+    uint64_t handover = atomic_load(&votes_shared(f->p->engine.control)->handover);
+    if (newest <= f->hearer && handover == f->handover && now - f->pinged_ns < ping_period_ns(f))
         return false;
     f->hearer = newest;
+    f->handover = handover;
     return true;
 }
 

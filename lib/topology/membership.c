@@ -68,6 +68,20 @@ membership_next(unsigned in_force, unsigned wish, unsigned caught_up, unsigned m
     return next;
 }
 
+unsigned
+membership_successors(unsigned staying, const unsigned reaches[], unsigned quorum)
+{
+    unsigned able = 0;
+    for (unsigned i = 0; staying >> i; i++) {
+        unsigned mutual = 0;
+        for (unsigned k = 0; staying >> k; k++)
+            mutual |= (reaches[k] >> i & 1) << k;
+        mutual &= staying & reaches[i];
+        able |= size_of(mutual) >= quorum ? mutual & 1u << i : 0;
+    }
+    return able;
+}
+
 enum membership_vote
 membership_vote(const struct membership_voter *v)
 {

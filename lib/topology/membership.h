@@ -36,6 +36,13 @@ bool membership_wish_wins(bool is_member, int64_t since_ms, int64_t newest_ms);
  * of the largest list. */
 unsigned membership_next(unsigned in_force, unsigned wish, unsigned caught_up, unsigned most);
 
+/* A primary that hands over repeats a request in its stream. This one asks each replica which
+ * members it reaches. MEMBERSHIP_PROBE + n also tells member n, counted from 1, to lead. */
+#define MEMBERSHIP_PROBE 1u
+/* Those of `staying` that could serve without the primary: they reach their own address, and a
+ * quorum of `staying` in both directions. reaches[i]: the members that member i reaches. */
+unsigned membership_successors(unsigned staying, const unsigned reaches[], unsigned quorum);
+
 /* ---- a candidate ---- */
 
 /* How the list of a server that has answered compares with the candidate's. */

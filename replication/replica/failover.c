@@ -166,7 +166,11 @@ look_for_successor(struct engine *e, struct failover_sh *f)
 {
     bool late = f->until_ms != 0 && clock_ms() >= f->until_ms;
     const struct follower_sh *next = rests(e, f) ? successor(e) : NULL;
-    if (next) {
+    struct votes_sh *v = votes_shared(e->control);
+    uint64_t chosen = atomic_load(&v->successor);
+    if (next && chosen) /* this server leads on until that one asks for its vote (resign.h) */
+        atomic_store(&v->handover, MEMBERSHIP_PROBE + chosen);
+    if (next && !chosen) {
         struct replica_role to = {.port = next->port};
         memcpy(to.host, next->ip, sizeof next->ip);
         follow(e, &to);
@@ -174,7 +178,9 @@ look_for_successor(struct engine *e, struct failover_sh *f)
         struct replica_role to = f->to;
         follow(e, &to);
     } else if (late) {
-        failover_end(e, false, "no replica caught up before the timeout");
+        failover_end(e, false,
+            next ? "the successor was not elected in time"
+                 : "no replica caught up before the timeout");
     }
 }
 

@@ -522,14 +522,14 @@ votes_claim(struct engine *e, uint64_t above)
 
 /* ---- tokens on the link ---------------------------------------------------------------------- */
 
-uint64_t
-votes_mark(const struct resp_request *q)
+static uint64_t
+number_in_ping(const struct resp_request *q, const char *prefix)
 {
     const struct resp_arg *a = q->argv;
-    const size_t n = strlen(VOTES_MARK);
+    const size_t n = strlen(prefix);
     uint64_t token = 0;
     if (q->argc != 2 || a[0].len != 4 || strncasecmp(a[0].data, "ping", 4) != 0 || a[1].len <= n ||
-        a[1].len > n + DIGITS || memcmp(a[1].data, VOTES_MARK, n) != 0)
+        a[1].len > n + DIGITS || memcmp(a[1].data, prefix, n) != 0)
         return 0;
     for (size_t i = n; i < a[1].len; i++) {
         if (a[1].data[i] < '0' || a[1].data[i] > '9')
@@ -537,6 +537,18 @@ votes_mark(const struct resp_request *q)
         token = token * 10 + (uint64_t)(a[1].data[i] - '0');
     }
     return token;
+}
+
+uint64_t
+votes_mark(const struct resp_request *q)
+{
+    return number_in_ping(q, VOTES_MARK);
+}
+
+uint64_t
+votes_handover(const struct resp_request *q)
+{
+    return number_in_ping(q, VOTES_HANDOVER);
 }
 
 uint64_t

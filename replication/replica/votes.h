@@ -87,6 +87,9 @@ struct votes_sh {
     _Atomic uint64_t asked;   /* under CONFIG: the highest token that it is asked to hold for, */
     _Atomic uint64_t ordered; /* and the highest of a candidate that was told to lead */
     _Atomic uint64_t heard;   /* C: the highest one that a follower has told */
+    /* a primary that hands over: the member that it has chosen, from 1 on, and the request that its
+     * stream repeats (MEMBERSHIP_PROBE); 0: none */
+    _Atomic uint64_t successor, handover;
     /* why nobody leads, or why the leader answers no client; "": it does. Under CONFIG */
     char why[VOTES_WHY];
 };
@@ -228,6 +231,9 @@ uint64_t votes_claim(struct engine *e, uint64_t above);
 #define VOTES_MARK "kvstash:"
 /* A leader of a group says its token with each PING, behind this word. 0: the command is no such one. */
 uint64_t votes_mark(const struct resp_request *q);
+#define VOTES_HANDOVER "handover:"
+/* Likewise for the request of a primary that hands over. */
+uint64_t votes_handover(const struct resp_request *q);
 /* Which one a server tells those that want to follow it. */
 uint64_t votes_token(const struct engine *e);
 /* A follower has told what it holds for: a leader with a lower token leads no more. */

@@ -24,7 +24,8 @@
 #define SAID_MAX CONNECT_WHY
 #define ELECTED_NS (3000 * MS) /* the candidate that this server has voted for leads by then */
 #define LOADING_NS (ELECTION_PATIENCE_MS * MS) /* silent for so long, a loading member is absent */
-#define BACKUP_S 60 /* for sentinels and administrators to say whom its server follows */
+#define PROBE_NS (1000 * MS) /* a primary that hands over repeats its request sooner */
+#define BACKUP_S 60          /* for sentinels and administrators to say whom its server follows */
 
 struct ask {
     struct candidate *c;
@@ -46,9 +47,11 @@ struct candidate {
     struct candidacy vote; /* the answers in the order of `ask` */
     uint64_t order;        /* to lead; 0: there is none */
     int64_t ordered_ns;
-    uint64_t seen; /* the highest token that somebody has told */
-    bool forget;   /* somebody has lost its promises */
-    uint64_t id;   /* the group's, as this server or a voter has it; 0: none has */
+    int64_t probed_ns, invited_ns; /* when the primary asked whom it reaches, and to lead; 0: not */
+    unsigned place;                /* its own, from 1 on, in the last report */
+    uint64_t seen;                 /* the highest token that somebody has told */
+    bool forget;                   /* somebody has lost its promises */
+    uint64_t id;                   /* the group's, as this server or a voter has it; 0: none has */
     unsigned members;
     struct member_list list; /* the newest that this server or a voter has */
     struct member_list next; /* a newer one that an answer has brought */
@@ -419,6 +422,8 @@ tell_why(struct candidate *c)
 static bool
 insists(const struct candidate *c)
 {
+    if (c->invited_ns != 0)
+        return true;
     return c->order != 0 && c->r->yielded_ns < c->ordered_ns;
 }
 
@@ -465,8 +470,9 @@ look(struct candidate *c)
         .held_ms = c->r->held_ns / MS,
         .insists = insists(c),
         .copies = copies(c),
-        .looks = c->r->looks,
-        .overdue = c->r->looks && candidate_is_overdue(c->r),
+        .looks = c->r->looks && !c->invited_ns,
+        .overdue = c->r->looks && !c->invited_ns && !c->r->resign.order &&
+            candidate_is_overdue(c->r),
         .expected = replica_role_is_same(&found, &c->r->sh->leader.configured),
         .chance_ms = (unsigned)rand_below(&c->rand, CANDIDACY_CHANCE_MS)};
 }
@@ -559,6 +565,10 @@ rest(struct candidate *c, enum candidacy_step before)
 {
     if (before == CANDIDACY_RESTS)
         return CANDIDATE_RESTS;
+    if (c->probed_ns != 0 && strcmp(c->asked, c->r->members.list.text) == 0) {
+        c->place = (unsigned)(c->vote.self + 1);
+        leader_report(c->r->leader, c->vote.elected.here);
+    }
     leave_old_backup(c);
     bool has_voted = c->r->looks && clock_ns() - c->r->held_ns < ELECTED_NS;
     if (!c->by_wish && !has_voted)
@@ -593,6 +603,13 @@ go_on(struct candidate *c)
         ask_late(c);
         count_answers(c);
     }
+    if (c->r->held_ns > c->invited_ns ||
+        c->seen > votes_highest(votes_shared(c->r->engine.control)) ||
+        (before == CANDIDACY_RESTS && clock_ns() - c->invited_ns > ELECTED_NS))
+        c->invited_ns = 0;
+    if (c->probed_ns != 0 &&
+        c->r->held_ns > c->probed_ns) /* the successor needs this replica now */
+        c->probed_ns = c->vote.again_ms = 0;
     struct candidacy_now now = look(c);
     switch (candidacy_turn(&c->vote, &now)) {
     case CANDIDACY_REST:
@@ -647,11 +664,29 @@ candidate_end(struct candidate *c)
     c->vote.again_ms = 0;
     c->vote.found = 0;
     c->order = 0;
+    c->probed_ns = c->invited_ns = 0;
+    c->place = 0;
     c->next.version = (struct membership_version){0};
     c->by_wish = false;
     c->why[0] = '\0';
     if (atomic_load(&votes_shared(c->r->engine.control)->leads) == 0)
         votes_tell_why(&c->r->engine, "");
+}
+
+void
+candidate_hear_handover(struct candidate *c, uint64_t request)
+{
+    if (c->place != 0 && request == MEMBERSHIP_PROBE + c->place && !c->invited_ns && !c->order) {
+        candidate_end(c);
+        c->invited_ns = clock_ns();
+    }
+    c->probed_ns = clock_ns();
+}
+
+bool
+candidate_in_handover(const struct candidate *c)
+{
+    return c->invited_ns != 0 || (c->probed_ns != 0 && clock_ns() - c->probed_ns < PROBE_NS);
 }
 
 bool

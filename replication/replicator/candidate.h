@@ -36,6 +36,10 @@ struct replica_role candidate_leader(const struct candidate *c);
 /* Has this follower's leader been silent for twice down-after-milliseconds? Sentinels should have
  * replaced it by then. Never true where no sentinel has told that time. */
 bool candidate_is_overdue(struct replicator *r);
+/* The primary hands over, and its stream has brought this request (MEMBERSHIP_PROBE). */
+void candidate_hear_handover(struct candidate *c, uint64_t request);
+/* Is such a request being carried out? Then candidate_turn is to be called, with r->looks. */
+bool candidate_in_handover(const struct candidate *c);
 /* It is not to lead any more, or does now. */
 void candidate_end(struct candidate *c);
 

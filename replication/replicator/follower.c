@@ -53,6 +53,7 @@ struct follower {
     int64_t soft_ns;          /* since when it is beyond the soft limit; 0: it is not */
     struct members_wish wish; /* as it has told them; "": it has not */
     bool declines;            /* its priority is 0 */
+    unsigned reaches;         /* members, as it has reported for a handover: bits */
     bool gone;                /* it is closed behind the loop that looks at it */
 };
 
@@ -561,8 +562,10 @@ hear_wish(struct follower *f, const struct resp_request *q)
 static void
 hear(struct follower *f, const struct resp_request *q)
 {
-    uint64_t offset, synced;
+    uint64_t offset, synced, reaches;
     hear_wish(f, q);
+    if (says_offset(q, 1, "kvstash-reaches", &reaches) && is_word(&q->argv[0], "replconf"))
+        f->reaches = (unsigned)reaches;
     if (q->argc < 3 || !is_word(&q->argv[0], "replconf") || !says_offset(q, 1, "ack", &offset))
         return;
     if (offset > replica_offset(f->r->sh)) {
@@ -796,4 +799,19 @@ follower_group_id(const struct replicator *r)
         if (acknowledges(f) && atomic_load(&f->sh->member) != 0 && f->asked.group_id != 0)
             return f->asked.group_id;
     return 0;
+}
+
+unsigned
+follower_reaches(const struct replicator *r, unsigned reaches[VOTES_MEMBERS])
+{
+    unsigned reporting = 0;
+    for (const struct follower *f = r->followers; f; f = f->next) {
+        uint32_t member = acknowledges(f) ? atomic_load(&f->sh->member) : 0;
+        bool reports = f->asked.options & PASSAGE_MEMBER;
+        if (member == 0)
+            continue;
+        reaches[member - 1] = reports ? f->reaches : ~0u;
+        reporting |= reports ? 1u << (member - 1) : 0;
+    }
+    return reporting;
 }

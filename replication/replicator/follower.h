@@ -36,6 +36,8 @@ void follower_close_all(struct replicator *r, const char *why);
 unsigned follower_caught_up(struct replicator *r, const struct replica_role at[], unsigned n);
 /* The members that acknowledge the stream now. may_lead: only those whose priority is not 0. */
 unsigned follower_staying(const struct replicator *r, bool may_lead);
+/* Fills in whom each of them reaches. Returns those that can report it; 0.5.0 is assumed to reach all. */
+unsigned follower_reaches(const struct replicator *r, unsigned reaches[VOTES_MEMBERS]);
 /* The group's ID, as one of those members has stated it; 0: none has one. */
 uint64_t follower_group_id(const struct replicator *r);
 /* Of the followers' wishes and this server's own. Valid until a follower is closed. */

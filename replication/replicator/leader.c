@@ -14,6 +14,7 @@
 #include "replication/replica/failover.h"
 #include "replication/replica/managed.h"
 #include "replication/replicator/applier.h"
+#include "replication/replicator/candidate.h"
 #include "replication/replicator/connect.h"
 #include "replication/replicator/copy_file.h"
 #include "replication/replicator/follower.h"
@@ -652,7 +653,7 @@ run(struct leader *l, const struct resp_request *q, size_t place)
         shm_stream_show(s, 0); /* before it runs: what has run is never lacking */
     }
     bool asks = asks_for_ack(q);
-    uint64_t mark = votes_mark(q);
+    uint64_t mark = votes_mark(q), handover = votes_handover(q);
     if (!asks && write_hold_is_on(&l->r->engine)) {
         atomic_store(&l->sh->heard_ms, clock_ms()); /* nobody listens */
         applier_yield(&l->applier);
@@ -668,6 +669,8 @@ run(struct leader *l, const struct resp_request *q, size_t place)
     l->at = end;
     if (mark != 0)
         take_mark(l, mark);
+    if (handover != 0 && !l->copies && end > l->terms.whole) /* else it comes from the backlog */
+        candidate_hear_handover(l->r->candidate, handover);
     l->pause_ns = AGAIN_NS; /* what broke the link before is behind it */
     l->why[0] = '\0';
     if (asks) {
@@ -867,6 +870,17 @@ leader_copy_from(struct leader *l, const struct replica_role *member, uint64_t t
     l->copies_token = token;
     l->copies_end = end;
     follow(l, member, true);
+}
+
+void
+leader_report(struct leader *l, unsigned reaches)
+{
+    char bits[16];
+    if (state_of(l) != LEADER_CONNECTED || l->copies)
+        return;
+    snprintf(bits, sizeof bits, "%u", reaches);
+    say_command(&l->link.out, (const char *const[]){"REPLCONF", "kvstash-reaches", bits, NULL});
+    flush(l);
 }
 
 void

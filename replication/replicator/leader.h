@@ -42,6 +42,8 @@ void leader_forget(struct leader *l);
  * up to this offset at least. leader_follow ends that. */
 void leader_copy_from(
     struct leader *l, const struct replica_role *member, uint64_t token, uint64_t end);
+/* Tells a primary that hands over which members this server reaches: bits. */
+void leader_report(struct leader *l, unsigned reaches);
 /* The link ends, and is not tried again. */
 void leader_leave(struct leader *l);
 /* Ten times a second: tries again, acknowledges, watches over the time. */

@@ -71,6 +71,7 @@ on_before_wait(struct ev_loop *loop, ev_prepare *p, int events)
     }
     search_upkeep(&r->engine);
     failover_look(&r->engine);
+    resign_watch(r);
     lease_note(r);
     if (hold_turn(r) || role_turn(r))
         come_back(r, SOON_S);
@@ -112,7 +113,6 @@ on_cron(struct ev_loop *loop, ev_timer *t, int events)
     shm_ring_back_rest(&r->engine.tx, clock_ns());
     sealed_look();
     members_watch(r);
-    resign_watch(r);
     role_close_clients(r);
     lease_watch(r);
     hold_watch(r);

@@ -1,7 +1,14 @@
 /* resign.h - the leader of a group that votes is about to end: another member is to lead before.
  *
- * The master asks for that (ORDER_AWAY), and the leader does what FAILOVER does. So it needs no
- * sentinel. It ends at once if the others could not go on without it.
+ * The master asks for that (ORDER_AWAY). It needs no sentinel, and the primary dials no address:
+ *
+ *   1. Its stream asks the replicas which members they reach. It keeps serving meanwhile.
+ *   2. When one of them could serve without it, writes pause until that one has caught up.
+ *   3. Its stream tells that one to stand for election. It steps down when it is asked for its vote,
+ *      and stays until the successor leads. Without such a request it tries the next replica.
+ *
+ * A successor that runs 0.5.0 is told as FAILOVER does it. The primary ends at once if the others
+ * are too few to go on without it.
  *
  * Process: replicator. Locks: CONFIG (replica/failover.h). Crash: the successor begins again.
  */
@@ -13,12 +20,14 @@
 struct replicator;
 
 struct resign {
-    uint64_t order;   /* the master's, which is being carried out */
+    uint64_t order;   /* the master's, which is being carried out; 0: none */
     unsigned tried;   /* members that were chosen for it: bits */
     int64_t waits_ms; /* when this server last led during it */
+    int64_t began_ms;
+    uint64_t told; /* the request for which the persister was woken last */
 };
 
-/* Ten times a second. */
+/* Before each wait, after failover_look. */
 void resign_watch(struct replicator *r);
 
 #endif

@@ -345,7 +345,8 @@ lacks_leader(struct replicator *r, const struct replica_role *role)
     bool silent = atomic_load(&l->state) != LEADER_SYNC && down_ms != 0 &&
         (voted || clock_ms() - down_ms > SILENT_MS);
     return votes_on(&r->engine) && failover_state(r->sh) == FAILOVER_NONE &&
-        (role->host[0] ? silent || candidate_is_overdue(r) : r->lease.told);
+        (role->host[0] ? silent || candidate_is_overdue(r) || candidate_in_handover(r->candidate)
+                       : r->lease.told);
 }
 
 /* ---- the order ------------------------------------------------------------------------------- */
@@ -402,6 +403,8 @@ role_turn(struct replicator *r)
     if (!w.ordered && !w.role.host[0] && votes_must_wait(r->engine.control))
         return !role_step_down(r); /* quorum-members was set */
     bool settled = !w.ordered && rests(r, &w.role), looks = settled && lacks_leader(r, &w.role);
+    /* a primary that has handed over must not stand against its successor */
+    looks |= r->resign.order && !w.ordered && votes_on(&r->engine) && votes_is_alone(&w.role);
     if (r->looks && !looks)
         candidate_end(r->candidate);
     r->looks = looks;
