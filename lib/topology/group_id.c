@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/topology/rule.h"
+
 #define DIGITS 16u
 
 static bool
@@ -23,6 +25,8 @@ shares_members(const struct group_id *g, const char *text)
 bool
 group_id_matches(const struct group_id *own, const struct group_id *peer)
 {
+    if (!RULE(GROUP_ID))
+        return true;
     if (own->id != 0 && peer->id != 0)
         return own->id == peer->id;
     return names_nobody(own) || names_nobody(peer) || shares_members(own, peer->list) ||

@@ -19,6 +19,8 @@ member_list_read(struct member_list *list, const char *text)
     if (at == 0 || n >= sizeof read.text || strspn(text + at, " ") >= n)
         return false;
     memcpy(read.text, text + at, n);
+    if (member_list_count(read.text) > MEMBER_LIST_MOST)
+        return false;
     read.named = named != 0;
     *list = read;
     return true;

@@ -11,6 +11,7 @@
 #include "lib/topology/membership.h"
 
 #define MEMBER_LIST_TEXT 1024u /* bytes, including the NUL */
+#define MEMBER_LIST_MOST 9u    /* addresses */
 
 struct member_list {
     struct membership_version version;

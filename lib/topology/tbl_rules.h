@@ -87,3 +87,6 @@ RULE_ROW(OLD_LEASE, FORMATION, "a shard begins empty only when its master's leas
 RULE_ROW(MEMBER_SPREAD, FORMATION, "the engine's members run in different failure domains")
 RULE_ROW(AT_MASTERS, FORMATION, "the engine's members run at masters")
 RULE_ROW(JOIN_FIRST, FORMATION, "a member that moves joins at its new node before it leaves")
+RULE_ROW(KEYS_FIRST, VOTERS, "at the first election keys beat no keys")
+RULE_ROW(GROUP_ID, VOTERS, "a server of another group counts as unreachable")
+RULE_ROW(REACHES, VOTERS, "a primary serves until a successor reaches a majority")

@@ -14,10 +14,10 @@
 #include "runtime/lua/function_store.h"
 #include "runtime/server/loading.h"
 #include "runtime/server/order.h"
+#include "lib/topology/elector.h"
 #include "lib/topology/lease_rules.h"
 
 #define DIGITS 20 /* of the largest token */
-#define AHEAD (1ull << 32)
 #define WAIT_MS                                                                                    \
     700 /* a client waits so long for a leader without a lease, and then gets an error */
 #define ALIVE_MS 1000 /* a follower that says nothing for so long may be dead */
@@ -162,6 +162,8 @@ votes_split(const char *text, struct replica_role member[VOTES_MEMBERS])
     return n;
 }
 
+_Static_assert(MEMBER_LIST_MOST == VOTES_MEMBERS, "a list can have all members");
+_Static_assert(VOTES_RUN_ID == REPLICA_ID, "an answer has room for a run ID");
 _Static_assert(MEMBER_LIST_TEXT == PARAM_TEXT_MAX, "a list has room for quorum-members");
 
 void
@@ -249,15 +251,13 @@ votes_priority(const struct engine *e)
 unsigned
 votes_quorum(const struct engine *e, unsigned members)
 {
-    int64_t quorum = config_number(e, PARAM_WRITE_QUORUM);
-    return quorum > 1 ? (unsigned)quorum : members / 2 + 1;
+    return elector_quorum((unsigned)config_number(e, PARAM_WRITE_QUORUM), members);
 }
 
 uint64_t
 votes_group(const struct engine *e, const char *text)
 {
-    struct replica_role member[VOTES_MEMBERS];
-    return text[0] ? crc64(votes_quorum(e, votes_split(text, member)), text, strlen(text)) : 1;
+    return elector_checksum((unsigned)config_number(e, PARAM_WRITE_QUORUM), text);
 }
 
 static void
@@ -478,7 +478,7 @@ votes_read(const char *line, struct votes_answer *a)
 bool
 votes_is_token(const struct engine *e, uint64_t token)
 {
-    return token < atomic_load(&votes_shared(e->control)->promised) + AHEAD;
+    return elector_is_token(atomic_load(&votes_shared(e->control)->promised), token);
 }
 
 uint64_t

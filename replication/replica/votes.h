@@ -37,6 +37,7 @@
 #include "runtime/config/param_check.h"
 #include "lib/topology/election.h"
 #include "lib/topology/group_id.h"
+#include "lib/topology/votes_answer.h"
 
 #define VOTES_MEMBERS PARAM_MEMBERS_MAX
 #define VOTES_LEASE_NS 1000000000LL
@@ -182,29 +183,6 @@ unsigned votes_others(const struct engine *e);
 
 /* ---- what a member answers ---- */
 
-struct votes_answer {
-    int granted; /* it holds for the candidate's token */
-    uint64_t promised, data, offset;
-    int complete;
-    uint64_t led;                /* the last token under which it led, and does no more; 0: none */
-    long lasts_ms;               /* so long it still holds for its last leader */
-    int alive;                   /* it leads, or has a leader that lives, or copies its data */
-    uint64_t group;              /* votes_group of its list */
-    char server[REPLICA_ID + 1]; /* its run id: the candidate is a member too, and asks itself */
-    /* programs up to 6b70a199 do not say these; votes_read guesses `leads`: */
-    enum election_memory memory;
-    long
-        alone_ms; /* it has had no leader that answers clients for so long; -1: up to 6b70a199 it does not say */
-    int forgets;    /* it has lost its promises, and made none since */
-    uint64_t leads; /* the token under which it leads; 0: it does not */
-    /* programs up to 5a9b743c do not say these, which count as 0 and "": */
-    uint64_t wish;           /* votes_group of its quorum-members */
-    unsigned write_quorum;   /* the parameter */
-    struct member_list list; /* votes_list */
-    /* programs up to 0.5.0 do not say these, which count as 0: */
-    enum election_keys keys;
-    uint64_t origin;
-};
 #define VOTES_ANSWER_MAX (512u + MEMBER_LIST_LINE)
 void votes_describe(struct engine *e, struct votes_answer *a);
 /* Has this server keys or libraries of functions that no leader of a group is known to have

@@ -1,6 +1,6 @@
 /* candidate.h - this server asks the other members of its group whether it may lead.
  *
- * topology/candidacy.h decides each step; here are the connections to the members, and the words for the
+ * topology/elector.h decides each step; here are the connections to the members, and the words for the
  * log.
  *
  * Process: replicator. Locks: none. Crash: the successor begins again.
@@ -33,13 +33,12 @@ enum candidate_result {
  * for which others that lead are to stop; 0: there is none. With r->looks it only asks who leads. */
 enum candidate_result candidate_turn(struct candidate *c, uint64_t order);
 struct replica_role candidate_leader(const struct candidate *c);
-/* Has this follower's leader been silent for twice down-after-milliseconds? Sentinels should have
- * replaced it by then. Never true where no sentinel has told that time. */
-bool candidate_is_overdue(struct replicator *r);
+/* Should this server ask the members who leads (elector_looks)? */
+bool candidate_looks(struct candidate *c);
+/* It has voted for another candidate. ordered: that one was told to lead. */
+void candidate_vote(struct candidate *c, bool ordered);
 /* The primary hands over, and its stream has brought this request (MEMBERSHIP_PROBE). */
 void candidate_hear_handover(struct candidate *c, uint64_t request);
-/* Is such a request being carried out? Then candidate_turn is to be called, with r->looks. */
-bool candidate_in_handover(const struct candidate *c);
 /* It is not to lead any more, or does now. */
 void candidate_end(struct candidate *c);
 

@@ -8,6 +8,7 @@
 #include "lib/base/log.h"
 #include "lib/base/xassert.h"
 #include "replication/replica/managed.h"
+#include "replication/replicator/candidate.h"
 #include "replication/replicator/clerk.h"
 #include "replication/replicator/follower.h"
 #include "replication/replicator/leader.h"
@@ -397,9 +398,7 @@ hold_for_candidate(struct replicator *r)
     bool yields = atomic_load(&v->ordered) > atomic_load(&v->promised);
     leave_all(r);
     bool stored = hold_promise(r, token);
-    r->held_ns = clock_ns();
-    if (yields)
-        r->yielded_ns = r->held_ns;
+    candidate_vote(r->candidate, yields);
     return stored;
 }
 

@@ -40,8 +40,6 @@ struct replicator {
     struct greet greet;
     struct members members;
     struct resign resign;
-    /* when this server promised its vote last, and when to one that was told to lead; monotonic */
-    int64_t held_ns, yielded_ns;
     struct follower *followers;
     uint64_t owed; /* from here on the stream is kept for followers whose links have broken, */
     int64_t owed_until_ns; /* until then */

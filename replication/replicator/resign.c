@@ -5,6 +5,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/log.h"
+#include "lib/base/xassert.h"
 #include "replication/replica/failover.h"
 #include "replication/replicator/follower.h"
 #include "replication/replicator/replicator.h"
@@ -12,61 +13,58 @@
 #include "runtime/server/process.h"
 #include "shm/shm_proc.h"
 
-#define CATCH_UP_MS 3000 /* writers wait so long for one member; then the next one is tried */
-#define ELECTION_MS 3000 /* for the chosen member's answer; the others elect it without this vote */
-#define REACH_MS 20000   /* for name servers to give the replicas' present addresses */
-
-/* Has the best member that was not tried yet take over, once one can. False: none will. */
-static bool
-try_next(struct replicator *r)
+/* NULL: the member with this index is not connected. */
+static const struct follower_sh *
+link_of_member(const struct replicator *r, unsigned index)
 {
-    const struct follower_sh *best = NULL;
-    unsigned staying = follower_staying(r, false), willing = follower_staying(r, true);
-    if ((unsigned)__builtin_popcount(staying) < persist_quorum(&r->engine))
-        return false;
-    willing &= ~r->resign.tried;
-    if (willing == 0)
-        return false;
-    struct votes_sh *v = votes_shared(r->engine.control);
-    unsigned reaches[VOTES_MEMBERS] = {0}, reporting = follower_reaches(r, reaches);
-    atomic_store(&v->successor, 0);
-    atomic_store(&v->handover, MEMBERSHIP_PROBE);
-    willing &= membership_successors(staying, reaches, persist_quorum(&r->engine));
-    for (unsigned i = 0; i < REPLICA_FOLLOWERS; i++) {
-        const struct follower_sh *f = &r->sh->follower[i];
-        uint32_t member = atomic_load(&f->member);
-        if (atomic_load(&f->state) == FOLLOWER_ONLINE && member && (willing >> (member - 1) & 1) &&
-            (!best || atomic_load(&f->acked) > atomic_load(&best->acked)))
-            best = f;
-    }
-    if (!best && clock_ms() - r->resign.began_ms < REACH_MS)
-        return true;
-    if (!best) {
-        log_warning("no replica can take over, because the replicas do not reach each other at the "
-                    "addresses in quorum-members");
-        return false;
-    }
-    uint32_t chosen = atomic_load(&best->member);
-    atomic_store(&v->successor, reporting >> (chosen - 1) & 1 ? chosen : 0);
-    struct replica_role to = {.port = best->port};
-    memcpy(to.host, best->ip, sizeof best->ip);
-    r->resign.tried |= 1u << (chosen - 1);
+    for (const struct follower_sh *f = r->sh->follower; f < r->sh->follower + REPLICA_FOLLOWERS;
+         f++)
+        if (atomic_load(&f->state) == FOLLOWER_ONLINE && atomic_load(&f->member) == index + 1)
+            return f;
+    return NULL;
+}
+
+static bool
+try_successor(struct replicator *r, unsigned reporting)
+{
+    unsigned chosen = r->resign.state.chosen;
+    const struct follower_sh *link = link_of_member(r, chosen);
+    xassert(link);
+    struct replica_role to = {.port = link->port};
+    memcpy(to.host, link->ip, sizeof link->ip);
+    if (reporting >> chosen & 1)
+        atomic_store(&votes_shared(r->engine.control)->successor, chosen + 1);
     log_notice("this primary is shutting down: asking %s:%u to take over", to.host, to.port);
-    return failover_begin(&r->engine, &to, CATCH_UP_MS);
+    return failover_begin(&r->engine, &to, RESIGNATION_TRY_MS);
 }
 
 /* Is another member still to take over? */
 static bool
 hands_over(struct replicator *r)
 {
-    enum failover_state state = failover_state(r->sh);
+    struct votes_sh *v = votes_shared(r->engine.control);
     const struct replica_role role = replica_role(r->sh);
-    if (state == FAILOVER_FOLLOWS || (r->resign.tried != 0 && votes_is_alone(&role)))
-        return clock_ms() - r->resign.waits_ms < ELECTION_MS;
-    r->resign.waits_ms = clock_ms();
-    if (atomic_load(&votes_shared(r->engine.control)->leads) == 0)
-        return false;
-    return state == FAILOVER_WAITS ? r->resign.tried != 0 : try_next(r);
+    struct resignation_facts f = {.now_ms = clock_ms(),
+        .leads = atomic_load(&v->leads) != 0,
+        .paused = failover_state(r->sh) == FAILOVER_WAITS,
+        .awaits_primary = failover_state(r->sh) == FAILOVER_FOLLOWS || votes_is_alone(&role),
+        .quorum = persist_quorum(&r->engine),
+        .staying = follower_staying(r, false),
+        .willing = follower_staying(r, true)};
+    unsigned reporting = follower_reaches(r, f.reaches);
+    for (unsigned i = 0; i < VOTES_MEMBERS; i++) {
+        const struct follower_sh *link = link_of_member(r, i);
+        f.acked[i] = link ? atomic_load(&link->acked) : 0;
+    }
+    enum resignation_action action = resignation_step(&r->resign.state, &f);
+    if (action == RESIGNATION_GIVE_UP)
+        log_warning("no replica can take over, because the replicas do not reach each other at the "
+                    "addresses in quorum-members");
+    if (action != RESIGNATION_PROBE && action != RESIGNATION_TRY)
+        return action == RESIGNATION_WAIT;
+    atomic_store(&v->successor, 0);
+    atomic_store(&v->handover, MEMBERSHIP_PROBE);
+    return action == RESIGNATION_PROBE || try_successor(r, reporting);
 }
 
 void
@@ -84,8 +82,7 @@ resign_watch(struct replicator *r)
     }
     uint64_t number = order_last(order).number;
     if (r->resign.order != number)
-        r->resign = (struct resign){
-            .order = number, .waits_ms = clock_ms(), .began_ms = clock_ms()};
+        r->resign = (struct resign){.order = number};
     if (!hands_over(r))
         order_answer(order, number, 0);
     if (r->resign.told != atomic_load(&v->handover))

@@ -15,15 +15,13 @@
 #ifndef KVSTASH_REPLICATOR_RESIGN_H
 #define KVSTASH_REPLICATOR_RESIGN_H
 
-#include <stdint.h>
+#include "lib/topology/resignation.h"
 
 struct replicator;
 
 struct resign {
-    uint64_t order;   /* the master's, which is being carried out; 0: none */
-    unsigned tried;   /* members that were chosen for it: bits */
-    int64_t waits_ms; /* when this server last led during it */
-    int64_t began_ms;
+    uint64_t order; /* the master's, which is being carried out; 0: none */
+    struct resignation state;
     uint64_t told; /* the request for which the persister was woken last */
 };
 

@@ -21,8 +21,6 @@
 #include "shm/shm_mode.h"
 #include "shm/shm_proc.h"
 
-#define SILENT_MS 1000 /* a link that is down for so long does not come back by itself at once */
-
 static struct order_sh *
 order(const struct replicator *r)
 {
@@ -334,21 +332,6 @@ is_elected(struct replicator *r, struct wish *w, bool *soon)
     return got == CANDIDATE_WINS || got == CANDIDATE_LEAVES || w->found;
 }
 
-/* A member whose leader is silent or leads no more, or a leader that no majority follows. Another one was elected
- * perhaps, and nobody has told this server: without it that one may have no majority. */
-static bool
-lacks_leader(struct replicator *r, const struct replica_role *role)
-{
-    const struct leader_sh *l = &r->sh->leader;
-    int64_t down_ms = atomic_load(&l->down_ms);
-    bool voted = r->held_ns / 1000000 >= down_ms; /* for a candidate: the link is over */
-    bool silent = atomic_load(&l->state) != LEADER_SYNC && down_ms != 0 &&
-        (voted || clock_ms() - down_ms > SILENT_MS);
-    return votes_on(&r->engine) && failover_state(r->sh) == FAILOVER_NONE &&
-        (role->host[0] ? silent || candidate_is_overdue(r) || candidate_in_handover(r->candidate)
-                       : r->lease.told);
-}
-
 /* ---- the order ------------------------------------------------------------------------------- */
 
 void
@@ -402,9 +385,9 @@ role_turn(struct replicator *r)
     look_at_wish(r, &w);
     if (!w.ordered && !w.role.host[0] && votes_must_wait(r->engine.control))
         return !role_step_down(r); /* quorum-members was set */
-    bool settled = !w.ordered && rests(r, &w.role), looks = settled && lacks_leader(r, &w.role);
-    /* a primary that has handed over must not stand against its successor */
-    looks |= r->resign.order && !w.ordered && votes_on(&r->engine) && votes_is_alone(&w.role);
+    bool settled = !w.ordered && rests(r, &w.role);
+    bool looks = !w.ordered && (settled || votes_is_alone(&w.role)) &&
+        candidate_looks(r->candidate);
     if (r->looks && !looks)
         candidate_end(r->candidate);
     r->looks = looks;

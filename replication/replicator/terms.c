@@ -8,6 +8,7 @@
 #include "replication/replica/failover.h"
 #include "replication/replica/managed.h"
 #include "replication/replicator/hold.h"
+#include "lib/topology/elector.h"
 #include "lib/topology/lease_rules.h"
 
 bool
@@ -102,20 +103,11 @@ terms_refusal(struct terms *t, struct replicator *r)
     return settle_backup(t, r);
 }
 
-/* A leader of an earlier version has no list in force: the servers' own quorum-members count. */
 bool
 terms_take_list(const struct terms *t, struct replicator *r)
 {
     struct member_list list = t->list;
-    if (!r->members.wish.text[0])
-        return true;
-    if (list.version.token == 0) {
-        list = (struct member_list){.version.token = t->token, .named = true};
-        memcpy(list.text, r->members.wish.text, sizeof list.text);
-    }
-    const struct member_list *had = &r->members.list;
-    list.id = had->id ? had->id : list.id;
-    if (!membership_is_newer(list.version, had->version)) /* it stays a member if it has moved */
-        list.named |= had->named;
-    return membership_is_newer(had->version, list.version) || members_adopt(r, &list);
+    const struct members *m = &r->members;
+    return !m->wish.text[0] || !elector_take_list(&list, t->token, &m->list, m->wish.text) ||
+        members_adopt(r, &list);
 }

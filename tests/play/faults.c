@@ -122,10 +122,72 @@ winner_dies(int i, enum comes_back how)
 {
     (void)how;
     for (int k = 0; k < group.n; k++)
-        if (group.server[k].candidacy.step >= CANDIDACY_HOLDS)
+        if (group.server[k].elector.vote.step >= CANDIDACY_HOLDS)
             i = k;
     voter_end(i, AFTER_POWER_CUT);
     play_back_in(i, between(2 * MS, 200 * MS));
+}
+
+/* It keeps voting with the data that it has, and may be told to lead. */
+static void
+a_replica_is_full(int i, enum comes_back how)
+{
+    int full = (i + 1) % group.n;
+    tell("%d is full", full);
+    group.server[full].full = true;
+    play_run(between(0, 3 * SECOND));
+    one_ends(i, how);
+    play_run(between(0, 3 * SECOND));
+    group.server[full].full = false;
+}
+
+void
+faults_hand_over(int leader)
+{
+    const struct voter *x = &group.server[leader];
+    int64_t right_at = world_now() + (odds(50) ? between(0, 8 * SECOND) : 0), wrote = world_now();
+    unsigned lagging = (unsigned)between(0, 1 << group.n) & ~(1u << leader);
+    tally.faults++;
+    voter_resign(leader);
+    while (!judge_is_bad && (!x->dead || wrote < world_now())) {
+        for (int k = 0; k < group.n; k++)
+            group.address[k] = (lagging >> k & 1) && world_now() < right_at ? NOWHERE : k;
+        play_run(20 * MS);
+        int serving = play_leader();
+        if (serving >= 0 && world_own(serving) >= group.server[serving].resign.paused_until)
+            wrote = world_now();
+        if (world_now() - wrote > 2 * SECOND)
+            judge_wrong(&tally.nobody, "writes stop for two seconds in a handover");
+    }
+    for (int k = 0; k < group.n; k++)
+        group.address[k] = k;
+}
+
+void
+faults_reuse_address(int leader)
+{
+    unsigned others = (1u << NODES) - (1u << group.n);
+    int moved = odds(70) ? leader : (int)between(0, group.n);
+    tally.faults++;
+    for (int k = group.n; k < NODES; k++) {
+        unsigned life = group.server[k].life;
+        voter_begin(k);
+        group.server[k].life = life + 1;
+        group.server[k].wish = others;
+        group.server[k].promised = odds(50) ? group.server[leader].promised : 0;
+        world_send_later(&(struct message){.kind = MESSAGE_TICK, .to = k}, k * 150 * MS);
+    }
+    play_run(6 * SECOND);
+    voter_end(moved, IN_ORDER);
+    group.address[moved] = (int)between(group.n, NODES);
+    tell("%d of a second group gets the address of %d", group.address[moved], moved);
+    play_run(between(SECOND, 8 * SECOND));
+    for (int k = 0; k < NODES; k++)
+        if (voter_members(k) & (k < group.n ? others : ~others))
+            judge_wrong(&tally.lost, "%d has changed to the other group", k);
+    group.address[moved] = moved;
+    for (int k = group.n; k < NODES; k++)
+        voter_end(k, IN_ORDER);
 }
 
 void
@@ -133,8 +195,8 @@ faults_play(void)
 {
     static void (*const faults[])(int, enum comes_back) = {one_ends, one_ends, one_stops,
         one_is_cut_off, one_is_cut_off, all_end_at_once, all_restart_in_turn,
-        another_is_told_to_lead, leader_is_cut_off, most_lose_their_disks, a_partition,
-        winner_dies};
+        another_is_told_to_lead, leader_is_cut_off, most_lose_their_disks, a_partition, winner_dies,
+        a_replica_is_full};
     int leader = play_leader();
     int i = leader >= 0 && odds(60) ? leader : (int)between(0, group.n);
     enum comes_back how = (enum comes_back)between(0, odds(25) ? 4 : 3);

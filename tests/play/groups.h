@@ -5,6 +5,7 @@
  *
  *     groups_net.c       questions of sentinels to servers, and their answers (sentinel/peer.h)
  *     groups_server.c    data servers: what replica/managed.c and replicator/hold.c do with orders
+ *     groups_votes.c     their elections, if they vote
  *     groups_engine.c    engines, each of which answers while most of its members are there (etcd.h)
  *     groups_names.c     a name server, which may tell new addresses late
  *     groups_nodes.c     sentinels that are the agents of a cluster's nodes, with sentinel/node's code
@@ -16,6 +17,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "lib/topology/elector.h"
 #include "sentinel/sentinel.h"
 #include "tests/play/events.h"
 
@@ -91,10 +93,14 @@ struct server {
     int64_t looked; /* when a sentinel last asked for its state */
     bool knows;     /* its lease goes on while those of `other` acknowledge */
     bool other[SERVERS];
+    /* ---- if the servers vote ---- */
+    struct elector elector;
+    uint64_t promised, order; /* as in struct elector_facts */
+    bool foreign;             /* a server of another group answers at its address, */
+    unsigned meddled;         /* and has got so many orders and hello messages */
 };
 extern struct server servers[SERVERS];
-/* They are of quorum-members: sentinels give them no lease, and order a promotion as redis-sentinel does. How
- * they vote is not played here. */
+/* They are of quorum-members: sentinels give them no lease, and order a promotion as redis-sentinel does. */
 extern bool servers_vote;
 
 /* Those that are not there when a play begins: bits. */
@@ -103,6 +109,8 @@ extern unsigned servers_late;
 /* KEPT_FILES: after a power cut. KEPT_ALL_FILES: after an orderly end. */
 enum kept { KEPT_REGION, KEPT_FILES, KEPT_NOTHING, KEPT_ALL_FILES };
 void server_end(int i);
+void server_set_role(int i, int role);
+void server_vote(int i); /* 10 ms pass for its elector */
 /* Servers that vote change their leader without a sentinel. */
 void server_hand_over(int from, int to);
 void server_start(int i, enum kept kept);

@@ -78,6 +78,11 @@ find_group_with_leader(void)
         for (int i = 0; i < USUAL; i++)
             cr_assert(sentinels[i].groups->leader->at.port == SERVER_PORT + leader,
                 "seed %lu: sentinel %d does not know who leads", (unsigned long)seed, i);
+        if (servers_vote) { /* one server alone is no majority */
+            server_start(0, KEPT_ALL_FILES);
+            server_set_role(0, leader);
+            play_run_ms(100);
+        }
         server_end(leader);
         play_run_ms(100);
         expect_leader(SOON_MS);

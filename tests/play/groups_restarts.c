@@ -277,3 +277,26 @@ Test(restarts, sentinels_tell_each_other_names)
     for (const struct member *m = g->followers; m; m = m->next)
         EXPECT(m->at.host[0] == 'p', "a sentinel knows a server only by its address");
 }
+
+/* The primary of another group answers at a replica's address. One sentinel restarts meanwhile. */
+Test(restarts, sentinels_leave_a_server_of_another_group_alone)
+{
+    servers_named = servers_vote = true;
+    next_seed();
+    server_end(1);
+    server_start(1, KEPT_NOTHING);
+    server_set_role(1, LEADS);
+    servers[1].foreign = true;
+    sentinel_end(0);
+    sentinel_start(0, false);
+    play_run_ms(30000);
+    EXPECT(servers[1].meddled == 0, "a sentinel treats another group's server as its own");
+    for (int s = 0; s < USUAL; s++)
+        EXPECT(sentinels[s].groups->leader->at.port == server_port(0), "the primary has changed");
+    server_end(1);
+    servers[1].foreign = false;
+    server_start(1, KEPT_NOTHING);
+    play_run_ms(5000);
+    for (const struct member *m = NULL; (m = member_next(sentinels[0].groups, m));)
+        EXPECT(!m->down, "the group's own server is not accepted again");
+}

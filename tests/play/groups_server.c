@@ -106,6 +106,14 @@ leave(struct server *x, int role)
     x->lease = 0;
     x->linked = false;
     x->down = play_now;
+    x->order = 0;
+    elector_reset(&x->elector);
+}
+
+void
+server_set_role(int i, int role)
+{
+    leave(&servers[i], role);
 }
 
 void
@@ -202,6 +210,9 @@ put_info(int i, char *text)
     int n = snprintf(text, TEXT,
         "kvstash_version:1\r\nrun_id:%s\r\nuptime_in_seconds:%" PRId64 "\r\nrole:%s\r\n", x->run_id,
         (play_now - x->began) / 1000 / MS, x->role == LEADS ? "master" : "slave");
+    if (servers_vote)
+        n += snprintf(text + n, (size_t)(TEXT - n), "quorum_group_id:%d\r\nquorum_list:%s\r\n",
+            1 + x->foreign, x->foreign ? "q0:7000 q1:7001 q2:7002" : "p0:7000 p1:7001 p2:7002");
     for (int f = 0; f < SERVERS && x->role == LEADS; f++)
         if (servers[f].role == i && servers[f].linked && !servers[f].dead)
             n += snprintf(text + n, (size_t)(TEXT - n),
@@ -388,6 +399,7 @@ server_obey(int i, int argc, char *const argv[], char *text)
     if (play_tells && argc > 3 && strcmp(argv[1], "ROLE") == 0)
         printf("%9.3f sentinel %d orders server %d: %s %s\n", play_seconds(), play_actor, i,
             argv[2], argv[3]);
+    x->meddled += x->foreign && strstr("SLAVEOF PUBLISH SUBSCRIBE", command);
     if (strcmp(command, "INFO") == 0)
         return put_info(i, text);
     if (strcmp(command, "KVSTASH") == 0)
@@ -404,6 +416,8 @@ server_obey(int i, int argc, char *const argv[], char *text)
     bool leads = strcmp(command, "SLAVEOF") == 0 && strcmp(argv[1], "NO") == 0;
     if (x->unlisted && leads)
         x->never_leads = true;
+    else if (leads && servers_vote)
+        x->order += x->role != LEADS;
     else if (leads && !x->disk.managed)
         lead_as_told(x);
     else if (strcmp(command, "SLAVEOF") == 0 && !x->disk.managed)
@@ -479,6 +493,8 @@ server_copy(void)
             leave(x, ALONE);
         if (x->role >= 0)
             copy(i);
+        if (servers_vote && !x->foreign)
+            server_vote(i);
     }
     for (int i = 0; i < SERVERS; i++) {
         if (!server_answers(i))

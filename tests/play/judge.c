@@ -120,7 +120,8 @@ judge_elected(int i, bool may_lack)
     given_up.all = confirmed;
     given_up.has = has;
     given_up.members = x->asked.members;
-    given_up.since = alone_since(x->asked.members, x->candidacy.elected.here);
+    given_up.since = alone_since(
+        x->asked.members, voter_nodes(x->asked.members, x->elector.vote.elected.here));
     confirmed = history_cut(confirmed, has);
 }
 

@@ -9,6 +9,7 @@
 struct list {
     struct membership_version version;
     unsigned members; /* bits */
+    uint64_t id;
 };
 
 enum message_kind {
@@ -30,13 +31,15 @@ struct message {
     int from, to;
     unsigned life; /* of the receiver: it dies with the process */
     uint64_t token, promised, data;
-    int64_t clock;    /* of the node that began the exchange */
-    bool yes;         /* ASK: by order. ACK: it has the data. ANSWER: it holds */
-    bool alive;       /* ANSWER: it leads, or its leader lives. ACK: it has lost its promises */
-    uint64_t leads;   /* ANSWER: the token under which it leads; 0: none */
-    unsigned members; /* LIST, ACK: quorum-members, */
-    int64_t since;    /* and when they last changed */
-    struct list list; /* ANSWER, STREAM, ACK: the list in force */
+    int64_t clock;     /* of the node that began the exchange */
+    bool yes;          /* ASK: by order. ACK: it has the data. ANSWER: it holds */
+    bool alive;        /* ANSWER: it leads, or its leader lives. ACK: it has lost its promises */
+    uint64_t leads;    /* ANSWER: the token under which it leads; 0: none */
+    unsigned members;  /* quorum-members, */
+    int64_t since;     /* and when they last changed */
+    struct list list;  /* the list in force */
+    unsigned place;    /* ASK, ANSWER: of the asked member in the candidate's list */
+    uint64_t handover; /* STREAM: the primary's request. ACK: the places that the replica reaches */
     struct history log;
     struct election_answer answer;
 };

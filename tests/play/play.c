@@ -101,7 +101,7 @@ is_awaited(void)
         return false;
     const struct voter *x = &group.server[chosen];
     return voter_runs(chosen) && is_here(chosen) && x->ordered && x->life == chosen_life &&
-        (x->asked.members >> chosen & 1 || x->candidacy.since_ms * MS < x->ordered_at);
+        (x->asked.members >> chosen & 1 || x->elector.vote.since_ms * MS < x->ordered_at);
 }
 
 /* Does a server look for a leader by itself? One that follows a dead leader waits for an order, and so does one that
@@ -166,7 +166,7 @@ guide_followers(void)
     for (int i = 0; i < group.n; i++) {
         const struct voter *x = &group.server[i];
         bool strays = x->role == ALONE ? !group.unguided : x->role == LEADS || x->leader != leader;
-        bool stands = voter_insists(i) && x->candidacy.why != CANDIDACY_UNKNOWN;
+        bool stands = voter_insists(i) && x->elector.vote.why != CANDIDACY_UNKNOWN;
         if (i != leader && strays && !stands && is_seen(i))
             voter_follow(i, leader);
     }
@@ -175,7 +175,9 @@ guide_followers(void)
 static void
 tick(int i)
 {
-    bool stands = group.server[i].candidacy.step != CANDIDACY_RESTS;
+    bool stands = group.server[i].elector.vote.step != CANDIDACY_RESTS;
+    if (i >= group.n && group.server[i].dead)
+        return;
     if (i == 0 && !group.unwatched) {
         look_for_leader();
         guide_followers();
@@ -248,6 +250,14 @@ begin_group(uint64_t seed)
         voter_begin(i);
         group.server[i].old = group.mixed && odds(50);
         world_send_later(&(struct message){.kind = MESSAGE_TICK, .to = i}, i * 7 * MS);
+    }
+    for (int i = 0; i < NODES; i++)
+        group.address[i] = i;
+    if (!group.mixed && odds(30)) { /* one member was a single server before */
+        struct history *keys = &group.server[between(0, group.n)].log;
+        keys->end = 1000;
+        judge_restored(*keys);
+        world_calm(true);
     }
     led_at = ordered_at = guided_at = back_at = world_now();
     tell("seed %" PRIu64 ": %d servers, write-quorum %u, appendfsync %s%s", seed, group.n,
@@ -400,6 +410,21 @@ is_settled(void)
     return play_leader() >= 0 && is_healthy(play_leader());
 }
 
+/* If all members have lost their disks, they are a new group. A server that was removed before has
+ * the old ID, so the operator empties it before it can be added again. */
+static void
+empty_former_members(void)
+{
+    int leader = play_leader();
+    for (int i = 0; i < group.n && leader >= 0; i++) {
+        uint64_t id = group.server[i].list.id;
+        if (id == 0 || id == group.server[leader].list.id || (voter_members(leader) >> i & 1))
+            continue;
+        voter_end(i, WITH_NOTHING);
+        start(i);
+    }
+}
+
 /* A member without a disk votes only for its own quorum-members, unless all members run. So the
  * change is complete only when all servers are back. The operator has written the new line on these
  * of them. */
@@ -415,8 +440,10 @@ expect_list(unsigned written)
             voter_wish(i, group.members);
         start(i);
     }
-    for (; !is_settled() && world_now() - since < SETTLES; play_run(100 * MS))
+    for (; !is_settled() && world_now() - since < SETTLES; play_run(100 * MS)) {
         since = play_copies() ? world_now() : since;
+        empty_former_members();
+    }
     if (!is_settled())
         judge_wrong(&tally.nobody, "the list in force does not become %x", group.members);
     for (int i = 0; i < group.n; i++)
@@ -635,6 +662,19 @@ is_unsettled(void)
     return some;
 }
 
+static void
+replace_pod(void)
+{
+    int leader = play_leader();
+    if (group.mixed || group.quorum || count_members() < 3 || !is_healthy(leader) ||
+        !is_member(leader))
+        return;
+    if (group.n == 3 && odds(50))
+        faults_reuse_address(leader);
+    else
+        faults_hand_over(leader);
+}
+
 /* Nothing happens, and nothing changes. */
 static void
 rest(void)
@@ -650,6 +690,8 @@ rest(void)
         change_places();
     else if (odds(5) && back_at < since && !is_unsettled())
         lose_sentinels();
+    else if (odds(20) && back_at < since && !unsettled)
+        replace_pod();
     world_calm(false);
     if (odds(5))
         split_during_copy();
@@ -666,6 +708,7 @@ play_group(uint64_t seed, uint64_t faults)
     chosen = -1;
     begin_group(seed);
     play_run(5 * SECOND);
+    world_calm(false);
     for (int round = 0; round < ROUNDS && !judge_is_bad && tally.faults < faults; round++) {
         if (odds(3) && !group.former)
             faults_restore_backup();

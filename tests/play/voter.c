@@ -2,11 +2,12 @@
 #include "tests/play/voter.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "tests/play/judge.h"
+#include "lib/topology/group_id.h"
 #include "lib/topology/lease_rules.h"
-#include "lib/topology/rule.h"
 
 struct group group;
 
@@ -34,10 +35,88 @@ quorum_of(unsigned members)
     return group.quorum ? group.quorum : size_of(members) / 2 + 1;
 }
 
-static bool
-are_related(unsigned a, unsigned b)
+/* Node 2 has the address "c:1". */
+static const char *
+text_of(unsigned members)
 {
-    return membership_is_related(size_of(a), size_of(b), size_of(a & b));
+    static char texts[1 << NODES][4 * NODES + 1];
+    char *text = texts[members];
+    if (text[0])
+        return text;
+    for (int k = 0, n = 0; k < NODES; k++)
+        if (members >> k & 1)
+            n += snprintf(text + n, sizeof *texts - (size_t)n, "%s%c:1", n ? " " : "", 'a' + k);
+    return text;
+}
+
+static uint64_t
+checksum_of(unsigned members)
+{
+    static uint64_t sums[NODES + 1][1 << NODES];
+    uint64_t *sum = &sums[group.quorum][members];
+    if (*sum == 0)
+        *sum = elector_checksum(group.quorum, text_of(members));
+    return *sum;
+}
+
+static unsigned
+members_of(const char *text)
+{
+    unsigned members = 0;
+    for (; *text; text++)
+        members |= *text >= 'a' ? 1u << (*text - 'a') : 0;
+    return members;
+}
+
+static void
+spell_list(struct member_list *to, struct list list, int holder)
+{
+    const char *text = text_of(list.members);
+    to->version = list.version;
+    to->id = list.id;
+    to->named = list.version.token != 0 && (list.members >> holder & 1);
+    memcpy(to->text, text, strlen(text) + 1);
+}
+
+static struct list
+list_from(const struct member_list *list)
+{
+    return (struct list){list->version, members_of(list->text), list->id};
+}
+
+static int
+node_at(unsigned members, unsigned place)
+{
+    for (; place > 0; place--)
+        members &= members - 1;
+    return __builtin_ctz(members);
+}
+
+unsigned
+voter_nodes(unsigned members, unsigned places)
+{
+    unsigned nodes = 0;
+    for (unsigned p = 0; places >> p; p++)
+        nodes |= (places >> p & 1) << node_at(members, p);
+    return nodes;
+}
+
+static bool
+is_own_group(const struct voter *x, const struct message *m)
+{
+    return group_id_matches(
+        &(struct group_id){x->list.id, text_of(x->list.members), text_of(x->wish)},
+        &(struct group_id){m->list.id, text_of(m->list.members), text_of(m->members)});
+}
+
+static void
+drop_link(int i)
+{
+    struct voter *x = &group.server[i];
+    x->down_at = x->down_at ? x->down_at : world_own(i);
+    x->peer = group.address[x->leader];
+    x->heard = 0;
+    x->report = 0;
 }
 
 unsigned
@@ -69,12 +148,15 @@ bool
 voter_insists(int i)
 {
     const struct voter *x = &group.server[i];
-    return x->ordered && x->yielded_at < x->ordered_at;
+    return x->ordered && (x->elector.order != (uint64_t)x->ordered_at || !x->elector.yielded);
 }
 
 static void
 say(int from, int to, struct message m)
 {
+    if (to == NOWHERE)
+        return;
+    m.members = group.server[from].wish;
     m.from = from;
     m.to = to;
     m.life = group.server[to].life;
@@ -92,6 +174,7 @@ step_down(int i, const char *why)
     x->leads = 0;
     x->lease = 0;
     x->role = ALONE;
+    elector_reset(&x->elector);
 }
 
 /* The data are this leader's own from now on, which every later election sees. */
@@ -118,7 +201,9 @@ begin_to_lead(int i, bool may_lack)
 {
     struct voter *x = &group.server[i];
     tell("%d leads under %" PRIu64 "%s", i, x->promised, may_lack ? ", and may lack writes" : "");
-    judge_elected(i, may_lack);
+    if (i < group.n)
+        judge_elected(i, may_lack);
+    x->led_at = world_own(i);
     x->log = history_lead(x->log);
     x->role = LEADS;
     x->leads = x->led = x->promised;
@@ -126,10 +211,10 @@ begin_to_lead(int i, bool may_lack)
     x->forgets = x->ordered = false;
     x->copies_until = 0;
     x->may_lack = may_lack && !x->old;
-    adopt_list(x, (struct list){{x->old ? 0 : x->leads, !x->old}, x->asked.members});
+    adopt_list(x, x->old ? (struct list){.members = x->asked.members} : x->asked);
     if (!x->may_lack)
         count_own_data(x);
-    memset(&x->candidacy, 0, sizeof x->candidacy);
+    elector_reset(&x->elector);
 }
 
 static void
@@ -138,9 +223,9 @@ renew(int i)
     struct voter *x = &group.server[i];
     int64_t own = world_own(i);
     uint64_t acked[NODES];
-    for (int k = 0; k < group.n; k++)
+    for (int k = 0; k < NODES; k++)
         acked[k] = voter_members(i) >> k & 1 ? x->acked[k] : 0;
-    int64_t since = (int64_t)lease_rules_confirmed(acked, (unsigned)group.n, voter_others(i));
+    int64_t since = (int64_t)lease_rules_confirmed(acked, NODES, voter_others(i));
     if (since > own) /* nobody has to acknowledge anything */
         since = own;
     bool first = x->lease == 0, had = voter_answers(i);
@@ -150,9 +235,9 @@ renew(int i)
     if (x->may_lack)
         count_own_data(x);
     x->lease = end;
-    if (!had)
+    if (!had && i < group.n)
         judge_renews(i);
-    if (first)
+    if (first && i < group.n)
         judge_answers(i);
 }
 
@@ -164,14 +249,14 @@ confirm(int i)
     int64_t best = 0;
     if (!voter_answers(i))
         return;
-    for (int k = 0; k < group.n; k++) {
+    for (int k = 0; k < NODES; k++) {
         unsigned have = 0;
         for (int j = 0; j < group.n; j++)
             have += j != i && (voter_members(i) >> j & 1) && x->has[j] >= x->has[k];
         if (k != i && have >= voter_others(i) && x->has[k] > best)
             best = x->has[k];
     }
-    if (best > 0)
+    if (best > 0 && i < group.n)
         judge_confirms(x->log, best);
 }
 
@@ -182,7 +267,7 @@ step_towards_wish(int i)
     struct voter *x = &group.server[i];
     unsigned wish = x->wish, caught_up = 1u << i;
     int64_t since = x->wish_since;
-    for (int k = 0; k < group.n; k++) {
+    for (int k = 0; k < NODES; k++) {
         if (x->acked[k] == 0 || world_own(i) - (int64_t)x->acked[k] > SECOND)
             continue;
         caught_up |= x->has[k] >= x->list_since ? 1u << k : 0;
@@ -195,7 +280,7 @@ step_towards_wish(int i)
     if (next == x->list.members)
         return;
     tell("%d puts the list %x in force", i, next);
-    adopt_list(x, (struct list){{x->leads, x->list.version.step + 1}, next});
+    adopt_list(x, (struct list){{x->leads, x->list.version.step + 1}, next, x->list.id});
 }
 
 static void
@@ -203,19 +288,26 @@ lead(int i)
 {
     struct voter *x = &group.server[i];
     bool answers = voter_answers(i);
-    x->log.end += (world_now() - x->wrote) / MS;
+    uint64_t request = x->resign.on ? MEMBERSHIP_PROBE : 0;
+    if (world_own(i) < x->resign.paused_until) {
+        unsigned chosen = x->resign.state.chosen;
+        request += x->has[node_at(voter_members(i), chosen)] == x->log.end ? chosen + 1 : 0;
+    } else {
+        x->log.end += (world_now() - x->wrote) / MS;
+    }
     if (answers)
         x->alone_since = world_own(i);
     if (answers && !x->old)
         step_towards_wish(i);
-    for (int k = 0; k < group.n; k++)
-        if (k != i)
+    for (int k = 0; k < NODES; k++)
+        if (k != i && group.server[k].role == FOLLOWS && group.server[k].peer == i)
             say(i, k,
                 (struct message){.kind = MESSAGE_STREAM,
                     .token = x->leads,
                     .clock = world_own(i),
                     .log = x->log,
                     .list = x->list,
+                    .handover = request,
                     .alive = answers});
 }
 
@@ -237,6 +329,7 @@ hear_follower(const struct message *m)
     }
     if (!m->yes || membership_is_newer(x->list.version, m->list.version))
         return;
+    x->resign.reaches[m->from] = (unsigned)m->handover;
     x->wishes[m->from] = m->members;
     x->wishes_since[m->from] = m->since;
     if ((uint64_t)m->clock > x->acked[m->from])
@@ -268,9 +361,9 @@ hear_leader(const struct message *m)
         .token = m->token,
         .clock = m->clock,
         .list = m->list,
-        .members = x->wish,
+        .handover = x->report,
         .since = x->wish_since};
-    if (x->role != FOLLOWS || x->leader != m->from)
+    if (x->role != FOLLOWS || x->peer != m->from || x->full || !is_own_group(x, m))
         return; /* they have no connection */
     if (!lease_rules_follows(x->promised, m->token)) {
         ack.promised = x->promised;
@@ -281,8 +374,11 @@ hear_leader(const struct message *m)
         return; /* a connection keeps the order */
     if (m->token > x->promised)
         x->promised = m->token;
-    if (!x->old)
-        x->list = m->list.version.token ? m->list : (struct list){{m->token, 0}, x->wish};
+    struct member_list sent, had;
+    spell_list(&sent, m->list, m->to);
+    spell_list(&had, list_of(x), m->to);
+    if (!x->old && elector_take_list(&sent, m->token, &had, text_of(x->wish)))
+        x->list = list_from(&sent);
     x->heard = world_own(m->to);
     x->heard_clock = (uint64_t)m->clock;
     bool differs = history_shared(x->log, m->log) < x->log.end;
@@ -299,7 +395,9 @@ hear_leader(const struct message *m)
         x->data = m->token;
         x->memory = ELECTION_WHOLE;
         x->hurt = NEVER;
-        x->bound_to = m->token;
+        x->down_at = 0;
+        if (m->handover)
+            elector_hear_handover(&x->elector, m->handover, world_own(m->to) / MS);
         x->bound_until = world_own(m->to) + lease_rules_promise(LEASE);
         if (m->alive)
             x->alone_since = world_own(m->to);
@@ -318,12 +416,10 @@ promise(int i, const struct message *m)
         step_down(i, "it holds for a candidate");
     x->promised = m->token;
     x->forgets = false;
-    x->heard = 0;
+    drop_link(i);
     x->heard_clock = 0;
     x->copies_until = 0;
-    x->held_at = world_own(i);
-    if (m->yes)
-        x->yielded_at = x->held_at;
+    elector_vote(&x->elector, m->yes, world_own(i) / MS);
 }
 
 static void
@@ -331,6 +427,8 @@ answer(const struct message *m)
 {
     struct voter *x = &group.server[m->to];
     int64_t own = world_own(m->to);
+    if (!is_own_group(x, m))
+        return;
     bool granted = m->token == 0 || (m->from == m->to && x->promised == m->token);
     if (m->token != 0 && m->from != m->to && election_may_hold(x->promised, m->token)) {
         promise(m->to, m);
@@ -340,6 +438,7 @@ answer(const struct message *m)
     struct message a = {.kind = MESSAGE_ANSWER,
         .token = m->token,
         .clock = m->clock,
+        .place = m->place,
         .promised = x->promised,
         .alive = x->role == LEADS ||
             (x->role == FOLLOWS && x->heard &&
@@ -350,143 +449,151 @@ answer(const struct message *m)
         .answer = {.holds = granted,
             .memory = x->memory,
             .data = x->data,
-            .offset = (uint64_t)x->log.end,
+            .keys = x->data == 0 && x->log.end > 0 ? ELECTION_OWN_KEYS : ELECTION_NO_KEYS,
+            .offset = x->data ? (uint64_t)x->log.end : 0,
             .led = x->role == LEADS ? 0 : x->led,
-            .bound_to = x->bound_to,
             .bound_until_ms = (x->bound_until - own) / MS + 1,
-            .alone_ms = tells ? (own - x->alone_since) / MS : -1}};
+            .alone_ms = !tells         ? -1
+                : voter_answers(m->to) ? 0
+                                       : (own - x->alone_since) / MS}};
     say(m->to, m->from, a);
+}
+
+/* Valid until the next call. */
+static struct elector_facts
+facts_of(int i)
+{
+    static struct member_list list;
+    const struct voter *x = &group.server[i];
+    int64_t own = world_own(i), served = x->lease ? x->lease : x->led_at;
+    unsigned leader = x->role == FOLLOWS ? x->asked.members & 1u << x->leader : 0;
+    spell_list(&list, list_of(x), i);
+    return (struct elector_facts){.now_ms = own / MS,
+        .wall_s = (uint64_t)(world_now() / SECOND),
+        .random = (uint64_t)between(0, 1LL << 40),
+        .run_id = text_of(1u << i),
+        .list = &list,
+        .wish = text_of(x->wish),
+        .write_quorum = group.quorum,
+        .role = x->role == LEADS ? ELECTOR_PRIMARY
+            : x->role == ALONE   ? ELECTOR_ALONE
+                                 : ELECTOR_REPLICA,
+        .promised = x->promised,
+        .data = x->data,
+        .leads = x->leads,
+        .heard = x->highest,
+        .order = x->ordered ? (uint64_t)x->ordered_at : 0,
+        .looks = x->looks,
+        .lacks_majority = own - served > LEASE * 3 / 2,
+        .fails_over = own < x->resign.paused_until,
+        .resigns = x->resign.on,
+        .syncs = x->copies_until != 0 && x->elector.vote.step != CANDIDACY_COPIES,
+        .streams = x->copied,
+        .applied = (uint64_t)x->log.end,
+        .down_ms = x->down_at / MS,
+        .heard_ms = x->heard / MS,
+        .down_after_ms = group.unwatched ? DOWN_AFTER / MS : 0,
+        .followed = leader ? 1u << size_of(x->asked.members & (leader - 1)) : 0};
 }
 
 static void
 ask_all(int i)
 {
     struct voter *x = &group.server[i];
-    struct candidacy *c = &x->candidacy;
-    election_by_vote(&c->election, x->asked.members, quorum_of(x->asked.members), voter_insists(i));
-    if (x->old)
-        c->election.patience_ms = NEVER;
-    c->open = x->asked.members;
-    c->outdated = false;
-    c->alive = 0;
-    c->leads = 0;
-    c->self = -1;
-    for (int k = 0; k < group.n; k++)
-        if (x->asked.members >> k & 1)
-            say(i, k,
+    x->asked.members = members_of(x->elector.asked);
+    x->copied = false;
+    for (unsigned p = 0; p < x->elector.members; p++)
+        if (!x->elector.peer[p].foreign)
+            say(i, group.address[node_at(x->asked.members, p)],
                 (struct message){.kind = MESSAGE_ASK,
-                    .token = c->token,
-                    .clock = c->since_ms,
+                    .token = x->elector.vote.token,
+                    .clock = x->elector.vote.since_ms,
+                    .place = p,
+                    .list = x->list,
                     .yes = x->ordered});
-}
-
-/* As replicator/candidate.c does it. */
-static void
-look_for_leader(struct voter *x, const struct message *m, bool counts, bool related)
-{
-    struct candidacy *c = &x->candidacy;
-    if (counts ? m->alive : m->leads != 0 && m->answer.alone_ms < LEASE / MS / 4)
-        c->alive |= 1u << m->from;
-    if ((counts || related) && m->leads > c->leads && !x->old) {
-        c->leads = m->leads;
-        c->leader = m->from;
-    }
 }
 
 static void
 hear_member(const struct message *m)
 {
     struct voter *x = &group.server[m->to];
-    struct candidacy *c = &x->candidacy;
-    struct election_answer *a = &c->election.answer[m->from];
-    if (m->promised > x->highest)
-        x->highest = m->promised;
-    x->others_forget |= m->yes;
+    const struct candidacy *c = &x->elector.vote;
     if ((c->step != CANDIDACY_ASKS && c->step != CANDIDACY_HOLDS) || m->token != c->token ||
         m->clock != c->since_ms)
-        return;
-    bool related = are_related(m->list.members, x->asked.members) ||
-        are_related(m->list.members, x->wish);
-    enum membership_vote vote = membership_vote(
-        &(struct membership_voter){.same_list = m->list.members == x->asked.members,
-            .same_wish = m->list.members == x->wish,
-            .related = related,
-            .in_force = m->list.version.token != 0});
-    if (m->from != m->to)
-        look_for_leader(x, m, vote != MEMBERSHIP_NO_VOTE, related);
-    c->open &= ~(1u << m->from);
-    if (vote == MEMBERSHIP_NO_VOTE)
-        return;
-    if (!x->old && membership_is_newer(m->list.version, x->newest.version) && RULE(NEWEST_LIST)) {
-        x->newest = m->list;
-        c->outdated = x->newest.members != x->asked.members;
-    }
-    *a = m->answer;
-    a->needs_all = vote == MEMBERSHIP_VOTE_IF_ALL;
-    a->bound_until_ms += world_own(m->to) / MS;
-    if (m->from == m->to) {
-        c->self = m->from;
-        c->election.preferred = 1u << m->from;
-    }
-}
-
-/* A new token, which this server is the first to hold for. */
-static void
-stand(int i)
-{
-    struct voter *x = &group.server[i];
-    uint64_t highest = x->highest > x->promised ? x->highest : x->promised;
-    uint64_t now_s = (uint64_t)(world_now() / SECOND);
-    x->promised = election_next_token(highest, !x->old && (x->forgets || x->others_forget), now_s);
-    x->highest = x->promised;
-    x->forgets = false;
-    x->heard = 0;
-    candidacy_stand(&x->candidacy, x->promised, world_own(i) / MS);
-    ask_all(i);
+        return; /* that connection is closed */
+    struct votes_answer a = {.granted = m->answer.holds,
+        .promised = m->promised,
+        .data = m->answer.data,
+        .offset = m->answer.offset,
+        .led = m->answer.led,
+        .lasts_ms = m->answer.bound_until_ms,
+        .alive = m->alive,
+        .group = checksum_of(m->list.members),
+        .memory = m->answer.memory,
+        .alone_ms = m->answer.alone_ms,
+        .forgets = m->yes && !x->old,
+        .leads = x->old ? 0 : m->leads,
+        .wish = checksum_of(m->members),
+        .write_quorum = group.quorum,
+        .keys = m->answer.keys};
+    memcpy(a.server, text_of(1u << m->from), sizeof "a:1");
+    spell_list(&a.list, m->list, m->from);
+    const struct elector_facts f = facts_of(m->to);
+    elector_hear(&x->elector, &f, m->place, &a);
 }
 
 static void
-stand_for_election(int i)
+run_elector(int i)
 {
     struct voter *x = &group.server[i];
-    struct candidacy *c = &x->candidacy;
-    struct candidacy_now now = {.ms = world_own(i) / MS,
-        .promised = x->promised,
-        .held_ms = x->held_at / MS,
-        .insists = voter_insists(i),
-        .looks = x->looks,
-        .overdue = x->looks,
-        .chance_ms = (unsigned)between(0, CANDIDACY_CHANCE_MS)};
-    switch (candidacy_turn(c, &now)) {
-    case CANDIDACY_ASK:
-        if (!membership_is_newer(x->newest.version, x->list.version))
-            x->newest = list_of(x);
-        x->asked = x->newest;
+    struct elector *e = &x->elector;
+    struct elector_facts f = facts_of(i);
+    f.looks = !x->ordered && !x->old && elector_looks(e, &f);
+    if (x->looks && !f.looks)
+        elector_reset(e);
+    x->looks = f.looks;
+    if (x->role != ALONE && !x->ordered && !x->looks)
+        return;
+    switch (elector_step(e, &f)) {
+    case ELECTOR_ASK:
         ask_all(i);
         break;
-    case CANDIDACY_STAND:
-        stand(i);
+    case ELECTOR_STAND:
+        x->promised = e->next_token > x->promised ? e->next_token : x->promised + 1;
+        x->forgets = false;
+        tell("%d stands under %" PRIu64, i, x->promised);
+        drop_link(i);
+        elector_stand(e, &f, x->promised);
+        ask_all(i);
         break;
-    case CANDIDACY_COPY:
-        say(i, c->elected.winner,
+    case ELECTOR_COPY:
+        say(i, group.address[node_at(x->asked.members, (unsigned)e->vote.elected.winner)],
             (struct message){.kind = MESSAGE_FETCH,
-                .token = c->token,
-                .log.end = (int64_t)c->election.answer[c->elected.winner].offset});
+                .token = e->vote.token,
+                .list = x->list,
+                .log.end = (int64_t)e->peer[e->vote.elected.winner].answer.offset});
         break;
-    case CANDIDACY_LEAD:
-        begin_to_lead(i, c->elected.may_lack);
+    case ELECTOR_LEAD:
+        x->asked = list_from(&e->won);
+        begin_to_lead(i, e->vote.elected.may_lack);
         break;
-    case CANDIDACY_FOLLOW:
-        voter_follow(i, c->leader);
+    case ELECTOR_FOLLOW:
+        voter_follow(i, node_at(x->asked.members, (unsigned)e->vote.leader));
         break;
-    case CANDIDACY_LEAVE:
+    case ELECTOR_LEAVE:
         tell("%d gives its silent leader up", i);
         x->role = ALONE;
+        elector_reset(e);
         break;
-    case CANDIDACY_WAIT:
-    case CANDIDACY_REST:
+    case ELECTOR_END:
+        x->report = e->reports ? e->vote.elected.here : x->report;
+        break;
+    case ELECTOR_WAIT:
+    case ELECTOR_REST:
         break;
     }
+    if (x->role == LEADS && e->deposed_by > x->leads)
+        step_down(i, "it has found a later leader");
 }
 
 /* A candidate copies from this server, unless that holds for another one, or has lost something since. */
@@ -494,7 +601,7 @@ static void
 give(const struct message *m)
 {
     const struct voter *x = &group.server[m->to];
-    if (x->promised == m->token && x->log.end >= m->log.end)
+    if (x->promised == m->token && x->log.end >= m->log.end && is_own_group(x, m))
         say(m->to, m->from,
             (struct message){
                 .kind = MESSAGE_GIVE, .token = m->token, .log = x->log, .data = x->data});
@@ -504,13 +611,14 @@ static void
 take(const struct message *m)
 {
     struct voter *x = &group.server[m->to];
-    const struct candidacy *c = &x->candidacy;
+    const struct candidacy *c = &x->elector.vote;
     if (c->step != CANDIDACY_COPIES || c->token != m->token || x->promised != m->token)
         return;
     x->log = m->log;
     x->data = m->data;
     x->memory = ELECTION_LACKS;
-    begin_to_lead(m->to, c->elected.may_lack);
+    x->copied = true;
+    run_elector(m->to);
 }
 
 void
@@ -552,7 +660,6 @@ voter_begin(int i)
         .forgets = true,
         .hurt = NEVER,
         .alone_since = world_own(i),
-        .held_at = world_own(i) - 10 * SECOND,
         .wrote = world_now()};
 }
 
@@ -567,26 +674,64 @@ voter_wish(int i, unsigned members)
     x->wish_since = world_now();
 }
 
-static bool
-is_overdue(int i)
+void
+voter_resign(int i)
 {
-    const struct voter *x = &group.server[i];
-    return group.unwatched && !x->old && x->role == FOLLOWS && !x->ordered &&
-        world_own(i) - x->alone_since > 2 * DOWN_AFTER;
+    tell("%d gets SIGTERM", i);
+    group.server[i].resign.on = true;
+}
+
+static void
+run_resignation(int i)
+{
+    struct voter *x = &group.server[i];
+    struct resignation_facts f = {.now_ms = world_own(i) / MS,
+        .leads = x->role == LEADS,
+        .paused = world_own(i) < x->resign.paused_until,
+        .awaits_primary = x->role == ALONE,
+        .quorum = voter_quorum(i)};
+    for (unsigned p = 0; p < size_of(voter_members(i)); p++) {
+        int k = node_at(voter_members(i), p);
+        f.staying |= world_own(i) - (int64_t)x->acked[k] < 3 * SECOND ? 1u << p : 0;
+        f.reaches[p] = x->resign.reaches[k];
+        f.acked[p] = (uint64_t)x->has[k];
+    }
+    f.willing = f.staying;
+    enum resignation_action action = resignation_step(&x->resign.state, &f);
+    if (action == RESIGNATION_TRY)
+        x->resign.paused_until = world_own(i) + RESIGNATION_TRY_MS * MS;
+    if (action == RESIGNATION_GIVE_UP || action == RESIGNATION_DONE)
+        voter_end(i, IN_ORDER);
+}
+
+/* A link that is down dials its name again. An open one outlives changes of names. */
+static void
+watch_link(int i)
+{
+    struct voter *x = &group.server[i];
+    const struct voter *peer = x->peer == NOWHERE ? NULL : &group.server[x->peer];
+    bool closed = !peer || x->full ||
+        ((peer->dead || peer->role != LEADS) && world_hears(x->peer, i));
+    if (!closed && (x->down_at == 0 || x->peer == group.address[x->leader]))
+        return;
+    if (x->peer != group.address[x->leader])
+        x->heard_clock = 0;
+    drop_link(i);
+    x->copies_until = 0;
 }
 
 void
 voter_tick(int i)
 {
     struct voter *x = &group.server[i];
-    if (x->looks != is_overdue(i) && !x->ordered)
-        memset(&x->candidacy, 0, sizeof x->candidacy);
-    x->looks = is_overdue(i);
     if (x->role == LEADS)
         lead(i);
-    else if (x->role == ALONE || x->ordered || x->looks)
-        stand_for_election(i);
+    else if (x->role == FOLLOWS)
+        watch_link(i);
+    run_elector(i);
     x->wrote = world_now();
+    if (x->resign.on)
+        run_resignation(i);
 }
 
 void
@@ -598,8 +743,6 @@ voter_order(int i)
     tell("%d is told to lead", i);
     x->ordered = true;
     x->ordered_at = world_own(i);
-    if (x->candidacy.step == CANDIDACY_RESTS)
-        x->candidacy.again_ms = 0;
 }
 
 void
@@ -611,11 +754,11 @@ voter_follow(int i, int leader)
     tell("%d follows %d", i, leader);
     x->role = FOLLOWS;
     x->leader = leader;
-    x->heard = 0;
+    drop_link(i);
     x->heard_clock = 0;
     x->copies_until = 0;
     x->ordered = false;
-    memset(&x->candidacy, 0, sizeof x->candidacy);
+    elector_reset(&x->elector);
 }
 
 void
@@ -655,7 +798,8 @@ voter_start(int i)
     x->dead = false;
     x->life++;
     x->wrote = world_now();
-    memset(&x->candidacy, 0, sizeof x->candidacy);
+    memset(&x->elector, 0, sizeof x->elector);
+    memset(&x->resign, 0, sizeof x->resign);
     x->ordered = false; /* who gave the order has lost the connection */
     if (x->comes == WITH_REGION)
         return;
@@ -664,7 +808,6 @@ voter_start(int i)
     x->wish = was.wish; /* the configuration is no part of the data */
     x->old = was.old;
     x->hurt = 0;
-    x->bound_to = UINT64_MAX;
     x->bound_until = world_own(i) +
         lease_rules_promise(LEASE); /* it may have acknowledged something just now */
     if (was.comes == WITH_NOTHING)
@@ -678,7 +821,6 @@ voter_start(int i)
     x->log = was.log;
     x->memory = was.old && was.memory == ELECTION_WHOLE ? ELECTION_LACKS : was.memory;
     x->hurt = was.hurt;
-    x->bound_to = was.data;
 }
 
 void
@@ -691,6 +833,7 @@ voter_restore(int i, struct history backup)
     voter_start(i);
     x->promised = election_next_token(highest, true, (uint64_t)(world_now() / SECOND));
     x->asked = list_of(x); /* the others tell it the list in force */
+    x->asked.version = (struct membership_version){x->promised, 1};
     judge_restored(x->log);
     begin_to_lead(i, false);
 }

@@ -1,4 +1,5 @@
-/* voter.h - a played server of quorum-members. It decides by topology/ alone, as a real one does.
+/* voter.h - a played server of quorum-members. It runs the replicator's state machines
+ * (topology/elector.h, resignation.h) over a model of the disk and the replication stream.
  *
  * Its fields stand in the order of what they survive: the disk, the region, the process.
  */
@@ -8,11 +9,13 @@
 #include "tests/play/history.h"
 #include "tests/play/message.h"
 #include "tests/play/world.h"
-#include "lib/topology/candidacy.h"
+#include "lib/topology/elector.h"
+#include "lib/topology/resignation.h"
 
 #define LEASE (1 * SECOND)
 #define FOUND (8 * SECOND) /* until a server that follows nobody has found its leader itself */
 #define DOWN_AFTER (2 * SECOND)
+#define NOWHERE (-1)
 #define NEVER INT64_MAX
 
 enum role { ALONE, FOLLOWS, LEADS };
@@ -30,10 +33,12 @@ struct voter {
     int64_t wish_since; /* the world's time when they last changed; 0: never */
     /* ---- in its region ---- */
     enum role role;
-    int leader;
-    uint64_t leads; /* its token; 0: it does not lead */
-    int64_t lease;  /* it answers until then; this time and those below are its own clock's */
-    bool may_lack;  /* it was elected so, and no majority follows it yet */
+    int leader, peer; /* the name that it follows; the node that its link leads to, or NOWHERE */
+    int64_t down_at;  /* since when that link is down; 0: it is up */
+    int64_t led_at;   /* when it began to lead */
+    uint64_t leads;   /* its token; 0: it does not lead */
+    int64_t lease;    /* it answers until then; this time and those below are its own clock's */
+    bool may_lack;    /* it was elected so, and no majority follows it yet */
     uint64_t acked[NODES];  /* as a leader: when the newest stream was sent that each one has */
     int64_t has[NODES];     /* and how much that is */
     unsigned wishes[NODES]; /* what each one has told of its quorum-members */
@@ -42,20 +47,27 @@ struct voter {
     int64_t heard;        /* something from its leader */
     uint64_t heard_clock; /* the leader's clock then */
     int64_t alone_since;  /* there was a leader that answered */
-    uint64_t bound_to;
     int64_t bound_until;
     int64_t copies_until; /* the world's time: it gets a full copy; 0: it does not */
     bool ordered;         /* to lead */
-    int64_t ordered_at, yielded_at, held_at;
+    int64_t ordered_at;
     /* ---- in its process ---- */
-    struct candidacy candidacy;
-    struct list asked, newest; /* with which it stands; of all that voters have */
-    bool looks;                /* it follows a silent leader, and asks the others */
-    uint64_t highest;          /* token that it has heard of */
-    bool others_forget;
+    struct elector elector;
+    struct list asked; /* elector.asked, as nodes */
+    bool looks;        /* elector_looks */
+    bool copied;       /* the data of the newest member have arrived */
+    uint64_t highest;  /* token that a replica has stated */
+    unsigned report;   /* the places that it reaches, for its primary */
+    struct {
+        bool on;
+        struct resignation state;
+        int64_t paused_until;
+        unsigned reaches[NODES];
+    } resign;
     /* ---- what only the play knows ---- */
     bool dead, stopped;
-    bool old; /* a program from before topology/: it says and understands less */
+    bool full; /* it has no memory for the stream, and drops its link */
+    bool old;  /* a program from before topology/: it says and understands less */
     unsigned life;
     enum comes_back comes;
     int64_t hurt;  /* a disk has lost what it had behind so many writes; NEVER */
@@ -74,7 +86,8 @@ struct group {
     bool mixed;       /* some programs are old: they do not stand lost disks */
     bool unguided;    /* sentinels do not tell servers that follow nobody whom to follow */
     bool unwatched;   /* the sentinels have failed: members look after their leader themselves */
-    struct voter server[NODES];
+    int address[NODES];         /* the node to which each name leads, or NOWHERE */
+    struct voter server[NODES]; /* those from n on may be a second group */
 };
 extern struct group group;
 static inline bool
@@ -96,6 +109,10 @@ void voter_hear(const struct message *m);
 void voter_order(int i);
 /* Somebody says REPLICAOF LEADER, or it has found that one itself. */
 void voter_follow(int i, int leader);
+/* SIGTERM: it hands over, and then ends in order. */
+void voter_resign(int i);
+/* Converts places in a list of members to nodes; both are bits. */
+unsigned voter_nodes(unsigned members, unsigned places);
 void voter_end(int i, enum comes_back comes);
 void voter_start(int i);
 /* It has other quorum-members from now on. */

@@ -52,7 +52,7 @@ def stop(member):
 
 
 def an_address_passes_to_another_group():
-    with running_group(2, b"a") as a, running_group(1, b"b") as (b,):
+    with running_group(2, b"a") as a, running_group(2, b"b") as (b, _):
         own_id, token = id_of(a), b.info()["quorum_token"]
         assert own_id != id_of([b])
         stop(a[0])
@@ -70,7 +70,7 @@ def an_address_passes_to_another_group():
             (own_id + "||" + "x" * 5000, "must have the form"),
         ):
             assert error in b.command("REPLCONF", "kvstash-hold", 99, "kvstash-member", stated).text
-        assert b.info()["quorum_token"] == token and b.info()["connected_slaves"] == "0"
+        assert b.info()["quorum_token"] == token and b.info()["connected_slaves"] == "1"
 
         stop(b)
         b.port = home

@@ -1,0 +1,416 @@
+/* elector.c - see elector.h. */
+#include "lib/topology/elector.h"
+
+#include <string.h>
+
+#include "lib/base/crc.h"
+#include "lib/base/xassert.h"
+#include "lib/topology/group_id.h"
+#include "lib/topology/rule.h"
+
+#define SILENT_MS 1000  /* a link that is down for longer will not be back at once */
+#define PROBE_MS 1000   /* a primary that hands over repeats its request sooner */
+#define ELECTED_MS 3000 /* a candidate that has its votes leads by then */
+#define TOKENS_AHEAD (1ull << 32)
+
+/* ---- lists and tokens ------------------------------------------------------------------------ */
+
+static void
+copy_addresses(char to[MEMBER_LIST_TEXT], const char *from)
+{
+    size_t size = strlen(from) + 1;
+    xassert(size <= MEMBER_LIST_TEXT);
+    memcpy(to, from, size);
+}
+
+unsigned
+elector_quorum(unsigned write_quorum, unsigned members)
+{
+    return write_quorum > 1 ? write_quorum : members / 2 + 1;
+}
+
+uint64_t
+elector_checksum(unsigned write_quorum, const char *text)
+{
+    unsigned quorum = elector_quorum(write_quorum, member_list_count(text));
+    return text[0] ? crc64(quorum, text, strlen(text)) : 1;
+}
+
+bool
+elector_is_token(uint64_t promised, uint64_t token)
+{
+    return token < promised + TOKENS_AHEAD;
+}
+
+bool
+elector_take_list(
+    struct member_list *sent, uint64_t token, const struct member_list *had, const char *wish)
+{
+    if (sent->version.token == 0) { /* early versions have no list in force */
+        *sent = (struct member_list){.version.token = token, .named = true};
+        copy_addresses(sent->text, wish);
+    }
+    sent->id = had->id ? had->id : sent->id;
+    if (!membership_is_newer(sent->version, had->version)) /* it stays a member if it has moved */
+        sent->named |= had->named;
+    return !membership_is_newer(had->version, sent->version);
+}
+
+/* ---- answers --------------------------------------------------------------------------------- */
+
+void
+elector_hear(
+    struct elector *e, const struct elector_facts *f, unsigned i, const struct votes_answer *answer)
+{
+    xassert(i < e->members);
+    struct elector_peer *p = &e->peer[i];
+    const struct member_list *list = &answer->list;
+    uint64_t wish = e->wish_sum;
+    const struct group_id stated = {list->id, list->text, answer->wish == wish ? f->wish : ""};
+    p->foreign = !group_id_matches(&(struct group_id){e->id, e->list.text, f->wish}, &stated);
+    p->open = false;
+    p->runs = !p->foreign;
+    p->loading_ms = 0;
+    if (p->foreign)
+        return;
+    bool related = member_list_is_related(list->text, e->list.text) ||
+        member_list_is_related(list->text, f->wish);
+    p->answer = *answer;
+    p->answered_ms = f->now_ms;
+    p->vote = membership_vote(&(struct membership_voter){.same_list = answer->group == e->list_sum,
+        .same_wish = answer->group == wish,
+        .related = related && answer->write_quorum == f->write_quorum,
+        .in_force = list->version.token != 0});
+    p->related = related || p->vote != MEMBERSHIP_NO_VOTE || answer->wish == wish;
+    if (p->vote == MEMBERSHIP_NO_VOTE)
+        return;
+    e->id = e->id ? e->id : list->id;
+    if (membership_is_newer(list->version, e->next.version) &&
+        elector_is_token(f->promised, list->version.token) && RULE(NEWEST_LIST))
+        e->next = *list;
+}
+
+static bool
+votes_as(const struct elector_peer *p, const char *run_id)
+{
+    return p->vote != MEMBERSHIP_NO_VOTE && strcmp(p->answer.server, run_id) == 0;
+}
+
+bool
+elector_is_twice(const struct elector *e, unsigned i)
+{
+    for (unsigned k = 0; k < i; k++)
+        if (votes_as(&e->peer[k], e->peer[i].answer.server))
+            return true;
+    return false;
+}
+
+/* An earlier attempt may have heard it: this one does not wait for a late answer. */
+int
+elector_find_loading(const struct elector *e, int64_t now_ms)
+{
+    for (unsigned i = 0; i < e->members; i++)
+        if (e->peer[i].loading_ms != 0 && now_ms - e->peer[i].loading_ms < ELECTION_PATIENCE_MS)
+            return (int)i;
+    return -1;
+}
+
+/* While a member loads its files, the patience of those that may lack writes does not run. */
+static struct election_answer
+ballot_of(const struct elector *e, const struct elector_facts *f, const struct elector_peer *p)
+{
+    const struct votes_answer *said = &p->answer;
+    return (struct election_answer){
+        .holds = e->vote.token == 0 || said->granted || votes_as(p, f->run_id),
+        .memory = said->memory,
+        .keys = RULE(KEYS_FIRST) ? said->keys : ELECTION_NO_KEYS,
+        .origin = said->origin,
+        .data = said->data,
+        .offset = said->offset,
+        .led = said->led,
+        .needs_all = p->vote == MEMBERSHIP_VOTE_IF_ALL,
+        .bound_to = said->data ? said->data : UINT64_MAX,
+        .bound_until_ms = p->answered_ms + said->lasts_ms,
+        .alone_ms = elector_find_loading(e, f->now_ms) >= 0 ? 0 : said->alone_ms};
+}
+
+/* A member with another list has no vote, but while it serves clients nobody stands against it. */
+static void
+note_primary(struct elector *e, unsigned i, uint64_t own_token)
+{
+    const struct elector_peer *p = &e->peer[i];
+    const struct votes_answer *said = &p->answer;
+    if (p->vote != MEMBERSHIP_NO_VOTE ? said->alive : said->leads != 0 && said->alone_ms == 0)
+        e->vote.alive |= 1u << i;
+    if (p->related && said->leads > e->vote.leads && said->leads > own_token) {
+        e->vote.leads = said->leads;
+        e->vote.leader = (int)i;
+    }
+}
+
+/* Do most members of the list in force hold at addresses that it does not have? */
+static bool
+members_have_moved(const struct elector *e)
+{
+    unsigned stayed = member_list_common(e->asked, e->list.text), moved = 0;
+    for (unsigned i = 0; i < e->members; i++) {
+        const struct member_list *list = &e->peer[i].answer.list;
+        moved += e->vote.election.answer[i].holds && !(stayed >> i & 1) && list->named &&
+            strcmp(list->text, e->list.text) == 0;
+    }
+    return membership_has_moved(member_list_count(e->list.text), moved);
+}
+
+static void
+count_answers(struct elector *e, const struct elector_facts *f)
+{
+    struct candidacy *v = &e->vote;
+    unsigned forget = 0, answered = 0;
+    v->open = v->alive = v->election.running = 0;
+    v->self = -1;
+    v->leads = 0;
+    for (unsigned i = 0; i < e->members; i++) {
+        const struct elector_peer *p = &e->peer[i];
+        v->open |= (unsigned)p->open << i;
+        v->election.running |= (unsigned)p->runs << i;
+        v->election.answer[i].holds = false; /* an earlier address may have answered since */
+        if (p->answered_ms == 0 || elector_is_twice(e, i))
+            continue;
+        if (votes_as(p, f->run_id)) {
+            v->self = (int)i;
+            v->election.preferred = 1u << i;
+        } else {
+            note_primary(e, i, f->leads);
+        }
+        if (p->vote == MEMBERSHIP_NO_VOTE)
+            continue;
+        v->election.answer[i] = ballot_of(e, f, p);
+        if (p->answer.promised > e->seen && elector_is_token(f->promised, p->answer.promised))
+            e->seen = p->answer.promised;
+        forget += p->answer.forgets != 0;
+        answered++;
+    }
+    bool moved = e->by_wish && members_have_moved(e);
+    v->outdated = strcmp(e->next.text, e->list.text) != 0;
+    v->election.candidates = !e->by_wish || moved ? v->election.members : 0;
+    if (f->leads != 0) /* after a move its list will never have a majority again */
+        e->deposed_by = v->leads == 0 && moved ? f->leads + 1 : v->leads;
+    e->unlisted = v->self < 0 && answered == e->members;
+    e->forgets = forget > 0 && forget < e->members; /* else the group is new */
+}
+
+/* ---- when to look ---------------------------------------------------------------------------- */
+
+/* Sentinels should have replaced a primary that has been silent for so long. */
+static bool
+is_overdue(const struct elector_facts *f)
+{
+    return f->down_after_ms != 0 && f->role == ELECTOR_REPLICA && !f->syncs && !f->resigns &&
+        f->now_ms - (f->down_ms ? f->down_ms : f->heard_ms) > 2 * f->down_after_ms;
+}
+
+bool
+elector_looks(const struct elector *e, const struct elector_facts *f)
+{
+    if (f->role == ELECTOR_ALONE) /* it must not stand against its own successor */
+        return f->resigns;
+    if (f->fails_over)
+        return false;
+    if (f->role == ELECTOR_PRIMARY)
+        return f->lacks_majority;
+    bool silent = !f->syncs && f->down_ms != 0 &&
+        (e->held_ms >= f->down_ms || f->now_ms - f->down_ms > SILENT_MS);
+    return silent || is_overdue(f) || e->invited_ms != 0 ||
+        (e->probed_ms != 0 && f->now_ms - e->probed_ms < PROBE_MS);
+}
+
+/* ---- steps ----------------------------------------------------------------------------------- */
+
+/* Does it depose a living primary? Two ordered candidates must not overtake each other for ever. */
+static bool
+insists(const struct elector *e)
+{
+    return e->invited_ms != 0 || (e->order != 0 && !e->yielded);
+}
+
+static struct candidacy_now
+situation(const struct elector *e, const struct elector_facts *f)
+{
+    bool looks = f->looks && e->invited_ms == 0;
+    return (struct candidacy_now){.ms = f->now_ms,
+        .promised = f->promised,
+        .held_ms = e->held_ms,
+        .insists = insists(e),
+        .copies = f->syncs || f->streams,
+        .looks = looks,
+        .overdue = looks && is_overdue(f),
+        .expected = f->configured >> e->vote.leader & 1,
+        .chance_ms = (unsigned)(f->random % CANDIDACY_CHANCE_MS)};
+}
+
+static void
+begin_round(struct elector *e, const struct elector_facts *f)
+{
+    election_by_vote(&e->vote.election, (1u << e->members) - 1,
+        elector_quorum(f->write_quorum, e->members), insists(e));
+    for (struct elector_peer *p = e->peer; p < e->peer + e->members; p++) {
+        p->foreign &= e->vote.token != 0;
+        p->open = !p->foreign;
+        p->runs = p->related = false;
+        p->vote = MEMBERSHIP_NO_VOTE;
+        p->answered_ms = 0;
+    }
+}
+
+static enum elector_action
+begin_attempt(struct elector *e, const struct elector_facts *f)
+{
+    if (!membership_is_newer(e->next.version, f->list->version))
+        e->next = *f->list;
+    e->list = e->next;
+    e->id = f->list->id;
+    e->list_sum = elector_checksum(f->write_quorum, e->list.text);
+    e->wish_sum = elector_checksum(f->write_quorum, f->wish);
+    e->by_wish &= e->list.version.token != 0 && strcmp(e->list.text, f->wish) != 0;
+    copy_addresses(e->asked, e->by_wish ? f->wish : e->list.text);
+    e->members = member_list_count(e->asked);
+    xassert(e->members < ELECTION_MEMBERS);
+    begin_round(e, f);
+    return ELECTOR_ASK;
+}
+
+static enum elector_action
+end_attempt(struct elector *e, const struct elector_facts *f)
+{
+    e->reports = e->probed_ms != 0 && strcmp(e->asked, f->list->text) == 0;
+    if (e->reports)
+        e->place = (unsigned)(e->vote.self + 1);
+    e->explains = !e->by_wish && !(f->looks && f->now_ms - e->held_ms < ELECTED_MS);
+    /* If nobody leads at these addresses, or can, the next attempt tries the other ones. Against a
+     * living primary an order can only be carried out with the list in force. */
+    bool needs_list = e->by_wish && insists(e) && e->vote.self >= 0;
+    e->by_wish ^= e->vote.why != CANDIDACY_NO_REASON && (e->vote.leads == 0 || needs_list);
+    return ELECTOR_END;
+}
+
+static enum elector_action
+win_election(struct elector *e, const struct elector_facts *f)
+{
+    xassert(e->vote.self >= 0 && e->vote.token == f->promised);
+    e->id = group_id_choose(e->id, e->vote.elected.here == e->vote.election.members, f->random);
+    e->won = (struct member_list){.version = {e->vote.token, 1}, .id = e->id, .named = true};
+    copy_addresses(e->won.text, e->asked);
+    return ELECTOR_LEAD;
+}
+
+static bool
+has_copied(const struct elector *e, const struct elector_facts *f)
+{
+    return e->vote.step == CANDIDACY_COPIES && f->streams &&
+        f->applied >= e->peer[e->vote.elected.winner].answer.offset;
+}
+
+static void
+take_order(struct elector *e, uint64_t order)
+{
+    if (order == e->order)
+        return;
+    if (e->order == 0)
+        elector_reset(e);
+    e->order = order;
+    e->yielded = false;
+    e->vote.again_ms = 0;
+}
+
+/* A request that arrives late must not depose the primary that was elected meanwhile. */
+static bool
+invitation_is_over(const struct elector *e, const struct elector_facts *f)
+{
+    return (e->seen > f->promised && e->seen > f->data) ||
+        (e->vote.step == CANDIDACY_RESTS && f->now_ms - e->invited_ms > ELECTED_MS);
+}
+
+enum elector_action
+elector_step(struct elector *e, const struct elector_facts *f)
+{
+    take_order(e, f->order);
+    enum candidacy_step before = e->vote.step;
+    e->deposed_by = 0;
+    e->counted = before == CANDIDACY_ASKS || before == CANDIDACY_HOLDS;
+    if (e->counted)
+        count_answers(e, f);
+    if (invitation_is_over(e, f))
+        e->invited_ms = 0;
+    const struct candidacy_now now = situation(e, f);
+    switch (candidacy_turn(&e->vote, &now)) {
+    case CANDIDACY_REST:
+        return before == CANDIDACY_RESTS ? ELECTOR_REST : end_attempt(e, f);
+    case CANDIDACY_ASK:
+        return begin_attempt(e, f);
+    case CANDIDACY_STAND:
+        e->next_token = election_next_token(
+            f->heard > e->seen ? f->heard : e->seen, e->forgets, f->wall_s);
+        return ELECTOR_STAND;
+    case CANDIDACY_COPY:
+        return ELECTOR_COPY;
+    case CANDIDACY_LEAD:
+        return win_election(e, f);
+    case CANDIDACY_FOLLOW:
+        if (f->leads == 0 && !(f->followed >> e->vote.leader & 1))
+            return ELECTOR_FOLLOW;
+        elector_fail(e, f); /* a new link would not help */
+        return end_attempt(e, f);
+    case CANDIDACY_LEAVE:
+        return ELECTOR_LEAVE;
+    case CANDIDACY_WAIT:
+        return has_copied(e, f) ? win_election(e, f) : ELECTOR_WAIT;
+    }
+    never_reached("unknown election action");
+}
+
+/* ---- other events ---------------------------------------------------------------------------- */
+
+void
+elector_stand(struct elector *e, const struct elector_facts *f, uint64_t token)
+{
+    candidacy_stand(&e->vote, token, f->now_ms);
+    begin_round(e, f);
+}
+
+void
+elector_fail(struct elector *e, const struct elector_facts *f)
+{
+    const struct candidacy_now now = situation(e, f);
+    candidacy_rest(&e->vote, &now, CANDIDACY_NO_REASON);
+}
+
+void
+elector_vote(struct elector *e, bool ordered, int64_t now_ms)
+{
+    if (e->probed_ms != 0) /* the successor needs this replica at once */
+        e->vote.again_ms = 0;
+    e->probed_ms = e->invited_ms = 0;
+    e->held_ms = now_ms;
+    e->yielded |= ordered;
+}
+
+void
+elector_hear_handover(struct elector *e, uint64_t request, int64_t now_ms)
+{
+    if (e->place != 0 && request == MEMBERSHIP_PROBE + e->place && !e->invited_ms && !e->order) {
+        elector_reset(e);
+        e->invited_ms = now_ms;
+    }
+    e->probed_ms = now_ms;
+}
+
+void
+elector_reset(struct elector *e)
+{
+    e->vote.step = CANDIDACY_RESTS;
+    e->vote.again_ms = e->probed_ms = e->invited_ms = 0;
+    e->vote.found = e->order = 0;
+    e->place = 0;
+    e->next.version = (struct membership_version){0};
+    e->by_wish = false;
+}

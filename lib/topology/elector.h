@@ -1,0 +1,134 @@
+/* elector.h - the state machine by which a voting server finds or becomes its group's primary.
+ *
+ * The replicator and tests/play both run it. The caller reports events, calls elector_step with the
+ * server's present facts, and carries out the action that it returns. The machine decides when to
+ * look for a primary, whom to ask, whose answers count, and with which list and ID a winner leads.
+ * candidacy.h has the steps of one attempt, and resignation.h the primary's side of a handover.
+ *
+ * Members are numbered by their place in `asked`; sets of them are bits. Times are milliseconds of
+ * one monotonic clock. The initial state is all zeros.
+ *
+ * Process: any. Locks, clocks, sockets and files: none. Crash: the state may be lost at any moment,
+ * because the caller stores promises and lists before it acts on them.
+ */
+#ifndef KVSTASH_TOPOLOGY_ELECTOR_H
+#define KVSTASH_TOPOLOGY_ELECTOR_H
+
+#include "lib/topology/candidacy.h"
+#include "lib/topology/votes_answer.h"
+
+enum elector_role { ELECTOR_ALONE, ELECTOR_REPLICA, ELECTOR_PRIMARY };
+
+/* The server at this moment. Pointers are borrowed for the call. */
+struct elector_facts {
+    int64_t now_ms;
+    uint64_t wall_s, random;
+    const char *run_id;
+    const struct member_list *list; /* in force; before the first one, the wish with version 0 */
+    const char *wish;               /* quorum-members */
+    unsigned write_quorum;          /* the parameter */
+    enum elector_role role;
+    uint64_t promised, data, leads; /* tokens, as in struct votes_answer */
+    uint64_t heard;                 /* the highest token that a replica has stated */
+    uint64_t order;                 /* the number of an open order to lead; 0: none */
+    bool looks;                     /* elector_looks said so, and there is no order */
+    bool lacks_majority;            /* it is a primary, and has had no lease for a while */
+    bool fails_over, resigns;       /* FAILOVER is running; it is shutting down */
+    /* ---- its link to the primary, or to the member that it copies ---- */
+    bool syncs, streams;           /* a full sync arrives; the stream does */
+    uint64_t applied;              /* offset in that stream */
+    int64_t down_ms;               /* since when the link is down; 0: it is up */
+    int64_t heard_ms;              /* when the last byte came */
+    int64_t down_after_ms;         /* of the sentinels; 0: unknown, or this server must not stand */
+    unsigned followed, configured; /* members that its role names, and its configuration */
+};
+
+/* One member during an attempt. */
+struct elector_peer {
+    /* ---- the caller sets these ---- */
+    bool open;          /* its answer may still come */
+    bool runs;          /* it has sent something */
+    int64_t loading_ms; /* when it last replied that it loads its files; 0: it has answered since */
+    /* ---- elector_hear sets these ---- */
+    enum membership_vote vote;
+    bool foreign; /* it is in another group, and must not be asked to hold */
+    bool related; /* it can tell who leads this group, even without a vote */
+    int64_t answered_ms;
+    struct votes_answer answer;
+};
+
+struct elector {
+    struct candidacy vote;
+    char asked[MEMBER_LIST_TEXT]; /* the addresses of this attempt */
+    unsigned members;             /* how many they are */
+    struct elector_peer peer[ELECTION_MEMBERS];
+    /* ---- results of the last step ---- */
+    uint64_t deposed_by;    /* a primary with a lower token must step down */
+    bool counted, unlisted; /* answers were counted; all came, and none from this server */
+    uint64_t next_token;    /* ELECTOR_STAND */
+    struct member_list won; /* ELECTOR_LEAD */
+    bool explains, reports; /* ELECTOR_END: log vote.why; tell the primary vote.elected.here */
+    /* ---- private ---- */
+    struct member_list list, next; /* the newest when the attempt began, and since */
+    uint64_t id;                   /* the group's, from this server or a voter; 0: none has one */
+    uint64_t order, seen;          /* seen: the highest token in any answer */
+    uint64_t list_sum, wish_sum;   /* elector_checksum, when the attempt began */
+    bool forgets;                  /* a member has lost its promises */
+    bool by_wish;                  /* it asks at quorum-members: the members may have moved */
+    bool yielded;                  /* since its order it has voted for another ordered candidate */
+    int64_t held_ms;               /* its last vote for another candidate */
+    int64_t probed_ms, invited_ms; /* the primary's requests in a handover; 0: none */
+    unsigned place;                /* its own, from 1 on, in its last report; 0: unknown */
+};
+
+enum elector_action {
+    ELECTOR_REST,   /* nothing to do for now */
+    ELECTOR_WAIT,   /* step again soon */
+    ELECTOR_ASK,    /* ask all members with vote.token, which is 0 */
+    ELECTOR_STAND,  /* drop the link, store a promise of at least next_token; then elector_stand */
+    ELECTOR_COPY,   /* copy from vote.elected.winner */
+    ELECTOR_LEAD,   /* store `won`, and lead under vote.token */
+    ELECTOR_FOLLOW, /* follow vote.leader */
+    ELECTOR_LEAVE,  /* follow nobody, and so stand for election */
+    ELECTOR_END,    /* the attempt is over: close its connections */
+};
+
+/* Should a server without an order ask the members who leads? */
+bool elector_looks(const struct elector *e, const struct elector_facts *f);
+/* Call it while the server looks, follows nobody, or has an order to lead. */
+enum elector_action elector_step(struct elector *e, const struct elector_facts *f);
+
+/* ---- events ---- */
+
+/* Member i has answered the last question. */
+void elector_hear(struct elector *e, const struct elector_facts *f, unsigned i,
+    const struct votes_answer *answer);
+/* The promise is stored. The caller now asks all members that are not foreign to hold for it. */
+void elector_stand(struct elector *e, const struct elector_facts *f, uint64_t token);
+/* The promise or the list could not be stored. */
+void elector_fail(struct elector *e, const struct elector_facts *f);
+/* The server has voted for another candidate. ordered: that one has an order to lead. */
+void elector_vote(struct elector *e, bool ordered, int64_t now_ms);
+/* The primary's stream has brought this request (MEMBERSHIP_PROBE). */
+void elector_hear_handover(struct elector *e, uint64_t request, int64_t now_ms);
+/* The server has a new role, or has stopped looking. */
+void elector_reset(struct elector *e);
+
+/* ---- questions ---- */
+
+/* Does an earlier address lead to the same server as number i? */
+bool elector_is_twice(const struct elector *e, unsigned i);
+/* A member that still loads its files; -1: none. */
+int elector_find_loading(const struct elector *e, int64_t now_ms);
+/* Turns the list that a primary with this token has sent into the one that its replica stores.
+ * False: the replica keeps `had`, which is newer. */
+bool elector_take_list(
+    struct member_list *sent, uint64_t token, const struct member_list *had, const char *wish);
+/* So many servers must have a write, including the primary. */
+unsigned elector_quorum(unsigned write_quorum, unsigned members);
+/* Of a list and its quorum; 1 for an empty list. */
+uint64_t elector_checksum(unsigned write_quorum, const char *text);
+/* A token far above the promised one is garbage, and would use up all numbers. */
+bool elector_is_token(uint64_t promised, uint64_t token);
+
+#endif

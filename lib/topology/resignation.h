@@ -1,0 +1,39 @@
+/* resignation.h - the primary's side of a handover; elector.h has the replicas' side.
+ *
+ * The primary serves until a replica could lead without it, and tries each replica once. Sets of
+ * members are bits. The initial state is all zeros.
+ *
+ * Process: any. Locks, clocks, sockets and files: none.
+ */
+#ifndef KVSTASH_TOPOLOGY_RESIGNATION_H
+#define KVSTASH_TOPOLOGY_RESIGNATION_H
+
+#include "lib/topology/member_list.h"
+
+#define RESIGNATION_TRY_MS 3000 /* writers wait so long for one successor */
+
+struct resignation {
+    unsigned tried, chosen;   /* chosen: a member's index, with RESIGNATION_TRY */
+    int64_t began_ms, led_ms; /* the first step; the last one as a primary */
+};
+
+struct resignation_facts {
+    int64_t now_ms;
+    bool leads, paused;        /* paused: writes wait for a successor */
+    bool awaits_primary;       /* it has stepped down, and has not found the next primary yet */
+    unsigned quorum;           /* servers that must have a write */
+    unsigned staying, willing; /* replicas that acknowledge; those of them that may lead */
+    unsigned reaches[MEMBER_LIST_MOST]; /* as each one has reported */
+    uint64_t acked[MEMBER_LIST_MOST];
+};
+
+enum resignation_action {
+    RESIGNATION_WAIT,
+    RESIGNATION_PROBE,   /* keep serving, and ask the replicas whom they reach */
+    RESIGNATION_TRY,     /* pause writes, and tell `chosen` to lead when it has caught up */
+    RESIGNATION_GIVE_UP, /* shut down: the replicas do not reach each other */
+    RESIGNATION_DONE,    /* shut down */
+};
+enum resignation_action resignation_step(struct resignation *r, const struct resignation_facts *f);
+
+#endif

@@ -1,0 +1,118 @@
+/* groups_votes.c - elections among the voting servers under the played sentinels (see groups.h).
+ *
+ * Each server runs topology/elector.h. Questions and copies between servers take no time here;
+ * tests/play/play delays and loses them.
+ */
+#include <string.h>
+
+#include "lib/topology/elector.h"
+#include "tests/play/groups.h"
+
+#define PROMISE (1250 * MS)
+
+static const struct member_list voters = {.version = {1, 1},
+    .id = 1,
+    .named = true,
+    .text = "p0:7000 p1:7001 p2:7002"};
+
+static int64_t
+own_ms(int i)
+{
+    return play_clock(SERVER(i)) / MS;
+}
+
+static struct elector_facts
+facts_of(int i)
+{
+    const struct server *x = &servers[i];
+    return (struct elector_facts){.now_ms = own_ms(i),
+        .random = play_chance(),
+        .run_id = x->run_id,
+        .list = &voters,
+        .wish = voters.text,
+        .role = x->role == ALONE ? ELECTOR_ALONE : ELECTOR_REPLICA,
+        .promised = x->promised,
+        .order = x->order,
+        .streams = true,
+        .applied = x->offset,
+        .down_ms = x->linked ? 0 : own_ms(i) - (play_now - x->down) / MS,
+        .heard_ms = own_ms(i),
+        .down_after_ms = x->never_leads || x->unlisted ? 0 : x->disk.leases_ms * 5 / 4,
+        .followed = x->role >= 0 ? 1u << x->role : 0};
+}
+
+static struct votes_answer
+answer_of(int i, const struct server *candidate)
+{
+    struct server *x = &servers[i];
+    bool grants = election_may_hold(x->promised, candidate->elector.vote.token);
+    if (grants) {
+        x->promised = candidate->elector.vote.token;
+        server_set_role(i, x->role == LEADS ? ALONE : x->role);
+        elector_vote(&x->elector, candidate->order != 0, own_ms(i));
+    }
+    struct votes_answer a = {.granted = grants,
+        .promised = x->promised,
+        .data = x->content != DATA_NONE,
+        .memory = x->content != DATA_NONE ? ELECTION_WHOLE : ELECTION_EMPTY,
+        .offset = x->offset,
+        .lasts_ms = (x->acked + PROMISE) / MS - own_ms(i),
+        .alive = x->role == LEADS || x->linked,
+        .leads = x->role == LEADS ? x->promised : 0,
+        .list = voters};
+    memcpy(a.server, x->run_id, sizeof a.server);
+    return a;
+}
+
+static void
+ask_all(int i, const struct elector_facts *f)
+{
+    for (int k = 0; k < SERVERS; k++) {
+        servers[i].elector.peer[k].open = false;
+        if (!server_runs(k) || servers[k].foreign || !play_reaches(SERVER(i), SERVER(k)))
+            continue;
+        const struct votes_answer a = answer_of(k, &servers[i]);
+        elector_hear(&servers[i].elector, f, (unsigned)k, &a);
+    }
+}
+
+void
+server_vote(int i)
+{
+    struct server *x = &servers[i];
+    struct elector *e = &x->elector;
+    x->promised += x->promised == 0; /* the play begins after the first election */
+    if (x->role == LEADS || (x->linked && !x->order))
+        return;
+    struct elector_facts f = facts_of(i);
+    f.looks = !x->order && elector_looks(e, &f);
+    if (x->role != ALONE && !x->order && !f.looks)
+        return;
+    switch (elector_step(e, &f)) {
+    case ELECTOR_STAND:
+        x->promised = e->next_token > x->promised ? e->next_token : x->promised + 1;
+        elector_stand(e, &f, x->promised);
+        ask_all(i, &f);
+        break;
+    case ELECTOR_ASK:
+        ask_all(i, &f);
+        break;
+    case ELECTOR_COPY:
+        x->offset = servers[e->vote.elected.winner].offset;
+        x->content = servers[e->vote.elected.winner].content;
+        break;
+    case ELECTOR_LEAD:
+        server_set_role(i, LEADS);
+        break;
+    case ELECTOR_FOLLOW:
+        server_set_role(i, e->vote.leader);
+        break;
+    case ELECTOR_LEAVE:
+        server_set_role(i, ALONE);
+        break;
+    case ELECTOR_REST:
+    case ELECTOR_WAIT:
+    case ELECTOR_END:
+        break;
+    }
+}
