@@ -29,6 +29,10 @@ def milliseconds(connection, query):
     return 1000 * (time.perf_counter() - began)
 
 
+def processor_ms(cluster, single):
+    return 1000 * sum(node.server.busy_s() for node in cluster.nodes), 1000 * single.busy_s()
+
+
 def latency(out, short):
     documents, rounds = (3000, 300) if short else (100000, 3000)
     rng = random.Random(1)
@@ -46,6 +50,9 @@ def latency(out, short):
             fill(node.server, [w for w, owner in zip(writes, owners) if owner is node])
         with cluster.nodes[0].server.connect() as many, single.connect() as one:
             for name, query in QUERIES.items():
+                before = processor_ms(cluster, single)
                 times = [[milliseconds(c, query) for c in (many, one)] for _ in range(rounds)]
                 ours, theirs = map(statistics.median, zip(*times))
                 out.row(name, "ms", ours, theirs, goal=GOAL_MS, judged=ours - theirs)
+                spent = zip(processor_ms(cluster, single), before)
+                out.row(name + ", all nodes", "ms CPU", *((a - b) / rounds for a, b in spent))
