@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "lib/base/clock.h"
 #include "lib/base/keyslot.h"
 #include "lib/base/xassert.h"
 #include "replication/cluster/cluster.h"
@@ -125,12 +126,13 @@ check_slots(const struct engine *e, struct fanout_part *part, bool arrive)
 
 /* False: an error was replied, or the command runs again. */
 static bool
-read_head(struct cmd *c, struct unpack head, struct fanout_part *part, struct buf *keys)
+read_head(
+    struct cmd *c, struct unpack head, struct fanout_part *part, struct buf *keys, bool *arrive)
 {
     const bool is_known = unpack_number(&head) == FANOUT_VERSION;
     for (unsigned word = 0; word < WORDS; word++)
         part->slots.word[word] = unpack_number(&head);
-    const bool arrive = unpack_number(&head);
+    *arrive = unpack_number(&head);
     while (head.left > 0 && cmd_step(c, 1)) {
         struct resp_arg key;
         key.data = unpack_string(&head, &key.len) ?: "";
@@ -148,7 +150,7 @@ read_head(struct cmd *c, struct unpack head, struct fanout_part *part, struct bu
     part->excluded_count = keys->len / sizeof *part->excluded;
     if (part->excluded)
         qsort(part->excluded, part->excluded_count, sizeof *part->excluded, compare_keys);
-    part->refusal = check_slots(c->engine, part, arrive);
+    part->refusal = check_slots(c->engine, part, *arrive);
     return true;
 }
 
@@ -179,17 +181,20 @@ fanout_part_run(struct cmd *c, struct unpack head, struct unpack context, struct
     struct buf said = {0}, keys = {0};
     struct resp_out *clients = c->out, out = *clients;
     enum fanout_reply result = FANOUT_REPLY_NONE;
+    bool arrive;
     xassert(own && !own->part);
     out.buf = &said;
     c->out = &out;
     own->part = &part;
-    if (read_head(c, head, &part, &keys) && !part.refusal)
+    if (read_head(c, head, &part, &keys, &arrive) && !part.refusal)
         c->row->run(c);
     own->part = NULL;
     c->out = clients;
     c->failed = false;
     if (!c->again && c->tx->want == SHM_WANT_NOTHING)
         result = write_reply(&part, &said, reply);
+    if (result == FANOUT_REPLY_PART && arrive)
+        pack_number(reply, (uint64_t)(clock_ms() - departure_last_return_ms(c->engine)));
     buf_destroy(&said);
     buf_destroy(&keys);
     buf_destroy(&part.out);

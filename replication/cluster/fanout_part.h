@@ -5,7 +5,8 @@
  * All is packed as lib/base/pack.h says. The head has FANOUT_VERSION, a bitmap of slots, and whether
  * these arrive here key by key; if so, the keys to leave out follow. The reply is one string: the
  * part, and for each slot that leaves key by key its number, the target's id, and its keys up to an
- * absent string. -TRYAGAIN says that the node cannot answer for these slots at the moment.
+ * absent string. For slots that arrive, the milliseconds since a key went back follow instead.
+ * -TRYAGAIN says that the node cannot answer for these slots at the moment.
  *
  * The slots are checked once. A part runs within one turn of its worker, and a new map takes
  * effect only when all older turns have ended (cluster.h).

@@ -18,6 +18,7 @@
 #define WORDS (CLUSTER_SLOTS / 64)
 #define GRACE_MS 1000 /* after the time-out, so that a part's own error arrives first */
 #define PAUSE_MAX_MS 50
+#define CLOCK_STEPS_MS 20 /* two nodes may measure one time so differently */
 #define IDLE_MS 60000
 
 /* One request to one node. */
@@ -34,6 +35,7 @@ struct ask {
 
 struct round {
     bool has_begun;
+    int64_t began_ms;
     struct buf context;
     struct slot_set open; /* slots that no ask has */
     struct ask *asks;
@@ -224,6 +226,7 @@ begin_round(struct gathering *g)
     if (buf_failed(context) || buf_failed(&r->context))
         return lack_memory(g->cmd);
     r->has_begun = true;
+    r->began_ms = g->now_ms;
     r->budget = FANOUT_BYTES_MAX;
     memset(&r->open, by_slots ? 0xff : 0, sizeof r->open);
     return by_slots || choose_nodes(g);
@@ -319,6 +322,9 @@ take_part(struct gathering *g, struct ask *a)
     atomic_fetch_add(&shared->fanout.bytes, in.left);
     a->is_done = true;
     a->part.at = unpack_string(&in, &a->part.left);
+    if (a->arrive &&
+        unpack_number(&in) <= (uint64_t)(clock_ms() - g->round->began_ms + CLOCK_STEPS_MS))
+        return try_later(g, a, "TRYAGAIN", "it is sending keys back to their owner");
     while (in.left > 0) {
         size_t len;
         const uint64_t slot = unpack_number(&in);

@@ -4,8 +4,9 @@
  * whose node does not answer, are divided again a moment later, by the map of that moment.
  *
  * The owner of a slot that moves key by key names the target, and the keys that it still has. Only
- * then is the target asked, for all other keys of the slot. Keys move one way, so none is missed or
- * counted twice. If the target does not answer, the whole round begins again.
+ * then is the target asked, for all other keys of the slot. So no key that moves to the target is
+ * missed or counted twice. If the target does not answer, or has sent keys back meanwhile, as after
+ * `redis-cli --cluster fix`, the whole round begins again.
  *
  * Process: workers. Locks: those of this node's own part. Crash: all state is private.
  */

@@ -279,3 +279,15 @@ departure_is_here(const struct engine *e, uint64_t position, bool there)
         atomic_fetch_and(key, ~GOES);
     return key_is_here(there, !(atomic_load(key) & GOES));
 }
+
+int64_t
+departure_last_return_ms(const struct engine *e)
+{
+    struct departure_back_sh *back = part_shared(e->control, PART_migrate);
+    int64_t last_ms = 0;
+    for (unsigned i = 0; i < DEPARTURE_PLACES; i++) {
+        const int64_t ms = atomic_load(&back->ms[i]);
+        last_ms = ms > last_ms ? ms : last_ms;
+    }
+    return last_ms;
+}

@@ -89,4 +89,7 @@ bool departure_is_here(const struct engine *e, uint64_t position, bool there);
 /* How many keys of the slot are being sent and have not gone, also deleted ones. */
 uint32_t departure_count(const struct engine *e, unsigned slot);
 
+/* When any key last went back to its slot's owner, by clock_ms; 0: never. */
+int64_t departure_last_return_ms(const struct engine *e);
+
 #endif

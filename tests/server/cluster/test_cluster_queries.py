@@ -51,6 +51,18 @@ def moving_slot(cluster, expected):
     for node in source, target:
         expected.check(node.server, count=len(TEMPLATES))
 
+    def send_back(_, part):
+        """After the owner has answered without this key, and before the target is asked for it."""
+        must(target.server, "MIGRATE", source.ip, source.server.port, keys[0], 0, 60000)
+        return part
+
+    with contextlib.ExitStack() as stack, new.server.connect() as c:
+        relay = Relay(stack, cluster, new, source)
+        c.send(*COUNT)
+        relay.forward(send_back)
+        stack.close()
+        assert c.read() == [DOCUMENTS]
+
     with source.server.connect() as c:
         for key in keys:
             c.send(*migrate, *["COPY"] * (key in keys[1::6]), "KEYS", key)
