@@ -10,6 +10,7 @@
 
 #include "lib/base/crc.h"
 #include "lib/base/fd.h"
+#include "lib/base/kept.h"
 
 #define LINE_BYTES 51                     /* three numbers, each with what follows it */
 #define FNV_PRIME UINT64_C(0x100000001b3) /* of the hash FNV-1a with 64 bits */
@@ -59,6 +60,15 @@ restored_read(const char *dir)
         sscanf(line, "%" SCNx64 " %" SCNx64, &r.checksum, &r.ticket) == 2;
     close(fd);
     return whole ? r : (struct restored){0};
+}
+
+bool
+restored_note_keys(const char *dir)
+{
+    char path[PATH_MAX];
+    snprintf(path, sizeof path, "%s/" KEPT_RESTORED_KEYS, dir);
+    int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+    return fd >= 0 && close(fd) == 0;
 }
 
 bool

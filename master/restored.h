@@ -30,6 +30,8 @@ uint64_t restored_checksum(const struct survey_file *backup);
 uint64_t restored_checksum_until(const char *from, const struct restore_until *until);
 /* All 0: the directory has had no backup. */
 struct restored restored_read(const char *dir);
+/* Creates KEPT_RESTORED_KEYS, which restored_note then makes durable. False: errno. */
+bool restored_note_keys(const char *dir);
 /* Durable when this returns. False: errno. */
 bool restored_note(const char *dir, const struct restored *r);
 

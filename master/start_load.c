@@ -119,6 +119,9 @@ static void
 note_backup(struct start_load *s)
 {
     s->backup.ticket = atomic_fetch_add(&s->heritage->region->header->ticket, 1);
+    if (config_value(config_of(s), PARAM_CLUSTER_ENABLED) && !restored_note_keys(s->dir))
+        log_warning("cannot write to %s: %s; restored keys of other nodes' slots stay on this node",
+            s->dir, strerror(errno));
     if (!restored_note(s->dir, &s->backup))
         log_warning("%s/" RESTORED_NAME " cannot be written: %s; the next start with --restore-from loads the backup again", s->dir,
             strerror(errno));

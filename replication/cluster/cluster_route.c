@@ -228,6 +228,15 @@ is_early(const struct session *s, const struct cluster_map_sh *m)
     return (s->flags & SESSION_ASKING) && cluster_map_myself(m)->master == CLUSTER_NOBODY;
 }
 
+/* MIGRATE may send stray keys away: for sentinel/node/restore.h, and `redis-cli --cluster fix`. */
+static bool
+sends_strays(const struct question *q, const struct cluster_map_sh *m)
+{
+    const struct cmd *c = q->cmd;
+    return c->row->tell_keys == command_keys_migrate && cluster_is_foreign(m, q->slot) &&
+        (c->session->migration || cluster_count_strays(c->engine) > 0);
+}
+
 static enum verdict
 judge(struct question *q)
 {
@@ -258,7 +267,7 @@ judge(struct question *q)
     }
     bool reads_here = ((s->flags & SESSION_READONLY) || channels) && !(q->flags & CMD_WRITE) &&
         cluster_map_myself(m)->master == m->owner[q->slot];
-    if (own || reads_here)
+    if (own || reads_here || sends_strays(q, m))
         return HERE;
     if (cluster_has_failed(e, q->slot))
         return DOWN;

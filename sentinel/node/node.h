@@ -118,6 +118,7 @@ struct node {
     struct libraries *libraries;
     struct strays *strays;
     struct catalog *catalog;
+    struct restore *restore;
 };
 
 #endif

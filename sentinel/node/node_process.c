@@ -35,6 +35,7 @@
 #include "sentinel/node/tasks.h"
 #include "sentinel/node/release.h"
 #include "sentinel/node/libraries.h"
+#include "sentinel/node/restore.h"
 #include "sentinel/node/strays.h"
 
 /* ---- the file -------------------------------------------------------------------------------- */
@@ -177,6 +178,7 @@ node_turn(struct sentinel *s)
     libraries_turn(s);
     catalog_turn(s);
     strays_turn(s);
+    restore_turn(s->node->restore);
     moves_turn(s);
     meet_turn(s);
     mesh_turn(s);
@@ -210,6 +212,7 @@ node_start(struct sentinel *s)
     libraries_open(s);
     catalog_open(s);
     strays_open(s);
+    s->node->restore = restore_open(s);
     moves_open(s);
     meet_open(s);
     discovery_open(s);
@@ -232,6 +235,7 @@ node_close(struct sentinel *s)
     imports_close(s);
     libraries_close(s);
     catalog_close(s);
+    restore_close(s->node->restore);
     strays_close(s);
     moves_close(s);
     discovery_close(s);

@@ -3,8 +3,10 @@
 
 #include <inttypes.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "lib/base/clock.h"
+#include "lib/base/kept.h"
 #include "lib/base/log.h"
 #include "sentinel/need.h"
 #include "sentinel/node/home.h"
@@ -15,16 +17,19 @@
 
 struct strays {
     bool asks;
+    bool is_known;                /* the server answered the last count */
     int64_t asked_ms, counted_ms; /* when the last count began, and the last finished one */
     int64_t keys;                 /* -1: not counted yet */
+    bool was_restoring;
     struct slot_set slots;
 };
 
 static void
-end_count(struct sentinel *s)
+end_count(struct sentinel *s, const struct resp_value *answer)
 {
     struct strays *x = s->node->strays;
     x->asks = false;
+    x->is_known = answer->type == RESP_ARRAY;
     x->counted_ms = x->asked_ms;
 }
 
@@ -37,13 +42,21 @@ take_strays(void *arg, const struct resp_value *v)
     bool found = v->type == RESP_ARRAY && v->count == 2 && v->child[0].type == RESP_INT &&
         v->child[1].type == RESP_BULK &&
         slot_set_read(&x->slots, v->child[1].text, v->child[1].len);
-    if (found && v->child[0].integer > x->keys)
+    bool is_restoring = access(KEPT_RESTORED_KEYS, F_OK) == 0;
+    bool is_news = found && v->child[0].integer > (x->was_restoring && !is_restoring ? 0 : x->keys);
+    x->was_restoring = is_restoring;
+    if (is_news && is_restoring)
+        log_notice("moving %" PRId64 " keys of the backup to the nodes that now serve their slots",
+            v->child[0].integer);
+    else if (is_news)
         log_warning("clients cannot reach %" PRId64 " keys on this node, because other nodes serve "
                     "their slots; its files may be older than a migration. To move the keys to "
                     "those nodes, run " STRAYS_REMEDY,
             v->child[0].integer);
     x->keys = found ? v->child[0].integer : 0;
-    end_count(s);
+    if (!found)
+        x->slots = (struct slot_set){{0}};
+    end_count(s, v);
 }
 
 /* [last client that filled slots, keys in other nodes' slots]. Mostly there are none, and the walk
@@ -57,7 +70,7 @@ take_foreign(void *arg, const struct resp_value *v)
     struct slot_set suspect = {{0}};
     bool any = v->type == RESP_ARRAY && v->count == 2 && v->child[1].integer > 0;
     if (!any && s->node->strays->keys == 0) {
-        end_count(s);
+        end_count(s, v);
         return;
     }
     for (int slot = 0; slot < ROSTER_SLOTS; slot++)
@@ -81,6 +94,12 @@ strays_are_counted(struct sentinel *s, int64_t since_ms)
         peer_ask(home, take_foreign, s, "KVSTASH", "CLEAR", NULL);
     }
     return false;
+}
+
+const struct slot_set *
+strays_slots(const struct sentinel *s)
+{
+    return s->node->strays->is_known ? &s->node->strays->slots : NULL;
 }
 
 bool

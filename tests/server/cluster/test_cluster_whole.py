@@ -160,22 +160,27 @@ def one_file_of_all_primaries(alone, nodes):
 
 def a_backup_from_before_a_move(alone, nodes):
     new, _, old = nodes
-    keys = alone.command("DBSIZE")
+    many = ["{t}%d" % n for n in range(200)]  # more than one MIGRATE takes
+    run(old, "MSET {t}both old " + " ".join(key + " 1" for key in many))
     cluster.import_slots(old, 0, 0)  # so that backups still visit it
     tool("snapshot", old, alone.dir + "/old.rdb")
     move(nodes, old, new)
     assert not any("clients cannot reach" in n.read_log() for n in nodes), "leftovers are no strays"
     run(new, "FLUSHALL")  # as in its own backup
+    run(new, "SET {t}both new")
     cluster_nodes.three_vote(nodes)
     old.stop()
     old.options += ["--restore-from", alone.dir + "/old.rdb"]
     old.start()
-    old.expect_logged("clients cannot reach %d keys" % keys)
+    old.expect_logged("clients cannot reach 1 keys")
     settle(nodes)
-    assert cluster_nodes.info(old)["cluster_stray_keys"] == str(keys)
+    compare(alone, new)
+    assert new.command("DEL", *many) == len(many)
+    assert new.command("GETDEL", "{t}both") == b"new", "a restored key replaces none"
+    assert cluster_nodes.info(old)["cluster_stray_keys"] == "1"
     for name in "snapshot", "export":
         said = tool(name, new, "--cluster", alone.dir + "/all", status=1)
-        assert "left out: %d keys" % keys in said, said
+        assert "left out: 1 keys" in said, said
     old.ask("CLUSTER", "MIGRATION", "IMPORT", SLOT, SLOT)
     old.expect_logged("the target has stray keys")
     execute("redis-cli", "--cluster", "fix", new.at, "--cluster-search-multiple-owners")
