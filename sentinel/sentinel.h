@@ -300,6 +300,7 @@ struct settings {
     int64_t engine_port;
     int64_t leader_port;      /* forwarded to the leader of the first group; 0: none */
     bool is_member;           /* a server with `group` has started it, and writes its file */
+    bool is_removed;          /* that server is not in its group's list of members */
     int64_t engine_member_ms; /* who is away for so long gives its place in the engine to another */
 };
 
@@ -359,7 +360,7 @@ struct sentinel {
     char **told;    /* the addresses that this process has told others as its own */
     unsigned fails; /* SENTINEL SIMULATE-FAILURE */
     bool running;   /* the file has been read */
-    bool was_ready; /* it has told its server so (ready.h) */
+    bool was_ready; /* once since its start (ready.h) */
     bool hurries;   /* the next turn comes at once */
 };
 

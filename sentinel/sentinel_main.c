@@ -33,6 +33,7 @@
 #include "sentinel/groups/event.h"
 #include "sentinel/groups/groups.h"
 #include "sentinel/groups/lease.h"
+#include "sentinel/engine/grow.h"
 #include "sentinel/engine/members.h"
 #include "sentinel/groups/memory.h"
 #include "sentinel/names.h"
@@ -53,6 +54,7 @@
 
 #define TURN_S 0.1
 #define URGENT_S 0.02
+#define LEAVE_MS 2000 /* less than the server waits for this process to exit */
 #define WHY READ_WHY
 #define OWN_FILES 200   /* files, the engine, other sentinels */
 #define SERVER_FILES 20 /* of a group: two for each server */
@@ -249,6 +251,9 @@ run(struct sentinel *s)
     signals[3].data = s;
     ev_signal_start(s->loop, &signals[3]);
     ev_run(s->loop, 0);
+    read_changes(s);
+    for (int64_t until = clock_ms() + LEAVE_MS; grow_is_leaving_group(s) && clock_ms() < until;)
+        ev_run(s->loop, EVRUN_ONCE);
 }
 
 /* Without a descriptor for a connection to a server that server would look dead. */

@@ -2,8 +2,8 @@
  *
  * What sentinels say to each other, and to the engine that decides, is the matter of a program of
  * its own, kvstash-sentinel --node or --member: it speaks TLS, HTTP and JSON, and sees none of the
- * region. This process gives it its configuration, starts it anew when that changes, and passes its
- * log on.
+ * region. This process gives it its configuration, restarts it when its ports change, and passes
+ * its log on.
  *
  * Process: agent, one, with cluster-enabled or group. Locks: CONFIG, to read texts. Crash: the
  * program dies with this process; the successor starts another one, and the server keeps its map.
@@ -40,7 +40,7 @@ struct agent {
     struct buf text, next;
     size_t fixed;         /* bytes of the text that need a new start when they change */
     uint64_t config_seen; /* generation of the parameters, and one more */
-    bool copies;          /* what the text says of it */
+    bool copies, removed; /* what the text says of these */
     uint64_t files_seen;  /* the last order to read files of certificates anew */
     int64_t failed_ms;    /* when the file could not be written; 0: it could */
     uint64_t away, task;  /* the last order AWAY, and the program's task for it; 0: there is none */
@@ -66,18 +66,18 @@ is_same(const struct buf *a, size_t a_len, const struct buf *b, size_t b_len)
     return a_len == b_len && memcmp(buf_head(a), buf_head(b), a_len) == 0;
 }
 
-/* Most changes need a new start of the program: the server goes on meanwhile, and so does its lease. */
+/* New addresses and ports restart the program: the server goes on meanwhile, and so does its lease. */
 static void
 look_at_parameters(struct agent *a)
 {
     uint64_t generation = atomic_load(&a->engine.control->config.generation) + 1;
     const struct control_sh *c = a->engine.control;
-    bool copies = node_file_copies(&a->engine);
+    bool copies = node_file_copies(&a->engine), removed = node_file_is_removed(&a->engine);
     /* the last server of a group goes on without quorum-members: its sentinel stays as it is */
     bool is_last = !a->engine.cluster && !config_value(&c->config.live, PARAM_QUORUM_MEMBERS);
     size_t fixed;
     if (!votes_runs_sentinel(c) || is_last ||
-        (a->config_seen == generation && a->copies == copies) ||
+        (a->config_seen == generation && a->copies == copies && a->removed == removed) ||
         (a->failed_ms && clock_ms() - a->failed_ms < AGAIN_MS) ||
         !node_file_make(&a->engine, &a->next, &fixed))
         return;
@@ -91,6 +91,7 @@ look_at_parameters(struct agent *a)
     a->failed_ms = 0;
     a->config_seen = generation;
     a->copies = copies;
+    a->removed = removed;
     if (same)
         return;
     bool ends = !is_same(&a->next, fixed, &a->text, a->fixed);
@@ -174,6 +175,7 @@ agent_main(const struct heritage *h, unsigned slot)
     process_up(h, slot);
     while (process_orders(h) == PROCESS_GO_ON)
         turn(&a, h);
+    look_at_parameters(&a); /* the server may just have been removed from its group */
     program_end(&a.program);
     buf_destroy(&a.text);
     buf_destroy(&a.next);

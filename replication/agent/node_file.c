@@ -37,13 +37,12 @@ put_word(struct facts *f, const char *value)
     conf_edit_quote(f->to, value, true);
 }
 
+/* Also an empty value, which clears the setting in a running sentinel. */
 static void
 put_text(struct facts *f, const char *name, enum param_id id)
 {
     char value[PARAM_TEXT_MAX];
     config_read_text(f->e, id, value);
-    if (!value[0])
-        return;
     buf_append_str(f->to, name);
     put_word(f, value);
     buf_append_str(f->to, "\n");
@@ -121,7 +120,6 @@ put_tls(struct facts *f)
     bool links = config_yes(f->e, PARAM_TLS_REPLICATION);
     if (!links && !config_yes(f->e, PARAM_TLS_CLUSTER) && f->port)
         return;
-    buf_printf(f->to, "tls-replication %s\n", links ? "yes" : "no");
     put_text(f, "tls-cert-file", PARAM_TLS_CERT_FILE);
     put_text(f, "tls-key-file", PARAM_TLS_KEY_FILE);
     put_text(f, "tls-key-file-pass", PARAM_TLS_KEY_FILE_PASS);
@@ -193,22 +191,23 @@ port_beside(const struct facts *f, long distance)
 static void
 put_node(struct facts *f)
 {
+    char map[PARAM_TEXT_MAX];
     f->bus = config_number(f->e, PARAM_CLUSTER_PORT) ?: port_beside(f, BUS_BEHIND);
     buf_printf(f->to, "%s %ld\n", config_yes(f->e, PARAM_TLS_CLUSTER) ? "port 0\ntls-port" : "port",
         f->bus);
     put_server(f);
     put_announced(f);
-    put_text(f, "node map", PARAM_CLUSTER_CONFIG_FILE);
+    config_read_text(f->e, PARAM_CLUSTER_CONFIG_FILE, map);
+    if (map[0])
+        put_text(f, "node map", PARAM_CLUSTER_CONFIG_FILE);
 }
 
 /* ---- a group's member ------------------------------------------------------------------------ */
 
-/* "sentinel WHAT GROUP", then the value if there is one. */
+/* "sentinel WHAT GROUP", then the value. */
 static void
 put_option(struct facts *f, const char *what, const char *group, const char *value)
 {
-    if (!value[0])
-        return;
     buf_printf(f->to, "sentinel %s%s%s", what, group[0] ? " " : "", group);
     put_word(f, value);
     buf_append_str(f->to, "\n");
@@ -254,18 +253,37 @@ put_passwords(struct facts *f, const char *group)
 static void
 put_member(struct facts *f)
 {
-    char group[PARAM_TEXT_MAX], own[PARAM_TEXT_MAX];
-    config_read_text(f->e, PARAM_GROUP, group);
-    config_read_text(f->e, PARAM_REPLICA_ANNOUNCE_IP, own);
     buf_printf(f->to, "%s %ld\nleader-port %ld\n",
         config_yes(f->e, PARAM_TLS_REPLICATION) ? "port 0\ntls-port" : "port",
         (long)config_number(f->e, PARAM_SENTINEL_PORT) ?: port_beside(f, SENTINEL_BEHIND),
         (long)config_number(f->e, PARAM_LEADER_PORT));
+    put_text(f, "engine", PARAM_SENTINEL_ENGINE);
+    put_text(f, "prometheus-listen", PARAM_SENTINEL_PROMETHEUS_LISTEN);
+}
+
+bool
+node_file_is_removed(struct engine *e)
+{
+    struct member_list list;
+    if (e->cluster)
+        return false;
+    votes_list(e, &list);
+    return list.version.step != 0 && !list.named;
+}
+
+/* A restart for one of these would disconnect the clients of leader-port. */
+static void
+put_group(struct facts *f)
+{
+    char group[PARAM_TEXT_MAX], own[PARAM_TEXT_MAX];
+    config_read_text(f->e, PARAM_GROUP, group);
+    config_read_text(f->e, PARAM_REPLICA_ANNOUNCE_IP, own);
     put_option(f, "announce-ip", "", own);
     put_members(f, group);
     put_passwords(f, group);
-    put_text(f, "engine", PARAM_SENTINEL_ENGINE);
-    put_text(f, "prometheus-listen", PARAM_SENTINEL_PROMETHEUS_LISTEN);
+    buf_printf(f->to, "protected-mode %s\nfact removed %s\n",
+        config_yes(f->e, PARAM_PROTECTED_MODE) ? "yes" : "no",
+        node_file_is_removed(f->e) ? "yes" : "no");
 }
 
 /* ---- the file -------------------------------------------------------------------------------- */
@@ -286,13 +304,14 @@ node_file_make(struct engine *e, struct buf *text, size_t *fixed)
         put_member(&f);
     put_text(&f, "dir", PARAM_DIR);
     put_bind(&f);
-    put_tls(&f);
+    buf_printf(text, "tls-replication %s\n", config_yes(e, PARAM_TLS_REPLICATION) ? "yes" : "no");
     *fixed = buf_pending(text);
+    put_tls(&f);
     buf_printf(text, "loglevel %s\n", levels[config_number(e, PARAM_LOGLEVEL) % 4]);
     if (e->cluster)
         put_facts(&f);
     else
-        buf_printf(text, "protected-mode %s\n", config_yes(e, PARAM_PROTECTED_MODE) ? "yes" : "no");
+        put_group(&f);
     return !buf_failed(text);
 }
 

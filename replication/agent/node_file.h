@@ -16,6 +16,8 @@
 bool node_file_make(struct engine *e, struct buf *text, size_t *fixed);
 /* Does this server follow another one, and have no data yet? */
 bool node_file_copies(const struct engine *e);
+/* Has the group's primary given this server a list of members that does not name it? */
+bool node_file_is_removed(struct engine *e);
 /* Writes it; path gets its name. False, with errno. */
 bool node_file_write(struct engine *e, const struct buf *text, char *path, size_t size);
 

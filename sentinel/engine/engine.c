@@ -170,18 +170,25 @@ engine_remember(struct engine *e)
     json_decref(all);
 }
 
-static void
-open_store(struct sentinel *s)
+void
+engine_name_keys(struct sentinel *s)
 {
     struct engine *e = s->engine;
-    agree_hope(s);
-    bool tls = strstr(e->urls, "https://") != NULL;
+    bool tls = e->urls && strstr(e->urls, "https://") != NULL;
     e->keys = (struct http_keys){"", "", ""};
     if (tls && e->given)
         e->keys = (struct http_keys){tls_file(s, "tls-ca-cert-file"), tls_file(s, "tls-cert-file"),
             tls_file(s, "tls-key-file")};
     else if (tls)
         e->keys = (struct http_keys){e->authority, e->cert, e->key};
+}
+
+static void
+open_store(struct sentinel *s)
+{
+    struct engine *e = s->engine;
+    agree_hope(s);
+    engine_name_keys(s);
     if (!e->store) {
         e->store = e->spare;
         e->spare = NULL;

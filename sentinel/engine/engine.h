@@ -57,6 +57,7 @@ struct engine {
     bool busy;         /* a question is under way, */
     void (*next)(struct sentinel *s, const json_t *list); /* and this gets the members then */
     bool leaves;                    /* the own member is to leave the engine (grow_leave) */
+    int64_t hands_ms;               /* when grow_hand_over last asked for that; 0: it has not */
     char expels[SENTINEL_ID + 1];   /* whose member is to be taken out (grow_expel); "": nobody's */
     char succeeds[SENTINEL_ID + 1]; /* whose place this sentinel takes (grow_succeed) */
     enum placement_action move;     /* grow_move */
@@ -91,6 +92,8 @@ void engine_open(struct sentinel *s);
 void engine_close(struct sentinel *s);
 void engine_turn(struct sentinel *s);
 struct engine *engine_of(const struct sentinel *s);
+/* Takes the names of the TLS files again; call it after tls_set. */
+void engine_name_keys(struct sentinel *s);
 /* NULL: none is known yet. */
 struct store *engine_store(const struct sentinel *s);
 

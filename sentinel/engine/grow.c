@@ -33,9 +33,12 @@
 #define REST_MS 5000  /* for so long, then for twice as long each time, */
 #define VAIN_MAX 9u   /* up to 320 s */
 #define TOLD_MS 60000 /* then the log is told again what this sentinel waits for */
+#define TOGETHER_MS 1000 /* nodes that shut down together have all said so by then */
+#define ENDING_MS 60000  /* a node that shuts down takes no member for so long, while it saves */
+#define ASKS_MS 2000     /* without another grow_hand_over for so long, the shutdown is off */
 #define VOTES_ALREADY "etcdserver: can only promote a learner member"
 #define IS_REMOVED "etcdserver: member not found"
-#define LEAVES "this node is leaving the cluster"
+#define LEAVES "this server is leaving"
 #define MOVES "a better placed node has taken it over"
 #define REPLACED "it was replaced while it was down"
 
@@ -319,6 +322,37 @@ lacks_member(const struct sentinel *s)
     return false;
 }
 
+static bool
+is_away(const struct sentinel *s, const char *id)
+{
+    int64_t away_ms = agree_away_ms(s, id);
+    return away_ms > AWAY_MS && away_ms > 3 * agree_period_ms(s);
+}
+
+/* Is a place free, and will one of the running sentinels take it? */
+static bool
+awaits_member(const struct sentinel *s)
+{
+    const struct engine *e = engine_of(s);
+    struct endpoint own;
+    char host[ENDPOINT_HOST];
+    int port;
+    if (json_array_size(grow_members(e)) >= MEMBERS || !hello_own_address(s, host, &port))
+        return false;
+    endpoint_set(&own, host, port, s->settings.resolve);
+    bool has_joiner = !e->member && !has_machine(s, own.ip, part_machine(), "");
+    unsigned running = 1;
+    for (const struct other *o = s->others; o; o = o->next) {
+        if (is_away(s, o->id))
+            continue;
+        bool is_here = e->member && !is_loopback(own.ip) && strcmp(o->at.ip, own.ip) == 0;
+        has_joiner |= !member_of(e, o->id) && !o->is_unfit && !is_here &&
+            !has_machine(s, o->at.ip, o->machine, "");
+        running++;
+    }
+    return has_joiner && running >= MEMBERS;
+}
+
 /* Has the engine all its members without this sentinel? */
 static bool
 is_complete(const struct sentinel *s)
@@ -337,6 +371,8 @@ grow_is_settled(const struct sentinel *s)
     /* one that was too slow to join tries again, and the engine may need it */
     if (part_is_unfit(s))
         return e->vain == 0 || is_complete(s);
+    if (!s->was_ready && awaits_member(s))
+        return false;
     if (e->member)
         return e->has_voted && !e->learner[0] && member_of(e, s->id);
     bool grows = joins(e)[0] && json_array_size(grow_members(e)) < MEMBERS;
@@ -635,13 +671,6 @@ rename_own(struct sentinel *s)
 
 /* ---- leaving --------------------------------------------------------------------------------- */
 
-static bool
-is_away(const struct sentinel *s, const char *id)
-{
-    int64_t away_ms = agree_away_ms(s, id);
-    return away_ms > AWAY_MS && away_ms > 3 * agree_period_ms(s);
-}
-
 static void
 let_go(void *arg, long status, const json_t *answer, const char *why)
 {
@@ -730,10 +759,11 @@ leave(struct sentinel *s)
     const char *id = next_to_go(s);
     if (e->member && !e->learner[0] && !member_of(e, s->id)) {
         list_members(s, look_up); /* others are to know first what goes */
-    } else if (id) {
+    } else if (id && (strcmp(id, s->id) != 0 || !member_of(e, id) || strcmp(leaver(e), id) == 0)) {
         snprintf(e->goes, sizeof e->goes, "%s", id);
         list_members(s, take_out);
-    } else if (strcmp(leaver(e), s->id) != 0) {
+    } else if (!member_of(e, leaver(e))) {
+        /* one at a time: two that leave together could hand etcd's leadership to each other */
         write_record(s, without(e, ""), joins(e), s->id);
     }
 }
@@ -743,6 +773,82 @@ grow_leave(struct sentinel *s)
 {
     engine_of(s)->leaves = true;
     return is_out(s);
+}
+
+/* Would etcd be better off without the own member? Counts on the sentinels that are not shutting
+ * down, and have written to etcd since seen_ms. */
+static bool
+should_hand_over(const struct sentinel *s, int64_t seen_ms, bool served_slots)
+{
+    const struct engine *e = engine_of(s);
+    size_t members = json_array_size(grow_members(e)), ending = 1, staying = 0, spare = 0;
+    for (const struct other *o = s->others; o; o = o->next) {
+        bool is_member = member_of(e, o->id) != NULL;
+        if (!agree_lives(s, o))
+            continue;
+        ending += is_member && o->is_unfit;
+        staying += is_member && !o->is_unfit && o->seen_ms >= seen_ms;
+        spare += could_join(s, o, "") && o->seen_ms >= seen_ms;
+    }
+    return 2 * ending >= members ? staying + spare > 0 : spare > 0 && !served_slots;
+}
+
+static bool
+others_stay(const struct sentinel *s)
+{
+    for (const struct other *o = s->others; o; o = o->next)
+        if (!o->is_unfit && !is_away(s, o->id))
+            return true;
+    return false;
+}
+
+/* Tells the others not to count on this sentinel for a member. */
+static void
+decline_member(struct sentinel *s, int64_t for_ms)
+{
+    struct engine *e = engine_of(s);
+    if (!part_is_unfit(s))
+        agree_hurry(s);
+    if (e->unfit_until_ms < clock_ms() + for_ms)
+        e->unfit_until_ms = clock_ms() + for_ms;
+}
+
+bool
+grow_hand_over(struct sentinel *s, int64_t since_ms, bool served_slots)
+{
+    struct engine *e = engine_of(s);
+    int64_t known_ms = since_ms + TOGETHER_MS;
+    decline_member(s, ENDING_MS);
+    if (is_out(s) || !others_stay(s))
+        return true;
+    if (e->hands_ms || should_hand_over(s, known_ms, served_slots)) {
+        e->hands_ms = clock_ms();
+        return grow_leave(s);
+    }
+    agree_hurry(s); /* so that seen_ms is close to the time of each write */
+    return !should_hand_over(s, 0, served_slots) && (served_slots || clock_ms() > known_ms);
+}
+
+bool
+grow_is_leaving_group(const struct sentinel *s)
+{
+    return s->settings.is_removed && !is_out(s) && others_stay(s);
+}
+
+/* A server that was removed from its group is about to be switched off. */
+static void
+follow_server(struct sentinel *s)
+{
+    struct engine *e = engine_of(s);
+    if (s->settings.is_removed)
+        decline_member(s, ASKS_MS);
+    if (grow_is_leaving_group(s)) {
+        e->hands_ms = clock_ms();
+        grow_leave(s);
+    } else if (e->hands_ms && clock_ms() - e->hands_ms > ASKS_MS) {
+        e->hands_ms = 0;
+        e->leaves = false;
+    }
 }
 
 bool
@@ -838,6 +944,7 @@ void
 grow_turn(struct sentinel *s)
 {
     struct engine *e = engine_of(s);
+    follow_server(s);
     bool lets_go = e->expels[0] || (e->leaves && !is_out(s));
     bool is_leaver = e->record && strcmp(leaver(e), s->id) == 0;
     bool hurries = strcmp(joins(e), s->id) == 0 || lets_go || is_leaver || e->move;

@@ -17,6 +17,7 @@
  *
  * The engine's key `engine` has its members, the sentinel that is just about to join, and a member
  * that is about to leave. If that is the only one, any other sentinel joins, wherever it runs.
+ * Members leave one at a time.
  *
  * Process: sentinel. Fails: logged; it is tried again.
  */
@@ -29,12 +30,19 @@
 #include "sentinel/sentinel.h"
 
 void grow_turn(struct sentinel *s);
-/* Does the own member vote, or is this sentinel not about to get one? */
+/* Does the own member vote, or is this sentinel not about to get one? A sentinel that has just
+ * started also waits for the other members that etcd can get. */
 bool grow_is_settled(const struct sentinel *s);
 /* Takes the own member out of the engine, which goes on without it: dead members are taken out before, and if
  * there is no other one, another node gets one first. To be called again until it is true. */
 bool grow_leave(struct sentinel *s);
-/* The same for a node that was told to leave. If it lives, it takes its member out itself. */
+/* The node has been shutting down since since_ms, and may never return. Gives its member up if
+ * etcd would otherwise lose its majority, or if the node served no slots and another one can take
+ * the member. Nothing moves if all nodes shut down. To be called again until it is true. */
+bool grow_hand_over(struct sentinel *s, int64_t since_ms, bool served_slots);
+/* Is the own member still leaving because its server was removed from the group? */
+bool grow_is_leaving_group(const struct sentinel *s);
+/* The same as grow_leave for a node that was told to leave. If it lives, it takes its member out itself. */
 bool grow_expel(struct sentinel *s, const char *id);
 /* What these two wait for; NULL: nothing. */
 const char *grow_trouble(const struct sentinel *s);

@@ -44,8 +44,8 @@ struct leader_port {
     ev_async wake;
     ev_io listener[LISTENERS];
     unsigned listeners;
-    const char *source; /* bind-source-addr; "": any */
-    bool is_protected;  /* only clients of this machine may connect */
+    const char *source;        /* bind-source-addr; "": any */
+    _Atomic bool is_protected; /* only clients of this machine may connect */
     int64_t tunnels_max;
 
     /* ---- the main thread writes these under the lock ---- */
@@ -292,6 +292,12 @@ take_listener(struct sentinel *s, int fd)
     ev_io_start(p->loop, io);
 }
 
+static bool
+is_protected(const struct sentinel *s)
+{
+    return !s->settings.open && !s->groups->auth_pass;
+}
+
 bool
 leader_port_open(struct sentinel *s, char *why, size_t size)
 {
@@ -303,7 +309,7 @@ leader_port_open(struct sentinel *s, char *why, size_t size)
     struct leader_port *p = s->leader_port = need(sizeof *p);
     p->loop = needed(ev_loop_new(EVBACKEND_EPOLL | EVFLAG_NOENV));
     p->source = x->source ? x->source : "";
-    p->is_protected = !x->open && !s->groups->auth_pass;
+    p->is_protected = is_protected(s);
     p->tunnels_max = x->max_clients;
     pthread_mutex_init(&p->lock, NULL);
     ev_async_init(&p->wake, on_wake);
@@ -335,6 +341,8 @@ leader_port_turn(struct sentinel *s)
     struct leader_port *p = s->leader_port;
     const struct member *m = s->groups ? group_leading(s->groups) : NULL;
     const struct endpoint now = m && takes_writes(m) ? m->at : (struct endpoint){0};
+    if (p && s->groups)
+        p->is_protected = is_protected(s);
     if (!p || is_same(&now, &p->told))
         return;
     pthread_mutex_lock(&p->lock);

@@ -17,6 +17,7 @@
 #include "lib/base/decimal.h"
 #include "lib/base/log.h"
 #include "lib/resp/resp_parse.h"
+#include "sentinel/engine/engine.h"
 #include "sentinel/node/facts.h"
 #include "sentinel/groups/groups.h"
 #include "sentinel/front/option.h"
@@ -790,20 +791,71 @@ load_lines(const char *file, char *const *argv, struct line **lines, char why[RE
     return false;
 }
 
+/* ---- a file that the own server writes ------------------------------------------------------- */
+
+static struct line *in_force; /* its lines, as they were read last */
+
 bool
 read_settings(struct sentinel *s, const char *file, char *const *argv, char why[READ_WHY])
 {
     struct line *lines = NULL;
     bool good = load_lines(file, argv, &lines, why) && take_all(s, lines, why);
-    free_lines(lines);
+    if (s->node || s->settings.is_member)
+        in_force = lines;
+    else
+        free_lines(lines);
     return good;
 }
 
 static bool
-may_change(const struct line *l)
+begins_with(const struct line *l, const char *start)
 {
-    return strcmp(l->argv[0], "fact") == 0 || strcmp(l->argv[0], "loglevel") == 0 ||
-        strcmp(l->argv[0], "protected-mode") == 0;
+    return strncmp(l->text, start, strlen(start)) == 0;
+}
+
+/* Unchanged lines must not undo SENTINEL SET or ACL SETUSER. Facts depend on each other. */
+static bool
+is_to_reload(const struct line *l)
+{
+    for (const struct line *old = in_force; old; old = old->next)
+        if (strcmp(old->text, l->text) == 0)
+            return begins_with(l, "fact ");
+    return true;
+}
+
+/* `monitor` and `known-replica` both only name a member now: the primary is known already. */
+static void
+reload_member(struct group *g, const struct line *l)
+{
+    struct endpoint at;
+    const char *wrong;
+    int port = atoi(l->argv[4]);
+    if (is_monitor(l, NULL) && l->argc == 6)
+        g->quorum = atoi(l->argv[5]);
+    endpoint_set(&at, l->argv[3], port, true);
+    if (!endpoint_is_same(&at, &g->leader->at))
+        member_add(g, l->argv[3], port, &wrong);
+}
+
+/* For all other lines the server restarts this process (replication/agent/node_file.c). */
+static bool
+reload_line(struct sentinel *s, const struct line *l, bool *has_new_tls, char why[WHY_MAX])
+{
+    static const char *const plain[] = {"fact ", "loglevel ", "protected-mode ", "requirepass ",
+        "sentinel announce-", "sentinel auth-"};
+    const struct directive *d = FIND(of_all, l->argv[0]);
+    bool takes = d && d->take == take_tls;
+    *has_new_tls |= takes;
+    for (size_t i = 0; i < sizeof plain / sizeof *plain; i++)
+        takes |= begins_with(l, plain[i]);
+    if (s->groups && l->argc >= 5 &&
+        (is_monitor(l, NULL) || begins_with(l, "sentinel known-replica ")))
+        reload_member(s->groups, l);
+    if (s->groups && begins_with(l, "sentinel auth-"))
+        for (struct member *m = NULL; (m = member_next(s->groups, m));)
+            if (m->refusal[0]) /* the others may not have the new password yet */
+                member_disconnect(m);
+    return !takes || (take_line(s, l, FIRST, why) && take_line(s, l, REST, why));
 }
 
 void
@@ -818,10 +870,15 @@ read_changes(struct sentinel *s)
         (file.st_mtim.tv_sec == seen.tv_sec && file.st_mtim.tv_nsec == seen.tv_nsec))
         return;
     seen = file.st_mtim;
-    bool good = load_lines(s->settings.file, none, &lines, why);
+    bool has_new_tls = false, good = load_lines(s->settings.file, none, &lines, why);
     for (const struct line *l = lines; l && good; l = l->next)
-        good = !may_change(l) || take_line(s, l, FIRST, why);
-    free_lines(lines);
+        good = !is_to_reload(l) || reload_line(s, l, &has_new_tls, why);
+    if (has_new_tls) {
+        tls_read_anew(s);
+        engine_name_keys(s);
+    }
+    free_lines(in_force);
+    in_force = lines;
     if (!good)
         log_warning("cannot reload the local server's settings: %s", why);
 }

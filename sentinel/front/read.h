@@ -16,7 +16,8 @@
  * they count as the file's last lines. */
 bool read_settings(struct sentinel *s, const char *file, char *const *argv, char why[READ_WHY]);
 /* If the server that started this sentinel has written its file again, takes the lines that need no
- * restart: loglevel, protected-mode, and a node's facts (facts.h). Failures are logged. */
+ * restart: passwords, TLS files, the group's members, loglevel, protected-mode, and facts
+ * (facts.h). Failures are logged. */
 void read_changes(struct sentinel *s);
 /* What a directive of `sentinel` is written like; NULL: there is none of this name. */
 const char *read_usage(const char *name);

@@ -17,13 +17,18 @@ ready_why_not(const struct sentinel *s)
         return "etcd is not set up yet, so no failover is possible; see the log";
     if (!agree_is_fresh(s))
         return "etcd does not answer, so no failover is possible; see the log";
-    return grow_is_settled(s) ? NULL : "this sentinel's etcd is not a voting member yet";
+    if (grow_is_settled(s))
+        return NULL;
+    return grow_is_member(s, s->id) && engine_of(s)->has_voted
+        ? "etcd does not have its three members yet"
+        : "this sentinel's etcd is not a voting member yet";
 }
 
 void
 ready_turn(struct sentinel *s)
 {
-    if (s->was_ready || !(s->node || s->settings.is_member) || ready_why_not(s))
+    if (s->was_ready || ready_why_not(s))
         return;
-    s->was_ready = fd_write_all(STDOUT_FILENO, READY, sizeof READY - 1);
+    bool has_server = s->node || s->settings.is_member;
+    s->was_ready = !has_server || fd_write_all(STDOUT_FILENO, READY, sizeof READY - 1);
 }

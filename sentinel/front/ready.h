@@ -1,8 +1,9 @@
 /* ready.h - may the next sentinel end, as in a rolling update?
  *
  * It may when the engine answers here, and this sentinel has done its part: its member votes, or
- * the engine has no place for one. A sentinel that a server has started tells that server once,
- * whose /ready waits for it. A later loss of the engine takes no server out of service.
+ * the engine has no place for one. After its start it also waits until etcd has all the members
+ * that it can get. A sentinel that a server has started tells that server once, whose
+ * /ready waits for it. A later loss of the engine takes no server out of service.
  *
  * Process: sentinel.
  */

@@ -8,6 +8,7 @@
 #include "lib/base/clock.h"
 #include "lib/topology/rule.h"
 #include "sentinel/engine/engine.h"
+#include "sentinel/engine/grow.h"
 #include "sentinel/engine/members.h"
 #include "sentinel/engine/way.h"
 #include "sentinel/groups/agree.h"
@@ -37,6 +38,7 @@ struct away {
     int64_t ordered_ms;         /* and a replica to lead */
     int64_t led_ms;             /* when it last led during such a change */
     int64_t begun_ms, asked_ms; /* when the server asked first, and last */
+    bool served_slots;          /* at begun_ms */
     bool writes, passes;        /* a question about these is under way */
 };
 
@@ -233,10 +235,15 @@ tasks_away(struct sentinel *s)
     struct task *t = s->node->task;
     int64_t now = clock_ms();
     bool ends = t->words[1] != NULL;
-    if (now - x->asked_ms > ASKS_MS)
+    if (now - x->asked_ms > ASKS_MS) {
         x->begun_ms = now;
+        x->served_slots = node_leads(s) &&
+            roster_count_slots(&s->node->roster, node_own_group(s)) > 0;
+    }
     x->asked_ms = now;
-    bool may = !(ends && hands_over(s)) && engine_bears_it(s, ends);
+    bool gives_member = ends && s->node->state == NODE_MEMBER &&
+        !grow_hand_over(s, x->begun_ms, x->served_slots);
+    bool may = !(ends && hands_over(s)) && !gives_member && engine_bears_it(s, ends);
     t->step = may || now - t->since_ms > ANSWER_MS ? STEP_ANSWERS : STEP_ASKS;
     t->how = may ? "done" : "failed";
     snprintf(t->text, sizeof t->text, "%s", may ? "" : "ERR The node is not ready yet: try again");

@@ -9,6 +9,7 @@
  * With the server the engine's member is away for some seconds, and the engine bears the absence of one. So the
  * node waits until the others run. Of several nodes that get another program at once one goes after the other: the
  * engine's key `away` names the one whose turn it is. Who ends does not wait for its turn, since all may end.
+ * It may never return, so it gives its member up if etcd needs that (grow_hand_over).
  *
  * Process: sentinel, as a cluster's node. Crash: a turn that is not given back is over after some seconds.
  */

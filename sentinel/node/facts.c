@@ -45,7 +45,9 @@ facts_set(struct sentinel *s, const char *name, const char *value)
     struct node *n = s->node;
     int64_t number;
     bool yes = strcmp(value, "yes") == 0, answers = yes || strcmp(value, "no") == 0;
-    if (n && strcmp(name, "host") == 0 && strlen(value) < sizeof n->self.host)
+    if (strcmp(name, "removed") == 0 && answers)
+        s->settings.is_removed = yes;
+    else if (n && strcmp(name, "host") == 0 && strlen(value) < sizeof n->self.host)
         snprintf(n->self.host, sizeof n->self.host, "%s", value);
     else if (n && strcmp(name, "no-failover") == 0 && answers)
         n->self.no_failover = yes;

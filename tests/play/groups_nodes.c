@@ -178,6 +178,12 @@ tasks_close_others(struct sentinel *s)
 }
 
 bool
+grow_hand_over(struct sentinel *s, int64_t since_ms, bool served_slots)
+{
+    return true;
+}
+
+bool
 grow_leave(struct sentinel *s)
 {
     abort();

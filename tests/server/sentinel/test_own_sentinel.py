@@ -9,6 +9,7 @@ import sys
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
+from cluster_nodes import process_of  # noqa: E402
 from own_sentinels import NAME, leader_of, pods, wait_until_ready, write  # noqa: E402
 
 LARGE = random.Random(1).randbytes(3 << 20)  # more than the sockets and the port hold at once
@@ -32,7 +33,8 @@ def bytes_pass_whole(pod):
         c.send("SET", "large", LARGE)
         for _ in range(3):
             c.send("GET", "large")
-        assert [c.read() for _ in range(4)] == ["OK", LARGE, LARGE, LARGE]
+        replies = [c.read() for _ in range(4)]
+        assert replies == ["OK", LARGE, LARGE, LARGE], ["%.200r" % r for r in replies]
     with socket.create_connection(("127.0.0.1", pod.leader_port), harness.WAIT_S) as s:
         s.sendall(b"PING\r\n")
         s.shutdown(socket.SHUT_WR)
@@ -57,15 +59,38 @@ def existing_keys_are_indexed(leader, follower):
         harness.wait_for("the index is built", lambda p=p: p.command(*search) == [books])
 
 
-def a_new_log_level_disconnects_nobody(pod):
-    def is_passed_on(level):
-        with open(pod.dir + "/kvstash-sentinel.conf", encoding="utf-8") as f:
-            return "loglevel %s\n" % level in f.read()
+def etcd_members(pod):
+    return dict(zip(*[iter(pod.sentinel("ENGINE"))] * 2))[b"urls"].count(b"https")
 
-    with pod.log_in(pod.leader_port) as c:
-        for level in "verbose", "notice":  # a restart for the first would precede the second
-            assert pod.command("CONFIG", "SET", "loglevel", level) == "OK"
-            harness.wait_for("the sentinel's file", lambda level=level: is_passed_on(level))
+
+def runs_etcd(pod):
+    return bool(harness.children_of(process_of(pod, "kvstash-sentinel")))
+
+
+def new_settings_disconnect_nobody(pod):
+    def sentinel_takes(password):
+        with harness.Connection(pod.sentinel_port) as c:
+            return c.command("AUTH", password) == "OK"
+
+    with pod.log_in(pod.leader_port) as c, pod.log_in(pod.port) as server:
+        for level, password in ("verbose", "another"), ("notice", pod.password):
+            settings = "loglevel", level, "requirepass", password, "masterauth", pod.password
+            assert server.command("CONFIG", "SET", *settings) == "OK"
+            harness.wait_for("the new password", lambda p=password: sentinel_takes(p))
+        assert not sentinel_takes("another")
+        assert c.command("PING") == "PONG"
+
+
+def a_removed_server_leaves_etcd(group):
+    wait_until_ready(*group)
+    leader = leader_of(group)
+    stays, removed = (p for p in group if p is not leader)
+    with stays.log_in(stays.leader_port) as c:
+        for p in leader, stays:
+            members = "127.0.0.1:%d 127.0.0.1:%d" % (leader.port, stays.port)
+            assert p.command("CONFIG", "SET", "quorum-members", members) == "OK"
+        removed.expect_logged("stopping this sentinel's etcd member")
+        harness.wait_for("etcd has two members", lambda: etcd_members(stays) == 2)
         assert c.command("PING") == "PONG"
 
 
@@ -93,6 +118,7 @@ def main():
         for p in group:
             p.start()
         wait_until_ready(*group)
+        assert all(map(runs_etcd, group)), "ready means that any one of them may go"
         for p in group:
             p.expect_logged("sentinel: ")
             p.expect_logged("etcd")
@@ -103,8 +129,9 @@ def main():
         harness.case(bytes_pass_whole, follower)
         harness.case(checks_leave_no_connection, follower, leader)
         harness.case(existing_keys_are_indexed, leader, follower)
-        harness.case(a_new_log_level_disconnects_nobody, follower)
+        harness.case(new_settings_disconnect_nobody, follower)
         harness.case(the_port_follows_the_leader, group)
+        harness.case(a_removed_server_leaves_etcd, group)
         for p in group:
             with open(p.file, encoding="utf-8") as f:
                 assert f.read().splitlines() == p.lines, "its settings stay as they are"

@@ -148,6 +148,7 @@ def a_new_password():
     with pods(DOWN_AFTER) as group:
         begin(group)
         leader = leader_of(group)
+        programs = [process_of(p, "kvstash-sentinel") for p in group]
         terms = [p.log().count(LEADS) for p in group]
         for _, line in administrator.commands("maintenance.md", "Change the password with `group`"):
             program, *words = shlex.split(line)
@@ -158,19 +159,19 @@ def a_new_password():
                     p.password = new
                     assert p.names(leader)
                     write(p, "k", 1)
-            programs = [process_of(p, "kvstash-sentinel") for p in group]
             for p in group:
                 port, command = (p.sentinel_port, words[2:]) if "-p" in words else (p.port, words)
                 assert p.ask(port, *command) == "OK", line
             if words[:2] == ["config", "set"]:
-                harness.wait_for("they restart", lambda p=programs: all(map(harness.is_gone, p)))
                 wait_for_engine(group)
         assert [p.log().count(LEADS) for p in group] == terms, "there was a failover"
         for p in group:
             assert "the etcd cluster is lost" not in p.log()
             for port in p.port, p.sentinel_port:
                 with harness.Connection(port) as c:
+                    harness.wait_for("it is refused", lambda: c.command("AUTH", PASSWORD) != "OK")
                     assert c.command("AUTH", PASSWORD).text.startswith("WRONGPASS")
+        assert not any(map(harness.is_gone, programs)), "a sentinel was restarted"
         leader.kill()
         assert leader_of([p for p in group if p is not leader]).command("GET", "k") == b"1"
         leader.start()  # with its rewritten file
@@ -199,6 +200,19 @@ def over_tls():
         for n, p in enumerate(group, 1):
             assert ask(p.leader_port, "INCR", "n") == (b"+OK\r\n", b":%d\r\n" % n)
             assert ask(p.sentinel_port, "PING") == (b"+OK\r\n", b"+PONG\r\n")
+
+        def certificate_at(port):
+            plain = socket.create_connection(("127.0.0.1", port), harness.WAIT_S)
+            with authority.context("server").wrap_socket(plain, server_hostname="localhost") as s:
+                return s.getpeercert(True)
+
+        pod = group[0]
+        sentinel, old = process_of(pod, "kvstash-sentinel"), certificate_at(pod.sentinel_port)
+        authority.issue("next")
+        files = "tls-cert-file", folder + "/next.crt", "tls-key-file", folder + "/next.key"
+        assert pod.command("CONFIG", "SET", *files) == "OK"
+        harness.wait_for("a new certificate", lambda: certificate_at(pod.sentinel_port) != old)
+        assert not harness.is_gone(sentinel)
 
 
 def the_last_release_becomes_such_a_group():

@@ -1,0 +1,68 @@
+#!/usr/bin/python3
+"""test_leader_port.py - the tests of a single server also pass through a group's leader-port.
+
+Each server of such a test becomes a group of one member, without etcd, and the test gets the
+leader-port in place of the server's port.
+
+    test_leader_port.py                 a few short programs
+    test_leader_port.py all             the programs on commands, clients, scripts and search
+    test_leader_port.py PROGRAM [WORD ...]
+"""
+import glob
+import os
+import runpy
+import subprocess
+import sys
+
+sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import harness  # noqa: E402
+
+TESTS = os.path.join(harness.TOP, "tests", "server")
+FEW = "search/quick_commands.py", "command/quick_throttle.py"
+FOLDERS = "clients", "command", "lua", "search"
+# A server with one of these has another role, or another way in, than a group's primary.
+STAYS_SINGLE = {"--replicaof", "--cluster-enabled", "--quorum-members", "--tls-port", "--port"}
+
+
+class GroupOfOne(harness.Kvstash):
+    own_port = None  # stays over restarts, because the group stores its list of members
+
+    def is_single(self):
+        return self.program or STAYS_SINGLE & set(self.options)
+
+    def arguments(self):
+        words = super().arguments()
+        if self.is_single():
+            return words
+        self.own_port = self.own_port or harness.free_port()
+        words[words.index("--port") + 1] = str(self.own_port)
+        return [
+            *words,
+            *("--group", "one", "--quorum-members", "127.0.0.1:%d" % self.own_port),
+            *("--leader-port", str(self.port), "--sentinel-port", str(harness.free_port())),
+            *("--sentinel-engine", "http://127.0.0.1:%d" % harness.silent_port()),
+            *("--sentinel-down-after-milliseconds", "600000"),
+        ]
+
+
+def run_programs(names):
+    failed = []
+    for name in names:
+        command = [sys.executable, __file__, os.path.join(TESTS, name)]
+        print("---- " + name, flush=True)
+        if subprocess.run(command, check=False).returncode != 0:
+            failed.append(name)
+    assert not failed, failed
+
+
+def all_programs():
+    patterns = ["%s/%s_*.py" % (folder, kind) for folder in FOLDERS for kind in ("quick", "test")]
+    return sorted(name for pattern in patterns for name in glob.glob(pattern, root_dir=TESTS))
+
+
+if sys.argv[1:] in ([], ["all"]):
+    harness.run(lambda: run_programs(all_programs() if sys.argv[1:] else FEW))
+harness.Kvstash = GroupOfOne
+del sys.argv[0]
+sys.path.insert(0, os.path.dirname(os.path.abspath(sys.argv[0])))
+runpy.run_path(os.path.abspath(sys.argv[0]), run_name="__main__")
