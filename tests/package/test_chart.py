@@ -148,6 +148,18 @@ def an_upgrade_stops_one_pod_at_a_time(folder):
         state = "--set-json", "global=" + json.dumps(running)
         said = helm("template", four + "," + change, *state, ok=ok, chart=folder)
         assert expected in said, said
+    ten = PLAIN + ",shape=cluster,cluster.masters=5,cluster.allowShrink=true"
+    checksum = re.search('kvstash/config: "(.*)"', helm("template", ten))[1]
+    pod["metadata"]["annotations"]["kvstash/config"] = checksum
+    running = {"spec": {"replicas": 10, "template": pod}, "status": {"readyReplicas": 10}}
+    for change, restarts in (
+        ("cluster.masters=3", False),
+        ("cluster.replicas=0", False),
+        ("cluster.masters=3,settings.timeout=5", True),
+    ):
+        state = "--set-json", "global=" + json.dumps(running)
+        said = helm("template", ten + "," + change, *state, chart=folder)
+        assert (checksum not in said) == restarts, change
 
 
 def main():

@@ -19,6 +19,19 @@
 {{- if and (ne $shape "single") (lt $ready (int .spec.replicas)) (not $.Values.allowUnready) }}
 {{- fail (printf "only %d of %d pods are ready, and an upgrade would stop another one: wait, or set allowUnready" $ready (int .spec.replicas)) }}
 {{- end }}
+{{- if and (eq $shape "cluster") (gt $fewer 0) }}
+{{- /* If only the size changes, the other pods keep running: they take over the members of etcd. */}}
+{{- $running := get .spec.template.metadata.annotations "kvstash/config" }}
+{{- $masters := div .spec.replicas (add1 $.Values.cluster.replicas) }}
+{{- $replicas := sub (div .spec.replicas $.Values.cluster.masters) 1 }}
+{{- range $field, $value := dict "masters" $masters "replicas" $replicas }}
+{{- $before := deepCopy $.Values }}
+{{- $_ := set $before.cluster $field $value }}
+{{- if eq $running (include "kvstash.config" (dict "Values" $before "Release" $.Release) | sha256sum) }}
+{{- $checksum = $running }}
+{{- end }}
+{{- end }}
+{{- end }}
 {{- if and (eq $shape "group") (eq $fewer 1) }}
 {{- $before := deepCopy $.Values }}
 {{- $_ := set $before.group "members" .spec.replicas }}
