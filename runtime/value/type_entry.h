@@ -27,6 +27,15 @@ type_entry_fits(const struct shm_region *r, const struct shm_entry_sh *e, size_t
     return need + expiry <= SHM_BLOCK_MAX && need <= shm_block_size(r, shm_off_of(r, e));
 }
 
+/* Spare bytes for a packed collection of `used` bytes that has outgrown its block. Most collections
+ * never fill them, so they are few; large blocks get more from the rounding to their class. */
+static inline size_t
+type_entry_slack(size_t used)
+{
+    const size_t part = used / 16, most = 32;
+    return part < most ? part : most;
+}
+
 /* Sets encoding and length of the value part (noting the header if they change); its bytes are the caller's to note and
  * write. */
 static inline bool

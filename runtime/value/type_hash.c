@@ -77,7 +77,7 @@ type_hash_set(struct type_at *h, const char *field, size_t flen, const char *val
 {
     struct type_pair pair = {.field = field, .value = value, .flen = flen, .vlen = vlen, .size = type_pack_size(flen, vlen)};
     struct type_hash_spot s = {0};
-    h->expect -= flen + vlen < h->expect ? flen + vlen : h->expect;
+    h->expect -= pair.size < h->expect ? pair.size : h->expect;
     if (h->entry && __builtin_expect(type_hash_is_timed(h->entry), 0))
         return type_hash_timed_set(h, field, flen, value, vlen, TYPE_MEMBERS_NO_EXPIRY);
     if (h->entry && is_tree(h->entry))

@@ -2,7 +2,8 @@
  *
  * The idea of the chain: a pack of up to 512 pairs may be 66 KiB, and neither copying nor noting that much for each change
  * is cheap, so it is cut into blocks of about 1 KiB. A change works on one block; a block that gets too full is cut in two,
- * one that gets empty goes, and neighbours that fit together are joined.
+ * one that gets empty goes, and neighbours that fit together are joined. Blocks are sized for their pairs; only the
+ * one that grows gets spare bytes.
  *
  * Process: workers, housekeeper. Locks: the shard's, needed. Crash: class T, undone. Fails: want of memory is returned; a
  * change that failed leaves the handle unusable, as its transaction is aborted.
@@ -10,16 +11,15 @@
 #include "runtime/value/type_entry.h"
 #include "runtime/value/type_hash_parts.h"
 #include "runtime/value/type_hash_timed.h"
+#include "shm/shm_alloc.h"
 
 #define COUNT_BYTES sizeof(uint32_t)
 
 _Static_assert(TYPE_HASH_INLINE_MAX + COUNT_BYTES + SHM_KEY_INLINE_MAX + 64 <= SHM_BLOCK_MAX, "an inline pack fits any entry");
 _Static_assert(sizeof(struct hash_block_sh) + TYPE_HASH_PAIR_MAX <= SHM_BLOCK_MAX, "any pair fits a chain's block");
-_Static_assert(TYPE_HASH_PAIR_MAX >= TYPE_HASH_BLOCK, "see SCRATCH_BYTES");
-_Static_assert(TYPE_HASH_INLINE_MAX <= TYPE_HASH_BLOCK, "see SCRATCH_BYTES");
 
-/* The largest pack that an edit composes aside: a block of one large pair, and another. */
-#define SCRATCH_BYTES (2 * TYPE_HASH_PAIR_MAX)
+/* The largest pack that an edit composes aside: a full block of the largest class, and one more pair. */
+#define SCRATCH_BYTES (SHM_BLOCK_MAX + TYPE_HASH_PAIR_MAX)
 
 /* ---- value parts ----------------------------------------------------------------------------------------------------------- */
 
@@ -141,17 +141,12 @@ struct run {
     uint32_t blocks;
 };
 
-/* Room for a block that holds so much now and may grow. */
-static size_t
-block_room(size_t used)
-{
-    return used >= TYPE_HASH_BLOCK * 2 / 3 ? (used > TYPE_HASH_BLOCK ? used : TYPE_HASH_BLOCK) : used + used / 2;
-}
-
+/* Adds a block with these pairs, and up to `slack` spare bytes. */
 static bool
-run_add(struct type_at *h, struct run *run, const uint8_t *pairs, size_t used, uint32_t count)
+run_add(struct type_at *h, struct run *run, const uint8_t *pairs, size_t used, uint32_t count, size_t slack)
 {
-    shm_off off = shm_tx_alloc(h->tx, h->shard, sizeof(struct hash_block_sh) + block_room(used));
+    size_t left = used < TYPE_HASH_BLOCK ? TYPE_HASH_BLOCK - used : 0, room = used + (slack < left ? slack : left);
+    shm_off off = shm_alloc_entry(h->tx, h->shard, sizeof(struct hash_block_sh) + room);
     if (!off)
         return false;
     struct hash_block_sh *b = shm_at(h->region, off);
@@ -166,27 +161,37 @@ run_add(struct type_at *h, struct run *run, const uint8_t *pairs, size_t used, u
     return true;
 }
 
-/* Cuts pairs into blocks of about equal size, none over TYPE_HASH_BLOCK unless for a single pair. */
+/* Cuts the spot's pairs, with `pair` set there, into blocks; none is over TYPE_HASH_BLOCK unless for a single pair.
+ * After an update they are of about equal size. After an append all are full but the last, whose spare bytes are in
+ * proportion to the `blocks` that the hash had. */
 static bool
-run_build(struct type_at *h, struct run *run, const uint8_t *pairs, size_t used)
+run_build(struct type_at *h, struct run *run, const struct type_hash_spot *s, const struct type_pair *pair, uint32_t blocks)
 {
+    uint8_t pairs[SCRATCH_BYTES];
+    xassert(s->used + (pair ? pair->size : 0) <= sizeof pairs);
+    size_t used = type_pack_compose(pairs, s->pairs, s->used, s->at, s->pair.size, pair);
     size_t pieces = (used + TYPE_HASH_BLOCK - 1) / TYPE_HASH_BLOCK, aim = (used + pieces - 1) / pieces;
+    size_t slack = type_entry_slack(used);
+    if (s->pair.size == 0) {
+        aim = TYPE_HASH_BLOCK;
+        slack = h->expect ? h->expect : blocks * type_entry_slack(TYPE_HASH_BLOCK);
+    }
     size_t from = 0, at = 0;
     uint32_t count = 0;
     while (at < used) {
-        struct type_pair pair;
-        type_pack_read(pairs + at, &pair);
-        size_t with = at - from + pair.size;
+        struct type_pair next;
+        type_pack_read(pairs + at, &next);
+        size_t with = at - from + next.size;
         if (count && (at - from >= aim || with > TYPE_HASH_BLOCK)) {
-            if (!run_add(h, run, pairs + from, at - from, count))
+            if (!run_add(h, run, pairs + from, at - from, count, 0))
                 return false;
             from = at;
             count = 0;
         }
-        at += pair.size;
+        at += next.size;
         count++;
     }
-    return run_add(h, run, pairs + from, at - from, count);
+    return run_add(h, run, pairs + from, at - from, count, slack);
 }
 
 static bool
@@ -235,20 +240,9 @@ block_note(struct type_at *h, struct hash_block_sh *b, size_t at)
 static bool
 chain_rebuild(struct type_at *h, struct hash_chain_sh *c, const struct type_hash_spot *s, const struct type_pair *pair)
 {
-    uint8_t scratch[SCRATCH_BYTES];
     struct run run = {0};
     struct hash_block_sh *prev = block_at(h->region, s->block->prev), *next = block_at(h->region, s->block->next);
-    size_t used = type_pack_compose(scratch, s->pairs, s->used, s->at, s->pair.size, pair);
-    return run_build(h, &run, scratch, used) && chain_unlink(h, c, s->block) && chain_link(h, c, prev, next, &run);
-}
-
-static bool
-chain_append_block(struct type_at *h, struct hash_chain_sh *c, const struct type_pair *pair)
-{
-    uint8_t scratch[TYPE_HASH_PAIR_MAX];
-    struct run run = {0};
-    size_t used = type_pack_write(scratch, pair);
-    return run_build(h, &run, scratch, used) && chain_link(h, c, block_at(h->region, c->tail), NULL, &run);
+    return run_build(h, &run, s, pair, c->blocks) && chain_unlink(h, c, s->block) && chain_link(h, c, prev, next, &run);
 }
 
 /* Sets a pair at the spot. */
@@ -265,8 +259,6 @@ chain_put(struct type_at *h, struct hash_chain_sh *c, const struct type_hash_spo
         b->count += created;
         return true;
     }
-    if (created && used > TYPE_HASH_BLOCK)
-        return chain_append_block(h, c, pair);
     return chain_rebuild(h, c, s, pair);
 }
 
@@ -326,11 +318,9 @@ inline_rebuild(struct type_at *h, const struct shm_entry_sh *old, const struct t
 static bool
 inline_to_chain(struct type_at *h, const struct type_hash_spot *s, const struct type_pair *pair, uint32_t count)
 {
-    uint8_t scratch[SCRATCH_BYTES];
     struct run run = {0};
     struct hash_chain_sh c = {.count = count};
-    size_t used = type_pack_compose(scratch, s->pairs, s->used, s->at, s->pair.size, pair);
-    if (!run_build(h, &run, scratch, used) || !chain_link(h, &c, NULL, NULL, &run) ||
+    if (!run_build(h, &run, s, pair, 1) || !chain_link(h, &c, NULL, NULL, &run) ||
         !h->grow(h, TYPE_HASH_CHAIN, sizeof c))
         return false;
     memcpy(shm_entry_value(h->entry), &c, sizeof c); /* a fresh block */
@@ -410,7 +400,7 @@ type_hash_chain_copy(struct shm_tx *tx, unsigned shard, const struct shm_entry_s
     const struct hash_block_sh *b;
     for (shm_off off = from.head; off; off = b->next) {
         b = block_at(h.region, off);
-        if (!run_add(&h, &run, b->pairs, b->used, b->count))
+        if (!run_add(&h, &run, b->pairs, b->used, b->count, 0))
             return false;
     }
     if (!chain_link(&h, &c, NULL, NULL, &run))

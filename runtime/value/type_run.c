@@ -9,8 +9,6 @@
 
 #include "runtime/value/type_entry.h"
 
-#define ROOM_SHARE 16u /* a growing run gets one part in so many more than it needs */
-
 static size_t
 size_of(const struct type_element *e, unsigned n)
 {
@@ -24,7 +22,7 @@ size_of(const struct type_element *e, unsigned n)
 static size_t
 room_for(const struct type_at *v, size_t used)
 {
-    size_t more = v->expect ? v->expect : v->entry ? used / ROOM_SHARE : 0;
+    size_t more = v->expect ? v->expect : v->entry ? type_entry_slack(used) : 0;
     return used + more > TYPE_ELEMENTS_ENTRY_MAX ? TYPE_ELEMENTS_ENTRY_MAX : used + more;
 }
 
@@ -62,6 +60,8 @@ type_run_edit(struct type_at *v, unsigned encoding, uint32_t count, size_t at, s
     xassert(now <= TYPE_ELEMENTS_ENTRY_MAX && at + old <= used);
     if (!entry || !type_entry_fits(v->region, entry, TYPE_RUN_HEAD + now))
         return edit_anew(v, encoding, count, at, old, e, n);
+    if (v->expect && now > used)
+        v->expect -= now - used < v->expect ? now - used : v->expect;
     size_t changed = now == used ? old : used - at;
     if ((changed && !shm_tx_note_value(v->tx, type_run_bytes(entry) + at, changed)) ||
         !shm_tx_note_value(v->tx, shm_entry_value(entry), sizeof count) ||

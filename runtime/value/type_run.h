@@ -44,7 +44,7 @@ bool type_run_edit(struct type_at *v, unsigned encoding, uint32_t count, size_t 
  * or what is wrong. */
 const char *type_run_check(const struct shm_entry_sh *e, unsigned each);
 
-/* The command that creates the value will add this string after its first member: the first entry
+/* The command will add this string after its first element: the next new entry
  * gets room for it. Else the value would take a block of each smaller size, until the commit. */
 void type_run_expect(struct type_at *v, const char *bytes, size_t n);
 

@@ -12,6 +12,7 @@ import builds
 import churn
 import cluster_search
 import clustered
+import collection_memory
 import cores
 import documents
 import eviction
@@ -192,6 +193,7 @@ def memory(out, short):
         out.row(what + ", in all", "bytes", ours[0], theirs[0], goal=goal)
         out.row(what + ", used", "bytes", ours[1], theirs[1])
         out.row(what + ", reserve", "bytes", ours[2])
+    collection_memory.measure(out, short)
 
 
 # ---- growth ----------------------------------------------------------------------------------------------------------

@@ -40,13 +40,13 @@ open_fields(struct cmd *c, struct hash_key *k, int step, int n)
 }
 
 /* A new hash gets its size at once. Else it would take a block of each smaller size first, and hold
- * them all until the commit. type_hash_set takes each pair's texts off, but not their two lengths. */
+ * them all until the commit. type_hash_set subtracts each pair's size. */
 static void
 expect_pairs(const struct cmd *c, struct type_at *hash)
 {
-    hash->expect = (size_t)c->argc - 4;
-    for (int i = 2; i < c->argc; i++)
-        hash->expect += cmd_arg_len(c, i);
+    hash->expect = 0;
+    for (int i = 2; i < c->argc; i += 2)
+        hash->expect += type_pack_size(cmd_arg_len(c, i), cmd_arg_len(c, i + 1));
 }
 
 static void

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "runtime/long/stored.h"
+#include "runtime/value/type_run.h"
 
 #define PROGRESS_EVERY 1024u /* elements */
 
@@ -53,13 +54,12 @@ bool
 lists_push(struct cmd *c, struct lists_key *key, enum lists_end where,
     const struct resp_arg *strings, unsigned n)
 {
-    for (unsigned i = 1; i < n; i++)
-        key->list.expect += strings[i].len + LISTPACK_HEAD_MAX;
+    if (!key->list.entry || shm_entry_encoding(key->list.entry) == TYPE_LIST_PACK)
+        for (unsigned i = 1; i < n; i++)
+            type_run_expect(&key->list, strings[i].data, strings[i].len);
     for (unsigned i = 0; i < n; i++) {
         if (!push(&key->list, where, strings[i].data, strings[i].len))
             return false;
-        if (i + 1 < n)
-            key->list.expect -= strings[i + 1].len + LISTPACK_HEAD_MAX;
         if (i % PROGRESS_EVERY == 0)
             cmd_progress(c);
     }

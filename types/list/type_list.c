@@ -5,14 +5,12 @@
 #include "types/list/type_list.h"
 
 #include "runtime/value/type_entry.h"
+#include "runtime/value/type_run.h"
 #include "types/list/type_list_parts.h"
 
-#define COUNT_BYTES sizeof(uint32_t)
+#define COUNT_BYTES TYPE_RUN_HEAD
 
 /* ---- a run in the entry --------------------------------------------------------------------------- */
-
-/* How a run begins that grows: it gets an eighth more room than it needs. */
-#define ROOM_PART 8u
 
 struct pack {
     uint8_t *run;
@@ -36,42 +34,6 @@ pack_of(const struct type_at *v)
     p.used = shm_entry_vlen(v->entry) - COUNT_BYTES;
     memcpy(&p.count, shm_entry_value(v->entry), COUNT_BYTES);
     return p;
-}
-
-/* Replaces `old` bytes by n elements in a new entry. */
-static bool
-pack_rebuild(struct type_at *v, const struct pack *p, size_t at, size_t old,
-    const struct type_element *e, unsigned n, uint32_t count)
-{
-    size_t used = p->used - old + (n ? e->size : 0), room = used + (p->used ? used / ROOM_PART : 0);
-    if (room < used + v->expect)
-        room = used + v->expect;
-    if (room > TYPE_ELEMENTS_ENTRY_MAX)
-        room = TYPE_ELEMENTS_ENTRY_MAX;
-    struct shm_entry_sh *entry = v->grow(v, TYPE_LIST_PACK, COUNT_BYTES + room);
-    if (!entry)
-        return false;
-    char *value = shm_entry_value(entry);
-    memcpy(value, &count, COUNT_BYTES);
-    type_elements_compose((uint8_t *)value + COUNT_BYTES, p->run, p->used, at, old, e, n);
-    return type_entry_set_shape(v->tx, entry, TYPE_LIST_PACK, COUNT_BYTES + used);
-}
-
-/* The same where it lies, if there is room. */
-static bool
-pack_edit(struct type_at *v, const struct pack *p, size_t at, size_t old,
-    const struct type_element *e, unsigned n, uint32_t count)
-{
-    size_t used = p->used - old + (n ? e->size : 0);
-    if (!v->entry || !type_entry_fits(v->region, v->entry, COUNT_BYTES + used))
-        return pack_rebuild(v, p, at, old, e, n, count);
-    if (!shm_tx_note_value(v->tx, p->run + at, p->used - at) ||
-        !shm_tx_note_value(v->tx, shm_entry_value(v->entry), COUNT_BYTES) ||
-        !type_entry_set_shape(v->tx, v->entry, TYPE_LIST_PACK, COUNT_BYTES + used))
-        return false;
-    memcpy(shm_entry_value(v->entry), &count, COUNT_BYTES);
-    type_elements_edit(p->run, p->used, at, old, e, n);
-    return true;
 }
 
 /* ---- reading ---------------------------------------------------------------------------------------- */
@@ -121,7 +83,7 @@ edit(struct type_at *v, uint64_t index, unsigned old, const char *bytes, size_t 
         size_t at = type_elements_seek(p.run, p.used, p.count, index),
                gone = old ? type_elements_size(p.run + at) : 0;
         if (!type_element_is_long(&e) && p.used - gone + e.size <= TYPE_ELEMENTS_ENTRY_MAX)
-            return pack_edit(v, &p, at, gone, &e, 1, p.count + !old);
+            return type_run_edit(v, TYPE_LIST_PACK, p.count + !old, at, gone, &e, 1);
         if (!type_list_seq_begin(v))
             return false;
     }
@@ -148,7 +110,7 @@ type_list_cut(struct type_at *v, uint64_t index, uint64_t n)
     struct pack p = pack_of(v);
     size_t at = type_elements_seek(p.run, p.used, p.count, index),
            end = type_elements_seek(p.run, p.used, p.count, index + n);
-    return pack_edit(v, &p, at, end - at, NULL, 0, p.count - (uint32_t)n);
+    return type_run_edit(v, TYPE_LIST_PACK, p.count - (uint32_t)n, at, end - at, NULL, 0);
 }
 
 size_t

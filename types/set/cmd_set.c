@@ -35,10 +35,12 @@ cmd_sadd(struct cmd *c)
     int64_t added = 0;
     if (!open_set(c, true, &ref, &set))
         return;
-    for (int i = 3; i < c->argc && !set.entry; i++)
+    const bool is_new = !set.entry; /* an existing set may have most of the members already */
+    for (int i = 3; i < c->argc && is_new; i++)
         type_run_expect(&set, cmd_arg(c, i), cmd_arg_len(c, i));
     for (int i = 2; i < c->argc; i++) {
-        int done = type_set_add(&set, cmd_arg(c, i), cmd_arg_len(c, i));
+        size_t more = is_new ? (size_t)(c->argc - 1 - i) : 0;
+        int done = type_set_add_expecting(&set, cmd_arg(c, i), cmd_arg_len(c, i), more);
         if (done < 0)
             return;
         set.expect = 0; /* a set that begins with an integer has not used it */

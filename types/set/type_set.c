@@ -88,31 +88,39 @@ ints_find(const struct ints *s, int64_t number, size_t *place)
     return from < s->n && int_at(s, from) == number;
 }
 
-/* Room for what follows is left as for a run that grows. */
+/* The new entry has room for `more` integers, if the caller knows of any. */
 static bool
-ints_rebuild(struct type_at *v, const struct ints *s, size_t place, int64_t number, unsigned width)
+ints_rebuild(struct type_at *v, const struct ints *s, size_t place, int64_t number, unsigned width,
+    size_t more)
 {
-    size_t now = INTS_HEAD + (s->n + 1) * width, room = now + (s->n ? now / 4 : 0);
+    size_t now = INTS_HEAD + (s->n + 1) * width;
+    size_t room = now + (more ? more * width : type_entry_slack(now));
     if (room > INTS_HEAD + TYPE_SET_INTS_MAX)
         room = INTS_HEAD + TYPE_SET_INTS_MAX;
     if (!v->grow(v, TYPE_SET_INTS, room))
         return false;
     uint8_t *to = (uint8_t *)shm_entry_value(v->entry); /* a fresh block: no notes */
     *to++ = (uint8_t)width;
-    for (size_t i = 0; i <= s->n; i++, to += width) {
-        int64_t each = i == place ? number : int_at(s, i - (i > place));
-        memcpy(to, &each, width);
+    if (s->n > 0 && width == s->width) {
+        memcpy(to, s->at, place * width);
+        memcpy(to + (place + 1) * width, s->at + place * width, (s->n - place) * width);
+    } else {
+        for (size_t i = 0; i < s->n; i++) {
+            int64_t each = int_at(s, i);
+            memcpy(to + (i + (i >= place)) * width, &each, width);
+        }
     }
+    memcpy(to + place * width, &number, width);
     return type_entry_set_shape(v->tx, v->entry, TYPE_SET_INTS, now);
 }
 
 static bool
-ints_insert(struct type_at *v, const struct ints *s, size_t place, int64_t number)
+ints_insert(struct type_at *v, const struct ints *s, size_t place, int64_t number, size_t more)
 {
     unsigned need = width_for(number), width = need > s->width ? need : s->width;
     size_t now = INTS_HEAD + (s->n + 1) * width, behind = (s->n - place) * width;
     if (width != s->width || !type_entry_fits(v->region, v->entry, now))
-        return ints_rebuild(v, s, place, number, width);
+        return ints_rebuild(v, s, place, number, width, more);
     uint8_t *at = s->at + place * width;
     if ((behind && !shm_tx_note_value(v->tx, at, behind)) ||
         !type_entry_set_shape(v->tx, v->entry, TYPE_SET_INTS, now))
@@ -257,7 +265,7 @@ add_string(struct type_at *v, const char *bytes, size_t n)
 
 /* Adds an integer to a set of such: in the entry, or as a member where that is full. */
 static int
-add_int(struct type_at *v, int64_t number, const char *bytes, size_t n)
+add_int(struct type_at *v, int64_t number, const char *bytes, size_t n, size_t more)
 {
     struct ints s = {0};
     size_t place = 0;
@@ -272,7 +280,7 @@ add_int(struct type_at *v, int64_t number, const char *bytes, size_t n)
         return add_string(v, bytes, n);
     unsigned need = width_for(number), width = need > s.width ? need : s.width;
     if (encoding_of(v) != TYPE_SET_TREE_INTS && (s.n + 1) * width <= TYPE_SET_INTS_MAX)
-        return ints_insert(v, &s, place, number) ? 1 : -1;
+        return ints_insert(v, &s, place, number, more) ? 1 : -1;
     if (encoding_of(v) != TYPE_SET_TREE_INTS && !to_tree(v, TYPE_SET_TREE_INTS))
         return -1;
     return type_members_set(v, bytes, n, NULL, 0);
@@ -281,10 +289,16 @@ add_int(struct type_at *v, int64_t number, const char *bytes, size_t n)
 int
 type_set_add(struct type_at *v, const char *bytes, size_t n)
 {
+    return type_set_add_expecting(v, bytes, n, 0);
+}
+
+int
+type_set_add_expecting(struct type_at *v, const char *bytes, size_t n, size_t more)
+{
     unsigned encoding = encoding_of(v);
     int64_t number;
     bool ints = encoding == 0 || encoding == TYPE_SET_INTS || encoding == TYPE_SET_TREE_INTS;
-    return ints && decimal_read(bytes, n, &number) ? add_int(v, number, bytes, n)
+    return ints && decimal_read(bytes, n, &number) ? add_int(v, number, bytes, n, more)
                                                    : add_string(v, bytes, n);
 }
 

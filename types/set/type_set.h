@@ -35,6 +35,8 @@ uint64_t type_set_length(const struct type_at *v);
 bool type_set_has(const struct type_at *v, const char *bytes, size_t n);
 /* 1 added, 0 it was there. */
 int type_set_add(struct type_at *v, const char *bytes, size_t n);
+/* The same for a caller that will add `more` members next: a set of integers gets room for them. */
+int type_set_add_expecting(struct type_at *v, const char *bytes, size_t n, size_t more);
 /* 1 removed, 0 it was not there. */
 int type_set_remove(struct type_at *v, const char *bytes, size_t n);
 

@@ -12,11 +12,10 @@
 #define POOL_MIN (32u << 20)
 #define POOL_MAX (256u << 20)
 #define POOL_REST (1u << 19) /* so that one extent is enough for an empty server */
-#define POOL_REST_PART 16u
+#define POOL_REST_PART 64u
 #define GROWN_SPANS 16u                /* so many more in use: the data grow */
 #define REST_NS (2 * SECOND_NS)
-#define LARGE_EXTENTS 128u             /* a server that has so many has its front in huge pages */
-#define LARGE_EXTENTS_LIMITED 768u     /* with maxmemory: their 15 MB are then 1 % */
+#define LARGE_EXTENTS 768u             /* from here on the front has huge pages: their 15 MB are then 1 % */
 #define BEYOND_PART 25u                /* of maxmemory may be committed ahead beyond it */
 #define SPANS(bytes) ((uint64_t)(bytes) / SHM_SPAN_BYTES)
 #define STEP_EXTENTS 4u
@@ -205,7 +204,7 @@ pool_step(struct pool *p, int64_t now_ns, bool reclaiming)
     limit_reserve(p, used);
     uint64_t enough = reclaiming && !missed && p->reserve > SPANS(POOL_MIN) / 2 ? SPANS(POOL_MIN) / 2 : p->reserve;
     uint64_t large = needed(p, now_ns);
-    if (!p->has_huge_front && all / SHM_SPANS_PER_EXTENT >= (p->maxmemory ? LARGE_EXTENTS_LIMITED : LARGE_EXTENTS)) {
+    if (!p->has_huge_front && all / SHM_SPANS_PER_EXTENT >= LARGE_EXTENTS) {
         p->has_huge_front = true;
         shm_back_huge(p->region);
     }

@@ -1,0 +1,57 @@
+#!/usr/bin/python3
+"""Small collections take little more than their packed elements, however they were built."""
+import os
+import sys
+
+sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import harness  # noqa: E402
+
+KEY_BYTES = 128  # the name, headers and room to grow
+SPARE = 1.2      # rounding to a class; the allocator may also use a free block an eighth larger
+
+# The command, the words of element i, its packed bytes, and the lengths to try.
+SHAPES = {
+    "list of text": ("RPUSH", lambda i: ["member:%03d" % i], 12, range(20, 130, 15)),
+    "list of numbers": ("LPUSH", lambda i: [1000000 + i], 5, range(50, 300, 30)),
+    "set of text": ("SADD", lambda i: ["member:%03d" % i], 12, range(20, 128, 15)),
+    "set of numbers": ("SADD", lambda i: [1000000 - i], 4, range(50, 300, 30)),
+    "sorted set": ("ZADD", lambda i: [i, "member:%03d" % i], 14, range(20, 128, 15)),
+    "hash": ("HSET", lambda i: ["field:%03d" % i, "value:%06d" % i], 23, range(20, 128, 15)),
+}
+
+
+def bounded(c, name, command, element, packed, length):
+    elements = [element(i) for i in range(length)]
+    at_once = [[command, "k", *(word for words in elements for word in words)]]
+    *_, payload, digest, _ = c.pipeline(
+        at_once + [["DUMP", "k"], ["DEBUG", "DIGEST-VALUE", "k"], ["DEL", "k"]])
+    ways = {"at once": at_once,
+            "one by one": [[command, "k", *words] for words in elements],
+            "restored": [["RESTORE", "k", 0, payload]]}
+    for way, commands in ways.items():
+        *_, usage, content, _ = c.pipeline(
+            commands + [["MEMORY", "USAGE", "k"], ["DEBUG", "DIGEST-VALUE", "k"], ["DEL", "k"]])
+        assert content == digest and isinstance(digest, list), (content, digest)
+        assert usage <= KEY_BYTES + SPARE * length * packed, (name, length, way, usage)
+
+
+def largest_pairs(c):
+    """Small pairs fill up the block of a very large one; then one more large pair comes."""
+    assert c.command("CONFIG", "SET", "hash-max-listpack-value", 8000) == "OK"
+    for last in (b"c", b"new"):
+        pairs = {b"a": b"a" * 7990, b"b": b"b" * 160, b"c": b""}
+        c.pipeline([["HSET", last, *pair] for pair in pairs.items()])
+        pairs[last] = b"x" * 7990
+        c.command("HSET", last, last, pairs[last])
+        assert c.command("HVALS", last) == list(pairs.values())
+
+
+def main():
+    with harness.Kvstash() as server, server.connect() as c:
+        for name, (command, element, packed, lengths) in SHAPES.items():
+            for length in lengths:
+                bounded(c, name, command, element, packed, length)
+        largest_pairs(c)
+
+
+harness.run(main)
