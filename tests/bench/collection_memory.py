@@ -29,7 +29,7 @@ def fill(server, kind, content, keys, length, step):
 def bytes_an_element(server, rested_s, kind, content, keys, length, step):
     """The growth of real memory, and that of used_memory."""
     with server:
-        empty = filled.settled(server, filled.SETTLE_S)
+        empty = filled.settled(server, rested_s)  # what the start needed has gone back
         fill(server, kind, content, keys, length, step)
         full = filled.settled(server, rested_s)
     return [(full[i] - empty[i]) / (keys * length) for i in (0, 1)]
