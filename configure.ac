@@ -61,6 +61,7 @@ AC_SEARCH_LIBS([yaml_parser_parse], [yaml], [], [AC_MSG_ERROR([libyaml is missin
 AC_SEARCH_LIBS([pcre2_compile_8], [pcre2-8], [], [AC_MSG_ERROR([PCRE2 is missing: install libpcre2-dev])])
 AC_SEARCH_LIBS([sb_stemmer_new], [stemmer], [], [AC_MSG_ERROR([Snowball is missing: install libstemmer-dev])])
 AC_SEARCH_LIBS([utf8proc_tolower], [utf8proc], [], [AC_MSG_ERROR([utf8proc is missing: install libutf8proc-dev])])
+AC_SEARCH_LIBS([GEOSCoordSeq_copyFromBuffer_r], [geos_c], [], [AC_MSG_ERROR([GEOS 3.10 or later is missing: install libgeos-dev])])
 PKG_CHECK_MODULES([ICU], [icu-uc], [LIBS="$ICU_LIBS $LIBS"], [AC_MSG_ERROR([ICU is missing: install libicu-dev])])
 AC_SEARCH_LIBS([io_uring_queue_init_params], [uring], [], [AC_MSG_ERROR([liburing is missing: install liburing-dev])])
 # the server alone links these: see master/module.am

@@ -22,8 +22,12 @@ create(struct import_pipe *p, const struct item *index, const struct resp_reques
     if (r->argc < 3 || !item_word_is(&r->argv[0], "FT.CREATE"))
         return STEP_DAMAGED;
     const struct resp_arg drop[] = {import_text("FT.DROPINDEX"), r->argv[1]};
-    if ((p->o->replace && !ask(p, index, IMPORT_CLEAN, 2, drop)) ||
-        !ask(p, index, IMPORT_INDEX, r->argc, r->argv))
+    /* FT.DROPINDEX follows an alias, so it is sent only if an index itself has the name. */
+    p->index_exists = false;
+    if (!ask(p, index, p->o->replace ? IMPORT_INDEX_TRY : IMPORT_INDEX, r->argc, r->argv))
+        return STEP_STOPPED;
+    if (p->index_exists &&
+        !(ask(p, index, IMPORT_CLEAN, 2, drop) && ask(p, index, IMPORT_INDEX, r->argc, r->argv)))
         return STEP_STOPPED;
     return p->counts.indexes > before ? STEP_COMPLETE : STEP_DONE;
 }

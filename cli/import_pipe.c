@@ -88,7 +88,7 @@ count_item(struct import_pipe *p, const struct import_open *w)
 {
     if (w->purpose == IMPORT_FUNCTION) {
         p->counts.functions += w->moves_place; /* once, at the last primary */
-    } else if (w->purpose == IMPORT_INDEX) {
+    } else if (w->purpose == IMPORT_INDEX || w->purpose == IMPORT_INDEX_TRY) {
         p->counts.indexes++;
     } else {
         p->counts.keys++;
@@ -161,6 +161,10 @@ take_own_error(struct import_pipe *p, const struct import_open *w, const char *n
     }
     if (w->purpose == IMPORT_FUNCTION && is_library_there(error))
         return take_existing(p, w, name, error);
+    if (w->purpose == IMPORT_INDEX_TRY && strstr(error, "already exists") != NULL && strstr(error, "alias") == NULL) {
+        p->index_exists = true;
+        return true;
+    }
     if (w->purpose == IMPORT_INDEX && strstr(error, "already exists") != NULL)
         return take_existing(p, w, name, "the search index exists (use --replace or --skip-existing)");
     if (w->purpose == IMPORT_PART) {
@@ -205,6 +209,7 @@ take_success(struct import_pipe *p, const struct import_open *w, const char *nam
     case IMPORT_RESTORE:
     case IMPORT_FUNCTION:
     case IMPORT_INDEX:
+    case IMPORT_INDEX_TRY:
         return count_item(p, w);
     case IMPORT_RENAME:
         return reply->type == RESP_INT && reply->integer == 0 ? drop_build(p, w, name) : count_item(p, w);

@@ -27,6 +27,7 @@ enum import_purpose {
     IMPORT_RESTORE,
     IMPORT_FUNCTION,
     IMPORT_INDEX,     /* FT.CREATE */
+    IMPORT_INDEX_TRY, /* the same, but an index of that name only sets index_exists */
     IMPORT_INDEX_PART, /* a command behind it */
     IMPORT_COMMAND,
     IMPORT_SELECT,    /* inside a transaction */
@@ -77,6 +78,7 @@ struct import_pipe {
     const struct item *item;  /* that is being put; NULL: none */
     uint64_t place;           /* of what was put last */
     bool after_keys;          /* keys may still be under way to their names */
+    bool index_exists;        /* see IMPORT_INDEX_TRY */
     struct rdb_value value;
     struct field_times times;
     enum field_times_reader reader; /* the server */

@@ -219,8 +219,8 @@ read_type(struct reader *d, uint64_t type)
     } else if (type == VECTOR) {
         read_vector(d);
     } else if (type == GEOSHAPE) {
-        skip_numbers(d, 1); /* its coordinates */
         add_word(&d->fields, "GEOSHAPE");
+        add_word(&d->fields, read_number(d) == 0 ? "FLAT" : "SPHERICAL");
     } else if (type == NUMERIC || type == GEO) {
         add_word(&d->fields, type == GEO ? "GEO" : "NUMERIC");
     } else {
@@ -234,9 +234,10 @@ read_field(struct reader *d)
     static const struct {
         uint64_t bit;
         const char *word;
-    } flags[] = {{0x2, "NOSTEM"}, {FIELD_PHONETIC, "PHONETIC"}, {0x40, "WITHSUFFIXTRIE"},
-        {0x100, "INDEXEMPTY"}, {0x200, "INDEXMISSING"}, {0x1, "SORTABLE"}, {0x20, "UNF"},
-        {0x4, "NOINDEX"}};
+    } flags[] = {{0x2, "NOSTEM"}, {FIELD_PHONETIC, "PHONETIC"},
+        {FIELD_PHONETIC, "dm:en"}, /* the file has no language, as all have the same rules */
+        {0x40, "WITHSUFFIXTRIE"}, {0x100, "INDEXEMPTY"}, {0x200, "INDEXMISSING"}, {0x1, "SORTABLE"},
+        {0x20, "UNF"}, {0x4, "NOINDEX"}};
     clear_words(&d->word);
     read_word(d, &d->word);
     if (read_number(d) == 1) {

@@ -136,6 +136,8 @@ reply_field(struct resp_out *out, const struct ft_field *f)
         resp_out_double(item(&m, "WEIGHT"), f->weight);
     if (f->type == FT_TYPE_TAG)
         item_text(&m, "SEPARATOR", (struct ft_text){&f->separator, f->separator != 0});
+    if (f->type == FT_TYPE_SHAPE)
+        resp_out_simple(item(&m, "coord_system"), f->spherical ? "SPHERICAL" : "FLAT");
     if (f->type == FT_TYPE_VECTOR)
         add_vector_format(&m, &f->vector);
     if (out->version == 2) {

@@ -27,6 +27,7 @@ reply_clause(struct resp_out *out, const struct ft_query *q, const struct ft_nod
         [FT_NODE_MISSING] = "MISSING",
         [FT_NODE_RANGE] = "NUMERIC",
         [FT_NODE_GEO] = "GEO",
+        [FT_NODE_SHAPE] = "GEO-SHAPE",
         [FT_NODE_VECTOR] = "VECTOR",
         [FT_NODE_KEYS] = "ID-LIST",
         [FT_NODE_AND] = "INTERSECT",

@@ -11,8 +11,11 @@
 
 #include "search/base/ft_expression.h"
 #include "search/base/ft_functions.h"
+#include "search/base/ft_geometry.h"
 #include "search/base/ft_words.h"
 #include "search/index/ft_vector.h"
+
+#define STEPS_A_BYTE 16u
 
 /* One document while it is being read. */
 struct intake {
@@ -25,8 +28,9 @@ struct intake {
     struct json_matches matches;
     struct buf string; /* a long string of JSON, in one piece */
     struct ft_work *work;
-    /* For paths and FILTER: an error there is the document's, and must not stop the batch. */
+    /* For paths, shapes and FILTER: an error there is the document's, and must not stop the batch. */
     struct ft_work trial;
+    uint64_t trial_steps; /* that it has reported */
 };
 
 static bool
@@ -121,6 +125,28 @@ add_vector(struct intake *in, struct ft_text blob)
 }
 
 static bool
+add_shape(struct intake *in, struct ft_text wkt)
+{
+    struct ft_values *v = in->values;
+    struct ft_shape shape;
+    if (v->count > 0)
+        return misfit_plainly(in, "A GEOSHAPE field takes only one shape");
+    const uint64_t steps_before = in->trial_steps;
+    const bool is_valid = ft_shape_read(&shape, wkt, in->field->spherical, &in->trial) &&
+        ft_geometry_check(shape, &in->trial);
+    /* Callers bound their time under locks by the batch's bytes, and a small shape can be slow. */
+    in->bytes += (in->trial_steps - steps_before) / STEPS_A_BYTE;
+    if (!is_valid)
+        return trial_failed(in);
+    const size_t bytes = shape.count * sizeof *shape.pairs;
+    if (!account(in, shape.pairs, bytes) || !(v->numbers = ft_alloc_raw(in->work, bytes, 1)))
+        return false;
+    memcpy(v->numbers, shape.pairs, bytes);
+    v->count = 2 * shape.count;
+    return true;
+}
+
+static bool
 add_string(struct intake *in, struct ft_text text)
 {
     double number;
@@ -134,6 +160,8 @@ add_string(struct intake *in, struct ft_text text)
                                            : misfit(in, "Invalid geo string", text);
     case FT_TYPE_VECTOR:
         return add_vector(in, text);
+    case FT_TYPE_SHAPE:
+        return add_shape(in, text);
     default:
         in->text_bytes += text.len;
         return in->text_bytes <= FT_DOCUMENT_TEXT_MAX
@@ -338,9 +366,11 @@ take_document(struct intake *in)
 }
 
 static bool
-report_trial(void *work, uint64_t steps)
+report_trial(void *intake, uint64_t steps)
 {
-    return ft_step(work, steps);
+    struct intake *in = intake;
+    in->trial_steps += steps;
+    return ft_step(in->work, steps);
 }
 
 struct ft_document *
@@ -359,7 +389,7 @@ ft_batch_add(struct ft_batch *b, struct ft_text key, uint64_t stamp, int64_t exp
         .language = b->schema->language,
         .values = values};
     struct intake in = {.schema = b->schema, .source = source, .document = d, .work = w};
-    ft_work_begin(&in.trial, report_trial, w);
+    ft_work_begin(&in.trial, report_trial, &in);
     take_document(&in);
     ft_step(w, in.trial.stop ? 0 : in.trial.steps);
     ft_work_end(&in.trial);

@@ -34,10 +34,10 @@ enum ft_verdict {
 struct ft_values {
     bool present;          /* the key has the field, if only as an empty array or null */
     bool first_is_boolean; /* TAG of JSON */
-    uint32_t count;        /* above 1 only for JSON */
+    uint32_t count;        /* above 1 only for JSON and shapes */
     union {
         struct ft_text *texts; /* TEXT, TAG; VECTOR: the elements as a hash has them */
-        double *numbers;       /* NUMERIC; GEO: cells */
+        double *numbers;       /* NUMERIC; GEO: cells; GEOSHAPE: one shape (ft_shape.h) */
     };
 };
 

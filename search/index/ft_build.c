@@ -7,10 +7,11 @@
  * Frequencies are RediSearch's. A word adds the whole part of its field's WEIGHT, at least 1, to
  * its frequency and to the document's length. A word of 4 bytes or more also adds its stem, if that
  * differs, with a fifth of the weight. Stop words take no position, and positions run on through
- * the fields.
+ * the fields. In a PHONETIC field a word also adds its sound, with the whole weight.
  */
 #include <stdlib.h>
 
+#include "search/base/ft_phonetic.h"
 #include "search/index/ft_vector.h"
 #include "search/index/ft_writer.h"
 
@@ -187,6 +188,17 @@ find_stem(struct builder *b, uint32_t number)
 }
 
 static bool
+index_sound(struct builder *b, const struct ft_field *field, struct ft_text word)
+{
+    char term[1 + FT_PHONETIC_MAX] = {FT_TERM_SOUND};
+    const size_t len = word.len >= FT_PHONETIC_WORD_MIN ? ft_phonetic_code(word, term + 1).len : 0;
+    return ft_step(b->work, FT_PHONETIC_STEPS) &&
+        (len == 0 ||
+            add_occurrence(b, find_or_add_term(b, (struct ft_text){term, 1 + len}), field,
+                frequency_of(field->weight)));
+}
+
+static bool
 index_word(struct builder *b, const struct ft_field *field, uint32_t number)
 {
     struct term *t = &terms_of(b)[number];
@@ -240,7 +252,8 @@ index_text(struct builder *b, const struct ft_field *field, struct ft_text rest)
     while (count == WORDS_AHEAD && !b->work->stop) {
         count = take_words(b, field, &words, numbers);
         for (uint32_t i = 0; i < count && !b->work->stop; i++)
-            index_word(b, field, numbers[i]);
+            if (index_word(b, field, numbers[i]) && field->phonetic)
+                index_sound(b, field, word_of(b, &terms_of(b)[numbers[i]]));
     }
     return !b->work->stop;
 }

@@ -6,7 +6,7 @@
 #include "search/base/ft_value.h"
 #include "search/index/ft_source.h"
 
-const char *const ft_type_names[] = {"TEXT", "TAG", "NUMERIC", "GEO", "VECTOR", NULL};
+const char *const ft_type_names[] = {"TEXT", "TAG", "NUMERIC", "GEO", "VECTOR", "GEOSHAPE", NULL};
 const char *const ft_algorithm_names[] = {"FLAT", "HNSW", "SVS-VAMANA", NULL};
 const char *const ft_element_names[] = {
     "FLOAT32", "FLOAT64", "FLOAT16", "BFLOAT16", "INT8", "UINT8", NULL};
@@ -140,6 +140,15 @@ read_weight(struct ft_field *f, struct ft_args *a)
             ft_fail(a->work, "Bad arguments for weight: Value is outside acceptable bounds"));
 }
 
+static bool
+read_matcher(struct ft_field *f, struct ft_args *a)
+{
+    static const char *const matchers[] = {"dm:en", "dm:es", "dm:fr", "dm:pt", NULL};
+    f->phonetic = ft_args_try_choice(a, matchers) >= 0;
+    return f->phonetic ||
+        ft_fail(a->work, "PHONETIC requires an argument: dm:en, dm:es, dm:fr or dm:pt");
+}
+
 /* Is the word so many places ahead a type, or AS? */
 static bool
 follows_a_name(struct ft_args a, size_t ahead)
@@ -147,8 +156,7 @@ follows_a_name(struct ft_args a, size_t ahead)
     if (ft_args_left(&a) <= ahead)
         return false;
     a.at += ahead;
-    return ft_args_take(&a, "AS") || ft_args_take(&a, "GEOSHAPE") ||
-        ft_args_try_choice(&a, ft_type_names) >= 0;
+    return ft_args_take(&a, "AS") || ft_args_try_choice(&a, ft_type_names) >= 0;
 }
 
 /* A field may be named like an option, as in "weight NUMERIC". It may also be named like a type, so
@@ -181,7 +189,13 @@ take_field_option(struct ft_field *f, struct ft_args *a)
     if (text && ft_args_take(a, "WEIGHT"))
         return read_weight(f, a);
     if (text && ft_args_take(a, "PHONETIC"))
-        return ft_fail_unsupported(a->work, "PHONETIC");
+        return read_matcher(f, a);
+    if (f->type == FT_TYPE_SHAPE && ft_args_take(a, "SPHERICAL"))
+        return f->spherical = true;
+    if (f->type == FT_TYPE_SHAPE && ft_args_take(a, "FLAT")) {
+        f->spherical = false;
+        return true;
+    }
     if (tag && ft_args_take(a, "CASESENSITIVE"))
         return f->case_sensitive = true;
     return tag && ft_args_take(a, "SEPARATOR") && read_separator(f, a);
@@ -210,13 +224,12 @@ ft_field_read(struct ft_field *f, bool on_json, struct ft_args *a)
         return false;
     if (!ft_args_left(a))
         return ft_fail(w, "Field `%.*s` does not have a type", FT_SHOW(f->name));
-    if (ft_args_take(a, "GEOSHAPE"))
-        return ft_fail_unsupported(w, "GEOSHAPE");
     int type = ft_args_try_choice(a, ft_type_names);
     if (type < 0)
         return ft_fail(w, "Invalid field type for field `%.*s`", FT_SHOW(f->name));
     f->type = (enum ft_type)type;
     f->weight = 1;
+    f->spherical = type == FT_TYPE_SHAPE;
     f->separator = on_json || type != FT_TYPE_TAG ? 0 : ',';
     if (type == FT_TYPE_VECTOR && !read_vector_format(&f->vector, a))
         return false;

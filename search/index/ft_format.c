@@ -358,7 +358,7 @@ ft_column_item_bytes(const struct ft_field *field)
         return 0;
     if (field->type == FT_TYPE_VECTOR)
         return ft_code_bytes(&field->vector) ? sizeof(uint64_t) : ft_vector_bytes(&field->vector);
-    return field->type == FT_TYPE_NUMERIC || field->type == FT_TYPE_GEO ? sizeof(double) : 1;
+    return field->type == FT_TYPE_TEXT || field->type == FT_TYPE_TAG ? 1 : sizeof(double);
 }
 
 struct ft_column

@@ -46,24 +46,24 @@
 typedef unsigned __int128 ft_mask; /* a bit for each TEXT field, by its text_number */
 #define FT_ALL_FIELDS (~(ft_mask)0)
 
-enum ft_term_kind { FT_TERM_WORD, FT_TERM_STEM, FT_TERM_TAG, FT_TERM_MISSING };
+enum ft_term_kind { FT_TERM_WORD, FT_TERM_STEM, FT_TERM_TAG, FT_TERM_MISSING, FT_TERM_SOUND };
+
+static inline bool
+ft_term_is_text(struct ft_text term)
+{
+    return *term.bytes != FT_TERM_TAG && *term.bytes != FT_TERM_MISSING;
+}
 
 /* Writes what stands in front of a term's text. Returns its length. */
 static inline size_t
 ft_term_begin(char *term, enum ft_term_kind kind, const struct ft_field *field)
 {
     term[0] = (char)kind;
-    if (kind <= FT_TERM_STEM)
+    if (ft_term_is_text((struct ft_text){term, 1}))
         return 1;
     term[1] = (char)(field->number >> 8);
     term[2] = (char)field->number;
     return FT_TAG_HEAD;
-}
-
-static inline bool
-ft_term_is_text(struct ft_text term)
-{
-    return *term.bytes <= FT_TERM_STEM;
 }
 
 /* Its first 8 bytes, as a number that orders like them. It reads 8 bytes, also of a shorter term. */
@@ -295,7 +295,7 @@ ft_postings_seek(struct ft_postings *p, uint32_t document)
 
 /* The values of one field, by document. An item is a double (NUMERIC, GEO), a vector, the hash of
  * a vector that has a code, or a byte: TAG and SORTABLE TEXT have an enum ft_text_form, and then
- * the text by which the document sorts. */
+ * the text by which the document sorts. GEOSHAPE has the doubles of ft_shape.h, without `order`. */
 struct ft_column {
     uint32_t count;  /* items */
     uint32_t starts; /* the first item of each document, and the count; 0: each has `width` items */

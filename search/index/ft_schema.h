@@ -19,7 +19,14 @@
 struct json_path;
 struct ft_expression;
 
-enum ft_type { FT_TYPE_TEXT, FT_TYPE_TAG, FT_TYPE_NUMERIC, FT_TYPE_GEO, FT_TYPE_VECTOR };
+enum ft_type {
+    FT_TYPE_TEXT,
+    FT_TYPE_TAG,
+    FT_TYPE_NUMERIC,
+    FT_TYPE_GEO,
+    FT_TYPE_VECTOR,
+    FT_TYPE_SHAPE
+};
 enum ft_algorithm { FT_FLAT, FT_HNSW, FT_SVS_VAMANA };
 enum ft_element { FT_FLOAT32, FT_FLOAT64, FT_FLOAT16, FT_BFLOAT16, FT_INT8, FT_UINT8 };
 enum ft_metric { FT_L2, FT_IP, FT_COSINE };
@@ -49,6 +56,8 @@ struct ft_field {
     uint32_t number;      /* its place in the schema, which FT.ALTER does not change */
     uint32_t text_number; /* TEXT: its place among the TEXT fields */
     bool sortable, unf, noindex, nostem, case_sensitive, index_empty, index_missing;
+    bool phonetic;    /* TEXT */
+    bool spherical;   /* GEOSHAPE */
     bool suffix_trie; /* only for FT.INFO */
     char separator;   /* TAG; 0: none */
     double weight;    /* TEXT */

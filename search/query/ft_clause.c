@@ -1,4 +1,4 @@
-/* ft_clause.c - parses tags, ranges, places, vectors and attributes (see ft_parser.h). */
+/* ft_clause.c - parses tags, ranges, places, shapes, vectors and attributes (see ft_parser.h). */
 #include <ctype.h>
 #include <math.h>
 #include <stdio.h>
@@ -240,6 +240,21 @@ make_circle(struct ft_parser *p, struct ft_name name, struct value v[4], struct 
 }
 
 static bool
+make_shape(struct ft_parser *p, struct ft_name name, enum ft_relation relation,
+    const struct value *wkt, struct ft_node **node)
+{
+    const struct ft_field *field;
+    if (!wkt->parameter.bytes || wkt->open || wkt->negated)
+        return ft_fail(p->work, "Syntax error at offset %zu: pass the shape in PARAMS", wkt->at);
+    if (!ft_parser_field(p, name, FT_TYPE_SHAPE, &field) ||
+        !field_node(p, FT_NODE_SHAPE, field, node))
+        return false;
+    (*node)->relation = relation;
+    (*node)->wkt = wkt->text;
+    return !field || ((*node)->geometry = ft_geometry_create(wkt->text, field->spherical, p->work));
+}
+
+static bool
 make_vector(
     struct ft_parser *p, struct ft_name name, const struct value *blob, struct ft_node **node)
 {
@@ -266,6 +281,10 @@ make_vector_range(
 bool
 ft_clause_brackets(struct ft_parser *p, struct ft_name name, struct ft_node **node)
 {
+    static const char *const relations[] = {[FT_CONTAINS] = "CONTAINS",
+        [FT_WITHIN] = "WITHIN",
+        [FT_DISJOINT] = "DISJOINT",
+        [FT_INTERSECTS] = "INTERSECTS"};
     struct value v[4];
     size_t count = 0;
     if (!ft_parser_expect(p, "["))
@@ -276,6 +295,9 @@ ft_clause_brackets(struct ft_parser *p, struct ft_name name, struct ft_node **no
     size_t end = p->at;
     if (!ft_parser_expect(p, "]"))
         return false;
+    for (enum ft_relation r = FT_CONTAINS; count == 2 && r <= FT_INTERSECTS; r++)
+        if (!v[0].parameter.bytes && ft_text_is(v[0].text, relations[r]))
+            return make_shape(p, name, r, &v[1], node);
     if (count == 2)
         return make_range(p, name, v[0], v[1], node);
     if (count == 4)
@@ -360,6 +382,30 @@ set_vector_attribute(
 }
 
 static bool
+has_phonetic_field(const struct ft_schema *s, ft_mask fields)
+{
+    for (const struct ft_field *f = s->fields; f < s->fields + s->field_count; f++)
+        if (f->phonetic && fields >> f->text_number & 1)
+            return true;
+    return false;
+}
+
+/* For all words of a clause. They are sought by sound by default, so `true` only checks them. */
+static bool
+set_phonetic(struct ft_parser *p, struct ft_node *node, bool wanted)
+{
+    if (node->kind == FT_NODE_WORD) {
+        if (wanted && !has_phonetic_field(p->query->schema, node->fields))
+            return ft_fail(p->work, "field does not support phonetics: define it with PHONETIC");
+        node->phonetic &= wanted;
+    }
+    for (uint32_t i = 0; i < node->child_count; i++)
+        if (!set_phonetic(p, node->children[i], wanted))
+            return false;
+    return ft_step(p->work, p->query->schema->field_count);
+}
+
+static bool
 set_attribute(struct ft_parser *p, struct ft_node *node, struct ft_text name, struct ft_text value)
 {
     bool yes = ft_text_is(value, "true") || ft_text_is(value, "1");
@@ -382,7 +428,7 @@ set_attribute(struct ft_parser *p, struct ft_node *node, struct ft_text name, st
         return yes || no || invalid_value(p, name, value);
     }
     if (ft_text_is(name, "phonetic"))
-        return no || ft_fail_unsupported(p->work, "$phonetic");
+        return yes || no ? set_phonetic(p, node, yes) : invalid_value(p, name, value);
     return node->kind == FT_NODE_VECTOR ? set_vector_attribute(p, node, name, value)
                                         : ft_fail(p->work, "Invalid attribute %.*s", FT_SHOW(name));
 }

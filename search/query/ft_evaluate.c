@@ -258,6 +258,46 @@ filter_by_column(
     return !e->work->stop;
 }
 
+/* Most shapes are ruled out by their boxes, and are not copied. */
+static bool
+shape_relates(struct ft_evaluation *e, const struct ft_node *node, const struct ft_column *column,
+    struct ft_span span)
+{
+    const enum ft_relation relation = node->relation == FT_DISJOINT ? FT_INTERSECTS
+                                                                    : node->relation;
+    const uint32_t offset = column->items + span.first * (uint32_t)sizeof(double);
+    const struct ft_arena mark = e->work->scratch;
+    struct ft_shape shape = {.count = (span.end - span.first) / 2};
+    struct ft_box box;
+    bool relates = false;
+    ft_segment_copy(e->segment, offset, sizeof box, &box);
+    if (ft_geometry_may_relate(node->geometry, relation, box) &&
+        (shape.pairs = ft_scratch(e->work, shape.count, sizeof *shape.pairs))) {
+        ft_segment_copy(e->segment, offset, shape.count * sizeof *shape.pairs, shape.pairs);
+        relates = ft_geometry_relates(node->geometry, relation, shape, e->work);
+        ft_scratch_release(e->work, mark);
+    }
+    return relates != (node->relation == FT_DISJOINT);
+}
+
+static bool
+filter_by_shape(
+    struct ft_evaluation *e, const struct ft_node *node, double weight, struct ft_set *set)
+{
+    const struct ft_column column = ft_segment_column(e->segment, node->field);
+    const double score = weight * ft_score_filter(&e->scoring);
+    const uint32_t count = set->count;
+    set->count = 0;
+    for (uint32_t i = 0; i < count && !e->work->stop && ft_step(e->work, 8); i++) {
+        const uint32_t d = set->documents[i];
+        const struct ft_span span = ft_column_span(e->segment, &column, d);
+        if (span.first < span.end && ft_view_sees(e->view, e->segment, d) &&
+            shape_relates(e, node, &column, span))
+            ft_set_append(set, d, set->scores[i] + score);
+    }
+    return !e->work->stop;
+}
+
 /* For ranges, places and keys, which do not come in the order of documents. */
 static bool
 produce_marked(
@@ -327,6 +367,8 @@ filter_by_kind(
     case FT_NODE_GEO:
     case FT_NODE_VECTOR:
         return filter_by_column(e, node, weight, set);
+    case FT_NODE_SHAPE:
+        return filter_by_shape(e, node, weight, set);
     case FT_NODE_KEYS:
         return filter_by_keys(e, node, set);
     case FT_NODE_AND:

@@ -129,15 +129,19 @@ print_word(struct printer *p, const struct ft_node *node)
     const struct ft_schema *s = p->query->schema;
     const bool expands = node->form == FT_EXACT && !node->verbatim;
     const bool has_stems = expands && (node->fields & ft_lookup_stemmed_fields(p->query));
+    char code[FT_PHONETIC_MAX];
+    const struct ft_text sound = ft_lookup_sound(p->query, node, code);
     p->word = node;
     print_fields(p);
-    if (!has_stems && (!expands || ft_synonyms_each(s, node->text, stop_at_first, NULL, p->work))) {
+    if (!has_stems && !sound.len &&
+        (!expands || ft_synonyms_each(s, node->text, stop_at_first, NULL, p->work))) {
         print_pattern(p, node);
         return true;
     }
     open_braces(p, "UNION ");
     return print_term(p, "", node->text, "\n") &&
         ft_synonyms_each(s, node->text, print_synonym, p, p->work) &&
+        (!sound.len || print_term(p, "<", sound, "(expanded)\n")) &&
         (!has_stems || print_stems(p)) && close_braces(p);
 }
 
@@ -184,6 +188,13 @@ print_circle(struct printer *p, const struct ft_node *node)
     print_between(p, "GEO ", node->field->name, ":");
     buf_printf(&p->out, "{%f,%f --> %f m}", node->area.middle.longitude, node->area.middle.latitude,
         node->area.radius * node->area.metres);
+}
+
+static void
+print_shape(struct printer *p, const struct ft_node *node)
+{
+    buf_printf(&p->out, "GEOSHAPE{%d", (int)node->relation + 1);
+    print_between(p, " ", node->wkt, "}");
 }
 
 static void
@@ -258,6 +269,8 @@ print_by_kind(struct printer *p, const struct ft_node *node)
         print_range(p, node);
     else if (node->kind == FT_NODE_GEO)
         print_circle(p, node);
+    else if (node->kind == FT_NODE_SHAPE)
+        print_shape(p, node);
     else
         buf_append_str(&p->out, heads[node->kind]);
     if (node->kind == FT_NODE_VECTOR)

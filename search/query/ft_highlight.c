@@ -119,6 +119,17 @@ differs_from_word(void *marker, const struct ft_synonym *synonym)
 }
 
 static bool
+sounds_like_word(struct marker *m, const struct ft_node *node)
+{
+    char sought[FT_PHONETIC_MAX], own[FT_PHONETIC_MAX];
+    if (!m->field->phonetic || m->word.len < FT_PHONETIC_WORD_MIN)
+        return false;
+    const struct ft_text sound = ft_lookup_sound(m->query, node, sought);
+    return ft_step(m->work, 2 * (uint64_t)FT_PHONETIC_STEPS) && sound.len > 0 &&
+        ft_text_equal(sound, ft_phonetic_code(m->word, own));
+}
+
+static bool
 node_seeks_word(struct marker *m, const struct ft_node *node)
 {
     uint64_t steps = 0;
@@ -128,7 +139,8 @@ node_seeks_word(struct marker *m, const struct ft_node *node)
     bool matches = ft_pattern_matches(node, m->word, &steps);
     if (!ft_step(m->work, steps) || matches || node->form != FT_EXACT || node->verbatim)
         return matches;
-    if (!ft_synonyms_each(m->query->schema, node->text, differs_from_word, m, m->work))
+    if (sounds_like_word(m, node) ||
+        !ft_synonyms_each(m->query->schema, node->text, differs_from_word, m, m->work))
         return true;
     return !m->field->nostem && ft_stem(m->query->options.language, node->text, &stem, m->work) &&
         (ft_text_equal(stem, m->stem) || ft_text_equal(stem, m->word));

@@ -146,6 +146,13 @@ find_synonym(void *finder, const struct ft_synonym *synonym)
     return find_exact(&f, FT_TERM_WORD, synonym->word, f.node->fields);
 }
 
+struct ft_text
+ft_lookup_sound(const struct ft_query *q, const struct ft_node *word, char code[FT_PHONETIC_MAX])
+{
+    const bool expands = word->form == FT_EXACT && !word->verbatim && !q->options.no_stems;
+    return expands && word->phonetic ? ft_phonetic_code(word->text, code) : FT_TEXT("");
+}
+
 static bool
 find_word(struct finder *f)
 {
@@ -157,6 +164,10 @@ find_word(struct finder *f)
     if (node->verbatim)
         return true;
     if (!ft_synonyms_each(f->query->schema, node->text, find_synonym, f, f->work))
+        return false;
+    char code[FT_PHONETIC_MAX];
+    const struct ft_text sound = ft_lookup_sound(f->query, node, code);
+    if (sound.len > 0 && !find_exact(f, FT_TERM_SOUND, sound, node->fields))
         return false;
     if (!stemmed)
         return true;

@@ -7,6 +7,7 @@
 #ifndef KVSTASH_SEARCH_QUERY_FT_LOOKUP_H
 #define KVSTASH_SEARCH_QUERY_FT_LOOKUP_H
 
+#include "search/base/ft_phonetic.h"
 #include "search/query/ft_query.h"
 #include "search/query/ft_view.h"
 
@@ -39,6 +40,10 @@ struct ft_lookup *ft_lookup_all(
 
 /* The TEXT fields in which the query seeks stems. */
 ft_mask ft_lookup_stemmed_fields(const struct ft_query *q);
+
+/* The phonetic code that a word also stands for, in `code`. It is empty if there is none. */
+struct ft_text ft_lookup_sound(
+    const struct ft_query *q, const struct ft_node *word, char code[FT_PHONETIC_MAX]);
 
 /* Gets a synonym. False ends the walk. */
 typedef bool ft_synonym_fn(void *arg, const struct ft_synonym *synonym);

@@ -215,7 +215,8 @@ ft_parser_field(
     struct ft_parser *p, struct ft_name name, enum ft_type type, const struct ft_field **field)
 {
     static const char *const expected[] = {"Expected a TEXT field", "Expected a TAG field",
-        "Expected a NUMERIC field", "Expected a GEO field", "Expected a VECTOR field"};
+        "Expected a NUMERIC field", "Expected a GEO field", "Expected a VECTOR field",
+        "Expected a GEOSHAPE field"};
     const struct ft_field *found = ft_schema_field(p->query->schema, name.text);
     *field = found && found->type == type && !found->noindex ? found : NULL;
     if (*field)

@@ -2,7 +2,7 @@
  *
  *   ft_parser.c   characters, errors, and new nodes
  *   ft_query.c    words and operators
- *   ft_clause.c   what follows the name of a TAG, NUMERIC, GEO or VECTOR field; KNN; attributes
+ *   ft_clause.c   what follows the name of a field that is not TEXT; KNN; attributes
  *
  * A function that reads a clause sets *node to NULL if the clause has only stop words.
  */

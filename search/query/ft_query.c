@@ -31,20 +31,25 @@ parse_query(struct ft_parser *p, struct ft_node **node)
 
 /* ---- words ---- */
 
-/* Notes the TEXT fields that words are sought in now. Tells whether one of them has INDEXEMPTY. */
-static bool
+struct text_options {
+    bool index_empty, phonetic;
+};
+
+/* Notes the TEXT fields that words are sought in now. Returns the options that any of them has. */
+static struct text_options
 use_text_fields(struct ft_parser *p)
 {
     const struct ft_schema *s = p->query->schema;
-    bool index_empty = false;
+    struct text_options any = {0};
     for (uint32_t i = 0; i < s->field_count; i++) {
         if (s->fields[i].type == FT_TYPE_TEXT && p->fields >> s->fields[i].text_number & 1) {
             ft_query_uses(p->query, &s->fields[i]);
-            index_empty |= s->fields[i].index_empty;
+            any.index_empty |= s->fields[i].index_empty;
+            any.phonetic |= s->fields[i].phonetic;
         }
     }
     ft_step(p->work, s->field_count);
-    return index_empty;
+    return any;
 }
 
 static bool
@@ -59,13 +64,15 @@ make_word(struct ft_parser *p, const struct ft_atom *atom, struct ft_node **node
     if (atom->form == FT_EXACT && !as_it_is && !q->options.no_stopwords &&
         ft_schema_is_stopword(q->schema, word))
         return true;
-    if (!use_text_fields(p) && !atom->text.len && atom->form == FT_EXACT && p->dialect > 1)
+    const struct text_options any = use_text_fields(p);
+    if (!any.index_empty && !atom->text.len && atom->form == FT_EXACT && p->dialect > 1)
         return ft_parser_fail_empty(p);
     if (!ft_keep(p->work, &word) || !(*node = ft_parser_node(p, FT_NODE_WORD)))
         return false;
     (*node)->text = word;
     (*node)->form = atom->form;
     (*node)->verbatim = atom->quoted || q->options.verbatim;
+    (*node)->phonetic = any.phonetic;
     (*node)->fields = p->fields;
     return true;
 }

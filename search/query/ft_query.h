@@ -11,6 +11,7 @@
 #ifndef KVSTASH_SEARCH_QUERY_FT_QUERY_H
 #define KVSTASH_SEARCH_QUERY_FT_QUERY_H
 
+#include "search/base/ft_geometry.h"
 #include "search/index/ft_format.h"
 #include "search/query/ft_options.h"
 #include "types/geo/geo.h"
@@ -29,6 +30,7 @@ enum ft_node_kind {
     FT_NODE_MISSING,
     FT_NODE_RANGE,
     FT_NODE_GEO,
+    FT_NODE_SHAPE,
     FT_NODE_VECTOR, /* VECTOR_RANGE, or the KNN of a query */
     FT_NODE_KEYS,
     FT_NODE_AND,
@@ -46,13 +48,15 @@ struct ft_node {
     double weight;
     struct ft_node **children;
     uint32_t child_count;
-    const struct ft_field *field; /* TAG, MISSING, RANGE, GEO, VECTOR */
+    const struct ft_field *field; /* TAG, MISSING, RANGE, GEO, SHAPE, VECTOR */
     union {
         struct {                 /* WORD, TAG */
             struct ft_text text; /* folded, unless the tag is CASESENSITIVE */
             enum ft_form form;
             unsigned edits; /* FT_FUZZY */
-            bool verbatim;  /* no stems and no synonyms */
+            bool verbatim;  /* no stems, sounds or synonyms */
+            bool
+                phonetic; /* WORD: it is sought in a PHONETIC field, and not with $phonetic: false */
             ft_mask fields; /* WORD */
         };
         struct {          /* AND */
@@ -64,6 +68,11 @@ struct ft_node {
             bool low_is_open, high_is_open; /* the query has named the number outside of it */
         };
         struct geo_area area;
+        struct { /* SHAPE */
+            struct ft_geometry *geometry;
+            enum ft_relation relation;
+            struct ft_text wkt;
+        };
         struct { /* VECTOR */
             struct ft_probe *probe;
             double radius;

@@ -19,6 +19,7 @@ NOWHERE = 2**64 - 1  # among the sortable fields
 KEY = b"\x04\x03p:1\x02\x01t\x09the sofas\x01g\x03A;b"  # a hash
 SAME = ("FT.CREATE same PREFIX 2 p: q: FILTER exists(@t) SCORE 0.5 STOPWORDS 1 fig SCHEMA "
         "t TEXT NOSTEM WEIGHT 2 SORTABLE g AS kind TAG SEPARATOR ; CASESENSITIVE INDEXMISSING "
+        "plan GEOSHAPE FLAT earth GEOSHAPE SPHERICAL "
         "n NUMERIC at GEO f VECTOR FLAT 6 TYPE FLOAT16 DIM 3 DISTANCE_METRIC IP "
         "h VECTOR HNSW 10 TYPE FLOAT32 DIM 4 DISTANCE_METRIC COSINE M 8 EF_CONSTRUCTION 50")
 
@@ -48,9 +49,11 @@ def whole_index(encoding):
     old = encoding < 25
     flat = [6, 0, 3, 3, 1, 0] + [100, 1024] * old
     hnsw = [16, 2, 1, 0, 0, 4, 2, 0] + [100] * old + [8, 50, 10] + [0.01] * (not old)
-    return ["i", USUAL | STOPWORDS | SYNONYMS, 6,
-            "t", 0, 0x1, 0x3, 0, 0, 2.0,
+    return ["i", USUAL | STOPWORDS | SYNONYMS, 8,
+            "t", 0, 0x1, 0xb, 0, 0, 2.0,
             "kind", 1, "g", 0x8, 0x200, NOWHERE, 0x7, b";",
+            "plan", 0, 0x20, 0, NOWHERE, 0,
+            "earth", 0, 0x20, 0, NOWHERE, 1,
             "n", 0, 0x2, 0, NOWHERE,
             "at", 0, 0x4, 0, NOWHERE,
             "f", 0, 0x10, 0, NOWHERE, *flat,
@@ -59,8 +62,8 @@ def whole_index(encoding):
             1, b"fig", 2, "sofas", 1, "seats", "couch", 1, "seats", 0, 1, "live"]
 
 
-def with_shapes():
-    return ["maps", USUAL, 1, "area", 0, 0x20, 0, NOWHERE, 0, "HASH", 1, "", 0, 0, 0, 0, 1.0, 0, 0,
+def with_payloads():
+    return ["old", USUAL, 1, "n", 0, 0x2, 0, NOWHERE, "HASH", 1, "", 0, 0, 0, 1, "p", 1.0, 0, 0,
             0, 0]
 
 
@@ -82,11 +85,23 @@ def is_refused_with(server, record, words):
     server.expect_logged(words, since)
 
 
+def replace_spares_aliases(server, c, command, image):
+    """The image has an index named i."""
+    def replace():
+        return subprocess.run(command[:2] + ["--replace"] + command[2:], input=image,
+                              cwd=server.dir, check=False, timeout=harness.WAIT_S).returncode
+
+    play(c, "FLUSHALL", "FT.CREATE other SCHEMA t TEXT", "FT.ALIASADD i other")
+    assert replace() != 0 and c.command("FT._LIST") == ["other"]
+    play(c, "FLUSHALL", "FT.CREATE i SCHEMA t TEXT")
+    assert replace() == 0 and keys(c, "live", "@kind:{A}") == ["p:1"]
+
+
 def main():
     with harness.Kvstash() as server, server.connect() as c:
         for encoding in range(23, 28):
             assert load(server, of_redisearch(encoding, whole_index(encoding))) == "OK", encoding
-            assert keys(c, "live", "the couch @kind:{A}") == ["p:1"]
+            assert keys(c, "live", "the couch @kind:{A}") == keys(c, "i", "sophas") == ["p:1"]
             play(c, SAME)
             for name in "index_options", "index_definition", "attributes", "stopwords_list":
                 assert info(c, "i")[name] == info(c, "same")[name], name
@@ -95,9 +110,10 @@ def main():
         image = b"REDIS0012" + of_redisearch(27, whole_index(27)) + KEY + b"\xff" + bytes(8)
         subprocess.run(command, input=image, cwd=server.dir, check=True, timeout=harness.WAIT_S)
         assert keys(c, "live", "the couch @kind:{A}") == ["p:1"]
+        replace_spares_aliases(server, c, command, image)
         play(c, SAME)
-        both = of_redisearch(24, with_shapes(), whole_index(24))
-        is_refused_with(server, both, "GEOSHAPE")
+        both = of_redisearch(24, with_payloads(), whole_index(24))
+        is_refused_with(server, both, "PAYLOAD_FIELD")
         is_refused_with(server, of_redisearch(28, whole_index(27)), "ft_index0 of the module")
         is_refused_with(server, of_redisearch(24, whole_index(24)[:-3]), "rdb-skip-modules search")
         create = "FT.CREATE i SCHEMA t TEXT"

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Words beyond ASCII: case, punctuation, accents and Chinese; and corrections of spelling."""
+"""Words beyond ASCII: case, punctuation, accents and Chinese; sounds; corrections of spelling."""
 import os
 import random
 import sys
@@ -48,12 +48,28 @@ def chinese(c):
     assert "在<b>北京</b>学" in play(c, "FT.SEARCH i 北京 HIGHLIGHT RETURN 1 t")[2][1].decode()
 
 
+def sounds(c):
+    play(c, "FT.CREATE i SCHEMA t TEXT PHONETIC dm:fr u TEXT",
+         "HSET k t 'Jon Smyth Émile François 2015' u Philip")
+    finds(c, "i", "john", "@t:smith", "emil", "fransoi", "(john smith)=>{$slop:0; $phonetic:true}",
+          "jon=>{$phonetic:false}", "@u:philip=>{$phonetic:false}")
+    for query in "filip", '"john"', "@u:john", "2016", "(john smith)=>{$phonetic:false}", "john*":
+        assert count(c, "i", query) == 0, query
+    assert play(c, "FT.SEARCH i john VERBATIM") == [0]
+    assert play(c, "FT.SEARCH i john HIGHLIGHT RETURN 1 t")[2][1].startswith(b"<b>Jon</b> Smyth")
+    assert "PHONETIC" in refused(c, "FT.SEARCH i @u:filip=>{$phonetic:true}")
+    for pair in ("knight:NT laugh:LF schmidt:XMT school:SKL michael:MKL accident:AKST edge:AJ "
+                 "thumb:0M xavier:SF island:ALNT nation:NXN wright:RT danger:TNJR").split():
+        word, code = pair.split(":")
+        assert "<%s(" % code in play(c, "FT.EXPLAIN i " + word).decode(), pair
+
+
 def any_bytes(c):
     """A text finds itself as a phrase, however odd it is."""
     rng = random.Random(1)
     pieces = [x.encode() for x in [*"茶北京𠀀々⺀Iıßﬃΐ\u0301，’ -", "\\—", "\\茶"]] + [b"\xe8\x8c", b"\xff"]
     play(c, "FT.CREATE zh LANGUAGE chinese SCHEMA t TEXT",
-         "FT.CREATE tr LANGUAGE turkish UNICODEWORDS SCHEMA t TEXT")
+         "FT.CREATE tr LANGUAGE turkish UNICODEWORDS SCHEMA t TEXT PHONETIC dm:en")
     for _ in range(60):
         text = b"x" + b"".join(rng.choice(pieces) * rng.choice((1, 1, 2, 70)) for _ in range(8))
         c.command("HSET", "k", "t", text)
@@ -87,7 +103,7 @@ def spelling(c):
 
 def main():
     with harness.Kvstash() as server:
-        for case in (case_is_folded, unicode_words, chinese, any_bytes, spelling):
+        for case in (case_is_folded, unicode_words, chinese, sounds, any_bytes, spelling):
             with server.connect() as c:
                 harness.case(case, c)
                 play(c, "FLUSHALL")

@@ -2,6 +2,7 @@
 """The graph of an HNSW field: recall, filters, fresh writes, deletions, kills, and memory.
 
     tests/server/search/test_graph.py [DEATHS]
+    tests/server/search/test_graph.py placeholders [SEEDS]
 
 A query uses the graph only where that is cheaper than a scan, so the index needs some thousand
 vectors. They lie in a space of few dimensions, as real ones do. The judge is the scan that
@@ -216,6 +217,14 @@ def cache(server, c):
                      lambda: graph_mb(c) / c.command("DBSIZE") < 1.3 * before / 1500)
 
 
+def placeholders_by_seed():
+    """Each seed gets a new server, because the region's secret decides the members' levels."""
+    for seed in range(harness.number(50)):
+        rng.seed(seed)
+        with harness.Kvstash() as server, server.connect() as c:
+            placeholders(c)
+
+
 def main():
     data = {n: vector() for n in range(KEYS)}
     with harness.Kvstash(workers=2) as server, server.connect() as c:
@@ -241,4 +250,4 @@ def main():
         deaths(server, c, data)
 
 
-harness.run(main)
+harness.run(placeholders_by_seed if "placeholders" in sys.argv else main)

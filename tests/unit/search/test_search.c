@@ -44,8 +44,8 @@ Test(search, wrong_schemas_are_refused)
     refused("FILTER @a+ SCHEMA t TEXT", "Syntax error...");
     refused("SCHEMA v VECTOR FLAT 4 TYPE FLOAT32 DIM 2", "Missing mandatory parameter...");
     refused("SCHEMA v VECTOR FLAT 6 TYPE INT8 DIM 32769 DISTANCE_METRIC IP", "DIM is limited...");
-    refused("SCHEMA g GEOSHAPE", "GEOSHAPE is not supported...");
-    refused("SCHEMA t TEXT PHONETIC dm:en", "PHONETIC is not supported...");
+    refused("SCHEMA g GEOSHAPE ROUND", "Field `ROUND` does not have a type");
+    refused("SCHEMA t TEXT PHONETIC dm:xx", "PHONETIC requires an argument...");
     refused("TEMPORARY 5 SCHEMA t TEXT", "TEMPORARY is not supported...");
     refused("bad\\x0d\\x0aword SCHEMA t TEXT", "Unknown argument `bad  word`");
     char *texts = repeated("SCHEMA", " f%u TEXT", 129, ""),
