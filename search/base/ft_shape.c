@@ -103,22 +103,28 @@ draw_arc(struct shape_reader *r, struct ft_point a, struct ft_point b, double er
 }
 
 static bool
+is_pole(const struct shape_reader *r, struct ft_point p)
+{
+    return r->spherical && fabs(p.y) == 90;
+}
+
+static bool
 draw_edge(struct shape_reader *r, struct ft_point b)
 {
     if (!r->spherical)
         return draw_line(r, b);
     const struct ft_point a = r->shape->pairs[r->shape->count - 1];
-    const bool from_pole = fabs(a.y) == 90, to_pole = fabs(b.y) == 90;
+    const bool from_pole = is_pole(r, a), to_pole = is_pole(r, b);
+    if (to_pole && !from_pole) /* along the meridian, whatever longitude the pole was given */
+        return draw_line(r, (struct ft_point){a.x, b.y});
     const double eastward = b.x + r->turns - a.x;
     /* A pole is a line in the plane. An edge along it may take the long way, as maps draw
      * Antarctica. */
     if (fabs(eastward) > 180 && !(from_pole && to_pole && fabs(eastward) == FT_FULL_TURN))
         r->turns -= copysign(FT_FULL_TURN, eastward);
     b.x += r->turns;
-    if (from_pole || to_pole)
-        return draw_line(
-                   r, from_pole ? (struct ft_point){b.x, a.y} : (struct ft_point){a.x, b.y}) &&
-            draw_line(r, b);
+    if (from_pole)
+        return draw_line(r, (struct ft_point){b.x, a.y}) && draw_line(r, b);
     if (fabs(eastward) == 180)
         return ft_fail(r->work,
             "Invalid shape: the edge before offset %zu spans 180 degrees; add a point to it",
@@ -224,10 +230,16 @@ read_ring(struct shape_reader *r)
     if (!open_list(r) || !read_position(r, &first) || !append_pair(r, (struct ft_point){0}) ||
         !draw_point(r, first))
         return false;
-    while (take_token(r, ","))
-        if (!read_position(r, &next) || !draw_edge(r, next))
+    while (take_token(r, ",")) {
+        if (!read_position(r, &next))
             return false;
-    if (!close_list(r) || !draw_edge(r, first))
+        if (r->shape->count == head + 2 && is_pole(r, first) && !is_pole(r, next))
+            r->shape->pairs[head + 1].x = first.x = next.x;
+        if (!draw_edge(r, next))
+            return false;
+    }
+    /* If the ring began at a pole, one edge leads to the pole's line and another one along it. */
+    if (!close_list(r) || !draw_edge(r, first) || (is_pole(r, first) && !draw_edge(r, first)))
         return false;
     const struct ft_ring ring = {r->shape->pairs + head + 1, r->shape->count - head - 1};
     if (ring.count < 4)

@@ -91,6 +91,7 @@ def sphere(c):
                          ("-174.5 0", ""), ("100 0", ""), ("110 89", "wedge"), ("90 89", ""),
                          ("10 -85", "cap")):
         assert find(c, "CONTAINS", "POINT(%s)" % point) == set(right.split()), point
+    assert find(c, "WITHIN", "POLYGON((7 90,120 80,100 80))") == {"wedge"}
     assert find(c, "WITHIN", polygon(box(-170, -10, 170, 10))) == {"pacific", "island"}
     assert find(c, "WITHIN", polygon(box(-45, 0, 45, 70))) == {"north", "south"}
 

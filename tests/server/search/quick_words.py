@@ -78,6 +78,12 @@ def any_bytes(c):
             assert isinstance(reply, list) and reply[0] == 1, (index, text, reply)
 
 
+def rarity(c):
+    """TFIDF counts one document more than there are."""
+    play(c, "FT.CREATE i SCHEMA t TEXT", "HSET a t plum", "HSET b t pear")
+    assert play(c, "FT.SEARCH i plum WITHSCORES NOCONTENT SCORER TFIDF") == [1, b"a", b"2"]
+
+
 def spelling(c):
     def corrections(line):
         ((_, _, found),) = play(c, "FT.SPELLCHECK i " + line)
@@ -103,7 +109,7 @@ def spelling(c):
 
 def main():
     with harness.Kvstash() as server:
-        for case in (case_is_folded, unicode_words, chinese, sounds, any_bytes, spelling):
+        for case in (case_is_folded, unicode_words, chinese, sounds, any_bytes, rarity, spelling):
             with server.connect() as c:
                 harness.case(case, c)
                 play(c, "FLUSHALL")
