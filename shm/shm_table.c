@@ -847,6 +847,25 @@ shm_table_scan(const struct shm_tree *t, uint64_t *cursor, shm_scan_fn *fn, void
     return shm_table_behind(t, s, home, cursor);
 }
 
+void
+shm_table_scan_at(const struct shm_tree *t, uint64_t position, shm_scan_fn *fn, void *arg)
+{
+    shm_region_rest(t->region);
+    struct shm_segment_sh *s = shm_table_segment(t, position);
+    if (!s)
+        return;
+    unsigned home = home_of(s, position), reach = s->bucket[home].reach;
+    for (unsigned d = 0; d <= reach; d++) {
+        struct shm_bucket_sh *b = &s->bucket[shm_table_behind_home(home, d, s->buckets)];
+        for (unsigned match = shm_table_match(b, position); match; match &= match - 1) {
+            struct shm_place p;
+            set_place(t, &p, s, b, shm_table_match_slot(match));
+            if (t->position_of(t->region, p.entry) == position)
+                fn(arg, position, &p);
+        }
+    }
+}
+
 bool
 shm_table_walk(const struct shm_tree *t, uint64_t *cursor, shm_segment_fn *fn, void *arg)
 {

@@ -212,6 +212,8 @@ bool shm_table_note_expiry(struct shm_tx *tx, struct shm_place *p, int64_t when_
  * the tree, 0 if that wraps). fn must not change the tree. Needs the lock. */
 typedef void shm_scan_fn(void *arg, uint64_t position, struct shm_place *p);
 bool shm_table_scan(const struct shm_tree *t, uint64_t *cursor, shm_scan_fn *fn, void *arg);
+/* The same for the entries with exactly this position; it reads hardly any other entry. */
+void shm_table_scan_at(const struct shm_tree *t, uint64_t position, shm_scan_fn *fn, void *arg);
 /* The same by whole segments, for the expiry sweep and long walks. fn is called once with each segment. */
 typedef void shm_segment_fn(void *arg, struct shm_segment_sh *s);
 bool shm_table_walk(const struct shm_tree *t, uint64_t *cursor, shm_segment_fn *fn, void *arg);

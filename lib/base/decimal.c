@@ -5,6 +5,7 @@
  */
 #include "lib/base/decimal.h"
 
+#include <endian.h>
 #include <string.h>
 
 #include "lib/base/apart.h"
@@ -33,26 +34,55 @@ decimal_read_short(const char *bytes, size_t n, int64_t *number)
     return true;
 }
 
-/* Two digits at a time: a division takes longer than all else here. */
-size_t
-decimal_write_unsigned(uint64_t number, char digits[DECIMAL_CHARS_MAX])
+#define EIGHT_DIGITS 100000000u
+
+/* With leading zeros. The parts of a word are divided side by side: two by 100, then four by 10. */
+static inline void
+write_eight_digits(uint32_t number, char *digits)
+{
+    const uint64_t fours = number / 10000 | (uint64_t)(number % 10000) << 32;
+    const uint64_t hundreds = fours * 5243 >> 19 & UINT64_C(0x0000007f0000007f);
+    const uint64_t twos = hundreds | (fours - 100 * hundreds) << 16;
+    const uint64_t tens = twos * 103 >> 10 & UINT64_C(0x000f000f000f000f);
+    const uint64_t text = htole64(tens | (twos - 10 * tens) << 8 | UINT64_C(0x3030303030303030));
+    memcpy(digits, &text, sizeof text);
+}
+
+/* At most eight, two at a time: a division takes longer than all else here. */
+static inline size_t
+write_few_digits(uint32_t number, char *digits)
 {
     static const char pairs[] = "00010203040506070809101112131415161718192021222324252627282930313233343536373839"
                                 "40414243444546474849505152535455565758596061626364656667686970717273747576777879"
                                 "8081828384858687888990919293949596979899";
     size_t n = 1;
-    for (uint64_t power = 10; n < DECIMAL_CHARS_MAX && number >= power; power *= 10)
+    for (uint32_t power = 10; number >= power; power *= 10)
         n++;
     char *end = digits + n;
     for (; number >= 100; number /= 100) {
         end -= 2;
-        memcpy(end, pairs + number % 100 * 2, 2);
+        memcpy(end, pairs + (size_t)(number % 100) * 2, 2);
     }
     if (number >= 10)
-        memcpy(end - 2, pairs + number * 2, 2);
+        memcpy(end - 2, pairs + (size_t)number * 2, 2);
     else
         end[-1] = (char)('0' + number);
     return n;
+}
+
+size_t
+decimal_write_unsigned(uint64_t number, char digits[DECIMAL_CHARS_MAX])
+{
+    if (number < EIGHT_DIGITS)
+        return write_few_digits((uint32_t)number, digits);
+    const uint64_t high = number / EIGHT_DIGITS;
+    size_t n = write_few_digits((uint32_t)(high < EIGHT_DIGITS ? high : high / EIGHT_DIGITS), digits);
+    if (high >= EIGHT_DIGITS) {
+        write_eight_digits((uint32_t)(high % EIGHT_DIGITS), digits + n);
+        n += 8;
+    }
+    write_eight_digits((uint32_t)(number % EIGHT_DIGITS), digits + n);
+    return n + 8;
 }
 
 size_t

@@ -40,15 +40,18 @@ struct rounded {
 static uint64_t
 power_of_5(int k)
 {
-    static const uint64_t low[] = {1, 5, 25, 125, 625, 3125, 15625, 78125};
-    static const uint64_t high[] = {1, 390625, 152587890625, 59604644775390625};
+    static const uint64_t powers[] = {1, 5, 25, 125, 625, 3125, 15625, 78125, 390625, 1953125,
+        9765625, 48828125, 244140625, 1220703125, 6103515625, 30517578125, 152587890625,
+        762939453125, 3814697265625, 19073486328125, 95367431640625, 476837158203125,
+        2384185791015625, 11920928955078125, 59604644775390625, 298023223876953125,
+        1490116119384765625, 7450580596923828125};
     xassert(k >= 0 && k <= 27); /* 5^27 < 2^63 */
-    return low[k % 8] * high[k / 8];
+    return powers[k];
 }
 
 /* Rounds a usual number to n digits, DIGITS_SURE at least, with ties to even as printf does.
  * For v = m * 2^e the digits are v * 10^k = m * 5^k / 2^-(e + k), and that product is exact. */
-static struct rounded
+static inline struct rounded
 round_usual(double v, int n)
 {
     const uint64_t one = 1ull << FRACTION_BITS, limit = power_of_5(n) << n;

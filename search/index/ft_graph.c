@@ -5,6 +5,7 @@
 #include "search/index/ft_vector.h"
 
 #define ITEM_MAX (FT_CODED_DIM * sizeof(double))
+#define PREFETCHED_MIN 1024u /* vectors; the table of fewer stays in the cache */
 
 static uint32_t *
 linked_word(const struct ft_vectors *v)
@@ -88,6 +89,25 @@ ft_graph_find(const struct ft_vectors *v, uint64_t name)
     places.first = first_hash_above(v, places, name, true);
     places.end = first_hash_above(v, places, name, false);
     return places;
+}
+
+void
+ft_graph_prefetch(const struct ft_vectors *v, const uint64_t *names, uint32_t count)
+{
+    const struct ft_column *c = &v->column;
+    if (c->count < PREFETCHED_MIN)
+        return;
+    for (uint32_t i = 0; i < count; i++)
+        __builtin_prefetch(
+            &FT_ITEM(v->segment, uint32_t, c->buckets, ft_column_bucket(c, names[i])));
+    for (uint32_t i = 0; i < count; i++) {
+        const uint32_t place = FT_ITEM(
+            v->segment, uint32_t, c->buckets, ft_column_bucket(c, names[i]));
+        if (place == c->count)
+            continue;
+        __builtin_prefetch(&FT_ITEM(v->segment, uint64_t, c->hashes, place));
+        __builtin_prefetch(&FT_ITEM(v->segment, uint32_t, c->owners, place));
+    }
 }
 
 void

@@ -43,6 +43,9 @@ uint64_t ft_graph_name(const struct ft_vectors *v, uint32_t item);
  * ascend; dead ones are among them, and one that has the vector twice comes twice. */
 struct ft_span ft_graph_find(const struct ft_vectors *v, uint64_t name);
 
+/* Has the processor fetch what ft_graph_find and ft_graph_document will read for these members. */
+void ft_graph_prefetch(const struct ft_vectors *v, const uint64_t *names, uint32_t count);
+
 static inline uint32_t
 ft_graph_document(const struct ft_vectors *v, uint32_t place)
 {

@@ -111,20 +111,23 @@ ft_vector_is_finite(const struct ft_vector_format *f, const double *numbers)
     return true;
 }
 
+typedef double two __attribute__((vector_size(2 * sizeof(double)), aligned(sizeof(double))));
+
 /* Of the products of a and b, or of the squares of their differences. Four sums run side by
  * side, so that no addition waits for the one before it. */
-static inline double
-sum_over(const double *a, const double *b, uint32_t n, bool differences)
+static inline __attribute__((always_inline)) double
+sum_over(const double *a, const double *b, size_t n, bool differences)
 {
-    double sums[4] = {0};
-    uint32_t i = 0;
-    for (; i + 4 <= n; i += 4)
-        for (uint32_t k = 0; k < 4; k++)
-            sums[k] += differences ? (a[i + k] - b[i + k]) * (a[i + k] - b[i + k])
-                                   : a[i + k] * b[i + k];
-    for (; i < n; i++)
-        sums[0] += differences ? (a[i] - b[i]) * (a[i] - b[i]) : a[i] * b[i];
-    return sums[0] + sums[1] + (sums[2] + sums[3]);
+    const two *x = (const void *)a, *y = (const void *)b;
+    two low = {0}, high = {0};
+    for (size_t i = 0; i < n / 4; i++, x += 2, y += 2) {
+        low += differences ? (x[0] - y[0]) * (x[0] - y[0]) : x[0] * y[0];
+        high += differences ? (x[1] - y[1]) * (x[1] - y[1]) : x[1] * y[1];
+    }
+    double first = low[0];
+    for (size_t i = n - n % 4; i < n; i++)
+        first += differences ? (a[i] - b[i]) * (a[i] - b[i]) : a[i] * b[i];
+    return first + low[1] + (high[0] + high[1]);
 }
 
 double

@@ -365,6 +365,9 @@ set_vector_attribute(
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++)
         if (ft_text_is(name, numbers[i]))
             return (ft_number_read(value, &number) && number > 0) || invalid_value(p, name, value);
+    if (ft_text_is(name, "EF_MIN"))
+        return (ft_number_read(value, &node->effort_min) && node->effort_min > 0) ||
+            invalid_value(p, name, value);
     if (ft_text_is(name, "EF_RUNTIME") || ft_text_is(name, "SEARCH_WINDOW_SIZE")) {
         if (!ft_number_read(value, &number) || !(number > 0))
             return invalid_value(p, name, value);

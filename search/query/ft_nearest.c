@@ -28,7 +28,7 @@ struct nearest {
     const struct ft_node *node;
     bool with_scores;
     struct ft_vectors *vectors;  /* by segment; `linked` is 0 if no graph is used */
-    struct ft_match *candidates; /* their distances are lower bounds */
+    struct ft_match *candidates; /* their distances are lower bounds; no stamps yet */
     uint32_t candidate_count;
     struct ft_top upper_bounds, best;
     double limit; /* no farther document is among the k */
@@ -48,7 +48,12 @@ static bool
 measure_candidates(struct nearest *n)
 {
     struct ft_work *w = n->e->work;
-    struct ft_match *m = n->candidates, *end = m + n->candidate_count;
+    struct ft_match *m = n->candidates, *end = m;
+    for (uint32_t i = 0; i < n->candidate_count; i++) /* the limit has fallen since they came */
+        if (m[i].distance <= n->limit)
+            *end++ = m[i];
+    for (struct ft_match *kept = m; kept < end; kept++)
+        kept->stamp = ft_segment_stamp(n->vectors[kept->segment].segment, kept->document);
     n->candidate_count = 0;
     ft_sort(w, m, (size_t)(end - m), sizeof *m, ft_match_compare_distance, NULL);
     for (; m < end && m->distance <= n->limit && !w->stop; m++) {
@@ -78,7 +83,6 @@ consider(struct nearest *n, uint32_t segment, uint32_t document, double score)
     n->limit = last ? fmin(n->limit, *last) : n->limit;
     n->candidates[n->candidate_count++] = (struct ft_match){.segment = segment,
         .document = document,
-        .stamp = ft_segment_facts(s, document).stamp,
         .score = n->with_scores ? ft_score_finish(&e->scoring, score, s, document) : 0,
         .distance = bounds.low};
     if (!ft_match_name(e->view, &n->candidates[n->candidate_count - 1], e->work))
@@ -107,6 +111,8 @@ consider_set(struct nearest *n, uint32_t segment, struct ft_set *set, uint32_t f
         !(enter_segment(n, segment) && ft_proximity_penalize(e, e->query->root, set)))
         return false;
     ft_probe_enter(n->node->probe, e->view, n->vectors[segment].segment);
+    for (uint32_t i = 0; from == 0 && i < set->count && i < PREFETCH_AHEAD; i++)
+        ft_probe_prefetch(n->node->probe, set->documents[i]);
     for (uint32_t i = 0; i < set->count; i++) {
         if (set->documents[i] < from)
             continue;
@@ -207,8 +213,13 @@ sift_members(struct nearest *n, uint32_t segment, const struct ft_members *membe
     uint32_t room = 0;
     if (!places || !ft_step(e->work, 16 * (uint64_t)count))
         return false;
+    const struct ft_vectors *v = &n->vectors[segment];
+    ft_graph_prefetch(v, members->names, count);
     for (uint32_t i = 0; i < count; i++) {
-        places[i] = ft_graph_find(&n->vectors[segment], members->names[i]);
+        places[i] = ft_graph_find(v, members->names[i]);
+        if (places[i].first < places[i].end)
+            __builtin_prefetch(
+                ft_segment_state_word(v->segment, ft_graph_document(v, places[i].first)));
         room += places[i].end - places[i].first < most ? places[i].end - places[i].first : most;
     }
     *set = (struct ft_set){0};
@@ -248,7 +259,9 @@ try_graph(struct nearest *n, bool *used)
 {
     const struct ft_query *q = n->e->query;
     const double asked = n->node->effort > 0 ? n->node->effort : n->node->field->vector.ef_runtime;
-    const double wanted = fmax(asked, fmax(EFFORT_MIN, 2 * (double)q->k));
+    const double k = (double)q->k, least = n->node->effort_min;
+    const double wanted = fmax(asked, least > 0 ? fmax(least, k) : fmax(EFFORT_MIN, 2 * k));
+    const double enough = fmax(wanted / 2, k);
     double linked = 0, matches = 0; /* the latter at most */
     for (uint32_t i = 0; i < n->e->view->segment_count; i++) {
         const struct ft_vectors *v = &n->vectors[i];
@@ -262,9 +275,9 @@ try_graph(struct nearest *n, bool *used)
     double effort = matches > 0 ? wanted * linked / matches : INFINITY;
     while (!*used && effort <= FT_GRAPH_EFFORT_MAX && effort * SCANS_A_MEMBER <= matches) {
         uint32_t passed;
-        if (!ask_graph(n, (uint32_t)effort, wanted / 2, &passed))
+        if (!ask_graph(n, (uint32_t)effort, enough, &passed))
             return false;
-        *used = passed >= wanted / 2;
+        *used = passed >= enough;
         effort *= wanted / (passed + 1) + 1;
     }
     return true;

@@ -78,6 +78,7 @@ struct ft_node {
             double radius;
             double effort;             /* EF_RUNTIME of a KNN; 0: that of the field */
             struct ft_text yield_name; /* optional */
+            double effort_min;         /* EF_MIN of a KNN; 0: the default */
         };
         struct ft_args keys;
     };

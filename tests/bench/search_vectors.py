@@ -70,7 +70,8 @@ class Index:
         return us, [[int(key[2:]) for key in reply[1:]] for reply in replies]
 
     def asker(self, asked):
-        return lambda effort: self.ask(asked, option="EF_RUNTIME %d" % effort)
+        option = "EF_MIN 1 " if "unlinked_vectors" in self.info() else ""  # only kv-stash has it
+        return lambda effort: self.ask(asked, option="%sEF_RUNTIME %d" % (option, effort))
 
     def drop(self):
         assert not isinstance(self.server.c.command("FT.DROPINDEX", "v", "DD"), harness.Error)

@@ -130,17 +130,29 @@ add_one(struct aggregate *a, enum aggregator kind, struct sample s)
     a->count++;
 }
 
+/* One test of the sum replaces those of each sample. False: it met NaN or an overflow, and has
+ * added nothing. */
+static bool
+add_finite_to_mean(struct aggregate *a, const struct sample *samples, size_t n)
+{
+    double sum = a->total.sum;
+    for (size_t i = 0; i < n; i++)
+        sum += samples[i].value;
+    if (a->total.is_mean || !isfinite(sum))
+        return false;
+    a->total.sum = sum;
+    a->count += n;
+    return true;
+}
+
 void
 aggregate_add(struct aggregate *a, const struct sample *samples, size_t n)
 {
-    struct aggregate sum = *a;        /* a copy stays in registers */
-    if (sum.kind == AGGREGATOR_AVG) { /* the most usual one gets a loop of its own */
-        for (size_t i = 0; i < n; i++)
-            add_one(&sum, AGGREGATOR_AVG, samples[i]);
-    } else {
-        for (size_t i = 0; i < n; i++)
-            add_one(&sum, sum.kind, samples[i]);
-    }
+    if (a->kind == AGGREGATOR_AVG && add_finite_to_mean(a, samples, n))
+        return;
+    struct aggregate sum = *a; /* a copy stays in registers */
+    for (size_t i = 0; i < n; i++)
+        add_one(&sum, sum.kind, samples[i]);
     *a = sum;
 }
 

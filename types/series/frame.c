@@ -254,30 +254,60 @@ get_residual(struct bits_reader *r, unsigned k)
     }
     unsigned high = (unsigned)__builtin_ctzll(next);
     r->at += high + 1;
-    if (k > BITS_AT_ONCE - ESCAPE)
-        return (uint64_t)high << k | bits_get(r, k);
-    r->at += k;
-    return (uint64_t)high << k | bits_low(next >> (high + 1), k);
+    return (uint64_t)high << k | bits_get(r, k);
+}
+
+/* Reads at least one of the residuals up to `end`, and returns the place of the next. Short codes
+ * are taken from one word, so that none waits for a load that depends on the code before it. */
+static inline uint64_t *
+get_residuals(struct bits_reader *r, unsigned k, uint64_t *to, const uint64_t *end)
+{
+    const uint64_t step = UINT64_C(1) << k;
+    uint64_t word = bits_peek(r);
+    unsigned used = 0;
+    while (to < end && used + ESCAPE + k <= BITS_AT_ONCE && bits_low(word, ESCAPE) != 0) {
+        const unsigned high = (unsigned)__builtin_ctzll(word);
+        word = word >> 1 >> high;
+        *to++ = high * step + (word & (step - 1));
+        word >>= k;
+        used += high + 1 + k;
+    }
+    r->at += used;
+    if (used == 0)
+        *to++ = get_residual(r, k);
+    return to;
 }
 
 static void
-get_column(struct bits_reader *from, uint64_t *restrict x, unsigned n)
+get_group(struct bits_reader *from, uint64_t *restrict residuals, unsigned n)
 {
     struct bits_reader r = *from; /* a copy stays in registers */
-    uint64_t carried = bits_get(&r, 1) ? UINT64_MAX : 0;
-    uint64_t last = unzigzag(get_number(&r));
-    uint64_t center = unzigzag(get_number(&r));
-    uint64_t unit = get_number(&r);
+    const unsigned head = (unsigned)bits_get(&r, K_BITS);
+    if (head == 0)
+        memset(residuals, 0, n * sizeof *residuals);
+    for (uint64_t *to = residuals; head > 0 && to < residuals + n;)
+        to = get_residuals(&r, head - 1, to, residuals + n);
+    from->at = r.at;
+}
+
+static void
+get_column(struct bits_reader *r, uint64_t *restrict x, unsigned n)
+{
+    const uint64_t carried = bits_get(r, 1) ? UINT64_MAX : 0;
+    uint64_t last = unzigzag(get_number(r));
+    const uint64_t center = unzigzag(get_number(r));
+    const uint64_t unit = get_number(r);
     x[0] = last;
-    for (unsigned i = 1; i < n;) {
-        unsigned end = n - i < GROUP ? n : i + GROUP;
-        unsigned head = unit ? (unsigned)bits_get(&r, K_BITS) : 0;
-        for (; head == 0 && i < end; i++)
-            x[i] = last = (last & carried) + center;
-        for (; i < end; i++)
-            x[i] = last = (last & carried) + center + unit * unzigzag(get_residual(&r, head - 1));
+    if (unit == 0) { /* regular times, and corrections that are all 0 */
+        uint64_t next = (last & carried) + center;
+        for (unsigned i = 1; i < n; i++, next += center & carried)
+            x[i] = next;
+        return;
     }
-    *from = r;
+    for (unsigned i = 1; i < n; i += GROUP)
+        get_group(r, x + i, n - i < GROUP ? n - i : GROUP);
+    for (unsigned i = 1; i < n; i++)
+        x[i] = last = (last & carried) + center + unit * unzigzag(x[i]);
 }
 
 bool
@@ -296,12 +326,13 @@ frame_read(const uint8_t *from, size_t size, struct sample *to, unsigned n)
     }
     get_column(&r, times, n);
     get_column(&r, numbers, n);
-    if (scale != SCALE_DOUBLES) {
+    if (scale != SCALE_DOUBLES)
         get_column(&r, corrections, n);
-        for (unsigned i = 0; i < n; i++)
-            numbers[i] = decimal_bits(numbers[i], scale) + corrections[i];
+    for (unsigned i = 0; i < n; i++) {
+        const uint64_t bits = scale == SCALE_DOUBLES
+            ? numbers[i]
+            : decimal_bits(numbers[i], scale) + corrections[i];
+        to[i] = (struct sample){(int64_t)times[i], sample_value_of(bits)};
     }
-    for (unsigned i = 0; i < n; i++)
-        to[i] = (struct sample){(int64_t)times[i], sample_value_of(numbers[i])};
     return !bits_overrun(&r);
 }

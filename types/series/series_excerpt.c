@@ -202,9 +202,11 @@ series_cursor_take(struct series_cursor *cursor, int64_t last, const struct samp
     unsigned from = cursor->at;
     if (cursor->samples[cursor->n - 1].time <= last)
         cursor->at = cursor->n;
-    while (cursor->at < cursor->n && cursor->samples[cursor->at].time <= last)
-        cursor->at++;
-    return cursor->at - from;
+    unsigned at = cursor->at; /* a copy stays in a register */
+    while (at < cursor->n && cursor->samples[at].time <= last)
+        at++;
+    cursor->at = at;
+    return at - from;
 }
 
 const struct series_leaf_sh *

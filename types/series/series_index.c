@@ -8,6 +8,8 @@
 #include "shm/shm_labels.h"
 #include "shm/shm_records.h"
 
+#define FEW_RECORDS 2u /* to visit them costs no more than to count those of another filter */
+
 enum { WORD_LABEL, WORD_POSITION, WORD_NAME, WORDS };
 
 static uint64_t
@@ -125,6 +127,7 @@ const struct part part_series_index = {.name = "series index",
 struct search {
     struct cmd *c;
     const struct series_filters *filters;
+    const struct series_filter *matcher; /* whose records are visited; NULL: all are */
     series_index_fn *fn;
     void *arg;
     struct shm_records index; /* of the shard that is being searched */
@@ -152,8 +155,8 @@ visit_entry(void *arg, uint64_t position, struct shm_place *place)
     struct cmd *c = s->c;
     struct string_view view;
     struct series_key key;
-    if (s->stopped || position != s->record[WORD_POSITION] ||
-        !shm_entry_is(place->entry, SHM_TYPE_SERIES) ||
+    (void)position;
+    if (s->stopped || !shm_entry_is(place->entry, SHM_TYPE_SERIES) ||
         !is_selected(s, series_labels_of(place->entry)))
         return;
     type_string_view_key(&view, c->engine->region, place->entry);
@@ -173,9 +176,8 @@ visit_records(struct search *s, uint64_t from, uint64_t n)
     if (n > 0)
         shm_records_at(&s->index, from, &place);
     for (; n > 0 && !s->stopped; n--) {
-        uint64_t cursor = place.record[WORD_POSITION];
         s->record = place.record;
-        shm_table_scan(&keys, &cursor, visit_entry, s);
+        shm_table_scan_at(&keys, place.record[WORD_POSITION], visit_entry, s);
         s->stopped |= !cmd_step(s->c, 1 + s->filters->count / 16);
         shm_records_next(&s->index, &place);
     }
@@ -197,31 +199,35 @@ find_records(struct search *s, const struct series_filter *matcher, size_t i, ui
     return shm_records_rank(&s->index, &place) - *from;
 }
 
-/* The matcher with the fewest records in the shard. NULL: there are no filters. */
-static const struct series_filter *
-best_matcher(struct search *s)
+/* Sets s->matcher to one with few records in the shard, or else with the fewest. It begins with
+ * that of the previous shard, as shards are alike. False: no series can match. */
+static bool
+choose_matcher(struct search *s)
 {
-    const struct series_filter *best = NULL;
+    const size_t n = s->filters->count,
+                 first = s->matcher ? (size_t)(s->matcher - s->filters->all) : 0;
     uint64_t fewest = UINT64_MAX, from;
-    for (size_t i = 0; i < s->filters->count && fewest > 0; i++) {
-        const struct series_filter *f = &s->filters->all[i];
-        uint64_t records = 0;
+    for (size_t i = 0; i < n && fewest > FEW_RECORDS; i++) {
+        const struct series_filter *f = &s->filters->all[first + i < n ? first + i : first + i - n];
+        uint64_t records = n == 1; /* a single filter needs no count */
         if (!series_filter_is_matcher(f))
             continue;
-        for (size_t v = 0; v < f->count && s->filters->count > 1 && !s->stopped; v++)
+        for (size_t v = 0; v < f->count && n > 1 && !s->stopped; v++)
             records += find_records(s, f, v, &from);
         if (records < fewest) {
             fewest = records;
-            best = f;
+            s->matcher = f;
         }
     }
-    return best;
+    return fewest > 0;
 }
 
 static void
 search_shard(struct search *s)
 {
-    const struct series_filter *matcher = best_matcher(s);
+    if (!choose_matcher(s))
+        return;
+    const struct series_filter *matcher = s->matcher;
     if (!matcher)
         visit_records(s, 0, s->index.seq.sh->count);
     for (size_t v = 0; matcher && v < matcher->count && !s->stopped; v++) {

@@ -8,14 +8,17 @@
 void
 series_reply_value(struct resp_out *out, double value)
 {
-    char line[1 + REAL_CHARS + 2], *end = line + 1;
+    char *line = resp_out_room(out, 1 + REAL_CHARS + 2);
+    if (!line)
+        return;
+    char *end = line + 1;
     line[0] = out->version == 2 ? '+' : ',';
     if (isnan(value))
         end = mempcpy(end, out->version == 2 ? "NaN" : "nan", 3);
     else
         end += real_write_short(value, end);
     end = mempcpy(end, "\r\n", 2);
-    resp_out_raw(out, line, (size_t)(end - line));
+    out->buf->len += (size_t)(end - line);
 }
 
 void

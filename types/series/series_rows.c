@@ -151,9 +151,17 @@ static void
 list_filled_buckets(struct scan *s)
 {
     const struct sample *next;
+    const struct buckets buckets = s->q->buckets;
+    int64_t last = SAMPLE_NO_TIME; /* of the previous bucket */
     while (!has_enough(s->q, s->rows) && (next = series_cursor_peek(&s->cursor)) &&
-        next->time <= s->q->to && cmd_step(s->c, 1))
-        add_bucket(s, bucket_start(s->q->buckets, next->time));
+        next->time <= s->q->to && cmd_step(s->c, 1)) {
+        /* Most buckets follow the previous one, which saves a division. */
+        const bool follows = last >= 0 && next->time > last &&
+            next->time - last <= buckets.duration;
+        const int64_t start = follows ? last + 1 : bucket_start(buckets, next->time);
+        add_bucket(s, start);
+        last = bucket_last(buckets, start);
+    }
 }
 
 /* The time of the last sample in the range, or the range's end if there are samples behind it. */

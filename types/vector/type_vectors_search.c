@@ -23,6 +23,7 @@
 /* A processor follows only some dozen cache lines at once. To fetch all neighbours before the first
  * is compared took a third longer with 784 dimensions. */
 #define FETCHED_BYTES 2048u /* of members, ahead of the one that is compared */
+#define FETCHED_LINK_BYTES 128u
 
 /* ---- room ------------------------------------------------------------------------------------ */
 
@@ -40,7 +41,7 @@ make_room(struct type_vectors_search *f, const struct type_vectors *s, uint32_t 
     if (words > f->words) {
         uint64_t *seen = realloc(f->seen, words * sizeof *seen);
         f->seen = seen ? seen : f->seen;
-        uint32_t *marked = realloc(f->marked, words * 64 * sizeof *marked);
+        uint32_t *marked = realloc(f->marked, (words * 64 + 1) * sizeof *marked);
         f->marked = marked ? marked : f->marked;
         if (!seen || !marked)
             return false;
@@ -59,11 +60,13 @@ static inline bool
 mark(struct type_vectors_search *f, uint32_t number)
 {
     uint64_t bit = 1ull << number % 64;
-    if (number / 64 >= f->words || f->seen[number / 64] & bit)
+    if (number / 64 >= f->words)
         return false;
+    const bool is_new = !(f->seen[number / 64] & bit); /* no branch: it could not be predicted */
     f->seen[number / 64] |= bit;
-    f->marked[f->nmarked++] = number;
-    return true;
+    f->marked[f->nmarked] = number;
+    f->nmarked += is_new;
+    return is_new;
 }
 
 static void
@@ -159,9 +162,13 @@ look_around(const struct walk *w, uint32_t number, uint32_t level)
     struct view v;
     if (!view_number(w->s, number, &v))
         return first;
-    uint32_t links = links_of(&v, level, link), ahead = members_ahead(w);
-    for (uint32_t i = 0; i < links; i++)
-        if (mark(w->f, link[i]) && (word[n] = word_of(w->s, link[i]))) {
+    uint32_t links = links_of(&v, level, link), ahead = members_ahead(w), unseen = 0;
+    for (uint32_t i = 0; i < links; i++) {
+        link[unseen] = link[i];
+        unseen += mark(w->f, link[i]);
+    }
+    for (uint32_t i = 0; i < unseen; i++)
+        if ((word[n] = word_of(w->s, link[i]))) {
             __builtin_prefetch(word[n]);
             who[n++] = link[i];
         }
@@ -178,6 +185,8 @@ look_around(const struct walk *w, uint32_t number, uint32_t level)
         if (!view_entry(w->s, e[i], &v) || v.node.level < level)
             continue;
         uint32_t place = keep(w->f, near_on_walk(w, &v), who[i]);
+        if (place < w->f->best) /* its links are likely to be followed */
+            fetch_ahead(v.at + v.links, FETCHED_LINK_BYTES);
         first = place < first ? place : first;
     }
     return first;

@@ -92,6 +92,8 @@ def metrics(c, data):
         assert all(math.isclose(a[1], b[0], abs_tol=1e-4) for a, b in zip(got, right)), field
         assert recall(c, field) > 0.9, field
     assert recall(c, "poor") < 0.9 and recall(c, "poor", options="EF_RUNTIME 500") == 1
+    assert recall(c, "poor", options="EF_MIN 1") < 0.9  # and still K rows
+    assert recall(c, "poor", options="EF_MIN 500") == 1
 
 
 def filters(c):

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/base/decimal.h"
 #include "lib/base/rand.h"
 #include "lib/base/real.h"
 
@@ -162,5 +163,18 @@ Test(real, plain_texts)
         cr_assert_eq(real_read(text, strlen(text), &v), is_number, "%s", text);
         bool same = v == expected && signbit(v) == signbit(expected); /* no NaN comes here */
         cr_assert(!is_number || same, "%s", text);
+    }
+}
+
+Test(real, whole_numbers_of_every_length)
+{
+    for (uint64_t step = 1; step <= UINT64_C(1000000000000000); step *= 10) {
+        for (uint64_t i = 0; i <= 10000; i++) {
+            const uint64_t number = i * step - i % 2;
+            char got[DECIMAL_DIGITS] = "", right[DECIMAL_DIGITS];
+            const size_t len = (size_t)snprintf(right, sizeof right, "%ju", (uintmax_t)number);
+            if (decimal_write_unsigned(number, got) != len || strcmp(got, right) != 0)
+                cr_assert_fail("%s is written as %s", right, got);
+        }
     }
 }
