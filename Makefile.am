@@ -20,7 +20,7 @@ dist_docpages_DATA = \
 	docs/workers.md \
 	docs/memory.md docs/migration.md docs/monitoring.md docs/newer-commands.md \
 	docs/performance.md docs/persistence.md docs/recovery.md docs/replication.md docs/rewind.md \
-	docs/search.md docs/search-details.md docs/search-queries.md \
+	docs/search.md docs/search-details.md docs/search-differences.md docs/search-queries.md \
 	docs/scripting.md docs/security.md docs/sketches.md docs/start.md docs/tracing.md \
 	docs/time-series.md docs/troubleshooting.md docs/upgrades.md docs/vectors.md
 docpicturesdir = $(docpagesdir)/pictures

@@ -39,7 +39,8 @@ static bool
 is_unsupported(const struct resp_arg *name)
 {
     static const char *const names[] = {"ft.add", "ft.aliaslist", "ft.debug", "ft.del", "ft.get",
-        "ft.mget", "ft.safeadd", "ft.synadd", "_ft.debug", "ts.read"};
+        "ft.mget", "ft.safeadd", "ft.setpayload", "ft.synadd", "ft._dropifx", "ft._restoreifnx",
+        "_ft.debug", "ts.read"};
     for (size_t i = 0; i < sizeof names / sizeof *names; i++)
         if (name->len == strlen(names[i]) && strncasecmp(name->data, names[i], name->len) == 0)
             return true;

@@ -402,6 +402,9 @@ cmd_ft_cursor(struct cmd *c)
     static const struct search_target target = {.arg = 2, .missing = SEARCH_NO_SUCH_INDEX};
     if (cmd_arg_is(c, 1, "read") || (cmd_arg_is(c, 1, "del") && c->argc == 4))
         search_call_run(c, &target, use_cursor);
+    else if (cmd_arg_is(c, 1, "gc") || cmd_arg_is(c, 1, "profile"))
+        cmd_error(c, "FT.CURSOR %s is not supported by kv-stash",
+            cmd_arg_is(c, 1, "gc") ? "GC" : "PROFILE");
     else
         cmd_error(
             c, "Unknown subcommand: FT.CURSOR takes READ index id [COUNT n], or DEL index id");

@@ -94,7 +94,8 @@ read_index_option(struct ft_schema *s, struct ft_args *a)
     if (ft_args_take(a, "LANGUAGE")) {
         s->has_language = true;
         return ft_args_text(a, "LANGUAGE", &word) &&
-            (ft_language_find(word, &s->language) || ft_fail(w, "Invalid language"));
+            (ft_language_find(word, &s->language) ||
+                ft_fail(w, "Invalid language: `%.*s` is not supported", FT_SHOW(word)));
     }
     if (ft_args_take(a, "LANGUAGE_FIELD"))
         return read_kept(a, "LANGUAGE_FIELD", &s->language_field.identifier);
@@ -107,10 +108,10 @@ read_index_option(struct ft_schema *s, struct ft_args *a)
     if (ft_args_take(a, "INDEXALL"))
         return (s->index_all = ft_args_take(a, "ENABLE")) || ft_args_take(a, "DISABLE") ||
             ft_fail(w, "Invalid argument for `INDEXALL`, use ENABLE/DISABLE");
-    if (ft_args_take(a, "TEMPORARY"))
-        return ft_fail_unsupported(w, "TEMPORARY");
-    if (ft_args_take(a, "PAYLOAD_FIELD"))
-        return ft_fail_unsupported(w, "PAYLOAD_FIELD");
+    static const char *const left_out[] = {"TEMPORARY", "PAYLOAD_FIELD", "NOSCOREIDX", NULL};
+    const int refused = ft_args_try_choice(a, left_out);
+    if (refused >= 0)
+        return ft_fail_unsupported(w, left_out[refused]);
     word = ft_args_next(a);
     return ft_fail(w, "Unknown argument `%.*s`", FT_SHOW(word));
 }

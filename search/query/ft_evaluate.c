@@ -5,6 +5,7 @@
 
 #include "lib/base/xassert.h"
 #include "lib/base/clock.h"
+#include "search/query/ft_matches.h"
 #include "search/query/ft_probe.h"
 #include "search/query/ft_proximity.h"
 #include "search/query/ft_ranges.h"

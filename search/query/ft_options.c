@@ -5,7 +5,8 @@
 
 static const char *const scorer_names[] = {"BM25STD", "BM25STD.TANH", "BM25STD.NORM", "BM25",
     "TFIDF", "TFIDF.DOCNORM", "DISMAX", "DOCSCORE", NULL};
-static const char *const left_out[] = {"WITHPAYLOADS", "PAYLOAD", "EXPLAINSCORE", NULL};
+static const char *const left_out[] = {
+    "WITHPAYLOADS", "PAYLOAD", "EXPLAINSCORE", "FULLSCOREINFO", "WITHRAWIDS", NULL};
 
 struct ft_options
 ft_options_default(const struct ft_schema *schema, struct ft_settings settings)
@@ -79,7 +80,8 @@ ft_options_read(struct ft_options *o, struct ft_args *a)
         return ft_args_integer(a, "SLOP", INT32_MIN, FT_ANY_SLOP, &o->slop);
     if (ft_args_take(a, "LANGUAGE"))
         return ft_args_text(a, "LANGUAGE", &word) &&
-            (ft_language_find(word, &o->language) || ft_fail(a->work, "No such language"));
+            (ft_language_find(word, &o->language) ||
+                ft_fail(a->work, "No such language: `%.*s` is not supported", FT_SHOW(word)));
     if (ft_args_take(a, "INFIELDS"))
         return ft_args_list(a, "INFIELDS", &o->in_fields);
     if (ft_args_take(a, "INKEYS"))
@@ -94,6 +96,8 @@ ft_options_read(struct ft_options *o, struct ft_args *a)
     if (ft_args_take(a, "FORMAT"))
         return ft_args_take(a, "STRING") ||
             ft_fail_unsupported(a->work, "A FORMAT other than STRING");
+    if (ft_args_take(a, "WITHSORTKEYS"))
+        return ft_fail_unsupported(a->work, "WITHSORTKEYS outside FT.SEARCH");
     int refused = ft_args_try_choice(a, left_out);
     if (refused >= 0)
         return ft_fail_unsupported(a->work, left_out[refused]);

@@ -187,6 +187,7 @@ struct content {
     const struct ft_request *request;
     struct ft_pair *pairs;
     size_t count;
+    size_t properties; /* so many pairs come first, and hide fields of the same name */
     struct ft_work *work;
 };
 
@@ -228,8 +229,8 @@ static bool
 add_hash_field(void *content, struct ft_text name, struct ft_text value)
 {
     struct content *c = content;
-    for (uint32_t i = 0; i < c->request->return_count; i++)
-        if (ft_text_equal(c->request->returns[i].name, name))
+    for (size_t i = 0; i < c->properties; i++)
+        if (ft_text_equal(c->pairs[i].name, name))
             return true;
     return ft_keep(c->work, &name) && ft_keep(c->work, &value) &&
         add_pair(c, (struct ft_pair){name, value}, name) && ft_step(c->work, 4 + value.len / 64);
@@ -243,6 +244,7 @@ ft_search_content(const struct ft_request *r, const struct ft_hit *hit,
     for (uint32_t i = 0; i < r->return_count; i++)
         if (!add_property(&c, &r->returns[i], hit, source))
             return false;
+    c.properties = c.count;
     if (!r->has_returns && !source->json)
         source->each_field(source->arg, add_hash_field, &c);
     *pairs = c.pairs;

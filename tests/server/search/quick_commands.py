@@ -249,6 +249,20 @@ def old_commands(server, c):
     assert play(c, "FT.DROP i KEEPDOCS", "DBSIZE") == 1
     assert play(c, "FT.CREATE i SCHEMA t TAG", "FT.DROP i ''", "DBSIZE") == 0
     assert "'FT.ADD': it is not supported" in refused(c, "FT.ADD i k 1 FIELDS t x")
+    play(c, "FT.CREATE i SCHEMA t TEXT")
+    for line, names in (("%s i", "FT.SETPAYLOAD FT._DROPIFX FT.ALIASLIST TS.READ"),
+                        ("FT.CURSOR %s i 0", "GC PROFILE"),
+                        ("FT.CREATE j %s", "TEMPORARY PAYLOAD_FIELD NOSCOREIDX"),
+                        ("FT.CREATE j LANGUAGE %s", "malay"),
+                        ("FT.SEARCH i x %s", "WITHRAWIDS WITHPAYLOADS EXPLAINSCORE"),
+                        ("FT.AGGREGATE i x %s", "WITHSORTKEYS"),
+                        ("FT.SPELLCHECK i x %s", "FULLSCOREINFO")):
+        for name in names.split():
+            error = refused(c, line % name)
+            assert name in error and "not supported" in error, error
+    # An absent sort value does not hide a field that has the name of its alias.
+    play(c, "FT.CREATE j SCHEMA n AS rank NUMERIC", "HSET k rank high")
+    assert play(c, "FT.SEARCH j * SORTBY rank") == [1, b"k", [b"rank", b"high"]]
 
 
 def less_usual_syntax(server, c):

@@ -37,7 +37,7 @@ Test(search, wrong_schemas_are_refused)
     refused("PREFIX 1 a: NOHL NOFREQS", "No schema found");
     refused("PREFIX 9 a: SCHEMA t TEXT", "Bad arguments for PREFIX: Expected an argument...");
     refused("SCHEMA t TAG SEPARATOR ab", "Tag separator must be a single character...");
-    refused("LANGUAGE klingon SCHEMA t TEXT", "Invalid language");
+    refused("LANGUAGE klingon SCHEMA t TEXT", "Invalid language...");
     refused("SCORE 2 SCHEMA t TEXT", "Invalid score");
     refused("SCHEMA t TEXT WEIGHT heavy", "Bad arguments for weight: Could not convert...");
     refused("ON JSON SCHEMA $[ AS t TEXT", "Invalid JSONPath '$[' in attribute 't'");
