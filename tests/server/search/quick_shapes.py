@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""GEOSHAPE fields: the four relations in the plane and on the sphere, and shapes that are refused."""
+"""GEOSHAPE fields: the four relations in the plane and on the sphere, and invalid shapes."""
 import json
 import math
 import os
