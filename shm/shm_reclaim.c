@@ -51,9 +51,11 @@ shm_reclaim_expected(const struct shm_region *r)
 bool
 shm_reclaim_has_unlinked(const struct shm_region *r)
 {
-    for (unsigned i = 0; i <= shm_region_common(r); i++)
-        if (*(const volatile uint64_t *)&r->shards[i].reclaim_head)
+    for (unsigned i = 0; i <= shm_region_common(r); i++) {
+        const volatile struct shm_shard_sh *s = &r->shards[i];
+        if (s->reclaim_head || s->unlinked_bytes) /* a running step has taken its item off the list */
             return true;
+    }
     return false;
 }
 
