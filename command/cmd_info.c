@@ -30,6 +30,7 @@
 #include "runtime/server/control.h"
 #include "runtime/pubsub/publish.h"
 #include "runtime/config/redis_version.h"
+#include "runtime/memory/room.h"
 #include "runtime/server/stats.h"
 #include "runtime/server/usage.h"
 #include "shm/shm_proc.h"
@@ -202,6 +203,7 @@ info_memory(struct info *i)
     FIELD(i, "rss_overhead_ratio:%.2f\r\nrss_overhead_bytes:%ld", ratio(m.resident, m.extents), (long)(m.resident - m.extents));
     FIELD(i, "mem_fragmentation_ratio:%.2f\r\nmem_fragmentation_bytes:%ld", ratio(m.resident, m.used), (long)(m.resident - m.used));
     FIELD(i, "mem_not_counted_for_evict:%lu", (unsigned long)(m.kept + m.unlinked + m.stream));
+    FIELD(i, "mem_fragmentation_counted_for_evict:%lu", (unsigned long)room_charged_bytes(i->engine));
     FIELD(i, "mem_replication_backlog:%lu\r\nmem_total_replication_buffers:%lu\r\nmem_clients_slaves:0", (unsigned long)m.stream, (unsigned long)m.stream);
     FIELD(i, "mem_clients_normal:%lu\r\nmem_cluster_links:%lu\r\nmem_aof_buffer:%lu\r\nmem_allocator:kv-stash", (unsigned long)m.clients,
         (unsigned long)atomic_load(&publish_shared(i->engine->control)->waits), (unsigned long)atomic_load(&i->engine->control->persist.aof_buffered));

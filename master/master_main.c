@@ -72,6 +72,7 @@
 #include "runtime/value/type_value.h"
 #include "lib/web/mhd.h"
 #include "lib/web/place.h"
+#include "shm/shm_mixed.h"
 #include "telemetry/tracer/libcurl.h"
 
 #define SHUTDOWN_MIN_S 10 /* 0 is common in a redis.conf, where it is about replicas: the log must be closed all the same */
@@ -350,6 +351,7 @@ open_region(int *lock_fd)
     open_listeners(); /* a port that is taken is the commonest refusal: it must come before anything is changed */
     if (!start_data_take(&data))
         refuse(data.why);
+    shm_mixed_set_limit(&region, (uint64_t)settings_number(&settings, PARAM_MAXMEMORY)); /* loaders may run before the housekeeper */
     /* every slot of ours waits for an owner; the rest is nobody's */
     for (unsigned s = 0; s < region.nslots; s++)
         if (is_filled_at_start(s))

@@ -150,19 +150,19 @@ upgrade(struct shm_region *r, const struct region_wish *w, struct shm_error *e)
     unsigned most = region_open_workers(r), workers = workers_for(w, shm_region_room(r));
     size_t bytes = control_bytes(workers < most ? workers : most);
     /* a death in the middle of an upgrade leaves the old number and this program's page */
-    bool foreign = from != SHM_CORE_VERSION || control_lasts_is_foreign(r);
+    bool foreign = from < SHM_CORE_CONVERTED || control_lasts_is_foreign(r);
     if (!foreign && shm_page_place(r->header).bytes >= bytes)
         return true;
     if (!region_open_attach(r, REGION_OPEN_TRIES, e))
         return false;
-    if (from != SHM_CORE_VERSION)
+    if (from < SHM_CORE_CONVERTED)
         handover_keep(r);
     if (foreign && !clients_stay() && !control_lasts_know_letters(r)) /* else workers put back what was on the way to clients */
         shm_mail_reset(r);
     bool done = from < SHM_CORE_COMMON ? shm_upgrade(r, bytes, control_lasts_take, e)
                                        : shm_page_renew(r, bytes, control_lasts_take, e);
-    if (done && from < SHM_CORE_VERSION)
-        log_notice("the region %s was converted from format %u to format %u; its data are unchanged", r->path, from, SHM_CORE_VERSION);
+    if (done && from < SHM_CORE_CONVERTED)
+        log_notice("the region %s was converted from format %u to format %u; its data are unchanged", r->path, from, SHM_CORE_CONVERTED);
     return done;
 }
 
@@ -270,7 +270,7 @@ keys_of(const struct shm_region *r)
 static bool
 is_of_other_order(const struct shm_region *r, const struct region_wish *w)
 {
-    return r->base && r->cluster != w->cluster && r->header->core_version == SHM_CORE_VERSION && region_open_workers(r) != 0;
+    return r->base && r->cluster != w->cluster && r->header->core_version >= SHM_CORE_CONVERTED && region_open_workers(r) != 0;
 }
 
 /* What the region says of its data. */

@@ -32,6 +32,7 @@
 #include "runtime/server/order.h"
 #include "runtime/server/usage.h"
 #include "shm/shm_proc.h"
+#include "shm/shm_upgrade.h"
 
 #define TICK_MS 50
 #define OWN_FDS 4             /* polled beside listeners */
@@ -85,6 +86,7 @@ become_ready(struct serve *s)
         return;
     s->ready = true;
     int64_t away_ns = handover_end();
+    shm_upgrade_make_final(s->heritage->region);
     if (away_ns) {
         log_notice("took over from the program before this one: clients were paused for %ld ms", (long)(away_ns / 1000000));
         deaths_watch_master(s->heritage);

@@ -67,7 +67,7 @@ prefetch_block(const struct shm_region *r, shm_off off)
     if (off < r->header->off_extents || off >= r->bytes)
         return;
     unsigned class = shm_span_word_class(atomic_load_explicit(&r->span_words[shm_span_of(r, off)], memory_order_relaxed));
-    size_t bytes = class < SHM_CLASS_TABLE ? shm_class_size(class) : 1;
+    size_t bytes = class < SHM_CLASS_TABLE ? shm_class_size(class) : BLOCK_BYTES; /* mixed: its size would cost a cache miss */
     const char *first = r->base + off, *last = first + (bytes < BLOCK_BYTES ? bytes : BLOCK_BYTES) - 1;
     __builtin_prefetch(first);
     if (bytes <= 128)

@@ -4,6 +4,7 @@
  * the first zero bit from the hint on. A span that fills up leaves the list; one that gets room again joins it at
  * the front (behind the first one, if it is to be vacated); one that becomes empty while the class has other room goes back to the pool. As the class's only room it stays, until
  * the housekeeper takes it: a growing hash passes through a dozen classes, and would claim a span for each of its steps.
+ * A class without room may use a mixed span instead of claiming its own (shm_mixed.h).
  *
  * Process: all that change the region. Locks: the shard's. Crash: class T, undone with the transaction; claimed spans
  * are swept. Fails: tx->want.
@@ -12,19 +13,20 @@
 
 #include <stdlib.h>
 
+#include "lib/base/apart.h"
 #include "lib/base/large.h"
 #include "shm/shm_account.h"
 #include "shm/shm_headroom.h"
 #include "shm/shm_hollow.h"
 #include "shm/shm_lock.h"
-#include "shm/shm_span.h"
+#include "shm/shm_mixed.h"
+#include "shm/shm_span_list.h"
 #include "shm/shm_supply.h"
 
 #define CACHE_LINE 64u
 #define PREFETCH_BYTES 256u
 #define NEAR_PART 8u    /* an entry may lie in a block larger by this part than its class's */
 #define DENSER_PART 4u  /* the same when it is moved */
-#define SQUEEZE_PART 1u /* and when a loader or replica is short of spans */
 #define FRESH_FROM_BYTES (4 * (int64_t)SHM_SPAN_BYTES)
 #define DENSER_SPANS 4u /* looked at for each class */
 
@@ -77,45 +79,10 @@ shm_alloc_release_claims(struct shm_tx *tx, size_t keep)
     }
 }
 
-/* ---- lists of spans with room -------------------------------------------------------------------------- */
-
-static struct shm_span_meta_sh *
-meta_of(const struct shm_tx *tx, uint32_t number)
-{
-    xassert(number > 0 && number <= tx->region->header->spans);
-    return &tx->region->span_metas[number - 1];
-}
-
 static bool
 is_to_vacate(const struct shm_tx *tx, uint32_t number)
 {
     return shm_span_is_to_vacate(tx->region, number - 1);
-}
-
-static bool
-list_push(struct shm_tx *tx, struct shm_shard_sh *s, unsigned class, uint32_t number)
-{
-    struct shm_span_meta_sh *m = meta_of(tx, number);
-    uint32_t prev = is_to_vacate(tx, number) ? s->room[class] : 0;
-    uint32_t *from = prev ? &meta_of(tx, prev)->next : &s->room[class], next = *from;
-    if (!shm_tx_set32(tx, &m->next, next) || !shm_tx_set32(tx, &m->prev, prev) || !shm_tx_set32(tx, &m->listed, 1))
-        return false;
-    if (next && !shm_tx_set32(tx, &meta_of(tx, next)->prev, number))
-        return false;
-    return shm_tx_set32(tx, from, number);
-}
-
-static bool
-list_remove(struct shm_tx *tx, struct shm_shard_sh *s, unsigned class, uint32_t number)
-{
-    struct shm_span_meta_sh *m = meta_of(tx, number);
-    xassert(m->listed);
-    uint32_t *from = m->prev ? &meta_of(tx, m->prev)->next : &s->room[class];
-    if (!shm_tx_set32(tx, from, m->next))
-        return false;
-    if (m->next && !shm_tx_set32(tx, &meta_of(tx, m->next)->prev, m->prev))
-        return false;
-    return shm_tx_set32(tx, &m->listed, 0);
 }
 
 /* ---- a fresh span ----------------------------------------------------------------------------------------- */
@@ -128,6 +95,7 @@ meta_init(struct shm_span_meta_sh *m, unsigned shard, unsigned class)
     m->blocks = shm_class_blocks(class);
     m->class = class;
     m->owner = shard;
+    m->hint = class == SHM_CLASS_MIXED ? SHM_MIXED_UNITS : 0;
     for (uint32_t w = m->blocks / 64; w < 16; w++)
         m->bitmap[w] = UINT64_MAX;
     if (m->blocks % 64)
@@ -144,7 +112,7 @@ bits_from(uint32_t word, uint32_t block)
 bool
 shm_alloc_resize_span(struct shm_tx *tx, uint64_t span, uint32_t blocks)
 {
-    struct shm_span_meta_sh *m = meta_of(tx, (uint32_t)span + 1);
+    struct shm_span_meta_sh *m = shm_span_list_meta(tx, (uint32_t)span + 1);
     xassert(shm_tx_holds(tx, m->owner) && blocks > m->used && blocks <= shm_class_blocks(m->class));
     for (uint32_t w = 0; w < 16; w++) {
         uint64_t used = m->bitmap[w] & ~bits_from(w, m->blocks), bits = used | bits_from(w, blocks);
@@ -153,7 +121,7 @@ shm_alloc_resize_span(struct shm_tx *tx, uint64_t span, uint32_t blocks)
             return false;
     }
     return shm_tx_set32(tx, &m->blocks, blocks) &&
-        (m->listed || list_push(tx, &tx->region->shards[m->owner], m->class, (uint32_t)span + 1));
+        (m->listed || shm_span_list_push(tx, &tx->region->shards[m->owner].room[m->class], (uint32_t)span + 1));
 }
 
 static bool
@@ -166,7 +134,7 @@ add_span(struct shm_tx *tx, unsigned shard, unsigned class)
     if (span == UINT64_MAX || !shm_alloc_claimed(tx, span, word, (uint16_t)shard, (uint8_t)class))
         return false;
     meta_init(&r->span_metas[span], shard, class);
-    return list_push(tx, &r->shards[shard], class, (uint32_t)span + 1);
+    return shm_span_list_push(tx, &r->shards[shard].room[class], (uint32_t)span + 1);
 }
 
 /* ---- blocks -------------------------------------------------------------------------------------------------- */
@@ -185,6 +153,12 @@ take_bit(struct shm_tx *tx, struct shm_span_meta_sh *m)
     return w * 64 + bit;
 }
 
+static bool
+has_taken_much(const struct shm_tx *tx, unsigned shard)
+{
+    return shm_tx_is_long(tx) && tx->used_delta[shard] >= FRESH_FROM_BYTES;
+}
+
 /* Is a fresh span worth having although there is room in others? Where that is to be vacated; and in a transaction with a long undo
  * log, because fresh spans need no notes: so a collection of any size can be copied. But only in a shard in which it has taken much:
  * a long script that writes many small keys would leave an almost empty span for each size in each shard. */
@@ -192,19 +166,19 @@ static bool
 prefers_fresh(const struct shm_tx *tx, unsigned shard, uint32_t room)
 {
     return is_to_vacate(tx, room) ||
-        (shm_tx_is_long(tx) && tx->used_delta[shard] >= FRESH_FROM_BYTES && !shm_tx_is_fresh(tx, meta_of(tx, room)));
+        (has_taken_much(tx, shard) && !shm_tx_is_fresh(tx, shm_span_list_meta(tx, room)));
 }
 
-/* Makes sure of a span with room. */
+/* Adds a span to a class that has room, if a fresh one is preferred. */
 static bool
-find_room(struct shm_tx *tx, unsigned shard, unsigned class)
+freshen_room(struct shm_tx *tx, unsigned shard, unsigned class)
 {
     const struct shm_shard_sh *s = &tx->region->shards[shard];
-    if (s->room[class] && !prefers_fresh(tx, shard, s->room[class]))
+    if (!prefers_fresh(tx, shard, s->room[class]))
         return true;
     if (add_span(tx, shard, class))
         return true;
-    if (s->room[class] == 0 || tx->want != SHM_WANT_LIMIT)
+    if (tx->want != SHM_WANT_LIMIT)
         return false;
     tx->want = SHM_WANT_NOTHING; /* there is no more memory, but this room */
     return true;
@@ -224,7 +198,7 @@ prefetch_next(const struct shm_region *r, shm_off off, uint32_t size)
 static bool
 taken(struct shm_tx *tx, unsigned shard, struct shm_span_meta_sh *m, uint32_t number, uint32_t bytes)
 {
-    if (m->used == m->blocks && !list_remove(tx, &tx->region->shards[shard], m->class, number))
+    if (m->used == m->blocks && !shm_span_list_remove(tx, &tx->region->shards[shard].room[m->class], number))
         return false;
     tx->used_delta[shard] += bytes;
     tx->resized = true;
@@ -235,7 +209,7 @@ taken(struct shm_tx *tx, unsigned shard, struct shm_span_meta_sh *m, uint32_t nu
 static shm_off
 alloc_in(struct shm_tx *tx, unsigned shard, uint32_t number)
 {
-    struct shm_span_meta_sh *m = meta_of(tx, number);
+    struct shm_span_meta_sh *m = shm_span_list_meta(tx, number);
     xassert(m->used < m->blocks && m->owner == shard);
     uint32_t block = take_bit(tx, m), size = shm_class_size(m->class);
     if (block == UINT32_MAX || !taken(tx, shard, m, number, size))
@@ -246,11 +220,56 @@ alloc_in(struct shm_tx *tx, unsigned shard, uint32_t number)
 }
 
 shm_off
-shm_alloc_in_span(struct shm_tx *tx, uint64_t span)
+shm_alloc_in_span(struct shm_tx *tx, uint64_t span, size_t size)
 {
-    unsigned shard = meta_of(tx, (uint32_t)span + 1)->owner;
-    xassert(tx->active && shm_tx_holds(tx, shard));
-    return alloc_in(tx, shard, (uint32_t)span + 1);
+    const struct shm_span_meta_sh *m = shm_span_list_meta(tx, (uint32_t)span + 1);
+    xassert(tx->active && shm_tx_holds(tx, m->owner));
+    if (m->class != SHM_CLASS_MIXED)
+        return alloc_in(tx, m->owner, (uint32_t)span + 1);
+    tx->used_delta[m->owner] += (int64_t)size;
+    tx->resized = true;
+    return shm_mixed_take(tx, span, (uint32_t)size);
+}
+
+/* As add_span, but a failed claim leaves tx->want as it was. */
+static bool
+try_add_span(struct shm_tx *tx, unsigned shard, unsigned class)
+{
+    size_t claimed = tx->nclaims;
+    if (add_span(tx, shard, class))
+        return true;
+    if (tx->nclaims == claimed)
+        tx->want = SHM_WANT_NOTHING;
+    return false;
+}
+
+shm_off
+shm_alloc_mixed(struct shm_tx *tx, unsigned shard, size_t size)
+{
+    uint32_t number = shm_mixed_find(tx->region, shard, (uint32_t)size);
+    xassert(tx->want == SHM_WANT_NOTHING && tx->region->header->core_version >= SHM_CORE_MIXED);
+    if (number == 0 && try_add_span(tx, shard, SHM_CLASS_MIXED))
+        number = tx->region->shards[shard].room[SHM_CLASS_MIXED];
+    return number ? shm_alloc_in_span(tx, number - 1, size) : 0;
+}
+
+/* For a class without room: a gap of a mixed span, or a new span of either kind. A value that is built apart has no journal, and
+ * takes no mixed spans, because it cannot see those of its shard. */
+static APART shm_off
+alloc_without_room(struct shm_tx *tx, unsigned shard, unsigned class)
+{
+    const struct shm_region *r = tx->region;
+    const uint32_t *room = r->shards[shard].room, size = shm_class_size(class);
+    const bool may_mix = shm_mixed_takes(class) && tx->journal != NULL, is_bulk = has_taken_much(tx, shard);
+    uint32_t number = may_mix ? shm_mixed_find(r, shard, size) : 0;
+    if (number == 0) {
+        if (may_mix && !is_bulk && size < SHM_BLOCK_MAX && shm_mixed_is_due(r, shard, 0))
+            class = SHM_CLASS_MIXED;
+        number = add_span(tx, shard, class) ? room[class] : 0;
+    } else if ((is_bulk || shm_mixed_is_common(r, number - 1, size)) && try_add_span(tx, shard, class)) {
+        number = room[class];
+    }
+    return number && tx->want == SHM_WANT_NOTHING ? shm_alloc_in_span(tx, number - 1, size) : 0;
 }
 
 static shm_off
@@ -260,10 +279,12 @@ alloc_class(struct shm_tx *tx, unsigned shard, unsigned class)
     shm_region_progress(tx->region);
     if (tx->want != SHM_WANT_NOTHING) /* what failed first says what becomes of the transaction */
         return 0;
-    if (!find_room(tx, shard, class))
+    if (__builtin_expect(tx->region->shards[shard].room[class] == 0, 0))
+        return alloc_without_room(tx, shard, class);
+    if (!freshen_room(tx, shard, class))
         return 0;
     uint32_t number = tx->region->shards[shard].room[class];
-    xassert(meta_of(tx, number)->class == class);
+    xassert(shm_span_list_meta(tx, number)->class == class);
     return alloc_in(tx, shard, number);
 }
 
@@ -286,22 +307,6 @@ last_near(unsigned class, unsigned part)
     return class;
 }
 
-/* A full server has filled the last span of each class, and a copy of its data spreads otherwise over the shards. So the copy uses up
- * the last span of a larger class. Where a class has more room than that, compaction wastes less. If no span may be claimed,
- * any larger block is better than none. */
-static unsigned
-squeezed_class(const struct shm_tx *tx, const uint32_t *room, unsigned class)
-{
-    for (unsigned other = class, last = last_near(class, SQUEEZE_PART); other <= last; other++)
-        if (room[other] && meta_of(tx, room[other])->next == 0)
-            return other;
-    if (!shm_headroom_may_claim(tx))
-        for (unsigned other = class; other < SHM_CLASS_KEEP; other++)
-            if (room[other])
-                return other;
-    return class;
-}
-
 /* A shard has a span for each size of its entries, filled half on average: where there are many sizes and few entries, that is more
  * than what lies in them. So before a class claims another span, room in those of its neighbours is used up. */
 shm_off
@@ -314,8 +319,6 @@ shm_alloc_entry(struct shm_tx *tx, unsigned shard, size_t n)
         unsigned last = last_near(class, NEAR_PART);
         while (room[other] == 0 && other < last)
             other++;
-        if (room[other] == 0 && shm_headroom_must_squeeze(tx))
-            other = squeezed_class(tx, room, class);
     }
     return alloc_class(tx, shard, room[other] ? other : class);
 }
@@ -330,14 +333,16 @@ shm_off
 shm_alloc_denser(struct shm_tx *tx, unsigned shard, shm_off old, size_t n)
 {
     uint32_t own = (uint32_t)shm_span_of(tx->region, old) + 1, found = 0;
-    const struct shm_span_meta_sh *best = is_to_vacate(tx, own) ? NULL : meta_of(tx, own);
+    const struct shm_span_meta_sh *best = is_to_vacate(tx, own) ? NULL : shm_span_list_meta(tx, own);
     unsigned class = shm_class_of((uint32_t)n), last = last_near(class, DENSER_PART);
-    xassert(tx->active && shm_tx_holds(tx, shard) && meta_of(tx, own)->owner == shard);
+    xassert(tx->active && shm_tx_holds(tx, shard) && shm_span_list_meta(tx, own)->owner == shard);
+    if (best && best->class == SHM_CLASS_MIXED)
+        return 0;
     for (; class <= last && (!best || best->listed); class++) {
         uint32_t number = tx->region->shards[shard].room[class];
-        for (unsigned i = 0; i < DENSER_SPANS && number; i++, number = meta_of(tx, number)->next)
-            if (!is_to_vacate(tx, number) && (!best || is_denser(meta_of(tx, number), best))) {
-                best = meta_of(tx, number);
+        for (unsigned i = 0; i < DENSER_SPANS && number; i++, number = shm_span_list_meta(tx, number)->next)
+            if (!is_to_vacate(tx, number) && (!best || is_denser(shm_span_list_meta(tx, number), best))) {
+                best = shm_span_list_meta(tx, number);
                 found = number;
             }
     }
@@ -397,7 +402,7 @@ static shm_off
 run_of_class(struct shm_tx *tx, unsigned shard, unsigned class, uint32_t bytes)
 {
     uint32_t number = tx->region->shards[shard].room[class], size = shm_class_size(class), n = (bytes + size - 1) / size;
-    struct shm_span_meta_sh *m = number ? meta_of(tx, number) : NULL;
+    struct shm_span_meta_sh *m = number ? shm_span_list_meta(tx, number) : NULL;
     if (!m || m->used == 0 || n * size > 2 * bytes || is_to_vacate(tx, number))
         return 0;
     uint32_t first = find_run(m, n);
@@ -444,7 +449,8 @@ shm_tx_free(struct shm_tx *tx, shm_off block)
 size_t
 shm_block_size(const struct shm_region *r, shm_off block)
 {
-    return shm_class_size(shm_span_word_class(atomic_load_explicit(&r->span_words[shm_span_of(r, block)], memory_order_relaxed)));
+    unsigned class = shm_span_word_class(atomic_load_explicit(&r->span_words[shm_span_of(r, block)], memory_order_relaxed));
+    return class == SHM_CLASS_MIXED ? shm_mixed_size(r, block) : shm_class_size(class);
 }
 
 size_t
@@ -460,7 +466,7 @@ shm_class_size_for(size_t n)
 static bool
 is_kept(const struct shm_shard_sh *s, uint64_t span, const struct shm_span_meta_sh *m)
 {
-    return m->class < SHM_CLASS_KEEP && s->room[m->class] == span + 1 && m->next == 0;
+    return (m->class < SHM_CLASS_KEEP || m->class == SHM_CLASS_MIXED) && s->room[m->class] == span + 1 && m->next == 0;
 }
 
 /* Gives a span with no block in use back to the pool. */
@@ -473,7 +479,7 @@ give_back(struct shm_tx *tx, struct shm_shard_sh *s, uint64_t span, struct shm_s
     void *emptied = tx->emptied;
     bool ok = grow(tx, &emptied, tx->nemptied, &tx->emptied_cap, sizeof *tx->emptied);
     tx->emptied = emptied;
-    if (!ok || !list_remove(tx, s, m->class, (uint32_t)span + 1))
+    if (!ok || !shm_span_list_remove(tx, &s->room[m->class], (uint32_t)span + 1))
         return false;
     tx->emptied[tx->nemptied++] = span;
     if (!shm_span_needs_quarantine(tx->region, span, word))
@@ -488,9 +494,24 @@ give_back(struct shm_tx *tx, struct shm_shard_sh *s, uint64_t span, struct shm_s
 bool
 shm_alloc_give_span(struct shm_tx *tx, uint64_t span)
 {
-    struct shm_span_meta_sh *m = meta_of(tx, (uint32_t)span + 1);
+    struct shm_span_meta_sh *m = shm_span_list_meta(tx, (uint32_t)span + 1);
     xassert(tx->active && shm_tx_holds(tx, m->owner) && m->used == 0);
     return give_back(tx, &tx->region->shards[m->owner], span, m);
+}
+
+/* Frees a block in a span of its own class, and returns its size. 0: tx->want. */
+static uint32_t
+clear_bit(struct shm_tx *tx, uint64_t span, shm_off block)
+{
+    struct shm_region *r = tx->region;
+    struct shm_span_meta_sh *m = &r->span_metas[span];
+    uint32_t size = shm_class_size(m->class), at = (uint32_t)((block - shm_span_off(r, span)) / size);
+    xassert(shm_span_off(r, span) + (shm_off)at * size == block && m->bitmap[at / 64] >> (at % 64) & 1);
+    if (!shm_tx_set64(tx, &m->bitmap[at / 64], m->bitmap[at / 64] & ~(1ull << (at % 64))) ||
+        !shm_tx_set32(tx, &m->used, m->used - 1))
+        return 0;
+    m->hint = at / 64;
+    return m->listed || shm_span_list_push(tx, &r->shards[m->owner].room[m->class], (uint32_t)span + 1) ? size : 0;
 }
 
 static bool
@@ -499,19 +520,14 @@ free_block(struct shm_tx *tx, shm_off block)
     struct shm_region *r = tx->region;
     uint64_t span = shm_span_of(r, block);
     struct shm_span_meta_sh *m = &r->span_metas[span];
-    uint32_t size = shm_class_size(m->class), at = (uint32_t)((block - shm_span_off(r, span)) / size);
     struct shm_shard_sh *s = &r->shards[m->owner];
     xassert(m->owner <= shm_region_common(r) && shm_tx_holds(tx, m->owner));
-    xassert(shm_span_off(r, span) + (shm_off)at * size == block && m->bitmap[at / 64] >> (at % 64) & 1);
-    if (!shm_tx_set64(tx, &m->bitmap[at / 64], m->bitmap[at / 64] & ~(1ull << (at % 64))) ||
-        !shm_tx_set32(tx, &m->used, m->used - 1))
+    uint32_t size = m->class == SHM_CLASS_MIXED ? shm_mixed_free(tx, block) : clear_bit(tx, span, block);
+    if (size == 0)
         return false;
     shm_region_progress(r); /* a transaction may free millions, one after the other */
-    m->hint = at / 64;
     tx->used_delta[m->owner] -= size;
     tx->resized = true;
-    if (!m->listed && !list_push(tx, s, m->class, (uint32_t)span + 1))
-        return false;
     return m->used > 0 || is_kept(s, span, m) || give_back(tx, s, span, m);
 }
 
@@ -529,7 +545,7 @@ spare_of(const struct shm_region *r, unsigned shard, unsigned class)
 bool
 shm_alloc_has_spare(const struct shm_region *r, unsigned shard)
 {
-    for (unsigned class = 0; class < SHM_CLASSES; class++)
+    for (unsigned class = 0; class <= SHM_CLASS_MIXED; class++)
         if (spare_of(r, shard, class))
             return true;
     return false;
@@ -539,9 +555,9 @@ bool
 shm_alloc_give_spare(struct shm_tx *tx, unsigned shard)
 {
     xassert(tx->active && shm_tx_holds(tx, shard));
-    for (unsigned class = 0; class < SHM_CLASSES; class++) {
+    for (unsigned class = 0; class <= SHM_CLASS_MIXED; class++) {
         uint32_t number = spare_of(tx->region, shard, class);
-        if (number && !give_back(tx, &tx->region->shards[shard], number - 1, meta_of(tx, number)))
+        if (number && !give_back(tx, &tx->region->shards[shard], number - 1, shm_span_list_meta(tx, number)))
             return false;
     }
     return true;
@@ -629,8 +645,8 @@ shm_alloc_adopt(struct shm_tx *tx, struct shm_tx *from, unsigned shard)
     tx->resized = true;
     for (unsigned class = 0; class < SHM_CLASSES; class++)
         for (uint32_t number = from->region->shards[shard].room[class], next; number; number = next) {
-            next = meta_of(tx, number)->next;
-            if (meta_of(tx, number)->used > 0 && !list_push(tx, &tx->region->shards[shard], class, number))
+            next = shm_span_list_meta(tx, number)->next;
+            if (shm_span_list_meta(tx, number)->used > 0 && !shm_span_list_push(tx, &tx->region->shards[shard].room[class], number))
                 return false;
         }
     return true;

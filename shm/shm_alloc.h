@@ -37,8 +37,10 @@ shm_off shm_alloc_entry(struct shm_tx *tx, unsigned shard, size_t n);
 /* A block of at least n bytes for the entry that lies in `old`, in a span that is filled better than its own: what is moved so leaves
  * sparse spans empty, and is never moved back. If its own span is to be vacated, in any other. 0 with tx->want NOTHING: there is none. */
 shm_off shm_alloc_denser(struct shm_tx *tx, unsigned shard, shm_off old, size_t n);
-/* A block of this span of a locked shard, which has room. 0: tx->want. */
-shm_off shm_alloc_in_span(struct shm_tx *tx, uint64_t span);
+/* A block of this span of a locked shard, which has room for it; `size` is its class's. 0: tx->want. */
+shm_off shm_alloc_in_span(struct shm_tx *tx, uint64_t span, size_t size);
+/* The same in any mixed span of the shard, or a new one. 0 with tx->want NOTHING: no span is to be had. */
+shm_off shm_alloc_mixed(struct shm_tx *tx, unsigned shard, size_t size);
 /* Gives back an empty span of a locked shard. False: tx->want. */
 bool shm_alloc_give_span(struct shm_tx *tx, uint64_t span);
 /* Clears the bits of the freed blocks, lists spans that became empty, adds up used_bytes. False: tx->want. */

@@ -16,6 +16,7 @@
 #include "shm/shm_cut_abort.h"
 #include "shm/shm_heads.h"
 #include "shm/shm_keep.h"
+#include "shm/shm_mixed.h"
 #include "shm/shm_observe.h"
 #include "shm/shm_search.h"
 #include "shm/shm_table.h"
@@ -68,7 +69,7 @@ is_own_span(const struct walk *w, uint64_t span)
 {
     uint64_t word = atomic_load(&w->r->span_words[span]);
     const struct shm_span_meta_sh *m = &w->r->span_metas[span];
-    return shm_span_word_state(word) == SHM_SPAN_USED && shm_span_word_owner(word) == w->shard && m->class < SHM_CLASSES &&
+    return shm_span_word_state(word) == SHM_SPAN_USED && shm_span_word_owner(word) == w->shard && m->class <= SHM_CLASS_MIXED &&
         shm_span_word_class(word) == m->class;
 }
 
@@ -91,11 +92,18 @@ reach(struct walk *w, shm_off off, const char *what)
     uint32_t size = shm_class_size(m->class), at = (uint32_t)((off - shm_span_off(r, span)) / size);
     uint64_t bit = 1ull << (at % 64), unseen = 0, *seen = w->seen ? &w->seen[span].blocks[at / 64] : &unseen;
     bool used = at < SHM_SPAN_BYTES / size && (m->bitmap[at / 64] & bit), before = *seen & bit;
-    if (shm_span_off(r, span) + (shm_off)at * size != off || !used || before) {
+    bool begins = m->class == SHM_CLASS_MIXED ? shm_mixed_is_block(r, off) : shm_span_off(r, span) + (shm_off)at * size == off;
+    if (!begins || !used || before) {
         fault(w, "shard %u: %s at %lx: %s", w->shard, what, (unsigned long)off, before ? "reached twice" : "not a block in use");
         return NULL;
     }
     *seen |= bit;
+    if (m->class == SHM_CLASS_MIXED) {
+        size = shm_mixed_size(r, off);
+        uint32_t last = at + shm_mixed_units(size) - 1;
+        if (w->seen)
+            w->seen[span].blocks[last / 64] |= 1ull << (last % 64);
+    }
     w->bytes += size;
     w->of_account[w->account] += size;
     w->result->blocks++;
@@ -105,7 +113,7 @@ reach(struct walk *w, shm_off off, const char *what)
 static size_t
 room_of(const struct walk *w, shm_off off)
 {
-    return shm_class_size(w->r->span_metas[shm_span_of(w->r, off)].class);
+    return shm_block_size(w->r, off);
 }
 
 /* The same for what is so many bytes long. */
@@ -220,7 +228,7 @@ was_reached(void *arg, shm_off off)
     if (off % 8 || off < w->r->header->off_extents || shm_span_of(w->r, off) >= w->spans || !is_own_span(w, shm_span_of(w->r, off)))
         return false;
     uint64_t span = shm_span_of(w->r, off);
-    size_t at = (off - shm_span_off(w->r, span)) / room_of(w, off);
+    size_t at = (off - shm_span_off(w->r, span)) / shm_class_size(w->r->span_metas[span].class);
     return w->seen[span].blocks[at / 64] >> (at % 64) & 1;
 }
 
@@ -548,14 +556,23 @@ check_reclaim(struct walk *w)
     }
 }
 
+/* The list on which a mixed span belongs; NULL: none. */
+static const uint32_t *
+mixed_head_for(const struct walk *w, const struct shm_span_meta_sh *m)
+{
+    unsigned list = shm_mixed_list_of(m->hint);
+    return list < SHM_MIXED_LISTS ? shm_mixed_head(&w->r->shards[w->shard], list) : NULL;
+}
+
 /* A class's list of spans with room. It ends: a span that was met before has another one in front of it. */
 static void
-check_room(struct walk *w, unsigned class)
+check_room(struct walk *w, unsigned class, const uint32_t *head)
 {
     uint32_t before = 0, next;
-    for (uint32_t number = w->r->shards[w->shard].room[class]; number; before = number, number = next) {
+    for (uint32_t number = *head; number; before = number, number = next) {
         const struct shm_span_meta_sh *m = &w->r->span_metas[number - 1];
-        if (number > w->spans || !is_own_span(w, number - 1) || m->class != class || !m->listed || m->prev != before) {
+        if (number > w->spans || !is_own_span(w, number - 1) || m->class != class || !m->listed || m->prev != before ||
+            (class == SHM_CLASS_MIXED && mixed_head_for(w, m) != head)) {
             fault(w, "shard %u: the list of spans with room for class %u is broken after span %ld", w->shard, class, (long)before - 1);
             return;
         }
@@ -677,7 +694,9 @@ check_shard(struct walk *w, unsigned shard)
     if (w->kept != w->keeps)
         fault(w, "shard %u: %lu roots have a snapshot record, %lu records have a root", shard, (unsigned long)w->kept, (unsigned long)w->keeps);
     for (unsigned class = 0; class < SHM_CLASSES; class++)
-        check_room(w, class);
+        check_room(w, class, &s->room[class]);
+    for (unsigned list = 0; list < SHM_MIXED_LISTS; list++)
+        check_room(w, SHM_CLASS_MIXED, shm_mixed_head(s, list));
     if (w->bytes != s->used_bytes)
         fault(w, "shard %u: used_bytes is %lu, its blocks are %lu", shard, (unsigned long)s->used_bytes, (unsigned long)w->bytes);
     check_accounts(w);
@@ -708,14 +727,17 @@ static void
 check_span(struct walk *w, uint64_t span, unsigned shard)
 {
     const struct shm_span_meta_sh *m = &w->r->span_metas[span];
+    bool mixed = m->class == SHM_CLASS_MIXED;
     w->shard = shard;
-    if (!is_own_span(w, span) || m->owner != shard || m->blocks == 0 || m->blocks > shm_class_blocks(m->class) || m->hint >= 16) {
+    if (!is_own_span(w, span) || m->owner != shard || m->blocks == 0 || m->blocks > shm_class_blocks(m->class) ||
+        (mixed ? !shm_mixed_is_sound(m) || w->r->header->core_version < SHM_CORE_MIXED : m->hint >= 16)) {
         fault(w, "shard %u: the metadata of span %lu is damaged: class %u, owner %u, %u blocks, hint %u", shard, (unsigned long)span, m->class, m->owner,
             m->blocks, m->hint);
         return;
     }
     unsigned used = compare_bits(w, span, m);
-    if (used != m->used || (used < m->blocks) != w->seen[span].listed || w->seen[span].listed != (m->listed != 0))
+    bool has_room = mixed ? mixed_head_for(w, m) != NULL : used < m->blocks;
+    if ((!mixed && used != m->used) || has_room != w->seen[span].listed || w->seen[span].listed != (m->listed != 0))
         fault(w, "shard %u: span %lu says %u used, has %u (says listed %u, is %u)", shard, (unsigned long)span, m->used, used, m->listed,
             w->seen[span].listed);
 }

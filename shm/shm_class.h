@@ -5,6 +5,7 @@
  *  73 .. 98   span / k for k = 29..4 up to 8192, rounded down to 16
  *  99         256, for what a snapshot keeps lists in (shm_keep.h): apart, so that its spans are free again when it ends
  * 100 .. 107  segments of the index (type-stable memory, 64-byte lines): 128, 256 .. 4096
+ * 108         no size: the class of mixed spans (shm_mixed.h), whose units count as blocks of 32
  */
 #ifndef KVSTASH_SHM_CLASS_H
 #define KVSTASH_SHM_CLASS_H
@@ -17,10 +18,11 @@
 #define SHM_CLASS_KEEP 99u
 #define SHM_CLASS_TABLE 100u
 #define SHM_CLASSES 108u
+#define SHM_CLASS_MIXED SHM_CLASSES
 #define SHM_CLASS_K_MAX 29u
 #define SHM_KEEP_BYTES 256u
 
-_Static_assert(SHM_CLASSES <= SHM_CLASSES_MAX, "room lists");
+_Static_assert(SHM_CLASS_MIXED < SHM_CLASSES_MAX, "room lists");
 
 static inline unsigned
 shm_class_of(uint32_t n)
@@ -47,7 +49,7 @@ shm_class_of_table(uint32_t n)
 static inline uint32_t
 shm_class_size(unsigned class)
 {
-    static const uint16_t table[] = {128, 256, 512, 1024, 1536, 2048, 3072, 4096};
+    static const uint16_t table[] = {128, 256, 512, 1024, 1536, 2048, 3072, 4096, SHM_BLOCK_MIN};
     if (class < SHM_CLASS_FINE)
         return (class + 4) * 8;
     if (class < SHM_CLASS_STEP16)
@@ -56,7 +58,7 @@ shm_class_size(unsigned class)
         return SHM_SPAN_BYTES / (SHM_CLASS_K_MAX - (class - SHM_CLASS_STEP16)) & ~15u;
     if (class == SHM_CLASS_KEEP)
         return SHM_KEEP_BYTES;
-    xassert(class < SHM_CLASSES);
+    xassert(class <= SHM_CLASS_MIXED);
     return table[class - SHM_CLASS_TABLE];
 }
 

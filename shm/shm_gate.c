@@ -8,6 +8,7 @@
 #include <time.h>
 
 #include "lib/base/apart.h"
+#include "shm/shm_headroom.h"
 #include "shm/shm_lock.h"
 
 #define WAIT_NS 100000
@@ -51,6 +52,8 @@ shm_gate_load(struct shm_region *r)
 void
 shm_gate_open(struct shm_region *r)
 {
+    if (atomic_load(&r->header->state) == SHM_REGION_LOADING)
+        shm_headroom_promise(r, shm_region_used(r));
     for (unsigned id = 0; id < r->nshards; id++) /* without the locks: who takes one now leaves the sequence alone */
         raise_sequence(r, id);
     atomic_store(&r->header->state, SHM_REGION_READY);

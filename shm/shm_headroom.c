@@ -47,6 +47,28 @@ shm_headroom_admits(const struct shm_region *r, enum shm_rank rank)
     return shm_span_has_more_than(r, shm_headroom_floor(r, rank));
 }
 
+/* As shm_search_count, whose module builds on the allocator. */
+static bool
+has_indexes(const struct shm_region *r)
+{
+    return __atomic_load_n(&r->shards[0].search_indexes, __ATOMIC_RELAXED) > 0;
+}
+
+void
+shm_headroom_promise(struct shm_region *r, uint64_t bytes)
+{
+    if (!has_indexes(r))
+        bytes = 0;
+    atomic_store(&r->header->promised_spans, (bytes + SHM_SPAN_BYTES - 1) / SHM_SPAN_BYTES);
+}
+
+uint64_t
+shm_headroom_promised(const struct shm_region *r)
+{
+    const uint64_t spans = atomic_load(&r->header->promised_spans);
+    return spans > 0 && has_indexes(r) ? spans : 0;
+}
+
 static bool
 is_loading(const struct shm_tx *tx)
 {
@@ -58,13 +80,7 @@ shm_headroom_may_claim(const struct shm_tx *tx)
 {
     if (is_loading(tx) || (tx->urgent && own_rank == SHM_RANK_SERVER))
         return true;
-    return shm_headroom_admits(tx->region, tx->urgent ? SHM_RANK_SERVER : own_rank);
-}
-
-bool
-shm_headroom_must_squeeze(const struct shm_tx *tx)
-{
-    const struct shm_region *r = tx->region;
-    return (is_loading(tx) || own_rank == SHM_RANK_SERVER || own_rank == SHM_RANK_INDEX) &&
-        !shm_headroom_admits(r, SHM_RANK_CLIENT);
+    const enum shm_rank rank = tx->urgent ? SHM_RANK_SERVER : own_rank;
+    const uint64_t promised = rank == SHM_RANK_CLIENT ? shm_headroom_promised(tx->region) : 0;
+    return shm_span_has_more_than(tx->region, shm_headroom_floor(tx->region, rank) + promised);
 }

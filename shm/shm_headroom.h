@@ -34,9 +34,13 @@ uint64_t shm_headroom_floor(const struct shm_region *r, enum shm_rank rank);
 /* Are more spans free than that? */
 bool shm_headroom_admits(const struct shm_region *r, enum shm_rank rank);
 
+/* Files hold no search indexes, so after a load clients also leave the room that these will need.
+ * The load promises as much as all data take; the indexer corrects that, and ends it with 0. */
+void shm_headroom_promise(struct shm_region *r, uint64_t bytes);
+/* In spans. */
+uint64_t shm_headroom_promised(const struct shm_region *r);
+
 /* May the transaction claim a span for data? */
 bool shm_headroom_may_claim(const struct shm_tx *tx);
-/* Does it store data that were accepted earlier, in a region that is full for clients? */
-bool shm_headroom_must_squeeze(const struct shm_tx *tx);
 
 #endif

@@ -1,7 +1,7 @@
 /* shm_heads.c - see shm_heads.h. */
 #include "shm/shm_heads.h"
 
-#include "shm/shm_class.h"
+#include "shm/shm_mixed.h"
 
 /* Is it the offset of something in a span of this shard, and does it begin with one of these? 0 is
  * nothing. */
@@ -41,6 +41,8 @@ shm_heads_check(const struct shm_region *r, unsigned shard)
     ok = ok && is_head(r, shard, s->keeps, SHM_KEEP_MAGIC, SHM_KEEP_MAGIC);
     for (unsigned class = 0; class < SHM_CLASSES && ok; class ++)
         ok = is_room_list(r, shard, class, s->room[class]);
+    for (unsigned list = 0; list < SHM_MIXED_LISTS && ok; list++)
+        ok = is_room_list(r, shard, SHM_CLASS_MIXED, *shm_mixed_head(&r->shards[shard], list));
     for (unsigned db = 0; db < shm_region_trees(r, shard) && ok; db++) {
         uint64_t root = shm_region_dbroot(r, shard, db)->tree.root;
         bool segment = shm_table_is_segment(root);

@@ -37,9 +37,11 @@ _Static_assert(SHM_MUTEX_MORE <= 1, "what lies behind a mutex can make way for o
 #define SHM_MAGIC 0x486174735F56784BULL /* "KxV_staH" */
 /* "KxVCstaH": keys have the positions of a cluster (shm_table.h). A program that knows no cluster, and would not find them, takes it for no region. */
 #define SHM_MAGIC_CLUSTER 0x486174734356784BULL
-#define SHM_CORE_VERSION 13u            /* format of the durable part: class T and O structures */
+#define SHM_CORE_VERSION 14u            /* format of the durable part: class T and O structures */
 #define SHM_CORE_COMMON 10u             /* since then there is a common shard, and the tree of functions */
 #define SHM_CORE_PAGES 11u              /* since then the shared page may lie in another place (shm_page.h) */
+#define SHM_CORE_CONVERTED 13u          /* a start converts to this; later formats only allow more (shm_upgrade.h) */
+#define SHM_CORE_MIXED 14u              /* since then there are mixed spans (shm_mixed.h) */
 #define SHM_CORE_OLDEST 9u              /* of those that a start makes one of this version (shm_upgrade.h) */
 #ifdef __aarch64__
 #define SHM_BASE_ADDRESS 0x2000000000UL /* some kernels give a process 39 bits of addresses */
@@ -114,7 +116,7 @@ struct shm_span_meta_sh {
     uint32_t listed;     /* 1 if on that list */
     uint32_t class;      /* repeats the span word's, for the check */
     uint32_t owner;      /* likewise */
-    uint32_t hint;       /* bitmap word at which to look first */
+    uint32_t hint;       /* bitmap word at which to look first. For mixed spans see shm_mixed.h */
     uint64_t unused[4];
     uint64_t bitmap[16]; /* bit set = block in use */
 };
@@ -217,7 +219,7 @@ struct shm_shard_sh {
     uint64_t series_labels; /* the index of the labels of time series */
     uint64_t search;        /* what search keeps in this shard */
     uint64_t search_indexes; /* in search's home shard: how many there are; INFO reads it without the lock */
-    uint64_t unused[4];
+    uint32_t mixed[8];       /* further lists of mixed spans (shm_mixed.h); zeros before format 14 */
 };
 _Static_assert(sizeof(struct shm_shard_sh) == 9 * 64, "every format has shards of this size");
 
@@ -487,6 +489,8 @@ struct shm_header_sh {
                                          * the audit, or is free since the last one */
     struct shm_refusals_sh refusals[SHM_REFUSALS_MAX]; /* C: counted up, never undone */
     _Atomic uint32_t huge_refused; /* S: the extent that was committed last got small pages, although page_kind asks for huge ones */
+    _Atomic uint32_t open_classes; /* C: classes with room that a shard may have before it mixes (shm_mixed.h); 0: all */
+    _Atomic uint64_t promised_spans; /* C: kept free for search indexes that are being rebuilt (shm_headroom.h) */
 };
 _Static_assert(offsetof(struct shm_header_sh, made_bytes) == 1664 + 64 * SHM_MUTEX_MORE && sizeof(struct shm_header_sh) <= 4096,
     "members of core 9 stay where they are, and the first part begins at the next page");

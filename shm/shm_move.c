@@ -5,13 +5,17 @@
 
 #include "shm/shm_alloc.h"
 #include "shm/shm_blob.h"
+#include "shm/shm_mixed.h"
 #include "shm/shm_span.h"
 
 #define BUDGET_BYTES (64 << 10) /* of one transaction: its notes fit the journal's fixed part */
 #define BLOCK_COST 1024         /* bytes that a move counts for besides the block's own */
+#define SLIVER_UNITS 16u        /* free in a mixed span, but probably of no use */
+#define SOURCE_LOOKS 32u        /* for a gap that no mixed target has */
+#define FOLD_UNITS (SHM_MIXED_UNITS / 4 * 3)
 
 struct shm_move_span {
-    uint32_t span;
+    uint32_t span, generation;
     uint16_t used, blocks;
     uint8_t class;
 };
@@ -25,7 +29,13 @@ is_own(const struct shm_move *m, uint64_t span, unsigned *class)
         &m->tx->region->span_words[span], memory_order_relaxed);
     *class = shm_span_word_class(word);
     return shm_span_word_state(word) == SHM_SPAN_USED && shm_span_word_owner(word) == m->shard &&
-        *class < SHM_CLASSES && *class != SHM_CLASS_KEEP;
+        *class <= SHM_CLASS_MIXED && *class != SHM_CLASS_KEEP;
+}
+
+static uint32_t
+generation_of(const struct shm_region *r, uint64_t span)
+{
+    return shm_span_word_generation(atomic_load(&r->span_words[span]));
 }
 
 /* Lists the shard's spans that have room; returns how many. */
@@ -51,7 +61,8 @@ list_spans(struct shm_move *m)
                 break;
             m->spans = more;
         }
-        m->spans[n++] = (struct shm_move_span){span, used, blocks, (uint8_t) class};
+        m->spans[n++] = (struct shm_move_span){
+            span, generation_of(r, span), used, blocks, (uint8_t) class};
     }
     return n;
 }
@@ -78,17 +89,47 @@ plan_class(struct shm_move *m, uint32_t first, uint32_t n)
     const struct shm_move_span *s = m->spans;
     uint64_t free_blocks = 0;
     uint32_t end = first;
-    for (; end < n && s[end].class == s[first].class; end++)
-        free_blocks += (uint64_t)(s[end].blocks - s[end].used);
+    for (; end < n && s[end].class == s[first].class; end++) {
+        const uint32_t room = (uint32_t)(s[end].blocks - s[end].used);
+        const uint32_t slivers = s[end].class == SHM_CLASS_MIXED && s[end].used ? SLIVER_UNITS : 0;
+        free_blocks += room > slivers ? room - slivers : 0;
+    }
     uint32_t source = end;
     while (source > first && free_blocks >= s[source - 1].blocks) {
         free_blocks -= s[--source].blocks;
         flip_source(m, s[source].span);
     }
-    m->classes[s[first].class] = (struct shm_move_class){first, source, end};
+    m->classes[s[first].class] = (struct shm_move_class){first, source, end, false};
     m->sources += end - source;
     m->sources += m->merges && source == first + 1 && s[first].used <= s[first].blocks / 2;
     return end;
+}
+
+/* The units that folding a class would free; 0: it is not to be folded. */
+static uint32_t
+fold_gain(const struct shm_move *m, unsigned class)
+{
+    const struct shm_move_class *c = &m->classes[class];
+    if (!shm_mixed_takes(class) || c->end != c->target + 1 || c->source != c->end)
+        return 0;
+    const uint32_t units = m->spans[c->target].used * shm_mixed_units(shm_class_size(class));
+    return units <= FOLD_UNITS ? SHM_MIXED_UNITS - units : 0;
+}
+
+static void
+plan_folds(struct shm_move *m)
+{
+    uint32_t gain = 0;
+    for (unsigned i = 0; i < SHM_CLASS_KEEP; i++)
+        gain += fold_gain(m, i);
+    if (gain < 2 * SHM_MIXED_UNITS) /* the classes in use would open as much again */
+        return;
+    m->sources += gain / SHM_MIXED_UNITS;
+    for (unsigned i = 0; i < SHM_CLASS_KEEP; i++) {
+        m->classes[i].folds = fold_gain(m, i) > 0;
+        if (m->classes[i].folds)
+            flip_source(m, m->spans[--m->classes[i].source].span);
+    }
 }
 
 void
@@ -98,6 +139,9 @@ shm_move_open(struct shm_move *m, struct shm_tx *tx, unsigned shard, bool merges
     *m = (struct shm_move){.tx = tx, .shard = shard, .merges = merges, .vacates = !tx->bare};
     shm_region_progress(tx->region);
     const uint32_t n = list_spans(m);
+    const uint64_t held = m->shard_spans * SHM_SPAN_BYTES;
+    const uint64_t used = *(const volatile uint64_t *)&tx->region->shards[shard].used_bytes;
+    m->idle_bytes = held > used ? held - used : 0;
     if (n == 0)
         return;
     m->is_source = calloc(m->tx->region->header->spans / 64 + 1, sizeof *m->is_source);
@@ -106,6 +150,18 @@ shm_move_open(struct shm_move *m, struct shm_tx *tx, unsigned shard, bool merges
     qsort(m->spans, n, sizeof *m->spans, compare_spans);
     for (uint32_t first = 0; first < n;)
         first = plan_class(m, first, n);
+    m->planned = n;
+    if (shm_mixed_is_due(tx->region, shard, 1))
+        plan_folds(m);
+}
+
+uint64_t
+shm_move_emptied(const struct shm_move *m)
+{
+    uint64_t n = 0;
+    for (uint32_t i = 0; i < m->planned; i++)
+        n += generation_of(m->tx->region, m->spans[i].span) != m->spans[i].generation;
+    return n;
 }
 
 void
@@ -113,6 +169,7 @@ shm_move_close(struct shm_move *m)
 {
     free(m->spans);
     free(m->is_source);
+    m->planned = 0;
     m->spans = NULL;
     m->is_source = NULL;
 }
@@ -137,7 +194,7 @@ shm_move_begin(struct shm_move *m)
 {
     xassert(m->tx->active && shm_tx_holds(m->tx, m->shard));
     m->budget = BUDGET_BYTES;
-    for (struct shm_move_class *c = m->classes; c < m->classes + SHM_CLASSES; c++) {
+    for (struct shm_move_class *c = m->classes; c <= m->classes + SHM_CLASS_MIXED; c++) {
         while (c->end > c->source && m->spans[c->end - 1].used == 0 && shm_move_may_go_on(m)) {
             const struct shm_move_span *s = &m->spans[--c->end];
             const struct shm_span_meta_sh *meta = checked_meta(m, s);
@@ -163,10 +220,47 @@ must_vacate(const struct shm_move *m, uint64_t span)
     return m->vacates && shm_span_is_to_vacate(m->tx->region, span);
 }
 
-static shm_off
-alloc_in_target(struct shm_move *m, uint64_t from)
+static bool
+has_gap(const struct shm_move *m, const struct shm_move_span *s, size_t size)
 {
+    const struct shm_span_meta_sh *meta = checked_meta(m, s);
+    return meta && meta->hint >= shm_mixed_units(size);
+}
+
+/* In the fullest target that has a gap. Otherwise in a fuller source, which becomes a target. */
+static shm_off
+alloc_in_mixed_target(struct shm_move *m, uint64_t from, size_t size)
+{
+    struct shm_move_class *c = &m->classes[SHM_CLASS_MIXED];
+    uint32_t *passed = &m->passed[shm_class_of((uint32_t)size)];
+    for (; c->target + *passed < c->source; ++*passed)
+        if (has_gap(m, &m->spans[c->target + *passed], size))
+            return shm_alloc_in_span(m->tx, m->spans[c->target + *passed].span, size);
+    for (uint32_t i = c->source; i < c->end && i < c->source + SOURCE_LOOKS; i++) {
+        const struct shm_move_span s = m->spans[i];
+        if (s.span == from)
+            break;
+        if (!has_gap(m, &s, size))
+            continue;
+        flip_source(m, s.span);
+        m->spans[i] = m->spans[c->source];
+        m->spans[c->source++] = s;
+        return shm_alloc_in_span(m->tx, s.span, size);
+    }
+    return 0;
+}
+
+/* A new place for a block of a source; 0: there is none. */
+static shm_off
+alloc_in_target(struct shm_move *m, shm_off block)
+{
+    const uint64_t from = shm_span_of(m->tx->region, block);
+    const size_t size = shm_block_size(m->tx->region, block);
     struct shm_move_class *c = &m->classes[m->tx->region->span_metas[from].class];
+    if (c->folds)
+        return shm_alloc_mixed(m->tx, m->shard, size);
+    if (c == &m->classes[SHM_CLASS_MIXED])
+        return alloc_in_mixed_target(m, from, size);
     for (; c->target < c->end; c->target++) {
         const struct shm_move_span *s = &m->spans[c->target];
         if (c->target == c->source) {
@@ -176,7 +270,7 @@ alloc_in_target(struct shm_move *m, uint64_t from)
         if (s->span == from)
             break;
         if (checked_meta(m, s))
-            return shm_alloc_in_span(m->tx, s->span);
+            return shm_alloc_in_span(m->tx, s->span, size);
     }
     return 0;
 }
@@ -209,12 +303,13 @@ relocate(struct shm_move *m, shm_off block)
 {
     const struct shm_region *r = m->tx->region;
     const uint64_t span = shm_span_of(r, block);
+    const unsigned class = r->span_metas[span].class;
     shm_off to = 0;
     if (!shm_move_may_go_on(m))
         return block;
     if (is_source(m, span))
-        to = alloc_in_target(m, span);
-    else if (must_vacate(m, span) && r->span_metas[span].class < SHM_CLASS_KEEP)
+        to = alloc_in_target(m, block);
+    else if (must_vacate(m, span) && (class < SHM_CLASS_KEEP || class == SHM_CLASS_MIXED))
         to = unless_to_vacate(m, shm_tx_alloc(m->tx, m->shard, shm_block_size(r, block)));
     if (!to)
         return block;
@@ -251,7 +346,7 @@ shm_move_entry(struct shm_move *m, struct shm_place *p, size_t bytes)
     if (!shm_move_wants_entry(m, entry) || !shm_move_may_go_on(m))
         return;
     const shm_off to = is_source(m, span)
-        ? alloc_in_target(m, span)
+        ? alloc_in_target(m, entry)
         : unless_to_vacate(m, shm_alloc_denser(m->tx, m->shard, entry, bytes));
     if (!to)
         return;
@@ -294,17 +389,20 @@ shm_move_blob(struct shm_move *m, void *descriptor)
 void
 shm_move_index(struct shm_move *m, const struct shm_tree *t, uint64_t position)
 {
-    uint64_t *words = &t->sh->root, word;
+    uint64_t *words = &t->sh->root, *ref = words, word;
     unsigned n = 1;
     if ((m->vacates || atomic_load(&t->region->header->vacate_from) == 0) &&
         !shm_table_gather(m->tx, t, position))
         return;
-    word = *words;
+    word = *ref;
     for (unsigned bits = t->skip_bits; word && !shm_table_is_segment(word); bits += SHM_NODE_BITS) {
+        if (t->region->span_metas[shm_span_of(t->region, word)].class == SHM_CLASS_MIXED)
+            word = shm_move_block(m, ref); /* shm_table_gather leaves these */
         struct shm_node_sh *node = shm_at(t->region, word);
         words = (uint64_t *)(void *)node->child;
         n = SHM_NODE_CHILDREN;
-        word = words[shm_table_child(position, bits)];
+        ref = &words[shm_table_child(position, bits)];
+        word = *ref;
     }
     const shm_off segment = shm_table_off(word), to = word ? relocate(m, segment) : 0;
     for (unsigned i = 0; i < n && to != segment; i++) /* several children may share a segment */

@@ -5,6 +5,9 @@
  * every reference (runtime/memory/gather.h), and the blocks that lie in sources move. One pass
  * empties all sources. Blocks also leave the extents that are to be vacated (shm_span.h).
  *
+ * Mixed spans (shm_mixed.h) are planned like one class, but a block may find no gap, so they can
+ * take several passes. In a shard with too many open classes, their last spans go into mixed ones.
+ *
  * The plan is private, and only a hint: each target is checked under the lock. If writers fill the
  * targets meanwhile, the fullest sources become targets.
  *
@@ -21,6 +24,7 @@ struct shm_move {
     struct shm_tx *tx;
     unsigned shard;
     uint64_t shard_spans;  /* that the shard had when the plan was made */
+    uint64_t idle_bytes;   /* in those spans */
     uint64_t sources;      /* spans that the plan may empty */
     uint64_t moved, bytes; /* blocks so far, and their size; also of aborted transactions */
     /* private */
@@ -30,12 +34,17 @@ struct shm_move {
     uint64_t *is_source;         /* a bit for each span of the region; NULL: none is */
     struct shm_move_class {
         uint32_t target, source, end; /* in `spans`: the next target, the first source */
-    } classes[SHM_CLASSES];
+        bool folds;                   /* its one span with room is emptied into mixed spans */
+    } classes[SHM_CLASS_MIXED + 1];
+    uint32_t planned;                /* length of `spans` */
+    uint32_t passed[SHM_CLASS_KEEP]; /* mixed targets that have no gap for this class */
 };
 
 /* Makes a plan, in O(spans of the region); without private memory it is empty. With `merges`,
  * entries also leave a sparse span that is alone in its class, for slightly larger blocks. */
 void shm_move_open(struct shm_move *m, struct shm_tx *tx, unsigned shard, bool merges);
+/* How many of the plan's spans have gone back to the pool by now. Needs no lock. */
+uint64_t shm_move_emptied(const struct shm_move *m);
 /* Frees the plan; the counts stay. May be repeated. */
 void shm_move_close(struct shm_move *m);
 

@@ -106,7 +106,8 @@ shm_page_renew(struct shm_region *r, uint64_t bytes, shm_page_fill_fn *fill, str
     atomic_store(&h->page_now, now + 1);
     SHM_POINT();
     /* a region of an older version has the new page from here on */
-    __atomic_store_n(&h->core_version, SHM_CORE_VERSION, __ATOMIC_SEQ_CST);
+    if (h->core_version < SHM_CORE_CONVERTED)
+        __atomic_store_n(&h->core_version, SHM_CORE_CONVERTED, __ATOMIC_SEQ_CST);
     SHM_POINT();
     fallocate(r->fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, (off_t)old.off, (off_t)old.bytes);
     shm_region_bind(r);

@@ -73,9 +73,10 @@ copy_entry(const struct attempt *a, shm_off off, void *out, size_t room)
     unsigned class = shm_span_word_class(span);
     const void *block = shm_at(r, off);
     memcpy(&head, block, sizeof head);
-    if (class >= SHM_CLASS_TABLE)
+    if (class >= SHM_CLASS_TABLE && class != SHM_CLASS_MIXED)
         return false;
-    size_t bytes = shm_entry_bytes((const struct shm_entry_sh *)(const void *)&head), limit = shm_class_size(class);
+    size_t bytes = shm_entry_bytes((const struct shm_entry_sh *)(const void *)&head);
+    size_t limit = class < SHM_CLASS_TABLE ? shm_class_size(class) : SHM_BLOCK_MAX;
     if (bytes > limit || bytes > room || (off - r->header->off_extents) % SHM_SPAN_BYTES + bytes > SHM_SPAN_BYTES)
         return false; /* a class that is another's by now must not lead behind the span: what follows may have no memory */
     bytes_copy(out, block, bytes);

@@ -227,7 +227,7 @@ shm_tx_is_long(const struct shm_tx *tx)
 
 /* ---- blocks ---- */
 
-/* A block of at least n bytes (1 .. SHM_BLOCK_MAX) of the shard, 8-byte aligned (64 from 64-byte multiples), content
+/* A block of at least n bytes (1 .. SHM_BLOCK_MAX) of the shard, 8-byte aligned (segments: 64), content
  * undefined; needs no note until the transaction ends. 0: see tx->want. `table` asks for type-stable memory that
  * readers without locks may scribble access clocks into (segments only). */
 shm_off shm_tx_alloc(struct shm_tx *tx, unsigned shard, size_t n);

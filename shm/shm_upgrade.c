@@ -8,6 +8,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "lib/base/xassert.h"
 #include "shm/shm_crash.h"
 
 /* This bit of core_version is set while the new header stands whole behind the old end, and has to be copied to the front. No
@@ -37,7 +38,7 @@ shm_upgrade_finish(int fd, struct shm_header_sh *h, uint64_t file_bytes)
 {
     struct shm_header_sh new;
     const uint32_t version = h->core_version & ~UPGRADING;
-    if (version == h->core_version || version < SHM_CORE_COMMON || version > SHM_CORE_VERSION ||
+    if (version == h->core_version || version < SHM_CORE_COMMON || version > SHM_CORE_CONVERTED ||
         h->made_bytes + HEADER_ROOM > file_bytes ||
         pread(fd, &new, sizeof new, (off_t)h->made_bytes) != (ssize_t)sizeof new)
         return; /* the version is refused then */
@@ -78,7 +79,7 @@ shm_upgrade(struct shm_region *r, uint64_t shared_bytes, shm_upgrade_fn *fill, s
 {
     struct shm_header_sh new = *r->header;
     uint32_t from = r->header->core_version;
-    new.core_version = SHM_CORE_VERSION;
+    new.core_version = SHM_CORE_CONVERTED;
     new.made_bytes = new.bytes;
     new.made_shared_bytes = new.shared_bytes;
     new.bytes = (shm_upgrade_place(&new, shared_bytes) + SHM_EXTENT_BYTES - 1) &
@@ -103,15 +104,22 @@ shm_upgrade(struct shm_region *r, uint64_t shared_bytes, shm_upgrade_fn *fill, s
     memcpy(r->base + new.made_bytes, &new, sizeof new);
     h->made_bytes = new.made_bytes; /* of no meaning to the older version */
     SHM_POINT();
-    __atomic_store_n(&h->core_version, SHM_CORE_VERSION | UPGRADING, __ATOMIC_SEQ_CST);
+    __atomic_store_n(&h->core_version, SHM_CORE_CONVERTED | UPGRADING, __ATOMIC_SEQ_CST);
     SHM_POINT();
-    new.core_version = SHM_CORE_VERSION | UPGRADING;
+    new.core_version = SHM_CORE_CONVERTED | UPGRADING;
     memcpy(h, &new, sizeof new / 2);
     SHM_POINT();
     memcpy((char *)h + sizeof new / 2, (char *)&new + sizeof new / 2, sizeof new / 2);
     SHM_POINT();
-    __atomic_store_n(&h->core_version, SHM_CORE_VERSION, __ATOMIC_SEQ_CST);
+    __atomic_store_n(&h->core_version, SHM_CORE_CONVERTED, __ATOMIC_SEQ_CST);
     SHM_POINT();
     shm_region_bind(r);
     return true;
+}
+
+void
+shm_upgrade_make_final(struct shm_region *r)
+{
+    xassert(r->header->core_version >= SHM_CORE_CONVERTED);
+    __atomic_store_n(&r->header->core_version, SHM_CORE_VERSION, __ATOMIC_SEQ_CST);
 }

@@ -4,6 +4,8 @@
  *                   libraries; a control page of another size.
  *                   Keys, values, journals and log rings are as they were.
  *   core 10 -> 11  only the control page gets another place, which shm_page.h does.
+ *   core 13 -> 14  nothing is converted. The number allows new layouts, so it rises only when no
+ *                  older program can get the region back.
  *
  * What has grown gets a new place behind the file's old end, so nothing that is referred to moves, and the time does not
  * depend on the data:
@@ -26,6 +28,8 @@ typedef void shm_upgrade_fn(const void *old, void *new, uint32_t core_version);
 
 bool shm_upgrade(
     struct shm_region *r, uint64_t shared_bytes, shm_upgrade_fn *fill, struct shm_error *e);
+/* Allows the layouts of SHM_CORE_VERSION, by one store; the server may be running. */
+void shm_upgrade_make_final(struct shm_region *r);
 /* Puts a header in place that an upgrade had finished when it died. At the attach, before the header is judged. */
 void shm_upgrade_finish(int fd, struct shm_header_sh *h, uint64_t file_bytes);
 /* The places of what has grown, for a region that was made smaller; returns where they end. */

@@ -40,6 +40,7 @@ empty_shard(struct shm_region *r, unsigned shard)
     s->search_indexes = 0;
     s->db_bytes = 0;
     memset(s->room, 0, sizeof s->room);
+    memset(s->mixed, 0, sizeof s->mixed);
     atomic_store(&r->locks[shard].state, SHM_SHARD_ON);
     atomic_store(&r->locks[shard].faults, 0);
 }

@@ -10,6 +10,7 @@
 #include "runtime/exec/multi.h"
 #include "runtime/memory/db_usage.h"
 #include "runtime/memory/evict.h"
+#include "runtime/memory/room.h"
 #include "runtime/server/check.h"
 #include "runtime/server/control.h"
 #include "runtime/server/refusals.h"
@@ -119,6 +120,10 @@ check_memory(const struct check_request *q)
     if (e->exec.busy || (!takes && !(q->row->acl & ACL_SCRIPTING)) ||
         config_number(e, PARAM_MAXMEMORY) == 0) {
         q->session->owes = 0;
+        return false;
+    }
+    if (room_holds_writes(e)) {
+        q->session->owes += q->session->owes == 0;
         return false;
     }
     uint64_t bytes = bytes_of(q->argc, q->argv);

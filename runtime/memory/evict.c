@@ -603,7 +603,7 @@ excess_and_left(const struct engine *e, uint64_t free, uint64_t *left)
     *left = UINT64_MAX;
     if (limit == 0)
         return 0;
-    used = usage_counted(e) + free;
+    used = usage_counted(e) + room_charged_bytes(e) + free;
     all = used + shm_reclaim_expected(e->region);
     *left = all < limit ? limit - all : 0;
     return used > limit ? used - limit : 0;
@@ -811,6 +811,8 @@ evict_make_room(struct engine *e, uint64_t bytes, int64_t *owed)
         owes = owes ? owes : room_to_make(e, bytes);
         worked = work_for(e, bytes <= SMALL_MAX ? (uint64_t)owes : 0, &freed);
     }
+    if (worked == WORKED_OUT && usage_counted(e) <= (uint64_t)config_number(e, PARAM_MAXMEMORY))
+        return EVICT_ENOUGH; /* no write is refused for fragmentation */
     if (worked == WORKED_OUT && reclaim_any(e)) { /* more of it than was counted */
         *owed = 1;
         return EVICT_LATER;

@@ -8,6 +8,7 @@
 #include "runtime/long/long_read.h"
 #include "runtime/value/type_hash.h"
 #include "shm/shm_account.h"
+#include "shm/shm_alloc.h"
 #include "shm/shm_records.h"
 
 #define STEP_LOOKS 64 /* buckets and leaves in one transaction */
@@ -207,6 +208,10 @@ gather_locked(struct gather *g)
 {
     struct shm_region *r = g->engine->region;
     struct step s = {.gather = g, .move = &g->move, .region = r, .looks = STEP_LOOKS};
+    if (g->at.db == r->databases) { /* or a folded class would keep its empty span, and refill it */
+        shm_alloc_give_spare(g->move.tx, g->move.shard);
+        return;
+    }
     shm_move_begin(&g->move);
     while (g->at.db < r->databases && shm_move_may_go_on(&g->move)) {
         const struct shm_tree keys = shm_tree_of_db(r, g->move.shard, g->at.db);
@@ -244,7 +249,7 @@ gather_step(struct gather *g)
     if (tx->want != SHM_WANT_NOTHING)
         shm_tx_abort(tx);
     else if (shm_tx_commit(tx))
-        return g->at.db == tx->region->databases ? GATHER_DONE : GATHER_MORE;
+        return before.db == tx->region->databases ? GATHER_DONE : GATHER_MORE;
     g->at = before;
     return tx->want == SHM_WANT_SHARD ? GATHER_DONE : GATHER_LATER;
 }

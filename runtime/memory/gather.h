@@ -1,6 +1,6 @@
 /* gather.h - compaction: a walk over one shard that empties its sparsest spans.
  *
- * A span holds blocks of one size. A server that was full of values of a thousand bytes, and lost
+ * A span is freed only as a whole. A server that was full of values of a thousand bytes, and lost
  * nine in ten, would need as many spans as before, because each still has a block in use.
  * shm_move.h decides which blocks move; this walk finds them, in the order of the index.
  *

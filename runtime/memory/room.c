@@ -19,6 +19,10 @@
 #define STREAM_PART 4u             /* of the region: keys are evicted for no longer a stream */
 #define STREAM_WAIT_NS 200000000LL /* well below a group's lease, which the stream carries */
 #define STREAM_STEP_NS 500000
+#define CHARGE_PART 8u
+#define SLOW_NS 200000000  /* an order to slow down expires */
+#define PERIOD_NS 50000000 /* slowed writes run once in this time, */
+#define WINDOW_NS 2000000  /* for so long */
 
 static struct room_sh *
 room_shared(const struct control_sh *c)
@@ -102,6 +106,37 @@ void
 room_withdraw(struct engine *e)
 {
     atomic_store(&room_shared(e->control)->wanted_spans, 0);
+}
+
+/* ---- fragmentation near maxmemory ---- */
+
+void
+room_set_pressure(struct engine *e, uint64_t charged_bytes, bool slows)
+{
+    struct room_sh *sh = room_shared(e->control);
+    atomic_store(&sh->charged_bytes, charged_bytes);
+    atomic_store(&sh->slow_until_ns, slows ? clock_ns() + SLOW_NS : 0);
+}
+
+/* The reader limits it, because maxmemory may be newer than the charge. */
+uint64_t
+room_charged_bytes(const struct engine *e)
+{
+    const uint64_t limit = (uint64_t)config_number(e, PARAM_MAXMEMORY);
+    const uint64_t ramp = limit > ROOM_SMALL_MAXMEMORY ? 2 * (limit - ROOM_SMALL_MAXMEMORY) : 0;
+    const uint64_t most = (ramp < limit ? ramp : limit) / CHARGE_PART;
+    const uint64_t bytes = atomic_load(&room_shared(e->control)->charged_bytes);
+    return bytes < most ? bytes : most;
+}
+
+bool
+room_holds_writes(const struct engine *e)
+{
+    const int64_t until_ns = atomic_load(&room_shared(e->control)->slow_until_ns);
+    if (until_ns == 0 || e->exec.applies)
+        return false;
+    const int64_t now_ns = clock_ns();
+    return now_ns < until_ns && now_ns % PERIOD_NS >= WINDOW_NS;
 }
 
 /* ---- the replication stream ---- */

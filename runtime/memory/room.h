@@ -22,6 +22,8 @@ struct room_sh {
     _Atomic int64_t exhausted_ns;     /* when the housekeeper found nothing to gain; 0: it gains */
     _Atomic uint64_t exhausted_bytes; /* that were in use then */
     _Atomic int64_t stream_cut_ns;    /* when a write stopped waiting for replicas; 0: answered */
+    _Atomic uint64_t charged_bytes;   /* by the housekeeper, see footprint.h */
+    _Atomic int64_t slow_until_ns;    /* likewise; 0: writes run freely */
 };
 
 /* Asks for room for `bytes` besides the headroom. False: the housekeeper can free nothing. */
@@ -39,6 +41,18 @@ void room_set_exhausted(struct engine *e, bool exhausted);
 bool room_is_exhausted(const struct engine *e);
 /* The bytes of all blocks in use, summed without locks. */
 uint64_t room_used_bytes(const struct shm_region *r);
+
+/* ---- fragmentation near maxmemory (footprint.h) ---- */
+
+/* Below this many bytes, the spans that shards keep open outweigh what could be gained. */
+#define ROOM_SMALL_MAXMEMORY (32u << 20)
+
+/* The housekeeper's results, at each of its turns. */
+void room_set_pressure(struct engine *e, uint64_t charged_bytes, bool slows);
+/* The bytes that eviction adds to the memory in use; at most an eighth of maxmemory. */
+uint64_t room_charged_bytes(const struct engine *e);
+/* Should a command that needs memory come again later? Never true for more than 50 ms in a row. */
+bool room_holds_writes(const struct engine *e);
 
 /* ---- the replication stream ---- */
 

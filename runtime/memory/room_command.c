@@ -125,6 +125,7 @@ has_reason_to_wait(struct cmd *c, uint64_t bytes, int64_t now_ns)
     bool waits = ask_housekeeper(c, bytes) || (e->exec.applies && waited_ns < ROOM_PATIENCE_NS);
     waits |= ask_snapshot(c, waits || e->exec.applies, waited_ns);
     waits |= room_ask_stream(e, waited_ns);
+    waits |= shm_headroom_promised(e->region) > 0 && fits_rank(e->region, SHM_RANK_CLIENT, bytes);
     if (waits && c->session->short_rounds >= QUICK_ROUNDS)
         c->session->short_rounds = QUICK_ROUNDS - 1; /* it may borrow again after the wait */
     if (waits)

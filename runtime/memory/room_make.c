@@ -169,7 +169,7 @@ compact_shard(struct room_maker *m, struct engine *e)
     if (result != GATHER_DONE && m->failures < FAILURES_MAX)
         return result == GATHER_MORE ? ROOM_WORK_NOW : ROOM_WORK_SOON;
     atomic_fetch_add_explicit(&e->control->slot[e->slot].defrag_hits, moved, memory_order_relaxed);
-    if (result == GATHER_DONE && moved > 0) {
+    if (result == GATHER_DONE && moved > 0 && shm_move_emptied(&m->walk.move) > 0) {
         m->pinned[m->shard] = 0;
         note_gain(m, e);
     } else if (result == GATHER_LATER || m->walk.incomplete) {

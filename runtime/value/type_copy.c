@@ -74,7 +74,7 @@ note_of(struct copy *c, shm_off from)
 {
     const struct shm_region *r = c->to->region;
     uint64_t span = shm_span_of(r, from);
-    size_t size = shm_block_size(r, from);
+    size_t size = shm_class_size(r->span_metas[span].class); /* of a mixed span: its unit */
     if (!c->of_span[span]) {
         struct moved *m = calloc(1, sizeof *m + SHM_SPAN_BYTES / size * sizeof m->to[0]);
         if (!m) {

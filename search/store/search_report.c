@@ -3,6 +3,10 @@
 
 #include "search/store/search_changes.h"
 #include "search/store/search_graph.h"
+#include "shm/shm_headroom.h"
+
+#define SAMPLE_DOCUMENTS 1000u /* are enough to estimate an index's size, */
+#define SAMPLE_PROGRESS 0.06   /* or this part of its walk */
 
 static void
 add_segments(const struct shm_region *r, shm_off first, struct search_figures *f)
@@ -42,6 +46,26 @@ list_index(const struct shm_region *r, const struct search_index *index)
     return one;
 }
 
+/* Estimates what the indexes of a load still need, from the part that is built. */
+static void
+correct_promise(struct engine *e)
+{
+    double bytes = 0;
+    for (size_t i = 0; i < e->search->count; i++) {
+        const struct search_listed one = list_index(e->region, e->search->indexes[i]);
+        const struct search_figures *f = &one.figures;
+        const bool has_sample = f->documents >= SAMPLE_DOCUMENTS ||
+            (one.progress >= SAMPLE_PROGRESS && (f->documents > 0 || f->noted == 0));
+        if (f->walking && (one.progress <= 0 || !has_sample))
+            return;
+        const double all = (double)(f->documents + f->noted) / (f->walking ? one.progress : 1);
+        const double each = (double)f->bytes / (double)(f->documents + 1);
+        bytes += each * (all - (double)f->documents) + (double)f->walking; /* 0 would end it */
+    }
+    const double most = (double)e->region->bytes;
+    shm_headroom_promise(e->region, (uint64_t)(bytes < most ? bytes : most));
+}
+
 void
 search_report_write(struct engine *e)
 {
@@ -54,6 +78,8 @@ search_report_write(struct engine *e)
     }
     if (search_root(e))
         add_segments(e->region, search_root(e)->retired, &total);
+    if (shm_headroom_promised(e->region) > 0)
+        correct_promise(e);
     report->total = total;
     report->listed_count = e->search->count < SEARCH_REPORT_INDEXES ? e->search->count
                                                                     : SEARCH_REPORT_INDEXES;

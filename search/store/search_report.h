@@ -37,7 +37,7 @@ struct search_report {
     struct search_listed listed[SEARCH_REPORT_INDEXES];
 };
 
-/* The catalog has been refreshed under the lock. */
+/* The catalog has been refreshed under the lock. Also corrects shm_headroom_promise. */
 void search_report_write(struct engine *e);
 /* All zeros on a server without indexes. */
 const struct search_report *search_report_read(const struct engine *e);

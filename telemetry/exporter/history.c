@@ -34,6 +34,9 @@ static const struct {
     {"memory", "redis_memory_used_bytes"},
     {"resident", "redis_memory_used_rss_bytes"},
     {"maxmemory", "redis_memory_max_bytes"},
+    {"allocated", "redis_allocator_allocated_bytes"},
+    {"active", "redis_allocator_active_bytes"},
+    {"reserved", "redis_allocator_resident_bytes"},
 };
 #define METRICS (sizeof numbers / sizeof numbers[0])
 static const struct {

@@ -12,7 +12,7 @@
 #include "runtime/server/stats.h"
 
 #define HISTORY_SECONDS 600u
-#define HISTORY_NUMBERS 20u
+#define HISTORY_NUMBERS 23u
 
 struct history {
     int64_t begun_ms;               /* wall clock; tells one exporter's samples from another's */

@@ -26,10 +26,13 @@
 #include "search/store/search_files.h"
 #include "search/store/search_graph.h"
 #include "search/store/search_merge.h"
+#include "shm/shm_alloc.h"
 #include "shm/shm_check.h"
 #include "shm/shm_crash.h"
 #include "shm/shm_epoch.h"
+#include "shm/shm_lock.h"
 #include "shm/shm_mail.h"
+#include "shm/shm_mixed.h"
 #include "shm/shm_observe.h"
 #include "shm/shm_reclaim.h"
 #include "shm/shm_recover.h"
@@ -381,6 +384,14 @@ gather_once(struct rig *k, unsigned vacate_from)
     atomic_store(&k->region.header->vacate_from, 0);
 }
 
+/* The empty spans of earlier cases would keep their classes open. */
+static void
+begin_mixing(struct rig *k)
+{
+    shm_alloc_give_all_spare(&k->engine.tx, SHM_LOCK_PATIENT);
+    shm_mixed_set_limit(&k->region, 1);
+}
+
 /* The limit is what is committed, and goes with it. */
 static void
 commit_more(struct rig *k, unsigned extents)
@@ -613,6 +624,8 @@ run_step(struct rig *k, const struct rig_line *l)
         sweep_once(k);
     else if (strncmp(text, "!gather", 7) == 0)
         gather_once(k, (unsigned)atoi(text + 7));
+    else if (strcmp(text, "!mix") == 0)
+        begin_mixing(k);
     else if (strcmp(text, "!reclaim") == 0)
         reclaim_once(k);
     else if (strcmp(text, "!reclaim-all") == 0)
@@ -890,6 +903,8 @@ rig_clear(struct rig *k)
     end_listening(k);
     forget_dead_observers(k);
     rig_do(k, "FLUSHALL; FUNCTION FLUSH; !reclaim-all; !db 0", NULL);
+    if (atomic_exchange(&k->region.header->open_classes, 0) != 0) /* the end of !mix */
+        shm_alloc_give_all_spare(&k->engine.tx, SHM_LOCK_PATIENT);
     uint64_t cursor = 0; /* what the housekeeper does: the index's spans leave quarantine */
     shm_span_audit(&k->region, &cursor, k->region.header->spans, shm_epoch_advance(&k->region));
     atomic_store(&page->clock_ms, CLOCK_START_MS);

@@ -16,6 +16,7 @@
  * @object:1:9 (a JSON object with the members m1 to m9), @samples:k:1:9 (k 10 7.25 k 20 14.25 ... k 90 63.25), @empty.
  * A line that begins with '!' is no command but a step:
  * !clock MS (the clock moves on), !db N, !expire (the sweep, once around), !reclaim (one step over each shard),
+ * !mix (from now on sizes share spans),
  * !reclaim-all, !gather N (entries move together, and out of the extents from N on), !commit N (extents),
  * !merge (the indexer merges each search index as far as it can), !link (it tends their graphs),
  * !enter-all (an empty transaction over all shards), !talk A | B | C (several commands of one

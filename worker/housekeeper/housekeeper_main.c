@@ -17,6 +17,7 @@
 #include "runtime/memory/evict.h"
 #include "runtime/exec/exec_refuse.h"
 #include "runtime/memory/expire.h"
+#include "runtime/memory/footprint.h"
 #include "runtime/memory/room_make.h"
 #include "worker/housekeeper/age.h"
 #include "worker/housekeeper/compact.h"
@@ -35,6 +36,7 @@
 #include "shm/shm_epoch.h"
 #include "shm/shm_gate.h"
 #include "shm/shm_headroom.h"
+#include "shm/shm_mixed.h"
 #include "shm/shm_observe.h"
 #include "shm/shm_reclaim.h"
 #include "shm/shm_ring_back.h"
@@ -57,6 +59,7 @@ struct housekeeper {
     struct pool pool;
     struct expire_sweep sweep;
     struct room_maker room;
+    struct footprint footprint;
     struct compact compact;
     struct shm_trim trim;
     struct age age;
@@ -220,15 +223,20 @@ turn(struct housekeeper *k)
     struct shm_slot_sh *slot = &r->slots[k->engine.slot];
     k->engine.tx.patience_sum_us = LOCKS_US;
     k->pool.maxmemory = (uint64_t)config_number(&k->engine, PARAM_MAXMEMORY);
+    shm_mixed_set_limit(r, k->pool.maxmemory);
     bool reclaiming = shm_gate_is_open(r) && (clean_turn(k) | reclaim_turn(k, wanted)), hungry = pool_step(&k->pool, clock_ns(), reclaiming);
     spare_turn(k);
     observers_turn(k);
     bool busy = reclaiming | (shm_gate_is_open(r) && expire_timed(k, wanted));
     evict_look(&k->engine, (uint32_t)(clock_wall_ms() / 1000));
     busy |= shm_gate_is_open(r) && evict_ahead(&k->engine);
-    enum room_work room = shm_gate_is_open(r) ? room_make_turn(&k->room, &k->engine) : ROOM_WORK_NONE;
-    busy |= room == ROOM_WORK_SOON;
-    hungry |= room == ROOM_WORK_NOW;
+    /* Spans on their way back to the system do not count as free, so an empty region would be reported as exhausted. A request for
+     * room takes them back. */
+    bool gives_back = k->pool.hollow.n > 0;
+    enum room_work room = shm_gate_is_open(r) && !gives_back ? room_make_turn(&k->room, &k->engine) : ROOM_WORK_NONE;
+    enum room_work footprint = shm_gate_is_open(r) ? footprint_turn(&k->footprint, &k->engine) : ROOM_WORK_NONE;
+    busy |= room == ROOM_WORK_SOON || footprint == ROOM_WORK_SOON;
+    hungry |= room == ROOM_WORK_NOW || footprint == ROOM_WORK_NOW;
     age_turn(&k->age, &k->engine, clock_ns());
     busy |= shm_gate_is_open(r) && stream_ids_turn(&k->stream_ids, &k->engine, clock_ns());
     uint64_t beyond = region_size_turn(r, k->engine.control);

@@ -27,7 +27,10 @@ const charts = [
         ['slowest', (s) => s.operations ? s.most_us : null]]},
     {title: 'Memory', show: bytes, lines: [
         ['used', (s) => s.memory], ['maxmemory', (s) => s.maxmemory || null]],
-    numbers: [['resident, with processes and buffers', (s) => s.resident]]},
+    numbers: [['resident, with processes and buffers', (s) => s.resident],
+        ['fragmentation', (s) => s.active - s.allocated],
+        ['ready for new data', (s) => Math.max(0, s.reserved - s.active)],
+        ['processes and tables', (s) => s.resident - s.reserved]]},
     {title: 'Hit ratio', show: share, most: 1, lines: [
         ['of reads in the last ' + HITS_S + ' s', (s) => s.hit_ratio]]},
     {title: 'Clients', show: count, lines: [

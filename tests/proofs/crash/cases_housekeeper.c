@@ -3,6 +3,12 @@
 
 #include <stddef.h>
 
+/* Five fields of different sizes, which fill most of a span. */
+#define SIZES(f)                                                                                   \
+    "HSET k " f "0 @bytes:x:3000 " f "1 @bytes:x:4000 " f "2 @bytes:x:5000 " f                     \
+    "3 @bytes:x:6000 " f "4 @bytes:x:2000"
+#define MIXED "!mix; " SIZES("a") "; " SIZES("b") "; " SIZES("c") "; " SIZES("d") "; " SIZES("e")
+
 const struct crash_case crash_cases_housekeeper[] = {
     STEPS("MSET @pairs:k:0:40; PEXPIRE k1 10; PEXPIRE k7 20; PEXPIRE k9 30; SET b @bytes:x:20000 "
           "PX 5; !clock 6000",
@@ -29,5 +35,14 @@ const struct crash_case crash_cases_housekeeper[] = {
          "ZADD z @scored:m:0:130; HSET h @pairs:f:0:200; XADD s 1-1 f @bytes:s:9000; DEL x; "
          "!reclaim-all",
         "!gather 1", "b l z h s"),
+    /* mixed spans: claimed, filled, left for a class's own, freed, emptied, and folded into */
+    ONE("!mix; " HS, SIZES("a")),
+    ONE(MIXED "; HDEL k a1 b2 b3", SIZES("c")),
+    ONE("!mix; " SIZES("a"),
+        "HSET k g @bytes:x:6000 h @bytes:x:6000 i @bytes:x:6000 j @bytes:x:6000 "
+        "l @bytes:x:6000 m @bytes:x:6000"),
+    ONE(MIXED, "HDEL k @names:a:0:5 @names:b:0:5 @names:c:0:5 @names:d:0:5"),
+    ONE(MIXED "; HDEL k @names:a:0:4 @names:b:1:5 @names:c:0:3 @names:d:2:5", "!gather"),
+    ONE(SIZES("a") "; !mix", "!gather"),
     END,
 };

@@ -62,7 +62,7 @@ start(unsigned workers, uint64_t die)
     struct shm_check_result result = {0};
     if (!shm_region_attach(&r, COPY, &e))
         fail("attach", e.text);
-    if (r.header->core_version < SHM_CORE_VERSION) {
+    if (r.header->core_version < SHM_CORE_CONVERTED) {
         shm_recover_all(&r);
         shm_region_reset_locks(&r);
         shm_crash_arm(die);

@@ -6,15 +6,18 @@ connection table and the clients' records that another version has written.
 """
 import os
 import random
+import signal
 import sys
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import crashes  # noqa: E402
 import harness  # noqa: E402
 import released  # noqa: E402
 import successor  # noqa: E402
 import workers  # noqa: E402
 
 RELEASED = "e5f2332d", "5a9b743c", "6b70a199"  # earlier ones exit on SIGUSR2
+CHECK = os.path.join(harness.TOP, os.environ.get("KVSTASH_CHECK", "build-check"), "kvstash")
 MB = 1 << 20
 ENTRY = [b"1-1", [b"f", b"v"]]
 LIBRARY = "#!lua name=lib\nredis.register_function('f', function() return 7 end)"
@@ -127,7 +130,35 @@ def upgrade_from(program):
         large_reply_outlives_its_worker(server)
 
 
+def failed_upgrade_goes_back(program):
+    """The new workers have stored values of many sizes by then, still in the old format."""
+    def store(prefix):
+        with server.connect() as c:
+            replies = c.pipeline([("SET", prefix + str(n), "v" * n) for n in range(40, 2000, 9)])
+            assert set(replies) == {"OK"}, set(replies)
+            return c.command("DEBUG", "DIGEST")
+
+    server = successor.Upgradable("--maxmemory", "64mb", program=program)
+    server.announced = None
+    with server:
+        hanging = os.path.join(server.dir, "hanging")
+        successor.make(hanging, CHECK, handover_end="hang")
+        server.replace(hanging)
+        server.process.send_signal(signal.SIGUSR2)
+        server.says("found and recovered")
+        digest = store("a")
+        crashes.expect("SIGSEGV", server.process.pid)
+        server.process.send_signal(signal.SIGSEGV)
+        server.says("Ready to accept connections", 2)
+        assert successor.TOOK_OVER not in server.read_log()
+        assert server.command("DEBUG", "DIGEST") == digest
+        server.check_region()
+        server.upgrade(harness.KVSTASH)
+        store("b")
+
+
 def main():
+    harness.case(failed_upgrade_goes_back, released.program("e5f2332d"))
     for commit in RELEASED:
         harness.case(upgrade_from, released.program(commit))
 

@@ -201,10 +201,29 @@ def indexed_cache():
         assert found == [keys] and 5000 < keys < 50000, (found, keys)
 
 
+def index_keeps_its_room():
+    """Clients write while a load's index, which is far larger than the headroom, is rebuilt."""
+    chance = random.Random(3)
+    with harness.Kvstash(region_size=REGION) as server, server.connect() as c:
+        def is_indexed():
+            return number(server, "search_indexing") == 0 and c.command(
+                *"FT.SEARCH i * LIMIT 0 0 TIMEOUT 0".split()) == [1000]
+
+        assert c.command("FT.CREATE", "i", "SCHEMA", "t", "TAG") == "OK"
+        for first in range(0, 1000, 100):
+            c.pipeline([("HSET", i, "t", chance.randbytes(800).hex(",", 100))
+                        for i in range(first, first + 100)])
+        harness.wait_for("the index", is_indexed)
+        fill(c, "old", lambda: SHAPES[1])
+        assert c.command("DEBUG", "RELOAD") == "OK"
+        fill(c, "new", lambda: SHAPES[1])
+        harness.wait_for("the rebuilt index", is_indexed)
+
+
 def main():
     for case in (shapes_replace_each_other, mixed_sizes, one_large_set, large_keys_in_turns,
                  stalled_replica, one_del_for_all, refused_writes_spare_the_snapshot, busy_cache,
-                 indexed_cache, sparse_bitmaps):
+                 indexed_cache, sparse_bitmaps, index_keeps_its_room):
         if case.__name__ in sys.argv or len(sys.argv) == 1:
             case()
 

@@ -37,7 +37,7 @@ ALL_TYPES = FILL + [
 # commit: what that version can store
 RELEASED = {"824b2bb": FILL, "f60c9d8": ALL_TYPES, "6b70a199": ALL_TYPES, "5a9b743c": ALL_TYPES,
             "e5f2332d": ALL_TYPES}
-TODAYS_FORMAT = {"e5f2332d"}  # those of them whose region has this version's format
+TODAYS_FORMAT = {"e5f2332d"}  # those of them whose region needs no conversion
 
 
 class Upgraded(harness.Kvstash):
@@ -118,10 +118,9 @@ def check(released, fill, is_todays, *options):
         try:
             server.start()
         except AssertionError:
-            assert not is_todays and "region format" in server.read_log()[server.begun:]
+            assert "region format" in server.read_log()[server.begun:]
         else:
-            assert is_todays, "the released program takes a region of this version"
-            server.kill_everything()
+            raise AssertionError("the released program takes a region of this version")
         server.program = harness.KVSTASH
         server.start()
         with server.connect() as c:
