@@ -397,8 +397,10 @@ elector_vote(struct elector *e, bool ordered, int64_t now_ms)
 void
 elector_hear_handover(struct elector *e, uint64_t request, int64_t now_ms)
 {
-    if (e->place != 0 && request == MEMBERSHIP_PROBE + e->place && !e->invited_ms && !e->order) {
+    if (e->place != 0 && request == MEMBERSHIP_PROBE + e->place && !insists(e)) {
+        uint64_t order = e->order; /* one that it has yielded stays open */
         elector_reset(e);
+        e->order = order;
         e->invited_ms = now_ms;
     }
     e->probed_ms = now_ms;
