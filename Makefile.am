@@ -14,7 +14,7 @@ dist_doc_DATA = LICENSE kvstash.conf README.md ARCHITECTURE.md CHANGELOG.md CONT
 docpagesdir = $(docdir)/docs
 dist_docpages_DATA = \
 	docs/backups.md docs/clients.md docs/cluster.md docs/cluster-queries.md docs/compatibility.md docs/concepts.md \
-	docs/configuration.md docs/containers.md docs/databases.md \
+	docs/cache.md docs/configuration.md docs/containers.md docs/databases.md \
 	docs/group.md docs/high-availability.md docs/json.md \
 	docs/kubernetes.md docs/limits.md docs/logs.md docs/long-commands.md docs/maintenance.md \
 	docs/workers.md \
@@ -24,7 +24,7 @@ dist_docpages_DATA = \
 	docs/scripting.md docs/security.md docs/sketches.md docs/start.md docs/tracing.md \
 	docs/time-series.md docs/troubleshooting.md docs/upgrades.md docs/vectors.md
 docpicturesdir = $(docpagesdir)/pictures
-dist_docpictures_DATA = docs/pictures/group.svg docs/pictures/processes.svg docs/pictures/status-page.png
+dist_docpictures_DATA = docs/pictures/cache-misses.svg docs/pictures/group.svg docs/pictures/processes.svg docs/pictures/status-page.png
 EXTRA_DIST = GNUmakefile compose.yaml docker-compose.cluster.yml packaging/dashboards .clang-format .clang-tidy .eslintrc.json .dockerignore debian packaging/container packaging/helm shm/README.md runtime/clients/README.md runtime/exec/README.md master/README.md persist/README.md scripts .ci tests/README.md tests/optimized.txt tests/releases.txt tests/short.txt tests/soak.txt tests/timed.txt tests/bench tests/clients tests/lib tests/package tests/proofs tests/server tests/unit/scripts
 
 completionsdir = $(datadir)/bash-completion/completions

@@ -11,7 +11,6 @@
 
 #include "command/digest.h"
 #include "runtime/exec/cmd_enter.h"
-#include "runtime/memory/half_life.h"
 #include "runtime/exec/keyspace.h"
 #include "runtime/long/long_read.h"
 #include "runtime/server/refusals.h"
@@ -222,7 +221,7 @@ cmd_debug_data_object(struct cmd *c)
         return;
     }
     const struct shm_entry_sh *e = place.entry;
-    unsigned idle = shm_clock_idle_s(exec_clock(&c->engine->exec, shard, c->db), atomic_load_explicit(place.clock, memory_order_relaxed));
+    unsigned idle = shm_clock_idle_s(exec_clock(&c->engine->exec, c->db), atomic_load_explicit(place.clock, memory_order_relaxed));
     unsigned lru = (unsigned)(cmd_now(c) / 1000 - idle) & LRU_CLOCK_MAX;
     unsigned long at = (unsigned long)shm_off_of(r, e), bytes = type_value_memory(r, e, 0);
     const char *encoding = type_value_encoding_name(e);

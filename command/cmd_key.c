@@ -5,7 +5,6 @@
 #include "types/common/cmd_rows.h"
 #include "runtime/exec/keyspace.h"
 #include "runtime/memory/evict.h"
-#include "runtime/memory/half_life.h"
 #include "runtime/server/control.h"
 #include "runtime/value/type_value.h"
 
@@ -133,7 +132,7 @@ cmd_object_idletime(struct cmd *c)
         cmd_error(c, "ERR An LFU maxmemory policy is selected, idle time not tracked. " SWITCHING);
         return;
     }
-    resp_out_int(c->out, shm_clock_idle_s(exec_clock(&c->engine->exec, ref.shard, ref.db), atomic_load_explicit(ref.place.clock, memory_order_relaxed)));
+    resp_out_int(c->out, shm_clock_idle_s(exec_clock(&c->engine->exec, ref.db), atomic_load_explicit(ref.place.clock, memory_order_relaxed)));
 }
 
 void
@@ -146,7 +145,7 @@ cmd_object_freq(struct cmd *c)
         cmd_error(c, "ERR An LFU maxmemory policy is not selected, access frequency not tracked. " SWITCHING);
         return;
     }
-    resp_out_int(c->out, shm_clock_count(exec_clock(&c->engine->exec, ref.shard, ref.db), atomic_load_explicit(ref.place.clock, memory_order_relaxed)));
+    resp_out_int(c->out, shm_clock_count(exec_clock(&c->engine->exec, ref.db), atomic_load_explicit(ref.place.clock, memory_order_relaxed)));
 }
 
 /* ---- MEMORY USAGE ------------------------------------------------------------------------------------------- */

@@ -1,16 +1,17 @@
 /* shm_clock.c - what access clocks say (see shm_clock.h). */
 #include "shm/shm_clock.h"
 
-#include <stdlib.h>
+#include "lib/base/xassert.h"
 
 #define OLD 0x8000u /* the form for what was used long ago */
 #define FINE_MASK 0x7FFFu
 #define OLD_UNIT_BITS 9u   /* of seconds */
 #define AHEAD 60u          /* s that another process's time may be before ours */
 #define COUNT_LAG_MAX 128u /* units that a counter may not have been looked at for */
-#define LEAD_MAX                                                                                   \
-    (5 * (int)SHM_CLOCK_HALF_LIFE) /* of 32 uses at once; more would only be forgotten later */
-#define LEAD_SLACK 64              /* that another process's time may be ahead */
+#define TICKS_AHEAD 32u    /* that another process's time is commonly ahead of ours */
+/* A larger age may really be a recent use, seen by a process that has not run for a while. */
+#define AGE_CERTAIN (SHM_CLOCK_TICKS - 4 * SHM_CLOCK_TURNOVER)
+#define COUNT_HALVES (2 * SHM_CLOCK_TURNOVER) /* idle ticks that halve the reported count */
 
 /* ---- when ------------------------------------------------------------------------------------------------ */
 
@@ -40,29 +41,72 @@ shm_clock_idle_s(const struct shm_clock *c, uint16_t clock)
 
 /* ---- both ------------------------------------------------------------------------------------------------ */
 
-/* How much later than now the clock stands. More than any use could bring says nothing: it is of another kind. */
-static int
-lead_of(const struct shm_clock *c, uint16_t clock)
+/* The mean number of uses that takes an entry to each level. */
+static const uint8_t level_uses[SHM_CLOCK_LEVELS] = {1, 2, 3, 4, 6, 10, 16, 32};
+
+static uint16_t
+clock_at(unsigned tick, unsigned level)
 {
-    int lead = (int16_t)(uint16_t)(clock - c->time);
-    return lead > LEAD_MAX + LEAD_SLACK ? INT16_MIN : lead;
+    return (uint16_t)(tick * SHM_CLOCK_LEVELS + level);
 }
 
-/* One more use: log2(2^lead + 1), exact where the sum is a power of two, and a straight line between. */
-static uint16_t
-scored(const struct shm_clock *c, uint16_t clock)
+static unsigned
+age_of(const struct shm_clock *c, uint16_t clock)
 {
-    int lead = lead_of(c, clock);
-    unsigned apart = (unsigned)abs(lead) / SHM_CLOCK_HALF_LIFE;
-    lead = (lead > 0 ? lead : 0) + (int)(apart < 32 ? SHM_CLOCK_HALF_LIFE >> apart : 0);
-    return (uint16_t)(c->time + (lead < LEAD_MAX ? lead : LEAD_MAX));
+    unsigned age = (c->time - clock / SHM_CLOCK_LEVELS) % SHM_CLOCK_TICKS;
+    return age < SHM_CLOCK_TICKS - TICKS_AHEAD ? age : 0;
+}
+
+/* A step of age is a small floating-point number: an exponent, and two bits of mantissa. */
+unsigned
+shm_clock_cohort(const struct shm_clock *c, uint16_t clock)
+{
+    unsigned age = age_of(c, clock);
+    unsigned shift = 29u - (unsigned)__builtin_clz(age | 4);
+    unsigned step = age < SHM_CLOCK_AGE_MAX ? 4 * shift + (age >> shift) : SHM_CLOCK_AGES - 1;
+    return clock % SHM_CLOCK_LEVELS * SHM_CLOCK_AGES + step;
+}
+
+unsigned
+shm_clock_cohort_age(unsigned cohort)
+{
+    unsigned step = cohort % SHM_CLOCK_AGES;
+    return step < 4 ? step : (4 + step % 4) << (step / 4 - 1);
+}
+
+unsigned
+shm_clock_cohort_uses(unsigned cohort)
+{
+    xassert(cohort < SHM_CLOCK_COHORTS);
+    return level_uses[cohort / SHM_CLOCK_AGES];
+}
+
+/* Counts a hit, and returns the entry's next clock. */
+static uint16_t
+clock_after_hit(struct shm_clock *c, uint16_t clock)
+{
+    unsigned level = clock % SHM_CLOCK_LEVELS;
+    if (age_of(c, clock) < AGE_CERTAIN)
+        c->hits[shm_clock_cohort(c, clock)]++;
+    if (level + 1 < SHM_CLOCK_LEVELS &&
+        rand_below(&c->random, (unsigned)(level_uses[level + 1] - level_uses[level])) == 0)
+        level++;
+    return clock_at(c->time, level);
 }
 
 static unsigned
 uses_of(const struct shm_clock *c, uint16_t clock)
 {
-    int lead = lead_of(c, clock);
-    return lead < 0 ? 0 : 1u << (unsigned)lead / SHM_CLOCK_HALF_LIFE;
+    return (unsigned)level_uses[clock % SHM_CLOCK_LEVELS] >> age_of(c, clock) / COUNT_HALVES;
+}
+
+static uint16_t
+with_capped_age(const struct shm_clock *c, uint16_t clock)
+{
+    unsigned age = age_of(c, clock);
+    if (age <= SHM_CLOCK_AGE_MAX || age >= AGE_CERTAIN)
+        return clock;
+    return clock_at(c->time - SHM_CLOCK_AGE_MAX, clock % SHM_CLOCK_LEVELS);
 }
 
 /* ---- how often ------------------------------------------------------------------------------------------- */
@@ -107,7 +151,7 @@ shm_clock_set(struct shm_clock *c, uint32_t now_s)
 {
     c->now_s = now_s;
     if (c->kind == SHM_CLOCK_BOTH)
-        c->now = (uint16_t)(c->time + LEAD_MAX);
+        c->now = clock_at(c->time, SHM_CLOCK_LEVELS - 1);
     else if (c->kind == SHM_CLOCK_HOW_OFTEN)
         c->now = shm_clock_of_count(c, SHM_CLOCK_COUNT_MAX);
     else
@@ -121,7 +165,7 @@ shm_clock_store(struct shm_clock *c, _Atomic uint16_t *clock)
     if (c->changes_only)
         return;
     if (c->kind == SHM_CLOCK_BOTH)
-        now = scored(c, then);
+        now = clock_after_hit(c, then);
     else if (c->kind == SHM_CLOCK_HOW_OFTEN)
         now = shm_clock_of_count(c, counted(c, shm_clock_count(c, then)));
     atomic_store_explicit(clock, now, memory_order_relaxed);
@@ -131,7 +175,7 @@ uint16_t
 shm_clock_first(const struct shm_clock *c)
 {
     if (c->kind == SHM_CLOCK_BOTH)
-        return c->time;
+        return clock_at(c->time, 0);
     return c->kind == SHM_CLOCK_HOW_OFTEN ? shm_clock_of_count(c, SHM_CLOCK_COUNT_FIRST) : c->now;
 }
 
@@ -139,8 +183,8 @@ shm_clock_first(const struct shm_clock *c)
 uint32_t
 shm_clock_rank(const struct shm_clock *c, uint16_t clock)
 {
-    if (c->kind == SHM_CLOCK_BOTH)
-        return (uint32_t)(INT16_MAX - lead_of(c, clock));
+    if (c->kind == SHM_CLOCK_BOTH) /* the policy has just changed, and the clock has yet to */
+        return age_of(c, clock);
     if (c->kind == SHM_CLOCK_WHEN)
         return shm_clock_idle_s(c, clock);
     return (SHM_CLOCK_COUNT_MAX - shm_clock_count(c, clock)) << 8 |
@@ -150,9 +194,8 @@ shm_clock_rank(const struct shm_clock *c, uint16_t clock)
 uint16_t
 shm_clock_aged(const struct shm_clock *c, uint16_t clock)
 {
-    if (c->kind ==
-        SHM_CLOCK_BOTH) /* its time goes on only while keys are evicted, those that lag first */
-        return clock;
+    if (c->kind == SHM_CLOCK_BOTH)
+        return with_capped_age(c, clock);
     if (c->kind == SHM_CLOCK_HOW_OFTEN) {
         bool old = c->unit_s && ((unit_now(c) - (clock >> 8)) & 0xFF) >= COUNT_LAG_MAX;
         return old ? shm_clock_of_count(c, shm_clock_count(c, clock)) : clock;

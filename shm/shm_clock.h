@@ -5,12 +5,11 @@
  *   when       0 | seconds : 15             used less than nine hours ago
  *              1 | units of 512 s : 15      longer ago, up to half a year: shm_clock_aged turns the one into the other
  *   how often  time : 8 | counter : 8       the counter grows the more slowly the larger it is, and sinks by one a unit of time
- *   both       half-lives : 8 | parts : 8   when its uses would have been worth one: a use counts half after a half-life
+ *   both       tick : 13 | level : 3        when it was last used, and roughly how often
  *
- * The second is Redis's counter, but that its time has 8 bits. The third is the score of LRFU (Lee et al., 2001), the sum of all
- * uses that each count the less the longer ago they were, as its logarithm: since all sink alike, a clock that stands still
- * says it, and the one that says least goes first. Their time is not that of the wall (memory/half_life.h). Whoever uses an entry stores its clock, with the shard's lock or
- * without, by a relaxed store: two at once are as good as one.
+ * The second is Redis's counter, but that its time has 8 bits. The ticks of the third measure
+ * stored bytes, not seconds (memory/lrfu.h). Whoever uses an entry stores its clock, with the
+ * shard's lock or without, by a relaxed store: two at once are as good as one.
  *
  * Process: all that read keys; one struct shm_clock each. Locks: none. Crash: a clock is never torn.
  */
@@ -26,9 +25,16 @@
 
 #define SHM_CLOCK_COUNT_MAX 255u
 #define SHM_CLOCK_COUNT_FIRST 5u /* of a new key, so that it is not the first to go */
-#define SHM_CLOCK_HALF_LIFE 256u /* in the clock's parts */
 #define SHM_CLOCK_IDLE_MAX                                                                         \
     27000u /* s that shm_clock_aged leaves in the first form; it must be called every hour */
+
+/* For SHM_CLOCK_BOTH. Entries of the same level and about the same age form a cohort. */
+#define SHM_CLOCK_LEVELS 8u
+#define SHM_CLOCK_TICKS 8192u   /* after which the time wraps */
+#define SHM_CLOCK_TURNOVER 256u /* ticks in which a cache stores as much as it holds */
+#define SHM_CLOCK_AGE_MAX 4096u /* ticks; older entries count as this old */
+#define SHM_CLOCK_AGES 45u      /* steps of age: four for each doubling */
+#define SHM_CLOCK_COHORTS (SHM_CLOCK_LEVELS * SHM_CLOCK_AGES)
 
 enum shm_clock_kind { SHM_CLOCK_WHEN, SHM_CLOCK_HOW_OFTEN, SHM_CLOCK_BOTH };
 
@@ -36,13 +42,14 @@ struct shm_clock {
     /* the clock of what is used now; if uses are counted, of what has been used as often as can be
      * told */
     uint16_t now;
-    uint16_t time; /* for both: the clock of what was used once, now */
+    uint16_t time; /* for both: the present tick, below SHM_CLOCK_TICKS */
     enum shm_clock_kind kind;
     bool
         changes_only; /* a use stores nothing: the writer stores `now` when it has changed the entry */
     uint32_t now_s;  /* wall clock */
     uint32_t unit_s; /* after which the counter sinks; 0: never */
     uint32_t factor; /* how slowly it grows */
+    uint32_t *hits;  /* for both: counts uses by cohort; private memory, not owned */
     struct rand random;
 };
 
@@ -65,8 +72,13 @@ uint16_t shm_clock_of_count(const struct shm_clock *c, unsigned count);
 /* What a clock says now. */
 uint32_t shm_clock_idle_s(const struct shm_clock *c, uint16_t clock);
 unsigned shm_clock_count(const struct shm_clock *c, uint16_t clock);
-/* How much sooner than others the entry should go: larger is sooner. */
+/* How much sooner than others the entry should go: larger is sooner. Not for both. */
 uint32_t shm_clock_rank(const struct shm_clock *c, uint16_t clock);
+/* For both: the entry's cohort, which is level * SHM_CLOCK_AGES + step of age. */
+unsigned shm_clock_cohort(const struct shm_clock *c, uint16_t clock);
+/* The least age in a cohort, in ticks, and about how often its entries were used. */
+unsigned shm_clock_cohort_age(unsigned cohort);
+unsigned shm_clock_cohort_uses(unsigned cohort);
 /* The same clock in the form that says the same for longer, if it is time for that. */
 uint16_t shm_clock_aged(const struct shm_clock *c, uint16_t clock);
 

@@ -224,8 +224,8 @@ PARAM_NUMBER(MAXMEMORY_POLICY, "maxmemory-policy", NULL,
         "allkeys-lfu", "allkeys-random", "noeviction", "allkeys-lrfu", "volatile-lrm",
         "allkeys-lrm"),
     "noeviction", 0, STORAGE,
-    "Which keys to evict when maxmemory is reached. allkeys-lrfu, which Redis lacks, balances "
-    "frequency and recency of use automatically. The two lrm policies evict the least recently "
+    "Which keys to evict when maxmemory is reached. allkeys-lrfu, which Redis lacks, keeps "
+    "those with the most expected hits per byte. The two lrm policies evict the least recently "
     "modified keys; reads do not count.")
 PARAM_TEXT(DATABASE_LIMIT, "database-limit", NULL,
     CHECKED(database_limit_check, "triples of a database, bytes and a value of maxmemory-policy"),
@@ -234,7 +234,7 @@ PARAM_TEXT(DATABASE_LIMIT, "database-limit", NULL,
     "limit evicts its own keys or refuses its own writes; 0 bytes sets only the policy. Lines of "
     "a redis.conf and options add up; CONFIG SET replaces all triples.")
 PARAM_NUMBER(MAXMEMORY_SAMPLES, "maxmemory-samples", NULL, INT(1, INT32_MAX, "keys"), "5", 0,
-    STORAGE, "Number of keys sampled for each eviction.")
+    STORAGE, "Number of keys sampled for each eviction; allkeys-lrfu takes three times as many.")
 PARAM_NUMBER(MAXMEMORY_EVICTION_TENACITY, "maxmemory-eviction-tenacity", NULL, INT(0, 100, ""),
     "10", 0, STORAGE, "How much time eviction may take from serving clients.")
 PARAM_NUMBER(LFU_LOG_FACTOR, "lfu-log-factor", NULL, INT(0, INT32_MAX, ""), "10", 0, STORAGE,

@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "lib/base/apart.h"
-#include "runtime/memory/half_life.h"
 #include "shm/shm_lock.h"
 #include "shm/shm_read.h"
 #include "runtime/value/type_value.h"
@@ -19,7 +18,7 @@ copy_entry(struct cmd *c, unsigned k, void *room, size_t bytes, const struct shm
     struct shm_tree t = shm_tree_of_db(e->region, key->shard, c->db);
     bool touch = !(c->row->flags & CMD_NO_TOUCH) && !(c->session->flags & SESSION_NO_TOUCH);
     return shm_read_entry(&t, key->position, name->data, name->len, room, bytes,
-        touch ? exec_clock(&e->exec, key->shard, c->db) : SHM_READ_NO_TOUCH, ahead);
+        touch ? exec_clock(&e->exec, c->db) : SHM_READ_NO_TOUCH, ahead);
 }
 
 /* Can the command use this copy? Not if the clock says that the key, or a field of it, has expired.

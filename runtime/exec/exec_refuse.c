@@ -123,18 +123,6 @@ is_refused(const struct check_request *q, bool *each)
 
 /* ---- held back ------------------------------------------------------------------------ */
 
-bool
-exec_rests(const struct engine *e)
-{
-    return write_hold_is_on(e) || lease_is_missing(e);
-}
-
-bool
-exec_keeps_all(const struct engine *e)
-{
-    return __builtin_expect(shm_mode_role(e->region) == SHM_FOLLOWS, 0) || exec_rests(e);
-}
-
 /* Does it wait, and come again? */
 static bool
 is_held(const struct check_request *q)

@@ -8,6 +8,7 @@
 #include "lib/base/apart.h"
 #include "runtime/exec/exec.h"
 #include "runtime/exec/exec_slots.h"
+#include "runtime/exec/write_hold.h"
 
 #define EXEC_OOM_TEXT "OOM command not allowed when used memory > 'maxmemory'."
 #define EXEC_TOO_LONG_TEXT                                                                         \
@@ -41,10 +42,5 @@ APART bool exec_may_run(struct engine *e, struct session *s, const struct comman
  * something to do then (EXEC), and between MULTI and EXEC it makes EXEC refuse. */
 void exec_note_refusal(struct engine *e, struct session *s, const struct command_row *row,
     struct resp_out *out, size_t mark);
-/* Does the server delete nothing by itself now, because of a pause, because it ends, or because another one
- * may lead in its place? */
-bool exec_rests(const struct engine *e);
-/* The same, or because it follows another one. */
-bool exec_keeps_all(const struct engine *e);
 
 #endif

@@ -19,7 +19,6 @@
 #include "runtime/long/exec_offload.h"
 #include "runtime/exec/exec_refuse.h"
 #include "runtime/exec/exec_tx.h"
-#include "runtime/memory/half_life.h"
 #include "runtime/exec/late.h"
 #include "runtime/long/long_queue.h"
 #include "runtime/long/long_read.h"

@@ -11,7 +11,6 @@
 #include "runtime/exec/keyspace.h"
 
 #include "lib/base/apart.h"
-#include "runtime/memory/half_life.h"
 #include "runtime/watch/interest.h"
 #include "runtime/exec/late.h"
 #include "runtime/long/long_read.h"
@@ -136,7 +135,7 @@ static void
 touch(struct cmd *c, const struct key_ref *ref)
 {
     _Atomic uint16_t *clock = ref->place.clock;
-    struct shm_clock *now = exec_clock(&c->engine->exec, ref->shard, ref->db);
+    struct shm_clock *now = exec_clock(&c->engine->exec, ref->db);
     if (clock && atomic_load_explicit(clock, memory_order_relaxed) != now->now &&
         !(c->session->flags & SESSION_NO_TOUCH))
         shm_clock_store(now, clock);
@@ -399,8 +398,8 @@ insert(struct cmd *c, struct key_ref *ref, shm_off entry)
         return false;
     if (!shm_table_insert(c->tx, &ref->tree, ref->position, entry, &ref->place))
         return false;
-    atomic_store_explicit(ref->place.clock,
-        shm_clock_first(exec_clock(&c->engine->exec, ref->shard, ref->db)), memory_order_relaxed);
+    atomic_store_explicit(ref->place.clock, shm_clock_first(exec_clock(&c->engine->exec, ref->db)),
+        memory_order_relaxed);
     keyspace_event(c, ref, KEYSPACE_NEW, "new");
     return account_keyslot(c, ref, 1) && (expiry == -1 || account_expiry(c, ref, -1, expiry)) &&
         note_expiry(c, ref, expiry) &&
@@ -637,7 +636,7 @@ stamp(struct cmd *c, const struct key_ref *ref)
 {
     struct shm_tree t = shm_tree_of_db(c->engine->region, ref->shard, ref->db);
     struct shm_place at;
-    const struct shm_clock *clock = exec_clock(&c->engine->exec, ref->shard, ref->db);
+    const struct shm_clock *clock = exec_clock(&c->engine->exec, ref->db);
     if (clock->changes_only && shm_table_find(&t, ref->position, ref->name, ref->name_len, &at))
         atomic_store_explicit(at.clock, clock->now, memory_order_relaxed);
 }

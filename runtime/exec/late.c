@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "runtime/exec/events.h"
-#include "runtime/exec/exec_refuse.h"
+#include "runtime/exec/write_hold.h"
 #include "runtime/exec/keyspace.h"
 #include "runtime/exec/own_write.h"
 

@@ -3,6 +3,8 @@
 
 #include "lib/base/clock.h"
 #include "runtime/exec/multi.h"
+#include "runtime/server/check.h"
+#include "shm/shm_mode.h"
 
 static bool
 command_may_write(
@@ -60,4 +62,16 @@ write_hold_is_on(const struct engine *e)
     return write_hold_is_paused(e) ||
         (atomic_load_explicit(&e->control->persist.refuse_writes, memory_order_relaxed) &
             PERSIST_REFUSE_ENDING);
+}
+
+bool
+exec_rests(const struct engine *e)
+{
+    return write_hold_is_on(e) || lease_is_missing(e);
+}
+
+bool
+exec_keeps_all(const struct engine *e)
+{
+    return __builtin_expect(shm_mode_role(e->region) == SHM_FOLLOWS, 0) || exec_rests(e);
 }

@@ -42,4 +42,10 @@ write_hold_assert_commit(const struct cmd *c)
         xassert(c->dirty == 0 || c->session->id == 0 || c->engine->exec.applies);
 }
 
+/* Does the server delete nothing by itself now, because of a pause, because it ends, or because another one
+ * may lead in its place? */
+bool exec_rests(const struct engine *e);
+/* The same, or because it follows another one. */
+bool exec_keeps_all(const struct engine *e);
+
 #endif

@@ -2,7 +2,7 @@
  *
  * Which ones is said by maxmemory-policy. As in Redis a few are looked at and the best of them goes,
  * and good ones that were seen are remembered for the next time. Redis's policies are there, and
- * allkeys-lrfu (half_life.h). Those that are looked at are
+ * allkeys-lrfu (hit_density.h). Those that are looked at are
  * neighbours in the index, which is ordered by hash: one lock and few cache lines show them all.
  *
  * The housekeeper keeps a little room free, so that workers mostly find some. A worker whose command
@@ -19,8 +19,8 @@
  * What counts is in usage.h and db_usage.h. Large values are freed in steps; nothing more is evicted until that is
  * done.
  *
- * Process: workers, housekeeper. Locks: one shard at a time, for one key. Crash: each key goes in a
- * transaction of its own. Fails: see enum evict_result.
+ * Process: workers, housekeeper. Locks: one shard at a time, for a few keys. Crash: see
+ * evict_keys.h. Fails: see enum evict_result.
  */
 #ifndef KVSTASH_EXEC_EVICT_H
 #define KVSTASH_EXEC_EVICT_H

@@ -21,7 +21,6 @@
 #define CONTROL_REDIS "7.4.7" /* redis-version, unless somebody sets it */
 #define CONTROL_REDIS_MAX 16  /* with its end */
 #define CONTROL_PATH_MAX 4096
-#define CONTROL_CLOCKS 3 /* kinds of shards, by their access clocks */
 
 /* How the server is to end (ORDER_SHUTDOWN); the first four are those of shutdown-on-sigterm and -sigint. */
 enum control_end {
@@ -138,8 +137,10 @@ struct control_sh {
     struct loading_sh loading;
     struct config_page_sh config;
     struct tls_change_sh tls;
-    _Atomic uint64_t
-        half_life[CONTROL_CLOCKS]; /* C: times of the shards' clocks (memory/half_life.h) */
+    struct {
+        uint64_t unused[2];    /* keeps `time` where an upgrade from 0.5.0 puts it */
+        _Atomic uint64_t time; /* C: see memory/lrfu.c */
+    } lrfu;
     _Atomic uint64_t
         region_extents; /* S of the master: as many the region may have (master/resize.h); 0: as when it was made */
 };

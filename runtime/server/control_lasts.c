@@ -37,7 +37,7 @@ static const struct control_last_sh lasting[] = {
     ONE(LAST_AOF_RECORDS, persist.aof_records),
     ONE(LAST_LOG_CHANGES, persist.log_changes),
     ONE(LAST_NEXT_CLIENT, next_client),
-    ONE(LAST_HALF_LIFE, half_life),
+    ONE(LAST_LRFU_TIME, lrfu),
 };
 #define LASTING (sizeof lasting / sizeof lasting[0])
 _Static_assert(LASTING <= CONTROL_LASTS_MAX, "they have room in each page");
@@ -65,7 +65,7 @@ static const struct released {
             {LAST_START_TICKET, 1, 8, 0, 1222976}, {LAST_AOF_CURRENT_SIZE, 1, 8, 0, 1222984},
             {LAST_AOF_BASE_SIZE, 1, 8, 0, 1222992}, {LAST_AOF_RECORDS, 1, 8, 0, 1223016},
             {LAST_LOG_CHANGES, 1, 8, 0, 1223600}, {LAST_NEXT_CLIENT, 1, 8, 0, 8320},
-            {LAST_HALF_LIFE, 1, 24, 0, 4159968}}},
+            {LAST_LRFU_TIME, 1, 24, 0, 4159968}}},
 };
 
 static const struct released *

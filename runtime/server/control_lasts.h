@@ -34,7 +34,7 @@ enum control_last {
     LAST_AOF_RECORDS,
     LAST_LOG_CHANGES,
     LAST_NEXT_CLIENT,
-    LAST_HALF_LIFE,
+    LAST_LRFU_TIME,
     LAST_REPLICA_IDS, /* from here on they are rows of parts */
     LAST_REPLICA_WANTED,
     LAST_REPLICA_ROLE,

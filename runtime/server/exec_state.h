@@ -17,7 +17,7 @@
 
 #define EXEC_BATCH_MAX 64                      /* requests looked up ahead */
 #define EXEC_SHARD_WORDS (SHM_SHARDS_MAX / 64) /* of a set of shards */
-#define EXEC_CLOCK_SETS 5 /* the server's, and one for each way to keep clocks */
+#define EXEC_CLOCKS 5 /* the server's, and one for each way to keep clocks */
 
 struct shm_apart;
 struct cmd_key;
@@ -102,9 +102,9 @@ struct exec_state {
     uint32_t log_errno; /* writing commands are refused: the append-only file cannot be written */
     struct commit_note *note; /* the replicator's; NULL: none */
     uint64_t more_shards[EXEC_SHARD_WORDS];
-    /* Access clocks: what is stored when a key is used; see memory/half_life.h. The first set is that of
+    /* Access clocks: what is stored when a key is used. The first is that of
      * maxmemory-policy; the others serve databases with a policy of their own. */
-    struct shm_clock clock[EXEC_CLOCK_SETS * CONTROL_CLOCKS];
+    struct shm_clock clock[EXEC_CLOCKS];
     uint64_t commands;       /* run and not yet added to the statistics */
     uint64_t hits, misses;   /* keyspace_hits, keyspace_misses not yet added to the statistics */
     uint64_t expired;        /* expired_keys likewise */
@@ -122,10 +122,12 @@ struct exec_state {
     /* evict.c's: bytes that this batch's transactions may take before it is looked again how much is in
      * use; the maxmemory for which that holds */
     int64_t sure_bytes, sure_limit;
-    uint64_t command_ns; /* time of commands, likewise */
-    uint64_t changes;    /* rdb_changes_since_last_save likewise */
-    uint64_t blocks;     /* transactions of several commands that were begun (exec_block.h) */
-    uint64_t observers;  /* ids given to what observes keys (shm_observe.h) */
+    int64_t grown_before; /* plus tx.grown: all bytes that this process has stored */
+    struct lrfu *lrfu;    /* private to memory/lrfu.c */
+    uint64_t command_ns;  /* time of commands, likewise */
+    uint64_t changes;     /* rdb_changes_since_last_save likewise */
+    uint64_t blocks;      /* transactions of several commands that were begun (exec_block.h) */
+    uint64_t observers;   /* ids given to what observes keys (shm_observe.h) */
     struct observing *unobserved; /* observing.c's: keys whose observers are yet to be removed */
     struct unserved *unserved;    /* unserved.c's: what is to be put back, the last taken first */
     /* waiting.c's */
@@ -167,8 +169,15 @@ struct exec_state {
     struct database_limits limits;       /* database-limit, as db_usage_limits has read it, */
     uint64_t limits_seen;                /* at this generation of the parameters + 1 */
     uint64_t clocks_seen;                /* limits_seen when clocks_of was filled */
-    /* by database, and for function libraries: where its set of clocks begins in `clock` */
+    /* by database, and for function libraries: its index in `clock` */
     uint8_t clocks_of[SHM_DATABASES_MAX + 1];
 };
+
+/* The access clock for the keys of a database. */
+static inline struct shm_clock *
+exec_clock(struct exec_state *x, unsigned db)
+{
+    return &x->clock[x->clocks_of[db]];
+}
 
 #endif

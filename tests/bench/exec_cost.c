@@ -30,11 +30,13 @@
 #include "runtime/call/command_table.h"
 #include "runtime/exec/exec.h"
 #include "runtime/exec/exec_ahead.h"
+#include "runtime/memory/evict.h"
 #include "runtime/server/control.h"
 #include "runtime/value/type_value.h"
 #include "tests/bench/training.h"
 
 #define BATCH 32
+#define CACHE_BYTES (4 << 20) /* the maxmemory of the kinds that evict */
 #define BATCHES 400 /* of a round */
 #define TRAINING_JOBS 2000 /* for each round */
 #define AT_ONCE 100 /* batches whose requests are written before the first is run */
@@ -94,6 +96,9 @@ static const struct kind {
     int64_t maxmemory;
     const struct words *make;
 } kinds[] = {
+    /* These come first, because they would evict the keys of other kinds. */
+    {"SET-evicting-lru", {{"SET", "cached:^", BYTES_16}}, NULL, CACHE_BYTES, NULL},
+    {"SET-evicting-lrfu", {{"SET", "cached:^", BYTES_16}}, NULL, CACHE_BYTES, NULL},
     {"GET", {{"GET", "key:%"}}, &strings, NO_LIMIT, NULL},
     {"SET", {{"SET", "key:%", BYTES_64}}, &strings, NO_LIMIT, NULL},
     {"SET-maxmemory", {{"SET", "key:%", BYTES_64}}, &strings, FAR_LIMIT, NULL},
@@ -235,6 +240,25 @@ measure(struct session *s, const struct words *w, unsigned keys, bool fill)
     return spent / batches / BATCH;
 }
 
+static void
+set_limit(int64_t maxmemory, enum evict_policy policy)
+{
+    config_put(&engine.control->config.live, PARAM_MAXMEMORY, &(struct param_value){.number = maxmemory});
+    config_put(&engine.control->config.live, PARAM_MAXMEMORY_POLICY, &(struct param_value){.number = policy});
+    evict_look(&engine, 0);
+}
+
+/* Stores keys until the first ones are evicted. */
+static void
+fill_cache(struct session *s, const struct kind *k)
+{
+    set_limit(CACHE_BYTES, strstr(k->name, "lrfu") ? EVICT_ALLKEYS_LRFU : EVICT_ALLKEYS_LRU);
+    /* No loop begins new turns here, so eviction must not run out of time. */
+    config_put(&engine.control->config.live, PARAM_MAXMEMORY_EVICTION_TENACITY, &(struct param_value){.number = 100});
+    for (uint32_t now_s = 0; engine.exec.evicted == 0; evict_look(&engine, ++now_s))
+        measure(s, &k->request, 1, true);
+}
+
 /* The default user gets these rules. */
 static void
 change_user(struct session *s, int rules, char **rule)
@@ -299,11 +323,14 @@ main(int argc, char **argv)
         if (k->fill && k->fill != filled)
             measure(&s, k->fill, keys, true);
         filled = k->fill ? k->fill : filled;
-        config_put(&engine.control->config.live, PARAM_MAXMEMORY, &(struct param_value){.number = k->maxmemory});
+        set_limit(k->maxmemory, EVICT_NEVER);
+        if (k->maxmemory == CACHE_BYTES)
+            fill_cache(&s, k);
         for (unsigned r = 0; r < rounds; r++) {
             double t = measure(&s, &k->request, keys, false);
             best = t < best ? t : best;
         }
+        set_limit(NO_LIMIT, EVICT_NEVER);
         printf("%s: %.1f ns a request\n", k->name, best);
     }
     if (found == 0) {

@@ -1,10 +1,11 @@
 /* age.c - see age.h. */
 #include "worker/housekeeper/age.h"
 
-#include "runtime/memory/half_life.h"
+#include "runtime/memory/lrfu.h"
 #include "shm/shm_table.h"
 
 #define PASS_NS 3600000000000LL
+#define PASS_TICKS (4 * SHM_CLOCK_TURNOVER)
 #define SEGMENTS 16u /* under one lock */
 #define TREES 4096u  /* passed over in one turn */
 
@@ -32,7 +33,7 @@ age_some(struct age *a, struct engine *e, uint16_t shard, unsigned db)
     shm_tx_enter_read(&e->tx, &shard, 1);
     bool ok = e->tx.want == SHM_WANT_NOTHING;
     for (unsigned i = 0; i < SEGMENTS && ok && more; i++)
-        more = shm_table_walk(&t, &cursor, age_segment, exec_clock(&e->exec, shard, db));
+        more = shm_table_walk(&t, &cursor, age_segment, exec_clock(&e->exec, db));
     shm_tx_leave_read(&e->tx);
     a->cursor = ok ? cursor : a->cursor;
     return more;
@@ -43,7 +44,7 @@ age_turn(struct age *a, struct engine *e, int64_t now_ns)
 {
     struct shm_region *r = e->region;
     unsigned trees = r->nshards * r->databases;
-    if (now_ns < a->rests_ns)
+    if (now_ns < a->rests_ns && (unsigned)(lrfu_tick(e) - a->tick) % SHM_CLOCK_TICKS < PASS_TICKS)
         return;
     for (unsigned i = 0; i < TREES && a->tree < trees; i++) {
         uint16_t shard = (uint16_t)(a->tree / r->databases);
@@ -60,4 +61,5 @@ age_turn(struct age *a, struct engine *e, int64_t now_ns)
         return;
     a->tree = 0;
     a->rests_ns = now_ns + PASS_NS;
+    a->tick = lrfu_tick(e);
 }

@@ -2,7 +2,7 @@
  *
  * A clock has 16 bits, in which seconds would come round after some hours, and what was used last
  * week look as new (shm/shm_clock.h). So every hour all clocks are looked at, and those that are due
- * get the form for older ones.
+ * get the form for older ones. The ticks of allkeys-lrfu may wrap sooner, so they start a pass too.
  *
  * Process: housekeeper. Locks: one shard at a time, for reading, for a few segments. Crash: nothing
  * is left; a successor begins anew.
@@ -15,7 +15,8 @@
 struct age {
     unsigned tree;    /* of all shards' databases */
     uint64_t cursor;  /* 0: at its beginning */
-    int64_t rests_ns; /* until then all are right */
+    int64_t rests_ns; /* until then all are right, */
+    uint16_t tick;    /* unless the time of allkeys-lrfu moves far beyond this */
 };
 
 /* Some steps of the walk. */

@@ -86,42 +86,46 @@ Test(shm_clock, without_decay_nothing_is_forgotten)
     cr_assert_eq(shm_clock_count(&c, clock), SHM_CLOCK_COUNT_MAX, "with factor 0 each use counts");
 }
 
-/* A clock used so many times at once. */
-static uint16_t
-used(struct shm_clock *c, unsigned times)
+Test(shm_clock, ticks_wrap_and_old_entries_stay_old)
 {
-    _Atomic uint16_t clock = shm_clock_first(c);
-    for (unsigned i = 1; i < times; i++)
-        shm_clock_touch(c, &clock);
-    return clock;
-}
-
-Test(shm_clock, a_use_counts_half_after_a_half_life)
-{
-    for (unsigned start = 0; start < 0x10000; start += 97) {
+    for (unsigned start = 0; start < SHM_CLOCK_TICKS; start += 997) {
         struct shm_clock c = {.kind = SHM_CLOCK_BOTH, .time = (uint16_t)start};
-        shm_clock_set(&c, START);
-        uint16_t once = used(&c, 1), eight = used(&c, 8), many = used(&c, 1000);
-        cr_assert_eq(shm_clock_count(&c, once), 1);
-        cr_assert_eq(shm_clock_count(&c, eight), 8);
-        cr_assert_eq(many, c.now, "what was used often needs no store");
-        cr_assert_lt(shm_clock_rank(&c, eight), shm_clock_rank(&c, once));
-        cr_assert_lt(shm_clock_rank(&c, many), shm_clock_rank(&c, eight));
-        c.time = (uint16_t)(c.time + 3 * SHM_CLOCK_HALF_LIFE);
-        shm_clock_set(&c, START);
-        cr_assert_eq(shm_clock_rank(&c, eight), shm_clock_rank(&c, used(&c, 1)));
-        cr_assert_eq(shm_clock_count(&c, once), 0);
+        uint16_t clock = shm_clock_first(&c);
+        for (unsigned age = 0; age < 3 * SHM_CLOCK_TICKS; age++) {
+            c.time = (uint16_t)((start + age) % SHM_CLOCK_TICKS);
+            if (age % (4 * SHM_CLOCK_TURNOVER) == 0)
+                clock = shm_clock_aged(&c, clock);
+            unsigned cohort = shm_clock_cohort(&c, clock);
+            if (shm_clock_cohort_age(cohort) > age ||
+                (cohort != SHM_CLOCK_AGES - 1 && shm_clock_cohort_age(cohort + 1) <= age))
+                cr_assert_fail("age %u is in cohort %u", age, cohort);
+        }
     }
 }
 
-Test(shm_clock, a_clock_of_another_kind_goes_first)
+Test(shm_clock, hits_count_in_the_cohort_before_the_use)
 {
-    struct shm_clock c = {.kind = SHM_CLOCK_BOTH, .time = 100}, ahead = c;
-    ahead.time += 20;
+    uint32_t hits[SHM_CLOCK_COHORTS] = {0};
+    struct shm_clock c = {.kind = SHM_CLOCK_BOTH, .hits = hits, .random = {{1, 2}}};
+    _Atomic uint16_t clock = shm_clock_first(&c);
+    c.time = 3;
     shm_clock_set(&c, START);
-    shm_clock_set(&ahead, START);
-    uint32_t once = shm_clock_rank(&c, used(&c, 1));
-    cr_assert_lt(shm_clock_rank(&c, used(&ahead, 1000)), once, "another process is ahead");
-    cr_assert_gt(shm_clock_rank(&c, (uint16_t)(c.time + 20000)), once);
-    cr_assert_gt(shm_clock_rank(&c, (uint16_t)(c.time - 20000)), once);
+    shm_clock_touch(&c, &clock);
+    cr_assert(hits[3] == 1 && shm_clock_count(&c, clock) == 2);
+    for (unsigned i = 0; i < 1000; i++)
+        shm_clock_touch(&c, &clock);
+    cr_assert_eq(clock, c.now, "what was used often needs no store");
+    c.time = 0;
+    cr_assert_eq(shm_clock_count(&c, clock), 32, "another process may be ahead");
+    c.time = 3 + 2 * SHM_CLOCK_TURNOVER;
+    cr_assert_eq(shm_clock_count(&c, clock), 16);
+}
+
+Test(shm_clock, a_clock_of_another_kind_or_release_has_a_cohort)
+{
+    const struct shm_clock c = {.kind = SHM_CLOCK_BOTH, .time = 100};
+    for (unsigned clock = 0; clock <= UINT16_MAX; clock++)
+        if (shm_clock_cohort(&c, (uint16_t)clock) >= SHM_CLOCK_COHORTS ||
+            shm_clock_count(&c, (uint16_t)clock) > 32)
+            cr_assert_fail("clock %u", clock);
 }

@@ -1,0 +1,224 @@
+/* evict_sample.c - see evict_sample.h. */
+#include "runtime/memory/evict_sample.h"
+
+#include "runtime/long/long_read.h"
+#include "runtime/memory/lrfu.h"
+#include "runtime/server/control.h"
+#include "runtime/value/type_value.h"
+#include "shm/shm_table.h"
+
+#define SEGMENTS_MAX 256u /* looked at for volatile keys under one lock */
+#define SEGMENT_SLOTS (SHM_SEGMENT_BUCKETS_MAX * SHM_BUCKET_SLOTS)
+#define SAMPLES_MAX (1 << 20) /* more than a segment of every shard holds */
+#define LRFU_SAMPLES 3u /* times maxmemory-samples: the large keys that it looks for are rare */
+#define INDEX_BYTES 16u /* about what a key takes in the index */
+
+/* Keys of one database of a shard that may go, and are the group's. */
+static uint64_t
+choice(const struct engine *e, const struct evict_group *g, unsigned shard, unsigned db)
+{
+    const volatile struct shm_dbroot_sh *root = shm_region_dbroot(e->region, shard, db);
+    uint64_t keys = g->policy->volatile_only ? root->expires : root->tree.count;
+    if (keys == 0 || (e->evict->for_region && root->tree.keep))
+        return 0;
+    return database_limit_of(&e->exec.limits, db) == g->of ? keys : 0;
+}
+
+uint64_t
+evict_sample_count(const struct engine *e, const struct evict_group *g, unsigned shard)
+{
+    uint64_t keys = 0;
+    if (g->policy->by == BY_NOTHING)
+        return 0;
+    if (g->of)
+        return choice(e, g, shard, g->of->db);
+    for (unsigned db = 0; db < e->region->databases; db++)
+        keys += choice(e, g, shard, db);
+    return keys;
+}
+
+bool
+evict_sample_any(const struct engine *e, const struct evict_group *g)
+{
+    for (unsigned shard = 0; shard < e->region->nshards; shard++)
+        if (evict_sample_count(e, g, shard) > 0)
+            return true;
+    return false;
+}
+
+bool
+evict_sample_group(struct engine *e, unsigned shard)
+{
+    struct evict *v = e->evict;
+    uint64_t sum = 0;
+    for (struct evict_group *g = v->groups; g < v->groups + v->ngroups; g++) {
+        uint64_t keys = evict_sample_count(e, g, shard);
+        sum += keys;
+        if (keys > 0 && rand_below(&e->exec.random, sum) < keys)
+            v->group = g;
+    }
+    return sum > 0;
+}
+
+unsigned
+evict_sample_size(const struct engine *e)
+{
+    const struct evict_rule *p = e->evict->group->policy;
+    int64_t samples = p->by == BY_CHANCE ? 1 : config_number(e, PARAM_MAXMEMORY_SAMPLES);
+    return (unsigned)(samples < SAMPLES_MAX ? samples : SAMPLES_MAX) *
+        (p->clock == SHM_CLOCK_BOTH ? LRFU_SAMPLES : 1);
+}
+
+/* One database of a locked shard. */
+struct sampling {
+    struct engine *engine;
+    const struct evict_rule *policy;
+    struct shm_clock *clock;
+    struct shm_tree tree;
+    unsigned db;
+    struct evict_pool *pool;
+};
+
+struct sample {
+    const struct shm_entry_sh *entry;
+    uint8_t bucket, slot;
+};
+
+static uint64_t
+rank_by_density(const struct sampling *g, const struct shm_entry_sh *entry, uint16_t clock)
+{
+    struct engine *e = g->engine;
+    uint64_t bytes;
+    if (shm_entry_is(entry, SHM_TYPE_STRING) && shm_entry_encoding(entry) != TYPE_STRING_BLOB &&
+        !(entry->flags & SHM_ENTRY_KEYBLOB))
+        bytes = shm_entry_bytes(entry);
+    else if (long_read_any(e) &&
+        long_read_has(e, g->db, g->tree.position_of(e->region, entry), entry))
+        return 0; /* it cannot go now */
+    else
+        bytes = type_value_memory(e->region, entry, 1);
+    return lrfu_sample(e, shm_clock_cohort(g->clock, clock), bytes + INDEX_BYTES);
+}
+
+static uint64_t
+rank_of(const struct sampling *g, const struct shm_entry_sh *entry, uint16_t clock)
+{
+    if (g->policy->clock == SHM_CLOCK_BOTH)
+        return rank_by_density(g, entry, clock);
+    if (g->policy->by == BY_CLOCK)
+        return shm_clock_rank(g->clock, clock);
+    return g->policy->by == BY_EXPIRY ? UINT64_MAX - (uint64_t)shm_entry_expiry(entry) : 0;
+}
+
+/* Lists up to `most` keys of a segment that may go, from a random slot on. Returns how many. */
+static unsigned
+list_samples(const struct sampling *g, const struct shm_segment_sh *s, unsigned most,
+    struct sample to[SEGMENT_SLOTS])
+{
+    const struct evict_rule policy = *g->policy;
+    unsigned slots = s->buckets * SHM_BUCKET_SLOTS, n = 0;
+    xassert(slots <= SEGMENT_SLOTS);
+    unsigned first = (unsigned)rand_below(&g->engine->exec.random, slots);
+    unsigned bucket = first / SHM_BUCKET_SLOTS, slot = first % SHM_BUCKET_SLOTS;
+    for (; slots > 0 && n < most; slots--, slot++) {
+        if (slot == SHM_BUCKET_SLOTS) {
+            slot = 0;
+            bucket = bucket + 1 < s->buckets ? bucket + 1 : 0;
+        }
+        uint64_t word = atomic_load_explicit(&s->bucket[bucket].slot[slot], memory_order_relaxed);
+        if (!word)
+            continue;
+        const struct shm_entry_sh *entry = shm_at(g->tree.region, word << 16 >> 16);
+        if (policy.clock == SHM_CLOCK_BOTH)
+            __builtin_prefetch(entry); /* for its size */
+        if (!policy.volatile_only || (entry->flags & SHM_ENTRY_EXPIRES))
+            to[n++] = (struct sample){entry, (uint8_t)bucket, (uint8_t)slot};
+    }
+    return n;
+}
+
+static unsigned
+sample_segment(const struct sampling *g, const struct shm_segment_sh *s, unsigned most)
+{
+    struct sample samples[SEGMENT_SLOTS];
+    unsigned n = list_samples(g, s, most, samples);
+    for (unsigned i = 0; i < n; i++) {
+        const struct sample *at = &samples[i];
+        const struct shm_bucket_sh *b = &s->bucket[at->bucket];
+        uint16_t clock = atomic_load_explicit(&b->clock[at->slot], memory_order_relaxed);
+        uint64_t rank = rank_of(g, at->entry, clock);
+        if (!evict_pool_wants(g->pool, rank))
+            continue;
+        const struct evict_candidate k = {.rank = rank,
+            .prefix = s->prefix,
+            .word = atomic_load_explicit(&b->slot[at->slot], memory_order_relaxed),
+            .bucket = at->bucket,
+            .slot = at->slot,
+            .shard = (uint16_t)g->tree.shard,
+            .db = (uint16_t)g->db,
+            .clock = clock};
+        __builtin_prefetch(at->entry); /* it will probably be deleted soon */
+        evict_pool_add(g->pool, &k);
+    }
+    return n;
+}
+
+/* Positions are hashes, so a random one hits a segment in proportion to its keys. Hash tags break
+ * that in a cluster. NULL: the tree is empty. */
+static struct shm_segment_sh *
+random_segment(struct engine *e, const struct shm_tree *t)
+{
+    const uint64_t chance[2] = {rand_next(&e->exec.random), rand_next(&e->exec.random)};
+    const uint64_t first = (uint64_t)t->shard << 1 << (63 - t->skip_bits);
+    struct shm_place at;
+    if (!e->cluster)
+        return shm_table_segment(t, first | chance[0] >> t->skip_bits);
+    return shm_table_random(t, chance, &at) ? at.segment : NULL;
+}
+
+/* Samples a random segment. Volatile keys may be rare, so it goes on until one has some. */
+static unsigned
+sample_tree(const struct sampling *g, unsigned most)
+{
+    const struct shm_tree *t = &g->tree;
+    const struct shm_segment_sh *s = random_segment(g->engine, t);
+    for (unsigned i = 0; s && i < SEGMENTS_MAX; i++) {
+        bool has_none = g->policy->volatile_only && s->min_expiry == SHM_NEVER;
+        unsigned n = has_none ? 0 : sample_segment(g, s, most);
+        if (n > 0)
+            return n;
+        uint64_t next;
+        if (!shm_table_behind(t, s, s->buckets - 1u, &next))
+            next = (uint64_t)t->shard << 1 << (63 - t->skip_bits); /* round to the shard's first */
+        s = shm_table_segment(t, next);
+    }
+    return 0;
+}
+
+unsigned
+evict_sample(struct engine *e, uint16_t shard, unsigned most, struct evict_pool *pool)
+{
+    const struct evict_group *group = e->evict->group;
+    const bool by_density = group->policy->clock == SHM_CLOCK_BOTH;
+    unsigned n = 0;
+    if (by_density)
+        lrfu_learn(e);
+    e->tx.patience_us = EVICT_PATIENCE_US;
+    shm_tx_enter_read(&e->tx, &shard, 1);
+    e->tx.patience_us = SHM_LOCK_PATIENT;
+    for (unsigned db = 0; db < e->region->databases && e->tx.want == SHM_WANT_NOTHING; db++) {
+        if (choice(e, group, shard, db) == 0)
+            continue;
+        const struct sampling g = {.engine = e,
+            .policy = group->policy,
+            .clock = exec_clock(&e->exec, db),
+            .tree = shm_tree_of_db(e->region, shard, db),
+            .db = db,
+            .pool = pool};
+        if (by_density) /* with a stale time, others' newest keys would look very old */
+            lrfu_set_clock(e, g.clock);
+        n += sample_tree(&g, most);
+    }
+    shm_tx_leave_read(&e->tx);
+    return n;
+}
