@@ -10,6 +10,7 @@ Sections are the functions of sections.py, one row each in SECTIONS.
 import argparse
 import json
 import os
+import pathlib
 import signal
 import sys
 
@@ -17,6 +18,7 @@ sys.dont_write_bytecode = True
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../lib"))
 import application_table  # noqa: E402
+import cache  # noqa: E402
 import harness  # noqa: E402
 import manual  # noqa: E402
 import report  # noqa: E402
@@ -34,7 +36,11 @@ def arguments():
     parser.add_argument("--peer", metavar="PROGRAM", default="redis-server",
                         help="compare with this server, which takes redis-server's options")
     parser.add_argument("--manual", metavar="PROGRAM", nargs="+",
-                        help="run `summary` beside each of these servers, and write the table of docs/performance.md")
+                        help="run `summary` beside each of these servers, and write the table of docs/performance.md; "
+                             "after `cache`, the figures of docs/cache.md")
+    parser.add_argument("--traces", metavar="DIR", type=pathlib.Path, help="`cache` also replays the traces of this folder")
+    parser.add_argument("--peer-results", metavar="FILE", type=pathlib.Path,
+                        help="`cache` saves the peers' results there, and reuses them")
     parser.add_argument("--before", metavar="PROGRAM",
                         help="run the applications beside the peer and this earlier kvstash, and write their table in docs/workers.md")
     parser.add_argument("--minutes", type=float, default=30, help="the time that --before may take (default 30)")
@@ -42,10 +48,10 @@ def arguments():
     options = parser.parse_args()
     options.words = [word for word in options.section if word.isupper()]
     options.section = [word for word in options.section if not word.isupper()]
-    if options.words and options.section not in (["long"], ["long-10m"], ["applications"]):
-        parser.error("only `long`, `long-10m` and `applications` have rows to be named")
-    if options.manual and (options.short or options.section):
-        parser.error("--manual takes neither --short nor sections")
+    if options.words and options.section not in (["long"], ["long-10m"], ["applications"], ["cache"]):
+        parser.error("only `long`, `long-10m`, `applications` and `cache` have rows to be named")
+    if options.manual and (options.short or options.words or options.section not in ([], ["cache"])):
+        parser.error("--manual takes neither --short nor rows, and no section but `cache`")
     known = {s.name for s in sections.SECTIONS}
     for name in options.section:
         if name not in known:
@@ -57,9 +63,12 @@ def main():
     options = arguments()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # an exception, so that servers are ended
     harness.balance_by_load()
-    if options.manual:
+    if options.manual and not options.section:
         manual.write_table(options.manual)
         return
+    peers = options.manual or [options.peer]
+    options.peer = peers[0]
+    cache.OPTIONS = cache.Options(peers, options.traces, options.peer_results, bool(options.manual))
     servers.PEER["program"] = options.peer
     if options.before:
         application_table.write(options.before, options.minutes)

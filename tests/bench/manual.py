@@ -31,7 +31,11 @@ def write_table(peers):
     lines = ["", "%s; commit %s." % (report.machine(), report.commit()), "",
              "| what | unit | kv-stash | peer | the better peer | ratio |", "|---" * 6 + "|"]
     lines += map(line_of, zip(*map(rows_beside, peers)))
-    with open(PAGE, encoding="utf-8") as f:
+    replace_figures(PAGE, lines)
+
+
+def replace_figures(page: str | os.PathLike[str], lines: list[str]) -> None:
+    with open(page, encoding="utf-8") as f:
         before, rest = f.read().split(BEGIN)
-    with open(PAGE, "w", encoding="utf-8") as f:
+    with open(page, "w", encoding="utf-8") as f:
         f.write(before + BEGIN + "\n".join(lines) + "\n\n" + END + rest.split(END)[1])

@@ -9,6 +9,7 @@ import time
 
 import applications
 import builds
+import cache
 import churn
 import cluster_search
 import clustered
@@ -304,6 +305,7 @@ SECTIONS = [
     Section("attach", "A start on a region that was left", starts.attach),
     Section("replication", "A follower's lag, cost and full copy", replication.run),
     Section("eviction", "Hits and waits of a cache that is full", eviction.eviction),
+    Section("cache", "Misses of a cache at equal real memory", cache.run),
     Section("churn", "Memory after values have come and gone", churn.churn),
     Section("lock-death", "A lock's owner dies", lock_death),
     Section("users", "What users and their rights cost", rights.run),
