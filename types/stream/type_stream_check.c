@@ -15,11 +15,25 @@ struct scan {
     bool wrong;
 };
 
+/* As type_elements_check, but a node holds its long strings itself, and never names a blob. */
+static size_t
+check_element(const uint8_t *p, size_t n)
+{
+    struct listpack_head h;
+    uint8_t back[LISTPACK_BACK_MAX];
+    if (n == 0 || !listpack_head_read(p, n, &h))
+        return 0;
+    if (h.content <= TYPE_ELEMENT_MAX)
+        return type_elements_check(p, n);
+    const size_t size = (size_t)h.bytes + h.content, nback = listpack_back_write(size, back);
+    return size + nback <= n && memcmp(p + size, back, nback) == 0 ? size + nback : 0;
+}
+
 static const uint8_t *
 scan_element(struct scan *s)
 {
     const uint8_t *p = s->run + s->at;
-    size_t size = s->wrong ? 0 : type_elements_check(p, s->used - s->at);
+    size_t size = s->wrong ? 0 : check_element(p, s->used - s->at);
     s->wrong = size == 0;
     s->at += size;
     return p;

@@ -121,12 +121,22 @@ def from_redis(ours):
             assert c.command("DEBUG", "CHECK-REGION") == "OK"
 
 
+def long_values(c):
+    """Values that nearly fill a block pass the check of nodes, also after RESTORE."""
+    for n in range(7995, 8200, 3):
+        assert c.command("XADD", "long", n, "f", "v" * n) == b"%d-0" % n
+    assert c.command("RESTORE", "long copy", 0, c.command("DUMP", "long")) == "OK"
+    assert c.command("XRANGE", "long copy", "-", "+") == c.command("XRANGE", "long", "-", "+")
+    assert c.command("DEBUG", "CHECK-REGION") == "OK"
+
+
 def main():
     with harness.Kvstash("--appendonly", "yes") as server, server.connect() as c:
         below_deleted(c)
         payloads(c)
         counts_go_round(server)
         from_redis(c)
+        long_values(c)
         assert c.command("DEBUG", "CHECK-REGION") == "OK"
 
 
