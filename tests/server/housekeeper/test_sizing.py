@@ -1,8 +1,8 @@
 #!/usr/bin/python3
 """The advice of docs/memory.md holds: real memory follows maxmemory, whatever the values' sizes.
 
-With --soak it runs one long test instead: a cache with `maxmemory 400mb` and the default save
-points serves shifting sizes within 512 MB.
+With --soak it runs one long test instead: a cache with `maxmemory 400mb`, the advised region and
+the default save points serves shifting sizes within 512 MB.
 """
 import argparse
 import itertools
@@ -84,7 +84,7 @@ def advised_region_holds_maxmemory():
 
 def soak(seconds, rate):
     options = "--maxmemory", "400mb", "--maxmemory-policy", "allkeys-lru"
-    with harness.Kvstash(*options, region_size=1 << 30, saves=True) as s, s.connect() as c:
+    with harness.Kvstash(*options, region_size=482 * MB, saves=True) as s, s.connect() as c:
         writer, peak, end = Writer(c), 0, time.monotonic() + seconds
         for sizes in itertools.cycle(reversed(SHIFTING)):
             for _ in range(450):
