@@ -210,7 +210,8 @@ find_command(const struct cmd *c)
 {
     static const char *const names[] = {"ft.search", "ft.aggregate", "ft.hybrid", "ft.cursor",
         "ft.info", "ft.tagvals", "ft.spellcheck", "ft.profile", "ft.drop", "ft.dropindex",
-        "ts.mget", "ts.mrange", "ts.mrevrange", "ts.queryindex", "ts.querylabels", NULL};
+        "ft._dropindexifx", "_ft._dropindexifx", "ts.mget", "ts.mrange", "ts.mrevrange",
+        "ts.queryindex", "ts.querylabels", NULL};
     const char *const *name = names;
     const int argc = c->argc - COMMAND_AT;
     while (*name && !cmd_arg_is(c, COMMAND_AT, *name))

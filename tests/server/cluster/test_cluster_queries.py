@@ -138,6 +138,16 @@ def long_queries(cluster, servers):
     assert not any(server.command("KEYS", "many:*") for server in servers)
 
 
+def other_drops(cluster, servers):
+    names = "FT._DROPINDEXIFX", "_FT._DROPINDEXIFX"
+    for drop in [("FT.DROP", "gone")] + [(name, "gone", "DD") for name in names]:
+        for server in servers:
+            must(server, "FT._CREATEIFNX", "gone", "PREFIX", 1, "gone:", "SCHEMA", "n", "NUMERIC")
+        write(cluster, [("HSET", "gone:%d" % i, "n", i) for i in range(20)])
+        must(servers[0], *drop)
+        assert not any(server.command("KEYS", "gone:*") for server in servers)
+
+
 class Relay:
     """Stands between a coordinator and a shard, and handles one request at a time."""
 
@@ -245,6 +255,7 @@ def main():
         cursors(servers)
         settings_and_rights(servers)
         long_queries(cluster, servers)
+        other_drops(cluster, servers)
         bad_links(cluster, expected)
         over_tls(cluster)
         expected.check(servers[0], count=len(TEMPLATES))
