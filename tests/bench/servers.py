@@ -85,7 +85,8 @@ def descendants(pid):
     for task in os.listdir("/proc/%d/task" % pid):
         with open("/proc/%d/task/%s/children" % (pid, task), encoding="ascii") as f:
             for child in f.read().split():
-                found += [int(child)] + descendants(int(child))
+                with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # it has ended
+                    found += [int(child)] + descendants(int(child))
     return found
 
 
@@ -112,14 +113,23 @@ def cpu_s(server):
     return ticks / os.sysconf("SC_CLK_TCK")
 
 
-def spent_ns(server):
-    """Processor time of a server's living processes, more exactly than cpu_s."""
-    total = 0
-    for pid in server.processes():
-        for task in os.listdir("/proc/%d/task" % pid):
-            with open("/proc/%d/task/%s/schedstat" % (pid, task), encoding="ascii") as f:
-                total += int(f.read().split()[0])
+def _spent_ns_of(pid):
+    with open("/proc/%d/stat" % pid, encoding="ascii") as f:
+        reaped_ticks = sum(int(x) for x in f.read().rsplit(")", 1)[1].split()[13:15])
+    total = reaped_ticks * 10**9 // os.sysconf("SC_CLK_TCK")
+    for task in os.listdir("/proc/%d/task" % pid):
+        with open("/proc/%d/task/%s/schedstat" % (pid, task), encoding="ascii") as f:
+            total += int(f.read().split()[0])
     return total
+
+
+def spent_ns(server):
+    """As cpu_s, but exact for living processes. One that has ended, such as the child that rewrote
+    a log, counts in whole clock ticks."""
+    while True:
+        assert server.is_running(), "%s has ended" % server.name
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # one was just reaped
+            return sum(map(_spent_ns_of, server.processes()))
 
 
 def _start_load(server, options, urgent):
