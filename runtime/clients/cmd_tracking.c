@@ -25,18 +25,6 @@ struct options {
     int prefixes; /* how many; they are read from the arguments */
 };
 
-static bool
-does_exist(struct cmd *c, uint64_t id)
-{
-    size_t n = 0;
-    bool found = clients_find(c->engine, id);
-    struct client_view *all = found ? NULL : moving_and_all(c->engine, &n);
-    for (size_t i = 0; all && i < n; i++)
-        found |= all[i].copy.id == id;
-    free(all);
-    return found;
-}
-
 /* False: an error was replied. */
 static bool
 read_redirect(struct cmd *c, int i, struct options *o)
@@ -45,7 +33,7 @@ read_redirect(struct cmd *c, int i, struct options *o)
         cmd_error(c, "ERR A client can only redirect to a single other client");
     else if (!cmd_arg_int(c, i, &o->redirect))
         return false;
-    else if (o->redirect <= 0 || !does_exist(c, (uint64_t)o->redirect))
+    else if (o->redirect <= 0 || !moving_exists(c->engine, (uint64_t)o->redirect))
         cmd_error(c, "ERR The client ID you want redirect to does not exist");
     else
         return true;

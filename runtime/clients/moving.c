@@ -181,3 +181,15 @@ moving_and_all(struct engine *e, size_t *n)
         qsort(all, *n, sizeof *all, in_order);
     return all;
 }
+
+bool
+moving_exists(struct engine *e, uint64_t id)
+{
+    size_t n = 0;
+    bool found = clients_find(e, id);
+    struct client_view *all = found ? NULL : moving_and_all(e, &n);
+    for (size_t i = 0; all && i < n; i++)
+        found |= all[i].copy.id == id;
+    free(all);
+    return found;
+}

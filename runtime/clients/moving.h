@@ -24,5 +24,7 @@ const char *moving_take_command(struct conn_session_sh *s);
 
 /* As clients_all, with these clients among them. Their views have no record or buffers. */
 struct client_view *moving_and_all(struct engine *e, size_t *n);
+/* Is there a client with this id, on any worker or between two? */
+bool moving_exists(struct engine *e, uint64_t id);
 
 #endif

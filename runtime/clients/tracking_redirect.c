@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "runtime/clients/clients.h"
+#include "runtime/clients/moving.h"
 #include "runtime/clients/tracking.h"
 #include "lib/resp/resp_write.h"
 #include "runtime/server/control.h"
@@ -15,6 +16,7 @@ enum handed_what {
     HANDED_HELLO,  /* `target` will hear for others */
     HANDED_BROKEN, /* for `origin`: there is no `target` */
     HANDED_ORPHAN, /* for all that heard for others: everything */
+    HANDED_AGAIN,  /* never sent: HANDED_BROKEN, once `target` is no longer between two workers */
 };
 
 /* The keys follow. */
@@ -85,6 +87,28 @@ tracking_redirect_forget_all(struct engine *e)
 
 /* ---- on the origin's ------------------------------------------------------------------------- */
 
+/* Where the client is; generation 0: nowhere. */
+static struct shm_mail_address
+find_worker(struct engine *e, uint64_t client)
+{
+    struct shm_mail_address found = {0};
+    size_t n = 0;
+    if (clients_find(e, client))
+        return shm_mail_address(e->region, e->slot);
+    struct client_view *all = clients_all(e, &n);
+    for (size_t i = 0; all && i < n; i++)
+        if (all[i].copy.id == client)
+            found = shm_mail_address(e->region, all[i].worker);
+    free(all);
+    return found;
+}
+
+static bool
+is_between_workers(struct engine *e, uint64_t client)
+{
+    return find_worker(e, client).generation == 0 && moving_exists(e, client);
+}
+
 static void
 tell_broken(struct engine *e, uint64_t origin, uint64_t target)
 {
@@ -95,6 +119,14 @@ tell_broken(struct engine *e, uint64_t origin, uint64_t target)
     /* did it go to another worker? Then it has missed something */
     if (!(s->flags & SESSION_REDIRECT_BROKEN) && tracking_redirect_to(e, s, target)) {
         tracking_redirect_push(e, s, "", 0);
+        return;
+    }
+    if (!(s->flags & SESSION_REDIRECT_BROKEN) && moving_exists(e, target)) {
+        const struct handed again = {.what = HANDED_AGAIN,
+            .to = shm_mail_address(e->region, e->slot),
+            .origin = origin,
+            .target = target};
+        wait(e, &again, "");
         return;
     }
     s->flags |= SESSION_REDIRECT_BROKEN;
@@ -134,6 +166,7 @@ take(struct engine *e, const struct handed *h, const char *keys)
         tracking_redirect_forget_all(e);
         return;
     case HANDED_BROKEN:
+    case HANDED_AGAIN:
         tell_broken(e, h->origin, h->target);
         return;
     case HANDED_HELLO:
@@ -209,6 +242,8 @@ tracking_redirect_go(struct engine *e)
         for (const struct handed *h; at < now.len; at += sizeof *h + pad8(h->len)) {
             h = (const struct handed *)(const void *)(now.data + at);
             uint32_t alive = shm_mail_address(e->region, h->to.slot).generation;
+            if (h->what == HANDED_AGAIN && is_between_workers(e, h->target))
+                break;
             if (h->to.slot == e->slot)
                 take(e, h, (const char *)(h + 1));
             else if (alive != h->to.generation && h->what == HANDED_KEYS)
@@ -247,22 +282,6 @@ tracking_redirect_push(struct engine *e, const struct session *s, const char *ke
         .origin = s->id,
         .target = s->redirect};
     wait(e, &h, keys);
-}
-
-/* Where the client is; generation 0: nowhere. */
-static struct shm_mail_address
-find_worker(struct engine *e, uint64_t client)
-{
-    struct shm_mail_address found = {0};
-    size_t n = 0;
-    if (clients_find(e, client))
-        return shm_mail_address(e->region, e->slot);
-    struct client_view *all = clients_all(e, &n);
-    for (size_t i = 0; all && i < n; i++)
-        if (all[i].copy.id == client)
-            found = shm_mail_address(e->region, all[i].worker);
-    free(all);
-    return found;
 }
 
 bool

@@ -178,6 +178,35 @@ def a_full_region_loses_no_client():
         keep_busy(many, lambda used: rounds.append(used) or rounds.count({0, 1}) == 3)
 
 
+def a_redirect_follows_a_moving_client():
+    """A key changes while the target waits for the second worker, which is stopped. If a slow
+    machine makes the server notice that first, the target stays and gets the same service."""
+    def tie_tracker():
+        tracker.command("UNWATCH")
+        gather(server, [tracker, target])
+        tracker.command("WATCH", "nothing")
+        return server.worker_of(tracker) == 0
+
+    with harness.Kvstash() as server, clients(server, GROUP + 2) as many:
+        gather(server, many)
+        tracker, target, *subscribers = many
+        for c in subscribers:
+            c.command("SUBSCRIBE", "news")
+        target.command("HELLO", 3)
+        target_id, pid = target.command("CLIENT", "ID"), workers.of(tracker, 1)[0]
+        harness.wait_for("the tracker is tied to the first worker", tie_tracker)
+        harness.stop_at_rest(pid)
+        target.send("SUBSCRIBE", "other")
+        tracker.command("PING")
+        replies = tracker.pipeline([("CLIENT", "TRACKING", "on", "REDIRECT", target_id),
+                                    ("GET", "cached"), ("SET", "cached", 1)])
+        assert replies == ["OK", None, "OK"], replies
+        tracker.command("PING")
+        os.kill(pid, signal.SIGCONT)
+        assert {target.read()[0], target.read()[0]} == {b"subscribe", b"invalidate"}
+        assert tracker.command("CLIENT", "TRACKINGINFO")[1] == [b"on"]
+
+
 def main():
     harness.balance_by_load()
     with harness.Kvstash("--offload-workers", 0) as server:
@@ -187,6 +216,7 @@ def main():
                      moved_clients_outlive_their_workers, even_on_request):
             harness.case(case, server)
     harness.case(a_full_region_loses_no_client)
+    harness.case(a_redirect_follows_a_moving_client)
 
 
 harness.run(main)
