@@ -16,6 +16,7 @@
 #include "lib/base/apart.h"
 #include "lib/base/large.h"
 #include "shm/shm_account.h"
+#include "shm/shm_bitmap.h"
 #include "shm/shm_headroom.h"
 #include "shm/shm_hollow.h"
 #include "shm/shm_lock.h"
@@ -28,6 +29,7 @@
 #define NEAR_PART 8u    /* an entry may lie in a block larger by this part than its class's */
 #define DENSER_PART 4u  /* the same when it is moved */
 #define FRESH_FROM_BYTES (4 * (int64_t)SHM_SPAN_BYTES)
+#define TINY_FROM_BYTES (8 * (int64_t)SHM_SPAN_BYTES) /* in a smaller shard another span costs more than it saves */
 #define DENSER_SPANS 4u /* looked at for each class */
 
 enum shm_want
@@ -87,21 +89,6 @@ is_to_vacate(const struct shm_tx *tx, uint32_t number)
 
 /* ---- a fresh span ----------------------------------------------------------------------------------------- */
 
-/* The meta of a claimed span: all blocks free; bits behind the last block are set for good. */
-static void
-meta_init(struct shm_span_meta_sh *m, unsigned shard, unsigned class)
-{
-    memset(m, 0, sizeof *m);
-    m->blocks = shm_class_blocks(class);
-    m->class = class;
-    m->owner = shard;
-    m->hint = class == SHM_CLASS_MIXED ? SHM_MIXED_UNITS : 0;
-    for (uint32_t w = m->blocks / 64; w < 16; w++)
-        m->bitmap[w] = UINT64_MAX;
-    if (m->blocks % 64)
-        m->bitmap[m->blocks / 64] <<= m->blocks % 64;
-}
-
 /* The bits of a bitmap's word that stand for the blocks from this number on. */
 static uint64_t
 bits_from(uint32_t word, uint32_t block)
@@ -109,12 +96,26 @@ bits_from(uint32_t word, uint32_t block)
     return block <= word * 64 ? UINT64_MAX : block >= word * 64 + 64 ? 0 : UINT64_MAX << block % 64;
 }
 
+/* The meta of a claimed span: all blocks free; bits behind the last block are set for good. */
+static void
+meta_init(struct shm_region *r, uint64_t span, unsigned shard, unsigned class)
+{
+    struct shm_span_meta_sh *m = &r->span_metas[span];
+    memset(m, 0, sizeof *m);
+    m->blocks = shm_class_blocks(class);
+    m->class = class;
+    m->owner = shard;
+    m->hint = class == SHM_CLASS_MIXED ? SHM_MIXED_UNITS : 0;
+    for (uint32_t w = 0; w < shm_bitmap_words(m); w++)
+        *shm_bitmap_word(r, span, w) = bits_from(w, m->blocks);
+}
+
 bool
 shm_alloc_resize_span(struct shm_tx *tx, uint64_t span, uint32_t blocks)
 {
     struct shm_span_meta_sh *m = shm_span_list_meta(tx, (uint32_t)span + 1);
-    xassert(shm_tx_holds(tx, m->owner) && blocks > m->used && blocks <= shm_class_blocks(m->class));
-    for (uint32_t w = 0; w < 16; w++) {
+    xassert(shm_tx_holds(tx, m->owner) && blocks > m->used && blocks <= shm_class_blocks(m->class) && m->class != SHM_CLASS_TINY);
+    for (uint32_t w = 0; w < SHM_BITMAP_META_WORDS; w++) {
         uint64_t used = m->bitmap[w] & ~bits_from(w, m->blocks), bits = used | bits_from(w, blocks);
         xassert((used & bits_from(w, blocks)) == 0);
         if (bits != m->bitmap[w] && !shm_tx_set64(tx, &m->bitmap[w], bits))
@@ -133,7 +134,7 @@ add_span(struct shm_tx *tx, unsigned shard, unsigned class)
         tx->lacking = (uint16_t)shard;
     if (span == UINT64_MAX || !shm_alloc_claimed(tx, span, word, (uint16_t)shard, (uint8_t)class))
         return false;
-    meta_init(&r->span_metas[span], shard, class);
+    meta_init(r, span, shard, class);
     return shm_span_list_push(tx, &r->shards[shard].room[class], (uint32_t)span + 1);
 }
 
@@ -141,13 +142,14 @@ add_span(struct shm_tx *tx, unsigned shard, unsigned class)
 
 /* Sets the first zero bit at or behind the hint; the span has room. Returns the block's number, UINT32_MAX: tx->want. */
 static uint32_t
-take_bit(struct shm_tx *tx, struct shm_span_meta_sh *m)
+take_bit(struct shm_tx *tx, uint64_t span, struct shm_span_meta_sh *m)
 {
     uint32_t w = m->hint;
-    while (m->bitmap[w] == UINT64_MAX)
-        w = (w + 1) % 16;
-    uint32_t bit = (uint32_t)__builtin_ctzll(~m->bitmap[w]);
-    if (!shm_tx_set64(tx, &m->bitmap[w], m->bitmap[w] | 1ull << bit) || !shm_tx_set32(tx, &m->used, m->used + 1))
+    uint64_t *bits;
+    while (*(bits = shm_bitmap_word(tx->region, span, w)) == UINT64_MAX)
+        w = w + 1 < shm_bitmap_words(m) ? w + 1 : 0;
+    uint32_t bit = (uint32_t)__builtin_ctzll(~*bits);
+    if (!shm_tx_set64(tx, bits, *bits | 1ull << bit) || !shm_tx_set32(tx, &m->used, m->used + 1))
         return UINT32_MAX;
     m->hint = w; /* only a hint: needs no note */
     return w * 64 + bit;
@@ -211,7 +213,7 @@ alloc_in(struct shm_tx *tx, unsigned shard, uint32_t number)
 {
     struct shm_span_meta_sh *m = shm_span_list_meta(tx, number);
     xassert(m->used < m->blocks && m->owner == shard);
-    uint32_t block = take_bit(tx, m), size = shm_class_size(m->class);
+    uint32_t block = take_bit(tx, number - 1, m), size = shm_class_size(m->class);
     if (block == UINT32_MAX || !taken(tx, shard, m, number, size))
         return 0;
     shm_off off = shm_span_off(tx->region, number - 1) + (shm_off)block * size;
@@ -323,6 +325,39 @@ shm_alloc_entry(struct shm_tx *tx, unsigned shard, size_t n)
     return alloc_class(tx, shard, room[other] ? other : class);
 }
 
+/* Finds or claims a span for tiny blocks. Older programs know none, so an upgrade must be final. */
+static bool
+open_tiny(struct shm_tx *tx, unsigned shard)
+{
+    const struct shm_shard_sh *s = &tx->region->shards[shard];
+    if (s->room[SHM_CLASS_TINY])
+        return true;
+    if (tx->want != SHM_WANT_NOTHING || (int64_t)s->used_bytes + tx->used_delta[shard] < TINY_FROM_BYTES ||
+        __atomic_load_n(&tx->region->header->core_version, __ATOMIC_SEQ_CST) < SHM_CORE_MIXED)
+        return false;
+    size_t claimed = tx->nclaims;
+    if (add_span(tx, shard, SHM_CLASS_TINY))
+        return true;
+    if (tx->want == SHM_WANT_LIMIT && tx->nclaims == claimed)
+        tx->want = SHM_WANT_NOTHING; /* a full region may still have a larger block */
+    return false;
+}
+
+shm_off
+shm_alloc_member(struct shm_tx *tx, unsigned shard, size_t n)
+{
+    if (n <= SHM_TINY_BYTES && open_tiny(tx, shard))
+        return alloc_class(tx, shard, SHM_CLASS_TINY);
+    return shm_alloc_entry(tx, shard, n);
+}
+
+shm_off
+shm_alloc_like(struct shm_tx *tx, unsigned shard, shm_off old)
+{
+    size_t size = shm_block_size(tx->region, old);
+    return size == SHM_TINY_BYTES ? alloc_class(tx, shard, SHM_CLASS_TINY) : shm_tx_alloc(tx, shard, size);
+}
+
 static bool
 is_denser(const struct shm_span_meta_sh *m, const struct shm_span_meta_sh *than)
 {
@@ -338,6 +373,9 @@ shm_alloc_denser(struct shm_tx *tx, unsigned shard, shm_off old, size_t n)
     xassert(tx->active && shm_tx_holds(tx, shard) && shm_span_list_meta(tx, own)->owner == shard);
     if (best && best->class == SHM_CLASS_MIXED)
         return 0;
+    if (n <= SHM_TINY_BYTES && shm_span_list_meta(tx, own)->class == SHM_CLASS_TINY)
+        class = last = SHM_CLASS_TINY;
+    const unsigned first = class;
     for (; class <= last && (!best || best->listed); class++) {
         uint32_t number = tx->region->shards[shard].room[class];
         for (unsigned i = 0; i < DENSER_SPANS && number; i++, number = shm_span_list_meta(tx, number)->next)
@@ -348,7 +386,7 @@ shm_alloc_denser(struct shm_tx *tx, unsigned shard, shm_off old, size_t n)
     }
     if (tx->want != SHM_WANT_NOTHING)
         return 0;
-    return found ? alloc_in(tx, shard, found) : best ? 0 : shm_tx_alloc(tx, shard, n);
+    return found ? alloc_in(tx, shard, found) : best ? 0 : alloc_class(tx, shard, first);
 }
 
 shm_off
@@ -466,7 +504,7 @@ shm_class_size_for(size_t n)
 static bool
 is_kept(const struct shm_shard_sh *s, uint64_t span, const struct shm_span_meta_sh *m)
 {
-    return (m->class < SHM_CLASS_KEEP || m->class == SHM_CLASS_MIXED) && s->room[m->class] == span + 1 && m->next == 0;
+    return shm_class_holds_data(m->class) && s->room[m->class] == span + 1 && m->next == 0;
 }
 
 /* Gives a span with no block in use back to the pool. */
@@ -506,8 +544,9 @@ clear_bit(struct shm_tx *tx, uint64_t span, shm_off block)
     struct shm_region *r = tx->region;
     struct shm_span_meta_sh *m = &r->span_metas[span];
     uint32_t size = shm_class_size(m->class), at = (uint32_t)((block - shm_span_off(r, span)) / size);
-    xassert(shm_span_off(r, span) + (shm_off)at * size == block && m->bitmap[at / 64] >> (at % 64) & 1);
-    if (!shm_tx_set64(tx, &m->bitmap[at / 64], m->bitmap[at / 64] & ~(1ull << (at % 64))) ||
+    uint64_t *bits = shm_bitmap_word(r, span, at / 64);
+    xassert(shm_span_off(r, span) + (shm_off)at * size == block && *bits >> (at % 64) & 1);
+    if (!shm_tx_set64(tx, bits, *bits & ~(1ull << (at % 64))) ||
         !shm_tx_set32(tx, &m->used, m->used - 1))
         return 0;
     m->hint = at / 64;

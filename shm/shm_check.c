@@ -9,6 +9,7 @@
 #include <sys/mman.h>
 
 #include "shm/shm_account.h"
+#include "shm/shm_bitmap.h"
 #include "shm/shm_blob.h"
 #include "shm/shm_check_seq.h"
 #include "shm/shm_check_slots.h"
@@ -26,7 +27,7 @@
 
 /* What the walk came by in a span. */
 struct seen {
-    uint64_t blocks[16];
+    uint64_t blocks[SHM_BITMAP_WORDS_MAX];
     bool listed; /* the span itself, on its shard's list of spans with room */
 };
 
@@ -91,7 +92,7 @@ reach(struct walk *w, shm_off off, const char *what)
     }
     uint32_t size = shm_class_size(m->class), at = (uint32_t)((off - shm_span_off(r, span)) / size);
     uint64_t bit = 1ull << (at % 64), unseen = 0, *seen = w->seen ? &w->seen[span].blocks[at / 64] : &unseen;
-    bool used = at < SHM_SPAN_BYTES / size && (m->bitmap[at / 64] & bit), before = *seen & bit;
+    bool used = at < shm_class_blocks(m->class) && (*shm_bitmap_word(r, span, at / 64) & bit), before = *seen & bit;
     bool begins = m->class == SHM_CLASS_MIXED ? shm_mixed_is_block(r, off) : shm_span_off(r, span) + (shm_off)at * size == off;
     if (!begins || !used || before) {
         fault(w, "shard %u: %s at %lx: %s", w->shard, what, (unsigned long)off, before ? "reached twice" : "not a block in use");
@@ -710,10 +711,11 @@ static unsigned
 compare_bits(struct walk *w, uint64_t span, const struct shm_span_meta_sh *m)
 {
     unsigned used = 0;
-    for (unsigned i = 0, blocks = m->blocks; i < 16; i++, blocks -= blocks < 64 ? blocks : 64) {
-        uint64_t behind = blocks < 64 ? ~0ull << blocks : 0, lost = m->bitmap[i] & ~w->seen[span].blocks[i] & ~behind;
-        used += (unsigned)__builtin_popcountll(m->bitmap[i] & ~behind);
-        if (~m->bitmap[i] & behind)
+    for (unsigned i = 0, blocks = m->blocks; i < shm_bitmap_words(m); i++, blocks -= blocks < 64 ? blocks : 64) {
+        uint64_t bits = *shm_bitmap_word(w->r, span, i);
+        uint64_t behind = blocks < 64 ? ~0ull << blocks : 0, lost = bits & ~w->seen[span].blocks[i] & ~behind;
+        used += (unsigned)__builtin_popcountll(bits & ~behind);
+        if (~bits & behind)
             fault(w, "shard %u: span %lu has free blocks past its last block", m->owner, (unsigned long)span);
         for (; lost; lost &= lost - 1)
             fault(w, "shard %u: span %lu block %u of class %u is in use but nothing refers to it", m->owner, (unsigned long)span,
@@ -730,7 +732,8 @@ check_span(struct walk *w, uint64_t span, unsigned shard)
     bool mixed = m->class == SHM_CLASS_MIXED;
     w->shard = shard;
     if (!is_own_span(w, span) || m->owner != shard || m->blocks == 0 || m->blocks > shm_class_blocks(m->class) ||
-        (mixed ? !shm_mixed_is_sound(m) || w->r->header->core_version < SHM_CORE_MIXED : m->hint >= 16)) {
+        (m->class >= SHM_CLASS_TINY && w->r->header->core_version < SHM_CORE_MIXED) ||
+        (mixed ? !shm_mixed_is_sound(m) : m->hint >= shm_bitmap_words(m))) {
         fault(w, "shard %u: the metadata of span %lu is damaged: class %u, owner %u, %u blocks, hint %u", shard, (unsigned long)span, m->class, m->owner,
             m->blocks, m->hint);
         return;

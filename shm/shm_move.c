@@ -309,8 +309,8 @@ relocate(struct shm_move *m, shm_off block)
         return block;
     if (is_source(m, span))
         to = alloc_in_target(m, block);
-    else if (must_vacate(m, span) && (class < SHM_CLASS_KEEP || class == SHM_CLASS_MIXED))
-        to = unless_to_vacate(m, shm_tx_alloc(m->tx, m->shard, shm_block_size(r, block)));
+    else if (must_vacate(m, span) && shm_class_holds_data(class))
+        to = unless_to_vacate(m, shm_alloc_like(m->tx, m->shard, block));
     if (!to)
         return block;
     move_bytes(m, to, block, shm_block_size(r, block));

@@ -73,7 +73,7 @@ copy_entry(const struct attempt *a, shm_off off, void *out, size_t room)
     unsigned class = shm_span_word_class(span);
     const void *block = shm_at(r, off);
     memcpy(&head, block, sizeof head);
-    if (class >= SHM_CLASS_TABLE && class != SHM_CLASS_MIXED)
+    if (!shm_class_holds_data(class))
         return false;
     size_t bytes = shm_entry_bytes((const struct shm_entry_sh *)(const void *)&head);
     size_t limit = class < SHM_CLASS_TABLE ? shm_class_size(class) : SHM_BLOCK_MAX;

@@ -127,7 +127,7 @@ bool
 shm_span_needs_quarantine(const struct shm_region *r, uint64_t span, uint64_t word)
 {
     unsigned class = shm_span_word_class(word);
-    return class < SHM_CLASSES && (class >= SHM_CLASS_TABLE || shm_span_is_trimmed(r, span));
+    return class < SHM_CLASS_TINY && (class >= SHM_CLASS_TABLE || shm_span_is_trimmed(r, span));
 }
 
 void

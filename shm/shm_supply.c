@@ -23,7 +23,7 @@
 static bool
 is_reserved(const struct shm_tx *tx, unsigned class)
 {
-    return (class < SHM_CLASS_KEEP || class == SHM_CLASS_MIXED) && !shm_headroom_may_claim(tx);
+    return shm_class_holds_data(class) && !shm_headroom_may_claim(tx);
 }
 
 static uint64_t

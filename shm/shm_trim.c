@@ -58,7 +58,7 @@ look(const struct shm_region *r, uint64_t span, struct seen *s)
     const volatile struct shm_span_meta_sh *m = &r->span_metas[span];
     uint64_t word = atomic_load(&r->span_words[span]);
     unsigned class = shm_span_word_class(word);
-    if (shm_span_word_state(word) != SHM_SPAN_USED || class >= SHM_CLASSES ||
+    if (shm_span_word_state(word) != SHM_SPAN_USED || class >= SHM_CLASS_TINY ||
         shm_span_word_owner(word) > shm_region_common(r))
         return false;
     *s = (struct seen){.span = span,

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 
 #include "shm/shm_blob.h"
-#include "shm/shm_class.h"
+#include "shm/shm_alloc.h"
 #include "shm/shm_records.h"
 #include "runtime/value/type_hash.h"
 #include "runtime/value/type_root.h"
@@ -35,7 +35,8 @@ struct shm_entry_sh *
 type_copy_shell(struct shm_tx *tx, unsigned shard, const struct shm_entry_sh *e)
 {
     size_t n = shm_entry_bytes(e);
-    shm_off off = shm_tx_alloc(tx, shard, n);
+    shm_off off = shm_entry_is(e, SHM_TYPE_FIELD) ? shm_alloc_member(tx, shard, n)
+                                                  : shm_tx_alloc(tx, shard, n);
     if (!off)
         return NULL;
     struct shm_entry_sh *copy = shm_at(tx->region, off);

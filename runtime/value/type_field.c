@@ -17,7 +17,8 @@ type_field_new_until(struct shm_tx *tx, unsigned shard, const char *name, size_t
     size_t klen = type_string_key_part(len);
     if (is_long && !shm_blob_create(tx, shard, &blob, name, len))
         return 0;
-    shm_off off = shm_alloc_entry(tx, shard, shm_entry_size_for(klen, value->vlen, expiry_ms >= 0));
+    shm_off off = shm_alloc_member(
+        tx, shard, shm_entry_size_for(klen, value->vlen, expiry_ms >= 0));
     if (!off)
         return 0;
     char *to = shm_entry_build(shm_at(tx->region, off), SHM_TYPE_FIELD, value->encoding,

@@ -138,7 +138,7 @@ rebuild_with_expiry(
 {
     struct shm_entry_sh *old = place->entry;
     size_t klen = shm_entry_klen(old), vlen = shm_entry_vlen(old);
-    shm_off off = shm_alloc_entry(tx, t->shard, shm_entry_size_for(klen, vlen, expiry_ms >= 0));
+    shm_off off = shm_alloc_member(tx, t->shard, shm_entry_size_for(klen, vlen, expiry_ms >= 0));
     if (!off)
         return false;
     char *value = shm_entry_build(shm_at(tx->region, off), SHM_TYPE_FIELD, shm_entry_encoding(old),

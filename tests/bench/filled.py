@@ -33,7 +33,7 @@ def settled(server, rested_s):
 def bytes_a_key(server, rested_s, keys, test, **options):
     """Growth by a fill over the number of keys: of all memory, of used_memory, of the reserve."""
     with server:
-        empty = settled(server, SETTLE_S)
+        empty = settled(server, rested_s)  # what the start needed has gone back
         fill(keys, server, test=test, **options)
         full = settled(server, rested_s)
         return [(b - a) / keys for a, b in zip(empty, full)]

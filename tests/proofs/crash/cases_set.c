@@ -8,6 +8,7 @@
 #define SII "SADD k @names:1:0:500"
 #define SR "SADD k @names:m:0:20"
 #define ST "SADD k @names:m:0:1500"
+#define SL "SADD k @names:m:0:4000;SADD k @names:o:0:4000" /* the last ones have tiny blocks */
 #define TWO ";SADD l @names:m:10:1510"
 
 const struct crash_case crash_cases_set[] = {
@@ -50,5 +51,8 @@ const struct crash_case crash_cases_set[] = {
     ONE(ST, "COPY k l"),
     KEYS(ST, "RENAME k l", "k l"),
     ONE(ST, "DEL k"),
+    ONE(SL, "SADD k @names:tiny:0:1400"),
+    ONE(SL, "SREM k @names:o:0:4000"),
+    ONE(SL ";SREM k @names:o:1000:2900", "!gather 1"),
     END,
 };

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Small collections take little more than their packed elements, however they were built."""
+"""Collections take little more than their packed elements, however they were built."""
 import os
 import sys
 
@@ -46,12 +46,27 @@ def largest_pairs(c):
         assert c.command("HVALS", last) == list(pairs.values())
 
 
+def large_set(server, c):
+    """Short members take 24 bytes and their share of the index, also in a copy and after a load."""
+    members = [b"member:%d" % i for i in range(32000)]
+    c.pipeline([["SADD", "set", *members[i:i + 1000]] for i in range(0, len(members), 1000)])
+    assert c.command("COPY", "set", "copy") == 1
+    assert c.command("RESTORE", "restored", 0, c.command("DUMP", "set")) == "OK"
+    for key in ("set", "copy", "restored"):
+        usage = c.command("MEMORY", "USAGE", key, "SAMPLES", 0)
+        assert usage < 44 * len(members), (key, usage)
+        assert c.command("SREM", key, *members[::2]) == len(members) // 2
+        assert set(c.command("SMEMBERS", key)) == set(members[1::2])
+    server.check_region()
+
+
 def main():
     with harness.Kvstash() as server, server.connect() as c:
         for name, (command, element, packed, lengths) in SHAPES.items():
             for length in lengths:
                 bounded(c, name, command, element, packed, length)
         largest_pairs(c)
+        large_set(server, c)
 
 
 harness.run(main)

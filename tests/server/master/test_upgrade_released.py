@@ -136,6 +136,7 @@ def failed_upgrade_goes_back(program):
         with server.connect() as c:
             replies = c.pipeline([("SET", prefix + str(n), "v" * n) for n in range(40, 2000, 9)])
             assert set(replies) == {"OK"}, set(replies)
+            assert c.command("SADD", prefix, *range(10000)) == 10000
             return c.command("DEBUG", "DIGEST")
 
     server = successor.Upgradable("--maxmemory", "64mb", program=program)
