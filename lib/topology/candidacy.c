@@ -49,7 +49,7 @@ static bool
 is_settled(struct candidacy *c, const struct candidacy_now *now)
 {
     int64_t later = c->step == CANDIDACY_ASKS && now->insists ? 0 : LATER_MS;
-    bool enough = c->self >= 0 && could_win(c);
+    bool enough = c->self >= 0 && could_win(c) && !now->surveys;
     if (enough && c->enough_ms == 0)
         c->enough_ms = now->ms;
     return c->open == 0 || now->ms - c->since_ms > ASK_MS ||

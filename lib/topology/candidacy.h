@@ -61,6 +61,7 @@ struct candidacy_now {
     bool looks;         /* its leader is silent: it asks who leads, and does not stand itself */
     bool overdue;       /* it looks, and sentinels should have replaced that leader long ago */
     bool expected;      /* the one that leads is the leader that the configuration names */
+    bool surveys;       /* it is to report whom it reaches, so distant members count too */
     unsigned chance_ms; /* random, below CANDIDACY_CHANCE_MS */
 };
 #define CANDIDACY_CHANCE_MS 200u

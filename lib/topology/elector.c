@@ -209,6 +209,12 @@ is_overdue(const struct elector_facts *f)
         f->now_ms - (f->down_ms ? f->down_ms : f->heard_ms) > 2 * f->down_after_ms;
 }
 
+static bool
+is_probed(const struct elector *e, const struct elector_facts *f)
+{
+    return e->probed_ms != 0 && f->now_ms - e->probed_ms < PROBE_MS;
+}
+
 bool
 elector_looks(const struct elector *e, const struct elector_facts *f)
 {
@@ -220,8 +226,7 @@ elector_looks(const struct elector *e, const struct elector_facts *f)
         return f->lacks_majority;
     bool silent = !f->syncs && f->down_ms != 0 &&
         (e->held_ms >= f->down_ms || f->now_ms - f->down_ms > SILENT_MS);
-    return silent || is_overdue(f) || e->invited_ms != 0 ||
-        (e->probed_ms != 0 && f->now_ms - e->probed_ms < PROBE_MS);
+    return silent || is_overdue(f) || e->invited_ms != 0 || is_probed(e, f);
 }
 
 /* ---- steps ----------------------------------------------------------------------------------- */
@@ -245,6 +250,7 @@ situation(const struct elector *e, const struct elector_facts *f)
         .looks = looks,
         .overdue = looks && is_overdue(f),
         .expected = f->configured >> e->vote.leader & 1,
+        .surveys = looks && is_probed(e, f),
         .chance_ms = (unsigned)(f->random % CANDIDACY_CHANCE_MS)};
 }
 
