@@ -25,7 +25,7 @@ lease_note(struct replicator *r)
     l->at[l->next % LEASE_TIMES].ns = now;
     l->at[l->next % LEASE_TIMES].end = replica_offset(r->sh);
     l->next++;
-    if (managed_on(&r->engine))
+    if (managed_on(&r->engine) || atomic_load(&r->engine.control->members) == 1)
         lease_renew(r); /* nobody has to acknowledge anything if nobody else may lead */
 }
 

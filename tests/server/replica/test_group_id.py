@@ -89,7 +89,14 @@ def a_rolling_upgrade_gives_an_id():
         id_of(group)
 
 
+def a_group_of_one_has_a_lease_and_an_id():
+    with running_group(1, b"alone") as group:
+        harness.wait_for("no fault", lambda: elected(*group).info()["quorum_fault"] == "")
+        id_of(group)
+
+
 def main():
+    harness.case(a_group_of_one_has_a_lease_and_an_id)
     harness.case(an_address_passes_to_another_group)
     harness.case(a_rolling_upgrade_gives_an_id)
 
