@@ -261,6 +261,21 @@ put_member(struct facts *f)
     put_text(f, "prometheus-listen", PARAM_SENTINEL_PROMETHEUS_LISTEN);
 }
 
+/* The primary counts a replica that announces another name for a listed address, but does not mark
+ * its list as `named`. */
+static bool
+may_announce_alias(struct engine *e)
+{
+    char own[PARAM_TEXT_MAX], wish[PARAM_TEXT_MAX];
+    struct replica_role member[VOTES_MEMBERS];
+    config_read_text(e, PARAM_REPLICA_ANNOUNCE_IP, own);
+    config_read_text(e, PARAM_QUORUM_MEMBERS, wish);
+    for (unsigned i = 0, n = votes_split(wish, member); i < n; i++)
+        if (votes_is_at(&member[i], own, member[i].port))
+            return false;
+    return own[0] && !address_is_ip(own);
+}
+
 bool
 node_file_is_removed(struct engine *e)
 {
@@ -268,7 +283,8 @@ node_file_is_removed(struct engine *e)
     if (e->cluster)
         return false;
     votes_list(e, &list);
-    return list.version.step != 0 && !list.named;
+    return list.version.step != 0 && !list.named &&
+        (atomic_load(&votes_shared(e->control)->unlisted) || !may_announce_alias(e));
 }
 
 /* A restart for one of these would disconnect the clients of leader-port. */

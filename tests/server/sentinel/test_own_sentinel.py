@@ -11,6 +11,7 @@ sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
 from cluster_nodes import process_of  # noqa: E402
 from own_sentinels import NAME, leader_of, pods, wait_until_ready, write  # noqa: E402
+from replica_group import elected, facts_of  # noqa: E402
 
 LARGE = random.Random(1).randbytes(3 << 20)  # more than the sockets and the port hold at once
 CHECKS = 300  # on loopback about one in ten is closed that early
@@ -81,6 +82,24 @@ def new_settings_disconnect_nobody(pod):
         assert c.command("PING") == "PONG"
 
 
+def a_member_with_an_alias_is_not_removed():
+    def settings():
+        with open(replica.dir + "/kvstash-sentinel.conf", encoding="utf-8") as f:
+            return f.read()
+
+    no_etcd = "sentinel-engine http://127.0.0.1:%d" % harness.silent_port()
+    with pods("replica-announce-ip localhost", no_etcd) as group:
+        for p in group:
+            p.start()
+        primary = elected(*group)
+        replica = next(p for p in group if p is not primary)
+        harness.wait_for("it follows", lambda: facts_of(replica).get("master_link_status") == "up")
+        replica.expect_logged("sentinel: ")
+        assert replica.command("CONFIG", "SET", "loglevel", "verbose") == "OK"
+        harness.wait_for("the sentinel's file", lambda: "loglevel verbose" in settings())
+        assert "fact removed no" in settings()
+
+
 def a_removed_server_leaves_etcd(group):
     wait_until_ready(*group)
     leader = leader_of(group)
@@ -113,6 +132,7 @@ def the_port_follows_the_leader(group):
 
 
 def main():
+    harness.case(a_member_with_an_alias_is_not_removed)
     harness.case(wrong_settings)
     with pods("sentinel-down-after-milliseconds 600000") as group:  # no failover by sentinels
         for p in group:
