@@ -102,6 +102,8 @@ type_pack_find(const uint8_t *pairs, size_t used, const char *field, size_t flen
 size_t
 type_pack_compose(uint8_t *to, const uint8_t *pairs, size_t used, size_t at, size_t old_size, const struct type_pair *pair)
 {
+    if (used == 0) /* a new hash: pairs may be NULL */
+        return pair ? type_pack_write(to, pair) : 0;
     memcpy(to, pairs, at);
     size_t n = at + (pair ? type_pack_write(to + at, pair) : 0);
     memcpy(to + n, pairs + at + old_size, used - at - old_size);
