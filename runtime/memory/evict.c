@@ -165,8 +165,9 @@ evict_make_room(struct engine *e, uint64_t bytes, int64_t *owed)
         owes = owes ? owes : room_to_make(e, bytes);
         worked = work_for(e, bytes <= SMALL_MAX ? (uint64_t)owes : 0, &freed);
     }
+    /* No write is refused for fragmentation. */
     if (worked == WORKED_OUT && usage_counted(e) <= (uint64_t)config_number(e, PARAM_MAXMEMORY))
-        return EVICT_ENOUGH; /* no write is refused for fragmentation */
+        return EVICT_ENOUGH;
     if (worked == WORKED_OUT && evict_reclaim(e)) { /* more of it than was counted */
         *owed = 1;
         return EVICT_LATER;
