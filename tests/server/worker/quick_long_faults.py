@@ -64,8 +64,11 @@ def reload_waits():
         assert not has_answer(other), other.read()
         os.kill(pid, signal.SIGKILL)
         assert other.read() == "OK"
-        harness.wait_for("the script's next run", lambda: c.command("SCRIPT", "KILL") == "OK")
-        assert isinstance(reader.read(), harness.Error)
+        # The successor repeats the request during the load, or after it.
+        harness.wait_for("the script's next run",
+                         lambda: has_answer(reader) or c.command("SCRIPT", "KILL") == "OK")
+        error = reader.read().text
+        assert error.startswith("LOADING") or "killed by user" in error, error
         assert c.command(*LONG) == ELEMENTS
 
 
