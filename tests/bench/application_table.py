@@ -7,11 +7,12 @@ import os
 import time
 
 import applications
+import manual
 import report
 import servers
 
 PAGE = os.path.join(report.TOP, "docs", "workers.md")
-BEGIN, END = "<!-- scripts/bench --before writes from here -->\n", "<!-- to here -->\n"
+BEGIN = "<!-- scripts/bench --before writes from here -->\n"
 COLUMNS = ("load", "AOF", "peer, us", "time before", "time now", "throughput", "p99", "runs a call")
 FULL_MINUTES = 40  # with this much time, Sidekiq and Celery do their usual number of units
 RUN_S = 1.5  # time beyond this goes into more rounds
@@ -50,10 +51,7 @@ def cells_of(peer, *ours):
 
 def save(heading, rows):
     lines = ["| %s |" % " | ".join(row) for row in (COLUMNS, ["---"] * len(COLUMNS), *rows)]
-    with open(PAGE, encoding="utf-8") as f:
-        front, rest = f.read().split(BEGIN)
-    with open(PAGE, "w", encoding="utf-8") as f:
-        f.write("\n".join([front + BEGIN, heading, "", *lines, "", END + rest.split(END)[1]]))
+    manual.replace_figures(PAGE, ["", heading, "", *lines], BEGIN)
 
 
 def write(before, minutes):

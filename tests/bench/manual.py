@@ -34,8 +34,8 @@ def write_table(peers):
     replace_figures(PAGE, lines)
 
 
-def replace_figures(page: str | os.PathLike[str], lines: list[str]) -> None:
+def replace_figures(page: str | os.PathLike[str], lines: list[str], begin: str = BEGIN) -> None:
     with open(page, encoding="utf-8") as f:
-        before, rest = f.read().split(BEGIN)
+        before, rest = f.read().split(begin)
     with open(page, "w", encoding="utf-8") as f:
-        f.write(before + BEGIN + "\n".join(lines) + "\n\n" + END + rest.split(END)[1])
+        f.write(before + begin + "\n".join(lines) + "\n\n" + END + rest.split(END)[1])
