@@ -2,14 +2,15 @@
 
     scripts/bench --peer valkey-server applications [WORD ...]    words select rows: BULL, AOF
 
-The programs of loads/ do a number of units (jobs, messages, requests), and print the latency of
-each in milliseconds as one JSON array. A queue's latency is the time that adding a job takes.
-Servers and clients share all cores. Each load has new servers, which take turns. The loads on
-Node.js warm up before each run, so that neither compilation nor the first allocations count."""
+For each line "PORT UNITS" of its input, a program of loads/ does that number of units (jobs,
+messages, requests) and prints their latencies in milliseconds as one JSON array. A queue's latency
+is the time that adding a job takes. Servers and clients share all cores. Each load has new servers,
+which warm up and then take turns."""
 import collections
 import contextlib
 import itertools
 import json
+import math
 import os
 import statistics
 import subprocess
@@ -21,14 +22,17 @@ LOADS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "loads")
 CACHE = os.path.join(os.environ.get("XDG_CACHE_HOME", os.path.expanduser("~/.cache")), "kvstash",
                      "applications")
 PACKAGES = ["bullmq@5", "bull@4", "ioredis@5", "rate-limiter-flexible@5", "redlock@4"]
-UNITS = {"bullmq": 5000, "bullmq-8-queues": 5000, "bull": 5000, "list-queue": 20000,
-         "stream-group": 20000, "chat": 10000, "rate-limiter": 40000, "locks": 20000,
-         "pages": 20000, "connections": 5000, "sidekiq": 5000, "celery": 1000}
+WARM_UP_UNITS = {"bullmq": 1200, "bullmq-8-queues": 1200, "bull": 1200, "list-queue": 2000,
+                 "stream-group": 2000, "chat": 1000, "rate-limiter": 5000, "locks": 2000,
+                 "pages": 2000, "connections": 1000, "sidekiq": 500, "celery": 100}
 PROGRAMS = {"sidekiq": ["ruby", "sidekiq_jobs.rb"],
             "celery": ["/usr/bin/python3", "-B", "celery_jobs.py"]}
 WORKERS = (1, 2, 8)
 GOAL = 0.8
-WARM_UP = 0.2  # as a share of the run
+# A virtual machine's speed changes by a third within seconds, so short turns compare servers more
+# exactly. But only a long turn shows the whole cost when a server spreads a load over its workers.
+SHORT_TURN_S = 0.25
+LONG_TURN_S = 2
 
 Run = collections.namedtuple("Run", "cpu_us per_s runs_a_call latencies_ms")
 
@@ -66,26 +70,16 @@ def timed(load, server, units):
 
 @contextlib.contextmanager
 def running(name, each):
-    """Starts these servers. Yields a function of a server and a number of units that returns a
-    Run."""
-    def in_own_process(server, units):
-        server.command("FLUSHALL")
-        with start(*PROGRAMS[name], server.port, units) as load:
-            assert load.stdout.readline() == "ready\n", "%s did not start" % name
-            found = timed(load, server, units)
-            assert load.wait() == 0, "%s failed" % name
-            return found
-
-    def in_node(server, units):
-        timed(node, server, max(1, int(units * WARM_UP)))
-        return timed(node, server, units)
-
+    """Starts these servers. Yields a pair of a load's process and a server for each."""
     install()
     with contextlib.ExitStack() as stack:
         for server in each:
             stack.enter_context(server)
-        node = None if name in PROGRAMS else stack.enter_context(start("node", "node.cjs", name))
-        yield in_node if node else in_own_process
+        if name in PROGRAMS:  # a process of these libraries has one server
+            loads = [stack.enter_context(start(*PROGRAMS[name], server.port)) for server in each]
+        else:
+            loads = [stack.enter_context(start("node", "node.cjs", name))] * len(each)
+        yield list(zip(loads, each))
 
 
 def contenders(workers, options, programs=(None,)):
@@ -99,18 +93,22 @@ def contenders(workers, options, programs=(None,)):
 
 
 def combined(runs):
+    """One Run for consecutive runs of equal size."""
     cpu_us, per_s, runs_of_scripts, latencies = zip(*runs)
-    return Run(statistics.median(cpu_us), statistics.median(per_s),
-               runs_of_scripts[0] and statistics.median(runs_of_scripts),
+    return Run(statistics.mean(cpu_us), statistics.harmonic_mean(per_s), runs_of_scripts[-1],
                [ms for some in latencies for ms in some])
 
 
-def compare(name, workers, options, rounds, scale):
-    """A Run for the peer, then one for each number of workers: medians, and all latencies."""
-    each = contenders(workers, options)
-    with running(name, each) as measure:
-        found = [[measure(s, int(UNITS[name] * scale)) for s in each] for _ in range(rounds)]
-    return [combined(runs) for runs in zip(*found)]
+def compare(name, each, seconds, turn_s):
+    """A Run for each of these servers. Each works for about `seconds`, in turns of `turn_s`."""
+    with running(name, each) as pairs:
+        for pair in pairs:
+            timed(*pair, WARM_UP_UNITS[name])
+        units = math.ceil(turn_s * timed(*pairs[0], WARM_UP_UNITS[name]).per_s)
+        end, rounds = time.monotonic() + seconds * len(each), []
+        while time.monotonic() < end:
+            rounds.append([timed(*pair, units) for pair in pairs])
+    return [combined(runs) for runs in zip(*rounds)]
 
 
 def p99(found):
@@ -118,15 +116,15 @@ def p99(found):
 
 
 def run(out, short):
-    rounds, scale = (1, 0.5) if short else (5, 2)
-    out.note("Processor time of all of a server's processes for one unit of work; medians of %d "
-             "rounds in turn. p99 is that of all units of all rounds" % rounds)
+    seconds, turn_s = (1, SHORT_TURN_S) if short else (5 * LONG_TURN_S, LONG_TURN_S)
+    out.note("Processor time of all of a server's processes for one unit of work; each server "
+             "works for %g s, in turns of %g s. p99 is that of all units" % (seconds, turn_s))
     out.add_columns("units/s", "peer's", "p99, ms", "peer's p99", "runs a call")
-    for name, log in itertools.product(UNITS, ("no", "yes")):
+    for name, log in itertools.product(WARM_UP_UNITS, ("no", "yes")):
         what = "%s, %s" % (name, "AOF" if log == "yes" else "no files")
         if not out.wants(what):
             continue
-        theirs, *found = compare(name, WORKERS, ("--appendonly", log), rounds, scale)
+        theirs, *found = compare(name, contenders(WORKERS, ("--appendonly", log)), seconds, turn_s)
         for workers, ours in zip(WORKERS, found):
             out.row("%s, workers: %d" % (what, workers), "us CPU", ours.cpu_us, theirs.cpu_us,
                     ratio_goal=GOAL,

@@ -43,7 +43,7 @@ def arguments():
                         help="`cache` saves the peers' results there, and reuses them")
     parser.add_argument("--before", metavar="PROGRAM",
                         help="run the applications beside the peer and this earlier kvstash, and write their table in docs/workers.md")
-    parser.add_argument("--minutes", type=float, default=30, help="the time that --before may take (default 30)")
+    parser.add_argument("--minutes", type=float, default=30, help="how long --before measures (default 30)")
     parser.add_argument("section", nargs="*", help="run only these; behind `long`, words in capitals name the rows: long SORT MULTI")
     options = parser.parse_args()
     options.words = [word for word in options.section if word.isupper()]

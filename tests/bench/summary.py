@@ -61,7 +61,8 @@ def memory(out, keys):
 def run(out, short):
     keys = 100000 if short else 1000000
     for name, what in ("bullmq", "a job of BullMQ"), ("bull", "a job of Bull"):
-        theirs, ours = applications.compare(name, (1,), (), 1 if short else 3, scale=0.5)
+        theirs, ours = applications.compare(name, applications.contenders((1,), ()),
+                                            1 if short else 8, applications.SHORT_TURN_S)
         out.row(what, "us CPU", ours.cpu_us, theirs.cpu_us)
     strings(out, keys)
     large_values(out)

@@ -1,4 +1,4 @@
-"""celery_jobs.py PORT UNITS - the Celery load of ../applications.py, as broker and backend."""
+"""celery_jobs.py PORT - the Celery load of ../applications.py, as broker and backend."""
 import json
 import subprocess
 import sys
@@ -16,9 +16,6 @@ def length(text):
 
 
 def add_jobs(units):
-    assert length.delay("").get() == 0
-    print("ready", flush=True)
-    sys.stdin.readline()
     results, latencies = [], []
     for _ in range(units):
         begun = time.monotonic()
@@ -28,12 +25,13 @@ def add_jobs(units):
     print(json.dumps(latencies), flush=True)
 
 
-if sys.argv[2] == "worker":
+if sys.argv[2:] == ["worker"]:
     app.worker_main(["worker"])
 else:
     with subprocess.Popen([sys.executable, "-W", "ignore", __file__, sys.argv[1], "worker"],
                           stdout=subprocess.DEVNULL) as worker:
         try:
-            add_jobs(int(sys.argv[2]))
+            for line in sys.stdin:
+                add_jobs(int(line.split()[1]))
         finally:
             worker.terminate()

@@ -1,6 +1,6 @@
 # frozen_string_literal: true
 
-# sidekiq_jobs.rb PORT UNITS - the Sidekiq load of ../applications.py. It starts the sidekiq program
+# sidekiq_jobs.rb PORT - the Sidekiq load of ../applications.py. It starts the sidekiq program
 # with this file, where each job writes one byte to descriptor 3.
 
 require "json"
@@ -29,13 +29,11 @@ if $PROGRAM_NAME == __FILE__
   worker = spawn("sidekiq", "-r", File.expand_path(__FILE__), 3 => writer, out: File::NULL)
   writer.close
   begin
-    add_job_ms
-    done.readbyte
-    puts "ready"
-    $stdin.gets
-    latencies = Array.new(Integer(ARGV.fetch(1))) { add_job_ms }
-    latencies.each { done.readbyte }
-    puts JSON.generate(latencies)
+    $stdin.each_line do |line|
+      latencies = Array.new(Integer(line.split.last)) { add_job_ms }
+      latencies.each { done.readbyte }
+      puts JSON.generate(latencies)
+    end
   ensure
     Process.kill("KILL", worker)
   end
