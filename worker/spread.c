@@ -6,6 +6,7 @@
 #include "lib/base/xassert.h"
 
 /* Loads, in percent. They leave out the time in epoll_wait, so a full core shows as about 90. */
+#define SATURATED 88u
 #define FULL 75u
 #define TARGET 55u /* the mean after narrowing; far enough from FULL not to oscillate */
 #define GAP 20u    /* a smaller difference is not worth a move */
@@ -48,7 +49,7 @@ next_width(struct spread *s, const struct spread_view *v)
     if (widens || s->width != v->width)
         s->ticks = s->load_sum = 0;
     if (widens)
-        return v->workers;
+        return self->load >= SATURATED ? v->workers : MIN(2 * v->width, v->workers);
     return v->self == 0 ? narrow(s, v) : v->width;
 }
 

@@ -5,8 +5,8 @@
  * request. So only the first `width` workers get clients. Ten times a second (a tick) every worker
  * publishes its load, and decides from the numbers of all:
  *
- *   - If it is full and no other worker has time to spare, the width becomes all workers. A full
- *     worker cannot measure how much more its clients want.
+ *   - If it is full and no other worker has time to spare, the width doubles. If it is saturated,
+ *     it cannot measure how much more its clients want, so the width becomes all workers.
  *   - The first worker narrows the width to what the last second needed.
  *   - A worker beyond the width gives away its active clients. A busy one within the width gives
  *     away what it has above the mean.

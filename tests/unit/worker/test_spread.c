@@ -117,6 +117,15 @@ Test(spread, a_sudden_load_gets_all_workers_within_four_ticks)
     }
 }
 
+Test(spread, a_load_that_nearly_fills_one_worker_gets_only_one_more)
+{
+    connect_idle(100, 1);
+    set_demand(8);
+    play(3);
+    for (unsigned i = 0; i < 50; i++, play(1))
+        cr_assert_eq(with_load(1), 2, "tick %u", i);
+}
+
 Test(spread, two_busy_clients_among_quiet_ones_part)
 {
     for (unsigned second = 1; second < 200; second += 7) {
