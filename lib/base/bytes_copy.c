@@ -7,8 +7,9 @@
 #include <emmintrin.h>
 #endif
 
-#define LINE 64u    /* of the processor's cache */
-#define AHEAD 2048u /* bytes: the copy of so many takes longer than memory needs to answer */
+#define LINE 64u        /* of the processor's cache */
+#define AHEAD 2048u     /* bytes: the copy of so many takes longer than memory needs to answer */
+#define READ_AHEAD 512u /* bytes; little, because nothing prefetches the first ones */
 
 static inline void
 copy_line(char *to, const char *from)
@@ -21,13 +22,23 @@ copy_line(char *to, const char *from)
     bytes_store16(to + 48, d);
 }
 
-/* The first and the last 64 bytes go to any address. Between them, and over a part of them, each step fills a line. */
+/* The first and the last 64 bytes go to any address. Between them, and over a part of them, each
+ * step fills a line. A large value is seldom in the cache, and the processor's own prefetcher starts
+ * slowly in every page. So both halves are read side by side, and ahead. */
 void
 bytes_copy_long(char *to, const char *from, size_t n)
 {
+    const size_t first = LINE - (uintptr_t)to % LINE, half = (n - first) / (2 * LINE) * LINE;
     copy_line(to, from);
-    for (size_t at = LINE - (uintptr_t)to % LINE; at + LINE < n; at += LINE)
+    for (size_t at = first; at < first + half; at += LINE) {
+        __builtin_prefetch((const void *)((uintptr_t)from + at + READ_AHEAD));
+        __builtin_prefetch((const void *)((uintptr_t)from + at + half + READ_AHEAD));
         copy_line(to + at, from + at);
+        copy_line(to + at + half, from + at + half);
+    }
+    const size_t rest = first + 2 * half;
+    if (rest + LINE < n)
+        copy_line(to + rest, from + rest);
     copy_line(to + n - LINE, from + n - LINE);
 }
 
