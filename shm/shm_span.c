@@ -212,7 +212,8 @@ shm_span_audit(struct shm_region *r, uint64_t *cursor, uint64_t n, uint64_t pass
 {
     uint64_t extents = atomic_load(&r->header->committed_extents);
     uint64_t steps = n / SHM_SPANS_PER_EXTENT + 1;
-    for (uint64_t i = 0; i < steps && extents; i++) {
+    /* The rest of this round and a whole new one are enough. */
+    for (uint64_t i = 0; i < steps && i < 2 * extents; i++) {
         if (*cursor == 0 || *cursor >= extents) { /* a new round; some extents may have gone back in the midst of the last one */
             *cursor = 0;
             atomic_store(&r->header->auditing, passed_epoch);

@@ -70,6 +70,8 @@ struct housekeeper {
     uint64_t owners;           /* generations of all process slots, when dead clients' observers were last removed */
     int64_t spare_ns;          /* last look for spans that shards keep in vain */
     int64_t usage_ns;          /* last look at processor time and memory */
+    int64_t swept_ns;          /* when the sweep last came round and found nothing */
+    uint64_t swept_wanted;     /* commit_wanted at that time */
     int64_t way_ns;            /* what this turn of the sweep slept for others */
 };
 
@@ -203,12 +205,26 @@ expire_turn(struct housekeeper *k, uint64_t wanted)
     return true;
 }
 
+static long
+idle_sleep_ns(const struct housekeeper *k)
+{
+    return IDLE_SLEEP_NS / config_number(&k->engine, PARAM_HZ);
+}
+
+/* Other work can bring a turn every millisecond. A sweep that found nothing is not repeated that
+ * often, unless a process wants memory. */
 static bool
 expire_timed(struct housekeeper *k, uint64_t wanted)
 {
     int64_t from = clock_ns();
+    if (from - k->swept_ns < idle_sleep_ns(k) / 2 && wanted == k->swept_wanted)
+        return false;
     k->way_ns = 0;
     bool more = expire_turn(k, wanted);
+    if (!more) {
+        k->swept_ns = from;
+        k->swept_wanted = wanted;
+    }
     uint64_t took = (uint64_t)(clock_ns() - from - k->way_ns);
     latency_add(&k->engine, "expire-cycle", took);
     atomic_fetch_add_explicit(&k->engine.control->slot[k->engine.slot].expire_ns, took, memory_order_relaxed);
@@ -253,7 +269,7 @@ turn(struct housekeeper *k)
         refusal_log_look(&k->refusals, &k->engine);
     }
     if (!hungry)
-        sleep_ns(r, wanted, busy ? BUSY_SLEEP_NS : IDLE_SLEEP_NS / config_number(&k->engine, PARAM_HZ));
+        sleep_ns(r, wanted, busy ? BUSY_SLEEP_NS : idle_sleep_ns(k));
 }
 
 bool
