@@ -38,14 +38,26 @@ generation_of(const struct shm_region *r, uint64_t span)
     return shm_span_word_generation(atomic_load(&r->span_words[span]));
 }
 
-/* Lists the shard's spans that have room; returns how many. */
+/* The first span from this one on that may be the shard's, or `end`. */
+static uint32_t
+next_span(const struct shm_move *m, uint32_t span, uint64_t end)
+{
+    const _Atomic uint64_t *words = m->tx->region->span_words;
+    const unsigned shard = m->shard;
+    while (span < end &&
+        shm_span_word_owner(atomic_load_explicit(&words[span], memory_order_relaxed)) != shard)
+        span++;
+    return span;
+}
+
+/* Lists the shard's spans that have room, in ascending order; returns how many. */
 static uint32_t
 list_spans(struct shm_move *m)
 {
     const struct shm_region *r = m->tx->region;
     const uint64_t end = atomic_load(&r->header->committed_extents) * SHM_SPANS_PER_EXTENT;
     uint32_t n = 0, capacity = 0;
-    for (uint32_t span = 0; span < end; span++) {
+    for (uint32_t span = next_span(m, 0, end); span < end; span = next_span(m, span + 1, end)) {
         unsigned class;
         if (!is_own(m, span, &class))
             continue;
@@ -144,7 +156,8 @@ shm_move_open(struct shm_move *m, struct shm_tx *tx, unsigned shard, bool merges
     m->idle_bytes = held > used ? held - used : 0;
     if (n == 0)
         return;
-    m->is_source = calloc(m->tx->region->header->spans / 64 + 1, sizeof *m->is_source);
+    m->source_words = m->spans[n - 1].span / 64 + 1;
+    m->is_source = calloc(m->source_words, sizeof *m->is_source);
     if (!m->is_source)
         return;
     qsort(m->spans, n, sizeof *m->spans, compare_spans);
@@ -211,7 +224,8 @@ shm_move_begin(struct shm_move *m)
 static bool
 is_source(const struct shm_move *m, uint64_t span)
 {
-    return m->is_source && (m->is_source[span / 64] >> (span % 64) & 1);
+    return m->is_source && span / 64 < m->source_words &&
+        (m->is_source[span / 64] >> (span % 64) & 1);
 }
 
 static bool

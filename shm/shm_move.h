@@ -31,7 +31,8 @@ struct shm_move {
     bool merges, vacates;
     int64_t budget;              /* bytes that this transaction may still move */
     struct shm_move_span *spans; /* by class, the fullest first */
-    uint64_t *is_source;         /* a bit for each span of the region; NULL: none is */
+    uint64_t *is_source;         /* a bit for each span; NULL: none is */
+    uint32_t source_words;       /* its length; no later span is a source */
     struct shm_move_class {
         uint32_t target, source, end; /* in `spans`: the next target, the first source */
         bool folds;                   /* its one span with room is emptied into mixed spans */

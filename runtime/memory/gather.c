@@ -12,6 +12,7 @@
 #include "shm/shm_records.h"
 
 #define STEP_LOOKS 64 /* buckets and leaves in one transaction */
+#define SEGMENT_SLOTS (SHM_SEGMENT_BUCKETS_MAX * SHM_BUCKET_SLOTS)
 
 struct step {
     struct gather *gather;
@@ -49,24 +50,35 @@ gather_chain(struct step *s, char *chain)
     }
 }
 
-/* Moves an entry with all that it refers to, except for a root block. */
+/* A collection keeps only some of its room to grow, or each move would enlarge it. */
+static void
+move_entry(struct step *s, struct shm_place *p)
+{
+    const size_t bytes = shm_entry_bytes(p->entry);
+    const size_t own = shm_block_size(s->region, shm_off_of(s->region, p->entry));
+    const size_t room = bytes + bytes / 4 < own ? bytes + bytes / 4 : own;
+    shm_move_entry(s->move, p, type_is_flat(p->entry) ? bytes : room);
+}
+
+/* Moves all that an entry refers to, except for a root block. */
+static void
+gather_blocks(struct step *s, struct shm_entry_sh *entry)
+{
+    const enum type_body body = type_body(entry);
+    if (entry->flags & SHM_ENTRY_KEYBLOB)
+        shm_move_blob(s->move, shm_entry_key(entry));
+    if (body == TYPE_BODY_BLOB)
+        shm_move_blob(s->move, shm_entry_value(entry));
+    else if (body == TYPE_BODY_CHAIN)
+        gather_chain(s, shm_entry_value(entry));
+}
+
 static void
 gather_entry(struct step *s, struct shm_place *p)
 {
-    const shm_off entry = shm_off_of(s->region, p->entry);
-    if (shm_move_wants_entry(s->move, entry)) {
-        /* A collection keeps only some of its room to grow, or each move would enlarge it. */
-        const size_t bytes = shm_entry_bytes(p->entry), own = shm_block_size(s->region, entry);
-        const size_t room = bytes + bytes / 4 < own ? bytes + bytes / 4 : own;
-        shm_move_entry(s->move, p, type_is_flat(p->entry) ? bytes : room);
-    }
-    const enum type_body body = type_body(p->entry);
-    if (p->entry->flags & SHM_ENTRY_KEYBLOB)
-        shm_move_blob(s->move, shm_entry_key(p->entry));
-    if (body == TYPE_BODY_BLOB)
-        shm_move_blob(s->move, shm_entry_value(p->entry));
-    else if (body == TYPE_BODY_CHAIN)
-        gather_chain(s, shm_entry_value(p->entry));
+    if (shm_move_wants_entry(s->move, shm_off_of(s->region, p->entry)))
+        move_entry(s, p);
+    gather_blocks(s, p->entry);
 }
 
 /* ---- large values ---- */
@@ -167,6 +179,48 @@ gather_key(void *arg, uint64_t position, struct shm_place *p)
     }
 }
 
+/* Lists a segment's entries, and starts to load them. Returns how many. */
+static unsigned
+list_entries(
+    const struct shm_region *r, const struct shm_segment_sh *segment, shm_off to[SEGMENT_SLOTS])
+{
+    unsigned n = 0;
+    xassert(segment->buckets <= SHM_SEGMENT_BUCKETS_MAX);
+    for (unsigned b = 0; b < segment->buckets; b++)
+        for (unsigned i = 0; i < SHM_BUCKET_SLOTS; i++) {
+            to[n] = segment->bucket[b].slot[i] << 16 >> 16;
+            __builtin_prefetch(r->base + to[n]);
+            n += to[n] != 0;
+        }
+    return n;
+}
+
+/* A scan hashes each key several times to keep the order of positions, which only large values
+ * need. This hashes just the keys that move. False: the segment has to be scanned. */
+static bool
+gather_segment(struct step *s, const struct shm_tree *keys, const struct shm_segment_sh *segment)
+{
+    shm_off entries[SEGMENT_SLOTS];
+    if (long_read_any(s->gather->engine))
+        return false;
+    const unsigned n = list_entries(s->region, segment, entries);
+    for (unsigned i = 0; i < n && shm_move_may_go_on(s->move); i++) {
+        struct shm_entry_sh *entry = shm_at(s->region, entries[i]);
+        struct shm_place p = {.entry = entry};
+        if (type_body(entry) == TYPE_BODY_ROOT)
+            return false;
+        if (shm_move_wants_entry(s->move, entries[i])) {
+            const bool found = shm_table_find_entry(
+                keys, keys->position_of(s->region, entry), entry, &p);
+            xassert(found);
+            move_entry(s, &p);
+        }
+        gather_blocks(s, p.entry);
+    }
+    s->looks -= segment->buckets;
+    return true;
+}
+
 /* True: the tree is done. */
 static bool
 gather_keys(struct step *s, const struct shm_tree *keys, struct gather_cursor *at)
@@ -179,7 +233,10 @@ gather_keys(struct step *s, const struct shm_tree *keys, struct gather_cursor *a
             segment = shm_table_segment(keys, next);
         }
         s->large = NULL;
-        shm_table_scan(keys, &next, gather_key, s);
+        if (segment && next == segment->prefix && gather_segment(s, keys, segment))
+            shm_table_behind(keys, segment, segment->buckets - 1u, &next);
+        else
+            shm_table_scan(keys, &next, gather_key, s);
         if (!shm_move_may_go_on(s->move))
             return false;
         if (s->large) {
