@@ -462,7 +462,8 @@ static void
 walk_turn(struct snapshot *s)
 {
     int64_t until = clock_ns() + TURN_NS, delay_us = config_number(s->engine, PARAM_RDB_KEY_SAVE_DELAY);
-    bool hurries = room_wanted(s->engine->control) > 0; /* writers may wait for the memory that it holds */
+    /* writers may wait, or evict, for the memory that it holds */
+    bool hurries = room_wanted(s->engine->control) > 0 || room_snapshot_is_urgent(s->engine);
     evict_look(s->engine, (uint32_t)(clock_wall_ms() / 1000)); /* clocks are told as they are now */
     if (s->walked)
         complete(s);

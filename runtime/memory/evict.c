@@ -22,26 +22,36 @@ const struct part part_evict = {.name = "evict",
 #define SMALL_MAX (16u << 10) /* bytes of a command that need not wait for its room */
 #define SLACK_MAX (32u << 10) /* bytes; see slack_bytes */
 #define CHOICE_MIN 32u        /* keys of a shard; among fewer, the worst may be a good one */
+#define UNCHARGED_NS 10000000 /* between two searches in vain for keys that no snapshot needs */
 
 /* ---- making room -------------------------------------------------------------------------- */
+
+static uint64_t
+snapshot_charge(struct engine *e)
+{
+    const uint64_t bytes = room_snapshot_charge(e);
+    if (bytes == 0 || !evict_has_policy(e))
+        return 0;
+    return e->evict && clock_ns() < e->evict->uncharged_ns ? 0 : bytes;
+}
 
 /* Bytes in use beyond the limit, and beyond what is to stay free of it; 0: none. What was unlinked
  * counts as free. *left: bytes below the limit if it did not; 0 if it is what exceeds the limit. */
 static uint64_t
-excess_and_left(const struct engine *e, uint64_t free, uint64_t *left)
+excess_and_left(struct engine *e, uint64_t free, uint64_t *left)
 {
     uint64_t limit = (uint64_t)config_number(e, PARAM_MAXMEMORY), used, all;
     *left = UINT64_MAX;
     if (limit == 0)
         return 0;
-    used = usage_counted(e) + room_charged_bytes(e) + free;
+    used = usage_counted(e) + room_charged_bytes(e) + snapshot_charge(e) + free;
     all = used + shm_reclaim_expected(e->region);
     *left = all < limit ? limit - all : 0;
     return used > limit ? used - limit : 0;
 }
 
 static uint64_t
-excess_of(const struct engine *e, uint64_t free)
+excess_of(struct engine *e, uint64_t free)
 {
     uint64_t left;
     return excess_and_left(e, free, &left);
@@ -86,6 +96,18 @@ note_sure(struct engine *e, uint64_t left)
     e->tx.grown = 0;
 }
 
+/* As evict_keys. While old versions count, it gains nothing to turn keys into more of them. */
+static bool
+evict_for_limit(struct engine *e, bool charged, uint64_t goal, uint64_t *freed)
+{
+    e->evict->spare = charged ? SPARE_KEYS : SPARE_NONE;
+    const bool any = evict_keys(e, goal, freed);
+    e->evict->spare = SPARE_NONE;
+    if (!any && charged)
+        e->evict->uncharged_ns = clock_ns() + UNCHARGED_NS;
+    return any;
+}
+
 /* Lets keys go until `free` bytes of the limit are. What was let go is freed before more goes, and
  * then it is looked again how much is in use. It ends when nothing goes for a while: others hold the
  * shards, or have mail to read first. */
@@ -97,14 +119,16 @@ work(struct engine *e, uint64_t free, int64_t until_ns, uint64_t *freed)
     while ((excess = excess_of(e, free)) > 0) {
         excess += free == 0 ? slack_bytes(e) : 0;
         uint64_t now = 0, most = excess < EVICT_BETWEEN_LOOKS ? excess : EVICT_BETWEEN_LOOKS;
+        const bool charged = snapshot_charge(e) > 0;
         if (evict_reclaim(e))
             now = most;
         while (now < most) {
             uint64_t before = now;
-            if (!evict_keys(e, most, &now))
+            const bool any = evict_for_limit(e, charged, most, &now);
+            if (!any && !charged)
                 return excess_of(e, free) > 0 ? WORKED_OUT : WORKED_ENOUGH;
             misses = now > before ? 0 : misses + 1;
-            if (misses > EVICT_MISSES_MAX || evict_is_late(e, until_ns))
+            if (!any || misses > EVICT_MISSES_MAX || evict_is_late(e, until_ns))
                 break;
         }
         *freed += now;
@@ -165,7 +189,7 @@ evict_make_room(struct engine *e, uint64_t bytes, int64_t *owed)
         owes = owes ? owes : room_to_make(e, bytes);
         worked = work_for(e, bytes <= SMALL_MAX ? (uint64_t)owes : 0, &freed);
     }
-    /* No write is refused for fragmentation. */
+    /* No write is refused for fragmentation or for a snapshot. */
     if (worked == WORKED_OUT && usage_counted(e) <= (uint64_t)config_number(e, PARAM_MAXMEMORY))
         return EVICT_ENOUGH;
     if (worked == WORKED_OUT && evict_reclaim(e)) { /* more of it than was counted */
@@ -234,7 +258,7 @@ evict_of(struct engine *e, unsigned shard, uint64_t bytes, int64_t until_ns)
         return 0;
     events_look(e); /* who is to know of the keys that go */
     bool in_shard = has_wide_choice(e, shard);
-    e->evict->for_region = true;
+    e->evict->spare = SPARE_TREES;
     for (unsigned misses = 0; freed < bytes && misses < EVICT_MISSES_MAX;) {
         uint64_t before = freed;
         if (!(in_shard ? evict_keys_of_shard(e, (uint16_t)shard, bytes, &freed)
@@ -244,7 +268,7 @@ evict_of(struct engine *e, unsigned shard, uint64_t bytes, int64_t until_ns)
         if (evict_is_late(e, until_ns))
             break;
     }
-    e->evict->for_region = false;
+    e->evict->spare = SPARE_NONE;
     return freed;
 }
 

@@ -12,10 +12,12 @@
 #include "runtime/server/control.h"
 #include "runtime/value/type_value.h"
 #include "shm/shm_reclaim.h"
+#include "shm/shm_span.h"
 
 #define NAME_KEPT 4096u         /* bytes of private memory for a key's name */
 #define RECLAIM_BLOCKS 128u     /* freed in one transaction */
 #define BATCH_BYTES (64u << 10) /* end a batch, to bound its time under a lock */
+#define BATCH_SHARDS 64u        /* that a batch samples, at most */
 
 struct batch {
     struct evict_pool *pool;
@@ -124,6 +126,20 @@ evict_from_shard(struct engine *e, struct batch *b, uint16_t shard)
     return true;
 }
 
+/* Starts to load what deleting the best candidates will read, so that the cache misses overlap. */
+static inline __attribute__((always_inline)) void
+prefetch_victims(const struct shm_region *r, const struct batch *b)
+{
+    for (unsigned i = 0; i < b->keys && i < b->pool->n; i++) {
+        const shm_off entry = b->pool->key[b->pool->n - 1 - i].word << 16 >> 16;
+        const uint64_t span = shm_span_of(r, entry);
+        __builtin_prefetch(r->base + entry);
+        __builtin_prefetch(&r->span_words[span]);
+        __builtin_prefetch(&r->span_metas[span], 1);
+        __builtin_prefetch(r->span_metas[span].bitmap, 1);
+    }
+}
+
 /* Evicts the best of the pool; at most `earned` keys, for which enough were sampled, or one. */
 static void
 evict_best(struct engine *e, struct batch *b, unsigned earned)
@@ -131,6 +147,7 @@ evict_best(struct engine *e, struct batch *b, unsigned earned)
     struct evict_candidate dropped;
     if (b->keys > earned)
         b->keys = earned > 0 ? earned : 1;
+    prefetch_victims(e->region, b);
     while (b->keys > 0 && b->freed < b->goal && b->pool->n > 0) {
         uint16_t shard = b->pool->key[b->pool->n - 1].shard;
         if (evict_from_shard(e, b, shard))
@@ -161,15 +178,15 @@ evict_keys_of_group(struct engine *e, uint64_t goal, uint64_t *freed)
     struct evict_group *g = e->evict->group;
     struct batch b = plan_batch(e->evict, &g->pool, goal, *freed);
     const unsigned shards = e->region->nshards, each = evict_sample_size(e);
-    unsigned from = (unsigned)rand_below(&e->exec.random, shards), sampled = 0;
-    bool any = false;
-    for (unsigned i = 0; i < shards && sampled < b.keys * each; i++) {
+    unsigned from = evict_sample_shard(e), sampled = 0, visited = 0;
+    for (unsigned i = 0; i < shards && visited < BATCH_SHARDS && sampled < b.keys * each; i++) {
         uint16_t shard = (uint16_t)((from + i) % shards);
         if (evict_sample_count(e, g, shard) == 0)
             continue;
-        any = true;
+        visited++;
         sampled += evict_sample(e, shard, b.keys * each - sampled, b.pool);
     }
+    const bool any = e->evict->spare == SPARE_KEYS ? sampled > 0 : visited > 0;
     if (any)
         evict_best(e, &b, sampled / each);
     *freed += b.freed;

@@ -15,7 +15,8 @@
 #include "runtime/memory/evict_state.h"
 
 /* Evicts up to EVICT_BATCH keys of e->evict->group, until *freed reaches `goal`, which must be
- * larger. Adds about their bytes to *freed. False: there is no key that may go. */
+ * larger. Adds about their bytes to *freed. False: there is no key that may go; with SPARE_KEYS,
+ * the sample had none. */
 bool evict_keys_of_group(struct engine *e, uint64_t goal, uint64_t *freed);
 /* The same for a random group. */
 bool evict_keys(struct engine *e, uint64_t goal, uint64_t *freed);

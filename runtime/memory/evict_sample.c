@@ -4,6 +4,7 @@
 #include "runtime/long/long_read.h"
 #include "runtime/memory/lrfu.h"
 #include "runtime/server/control.h"
+#include "runtime/value/type_keep.h"
 #include "runtime/value/type_value.h"
 #include "shm/shm_table.h"
 
@@ -12,14 +13,15 @@
 #define SAMPLES_MAX (1 << 20) /* more than a segment of every shard holds */
 #define LRFU_SAMPLES 3u /* times maxmemory-samples: the large keys that it looks for are rare */
 #define INDEX_BYTES 16u /* about what a key takes in the index */
+#define BUCKET_KEYS 3u  /* in a bucket that is half full */
 
 /* Keys of one database of a shard that may go, and are the group's. */
-static uint64_t
+static inline uint64_t
 choice(const struct engine *e, const struct evict_group *g, unsigned shard, unsigned db)
 {
     const volatile struct shm_dbroot_sh *root = shm_region_dbroot(e->region, shard, db);
     uint64_t keys = g->policy->volatile_only ? root->expires : root->tree.count;
-    if (keys == 0 || (e->evict->for_region && root->tree.keep))
+    if (keys == 0 || (e->evict->spare == SPARE_TREES && root->tree.keep))
         return 0;
     return database_limit_of(&e->exec.limits, db) == g->of ? keys : 0;
 }
@@ -44,6 +46,24 @@ evict_sample_any(const struct engine *e, const struct evict_group *g)
         if (evict_sample_count(e, g, shard) > 0)
             return true;
     return false;
+}
+
+unsigned
+evict_sample_shard(struct engine *e)
+{
+    const unsigned shards = e->region->nshards;
+    unsigned best = 0;
+    uint64_t most = 0;
+    for (unsigned i = 0, found = 0; i < shards && found < 2; i++) {
+        const unsigned shard = (unsigned)rand_below(&e->exec.random, shards);
+        const uint64_t keys = evict_sample_count(e, e->evict->group, shard);
+        found += keys > 0;
+        if (keys >= most) {
+            best = shard;
+            most = keys;
+        }
+    }
+    return best;
 }
 
 bool
@@ -76,6 +96,7 @@ struct sampling {
     struct shm_clock *clock;
     struct shm_tree tree;
     unsigned db;
+    bool spares; /* the keys that a snapshot needs */
     struct evict_pool *pool;
 };
 
@@ -110,6 +131,15 @@ rank_of(const struct sampling *g, const struct shm_entry_sh *entry, uint16_t clo
     return g->policy->by == BY_EXPIRY ? UINT64_MAX - (uint64_t)shm_entry_expiry(entry) : 0;
 }
 
+/* To avoid hashing, a segment counts as unsaved until the snapshot has passed all of it. */
+static bool
+is_unsaved(
+    const struct sampling *g, const struct shm_segment_sh *s, const struct shm_entry_sh *entry)
+{
+    const uint64_t last = s->depth < 64 ? s->prefix | UINT64_MAX >> s->depth : s->prefix;
+    return shm_keep_needs(&g->tree, last, entry) || type_keep_is_shared(g->tree.region, entry);
+}
+
 /* Lists up to `most` keys of a segment that may go, from a random slot on. Returns how many. */
 static unsigned
 list_samples(const struct sampling *g, const struct shm_segment_sh *s, unsigned most,
@@ -120,6 +150,8 @@ list_samples(const struct sampling *g, const struct shm_segment_sh *s, unsigned 
     xassert(slots <= SEGMENT_SLOTS);
     unsigned first = (unsigned)rand_below(&g->engine->exec.random, slots);
     unsigned bucket = first / SHM_BUCKET_SLOTS, slot = first % SHM_BUCKET_SLOTS;
+    for (unsigned i = 0; i <= most / BUCKET_KEYS && i < s->buckets; i++)
+        __builtin_prefetch(&s->bucket[shm_table_behind_home(bucket, i, s->buckets)]);
     for (; slots > 0 && n < most; slots--, slot++) {
         if (slot == SHM_BUCKET_SLOTS) {
             slot = 0;
@@ -131,6 +163,8 @@ list_samples(const struct sampling *g, const struct shm_segment_sh *s, unsigned 
         const struct shm_entry_sh *entry = shm_at(g->tree.region, word << 16 >> 16);
         if (policy.clock == SHM_CLOCK_BOTH)
             __builtin_prefetch(entry); /* for its size */
+        if (g->spares && is_unsaved(g, s, entry))
+            continue;
         if (!policy.volatile_only || (entry->flags & SHM_ENTRY_EXPIRES))
             to[n++] = (struct sample){entry, (uint8_t)bucket, (uint8_t)slot};
     }
@@ -157,23 +191,30 @@ sample_segment(const struct sampling *g, const struct shm_segment_sh *s, unsigne
             .shard = (uint16_t)g->tree.shard,
             .db = (uint16_t)g->db,
             .clock = clock};
-        __builtin_prefetch(at->entry); /* it will probably be deleted soon */
         evict_pool_add(g->pool, &k);
     }
     return n;
 }
 
-/* Positions are hashes, so a random one hits a segment in proportion to its keys. Hash tags break
- * that in a cluster. NULL: the tree is empty. */
+static double
+density_of(const struct shm_segment_sh *s)
+{
+    return s->count * (double)(1ull << (s->depth < 63 ? s->depth : 63));
+}
+
+/* Positions are hashes, so segments should be equally dense. Taking the denser of two keeps them
+ * so (see evict_sample_shard). Hash tags break that in a cluster. NULL: the tree is empty. */
 static struct shm_segment_sh *
 random_segment(struct engine *e, const struct shm_tree *t)
 {
     const uint64_t chance[2] = {rand_next(&e->exec.random), rand_next(&e->exec.random)};
     const uint64_t first = (uint64_t)t->shard << 1 << (63 - t->skip_bits);
     struct shm_place at;
-    if (!e->cluster)
-        return shm_table_segment(t, first | chance[0] >> t->skip_bits);
-    return shm_table_random(t, chance, &at) ? at.segment : NULL;
+    if (e->cluster)
+        return shm_table_random(t, chance, &at) ? at.segment : NULL;
+    struct shm_segment_sh *a = shm_table_segment(t, first | chance[0] >> t->skip_bits);
+    struct shm_segment_sh *b = shm_table_segment(t, first | chance[1] >> t->skip_bits);
+    return a && b && density_of(b) > density_of(a) ? b : a;
 }
 
 /* Samples a random segment. Volatile keys may be rare, so it goes on until one has some. */
@@ -185,7 +226,7 @@ sample_tree(const struct sampling *g, unsigned most)
     for (unsigned i = 0; s && i < SEGMENTS_MAX; i++) {
         bool has_none = g->policy->volatile_only && s->min_expiry == SHM_NEVER;
         unsigned n = has_none ? 0 : sample_segment(g, s, most);
-        if (n > 0)
+        if (n > 0 || (g->spares && !has_none))
             return n;
         uint64_t next;
         if (!shm_table_behind(t, s, s->buckets - 1u, &next))
@@ -214,6 +255,8 @@ evict_sample(struct engine *e, uint16_t shard, unsigned most, struct evict_pool 
             .clock = exec_clock(&e->exec, db),
             .tree = shm_tree_of_db(e->region, shard, db),
             .db = db,
+            .spares = e->evict->spare == SPARE_KEYS &&
+                shm_region_dbroot(e->region, shard, db)->tree.keep,
             .pool = pool};
         if (by_density) /* with a stale time, others' newest keys would look very old */
             lrfu_set_clock(e, g.clock);

@@ -28,6 +28,13 @@ struct evict_group {
     uint64_t grown_seen; /* tx.live_grown when a command last asked for room in it */
 };
 
+/* Keys that are no candidates, because a running snapshot would keep their memory. */
+enum evict_spare {
+    SPARE_NONE,
+    SPARE_KEYS,  /* those that it has yet to save */
+    SPARE_TREES, /* their whole trees: a full region needs spans, and these are not compacted */
+};
+
 struct evict {
     struct evict_group
         groups[1 + DATABASE_LIMITS_MAX]; /* all others, then as in exec_state.limits */
@@ -35,8 +42,9 @@ struct evict {
     uint64_t limits_seen;      /* exec_state's, when the groups were made */
     bool counted;              /* this turn has seen that no shard waits for its accounts */
     struct evict_group *group; /* whose keys go now */
-    bool for_region;           /* keys that a snapshot may keep are no candidates */
-    uint64_t victim_bytes;     /* the mean size in the last transaction; 0: evict one key next */
+    enum evict_spare spare;
+    int64_t uncharged_ns;  /* until then no keys go for a snapshot, because none was found */
+    uint64_t victim_bytes; /* the mean size in the last transaction; 0: evict one key next */
     unsigned reclaim_shard;
     struct buf name;
     int64_t spent_ns; /* in this turn */

@@ -2,6 +2,7 @@
 #include "runtime/memory/footprint.h"
 
 #include "lib/base/clock.h"
+#include "runtime/exec/write_hold.h"
 #include "runtime/memory/evict.h"
 #include "runtime/memory/room.h"
 #include "runtime/server/control.h"
@@ -129,16 +130,18 @@ enum room_work
 footprint_turn(struct footprint *f, struct engine *e)
 {
     uint64_t above = 0, charge = 0;
+    bool awaits_snapshot = false;
     if (maxmemory_of(e) >= ROOM_SMALL_MAXMEMORY) {
         struct usage_memory m;
         usage_memory(e, &m);
         const uint64_t idle = m.lent - m.allocated;
-        above = less_by(idle, less_by(maxmemory_of(e), usage_counted(e)));
+        above = less_by(idle, less_by(maxmemory_of(e), usage_counted(e) + room_snapshot_charge(e)));
         charge = charge_for(f, e, idle);
+        awaits_snapshot = room_snapshot_is_behind(e) && !exec_keeps_all(e);
     }
     const enum room_work work = compact_shards(f, e, above);
     const bool slows = above > allowance(e, MARK_SLOW) && f->hope > 0;
     f->hope -= slows;
-    room_set_pressure(e, charge, slows);
-    return work;
+    room_set_pressure(e, charge, slows || awaits_snapshot);
+    return work == ROOM_WORK_NONE && awaits_snapshot ? ROOM_WORK_SOON : work;
 }

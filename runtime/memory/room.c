@@ -8,6 +8,7 @@
 
 #include "lib/base/clock.h"
 #include "runtime/server/control.h"
+#include "runtime/server/usage.h"
 #include "shm/shm_cut.h"
 #include "shm/shm_headroom.h"
 #include "shm/shm_span.h"
@@ -23,6 +24,11 @@
 #define SLOW_NS 200000000  /* an order to slow down expires */
 #define PERIOD_NS 50000000 /* slowed writes run once in this time, */
 #define WINDOW_NS 2000000  /* for so long */
+
+#define EXTRA_PART 32u       /* of maxmemory: a snapshot may take this on top of it, */
+#define EXTRA_MIN (4u << 20) /* or so many bytes */
+#define BEHIND_PART 4u       /* of a cache is evicted for old versions before writes slow down */
+#define SYNC_PART 2u         /* of a cache is evicted for a full sync's stream, at most */
 
 static struct room_sh *
 room_shared(const struct control_sh *c)
@@ -137,6 +143,82 @@ room_holds_writes(const struct engine *e)
         return false;
     const int64_t now_ns = clock_ns();
     return now_ns < until_ns && now_ns % PERIOD_NS >= WINDOW_NS;
+}
+
+/* ---- snapshots and full syncs near maxmemory ---- */
+
+static uint64_t
+extra_bytes(uint64_t limit)
+{
+    return limit / EXTRA_PART > EXTRA_MIN ? limit / EXTRA_PART : EXTRA_MIN;
+}
+
+/* Those of a cancelled snapshot do not count, because the housekeeper is freeing them. */
+static uint64_t
+old_version_bytes(const struct engine *e)
+{
+    uint64_t sum = 0;
+    if (atomic_load(&e->control->persist.snapshot.keys_total) == 0)
+        return 0;
+    for (unsigned i = 0; i < e->region->nshards; i++)
+        sum += *(const volatile uint64_t *)&e->region->shards[i].kept_bytes;
+    return sum;
+}
+
+/* Limited, because each evicted key makes the stream longer. */
+static uint64_t
+full_sync_bytes(const struct engine *e, uint64_t limit)
+{
+    if (!atomic_load(&room_shared(e->control)->full_sync))
+        return 0;
+    const uint64_t stream = atomic_load(&e->control->stream_bytes);
+    const uint64_t backlog = (uint64_t)config_number(e, PARAM_REPL_BACKLOG_SIZE);
+    const uint64_t bytes = stream > backlog ? stream - backlog : 0;
+    return bytes < limit / SYNC_PART ? bytes : limit / SYNC_PART;
+}
+
+uint64_t
+room_snapshot_charge(const struct engine *e)
+{
+    const uint64_t limit = (uint64_t)config_number(e, PARAM_MAXMEMORY);
+    const uint64_t bytes = old_version_bytes(e) + full_sync_bytes(e, limit);
+    return bytes > extra_bytes(limit) ? bytes - extra_bytes(limit) : 0;
+}
+
+/* The bytes of old versions that do not fit below maxmemory. */
+static uint64_t
+old_versions_above(const struct engine *e, uint64_t limit)
+{
+    const uint64_t old = limit > 0 ? old_version_bytes(e) : 0;
+    if (old == 0)
+        return 0;
+    const uint64_t used = usage_counted(e) + room_charged_bytes(e) + full_sync_bytes(e, limit);
+    const uint64_t left = limit > used ? limit - used : 0;
+    return old > left ? old - left : 0;
+}
+
+bool
+room_snapshot_is_urgent(const struct engine *e)
+{
+    const uint64_t limit = (uint64_t)config_number(e, PARAM_MAXMEMORY);
+    return old_versions_above(e, limit) > extra_bytes(limit) / 2;
+}
+
+bool
+room_snapshot_is_behind(const struct engine *e)
+{
+    const uint64_t limit = (uint64_t)config_number(e, PARAM_MAXMEMORY);
+    const uint64_t above = old_versions_above(e, limit);
+    return above > 2 * extra_bytes(limit) ||
+        (above > 0 && old_version_bytes(e) > limit / BEHIND_PART + extra_bytes(limit));
+}
+
+void
+room_set_full_sync(struct engine *e, bool runs)
+{
+    struct room_sh *sh = room_shared(e->control);
+    if (atomic_load(&sh->full_sync) != runs) /* every write reads this cache line */
+        atomic_store(&sh->full_sync, runs);
 }
 
 /* ---- the replication stream ---- */

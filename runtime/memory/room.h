@@ -24,6 +24,7 @@ struct room_sh {
     _Atomic int64_t stream_cut_ns;    /* when a write stopped waiting for replicas; 0: answered */
     _Atomic uint64_t charged_bytes;   /* by the housekeeper, see footprint.h */
     _Atomic int64_t slow_until_ns;    /* likewise; 0: writes run freely */
+    _Atomic uint64_t full_sync;       /* by the replicator; 1: a replica is in a full sync */
 };
 
 /* Asks for room for `bytes` besides the headroom. False: the housekeeper can free nothing. */
@@ -53,6 +54,18 @@ void room_set_pressure(struct engine *e, uint64_t charged_bytes, bool slows);
 uint64_t room_charged_bytes(const struct engine *e);
 /* Should a command that needs memory come again later? Never true for more than 50 ms in a row. */
 bool room_holds_writes(const struct engine *e);
+
+/* ---- snapshots and full syncs near maxmemory (README.md) ---- */
+
+/* The bytes that eviction adds to the memory in use: a running snapshot's old versions, and the
+ * stream that waits for a full sync, beyond what these may take on top of maxmemory. */
+uint64_t room_snapshot_charge(const struct engine *e);
+/* Do old versions take the server above maxmemory, so that the snapshot should not pause? */
+bool room_snapshot_is_urgent(const struct engine *e);
+/* Should writes be slowed down, because eviction cannot make up for them or has cost much? */
+bool room_snapshot_is_behind(const struct engine *e);
+/* The replicator reports whether any replica has yet to catch up after its full sync began. */
+void room_set_full_sync(struct engine *e, bool runs);
 
 /* ---- the replication stream ---- */
 

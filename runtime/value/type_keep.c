@@ -30,6 +30,17 @@ type_keep_is_large(const struct shm_entry_sh *e)
     return body == TYPE_BODY_ROOT || (body == TYPE_BODY_BLOB && blob_of(e).len > SHM_BLOB_LEAF);
 }
 
+bool
+type_keep_is_shared(const struct shm_region *r, const struct shm_entry_sh *e)
+{
+    if (!type_keep_is_large(e))
+        return false;
+    if (type_body(e) == TYPE_BODY_ROOT)
+        return type_root(r, e)->members.keep != 0;
+    const shm_off root = blob_of(e).root;
+    return root && ((const struct shm_index_sh *)shm_at(r, root))->keep != 0;
+}
+
 /* ---- large values ----------------------------------------------------------------------------------------------- */
 
 static bool

@@ -1,14 +1,16 @@
 #!/usr/bin/python3
 """The advice of docs/memory.md holds: real memory follows maxmemory, whatever the values' sizes.
 
-With --soak it runs one long test instead: a cache with `maxmemory 400mb`, the advised region and
+With --soak it runs one long test instead: a cache with `maxmemory 400mb`, the default region and
 the default save points serves shifting sizes within 512 MB.
 """
 import argparse
+import contextlib
 import itertools
 import math
 import os
 import random
+import shutil
 import sys
 import time
 
@@ -18,6 +20,8 @@ import harness  # noqa: E402
 MB = 1 << 20
 NOISE = random.Random(0).randbytes(MB)
 MIXED = 1000, 1.5  # median and sigma of log-normal sizes
+LARGE = 6000, 0.25
+SMALL = 32  # MB of maxmemory
 SHIFTING = (300, 0.25), (1500, 0.25), (6000, 0.25), (600, 0.25), MIXED
 
 
@@ -72,6 +76,77 @@ def cache_stays_near_maxmemory():
         assert info_mb(server, "mem_fragmentation_counted_for_evict") <= limit / 8
 
 
+@contextlib.contextmanager
+def full_cache(*options):
+    options += "--maxmemory", SMALL * MB, "--maxmemory-policy", "allkeys-lru"
+    with harness.Kvstash(*options) as server, server.connect() as c:
+        writer = Writer(c)
+        while info_mb(server, "used_memory") < SMALL - 4:  # nothing is evicted yet
+            assert writer.store_megabyte(LARGE)
+        yield server, writer
+
+
+@contextlib.contextmanager
+def slow_snapshot(server, *command):
+    """The snapshot that the command starts hardly advances until the block ends."""
+    def runs():
+        return server.info("persistence")["current_save_keys_total"] != "0"
+
+    server.command("CONFIG", "SET", "rdb-key-save-delay", 50000)
+    with server.connect() as c:
+        c.send(*command)
+        harness.wait_for("the snapshot point", runs)
+        yield
+        assert runs(), "the snapshot has ended too soon"
+        server.command("CONFIG", "SET", "rdb-key-save-delay", 0)
+        harness.wait_for("the end of the snapshot", lambda: not runs())
+
+
+def write_within_limit(server, writer, megabytes, sizes):
+    for _ in range(megabytes):
+        assert writer.store_megabyte(sizes), "a write was refused"
+        used, real = info_mb(server, "used_memory"), real_mb(server)
+        assert used <= SMALL + 8 and real <= 1.1 * SMALL + 32, (used, real)
+    print("beside a snapshot: %.0f MB used, %.0f MB real" % (used, real))
+
+
+def slow_save_stays_near_maxmemory():
+    with full_cache() as (server, writer):
+        digest = server.command("DEBUG", "DIGEST")
+        with slow_snapshot(server, "BGSAVE"):
+            write_within_limit(server, writer, SMALL, LARGE)
+            old = info_mb(server, "mem_not_counted_for_evict")
+            assert info_mb(server, "used_memory") - old >= 0.85 * SMALL, "the cache has shrunk"
+            writer.keys = 0  # overwrites unsaved keys, until writes are slowed down
+            write_within_limit(server, writer, SMALL // 2, LARGE)
+        loaded = harness.Kvstash()
+        shutil.copy(os.path.join(server.dir, "dump.rdb"), loaded.dir)
+    with loaded:
+        assert loaded.command("DEBUG", "DIGEST") == digest
+
+
+def stream_of_full_sync_displaces_keys():
+    with full_cache("--repl-backlog-size", MB) as (server, writer), server.connect() as replica:
+        replica.send("PSYNC", "?", "-1")  # and reads nothing
+        harness.wait_for("the transfer", lambda: "send_bulk" in str(server.info("replication")))
+        for _ in range(SMALL // 2):
+            assert writer.store_megabyte(LARGE)
+        harness.wait_for("the stream", lambda: info_mb(server, "mem_replication_backlog") >= 16)
+        harness.wait_for("room for it", lambda: info_mb(server, "used_memory") <= SMALL + 8)
+        assert server.info("replication")["connected_slaves"] == "1"
+
+
+def snapshot_causes_no_refusal():
+    with full_cache() as (server, writer):
+        server.command("CONFIG", "SET", "maxmemory-policy", "volatile-lru")  # no key may go
+        with slow_snapshot(server, "BGSAVE"):
+            again = Writer(writer.connection)  # the same keys and sizes
+            for _ in range(SMALL // 2):
+                assert again.store_megabyte(LARGE), "a write was refused"
+        assert os.path.exists(os.path.join(server.dir, "dump.rdb"))
+        assert server.command("DBSIZE") == writer.keys
+
+
 def advised_region_holds_maxmemory():
     limit = 96
     with harness.Kvstash("--maxmemory", limit * MB, region_size=(limit * 9 // 8 + 32) * MB) as s:
@@ -84,7 +159,7 @@ def advised_region_holds_maxmemory():
 
 def soak(seconds, rate):
     options = "--maxmemory", "400mb", "--maxmemory-policy", "allkeys-lru"
-    with harness.Kvstash(*options, region_size=482 * MB, saves=True) as s, s.connect() as c:
+    with harness.Kvstash(*options, region_size=None, saves=True) as s, s.connect() as c:
         writer, peak, end = Writer(c), 0, time.monotonic() + seconds
         for sizes in itertools.cycle(reversed(SHIFTING)):
             for _ in range(450):
@@ -114,6 +189,9 @@ def main():
         soak(args.soak, args.rate)
     else:
         cache_stays_near_maxmemory()
+        slow_save_stays_near_maxmemory()
+        stream_of_full_sync_displaces_keys()
+        snapshot_causes_no_refusal()
         advised_region_holds_maxmemory()
 
 
