@@ -30,7 +30,7 @@ static uint64_t
 snapshot_charge(struct engine *e)
 {
     const uint64_t bytes = room_snapshot_charge(e);
-    if (bytes == 0 || !evict_has_policy(e))
+    if (bytes == 0 || !evict_policy_is_cache(e))
         return 0;
     return e->evict && clock_ns() < e->evict->uncharged_ns ? 0 : bytes;
 }

@@ -43,6 +43,22 @@ evict_has_policy(struct engine *e)
     return any;
 }
 
+static bool
+takes_any_key(const struct evict_rule *p)
+{
+    return p->by != BY_NOTHING && !p->volatile_only;
+}
+
+bool
+evict_policy_is_cache(struct engine *e)
+{
+    const struct database_limits *all = db_usage_limits(e);
+    bool is_cache = takes_any_key(evict_policy_of(e, NULL));
+    for (unsigned i = 0; i < all->n && is_cache; i++)
+        is_cache = takes_any_key(evict_policy_of(e, &all->at[i]));
+    return is_cache;
+}
+
 /* The index in exec_state.clock for databases with this policy of their own. */
 static unsigned
 own_clock(const struct evict_rule *p)

@@ -4,6 +4,7 @@
 #include "lib/base/clock.h"
 #include "runtime/exec/write_hold.h"
 #include "runtime/memory/evict.h"
+#include "runtime/memory/evict_policy.h"
 #include "runtime/memory/room.h"
 #include "runtime/server/control.h"
 #include "runtime/server/usage.h"
@@ -18,6 +19,7 @@ enum mark { MARK_CHARGE = 1, MARK_COMPACT = 2, MARK_SLOW = 3 }; /* percent above
 #define REST_NS 10000000        /* for each REST_BYTES of maxmemory, */
 #define QUIET_REST_NS 500000000 /* or this while the footprint does not grow */
 #define REST_BYTES (256u << 20)
+#define GROWTH_NS 200000000 /* several periods of slowed writes */
 
 static uint64_t
 maxmemory_of(const struct engine *e)
@@ -126,22 +128,35 @@ charge_for(const struct footprint *f, struct engine *e, uint64_t idle)
     return charge > 0 && evict_may(e) ? charge : 0;
 }
 
+/* Slower writes save nothing unless they make old versions. After a FLUSHDB they make none. */
+static bool
+old_versions_grow(struct footprint *f, uint64_t kept_bytes)
+{
+    if (kept_bytes > f->kept_bytes)
+        f->kept_grown_ns = clock_ns();
+    f->kept_bytes = kept_bytes;
+    return kept_bytes > 0 && clock_ns() - f->kept_grown_ns < GROWTH_NS;
+}
+
 enum room_work
 footprint_turn(struct footprint *f, struct engine *e)
 {
     uint64_t above = 0, charge = 0;
-    bool awaits_snapshot = false;
+    bool awaits_snapshot = false, grows = false;
     if (maxmemory_of(e) >= ROOM_SMALL_MAXMEMORY) {
         struct usage_memory m;
         usage_memory(e, &m);
         const uint64_t idle = m.lent - m.allocated;
-        above = less_by(idle, less_by(maxmemory_of(e), usage_counted(e) + room_snapshot_charge(e)));
+        const bool is_cache = evict_policy_is_cache(e);
+        const uint64_t used = usage_counted(e) + (is_cache ? room_snapshot_charge(e) : 0);
+        above = less_by(idle, less_by(maxmemory_of(e), used));
         charge = charge_for(f, e, idle);
-        awaits_snapshot = room_snapshot_is_behind(e) && !exec_keeps_all(e);
+        awaits_snapshot = is_cache && room_snapshot_is_behind(e) && !exec_keeps_all(e);
+        grows = old_versions_grow(f, m.kept);
     }
     const enum room_work work = compact_shards(f, e, above);
     const bool slows = above > allowance(e, MARK_SLOW) && f->hope > 0;
     f->hope -= slows;
-    room_set_pressure(e, charge, slows || awaits_snapshot);
+    room_set_pressure(e, charge, slows || (awaits_snapshot && grows));
     return work == ROOM_WORK_NONE && awaits_snapshot ? ROOM_WORK_SOON : work;
 }

@@ -8,7 +8,8 @@
  *                            maxmemory, so a cache evicts earlier. No write is refused for that.
  *     1.03 times             Writes are slowed down, but only while compaction frees spans.
  *
- * Writes are also slowed down while a snapshot is behind (room_snapshot_is_behind).
+ * A cache's writes are also slowed down while a snapshot is behind (room_snapshot_is_behind) and
+ * its old versions grow.
  *
  * Process: housekeeper; room.h has its results. Locks: gather.h's. Crash: a successor measures
  * again, and the order to slow down expires.
@@ -28,6 +29,8 @@ struct footprint {
     unsigned hope;         /* turns for which writes may be slowed down without a further gain */
     int64_t rested_ns;     /* when a fruitless round ended, or 0; */
     uint64_t rested_above; /* the footprint was so many bytes above maxmemory then */
+    uint64_t kept_bytes;   /* old versions in the last turn */
+    int64_t kept_grown_ns; /* when they last grew */
     uint64_t residue[SHM_SHARDS_MAX]; /* idle bytes after the last visit */
 };
 

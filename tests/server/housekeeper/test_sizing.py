@@ -136,15 +136,16 @@ def stream_of_full_sync_displaces_keys():
         assert server.info("replication")["connected_slaves"] == "1"
 
 
-def snapshot_causes_no_refusal():
+def snapshot_costs_no_volatile_key():
     with full_cache() as (server, writer):
-        server.command("CONFIG", "SET", "maxmemory-policy", "volatile-lru")  # no key may go
+        server.command("CONFIG", "SET", "maxmemory-policy", "volatile-lru")
         with slow_snapshot(server, "BGSAVE"):
+            server.command("SET", "session", "x", "EX", 3600)
             again = Writer(writer.connection)  # the same keys and sizes
             for _ in range(SMALL // 2):
                 assert again.store_megabyte(LARGE), "a write was refused"
         assert os.path.exists(os.path.join(server.dir, "dump.rdb"))
-        assert server.command("DBSIZE") == writer.keys
+        assert server.command("DBSIZE") == writer.keys + 1
 
 
 def advised_region_holds_maxmemory():
@@ -191,7 +192,7 @@ def main():
         cache_stays_near_maxmemory()
         slow_save_stays_near_maxmemory()
         stream_of_full_sync_displaces_keys()
-        snapshot_causes_no_refusal()
+        snapshot_costs_no_volatile_key()
         advised_region_holds_maxmemory()
 
 
