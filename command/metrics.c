@@ -287,7 +287,7 @@ NUMBER(skipped_commands)
 
 NUMBER(loads)
 {
-    return atomic_load(&r->engine->control->loading.phase) == LOADING_RUNS;
+    return loading_is_partial(&r->engine->control->loading); /* also after a failed load */
 }
 
 NUMBER(machine_bytes)

@@ -3,6 +3,7 @@
 and a compaction rule go into a cluster, through both kinds of move to new shards, and through each
 backup and restore. After each step all are written again, and compared with a server that stayed
 alone."""
+import concurrent.futures
 import contextlib
 import itertools
 import os
@@ -10,6 +11,7 @@ import pathlib
 import shutil
 import subprocess
 import sys
+import threading
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import cluster  # noqa: E402
@@ -89,11 +91,23 @@ def move(nodes, source, target):
 
 
 def other_databases_stop_the_start():
+    def never_loaded(server, ended):
+        while not ended.wait(0.002):
+            with contextlib.suppress(OSError, EOFError):
+                assert server.info("persistence")["loading"] == "1"
+
     def expect_refusal(server, words):
         server.stop()
         folder = pathlib.Path(server.dir, "appendonlydir")
         before = {f: f.read_bytes() for f in folder.iterdir()}
-        assert words in execute(*server.arguments(), *server.options, *as_node, status=1)
+        ended = threading.Event()
+        with concurrent.futures.ThreadPoolExecutor() as threads:
+            watcher = threads.submit(never_loaded, server, ended)
+            try:
+                assert words in execute(*server.arguments(), *server.options, *as_node, status=1)
+            finally:
+                ended.set()
+            watcher.result()
         assert before == {f: f.read_bytes() for f in folder.iterdir()}
         server.start()
 
