@@ -15,7 +15,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "lib/topology/member_list.h"
+#include "lib/topology/group_id.h"
 #include "sentinel/endpoint.h"
 
 #define SENTINEL_ID 40
@@ -166,10 +166,12 @@ struct record {
     char by[SENTINEL_ID + 1]; /* the sentinel that wrote it */
     bool changing;            /* it changes the leader */
     struct endpoint leader;
-    bool leases;     /* see lease.h */
-    char **members;  /* followers that may lead next: addresses */
-    char **others;   /* those of which the leader knows, or is about to */
-    int64_t seen_ms; /* when this sentinel first saw it */
+    bool leases;               /* see lease.h */
+    char **members;            /* followers that may lead next: addresses */
+    char **others;             /* those of which the leader knows, or is about to */
+    int64_t seen_ms;           /* when this sentinel first saw it */
+    char group[GROUP_ID_TEXT]; /* whose record it is (identity.h); "": it does not say */
+    bool is_foreign;           /* another group has the key; all other fields are empty */
 };
 
 /* Why a leader was changed. */
@@ -361,6 +363,7 @@ struct sentinel {
     unsigned fails; /* SENTINEL SIMULATE-FAILURE */
     bool running;   /* the file has been read */
     bool was_ready; /* once since its start (ready.h) */
+    bool exits_now; /* SHUTDOWN NOW: it does not wait for etcd */
     bool hurries;   /* the next turn comes at once */
 };
 

@@ -54,7 +54,8 @@
 
 #define TURN_S 0.1
 #define URGENT_S 0.02
-#define LEAVE_MS 2000 /* less than the server waits for this process to exit */
+#define LINGER_MS 12000       /* less than the service files wait for this process to exit, */
+#define MEMBER_LINGER_MS 4000 /* and than a server with `group` does */
 #define WHY READ_WHY
 #define OWN_FILES 200   /* files, the engine, other sentinels */
 #define SERVER_FILES 20 /* of a group: two for each server */
@@ -229,6 +230,18 @@ read_anew(struct ev_loop *loop, ev_signal *signal, int events)
     tls_read_anew(signal->data);
 }
 
+/* Keeps running while etcd needs this sentinel's member. */
+static void
+linger(struct sentinel *s)
+{
+    int64_t since_ms = clock_ms(), most_ms = s->settings.is_member ? MEMBER_LINGER_MS : LINGER_MS;
+    if (s->exits_now || grow_may_exit(s, since_ms))
+        return;
+    log_notice("waiting up to %d s for etcd to change its members", (int)(most_ms / 1000));
+    while (!s->exits_now && !grow_may_exit(s, since_ms) && clock_ms() - since_ms < most_ms)
+        ev_run(s->loop, EVRUN_ONCE);
+}
+
 static void
 run(struct sentinel *s)
 {
@@ -252,8 +265,7 @@ run(struct sentinel *s)
     ev_signal_start(s->loop, &signals[3]);
     ev_run(s->loop, 0);
     read_changes(s);
-    for (int64_t until = clock_ms() + LEAVE_MS; grow_is_leaving_group(s) && clock_ms() < until;)
-        ev_run(s->loop, EVRUN_ONCE);
+    linger(s);
 }
 
 /* Without a descriptor for a connection to a server that server would look dead. */

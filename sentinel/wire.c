@@ -254,9 +254,10 @@ wire_accept(struct wire *w, struct ev_loop *loop, int fd, SSL_CTX *tls)
 void
 wire_flush(struct wire *w)
 {
-    if (w->state == WIRE_OPEN && !push(w))
+    bool breaks = w->state == WIRE_OPEN && !push(w);
+    watch(w); /* first: it may discard pending events */
+    if (breaks)
         ev_feed_event(w->loop, &w->io, EV_READ);
-    watch(w);
 }
 
 void

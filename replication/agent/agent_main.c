@@ -2,8 +2,8 @@
  *
  * What sentinels say to each other, and to the engine that decides, is the matter of a program of
  * its own, kvstash-sentinel --node or --member: it speaks TLS, HTTP and JSON, and sees none of the
- * region. This process gives it its configuration, restarts it when its ports change, and passes
- * its log on.
+ * region. This process gives it its configuration, restarts a cluster node's when its ports change,
+ * and passes its log on.
  *
  * Process: agent, one, with cluster-enabled or group. Locks: CONFIG, to read texts. Crash: the
  * program dies with this process; the successor starts another one, and the server keeps its map.
@@ -66,7 +66,7 @@ is_same(const struct buf *a, size_t a_len, const struct buf *b, size_t b_len)
     return a_len == b_len && memcmp(buf_head(a), buf_head(b), a_len) == 0;
 }
 
-/* New addresses and ports restart the program: the server goes on meanwhile, and so does its lease. */
+/* A cluster node's new addresses and ports restart the program; the server and its lease go on. */
 static void
 look_at_parameters(struct agent *a)
 {

@@ -65,13 +65,14 @@ own_address(struct facts *f, char ip[PARAM_TEXT_MAX])
 }
 
 static void
-put_bind(struct facts *f)
+put_network(struct facts *f)
 {
     char bind[PARAM_TEXT_MAX];
     config_read_text(f->e, PARAM_BIND, bind);
-    if (bind[0])
-        buf_printf(f->to, "bind %s\n", bind);
+    buf_printf(f->to, "bind %s\n", bind[0] ? bind : "\"\"");
     put_text(f, "bind-source-addr", PARAM_BIND_SOURCE_ADDR);
+    buf_printf(
+        f->to, "tls-replication %s\n", config_yes(f->e, PARAM_TLS_REPLICATION) ? "yes" : "no");
 }
 
 static void
@@ -195,6 +196,7 @@ put_node(struct facts *f)
     f->bus = config_number(f->e, PARAM_CLUSTER_PORT) ?: port_beside(f, BUS_BEHIND);
     buf_printf(f->to, "%s %ld\n", config_yes(f->e, PARAM_TLS_CLUSTER) ? "port 0\ntls-port" : "port",
         f->bus);
+    put_network(f);
     put_server(f);
     put_announced(f);
     config_read_text(f->e, PARAM_CLUSTER_CONFIG_FILE, map);
@@ -253,10 +255,7 @@ put_passwords(struct facts *f, const char *group)
 static void
 put_member(struct facts *f)
 {
-    buf_printf(f->to, "%s %ld\nleader-port %ld\n",
-        config_yes(f->e, PARAM_TLS_REPLICATION) ? "port 0\ntls-port" : "port",
-        (long)config_number(f->e, PARAM_SENTINEL_PORT) ?: port_beside(f, SENTINEL_BEHIND),
-        (long)config_number(f->e, PARAM_LEADER_PORT));
+    buf_printf(f->to, "leader-port %ld\n", (long)config_number(f->e, PARAM_LEADER_PORT));
     put_text(f, "engine", PARAM_SENTINEL_ENGINE);
     put_text(f, "prometheus-listen", PARAM_SENTINEL_PROMETHEUS_LISTEN);
 }
@@ -292,6 +291,10 @@ static void
 put_group(struct facts *f)
 {
     char group[PARAM_TEXT_MAX], own[PARAM_TEXT_MAX];
+    long port = (long)config_number(f->e, PARAM_SENTINEL_PORT) ?: port_beside(f, SENTINEL_BEHIND);
+    bool tls = config_yes(f->e, PARAM_TLS_REPLICATION);
+    buf_printf(f->to, "port %ld\ntls-port %ld\n", tls ? 0 : port, tls ? port : 0);
+    put_network(f);
     config_read_text(f->e, PARAM_GROUP, group);
     config_read_text(f->e, PARAM_REPLICA_ANNOUNCE_IP, own);
     put_option(f, "announce-ip", "", own);
@@ -319,8 +322,6 @@ node_file_make(struct engine *e, struct buf *text, size_t *fixed)
     else
         put_member(&f);
     put_text(&f, "dir", PARAM_DIR);
-    put_bind(&f);
-    buf_printf(text, "tls-replication %s\n", config_yes(e, PARAM_TLS_REPLICATION) ? "yes" : "no");
     *fixed = buf_pending(text);
     put_tls(&f);
     buf_printf(text, "loglevel %s\n", levels[config_number(e, PARAM_LOGLEVEL) % 4]);

@@ -16,7 +16,7 @@
 
 #define PAUSE_MIN_MS 500
 #define PAUSE_MAX_MS 30000 /* if it ends again and again */
-#define END_MS 3000        /* it ends its own child first */
+#define END_MS 5000        /* it may wait for etcd, and stops that first */
 #define STEP_US 10000
 #define NO_PROGRAM 127
 #define WAKE 3 /* the program's number for the eventfd */

@@ -21,6 +21,7 @@
 #include "sentinel/engine/way.h"
 #include "sentinel/groups/groups.h"
 #include "sentinel/groups/hello.h"
+#include "sentinel/groups/identity.h"
 #include "sentinel/need.h"
 #include "sentinel/groups/owner.h"
 #include "sentinel/front/save.h"
@@ -164,6 +165,8 @@ engine_remember(struct engine *e)
         json_object_set_new(all, texts[i].name, needed(json_string((const char *)e + texts[i].at)));
     if (e->identity[0])
         json_object_set_new(all, "identity", needed(json_string(e->identity)));
+    if (e->groups)
+        json_object_set_new(all, "groups", needed(json_string(e->groups)));
     char *text = needed(json_dumps(all, JSON_INDENT(2)));
     write_file(e->file, text);
     free(text);
@@ -237,6 +240,8 @@ recall(struct sentinel *s)
     }
     need_replace(&e->urls, urls);
     need_replace(&e->written, ways);
+    need_replace(&e->groups, json_string_value(json_object_get(all, "groups")));
+    identity_recall(s, e->groups ?: "");
     for (unsigned i = 0; i < TEXTS; i++)
         snprintf((char *)e + texts[i].at, texts[i].size, "%s",
             json_string_value(json_object_get(all, texts[i].name)) ?: "");
@@ -532,6 +537,19 @@ keep_ways(struct sentinel *s)
     buf_destroy(&b);
 }
 
+/* The next start meets servers before it can read the groups' records. */
+static void
+keep_groups(struct sentinel *s)
+{
+    struct engine *e = s->engine;
+    char *groups = identity_of_groups(s);
+    if (strcmp(e->groups ?: "{}", groups) != 0) {
+        need_replace(&e->groups, groups);
+        engine_remember(e);
+    }
+    free(groups);
+}
+
 /* An engine that lost most of its members never answers again. Whether it has cannot be seen from
  * here, so it is given up only if this sentinel has no member of it that runs, or if others need an
  * engine. If it comes back all the same, with the group's servers, they go over to it again. */
@@ -585,6 +603,7 @@ engine_turn(struct sentinel *s)
     if (e->store) {
         way_turn(s);
         keep_ways(s);
+        keep_groups(s);
         grow_turn(s);
         return;
     }
@@ -625,6 +644,7 @@ engine_close(struct sentinel *s)
     json_decref(e->record);
     free(e->urls);
     free(e->written);
+    free(e->groups);
     free(e);
     s->engine = NULL;
 }
@@ -691,11 +711,23 @@ put_part(struct client *c, const struct engine *e, bool fails)
     put_file(c, "authority", e->authority);
 }
 
+static void
+put_access(struct client *c, const struct engine *e)
+{
+    struct buf ways;
+    put_part(c, e, false);
+    put_file(c, "key", e->authority_key);
+    buf_init(&ways);
+    way_write(c->sentinel, &ways);
+    resp_out_bulk_str(&c->out, "ways");
+    resp_out_bulk_str(&c->out, ways.data);
+    buf_destroy(&ways);
+}
+
 void
 cmd_engine(struct client *c, const struct request *q)
 {
     const struct engine *e = c->sentinel->engine;
-    struct buf ways;
     (void)q;
     if (!e->store && !part_is_unfit(c->sentinel)) {
         resp_out_null(&c->out);
@@ -710,18 +742,15 @@ cmd_engine(struct client *c, const struct request *q)
         put_part(c, e, !e->store || begins(e));
         return;
     }
-    resp_out_map(&c->out, e->given ? 2 : 7);
+    resp_out_map(&c->out, e->given ? 3 : 8);
     resp_out_bulk_str(&c->out, "urls");
     resp_out_bulk_str(&c->out, e->urls);
     resp_out_bulk_str(&c->out, "owns");
     resp_out_bulk_str(&c->out, e->owns ? "yes" : "no");
-    if (e->given)
-        return;
-    put_part(c, e, false);
-    put_file(c, "key", e->authority_key);
-    buf_init(&ways);
-    way_write(c->sentinel, &ways);
-    resp_out_bulk_str(&c->out, "ways");
-    resp_out_bulk_str(&c->out, ways.data);
-    buf_destroy(&ways);
+    if (!e->given)
+        put_access(c, e);
+    char *groups = identity_of_groups(c->sentinel);
+    resp_out_bulk_str(&c->out, "groups");
+    resp_out_bulk_str(&c->out, groups);
+    free(groups);
 }

@@ -41,6 +41,7 @@ struct engine {
     struct met *met;    /* sentinels that were heard of */
     struct ways *ways;  /* to the members (way.h) */
     char *written;      /* what the next start has of them */
+    char *groups;       /* and of the groups' IDs (identity_of_groups) */
     int64_t since_ms;   /* since when this one can be heard; 0: not yet */
     int voters;         /* of the engine, as the own member last said; 0: that is none, */
     int64_t counted_ms; /* and when it was asked */

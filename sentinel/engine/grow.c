@@ -79,7 +79,8 @@ grow_turn(struct sentinel *s)
     bool lets_go = e->expels[0] || (e->leaves && !grow_is_out(s));
     bool is_leaver = e->record && strcmp(grow_leaver(e), s->id) == 0;
     bool hurries = strcmp(grow_joiner(e), s->id) == 0 || lets_go || is_leaver || e->move;
-    int64_t pause = hurries ? STEP_MS : PAUSE_MS;
+    bool is_newcomer = !s->node && !s->was_ready;
+    int64_t pause = hurries || is_newcomer ? STEP_MS : PAUSE_MS;
     if (e->busy || !agree_is_fresh(s) || clock_ms() - e->tried_ms < pause)
         return;
     e->tried_ms = clock_ms();

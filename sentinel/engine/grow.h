@@ -7,7 +7,11 @@
  *
  * A member is replaced, one at a time, when its sentinel has been away for long (the directive
  * `engine-member-timeout`) and another one has no member; by a sentinel that came while it was away after
- * ten seconds; or at once by the sentinel of the same machine, which has lost its data. Who comes back and finds its place taken ends its member.
+ * three seconds (ten in a cluster); or at once by the sentinel of the same machine, which has lost
+ * its data. A sentinel that returns and finds its place taken stops its member.
+ *
+ * etcd admits a member only when its voters have been connected for five seconds. If sentinels are
+ * replaced faster, the next one delays its exit (grow_may_exit).
  *
  * In a cluster a member also moves to a better node (node/seats.h): a fourth one joins, then one
  * of the four leaves.
@@ -40,8 +44,10 @@ bool grow_leave(struct sentinel *s);
  * etcd would otherwise lose its majority, or if the node served no slots and another one can take
  * the member. Nothing moves if all nodes shut down. To be called again until it is true. */
 bool grow_hand_over(struct sentinel *s, int64_t since_ms, bool served_slots);
-/* Is the own member still leaving because its server was removed from the group? */
-bool grow_is_leaving_group(const struct sentinel *s);
+/* A group's sentinel has been shutting down since since_ms. False while etcd needs its member to
+ * admit another one, and while that member leaves: for a sentinel that has none, or because its
+ * server was removed from the group. To be called again until it is true. */
+bool grow_may_exit(struct sentinel *s, int64_t since_ms);
 /* The same as grow_leave for a node that was told to leave. If it lives, it takes its member out itself. */
 bool grow_expel(struct sentinel *s, const char *id);
 /* What these two wait for; NULL: nothing. */

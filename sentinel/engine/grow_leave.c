@@ -11,10 +11,12 @@
 #include "sentinel/engine/grow_own.h"
 #include "sentinel/engine/part.h"
 #include "sentinel/groups/agree.h"
+#include "sentinel/groups/groups.h"
 
-#define TOGETHER_MS 1000 /* nodes that shut down together have all said so by then */
-#define ENDING_MS 60000  /* a node that shuts down takes no member for so long, while it saves */
-#define ASKS_MS 2000     /* without another grow_hand_over for so long, the shutdown is off */
+#define TOGETHER_MS 1000   /* nodes that shut down together have all said so by then */
+#define ENDING_MS 60000    /* a node that shuts down takes no member for so long, while it saves */
+#define ASKS_MS 2000       /* without another grow_hand_over for so long, the shutdown is off */
+#define SUCCESSOR_MS 15000 /* a new sentinel has replaced a silent member by then */
 #define LEAVES "this server is leaving"
 #define MOVES "a better placed node has taken it over"
 
@@ -177,10 +179,45 @@ grow_hand_over(struct sentinel *s, int64_t since_ms, bool served_slots)
     return !should_hand_over(s, 0, served_slots) && (served_slots || clock_ms() > known_ms);
 }
 
-bool
-grow_is_leaving_group(const struct sentinel *s)
+static bool
+is_leaving_group(const struct sentinel *s)
 {
     return s->settings.is_removed && !grow_is_out(s) && others_stay(s);
+}
+
+/* Does etcd lack a member, or has one just fallen silent? */
+static bool
+is_changing(const struct sentinel *s)
+{
+    const json_t *all = grow_members(engine_of(s));
+    for (size_t i = 0; i < json_array_size(all); i++) {
+        const struct other *o = other_find(s, grow_text(json_array_get(all, i), "id"));
+        if (o && !agree_lives(s, o) && agree_away_ms(s, o->id) < SUCCESSOR_MS)
+            return true;
+    }
+    return json_array_size(all) < PLACEMENT_MEMBERS;
+}
+
+bool
+grow_may_exit(struct sentinel *s, int64_t since_ms)
+{
+    struct engine *e = engine_of(s);
+    if (s->node || grow_is_out(s) || !others_stay(s))
+        return true;
+    if (e->leaves || is_leaving_group(s))
+        return false;
+    if (e->learner[0] || !grow_has_spare(s))
+        return true;
+    decline_member(s, ENDING_MS);
+    if (is_changing(s))
+        return false;
+    if (s->settings.is_member) /* its server is still listed, so it will return */
+        return true;
+    /* only for a sentinel that has outlived the start of this shutdown: all may be stopping */
+    for (const struct other *o = s->others; o; o = o->next)
+        e->leaves |= grow_could_join(s, o, "") && o->seen_ms > since_ms + TOGETHER_MS;
+    agree_hurry(s);
+    return false;
 }
 
 void
@@ -189,7 +226,7 @@ grow_follow_server(struct sentinel *s)
     struct engine *e = engine_of(s);
     if (s->settings.is_removed)
         decline_member(s, ASKS_MS);
-    if (grow_is_leaving_group(s)) {
+    if (is_leaving_group(s)) {
         e->hands_ms = clock_ms();
         grow_leave(s);
     } else if (e->hands_ms && clock_ms() - e->hands_ms > ASKS_MS) {

@@ -37,6 +37,8 @@ void grow_aim(struct sentinel *s);
 /* Has that sentinel missed its heartbeats for some seconds? */
 bool grow_is_away(const struct sentinel *s, const char *id);
 bool grow_could_join(const struct sentinel *s, const struct other *o, const char *leaves);
+/* Could another sentinel take a member? Stays true while etcd elects, unlike grow_could_join. */
+bool grow_has_spare(const struct sentinel *s);
 /* Has one with a higher merit appeared? A new cluster gets its primaries while a joiner waits. */
 bool grow_has_better_joiner(const struct sentinel *s, const char *leaves);
 /* In whose place may this sentinel join now? "": there is room for one more. NULL: nowhere. */

@@ -13,7 +13,7 @@
 #include "sentinel/groups/groups.h"
 #include "sentinel/groups/hello.h"
 
-#define REPLACES_MS 10000 /* a new sentinel waits so long for a member that is away */
+#define REPLACES_MS 10000 /* a new cluster node waits so long for a member that is away */
 #define AWAY_MS 5000      /* without a sign for so long a member is dead for one that leaves */
 
 static bool
@@ -48,15 +48,16 @@ former_own(const struct sentinel *s)
     return e->succeeds[0] && has_place ? e->succeeds : NULL;
 }
 
-/* A sentinel that has never seen the member's came after it had gone: it is to replace it. In a large cluster
- * each gives a sign only every few seconds. */
+/* A silent member is replaced early if it had announced that it leaves, or if this sentinel has
+ * never seen it, and so was probably started in its place. */
 static bool
 is_gone(const struct sentinel *s, const char *id)
 {
     const struct other *o = other_find(s, id);
     int64_t away = agree_away_ms(s, id);
-    return away > s->settings.engine_member_ms ||
-        (away > REPLACES_MS && away > 3 * agree_period_ms(s) && (!o || !o->seen_ms));
+    bool is_silent = away > 3 * agree_period_ms(s) && (!s->node || away > REPLACES_MS);
+    bool was_leaving = !s->node && strcmp(grow_leaver(engine_of(s)), id) == 0;
+    return away > s->settings.engine_member_ms || (is_silent && (!o || !o->seen_ms || was_leaving));
 }
 
 /* One whose sentinel has been away for long. NULL: none. */
@@ -151,6 +152,21 @@ grow_is_away(const struct sentinel *s, const char *id)
 {
     int64_t away_ms = agree_away_ms(s, id);
     return away_ms > AWAY_MS && away_ms > 3 * agree_period_ms(s);
+}
+
+bool
+grow_has_spare(const struct sentinel *s)
+{
+    unsigned running = 1;
+    bool found = false;
+    for (const struct other *o = s->others; o; o = o->next) {
+        if (!o->seen_ms || grow_is_away(s, o->id))
+            continue;
+        running++;
+        found |= !grow_is_member(s, o->id) && !o->is_unfit &&
+            !has_machine(s, o->at.ip, o->machine, "");
+    }
+    return found && running >= PLACEMENT_MEMBERS;
 }
 
 /* Is a place free, and will one of the running sentinels take it? */

@@ -12,6 +12,8 @@
 #include "sentinel/engine/way.h"
 #include "sentinel/groups/agree.h"
 #include "sentinel/groups/groups.h"
+#include "sentinel/groups/identity.h"
+#include "sentinel/groups/watch.h"
 #include "sentinel/need.h"
 #include "sentinel/peer.h"
 #include "sentinel/tls.h"
@@ -34,6 +36,7 @@ struct met {
     bool has_part;    /* its etcd is a member of this sentinel's engine, */
     unsigned voters;  /* which has so many, as that one says */
     bool foreign;     /* it is a redis-sentinel */
+    bool is_stranger; /* it watches another group of the same name */
     bool blamed;      /* the log was told that it does not say */
 };
 
@@ -73,7 +76,10 @@ take_engine(void *arg, const struct resp_value *v)
     struct sentinel *s = m->sentinel;
     const char *part = others_text(v, "part");
     m->is_unfit = strcmp(part, "unfit") == 0;
-    if (v->type == RESP_ERROR && strstr(v->text, "unknown subcommand")) {
+    m->is_stranger = !identity_admits_sentinel(s, others_text(v, "groups"));
+    if (m->is_stranger) {
+        blame(m, "it monitors another group of the same name");
+    } else if (v->type == RESP_ERROR && strstr(v->text, "unknown subcommand")) {
         if (!m->foreign)
             log_warning(
                 "the sentinel at %s:%d is a redis-sentinel: stop it, or both will run failovers",
@@ -143,6 +149,8 @@ others_meet(struct sentinel *s, const char *id, const char *ip, int port)
         m = *place = need(sizeof *m);
         m->sentinel = s;
         snprintf(m->id, sizeof m->id, "%s", id);
+        for (struct group *g = s->groups; g; g = g->next)
+            watch_hello(g); /* a new sentinel finds etcd only after a hello */
     }
     if (strcmp(m->at.host, ip) != 0 || m->at.port != port)
         endpoint_set(&m->at, ip, port, s->settings.resolve);
@@ -175,7 +183,7 @@ others_ask(struct sentinel *s)
         if (now - m->asked_ms > pause)
             ask(m);
         bool empty = m->empty_ms && now - m->empty_ms < OTHERS_QUIET_MS;
-        waits |= !empty || founds_first(m, s);
+        waits |= !m->is_stranger && (!empty || founds_first(m, s));
     }
     return waits;
 }

@@ -4,6 +4,7 @@
  *     urls, owns, part, voters, authority, key, ways   where it is; key and authority let this sentinel in
  *     urls "", part, voters, authority      it waits for one that does not answer
  *
+ * An offer also has `groups` (identity_of_groups), so that no sentinel joins another group's etcd.
  * part is "yes" if its own etcd is a member with a vote; "unfit" if it could not begin an engine. voters is how many
  * members the engine has, as that etcd says. Earlier versions tell no part, no voters, and no ways.
  *

@@ -81,6 +81,7 @@ struct relays {
     struct relay_self self;
     SSL_CTX *tls;          /* NULL: connections to sentinels are in the clear */
     char *user, *password; /* NULL: the default one; without a login */
+    char *source;          /* the address to connect from; NULL: any */
     struct endpoint own;
     struct target *targets;
     struct door *doors;
@@ -288,7 +289,7 @@ enter(struct ev_loop *loop, ev_io *io, int events)
     r->other.wire.read = take_answers;
     r->other.wire.lost = other_lost;
     wire_connect(
-        &r->other.wire, loop, &t->places[t->tries % t->count], d->all->self.source, d->all->tls);
+        &r->other.wire, loop, &t->places[t->tries % t->count], d->all->source ?: "", d->all->tls);
     give_up_when_silent(&r->other.wire);
     ask(r, d->kind);
 }
@@ -402,6 +403,7 @@ relays_close(struct relays *all)
     ev_loop_destroy(all->loop);
     pthread_mutex_destroy(&all->lock);
     SSL_CTX_free(all->tls);
+    free(all->source);
     free(all->user);
     free(all->password);
     free(all);
@@ -426,7 +428,7 @@ target_of(struct relays *all, const char *id)
 
 void
 relays_name(struct relays *all, const struct endpoint *own, SSL_CTX *tls, const char *user,
-    const char *password)
+    const char *password, const char *source)
 {
     pthread_mutex_lock(&all->lock);
     if (own->host[0])
@@ -435,6 +437,7 @@ relays_name(struct relays *all, const struct endpoint *own, SSL_CTX *tls, const 
         SSL_CTX_up_ref(tls);
     SSL_CTX_free(all->tls);
     all->tls = tls;
+    need_replace(&all->source, source);
     need_replace(&all->user, user);
     need_replace(&all->password, password);
     pthread_mutex_unlock(&all->lock);

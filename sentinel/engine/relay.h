@@ -29,11 +29,10 @@
 enum relay_kind { RELAY_PEER, RELAY_CLIENT, RELAY_KINDS };
 extern const char *const relay_kind_names[RELAY_KINDS];
 
-/* What of this sentinel never changes. The text and the context outlive the relays. */
+/* What of this sentinel never changes. The context outlives the relays. */
 struct relay_self {
     char id[SENTINEL_ID + 1];
-    const char *source; /* the address to connect from; "": any */
-    SSL_CTX *engine;    /* encrypts what is etcd's where the connection is in the clear */
+    SSL_CTX *engine; /* encrypts what is etcd's where the connection is in the clear */
 };
 
 struct relays;
@@ -44,9 +43,9 @@ struct relays *relays_open(const struct relay_self *self);
 void relays_close(struct relays *all);
 /* How new connections begin at other sentinels. The own address, as others see it, is told with each
  * one; "": it stays as it was. tls NULL: they are in the clear. user NULL: the default one; password
- * NULL: they do not log in. The caller may give up all of it afterwards. */
+ * NULL: they do not log in. source: the address to connect from; NULL: any. All of it is copied. */
 void relays_name(struct relays *all, const struct endpoint *own, SSL_CTX *tls, const char *user,
-    const char *password);
+    const char *password, const char *source);
 
 /* Carries those who connect to the listening socket fd, which is taken over, to the etcd of that
  * sentinel. */

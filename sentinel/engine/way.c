@@ -279,7 +279,6 @@ open_relays(struct sentinel *s)
 {
     struct ways *all = ways_of(s);
     const struct engine *e = engine_of(s);
-    const struct settings *x = &s->settings;
     if (all->relays || !open_dir(s) || (all->tried_ms && clock_ms() - all->tried_ms < RENEW_MS))
         return all->relays != NULL;
     all->tried_ms = clock_ms();
@@ -288,7 +287,7 @@ open_relays(struct sentinel *s)
         all->engine = certs_context(e->authority, e->cert, e->key);
     if (!all->engine)
         return false;
-    struct relay_self self = {.source = x->source ? x->source : "", .engine = all->engine};
+    struct relay_self self = {.engine = all->engine};
     snprintf(self.id, sizeof self.id, "%s", s->id);
     all->relays = relays_open(&self);
     s->clients->expects = expects;
@@ -305,7 +304,7 @@ way_turn(struct sentinel *s)
         return;
     hello_own_address(s, own.host, &own.port);
     relays_name(all->relays, &own, tls_sentinels(s), x->sentinel_pass ? x->sentinel_user : NULL,
-        x->sentinel_pass ? x->sentinel_pass : x->requirepass);
+        x->sentinel_pass ? x->sentinel_pass : x->requirepass, x->source);
     for (struct way **place = &all->first, *w; (w = *place);) {
         if (!grow_needs(s, w->id)) {
             drop(s, place);

@@ -473,19 +473,8 @@ take_tls(struct sentinel *s, int fd)
     add_listener(s, fd, true);
 }
 
-bool
-clients_open(struct sentinel *s, char *why, size_t size)
-{
-    s->clients = need(sizeof *s->clients);
-    const char *own = s->settings.is_member ? "sentinel-port" : NULL;
-    const struct clients_port plain = {own ? own : "port", s->settings.port, take_plain};
-    const struct clients_port tls = {own ? own : "tls-port", s->settings.tls_port, take_tls};
-    return clients_bind(s, &plain, why, size) && clients_bind(s, &tls, why, size) &&
-        bind_unix(s, why, size);
-}
-
-void
-clients_close(struct sentinel *s)
+static void
+close_listeners(struct sentinel *s)
 {
     for (struct listener *l = s->clients->listeners, *next; l; l = next) {
         next = l->next;
@@ -493,6 +482,31 @@ clients_close(struct sentinel *s)
         close(l->io.fd);
         free(l);
     }
+    s->clients->listeners = NULL;
+}
+
+bool
+clients_listen_again(struct sentinel *s, char *why, size_t size)
+{
+    close_listeners(s);
+    const char *own = s->settings.is_member ? "sentinel-port" : NULL;
+    const struct clients_port plain = {own ? own : "port", s->settings.port, take_plain};
+    const struct clients_port tls = {own ? own : "tls-port", s->settings.tls_port, take_tls};
+    return clients_bind(s, &plain, why, size) && clients_bind(s, &tls, why, size) &&
+        bind_unix(s, why, size);
+}
+
+bool
+clients_open(struct sentinel *s, char *why, size_t size)
+{
+    s->clients = need(sizeof *s->clients);
+    return clients_listen_again(s, why, size);
+}
+
+void
+clients_close(struct sentinel *s)
+{
+    close_listeners(s);
     /* last: who said SHUTDOWN waits for the end of its connection, and may start another sentinel then */
     for (struct client *c = s->clients->first, *next; c; c = next) {
         next = c->next;

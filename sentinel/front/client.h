@@ -61,6 +61,8 @@ struct clients {
 
 /* Listens on the addresses of the settings. False with the reason, which names address and port. */
 bool clients_open(struct sentinel *s, char *why, size_t size);
+/* The same after the settings have changed. Clients stay connected. */
+bool clients_listen_again(struct sentinel *s, char *why, size_t size);
 void clients_close(struct sentinel *s);
 /* Each turn: answers those who wait for something. */
 void clients_turn(struct sentinel *s);

@@ -64,6 +64,8 @@ cmd_shutdown(struct client *c, const struct request *q)
             return;
         }
     }
+    for (int i = 1; i < q->argc; i++)
+        c->sentinel->exits_now |= strcasecmp(q->argv[i], "now") == 0;
     log_warning("User requested shutdown...");
     ev_break(c->sentinel->loop, EVBREAK_ALL);
 }

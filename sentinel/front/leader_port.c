@@ -18,6 +18,7 @@
 
 #define LISTENERS 16            /* `bind` has no more addresses */
 #define WAIT_S 15.              /* a new connection waits so long for a leader */
+#define DRAIN_S .5              /* at a shutdown, for the replies that are under way */
 #define PENDING_MAX (256 << 10) /* bytes that one side has not taken: the other one is not read */
 
 struct tunnel;
@@ -44,14 +45,14 @@ struct leader_port {
     ev_async wake;
     ev_io listener[LISTENERS];
     unsigned listeners;
-    const char *source;        /* bind-source-addr; "": any */
+    char *source;              /* bind-source-addr; NULL: any */
     _Atomic bool is_protected; /* only clients of this machine may connect */
     int64_t tunnels_max;
 
     /* ---- the main thread writes these under the lock ---- */
     pthread_mutex_t lock;
     struct endpoint told; /* the leader; port 0: nobody leads now */
-    bool ends;
+    bool ends;            /* the thread is to return */
 
     /* ---- the thread's own ---- */
     struct endpoint leader; /* to which the open tunnels lead */
@@ -178,7 +179,7 @@ connect_leader(struct tunnel *t)
     t->waits = false;
     ev_timer_stop(p->loop, &t->patience);
     open_side(t, &t->leader, &t->client);
-    wire_connect(&t->leader.wire, p->loop, &p->leader, p->source, NULL);
+    wire_connect(&t->leader.wire, p->loop, &p->leader, p->source ?: "", NULL);
     pass_on(&t->client.wire);
 }
 
@@ -262,7 +263,7 @@ on_wake(struct ev_loop *loop, ev_async *wake, int events)
         p->leader = told;
     for (struct tunnel *t = p->tunnels, *next; t; t = next) {
         next = t->next;
-        if (ends || (changes && !t->waits))
+        if (changes && !t->waits)
             close_tunnel(t);
         else if (t->waits && p->has_leader)
             connect_leader(t);
@@ -298,23 +299,14 @@ is_protected(const struct sentinel *s)
     return !s->settings.open && !s->groups->auth_pass;
 }
 
-bool
-leader_port_open(struct sentinel *s, char *why, size_t size)
+static bool
+start_forwarding(struct sentinel *s, char *why, size_t size)
 {
-    const struct settings *x = &s->settings;
-    const struct clients_port port = {"leader-port", x->leader_port, take_listener};
+    struct leader_port *p = s->leader_port;
+    const struct clients_port port = {"leader-port", s->settings.leader_port, take_listener};
     sigset_t all, before;
-    if (!x->leader_port)
-        return true;
-    struct leader_port *p = s->leader_port = need(sizeof *p);
-    p->loop = needed(ev_loop_new(EVBACKEND_EPOLL | EVFLAG_NOENV));
-    p->source = x->source ? x->source : "";
-    p->is_protected = is_protected(s);
-    p->tunnels_max = x->max_clients;
-    pthread_mutex_init(&p->lock, NULL);
-    ev_async_init(&p->wake, on_wake);
-    p->wake.data = p;
-    ev_async_start(p->loop, &p->wake);
+    p->ends = false;
+    need_replace(&p->source, s->settings.source);
     if (!clients_bind(s, &port, why, size))
         return false;
     sigfillset(&all); /* signals are the main thread's */
@@ -324,6 +316,47 @@ leader_port_open(struct sentinel *s, char *why, size_t size)
     if (error)
         snprintf(why, size, "cannot start a thread for leader-port: %s", strerror(error));
     return !error;
+}
+
+/* Stops the thread and closes the listeners. The main thread then owns the loop and the tunnels. */
+static void
+stop_forwarding(struct leader_port *p)
+{
+    pthread_mutex_lock(&p->lock);
+    p->ends = true;
+    pthread_mutex_unlock(&p->lock);
+    ev_async_send(p->loop, &p->wake);
+    pthread_join(p->thread, NULL);
+    while (p->listeners > 0) {
+        ev_io *io = &p->listener[--p->listeners];
+        ev_io_stop(p->loop, io);
+        close(io->fd);
+    }
+}
+
+bool
+leader_port_open(struct sentinel *s, char *why, size_t size)
+{
+    if (!s->settings.leader_port)
+        return true;
+    struct leader_port *p = s->leader_port = need(sizeof *p);
+    p->loop = needed(ev_loop_new(EVBACKEND_EPOLL | EVFLAG_NOENV));
+    p->is_protected = is_protected(s);
+    p->tunnels_max = s->settings.max_clients;
+    pthread_mutex_init(&p->lock, NULL);
+    ev_async_init(&p->wake, on_wake);
+    p->wake.data = p;
+    ev_async_start(p->loop, &p->wake);
+    return start_forwarding(s, why, size);
+}
+
+bool
+leader_port_listen_again(struct sentinel *s, char *why, size_t size)
+{
+    if (!s->leader_port)
+        return true;
+    stop_forwarding(s->leader_port);
+    return start_forwarding(s, why, size);
 }
 
 /* By what the server has said last over this connection. */
@@ -351,19 +384,36 @@ leader_port_turn(struct sentinel *s)
     ev_async_send(p->loop, &p->wake);
 }
 
+/* Takes no more requests, but passes on the replies to those that the primary already has. */
+static void
+drain_tunnels(struct leader_port *p)
+{
+    ev_async_stop(p->loop, &p->wake);
+    ev_now_update(p->loop);
+    for (struct tunnel *t = p->tunnels, *next; t; t = next) {
+        next = t->next;
+        if (t->waits) {
+            close_tunnel(t);
+            continue;
+        }
+        t->client.has_ended = true;
+        regulate(&t->client);
+        t->patience.repeat = DRAIN_S;
+        ev_timer_again(p->loop, &t->patience);
+    }
+    while (p->tunnels)
+        ev_run(p->loop, EVRUN_ONCE);
+}
+
 void
 leader_port_close(struct sentinel *s)
 {
     struct leader_port *p = s->leader_port;
     if (!p)
         return;
-    pthread_mutex_lock(&p->lock);
-    p->ends = true;
-    pthread_mutex_unlock(&p->lock);
-    ev_async_send(p->loop, &p->wake);
-    pthread_join(p->thread, NULL);
-    for (unsigned i = 0; i < p->listeners; i++)
-        close(p->listener[i].fd);
+    stop_forwarding(p);
+    drain_tunnels(p);
+    free(p->source);
     ev_loop_destroy(p->loop);
     pthread_mutex_destroy(&p->lock);
     free(p);

@@ -16,8 +16,12 @@
 
 /* Does nothing without the setting. False, with the reason. */
 bool leader_port_open(struct sentinel *s, char *why, size_t size);
+/* Applies a new `bind` and `bind-source-addr`; connections stay open. False, with the reason: the
+ * thread has stopped, and the process must exit. */
+bool leader_port_listen_again(struct sentinel *s, char *why, size_t size);
 /* Each turn: tells the thread who leads. */
 void leader_port_turn(struct sentinel *s);
+/* Waits up to a second for replies that are under way, and closes all connections. */
 void leader_port_close(struct sentinel *s);
 
 #endif

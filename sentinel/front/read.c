@@ -20,6 +20,8 @@
 #include "sentinel/engine/engine.h"
 #include "sentinel/node/facts.h"
 #include "sentinel/groups/groups.h"
+#include "sentinel/front/client.h"
+#include "sentinel/front/leader_port.h"
 #include "sentinel/front/option.h"
 #include "sentinel/names.h"
 #include "sentinel/need.h"
@@ -837,15 +839,52 @@ reload_member(struct group *g, const struct line *l)
         member_add(g, l->argv[3], port, &wrong);
 }
 
+/* What has to be set up again for the lines that have changed. */
+enum { RENEW_TLS = 1, RENEW_PORT = 2, RENEW_LEADER_PORT = 4 };
+
+static unsigned
+renewals_for(const struct sentinel *s, const struct directive *d)
+{
+    if (d->take == take_tls)
+        return RENEW_TLS;
+    if (!s->settings.is_member)
+        return 0;
+    if (d->take == take_port || d->take == take_tls_port || d->take == take_tls_links)
+        return RENEW_TLS | RENEW_PORT;
+    if (d->take == take_bind)
+        return RENEW_PORT | RENEW_LEADER_PORT;
+    return d->take == take_source ? RENEW_LEADER_PORT : 0;
+}
+
+static void
+renew_network(struct sentinel *s, unsigned renewals)
+{
+    char why[READ_WHY];
+    if (renewals & RENEW_TLS) {
+        tls_read_anew(s);
+        engine_name_keys(s);
+    }
+    bool good = !s->settings.tls_port || tls_server(s) || tls_open(s, why, sizeof why);
+    if (good && (renewals & RENEW_PORT))
+        good = clients_listen_again(s, why, sizeof why);
+    if (good && (renewals & RENEW_LEADER_PORT))
+        good = leader_port_listen_again(s, why, sizeof why);
+    if (good)
+        return;
+    log_warning("cannot apply the local server's new settings: %s", why);
+    exit(1); /* at once: another turn could connect without the TLS that was asked for */
+}
+
 /* For all other lines the server restarts this process (replication/agent/node_file.c). */
 static bool
-reload_line(struct sentinel *s, const struct line *l, bool *has_new_tls, char why[WHY_MAX])
+reload_line(struct sentinel *s, const struct line *l, unsigned *renewals, char why[WHY_MAX])
 {
     static const char *const plain[] = {"fact ", "loglevel ", "protected-mode ", "requirepass ",
         "sentinel announce-", "sentinel auth-"};
     const struct directive *d = FIND(of_all, l->argv[0]);
-    bool takes = d && d->take == take_tls;
-    *has_new_tls |= takes;
+    unsigned needs = d ? renewals_for(s, d) : 0;
+    bool takes = needs != 0;
+    *renewals |= needs;
     for (size_t i = 0; i < sizeof plain / sizeof *plain; i++)
         takes |= begins_with(l, plain[i]);
     if (s->groups && l->argc >= 5 &&
@@ -870,13 +909,11 @@ read_changes(struct sentinel *s)
         (file.st_mtim.tv_sec == seen.tv_sec && file.st_mtim.tv_nsec == seen.tv_nsec))
         return;
     seen = file.st_mtim;
-    bool has_new_tls = false, good = load_lines(s->settings.file, none, &lines, why);
+    unsigned renewals = 0;
+    bool good = load_lines(s->settings.file, none, &lines, why);
     for (const struct line *l = lines; l && good; l = l->next)
-        good = !is_to_reload(l) || reload_line(s, l, &has_new_tls, why);
-    if (has_new_tls) {
-        tls_read_anew(s);
-        engine_name_keys(s);
-    }
+        good = !is_to_reload(l) || reload_line(s, l, &renewals, why);
+    renew_network(s, renewals);
     free_lines(in_force);
     in_force = lines;
     if (!good)

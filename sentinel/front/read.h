@@ -17,7 +17,8 @@
 bool read_settings(struct sentinel *s, const char *file, char *const *argv, char why[READ_WHY]);
 /* If the server that started this sentinel has written its file again, takes the lines that need no
  * restart: passwords, TLS files, the group's members, loglevel, protected-mode, and facts
- * (facts.h). Failures are logged. */
+ * (facts.h); with `group` also addresses and ports. Failures are logged. If the new addresses cannot
+ * be used, the process exits, and the server starts it again. */
 void read_changes(struct sentinel *s);
 /* What a directive of `sentinel` is written like; NULL: there is none of this name. */
 const char *read_usage(const char *name);

@@ -17,6 +17,9 @@ ready_why_not(const struct sentinel *s)
         return "etcd is not set up yet, so no failover is possible; see the log";
     if (!agree_is_fresh(s))
         return "etcd does not answer, so no failover is possible; see the log";
+    for (const struct group *g = s->groups; g; g = g->next)
+        if (g->record.is_foreign || (s->settings.is_member && !g->record.revision))
+            return "etcd has no record of this group, so no failover is possible; see the log";
     if (grow_is_settled(s))
         return NULL;
     return grow_is_member(s, s->id) && engine_of(s)->has_voted

@@ -16,6 +16,7 @@
 #include "sentinel/groups/event.h"
 #include "sentinel/groups/groups.h"
 #include "sentinel/groups/hello.h"
+#include "sentinel/groups/identity.h"
 #include "sentinel/groups/lease.h"
 #include "sentinel/groups/memory.h"
 #include "sentinel/names.h"
@@ -359,14 +360,34 @@ settle_contests(struct sentinel *s)
     }
 }
 
+/* Without a revision this sentinel can write the key only after somebody has deleted it. */
+static void
+refuse_record(struct group *g)
+{
+    if (!g->record.is_foreign)
+        log_warning(
+            "etcd has another group named %s, so this sentinel cannot fail over: rename one "
+            "group, or, if the other one is gone, delete the etcd key that ends in " GROUP_KEY "%s",
+            g->name, g->name);
+    record_clear(&g->record);
+    g->record.is_foreign = true;
+}
+
 static void
 take_group(struct sentinel *s, const char *name, const json_t *value, int64_t revision)
 {
     struct group *g = group_find(s, name);
     const char *host = json_string_value(json_object_get(value, "host"));
     const char *by = json_string_value(json_object_get(value, "by"));
+    const char *group = json_string_value(json_object_get(value, "group")) ?: "";
     if (!g || !host || !by || revision <= g->record.revision)
         return;
+    /* an etcd that sentinels run was checked when they offered it */
+    if (engine_of(s)->given && !identity_admits_record(g, group)) {
+        refuse_record(g);
+        return;
+    }
+    identity_adopt(g, group);
     record_clear(&g->record);
     g->record = (struct record){.revision = revision,
         .epoch = (uint64_t)json_integer_value(json_object_get(value, "epoch")),
@@ -377,6 +398,8 @@ take_group(struct sentinel *s, const char *name, const json_t *value, int64_t re
     names_read(&g->record.others, json_object_get(value, "others"));
     endpoint_set(&g->record.leader, host, json_integer_value(json_object_get(value, "port")), true);
     snprintf(g->record.by, sizeof g->record.by, "%s", by);
+    if (strlen(group) < sizeof g->record.group)
+        snprintf(g->record.group, sizeof g->record.group, "%s", group);
     if (g->record.epoch > s->epoch) {
         s->epoch = g->record.epoch;
         event_plain(s, LOG_LEVEL_WARNING, "+new-epoch", g, "%" PRIu64, s->epoch);
@@ -462,6 +485,15 @@ take_answer(struct sentinel *s, const struct store_answer *a)
     take_items(s, a);
 }
 
+/* A write would make a concurrent failover start over, so it waits for a quiet moment. */
+static bool
+should_record_id(const struct group *g)
+{
+    return !g->record.changing && g->change.state == CHANGE_NONE && !g->contest_ms &&
+        endpoint_is_same(&g->record.leader, &g->leader->at) && agree_is_keeper(g) &&
+        identity_is_unrecorded(g);
+}
+
 /* Of the regular transaction, which has read all that changed. */
 static void
 renewed(void *arg, const struct store_answer *a)
@@ -480,6 +512,8 @@ renewed(void *arg, const struct store_answer *a)
     for (struct group *g = s->groups; g; g = g->next)
         if (!g->record.revision)
             name_leader(g, g->epoch);
+        else if (should_record_id(g))
+            agree_record(g, &g->record);
 }
 
 void
@@ -501,7 +535,8 @@ names_of(const struct sentinel *s, bool down)
 {
     json_t *list = needed(json_array());
     for (const struct group *g = s->groups; g; g = g->next)
-        if (!down || (g->leader->down && g->change.state < CHANGE_RECORDS))
+        if (!g->record.is_foreign &&
+            (!down || (g->leader->down && g->change.state < CHANGE_RECORDS)))
             json_array_append_new(list, needed(json_string(g->name)));
     return list;
 }
@@ -514,7 +549,7 @@ servers_of(const struct sentinel *s)
     json_t *all = needed(json_object());
     for (const struct group *g = s->groups; g && !s->node; g = g->next) {
         char name[ENDPOINT_TEXT];
-        if (!g->leader->down)
+        if (!g->leader->down || g->record.is_foreign)
             continue;
         json_t *list = needed(json_array());
         for (const struct member *m = g->followers; m; m = m->next) {
@@ -587,6 +622,9 @@ recorded(void *arg, const struct store_answer *a)
 {
     struct sentinel *s = arg;
     take_answer(s, a);
+    for (const struct group *g = s->groups; g; g = g->next)
+        if (g->record.is_foreign && a->result == STORE_REFUSED)
+            return; /* each read is followed by another such attempt */
     agree_hurry(s); /* the others' changes up to here are still to be read */
 }
 
@@ -594,7 +632,7 @@ void
 agree_record(struct group *g, const struct record *next)
 {
     struct sentinel *s = g->sentinel;
-    char key[sizeof GROUP_KEY + GROUP_NAME_MAX];
+    char key[sizeof GROUP_KEY + GROUP_NAME_MAX], group[GROUP_ID_TEXT];
     struct store *store = engine_store(s);
     if (!store)
         return;
@@ -602,11 +640,12 @@ agree_record(struct group *g, const struct record *next)
     snprintf(key, sizeof key, GROUP_KEY "%s", g->name);
     store_if(t, key, g->record.revision);
     store_put(t, key,
-        needed(json_pack("{s:I, s:s, s:i, s:s, s:b, s:b, s:o, s:o}", "epoch",
+        needed(json_pack("{s:I, s:s, s:i, s:s, s:b, s:b, s:o, s:o, s:s}", "epoch",
             (json_int_t)next->epoch, "host",
             endpoint_shown(&next->leader, s->settings.announce_names), "port", next->leader.port,
             "by", s->id, "changing", next->changing, "leases", next->leases || s->node, "members",
-            names_json(next->members), "others", names_json(next->others))));
+            names_json(next->members), "others", names_json(next->others), "group",
+            identity_for_record(g, group))));
     put_own(s, t); /* others read with the record whether the leader is held for down */
     store_read(t, key, 0);
     snprintf(key, sizeof key, BEAT_KEY "%s", g->name); /* nobody renews behind this */

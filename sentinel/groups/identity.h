@@ -4,8 +4,10 @@
  * the answer has passed, the sentinel sends no orders and exchanges no hello messages there. A
  * server of another group is disconnected, and so counts as down.
  *
- * The servers own the ID. A sentinel learns it after each start from a server whose list has the
- * members that the sentinel knows, and again if a group with those members was set up from scratch.
+ * The servers own the ID. A sentinel learns it from a server whose list has the members that the
+ * sentinel knows, and again if a group with those members was set up from scratch. It describes the
+ * group as "ID|LIST|ADDRESSES THAT IT KNOWS": in the group's record in etcd, in engine.json for its
+ * next start, and when it offers its etcd to another sentinel.
  *
  * Process: sentinel. Fails: logged; the connection is tried again every second.
  */
@@ -20,5 +22,21 @@ bool identity_is_known(const struct group *g);
 bool identity_admits(struct member *m, const char *info);
 /* Could the n words of SENTINEL GREET come from a server of this group? */
 bool identity_admits_greeting(const struct group *g, char *const words[], int n);
+
+/* The descriptions of all groups that have an ID, as a JSON object by name. The caller frees it. */
+char *identity_of_groups(const struct sentinel *s);
+/* Takes the IDs from such a text of an earlier run. */
+void identity_recall(struct sentinel *s, const char *groups);
+/* Checks such a text of another sentinel. False: one of the names means another group there. */
+bool identity_admits_sentinel(const struct sentinel *s, const char *groups);
+
+/* The description for the next write of the group's record; it may lie in `room`. */
+const char *identity_for_record(const struct group *g, char room[GROUP_ID_TEXT]);
+/* Could a record with this description be the group's, perhaps from before it was set up again? */
+bool identity_admits_record(const struct group *g, const char *description);
+/* Takes the ID from a description, if none is known yet. */
+void identity_adopt(struct group *g, const char *description);
+/* Does the primary state an ID that the record lacks? */
+bool identity_is_unrecorded(const struct group *g);
 
 #endif

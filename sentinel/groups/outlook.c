@@ -126,7 +126,9 @@ outlook_is_good(const struct group *g, char text[OUTLOOK_TEXT])
     const struct member *rival = owner_rival(g);
     char fault[FAULT_TEXT];
     text[0] = '\0';
-    if (rival)
+    if (g->record.is_foreign)
+        add(text, "Another group uses the name %s in this etcd: see the log", g->name);
+    else if (rival)
         add(text,
             "%s belongs to another etcd cluster, which may have a primary elsewhere. If that etcd "
             "cluster is lost, run on each server, the primary first: KVSTASH ROLE %lu free",

@@ -380,7 +380,9 @@ verify_group(struct member *m, const char *info)
     }
     snprintf(m->lost, sizeof m->lost, "its address leads to a server of another group");
     if (!was_foreign)
-        log_warning("%s counts as down for %s: %s", m->name, m->group->name, m->lost);
+        log_warning(
+            "%s counts as down for %s: %s; if that group replaces this one, run SENTINEL RESET",
+            m->name, m->group->name, m->lost);
     m->orders = (struct orders){0};
     member_disconnect(m);
     return false;

@@ -6,6 +6,7 @@ import os
 import shutil
 import socket
 import subprocess
+import tempfile
 import threading
 import time
 
@@ -46,6 +47,32 @@ def engine_port():
             continue
         harness.PORTS[port + 1000] = mark
         return port
+
+
+class Etcd:
+    """One that the test runs, for the directive `engine`."""
+
+    def __init__(self):
+        self.port, self.dir = engine_port(), None
+        self.start()
+
+    def start(self):
+        """Without any data."""
+        self.dir = tempfile.mkdtemp(prefix="kvstash-test-")
+        client, peer = ("http://127.0.0.1:%d" % p for p in (self.port, self.port + 1000))
+        self.process = subprocess.Popen(
+            [
+                "etcd", "--data-dir", self.dir, "--log-level", "error", "--logger", "zap",
+                "--listen-client-urls", client, "--advertise-client-urls", client,
+                "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
+                "--initial-cluster", "default=" + peer,
+            ],
+            stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+
+    def end(self):
+        self.process.kill()
+        self.process.wait(harness.STOP_S)
+        shutil.rmtree(self.dir, ignore_errors=True)
 
 
 class Place:

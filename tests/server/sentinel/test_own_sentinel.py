@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """test_own_sentinel.py - with `group` one file makes a member and its sentinel, and leader-port
 leads to the leader before and after it has handed over."""
+import contextlib
 import os
 import random
 import socket
@@ -9,9 +10,10 @@ import sys
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
+import tls_parts  # noqa: E402
 from cluster_nodes import process_of  # noqa: E402
-from own_sentinels import NAME, leader_of, pods, wait_until_ready, write  # noqa: E402
-from replica_group import elected, facts_of  # noqa: E402
+from own_sentinels import NAME, Pod, leader_of, pods, wait_until_ready, write  # noqa: E402
+from replica_group import elected, facts_of, vote  # noqa: E402
 
 LARGE = random.Random(1).randbytes(3 << 20)  # more than the sockets and the port hold at once
 CHECKS = 300  # on loopback about one in ten is closed that early
@@ -30,12 +32,12 @@ def wrong_settings():
 
 
 def bytes_pass_whole(pod):
+    """With ECHO, which needs no lease: slow replicas of a large SET would cause MASTERDOWN."""
     with pod.log_in(pod.leader_port) as c:
-        c.send("SET", "large", LARGE)
-        for _ in range(3):
-            c.send("GET", "large")
+        for _ in range(4):
+            c.send("ECHO", LARGE)
         replies = [c.read() for _ in range(4)]
-        assert replies == ["OK", LARGE, LARGE, LARGE], ["%.200r" % r for r in replies]
+        assert replies == [LARGE] * 4, ["%.200r" % r for r in replies]
     with socket.create_connection(("127.0.0.1", pod.leader_port), harness.WAIT_S) as s:
         s.sendall(b"PING\r\n")
         s.shutdown(socket.SHUT_WR)
@@ -80,6 +82,43 @@ def new_settings_disconnect_nobody(pod):
             harness.wait_for("the new password", lambda p=password: sentinel_takes(p))
         assert not sentinel_takes("another")
         assert c.command("PING") == "PONG"
+
+
+def new_addresses_disconnect_nobody():
+    def answers(port, address="127.0.0.1", tls=None):
+        with contextlib.suppress(OSError), contextlib.ExitStack() as sockets:
+            s = sockets.enter_context(socket.create_connection((address, port), 2))
+            if tls:
+                s = sockets.enter_context(tls.wrap_socket(s, server_hostname="localhost"))
+            s.sendall(b"PING\r\n")
+            return s.recv(100).startswith(b"-NOAUTH")
+        return False
+
+    def is_seen_from(address):
+        return b" addr=%s:" % address in (pod.ask(pod.leader_port, "CLIENT", "INFO") or b"")
+
+    with contextlib.ExitStack() as stack:
+        no_etcd = "sentinel-engine http://127.0.0.1:%d" % harness.silent_port()
+        pod = Pod(no_etcd, "sentinel-down-after-milliseconds 600000")
+        stack.callback(pod.end)
+        vote([pod])
+        authority = tls_parts.Authority(pod.dir)
+        authority.issue("server")
+        tls = authority.context("server")
+        pod.start(None, *authority.options(harness.free_port()))
+        write(pod, "k", 1)
+        ports = pod.leader_port, pod.sentinel_port
+        clients = [stack.enter_context(pod.log_in(port)) for port in ports]
+        for name, value, applies in (
+            ("bind", "127.0.0.1 127.0.0.2", lambda: all(answers(p, "127.0.0.2") for p in ports)),
+            ("bind", "127.0.0.1", lambda: not any(answers(p, "127.0.0.2") for p in ports)),
+            ("bind-source-addr", "127.0.0.3", lambda: is_seen_from(b"127.0.0.3")),
+            ("tls-replication", "yes", lambda: answers(pod.sentinel_port, tls=tls)),
+            ("tls-replication", "no", lambda: answers(pod.sentinel_port)),
+        ):
+            assert clients[0].command("CONFIG", "SET", name, value) == "OK"
+            harness.wait_for("%s %s" % (name, value), applies)
+            assert [c.command("PING") for c in clients] == ["PONG"] * 2
 
 
 def a_member_with_an_alias_is_not_removed():
@@ -134,6 +173,7 @@ def the_port_follows_the_leader(group):
 def main():
     harness.case(a_member_with_an_alias_is_not_removed)
     harness.case(wrong_settings)
+    harness.case(new_addresses_disconnect_nobody)
     with pods("sentinel-down-after-milliseconds 600000") as group:  # no failover by sentinels
         for p in group:
             p.start()

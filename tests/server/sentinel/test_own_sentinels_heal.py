@@ -5,6 +5,7 @@ Servers of the last release become such a group one after the other.
 
     test_own_sentinels_heal.py [CASE ...]    only the cases of these names
 """
+import itertools
 import os
 import shlex
 import shutil
@@ -34,14 +35,16 @@ NEW_LINES = "group ", "leader-port ", "sentinel-"
 class Writer(threading.Thread):
     """Knows only the leader-ports, as the client of a load balancer does."""
 
+    numbers = itertools.count()  # shared, because SADD of an earlier writer's number adds nothing
+
     def __init__(self, group):
         super().__init__(daemon=True)
         self.group, self.acknowledged, self.longest_s, self.ends = group, [], 0, False
 
     def run(self):
-        last, n = time.monotonic(), 0
+        last = time.monotonic()
         while not self.ends:
-            n += 1
+            n = next(self.numbers)
             pod = self.group[n % len(self.group)]
             try:
                 reply = pod.ask(pod.leader_port, "SADD", "written", n)
@@ -108,6 +111,19 @@ def rolling_updates():
                 wait_until_ready(p)
             writer.check()
             wait_for_engine(group)
+        assert not any("the etcd cluster is lost" in p.log() for p in group)
+
+
+def etcd_outlives_a_hasty_update():
+    """Each member loses its disk, and the next one goes four seconds later, ready or not."""
+    with pods(DOWN_AFTER) as group:
+        begin(group)
+        for p in group:
+            p.stop()
+            p.lose_disk()
+            p.start()
+            time.sleep(4)
+        wait_for_engine(group)
         assert not any("the etcd cluster is lost" in p.log() for p in group)
 
 
@@ -239,6 +255,7 @@ def the_last_release_becomes_such_a_group():
 def main():
     for case in (
         rolling_updates,
+        etcd_outlives_a_hasty_update,
         a_member_that_cannot_join_is_not_ready,
         two_disks_are_lost,
         the_leader_dies_without_an_engine,

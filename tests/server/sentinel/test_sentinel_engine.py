@@ -5,40 +5,13 @@ Two sentinels use an etcd that the test runs. It loses all its data, and they te
 know. Then two others found an engine each, since they cannot hear each other; and one goes over.
 """
 import os
-import shutil
 import signal
-import subprocess
 import sys
-import tempfile
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
 from replica_group import Member  # noqa: E402
-from sentinels import NAME, Sentinel, engine_port, settle  # noqa: E402
-
-
-class Etcd:
-    def __init__(self):
-        self.port, self.dir = engine_port(), None
-        self.start()
-
-    def start(self):
-        """Without any data."""
-        self.dir = tempfile.mkdtemp(prefix="kvstash-test-")
-        client, peer = ("http://127.0.0.1:%d" % p for p in (self.port, self.port + 1000))
-        self.process = subprocess.Popen(
-            [
-                "etcd", "--data-dir", self.dir, "--log-level", "error", "--logger", "zap",
-                "--listen-client-urls", client, "--advertise-client-urls", client,
-                "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
-                "--initial-cluster", "default=" + peer,
-            ],
-            stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-
-    def end(self):
-        self.process.kill()
-        self.process.wait(harness.STOP_S)
-        shutil.rmtree(self.dir, ignore_errors=True)
+from sentinels import NAME, Etcd, Sentinel, settle  # noqa: E402
 
 
 def knows(sentinel, others):
