@@ -445,12 +445,16 @@ def as_announced(version, texts, pairs, reads):
             c.command("DISCARD")
 
 
+def replies_are_as_expected(server):
+    for version in (2, 3):
+        expected.play(server, SCRIPT, version)
+
+
 def main():
     newest = harness.Kvstash()
     newest.announced = None
     with newest as server:
-        for version in (2, 3):
-            expected.play(server, SCRIPT, version)
+        replies_are_as_expected(server)
         large_commands_are_logged(server)
         secrets_are_not_logged(server)
         endless_replies_end(server)

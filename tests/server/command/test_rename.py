@@ -195,9 +195,10 @@ def clients_leave(server, c):
     fill(c, "a", MEMBERS)
     for i in range(20):
         with server.connect() as other:
+            number = other.command("CLIENT", "ID")
             other.send("RENAME", "a" if i % 2 == 0 else "b", "b" if i % 2 == 0 else "a")
             time.sleep(0.002 * i)
-        harness.wait_for("it has gone", lambda: len(c.command("CLIENT", "LIST").split(b"\n")) == 2)
+        harness.wait_for("it has gone", lambda: c.command("CLIENT", "LIST", "ID", number) == b"")
         if c.command("EXISTS", "b" if i % 2 == 0 else "a") == 0:
             c.command("RENAME", "a" if i % 2 == 0 else "b", "b" if i % 2 == 0 else "a")
     assert c.command("SCARD", "a") == MEMBERS and c.command("EXISTS", "b") == 0

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """test_leader_port.py - the tests of a single server also pass through a group's leader-port.
 
-Each server of such a test becomes a group of one member, without etcd, and the test gets the
+The first server of such a test becomes a group of one member, without etcd, and the test gets the
 leader-port in place of the server's port.
 
     test_leader_port.py                 a few short programs
@@ -22,13 +22,44 @@ FEW = "search/quick_commands.py", "command/quick_throttle.py"
 FOLDERS = "clients", "command", "lua", "search"
 # A server with one of these has another role, or another way in, than a group's primary.
 STAYS_SINGLE = {"--replicaof", "--cluster-enabled", "--quorum-members", "--tls-port", "--port"}
+COUNTS_CLIENTS = "the sentinel's connections are clients too"
+REPLICATES = "it makes the primary a replica of a server outside the group"
+# Functions whose expectations do not hold for a group, with the reasons.
+LEFT_OUT = {
+    "quick_json_cbor.py": {"check_full_copy": REPLICATES},
+    "quick_later_admin.py": {"least_recently_modified": "used_memory includes the backlog"},
+    "quick_newer_options.py": {
+        "replies_are_as_expected": COUNTS_CLIENTS,
+        "clients_are_counted": COUNTS_CLIENTS,
+        "replicas_send_clients_on": REPLICATES,
+    },
+    "quick_server.py": dict.fromkeys(
+        ["monitor_shows_all_workers", "statistics_of_all_workers"], COUNTS_CLIENTS
+    ),
+    "test_clients.py": dict.fromkeys(
+        ["clients_of_all_workers", "monitor_order", "death_of_a_worker"], COUNTS_CLIENTS
+    ),
+    "test_life.py": {
+        "kill_and_upgrade": "an upgrade in place restarts the sentinel",
+        "replica_and_files": "it needs the keys of kill_and_upgrade",
+    },
+    "test_types_page.py": {"main": "it builds its own server, without a sentinel"},
+    "test_pubsub.py": dict.fromkeys(
+        ["one_client_is_equal", "workers_share_channels"], "PUBSUB lists the sentinel's channel"
+    ),
+}
 
 
 class GroupOfOne(harness.Kvstash):
     own_port = None  # stays over restarts, because the group stores its list of members
 
     def is_single(self):
-        return self.program or STAYS_SINGLE & set(self.options)
+        """A second server mostly becomes a replica of the first, which another group may not."""
+        is_second = not self.own_port and any(
+            isinstance(s, GroupOfOne) and s.own_port and s.process and s.is_running()
+            for s in harness.servers
+        )
+        return is_second or self.program or STAYS_SINGLE & set(self.options)
 
     def arguments(self):
         words = super().arguments()
@@ -43,6 +74,14 @@ class GroupOfOne(harness.Kvstash):
             *("--sentinel-engine", "http://127.0.0.1:%d" % harness.silent_port()),
             *("--sentinel-down-after-milliseconds", "600000"),
         ]
+
+
+def run_without_left_out(main, run=harness.run):
+    for name, reason in LEFT_OUT.get(os.path.basename(sys.argv[0]), {}).items():
+        assert name in main.__globals__, name
+        print("left out: %s, because %s" % (name, reason))
+        main.__globals__[name] = lambda *_: None
+    run(main.__globals__.get(main.__name__, main))
 
 
 def run_programs(names):
@@ -62,7 +101,7 @@ def all_programs():
 
 if sys.argv[1:] in ([], ["all"]):
     harness.run(lambda: run_programs(all_programs() if sys.argv[1:] else FEW))
-harness.Kvstash = GroupOfOne
+harness.Kvstash, harness.run = GroupOfOne, run_without_left_out
 del sys.argv[0]
 sys.path.insert(0, os.path.dirname(os.path.abspath(sys.argv[0])))
 runpy.run_path(os.path.abspath(sys.argv[0]), run_name="__main__")
