@@ -85,6 +85,16 @@ lacks_keys(const struct candidacy *c)
         c->election.answer[c->self].keys == ELECTION_NO_KEYS;
 }
 
+/* A candidate that lacks data would insist for ever, while a primary without a majority waits for
+ * it: that one's replicas never run out of patience. */
+static bool
+is_needed_as_replica(const struct candidacy *c)
+{
+    bool empty = c->election.answer[c->self].memory == ELECTION_EMPTY;
+    bool lacks = could_win(c) ? lacks_keys(c) : empty || c->result == ELECTION_NEEDS_WHOLE;
+    return lacks && c->leads != 0 && c->election.answer[c->leader].alone_ms != 0 && RULE(NEEDED);
+}
+
 static enum candidacy_act
 hear_all(struct candidacy *c, const struct candidacy_now *now)
 {
@@ -98,7 +108,7 @@ hear_all(struct candidacy *c, const struct candidacy_now *now)
     if (!is_settled(c, now))
         return CANDIDACY_WAIT;
     bool insists = now->insists && c->self >= 0; /* no order helps a server that is no member */
-    if (c->step == CANDIDACY_ASKS && !insists && finds_leader(c, now))
+    if (c->step == CANDIDACY_ASKS && (insists ? is_needed_as_replica(c) : finds_leader(c, now)))
         return CANDIDACY_FOLLOW;
     if (c->step == CANDIDACY_ASKS && is_last_resort(c, now))
         return CANDIDACY_LEAVE;
@@ -110,6 +120,10 @@ hear_all(struct candidacy *c, const struct candidacy_now *now)
         return candidacy_rest(c, now, CANDIDACY_LOSES);
     if (lacks_keys(c))
         return candidacy_rest(c, now, CANDIDACY_NO_KEYS);
+    uint64_t data = c->election.answer[c->elected.winner].data;
+    c->best = c->step == CANDIDACY_ASKS ? data : c->best;
+    if (data < c->best) /* a restored backup is on one member alone, which may stand itself */
+        return candidacy_rest(c, now, CANDIDACY_NO_REASON);
     if (c->step == CANDIDACY_ASKS)
         return c->alive && !now->insists ? candidacy_rest(c, now, CANDIDACY_NOT_NEEDED)
                                          : CANDIDACY_STAND;

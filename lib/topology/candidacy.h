@@ -50,6 +50,7 @@ struct candidacy {
     int64_t since_ms, enough_ms, again_ms;
     uint64_t found; /* `leads` in the last answers, and since when it is the same */
     int64_t found_ms;
+    uint64_t best; /* token of the data that would have won before anybody held */
 };
 
 struct candidacy_now {

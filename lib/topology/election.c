@@ -78,7 +78,7 @@ static int
 newest(const struct election *e, unsigned set)
 {
     int best = -1;
-    for (unsigned i = 0; i < ELECTION_MEMBERS; i++) {
+    for (unsigned i = 0; set >> i; i++) {
         if (!(set >> i & 1))
             continue;
         if (best < 0 || is_newer(&e->answer[i], &e->answer[best]) ||
@@ -96,10 +96,10 @@ still_answers_ms(const struct election *e, unsigned here)
 {
     uint64_t stopped = 0;
     int64_t left = 0;
-    for (unsigned i = 0; i < ELECTION_MEMBERS && RULE(STOPPED); i++)
+    for (unsigned i = 0; here >> i && RULE(STOPPED); i++)
         if ((here >> i & 1) && e->answer[i].led > stopped)
             stopped = e->answer[i].led;
-    for (unsigned i = 0; i < ELECTION_MEMBERS && RULE(SILENCE); i++) {
+    for (unsigned i = 0; here >> i && RULE(SILENCE); i++) {
         const struct election_answer *a = &e->answer[i];
         if ((here >> i & 1) && (a->bound_to > stopped || stopped == 0) &&
             a->bound_until_ms - e->now_ms > left)
@@ -115,7 +115,7 @@ static int64_t
 patience_left_ms(const struct election *e, unsigned here)
 {
     int64_t alone = INT64_MAX;
-    for (unsigned i = 0; i < ELECTION_MEMBERS; i++)
+    for (unsigned i = 0; here >> i; i++)
         if ((here >> i & 1) && e->answer[i].alone_ms < alone)
             alone = e->answer[i].alone_ms;
     if (!RULE(TAKE_OVER))
@@ -128,7 +128,7 @@ patience_left_ms(const struct election *e, unsigned here)
 static bool
 waits_for_all(const struct election *e, unsigned here)
 {
-    for (unsigned i = 0; i < ELECTION_MEMBERS; i++)
+    for (unsigned i = 0; here >> i; i++)
         if ((here >> i & 1) && e->answer[i].alone_ms < 0)
             return RULE(PATIENCE);
     return false;
@@ -138,7 +138,7 @@ static unsigned
 those_with(const struct election *e, unsigned set, enum election_memory worst)
 {
     unsigned found = 0;
-    for (unsigned i = 0; i < ELECTION_MEMBERS; i++)
+    for (unsigned i = 0; set >> i; i++)
         if ((set >> i & 1) && e->answer[i].memory <= worst)
             found |= 1u << i;
     return found;
@@ -148,7 +148,7 @@ static unsigned
 those_that_hold(const struct election *e)
 {
     unsigned all = 0, sure = 0;
-    for (unsigned i = 0; i < ELECTION_MEMBERS; i++) {
+    for (unsigned i = 0; e->members >> i; i++) {
         if (!(e->members >> i & 1) || !e->answer[i].holds)
             continue;
         all |= 1u << i;
@@ -161,7 +161,7 @@ static unsigned
 those_with_keys(const struct election *e, unsigned set, enum election_keys least)
 {
     unsigned found = 0;
-    for (unsigned i = 0; i < ELECTION_MEMBERS; i++)
+    for (unsigned i = 0; set >> i; i++)
         if ((set >> i & 1) && e->answer[i].keys >= least)
             found |= 1u << i;
     return found;
@@ -171,7 +171,7 @@ static bool
 origins_differ(const struct election *e, unsigned set)
 {
     uint64_t seen = 0;
-    for (unsigned i = 0; i < ELECTION_MEMBERS; i++) {
+    for (unsigned i = 0; set >> i; i++) {
         uint64_t origin = set >> i & 1 ? e->answer[i].origin : 0;
         if (origin != 0 && seen != 0 && origin != seen)
             return true;
@@ -344,10 +344,21 @@ election_may_hold(uint64_t promised, uint64_t token)
     return token > promised || !RULE(HOLD_HIGHER);
 }
 
+/* A restored backup puts tokens one step ahead of the time of day. Up to 0.5.0 steps added up. */
+static uint64_t
+token_from_time(uint64_t highest, uint64_t now_s)
+{
+    const uint64_t skew_s = 3600; /* so far ahead is still the clocks' difference */
+    if (highest <= now_s + skew_s || !RULE(BACKUP_TOKEN))
+        return now_s;
+    return now_s + ((highest - now_s - skew_s) / ELECTION_BACKUP_STEP + 1) * ELECTION_BACKUP_STEP;
+}
+
 uint64_t
 election_next_token(uint64_t highest, bool forgets, uint64_t now_s)
 {
-    uint64_t next = forgets && now_s > highest && RULE(NEW_TOKEN) ? now_s : highest + 1;
+    uint64_t timed = token_from_time(highest, now_s);
+    uint64_t next = forgets && timed > highest && RULE(NEW_TOKEN) ? timed : highest + 1;
     xassert(next > highest || highest == UINT64_MAX);
     return next;
 }

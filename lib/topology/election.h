@@ -103,6 +103,9 @@ const char *election_explain(const struct election *e, const struct elected *r,
     enum election_result result, const char *const name[ELECTION_MEMBERS],
     char text[ELECTION_TEXT]);
 
+/* A restored backup's token is so far ahead of the seconds since 1970, and so of all others. */
+#define ELECTION_BACKUP_STEP (1u << 20)
+
 /* May a member that holds for a token promise this one to a candidate? */
 bool election_may_hold(uint64_t promised, uint64_t token);
 /* The token of the next candidate. highest: of all that it has seen. forgets: a member has lost its

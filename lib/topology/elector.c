@@ -120,6 +120,7 @@ static struct election_answer
 ballot_of(const struct elector *e, const struct elector_facts *f, const struct elector_peer *p)
 {
     const struct votes_answer *said = &p->answer;
+    int64_t alone_ms = e->waited >> (p - e->peer) & 1 ? INT64_MAX : said->alone_ms;
     return (struct election_answer){
         .holds = e->vote.token == 0 || said->granted || votes_as(p, f->run_id),
         .memory = said->memory,
@@ -131,7 +132,7 @@ ballot_of(const struct elector *e, const struct elector_facts *f, const struct e
         .needs_all = p->vote == MEMBERSHIP_VOTE_IF_ALL,
         .bound_to = said->data ? said->data : UINT64_MAX,
         .bound_until_ms = p->answered_ms + said->lasts_ms,
-        .alone_ms = elector_find_loading(e, f->now_ms) >= 0 ? 0 : said->alone_ms};
+        .alone_ms = elector_find_loading(e, f->now_ms) >= 0 ? 0 : alone_ms};
 }
 
 /* A member with another list has no vote, but while it serves clients nobody stands against it. */
@@ -185,11 +186,12 @@ count_answers(struct elector *e, const struct elector_facts *f)
         if (p->vote == MEMBERSHIP_NO_VOTE)
             continue;
         v->election.answer[i] = ballot_of(e, f, p);
-        if (p->answer.promised > e->seen && elector_is_token(f->promised, p->answer.promised))
-            e->seen = p->answer.promised;
+        if (p->answer.promised > e->newest && elector_is_token(f->promised, p->answer.promised))
+            e->newest = p->answer.promised;
         forget += p->answer.forgets != 0;
         answered++;
     }
+    e->seen = e->newest > e->seen ? e->newest : e->seen;
     bool moved = e->by_wish && members_have_moved(e);
     v->outdated = strcmp(e->next.text, e->list.text) != 0;
     v->election.candidates = !e->by_wish || moved ? v->election.members : 0;
@@ -272,9 +274,10 @@ static enum elector_action
 begin_attempt(struct elector *e, const struct elector_facts *f)
 {
     if (!membership_is_newer(e->next.version, f->list->version))
-        e->next = *f->list;
-    e->list = e->next;
+        member_list_copy(&e->next, f->list);
+    member_list_copy(&e->list, &e->next);
     e->id = f->list->id;
+    e->newest = e->waited = 0;
     e->list_sum = elector_checksum(f->write_quorum, e->list.text);
     e->wish_sum = elector_checksum(f->write_quorum, f->wish);
     e->by_wish &= e->list.version.token != 0 && strcmp(e->list.text, f->wish) != 0;
@@ -303,6 +306,9 @@ static enum elector_action
 win_election(struct elector *e, const struct elector_facts *f)
 {
     xassert(e->vote.self >= 0 && e->vote.token == f->promised);
+    /* keys without a token, in a group that has had a primary, may be only a part of its data */
+    e->vote.elected.may_lack |= e->list.version.token != 0 &&
+        e->peer[e->vote.elected.winner].answer.keys != ELECTION_NO_KEYS;
     e->id = group_id_choose(e->id, e->vote.elected.here == e->vote.election.members, f->random);
     e->won = (struct member_list){.version = {e->vote.token, 1}, .id = e->id, .named = true};
     copy_addresses(e->won.text, e->asked);
@@ -332,8 +338,21 @@ take_order(struct elector *e, uint64_t order)
 static bool
 invitation_is_over(const struct elector *e, const struct elector_facts *f)
 {
-    return (e->seen > f->promised && e->seen > f->data) ||
+    return (e->newest > f->promised && e->newest > f->data) ||
         (e->vote.step == CANDIDACY_RESTS && f->now_ms - e->invited_ms > ELECTED_MS);
+}
+
+/* Members hold for a token under which nobody has led: its candidate may be about to win. A primary
+ * that was just deposed, or a server that has just started, lets it go first, but only once. */
+static bool
+defers_to_rival(const struct elector *e, const struct elector_facts *f)
+{
+    if (insists(e) || !RULE(RIVAL))
+        return false;
+    if (e->held_ms >= e->vote.since_ms) /* it has voted since it asked, so the answers are stale */
+        return true;
+    return !e->deferred && e->newest > f->promised &&
+        e->newest > e->peer[e->vote.elected.winner].answer.data;
 }
 
 enum elector_action
@@ -354,6 +373,11 @@ elector_step(struct elector *e, const struct elector_facts *f)
     case CANDIDACY_ASK:
         return begin_attempt(e, f);
     case CANDIDACY_STAND:
+        e->deferred = defers_to_rival(e, f);
+        if (e->deferred) {
+            elector_fail(e, f);
+            return end_attempt(e, f);
+        }
         e->next_token = election_next_token(
             f->heard > e->seen ? f->heard : e->seen, e->forgets, f->wall_s);
         return ELECTOR_STAND;
@@ -379,8 +403,12 @@ elector_step(struct elector *e, const struct elector_facts *f)
 void
 elector_stand(struct elector *e, const struct elector_facts *f, uint64_t token)
 {
+    /* If the wait for missing members is over, a rival that leads for a moment does not renew it. */
+    bool waited = e->vote.elected.may_lack && e->vote.elected.here != e->vote.election.members &&
+        f->now_ms - e->vote.since_ms < ELECTED_MS;
     candidacy_stand(&e->vote, token, f->now_ms);
     begin_round(e, f);
+    e->waited = waited ? e->vote.elected.here : 0;
 }
 
 void
@@ -417,8 +445,8 @@ elector_reset(struct elector *e)
 {
     e->vote.step = CANDIDACY_RESTS;
     e->vote.again_ms = e->probed_ms = e->invited_ms = 0;
-    e->vote.found = e->order = 0;
+    e->vote.found = e->order = e->newest = 0;
     e->place = 0;
     e->next.version = (struct membership_version){0};
-    e->by_wish = false;
+    e->by_wish = e->deferred = false;
 }

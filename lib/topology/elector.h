@@ -72,12 +72,15 @@ struct elector {
     struct member_list list, next; /* the newest when the attempt began, and since */
     uint64_t id;                   /* the group's, from this server or a voter; 0: none has one */
     uint64_t order, seen;          /* seen: the highest token in any answer */
+    uint64_t newest;               /* likewise, in this attempt */
+    bool deferred;                 /* it has let a rival go first, and not stood since */
     uint64_t list_sum, wish_sum;   /* elector_checksum, when the attempt began */
     bool forgets;                  /* a member has lost its promises */
     bool by_wish;                  /* it asks at quorum-members: the members may have moved */
     bool yielded;                  /* since its order it has voted for another ordered candidate */
     int64_t held_ms;               /* its last vote for another candidate */
     int64_t probed_ms, invited_ms; /* the primary's requests in a handover; 0: none */
+    unsigned waited;               /* members whose patience was over when this server stood */
     unsigned place;                /* its own, from 1 on, in its last report; 0: unknown */
 };
 

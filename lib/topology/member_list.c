@@ -2,6 +2,7 @@
 #include "lib/topology/member_list.h"
 
 #include <inttypes.h>
+#include <stddef.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
@@ -32,6 +33,19 @@ member_list_write(const struct member_list *list, char line[MEMBER_LIST_LINE])
     snprintf(line, MEMBER_LIST_LINE, "%" PRIu64 " %" PRIu64 " %d %s", list->version.token,
         list->version.step, list->named, list->text);
     return line;
+}
+
+void
+member_list_copy(struct member_list *to, const struct member_list *from)
+{
+    memmove(to, from, offsetof(struct member_list, text) + strlen(from->text) + 1);
+}
+
+bool
+member_list_is_same(const struct member_list *a, const struct member_list *b)
+{
+    return a->version.token == b->version.token && a->version.step == b->version.step &&
+        a->id == b->id && a->named == b->named && strcmp(a->text, b->text) == 0;
 }
 
 /* Moves *text to the next address, and returns its length; 0: there is none. */

@@ -27,6 +27,10 @@ bool member_list_read(struct member_list *list, const char *text);
 /* Returns line. */
 const char *member_list_write(const struct member_list *list, char line[MEMBER_LIST_LINE]);
 
+/* Copies only the used part of the text. */
+void member_list_copy(struct member_list *to, const struct member_list *from);
+bool member_list_is_same(const struct member_list *a, const struct member_list *b);
+
 unsigned member_list_count(const char *text);
 /* Bit i is set if `other` also has the address number i of `text`, for the first 32 addresses. */
 unsigned member_list_common(const char *text, const char *other);

@@ -8,23 +8,21 @@
 #ifndef KVSTASH_TOPOLOGY_RESIGNATION_H
 #define KVSTASH_TOPOLOGY_RESIGNATION_H
 
-#include "lib/topology/member_list.h"
+#include "lib/topology/replica_links.h"
 
 #define RESIGNATION_TRY_MS 3000 /* writers wait so long for one successor */
 
 struct resignation {
-    unsigned tried, chosen;   /* chosen: a member's index, with RESIGNATION_TRY */
+    unsigned tried, chosen;   /* chosen: an index of `links`, with RESIGNATION_TRY */
     int64_t began_ms, led_ms; /* the first step; the last one as a primary */
 };
 
 struct resignation_facts {
     int64_t now_ms;
-    bool leads, paused;        /* paused: writes wait for a successor */
-    bool awaits_primary;       /* it has stepped down, and has not found the next primary yet */
-    unsigned quorum;           /* servers that must have a write */
-    unsigned staying, willing; /* replicas that acknowledge; those of them that may lead */
-    unsigned reaches[MEMBER_LIST_MOST]; /* as each one has reported */
-    uint64_t acked[MEMBER_LIST_MOST];
+    bool leads, paused;  /* paused: writes wait for a successor */
+    bool awaits_primary; /* it has stepped down, and has not found the next primary yet */
+    unsigned quorum;     /* servers that must have a write */
+    const struct replica_links *links;
 };
 
 enum resignation_action {

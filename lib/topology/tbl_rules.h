@@ -90,3 +90,7 @@ RULE_ROW(JOIN_FIRST, FORMATION, "a member that moves joins at its new node befor
 RULE_ROW(KEYS_FIRST, VOTERS, "at the first election keys beat no keys")
 RULE_ROW(GROUP_ID, VOTERS, "a server of another group counts as unreachable")
 RULE_ROW(REACHES, VOTERS, "a primary serves until a successor reaches a majority")
+RULE_ROW(SILENT_LINK, VOTERS, "the wait for missing members also runs while a silent link is open")
+RULE_ROW(BACKUP_TOKEN, VOTERS, "tokens from the time of day stay above those of a restored backup")
+RULE_ROW(NEEDED, VOTERS, "an ordered candidate that cannot win follows a primary that needs it")
+RULE_ROW(RIVAL, VOTERS, "a server without an order lets a candidate finish that has votes")

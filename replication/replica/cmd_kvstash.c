@@ -202,19 +202,26 @@ is_stale(struct cmd *c, const struct words *w)
 {
     const struct engine *e = c->engine;
     uint64_t promised = atomic_load(&votes_shared(e->control)->promised);
-    if (w->by.token < promised)
+    enum promise_refusal refusal = promise_check_order(votes_shared(e->control),
+        &(struct promise_order){.token = w->by.token,
+            .promotes = w->what == LEAD,
+            .adopts = w->what == ADOPT,
+            .held = atomic_load(&managed_shared(e->control)->held),
+            .is_primary = !replica_told_role(e).host[0],
+            .loads = own_files_are_loading(e->control)});
+    if (refusal == PROMISE_STALE)
         cmd_error(c, "STALE This server has already accepted election token %lu",
             (unsigned long)promised);
-    else if (!votes_is_token(e, w->by.token))
+    else if (refusal == PROMISE_TOO_HIGH)
         cmd_error(c, "ERR The token is too far ahead of the last election token, %lu",
             (unsigned long)promised);
-    else if ((w->what == LEAD || w->what == ADOPT) && own_files_are_loading(e->control))
+    else if (refusal == PROMISE_LOADING)
         cmd_error(c, "LOADING This server cannot become primary until it has loaded its files");
-    else if (w->what == LEAD && atomic_load(&managed_shared(e->control)->held) != w->by.token)
+    else if (refusal == PROMISE_NOT_HELD)
         cmd_error(c,
             "STALE This server was not put on hold with this token, or has since changed role or "
             "lost its data");
-    else if (w->what == ADOPT && replica_told_role(e).host[0])
+    else if (refusal == PROMISE_NOT_LEADING)
         cmd_error(c, "STALE This server is not the primary");
     else if (w->what == FREE && managed_is_leased(e))
         cmd_error(c,
@@ -290,13 +297,13 @@ cmd_kvstash_lease(struct cmd *c)
         return;
     }
     switch (managed_give_lease(c->engine, token, clock_ns, ms, &others)) {
-    case MANAGED_GIVEN:
+    case LEASE_GRANTED:
         describe(c);
         break;
-    case MANAGED_NOT_LED:
+    case LEASE_NOT_LED:
         cmd_error(c, "STALE This server is not the primary for token %lu", (unsigned long)token);
         break;
-    case MANAGED_LATE:
+    case LEASE_LATE:
         cmd_error(c,
             "LATE The lease has expired and cannot be renewed: promote the server with a new "
             "token");

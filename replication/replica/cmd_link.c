@@ -137,21 +137,20 @@ swap_tokens(struct cmd *c, struct link *l, bool copies)
         return;
     l->token = (uint64_t)token;
     set_option(l, PASSAGE_VOTES, true);
-    votes_hear(e, l->token);
     bool leads = atomic_load(&votes_shared(e->control)->leads) != 0;
     uint64_t end = replica_offset(r);
     if (copies && !leads && replica_has_data(r) && r->leader.applied > end)
         end = r->leader.applied; /* its files did not bring the stream itself */
     find_ip(&l->passage, c->session);
-    if (leads && token == 0)
-        votes_hear_forgetful(e, l->passage.ip, l->passage.port);
     replica_ids(r, &ids);
     votes_list(e, &list);
     list.named = votes_may_name(list.text, l->passage.ip, l->passage.port);
+    promise_hear_replica(votes_shared(e->control), l->token, list.named, clock_boot_ns());
     /* if the ID has changed since swap_groups, the replicator closes the link, and it begins again */
     if (!(l->passage.options & PASSAGE_MEMBER))
         l->passage.list = list.version;
-    snprintf(text, sizeof text, "OK %lu %lu %s %lu %lu %d %ld %s", (unsigned long)votes_token(e),
+    snprintf(text, sizeof text, "OK %lu %lu %s %lu %lu %d %ld %s",
+        (unsigned long)promise_token(votes_shared(e->control)),
         leads || copies ? (unsigned long)end : ULONG_MAX, ids.id2, (unsigned long)ids.second,
         (unsigned long)r->leader.applied_db, votes_has_lease(e),
         (long)((clock_wall_ms() - e->control->started_ms) / 1000),
@@ -189,8 +188,7 @@ hold(struct cmd *c)
     if (asked && !order_wait(c, &failed))
         return;
     votes_describe(c->engine, &a);
-    a.granted = asked && !failed && a.promised == (uint64_t)token;
-    a.promised = votes_highest(votes_shared(c->engine->control));
+    promise_answer(votes_shared(c->engine->control), asked && !failed ? (uint64_t)token : 0, &a);
     votes_write(&a, cmd_arg_is(c, c->argc - 2, "keys"), line);
     resp_out_simple(c->out, line);
 }

@@ -136,31 +136,23 @@ name_others(struct engine *e, const struct managed_others *others)
     config_leave(e);
 }
 
-enum managed_given
+enum lease_grant
 managed_give_lease(struct engine *e, uint64_t token, int64_t clock_ns, int64_t ms,
     const struct managed_others *others)
 {
     struct votes_sh *v = votes_shared(e->control);
     int64_t until = clock_ns + ms * 1000000;
-    for (bool named = false;; named = true) {
-        int64_t had = atomic_load(&v->lease_ns), now = clock_boot_ns();
-        /* behind the look at the lease: it is of this token then, or has changed below */
-        if (atomic_load(&v->leads) != token)
-            return MANAGED_NOT_LED;
-        if (had == 0 || (had > 0 && now >= had) || now >= until)
-            return MANAGED_LATE;
-        if (!named) {
-            name_others(e, others);
-            continue;
-        }
-        int64_t next = until > had ? until : had + 1;
-        if (atomic_compare_exchange_strong(&v->lease_ns, &had, next))
-            break;
-    }
+    enum lease_grant result = lease_state_check(v, token, until, clock_boot_ns());
+    if (result != LEASE_GRANTED)
+        return result;
+    name_others(e, others);
+    result = lease_state_grant(v, token, until, clock_boot_ns());
+    if (result != LEASE_GRANTED)
+        return result;
     atomic_store(&managed_shared(e->control)->leased_ns, until);
     atomic_store(&managed_shared(e->control)->spoken_ns, until);
     wake_workers(e);
-    return MANAGED_GIVEN;
+    return LEASE_GRANTED;
 }
 
 bool

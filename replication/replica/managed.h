@@ -110,10 +110,9 @@ bool managed_read_others(
 /* Has a sentinel of the server's engine given it a lease that still lasts? */
 bool managed_is_leased(const struct engine *e);
 
-enum managed_given { MANAGED_GIVEN, MANAGED_NOT_LED, MANAGED_LATE };
 /* The lease runs for so long from this value of clock_boot_ns on. */
-enum managed_given managed_give_lease(struct engine *e, uint64_t token, int64_t clock_ns,
-    int64_t ms, const struct managed_others *others);
+enum lease_grant managed_give_lease(struct engine *e, uint64_t token, int64_t clock_ns, int64_t ms,
+    const struct managed_others *others);
 
 /* False: the engine is not the old one. Texts end with 0. at: where the new one's members are; "": that is told
  * later (managed_keep). The server keeps its group's addresses, unless the new text is empty. */

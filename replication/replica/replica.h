@@ -21,6 +21,7 @@
 #include "runtime/server/control.h"
 #include "runtime/server/part.h"
 #include "shm/shm_stream.h"
+#include "lib/topology/votes_address.h"
 
 #define REPLICA_ID 40u
 #define REPLICA_FOLLOWERS 64u
@@ -67,15 +68,8 @@ enum leader_state {
     LEADER_CONNECTED,
 };
 
-#define REPLICA_HOST_MAX 256u
 #define LEADER_FAULT 512u
 #define LEADER_DIVERGED_MS 600000 /* so long after a divergence the next one is a repetition */
-
-/* Whom this server follows. */
-struct replica_role {
-    char host[REPLICA_HOST_MAX]; /* "": nobody, it leads */
-    uint32_t port;
-};
 
 /* Names of the stream. */
 struct replica_ids {

@@ -11,11 +11,10 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"
+#include "lib/topology/data_token.h"
 
 #define NAME "kvstash.token"
 #define TEXT_MAX 4608
-#define RESTORED                                                                                   \
-    (1u << 20) /* more changes of leaders than were missed since the backup's server ended */
 
 /* The rest of the line that begins with this word, of at most `size` bytes with its end. */
 static void
@@ -180,17 +179,6 @@ token_file_restore(const char *dir)
     struct token_file f;
     if (!token_file_read(&f, dir))
         return false;
-    uint64_t now_s = (uint64_t)(clock_wall_ms() / 1000);
-    f.data = (f.promised > now_s ? f.promised : now_s) + RESTORED;
-    f.led = f.from = 0;
-    f.list = (struct member_list){0}; /* the backup may go to other machines */
-    f.restored = true;
-    f.end.next = 0;
+    data_token_restore(&f, (uint64_t)(clock_wall_ms() / 1000));
     return token_file_write(&f, dir);
-}
-
-int64_t
-token_file_restored_s(uint64_t data)
-{
-    return (int64_t)(data - RESTORED);
 }

@@ -15,7 +15,7 @@
  *                          6b70a199 leaves it there, so it counts only if no other region had the data since
  *     restored             these data come from a backup by order (--restore-from). Their token is higher
  *                          than all that were given, so they are the newest when the group begins again; a
- *                          leader that lives is not disturbed by them (replicator/terms.c)
+ *                          leader that lives is not disturbed by them (topology/promise.c)
  *     engine TEXT          the sentinels' engine to which it belongs, for sentinels that have lost all
  *     engine-at ADDRESS .. where the sentinels are that run its members
  *     members ADDRESS ..   servers that may lead, this one too
@@ -38,43 +38,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "lib/topology/member_list.h"
-
-#define TOKEN_FILE_GROUP 101u  /* bytes of a name, with its end */
-#define TOKEN_FILE_ENGINE 201u /* likewise */
-#define TOKEN_FILE_TEXT 641u   /* of ten addresses */
-
-struct token_wish {
-    uint64_t checksum; /* 0: the server has had no quorum-members */
-    int64_t since_ms;  /* wall clock */
-};
-
-/* What sentinels have a server keep for them. Each text is one line. */
-struct token_memory {
-    char engine[TOKEN_FILE_ENGINE], engine_at[TOKEN_FILE_TEXT], members[TOKEN_FILE_TEXT];
-    char known_as[TOKEN_FILE_GROUP];
-    char sentinels[TOKEN_FILE_TEXT];
-    uint32_t leases_ms; /* 0: nobody has told it */
-};
-
-/* What the disk has of the data. */
-struct token_end {
-    uint64_t next, offset; /* next: the first log sequence number that it may lack; 0: not known */
-    uint64_t region;       /* the hash seed of the region that had the data; 0: not known */
-    char id[41];
-};
-
-struct token_file {
-    uint64_t promised;
-    bool managed;
-    char group[TOKEN_FILE_GROUP]; /* "": it has no name */
-    uint64_t data, from, led;     /* 0: not known; it never led */
-    bool restored;
-    struct token_end end;
-    struct token_memory memory;
-    struct token_wish wish;
-    struct member_list list;
-};
+#include "lib/topology/votes_state.h"
 
 /* A directory without the file gives zeros. False, with errno: it cannot be read, or is not ours
  * (EINVAL). */
@@ -88,7 +52,5 @@ bool token_file_check_end(const char *dir, uint64_t region);
  * disk the server does not know yet whether it belongs to a group. False, with errno: the file is as it was. */
 bool token_file_restore(const char *dir);
 bool token_memory_is_same(const struct token_memory *a, const struct token_memory *b);
-/* When the backup with this token was restored; seconds since 1970. */
-int64_t token_file_restored_s(uint64_t data);
 
 #endif

@@ -2,7 +2,6 @@
 #include "replication/replica/votes.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
@@ -16,6 +15,7 @@
 #include "runtime/server/order.h"
 #include "lib/topology/elector.h"
 #include "lib/topology/lease_rules.h"
+#include "lib/topology/data_token.h"
 
 #define DIGITS 20 /* of the largest token */
 #define WAIT_MS                                                                                    \
@@ -92,25 +92,15 @@ votes_loaded(const struct control_sh *c, struct loading_stream *s, bool known, b
         atomic_store(&v->complete, f.restored);
         return 0;
     }
-    atomic_store(&v->from_files, 1);
-    uint64_t next = atomic_load(&c->loading.ticket) + 1;
-    bool reaches = v->end.next != 0 && v->end.next <= next && f.data != 0 && !f.restored;
-    *whole = reaches && v->end.next == next;
-    v->end.next = reaches; /* memory_of */
+    const struct data_token_files files = {
+        .next = atomic_load(&c->loading.ticket) + 1, .offset = s->offset, .known = known};
+    uint64_t token = data_token_load(v, &f, &files, whole);
     if (*whole) {
         memcpy(s->id, v->end.id, sizeof s->id);
         s->offset = v->end.offset;
         s->db = 0;
-    } else if (!f.restored && (!known || (s->offset != 0 && s->offset < f.from))) {
-        return 0;
     }
-    atomic_store(&v->data, f.data);
-    /* the token of a restored backup is higher than all that were given: if this server had led under it, the
-     * others' leader would count as stopped, and might answer beside the next one */
-    atomic_store(&v->led, f.restored ? 0 : f.led);
-    if (f.restored) /* somebody says so */
-        atomic_store(&v->complete, 1);
-    return f.data;
+    return token;
 }
 
 bool
@@ -135,34 +125,8 @@ votes_ended(const struct control_sh *c, uint64_t next, uint64_t region)
 
 /* ---- members --------------------------------------------------------------------------------- */
 
-/* "host:port", "[::1]:6380"; their form was checked when the parameter was set. */
-static void
-read_member(const char *word, size_t len, struct replica_role *m)
-{
-    const char *colon = memrchr(word, ':', len);
-    size_t n = colon ? (size_t)(colon - word) : 0;
-    if (n > 1 && word[0] == '[' && colon[-1] == ']') {
-        word++;
-        n -= 2;
-    }
-    *m = (struct replica_role){.port = colon ? (uint32_t)strtoul(colon + 1, NULL, 10) : 0};
-    memcpy(m->host, word, n < sizeof m->host ? n : sizeof m->host - 1);
-}
-
-unsigned
-votes_split(const char *text, struct replica_role member[VOTES_MEMBERS])
-{
-    unsigned n = 0;
-    for (const char *at = text; *at && n < VOTES_MEMBERS;) {
-        size_t len = strcspn(at, " ");
-        if (len > 0)
-            read_member(at, len, &member[n++]);
-        at += len + (at[len] == ' ');
-    }
-    return n;
-}
-
 _Static_assert(MEMBER_LIST_MOST == VOTES_MEMBERS, "a list can have all members");
+_Static_assert(offsetof(struct votes_sh, closes) == 360, "an upgrade keeps these bytes");
 _Static_assert(VOTES_RUN_ID == REPLICA_ID, "an answer has room for a run ID");
 _Static_assert(MEMBER_LIST_TEXT == PARAM_TEXT_MAX, "a list has room for quorum-members");
 
@@ -185,17 +149,6 @@ votes_members(struct engine *e, struct replica_role member[VOTES_MEMBERS])
     struct member_list list;
     votes_list(e, &list);
     return votes_split(list.text, member);
-}
-
-bool
-votes_names(const char *text, const struct replica_role *at)
-{
-    struct replica_role member[VOTES_MEMBERS];
-    unsigned n = votes_split(text, member);
-    for (unsigned i = 0; i < n; i++)
-        if (member[i].port == at->port && strcasecmp(member[i].host, at->host) == 0)
-            return true;
-    return false;
 }
 
 bool
@@ -296,47 +249,11 @@ const struct part part_votes = {.name = "votes",
 bool
 votes_is_at(const struct replica_role *member, const char *ip, uint32_t port)
 {
-    struct replica_role at;
-    char text[REPLICA_HOST_MAX + 4];
-    snprintf(text, sizeof text, "%s:0", ip); /* without the brackets of IPv6 */
-    read_member(text, strlen(text), &at);
-    return member->port == port && strcasecmp(member->host, at.host) == 0;
+    const struct replica_role at = votes_announced(ip, port);
+    return votes_find(NULL, member, 1, &at) != 0;
 }
 
 /* ---- answers --------------------------------------------------------------------------------- */
-
-static enum election_memory
-memory_of(const struct votes_sh *v, bool has)
-{
-    if (!has || atomic_load(&v->data) == 0)
-        return ELECTION_EMPTY;
-    return atomic_load(&v->complete) || v->end.next ? ELECTION_WHOLE : ELECTION_LACKS;
-}
-
-/* For how long has this server had no leader that answers clients? */
-static long
-alone_ms(const struct votes_sh *v, const struct leader_sh *l, bool leads)
-{
-    int64_t lease_ns = atomic_load(&v->lease_ns), down_ms = atomic_load(&l->down_ms);
-    int64_t alone = leads && lease_ns > 0 ? (clock_boot_ns() - lease_ns) / 1000000
-        : down_ms                         ? clock_ms() - down_ms
-                                          : 0;
-    return alone > 0 ? (long)alone : 0;
-}
-
-/* Does its leader live? What comes of a copy that is being loaded may be a member's whole data soon, so that is
- * waited for; the leader is not heard meanwhile. */
-static bool
-is_linked(const struct engine *e, const struct leader_sh *l)
-{
-    const struct order_sh *o = order_of(e->control, ORDER_RELOAD);
-    uint32_t state = atomic_load(&l->state);
-    bool copies = state == LEADER_SYNC;
-    if (copies && order_is_open(o) && (order_last(o).what & LOADING_RELOAD_COPY))
-        return true;
-    return (copies || state == LEADER_CONNECTED) &&
-        lease_rules_lives(copies, clock_ms() - atomic_load(&l->heard_ms));
-}
 
 bool
 votes_has_outside_data(const struct engine *e)
@@ -351,55 +268,51 @@ votes_has_outside_data(const struct engine *e)
     return function_store_count(e) != 0;
 }
 
-/* The replication ID tells the origin: servers that load snapshots of one stream share it. A server
- * with a list in force has been a member before, so its keys are the group's. */
-static void
-describe_keys(const struct engine *e, struct votes_answer *a)
+/* Servers that load snapshots of one stream share its replication ID. */
+static uint64_t
+origin_of(const struct replica_sh *r)
+{
+    struct replica_ids ids;
+    replica_ids(r, &ids);
+    return crc64(0, ids.id, REPLICA_ID) | 1;
+}
+
+static struct promise_facts
+gather_facts(const struct engine *e)
 {
     const struct replica_sh *r = replica_shared(e->control);
+    const struct order_sh *reload = order_of(e->control, ORDER_RELOAD);
     const struct replica_role role = replica_role(r);
-    struct replica_ids ids;
-    if (!votes_has_outside_data(e))
-        return;
-    if (role.host[0] && !votes_is_alone(&role)) {
-        a->keys = replica_has_data(r) ? ELECTION_COPIED_KEYS : ELECTION_NO_KEYS;
-        return;
-    }
-    replica_ids(r, &ids);
-    a->keys = ELECTION_OWN_KEYS;
-    a->origin = a->list.version.token == 0 ? crc64(0, ids.id, REPLICA_ID) | 1 : 0;
+    uint32_t state = atomic_load(&r->leader.state);
+    int64_t down_ms = atomic_load(&r->leader.down_ms);
+    bool leads = atomic_load(&votes_shared(e->control)->leads) != 0;
+    return (struct promise_facts){.now_ns = clock_boot_ns(),
+        .has_data = replica_has_data(r),
+        .offset = leads ? replica_offset(r) : r->leader.applied,
+        .follows = role.host[0] && !votes_is_alone(&role),
+        .streams = state == LEADER_CONNECTED,
+        .syncs = state == LEADER_SYNC,
+        .loads = order_is_open(reload) && (order_last(reload).what & LOADING_RELOAD_COPY),
+        .silent_ms = clock_ms() - atomic_load(&r->leader.heard_ms),
+        .down_ms = down_ms ? clock_ms() - down_ms : 0,
+        .outside_keys = votes_has_outside_data(e),
+        .origin = origin_of(r)};
 }
 
 void
 votes_describe(struct engine *e, struct votes_answer *a)
 {
     const struct votes_sh *v = votes_shared(e->control);
-    const struct replica_sh *r = replica_shared(e->control);
-    const struct leader_sh *l = &r->leader;
-    uint64_t leads = atomic_load(&v->leads);
-    int64_t lasts_ns = atomic_load(&v->acked_ns) + VOTES_PROMISE_NS - clock_boot_ns();
     char wish[PARAM_TEXT_MAX];
-    bool has = replica_has_data(r); /* not in the middle of a full copy */
-    *a = (struct votes_answer){
-        .promised = atomic_load(&v->promised),
-        .data = has ? atomic_load(&v->data) : 0,
-        .offset = leads ? replica_offset(r)
-            : has       ? l->applied
-                        : 0,
-        .complete = atomic_load(&v->complete) && has,
-        .led = leads ? 0 : atomic_load(&v->led),
-        .lasts_ms = lasts_ns <= 0         ? 0
-            : lasts_ns < VOTES_PROMISE_NS ? (long)(lasts_ns / 1000000 + 1)
-                                          : LASTS_MAX_MS,
-        .alive = leads != 0 || is_linked(e, l),
-        .memory = memory_of(v, has),
-        .alone_ms = alone_ms(v, l, leads != 0),
-        .forgets = atomic_load(&v->promised) == 0,
-        .leads = leads,
-        .write_quorum = (unsigned)config_number(e, PARAM_WRITE_QUORUM),
-    };
-    votes_list(e, &a->list);
-    describe_keys(e, a);
+    uint64_t promised, leads;
+    *a = (struct votes_answer){.write_quorum = (unsigned)config_number(e, PARAM_WRITE_QUORUM)};
+    do { /* the offset and the list must not be older than the tokens that go with them */
+        promised = atomic_load(&v->promised);
+        leads = atomic_load(&v->leads);
+        votes_list(e, &a->list);
+        const struct promise_facts f = gather_facts(e);
+        promise_describe(v, &f, a);
+    } while (a->promised != promised || a->leads != leads);
     a->group = votes_group(e, a->list.text);
     config_read_text(e, PARAM_QUORUM_MEMBERS, wish);
     a->wish = votes_group(e, wish);
@@ -475,32 +388,12 @@ votes_read(const char *line, struct votes_answer *a)
     return true;
 }
 
-bool
-votes_is_token(const struct engine *e, uint64_t token)
-{
-    return elector_is_token(atomic_load(&votes_shared(e->control)->promised), token);
-}
-
-uint64_t
-votes_highest(const struct votes_sh *v)
-{
-    uint64_t data = atomic_load(&v->data), promised = atomic_load(&v->promised);
-    return data > promised ? data : promised;
-}
-
 uint64_t
 votes_ask(struct engine *e, uint64_t token, bool ordered)
 {
-    struct votes_sh *v = votes_shared(e->control);
-    uint64_t awaits = 0;
     config_enter(e);
-    if (token > atomic_load(&v->asked) && election_may_hold(votes_highest(v), token) &&
-        votes_is_token(e, token)) {
-        if (ordered)
-            atomic_store(&v->ordered, token);
-        atomic_store(&v->asked, token); /* the replicator reads it behind the order's number */
-        awaits = order_ask(e, ORDER_HOLD, 0);
-    }
+    bool grants = promise_ask(votes_shared(e->control), token, ordered);
+    uint64_t awaits = grants ? order_ask(e, ORDER_HOLD, 0) : 0;
     config_leave(e);
     return awaits;
 }
@@ -508,14 +401,8 @@ votes_ask(struct engine *e, uint64_t token, bool ordered)
 uint64_t
 votes_claim(struct engine *e, uint64_t above)
 {
-    struct votes_sh *v = votes_shared(e->control);
-    if (!votes_is_token(e, above))
-        above = 0;
     config_enter(e);
-    uint64_t token = atomic_load(&v->asked);
-    token = token > votes_highest(v) ? token : votes_highest(v);
-    token = (token > above ? token : above) + 1;
-    atomic_store(&v->asked, token);
+    uint64_t token = promise_claim(votes_shared(e->control), above);
     config_leave(e);
     return token;
 }
@@ -549,34 +436,6 @@ uint64_t
 votes_handover(const struct resp_request *q)
 {
     return number_in_ping(q, VOTES_HANDOVER);
-}
-
-uint64_t
-votes_token(const struct engine *e)
-{
-    const struct votes_sh *v = votes_shared(e->control);
-    uint64_t leads = atomic_load(&v->leads);
-    return leads ? leads : atomic_load(&v->data);
-}
-
-void
-votes_hear(struct engine *e, uint64_t token)
-{
-    struct votes_sh *v = votes_shared(e->control);
-    uint64_t heard = atomic_load(&v->heard);
-    while (heard < token && votes_is_token(e, token) &&
-        !atomic_compare_exchange_weak(&v->heard, &heard, token))
-        ;
-}
-
-void
-votes_hear_forgetful(struct engine *e, const char *ip, uint32_t port)
-{
-    const struct votes_sh *v = votes_shared(e->control);
-    struct member_list list;
-    votes_list(e, &list);
-    if (!votes_has_lease(e) && votes_may_name(list.text, ip, port))
-        votes_hear(e, atomic_load(&v->leads) + 1);
 }
 
 /* ---- a leader without a lease ---------------------------------------------------------------- */

@@ -19,6 +19,7 @@
 #include "replication/replicator/replicator.h"
 #include "replication/replicator/say.h"
 #include "lib/topology/elector.h"
+#include "lib/topology/list_change.h"
 
 #define ANSWER_MAX 4096u
 #define SAID_MAX CONNECT_WHY
@@ -277,7 +278,7 @@ tell_why(struct candidate *c)
         return;
     }
     explain(c, why);
-    size_t same = strcspn(why, "0123456789");
+    size_t same = strcspn(why, ";");
     bool waits = c->elector.vote.why == CANDIDACY_LOSES &&
         c->elector.vote.result == ELECTION_NEEDS_WHOLE &&
         elector_find_loading(&c->elector, clock_ms()) < 0;
@@ -341,8 +342,9 @@ begin_copy(struct candidate *c)
 static enum candidate_result
 win(struct candidate *c, const struct elector_facts *f)
 {
+    const struct votes_store s = hold_store(c->r);
     if (c->elector.vote.step == CANDIDACY_COPIES)
-        hold_data(c->r, c->elector.peer[c->elector.vote.elected.winner].answer.data, false);
+        data_token_set(&s, c->elector.peer[c->elector.vote.elected.winner].answer.data, false);
     votes_shared(c->r->engine.control)->own = c->ask[c->elector.vote.self].link.to;
     if (!members_adopt(c->r, &c->elector.won)) {
         elector_fail(&c->elector, f);
@@ -363,7 +365,7 @@ leave_old_backup(const struct candidate *c)
 {
     uint64_t backup = hold_backup(c->r);
     if (c->elector.vote.why == CANDIDACY_NOT_NEEDED && c->elector.vote.alive && backup &&
-        clock_wall_ms() / 1000 - token_file_restored_s(backup) > BACKUP_S)
+        clock_wall_ms() / 1000 - data_token_restored_s(backup) > BACKUP_S)
         hold_leave_backup(c->r);
 }
 
@@ -392,22 +394,6 @@ look_at_links(struct candidate *c)
     }
 }
 
-/* INFO, errors and sentinels report this server's place in the stored list alone. */
-static void
-note_place(const struct candidate *c)
-{
-    struct votes_sh *v = votes_shared(c->r->engine.control);
-    if (!c->elector.counted || strcmp(c->elector.asked, c->r->members.list.text) != 0)
-        return;
-    if (c->elector.vote.self >= 0) {
-        atomic_store(&v->self, (uint64_t)c->elector.vote.self + 1);
-        atomic_store(&v->unlisted, 0);
-        v->own = c->ask[c->elector.vote.self].link.to;
-    } else if (c->elector.unlisted) {
-        atomic_store(&v->unlisted, 1);
-    }
-}
-
 enum candidate_result
 candidate_turn(struct candidate *c, uint64_t order)
 {
@@ -423,8 +409,10 @@ candidate_turn(struct candidate *c, uint64_t order)
     struct elector_facts f = gather_facts(c);
     f.order = order;
     enum elector_action action = elector_step(&c->elector, &f);
-    votes_hear(&c->r->engine, c->elector.deposed_by);
-    note_place(c);
+    struct votes_sh *v = votes_shared(c->r->engine.control);
+    int self = c->elector.vote.self;
+    promise_hear(v, c->elector.deposed_by);
+    list_change_note_self(v, f.list, &c->elector, self >= 0 ? &c->ask[self].link.to : NULL);
     switch (action) {
     case ELECTOR_REST:
         return CANDIDATE_RESTS;

@@ -29,7 +29,6 @@
 #define SIGN_NS 1000000000LL      /* from one sign of life to the next while a copy is waited for */
 #define OWED_NS 10000000000LL     /* a dead replicator's followers come again by then */
 #define OWED_FULL_NS 1500000000LL /* writes that lack memory wait no longer for them */
-#define SILENT_MS 3000            /* a member acknowledges four times a second */
 #define INPUT_MAX 65536u          /* a follower says little */
 #define REPLICA_CLASS 1u          /* of client-output-buffer-limit */
 
@@ -452,23 +451,11 @@ answer(struct follower *f)
     }
 }
 
-/* Which of these servers is it, from 1 on? 0: none of them. */
-static unsigned
-place_among(const struct follower *f, const struct replica_role at[], unsigned n)
-{
-    struct replica_role announced = {.port = f->asked.port};
-    const char *ip = f->asked.ip + (f->asked.ip[0] == '[');
-    snprintf(announced.host, sizeof announced.host, "%.*s", (int)strcspn(ip, "]"), ip);
-    return members_find(f->r, at, n, &announced);
-}
-
 /* Its place in the list in force. */
 static uint32_t
 member_of(const struct follower *f)
 {
-    struct replica_role member[VOTES_MEMBERS];
-    bool votes = f->asked.options & PASSAGE_VOTES;
-    return votes ? place_among(f, member, votes_split(f->r->members.list.text, member)) : 0;
+    return f->asked.options & PASSAGE_VOTES ? members_find(f->r, f->asked.ip, f->asked.port) : 0;
 }
 
 /* A member has one vote, also if it comes again before its old link is seen to be dead. */
@@ -769,67 +756,23 @@ follower_close_all(struct replicator *r, const char *why)
     tell_needed(r);
 }
 
-/* ---- in a group that votes ------------------------------------------------------------------- */
+_Static_assert(REPLICA_FOLLOWERS <= REPLICA_LINKS_MOST, "each replica has a link");
 
-static bool
-acknowledges(const struct follower *f)
+void
+follower_links(const struct replicator *r, struct replica_links *links)
 {
-    return !f->gone && (f->asked.options & PASSAGE_VOTES) && state_of(f) == FOLLOWER_ONLINE &&
-        atomic_load(&f->sh->acked) != 0 && clock_ms() - atomic_load(&f->sh->acked_ms) < SILENT_MS;
-}
-
-unsigned
-follower_caught_up(struct replicator *r, const struct replica_role at[], unsigned n)
-{
-    unsigned all = 0;
+    links->n = 0;
     for (const struct follower *f = r->followers; f; f = f->next)
-        if (acknowledges(f) && atomic_load(&f->sh->acked) >= r->members.since)
-            all |= 1u << place_among(f, at, n) >> 1;
-    return all;
-}
-
-unsigned
-follower_staying(const struct replicator *r, bool may_lead)
-{
-    unsigned all = 0;
-    for (const struct follower *f = r->followers; f; f = f->next)
-        if (acknowledges(f) && !(may_lead && f->declines))
-            all |= 1u << atomic_load(&f->sh->member) >> 1;
-    return all;
-}
-
-const struct members_wish *
-follower_newest_wish(const struct replicator *r, const struct members_wish *own)
-{
-    const struct members_wish *newest = own;
-    for (const struct follower *f = r->followers; f; f = f->next)
-        if (acknowledges(f) && f->wish.text[0] &&
-            membership_wish_wins(
-                atomic_load(&f->sh->member) != 0, f->wish.since_ms, newest->since_ms))
-            newest = &f->wish;
-    return newest;
-}
-
-uint64_t
-follower_group_id(const struct replicator *r)
-{
-    for (const struct follower *f = r->followers; f; f = f->next)
-        if (acknowledges(f) && atomic_load(&f->sh->member) != 0 && f->asked.group_id != 0)
-            return f->asked.group_id;
-    return 0;
-}
-
-unsigned
-follower_reaches(const struct replicator *r, unsigned reaches[VOTES_MEMBERS])
-{
-    unsigned reporting = 0;
-    for (const struct follower *f = r->followers; f; f = f->next) {
-        uint32_t member = acknowledges(f) ? atomic_load(&f->sh->member) : 0;
-        bool reports = f->asked.options & PASSAGE_MEMBER;
-        if (member == 0)
-            continue;
-        reaches[member - 1] = reports ? f->reaches : ~0u;
-        reporting |= reports ? 1u << (member - 1) : 0;
-    }
-    return reporting;
+        if (!f->gone && state_of(f) == FOLLOWER_ONLINE)
+            links->link[links->n++] = (struct replica_link){.host = f->asked.ip,
+                .port = f->asked.port,
+                .member = atomic_load(&f->sh->member),
+                .acked = atomic_load(&f->sh->acked),
+                .heard_ms = atomic_load(&f->sh->acked_ms),
+                .wish = &f->wish,
+                .group_id = f->asked.group_id,
+                .reaches = f->reaches,
+                .votes = f->asked.options & PASSAGE_VOTES,
+                .reports = f->asked.options & PASSAGE_MEMBER,
+                .declines = f->declines};
 }

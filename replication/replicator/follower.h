@@ -29,19 +29,7 @@ bool follower_all_have(const struct replicator *r);
 /* Ten times a second: signs of life, limits. */
 void follower_watch_all(struct replicator *r);
 void follower_close_all(struct replicator *r, const char *why);
-
-/* ---- in a group that votes; sets of servers are bits ---- */
-
-/* Those of n servers that have stored the list in force, and have all that was written before it. */
-unsigned follower_caught_up(struct replicator *r, const struct replica_role at[], unsigned n);
-/* The members that acknowledge the stream now. may_lead: only those whose priority is not 0. */
-unsigned follower_staying(const struct replicator *r, bool may_lead);
-/* Fills in whom each of them reaches. Returns those that can report it; 0.5.0 is assumed to reach all. */
-unsigned follower_reaches(const struct replicator *r, unsigned reaches[VOTES_MEMBERS]);
-/* The group's ID, as one of those members has stated it; 0: none has one. */
-uint64_t follower_group_id(const struct replicator *r);
-/* Of the followers' wishes and this server's own. Valid until a follower is closed. */
-const struct members_wish *follower_newest_wish(
-    const struct replicator *r, const struct members_wish *own);
+/* Describes those that get the stream. Valid until one is closed. */
+void follower_links(const struct replicator *r, struct replica_links *links);
 
 #endif

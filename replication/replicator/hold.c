@@ -6,13 +6,11 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/log.h"
-#include "lib/base/xassert.h"
 #include "replication/replica/managed.h"
 #include "replication/replicator/candidate.h"
 #include "replication/replicator/clerk.h"
 #include "replication/replicator/follower.h"
 #include "replication/replicator/leader.h"
-#include "replication/replicator/lease.h"
 #include "replication/replicator/role.h"
 #include "runtime/server/order.h"
 #include "shm/shm_crash.h"
@@ -29,18 +27,25 @@ managed_of(const struct replicator *r)
     return managed_shared(r->engine.control);
 }
 
+static const struct token_file *
+current_file(struct replicator *r)
+{
+    static const struct token_file nothing;
+    r->has_token = r->has_token || clerk_read_token(r->clerk, &r->token);
+    return r->has_token ? &r->token : &nothing;
+}
+
 /* What the file has, to be changed. */
 static struct token_file
 stored(struct replicator *r)
 {
-    static const struct token_file nothing;
-    r->has_token = r->has_token || clerk_read_token(r->clerk, &r->token);
-    return r->has_token ? r->token : nothing;
+    return *current_file(r);
 }
 
 static bool
-write_file(struct replicator *r, const struct token_file *f)
+write_file(void *replicator, const struct token_file *f)
 {
+    struct replicator *r = replicator;
     if (!clerk_write_token(r->clerk, f))
         return false;
     r->token = *f;
@@ -163,19 +168,6 @@ hold_list(struct replicator *r, const struct member_list *list)
     return true;
 }
 
-/* A first start is no change: a server with a new disk and an old file must not undo one. */
-int64_t
-hold_wish(struct replicator *r, uint64_t checksum)
-{
-    struct token_file f = stored(r);
-    if (f.wish.checksum == checksum || !r->has_token)
-        return f.wish.since_ms;
-    f.wish.since_ms = f.wish.checksum ? clock_wall_ms() : 0;
-    f.wish.checksum = checksum;
-    write_file(r, &f);
-    return f.wish.since_ms;
-}
-
 void
 hold_watch(struct replicator *r)
 {
@@ -284,73 +276,31 @@ hold_obeys(struct replicator *r, const struct managed_order *by)
     return !votes_on(&r->engine) && manage(r, by, true);
 }
 
-/* For a start from files. If it cannot be stored these count as nobody's, or as an older leader's. */
-static void
-remember_data(struct replicator *r, uint64_t token, bool own)
+struct votes_store
+hold_store(struct replicator *r)
 {
-    struct token_file f = stored(r);
-    if (!atomic_load(&of(r)->known) || (f.data == token && (!own || f.led == token)))
-        return;
-    f.data = token;
-    f.restored = false;
-    f.from = replica_role(r->sh).host[0] ? r->sh->leader.applied : replica_offset(r->sh);
-    f.led = own ? token : f.led;
-    f.end = (struct token_end){0};
-    write_file(r, &f);
+    return (struct votes_store){.sh = of(r),
+        .file = current_file(r),
+        .offset = replica_role(r->sh).host[0] ? r->sh->leader.applied : replica_offset(r->sh),
+        .write = write_file,
+        .arg = r};
 }
 
-void
-hold_own_data(struct replicator *r, uint64_t token)
-{
-    remember_data(r, token, true);
-    hold_data(r, token, true);
-}
-
-bool
-hold_is_restored(struct replicator *r, uint64_t token)
-{
-    const struct token_file f = stored(r);
-    return f.restored && f.data == token;
-}
-
-/* The tokens alone do not tell: a follower also hears a higher one than it has promised when
- * sentinels give its leader a new one. */
 uint64_t
 hold_backup(struct replicator *r)
 {
-    uint64_t data = atomic_load(&of(r)->data);
-    return data > atomic_load(&of(r)->promised) && hold_is_restored(r, data) ? data : 0;
+    const struct votes_store s = hold_store(r);
+    return data_token_backup(&s);
 }
 
 void
 hold_leave_backup(struct replicator *r)
 {
-    struct votes_sh *v = of(r);
-    struct token_file f = stored(r);
-    xassert(f.restored);
-    f.restored = false;
-    f.data = f.from = f.led = 0;
-    write_file(r, &f);
+    const struct votes_store s = hold_store(r);
+    data_token_drop_backup(&s);
     log_warning("the backup restored here will be replaced by the data of the group's primary, "
                 "which was not stopped for the restore. To restore the backup, stop all servers of "
                 "the group, then start this one first, with --restore-from");
-    atomic_store(&v->complete, 0);
-    atomic_store(&v->data, 0);
-}
-
-void
-hold_data(struct replicator *r, uint64_t token, bool complete)
-{
-    struct votes_sh *v = of(r);
-    if (complete)
-        remember_data(r, token, false);
-    if (!complete) {
-        atomic_store(&v->complete, 0);
-        v->end.next = 0;
-    }
-    atomic_store(&v->data, token);
-    if (complete)
-        atomic_store(&v->complete, 1);
 }
 
 /* Its clients are told no more, and another one of the group may lead. False: not yet. */
@@ -395,7 +345,7 @@ hold_for_candidate(struct replicator *r)
 {
     struct votes_sh *v = of(r);
     uint64_t token = atomic_load(&v->asked);
-    bool yields = atomic_load(&v->ordered) > atomic_load(&v->promised);
+    bool yields = promise_yields(v);
     leave_all(r);
     bool stored = hold_promise(r, token);
     candidate_vote(r->candidate, yields);
@@ -452,7 +402,8 @@ hold_turn(struct replicator *r)
     bool ordered = order_is_open(o);
     if (ordered && !votes_on(&r->engine))
         return !obey_sentinel(r, o);
-    bool ends = leads != 0 && (atomic_load(&v->heard) > leads || lease_is_over(r));
+    bool ends = promise_is_deposed(v) ||
+        (managed_on(&r->engine) && lease_state_expire(of(r), clock_boot_ns()));
     if (!ordered && !ends)
         return false;
     if (leads != 0 && !(leader_settle(r->leader) && role_step_down(r)))

@@ -8,6 +8,7 @@
 #include "replication/replica/managed.h"
 #include "replication/replicator/replicator.h"
 #include "replication/replicator/synced.h"
+#include "lib/topology/data_token.h"
 
 /* Reads what was promised before a loss of the region. */
 void hold_open(struct replicator *r);
@@ -18,17 +19,11 @@ bool hold_turn(struct replicator *r);
 bool hold_promise(struct replicator *r, uint64_t token);
 /* The disk gets this list of members, and then the region (members.h). False: it cannot be stored. */
 bool hold_list(struct replicator *r, const struct member_list *list);
-/* quorum-members has this checksum now. Returns when it last changed, as struct token_wish. */
-int64_t hold_wish(struct replicator *r, uint64_t checksum);
 /* Is the server to take the role that it is told to? From a sentinel's order on it is managed. */
 bool hold_obeys(struct replicator *r, const struct managed_order *by);
-/* The data are those of the leader with this token. complete: they have all that this server has
- * acknowledged. */
-void hold_data(struct replicator *r, uint64_t token, bool complete);
-/* Do its data come from a backup that was restored by order? They lack nothing then. */
-bool hold_is_restored(struct replicator *r, uint64_t token);
-/* The token of such a backup, until the group begins again with it or this server follows a
- * leader; 0: there is none. */
+/* This server's region and file, for one call of lib/topology. */
+struct votes_store hold_store(struct replicator *r);
+/* data_token_backup. */
 uint64_t hold_backup(struct replicator *r);
 /* The group has gone on without the backup that was restored here: it does not count any more. */
 void hold_leave_backup(struct replicator *r);
@@ -42,7 +37,5 @@ bool hold_has(struct replicator *r, const struct synced *s);
 /* Regularly: the disk knows whether a power cut would take something. With appendfsync always the log of a leader
  * has all that its clients are told from now on. */
 void hold_watch(struct replicator *r);
-/* This server leads under the token from now on: the data are its own. */
-void hold_own_data(struct replicator *r, uint64_t token);
 
 #endif

@@ -232,9 +232,7 @@ acknowledge(struct leader *l)
 {
     struct votes_sh *v = votes_shared(l->r->engine.control);
     char offset[24], synced[24];
-    bool counts = !votes_on(&l->r->engine) || (!l->copies && atomic_load(&v->complete) != 0);
-    if (counts) /* before it is sent, so that the promise to this leader lasts long enough */
-        atomic_store(&v->acked_ns, clock_boot_ns());
+    bool counts = promise_acknowledge(v, votes_on(&l->r->engine), l->copies, clock_boot_ns());
     look_at_disk(l);
     snprintf(offset, sizeof offset, "%lu", counts ? (unsigned long)kept(l) : 0);
     snprintf(synced, sizeof synced, "%lu", (unsigned long)l->synced.offset);
@@ -366,8 +364,10 @@ adopt_copy(struct leader *l)
     l->sh->applied = copy->offset;
     shm_stream_reset(&l->r->stream, copy->offset, 0);
     replica_set_ids(l->r->sh, &copy->ids);
-    if (votes_needs_lease(&l->r->engine))
-        hold_data(l->r, copy->token, copy->whole || hold_is_restored(l->r, copy->token));
+    if (votes_needs_lease(&l->r->engine)) {
+        const struct votes_store s = hold_store(l->r);
+        data_token_set(&s, copy->token, copy->whole || data_token_is_restored(s.file, copy->token));
+    }
     atomic_store(&l->sh->data, LEADER_DATA_APPLIED);
     atomic_store(&l->sh->begins_anew, 0);
     follower_close_all(l->r, "a full sync replaced this server's data");
@@ -557,11 +557,11 @@ take_token(struct leader *l, const char *line)
 static void
 take_mark(struct leader *l, uint64_t token)
 {
-    struct votes_sh *v = votes_shared(l->r->engine.control);
-    bool caught_up = !l->copies && l->at >= l->terms.whole;
-    hold_data(l->r, token, caught_up || (!l->copies && atomic_load(&v->complete)));
-    if (caught_up)
-        atomic_store(&v->from_files, 0);
+    const struct votes_store s = hold_store(l->r);
+    if (l->copies)
+        data_token_set(&s, token, false);
+    else
+        data_token_hear(&s, token, l->at >= l->terms.whole, clock_boot_ns());
 }
 
 /* Redis does not know REPLCONF kvstash-server. A kv-stash that passes Redis's stream on says so. */

@@ -1,12 +1,6 @@
 /* lease.h - until when may this server answer clients as its group's leader?
  *
- * Followers acknowledge offsets of the stream. One that has acknowledged a byte still followed when
- * that byte was written. So the leader notes when its stream was how long, and looks up what enough
- * members have acknowledged: the lease counts from the last time at which the stream was shorter.
- * Members promise their votes to nobody else for longer than that (votes.h).
- *
- * Where sentinels give the lease, it goes on in the same way when all who may lead next have
- * acknowledged something; but it does not begin so (managed.h).
+ * topology/lease_state.h decides; this file gives it the clock and the links, and writes the log.
  *
  * Process: replicator. Locks: none. Crash: the successor's lease begins with new acknowledgements.
  */
@@ -20,19 +14,12 @@
 
 struct replicator;
 
-#define LEASE_TIMES 128u
-
 struct lease {
-    struct {
-        int64_t ns;   /* clock_boot_ns; taken before */
-        uint64_t end; /* the stream's end was read */
-    } at[LEASE_TIMES];
-    unsigned next;
+    struct lease_state state;
     struct managed_others others; /* copied when there are new ones */
     uint64_t others_given;
-    int64_t answered_ms; /* this server had a lease, or needed none */
-    bool told;           /* that it has none, */
-    uint64_t refuse;     /* and that these refuse its login (votes.h) */
+    bool told;       /* that this primary has no lease, */
+    uint64_t refuse; /* and that these refuse its login (votes.h) */
 };
 
 /* Often, and before the stream grows for long. */
@@ -41,7 +28,5 @@ void lease_note(struct replicator *r);
 void lease_renew(struct replicator *r);
 /* Regularly: says so if this leader of a group that votes has no lease for long. */
 void lease_watch(struct replicator *r);
-/* A sentinel's lease has ended, and never begins again: this server is to step down. */
-bool lease_is_over(struct replicator *r);
 
 #endif

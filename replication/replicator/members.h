@@ -1,6 +1,6 @@
 /* members.h - the list of voting members in force, and the leader's steps towards quorum-members.
  *
- * topology/membership.h has the rules. The leader tells its list when a link begins (terms.h), so
+ * topology/list_change.h decides. The leader tells its list when a link begins (terms.h), so
  * all links begin anew when the list changes. Followers tell their wishes over the link.
  *
  * Process: replicator. Locks: CONFIG. Crash: kvstash.token gets a list before the region does, and
@@ -10,14 +10,9 @@
 #define KVSTASH_REPLICATOR_MEMBERS_H
 
 #include "replication/replica/votes.h"
+#include "lib/topology/replica_links.h"
 
 struct replicator;
-
-/* A server's quorum-members. */
-struct members_wish {
-    int64_t since_ms; /* when they last changed, by its wall clock; 0: never */
-    char text[MEMBER_LIST_TEXT];
-};
 
 struct members {
     uint64_t config; /* generation of the parameters that was seen last, plus 1; 0: none */
@@ -35,9 +30,8 @@ void members_open(struct replicator *r);
 void members_watch(struct replicator *r);
 /* The list is in force from now on, and the disk has it. False: it cannot be stored. */
 bool members_adopt(struct replicator *r, const struct member_list *list);
-/* The place of the server with this address among n, from 1 on; 0: it has none, or a name is still
- * being looked up. A server is found by its name as well as by its address. */
-unsigned members_find(struct replicator *r, const struct replica_role member[], unsigned n,
-    const struct replica_role *at);
+/* The place of the server with this address in the list, from 1 on; 0: it has none, or a name is
+ * still being looked up. A server is found by its name as well as by its address. */
+unsigned members_find(struct replicator *r, const char *host, uint32_t port);
 
 #endif

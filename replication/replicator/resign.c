@@ -1,11 +1,10 @@
 /* resign.c - see resign.h. */
 #include "replication/replicator/resign.h"
 
-#include <string.h>
+#include <stdio.h>
 
 #include "lib/base/clock.h"
 #include "lib/base/log.h"
-#include "lib/base/xassert.h"
 #include "replication/replica/failover.h"
 #include "replication/replicator/follower.h"
 #include "replication/replicator/replicator.h"
@@ -13,27 +12,13 @@
 #include "runtime/server/process.h"
 #include "shm/shm_proc.h"
 
-/* NULL: the member with this index is not connected. */
-static const struct follower_sh *
-link_of_member(const struct replicator *r, unsigned index)
-{
-    for (const struct follower_sh *f = r->sh->follower; f < r->sh->follower + REPLICA_FOLLOWERS;
-         f++)
-        if (atomic_load(&f->state) == FOLLOWER_ONLINE && atomic_load(&f->member) == index + 1)
-            return f;
-    return NULL;
-}
-
 static bool
-try_successor(struct replicator *r, unsigned reporting)
+try_successor(struct replicator *r, const struct replica_link *link)
 {
-    unsigned chosen = r->resign.state.chosen;
-    const struct follower_sh *link = link_of_member(r, chosen);
-    xassert(link);
     struct replica_role to = {.port = link->port};
-    memcpy(to.host, link->ip, sizeof link->ip);
-    if (reporting >> chosen & 1)
-        atomic_store(&votes_shared(r->engine.control)->successor, chosen + 1);
+    snprintf(to.host, sizeof to.host, "%s", link->host);
+    if (link->reports)
+        atomic_store(&votes_shared(r->engine.control)->successor, link->member);
     log_notice("this primary is shutting down: asking %s:%u to take over", to.host, to.port);
     return failover_begin(&r->engine, &to, RESIGNATION_TRY_MS);
 }
@@ -44,18 +29,14 @@ hands_over(struct replicator *r)
 {
     struct votes_sh *v = votes_shared(r->engine.control);
     const struct replica_role role = replica_role(r->sh);
-    struct resignation_facts f = {.now_ms = clock_ms(),
+    struct replica_links links;
+    follower_links(r, &links);
+    const struct resignation_facts f = {.now_ms = clock_ms(),
         .leads = atomic_load(&v->leads) != 0,
         .paused = failover_state(r->sh) == FAILOVER_WAITS,
         .awaits_primary = failover_state(r->sh) == FAILOVER_FOLLOWS || votes_is_alone(&role),
         .quorum = persist_quorum(&r->engine),
-        .staying = follower_staying(r, false),
-        .willing = follower_staying(r, true)};
-    unsigned reporting = follower_reaches(r, f.reaches);
-    for (unsigned i = 0; i < VOTES_MEMBERS; i++) {
-        const struct follower_sh *link = link_of_member(r, i);
-        f.acked[i] = link ? atomic_load(&link->acked) : 0;
-    }
+        .links = &links};
     enum resignation_action action = resignation_step(&r->resign.state, &f);
     if (action == RESIGNATION_GIVE_UP)
         log_warning("no replica can take over, because the replicas do not reach each other at the "
@@ -64,7 +45,7 @@ hands_over(struct replicator *r)
         return action == RESIGNATION_WAIT;
     atomic_store(&v->successor, 0);
     atomic_store(&v->handover, MEMBERSHIP_PROBE);
-    return action == RESIGNATION_PROBE || try_successor(r, reporting);
+    return action == RESIGNATION_PROBE || try_successor(r, &links.link[r->resign.state.chosen]);
 }
 
 void

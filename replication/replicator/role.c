@@ -194,15 +194,8 @@ give_stream(struct replicator *r)
 static void
 begin_to_lead(struct replicator *r)
 {
-    struct votes_sh *v = votes_shared(r->engine.control);
-    uint64_t token = atomic_load(&v->promised);
-    if (!atomic_load(
-            &v->lacks)) /* else when a majority follows (lease.c): others may have more yet */
-        hold_own_data(r, token);
-    atomic_store(&v->from_files, 0);
-    atomic_store(&v->led, token);
-    atomic_store(&v->lease_ns, -(int64_t)token);
-    atomic_store(&v->leads, token);
+    const struct votes_store s = hold_store(r);
+    lease_state_begin(&s);
     SHM_POINT();
 }
 

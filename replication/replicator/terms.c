@@ -9,7 +9,7 @@
 #include "replication/replica/managed.h"
 #include "replication/replicator/hold.h"
 #include "lib/topology/elector.h"
-#include "lib/topology/lease_rules.h"
+#include "lib/base/xassert.h"
 
 bool
 terms_read_group(struct terms *t, struct replicator *r, const char *line)
@@ -53,54 +53,47 @@ terms_read(struct terms *t, const struct replicator *r, const char *line)
     return true;
 }
 
-/* Two members that followed each other would never notice that nobody leads. PSYNC asks the successor to lead that
- * FAILOVER has chosen. */
-static bool
-needs_leader(const struct replicator *r)
-{
-    return votes_on(&r->engine) && !atomic_load(&votes_shared(r->engine.control)->unlisted) &&
-        failover_state(r->sh) != FAILOVER_FOLLOWS;
-}
-
-/* A backup was restored here. The group takes its data if all had been ended for that, so that the leader was
- * started later; one that has run all the time keeps its own. NULL: this server follows it. */
-static const char *
-settle_backup(const struct terms *t, struct replicator *r)
-{
-    uint64_t backup = hold_backup(r);
-    enum lease_backup what = LEASE_BACKUP_IS_LATE;
-    if (backup == 0)
-        return NULL;
-    if (votes_on(&r->engine) && t->up_s >= 0)
-        what = lease_rules_backup(
-            token_file_restored_s(backup), t->up_s, t->asked_ms / 1000, clock_wall_ms() / 1000);
-    if (what == LEASE_BACKUP_ASK_AGAIN)
-        return "its reply came too late to decide whether the group should use the restored backup";
-    if (what == LEASE_BACKUP_COUNTS) {
-        hold_promise(r, backup); /* it hears that, and leads no more */
-        return "it started after a backup was restored here, so the backup takes precedence over "
-               "its data";
-    }
-    hold_leave_backup(r);
-    return NULL;
-}
-
 const char *
 terms_refusal(struct terms *t, struct replicator *r)
 {
-    uint64_t promised = atomic_load(&votes_shared(r->engine.control)->promised);
-    if (t->whole == UINT64_MAX && needs_leader(r))
+    const struct votes_sh *v = votes_shared(r->engine.control);
+    const struct promise_offer offer = {.token = t->token,
+        .leads = t->whole != UINT64_MAX || failover_state(r->sh) == FAILOVER_FOLLOWS,
+        .serves = t->answers != 0,
+        .named = t->list.named && t->whole != UINT64_MAX,
+        .up_s = t->up_s,
+        .asked_s = t->asked_ms / 1000,
+        .now_s = clock_wall_ms() / 1000,
+        .votes = votes_on(&r->engine),
+        .backup = hold_backup(r)};
+    switch (promise_judge(v, &offer)) {
+    case PROMISE_FOLLOW:
+        return NULL;
+    case PROMISE_DROP_BACKUP:
+        hold_leave_backup(r);
+        return NULL;
+    case PROMISE_NO_PRIMARY:
         return "it is not a primary";
-    if (!lease_rules_follows(promised, t->token) || !votes_is_token(&r->engine, t->token)) {
+    case PROMISE_BAD_TOKEN:
         snprintf(t->why, sizeof t->why,
             "its election token is %lu, but this server has accepted token %lu",
-            (unsigned long)t->token, (unsigned long)promised);
+            (unsigned long)t->token, (unsigned long)atomic_load(&v->promised));
         return t->why;
-    }
-    if (votes_on(&r->engine) && !lease_rules_counts(promised == 0, t->answers != 0))
+    case PROMISE_FORGOTTEN:
         return "it has no majority without this server, which lost its voting record and cannot be "
                "counted";
-    return settle_backup(t, r);
+    case PROMISE_DEPOSE:
+        hold_promise(r, t->token + 1);
+        return "it has no majority without this new server, which did not vote for it: the group "
+               "elects again";
+    case PROMISE_ASK_AGAIN:
+        return "its reply came too late to decide whether the group should use the restored backup";
+    case PROMISE_KEEP_BACKUP:
+        hold_promise(r, offer.backup);
+        return "it started after a backup was restored here, so the backup takes precedence over "
+               "its data";
+    }
+    never_reached("unknown verdict on a primary");
 }
 
 bool

@@ -148,8 +148,9 @@ faults_hand_over(int leader)
     int64_t right_at = world_now() + (odds(50) ? between(0, 8 * SECOND) : 0), wrote = world_now();
     unsigned lagging = (unsigned)between(0, 1 << group.n) & ~(1u << leader);
     tally.faults++;
+    unsigned life = x->life;
     voter_resign(leader);
-    while (!judge_is_bad && (!x->dead || wrote < world_now())) {
+    while (!judge_is_bad && ((!x->dead && x->life == life) || wrote < world_now())) {
         for (int k = 0; k < group.n; k++)
             group.address[k] = (lagging >> k & 1) && world_now() < right_at ? NOWHERE : k;
         play_run(20 * MS);
@@ -169,14 +170,8 @@ faults_reuse_address(int leader)
     unsigned others = (1u << NODES) - (1u << group.n);
     int moved = odds(70) ? leader : (int)between(0, group.n);
     tally.faults++;
-    for (int k = group.n; k < NODES; k++) {
-        unsigned life = group.server[k].life;
-        voter_begin(k);
-        group.server[k].life = life + 1;
-        group.server[k].wish = others;
-        group.server[k].promised = odds(50) ? group.server[leader].promised : 0;
-        world_send_later(&(struct message){.kind = MESSAGE_TICK, .to = k}, k * 150 * MS);
-    }
+    for (int k = group.n; k < NODES; k++)
+        voter_begin(k, others, odds(50) ? group.server[leader].file.promised : 0);
     play_run(6 * SECOND);
     voter_end(moved, IN_ORDER);
     group.address[moved] = (int)between(group.n, NODES);

@@ -4,7 +4,8 @@
  * engine are the play's. Everything follows from one seed, so a failure comes again with its seed.
  *
  *     groups_net.c       questions of sentinels to servers, and their answers (sentinel/peer.h)
- *     groups_server.c    data servers: what replica/managed.c and replicator/hold.c do with orders
+ *     groups_server.c    data servers: their disks, and their replies to sentinels
+ *     groups_link.c      their replication links
  *     groups_votes.c     their elections, if they vote
  *     groups_engine.c    engines, each of which answers while most of its members are there (etcd.h)
  *     groups_names.c     a name server, which may tell new addresses late
@@ -17,7 +18,10 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "lib/topology/data_token.h"
 #include "lib/topology/elector.h"
+#include "lib/topology/lease_state.h"
+#include "lib/topology/promise.h"
 #include "sentinel/sentinel.h"
 #include "tests/play/events.h"
 
@@ -47,17 +51,6 @@ void play_publish(int server, const char *text); /* to the sentinels that listen
 #define DATA_NONE 0 /* of struct server's content */
 #define DATA_FIRST 1
 #define DATA_BACKUP 2
-#define TOKEN_BACKUP 1000000 /* higher than all that were given */
-
-/* What lies on the disk: kvstash.token. */
-struct stored {
-    uint64_t token, data, led;
-    bool managed;
-    char engine[IDENTITY_MAX + 1], members[MEMORY_TEXT], engine_at[MEMORY_TEXT];
-    char known_as[IDENTITY_MAX + 1];
-    int64_t leases_ms;
-    char sentinels[MEMORY_TEXT];
-};
 
 struct server {
     bool dead, stopped;
@@ -71,20 +64,19 @@ struct server {
     bool has_two; /* addresses: it names another one than its group does */
     unsigned process; /* which one: no connection outlives it */
     char run_id[SENTINEL_ID + 1];
-    struct stored disk;
-    int role;                          /* LEADS, ALONE, or whom it follows, */
-    int follows;                       /* and the port that it was told, */
+    struct token_file disk;
+    struct votes_sh v;
+    struct lease_state lease;
+    uint64_t pings,
+        acked;   /* PINGs that it has sent; those of its primary that it has acknowledged */
+    int role;    /* LEADS, ALONE, or whom it follows, */
+    int follows; /* and the port that it was told, */
     char follows_ip[INET6_ADDRSTRLEN]; /* and the address */
-    bool from_files;                   /* it has not caught up since it started from them */
     bool ends;                         /* it has got SIGTERM */
     uint64_t held;                     /* by this token's order it may lead */
-    uint64_t leads;                    /* token under which it leads */
     uint64_t offset;                   /* of its data in the stream */
     int content;                       /* which data it has */
-    bool complete;                     /* it has all that it acknowledged */
     bool linked;                       /* it follows a leader that answers */
-    int64_t lease;                     /* own clock; 0: over, -1: none yet */
-    int64_t acked;                     /* own clock: when it last acknowledged something */
     int64_t spoken; /* own clock: until when its engine's sentinels had something to say */
     int64_t down, began;
     int64_t paused; /* until then a redis-server takes no writes (CLIENT PAUSE), */
@@ -92,12 +84,13 @@ struct server {
     bool stuck;     /* which then sent PUBLISH: that waits, too, and its next orders behind it */
     int64_t looked; /* when a sentinel last asked for its state */
     bool knows;     /* its lease goes on while those of `other` acknowledge */
-    bool other[SERVERS];
+    struct replica_role other[MEMBER_LIST_MOST];
+    unsigned others;
     /* ---- if the servers vote ---- */
     struct elector elector;
-    uint64_t promised, order; /* as in struct elector_facts */
-    bool foreign;             /* a server of another group answers at its address, */
-    unsigned meddled;         /* and has got so many orders and hello messages */
+    uint64_t order;   /* as in struct elector_facts */
+    bool foreign;     /* a server of another group answers at its address, */
+    unsigned meddled; /* and has got so many orders and hello messages */
 };
 extern struct server servers[SERVERS];
 /* They are of quorum-members: sentinels give them no lease, and order a promotion as redis-sentinel does. */
@@ -110,7 +103,15 @@ extern unsigned servers_late;
 enum kept { KEPT_REGION, KEPT_FILES, KEPT_NOTHING, KEPT_ALL_FILES };
 void server_end(int i);
 void server_set_role(int i, int role);
-void server_vote(int i); /* 10 ms pass for its elector */
+struct votes_store server_disk(struct server *x);
+void server_promise(struct server *x, uint64_t token);
+/* It leads under the token that it has promised. */
+void server_lead(struct server *x);
+bool server_needs_lease(const struct server *x);
+/* promise_describe; the caller has set the list. */
+void server_describe(int i, struct votes_answer *a);
+const char *server_host(int i); /* as it announces itself */
+void server_vote(int i);        /* 10 ms pass for its elector */
 /* Servers that vote change their leader without a sentinel. */
 void server_hand_over(int from, int to);
 void server_start(int i, enum kept kept);

@@ -291,7 +291,7 @@ Test(groups_lost, leases_are_no_longer_than_servers_take)
         play_run_ms(60000);
         expect_leader(0);
         for (int i = 0; i < SERVERS; i++)
-            cr_assert_eq(servers[i].disk.leases_ms, LEASE_MAX_MS, "seed %lu: server %d",
+            cr_assert_eq(servers[i].disk.memory.leases_ms, LEASE_MAX_MS, "seed %lu: server %d",
                 (unsigned long)seed, i);
     }
 }

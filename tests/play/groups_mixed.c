@@ -363,10 +363,10 @@ Test(groups_mixed, the_leader_dies_with_its_first_lease)
     while (next_group(false, 0)) {
         play_run_ms(500);
         servers[1].deaf = servers[2].deaf = true;
-        for (int64_t ms = 0; ms < BEGIN_MS && servers[0].lease <= 0; ms += 10)
+        for (int64_t ms = 0; ms < BEGIN_MS && servers[0].v.lease_ns <= 0; ms += 10)
             play_run_ms(10);
-        cr_assert(
-            servers[0].lease > 0, "seed %lu: the first leader gets no lease", (unsigned long)seed);
+        cr_assert(servers[0].v.lease_ns > 0, "seed %lu: the first leader gets no lease",
+            (unsigned long)seed);
         server_end(0);
         servers[1].deaf = servers[2].deaf = false;
         play_run_ms(100);

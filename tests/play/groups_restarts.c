@@ -100,7 +100,7 @@ start_node(int i, enum kept kept, bool moves)
 static bool
 is_ready(int i)
 {
-    return server_answers(i) || (servers[i].linked && !servers[i].from_files);
+    return server_answers(i) || (servers[i].linked && !servers[i].v.from_files);
 }
 
 /* Nobody waits until a node is ready: the next one ends at any time. */

@@ -1,8 +1,7 @@
 /* groups_server.c - data servers as sentinels see them (see groups.h).
  *
- * They do what replica/managed.c, replica/cmd_kvstash.c and replicator/hold.c say: a server holds for
- * the highest token that it was told, leads only if it was told to hold before, and answers clients only
- * under a lease, which also goes on while all who may lead next acknowledge the stream.
+ * lib/topology decides which orders and leases they accept. This file has their addresses, their
+ * disks, and the text of their commands and replies.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -14,11 +13,7 @@
 #include "tests/play/groups.h"
 
 #define TEXT 4096
-#define STEP (10 * MS)
-#define LEASE (1000 * MS)        /* VOTES_LEASE_NS */
-#define PROMISE (LEASE * 5 / 4)  /* VOTES_PROMISE_NS */
-#define AWAITS_ORDER (1000 * MS) /* who was told to hold leaves its leader for so long */
-#define NOT_FLUSHED 50           /* bytes of the stream that a power cut takes at most */
+#define NOT_FLUSHED 50 /* bytes of the stream that a power cut takes at most */
 
 struct server servers[SERVERS];
 bool servers_vote;
@@ -35,7 +30,13 @@ server_answers(int i)
 {
     const struct server *x = &servers[i];
     return server_runs(i) && x->role == LEADS &&
-        (!x->disk.managed || x->lease > play_clock(SERVER(i)));
+        (!server_needs_lease(x) || lease_state_lasts(&x->v, play_clock(SERVER(i))));
+}
+
+bool
+server_needs_lease(const struct server *x)
+{
+    return x->disk.managed || (servers_vote && !x->foreign);
 }
 
 /* ---- addresses ------------------------------------------------------------------------------- */
@@ -55,9 +56,8 @@ server_ip(int i)
     return ip[i];
 }
 
-/* What it announces. */
-static const char *
-host_of(int i)
+const char *
+server_host(int i)
 {
     static const char *const names[SERVERS] = {"p0", "p1", "p2"};
     return servers_named ? names[i] : server_ip(i);
@@ -83,27 +83,36 @@ server_move(int i)
     servers[i].process++; /* its connections end */
 }
 
-/* Does it name somebody who is not there any more? */
+/* ---- starts and ends ------------------------------------------------------------------------- */
+
 static bool
-names_nobody(const char *addresses)
+write_file(void *file, const struct token_file *next)
 {
-    char ip[INET6_ADDRSTRLEN];
-    for (int port, n; sscanf(addresses, " %45[^:]:%d%n", ip, &port, &n) == 2; addresses += n)
-        if (server_at(port) < 0 || strcmp(ip, server_ip(server_at(port))) != 0)
-            return true;
-    return false;
+    *(struct token_file *)file = *next;
+    return true;
 }
 
-/* ---- starts and ends ------------------------------------------------------------------------- */
+struct votes_store
+server_disk(struct server *x)
+{
+    return (struct votes_store){&x->v, &x->disk, x->offset, write_file, &x->disk};
+}
+
+void
+server_promise(struct server *x, uint64_t token)
+{
+    if (token > x->v.promised)
+        x->v.promised = x->disk.promised = token;
+}
 
 static void
 leave(struct server *x, int role)
 {
     x->role = role;
     x->follows = role >= 0 ? server_port(role) : 0;
-    snprintf(x->follows_ip, sizeof x->follows_ip, "%s", role >= 0 ? host_of(role) : "?");
-    x->leads = 0;
-    x->lease = 0;
+    snprintf(x->follows_ip, sizeof x->follows_ip, "%s", role >= 0 ? server_host(role) : "?");
+    x->v.leads = x->acked = 0;
+    x->v.lease_ns = 0;
     x->linked = false;
     x->down = play_now;
     x->order = 0;
@@ -117,10 +126,23 @@ server_set_role(int i, int role)
 }
 
 void
+server_lead(struct server *x)
+{
+    const struct votes_store disk = server_disk(x);
+    leave(x, LEADS);
+    lease_state_begin(&disk);
+    x->held = 0;
+}
+
+void
 server_hand_over(int from, int to)
 {
+    servers[to].order++;
+    while (servers[to].role != LEADS)
+        play_run_ms(10);
     for (int i = 0; i < SERVERS; i++)
-        leave(&servers[i], i == to ? LEADS : to);
+        if (i != to)
+            leave(&servers[i], to);
     servers[from].process++; /* it closes its clients */
 }
 
@@ -129,6 +151,20 @@ server_end(int i)
 {
     servers[i].dead = true;
     servers[i].process++;
+}
+
+/* Files have one log sequence number here: they are whole or they are not. */
+static void
+load_files(struct server *x, bool whole, int64_t now)
+{
+    const struct votes_store disk = server_disk(x);
+    x->v = (struct votes_sh){
+        .promised = x->disk.promised, .known = 1, .acked_ns = now, .end.next = whole};
+    if (x->disk.promised == 0 && x->content == DATA_NONE)
+        return;
+    uint64_t token = data_token_load(
+        &x->v, &x->disk, &(struct data_token_files){.next = 1, .known = true}, &whole);
+    data_token_set(&disk, token, whole || data_token_is_restored(&x->disk, token));
 }
 
 void
@@ -142,20 +178,19 @@ server_start(int i, enum kept kept)
         x->run_id[k] = "0123456789abcdef"[play_chance() % 16];
     x->dead = x->stopped = x->ends = false;
     x->began = x->looked = play_now;
-    x->acked = x->spoken = now; /* not known: it may have been a moment ago */
+    x->spoken = now; /* not known: it may have been a moment ago */
     if (kept == KEPT_NOTHING) {
-        x->disk = (struct stored){0};
+        x->disk = (struct token_file){0};
         x->content = DATA_NONE;
         x->offset = 0;
     }
     if (kept != KEPT_REGION) {
-        x->complete &= kept == KEPT_ALL_FILES;
-        x->from_files = kept != KEPT_NOTHING;
+        load_files(x, kept == KEPT_ALL_FILES && x->v.complete, now);
         x->held = 0;
         if (kept != KEPT_ALL_FILES && x->offset > NOT_FLUSHED)
             x->offset -= play_chance() % NOT_FLUSHED;
-        leave(x, x->disk.managed ? ALONE : role);
-    } else if (x->role == LEADS && x->disk.managed && x->lease <= now) {
+        leave(x, x->disk.managed || (servers_vote && role == LEADS) ? ALONE : role);
+    } else if (x->disk.managed && lease_state_expire(&x->v, now)) {
         leave(x, ALONE);
     }
 }
@@ -166,40 +201,52 @@ server_restore(int i, bool new_disk)
     struct server *x = &servers[i];
     server_start(i, new_disk ? KEPT_NOTHING : KEPT_FILES);
     x->content = DATA_BACKUP;
-    x->disk.data = TOKEN_BACKUP;
-    x->disk.led = 0;
-    x->complete = true;
+    data_token_restore(&x->disk, (uint64_t)(clock_wall_ms() / 1000));
+    load_files(x, false, play_clock(SERVER(i)));
     x->offset = 1;
 }
 
 /* ---- what it tells --------------------------------------------------------------------------- */
 
+void
+server_describe(int i, struct votes_answer *a)
+{
+    const struct server *x = &servers[i];
+    const struct promise_facts f = {.now_ns = play_clock(SERVER(i)),
+        .has_data = true,
+        .offset = x->offset,
+        .follows = x->role >= 0,
+        .streams = x->linked,
+        .down_ms = x->linked ? 0 : (play_now - x->down) / MS,
+        .outside_keys = x->v.data == 0 && x->content != DATA_NONE};
+    promise_describe(&x->v, &f, a);
+    memcpy(a->server, x->run_id, sizeof a->server);
+}
+
 static int
 put_state(int i, char *text)
 {
     const struct server *x = &servers[i];
-    int64_t now = play_clock(SERVER(i)), lasts = (x->acked + PROMISE - now) / MS;
-    bool elected = servers_vote && x->role == LEADS; /* under a token that is not played */
+    int64_t now = play_clock(SERVER(i));
+    struct votes_answer a = {0};
+    server_describe(i, &a);
     const char *role = x->role == LEADS ? "leader" : x->role == ALONE ? "alone" : "follower";
     snprintf(text, TEXT,
         "server:%s\r\nmanaged:%d\r\ngroup:mymaster\r\ntoken:%" PRIu64 "\r\nleads:%" PRIu64
         "\r\nled:%" PRIu64 "\r\nrole:%s\r\ndata:%" PRIu64 "\r\noffset:%" PRIu64
         "\r\ncomplete:%d\r\nlease_ms:%" PRId64 "\r\nlasts_ms:%" PRId64 "\r\nclock_ns:%" PRId64
         "\r\npriority:%d\r\nvotes:%d\r\nengine:%s\r\n",
-        x->run_id, x->disk.managed, x->disk.token, elected ? 1 : x->leads,
-        x->leads ? 0 : x->disk.led, role, x->disk.data, x->offset, x->complete,
-        elected                          ? LEASE / MS
-            : x->leads && x->lease > now ? (x->lease - now) / MS
-                                         : 0,
-        lasts > 0 ? lasts + 1 : 0, now, x->never_leads ? 0 : 100, servers_vote, x->disk.engine);
+        x->run_id, x->disk.managed, a.promised, a.leads, a.led, role, a.data, a.offset, a.complete,
+        lease_state_lasts(&x->v, now) ? (x->v.lease_ns - now) / MS : 0, (int64_t)a.lasts_ms, now,
+        x->never_leads ? 0 : 100, servers_vote, x->disk.memory.engine);
     size_t n = strlen(text);
     if (!x->old)
         snprintf(text + n, TEXT - n,
             "members:%s\r\nfrom_files:%d\r\nends:%d\r\nengine_at:%s\r\nsilent_ms:%" PRId64
-            "\r\nknown_as:%s\r\nleases_ms:%" PRId64 "\r\nsentinels:%s\r\n",
-            x->disk.members, x->from_files, x->ends, x->disk.engine_at,
-            now > x->spoken ? (now - x->spoken) / MS : 0, x->disk.known_as, x->disk.leases_ms,
-            x->disk.sentinels);
+            "\r\nknown_as:%s\r\nleases_ms:%" PRIu32 "\r\nsentinels:%s\r\n",
+            x->disk.memory.members, x->v.from_files != 0, x->ends, x->disk.memory.engine_at,
+            now > x->spoken ? (now - x->spoken) / MS : 0, x->disk.memory.known_as,
+            x->disk.memory.leases_ms, x->disk.memory.sentinels);
     return RESP_BULK;
 }
 
@@ -216,8 +263,8 @@ put_info(int i, char *text)
     for (int f = 0; f < SERVERS && x->role == LEADS; f++)
         if (servers[f].role == i && servers[f].linked && !servers[f].dead)
             n += snprintf(text + n, (size_t)(TEXT - n),
-                "slave%d:ip=%s,port=%d,state=online,offset=%" PRIu64 ",lag=0\r\n", f, host_of(f),
-                server_port(f), servers[f].offset);
+                "slave%d:ip=%s,port=%d,state=online,offset=%" PRIu64 ",lag=0\r\n", f,
+                server_host(f), server_port(f), servers[f].offset);
     if (x->role == LEADS && (x->redis || shard_nodes))
         snprintf(text + n, (size_t)(TEXT - n), "master_repl_offset:%" PRIu64 "\r\n", x->offset);
     if (x->role == LEADS)
@@ -243,25 +290,14 @@ put_error(char *text, const char *why)
 /* ---- orders ---------------------------------------------------------------------------------- */
 
 static void
-begin_to_lead(struct server *x, uint64_t token)
-{
-    x->role = LEADS;
-    x->leads = x->disk.led = x->disk.data = token;
-    x->complete = true;
-    x->from_files = false;
-    x->lease = -1;
-    x->held = 0;
-}
-
-static void
 hold(struct server *x, uint64_t token)
 {
-    if (token > x->disk.token) {
+    if (token > x->disk.promised) {
         x->held = token;
         x->linked = false;
         x->down = play_now;
     }
-    if (x->role == LEADS && x->leads != token)
+    if (x->role == LEADS && x->v.leads != token)
         leave(x, ALONE);
 }
 
@@ -272,16 +308,16 @@ take_role(int i, char *const argv[], char *text)
     struct server *x = &servers[i];
     uint64_t token = strtoull(argv[2], NULL, 10);
     const char *what = argv[3];
-    if (token < x->disk.token)
-        return put_error(text, "STALE This server holds for a higher token");
-    if (strcmp(what, "LEAD") == 0 && x->leads != token) {
-        if (x->held != token)
-            return put_error(text, "STALE This server was not told to hold under this token");
-        begin_to_lead(x, token);
-    } else if (strcmp(what, "ADOPT") == 0 && x->leads != token) {
-        if (x->role != LEADS)
-            return put_error(text, "STALE This server does not lead");
-        begin_to_lead(x, token);
+    const struct promise_order order = {.token = token,
+        .promotes = strcmp(what, "LEAD") == 0 && x->v.leads != token,
+        .adopts = strcmp(what, "ADOPT") == 0 && x->v.leads != token,
+        .held = x->held,
+        .is_primary = x->role == LEADS};
+    if (promise_check_order(&x->v, &order) != PROMISE_OBEY)
+        return put_error(text, "STALE This server refuses the order");
+    if (order.promotes || order.adopts) {
+        server_promise(x, token);
+        server_lead(x);
     } else if (strcmp(what, "FOLLOW") == 0) {
         int port = atoi(argv[5]), leader = (port - SERVER_PORT) % SERVERS;
         if (x->role != leader || x->follows != port)
@@ -292,7 +328,7 @@ take_role(int i, char *const argv[], char *text)
     } else if (strcmp(what, "HOLD") == 0) {
         hold(x, token);
     }
-    x->disk.token = token;
+    server_promise(x, token);
     x->disk.managed = true;
     x->spoken = play_clock(SERVER(i));
     return put_state(i, text);
@@ -313,18 +349,13 @@ take_lease(int i, int argc, char *const argv[], char *text)
     int64_t until = strtoll(argv[3], NULL, 10) + strtoll(argv[4], NULL, 10) * MS;
     if (is_too_long(argv[4]))
         return put_error(text, "ERR The lease is too long");
-    if (x->leads != strtoull(argv[2], NULL, 10))
-        return put_error(text, "STALE This server does not lead under the token");
-    if (x->lease == 0 || (x->lease > 0 && now >= x->lease) || now >= until)
-        return put_error(text, "LATE The lease has ended");
-    x->lease = until > x->lease ? until : x->lease;
+    enum lease_grant grant = lease_state_grant(&x->v, strtoull(argv[2], NULL, 10), until, now);
+    if (grant != LEASE_GRANTED)
+        return put_error(
+            text, grant == LEASE_LATE ? "LATE The lease has ended" : "STALE No primary");
     x->spoken = until;
-    x->knows = argc > 5 && !names_nobody(argv[5]);
-    for (int k = 0; k < SERVERS; k++) {
-        char address[ENDPOINT_TEXT];
-        snprintf(address, sizeof address, "%s:%d", server_ip(k), server_port(k));
-        x->other[k] = argc > 5 && strstr(argv[5], address);
-    }
+    x->knows = argc > 5;
+    x->others = x->knows ? votes_split(argv[5], x->other) : 0;
     return put_state(i, text);
 }
 
@@ -333,13 +364,14 @@ static int
 take_engine(int i, int argc, char *const argv[], char *text)
 {
     struct server *x = &servers[i];
-    if (strcmp(x->disk.engine, argv[2]) != 0)
+    if (strcmp(x->disk.memory.engine, argv[2]) != 0)
         return put_error(text, "STALE The engine is another one");
-    snprintf(x->disk.engine, sizeof x->disk.engine, "%s", argv[3]);
-    snprintf(x->disk.engine_at, sizeof x->disk.engine_at, "%s", argc > 4 ? argv[4] : "");
+    snprintf(x->disk.memory.engine, sizeof x->disk.memory.engine, "%s", argv[3]);
+    snprintf(
+        x->disk.memory.engine_at, sizeof x->disk.memory.engine_at, "%s", argc > 4 ? argv[4] : "");
     if (!argv[3][0]) {
-        x->disk.members[0] = x->disk.known_as[0] = x->disk.sentinels[0] = '\0';
-        x->disk.leases_ms = 0;
+        x->disk.memory.members[0] = x->disk.memory.known_as[0] = x->disk.memory.sentinels[0] = '\0';
+        x->disk.memory.leases_ms = 0;
     }
     x->spoken = play_clock(SERVER(i));
     return put_state(i, text);
@@ -352,13 +384,13 @@ take_group(int i, char *const argv[], char *text)
     struct server *x = &servers[i];
     if (is_too_long(argv[6]))
         return put_error(text, "ERR Leases are too long");
-    if (strcmp(x->disk.engine, argv[2]) != 0)
+    if (strcmp(x->disk.memory.engine, argv[2]) != 0)
         return put_error(text, "STALE The engine is another one");
-    snprintf(x->disk.members, sizeof x->disk.members, "%s", argv[3]);
-    snprintf(x->disk.engine_at, sizeof x->disk.engine_at, "%s", argv[4]);
-    snprintf(x->disk.sentinels, sizeof x->disk.sentinels, "%s", argv[7]);
-    snprintf(x->disk.known_as, sizeof x->disk.known_as, "%s", argv[5]);
-    x->disk.leases_ms = strtoll(argv[6], NULL, 10);
+    snprintf(x->disk.memory.members, sizeof x->disk.memory.members, "%s", argv[3]);
+    snprintf(x->disk.memory.engine_at, sizeof x->disk.memory.engine_at, "%s", argv[4]);
+    snprintf(x->disk.memory.sentinels, sizeof x->disk.memory.sentinels, "%s", argv[7]);
+    snprintf(x->disk.memory.known_as, sizeof x->disk.memory.known_as, "%s", argv[5]);
+    x->disk.memory.leases_ms = (uint32_t)strtoll(argv[6], NULL, 10);
     return put_state(i, text);
 }
 
@@ -424,84 +456,4 @@ server_obey(int i, int argc, char *const argv[], char *text)
         leave(x, server_at(atoi(argv[2])));
     snprintf(text, TEXT, "%s", strcmp(command, "PING") == 0 ? "PONG" : "OK");
     return RESP_SIMPLE;
-}
-
-/* ---- replication ----------------------------------------------------------------------------- */
-
-/* Its leader, if that has something to say to it. */
-static struct server *
-leader_of(int i)
-{
-    struct server *x = &servers[i], *l = x->role >= 0 ? &servers[x->role] : NULL;
-    bool waits = x->held && play_now - x->down < AWAITS_ORDER;
-    if (!l || waits || server_at(x->follows) != x->role || !server_runs(x->role) ||
-        strcmp(x->follows_ip, host_of(x->role)) != 0 || !play_reaches(SERVER(i), SERVER(x->role)) ||
-        l->role != LEADS)
-        return NULL;
-    if (l->disk.managed && x->disk.token > l->leads) {
-        leave(l, ALONE); /* it has heard of a higher token */
-        return NULL;
-    }
-    /* one without a token has lost its data, or was never this group's */
-    return !l->leads && x->disk.managed && x->disk.data ? NULL : l;
-}
-
-static void
-copy(int i)
-{
-    struct server *x = &servers[i];
-    const struct server *l = leader_of(i);
-    if (x->linked && !l)
-        x->down = play_now;
-    x->linked = l != NULL;
-    if (!l || x->deaf)
-        return;
-    x->offset = l->offset;
-    x->content = l->content;
-    if (x->redis)
-        return; /* it hears of no token */
-    x->disk.data = l->leads;
-    x->complete = l->leads != 0;
-    x->from_files = false;
-    x->acked = play_clock(SERVER(i));
-    if (l->leads > x->disk.token)
-        x->disk.token = l->leads;
-}
-
-/* All who may lead next have just acknowledged the stream. */
-static void
-prolong(int i)
-{
-    struct server *x = &servers[i];
-    int64_t until = play_clock(SERVER(i)) + LEASE;
-    for (int k = 0; k < SERVERS; k++)
-        if (x->other[k] && k != i && !(servers[k].role == i && servers[k].linked && server_runs(k)))
-            return;
-    if (x->knows && until > x->lease)
-        x->lease = until;
-}
-
-void
-server_copy(void)
-{
-    for (int i = 0; i < SERVERS; i++) {
-        struct server *x = &servers[i];
-        if (!server_runs(i))
-            continue;
-        if (x->disk.managed && x->role == LEADS && x->lease != -1 &&
-            x->lease <= play_clock(SERVER(i)))
-            leave(x, ALONE);
-        if (x->role >= 0)
-            copy(i);
-        if (servers_vote && !x->foreign)
-            server_vote(i);
-    }
-    for (int i = 0; i < SERVERS; i++) {
-        if (!server_answers(i))
-            continue;
-        if (!(servers[i].redis || shard_nodes) || play_now >= servers[i].paused)
-            servers[i].offset += STEP / MS;
-        if (servers[i].disk.managed)
-            prolong(i);
-    }
 }

@@ -8,8 +8,6 @@
 #include "lib/topology/elector.h"
 #include "tests/play/groups.h"
 
-#define PROMISE (1250 * MS)
-
 static const struct member_list voters = {.version = {1, 1},
     .id = 1,
     .named = true,
@@ -31,13 +29,13 @@ facts_of(int i)
         .list = &voters,
         .wish = voters.text,
         .role = x->role == ALONE ? ELECTOR_ALONE : ELECTOR_REPLICA,
-        .promised = x->promised,
+        .promised = x->v.promised,
         .order = x->order,
         .streams = true,
         .applied = x->offset,
         .down_ms = x->linked ? 0 : own_ms(i) - (play_now - x->down) / MS,
         .heard_ms = own_ms(i),
-        .down_after_ms = x->never_leads || x->unlisted ? 0 : x->disk.leases_ms * 5 / 4,
+        .down_after_ms = x->never_leads || x->unlisted ? 0 : x->disk.memory.leases_ms * 5 / 4,
         .followed = x->role >= 0 ? 1u << x->role : 0};
 }
 
@@ -45,22 +43,16 @@ static struct votes_answer
 answer_of(int i, const struct server *candidate)
 {
     struct server *x = &servers[i];
-    bool grants = election_may_hold(x->promised, candidate->elector.vote.token);
+    struct votes_answer a = {.list = voters};
+    uint64_t token = candidate->elector.vote.token;
+    bool grants = token != 0 && promise_ask(&x->v, token, candidate->order != 0);
     if (grants) {
-        x->promised = candidate->elector.vote.token;
         server_set_role(i, x->role == LEADS ? ALONE : x->role);
-        elector_vote(&x->elector, candidate->order != 0, own_ms(i));
+        elector_vote(&x->elector, promise_yields(&x->v), own_ms(i));
+        server_promise(x, token);
     }
-    struct votes_answer a = {.granted = grants,
-        .promised = x->promised,
-        .data = x->content != DATA_NONE,
-        .memory = x->content != DATA_NONE ? ELECTION_WHOLE : ELECTION_EMPTY,
-        .offset = x->offset,
-        .lasts_ms = (x->acked + PROMISE) / MS - own_ms(i),
-        .alive = x->role == LEADS || x->linked,
-        .leads = x->role == LEADS ? x->promised : 0,
-        .list = voters};
-    memcpy(a.server, x->run_id, sizeof a.server);
+    server_describe(i, &a);
+    promise_answer(&x->v, grants ? token : 0, &a);
     return a;
 }
 
@@ -81,7 +73,6 @@ server_vote(int i)
 {
     struct server *x = &servers[i];
     struct elector *e = &x->elector;
-    x->promised += x->promised == 0; /* the play begins after the first election */
     if (x->role == LEADS || (x->linked && !x->order))
         return;
     struct elector_facts f = facts_of(i);
@@ -90,8 +81,8 @@ server_vote(int i)
         return;
     switch (elector_step(e, &f)) {
     case ELECTOR_STAND:
-        x->promised = e->next_token > x->promised ? e->next_token : x->promised + 1;
-        elector_stand(e, &f, x->promised);
+        server_promise(x, promise_claim(&x->v, e->next_token - 1));
+        elector_stand(e, &f, x->v.promised);
         ask_all(i, &f);
         break;
     case ELECTOR_ASK:
@@ -102,7 +93,8 @@ server_vote(int i)
         x->content = servers[e->vote.elected.winner].content;
         break;
     case ELECTOR_LEAD:
-        server_set_role(i, LEADS);
+        x->v.lacks = e->vote.elected.may_lack;
+        server_lead(x);
         break;
     case ELECTOR_FOLLOW:
         server_set_role(i, e->vote.leader);

@@ -211,8 +211,8 @@ greet(int i)
     bool alone = x->role != LEADS && !x->linked;
     if (!server_runs(i) || (!alone && play_now - x->looked < UNSEEN))
         return;
-    snprintf(text, sizeof text, "%s", x->disk.members);
-    snprintf(name, sizeof name, "%s", x->disk.known_as);
+    snprintf(text, sizeof text, "%s", x->disk.memory.members);
+    snprintf(name, sizeof name, "%s", x->disk.memory.known_as);
     snprintf(own, sizeof own, "%s/%d/%s", server_ip(i), server_own_port(i), x->run_id);
     words[n++] = own;
     if (name[0])
@@ -224,7 +224,7 @@ greet(int i)
         char address[32];
         snprintf(address, sizeof address, "10.0.1.%d:%d", s + 1, SENTINEL_PORT);
         if (!sentinel_runs[s] || sentinel_old[s] || !play_reaches(SERVER(i), s) ||
-            !strstr(x->disk.sentinels, address))
+            !strstr(x->disk.memory.sentinels, address))
             continue;
         play_actor = s;
         memory_greeted(&sentinels[s], words, n);

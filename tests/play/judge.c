@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "tests/play/voter.h"
 
@@ -11,6 +12,7 @@
 
 struct tally tally;
 bool judge_is_bad;
+char judge_verdict[200];
 static struct history confirmed;
 /* Confirmed writes up to here were given up last, down to so many, by servers without a leader since then. */
 static struct {
@@ -30,12 +32,14 @@ judge_begin(void)
 void
 judge_wrong(uint64_t *count, const char *format, ...)
 {
-    char text[200];
+    char text[sizeof judge_verdict];
     va_list ap;
     va_start(ap, format);
     vsnprintf(text, sizeof text, format, ap);
     va_end(ap);
     ++*count;
+    if (!judge_is_bad)
+        memcpy(judge_verdict, text, sizeof text);
     judge_is_bad = true;
     tell("WRONG: %s", text);
 }
@@ -105,9 +109,9 @@ judge_elected(int i, bool may_lack)
     int64_t has = history_shared(x->log, confirmed);
     if (has == confirmed.end)
         return;
-    if (x->memory == ELECTION_EMPTY && who_has_more(has, false, x->asked.members) >= 0)
+    if (data_token_memory(&x->v) == ELECTION_EMPTY && who_has_more(has, false, x->asked) >= 0)
         judge_wrong(&tally.lost, "%d is empty and leads, though %d has the data", i,
-            who_has_more(has, false, x->asked.members));
+            who_has_more(has, false, x->asked));
     if (!may_lack && x->log.end != 0) /* empty: everybody sees that */
         return;
     if (!is_excused(has)) {
@@ -119,9 +123,8 @@ judge_elected(int i, bool may_lack)
     tell("%" PRId64 " writes are gone, and the log says so", confirmed.end - has);
     given_up.all = confirmed;
     given_up.has = has;
-    given_up.members = x->asked.members;
-    given_up.since = alone_since(
-        x->asked.members, voter_nodes(x->asked.members, x->elector.vote.elected.here));
+    given_up.members = x->asked;
+    given_up.since = alone_since(x->asked, voter_nodes(x->asked, x->elector.vote.elected.here));
     confirmed = history_cut(confirmed, has);
 }
 
@@ -140,7 +143,7 @@ judge_answers(int i)
 {
     struct history log = group.server[i].log;
     tally.leaders++;
-    tell("%d answers clients under %" PRIu64, i, group.server[i].leads);
+    tell("%d answers clients under %" PRIu64, i, group.server[i].v.leads);
     if (!judge_has(log)) {
         judge_wrong(&tally.lost, "%" PRId64 " confirmed writes are gone",
             confirmed.end - history_shared(log, confirmed));

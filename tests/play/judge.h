@@ -15,6 +15,7 @@ struct tally {
 extern struct tally tally;
 /* Something went wrong in this group. */
 extern bool judge_is_bad;
+extern char judge_verdict[200]; /* the first such thing */
 
 void judge_begin(void);
 /* Clients were told of these writes. */

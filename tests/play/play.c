@@ -3,24 +3,15 @@
  * After each few faults two things are checked. Safe: never two servers answer clients, and no write is gone
  * that a client was told of, unless a disk lost it and the log said so. Alive: somebody leads within
  * down-after + 2 s whenever a majority runs.
- *
- *     play FAULTS SEED [RULE [show]]    without that rule of topology/tbl_rules.h something must go wrong;
- *                                       0: with all of them. show: one group, and what happens to it
- *     play rules [sentinels|clusters]   their names; of those that test_groups or test_slots shows
  */
 #include "tests/play/play.h"
 
 #include <inttypes.h>
 #include <limits.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-#include <strings.h>
 
 #include "tests/play/faults.h"
 #include "tests/play/judge.h"
 #include "tests/play/voter.h"
-#include "lib/topology/rule.h"
 
 #define LIMIT (DOWN_AFTER + 2 * SECOND)
 #define FAILOVER_TIMEOUT (180 * SECOND)
@@ -28,19 +19,8 @@
 #define GUIDED (SECOND / 2)
 #define SETTLES (60 * SECOND) /* a list of members becomes the wish, if all servers run */
 #define ROUNDS 50
+#define SENTINELS NODES /* their timer */
 #define ALL UINT_MAX
-
-enum rule rule_left_out;
-
-enum shown_by { VOTERS, SENTINELS, CLUSTERS, FORMATION };
-static const struct {
-    const char *name, *text;
-    enum shown_by play;
-} rules[RULE_COUNT] = {
-#define RULE_ROW(name, play, text) [RULE_##name] = {#name, text, play},
-#include "lib/topology/tbl_rules.h"
-#undef RULE_ROW
-};
 
 /* ---- time passes ----------------------------------------------------------------------------- */
 
@@ -80,6 +60,14 @@ list_quorum(void)
     return group.quorum ? group.quorum : (unsigned)count_members() / 2 + 1;
 }
 
+/* Sentinels do not mix groups. Members that have all lost their disks are a new one. */
+static bool
+are_foreign(int a, int b)
+{
+    uint64_t id = group.server[a].v.list.id, other = group.server[b].v.list.id;
+    return id != other && id != 0 && other != 0;
+}
+
 /* Do most members hear it, and it them? */
 static bool
 is_seen(int i)
@@ -88,7 +76,7 @@ is_seen(int i)
     int others = 0;
     for (int k = 0; k < group.n; k++)
         others += k != i && (members >> k & 1) && voter_runs(k) && world_hears(i, k) &&
-            world_hears(k, i);
+            world_hears(k, i) && !are_foreign(i, k);
     return voter_runs(i) && is_here(i) && others >= __builtin_popcount(members) / 2;
 }
 
@@ -101,7 +89,7 @@ is_awaited(void)
         return false;
     const struct voter *x = &group.server[chosen];
     return voter_runs(chosen) && is_here(chosen) && x->ordered && x->life == chosen_life &&
-        (x->asked.members >> chosen & 1 || x->elector.vote.since_ms * MS < x->ordered_at);
+        (x->asked >> chosen & 1 || x->elector.vote.since_ms * MS < x->ordered_at);
 }
 
 /* Does a server look for a leader by itself? One that follows a dead leader waits for an order, and so does one that
@@ -150,7 +138,7 @@ newest_leader(void)
     int newest = -1;
     for (int i = 0; i < group.n; i++)
         if (group.server[i].role == LEADS && is_seen(i) &&
-            (newest < 0 || group.server[i].leads > group.server[newest].leads))
+            (newest < 0 || group.server[i].v.leads > group.server[newest].v.leads))
             newest = i;
     return newest;
 }
@@ -159,15 +147,15 @@ newest_leader(void)
 static void
 guide_followers(void)
 {
-    int leader = newest_leader();
-    if (leader < 0 || world_now() - guided_at < GUIDED)
+    int leader = world_now() - guided_at < GUIDED ? -1 : newest_leader();
+    if (leader < 0)
         return;
     guided_at = world_now();
     for (int i = 0; i < group.n; i++) {
         const struct voter *x = &group.server[i];
         bool strays = x->role == ALONE ? !group.unguided : x->role == LEADS || x->leader != leader;
         bool stands = voter_insists(i) && x->elector.vote.why != CANDIDACY_UNKNOWN;
-        if (i != leader && strays && !stands && is_seen(i))
+        if (i != leader && strays && !stands && is_seen(i) && !are_foreign(i, leader))
             voter_follow(i, leader);
     }
 }
@@ -175,28 +163,19 @@ guide_followers(void)
 static void
 tick(int i)
 {
-    bool stands = group.server[i].elector.vote.step != CANDIDACY_RESTS;
-    if (i >= group.n && group.server[i].dead)
-        return;
-    if (i == 0 && !group.unwatched) {
-        look_for_leader();
-        guide_followers();
-    }
-    if (voter_runs(i))
+    if (i == SENTINELS) {
+        if (!group.unwatched) {
+            look_for_leader();
+            guide_followers();
+        }
+        bool idle = led_at == world_now() && guided_at == world_now();
+        led_at += idle ? GUIDED - 100 * MS : 0; /* the skipped looks must not hasten an order */
+        world_set_timer(i, idle ? GUIDED : between(80 * MS, 120 * MS));
+    } else if (voter_runs(i)) {
         voter_tick(i);
-    int64_t next = stands ? between(15 * MS, 25 * MS) : between(80 * MS, 120 * MS);
-    world_send_later(&(struct message){.kind = MESSAGE_TICK, .to = i}, next);
-}
-
-static void
-deliver(struct message m)
-{
-    if (m.life != group.server[m.to].life || group.server[m.to].dead)
-        return;
-    if (!group.server[m.to].stopped && world_hears(m.from, m.to))
-        voter_hear(&m);
-    else if (world_now() < m.until)
-        world_send_later(&m, 100 * MS);
+    } else if (!group.server[i].dead) {
+        world_set_timer(i, 100 * MS);
+    }
 }
 
 static void
@@ -206,26 +185,32 @@ start(int i)
     voter_start(i);
 }
 
+static bool
+deliver(const struct message *m)
+{
+    const struct voter *x = &group.server[m->to];
+    if (m->kind == MESSAGE_BACK && x->dead)
+        start(m->to);
+    if (m->kind == MESSAGE_LIST && m->wish == group.members)
+        voter_wish(m->to, m->wish);
+    if (m->kind <= MESSAGE_BACK || m->life != x->life || x->dead)
+        return true;
+    if (x->stopped || !world_hears(m->from, m->to))
+        return false;
+    voter_hear(m);
+    return true;
+}
+
 void
 play_run(int64_t us)
 {
-    for (int64_t until = world_now() + us; world_has_next(until);) {
-        struct message m = world_take();
-        if (m.kind == MESSAGE_TICK)
-            tick(m.to);
-        else if (m.kind == MESSAGE_BACK && group.server[m.to].dead)
-            start(m.to);
-        else if (m.kind == MESSAGE_LIST && m.members == group.members)
-            voter_wish(m.to, m.members);
-        else if (m.kind > MESSAGE_BACK)
-            deliver(m);
-    }
+    world_run(us, tick, deliver);
 }
 
 void
 play_back_in(int server, int64_t us)
 {
-    world_send_later(&(struct message){.kind = MESSAGE_BACK, .to = server}, us);
+    world_send_later(MESSAGE_BACK, server, us);
 }
 
 /* ---- a group --------------------------------------------------------------------------------- */
@@ -247,10 +232,10 @@ begin_group(uint64_t seed)
     group.mixed = odds(20);
     group.unguided = !group.mixed && !group.changes && odds(30);
     for (int i = 0; i < group.n; i++) {
-        voter_begin(i);
+        voter_begin(i, group.members, 0);
         group.server[i].old = group.mixed && odds(50);
-        world_send_later(&(struct message){.kind = MESSAGE_TICK, .to = i}, i * 7 * MS);
     }
+    world_set_timer(SENTINELS, 0);
     for (int i = 0; i < NODES; i++)
         group.address[i] = i;
     if (!group.mixed && odds(30)) { /* one member was a single server before */
@@ -318,10 +303,10 @@ limit(void)
         const struct voter *x = &group.server[i];
         if (!is_member(i) || !is_here(i))
             continue;
-        whole += !x->dead && x->memory == ELECTION_WHOLE;
-        filled += !x->dead && x->memory != ELECTION_EMPTY;
+        whole += !x->dead && data_token_memory(&x->v) == ELECTION_WHOLE;
+        filled += !x->dead && data_token_memory(&x->v) != ELECTION_EMPTY;
         old += x->old;
-        forget += !x->dead && x->forgets;
+        forget += !x->dead && x->v.promised == 0;
     }
     int most = count_members(), needed = most - (int)list_quorum() + 1;
     needed = needed > most / 2 + 1 ? needed : most / 2 + 1;
@@ -405,7 +390,8 @@ static bool
 is_settled(void)
 {
     for (int i = 0; i < group.n; i++)
-        if (is_member(i) && group.server[i].list.members != group.members)
+        if (is_member(i) &&
+            (group.server[i].v.list.version.token == 0 || voter_members(i) != group.members))
             return false;
     return play_leader() >= 0 && is_healthy(play_leader());
 }
@@ -413,12 +399,15 @@ is_settled(void)
 /* If all members have lost their disks, they are a new group. A server that was removed before has
  * the old ID, so the operator empties it before it can be added again. */
 static void
-empty_former_members(void)
+empty_former_members(int64_t waited)
 {
     int leader = play_leader();
-    for (int i = 0; i < group.n && leader >= 0; i++) {
-        uint64_t id = group.server[i].list.id;
-        if (id == 0 || id == group.server[leader].list.id || (voter_members(leader) >> i & 1))
+    bool blocked = leader < 0 && waited > SETTLES / 2; /* by its old list, whose members are gone */
+    for (int i = 0; i < group.n; i++)
+        blocked &= !(group.former >> i & 1) || group.server[i].v.list.version.token == 0;
+    for (int i = 0; i < group.n && (leader >= 0 || blocked); i++) {
+        uint64_t id = group.server[i].v.list.id;
+        if (id == 0 || (!blocked && (!are_foreign(i, leader) || (voter_members(leader) >> i & 1))))
             continue;
         voter_end(i, WITH_NOTHING);
         start(i);
@@ -442,7 +431,7 @@ expect_list(unsigned written)
     }
     for (; !is_settled() && world_now() - since < SETTLES; play_run(100 * MS)) {
         since = play_copies() ? world_now() : since;
-        empty_former_members();
+        empty_former_members(world_now() - since);
     }
     if (!is_settled())
         judge_wrong(&tally.nobody, "the list in force does not become %x", group.members);
@@ -498,6 +487,20 @@ remove_dead_servers(int leader)
     expect_list(group.members);
 }
 
+/* New members that have neither the group's ID nor a related quorum-members. The group is right to
+ * refuse them until they get the new line. */
+static unsigned
+strangers(int leader)
+{
+    unsigned set = 0;
+    for (int i = 0; i < group.n; i++) {
+        const struct voter *x = &group.server[i];
+        bool lacks_id = x->v.list.id == 0 || are_foreign(i, leader);
+        set |= lacks_id && __builtin_popcount(x->wish & group.former) < 2 ? 1u << i : 0;
+    }
+    return set & group.members & ~group.former;
+}
+
 /* Somebody writes another list into the servers' configurations, while the next faults happen. It
  * may add, remove and replace several servers at once. Or only one server gets it, and nothing else
  * happens. */
@@ -513,7 +516,7 @@ change_list(void)
     group.former = group.members;
     group.members = next;
     if (((next & group.former) >> who & 1) && group.server[who].wish != next && odds(20)) {
-        expect_list(1u << who);
+        expect_list(1u << who | strangers(leader));
         return;
     }
     if ((next & group.former) >> leader & 1 && odds(60)) {
@@ -525,8 +528,8 @@ change_list(void)
     }
     for (int i = 0; i < group.n; i++)
         if (is_member(i) || i == leader)
-            world_send_later(&(struct message){.kind = MESSAGE_LIST, .to = i, .members = next},
-                between(0, odds(50) ? SECOND : 10 * SECOND));
+            world_send_later(MESSAGE_LIST, i, between(0, odds(50) ? SECOND : 10 * SECOND))->wish =
+                next;
 }
 
 /* No sentinel does anything, and the leader dies. */
@@ -701,7 +704,7 @@ rest(void)
         change_list();
 }
 
-static bool
+void
 play_group(uint64_t seed, uint64_t faults)
 {
     side = ALL;
@@ -729,63 +732,4 @@ play_group(uint64_t seed, uint64_t faults)
         expect_leader();
         rest();
     }
-    return !judge_is_bad;
-}
-
-/* ---- the program ----------------------------------------------------------------------------- */
-
-static int
-find_rule(const char *name)
-{
-    for (int i = 1; i < RULE_COUNT; i++)
-        if (strcasecmp(rules[i].name, name) == 0 || i == atoi(name))
-            return i;
-    return 0;
-}
-
-static enum shown_by
-which_play(const char *name)
-{
-    return strcmp(name, "sentinels") == 0 ? SENTINELS
-        : strcmp(name, "clusters") == 0   ? CLUSTERS
-        : strcmp(name, "formation") == 0  ? FORMATION
-                                          : VOTERS;
-}
-
-static const char *
-what_is_wrong(void)
-{
-    return tally.two_answer ? "two servers answer clients"
-        : tally.lost        ? "confirmed writes are lost"
-        : tally.nobody      ? "nobody leads"
-                            : "leaders change without a fault";
-}
-
-int
-main(int argc, char **argv)
-{
-    uint64_t faults = argc > 1 ? strtoull(argv[1], NULL, 10) : 2000;
-    uint64_t seed = argc > 2 ? strtoull(argv[2], NULL, 10) : 1, first = seed;
-    rule_left_out = argc > 3 ? (enum rule)find_rule(argv[3]) : RULE_NONE;
-    world_tells = argc > 4;
-    if (argc > 1 && strcmp(argv[1], "rules") == 0) {
-        for (int i = 1; i < RULE_COUNT; i++)
-            if (rules[i].play == which_play(argc > 2 ? argv[2] : ""))
-                printf("%s\n", rules[i].name);
-        return 0;
-    }
-    while (tally.faults < faults && play_group(seed, faults) && !world_tells)
-        seed++;
-    if (judge_is_bad)
-        printf("%s; scripts/play show %" PRIu64 " %s tells how\n", what_is_wrong(), seed,
-            rule_left_out ? rules[rule_left_out].name : "");
-    printf("%" PRIu64 " faults in %" PRIu64 " groups, %" PRIu64
-           " leaders. Two that answer: %" PRIu64 ", confirmed writes lost: %" PRIu64
-           ", nobody leads: %" PRIu64 ", changes without a fault: %" PRIu64 "\n",
-        tally.faults, seed - first + 1, tally.leaders, tally.two_answer, tally.lost, tally.nobody,
-        tally.restless);
-    printf("losses after power cuts and lost disks, all in the log: %" PRIu64
-           "; longest time without a leader after a fault: %.1f s\n",
-        tally.announced, (double)tally.longest_us / SECOND);
-    return judge_is_bad;
 }

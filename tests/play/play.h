@@ -5,6 +5,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+/* Plays the group of this seed, or until tally.faults reaches `faults`. */
+void play_group(uint64_t seed, uint64_t faults);
 /* Everything that happens in so many microseconds. */
 void play_run(int64_t us);
 /* Who answers clients; -1: nobody. */

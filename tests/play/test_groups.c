@@ -48,7 +48,7 @@ begin(void)
     play_tells = getenv("PLAY_TELLS") != NULL;
     world_begin(seed);
     play_run_ms(BEGIN_MS);
-    cr_assert(server_answers(0) && (servers_vote || servers[0].leads),
+    cr_assert(server_answers(0) && servers[0].v.leads,
         "seed %lu: the new group has no leader with a "
         "lease",
         (unsigned long)seed);
@@ -132,9 +132,9 @@ PLAY(a_leader_restarts_and_is_replaced_once)
     play_run_ms(100);
     expect_leader(SOON_MS);
     int leader = world_leader();
-    uint64_t token = servers[leader].leads;
+    uint64_t token = servers[leader].v.leads;
     play_run_ms(20000);
-    cr_assert(world_leader() == leader && servers[leader].leads == token,
+    cr_assert(world_leader() == leader && servers[leader].v.leads == token,
         "seed %lu: server %d led, and then %d", (unsigned long)seed, leader, world_leader());
 }
 
@@ -165,7 +165,8 @@ PLAY(the_record_gets_a_new_token_before_a_follower_is_told)
     follow_new(g);
     for (int ms = 0; ms < SOON_MS && servers[other].role != leader; ms++)
         play_run_ms(1);
-    cr_assert(servers[other].role == leader && servers[other].disk.token <= servers[leader].leads,
+    cr_assert(
+        servers[other].role == leader && servers[other].disk.promised <= servers[leader].v.leads,
         "seed %lu: the follower was not told, or with a token that its leader lacks",
         (unsigned long)seed);
 }
@@ -249,11 +250,11 @@ PLAY(all_sentinels_are_replaced_and_the_leader_dies_at_any_time)
 /* It knows nothing of its own then of who may lead next. */
 PLAY(a_new_engine_has_just_got_the_leader_which_dies)
 {
-    char last[sizeof servers[0].disk.engine];
-    memcpy(last, servers[0].disk.engine, sizeof last);
+    char last[sizeof servers[0].disk.memory.engine];
+    memcpy(last, servers[0].disk.memory.engine, sizeof last);
     end_sentinels(0, USUAL);
     start_sentinels(0, USUAL, true);
-    while (strcmp(servers[0].disk.engine, last) == 0)
+    while (strcmp(servers[0].disk.memory.engine, last) == 0)
         play_run_ms(10);
     play_run_ms(play_between(0, 1000));
     server_end(0);
@@ -395,11 +396,10 @@ lead_alone(struct server *x)
 {
     if (!server_runs((int)(x - servers)) || !x->disk.managed || x->role == LEADS)
         return;
-    x->role = LEADS;
-    x->leads = x->held = 0;
-    x->disk.led = x->disk.data = ++x->disk.token;
+    server_promise(x, x->v.promised + 1);
+    server_lead(x);
+    x->v.leads = 0;
     x->disk.managed = false;
-    x->complete = true;
 }
 
 /* Its files do not say which leader wrote them (votes_loaded). */
@@ -412,7 +412,7 @@ PLAY(a_master_with_its_files_leads_when_its_replicas_are_dead)
     server_end(0);
     play_run_ms(play_between(0, 1000));
     server_start(0, KEPT_FILES);
-    servers[0].disk.data = servers[0].disk.led = 0;
+    servers[0].v.data = servers[0].v.led = 0;
     expect_leader(START_MS + 10000);
 }
 
@@ -491,9 +491,9 @@ PLAY(joining_server_is_cut_off_with_the_sentinels)
 /* A leader that has a new token answers nobody until it has a lease under it, too. */
 PLAY(joining_server_is_cut_off_when_the_leader_has_just_heard_of_it)
 {
-    uint64_t token = servers[0].disk.token;
+    uint64_t token = servers[0].disk.promised;
     server_start(2, KEPT_NOTHING);
-    while (servers[0].disk.token == token)
+    while (servers[0].disk.promised == token)
         play_run_ms(1);
     play_run_ms(play_between(20, 60));
     split_network(1u << SERVER(0) | 1u << SERVER(1));

@@ -1,7 +1,7 @@
-/* voter.h - a played server of quorum-members. It runs the replicator's state machines
- * (topology/elector.h, resignation.h) over a model of the disk and the replication stream.
+/* voter.h - a played server of quorum-members.
  *
- * Its fields stand in the order of what they survive: the disk, the region, the process.
+ * lib/topology makes all its decisions, on the same state as in a real server. The play supplies
+ * the disk (voter_disk.c), the replication links (voter_link.c), and the loop (voter.c).
  */
 #ifndef KVSTASH_PLAY_VOTER_H
 #define KVSTASH_PLAY_VOTER_H
@@ -9,10 +9,11 @@
 #include "tests/play/history.h"
 #include "tests/play/message.h"
 #include "tests/play/world.h"
-#include "lib/topology/elector.h"
+#include "lib/topology/data_token.h"
+#include "lib/topology/lease_state.h"
+#include "lib/topology/list_change.h"
 #include "lib/topology/resignation.h"
 
-#define LEASE (1 * SECOND)
 #define FOUND (8 * SECOND) /* until a server that follows nobody has found its leader itself */
 #define DOWN_AFTER (2 * SECOND)
 #define NOWHERE (-1)
@@ -20,58 +21,62 @@
 
 enum role { ALONE, FOLLOWS, LEADS };
 enum comes_back { WITH_REGION, IN_ORDER, AFTER_POWER_CUT, WITH_NOTHING };
+enum link_state { LINK_DOWN, LINK_DIALS, LINK_SYNCS, LINK_STREAMS };
 
+/* Times are of the server's own clock, unless a field says otherwise. Sets of nodes are bits. */
 struct voter {
-    /* ---- on its disk ---- */
-    uint64_t promised;
-    uint64_t data, led; /* tokens: of the leader whose data it has; under which it led last */
-    bool forgets;       /* it has lost its promises, and made none since */
-    struct history log;
-    enum election_memory memory;
-    struct list list;   /* in force */
-    unsigned wish;      /* its quorum-members: bits */
-    int64_t wish_since; /* the world's time when they last changed; 0: never */
-    /* ---- in its region ---- */
-    enum role role;
-    int leader, peer; /* the name that it follows; the node that its link leads to, or NOWHERE */
-    int64_t down_at;  /* since when that link is down; 0: it is up */
-    int64_t led_at;   /* when it began to lead */
-    uint64_t leads;   /* its token; 0: it does not lead */
-    int64_t lease;    /* it answers until then; this time and those below are its own clock's */
-    bool may_lack;    /* it was elected so, and no majority follows it yet */
-    uint64_t acked[NODES];  /* as a leader: when the newest stream was sent that each one has */
-    int64_t has[NODES];     /* and how much that is */
-    unsigned wishes[NODES]; /* what each one has told of its quorum-members */
-    int64_t wishes_since[NODES];
-    int64_t list_since;   /* its stream ended here when its list came into force */
-    int64_t heard;        /* something from its leader */
-    uint64_t heard_clock; /* the leader's clock then */
-    int64_t alone_since;  /* there was a leader that answered */
-    int64_t bound_until;
-    int64_t copies_until; /* the world's time: it gets a full copy; 0: it does not */
-    bool ordered;         /* to lead */
-    int64_t ordered_at;
-    /* ---- in its process ---- */
-    struct elector elector;
-    struct list asked; /* elector.asked, as nodes */
-    bool looks;        /* elector_looks */
-    bool copied;       /* the data of the newest member have arrived */
-    uint64_t highest;  /* token that a replica has stated */
-    unsigned report;   /* the places that it reaches, for its primary */
-    struct {
-        bool on;
-        struct resignation state;
-        int64_t paused_until;
-        unsigned reaches[NODES];
-    } resign;
     /* ---- what only the play knows ---- */
     bool dead, stopped;
     bool full; /* it has no memory for the stream, and drops its link */
     bool old;  /* a program from before topology/: it says and understands less */
     unsigned life;
     enum comes_back comes;
-    int64_t hurt;  /* a disk has lost what it had behind so many writes; NEVER */
-    int64_t wrote; /* the world's time of its last tick */
+    int64_t hurt;        /* a disk has lost what it had behind so many writes; NEVER */
+    int64_t wrote;       /* the world's time of its last write */
+    int64_t alone_since; /* it started, or there was a leader that answered */
+    /* ---- on its disk ---- */
+    unsigned wish; /* its quorum-members */
+    struct history log;
+    struct token_file file;
+    /* ---- in its region ---- */
+    struct votes_sh v; /* v.list is the wish while no list is in force */
+    unsigned members;  /* v.list */
+    enum role role;
+    int leader;      /* the name that it follows */
+    int64_t down_at; /* since when it has had no stream; 0: it has one */
+    /* ---- in its process, from `ordered` to the end ---- */
+    bool ordered;                /* to lead */
+    int64_t ordered_at, started; /* started: the world's time */
+    bool served;                 /* it has had a lease under its token */
+    struct {
+        enum link_state state;
+        uint64_t number;
+        int peer;            /* the node that it leads to */
+        int64_t dialed;      /* the world's time */
+        int64_t heard;       /* the last message */
+        int64_t whole, sent; /* the stream's end when the link began, and in the last message */
+        unsigned report;     /* the places that this server reaches, for its primary */
+    } link;
+    int64_t copies_until; /* the world's time: it gets a full copy; 0: it does not */
+    struct {
+        uint64_t number; /* of the link; 0: closed */
+        struct replica_link link;
+    } replica[NODES];
+    int64_t list_since; /* its stream ended here when its list came into force */
+    int64_t writes_at;  /* the world's time of a primary's next write */
+    unsigned asked;     /* elector.asked */
+    uint64_t question;  /* the number of the connections to them */
+    bool looks;         /* elector_looks */
+    bool copied;        /* the data of the newest member have arrived */
+    struct {
+        bool on;
+        struct resignation state;
+        int successor;
+        int64_t paused_until, end; /* end: of the stream when writes paused */
+    } resign;
+    struct elector elector;
+    struct lease_state lease;
+    struct members_wish wishes[NODES]; /* its own, and those that replicas have sent */
 };
 
 /* The group that is played. */
@@ -86,6 +91,7 @@ struct group {
     bool mixed;       /* some programs are old: they do not stand lost disks */
     bool unguided;    /* sentinels do not tell servers that follow nobody whom to follow */
     bool unwatched;   /* the sentinels have failed: members look after their leader themselves */
+    uint64_t connections;       /* opened so far */
     int address[NODES];         /* the node to which each name leads, or NOWHERE */
     struct voter server[NODES]; /* those from n on may be a second group */
 };
@@ -96,13 +102,14 @@ is_member(int i)
     return group.members >> i & 1;
 }
 
-void voter_begin(int i);
+/* Starts a server without data. */
+void voter_begin(int i, unsigned wish, uint64_t promised);
 /* Does a client get answers from it now? */
 bool voter_answers(int i);
 bool voter_runs(int i);
 /* It was told to lead, and does so even if another one leads. */
 bool voter_insists(int i);
-/* 0.1 s have passed; a candidate's time runs faster. */
+/* Its timer has fired. Sets it again. */
 void voter_tick(int i);
 void voter_hear(const struct message *m);
 /* Somebody says REPLICAOF NO ONE. */
@@ -121,8 +128,6 @@ void voter_wish(int i, unsigned members);
 unsigned voter_members(int i);
 /* So many servers of its list have what a client is told. */
 unsigned voter_quorum(int i);
-/* So many besides it, if it leads. */
-unsigned voter_others(int i);
 /* It starts with data from a backup, which are to replace those of all others. */
 void voter_restore(int i, struct history backup);
 

@@ -7,27 +7,68 @@
 #include <string.h>
 
 #include "lib/base/xassert.h"
-#include "tests/play/message.h"
 
 #define TRY_AGAIN (100 * MS)
+#define BEGIN (1000000 * SECOND)
+#define LONGEST (20000 * SECOND)
 
 static int64_t now;
-static uint64_t random_bits, numbers;
+static uint64_t random_bits;
 static int speed[NODES]; /* percent */
 static bool cut[NODES][NODES], calm;
 bool world_tells;
 
-/* A heap: the first one is the next. */
-static struct message *heap;
-static size_t count, room;
+#define QUEUE 4096
+
+static int64_t timer[TIMERS];
+/* Sorted, with the next message last: there are few, and most are due soon. */
+static struct {
+    int64_t at;
+    struct message *m;
+} queue[QUEUE];
+static size_t count;
+static struct message *blocked, *unused;
+
+static void
+push(struct message **list, struct message *m)
+{
+    m->next = *list;
+    *list = m;
+}
+
+static void
+put(struct message *m, int64_t at)
+{
+    size_t i = count++;
+    xassert(i < QUEUE);
+    for (; i > 0 && queue[i - 1].at <= at; i--)
+        queue[i] = queue[i - 1];
+    queue[i].at = at;
+    queue[i].m = m;
+}
+
+static void
+retry_blocked(void)
+{
+    for (struct message *m; (m = blocked) != NULL;) {
+        blocked = m->next;
+        if (now < m->until)
+            put(m, now + between(0, TRY_AGAIN));
+        else
+            push(&unused, m);
+    }
+}
 
 void
 world_begin(uint64_t seed)
 {
+    retry_blocked();
+    while (count > 0)
+        push(&unused, queue[--count].m);
     random_bits = seed * 0x9E3779B97F4A7C15ULL + 1;
-    now = 1000000 * SECOND; /* tokens from the time of day are higher than others */
-    count = 0;
-    numbers = 0;
+    now = BEGIN; /* tokens from the time of day are higher than others */
+    for (int i = 0; i < TIMERS; i++)
+        timer[i] = INT64_MAX;
     calm = false;
     memset(cut, 0, sizeof cut);
     for (int i = 0; i < 10; i++) /* the first numbers of near seeds are alike */
@@ -56,8 +97,8 @@ between(int64_t from, int64_t below)
     random_bits ^= random_bits << 13;
     random_bits ^= random_bits >> 7;
     random_bits ^= random_bits << 17;
-    uint64_t bits = random_bits * 0x2545F4914F6CDD1DULL >> 16;
-    return from + (int64_t)(bits % (uint64_t)(below - from));
+    uint64_t bits = random_bits * 0x2545F4914F6CDD1DULL;
+    return from + (int64_t)((__uint128_t)bits * (uint64_t)(below - from) >> 64);
 }
 
 bool
@@ -66,74 +107,73 @@ odds(int percent)
     return between(0, 100) < percent;
 }
 
-/* ---- messages -------------------------------------------------------------------------------- */
+/* ---- events ---------------------------------------------------------------------------------- */
 
-static bool
-is_before(const struct message *a, const struct message *b)
+void
+world_set_timer(int i, int64_t us)
 {
-    return a->at != b->at ? a->at < b->at : a->number < b->number;
-}
-
-static void
-put(const struct message *m)
-{
-    if (count == room) {
-        room = room ? room * 2 : 1024;
-        heap = realloc(heap, room * sizeof *heap);
-        xassert(heap);
-    }
-    size_t i = count++;
-    for (; i > 0 && is_before(m, &heap[(i - 1) / 2]); i = (i - 1) / 2)
-        heap[i] = heap[(i - 1) / 2];
-    heap[i] = *m;
-}
-
-struct message
-world_take(void)
-{
-    struct message first = heap[0], last = heap[--count];
-    size_t i = 0;
-    for (size_t child; (child = 2 * i + 1) < count; i = child) {
-        child += child + 1 < count && is_before(&heap[child + 1], &heap[child]);
-        if (!is_before(&heap[child], &last))
-            break;
-        heap[i] = heap[child];
-    }
-    heap[i] = last;
-    now = first.at;
-    return first;
-}
-
-bool
-world_has_next(int64_t until)
-{
-    if (count > 0 && heap[0].at <= until)
-        return true;
-    now = until;
-    return false;
+    timer[i] = now + us;
 }
 
 void
-world_send_later(const struct message *m, int64_t us)
+world_wake(int i, int64_t us)
 {
-    struct message sent = *m;
-    sent.at = now + us;
-    sent.number = numbers++;
-    put(&sent);
+    timer[i] = now + us < timer[i] ? now + us : timer[i];
 }
 
 void
-world_send(const struct message *m)
+world_run(int64_t us, void (*tick)(int timer), bool (*deliver)(const struct message *m))
 {
-    struct message sent = *m;
-    bool late = !calm && odds(1);
-    sent.until = now + between(0, 12 * SECOND);
-    world_send_later(&sent, between(100, 2500) + (late ? between(0, 3 * SECOND) : 0));
+    for (int64_t until = now + (us > 0 ? us : 0);;) {
+        int first = 0;
+        int64_t due = timer[0];
+        for (int i = 1; i < TIMERS; i++) {
+            first = timer[i] < due ? i : first;
+            due = timer[i] < due ? timer[i] : due;
+        }
+        if (count > 0 && queue[count - 1].at <= (due < until ? due : until)) {
+            struct message *m = queue[--count].m;
+            now = queue[count].at;
+            push(deliver(m) ? &unused : &blocked, m);
+        } else if (due <= until) {
+            now = due;
+            timer[first] = INT64_MAX;
+            tick(first);
+        } else {
+            now = until;
+            xassert(now < BEGIN + LONGEST); /* else the play waits for something in vain */
+            return;
+        }
+    }
+}
+
+/* ---- the network ----------------------------------------------------------------------------- */
+
+struct message *
+world_send_later(enum message_kind kind, int to, int64_t us)
+{
+    struct message *m = unused ? unused : calloc(1, sizeof *m);
+    xassert(m);
+    unused = m->next;
+    m->kind = kind;
+    m->to = to;
+    m->until = now + between(0, 12 * SECOND);
+    put(m, now + us);
+    return m;
+}
+
+struct message *
+world_send(enum message_kind kind, int to)
+{
+    int64_t late = !calm && odds(1) ? between(0, 3 * SECOND) : 0;
+    return world_send_later(kind, to, between(100, 2500) + late);
 }
 
 void
 world_cut(int from, int to, bool is_cut)
 {
+    if (cut[from][to] && !is_cut)
+        retry_blocked();
     cut[from][to] = is_cut;
 }
 
@@ -147,24 +187,19 @@ void
 world_join_all(void)
 {
     memset(cut, 0, sizeof cut);
+    retry_blocked();
 }
 
 void
 world_calm(bool is_calm)
 {
+    size_t all = count;
     calm = is_calm;
-    size_t left = calm ? count : 0;
-    if (left == 0)
-        return;
-    struct message *all = malloc(left * sizeof *all);
-    xassert(all);
-    memcpy(all, heap, left * sizeof *all);
-    for (count = 0; left-- > 0;) {
-        if (all[left].kind > MESSAGE_BACK && all[left].at > now + TRY_AGAIN)
-            all[left].at = now + TRY_AGAIN;
-        put(&all[left]);
+    count = 0;
+    for (size_t i = 0; i < all; i++) {
+        bool late = calm && queue[i].m->kind > MESSAGE_BACK && queue[i].at > now + TRY_AGAIN;
+        put(queue[i].m, late ? now + TRY_AGAIN : queue[i].at);
     }
-    free(all);
 }
 
 /* ---- the log --------------------------------------------------------------------------------- */
@@ -175,7 +210,7 @@ tell(const char *format, ...)
     va_list ap;
     if (!world_tells)
         return;
-    printf("%10.3f  ", (double)(now - 1000000 * SECOND) / SECOND);
+    printf("%10.3f  ", (double)(now - BEGIN) / SECOND);
     va_start(ap, format);
     vprintf(format, ap);
     va_end(ap);

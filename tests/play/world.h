@@ -10,11 +10,12 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "tests/play/message.h"
+
 #define NODES 5
+#define TIMERS (NODES + 1) /* the last one is the sentinels' */
 #define MS 1000LL
 #define SECOND (1000 * MS)
-
-struct message; /* message.h */
 
 /* Begins a world without messages, in which everybody hears everybody. */
 void world_begin(uint64_t seed);
@@ -27,16 +28,23 @@ int64_t world_own(int node);
 int64_t between(int64_t from, int64_t below);
 bool odds(int percent);
 
+/* ---- events ---- */
+
+/* The timer fires once, in so many microseconds. */
+void world_set_timer(int timer, int64_t us);
+/* Likewise, unless it is due sooner. */
+void world_wake(int timer, int64_t us);
+/* Jumps from one event to the next for so long. deliver returns false if the message cannot arrive
+ * now; it is tried again when the network changes. */
+void world_run(int64_t us, void (*tick)(int timer), bool (*deliver)(const struct message *m));
+
 /* ---- the network ---- */
 
-/* Sends a message, which mostly arrives within 2.5 ms, and sometimes seconds later. */
-void world_send(const struct message *m);
+/* Sends a message, which the caller then fills in. It mostly arrives within 2.5 ms, and sometimes
+ * seconds later. */
+struct message *world_send(enum message_kind kind, int to);
 /* The same, so many microseconds from now. */
-void world_send_later(const struct message *m, int64_t us);
-/* The next message, and time has come to it. */
-struct message world_take(void);
-/* Is there one before this time? If not, it is this time now. */
-bool world_has_next(int64_t until);
+struct message *world_send_later(enum message_kind kind, int to, int64_t us);
 /* Does the second node hear the first one? A message that cannot be delivered is tried again for a while,
  * as TCP does. */
 void world_cut(int from, int to, bool cut);
@@ -44,9 +52,6 @@ bool world_hears(int from, int to);
 void world_join_all(void);
 /* Nothing is late any more: what is under way comes now. */
 void world_calm(bool calm);
-
-/* Leaves the rule out that the environment names (test_slots.c). */
-void play_rule(void);
 
 /* ---- the log ---- */
 

@@ -45,6 +45,24 @@ def a_promise_that_cannot_be_read(group):
     follow(b, c)
 
 
+def a_silent_primary_and_an_empty_member(group):
+    """b alone has the data, and its link to a stays open until repl-timeout. The ten seconds for
+    which the members wait for a must not begin only then."""
+    a, b, c = led(group)
+    assert a.command("SET", "n", 7) == "OK"
+    harness.wait_for("b has the write", lambda: b.command("GET", "n") == b"7")
+    a.freeze(signal.SIGSTOP)
+    try:
+        c.kill()
+        c.forget()
+        c.start()
+        harness.wait_for("a new primary", lambda: has(b, b"7") or has(c, b"7"), 45)
+        c.expect_logged("may lack the last writes")
+    finally:
+        a.freeze(signal.SIGCONT)
+    follow(*((b, a, c) if leads(b) else (c, a, b)))
+
+
 def has(member, value):
     with contextlib.suppress(OSError, EOFError):
         return leads(member) and member.command("GET", "n") == value
@@ -133,5 +151,6 @@ def the_stale_one_loads_first(group):
     assert leader.command("DEL", *slow_loads.KEYS) == len(slow_loads.KEYS)
 
 
-CASES = a_token_without_its_data, a_promise_that_cannot_be_read
+CASES = (a_token_without_its_data, a_promise_that_cannot_be_read,
+         a_silent_primary_and_an_empty_member)
 ALWAYS = power_fails_everywhere, the_stale_one_loads_first, servers_become_a_group

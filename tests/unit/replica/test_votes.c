@@ -10,6 +10,7 @@
 #include "replication/replica/votes.h"
 #include "replication/replicator/synced.h"
 #include "lib/topology/lease_rules.h"
+#include "lib/topology/data_token.h"
 
 static uint64_t
 mark_in(const char *name, const char *text)
@@ -197,7 +198,7 @@ Test(votes, a_promise_outlives_its_server)
     cr_assert(token_file_write(&full, dir) && token_file_restore(dir) && token_file_read(&f, dir));
     cr_expect(f.restored && f.promised == 100 && f.from == 0 && f.led == 0);
     cr_expect(f.data > (uint64_t)time(NULL), "others may have taken the time of day as token");
-    cr_expect_leq(time(NULL) - token_file_restored_s(f.data), 60);
+    cr_expect_leq(time(NULL) - data_token_restored_s(f.data), 60);
     cr_expect_str_eq(f.memory.engine, full.memory.engine);
     int fd = open(path, O_WRONLY | O_TRUNC);
     cr_assert(fd >= 0 && write(fd, "garbage", 7) == 7);

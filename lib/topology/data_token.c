@@ -1,0 +1,129 @@
+/* data_token.c - see data_token.h. */
+#include "lib/topology/data_token.h"
+
+#include "lib/base/xassert.h"
+
+static void
+record_token(const struct votes_store *s, uint64_t token, bool own)
+{
+    if (!atomic_load(&s->sh->known) || (s->file->data == token && (!own || s->file->led == token)))
+        return;
+    struct token_file f = *s->file;
+    f.data = token;
+    f.restored = false;
+    f.from = s->offset;
+    f.led = own ? token : f.led;
+    f.end = (struct token_end){0};
+    s->write(s->arg, &f);
+}
+
+/* The order of the stores never lets a reader take incomplete data for complete. */
+static void
+publish_token(struct votes_sh *v, uint64_t token, bool complete)
+{
+    if (!complete) {
+        atomic_store(&v->complete, 0);
+        v->end.next = 0;
+    } else if (atomic_load(&v->data) == token && atomic_load(&v->complete)) {
+        return;
+    }
+    atomic_store(&v->data, token);
+    atomic_store(&v->complete, complete);
+}
+
+void
+data_token_set(const struct votes_store *s, uint64_t token, bool complete)
+{
+    if (complete)
+        record_token(s, token, false);
+    publish_token(s->sh, token, complete);
+}
+
+void
+data_token_own(const struct votes_store *s, uint64_t token)
+{
+    record_token(s, token, true);
+    publish_token(s->sh, token, true);
+}
+
+void
+data_token_hear(const struct votes_store *s, uint64_t token, bool caught_up, int64_t now_ns)
+{
+    data_token_set(s, token, caught_up || atomic_load(&s->sh->complete));
+    if (caught_up && atomic_load(&s->sh->from_files))
+        atomic_store(&s->sh->from_files, 0);
+    atomic_store_explicit(&s->sh->served_ns, now_ns, memory_order_relaxed);
+}
+
+enum election_memory
+data_token_memory(const struct votes_sh *v)
+{
+    if (atomic_load(&v->data) == 0)
+        return ELECTION_EMPTY;
+    return atomic_load(&v->complete) || v->end.next ? ELECTION_WHOLE : ELECTION_LACKS;
+}
+
+uint64_t
+data_token_load(struct votes_sh *v, const struct token_file *f,
+    const struct data_token_files *files, bool *whole)
+{
+    atomic_store(&v->from_files, 1);
+    bool reaches = v->end.next != 0 && v->end.next <= files->next && f->data != 0 && !f->restored;
+    bool older = files->offset != 0 && files->offset < f->from;
+    *whole = reaches && v->end.next == files->next;
+    v->end.next = reaches;
+    if (!*whole && !f->restored && (!files->known || older))
+        return 0;
+    atomic_store(&v->data, f->data);
+    /* If this server had led under a backup's high token, the others' primary would count as
+     * stopped, and might serve beside the next one. */
+    atomic_store(&v->led, f->restored ? 0 : f->led);
+    if (f->restored)
+        atomic_store(&v->complete, 1);
+    return f->data;
+}
+
+/* ---- backups --------------------------------------------------------------------------------- */
+
+void
+data_token_restore(struct token_file *f, uint64_t now_s)
+{
+    /* Steps must not add up: the next restore may be on a new disk, which knows only the time. */
+    f->data = election_next_token(f->promised, true, now_s + ELECTION_BACKUP_STEP);
+    f->led = f->from = 0;
+    f->list = (struct member_list){0}; /* the backup may go to other machines */
+    f->restored = true;
+    f->end.next = 0;
+}
+
+int64_t
+data_token_restored_s(uint64_t backup)
+{
+    return (int64_t)(backup - ELECTION_BACKUP_STEP);
+}
+
+bool
+data_token_is_restored(const struct token_file *f, uint64_t token)
+{
+    return f->restored && f->data == token;
+}
+
+/* The tokens alone do not tell: a replica also hears a higher one than it has promised when
+ * sentinels give its primary a new one. */
+uint64_t
+data_token_backup(const struct votes_store *s)
+{
+    uint64_t data = atomic_load(&s->sh->data);
+    return data > atomic_load(&s->sh->promised) && data_token_is_restored(s->file, data) ? data : 0;
+}
+
+void
+data_token_drop_backup(const struct votes_store *s)
+{
+    struct token_file f = *s->file;
+    xassert(f.restored);
+    f.restored = false;
+    f.data = f.from = f.led = 0;
+    s->write(s->arg, &f);
+    publish_token(s->sh, 0, false);
+}

@@ -1,0 +1,45 @@
+/* data_token.h - which primary wrote a server's data, and whether the data are complete.
+ *
+ * Elections compare these tokens. A restored backup gets one above all that were given.
+ *
+ * Process: the replicator; the master and the loader at a start. Locks, clocks, sockets: none.
+ * Fails: if the disk cannot be written, the files later count as nobody's or an older primary's.
+ */
+#ifndef KVSTASH_TOPOLOGY_DATA_TOKEN_H
+#define KVSTASH_TOPOLOGY_DATA_TOKEN_H
+
+#include "lib/topology/election.h"
+#include "lib/topology/votes_state.h"
+
+/* A copy or files have been loaded. complete: they have all that this server has acknowledged. */
+void data_token_set(const struct votes_store *s, uint64_t token, bool complete);
+/* The server leads under this token, and its data count as that term's from now on. */
+void data_token_own(const struct votes_store *s, uint64_t token);
+/* The primary's stream has brought its token. caught_up: the data have reached the offset at which
+ * that stream ended when the link began. */
+void data_token_hear(const struct votes_store *s, uint64_t token, bool caught_up, int64_t now_ns);
+enum election_memory data_token_memory(const struct votes_sh *v);
+
+/* A server of a group has loaded its files. */
+struct data_token_files {
+    uint64_t next;   /* the first log sequence number that they lack */
+    uint64_t offset; /* in the stream; 0: not known */
+    bool known;      /* they are this group's */
+};
+/* Returns their token; 0: not known. *whole: they end exactly at v->end. */
+uint64_t data_token_load(struct votes_sh *v, const struct token_file *f,
+    const struct data_token_files *files, bool *whole);
+
+/* ---- backups; times are seconds since 1970 ---- */
+
+/* Prepares the file for a start with a backup. */
+void data_token_restore(struct token_file *f, uint64_t now_s);
+/* When the backup with this token was restored. */
+int64_t data_token_restored_s(uint64_t backup);
+bool data_token_is_restored(const struct token_file *f, uint64_t token);
+/* A backup's token, until the group adopts it or this server follows a primary; 0: none. */
+uint64_t data_token_backup(const struct votes_store *s);
+/* The group has gone on without the backup, which does not count any more. */
+void data_token_drop_backup(const struct votes_store *s);
+
+#endif

@@ -1,0 +1,201 @@
+/* list_change.c - see list_change.h. */
+#include "lib/topology/list_change.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "lib/base/crc.h"
+#include "lib/base/xassert.h"
+#include "lib/topology/group_id.h"
+
+/* ---- any server ------------------------------------------------------------------------------ */
+
+void
+list_change_find_self(struct votes_sh *v, const struct member_list *list)
+{
+    struct replica_role member[MEMBER_LIST_MOST];
+    unsigned n = votes_split(list->text, member), place = votes_find(NULL, member, n, &v->own);
+    if (list->named && place == 0 && atomic_load(&v->leads) == 0)
+        v->own = (struct replica_role){0}; /* the list has another name for this replica now */
+    atomic_store(&v->unlisted, v->own.host[0] && place == 0 && n != 0);
+    if (v->own.host[0])
+        atomic_store(&v->self, place);
+}
+
+/* INFO, errors and sentinels report this server's place in the stored list alone. */
+void
+list_change_note_self(struct votes_sh *v, const struct member_list *list, const struct elector *e,
+    const struct replica_role *at)
+{
+    if (!e->counted || strcmp(e->asked, list->text) != 0)
+        return;
+    if (e->vote.self >= 0) {
+        /* pair with the workers' loads in votes.c */
+        atomic_store_explicit(&v->self, (uint64_t)e->vote.self + 1, memory_order_release);
+        atomic_store_explicit(&v->unlisted, 0, memory_order_release);
+        v->own = *at;
+    } else if (e->unlisted) {
+        atomic_store(&v->unlisted, 1);
+    }
+}
+
+/* A first start is no change: a server with a new disk and an old file must not undo one. */
+int64_t
+list_change_note_wish(const struct votes_store *s, const char *text, int64_t wall_ms)
+{
+    uint64_t checksum = crc64(1, text, strlen(text));
+    if (s->file->wish.checksum == checksum)
+        return s->file->wish.since_ms;
+    struct token_file f = *s->file;
+    f.wish = (struct token_wish){checksum, f.wish.checksum ? wall_ms : 0};
+    s->write(s->arg, &f);
+    return f.wish.since_ms;
+}
+
+/* ---- the primary ----------------------------------------------------------------------------- */
+
+/* The servers of the list in force, and then the others of the wish. */
+struct servers {
+    unsigned n;
+    struct replica_role at[2 * MEMBER_LIST_MOST];
+    unsigned in_force, wish, caught_up; /* bits */
+    struct replica_role own;            /* the primary, as the wish names it, if it does */
+};
+
+static unsigned
+bit_of(unsigned place)
+{
+    return 1u << place >> 1;
+}
+
+static unsigned
+caught_up_replicas(const struct list_change_facts *f, const struct servers *all)
+{
+    unsigned set = 0;
+    for (const struct replica_link *l = f->links->link; l < f->links->link + f->links->n; l++) {
+        if (!replica_links_is_active(l, f->now_ms) || l->acked < f->since)
+            continue;
+        const struct replica_role at = votes_announced(l->host, l->port);
+        set |= bit_of(votes_find(f->resolver, all->at, all->n, &at));
+    }
+    return set;
+}
+
+static void
+collect_servers(const struct list_change_facts *f, const struct list_change *c, struct servers *all)
+{
+    struct replica_role wished[MEMBER_LIST_MOST];
+    unsigned listed = votes_split(f->list->text, all->at), n = votes_split(c->wish, wished);
+    all->n = listed;
+    all->in_force = (1u << listed) - 1;
+    all->wish = 0;
+    for (unsigned i = 0; i < n; i++) {
+        unsigned place = votes_find(f->resolver, all->at, listed, &wished[i]);
+        if (place == 0 || (all->wish & bit_of(place))) {
+            all->at[all->n] = wished[i];
+            place = ++all->n;
+        }
+        all->wish |= bit_of(place);
+    }
+    unsigned self = votes_find(f->resolver, all->at, all->n, &c->own);
+    unsigned named = votes_find(f->resolver, wished, n, &c->own);
+    all->own = named ? wished[named - 1] : c->own;
+    all->caught_up = caught_up_replicas(f, all) | bit_of(self);
+}
+
+/* False: the text has no room for them. */
+static bool
+write_servers(const struct servers *all, unsigned set, char text[MEMBER_LIST_TEXT])
+{
+    size_t n = 0;
+    text[0] = '\0';
+    for (unsigned i = 0; i < all->n && n < MEMBER_LIST_TEXT; i++)
+        if (set >> i & 1)
+            n += (size_t)snprintf(text + n, MEMBER_LIST_TEXT - n,
+                strchr(all->at[i].host, ':') ? "%s[%s]:%u" : "%s%s:%u", n ? " " : "",
+                all->at[i].host, all->at[i].port);
+    return n < MEMBER_LIST_TEXT;
+}
+
+static enum list_change_action
+step_towards_wish(const struct list_change_facts *f, struct list_change *c)
+{
+    struct servers all;
+    collect_servers(f, c, &all);
+    unsigned next = membership_next(all.in_force, all.wish, all.caught_up, MEMBER_LIST_MOST);
+    if (next == all.wish && (next & ~all.caught_up) == 0) { /* perhaps it only has other names */
+        snprintf(c->list.text, sizeof c->list.text, "%s", c->wish);
+        c->own = all.own;
+    } else if (next == all.in_force || !write_servers(&all, next, c->list.text)) {
+        write_servers(&all, all.wish & ~all.caught_up, c->missing);
+        return LIST_CHANGE_WAIT;
+    }
+    c->list.named = votes_names(c->list.text, &c->own);
+    return LIST_CHANGE_ADOPT;
+}
+
+/* A group that began under 0.5.0 gets its ID here. 0: not yet. */
+static uint64_t
+first_id(const struct votes_sh *v, const struct list_change_facts *f)
+{
+    unsigned reported = bit_of((unsigned)atomic_load(&v->self));
+    uint64_t known = 0;
+    for (const struct replica_link *l = f->links->link; l < f->links->link + f->links->n; l++) {
+        if (l->member == 0 || !replica_links_is_active(l, f->now_ms))
+            continue;
+        reported |= bit_of(l->member);
+        known = known ? known : l->group_id;
+    }
+    unsigned all = (1u << member_list_count(f->list->text)) - 1;
+    return group_id_choose(known, reported == all, f->random);
+}
+
+static const char *
+newest_wish(struct votes_sh *v, const struct list_change_facts *f)
+{
+    const struct members_wish *newest = f->wish;
+    for (const struct replica_link *l = f->links->link; l < f->links->link + f->links->n; l++)
+        if (replica_links_is_active(l, f->now_ms) && l->wish->text[0] &&
+            membership_wish_wins(l->member != 0, l->wish->since_ms, newest->since_ms))
+            newest = l->wish;
+    /* A primary that was removed keeps its old line. That must not add it again when the members
+     * with the new one are away, or have lost its time with their disks. */
+    if (newest == f->wish && atomic_load(&v->unlisted) && newest->since_ms < v->wish_ms)
+        return f->list->text;
+    v->wish_ms = newest->since_ms;
+    return newest->text;
+}
+
+static void
+draft_next(const struct votes_sh *v, const struct list_change_facts *f, struct list_change *c)
+{
+    c->own = v->own;
+    c->list = *f->list;
+    c->list.version.step++;
+}
+
+enum list_change_action
+list_change_step(struct votes_sh *v, const struct list_change_facts *f, struct list_change *c)
+{
+    uint64_t leads = atomic_load(&v->leads);
+    xassert(leads != 0);
+    if (f->list->version.token != leads) { /* it was upgraded in place, or had left the group */
+        draft_next(v, f, c);
+        c->list.version = (struct membership_version){.token = leads, .step = 1};
+        c->list.named = !atomic_load(&v->unlisted);
+        return LIST_CHANGE_ADOPT;
+    }
+    uint64_t id = f->list->id == 0 && f->has_lease ? first_id(v, f) : 0;
+    if (id != 0) {
+        draft_next(v, f, c);
+        c->list.id = id;
+        return LIST_CHANGE_ADOPT;
+    }
+    c->wish = newest_wish(v, f);
+    if (strcmp(c->wish, f->list->text) == 0)
+        return LIST_CHANGE_DONE;
+    if (!f->has_lease)
+        return LIST_CHANGE_REST;
+    draft_next(v, f, c);
+    return step_towards_wish(f, c);
+}

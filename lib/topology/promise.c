@@ -1,0 +1,215 @@
+/* promise.c - see promise.h. */
+#include "lib/topology/promise.h"
+
+#include "lib/topology/data_token.h"
+#include "lib/topology/elector.h"
+#include "lib/topology/lease_rules.h"
+#include "lib/topology/lease_state.h"
+#include "lib/topology/rule.h"
+
+#define NS_PER_MS 1000000
+
+static uint64_t
+higher(uint64_t a, uint64_t b)
+{
+    return a > b ? a : b;
+}
+
+/* A candidate's token must also be above a restored backup's, and one that could not be stored. */
+static uint64_t
+highest_token(const struct votes_sh *v)
+{
+    return higher(atomic_load(&v->asked), higher(atomic_load(&v->data), atomic_load(&v->promised)));
+}
+
+static bool
+is_plausible(const struct votes_sh *v, uint64_t token)
+{
+    return elector_is_token(atomic_load(&v->promised), token);
+}
+
+/* ---- votes ----------------------------------------------------------------------------------- */
+
+bool
+promise_ask(struct votes_sh *v, uint64_t token, bool ordered)
+{
+    if (!election_may_hold(highest_token(v), token) || !is_plausible(v, token))
+        return false;
+    if (ordered)
+        atomic_store(&v->ordered, token);
+    atomic_store(&v->asked, token);
+    return true;
+}
+
+bool
+promise_yields(const struct votes_sh *v)
+{
+    return atomic_load(&v->ordered) > atomic_load(&v->promised);
+}
+
+uint64_t
+promise_claim(struct votes_sh *v, uint64_t above)
+{
+    uint64_t token = higher(highest_token(v), is_plausible(v, above) ? above : 0) + 1;
+    atomic_store(&v->asked, token);
+    return token;
+}
+
+/* For how long is the server still bound to its last primary? */
+static long
+bound_ms(const struct votes_sh *v, int64_t now_ns)
+{
+    int64_t most_ns = lease_rules_promise(VOTES_LEASE_NS);
+    int64_t left_ns = atomic_load(&v->acked_ns) + most_ns - now_ns;
+    return left_ns <= 0 ? 0 : (long)((left_ns < most_ns ? left_ns : most_ns) / NS_PER_MS + 1);
+}
+
+/* A full sync that is being loaded may soon be a member's whole data, so candidates wait for it. */
+static bool
+hears_primary(const struct promise_facts *f)
+{
+    return (f->syncs && f->loads) ||
+        ((f->syncs || f->streams) && lease_rules_lives(f->syncs, f->silent_ms));
+}
+
+/* For how long has the server had no primary? The link alone does not tell: it stays open until
+ * repl-timeout if the primary's machine has lost its power. */
+static long
+alone_ms(const struct votes_sh *v, const struct promise_facts *f, bool leads)
+{
+    int64_t lease_ns = atomic_load(&v->lease_ns), served_ns = atomic_load(&v->served_ns);
+    if (leads && lease_ns > 0)
+        return f->now_ns > lease_ns ? (long)((f->now_ns - lease_ns) / NS_PER_MS) : 0;
+    bool silent = served_ns != 0 && !hears_primary(f) && RULE(SILENT_LINK);
+    int64_t unserved_ms = silent ? (f->now_ns - served_ns) / NS_PER_MS : 0;
+    int64_t longer_ms = unserved_ms > f->down_ms ? unserved_ms : f->down_ms;
+    return longer_ms > 0 ? (long)longer_ms : 0;
+}
+
+static enum election_keys
+keys_of(const struct promise_facts *f)
+{
+    if (!f->outside_keys || (f->follows && !f->has_data))
+        return ELECTION_NO_KEYS;
+    return f->follows ? ELECTION_COPIED_KEYS : ELECTION_OWN_KEYS;
+}
+
+void
+promise_describe(const struct votes_sh *v, const struct promise_facts *f, struct votes_answer *a)
+{
+    a->granted = false;
+    a->leads = atomic_load(&v->leads);
+    a->promised = atomic_load(&v->promised);
+    a->forgets = a->promised == 0;
+    a->led = a->leads ? 0 : atomic_load(&v->led);
+    a->data = f->has_data ? atomic_load(&v->data) : 0;
+    a->offset = a->leads || f->has_data ? f->offset : 0;
+    a->complete = f->has_data && atomic_load(&v->complete);
+    a->memory = f->has_data ? data_token_memory(v) : ELECTION_EMPTY;
+    a->lasts_ms = bound_ms(v, f->now_ns);
+    a->alive = a->leads != 0 || hears_primary(f);
+    a->alone_ms = alone_ms(v, f, a->leads != 0);
+    a->keys = keys_of(f);
+    /* a server with a list in force has been a member before, so its keys are the group's */
+    a->origin = a->keys == ELECTION_OWN_KEYS && a->list.version.token == 0 ? f->origin : 0;
+}
+
+void
+promise_answer(const struct votes_sh *v, uint64_t stored, struct votes_answer *a)
+{
+    a->granted = stored != 0 && a->promised == stored;
+    a->promised = highest_token(v);
+}
+
+/* ---- a primary ------------------------------------------------------------------------------- */
+
+void
+promise_hear(struct votes_sh *v, uint64_t token)
+{
+    uint64_t heard = atomic_load(&v->heard);
+    while (heard < token && is_plausible(v, token) &&
+        !atomic_compare_exchange_weak(&v->heard, &heard, token))
+        ;
+}
+
+/* A member that has lost its promises follows no primary without a lease. That primary might wait
+ * for it for ever, so the members elect again. */
+void
+promise_hear_replica(struct votes_sh *v, uint64_t token, bool listed, int64_t now_ns)
+{
+    uint64_t leads = atomic_load(&v->leads);
+    bool counts = lease_rules_counts(token == 0, lease_state_lasts(v, now_ns));
+    promise_hear(v, leads != 0 && listed && !counts ? leads + 1 : token);
+}
+
+bool
+promise_is_deposed(const struct votes_sh *v)
+{
+    uint64_t leads = atomic_load(&v->leads);
+    return leads != 0 && !lease_rules_follows(atomic_load(&v->heard), leads);
+}
+
+uint64_t
+promise_token(const struct votes_sh *v)
+{
+    uint64_t leads = atomic_load(&v->leads);
+    return leads ? leads : atomic_load(&v->data);
+}
+
+/* ---- a replica ------------------------------------------------------------------------------- */
+
+static enum promise_verdict
+judge_backup(const struct promise_offer *o)
+{
+    if (!o->votes || o->up_s < 0)
+        return PROMISE_DROP_BACKUP;
+    enum lease_backup backup = lease_rules_backup(
+        data_token_restored_s(o->backup), o->up_s, o->asked_s, o->now_s);
+    if (backup == LEASE_BACKUP_ASK_AGAIN)
+        return PROMISE_ASK_AGAIN;
+    return backup == LEASE_BACKUP_COUNTS ? PROMISE_KEEP_BACKUP : PROMISE_DROP_BACKUP;
+}
+
+enum promise_verdict
+promise_judge(const struct votes_sh *v, const struct promise_offer *o)
+{
+    uint64_t promised = atomic_load(&v->promised);
+    /* two members that followed each other would never notice that nobody leads */
+    if (!o->leads && o->votes && !atomic_load(&v->unlisted))
+        return PROMISE_NO_PRIMARY;
+    if (!lease_rules_follows(promised, o->token) || !is_plausible(v, o->token))
+        return PROMISE_BAD_TOKEN;
+    if (o->votes && !lease_rules_counts(promised == 0, o->serves))
+        return PROMISE_FORGOTTEN;
+    /* Members that have all lost their disks count from 1 again, so a vote among them does not
+     * show that this primary, with its higher token, is the newest. */
+    bool is_new = atomic_load(&v->data) == 0 && v->list.version.token == 0;
+    if (o->votes && o->named && !lease_rules_counts(is_new && promised != o->token, o->serves))
+        return PROMISE_DEPOSE;
+    return o->backup ? judge_backup(o) : PROMISE_FOLLOW;
+}
+
+bool
+promise_acknowledge(struct votes_sh *v, bool votes, bool copies, int64_t now_ns)
+{
+    if (votes && (copies || !atomic_load(&v->complete)))
+        return false;
+    atomic_store(&v->acked_ns, now_ns);
+    return true;
+}
+
+/* ---- under sentinels ------------------------------------------------------------------------- */
+
+enum promise_refusal
+promise_check_order(const struct votes_sh *v, const struct promise_order *o)
+{
+    if (o->token < atomic_load(&v->promised))
+        return PROMISE_STALE;
+    if (!is_plausible(v, o->token))
+        return PROMISE_TOO_HIGH;
+    if ((o->promotes || o->adopts) && o->loads)
+        return PROMISE_LOADING;
+    if (o->promotes && o->held != o->token)
+        return PROMISE_NOT_HELD;
+    return o->adopts && !o->is_primary ? PROMISE_NOT_LEADING : PROMISE_OBEY;
+}

@@ -1,0 +1,113 @@
+/* votes_state.h - the state of a server in a group: on its disk, and in its region.
+ *
+ * promise.h, data_token.h, lease_state.h and list_change.h are the transitions of this state. The
+ * server and the plays pass it in, with the time and a function that writes the disk.
+ * Times in nanoseconds are of a clock that also runs while the machine sleeps (clock_boot_ns).
+ *
+ * Process: the replicator writes, unless a field says otherwise; all read. Locks: as the fields
+ * say. Crash: each word is one store, and the disk gets a promise or a list before the region does.
+ */
+#ifndef KVSTASH_TOPOLOGY_VOTES_STATE_H
+#define KVSTASH_TOPOLOGY_VOTES_STATE_H
+
+#include <stdatomic.h>
+
+#include "lib/topology/votes_address.h"
+
+#define VOTES_LEASE_NS 1000000000LL
+/* A replica's promise to its primary lasts longer: clocks may differ by a fifth in speed. */
+#define VOTES_PROMISE_NS (VOTES_LEASE_NS * 5 / 4)
+#define VOTES_WHY 800u
+
+/* ---- the disk: replica/token_file.h explains each line of kvstash.token ---- */
+
+#define TOKEN_FILE_GROUP 101u  /* bytes of a name, including the NUL */
+#define TOKEN_FILE_ENGINE 201u /* likewise */
+#define TOKEN_FILE_TEXT 641u   /* of ten addresses */
+
+struct token_wish {
+    uint64_t checksum; /* 0: the server has had no quorum-members */
+    int64_t since_ms;  /* wall clock */
+};
+
+/* A server keeps these for its sentinels. Each text is one line. */
+struct token_memory {
+    char engine[TOKEN_FILE_ENGINE], engine_at[TOKEN_FILE_TEXT], members[TOKEN_FILE_TEXT];
+    char known_as[TOKEN_FILE_GROUP];
+    char sentinels[TOKEN_FILE_TEXT];
+    uint32_t leases_ms; /* 0: not known */
+};
+
+/* The end of the data on the disk. */
+struct token_end {
+    uint64_t next, offset; /* next: the first log sequence number that it may lack; 0: not known */
+    uint64_t region;       /* the hash seed of the region that had the data; 0: not known */
+    char id[41];
+};
+
+struct token_file {
+    uint64_t promised;
+    bool managed;
+    char group[TOKEN_FILE_GROUP]; /* "": it has no name */
+    uint64_t data, from, led;     /* 0: not known; it never led */
+    bool restored;
+    struct token_end end;
+    struct token_memory memory;
+    struct token_wish wish;
+    struct member_list list;
+};
+
+/* ---- the region ---- */
+
+struct votes_sh {
+    /* ---- these outlive an upgrade, so their layout is fixed ---- */
+    _Atomic uint64_t promised; /* the highest token that this server holds for, or led under */
+    _Atomic uint64_t data;     /* token of the newest primary whose stream the data are */
+    _Atomic uint64_t complete; /* 1: they have all that this server has acknowledged */
+    _Atomic uint64_t leads;    /* the token under which it leads; 0: it does not */
+    _Atomic uint64_t led;      /* the last one under which it did */
+    _Atomic int64_t acked_ns;  /* when it last acknowledged something to a primary */
+    _Atomic uint64_t known;    /* 1: `promised` is at least that of the file */
+    /* It may serve clients until then; 0: its lease is over; below: it has had none yet under this
+     * token. Workers write a sentinel's lease, by compare-and-swap. */
+    _Atomic int64_t lease_ns;
+    /* commands that only this former primary had (replicator/lost.h), and its token then */
+    _Atomic uint64_t lost, lost_under;
+    _Atomic uint64_t lacks;  /* 1: it was elected by servers that may lack confirmed writes */
+    _Atomic uint64_t self;   /* its place in the list, from 1 on; 0: not known */
+    struct replica_role own; /* its address there when it was last a candidate; "": not known */
+    /* ---- these do not ---- */
+    _Atomic uint64_t closes;     /* clients up to this number came while it led: close them */
+    _Atomic uint64_t began;      /* the token under which a sentinel last promoted it; 0: none */
+    _Atomic uint64_t unlisted;   /* 1: the list does not name it, as far as that is known */
+    _Atomic uint64_t from_files; /* 1: it has neither led nor caught up since it loaded files */
+    struct member_list list;     /* in force, as in kvstash.token; under CONFIG */
+    /* The agent writes this. 1: the server's own sentinel has no place in etcd yet. */
+    _Atomic uint64_t sentinel_waits;
+    _Atomic uint64_t refuse; /* a primary without a majority: members that refuse its login; bits */
+    /* as in the file at the start; after the load, `next` only says that the files lack nothing */
+    struct token_end end;
+    /* Workers write these under CONFIG: the highest token that the server was asked to hold for,
+     * and the highest of a candidate with an order to lead. */
+    _Atomic uint64_t asked, ordered;
+    _Atomic uint64_t heard; /* the highest token that a replica has stated; any process raises it */
+    /* a primary that hands over: the member that it has chosen, from 1 on, and the request that its
+     * stream repeats (MEMBERSHIP_PROBE); 0: none */
+    _Atomic uint64_t successor, handover;
+    char why[VOTES_WHY]; /* why no primary serves clients; "": one does. Under CONFIG */
+    /* when it last heard a primary's stream, or when its own last lease ended; 0: not known */
+    _Atomic int64_t served_ns;
+    int64_t wish_ms; /* since_ms of the last wish that it followed as a primary; replicator only */
+};
+
+/* Region and disk, for a transition that changes both. Borrowed for one call. */
+struct votes_store {
+    struct votes_sh *sh;
+    const struct token_file *file;
+    uint64_t offset; /* of the data in the replication stream */
+    /* Replaces the file. False: it is as it was. */
+    bool (*write)(void *arg, const struct token_file *file);
+    void *arg;
+};
+
+#endif

@@ -1,0 +1,116 @@
+/* groups_link.c - replication between the servers under the played sentinels (see groups.h).
+ *
+ * The stream takes no time here. lib/topology decides whom a replica accepts, and how long a lease
+ * lasts. Leases count a primary's PINGs, because `offset` stands for the clients' writes alone.
+ */
+#include <string.h>
+
+#include "lib/topology/lease_rules.h"
+#include "lib/topology/replica_links.h"
+#include "tests/play/groups.h"
+
+#define WRITES 10                /* bytes in each step */
+#define AWAITS_ORDER (1000 * MS) /* a replica that was told to hold does not dial for so long */
+
+/* The first messages on a link from replica i to k. */
+static bool
+accepts_primary(int i, int k)
+{
+    struct server *x = &servers[i], *primary = &servers[k];
+    const struct votes_store disk = server_disk(x);
+    int64_t now = play_clock(SERVER(k));
+    if (!server_needs_lease(x) || !server_needs_lease(primary))
+        return !server_needs_lease(x);
+    promise_hear_replica(&primary->v, x->v.promised, servers_vote, now);
+    const struct promise_offer offer = {.token = promise_token(&primary->v),
+        .leads = primary->v.leads != 0,
+        .serves = lease_state_lasts(&primary->v, now),
+        .up_s = -1,
+        .votes = servers_vote,
+        .backup = data_token_backup(&disk)};
+    enum promise_verdict verdict = promise_judge(&x->v, &offer);
+    if (verdict == PROMISE_DROP_BACKUP)
+        data_token_drop_backup(&disk);
+    else if (verdict != PROMISE_FOLLOW)
+        return false;
+    server_promise(x, offer.token);
+    return true;
+}
+
+static bool
+reaches_primary(int i)
+{
+    const struct server *x = &servers[i];
+    bool waits = x->held && play_now - x->down < AWAITS_ORDER;
+    return !waits && server_at(x->follows) == x->role && server_runs(x->role) &&
+        strcmp(x->follows_ip, server_host(x->role)) == 0 &&
+        play_reaches(SERVER(i), SERVER(x->role)) && servers[x->role].role == LEADS;
+}
+
+static void
+replicate(int i)
+{
+    struct server *x = &servers[i];
+    const struct server *primary = &servers[x->role];
+    bool linked = reaches_primary(i) && accepts_primary(i, x->role);
+    if (x->linked && !linked)
+        x->down = play_now;
+    x->linked = linked;
+    if (!linked || x->deaf)
+        return;
+    x->offset = primary->offset;
+    x->content = primary->content;
+    const struct votes_store disk = server_disk(x);
+    if (primary->v.leads != 0 && !x->redis)
+        data_token_hear(&disk, primary->v.leads, true, play_clock(SERVER(i)));
+    if (promise_acknowledge(&x->v, servers_vote, false, play_clock(SERVER(i))))
+        x->acked = primary->pings;
+}
+
+static void
+renew_lease(int i)
+{
+    struct server *x = &servers[i];
+    const struct votes_store disk = server_disk(x);
+    struct replica_links links;
+    uint64_t confirmed = 0;
+    links.n = 0;
+    for (int k = 0; k < SERVERS; k++)
+        if (servers[k].role == i && servers[k].linked)
+            links.link[links.n++] = (struct replica_link){.host = server_host(k),
+                .port = (uint32_t)server_port(k),
+                .member = (unsigned)k + 1,
+                .acked = servers[k].acked};
+    if (servers_vote)
+        confirmed = replica_links_confirmed(
+            &links, lease_rules_others(elector_quorum(0, SERVERS), true));
+    else if (x->knows)
+        confirmed = replica_links_confirmed_by(&links, x->other, x->others);
+    lease_state_renew(
+        &x->lease, &disk, x->v.lease_ns, confirmed, !servers_vote, play_clock(SERVER(i)));
+}
+
+void
+server_copy(void)
+{
+    for (int i = 0; i < SERVERS; i++) {
+        struct server *x = &servers[i];
+        int64_t now = play_clock(SERVER(i));
+        if (!server_runs(i))
+            continue;
+        if (promise_is_deposed(&x->v) || (x->disk.managed && lease_state_expire(&x->v, now)))
+            server_set_role(i, ALONE);
+        lease_state_note(&x->lease, now, x->pings++);
+        if (x->role >= 0)
+            replicate(i);
+        if (servers_vote && !x->foreign)
+            server_vote(i);
+    }
+    for (int i = 0; i < SERVERS; i++) {
+        struct server *x = &servers[i];
+        if (server_answers(i) && (!(x->redis || shard_nodes) || play_now >= x->paused))
+            x->offset += WRITES;
+        if (server_runs(i) && x->v.leads != 0)
+            renew_lease(i);
+    }
+}

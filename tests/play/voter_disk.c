@@ -1,0 +1,219 @@
+/* voter_disk.c - a played server's files, and what each kind of death leaves of them (voter.h). */
+#include <stdio.h>
+#include <string.h>
+
+#include "tests/play/judge.h"
+#include "tests/play/voter_parts.h"
+
+/* ---- addresses ------------------------------------------------------------------------------- */
+
+const char *
+text_of(unsigned nodes)
+{
+    static char texts[1 << NODES][4 * NODES + 1];
+    char *text = texts[nodes];
+    if (text[0])
+        return text;
+    for (int k = 0, n = 0; k < NODES; k++)
+        if (nodes >> k & 1)
+            n += snprintf(text + n, sizeof *texts - (size_t)n, "%s%c:1", n ? " " : "", 'a' + k);
+    return text;
+}
+
+unsigned
+nodes_of(const char *text)
+{
+    unsigned nodes = 0;
+    for (; *text; text++)
+        nodes |= *text >= 'a' ? 1u << (*text - 'a') : 0;
+    return nodes;
+}
+
+const struct replica_role *
+address_of(int i)
+{
+    static const struct replica_role at[NODES] = {{"a", 1}, {"b", 1}, {"c", 1}, {"d", 1}, {"e", 1}};
+    return &at[i];
+}
+
+unsigned
+place_of(int i, unsigned nodes)
+{
+    return nodes >> i & 1 ? (unsigned)__builtin_popcount(nodes & ((2u << i) - 1)) : 0;
+}
+
+/* ---- kvstash.token --------------------------------------------------------------------------- */
+
+static bool
+write_file(void *file, const struct token_file *next)
+{
+    *(struct token_file *)file = *next;
+    return true;
+}
+
+struct votes_store
+disk_of(int i)
+{
+    struct voter *x = &group.server[i];
+    return (struct votes_store){&x->v, &x->file, (uint64_t)x->log.end, write_file, &x->file};
+}
+
+void
+disk_promise(int i, uint64_t token)
+{
+    struct voter *x = &group.server[i];
+    if (token > x->v.promised)
+        x->v.promised = x->file.promised = token;
+}
+
+/* Messages carry lists as bits, so the text is kept in the order of the nodes. */
+static void
+apply_list(int i)
+{
+    struct voter *x = &group.server[i];
+    member_list_copy(&x->v.list, &x->file.list);
+    x->members = x->v.list.version.token ? nodes_of(x->v.list.text) : x->wish;
+    memcpy(x->v.list.text, text_of(x->members), strlen(text_of(x->members)) + 1);
+    link_close_replicas(i);
+    list_change_find_self(&x->v, &x->v.list);
+    x->list_since = x->log.end;
+}
+
+void
+disk_adopt(int i, const struct member_list *list)
+{
+    struct voter *x = &group.server[i];
+    if (x->old || member_list_is_same(list, &x->v.list))
+        return;
+    member_list_copy(&x->file.list, list);
+    apply_list(i);
+}
+
+static void
+read_wish(int i)
+{
+    struct voter *x = &group.server[i];
+    const struct votes_store disk = disk_of(i);
+    const char *text = text_of(x->wish);
+    memcpy(x->wishes[i].text, text, strlen(text) + 1);
+    x->wishes[i].since_ms = list_change_note_wish(&disk, text, world_now() / MS);
+}
+
+void
+voter_wish(int i, unsigned members)
+{
+    struct voter *x = &group.server[i];
+    if (x->wish == members)
+        return;
+    tell("%d has other quorum-members: %x", i, members);
+    x->wish = members;
+    if (x->dead)
+        return;
+    read_wish(i);
+    if (x->v.list.version.token == 0)
+        apply_list(i);
+    if (x->role != LEADS)
+        link_drop(i); /* the next link carries the wish */
+}
+
+/* ---- starts and ends ------------------------------------------------------------------------- */
+
+/* Files have one log sequence number here: they are whole or they are not. */
+static void
+load_files(int i)
+{
+    struct voter *x = &group.server[i];
+    bool whole;
+    x->v = (struct votes_sh){
+        .promised = x->file.promised, .known = 1, .acked_ns = own_ns(i), .end = x->file.end};
+    x->file.end.next = 0;
+    x->role = ALONE;
+    x->alone_since = x->down_at = world_own(i);
+    const struct votes_store disk = disk_of(i);
+    uint64_t token = data_token_load(
+        &x->v, &x->file, &(struct data_token_files){.next = 1, .known = true}, &whole);
+    data_token_set(&disk, token, whole || data_token_is_restored(&x->file, token));
+}
+
+static void
+start_process(int i)
+{
+    struct voter *x = &group.server[i];
+    size_t kept = offsetof(struct voter, ordered);
+    memset((char *)x + kept, 0, sizeof *x - kept);
+    x->dead = false;
+    x->life++;
+    x->started = x->wrote = world_now();
+    if (x->role != LEADS) {
+        x->v.own = (struct replica_role){0};
+        link_drop(i);
+    }
+    read_wish(i);
+    apply_list(i);
+    world_set_timer(i, between(MS, 100 * MS));
+}
+
+void
+voter_begin(int i, unsigned wish, uint64_t promised)
+{
+    struct voter *x = &group.server[i];
+    *x = (struct voter){.wish = wish, .life = x->life, .hurt = NEVER, .file.promised = promised};
+    load_files(i);
+    start_process(i);
+}
+
+void
+voter_end(int i, enum comes_back comes)
+{
+    static const char *const how[] = {
+        "is killed", "ends in order", "loses its power", "dies with its disk"};
+    struct voter *x = &group.server[i];
+    if (x->dead)
+        return;
+    comes = comes == WITH_NOTHING && group.mixed ? AFTER_POWER_CUT : comes;
+    tell("%d %s", i, how[comes]);
+    x->dead = true;
+    x->stopped = false;
+    x->comes = comes;
+    x->link.number = 0;
+    link_close_replicas(i);
+    bool synced = comes != AFTER_POWER_CUT || group.always;
+    x->file.end.next = synced && x->v.complete && !x->old;
+    int64_t lost = synced ? 0 : between(0, 1000) - (world_now() - x->wrote) / MS;
+    if (lost > 0 && x->log.end > 0) {
+        x->log = history_cut(x->log, x->log.end > lost ? x->log.end - lost : 0);
+        x->hurt = x->log.end < x->hurt ? x->log.end : x->hurt;
+    }
+}
+
+void
+voter_start(int i)
+{
+    static const char *const how[] = {
+        "with its region", "from files", "from files, after a power cut", "with nothing"};
+    struct voter *x = &group.server[i];
+    if (!x->dead)
+        return;
+    tell("%d is back %s", i, how[x->comes]);
+    judge_starts(i);
+    if (x->comes == WITH_NOTHING) {
+        x->file = (struct token_file){0};
+        x->log = (struct history){0};
+        x->hurt = 0;
+    }
+    if (x->comes != WITH_REGION)
+        load_files(i);
+    start_process(i);
+}
+
+void
+voter_restore(int i, struct history backup)
+{
+    struct voter *x = &group.server[i];
+    x->log = history_lead(backup);
+    x->log.end++; /* no other server's stream continues it */
+    x->comes = IN_ORDER;
+    data_token_restore(&x->file, (uint64_t)(world_now() / SECOND));
+    voter_start(i);
+    judge_restored(x->log);
+}
