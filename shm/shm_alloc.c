@@ -23,6 +23,7 @@
 #include "shm/shm_mixed.h"
 #include "shm/shm_span_list.h"
 #include "shm/shm_supply.h"
+#include "shm/shm_upgrade.h"
 
 #define CACHE_LINE 64u
 #define PREFETCH_BYTES 256u
@@ -114,7 +115,7 @@ bool
 shm_alloc_resize_span(struct shm_tx *tx, uint64_t span, uint32_t blocks)
 {
     struct shm_span_meta_sh *m = shm_span_list_meta(tx, (uint32_t)span + 1);
-    xassert(shm_tx_holds(tx, m->owner) && blocks > m->used && blocks <= shm_class_blocks(m->class) && m->class != SHM_CLASS_TINY);
+    xassert(shm_tx_holds(tx, m->owner) && blocks > m->used && blocks <= shm_class_blocks(m->class) && !shm_class_is_tiny(m->class));
     for (uint32_t w = 0; w < SHM_BITMAP_META_WORDS; w++) {
         uint64_t used = m->bitmap[w] & ~bits_from(w, m->blocks), bits = used | bits_from(w, blocks);
         xassert((used & bits_from(w, blocks)) == 0);
@@ -327,16 +328,16 @@ shm_alloc_entry(struct shm_tx *tx, unsigned shard, size_t n)
 
 /* Finds or claims a span for tiny blocks. Older programs know none, so an upgrade must be final. */
 static bool
-open_tiny(struct shm_tx *tx, unsigned shard)
+open_tiny(struct shm_tx *tx, unsigned shard, unsigned class)
 {
     const struct shm_shard_sh *s = &tx->region->shards[shard];
-    if (s->room[SHM_CLASS_TINY])
+    if (s->room[class])
         return true;
     if (tx->want != SHM_WANT_NOTHING || (int64_t)s->used_bytes + tx->used_delta[shard] < TINY_FROM_BYTES ||
-        __atomic_load_n(&tx->region->header->core_version, __ATOMIC_SEQ_CST) < SHM_CORE_MIXED)
+        !shm_upgrade_is_final(tx->region))
         return false;
     size_t claimed = tx->nclaims;
-    if (add_span(tx, shard, SHM_CLASS_TINY))
+    if (add_span(tx, shard, class))
         return true;
     if (tx->want == SHM_WANT_LIMIT && tx->nclaims == claimed)
         tx->want = SHM_WANT_NOTHING; /* a full region may still have a larger block */
@@ -346,8 +347,8 @@ open_tiny(struct shm_tx *tx, unsigned shard)
 shm_off
 shm_alloc_member(struct shm_tx *tx, unsigned shard, size_t n)
 {
-    if (n <= SHM_TINY_BYTES && open_tiny(tx, shard))
-        return alloc_class(tx, shard, SHM_CLASS_TINY);
+    if (n <= SHM_TINY_BYTES && open_tiny(tx, shard, shm_class_of_tiny((uint32_t)n)))
+        return alloc_class(tx, shard, shm_class_of_tiny((uint32_t)n));
     return shm_alloc_entry(tx, shard, n);
 }
 
@@ -355,7 +356,7 @@ shm_off
 shm_alloc_like(struct shm_tx *tx, unsigned shard, shm_off old)
 {
     size_t size = shm_block_size(tx->region, old);
-    return size == SHM_TINY_BYTES ? alloc_class(tx, shard, SHM_CLASS_TINY) : shm_tx_alloc(tx, shard, size);
+    return size <= SHM_TINY_BYTES ? alloc_class(tx, shard, shm_class_of_tiny((uint32_t)size)) : shm_tx_alloc(tx, shard, size);
 }
 
 static bool
@@ -373,8 +374,8 @@ shm_alloc_denser(struct shm_tx *tx, unsigned shard, shm_off old, size_t n)
     xassert(tx->active && shm_tx_holds(tx, shard) && shm_span_list_meta(tx, own)->owner == shard);
     if (best && best->class == SHM_CLASS_MIXED)
         return 0;
-    if (n <= SHM_TINY_BYTES && shm_span_list_meta(tx, own)->class == SHM_CLASS_TINY)
-        class = last = SHM_CLASS_TINY;
+    if (n <= SHM_TINY_BYTES && shm_class_is_tiny(shm_span_list_meta(tx, own)->class))
+        class = last = shm_class_of_tiny((uint32_t)n);
     const unsigned first = class;
     for (; class <= last && (!best || best->listed); class++) {
         uint32_t number = tx->region->shards[shard].room[class];

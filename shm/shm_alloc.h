@@ -34,7 +34,7 @@ bool shm_alloc_give_all_spare(struct shm_tx *tx, uint32_t patience_us);
 bool shm_alloc_resize_span(struct shm_tx *tx, uint64_t span, uint32_t blocks);
 /* A block for an entry or a blob's leaf of n bytes: a somewhat larger one, if that saves claiming a span. 0: tx->want. */
 shm_off shm_alloc_entry(struct shm_tx *tx, unsigned shard, size_t n);
-/* The same for a member of a collection, which may get a block of SHM_CLASS_TINY from format 14 on. */
+/* The same for a member of a collection, which may get a block of a tiny class from format 14 on. */
 shm_off shm_alloc_member(struct shm_tx *tx, unsigned shard, size_t n);
 /* A block of the same size as `old`. 0: tx->want. */
 shm_off shm_alloc_like(struct shm_tx *tx, unsigned shard, shm_off old);

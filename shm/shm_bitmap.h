@@ -1,6 +1,6 @@
 /* shm_bitmap.h - where the words of a span's bitmap are.
  *
- * The meta has bits for 1024 blocks. A span of SHM_CLASS_TINY has more blocks, and keeps the other
+ * The meta has bits for 1024 blocks. A span of a tiny class has more blocks, and keeps the other
  * words in its own last bytes, so it is never trimmed (shm_trim.h).
  *
  * Locks: the shard's. Crash: class T.
@@ -13,13 +13,14 @@
 
 #define SHM_BITMAP_META_WORDS 16u
 #define SHM_BITMAP_WORDS_MAX (SHM_BITMAP_META_WORDS + SHM_TINY_TAIL_BYTES / 8)
-_Static_assert(SHM_SPAN_BYTES / SHM_TINY_BYTES < SHM_BITMAP_WORDS_MAX * 64, "a bit for each block");
+_Static_assert(
+    SHM_SPAN_BYTES / SHM_TINY_MIN_BYTES <= SHM_BITMAP_WORDS_MAX * 64, "a bit for each block");
 
 /* The number of 64-bit words in the span's bitmap. */
 static inline uint32_t
 shm_bitmap_words(const struct shm_span_meta_sh *m)
 {
-    return m->class == SHM_CLASS_TINY ? SHM_BITMAP_WORDS_MAX : SHM_BITMAP_META_WORDS;
+    return shm_class_is_tiny(m->class) ? SHM_BITMAP_WORDS_MAX : SHM_BITMAP_META_WORDS;
 }
 
 /* Word `i` of the bitmap of a span that is claimed or in use. */

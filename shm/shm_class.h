@@ -5,8 +5,8 @@
  *  73 .. 98   span / k for k = 29..4 up to 8192, rounded down to 16
  *  99         256, for what a snapshot keeps lists in (shm_keep.h): apart, so that its spans are free again when it ends
  * 100 .. 107  segments of the index (type-stable memory, 64-byte lines): 128, 256 .. 4096
- * 108         24, for short members of large collections (shm_alloc_member)
- * 109         no size: the class of mixed spans (shm_mixed.h), whose units count as blocks of 32
+ * 108, 109    16 and 24, for short members of large collections (shm_alloc_member)
+ * 110         no size: the class of mixed spans (shm_mixed.h), whose units count as blocks of 32
  */
 #ifndef KVSTASH_SHM_CLASS_H
 #define KVSTASH_SHM_CLASS_H
@@ -19,12 +19,13 @@
 #define SHM_CLASS_KEEP 99u
 #define SHM_CLASS_TABLE 100u
 #define SHM_CLASS_TINY 108u
-#define SHM_CLASSES 109u
+#define SHM_CLASSES 110u
 #define SHM_CLASS_MIXED SHM_CLASSES
 #define SHM_CLASS_K_MAX 29u
 #define SHM_KEEP_BYTES 256u
+#define SHM_TINY_MIN_BYTES 16u
 #define SHM_TINY_BYTES 24u
-#define SHM_TINY_TAIL_BYTES 48u /* of such a span hold no blocks (shm_bitmap.h) */
+#define SHM_TINY_TAIL_BYTES 128u /* of such a span hold no blocks (shm_bitmap.h) */
 
 _Static_assert(SHM_CLASS_MIXED < SHM_CLASSES_MAX, "room lists");
 
@@ -50,10 +51,23 @@ shm_class_of_table(uint32_t n)
     never_reached("a segment larger than its largest class");
 }
 
+static inline unsigned
+shm_class_of_tiny(uint32_t n)
+{
+    xassert_debug(n >= 1 && n <= SHM_TINY_BYTES);
+    return SHM_CLASS_TINY + (n > SHM_TINY_MIN_BYTES);
+}
+
+static inline bool
+shm_class_is_tiny(unsigned class)
+{
+    return class >= SHM_CLASS_TINY && class < SHM_CLASSES;
+}
+
 static inline uint32_t
 shm_class_size(unsigned class)
 {
-    static const uint16_t table[] = {128, 256, 512, 1024, 1536, 2048, 3072, 4096, SHM_TINY_BYTES, SHM_BLOCK_MIN};
+    static const uint16_t table[] = {128, 256, 512, 1024, 1536, 2048, 3072, 4096, SHM_TINY_MIN_BYTES, SHM_TINY_BYTES, SHM_BLOCK_MIN};
     if (class < SHM_CLASS_FINE)
         return (class + 4) * 8;
     if (class < SHM_CLASS_STEP16)
@@ -69,14 +83,14 @@ shm_class_size(unsigned class)
 static inline uint32_t
 shm_class_blocks(unsigned class)
 {
-    return (SHM_SPAN_BYTES - (class == SHM_CLASS_TINY ? SHM_TINY_TAIL_BYTES : 0)) / shm_class_size(class);
+    return (SHM_SPAN_BYTES - (shm_class_is_tiny(class) ? SHM_TINY_TAIL_BYTES : 0)) / shm_class_size(class);
 }
 
 /* Do its spans hold keys and values, as opposed to segments, a snapshot's lists or journals? */
 static inline bool
 shm_class_holds_data(unsigned class)
 {
-    return class < SHM_CLASS_KEEP || class == SHM_CLASS_TINY || class == SHM_CLASS_MIXED;
+    return class < SHM_CLASS_KEEP || shm_class_is_tiny(class) || class == SHM_CLASS_MIXED;
 }
 
 #endif

@@ -103,7 +103,7 @@ survey_gaps(const struct shm_span_meta_sh *m, uint32_t units)
 unsigned
 shm_mixed_list_of(uint32_t gap)
 {
-    static const uint16_t least[SHM_MIXED_LISTS] = {256, 170, 128, 90, 64, 44, 30, 20, 12, 6, 2};
+    static const uint16_t least[SHM_MIXED_LISTS] = {256, 170, 128, 90, 60, 38, 22, 12, 6, 2};
     unsigned list = SHM_MIXED_LISTS;
     while (list > 0 && gap >= least[list - 1])
         list--;

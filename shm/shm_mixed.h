@@ -25,7 +25,7 @@
 
 #define SHM_MIXED_UNIT SHM_BLOCK_MIN
 #define SHM_MIXED_UNITS (SHM_SPAN_BYTES / SHM_MIXED_UNIT)
-#define SHM_MIXED_LISTS 11u
+#define SHM_MIXED_LISTS 10u
 
 /* The units that a block of `size` bytes takes. */
 static inline uint32_t

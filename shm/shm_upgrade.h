@@ -5,7 +5,8 @@
  *                   Keys, values, journals and log rings are as they were.
  *   core 10 -> 11  only the control page gets another place, which shm_page.h does.
  *   core 13 -> 14  nothing is converted. The number allows new layouts, so it rises only when no
- *                  older program can get the region back.
+ *                  older program can get the region back: mixed spans, tiny blocks, integers in
+ *                  packed hashes, and uniform or wide leaves of lists.
  *
  * What has grown gets a new place behind the file's old end, so nothing that is referred to moves, and the time does not
  * depend on the data:
@@ -30,6 +31,12 @@ bool shm_upgrade(
     struct shm_region *r, uint64_t shared_bytes, shm_upgrade_fn *fill, struct shm_error *e);
 /* Allows the layouts of SHM_CORE_VERSION, by one store; the server may be running. */
 void shm_upgrade_make_final(struct shm_region *r);
+/* May the layouts of core 14 be written? Needs no lock; once true, it stays true. */
+static inline bool
+shm_upgrade_is_final(const struct shm_region *r)
+{
+    return __atomic_load_n(&r->header->core_version, __ATOMIC_SEQ_CST) >= SHM_CORE_MIXED;
+}
 /* Puts a header in place that an upgrade had finished when it died. At the attach, before the header is judged. */
 void shm_upgrade_finish(int fd, struct shm_header_sh *h, uint64_t file_bytes);
 /* The places of what has grown, for a region that was made smaller; returns where they end. */

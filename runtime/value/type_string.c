@@ -306,7 +306,8 @@ is_string(const struct shm_entry_sh *e)
 static bool
 fits_as_if_new(const struct shm_region *r, const struct shm_entry_sh *e, size_t vlen)
 {
-    return type_entry_fits(r, e, vlen) && shm_class_size_for(type_entry_need(e, vlen)) == shm_block_size(r, shm_off_of(r, e));
+    /* A member's tiny block is smaller than the smallest general class. */
+    return type_entry_fits(r, e, vlen) && shm_class_size_for(type_entry_need(e, vlen)) >= shm_block_size(r, shm_off_of(r, e));
 }
 
 enum type_change
