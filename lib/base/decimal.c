@@ -93,3 +93,16 @@ decimal_write(int64_t number, char digits[DECIMAL_DIGITS])
     digits[0] = '-';
     return 1 + decimal_write_unsigned(0 - (uint64_t)number, digits + 1);
 }
+
+size_t
+decimal_write_padded(int64_t number, char digits[DECIMAL_DIGITS])
+{
+    uint64_t text;
+    if (number <= 0 || number >= EIGHT_DIGITS)
+        return decimal_write(number, digits);
+    write_eight_digits((uint32_t)number, (char *)&text);
+    const unsigned zeros = (unsigned)__builtin_ctzll(le64toh(text) & UINT64_C(0x0f0f0f0f0f0f0f0f)) / 8;
+    text = htole64(le64toh(text) >> 8 * zeros);
+    memcpy(digits, &text, sizeof text);
+    return sizeof text - zeros;
+}

@@ -23,5 +23,7 @@ decimal_read(const char *bytes, size_t n, int64_t *number)
 /* The digits of a number; returns how many (no NUL). Nothing is written behind them. */
 size_t decimal_write(int64_t number, char digits[DECIMAL_DIGITS]);
 size_t decimal_write_unsigned(uint64_t number, char digits[DECIMAL_CHARS_MAX]);
+/* As decimal_write, but faster, because it may change all DECIMAL_DIGITS bytes. */
+size_t decimal_write_padded(int64_t number, char digits[DECIMAL_DIGITS]);
 
 #endif

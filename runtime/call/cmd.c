@@ -231,6 +231,8 @@ cmd_out_view(struct cmd *c, const struct string_view *v)
 {
     if (v->bytes)
         resp_out_bulk(c->out, v->bytes, v->len);
+    else if (!v->region)
+        resp_out_bulk(c->out, v->digits, v->len);
     else
         cmd_out_view_range(c, v, 0, v->len);
 }

@@ -39,16 +39,15 @@ type_hash_get(const struct type_at *h, const char *field, size_t flen, struct st
         return type_members_get(h, field, flen, value);
     if (!type_hash_pack_find(h, field, flen, &s) || !type_hash_pack_shows(h, &s.pair))
         return false;
-    type_string_view_bytes(value, s.pair.value, s.pair.vlen);
+    type_pack_view(&s.pair, NULL, value);
     return true;
 }
 
-/* Does the hash have to be a tree to take this pair? */
+/* Does the hash have to be a tree to take this pair, whose longer string has `longest` bytes? */
 static bool
-needs_tree(const struct type_at *h, const struct type_pair *pair, bool created)
+needs_tree(const struct type_at *h, const struct type_pair *pair, size_t longest, bool created)
 {
-    int64_t longest = (int64_t)(pair->flen > pair->vlen ? pair->flen : pair->vlen);
-    return longest > h->limits.value || pair->size > TYPE_HASH_PAIR_MAX ||
+    return (int64_t)longest > h->limits.value || pair->size > TYPE_HASH_PAIR_MAX ||
            (int64_t)type_hash_length(h) + created > h->limits.entries;
 }
 
@@ -59,31 +58,45 @@ tree_begin(struct type_at *h)
     const struct shm_entry_sh *old = h->entry;
     struct type_hash_walk w;
     struct type_pair pair;
+    struct type_pair_buffer buffer;
     if (!type_members_begin(h, TYPE_HASH_TREE))
         return false;
     if (!old)
         return true;
     type_hash_walk_begin(&w, h->region, old);
-    while (type_hash_walk_next(&w, &pair))
+    while (type_hash_walk_next(&w, &pair)) {
+        type_pack_decode(&pair, &buffer);
         if (type_members_set(h, pair.field, pair.flen, pair.value, pair.vlen) < 0)
             return false;
+    }
     if (shm_entry_encoding(old) == TYPE_HASH_CHAIN)
         type_hash_chain_free(h->tx, old);
     return true;
 }
 
+void
+type_hash_expect(struct type_at *h, const char *field, size_t flen, const char *value, size_t vlen)
+{
+    struct type_pair pair = {.field = field, .value = value, .flen = flen, .vlen = vlen};
+    struct type_pair_buffer buffer;
+    type_pack_encode(&pair, type_hash_pack_has_integers(h), &buffer);
+    h->expect += pair.size;
+}
+
 enum type_hash_set
 type_hash_set(struct type_at *h, const char *field, size_t flen, const char *value, size_t vlen)
 {
-    struct type_pair pair = {.field = field, .value = value, .flen = flen, .vlen = vlen, .size = type_pack_size(flen, vlen)};
+    struct type_pair pair = {.field = field, .value = value, .flen = flen, .vlen = vlen};
+    struct type_pair_buffer buffer;
     struct type_hash_spot s = {0};
-    h->expect -= pair.size < h->expect ? pair.size : h->expect;
     if (h->entry && __builtin_expect(type_hash_is_timed(h->entry), 0))
         return type_hash_timed_set(h, field, flen, value, vlen, TYPE_MEMBERS_NO_EXPIRY);
     if (h->entry && is_tree(h->entry))
         return (enum type_hash_set)type_members_set(h, field, flen, value, vlen);
+    type_pack_encode(&pair, type_hash_pack_has_integers(h), &buffer);
+    h->expect -= pair.size < h->expect ? pair.size : h->expect;
     bool found = h->entry && type_hash_pack_find(h, field, flen, &s);
-    if (needs_tree(h, &pair, !found))
+    if (needs_tree(h, &pair, flen > vlen ? flen : vlen, !found))
         return tree_begin(h) ? (enum type_hash_set)type_members_set(h, field, flen, value, vlen) : TYPE_HASH_FAILED;
     if (!type_hash_pack_put(h, &s, &pair))
         return TYPE_HASH_FAILED;
@@ -117,8 +130,7 @@ pack_each(const struct type_at *h, type_hash_fn *fn, void *arg)
         struct string_view field, value;
         if (!type_hash_pack_shows(h, &pair))
             continue;
-        type_string_view_bytes(&field, pair.field, pair.flen);
-        type_string_view_bytes(&value, pair.value, pair.vlen);
+        type_pack_view(&pair, &field, &value);
         if (!fn(arg, &field, &value))
             return false;
     }
@@ -171,8 +183,7 @@ type_hash_random(const struct type_at *h, const uint64_t random[2], struct strin
         xassert(type_hash_walk_next(&w, &pair));
     while (skip-- > 0);
     bool shown = type_hash_pack_shows(h, &pair);
-    type_string_view_bytes(field, pair.field, pair.flen);
-    type_string_view_bytes(value, pair.value, pair.vlen);
+    type_pack_view(&pair, field, value);
     return shown;
 }
 

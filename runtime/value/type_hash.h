@@ -1,12 +1,12 @@
 /* type_hash.h - hash values: a pack of pairs in order while small, a tree of field entries when large.
  *
  *   encoding  value part of the entry                          OBJECT ENCODING
- *   PACK      u32 count, then the pairs one after the other    listpack
+ *   PACK      struct hash_count_sh, then the pairs             listpack
  *   CHAIN     struct hash_chain_sh: pack blocks in order       listpack
  *   TREE      u64 offset of a struct type_root_sh block        hashtable
  *   TIMED_PACK, TIMED_SMALL, TIMED_TREE: see type_hash_timed.h listpackex, listpackex, hashtable
  *
- * A pair is field and value, each a length (one byte, or 255 and a u32) and bytes. Pairs stand in Redis's order:
+ * A pair is field and value, each a length and bytes (type_pack.h). Pairs stand in Redis's order:
  * an update keeps the place, a removal closes up, a new one goes to the end. A pack of more than TYPE_HASH_INLINE_MAX
  * bytes becomes a chain of blocks, so that a change copies little. Beyond the limits (512 pairs; field or value over 64
  * bytes) it becomes a tree, and never goes back. A tree's fields are entries of their own (SHM_TYPE_FIELD: key = field,
@@ -35,9 +35,17 @@ enum type_hash_encoding {
 #define TYPE_HASH_BLOCK 1024u      /* bytes of pairs in a chain's block, unless one pair needs more */
 #define TYPE_HASH_PAIR_MAX 8000u   /* a pair of more makes a tree, whatever the limits say */
 
+/* How the value part of a pack or a chain begins; not aligned. T. */
+struct hash_count_sh {
+    uint32_t pairs : 31;
+    /* The form of its packs (type_pack.h). Set when the hash is created, if shm_upgrade_is_final;
+     * never in a TIMED_PACK. */
+    uint32_t integers : 1;
+};
+
 /* Value part of a CHAIN; not aligned. T. */
 struct hash_chain_sh {
-    uint32_t count;      /* pairs in all blocks */
+    struct hash_count_sh count; /* of all blocks */
     uint32_t blocks;
     uint64_t head, tail; /* offsets of struct hash_block_sh */
 };
@@ -54,6 +62,8 @@ uint64_t type_hash_length(const struct type_at *h);
 bool type_hash_get(const struct type_at *h, const char *field, size_t flen, struct string_view *value);
 /* Sets a field, converting to a tree when a limit is passed. */
 enum type_hash_set type_hash_set(struct type_at *h, const char *field, size_t flen, const char *value, size_t vlen);
+/* Announces a pair that type_hash_set will add, so that the next new block has room for it. */
+void type_hash_expect(struct type_at *h, const char *field, size_t flen, const char *value, size_t vlen);
 /* Removes a field: 1, 0 if it was absent, -1 failed. An empty hash is the caller's to delete. */
 int type_hash_delete(struct type_at *h, const char *field, size_t flen);
 

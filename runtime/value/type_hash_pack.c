@@ -12,9 +12,11 @@
 #include "runtime/value/type_hash_parts.h"
 #include "runtime/value/type_hash_timed.h"
 #include "shm/shm_alloc.h"
+#include "shm/shm_upgrade.h"
 
-#define COUNT_BYTES sizeof(uint32_t)
+#define COUNT_BYTES sizeof(struct hash_count_sh)
 
+_Static_assert(COUNT_BYTES == sizeof(uint32_t), "the count of older formats");
 _Static_assert(TYPE_HASH_INLINE_MAX + COUNT_BYTES + SHM_KEY_INLINE_MAX + 64 <= SHM_BLOCK_MAX, "an inline pack fits any entry");
 _Static_assert(sizeof(struct hash_block_sh) + TYPE_HASH_PAIR_MAX <= SHM_BLOCK_MAX, "any pair fits a chain's block");
 
@@ -30,10 +32,10 @@ inline_head(unsigned encoding)
     return encoding == TYPE_HASH_TIMED_PACK ? TYPE_HASH_TIMED_HEAD : COUNT_BYTES;
 }
 
-static uint32_t
-inline_count(const struct shm_entry_sh *e)
+static struct hash_count_sh
+count_of(const struct shm_entry_sh *e)
 {
-    uint32_t count;
+    struct hash_count_sh count;
     memcpy(&count, shm_entry_value(e), sizeof count);
     return count;
 }
@@ -67,15 +69,21 @@ block_at(const struct shm_region *r, shm_off off)
 uint64_t
 type_hash_pack_length(const struct shm_entry_sh *e)
 {
-    return shm_entry_encoding(e) != TYPE_HASH_CHAIN ? inline_count(e) : chain_of(e).count;
+    return count_of(e).pairs;
+}
+
+bool
+type_hash_pack_has_integers(const struct type_at *h)
+{
+    return h->entry ? count_of(h->entry).integers : shm_upgrade_is_final(h->region);
 }
 
 /* ---- finding and walking --------------------------------------------------------------------------------------------------- */
 
 static bool
-spot_find(struct type_hash_spot *s, const char *field, size_t flen)
+spot_find(struct type_hash_spot *s, const struct type_pair *sought)
 {
-    s->at = type_pack_find(s->pairs, s->used, field, flen, &s->pair);
+    s->at = type_pack_find(s->pairs, s->used, sought, &s->pair);
     if (s->at < s->used)
         return true;
     s->pair.size = 0;
@@ -93,16 +101,19 @@ spot_block(struct type_hash_spot *s, struct hash_block_sh *b)
 bool
 type_hash_pack_find(const struct type_at *h, const char *field, size_t flen, struct type_hash_spot *s)
 {
+    struct type_pair sought = {.field = field, .flen = flen};
+    struct type_pair_buffer buffer;
+    type_pack_encode(&sought, count_of(h->entry).integers, &buffer);
     if (shm_entry_encoding(h->entry) != TYPE_HASH_CHAIN) {
         s->block = NULL;
         s->pairs = inline_pairs(h->entry);
         s->used = inline_used(h->entry);
-        return spot_find(s, field, flen);
+        return spot_find(s, &sought);
     }
     struct hash_block_sh *b = block_at(h->region, chain_of(h->entry).head);
     for (; b; b = block_at(h->region, b->next)) {
         spot_block(s, b);
-        if (spot_find(s, field, flen))
+        if (spot_find(s, &sought))
             return true;
     }
     return false;
@@ -113,7 +124,7 @@ type_hash_walk_begin(struct type_hash_walk *w, const struct shm_region *r, const
 {
     bool chain = shm_entry_encoding(e) == TYPE_HASH_CHAIN;
     *w = (struct type_hash_walk){.region = r, .pairs = chain ? NULL : inline_pairs(e), .used = chain ? 0 : inline_used(e),
-        .next = chain ? chain_of(e).head : 0};
+        .next = chain ? chain_of(e).head : 0, .integers = count_of(e).integers};
 }
 
 bool
@@ -128,7 +139,7 @@ type_hash_walk_next(struct type_hash_walk *w, struct type_pair *pair)
         w->at = 0;
         w->next = b->next;
     }
-    type_pack_read(w->pairs + w->at, pair);
+    type_pack_read(w->pairs + w->at, w->integers, pair);
     w->at += pair->size;
     return true;
 }
@@ -168,7 +179,7 @@ static bool
 run_build(struct type_at *h, struct run *run, const struct type_hash_spot *s, const struct type_pair *pair, uint32_t blocks)
 {
     uint8_t pairs[SCRATCH_BYTES];
-    xassert(s->used + (pair ? pair->size : 0) <= sizeof pairs);
+    xassert(pair && s->used + pair->size <= sizeof pairs);
     size_t used = type_pack_compose(pairs, s->pairs, s->used, s->at, s->pair.size, pair);
     size_t pieces = (used + TYPE_HASH_BLOCK - 1) / TYPE_HASH_BLOCK, aim = (used + pieces - 1) / pieces;
     size_t slack = type_entry_slack(used);
@@ -180,7 +191,7 @@ run_build(struct type_at *h, struct run *run, const struct type_hash_spot *s, co
     uint32_t count = 0;
     while (at < used) {
         struct type_pair next;
-        type_pack_read(pairs + at, &next);
+        type_pack_read(pairs + at, pair->integers, &next);
         size_t with = at - from + next.size;
         if (count && (at - from >= aim || with > TYPE_HASH_BLOCK)) {
             if (!run_add(h, run, pairs + from, at - from, count, 0))
@@ -301,7 +312,7 @@ chain_store(struct type_at *h, const struct hash_chain_sh *c)
 /* A new entry of the same encoding, in which the pairs are changed as told; `old` may be NULL. */
 static bool
 inline_rebuild(struct type_at *h, const struct shm_entry_sh *old, const struct type_hash_spot *s, const struct type_pair *pair,
-    uint32_t count)
+    struct hash_count_sh count)
 {
     unsigned encoding = old ? shm_entry_encoding(old) : TYPE_HASH_PACK;
     size_t used = s->used - s->pair.size + (pair ? pair->size : 0), room = used + h->expect, head = inline_head(encoding);
@@ -316,7 +327,7 @@ inline_rebuild(struct type_at *h, const struct shm_entry_sh *old, const struct t
 }
 
 static bool
-inline_to_chain(struct type_at *h, const struct type_hash_spot *s, const struct type_pair *pair, uint32_t count)
+inline_to_chain(struct type_at *h, const struct type_hash_spot *s, const struct type_pair *pair, struct hash_count_sh count)
 {
     struct run run = {0};
     struct hash_chain_sh c = {.count = count};
@@ -329,7 +340,7 @@ inline_to_chain(struct type_at *h, const struct type_hash_spot *s, const struct 
 
 /* Changes an inline pack: where it lies, in a larger entry, or as a chain. */
 static bool
-inline_put(struct type_at *h, const struct type_hash_spot *s, const struct type_pair *pair, uint32_t count)
+inline_put(struct type_at *h, const struct type_hash_spot *s, const struct type_pair *pair, struct hash_count_sh count)
 {
     struct shm_entry_sh *e = h->entry;
     size_t used = s->used - s->pair.size + (pair ? pair->size : 0);
@@ -352,7 +363,10 @@ inline_put(struct type_at *h, const struct type_hash_spot *s, const struct type_
 bool
 type_hash_pack_put(struct type_at *h, const struct type_hash_spot *s, const struct type_pair *pair)
 {
-    uint32_t count = (h->entry ? (uint32_t)type_hash_pack_length(h->entry) : 0) + (s->pair.size == 0);
+    struct hash_count_sh count = h->entry ? count_of(h->entry) : (struct hash_count_sh){.integers = pair->integers};
+    xassert(count.integers == pair->integers);
+    if (s->pair.size == 0)
+        count.pairs++;
     if (!h->entry || shm_entry_encoding(h->entry) != TYPE_HASH_CHAIN)
         return inline_put(h, s, pair, count);
     struct hash_chain_sh c = chain_of(h->entry);
@@ -363,10 +377,12 @@ type_hash_pack_put(struct type_at *h, const struct type_hash_spot *s, const stru
 bool
 type_hash_pack_remove(struct type_at *h, const struct type_hash_spot *s)
 {
+    struct hash_count_sh count = count_of(h->entry);
+    count.pairs--;
     if (shm_entry_encoding(h->entry) != TYPE_HASH_CHAIN)
-        return inline_put(h, s, NULL, inline_count(h->entry) - 1);
+        return inline_put(h, s, NULL, count);
     struct hash_chain_sh c = chain_of(h->entry);
-    c.count--;
+    c.count = count;
     return chain_remove(h, &c, s) && chain_store(h, &c);
 }
 
@@ -429,5 +445,5 @@ type_hash_chain_check(const struct shm_region *r, const struct shm_entry_sh *e, 
         before = at;
         at = b->next;
     }
-    return pairs == chain.count && blocks == chain.blocks && before == chain.tail ? NULL : "a hash's block chain has wrong counts or a wrong tail";
+    return pairs == chain.count.pairs && blocks == chain.blocks && before == chain.tail ? NULL : "a hash's block chain has wrong counts or a wrong tail";
 }

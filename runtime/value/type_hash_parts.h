@@ -25,11 +25,14 @@ struct type_hash_walk {
     const uint8_t *pairs;
     size_t used, at;
     shm_off next;
+    bool integers;
 };
 
 uint64_t type_hash_pack_length(const struct shm_entry_sh *e);
+/* The form in which pairs are to be encoded for this hash, which may have no entry yet. */
+bool type_hash_pack_has_integers(const struct type_at *h);
 bool type_hash_pack_find(const struct type_at *h, const char *field, size_t flen, struct type_hash_spot *s);
-/* Sets a pair at the spot; a PACK may become a CHAIN. The entry may be missing. Of a TIMED_PACK pairs go in and out with their
+/* Sets an encoded pair at the spot; a PACK may become a CHAIN. The entry may be missing. Of a TIMED_PACK pairs go in and out with their
  * expiry in front of the value (type_hash_timed.h), and the caller sees that they fit. */
 bool type_hash_pack_put(struct type_at *h, const struct type_hash_spot *s, const struct type_pair *pair);
 /* Removes the pair at the spot. */

@@ -99,14 +99,17 @@ become_tree(struct type_at *h, unsigned encoding)
     struct type_hash_walk w;
     struct type_pair pair;
     int64_t expiry_ms;
+    struct type_pair_buffer buffer;
     if (!put_root(h, encoding, type_root_new(h->tx, h->shard, 0)))
         return false;
     if (!old)
         return true;
     type_hash_walk_begin(&w, h->region, old);
-    while (next_pair(&w, type_hash_is_timed(old), &pair, &expiry_ms))
+    while (next_pair(&w, type_hash_is_timed(old), &pair, &expiry_ms)) {
+        type_pack_decode(&pair, &buffer);
         if (type_members_set_until(h, pair.field, pair.flen, pair.value, pair.vlen, expiry_ms) < 0)
             return false;
+    }
     if (shm_entry_encoding(old) == TYPE_HASH_CHAIN)
         type_hash_chain_free(h->tx, old);
     return true;
@@ -142,11 +145,14 @@ become_timed_pack(struct type_at *h)
     size_t used = 0;
     struct type_hash_walk w;
     struct type_pair pair;
+    struct type_pair_buffer buffer;
     bool fits = true;
     if (old)
         type_hash_walk_begin(&w, h->region, old);
-    while (old && fits && type_hash_walk_next(&w, &pair))
+    while (old && fits && type_hash_walk_next(&w, &pair)) {
+        type_pack_decode(&pair, &buffer);
         fits = add_raw(raw, &used, &pair, TYPE_MEMBERS_NO_EXPIRY);
+    }
     if (!fits)
         return become_tree(h, TYPE_HASH_TIMED_SMALL);
     size_t room = used + (h->expect < TYPE_HASH_TIMED_MAX - used ? h->expect : 0);
@@ -210,7 +216,7 @@ type_hash_timed_set(struct type_at *h, const char *field, size_t flen, const cha
     if (tree == TYPE_HASH_TIMED_TREE || !add_raw(raw, &size, &pair, expiry_ms) ||
         s.used - s.pair.size + size > TYPE_HASH_TIMED_MAX)
         return become_tree(h, tree) ? set_in_tree(h, &pair, expiry_ms) : TYPE_HASH_FAILED;
-    type_pack_read(raw, &raw_pair);
+    type_pack_read(raw, false, &raw_pair);
     if (!type_hash_pack_put(h, &s, &raw_pair) || !note_expiry(h, expiry_ms) ||
         (expiry_ms != before_ms && !type_hash_timed_lost(h, before_ms)))
         return TYPE_HASH_FAILED;

@@ -15,11 +15,11 @@ drawn_open(struct drawn *d, uint64_t count)
     return d->met != NULL;
 }
 
-/* What a member of a tree is known by: its bytes' or blob's place. */
+/* A member is known by the place of its bytes, its blob, or its integer (type_pack_view). */
 static uint64_t
 identity(const struct string_view *member)
 {
-    return member->region ? member->blob.root : (uint64_t)(uintptr_t)member->bytes;
+    return member->bytes ? (uint64_t)(uintptr_t)member->bytes : member->blob.root;
 }
 
 bool

@@ -46,7 +46,7 @@ expect_pairs(const struct cmd *c, struct type_at *hash)
 {
     hash->expect = 0;
     for (int i = 2; i < c->argc; i += 2)
-        hash->expect += type_pack_size(cmd_arg_len(c, i), cmd_arg_len(c, i + 1));
+        type_hash_expect(hash, cmd_arg(c, i), cmd_arg_len(c, i), cmd_arg(c, i + 1), cmd_arg_len(c, i + 1));
 }
 
 static void

@@ -5,6 +5,7 @@
 
 #define HP HS "; HPEXPIRE k 5000 FIELDS 2 f0 f1"
 #define HTT HT "; HPEXPIRE k 5000 FIELDS 2 f0 f1"
+#define HI "HSET k 1 127 2 -70000"
 
 const struct crash_case crash_cases_hash[] = {
     ONE(NULL, "HSET k f0 v0"),
@@ -28,6 +29,12 @@ const struct crash_case crash_cases_hash[] = {
     ONE(HT, "HDEL k @names:f:100:400"),
     ONE(HT, "HDEL k @names:f:0:2000"),
     ONE(HS, "HINCRBY k n 5"),
+    ONE(HI, "HINCRBY k 1 1"),
+    ONE(HI, "HINCRBYFLOAT k 2 0.5"),
+    ONE(HI, "HPEXPIRE k 5000 FIELDS 1 2"),
+    ONE(HI, "HDEL k 1"),
+    ONE(HI, "HSET k 3 @bytes:x:100"),
+    ONE(HI, "HSET k @pairs:1:0:200"),
     ONE(HT ";HSET k n 5", "HINCRBY k n 5"),
     ONE(HC ";HSET k n 1.5", "HINCRBYFLOAT k n 0.25"),
     ONE(HT, "HINCRBYFLOAT k n 0.25"),
