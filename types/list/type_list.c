@@ -49,6 +49,7 @@ type_list_walk_begin(struct type_list_walk *w, const struct type_at *v, uint64_t
 {
     w->list = v;
     w->back = back;
+    w->stride = 0;
     if (!is_pack(v)) {
         type_list_seq_walk_begin(w, index);
         return;
@@ -64,9 +65,9 @@ type_list_walk_next(struct type_list_walk *w)
     if (w->at == w->end && (is_pack(w->list) || !type_list_seq_walk_on(w)))
         return NULL;
     if (w->back)
-        return w->at -= type_elements_size_before(w->at);
+        return w->at -= w->stride ? w->stride : type_elements_size_before(w->at);
     const uint8_t *p = w->at;
-    w->at += type_elements_size(p);
+    w->at += w->stride ? w->stride : type_elements_size(p);
     return p;
 }
 
@@ -115,13 +116,13 @@ type_list_cut(struct type_at *v, uint64_t index, uint64_t n)
 
 size_t
 type_list_without(const struct shm_region *r, uint8_t *to, const uint8_t *run, size_t used,
-    size_t at, uint64_t n, const struct type_element *e, uint32_t *count)
+    size_t stride, size_t at, uint64_t n, const struct type_element *e, uint32_t *count)
 {
     size_t size = at, from = at;
     xassert(to && run); /* there are elements to leave out */
     memcpy(to, run, at);
     for (; n > 0; n--) {
-        size_t element = type_elements_size(run + at);
+        size_t element = stride ? stride : type_elements_size(run + at);
         if (type_elements_equal(r, run + at, e)) {
             memcpy(to + size, run + from, at - from);
             size += at - from;
@@ -142,7 +143,7 @@ type_list_remove(struct type_at *v, const struct type_element *e, uint64_t from,
         return type_list_seq_remove(v, e, from, to);
     struct pack p = pack_of(v);
     size_t at = type_elements_seek(p.run, p.used, p.count, from), used;
-    used = type_list_without(v->region, without, p.run, p.used, at, to - from, e, &p.count);
+    used = type_list_without(v->region, without, p.run, p.used, 0, at, to - from, e, &p.count);
     char *value = shm_entry_value(v->entry);
     if (!shm_tx_note_value(v->tx, value, COUNT_BYTES + p.used) ||
         !type_entry_set_shape(v->tx, v->entry, TYPE_LIST_PACK, COUNT_BYTES + used))

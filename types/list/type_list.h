@@ -22,7 +22,7 @@
 enum type_list_encoding { TYPE_LIST_PACK = 1, TYPE_LIST_SEQ = 2 };
 
 #define TYPE_LIST_LEAF 1u          /* the kind of its leaves (shm_seq_set_leaf_ops) */
-#define TYPE_LIST_LEAF_BYTES 2048u /* of a leaf's block, unless one element needs more */
+#define TYPE_LIST_LEAF_BYTES 2048u /* of a leaf's block, unless its elements are long */
 
 uint64_t type_list_length(const struct type_at *v);
 
@@ -31,12 +31,13 @@ uint64_t type_list_length(const struct type_at *v);
 struct type_list_walk {
     const struct type_at *list;
     const uint8_t *at, *end; /* of what is left of this run */
+    size_t stride;           /* bytes of each element there; 0: they tell their own sizes */
     bool back;
     struct shm_path path;
 };
 void type_list_walk_begin(
     struct type_list_walk *w, const struct type_at *v, uint64_t index, bool back);
-/* The next element; NULL: there is none. */
+/* The next element, which may lack its trailing size; NULL: there is none. */
 const uint8_t *type_list_walk_next(struct type_list_walk *w);
 
 /* Puts a string in front of the element at `index`; at the end if that is the length. */

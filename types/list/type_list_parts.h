@@ -21,8 +21,8 @@ bool type_list_seq_remove(
 void type_list_seq_save(const struct type_at *v, uint64_t *place, struct buf *raw);
 
 /* Copies a run without those of its n elements from offset `at` on that equal e; returns the new size. *count: how many
- * elements are left of all. */
+ * elements are left of all. stride: as in type_list_leaf.h. */
 size_t type_list_without(const struct shm_region *r, uint8_t *to, const uint8_t *run, size_t used,
-    size_t at, uint64_t n, const struct type_element *e, uint32_t *count);
+    size_t stride, size_t at, uint64_t n, const struct type_element *e, uint32_t *count);
 
 #endif

@@ -1,10 +1,8 @@
-/* type_list_seq.c - large lists: packs in the leaves of a sequence (shm/shm_seq.h).
+/* type_list_seq.c - large lists: packs in the leaves of a sequence (shm/shm_seq.h, type_list_leaf.h).
  *
  * A leaf has room in front of its elements and behind them: what comes and goes at the ends moves nothing, and a change in
  * the middle moves the shorter side. What does not fit is dealt out to fresh leaves, which need no notes. At the list's ends
  * the new element begins a leaf of its own, so what is pushed fills leaves to the brim.
- *
- *   | head | free .. from | elements | to .. free |
  *
  * Strings of more than TYPE_ELEMENT_MAX bytes are blobs that never change; leaves that were copied for a snapshot name the
  * same ones, so whoever removes an element releases its blob to the sequence, not to the allocator.
@@ -12,43 +10,29 @@
  * Process: workers, loaders. Locks: the shard's. Crash: class T; bytes outside from .. to need no note, those given up do.
  * Fails: tx->want.
  */
+#include "lib/base/apart.h"
 #include "shm/shm_blob.h"
 #include "shm/shm_crash.h"
+#include "shm/shm_upgrade.h"
+#include "types/list/type_list_leaf.h"
 #include "types/list/type_list_parts.h"
 #include "runtime/value/type_root.h"
+#include "runtime/value/type_run.h"
 #include "runtime/value/type_save.h"
 
-struct leaf_sh {
-    struct shm_leaf_sh head;
-    uint16_t from, to; /* where the elements lie in `bytes` */
-    uint16_t room;     /* of `bytes` */
-    uint16_t unused;
-    uint8_t bytes[];
-};
-
-#define HEAD sizeof(struct leaf_sh)
-#define FULL (TYPE_LIST_LEAF_BYTES - HEAD) /* bytes of elements, unless there is but one */
+#define HEAD sizeof(struct list_leaf_sh)
+#define FULL TYPE_LIST_LEAF_ROOM
 #define ELEMENT_BYTES_MAX (TYPE_ELEMENT_MAX + 16u)
+#define RUN_MAX (TYPE_LIST_LEAF_PLAIN_MAX + ELEMENT_BYTES_MAX)
 #define PIECES_MAX SHM_SEQ_NEW_MAX
 
 _Static_assert(HEAD + ELEMENT_BYTES_MAX <= SHM_BLOCK_MAX, "any element fits a leaf");
+_Static_assert(RUN_MAX <= 2 * TYPE_LIST_LEAF_ROOM_MAX, "any run can be cut in halves");
 
-static struct leaf_sh *
+static struct list_leaf_sh *
 leaf_of(const struct shm_path *p)
 {
-    return (struct leaf_sh *)(void *)p->leaf;
-}
-
-static uint8_t *
-run_of(const struct leaf_sh *f)
-{
-    return (uint8_t *)(uintptr_t)f->bytes + f->from;
-}
-
-static size_t
-used_of(const struct leaf_sh *f)
-{
-    return (size_t)(f->to - f->from);
+    return (struct list_leaf_sh *)(void *)p->leaf;
 }
 
 static struct shm_seq
@@ -73,9 +57,10 @@ type_list_seq_length(const struct type_at *v)
 static void
 walk_leaf(struct type_list_walk *w)
 {
-    const struct leaf_sh *f = leaf_of(&w->path);
-    w->at = w->back ? f->bytes + f->to : run_of(f);
-    w->end = w->back ? run_of(f) : f->bytes + f->to;
+    const struct list_leaf_sh *f = leaf_of(&w->path);
+    w->stride = f->stride;
+    w->at = w->back ? f->bytes + f->to : type_list_leaf_run(f);
+    w->end = w->back ? type_list_leaf_run(f) : f->bytes + f->to;
 }
 
 void
@@ -83,9 +68,9 @@ type_list_seq_walk_begin(struct type_list_walk *w, uint64_t index)
 {
     struct shm_seq s = seq_of(w->list);
     unsigned i = shm_seq_at(&s, index, &w->path);
-    const struct leaf_sh *f = leaf_of(&w->path);
+    const struct list_leaf_sh *f = leaf_of(&w->path);
     walk_leaf(w);
-    w->at = run_of(f) + type_elements_seek(run_of(f), used_of(f), f->head.count, i + w->back);
+    w->at = type_list_leaf_run(f) + type_list_leaf_seek(f, i + w->back);
 }
 
 bool
@@ -105,11 +90,11 @@ type_list_seq_save(const struct type_at *v, uint64_t *place, struct buf *raw)
     struct shm_path p;
     struct string_view view;
     shm_seq_at(&s, *place, &p);
-    const struct leaf_sh *f = leaf_of(&p);
+    const struct list_leaf_sh *f = leaf_of(&p);
     if (*place == 0)
         type_save_length(raw, s.sh->count);
-    for (size_t at = f->from; at < f->to; at += type_elements_size(f->bytes + at)) {
-        type_elements_view(&view, v->region, f->bytes + at);
+    for (size_t at = 0; at < type_list_leaf_used(f); at += type_list_leaf_step(f, at)) {
+        type_elements_view(&view, v->region, type_list_leaf_run(f) + at);
         type_save_view(raw, &view);
     }
     *place += f->head.count;
@@ -119,61 +104,38 @@ type_list_seq_save(const struct type_at *v, uint64_t *place, struct buf *raw)
 
 /* ---- leaves anew --------------------------------------------------------------------------------------- */
 
-/* A fresh leaf with this run, of so many elements. `front`: what is expected comes in front. NULL: tx->want. */
-static struct leaf_sh *
-leaf_new(const struct shm_seq *s, const uint8_t *run, size_t used, unsigned count, bool refers,
-    bool front)
-{
-    static const size_t sizes[] = {
-        TYPE_LIST_LEAF_BYTES / 8, TYPE_LIST_LEAF_BYTES * 3 / 4, TYPE_LIST_LEAF_BYTES};
-    size_t bytes = HEAD + used;
-    for (unsigned i = 0; i < 3; i++) {
-        if (bytes <= sizes[i]) {
-            bytes = sizes[i];
-            break;
-        }
-    }
-    struct leaf_sh *f = (void *)shm_seq_leaf_new(s, bytes, TYPE_LIST_LEAF);
-    if (!f)
-        return NULL;
-    f->room = (uint16_t)(bytes - HEAD);
-    f->from = front ? (uint16_t)(f->room - used) : 0;
-    f->to = (uint16_t)(f->from + used);
-    f->unused = 0;
-    f->head.count = (uint16_t)count;
-    f->head.refers = refers;
-    memcpy(run_of(f), run, used);
-    return f;
-}
-
-/* How much of a run goes into one leaf: at least one element, at most FULL bytes, and none behind the one that comes to
+/* How much of a run goes into one leaf: at least one element, at most `most` bytes, and none behind the one that comes to
  * `aim`. */
 static size_t
-next_piece(const uint8_t *run, size_t used, size_t aim, unsigned *count)
+next_piece(const uint8_t *run, size_t used, size_t aim, size_t most, unsigned *count)
 {
     size_t at = 0;
     for (*count = 0; at < used && at < aim; ++*count) {
         size_t with = at + type_elements_size(run + at);
-        if (*count && with > FULL)
+        if (*count && with > most)
             break;
         at = with;
     }
     return at;
 }
 
-/* Puts a run in fresh leaves in the place of `gone` ones from the path's on. What was one leaf and a new element needs no more
+/* Puts a plain run in fresh leaves in the place of `gone` ones from the path's on. What was one leaf and a new element needs no more
  * than PIECES_MAX: halves, where an element may stand alone in the middle; a longer run has one of more than FULL. */
 static bool
 deal(const struct shm_seq *s, struct shm_path *p, unsigned gone, const uint8_t *run, size_t used,
-    bool refers, bool front)
+    size_t elements, bool refers)
 {
     struct shm_seq_new new[PIECES_MAX];
-    size_t aim = used > FULL && used <= 2 * FULL ? (used + 1) / 2 : FULL;
+    const size_t limit = type_list_leaf_limit(s->region, used, elements);
+    const size_t most = used > 2 * limit && shm_upgrade_is_final(s->region)
+        ? TYPE_LIST_LEAF_ROOM_MAX
+        : limit;
+    const size_t aim = used > limit && used <= 2 * most ? (used + 1) / 2 : most;
     unsigned n = 0, count;
     for (size_t at = 0, piece; at < used; at += piece) {
         xassert(n < PIECES_MAX);
-        piece = next_piece(run + at, used - at, aim, &count);
-        struct leaf_sh *f = leaf_new(s, run + at, piece, count, refers, front);
+        piece = next_piece(run + at, used - at, aim, most, &count);
+        struct list_leaf_sh *f = type_list_leaf_pack(s, run + at, piece, count, refers);
         if (!f)
             return false;
         new[n++] = (struct shm_seq_new){&f->head, NULL};
@@ -193,9 +155,8 @@ type_list_seq_begin(struct type_at *v)
         return true;
     struct shm_seq s = seq_of(v);
     struct shm_path p;
-    const uint8_t *run = (const uint8_t *)shm_entry_value(old) +
-        sizeof(uint32_t); /* stays until the commit */
-    return deal(&s, &p, 0, run, shm_entry_vlen(old) - sizeof(uint32_t), false, false);
+    /* The old entry stays until the commit. */
+    return deal(&s, &p, 0, type_run_bytes(old), type_run_used(old), type_run_count(old), false);
 }
 
 /* ---- changing a leaf ------------------------------------------------------------------------------------- */
@@ -203,13 +164,17 @@ type_list_seq_begin(struct type_at *v)
 /* Replaces `old` bytes at offset `at` of the run by `new` ones, which the caller writes: *to. The shorter side moves, if there
  * is room on it. False: tx->want, or no room anywhere (then nothing was changed, and *to is NULL). */
 static bool
-make_gap(
-    const struct shm_seq *s, struct leaf_sh *f, size_t at, size_t old, size_t new, uint8_t **to)
+make_gap(const struct shm_seq *s, struct list_leaf_sh *f, size_t at, size_t old, size_t new,
+    uint8_t **to)
 {
-    size_t behind = used_of(f) - at - old, more = new > old ? new - old : 0,
+    size_t behind = type_list_leaf_used(f) - at - old, more = new > old ? new - old : 0,
            less = old > new ? old - new : 0;
     bool front = f->from >= more && (at < behind || (size_t)(f->room - f->to) < more);
-    uint8_t *run = run_of(f);
+    uint8_t *run = type_list_leaf_run(f);
+    if (old == new) {
+        *to = run + at;
+        return shm_tx_note(s->tx, f, HEAD) && shm_tx_note(s->tx, *to, old);
+    }
     *to = NULL;
     if (!front && (size_t)(f->room - f->to) < more)
         return false;
@@ -224,7 +189,7 @@ make_gap(
         f->to = (uint16_t)(f->to + more - less);
     }
     SHM_POINT();
-    *to = run_of(f) + at;
+    *to = type_list_leaf_run(f) + at;
     return true;
 }
 
@@ -235,33 +200,104 @@ is_end(const struct shm_seq *s, const struct shm_path *p, bool last)
     return !(last ? shm_seq_next : shm_seq_prev)(s, &beside);
 }
 
-/* There is no room in the leaf: makes a change with fresh ones. */
+/* Begins a leaf with e at an end of the list. It is uniform if its neighbour suggests that. */
 static bool
+add_leaf(const struct shm_seq *s, struct shm_path *p, const struct type_element *e,
+    enum list_growth growth)
+{
+    const struct list_leaf_sh *f = leaf_of(p);
+    const bool alike = type_list_leaf_used(f) == f->head.count * type_list_leaf_size_of(f, e);
+    const size_t stride = alike ? type_list_leaf_stride(s->region, e) : 0;
+    const struct list_leaf_plan plan = {.used = stride ? stride : e->size,
+        .count = 1,
+        .stride = stride,
+        .refers = type_element_is_long(e),
+        .growth = growth};
+    struct list_leaf_sh *g = type_list_leaf_new(s, plan);
+    if (!g)
+        return false;
+    type_list_leaf_write(g, type_list_leaf_run(g), e);
+    const struct shm_seq_new order[] = {{&g->head, NULL}, {p->leaf, NULL}, {&g->head, NULL}};
+    return shm_seq_splice(s, p, 1, order + (growth == LIST_GROWS_AT_TAIL), 2);
+}
+
+/* Puts a fresh leaf in the place of the path's. */
+static bool
+replace_leaf(const struct shm_seq *s, struct shm_path *p, struct list_leaf_sh *f)
+{
+    return shm_seq_splice(s, p, 1, &(struct shm_seq_new){&f->head, NULL}, 1);
+}
+
+/* Writes the leaf's elements as a plain run, with e in the place of `old` bytes at `at`; returns its size. */
+static size_t
+compose_plain(
+    uint8_t *to, const struct list_leaf_sh *f, size_t at, size_t old, const struct type_element *e)
+{
+    uint8_t *end = type_element_write(type_list_leaf_unpack(f, 0, at, to), e);
+    return (size_t)(type_list_leaf_unpack(f, at + old, type_list_leaf_used(f), end) - to);
+}
+
+/* What the path's leaf would be after an edit. */
+static struct list_leaf_plan
+plan_edit(const struct shm_seq *s, const struct shm_path *p, size_t at, size_t old,
+    const struct type_element *e)
+{
+    const struct list_leaf_sh *f = leaf_of(p);
+    const size_t size = type_list_leaf_size_of(f, e), count = f->head.count + (old == 0);
+    struct list_leaf_plan plan = {.used = size ? type_list_leaf_used(f) - old + size
+                                               : (count - 1) * (f->stride + 1u) + e->size,
+        .count = count,
+        .stride = size ? f->stride : 0,
+        .refers = f->head.refers || type_element_is_long(e),
+        .growth = LIST_GROWS_INSIDE};
+    if (!old && at == type_list_leaf_used(f) && is_end(s, p, true))
+        plan.growth = LIST_GROWS_AT_TAIL;
+    else if (!old && at == 0 && is_end(s, p, false))
+        plan.growth = LIST_GROWS_AT_HEAD;
+    return plan;
+}
+
+/* The leaf has no room, or the wrong form: makes a change with fresh ones. */
+static APART bool
 edit_anew(const struct shm_seq *s, struct shm_path *p, size_t at, size_t old,
     const struct type_element *e)
 {
-    uint8_t all[FULL + 2 * ELEMENT_BYTES_MAX];
-    const struct leaf_sh *f = leaf_of(p);
-    bool refers = f->head.refers | type_element_is_long(e),
-         full = f->room >= FULL || used_of(f) + e->size > FULL;
-    bool last = !old && at == used_of(f), first = !old && at == 0;
-    if (full && ((last && is_end(s, p, true)) || (first && is_end(s, p, false)))) {
-        type_element_write(all, e);
-        struct leaf_sh *g = leaf_new(s, all, e->size, 1, type_element_is_long(e), !last);
-        const struct shm_seq_new one = {g ? &g->head : NULL, NULL}, same = {p->leaf, NULL};
-        return g &&
-            shm_seq_splice(s, p, 1,
-                last ? (struct shm_seq_new[]){same, one} : (struct shm_seq_new[]){one, same}, 2);
+    uint8_t all[RUN_MAX];
+    const struct list_leaf_sh *f = leaf_of(p);
+    const struct list_leaf_plan plan = plan_edit(s, p, at, old, e);
+    const size_t limit = type_list_leaf_limit(s->region, plan.used, plan.count);
+    /* A queue's last leaf is not copied for each element that has left it. */
+    const bool spent = f->room == limit && plan.stride == f->stride;
+    if (plan.growth != LIST_GROWS_INSIDE && (spent || plan.used > limit))
+        return add_leaf(s, p, e, plan.growth);
+    xassert(plan.used + (plan.stride ? plan.count : 0) <= sizeof all);
+    if (plan.used > limit)
+        return deal(s, p, 1, all, compose_plain(all, f, at, old, e), plan.count, plan.refers);
+    struct list_leaf_sh *g = type_list_leaf_new(s, plan);
+    if (!g)
+        return false;
+    uint8_t *to = type_list_leaf_run(g);
+    if (g->stride) {
+        memcpy(to, type_list_leaf_run(f), at);
+        type_list_leaf_write(g, to + at, e);
+        memcpy(to + at + g->stride, type_list_leaf_run(f) + at + old,
+            type_list_leaf_used(f) - at - old);
+    } else {
+        compose_plain(to, f, at, old, e);
     }
-    size_t used = type_elements_compose(all, run_of(f), used_of(f), at, old, e, 1);
-    return deal(s, p, 1, all, used, refers, first);
+    return replace_leaf(s, p, g);
 }
 
-/* May the leaf have so many bytes of elements? A block of more than FULL is for one long element alone. */
+/* May `new` bytes take the place of `old` ones in this block? A large one is not kept for little. */
 static bool
-has_room(const struct leaf_sh *f, size_t used, unsigned count)
+has_room(const struct shm_seq *s, const struct list_leaf_sh *f, size_t old, size_t new)
 {
-    return used <= f->room && (used > FULL ? count == 1 : f->room <= FULL);
+    const size_t used = type_list_leaf_used(f) - old + new;
+    if (used > f->room || f->room <= FULL)
+        return used <= f->room;
+    if (old)
+        return new >= old || used > FULL;
+    return f->head.count < TYPE_LIST_LEAF_WIDE_COUNT && shm_upgrade_is_final(s->region);
 }
 
 static bool
@@ -269,15 +305,16 @@ edit(const struct shm_seq *s, struct shm_path *p, size_t at, size_t old,
     const struct type_element *e)
 {
     uint8_t *to;
-    struct leaf_sh *f = leaf_of(p);
-    if (!has_room(f, used_of(f) - old + e->size, f->head.count + (old == 0)))
+    struct list_leaf_sh *f = leaf_of(p);
+    const size_t size = type_list_leaf_size_of(f, e);
+    if (size == 0 || !has_room(s, f, old, size))
         return edit_anew(s, p, at, old, e);
     if (!shm_seq_own(s, p))
         return false;
     f = leaf_of(p);
-    if (!make_gap(s, f, at, old, e->size, &to))
+    if (!make_gap(s, f, at, old, size, &to))
         return s->tx->want == SHM_WANT_NOTHING && edit_anew(s, p, at, old, e);
-    type_element_write(to, e);
+    type_list_leaf_write(f, to, e);
     f->head.count += !old;
     f->head.refers |= type_element_is_long(e);
     SHM_POINT();
@@ -301,14 +338,13 @@ type_list_seq_edit(struct type_at *v, uint64_t index, unsigned old, struct type_
         return false;
     if (s.sh->count == 0) {
         type_element_write(first, e);
-        return deal(&s, &p, 0, first, e->size, type_element_is_long(e), index == 0);
+        return deal(&s, &p, 0, first, e->size, 1, type_element_is_long(e));
     }
     bool end = index == s.sh->count;
     unsigned i = shm_seq_at(&s, index - end, &p) + end;
-    const struct leaf_sh *f = leaf_of(&p);
-    size_t at = type_elements_seek(run_of(f), used_of(f), f->head.count, i),
-           gone = old ? type_elements_size(run_of(f) + at) : 0;
-    return (!old || release(&s, run_of(f) + at)) && edit(&s, &p, at, gone, e);
+    const struct list_leaf_sh *f = leaf_of(&p);
+    size_t at = type_list_leaf_seek(f, i), gone = old ? type_list_leaf_step(f, at) : 0;
+    return (!old || release(&s, type_list_leaf_run(f) + at)) && edit(&s, &p, at, gone, e);
 }
 
 /* ---- removing ------------------------------------------------------------------------------------------------ */
@@ -317,16 +353,16 @@ type_list_seq_edit(struct type_at *v, uint64_t index, unsigned old, struct type_
 static bool
 join(const struct shm_seq *s, struct shm_path *p)
 {
-    uint8_t all[FULL];
-    if (used_of(leaf_of(p)) >= FULL / 4 || is_end(s, p, true) || is_end(s, p, false))
+    uint8_t all[2 * FULL]; /* unpacking doubles a run at most */
+    if (type_list_leaf_used(leaf_of(p)) >= FULL / 4 || is_end(s, p, true) || is_end(s, p, false))
         return true;
-    const struct leaf_sh *right = (const void *)shm_seq_pair(s, p), *left = leaf_of(p);
-    if (!right || used_of(left) + used_of(right) > FULL * 3 / 4)
+    const struct list_leaf_sh *right = (const void *)shm_seq_pair(s, p), *left = leaf_of(p);
+    if (!right || type_list_leaf_used(left) + type_list_leaf_used(right) > FULL * 3 / 4)
         return true;
-    size_t used = used_of(left);
-    memcpy(all, run_of(left), used);
-    memcpy(all + used, run_of(right), used_of(right));
-    return deal(s, p, 2, all, used + used_of(right), left->head.refers | right->head.refers, false);
+    uint8_t *end = type_list_leaf_unpack(left, 0, type_list_leaf_used(left), all);
+    end = type_list_leaf_unpack(right, 0, type_list_leaf_used(right), end);
+    return deal(s, p, 2, all, (size_t)(end - all), (size_t)left->head.count + right->head.count,
+        left->head.refers | right->head.refers);
 }
 
 /* Removes n elements of the path's leaf from the i-th on; it has more. */
@@ -334,12 +370,12 @@ static bool
 cut_leaf(const struct shm_seq *s, struct shm_path *p, unsigned i, unsigned n)
 {
     uint8_t *to;
-    const struct leaf_sh *f = leaf_of(p);
-    size_t at = type_elements_seek(run_of(f), used_of(f), f->head.count, i), end = at;
+    const struct list_leaf_sh *f = leaf_of(p);
+    size_t at = type_list_leaf_seek(f, i), end = at;
     for (unsigned k = 0; k < n; k++) {
-        if (!release(s, run_of(f) + end))
+        if (!release(s, type_list_leaf_run(f) + end))
             return false;
-        end += type_elements_size(run_of(f) + end);
+        end += type_list_leaf_step(f, end);
     }
     if (!shm_seq_own(s, p) || !make_gap(s, leaf_of(p), at, end - at, 0, &to))
         return false;
@@ -369,16 +405,16 @@ type_list_seq_cut(struct type_at *v, uint64_t index, uint64_t n)
 
 /* Releases the blobs of n elements from offset `at` on that equal e. */
 static bool
-release_equal(const struct shm_seq *s, const struct leaf_sh *f, size_t at, uint64_t n,
+release_equal(const struct shm_seq *s, const struct list_leaf_sh *f, size_t at, uint64_t n,
     const struct type_element *e)
 {
     if (!type_element_is_long(e))
         return true;
     for (; n > 0; n--) {
-        const uint8_t *element = run_of(f) + at;
+        const uint8_t *element = type_list_leaf_run(f) + at;
         if (type_elements_equal(s->region, element, e) && !release(s, element))
             return false;
-        at += type_elements_size(element);
+        at += type_list_leaf_step(f, at);
     }
     return true;
 }
@@ -389,19 +425,25 @@ static bool
 remove_in_leaf(const struct shm_seq *s, struct shm_path *p, const struct type_element *e,
     unsigned i, unsigned n)
 {
-    uint8_t without[FULL > ELEMENT_BYTES_MAX ? FULL : ELEMENT_BYTES_MAX];
-    const struct leaf_sh *old = leaf_of(p);
+    uint8_t without[TYPE_LIST_LEAF_ROOM_MAX];
+    const struct list_leaf_sh *old = leaf_of(p);
     uint32_t count = old->head.count;
-    size_t at = type_elements_seek(run_of(old), used_of(old), count, i);
-    size_t used = type_list_without(
-        s->region, without, run_of(old), used_of(old), at, n, e, &count);
+    size_t at = type_list_leaf_seek(old, i);
+    size_t used = type_list_without(s->region, without, type_list_leaf_run(old),
+        type_list_leaf_used(old), old->stride, at, n, e, &count);
     if (count == old->head.count)
         return true;
     if (!release_equal(s, old, at, n, e))
         return false;
     if (count == 0)
         return shm_seq_splice(s, p, 1, NULL, 0);
-    return deal(s, p, 1, without, used, old->head.refers, false);
+    const struct list_leaf_plan plan = {
+        .used = used, .count = count, .stride = old->stride, .refers = old->head.refers};
+    struct list_leaf_sh *f = type_list_leaf_new(s, plan);
+    if (!f)
+        return false;
+    memcpy(type_list_leaf_run(f), without, used);
+    return replace_leaf(s, p, f);
 }
 
 bool
@@ -420,57 +462,4 @@ type_list_seq_remove(struct type_at *v, const struct type_element *e, uint64_t f
         from += n - (all - s.sh->count);
     }
     return true;
-}
-
-/* ---- what leaves refer to ---------------------------------------------------------------------------------------- */
-
-static bool
-free_blobs(struct shm_tx *tx, unsigned shard, const struct shm_leaf_sh *leaf)
-{
-    const struct leaf_sh *f = (const void *)leaf;
-    struct type_element_blob_sh b;
-    for (const uint8_t *p = run_of(f), *end = f->bytes + f->to; p < end; p += type_elements_size(p))
-        if (type_elements_blob(p, &b) && !shm_blob_free(tx, shard, &b.blob))
-            return false;
-    return true;
-}
-
-static void
-each_blob(struct shm_leaf_sh *leaf, shm_leaf_blob_fn *fn, void *arg)
-{
-    struct leaf_sh *f = (void *)leaf;
-    for (uint8_t *p = f->bytes + f->from; p < f->bytes + f->to; p += type_elements_size(p))
-        if (p[0] == TYPE_ELEMENT_BLOB)
-            fn(arg, p + 1);
-}
-
-static const char *
-check_leaf(const struct shm_region *r, const struct shm_leaf_sh *leaf, size_t room, shm_ref_fn *fn,
-    void *arg)
-{
-    const struct leaf_sh *f = (const void *)leaf;
-    struct type_element_blob_sh b;
-    unsigned count = 0;
-    (void)r;
-    if (f->from > f->to || f->to > f->room || HEAD + f->room > room ||
-        (f->room > FULL && leaf->count != 1))
-        return "a leaf of a list has invalid bounds";
-    for (size_t at = f->from, n; at < f->to; at += n, count++) {
-        if (!(n = type_elements_check(f->bytes + at, f->to - at)))
-            return "an element of a list is damaged";
-        if (!type_elements_blob(f->bytes + at, &b))
-            continue;
-        if (!f->head.refers || b.blob.len <= TYPE_ELEMENT_MAX || b.blob.len > SHM_BLOB_MAX)
-            return "a long element of a list is damaged";
-        fn(arg, SHM_REF_BLOB, b.blob.root, &b.blob);
-    }
-    return count == leaf->count ? NULL : "a leaf of a list has a wrong element count";
-}
-
-void
-type_list_init(void)
-{
-    static const struct shm_leaf_ops ops = {
-        .free = free_blobs, .check = check_leaf, .blobs = each_blob};
-    shm_seq_set_leaf_ops(TYPE_LIST_LEAF, &ops);
 }

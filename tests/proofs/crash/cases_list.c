@@ -8,6 +8,9 @@
 #define LF "RPUSH k @names:f:0:683"
 #define LT "RPUSH k @names:f:0:3000"
 #define LB "RPUSH k a @bytes:x:9000 b @bytes:x:7000 @bytes:x:9000 c"
+/* Uniform leaves; a wide one. */
+#define LU "RPUSH k @names:f:1000:2500"
+#define LW "RPUSH k @bytes:a:900 @bytes:b:900 @bytes:c:900 @bytes:d:900 @bytes:e:900"
 
 const struct crash_case crash_cases_list[] = {
     ONE(NULL, "RPUSH k a b"),
@@ -50,6 +53,12 @@ const struct crash_case crash_cases_list[] = {
     KEYS(LS, "BLMOVEM k l LEFT RIGHT 0 EXACTLY 3 OBO", "k l"),
     KEYS(LS, "BRPOPLPUSH k l 0", "k l"),
     KEYS(LS, "BLMPOP 0 2 l k LEFT", "k l"),
+    ONE(LU, "RPUSH k f0000 longer"),
+    ONE(LU, "LSET k 700 f0000"),
+    ONE(LU, "LSET k 700 x"),
+    ONE(LU, "LINSERT k AFTER f1700 f0000"),
+    ONE(LU, "LREM k 0 f1700"),
+    ONE(LW, "LSET k 2 @bytes:x:7000"),
     ONE(LT, "DEL k"),
     ONE(LB, "UNLINK k"),
     KEYS(LT, "RENAME k l", "k l"),

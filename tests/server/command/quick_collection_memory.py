@@ -17,6 +17,7 @@ SHAPES = {
     "set of numbers": ("SADD", lambda i: [1000000 - i], 4, range(50, 300, 30)),
     "sorted set": ("ZADD", lambda i: [i, "member:%03d" % i], 14, range(20, 128, 15)),
     "hash": ("HSET", lambda i: ["field:%03d" % i, "value:%06d" % i], 23, range(20, 128, 15)),
+    "hash of numbers": ("HSET", lambda i: [1000000 + i, -1000000 - i], 8, range(50, 500, 90)),
 }
 
 
@@ -46,18 +47,51 @@ def largest_pairs(c):
         assert c.command("HVALS", last) == list(pairs.values())
 
 
-def large_set(server, c):
-    """Short members take 24 bytes and their share of the index, also in a copy and after a load."""
-    members = [b"member:%d" % i for i in range(32000)]
+def integers_in_hashes(c):
+    """Integers, and strings that resemble them or their binary form, survive each conversion."""
+    words = [b"%d" % (sign * 2**bits + d) for bits in (0, 7, 8, 15, 23, 31, 39, 47, 55, 63)
+             for sign in (1, -1) for d in (-1, 0)]
+    words += [b"", b"-", b"-0", b"01", b"+1", b"1 ", b"\0", b"\1", b"\x7f", b"\xff", b"\x81\1"]
+    long_words = [b"x" * n for n in (127, 128, 254, 255)]
+    assert c.command("CONFIG", "SET", "hash-max-listpack-value", 255) == "OK"
+    for fields in (words[30:], words + long_words, words + [b"%d" % i for i in range(300, 700)]):
+        values = fields[::-1]
+        for change in (["HLEN", "h"], ["HEXPIRE", "h", 9999, "FIELDS", 1, fields[0]],
+                       ["HSET", "h", "tree", "x" * 256]):
+            c.command("DEL", "h")
+            c.command("HSET", "h", *(word for pair in zip(fields, values) for word in pair))
+            assert c.command("HKEYS", "h") == fields and c.command("HVALS", "h") == values
+            drawn = c.command("HRANDFIELD", "h", len(fields) // 3)
+            assert len(set(drawn) & set(fields)) == len(fields) // 3, drawn
+            assert c.command(*change) in (len(fields), [1], 1)
+            assert c.command("RESTORE", "h", 0, c.command("DUMP", "h"), "REPLACE") == "OK"
+            assert c.command("HMGET", "h", *fields) == values
+            assert c.command("HDEL", "h", *fields) == len(fields)
+
+
+def large_lists(c):
+    """Leaves are filled well, whatever the length of their elements."""
+    for length, count, most in ((8, 9000, 9.5), (100, 2000, 105), (700, 400, 760), (1100, 99, 1200)):
+        for push in ("LPUSH", "RPUSH"):
+            assert c.command(push, "list", *["x" * length] * count) == count
+            usage = c.command("MEMORY", "USAGE", "list", "SAMPLES", 0)
+            assert usage <= most * count, (length, push, usage / count)
+            c.command("DEL", "list")
+
+
+def large_set(server, c, pattern, block):
+    """Short members take a tiny block and their share of the index, also when copied or loaded."""
+    members = [pattern % i for i in range(32000)]
     c.pipeline([["SADD", "set", *members[i:i + 1000]] for i in range(0, len(members), 1000)])
     assert c.command("COPY", "set", "copy") == 1
     assert c.command("RESTORE", "restored", 0, c.command("DUMP", "set")) == "OK"
     for key in ("set", "copy", "restored"):
         usage = c.command("MEMORY", "USAGE", key, "SAMPLES", 0)
-        assert usage < 44 * len(members), (key, usage)
+        assert usage < (block + 20) * len(members), (key, usage)
         assert c.command("SREM", key, *members[::2]) == len(members) // 2
         assert set(c.command("SMEMBERS", key)) == set(members[1::2])
     server.check_region()
+    c.command("DEL", "set", "copy", "restored")
 
 
 def main():
@@ -66,7 +100,10 @@ def main():
             for length in lengths:
                 bounded(c, name, command, element, packed, length)
         largest_pairs(c)
-        large_set(server, c)
+        integers_in_hashes(c)
+        large_lists(c)
+        large_set(server, c, b"member:%d", 24)
+        large_set(server, c, b"%d", 16)
 
 
 harness.run(main)

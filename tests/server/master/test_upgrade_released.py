@@ -137,6 +137,9 @@ def failed_upgrade_goes_back(program):
             replies = c.pipeline([("SET", prefix + str(n), "v" * n) for n in range(40, 2000, 9)])
             assert set(replies) == {"OK"}, set(replies)
             assert c.command("SADD", prefix, *range(10000)) == 10000
+            for key, items in ((":ids", range(10000, 12000)), (":texts", ["t" * 200] * 100)):
+                assert c.command("RPUSH", prefix + key, *items) == len(items)
+            assert c.command("HSET", prefix + ":hash", *range(600)) == 300
             return c.command("DEBUG", "DIGEST")
 
     server = successor.Upgradable("--maxmemory", "64mb", program=program)
@@ -156,6 +159,9 @@ def failed_upgrade_goes_back(program):
         server.check_region()
         server.upgrade(harness.KVSTASH)
         store("b")
+        assert server.command("HINCRBY", "a:hash", 598, 1) == 600
+        assert server.command("RPUSH", "a:ids", *range(12000, 14000)) == 4000
+        assert server.command("LRANGE", "a:ids", 0, -1) == [b"%d" % i for i in range(10000, 14000)]
 
 
 def main():

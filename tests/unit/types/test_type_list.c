@@ -23,6 +23,7 @@ struct model {
     struct rand rand;
     struct string now[ELEMENTS_MAX + 1], saved[ELEMENTS_MAX + 1];
     uint64_t n, nsaved;
+    uint32_t usual; /* nearly all strings have this length; 0: there is none */
     char text[STRING_MAX];
 };
 
@@ -41,6 +42,9 @@ any(struct model *m)
 {
     uint64_t how = rand_below(&m->rand, 1000);
     uint32_t letter = 'a' + (uint32_t)rand_below(&m->rand, 3);
+    if (m->usual && rand_below(&m->rand, 300) > 0) /* length 1: the shortest numbers */
+        return m->usual == 1 ? (struct string){(uint32_t)how % 128, 0}
+                             : (struct string){m->usual, 'A' + (uint32_t)how % 128};
     if (how < 300)
         return (struct string){
             (uint32_t)(rand_next(&m->rand) >> (40 + rand_below(&m->rand, 24))), 0};
@@ -221,6 +225,36 @@ Test(type_list, as_an_array_again)
     random_changes(2);
 }
 
+/* Begins with plain leaves, as during an upgrade; the region's check refuses others until then. */
+static void
+mostly_alike(uint32_t usual)
+{
+    struct model *m = calloc(1, sizeof *m);
+    m->rand = (struct rand){{usual, 3}};
+    m->usual = usual;
+    fixture_open(&m->f, 60);
+    m->shard = fixture_shard(&m->f.region, "l");
+    for (unsigned i = 0; i < 4000; i++) {
+        m->f.region.header->core_version = i <= 500 ? SHM_CORE_CONVERTED : SHM_CORE_VERSION;
+        transaction(m, i < 3000);
+        if (i % 100 == 0)
+            compare(m);
+        if (i % 250 == 0)
+            fixture_check(&m->f);
+    }
+    fixture_clear(&m->f);
+    cr_assert_eq(m->f.region.shards[m->shard].used_bytes, 0);
+    fixture_close(&m->f);
+    free(m);
+}
+
+Test(type_list, uniform_and_wide_leaves)
+{
+    static const uint32_t lengths[] = {1, 8, 31, 125, 126, 1000};
+    for (size_t i = 0; i < sizeof lengths / sizeof *lengths; i++)
+        mostly_alike(lengths[i]);
+}
+
 /* ---- forms --------------------------------------------------------------------------------------------------- */
 
 Test(type_list, what_is_pushed_fills_leaves)
@@ -239,7 +273,7 @@ Test(type_list, what_is_pushed_fills_leaves)
         cr_assert(shm_tx_commit(&f.tx));
     }
     cr_assert_eq(shm_entry_encoding(v.at.entry), TYPE_LIST_SEQ);
-    cr_assert_lt(f.region.shards[shard].used_bytes, 100000 * 19, "%lu",
+    cr_assert_lt(f.region.shards[shard].used_bytes, 100000 * 18, "%lu",
         (unsigned long)f.region.shards[shard].used_bytes);
     fixture_check(&f);
     fixture_close(&f);
