@@ -11,7 +11,8 @@
 #define PAGE 4096u
 #define ROUND_NS 1000000000
 #define SMALL_SPANS 8192u      /* lent at most; more than one for each class in 64 shards */
-#define WORTH_BYTES (8u << 20) /* a smaller gain is not worth the loss of huge pages */
+#define WORTH_BYTES (8u << 20) /* a smaller gain is not worth the loss of huge pages, */
+#define WORTH_PART 32u         /* unless it is this part of at least that much data */
 #define STEP_SPANS 64u         /* resized or punched in one step */
 
 /* A span of blocks, as it was at one moment. */
@@ -102,6 +103,15 @@ wanted_blocks(const struct shm_trim *t, const struct seen *s)
     return t->shrinks && s->least < s->blocks ? s->least : s->blocks;
 }
 
+static bool
+is_worth_trimming(const struct shm_region *r, uint64_t gain)
+{
+    uint64_t used = 0;
+    for (unsigned i = 0; i < r->nshards; i++)
+        used += *(const volatile uint64_t *)&r->shards[i].used_bytes;
+    return gain >= WORTH_BYTES || (used >= WORTH_BYTES && gain >= used / WORTH_PART);
+}
+
 static void
 survey(struct shm_trim *t, struct shm_region *r, bool rests)
 {
@@ -120,7 +130,7 @@ survey(struct shm_trim *t, struct shm_region *r, bool rests)
     }
     atomic_store(&shm_hollow_of(r->header)->tail_bytes, trimmed);
     t->restores = !small && trimmed > 0;
-    t->shrinks = small && rests && gain >= WORTH_BYTES;
+    t->shrinks = small && rests && is_worth_trimming(r, gain);
     t->punches = t->shrinks || (!t->has_surveyed && trimmed > 0);
     t->has_surveyed = true;
     if (t->restores || t->punches || any_full)

@@ -18,11 +18,14 @@ size_of(const struct type_element *e, unsigned n)
     return size;
 }
 
-/* What a new entry should have room for. */
+/* What a new entry should have room for, after `added` bytes have come. */
 static size_t
-room_for(const struct type_at *v, size_t used)
+room_for(const struct type_at *v, size_t used, size_t added)
 {
-    size_t more = v->expect ? v->expect : v->entry ? type_entry_slack(used) : 0;
+    size_t slack = v->entry ? type_entry_slack(used) : 0;
+    if (added > 0 && slack > added)
+        slack -= slack % added; /* the rest would probably stay unused */
+    size_t more = v->expect ? v->expect : slack;
     return used + more > TYPE_ELEMENTS_ENTRY_MAX ? TYPE_ELEMENTS_ENTRY_MAX : used + more;
 }
 
@@ -43,7 +46,7 @@ edit_anew(struct type_at *v, unsigned encoding, uint32_t count, size_t at, size_
     const struct shm_entry_sh *before = v->entry; /* stays readable */
     const uint8_t *run = before ? type_run_bytes(before) : (const uint8_t *)"";
     size_t used = before ? type_run_used(before) : 0, now = used - old + size_of(e, n);
-    if (!v->grow(v, encoding, TYPE_RUN_HEAD + room_for(v, now)))
+    if (!v->grow(v, encoding, TYPE_RUN_HEAD + room_for(v, now, size_of(e, n))))
         return false;
     v->expect = 0;
     memcpy(shm_entry_value(v->entry), &count, sizeof count); /* a fresh block: no notes */

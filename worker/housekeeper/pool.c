@@ -12,7 +12,7 @@
 #define POOL_MIN (32u << 20)
 #define POOL_MAX (256u << 20)
 #define POOL_REST (1u << 19) /* so that one extent is enough for an empty server */
-#define POOL_REST_PART 64u
+#define POOL_REST_PART 256u
 #define GROWN_SPANS 16u                /* so many more in use: the data grow */
 #define REST_NS (2 * SECOND_NS)
 #define LARGE_EXTENTS 768u             /* from here on the front has huge pages: their 15 MB are then 1 % */

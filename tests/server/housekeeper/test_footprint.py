@@ -148,8 +148,18 @@ def whole_values():
         assert " and up to " in said and "pages: " + server.info()["region_pages"] in said, said
 
 
+def few_sizes():
+    """Half-empty spans of just two classes matter to a server with 10 MB of data."""
+    with harness.Kvstash(region_size=8 << 30) as server, server.connect() as c:
+        for first in range(0, 10000, 1000):
+            c.pipeline([["RPUSH", "k%05d" % i, "v" * 1000] for i in range(first, first + 1000)])
+        harness.wait_for("the spans to be trimmed",
+                         lambda: int(server.info("memory")["allocator_frag_bytes"]) < 1.5 * MIB)
+
+
 def main():
     whole_values()
+    few_sizes()
     with harness.Kvstash(workers=2, region_size=8 << 30) as server, server.connect() as c:
         harness.wait_for("what the start needed to go back",
                          lambda: file_bytes(server) <= EMPTY_MAX)
