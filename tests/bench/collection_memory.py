@@ -4,13 +4,32 @@ import harness
 import servers
 
 KINDS = {"list": "RPUSH", "hash": "HSET", "set": "SADD", "sorted set": "ZADD"}
-SMALL, LARGE = 50, 1000000  # elements of a key
+CONTENTS = {
+    "short text": lambda i: "member:%d" % i,
+    "numbers": lambda i: 1000000 + i,
+    "8 to 64 bytes": lambda i: ("m%d" % i).ljust(8 + i * 23 % 57, "x"),
+    "40 bytes": lambda i: "m%039d" % i,
+    "100 bytes": lambda i: "m%099d" % i,
+}
 BATCH = 1000  # elements of a command, and commands of a pipeline
+# Content, keys, their length, and elements of a command. The region grows in steps of 2 MB, so
+# each shape has at least 20 MB.
+SHAPES = [
+    ("short text", 300000, 5, 5),
+    ("short text", 60000, 50, 50),
+    ("numbers", 100000, 50, 50),
+    ("8 to 64 bytes", 20000, 50, 1),
+    ("40 bytes", 10000, 100, 100),
+    ("short text", 4000, 500, 500),
+    ("100 bytes", 2000, 500, 500),
+    ("short text", 3, 1000000, BATCH),
+    ("numbers", 5, 1000000, BATCH),
+]
 GOAL = 0.95
 
 
 def element(kind, content, i):
-    value = "member:%d" % i if content == "text" else 1000000 + i
+    value = CONTENTS[content](i)
     return {"hash": ["field:%d" % i, value], "sorted set": [i, value]}.get(kind, [value])
 
 
@@ -45,10 +64,8 @@ def compare(out, *shape):
 
 def measure(out, short):
     if short:
-        compare(out, "list", "text", 10000, SMALL, SMALL)
+        compare(out, "list", "short text", 10000, 50, 50)
         return
-    for kind in KINDS:
-        for content in ("text", "numbers"):
-            compare(out, kind, content, 100000, SMALL, SMALL)
-            compare(out, kind, content, 100000, SMALL, 1)
-            compare(out, kind, content, 1, LARGE, BATCH)
+    for shape in SHAPES:
+        for kind in KINDS:
+            compare(out, kind, *shape)

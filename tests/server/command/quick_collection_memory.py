@@ -71,7 +71,8 @@ def integers_in_hashes(c):
 
 def large_lists(c):
     """Leaves are filled well, whatever the length of their elements."""
-    for length, count, most in ((8, 9000, 9.5), (100, 2000, 105), (700, 400, 760), (1100, 99, 1200)):
+    for length, count, most in ((8, 9000, 9.5), (100, 2000, 105), (700, 400, 760),
+                                (1100, 99, 1200)):
         for push in ("LPUSH", "RPUSH"):
             assert c.command(push, "list", *["x" * length] * count) == count
             usage = c.command("MEMORY", "USAGE", "list", "SAMPLES", 0)
