@@ -45,7 +45,7 @@ bool grow_leave(struct sentinel *s);
  * the member. Nothing moves if all nodes shut down. To be called again until it is true. */
 bool grow_hand_over(struct sentinel *s, int64_t since_ms, bool served_slots);
 /* A group's sentinel has been shutting down since since_ms. False while etcd needs its member to
- * admit another one, and while that member leaves: for a sentinel that has none, or because its
+ * admit another one, and while that member moves to a sentinel that has none, or leaves because its
  * server was removed from the group. To be called again until it is true. */
 bool grow_may_exit(struct sentinel *s, int64_t since_ms);
 /* The same as grow_leave for a node that was told to leave. If it lives, it takes its member out itself. */

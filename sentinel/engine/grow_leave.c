@@ -198,12 +198,24 @@ is_changing(const struct sentinel *s)
     return json_array_size(all) < PLACEMENT_MEMBERS;
 }
 
+/* Until the member that was given up has a successor, etcd survives no failure, even if this
+ * sentinel restarts. An exit would tell the administrator that the next machine may go. */
+static bool
+awaits_successor(const struct sentinel *s)
+{
+    const struct engine *e = engine_of(s);
+    size_t staying = json_array_size(grow_members(e)) - (grow_member(e, s->id) != NULL);
+    return e->leaves && !s->settings.is_member && staying < PLACEMENT_MEMBERS && grow_has_spare(s);
+}
+
 bool
 grow_may_exit(struct sentinel *s, int64_t since_ms)
 {
     struct engine *e = engine_of(s);
-    if (s->node || grow_is_out(s) || !others_stay(s))
+    if (s->node || !others_stay(s))
         return true;
+    if (grow_is_out(s))
+        return !awaits_successor(s);
     if (e->leaves || is_leaving_group(s))
         return false;
     if (e->learner[0] || !grow_has_spare(s))

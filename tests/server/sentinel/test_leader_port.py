@@ -43,6 +43,9 @@ LEFT_OUT = {
         "kill_and_upgrade": "an upgrade in place restarts the sentinel",
         "replica_and_files": "it needs the keys of kill_and_upgrade",
     },
+    "test_trouble.py": {
+        "changes_in_full_region": "the replicas' copy of its 1.8 MB DEL may exceed the headroom"
+    },
     "test_types_page.py": {"main": "it builds its own server, without a sentinel"},
     "test_pubsub.py": dict.fromkeys(
         ["one_client_is_equal", "workers_share_channels"], "PUBSUB lists the sentinel's channel"

@@ -18,6 +18,7 @@ from replica_group import Member, vote  # noqa: E402
 from sentinels import Place, Sentinel, name_another  # noqa: E402
 
 POLL_S = 0.25
+LINGER_S = 12  # the longest that a shutdown waits
 IDENTITY = {"key": base64.b64encode(b"/kvstash/identity").decode()}
 
 
@@ -60,10 +61,20 @@ def each_stops_before_its_successor_starts(primary, sentinels):
     assert etcd_of(sentinels) == before
 
 
+def exits_after_its_successor_votes(old, successor):
+    began = time.monotonic()
+    old.process.terminate()
+    assert old.process.wait(harness.STOP_S) == 0
+    if "this server is leaving" in old.log() and time.monotonic() - began < LINGER_S:
+        assert successor.votes(), "etcd is left with two members"
+
+
 def each_stops_after_its_successor_starts(primary, sentinels):
     before = etcd_of(sentinels)
-    for _ in range(3):
+    for turn in range(3):
         add_and_pause(primary, sentinels)
+        if turn == 0:  # later an earlier successor may still be joining
+            exits_after_its_successor_votes(sentinels[0], sentinels[-1])
         sentinels.pop(0).end()
     assert etcd_of(sentinels) == before
 
