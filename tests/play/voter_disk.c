@@ -162,6 +162,21 @@ voter_begin(int i, unsigned wish, uint64_t promised)
     start_process(i);
 }
 
+/* If all servers of a new list are empty, nothing distinguishes them from a new installation. They
+ * found a second group, and a majority of the old list goes on beside it (docs/limits.md). */
+static bool
+would_found_second_group(int i)
+{
+    int leaving = __builtin_popcount(group.former & ~group.members);
+    bool founds = is_member(i) && 2 * leaving > __builtin_popcount(group.former);
+    for (int k = 0; k < group.n; k++) {
+        const struct voter *x = &group.server[k];
+        bool empty = x->file.list.version.token == 0 || (x->dead && x->comes == WITH_NOTHING);
+        founds &= k == i || !is_member(k) || empty;
+    }
+    return founds;
+}
+
 void
 voter_end(int i, enum comes_back comes)
 {
@@ -170,7 +185,8 @@ voter_end(int i, enum comes_back comes)
     struct voter *x = &group.server[i];
     if (x->dead)
         return;
-    comes = comes == WITH_NOTHING && group.mixed ? AFTER_POWER_CUT : comes;
+    if (comes == WITH_NOTHING && (group.mixed || would_found_second_group(i)))
+        comes = AFTER_POWER_CUT;
     tell("%d %s", i, how[comes]);
     x->dead = true;
     x->stopped = false;
