@@ -27,6 +27,10 @@
 #define PRESIZE_PERCENT 82u
 #define SHRUNK_PERCENT 70u /* the same of a segment that is made smaller */
 #define JOINED_MAX 100u    /* entries of two neighbours that become one: less than half of what one of them splits at */
+#define HALF_BUCKETS 47u   /* of the halves of a collection's segment, which are about 60 % full then */
+#define HALF_FULL_PERCENT 93u
+#define HALVES_FREED_MAX 256u /* a transaction frees only at its end, so after this many blocks it splits in place */
+#define FILLER_SPANS 16u
 #define RANDOM_TRIES 64u
 #define PRESIZE_BITS_MAX 36u
 #define PRESIZE_ENTRIES_MAX (1ull << 40)
@@ -297,23 +301,63 @@ segment_word(const struct shm_tree *t, const struct shm_segment_sh *s)
 
 /* ---- growing and shrinking ------------------------------------------------------------------------------------ */
 
-/* The segment's entries go into a fresh one, which takes its place. */
+static bool
+is_collection(const struct shm_tree *t)
+{
+    return t->position_of != shm_table_key_position;
+}
+
+/* A segment of this tree in one of a class's first spans with room; .segment is NULL if there is none. */
+static struct spot
+segment_beside_room(const struct shm_tree *t, unsigned class)
+{
+    const struct shm_region *r = t->region;
+    uint32_t number = r->shards[t->shard].room[class];
+    for (unsigned i = 0; i < FILLER_SPANS && number != 0; i++) {
+        const struct shm_span_meta_sh *m = &r->span_metas[number - 1];
+        for (uint32_t b = 0; b < m->blocks; b++) {
+            const shm_off off = shm_span_off(r, number - 1) + (uint64_t)b * shm_class_size(class);
+            const struct shm_segment_sh *s = shm_at(r, off);
+            if ((m->bitmap[b / 64] >> b % 64 & 1) && shm_table_off(find_word(t, s->prefix)) == off)
+                return find_spot(t, s->prefix);
+        }
+        number = m->next;
+    }
+    return (struct spot){0};
+}
+
+/* Frees a segment that the tree no longer refers to. A large collection's segments change their size at about the same time and in
+ * random order, which would leave all their spans half empty. So a segment from a span with room fills the hole in a full span. */
+static bool
+segment_free(struct shm_tx *tx, const struct shm_tree *t, struct shm_segment_sh *s)
+{
+    const uint64_t span = shm_span_of(t->region, shm_off_of(t->region, s));
+    const struct shm_span_meta_sh *m = &t->region->span_metas[span];
+    struct spot filler = {0};
+    if (is_collection(t) && s->buckets >= HALF_BUCKETS && !m->listed && !shm_span_is_to_vacate(t->region, span))
+        filler = segment_beside_room(t, m->class);
+    shm_tx_free(tx, shm_off_of(t->region, filler.segment ? filler.segment : s));
+    if (!filler.segment)
+        return true;
+    xassert(filler.segment->buckets == s->buckets);
+    return shm_tx_write(tx, s, filler.segment, segment_bytes(s->buckets)) &&
+        set_children(tx, filler.word, filler.repeats, segment_word(t, s));
+}
+
+/* The segment's entries go into a fresh one, which takes its place. The caller frees the old one. */
 static bool
 move_segment(struct shm_tx *tx, const struct shm_tree *t, const struct spot *at, struct shm_segment_sh *fresh)
 {
     struct moved moved[MOVED_MAX];
     segment_fill_all(fresh, moved, segment_gather(t, at->segment, moved), 0, 2);
-    if (!set_children(tx, at->word, at->repeats, segment_word(t, fresh)))
-        return false;
-    shm_tx_free(tx, shm_off_of(t->region, at->segment));
-    return true;
+    return set_children(tx, at->word, at->repeats, segment_word(t, fresh));
 }
 
 static bool
 grow_by_ladder(struct shm_tx *tx, const struct shm_tree *t, const struct spot *at, unsigned buckets)
 {
     struct shm_segment_sh *s = segment_new(tx, t, buckets, at->segment->depth, at->segment->prefix);
-    return s && move_segment(tx, t, at, s);
+    return s && move_segment(tx, t, at, s) && segment_free(tx, t, at->segment);
 }
 
 /* A smaller segment is not worth refusing a removal for: where there is no memory for it the old one stays. */
@@ -325,7 +369,10 @@ shrink_segment(struct shm_tx *tx, const struct shm_tree *t, const struct spot *a
         return tx->want == SHM_WANT_NOTHING;
     struct shm_segment_sh *s = shm_at(t->region, off);
     segment_init(s, buckets, at->segment->depth, at->segment->prefix);
-    return move_segment(tx, t, at, s);
+    if (!move_segment(tx, t, at, s))
+        return false;
+    shm_tx_free(tx, shm_off_of(t->region, at->segment));
+    return true;
 }
 
 /* A node whose children are to be set. The one below the root of a keyspace is the only one in a shard of up to some 20,000 keys, so
@@ -334,7 +381,7 @@ shrink_segment(struct shm_tx *tx, const struct shm_tree *t, const struct spot *a
 static struct shm_node_sh *
 node_new(struct shm_tx *tx, const struct shm_tree *t, unsigned level)
 {
-    bool first = level == t->skip_bits && t->position_of == shm_table_key_position;
+    bool first = level == t->skip_bits && !is_collection(t);
     shm_off off = first ? shm_tx_alloc_run(tx, t->shard, sizeof(struct shm_node_sh)) : shm_tx_alloc(tx, t->shard, sizeof(struct shm_node_sh));
     if (!off)
         return NULL;
@@ -357,29 +404,44 @@ split_below(struct shm_tx *tx, const struct shm_tree *t, const struct spot *at, 
     return set_children(tx, at->word, 1, shm_off_of(t->region, node));
 }
 
-/* Splits a segment of the largest size in two such. The lower half stays where the segment was: so a shard of 8, 16, 32 .. of them
- * has full spans only, where there was always one more that one half had been put in.
- *
- * Halves that grew once more on the ladder would waste less of themselves, but all segments of a shard grow at about the same time:
- * spans of three sizes stood half empty (measured with 4 M keys: 8 bytes a key). */
+/* The size of the halves of a split. Smaller ones save a collection about two bytes a member, and cost it one more move. A keyspace
+ * gains too little, because each shard would have partly filled spans of two sizes. */
+static unsigned
+buckets_of_halves(const struct shm_tx *tx, const struct shm_tree *t, const struct moved *moved, unsigned n, unsigned depth)
+{
+    if (!is_collection(t) || tx->nfreed >= HALVES_FREED_MAX)
+        return SHM_SEGMENT_BUCKETS_MAX;
+    unsigned high = 0;
+    for (unsigned i = 0; i < n; i++)
+        high += (unsigned)(moved[i].position << depth >> 63);
+    return ladder_for(high > n - high ? high : n - high, FULL_PERCENT) <= HALF_BUCKETS ? HALF_BUCKETS : SHM_SEGMENT_BUCKETS_MAX;
+}
+
+/* Splits a segment of the largest size in two. If they have that size too, the lower half stays where the segment was: so a shard of
+ * 8, 16, 32 .. of them has full spans only, where there was always one more that one half had been put in. */
 static bool
 split_segment(struct shm_tx *tx, const struct shm_tree *t, const struct spot *at)
 {
-    struct shm_segment_sh *low = at->segment;
+    struct shm_segment_sh *old = at->segment;
     struct moved moved[MOVED_MAX];
-    unsigned depth = low->depth + 1u, n = segment_gather(t, low, moved);
-    uint64_t prefix = low->prefix;
-    xassert(depth <= 64 && low->buckets == SHM_SEGMENT_BUCKETS_MAX);
-    struct shm_segment_sh *high = segment_new(tx, t, SHM_SEGMENT_BUCKETS_MAX, depth, prefix | 1ull << (64 - depth));
-    if (!high || !shm_tx_note(tx, low, segment_bytes(SHM_SEGMENT_BUCKETS_MAX)))
+    unsigned depth = old->depth + 1u, n = segment_gather(t, old, moved);
+    uint64_t prefix = old->prefix;
+    xassert(depth <= 64 && old->buckets == SHM_SEGMENT_BUCKETS_MAX);
+    const unsigned buckets = buckets_of_halves(tx, t, moved, n, depth - 1);
+    const bool in_place = buckets == old->buckets;
+    struct shm_segment_sh *high = segment_new(tx, t, buckets, depth, prefix | 1ull << (64 - depth));
+    struct shm_segment_sh *low = in_place ? old : segment_new(tx, t, buckets, depth, prefix);
+    if (!high || !low || (in_place && !shm_tx_note(tx, low, segment_bytes(buckets))))
         return false;
-    segment_init(low, SHM_SEGMENT_BUCKETS_MAX, depth, prefix);
+    if (in_place)
+        segment_init(low, buckets, depth, prefix);
     segment_fill_all(low, moved, n, depth - 1, 0);
     segment_fill_all(high, moved, n, depth - 1, 1);
     uint64_t wl = segment_word(t, low), wh = segment_word(t, high);
-    return at->repeats == 1 ? split_below(tx, t, at, wl, wh)
-                            : set_children(tx, at->word, at->repeats / 2, wl) &&
+    bool linked = at->repeats == 1 ? split_below(tx, t, at, wl, wh)
+                                   : set_children(tx, at->word, at->repeats / 2, wl) &&
             set_children(tx, at->word + at->repeats / 2, at->repeats / 2, wh);
+    return linked && (in_place || segment_free(tx, t, old));
 }
 
 /* Makes room where an insert found none. */
@@ -646,7 +708,8 @@ insert_near(struct shm_tx *tx, const struct shm_tree *t, struct shm_segment_sh *
     struct shm_place *p)
 {
     unsigned home = home_of(s, position), window = s->buckets < WINDOW ? s->buckets : WINDOW;
-    if (s->buckets >= WINDOW && s->count * 100u > s->buckets * SHM_BUCKET_SLOTS * FULL_PERCENT)
+    const unsigned full = s->buckets == HALF_BUCKETS && is_collection(t) ? HALF_FULL_PERCENT : FULL_PERCENT;
+    if (s->buckets >= WINDOW && s->count * 100u > s->buckets * SHM_BUCKET_SLOTS * full)
         return 0;
     for (unsigned d = 0; d < window; d++) {
         struct shm_bucket_sh *b = &s->bucket[shm_table_behind_home(home, d, s->buckets)];
@@ -672,7 +735,7 @@ shm_table_insert(struct shm_tx *tx, const struct shm_tree *t, uint64_t position,
 {
     if (t->sh->root == 0 && !first_segment(tx, t, position))
         return false;
-    for (;;) { /* each turn doubles the resolution at this position: at most 64 + LADDER turns */
+    for (;;) { /* each turn doubles the resolution at this position: at most 2 * 64 + LADDER turns */
         struct spot at = find_spot(t, position);
         int done = insert_near(tx, t, at.segment, position, entry, p);
         if (done < 0 || (done == 0 && !grow_segment(tx, t, &at)))

@@ -52,6 +52,7 @@ const struct crash_case crash_cases_set[] = {
     KEYS(ST, "RENAME k l", "k l"),
     ONE(ST, "DEL k"),
     ONE(SL, "SADD k @names:tiny:0:1400 @names:a-member:0:1400"),
+    ONE(SL, "SADD k @names:n:0:300"), /* segments grow, and others fill their holes */
     ONE(SL, "SREM k @names:o:0:4000"),
     ONE(SL ";SREM k @names:o:1000:2900", "!gather 1"),
     END,

@@ -95,7 +95,20 @@ def large_set(server, c, pattern, block):
     c.command("DEL", "set", "copy", "restored")
 
 
+def growing_set():
+    """The index grows in two steps for each doubling, and leaves no half-empty spans behind."""
+    with harness.Kvstash() as server, server.connect() as c:
+        # At the first length all segments are new halves; at the second, most have grown.
+        for begin, length in ((0, 110000), (110000, 140000)):
+            for first in range(begin, length, 100):
+                c.command("SADD", "set", *(b"member:%d" % i for i in range(first, first + 100)))
+            memory = server.info("memory")
+            assert int(memory["allocator_allocated"]) < 41 * length, memory
+            assert int(memory["allocator_frag_bytes"]) < 10 * length, memory
+
+
 def main():
+    growing_set()
     with harness.Kvstash() as server, server.connect() as c:
         for name, (command, element, packed, lengths) in SHAPES.items():
             for length in lengths:
