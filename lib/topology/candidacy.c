@@ -44,12 +44,20 @@ could_win(const struct candidacy *c)
     return c->result == ELECTION_WON || c->result == ELECTION_NEEDS_TIME;
 }
 
+/* Is the vote of the member with the newest data missing? A restored backup is on one member alone,
+ * which may have a slow disk, or stand itself. Only if could_win. */
+static bool
+lacks_best(const struct candidacy *c)
+{
+    return c->step == CANDIDACY_HOLDS && c->election.answer[c->elected.winner].data < c->best;
+}
+
 /* Have all answered that will, or whose answer would change anything? */
 static bool
 is_settled(struct candidacy *c, const struct candidacy_now *now)
 {
     int64_t later = c->step == CANDIDACY_ASKS && now->insists ? 0 : LATER_MS;
-    bool enough = c->self >= 0 && could_win(c) && !now->surveys;
+    bool enough = c->self >= 0 && could_win(c) && !lacks_best(c) && !now->surveys;
     if (enough && c->enough_ms == 0)
         c->enough_ms = now->ms;
     return c->open == 0 || now->ms - c->since_ms > ASK_MS ||
@@ -120,9 +128,9 @@ hear_all(struct candidacy *c, const struct candidacy_now *now)
         return candidacy_rest(c, now, CANDIDACY_LOSES);
     if (lacks_keys(c))
         return candidacy_rest(c, now, CANDIDACY_NO_KEYS);
-    uint64_t data = c->election.answer[c->elected.winner].data;
-    c->best = c->step == CANDIDACY_ASKS ? data : c->best;
-    if (data < c->best) /* a restored backup is on one member alone, which may stand itself */
+    if (c->step == CANDIDACY_ASKS)
+        c->best = c->election.answer[c->elected.winner].data;
+    if (lacks_best(c))
         return candidacy_rest(c, now, CANDIDACY_NO_REASON);
     if (c->step == CANDIDACY_ASKS)
         return c->alive && !now->insists ? candidacy_rest(c, now, CANDIDACY_NOT_NEEDED)

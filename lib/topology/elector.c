@@ -294,6 +294,8 @@ end_attempt(struct elector *e, const struct elector_facts *f)
     e->reports = e->probed_ms != 0 && strcmp(e->asked, f->list->text) == 0;
     if (e->reports)
         e->place = (unsigned)(e->vote.self + 1);
+    if (e->reports && e->vote.leads == f->promised)
+        e->surveyed = e->newest;
     e->explains = !e->by_wish && !(f->looks && f->now_ms - e->held_ms < ELECTED_MS);
     /* If nobody leads at these addresses, or can, the next attempt tries the other ones. Against a
      * living primary an order can only be carried out with the list in force. */
@@ -334,11 +336,13 @@ take_order(struct elector *e, uint64_t order)
     e->vote.again_ms = 0;
 }
 
-/* A request that arrives late must not depose the primary that was elected meanwhile. */
+/* A request that arrives late must not depose the primary that was elected meanwhile. A token from
+ * before the request shows no such election: a member may have failed to store it long ago. */
 static bool
 invitation_is_over(const struct elector *e, const struct elector_facts *f)
 {
-    return (e->newest > f->promised && e->newest > f->data) ||
+    uint64_t rival = e->newest > e->surveyed ? e->newest : e->vote.leads;
+    return (rival > f->promised && rival > f->data) ||
         (e->vote.step == CANDIDACY_RESTS && f->now_ms - e->invited_ms > ELECTED_MS);
 }
 

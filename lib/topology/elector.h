@@ -73,6 +73,7 @@ struct elector {
     uint64_t id;                   /* the group's, from this server or a voter; 0: none has one */
     uint64_t order, seen;          /* seen: the highest token in any answer */
     uint64_t newest;               /* likewise, in this attempt */
+    uint64_t surveyed;             /* likewise, in its last report to a primary that still led */
     bool deferred;                 /* it has let a rival go first, and not stood since */
     uint64_t list_sum, wish_sum;   /* elector_checksum, when the attempt began */
     bool forgets;                  /* a member has lost its promises */

@@ -63,6 +63,31 @@ def a_silent_primary_and_an_empty_member(group):
     follow(*((b, a, c) if leads(b) else (c, a, b)))
 
 
+def write_to_all(primary, value):
+    with primary.connect() as writer:
+        assert writer.command("SET", "n", value) == "OK"
+        assert writer.command("WAIT", 2, 0) == 2
+
+
+def a_handover_after_a_token_that_was_not_stored(group):
+    """b keeps reporting that token, which must not look like a newer election."""
+    a, b, c = led(group)
+    obstacle = os.path.join(b.dir, "kvstash.token.new")
+    write_to_all(a, 8)
+    os.mkdir(obstacle)
+    with b.connect() as order:
+        order.send("REPLICAOF", "NO", "ONE")
+        b.expect_logged("kvstash.token cannot be written")
+        follow(a, b)
+    os.rmdir(obstacle)
+    write_to_all(a, 9)
+    a.process.terminate()
+    a.process.wait(harness.STOP_S)
+    harness.wait_for("a successor", lambda: has(b, b"9") or has(c, b"9"))
+    a.start()
+    led(group)
+
+
 def has(member, value):
     with contextlib.suppress(OSError, EOFError):
         return leads(member) and member.command("GET", "n") == value
@@ -152,5 +177,5 @@ def the_stale_one_loads_first(group):
 
 
 CASES = (a_token_without_its_data, a_promise_that_cannot_be_read,
-         a_silent_primary_and_an_empty_member)
+         a_silent_primary_and_an_empty_member, a_handover_after_a_token_that_was_not_stored)
 ALWAYS = power_fails_everywhere, the_stale_one_loads_first, servers_become_a_group

@@ -48,3 +48,24 @@ Test(candidacy, a_follower_that_has_voted_for_the_leader_follows_it_at_once)
     struct candidacy_now now = {.promised = TOKEN, .held_ms = BEGIN_MS, .looks = true};
     cr_expect_leq(follows_after_ms(now), ROUND_MS);
 }
+
+Test(candidacy, a_candidate_waits_for_the_slow_vote_of_the_member_with_a_backup)
+{
+    struct candidacy c = {0};
+    struct candidacy_now now = {.ms = BEGIN_MS, .promised = TOKEN};
+    election_by_vote(&c.election, 7, 2, false);
+    for (int i = 0; i < 3; i++)
+        c.election.answer[i] = (struct election_answer){
+            .holds = true, .memory = ELECTION_WHOLE, .data = i == 2 ? TOKEN - 1 : 1};
+    cr_assert_eq(candidacy_turn(&c, &now), CANDIDACY_ASK);
+    cr_assert_eq(candidacy_turn(&c, &now), CANDIDACY_STAND);
+    candidacy_stand(&c, TOKEN, now.ms);
+    c.open = 1u << 2;
+    c.election.answer[2].holds = false;
+    for (; now.ms < BEGIN_MS + 500; now.ms += ROUND_MS)
+        cr_assert_eq(candidacy_turn(&c, &now), CANDIDACY_WAIT);
+    c.open = 0;
+    c.election.answer[2].holds = true;
+    cr_assert_eq(candidacy_turn(&c, &now), CANDIDACY_COPY);
+    cr_assert_eq(c.elected.winner, 2);
+}
