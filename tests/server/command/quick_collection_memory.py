@@ -97,14 +97,17 @@ def large_set(server, c, pattern, block):
 
 def growing_set():
     """The index grows in two steps for each doubling, and leaves no half-empty spans behind."""
+    def memory(field):
+        return int(server.info("memory")[field])
+
     with harness.Kvstash() as server, server.connect() as c:
         # At the first length all segments are new halves; at the second, most have grown.
         for begin, length in ((0, 110000), (110000, 140000)):
             for first in range(begin, length, 100):
                 c.command("SADD", "set", *(b"member:%d" % i for i in range(first, first + 100)))
-            memory = server.info("memory")
-            assert int(memory["allocator_allocated"]) < 41 * length, memory
-            assert int(memory["allocator_frag_bytes"]) < 10 * length, memory
+            harness.wait_for("emptied spans are free again",
+                             lambda: memory("allocator_frag_bytes") < 4 * length)
+            assert memory("allocator_allocated") < 41 * length
 
 
 def main():
