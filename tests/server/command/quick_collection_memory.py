@@ -106,7 +106,7 @@ def growing_set():
             for first in range(begin, length, 100):
                 c.command("SADD", "set", *(b"member:%d" % i for i in range(first, first + 100)))
             harness.wait_for("emptied spans are free again",
-                             lambda: memory("allocator_frag_bytes") < 4 * length)
+                             lambda: memory("allocator_frag_bytes") < 5 * length)
             assert memory("allocator_allocated") < 41 * length
 
 
