@@ -78,7 +78,9 @@ take_engine(void *arg, const struct resp_value *v)
     m->is_unfit = strcmp(part, "unfit") == 0;
     m->is_stranger = !identity_admits_sentinel(s, others_text(v, "groups"));
     if (m->is_stranger) {
-        blame(m, "it monitors another group of the same name");
+        blame(m,
+            "it monitors another group of the same name; rename one group, or, if both sentinels "
+            "should monitor the same servers, correct `sentinel monitor` on the wrong one");
     } else if (v->type == RESP_ERROR && strstr(v->text, "unknown subcommand")) {
         if (!m->foreign)
             log_warning(

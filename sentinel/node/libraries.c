@@ -18,26 +18,31 @@
 #define LARGE_BYTES (64u << 10)
 #define LARGE_MS 1000
 
+struct copy {
+    char source_id[SENTINEL_ID + 1], target_id[SENTINEL_ID + 1]; /* one of them is this node */
+    char error[300];                                             /* the last one; "": none */
+};
+
 struct libraries {
     /* Not the agent's usual connection to its server: CLIENT PAUSE may hold FUNCTION LOAD back. */
-    struct peer *here, *source;
-    char source_id[SENTINEL_ID + 1];
+    struct peer *source, *target;
+    struct copy copy;
     bool runs;
     int64_t began_ms;
     size_t bytes;   /* of code that this copy has read */
-    json_t *own;    /* checksums of the own server's libraries, by name */
+    json_t *known;  /* checksums of the target's libraries, by name */
     json_t *warned; /* warnings that were logged since the last idle time, as keys */
     /* the last copy that has ended, and the latest `since_ms` for which it counts */
-    char copied_id[SENTINEL_ID + 1];
+    struct copy copied;
     int64_t copied_ms;
 };
 
 static void
 disconnect(struct libraries *l)
 {
-    peer_close(l->here);
+    peer_close(l->target);
     peer_close(l->source);
-    l->here = l->source = NULL;
+    l->target = l->source = NULL;
 }
 
 static void
@@ -45,7 +50,7 @@ end_copy(struct sentinel *s)
 {
     struct libraries *l = s->node->libraries;
     l->runs = false;
-    memcpy(l->copied_id, l->source_id, sizeof l->copied_id);
+    l->copied = l->copy;
     l->copied_ms = l->began_ms + (l->bytes > LARGE_BYTES ? LARGE_MS : 0);
     s->hurries = true;
 }
@@ -61,10 +66,11 @@ is_news(struct libraries *l, const char *text)
 static void
 warn_of_failure(struct libraries *l, const char *why)
 {
+    snprintf(l->copy.error, sizeof l->copy.error, "%s", why);
     if (is_news(l, why))
-        log_warning("cannot copy all function libraries from %.8s with its slots: %.300s; load the "
-                    "missing ones here with FUNCTION LOAD",
-            l->source_id, why);
+        log_warning("cannot copy all function libraries from %.8s to %.8s: %s; load the missing "
+                    "ones with FUNCTION LOAD",
+            l->copy.source_id, l->copy.target_id, l->copy.error);
 }
 
 static void
@@ -126,11 +132,12 @@ take_loaded(void *arg, const struct resp_value *v)
     struct sentinel *s = arg;
     struct libraries *l = s->node->libraries;
     if (v->type == RESP_BULK)
-        log_notice("%s the function library '%.100s' with the slots of %.8s",
-            json_object_get(l->own, v->text) ? "replaced" : "copied", v->text, l->source_id);
+        log_notice("copied the function library '%.100s' from %.8s to %.8s%s", v->text,
+            l->copy.source_id, l->copy.target_id,
+            json_object_get(l->known, v->text) ? ", replacing different code" : "");
     else
         warn_of_failure(l, v->text ? v->text : "FUNCTION LOAD returned no name");
-    if (peer_waits(l->here) == 0)
+    if (peer_waits(l->target) == 0)
         end_copy(s);
 }
 
@@ -138,74 +145,105 @@ static void
 load_library(struct sentinel *s, const char *name, const struct resp_value *code)
 {
     struct libraries *l = s->node->libraries;
-    const json_t *own = json_object_get(l->own, name);
+    const struct roster_node *target = roster_find(&s->node->roster, l->copy.target_id);
+    const json_t *known = json_object_get(l->known, name);
     const char *const words[] = {"FUNCTION", "LOAD", "REPLACE", code->text};
     const size_t len[] = {strlen(words[0]), strlen(words[1]), strlen(words[2]), code->len};
-    if (own && json_integer_value(own) == checksum_of(code))
+    if (known && json_integer_value(known) == checksum_of(code))
         return;
-    if (!own || roster_count_slots(&s->node->roster, node_own_group(s)) == 0)
-        peer_ask_words(l->here, take_loaded, s, 4, words, len);
+    if (!known || (target && roster_count_slots(&s->node->roster, target->group) == 0))
+        peer_ask_words(l->target, take_loaded, s, 4, words, len);
     else if (is_news(l, name))
-        log_warning("the function library '%.100s' has different code on %.8s, whose slots move "
-                    "here: this node keeps its own. FUNCTION LOAD REPLACE changes it",
-            name, l->source_id);
+        log_warning("the function library '%.100s' has different code on %.8s, whose keys move "
+                    "to %.8s: the target keeps its own. FUNCTION LOAD REPLACE changes it",
+            name, l->copy.source_id, l->copy.target_id);
 }
 
 static void
 take_source_list(void *arg, const struct resp_value *v)
 {
     struct sentinel *s = arg;
-    if (each_library(s, v, load_library) && peer_waits(s->node->libraries->here) == 0)
+    if (each_library(s, v, load_library) && peer_waits(s->node->libraries->target) == 0)
         end_copy(s);
 }
 
 static void
 note_library(struct sentinel *s, const char *name, const struct resp_value *code)
 {
-    json_object_set_new_nocheck(s->node->libraries->own, name, json_integer(checksum_of(code)));
+    json_object_set_new_nocheck(s->node->libraries->known, name, json_integer(checksum_of(code)));
 }
 
 static void
-take_own_list(void *arg, const struct resp_value *v)
+take_target_list(void *arg, const struct resp_value *v)
 {
     struct sentinel *s = arg;
     struct libraries *l = s->node->libraries;
-    json_object_clear(l->own);
+    json_object_clear(l->known);
     if (each_library(s, v, note_library))
         peer_ask(l->source, take_source_list, s, "FUNCTION", "LIST", "WITHCODE", NULL);
 }
 
 /* ---- the module ------------------------------------------------------------------------------ */
 
-static void
-begin_copy(struct sentinel *s, const struct roster_node *source)
+static bool
+is_between(const struct copy *c, const struct roster_node *source, const struct roster_node *target)
 {
-    struct libraries *l = s->node->libraries;
+    return strcmp(c->source_id, source->id) == 0 && strcmp(c->target_id, target->id) == 0;
+}
+
+static struct peer *
+connect_to(struct sentinel *s, const struct roster_node *node)
+{
     const struct peer_callbacks callbacks = {.lost = abandon_copy, .arg = s};
     struct endpoint at;
-    if (!l->source || strcmp(l->source_id, source->id) != 0) {
+    if (strcmp(node->id, s->id) == 0)
+        return home_connect(s, &s->node->server, s->settings.tls_server, &callbacks);
+    node_endpoint(s, node, &at);
+    return home_connect(s, &at, s->settings.tls_links, &callbacks);
+}
+
+static void
+begin_copy(struct sentinel *s, const struct roster_node *source, const struct roster_node *target)
+{
+    struct libraries *l = s->node->libraries;
+    if (!l->source || !is_between(&l->copy, source, target)) {
         disconnect(l);
-        node_endpoint(s, source, &at);
-        l->source = home_connect(s, &at, s->settings.tls_links, &callbacks);
-        l->here = home_connect(s, &s->node->server, s->settings.tls_server, &callbacks);
-        memcpy(l->source_id, source->id, sizeof l->source_id);
+        l->source = connect_to(s, source);
+        l->target = connect_to(s, target);
+        memcpy(l->copy.source_id, source->id, sizeof l->copy.source_id);
+        memcpy(l->copy.target_id, target->id, sizeof l->copy.target_id);
     }
+    l->copy.error[0] = '\0';
     l->runs = true;
     l->began_ms = clock_ms();
     l->bytes = 0;
-    peer_ask(l->here, take_own_list, s, "FUNCTION", "LIST", "WITHCODE", NULL);
+    peer_ask(l->target, take_target_list, s, "FUNCTION", "LIST", "WITHCODE", NULL);
 }
 
-bool
-libraries_are_copied(struct sentinel *s, const char *group, int64_t since_ms)
+static const char *
+await_copy(struct sentinel *s, const struct roster_node *source, const struct roster_node *target,
+    int64_t since_ms)
 {
     const struct libraries *l = s->node->libraries;
-    const struct roster_node *source = node_leader(s, group);
-    if (!source || (strcmp(l->copied_id, source->id) == 0 && l->copied_ms >= since_ms))
-        return true;
+    if (!source || !target)
+        return "a shard has no primary";
+    if (is_between(&l->copied, source, target) && l->copied_ms >= since_ms)
+        return l->copied.error;
     if (!l->runs)
-        begin_copy(s, source);
-    return false;
+        begin_copy(s, source, target);
+    return NULL;
+}
+
+const char *
+libraries_copy_from(struct sentinel *s, const char *group, int64_t since_ms)
+{
+    return await_copy(s, node_leader(s, group), roster_find(&s->node->roster, s->id), since_ms);
+}
+
+const char *
+libraries_copy_to(struct sentinel *s, const char *group, int64_t since_ms)
+{
+    return await_copy(s, roster_find(&s->node->roster, s->id), node_leader(s, group), since_ms);
 }
 
 void
@@ -225,7 +263,7 @@ void
 libraries_open(struct sentinel *s)
 {
     struct libraries *l = s->node->libraries = need(sizeof *l);
-    l->own = needed(json_object());
+    l->known = needed(json_object());
     l->warned = needed(json_object());
 }
 
@@ -234,7 +272,7 @@ libraries_close(struct sentinel *s)
 {
     struct libraries *l = s->node->libraries;
     disconnect(l);
-    json_decref(l->own);
+    json_decref(l->known);
     json_decref(l->warned);
     free(l);
 }

@@ -169,9 +169,15 @@ let_hand(struct slot_move *m)
 static void
 try_to_hand(struct slot_move *m)
 {
-    if (m->facts.state == MOVES_FOLLOWS && m->near_ms != 0 &&
-        libraries_are_copied(m->sentinel, m->from, m->near_ms))
-        let_hand(m);
+    if (m->facts.state != MOVES_FOLLOWS || m->near_ms == 0)
+        return;
+    const char *error = libraries_copy_from(m->sentinel, m->from, m->near_ms);
+    if (!error)
+        return;
+    if (error[0])
+        moves_note(&m->facts,
+            "the target may lack function libraries (run FUNCTION LOAD there): %s", error);
+    let_hand(m);
 }
 
 /* The keys are here, and clients wait. */

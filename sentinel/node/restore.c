@@ -9,8 +9,10 @@
 #include "lib/base/clock.h"
 #include "lib/base/kept.h"
 #include "lib/base/log.h"
+#include "sentinel/names.h"
 #include "sentinel/need.h"
 #include "sentinel/node/home.h"
+#include "sentinel/node/libraries.h"
 #include "sentinel/node/node_leaders.h"
 #include "sentinel/node/strays.h"
 
@@ -31,6 +33,8 @@ struct restore {
     bool is_last;   /* the batch has all remaining keys of the slot */
     char owner[SENTINEL_ID + 1];
     char failed[SENTINEL_ID + 1]; /* the last shard that took no keys in this pass; "": none */
+    char **supplied;              /* shards that were sent the libraries in this pass */
+    bool awaits_libraries;
 };
 
 static void list_keys(struct restore *r);
@@ -40,6 +44,8 @@ end_pass(struct restore *r)
 {
     peer_close(r->server);
     r->server = NULL;
+    names_clear(&r->supplied);
+    r->awaits_libraries = false;
     r->found_ms = 0;
     r->next_ms = clock_ms() + PAUSE_MS;
 }
@@ -120,6 +126,23 @@ migrate_keys(struct restore *r, const struct roster_node *to, const struct resp_
     free(len);
 }
 
+/* An owner that is still starting is tried again. A refusal that would only repeat, such as a
+ * function's name that is taken, is in the log and must not keep the keys from clients. */
+static void
+send_libraries(struct restore *r)
+{
+    const char *error = libraries_copy_to(r->sentinel, r->owner, r->found_ms);
+    r->awaits_libraries = error == NULL;
+    if (!error)
+        return;
+    if (error[0] && strncmp(error, "ERR ", 4) != 0 && strncmp(error, "NOPERM ", 7) != 0) {
+        skip_owner(r, error);
+        return;
+    }
+    names_add(&r->supplied, r->owner);
+    list_keys(r);
+}
+
 static void
 take_keys(void *arg, const struct resp_value *v)
 {
@@ -133,6 +156,8 @@ take_keys(void *arg, const struct resp_value *v)
         next_slot(r);
     } else if (!to || node_is_down(s, to, false)) {
         skip_owner(r, "its primary is down");
+    } else if (!names_have(r->supplied, r->owner)) {
+        send_libraries(r);
     } else {
         r->is_last = v->count < r->batch;
         migrate_keys(r, to, v);
@@ -159,6 +184,8 @@ void
 restore_turn(struct restore *r)
 {
     struct sentinel *s = r->sentinel;
+    if (r->awaits_libraries)
+        send_libraries(r);
     if (r->server || clock_ms() < r->next_ms || s->node->state != NODE_MEMBER || !node_leads(s))
         return;
     if (access(KEPT_RESTORED_KEYS, F_OK) != 0) {
@@ -187,6 +214,6 @@ restore_open(struct sentinel *s)
 void
 restore_close(struct restore *r)
 {
-    peer_close(r->server);
+    end_pass(r);
     free(r);
 }

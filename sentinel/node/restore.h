@@ -4,6 +4,7 @@
  * primary goes through the slots with stray keys, and has its server MIGRATE them without REPLACE.
  * A key that the owner has too stays here as a stray. The file is removed after a pass without
  * other errors, so keys that become stray later are not taken for restored ones.
+ * Each owner gets this node's function libraries (libraries.h) before its first key.
  *
  * Process: sentinel, as a cluster's node. Crash: the next process begins another pass.
  * Fails: logged; the pass is repeated.

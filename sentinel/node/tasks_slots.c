@@ -344,7 +344,7 @@ awaits_libraries(struct sentinel *s)
     const struct task *t = s->node->task;
     const struct roster *r = &s->node->roster;
     return strcmp(t->words[2], "IMPORTING") == 0 && !refuse_mark(s, r, t->words) &&
-        !libraries_are_copied(s, tasks_named_group(s, r, t->words[3]), t->since_ms);
+        libraries_copy_from(s, tasks_named_group(s, r, t->words[3]), t->since_ms) == NULL;
 }
 
 /* A master that another one has replaced marks nothing. */

@@ -33,7 +33,8 @@
 ANSWERS(SSL_CTX *, tls_any, NULL, const struct sentinel *s)
 ANSWERS(const char *, grow_trouble, NULL, const struct sentinel *s)
 ANSWERS(enum heir, heir_of, HEIR_NEEDLESS, const struct sentinel *s, const struct roster_node *n)
-ANSWERS(bool, libraries_are_copied, true, struct sentinel *s, const char *group, int64_t since_ms)
+ANSWERS(
+    const char *, libraries_copy_from, "", struct sentinel *s, const char *group, int64_t since_ms)
 ANSWERS(bool, moves_has, false, const struct sentinel *s, unsigned slot)
 ANSWERS(bool, save_text, true, const char *path, const struct buf *text)
 ANSWERS(void, peer_keep_login, , struct peer *p, peer_login *log_in, void *arg)

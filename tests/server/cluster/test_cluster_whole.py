@@ -1,8 +1,8 @@
 #!/usr/bin/python3
-"""test_cluster_whole.py - a cluster holds all that one server does. Keys of every type, a library
-and a compaction rule go into a cluster, through both kinds of move to new shards, and through each
-backup and restore. After each step all are written again, and compared with a server that stayed
-alone."""
+"""test_cluster_whole.py - a cluster holds all that one server does. Keys of every type, a library,
+a search index and a compaction rule go into a cluster, through both kinds of move to new shards,
+and through each backup and restore. After each step all are written again, and compared with a
+server that stayed alone."""
 import concurrent.futures
 import contextlib
 import itertools
@@ -16,6 +16,7 @@ import threading
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import cluster  # noqa: E402
 import cluster_nodes  # noqa: E402
+import exporting  # noqa: E402
 import harness  # noqa: E402
 
 CLI = os.path.join(os.path.dirname(os.path.abspath(harness.KVSTASH)), "kvstash-cli")
@@ -26,7 +27,8 @@ CREATE = """JSON.SET {t}json $ [] | CMS.INITBYDIM {t}cms 20 2 | TOPK.RESERVE {t}
     | TDIGEST.CREATE {t}digest | XGROUP CREATE {t}stream g 0 MKSTREAM
     | SET {t}string a PXAT 99999999999999 | HSET {t}hash f v
     | HPEXPIREAT {t}hash 9999999999999 FIELDS 1 f | TS.CREATE {t}raw | TS.CREATE {t}sums
-    | TS.CREATERULE {t}raw {t}sums AGGREGATION sum 100"""
+    | TS.CREATERULE {t}raw {t}sums AGGREGATION sum 100
+    | FT.CREATE index PREFIX 1 {t}hash SCHEMA f TEXT n NUMERIC"""
 # @ is a number that grows. MIGRATE sends a relative TTL, so only its presence is compared.
 USE = """APPEND {t}string @ | GET {t}string | EXPIRE {t}string 9 NX | HINCRBY {t}hash n @
     | HPEXPIRETIME {t}hash FIELDS 1 f | RPUSH {t}list @ | LRANGE {t}list 0 -1 | SADD {t}set @
@@ -37,7 +39,22 @@ USE = """APPEND {t}string @ | GET {t}string | EXPIRE {t}string 9 NX | HINCRBY {t
     | TOPK.LIST {t}topk WITHCOUNT | TDIGEST.ADD {t}digest @ | TDIGEST.MIN {t}digest
     | VADD {t}vectors VALUES 2 1 @ @ | VCARD {t}vectors | TS.ADD {t}raw @ 1
     | TS.RANGE {t}sums - + LATEST | FCALL count 1 {t}counter"""
+SEARCH = "FT.SEARCH", "index", "v", "RETURN", 1, "n"
 numbers = itertools.count(60, 60)
+
+
+class Node(cluster.Node):
+    def __init__(self):
+        super().__init__("--cluster-allow-replica-migration", "no", "--cluster-node-timeout", 15000)
+        self.metrics_port = 0
+
+    def arguments(self):
+        self.metrics_port = harness.free_port()
+        return super().arguments() + ["--prometheus-listen", str(self.metrics_port)]
+
+    def expect_strays_metric(self, keys):
+        line = "\nkvstash_cluster_stray_keys %d\n" % keys
+        harness.wait_for(line, lambda: line in exporting.ask(self.metrics_port, "/metrics")[2])
 
 
 def run(server, commands):
@@ -53,6 +70,9 @@ def compare(alone, *servers):
     for server in servers:
         replies = run(server, commands)
         assert replies == expected, [pair for pair in zip(replies, expected) if pair[0] != pair[1]]
+    found = [1, b"{t}hash", [b"n", alone.command("HGET", "{t}hash", "n")]]
+    for server in alone, *servers:  # a loaded index is built in the background
+        harness.wait_for("the search result", lambda s=server: s.command(*SEARCH) == found)
 
 
 def load(server, name, step):
@@ -96,10 +116,14 @@ def other_databases_stop_the_start():
             with contextlib.suppress(OSError, EOFError):
                 assert server.info("persistence")["loading"] == "1"
 
+    def read_files(server):
+        folder = pathlib.Path(server.dir)
+        return {f: f.read_bytes() for f in (*folder.glob("appendonlydir/*"), *folder.glob("*.rdb"))}
+
     def expect_refusal(server, words):
         server.stop()
-        folder = pathlib.Path(server.dir, "appendonlydir")
-        before = {f: f.read_bytes() for f in folder.iterdir()}
+        before = read_files(server)
+        assert before
         ended = threading.Event()
         with concurrent.futures.ThreadPoolExecutor() as threads:
             watcher = threads.submit(never_loaded, server, ended)
@@ -108,10 +132,13 @@ def other_databases_stop_the_start():
             finally:
                 ended.set()
             watcher.result()
-        assert before == {f: f.read_bytes() for f in folder.iterdir()}
+        assert before == read_files(server)
         server.start()
 
     as_node = "--cluster-enabled", "yes", "--cluster-port", str(cluster.agent_port())
+    with harness.Kvstash(workers=1) as server:
+        run(server, "SET a 0 | SELECT 1 | MSET a 1 b 1 | SAVE")
+        expect_refusal(server, "2 keys in database 1")
     with harness.Kvstash("--appendonly", "yes", workers=1) as server:
         run(server, "SET a 0 | SELECT 1 | MSET a 1 b 1")
         expect_refusal(server, "2 keys in database 1")
@@ -180,18 +207,21 @@ def a_backup_from_before_a_move(alone, nodes):
     tool("snapshot", old, alone.dir + "/old.rdb")
     move(nodes, old, new)
     assert not any("clients cannot reach" in n.read_log() for n in nodes), "leftovers are no strays"
-    run(new, "FLUSHALL")  # as in its own backup
+    run(new, "FLUSHALL | FUNCTION FLUSH")  # as in its own backup
+    assert new.command("FUNCTION", "LOAD", LIBRARY % ("clash", "both", 1)) == b"clash"
     run(new, "SET {t}both new")
     cluster_nodes.three_vote(nodes)
     old.stop()
     old.options += ["--restore-from", alone.dir + "/old.rdb"]
     old.start()
     old.expect_logged("clients cannot reach 1 keys")
+    old.expect_logged("Function both already exists")
     settle(nodes)
     compare(alone, new)
     assert new.command("DEL", *many) == len(many)
     assert new.command("GETDEL", "{t}both") == b"new", "a restored key replaces none"
     assert cluster_nodes.info(old)["cluster_stray_keys"] == "1"
+    old.expect_strays_metric(1)
     for name in "snapshot", "export":
         said = tool(name, new, "--cluster", alone.dir + "/all", status=1)
         assert "left out: 1 keys" in said, said
@@ -200,7 +230,16 @@ def a_backup_from_before_a_move(alone, nodes):
     execute("redis-cli", "--cluster", "fix", new.at, "--cluster-search-multiple-owners")
     settle(nodes)
     assert "cluster_stray_keys" not in cluster_nodes.info(old)
+    old.expect_strays_metric(0)
     compare(alone, next(n for n in nodes if SLOT in n.slots()))
+
+
+def a_move_reports_a_refused_library(_, nodes):
+    cluster.import_slots(nodes[0], 0, 0)  # its library "clash" has a function of the source's
+    move_status = nodes[0].command("CLUSTER", "MIGRATION", "STATUS", "ALL")[0]
+    error = move_status[move_status.index(b"last_error") + 1]
+    assert b"FUNCTION LOAD" in error and b"Function both already exists" in error, move_status
+    settle(nodes)
 
 
 def rules_across_slots_are_counted(alone, nodes):
@@ -210,15 +249,11 @@ def rules_across_slots_are_counted(alone, nodes):
     assert " 1 compaction rules" in said, said
 
 
-def new_node():
-    return cluster.Node("--cluster-allow-replica-migration", "no", "--cluster-node-timeout", 15000)
-
-
 def main():
     harness.case(other_databases_stop_the_start)
     if not (shutil.which("etcd") and shutil.which("redis-cli")):
         raise harness.Skip("etcd or redis-cli is not installed")
-    with harness.Kvstash(workers=1) as alone, cluster_nodes.started(3, new_node) as nodes:
+    with harness.Kvstash(workers=1) as alone, cluster_nodes.started(3, Node) as nodes:
         load(alone, "count", 1)
         run(alone, CREATE)
         compare(alone)
@@ -230,6 +265,7 @@ def main():
             key_by_key_to_a_new_shard,
             one_file_of_all_primaries,
             a_backup_from_before_a_move,
+            a_move_reports_a_refused_library,
             rules_across_slots_are_counted,
         ):
             harness.case(step, alone, nodes)

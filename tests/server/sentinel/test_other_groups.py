@@ -71,6 +71,7 @@ def a_new_sentinel_refuses_a_foreign_etcd(server, foreign):
     with contextlib.ExitStack() as stack:
         sentinel = watch(stack, server)
         harness.wait_for("it creates its own etcd", has_own_etcd)
+        assert "rename one group" in sentinel.log()
 
 
 def a_restarted_sentinel_refuses_a_foreign_server(server, sentinel, foreign):
