@@ -94,12 +94,11 @@ primaries_address(const struct primaries *p, unsigned primary)
     return address;
 }
 
-bool
-primaries_has_strays(const struct primaries *p, unsigned primary, char *what)
+static bool
+has_strays(struct link_address address, char *what)
 {
     static const char field[] = "\ncluster_stray_keys:";
     const struct resp_arg words[] = {{.data = "CLUSTER", .len = 7}, {.data = "INFO", .len = 4}};
-    const struct link_address address = primaries_address(p, primary);
     struct link link;
     struct resp_value *info = link_open(&link, &address) ? link_command(&link, 2, words) : NULL;
     const char *at = info && info->type == RESP_BULK ? strstr(info->text, field) : NULL;
@@ -112,6 +111,44 @@ primaries_has_strays(const struct primaries *p, unsigned primary, char *what)
     resp_value_destroy(info);
     link_close(&link);
     return keys > 0;
+}
+
+bool
+primaries_has_strays(const struct primaries *p, unsigned primary, char *what)
+{
+    return has_strays(primaries_address(p, primary), what);
+}
+
+/* A line of CLUSTER NODES: "id host:port@bus flags primary ping pong epoch link slots...". */
+static bool
+is_slotless_with_strays(const struct primaries *p, const char *line, char *what)
+{
+    struct link_address address = primaries_address(p, 0);
+    char host[256], flags[128], slots[2];
+    if (sscanf(line, "%*s %255[^@]%*s %127s %*s %*s %*s %*s %*s %1[0-9]", host, flags, slots) != 2)
+        return false;
+    char *colon = strrchr(host, ':');
+    if (!colon || colon == host || !strstr(flags, "master") || strstr(line, " disconnected"))
+        return false;
+    *colon = '\0';
+    address.host = host;
+    address.port = strtol(colon + 1, NULL, 10);
+    return has_strays(address, what);
+}
+
+bool
+primaries_slotless_has_strays(const struct primaries *p, char *what)
+{
+    const struct resp_arg words[] = {{.data = "CLUSTER", .len = 7}, {.data = "NODES", .len = 5}};
+    struct link link;
+    struct resp_value *nodes = link_open(&link, &p->asked) ? link_command(&link, 2, words) : NULL;
+    char *rest = nodes && nodes->type == RESP_BULK ? nodes->text : NULL;
+    bool found = false;
+    while (rest && !found)
+        found = is_slotless_with_strays(p, strsep(&rest, "\n"), what);
+    resp_value_destroy(nodes);
+    link_close(&link);
+    return found;
 }
 
 bool

@@ -28,6 +28,8 @@ struct link_address primaries_address(const struct primaries *p, unsigned primar
 /* Asks one of them whether it has keys of others' slots that no migration has left there. If so,
  * `what` (LINK_ERROR_MAX bytes) gets their number and the remedy. False also if it does not say. */
 bool primaries_has_strays(const struct primaries *p, unsigned primary, char *what);
+/* The same for the primaries without slots, which are not in `all`; `what` names the first. */
+bool primaries_slotless_has_strays(const struct primaries *p, char *what);
 /* Do both give each slot to the same address? */
 bool primaries_are_same(const struct primaries *a, const struct primaries *b);
 

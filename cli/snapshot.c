@@ -248,6 +248,8 @@ download_cluster(struct snapshot *s, const struct link_address *address)
     for (unsigned i = 0; ok && i < count; i++)
         if (primaries_has_strays(s->primaries, i, s->error))
             leave_out(s, s->error);
+    if (ok && primaries_slotless_has_strays(s->primaries, s->error))
+        leave_out(s, s->error);
     library_set_destroy(&s->libraries);
     while (mapped > 0)
         file_map_close(&s->parts[--mapped]);

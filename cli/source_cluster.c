@@ -21,6 +21,7 @@ struct cluster_source {
     struct library_set libraries;
     unsigned at;         /* the primary that is being read */
     struct source *node; /* NULL: it is not connected yet */
+    bool asked_slotless;
 };
 
 static struct source *
@@ -80,6 +81,11 @@ cluster_next(struct source *source, struct item *item)
         source_close(c->node);
         c->node = NULL;
         if (primaries_has_strays(c->primaries, c->at - 1, source->error))
+            return SOURCE_SKIPPED;
+    }
+    if (!c->asked_slotless) {
+        c->asked_slotless = true;
+        if (primaries_slotless_has_strays(c->primaries, source->error))
             return SOURCE_SKIPPED;
     }
     return check_slots(c);

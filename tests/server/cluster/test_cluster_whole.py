@@ -199,11 +199,22 @@ def one_file_of_all_primaries(alone, nodes):
         compare(alone, owner, restored)
 
 
+def expect_backups_to_report_a_stray(node, file):
+    for name in "snapshot", "export":
+        said = tool(name, node, "--cluster", file, status=1)
+        assert said.count("left out: 1 keys") == 1, said
+
+
+def last_move_error(node):
+    status = node.command("CLUSTER", "MIGRATION", "STATUS", "ALL")[0]
+    return status[status.index(b"last_error") + 1].decode()
+
+
 def a_backup_from_before_a_move(alone, nodes):
     new, _, old = nodes
     many = ["{t}%d" % n for n in range(200)]  # more than one MIGRATE takes
     run(old, "MSET {t}both old " + " ".join(key + " 1" for key in many))
-    cluster.import_slots(old, 0, 0)  # so that backups still visit it
+    cluster.import_slots(old, 0, 0)  # it still has a slot after the move
     tool("snapshot", old, alone.dir + "/old.rdb")
     move(nodes, old, new)
     assert not any("clients cannot reach" in n.read_log() for n in nodes), "leftovers are no strays"
@@ -222,9 +233,11 @@ def a_backup_from_before_a_move(alone, nodes):
     assert new.command("GETDEL", "{t}both") == b"new", "a restored key replaces none"
     assert cluster_nodes.info(old)["cluster_stray_keys"] == "1"
     old.expect_strays_metric(1)
-    for name in "snapshot", "export":
-        said = tool(name, new, "--cluster", alone.dir + "/all", status=1)
-        assert "left out: 1 keys" in said, said
+    expect_backups_to_report_a_stray(new, alone.dir + "/all")
+    cluster.import_slots(new, 0, 0)
+    assert "FUNCTION LOAD there): ERR Function both already exists" in last_move_error(new)
+    settle(nodes)
+    expect_backups_to_report_a_stray(new, alone.dir + "/all")  # on a primary without slots
     old.ask("CLUSTER", "MIGRATION", "IMPORT", SLOT, SLOT)
     old.expect_logged("the target has stray keys")
     execute("redis-cli", "--cluster", "fix", new.at, "--cluster-search-multiple-owners")
@@ -232,14 +245,6 @@ def a_backup_from_before_a_move(alone, nodes):
     assert "cluster_stray_keys" not in cluster_nodes.info(old)
     old.expect_strays_metric(0)
     compare(alone, next(n for n in nodes if SLOT in n.slots()))
-
-
-def a_move_reports_a_refused_library(_, nodes):
-    cluster.import_slots(nodes[0], 0, 0)  # its library "clash" has a function of the source's
-    move_status = nodes[0].command("CLUSTER", "MIGRATION", "STATUS", "ALL")[0]
-    error = move_status[move_status.index(b"last_error") + 1]
-    assert b"FUNCTION LOAD" in error and b"Function both already exists" in error, move_status
-    settle(nodes)
 
 
 def rules_across_slots_are_counted(alone, nodes):
@@ -265,7 +270,6 @@ def main():
             key_by_key_to_a_new_shard,
             one_file_of_all_primaries,
             a_backup_from_before_a_move,
-            a_move_reports_a_refused_library,
             rules_across_slots_are_counted,
         ):
             harness.case(step, alone, nodes)
