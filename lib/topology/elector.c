@@ -162,6 +162,31 @@ members_have_moved(const struct elector *e)
     return membership_has_moved(member_list_count(e->list.text), moved);
 }
 
+/* A voter's quorum-members shows that the list was about to change. The change may be complete, and
+ * members that have lost their disks may have forgotten it. If they made up a majority of the old
+ * list, its primary would serve beside that of the new list. */
+static void
+restrict_empty_voters(struct elector *e)
+{
+    unsigned empty = 0, others = 0;
+    bool changing = false;
+    for (unsigned i = 0; i < e->members; i++) {
+        const struct votes_answer *said = &e->peer[i].answer;
+        if (!e->vote.election.answer[i].holds)
+            continue;
+        bool in_force = said->list.version.token != 0;
+        changing |= in_force && said->wish != said->group && said->wish != e->list_sum;
+        if (!in_force && said->memory == ELECTION_EMPTY)
+            empty |= 1u << i;
+        else
+            others++;
+    }
+    if (!changing || others >= e->vote.election.holds_needed)
+        return;
+    for (unsigned i = 0; i < e->members; i++)
+        e->vote.election.answer[i].needs_all |= empty >> i & 1;
+}
+
 static void
 count_answers(struct elector *e, const struct elector_facts *f)
 {
@@ -191,6 +216,8 @@ count_answers(struct elector *e, const struct elector_facts *f)
         forget += p->answer.forgets != 0;
         answered++;
     }
+    if (!e->by_wish && RULE(SAME_LIST))
+        restrict_empty_voters(e);
     e->seen = e->newest > e->seen ? e->newest : e->seen;
     bool moved = e->by_wish && members_have_moved(e);
     v->outdated = strcmp(e->next.text, e->list.text) != 0;
