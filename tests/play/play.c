@@ -396,8 +396,12 @@ is_settled(void)
     return play_leader() >= 0 && is_healthy(play_leader());
 }
 
+/* The ID of an earlier group, if the current change adds a server that still has it; else 0. */
+static uint64_t returning_id;
+
 /* If all members have lost their disks, they are a new group. A server that was removed before has
- * the old ID, so the operator empties it before it can be added again. */
+ * the old ID, so the operator empties it before it can be added again. If it has revived the old
+ * group by then, the operator empties the members that have the other ID. */
 static void
 empty_former_members(int64_t waited)
 {
@@ -407,7 +411,9 @@ empty_former_members(int64_t waited)
         blocked &= !(group.former >> i & 1) || group.server[i].v.list.version.token == 0;
     for (int i = 0; i < group.n && (leader >= 0 || blocked); i++) {
         uint64_t id = group.server[i].v.list.id;
-        if (id == 0 || (!blocked && (!are_foreign(i, leader) || (voter_members(leader) >> i & 1))))
+        bool kept = leader >= 0 && (voter_members(leader) >> i & 1) &&
+            group.server[leader].v.list.id != returning_id;
+        if (id == 0 || (!blocked && (!are_foreign(i, leader) || kept)))
             continue;
         voter_end(i, WITH_NOTHING);
         start(i);
@@ -439,6 +445,7 @@ expect_list(unsigned written)
         if (is_member(i)) /* nobody tells those that were taken out */
             voter_wish(i, group.members);
     group.former = 0;
+    returning_id = 0;
 }
 
 /* For a while these servers do not reach the others, and sentinels tell them to lead. */
@@ -515,6 +522,9 @@ change_list(void)
     tell("the members are to be %x", next);
     group.former = group.members;
     group.members = next;
+    for (int i = 0; i < group.n; i++)
+        if (((next & ~group.former) >> i & 1) && are_foreign(i, leader))
+            returning_id = group.server[i].v.list.id;
     if (((next & group.former) >> who & 1) && group.server[who].wish != next && odds(20)) {
         expect_list(1u << who | strangers(leader));
         return;
@@ -709,6 +719,7 @@ play_group(uint64_t seed, uint64_t faults)
 {
     side = ALL;
     chosen = -1;
+    returning_id = 0;
     begin_group(seed);
     play_run(5 * SECOND);
     world_calm(false);
