@@ -37,7 +37,7 @@ def write(path, data):
 
 def make_log(top):
     """A log of redis-server's, in top/appendonlydir, and an RDB beside it."""
-    with harness.Redis("--appendonly", "yes") as redis, redis.connect() as c:
+    with harness.Redis("--appendonly", "yes", "--appendfsync", "always") as redis, redis.connect() as c:
         c.pipeline([["SET", "k%d" % i, "v" * i] for i in range(40)] + [["RPUSH", "l", "a", "b"], ["HSET", "h", "f", "v"]])
         c.pipeline([["MULTI"], ["SET", "a", "1"], ["SET", "b", "2"], ["EXEC"]])
         assert c.command("SAVE") == "OK"
