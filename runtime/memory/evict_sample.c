@@ -14,6 +14,7 @@
 #define LRFU_SAMPLES 3u /* times maxmemory-samples: the large keys that it looks for are rare */
 #define INDEX_BYTES 16u /* about what a key takes in the index */
 #define BUCKET_KEYS 3u  /* in a bucket that is half full */
+#define SHARD_DRAWS 32u /* from one count of all shards, whose lines other processes write */
 
 /* Keys of one database of a shard that may go, and are the group's. */
 static inline uint64_t
@@ -48,9 +49,35 @@ evict_sample_any(const struct engine *e, const struct evict_group *g)
     return false;
 }
 
+/* Draws a shard in proportion to its keys in database 0, the only one of a cluster. */
+static unsigned
+weighted_shard(struct engine *e)
+{
+    struct evict *v = e->evict;
+    unsigned low = 0, high = e->region->nshards - 1;
+    if (v->shard_draws++ % SHARD_DRAWS == 0 || v->keys_through[high] == 0) {
+        uint64_t sum = 0;
+        for (unsigned shard = 0; shard <= high; shard++)
+            v->keys_through[shard] = sum += choice(e, v->group, shard, 0);
+        if (sum == 0)
+            return 0;
+    }
+    const uint64_t nth = rand_below(&e->exec.random, v->keys_through[high]);
+    while (low < high) {
+        const unsigned middle = (low + high) / 2;
+        if (v->keys_through[middle] > nth)
+            high = middle;
+        else
+            low = middle + 1;
+    }
+    return low;
+}
+
 unsigned
 evict_sample_shard(struct engine *e)
 {
+    if (e->cluster)
+        return weighted_shard(e);
     const unsigned shards = e->region->nshards;
     unsigned best = 0;
     uint64_t most = 0;
@@ -202,19 +229,51 @@ density_of(const struct shm_segment_sh *s)
     return s->count * (double)(1ull << (s->depth < 63 ? s->depth : 63));
 }
 
-/* Positions are hashes, so segments should be equally dense. Taking the denser of two keeps them
- * so (see evict_sample_shard). Hash tags break that in a cluster. NULL: the tree is empty. */
-static struct shm_segment_sh *
-random_segment(struct engine *e, const struct shm_tree *t)
+/* A segment with positions that share their leading `bits` with `first`. The other bits are a hash,
+ * so segments should be equally dense. Taking the denser of two keeps them so (see
+ * evict_sample_shard). NULL: the tree is empty. */
+static const struct shm_segment_sh *
+segment_within(const struct sampling *g, uint64_t first, unsigned bits)
 {
-    const uint64_t chance[2] = {rand_next(&e->exec.random), rand_next(&e->exec.random)};
-    const uint64_t first = (uint64_t)t->shard << 1 << (63 - t->skip_bits);
-    struct shm_place at;
-    if (e->cluster)
-        return shm_table_random(t, chance, &at) ? at.segment : NULL;
-    struct shm_segment_sh *a = shm_table_segment(t, first | chance[0] >> t->skip_bits);
-    struct shm_segment_sh *b = shm_table_segment(t, first | chance[1] >> t->skip_bits);
+    struct rand *r = &g->engine->exec.random;
+    const struct shm_segment_sh *a = shm_table_segment(&g->tree, first | rand_next(r) >> bits);
+    const struct shm_segment_sh *b = shm_table_segment(&g->tree, first | rand_next(r) >> bits);
     return a && b && density_of(b) > density_of(a) ? b : a;
+}
+
+/* Draws one of the shard's key slots in proportion to its keys. */
+static unsigned
+weighted_keyslot(const struct sampling *g)
+{
+    const struct shm_region *r = g->tree.region;
+    const unsigned slots = SHM_KEYSLOTS / r->nshards, first = g->tree.shard * slots;
+    xassert(g->db == 0 && g->tree.sh->count > 0);
+    uint64_t nth = rand_below(&g->engine->exec.random, g->tree.sh->count);
+    unsigned slot = first;
+    while (slot < first + slots - 1 && nth >= r->keyslots[slot])
+        nth -= r->keyslots[slot++];
+    return slot;
+}
+
+static bool
+lacks_candidates(const struct sampling *g, const struct shm_segment_sh *s)
+{
+    return g->policy->volatile_only && s->min_expiry == SHM_NEVER;
+}
+
+/* In a cluster, a hash tag may put most keys into one key slot. If these have no time to live,
+ * they must not hide the shard's volatile keys. */
+static const struct shm_segment_sh *
+random_segment(const struct sampling *g)
+{
+    const struct shm_tree *t = &g->tree;
+    if (g->engine->cluster && g->db == 0) {
+        const uint64_t first = shm_table_keyslot_begin(weighted_keyslot(g));
+        const struct shm_segment_sh *s = segment_within(g, first, SHM_KEYSLOT_BITS);
+        if (s && !lacks_candidates(g, s))
+            return s;
+    }
+    return segment_within(g, (uint64_t)t->shard << 1 << (63 - t->skip_bits), t->skip_bits);
 }
 
 /* Samples a random segment. Volatile keys may be rare, so it goes on until one has some. */
@@ -222,9 +281,9 @@ static unsigned
 sample_tree(const struct sampling *g, unsigned most)
 {
     const struct shm_tree *t = &g->tree;
-    const struct shm_segment_sh *s = random_segment(g->engine, t);
+    const struct shm_segment_sh *s = random_segment(g);
     for (unsigned i = 0; s && i < SEGMENTS_MAX; i++) {
-        bool has_none = g->policy->volatile_only && s->min_expiry == SHM_NEVER;
+        bool has_none = lacks_candidates(g, s);
         unsigned n = has_none ? 0 : sample_segment(g, s, most);
         if (n > 0 || (g->spares && !has_none))
             return n;

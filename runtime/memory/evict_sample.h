@@ -17,7 +17,8 @@ uint64_t evict_sample_count(const struct engine *e, const struct evict_group *g,
 bool evict_sample_any(const struct engine *e, const struct evict_group *g);
 /* The shard to sample first: of two random ones, that with more of the present group's keys. With
  * one draw, the shards' sizes would drift apart. The small ones would then lose young keys, and
- * leave spans to compact. May return a shard without such keys if few have any. */
+ * leave spans to compact. In a cluster, hash tags make shards differ by any factor, so each is
+ * drawn in proportion to its keys. May return a shard without such keys. */
 unsigned evict_sample_shard(struct engine *e);
 /* Sets e->evict->group at random, in proportion to these counts. False: all are 0. */
 bool evict_sample_group(struct engine *e, unsigned shard);

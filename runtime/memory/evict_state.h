@@ -49,6 +49,9 @@ struct evict {
     struct buf name;
     int64_t spent_ns; /* in this turn */
     int64_t prepaid;  /* bytes of room that the last command made before it ran */
+    /* In a cluster: a recent count of the keys that may go in shards 0 to i, and draws from it. */
+    uint64_t keys_through[SHM_SHARDS_MAX];
+    unsigned shard_draws;
 };
 
 enum evict_worked {
