@@ -725,6 +725,8 @@ finish(const struct serve *s)
         children_kill(&children);
     timeout_s = timeout_s < SHUTDOWN_MIN_S ? SHUTDOWN_MIN_S : timeout_s > SHUTDOWN_MAX_S ? SHUTDOWN_MAX_S : timeout_s;
     children_end(&children, (unsigned)timeout_s * 1000);
+    if (s->load.runs)
+        start_data_undo_restore(&data);
     log_take(s->log_pipe);
     bool whole = partial || (!s->ending.stuck && log_is_written());
     if (s->ending.stuck)
@@ -755,6 +757,8 @@ give_up(const struct serve *s)
     bool whole = atomic_load(&region.header->state) != SHM_REGION_LOADING;
     snprintf(why, sizeof why, "%s", s->failed);
     children_end(&children, GIVE_UP_MS);
+    if (s->load.runs)
+        start_data_undo_restore(&data);
     log_take(s->log_pipe);
     log_follow_level(NULL);
     log_follow_form(NULL);

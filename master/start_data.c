@@ -512,7 +512,8 @@ start_data_take(struct start_data *d)
     if (!keep_region(d) || !upgrade_log(d))
         return leave(d);
     keep_snapshot(d);
-    if (d->restore_from && d->choice.what == BOOT_LOAD && !token_file_restore(w.dir)) {
+    if (d->restore_from && d->choice.what == BOOT_LOAD &&
+        !(token_file_read(&d->former_token, w.dir) && token_file_restore(w.dir))) {
         fail(d,
             "kvstash.token cannot be written, so the other servers in the group would replace the "
             "backup's data; check permissions and free disk space in the data directory");
@@ -525,4 +526,21 @@ start_data_take(struct start_data *d)
         return false;
     fit_indexers(d);
     return true;
+}
+
+void
+start_data_undo_restore(const struct start_data *d)
+{
+    const char *dir = settings_text(d->settings, PARAM_DIR);
+    struct token_file now, former = d->former_token;
+    if (!d->restore_from || !token_file_read(&now, dir) || !now.restored)
+        return;
+    xassert(d->choice.what == BOOT_LOAD);
+    former.promised = now.promised; /* a vote during the load still binds */
+    if (now.list.version.token != 0)
+        former.list = now.list;
+    if (!token_file_write(&former, dir))
+        log_warning("%s/kvstash.token cannot be written: %s; a group may take this server's old "
+                    "data for the backup, so repeat the restore",
+            dir, strerror(errno));
 }

@@ -11,6 +11,7 @@
 #ifndef KVSTASH_MASTER_START_DATA_H
 #define KVSTASH_MASTER_START_DATA_H
 
+#include "lib/topology/votes_state.h"
 #include "master/boot.h"
 #include "master/region_open.h"
 #include "master/restored.h"
@@ -38,6 +39,7 @@ struct start_data {
     struct survey files;
     struct survey_file named;
     struct restore_until until;
+    struct token_file former_token; /* kvstash.token before the restore */
 };
 
 /* What the settings say of the region. */
@@ -45,5 +47,8 @@ struct region_wish start_data_wish(const struct start_data *d);
 
 bool start_data_choose(struct start_data *d);
 bool start_data_take(struct start_data *d);
+/* Call it if the start's load did not finish, after all children have ended. The old data stay, so
+ * kvstash.token must not present them to the group as a restored backup. A failure is logged. */
+void start_data_undo_restore(const struct start_data *d);
 
 #endif

@@ -580,7 +580,9 @@ aof_finish(struct aof *a)
 {
     bool wanted = config_yes(&a->p->engine, PARAM_APPENDONLY) ||
         shm_ring_used_for(a->p->engine.region, SHM_RING_FILE);
-    if (a->phase == AOF_OFF && !a->finished && wanted) {
+    /* After a failed load the old files stay as they are: the next start needs them. */
+    bool has_data = !loading_is_partial(&a->p->engine.control->loading);
+    if (a->phase == AOF_OFF && !a->finished && wanted && has_data) {
         begin(a); /* the server ends before its file has begun */
         return false;
     }
