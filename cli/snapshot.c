@@ -167,7 +167,7 @@ static bool
 is_new_library(struct snapshot *s, unsigned primary, const struct rdb_string *code)
 {
     enum library_verdict verdict = library_set_add(
-        &s->libraries, &s->primaries->all[primary], rdb_string_bytes(code), code->len);
+        &s->libraries, s->primaries, primary, rdb_string_bytes(code), code->len);
     if (verdict == LIBRARY_LEFT_OUT)
         leave_out(s, s->libraries.why);
     return verdict == LIBRARY_NEW;

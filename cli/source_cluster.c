@@ -63,7 +63,7 @@ cluster_next(struct source *source, struct item *item)
         enum source_result result = c->node->next(c->node, item);
         if (result == SOURCE_ITEM && item->kind == ITEM_FUNCTION) {
             enum library_verdict verdict = library_set_add(
-                &c->libraries, &c->primaries->all[c->at], item->value.data, item->value.len);
+                &c->libraries, c->primaries, c->at, item->value.data, item->value.len);
             if (verdict == LIBRARY_NEW)
                 return SOURCE_ITEM;
             if (verdict == LIBRARY_KNOWN || !filter_takes(c->filter, item))
