@@ -202,7 +202,7 @@ take_copy(struct take *t)
     bool whole = settle(t) && got == SOURCE_END;
     source_close(s);
     if (!whole && !t->why[0])
-        fail(t, "interrupted");
+        fail(t, "%s", t->pipe.error[0] ? t->pipe.error : "interrupted");
     return whole;
 }
 

@@ -13,6 +13,7 @@
 
 #include "runtime/memory/db_usage.h"
 #include "runtime/exec/keyspace_flush.h"
+#include "persist/load_cluster.h"
 #include "persist/loader.h"
 #include "runtime/server/process.h"
 
@@ -83,24 +84,6 @@ join(struct load *p)
     return true;
 }
 
-/* No client of a cluster's node could reach keys outside database 0. False: the load has failed. */
-static bool
-can_serve_all(const struct loader *l)
-{
-    const struct shm_region *r = l->engine->region;
-    for (unsigned db = 1; r->cluster && db < r->databases; db++) {
-        unsigned long keys = 0;
-        for (unsigned shard = 0; shard < r->nshards; shard++)
-            keys += shm_region_dbroot(r, shard, db)->tree.count;
-        if (keys > 0) {
-            loading_fail(l->sh, "%s has %lu keys in database %u, and a cluster has only database 0; start without cluster-enabled, "
-                                "MOVE or delete these keys, SAVE, then enable it again", l->sh->path, keys, db);
-            return false;
-        }
-    }
-    return true;
-}
-
 /* The first part ends last: it has something to do for all. */
 static bool
 finish(struct load *p)
@@ -110,7 +93,7 @@ finish(struct load *p)
         while (atomic_load(&l->sh->part[i].finished) != l->attempt)
             if (!wait_step(p))
                 return false;
-    if (l->own == 0 && !(can_serve_all(l) && loader_cut_torn(l)))
+    if (l->own == 0 && !(load_cluster_check(l) && loader_cut_torn(l)))
         return false;
     atomic_store(&own_words(p)->finished, l->attempt);
     return true;

@@ -298,6 +298,12 @@ hold_leave_backup(struct replicator *r)
 {
     const struct votes_store s = hold_store(r);
     data_token_drop_backup(&s);
+    if (r->engine.cluster) {
+        log_warning("the backup restored here will be replaced by the primary's data, because this "
+                    "node is a replica now. To send the backup's keys to the nodes that serve "
+                    "their slots, run kvstash-cli import --cluster --replace");
+        return;
+    }
     log_warning("the backup restored here will be replaced by the data of the group's primary, "
                 "which was not stopped for the restore. To restore the backup, stop all servers of "
                 "the group, then start this one first, with --restore-from");

@@ -29,7 +29,7 @@ replay_is(const struct cmd *c)
 }
 
 /* Do a cluster's limits on databases and patterns apply? A log may be from before the server was a
- * node, so loaders run it as it ran then, and judge the result (persist/loader_main.c). */
+ * node, so loaders run it as it ran then, and judge the result (persist/load_cluster.h). */
 static inline bool
 replay_has_cluster_limits(const struct cmd *c)
 {

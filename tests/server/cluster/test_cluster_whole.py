@@ -120,7 +120,7 @@ def other_databases_stop_the_start():
         folder = pathlib.Path(server.dir)
         return {f: f.read_bytes() for f in (*folder.glob("appendonlydir/*"), *folder.glob("*.rdb"))}
 
-    def expect_refusal(server, words):
+    def expect_refusal(server, words, *more):
         server.stop()
         before = read_files(server)
         assert before
@@ -128,7 +128,8 @@ def other_databases_stop_the_start():
         with concurrent.futures.ThreadPoolExecutor() as threads:
             watcher = threads.submit(never_loaded, server, ended)
             try:
-                assert words in execute(*server.arguments(), *server.options, *as_node, status=1)
+                said = execute(*server.arguments(), *server.options, *as_node, *more, status=1)
+                assert words in said, said
             finally:
                 ended.set()
             watcher.result()
@@ -142,13 +143,25 @@ def other_databases_stop_the_start():
     with harness.Kvstash("--appendonly", "yes", workers=1) as server:
         run(server, "SET a 0 | SELECT 1 | MSET a 1 b 1")
         expect_refusal(server, "2 keys in database 1")
+        tool("snapshot", server, server.dir + "/backup")
+        expect_refusal(server, "2 keys in database 1", "--restore-from", server.dir + "/backup")
+        token = pathlib.Path(server.dir, "kvstash.token").read_text("ascii")
+        assert "restored" not in token, "the old data would win an election as a backup"
+        run(server, "TS.CREATE raw")
+        for end in "x", "y", "{raw}z":
+            run(server, "TS.CREATE " + end)
+            run(server, "TS.CREATERULE raw %s AGGREGATION sum 100" % end)
         run(server, "SELECT 1 | MOVE b 0 | COPY a c DB 0 | FLUSHDB")
+        run(server, "SELECT 1 | FT.CREATE index SCHEMA f TEXT")
+        expect_refusal(server, "a search index in database 1")
+        run(server, "SELECT 1 | FT.DROPINDEX index")
         run(server, "RPUSH l b | SORT l BY * GET * STORE sorted")
         digest = server.command("DEBUG", "DIGEST")
         server.stop()
         server.options += as_node
         server.start()
         assert server.command("DEBUG", "DIGEST") == digest
+        server.expect_logged(" 2 compaction rules join time series in different slots")
         server.stop()
         server.options = server.options[: -len(as_node)]
         server.start()
@@ -189,6 +202,13 @@ def one_file_of_all_primaries(alone, nodes):
     load(first, "count", 1000)
     for name in "snapshot", "export":
         assert "library 'count'" in tool(name, first, "--cluster", file, status=1)
+    run(first, "FUNCTION FLUSH")
+    assert first.command("FUNCTION", "LOAD", LIBRARY % ("other", "COUNT", 1)) == b"other"
+    for name in "export", "snapshot":
+        said = tool(name, first, "--cluster", file, status=1)
+        assert "library 'other' also has the function 'count'" in said, said
+    with harness.Kvstash("--restore-from", file, workers=1) as restored:
+        assert restored.command("DBSIZE") == alone.command("DBSIZE")
     run(first, "FUNCTION FLUSH")
     load(first, "both", 1)
     load(owner, "both", 1)
@@ -254,6 +274,15 @@ def rules_across_slots_are_counted(alone, nodes):
     assert " 1 compaction rules" in said, said
 
 
+def a_backup_on_a_node_that_became_a_replica(alone, nodes):
+    primary, replica, _ = nodes
+    cluster_nodes.follow(replica, primary)
+    replica.stop()
+    replica.options += ["--restore-from", alone.dir + "/old.rdb"]
+    replica.start()
+    replica.expect_logged("run kvstash-cli import --cluster --replace")
+
+
 def main():
     harness.case(other_databases_stop_the_start)
     if not (shutil.which("etcd") and shutil.which("redis-cli")):
@@ -271,6 +300,7 @@ def main():
             one_file_of_all_primaries,
             a_backup_from_before_a_move,
             rules_across_slots_are_counted,
+            a_backup_on_a_node_that_became_a_replica,
         ):
             harness.case(step, alone, nodes)
 
