@@ -45,11 +45,13 @@ could_win(const struct candidacy *c)
 }
 
 /* Is the vote of the member with the newest data missing? A restored backup is on one member alone,
- * which may have a slow disk, or stand itself. Only if could_win. */
+ * which may have a slow disk, or stand itself. If its disk has failed, the others go on, provided
+ * that they have every confirmed write. Only if could_win. */
 static bool
 lacks_best(const struct candidacy *c)
 {
-    return c->step == CANDIDACY_HOLDS && c->election.answer[c->elected.winner].data < c->best;
+    return c->step == CANDIDACY_HOLDS && c->election.answer[c->elected.winner].data < c->best &&
+        (!c->best_excused || c->elected.may_lack);
 }
 
 /* Have all answered that will, or whose answer would change anything? */
@@ -128,10 +130,13 @@ hear_all(struct candidacy *c, const struct candidacy_now *now)
         return candidacy_rest(c, now, CANDIDACY_LOSES);
     if (lacks_keys(c))
         return candidacy_rest(c, now, CANDIDACY_NO_KEYS);
-    if (c->step == CANDIDACY_ASKS)
-        c->best = c->election.answer[c->elected.winner].data;
+    if (c->step == CANDIDACY_ASKS) {
+        c->best_member = c->elected.winner;
+        c->best = c->election.answer[c->best_member].data;
+        c->best_excused = false;
+    }
     if (lacks_best(c))
-        return candidacy_rest(c, now, CANDIDACY_NO_REASON);
+        return candidacy_rest(c, now, CANDIDACY_NO_VOTE);
     if (c->step == CANDIDACY_ASKS)
         return c->alive && !now->insists ? candidacy_rest(c, now, CANDIDACY_NOT_NEEDED)
                                          : CANDIDACY_STAND;

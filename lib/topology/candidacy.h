@@ -31,6 +31,7 @@ enum candidacy_why {
     CANDIDACY_NO_COPY,    /* elected.winner does not send its data */
     CANDIDACY_NO_KEYS,    /* elected.winner has keys from before the group, and stands itself */
     CANDIDACY_LEADERLESS, /* it only looked who leads, and nobody does */
+    CANDIDACY_NO_VOTE,    /* best_member has not voted */
 };
 
 struct candidacy {
@@ -50,7 +51,9 @@ struct candidacy {
     int64_t since_ms, enough_ms, again_ms;
     uint64_t found; /* `leads` in the last answers, and since when it is the same */
     int64_t found_ms;
-    uint64_t best; /* token of the data that would have won before anybody held */
+    uint64_t best;     /* token of the data that would have won before anybody held */
+    int best_member;   /* it has these data */
+    bool best_excused; /* it cannot store its vote, and its data are the group's own */
 };
 
 struct candidacy_now {

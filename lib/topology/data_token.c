@@ -117,13 +117,39 @@ data_token_backup(const struct votes_store *s)
     return data > atomic_load(&s->sh->promised) && data_token_is_restored(s->file, data) ? data : 0;
 }
 
-void
-data_token_drop_backup(const struct votes_store *s)
+static void
+drop_token(const struct votes_store *s)
 {
     struct token_file f = *s->file;
-    xassert(f.restored);
     f.restored = false;
     f.data = f.from = f.led = 0;
     s->write(s->arg, &f);
     publish_token(s->sh, 0, false);
+}
+
+void
+data_token_drop_backup(const struct votes_store *s)
+{
+    xassert(s->file->restored);
+    drop_token(s);
+}
+
+/* ---- tokens from outside the group ----------------------------------------------------------- */
+
+/* A new member that has copied as a candidate has no list either, but its token is neither complete
+ * nor in the file. */
+bool
+data_token_is_outside(const struct votes_store *s)
+{
+    const struct token_file *f = s->file;
+    return f->list.version.token == 0 && !f->restored && atomic_load(&s->sh->data) != 0 &&
+        (f->data != 0 || atomic_load(&s->sh->complete));
+}
+
+void
+data_token_drop_outside(const struct votes_store *s)
+{
+    xassert(data_token_is_outside(s));
+    atomic_store(&s->sh->led, 0); /* it says nothing about this group's primaries */
+    drop_token(s);
 }

@@ -42,4 +42,11 @@ uint64_t data_token_backup(const struct votes_store *s);
 /* The group has gone on without the backup, which does not count any more. */
 void data_token_drop_backup(const struct votes_store *s);
 
+/* ---- tokens from outside the group ---- */
+
+/* Does a voting server have its token from sentinels, or from a group that it has left? */
+bool data_token_is_outside(const struct votes_store *s);
+/* The group has a primary without these data, so they count as keys from before the group. */
+void data_token_drop_outside(const struct votes_store *s);
+
 #endif

@@ -90,6 +90,15 @@ elector_hear(
         e->next = *list;
 }
 
+/* Data without a list in force, such as a restored backup, may exist nowhere else. */
+void
+elector_hear_disk_fault(struct elector *e, unsigned i)
+{
+    xassert(i < e->members);
+    if ((int)i == e->vote.best_member)
+        e->vote.best_excused = e->peer[i].answer.list.version.token != 0;
+}
+
 static bool
 votes_as(const struct elector_peer *p, const char *run_id)
 {
@@ -327,7 +336,8 @@ end_attempt(struct elector *e, const struct elector_facts *f)
     /* If nobody leads at these addresses, or can, the next attempt tries the other ones. Against a
      * living primary an order can only be carried out with the list in force. */
     bool needs_list = e->by_wish && insists(e) && e->vote.self >= 0;
-    e->by_wish ^= e->vote.why != CANDIDACY_NO_REASON && (e->vote.leads == 0 || needs_list);
+    bool failed = e->vote.why != CANDIDACY_NO_REASON && e->vote.why != CANDIDACY_NO_VOTE;
+    e->by_wish ^= failed && (e->vote.leads == 0 || needs_list);
     return ELECTOR_END;
 }
 

@@ -107,6 +107,8 @@ enum elector_action elector_step(struct elector *e, const struct elector_facts *
 /* Member i has answered the last question. */
 void elector_hear(struct elector *e, const struct elector_facts *f, unsigned i,
     const struct votes_answer *answer);
+/* Member i has replied that it cannot store its vote. */
+void elector_hear_disk_fault(struct elector *e, unsigned i);
 /* The promise is stored. The caller now asks all members that are not foreign to hold for it. */
 void elector_stand(struct elector *e, const struct elector_facts *f, uint64_t token);
 /* The promise or the list could not be stored. */

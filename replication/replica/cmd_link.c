@@ -187,8 +187,12 @@ hold(struct cmd *c)
     bool asked = s->awaits != 0;
     if (asked && !order_wait(c, &failed))
         return;
+    if (failed) {
+        cmd_error(c, VOTES_DISK_FAULT);
+        return;
+    }
     votes_describe(c->engine, &a);
-    promise_answer(votes_shared(c->engine->control), asked && !failed ? (uint64_t)token : 0, &a);
+    promise_answer(votes_shared(c->engine->control), asked ? (uint64_t)token : 0, &a);
     votes_write(&a, cmd_arg_is(c, c->argc - 2, "keys"), line);
     resp_out_simple(c->out, line);
 }

@@ -59,13 +59,15 @@ find(const struct replica_sh *r, const struct replica_role *at)
 /* Who leads next: the one that is named, or any, if it has all that there is. In a group that votes the
  * stream goes on with pings, which the next leader gets when it is elected. */
 static const struct follower_sh *
-successor(const struct engine *e)
+successor(const struct engine *e, unsigned excluded)
 {
     const struct replica_sh *r = replica_shared(e->control);
     const struct replica_role *to = &r->failover.to;
     uint64_t end = votes_on(e) ? r->failover.end : replica_offset(r);
     for (unsigned i = 0; i < REPLICA_FOLLOWERS; i++) {
         const struct follower_sh *f = &r->follower[i];
+        if (excluded & (1u << atomic_load(&f->member) >> 1))
+            continue;
         if (atomic_load(&f->state) == FOLLOWER_ONLINE && atomic_load(&f->acked) >= end &&
             (!to->host[0] || f == find(r, to)))
             return f;
@@ -162,10 +164,12 @@ rests(struct engine *e, struct failover_sh *f)
 
 /* Is it time that another one leads, or that this server leads on? */
 static void
-look_for_successor(struct engine *e, struct failover_sh *f)
+look_for_successor(struct engine *e, struct failover_sh *f, struct failover_survey survey)
 {
     bool late = f->until_ms != 0 && clock_ms() >= f->until_ms;
-    const struct follower_sh *next = rests(e, f) ? successor(e) : NULL;
+    bool caught_up = rests(e, f) && successor(e, 0);
+    unsigned excluded = survey.unable | (late ? 0 : survey.pending);
+    const struct follower_sh *next = caught_up ? successor(e, excluded) : NULL;
     struct votes_sh *v = votes_shared(e->control);
     uint64_t chosen = atomic_load(&v->successor);
     if (next && chosen) /* this server leads on until that one asks for its vote (resign.h) */
@@ -177,6 +181,10 @@ look_for_successor(struct engine *e, struct failover_sh *f)
     } else if (late && f->force) {
         struct replica_role to = f->to;
         follow(e, &to);
+    } else if (caught_up && !f->force && !successor(e, survey.unable)) {
+        failover_end(e, false,
+            "the replica could not be elected: it must reach itself and a majority at the "
+            "addresses in quorum-members");
     } else if (late) {
         failover_end(e, false,
             next ? "the successor was not elected in time"
@@ -185,14 +193,14 @@ look_for_successor(struct engine *e, struct failover_sh *f)
 }
 
 void
-failover_look(struct engine *e)
+failover_look(struct engine *e, struct failover_survey survey)
 {
     const struct replica_sh *r = replica_shared(e->control);
     bool waits = failover_state(r) == FAILOVER_WAITS;
     if (waits && replica_role(r).host[0]) /* its group has elected another one meanwhile */
         failover_end(e, false, "this server is no longer the primary");
     else if (waits)
-        look_for_successor(e, of(e));
+        look_for_successor(e, of(e), survey);
     if (lacks_order(e)) /* now, or since a predecessor died */
         ask_to_follow(e);
 }

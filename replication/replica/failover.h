@@ -26,8 +26,13 @@ failover_state(const struct replica_sh *r)
 }
 /* As FAILOVER TO host port TIMEOUT. False: the command would reply with an error. */
 bool failover_begin(struct engine *e, const struct replica_role *to, int64_t timeout_ms);
+/* Voting members that must not take over now: bits, by their place in the list. */
+struct failover_survey {
+    unsigned pending; /* they have not reported yet whom they reach */
+    unsigned unable;  /* they could not be elected */
+};
 /* The replicator: looks whether a follower has everything, or whether the time is over. Often. */
-void failover_look(struct engine *e);
+void failover_look(struct engine *e, struct failover_survey survey);
 /* May REPLICAOF name this leader, or none? Not while clients' writes wait, as in Redis. Once this server
  * follows its successor, which may be dead, another leader's name ends the failover. */
 bool failover_yields(struct engine *e, const struct replica_role *to);

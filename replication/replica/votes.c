@@ -16,6 +16,7 @@
 #include "lib/topology/elector.h"
 #include "lib/topology/lease_rules.h"
 #include "lib/topology/data_token.h"
+#include "shm/shm_search.h"
 
 #define DIGITS 20 /* of the largest token */
 #define WAIT_MS                                                                                    \
@@ -265,7 +266,7 @@ votes_has_outside_data(const struct engine *e)
         for (unsigned db = 0; db < r->databases; db++)
             if (*(volatile uint64_t *)&shm_region_dbroot(r, shard, db)->tree.count != 0)
                 return true;
-    return function_store_count(e) != 0;
+    return function_store_count(e) != 0 || shm_search_count(r) != 0;
 }
 
 /* Servers that load snapshots of one stream share its replication ID. */

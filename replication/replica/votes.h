@@ -128,13 +128,16 @@ unsigned votes_others(const struct engine *e);
 
 #define VOTES_ANSWER_MAX (512u + MEMBER_LIST_LINE)
 void votes_describe(struct engine *e, struct votes_answer *a);
-/* Has this server keys or libraries of functions that no leader of a group is known to have
+/* Has this server keys, functions or search indexes that no leader of a group is known to have
  * written? Takes no lock. */
 bool votes_has_outside_data(const struct engine *e);
 /* As a line without its end, and back. with_keys: the candidate has asked for `keys`, `origin` and the ID;
  * older ones could not read them. False: it is no answer. */
 void votes_write(const struct votes_answer *a, bool with_keys, char line[VOTES_ANSWER_MAX]);
 bool votes_read(const char *line, struct votes_answer *a);
+/* The error that a candidate gets if the promise could not be stored. */
+#define VOTES_DISK_FAULT                                                                           \
+    "MISCONF Cannot store a vote in kvstash.token: check permissions and free disk space"
 /* Another server wants this one to hold. What it returns is for session->awaits, until the
  * replicator has promised that (ORDER_HOLD). 0: this server holds for that token, or for a higher
  * one, already. Each is promised to one candidate alone. */

@@ -114,6 +114,9 @@ take_lines(struct ask *a)
             p->loading_ms = clock_ms();
         if (p->foreign) {
             end_ask(a);
+        } else if (strcmp(line, "-" VOTES_DISK_FAULT) == 0) {
+            elector_hear_disk_fault(&a->c->elector, i);
+            end_ask(a);
         } else if (line[0] == '+' && votes_read(line + 1, &answer)) {
             const struct elector_facts f = gather_facts(a->c);
             elector_hear(&a->c->elector, &f, i, &answer);
@@ -175,12 +178,13 @@ ask_member(struct ask *a, uint64_t token)
 
 /* ---- words ----------------------------------------------------------------------------------- */
 
-/* One of those that do not count, and why; "": nothing is known. */
+/* One of those that do not count, and why; "": nothing is known. A disk fault comes first, because
+ * such a member seems to be healthy. */
 static void
 complain(const struct candidate *c, char text[SAID_MAX])
 {
     text[0] = '\0';
-    for (unsigned i = 0; i < c->elector.members && !text[0]; i++) {
+    for (unsigned i = 0; i < c->elector.members; i++) {
         const struct ask *a = &c->ask[i];
         const struct elector_peer *p = &c->elector.peer[i];
         const char *said = p->foreign ? "it belongs to another group"
@@ -191,7 +195,7 @@ complain(const struct candidate *c, char text[SAID_MAX])
             ? "it is listed twice in quorum-members, under different addresses"
             : c->elector.vote.election.answer[i].holds ? ""
                                                        : "it has voted for another candidate";
-        if (said[0])
+        if (said[0] && (!text[0] || strcmp(said, "-" VOTES_DISK_FAULT) == 0))
             snprintf(text, SAID_MAX, "; %.100s:%u: %.120s", a->link.to.host, a->link.to.port, said);
     }
 }
@@ -243,6 +247,13 @@ explain(const struct candidate *c, char why[CANDIDATE_WHY])
             c->ask[c->elector.vote.elected.winner].link.to.host,
             c->ask[c->elector.vote.elected.winner].link.to.port);
         break;
+    case CANDIDACY_NO_VOTE:
+        snprintf(why, CANDIDATE_WHY,
+            "%s:%u has the newest data, but has not voted. If this lasts, check its disk, or stop "
+            "it to elect a primary without its data%s",
+            c->ask[c->elector.vote.best_member].link.to.host,
+            c->ask[c->elector.vote.best_member].link.to.port, said);
+        break;
     case CANDIDACY_LEADERLESS:
         snprintf(why, CANDIDATE_WHY,
             "the group has no primary: start the last primary, or send REPLICAOF NO ONE to a "
@@ -277,6 +288,8 @@ tell_why(struct candidate *c)
         atomic_store(&v->refuse, same ? refusing(c) : 0);
         return;
     }
+    if (c->elector.vote.why == CANDIDACY_NO_REASON && !c->r->looks)
+        return; /* the attempt was only put off, so the last reason stands */
     explain(c, why);
     size_t same = strcspn(why, ";");
     bool waits = c->elector.vote.why == CANDIDACY_LOSES &&
@@ -322,7 +335,8 @@ stand(struct candidate *c)
     const struct elector_facts f = gather_facts(c); /* the disk may have taken long */
     if (!stored) {
         elector_fail(&c->elector, &f);
-        return CANDIDATE_RESTS; /* the log tells why */
+        votes_tell_why(&c->r->engine, VOTES_DISK_FAULT);
+        return CANDIDATE_RESTS;
     }
     elector_stand(&c->elector, &f, token);
     return ask_all(c);

@@ -54,6 +54,7 @@ struct follower {
     struct members_wish wish; /* as it has told them; "": it has not */
     bool declines;            /* its priority is 0 */
     unsigned reaches;         /* members, as it has reported for a handover: bits */
+    int64_t reported_ms;      /* when it did */
     bool gone;                /* it is closed behind the loop that looks at it */
 };
 
@@ -569,8 +570,10 @@ hear(struct follower *f, const struct resp_request *q)
 {
     uint64_t offset, synced, reaches;
     hear_wish(f, q);
-    if (says_offset(q, 1, "kvstash-reaches", &reaches) && is_word(&q->argv[0], "replconf"))
+    if (says_offset(q, 1, "kvstash-reaches", &reaches) && is_word(&q->argv[0], "replconf")) {
         f->reaches = (unsigned)reaches;
+        f->reported_ms = clock_ms();
+    }
     if (q->argc < 3 || !is_word(&q->argv[0], "replconf") || !says_offset(q, 1, "ack", &offset))
         return;
     if (offset > replica_offset(f->r->sh)) {
@@ -772,6 +775,7 @@ follower_links(const struct replicator *r, struct replica_links *links)
                 .wish = &f->wish,
                 .group_id = f->asked.group_id,
                 .reaches = f->reaches,
+                .reported_ms = f->reported_ms,
                 .votes = f->asked.options & PASSAGE_VOTES,
                 .reports = f->asked.options & PASSAGE_MEMBER,
                 .declines = f->declines};

@@ -50,6 +50,7 @@ write_file(void *replicator, const struct token_file *f)
         return false;
     r->token = *f;
     r->has_token = true;
+    r->token_fault_logged = false;
     return true;
 }
 
@@ -59,6 +60,9 @@ store(struct replicator *r, const struct token_file *f)
     char dir[PARAM_TEXT_MAX];
     if (write_file(r, f))
         return true;
+    if (r->token_fault_logged)
+        return false;
+    r->token_fault_logged = true;
     int error = errno;
     config_read_text(&r->engine, PARAM_DIR, dir);
     log_warning("%s/kvstash.token cannot be written: %s; check permissions and free disk space. "

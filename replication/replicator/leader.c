@@ -68,7 +68,7 @@ struct leader {
     bool loads;              /* and it is being loaded */
     int64_t told_priority;   /* over this link (tell_wish); -1: none yet */
     bool keeps;              /* the data that it replaces are saved first (lost.h) */
-    bool changed_group;      /* the data are from a group with other members than the leader's */
+    bool changed_group;      /* the data may be from another group than the leader's */
 };
 
 static void
@@ -473,7 +473,8 @@ needs_snapshot(struct leader *l)
     const struct engine *e = &l->r->engine;
     if (votes_on(e) && (l->changed_group || votes_has_outside_data(e)))
         return true;
-    return votes_needs_lease(e) && !l->copies &&
+    bool from_member = l->copies && l->terms.list.version.token != 0;
+    return votes_needs_lease(e) && !from_member &&
         !lost_keep(l->r, l->terms.common, l->terms.common_db);
 }
 
@@ -510,6 +511,22 @@ take_list(struct leader *l)
     return terms_take_list(&l->terms, l->r);
 }
 
+/* A token from outside says nothing about this group's data. If it is higher than the primary's,
+ * the next election would replace the group's keys with this server's. */
+static void
+note_outside_data(struct leader *l)
+{
+    const struct votes_store s = hold_store(l->r);
+    if (!votes_on(&l->r->engine) || !l->r->has_token || !data_token_is_outside(&s))
+        return;
+    l->changed_group = true;
+    const struct terms *t = &l->terms;
+    bool leads = !l->copies && t->whole != UINT64_MAX && t->list.version.token != 0;
+    /* a primary that this server has just elected may fail before it serves */
+    if (leads && (t->answers || atomic_load(&s.sh->data) >= t->token))
+        data_token_drop_outside(&s);
+}
+
 static void
 fail_for_group(struct leader *l)
 {
@@ -540,9 +557,14 @@ take_token(struct leader *l, const char *line)
             refuse(l,
                 "it does not support voting, so it cannot be the primary of a quorum-members "
                 "group");
-    } else if (terms_is_foreign(t, l->r)) {
+        return false;
+    }
+    if (terms_is_foreign(t, l->r)) {
         fail_for_group(l);
-    } else if (l->copies) {
+        return false;
+    }
+    note_outside_data(l);
+    if (l->copies) {
         if (t->token != l->copies_token || t->whole < l->copies_end)
             fail(l, "it has lost data since the election started");
     } else if ((why = terms_refusal(t, l->r)) != NULL) {

@@ -35,6 +35,7 @@ struct replicator {
     struct broadcast *broadcast; /* NULL: this server is no node of a cluster */
     struct token_file token;     /* as the file is, once it was read or written (hold.c) */
     bool has_token;
+    bool token_fault_logged; /* since the file was last written */
     uint64_t memory_told; /* which word of sentinels about their group the disk has (managed.h) */
     struct lease lease;
     struct greet greet;

@@ -70,7 +70,7 @@ on_before_wait(struct ev_loop *loop, ev_prepare *p, int events)
         return;
     }
     search_upkeep(&r->engine);
-    failover_look(&r->engine);
+    failover_look(&r->engine, resign_survey(r));
     resign_watch(r);
     lease_note(r);
     if (hold_turn(r) || role_turn(r))

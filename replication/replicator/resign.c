@@ -48,24 +48,49 @@ hands_over(struct replicator *r)
     return action == RESIGNATION_PROBE || try_successor(r, &links.link[r->resign.state.chosen]);
 }
 
+struct failover_survey
+resign_survey(struct replicator *r)
+{
+    struct failover_survey survey = {0};
+    if (failover_state(r->sh) != FAILOVER_WAITS || !votes_on(&r->engine) || r->resign.order != 0) {
+        r->resign.survey_ms = 0;
+        return survey;
+    }
+    if (r->resign.survey_ms == 0)
+        r->resign.survey_ms = clock_ms();
+    bool waits = clock_ms() - r->resign.survey_ms < RESIGNATION_TRY_MS;
+    unsigned majority = member_list_count(r->members.list.text) / 2 + 1;
+    struct replica_links links;
+    follower_links(r, &links);
+    for (const struct replica_link *l = links.link; l < links.link + links.n; l++) {
+        unsigned bit = l->reports ? 1u << l->member >> 1 : 0;
+        if (l->reported_ms < r->resign.survey_ms)
+            survey.pending |= waits ? bit : 0;
+        else if (!(l->reaches & bit) || (unsigned)__builtin_popcount(l->reaches) < majority)
+            survey.unable |= bit;
+    }
+    return survey;
+}
+
 void
 resign_watch(struct replicator *r)
 {
     struct order_sh *order = order_of(r->engine.control, ORDER_AWAY);
     struct votes_sh *v = votes_shared(r->engine.control);
     if (r->engine.cluster || !order_is_open(order)) { /* a node's agent answers */
+        uint64_t request = r->resign.survey_ms != 0 ? MEMBERSHIP_PROBE : 0;
         r->resign.order = 0;
-        if (atomic_load(&v->handover) != 0) {
+        if (atomic_load(&v->handover) != request) {
             atomic_store(&v->successor, 0);
-            atomic_store(&v->handover, 0);
+            atomic_store(&v->handover, request);
         }
-        return;
+    } else {
+        uint64_t number = order_last(order).number;
+        if (r->resign.order != number)
+            r->resign = (struct resign){.order = number};
+        if (!hands_over(r))
+            order_answer(order, number, 0);
     }
-    uint64_t number = order_last(order).number;
-    if (r->resign.order != number)
-        r->resign = (struct resign){.order = number};
-    if (!hands_over(r))
-        order_answer(order, number, 0);
     if (r->resign.told != atomic_load(&v->handover))
         process_want(
             r->heritage, heritage_first(r->heritage, SHM_PROC_PERSISTER), SHM_PROC_WANTED_LOG);

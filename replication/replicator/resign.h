@@ -16,15 +16,19 @@
 #define KVSTASH_REPLICATOR_RESIGN_H
 
 #include "lib/topology/resignation.h"
+#include "replication/replica/failover.h"
 
 struct replicator;
 
 struct resign {
     uint64_t order; /* the master's, which is being carried out; 0: none */
     struct resignation state;
-    uint64_t told; /* the request for which the persister was woken last */
+    uint64_t told;     /* the request for which the persister was woken last */
+    int64_t survey_ms; /* when step 1 began for a client's FAILOVER; 0: none is waiting */
 };
 
+/* A client's FAILOVER takes step 1 too, with writes paused. Returns the result so far. */
+struct failover_survey resign_survey(struct replicator *r);
 /* Before each wait, after failover_look. */
 void resign_watch(struct replicator *r);
 

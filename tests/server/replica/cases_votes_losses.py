@@ -12,7 +12,11 @@ from replica_group import Member, elected, follow, follows, is_held, lead, leads
 
 def holds(member, token):
     """Does it promise its vote?"""
-    return "granted=1" in member.command("REPLCONF", "kvstash-hold", token)
+    reply = member.command("REPLCONF", "kvstash-hold", token)
+    if isinstance(reply, harness.Error):
+        assert "Cannot store a vote" in reply.text, reply
+        return False
+    return "granted=1" in reply
 
 
 def a_token_without_its_data(group):

@@ -11,7 +11,7 @@ from replica_group import Member, elected, follows, lead, leads, vote  # noqa: E
 
 
 @contextlib.contextmanager
-def new_group(*keys, killed=False):
+def new_group(*keys, killed=False, write=lambda key: ("SET", key, 1)):
     """Each member with a key was a single server before. A killed one keeps its region."""
     with contextlib.ExitStack() as stack:
         group = [Member("kvstash", "appendonly yes") for _ in keys]
@@ -20,7 +20,7 @@ def new_group(*keys, killed=False):
             if not key:
                 continue
             member.start()
-            assert member.command("SET", key, 1) == "OK"
+            assert member.command(*write(key)) == "OK"
             if killed:
                 member.kill()
             else:
@@ -62,10 +62,47 @@ def two_origins_wait_for_a_choice():
             assert b"given-up" in f.read()
 
 
+def an_index_counts_as_keys():
+    with new_group("a", "b", None, write=lambda i: ("FT.CREATE", i, "SCHEMA", "t", "TAG")) as group:
+        group[2].expect_logged("several servers have keys from before the group")
+
+
+def a_server_with_a_higher_token_joins():
+    """It has led under sentinels, whose tokens say nothing about this group's data."""
+    with new_group(b"ours", None, None) as group:
+        expect_everywhere(group, group[0], b"ours")
+        joiner = group[2]
+        for order in (
+            ("CONFIG", "SET", "quorum-members", ""),
+            ("REPLICAOF", "NO", "ONE"),
+            ("RENAME", "ours", "theirs"),
+        ):
+            assert joiner.command(*order) == "OK"
+            harness.wait_for("it has left", lambda: "quorum_list" not in joiner.info())
+        assert b"data:5000" in joiner.command("KVSTASH", "ROLE", 5000, "ADOPT")
+        joiner.process.terminate()
+        assert joiner.process.wait(harness.STOP_S) == 0
+        elected(*group[:2])
+        joiner.start()
+        harness.wait_for("its keys are kept", lambda: kept_files(joiner))
+        for member in group:
+            harness.wait_for("the group's key", lambda m=member: keys_of(m) == [b"ours"])
+        with open(min(kept_files(joiner)), "rb") as f:
+            assert b"theirs" in f.read() and not f.name.endswith(".replaced")
+
+
+def keys_of(member):
+    with contextlib.suppress(EOFError, ConnectionError):
+        return member.command("KEYS", "*")
+    return None
+
+
 def main():
     harness.case(keys_beat_no_keys, False)
     harness.case(keys_beat_no_keys, True)
     harness.case(two_origins_wait_for_a_choice)
+    harness.case(an_index_counts_as_keys)
+    harness.case(a_server_with_a_higher_token_joins)
 
 
 harness.run(main)

@@ -46,6 +46,15 @@ def replicas_have_outdated_addresses(primary, *replicas):
     harness.wait_for("the last write", lambda: elected(*replicas).command("GET", "n") == b"2")
 
 
+def failover_to_an_outdated_address(primary, replica, _):
+    with primary.connect() as writer:
+        assert writer.command("INCR", "n") == 1 and writer.command("WAIT", 2, 0) == 2
+        set_port(replica, harness.free_port())
+        assert writer.command("FAILOVER", "TO", *replica.at) == "OK"
+        primary.expect_logged("the replica could not be elected")
+        assert writer.command("INCR", "n") == 2
+
+
 class SlowRelay(socketserver.ThreadingTCPServer):
     """Takes a member's listed port, and passes each connection on after a delay."""
 
@@ -85,7 +94,11 @@ def one_replica_is_far_away(primary, near, far):
 
 
 def main():
-    for case in replicas_have_outdated_addresses, one_replica_is_far_away:
+    for case in (
+        replicas_have_outdated_addresses,
+        failover_to_an_outdated_address,
+        one_replica_is_far_away,
+    ):
         group = make_group(3)
         try:
             harness.case(case, *group)

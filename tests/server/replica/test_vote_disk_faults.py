@@ -1,0 +1,85 @@
+#!/usr/bin/python3
+"""test_vote_disk_faults.py - the member with the newest data cannot store its vote."""
+import contextlib
+import os
+import sys
+
+sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import harness  # noqa: E402
+from replica_group import elected, facts_of, make_group  # noqa: E402
+
+
+def stop_all(group):
+    with group[0].connect() as writer:
+        assert writer.command("SET", "k", 1) == "OK" and writer.command("WAIT", 2, 0) == 2
+        assert writer.command("SAVE") == "OK"
+    for member in reversed(group):
+        member.process.terminate()
+        assert member.process.wait(harness.STOP_S) == 0
+
+
+def break_disk(member):
+    obstacle = os.path.join(member.dir, "kvstash.token.new")
+
+    def is_made():
+        with contextlib.suppress(FileExistsError):  # the server is writing the file
+            os.mkdir(obstacle)
+        return os.path.isdir(obstacle)
+
+    harness.wait_for("the obstacle", is_made)
+    return obstacle
+
+
+def expect_key(members):
+    def is_served():
+        with contextlib.suppress(EOFError, ConnectionError):
+            return elected(*members).command("GET", "k") == b"1"
+        return False
+
+    harness.wait_for("the key", is_served)
+
+
+def the_others_have_all_confirmed_writes(newest, *others):
+    """Its file says that it won an election, after which nobody followed it."""
+    with open(os.path.join(newest.dir, "kvstash.token"), "r+", encoding="utf-8") as f:
+        lines = [line.split(" ") for line in f.read().splitlines()]
+        f.seek(0)
+        for name, *values in lines:
+            if name in ("promised", "data", "led"):
+                values[0] = "5000"
+            print(name, *values, file=f)
+    newest.start()
+    break_disk(newest)
+    for member in others:
+        member.start()
+    expect_key(others)
+    newest.expect_logged("kvstash.token cannot be written")
+
+
+def a_restored_backup_is_waited_for(newest, *others):
+    newest.start(None, "--restore-from", os.path.join(newest.dir, "dump.rdb"))
+    obstacle = break_disk(newest)
+    for member in others:
+        member.start()
+
+    def explains(member):
+        fault = facts_of(member).get("quorum_fault", "")
+        return "%d has the newest data" % newest.port in fault and "free disk space" in fault
+
+    harness.wait_for("the reason", lambda: any(map(explains, others)))
+    os.rmdir(obstacle)
+    expect_key([newest, *others])
+
+
+def main():
+    for case in the_others_have_all_confirmed_writes, a_restored_backup_is_waited_for:
+        group = make_group(3, "appendonly yes")
+        try:
+            stop_all(group)
+            harness.case(case, *group)
+        finally:
+            for member in group:
+                member.end()
+
+
+harness.run(main)
