@@ -16,12 +16,14 @@
 #include "runtime/exec/replay.h"
 
 /* Does the value part fit an entry with any key? That of a string or a sketch may fill its block, so that a
- * longer key needs the value in a blob: then it is copied. All others leave room for the longest key. */
+ * longer key needs the value in a blob: then it is copied. So is a packed sorted set that leaves too little room. */
 static bool
 fits_any_key(const struct key_ref *ref)
 {
     const struct shm_entry_sh *e = ref->place.entry;
-    return !type_is_flat(e) || type_value_needs_lock(e);
+    if (type_is_flat(e))
+        return type_value_needs_lock(e);
+    return shm_entry_size_for(SHM_KEY_INLINE_MAX, shm_entry_vlen(e), true) <= SHM_BLOCK_MAX;
 }
 
 /* Blocks stay in the account of their database (shm_account.h). */

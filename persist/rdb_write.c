@@ -340,7 +340,7 @@ sink_begin(void *arg, unsigned db, const struct shm_entry_sh *e, uint64_t count)
     put_scratch(w);
     if (type_body(e) == TYPE_BODY_BLOB)
         string_begin(w, count);
-    else if (type_row(e)->has_members)
+    else if (type_has_members(e))
         rdb_out_length(w->out, count);
     return !buf_failed(w->out);
 }

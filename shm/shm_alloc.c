@@ -571,6 +571,21 @@ free_block(struct shm_tx *tx, shm_off block)
     return m->used > 0 || is_kept(s, span, m) || give_back(tx, s, span, m);
 }
 
+bool
+shm_alloc_reuse_fresh(struct shm_tx *tx, size_t since)
+{
+    xassert(since >= tx->nfreed_marked);
+    for (size_t i = tx->nfreed; i-- > since;) {
+        const shm_off block = tx->freed[i];
+        if (!shm_tx_is_fresh(tx, shm_at(tx->region, block)))
+            continue;
+        tx->freed[i] = tx->freed[--tx->nfreed];
+        if (!free_block(tx, block))
+            return false;
+    }
+    return true;
+}
+
 /* The number + 1 of a class's first span with room, if no block of it is in use; else 0. Without the shard's lock only a hint: the
  * meta of what was ever in a list has memory. */
 static uint32_t

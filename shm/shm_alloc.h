@@ -47,6 +47,9 @@ shm_off shm_alloc_in_span(struct shm_tx *tx, uint64_t span, size_t size);
 shm_off shm_alloc_mixed(struct shm_tx *tx, unsigned shard, size_t size);
 /* Gives back an empty span of a locked shard. False: tx->want. */
 bool shm_alloc_give_span(struct shm_tx *tx, uint64_t span);
+/* The caller will not read the blocks again that it has freed since tx->nfreed was `since`, all for the current payer. Those in fresh
+ * spans (shm_tx_is_fresh), which no undo needs either, become free at once. False: tx->want. */
+bool shm_alloc_reuse_fresh(struct shm_tx *tx, size_t since);
 /* Clears the bits of the freed blocks, lists spans that became empty, adds up used_bytes. False: tx->want. */
 bool shm_alloc_settle_blocks(struct shm_tx *tx);
 static inline bool

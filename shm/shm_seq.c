@@ -207,6 +207,28 @@ shm_seq_find(const struct shm_seq *s, const uint64_t *key, shm_seq_tie_fn *tie, 
     return true;
 }
 
+bool
+shm_seq_find_word(const struct shm_seq *s, uint64_t key, struct shm_path *p)
+{
+    const unsigned levels = shm_seq_levels(s->sh);
+    shm_off off = shm_seq_root(s->sh);
+    xassert_debug(s->words == 1);
+    for (unsigned l = 0; l < levels; l++) {
+        struct shm_seq_node_sh *n = node_at(s->region, off);
+        const uint64_t *keys = shm_seq_key(n, 0);
+        /* Halves a power of two, so the loop needs no unpredictable branch on the keys. */
+        size_t step = (size_t)1 << (31 - __builtin_clz(n->n)), at = n->n - step;
+        at = keys[at] <= key ? at : 0;
+        while ((step /= 2) > 0)
+            at = keys[at + step] <= key ? at + step : at;
+        p->node[l] = n;
+        p->at[l] = (uint16_t)at;
+        off = shm_seq_children(n)[at];
+    }
+    p->leaf = off ? shm_at(s->region, off) : NULL;
+    return off != 0;
+}
+
 int
 shm_seq_behind_all(const struct shm_seq *s, const struct shm_leaf_sh *leaf, const void *sought)
 {
@@ -715,11 +737,17 @@ shm_seq_splice(const struct shm_seq *s, struct shm_path *p, unsigned gone,
 }
 
 bool
-shm_seq_free(const struct shm_seq *s)
+shm_seq_release(const struct shm_seq *s)
 {
     shm_off root = shm_seq_root(s->sh);
-    return !root ||
-        (let_go_whole(s, root, shm_seq_levels(s->sh)) && shm_tx_set64(s->tx, &s->sh->root, 0) &&
+    return !root || let_go_whole(s, root, shm_seq_levels(s->sh));
+}
+
+bool
+shm_seq_free(const struct shm_seq *s)
+{
+    return !shm_seq_root(s->sh) ||
+        (shm_seq_release(s) && shm_tx_set64(s->tx, &s->sh->root, 0) &&
             shm_tx_set64(s->tx, &s->sh->count, 0));
 }
 

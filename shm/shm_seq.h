@@ -122,6 +122,9 @@ shm_seq_tie_fn
  * the next one's first. False: the sequence is empty. */
 bool shm_seq_find(const struct shm_seq *s, const uint64_t *key, shm_seq_tie_fn *tie,
     const void *sought, struct shm_path *p);
+/* Faster, for keys of one word that no two leaves share: the last leaf whose key is not above this one. False: the
+ * sequence is empty, and the path's leaf is NULL. */
+bool shm_seq_find_word(const struct shm_seq *s, uint64_t key, struct shm_path *p);
 /* The leaf behind, the leaf in front. False: there is none, and the path is as it was. */
 bool shm_seq_next(const struct shm_seq *s, struct shm_path *p);
 bool shm_seq_prev(const struct shm_seq *s, struct shm_path *p);
@@ -162,6 +165,8 @@ bool shm_seq_copy(
     const struct shm_seq *s, const struct shm_seq_sh *from, shm_seq_copied_fn *fn, void *arg);
 /* Lets all go. The root words are zeros then. */
 bool shm_seq_free(const struct shm_seq *s);
+/* The same for root words that are freed too. They stay as they are, so the sequence can be read until the commit. */
+bool shm_seq_release(const struct shm_seq *s);
 /* Lets a blob go that an element referred to, born in this snapshot epoch. */
 bool shm_seq_release_blob(const struct shm_seq *s, uint32_t birth, const struct shm_blob_sh *b);
 

@@ -6,7 +6,8 @@
  *   core 10 -> 11  only the control page gets another place, which shm_page.h does.
  *   core 13 -> 14  nothing is converted. The number allows new layouts, so it rises only when no
  *                  older program can get the region back: mixed spans, tiny blocks, integers in
- *                  packed hashes, and uniform or wide leaves of lists.
+ *                  packed hashes, uniform or wide leaves of lists, leaves of sets, and packed
+ *                  sorted sets of more than 4,000 bytes.
  *
  * What has grown gets a new place behind the file's old end, so nothing that is referred to moves, and the time does not
  * depend on the data:

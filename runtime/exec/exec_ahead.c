@@ -93,7 +93,7 @@ members_ahead(const struct shm_region *r, const struct exec_ahead *a)
     struct shm_entry_sh head;
     shm_off root;
     const char *value = a->member ? shm_ahead_value(r, &a->key, &head) : NULL;
-    if (!value || type_body(&head) != TYPE_BODY_ROOT || !type_row(&head)->has_members)
+    if (!value || type_body(&head) != TYPE_BODY_ROOT || !type_has_members(&head))
         return NULL;
     memcpy(&root, value, sizeof root);
     return shm_ahead_stands(r, &a->key) ? shm_at(r, root) : NULL;

@@ -121,19 +121,19 @@ static bool
 gather_part(struct step *s, struct type_root_sh *root, unsigned part, uint64_t *place)
 {
     const struct shm_tree members = shm_tree_of_fields(s->region, s->move->shard, &root->members);
-    const struct type_ops *row = type_row(s->large);
     if (part == 0) {
         shm_move_index(s->move, &members, *place);
         if (!shm_move_may_go_on(s->move))
             return true;
-        return row->sequences > 0 ? shm_table_walk(&members, place, skip_segment, NULL)
-                                  : shm_table_scan(&members, place, gather_member, s);
+        return type_root_sequence_count(s->large) > 0
+            ? shm_table_walk(&members, place, skip_segment, NULL)
+            : shm_table_scan(&members, place, gather_member, s);
     }
     struct shm_seq_sh *sequence = type_root_sequences(root) + part - 1;
     if (*place >= sequence->count)
         return false;
     struct shm_leaf_sh *leaf = shm_move_leaf(s->move, sequence, place);
-    if (row->has_members)
+    if (type_has_members(s->large))
         gather_ordered(s, &members, (void *)leaf);
     return *place < sequence->count;
 }

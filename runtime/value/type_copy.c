@@ -160,7 +160,7 @@ bool
 type_copy_members(struct type_at *to, const struct shm_entry_sh *from)
 {
     struct copy c = {.to = to};
-    unsigned sequences = type_row(from)->sequences;
+    unsigned sequences = type_root_sequence_count(from);
     shm_off off = type_root_new(to->tx, to->shard, sequences);
     size_t vlen = shm_entry_vlen(from);
     if (!off || !to->grow(to, shm_entry_encoding(from), vlen) || !type_copy_due(to, from))

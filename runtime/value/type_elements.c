@@ -150,11 +150,36 @@ type_elements_blob_equal(const struct shm_region *r, const uint8_t *p, const str
     return v.len == e->len && type_string_compare(&v, e->bytes, e->len) == 0;
 }
 
+/* For a string of 8 to 63 bytes, whose head is one byte. Names often share their length and a
+ * prefix, so this compares the ends first. */
+static size_t
+find_string(
+    const uint8_t *run, size_t used, size_t from, unsigned step, const struct type_element *e)
+{
+    const size_t size = e->size, tail_at = e->nhead + e->len - sizeof(uint64_t);
+    const uint64_t tail = bytes_load8(e->bytes + e->len - sizeof tail);
+    const uint8_t *p = run + from, *end = run + used, head = e->head[0];
+    while (p < end) {
+        if (p[0] != head)
+            p += type_elements_size(p);
+        else if (bytes_load8((const char *)p + tail_at) != tail ||
+            !bytes_equal((const char *)p + 1, e->bytes, e->len))
+            p += size;
+        else
+            break;
+        if (step == 2)
+            p += type_elements_size(p);
+    }
+    return (size_t)(p - run);
+}
+
 size_t
 type_elements_find(const struct shm_region *r, const uint8_t *run, size_t used, size_t from,
     unsigned step, const struct type_element *e)
 {
     size_t at = from;
+    if (at < used && e->content && e->nhead == 1 && e->len >= sizeof(uint64_t) && step <= 2)
+        return find_string(run, used, from, step, e);
     while (at < used && !type_elements_equal(r, run + at, e)) {
         for (unsigned i = 0; i < step; i++)
             at += type_elements_size(run + at);

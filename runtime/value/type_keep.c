@@ -87,7 +87,7 @@ bool
 type_keep_large(struct shm_tx *tx, unsigned shard, struct shm_keep_sh *parent, struct shm_entry_sh *shell, bool orphan)
 {
     bool root = type_body(shell) == TYPE_BODY_ROOT;
-    enum shm_keep_kind kind = !root ? SHM_KEEP_BLOB : type_row(shell)->has_members ? SHM_KEEP_HASH : SHM_KEEP_SEQ;
+    enum shm_keep_kind kind = !root ? SHM_KEEP_BLOB : type_has_members(shell) ? SHM_KEEP_HASH : SHM_KEEP_SEQ;
     struct shm_keep_sh *k = shm_keep_add(tx, shard, parent, kind);
     if (!k)
         return false;

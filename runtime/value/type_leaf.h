@@ -10,6 +10,7 @@ enum type_leaf {
     TYPE_LEAF_STREAM_NAMES = 4, /* records of groups and consumers: their names lie in blocks */
     TYPE_LEAF_JSON = 5,         /* tokens of a document */
     TYPE_LEAF_SERIES = 6,       /* a frame of samples */
+    TYPE_LEAF_SET = 7,          /* members of a large set */
 };
 
 /* Tells shm_seq.h how a document's leaves are checked. Once, before any process forks. Here, because
@@ -21,5 +22,7 @@ void type_list_init(void);
 void type_stream_init(void);
 /* Tells shm_seq.h how the leaves of time series are checked. Once, before any process forks. */
 void type_series_init(void);
+/* The same for the leaves of sets, and what they refer to. */
+void type_set_init(void);
 
 #endif

@@ -35,7 +35,9 @@ free_sequences(
     for (unsigned i = 0; i < type_root_sequence_count(e); i++) {
         struct shm_seq s = {.region = tx->region, .tx = tx, .shard = shard, .sh = first + i};
         s.keep = keep;
-        if (!shm_seq_free(&s))
+        /* A keep may hold on to the root block of members. Any other value must stay readable: the
+         * target of SUNIONSTORE may be one of its sources. */
+        if (!(type_has_members(e) ? shm_seq_free(&s) : shm_seq_release(&s)))
             return false;
     }
     return true;
@@ -55,8 +57,7 @@ free_blobs(struct shm_tx *tx, unsigned shard, const struct shm_entry_sh *e)
 bool
 type_root_free_order(struct shm_tx *tx, unsigned shard, const struct shm_entry_sh *e)
 {
-    return !type_row(e)->has_members ||
-        (free_sequences(tx, shard, e, NULL) && free_blobs(tx, shard, e));
+    return !type_has_members(e) || (free_sequences(tx, shard, e, NULL) && free_blobs(tx, shard, e));
 }
 
 static bool
@@ -81,7 +82,7 @@ free_members(struct shm_tx *tx, unsigned shard, const struct shm_entry_sh *e)
 bool
 type_root_free(struct shm_tx *tx, unsigned shard, const struct shm_entry_sh *e)
 {
-    if (type_row(e)->has_members)
+    if (type_has_members(e))
         return free_members(tx, shard, e);
     const struct type_root_sh *root = type_root(tx->region, e);
     struct shm_keep_sh *keep = shm_keep_of(tx->region, &root->members);
@@ -146,7 +147,7 @@ type_root_memory(const struct shm_region *r, const struct shm_entry_sh *e, size_
 {
     struct type_root_sh *root = type_root(r, e);
     size_t sum = shm_block_size(r, shm_off_of(r, root));
-    if (type_row(e)->has_members)
+    if (type_has_members(e))
         sum += members_memory(r, &root->members, samples);
     for (unsigned i = 0; i < type_root_sequence_count(e); i++)
         sum += sequence_memory(r, type_root_sequences(root) + i, samples);

@@ -131,7 +131,8 @@ struct type_ops {
     struct {
         const char *shown; /* as OBJECT ENCODING says; several may show the same */
         uint8_t body;      /* enum type_body */
-        uint8_t lacks;     /* an earlier version's root block has so many sequences less */
+        uint8_t lacks;     /* its root block has so many sequences less */
+        bool in_leaves;    /* despite has_members, they lie in a sequence, by their hashes */
     } encoding[16];
     /* Elements, members, fields, entries; 1 for a string. */
     uint64_t (*length)(const struct type_at *v);
@@ -193,6 +194,13 @@ type_root(const struct shm_region *r, const struct shm_entry_sh *e)
     shm_off off;
     memcpy(&off, shm_entry_value(e), sizeof off);
     return shm_at(r, off);
+}
+/* Does a large value consist of members that are entries? Otherwise its sequences hold it. */
+static inline bool
+type_has_members(const struct shm_entry_sh *e)
+{
+    const struct type_ops *row = type_row(e);
+    return row->has_members && !row->encoding[shm_entry_encoding(e)].in_leaves;
 }
 /* How many sequences the root block has. */
 static inline unsigned

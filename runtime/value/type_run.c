@@ -8,6 +8,15 @@
 #include "runtime/value/type_run.h"
 
 #include "runtime/value/type_entry.h"
+#include "shm/shm_upgrade.h"
+
+size_t
+type_run_limit(const struct type_at *v)
+{
+    if (v->type != SHM_TYPE_ZSET || !shm_upgrade_is_final(v->region))
+        return TYPE_ELEMENTS_ENTRY_MAX;
+    return SHM_BLOCK_MAX - shm_entry_size_for(v->klen, TYPE_RUN_HEAD, true);
+}
 
 static size_t
 size_of(const struct type_element *e, unsigned n)
@@ -25,15 +34,15 @@ room_for(const struct type_at *v, size_t used, size_t added)
     size_t slack = v->entry ? type_entry_slack(used) : 0;
     if (added > 0 && slack > added)
         slack -= slack % added; /* the rest would probably stay unused */
-    size_t more = v->expect ? v->expect : slack;
-    return used + more > TYPE_ELEMENTS_ENTRY_MAX ? TYPE_ELEMENTS_ENTRY_MAX : used + more;
+    size_t more = v->expect ? v->expect : slack, limit = type_run_limit(v);
+    return used + more > limit ? limit : used + more;
 }
 
 void
 type_run_expect(struct type_at *v, const char *bytes, size_t n)
 {
     struct type_element e;
-    if (v->expect >= TYPE_ELEMENTS_ENTRY_MAX)
+    if (v->expect >= SHM_BLOCK_MAX)
         return;
     type_element_of(&e, bytes, n);
     v->expect += e.size;
@@ -60,7 +69,7 @@ type_run_edit(struct type_at *v, unsigned encoding, uint32_t count, size_t at, s
 {
     struct shm_entry_sh *entry = v->entry;
     size_t used = entry ? type_run_used(entry) : 0, now = used - old + size_of(e, n);
-    xassert(now <= TYPE_ELEMENTS_ENTRY_MAX && at + old <= used);
+    xassert(now <= type_run_limit(v) && at + old <= used);
     if (!entry || !type_entry_fits(v->region, entry, TYPE_RUN_HEAD + now))
         return edit_anew(v, encoding, count, at, old, e, n);
     if (v->expect && now > used)

@@ -3,8 +3,8 @@
  *
  *   value part:  u32 count | elements
  *
- * What is counted is the type's: its elements, or its pairs. A run has at most TYPE_ELEMENTS_ENTRY_MAX
- * bytes; who would pass that gives the value its large form instead.
+ * What is counted is the type's: its elements, or its pairs. A value that would pass
+ * type_run_limit gets its large form instead.
  *
  * Locks: the shard's; reading works on a private copy of the entry as well. Changes run in a
  * transaction. Fails: false with tx->want.
@@ -34,6 +34,10 @@ type_run_used(const struct shm_entry_sh *e)
 {
     return shm_entry_vlen(e) - TYPE_RUN_HEAD;
 }
+
+/* The most bytes that the value's run may have. A sorted set may fill the largest block, because
+ * its large form takes nearly twice as much; so its run may not fit under a longer key. */
+size_t type_run_limit(const struct type_at *v);
 
 /* Puts n elements in the place of `old` bytes at `at`; the run counts `count` then. There may be no
  * entry yet (at and old 0). The elements' strings lie elsewhere. */

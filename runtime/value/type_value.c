@@ -25,6 +25,7 @@ type_value_init(void)
     shm_keep_set_entry_memory(memory_about);
     type_json_init();
     type_list_init();
+    type_set_init();
     type_stream_init();
     type_series_init();
 }
@@ -115,6 +116,8 @@ copy_pieces(struct type_take *t, const struct shm_entry_sh *from, unsigned from_
     struct type_at v;
     type_at_open(&v, t->at.region, from_shard, (struct shm_entry_sh *)(uintptr_t)from); /* to be read only */
     t->count = type_row(from)->length(&v);
+    if (t->at.type == SHM_TYPE_SET)
+        t->at.limits.entries = 0; /* the copy of a hashtable does not become an intset */
     t->version = type_row(from)->module.writes;
     bool ok = type_row(from)->give(&v, &to);
     if (!ok && t->at.tx->want == SHM_WANT_NOTHING) /* no private memory */
@@ -131,9 +134,9 @@ type_value_copy(struct type_take *t, const struct shm_entry_sh *from, unsigned f
     size_t vlen = shm_entry_vlen(from);
     if (type_is_flat(from))
         return copy_string(&t->at, from);
-    if (body == TYPE_BODY_ROOT && type_row(from)->has_members)
+    if (body == TYPE_BODY_ROOT && type_has_members(from))
         return type_copy_members(&t->at, from);
-    if (body == TYPE_BODY_ROOT)
+    if (body == TYPE_BODY_ROOT || shm_entry_size_for(t->at.klen, vlen, true) > SHM_BLOCK_MAX)
         return copy_pieces(t, from, from_shard);
     if (!t->at.grow(&t->at, shm_entry_encoding(from), vlen) || !type_copy_due(&t->at, from))
         return false;

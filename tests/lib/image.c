@@ -135,7 +135,7 @@ sum_large(const struct shm_region *region, const struct shm_entry_sh *e)
     struct type_at v;
     uint64_t cursor = 0, place = 0;
     struct buf raw;
-    if (type_row(e)->has_members) {
+    if (type_has_members(e)) {
         struct shm_tree t = shm_tree_of_fields(r, 0, &root->members);
         while (shm_table_scan(&t, &cursor, sum_member, &l))
             ;
@@ -204,7 +204,7 @@ take_begin(void *arg, unsigned db, const struct shm_entry_sh *e, uint64_t count)
         return false;
     m->open = true;
     m->in_field = false;
-    bool members = type_row(e)->has_members, string = type_is_flat(e);
+    bool members = type_has_members(e), string = type_is_flat(e);
     m->fields = members ? count : 0;
     m->bytes = string ? count : 0;
     m->value_sum = members ? 0 : SUM_START;

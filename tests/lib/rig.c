@@ -166,9 +166,9 @@ enum range_of { NAMES, NAMES_WITH_VALUES, NAMES_WITH_SCORES, SAMPLES };
 static void
 add_range(struct rig_line *l, const char *spec, enum range_of what)
 {
-    char name[32], word[64];
+    char name[64], word[96];
     int from, to;
-    if (sscanf(spec, "%31[^:]:%d:%d", name, &from, &to) != 3)
+    if (sscanf(spec, "%63[^:]:%d:%d", name, &from, &to) != 3)
         rig_fail("bad range %s", spec);
     for (int i = from; i <= to && what == SAMPLES; i++) {
         add_word(l, name, strlen(name));

@@ -13,6 +13,9 @@
 #include "runtime/value/type_entry.h"
 #include "runtime/value/type_members.h"
 #include "runtime/value/type_run.h"
+#include "shm/shm_upgrade.h"
+#include "types/set/type_set_leaf.h"
+#include "types/set/type_set_seq.h"
 
 static unsigned
 encoding_of(const struct type_at *v)
@@ -23,7 +26,13 @@ encoding_of(const struct type_at *v)
 static bool
 is_tree(const struct type_at *v)
 {
-    return encoding_of(v) >= TYPE_SET_TREE;
+    return encoding_of(v) == TYPE_SET_TREE || encoding_of(v) == TYPE_SET_TREE_INTS;
+}
+
+static bool
+is_seq(const struct type_at *v)
+{
+    return encoding_of(v) == TYPE_SET_SEQ;
 }
 
 /* ---- integers in the entry ------------------------------------------------------------------- */
@@ -170,6 +179,12 @@ run_add(struct type_at *v, const struct type_element *e)
 
 /* ---- from one encoding to the next ----------------------------------------------------------- */
 
+static int
+add_to_large(struct type_at *v, const char *bytes, size_t n)
+{
+    return is_seq(v) ? type_set_seq_add(v, bytes, n) : type_members_set(v, bytes, n, NULL, 0);
+}
+
 /* Adds the members of an entry that has given way and was small. */
 static bool
 take_over(struct type_at *v, const struct shm_entry_sh *old)
@@ -181,7 +196,7 @@ take_over(struct type_at *v, const struct shm_entry_sh *old)
         struct ints s = ints_of(old);
         for (size_t i = 0; i < s.n; i++) {
             view_int(&view, int_at(&s, i));
-            if (type_members_set(v, view.digits, view.len, NULL, 0) < 0)
+            if (add_to_large(v, view.digits, view.len) < 0)
                 return false;
         }
         return true;
@@ -190,8 +205,7 @@ take_over(struct type_at *v, const struct shm_entry_sh *old)
     for (size_t at = 0; at < type_run_used(old); at += type_elements_size(run + at)) {
         size_t n;
         type_elements_view(&view, v->region, run + at);
-        if (type_members_set(
-                v, view.len ? type_string_piece(&view, 0, &n) : "", view.len, NULL, 0) < 0)
+        if (add_to_large(v, view.len ? type_string_piece(&view, 0, &n) : "", view.len) < 0)
             return false;
     }
     return true;
@@ -201,7 +215,18 @@ static bool
 to_tree(struct type_at *v, unsigned encoding)
 {
     const struct shm_entry_sh *old = v->entry;
-    return type_members_begin(v, encoding) && take_over(v, old);
+    return (encoding == TYPE_SET_SEQ ? type_set_seq_begin(v) : type_members_begin(v, encoding)) &&
+        take_over(v, old);
+}
+
+/* The encoding for a set that outgrows its entry with a member of n bytes. Long members need their
+ * own blocks anyway, and take less in a TREE. */
+static unsigned
+large_encoding(const struct type_at *v, size_t n)
+{
+    size_t average = ((v->entry ? shm_entry_vlen(v->entry) : 0) + n) / (type_set_length(v) + 1);
+    return average <= TYPE_SET_SHORT_MAX && shm_upgrade_is_final(v->region) ? TYPE_SET_SEQ
+                                                                            : TYPE_SET_TREE;
 }
 
 #define INT_ELEMENT_MAX (LISTPACK_HEAD_MAX + 1u)
@@ -244,15 +269,15 @@ add_string(struct type_at *v, const char *bytes, size_t n)
 {
     struct type_element e;
     unsigned encoding = encoding_of(v);
-    type_element_of(&e, bytes, n);
     if (encoding == TYPE_SET_TREE_INTS) {
         if (!type_entry_set_shape(v->tx, v->entry, TYPE_SET_TREE, shm_entry_vlen(v->entry)))
             return -1;
-    } else if (encoding != TYPE_SET_TREE) {
+    } else if (encoding != TYPE_SET_TREE && encoding != TYPE_SET_SEQ) {
+        type_element_of(&e, bytes, n);
         if (encoding == TYPE_SET_RUN && run_find(v, &e) < type_run_used(v->entry))
             return 0;
         if (!run_has_room(v, &e)) {
-            if (!to_tree(v, TYPE_SET_TREE))
+            if (!to_tree(v, large_encoding(v, n)))
                 return -1;
         } else if (!v->entry) {
             return type_run_edit(v, TYPE_SET_RUN, 1, 0, 0, &e, 1) ? 1 : -1;
@@ -260,7 +285,7 @@ add_string(struct type_at *v, const char *bytes, size_t n)
             return encoding == TYPE_SET_RUN || ints_to_run(v) ? run_add(v, &e) : -1;
         }
     }
-    return type_members_set(v, bytes, n, NULL, 0);
+    return add_to_large(v, bytes, n);
 }
 
 /* Adds an integer to a set of such: in the entry, or as a member where that is full. */
@@ -310,6 +335,8 @@ type_set_remove(struct type_at *v, const char *bytes, size_t n)
     size_t place;
     if (!v->entry)
         return 0;
+    if (is_seq(v))
+        return type_set_seq_remove(v, bytes, n);
     if (is_tree(v))
         return type_members_remove(v, bytes, n);
     if (encoding_of(v) == TYPE_SET_INTS) {
@@ -334,6 +361,8 @@ type_set_length(const struct type_at *v)
 {
     if (!v->entry)
         return 0;
+    if (is_seq(v))
+        return type_set_seq_length(v);
     if (is_tree(v))
         return type_members_length(v);
     return encoding_of(v) == TYPE_SET_INTS ? ints_of(v->entry).n : type_run_count(v->entry);
@@ -348,6 +377,8 @@ type_set_has(const struct type_at *v, const char *bytes, size_t n)
     size_t place;
     if (!v->entry)
         return false;
+    if (is_seq(v))
+        return type_set_seq_has(v, bytes, n);
     if (is_tree(v))
         return type_members_get(v, bytes, n, &none);
     if (encoding_of(v) == TYPE_SET_INTS) {
@@ -378,6 +409,8 @@ type_set_each(const struct type_at *v, type_set_fn *fn, void *arg)
     bool ok = true;
     if (!v->entry)
         return true;
+    if (is_seq(v))
+        return type_set_seq_each(v, fn, arg);
     if (is_tree(v))
         return type_members_each(v, give_name, &(struct names){fn, arg});
     if (encoding_of(v) == TYPE_SET_INTS) {
@@ -408,7 +441,9 @@ uint64_t
 type_set_scan(const struct type_at *v, uint64_t cursor, type_set_fn *fn, void *arg)
 {
     struct names all = {fn, arg};
-    if (v->entry && is_tree(v))
+    if (is_seq(v))
+        return type_set_seq_scan(v, cursor, go_on, &all);
+    if (is_tree(v))
         return type_members_scan(v, cursor, give_name, &all);
     type_set_each(v, go_on, &all);
     return 0;
@@ -424,6 +459,10 @@ type_set_random(const struct type_at *v, struct rand *r, struct string_view *mem
         return;
     }
     uint64_t i = rand_below(r, type_set_length(v));
+    if (is_seq(v)) {
+        type_set_seq_at(v, i, member);
+        return;
+    }
     if (encoding_of(v) == TYPE_SET_INTS) {
         struct ints s = ints_of(v->entry);
         view_int(member, int_at(&s, i));
@@ -483,12 +522,16 @@ check(const struct shm_entry_sh *e)
 const struct type_ops type_set_ops = {
     .name = "set",
     .has_members = true,
+    .sequences = 1,
     .encoding = {[TYPE_SET_INTS] = {"intset", TYPE_BODY_INLINE},
         [TYPE_SET_RUN] = {"hashtable", TYPE_BODY_INLINE},
-        [TYPE_SET_TREE] = {"hashtable", TYPE_BODY_ROOT},
-        [TYPE_SET_TREE_INTS] = {"intset", TYPE_BODY_ROOT}},
+        [TYPE_SET_TREE] = {"hashtable", TYPE_BODY_ROOT, .lacks = 1},
+        [TYPE_SET_TREE_INTS] = {"intset", TYPE_BODY_ROOT, .lacks = 1},
+        [TYPE_SET_SEQ] = {"hashtable", TYPE_BODY_ROOT, .in_leaves = true}},
     .length = type_set_length,
     .give = give,
     .take = take,
+    .save = type_set_seq_save,
     .check = check,
+    .check_sequences = type_set_seq_check,
 };

@@ -1,15 +1,17 @@
-/* type_set.h - sets: integers or a run of strings in the entry while small, members when large.
+/* type_set.h - sets: integers or a run of strings in the entry while small, a tree when large.
  *
  *   encoding  value part of the entry                             OBJECT ENCODING
  *   INTS      u8 width, then the integers, ascending              intset
  *   RUN       u32 count, then the members (type_run.h)            hashtable
+ *   SEQ       u64 offset of a root block: type_set_seq.h          hashtable
  *   TREE      u64 offset of a root block: members (type_row.h)    hashtable
  *   TREE_INTS the same, all of them integers                      intset
  *
  * A set shows intset until it gets a member that is none, or more of them than
  * set-max-intset-entries; then it is a hashtable for good. Integers that outgrow the entry below
- * that limit become members. Which of RUN and TREE a hashtable is nobody sees; it never goes back
- * either.
+ * that limit become members. Clients do not see whether a hashtable is RUN, SEQ or TREE. A set that
+ * outgrows its entry becomes SEQ, or TREE if its members are long or the region's format is older
+ * than 14. It keeps that encoding.
  *
  * Locks: the shard's; INTS and RUN may be read on a private copy of the entry as well. Changing
  * calls run inside a transaction. Fails: -1 with tx->want; the caller aborts. A set without members
@@ -25,7 +27,8 @@ enum type_set_encoding {
     TYPE_SET_INTS = 1,
     TYPE_SET_RUN = 2,
     TYPE_SET_TREE = 3,
-    TYPE_SET_TREE_INTS = 4
+    TYPE_SET_TREE_INTS = 4,
+    TYPE_SET_SEQ = 5
 };
 
 #define TYPE_SET_INTS_MAX 4096u /* bytes of integers in an entry */

@@ -65,7 +65,8 @@ type_zset_put(struct type_at *z, const struct type_zset_spot *s, double score)
     struct type_zset_spot there = *s;
     bool large = !s->found && passes_limits(z, s);
     if (is_run(z)) {
-        if (!large && type_zset_pack_size_with(z, s, score) <= TYPE_ELEMENTS_ENTRY_MAX)
+        if (!large && s->len <= TYPE_ELEMENTS_ENTRY_MAX &&
+            type_zset_pack_size_with(z, s, score) <= type_run_limit(z))
             return type_zset_pack_put(z, s, score);
         if (!grow(z, large ? TYPE_ZSET_TREE : TYPE_ZSET_LONG, s, &there))
             return false;

@@ -10,6 +10,8 @@
 #include "runtime/value/type_run.h"
 #include "types/zset/type_zset_parts.h"
 
+#define SKIPPED_PAIRS 7u /* between two scores that a search reads; skipping costs much less */
+
 /* ---- scores ----------------------------------------------------------------------------------------- */
 
 /* Makes the element of a score; its text lies in `text`. */
@@ -59,7 +61,7 @@ score_offset(const struct run *r, size_t pair)
     return pair + type_elements_size(r->bytes + pair);
 }
 
-static size_t
+static inline size_t
 next_pair(const struct run *r, size_t pair)
 {
     size_t score = score_offset(r, pair);
@@ -136,6 +138,11 @@ place_of(const struct type_at *z, const struct type_zset_spot *s, double score)
     size_t at = 0;
     if (r.used == 0 || !is_in_front(z, &r, pair_before(&r, r.used), s, score))
         return r.used;
+    for (size_t ahead = 0; ahead < r.used && !is_in_front(z, &r, ahead, s, score);) {
+        at = ahead = next_pair(&r, ahead);
+        for (unsigned i = 0; i < SKIPPED_PAIRS && ahead < r.used; i++)
+            ahead = next_pair(&r, ahead);
+    }
     while (!is_in_front(z, &r, at, s, score))
         at = next_pair(&r, at);
     return at;

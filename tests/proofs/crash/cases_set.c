@@ -3,12 +3,15 @@
 
 #include <stddef.h>
 
-/* Integers, a run of strings, members. Random members are the same at each run (rig.h). */
+/* Integers, a run of strings, leaves. Random members are the same at each run (rig.h). */
 #define SI "SADD k @names:1:0:10"
 #define SII "SADD k @names:1:0:500"
 #define SR "SADD k @names:m:0:20"
 #define ST "SADD k @names:m:0:1500"
-#define SL "SADD k @names:m:0:4000;SADD k @names:o:0:4000" /* the last ones have tiny blocks */
+/* A long first member makes each member an entry. The last ones of SL have tiny blocks. */
+#define SE "SADD k @bytes:e:5000 @names:m:0:1500"
+#define SL "SADD k @bytes:e:5000 @names:m:0:4000;SADD k @names:o:0:4000"
+#define SB "SADD k @names:m:0:200 @bytes:x:200 @bytes:y:9000" /* leaves with blobs */
 #define TWO ";SADD l @names:m:10:1510"
 
 const struct crash_case crash_cases_set[] = {
@@ -55,5 +58,14 @@ const struct crash_case crash_cases_set[] = {
     ONE(SL, "SADD k @names:n:0:300"), /* segments grow, and others fill their holes */
     ONE(SL, "SREM k @names:o:0:4000"),
     ONE(SL ";SREM k @names:o:1000:2900", "!gather 1"),
+    ONE(SE, "SPOP k 100"),
+    ONE(SE, "COPY k l"),
+    ONE(SE, "DEL k"),
+    ONE(SB, "SADD k @names:n:0:150"),
+    ONE(SB, "SREM k @bytes:x:200 @names:m:0:200 @bytes:y:9000"),
+    ONE(SB ";SREM k @names:m:0:60", "SADD k @names:n:0:60"),
+    ONE(SB, "COPY k l"),
+    ONE(SB, "DEL k"),
+    ONE(SB ";SADD k @names:o:0:8000;SREM k @names:o:0:5000", "!gather 1"),
     END,
 };

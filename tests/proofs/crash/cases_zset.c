@@ -6,7 +6,8 @@
 /* A run in the entry; one with as many members as a listpack may have; one too long for an entry; a tree. */
 #define ZS "ZADD k @scored:m:0:3"
 #define ZF "ZADD k @scored:m:0:128"
-#define ZL "ZADD k @scored:a-member-with-quite-a-long-name:0:127"
+#define NAME "a-member-with-a-name-that-is-almost-too-long-for-any-listpack"
+#define ZL "ZADD k @scored:" NAME ":0:127"
 #define ZT "ZADD k @scored:m:0:2000"
 #define ZE "ZADD k 0 a 0 b 0 c 0 d"
 #define ZD ";ZADD d @scored:n:0:300"
@@ -17,7 +18,8 @@ const struct crash_case crash_cases_zset[] = {
     ONE(ZF, "ZADD k 1 x"),
     ONE("ZADD k @scored:a-member-with-quite-a-long-name:0:100",
         "ZADD k @scored:another-one-with-such-a-name:0:20"),
-    ONE(ZL, "ZADD k 3 a-member-with-quite-a-long-name7 1 x 1 y"),
+    ONE("ZADD k @scored:" NAME ":0:115", "ZADD k @scored:" NAME ":115:127"),
+    ONE(ZL, "ZADD k 3 " NAME "7 1 x 1 y"),
     ONE(ZT, "ZADD k @scored:x:0:300"),
     ONE(ZT, "ZADD k CH 3 m77 -1 m78 5000 m79"),
     ONE(NULL, "ZADD k 1 @bytes:M:3000"),

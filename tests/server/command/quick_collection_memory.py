@@ -16,6 +16,7 @@ SHAPES = {
     "set of text": ("SADD", lambda i: ["member:%03d" % i], 12, range(20, 128, 15)),
     "set of numbers": ("SADD", lambda i: [1000000 - i], 4, range(50, 300, 30)),
     "sorted set": ("ZADD", lambda i: [i, "member:%03d" % i], 14, range(20, 128, 15)),
+    "wide sorted set": ("ZADD", lambda i: [i, "m%049d" % i], 54, range(70, 129, 14)),
     "hash": ("HSET", lambda i: ["field:%03d" % i, "value:%06d" % i], 23, range(20, 128, 15)),
     "hash of numbers": ("HSET", lambda i: [1000000 + i, -1000000 - i], 8, range(50, 500, 90)),
 }
@@ -80,38 +81,40 @@ def large_lists(c):
             c.command("DEL", "list")
 
 
-def large_set(server, c, pattern, block):
-    """Short members take a tiny block and their share of the index, also when copied or loaded."""
+def large_set(server, c, pattern, most):
+    """Members take little more than their bytes, also when copied or loaded."""
     members = [pattern % i for i in range(32000)]
     c.pipeline([["SADD", "set", *members[i:i + 1000]] for i in range(0, len(members), 1000)])
     assert c.command("COPY", "set", "copy") == 1
     assert c.command("RESTORE", "restored", 0, c.command("DUMP", "set")) == "OK"
     for key in ("set", "copy", "restored"):
         usage = c.command("MEMORY", "USAGE", key, "SAMPLES", 0)
-        assert usage < (block + 20) * len(members), (key, usage)
+        assert usage < most * len(members), (key, usage)
         assert c.command("SREM", key, *members[::2]) == len(members) // 2
         assert set(c.command("SMEMBERS", key)) == set(members[1::2])
     server.check_region()
     c.command("DEL", "set", "copy", "restored")
 
 
-def growing_set():
-    """The index grows in two steps for each doubling, and leaves no half-empty spans behind."""
+def growing_set(first_member, most):
+    """Neither leaves nor an index leave half-empty spans behind as they grow."""
     def memory(field):
         return int(server.info("memory")[field])
 
     with harness.Kvstash() as server, server.connect() as c:
+        c.command("SADD", "set", first_member)
         # At the first length all segments are new halves; at the second, most have grown.
         for begin, length in ((0, 110000), (110000, 140000)):
             for first in range(begin, length, 100):
                 c.command("SADD", "set", *(b"member:%d" % i for i in range(first, first + 100)))
             harness.wait_for("emptied spans are free again",
                              lambda: memory("allocator_frag_bytes") < 5 * length)
-            assert memory("allocator_allocated") < 41 * length
+            assert memory("allocator_allocated") < most * length
 
 
 def main():
-    growing_set()
+    growing_set("short", 22)
+    growing_set("long" * 2000, 41)  # its members are entries in an index
     with harness.Kvstash() as server, server.connect() as c:
         for name, (command, element, packed, lengths) in SHAPES.items():
             for length in lengths:
@@ -119,8 +122,8 @@ def main():
         largest_pairs(c)
         integers_in_hashes(c)
         large_lists(c)
-        large_set(server, c, b"member:%d", 24)
-        large_set(server, c, b"%d", 16)
+        large_set(server, c, b"member:%d", 19)
+        large_set(server, c, b"%d", 11)
 
 
 harness.run(main)

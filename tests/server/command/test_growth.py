@@ -643,6 +643,7 @@ def main():
             for command, requests in read_feeds(sys.argv[2:]):
                 what, much = compare(server, requests, small, "t")
                 wrong += [what] if what else []
+                much = much or command in ("sunionstore", "sinterstore", "sdiffstore")  # packed
                 if much and "*" not in requests[-1]:  # else it is as large as the request
                     makers.setdefault(command, requests)
         with harness.Kvstash(region_size=room) as kvstash:

@@ -74,6 +74,7 @@ def freed_soon(server):
     housekeeper = int(server.info("processes")["housekeeper"].split("pid=")[1].split(",")[0])
     with server.connect(timeout=120) as c:
         before = used()
+        c.command("SADD", "large", "x" * 5000)  # so that each member gets its own block
         c.pipeline([["SADD", "large", *range(i, i + 10000)] for i in range(0, 300000, 10000)])
         grown = used() - before
         sleeps = sleeps_of(housekeeper)

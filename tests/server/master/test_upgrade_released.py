@@ -140,6 +140,8 @@ def failed_upgrade_goes_back(program):
             for key, items in ((":ids", range(10000, 12000)), (":texts", ["t" * 200] * 100)):
                 assert c.command("RPUSH", prefix + key, *items) == len(items)
             assert c.command("HSET", prefix + ":hash", *range(600)) == 300
+            scored = [word for i in range(100) for word in (i, "m%050d" % i)]
+            assert c.command("ZADD", prefix + ":wide", *scored) == 100
             return c.command("DEBUG", "DIGEST")
 
     server = successor.Upgradable("--maxmemory", "64mb", program=program)
@@ -159,6 +161,8 @@ def failed_upgrade_goes_back(program):
         server.check_region()
         server.upgrade(harness.KVSTASH)
         store("b")
+        assert server.command("SADD", "a", 0, "new") == 1
+        assert server.command("SDIFF", "a", "b") == [b"new"]
         assert server.command("HINCRBY", "a:hash", 598, 1) == 600
         assert server.command("RPUSH", "a:ids", *range(12000, 14000)) == 4000
         assert server.command("LRANGE", "a:ids", 0, -1) == [b"%d" % i for i in range(10000, 14000)]

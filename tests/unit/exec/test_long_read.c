@@ -271,10 +271,11 @@ places(void)
 /* The index has large values and small ones that are read side by side. */
 Test(long_read, nothing_moves_behind_a_large_value)
 {
-    char line[512] = "SUNION", add[64];
+    char line[512] = "SUNION", add[80];
     rig_do(&k, "SET first @bytes:x:4000000", NULL);
     for (unsigned i = 0; i < 100; i++) {
-        snprintf(add, sizeof add, "SADD s%u a b c; SADD large%u @names:m:0:600", i, i);
+        snprintf(
+            add, sizeof add, "SADD s%u a b c; SADD large%u @bytes:x:4000 @names:m:0:600", i, i);
         rig_do(&k, add, NULL);
         snprintf(line + strlen(line), sizeof line - strlen(line), " s%u", i);
     }

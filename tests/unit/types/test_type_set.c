@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "lib/base/rand.h"
+#include "shm/shm_seq.h"
 #include "tests/unit/shm/fixture.h"
 #include "types/set/type_set.h"
 #include "runtime/value/type_value.h"
@@ -191,6 +192,7 @@ count_segment(void *arg, struct shm_segment_sh *s)
     c->n++;
 }
 
+/* Or leaves. */
 static unsigned
 segments_of(struct model *m)
 {
@@ -202,20 +204,26 @@ segments_of(struct model *m)
     struct shm_tree t = shm_tree_of_fields(&m->f.region, m->shard, &root->members);
     while (shm_table_walk(&t, &cursor, count_segment, &c))
         ;
+    if (shm_entry_encoding(v.at.entry) == TYPE_SET_SEQ)
+        c.n = (unsigned)shm_seq_leaves(&m->f.region, type_root_sequences(root));
     cr_assert(shm_tx_commit(&m->f.tx));
     return c.n;
 }
 
-Test(set, random_members_are_fair_and_a_drained_set_is_small_again, .timeout = 600)
+static void
+fill_and_drain(unsigned encoding, unsigned most_left)
 {
     static struct model m;
     struct fixture_value v;
     char name[64];
     const unsigned many = 40000;
     open_model(&m, true, 512);
+    if (encoding == TYPE_SET_TREE)
+        m.f.region.header->core_version = SHM_CORE_CONVERTED;
     for (unsigned i = 0; i < many; i++) {
         begin(&m, &v);
         cr_assert_eq(type_set_add(&v.at, name, (size_t)snprintf(name, sizeof name, "m%u", i)), 1);
+        cr_assert(i < TYPE_SET_RUN_MAX || shm_entry_encoding(v.at.entry) == encoding);
         cr_assert(shm_tx_commit(&m.f.tx));
         if (i + 1 == 100 || i + 1 == NAMES)
             is_fair(&m, i + 1);
@@ -229,9 +237,15 @@ Test(set, random_members_are_fair_and_a_drained_set_is_small_again, .timeout = 6
         if (i == 2000)
             is_fair(&m, i);
     }
-    cr_assert(
-        before > 100 && segments_of(&m) <= 4, "%u segments, then %u", before, segments_of(&m));
+    cr_assert(before > 100 && segments_of(&m) <= most_left, "%u segments, then %u", before,
+        segments_of(&m));
     is_fair(&m, 100);
     fixture_check(&m.f);
     fixture_close(&m.f);
+}
+
+Test(set, random_members_are_fair_and_a_drained_set_is_small_again, .timeout = 600)
+{
+    fill_and_drain(TYPE_SET_TREE, 4);
+    fill_and_drain(TYPE_SET_SEQ, 16);
 }

@@ -1,0 +1,29 @@
+/* type_set_seq.h - sets of the encoding TYPE_SET_SEQ: a B+ tree (shm_seq.h) of packed leaves
+ * (type_set_leaf.h), each with the members of one range of hashes.
+ *
+ * A key of the tree is the first 53 bits of a hash. It is also SSCAN's cursor, so a cursor stays
+ * valid when leaves split or merge. Snapshots, freeing and defragmentation work as for any sequence.
+ *
+ * Only type_set.c calls these functions; results, locks and failures are as in type_set.h.
+ */
+#ifndef KVSTASH_TYPES_TYPE_SET_SEQ_H
+#define KVSTASH_TYPES_TYPE_SET_SEQ_H
+
+#include "types/set/type_set.h"
+
+/* Gives the key an empty set. Its old entry stays readable until the commit. */
+bool type_set_seq_begin(struct type_at *v);
+uint64_t type_set_seq_length(const struct type_at *v);
+bool type_set_seq_has(const struct type_at *v, const char *bytes, size_t n);
+int type_set_seq_add(struct type_at *v, const char *bytes, size_t n);
+int type_set_seq_remove(struct type_at *v, const char *bytes, size_t n);
+bool type_set_seq_each(const struct type_at *v, type_set_fn *fn, void *arg);
+/* Visits one leaf; fn must return true. */
+uint64_t type_set_seq_scan(const struct type_at *v, uint64_t cursor, type_set_fn *fn, void *arg);
+/* The member with this index, which is below the length. */
+void type_set_seq_at(const struct type_at *v, uint64_t index, struct string_view *member);
+/* The row's `save` and `check_sequences` (type_row.h). */
+void type_set_seq_save(const struct type_at *v, uint64_t *place, struct buf *raw);
+const char *type_set_seq_check(const struct type_at *v);
+
+#endif
