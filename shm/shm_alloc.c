@@ -31,6 +31,7 @@
 #define DENSER_PART 4u  /* the same when it is moved */
 #define FRESH_FROM_BYTES (4 * (int64_t)SHM_SPAN_BYTES)
 #define TINY_FROM_BYTES (8 * (int64_t)SHM_SPAN_BYTES) /* in a smaller shard another span costs more than it saves */
+#define KEPT_TABLE_CLASSES 3u /* segments of up to 512 bytes */
 #define DENSER_SPANS 4u /* looked at for each class */
 
 enum shm_want
@@ -500,12 +501,13 @@ shm_class_size_for(size_t n)
 
 /* ---- settling before the commit --------------------------------------------------------------------------------- */
 
-/* Is a span with no block in use worth keeping? As its class's only room. Spans of the index go back all the same: all segments of
- * a shard are of about one size at a time. So do those of snapshots, which are rare. */
+/* Is a span with no block in use worth keeping? As its class's only room. Spans of larger segments go back all the same: all segments of
+ * a shard are of about one size at a time. So do those of snapshots, which are rare. Small segments come and go with each job of a queue. */
 static bool
 is_kept(const struct shm_shard_sh *s, uint64_t span, const struct shm_span_meta_sh *m)
 {
-    return shm_class_holds_data(m->class) && s->room[m->class] == span + 1 && m->next == 0;
+    bool small_segments = m->class >= SHM_CLASS_TABLE && m->class < SHM_CLASS_TABLE + KEPT_TABLE_CLASSES;
+    return (shm_class_holds_data(m->class) || small_segments) && s->room[m->class] == span + 1 && m->next == 0;
 }
 
 /* Gives a span with no block in use back to the pool. */

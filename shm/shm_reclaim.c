@@ -12,6 +12,9 @@
 #include "shm/shm_seq.h"
 #include "shm/shm_table.h"
 
+#define CHEAP_ENTRIES 32u /* of a tree that is freed at once, */
+#define CHEAP_FREED 128u  /* by a transaction that has freed fewer blocks than this */
+
 static shm_entry_free_fn *value_free;
 
 void
@@ -83,6 +86,29 @@ shm_entry_free_shell(struct shm_tx *tx, unsigned shard, struct shm_entry_sh *e)
             return false;
     }
     shm_tx_free(tx, shm_off_of(tx->region, e));
+    return true;
+}
+
+bool
+shm_reclaim_is_cheap(const struct shm_tx *tx, shm_off root)
+{
+    const struct shm_segment_sh *s = shm_at(tx->region, root);
+    return s->magic == SHM_SEGMENT_MAGIC && s->count <= CHEAP_ENTRIES && tx->nfreed < CHEAP_FREED;
+}
+
+bool
+shm_reclaim_now(struct shm_tx *tx, unsigned shard, shm_off root)
+{
+    struct shm_segment_sh *s = shm_at(tx->region, root);
+    xassert(s->magic == SHM_SEGMENT_MAGIC);
+    for (unsigned b = 0; b < s->buckets; b++) {
+        for (unsigned i = 0; i < SHM_BUCKET_SLOTS; i++) {
+            uint64_t slot = s->bucket[b].slot[i];
+            if (slot && !shm_entry_free(tx, shard, shm_at(tx->region, slot << 16 >> 16)))
+                return false;
+        }
+    }
+    shm_tx_free(tx, root);
     return true;
 }
 

@@ -26,7 +26,13 @@ shm_reclaim_account(const struct shm_reclaimable_sh *item)
 
 /* Hands a segment, node, blob index or sequence's node over. False: tx->want. */
 bool shm_reclaim_push(struct shm_tx *tx, unsigned shard, shm_off thing);
-/* The same thing takes about so many bytes. They count as free from now on where memory is limited. */
+/* Is the detached tree with this root better freed at once, by shm_reclaim_now? That is cheaper for
+ * a few entries, and the next write reuses their blocks. A transaction that has already freed much
+ * gets false, so that its time and its journal stay small. */
+bool shm_reclaim_is_cheap(const struct shm_tx *tx, shm_off root);
+/* Frees such a tree and its entries in the running transaction. False: tx->want. */
+bool shm_reclaim_now(struct shm_tx *tx, unsigned shard, shm_off root);
+/* A pushed thing takes about so many bytes. They count as free from now on where memory is limited. */
 bool shm_reclaim_expect(struct shm_tx *tx, unsigned shard, uint64_t bytes);
 /* How many bytes count so, of all shards. Without locks. */
 uint64_t shm_reclaim_expected(const struct shm_region *r);

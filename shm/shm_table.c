@@ -809,13 +809,14 @@ join(struct shm_tx *tx, const struct shm_tree *t, const struct spot *at, struct 
     return drop_node(tx, &first);
 }
 
-/* An emptied tree goes to the reclaim list whole; a segment that is mostly empty is joined with its neighbour, or built smaller. */
+/* An emptied tree is freed whole; a segment that is mostly empty is joined with its neighbour, or built smaller. */
 static bool
 shrink(struct shm_tx *tx, const struct shm_tree *t, uint64_t position)
 {
     if (t->sh->count == 0) {
         shm_off root = shm_table_off(t->sh->root);
-        return shm_tx_set64(tx, &t->sh->root, 0) && shm_reclaim_push(tx, t->shard, root);
+        return shm_tx_set64(tx, &t->sh->root, 0) &&
+            (shm_reclaim_is_cheap(tx, root) ? shm_reclaim_now(tx, t->shard, root) : shm_reclaim_push(tx, t->shard, root));
     }
     struct spot at = find_spot(t, position);
     struct shm_segment_sh *other;

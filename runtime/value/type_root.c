@@ -1,8 +1,8 @@
 /* type_root.c - freeing, measuring and checking of large values (see type_root.h).
  *
- * Who frees what. Members go to the reclaim list, or with a keep stay until it ends. Sequences that
- * are the value itself leave to a keep what it has frozen; those that only tell the order of members
- * are of no use to a snapshot and go at once.
+ * Who frees what. A few members are freed at once, and more go to the reclaim list; with a keep
+ * they stay until it ends. Sequences that are the value itself leave to a keep what it has frozen;
+ * those that only tell the order of members are of no use to a snapshot and go at once.
  *
  * Process: all that touch values. Locks: the shard's. Crash: class T. Fails: tx->want.
  */
@@ -61,6 +61,15 @@ type_root_free_order(struct shm_tx *tx, unsigned shard, const struct shm_entry_s
 }
 
 static bool
+free_tree(struct shm_tx *tx, unsigned shard, const struct shm_entry_sh *e, shm_off tree)
+{
+    if (shm_reclaim_is_cheap(tx, tree))
+        return shm_reclaim_now(tx, shard, tree);
+    return shm_reclaim_push(tx, shard, tree) &&
+        shm_reclaim_expect(tx, shard, type_root_memory(tx->region, e, SAMPLES));
+}
+
+static bool
 free_members(struct shm_tx *tx, unsigned shard, const struct shm_entry_sh *e)
 {
     static const uint8_t orphan = 1;
@@ -71,9 +80,7 @@ free_members(struct shm_tx *tx, unsigned shard, const struct shm_entry_sh *e)
     if (keep)
         return shm_tx_write(tx, &keep->orphan, &orphan, sizeof orphan) &&
             shm_keep_has_alone(tx, shard, keep, type_root_memory(tx->region, e, SAMPLES));
-    if (root->members.root &&
-        !(shm_reclaim_push(tx, shard, shm_table_off(root->members.root)) &&
-            shm_reclaim_expect(tx, shard, type_root_memory(tx->region, e, SAMPLES))))
+    if (root->members.root && !free_tree(tx, shard, e, shm_table_off(root->members.root)))
         return false;
     shm_tx_free(tx, shm_off_of(tx->region, root));
     return true;

@@ -8,6 +8,7 @@
 #include "shm/shm_class.h"
 #include "shm/shm_gate.h"
 #include "shm/shm_read.h"
+#include "shm/shm_reclaim.h"
 #include "shm/shm_span.h"
 #include "runtime/value/type_value.h"
 
@@ -287,6 +288,38 @@ Test(table, empty_spans_are_kept_and_given_back)
     fixture_close(&f);
 }
 
+/* Stores a hash whose values are too long to be packed, and deletes it. */
+static void
+hash_comes_and_goes(struct fixture *f, unsigned fields)
+{
+    char name[16], value[200] = {0};
+    uint16_t shard = fixture_shard(&f->region, "job");
+    cr_assert(shm_tx_begin(&f->tx));
+    shm_tx_enter(&f->tx, &shard, 1);
+    for (unsigned i = 0; i < fields; i++) {
+        snprintf(name, sizeof name, "f%u", i);
+        cr_assert(fixture_hset(&f->tx, "job", name, value, sizeof value));
+    }
+    cr_assert(shm_tx_commit(&f->tx));
+    put(f, "job", NULL);
+    fixture_check(f);
+}
+
+Test(table, the_jobs_of_a_queue_leave_no_work_for_the_housekeeper)
+{
+    struct fixture f;
+    fixture_open(&f, 24);
+    hash_comes_and_goes(&f, 20);
+    uint64_t free_spans = shm_span_count_free(&f.region);
+    for (unsigned i = 0; i < 10; i++)
+        hash_comes_and_goes(&f, 20);
+    cr_assert_not(shm_reclaim_is_under_way(&f.region));
+    cr_assert_eq(shm_span_count_free(&f.region), free_spans);
+    hash_comes_and_goes(&f, 100);
+    cr_assert(shm_reclaim_has_unlinked(&f.region), "a larger hash is freed in steps");
+    fixture_close(&f);
+}
+
 static unsigned
 spans_of_class(const struct shm_region *r, unsigned class)
 {
@@ -347,6 +380,8 @@ Test(table, spans_of_a_large_index_stay_filled, .timeout = 600)
     for (int i = 0; i < 90000; i++) {
         snprintf(key, sizeof key, "key:%d", i);
         put(&f, key, "v");
+        if (i == 1000) /* as the housekeeper does: the first, small segments have left their spans */
+            shm_alloc_give_all_spare(&f.tx, SHM_LOCK_PATIENT);
         if (i >= 30000 && i % 1000 == 0)
             cr_assert_geq(index_filled(&f.region), 80, "%u %% with %d keys", index_filled(&f.region), i);
     }
@@ -380,6 +415,7 @@ Test(table, index_moves_where_it_is_asked_to)
     }
     for (unsigned i = 0; i < SHM_SPANS_PER_EXTENT; i++)
         shm_span_unclaim(&f.region, span[i], word[i]);
+    shm_alloc_give_all_spare(&f.tx, SHM_LOCK_PATIENT);
     cr_assert_geq(index_spans_behind(&f.region), f.region.nshards);
     atomic_store(&f.region.header->vacate_from, 1);
     for (int i = 0; i < 5000; i++) {
