@@ -2,6 +2,7 @@
 #include "worker/housekeeper/pool.h"
 
 #include <sys/mman.h>
+#include <sys/param.h>
 #include <sys/statvfs.h>
 
 #include "shm/shm_back.h"
@@ -10,6 +11,7 @@
 #include "shm/shm_span.h"
 
 #define POOL_MIN (32u << 20)
+#define POOL_CHURN (2 * POOL_MIN) /* the reserve, and the spans that come and go */
 #define POOL_MAX (256u << 20)
 #define POOL_REST (1u << 19) /* so that one extent is enough for an empty server */
 #define POOL_REST_PART 256u
@@ -65,13 +67,13 @@ adapt(struct pool *p, uint64_t used, int64_t now_ns)
     p->second_ns = now_ns;
 }
 
-static void
-limit_reserve(struct pool *p, uint64_t used)
+/* So many free spans, or as many as maxmemory allows. */
+static uint64_t
+limited(const struct pool *p, uint64_t used, uint64_t spans)
 {
     uint64_t limit = SPANS(p->maxmemory + p->maxmemory / BEYOND_PART);
     uint64_t most = limit > used + SHM_SPANS_PER_EXTENT ? limit - used : SHM_SPANS_PER_EXTENT;
-    if (p->maxmemory != 0 && p->reserve > most)
-        p->reserve = most;
+    return p->maxmemory != 0 && spans > most ? most : spans;
 }
 
 /* Has the kernel zero a huge page, which it then gives to the next who wants one: shm_region_commit.
@@ -201,7 +203,8 @@ pool_step(struct pool *p, int64_t now_ns, bool reclaiming)
         p->grown_ns = now_ns;
     uint64_t used = all > spare ? all - spare : 0;
     adapt(p, used, now_ns);
-    limit_reserve(p, used);
+    p->reserve = limited(p, used, p->reserve);
+    uint64_t reused = churn_note(&p->churn, used, shm_region_used(p->region), now_ns) ? limited(p, used, SPANS(POOL_CHURN)) : 0;
     uint64_t enough = reclaiming && !missed && p->reserve > SPANS(POOL_MIN) / 2 ? SPANS(POOL_MIN) / 2 : p->reserve;
     uint64_t large = needed(p, now_ns);
     if (!p->has_huge_front && all / SHM_SPANS_PER_EXTENT >= LARGE_EXTENTS) {
@@ -213,7 +216,7 @@ pool_step(struct pool *p, int64_t now_ns, bool reclaiming)
         p->stuck = 0;
         return commit(p, enough - spare, now_ns);
     }
-    uint64_t kept = large > p->reserve ? large : p->reserve;
+    uint64_t kept = MAX(MAX(large, reused), p->reserve);
     give_back(p, spare > kept ? spare - kept : 0, now_ns);
     return false;
 }

@@ -5,7 +5,8 @@
  * enough, because freeing costs less than committing. When they have not grown for two seconds it falls to POOL_REST, or a
  * POOL_REST_PART of what is held; whoever begins to write wakes the housekeeper (shm_span_claim) long before that is used up. Whole
  * extents that have been beyond the reserve for a while go back to the file system, from the end (shm_return.h): at rest less than one
- * is beyond it. Where the last one is in use, free spans before it lose their memory (shm_hollow.h).
+ * is beyond it. Where the last one is in use, free spans before it lose their memory (shm_hollow.h). While spans come and go (churn.h),
+ * up to POOL_CHURN stay committed.
  *
  * With maxmemory the reserve is no more than what is left below 1.04 times that limit, but at least one extent while the data grow.
  *
@@ -21,6 +22,7 @@
 #include "shm/shm_hollow.h"
 #include "shm/shm_region.h"
 #include "shm/shm_return.h"
+#include "worker/housekeeper/churn.h"
 
 struct pool {
     struct shm_region *region;
@@ -38,6 +40,7 @@ struct pool {
     bool has_huge_front;       /* shm_back_huge was asked for */
     unsigned whole_rings;      /* so many log rings were backed whole (shm_ring_back.h) */
     uint64_t stuck;            /* extents that would go back now, were the last ones not in use */
+    struct churn churn;
     struct shm_return giving;  /* extents on their way back */
     struct shm_hollow hollow;  /* free spans between others, likewise */
     struct slice_work work;    /* committing, between those who want the core */

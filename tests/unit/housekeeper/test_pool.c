@@ -87,6 +87,47 @@ Test(pool, stands_still_once_it_fits)
     shm_region_close(&h.region, false);
 }
 
+/* Takes 8 MB of spans for a quarter of a second. */
+static void
+burst(struct here *h)
+{
+    enum { SPANS = 8 * MIB / SHM_SPAN_BYTES };
+    uint64_t rover = 0, span[SPANS], word[SPANS];
+    for (unsigned i = 0; i < SPANS; i++)
+        while ((span[i] = shm_span_claim(&h->region, 0, 0, &rover, &word[i])) == UINT64_MAX)
+            turns(h, 1);
+    turns(h, 5);
+    for (unsigned i = 0; i < SPANS; i++)
+        shm_span_unclaim(&h->region, span[i], word[i]);
+}
+
+Test(pool, keeps_what_comes_and_goes_until_that_ends)
+{
+    struct here h;
+    open_here(&h);
+    for (unsigned i = 0; i < 6; i++) {
+        burst(&h);
+        turns(&h, 140);
+        cr_assert(i < 2 ? free_bytes(&h) < REST + SLACK : free_bytes(&h) >= RESERVE, "burst %u", i);
+    }
+    turns(&h, 140);
+    cr_assert_lt(free_bytes(&h), REST + SLACK);
+    shm_region_close(&h.region, false);
+}
+
+Test(pool, keeps_nothing_after_bursts_that_add_data)
+{
+    struct here h;
+    open_here(&h);
+    for (unsigned i = 0; i < 6; i++) {
+        h.region.shards[0].used_bytes += 2 * MIB;
+        burst(&h);
+        turns(&h, 140);
+        cr_assert_lt(free_bytes(&h), REST + SLACK, "burst %u", i);
+    }
+    shm_region_close(&h.region, false);
+}
+
 /* The system refuses memory: the limit is what there is, for a while. Whoever comes after a housekeeper that died meanwhile tries again. */
 Test(pool, a_successor_lifts_the_limit)
 {
