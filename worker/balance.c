@@ -9,6 +9,7 @@
 #include <string.h>
 #include <sys/param.h>
 #include <sys/socket.h>
+#include <time.h>
 
 #include "lib/base/clock.h"
 #include "runtime/clients/clients.h"
@@ -236,6 +237,14 @@ balance_pin_receiver(const struct worker *w, enum balance_pin pin)
 
 /* ---- the load -------------------------------------------------------------------------------- */
 
+static int64_t
+cpu_time_ns(void)
+{
+    struct timespec t;
+    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &t);
+    return t.tv_sec * 1000000000LL + t.tv_nsec;
+}
+
 void
 balance_start(struct worker *w)
 {
@@ -245,6 +254,7 @@ balance_start(struct worker *w)
     w->balance = (struct balance){.may_pack = w->shared && descriptors_are_shared() && !even,
         .tick_ns = clock_ns(),
         .busy_ns = atomic_load(&w->engine.control->slot[w->engine.slot].turn_ns),
+        .cpu_ns = cpu_time_ns(),
         .steered = -1};
     balance_reserve(w);
 }
@@ -259,6 +269,9 @@ publish_load(struct worker *w, int64_t now_ns)
     atomic_store(&own->load_percent, (uint32_t)MIN(percent, 100));
     /* Subscribers send nothing. They count as one client, so that a lone publisher moves away. */
     atomic_store(&own->active_clients, b->active + (atomic_load(&own->listening) > 0));
+    int64_t cpu_ns = cpu_time_ns();
+    b->cpu = (unsigned)((cpu_ns - b->cpu_ns) * 100 / (now_ns - b->tick_ns));
+    b->cpu_ns = cpu_ns;
     b->active = 0;
     b->tick_ns = now_ns;
     b->busy_ns = busy_ns;
@@ -269,8 +282,10 @@ apply_rules(struct worker *w, unsigned workers)
 {
     struct control_sh *control = w->engine.control;
     uint32_t seen = atomic_load(&control->spread_width);
-    struct spread_view v = {
-        .workers = workers, .width = MIN(MAX(seen, 1), workers), .self = w->engine.slot};
+    struct spread_view v = {.workers = workers,
+        .width = MIN(MAX(seen, 1), workers),
+        .self = w->engine.slot,
+        .cpu = w->balance.cpu};
     for (unsigned slot = 0; slot < workers; slot++)
         v.worker[slot] = (struct spread_worker){.ready = is_ready(w, slot),
             .load = atomic_load(&control->slot[slot].load_percent),

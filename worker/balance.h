@@ -36,7 +36,9 @@ struct balance {
     struct spread spread;
     unsigned active;  /* clients that have sent something since the last tick */
     int64_t tick_ns;  /* time of that tick, */
-    uint64_t busy_ns; /* and the slot's turn_ns then */
+    uint64_t busy_ns; /* the slot's turn_ns then, */
+    int64_t cpu_ns;   /* and this process's processor time */
+    unsigned cpu;     /* the share of a core that it used in that tick, in percent */
     int steered;      /* the last choice given to the kernel: 1 the first worker, 0 any, -1 none */
 };
 

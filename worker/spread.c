@@ -12,6 +12,7 @@
 #define GAP 20u    /* a smaller difference is not worth a move */
 
 #define FULL_TICKS 2u    /* one slow command is no load */
+#define WAITING_TICKS 8u /* the same for a worker that is full, but waits much of the time */
 #define NARROW_TICKS 10u /* over which the need is averaged */
 #define WAKERS 8u        /* moves that are planned for clients that were idle in the last tick */
 
@@ -45,11 +46,13 @@ next_width(struct spread *s, const struct spread_view *v)
 {
     const struct spread_worker *self = &v->worker[v->self];
     s->full_ticks = self->load >= FULL && self->active > 1 ? s->full_ticks + 1 : 0;
-    bool widens = s->full_ticks >= FULL_TICKS && !has_helper(v);
+    s->running_ticks = s->full_ticks > 0 && v->cpu >= FULL ? s->running_ticks + 1 : 0;
+    bool lasts = s->running_ticks >= FULL_TICKS || s->full_ticks >= WAITING_TICKS;
+    bool widens = lasts && !has_helper(v);
     if (widens || s->width != v->width)
         s->ticks = s->load_sum = 0;
     if (widens)
-        return self->load >= SATURATED ? v->workers : MIN(2 * v->width, v->workers);
+        return MIN(self->load, v->cpu) >= SATURATED ? v->workers : MIN(2 * v->width, v->workers);
     return v->self == 0 ? narrow(s, v) : v->width;
 }
 

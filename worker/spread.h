@@ -7,6 +7,8 @@
  *
  *   - If it is full and no other worker has time to spare, the width doubles. If it is saturated,
  *     it cannot measure how much more its clients want, so the width becomes all workers.
+ *   - A worker also looks full while it waits for a core, for example because a client on the same
+ *     machine has it. More workers seldom help then, so the width doubles only if that lasts.
  *   - The first worker narrows the width to what the last second needed.
  *   - A worker beyond the width gives away its active clients. A busy one within the width gives
  *     away what it has above the mean.
@@ -37,13 +39,15 @@ struct spread_worker {
 struct spread_view {
     unsigned workers; /* 1 .. SPREAD_WORKERS_MAX */
     unsigned width;   /* 1 .. workers */
-    unsigned self;    /* the worker that decides */
+    unsigned self;    /* the worker that decides, */
+    unsigned cpu;     /* and its processor time in the last tick, in percent */
     struct spread_worker worker[SPREAD_WORKERS_MAX];
 };
 
 /* One worker's history and plan; zero at first. */
 struct spread {
-    unsigned full_ticks;          /* in a row */
+    unsigned full_ticks;          /* in a row, */
+    unsigned running_ticks;       /* and the last of them that were full by processor time too */
     unsigned width;               /* after the last tick, */
     unsigned ticks, load_sum;     /* and the total load while it has not changed */
     unsigned active, credit;      /* `planned` of every `active` clients move */

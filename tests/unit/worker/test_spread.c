@@ -19,6 +19,7 @@ static struct play {
     struct spread state[WORKERS];
     unsigned clients, home[CLIENTS_MAX], demand[CLIENTS_MAX];
     unsigned seed, moves;
+    unsigned waiting; /* percent of its load in which a worker waits for a core */
 } p;
 
 /* The clients connect to an idle server. */
@@ -59,6 +60,7 @@ static void
 decide(unsigned w)
 {
     p.view.self = w;
+    p.view.cpu = p.view.worker[w].load * (100 - p.waiting) / 100;
     p.view.width = spread_tick(&p.state[w], &p.view);
     for (unsigned i = 0; i < p.clients && p.state[w].planned > 0; i++) {
         int to = p.home[i] == w && p.demand[i] > 0 ? spread_deal(&p.state[w], true) : -1;
@@ -124,6 +126,20 @@ Test(spread, a_load_that_nearly_fills_one_worker_gets_only_one_more)
     play(3);
     for (unsigned i = 0; i < 50; i++, play(1))
         cr_assert_eq(with_load(1), 2, "tick %u", i);
+}
+
+Test(spread, a_worker_that_waits_for_a_core_gets_help_only_if_that_lasts)
+{
+    connect_idle(100, 1);
+    p.waiting = 50;
+    for (unsigned i = 0; i < 20; i++) {
+        set_demand(i % 2 ? 5 : 10);
+        play(5);
+        cr_assert(p.moves == 0 && p.view.width == 1);
+    }
+    set_demand(10);
+    play(9);
+    cr_assert_eq(with_load(1), 2);
 }
 
 Test(spread, two_busy_clients_among_quiet_ones_part)
