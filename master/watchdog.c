@@ -171,7 +171,8 @@ watchdog_look(struct watchdog *w, int64_t timeout_ms)
             w->slot[s].owner = 0; /* judge nobody: as if it had just moved */
         struct watchdog_slot *seen = &w->slot[s];
         bool ready;
-        if (has_moved(w, s, now))
+        /* An idle child stands still between its timers, and reading /proc is expensive. */
+        if (has_moved(w, s, now) || now - seen->since_ns < timeout_ms * MS / RAN_PART)
             continue;
         if (seen->ran_ms < 0)
             seen->ran_ms = ran_ms(seen->owner, &ready);

@@ -19,7 +19,7 @@ struct watchdog_slot {
     uint64_t commit_wanted;
     int64_t since_ns;
     int64_t
-        ran_ms; /* processor time when it was first seen not to move; -1: it moved at the last look */
+        ran_ms; /* processor time after a quarter of the timeout without progress; -1: not yet */
 };
 
 struct watchdog {
