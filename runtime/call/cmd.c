@@ -90,8 +90,13 @@ bool
 cmd_parse_long_double(const char *bytes, size_t n, long double *v)
 {
     char text[FLOAT_TEXT_MAX], *end;
+    int64_t whole;
     if (n == 0 || n >= sizeof text || strchr(" \t\n\v\f\r", bytes[0]) != NULL)
         return false;
+    if (decimal_read(bytes, n, &whole)) { /* like most timeouts; strtold is slow */
+        *v = (long double)whole;
+        return true;
+    }
     memcpy(text, bytes, n);
     text[n] = '\0';
     errno = 0;

@@ -26,6 +26,7 @@ take(struct script_blocks *b, size_t steps)
     if (!block)
         return malloc(steps * SCRIPT_BLOCK_STEP);
     memcpy(&f->first, block, sizeof f->first);
+    __builtin_prefetch(f->first, 1);
     f->count--;
     return block;
 }
