@@ -176,13 +176,16 @@ step_index(struct shm_tx *tx, unsigned shard, struct shm_index_sh *x, unsigned *
 static bool
 step_sequence(struct shm_tx *tx, unsigned shard, struct shm_seq_node_sh *node, unsigned *blocks)
 {
-    for (; node->n > 0; --*blocks) {
+    while (node->n > 0) {
+        const size_t before = tx->nfreed;
         if (*blocks == 0)
             return shm_reclaim_push(tx, shard, shm_off_of(tx->region, node));
         shm_off last = shm_seq_children(node)[node->n - 1];
         if (!(node->level > 1 ? shm_reclaim_push(tx, shard, last) : shm_seq_leaf_free(tx, shard, shm_at(tx->region, last))) ||
             !shm_tx_set16(tx, &node->n, node->n - 1))
             return false;
+        const size_t cost = tx->nfreed > before ? tx->nfreed - before : 1; /* with a leaf's blobs */
+        *blocks -= cost < *blocks ? (unsigned)cost : *blocks;
     }
     shm_tx_free(tx, shm_off_of(tx->region, node));
     return true;

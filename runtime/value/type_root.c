@@ -93,11 +93,14 @@ type_root_free(struct shm_tx *tx, unsigned shard, const struct shm_entry_sh *e)
         return free_members(tx, shard, e);
     const struct type_root_sh *root = type_root(tx->region, e);
     struct shm_keep_sh *keep = shm_keep_of(tx->region, &root->members);
-    uint64_t before = tx->region->shards[shard].reclaim_head,
+    const struct shm_shard_sh *s = &tx->region->shards[shard];
+    uint64_t before = s->reclaim_head, expected = s->unlinked_bytes,
              bytes = keep ? 0 : type_root_memory(tx->region, e, SAMPLES);
     if (!free_sequences(tx, shard, e, keep) || (keep && !shm_tx_set64(tx, &keep->home, 0)))
         return false;
-    if (tx->region->shards[shard].reclaim_head != before && !shm_reclaim_expect(tx, shard, bytes))
+    /* A single leaf is freed at once, and its large blobs have counted themselves. */
+    if (s->reclaim_head != before && s->unlinked_bytes == expected &&
+        !shm_reclaim_expect(tx, shard, bytes))
         return false;
     shm_tx_free(tx, shm_off_of(tx->region, root));
     return true;
@@ -133,6 +136,16 @@ members_memory(const struct shm_region *r, struct shm_tree_sh *sh, size_t sample
     return (m.members ? sh->count * m.bytes / m.members : 0) + sh->count * INDEX_BYTES;
 }
 
+/* A shm_leaf_blob_fn. It adds the length, because a leaf may have hundreds of large blobs, whose
+ * blocks would take too long to count. */
+static void
+add_blob_length(void *sum, void *descriptor)
+{
+    struct shm_blob_sh blob;
+    memcpy(&blob, descriptor, sizeof blob);
+    *(uint64_t *)sum += blob.len;
+}
+
 static size_t
 sequence_memory(const struct shm_region *r, struct shm_seq_sh *sh, size_t samples)
 {
@@ -144,6 +157,7 @@ sequence_memory(const struct shm_region *r, struct shm_seq_sh *sh, size_t sample
     shm_seq_at(&s, 0, &p);
     do {
         bytes += shm_block_size(r, shm_off_of(r, p.leaf));
+        shm_seq_leaf_blobs(p.leaf, add_blob_length, &bytes);
         looked++;
     } while ((samples == 0 || looked < samples) && shm_seq_next(&s, &p));
     return leaves * bytes / looked + leaves * 2 * sizeof(uint64_t);

@@ -61,11 +61,22 @@ def full_sorted_sets(server, c):
     server.check_region()
 
 
+def long_members_are_measured(c):
+    """MEMORY USAGE, whose figure eviction uses too, includes what lies outside the leaves."""
+    members = [b"%09000d" % i for i in range(200)]
+    for command in ("SADD", "RPUSH"):
+        c.command(command, "mixed", *range(600), *members)
+        usage = c.command("MEMORY", "USAGE", "mixed", "SAMPLES", 0)
+        assert 1 <= usage / sum(map(len, members)) < 1.2, (command, usage)
+        c.command("DEL", "mixed")
+
+
 def main():
     with harness.Kvstash() as server, server.connect() as c:
         scan_during_changes(server, c)
         copies_and_files(server, c)
         full_sorted_sets(server, c)
+        long_members_are_measured(c)
 
 
 harness.run(main)
