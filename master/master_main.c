@@ -138,6 +138,7 @@ leave(const char *why)
 static _Noreturn void
 abandon(const char *why)
 {
+    start_data_undo_restore(&data);
     shm_region_close(&region, !data.attached);
     refuse(why);
 }

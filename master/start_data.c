@@ -522,8 +522,10 @@ start_data_take(struct start_data *d)
     if (d->choice.what == BOOT_LOAD)
         check_end(w.dir);
     region_find_sweep(&w);
-    if (!(d->choice.what == BOOT_ATTACH ? take_region(d, &w) : make_region(d, &w)))
+    if (!(d->choice.what == BOOT_ATTACH ? take_region(d, &w) : make_region(d, &w))) {
+        start_data_undo_restore(d);
         return false;
+    }
     fit_indexers(d);
     return true;
 }
@@ -533,9 +535,9 @@ start_data_undo_restore(const struct start_data *d)
 {
     const char *dir = settings_text(d->settings, PARAM_DIR);
     struct token_file now, former = d->former_token;
-    if (!d->restore_from || !token_file_read(&now, dir) || !now.restored)
+    bool restores = d->restore_from && d->choice.what == BOOT_LOAD;
+    if (!restores || !token_file_read(&now, dir) || !now.restored)
         return;
-    xassert(d->choice.what == BOOT_LOAD);
     former.promised = now.promised; /* a vote during the load still binds */
     if (now.list.version.token != 0)
         former.list = now.list;

@@ -54,6 +54,21 @@ def region_stays():
         assert server.command("EXISTS", "precious", "old") == 1, "a whole file takes its place"
 
 
+def restore_without_a_region():
+    """With a backup's token, the server's old data would replace those of its group."""
+    with harness.Kvstash() as server:
+        assert server.command("SET", "k", 1) == "OK" and server.command("SAVE") == "OK"
+        server.stop()
+        copy = shutil.copy(os.path.join(server.dir, "dump.rdb"), server.dir + "/copy.rdb")
+        limited = ["prlimit", "--fsize=100000", *server.arguments(), "--restore-from", copy]
+        done = subprocess.run(limited, capture_output=True, text=True, timeout=harness.START_S)
+        assert done.returncode == 1 and "region" in done.stderr, done
+        with open(os.path.join(server.dir, "kvstash.token"), encoding="ascii") as f:
+            assert "restored" not in f.read()
+        server.start()
+        assert server.command("GET", "k") == b"1"
+
+
 def others_files_stay():
     """A log of the old form may be that of the server whose port it is."""
     with harness.Kvstash() as other:
@@ -120,6 +135,7 @@ def no_time_to_end():
 
 def main():
     region_stays()
+    restore_without_a_region()
     others_files_stay()
     renamed_commands()
     endless_script()
