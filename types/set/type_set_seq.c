@@ -21,6 +21,8 @@
 #define SAMPLE_EVERY 4u /* see choose_pivot */
 #define REST_EVERY 4u   /* members that a walk passes before others may get its locks */
 #define SAVE_STEP_BYTES 2048u
+#define PREFETCH_BYTES 896u /* a usual leaf of short members */
+#define CACHE_LINE 64u
 
 static struct shm_seq
 set_sequence(const struct type_at *v)
@@ -84,6 +86,9 @@ look_up_member(struct lookup *l, const struct type_at *v, const char *bytes, siz
     l->member = (struct set_member){bytes, n, shm_table_field_position(v->region, bytes, n)};
     if (!shm_seq_find_word(&l->seq, l->member.hash >> KEY_SHIFT, &l->path))
         return -1;
+    /* Otherwise the tag, the offset and the bytes would miss the cache one after the other. */
+    for (size_t at = 0; at < PREFETCH_BYTES; at += CACHE_LINE)
+        __builtin_prefetch((const char *)l->path.leaf + at);
     return type_set_leaf_find(v->region, leaf_of(&l->path), &l->member);
 }
 
