@@ -1,6 +1,6 @@
 AC_INIT([kv-stash],[0.6.0],[],[kvstash])
 AC_CONFIG_AUX_DIR([build-aux])
-AC_CONFIG_SRCDIR([shm/shm_tx.c])
+AC_CONFIG_SRCDIR([shm/tx/shm_tx.c])
 AM_INIT_AUTOMAKE([foreign subdir-objects 1.16 -Wall -Wno-portability no-dist-gzip dist-xz serial-tests])
 AM_SILENT_RULES([yes])
 AC_ARG_ENABLE([lto], AS_HELP_STRING([--disable-lto],[no link-time optimization (default: on, except with debug, sanitize or crash points)]))

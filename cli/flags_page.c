@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/bench_options.h"
-#include "cli/cli_options.h"
+#include "cli/benchmark/bench_options.h"
+#include "cli/client/cli_options.h"
 #include "cli/tool_options.h"
 
 static const struct flag_table *const tables[] = { &bench_flags, &cli_flags, &check_flags, &export_flags, &import_flags, &snapshot_flags };

@@ -6,7 +6,7 @@
 #ifndef KVSTASH_CLI_TOOL_OPTIONS_H
 #define KVSTASH_CLI_TOOL_OPTIONS_H
 
-#include "cli/cli_options.h"
+#include "cli/client/cli_options.h"
 
 /* All tools' options; each table fills its own. Texts are borrowed from argv. */
 struct tool_options {

@@ -8,11 +8,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/check.h"
-#include "cli/export.h"
-#include "cli/import.h"
-#include "cli/snapshot.h"
-#include "cli/take_slots.h"
+#include "cli/check/check.h"
+#include "cli/transfer/export.h"
+#include "cli/transfer/import.h"
+#include "cli/transfer/snapshot.h"
+#include "cli/transfer/take_slots.h"
 #include "cli/tool_options.h"
 
 enum { EXIT_USAGE = 2 };

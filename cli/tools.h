@@ -2,7 +2,7 @@
 #ifndef KVSTASH_CLI_TOOLS_H
 #define KVSTASH_CLI_TOOLS_H
 
-#include "cli/cli_options.h"
+#include "cli/client/cli_options.h"
 
 /* Runs the tool that the first operand names, if it names one: *status is then the program's exit status. False: it names none. */
 bool tools_run(const struct cli_options *at, int count, char **operands, int *status);

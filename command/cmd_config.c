@@ -15,7 +15,7 @@
 #include "runtime/acl/acl_require.h"
 #include "runtime/acl/acl_store.h"
 #include "lib/base/glob.h"
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "command/cmd_acl.h"
 #include "runtime/memory/db_usage.h"
 #include "types/common/cmd_rows.h"

@@ -16,7 +16,7 @@
 #include <unistd.h>
 
 #include "lib/base/glob.h"
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "command/cmd_debug_data.h"
 #include "types/common/cmd_rows.h"
 #include "runtime/observe/admin_log.h"

@@ -8,8 +8,8 @@
 #include <string.h>
 
 #include "search/commands/search_cluster.h"
-#include "shm/shm_account.h"
-#include "shm/shm_search.h"
+#include "shm/alloc/shm_account.h"
+#include "shm/index/shm_search.h"
 #include "types/common/cmd_rows.h"
 #include "command/cmd_save.h"
 #include "runtime/exec/cmd_enter.h"
@@ -20,7 +20,7 @@
 #include "runtime/server/control.h"
 #include "runtime/server/part.h"
 #include "shm/shm_keep.h"
-#include "shm/shm_timed.h"
+#include "shm/index/shm_timed.h"
 
 /* ---- flushing -------------------------------------------------------------------------------------------------- */
 

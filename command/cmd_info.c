@@ -18,7 +18,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/version.h"
 #include "runtime/memory/db_usage.h"
-#include "shm/shm_timed.h"
+#include "shm/index/shm_timed.h"
 #include "types/common/cmd_rows.h"
 #include "command/metrics.h"
 #include "runtime/lua/function_engine.h"

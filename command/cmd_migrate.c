@@ -494,7 +494,7 @@ let_go(struct cmd *c, struct migration *m, struct migrate_key *key)
 }
 
 /* Another client sends the key back just now, or the other node refuses keys until it has counted those that it
- * has (sentinel/node/closing.h). */
+ * has (sentinel/node/slots/closing.h). */
 static bool
 refuses_for_now(struct migration *m, const struct options *o)
 {

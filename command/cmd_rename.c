@@ -7,7 +7,7 @@
  *
  * Process: workers. Locks: exec.c took those of both keys. Crash: changes are the transaction's.
  */
-#include "shm/shm_account.h"
+#include "shm/alloc/shm_account.h"
 #include "types/common/cmd_rows.h"
 #include "runtime/long/apart_value.h"
 #include "runtime/long/stored.h"

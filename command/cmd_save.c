@@ -127,7 +127,7 @@ cmd_lastsave(struct cmd *c)
 /* ---- SHUTDOWN -------------------------------------------------------------------------------------------------------------- */
 
 /* Valkey's options, which the master is not told. FAILOVER asks for what a cluster's primary does
- * anyway: it hands its slots to a replica, if it has one (master/away.h). */
+ * anyway: it hands its slots to a replica, if it has one (master/supervise/away.h). */
 #define END_SAFE (1u << 30)
 #define END_FAILOVER (1u << 31)
 

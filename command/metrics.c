@@ -26,9 +26,9 @@
 #include "runtime/pubsub/publish.h"
 #include "runtime/server/stats.h"
 #include "search/store/search_shared.h"
-#include "shm/shm_headroom.h"
-#include "shm/shm_hollow.h"
-#include "shm/shm_observe.h"
+#include "shm/alloc/shm_headroom.h"
+#include "shm/alloc/shm_hollow.h"
+#include "shm/index/shm_observe.h"
 
 /* ---- members of structs ---------------------------------------------------------------------- */
 

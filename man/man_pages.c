@@ -10,9 +10,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "master/directives.h"
-#include "master/options.h"
-#include "master/synonyms.h"
+#include "master/settings/directives.h"
+#include "master/settings/options.h"
+#include "master/settings/synonyms.h"
 #include "runtime/config/param.h"
 
 /* Plain text that mdoc does not take for anything else; a sentence begins a line. */

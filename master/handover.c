@@ -20,7 +20,7 @@
 #include <unistd.h>
 
 #include "lib/base/clock.h"
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "lib/base/test_record.h"
 #include "runtime/connections/conn_table.h"
 #include "runtime/server/heritage.h"

@@ -16,7 +16,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "master/addresses.h"
 #include "master/handover.h"
 #include "lib/web/place.h"

@@ -14,10 +14,10 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "master/addresses.h"
 #include "master/listen.h"
-#include "master/resize.h"
+#include "master/supervise/resize.h"
 #include "runtime/connections/conn_table.h"
 #include "runtime/connections/handed.h"
 

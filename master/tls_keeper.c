@@ -11,11 +11,11 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
-#include "lib/base/log.h"
-#include "lib/base/tls_vault.h"
+#include "lib/base/log/log.h"
+#include "lib/base/tls/tls_vault.h"
 #include "master/ports.h"
-#include "master/resize.h"
-#include "master/tls_files.h"
+#include "master/supervise/resize.h"
+#include "master/settings/tls_files.h"
 #include "runtime/connections/conn_table.h"
 #include "runtime/server/order.h"
 

@@ -1,5 +1,5 @@
 /* tls_keeper.h - the master's part in TLS: it reads certificates and keys, and gives them to the
- * workers (base/tls_vault.h).
+ * workers (base/tls/tls_vault.h).
  *
  * Process: master. Locks: none. Crash: the master's death is everybody's. Fails: at the start
  * returned; later on the certificate that is in force stays, and the log tells why.
@@ -7,7 +7,7 @@
 #ifndef KVSTASH_MASTER_TLS_KEEPER_H
 #define KVSTASH_MASTER_TLS_KEEPER_H
 
-#include "master/settings.h"
+#include "master/settings/settings.h"
 #include "runtime/server/control.h"
 #include "runtime/server/heritage.h"
 

@@ -17,10 +17,10 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "master/away.h"
-#include "master/children.h"
-#include "master/options.h"
-#include "master/settings.h"
+#include "master/supervise/away.h"
+#include "master/supervise/children.h"
+#include "master/settings/options.h"
+#include "master/settings/settings.h"
 
 #define UPGRADE_SAID_MAX 4096
 /* The last line of a rehearsal that went well. */

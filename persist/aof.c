@@ -16,7 +16,7 @@
 #include <unistd.h>
 
 #include "lib/base/clock.h"
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "persist/feed.h"
 #include "shm/shm_crash.h"
 

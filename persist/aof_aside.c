@@ -2,7 +2,7 @@
  *
  * Such a log is renamed to APPENDDIRNAME.kept-SECONDS before a new one begins. Only an
  * administrator deletes it, so INFO shows how much room all of them take. A log that the data are
- * known to contain never comes here (master/boot.c): the next base replaces it, as in a rewrite.
+ * known to contain never comes here (master/start/boot.c): the next base replaces it, as in a rewrite.
  *
  * Process: persister; the file threads do all that touches the disk. Locks: none.
  * Fails: a failed rename is returned; files that cannot be read are not counted.
@@ -16,7 +16,7 @@
 #include <sys/stat.h>
 
 #include "lib/base/clock.h"
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "persist/aof_parts.h"
 
 #define KEPT ".kept-"

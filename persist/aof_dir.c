@@ -22,7 +22,7 @@
 #include <unistd.h>
 
 #include "lib/base/fd.h"
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "lib/format/aof_replaced.h"
 
 #define MANIFEST_MAX (16u << 20)

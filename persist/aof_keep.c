@@ -11,7 +11,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "lib/format/aof_replaced.h"
 #include "persist/aof_dir.h"
 

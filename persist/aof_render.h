@@ -10,7 +10,7 @@
 
 #include <stdint.h>
 
-#include "shm/shm_ring.h"
+#include "shm/log/shm_ring.h"
 
 #define AOF_RENDER_NO_DB (-1)
 

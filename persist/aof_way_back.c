@@ -4,7 +4,7 @@
 #include <errno.h>
 
 #include "lib/base/clock.h"
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "lib/base/time_text.h"
 #include "persist/aof_parts.h"
 

@@ -7,7 +7,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "persist/feed.h"
 #include "persist/snapshot.h"
 #include "replication/replica/passage.h"

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "lib/base/clock.h"
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "runtime/exec/exec_refuse.h"
 #include "persist/aof.h"
 #include "persist/aof_render.h"
@@ -13,7 +13,7 @@
 #include "replication/replica/managed.h"
 #include "runtime/memory/room.h"
 #include "runtime/server/process.h"
-#include "shm/shm_back.h"
+#include "shm/alloc/shm_back.h"
 #include "shm/shm_proc.h"
 
 #define GROUP_BYTES (256u << 10)

@@ -32,7 +32,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "lib/base/slice.h"
 #include "lib/base/xassert.h"
 #include "persist/last_save.h"

@@ -23,7 +23,7 @@
 
 #include "lib/base/decimal.h"
 #include "lib/base/kept.h"
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "runtime/exec/exec.h"
 #include "runtime/exec/exec_ahead.h"
 #include "lib/format/aof_in.h"
@@ -32,7 +32,7 @@
 #include "runtime/call/cmd.h"
 #include "runtime/call/command_keys.h"
 #include "runtime/server/control.h"
-#include "shm/shm_alloc.h"
+#include "shm/alloc/shm_alloc.h"
 
 #define BATCH_ARGS 256u   /* of all commands of a batch */
 #define TOLD_EVERY 8u     /* batches between two looks at the others, and at what is to be freed */

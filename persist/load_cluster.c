@@ -4,9 +4,9 @@
 #include <inttypes.h>
 
 #include "lib/base/keyslot.h"
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "search/store/search_shared.h"
-#include "shm/shm_table.h"
+#include "shm/index/shm_table.h"
 #include "types/series/type_series.h"
 
 static bool

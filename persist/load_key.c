@@ -9,7 +9,7 @@
 #include "runtime/server/control.h"
 #include "runtime/value/type_flat.h"
 #include "runtime/value/type_rdb.h"
-#include "shm/shm_account.h"
+#include "shm/alloc/shm_account.h"
 
 void
 load_keys_init(struct load_keys *k, struct engine *e, struct session *s, const void *image, size_t n)

@@ -7,7 +7,7 @@
 
 #include "lib/format/rdb_value.h"
 #include "runtime/call/cmd.h"
-#include "shm/shm_table.h"
+#include "shm/index/shm_table.h"
 
 struct load_key {
     struct rdb_string name; /* bytes in the image, or digits */

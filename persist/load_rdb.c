@@ -15,7 +15,7 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "lib/format/rdb_in.h"
 #include "lib/format/rdb_search.h"
 #include "runtime/lua/function_engine.h"
@@ -25,7 +25,7 @@
 #include "persist/load_search.h"
 #include "runtime/server/control.h"
 #include "search/store/search_files.h"
-#include "shm/shm_account.h"
+#include "shm/alloc/shm_account.h"
 
 /* Keys of a transaction: the more, the more of them are of one shard; but they and their records should stay in the second cache. */
 #define BATCH 1024u

@@ -13,14 +13,14 @@
 #include <unistd.h>
 
 #include "lib/base/clock.h"
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "lib/base/pause.h"
 #include "runtime/memory/evict.h"
 #include "lib/format/aof_manifest.h"
 #include "persist/load_aof.h"
 #include "persist/load_file.h"
 #include "persist/load_rdb.h"
-#include "shm/shm_reclaim.h"
+#include "shm/alloc/shm_reclaim.h"
 
 #define SPINS 2000u
 #define STEP_NS 20000

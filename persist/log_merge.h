@@ -11,7 +11,7 @@
 
 #include "lib/format/aof_group.h"
 #include "persist/file_thread.h"
-#include "shm/shm_ring.h"
+#include "shm/log/shm_ring.h"
 
 struct log_group {
     struct file_write write;        /* first: the job that writes it */

@@ -6,7 +6,7 @@
  *
  * Process: persister, one. Locks: persister.lock in the data directory. Crash: its successor goes on from the words in the
  * region (server/persist.h). Fails: without memory, or files that it can open, a new process ends, and is started again later; a server
- * that has not begun yet ends after some seconds of that (master/serve.c).
+ * that has not begun yet ends after some seconds of that (master/supervise/serve.c).
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -17,7 +17,7 @@
 #include <unistd.h>
 
 #include "lib/base/clock.h"
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "persist/aof.h"
 #include "persist/copies.h"
 #include "persist/feed.h"
@@ -28,11 +28,11 @@
 #include "runtime/server/report.h"
 #include "runtime/server/usage.h"
 #include "shm/shm_crash.h"
-#include "shm/shm_epoch.h"
-#include "shm/shm_headroom.h"
+#include "shm/alloc/shm_epoch.h"
+#include "shm/alloc/shm_headroom.h"
 #include "shm/shm_proc.h"
-#include "shm/shm_recover.h"
-#include "shm/shm_ring_back.h"
+#include "shm/tx/shm_recover.h"
+#include "shm/log/shm_ring_back.h"
 
 #define CRON_S 0.1
 #define DRAIN_S 0.002             /* from one look at who else is there to the next, at the end */

@@ -17,7 +17,7 @@
 
 #include "lib/base/buf.h"
 #include "lib/format/rdb_out.h"
-#include "shm/shm_clock.h"
+#include "shm/index/shm_clock.h"
 #include "runtime/value/type_flat.h"
 #include "runtime/value/type_walk.h"
 

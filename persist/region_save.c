@@ -15,14 +15,14 @@
 #include "lib/base/clock.h"
 #include "lib/base/crc.h"
 #include "lib/base/fd.h"
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "persist/rdb_write.h"
 #include "search/store/search_files.h"
 #include "shm/shm_cut_abort.h"
-#include "shm/shm_epoch.h"
-#include "shm/shm_headroom.h"
-#include "shm/shm_hollow.h"
-#include "shm/shm_lock.h"
+#include "shm/alloc/shm_epoch.h"
+#include "shm/alloc/shm_headroom.h"
+#include "shm/alloc/shm_hollow.h"
+#include "shm/tx/shm_lock.h"
 
 #define SLOT 0u                /* any: all are free */
 #define CHUNK_BYTES (1u << 20) /* written at once */

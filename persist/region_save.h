@@ -1,6 +1,6 @@
 /* region_save.h - writes what a region has into a snapshot, while no server runs on it.
  *
- * For a start that goes on with other data (master/start_data.h): what the region had stays as a file.
+ * For a start that goes on with other data (master/start/start_data.h): what the region had stays as a file.
  * A server's own saves are saves.h.
  *
  * Process: a child that the master forks for this, because it follows offsets; alone with a region that

@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "lib/base/kept.h"
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 
 #define SUFFIX ".replaced"
 #define FILES_MAX 3u /* docs/high-availability.md and man/kvstash.8.in name this number */

@@ -16,7 +16,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/kept.h"
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "runtime/clients/waiting_kept.h"
 #include "runtime/memory/db_usage.h"
 #include "runtime/watch/interest.h"
@@ -32,9 +32,9 @@
 #include "runtime/server/order.h"
 #include "search/store/search_segments.h"
 #include "shm/shm_cut.h"
-#include "shm/shm_epoch.h"
-#include "shm/shm_gate.h"
-#include "shm/shm_span.h"
+#include "shm/alloc/shm_epoch.h"
+#include "shm/tx/shm_gate.h"
+#include "shm/alloc/shm_span.h"
 
 #define ATTEMPTS_MAX 3u
 #define WRITTEN_NS (10 * 1000000000LL) /* that the log's end may take to reach its file */

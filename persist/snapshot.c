@@ -25,7 +25,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/crc.h"
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "lib/base/probes.h"
 #include "lib/base/slice.h"
 #include "runtime/memory/evict.h"
@@ -39,8 +39,8 @@
 #include "runtime/server/usage.h"
 #include "search/store/search_files.h"
 #include "shm/shm_cut_abort.h"
-#include "shm/shm_lock.h"
-#include "shm/shm_ring.h"
+#include "shm/tx/shm_lock.h"
+#include "shm/log/shm_ring.h"
 
 #define TURN_NS 250000           /* of steps in one turn of the loop */
 #define NAP_NS 200000            /* between two turns, while clients are served */

@@ -18,7 +18,7 @@
 #include <unistd.h>
 
 #include "lib/base/fd.h"
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "lib/format/aof_in.h"
 #include "lib/format/aof_manifest.h"
 #include "lib/format/rdb_in.h"

@@ -1,7 +1,7 @@
 /* survey.h - which files a data directory holds, and how new what is in them is: for the decision from where to start.
  *
  * Only heads and the end of the last increment are read, whatever the files' size. A file that cannot be read, or is damaged where
- * it was looked at, is told as such; whether that matters is the decision's (master/boot.h).
+ * it was looked at, is told as such; whether that matters is the decision's (master/start/boot.h).
  *
  * Process: master, before it forks. Locks: the directory's flock. Fails: told for each file.
  */

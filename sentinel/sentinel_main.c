@@ -22,8 +22,8 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/daemon.h"
-#include "lib/base/log.h"
-#include "lib/base/log_role.h"
+#include "lib/base/log/log.h"
+#include "lib/base/log/log_role.h"
 #include "lib/base/supervise.h"
 #include "lib/base/title.h"
 #include "lib/base/version.h"

@@ -9,8 +9,8 @@
 #include <strings.h>
 
 #include "lib/base/clock.h"
-#include "lib/base/log.h"
-#include "lib/base/tls_context.h"
+#include "lib/base/log/log.h"
+#include "lib/base/tls/tls_context.h"
 #include "sentinel/need.h"
 #include "lib/web/https.h"
 

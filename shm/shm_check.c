@@ -8,20 +8,20 @@
 #include <stdio.h>
 #include <sys/mman.h>
 
-#include "shm/shm_account.h"
-#include "shm/shm_bitmap.h"
-#include "shm/shm_blob.h"
+#include "shm/alloc/shm_account.h"
+#include "shm/alloc/shm_bitmap.h"
+#include "shm/index/shm_blob.h"
 #include "shm/shm_check_seq.h"
 #include "shm/shm_check_slots.h"
-#include "shm/shm_class.h"
+#include "shm/alloc/shm_class.h"
 #include "shm/shm_cut_abort.h"
 #include "shm/shm_heads.h"
 #include "shm/shm_keep.h"
-#include "shm/shm_mixed.h"
-#include "shm/shm_observe.h"
-#include "shm/shm_search.h"
-#include "shm/shm_table.h"
-#include "shm/shm_timed.h"
+#include "shm/alloc/shm_mixed.h"
+#include "shm/index/shm_observe.h"
+#include "shm/index/shm_search.h"
+#include "shm/index/shm_table.h"
+#include "shm/index/shm_timed.h"
 
 #define DEPTH_MAX 12 /* nodes above one another: 64 position bits, 6 a level */
 

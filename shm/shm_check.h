@@ -7,7 +7,7 @@
 #ifndef KVSTASH_SHM_CHECK_H
 #define KVSTASH_SHM_CHECK_H
 
-#include "shm/shm_entry.h"
+#include "shm/index/shm_entry.h"
 
 /* What an entry refers to, one call each. */
 enum shm_ref {

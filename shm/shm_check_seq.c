@@ -4,7 +4,7 @@
  */
 #include "shm/shm_check_seq.h"
 
-#include "shm/shm_seq.h"
+#include "shm/index/shm_seq.h"
 
 #define fault(c, ...) shm_check_fault((c)->result, __VA_ARGS__)
 

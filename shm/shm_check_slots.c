@@ -6,10 +6,10 @@
 
 #include <time.h>
 
-#include "shm/shm_hollow.h"
+#include "shm/alloc/shm_hollow.h"
 #include "shm/shm_mail.h"
-#include "shm/shm_ring.h"
-#include "shm/shm_spill.h"
+#include "shm/log/shm_ring.h"
+#include "shm/log/shm_spill.h"
 
 #define OWN_SPANS_MAX 65536
 #define SETTLE_STEPS 20 /* of a millisecond: a claim is made before it is linked, and unlinked before it is given back */

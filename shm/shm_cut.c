@@ -10,11 +10,11 @@
 #include "shm/shm_cut.h"
 
 #include "lib/base/clock.h"
-#include "shm/shm_account.h"
+#include "shm/alloc/shm_account.h"
 #include "shm/shm_cut_abort.h"
-#include "shm/shm_lock.h"
-#include "shm/shm_span.h"
-#include "shm/shm_timed.h"
+#include "shm/tx/shm_lock.h"
+#include "shm/alloc/shm_span.h"
+#include "shm/index/shm_timed.h"
 
 #define TRY_US 100u /* for each lock of an impatient cut */
 

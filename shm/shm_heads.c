@@ -1,7 +1,7 @@
 /* shm_heads.c - see shm_heads.h. */
 #include "shm/shm_heads.h"
 
-#include "shm/shm_mixed.h"
+#include "shm/alloc/shm_mixed.h"
 
 /* Is it the offset of something in a span of this shard, and does it begin with one of these? 0 is
  * nothing. */

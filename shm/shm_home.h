@@ -1,6 +1,6 @@
 /* shm_home.h - whose region it is: where its data directory was, as its server saw it.
  *
- * For starts of other servers, and for people (master/home.h). It lies in the second half of the
+ * For starts of other servers, and for people (master/start/home.h). It lies in the second half of the
  * header's page, which is 0 in regions of older versions: they do not tell.
  *
  * Process: master, at a start. Locks: the region's own.

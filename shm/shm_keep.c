@@ -10,10 +10,10 @@
 #include "shm/shm_keep.h"
 
 #include "lib/base/apart.h"
-#include "shm/shm_account.h"
-#include "shm/shm_blob.h"
+#include "shm/alloc/shm_account.h"
+#include "shm/index/shm_blob.h"
 #include "shm/shm_cut_abort.h"
-#include "shm/shm_seq.h"
+#include "shm/index/shm_seq.h"
 
 static struct shm_keep_sh *
 keep_at(const struct shm_region *r, shm_off off)

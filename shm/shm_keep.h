@@ -23,8 +23,8 @@
 #ifndef KVSTASH_SHM_KEEP_H
 #define KVSTASH_SHM_KEEP_H
 
-#include "shm/shm_class.h"
-#include "shm/shm_table.h"
+#include "shm/alloc/shm_class.h"
+#include "shm/index/shm_table.h"
 
 enum shm_keep_kind { SHM_KEEP_DB = 1, SHM_KEEP_HASH = 2, SHM_KEEP_BLOB = 3, SHM_KEEP_SEQ = 4 };
 #define SHM_KEEP_SEQUENCES 4u /* of one value */

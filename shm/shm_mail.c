@@ -15,11 +15,11 @@
 #include <stdlib.h>
 
 #include "lib/base/apart.h"
-#include "shm/shm_alloc.h"
+#include "shm/alloc/shm_alloc.h"
 #include "shm/shm_crash.h"
-#include "shm/shm_lock.h"
-#include "shm/shm_span.h"
-#include "shm/shm_spill.h"
+#include "shm/tx/shm_lock.h"
+#include "shm/alloc/shm_span.h"
+#include "shm/log/shm_spill.h"
 
 struct letter_sh {
     uint32_t length;

@@ -42,7 +42,7 @@
 
 #include <limits.h>
 
-#include "shm/shm_tx.h"
+#include "shm/tx/shm_tx.h"
 
 #define SHM_MAIL_INLINE 4096u /* bytes that lie in the ring; longer messages in spans */
 #define SHM_MAIL_KINDS 64u

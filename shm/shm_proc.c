@@ -14,11 +14,11 @@
 
 #include "lib/base/allowed.h"
 #include "lib/base/clock.h"
-#include "shm/shm_back.h"
+#include "shm/alloc/shm_back.h"
 #include "shm/shm_crash.h"
-#include "shm/shm_lock.h"
+#include "shm/tx/shm_lock.h"
 #include "shm/shm_mail.h"
-#include "shm/shm_recover.h"
+#include "shm/tx/shm_recover.h"
 
 #define BACK_AGAIN_NS 100000000
 #define ENDED 2u /* a slot's fault_counted: its owner did not die at all, so its successor is no restart */

@@ -29,9 +29,9 @@
 
 #include "lib/base/crc.h"
 #include "lib/base/test_record.h"
-#include "shm/shm_back.h"
+#include "shm/alloc/shm_back.h"
 #include "shm/shm_crash.h"
-#include "shm/shm_hollow.h"
+#include "shm/alloc/shm_hollow.h"
 #include "shm/shm_page.h"
 #include "shm/shm_upgrade.h"
 

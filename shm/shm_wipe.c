@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "shm/shm_cut_abort.h"
-#include "shm/shm_span.h"
+#include "shm/alloc/shm_span.h"
 
 static void
 free_span(struct shm_region *r, uint64_t span, uint64_t word)

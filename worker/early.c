@@ -6,7 +6,7 @@
 #include <sys/uio.h>
 
 #include "runtime/connections/conn_table.h"
-#include "shm/shm_awaited.h"
+#include "shm/tx/shm_awaited.h"
 #include "runtime/value/type_string.h"
 #include "worker/beside.h"
 

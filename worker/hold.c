@@ -7,8 +7,8 @@
 #include "replication/replica/managed.h"
 #include "replication/replica/quorum.h"
 #include "runtime/server/persist.h"
-#include "shm/shm_mode.h"
-#include "shm/shm_ring.h"
+#include "shm/tx/shm_mode.h"
+#include "shm/log/shm_ring.h"
 #include "worker/turn.h"
 
 static struct persist_sh *

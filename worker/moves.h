@@ -1,6 +1,6 @@
 /* moves.h - connections go from one worker to another while their clients stay connected.
  *
- * So a changed number of workers (master/resize.h) counts for clients that are there already: a
+ * So a changed number of workers (master/supervise/resize.h) counts for clients that are there already: a
  * worker beyond the number gives away all that it has. Active clients follow the load (spread.h); with
  * `worker-balance even`, a worker that has far more than another gives until they are even. The other
  * worker goes on as it would after a death (takeover.h), by the connection's record.

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "replication/replica/tls_relay.h"
 #include "worker/conn.h"
 #include "worker/tls.h"

@@ -17,7 +17,7 @@
 
 #include "runtime/acl/acl_users.h"
 #include "lib/base/clock.h"
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "runtime/clients/clients.h"
 #include "runtime/clients/moving.h"
 #include "runtime/clients/saved.h"

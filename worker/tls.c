@@ -18,7 +18,7 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#include "lib/base/tls_vault.h"
+#include "lib/base/tls/tls_vault.h"
 #include "lib/base/xassert.h"
 #include "worker/disconnect.h"
 #include "worker/tls13.h"

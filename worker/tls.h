@@ -17,7 +17,7 @@
 #ifndef KVSTASH_WORKER_TLS_H
 #define KVSTASH_WORKER_TLS_H
 
-#include "lib/base/tls_socket.h"
+#include "lib/base/tls/tls_socket.h"
 #include "worker/conn.h"
 
 /* Makes the context, and gives commands the vault. False: there is a TLS port, and no memory for its

@@ -1,5 +1,5 @@
 /* tls13.h - a client's connection over TLS 1.3, behind the handshake: the worker opens and seals its
- * records itself (base/tls_records.h), and a successor can go on with it.
+ * records itself (base/tls/tls_records.h), and a successor can go on with it.
  *
  * What was read from the socket lies in `came` until it is opened into the connection's input; replies
  * are sealed into `sealed`, and leave from there. Both lie in pieces, and the table of connections has
@@ -12,7 +12,7 @@
 #ifndef KVSTASH_WORKER_TLS13_H
 #define KVSTASH_WORKER_TLS13_H
 
-#include "lib/base/tls_records.h"
+#include "lib/base/tls/tls_records.h"
 #include "worker/conn.h"
 
 /* What a connection over TLS has, of whatever version; tls.c's too. */

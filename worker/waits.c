@@ -12,7 +12,7 @@
 #include "replication/replica/managed.h"
 #include "runtime/call/command_table.h"
 #include "runtime/server/persist.h"
-#include "shm/shm_mode.h"
+#include "shm/tx/shm_mode.h"
 #include "worker/beside.h"
 #include "worker/progress.h"
 #include "worker/turn.h"

@@ -5,7 +5,7 @@
 #include <ev.h>
 #include <stdbool.h>
 
-#include "lib/base/log_quota.h"
+#include "lib/base/log/log_quota.h"
 #include "lib/base/transfer.h"
 #include "runtime/observe/hot_keys.h"
 #include "runtime/server/control.h"

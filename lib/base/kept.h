@@ -17,7 +17,7 @@
 #include <stdint.h>
 
 /* An empty file in a cluster node's data directory: the node keeps keys from --restore-from that
- * may belong to other nodes. The master creates it, and sentinel/node/restore.h removes it. */
+ * may belong to other nodes. The master creates it, and sentinel/node/slots/restore.h removes it. */
 #define KEPT_RESTORED_KEYS "kvstash.restored-keys"
 
 /* Which file, and as who wrote it left it. All 0: none. */

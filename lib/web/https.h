@@ -1,7 +1,7 @@
 /* https.h - TLS between clients and the HTTP server, if prometheus-tls says so.
  *
  * OpenSSL speaks with the client, by a context that is made as that for other clients
- * (base/tls_context.h), so what the tls- parameters say is true here too: certificate and chain, kinds
+ * (base/tls/tls_context.h), so what the tls- parameters say is true here too: certificate and chain, kinds
  * of keys, versions, ciphers. The HTTP library gets the text through a pair of sockets, and knows
  * nothing of TLS. Only a certificate of the client's is no must here: a password will do.
  *

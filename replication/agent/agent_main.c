@@ -18,7 +18,7 @@
 #include "replication/agent/node_file.h"
 #include "replication/agent/program.h"
 #include "lib/base/clock.h"
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "replication/cluster/cluster_tasks.h"
 #include "replication/replica/replica.h"
 #include "replication/replica/votes.h"
@@ -27,7 +27,7 @@
 #include "runtime/server/engine.h"
 #include "runtime/server/order.h"
 #include "runtime/server/process.h"
-#include "shm/shm_mode.h"
+#include "shm/tx/shm_mode.h"
 
 #define PROGRAM "kvstash-sentinel"
 #define TURN_MS 250

@@ -9,9 +9,9 @@
 #include <unistd.h>
 
 #include "lib/base/address.h"
-#include "lib/base/conf_edit.h"
+#include "lib/base/conf/conf_edit.h"
 #include "lib/base/fd.h"
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "replication/replica/replica.h"
 #include "replication/replica/votes.h"
 #include "runtime/config/config.h"

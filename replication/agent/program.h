@@ -13,9 +13,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 
-#define PROGRAM_WAKE "KVSTASH_WAKE" /* also in sentinel/node/tasks.c */
+#define PROGRAM_WAKE "KVSTASH_WAKE" /* also in sentinel/node/tasks/tasks.c */
 #define PROGRAM_READY "READY=1"     /* a line of its output; also in sentinel/front/ready.c */
 
 struct program {

@@ -16,9 +16,9 @@
 #include "replication/cluster/handover.h"
 #include "replication/replica/managed.h"
 #include "runtime/config/config.h"
-#include "shm/shm_back.h"
+#include "shm/alloc/shm_back.h"
 #include "shm/shm_crash.h"
-#include "shm/shm_mode.h"
+#include "shm/tx/shm_mode.h"
 #include "lib/topology/slot_rules.h"
 
 #define ROLE_MS 5000   /* the agent tells the new map long before */

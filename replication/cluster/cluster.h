@@ -73,7 +73,7 @@ struct slot_set;
 uint64_t cluster_count_foreign(
     const struct engine *e, const struct cluster_map_sh *m, const struct slot_set *of);
 
-/* How many of these keys no migration has left here (sentinel/node/strays.h). The number may be a
+/* How many of these keys no migration has left here (sentinel/node/slots/strays.h). The number may be a
  * second old. Any process may ask. */
 uint64_t cluster_count_strays(const struct engine *e);
 

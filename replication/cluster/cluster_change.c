@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "shm/shm_epoch.h"
+#include "shm/alloc/shm_epoch.h"
 
 /* In session->awaits_reply: step 3; above it stands the map's number in step 1. */
 #define COUNTS 1

@@ -228,7 +228,7 @@ is_early(const struct session *s, const struct cluster_map_sh *m)
     return (s->flags & SESSION_ASKING) && cluster_map_myself(m)->master == CLUSTER_NOBODY;
 }
 
-/* MIGRATE may send stray keys away: for sentinel/node/restore.h, and `redis-cli --cluster fix`. */
+/* MIGRATE may send stray keys away: for sentinel/node/slots/restore.h, and `redis-cli --cluster fix`. */
 static bool
 sends_strays(const struct question *q, const struct cluster_map_sh *m)
 {

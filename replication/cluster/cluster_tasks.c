@@ -10,7 +10,7 @@
 #include "replication/cluster/cluster.h"
 #include "runtime/config/config.h"
 #include "runtime/server/control.h"
-#include "shm/shm_back.h"
+#include "shm/alloc/shm_back.h"
 #include "shm/shm_proc.h"
 
 static struct cluster_tasks_sh *

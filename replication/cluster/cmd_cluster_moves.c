@@ -2,7 +2,7 @@
  * MIGRATION, as Redis 8.4 has it, is sent to the node that is to get them; CLUSTER MIGRATESLOTS, as
  * Valkey 9 has it, to the one that has them. Either lists moves that were begun by the other.
  *
- * The agents do it (sentinel/node/moves.h).
+ * The agents do it (sentinel/node/slots/moves.h).
  *
  * Process: workers. Locks: none.
  */
@@ -30,7 +30,7 @@ reply_count(struct cmd *c, const char *text)
     resp_out_int(c->out, n);
 }
 
-/* A move is a line of fields (sentinel/node/moves_text.h). */
+/* A move is a line of fields (sentinel/node/slots/moves_text.h). */
 enum field {
     ID,
     OPERATION,

@@ -1,6 +1,6 @@
 /* slot_clear.c - KVSTASH CLEAR and STRAYS: keys in slots that other nodes serve (handover.h).
  *
- * The node's agent knows which of these keys a move has left behind (sentinel/node/moves_sweep.h). Some go
+ * The node's agent knows which of these keys a move has left behind (sentinel/node/slots/moves_sweep.h). Some go
  * with each call, so that nobody waits long for the shard's lock.
  *
  * Process: workers. Locks: the slot's shard, for some keys at a time. Crash: what is left goes with the
@@ -12,7 +12,7 @@
 #include "runtime/exec/exec_refuse.h"
 #include "runtime/exec/keyspace.h"
 #include "runtime/exec/own_write.h"
-#include "shm/shm_lock.h"
+#include "shm/tx/shm_lock.h"
 
 #define AT_ONCE 128u   /* keys in one transaction, */
 #define CALL_KEYS 1024 /* and in one call, about */

@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "runtime/clients/clients.h"
 #include "replication/replica/own_files.h"
 #include "replication/replica/passage.h"

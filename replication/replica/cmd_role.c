@@ -9,7 +9,7 @@
 #include <strings.h>
 
 #include "lib/base/clock.h"
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "runtime/clients/clients.h"
 #include "replication/replica/failover.h"
 #include "replication/replica/managed.h"

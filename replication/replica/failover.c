@@ -5,13 +5,13 @@
 #include <strings.h>
 
 #include "lib/base/clock.h"
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "replication/replica/managed.h"
 #include "runtime/call/cmd.h"
 #include "runtime/config/config.h"
 #include "runtime/server/order.h"
 #include "shm/shm_crash.h"
-#include "shm/shm_epoch.h"
+#include "shm/alloc/shm_epoch.h"
 
 static struct failover_sh *
 of(const struct engine *e)

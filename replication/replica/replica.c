@@ -13,9 +13,9 @@
 #include "runtime/memory/room.h"
 #include "runtime/server/engine.h"
 #include "runtime/server/order.h"
-#include "shm/shm_mode.h"
-#include "shm/shm_ring.h"
-#include "shm/shm_tx.h"
+#include "shm/tx/shm_mode.h"
+#include "shm/log/shm_ring.h"
+#include "shm/tx/shm_tx.h"
 
 static void
 new_id(char id[REPLICA_ID + 1])

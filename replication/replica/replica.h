@@ -6,7 +6,7 @@
  * leaders the old id stands beside it, valid up to a byte, so that followers of the old leader can
  * go on.
  *
- *     workers      say what changed, in the log's rings         shm/shm_ring.h
+ *     workers      say what changed, in the log's rings         shm/log/shm_ring.h
  *     persister    makes the stream of it, and full copies      persist/feed.h, persist/copies.h
  *     replicator   sends both to followers, and hears them      replicator/
  *
@@ -20,7 +20,7 @@
 #include "replication/replica/tickets.h"
 #include "runtime/server/control.h"
 #include "runtime/server/part.h"
-#include "shm/shm_stream.h"
+#include "shm/log/shm_stream.h"
 #include "lib/topology/votes_address.h"
 
 #define REPLICA_ID 40u

@@ -8,7 +8,7 @@
 #include "lib/base/clock.h"
 #include "replication/replica/failover.h"
 #include "replication/replica/managed.h"
-#include "shm/shm_mode.h"
+#include "shm/tx/shm_mode.h"
 
 /* ---- of a server that follows another one ---------------------------------------------------- */
 

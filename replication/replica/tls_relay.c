@@ -16,7 +16,7 @@
 
 #include "lib/base/buf.h"
 #include "lib/base/fd.h"
-#include "lib/base/tls_session.h"
+#include "lib/base/tls/tls_session.h"
 #include "runtime/connections/conn_table.h"
 
 #define PIECE (64u << 10)

@@ -15,7 +15,7 @@
 #include <ev.h>
 #include <openssl/ssl.h>
 
-#include "lib/base/tls_socket.h"
+#include "lib/base/tls/tls_socket.h"
 
 struct tls_relay;
 

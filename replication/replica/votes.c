@@ -16,7 +16,7 @@
 #include "lib/topology/elector.h"
 #include "lib/topology/lease_rules.h"
 #include "lib/topology/data_token.h"
-#include "shm/shm_search.h"
+#include "shm/index/shm_search.h"
 
 #define DIGITS 20 /* of the largest token */
 #define WAIT_MS                                                                                    \

@@ -17,7 +17,7 @@
 #include "runtime/memory/room_command.h"
 #include "runtime/observe/monitor.h"
 #include "runtime/server/stats.h"
-#include "shm/shm_epoch.h"
+#include "shm/alloc/shm_epoch.h"
 
 #define REPLIES_KEPT 65536u
 /* For a busy lock. A long read gives its locks only to a process that waits for one. */

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "replication/cluster/cluster.h"
 #include "replication/replicator/node_link.h"
 #include "runtime/config/config.h"

@@ -8,7 +8,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "lib/base/rand.h"
 #include "lib/base/xassert.h"
 #include "replication/replica/failover.h"

@@ -21,7 +21,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/fd_pass.h"
 #include "lib/base/host.h"
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "replication/replica/votes.h"
 #include "runtime/config/config.h"
 #include "runtime/server/loading.h"

@@ -14,7 +14,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/decimal.h"
 #include "lib/base/fd.h"
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "replication/replica/managed.h"
 #include "replication/replicator/functions_copy.h"
 #include "replication/replicator/listed.h"

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "replication/replica/managed.h"
 #include "replication/replicator/candidate.h"
 #include "replication/replicator/clerk.h"

@@ -9,7 +9,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "runtime/exec/write_hold.h"
 #include "replication/replica/failover.h"
 #include "replication/replica/managed.h"
@@ -28,7 +28,7 @@
 #include "runtime/config/config.h"
 #include "runtime/server/loading.h"
 #include "runtime/server/order.h"
-#include "shm/shm_gate.h"
+#include "shm/tx/shm_gate.h"
 
 #define RECEIVE (64u << 10)
 #define TURN_BYTES (4u << 20) /* of the stream, before other followers have their turn */

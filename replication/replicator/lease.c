@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "lib/base/clock.h"
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "replication/replica/managed.h"
 #include "replication/replicator/hold.h"
 #include "replication/replicator/replicator.h"

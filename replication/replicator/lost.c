@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "lib/base/fd.h"
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "replication/replica/votes.h"
 #include "replication/replicator/clerk.h"
 #include "lib/resp/resp_parse.h"

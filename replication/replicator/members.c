@@ -6,7 +6,7 @@
 
 #include "lib/base/address.h"
 #include "lib/base/clock.h"
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "lib/base/rand.h"
 #include "lib/base/xassert.h"
 #include "replication/replicator/clerk.h"

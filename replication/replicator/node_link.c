@@ -10,7 +10,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "replication/replicator/connect.h"
 #include "replication/replicator/say.h"
 #include "replication/replicator/tls_client.h"

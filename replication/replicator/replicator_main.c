@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "lib/base/clock.h"
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "replication/replica/failover.h"
 #include "replication/replica/votes.h"
 #include "replication/replicator/broadcast.h"
@@ -26,9 +26,9 @@
 #include "runtime/server/usage.h"
 #include "search/store/search_upkeep.h"
 #include "shm/shm_crash.h"
-#include "shm/shm_headroom.h"
+#include "shm/alloc/shm_headroom.h"
 #include "shm/shm_proc.h"
-#include "shm/shm_ring_back.h"
+#include "shm/log/shm_ring_back.h"
 
 #define CRON_S 0.1
 #define USAGE_CRONS 5

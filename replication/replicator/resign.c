@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "lib/base/clock.h"
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "replication/replica/failover.h"
 #include "replication/replicator/follower.h"
 #include "replication/replicator/replicator.h"

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "runtime/clients/moving.h"
 #include "replication/replica/failover.h"
 #include "replication/replica/managed.h"
@@ -16,9 +16,9 @@
 #include "replication/replicator/leader.h"
 #include "runtime/server/order.h"
 #include "runtime/server/process.h"
-#include "shm/shm_back.h"
+#include "shm/alloc/shm_back.h"
 #include "shm/shm_crash.h"
-#include "shm/shm_mode.h"
+#include "shm/tx/shm_mode.h"
 #include "shm/shm_proc.h"
 
 static struct order_sh *

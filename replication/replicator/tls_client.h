@@ -1,14 +1,14 @@
 /* tls_client.h - this server as a client over TLS, with tls-replication: of its leader, and of the
  * members of its group.
  *
- * base/tls_session.h says which certificates it shows and accepts.
+ * base/tls/tls_session.h says which certificates it shows and accepts.
  *
  * Process: replicator. Locks: none. Fails: returned, with a reason.
  */
 #ifndef KVSTASH_REPLICATOR_TLS_CLIENT_H
 #define KVSTASH_REPLICATOR_TLS_CLIENT_H
 
-#include "lib/base/tls_session.h"
+#include "lib/base/tls/tls_session.h"
 #include "replication/replica/tls_relay.h"
 #include "replication/replicator/replicator.h"
 

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "runtime/server/control.h"
 #include "runtime/server/part.h"
 

@@ -10,8 +10,8 @@
 #include "runtime/server/control.h"
 #include "runtime/server/engine.h"
 #include "runtime/call/session.h"
-#include "shm/shm_back.h"
-#include "shm/shm_lock.h"
+#include "shm/alloc/shm_back.h"
+#include "shm/tx/shm_lock.h"
 
 const struct part part_acl_log = {.name = "acl_log",
     .shared = sizeof(struct acl_log_sh),

@@ -28,7 +28,7 @@
 #include "runtime/call/command_row.h"
 #include "runtime/server/engine.h"
 #include "runtime/call/session.h"
-#include "shm/shm_table.h"
+#include "shm/index/shm_table.h"
 #include "runtime/value/type_string.h"
 
 #define CMD_KEYS_STACK 16

@@ -1,7 +1,7 @@
 /* request.c - the request under way, as all that is told of it has it (see request.h). */
 #include "runtime/call/request.h"
 
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "runtime/call/session.h"
 #include "runtime/server/engine.h"
 

@@ -23,7 +23,7 @@
 #include "runtime/server/control.h"
 #include "runtime/server/part.h"
 #include "shm/shm_proc.h"
-#include "shm/shm_span.h"
+#include "shm/alloc/shm_span.h"
 
 #define SPINS 100      /* a change takes some nanoseconds */
 #define WAIT_NS 100000 /* behind them, for an owner that does not run */

@@ -14,7 +14,7 @@
 #include "runtime/config/redis_version.h"
 #include "runtime/pubsub/publish.h"
 #include "runtime/server/check.h"
-#include "shm/shm_ring.h"
+#include "shm/log/shm_ring.h"
 
 /* ---- listening --------------------------------------------------------------------------------- */
 

@@ -11,7 +11,7 @@
 #define KVSTASH_CLIENTS_OBSERVING_H
 
 #include "runtime/server/engine.h"
-#include "shm/shm_observe.h"
+#include "shm/index/shm_observe.h"
 
 struct observed_key {
     uint64_t position;

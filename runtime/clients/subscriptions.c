@@ -20,7 +20,7 @@
 #include "runtime/connections/conn_mark.h"
 #include "runtime/server/control.h"
 #include "runtime/server/part.h"
-#include "shm/shm_table.h"
+#include "shm/index/shm_table.h"
 
 #define MEND_STEPS 8 /* of a cron */
 

@@ -14,7 +14,7 @@
 #include "runtime/server/control.h"
 #include "runtime/server/mail.h"
 #include "runtime/server/part.h"
-#include "shm/shm_epoch.h"
+#include "shm/alloc/shm_epoch.h"
 
 static size_t
 memory_of(const struct session *s)

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "runtime/exec/exec.h"
 #include "runtime/exec/exec_ahead.h"
 #include "lib/resp/resp_read.h"

@@ -23,7 +23,7 @@
 #include "runtime/server/stats.h"
 #include "runtime/watch/serve.h"
 #include "runtime/watch/wait.h"
-#include "shm/shm_back.h"
+#include "shm/alloc/shm_back.h"
 #include "shm/shm_crash.h"
 
 /* A client's own part: session->waiting. */

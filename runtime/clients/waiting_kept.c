@@ -11,9 +11,9 @@
 #include "runtime/server/control.h"
 #include "runtime/watch/serve.h"
 #include "runtime/watch/wait.h"
-#include "shm/shm_back.h"
-#include "shm/shm_blob.h"
-#include "shm/shm_observe.h"
+#include "shm/alloc/shm_back.h"
+#include "shm/index/shm_blob.h"
+#include "shm/index/shm_observe.h"
 
 #define TOGETHER 256u     /* records in one transaction */
 #define PATIENCE_US 1000u /* for each lock */

@@ -11,7 +11,7 @@
 #include "lib/base/xassert.h"
 #include "runtime/server/control.h"
 #include "runtime/server/engine.h"
-#include "shm/shm_lock.h"
+#include "shm/tx/shm_lock.h"
 
 /* ---- one set of values ------------------------------------------------------------------------------------------------ */
 

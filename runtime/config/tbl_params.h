@@ -574,7 +574,7 @@ PARAM_NUMBER(LOADING_PROCESS_EVENTS_INTERVAL_BYTES, "loading-process-events-inte
     INT(1024, INT32_MAX, ""), "2097152", HIDDEN | IDLE, PERSISTENCE,
     "How often clients are served while loading.")
 
-/* ---- of later versions of Redis and Valkey: tools read and set them (for files alone: master/tbl_foreign.h) ---- */
+/* ---- of later versions of Redis and Valkey: tools read and set them (for files alone: master/settings/tbl_foreign.h) ---- */
 
 PARAM_TEXT(LOCALE_COLLATE, "locale-collate", NULL, STRING, "", IDLE | OWN, SERVER,
     "Locale in which SORT ALPHA compares; in kv-stash it follows the environment's LC_COLLATE.")

@@ -40,7 +40,7 @@
 #include <stdint.h>
 #include <sys/socket.h>
 
-#include "lib/base/tls_records.h"
+#include "lib/base/tls/tls_records.h"
 #include "runtime/connections/conn_mark.h"
 #include "shm/shm_layout.h"
 

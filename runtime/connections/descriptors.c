@@ -13,7 +13,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "lib/base/xassert.h"
 #include "runtime/connections/conn_table.h"
 

@@ -6,7 +6,7 @@
 #include "runtime/exec/write_hold.h"
 #include "runtime/long/long_read.h"
 #include "runtime/long/script_busy.h"
-#include "shm/shm_epoch.h"
+#include "shm/alloc/shm_epoch.h"
 
 bool
 cmd_await_others(struct cmd *c)

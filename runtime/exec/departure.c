@@ -12,7 +12,7 @@
 #include "runtime/server/part.h"
 #include "runtime/server/remote.h"
 #include "shm/shm_crash.h"
-#include "shm/shm_table.h"
+#include "shm/index/shm_table.h"
 #include "lib/topology/key_rules.h"
 
 #define GOES 1ull

@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "lib/base/apart.h"
-#include "shm/shm_lock.h"
-#include "shm/shm_read.h"
+#include "shm/tx/shm_lock.h"
+#include "shm/index/shm_read.h"
 #include "runtime/value/type_value.h"
 
 /* Room for the copy of one key's entry, of so many bytes. */

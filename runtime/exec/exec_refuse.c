@@ -23,7 +23,7 @@
 #include "runtime/server/check.h"
 #include "runtime/server/control.h"
 #include "runtime/server/refusals.h"
-#include "shm/shm_mode.h"
+#include "shm/tx/shm_mode.h"
 
 #define UNKNOWN_ARGS_MAX 128
 

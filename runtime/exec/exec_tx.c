@@ -6,7 +6,7 @@
 #include "runtime/long/long_read.h"
 #include "runtime/server/control.h"
 #include "runtime/watch/serve.h"
-#include "shm/shm_mode.h"
+#include "shm/tx/shm_mode.h"
 
 /* A worker that stood still between the look at the role and this transaction may have missed that the
  * server follows now; what it wrote then would be in no other server. A later change of roles undoes the

@@ -36,10 +36,10 @@
 #include "runtime/server/part.h"
 #include "runtime/server/refusals.h"
 #include "shm/shm_crash.h"
-#include "shm/shm_lock.h"
-#include "shm/shm_read.h"
+#include "shm/tx/shm_lock.h"
+#include "shm/index/shm_read.h"
 #include "runtime/value/type_value.h"
-#include "shm/shm_headroom.h"
+#include "shm/alloc/shm_headroom.h"
 
 /* A shard in which processes died again and again: nothing of it is touched, the others serve. */
 static void

@@ -11,8 +11,8 @@
 #include "lib/base/apart.h"
 #include "runtime/exec/events.h"
 #include "runtime/call/cmd.h"
-#include "shm/shm_observe.h"
-#include "shm/shm_search.h"
+#include "shm/index/shm_observe.h"
+#include "shm/index/shm_search.h"
 #include "runtime/value/type_row.h"
 
 /* A key found (or not): valid until the next changing call on its shard. */

@@ -9,9 +9,9 @@
 #include "runtime/long/long_read.h"
 #include "runtime/server/control.h"
 #include "runtime/server/part.h"
-#include "shm/shm_account.h"
+#include "shm/alloc/shm_account.h"
 #include "shm/shm_keep.h"
-#include "shm/shm_timed.h"
+#include "shm/index/shm_timed.h"
 #include "shm/shm_wipe.h"
 
 static bool

@@ -13,7 +13,7 @@
 #include "runtime/memory/evict.h"
 #include "runtime/server/control.h"
 #include "runtime/server/usage.h"
-#include "shm/shm_hollow.h"
+#include "shm/alloc/shm_hollow.h"
 
 #define MOMENT_MS 3000
 #define NEARLY 0.95 /* of a limit: what a command wanted did not fit */

@@ -4,7 +4,7 @@
 #include "lib/base/clock.h"
 #include "runtime/exec/multi.h"
 #include "runtime/server/check.h"
-#include "shm/shm_mode.h"
+#include "shm/tx/shm_mode.h"
 
 static bool
 command_may_write(

@@ -5,7 +5,7 @@
  * them. The answer errs on the side of holding: a script counts unless it declares no-writes.
  *
  * Whoever needs writes to have stopped sets its flag, raises the epoch, and waits until the epoch
- * has passed (shm/shm_epoch.h). Requests that were running then have committed, also in offload
+ * has passed (shm/alloc/shm_epoch.h). Requests that were running then have committed, also in offload
  * workers; parked ones are checked again before they run.
  *
  * Process: workers, replicator. Locks: none may be held for the questions about a request.

@@ -1,4 +1,4 @@
-/* apart_value.h - a value that is built without its shard's lock (shm/shm_apart.h), for a key that
+/* apart_value.h - a value that is built without its shard's lock (shm/tx/shm_apart.h), for a key that
  * gets it when it is whole.
  *
  * Until then it has an entry without a key.
@@ -10,7 +10,7 @@
 #define KVSTASH_EXEC_APART_VALUE_H
 
 #include "runtime/exec/keyspace.h"
-#include "shm/shm_apart.h"
+#include "shm/tx/shm_apart.h"
 
 /* Opens *v, to be filled, for the key `to`. rest: see shm_apart_open. False: no private memory. */
 bool apart_value_open(struct shm_apart *a, struct cmd *c, const struct key_ref *to, unsigned type,

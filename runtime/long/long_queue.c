@@ -9,7 +9,7 @@
 #include "runtime/exec/multi.h"
 #include "runtime/server/part.h"
 #include "shm/shm_proc.h"
-#include "shm/shm_table.h"
+#include "shm/index/shm_table.h"
 
 #define PLACES 16u /* tickets that a process shows */
 #define NO_PLACE PLACES

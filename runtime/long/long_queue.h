@@ -27,7 +27,7 @@
  * Process: workers and the replicator. Locks: none. A request names its keys under their shards'
  * locks before it marks them, so two conflicting long commands see each other. Crash: the tickets
  * of a dead process count for nothing, and its successor removes them. The master kills a process
- * that has tickets and makes no progress (master/watchdog.h).
+ * that has tickets and makes no progress (master/supervise/watchdog.h).
  */
 #ifndef KVSTASH_EXEC_LONG_QUEUE_H
 #define KVSTASH_EXEC_LONG_QUEUE_H

@@ -10,10 +10,10 @@
 #include "runtime/long/long_queue.h"
 #include "runtime/exec/multi.h"
 #include "runtime/server/part.h"
-#include "shm/shm_awaited.h"
+#include "shm/tx/shm_awaited.h"
 #include "shm/shm_crash.h"
 #include "shm/shm_proc.h"
-#include "shm/shm_table.h"
+#include "shm/index/shm_table.h"
 #include "runtime/value/type_string.h"
 
 #define STEPS EXEC_THRESHOLD(7u) /* small steps between two looks at the clock */

@@ -4,13 +4,13 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "runtime/exec/exec_keys.h"
 #include "runtime/long/long_read.h"
 #include "runtime/server/check.h"
 #include "runtime/server/control.h"
 #include "runtime/server/part.h"
-#include "shm/shm_gate.h"
+#include "shm/tx/shm_gate.h"
 
 #define SCOPE_SERVER 1 /* the second word of busy-scope */
 

@@ -7,8 +7,8 @@
 #include "runtime/exec/exec_keys.h"
 #include "runtime/exec/exec_tx.h"
 #include "runtime/long/long_read.h"
-#include "shm/shm_account.h"
-#include "shm/shm_alloc.h"
+#include "shm/alloc/shm_account.h"
+#include "shm/alloc/shm_alloc.h"
 #include "runtime/value/type_value.h"
 
 /* ---- in the command's transaction ------------------------------------------------------------ */

@@ -10,7 +10,7 @@
  *
  * One that touches very many elements, in an offload worker, begins as a reading command and lets
  * others have its shards (long_read.h). The value is built in memory that the shard does not have
- * yet (shm/shm_apart.h). Only stored_end begins the transaction, which gives the key its value: so
+ * yet (shm/tx/shm_apart.h). Only stored_end begins the transaction, which gives the key its value: so
  * others wait for microseconds. Until the commit nobody changes the sources, so the log and
  * followers get the command as it came, and run it over the same values. exec does this for
  * commands whose row tells `stores`: such a function changes nothing but by these calls. It may also be

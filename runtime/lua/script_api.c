@@ -11,7 +11,7 @@
 #include <time.h>
 
 #include "lib/base/decimal.h"
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "lib/base/ticks.h"
 #include "runtime/call/command_databases.h"
 #include "runtime/call/command_table.h"

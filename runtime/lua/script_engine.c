@@ -11,7 +11,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "runtime/lua/function_engine.h"
 #include "runtime/server/control.h"
 #include "runtime/server/part.h"

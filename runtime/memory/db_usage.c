@@ -7,7 +7,7 @@
 #include "runtime/server/part.h"
 #include "runtime/server/refusals.h"
 #include "runtime/value/type_value.h"
-#include "shm/shm_account.h"
+#include "shm/alloc/shm_account.h"
 #include "shm/shm_check.h"
 
 #define PATIENCE_US 50u /* for a shard's lock; then the next shard has its turn */

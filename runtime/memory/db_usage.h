@@ -1,6 +1,6 @@
 /* db_usage.h - the bytes, evictions and refusals of each database, while database-limit is set.
  *
- * The bytes stand in the shards' accounts (shm/shm_account.h). A shard gets them by one walk over
+ * The bytes stand in the shards' accounts (shm/alloc/shm_account.h). A shard gets them by one walk over
  * its keys, under its lock; from then on transactions keep them. A load asks for them while the
  * shards are still empty. When the parameter is empty again, the accounts are removed. A shard in
  * which a snapshot keeps old versions has to wait for both until the snapshot is over.

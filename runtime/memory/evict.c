@@ -13,7 +13,7 @@
 #include "runtime/server/part.h"
 #include "runtime/server/usage.h"
 #include "shm/shm_cut.h"
-#include "shm/shm_reclaim.h"
+#include "shm/alloc/shm_reclaim.h"
 
 const struct part part_evict = {.name = "evict",
     .shared = sizeof(struct room_sh),

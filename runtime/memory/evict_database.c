@@ -10,7 +10,7 @@
 #include "runtime/memory/evict_sample.h"
 #include "runtime/memory/lrfu.h"
 #include "runtime/server/control.h"
-#include "shm/shm_account.h"
+#include "shm/alloc/shm_account.h"
 
 /* The group of a database whose limit is in force; else NULL. */
 static struct evict_group *

@@ -11,8 +11,8 @@
 #include "runtime/memory/evict_sample.h"
 #include "runtime/server/control.h"
 #include "runtime/value/type_value.h"
-#include "shm/shm_reclaim.h"
-#include "shm/shm_span.h"
+#include "shm/alloc/shm_reclaim.h"
+#include "shm/alloc/shm_span.h"
 
 #define NAME_KEPT 4096u         /* bytes of private memory for a key's name */
 #define RECLAIM_BLOCKS 128u     /* freed in one transaction */

@@ -6,7 +6,7 @@
 #include "runtime/server/control.h"
 #include "runtime/value/type_keep.h"
 #include "runtime/value/type_value.h"
-#include "shm/shm_table.h"
+#include "shm/index/shm_table.h"
 
 #define SEGMENTS_MAX 256u /* looked at for volatile keys under one lock */
 #define SEGMENT_SLOTS (SHM_SEGMENT_BUCKETS_MAX * SHM_BUCKET_SLOTS)

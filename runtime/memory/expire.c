@@ -13,9 +13,9 @@
 #include "runtime/exec/keyspace.h"
 #include "runtime/long/long_read.h"
 #include "runtime/exec/own_write.h"
-#include "shm/shm_awaited.h"
-#include "shm/shm_mode.h"
-#include "shm/shm_timed.h"
+#include "shm/tx/shm_awaited.h"
+#include "shm/tx/shm_mode.h"
+#include "shm/index/shm_timed.h"
 #include "runtime/value/type_value.h"
 
 /* In one step, which keeps others from the shard: */

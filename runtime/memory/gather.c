@@ -7,9 +7,9 @@
 
 #include "runtime/long/long_read.h"
 #include "runtime/value/type_hash.h"
-#include "shm/shm_account.h"
-#include "shm/shm_alloc.h"
-#include "shm/shm_records.h"
+#include "shm/alloc/shm_account.h"
+#include "shm/alloc/shm_alloc.h"
+#include "shm/index/shm_records.h"
 
 #define STEP_LOOKS 64 /* buckets and leaves in one transaction */
 #define SEGMENT_SLOTS (SHM_SEGMENT_BUCKETS_MAX * SHM_BUCKET_SLOTS)

@@ -14,7 +14,7 @@
 #define KVSTASH_MEMORY_GATHER_H
 
 #include "runtime/server/engine.h"
-#include "shm/shm_move.h"
+#include "shm/alloc/shm_move.h"
 
 struct gather {
     struct engine *engine;

@@ -1,7 +1,7 @@
 /* hit_density.h - ranks keys by the hits that they are expected to bring for their memory.
  *
  * The idea is that of LHD (Beckmann, Chen and Cidon, NSDI 2018). Keys are divided into cohorts by
- * uses and age (shm/shm_clock.h). Eviction samples keys at random, so a cohort's share of the
+ * uses and age (shm/index/shm_clock.h). Eviction samples keys at random, so a cohort's share of the
  * samples is its share of the cache, and its hits per sample show what its keys bring. Unlike
  * counts of finished lifetimes, this also covers keys that stay, expire or are deleted.
  *
@@ -16,7 +16,7 @@
 #ifndef KVSTASH_MEMORY_HIT_DENSITY_H
 #define KVSTASH_MEMORY_HIT_DENSITY_H
 
-#include "shm/shm_clock.h"
+#include "shm/index/shm_clock.h"
 
 #define HIT_DENSITY_PERIOD 8u /* ticks between two calls of hit_density_learn */
 

@@ -10,8 +10,8 @@
 #include "runtime/server/control.h"
 #include "runtime/server/usage.h"
 #include "shm/shm_cut.h"
-#include "shm/shm_headroom.h"
-#include "shm/shm_span.h"
+#include "shm/alloc/shm_headroom.h"
+#include "shm/alloc/shm_span.h"
 
 #define REQUEST_NS 250000000LL     /* a request expires */
 #define REPORT_NS 1000000000LL     /* a report does, */

@@ -5,12 +5,12 @@
 #include "runtime/call/session.h"
 #include "runtime/memory/evict.h"
 #include "runtime/memory/room.h"
-#include "shm/shm_alloc.h"
+#include "shm/alloc/shm_alloc.h"
 #include "shm/shm_cut.h"
 #include "shm/shm_cut_abort.h"
-#include "shm/shm_headroom.h"
-#include "shm/shm_reclaim.h"
-#include "shm/shm_span.h"
+#include "shm/alloc/shm_headroom.h"
+#include "shm/alloc/shm_reclaim.h"
+#include "shm/alloc/shm_span.h"
 
 #define QUICK_ROUNDS 6u        /* that a command runs again without asking the housekeeper */
 #define EVICT_MIN (8u << 10)   /* bytes; the next small writes then need not be undone */

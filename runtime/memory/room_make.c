@@ -7,12 +7,12 @@
 #include "runtime/memory/evict.h"
 #include "runtime/memory/room.h"
 #include "runtime/server/control.h"
-#include "shm/shm_alloc.h"
-#include "shm/shm_headroom.h"
-#include "shm/shm_mode.h"
-#include "shm/shm_reclaim.h"
-#include "shm/shm_span.h"
-#include "shm/shm_spill.h"
+#include "shm/alloc/shm_alloc.h"
+#include "shm/alloc/shm_headroom.h"
+#include "shm/tx/shm_mode.h"
+#include "shm/alloc/shm_reclaim.h"
+#include "shm/alloc/shm_span.h"
+#include "shm/log/shm_spill.h"
 
 #define TURN_NS 1000000
 #define REST_NS 100000000

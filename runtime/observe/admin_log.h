@@ -13,7 +13,7 @@
 #ifndef KVSTASH_OBSERVE_ADMIN_LOG_H
 #define KVSTASH_OBSERVE_ADMIN_LOG_H
 
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "runtime/call/cmd.h"
 #include "runtime/server/engine.h"
 

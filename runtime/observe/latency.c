@@ -14,7 +14,7 @@
 #include "runtime/server/control.h"
 #include "runtime/server/engine.h"
 #include "runtime/server/part.h"
-#include "shm/shm_lock.h"
+#include "shm/tx/shm_lock.h"
 
 const struct part part_latency = {.name = "latency", .shared = sizeof(struct latency_sh)};
 

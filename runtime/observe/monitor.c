@@ -9,8 +9,8 @@
 #include "runtime/call/secret.h"
 #include "runtime/server/check.h"
 #include "runtime/server/control.h"
-#include "shm/shm_back.h"
-#include "shm/shm_lock.h"
+#include "shm/alloc/shm_back.h"
+#include "shm/tx/shm_lock.h"
 #include "shm/shm_proc.h"
 
 const struct part part_monitor = {.name = "monitor",

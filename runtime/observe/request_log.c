@@ -10,7 +10,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "lib/base/text.h"
 #include "runtime/call/secret.h"
 #include "runtime/call/session.h"

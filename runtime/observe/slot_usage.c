@@ -6,8 +6,8 @@
 #include "lib/base/decimal.h"
 #include "runtime/config/config.h"
 #include "runtime/server/part.h"
-#include "shm/shm_back.h"
-#include "shm/shm_table.h"
+#include "shm/alloc/shm_back.h"
+#include "shm/index/shm_table.h"
 
 /* The region may be that of an earlier server. */
 static void

@@ -15,8 +15,8 @@
 #include "runtime/call/session.h"
 #include "runtime/server/control.h"
 #include "runtime/server/engine.h"
-#include "shm/shm_back.h"
-#include "shm/shm_lock.h"
+#include "shm/alloc/shm_back.h"
+#include "shm/tx/shm_lock.h"
 
 const struct part part_slowlog = {.name = "slowlog",
     .shared = sizeof(struct slowlogs_sh),

@@ -7,9 +7,9 @@
 
 #include <errno.h>
 #include <string.h>
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "runtime/server/control.h"
-#include "shm/shm_back.h"
+#include "shm/alloc/shm_back.h"
 
 const struct part part_tracing = {.name = "tracing",
     .shared = sizeof(struct tracing_sh),

@@ -12,8 +12,8 @@
 #include <string.h>
 
 #include "runtime/server/control.h"
-#include "shm/shm_lock.h"
-#include "shm/shm_read.h"
+#include "shm/tx/shm_lock.h"
+#include "shm/index/shm_read.h"
 #include "runtime/value/type_string.h"
 
 #define MEND_GROUPS 64u /* looked at in one step */

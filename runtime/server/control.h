@@ -142,7 +142,7 @@ struct control_sh {
         _Atomic uint64_t time; /* C: see memory/lrfu.c */
     } lrfu;
     _Atomic uint64_t
-        region_extents; /* S of the master: as many the region may have (master/resize.h); 0: as when it was made */
+        region_extents; /* S of the master: as many the region may have (master/supervise/resize.h); 0: as when it was made */
 };
 
 /* The owner of a gauge changes it. */

@@ -10,10 +10,10 @@
 
 #include "lib/base/buf.h"
 #include "lib/base/hashed.h"
-#include "lib/base/log_quota.h"
+#include "lib/base/log/log_quota.h"
 #include "runtime/server/exec_state.h"
 #include "shm/shm_mail.h"
-#include "shm/shm_tx.h"
+#include "shm/tx/shm_tx.h"
 
 struct cluster_map_sh; /* cluster/cluster_map.h */
 struct control_sh;     /* server/control.h: the shared page of configuration, clients, statistics */

@@ -12,8 +12,8 @@
 #include "runtime/call/request.h"
 #include "runtime/config/database_limit.h"
 #include "runtime/server/control.h"
-#include "shm/shm_ahead.h"
-#include "shm/shm_clock.h"
+#include "shm/index/shm_ahead.h"
+#include "shm/index/shm_clock.h"
 
 #define EXEC_BATCH_MAX 64                      /* requests looked up ahead */
 #define EXEC_SHARD_WORDS (SHM_SHARDS_MAX / 64) /* of a set of shards */

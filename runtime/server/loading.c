@@ -15,11 +15,11 @@
 #include <time.h>
 
 #include "lib/base/clock.h"
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "runtime/server/check.h"
 #include "runtime/server/control.h"
 #include "runtime/server/engine.h"
-#include "shm/shm_gate.h"
+#include "shm/tx/shm_gate.h"
 
 #define SECOND_NS 1000000000LL
 

@@ -12,8 +12,8 @@
 #include "runtime/config/event_class.h"
 #include "runtime/server/control.h"
 #include "runtime/server/engine.h"
-#include "shm/shm_account.h"
-#include "shm/shm_back.h"
+#include "shm/alloc/shm_account.h"
+#include "shm/alloc/shm_back.h"
 
 #define PIECE 64u /* pieces begin at cache lines */
 

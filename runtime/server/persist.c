@@ -9,9 +9,9 @@
 #include "runtime/server/control.h"
 #include "runtime/server/loading.h"
 #include "runtime/server/order.h"
-#include "shm/shm_mode.h"
+#include "shm/tx/shm_mode.h"
 #include "shm/shm_proc.h"
-#include "shm/shm_ring.h"
+#include "shm/log/shm_ring.h"
 
 #define LATE_NS 2000000000LL /* as Redis lets writing go on for 2 s while a sync hangs */
 

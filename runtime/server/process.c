@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "lib/base/clock.h"
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "lib/base/title.h"
 #include "runtime/connections/descriptors.h"
 #include "runtime/server/panic.h"

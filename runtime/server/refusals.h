@@ -15,7 +15,7 @@
 
 #include <stdint.h>
 
-#include "shm/shm_tx.h"
+#include "shm/tx/shm_tx.h"
 
 /* The limit that was met. New ones go behind the others: the numbers are places in the region. */
 enum refusal_limit {

@@ -24,7 +24,7 @@
 #include <sys/socket.h>
 
 #include "lib/base/buf.h"
-#include "lib/base/tls_session.h"
+#include "lib/base/tls/tls_session.h"
 
 enum remote_transport {
     REMOTE_PLAIN,

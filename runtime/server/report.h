@@ -2,7 +2,7 @@
  *
  * Each child has one in a page that it shares with the master alone. While it lives it notes what
  * it is and does; when it crashes, its last act is to write down where (panic.h). The master reads
- * it when it has reaped the child, and tells it in the log (master/deaths.h). It trusts nothing
+ * it when it has reaped the child, and tells it in the log (master/supervise/deaths.h). It trusts nothing
  * there further than it must: a process that dies may have written anything.
  *
  * Process: written by one child, read by the master after its end. Locks: none.

@@ -4,7 +4,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "lib/base/seal.h"
 #include "runtime/config/config.h"
 #include "runtime/server/control.h"

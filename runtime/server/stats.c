@@ -14,7 +14,7 @@
 #include "runtime/server/control.h"
 #include "runtime/server/engine.h"
 #include "runtime/server/part.h"
-#include "shm/shm_back.h"
+#include "shm/alloc/shm_back.h"
 
 #define LATER                                                                                      \
     {                                                                                              \

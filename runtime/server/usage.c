@@ -14,9 +14,9 @@
 
 #include "runtime/connections/conn_table.h"
 #include "runtime/server/control.h"
-#include "shm/shm_hollow.h"
-#include "shm/shm_reclaim.h"
-#include "shm/shm_timed.h"
+#include "shm/alloc/shm_hollow.h"
+#include "shm/alloc/shm_reclaim.h"
+#include "shm/index/shm_timed.h"
 
 /* ---- memory ------------------------------------------------------------------------------------------------------------ */
 

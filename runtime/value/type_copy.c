@@ -7,9 +7,9 @@
 
 #include <stdlib.h>
 
-#include "shm/shm_blob.h"
-#include "shm/shm_alloc.h"
-#include "shm/shm_records.h"
+#include "shm/index/shm_blob.h"
+#include "shm/alloc/shm_alloc.h"
+#include "shm/index/shm_records.h"
 #include "runtime/value/type_hash.h"
 #include "runtime/value/type_root.h"
 

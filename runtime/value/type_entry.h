@@ -6,9 +6,9 @@
 #ifndef KVSTASH_TYPES_TYPE_ENTRY_H
 #define KVSTASH_TYPES_TYPE_ENTRY_H
 
-#include "shm/shm_class.h"
-#include "shm/shm_entry.h"
-#include "shm/shm_tx.h"
+#include "shm/alloc/shm_class.h"
+#include "shm/index/shm_entry.h"
+#include "shm/tx/shm_tx.h"
 
 #define TYPE_EXPIRY_ROOM 8u /* kept free in the largest block, so that an expiry can always be added */
 

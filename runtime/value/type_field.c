@@ -4,7 +4,7 @@
  */
 #include "runtime/value/type_field.h"
 
-#include "shm/shm_alloc.h"
+#include "shm/alloc/shm_alloc.h"
 
 shm_off
 type_field_new_until(struct shm_tx *tx, unsigned shard, const char *name, size_t len,

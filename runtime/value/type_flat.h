@@ -18,7 +18,7 @@
 #define KVSTASH_TYPES_TYPE_FLAT_H
 
 #include "runtime/value/type_row.h"
-#include "shm/shm_blob.h"
+#include "shm/index/shm_blob.h"
 
 /* The encodings of a row whose values are flat. */
 #define TYPE_FLAT_ENCODINGS                                                                        \

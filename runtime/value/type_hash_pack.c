@@ -11,7 +11,7 @@
 #include "runtime/value/type_entry.h"
 #include "runtime/value/type_hash_parts.h"
 #include "runtime/value/type_hash_timed.h"
-#include "shm/shm_alloc.h"
+#include "shm/alloc/shm_alloc.h"
 #include "shm/shm_upgrade.h"
 
 #define COUNT_BYTES sizeof(struct hash_count_sh)

@@ -6,7 +6,7 @@
  */
 #include "runtime/value/type_members.h"
 
-#include "shm/shm_alloc.h"
+#include "shm/alloc/shm_alloc.h"
 #include "runtime/value/type_field.h"
 #include "runtime/value/type_keep.h"
 #include "runtime/value/type_root.h"

@@ -7,7 +7,7 @@
  *
  * What a new kind of value has to bring:
  *
- *   1. Its number: enum shm_type (shm/shm_entry.h); all are reserved there.
+ *   1. Its number: enum shm_type (shm/index/shm_entry.h); all are reserved there.
  *   2. Its row, in a file of its own, declared in type_row.h and named in type_row.c: `name` (as TYPE
  *      says), `module`, `encoding`,
  *      `length`, `give` (the value as parts) and `take` (the value from parts).
@@ -16,7 +16,7 @@
  *        writes it to snapshots. The row adds `section`; `give` is type_flat_give.
  *      - Members by name, as in vector sets: entries in a root's tree. The row adds `begin` and
  *        `member`: what a file has in front of all members, and for each.
- *      - A sequence (shm/shm_seq.h), as long lists are: the row adds `save`, which writes the parts
+ *      - A sequence (shm/index/shm_seq.h), as long lists are: the row adds `save`, which writes the parts
  *        (type_module_save_piece) without id and end mark; for small values it is asked as well.
  *      - Own words and blobs behind the root's offset in the entry's value part: see `blobs`. A
  *        snapshot has them as they were at the cut, because it has the entry.

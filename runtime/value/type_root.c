@@ -9,8 +9,8 @@
 #include "runtime/value/type_root.h"
 
 #include "shm/shm_keep.h"
-#include "shm/shm_reclaim.h"
-#include "shm/shm_seq.h"
+#include "shm/alloc/shm_reclaim.h"
+#include "shm/index/shm_seq.h"
 
 #define SAMPLES 8u      /* members that tell what a value takes */
 #define INDEX_BYTES 16u /* about what a tree's segments take for each member */

@@ -20,7 +20,7 @@
 
 #include "lib/base/buf.h"
 #include "lib/format/rdb_value.h"
-#include "shm/shm_table.h"
+#include "shm/index/shm_table.h"
 #include "runtime/value/type_string.h"
 
 /* ---- a value where it hangs ------------------------------------------------------------------ */

@@ -30,9 +30,9 @@
 
 #include "lib/base/buf.h"
 #include "lib/base/decimal.h"
-#include "shm/shm_blob.h"
-#include "shm/shm_entry.h"
-#include "shm/shm_tx.h"
+#include "shm/index/shm_blob.h"
+#include "shm/index/shm_entry.h"
+#include "shm/tx/shm_tx.h"
 
 enum type_string_encoding { TYPE_STRING_INT = 1, TYPE_STRING_EMBSTR = 2, TYPE_STRING_RAW = 3, TYPE_STRING_BLOB = 4 };
 

@@ -4,7 +4,7 @@
  */
 #include "runtime/value/type_value.h"
 
-#include "shm/shm_class.h"
+#include "shm/alloc/shm_class.h"
 #include "shm/shm_keep.h"
 #include "runtime/value/type_copy.h"
 #include "runtime/value/type_hash.h"

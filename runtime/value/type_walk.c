@@ -11,7 +11,7 @@
  */
 #include "runtime/value/type_walk.h"
 
-#include "shm/shm_account.h"
+#include "shm/alloc/shm_account.h"
 #include "shm/shm_cut_abort.h"
 #include "runtime/value/type_entry.h"
 #include "runtime/value/type_hash.h"

@@ -33,7 +33,7 @@ struct type_walk_sink {
     void *arg;
     /* A whole value that is not large (type_keep_is_large). The key: type_string_view_key. The expiry: shm_entry_expiry. */
     bool (*entry)(void *arg, unsigned db, const struct shm_entry_sh *e);
-    /* The access clock of the key that is given out next (shm/shm_clock.h), if it still has one; may be NULL. */
+    /* The access clock of the key that is given out next (shm/index/shm_clock.h), if it still has one; may be NULL. */
     void (*clock)(void *arg, uint16_t clock);
     /* A large value begins: a string of `count` bytes, whose pieces follow, a value of `count` members, which follow, or one of
      * sequences, which comes in parts. The key, type and expiry are e's, its value must not be looked at. */

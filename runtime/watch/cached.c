@@ -11,7 +11,7 @@
 #include "runtime/exec/exec_keys.h"
 #include "runtime/server/part.h"
 #include "runtime/watch/interest.h"
-#include "shm/shm_back.h"
+#include "shm/alloc/shm_back.h"
 
 struct cached_late {
     struct cached_late *next;

@@ -5,7 +5,7 @@
 #include "runtime/server/engine.h"
 #include "runtime/server/mail.h"
 #include "runtime/watch/cached.h"
-#include "shm/shm_table.h"
+#include "shm/index/shm_table.h"
 
 const struct part part_interest = {.name = "interest",
     .shared = sizeof(struct interest_sh),

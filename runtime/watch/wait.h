@@ -20,7 +20,7 @@
 #include "runtime/server/control.h"
 #include "runtime/server/engine.h"
 #include "runtime/server/part.h"
-#include "shm/shm_observe.h"
+#include "shm/index/shm_observe.h"
 
 /* ---- cells ---- */
 

@@ -10,7 +10,7 @@
 #define KVSTASH_EXEC_WATCH_MARK_H
 
 #include "runtime/call/cmd.h"
-#include "shm/shm_observe.h"
+#include "shm/index/shm_observe.h"
 
 /* An observer's state. */
 enum watch_state {

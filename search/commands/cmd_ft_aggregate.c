@@ -14,7 +14,7 @@
 #include "search/commands/search_call.h"
 #include "search/commands/search_fanout.h"
 #include "search/store/search_cursors.h"
-#include "shm/shm_headroom.h"
+#include "shm/alloc/shm_headroom.h"
 
 #define CURSOR_COUNT 1000u /* rows in one reply, unless COUNT says otherwise */
 

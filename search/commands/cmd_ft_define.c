@@ -17,7 +17,7 @@
 #include "search/commands/search_call.h"
 #include "search/commands/search_cluster.h"
 #include "search/store/search_changes.h"
-#include "shm/shm_gate.h"
+#include "shm/tx/shm_gate.h"
 
 /* A database with so few keys is walked at once, so a query in the same transaction finds them. */
 #define WALK_AT_ONCE_KEYS 2048u

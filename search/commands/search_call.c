@@ -13,7 +13,7 @@
 #include "search/store/search_graph.h"
 #include "search/store/search_key.h"
 #include "search/store/search_upkeep.h"
-#include "shm/shm_gate.h"
+#include "shm/tx/shm_gate.h"
 
 #define UNLOCKED_TRIES 2
 #define STALE_TRIES 3 /* for one batch: another process may publish keys of its shards first */

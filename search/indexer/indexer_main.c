@@ -2,7 +2,7 @@
  *
  * It walks over the keys that were there before an index, indexes what writers have left in the
  * lists, merges large segments, links vectors, and frees retired segments and idle cursors. The
- * master starts it when there is an index (master/vacant.h), and it ends when there has been none
+ * master starts it when there is an index (master/supervise/vacant.h), and it ends when there has been none
  * for a while.
  *
  * With `search-indexers` above 1, each index belongs to one of the indexers (search_indexer_slot).
@@ -18,7 +18,7 @@
 #include <unistd.h>
 
 #include "lib/base/clock.h"
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "lib/base/slice.h"
 #include "runtime/memory/room.h"
 #include "runtime/server/process.h"
@@ -31,8 +31,8 @@
 #include "search/store/search_merge.h"
 #include "search/store/search_upkeep.h"
 #include "search/store/search_view.h"
-#include "shm/shm_gate.h"
-#include "shm/shm_headroom.h"
+#include "shm/tx/shm_gate.h"
+#include "shm/alloc/shm_headroom.h"
 
 #define SECOND_NS 1000000000LL
 #define REST_NS (10 * SECOND_NS) /* without writes, an index is merged further; without an index, */

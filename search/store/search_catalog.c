@@ -13,8 +13,8 @@
 #include "search/store/search_cursors.h"
 #include "search/store/search_graph.h"
 #include "search/store/search_segments.h"
-#include "shm/shm_account.h"
-#include "shm/shm_epoch.h"
+#include "shm/alloc/shm_account.h"
+#include "shm/alloc/shm_epoch.h"
 
 #define SINCE "SINCE" /* its one argument is a stamp, in 8 bytes */
 

@@ -2,9 +2,9 @@
 #include "search/store/search_changes.h"
 
 #include "lib/base/clock.h"
-#include "shm/shm_gate.h"
-#include "shm/shm_headroom.h"
-#include "shm/shm_span.h"
+#include "shm/tx/shm_gate.h"
+#include "shm/alloc/shm_headroom.h"
+#include "shm/alloc/shm_span.h"
 
 /* A write's stamp is the monotonic clock with this bit. A walk's stamp comes from the position
  * and is lower, so a key that is both walked and written keeps the place of its write. */

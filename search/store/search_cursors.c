@@ -6,8 +6,8 @@
 #include "lib/base/clock.h"
 #include "runtime/config/config.h"
 #include "runtime/exec/fanout.h"
-#include "shm/shm_headroom.h"
-#include "shm/shm_span.h"
+#include "shm/alloc/shm_headroom.h"
+#include "shm/alloc/shm_span.h"
 
 #define FREE_PART 10u     /* of the region must be free; more than where eviction begins */
 #define HEADROOM_PART 8u  /* of the headroom is for cursors, however full the region is */

@@ -8,7 +8,7 @@
 #include "search/index/ft_graph.h"
 #include "search/index/ft_vector.h"
 #include "search/store/search_segments.h"
-#include "shm/shm_epoch.h"
+#include "shm/alloc/shm_epoch.h"
 #include "types/vector/type_vectors_dot.h"
 
 #define TURN_NS 10000000 /* then the indexer sees to its other work */

@@ -5,7 +5,7 @@
 
 #include "runtime/memory/room.h"
 #include "search/store/search_segments.h"
-#include "shm/shm_headroom.h"
+#include "shm/alloc/shm_headroom.h"
 
 #define FAN_IN 4u
 #define SOURCES_MAX 32u

@@ -11,7 +11,7 @@
 #include "search/store/search_segments.h"
 #include "search/store/search_suspects.h"
 #include "search/store/search_view.h"
-#include "shm/shm_headroom.h"
+#include "shm/alloc/shm_headroom.h"
 
 static bool
 is_first(const struct search_view *v)

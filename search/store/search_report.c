@@ -3,7 +3,7 @@
 
 #include "search/store/search_changes.h"
 #include "search/store/search_graph.h"
-#include "shm/shm_headroom.h"
+#include "shm/alloc/shm_headroom.h"
 
 #define SAMPLE_DOCUMENTS 1000u /* are enough to estimate an index's size, */
 #define SAMPLE_PROGRESS 0.06   /* or this part of its walk */

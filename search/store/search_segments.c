@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <time.h>
 
-#include "shm/shm_epoch.h"
-#include "shm/shm_gate.h"
+#include "shm/alloc/shm_epoch.h"
+#include "shm/tx/shm_gate.h"
 
 #define UPLOAD_APART_BYTES (256u << 10) /* some 50 us of copying */
 #define PIN_CLAIMED UINT64_MAX

@@ -14,7 +14,7 @@
 
 #include "search/index/ft_segment.h"
 #include "search/store/search_shared.h"
-#include "shm/shm_apart.h"
+#include "shm/tx/shm_apart.h"
 
 /* ---- memory of the home shard ---- */
 

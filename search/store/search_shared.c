@@ -4,9 +4,9 @@
 #include "lib/base/clock.h"
 #include "runtime/config/config.h"
 #include "runtime/exec/exec_tx.h"
-#include "shm/shm_lock.h"
+#include "shm/tx/shm_lock.h"
 #include "shm/shm_proc.h"
-#include "shm/shm_span.h"
+#include "shm/alloc/shm_span.h"
 
 #define CLAIM_MS 200u /* far more than a batch takes, and short enough to outwait a dead claimer */
 /* The work before a transaction is lost if a lock stays busy, so it waits longer than a command. */

@@ -9,7 +9,7 @@
 #include "runtime/server/control.h"
 #include "runtime/server/engine.h"
 #include "search/store/search_report.h"
-#include "shm/shm_search.h"
+#include "shm/index/shm_search.h"
 
 #define SEARCH_SUSPECT_ROWS 64u
 #define SEARCH_SUSPECTS_A_ROW 8u

@@ -13,7 +13,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "sentinel/endpoint.h"
 #include "sentinel/unsaved.h"
 

@@ -9,8 +9,8 @@
 #include <unistd.h>
 
 #include "lib/base/clock.h"
-#include "lib/base/conf.h"
-#include "lib/base/log.h"
+#include "lib/base/conf/conf.h"
+#include "lib/base/log/log.h"
 #include "sentinel/groups/agree.h"
 #include "sentinel/engine/certs.h"
 #include "sentinel/front/client.h"

@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "sentinel/engine/engine.h"
 #include "sentinel/engine/grow_own.h"
 #include "sentinel/engine/ports.h"

@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 #include "lib/base/clock.h"
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "sentinel/engine/certs.h"
 #include "sentinel/engine/engine.h"
 #include "sentinel/engine/grow.h"

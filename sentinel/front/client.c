@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 #include "lib/base/clock.h"
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "sentinel/names.h"
 #include "sentinel/need.h"
 #include "sentinel/tls.h"

@@ -8,7 +8,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/decimal.h"
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "sentinel/front/client.h"
 #include "sentinel/front/cmd.h"
 #include "sentinel/groups/groups.h"

@@ -7,7 +7,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/decimal.h"
 #include "lib/base/glob.h"
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "sentinel/engine/engine.h"
 #include "sentinel/engine/grow.h"
 #include "sentinel/groups/agree.h"

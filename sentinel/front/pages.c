@@ -8,7 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "sentinel/front/client.h"
 #include "sentinel/front/commands.h"
 #include "sentinel/front/metrics.h"

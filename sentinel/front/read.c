@@ -13,9 +13,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "lib/base/conf.h"
+#include "lib/base/conf/conf.h"
 #include "lib/base/decimal.h"
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "lib/resp/resp_parse.h"
 #include "sentinel/engine/engine.h"
 #include "sentinel/node/facts.h"

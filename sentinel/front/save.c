@@ -12,10 +12,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "lib/base/conf.h"
-#include "lib/base/conf_edit.h"
+#include "lib/base/conf/conf.h"
+#include "lib/base/conf/conf_edit.h"
 #include "lib/base/fd.h"
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "sentinel/groups/groups.h"
 #include "sentinel/names.h"
 #include "sentinel/need.h"

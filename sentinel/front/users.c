@@ -11,7 +11,7 @@
 #include <strings.h>
 
 #include "lib/base/clock.h"
-#include "lib/base/conf.h"
+#include "lib/base/conf/conf.h"
 #include "lib/base/glob.h"
 #include "sentinel/names.h"
 #include "sentinel/need.h"

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "sentinel/groups/agree.h"
 #include "sentinel/groups/event.h"
 #include "sentinel/groups/groups.h"

@@ -7,7 +7,7 @@
 #include <strings.h>
 
 #include "lib/base/clock.h"
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "lib/base/xassert.h"
 #include "sentinel/groups/agree.h"
 #include "sentinel/groups/begin.h"

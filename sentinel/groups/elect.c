@@ -4,7 +4,7 @@
 #include <inttypes.h>
 
 #include "lib/base/clock.h"
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "lib/base/xassert.h"
 #include "sentinel/groups/change.h"
 #include "sentinel/groups/groups.h"

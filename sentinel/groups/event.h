@@ -7,7 +7,7 @@
 #ifndef KVSTASH_SENTINEL_EVENT_H
 #define KVSTASH_SENTINEL_EVENT_H
 
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "sentinel/sentinel.h"
 
 /* Events of LOG_LEVEL_WARNING also run the group's notification script; those of LOG_LEVEL_DEBUG

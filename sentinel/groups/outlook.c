@@ -7,7 +7,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/crc.h"
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "sentinel/groups/agree.h"
 #include "sentinel/groups/groups.h"
 #include "sentinel/groups/owner.h"

@@ -9,7 +9,7 @@
 
 #include "lib/base/base64.h"
 #include "lib/base/clock.h"
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "lib/resp/definitions.h"
 #include "sentinel/engine/engine.h"
 #include "sentinel/need.h"
@@ -18,7 +18,7 @@
 #include "sentinel/node/node_leaders.h"
 
 #define KEY "catalog"
-#define RESTORED_FILE "kvstash.restored" /* master/restored.h */
+#define RESTORED_FILE "kvstash.restored" /* master/start/restored.h */
 #define TIMEOUT_MS 3000
 #define AGAIN_MS 100
 #define COMPARE_MS 1000

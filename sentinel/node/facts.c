@@ -8,7 +8,7 @@
 #include "lib/base/decimal.h"
 #include "sentinel/front/users.h"
 #include "sentinel/need.h"
-#include "sentinel/node/listed.h"
+#include "sentinel/node/membership/listed.h"
 #include "sentinel/node/node_change.h"
 
 #define TIMEOUT_MOST_MS INT32_MAX /* 24 days; the server takes more */

@@ -15,7 +15,7 @@
 #ifndef KVSTASH_SENTINEL_NODE_H
 #define KVSTASH_SENTINEL_NODE_H
 
-#include "sentinel/node/release.h"
+#include "sentinel/node/slots/release.h"
 #include "sentinel/node/roster.h"
 #include "sentinel/sentinel.h"
 

@@ -12,9 +12,9 @@
 #include "sentinel/names.h"
 #include "sentinel/need.h"
 #include "sentinel/node/home.h"
-#include "sentinel/node/imports.h"
+#include "sentinel/node/slots/imports.h"
 #include "sentinel/node/mesh.h"
-#include "sentinel/node/node_join.h"
+#include "sentinel/node/membership/node_join.h"
 #include "sentinel/node/node_leaders.h"
 
 #define TIMEOUT_MS 3000  /* of a transaction */

@@ -10,7 +10,7 @@
 #include "sentinel/groups/agree.h"
 #include "sentinel/groups/groups.h"
 #include "sentinel/need.h"
-#include "sentinel/node/heir.h"
+#include "sentinel/node/membership/heir.h"
 #include "sentinel/node/home.h"
 #include "sentinel/node/mesh.h"
 

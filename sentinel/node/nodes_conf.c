@@ -10,9 +10,9 @@
 #include <unistd.h>
 
 #include "lib/base/clock.h"
-#include "lib/base/conf.h"
+#include "lib/base/conf/conf.h"
 #include "sentinel/front/save.h"
-#include "sentinel/node/heir.h"
+#include "sentinel/node/membership/heir.h"
 #include "sentinel/node/node_leaders.h"
 #include "sentinel/need.h"
 

@@ -6,8 +6,8 @@
 
 #include "lib/base/clock.h"
 #include "lib/web/shown.h"
-#include "shm/shm_gate.h"
-#include "shm/shm_table.h"
+#include "shm/tx/shm_gate.h"
+#include "shm/index/shm_table.h"
 #include "runtime/value/type_string.h"
 #include "runtime/value/type_value.h"
 

@@ -4,8 +4,8 @@
 #include <openssl/crypto.h>
 #include <sched.h>
 
-#include "lib/base/tls_context.h"
-#include "lib/base/tls_vault.h"
+#include "lib/base/tls/tls_context.h"
+#include "lib/base/tls/tls_vault.h"
 #include "lib/web/https.h"
 
 /* A glance first: the copy is made in order. Without memory for a new context the old one stays. */

@@ -1,6 +1,6 @@
 /* certificate.h - what the exporter shows clients over TLS: the server's certificate, as it is now.
  *
- * The texts come out of the vault that the master fills (base/tls_vault.h), so no file is opened.
+ * The texts come out of the vault that the master fills (base/tls/tls_vault.h), so no file is opened.
  *
  * Process: exporter. Locks: none.
  */

@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "lib/base/clock.h"
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "telemetry/exporter/certificate.h"
 #include "telemetry/exporter/health.h"
 #include "telemetry/exporter/pages.h"

@@ -22,7 +22,7 @@
 #include "runtime/server/control.h"
 #include "runtime/server/usage.h"
 #include "search/store/search_report.h"
-#include "shm/shm_search.h"
+#include "shm/index/shm_search.h"
 #include "shm/shm_proc.h"
 
 #define SLOW_TOLD 10u

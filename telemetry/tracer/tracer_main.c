@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "lib/base/clock.h"
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "runtime/server/control.h"
 #include "runtime/server/engine.h"
 #include "runtime/server/process.h"

@@ -24,7 +24,7 @@ COMMANDS = 100000  # of one simulation
 
 
 def shards_for(workers):
-    """As master/region_open.c chooses them."""
+    """As master/start/region_open.c chooses them."""
     return max(64, 8 * workers)
 
 

@@ -33,9 +33,9 @@
 #include "runtime/exec/exec_ahead.h"
 #include "worker/housekeeper/pool.h"
 #include "runtime/server/control.h"
-#include "shm/shm_class.h"
-#include "shm/shm_epoch.h"
-#include "shm/shm_span.h"
+#include "shm/alloc/shm_class.h"
+#include "shm/alloc/shm_epoch.h"
+#include "shm/alloc/shm_span.h"
 #include "runtime/value/type_value.h"
 
 #define VALUE_MAX 65536u

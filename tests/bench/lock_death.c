@@ -22,8 +22,8 @@
 
 #include "lib/base/clock.h"
 #include "shm/shm_proc.h"
-#include "shm/shm_recover.h"
-#include "shm/shm_tx.h"
+#include "shm/tx/shm_recover.h"
+#include "shm/tx/shm_tx.h"
 
 #define SHARD 1
 #define OWNER 1  /* process slots */

@@ -17,7 +17,7 @@
 
 #include "lib/base/clock.h"
 #include "persist/log_merge.h"
-#include "shm/shm_tx.h"
+#include "shm/tx/shm_tx.h"
 
 #define WORKERS_MAX 64u
 #define RECORDS 4000u /* of a round: what 64 busy workers make in a fraction of a millisecond */

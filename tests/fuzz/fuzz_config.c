@@ -15,7 +15,7 @@
 #include <unistd.h>
 
 #include "lib/base/xassert.h"
-#include "master/settings.h"
+#include "master/settings/settings.h"
 
 #define WORDS_MAX 64
 

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "lib/base/xassert.h"
-#include "cli/value_json.h"
+#include "cli/transfer/value_json.h"
 
 static void
 check_same(const struct resp_arg *a, const struct resp_arg *b)

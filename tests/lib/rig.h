@@ -34,7 +34,7 @@
 #include "runtime/clients/clients.h"
 #include "runtime/exec/exec.h"
 #include "runtime/server/engine.h"
-#include "shm/shm_ring.h"
+#include "shm/log/shm_ring.h"
 
 #define RIG_LISTENERS 4
 

@@ -6,7 +6,7 @@
 #include <openssl/evp.h>
 #include <string.h>
 
-#include "lib/base/tls_records.h"
+#include "lib/base/tls/tls_records.h"
 
 #define TLS_RAW_AROUND 21u /* head and tag */
 

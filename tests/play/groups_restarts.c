@@ -75,7 +75,7 @@ kill_node(int i)
     sentinel_end(i);
 }
 
-/* SIGTERM, as master/ending.c takes it: the agent hands over, and then replicas get the rest. */
+/* SIGTERM, as master/supervise/ending.c takes it: the agent hands over, and then replicas get the rest. */
 static void
 end_node(int i, int64_t patience_ms)
 {

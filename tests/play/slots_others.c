@@ -1,7 +1,7 @@
 /* slots_others.c - what the agents' modules call besides (see slots.h). What no play comes to ends it. */
 #include <stdlib.h>
 
-#include "lib/base/conf.h"
+#include "lib/base/conf/conf.h"
 #include "sentinel/engine/engine.h"
 #include "sentinel/engine/grow.h"
 #include "sentinel/engine/others.h"
@@ -10,15 +10,15 @@
 #include "sentinel/front/save.h"
 #include "sentinel/groups/groups.h"
 #include "sentinel/groups/watch.h"
-#include "sentinel/node/discovery.h"
-#include "sentinel/node/listed.h"
-#include "sentinel/node/emptied.h"
-#include "sentinel/node/libraries.h"
-#include "sentinel/node/heir.h"
-#include "sentinel/node/moves.h"
+#include "sentinel/node/membership/discovery.h"
+#include "sentinel/node/membership/listed.h"
+#include "sentinel/node/slots/emptied.h"
+#include "sentinel/node/slots/libraries.h"
+#include "sentinel/node/membership/heir.h"
+#include "sentinel/node/slots/moves.h"
 #include "sentinel/node/node_address.h"
-#include "sentinel/node/node_join.h"
-#include "sentinel/node/tasks_own.h"
+#include "sentinel/node/membership/node_join.h"
+#include "sentinel/node/tasks/tasks_own.h"
 #include "sentinel/tls.h"
 
 /* ---- nothing to say or do -------------------------------------------------------------------- */

@@ -5,7 +5,7 @@
 #include "runtime/exec/keyspace.h"
 #include "runtime/long/exec_offload.h"
 #include "runtime/value/type_value.h"
-#include "shm/shm_account.h"
+#include "shm/alloc/shm_account.h"
 
 #define MANY EXEC_THRESHOLD(50000u) /* members are removed in some 20 ms */
 #define SAMPLES 8u                  /* members that tell how large a value is */

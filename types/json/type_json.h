@@ -1,7 +1,7 @@
 /* type_json.h - JSON documents that are changed where they lie.
  *
  * A document is a run of tokens (json/json_token.h): in its entry up to 4000 bytes, beyond that in the
- * leaves of a sequence (shm/shm_seq.h), whose elements are the tokens. A change writes the tokens that
+ * leaves of a sequence (shm/index/shm_seq.h), whose elements are the tokens. A change writes the tokens that
  * differ, and what the containers around them count. So it notes some 20 bytes for a number, however large
  * the document is. Large objects in a sequence have an index of their members (type_json_index.h).
  *
@@ -21,7 +21,7 @@
 #define KVSTASH_TYPES_TYPE_JSON_H
 
 #include "lib/json/json_match.h"
-#include "shm/shm_seq.h"
+#include "shm/index/shm_seq.h"
 #include "runtime/value/type_row.h"
 
 #define TYPE_JSON_TOKENS_MAX (UINT32_MAX - 1) /* of a document; they have numbers of 32 bits */

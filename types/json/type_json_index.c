@@ -16,7 +16,7 @@
 #include "types/json/type_json_index.h"
 
 #include "lib/base/xassert.h"
-#include "shm/shm_records.h"
+#include "shm/index/shm_records.h"
 #include "types/json/type_json_parts.h"
 
 #define MEMBERS_MIN (TYPE_JSON_INDEX_MIN / 2) /* of an object that has an index */

@@ -11,7 +11,7 @@
  * group. New members join the last group or begin the next one, and no member changes its group.
  * Finding, adding, removing and resizing a member each touch O(log groups) records.
  *
- * All indexes of a document are records (shm/shm_records.h) of its second sequence. An object's
+ * All indexes of a document are records (shm/index/shm_records.h) of its second sequence. An object's
  * head has the number of its index. Files have no indexes: loading makes them anew.
  *
  * The calls below are those of type_json.c, for documents whose j->index is not NULL.

@@ -1,4 +1,4 @@
-/* type_json_seq.c - large documents: tokens in the leaves of a sequence (shm/shm_seq.h).
+/* type_json_seq.c - large documents: tokens in the leaves of a sequence (shm/index/shm_seq.h).
  *
  *   | head | used, depth, least, starts | marks | tokens | free |
  *

@@ -14,7 +14,7 @@
 #ifndef KVSTASH_TYPES_TYPE_LIST_H
 #define KVSTASH_TYPES_TYPE_LIST_H
 
-#include "shm/shm_seq.h"
+#include "shm/index/shm_seq.h"
 #include "runtime/value/type_leaf.h"
 #include "runtime/value/type_elements.h"
 #include "runtime/value/type_row.h"

@@ -1,7 +1,7 @@
 /* type_list_leaf.c - see type_list_leaf.h. */
 #include "types/list/type_list_leaf.h"
 
-#include "shm/shm_blob.h"
+#include "shm/index/shm_blob.h"
 #include "shm/shm_upgrade.h"
 
 #define HEAD sizeof(struct list_leaf_sh)

@@ -1,4 +1,4 @@
-/* type_list_seq.c - large lists: packs in the leaves of a sequence (shm/shm_seq.h, type_list_leaf.h).
+/* type_list_seq.c - large lists: packs in the leaves of a sequence (shm/index/shm_seq.h, type_list_leaf.h).
  *
  * A leaf has room in front of its elements and behind them: what comes and goes at the ends moves nothing, and a change in
  * the middle moves the shorter side. What does not fit is dealt out to fresh leaves, which need no notes. At the list's ends
@@ -11,7 +11,7 @@
  * Fails: tx->want.
  */
 #include "lib/base/apart.h"
-#include "shm/shm_blob.h"
+#include "shm/index/shm_blob.h"
 #include "shm/shm_crash.h"
 #include "shm/shm_upgrade.h"
 #include "types/list/type_list_leaf.h"

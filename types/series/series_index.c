@@ -4,9 +4,9 @@
 #include "runtime/exec/cmd_enter.h"
 #include "runtime/exec/fanout.h"
 #include "runtime/server/part.h"
-#include "shm/shm_account.h"
-#include "shm/shm_labels.h"
-#include "shm/shm_records.h"
+#include "shm/alloc/shm_account.h"
+#include "shm/index/shm_labels.h"
+#include "shm/index/shm_records.h"
 
 #define FEW_RECORDS 2u /* to visit them costs no more than to count those of another filter */
 

@@ -1,6 +1,6 @@
 /* series_index.h - finds time series by their labels.
  *
- * Each shard has an index for each database (shm/shm_labels.h), with a record for each label of
+ * Each shard has an index for each database (shm/index/shm_labels.h), with a record for each label of
  * each of its series:
  *
  *     hash of the label's name and value | the key's position | a second hash of the key
@@ -8,7 +8,7 @@
  * So the index changes under the lock that the change of the key holds anyway. The second hash
  * keeps two keys of the same position apart. A record only proposes a key: its labels decide.
  *
- * The index is in no database's account (shm/shm_account.h), which counts only what hangs on keys.
+ * The index is in no database's account (shm/alloc/shm_account.h), which counts only what hangs on keys.
  *
  * The commands of time series call series_index_add and series_index_remove. The index learns of
  * all other changes as a part of the server (runtime/server/part.h).

@@ -1,7 +1,7 @@
 /* type_series.h - a time series in the region: its settings, labels, rules and samples.
  *
  *   entry   root's offset | head | labels | source's name | rules | tail: the 1 to 32 newest
- *   root    one sequence (shm/shm_seq.h), whose key is a leaf's first time; it counts samples
+ *   root    one sequence (shm/index/shm_seq.h), whose key is a leaf's first time; it counts samples
  *   leaf    first and last time | summary | a frame of up to 256 samples (frame.h)
  *
  * A new sample goes into the tail, and a full tail joins the last frame. A leaf never changes: a
@@ -19,7 +19,7 @@
 #define KVSTASH_TYPES_TYPE_SERIES_H
 
 #include "runtime/value/type_row.h"
-#include "shm/shm_seq.h"
+#include "shm/index/shm_seq.h"
 #include "types/series/aggregate.h"
 #include "types/series/frame.h"
 

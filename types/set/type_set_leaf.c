@@ -5,7 +5,7 @@
 #include "types/set/type_set_leaf.h"
 
 #include "runtime/value/type_leaf.h"
-#include "shm/shm_blob.h"
+#include "shm/index/shm_blob.h"
 #include "shm/shm_crash.h"
 #include "shm/shm_upgrade.h"
 

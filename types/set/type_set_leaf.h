@@ -15,7 +15,7 @@
 #define KVSTASH_TYPES_TYPE_SET_LEAF_H
 
 #include "runtime/value/type_string.h"
-#include "shm/shm_seq.h"
+#include "shm/index/shm_seq.h"
 
 #define TYPE_SET_LEAF_SLOTS 64u
 #define TYPE_SET_SHORT_MAX 120u

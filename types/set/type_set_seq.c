@@ -11,8 +11,8 @@
 #include "runtime/value/type_leaf.h"
 #include "runtime/value/type_root.h"
 #include "runtime/value/type_save.h"
-#include "shm/shm_alloc.h"
-#include "shm/shm_headroom.h"
+#include "shm/alloc/shm_alloc.h"
+#include "shm/alloc/shm_headroom.h"
 #include "types/set/type_set_leaf.h"
 
 #define KEY_SHIFT 11u   /* cursors stay below 2^53 */

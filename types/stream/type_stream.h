@@ -26,7 +26,7 @@
 #ifndef KVSTASH_TYPES_TYPE_STREAM_H
 #define KVSTASH_TYPES_TYPE_STREAM_H
 
-#include "shm/shm_records.h"
+#include "shm/index/shm_records.h"
 #include "runtime/value/type_leaf.h"
 #include "runtime/value/type_row.h"
 #include "types/stream/type_stream_id.h"

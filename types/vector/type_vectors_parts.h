@@ -14,7 +14,7 @@
 #ifndef KVSTASH_TYPES_TYPE_VECTORS_PARTS_H
 #define KVSTASH_TYPES_TYPE_VECTORS_PARTS_H
 
-#include "shm/shm_span.h"
+#include "shm/alloc/shm_span.h"
 #include "types/vector/type_vectors.h"
 #include "types/vector/type_vectors_dot.h"
 

@@ -21,7 +21,7 @@
 #ifndef KVSTASH_TYPES_TYPE_ZSET_H
 #define KVSTASH_TYPES_TYPE_ZSET_H
 
-#include "shm/shm_records.h"
+#include "shm/index/shm_records.h"
 #include "runtime/value/type_elements.h"
 #include "runtime/value/type_row.h"
 

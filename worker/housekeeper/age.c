@@ -2,7 +2,7 @@
 #include "worker/housekeeper/age.h"
 
 #include "runtime/memory/lrfu.h"
-#include "shm/shm_table.h"
+#include "shm/index/shm_table.h"
 
 #define PASS_NS 3600000000000LL
 #define PASS_TICKS (4 * SHM_CLOCK_TURNOVER)

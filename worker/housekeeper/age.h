@@ -1,7 +1,7 @@
 /* age.h - keeps access clocks right over time.
  *
  * A clock has 16 bits, in which seconds would come round after some hours, and what was used last
- * week look as new (shm/shm_clock.h). So every hour all clocks are looked at, and those that are due
+ * week look as new (shm/index/shm_clock.h). So every hour all clocks are looked at, and those that are due
  * get the form for older ones. The ticks of allkeys-lrfu may wrap sooner, so they start a pass too.
  *
  * Process: housekeeper. Locks: one shard at a time, for reading, for a few segments. Crash: nothing

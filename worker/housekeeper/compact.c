@@ -4,7 +4,7 @@
 #include "lib/base/clock.h"
 #include "runtime/observe/latency.h"
 #include "runtime/server/control.h"
-#include "shm/shm_hollow.h"
+#include "shm/alloc/shm_hollow.h"
 
 #define TURN_NS 500000
 #define PAUSE_MIN_NS 1000000000LL

@@ -5,10 +5,10 @@
 #include <sys/param.h>
 #include <sys/statvfs.h>
 
-#include "shm/shm_back.h"
-#include "shm/shm_gate.h"
-#include "shm/shm_ring_back.h"
-#include "shm/shm_span.h"
+#include "shm/alloc/shm_back.h"
+#include "shm/tx/shm_gate.h"
+#include "shm/log/shm_ring_back.h"
+#include "shm/alloc/shm_span.h"
 
 #define POOL_MIN (32u << 20)
 #define POOL_CHURN (2 * POOL_MIN) /* the reserve, and the spans that come and go */

@@ -19,9 +19,9 @@
 #define KVSTASH_HOUSEKEEPER_POOL_H
 
 #include "lib/base/slice.h"
-#include "shm/shm_hollow.h"
+#include "shm/alloc/shm_hollow.h"
 #include "shm/shm_region.h"
-#include "shm/shm_return.h"
+#include "shm/alloc/shm_return.h"
 #include "worker/housekeeper/churn.h"
 
 struct pool {

@@ -5,7 +5,7 @@
 #include <stdio.h>
 
 #include "lib/base/clock.h"
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 #include "runtime/exec/refusal_text.h"
 
 #define AGAIN_MS 30000 /* from one line to the next while it lasts */

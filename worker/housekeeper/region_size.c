@@ -1,7 +1,7 @@
 /* region_size.c - see region_size.h. */
 #include "worker/housekeeper/region_size.h"
 
-#include "lib/base/log.h"
+#include "lib/base/log/log.h"
 
 static unsigned long
 mb(const struct shm_region *r, uint64_t extents)

@@ -1,6 +1,6 @@
 /* reloaded.h - after SIGHUP: the parameters that the master read anew become live.
  *
- * The master takes no lock of the region, so it only publishes them (master/reload.c).
+ * The master takes no lock of the region, so it only publishes them (master/settings/reload.c).
  *
  * Process: housekeeper. Locks: CONFIG, CHANNELS. Crash: done again by the next housekeeper.
  */

@@ -23,7 +23,7 @@
 #include "runtime/clients/clients.h"
 #include "shm/shm_crash.h"
 #include "shm/shm_proc.h"
-#include "shm/shm_recover.h"
+#include "shm/tx/shm_recover.h"
 #include "tests/lib/rig.h"
 
 #ifdef KVSTASH_CRASH_POINTS

@@ -19,7 +19,7 @@
 #include "shm/shm_check.h"
 #include "shm/shm_crash.h"
 #include "shm/shm_page.h"
-#include "shm/shm_recover.h"
+#include "shm/tx/shm_recover.h"
 #include "shm/shm_upgrade.h"
 #include "runtime/value/type_value.h"
 

@@ -6,8 +6,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/base/conf.h"
-#include "lib/base/conf_edit.h"
+#include "lib/base/conf/conf.h"
+#include "lib/base/conf/conf_edit.h"
 #include "lib/base/text.h"
 
 static char seen[4096], error[CONF_ERROR_MAX];

@@ -7,9 +7,9 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "lib/base/log.h"
-#include "lib/base/log_format.h"
-#include "lib/base/log_quota.h"
+#include "lib/base/log/log.h"
+#include "lib/base/log/log_format.h"
+#include "lib/base/log/log_quota.h"
 #include "lib/base/printable.h"
 
 static char text[65536];

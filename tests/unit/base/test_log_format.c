@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "lib/base/json_text.h"
-#include "lib/base/log_format.h"
+#include "lib/base/log/log_format.h"
 #include "lib/base/rand.h"
 #include "lib/base/text.h"
 

@@ -4,7 +4,7 @@
 #include <pthread.h>
 #include <string.h>
 
-#include "lib/base/tls_vault.h"
+#include "lib/base/tls/tls_vault.h"
 
 static struct tls_material material;
 static struct tls_vault copy;

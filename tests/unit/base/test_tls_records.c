@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/base/tls_records.h"
+#include "lib/base/tls/tls_records.h"
 #include "tests/lib/tls_raw.h"
 
 #define SUITES 5u

@@ -7,11 +7,11 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "cli/bench_cpu.h"
-#include "cli/bench_histogram.h"
-#include "cli/bench_options.h"
-#include "cli/bench_reply.h"
-#include "cli/bench_shape.h"
+#include "cli/benchmark/bench_cpu.h"
+#include "cli/benchmark/bench_histogram.h"
+#include "cli/benchmark/bench_options.h"
+#include "cli/benchmark/bench_reply.h"
+#include "cli/benchmark/bench_shape.h"
 #include "lib/resp/resp_parse.h"
 
 /* ---- histogram ---------------------------------------------------------------------------------- */

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/cli_format.h"
+#include "cli/client/cli_format.h"
 #include "cli/json.h"
 
 /* The text of the reply that these wire bytes are; the caller frees. */

@@ -6,12 +6,12 @@
 
 #include "lib/base/base64.h"
 #include "lib/base/clock.h"
-#include "cli/filter.h"
-#include "cli/import_state.h"
+#include "cli/transfer/filter.h"
+#include "cli/transfer/import_state.h"
 #include "cli/plain.h"
 #include "cli/progress.h"
-#include "cli/value_commands.h"
-#include "cli/value_json.h"
+#include "cli/transfer/value_commands.h"
+#include "cli/transfer/value_json.h"
 
 static void
 end_text(struct buf *b)

@@ -11,11 +11,11 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "shm/shm_blob.h"
+#include "shm/index/shm_blob.h"
 #include "shm/shm_check.h"
 #include "shm/shm_crash.h"
 #include "shm/shm_cut_abort.h"
-#include "shm/shm_recover.h"
+#include "shm/tx/shm_recover.h"
 #include "tests/lib/rig_cut.h"
 #include "runtime/value/type_value.h"
 

@@ -12,7 +12,7 @@
 #include "lib/base/decimal.h"
 #include "runtime/exec/exec.h"
 #include "runtime/server/control.h"
-#include "shm/shm_ring.h"
+#include "shm/log/shm_ring.h"
 #include "runtime/value/type_rdb.h"
 #include "runtime/value/type_value.h"
 

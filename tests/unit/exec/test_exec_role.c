@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "runtime/exec/exec_ahead.h"
-#include "shm/shm_epoch.h"
-#include "shm/shm_mode.h"
+#include "shm/alloc/shm_epoch.h"
+#include "shm/tx/shm_mode.h"
 #include "tests/lib/rig.h"
 
 static struct rig k;

@@ -10,7 +10,7 @@
 #include "lib/base/clock.h"
 #include "runtime/exec/exec_tx.h"
 #include "runtime/server/control.h"
-#include "shm/shm_table.h"
+#include "shm/index/shm_table.h"
 #include "tests/lib/rig.h"
 
 #define READS 20000

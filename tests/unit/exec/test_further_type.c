@@ -5,7 +5,7 @@
  */
 #include <criterion/criterion.h>
 
-#include "shm/shm_entry.h"
+#include "shm/index/shm_entry.h"
 #include "tests/lib/rig.h"
 
 #define SHM_TYPE_COUNT_MIN (SHM_TYPES - 1)

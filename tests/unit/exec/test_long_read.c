@@ -12,9 +12,9 @@
 #include "runtime/long/long_read.h"
 #include "runtime/server/part.h"
 #include "shm/shm_crash.h"
-#include "shm/shm_lock.h"
-#include "shm/shm_read.h"
-#include "shm/shm_span.h"
+#include "shm/tx/shm_lock.h"
+#include "shm/index/shm_read.h"
+#include "shm/alloc/shm_span.h"
 #include "tests/lib/rig.h"
 
 extern const struct part part_long_read, part_long_queue;

@@ -4,7 +4,7 @@
 #include <unistd.h>
 
 #include "worker/housekeeper/pool.h"
-#include "shm/shm_span.h"
+#include "shm/alloc/shm_span.h"
 
 #define MIB (1u << 20)
 #define RESERVE (32u * MIB) /* while the data grow, */

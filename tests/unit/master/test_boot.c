@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "master/boot.h"
+#include "master/start/boot.h"
 
 #define DEATH_NS 1000000000000LL /* of the region's server; its last change had ticket 100 */
 #define MINUTE_NS 60000000000LL

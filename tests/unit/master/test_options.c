@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "master/options.h"
+#include "master/settings/options.h"
 #include "runtime/config/param.h"
 
 static struct options o;

@@ -11,7 +11,7 @@
 
 #include "../shm/fixture.h"
 #include "shm/shm_crash.h"
-#include "shm/shm_recover.h"
+#include "shm/tx/shm_recover.h"
 
 #define GROUP (1u << 20)
 

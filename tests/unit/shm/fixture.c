@@ -6,9 +6,9 @@
 #include <unistd.h>
 
 #include "lib/base/crc.h"
-#include "shm/shm_epoch.h"
-#include "shm/shm_span.h"
-#include "shm/shm_timed.h"
+#include "shm/alloc/shm_epoch.h"
+#include "shm/alloc/shm_span.h"
+#include "shm/index/shm_timed.h"
 #include "runtime/value/type_hash.h"
 #include "runtime/value/type_value.h"
 

@@ -6,8 +6,8 @@
 #define KVSTASH_TESTS_FIXTURE_H
 
 #include "shm/shm_check.h"
-#include "shm/shm_table.h"
-#include "shm/shm_tx.h"
+#include "shm/index/shm_table.h"
+#include "shm/tx/shm_tx.h"
 #include "runtime/value/type_row.h"
 
 struct fixture {

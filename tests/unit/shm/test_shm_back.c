@@ -6,7 +6,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "shm/shm_back.h"
+#include "shm/alloc/shm_back.h"
 
 #define PAGE 4096u
 #define PAGES 64u

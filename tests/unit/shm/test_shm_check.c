@@ -3,8 +3,8 @@
 #include <stdio.h>
 
 #include "fixture.h"
-#include "shm/shm_blob.h"
-#include "shm/shm_ring.h"
+#include "shm/index/shm_blob.h"
+#include "shm/log/shm_ring.h"
 #include "runtime/value/type_hash.h"
 #include "runtime/value/type_value.h"
 

@@ -1,7 +1,7 @@
 /* test_shm_clock.c - access clocks tell the same after hours as after seconds, and as from another process. */
 #include <criterion/criterion.h>
 
-#include "shm/shm_clock.h"
+#include "shm/index/shm_clock.h"
 
 #define START 1700000000u
 #define HOUR 3600u

@@ -10,9 +10,9 @@
 #include <unistd.h>
 
 #include "fixture.h"
-#include "shm/shm_alloc.h"
+#include "shm/alloc/shm_alloc.h"
 #include "shm/shm_crash.h"
-#include "shm/shm_recover.h"
+#include "shm/tx/shm_recover.h"
 
 #ifdef KVSTASH_CRASH_POINTS
 

@@ -5,8 +5,8 @@
 #include <unistd.h>
 
 #include "fixture.h"
-#include "shm/shm_gate.h"
-#include "shm/shm_read.h"
+#include "shm/tx/shm_gate.h"
+#include "shm/index/shm_read.h"
 #include "shm/shm_wipe.h"
 
 static void

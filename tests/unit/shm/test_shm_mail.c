@@ -11,12 +11,12 @@
 
 #include "fixture.h"
 #include "shm/shm_crash.h"
-#include "shm/shm_lock.h"
+#include "shm/tx/shm_lock.h"
 #include "shm/shm_mail.h"
 #include "shm/shm_proc.h"
-#include "shm/shm_recover.h"
-#include "shm/shm_ring.h"
-#include "shm/shm_span.h"
+#include "shm/tx/shm_recover.h"
+#include "shm/log/shm_ring.h"
+#include "shm/alloc/shm_span.h"
 #include "runtime/value/type_value.h"
 
 enum { SHORT_KIND = 1, LONG_KIND = 2, LOOK_KIND = 5 };

@@ -5,9 +5,9 @@
 
 #include "fixture.h"
 #include "runtime/value/type_value.h"
-#include "shm/shm_alloc.h"
-#include "shm/shm_mixed.h"
-#include "shm/shm_reclaim.h"
+#include "shm/alloc/shm_alloc.h"
+#include "shm/alloc/shm_mixed.h"
+#include "shm/alloc/shm_reclaim.h"
 #include "shm/shm_upgrade.h"
 
 #define BLOCKS 2000u

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "fixture.h"
-#include "shm/shm_observe.h"
+#include "shm/index/shm_observe.h"
 
 #define MOST 400u
 #define KEYS 12u

@@ -2,7 +2,7 @@
 #include <criterion/criterion.h>
 
 #include "lib/base/rand.h"
-#include "shm/shm_prefixes.h"
+#include "shm/index/shm_prefixes.h"
 
 #define PREFIXES_MAX 6u
 #define TEXT_MAX 12u

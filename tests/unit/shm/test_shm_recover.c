@@ -9,9 +9,9 @@
 
 #include "fixture.h"
 #include "lib/base/test_record.h"
-#include "shm/shm_lock.h"
+#include "shm/tx/shm_lock.h"
 #include "shm/shm_proc.h"
-#include "shm/shm_recover.h"
+#include "shm/tx/shm_recover.h"
 
 static uint32_t
 shard_state(const struct fixture *f, unsigned shard)

@@ -8,16 +8,16 @@
 
 #include "fixture.h"
 #include "runtime/value/type_value.h"
-#include "shm/shm_alloc.h"
-#include "shm/shm_back.h"
+#include "shm/alloc/shm_alloc.h"
+#include "shm/alloc/shm_back.h"
 #include "shm/shm_check.h"
 #include "shm/shm_crash.h"
-#include "shm/shm_epoch.h"
-#include "shm/shm_hollow.h"
-#include "shm/shm_recover.h"
-#include "shm/shm_return.h"
-#include "shm/shm_span.h"
-#include "shm/shm_trim.h"
+#include "shm/alloc/shm_epoch.h"
+#include "shm/alloc/shm_hollow.h"
+#include "shm/tx/shm_recover.h"
+#include "shm/alloc/shm_return.h"
+#include "shm/alloc/shm_span.h"
+#include "shm/alloc/shm_trim.h"
 
 #define EXTENTS 8u
 

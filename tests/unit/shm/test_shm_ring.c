@@ -10,8 +10,8 @@
 
 #include "fixture.h"
 #include "shm/shm_crash.h"
-#include "shm/shm_recover.h"
-#include "shm/shm_ring.h"
+#include "shm/tx/shm_recover.h"
+#include "shm/log/shm_ring.h"
 
 static bool
 write_one(struct shm_tx *tx, const char *key, const char *value, size_t n)

@@ -1,5 +1,5 @@
 /* test_shm_robust.c - robust mutexes that are taken and dropped here and by the C library in any mixture; waiters, children, deaths. */
-#include "shm/shm_robust.h"
+#include "shm/tx/shm_robust.h"
 
 #include <criterion/criterion.h>
 #include <errno.h>

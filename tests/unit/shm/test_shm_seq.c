@@ -10,8 +10,8 @@
 #include "fixture.h"
 #include "shm/shm_cut.h"
 #include "shm/shm_cut_abort.h"
-#include "shm/shm_lock.h"
-#include "shm/shm_records.h"
+#include "shm/tx/shm_lock.h"
+#include "shm/index/shm_records.h"
 
 #define WIDTH 2u
 #define RECORDS_MAX 60000u

@@ -9,9 +9,9 @@
 #include "lib/base/rand.h"
 #include "fixture.h"
 #include "shm/shm_crash.h"
-#include "shm/shm_recover.h"
-#include "shm/shm_span.h"
-#include "shm/shm_stream.h"
+#include "shm/tx/shm_recover.h"
+#include "shm/alloc/shm_span.h"
+#include "shm/log/shm_stream.h"
 
 #define PIECE_MAX 100000u
 

@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "fixture.h"
-#include "shm/shm_span.h"
+#include "shm/alloc/shm_span.h"
 
 #define EXTENTS 2u
 #define ROOM 8u /* extents that the region may have */

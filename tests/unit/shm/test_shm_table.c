@@ -4,12 +4,12 @@
 #include <stdlib.h>
 
 #include "fixture.h"
-#include "shm/shm_alloc.h"
-#include "shm/shm_class.h"
-#include "shm/shm_gate.h"
-#include "shm/shm_read.h"
-#include "shm/shm_reclaim.h"
-#include "shm/shm_span.h"
+#include "shm/alloc/shm_alloc.h"
+#include "shm/alloc/shm_class.h"
+#include "shm/tx/shm_gate.h"
+#include "shm/index/shm_read.h"
+#include "shm/alloc/shm_reclaim.h"
+#include "shm/alloc/shm_span.h"
 #include "runtime/value/type_value.h"
 
 #define KEYS 30000

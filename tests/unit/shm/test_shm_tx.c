@@ -3,9 +3,9 @@
 #include <stdio.h>
 
 #include "fixture.h"
-#include "shm/shm_apart.h"
-#include "shm/shm_lock.h"
-#include "shm/shm_ring.h"
+#include "shm/tx/shm_apart.h"
+#include "shm/tx/shm_lock.h"
+#include "shm/log/shm_ring.h"
 
 static bool
 put_keys(struct shm_tx *tx, int from, int to, const char *value)

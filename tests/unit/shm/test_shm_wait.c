@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "fixture.h"
-#include "shm/shm_lock.h"
+#include "shm/tx/shm_lock.h"
 #include "runtime/value/type_string.h"
 
 #define HELD_MS 20 /* from the order to end */

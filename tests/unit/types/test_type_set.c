@@ -7,7 +7,7 @@
 #include <stdlib.h>
 
 #include "lib/base/rand.h"
-#include "shm/shm_seq.h"
+#include "shm/index/shm_seq.h"
 #include "tests/unit/shm/fixture.h"
 #include "types/set/type_set.h"
 #include "runtime/value/type_value.h"

@@ -1,0 +1,267 @@
+/* import.c - kvstash-cli import (see import.h): items from a source (source.h) through the filter to the server (import_pipe.h).
+ *
+ * An end by a signal, by the server or by the connection leaves a state file (import_state.h), with which --resume goes on; so
+ * does kill -9. When all is done the file goes.
+ */
+#include "cli/transfer/import.h"
+
+#include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "lib/base/clock.h"
+#include "lib/base/decimal.h"
+#include "cli/transfer/command_filter.h"
+#include "cli/transfer/import_pipe.h"
+#include "cli/interrupt.h"
+#include "cli/plain.h"
+#include "cli/transfer/source.h"
+#include "lib/base/keyslot.h"
+#include "lib/format/rdb_module.h"
+
+enum { EXIT_USAGE = 2 };
+
+struct import {
+    const struct tool_options *o;
+    const char *path;
+    char rejects[PATH_MAX];
+    struct filter filter;
+    struct source *source;
+    struct import_state state;
+    struct import_pipe pipe;
+    struct command_filter commands;
+    struct progress progress;
+    uint64_t resume_at, filtered, unreadable;
+    uint64_t late; /* commands of a log that give a key a time which has passed */
+    uint64_t split_rules; /* of time series, whose two keys are in different slots */
+    int64_t begun_ns;
+};
+
+/* ---- the run -------------------------------------------------------------------------------------------------------------------- */
+
+/* Does a command of a log give its key a time that has passed? Logs have points in time only. */
+static bool
+is_late(const struct item *item)
+{
+    int64_t ms;
+    int at = item->argc == 3 && item_word_is(&item->argv[0], "PEXPIREAT") ? 2 : 0;
+    for (int i = 3; i + 1 < item->argc && at == 0 && item_word_is(&item->argv[0], "SET"); i++)
+        at = item_word_is(&item->argv[i], "PXAT") ? i + 1 : 0;
+    return at > 0 && decimal_read(item->argv[at].data, item->argv[at].len, &ms) && ms <= clock_wall_ms();
+}
+
+/* Is it the destination of a compaction rule whose source is in another slot? Each rule has a destination of its own. */
+static bool
+has_source_elsewhere(const struct item *item)
+{
+    struct rdb_scratch scratch = { 0 };
+    struct rdb_string source;
+    bool elsewhere = item_is_series(item) && rdb_module_series_source(rdb_read_of(item->value.data, 0, item->value.len), &source, &scratch) &&
+                     keyslot_of(rdb_string_bytes(&source), source.len) != keyslot_of(item->key.data, item->key.len);
+    rdb_scratch_free(&scratch);
+    return elsewhere;
+}
+
+/* A command of a log, if all its keys are asked for. */
+static bool
+take_command(struct import *m, const struct item *item, const char **why)
+{
+    struct link_address address = cli_address(&m->o->at);
+    if (filter_wants_types(&m->filter)) {
+        *why = "an append-only file cannot be filtered by type: omit --type, or load the file into a server and export from there";
+        return false;
+    }
+    if (!filter_wants_names(&m->filter) || filter_is_bracket(item))
+        return import_pipe_put(&m->pipe, item);
+    switch (command_filter_match(&m->commands, &address, &m->filter, item)) {
+    case COMMAND_FILTER_TAKEN:
+        return import_pipe_put(&m->pipe, item);
+    case COMMAND_FILTER_LEFT:
+        m->filtered++;
+        return true;
+    case COMMAND_FILTER_BETWEEN:
+        return import_pipe_reject(&m->pipe, item, "the command affects both selected and excluded keys, or the whole database");
+    case COMMAND_FILTER_LOST:
+        *why = m->commands.error;
+        return false;
+    }
+    return false;
+}
+
+/* One item, or a line that cannot be read. False: the end, with *why, or NULL if all is done. */
+static bool
+take(struct import *m, struct item *item, const char **why)
+{
+    enum source_result result = m->source->next(m->source, item);
+    *why = result == SOURCE_FAILED ? m->source->error : result == SOURCE_END ? NULL : m->pipe.error;
+    if (result == SOURCE_END || result == SOURCE_FAILED)
+        return false;
+    if (item->place <= m->resume_at)
+        return true;
+    if (result == SOURCE_SKIPPED) {
+        m->unreadable++;
+        return import_pipe_reject(&m->pipe, NULL, m->source->error);
+    }
+    if (!filter_takes(&m->filter, item)) {
+        m->filtered++;
+        return true;
+    }
+    if (filter_cuts(&m->filter, item))
+        return import_pipe_reject(&m->pipe, item, FILTER_CUTS);
+    m->split_rules += m->o->cluster && has_source_elsewhere(item);
+    if (item->kind != ITEM_COMMAND)
+        return import_pipe_put(&m->pipe, item);
+    m->late += is_late(item);
+    return take_command(m, item, why);
+}
+
+/* NULL: all is done. */
+static const char *
+run(struct import *m)
+{
+    struct item item = { 0 };
+    const char *why = NULL;
+    char extra[64];
+    while (take(m, &item, &why)) {
+        snprintf(extra, sizeof extra, "%" PRIu64 " keys", m->pipe.counts.keys);
+        progress_at(&m->progress, item.place, extra);
+        if (interrupt_seen()) {
+            import_pipe_drain(&m->pipe);
+            return "interrupted";
+        }
+    }
+    if (!m->pipe.stopped && !import_pipe_drain(&m->pipe) && why == NULL)
+        why = m->pipe.error;
+    return why;
+}
+
+/* ---- what is told --------------------------------------------------------------------------------------------------------------- */
+
+static void
+tell_number(uint64_t number, const char *what)
+{
+    if (number > 0)
+        plain_printf(stderr, "  %" PRIu64 " %s\n", number, what);
+}
+
+static void
+tell(const struct import *m)
+{
+    const struct import_counts *c = &m->pipe.counts;
+    double seconds = (double)(clock_ns() - m->begun_ns) / 1e9;
+    plain_printf(stderr, "%s: %" PRIu64 " keys", m->path, c->keys);
+    if (c->functions > 0)
+        plain_printf(stderr, ", %" PRIu64 " function libraries", c->functions);
+    if (c->indexes > 0)
+        plain_printf(stderr, ", %" PRIu64 " search indexes", c->indexes);
+    if (c->commands > 0)
+        plain_printf(stderr, ", %" PRIu64 " commands", c->commands);
+    plain_printf(stderr, " in %.1f s (%.0f/s)\n", seconds, (double)(c->keys + c->commands) / (seconds > 0.001 ? seconds : 0.001));
+    tell_number(c->existing, m->o->skip_existing ? "left out: already present" : "rejected: already present");
+    tell_number(c->rejected - (m->o->skip_existing ? 0 : c->existing) - m->unreadable, "rejected by the server");
+    tell_number(m->unreadable, "cannot be read");
+    tell_number(c->expired, "left out: already expired");
+    tell_number(m->filtered, "left out: excluded by a filter");
+    tell_number(c->doubtful, "were sent by an earlier run but not acknowledged: the keys exist, and commands were applied once or twice");
+    tell_number(m->late, "commands set an expiry time in the past: those keys expired at once, even if a later command extended the time. To keep "
+                         "them, load the file into a server and import from there");
+    tell_number(m->split_rules, "compaction rules join time series in different slots, and end when these are on different nodes: give both "
+                                "keys one hash tag with RENAME on the source server, and import again");
+    if (m->pipe.timeless > 0)
+        plain_printf(stderr, "  %" PRIu64 " hashes without their field expiry times, which the server does not support; the first is %s\n", m->pipe.timeless,
+                     m->pipe.first_timeless);
+    if (c->rejected > 0)
+        plain_printf(stderr, "  rejected items and the reasons are listed in %s\n", m->rejects);
+    if (m->source->warning[0] != '\0')
+        plain_printf(stderr, "kvstash-cli: %s\n", m->source->warning);
+    if (m->source->note[0] != '\0')
+        plain_printf(stderr, "kvstash-cli: %s\n", m->source->note);
+}
+
+static int
+end(struct import *m, const char *why)
+{
+    progress_end(&m->progress);
+    if (why != NULL)
+        plain_printf(stderr, "kvstash-cli: %s\nkvstash-cli: the import is not complete; %s\n", why, m->pipe.refused && m->pipe.counts.commands > 0
+                     ? "commands after the refused one may have been run already: empty the server and start again"
+                     : "run `kvstash-cli import --resume` with the same file to continue");
+    tell(m);
+    bool complete = why == NULL && m->pipe.counts.rejected + m->pipe.timeless + m->split_rules == 0 && m->source->warning[0] == '\0';
+    return complete ? EXIT_SUCCESS : EXIT_FAILURE;
+}
+
+/* ---- beginning -------------------------------------------------------------------------------------------------------------------- */
+
+static void
+name_beside(char name[PATH_MAX], const char *given, const char *path, const char *end_of_name)
+{
+    if (given != NULL)
+        snprintf(name, PATH_MAX, "%s", given);
+    else
+        snprintf(name, PATH_MAX, "%.*s%s", PATH_MAX - 32, path, end_of_name);
+}
+
+static int
+import(struct import *m)
+{
+    char state[PATH_MAX], error[FILE_MAP_ERROR_MAX];
+    name_beside(state, m->o->state, m->path, ".import-state");
+    name_beside(m->rejects, m->o->rejects, m->path, ".import-rejects");
+    if (!import_state_open(&m->state, state, m->source->fingerprint, m->o->resume, error)) {
+        plain_printf(stderr, "kvstash-cli: %s\n", error);
+        return EXIT_FAILURE;
+    }
+    if (!m->o->resume)
+        unlink(m->rejects); /* of an earlier import */
+    m->resume_at = m->state.done;
+    m->begun_ns = clock_ns();
+    int status = EXIT_FAILURE;
+    bool finished = !m->o->resume; /* nothing to go on with if nothing begins */
+    if (import_pipe_begin(&m->pipe, m->o, &m->state, m->rejects)) {
+        progress_begin(&m->progress, "import", PROGRESS_BYTES, m->resume_at, m->source->total, m->o->quiet);
+        const char *why = run(m);
+        import_state_write(&m->state);
+        status = end(m, why);
+        finished = why == NULL;
+    } else {
+        plain_printf(stderr, "kvstash-cli: %s\n", m->pipe.error);
+    }
+    import_pipe_end(&m->pipe);
+    command_filter_close(&m->commands);
+    import_state_close(&m->state, finished);
+    return status;
+}
+
+int
+import_main(const struct tool_options *o, int count, char **paths)
+{
+    struct import m = { .o = o, .path = paths[0] };
+    char error[SOURCE_ERROR_MAX];
+    (void)count;
+    if (o->replace && o->skip_existing) {
+        plain_printf(stderr, "kvstash-cli import: --replace and --skip-existing cannot be used together\n");
+        return EXIT_USAGE;
+    }
+    if (!filter_make(&m.filter, o, error)) {
+        plain_printf(stderr, "kvstash-cli import: %s\n", error);
+        return EXIT_USAGE;
+    }
+    const char *file = paths[0];
+    if (strcmp(file, "-") == 0) {
+        m.path = "standard-input"; /* names the files beside it */
+        file = file_of_input(error);
+    }
+    m.source = file != NULL ? source_open(file, false, error) : NULL;
+    if (m.source == NULL) {
+        plain_printf(stderr, "kvstash-cli: %s\n", error);
+        return EXIT_FAILURE;
+    }
+    interrupt_catch();
+    int status = import(&m);
+    source_close(m.source);
+    return status;
+}

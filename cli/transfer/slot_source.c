@@ -1,0 +1,275 @@
+/* slot_source.c - see slot_source.h. */
+#include "cli/transfer/slot_source.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <openssl/ssl.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "cli/transfer/full_copy.h"
+#include "lib/base/clock.h"
+#include "lib/base/fd.h"
+
+#define ACK_NS 1000000000LL /* the node gives a reader up that is silent for repl-timeout */
+#define LOOK_MS 100
+#define STEP (256u << 10)      /* bytes taken from the file at once */
+#define FREE_BYTES (16u << 20) /* so much is given back at once */
+
+static bool
+fail(struct slot_source *s, const char *why)
+{
+    char name[256];
+    link_name(&s->link.address, name, sizeof name);
+    snprintf(s->error, sizeof s->error, "%s: %s", name, why);
+    return false;
+}
+
+static bool
+lost(struct slot_source *s)
+{
+    snprintf(s->error, sizeof s->error, "%s", s->link.error);
+    return false;
+}
+
+/* ---- the copy -------------------------------------------------------------------------------- */
+
+static bool
+ask(struct slot_source *s, const struct slot_set *slots)
+{
+    struct buf text, out;
+    buf_init(&text);
+    buf_init(&out);
+    slot_set_write(slots, &text);
+    if (!buf_failed(&text))
+        link_request(&out, 5,
+            (struct resp_arg[]){{.data = "REPLCONF", .len = 8}, {.data = "capa", .len = 4},
+                {.data = "psync2", .len = 6}, {.data = "kvstash-slots", .len = 13},
+                {.data = buf_head(&text), .len = buf_pending(&text)}});
+    link_request(&out, 3,
+        (struct resp_arg[]){
+            {.data = "PSYNC", .len = 5}, {.data = "?", .len = 1}, {.data = "-1", .len = 2}});
+    bool sent = !buf_failed(&text) && link_send(&s->link, &out);
+    buf_destroy(&text);
+    buf_destroy(&out);
+    return sent || lost(s);
+}
+
+/* ---- the thread that reads the stream -------------------------------------------------------- */
+
+/* Tells the node how far this one is, and so that it lives. */
+static bool
+acknowledge(struct slot_source *s)
+{
+    char digits[24];
+    struct buf out;
+    if (clock_ns() - s->acked_ns < ACK_NS)
+        return true;
+    s->acked_ns = clock_ns();
+    buf_init(&out);
+    int n = snprintf(digits, sizeof digits, "%" PRIu64, atomic_load(&s->offset));
+    link_request(&out, 3,
+        (struct resp_arg[]){{.data = "REPLCONF", .len = 8}, {.data = "ACK", .len = 3},
+            {.data = digits, .len = (size_t)n}});
+    bool sent = link_send(&s->link, &out);
+    buf_destroy(&out);
+    return sent;
+}
+
+/* More of the stream, unless it is quiet. False: the connection is lost. */
+static bool
+receive(struct slot_source *s)
+{
+    struct pollfd p = {.fd = s->link.fd, .events = POLLIN};
+    /* link_tls.c reads ahead: the socket says nothing of records that OpenSSL has taken already */
+    bool waits = !s->link.tls || !SSL_has_pending(s->link.tls);
+    return (waits && poll(&p, 1, LOOK_MS) == 0) || link_receive(&s->link);
+}
+
+static void
+tell(struct slot_source *s, size_t came, int lost)
+{
+    pthread_mutex_lock(&s->lock);
+    s->came += came;
+    s->lost = lost;
+    pthread_cond_signal(&s->more);
+    pthread_mutex_unlock(&s->lock);
+}
+
+static void *
+read_stream(void *arg)
+{
+    struct slot_source *s = arg;
+    struct buf *in = &s->link.in;
+    do {
+        size_t n = buf_pending(in);
+        if (n > 0 && !fd_write_all(s->file, buf_head(in), n)) {
+            tell(s, 0, errno);
+            return NULL;
+        }
+        if (n > 0)
+            tell(s, n, 0);
+        buf_consume(in, n);
+    } while (!atomic_load(&s->ends) && acknowledge(s) && receive(s));
+    tell(s, 0, -1);
+    return NULL;
+}
+
+static bool
+start(struct slot_source *s)
+{
+    sigset_t all, old;
+    sigfillset(&all); /* signals interrupt the main thread */
+    pthread_sigmask(SIG_SETMASK, &all, &old);
+    int wrong = pthread_create(&s->thread, NULL, read_stream, s);
+    pthread_sigmask(SIG_SETMASK, &old, NULL);
+    s->runs = wrong == 0;
+    return s->runs || fail(s, strerror(wrong));
+}
+
+/* ---- beginning and end ----------------------------------------------------------------------- */
+
+bool
+slot_source_open(struct slot_source *s, const struct link_address *node,
+    const struct slot_set *slots, int copy, int changes)
+{
+    uint64_t bytes, offset;
+    pthread_condattr_t clock;
+    *s = (struct slot_source){.acked_ns = clock_ns(), .file = changes};
+    buf_init(&s->in);
+    resp_parser_init(&s->parser);
+    pthread_mutex_init(&s->lock, NULL);
+    pthread_condattr_init(&clock);
+    pthread_condattr_setclock(&clock, CLOCK_MONOTONIC);
+    pthread_cond_init(&s->more, &clock);
+    if (!link_open(&s->link, node))
+        return lost(s);
+    if (!ask(s, slots))
+        return false;
+    if (!full_copy_await(&s->link, &bytes, &offset) ||
+        !full_copy_receive(&s->link, bytes, copy, NULL))
+        return lost(s);
+    atomic_store(&s->offset, offset);
+    return start(s);
+}
+
+void
+slot_source_close(struct slot_source *s)
+{
+    if (s->runs) {
+        atomic_store(&s->ends, true);
+        shutdown(s->link.fd, SHUT_RDWR);
+        pthread_join(s->thread, NULL);
+    }
+    resp_parser_destroy(&s->parser);
+    buf_destroy(&s->in);
+    link_close(&s->link);
+}
+
+/* ---- what changes ---------------------------------------------------------------------------- */
+
+/* For so long, or until there is more than was taken. Returns how much; *why: as `lost`. */
+static uint64_t
+await(struct slot_source *s, int wait_ms, int *why)
+{
+    struct timespec until;
+    clock_gettime(CLOCK_MONOTONIC, &until);
+    until.tv_nsec += wait_ms * 1000000L;
+    until.tv_sec += until.tv_nsec / 1000000000;
+    until.tv_nsec %= 1000000000;
+    pthread_mutex_lock(&s->lock);
+    while (wait_ms > 0 && s->came == s->taken && !s->lost)
+        if (pthread_cond_timedwait(&s->more, &s->lock, &until) != 0)
+            break;
+    uint64_t more = s->came - s->taken;
+    *why = s->lost;
+    pthread_mutex_unlock(&s->lock);
+    return more;
+}
+
+static bool
+explain(struct slot_source *s, int why)
+{
+    return why > 0 ? fail(s, strerror(why)) : lost(s);
+}
+
+bool
+slot_source_lives(struct slot_source *s)
+{
+    int why;
+    await(s, 0, &why);
+    return !why || explain(s, why);
+}
+
+/* More of the stream, from the file. */
+static enum slot_source_result
+take_more(struct slot_source *s, int wait_ms)
+{
+    int why;
+    uint64_t more = await(s, wait_ms, &why);
+    if (more == 0 && !why)
+        return SLOT_SOURCE_QUIET;
+    size_t n = more < STEP ? (size_t)more : STEP;
+    ssize_t got = -1;
+    errno = ENOMEM;
+    if (more > 0 && buf_reserve(&s->in, n))
+        got = pread(s->file, s->in.data + s->in.len, n, (off_t)s->taken);
+    if (got <= 0) {
+        explain(s, more > 0 ? errno : why);
+        return SLOT_SOURCE_LOST;
+    }
+    s->in.len += (size_t)got;
+    s->taken += (uint64_t)got;
+    if (s->taken - s->freed >= FREE_BYTES) { /* a file system that cannot do it keeps the bytes */
+        fallocate(s->file, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, (off_t)s->freed,
+            (off_t)(s->taken - s->freed));
+        s->freed = s->taken;
+    }
+    return SLOT_SOURCE_COMMAND;
+}
+
+static void
+give(struct slot_source *s, const struct resp_request *q, struct item *item)
+{
+    *item = (struct item){.kind = ITEM_COMMAND, .expires_ms = -1, .argc = q->argc, .argv = q->argv};
+    s->multi |= q->argc == 1 && item_word_is(&q->argv[0], "multi");
+    item->multi = s->multi;
+    s->multi &= !(q->argc == 1 && item_word_is(&q->argv[0], "exec"));
+    s->offset += q->bytes;
+    item->place = s->offset;
+    s->given = true;
+}
+
+enum slot_source_result
+slot_source_next(struct slot_source *s, struct item *item, int wait_ms)
+{
+    static const struct resp_limits limits = {.bulk_max = INT64_MAX};
+    struct resp_request q = {0};
+    if (s->given)
+        resp_parser_release(&s->parser, &s->in);
+    s->given = false;
+    for (;;) {
+        enum slot_source_result got;
+        switch (resp_parse(&s->parser, &s->in, &limits, &q)) {
+        case RESP_PARSE_REQUEST:
+            give(s, &q, item);
+            return SLOT_SOURCE_COMMAND;
+        case RESP_PARSE_FULL:
+            resp_parser_release(&s->parser, &s->in);
+            break;
+        case RESP_PARSE_MORE:
+            if ((got = take_more(s, wait_ms)) != SLOT_SOURCE_COMMAND)
+                return got;
+            break;
+        case RESP_PARSE_BAD:
+        case RESP_PARSE_NOMEM:
+            fail(s, "invalid command from the source node, or out of memory");
+            return SLOT_SOURCE_LOST;
+        }
+    }
+}

@@ -1,0 +1,211 @@
+/* tls_files_check.c - what can be proven of certificates (see tls_files_check.h).
+ *
+ * A certificate is signed by its issuer's key, and no two certificates have the same signature. So a
+ * damaged one shows where its issuer stands beside it, where it signs itself, or where it was whole
+ * before. A file that was cut between two certificates shows by what was sent along before.
+ */
+#include "master/settings/tls_files_check.h"
+
+#include <openssl/bn.h>
+#include <openssl/core_names.h>
+#include <openssl/err.h>
+#include <openssl/evp.h>
+#include <openssl/pem.h>
+#include <openssl/x509v3.h>
+#include <stdio.h>
+#include <string.h>
+
+typedef STACK_OF(X509) certificates;
+
+static bool
+fail(struct tls_fault *f, enum tls_part part, const char *why)
+{
+    f->part = part;
+    snprintf(f->why, sizeof f->why, "%s", why);
+    return false;
+}
+
+/* NULL: it has a fault, or there is nothing in force. */
+static certificates *
+read_part(const struct tls_material *m, enum tls_part part, struct tls_fault *f)
+{
+    size_t len;
+    if (!m || m->parts != TLS_PARTS)
+        return NULL;
+    const char *text = tls_material_text(m, part, &len);
+    f->part = part;
+    return tls_pem_read(text, len, f->why);
+}
+
+static bool
+has_issued(X509 *issuer, X509 *x)
+{
+    return X509_check_issued(issuer, x) == X509_V_OK &&
+        X509_verify(x, X509_get0_pubkey(issuer)) == 1;
+}
+
+static bool
+has_issuer(const certificates *all, X509 *x)
+{
+    for (int i = 0; i < sk_X509_num(all); i++)
+        if (has_issued(sk_X509_value(all, i), x))
+            return true;
+    return false;
+}
+
+/* ---- signatures ------------------------------------------------------------------------------ */
+
+/* An algorithm that OpenSSL has given up proves nothing. */
+static bool
+is_wrong(X509 *issuer, X509 *x)
+{
+    int digest, key;
+    return X509_check_issued(issuer, x) == X509_V_OK &&
+        X509_get_signature_info(x, &digest, &key, NULL, NULL) == 1 &&
+        X509_verify(x, X509_get0_pubkey(issuer)) != 1;
+}
+
+/* Is it a wrong signature of its own? The name alone does not tell: an authority may have the same, as
+ * where both are called localhost. */
+static bool
+is_wrong_by_itself(X509 *x)
+{
+    return X509_get0_subject_key_id(x) && X509_get0_authority_key_id(x) && is_wrong(x, x);
+}
+
+/* Each that names one of them as its issuer must be signed by one of that name; by_others: a list of
+ * authorities may have several of one name, of which none has signed the other. */
+static bool
+are_signed(const certificates *all, bool by_others)
+{
+    for (int i = 0; i < sk_X509_num(all); i++) {
+        X509 *x = sk_X509_value(all, i);
+        bool wrong = is_wrong_by_itself(x);
+        for (int j = 0; by_others && j < sk_X509_num(all); j++)
+            wrong |= j != i && is_wrong(sk_X509_value(all, j), x);
+        if (wrong && !has_issuer(all, x))
+            return false;
+    }
+    return true;
+}
+
+/* The same signature under another text, or another one under the same: one of the two is damaged. */
+static bool
+are_at_odds(X509 *a, X509 *b)
+{
+    const ASN1_BIT_STRING *of_a, *of_b;
+    unsigned char *text_a = NULL, *text_b = NULL;
+    X509_get0_signature(&of_a, NULL, a);
+    X509_get0_signature(&of_b, NULL, b);
+    bool same = ASN1_STRING_cmp(of_a, of_b) == 0;
+    if (!same && ASN1_INTEGER_cmp(X509_get0_serialNumber(a), X509_get0_serialNumber(b)) != 0)
+        return false;
+    int n = i2d_re_X509_tbs(a, &text_a), m = i2d_re_X509_tbs(b, &text_b);
+    bool same_text = n > 0 && n == m && memcmp(text_a, text_b, (size_t)n) == 0;
+    OPENSSL_free(text_a);
+    OPENSSL_free(text_b);
+    return same != same_text;
+}
+
+/* Where the issuer is at hand the signature has told already. */
+static bool
+are_damaged(const certificates *all, const certificates *before)
+{
+    for (int i = 0; i < sk_X509_num(all); i++) {
+        X509 *x = sk_X509_value(all, i);
+        for (int j = 0; j < sk_X509_num(before); j++)
+            if (are_at_odds(x, sk_X509_value(before, j)) && !has_issuer(all, x))
+                return true;
+    }
+    return false;
+}
+
+/* ---- what is missing ------------------------------------------------------------------------- */
+
+/* Does the server's own certificate lack its issuer's, which was sent along before? Clients have the
+ * roots. Of those further up one may be left out on purpose, once clients know a newer root. */
+static bool
+lacks_issuer(const certificates *sent, const certificates *trusted, const certificates *before)
+{
+    X509 *own = sk_X509_value(sent, 0);
+    for (int i = 1; i < sk_X509_num(before); i++) {
+        X509 *issuer = sk_X509_value(before, i);
+        if (X509_self_signed(issuer, 0) != 1 && has_issued(issuer, own))
+            return !has_issuer(sent, own) && !has_issuer(trusted, own);
+    }
+    return false;
+}
+
+/* ---- keys, parameters ------------------------------------------------------------------------ */
+
+/* Do the private and the public half belong together? -2: OpenSSL cannot tell of this kind. */
+static bool
+is_whole_key(SSL_CTX *ctx)
+{
+    EVP_PKEY_CTX *c = EVP_PKEY_CTX_new_from_pkey(NULL, SSL_CTX_get0_privatekey(ctx), NULL);
+    int is = c ? EVP_PKEY_pairwise_check(c) : -2;
+    EVP_PKEY_CTX_free(c);
+    return is == 1 || is == -2;
+}
+
+static bool
+is_prime(const struct tls_material *m)
+{
+    size_t len;
+    const char *text = tls_material_text(m, TLS_DH_PARAMS, &len);
+    if (len == 0)
+        return true;
+    BIO *b = BIO_new_mem_buf(text, (int)len);
+    EVP_PKEY *params = PEM_read_bio_Parameters(b, NULL);
+    BIGNUM *p = NULL;
+    bool is = params && EVP_PKEY_get_bn_param(params, OSSL_PKEY_PARAM_FFC_P, &p) == 1 &&
+        BN_check_prime(p, NULL, NULL) == 1;
+    BN_free(p);
+    EVP_PKEY_free(params);
+    BIO_free(b);
+    return is;
+}
+
+/* ---- all ------------------------------------------------------------------------------------- */
+
+static bool
+compare(const certificates *sent, const certificates *trusted, const certificates *sent_before,
+    const certificates *trusted_before, struct tls_fault *f)
+{
+    static const char damaged[] =
+        "is damaged: a certificate in it differs by only a few bytes from one in use";
+    if (!are_signed(sent, true))
+        return fail(f, TLS_CERT,
+            "is damaged: a certificate in it is not signed by the one that it names as its issuer");
+    if (!are_signed(trusted, false))
+        return fail(f, TLS_TRUSTED, "is damaged: a CA certificate has an invalid signature");
+    if (are_damaged(sent, sent_before))
+        return fail(f, TLS_CERT, damaged);
+    if (are_damaged(trusted, trusted_before))
+        return fail(f, TLS_TRUSTED, damaged);
+    return !lacks_issuer(sent, trusted, sent_before) ||
+        fail(f, TLS_CERT,
+            "lacks an issuer certificate that is currently sent to clients: is the file "
+            "truncated?");
+}
+
+bool
+tls_files_check(SSL_CTX *ctx, const struct tls_material *next, const struct tls_material *in_force,
+    struct tls_fault *f)
+{
+    struct tls_fault ignored;
+    certificates *sent = read_part(next, TLS_CERT, f), *trusted = read_part(next, TLS_TRUSTED, f);
+    certificates *sent_before = read_part(in_force, TLS_CERT, &ignored),
+                 *trusted_before = read_part(in_force, TLS_TRUSTED, &ignored);
+    bool good = sent && trusted && compare(sent, trusted, sent_before, trusted_before, f);
+    sk_X509_pop_free(sent, X509_free);
+    sk_X509_pop_free(trusted, X509_free);
+    sk_X509_pop_free(sent_before, X509_free);
+    sk_X509_pop_free(trusted_before, X509_free);
+    if (good && !is_whole_key(ctx))
+        good = fail(f, TLS_KEY, "is damaged: its private and public keys do not match");
+    if (good && !is_prime(next))
+        good = fail(f, TLS_DH_PARAMS, "is damaged: its modulus is not prime");
+    ERR_clear_error();
+    return good;
+}

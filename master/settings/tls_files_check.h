@@ -1,0 +1,19 @@
+/* tls_files_check.h - are certificates, keys and parameters whole that OpenSSL could read?
+ *
+ * A file with one wrong character may still be read; clients would then refuse the server. What can
+ * be proven from the files alone, and from what is in force, is looked at before it takes the place
+ * of something that works.
+ *
+ * Process: master. Locks: none. Fails: returned.
+ */
+#ifndef KVSTASH_MASTER_TLS_FILES_CHECK_H
+#define KVSTASH_MASTER_TLS_FILES_CHECK_H
+
+#include "lib/base/tls/tls_context.h"
+
+/* ctx: made of `next`; in_force: NULL: nothing is. False with the fault. It takes up to some hundred
+ * milliseconds. */
+bool tls_files_check(SSL_CTX *ctx, const struct tls_material *next,
+    const struct tls_material *in_force, struct tls_fault *fault);
+
+#endif

@@ -1,0 +1,29 @@
+/* users.h - the users that the configuration names (acl/acl_start.h): lines `user` of a
+ * redis.conf, or the file aclfile, and requirepass.
+ *
+ * The default user's password is what his line says. requirepass counts if he has no line, if that
+ * says nopass, and if it was given for this start, by the environment or the command line.
+ *
+ * Process: master, before it forks. Fails: a sentence that says what is wrong and where.
+ */
+#ifndef KVSTASH_MASTER_USERS_H
+#define KVSTASH_MASTER_USERS_H
+
+#include "lib/base/buf.h"
+#include "master/settings/settings.h"
+
+#define USERS_PATH_MAX (2 * PARAM_TEXT_MAX + 2)
+
+/* Makes them the users of this start. */
+bool users_begin(const struct settings *s, char error[SETTINGS_ERROR_MAX]);
+/* Is everybody let in without a password? */
+bool users_are_open(void);
+/* Where a user stands a second time, NULL: none does. */
+const char *users_repeated(const struct settings *s);
+/* Looks whether an aclfile's text can be meant as it is; users_doubt has the sentence for the log, or "". */
+void users_look(const char *path, const struct buf *text);
+const char *users_doubt(void);
+/* Where the aclfile is: a relative name is below the data directory. */
+void users_path(const struct settings *s, char path[USERS_PATH_MAX]);
+
+#endif

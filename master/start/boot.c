@@ -1,0 +1,419 @@
+/* boot.c - which data a start loads (see boot.h).
+ *
+ * Nothing here looks at a disk or a region. Each source has a function that says whether it is to be taken and why, and they are asked in
+ * their order; so every choice stands in one place with its words for the log.
+ */
+#include "master/start/boot.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+/* A server that dies may have put files into the directory so long after its last sign of life: its processes give one ten times a second. */
+#define LATE_NS 500000000LL
+
+/* ---- whose a region is ------------------------------------------------------------------------------------------------------ */
+
+enum boot_whose
+boot_whose(enum boot_identity identity, enum boot_home home, bool in_place)
+{
+    bool here = home == BOOT_HOME_HERE || home == BOOT_HOME_REPLACED || home == BOOT_HOME_COVERED || (home == BOOT_HOME_UNTOLD && in_place);
+    switch (identity) {
+    case BOOT_IDENTITY_REGION:
+        return home == BOOT_HOME_THERE ? BOOT_OTHERS : BOOT_OWN; /* THERE: this directory is a copy of the region's */
+    case BOOT_IDENTITY_DATA:
+        return here || home == BOOT_HOME_GONE ? BOOT_OLDER : BOOT_OTHERS; /* GONE: this directory, a copy, is what is left */
+    case BOOT_IDENTITY_NEW:
+        if (home == BOOT_HOME_REPLACED)
+            return BOOT_NOBODYS;
+        break;
+    default:
+        break;
+    }
+    return home == BOOT_HOME_HERE ? BOOT_FORMER : home == BOOT_HOME_GONE ? BOOT_NOBODYS : BOOT_OTHERS;
+}
+
+/* ---- words --------------------------------------------------------------------------------------------------------------------- */
+
+__attribute__((format(printf, 3, 4))) static void
+say(struct boot_choice *c, enum boot_what what, const char *format, ...)
+{
+    va_list ap;
+    c->what = what;
+    va_start(ap, format);
+    vsnprintf(c->text, sizeof c->text, format, ap);
+    va_end(ap);
+}
+
+__attribute__((format(printf, 2, 3))) static void
+warn(struct boot_choice *c, const char *format, ...)
+{
+    va_list ap;
+    va_start(ap, format);
+    vsnprintf(c->warning, sizeof c->warning, format, ap);
+    va_end(ap);
+}
+
+/* The directory's files, by rank. */
+#define FILES 3u
+static const struct survey_file *
+file_of(const struct boot_facts *f, unsigned i)
+{
+    const struct survey *s = f->files;
+    return i == 0 ? &s->log : i == 1 ? &s->log_old : &s->rdb;
+}
+
+/* How new a file is, in words. */
+static const char *
+age(const struct survey_file *f, char text[128])
+{
+    if (f->ours)
+        snprintf(text, 128, "lineage %02x%02x%02x%02x, ticket %lu", f->lineage[0], f->lineage[1], f->lineage[2], f->lineage[3],
+            (unsigned long)f->ticket);
+    else
+        snprintf(text, 128, "written by another program: position unknown");
+    return text;
+}
+
+static const char *
+region_age(const struct boot_region *r, char text[128])
+{
+    snprintf(text, 128, "lineage %02x%02x%02x%02x, ticket %lu", r->lineage[0], r->lineage[1], r->lineage[2], r->lineage[3],
+        (unsigned long)r->ticket);
+    return text;
+}
+
+static void
+load(struct boot_choice *c, enum loading_source source, const struct survey_file *f, const char *why)
+{
+    char text[128];
+    c->source = source;
+    c->path = f->path;
+    c->file = f;
+    c->bytes = f->bytes;
+    say(c, BOOT_LOAD, "starting from %s (%s): %s", f->path, age(f, text), why);
+}
+
+/* ---- from files ------------------------------------------------------------------------------------------------------------------ */
+
+static bool
+is_of(const struct survey_file *f, const uint8_t lineage[16])
+{
+    return f->there && f->ours && memcmp(f->lineage, lineage, 16) == 0;
+}
+
+/* Was the snapshot saved after the log had been switched off? One that was saved beside the log may be newer too, after a power failure: the log
+ * has then lost what appendfsync lets it lose, and is loaded all the same. */
+static bool
+is_stale(const struct survey *s)
+{
+    return s->log.there && s->log.ours && s->rdb.unlogged && is_of(&s->rdb, s->log.lineage) && s->rdb.ticket > s->log.ticket;
+}
+
+static void
+from_log(struct boot_choice *c, const struct boot_facts *f, const char *why)
+{
+    const struct survey *s = f->files;
+    char log[128], rdb[128];
+    const struct survey_file *bad = s->log.why[0] ? &s->log : !s->log.there && s->log_old.why[0] ? &s->log_old : NULL;
+    if (bad) {
+        say(c, BOOT_REFUSE, "%s", bad->why);
+    } else if (is_stale(s)) {
+        say(c, BOOT_REFUSE, "appendonly is yes, but %s holds changes that the append-only file %s lacks (snapshot: %s; log: %s); to use the snapshot, "
+            "start with --restore-from %s; to use the append-only file, move the snapshot away", s->rdb.path, s->log.path, age(&s->rdb, rdb),
+            age(&s->log, log), s->rdb.path);
+    } else if (s->log.there) {
+        load(c, LOADING_AOF, &s->log, why);
+    } else if (s->log_old.there) {
+        load(c, LOADING_AOF, &s->log_old, "appendonly is yes; this old-format file becomes the base of a multi-part append-only file");
+        c->upgrade = true;
+        c->path = s->log.path;
+    } else if (f->in_former_dir && s->rdb.there && s->rdb.ours && !s->rdb.why[0] && !s->log_loose) {
+        load(c, LOADING_RDB, &s->rdb, "appendonly is yes, but the previous container wrote only this snapshot");
+    } else {
+        say(c, BOOT_EMPTY, "starting empty: appendonly is yes, and there is neither a live region nor an append-only file");
+        if (s->log_loose)
+            warn(c, "%s is missing, so the files beside it are NOT loaded, but they are kept; to load them, stop the server, run kvstash-cli check "
+                "--fix on their directory, and start once with --restore-from that directory", s->log.path);
+        else if (s->rdb.there)
+            warn(c, "%s exists but is NOT loaded, because appendonly is yes (as with Redis 7.0); it is kept as %s: to load it, stop the server and "
+                "start once with --restore-from that file", s->rdb.path, s->rdb.kept);
+    }
+}
+
+static void
+from_snapshot(struct boot_choice *c, const struct boot_facts *f, const char *why)
+{
+    const struct survey *s = f->files;
+    if (s->rdb.why[0])
+        say(c, BOOT_REFUSE, "%s", s->rdb.why);
+    else if (s->rdb.there)
+        load(c, LOADING_RDB, &s->rdb, why);
+    else
+        say(c, BOOT_EMPTY, "starting empty: there is neither a live region nor the snapshot %s", s->rdb.path);
+    const struct survey_file *log = s->log.there ? &s->log : &s->log_old;
+    if (c->what != BOOT_REFUSE && !f->appendonly && log->there)
+        warn(c, "the append-only file %s exists but is not loaded, because appendonly is no", log->path);
+}
+
+/* As Redis does: the log if there is to be one, else the snapshot. */
+static void
+from_files(struct boot_choice *c, const struct boot_facts *f, const char *why)
+{
+    if (f->appendonly)
+        from_log(c, f, why ? why : "appendonly is yes, and there is no live region");
+    else
+        from_snapshot(c, f, why ? why : "there is no live region, and appendonly is no");
+}
+
+static void
+from_named(struct boot_choice *c, const struct boot_facts *f)
+{
+    char mine[128];
+    if (f->region.found == BOOT_FOUND_USELESS && !f->region.keepable) {
+        say(c, BOOT_REFUSE, "%s", f->region.why); /* its data would be lost */
+        return;
+    }
+    if (f->forced == LOADING_NOTHING) {
+        say(c, BOOT_REFUSE, "--restore-from: %s", f->named->why);
+        return;
+    }
+    load(c, f->forced, f->named, "requested with --restore-from");
+    c->restore = f->until;
+    /* no rewrite deletes a backup, nor a log that moves aside */
+    c->restore.read_only = f->until.stops || strcmp(f->named->path, f->files->log.path) != 0;
+    if (f->until.stops)
+        c->bytes = f->until.bytes;
+    if (f->region.found == BOOT_FOUND_VALID)
+        warn(c, "the region %s (%s) is replaced by the restored data", f->region.path, region_age(&f->region, mine));
+    if (f->region.found == BOOT_FOUND_ELSEWHERE && !f->region.why[0])
+        warn(c, "the data in the region %s are replaced by the restored data; remove that file to free its memory", f->region.path);
+}
+
+/* ---- with a region --------------------------------------------------------------------------------------------------------------- */
+
+/* Is it a snapshot that the region's server knew: written, loaded or kept by it? */
+static bool
+is_known(const struct boot_facts *f)
+{
+    const struct survey_file *rdb = &f->files->rdb;
+    return rdb->saved || kept_is_same(&rdb->file, &f->region.file);
+}
+
+/* Has the region all that is in the snapshot? Then no time of the file counts: a second name, another owner or a clock that was wrong change it.
+ * A directory of an older version does not tell which one its server wrote last: any with its data may be that. `saved` may speak of a server on
+ * another machine, if the directory has gone on in another region since. */
+static bool
+has_all_of_snapshot(const struct boot_facts *f)
+{
+    const struct survey_file *rdb = &f->files->rdb;
+    bool saved = f->files->tells_saved ? rdb->saved : is_of(rdb, f->region.lineage);
+    return rdb->there && (kept_is_same(&rdb->file, &f->region.file) || (f->region.whose == BOOT_OWN && saved));
+}
+
+/* Did the file get its name, or its content, after the death of the region's server? Of a file that was there before, who owns it may have
+ * changed since, which says nothing. */
+static bool
+is_later(const struct boot_region *r, const struct survey_file *f, bool known)
+{
+    int64_t late_ns = r->whose == BOOT_OWN ? LATE_NS : 0;
+    return f->put_ns > r->alive_ns + late_ns || (!known && f->changed_ns > r->alive_ns);
+}
+
+/* Has it changes that the region lacks? */
+static bool
+is_newer(const struct boot_region *r, const struct survey_file *f)
+{
+    return is_of(f, r->lineage) && f->ticket > r->ticket;
+}
+
+/* Did it get a name after the death, though the region has all of it? Nobody can tell whether its backup was moved back, or a copy was made. */
+static bool
+may_be_wanted(const struct boot_facts *f)
+{
+    return !f->appendonly && !f->goes_on && !f->region.moved && has_all_of_snapshot(f) && is_later(&f->region, &f->files->rdb, true);
+}
+
+/* Has somebody put the snapshot there since? A person, or another machine that shares the disk. */
+static bool
+snapshot_came(const struct boot_facts *f)
+{
+    const struct boot_region *r = &f->region;
+    const struct survey_file *rdb = &f->files->rdb;
+    if (is_newer(r, rdb))
+        return true;
+    if (has_all_of_snapshot(f) || (r->moved && is_of(rdb, r->lineage)))
+        return false; /* all files of a directory that was copied elsewhere are new */
+    return rdb->there && is_later(r, rdb, is_known(f) || (!f->files->tells_saved && is_of(rdb, r->lineage)));
+}
+
+/* Does the log end as the region's persister left it? */
+static bool
+is_own_log(const struct boot_region *r, const struct survey_file *log)
+{
+    return is_of(log, r->lineage) && !log->continued && log->ticket >= r->log_ticket;
+}
+
+static bool
+log_came(const struct boot_facts *f)
+{
+    const struct boot_region *r = &f->region;
+    const struct survey_file *log = f->files->log.there ? &f->files->log : &f->files->log_old;
+    if (is_newer(r, log))
+        return true;
+    if (!log->there || (r->moved && is_of(log, r->lineage)))
+        return false;
+    if (r->whose == BOOT_OWN && r->log_begun && !log->why[0])
+        return !is_own_log(r, log); /* whatever its time says: clocks differ */
+    return is_later(r, log, true);
+}
+
+static void
+attach(struct boot_choice *c, const struct boot_facts *f)
+{
+    const struct boot_region *r = &f->region;
+    char mine[128];
+    say(c, BOOT_ATTACH, "starting from the region %s (%s): it has the newest data", r->path, region_age(r, mine));
+    const struct survey_file *file = f->appendonly && f->files->log.there ? &f->files->log : &f->files->rdb;
+    if (file->there && (!file->ours || file->continued) && !file->why[0])
+        warn(c, "%s is not loaded, because the region still holds the data; --restore-from %s would load it instead", file->path,
+            file->kept[0] ? file->kept : file->path);
+    else if (may_be_wanted(f))
+        warn(c, "%s is not loaded, though it was moved, linked or changed after the previous server died: the region has all of it, and later changes. "
+            "To load the file instead, start once with --restore-from %s", file->path, file->kept[0] ? file->kept : file->path);
+}
+
+/* Where the region's data are if the chosen file cannot be used, and how to go on with them. */
+static void
+tell_way_back(struct boot_choice *c, const struct boot_facts *f)
+{
+    const struct boot_region *r = &f->region;
+    bool attaches = r->whose == BOOT_OWN || (r->whose == BOOT_OLDER && !f->ended);
+    snprintf(c->way_back, sizeof c->way_back, "Nothing is changed: the data are still in the region %s. %s", r->path,
+        f->named ? "To use them, start without --restore-from"
+        : attaches ? "To use them, move the file away"
+                   : "To recover them, move the file away: the next start saves them as a snapshot and logs how to load it");
+}
+
+static void
+from_newest(struct boot_choice *c, const struct boot_facts *f)
+{
+    static const char came[] = "it was put into the directory after the previous server died";
+    static const char anew[] = "the directory was emptied after the previous server died";
+    const struct survey *s = f->files;
+    bool log = f->appendonly && (s->log.there || s->log_old.there || !s->rdb.there);
+    if (f->goes_on)
+        attach(c, f);
+    else if (f->region.whose == BOOT_FORMER && log)
+        from_log(c, f, anew);
+    else if (f->region.whose == BOOT_FORMER)
+        from_snapshot(c, f, anew);
+    else if (f->appendonly && log_came(f))
+        from_log(c, f, came);
+    else if (snapshot_came(f))
+        from_snapshot(c, f, came);
+    else if (f->region.whose == BOOT_OLDER && f->ended)
+        from_files(c, f, "a server with another region has used the directory since, and shut down cleanly");
+    else
+        attach(c, f);
+    size_t n = strlen(c->text);
+    if (c->what == BOOT_REFUSE)
+        snprintf(c->text + n, sizeof c->text - n, ". %s", c->way_back);
+}
+
+/* ---- what is passed over ----------------------------------------------------------------------------------------------------------- */
+
+/* A file that cannot be read is told of also if the start can do without it. */
+static void
+warn_of_unreadable(struct boot_choice *c, const struct boot_facts *f)
+{
+    for (unsigned i = 0; i < FILES && !c->warning[0]; i++)
+        if (file_of(f, i)->why[0])
+            warn(c, "ignoring a file that this start does not need: %s", file_of(f, i)->why);
+}
+
+static uint64_t
+newest_ticket(const struct boot_facts *f)
+{
+    uint64_t newest = f->region.ticket;
+    for (unsigned i = 0; i < FILES; i++)
+        if (file_of(f, i)->ours && file_of(f, i)->ticket > newest)
+            newest = file_of(f, i)->ticket;
+    return newest;
+}
+
+static bool
+is_loaded(const struct boot_choice *c, const struct survey_file *f)
+{
+    return c->what == BOOT_LOAD && strcmp(c->path, f->path) == 0;
+}
+
+/* May the next save replace the directory's snapshot? If it is what the data come from, or an earlier state of them that their server saved. A
+ * directory of an older version does not tell which one that was: then what has no change that the data lack is taken for it. */
+static bool
+is_replaceable(const struct boot_choice *c, const struct boot_facts *f)
+{
+    const struct survey_file *rdb = &f->files->rdb, *log = &f->files->log;
+    if (is_loaded(c, rdb) || (f->named && kept_is_same(&rdb->file, &f->named->file)))
+        return true;
+    if (f->named || c->what == BOOT_EMPTY || rdb->why[0])
+        return false;
+    if (c->what == BOOT_ATTACH)
+        return is_known(f) && !may_be_wanted(f);
+    return f->files->tells_saved ? rdb->saved : is_of(rdb, log->lineage) && rdb->ticket <= log->ticket;
+}
+
+/* Is it certain that the data have every write of a log that is switched off? A higher ticket does not prove it: an earlier start may have
+ * passed the log over. Version 0.5.0 could begin a new log without a new ticket, so the manifest must also be older than the snapshot. */
+static bool
+contains_log(const struct boot_choice *c, const struct boot_facts *f)
+{
+    const struct survey_file *rdb = &f->files->rdb, *log = &f->files->log;
+    const struct boot_region *r = &f->region;
+    if (f->appendonly || f->named || log->why[0] || log->continued)
+        return false;
+    if (c->what == BOOT_ATTACH)
+        return r->whose == BOOT_OWN && r->log_begun && is_own_log(r, log) && !is_newer(r, log);
+    return is_loaded(c, rdb) && is_of(log, rdb->lineage) && rdb->log_ticket != 0 && rdb->log_ticket == log->ticket && log->put_ns <= rdb->put_ns;
+}
+
+/* Everything that this start does not go on with stays somewhere. */
+static void
+keep_rest(struct boot_choice *c, const struct boot_facts *f)
+{
+    const struct boot_region *r = &f->region;
+    c->keep_region = (r->found == BOOT_FOUND_VALID || r->keepable) && c->what != BOOT_ATTACH && r->keys > 0;
+    c->keep_snapshot = f->files->rdb.kept[0] && !is_replaceable(c, f);
+    bool own = c->what == BOOT_ATTACH && f->appendonly && (r->log_follows || is_own_log(r, &f->files->log));
+    c->contains_log = contains_log(c, f);
+    c->keep_log = f->files->log_loose || (f->files->log.there && !c->contains_log);
+    c->keep_log = c->keep_log && !own && (!is_loaded(c, &f->files->log) || f->until.stops);
+}
+
+void
+boot_decide(struct boot_choice *c, const struct boot_facts *f)
+{
+    const struct boot_region *r = &f->region;
+    memset(c, 0, sizeof *c);
+    c->ticket = newest_ticket(f);
+    tell_way_back(c, f);
+    if (r->found == BOOT_FOUND_FOREIGN)
+        say(c, BOOT_REFUSE, "%s", r->why);
+    else if (f->named)
+        from_named(c, f);
+    else if ((r->found == BOOT_FOUND_USELESS && (r->whose != BOOT_FORMER || !r->keepable)) || (r->found == BOOT_FOUND_ELSEWHERE && r->why[0]))
+        say(c, BOOT_REFUSE, "%s", r->why);
+    else if (r->found == BOOT_FOUND_ELSEWHERE)
+        say(c, BOOT_REFUSE, "the newest data of this directory are in the region %s, where its last server left them; start with --region %s, as the "
+            "user who owns it, to use them, or with --restore-from to load a file instead", r->path, r->path);
+    else if (r->found == BOOT_FOUND_VALID)
+        from_newest(c, f);
+    else if (r->loads_snapshot && f->files->rdb.there)
+        from_snapshot(c, f, "the previous start had begun to load it instead of the append-only file");
+    else
+        from_files(c, f, NULL);
+    if (c->what == BOOT_REFUSE)
+        return;
+    warn_of_unreadable(c, f);
+    keep_rest(c, f);
+}

@@ -1,0 +1,152 @@
+/* data_dir.c - see data_dir.h. */
+#include "master/start/data_dir.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "lib/base/log/log.h"
+#include "master/handover.h"
+
+#define WAIT_MS 5000
+#define STEP_MS 10
+#define QUIET_MS 100 /* nobody needs to hear of so short a wait */
+
+#define UNNAMED "unnamed\n" /* in the lock file, behind the process's number */
+
+static bool made;
+
+__attribute__((format(printf, 2, 3))) static bool
+fail(struct shm_error *e, const char *format, ...)
+{
+    va_list ap;
+    va_start(ap, format);
+    vsnprintf(e->text, sizeof e->text, format, ap);
+    va_end(ap);
+    return false;
+}
+
+bool
+data_dir_make(const char *dir)
+{
+    if (mkdir(dir, 0700) == 0)
+        made = true;
+    else if (errno != EEXIST)
+        return false;
+    return true;
+}
+
+bool
+data_dir_was_made(void)
+{
+    return made;
+}
+
+bool
+data_dir_lock(int fd, const char *path)
+{
+    if (handover_lock(fd))
+        return true;
+    for (int waited = 0; flock(fd, LOCK_EX | LOCK_NB) != 0; waited += STEP_MS) {
+        if (errno != EWOULDBLOCK || waited >= WAIT_MS)
+            return false;
+        if (waited == QUIET_MS)
+            log_notice("%s is in use by another server: waiting up to %d s for it to stop", path,
+                WAIT_MS / 1000);
+        nanosleep(&(struct timespec){.tv_nsec = STEP_MS * 1000000}, NULL);
+    }
+    return true;
+}
+
+/* Is it the directory that lets nobody write? */
+static bool
+is_unwritable(int error)
+{
+    return error == EROFS || error == EACCES || error == EPERM;
+}
+
+/* Another server has it. Redis lets two of them share a directory if their snapshots have different
+ * names; here each needs its own, so the words say which and what is to go there. */
+static bool
+fail_taken(const struct data_dir_wish *w, int lock_fd, struct shm_error *e)
+{
+    char pid[32] = "", own[300], snapshot[600] = "";
+    struct stat st;
+    ssize_t n = pread(lock_fd, pid, sizeof pid - 1, 0);
+    pid[n > 0 ? strcspn(pid, "\n") : 0] = '\0';
+    snprintf(own, sizeof own, "%.280s/%u", w->dir, w->port);
+    snprintf(snapshot, sizeof snapshot, "%.280s/%.255s", w->dir, w->dbfilename);
+    bool has = strcmp(w->dbfilename, "dump.rdb") != 0 && stat(snapshot, &st) == 0;
+    return fail(e,
+        "the data directory %.100s is in use by a running server (process %s); stop it, or choose "
+        "another directory with --dir: each server needs its own, so set 'dir %.100s' for this "
+        "one%s%.60s%s",
+        w->dir, pid[0] ? pid : "unknown", own, has ? ", and move " : "", has ? w->dbfilename : "",
+        has ? " there first" : "");
+}
+
+/* The file's owner says whose the directory is; then its lock, and who has it. */
+static bool
+take(const struct data_dir_wish *w, int fd, const char *path, struct shm_error *e)
+{
+    char pid[32];
+    struct stat st;
+    if (fstat(fd, &st) == 0 && st.st_uid != geteuid())
+        return fail(e,
+            "the data directory %.200s belongs to another user (%u owns its lock file); start the "
+            "server as that user, or save and shut down that user's server, then chown the "
+            "directory and its files to user %u",
+            w->dir, (unsigned)st.st_uid, (unsigned)geteuid());
+    if (!data_dir_lock(fd, path))
+        return fail_taken(w, fd, e);
+    int n = snprintf(pid, sizeof pid, "%d\n%s", (int)getpid(), w->unnamed ? UNNAMED : "");
+    if (ftruncate(fd, 0) != 0 || pwrite(fd, pid, (size_t)n, 0) != n)
+        return fail(e,
+            "cannot write %.200s: %s; free disk space, or choose another directory with --dir",
+            path, strerror(errno));
+    return true;
+}
+
+bool
+data_dir_take(const struct data_dir_wish *w, int *lock_fd, struct shm_error *e)
+{
+    char path[512];
+    *lock_fd = -1;
+    if (!data_dir_make(w->dir) && !(w->may_lack && is_unwritable(errno)))
+        return fail(e, "cannot create the data directory %.200s: %s; choose another with --dir",
+            w->dir, strerror(errno));
+    snprintf(path, sizeof path, "%s/kvstash.lock", w->dir);
+    int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+    if (fd < 0 && w->may_lack && is_unwritable(errno))
+        return true;
+    if (fd < 0)
+        return fail(e,
+            "cannot open %.200s: %s; choose another directory with --dir, or give this one to user "
+            "%u (chown)",
+            path, strerror(errno), (unsigned)geteuid());
+    if (!take(w, fd, path, e)) {
+        close(fd);
+        return false;
+    }
+    *lock_fd = fd;
+    return true;
+}
+
+bool
+data_dir_is_unnamed(const char *dir)
+{
+    char path[PATH_MAX], text[32] = "";
+    int n = snprintf(path, sizeof path, "%s/kvstash.lock", dir);
+    int fd = n < (int)sizeof path ? open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW) : -1;
+    bool told = fd >= 0 && read(fd, text, sizeof text - 1) > 0;
+    if (fd >= 0)
+        close(fd);
+    return told && strstr(text, UNNAMED);
+}

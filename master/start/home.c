@@ -1,0 +1,179 @@
+/* home.c - see home.h. */
+#include "master/start/home.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
+#include <unistd.h>
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+#define MOUNTED 1u /* in a mark: a file system is mounted there */
+#define NOT_TO_BE_SEEN UINT64_MAX
+
+struct step {
+    uint64_t inode, device;
+    uint32_t mark;
+};
+
+/* above: the device of the directory that it lies in. */
+static struct step
+look_at(int dir, const char *name, uint64_t above)
+{
+    struct statx st;
+    if (statx(dir, name, 0, STATX_INO | STATX_TYPE | STATX_BTIME, &st) != 0)
+        return errno == ENOENT || errno == ENOTDIR
+            ? (struct step){0}
+            : (struct step){.inode = NOT_TO_BE_SEEN, .mark = MOUNTED};
+    const uint64_t who[] = {makedev(st.stx_dev_major, st.stx_dev_minor), st.stx_ino,
+        (uint64_t)st.stx_btime.tv_sec, st.stx_btime.tv_nsec};
+    bool mounted = (st.stx_attributes & STATX_ATTR_MOUNT_ROOT) || who[0] != above;
+    uint32_t mark = (uint32_t)XXH3_64bits(who, sizeof who) & ~MOUNTED;
+    return (struct step){
+        .inode = st.stx_ino, .device = who[0], .mark = mark | (mounted ? MOUNTED : 0)};
+}
+
+/* The path's first directories, so many of them: 1 is "/". */
+static void
+cut_path(char to[PATH_MAX], const char *path, unsigned steps)
+{
+    snprintf(to, PATH_MAX, "%s", path);
+    char *end = to;
+    for (unsigned i = 1; i < steps && end; i++)
+        end = strchr(end + 1, '/');
+    if (end)
+        end[end == to] = '\0';
+}
+
+static unsigned
+steps_of(const char *path)
+{
+    unsigned n = 1;
+    for (const char *p = path; *p; p++)
+        n += *p == '/' && p[1] && p[1] != '/';
+    return n;
+}
+
+/* The directories on the way. */
+static void
+walk(struct shm_home_sh *h)
+{
+    char path[PATH_MAX];
+    uint64_t device = 0;
+    unsigned steps = steps_of(h->dir);
+    for (unsigned i = 0; i < steps; i++) {
+        cut_path(path, h->dir, i + 1);
+        const struct step s = look_at(AT_FDCWD, path, device);
+        h->inode[i] = s.inode;
+        h->mark[i] = s.mark;
+        device = s.device;
+        if (s.inode == 0)
+            return;
+    }
+}
+
+/* 0: the machine's own, or it cannot be told. The kernel shows one of the two settings there alone. */
+static uint64_t
+own_network(void)
+{
+    struct stat st;
+    bool own = access("/proc/sys/net/core/somaxconn", F_OK) == 0 &&
+        access("/proc/sys/net/core/netdev_max_backlog", F_OK) != 0;
+    return own && stat("/proc/self/ns/net", &st) == 0 ? st.st_ino : 0;
+}
+
+void
+home_describe(struct shm_home_sh *h, const char *dir, unsigned port)
+{
+    memset(h, 0, sizeof *h);
+    if (dir[0] != '/' || strlen(dir) >= sizeof h->dir || steps_of(dir) > SHM_HOME_STEPS)
+        return;
+    snprintf(h->dir, sizeof h->dir, "%s", dir);
+    gethostname(h->host, sizeof h->host - 1);
+    h->port = port;
+    h->network = own_network();
+    walk(h);
+}
+
+bool
+home_is_sound(const struct shm_home_sh *h)
+{
+    return memchr(h->dir, '\0', sizeof h->dir) && memchr(h->host, '\0', sizeof h->host) &&
+        (!h->dir[0] || h->dir[0] == '/') && steps_of(h->dir) <= SHM_HOME_STEPS;
+}
+
+enum home_state
+home_compare(const struct shm_home_sh *then, const struct shm_home_sh *now, unsigned *step)
+{
+    unsigned steps = steps_of(then->dir);
+    if (!then->dir[0])
+        return HOME_UNSEEN;
+    for (*step = 0; *step < steps; ++*step) {
+        unsigned i = *step;
+        if (then->inode[i] == now->inode[i] && then->mark[i] == now->mark[i])
+            continue;
+        if (then->mark[i] & now->mark[i] & MOUNTED)
+            return now->inode[i] == NOT_TO_BE_SEEN ? HOME_UNSEEN : HOME_COVERED;
+        return (then->mark[i] | now->mark[i]) & MOUNTED ? HOME_UNSEEN : HOME_GONE;
+    }
+    return HOME_THERE;
+}
+
+/* Does the directory of that step lie beside its old name, under another one? Also if nobody may look. */
+static bool
+was_renamed(const struct shm_home_sh *then, const struct shm_home_sh *now, unsigned step)
+{
+    char path[PATH_MAX];
+    struct dirent *e;
+    bool found = false;
+    cut_path(path, then->dir, step);
+    DIR *d = opendir(path);
+    if (!d)
+        return true;
+    struct stat st;
+    uint64_t device = fstat(dirfd(d), &st) == 0 ? st.st_dev : 0;
+    while (!found && (e = readdir(d)))
+        found = e->d_ino == then->inode[step] && e->d_ino != now->inode[step] &&
+            look_at(dirfd(d), e->d_name, device).mark == then->mark[step];
+    closedir(d);
+    return found;
+}
+
+enum home_state
+home_look(const struct shm_home_sh *then)
+{
+    struct shm_home_sh now;
+    unsigned step;
+    home_describe(&now, then->dir, 0);
+    enum home_state state = home_compare(then, &now, &step);
+    return state == HOME_GONE && was_renamed(then, &now, step) ? HOME_UNSEEN : state;
+}
+
+bool
+home_is_same(const struct shm_home_sh *a, const struct shm_home_sh *b)
+{
+    unsigned last_a = steps_of(a->dir) - 1, last_b = steps_of(b->dir) - 1;
+    if (!a->dir[0] || !b->dir[0])
+        return false;
+    return strcmp(a->dir, b->dir) == 0 ||
+        (a->inode[last_a] == b->inode[last_b] && a->mark[last_a] == b->mark[last_b]);
+}
+
+bool
+home_succeeds(const struct shm_home_sh *then, const struct shm_home_sh *now)
+{
+    return then->port != 0 && then->port == now->port && then->network == now->network &&
+        strcmp(then->host, now->host) == 0 && strcmp(then->dir, now->dir) == 0;
+}
+
+bool
+home_went(const struct shm_home_sh *then, const struct shm_home_sh *now)
+{
+    bool same_root = then->inode[0] == now->inode[0] && then->mark[0] == now->mark[0];
+    return !same_root && then->network != 0 && home_succeeds(then, now);
+}

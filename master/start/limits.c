@@ -1,0 +1,236 @@
+/* limits.c - the machine's limits (see limits.h). Sources: cgroups(7), proc(5).
+ *
+ * A region that is too large is answered by the kernel much later and with SIGKILL, so its size is found by asking everything
+ * that may limit it and taking the least. Nothing here fails: what cannot be read limits nothing.
+ * Process: master, before the region is made and at a reload.
+ */
+#include "master/start/limits.h"
+
+#include <linux/magic.h>
+#include <sched.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/resource.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <sys/vfs.h>
+#include <unistd.h>
+
+#include "lib/base/allowed.h"
+#include "lib/base/log/log.h"
+#include "master/start/hugetlb.h"
+
+#define DESCRIPTORS_FEW 48
+#define DESCRIPTORS_WORKER 10u /* beside its listeners: an eventfd, its waiting clients, two ends of its pair and of its orders', and its own */
+#define DESCRIPTORS_APART 5u   /* the same where each has a table of its own */
+#define DESCRIPTORS_MAX 65536 /* taken where they are allowed, so that maxclients can be raised */
+#define HEADROOM_MIN (128ull << 20)
+#define HEADROOM_SHARE 10 /* a tenth */
+#define HEADROOM_SHARE_MOST 4 /* of a small machine */
+
+static uint64_t
+least(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
+
+/* The number in a file of a directory; UINT64_MAX if there is none ("max", -1, or no such file). *second: another behind it, or as it was. */
+static uint64_t
+read_numbers(const char *dir, const char *file, uint64_t *second)
+{
+    char path[600];
+    long long v = -1, w = -1;
+    snprintf(path, sizeof path, "%s/%s", dir, file);
+    FILE *f = fopen(path, "re");
+    if (!f)
+        return UINT64_MAX;
+    if (fscanf(f, "%lld", &v) == 1 && fscanf(f, "%lld", &w) == 1 && w > 0 && second)
+        *second = (uint64_t)w;
+    fclose(f);
+    return v < 0 ? UINT64_MAX : (uint64_t)v;
+}
+
+static uint64_t
+memory_v2(const char *dir)
+{
+    return read_numbers(dir, "memory.max", NULL);
+}
+
+static uint64_t
+memory_v1(const char *dir)
+{
+    return read_numbers(dir, "memory.limit_in_bytes", NULL);
+}
+
+/* Time that the group may have in a period, as cores; a part of one counts as one. */
+static uint64_t
+cores_of(uint64_t quota, uint64_t period)
+{
+    return quota == UINT64_MAX || period == 0 ? UINT64_MAX : (quota + period - 1) / period;
+}
+
+static uint64_t
+cores_v2(const char *dir)
+{
+    uint64_t period = 100000, quota = read_numbers(dir, "cpu.max", &period);
+    return cores_of(quota, period);
+}
+
+static uint64_t
+cores_v1(const char *dir)
+{
+    uint64_t period = read_numbers(dir, "cpu.cfs_period_us", NULL);
+    return cores_of(read_numbers(dir, "cpu.cfs_quota_us", NULL), period);
+}
+
+/* The least limit of a group and its ancestors. group begins with '/'; it is cut up in place. In a container the file system has its own
+ * group at the top, whatever the group's name is outside. */
+static uint64_t
+chain_limit(const char *mount, char *group, uint64_t (*read)(const char *dir))
+{
+    char path[512];
+    uint64_t limit = UINT64_MAX;
+    for (;;) {
+        snprintf(path, sizeof path, "%s%s", mount, group);
+        limit = least(limit, read(path));
+        char *slash = strrchr(group, '/');
+        if (!slash)
+            return limit;
+        *slash = '\0';
+    }
+}
+
+/* Is the controller among the names of /proc/self/cgroup's second field? */
+static bool
+has_name(const char *names, const char *controller)
+{
+    size_t n = strlen(controller);
+    for (const char *at = names; (at = strstr(at, controller)); at += n)
+        if ((at == names || at[-1] == ',' || at[-1] == ':') && (at[n] == ',' || at[n] == '\0'))
+            return true;
+    return false;
+}
+
+/* What the control groups leave of something, by both versions of them. */
+static uint64_t
+group_limit(const char *controller, uint64_t (*v2)(const char *dir), uint64_t (*v1)(const char *dir))
+{
+    char line[512], mount[64];
+    uint64_t limit = UINT64_MAX;
+    FILE *f = fopen("/proc/self/cgroup", "re");
+    snprintf(mount, sizeof mount, "/sys/fs/cgroup/%s", controller);
+    while (f && fgets(line, sizeof line, f)) {
+        line[strcspn(line, "\n")] = '\0';
+        char *names = strchr(line, ':'), *group = names ? strchr(names + 1, ':') : NULL;
+        if (!group)
+            continue;
+        *group++ = '\0';
+        if (strcmp(names, ":") == 0)
+            limit = least(limit, chain_limit("/sys/fs/cgroup", group, v2));
+        else if (has_name(names, controller))
+            limit = least(limit, chain_limit(mount, group, v1));
+    }
+    if (f)
+        fclose(f);
+    return limit;
+}
+
+unsigned
+limits_cores(void)
+{
+    cpu_set_t allowed;
+    long n = sched_getaffinity(0, sizeof allowed, &allowed) == 0 ? CPU_COUNT(&allowed) : sysconf(_SC_NPROCESSORS_ONLN);
+    return (unsigned)least(n < 1 ? 1 : (uint64_t)n, group_limit("cpu", cores_v2, cores_v1));
+}
+
+uint64_t
+limits_machine_bytes(void)
+{
+    return (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE);
+}
+
+static uint64_t
+machine_limit(void)
+{
+    return least(limits_machine_bytes(), group_limit("memory", memory_v2, memory_v1));
+}
+
+uint64_t
+limits_private_bytes(void)
+{
+    uint64_t limit = machine_limit(), headroom = limit / HEADROOM_SHARE;
+    return headroom > HEADROOM_MIN ? headroom : least(HEADROOM_MIN, limit / HEADROOM_SHARE_MOST);
+}
+
+/* has: what the region takes of the file system already. */
+static uint64_t
+region_bytes(const char *dir, uint64_t has)
+{
+    struct statfs fs;
+    struct statvfs v;
+    if (statfs(dir, &fs) == 0 && fs.f_type == HUGETLBFS_MAGIC)
+        return hugetlb_free_bytes() + has; /* set aside already, and no group's limit counts them */
+    uint64_t limit = machine_limit() - limits_private_bytes();
+    if (statvfs(dir, &v) == 0 && v.f_blocks > 0) /* 0: it has no limit */
+        limit = least(limit, (uint64_t)v.f_bavail * v.f_frsize + has);
+    return limit;
+}
+
+uint64_t
+limits_region_bytes(const char *dir)
+{
+    return region_bytes(dir, 0);
+}
+
+uint64_t
+limits_region_bytes_with(const char *dir, int region)
+{
+    struct stat st;
+    return region_bytes(dir, fstat(region, &st) == 0 ? (uint64_t)st.st_blocks * 512 : 0);
+}
+
+/* ---- descriptors --------------------------------------------------------------------------------------------------------- */
+
+static uint32_t
+own_descriptors(const struct settings *s, uint32_t each_worker)
+{
+    uint32_t addresses = 1;
+    for (const char *p = settings_text(s, PARAM_BIND); *p; p++)
+        addresses += *p == ' ';
+    if (settings_number(s, PARAM_TLS_PORT) || s->extra_port)
+        addresses *= 2;
+    return DESCRIPTORS_FEW + (uint32_t)settings_number(s, PARAM_WORKERS) * (addresses + each_worker) +
+        (uint32_t)settings_number(s, PARAM_OFFLOAD_WORKERS) * each_worker;
+}
+
+bool
+limits_let_share(const struct settings *s)
+{
+    struct rlimit l;
+    return getrlimit(RLIMIT_NOFILE, &l) != 0 || l.rlim_max / 2 >= own_descriptors(s, DESCRIPTORS_WORKER);
+}
+
+uint32_t
+limits_own_descriptors(const struct settings *s)
+{
+    return own_descriptors(s, limits_let_share(s) ? DESCRIPTORS_WORKER : DESCRIPTORS_APART);
+}
+
+void
+limits_fit_clients(struct settings *s, uint32_t own)
+{
+    struct rlimit l;
+    rlim_t clients = (rlim_t)settings_number(s, PARAM_MAXCLIENTS);
+    if (getrlimit(RLIMIT_NOFILE, &l) != 0)
+        return;
+    rlim_t want = clients + own > DESCRIPTORS_MAX ? clients + own : DESCRIPTORS_MAX;
+    l.rlim_cur = l.rlim_max < want ? l.rlim_max : want;
+    if ((!allowed(ALLOWED_LIMITS) || setrlimit(RLIMIT_NOFILE, &l) != 0) && getrlimit(RLIMIT_NOFILE, &l) != 0)
+        return;
+    if (l.rlim_cur >= clients + own)
+        return;
+    clients = l.rlim_cur > own ? l.rlim_cur - own : 1;
+    log_warning("only %lu file descriptors are allowed: maxclients is %lu; raise the limit (ulimit -n) for more", (unsigned long)l.rlim_cur,
+        (unsigned long)clients);
+    settings_set_number(s, PARAM_MAXCLIENTS, (int64_t)clients);
+}

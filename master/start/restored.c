@@ -1,0 +1,86 @@
+/* restored.c - see restored.h. */
+#include "master/start/restored.h"
+
+#include <fcntl.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "lib/base/crc.h"
+#include "lib/base/fd.h"
+#include "lib/base/kept.h"
+
+#define LINE_BYTES 51                     /* three numbers, each with what follows it */
+#define FNV_PRIME UINT64_C(0x100000001b3) /* of the hash FNV-1a with 64 bits */
+
+uint64_t
+restored_checksum(const struct survey_file *backup)
+{
+    char piece[64 << 10];
+    ssize_t n;
+    uint64_t sum = crc64(backup->bytes, &backup->ticket, sizeof backup->ticket);
+    int fd = open(backup->path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0)
+        return 0;
+    sum = crc64(sum, backup->lineage, sizeof backup->lineage);
+    /* Not crc64: a snapshot ends with that, so all snapshots of one length would have one sum. */
+    while ((n = read(fd, piece, sizeof piece)) > 0)
+        for (ssize_t i = 0; i < n; i++)
+            sum = (sum ^ (unsigned char)piece[i]) * FNV_PRIME;
+    close(fd);
+    return n < 0 ? 0 : sum | 1;
+}
+
+uint64_t
+restored_checksum_until(const char *from, const struct restore_until *until)
+{
+    const int64_t wanted[] = {until->kind, until->second};
+    return crc64(crc64(0, from, strlen(from)), wanted, sizeof wanted) | 1;
+}
+
+static int
+open_note(const char *dir, int flags)
+{
+    char path[PATH_MAX];
+    snprintf(path, sizeof path, "%s/" RESTORED_NAME, dir);
+    return open(path, flags | O_CLOEXEC | O_NOFOLLOW, 0644);
+}
+
+struct restored
+restored_read(const char *dir)
+{
+    char line[LINE_BYTES + 1] = "";
+    struct restored r;
+    int fd = open_note(dir, O_RDONLY);
+    if (fd < 0)
+        return (struct restored){0};
+    bool whole = read(fd, line, LINE_BYTES) == LINE_BYTES &&
+        sscanf(line, "%" SCNx64 " %" SCNx64, &r.checksum, &r.ticket) == 2;
+    close(fd);
+    return whole ? r : (struct restored){0};
+}
+
+bool
+restored_note_keys(const char *dir)
+{
+    char path[PATH_MAX];
+    snprintf(path, sizeof path, "%s/" KEPT_RESTORED_KEYS, dir);
+    int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+    return fd >= 0 && close(fd) == 0;
+}
+
+bool
+restored_note(const char *dir, const struct restored *r)
+{
+    char line[LINE_BYTES + 1];
+    int n = snprintf(line, sizeof line, "%016" PRIx64 " %016" PRIx64 " %016" PRIx64 "\n",
+        r->checksum, r->ticket, UINT64_MAX);
+    int fd = open_note(dir, O_WRONLY | O_CREAT | O_TRUNC);
+    if (fd < 0)
+        return false;
+    bool written = fd_write_all(fd, line, (size_t)n) && fsync(fd) == 0;
+    close(fd);
+    return written && fd_sync_directory(dir);
+}

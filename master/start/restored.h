@@ -1,0 +1,38 @@
+/* restored.h - kvstash.restored: the backup that --restore-from has loaded into this directory last.
+ *
+ * A pod has the same arguments at every start. Without this file each start would go back to the
+ * backup, and give up what was written since. It has one line: the numbers of struct restored, in
+ * hexadecimal, and a third one for version 0.5.0, which repeats last-flush for higher tickets.
+ *
+ * The master writes it when the backup is loaded, before any client is served, and so before any
+ * file has the restored data. If the region is lost then, the restore must be repeated. So the
+ * restore draws a ticket, which tells the files that were written after it from the older ones.
+ *
+ * Process: master, which holds the directory's lock. Crash: a part of the line counts as no file.
+ */
+#ifndef KVSTASH_MASTER_RESTORED_H
+#define KVSTASH_MASTER_RESTORED_H
+
+#include "master/start/restore_until.h"
+#include "persist/survey.h"
+
+#define RESTORED_NAME "kvstash.restored"
+
+struct restored {
+    uint64_t checksum; /* of the backup; 0: none */
+    uint64_t ticket;   /* data with this ticket or a higher one come from the restore */
+};
+
+/* Of the file's bytes; for a log, of its manifest and of the size and end of its files. 0: the file
+ * cannot be read. */
+uint64_t restored_checksum(const struct survey_file *backup);
+/* With --restore-until: of the two options, because the log may have grown or moved since. */
+uint64_t restored_checksum_until(const char *from, const struct restore_until *until);
+/* All 0: the directory has had no backup. */
+struct restored restored_read(const char *dir);
+/* Creates KEPT_RESTORED_KEYS, which restored_note then makes durable. False: errno. */
+bool restored_note_keys(const char *dir);
+/* Durable when this returns. False: errno. */
+bool restored_note(const char *dir, const struct restored *r);
+
+#endif

@@ -1,0 +1,548 @@
+/* start_data.c - see start_data.h. */
+#include "master/start/start_data.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "lib/base/clock.h"
+#include "lib/base/log/log.h"
+#include "lib/base/supervise.h"
+#include "master/handover.h"
+#include "master/start/identity.h"
+#include "master/supervise/resize.h"
+#include "master/start/restored.h"
+#include "master/start/start_load.h"
+#include "persist/prove.h"
+#include "persist/region_save.h"
+#include "replication/replica/token_file.h"
+#include "runtime/server/control.h"
+#include "shm/log/shm_ring.h"
+
+#define POOL_AT_START 4 /* extents committed before anybody serves */
+#define NAMES_MAX 100   /* of regions that were given up in the same second */
+#define LOOK_NS 20000000
+#define CLOCKS_NS 10000000 /* so much the clocks of files and regions may differ */
+
+__attribute__((format(printf, 2, 3))) static bool
+fail(struct start_data *d, const char *format, ...)
+{
+    va_list ap;
+    va_start(ap, format);
+    vsnprintf(d->why, sizeof d->why, format, ap);
+    va_end(ap);
+    return false;
+}
+
+/* The region that was found stays as it is. */
+static bool
+leave(struct start_data *d)
+{
+    shm_region_close(d->region, false);
+    return false;
+}
+
+/* One that was just made holds nothing. */
+static bool
+abandon(struct start_data *d, const char *why)
+{
+    shm_region_close(d->region, true);
+    return fail(d, "%s", why);
+}
+
+/* ---- what the settings say ----------------------------------------------------------------------- */
+
+struct region_wish
+start_data_wish(const struct start_data *d)
+{
+    const struct settings *s = d->settings;
+    const char *path = settings_text(s, PARAM_REGION);
+    enum param_id port = settings_number(s, PARAM_PORT) ? PARAM_PORT : PARAM_TLS_PORT;
+    return (struct region_wish){.dir = settings_text(s, PARAM_DIR),
+        .port = (unsigned)settings_number(s, port),
+        .path = path[0] ? path : NULL,
+        .keep = settings_number(s, PARAM_REGION_KEEP) != 0,
+        .bytes = (uint64_t)settings_number(s, PARAM_REGION_SIZE),
+        .shards = (unsigned)settings_number(s, PARAM_SHARDS),
+        .shards_given = s->source[PARAM_SHARDS] != SETTINGS_DEFAULT,
+        .databases = (unsigned)settings_number(s, PARAM_DATABASES),
+        .workers = heritage_workers(d->heritage) - d->heritage->offloads,
+        .offloads = d->heritage->offloads,
+        .more_indexers = (unsigned)settings_number(s, PARAM_SEARCH_INDEXERS) - 1,
+        .hugepages = (enum shm_hugepages)settings_number(s, PARAM_HUGEPAGES),
+        .cluster = settings_number(s, PARAM_CLUSTER_ENABLED) != 0,
+        .nameless = d->nameless};
+}
+
+static struct survey_names
+names_of_files(const struct start_data *d)
+{
+    const struct settings *s = d->settings;
+    return (struct survey_names){.dir = settings_text(s, PARAM_DIR),
+        .dbfilename = settings_text(s, PARAM_DBFILENAME),
+        .appenddirname = settings_text(s, PARAM_APPENDDIRNAME),
+        .appendfilename = settings_text(s, PARAM_APPENDFILENAME)};
+}
+
+/* What an old region was made with stands, whatever is asked for now. */
+static void
+keep_geometry(const struct start_data *d, enum param_id id, uint32_t has)
+{
+    if (settings_number(d->settings, id) == has)
+        return;
+    if (d->settings->source[id] != SETTINGS_DEFAULT)
+        log_warning("%s is %ld, but the region was made with %u, which stays in effect",
+            params[id].name, (long)settings_number(d->settings, id), has);
+    settings_set_number(d->settings, id, has);
+}
+
+/* A region from before may have no room for so many workers. */
+static void
+fit_workers(struct start_data *d, unsigned most, uint64_t bytes)
+{
+    if (settings_number(d->settings, PARAM_WORKERS) > most) {
+        log_warning("workers is %ld, but the region was made with room for %u: using that many "
+                    "until the region is recreated",
+            (long)settings_number(d->settings, PARAM_WORKERS), most);
+        settings_set_number(d->settings, PARAM_WORKERS, most);
+    }
+    if (region_open_is_small(bytes))
+        settings_set_number(d->settings, PARAM_OFFLOAD_WORKERS, 0);
+    resize_count(d->heritage, (unsigned)settings_number(d->settings, PARAM_WORKERS),
+        (unsigned)settings_number(d->settings, PARAM_OFFLOAD_WORKERS), handover_work().places,
+        most);
+}
+
+/* Loaders leave the indexers their slots. */
+static void
+fit_loaders(struct start_data *d)
+{
+    const unsigned wanted = start_load_parts(&d->choice), taken = heritage_slots(d->heritage);
+    const unsigned most = d->region->nslots > taken ? d->region->nslots - taken : 1;
+    d->heritage->count[SHM_PROC_LOADER] = wanted < most ? wanted : most;
+}
+
+/* Indexers come last, so they get the slots that all other processes leave: at least one. */
+static void
+fit_indexers(struct start_data *d)
+{
+    unsigned *count = &d->heritage->count[SHM_PROC_INDEXER];
+    const unsigned most = d->region->nslots - heritage_first(d->heritage, SHM_PROC_INDEXER);
+    if (*count <= most)
+        return;
+    log_warning("search-indexers is %u, but the region was made with room for %u: using that many "
+                "until the region is recreated",
+        *count, most);
+    settings_set_number(d->settings, PARAM_SEARCH_INDEXERS, most);
+    *count = most;
+}
+
+/* ---- the choice ---------------------------------------------------------------------------------- */
+
+/* Would a start without --restore-from have the data of the last restore, or later ones? Not if the
+ * region was lost before a file had them. */
+static bool
+has_outlived(const struct boot_choice *c, const struct restored *last)
+{
+    if (c->what == BOOT_LOAD)
+        return c->file->ours && c->file->ticket >= last->ticket;
+    return c->what != BOOT_EMPTY;
+}
+
+static void
+name_backup(struct start_data *d, struct boot_facts *facts, const struct survey_names *names)
+{
+    facts->forced = survey_named(&d->named, d->restore_from, names);
+    d->backup.checksum = facts->forced == LOADING_NOTHING ? 0 : restored_checksum(&d->named);
+}
+
+/* `done` is the restore that the present data come from. False: d->until.why. */
+static bool
+name_log(struct start_data *d, struct boot_facts *facts, const struct survey_names *names,
+    const struct restored *done)
+{
+    struct restore_until *u = &d->until;
+    if (!restore_until_read(u, d->restore_until))
+        return false;
+    d->backup.checksum = restored_checksum_until(d->restore_from, u);
+    if (d->backup.checksum == done->checksum)
+        return true;
+    if (!restore_until_find(u, d->restore_from, names))
+        return false;
+    facts->forced = survey_manifest(&d->named, u->manifest);
+    facts->until = u->load;
+    return true;
+}
+
+/* A backup counts once, if its data have lasted. False: d->why. */
+static bool
+choose_backup(struct start_data *d, struct boot_facts *facts, const struct survey_names *names)
+{
+    bool is_member = settings_text(d->settings, PARAM_QUORUM_MEMBERS)[0];
+    if (is_member && !d->restore_until && access(d->restore_from, F_OK) != 0 && errno == ENOENT) {
+        log_warning("--restore-from has no effect: there is no %s here. This member gets the "
+                    "backup's data from the one that has restored it",
+            d->restore_from);
+        d->restore_from = NULL; /* all members may have the same arguments */
+        return true;
+    }
+    struct restored done = restored_read(names->dir);
+    if (!has_outlived(&d->choice, &done))
+        done = (struct restored){0};
+    if (!d->restore_until)
+        name_backup(d, facts, names);
+    else if (!name_log(d, facts, names, &done))
+        return fail(d, "%s. Nothing is changed", d->until.why);
+    if (done.checksum != 0 && done.checksum == d->backup.checksum) {
+        log_warning("--restore-from has no effect: %s was restored here already, and the newer "
+                    "data are used. To restore it again delete %s/" RESTORED_NAME,
+            d->restore_from, names->dir);
+        if (d->restore_until && d->until.kind == RESTORE_UNTIL_LAST_FLUSH)
+            log_warning("last-flush counts once; to undo a later flush, use --restore-until "
+                        "flush@TIME, as kvstash-cli check %s lists it",
+                d->restore_from);
+        d->restore_from = NULL;
+        d->backup = (struct restored){0};
+        return true;
+    }
+    facts->named = &d->named;
+    boot_decide(&d->choice, facts);
+    return true;
+}
+
+bool
+start_data_choose(struct start_data *d)
+{
+    struct shm_error e;
+    const struct region_wish w = start_data_wish(d);
+    const struct survey_names names = names_of_files(d);
+    if (!region_open_look(d->region, &w, &d->place, &d->found, &e))
+        return fail(d, "%s", e.text);
+    survey_take(&d->files, &names);
+    struct boot_facts facts = {.region = d->found,
+        .ended = d->place.ended,
+        .goes_on = handover_has_come(),
+        .appendonly = settings_number(d->settings, PARAM_APPENDONLY) != 0,
+        /* a member that has lost its append-only file must not vote with older data */
+        .in_former_dir = d->settings->in_former_dir &&
+            !settings_text(d->settings, PARAM_QUORUM_MEMBERS)[0] &&
+            !settings_number(d->settings, PARAM_CLUSTER_ENABLED),
+        .files = &d->files};
+    boot_decide(&d->choice, &facts);
+    if (d->restore_from && !choose_backup(d, &facts, &names))
+        return leave(d);
+    if (d->choice.what == BOOT_REFUSE) {
+        fail(d, "%s", d->choice.text);
+        return leave(d);
+    }
+    if (d->choice.what == BOOT_ATTACH)
+        fit_workers(d, resize_workers_max(d->heritage, d->region), shm_region_room(d->region));
+    else
+        fit_workers(d, (unsigned)params[PARAM_WORKERS].max, region_open_bytes(&w, d->place.path));
+    return true;
+}
+
+/* ---- what is not gone on with -------------------------------------------------------------------- */
+
+/* A region with data is given up only for files that are whole, also one that this start cannot serve:
+ * another one may, with the right setting. */
+static bool
+prove_files(struct start_data *d)
+{
+    char why[SURVEY_WHY_MAX];
+    bool has_data = d->found.found == BOOT_FOUND_VALID || d->found.found == BOOT_FOUND_USELESS;
+    if (d->choice.what != BOOT_LOAD || !has_data)
+        return true;
+    log_notice("verifying %s before it replaces the data in the region", d->choice.path);
+    return prove_whole(d->choice.source, d->choice.path, why, sizeof why) ||
+        fail(d, "%s. %s", why, d->choice.way_back);
+}
+
+/* dump.rdb.kept-20261220-094226: when the region's server died. False: there is no such name left. */
+static bool
+name_for_region(const struct start_data *d, char name[PARAM_TEXT_MAX])
+{
+    const time_t seconds = (time_t)(d->found.alive_ns / 1000000000);
+    const char *dir = settings_text(d->settings, PARAM_DIR);
+    char when[32], path[2 * PARAM_TEXT_MAX];
+    struct tm tm;
+    strftime(when, sizeof when, "%Y%m%d-%H%M%S", gmtime_r(&seconds, &tm));
+    for (unsigned n = 1; n <= NAMES_MAX; n++) {
+        char more[16] = "";
+        if (n > 1)
+            snprintf(more, sizeof more, "-%u", n);
+        snprintf(name, PARAM_TEXT_MAX, "%.255s.kept-%s%s",
+            settings_text(d->settings, PARAM_DBFILENAME), when, more);
+        snprintf(path, sizeof path, "%s/%s", dir, name);
+        /* the directory's snapshot gets its second name only after this */
+        if (access(path, F_OK) != 0 && strcmp(path, d->files.rdb.kept) != 0)
+            return true;
+    }
+    return false;
+}
+
+/* In a process of its own, because the master follows no offset. */
+static bool
+save_region(struct start_data *d, const char *name)
+{
+    int status = -1,
+        dir = open(settings_text(d->settings, PARAM_DIR), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    char *why = mmap(
+        NULL, SHM_ERROR_BYTES, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    pid_t pid = dir < 0 || why == MAP_FAILED ? -1 : fork();
+    if (pid == 0) {
+        prctl(PR_SET_PDEATHSIG, SIGKILL);
+        _exit(region_save(d->region, dir, name, why, SHM_ERROR_BYTES) ? 0 : 1);
+    }
+    while (pid > 0 && waitpid(pid, &status, WNOHANG) == 0) {
+        supervise_extend("Saving the region's data before replacing them");
+        nanosleep(&(struct timespec){.tv_nsec = LOOK_NS}, NULL);
+    }
+    if (status != 0)
+        fail(d, "%s; to start without these data, remove the region %s. Nothing is changed",
+            pid < 0                           ? strerror(errno)
+                : WIFEXITED(status) && why[0] ? why
+                                              : "the process that reads them died",
+            d->found.path);
+    if (why != MAP_FAILED)
+        munmap(why, SHM_ERROR_BYTES);
+    if (dir >= 0)
+        close(dir);
+    return status == 0;
+}
+
+/* What a start does not go on with stays beside the files. */
+static bool
+keep_region(struct start_data *d)
+{
+    struct shm_error e;
+    char name[PARAM_TEXT_MAX], why[1024];
+    const char *dir = settings_text(d->settings, PARAM_DIR);
+    if (!d->choice.keep_region || d->nameless)
+        return true;
+    if (!region_open_attach(d->region, REGION_OPEN_TRIES, &e))
+        return fail(d, "%s", e.text);
+    if (!name_for_region(d, name))
+        return fail(d, "%s has too many files named %s; move some away", dir, name);
+    if (!save_region(d, name)) {
+        snprintf(why, sizeof why, "%.1000s", d->why);
+        return fail(d, "cannot save the unused region's data to %s/%s: %s", dir, name, why);
+    }
+    log_warning("the %lu keys in the region %s are kept as %s/%s; to restore them, start once with "
+                "--restore-from that file",
+        (unsigned long)d->found.keys, d->found.path, dir, name);
+    return true;
+}
+
+/* An append-only file of the old form becomes the base of a log. */
+static bool
+upgrade_log(struct start_data *d)
+{
+    const struct survey_names names = names_of_files(d);
+    return !d->choice.upgrade || survey_upgrade(&d->files, &names, d->why);
+}
+
+/* A snapshot that is passed over gets a second name; a save may then replace it, and otherwise keeps it
+ * first. */
+static void
+keep_snapshot(struct start_data *d)
+{
+    const struct survey_file *rdb = &d->files.rdb;
+    bool keep = d->choice.keep_snapshot;
+    if (keep && !kept_make(AT_FDCWD, rdb->path, rdb->kept))
+        log_warning("%s is not loaded, and cannot be linked to %s: %s", rdb->path, rdb->kept,
+            strerror(errno));
+    else if (keep)
+        log_notice("%s contains data that are not loaded: it is kept as %s", rdb->path, rdb->kept);
+    if (!keep || kept_look(AT_FDCWD, rdb->kept).inode)
+        d->may_replace = kept_look(AT_FDCWD, rdb->path);
+    /* The second name has changed the file's times. If this start ends early, the next one must not take it
+     * for a file that came after the region's last sign of life. */
+    if (d->choice.what == BOOT_ATTACH)
+        atomic_store(&d->region->slots[0].heartbeat_ns, (uint64_t)clock_ns() + CLOCKS_NS);
+}
+
+/* ---- the region ---------------------------------------------------------------------------------- */
+
+/* A new region, in the state that the choice asks for. */
+static bool
+make_region(struct start_data *d, const struct region_wish *w)
+{
+    struct shm_error e;
+    struct shm_region *r = d->region;
+    if (d->found.found == BOOT_FOUND_VALID && !d->choice.keep_region)
+        log_notice("the region %s is discarded: it has no keys", r->path);
+    if (!region_open_create(r, w, &d->place, &e))
+        return fail(d, "%s", e.text);
+    keep_geometry(d, PARAM_SHARDS, r->nshards);
+    unsigned has = (unsigned)atomic_load(
+        &r->header->committed_extents); /* the first one showed its pages */
+    if (shm_region_commit(r, POOL_AT_START - has) != POOL_AT_START - has)
+        return abandon(d,
+            "not enough memory for the smallest region; free memory, enlarge /dev/shm, or raise "
+            "the cgroup memory limit");
+    /* so that files which are given up now are never taken for newer ones */
+    atomic_store(&r->header->ticket, d->choice.ticket + 1);
+    if (d->choice.what == BOOT_LOAD) {
+        fit_loaders(d);
+        atomic_store(&r->header->state, SHM_REGION_LOADING);
+        return true;
+    }
+    if (!d->nameless && !identity_write(r, w->dir, &e))
+        return abandon(d, e.text);
+    if (settings_number(d->settings, PARAM_APPENDONLY) &&
+        !persist_start_log(r, heritage_rings(d->heritage), PERSIST_START_EMPTY, &e))
+        return abandon(d, e.text);
+    atomic_store(&r->header->state, SHM_REGION_READY);
+    return true;
+}
+
+/* The log that lies there is another's: the region's persister begins one anew, when that has moved
+ * aside. */
+static void
+forget_log(struct persist_sh *p)
+{
+    memset(p->place, 0, sizeof p->place);
+    atomic_store(&p->start, PERSIST_START_BASE);
+}
+
+static bool
+take_region(struct start_data *d, const struct region_wish *w)
+{
+    struct shm_error e;
+    struct shm_region *r = d->region;
+    if (!region_open_attach(r, REGION_OPEN_TRIES, &e) ||
+        (!d->nameless && !identity_write(r, w->dir, &e)))
+        return fail(d, "%s", e.text);
+    d->attached = true;
+    /* an older program may have had fewer processes that write */
+    if (shm_ring_logging(r) && !shm_ring_commit(r, heritage_rings(d->heritage), &e))
+        return fail(d, "%s", e.text);
+    region_find_note(r->header, w);
+    if (d->choice.keep_log && settings_number(d->settings, PARAM_APPENDONLY))
+        forget_log(&((struct control_sh *)r->shared)->persist);
+    atomic_store(
+        &r->header->state, SHM_REGION_READY); /* or GATED: who had closed the gate is dead */
+    keep_geometry(d, PARAM_SHARDS, r->nshards);
+    keep_geometry(d, PARAM_DATABASES, r->databases);
+    return true;
+}
+
+/* Only these files have their writes, so the server never deletes them. */
+static void
+tell_of_lost_writes(const char *dir)
+{
+    uint64_t bytes;
+    unsigned files = survey_lost(dir, &bytes);
+    if (files > 0)
+        log_warning(
+            "%s has lost-TOKEN.aof files (%u, with %lu bytes) holding writes that a new primary "
+            "lacked. The server never deletes them: replay them if needed, then delete them",
+            dir, files, (unsigned long)bytes);
+}
+
+static void
+tell_of_restore(const struct start_data *d, const char *dir)
+{
+    const struct restored last = restored_read(dir);
+    if (d->restore_from && d->restore_until)
+        restore_until_tell(&d->until);
+    if (d->restore_from && d->restore_until && settings_text(d->settings, PARAM_REPLICAOF)[0])
+        log_warning("this server is a replica, so its primary will replace the restored data; to "
+                    "keep them, restore without replicaof");
+    if (d->restore_from || last.checksum == 0 || has_outlived(&d->choice, &last))
+        return;
+    if (d->choice.what == BOOT_EMPTY || restored_checksum(d->choice.file) != last.checksum)
+        log_warning("the server does NOT have the data of the last --restore-from: they were never "
+                    "saved to disk. To repeat that restore, start with the same options; to "
+                    "silence this warning, delete %s/" RESTORED_NAME,
+            dir);
+}
+
+static void
+tell(const struct start_data *d)
+{
+    const struct survey_names names = names_of_files(d);
+    char others[2048];
+    log_notice("%s", d->choice.text);
+    tell_of_restore(d, names.dir);
+    tell_of_lost_writes(names.dir);
+    if (d->choice.warning[0])
+        log_warning("%s", d->choice.warning);
+    if (d->choice.what == BOOT_EMPTY && survey_others(&names, others, sizeof others))
+        log_warning("ignored in %s, because no setting refers to it: %s; to load it, stop the "
+                    "server and start once with --restore-from that file",
+            names.dir, others);
+    if (d->place.lost[0])
+        log_warning(
+            "the previous server of %s did not shut down cleanly, and its region %s is gone, as "
+            "after a reboot or a restart of a container with its own /dev/shm: data not saved to "
+            "disk are lost; see CONTAINERS in kvstash(8) for how to keep the region",
+            settings_text(d->settings, PARAM_DIR), d->place.lost);
+}
+
+/* Has a server of an earlier version had the data since kvstash.token was written? Then the files may lack writes
+ * that it acknowledged. */
+static void
+check_end(const char *dir)
+{
+    struct identity id;
+    struct shm_error e;
+    if (identity_read(&id, dir, &e) && id.region[0] &&
+        !token_file_check_end(dir, strtoull(id.region, NULL, 16)))
+        log_warning("%s/kvstash.token cannot be written: %s; check permissions and free disk space",
+            dir, strerror(errno));
+}
+
+bool
+start_data_take(struct start_data *d)
+{
+    const struct region_wish w = start_data_wish(d);
+    if (!prove_files(d))
+        return leave(d);
+    tell(d);
+    if (!keep_region(d) || !upgrade_log(d))
+        return leave(d);
+    keep_snapshot(d);
+    if (d->restore_from && d->choice.what == BOOT_LOAD &&
+        !(token_file_read(&d->former_token, w.dir) && token_file_restore(w.dir))) {
+        fail(d,
+            "kvstash.token cannot be written, so the other servers in the group would replace the "
+            "backup's data; check permissions and free disk space in the data directory");
+        return leave(d);
+    }
+    if (d->choice.what == BOOT_LOAD)
+        check_end(w.dir);
+    region_find_sweep(&w);
+    if (!(d->choice.what == BOOT_ATTACH ? take_region(d, &w) : make_region(d, &w))) {
+        start_data_undo_restore(d);
+        return false;
+    }
+    fit_indexers(d);
+    return true;
+}
+
+void
+start_data_undo_restore(const struct start_data *d)
+{
+    const char *dir = settings_text(d->settings, PARAM_DIR);
+    struct token_file now, former = d->former_token;
+    bool restores = d->restore_from && d->choice.what == BOOT_LOAD;
+    if (!restores || !token_file_read(&now, dir) || !now.restored)
+        return;
+    former.promised = now.promised; /* a vote during the load still binds */
+    if (now.list.version.token != 0)
+        former.list = now.list;
+    if (!token_file_write(&former, dir))
+        log_warning("%s/kvstash.token cannot be written: %s; a group may take this server's old "
+                    "data for the backup, so repeat the restore",
+            dir, strerror(errno));
+}

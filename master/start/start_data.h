@@ -1,0 +1,54 @@
+/* start_data.h - a start gets its data: looks at what is there, has boot.h choose, and carries that out.
+ *
+ *     start_data_choose    changes nothing, so that the start can still be refused
+ *     start_data_take      keeps what is not gone on with; then the region is there, and files are
+ *                          loaded into it once there are processes (start_load.h)
+ *
+ * Process: master, which has the data directory's lock. Locks: none. Crash: a region is given up when
+ * its data are in a file; the next start begins anew. Fails: returned, with the region that was found as
+ * it was.
+ */
+#ifndef KVSTASH_MASTER_START_DATA_H
+#define KVSTASH_MASTER_START_DATA_H
+
+#include "lib/topology/votes_state.h"
+#include "master/start/boot.h"
+#include "master/start/region_open.h"
+#include "master/start/restored.h"
+#include "master/settings/settings.h"
+#include "runtime/server/heritage.h"
+
+struct start_data {
+    /* the caller's */
+    struct settings *settings; /* shards and the like become those of the region that is found */
+    struct heritage
+        *heritage; /* gets its loaders, and may lose workers for whom the region has no room */
+    struct shm_region *region;
+    const char *restore_from;  /* a file; NULL: the newest data count */
+    const char *restore_until; /* NULL: all of that file counts */
+    bool nameless;             /* the data directory can hold nothing, and nothing is asked of it */
+    /* what came of it */
+    struct boot_choice choice;
+    struct restored backup;       /* all 0, unless this start loads one */
+    struct kept_file may_replace; /* by the next save */
+    bool attached;                /* the region was found, not made */
+    char why[BOOT_TEXT_MAX];      /* of a refusal */
+    /* start_data.c's */
+    struct region_place place;
+    struct boot_region found;
+    struct survey files;
+    struct survey_file named;
+    struct restore_until until;
+    struct token_file former_token; /* kvstash.token before the restore */
+};
+
+/* What the settings say of the region. */
+struct region_wish start_data_wish(const struct start_data *d);
+
+bool start_data_choose(struct start_data *d);
+bool start_data_take(struct start_data *d);
+/* Call it if the start's load did not finish, after all children have ended. The old data stay, so
+ * kvstash.token must not present them to the group as a restored backup. A failure is logged. */
+void start_data_undo_restore(const struct start_data *d);
+
+#endif

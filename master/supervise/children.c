@@ -1,0 +1,390 @@
+/* children.c - fork, reap, watch, end (see children.h).
+ *
+ * A child that was UP and died is replaced at once, up to a few deaths a second for each slot; one that never got there is
+ * replaced after a delay that doubles. So an accident costs nobody time, and a fault at the start does not burn the machine.
+ * A dead child's lock words are swept while it is still a zombie: until then no other thread can get its id. One that is killed
+ * may hang in the kernel for seconds: that is logged once when it is killed and once when it is gone, and another is forked for it.
+ */
+#include "master/supervise/children.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/wait.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "lib/base/clock.h"
+#include "lib/base/log/log.h"
+#include "lib/base/test_record.h"
+#include "master/handover.h"
+#include "runtime/connections/descriptors.h"
+#include "runtime/server/control.h"
+#include "runtime/server/loading.h"
+#include "runtime/server/process.h"
+#include "shm/tx/shm_lock.h"
+#include "shm/shm_proc.h"
+
+#define MS 1000000LL
+#define BACKOFF_MIN_NS (100 * MS)
+#define BACKOFF_MAX_NS (5000 * MS)
+#define DEATHS_A_SECOND 5      /* of each slot, answered at once */
+#define STANDBY_SLEEP_MS 500
+#define FILTERED_MAX 8u        /* deaths, with growing pauses: about a minute */
+#define ORPHAN_MAX_MS 60000
+#define KILLED_MS 5000         /* who hangs in the kernel for longer does nothing any more */
+#define ORPHAN_MS 1000         /* a slot without an heir for so long: the standbys are stopped or stuck */
+
+/* ---- kinds of processes ------------------------------------------------------------------------------------------------- */
+
+static process_main_fn *const entries[SHM_PROC_KINDS] = {
+#define PROCESS(KIND, name, ...) [SHM_PROC_##KIND] = name##_main,
+#include "shm/tbl_processes.h"
+};
+
+/* If all of these run, the first indexer takes the slot of a loader (start_data.c) or of a spare worker (resize_workers_max). */
+enum {
+    OTHERS = 0
+#define PROCESS(KIND, name, number, most, count, duties) + (number == SHM_PROC_WORKER || number == SHM_PROC_INDEXER ? 0 : most)
+#include "shm/tbl_processes.h"
+};
+_Static_assert(OTHERS <= CHILDREN_OTHERS && OTHERS - LOADING_PARTS_MAX <= CHILDREN_LASTING, "there is a slot for each process");
+
+void
+children_count(struct heritage *h, const struct config_sh *c)
+{
+#define ONE 1
+#define NUMBER(parameter) (unsigned)config_value(c, PARAM_##parameter)
+#define IF(parameter) (config_value(c, PARAM_##parameter) != 0) /* a text's number is its length */
+#define LOADING 0
+#define PROCESS(KIND, name, number, most, count_of, duties) h->count[SHM_PROC_##KIND] = count_of;
+#include "shm/tbl_processes.h"
+}
+
+/* ---- the child's life --------------------------------------------------------------------------------------------------- */
+
+/* Becomes what the slot is for; returns if somebody else was faster. */
+static void
+fill_slot(const struct heritage *h, unsigned slot)
+{
+    enum shm_proc_kind kind = heritage_kind(h, slot);
+    process_title(h, shm_proc_kind_name(kind), kind == SHM_PROC_WORKER ? (int)slot : -1);
+    entries[kind](h, slot);
+}
+
+static _Noreturn void
+child_main(const struct heritage *h)
+{
+    process_begin(h);
+    for (;;) {
+        process_title(h, "standby", -1);
+        int slot = shm_proc_wait_death(h->region, heritage_slots(h), STANDBY_SLEEP_MS);
+        if (slot >= 0)
+            fill_slot(h, (unsigned)slot);
+        if (process_orders(h) != PROCESS_GO_ON)
+            _exit(0);
+    }
+}
+
+/* ---- fork ------------------------------------------------------------------------------------------------------------------ */
+
+bool
+children_init(struct children *c, struct heritage *h)
+{
+    memset(c, 0, sizeof *c);
+    c->heritage = h;
+    c->wanted = heritage_slots(h) + 1;
+    c->backoff_ns = BACKOFF_MIN_NS;
+    c->orphan_ms = ORPHAN_MS;
+    watchdog_init(&c->watch, h, heritage_slots(h));
+    deaths_init(&c->dead, h);
+    h->since_ms = clock_wall_ms();
+    c->report = mmap(NULL, CHILDREN_MAX * sizeof *c->report, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    return c->report != MAP_FAILED;
+}
+
+static unsigned
+count(const struct children *c)
+{
+    unsigned n = 0;
+    for (unsigned i = 0; i < CHILDREN_MAX; i++)
+        n += c->child[i].pid != 0;
+    return n;
+}
+
+/* Those that were killed may hang on for a while: others are to be there meanwhile. */
+static unsigned
+count_well(const struct children *c)
+{
+    unsigned n = 0;
+    for (unsigned i = 0; i < CHILDREN_MAX; i++)
+        n += c->child[i].pid != 0 && c->child[i].killed_ns == 0;
+    return n;
+}
+
+/* False: the system has no process or descriptor for it now. */
+static bool
+spawn(struct children *c, unsigned place)
+{
+    int channel[2];
+    if (pipe2(channel, O_CLOEXEC) != 0)
+        return false;
+    fcntl(channel[0], F_SETFL, O_NONBLOCK);
+    memset(&c->report[place], 0, sizeof c->report[place]);
+    c->forks++;
+    bool shared = descriptors_are_shared();
+    pid_t pid = descriptors_fork();
+    if (pid == 0) {
+        for (unsigned i = 0; i < CHILDREN_MAX && !shared; i++)
+            if (c->child[i].pid)
+                close(c->child[i].orders);
+        if (!shared) {
+            close(channel[1]);
+            handover_forget();
+        }
+        c->heritage->orders = channel[0];
+        c->heritage->report = &c->report[place];
+        child_main(c->heritage);
+    }
+    if (!shared || pid < 0)
+        close(channel[0]);
+    if (pid < 0) {
+        close(channel[1]);
+        return false;
+    }
+    c->child[place] = (struct child){.pid = pid, .orders = channel[1], .taken = shared ? channel[0] : -1};
+    return true;
+}
+
+void
+children_keep(struct children *c)
+{
+    unsigned have = count_well(c), wanted = c->wanted - c->vacant;
+    if (have >= wanted || clock_ns() < c->not_before_ns)
+        return;
+    for (unsigned i = 0; i < CHILDREN_MAX && have < wanted; i++) {
+        if (c->child[i].pid)
+            continue;
+        if (!spawn(c, i)) {
+            log_warning("cannot start a process: %s; trying again", strerror(errno));
+            c->not_before_ns = clock_ns() + BACKOFF_MAX_NS;
+            return;
+        }
+        have++;
+    }
+}
+
+/* ---- reap ------------------------------------------------------------------------------------------------------------------- */
+
+/* When may the next fork be, after a death? */
+static void
+back_off(struct children *c, bool served)
+{
+    int64_t now = clock_ns();
+    if (now - c->window_ns > 1000 * MS) {
+        c->window_ns = now;
+        c->deaths = 0;
+    }
+    c->deaths++;
+    if (served) {
+        c->backoff_ns = BACKOFF_MIN_NS;
+        if (c->deaths > DEATHS_A_SECOND * c->wanted)
+            c->not_before_ns = c->window_ns + 1000 * MS;
+        return;
+    }
+    c->not_before_ns = now + c->backoff_ns;
+    c->backoff_ns = c->backoff_ns * 2 < BACKOFF_MAX_NS ? c->backoff_ns * 2 : BACKOFF_MAX_NS;
+}
+
+/* The slot whose last owner's id this is; -1: none (a standby's death, or an heir was faster). */
+static int
+slot_of(const struct children *c, pid_t pid)
+{
+    for (unsigned s = 0; s < heritage_slots(c->heritage); s++)
+        if (atomic_load(&c->heritage->region->slots[s].pid) == (uint32_t)pid)
+            return (int)s;
+    return -1;
+}
+
+const char *
+children_hopeless(const struct children *c)
+{
+    return c->filtered < FILTERED_MAX ? NULL : "a system call filter keeps killing the server's processes (signal SIGSYS): allow the blocked call, or "
+        "make the filter return an error (systemd: SystemCallErrorNumber=EPERM)";
+}
+
+static void
+record_crash(const struct children *c, unsigned i, const char *cause)
+{
+    char who[DEATHS_WHO];
+    deaths_who(c->heritage, &c->report[i], who);
+    test_record_crash(c->child[i].pid, who, cause);
+}
+
+void
+children_reap(struct children *c)
+{
+    siginfo_t info = {0};
+    while (waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT) == 0 && info.si_pid != 0) {
+        /* before its thread id can be somebody else's */
+        shm_lock_sweep_dead(c->heritage->region, (uint32_t)info.si_pid);
+        for (unsigned i = 0; i < CHILDREN_MAX; i++) {
+            if (c->child[i].pid != info.si_pid)
+                continue;
+            if (info.si_code != CLD_EXITED || info.si_status != 0)
+                deaths_add(&c->dead, &info, &c->report[i], c->child[i].killed_ns);
+            if (info.si_code != CLD_EXITED && info.si_status != SIGKILL) /* it had no handler */
+                record_crash(c, i, strsignal(info.si_status));
+            c->unserved += atomic_load(&c->report[i].served) == 0 && c->child[i].killed_ns == 0;
+            bool filtered = info.si_code != CLD_EXITED && info.si_status == SIGSYS;
+            c->filtered = filtered ? c->filtered + 1 : 0;
+            back_off(c, atomic_load(&c->report[i].served) != 0 && !filtered);
+            close(c->child[i].orders);
+            if (c->child[i].taken >= 0)
+                close(c->child[i].taken);
+            c->child[i].pid = 0;
+        }
+        waitpid(info.si_pid, NULL, 0);
+        info.si_pid = 0;
+    }
+    deaths_tell(&c->dead, false);
+}
+
+/* ---- watch ------------------------------------------------------------------------------------------------------------------- */
+
+/* True: for the first time. One that hangs in the kernel ends only when that lets it go, and is not spoken of until then. */
+static bool
+kill_child(struct children *c, unsigned i, const char *cause)
+{
+    struct child *child = &c->child[i];
+    bool first = child->killed_ns == 0;
+    if (first) {
+        child->killed_ns = clock_ns();
+        record_crash(c, i, cause);
+    }
+    kill(child->pid, SIGKILL);
+    return first;
+}
+
+static void
+kill_standbys(struct children *c)
+{
+    for (unsigned i = 0; i < CHILDREN_MAX; i++) {
+        pid_t pid = c->child[i].pid;
+        if (!pid || watchdog_owns_slot(&c->watch, pid))
+            continue;
+        if (kill_child(c, i, "killed by the master, took no free slot"))
+            log_warning("standby process %d did not replace a dead process in time: killed", (int)pid);
+    }
+}
+
+void
+children_watch(struct children *c, int64_t timeout_ms)
+{
+    pid_t stuck = watchdog_look(&c->watch, timeout_ms);
+    char who[DEATHS_WHO];
+    for (unsigned i = 0; i < CHILDREN_MAX && stuck; i++) {
+        if (c->child[i].pid != stuck)
+            continue;
+        deaths_who(c->heritage, &c->report[i], who); /* before its end */
+        if (kill_child(c, i, "killed by the master, made no progress"))
+            log_warning("process %d blocked other processes and made no progress for %ld ms: killed. It was %s", (int)stuck, (long)timeout_ms, who);
+    }
+    if (c->watch.orphan_ns != 0 && count_well(c) < c->wanted - c->vacant)
+        c->watch.orphan_ns = clock_ns(); /* a standby that is yet to be forked gets its full time */
+    if (watchdog_orphan(&c->watch, c->orphan_ms)) {
+        kill_standbys(c);
+        c->orphan_ms = c->orphan_ms * 2 < ORPHAN_MAX_MS ? c->orphan_ms * 2 : ORPHAN_MAX_MS;
+    } else if (c->watch.orphan_ns == 0) {
+        c->orphan_ms = ORPHAN_MS;
+    }
+    watchdog_queues(&c->watch);
+    watchdog_shards(&c->watch);
+}
+
+void
+children_kill_behind(struct children *c, uint64_t epoch)
+{
+    for (unsigned i = 0; i < CHILDREN_MAX; i++) {
+        pid_t pid = c->child[i].pid;
+        int slot = pid ? slot_of(c, pid) : -1;
+        char who[DEATHS_WHO];
+        if (slot < 0 || atomic_load(&c->heritage->region->slots[slot].epoch) >= epoch)
+            continue;
+        deaths_who(c->heritage, &c->report[i], who);
+        if (kill_child(c, i, "killed by the master, held up the shutdown"))
+            log_warning("process %d is blocking the shutdown with a long-running command: killed. It was %s", (int)pid, who);
+    }
+}
+
+/* ---- the end ------------------------------------------------------------------------------------------------------------------- */
+
+static void
+order_drain(struct children *c)
+{
+    const char order = HERITAGE_ORDER_DRAIN;
+    for (unsigned i = 0; i < CHILDREN_MAX; i++) {
+        if (!c->child[i].pid)
+            continue;
+        if (slot_of(c, c->child[i].pid) < 0) {
+            kill(c->child[i].pid, SIGKILL); /* a standby has nothing to finish */
+            continue;
+        }
+        ssize_t n = write(c->child[i].orders, &order, 1);
+        (void)n;
+    }
+}
+
+void
+children_kill(struct children *c)
+{
+    for (unsigned i = 0; i < CHILDREN_MAX; i++)
+        if (c->child[i].pid)
+            kill(c->child[i].pid, SIGKILL);
+}
+
+/* Until all have ended, for a bounded time. */
+static void
+await_end(struct children *c, unsigned timeout_ms)
+{
+    int64_t until = clock_ns() + timeout_ms * MS;
+    while (count(c) > 0 && clock_ns() < until) {
+        siginfo_t info = {0};
+        while (waitid(P_ALL, 0, &info, WEXITED | WNOHANG) == 0 && info.si_pid != 0) {
+            for (unsigned i = 0; i < CHILDREN_MAX; i++)
+                if (c->child[i].pid == info.si_pid)
+                    c->child[i].pid = 0;
+            info.si_pid = 0;
+        }
+        nanosleep(&(struct timespec){.tv_nsec = MS}, NULL);
+    }
+}
+
+void
+children_stop(struct children *c)
+{
+    children_kill(c);
+    await_end(c, KILLED_MS);
+}
+
+void
+children_end(struct children *c, unsigned timeout_ms)
+{
+    deaths_tell(&c->dead, true);
+    order_drain(c);
+    await_end(c, timeout_ms);
+    for (unsigned i = 0; i < CHILDREN_MAX; i++) {
+        if (!c->child[i].pid)
+            continue;
+        char who[DEATHS_WHO];
+        deaths_who(c->heritage, &c->report[i], who);
+        log_warning("process %d did not stop in time: killed. It was %s", (int)c->child[i].pid, who);
+        if (timeout_ms >= KILLED_MS) /* a failed start waits too briefly to prove a hang */
+            record_crash(c, i, "killed by the master, did not exit");
+        kill(c->child[i].pid, SIGKILL);
+        waitpid(c->child[i].pid, NULL, 0);
+        c->child[i].pid = 0;
+    }
+}

@@ -1,0 +1,130 @@
+/* errands.c - see errands.h. */
+#include "master/supervise/errands.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "lib/base/fd.h"
+#include "lib/base/log/log.h"
+#include "master/supervise/lookup.h"
+#include "master/settings/rewrite.h"
+#include "master/settings/users.h"
+#include "runtime/server/errand.h"
+#include "runtime/server/order.h"
+
+#define FILE_MAX (1u << 30)
+
+/* A file that is none could keep the master waiting for ever. */
+int
+errands_load(const char *path, struct buf *text)
+{
+    struct stat st;
+    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    if (fd < 0)
+        return errno;
+    int error = fstat(fd, &st) != 0 ? errno
+        : S_ISDIR(st.st_mode)       ? EISDIR
+        : !S_ISREG(st.st_mode)      ? EINVAL
+                                    : 0;
+    if (!error && st.st_size > FILE_MAX)
+        error = EFBIG;
+    if (!error && !buf_reserve(text, (size_t)st.st_size + 1))
+        error = ENOMEM;
+    while (!error && text->len < (size_t)st.st_size) {
+        ssize_t n = read(fd, text->data + text->len, (size_t)st.st_size - text->len);
+        if (n == 0)
+            break;
+        if (n < 0 && errno != EINTR)
+            error = errno;
+        text->len += n > 0 ? (size_t)n : 0;
+    }
+    close(fd);
+    return error;
+}
+
+/* Takes the number of changes off the lines of users. False: what was written has later ones, so there
+ * is nothing left to do. */
+static bool
+is_newest(struct buf *text)
+{
+    static uint64_t written; /* by this master, in whose time they are counted from 0 */
+    uint64_t changes;
+    if (buf_pending(text) < sizeof changes)
+        return true;
+    memcpy(&changes, buf_head(text), sizeof changes);
+    buf_consume(text, sizeof changes);
+    if (changes < written)
+        return false;
+    written = changes;
+    return true;
+}
+
+static int
+do_one(struct control_sh *control, unsigned slot, enum errand_kind kind, const struct options *o,
+    const struct settings *asked)
+{
+    struct buf text;
+    char path[USERS_PATH_MAX];
+    int error = 0;
+    buf_init(&text);
+    users_path(asked, path);
+    if (!errand_take_text(slot, &text))
+        error = errno;
+    else if (kind != ERRAND_LOAD_USERS && !is_newest(&text))
+        error = 0;
+    else if (kind == ERRAND_REWRITE || kind == ERRAND_REWRITE_ALL)
+        error = rewrite_file(o, asked, &control->config, &text, kind == ERRAND_REWRITE_ALL);
+    else if (kind == ERRAND_SAVE_USERS)
+        error = rewrite_replace(path, &text);
+    else if ((error = errands_load(path, &text)) == 0) {
+        users_look(path, &text);
+        if (users_doubt()[0])
+            log_warning("%s", users_doubt());
+        error = errand_put_text(slot, buf_head(&text), buf_pending(&text)) ? 0 : errno;
+    }
+    buf_destroy(&text);
+    return error;
+}
+
+static void
+tell(enum errand_kind kind, int error, const char *path)
+{
+    static const char *const names[] = {[ERRAND_REWRITE] = "CONFIG REWRITE",
+        [ERRAND_REWRITE_ALL] = "CONFIG REWRITE (all settings)",
+        [ERRAND_SAVE_USERS] = "ACL SAVE",
+        [ERRAND_LOAD_USERS] = "ACL LOAD"};
+    if (error)
+        log_warning("%s failed: %s: %s%s", names[kind], path, errand_error_text(error),
+            error == EBUSY
+                ? "; the file is a mount point and cannot be replaced: mount its directory instead"
+                : "");
+    else
+        log_notice(
+            "%s: the file was %s", names[kind], kind == ERRAND_LOAD_USERS ? "read" : "written");
+}
+
+void
+errands_do(struct control_sh *control, const struct options *o, const struct settings *asked)
+{
+    for (unsigned slot = 0; slot < control->workers; slot++) {
+        struct order_sh *order = order_of_worker(control, slot);
+        struct order_last last = order_last(order);
+        enum errand_kind kind = (enum errand_kind)last.what;
+        char path[USERS_PATH_MAX];
+        if (!order_is_open(order))
+            continue;
+        if (kind == ERRAND_FIND_HOST) {
+            lookup_host(order, slot);
+            continue;
+        }
+        int error = do_one(control, slot, kind, o, asked);
+        users_path(asked, path);
+        tell(kind, error, kind <= ERRAND_REWRITE_ALL ? control->config_file : path);
+        order_answer(order, last.number, (unsigned)error);
+    }
+}

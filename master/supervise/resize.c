@@ -1,0 +1,176 @@
+/* resize.c - see resize.h. */
+#include "master/supervise/resize.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "lib/base/log/log.h"
+#include "master/start/limits.h"
+#include "master/start/region_open.h"
+#include "runtime/connections/descriptors.h"
+
+/* Data need room beside them: to move, and for a transaction's old content. */
+#define SPARE_PART 8u
+#define SPARE_EXTENTS 4u
+
+static int64_t size; /* as it was looked at last */
+
+static unsigned long
+mb(uint64_t bytes)
+{
+    return (unsigned long)(bytes >> 20);
+}
+
+static uint64_t
+machine_bytes(const struct shm_region *r)
+{
+    char dir[sizeof r->path];
+    snprintf(dir, sizeof dir, "%s", r->path);
+    char *slash = strrchr(dir, '/');
+    if (slash)
+        *slash = '\0';
+    return limits_region_bytes_with(slash ? dir : ".", r->fd);
+}
+
+/* Writers who wait for a larger one need not wait for the housekeeper. */
+static void
+set_limit(struct shm_region *r, struct control_sh *control)
+{
+    uint64_t most = machine_bytes(r), bytes = size && (uint64_t)size < most ? (uint64_t)size : most;
+    uint64_t extents = shm_region_extents(r, bytes);
+    atomic_store(&control->region_extents, extents > 0 ? extents : 1);
+    if (extents > atomic_load(&r->header->allowed_extents))
+        shm_region_limit(r, extents);
+}
+
+void
+resize_begin(
+    const struct heritage *h, struct control_sh *control, const struct config_sh *c, bool found)
+{
+    size = config_value(c, PARAM_REGION_SIZE);
+    atomic_store(&control->region_extents, 0);
+    if (found && size)
+        set_limit(h->region, control);
+}
+
+/* ---- what cannot be -------------------------------------------------------------------------- */
+
+/* The least that the data fit into. */
+static uint64_t
+least_bytes(const struct shm_region *r)
+{
+    uint64_t used = 0;
+    for (unsigned i = 0; i <= shm_region_common(r); i++)
+        used += *(volatile const uint64_t *)&r->shards[i].used_bytes;
+    return shm_region_bytes(r, (used + used / SPARE_PART) / SHM_EXTENT_BYTES + SPARE_EXTENTS);
+}
+
+static const char *
+refuse_size(const struct shm_region *r, uint64_t bytes)
+{
+    static char why[256];
+    uint64_t made = shm_region_bytes(r, r->header->extents), machine = machine_bytes(r);
+    uint64_t least = least_bytes(r);
+    if (bytes < least)
+        snprintf(why, sizeof why, "the data need at least %lumb", mb(least) + 1);
+    else if (bytes > machine)
+        snprintf(why, sizeof why,
+            "there are only %lumb for the region: enlarge its file system or raise the cgroup "
+            "memory limit",
+            mb(machine));
+    else if (bytes > made)
+        snprintf(why, sizeof why,
+            "the region was made with room for %lumb: shut the server down cleanly and start it "
+            "with this size",
+            mb(made));
+    else
+        return NULL;
+    return why;
+}
+
+unsigned
+resize_workers_max(const struct heritage *h, const struct shm_region *r)
+{
+    unsigned others = heritage_first(h, SHM_PROC_LOADER) - heritage_workers(h);
+    unsigned room = r->nslots - others - 1; /* an indexer needs one */
+    unsigned most = region_open_workers(r);
+    return room < most ? room : most;
+}
+
+static const char *
+refuse_workers(const struct heritage *h, int64_t workers)
+{
+    static char why[256];
+    unsigned most = resize_workers_max(h, h->region);
+    if (workers == 0)
+        return "0 (automatic) is only valid at startup: give a number";
+    if (workers <= heritage_workers(h) - h->offloads)
+        return NULL;
+    if (!descriptors_are_shared())
+        return "this system does not let processes share descriptors, so clients would be "
+               "disconnected: restart the server with this number";
+    snprintf(why, sizeof why,
+        "the region was made with room for %u: shut the server down cleanly and start it with this "
+        "number",
+        most);
+    return workers > most ? why : NULL;
+}
+
+const char *
+resize_refusal(const struct heritage *h, const struct control_sh *control,
+    const struct config_sh *wish, int *id)
+{
+    const struct config_sh *live = &control->config.live;
+    int64_t bytes = config_value(wish, PARAM_REGION_SIZE);
+    int64_t workers = config_value(wish, PARAM_WORKERS);
+    const char *why = NULL;
+    if (bytes && bytes != config_value(live, PARAM_REGION_SIZE))
+        why = refuse_size(h->region, (uint64_t)bytes);
+    if (why) {
+        *id = PARAM_REGION_SIZE;
+        return why;
+    }
+    if (workers != config_value(live, PARAM_WORKERS))
+        why = refuse_workers(h, workers);
+    if (why)
+        *id = PARAM_WORKERS;
+    return why;
+}
+
+/* ---- what is ------------------------------------------------------------------------------------ */
+
+void
+resize_count(
+    struct heritage *h, unsigned workers, unsigned offloads, unsigned before, unsigned most)
+{
+    unsigned places = workers + offloads > before ? workers + offloads : before;
+    places = places < most ? places : most;
+    h->count[SHM_PROC_WORKER] = places;
+    h->offloads = places < workers ? 0 : places - workers < offloads ? places - workers : offloads;
+}
+
+void
+resize_take(const struct heritage *h, struct control_sh *control, const struct config_sh *live)
+{
+    if (config_value(live, PARAM_REGION_SIZE) == size)
+        return;
+    size = config_value(live, PARAM_REGION_SIZE);
+    set_limit(h->region, control);
+}
+
+unsigned
+resize_workers(const struct heritage *h, const struct control_sh *control)
+{
+    int64_t wanted = config_value(&control->config.live, PARAM_WORKERS);
+    unsigned places = heritage_workers(h);
+    return wanted > 0 && wanted < places ? (unsigned)wanted : places;
+}
+
+unsigned
+resize_places(const struct heritage *h, const struct control_sh *control)
+{
+    int64_t wanted = config_value(&control->config.live, PARAM_WORKERS);
+    unsigned most = resize_workers_max(h, h->region);
+    unsigned places = wanted < most ? (unsigned)wanted : most;
+    return places > heritage_workers(h) - h->offloads ? places : 0;
+}

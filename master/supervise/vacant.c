@@ -1,0 +1,121 @@
+/* vacant.c - see vacant.h. */
+#include "master/supervise/vacant.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/epoll.h>
+#include <unistd.h>
+
+#include "lib/base/log/log.h"
+#include "master/ports.h"
+#include "master/supervise/resize.h"
+#include "runtime/connections/handed.h"
+#include "runtime/server/offload.h"
+#include "shm/shm_proc.h"
+#include "shm/index/shm_search.h"
+
+#define EVENTS 64
+
+static int watch = -1; /* an epoll instance with the listeners of these places */
+static bool watched[SHM_SLOTS_MAX];
+
+/* Begins anew: a listener that is none any more cannot be taken out by its number. */
+static void
+forget(void)
+{
+    if (watch >= 0)
+        close(watch);
+    watch = -1;
+    memset(watched, 0, sizeof watched);
+}
+
+static void
+add(const struct heritage *h, unsigned slot)
+{
+    if (watch < 0)
+        watch = epoll_create1(EPOLL_CLOEXEC);
+    for (unsigned i = 0; i < h->addresses; i++) {
+        int fd = h->listener[slot * h->addresses + i];
+        struct epoll_event e = {.events = EPOLLIN, .data.u64 = slot * h->addresses + i};
+        if (fd >= 0 && epoll_ctl(watch, EPOLL_CTL_ADD, fd, &e) != 0 && errno != EEXIST)
+            return; /* no memory: the next turn tries again */
+    }
+    watched[slot] = true;
+}
+
+static void
+take_out(const struct heritage *h, unsigned slot)
+{
+    for (unsigned i = 0; i < h->addresses; i++)
+        if (h->listener[slot * h->addresses + i] >= 0)
+            epoll_ctl(watch, EPOLL_CTL_DEL, h->listener[slot * h->addresses + i], NULL);
+    watched[slot] = false;
+}
+
+/* Is nobody there, and nobody wanted? A connection may have been given to the worker while it ended. */
+static bool
+is_vacant(
+    const struct heritage *h, const struct control_sh *control, unsigned slot, unsigned workers)
+{
+    if (atomic_load(&h->region->slots[slot].state) != SHM_PROC_VACANT)
+        return false;
+    bool wanted = heritage_is_offload(h, slot) ? offload_is_wanted(control, slot) : slot < workers;
+    if (!wanted && handed_waiting(h, slot) == 0)
+        return true;
+    shm_proc_fill(h->region, slot, true);
+    return false;
+}
+
+unsigned
+vacant_look(const struct heritage *h, const struct control_sh *control)
+{
+    unsigned n = 0, workers = resize_workers(h, control);
+    for (unsigned slot = 0; slot < heritage_workers(h); slot++) {
+        bool vacant = is_vacant(h, control, slot, workers);
+        /* an offload worker accepts nobody, if it has listeners of an earlier program at all */
+        bool serves = !vacant && !heritage_is_offload(h, slot);
+        if (!serves && !watched[slot])
+            add(h, slot);
+        else if (serves && watched[slot])
+            take_out(h, slot);
+        n += vacant;
+    }
+    return n;
+}
+
+unsigned
+vacant_indexers(const struct heritage *h)
+{
+    const unsigned first = heritage_first(h, SHM_PROC_INDEXER);
+    unsigned n = 0;
+    for (unsigned slot = first; slot < first + h->count[SHM_PROC_INDEXER]; slot++) {
+        if (atomic_load(&h->region->slots[slot].state) != SHM_PROC_VACANT)
+            continue;
+        if (shm_search_is_used(h->region))
+            shm_proc_fill(h->region, slot, true);
+        else
+            n++;
+    }
+    return n;
+}
+
+int
+vacant_poll(void)
+{
+    return watch;
+}
+
+void
+vacant_serve(const struct heritage *h, const struct control_sh *control)
+{
+    struct epoll_event e[EVENTS];
+    int n = watch < 0 ? 0 : epoll_wait(watch, e, EVENTS, 0);
+    for (int i = 0; i < n; i++) {
+        unsigned place = (unsigned)e[i].data.u64;
+        bool tls = place % h->addresses >= h->clear;
+        if (h->listener[place] < 0 || !ports_hand_on(h, control, h->listener[place], tls)) {
+            forget();
+            return;
+        }
+    }
+}

@@ -1,0 +1,251 @@
+/* watchdog.c - who is stuck and in the way (see watchdog.h).
+ *
+ * The idea: a child's loop raises the progress word of its slot, so a word that stands still for too long means a child that is
+ * stopped or runs in circles. That alone harms nobody; it is killed only if it also holds what others need, and one child a look,
+ * since the death of one may free the others. If the master itself looked late, all counting begins anew: what stopped it may
+ * have stopped them. To kill is children.c's job.
+ */
+#include "master/supervise/watchdog.h"
+
+#include <linux/futex.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "lib/base/clock.h"
+#include "lib/base/log/log.h"
+#include "runtime/long/long_queue.h"
+#include "runtime/long/long_read.h"
+#include "runtime/server/process.h"
+#include "shm/alloc/shm_headroom.h"
+#include "shm/alloc/shm_hollow.h"
+#include "shm/tx/shm_lock.h"
+#include "shm/shm_proc.h"
+#include "shm/log/shm_ring.h"
+
+#define MS 1000000LL
+#define LATE_NS                                                                                    \
+    (1000 *                                                                                        \
+        MS) /* between two looks: the master was stopped or starved, and so may others have been */
+#define STILL_NS                                                                                   \
+    (400 *                                                                                         \
+        MS) /* without a turn of its loop, whose timer is a quarter of that: new clients are not left to it */
+#define RAN_PART                                                                                   \
+    4 /* of the timeout: so much processor time without a sign is too much, however long it took to get it */
+#define EPOCHS_BEHIND 20u /* an epoch word that is older holds memory back */
+
+/* The thread that holds a robust lock, 0: none. Of a child only the main thread takes locks, and its id is the process's. */
+static uint32_t
+holder(const pthread_mutex_t *m)
+{
+    return (uint32_t)m->__data.__lock & FUTEX_TID_MASK;
+}
+
+void
+watchdog_init(struct watchdog *w, const struct heritage *h, unsigned slots)
+{
+    memset(w, 0, sizeof *w);
+    w->heritage = h;
+    w->slots = slots;
+    w->looked_ns = clock_ns();
+    for (unsigned i = 0; i < h->region->nshards; i++)
+        w->shard_state[i] = (uint8_t)atomic_load(&h->region->locks[i].state);
+}
+
+static bool
+holds_lock(const struct shm_region *r, uint32_t tid)
+{
+    for (unsigned id = 0; id < r->nshards + SHM_REGISTRIES; id++)
+        if (holder(&shm_lock_at(r, id)->mutex) == tid)
+            return true;
+    for (unsigned i = 0; i < r->nslots; i++)
+        if (holder(&shm_region_journal(r, i)->recover) == tid)
+            return true;
+    return false;
+}
+
+static bool
+memory_is_short(const struct shm_region *r)
+{
+    const struct shm_header_sh *h = r->header;
+    uint64_t have = atomic_load(&h->committed_extents), limit = atomic_load(&h->committed_limit);
+    uint64_t uncommitted = limit > have ? (limit - have) * SHM_SPANS_PER_EXTENT : 0;
+    return atomic_load(&h->free_spans) + shm_hollow_room(h) + uncommitted <=
+        shm_headroom_floor(r, SHM_RANK_CLIENT);
+}
+
+/* Are there records that the persister has not dealt with? Their writers will wait for it. */
+static bool
+log_waits(const struct shm_region *r)
+{
+    if (!shm_ring_logging(r))
+        return false;
+    for (unsigned i = 0; i < atomic_load(&r->header->ring_slots); i++)
+        if (shm_ring_filled(&r->rings[i]) > 0)
+            return true;
+    return false;
+}
+
+static bool
+in_the_way(const struct watchdog *w, unsigned slot)
+{
+    const struct shm_region *r = w->heritage->region;
+    const struct shm_slot_sh *s = &r->slots[slot];
+    uint64_t epoch = atomic_load(&s->epoch);
+    if (atomic_load(&shm_region_journal(r, slot)->state) != SHM_JOURNAL_IDLE ||
+        atomic_load(&s->state) != SHM_PROC_UP)
+        return true;
+    if (atomic_load(&s->kind) == SHM_PROC_HOUSEKEEPER &&
+        atomic_load(&r->header->commit_wanted) != w->slot[slot].commit_wanted)
+        return true;
+    if (atomic_load(&s->kind) == SHM_PROC_PERSISTER && log_waits(r))
+        return true;
+    if (epoch != SHM_EPOCH_QUIESCENT && atomic_load(&r->header->epoch) - epoch > EPOCHS_BEHIND &&
+        memory_is_short(r))
+        return true;
+    return holds_lock(r, holder(&s->life)) || long_read_runs(r->shared, slot) ||
+        long_queue_has_tickets(r->shared, slot);
+}
+
+/* Begins to count anew if the slot has changed. */
+static bool
+has_moved(struct watchdog *w, unsigned slot, int64_t now)
+{
+    const struct shm_region *r = w->heritage->region;
+    const struct shm_slot_sh *s = &r->slots[slot];
+    struct watchdog_slot *seen = &w->slot[slot];
+    struct watchdog_slot is = {.progress = atomic_load(&s->progress),
+        .state = atomic_load(&s->state),
+        .owner = holder(&s->life),
+        .commit_wanted = seen->commit_wanted,
+        .since_ns = seen->since_ns,
+        .ran_ms = seen->ran_ms};
+    if (is.owner != 0 && memcmp(&is, seen, sizeof is) == 0)
+        return false;
+    is.commit_wanted = atomic_load(&r->header->commit_wanted);
+    is.since_ns = now;
+    is.ran_ms = -1;
+    *seen = is;
+    return true;
+}
+
+/* The processor time that a process has used, and whether it would run now if it got a turn: /proc/PID/stat (proc(5)). -1: not known. */
+static int64_t
+ran_ms(uint32_t pid, bool *ready)
+{
+    char path[64], text[1024];
+    unsigned long user, kernel;
+    char state;
+    snprintf(path, sizeof path, "/proc/%u/stat", pid);
+    FILE *f = fopen(path, "re");
+    size_t n = f ? fread(text, 1, sizeof text - 1, f) : 0;
+    if (f)
+        fclose(f);
+    text[n] = '\0';
+    const char *behind_name = strrchr(text, ')'); /* which may hold anything */
+    if (!behind_name ||
+        sscanf(behind_name + 1, " %c %*d %*d %*d %*d %*d %*u %*u %*u %*u %*u %lu %lu", &state,
+            &user, &kernel) != 3)
+        return -1;
+    *ready = state == 'R';
+    return (int64_t)(user + kernel) * 1000 / sysconf(_SC_CLK_TCK);
+}
+
+/* Did it want to run all the time, and get too few turns to show whether it moves? */
+static bool
+had_no_turn(struct watchdog_slot *seen, int64_t timeout_ms)
+{
+    bool ready = false;
+    int64_t ran = ran_ms(seen->owner, &ready);
+    return ran >= 0 && seen->ran_ms >= 0 && ready && ran - seen->ran_ms < timeout_ms / RAN_PART;
+}
+
+pid_t
+watchdog_look(struct watchdog *w, int64_t timeout_ms)
+{
+    int64_t now = clock_ns();
+    bool late = now - w->looked_ns > LATE_NS;
+    w->looked_ns = now;
+    for (unsigned s = 0; s < w->slots; s++) {
+        if (late)
+            w->slot[s].owner = 0; /* judge nobody: as if it had just moved */
+        struct watchdog_slot *seen = &w->slot[s];
+        bool ready;
+        /* An idle child stands still between its timers, and reading /proc is expensive. */
+        if (has_moved(w, s, now) || now - seen->since_ns < timeout_ms * MS / RAN_PART)
+            continue;
+        if (seen->ran_ms < 0)
+            seen->ran_ms = ran_ms(seen->owner, &ready);
+        if (now - seen->since_ns < timeout_ms * MS || !in_the_way(w, s) ||
+            had_no_turn(seen, timeout_ms))
+            continue;
+        seen->since_ns = now; /* and one at a time */
+        return (pid_t)seen->owner;
+    }
+    return 0;
+}
+
+bool
+watchdog_orphan(struct watchdog *w, int64_t timeout_ms)
+{
+    bool any = false;
+    for (unsigned s = 0; s < w->slots && !any; s++)
+        any = shm_proc_is_dead(w->heritage->region, s);
+    int64_t now = clock_ns();
+    if (!any || w->orphan_ns == 0)
+        w->orphan_ns = any ? now : 0;
+    if (w->orphan_ns == 0 || now - w->orphan_ns < timeout_ms * MS)
+        return false;
+    w->orphan_ns = now;
+    return true;
+}
+
+/* A worker that runs something long, is stopped, or is dead without an heir yet, accepts nobody. For one that has ended in order the
+ * master does (vacant.h). */
+static bool
+stands_still(const struct watchdog *w, unsigned slot, int64_t now)
+{
+    return atomic_load(&w->heritage->region->slots[slot].state) != SHM_PROC_VACANT &&
+        now -
+            (int64_t)atomic_load_explicit(
+                &w->heritage->region->slots[slot].heartbeat_ns, memory_order_relaxed) >
+        STILL_NS;
+}
+
+void
+watchdog_queues(const struct watchdog *w)
+{
+    int64_t now = clock_ns();
+    bool any = false;
+    unsigned accepting = heritage_workers(w->heritage) - w->heritage->offloads;
+    for (unsigned s = 0; s < accepting && !any; s++)
+        any = stands_still(w, s, now);
+    for (unsigned s = 0; s < accepting && any; s++)
+        if (!stands_still(w, s, now))
+            process_want(w->heritage, s, SHM_PROC_WANTED_DRAIN);
+}
+
+bool
+watchdog_owns_slot(const struct watchdog *w, pid_t pid)
+{
+    for (unsigned s = 0; s < w->slots; s++)
+        if (holder(&w->heritage->region->slots[s].life) == (uint32_t)pid)
+            return true;
+    return false;
+}
+
+void
+watchdog_shards(struct watchdog *w)
+{
+    const struct shm_region *r = w->heritage->region;
+    for (unsigned i = 0; i < r->nshards; i++) {
+        uint32_t state = atomic_load(&r->locks[i].state);
+        if (state == w->shard_state[i])
+            continue;
+        w->shard_state[i] = (uint8_t)state;
+        log_warning(
+            "shard %u is %s: processes crashed repeatedly while using it; the other shards remain "
+            "available. See the crashes above in this log, and run DEBUG CHECK-REGION",
+            i, state == SHM_SHARD_OFF ? "switched off" : "read-only");
+    }
+}

@@ -1,0 +1,200 @@
+/* drain.c - see drain.h. */
+#include "sentinel/node/slots/drain.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/base/clock.h"
+#include "lib/base/log/log.h"
+#include "sentinel/need.h"
+#include "sentinel/node/home.h"
+#include "sentinel/node/node_change.h"
+#include "sentinel/node/node_leaders.h"
+
+#define KEYS 100          /* in one MIGRATE */
+#define WORDS (11 + KEYS) /* of it */
+#define MIGRATE_MS "2000" /* without an answer */
+#define LEFT_MS 1000      /* nobody asks for it any more */
+#define DIGITS 16
+
+enum step { IDLE, MARKS, LEARNS, MOVES, DONE, FAILED };
+
+struct drain {
+    struct sentinel *sentinel;
+    struct peer *peer; /* to the own server; NULL: none */
+    enum step step;
+    int slot;
+    char to[SENTINEL_ID + 1];
+    bool knows_tls;   /* the own server's MIGRATE */
+    uint64_t version; /* of the map that has the mark */
+    int64_t asked_ms; /* when somebody asked for it last */
+    unsigned moved;   /* keys; */
+    unsigned going;   /* and under way */
+    char why[160];
+};
+
+void
+drain_open(struct sentinel *s)
+{
+    s->node->drain = need(sizeof *s->node->drain);
+    s->node->drain->sentinel = s;
+}
+
+void
+drain_close(struct sentinel *s)
+{
+    peer_close(s->node->drain->peer);
+    free(s->node->drain);
+}
+
+static void
+end(struct drain *d, enum step step, const char *why)
+{
+    snprintf(d->why, sizeof d->why, "cannot migrate the slot's keys: %s",
+        why); /* it may be the peer's */
+    peer_close(d->peer);
+    d->peer = NULL;
+    d->step = step;
+    if (step == DONE && d->moved > 0)
+        log_notice("handing over slot %d: its remaining %u keys were migrated to the new owner",
+            d->slot, d->moved);
+}
+
+/* ---- 2. the keys ----------------------------------------------------------------------------- */
+
+static void ask_keys(struct drain *d);
+
+static void
+lose(void *arg, const char *why)
+{
+    end(arg, FAILED, why);
+}
+
+static void
+moved(void *arg, const struct resp_value *v)
+{
+    struct drain *d = arg;
+    if (v->type != RESP_ERROR) {
+        d->moved += d->going;
+        ask_keys(d);
+    } else {
+        /* its agent may not know the mark yet: then again in the next turn */
+        end(d, strstr(v->text, "MOVED ") ? LEARNS : FAILED, v->text);
+    }
+}
+
+static void
+migrate(struct drain *d, const struct roster_node *to, const struct resp_value *keys)
+{
+    const struct node *n = d->sentinel->node;
+    const char *words[WORDS] = {"MIGRATE", to->ip, NULL, "", "0", MIGRATE_MS, "REPLACE"};
+    size_t len[WORDS], count = 7;
+    char port[DIGITS];
+    bool tls = to->tls_port && ((d->sentinel->settings.tls_links && d->knows_tls) || !to->port);
+    snprintf(port, sizeof port, "%d", tls ? to->tls_port : to->port);
+    words[2] = port;
+    if (n->password)
+        words[count++] = n->user ? "AUTH2" : "AUTH";
+    if (n->password && n->user)
+        words[count++] = n->user;
+    if (n->password)
+        words[count++] = n->password;
+    words[count++] = "KEYS";
+    for (size_t i = 0; i < count; i++)
+        len[i] = strlen(words[i]);
+    for (size_t i = 0; i < keys->count && i < KEYS; i++, count++) {
+        words[count] = keys->child[i].text;
+        len[count] = keys->child[i].len;
+    }
+    d->going = (unsigned)keys->count;
+    peer_ask_words(d->peer, moved, d, (unsigned)count, words, len);
+}
+
+static void
+listed(void *arg, const struct resp_value *v)
+{
+    struct drain *d = arg;
+    const struct roster_node *to = node_leader(d->sentinel, d->to);
+    if (v->type != RESP_ARRAY || !to)
+        end(d, FAILED, v->type == RESP_ERROR ? v->text : "the target primary is gone");
+    else if (v->count == 0)
+        end(d, DONE, "");
+    else
+        migrate(d, to, v);
+}
+
+static void
+ask_keys(struct drain *d)
+{
+    char slot[DIGITS], most[DIGITS];
+    snprintf(slot, sizeof slot, "%d", d->slot);
+    snprintf(most, sizeof most, "%d", d->moved > 0 ? KEYS : 1); /* refused: none has gone */
+    peer_ask(d->peer, listed, d, "CLUSTER", "GETKEYSINSLOT", slot, most, NULL);
+}
+
+/* ---- 1. the mark ----------------------------------------------------------------------------- */
+
+static const char *
+mark(struct sentinel *s, struct roster *r, void *arg)
+{
+    struct drain *d = arg;
+    const char *to = roster_leaves(r, d->slot);
+    if (!roster_is_owner(r, d->slot, node_group_in(s, r)) || !node_leads(s))
+        return "the slot has another owner now";
+    if (to && strcmp(to, d->to) != 0) /* which may have keys */
+        return "the slot is migrating to another node: run CLUSTER SETSLOT STABLE first";
+    if (!to)
+        roster_open(r, d->slot, d->to);
+    return NULL;
+}
+
+static void
+marked(struct sentinel *s, void *arg, const char *wrong)
+{
+    struct drain *d = arg;
+    d->step = LEARNS;
+    d->version = home_newest(s);
+    if (wrong)
+        end(d, FAILED, wrong);
+}
+
+static void
+begin(struct sentinel *s, struct drain *d, int slot, const char *to)
+{
+    d->slot = slot;
+    snprintf(d->to, sizeof d->to, "%s", to);
+    d->moved = 0;
+    d->step = MARKS;
+    node_change_led(s, node_own_group(s), mark, marked, d);
+}
+
+/* ---- who asks -------------------------------------------------------------------------------- */
+
+enum asked
+drain_slot(struct sentinel *s, int slot, const char *to, bool knows_tls, const char **why)
+{
+    struct drain *d = s->node->drain;
+    bool other = d->step != IDLE && (d->slot != slot || strcmp(d->to, to) != 0);
+    if (other && (d->step == MARKS || clock_ms() - d->asked_ms <= LEFT_MS))
+        return ASKED_WAITS;
+    if (other)
+        end(d, IDLE, "");
+    d->asked_ms = clock_ms();
+    d->knows_tls = knows_tls;
+    /* STABLE may have taken the mark away since, and the new master takes no key without it */
+    if (d->step == IDLE || (d->step == LEARNS && !roster_leaves(&s->node->roster, slot)))
+        begin(s, d, slot, to);
+    if (d->step == LEARNS && home_knows(s, d->version)) {
+        d->step = MOVES;
+        d->peer = home_connect(s, &s->node->server, s->settings.tls_server,
+            &(struct peer_callbacks){.lost = lose, .arg = d});
+        ask_keys(d);
+    }
+    if (d->step != DONE && d->step != FAILED)
+        return ASKED_WAITS;
+    enum asked result = d->step == DONE ? ASKED_DONE : ASKED_REFUSED;
+    *why = d->why;
+    d->step = IDLE;
+    return result;
+}

@@ -1,0 +1,252 @@
+/* release.c - see release.h. */
+#include "sentinel/node/slots/release.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/base/clock.h"
+#include "lib/base/log/log.h"
+#include "sentinel/need.h"
+#include "sentinel/node/slots/drain.h"
+#include "sentinel/node/home.h"
+#include "sentinel/node/node_change.h"
+#include "sentinel/node/node_leaders.h"
+#include "sentinel/node/tasks/tasks.h"
+#include "lib/topology/slot_rules.h"
+
+#define LEFT_MS 1000   /* nobody asks for it any more */
+#define WATCH_MS 300   /* from one look for slots that wait in vain to the next */
+#define UNREAD_MAX 16u /* questions that the own server has not answered */
+
+struct release {
+    struct release *next;
+    struct sentinel *sentinel;
+    struct slot_set slots;    /* one; or all that are to be nobody's */
+    char to[SENTINEL_ID + 1]; /* the group that gets it; the own one: nobody */
+    enum {
+        SERVED, /* the server is to have the slots' clients wait, and to count the keys, */
+        HOLDS,  /* and has been told so */
+        DRAINS, /* it has some, serves them, and they go first (drain.h) */
+        READY,
+    } step;
+    bool marked;     /* the server cannot let clients wait; by the mark no new key comes */
+    unsigned unread; /* answers of the server that are still to come */
+    uint64_t
+        epoch; /* under which it leads: once another one has led, it does not hold them any more */
+    int64_t asked_ms; /* when somebody asked for it last */
+};
+
+/* ---- the list -------------------------------------------------------------------------------- */
+
+void
+release_forget(struct sentinel *s)
+{
+    const char *own = node_own_group(s);
+    for (struct release **place = &s->node->releases, *r; (r = *place);) {
+        bool left = r->step != READY && clock_ms() - r->asked_ms > LEFT_MS;
+        bool owned = r->epoch == node_epoch_of(s, own) &&
+            roster_is_owner(&s->node->roster, slot_set_next(&r->slots, -1), own);
+        if (r->unread > 0 || (!left && owned)) {
+            place = &r->next;
+            continue;
+        }
+        *place = r->next;
+        free(r);
+    }
+}
+
+/* Another process may serve there now, without a map, or is about to keep the slots. */
+void
+release_lost(struct sentinel *s)
+{
+    for (struct release *r = s->node->releases; r; r = r->next) {
+        r->unread = 0;
+        r->step = r->step == DRAINS ? DRAINS : SERVED;
+    }
+}
+
+void
+release_keep(struct sentinel *s, const struct slot_set *slots)
+{
+    for (struct release *r = s->node->releases; r; r = r->next)
+        if (slot_set_meets(&r->slots, slots))
+            r->step = SERVED;
+    home_order(s, NULL, NULL, "KEEP", slots, NULL);
+}
+
+/* ---- clients wait ---------------------------------------------------------------------------- */
+
+/* How many keys the server has there. A server of an earlier version does not know the order. It ceases to serve
+ * slots that are to be nobody's when it gets the map. */
+static void
+held(void *arg, const struct resp_value *v)
+{
+    struct release *r = arg;
+    struct sentinel *s = r->sentinel;
+    bool drops = strcmp(r->to, node_own_group(s)) == 0;
+    if (--r->unread > 0 || r->step != HOLDS)
+        return;
+    r->marked = v->type == RESP_ERROR && strstr(v->text, "unknown subcommand");
+    if (v->type != RESP_INT && !r->marked) {
+        r->step = SERVED; /* it is to be asked again, as they may wait already */
+    } else if (drops || (!r->marked && !slot_must_drain(v->integer))) {
+        r->step = READY;
+    } else {
+        r->step = DRAINS;
+        home_order(s, NULL, NULL, "KEEP", &r->slots, NULL);
+    }
+    tasks_turn(s); /* it may wait for that */
+}
+
+/* NULL: another group is to get them. */
+static struct release *
+release(struct sentinel *s, const struct slot_set *slots, const char *to)
+{
+    const struct roster_node *leader = node_leader(s, to);
+    struct release *r;
+    release_forget(s);
+    for (r = s->node->releases; r && memcmp(&r->slots, slots, sizeof *slots) != 0;)
+        r = r->next;
+    if (!r) {
+        r = need(sizeof *r);
+        *r = (struct release){.next = s->node->releases, .sentinel = s, .slots = *slots};
+        r->epoch = node_epoch_of(s, node_own_group(s));
+        snprintf(r->to, sizeof r->to, "%s", to);
+        s->node->releases = r;
+    }
+    if (strcmp(r->to, to) != 0)
+        return NULL;
+    r->asked_ms = clock_ms();
+    if (r->step == SERVED && leader && home_order(s, held, r, "RELEASE", slots, leader->id)) {
+        r->step = HOLDS;
+        r->unread++;
+    }
+    return r;
+}
+
+static struct release *
+release_one(struct sentinel *s, int slot, const char *to)
+{
+    const struct roster *r = &s->node->roster;
+    const char *goes = roster_leaves(r, slot); /* that node may have keys */
+    struct slot_set slots = {{0}};
+    slot_set_add(&slots, (unsigned)slot);
+    if (!roster_is_owner(r, slot, node_own_group(s)) || !node_leads(s) ||
+        (goes && strcmp(goes, to) != 0))
+        return NULL;
+    return release(s, &slots, to);
+}
+
+/* A change under way may be a strike, behind which the server serves the slots again. Other nodes
+ * can read it before this one has the answer, and would take a consent for newer than that. */
+static bool
+is_ready(const struct release *r)
+{
+    return r->step == READY && !r->sentinel->node->writes;
+}
+
+enum asked
+release_slot(struct sentinel *s, int slot, const char *to, const char **why)
+{
+    struct release *r = release_one(s, slot, to);
+    *why = "the node does not own the slot, or is migrating it to another node";
+    if (r && r->step == DRAINS) {
+        enum asked result = drain_slot(s, slot, to, !r->marked, why);
+        if (result != ASKED_DONE)
+            return result;
+        r->step = r->marked ? READY : SERVED; /* once more, without keys */
+    }
+    return !r ? ASKED_REFUSED : is_ready(r) ? ASKED_DONE : ASKED_WAITS;
+}
+
+enum asked
+release_empty(struct sentinel *s, int slot, const char *to)
+{
+    struct release *r = release_one(s, slot, to);
+    bool has_keys = r && r->step == DRAINS;
+    if (has_keys)
+        r->step = SERVED;
+    return !r || has_keys ? ASKED_REFUSED : is_ready(r) ? ASKED_DONE : ASKED_WAITS;
+}
+
+bool
+release_dropped(struct sentinel *s, const struct roster *next)
+{
+    struct slot_set slots;
+    roster_slots(&s->node->roster, node_own_group(s), &slots);
+    for (int slot = -1; (slot = slot_set_next(&slots, slot)) >= 0;)
+        if (roster_owner(next, slot))
+            slot_set_remove(&slots, (unsigned)slot);
+    if (slot_set_count(&slots) == 0)
+        return false;
+    const struct release *r = release(s, &slots, node_own_group(s));
+    return !r || r->step != READY;
+}
+
+/* ---- clients that wait in vain --------------------------------------------------------------- */
+
+/* Nobody can take them any more by what the server has promised. */
+static void
+struck(struct sentinel *s, void *arg, const char *wrong)
+{
+    struct node *n = s->node;
+    struct slot_set own;
+    (void)arg;
+    n->keeps = false;
+    roster_slots(&n->roster, node_own_group(s), &own);
+    slot_set_keep(&n->stuck, &own);
+    if (wrong || slot_set_count(&n->stuck) == 0)
+        return; /* again in a later turn */
+    log_notice("%u slots that were being handed over stay on this node: no other node took them",
+        slot_set_count(&n->stuck));
+    release_keep(s, &n->stuck);
+}
+
+/* The slots whose clients have waited for too long; nothing: there are none. */
+static void
+take_stuck(void *arg, const struct resp_value *v)
+{
+    struct sentinel *s = arg;
+    struct node *n = s->node;
+    if (v->type != RESP_BULK || n->keeps || !slot_set_read(&n->stuck, v->text, v->len))
+        return;
+    n->keeps = true;
+    node_strike(s, struck, NULL);
+}
+
+void
+release_turn(struct sentinel *s)
+{
+    struct node *n = s->node;
+    if (!home_peer(s) || peer_waits(home_peer(s)) > UNREAD_MAX ||
+        clock_ms() - n->watched_ms < WATCH_MS)
+        return;
+    n->watched_ms = clock_ms();
+    peer_ask(home_peer(s), take_stuck, s, "KVSTASH", "HAND", NULL);
+}
+
+/* ---- consent --------------------------------------------------------------------------------- */
+
+/* It counts only if nobody has struck since before it was asked for: its owner's agent may have been restarted
+ * meanwhile, and serve the slot again. So may another master of its group. */
+void
+consent_begin(const struct sentinel *s, int slot, struct consent *c)
+{
+    const char *owner = roster_owner(&s->node->roster, slot);
+    *c = (struct consent){.slot = slot,
+        .strikes = s->node->roster.strikes,
+        .record = owner ? node_record_of(s, owner) : 0};
+    snprintf(c->from, sizeof c->from, "%s", owner ? owner : "");
+}
+
+bool
+consent_counts(const struct sentinel *s, const struct roster *r, const struct consent *c)
+{
+    return !roster_owner(r, c->slot) ||
+        slot_consent_counts(
+            &(struct slot_consent){.same_owner = roster_is_owner(r, c->slot, c->from),
+                .same_leader = node_record_of(s, c->from) == c->record,
+                .struck = r->strikes != c->strikes,
+                .age_ms = clock_ms() - c->at_ms});
+}

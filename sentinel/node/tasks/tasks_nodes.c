@@ -1,0 +1,178 @@
+/* tasks_nodes.c - see tasks_own.h. */
+#include "sentinel/node/tasks/tasks_own.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/base/clock.h"
+#include "sentinel/engine/grow.h"
+#include "sentinel/groups/agree.h"
+#include "sentinel/groups/change.h"
+#include "sentinel/groups/groups.h"
+#include "sentinel/names.h"
+#include "sentinel/node/membership/meet.h"
+#include "sentinel/node/node_leaders.h"
+
+#define FORCE_MS 8000 /* a master that has just died is not known to be down yet */
+
+/* A node that looks for its cluster gets a map only when it has met enough others. */
+static void
+met(struct sentinel *s, const char *wrong)
+{
+    const struct node *n = s->node;
+    if (!wrong && n->state != NODE_ALONE && !n->invited && !agree_is_fresh(s))
+        tasks_succeed_now(s);
+    else
+        tasks_edited(s, NULL, wrong);
+}
+
+void
+tasks_meet(struct sentinel *s)
+{
+    struct task *t = s->node->task;
+    struct endpoint at;
+    t->step = STEP_RUNS;
+    if (names_count(t->words) < 4 ||
+        endpoint_set(&at, t->words[1], atoi(t->words[3]), false) != ENDPOINT_RIGHT)
+        tasks_fail(s, "ERR Invalid node address specified: %s:%s", t->words[1] ? t->words[1] : "",
+            t->words[1] && t->words[2] ? t->words[2] : "");
+    else if (!meet_begin(s, &at, met))
+        t->step = STEP_ASKS; /* another node meets this one just now */
+}
+
+/* Orders of FORGET go to all nodes, one after the other: the first one has done it for all. */
+static const char *
+forget(struct sentinel *s, struct roster *r, void *arg)
+{
+    const char *id = ((char **)arg)[1];
+    const struct roster_node *n = id ? roster_find(r, id) : NULL;
+    if (!n && id && names_have(r->forgotten, id))
+        return NULL;
+    if (!n)
+        return tasks_refuse(s, "ERR Unknown node %.64s", id ? id : "");
+    if (strcmp(id, s->id) == 0)
+        return "ERR I tried hard but I can't forget myself...";
+    const struct roster_node *leader = node_leader(s, n->group);
+    if (leader == NULL || strcmp(leader->id, id) == 0) {
+        if (roster_members(r, n->group) > 1)
+            return "ERR Other nodes replicate this one: promote one of them first (CLUSTER "
+                   "FAILOVER)";
+        if (roster_count_slots(r, n->group) > 0 && !tasks_is_gone(s, n))
+            return "ERR The node is up and owns slots: move them first, or run CLUSTER RESET on it";
+    }
+    roster_remove(r, id);
+    roster_forget(r, id);
+    return NULL;
+}
+
+static void
+forgot(struct sentinel *s, void *arg, const char *wrong)
+{
+    struct task *t = s->node->task;
+    if (wrong) {
+        tasks_edited(s, arg, wrong);
+        return;
+    }
+    t->text[0] = '\0';
+    t->now.looked = true;
+    t->step = STEP_ASKS;
+}
+
+/* The answer waits until the engine can do without the node: mostly it is switched off next. */
+void
+tasks_forget(struct sentinel *s)
+{
+    struct task *t = s->node->task;
+    if (!t->now.looked) {
+        t->step = STEP_RUNS;
+        node_change(s, forget, forgot, t->words);
+    } else if (s->node->state == NODE_ALONE || grow_expel(s, t->words[1])) {
+        tasks_succeed(s);
+    }
+}
+
+static const char *
+replicate(struct sentinel *s, struct roster *r, void *arg)
+{
+    const char *id = ((char **)arg)[1];
+    const struct roster_node *leader = id ? roster_find(r, id) : NULL;
+    const struct roster_node *own = roster_find(r, s->id);
+    if (!leader || !own)
+        return tasks_refuse(s, "ERR Unknown node %.64s", id ? id : "");
+    if (strcmp(id, s->id) == 0)
+        return "ERR Can't replicate myself";
+    if (!tasks_named_group(s, r, id))
+        return "ERR I can only replicate a master, not a replica.";
+    if (strcmp(own->group, leader->group) == 0)
+        return NULL;
+    if (node_leads(s) && roster_count_slots(r, own->group) > 0)
+        return "ERR To set a master the node must be empty and without assigned slots.";
+    if (node_leads(s) && roster_members(r, own->group) > 1)
+        return "ERR Other nodes replicate this one: have them replicate another one first";
+    char group[SENTINEL_ID + 1];
+    memcpy(group, leader->group, sizeof group); /* its place may be another one then */
+    roster_move(r, s->id, group);
+    return NULL;
+}
+
+void
+tasks_replicate(struct sentinel *s)
+{
+    if (s->node->state == NODE_ALONE)
+        tasks_fail(
+            s, "ERR Unknown node %s", s->node->task->words[1] ? s->node->task->words[1] : "");
+    else
+        tasks_change(s, replicate);
+}
+
+bool
+tasks_leader_knows(const struct member *m)
+{
+    return member_is_in(m->group->record.members, m);
+}
+
+/* The engine refuses a change of the master if the group's record has just been written anew, as
+ * when another replica has come or gone. True: it has refused, and nobody else changes the
+ * master. */
+static bool
+was_refused(const struct group *g)
+{
+    return g->change.state == CHANGE_NONE && !g->record.changing;
+}
+
+/* FORCE and TAKEOVER need the engine's consent as well: it is what keeps an old master from
+ * answering. The answer waits for that consent. */
+void
+tasks_failover(struct sentinel *s)
+{
+    struct task *t = s->node->task;
+    t->step = STEP_ASKS;
+    if (s->node->state == NODE_JOINS)
+        return; /* an agent that has just started knows only itself, and would seem to lead */
+    struct group *g = s->groups;
+    struct endpoint at;
+    const struct roster_node *own = roster_find(&s->node->roster, s->id);
+    struct member *m = NULL;
+    if (own)
+        node_endpoint(s, own, &at);
+    if (g && own)
+        m = member_find(g, &at);
+    if (m && t->now.claims && !was_refused(g)) {
+        if (g->change.state != CHANGE_CLAIMS)
+            tasks_succeed(s);
+        return;
+    }
+    if (m && m != g->leader && !tasks_leader_knows(m))
+        return;
+    const char *wrong = m ? change_order(g, m)
+                          : "ERR You should send CLUSTER FAILOVER to a replica";
+    bool force = t->words[1] != NULL; /* or TAKEOVER */
+    if (node_leads(s))
+        tasks_succeed(s); /* by itself, meanwhile: the server takes the order only for a replica */
+    else if (wrong && force && m && clock_ms() - t->since_ms < FORCE_MS)
+        return;
+    else if (wrong)
+        tasks_fail(s, "%s", wrong);
+    else
+        t->now.claims = true;
+}

@@ -1,0 +1,199 @@
+/* tasks_reset.c - see tasks_own.h. */
+#include "sentinel/node/tasks/tasks_own.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/base/clock.h"
+#include "lib/base/log/log.h"
+#include "sentinel/engine/grow.h"
+#include "sentinel/groups/agree.h"
+#include "sentinel/groups/change.h"
+#include "sentinel/groups/groups.h"
+#include "sentinel/names.h"
+#include "sentinel/node/home.h"
+#include "sentinel/node/mesh.h"
+#include "sentinel/node/membership/node_join.h"
+#include "sentinel/node/node_leaders.h"
+#include "sentinel/node/nodes_conf.h"
+
+#define AWAY 3       /* looks at all nodes, in which each that lives has given a sign */
+#define HAND_MS 5000 /* mostly the group has just got another leader, or node */
+
+/* While the engine is silent, and in the first moments behind that, nobody is known to be down. */
+static bool
+lives(const struct sentinel *s, const struct roster_node *n)
+{
+    return !agree_is_fresh(s) || !node_is_down(s, n, true) ||
+        agree_away_ms(s, n->id) <= AWAY * agree_period_ms(s);
+}
+
+/* The engine's other nodes need another member than this one's. True: not yet, or it has failed. */
+static bool
+keeps_engine(struct sentinel *s)
+{
+    const struct roster *r = &s->node->roster;
+    bool some = false;
+    if (r->count < 2 || grow_leave(s))
+        return false;
+    s->node->task->step = STEP_ASKS;
+    for (unsigned i = 0; i < r->count; i++)
+        some |= strcmp(r->nodes[i].id, s->id) != 0 && lives(s, &r->nodes[i]);
+    if (!some)
+        tasks_fail(s,
+            "ERR This node runs the cluster's etcd, and no other node is up to take it over: start "
+            "one, or run CLUSTER FORGET for those that are gone");
+    return true;
+}
+
+/* Has the own group a replica that is not known to be down? One whose agent lives may only be out
+ * of this node's reach. */
+static bool
+has_replicas(const struct sentinel *s, const struct roster *r)
+{
+    const struct group *g = s->groups;
+    struct endpoint at;
+    for (unsigned i = 0; i < r->count; i++) {
+        const struct roster_node *n = &r->nodes[i];
+        if (strcmp(n->group, node_group_in(s, r)) != 0 || strcmp(n->id, s->id) == 0)
+            continue;
+        node_endpoint(s, n, &at);
+        const struct member *m = g ? member_find(g, &at) : NULL;
+        if (!g || (m && !m->down) || lives(s, n))
+            return true;
+    }
+    return false;
+}
+
+/* A master that leaves hands its replicas over to one of them, which keeps the slots. True: not
+ * yet, or it has failed. */
+static bool
+hands_over(struct sentinel *s)
+{
+    struct task *t = s->node->task;
+    struct group *g = s->groups;
+    bool known = false;
+    if (!node_leads(s) || roster_members(&s->node->roster, node_own_group(s)) < 2 ||
+        (g && g->change.state == CHANGE_NONE && !has_replicas(s, &s->node->roster)))
+        return false;
+    t->step = STEP_ASKS;
+    t->now.hands_ms = t->now.hands_ms ? t->now.hands_ms : clock_ms();
+    for (const struct member *m = g ? g->followers : NULL; m; m = m->next)
+        known |= !m->down && tasks_leader_knows(m);
+    if (!known || g->change.state != CHANGE_NONE || !agree_is_fresh(s))
+        return true;
+    const char *wrong = change_order(g, NULL);
+    if (wrong && clock_ms() - t->now.hands_ms > HAND_MS)
+        tasks_fail(s,
+            "ERR Other nodes replicate this one, and none of them can be promoted now: %s", wrong);
+    return true;
+}
+
+static void
+take_out(struct roster *r, const char *id)
+{
+    roster_forget(r, id);
+    roster_remove(r, id);
+}
+
+/* Replicas of a master that leaves without handing over are down: nobody would ever lead them. The
+ * engine may have been silent since that was decided, so it is looked at again. */
+static const char *
+leave(struct sentinel *s, struct roster *r, void *arg)
+{
+    char group[SENTINEL_ID + 1], id[SENTINEL_ID + 1];
+    (void)arg;
+    if (node_leads(s) && has_replicas(s, r))
+        return "ERR Other nodes replicate this one";
+    snprintf(group, sizeof group, "%s", node_group_in(s, r));
+    for (unsigned i = r->count; node_leads(s) && i-- > 0;) {
+        memcpy(id, r->nodes[i].id, sizeof id); /* its place is another one's then */
+        if (strcmp(r->nodes[i].group, group) == 0)
+            take_out(r, id);
+    }
+    take_out(r, s->id);
+    return NULL;
+}
+
+/* The task is handed over once more to the process that begins then, which is alone. Without an
+ * engine the others do not learn that it has left, and see it fail. */
+static void
+left(struct sentinel *s, void *arg, const char *wrong)
+{
+    (void)arg;
+    if (wrong && node_leads(s) && has_replicas(s, &s->node->roster)) {
+        s->node->task->step = STEP_ASKS;
+        return;
+    }
+    if (wrong)
+        log_warning("CLUSTER RESET could not remove this node from the cluster map; run CLUSTER "
+                    "FORGET %s on another node: %s",
+            s->id, wrong);
+    else
+        mesh_tell(s, s->node->roster.revision);
+    node_part(s, false);
+}
+
+static const char *
+flush(struct sentinel *s, struct roster *r, void *arg)
+{
+    bool hard = strcmp(((char **)arg)[1] ? ((char **)arg)[1] : "", "HARD") == 0;
+    roster_clear(r);
+    if (hard)
+        sentinel_make_id(s->id);
+    memcpy(s->node->self.id, s->id, sizeof s->id);
+    memcpy(s->node->self.group, s->id, sizeof s->id);
+    roster_put(r, &s->node->self);
+    if (hard)
+        s->epoch = s->node->epoch = 0;
+    return NULL;
+}
+
+void
+tasks_reset(struct sentinel *s)
+{
+    struct task *t = s->node->task;
+    if (s->node->state == NODE_ALONE) {
+        home_empty(s);
+        tasks_change(s, flush);
+        return;
+    }
+    if (keeps_engine(s) || hands_over(s))
+        return;
+    t->step = STEP_RUNS;
+    node_change_led(s, node_own_group(s), leave, left, t->words);
+}
+
+void
+tasks_set_epoch(struct sentinel *s)
+{
+    const char *word = s->node->task->words[1];
+    if (s->node->state != NODE_ALONE) {
+        tasks_fail(s,
+            "ERR The user can assign a config epoch only when the node does not know any other "
+            "node.");
+        return;
+    }
+    s->node->epoch = word ? strtoull(word, NULL, 10) : 0;
+    tasks_succeed(s);
+}
+
+/* Epochs are the engine's, and no two groups dispute about one. */
+void
+tasks_bump_epoch(struct sentinel *s)
+{
+    struct task *t = s->node->task;
+    snprintf(t->text, sizeof t->text, "STILL %" PRIu64, node_epoch_of(s, node_own_group(s)));
+    tasks_succeed(s);
+}
+
+void
+tasks_save(struct sentinel *s)
+{
+    if (nodes_conf_save(s))
+        tasks_succeed(s);
+    else
+        tasks_fail(s, "ERR error saving the cluster node config: see the server's log");
+}

@@ -1,0 +1,452 @@
+/* tasks_slots.c - see tasks_own.h. */
+#include "sentinel/node/tasks/tasks_own.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/base/clock.h"
+#include "lib/base/log/log.h"
+#include "sentinel/names.h"
+#include "sentinel/node/slots/closing.h"
+#include "sentinel/node/slots/emptied.h"
+#include "sentinel/node/slots/imports.h"
+#include "sentinel/node/slots/moves.h"
+#include "sentinel/node/home.h"
+#include "sentinel/node/node_leaders.h"
+#include "lib/topology/key_rules.h"
+#include "sentinel/node/slots/libraries.h"
+
+#define MASTERS_ONLY "ERR Please use SETSLOT only with masters."
+#define OFFER_MS 1000 /* then the slot is marked; clients wait meanwhile */
+#define DIGITS 24
+
+const char *
+tasks_refuse(struct sentinel *s, const char *format, ...)
+{
+    struct task *t = s->node->task;
+    va_list ap;
+    va_start(ap, format);
+    vsnprintf(t->text, sizeof t->text, format, ap);
+    va_end(ap);
+    return t->text;
+}
+
+static const char *
+add_slots(struct sentinel *s, struct roster *r, void *arg)
+{
+    const char *own = node_group_in(s, r);
+    int slot, last;
+    if (!node_leads(s))
+        return "ERR A replica owns no slots: send this command to its primary";
+    for (char **word = (char **)arg + 1; *word; word++) {
+        if (!roster_read_range(*word, &slot, &last))
+            return "ERR Invalid or out of range slot";
+        for (; slot <= last; slot++) {
+            if (roster_owner(r, slot) && !roster_is_owner(r, slot, own))
+                return tasks_refuse(s, "ERR Slot %d is already busy", slot);
+            if (!roster_owner(r, slot) && moves_has(s, (unsigned)slot))
+                return tasks_refuse(s, "ERR Slot %d is being imported by CLUSTER MIGRATION", slot);
+            if (!roster_owner(r, slot))
+                roster_give(r, slot, own);
+        }
+    }
+    return NULL;
+}
+
+void
+tasks_add_slots(struct sentinel *s)
+{
+    tasks_change(s, add_slots);
+}
+
+/* Does its server serve nobody any more? Its agent alone may have died. */
+bool
+tasks_is_gone(const struct sentinel *s, const struct roster_node *leader)
+{
+    return node_is_down(s, leader, true) && !node_has_lease(s, leader->group);
+}
+
+/* What DELSLOTS names, and all own ones for FLUSHSLOTS. Slots of a master that does not live may
+ * be taken from it, too. Those of one that lives stay: a node of Redis would forget whose they
+ * are, and hear it again in the next moment. */
+static const char *
+drop_slots(struct sentinel *s, struct roster *r, void *arg)
+{
+    static char *const all[] = {"FLUSHSLOTS", "0-16383", NULL};
+    char *const *words = arg;
+    const char *own = node_group_in(s, r);
+    bool some = strcmp(words[0], "DELSLOTS") == 0, leads = node_leads(s);
+    int slot, last;
+    for (char *const *word = (some ? words : all) + 1; *word; word++) {
+        if (!roster_read_range(*word, &slot, &last))
+            return "ERR Invalid or out of range slot";
+        for (; slot <= last; slot++) {
+            const char *owner = roster_owner(r, slot);
+            const struct roster_node *leader = owner ? node_leader(s, owner) : NULL;
+            bool has = leads &&
+                roster_is_owner(r, slot, own); /* else they are another master's now */
+            if (has || (some && (!leader || tasks_is_gone(s, leader))))
+                roster_give(r, slot, NULL);
+        }
+    }
+    return NULL;
+}
+
+/* Is the master of a slot that DELSLOTS names down, but may still have a lease? That is over
+ * soon. */
+static bool
+is_going(const struct sentinel *s, char *const *words)
+{
+    const struct roster *r = &s->node->roster;
+    int slot, last;
+    for (; *words && roster_read_range(*words, &slot, &last); words++) {
+        for (; slot <= last; slot++) {
+            const char *owner = roster_owner(r, slot);
+            const struct roster_node *leader = owner ? node_leader(s, owner) : NULL;
+            if (leader && node_is_down(s, leader, false) && !tasks_is_gone(s, leader))
+                return true;
+        }
+    }
+    return false;
+}
+
+static void
+dropped(struct sentinel *s, void *arg, const char *wrong)
+{
+    if (!wrong)
+        emptied_by_order(s);
+    tasks_edited(s, arg, wrong);
+}
+
+/* The own server releases them first. */
+void
+tasks_drop_slots(struct sentinel *s)
+{
+    struct task *t = s->node->task;
+    t->step = STEP_ASKS;
+    if (strcmp(t->words[0], "DELSLOTS") == 0 && is_going(s, t->words + 1))
+        return;
+    struct roster next = {0};
+    roster_copy(&next, &s->node->roster);
+    const char *wrong = drop_slots(s, &next, t->words);
+    bool waits = !wrong && s->node->state == NODE_MEMBER && release_dropped(s, &next);
+    roster_clear(&next);
+    if (wrong) {
+        tasks_fail(s, "%s", wrong);
+    } else if (!waits) {
+        t->step = STEP_RUNS;
+        node_change_led(s, node_own_group(s), drop_slots, dropped, t->words);
+    }
+}
+
+/* The group that SETSLOT names; NULL: there is no such node, or it does not lead. */
+const char *
+tasks_named_group(const struct sentinel *s, const struct roster *r, const char *id)
+{
+    const struct roster_node *n = roster_find(r, id);
+    const struct roster_node *leader = n ? node_leader(s, n->group) : NULL;
+    return leader && strcmp(leader->id, id) == 0 ? n->group : NULL;
+}
+
+/* NULL, if the slot can be marked so. */
+static const char *
+refuse_mark(struct sentinel *s, const struct roster *r, char *const *words)
+{
+    const char *how = words[2];
+    int slot = atoi(words[1]);
+    bool owns = roster_is_owner(r, slot, node_group_in(s, r));
+    if (strcmp(how, "STABLE") == 0)
+        return NULL;
+    if (!words[3] || !tasks_named_group(s, r, words[3]))
+        return "ERR Target node is not a master";
+    if (strcmp(how, "IMPORTING") == 0 && owns)
+        return tasks_refuse(s, "ERR I'm already the owner of hash slot %d", slot);
+    if (strcmp(how, "MIGRATING") == 0 && !owns)
+        return tasks_refuse(s, "ERR I'm not the owner of hash slot %d", slot);
+    return NULL;
+}
+
+/* The order would end that a slot goes key by key to the group that is returned. NULL: to none. */
+static const char *
+ended_for(const struct sentinel *s, const struct roster *r, char *const *words)
+{
+    int slot = atoi(words[1]);
+    const char *to = roster_leaves(r, slot), *own = node_group_in(s, r);
+    const char *named = words[3] ? tasks_named_group(s, r, words[3]) : NULL;
+    bool owns = roster_is_owner(r, slot, own);
+    if (strcmp(words[2], "STABLE") == 0) /* the owner may have marked it just now */
+        return owns || !roster_owner(r, slot) ? to : own;
+    if (strcmp(words[2], "NODE") == 0)
+        return named && roster_is_owner(r, slot, named) ? to : NULL;
+    bool other = to && named && strcmp(to, named) != 0;
+    return other && owns && strcmp(words[2], "MIGRATING") == 0 ? to : NULL;
+}
+
+/* As long as that group has some of the keys, the slot goes on leaving (closing.h). True: it does, or that is not
+ * known yet. */
+static bool
+goes_on(struct sentinel *s)
+{
+    struct task *t = s->node->task;
+    const char *to = ended_for(s, &s->node->roster, t->words);
+    int slot = atoi(t->words[1]);
+    int64_t keys = to ? closing_keys(s, slot, to) : 0;
+    t->now.silent = keys == CLOSING_SILENT;
+    if (keys <= 0)
+        return keys == CLOSING_WAITS;
+    log_notice("slot %d stays open: the target primary has %" PRId64 " of its keys", slot, keys);
+    if (strcmp(t->words[2], "MIGRATING") == 0)
+        tasks_fail(s,
+            "ERR Slot %d is migrating to another node, which has %" PRId64
+            " of its keys: run redis-cli --cluster fix",
+            slot, keys);
+    else
+        tasks_succeed(s);
+    return true;
+}
+
+/* The slot is to go to `to` alone; NULL: to nobody. Another group for which it is marked may have keys, and has to be
+ * asked first. */
+static const char *
+refuse_end(struct sentinel *s, const struct roster *r, int slot, const char *to)
+{
+    struct task *t = s->node->task;
+    const char *goes = roster_leaves(r, slot);
+    if (!goes || (to && strcmp(goes, to) == 0) || t->now.silent)
+        return NULL;
+    t->now.outdated = ended_for(s, r, t->words) != NULL;
+    return tasks_refuse(s, "TRYAGAIN Slot %d is migrating to another node", slot);
+}
+
+/* redis-cli ends at the first error, and leaves its work half done. So if other nodes have changed the slot since
+ * this one asked them, it asks them again. */
+static void
+edited(struct sentinel *s, void *arg, const char *wrong)
+{
+    struct task *t = s->node->task;
+    if (!wrong || !t->now.outdated) {
+        tasks_edited(s, arg, wrong);
+        return;
+    }
+    t->text[0] = '\0';
+    t->now.consents = false;
+    t->step = STEP_ASKS;
+}
+
+/* ---- STABLE, IMPORTING, MIGRATING ------------------------------------------------------------ */
+
+/* Is this IMPORTING, and has the own server said that it has keys of the slot? */
+static bool
+holds_keys(char *const *words)
+{
+    return names_count(words) > 4 && strcmp(words[4], "KEYS") == 0 && key_marks_owner(1);
+}
+
+static const char *
+set_mark(struct sentinel *s, struct roster *r, void *arg)
+{
+    char *const *words = arg;
+    struct progress *now = &s->node->task->now;
+    const char *other = words[3] ? tasks_named_group(s, r, words[3]) : NULL;
+    const char *wrong = refuse_mark(s, r, words), *own = node_group_in(s, r);
+    int slot = atoi(words[1]);
+    const char *goes = roster_leaves(r, slot);
+    bool comes = strcmp(words[2], "IMPORTING") == 0;
+    now->outdated = false;
+    if (!node_leads(s))
+        return MASTERS_ONLY;
+    if (!wrong && goes && (roster_is_owner(r, slot, own) || (!other && strcmp(goes, own) == 0)))
+        wrong = refuse_end(s, r, slot, other);
+    if (wrong)
+        return wrong;
+    now->outdated = comes && roster_has_leftover(r, own, slot);
+    if (now->outdated)
+        return tasks_refuse(s, "TRYAGAIN Old keys of slot %d are still being deleted", slot);
+    r->strikes += now->offer != OFFER_NONE; /* the server will serve it again: see marked */
+    if (!other)
+        roster_unmark(r, slot, own);
+    else if (!comes)
+        roster_open(r, slot, other);
+    else if (holds_keys(words) && !goes && roster_is_owner(r, slot, other))
+        roster_open(r, slot, own);
+    return NULL;
+}
+
+static void
+marked(struct sentinel *s, void *arg, const char *wrong)
+{
+    char *const *words = arg;
+    const struct progress *now = &s->node->task->now;
+    const char *other = words[3] ? tasks_named_group(s, &s->node->roster, words[3]) : NULL;
+    struct slot_set slots = {{0}};
+    int slot = atoi(words[1]);
+    slot_set_add(&slots, (unsigned)slot);
+    if (!wrong && other && strcmp(words[2], "IMPORTING") == 0)
+        imports_note(s, slot, other);
+    if (!wrong && !words[3]) /* STABLE; for a slot without an owner no closing has done it */
+        imports_drop(s, slot);
+    if (!wrong && now->offer != OFFER_NONE) /* it is void now */
+        release_keep(s, &slots);
+    bool taken = other && now->offer != OFFER_NONE &&
+        roster_is_owner(&s->node->roster, slot, other); /* faster than the mark */
+    edited(s, arg, taken ? NULL : wrong);
+}
+
+/* The server says so if it has no key in a slot that is to leave. */
+static bool
+may_offer(struct sentinel *s)
+{
+    char *const *words = s->node->task->words;
+    const struct roster *r = &s->node->roster;
+    return strcmp(words[2], "MIGRATING") == 0 && names_count(words) > 4 &&
+        strcmp(words[4], "EMPTY") == 0 && s->node->state == NODE_MEMBER &&
+        !refuse_mark(s, r, words) && !roster_marked(r, atoi(words[1]), node_own_group(s));
+}
+
+/* The slot is offered to its new master (offers.h). False: it is to be marked. */
+static bool
+offer(struct sentinel *s)
+{
+    struct task *t = s->node->task;
+    struct progress *now = &t->now;
+    const char *to = t->words[3] ? tasks_named_group(s, &s->node->roster, t->words[3]) : NULL;
+    const char *answer;
+    int slot = atoi(t->words[1]);
+    char strikes[DIGITS], record[DIGITS];
+    if (now->offer == OFFER_ENDED || (now->offer == OFFER_NONE && !may_offer(s)))
+        return false;
+    if (now->offer == OFFER_NONE)
+        consent_begin(s, slot, &now->consent);
+    now->offer = OFFER_GOES;
+    if (to && roster_is_owner(&s->node->roster, slot, to)) {
+        tasks_succeed(s);
+        return true;
+    }
+    bool late = clock_ms() - t->since_ms > OFFER_MS;
+    enum asked result = to && !late ? release_empty(s, slot, to) : ASKED_REFUSED;
+    if (result == ASKED_DONE) {
+        snprintf(strikes, sizeof strikes, "%" PRId64, now->consent.strikes);
+        snprintf(record, sizeof record, "%" PRId64, now->consent.record);
+        result = ask_agent(s, node_leader(s, to), "OFFER", slot,
+            (const char *const[3]){now->consent.from, strikes, record}, &answer);
+    }
+    if (result >= ASKED_REFUSED)
+        now->offer = OFFER_ENDED;
+    return now->offer == OFFER_GOES; /* if it is taken, the roster tells */
+}
+
+static bool
+awaits_libraries(struct sentinel *s)
+{
+    const struct task *t = s->node->task;
+    const struct roster *r = &s->node->roster;
+    return strcmp(t->words[2], "IMPORTING") == 0 && !refuse_mark(s, r, t->words) &&
+        libraries_copy_from(s, tasks_named_group(s, r, t->words[3]), t->since_ms) == NULL;
+}
+
+/* A master that another one has replaced marks nothing. */
+static void
+mark(struct sentinel *s)
+{
+    struct task *t = s->node->task;
+    t->step = STEP_ASKS;
+    if (strcmp(t->words[2], "IMPORTING") == 0 &&
+        roster_has_leftover(&s->node->roster, node_own_group(s), atoi(t->words[1])))
+        return; /* old keys would come back to life */
+    if (awaits_libraries(s) || goes_on(s) || offer(s))
+        return;
+    t->step = STEP_RUNS;
+    node_change_led(s, node_own_group(s), set_mark, marked, t->words);
+}
+
+/* ---- NODE ------------------------------------------------------------------------------------ */
+
+/* The slot gets another owner, with the consent of the one that has it. */
+static const char *
+set_owner(struct sentinel *s, struct roster *r, void *arg)
+{
+    char *const *words = arg;
+    struct progress *now = &s->node->task->now;
+    const char *next = tasks_named_group(s, r, words[3]);
+    int slot = atoi(words[1]);
+    now->outdated = false;
+    if (!next)
+        return "ERR Target node is not a master";
+    const char *wrong = refuse_end(s, r, slot, roster_is_owner(r, slot, next) ? NULL : next);
+    if (wrong)
+        return wrong;
+    if (roster_is_owner(r, slot, next)) {
+        roster_unmark(r, slot, next);
+        return NULL;
+    }
+    if (moves_has(s, (unsigned)slot))
+        return tasks_refuse(s, "ERR Slot %d is being imported by CLUSTER MIGRATION", slot);
+    now->outdated = !consent_counts(s, r, &now->consent);
+    if (now->outdated)
+        return tasks_refuse(s, "TRYAGAIN Slot %d has just changed owner", slot);
+    roster_give(r, slot, next);
+    return NULL;
+}
+
+/* The owner may be another one by now. */
+static void
+looked(struct sentinel *s, void *arg, const char *wrong)
+{
+    (void)arg;
+    (void)wrong;
+    s->node->task->now.consents = false;
+    s->node->task->step = STEP_ASKS;
+}
+
+static void
+give(struct sentinel *s)
+{
+    struct task *t = s->node->task;
+    const struct roster *r = &s->node->roster;
+    int slot = atoi(t->words[1]);
+    if (!t->now.consents)
+        consent_begin(s, slot, &t->now.consent);
+    t->now.consents = true;
+    t->step = STEP_ASKS;
+    if (goes_on(s))
+        return;
+    const char *owner = roster_owner(r, slot), *next = tasks_named_group(s, r, t->words[3]);
+    const struct roster_node *leader = owner ? node_leader(s, owner) : NULL;
+    const char *why = "";
+    enum asked result = ASKED_DONE;
+    if (leader && next && strcmp(owner, next) != 0 && s->node->state == NODE_MEMBER)
+        result = strcmp(owner, node_own_group(s)) == 0
+            ? release_slot(s, slot, next, &why)
+            : ask_agent(s, leader, "YIELD", slot, (const char *const[3]){next}, &why);
+    if (result == ASKED_WAITS)
+        return;
+    t->step = STEP_RUNS;
+    if (result == ASKED_DONE) {
+        t->now.consent.at_ms = clock_ms();
+        node_change_led(s, t->now.consent.from, set_owner, edited, t->words);
+    } else if (!t->now.looked) {
+        t->now.looked = true;
+        node_look(s, looked, NULL);
+    } else {
+        tasks_fail(s, "ERR Slot %d was not released by its owner, %s:%d: %s", slot, leader->ip,
+            leader->port, why);
+    }
+}
+
+void
+tasks_set_slot(struct sentinel *s)
+{
+    char **words = s->node->task->words;
+    bool moves = names_count(words) > 2;
+    if (!moves || (strcmp(words[2], "STABLE") != 0 && !words[3]))
+        tasks_fail(s, "ERR Invalid CLUSTER SETSLOT action or number of arguments");
+    else if (strcmp(words[2], "NODE") == 0)
+        give(s);
+    else if (!node_leads(s))
+        tasks_fail(s, MASTERS_ONLY);
+    else
+        mark(s);
+}

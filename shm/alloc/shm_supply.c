@@ -1,0 +1,80 @@
+/* shm_supply.c - see shm_supply.h.
+ *
+ * How much a transaction has done is told by the ticks of its process's progress, which everything that may take long under a lock
+ * raises at each small piece.
+ *
+ * Process: all that change the region. Locks: those of the transaction stay held. Crash: a claim is swept. Fails: tx->want; what has
+ * waited in vain for STALLED_NS is undone like the others.
+ */
+#include "shm/alloc/shm_supply.h"
+
+#include <time.h>
+
+#include "lib/base/clock.h"
+#include "shm/alloc/shm_alloc.h"
+#include "shm/alloc/shm_headroom.h"
+#include "shm/alloc/shm_span.h"
+
+#define POOL_STEP_NS 200000
+#define STALLED_NS 1000000000
+#define MUCH 2048u /* ticks: less than a millisecond of work */
+
+/* Are the remaining spans for others? Journals and indexes are never refused for that. */
+static bool
+is_reserved(const struct shm_tx *tx, unsigned class)
+{
+    return shm_class_holds_data(class) && !shm_headroom_may_claim(tx);
+}
+
+static uint64_t
+claim(struct shm_tx *tx, unsigned class, uint64_t *word)
+{
+    return is_reserved(tx, class) ? UINT64_MAX
+                                  : shm_span_claim(tx->region, tx->slot, class, &tx->rover, word);
+}
+
+static bool
+has_done_much(const struct shm_tx *tx)
+{
+    const struct shm_region *r = tx->region;
+    return r->progress &&
+        atomic_load_explicit(r->progress, memory_order_relaxed) - tx->progress_at_begin >= MUCH;
+}
+
+/* A bare transaction cannot be undone and run again, and nobody needs what it holds: it waits for as long as there may be more. */
+static bool
+waits(const struct shm_tx *tx, int64_t since_ns)
+{
+    return shm_alloc_want(tx->region) == SHM_WANT_POOL &&
+        (tx->bare || tx->final || clock_ns() - since_ns < STALLED_NS);
+}
+
+/* False: the transaction is given up. */
+static bool
+pause_for(const struct shm_tx *tx)
+{
+    if (tx->rest)
+        return tx->rest(tx->rest_arg);
+    nanosleep(&(struct timespec){.tv_nsec = POOL_STEP_NS}, NULL);
+    shm_region_progress(tx->region);
+    return true;
+}
+
+uint64_t
+shm_supply_span(struct shm_tx *tx, unsigned class, uint64_t *word)
+{
+    if (tx->rest && !tx->rest(tx->rest_arg)) {
+        tx->want = SHM_WANT_LOCK;
+        return UINT64_MAX;
+    }
+    uint64_t span = claim(tx, class, word);
+    if (__builtin_expect(span != UINT64_MAX, 1))
+        return span;
+    if (tx->bare || tx->final || (tx->stays && has_done_much(tx)))
+        for (int64_t since_ns = clock_ns();
+             span == UINT64_MAX && !is_reserved(tx, class) && waits(tx, since_ns) && pause_for(tx);)
+            span = claim(tx, class, word);
+    if (span == UINT64_MAX)
+        tx->want = is_reserved(tx, class) ? SHM_WANT_LIMIT : shm_alloc_want(tx->region);
+    return span;
+}

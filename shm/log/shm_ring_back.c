@@ -1,0 +1,114 @@
+/* shm_ring_back.c - see shm_ring_back.h. Positions count units, as in struct shm_ring_sh. */
+#include "shm/log/shm_ring_back.h"
+
+#include <sys/statvfs.h>
+
+#include "shm/alloc/shm_back.h"
+#include "shm/alloc/shm_hollow.h"
+
+#define WINDOW_UNITS 1024u /* 64 KiB */
+#define SLOW_UNITS 4096u   /* a writer is slow if it fills fewer in REST_NS */
+#define REST_NS 2000000000
+#define ROOM_TIMES 4u /* rings have holes while the region can still grow by so many times theirs */
+
+_Static_assert(WINDOW_UNITS >= 4 * SHM_RECORD_UNITS_MAX, "a window's pages pay for a long record");
+
+/* How many of n units from a position on lie before the ring's end. */
+static uint64_t
+straight(uint64_t from, uint64_t n)
+{
+    uint64_t room = SHM_RING_UNITS - from % SHM_RING_UNITS;
+    return n < room ? n : room;
+}
+
+static bool
+back(const struct shm_region *r, const struct shm_ring_sh *ring, uint64_t from, uint64_t n)
+{
+    uint64_t first = straight(from, n);
+    return shm_back(r, ring->unit[from % SHM_RING_UNITS], first * SHM_RING_UNIT) &&
+        (first == n || shm_back(r, ring->unit[0], (n - first) * SHM_RING_UNIT));
+}
+
+/* Frees all pages but those of unreleased records and of so many units ahead of the head. */
+static void
+keep_only(struct shm_tx *tx, const struct shm_ring_sh *ring, uint64_t ahead)
+{
+    /* acquire: the reader is done with what lies before the tail; pairs with move_tail */
+    uint64_t tail = atomic_load_explicit(&ring->tail, memory_order_acquire);
+    uint64_t end = atomic_load_explicit(&ring->head, memory_order_relaxed) + ahead;
+    if (end - tail >= SHM_RING_UNITS)
+        return;
+    uint64_t n = SHM_RING_UNITS - (end - tail), first = straight(end, n);
+    shm_back_later(tx->region, ring->unit[end % SHM_RING_UNITS], first * SHM_RING_UNIT);
+    shm_back_later(tx->region, ring->unit[0], (n - first) * SHM_RING_UNIT);
+    tx->ring.start = tail;
+    tx->ring.end = tx->ring.end < end ? tx->ring.end : end;
+}
+
+void
+shm_ring_back_watch(const struct shm_region *r, unsigned slots)
+{
+    struct statvfs v;
+    if (slots == 0 || fstatvfs(r->fd, &v) != 0)
+        return;
+    uint64_t room = (uint64_t)v.f_bavail * v.f_frsize;
+    bool has_limit = v.f_blocks != 0;
+    atomic_store(&shm_hollow_of(r->header)->crowded,
+        has_limit && room < ROOM_TIMES * slots * sizeof(struct shm_ring_sh));
+}
+
+bool
+shm_ring_back_is_sparse(const struct shm_region *r, unsigned slots)
+{
+    const struct shm_header_sh *h = r->header;
+    uint64_t rings = ROOM_TIMES * slots * sizeof(struct shm_ring_sh) / SHM_EXTENT_BYTES;
+    return h->page_kind != SHM_PAGES_HUGETLB && !atomic_load(&shm_hollow_of(h)->crowded) &&
+        atomic_load(&h->committed_extents) + rings <= atomic_load(&h->committed_limit);
+}
+
+bool
+shm_ring_back_all(const struct shm_region *r, unsigned slots)
+{
+    if (!shm_ring_back_is_sparse(r, slots))
+        return slots == 0 || shm_back(r, r->rings, slots * sizeof *r->rings);
+    for (unsigned i = 0; i < slots; i++) {
+        const struct shm_ring_sh *ring = &r->rings[i];
+        if (!shm_back(r, ring, offsetof(struct shm_ring_sh, unit)) ||
+            !back(r, ring, atomic_load(&ring->head), WINDOW_UNITS))
+            return false;
+    }
+    return true;
+}
+
+bool
+shm_ring_back_ahead(struct shm_tx *tx)
+{
+    const struct shm_ring_sh *ring = &tx->region->rings[tx->slot];
+    uint64_t head = atomic_load_explicit(&ring->head, memory_order_relaxed), ahead = WINDOW_UNITS;
+    if (tx->ring.end == 0)
+        tx->ring.start = head;
+    if (!back(tx->region, ring, head, ahead)) {
+        ahead = SHM_RECORD_UNITS_MAX;
+        keep_only(tx, ring, ahead);
+        if (!back(tx->region, ring, head, ahead))
+            return false;
+    }
+    tx->ring.end = head + ahead - tx->ring.start >= SHM_RING_UNITS ? UINT64_MAX : head + ahead;
+    return true;
+}
+
+void
+shm_ring_back_rest(struct shm_tx *tx, int64_t now_ns)
+{
+    const struct shm_region *r = tx->region;
+    unsigned slots = atomic_load(&r->header->ring_slots);
+    if (tx->active || tx->slot >= slots || now_ns - tx->ring.looked_ns < REST_NS)
+        return;
+    const struct shm_ring_sh *ring = &r->rings[tx->slot];
+    uint64_t head = atomic_load_explicit(&ring->head, memory_order_relaxed);
+    bool is_slow = head - tx->ring.looked_head < SLOW_UNITS;
+    tx->ring.looked_ns = now_ns;
+    tx->ring.looked_head = head;
+    if (is_slow && shm_ring_back_is_sparse(r, slots))
+        keep_only(tx, ring, WINDOW_UNITS);
+}

@@ -1,0 +1,32 @@
+/* shm_ring_back.h - a log ring has memory only for the part that its writer uses.
+ *
+ * Each process that writes has a ring of 4 MiB, and most of them write little. So the writer backs a
+ * window ahead of its ring's head, and when it is slow it frees what the reader has released. Only
+ * the writer frees pages of its ring, so it needs no agreement with others.
+ *
+ * Near the limit of the region or of its file system all rings are backed whole, before the data or
+ * another program can take that memory. If that comes too late, a writer trades released pages for
+ * the next ones, and waits if another program takes them first.
+ *
+ * Process: see each. Locks: none. Crash: what is backed is known in private memory only; a
+ * successor backs its window again.
+ */
+#ifndef KVSTASH_SHM_RING_BACK_H
+#define KVSTASH_SHM_RING_BACK_H
+
+#include "shm/tx/shm_tx.h"
+
+/* Housekeeper: notes for all processes whether the file system is nearly full. */
+void shm_ring_back_watch(const struct shm_region *r, unsigned slots);
+/* May so many rings have holes? If not, they are to be backed whole. */
+bool shm_ring_back_is_sparse(const struct shm_region *r, unsigned slots);
+/* Backs the rings of the first slots: whole, or if they may have holes their heads and a first
+ * window. Any process. False, and errno: the file system has no room. */
+bool shm_ring_back_all(const struct shm_region *r, unsigned slots);
+/* The writer: moves tx->ring.end far enough for the longest record. False: there is no memory until
+ * the reader has released some. */
+bool shm_ring_back_ahead(struct shm_tx *tx);
+/* The writer's regular work, between transactions: frees what it does not need at its pace. */
+void shm_ring_back_rest(struct shm_tx *tx, int64_t now_ns);
+
+#endif

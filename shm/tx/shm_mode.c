@@ -1,0 +1,27 @@
+/* shm_mode.c - see shm_mode.h. */
+#include "shm/tx/shm_mode.h"
+
+#include "shm/shm_crash.h"
+#include "shm/tx/shm_lock.h"
+
+void
+shm_mode_follow_first(const struct shm_region *r)
+{
+    atomic_fetch_and(&r->header->mode, ~SHM_MODE_ROLE_MASK);
+    atomic_fetch_or(&r->header->mode, (uint64_t)SHM_FOLLOWS << SHM_MODE_ROLE_SHIFT);
+}
+
+void
+shm_mode_set_role(struct shm_region *r, unsigned slot, enum shm_role role)
+{
+    uint64_t now = atomic_load(&r->header->mode), next;
+    do
+        next = (now & ~SHM_MODE_ROLE_MASK) | (uint64_t)role << SHM_MODE_ROLE_SHIFT;
+    while (!atomic_compare_exchange_weak(&r->header->mode, &now, next));
+    SHM_POINT();
+    /* Who was inside has left. Also if the role was there: a predecessor may have died in here. */
+    for (unsigned id = 0; id < r->nshards; id++) {
+        shm_lock_take(r, slot, id);
+        shm_lock_drop(r, id);
+    }
+}

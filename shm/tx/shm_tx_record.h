@@ -1,0 +1,13 @@
+/* shm_tx_record.h - what the commit needs of a transaction's record; shm_tx.c's alone. */
+#ifndef KVSTASH_SHM_TX_RECORD_H
+#define KVSTASH_SHM_TX_RECORD_H
+
+#include "shm/tx/shm_tx.h"
+
+/* Puts a long record into a chain of spans, before the commit point. False: tx->want. */
+bool shm_tx_record_spill(struct shm_tx *tx);
+/* Writes the record at a position of the ring that nobody reads yet; tx->spilled names the chain that holds one longer than
+ * SHM_RECORD_INLINE. */
+void shm_tx_record_write(struct shm_tx *tx, struct shm_ring_sh *ring, uint64_t at, uint64_t ticket, int64_t second);
+
+#endif
