@@ -1,4 +1,4 @@
-AC_INIT([kv-stash],[0.6.0],[],[kvstash])
+AC_INIT([kv-stash],[0.7.0],[],[kvstash])
 AC_CONFIG_AUX_DIR([build-aux])
 AC_CONFIG_SRCDIR([shm/tx/shm_tx.c])
 AM_INIT_AUTOMAKE([foreign subdir-objects 1.16 -Wall -Wno-portability no-dist-gzip dist-xz serial-tests])

@@ -10,7 +10,7 @@ import cluster_listed  # noqa: E402
 import harness  # noqa: E402
 import released  # noqa: E402
 
-RELEASES = "e5f2332d", "5a9b743c"
+RELEASES = "005182ab", "e5f2332d", "5a9b743c"
 KEEPS_MEMBERS = "5a9b743c"  # it cannot move the members of etcd
 
 
