@@ -2,6 +2,7 @@
 #include "worker/beside.h"
 
 #include "runtime/connections/conn_table.h"
+#include "runtime/exec/exec_ahead.h"
 #include "worker/turn.h"
 
 static bool
@@ -13,6 +14,7 @@ answer_others(void *arg)
     struct conn_mark mark = conn_mark;
     w->script = own;
     conn_rest(own);
+    exec_ahead_forget(&w->engine); /* clients of the script's batch may leave, and others arrive */
     ev_run(w->loop, EVRUN_NOWAIT);
     if (w->draining)
         ev_break(w->loop, EVBREAK_ALL); /* the inner loop has taken it for its own */

@@ -481,6 +481,7 @@ run_batch(struct worker *w, struct batch *b)
             finish_part(w, p);
         }
     }
+    exec_ahead_forget(&w->engine); /* requests that did not run have left their notes */
     w->batch = outer;
 }
 
