@@ -1,0 +1,49 @@
+"""costs.py - the section `instructions`: what common commands cost here and in the last release.
+
+Callgrind counts them in tests/bench/exec_cost. scripts/released builds the release's program once,
+with the options and the compiler of the build under test."""
+import collections
+import os
+import re
+import subprocess
+
+import contenders
+import harness
+import instructions
+import verdicts
+
+SHORT = "GET", "SET", "SET-maxmemory", "SET-evicting-lru", "HSET", "SADD", "ZADD", "RPUSH", "EVAL"
+FACTOR = 1.03
+
+Case = collections.namedtuple("Case", "name")
+
+
+def kinds_in(source):
+    return re.findall(r'^    \{"([\w.-]+)", \{\{', source, re.M)
+
+
+def cases(rng, short):
+    del rng  # the program draws its own keys
+    with open(os.path.join(harness.TOP, instructions.PROGRAM + ".c"), encoding="utf-8") as f:
+        return [Case(kind) for kind in (SHORT if short else kinds_in(f.read()))]
+
+
+def output(*command):
+    return subprocess.check_output(command, cwd=harness.TOP, text=True).strip()
+
+
+def measure(wanted, everyone):
+    ours, release = everyone[0], next((who for who in everyone if who.commit), None)
+    build = os.path.dirname(ours.program)
+    status = os.path.join(build, "config.status")
+    # In a tuned build the compiler lays out the code differently after each change.
+    if not release or not os.path.exists(status) or "profile=use" in output(status, "--config"):
+        print("skipped: instructions need a release, and the folder of a build that is not tuned")
+        return
+    output("env", "GOALS=" + instructions.PROGRAM, "scripts/build", build)
+    programs = {ours: os.path.join(build, instructions.PROGRAM),
+                release: output("scripts/released", "--like", build, release.commit) + "/exec_cost"}
+    known = kinds_in(output("git", "show", "%s:%s.c" % (release.commit, instructions.PROGRAM)))
+    for kind in (case.name for case in wanted if case.name in known):
+        counts = contenders.each(programs, lambda who: instructions.count(programs[who], kind))
+        yield verdicts.Row(kind + ": a request", counts, FACTOR)

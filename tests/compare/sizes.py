@@ -1,0 +1,76 @@
+"""sizes.py - the section `memory`: the growth of used_memory for each key of a drawn shape, as
+commands have built it, and loaded from its RDB form."""
+import contextlib
+import itertools
+import random
+
+import contenders
+import drawn
+import harness
+import verdicts
+
+SHAPES, SHAPES_SHORT = 608, 190
+BYTES, ELEMENTS, KEYS = 400000, 1500, 40  # a shape has as many keys as all of these allow
+FACTOR = 1.03  # half of the region's headroom, so the data of a full server still load
+SLACK_BYTES = 2048  # for all keys of a shape: the seed of the hash decides where nodes split
+
+
+def cases(rng, short):
+    return list(itertools.islice(drawn.shapes(rng, BYTES), SHAPES_SHORT if short else SHAPES))
+
+
+class Scale:
+    """Weighs keys in one server."""
+
+    def __init__(self, who, connection):
+        self.who, self.connection = who, connection
+        # An index that has other keys does not come and go with the weighed ones.
+        assert not contenders.send(connection, contenders.batch(("SET", i, i) for i in range(20000)))
+
+    def data_bytes(self):
+        def has_freed():
+            info.update(contenders.numbers(self.connection, "memory"))
+            return info["mem_not_counted_for_evict"] == 0
+
+        info = {}
+        harness.wait_for("%s has freed what was deleted" % self.who.name, has_freed)
+        return info["used_memory_dataset"]
+
+    def weigh_and_delete(self, keys):
+        """Redis's used_memory moves with its buffers, so Redis is asked for each key."""
+        c = self.connection
+        if self.who.is_redis:
+            weight = sum(c.pipeline([("MEMORY", "USAGE", key, "SAMPLES", 0) for key in keys]))
+        else:
+            weight = self.data_bytes()
+        assert c.command("DEL", *keys) == len(keys)
+        if not self.who.is_redis:
+            weight -= self.data_bytes()
+        assert weight > 0
+        return weight / len(keys)
+
+    def built_and_loaded(self, keys, requests):
+        """None: another server lacks this type."""
+        c = self.connection
+        errors = contenders.send(c, requests)
+        if errors and b"unknown command" in errors[0] and self.who.name != verdicts.OURS:
+            return None
+        assert not errors, (self.who.name, errors[0])
+        dumps = c.pipeline([("DUMP", key) for key in keys])
+        built = self.weigh_and_delete(keys)
+        assert set(c.pipeline([("RESTORE", k, 0, dump) for k, dump in zip(keys, dumps)])) == {"OK"}
+        return built, self.weigh_and_delete(keys)
+
+
+def measure(shapes, everyone):
+    with contextlib.ExitStack() as stack:
+        scales = {who: Scale(who, stack.enter_context(who.server()).connect()) for who in everyone}
+        for shape in shapes:
+            count = max(1, min(KEYS, BYTES // shape.bytes, ELEMENTS // shape.count))
+            rng, keys = random.Random(shape.name), ["key:%04d" % i for i in range(count)]
+            requests = contenders.batch(c for key in keys for c in shape.commands(key, rng))
+            found = contenders.each(everyone, lambda w: scales[w].built_and_loaded(keys, requests))
+            for i, state in enumerate(("", ", loaded")):
+                values = {name: round(both[i]) for name, both in found.items()}
+                slack = SLACK_BYTES / count if shape.bytes > SLACK_BYTES else 0
+                yield verdicts.Row(shape.name + state + ": bytes", values, FACTOR, slack)
