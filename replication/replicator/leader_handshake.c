@@ -1,0 +1,257 @@
+/* leader_handshake.c - PING, AUTH, REPLCONF and PSYNC, and the primary's replies to them.
+ *
+ * In a group, the replica also decides here whether it may follow that server (terms.h).
+ *
+ * Process: replicator. Locks: none. Fails: ends the link with a reason (leader_link.h).
+ */
+#include "replication/replicator/leader_link.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "lib/base/clock.h"
+#include "replication/replica/failover.h"
+#include "replication/replica/managed.h"
+#include "replication/replicator/follower.h"
+#include "replication/replicator/hold.h"
+#include "replication/replicator/lost.h"
+#include "replication/replicator/say.h"
+#include "runtime/config/config.h"
+
+static void
+conf(struct leader *l, const char *option, const char *value)
+{
+    say_command(&l->link.out, (const char *const[]){"REPLCONF", option, value, NULL});
+    l->confs++;
+}
+
+/* Valkey from 9.0 on copies fields that expire only to a replica that announces this version.
+ * Other servers refuse the option, which does no harm. */
+#define VALKEY_VERSION "9.0.0"
+
+/* All but PSYNC, which waits for the answers. */
+void
+leader_handshake_begin(struct leader *l)
+{
+    struct engine *e = &l->r->engine;
+    char ip[PARAM_TEXT_MAX], port[16], token[24], group[GROUP_ID_TEXT];
+    config_read_text(e, PARAM_REPLICA_ANNOUNCE_IP, ip);
+    snprintf(port, sizeof port, "%ld", (long)say_own_port(e));
+    l->terms.asked_ms = clock_wall_ms();
+    l->terms.admitted = false;
+    l->terms.group_id = 0;
+    say_command(&l->link.out, (const char *const[]){"PING", NULL});
+    l->logs_in = say_login(e, &l->link.out);
+    l->confs = 0;
+    conf(l, "listening-port", port);
+    if (ip[0])
+        conf(l, "ip-address", ip);
+    say_command(
+        &l->link.out, (const char *const[]){"REPLCONF", "capa", "eof", "capa", "psync2", NULL});
+    l->confs++;
+    conf(l, "version", VALKEY_VERSION);
+    unsigned common = l->confs;
+    if (!l->copies) /* which is perhaps this one: somebody named its own address */
+        conf(l, "kvstash-server", e->control->run_id);
+    if (managed_on(e) && managed_shared(e->control)->group[0])
+        conf(l, "kvstash-group", managed_shared(e->control)->group);
+    if (votes_on(e))
+        conf(l, "kvstash-member", votes_write_group(e, group));
+    if (votes_needs_lease(e)) { /* the last one: take_token reads its answer */
+        snprintf(token, sizeof token, "%lu",
+            (unsigned long)atomic_load(&votes_shared(e->control)->promised));
+        conf(l, l->copies ? "kvstash-copy" : "kvstash-token", token);
+    }
+    l->own_confs = l->confs - common;
+    l->line = LINE_PING;
+}
+
+/* ---- answers --------------------------------------------------------------------------------- */
+
+static void
+ask_for_stream(struct leader *l)
+{
+    char from[24];
+    struct replica_ids ids;
+    replica_ids(l->r->sh, &ids);
+    bool knows = atomic_load(&l->sh->data) == LEADER_DATA_APPLIED &&
+        atomic_load(&l->sh->begins_anew) == 0;
+    snprintf(from, sizeof from, "%ld", knows ? (long)l->sh->applied + 1 : -1L);
+    bool leads = failover_state(l->r->sh) == FAILOVER_FOLLOWS; /* it is asked to */
+    say_command(&l->link.out,
+        (const char *const[]){
+            "PSYNC", knows ? ids.id : "?", from, leads ? "FAILOVER" : NULL, NULL});
+    l->line = LINE_PSYNC;
+    leader_flush(l);
+}
+
+/* +CONTINUE, perhaps with the id that the stream has by now. */
+static void
+go_on(struct leader *l, const char *id)
+{
+    struct replica_ids ids;
+    replica_ids(l->r->sh, &ids);
+    while (*id == ' ')
+        id++;
+    if (strlen(id) == REPLICA_ID && strcmp(id, ids.id) != 0) {
+        memcpy(ids.id2, ids.id, sizeof ids.id2);
+        ids.second = l->sh->applied + 1;
+        memcpy(ids.id, id, REPLICA_ID);
+        follower_close_all(l->r, "the replication ID changed");
+        replica_cut(l->r->sh, &l->r->stream); /* the leader may go on with other bytes */
+        replica_set_ids(l->r->sh, &ids);
+    }
+    leader_stream_begin(l);
+}
+
+/* A full copy comes. Could it replace data that exist nowhere else? */
+static bool
+needs_snapshot(struct leader *l)
+{
+    const struct engine *e = &l->r->engine;
+    if (votes_on(e) && (l->changed_group || votes_has_outside_data(e)))
+        return true;
+    bool from_member = l->copies && l->terms.list.version.token != 0;
+    return votes_needs_lease(e) && !from_member &&
+        !lost_keep(l->r, l->terms.common, l->terms.common_db);
+}
+
+static void
+take_psync(struct leader *l, const char *line)
+{
+    char id[REPLICA_ID + 1];
+    unsigned long offset;
+    /* that it leads already was the answer to a link that broke: this server must not lead again */
+    bool refused = line[0] == '-' && !strstr(line, "can't be sent to a master");
+    if (line[0] != '$')
+        failover_end(&l->r->engine, refused, refused ? line : "this server is now a replica");
+    if (sscanf(line, "+FULLRESYNC %40s %lu", id, &offset) == 2 && strlen(id) == REPLICA_ID) {
+        l->copy = (struct leader_copy){.ids.second = UINT64_MAX, .offset = offset};
+        memcpy(l->copy.ids.id, id, sizeof id);
+        memset(l->copy.ids.id2, '0', REPLICA_ID);
+        l->keeps = needs_snapshot(l);
+        leader_set_state(l, LEADER_SYNC);
+    } else if (strncmp(line, "+CONTINUE", 9) == 0) {
+        go_on(l, line + 9);
+    } else if (line[0] == '$') {
+        leader_sync_begin(l, line + 1);
+    } else {
+        leader_fail(l, "unexpected reply to PSYNC: '%.200s'", line);
+    }
+}
+
+static bool
+take_list(struct leader *l)
+{
+    const struct member_list *had = &l->r->members.list, *next = &l->terms.list;
+    l->changed_group |= had->version.token != 0 && next->version.token != 0 &&
+        (had->id == 0 || had->id != next->id) && !member_list_is_related(had->text, next->text);
+    return terms_take_list(&l->terms, l->r);
+}
+
+/* A token from outside says nothing about this group's data. If it is higher than the primary's,
+ * the next election would replace the group's keys with this server's. */
+static void
+note_outside_data(struct leader *l)
+{
+    const struct votes_store s = hold_store(l->r);
+    if (!votes_on(&l->r->engine) || !l->r->has_token || !data_token_is_outside(&s))
+        return;
+    l->changed_group = true;
+    const struct terms *t = &l->terms;
+    bool leads = !l->copies && t->whole != UINT64_MAX && t->list.version.token != 0;
+    /* a primary that this server has just elected may fail before it serves */
+    if (leads && (t->answers || atomic_load(&s.sh->data) >= t->token))
+        data_token_drop_outside(&s);
+}
+
+static void
+fail_for_group(struct leader *l)
+{
+    leader_fail(l,
+        "that address leads to a server of another group. To move this server to that group, "
+        "start it with an empty directory");
+}
+
+/* In a group that votes, or under sentinels: does this server follow it? Then it stores that on
+ * the disk before it acknowledges anything. */
+static bool
+take_token(struct leader *l, const char *line)
+{
+    struct terms *t = &l->terms;
+    const char *why;
+    if (!votes_needs_lease(&l->r->engine))
+        return true;
+    if (!terms_read(t, l->r, line)) {
+        if (strstr(line, MANAGED_OTHER_GROUP))
+            leader_fail(l,
+                "it is not in this server's group: %.140s; if the group was renamed, run KVSTASH "
+                "ROLE %lu free here",
+                line + 1,
+                (unsigned long)atomic_load(&votes_shared(l->r->engine.control)->promised));
+        else if (managed_on(&l->r->engine))
+            leader_fail(l, "kvstash-sentinel does not manage it yet");
+        else
+            leader_refuse(l,
+                "it does not support voting, so it cannot be the primary of a quorum-members "
+                "group");
+        return false;
+    }
+    if (terms_is_foreign(t, l->r)) {
+        fail_for_group(l);
+        return false;
+    }
+    note_outside_data(l);
+    if (l->copies) {
+        if (t->token != l->copies_token || t->whole < l->copies_end)
+            leader_fail(l, "it has lost data since the election started");
+    } else if ((why = terms_refusal(t, l->r)) != NULL) {
+        leader_fail(l, "%s", why);
+    } else if (!hold_promise(l->r, t->token) || !take_list(l)) {
+        leader_refuse(l, "cannot save its election token or member list in kvstash.token");
+    }
+    return l->link.fd >= 0;
+}
+
+/* Redis does not know REPLCONF kvstash-server. A kv-stash that passes Redis's stream on says so. */
+static void
+take_writer(struct leader *l, const char *line)
+{
+    atomic_store(&l->sh->from_redis,
+        strncmp(line, "-ERR", 4) == 0 || strcmp(line, "+" REPLICA_FROM_REDIS) == 0);
+}
+
+void
+leader_handshake_take(struct leader *l, const char *line)
+{
+    bool refused = line[0] == '-';
+    switch (l->line) {
+    case LINE_PING:
+        if (refused && !l->copies && strncmp(line, "-NOAUTH", 7) != 0 &&
+            strncmp(line, "-NOPERM", 7) != 0 &&
+            strncmp(line, "-ERR operation not permitted", 28) != 0)
+            leader_fail(l, "unexpected reply to PING: '%.200s'", line);
+        else
+            l->line = l->logs_in ? LINE_AUTH : LINE_CONF;
+        break;
+    case LINE_AUTH:
+        if (refused)
+            leader_refuse(l, "it refuses masterauth: %.200s", line);
+        else
+            l->line = LINE_CONF;
+        break;
+    case LINE_CONF: /* an option that it does not know does no harm */
+        if (l->confs == l->own_confs && !l->copies)
+            take_writer(l, line);
+        if (l->confs == 2 && !terms_read_group(&l->terms, l->r, line))
+            fail_for_group(l);
+        else if (--l->confs == 0 && take_token(l, line))
+            ask_for_stream(l);
+        break;
+    case LINE_PSYNC:
+        take_psync(l, line);
+        break;
+    case LINE_COPY:
+        break;
+    }
+}

@@ -1,0 +1,99 @@
+/* leader_sync.c - a full sync: the snapshot goes into a file, and the persister loads it.
+ *
+ * Process: replicator. Locks: none. Crash: the successor waits for a load that runs, and adopts its
+ * data. Fails: ends the link with a reason (leader_link.h).
+ */
+#include "replication/replicator/leader_link.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "lib/base/log/log.h"
+#include "replication/replica/managed.h"
+#include "replication/replicator/follower.h"
+#include "replication/replicator/hold.h"
+#include "runtime/server/loading.h"
+#include "runtime/server/order.h"
+#include "shm/tx/shm_gate.h"
+
+void
+leader_sync_begin(struct leader *l, const char *length)
+{
+    char why[LEADER_FAULT];
+    if (copy_file_begin(&l->file, l->r, length, why))
+        l->line = LINE_COPY;
+    else
+        leader_refuse(l, "%s", why);
+}
+
+/* The persister checks the file before it gives up the old data. */
+static void
+load_copy(struct leader *l)
+{
+    l->copy.token = l->terms.token;
+    l->sh->copy = l->copy;
+    l->loads = order_ask(&l->r->engine, ORDER_RELOAD,
+                   LOADING_RELOAD_COPY | (l->keeps ? 0 : LOADING_RELOAD_NOSAVE)) != 0;
+    if (!l->loads) {
+        leader_fail(l, "cannot load the full sync while other data is loading"); /* DEBUG RELOAD */
+        return;
+    }
+    log_notice("full sync from %s:%u: received %lu bytes; loading them", l->link.to.host,
+        l->link.to.port, (unsigned long)atomic_load(&l->sh->copy_read));
+}
+
+/* The data are those of the copy that was loaded. A death in between has all of it done again. */
+static void
+adopt_copy(struct leader *l)
+{
+    const struct leader_copy *copy = &l->sh->copy;
+    l->sh->applied_db = l->r->engine.control->loading.stream.db;
+    l->sh->applied = copy->offset;
+    shm_stream_reset(&l->r->stream, copy->offset, 0);
+    replica_set_ids(l->r->sh, &copy->ids);
+    if (votes_needs_lease(&l->r->engine)) {
+        const struct votes_store s = hold_store(l->r);
+        data_token_set(&s, copy->token, copy->whole || data_token_is_restored(s.file, copy->token));
+    }
+    atomic_store(&l->sh->data, LEADER_DATA_APPLIED);
+    atomic_store(&l->sh->begins_anew, 0);
+    follower_close_all(l->r, "a full sync replaced this server's data");
+}
+
+bool
+leader_settle(struct leader *l)
+{
+    const struct control_sh *c = l->r->engine.control;
+    const struct order_sh *o = order_of(c, ORDER_RELOAD);
+    if (!shm_gate_is_open(l->r->engine.region) ||
+        (order_is_open(o) && (order_last(o).what & LOADING_RELOAD_COPY)))
+        return false;
+    bool awaited = l->loads, copied = atomic_load(&l->sh->data) == LEADER_DATA_COPIED;
+    l->loads = false;
+    if (copied)
+        adopt_copy(l);
+    if (awaited && copied) {
+        if (!votes_needs_lease(&l->r->engine) && hold_backup(l->r))
+            hold_leave_backup(l->r);
+        leader_stream_begin(l);
+    } else if (awaited) {
+        atomic_store(&l->sh->begins_anew, 0); /* it would say the same again */
+        leader_refuse(l, "the full sync cannot be loaded: %s", c->loading.error);
+    }
+    return true;
+}
+
+void
+leader_sync_take(struct leader *l)
+{
+    switch (copy_file_take(&l->file, l->r, &l->link.in)) {
+    case COPY_FILE_MORE:
+        break;
+    case COPY_FILE_WHOLE:
+        load_copy(l);
+        break;
+    case COPY_FILE_FAILS:
+        leader_refuse(l, "the full sync file cannot be written: %s", strerror(errno));
+        break;
+    }
+}
