@@ -6,6 +6,9 @@
  * quarter of the shortest time that any recent client took for its next request, and there is one
  * only if more requests are likely to arrive in it. Both hold only while many clients are active.
  *
+ * One caller whose pool rotates looks like many slow clients, and waits for every pause. The worker
+ * cannot tell the two apart, so request-batch-delay is 0 by default.
+ *
  * The caller supplies the times, in seconds. Process: worker. Locks: none.
  */
 #ifndef KVSTASH_WORKER_COLLECT_H

@@ -71,10 +71,10 @@ PARAM_NUMBER(WORKERS, "workers", NULL, INT(0, 100, "processes"), "0", ASKED | OW
 PARAM_NUMBER(WORKER_BALANCE, "worker-balance", NULL, WORD("load", "even"), "load", OWN, SERVER,
     "With load, clients share as few workers as their load needs, which saves processor time. With "
     "even, all workers get the same number of clients.")
-PARAM_NUMBER(REQUEST_BATCH_DELAY, "request-batch-delay", NULL, INT(0, 1000, "microseconds"), "150",
+PARAM_NUMBER(REQUEST_BATCH_DELAY, "request-batch-delay", NULL, INT(0, 1000, "microseconds"), "0",
     OWN, SERVER,
     "While many clients are active, a worker may pause this long to read several requests at once. "
-    "Values up to 50 disable the pause.")
+    "This saves processor time, but slows callers whose pools rotate. Values up to 50 disable it.")
 PARAM_NUMBER(OFFLOAD_WORKERS, "offload-workers", NULL, INT(0, 16, "processes"), "4",
     IMMUTABLE | OWN, SERVER,
     "Maximum number of long commands that run at once, each in a separate process started on "
@@ -169,7 +169,7 @@ PARAM_NUMBER(MAXMEMORY_CLIENTS, "maxmemory-clients", NULL, PERCENT(-100, INT64_M
     "share of maxmemory.")
 PARAM_NUMBER(BUSY_REPLY_THRESHOLD, "busy-reply-threshold", "lua-time-limit",
     INT(0, INT64_MAX, "milliseconds"), "5000", 0, LIMITS,
-    "After this time a script can be killed, and clients that need its keys get BUSY.")
+    "When a script has run this long, clients that need its keys get BUSY.")
 PARAM_NUMBER(SEARCH_TIMEOUT, "search-timeout", NULL, INT(0, INT32_MAX, "milliseconds"), "5000", OWN,
     LIMITS,
     "A search that takes longer, or waits longer for its index to be built, gets an error; 0 sets "

@@ -24,7 +24,8 @@ CACHE = os.path.join(os.environ.get("XDG_CACHE_HOME", os.path.expanduser("~/.cac
 PACKAGES = ["bullmq@5", "bull@4", "ioredis@5", "rate-limiter-flexible@5", "redlock@4"]
 WARM_UP_UNITS = {"bullmq": 1200, "bullmq-8-queues": 1200, "bull": 1200, "list-queue": 2000,
                  "stream-group": 2000, "chat": 1000, "rate-limiter": 5000, "locks": 2000,
-                 "pages": 2000, "connections": 1000, "sidekiq": 500, "celery": 100}
+                 "pages": 2000, "connections": 1000, "rotating-pool": 2000, "lone-caller": 2000,
+                 "sidekiq": 500, "celery": 100}
 PROGRAMS = {"sidekiq": ["ruby", "sidekiq_jobs.rb"],
             "celery": ["/usr/bin/python3", "-B", "celery_jobs.py"]}
 WORKERS = (1, 2, 8)

@@ -127,6 +127,13 @@ async function pages() {
     return { senders: visitors.map(visit) };
 }
 
+// One caller waits for each reply. Its pool hands out the connections in turn.
+async function oneCaller(poolSize) {
+    const pool = await connect(poolSize);
+    await pool[0].set("flag", "on");
+    return { senders: [async n => assert.strictEqual(await pool[n % poolSize].get("flag"), "on")] };
+}
+
 // A web request that opens its own connection to read and renew a session.
 async function webRequest(n) {
     const socket = net.connect(address);
@@ -145,6 +152,8 @@ const LOADS = {
     "stream-group": streamGroup,
     "rate-limiter": rateLimiter,
     "connections": () => ({ senders: Array(16).fill(webRequest) }),
+    "rotating-pool": () => oneCaller(24),
+    "lone-caller": () => oneCaller(1),
     bull, chat, locks, pages,
 };
 
