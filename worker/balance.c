@@ -6,16 +6,16 @@
 
 #include <linux/filter.h>
 #include <stdlib.h>
-#include <string.h>
 #include <sys/param.h>
 #include <sys/socket.h>
-#include <time.h>
 
 #include "lib/base/clock.h"
 #include "runtime/clients/clients.h"
 #include "runtime/connections/descriptors.h"
 #include "runtime/connections/handed.h"
+#include "runtime/long/exec_timer.h"
 #include "shm/shm_proc.h"
+#include "worker/beside.h"
 #include "worker/worker.h"
 
 #define LATE_NS 250000000LL /* without a look at its timer, which is due every 100 ms */
@@ -24,7 +24,6 @@
 #define FAR_MORE 16         /* and so many, are far more */
 #define BY_LOAD 0           /* the first word of worker-balance */
 #define TICK_MIN_NS 50000000 /* the timer catches up after a delay; less time says little */
-#define SUBSCRIBER_GROUP 32u
 #define SPARE_RECORDS 4u /* for clients that other workers send at the same moment */
 
 _Static_assert(SHM_SLOTS_MAX <= SPREAD_WORKERS_MAX, "a view has room for all workers");
@@ -101,12 +100,24 @@ balance_has_record(const struct worker *w, unsigned slot)
     return has_records_for(w, slot, waiting + clients_of(w, slot));
 }
 
+/* Would a client of that worker have to wait, or get BUSY? */
+static bool
+is_stuck(const struct worker *w, unsigned slot)
+{
+    return slot == w->engine.slot ? beside_runs(w) : is_busy(w, slot) || balance_is_late(w, slot);
+}
+
+static bool
+is_full(const struct worker *w, unsigned slot)
+{
+    return atomic_load(&w->engine.control->slot[slot].load_percent) >= SPREAD_FULL;
+}
+
 static bool
 is_ready(const struct worker *w, unsigned slot)
 {
-    bool answers = slot == w->engine.slot ||
-        (is_up(w, slot) && !is_busy(w, slot) && !balance_is_late(w, slot));
-    return answers && has_records_for(w, slot, clients_of(w, slot));
+    return (slot == w->engine.slot || is_up(w, slot)) && !is_stuck(w, slot) &&
+        has_records_for(w, slot, clients_of(w, slot));
 }
 
 /* ---- new clients ----------------------------------------------------------------------------- */
@@ -118,21 +129,32 @@ candidates(const struct worker *w)
 {
     unsigned workers = serving(w), width = atomic_load(&w->engine.control->spread_width);
     for (unsigned slot = 0; slot < workers && width < workers && balance_packs(w); slot++)
-        if (clients_of(w, slot) < SPREAD_CLIENTS_MAX && is_ready(w, slot))
+        if (clients_of(w, slot) < SPREAD_CLIENTS_MAX && is_ready(w, slot) && !is_full(w, slot))
             return MAX(width, slot + 1);
     return workers;
 }
 
-/* Of the first `workers`, the slot that has the fewest; this one's if no other has clearly fewer. `up`: an heir that is not there yet gets none. */
+/* Workers that a client does not go to, besides those that are stuck. */
+enum avoid { AVOID_ABSENT = 1, AVOID_FULL = 2 };
+
+static bool
+is_avoided(const struct worker *w, unsigned slot, unsigned avoid)
+{
+    return is_stuck(w, slot) || ((avoid & AVOID_ABSENT) && !is_up(w, slot)) ||
+        ((avoid & AVOID_FULL) && is_full(w, slot));
+}
+
+/* Of the first `workers`, the slot that has the fewest; this one's if no other has clearly fewer. */
 static unsigned
-emptiest(const struct worker *w, unsigned workers, bool up)
+emptiest(const struct worker *w, unsigned workers, unsigned avoid)
 {
     unsigned own = w->engine.slot, best = own;
-    uint64_t mine = own < workers ? clients_of(w, own) : UINT64_MAX, fewest = mine;
+    uint64_t mine = own < workers && !is_avoided(w, own, avoid) ? clients_of(w, own) : UINT64_MAX;
+    uint64_t fewest = mine;
     for (unsigned i = 1; i <= workers && fewest > 0; i++) {
         unsigned slot = (own + i) % workers;
         uint64_t n = clients_of(w, slot);
-        if (slot == own || n >= fewest || is_busy(w, slot) || balance_is_late(w, slot) || (up && !is_up(w, slot)))
+        if (slot == own || n >= fewest || is_avoided(w, slot, avoid))
             continue;
         n += handed_waiting(w->heritage, slot);
         if (n < fewest) {
@@ -143,10 +165,21 @@ emptiest(const struct worker *w, unsigned workers, bool up)
     return mine > fewest + fewest / SLACK + 1 ? best : own;
 }
 
+/* The worker for a client that can move again later. A full one gets it only if all are full. */
+static unsigned
+best_candidate(const struct worker *w, unsigned avoid)
+{
+    unsigned workers = candidates(w);
+    for (unsigned slot = 0; slot < workers && balance_packs(w); slot++)
+        if (!is_full(w, slot) && is_ready(w, slot))
+            return emptiest(w, workers, avoid | AVOID_FULL);
+    return emptiest(w, workers, avoid);
+}
+
 unsigned
 balance_receiver(const struct worker *w)
 {
-    return emptiest(w, candidates(w), true);
+    return best_candidate(w, AVOID_ABSENT);
 }
 
 bool
@@ -158,7 +191,7 @@ balance_is_far(const struct worker *w, unsigned receiver)
 bool
 balance_hand_over(const struct worker *w, int fd, bool tls)
 {
-    unsigned slot = emptiest(w, tls ? serving(w) : candidates(w), false);
+    unsigned slot = tls ? emptiest(w, serving(w), 0) : best_candidate(w, 0);
     return slot != w->engine.slot && handed_give(w->heritage, slot, fd, tls);
 }
 
@@ -179,71 +212,7 @@ steer(struct worker *w)
         setsockopt(h->listener[i], SOL_SOCKET, SO_ATTACH_REUSEPORT_CBPF, &program, sizeof program);
 }
 
-/* ---- clients that will not move again -------------------------------------------------------- */
-
-/* Full groups of such clients that a worker has, with `more` clients added. */
-static uint64_t
-pinned_groups(const struct worker *w, unsigned slot, enum balance_pin pin, unsigned more)
-{
-    const struct control_slot_sh *s = &w->engine.control->slot[slot];
-    if (pin == BALANCE_PIN_TRACKING)
-        return atomic_load(&s->tracking_clients) + more;
-    return (atomic_load(&s->listening) + more) / SUBSCRIBER_GROUP;
-}
-
-bool
-balance_has_pinned(const struct worker *w)
-{
-    return (pinned_groups(w, w->engine.slot, BALANCE_PIN_SUBSCRIBER, 0) > 0 ||
-               pinned_groups(w, w->engine.slot, BALANCE_PIN_TRACKING, 0) > 0) &&
-        balance_packs(w) && !w->offloads;
-}
-
-static inline bool
-is_word(const struct resp_arg *arg, const char *word)
-{
-    return arg->len == strlen(word) && strncasecmp(arg->data, word, arg->len) == 0;
-}
-
-enum balance_pin
-balance_pin_of(const struct resp_request *request)
-{
-    const struct resp_arg *a = request->argv;
-    if (request->argc > 1 &&
-        (is_word(a, "subscribe") || is_word(a, "psubscribe") || is_word(a, "ssubscribe")))
-        return BALANCE_PIN_SUBSCRIBER;
-    if (request->argc > 2 && is_word(a, "client") && is_word(&a[1], "tracking") &&
-        is_word(&a[2], "on"))
-        return BALANCE_PIN_TRACKING;
-    return BALANCE_PIN_NONE;
-}
-
-unsigned
-balance_pin_receiver(const struct worker *w, enum balance_pin pin)
-{
-    unsigned best = w->engine.slot;
-    uint64_t fewest = pinned_groups(w, best, pin, 0);
-    for (unsigned slot = 0; slot < serving(w); slot++) {
-        if (pinned_groups(w, slot, pin, 0) >= fewest || !is_ready(w, slot))
-            continue;
-        uint64_t groups = pinned_groups(w, slot, pin, handed_waiting(w->heritage, slot));
-        if (groups < fewest && balance_has_record(w, slot)) {
-            best = slot;
-            fewest = groups;
-        }
-    }
-    return best;
-}
-
 /* ---- the load -------------------------------------------------------------------------------- */
-
-static int64_t
-cpu_time_ns(void)
-{
-    struct timespec t;
-    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &t);
-    return t.tv_sec * 1000000000LL + t.tv_nsec;
-}
 
 void
 balance_start(struct worker *w)
@@ -254,7 +223,7 @@ balance_start(struct worker *w)
     w->balance = (struct balance){.may_pack = w->shared && descriptors_are_shared() && !even,
         .tick_ns = clock_ns(),
         .busy_ns = atomic_load(&w->engine.control->slot[w->engine.slot].turn_ns),
-        .cpu_ns = cpu_time_ns(),
+        .cpu_ns = exec_timer_cpu_ns(),
         .steered = -1};
     balance_reserve(w);
 }
@@ -265,16 +234,23 @@ publish_load(struct worker *w, int64_t now_ns)
     struct balance *b = &w->balance;
     struct control_slot_sh *own = &w->engine.control->slot[w->engine.slot];
     uint64_t busy_ns = atomic_load(&own->turn_ns);
-    uint64_t percent = (busy_ns - b->busy_ns) * 100 / (uint64_t)(now_ns - b->tick_ns);
+    b->load_ns = busy_ns - b->busy_ns;
+    uint64_t percent = b->load_ns * 100 / (uint64_t)(now_ns - b->tick_ns);
     atomic_store(&own->load_percent, (uint32_t)MIN(percent, 100));
     /* Subscribers send nothing. They count as one client, so that a lone publisher moves away. */
     atomic_store(&own->active_clients, b->active + (atomic_load(&own->listening) > 0));
-    int64_t cpu_ns = cpu_time_ns();
+    int64_t cpu_ns = exec_timer_cpu_ns();
     b->cpu = (unsigned)((cpu_ns - b->cpu_ns) * 100 / (now_ns - b->tick_ns));
     b->cpu_ns = cpu_ns;
     b->active = 0;
     b->tick_ns = now_ns;
     b->busy_ns = busy_ns;
+}
+
+bool
+balance_is_main_client(const struct worker *w, uint64_t busy_ns)
+{
+    return w->engine.slot < w->balance.spread.width && busy_ns > w->balance.load_ns / 2;
 }
 
 static void

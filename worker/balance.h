@@ -5,12 +5,11 @@
  *
  * With `load`, the same holds among the workers that the load needs, and active clients move as it
  * changes (spread.h, moves.h). While one worker is enough, the kernel gives it all new TCP
- * connections. Clients that cannot move later are spread before they get into that state:
+ * connections. New clients avoid a worker that is full or stuck. TLS clients are spread evenly when
+ * they connect, because those before 1.3 cannot move later.
  *
- *     TLS (before 1.3)   evenly, when they connect
- *     CLIENT TRACKING    evenly, before that command
- *     subscribers        in groups, before their first subscription: a message wakes every worker
- *                        that has one of its subscribers
+ * A request that has been read never waits for placement: later requests of other clients would
+ * overtake it. So a client that subscribes or tracks keys stays with the worker that it has then.
  *
  * A blocked client moves between two commands. Workers beyond the number that `workers` says get
  * no clients.
@@ -23,13 +22,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "lib/resp/resp_parse.h"
 #include "worker/spread.h"
 
 struct worker;
-
-/* A state that ties a client to its worker. */
-enum balance_pin { BALANCE_PIN_NONE, BALANCE_PIN_SUBSCRIBER, BALANCE_PIN_TRACKING };
 
 struct balance {
     bool may_pack; /* clients can move, and no test has asked for even spreading */
@@ -39,6 +34,7 @@ struct balance {
     uint64_t busy_ns; /* the slot's turn_ns then, */
     int64_t cpu_ns;   /* and this process's processor time */
     unsigned cpu;     /* the share of a core that it used in that tick, in percent */
+    uint64_t load_ns; /* the time for which it worked in that tick */
     int steered;      /* the last choice given to the kernel: 1 the first worker, 0 any, -1 none */
 };
 
@@ -64,12 +60,9 @@ unsigned balance_receiver(const struct worker *w);
 /* Has this worker so many more than that one that it is worth while to move them? */
 bool balance_is_far(const struct worker *w, unsigned receiver);
 
-/* Does this worker have so many tied clients that the next one may belong elsewhere? */
-bool balance_has_pinned(const struct worker *w);
-/* The state that this request would put its client into. */
-enum balance_pin balance_pin_of(const struct resp_request *request);
-/* The slot for the next client with that state; it may be this worker's. */
-unsigned balance_pin_receiver(const struct worker *w, enum balance_pin pin);
+/* Does a client whose commands took this long in the last tick make most of the worker's load?
+ * Such a client stays and the others move, unless the worker gives all its clients away. */
+bool balance_is_main_client(const struct worker *w, uint64_t busy_ns);
 
 /* Has the slot's worker not come to its regular work for a while? It may be stopped, or dead without an heir. */
 bool balance_is_late(const struct worker *w, unsigned slot);

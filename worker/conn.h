@@ -51,8 +51,8 @@ struct conn {
     struct conn *list_next, *list_prev;
     unsigned turns;             /* batches run since it became ready, with the one to come */
     int64_t offload_since;      /* its next command waits since then to run elsewhere (offload.h); 0: none does */
-    enum balance_pin pin;       /* that command is not long, but would tie it to this worker (balance.h) */
-    int64_t counted_ns;         /* the tick in which it last counted as active (balance.tick_ns) */
+    int64_t counted_ns;         /* the tick in which it last counted as active (balance.tick_ns), */
+    uint64_t busy_ns;           /* and the time of its commands since then */
     bool offload_never;         /* its next command runs here, however long it takes */
     struct conn *next_monitor;  /* monitors.c's */
     bool monitors;              /* it is in the worker's list of monitors */

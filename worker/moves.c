@@ -2,6 +2,7 @@
 #include "worker/moves.h"
 
 #include "runtime/clients/moving.h"
+#include "runtime/clients/watch.h"
 #include "runtime/connections/handed.h"
 #include "worker/balance.h"
 #include "worker/beside.h"
@@ -26,8 +27,8 @@
 static bool
 has_more(const struct session *s)
 {
-    return (s->flags & STAYS) || s->watch || s->waiting || s->migration || s->awaits ||
-        s->returns || session_listens(s);
+    return (s->flags & STAYS) || s->waiting || s->migration || s->awaits || s->returns ||
+        session_listens(s);
 }
 
 static struct conn_session_sh *
@@ -44,7 +45,8 @@ is_at_rest(const struct conn *c)
         (c->tls && !tls_rests(c)))
         return false;
     const struct conn_session_sh *s = session_of(c);
-    return !has_more(&c->session) && !c->session.multi && !s->ends && s->piece == 0;
+    return !has_more(&c->session) && !c->session.watch && !c->session.multi && !s->ends &&
+        s->piece == 0;
 }
 
 void
@@ -59,14 +61,34 @@ moves_take(struct worker *w, int fd)
 bool
 moves_may(const struct conn *c)
 {
+    /* An offload worker ends when it has no clients, and its observers would end with it. */
+    if (c->worker->offloads && watch_began_here(&c->worker->engine, &c->session))
+        return false;
     return c->record && !c->closing && !c->unheard && !c->resumed && !has_more(&c->session) &&
         !session_of(c)->ends && (!c->tls || (c->tls->shared && !c->tls->ended));
 }
 
 bool
-moves_can(const struct conn *c)
+moves_can_offload(const struct conn *c)
 {
     return !c->held && conn_unsent(c) == 0 && moves_may(c);
+}
+
+bool
+moves_can(const struct conn *c)
+{
+    return !c->session.watch && moves_can_offload(c);
+}
+
+/* Adds the watched keys to the saved session. False: they do not fit. */
+static bool
+pack_watch(struct conn *c)
+{
+    if (!c->session.watch)
+        return true;
+    watch_keep_saved(&c->session);
+    progress_session(c, NULL);
+    return !session_of(c)->ends;
 }
 
 /* What has come and not run, and what MULTI keeps, go to where every worker can read them. */
@@ -99,6 +121,7 @@ move(struct conn *c, unsigned slot)
     struct worker *w = c->worker;
     atomic_store(&c->record->counted, (uint64_t)c->went << 32 | c->came);
     moving_put_command(session_of(c), c->session.last_command);
+    watch_done(&w->engine, &c->session); /* the next worker needs the observers */
     int fd = conn_leave(c);
     if (!handed_move(w->heritage, slot, fd))
         moves_take(w, fd);
@@ -107,6 +130,8 @@ move(struct conn *c, unsigned slot)
 bool
 moves_give(struct conn *c, unsigned slot)
 {
+    if (!pack_watch(c))
+        return false;
     if (!pack(c)) {
         if (c->tls)
             tls13_input(c);
@@ -125,9 +150,11 @@ moves_before_read(struct conn *c)
         return false;
     c->counted_ns = b->tick_ns;
     b->active++;
+    bool stays = balance_is_main_client(w, c->busy_ns);
+    c->busy_ns = 0;
     if (b->spread.planned == 0 || beside_runs(w) || w->draining)
         return false;
-    int to = spread_deal(&b->spread, moves_can(c));
+    int to = spread_deal(&b->spread, !stays && moves_can(c));
     return to >= 0 && balance_has_record(w, (unsigned)to) && moves_give(c, (unsigned)to);
 }
 

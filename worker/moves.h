@@ -9,7 +9,7 @@
  * a state that ends with its process, or that waits for data, stays, and its worker stays for it:
  * clients that listen to channels, cache, watch keys, are in MULTI, have a cluster's slots handed
  * over, or talk over TLS before 1.3. For a long command (offload.h) a connection also moves with
- * requests that have not run, and in MULTI: it takes them along (transit.h).
+ * requests that have not run, in MULTI, and with watched keys: it takes them along (transit.h).
  *
  * Process: worker. Locks: none. Crash: the record tells on whose way it is, and the successor of
  * either worker takes it.
@@ -29,6 +29,8 @@ bool moves_are_over(struct worker *w);
 /* Could another worker go on with the connection, once its replies have left? */
 bool moves_may(const struct conn *c);
 /* The same, and they have left. */
+bool moves_can_offload(const struct conn *c);
+/* The same for a move that only balances load: a client that watches keys stays. */
 bool moves_can(const struct conn *c);
 /* Such a one goes to another slot with all that it has sent. False: it stays, for want of memory. */
 bool moves_give(struct conn *c, unsigned slot);

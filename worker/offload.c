@@ -24,7 +24,10 @@ may_move(void *arg, struct session *s)
 {
     struct worker *w = arg;
     const struct conn *c = w->running;
-    return c && s == &c->session && !c->offload_never && !beside_runs(w) && moves_may(c);
+    if (!c || s != &c->session || c->offload_never || beside_runs(w) || !moves_may(c))
+        return false;
+    offload_set_queued(&w->engine, true); /* before a script ends here: SCRIPT KILL sees no gap */
+    return true;
 }
 
 void
@@ -51,25 +54,12 @@ offload_note(struct conn *c)
     }
 }
 
-bool
-offload_before_pin(struct conn *c, const struct resp_request *request)
-{
-    struct worker *w = c->worker;
-    enum balance_pin pin = balance_pin_of(request);
-    if (pin == BALANCE_PIN_NONE || !may_move(w, &c->session) ||
-        balance_pin_receiver(w, pin) == w->engine.slot)
-        return false;
-    c->pin = pin;
-    return true;
-}
-
 void
 offload_forget(struct conn *c)
 {
     if (c->offload_since != 0)
         c->worker->offload_waits--;
     c->offload_since = 0;
-    c->pin = BALANCE_PIN_NONE;
 }
 
 /* It runs here after all, at its next try. */
@@ -106,18 +96,10 @@ give(struct conn *c)
 {
     struct worker *w = c->worker;
     bool starts;
-    if (!moves_can(c)) {
+    if (!moves_can_offload(c)) {
         if (!moves_may(c) || is_stuck(c))
             keep(c);
         return; /* its replies have yet to leave */
-    }
-    if (c->pin != BALANCE_PIN_NONE) {
-        unsigned to = balance_pin_receiver(w, c->pin);
-        if (to == w->engine.slot)
-            offload_forget(c); /* its next try decides again */
-        else if (!moves_give(c, to))
-            keep(c);
-        return;
     }
     int slot = receiver(w, &starts);
     if (slot < 0) {
@@ -160,7 +142,7 @@ give_back(struct worker *w)
     bool busy = false;
     for (struct conn *c = w->conns, *next; c; c = next) {
         next = c->next;
-        unsigned to = c->parked || !moves_can(c) ? w->engine.slot : balance_receiver(w);
+        unsigned to = c->parked || !moves_can_offload(c) ? w->engine.slot : balance_receiver(w);
         if (to == w->engine.slot || !moves_give(c, to))
             busy |= c->parked || c->list;
         else
@@ -193,6 +175,8 @@ offload_turn(struct worker *w)
 {
     if (__builtin_expect(w->offload_waits > 0, 0))
         give_all(w);
+    if (w->offload_waits == 0)
+        offload_set_queued(&w->engine, false);
     if (w->offloads)
         give_back(w);
 }

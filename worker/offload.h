@@ -29,10 +29,10 @@
  *     the offload worker        it runs the command              its successor runs it, or sends its reply
  *
  * A command runs where it is, and the worker's other clients wait for it, if its connection cannot
- * move: it listens to channels, tracks keys (CLIENT TRACKING), watches keys, is a follower's, or
- * talks over TLS before 1.3; if the command follows CLIENT REPLY SKIP or ASKING; or if no offload
- * worker starts within a second. A script that is long by its own running time also stays if it has
- * much to undo, or has reached busy-reply-threshold (lua/script_run.c). MULTI moves with what it has kept.
+ * move: it listens to channels, tracks keys (CLIENT TRACKING), is a follower's, or talks over TLS
+ * before 1.3; if the command follows CLIENT REPLY SKIP or ASKING; or if no offload worker starts
+ * within a second. A script also stays if it reaches busy-reply-threshold before it counts as slow
+ * (lua/script_run.c). A client takes along its queued commands and its watched keys (clients/watch.h).
  * A blocking command that finds no data in an offload worker goes back without having run, in the
  * same way: there its client would wait for others' long commands, too. It blocks there after all
  * if the client does not read its earlier replies, and so does WAIT. CLIENT LIST and CLIENT KILL
@@ -56,9 +56,6 @@ void offload_start(struct worker *w);
 void offload_up(struct worker *w);
 /* The last command of the connection is not to run here: its next try is in another place. */
 void offload_note(struct conn *c);
-/* True: this request would tie the client to a worker that has more such clients than another
- * (balance.h). The caller treats it as a long command (offload_note), and it moves there. */
-bool offload_before_pin(struct conn *c, const struct resp_request *request);
 /* Does the connection wait for that? */
 static inline bool
 offload_awaits(const struct conn *c)

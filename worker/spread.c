@@ -7,8 +7,7 @@
 
 /* Loads, in percent. They leave out the time in epoll_wait, so a full core shows as about 90. */
 #define SATURATED 88u
-#define FULL 75u
-#define TARGET 55u /* the mean after narrowing; far enough from FULL not to oscillate */
+#define TARGET 55u /* the mean after narrowing; far enough from SPREAD_FULL not to oscillate */
 #define GAP 20u    /* a smaller difference is not worth a move */
 
 #define FULL_TICKS 2u    /* one slow command is no load */
@@ -31,7 +30,7 @@ narrow(struct spread *s, const struct spread_view *v)
     unsigned least = 1;
     for (unsigned i = 0; i < v->workers; i++) {
         s->load_sum += v->worker[i].load;
-        if (v->worker[i].load >= FULL) /* its clients would fill any other worker too */
+        if (v->worker[i].load >= SPREAD_FULL) /* its clients would fill any other worker too */
             least = i + 1;
     }
     if (++s->ticks < NARROW_TICKS)
@@ -45,8 +44,8 @@ static unsigned
 next_width(struct spread *s, const struct spread_view *v)
 {
     const struct spread_worker *self = &v->worker[v->self];
-    s->full_ticks = self->load >= FULL && self->active > 1 ? s->full_ticks + 1 : 0;
-    s->running_ticks = s->full_ticks > 0 && v->cpu >= FULL ? s->running_ticks + 1 : 0;
+    s->full_ticks = self->load >= SPREAD_FULL && self->active > 1 ? s->full_ticks + 1 : 0;
+    s->running_ticks = s->full_ticks > 0 && v->cpu >= SPREAD_FULL ? s->running_ticks + 1 : 0;
     bool lasts = s->running_ticks >= FULL_TICKS || s->full_ticks >= WAITING_TICKS;
     bool widens = lasts && !has_helper(v);
     if (widens || s->width != v->width)
@@ -81,7 +80,7 @@ plan_moves(struct spread *s, const struct spread_view *v, unsigned count)
     const double each = (double)MAX(self->load, 1) / MAX(self->active, 1);
     unsigned given[SPREAD_WORKERS_MAX] = {0};
     while (s->planned < MIN(count, SPREAD_MOVES_MAX)) {
-        double least = gathers ? FULL - each : self->load - (s->planned + 1) * each;
+        double least = gathers ? SPREAD_FULL - each : self->load - (s->planned + 1) * each;
         unsigned best = v->self;
         for (unsigned k = 1; k <= s->width; k++) {
             unsigned i = (v->self + k) % s->width;

@@ -28,6 +28,7 @@
 /* No more clients are packed onto a worker: after its death they wait until its successor has
  * restored them all. */
 #define SPREAD_CLIENTS_MAX 256u
+#define SPREAD_FULL 75u /* a worker with this load, in percent, has no time for more clients */
 
 struct spread_worker {
     bool ready;       /* it can take clients; otherwise its numbers may be old */

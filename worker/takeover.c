@@ -477,12 +477,13 @@ take_transaction(struct conn *c, const struct conn_session_sh *s)
     struct engine *e = &c->worker->engine;
     if (c->session.multi && (int32_t)(c->done - (uint32_t)s->place) > 0) {
         multi_end(e, &c->session);
+        watch_done(e, &c->session);
         return true;
     }
     if (c->session.multi)
         c->session.multi->aborted = s->marks & CONN_ABORTED;
     c->queued = c->session.multi ? c->session.multi->count : -1;
-    return !(s->marks & CONN_WATCHES) || watch_lost(e, &c->session);
+    return !(s->marks & CONN_WATCHES) || c->session.watch || watch_lost(e, &c->session);
 }
 
 static bool

@@ -305,7 +305,7 @@ run(struct conn *c, const struct resp_request *request, int first, int end)
     struct engine *e = &c->worker->engine;
     struct session *s = &c->session;
     size_t made = 0, left = 0;
-    const bool has_pinned = balance_has_pinned(c->worker);
+    const uint64_t before_ns = e->exec.command_ns;
     c->worker->running = c;
     progress_begin(c);
     for (int i = first; i < end; i++) {
@@ -319,11 +319,6 @@ run(struct conn *c, const struct resp_request *request, int first, int end)
         if (__builtin_expect(s->flags & (SESSION_TRACKING | SESSION_HEARS), 0) ||
             session_listens(s))
             hear_first(c->worker);
-        if (__builtin_expect(has_pinned, 0) && offload_before_pin(c, &request[i])) {
-            progress_end(c);
-            offload_note(c);
-            return park(c, request, i, end);
-        }
         size_t mark = c->out.len;
         conn_mark.done += (uint32_t)request[i].bytes;
         enum exec_result r = exec_run(e, s, request[i].argc, request[i].argv, &out);
@@ -381,6 +376,8 @@ run(struct conn *c, const struct resp_request *request, int first, int end)
         }
     }
     progress_end(c);
+    if (e->exec.command_ns > before_ns) /* engine_publish resets it */
+        c->busy_ns += e->exec.command_ns - before_ns;
     if (c->parked)
         unpark(c);
     return RAN_ALL;

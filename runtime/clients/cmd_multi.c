@@ -27,6 +27,8 @@
 #include "runtime/exec/multi.h"
 #include "runtime/connections/conn_table.h"
 #include "runtime/config/redis_version.h"
+#include "runtime/long/exec_offload.h"
+#include "runtime/long/exec_timer.h"
 #include "runtime/server/refusals.h"
 
 #define REFUSAL_MAX 512
@@ -105,12 +107,15 @@ static void
 run_all(struct exec_block *b, struct multi *m)
 {
     struct cmd *outer = b->outer;
-    uint64_t ns_per_tick = outer->engine->control->ns_per_tick, from = ticks_now(ns_per_tick);
+    struct exec_timer timer = exec_timer_start(outer->engine->control->ns_per_tick);
+    uint64_t from = timer.checked_ticks;
     for (int i = 0; i < m->count; i++) {
         struct multi_command *q = &m->command[i];
         struct resp_out out = reply_of(outer, q);
         if (runs_behind(q->row))
             continue;
+        if (exec_timer_is_due(&timer, from) && exec_timer_check(&timer) && exec_offload_slow(outer))
+            return;
         struct cmd c = {.row = q->row, .argc = q->argc, .argv = q->argv, .out = &out};
         buf_clear(&q->reply, SIZE_MAX);
         q->reply_at = out.buf->len;
@@ -120,8 +125,8 @@ run_all(struct exec_block *b, struct multi *m)
             continue;
         if (!exec_block_run(b, &c))
             return;
-        uint64_t now = ticks_now(ns_per_tick);
-        q->ns = ticks_to_ns(ns_per_tick, now - from);
+        uint64_t now = ticks_now(timer.ns_per_tick);
+        q->ns = ticks_to_ns(timer.ns_per_tick, now - from);
         from = now;
         cmd_progress(&c);
     }

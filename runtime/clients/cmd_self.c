@@ -13,6 +13,7 @@
 #include "runtime/clients/clients.h"
 #include "lib/resp/resp_parse.h"
 #include "runtime/call/cmd.h"
+#include "runtime/clients/watch.h"
 #include "runtime/server/part.h"
 
 #define TEXT_MAX 64u   /* of a library's name, with its end */
@@ -104,7 +105,7 @@ cmd_self_tell_saved(const char *requests, size_t n, char *to, size_t room)
     resp_parser_init(&parser);
     while (only && resp_parse(&parser, &b, &limits, &r) == RESP_PARSE_REQUEST &&
         !says(&r, 0, "MULTI")) {
-        only = says(&r, 0, "CLIENT");
+        only = says(&r, 0, "CLIENT") || says(&r, 0, WATCH_SAVED);
         self.redirected |= says(&r, 1, "CAPA");
         if (says(&r, 1, "SETINFO") && r.argc == 4)
             snprintf(says(&r, 2, "LIB-NAME") ? self.library : self.version, TEXT_MAX, "%.*s",

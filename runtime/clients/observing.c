@@ -30,7 +30,10 @@ observing_make_room(struct engine *e, struct observing **o, enum shm_observer_ki
     if (!more)
         return false;
     if (!was)
-        *more = (struct observing){.id = ++e->exec.observers, .kind = kind};
+        *more = (struct observing){.id = ++e->exec.observers,
+            .generation = e->tx.generation,
+            .slot = (uint16_t)e->slot,
+            .kind = kind};
     more->room = room;
     free(more->place); /* it is made anew when it is needed */
     more->place = NULL;
@@ -82,8 +85,8 @@ observing_find(const struct engine *e, const struct observing *o, const struct o
     do
         it = shm_observe_next(e->region, shard_of(e, k), k->db, k->position, it);
     while (it &&
-        (it->id != o->id || it->kind != o->kind || it->slot != e->slot ||
-            !shm_observe_lives(e->region, it)));
+        (it->id != o->id || it->kind != o->kind || it->slot != o->slot ||
+            it->generation != o->generation));
     return it;
 }
 
@@ -93,8 +96,8 @@ observing_add(struct engine *e, const struct observing *o, const struct observed
 {
     const struct shm_observer_sh like = {.position = k->position,
         .id = o->id,
-        .slot = (uint16_t)e->slot,
-        .generation = e->tx.generation,
+        .slot = o->slot,
+        .generation = o->generation,
         .kind = (uint16_t)o->kind,
         .db = k->db,
         .state = state};

@@ -20,7 +20,10 @@ struct observed_key {
 
 struct observing {
     struct observing *next; /* of those to be removed */
-    uint64_t id;            /* of its observers */
+    uint64_t id;            /* of its observers, */
+    uint32_t generation;    /* and the worker that made the list: the observers end with it, */
+    uint16_t slot;          /* also if the client has moved to another one (watch.h) */
+    bool saved;             /* the saved session has a copy of the list */
     enum shm_observer_kind kind;
     unsigned count, room; /* room: a power of 2 */
     /* of observing_note: 2 * room numbers of keys, from 1 on, by their hash; or NULL */

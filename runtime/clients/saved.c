@@ -7,6 +7,7 @@
 #include "runtime/clients/cmd_self.h"
 #include "runtime/clients/subscriptions.h"
 #include "runtime/clients/tracking.h"
+#include "runtime/clients/watch.h"
 
 static void
 save_trace(const struct request_next *next, struct resp_out *out)
@@ -31,6 +32,7 @@ saved_write(const struct engine *e, const struct session *s, struct resp_out *ou
     save_trace(&s->next, out);
     if (s->flags & SESSION_TRACKING)
         tracking_save(e, s, out);
+    watch_save(s, out);
     subscriptions_save(s, out);
 }
 
@@ -59,5 +61,7 @@ saved_take(struct engine *e, struct session *s, const struct resp_request *reque
                 : SAVED_REFUSED;
     if (is(name, TRACKING_SAVED))
         return tracking_resume(e, s, request->argc, request->argv) ? SAVED_TAKEN : SAVED_REFUSED;
+    if (is(name, WATCH_SAVED))
+        return watch_resume(e, s, request->argc, request->argv) ? SAVED_TAKEN : SAVED_REFUSED;
     return SAVED_OTHER;
 }

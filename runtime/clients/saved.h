@@ -4,9 +4,10 @@
  *     CLIENT SETINFO ..., CLIENT WRITE-QUORUM ...      as the client has said them
  *     CLIENT TRACE ...                                 likewise
  *     TRACKING flags redirect slot address prefix ...  what CLIENT TRACKING has made of it
+ *     WATCHED slot generation id db position ...       only after a move with watched keys
  *     SUBSCRIBE channel ...                            and its kin
  *
- * TRACKING is no command, and the others' names are the usual ones, whatever clients call them.
+ * TRACKING and WATCHED are no commands. The others have their usual names, even if renamed.
  *
  * Process: worker. Locks: none. Crash: what is made anew is private memory.
  */

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "lib/base/decimal.h"
 #include "runtime/clients/cmd_multi.h"
 #include "runtime/connections/conn_mark.h"
 #include "runtime/server/control.h"
@@ -72,6 +73,7 @@ cmd_watch(struct cmd *c)
     while (i < c->nkeys && watch_key(c, &c->keys[i]))
         i++;
     count_keys(c->engine, c->session, before);
+    conn_mark.renamed |= c->session->watch && c->session->watch->saved;
     if (i == c->nkeys)
         resp_out_ok(c->out);
 }
@@ -107,7 +109,8 @@ watch_was_changed(struct cmd *c)
         const struct observed_key *k = &w->key[i];
         const struct shm_observer_sh *o = observing_find(e, w, k);
         unsigned shard = shm_region_shard(e->region, k->position);
-        changed = !o || (o->state & WATCH_CHANGED) || /* without one the data were loaded anew */
+        changed = !o || /* the data were loaded anew */
+            !shm_observe_lives(e->region, o) || (o->state & WATCH_CHANGED) ||
             ((o->state & WATCH_EXISTS) &&
                 watch_mark_state(c, shard, k->db, k->position) == WATCH_STALE);
     }
@@ -132,4 +135,68 @@ watch_end(struct engine *e, struct session *s)
     s->watch = NULL;
     count_keys(e, s, before);
     observing_end(e, w);
+}
+
+/* ---- moving to another worker ----------------------------------------------------------- */
+
+/* The words of the saved request. Each key is a database and a position. */
+enum { SAVED_SLOT = 1, SAVED_GENERATION, SAVED_ID, SAVED_KEYS };
+
+bool
+watch_began_here(const struct engine *e, const struct session *s)
+{
+    return s->watch && s->watch->slot == e->slot && s->watch->generation == e->tx.generation;
+}
+
+void
+watch_keep_saved(struct session *s)
+{
+    s->watch->saved = true;
+    conn_mark.renamed = true;
+}
+
+void
+watch_save(const struct session *s, struct resp_out *out)
+{
+    const struct observing *w = s->watch;
+    if (!w || !w->saved)
+        return;
+    resp_out_array(out, SAVED_KEYS + 2 * (uint64_t)w->count);
+    resp_out_bulk_str(out, WATCH_SAVED);
+    resp_out_bulk_int(out, w->slot);
+    resp_out_bulk_int(out, w->generation);
+    resp_out_bulk_int(out, (int64_t)w->id);
+    for (unsigned i = 0; i < w->count; i++) {
+        resp_out_bulk_int(out, w->key[i].db);
+        resp_out_bulk_int(out, (int64_t)w->key[i].position);
+    }
+}
+
+static uint64_t
+saved_number(const struct resp_arg *word)
+{
+    int64_t n = 0;
+    decimal_read(word->data, word->len, &n);
+    return (uint64_t)n;
+}
+
+bool
+watch_resume(struct engine *e, struct session *s, int argc, const struct resp_arg *argv)
+{
+    if (s->watch || argc < SAVED_KEYS || saved_number(&argv[SAVED_SLOT]) >= e->region->nslots ||
+        !observing_make_room(e, &s->watch, SHM_OBSERVER_WATCHES))
+        return false;
+    s->watch->slot = (uint16_t)saved_number(&argv[SAVED_SLOT]);
+    s->watch->generation = (uint32_t)saved_number(&argv[SAVED_GENERATION]);
+    s->watch->id = saved_number(&argv[SAVED_ID]);
+    s->watch->saved = true;
+    bool ok = true;
+    for (int i = SAVED_KEYS; i + 1 < argc && ok; i += 2) {
+        const struct observed_key key = {
+            .db = (unsigned)saved_number(&argv[i]), .position = saved_number(&argv[i + 1])};
+        ok = observing_make_room(e, &s->watch, SHM_OBSERVER_WATCHES) &&
+            observing_note(s->watch, &key);
+    }
+    count_keys(e, s, 0);
+    return ok;
 }

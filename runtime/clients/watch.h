@@ -5,6 +5,10 @@
  * and looks at the marks: so what it decides on is true until it has committed. Expiry changes a key
  * without anybody's doing; EXEC looks whether it came since.
  *
+ * A client that moves to an offload worker takes the list of its keys along (saved.h). Its observers
+ * stay in place, so they miss no change, and they keep the name of the worker that ran the first
+ * WATCH. If the client is killed between two workers, they remain until that worker ends.
+ *
  * Process: workers. Locks: the shards', as told. Crash: class T; what a dead worker's clients watched is
  * swept, and counts as changed (watch_lost).
  */
@@ -23,5 +27,19 @@ void watch_done(struct engine *e, struct session *s);
 bool watch_lost(struct engine *e, struct session *s);
 /* The session watches nothing any more. No lock is held. */
 void watch_end(struct engine *e, struct session *s);
+
+/* ---- moving to another worker ---- */
+
+#define WATCH_SAVED "WATCHED"
+
+/* Does the session watch keys with observers that end with this process? */
+bool watch_began_here(const struct engine *e, const struct session *s);
+/* From now until the watching ends, the saved session lists the watched keys. The session watches
+ * some, and the caller saves it next. */
+void watch_keep_saved(struct session *s);
+/* Writes that list as a request, if watch_keep_saved has asked for it. */
+void watch_save(const struct session *s, struct resp_out *out);
+/* The session watches what such a request lists. False: it is damaged, or no private memory. */
+bool watch_resume(struct engine *e, struct session *s, int argc, const struct resp_arg *argv);
 
 #endif

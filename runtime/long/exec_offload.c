@@ -33,6 +33,12 @@ exec_offload_large(struct cmd *c, uint64_t elements)
 }
 
 bool
+exec_offload_slow(struct cmd *c)
+{
+    return !c->engine->exec.reads_long && c->tx->want == SHM_WANT_NOTHING && moves(c);
+}
+
+bool
 exec_offload_back(struct cmd *c)
 {
     return c->engine->exec.reads_long && c->tx->want == SHM_WANT_NOTHING && moves(c);

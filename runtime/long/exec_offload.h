@@ -4,9 +4,11 @@
  * with its locks taken and its keys known, row->touches tells how many that will be now; or the
  * command counts them while it runs (cmd_step). From
  * EXEC_LONG_ELEMENTS on another process is to run it: tx->want is SHM_WANT_OFFLOAD, all is undone,
- * and the request comes again there (engine_hooks.offload, worker/offload.h). So it is with MULTI and
- * with a script that calls such a command, or runs for EXEC_LONG_MS by itself: both run as a whole.
+ * and the request comes again there (engine_hooks.offload, worker/offload.h).
  * That process begins a reading command as long_read.h tells.
+ *
+ * A script or a transaction moves as a whole: if it calls such a command, or if it has become slow
+ * (exec_timer.h). It may have written by then; the undo takes about as long as the writes did.
  *
  * Process: workers. Locks: those of the command's keys are held, if it has any. Crash: nothing is changed.
  */
@@ -19,6 +21,9 @@
 /* A command is about to touch so many elements. True: it is not to go on, but to return, and comes again;
  * tx->want says why. */
 bool exec_offload_large(struct cmd *c, uint64_t elements);
+
+/* The same for a script or a transaction that has become slow. */
+bool exec_offload_slow(struct cmd *c);
 
 /* The same for a command that is about to wait for data, which it does not do in an offload worker
  * if its connection can go back. */

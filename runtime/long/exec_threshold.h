@@ -23,6 +23,6 @@ extern uint64_t exec_threshold_elements;
 #endif
 
 #define EXEC_LONG_ELEMENTS EXEC_THRESHOLD(EXEC_USUAL_ELEMENTS)
-#define EXEC_LONG_MS EXEC_THRESHOLD(10) /* of a script's running time */
+#define EXEC_LONG_MS EXEC_THRESHOLD(10) /* of processor time (exec_timer.h) */
 
 #endif

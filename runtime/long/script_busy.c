@@ -9,14 +9,27 @@
 #include "runtime/long/long_read.h"
 #include "runtime/server/check.h"
 #include "runtime/server/control.h"
+#include "runtime/server/offload.h"
 #include "runtime/server/part.h"
 #include "shm/tx/shm_gate.h"
 
-#define SCOPE_SERVER 1 /* the second word of busy-scope */
+#define SCOPE_SERVER 1    /* the second word of busy-scope */
+#define KILL_WAIT_MS 2000 /* longer than a script waits for an offload worker to start */
+
+static void
+forget_kill_deadline(struct engine *e, struct session *s)
+{
+    int64_t *deadline_ms = part_session_look(s, PART_script_busy);
+    (void)e;
+    if (deadline_ms)
+        *deadline_ms = 0;
+}
 
 /* A dead worker's script may have run: its heir says that none does. */
 const struct part part_script_busy = {.name = "script_busy",
     .shared = SHM_SLOTS_MAX * sizeof(struct script_busy_sh),
+    .session = sizeof(int64_t), /* the deadline of its SCRIPT KILL; 0: none waits */
+    .request_end = forget_kill_deadline,
     .inherit = script_busy_end};
 
 static struct script_busy_sh *
@@ -29,7 +42,7 @@ busy_of(const struct engine *e, unsigned slot)
 
 /* Has it run for longer than the threshold? 0 is none. */
 static bool
-is_slow(const struct engine *e, const struct script_busy_sh *b)
+is_past_threshold(const struct engine *e, const struct script_busy_sh *b)
 {
     int64_t threshold = config_number(e, PARAM_BUSY_REPLY_THRESHOLD);
     return threshold > 0 && clock_ms() - atomic_load(&b->since_ms) >= threshold;
@@ -92,19 +105,8 @@ script_busy_look(const struct cmd *call, uint32_t state, bool first, const char 
         tell_call(b, call, name);
     }
     atomic_store(&b->state, SCRIPT_RUNS | state);
-    bool goes_on = !is_slow(e, b) || answer_others(e, name);
+    bool goes_on = !is_past_threshold(e, b) || answer_others(e, name);
     return goes_on && atomic_load(&b->kill) != atomic_load(&b->told);
-}
-
-/* Who looks at the state later finds no script, and who had looked before cannot store the kill any more: pairs with
- * script_kill. */
-bool
-script_busy_leave(struct engine *e)
-{
-    struct script_busy_sh *b = busy_of(e, e->slot);
-    uint32_t told = atomic_load(&b->told);
-    atomic_store(&b->state, SCRIPT_IDLE);
-    return atomic_exchange(&b->kill, told + 1) != told; /* an odd number is no script's */
 }
 
 void
@@ -121,7 +123,8 @@ static bool
 is_busy(const struct engine *e, unsigned slot)
 {
     const struct script_busy_sh *b = busy_of(e, slot);
-    return atomic_load_explicit(&b->state, memory_order_relaxed) != SCRIPT_IDLE && is_slow(e, b);
+    return atomic_load_explicit(&b->state, memory_order_relaxed) != SCRIPT_IDLE &&
+        is_past_threshold(e, b);
 }
 
 /* The first such slot from *slot on. */
@@ -226,26 +229,63 @@ unkillable(const struct engine *e, unsigned slot, bool eval)
     return eval == ((state & SCRIPT_IS_FUNCTION) != 0) ? busy_text(e, slot) : NULL;
 }
 
+/* May a script soon be found slow? The order of the reads is that of a script's way. */
+static bool
+may_become_slow(const struct engine *e)
+{
+    for (unsigned slot = 0; slot < e->control->workers; slot++)
+        if (atomic_load(&busy_of(e, slot)->state) != SCRIPT_IDLE)
+            return true;
+    return offload_has_work(e);
+}
+
+/* SCRIPT KILL has found nothing to stop. True: it tries again. */
+static bool
+kill_waits(struct cmd *c)
+{
+    if (c->inside || !may_become_slow(c->engine))
+        return false;
+    int64_t *deadline_ms = part_session(c->session, PART_script_busy);
+    if (!deadline_ms)
+        return false;
+    if (*deadline_ms == 0)
+        *deadline_ms = clock_ms() + KILL_WAIT_MS;
+    c->session->returns = true;
+    return clock_ms() < *deadline_ms;
+}
+
+static bool
+runs_slow_script(const struct engine *e, unsigned slot)
+{
+    return slot < e->control->workers && (atomic_load(&busy_of(e, slot)->state) & SCRIPT_IS_SLOW);
+}
+
 void
 script_kill(struct cmd *c, bool eval)
 {
     const struct engine *e = c->engine;
-    const char *error = "NOTBUSY No scripts in execution right now.";
-    bool any = false;
-    for (unsigned slot = 0; next_busy(e, &slot); slot++) {
+    const bool only_busy = script_busy_anywhere(e) != NULL; /* the client means that one */
+    const char *error = NULL;
+    bool killed = false;
+    for (unsigned slot = 0; slot < e->region->nslots; slot++) {
         struct script_busy_sh *b = busy_of(e, slot);
-        /* Both are read before it is looked at once more: the next script here has another number, and one that leaves
-         * changes the other word. */
-        uint32_t before = atomic_load(&b->kill), script = atomic_load(&b->told);
-        const char *why = is_busy(e, slot) ? unkillable(e, slot, eval) : error;
+        uint32_t script = atomic_load(&b->told); /* first: the next script has another number */
+        if (!(only_busy ? is_busy(e, slot) : runs_slow_script(e, slot)))
+            continue;
+        const char *why = unkillable(e, slot, eval);
         if (why) {
             error = why;
-            continue;
+        } else if (atomic_load(&b->told) == script) {
+            atomic_store(&b->kill, script);
+            killed = true;
         }
-        any |= atomic_compare_exchange_strong(&b->kill, &before, script) || before == script;
     }
-    if (any)
+    if (killed)
         resp_out_ok(c->out);
-    else
+    else if (error)
         cmd_error(c, "%s", error);
+    else if (kill_waits(c))
+        c->again = true;
+    else
+        cmd_error(c, "NOTBUSY No scripts in execution right now.");
 }

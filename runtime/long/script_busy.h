@@ -35,14 +35,13 @@ enum script_busy_state {
     SCRIPT_RUNS = 1,
     SCRIPT_WROTE = 2,
     SCRIPT_IS_FUNCTION = 4,
-    SCRIPT_SENT = 8
+    SCRIPT_SENT = 8,
+    SCRIPT_IS_SLOW = 16 /* by exec_timer.h, and it stays in this process */
 };
 
 /* Looks at the script that `call` runs; `state` is what it is now, `first` whether nobody looked
  * before. False: it is to end, and all that it did is to be undone. */
 bool script_busy_look(const struct cmd *call, uint32_t state, bool first, const char *name);
-/* Another process is to run it anew: from now on nobody ends it here. False: somebody has, and was told so. */
-bool script_busy_leave(struct engine *e);
 /* It has ended; also at the start of a worker, whose slot may tell of a dead one's script. */
 void script_busy_end(struct engine *e);
 
@@ -59,7 +58,8 @@ const char *script_busy_refusal(const struct engine *e);
 /* The error for a command that cannot have its shards because a script holds one of them for longer
  * than busy-reply-threshold; NULL: that is not why. */
 const char *script_busy_answer(const struct cmd *c);
-/* SCRIPT KILL, FUNCTION KILL: replies. */
+/* SCRIPT KILL, FUNCTION KILL: stops the scripts that have passed busy-reply-threshold, or else the
+ * slow ones. Replies, or sets c->again while a script has just begun or may be moving. */
 void script_kill(struct cmd *c, bool eval);
 
 #endif

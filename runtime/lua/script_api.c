@@ -200,8 +200,12 @@ call_command(lua_State *lua, struct script_engine *s, const struct command_row *
     struct cmd c = {.row = row, .argc = argc, .argv = argv, .out = &out};
     size_t record = tx->active ? tx->record_len : 0;
     uint32_t effects = tx->active ? tx->record_effects : 0;
-    uint64_t ns_per_tick = run->block.outer->engine->exec.ns_per_tick;
+    uint64_t ns_per_tick = run->timer.ns_per_tick;
     uint64_t begin = ticks_now(ns_per_tick);
+    if (exec_timer_is_due(&run->timer, begin)) { /* a few instructions may call slow commands */
+        script_vm_look(lua);
+        begin = ticks_now(ns_per_tick);
+    }
     buf_clear(run->reply, 1 << 16);
     if (!exec_block_expect_next(&run->block, &c))
         tx->want = SHM_WANT_HEAP;
@@ -297,6 +301,7 @@ redis_sha1hex(lua_State *lua)
     if (lua_gettop(lua) != 1)
         return raise(lua, "wrong number of arguments");
     const char *text = lua_tolstring(lua, 1, &n);
+    script_vm_look(lua); /* the text may be long */
     script_sha(text ? text : "", text ? n : 0, sha);
     lua_pushlstring(lua, sha, sizeof sha);
     return 1;

@@ -10,6 +10,7 @@
 #include "runtime/lua/script_libs.h"
 #include "runtime/lua/script_vm.h"
 
+#define LONG_SUBJECT 4096 /* bytes; a search in more takes far longer than an instruction */
 #define PATTERN_DEEP                                                                               \
     10000 /* parts of a pattern that may repeat: for each the library takes of the C stack */
 #define BYTES_OF_VALUE 16 /* in a table */
@@ -24,6 +25,8 @@ string_search(lua_State *lua)
         deep += pattern[i] != '\0' && strchr("*+-?(", pattern[i]) != NULL;
     if (deep > PATTERN_DEEP)
         return luaL_error(lua, "pattern too complex");
+    if (lua_type(lua, 1) == LUA_TSTRING && lua_objlen(lua, 1) > LONG_SUBJECT)
+        script_vm_look(lua);
     return script_behind_call(lua);
 }
 

@@ -32,7 +32,7 @@ enum script_version { SCRIPT_LUA51, SCRIPT_LUA53, SCRIPT_VERSIONS };
 
 /* Looks at what runs, each SCRIPT_LOOK_EVERY instructions; it may have that end by ->stop. */
 typedef void (*script_look)(struct script_vm *vm);
-#define SCRIPT_LOOK_EVERY 100000 /* some hundreds of microseconds */
+#define SCRIPT_LOOK_EVERY 1000 /* some microseconds, unless they call slow library functions */
 
 /* A Lua with its own memory. */
 struct script_vm {
@@ -44,6 +44,7 @@ struct script_vm {
     size_t bytes;      /* of Lua's memory in use */
     size_t bytes_max;  /* a script that needs more ends with "not enough memory" */
     size_t bytes_most; /* that ever were in use */
+    size_t allocated;  /* bytes that it has asked for since the last look */
     size_t collect_at; /* bytes in use at which garbage is collected at once */
     /* state of math.random (script_random.h); whoever has a script run again puts it back */
     uint64_t random;

@@ -4,7 +4,6 @@
 #include <stddef.h>
 #include <string.h>
 
-#include "lib/base/clock.h"
 #include "runtime/call/command_databases.h"
 #include "runtime/exec/cmd_enter.h"
 #include "runtime/exec/exec_keys.h"
@@ -31,39 +30,21 @@ script_stop(struct script_engine *s)
     vm->ops->stop(vm);
 }
 
-/* Has the script run for long, and may another process run it anew? Not if much would have to be undone. */
-static bool
-may_be_offloaded(struct script_run *run)
-{
-    struct cmd *outer = run->block.outer;
-    int64_t now = clock_ms();
-    if (run->looked == 0) {
-        run->since_ms = now;
-        return false;
-    }
-    int64_t ran = now - run->since_ms,
-            slow = config_number(outer->engine, PARAM_BUSY_REPLY_THRESHOLD);
-    if (slow > 0 && ran >= slow) /* others may have been told that it is busy here */
-        return false;
-    return ran >= EXEC_LONG_MS && outer->tx->want == SHM_WANT_NOTHING && !outer->tx->final &&
-        !(outer->tx->active && outer->tx->undo_end > SHM_TX_LONG_UNDO);
-}
-
 /* Tells others that the script runs, and looks whether it may go on. */
 static void
 look_at(struct script_engine *s)
 {
     struct script_run *run = s->run;
     struct cmd *outer = run->block.outer;
-    uint32_t state = (run->wrote ? SCRIPT_WROTE : 0) | (run->what->eval ? 0 : SCRIPT_IS_FUNCTION) |
-        (outer->tx->final ? SCRIPT_SENT : 0);
     cmd_progress(outer);
-    bool leaves = !run->stopped && may_be_offloaded(run);
-    run->killed |= leaves && !script_busy_leave(outer->engine);
-    if (leaves && (run->killed || exec_offload_large(outer, EXEC_LONG_ELEMENTS))) {
+    /* A script that others know as busy stays: a move would start its clock again. */
+    if (exec_timer_check(&run->timer) && !run->stopped && !outer->engine->exec.slow_script &&
+        exec_offload_slow(outer)) {
         script_stop(s);
         return;
     }
+    uint32_t state = (run->wrote ? SCRIPT_WROTE : 0) | (run->what->eval ? 0 : SCRIPT_IS_FUNCTION) |
+        (outer->tx->final ? SCRIPT_SENT : 0) | (run->timer.slow ? SCRIPT_IS_SLOW : 0);
     if (script_busy_look(outer, state, run->looked++ == 0, run->what->name) || outer->tx->final)
         return;
     run->killed = true;
@@ -73,7 +54,9 @@ look_at(struct script_engine *s)
 static void
 look(struct script_vm *vm)
 {
-    look_at(vm->owner);
+    const struct exec_timer *timer = &vm->owner->run->timer;
+    if (exec_timer_is_due(timer, ticks_now(timer->ns_per_tick)))
+        look_at(vm->owner);
 }
 
 void
@@ -299,6 +282,7 @@ run_block(struct cmd *c, struct script_engine *s, const struct script_what *what
     if (!inner)
         c->engine->exec.script_time_us = 0;
     struct exec_keys outer_keys = exec_keys_enter(&c->engine->exec);
+    r.timer = exec_timer_start(c->engine->control->ns_per_tick);
     run(&r);
     exec_keys_leave(&c->engine->exec, outer_keys);
     c->engine->exec.in_script = inner;

@@ -20,6 +20,7 @@
 #define KVSTASH_LUA_SCRIPT_RUN_H
 
 #include "runtime/exec/exec_block.h"
+#include "runtime/long/exec_timer.h"
 #include "runtime/long/script_busy.h"
 #include "runtime/lua/script_engine.h"
 
@@ -52,8 +53,8 @@ struct script_run {
     bool silent;       /* redis.set_repl: the log gets nothing */
     bool stopped;      /* it must not go on */
     bool killed;
-    uint64_t looked;  /* times that it was looked at: long ones are */
-    int64_t since_ms; /* since the first of them; monotonic */
+    uint64_t looked; /* times that it was looked at: long ones are */
+    struct exec_timer timer;
 };
 
 /* Reads the number of keys, argument 2 of EVAL, FCALL and their like. False: an error was replied; no_number: the one for a text

@@ -13,6 +13,9 @@
 
 #include "runtime/lua/script_libs.h"
 
+/* A library function counts as one instruction, but most slow ones allocate much. */
+#define LOOK_AFTER_BYTES (256u << 10)
+
 static const char globals; /* key: the table behind the view that scripts see */
 
 /* ---- looking at what runs -------------------------------------------------------------------------- */
@@ -55,6 +58,7 @@ script_vm_look(lua_State *lua)
     struct script_vm *vm = script_vm_of(lua);
     if (vm->bytes > vm->collect_at)
         script_vm_collect(lua);
+    vm->allocated = 0;
     if (vm->look && !vm->stopped)
         vm->look(vm);
     lua_sethook(lua, hook, LUA_MASKCOUNT, vm->stopped ? 1 : SCRIPT_LOOK_EVERY);
@@ -105,7 +109,8 @@ allocate(void *arg, void *old, size_t old_size, size_t size)
         vm->bytes += size - old_size;
     if (vm->bytes > vm->bytes_most)
         vm->bytes_most = vm->bytes;
-    if (vm->bytes > vm->collect_at && vm->running)
+    vm->allocated += size;
+    if ((vm->bytes > vm->collect_at || vm->allocated > LOOK_AFTER_BYTES) && vm->running)
         interrupt(vm);
     return new;
 }

@@ -6,6 +6,7 @@
 
 struct offload_sh {
     _Atomic uint32_t state[SHM_SLOTS_MAX]; /* C: enum offload_state, by slot */
+    _Atomic bool queued[SHM_SLOTS_MAX];    /* S: offload_set_queued */
 };
 
 static struct offload_sh *
@@ -18,8 +19,10 @@ shared(const struct control_sh *c)
 static void
 start(struct control_sh *c)
 {
-    for (unsigned slot = 0; slot < SHM_SLOTS_MAX; slot++)
+    for (unsigned slot = 0; slot < SHM_SLOTS_MAX; slot++) {
         atomic_store(&shared(c)->state[slot], OFFLOAD_NONE);
+        atomic_store(&shared(c)->queued[slot], false);
+    }
 }
 
 const struct part part_offload = {.name = "offload",
@@ -61,6 +64,26 @@ void
 offload_release(const struct engine *e, unsigned slot)
 {
     change(e->control, slot, OFFLOAD_TAKEN, OFFLOAD_IDLE);
+}
+
+void
+offload_set_queued(const struct engine *e, bool queued)
+{
+    _Atomic bool *own = &shared(e->control)->queued[e->slot];
+    if (atomic_load_explicit(own, memory_order_relaxed) != queued) /* workers share the line */
+        atomic_store(own, queued);
+}
+
+/* Offload workers have the last slots, so the walk cannot miss a request that moves meanwhile. */
+bool
+offload_has_work(const struct engine *e)
+{
+    const struct offload_sh *o = shared(e->control);
+    for (unsigned slot = 0; slot < e->control->workers; slot++)
+        if (atomic_load(&o->queued[slot]) ||
+            (slot != e->slot && atomic_load(&o->state[slot]) == OFFLOAD_TAKEN))
+            return true;
+    return false;
 }
 
 void

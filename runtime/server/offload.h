@@ -33,6 +33,10 @@ enum offload_state { OFFLOAD_NONE, OFFLOAD_WANTED, OFFLOAD_IDLE, OFFLOAD_TAKEN }
 int offload_claim(struct engine *e, const struct heritage *h, bool *starts);
 /* The caller gives nothing after all. */
 void offload_release(const struct engine *e, unsigned slot);
+/* Tells others whether this worker has requests that wait for an offload worker. */
+void offload_set_queued(const struct engine *e, bool queued);
+/* Does a request wait for an offload worker, move to one, or run in one other than the caller? */
+bool offload_has_work(const struct engine *e);
 
 /* ---- the offload worker, of its own place ---- */
 

@@ -239,13 +239,14 @@ def who_left_is_no_fault(server, clients):
     waiting, = wait_on(server, 1, ["BLPOP", "l", "0"], 1, "close")
     pid = pid_of(server, 1)  # now: a new connection may wait for the busy worker
     idle = time_of(pid)
-    assert clients[1].command("WATCH", "w") == "OK"  # so no offload worker runs its script
+    assert clients[1].command("CLIENT", "TRACKING", "on") == "OK"  # so its script does not move
     clients[1].send("EVAL", "while true do end", "0")
     harness.wait_for("the script runs", lambda: time_of(pid) > idle + 50)
     assert writer.command("RPUSH", "l", "x") == 1 and writer.command("LLEN", "l") == 0
     waiting.close()
     harness.wait_for("the script's end", lambda: writer.command("SCRIPT", "KILL") == "OK")
     assert "Script killed by user" in clients[1].read().text
+    assert clients[1].command("CLIENT", "TRACKING", "off") == "OK"
     harness.wait_for("it is back", lambda: writer.command("LPOP", "l") == b"x")
     assert "memory for its messages" not in server.read_log()
 

@@ -26,7 +26,7 @@ def slow_script(cluster):
         listener.command("SUBSCRIBE", "news")
         fills = agent.command("KVSTASH", "FILL")
         assert agent.command("SET", "b", 1) == "OK"  # in a slot of the first node
-        assert slow.command("WATCH", "key") == "OK"  # so no offload worker runs its script
+        assert slow.command("CLIENT", "TRACKING", "on") == "OK"  # so its script does not move
         slow.send("EVAL", SCRIPT, 1, "key")
         server.expect_logged("has been running", since)
         agent.send("KVSTASH", "CLEAR", "0-16383", fills)

@@ -90,12 +90,7 @@ def requests_keep_their_order(connect):
 
 def some_stay(server):
     """What another worker could not make anew: the command runs where the client is."""
-    with server.connect() as c, server.connect() as other:
-        assert c.command("WATCH", "n") == "OK"
-        assert c.pipeline([["MULTI"], ["SUNIONSTORE", "union", "set"], ["EXEC"]])[2] == [ELEMENTS]
-        assert c.command("WATCH", "n") == "OK"
-        assert other.command("INCR", "n") > 0
-        assert c.pipeline([["MULTI"], ["SUNIONSTORE", "union", "set"], ["EXEC"]])[2] is None
+    with server.connect() as c:
         assert c.command("CLIENT", "TRACKING", "ON") == "OK"
         assert c.command("SUNIONSTORE", "union", "set") == ELEMENTS
 

@@ -55,8 +55,7 @@ def is_busy(reply):
 
 
 def begin_script(script, other):
-    """It has written, and runs on in the worker of both: who watches a key does not move."""
-    assert script.command("WATCH", "watched") == "OK"
+    """It has written, and runs on in the worker of both: it is busy before it counts as slow."""
     script.send("EVAL", "redis.call('SET', KEYS[1], 1) while true do end", 1, "half")
     harness.wait_for("the script", lambda: is_busy(other.command("PING")))
 

@@ -62,7 +62,7 @@ def endless_script_ends(server):
     assert server.command("CONFIG", "SET", "busy-reply-threshold", 10) == "OK"
     client, other = connect_two(server, True)
     worker = server.worker_of(client)
-    assert client.command("WATCH", "b") == "OK"  # so no offload worker runs its script
+    assert client.command("CLIENT", "TRACKING", "on") == "OK"  # so its script does not move
     client.send("EVAL", "while true do end", 0)
     for _ in range(DEATHS):
         harness.wait_for("the script, or its end", lambda: is_busy(other) or is_heard(client))

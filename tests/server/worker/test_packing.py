@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 """With the default `worker-balance load`, idle clients share the first worker, a load gets all
-workers, and clients that cannot move later do not pile up. No request is lost on the way."""
+workers, and new clients avoid a full or stuck worker. No request is lost or overtaken on the way."""
 import contextlib
 import os
 import signal
@@ -11,7 +11,7 @@ sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
 import workers  # noqa: E402
 
-GROUP, CLIENTS_MAX = 32, 256  # worker/balance.c, worker/spread.h
+CLIENTS_MAX = 256  # worker/spread.h
 # Keeps a worker busy on any machine, without using a core.
 WORK = ("DEBUG", "SLEEP", 0.003)
 
@@ -32,6 +32,10 @@ def per_worker(server):
     return [found.count(worker) for worker in range(server.workers)]
 
 
+def worker_in(client_info):
+    return int(client_info.split(b"worker=")[1].split()[0])
+
+
 def gather(server, many):
     def are_together():
         time.sleep(0.1)  # asking must not be a load
@@ -49,7 +53,7 @@ def keep_busy(many, until, requests=lambda number, turn: [], check=lambda turn, 
     def read(number, turn):
         *replies, slept, info = [many[number].read() for _ in range(len(requests(0, 0)) + 2)]
         assert slept == "OK" and check(turn, replies), (number, turn, replies, slept)
-        return int(info.split(b"worker=")[1].split()[0])
+        return worker_in(info)
 
     end, turn, done = time.monotonic() + harness.WAIT_S, 0, False
     for number in range(len(many)):
@@ -105,42 +109,46 @@ def consumers_move_between_their_waits(server):
             server.command("RPUSH", "jobs", *range(len(many)))
             replies = [[c.read() for _ in range(5)] for c in many]
             assert sorted(int(r[0][1]) for r in replies) == list(range(len(many)))
-            used = {int(r[4].split(b"worker=")[1].split()[0]) for r in replies}
+            used = {worker_in(r[4]) for r in replies}
 
 
-@contextlib.contextmanager
-def tied_clients(server, moves, requests, replies):
-    """New clients send these requests, until so many have gone to the second worker for them."""
-    def add():
-        c = stack.enter_context(server.connect())
-        c.command("HELLO", 3)
-        before, *got, after = c.pipeline([("CLIENT", "INFO"), *requests, ("CLIENT", "INFO")])
-        assert got == replies, got
-        moved[c] = b"worker=0" in before and b"worker=1" in after
-        assert len(moved) < CLIENTS_MAX, per_worker(server)
-        return sum(moved.values()) == moves
-
-    moved = {}
-    with contextlib.ExitStack() as stack:
-        with clients(server, 8) as others:
-            gather(server, others)
-        harness.wait_for("clients on the second worker", add)
-        yield list(moved)
+def no_request_waits_for_placement(server):
+    """It runs in the worker that has read it, so a later PUBLISH there cannot overtake it."""
+    for request in (("SUBSCRIBE", "news"), ("PSUBSCRIBE", "n*"), ("SSUBSCRIBE", "news"),
+                    ("CLIENT", "TRACKING", "on")):
+        with clients(server, 40) as many:
+            for c in many:
+                c.command("HELLO", 3)
+                before, _, after = c.pipeline([("CLIENT", "INFO"), request, ("CLIENT", "INFO")])
+                assert worker_in(before) == worker_in(after), request
 
 
-def subscribers_do_not_pile_up(server):
-    with tied_clients(server, 5, [("SUBSCRIBE", "news")], [[b"subscribe", b"news", 1]]) as many:
-        assert len(many) > GROUP, "a few subscribers stay together"
-        assert server.command("PUBLISH", "news", "x") == len(many)
-        assert all(c.read() == [b"message", b"news", b"x"] for c in many)
+def new_clients_avoid_a_full_worker(server):
+    """One client fills a worker, and the other worker has more clients."""
+    def work(c, _):
+        places.append(worker_in(c.pipeline([WORK] * 8 + [("CLIENT", "INFO")])[-1]))
+
+    def are_elsewhere(some):
+        time.sleep(0.02)
+        return places and places[-1] not in {server.worker_of(c) for c in some}
+
+    def new_ones_are_elsewhere():
+        with clients(server, 10) as late:
+            return are_elsewhere(late)
+
+    places = []
+    with clients(server, 12) as many, harness.Beside(server, work):
+        harness.wait_for("the light clients have left", lambda: are_elsewhere(many))
+        harness.wait_for("ten new clients in a row avoid it", new_ones_are_elsewhere)
 
 
-def tracking_clients_do_not_pile_up(server):
-    script = ("EVAL", "return redis.call('GET', KEYS[2])", 2, "other", "cached")
-    server.command("SET", "cached", 1)
-    with tied_clients(server, 5, [("CLIENT", "TRACKING", "on"), script], ["OK", b"1"]) as many:
-        server.command("SET", "cached", 2)
-        assert all(c.read() == [b"invalidate", [b"cached"]] for c in many)
+def new_clients_avoid_a_busy_script(server):
+    with harness.settings({"busy-reply-threshold": 500}, server), clients(server, 1) as (c,):
+        c.send("EVAL", "while true do end", 0)
+        harness.wait_for("the script is busy", lambda: "has been running" in server.read_log())
+        with clients(server, 20) as late:  # each gets PONG
+            assert late[0].command("SCRIPT", "KILL") == "OK"
+        assert "killed" in c.read().text
 
 
 def a_worker_gets_a_limited_number(server):
@@ -178,45 +186,16 @@ def a_full_region_loses_no_client():
         keep_busy(many, lambda used: rounds.append(used) or rounds.count({0, 1}) == 3)
 
 
-def a_redirect_follows_a_moving_client():
-    """A key changes while the target waits for the second worker, which is stopped. If a slow
-    machine makes the server notice that first, the target stays and gets the same service."""
-    def tie_tracker():
-        tracker.command("UNWATCH")
-        gather(server, [tracker, target])
-        tracker.command("WATCH", "nothing")
-        return server.worker_of(tracker) == 0
-
-    with harness.Kvstash() as server, clients(server, GROUP + 2) as many:
-        gather(server, many)
-        tracker, target, *subscribers = many
-        for c in subscribers:
-            c.command("SUBSCRIBE", "news")
-        target.command("HELLO", 3)
-        target_id, pid = target.command("CLIENT", "ID"), workers.of(tracker, 1)[0]
-        harness.wait_for("the tracker is tied to the first worker", tie_tracker)
-        harness.stop_at_rest(pid)
-        target.send("SUBSCRIBE", "other")
-        tracker.command("PING")
-        replies = tracker.pipeline([("CLIENT", "TRACKING", "on", "REDIRECT", target_id),
-                                    ("GET", "cached"), ("SET", "cached", 1)])
-        assert replies == ["OK", None, "OK"], replies
-        tracker.command("PING")
-        os.kill(pid, signal.SIGCONT)
-        assert {target.read()[0], target.read()[0]} == {b"subscribe", b"invalidate"}
-        assert tracker.command("CLIENT", "TRACKINGINFO")[1] == [b"on"]
-
-
 def main():
     harness.balance_by_load()
     with harness.Kvstash("--offload-workers", 0) as server:
         for case in (a_load_gets_both_workers, consumers_move_between_their_waits,
-                     subscribers_do_not_pile_up, tracking_clients_do_not_pile_up,
+                     no_request_waits_for_placement, new_clients_avoid_a_full_worker,
+                     new_clients_avoid_a_busy_script,
                      a_worker_gets_a_limited_number, a_stopped_first_worker_keeps_nobody_out,
                      moved_clients_outlive_their_workers, even_on_request):
             harness.case(case, server)
     harness.case(a_full_region_loses_no_client)
-    harness.case(a_redirect_follows_a_moving_client)
 
 
 harness.run(main)
