@@ -4,6 +4,7 @@
 #include "runtime/clients/moving.h"
 #include "runtime/clients/watch.h"
 #include "runtime/connections/handed.h"
+#include "runtime/exec/exec_ahead.h"
 #include "worker/balance.h"
 #include "worker/beside.h"
 #include "worker/conn.h"
@@ -52,6 +53,7 @@ is_at_rest(const struct conn *c)
 void
 moves_take(struct worker *w, int fd)
 {
+    xassert(exec_ahead_is_empty(&w->engine.exec)); /* its saved requests could match a note */
     atomic_fetch_add(&w->engine.control->slot[w->engine.slot].clients, 1);
     w->offload_came = true;
     w->restless = true; /* all_rest would miss an arrival and one write: they cancel in its sum */

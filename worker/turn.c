@@ -733,6 +733,7 @@ turn_run(struct worker *w)
     while (w->cut_off.first)
         conn_close(w->cut_off.first);
     read_and_run(w);
+    xassert(exec_ahead_is_empty(&w->engine.exec));
     inbox_take(w, true);
     unserved_put_back(&w->engine);
     cmd_wait_turn(&w->engine);

@@ -3,8 +3,8 @@
  *
  * It decides nothing: a request may be run without, after, or never. exec_run and exec_replay_open
  * use what was noted for a request with the same argv if requests are run in the order in which
- * they were added; exec_ahead_begin forgets all. At most EXEC_BATCH_MAX requests are noted, further
- * ones ignored.
+ * they were added. An address names a request only while its batch runs, so the caller forgets the
+ * notes when the batch ends. At most EXEC_BATCH_MAX requests are noted, further ones ignored.
  *
  * Process: workers, loaders. Locks: none.
  */
@@ -17,12 +17,18 @@
 
 /* A new batch; parameters and the log's state are read for it. */
 void exec_ahead_begin(struct engine *e);
-/* Forgets and no more than that: for who replays, of whom there are no statistics. */
+/* Ends a batch. A process that replays commands has no statistics, and also begins a batch so. */
 void exec_ahead_forget(struct engine *e);
 void exec_ahead_add(
     struct engine *e, const struct session *s, const struct resp_request *reqs, int n);
 /* Once, after all were added. */
 void exec_ahead_prefetch(struct engine *e);
+
+static inline bool
+exec_ahead_is_empty(const struct exec_state *x)
+{
+    return x->ahead_count == 0;
+}
 
 /* What was noted of the request; NULL: nothing. */
 static inline const struct exec_ahead *
