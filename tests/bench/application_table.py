@@ -39,7 +39,7 @@ def write(before, minutes):
     for name, log in loads:
         each = applications.contenders(applications.WORKERS, ("--appendonly", log), (before, None))
         seconds = 60 * minutes / len(loads) / len(each)
-        found = applications.compare(name, each, seconds, applications.SHORT_TURN_S)
+        found = applications.compare(name, each, seconds, applications.LONG_TURN_S)
         rows.append((name, log, *cells_of(*found)))
         print(*rows[-1], sep=" | ", flush=True)
         save(heading, rows)

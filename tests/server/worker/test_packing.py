@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 """With the default `worker-balance load`, idle clients share the first worker, a load gets all
-workers, and new clients avoid a full or stuck worker. No request is lost or overtaken on the way."""
+workers, and new clients avoid a full or stuck worker. No request is lost or overtaken."""
 import contextlib
 import os
 import signal
