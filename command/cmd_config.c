@@ -23,6 +23,7 @@
 #include "runtime/exec/events.h"
 #include "runtime/observe/slot_usage.h"
 #include "replication/replica/replica.h"
+#include "replication/replica/votes.h"
 #include "runtime/call/cmd.h"
 #include "runtime/config/param_doubt.h"
 #include "runtime/config/config.h"
@@ -228,6 +229,22 @@ put_values(struct cmd *c, struct config_sh *next)
     return true;
 }
 
+/* The servers of a much shorter quorum-members could lose their disks and found a second group,
+ * while the others are still a majority. Only sizes are compared: workers look no names up. */
+static bool
+keeps_one_group(struct cmd *c, const struct config_sh *next)
+{
+    const struct control_sh *control = c->engine->control;
+    const char *line = next->text[PARAM_TEXT_QUORUM_MEMBERS], *name = params[PARAM_QUORUM_MEMBERS].name;
+    if (!line[0] || !config_value(next, PARAM_QUORUM_BOOTSTRAP) ||
+        strcmp(line, control->config.live.text[PARAM_TEXT_QUORUM_MEMBERS]) == 0 ||
+        2 * member_list_count(line) >= member_list_count(votes_shared(control)->list.text))
+        return true;
+    return set_failed(c, name, strlen(name),
+        "it leaves out most members, so a second group could form. Remove at most half at a time, "
+        "or first set quorum-bootstrap no, also in the servers' files");
+}
+
 /* Warns of doubtful values, and once of each setting without effect. Not under the lock: logging is a system call. */
 static void
 warn_of_values(struct cmd *c)
@@ -283,7 +300,7 @@ cmd_config_set(struct cmd *c)
     }
     config_enter(c->engine);
     struct config_sh *next = config_begin(c->engine);
-    bool ok = put_values(c, next) && tls_change_may(c, next);
+    bool ok = put_values(c, next) && keeps_one_group(c, next) && tls_change_may(c, next);
     if (ok)
         config_publish(c->engine);
     config_leave(c->engine);

@@ -7,6 +7,7 @@
 #include "replication/cluster/cmd_kvstash_node.h"
 #include "replication/cluster/handover.h"
 #include "replication/replica/cmd_kvstash.h"
+#include "replication/replica/cmd_role.h"
 #include "runtime/call/command_table.h"
 #include "search/commands/search_cluster.h"
 
@@ -209,6 +210,14 @@ const struct command_row command_rows_kvstash[] = {
         .complexity = "O(N) for N slots",
         .summary = "Counts keys in slots of other nodes that no migration has left here.",
         ARGS(ARG("slots", STRING))},
+    {.name = "kvstash|takeover",
+        .run = cmd_kvstash_takeover,
+        .arity = 2,
+        .flags = CMD_ADMIN | CMD_NOSCRIPT | CMD_NO_MULTI | CMD_STALE,
+        .group = "server",
+        .since = "7.0.15",
+        .complexity = "O(1)",
+        .summary = "Has a majority elect this server, giving up writes that only others have."},
     {.name = "kvstash|task",
         .run = cmd_kvstash_task,
         .arity = -2,

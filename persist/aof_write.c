@@ -18,6 +18,7 @@
 #include "lib/base/log/log.h"
 #include "persist/feed.h"
 #include "replication/replica/replica.h"
+#include "replication/replica/votes.h"
 #include "runtime/server/process.h"
 #include "shm/shm_crash.h"
 #include "shm/shm_proc.h"
@@ -341,6 +342,23 @@ give_group(struct aof *a, struct log_group *g)
     fly(a, g, &a->tail);
 }
 
+/* After a power cut, a group's election compares the members' files by their last positions. */
+static void
+add_position(struct aof *a, struct log_group *g)
+{
+    char text[VOTES_POSITION_TEXT];
+    const size_t end = g->bytes.len;
+    if (buf_pending(&g->bytes) == AOF_GROUP_LINE)
+        return;
+    const struct token_position position = feed_position(a->p->feed, a->merge.reader.expected);
+    if (position.token == 0)
+        return;
+    votes_write_position(&position, text);
+    buf_printf(&g->bytes, "*2\r\n$4\r\nPING\r\n$%zu\r\n" AOF_POSITION "%s\r\n", strlen(AOF_POSITION) + strlen(text), text);
+    if (buf_failed(&g->bytes))
+        buf_truncate(&g->bytes, end);
+}
+
 bool
 aof_take_groups(struct aof *a)
 {
@@ -360,6 +378,7 @@ aof_take_groups(struct aof *a)
             g->since_ns = a->held_up_ns;
         a->held_up_ns = 0;
         aof_way_back_tell(a, g);
+        add_position(a, g);
         give_group(a, g);
     }
     return got == SHM_RING_WAIT;

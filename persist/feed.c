@@ -23,6 +23,12 @@
 
 #define GETACK "*3\r\n$8\r\nREPLCONF\r\n$6\r\nGETACK\r\n$1\r\n*\r\n"
 
+/* The records before the ticket `next` reach this position. */
+struct sample {
+    struct token_position position;
+    uint64_t next;
+};
+
 struct feed {
     struct persister *p;
     struct replica_sh *sh;
@@ -35,6 +41,8 @@ struct feed {
     bool applies;    /* before the last try of a cut the data were those of a leader's stream */
     bool cuts;       /* a snapshot was made at merge.until, and the stream does not reach it yet */
     struct loading_stream place; /* of the last snapshot */
+    struct token_position cut;   /* likewise */
+    struct sample ahead;         /* the append-only file had not reached it at its last question */
     uint64_t asked; /* replica_sh's `asks` that the last GETACK answers, or the next one */
     /* when all before this ticket is in the stream, that one comes; 0: none is due */
     uint64_t ask_at;
@@ -283,6 +291,62 @@ add_own(struct feed *f)
     }
 }
 
+/* ---- positions for a group's files ----------------------------------------------------------- */
+
+/* The replicator goes on meanwhile, so this reads the token, then the offset, then the ticket. */
+static struct sample
+take_sample(const struct feed *f)
+{
+    const struct votes_sh *v = votes_shared(f->p->engine.control);
+    const struct leader_sh *l = &f->sh->leader;
+    if (v->list.version.token == 0)
+        return (struct sample){0};
+    bool copied = atomic_load(&l->data) == LEADER_DATA_COPIED;
+    bool applies = replica_has_data(f->sh) && replica_role(f->sh).host[0];
+    struct token_position p = {.group = v->list.id, .token = atomic_load(&v->data)};
+    if (f->on) {
+        p.offset = f->stream.at;
+        return (struct sample){p, f->merge.reader.expected};
+    }
+    p.token = copied ? l->copy.token : p.token;
+    p.offset = copied ? l->copy.offset : *(const volatile uint64_t *)&l->applied;
+    atomic_thread_fence(memory_order_acquire);
+    return copied || applies ? (struct sample){p, ticket(f)} : (struct sample){0};
+}
+
+/* Brings the stream up to this ticket, but not past a snapshot's. */
+static void
+take_until(struct feed *f, uint64_t next)
+{
+    uint64_t until = f->merge.until, read = 0;
+    f->merge.until = next < until ? next : until;
+    while (f->merge.reader.expected < f->merge.until && f->merge.reader.expected != read) {
+        read = f->merge.reader.expected;
+        take(f);
+    }
+    f->merge.until = until;
+}
+
+struct token_position
+feed_position(struct feed *f, uint64_t next)
+{
+    if (!votes_on(&f->p->engine))
+        return (struct token_position){0};
+    if (f->on)
+        take_until(f, next);
+    if (f->ahead.next > next)
+        return (struct token_position){0};
+    const struct sample reached = f->ahead, now = take_sample(f);
+    f->ahead = now.next > next ? now : (struct sample){0};
+    return now.next > next ? reached.position : now.position;
+}
+
+const struct token_position *
+feed_cut_position(const struct feed *f)
+{
+    return &f->cut;
+}
+
 /* ---- the place of a snapshot ----------------------------------------------------------------- */
 
 static void
@@ -291,6 +355,7 @@ place(struct feed *f, uint64_t offset, uint64_t db)
     struct replica_ids ids;
     replica_ids(f->sh, &ids);
     f->place = (struct loading_stream){.offset = offset, .db = db};
+    f->cut.offset = offset;
     memcpy(f->place.id, ids.id, sizeof f->place.id);
     f->cuts = false;
     f->merge.until = UINT64_MAX;
@@ -301,6 +366,7 @@ void
 feed_before_cut(struct feed *f)
 {
     f->applies = replica_role(f->sh).host[0] && replica_has_data(f->sh);
+    f->cut = take_sample(f).position;
 }
 
 void

@@ -11,6 +11,7 @@
 #ifndef KVSTASH_PERSIST_FEED_H
 #define KVSTASH_PERSIST_FEED_H
 
+#include "lib/topology/votes_state.h"
 #include "persist/persister.h"
 
 struct feed;
@@ -34,5 +35,13 @@ void feed_cut(struct feed *f, uint64_t ticket, const uint64_t applied[2]);
 /* Which stream goes on behind that snapshot, and where; its id is "" if there is none. NULL: not
  * known yet, soon. */
 const struct loading_stream *feed_place(const struct feed *f);
+
+/* ---- a member of quorum-members states in its files how far they reach; token 0: it does not ---- */
+
+/* Of that snapshot, once feed_place knows its place. */
+const struct token_position *feed_cut_position(const struct feed *f);
+/* The newest known position that the records before this ticket reach. It is exact if no later
+ * record exists. May add these records to the stream. */
+struct token_position feed_position(struct feed *f, uint64_t next);
 
 #endif

@@ -24,6 +24,7 @@
 #include "lib/base/decimal.h"
 #include "lib/base/kept.h"
 #include "lib/base/log/log.h"
+#include "replication/replica/votes.h"
 #include "runtime/exec/exec.h"
 #include "runtime/exec/exec_ahead.h"
 #include "lib/format/aof_in.h"
@@ -407,6 +408,8 @@ end_of_file(struct replay *r, enum aof_in_result how, bool last)
     const struct aof_in *in = &r->in;
     if (in->annotated && in->groups)
         loader_saw_ticket(l, in->head.lineage, in->group.last);
+    if (l->own == 0 && in->position.len > 0)
+        votes_load_position(l->engine->control, in->position.data, in->position.len);
     switch (how) {
     case AOF_IN_END:
         return LOAD_DONE;

@@ -18,6 +18,7 @@
 #include "lib/base/log/log.h"
 #include "lib/format/rdb_in.h"
 #include "lib/format/rdb_search.h"
+#include "replication/replica/votes.h"
 #include "runtime/lua/function_engine.h"
 #include "runtime/lua/function_store.h"
 #include "persist/load_foreign.h"
@@ -341,6 +342,8 @@ take_aux(struct load *d)
         take_stream(d, &d->l->sh->stream);
     if (is_named(&d->in.key, "repl-id")) /* followers have these keys until they are told otherwise */
         d->l->expires_nothing = true;
+    if (d->l->own == 0 && is_named(&d->in.key, VOTES_POSITION_AUX))
+        votes_load_position(d->l->engine->control, rdb_string_bytes(value), value->len);
     if (is_named(&d->in.key, "used-mem"))
         atomic_store(&d->l->sh->used_memory, loader_read_number(rdb_string_bytes(value), value->len));
     else if (is_named(&d->in.key, "kvstash-ticket"))

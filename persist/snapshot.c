@@ -28,6 +28,7 @@
 #include "lib/base/log/log.h"
 #include "lib/base/probes.h"
 #include "lib/base/slice.h"
+#include "replication/replica/votes.h"
 #include "runtime/memory/evict.h"
 #include "lib/format/rdb_out.h"
 #include "persist/feed.h"
@@ -375,6 +376,10 @@ put_stream(struct snapshot *s)
         rdb_out_aux(&s->out, "repl-id", stream->id);
         rdb_out_aux_int(&s->out, "repl-offset", (int64_t)stream->offset);
     }
+    const struct token_position *position = feed_cut_position(s->feed);
+    char text[VOTES_POSITION_TEXT];
+    if (stream && position->token != 0)
+        rdb_out_aux(&s->out, VOTES_POSITION_AUX, votes_write_position(position, text));
     return stream != NULL;
 }
 

@@ -21,6 +21,9 @@
  * A group of 0 bytes is a mark: its first ticket is its last plus 1. It only says what is durable; written when the log falls
  * idle and when it is closed, it leaves nothing that could be taken for a torn tail.
  *
+ * A member of a group of servers ends a group with its position in the replication stream: the command PING with one argument that
+ * begins with AOF_POSITION. It is no annotation line, because versions up to 0.6.0 refuse unknown ones.
+ *
  * Tickets rise through the file: first > the last of the group before, last >= first (a mark: last = first - 1).
  * Process: any. Locks: none. Fails: a bad line is returned.
  */
@@ -32,6 +35,7 @@
 #include <stdint.h>
 #include <sys/uio.h>
 
+#define AOF_POSITION "kvstash-at "
 #define AOF_LINEAGE_BYTES 16u
 #define AOF_HEAD_LINE 67u               /* bytes of a head line, with CR LF */
 #define AOF_GROUP_LINE 96u              /* bytes of a group's line, with CR LF */

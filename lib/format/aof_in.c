@@ -271,6 +271,19 @@ take_command(struct aof_in *in)
     return STEP_OK;
 }
 
+/* Is the command that was just taken a position? Then it counts as an annotation. */
+static bool
+take_position(struct aof_in *in)
+{
+    const size_t n = sizeof AOF_POSITION - 1;
+    if (in->at != in->group_end || in->argc != 2 || in->argv[0].len != 4 || memcmp(in->argv[0].data, "PING", 4) != 0 ||
+        in->argv[1].len <= n || memcmp(in->argv[1].data, AOF_POSITION, n) != 0)
+        return false;
+    in->position = (struct resp_arg){.data = in->argv[1].data + n, .len = in->argv[1].len - n};
+    in->commands--;
+    return true;
+}
+
 /* ---- the whole -------------------------------------------------------------------------------------------------------- */
 
 /* What stands at the end of what is whole is wrong: torn, or damaged? */
@@ -322,6 +335,7 @@ aof_in_next(struct aof_in *in)
         }
         command = in->bytes[in->at] != '#';
         step = command ? take_command(in) : take_line(in);
+        command = command && !(step == STEP_OK && take_position(in));
     }
     return step == STEP_OK ? AOF_IN_COMMAND : (in->ended = stop(in, step));
 }

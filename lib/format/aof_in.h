@@ -60,6 +60,7 @@ struct aof_in {
     struct aof_group group; /* the last one entered */
     size_t group_offset;    /* of its line */
     int64_t stamp;          /* seconds of the last #TS: line, 0: none yet */
+    struct resp_arg position; /* the text after the last AOF_POSITION, in the file's bytes; such a PING is not handed out */
     uint64_t commands, groups; /* handed out, entered */
     uint64_t durable;          /* the highest durable ticket that a line told */
     size_t whole;              /* end of the last whole command, transaction, group or head line */

@@ -96,13 +96,13 @@ lacks_keys(const struct candidacy *c)
 }
 
 /* A candidate that lacks data would insist for ever, while a primary without a majority waits for
- * it: that one's replicas never run out of patience. */
+ * it. */
 static bool
 is_needed_as_replica(const struct candidacy *c)
 {
     bool empty = c->election.answer[c->self].memory == ELECTION_EMPTY;
     bool lacks = could_win(c) ? lacks_keys(c) : empty || c->result == ELECTION_NEEDS_WHOLE;
-    return lacks && c->leads != 0 && c->election.answer[c->leader].alone_ms != 0 && RULE(NEEDED);
+    return lacks && c->leads != 0 && c->unserved && RULE(NEEDED);
 }
 
 static enum candidacy_act

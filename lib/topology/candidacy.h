@@ -46,6 +46,7 @@ struct candidacy {
     int self;       /* which member this server is; -1: it has not heard itself */
     int leader;     /* the member other than this one that leads under the highest token */
     uint64_t leads; /* that token; 0: none has said that it leads */
+    bool unserved;  /* that one has no lease */
     enum election_result result;
     struct elected elected;
     int64_t since_ms, enough_ms, again_ms;

@@ -2,6 +2,7 @@
 #include "lib/topology/data_token.h"
 
 #include "lib/base/xassert.h"
+#include "lib/topology/rule.h"
 
 static void
 record_token(const struct votes_store *s, uint64_t token, bool own)
@@ -47,12 +48,11 @@ data_token_own(const struct votes_store *s, uint64_t token)
 }
 
 void
-data_token_hear(const struct votes_store *s, uint64_t token, bool caught_up, int64_t now_ns)
+data_token_hear(const struct votes_store *s, uint64_t token, bool caught_up)
 {
     data_token_set(s, token, caught_up || atomic_load(&s->sh->complete));
     if (caught_up && atomic_load(&s->sh->from_files))
         atomic_store(&s->sh->from_files, 0);
-    atomic_store_explicit(&s->sh->served_ns, now_ns, memory_order_relaxed);
 }
 
 enum election_memory
@@ -63,24 +63,46 @@ data_token_memory(const struct votes_sh *v)
     return atomic_load(&v->complete) || v->end.next ? ELECTION_WHOLE : ELECTION_LACKS;
 }
 
+bool
+data_token_stays_whole(const struct votes_sh *v)
+{
+    return v->list.version.token != 0 && data_token_memory(v) == ELECTION_WHOLE;
+}
+
+/* kvstash.token may be ahead of files that lack their end, so their own statement counts first. */
+static uint64_t
+token_of_files(const struct token_position *stated, const struct token_file *f,
+    const struct data_token_files *files, bool reaches)
+{
+    bool older = files->offset != 0 && files->offset < f->from;
+    if (!reaches && f->list.version.token != 0 && (stated->token != 0 || f->copied))
+        return stated->token;
+    return files->known && !older ? f->data : 0;
+}
+
 uint64_t
 data_token_load(struct votes_sh *v, const struct token_file *f,
     const struct data_token_files *files, bool *whole)
 {
     atomic_store(&v->from_files, 1);
     bool reaches = v->end.next != 0 && v->end.next <= files->next && f->data != 0 && !f->restored;
-    bool older = files->offset != 0 && files->offset < f->from;
     *whole = reaches && v->end.next == files->next;
     v->end.next = reaches;
-    if (!*whole && !f->restored && (!files->known || older))
+    if ((v->loaded.group != 0 && v->loaded.group != f->list.id) || !RULE(OWN_TOKEN))
+        v->loaded.token = 0;
+    uint64_t token = *whole || f->restored ? f->data
+                                           : token_of_files(&v->loaded, f, files, reaches);
+    if (token == 0 || token != v->loaded.token)
+        v->loaded = (struct token_position){0};
+    if (token == 0)
         return 0;
-    atomic_store(&v->data, f->data);
+    atomic_store(&v->data, token);
     /* If this server had led under a backup's high token, the others' primary would count as
      * stopped, and might serve beside the next one. */
     atomic_store(&v->led, f->restored ? 0 : f->led);
     if (f->restored)
         atomic_store(&v->complete, 1);
-    return f->data;
+    return token;
 }
 
 /* ---- backups --------------------------------------------------------------------------------- */
@@ -88,18 +110,18 @@ data_token_load(struct votes_sh *v, const struct token_file *f,
 void
 data_token_restore(struct token_file *f, uint64_t now_s)
 {
-    /* Steps must not add up: the next restore may be on a new disk, which knows only the time. */
-    f->data = election_next_token(f->promised, true, now_s + ELECTION_BACKUP_STEP);
+    f->data = election_forced_token(f->promised, now_s);
     f->led = f->from = 0;
     f->list = (struct member_list){0}; /* the backup may go to other machines */
     f->restored = true;
+    f->copied = false;
     f->end.next = 0;
 }
 
 int64_t
 data_token_restored_s(uint64_t backup)
 {
-    return (int64_t)(backup - ELECTION_BACKUP_STEP);
+    return (int64_t)(backup - ELECTION_FORCED_STEP);
 }
 
 bool

@@ -17,7 +17,9 @@ void data_token_set(const struct votes_store *s, uint64_t token, bool complete);
 void data_token_own(const struct votes_store *s, uint64_t token);
 /* The primary's stream has brought its token. caught_up: the data have reached the offset at which
  * that stream ended when the link began. */
-void data_token_hear(const struct votes_store *s, uint64_t token, bool caught_up, int64_t now_ns);
+void data_token_hear(const struct votes_store *s, uint64_t token, bool caught_up);
+/* A candidate copies a member with newer data. Do its own data stay complete? */
+bool data_token_stays_whole(const struct votes_sh *v);
 enum election_memory data_token_memory(const struct votes_sh *v);
 
 /* A server of a group has loaded its files. */
@@ -26,7 +28,8 @@ struct data_token_files {
     uint64_t offset; /* in the stream; 0: not known */
     bool known;      /* they are this group's */
 };
-/* Returns their token; 0: not known. *whole: they end exactly at v->end. */
+/* Returns their token; 0: not known. *whole: they end exactly at v->end. Clears v->loaded unless it
+ * is a position under that token. */
 uint64_t data_token_load(struct votes_sh *v, const struct token_file *f,
     const struct data_token_files *files, bool *whole);
 

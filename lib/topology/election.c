@@ -31,13 +31,13 @@ whole_needed(unsigned members, unsigned write_quorum)
 void
 election_by_vote(struct election *e, unsigned members, unsigned write_quorum, bool ordered)
 {
-    unsigned majority = count(members) / 2 + 1, whole = whole_needed(count(members), write_quorum);
+    unsigned majority = RULE(MAJORITY) ? count(members) / 2 + 1 : 1;
+    unsigned whole = RULE(MAJORITY) ? whole_needed(count(members), write_quorum) : 1;
     *e = (struct election){.members = members,
         .candidates = members,
         .holds_needed = majority,
         .ordered = ordered,
-        .whole_needed = larger(whole, majority),
-        .patience_ms = ELECTION_PATIENCE_MS + (ordered ? 0 : ELECTION_ORDERED_FIRST_MS)};
+        .whole_needed = larger(whole, majority)};
 }
 
 void
@@ -46,8 +46,7 @@ election_by_order(struct election *e, unsigned members, unsigned write_quorum)
     *e = (struct election){.members = members,
         .candidates = members,
         .holds_needed = 1,
-        .whole_needed = write_quorum > 1 ? whole_needed(count(members), write_quorum) : 1,
-        .patience_ms = ELECTION_PATIENCE_MS};
+        .whole_needed = write_quorum > 1 ? whole_needed(count(members), write_quorum) : 1};
 }
 
 /* ---- who has the newest data ----------------------------------------------------------------- */
@@ -70,8 +69,7 @@ is_newer(const struct election_answer *a, const struct election_answer *b)
         return has_whole_stream(a);
     if (a->offset != b->offset)
         return a->offset > b->offset;
-    return a->led >
-        b->led; /* files do not tell how far they are: those of the last leader have most */
+    return a->led > b->led; /* if files do not tell their offset, the last leader's have most */
 }
 
 static int
@@ -110,30 +108,6 @@ still_answers_ms(const struct election *e, unsigned here)
 
 /* ---- the decision ---------------------------------------------------------------------------- */
 
-/* What has to be waited for before members lead that may lack writes; 0: nothing any more. */
-static int64_t
-patience_left_ms(const struct election *e, unsigned here)
-{
-    int64_t alone = INT64_MAX;
-    for (unsigned i = 0; here >> i; i++)
-        if ((here >> i & 1) && e->answer[i].alone_ms < alone)
-            alone = e->answer[i].alone_ms;
-    if (!RULE(TAKE_OVER))
-        return e->patience_ms;
-    return alone >= e->patience_ms || !RULE(PATIENCE) ? 0 : e->patience_ms - alone;
-}
-
-/* A server of an earlier version does not say since when it has been alone: then the others are waited for
- * until they come, as that version does. */
-static bool
-waits_for_all(const struct election *e, unsigned here)
-{
-    for (unsigned i = 0; here >> i; i++)
-        if ((here >> i & 1) && e->answer[i].alone_ms < 0)
-            return RULE(PATIENCE);
-    return false;
-}
-
 static unsigned
 those_with(const struct election *e, unsigned set, enum election_memory worst)
 {
@@ -147,14 +121,32 @@ those_with(const struct election *e, unsigned set, enum election_memory worst)
 static unsigned
 those_that_hold(const struct election *e)
 {
-    unsigned all = 0, sure = 0;
-    for (unsigned i = 0; e->members >> i; i++) {
-        if (!(e->members >> i & 1) || !e->answer[i].holds)
-            continue;
-        all |= 1u << i;
-        sure |= e->answer[i].needs_all ? 0 : 1u << i;
-    }
-    return all == e->members ? all : sure;
+    unsigned found = 0;
+    for (unsigned i = 0; e->members >> i; i++)
+        found |= (unsigned)e->answer[i].holds << i;
+    return found & e->members;
+}
+
+/* Does `best`, the newest whole member, have every confirmed write that `a` has acknowledged? */
+static bool
+vouches_for(const struct election_answer *a, const struct election_answer *best)
+{
+    if (a->new_disk)
+        return !RULE(ADMITTED);
+    if (a->memory == ELECTION_WHOLE || !RULE(WHOLE))
+        return true;
+    return a->followed != 0 && !best->new_disk &&
+        (a->followed < best->data || (a->followed == best->data && has_whole_stream(best)));
+}
+
+static bool
+has_all_writes(const struct election *e, unsigned here, unsigned whole)
+{
+    int best = newest(e, whole & e->candidates);
+    unsigned votes = 0;
+    for (unsigned i = 0; best >= 0 && here >> i; i++)
+        votes += (here >> i & 1) && vouches_for(&e->answer[i], &e->answer[best]);
+    return votes >= e->whole_needed;
 }
 
 static unsigned
@@ -198,21 +190,15 @@ decide(const struct election *e, struct elected *r)
     unsigned whole = those_with(e, r->here, ELECTION_WHOLE);
     unsigned filled = those_with(e, r->here, ELECTION_LACKS), from = whole;
     r->needed = e->holds_needed;
-    if (count(r->here) < r->needed && RULE(MAJORITY))
+    if (count(r->here) < r->needed)
         return ELECTION_NEEDS_MEMBERS;
-    bool has_all = (count(whole) >= e->whole_needed || (whole && !RULE(WHOLE))) &&
-        (whole & e->candidates); /* else one leads that may lack what those have */
-    if (!has_all && r->here != e->members) {
-        if (!filled && RULE(EMPTY_LAST))
-            return ELECTION_NEEDS_DATA;
-        if (waits_for_all(e, r->here))
-            return ELECTION_NEEDS_WHOLE;
-        r->wait_ms = patience_left_ms(e, r->here);
-        if (r->wait_ms > 0)
-            return ELECTION_NEEDS_WHOLE;
-    }
+    bool has_all = has_all_writes(e, r->here, whole);
+    if (!has_all && !e->forced && r->here != e->members)
+        return filled ? ELECTION_NEEDS_WHOLE : ELECTION_NEEDS_DATA;
+    if (!has_all && !e->forced && e->list_in_doubt)
+        return ELECTION_NEEDS_LIST;
     if (!has_all)
-        from = filled && RULE(EMPTY_LAST) ? filled : founders(e, r->here);
+        from = filled ? filled : founders(e, r->here);
     if (!from)
         return ELECTION_NEEDS_CHOICE;
     int winner = newest(e, from & e->candidates);
@@ -238,7 +224,7 @@ election_decide(const struct election *e, struct elected *r)
     xassert(!chosen || (e->candidates & r->here) >> r->winner & 1);
     xassert(!chosen || r->may_lack || e->answer[r->winner].data == 0 ||
         e->answer[r->winner].memory == ELECTION_WHOLE);
-    xassert(!chosen || count(r->here) >= r->needed || !RULE(MAJORITY));
+    xassert(!chosen || count(r->here) >= r->needed);
     xassert(result != ELECTION_WON || r->wait_ms == 0);
     return result;
 }
@@ -313,19 +299,13 @@ election_explain(const struct election *e, const struct elected *r, enum electio
         add_names(&w, those_with_keys(e, r->here, ELECTION_OWN_KEYS), name, " or ");
         break;
     case ELECTION_NEEDS_WHOLE:
-        add_names(&w, r->here, name, " and ");
-        if (r->wait_ms == 0) {
-            add(&w,
-                " may lack the last writes, and one runs an older version that waits for all "
-                "servers: ");
-            add_help(&w, away, busy, name, " and ");
-            break;
-        }
+        add(&w, "the servers that can vote may lack the last writes: ");
+        add_help(&w, away, busy, name, " and ");
+        break;
+    case ELECTION_NEEDS_LIST:
         add(&w,
-            " may lack the last writes; %s has %" PRId64
-            " s to return before one of them is promoted",
-            count(away | busy) == 1 ? "the missing server" : "each missing server",
-            (r->wait_ms + 999) / 1000);
+            "too many servers have new disks, and the group may go on with other members: start "
+            "all servers of quorum-members, or name the group's primary with REPLICAOF");
         break;
     case ELECTION_NEEDS_TIME:
         add(&w,
@@ -344,21 +324,9 @@ election_may_hold(uint64_t promised, uint64_t token)
     return token > promised || !RULE(HOLD_HIGHER);
 }
 
-/* A restored backup puts tokens one step ahead of the time of day. Up to 0.5.0 steps added up. */
-static uint64_t
-token_from_time(uint64_t highest, uint64_t now_s)
-{
-    const uint64_t skew_s = 3600; /* so far ahead is still the clocks' difference */
-    if (highest <= now_s + skew_s || !RULE(BACKUP_TOKEN))
-        return now_s;
-    return now_s + ((highest - now_s - skew_s) / ELECTION_BACKUP_STEP + 1) * ELECTION_BACKUP_STEP;
-}
-
 uint64_t
-election_next_token(uint64_t highest, bool forgets, uint64_t now_s)
+election_forced_token(uint64_t highest, uint64_t now_s)
 {
-    uint64_t timed = token_from_time(highest, now_s);
-    uint64_t next = forgets && timed > highest && RULE(NEW_TOKEN) ? timed : highest + 1;
-    xassert(next > highest || highest == UINT64_MAX);
-    return next;
+    uint64_t timed = now_s + ELECTION_FORCED_STEP;
+    return timed > highest && RULE(FORCED_TOKEN) ? timed : highest + 1;
 }

@@ -45,13 +45,12 @@ struct election_answer {
     uint64_t offset; /* in that leader's stream; 0: not known */
     uint64_t led;    /* the last token under which it led; it leads no more */
     unsigned rank;   /* of two with data of the same leader the one with the lower rank leads */
-    bool needs_all;  /* its vote counts only if all members hold (MEMBERSHIP_VOTE_IF_ALL) */
+    bool new_disk;   /* no primary of this group has admitted its disk, so it may have forgotten */
+    uint64_t followed; /* it has acknowledged nothing under a higher token; 0: not known */
     /* It has acknowledged something to the leader with this token, which may answer clients until then.
      * The caller's clock. */
     uint64_t bound_to;
     int64_t bound_until_ms;
-    int64_t
-        alone_ms; /* it has had no leader that answers clients for so long; -1: it does not say */
 };
 
 struct election {
@@ -63,21 +62,19 @@ struct election {
     unsigned holds_needed; /* so many must hold, */
     unsigned whole_needed; /* and so many with whole data, unless all members hold */
     bool ordered;          /* somebody told the preferred one to lead */
+    bool forced;           /* the writes that only absent members have may be given up */
+    bool list_in_doubt;    /* the group may go on with other members than these */
     int64_t now_ms;
-    int64_t patience_ms; /* members that may lack writes wait so long for the others */
 };
-
-/* The time for patience_ms, and what a candidate adds that nobody has ordered to lead. */
-#define ELECTION_PATIENCE_MS 10000
-#define ELECTION_ORDERED_FIRST_MS 1000
 
 enum election_result {
     ELECTION_WON,
     ELECTION_NEEDS_MEMBERS, /* too few members hold */
     ELECTION_NEEDS_DATA,    /* those that hold are empty, and others may have the data */
     ELECTION_NEEDS_CHOICE,  /* members of a new group have keys of different origins */
-    ELECTION_NEEDS_WHOLE, /* those that hold may lack writes; the others have wait_ms to come, 0: any time */
-    ELECTION_NEEDS_TIME, /* the last leader may answer clients for wait_ms yet */
+    ELECTION_NEEDS_WHOLE,   /* those that hold may lack writes that the others have */
+    ELECTION_NEEDS_LIST,    /* all hold, but list_in_doubt */
+    ELECTION_NEEDS_TIME,    /* the last leader may answer clients for wait_ms yet */
 };
 
 struct elected {
@@ -96,20 +93,21 @@ void election_by_order(struct election *e, unsigned members, unsigned write_quor
 
 enum election_result election_decide(const struct election *e, struct elected *r);
 
-/* Why nobody can lead, and what helps, as one sentence without its end: for log, INFO and commands.
+/* Why nobody can lead, and which servers help, as one sentence without its end: for log, INFO and commands.
  * name: a name or an address for each member. Returns text. */
 #define ELECTION_TEXT 512u
 const char *election_explain(const struct election *e, const struct elected *r,
     enum election_result result, const char *const name[ELECTION_MEMBERS],
     char text[ELECTION_TEXT]);
 
-/* A restored backup's token is so far ahead of the seconds since 1970, and so of all others. */
-#define ELECTION_BACKUP_STEP (1u << 20)
+/* A forced token is so far ahead of the seconds since 1970, which versions up to 0.6.0 take as a
+ * token after the loss of a disk. */
+#define ELECTION_FORCED_STEP (1u << 20)
 
 /* May a member that holds for a token promise this one to a candidate? */
 bool election_may_hold(uint64_t promised, uint64_t token);
-/* The token of the next candidate. highest: of all that it has seen. forgets: a member has lost its
- * promises, so higher ones may be forgotten. now_s: seconds since 1970. 0: there is no higher number. */
-uint64_t election_next_token(uint64_t highest, bool forgets, uint64_t now_s);
+/* The token of a restored backup or a forced election. It is above `highest`, and above the unknown
+ * tokens of absent members. now_s: seconds since 1970. 0: there is no higher number. */
+uint64_t election_forced_token(uint64_t highest, uint64_t now_s);
 
 #endif

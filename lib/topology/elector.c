@@ -70,7 +70,6 @@ elector_hear(
     p->foreign = !group_id_matches(&(struct group_id){e->id, e->list.text, f->wish}, &stated);
     p->open = false;
     p->runs = !p->foreign;
-    p->loading_ms = 0;
     if (p->foreign)
         return;
     bool related = member_list_is_related(list->text, e->list.text) ||
@@ -114,22 +113,20 @@ elector_is_twice(const struct elector *e, unsigned i)
     return false;
 }
 
-/* An earlier attempt may have heard it: this one does not wait for a late answer. */
-int
-elector_find_loading(const struct elector *e, int64_t now_ms)
+/* A primary admits a disk by giving it the list, and an operator by restoring a backup on it.
+ * Versions without lists have only their data to show. */
+static bool
+is_admitted(const struct elector_peer *p)
 {
-    for (unsigned i = 0; i < e->members; i++)
-        if (e->peer[i].loading_ms != 0 && now_ms - e->peer[i].loading_ms < ELECTION_PATIENCE_MS)
-            return (int)i;
-    return -1;
+    const struct votes_answer *said = &p->answer;
+    return p->vote == MEMBERSHIP_VOTE &&
+        (said->list.version.token != 0 || (said->data != 0 && !said->outside));
 }
 
-/* While a member loads its files, the patience of those that may lack writes does not run. */
 static struct election_answer
 ballot_of(const struct elector *e, const struct elector_facts *f, const struct elector_peer *p)
 {
     const struct votes_answer *said = &p->answer;
-    int64_t alone_ms = e->waited >> (p - e->peer) & 1 ? INT64_MAX : said->alone_ms;
     return (struct election_answer){
         .holds = e->vote.token == 0 || said->granted || votes_as(p, f->run_id),
         .memory = said->memory,
@@ -138,10 +135,10 @@ ballot_of(const struct elector *e, const struct elector_facts *f, const struct e
         .data = said->data,
         .offset = said->offset,
         .led = said->led,
-        .needs_all = p->vote == MEMBERSHIP_VOTE_IF_ALL,
+        .new_disk = !is_admitted(p),
+        .followed = said->list.version.token,
         .bound_to = said->data ? said->data : UINT64_MAX,
-        .bound_until_ms = p->answered_ms + said->lasts_ms,
-        .alone_ms = elector_find_loading(e, f->now_ms) >= 0 ? 0 : alone_ms};
+        .bound_until_ms = p->answered_ms + said->lasts_ms};
 }
 
 /* A member with another list has no vote, but while it serves clients nobody stands against it. */
@@ -150,11 +147,12 @@ note_primary(struct elector *e, unsigned i, uint64_t own_token)
 {
     const struct elector_peer *p = &e->peer[i];
     const struct votes_answer *said = &p->answer;
-    if (p->vote != MEMBERSHIP_NO_VOTE ? said->alive : said->leads != 0 && said->alone_ms == 0)
+    if (p->vote != MEMBERSHIP_NO_VOTE ? said->alive : said->leads != 0 && !said->unserved)
         e->vote.alive |= 1u << i;
     if (p->related && said->leads > e->vote.leads && said->leads > own_token) {
         e->vote.leads = said->leads;
         e->vote.leader = (int)i;
+        e->vote.unserved = said->unserved;
     }
 }
 
@@ -171,36 +169,49 @@ members_have_moved(const struct elector *e)
     return membership_has_moved(member_list_count(e->list.text), moved);
 }
 
-/* A voter's quorum-members shows that the list was about to change. The change may be complete, and
- * members that have lost their disks may have forgotten it. If they made up a majority of the old
- * list, its primary would serve beside that of the new list. */
+/* Tokens from outside order the servers that become a group together. They say nothing beside a
+ * voter that has the group's own data. */
 static void
-restrict_empty_voters(struct elector *e)
+ignore_outside_tokens(struct elector *e)
 {
-    unsigned empty = 0, others = 0;
+    struct election_answer *ballot = e->vote.election.answer;
+    bool has_data = false;
+    for (unsigned i = 0; i < e->members; i++)
+        has_data |= ballot[i].holds && e->peer[i].answer.list.id != 0 &&
+            (ballot[i].data != 0 || ballot[i].keys != ELECTION_NO_KEYS);
+    for (unsigned i = 0; i < e->members && has_data && RULE(OWN_TOKEN); i++) {
+        if (!e->peer[i].answer.outside)
+            continue;
+        ballot[i].memory = ELECTION_EMPTY;
+        ballot[i].data = ballot[i].offset = ballot[i].led = 0;
+        ballot[i].bound_to = UINT64_MAX;
+    }
+}
+
+/* A majority stores each list before the next one is made. If half the disks are new, they may have
+ * forgotten a change, and only the settings still show it. */
+static bool
+is_list_in_doubt(const struct elector *e, const struct elector_facts *f)
+{
+    unsigned admitted = 0;
     bool changing = false;
     for (unsigned i = 0; i < e->members; i++) {
-        const struct votes_answer *said = &e->peer[i].answer;
+        const struct elector_peer *p = &e->peer[i];
         if (!e->vote.election.answer[i].holds)
             continue;
-        bool in_force = said->list.version.token != 0;
-        changing |= in_force && said->wish != said->group && said->wish != e->list_sum;
-        if (!in_force && said->memory == ELECTION_EMPTY)
-            empty |= 1u << i;
-        else
-            others++;
+        admitted += is_admitted(p);
+        changing |= p->answer.wish != 0 && p->answer.wish != e->list_sum;
     }
-    if (!changing || others >= e->vote.election.holds_needed)
-        return;
-    for (unsigned i = 0; i < e->members; i++)
-        e->vote.election.answer[i].needs_all |= empty >> i & 1;
+    if (admitted == 0 && f->joins)
+        return true;
+    return 2 * admitted <= e->members && changing && !e->wish_answered;
 }
 
 static void
 count_answers(struct elector *e, const struct elector_facts *f)
 {
     struct candidacy *v = &e->vote;
-    unsigned forget = 0, answered = 0;
+    unsigned replied = 0, answered = 0;
     v->open = v->alive = v->election.running = 0;
     v->self = -1;
     v->leads = 0;
@@ -209,6 +220,7 @@ count_answers(struct elector *e, const struct elector_facts *f)
         v->open |= (unsigned)p->open << i;
         v->election.running |= (unsigned)p->runs << i;
         v->election.answer[i].holds = false; /* an earlier address may have answered since */
+        replied += p->answered_ms != 0 || p->foreign;
         if (p->answered_ms == 0 || elector_is_twice(e, i))
             continue;
         if (votes_as(p, f->run_id)) {
@@ -222,11 +234,15 @@ count_answers(struct elector *e, const struct elector_facts *f)
         v->election.answer[i] = ballot_of(e, f, p);
         if (p->answer.promised > e->newest && elector_is_token(f->promised, p->answer.promised))
             e->newest = p->answer.promised;
-        forget += p->answer.forgets != 0;
         answered++;
     }
-    if (!e->by_wish && RULE(SAME_LIST))
-        restrict_empty_voters(e);
+    if (e->by_wish)
+        e->wish_answered = replied == e->members;
+    ignore_outside_tokens(e);
+    if (v->step == CANDIDACY_ASKS) /* the token depends on it, so it lasts for the attempt */
+        e->forced = f->forced;
+    v->election.forced = e->forced;
+    v->election.list_in_doubt = is_list_in_doubt(e, f) && RULE(ONE_GROUP);
     e->seen = e->newest > e->seen ? e->newest : e->seen;
     bool moved = e->by_wish && members_have_moved(e);
     v->outdated = strcmp(e->next.text, e->list.text) != 0;
@@ -234,7 +250,6 @@ count_answers(struct elector *e, const struct elector_facts *f)
     if (f->leads != 0) /* after a move its list will never have a majority again */
         e->deposed_by = v->leads == 0 && moved ? f->leads + 1 : v->leads;
     e->unlisted = v->self < 0 && answered == e->members;
-    e->forgets = forget > 0 && forget < e->members; /* else the group is new */
 }
 
 /* ---- when to look ---------------------------------------------------------------------------- */
@@ -313,7 +328,7 @@ begin_attempt(struct elector *e, const struct elector_facts *f)
         member_list_copy(&e->next, f->list);
     member_list_copy(&e->list, &e->next);
     e->id = f->list->id;
-    e->newest = e->waited = 0;
+    e->newest = 0;
     e->list_sum = elector_checksum(f->write_quorum, e->list.text);
     e->wish_sum = elector_checksum(f->write_quorum, f->wish);
     e->by_wish &= e->list.version.token != 0 && strcmp(e->list.text, f->wish) != 0;
@@ -396,6 +411,13 @@ defers_to_rival(const struct elector *e, const struct elector_facts *f)
         e->newest > e->peer[e->vote.elected.winner].answer.data;
 }
 
+static uint64_t
+next_token(const struct elector *e, const struct elector_facts *f)
+{
+    uint64_t highest = f->heard > e->seen ? f->heard : e->seen;
+    return f->forced ? election_forced_token(highest, f->wall_s) : highest + 1;
+}
+
 enum elector_action
 elector_step(struct elector *e, const struct elector_facts *f)
 {
@@ -419,8 +441,7 @@ elector_step(struct elector *e, const struct elector_facts *f)
             elector_fail(e, f);
             return end_attempt(e, f);
         }
-        e->next_token = election_next_token(
-            f->heard > e->seen ? f->heard : e->seen, e->forgets, f->wall_s);
+        e->next_token = next_token(e, f);
         return ELECTOR_STAND;
     case CANDIDACY_COPY:
         return ELECTOR_COPY;
@@ -444,12 +465,8 @@ elector_step(struct elector *e, const struct elector_facts *f)
 void
 elector_stand(struct elector *e, const struct elector_facts *f, uint64_t token)
 {
-    /* If the wait for missing members is over, a rival that leads for a moment does not renew it. */
-    bool waited = e->vote.elected.may_lack && e->vote.elected.here != e->vote.election.members &&
-        f->now_ms - e->vote.since_ms < ELECTED_MS;
     candidacy_stand(&e->vote, token, f->now_ms);
     begin_round(e, f);
-    e->waited = waited ? e->vote.elected.here : 0;
 }
 
 void
@@ -489,5 +506,5 @@ elector_reset(struct elector *e)
     e->vote.found = e->order = e->newest = 0;
     e->place = 0;
     e->next.version = (struct membership_version){0};
-    e->by_wish = e->deferred = false;
+    e->by_wish = e->wish_answered = e->deferred = false;
 }

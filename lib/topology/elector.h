@@ -31,9 +31,11 @@ struct elector_facts {
     uint64_t promised, data, leads; /* tokens, as in struct votes_answer */
     uint64_t heard;                 /* the highest token that a replica has stated */
     uint64_t order;                 /* the number of an open order to lead; 0: none */
-    bool looks;                     /* elector_looks said so, and there is no order */
-    bool lacks_majority;            /* it is a primary, and has had no lease for a while */
-    bool fails_over, resigns;       /* FAILOVER is running; it is shutting down */
+    bool forced;              /* an operator gives up the writes that only absent members have */
+    bool joins;               /* quorum-bootstrap is no */
+    bool looks;               /* elector_looks said so, and there is no order */
+    bool lacks_majority;      /* it is a primary, and has had no lease for a while */
+    bool fails_over, resigns; /* FAILOVER is running; it is shutting down */
     /* ---- its link to the primary, or to the member that it copies ---- */
     bool syncs, streams;           /* a full sync arrives; the stream does */
     uint64_t applied;              /* offset in that stream */
@@ -46,9 +48,8 @@ struct elector_facts {
 /* One member during an attempt. */
 struct elector_peer {
     /* ---- the caller sets these ---- */
-    bool open;          /* its answer may still come */
-    bool runs;          /* it has sent something */
-    int64_t loading_ms; /* when it last replied that it loads its files; 0: it has answered since */
+    bool open; /* its answer may still come */
+    bool runs; /* it has sent something */
     /* ---- elector_hear sets these ---- */
     enum membership_vote vote;
     bool foreign; /* it is in another group, and must not be asked to hold */
@@ -74,14 +75,14 @@ struct elector {
     uint64_t order, seen;          /* seen: the highest token in any answer */
     uint64_t newest;               /* likewise, in this attempt */
     uint64_t surveyed;             /* likewise, in its last report to a primary that still led */
+    bool forced;                   /* this attempt is */
     bool deferred;                 /* it has let a rival go first, and not stood since */
     uint64_t list_sum, wish_sum;   /* elector_checksum, when the attempt began */
-    bool forgets;                  /* a member has lost its promises */
+    bool wish_answered;            /* all of quorum-members did, when it last asked there */
     bool by_wish;                  /* it asks at quorum-members: the members may have moved */
     bool yielded;                  /* since its order it has voted for another ordered candidate */
     int64_t held_ms;               /* its last vote for another candidate */
     int64_t probed_ms, invited_ms; /* the primary's requests in a handover; 0: none */
-    unsigned waited;               /* members whose patience was over when this server stood */
     unsigned place;                /* its own, from 1 on, in its last report; 0: unknown */
 };
 
@@ -124,8 +125,6 @@ void elector_reset(struct elector *e);
 
 /* Does an earlier address lead to the same server as number i? */
 bool elector_is_twice(const struct elector *e, unsigned i);
-/* A member that still loads its files; -1: none. */
-int elector_find_loading(const struct elector *e, int64_t now_ms);
 /* Turns the list that a primary with this token has sent into the one that its replica stores.
  * False: the replica keeps `had`, which is newer. */
 bool elector_take_list(

@@ -15,6 +15,7 @@ lease_state_begin(const struct votes_store *s)
     uint64_t token = atomic_load(&v->promised);
     if (!atomic_load(&v->lacks)) /* else with its first lease: others may still have more */
         data_token_own(s, token);
+    atomic_store(&v->forced_ns, 0);
     atomic_store(&v->from_files, 0);
     atomic_store(&v->led, token);
     atomic_store(&v->lease_ns, -(int64_t)token);
@@ -57,7 +58,6 @@ lease_state_renew(const struct lease_state *l, const struct votes_store *s, int6
         return false;
     if (!managed && atomic_load(&v->data) != leads) /* a majority has them now */
         data_token_own(s, leads);
-    atomic_store_explicit(&v->served_ns, until_ns, memory_order_relaxed);
     return atomic_compare_exchange_strong(&v->lease_ns, &had_ns, until_ns);
 }
 

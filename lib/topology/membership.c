@@ -85,9 +85,9 @@ membership_successors(unsigned staying, const unsigned reaches[], unsigned quoru
 enum membership_vote
 membership_vote(const struct membership_voter *v)
 {
-    if (v->same_list || (v->related && (v->in_force || !RULE(SAME_LIST))))
+    if (v->same_list || (v->related && v->in_force))
         return MEMBERSHIP_VOTE;
-    return v->same_wish ? MEMBERSHIP_VOTE_IF_ALL : MEMBERSHIP_NO_VOTE;
+    return v->same_wish || v->related ? MEMBERSHIP_VOTE_IF_ALL : MEMBERSHIP_NO_VOTE;
 }
 
 bool

@@ -5,7 +5,6 @@
 #include "lib/topology/elector.h"
 #include "lib/topology/lease_rules.h"
 #include "lib/topology/lease_state.h"
-#include "lib/topology/rule.h"
 
 #define NS_PER_MS 1000000
 
@@ -72,20 +71,6 @@ hears_primary(const struct promise_facts *f)
         ((f->syncs || f->streams) && lease_rules_lives(f->syncs, f->silent_ms));
 }
 
-/* For how long has the server had no primary? The link alone does not tell: it stays open until
- * repl-timeout if the primary's machine has lost its power. */
-static long
-alone_ms(const struct votes_sh *v, const struct promise_facts *f, bool leads)
-{
-    int64_t lease_ns = atomic_load(&v->lease_ns), served_ns = atomic_load(&v->served_ns);
-    if (leads && lease_ns > 0)
-        return f->now_ns > lease_ns ? (long)((f->now_ns - lease_ns) / NS_PER_MS) : 0;
-    bool silent = served_ns != 0 && !hears_primary(f) && RULE(SILENT_LINK);
-    int64_t unserved_ms = silent ? (f->now_ns - served_ns) / NS_PER_MS : 0;
-    int64_t longer_ms = unserved_ms > f->down_ms ? unserved_ms : f->down_ms;
-    return longer_ms > 0 ? (long)longer_ms : 0;
-}
-
 static enum election_keys
 keys_of(const struct promise_facts *f)
 {
@@ -108,7 +93,8 @@ promise_describe(const struct votes_sh *v, const struct promise_facts *f, struct
     a->memory = f->has_data ? data_token_memory(v) : ELECTION_EMPTY;
     a->lasts_ms = bound_ms(v, f->now_ns);
     a->alive = a->leads != 0 || hears_primary(f);
-    a->alone_ms = alone_ms(v, f, a->leads != 0);
+    a->unserved = a->leads == 0 || !lease_state_lasts(v, f->now_ns);
+    a->outside = a->list.version.token == 0 && a->data != 0 && a->data != v->backup;
     a->keys = keys_of(f);
     /* a server with a list in force has been a member before, so its keys are the group's */
     a->origin = a->keys == ELECTION_OWN_KEYS && a->list.version.token == 0 ? f->origin : 0;

@@ -32,7 +32,6 @@ struct promise_facts {
     bool streams, syncs; /* the stream arrives; a full sync does, */
     bool loads;          /* and is being loaded, so that nobody reads the link */
     int64_t silent_ms;   /* since the link's last byte */
-    int64_t down_ms;     /* since the link went down; 0: it is up */
     bool outside_keys;   /* it has keys that no primary of a group is known to have written, */
     uint64_t origin;     /* and this identifies their history */
 };

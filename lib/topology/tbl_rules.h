@@ -3,10 +3,9 @@
 RULE_ROW(MAJORITY, VOTERS, "a majority of the members holds")
 RULE_ROW(WHOLE, VOTERS, "so many with whole data hold that one of them has each confirmed write")
 RULE_ROW(TOKEN_FIRST, VOTERS, "data of a newer leader are newer, whatever the offsets say")
-RULE_ROW(EMPTY_LAST, VOTERS, "an empty server leads only if every member is empty")
-RULE_ROW(
-    PATIENCE, VOTERS, "members that may lack writes wait for the others before one of them leads")
-RULE_ROW(TAKE_OVER, VOTERS, "after that time the newest member of a majority leads")
+RULE_ROW(ADMITTED, VOTERS, "the vote of a new disk counts only if all members answer")
+RULE_ROW(ONE_GROUP, VOTERS, "new disks elect nobody while the group may have other members")
+RULE_ROW(OWN_TOKEN, VOTERS, "data count only with a token that this group gave to these very data")
 RULE_ROW(SILENCE, VOTERS, "the next leader begins when the promises to the last one are over")
 RULE_ROW(STOPPED, VOTERS, "a leader that holds for the next one has stopped: nobody waits for it")
 RULE_ROW(PROMISE, VOTERS,
@@ -15,11 +14,8 @@ RULE_ROW(CONFIRMED, VOTERS, "only members that have acknowledged the stream prol
 RULE_ROW(
     OWN_VOTE, VOTERS, "a leader that was taken out of the list of members does not count itself")
 RULE_ROW(HOLD_HIGHER, VOTERS, "a member holds only for a higher token than all before it")
-RULE_ROW(
-    SAME_LIST, VOTERS, "a server without a list in force votes only for the list that it wishes")
 RULE_ROW(FOLLOW_HIGHER, VOTERS, "a member follows no leader with a lower token than it holds for")
-RULE_ROW(
-    NEW_TOKEN, VOTERS, "a server that has lost its promises draws its token from the time of day")
+RULE_ROW(FORCED_TOKEN, VOTERS, "a backup or a forced election takes its token from the time of day")
 RULE_ROW(TAKEN_IN, VOTERS,
     "a server that has lost its promises joins a leader that has a lease without it")
 RULE_ROW(
@@ -90,7 +86,5 @@ RULE_ROW(JOIN_FIRST, FORMATION, "a member that moves joins at its new node befor
 RULE_ROW(KEYS_FIRST, VOTERS, "at the first election keys beat no keys")
 RULE_ROW(GROUP_ID, VOTERS, "a server of another group counts as unreachable")
 RULE_ROW(REACHES, VOTERS, "a primary serves until a successor reaches a majority")
-RULE_ROW(SILENT_LINK, VOTERS, "the wait for missing members also runs while a silent link is open")
-RULE_ROW(BACKUP_TOKEN, VOTERS, "tokens from the time of day stay above those of a restored backup")
 RULE_ROW(NEEDED, VOTERS, "an ordered candidate that cannot win follows a primary that needs it")
 RULE_ROW(RIVAL, VOTERS, "a server without an order lets a candidate finish that has votes")

@@ -18,8 +18,8 @@ struct votes_answer {
     char server[VOTES_RUN_ID + 1]; /* its run id: the candidate is a member too, and asks itself */
     /* programs up to 6b70a199 do not say these; votes_read guesses `leads`: */
     enum election_memory memory;
-    long alone_ms;  /* time without a primary that serves clients; -1: not stated */
-    int forgets;    /* it has lost its promises, and made none since */
+    bool unserved;  /* it is no primary that serves clients */
+    int forgets;    /* it has lost its promises, and made none since; for 0.6.0 and older */
     uint64_t leads; /* the token under which it leads; 0: it does not */
     /* programs up to 5a9b743c do not say these, which count as 0 and "": */
     uint64_t wish;           /* votes_group of its quorum-members */
@@ -28,6 +28,8 @@ struct votes_answer {
     /* programs up to 0.5.0 do not say these, which count as 0: */
     enum election_keys keys;
     uint64_t origin;
+    /* programs up to 0.6.0 do not say this: */
+    bool outside; /* `data` and `led` are tokens of sentinels, or of a group that it has left */
 };
 
 #endif

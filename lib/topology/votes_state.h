@@ -45,12 +45,18 @@ struct token_end {
     char id[41];
 };
 
+/* How far a member's files reach at least. They state it themselves, after the data. */
+struct token_position {
+    uint64_t group, token, offset; /* the group's ID; token 0: not stated */
+};
+
 struct token_file {
     uint64_t promised;
     bool managed;
     char group[TOKEN_FILE_GROUP]; /* "": it has no name */
     uint64_t data, from, led;     /* 0: not known; it never led */
     bool restored;
+    bool copied; /* a full sync has replaced the data of all files that state no position */
     struct token_end end;
     struct token_memory memory;
     struct token_wish wish;
@@ -94,9 +100,10 @@ struct votes_sh {
     /* a primary that hands over: the member that it has chosen, from 1 on, and the request that its
      * stream repeats (MEMBERSHIP_PROBE); 0: none */
     _Atomic uint64_t successor, handover;
-    char why[VOTES_WHY]; /* why no primary serves clients; "": one does. Under CONFIG */
-    /* when it last heard a primary's stream, or when its own last lease ended; 0: not known */
-    _Atomic int64_t served_ns;
+    char why[VOTES_WHY];          /* why no primary serves clients; "": one does. Under CONFIG */
+    _Atomic int64_t forced_ns;    /* KVSTASH TAKEOVER counts until then; a worker sets it */
+    uint64_t backup;              /* the token of a restored backup, as in the file at the start */
+    struct token_position loaded; /* the first loader writes this, and the master reads it */
     int64_t wish_ms; /* since_ms of the last wish that it followed as a primary; replicator only */
 };
 

@@ -31,6 +31,9 @@
 #define NAMES_MAX 100   /* of regions that were given up in the same second */
 #define LOOK_NS 20000000
 #define CLOCKS_NS 10000000 /* so much the clocks of files and regions may differ */
+#define TOKEN_FAULT                                                                                \
+    "kvstash.token cannot be written, so a group could not tell a backup from other data; check "  \
+    "permissions and free disk space in the data directory"
 
 __attribute__((format(printf, 2, 3))) static bool
 fail(struct start_data *d, const char *format, ...)
@@ -147,6 +150,14 @@ fit_indexers(struct start_data *d)
 
 /* ---- the choice ---------------------------------------------------------------------------------- */
 
+static uint64_t
+last_ticket(const struct boot_choice *c)
+{
+    if (c->what == BOOT_LOAD)
+        return c->file->ours ? c->file->ticket : 0;
+    return c->what == BOOT_EMPTY ? 0 : UINT64_MAX;
+}
+
 /* Would a start without --restore-from have the data of the last restore, or later ones? Not if the
  * region was lost before a file had them. */
 static bool
@@ -237,6 +248,7 @@ start_data_choose(struct start_data *d)
             !settings_number(d->settings, PARAM_CLUSTER_ENABLED),
         .files = &d->files};
     boot_decide(&d->choice, &facts);
+    d->own_ticket = last_ticket(&d->choice);
     if (d->restore_from && !choose_backup(d, &facts, &names))
         return leave(d);
     if (d->choice.what == BOOT_REFUSE) {
@@ -512,20 +524,20 @@ start_data_take(struct start_data *d)
     if (!keep_region(d) || !upgrade_log(d))
         return leave(d);
     keep_snapshot(d);
-    if (d->restore_from && d->choice.what == BOOT_LOAD &&
-        !(token_file_read(&d->former_token, w.dir) && token_file_restore(w.dir))) {
-        fail(d,
-            "kvstash.token cannot be written, so the other servers in the group would replace the "
-            "backup's data; check permissions and free disk space in the data directory");
-        return leave(d);
-    }
+    bool restores = d->restore_from && d->choice.what == BOOT_LOAD;
+    bool settled = d->nameless || token_file_undo_restore(w.dir, d->own_ticket);
     if (d->choice.what == BOOT_LOAD)
         check_end(w.dir);
-    region_find_sweep(&w);
-    if (!(d->choice.what == BOOT_ATTACH ? take_region(d, &w) : make_region(d, &w))) {
-        start_data_undo_restore(d);
-        return false;
+    if (!settled || (restores && !token_file_keep(w.dir))) {
+        fail(d, TOKEN_FAULT);
+        return leave(d);
     }
+    region_find_sweep(&w);
+    if (!(d->choice.what == BOOT_ATTACH ? take_region(d, &w) : make_region(d, &w)))
+        return false;
+    /* only now: a start that finds the old region must not take it for the backup */
+    if (restores && !token_file_restore(w.dir, d->choice.ticket + 1))
+        return abandon(d, TOKEN_FAULT);
     fit_indexers(d);
     return true;
 }
@@ -534,15 +546,7 @@ void
 start_data_undo_restore(const struct start_data *d)
 {
     const char *dir = settings_text(d->settings, PARAM_DIR);
-    struct token_file now, former = d->former_token;
-    bool restores = d->restore_from && d->choice.what == BOOT_LOAD;
-    if (!restores || !token_file_read(&now, dir) || !now.restored)
-        return;
-    former.promised = now.promised; /* a vote during the load still binds */
-    if (now.list.version.token != 0)
-        former.list = now.list;
-    if (!token_file_write(&former, dir))
-        log_warning("%s/kvstash.token cannot be written: %s; a group may take this server's old "
-                    "data for the backup, so repeat the restore",
+    if (d->restore_from && !token_file_undo_restore(dir, d->choice.ticket))
+        log_warning("%s/kvstash.token cannot be written: %s; check permissions and free disk space",
             dir, strerror(errno));
 }

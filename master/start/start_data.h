@@ -11,7 +11,6 @@
 #ifndef KVSTASH_MASTER_START_DATA_H
 #define KVSTASH_MASTER_START_DATA_H
 
-#include "lib/topology/votes_state.h"
 #include "master/start/boot.h"
 #include "master/start/region_open.h"
 #include "master/start/restored.h"
@@ -39,7 +38,7 @@ struct start_data {
     struct survey files;
     struct survey_file named;
     struct restore_until until;
-    struct token_file former_token; /* kvstash.token before the restore */
+    uint64_t own_ticket; /* the data without a backup end here; UINT64_MAX: a region has them */
 };
 
 /* What the settings say of the region. */
@@ -47,8 +46,8 @@ struct region_wish start_data_wish(const struct start_data *d);
 
 bool start_data_choose(struct start_data *d);
 bool start_data_take(struct start_data *d);
-/* Call it if the start's load did not finish, after all children have ended. The old data stay, so
- * kvstash.token must not present them to the group as a restored backup. A failure is logged. */
+/* Call it if the start's load did not finish, after all children have ended. The next start would
+ * undo the restore too, but not if it is of an older version. A failure is logged. */
 void start_data_undo_restore(const struct start_data *d);
 
 #endif

@@ -159,7 +159,7 @@ swap_tokens(struct cmd *c, struct link *l, bool copies)
 }
 
 /* A candidate asks for this server's vote; with token 0 only what this server has. Behind the token may
- * stand "ordered 1": somebody told it to lead; "kvstash-member" with its group; and last "keys 1" (votes_write). */
+ * stand "ordered 1": somebody told it to lead; "kvstash-member" with its group; and last "keys" with an enum votes_form. */
 static void
 hold(struct cmd *c)
 {
@@ -193,7 +193,8 @@ hold(struct cmd *c)
     }
     votes_describe(c->engine, &a);
     promise_answer(votes_shared(c->engine->control), asked ? (uint64_t)token : 0, &a);
-    votes_write(&a, cmd_arg_is(c, c->argc - 2, "keys"), line);
+    enum votes_form form = cmd_arg_is(c, c->argc - 1, "1") ? VOTES_WITH_KEYS : VOTES_WITH_OUTSIDE;
+    votes_write(&a, cmd_arg_is(c, c->argc - 2, "keys") ? form : VOTES_PLAIN, line);
     resp_out_simple(c->out, line);
 }
 

@@ -1,4 +1,4 @@
-/* cmd_role.c - whom this server follows, and who follows it: ROLE, REPLICAOF.
+/* cmd_role.c - whom this server follows, and who follows it: ROLE, REPLICAOF, KVSTASH TAKEOVER.
  *
  * Process: workers. Locks: CONFIG, while REPLICAOF writes down whom it names.
  */
@@ -22,6 +22,8 @@
 #define PORT_MAX 65535
 #define COPY_MS 30000
 #define ORDER_MS 4000 /* who orders a promotion learns by then why there is none */
+#define OTHER_PRIMARY                                                                              \
+    "NOQUORUM Another server is the group's primary, and this server is its replica"
 
 /* ---- ROLE ------------------------------------------------------------------------------------ */
 
@@ -155,6 +157,39 @@ cmd_replicaof(struct cmd *c)
     if (answer == 0)
         resp_out_ok(c->out);
     else if (!managed_refuses(c)) /* else it was managed meanwhile */
-        cmd_error(
-            c, "NOQUORUM Another server is the group's primary, and this server is its replica");
+        cmd_error(c, OTHER_PRIMARY);
+}
+
+/* ---- KVSTASH TAKEOVER ------------------------------------------------------------------------ */
+
+/* The consent ends with the reply: it must not apply to a later failure. */
+void
+cmd_kvstash_takeover(struct cmd *c)
+{
+    struct votes_sh *v = votes_shared(c->engine->control);
+    char why[VOTES_WHY];
+    unsigned answer;
+    if (!c->session->awaits) {
+        if (!votes_on(c->engine) || atomic_load(&v->leads) != 0) {
+            cmd_error(c,
+                "ERR KVSTASH TAKEOVER is for a server of quorum-members that is not the primary");
+            return;
+        }
+        log_warning("KVSTASH TAKEOVER: giving up the writes that only absent members have");
+        atomic_store(&v->forced_ns, clock_boot_ns() + ORDER_MS * INT64_C(1000000));
+        c->session->awaits = replica_ask_role(c->engine, &(struct replica_role){0});
+    }
+    if (order_wait(c, &answer)) {
+        if (answer == 0)
+            resp_out_ok(c->out);
+        else
+            cmd_error(c, OTHER_PRIMARY);
+        return;
+    }
+    votes_read_why(c->engine, why);
+    if (!why[0] || clock_boot_ns() < atomic_load(&v->forced_ns))
+        return;
+    c->session->awaits = 0;
+    c->again = false;
+    cmd_error(c, "NOQUORUM The takeover has failed: %s", why);
 }

@@ -247,7 +247,7 @@ replica_loaded(struct shm_region *region, unsigned rings)
     bool knows = strlen(s->id) == REPLICA_ID, log = atomic_load(&c->loading.source) != LOADING_RDB;
     bool whole;
     uint64_t token = votes_loaded(c, s, knows || log, &whole);
-    knows |= whole;
+    knows = strlen(s->id) == REPLICA_ID;
     if (!knows && token != 0) { /* a log does not say how far its stream is; its data count */
         r->leader.applied = votes_shared(c)->end.next ? votes_shared(c)->end.offset : 0;
         atomic_store(&r->leader.data, LEADER_DATA_APPLIED);

@@ -14,6 +14,7 @@
 #include "lib/topology/data_token.h"
 
 #define NAME "kvstash.token"
+#define FORMER NAME ".former"
 #define TEXT_MAX 4608
 
 /* The rest of the line that begins with this word, of at most `size` bytes with its end. */
@@ -62,6 +63,7 @@ parse(struct token_file *f, const char *text)
         memcpy(f->end.id, id, sizeof id);
     }
     f->restored = strstr(text, "\nrestored\n") != NULL;
+    f->copied = strstr(text, "\ncopied\n") != NULL;
     read_line(text, "engine", f->memory.engine, sizeof f->memory.engine);
     read_line(text, "engine-at", f->memory.engine_at, sizeof f->memory.engine_at);
     read_line(text, "members", f->memory.members, sizeof f->memory.members);
@@ -82,12 +84,12 @@ parse(struct token_file *f, const char *text)
     return true;
 }
 
-bool
-token_file_read(struct token_file *f, const char *dir)
+static bool
+read_named(struct token_file *f, const char *dir, const char *name)
 {
     char path[PATH_MAX], text[TEXT_MAX] = "";
     *f = (struct token_file){0};
-    snprintf(path, sizeof path, "%s/" NAME, dir);
+    snprintf(path, sizeof path, "%s/%s", dir, name);
     int fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0)
         return errno == ENOENT;
@@ -108,11 +110,11 @@ write_line(char *text, size_t size, const char *word, const char *line)
     return line[0] ? snprintf(text, size, "%s %s\n", word, line) : 0;
 }
 
-bool
-token_file_write(const struct token_file *f, const char *dir)
+static bool
+write_named(const struct token_file *f, const char *dir, const char *name)
 {
     char path[PATH_MAX], aside[PATH_MAX], text[TEXT_MAX], list[MEMBER_LIST_LINE];
-    snprintf(path, sizeof path, "%s/" NAME, dir);
+    snprintf(path, sizeof path, "%s/%s", dir, name);
     snprintf(aside, sizeof aside, "%s/" NAME ".new", dir);
     int n = snprintf(text, sizeof text, "promised %lu\n", (unsigned long)f->promised);
     if (f->managed)
@@ -128,6 +130,8 @@ token_file_write(const struct token_file *f, const char *dir)
             (unsigned long)f->end.region);
     if (f->restored)
         n += snprintf(text + n, sizeof text - (size_t)n, "restored\n");
+    if (f->copied)
+        n += snprintf(text + n, sizeof text - (size_t)n, "copied\n");
     n += write_line(text + n, sizeof text - (size_t)n, "engine", f->memory.engine);
     n += write_line(text + n, sizeof text - (size_t)n, "engine-at", f->memory.engine_at);
     n += write_line(text + n, sizeof text - (size_t)n, "members", f->memory.members);
@@ -152,6 +156,18 @@ token_file_write(const struct token_file *f, const char *dir)
 }
 
 bool
+token_file_read(struct token_file *f, const char *dir)
+{
+    return read_named(f, dir, NAME);
+}
+
+bool
+token_file_write(const struct token_file *f, const char *dir)
+{
+    return write_named(f, dir, NAME);
+}
+
+bool
 token_memory_is_same(const struct token_memory *a, const struct token_memory *b)
 {
     return strcmp(a->engine, b->engine) == 0 && strcmp(a->engine_at, b->engine_at) == 0 &&
@@ -171,14 +187,35 @@ token_file_check_end(const char *dir, uint64_t region)
     return token_file_write(&f, dir);
 }
 
-/* New tokens are one higher than the last, or the time of day (election.h). What this server has promised stays:
- * it can follow a leader that lives. */
 bool
-token_file_restore(const char *dir)
+token_file_keep(const char *dir)
+{
+    struct token_file f;
+    return token_file_read(&f, dir) && write_named(&f, dir, FORMER);
+}
+
+/* The server's promise stays, so it can follow a primary that lives. */
+bool
+token_file_restore(const char *dir, uint64_t first)
 {
     struct token_file f;
     if (!token_file_read(&f, dir))
         return false;
     data_token_restore(&f, (uint64_t)(clock_wall_ms() / 1000));
+    f.from = first;
     return token_file_write(&f, dir);
+}
+
+bool
+token_file_undo_restore(const char *dir, uint64_t last)
+{
+    struct token_file now, former;
+    if (!token_file_read(&now, dir) || !now.restored || now.from <= last)
+        return true; /* a server that cannot read the file does not vote */
+    if (!read_named(&former, dir, FORMER) || (former.restored && former.from > last))
+        former = (struct token_file){0};
+    former.promised = now.promised; /* a vote during the load still binds */
+    if (now.list.version.token != 0)
+        former.list = now.list;
+    return token_file_write(&former, dir);
 }

@@ -4,9 +4,11 @@
  *
  *     promised TOKEN       it holds for that one (votes.h); counts when the file is on the disk
  *     managed GROUP        kvstash-sentinel says who leads (managed.h)
- *     data TOKEN OFFSET    whose data it had last, and where that leader's stream began. If all lose
- *                          their power at once, this tells whose files are the newest; they may be
- *                          older than it says
+ *     data TOKEN OFFSET    whose data it had last, and where that leader's stream began. After a power
+ *                          cut the files may be older, so a position that they state counts first.
+ *                          With `restored`, the second number is the backup's first log sequence
+ *                          number: older files are not the backup's
+ *     copied               files that state no position are from before a full sync
  *     led TOKEN            the last one under which it led: its files have what it told clients
  *     whole NUMBER OFFSET ID REGION  if the files have all records before this log sequence number, they have
  *                          all that the server has acknowledged: up to this offset of the stream with this id.
@@ -48,9 +50,15 @@ bool token_file_write(const struct token_file *f, const char *dir);
 /* Call it before the files are loaded; `region` had their data last. What kvstash.token says of their end with another
  * region does not count, and is removed. False, with errno: the file is as it was. */
 bool token_file_check_end(const char *dir, uint64_t region);
-/* Call it before a backup is loaded: if the whole group was ended, this server leads next, with these data. On a new
- * disk the server does not know yet whether it belongs to a group. False, with errno: the file is as it was. */
-bool token_file_restore(const char *dir);
+/* Copies the file to kvstash.token.former, before a restore changes anything. False: errno. */
+bool token_file_keep(const char *dir);
+/* Call it before a backup is loaded into a region whose log sequence numbers begin at `first`: if
+ * the whole group was ended, this server leads next, with these data. On a new disk the server does
+ * not know yet whether it belongs to a group. False, with errno: the file is as it was. */
+bool token_file_restore(const char *dir, uint64_t first);
+/* The server has only files that end at the log sequence number `last`. If a restore began after
+ * that, they get their former token back. False, with errno: the file is as it was. */
+bool token_file_undo_restore(const char *dir, uint64_t last);
 bool token_memory_is_same(const struct token_memory *a, const struct token_memory *b);
 
 #endif

@@ -1,6 +1,7 @@
 /* votes.c - see votes.h. */
 #include "replication/replica/votes.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
@@ -100,6 +101,14 @@ votes_loaded(const struct control_sh *c, struct loading_stream *s, bool known, b
         memcpy(s->id, v->end.id, sizeof s->id);
         s->offset = v->end.offset;
         s->db = 0;
+    } else if (v->end.next != 0) {
+        v->end.offset = v->loaded.offset > v->end.offset ? v->loaded.offset : v->end.offset;
+    } else if (!s->id[0] && v->loaded.token != 0) {
+        /* The data may reach further, so they continue no other server's stream. */
+        struct replica_ids own;
+        replica_ids(replica_shared(c), &own);
+        memcpy(s->id, own.id, sizeof s->id);
+        s->offset = v->loaded.offset;
     }
     return token;
 }
@@ -122,6 +131,26 @@ votes_ended(const struct control_sh *c, uint64_t next, uint64_t region)
         .region = region};
     memcpy(f.end.id, ids.id, sizeof f.end.id);
     return write_file(c, &f);
+}
+
+const char *
+votes_write_position(const struct token_position *p, char text[VOTES_POSITION_TEXT])
+{
+    snprintf(text, VOTES_POSITION_TEXT, "%" PRIx64 " %" PRIx64 " %" PRIx64, p->group, p->token,
+        p->offset);
+    return text;
+}
+
+void
+votes_load_position(const struct control_sh *c, const char *text, size_t len)
+{
+    char line[VOTES_POSITION_TEXT] = "";
+    struct token_position p;
+    if (len >= sizeof line)
+        return;
+    memcpy(line, text, len);
+    if (sscanf(line, "%16" SCNx64 " %16" SCNx64 " %16" SCNx64, &p.group, &p.token, &p.offset) == 3)
+        votes_shared(c)->loaded = p;
 }
 
 /* ---- members --------------------------------------------------------------------------------- */
@@ -229,6 +258,7 @@ start(struct control_sh *c)
     atomic_store(&c->members, votes_split(v->list.version.token ? v->list.text : text, member));
     /* of a new region alone; the replicator takes it out of the file while the data are loaded */
     v->end = read && !atomic_load(&v->known) ? f.end : (struct token_end){0};
+    v->backup = read && f.restored ? f.data : 0;
     atomic_store(&v->sentinel_waits, votes_runs_sentinel(c));
 }
 
@@ -285,7 +315,6 @@ gather_facts(const struct engine *e)
     const struct order_sh *reload = order_of(e->control, ORDER_RELOAD);
     const struct replica_role role = replica_role(r);
     uint32_t state = atomic_load(&r->leader.state);
-    int64_t down_ms = atomic_load(&r->leader.down_ms);
     bool leads = atomic_load(&votes_shared(e->control)->leads) != 0;
     return (struct promise_facts){.now_ns = clock_boot_ns(),
         .has_data = replica_has_data(r),
@@ -295,7 +324,6 @@ gather_facts(const struct engine *e)
         .syncs = state == LEADER_SYNC,
         .loads = order_is_open(reload) && (order_last(reload).what & LOADING_RELOAD_COPY),
         .silent_ms = clock_ms() - atomic_load(&r->leader.heard_ms),
-        .down_ms = down_ms ? clock_ms() - down_ms : 0,
         .outside_keys = votes_has_outside_data(e),
         .origin = origin_of(r)};
 }
@@ -326,19 +354,23 @@ votes_describe(struct engine *e, struct votes_answer *a)
     "group=%lx server=%"
 #define FORM_MORE " memory=%d alone-ms=%ld forgets=%d leads=%lu wish=%lx write-quorum=%u list=%"
 #define FORM_KEYS "keys=%d origin=%lx id=%lx " /* in front, because the list ends the line */
+#define FORM_OUTSIDE "outside "
 
+/* alone-ms is only 0 or 1. Candidates up to 0.6.0 would give absent members up at 10000. */
 void
-votes_write(const struct votes_answer *a, bool with_keys, char line[VOTES_ANSWER_MAX])
+votes_write(const struct votes_answer *a, enum votes_form form, char line[VOTES_ANSWER_MAX])
 {
     char list[MEMBER_LIST_LINE];
-    int at = with_keys ? snprintf(line, VOTES_ANSWER_MAX, FORM_KEYS, (int)a->keys,
-                             (unsigned long)a->origin, (unsigned long)a->list.id)
-                       : 0;
+    int at = 0;
+    if (form != VOTES_PLAIN)
+        at = snprintf(line, VOTES_ANSWER_MAX, "%s" FORM_KEYS,
+            form == VOTES_WITH_OUTSIDE && a->outside ? FORM_OUTSIDE : "", (int)a->keys,
+            (unsigned long)a->origin, (unsigned long)a->list.id);
     snprintf(line + at, VOTES_ANSWER_MAX - (size_t)at, FORM "s" FORM_MORE "s", a->granted,
         (unsigned long)a->promised, (unsigned long)a->data, (unsigned long)a->offset, a->complete,
         (unsigned long)a->led, a->lasts_ms, a->alive, (unsigned long)a->group, a->server,
-        (int)a->memory, a->alone_ms, a->forgets, (unsigned long)a->leads, (unsigned long)a->wish,
-        a->write_quorum, member_list_write(&a->list, list));
+        (int)a->memory, (long)a->unserved, a->forgets, (unsigned long)a->leads,
+        (unsigned long)a->wish, a->write_quorum, member_list_write(&a->list, list));
 }
 
 /* Returns the rest of the line. */
@@ -361,24 +393,25 @@ votes_read(const char *line, struct votes_answer *a)
 {
     unsigned long promised, data, offset, led, group, leads = 0, wish = 0;
     int memory, list_at = 0;
-    *a = (struct votes_answer){0};
-    line = read_keys(line, a);
+    long alone_ms = -1;
+    *a = (struct votes_answer){.outside = strncmp(line, FORM_OUTSIDE, strlen(FORM_OUTSIDE)) == 0};
+    line = read_keys(line + (a->outside ? strlen(FORM_OUTSIDE) : 0), a);
     int n = sscanf(line, FORM "40s" FORM_MORE "n", &a->granted, &promised, &data, &offset,
-        &a->complete, &led, &a->lasts_ms, &a->alive, &group, a->server, &memory, &a->alone_ms,
+        &a->complete, &led, &a->lasts_ms, &a->alive, &group, a->server, &memory, &alone_ms,
         &a->forgets, &leads, &wish, &a->write_quorum, &list_at);
     if (n < 10 || a->lasts_ms < 0 || a->lasts_ms > LASTS_MAX_MS)
         return false;
     uint64_t id = a->list.id;
     if (list_at && member_list_read(&a->list, line + list_at))
         a->list.id = id;
-    if (n < 13 || memory < ELECTION_WHOLE || memory > ELECTION_EMPTY || a->alone_ms < 0) {
+    if (n < 13 || memory < ELECTION_WHOLE || memory > ELECTION_EMPTY || alone_ms < 0) {
         memory = a->complete ? ELECTION_WHOLE : data ? ELECTION_LACKS : ELECTION_EMPTY;
-        a->alone_ms = -1;
         a->forgets = 0;
     }
     if (n < 14 && a->alive && a->complete && a->lasts_ms == 0) /* else it follows */
         leads = promised;
     a->memory = (enum election_memory)memory;
+    a->unserved = alone_ms != 0;
     a->promised = promised;
     a->data = data;
     a->offset = offset;

@@ -16,9 +16,8 @@
  *     they followed it a moment ago, and they hold for nobody else before that lease is over
  *     (topology/lease_state.h).
  *   - A server that starts from files counts as complete if kvstash.token says that they have all
- *     that it has acknowledged (token_file.h). If too few members are complete, the newest one of a
- *     majority leads when the others have not come for ten seconds, and says that writes may be
- *     missing. When a group begins, all members must answer.
+ *     that it has acknowledged (token_file.h). If too few members are complete, as when a group
+ *     begins, all must answer, unless an operator sends KVSTASH TAKEOVER.
  *
  * Promises are those of Paxos; Raft's terms are tokens. lib/topology makes the decisions, and
  * tests/play plays them. A redis-server may follow in such a group, but has no vote.
@@ -97,6 +96,13 @@ uint64_t votes_loaded(
  * it will not. */
 bool votes_ended(const struct control_sh *c, uint64_t next, uint64_t region);
 
+/* A position as files state it: "GROUP TOKEN OFFSET", in hexadecimal. Returns text. */
+#define VOTES_POSITION_TEXT 52u
+#define VOTES_POSITION_AUX "kvstash-position" /* its name in a snapshot */
+const char *votes_write_position(const struct token_position *p, char text[VOTES_POSITION_TEXT]);
+/* The first loader has met such a text of len bytes. A malformed one is ignored. */
+void votes_load_position(const struct control_sh *c, const char *text, size_t len);
+
 /* ---- members ---- */
 
 /* The list in force; quorum-members, with version 0, until a leader has given this server one. */
@@ -131,9 +137,14 @@ void votes_describe(struct engine *e, struct votes_answer *a);
 /* Has this server keys, functions or search indexes that no leader of a group is known to have
  * written? Takes no lock. */
 bool votes_has_outside_data(const struct engine *e);
-/* As a line without its end, and back. with_keys: the candidate has asked for `keys`, `origin` and the ID;
- * older ones could not read them. False: it is no answer. */
-void votes_write(const struct votes_answer *a, bool with_keys, char line[VOTES_ANSWER_MAX]);
+/* What a candidate has asked for; older ones could not read more. */
+enum votes_form {
+    VOTES_PLAIN,
+    VOTES_WITH_KEYS,    /* `keys`, `origin` and the ID */
+    VOTES_WITH_OUTSIDE, /* these, and `outside` */
+};
+/* As a line without its end, and back. False: it is no answer. */
+void votes_write(const struct votes_answer *a, enum votes_form form, char line[VOTES_ANSWER_MAX]);
 bool votes_read(const char *line, struct votes_answer *a);
 /* The error that a candidate gets if the promise could not be stored. */
 #define VOTES_DISK_FAULT                                                                           \

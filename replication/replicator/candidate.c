@@ -24,6 +24,8 @@
 #define ANSWER_MAX 4096u
 #define SAID_MAX CONNECT_WHY
 #define BACKUP_S 60 /* for sentinels and administrators to say whom its server follows */
+#define TAKEOVER_ADVICE                                                                            \
+    ". To give up the writes that only absent servers have, run KVSTASH TAKEOVER here"
 
 struct ask {
     struct candidate *c;
@@ -72,6 +74,8 @@ gather_facts(struct candidate *c)
         .data = atomic_load(&v->data),
         .leads = atomic_load(&v->leads),
         .heard = atomic_load(&v->heard),
+        .forced = clock_boot_ns() < atomic_load(&v->forced_ns),
+        .joins = !config_yes(&r->engine, PARAM_QUORUM_BOOTSTRAP),
         .looks = r->looks,
         .lacks_majority = r->lease.told,
         .fails_over = failover_state(r->sh) != FAILOVER_NONE,
@@ -110,8 +114,6 @@ take_lines(struct ask *a)
         p->runs = !p->foreign;
         if (line[0] == '-')
             snprintf(a->said, sizeof a->said, "%s", line);
-        if (strncmp(line, "-LOADING", strlen("-LOADING")) == 0)
-            p->loading_ms = clock_ms();
         if (p->foreign) {
             end_ask(a);
         } else if (strcmp(line, "-" VOTES_DISK_FAULT) == 0) {
@@ -173,7 +175,7 @@ ask_member(struct ask *a, uint64_t token)
     say_command(&a->link.out,
         (const char *const[]){"REPLCONF", "kvstash-hold", number,
             a->c->elector.order ? "ordered" : "keys", "1", "kvstash-member",
-            votes_write_group(&a->c->r->engine, group), "keys", "1", NULL});
+            votes_write_group(&a->c->r->engine, group), "keys", "2", NULL});
 }
 
 /* ---- words ----------------------------------------------------------------------------------- */
@@ -189,7 +191,7 @@ complain(const struct candidate *c, char text[SAID_MAX])
         const struct elector_peer *p = &c->elector.peer[i];
         const char *said = p->foreign ? "it belongs to another group"
             : p->answered_ms == 0     ? a->said
-            : p->vote == MEMBERSHIP_NO_VOTE
+            : p->vote != MEMBERSHIP_VOTE
             ? "its quorum-members or write-quorum differ from this server's"
             : elector_is_twice(&c->elector, i)
             ? "it is listed twice in quorum-members, under different addresses"
@@ -200,14 +202,21 @@ complain(const struct candidate *c, char text[SAID_MAX])
     }
 }
 
+static bool
+needs_takeover(const struct candidacy *v)
+{
+    return v->result == ELECTION_NEEDS_WHOLE || v->result == ELECTION_NEEDS_DATA ||
+        v->result == ELECTION_NEEDS_LIST;
+}
+
 static void
 explain(const struct candidate *c, char why[CANDIDATE_WHY])
 {
     char said[SAID_MAX], text[ELECTION_TEXT], names[VOTES_MEMBERS][REPLICA_HOST_MAX + 8];
     const char *name[ELECTION_MEMBERS] = {0};
-    int loading = elector_find_loading(&c->elector, clock_ms());
     complain(c, said);
-    switch (c->elector.vote.why) {
+    const struct candidacy *v = &c->elector.vote;
+    switch (v->why == CANDIDACY_LEADERLESS && needs_takeover(v) ? CANDIDACY_LOSES : v->why) {
     case CANDIDACY_NO_REASON:
         why[0] = '\0';
         break;
@@ -216,12 +225,6 @@ explain(const struct candidate *c, char why[CANDIDATE_WHY])
             "none of the addresses in quorum-members reaches this server%s", said);
         break;
     case CANDIDACY_LOSES:
-        if (loading >= 0 && c->elector.vote.result == ELECTION_NEEDS_WHOLE) {
-            snprintf(why, CANDIDATE_WHY,
-                "waiting for %s:%u to load its files, which may contain the latest writes",
-                c->ask[loading].link.to.host, c->ask[loading].link.to.port);
-            break;
-        }
         for (unsigned i = 0; i < c->elector.members; i++) {
             snprintf(
                 names[i], sizeof names[i], "%s:%u", c->ask[i].link.to.host, c->ask[i].link.to.port);
@@ -229,7 +232,8 @@ explain(const struct candidate *c, char why[CANDIDATE_WHY])
         }
         election_explain(&c->elector.vote.election, &c->elector.vote.elected,
             c->elector.vote.result, name, text);
-        snprintf(why, CANDIDATE_WHY, "%s%s", text, said);
+        snprintf(
+            why, CANDIDATE_WHY, "%s%s%.180s", text, needs_takeover(v) ? TAKEOVER_ADVICE : "", said);
         break;
     case CANDIDACY_NOT_NEEDED:
         snprintf(why, CANDIDATE_WHY, "another server is, or may still be, the primary");
@@ -276,7 +280,7 @@ refusing(const struct candidate *c)
     return all;
 }
 
-/* Told once for each reason in a row; how long it waits yet makes none. Why a leader answers nobody is told
+/* Told once for each reason in a row. Why a leader answers nobody is told
  * elsewhere (lease.c). */
 static void
 tell_why(struct candidate *c)
@@ -291,11 +295,7 @@ tell_why(struct candidate *c)
     if (c->elector.vote.why == CANDIDACY_NO_REASON && !c->r->looks)
         return; /* the attempt was only put off, so the last reason stands */
     explain(c, why);
-    size_t same = strcspn(why, ";");
-    bool waits = c->elector.vote.why == CANDIDACY_LOSES &&
-        c->elector.vote.result == ELECTION_NEEDS_WHOLE &&
-        elector_find_loading(&c->elector, clock_ms()) < 0;
-    if (why[0] && (waits ? strncmp(why, c->why, same) != 0 : strcmp(why, c->why) != 0))
+    if (why[0] && strcmp(why, c->why) != 0)
         log_warning("%s%s", c->r->looks ? "" : "this server cannot become primary yet: ", why);
     memcpy(c->why, why, sizeof c->why);
     votes_tell_why(&c->r->engine, why);
@@ -338,6 +338,8 @@ stand(struct candidate *c)
         votes_tell_why(&c->r->engine, VOTES_DISK_FAULT);
         return CANDIDATE_RESTS;
     }
+    if (f.forced) /* KVSTASH TAKEOVER would take the last reason for this attempt's failure */
+        votes_tell_why(&c->r->engine, "");
     elector_stand(&c->elector, &f, token);
     return ask_all(c);
 }
@@ -358,7 +360,8 @@ win(struct candidate *c, const struct elector_facts *f)
 {
     const struct votes_store s = hold_store(c->r);
     if (c->elector.vote.step == CANDIDACY_COPIES)
-        data_token_set(&s, c->elector.peer[c->elector.vote.elected.winner].answer.data, false);
+        data_token_set(&s, c->elector.peer[c->elector.vote.elected.winner].answer.data,
+            data_token_stays_whole(s.sh));
     votes_shared(c->r->engine.control)->own = c->ask[c->elector.vote.self].link.to;
     if (!members_adopt(c->r, &c->elector.won)) {
         elector_fail(&c->elector, f);
@@ -366,8 +369,11 @@ win(struct candidate *c, const struct elector_facts *f)
     }
     if (c->elector.vote.elected.may_lack)
         log_warning(
-            "all available members restarted from their files after a power cut: up to a second of "
-            "writes may be missing with appendfsync everysec, and more with appendfsync no");
+            "too many members have lost their memory or their disks, so the last writes may be "
+            "missing: this server has the newest data of %s",
+            c->elector.vote.elected.here == c->elector.vote.election.members
+                ? "all members"
+                : "those that voted after KVSTASH TAKEOVER");
     atomic_store(&votes_shared(c->r->engine.control)->lacks, c->elector.vote.elected.may_lack);
     return CANDIDATE_WINS;
 }

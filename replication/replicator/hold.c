@@ -123,6 +123,16 @@ hold_may_lack(struct replicator *r)
     return store(r, &f);
 }
 
+void
+hold_note_copy(struct replicator *r)
+{
+    struct token_file f = stored(r);
+    if (f.copied || !r->has_token)
+        return;
+    f.copied = true;
+    store(r, &f);
+}
+
 static struct token_end
 end_of(const struct replicator *r, uint64_t next, uint64_t offset)
 {

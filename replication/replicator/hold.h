@@ -37,5 +37,7 @@ bool hold_has(struct replicator *r, const struct synced *s);
 /* Regularly: the disk knows whether a power cut would take something. With appendfsync always the log of a leader
  * has all that its clients are told from now on. */
 void hold_watch(struct replicator *r);
+/* A full sync is about to replace the data, and the files will keep the old ones for a while. */
+void hold_note_copy(struct replicator *r);
 
 #endif

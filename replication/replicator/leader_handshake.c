@@ -159,9 +159,7 @@ note_outside_data(struct leader *l)
         return;
     l->changed_group = true;
     const struct terms *t = &l->terms;
-    bool leads = !l->copies && t->whole != UINT64_MAX && t->list.version.token != 0;
-    /* a primary that this server has just elected may fail before it serves */
-    if (leads && (t->answers || atomic_load(&s.sh->data) >= t->token))
+    if (!l->copies && t->whole != UINT64_MAX && t->list.version.token != 0)
         data_token_drop_outside(&s);
 }
 

@@ -114,9 +114,9 @@ take_mark(struct leader *l, uint64_t token)
 {
     const struct votes_store s = hold_store(l->r);
     if (l->copies)
-        data_token_set(&s, token, false);
+        data_token_set(&s, token, data_token_stays_whole(s.sh));
     else
-        data_token_hear(&s, token, l->at >= l->terms.whole, clock_boot_ns());
+        data_token_hear(&s, token, l->at >= l->terms.whole);
 }
 
 static bool

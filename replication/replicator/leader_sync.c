@@ -31,6 +31,11 @@ static void
 load_copy(struct leader *l)
 {
     l->copy.token = l->terms.token;
+    if (votes_on(&l->r->engine)) { /* the sender may fail during the load */
+        l->copy.whole = l->copy.offset >= l->terms.whole &&
+            (!l->copies || data_token_stays_whole(votes_shared(l->r->engine.control)));
+        hold_note_copy(l->r);
+    }
     l->sh->copy = l->copy;
     l->loads = order_ask(&l->r->engine, ORDER_RELOAD,
                    LOADING_RELOAD_COPY | (l->keeps ? 0 : LOADING_RELOAD_NOSAVE)) != 0;

@@ -129,6 +129,7 @@ follow(struct replicator *r, const struct replica_role *role)
             atomic_store(&l->data, LEADER_DATA_NONE);
     }
     atomic_store(&v->leads, 0); /* what it has is known now */
+    atomic_store(&v->forced_ns, 0);
     candidate_end(r->candidate);
     follower_close_all(r, "this server is switching to another primary");
     atomic_store(&l->renames, 0);

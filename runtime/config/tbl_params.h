@@ -470,6 +470,9 @@ PARAM_TEXT(QUORUM_MEMBERS, "quorum-members", NULL,
     CHECKED(param_check_members, "up to 9 host:port pairs"), "", MULTI, REPLICATION,
     "The data servers of this group, this one included. They elect the primary, so that no "
     "acknowledged write is lost.")
+PARAM_NUMBER(QUORUM_BOOTSTRAP, "quorum-bootstrap", NULL, BOOL, "yes", OWN, REPLICATION,
+    "Start a new group if no server of quorum-members belongs to one. Set it to no while you "
+    "remove or replace members.")
 PARAM_TEXT(GROUP, "group", NULL,
     CHECKED(param_check_group, "up to 100 letters, digits, '.', '_' and '-'"), "", IMMUTABLE | OWN,
     REPLICATION,

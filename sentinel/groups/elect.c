@@ -24,6 +24,7 @@
 #define HOLD_MS 1000  /* for servers that may be dead */
 #define EXPLAIN_MS 3000
 #define COMING_MS 10000     /* a server that is silent for so long is not waited for */
+#define PATIENCE_MS 10000   /* servers that may lack writes wait so long for the others */
 #define SECOND_MS 1000      /* INFO rounds */
 #define STALE_RANK 1000000u /* above all priorities */
 
@@ -126,8 +127,7 @@ answer_of(const struct member *m, bool first)
         .led = o->led,
         .rank = rank_of(m),
         .bound_to = UINT64_MAX,
-        .bound_until_ms = stopped ? 0 : now + (lasts > left ? lasts : left),
-        .alone_ms = g->leader->down ? now - g->leader->down_ms : 0};
+        .bound_until_ms = stopped ? 0 : now + (lasts > left ? lasts : left)};
 }
 
 /* Has it said that it has none of the group's data, and has never heard of a leader? One that came
@@ -229,8 +229,10 @@ elect(const struct group *g, struct member *const all[ELECTION_MEMBERS], unsigne
         unsigned named = memory_count(g);
         e.holds_needed = (named > n ? named : n) / 2 + 1;
     }
+    bool overdue = g->leader->down && e.now_ms - g->leader->down_ms >= PATIENCE_MS;
     for (unsigned i = 0; i < n; i++) {
         e.answer[i] = answer_of(all[i], first);
+        e.forced |= overdue && e.answer[i].holds && e.answer[i].memory != ELECTION_EMPTY;
         if (!is_candidate(all[i]) || yields_to_leader(all[i]))
             e.candidates &= ~(1u << i);
     }

@@ -120,5 +120,9 @@ health_is_ready(const struct engine *e, struct buf *why)
         buf_printf(why, "none of %u workers is running\n", c->workers);
     if (waits)
         buf_printf(why, "%s\n", waits);
+    char fault[VOTES_WHY];
+    votes_read_why(e, fault);
+    if (waits && fault[0])
+        buf_printf(why, "%s\n", fault);
     return finish(why, !loads && !ends && up > 0 && !waits);
 }

@@ -83,17 +83,18 @@ class Member:
         with open(self.file, "w", encoding="utf-8") as f:
             f.write("\n".join(lines) + "\n")
 
-    def start(self, leader=None, *options):
-        follow = ["--replicaof", leader.address, str(leader.port)] if leader else []
+    def spawn(self, *options):
+        """Starts it, and does not wait."""
         enter = self.place.enter if self.place else []
-        begun = len(self.server.read_log())
         with open(os.path.join(self.dir, "out"), "ab") as out:
             self.process = subprocess.Popen(
-                [*enter, self.program, self.file, *follow, *options],
-                stdout=out,
-                stderr=out,
-                cwd=self.dir,
+                [*enter, self.program, self.file, *options], stdout=out, stderr=out, cwd=self.dir
             )
+
+    def start(self, leader=None, *options):
+        follow = ["--replicaof", leader.address, str(leader.port)] if leader else []
+        begun = len(self.server.read_log())
+        self.spawn(*follow, *options)
         # workers may answer before the replicator has read kvstash.token
         harness.wait_for("it is ready", lambda: harness.READY in self.server.read_log()[begun:])
         harness.wait_for("%s answers" % self.kind, self.answers)

@@ -38,6 +38,32 @@ one_is_cut_off(int i, enum comes_back how)
     }
 }
 
+/* In one direction, or in both. All other links work. */
+static void
+one_link_breaks(int i, enum comes_back how)
+{
+    int k = (i + (int)between(1, group.n)) % group.n, ways = (int)between(1, 4);
+    (void)how;
+    tell("the link %d %s-%s %d breaks", i, ways & 2 ? "<" : "", ways & 1 ? ">" : "", k);
+    world_cut(i, k, ways & 1);
+    world_cut(k, i, ways & 2);
+}
+
+/* One member is down for maintenance. Another one gets a new disk while the primary reboots. */
+static void
+stale_member_meets_new_disk(int i, enum comes_back how)
+{
+    int stale = (i + 1) % group.n, replaced = (i + 2) % group.n;
+    voter_end(stale, IN_ORDER);
+    play_run(between(0, 3 * SECOND));
+    voter_end(i, IN_ORDER);
+    voter_end(replaced, WITH_NOTHING);
+    group.server[replaced].foreign_disk = how == IN_ORDER;
+    voter_start(stale);
+    voter_start(replaced);
+    play_back_in(i, between(0, 15 * SECOND));
+}
+
 static void
 all_end_at_once(int i, enum comes_back how)
 {
@@ -191,7 +217,7 @@ faults_play(void)
     static void (*const faults[])(int, enum comes_back) = {one_ends, one_ends, one_stops,
         one_is_cut_off, one_is_cut_off, all_end_at_once, all_restart_in_turn,
         another_is_told_to_lead, leader_is_cut_off, most_lose_their_disks, a_partition, winner_dies,
-        a_replica_is_full};
+        a_replica_is_full, one_link_breaks, one_link_breaks, stale_member_meets_new_disk};
     int leader = play_leader();
     int i = leader >= 0 && odds(60) ? leader : (int)between(0, group.n);
     enum comes_back how = (enum comes_back)between(0, odds(25) ? 4 : 3);
@@ -211,7 +237,6 @@ faults_restore_backup(void)
     for (int k = 0; k < group.n; k++) {
         voter_start(k);
         voter_end(k, IN_ORDER);
-        group.server[k].hurt = NEVER;
     }
     struct history log = group.server[i].log;
     world_calm(true);

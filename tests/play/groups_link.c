@@ -62,7 +62,7 @@ replicate(int i)
     x->content = primary->content;
     const struct votes_store disk = server_disk(x);
     if (primary->v.leads != 0 && !x->redis)
-        data_token_hear(&disk, primary->v.leads, true, play_clock(SERVER(i)));
+        data_token_hear(&disk, primary->v.leads, true);
     if (promise_acknowledge(&x->v, servers_vote, false, play_clock(SERVER(i))))
         x->acked = primary->pings;
 }

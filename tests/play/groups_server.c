@@ -217,7 +217,6 @@ server_describe(int i, struct votes_answer *a)
         .offset = x->offset,
         .follows = x->role >= 0,
         .streams = x->linked,
-        .down_ms = x->linked ? 0 : (play_now - x->down) / MS,
         .outside_keys = x->v.data == 0 && x->content != DATA_NONE};
     promise_describe(&x->v, &f, a);
     memcpy(a->server, x->run_id, sizeof a->server);

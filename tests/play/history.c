@@ -7,6 +7,7 @@
 
 static struct {
     int parent;
+    uint64_t token;
     int64_t base; /* it begins behind so many writes */
 } terms[TERMS];
 static int count = 1;
@@ -18,12 +19,19 @@ history_begin(void)
 }
 
 struct history
-history_lead(struct history h)
+history_lead(struct history h, uint64_t token)
 {
     xassert(count < TERMS);
     terms[count].parent = h.term;
+    terms[count].token = token;
     terms[count].base = h.end;
     return (struct history){.term = count++, .end = h.end};
+}
+
+uint64_t
+history_token(struct history h)
+{
+    return terms[h.term].token;
 }
 
 int64_t

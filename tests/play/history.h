@@ -16,7 +16,9 @@ struct history {
 /* Forgets all terms. */
 void history_begin(void);
 /* A new leader goes on behind these data. */
-struct history history_lead(struct history h);
+struct history history_lead(struct history h, uint64_t token);
+/* The token of the leader that wrote the end of these data; 0: none did. */
+uint64_t history_token(struct history h);
 /* So many writes from the front are the same. */
 int64_t history_shared(struct history a, struct history b);
 struct history history_cut(struct history h, int64_t end);

@@ -8,24 +8,17 @@
 
 #include "tests/play/voter.h"
 
-#define IN_TIME (8 * SECOND) /* the others have 10 s to come back, and clocks differ */
-
 struct tally tally;
 bool judge_is_bad;
 char judge_verdict[200];
 static struct history confirmed;
-/* Confirmed writes up to here were given up last, down to so many, by servers without a leader since then. */
-static struct {
-    struct history all;
-    int64_t has, since;
-    unsigned members; /* those that were waited for */
-} given_up;
+static unsigned members; /* the list of the last primary that confirmed a write */
 
 void
 judge_begin(void)
 {
     confirmed = (struct history){0};
-    given_up.since = 0;
+    members = 0;
     judge_is_bad = false;
 }
 
@@ -45,8 +38,10 @@ judge_wrong(uint64_t *count, const char *format, ...)
 }
 
 void
-judge_confirms(struct history log, int64_t end)
+judge_confirms(int i, int64_t end)
 {
+    struct history log = group.server[i].log;
+    members = voter_members(i);
     if (end > confirmed.end || log.term != confirmed.term)
         confirmed = history_cut(log, end);
 }
@@ -63,79 +58,37 @@ judge_has(struct history log)
     return history_shared(log, confirmed) == confirmed.end;
 }
 
-/* Has a disk lost what lay behind so many writes, and nobody given it back? */
-static bool
-is_excused(int64_t end)
-{
-    for (int i = 0; i < group.n; i++)
-        if (group.server[i].hurt <= end)
-            return true;
-    return false;
-}
-
-/* Has any server more of what clients were told? Only those that run, or all whose disks are good. */
+/* One of these servers that has more confirmed writes, whether it runs or not; -1: none. */
 static int
-who_has_more(int64_t than, bool runs, unsigned members)
+who_has_more(int64_t than, unsigned among)
 {
     for (int k = 0; k < group.n; k++) {
         const struct voter *x = &group.server[k];
-        if (!(members >> k & 1) || (x->dead && (runs || x->comes == WITH_NOTHING)))
-            continue;
-        if (history_shared(x->log, confirmed) > than)
+        if ((among >> k & 1) && !(x->dead && x->comes == WITH_NOTHING) &&
+            history_shared(x->log, confirmed) > than)
             return k;
     }
     return -1;
-}
-
-/* When was there a leader last, or a server that started, as those say that voted? 0: nobody was waited for,
- * because all did. */
-static int64_t
-alone_since(unsigned members, unsigned voted)
-{
-    int64_t last = 0;
-    if (voted == members)
-        return 0;
-    for (int k = 0; k < group.n; k++) {
-        int64_t since = world_now() - (world_own(k) - group.server[k].alone_since);
-        last = (voted >> k & 1) && since > last ? since : last;
-    }
-    return last;
 }
 
 void
 judge_elected(int i, bool may_lack)
 {
     const struct voter *x = &group.server[i];
-    int64_t has = history_shared(x->log, confirmed);
-    if (has == confirmed.end)
+    int64_t has = history_shared(x->log, confirmed), lacks = confirmed.end - has;
+    /* If it claims to lack nothing, a later primary may have overtaken it: judge_answers tells. */
+    if (lacks == 0 || (!may_lack && x->v.data != 0))
         return;
-    if (data_token_memory(&x->v) == ELECTION_EMPTY && who_has_more(has, false, x->asked) >= 0)
-        judge_wrong(&tally.lost, "%d is empty and leads, though %d has the data", i,
-            who_has_more(has, false, x->asked));
-    if (!may_lack && x->log.end != 0) /* empty: everybody sees that */
-        return;
-    if (!is_excused(has)) {
-        judge_wrong(&tally.lost, "%d lacks %" PRId64 " writes, and no disk lost them", i,
-            confirmed.end - has);
+    unsigned voters = voter_nodes(x->asked, x->elector.vote.elected.here);
+    /* docs/maintenance.md: an election does not wait for a server that the operator has removed */
+    int other = who_has_more(has, x->asked | (members & group.members));
+    if (other >= 0 && (!x->elector.forced || who_has_more(has, voters) >= 0)) {
+        judge_wrong(&tally.lost, "%d leads without confirmed writes that %d has", i, other);
         return;
     }
-    tally.announced++;
-    tell("%" PRId64 " writes are gone, and the log says so", confirmed.end - has);
-    given_up.all = confirmed;
-    given_up.has = has;
-    given_up.members = x->asked;
-    given_up.since = alone_since(x->asked, voter_nodes(x->asked, x->elector.vote.elected.here));
+    ++*(other < 0 ? &tally.on_no_disk : &tally.forced);
+    tell("%" PRId64 " writes are %s", lacks, other < 0 ? "on no member's disk" : "given up");
     confirmed = history_cut(confirmed, has);
-}
-
-void
-judge_starts(int i)
-{
-    const struct voter *x = &group.server[i];
-    if ((given_up.members >> i & 1) && given_up.since != 0 &&
-        world_now() - given_up.since < IN_TIME &&
-        history_shared(x->log, given_up.all) > given_up.has)
-        judge_wrong(&tally.lost, "%d comes in time with what was given up", i);
 }
 
 void

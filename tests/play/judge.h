@@ -8,7 +8,8 @@
 #include "tests/play/history.h"
 
 struct tally {
-    uint64_t faults, leaders, announced;
+    uint64_t faults, leaders;
+    uint64_t on_no_disk, forced; /* elections without confirmed writes, as the manual allows */
     uint64_t two_answer, lost, nobody, restless; /* what is wrong */
     int64_t longest_us;                          /* without a leader, after the last fault */
 };
@@ -18,12 +19,10 @@ extern bool judge_is_bad;
 extern char judge_verdict[200]; /* the first such thing */
 
 void judge_begin(void);
-/* Clients were told of these writes. */
-void judge_confirms(struct history log, int64_t end);
+/* It has told clients of so many of its writes. */
+void judge_confirms(int i, int64_t end);
 /* It was elected, and its log says whether confirmed writes may be missing. */
 void judge_elected(int i, bool may_lack);
-/* It starts: would it have had what was given up without it? */
-void judge_starts(int i);
 /* It answers its first client. */
 void judge_answers(int i);
 /* Its lease goes on. */

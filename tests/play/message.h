@@ -32,7 +32,6 @@ struct message {
     unsigned members, wish; /* its list in force, and its quorum-members */
     struct history log;     /* OFFER, STREAM, ACK, FETCH, GIVE */
     uint64_t handover; /* STREAM: the primary's request. ACK: the places that the replica reaches */
-    bool serves;       /* STREAM, for the judge: the primary has a lease */
     bool ordered;      /* ASK */
     unsigned place;    /* ASK, ANSWER: of the asked member in the candidate's list */
     int64_t wish_since_ms;             /* SYNC */

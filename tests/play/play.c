@@ -1,8 +1,8 @@
 /* play.c - groups of servers that vote live through faults (scripts/play).
  *
- * After each few faults two things are checked. Safe: never two servers answer clients, and no write is gone
- * that a client was told of, unless a disk lost it and the log said so. Alive: somebody leads within
- * down-after + 2 s whenever a majority runs.
+ * After each few faults two things are checked. Safe: never two servers answer clients, and no confirmed
+ * write is lost that a member's disk has, unless an operator forced that. Alive: somebody leads within
+ * down-after + 2 s whenever a majority with whole data runs, and soon after all members do.
  */
 #include "tests/play/play.h"
 
@@ -17,7 +17,9 @@
 #define FAILOVER_TIMEOUT (180 * SECOND)
 #define PLANNED (SECOND / 2)
 #define GUIDED (SECOND / 2)
-#define SETTLES (60 * SECOND) /* a list of members becomes the wish, if all servers run */
+#define SETTLES (60 * SECOND)      /* a list of members becomes the wish, if all servers run */
+#define ELECTS_AGAIN (11 * SECOND) /* members have lost data or promises */
+#define TAKEOVERS 4
 #define ROUNDS 50
 #define SENTINELS NODES /* their timer */
 #define ALL UINT_MAX
@@ -80,6 +82,13 @@ is_seen(int i)
     return voter_runs(i) && is_here(i) && others >= __builtin_popcount(members) / 2;
 }
 
+/* Its log says that the group may have other members, so the operator does what sentinels would. */
+static bool
+asks_for_operator(int i)
+{
+    return group.server[i].elector.vote.result == ELECTION_NEEDS_LIST;
+}
+
 /* Sentinels give their order once, and wait for what comes of it, as long as that server lives, and does not say
  * that it has no vote. */
 static bool
@@ -89,6 +98,7 @@ is_awaited(void)
         return false;
     const struct voter *x = &group.server[chosen];
     return voter_runs(chosen) && is_here(chosen) && x->ordered && x->life == chosen_life &&
+        !asks_for_operator(chosen) &&
         (x->asked >> chosen & 1 || x->elector.vote.since_ms * MS < x->ordered_at);
 }
 
@@ -154,7 +164,8 @@ guide_followers(void)
     for (int i = 0; i < group.n; i++) {
         const struct voter *x = &group.server[i];
         bool strays = x->role == ALONE ? !group.unguided : x->role == LEADS || x->leader != leader;
-        bool stands = voter_insists(i) && x->elector.vote.why != CANDIDACY_UNKNOWN;
+        bool stands = voter_insists(i) && x->elector.vote.why != CANDIDACY_UNKNOWN &&
+            !asks_for_operator(i);
         if (i != leader && strays && !stands && is_seen(i) && !are_foreign(i, leader))
             voter_follow(i, leader);
     }
@@ -298,22 +309,21 @@ mend(void)
 static int64_t
 limit(void)
 {
-    int whole = 0, filled = 0, old = 0, forget = 0, all = count_alive();
+    int whole = 0, forget = 0, all = count_alive();
     for (int i = 0; i < group.n; i++) {
         const struct voter *x = &group.server[i];
         if (!is_member(i) || !is_here(i))
             continue;
-        whole += !x->dead && data_token_memory(&x->v) == ELECTION_WHOLE;
-        filled += !x->dead && data_token_memory(&x->v) != ELECTION_EMPTY;
-        old += x->old;
+        whole += !x->dead && data_token_memory(&x->v) == ELECTION_WHOLE &&
+            (x->old || x->v.list.version.token != 0);
         forget += !x->dead && x->v.promised == 0;
     }
     int most = count_members(), needed = most - (int)list_quorum() + 1;
     needed = needed > most / 2 + 1 ? needed : most / 2 + 1;
-    if (all < most && (filled == 0 || all < needed || (old && whole < needed)))
+    if (all < most && whole < needed)
         return NEVER; /* the others are needed */
-    int64_t patience = whole < needed || forget ? ELECTION_PATIENCE_MS * MS * 11 / 10 : 0;
-    return LIMIT + patience + (group.unguided ? FOUND : 0);
+    int64_t again = whole < needed || forget ? ELECTS_AGAIN : 0;
+    return LIMIT + again + (group.unguided ? FOUND : 0);
 }
 
 bool
@@ -323,6 +333,24 @@ play_copies(void)
         if (voter_runs(i) && group.server[i].copies_until > world_now())
             return true;
     return false;
+}
+
+/* The operator gives the absent members up, and repeats the command if it fails. */
+static void
+take_over(void)
+{
+    for (int tries = 0; play_leader() < 0 && !group.mixed; tries += !play_copies()) {
+        int i = (int)between(0, group.n);
+        while (!is_member(i) || !voter_runs(i))
+            i = (i + 1) % group.n;
+        if (tries == TAKEOVERS) {
+            judge_wrong(&tally.nobody, "nobody leads after KVSTASH TAKEOVER");
+            return;
+        }
+        if (newest_leader() < 0 && group.server[i].role != LEADS)
+            voter_force(i);
+        play_run(FOUND);
+    }
 }
 
 static void
@@ -339,7 +367,9 @@ expect_leader(void)
         return;
     if (play_leader() < 0 && most == NEVER) {
         if (odds(30)) /* nobody must lead meanwhile who lacks what the others have */
-            play_run(2 * ELECTION_PATIENCE_MS * MS);
+            play_run(20 * SECOND);
+        if (odds(30))
+            take_over();
         for (int i = 0; i < group.n; i++)
             start(i);
         expect_leader();
@@ -420,6 +450,24 @@ empty_former_members(int64_t waited)
     }
 }
 
+/* Does a primary run, or does the newest list name a server that still has its disk? Otherwise the
+ * operator lets the members found a new group. */
+static bool
+has_survivor(void)
+{
+    unsigned admitted = 0;
+    int newest = 0;
+    for (int i = 0; i < group.n; i++) {
+        const struct voter *x = &group.server[i];
+        if (x->role == LEADS)
+            return true;
+        admitted |= x->v.list.version.token != 0 ? 1u << i : 0;
+        if (membership_is_newer(x->v.list.version, group.server[newest].v.list.version))
+            newest = i;
+    }
+    return (admitted & voter_members(newest)) != 0;
+}
+
 /* A member without a disk votes only for its own quorum-members, unless all members run. So the
  * change is complete only when all servers are back. The operator has written the new line on these
  * of them. */
@@ -437,6 +485,7 @@ expect_list(unsigned written)
     }
     for (; !is_settled() && world_now() - since < SETTLES; play_run(100 * MS)) {
         since = play_copies() ? world_now() : since;
+        group.joins &= has_survivor();
         empty_former_members(world_now() - since);
     }
     if (!is_settled())
@@ -445,6 +494,7 @@ expect_list(unsigned written)
         if (is_member(i)) /* nobody tells those that were taken out */
             voter_wish(i, group.members);
     group.former = 0;
+    group.joins = false;
     returning_id = 0;
 }
 
@@ -490,8 +540,23 @@ remove_dead_servers(int leader)
     voter_end(empty, WITH_NOTHING);
     for (int i = 0; i < group.n; i++)
         start(i);
-    cut_off(removed | 1u << empty, 2 * ELECTION_PATIENCE_MS * MS);
+    cut_off(removed | 1u << empty, 20 * SECOND);
     expect_list(group.members);
+}
+
+/* All servers of a shorter list restart with it and with new disks, apart from the others. */
+static void
+shrink_with_new_disks(void)
+{
+    for (int i = 0; i < group.n; i++) {
+        if (!is_member(i))
+            continue;
+        voter_end(i, WITH_NOTHING);
+        voter_wish(i, group.members);
+        start(i);
+    }
+    cut_off(group.members, 10 * SECOND);
+    expect_list(group.members | group.former);
 }
 
 /* New members that have neither the group's ID nor a related quorum-members. The group is right to
@@ -522,9 +587,14 @@ change_list(void)
     tell("the members are to be %x", next);
     group.former = group.members;
     group.members = next;
+    group.joins = (group.former & ~next) != 0; /* as docs/maintenance.md says */
     for (int i = 0; i < group.n; i++)
         if (((next & ~group.former) >> i & 1) && are_foreign(i, leader))
             returning_id = group.server[i].v.list.id;
+    if (group.joins && odds(10)) {
+        shrink_with_new_disks();
+        return;
+    }
     if (((next & group.former) >> who & 1) && group.server[who].wish != next && odds(20)) {
         expect_list(1u << who | strangers(leader));
         return;
@@ -584,7 +654,8 @@ split_during_copy(void)
         (int)list_quorum() == group.n)
         return;
     tally.faults += 3;
-    voter_end(copies, WITH_NOTHING);
+    voter_end(copies, odds(30) ? WITH_NOTHING : IN_ORDER);
+    group.server[copies].behind = true;
     play_run(between(0, SECOND));
     start(copies);
     voter_follow(copies, leader);
@@ -628,7 +699,7 @@ split_by_list(void)
     for (int i = 0; i < group.n; i++)
         if (is_member(i) && odds(30))
             voter_order(i);
-    play_run(between(0, 3 * ELECTION_PATIENCE_MS * MS));
+    play_run(between(0, 30 * SECOND));
     world_join_all();
 }
 

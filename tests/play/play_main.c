@@ -93,9 +93,10 @@ print_tally(void)
            ", confirmed writes lost: %" PRIu64 ", nobody leads: %" PRIu64
            ", changes without a fault: %" PRIu64 "\n",
         tally.faults, tally.leaders, tally.two_answer, tally.lost, tally.nobody, tally.restless);
-    printf("losses after power cuts and lost disks, all in the log: %" PRIu64
+    printf("losses of writes that no member's disk had: %" PRIu64
+           ", that an operator forced: %" PRIu64
            "; longest time without a leader after a fault: %.1f s\n",
-        tally.announced, (double)tally.longest_us / SECOND);
+        tally.on_no_disk, tally.forced, (double)tally.longest_us / SECOND);
 }
 
 static bool

@@ -99,7 +99,7 @@ begin_to_lead(int i)
     x->v.own = *address_of(i);
     disk_adopt(i, &x->elector.won);
     lease_state_begin(&disk);
-    x->log = history_lead(x->log);
+    x->log = history_lead(x->log, x->v.leads);
     x->wrote = world_now();
     x->ordered = x->served = false;
     set_role(i, LEADS);
@@ -118,6 +118,14 @@ voter_order(int i)
 }
 
 void
+voter_force(int i)
+{
+    tell("%d gets KVSTASH TAKEOVER", i);
+    group.server[i].v.forced_ns = own_ns(i) + 4 * SECOND * 1000;
+    voter_order(i);
+}
+
+void
 voter_follow(int i, int leader)
 {
     struct voter *x = &group.server[i];
@@ -125,6 +133,7 @@ voter_follow(int i, int leader)
         voter_step_down(i, "it is to follow another one");
     tell("%d follows %d", i, leader);
     x->leader = leader;
+    x->v.forced_ns = 0;
     x->ordered = false;
     x->link.dialed = 0;
     set_role(i, FOLLOWS);
@@ -167,16 +176,16 @@ answer(int i, const struct message *m)
         .streams = x->link.state == LINK_STREAMS,
         .syncs = x->link.state == LINK_SYNCS,
         .silent_ms = (world_own(i) - x->link.heard) / MS,
-        .down_ms = x->down_at ? (world_own(i) - x->down_at) / MS : 0,
         .outside_keys = x->v.data == 0 && x->log.end > 0};
     promise_describe(&x->v, &f, a);
     promise_answer(&x->v, stored ? m->token : 0, a);
-    if (x->old)
-        a->alone_ms = -1;
-    if (x->old || group.server[m->from].old) {
-        a->forgets = false;
-        a->leads = 0;
+    if (x->old) {
+        a->unserved = true;
+        a->outside = false;
+        a->wish = 0;
     }
+    if (x->old || group.server[m->from].old)
+        a->leads = 0;
 }
 
 /* A candidate copies, unless this server holds for another one or has lost something since. */
@@ -209,6 +218,8 @@ facts_of(int i)
         .leads = x->v.leads,
         .heard = x->v.heard,
         .order = x->ordered ? (uint64_t)x->ordered_at : 0,
+        .forced = own_ns(i) < x->v.forced_ns,
+        .joins = group.joins,
         .looks = x->looks,
         .lacks_majority = lease_state_lacks_majority(&x->lease, &x->v, own_ns(i)),
         .fails_over = world_own(i) < x->resign.paused_until,
@@ -330,7 +341,7 @@ hear_member(int i, const struct message *m)
         const struct votes_store disk = disk_of(i);
         x->log = m->log;
         x->wrote = world_now();
-        data_token_set(&disk, m->token, false);
+        data_token_set(&disk, m->token, data_token_stays_whole(&x->v));
         x->copied = true;
         run_elector(i);
     }

@@ -27,17 +27,18 @@ enum link_state { LINK_DOWN, LINK_DIALS, LINK_SYNCS, LINK_STREAMS };
 struct voter {
     /* ---- what only the play knows ---- */
     bool dead, stopped;
-    bool full; /* it has no memory for the stream, and drops its link */
-    bool old;  /* a program from before topology/: it says and understands less */
+    bool full;   /* it has no memory for the stream, and drops its link */
+    bool behind; /* the backlog no longer has what it lacks */
+    bool old;    /* a program from before topology/: it says and understands less */
     unsigned life;
     enum comes_back comes;
-    int64_t hurt;        /* a disk has lost what it had behind so many writes; NEVER */
-    int64_t wrote;       /* the world's time of its last write */
-    int64_t alone_since; /* it started, or there was a leader that answered */
+    bool foreign_disk; /* WITH_NOTHING: its next disk has left another group */
+    int64_t wrote;     /* the world's time of its last write */
     /* ---- on its disk ---- */
     unsigned wish; /* its quorum-members */
     struct history log;
     struct token_file file;
+    struct token_position position; /* that its files state */
     /* ---- in its region ---- */
     struct votes_sh v; /* v.list is the wish while no list is in force */
     unsigned members;  /* v.list */
@@ -89,6 +90,7 @@ struct group {
     bool always;      /* appendfsync */
     bool large;       /* a full copy takes half a minute */
     bool mixed;       /* some programs are old: they do not stand lost disks */
+    bool joins;       /* quorum-bootstrap is no */
     bool unguided;    /* sentinels do not tell servers that follow nobody whom to follow */
     bool unwatched;   /* the sentinels have failed: members look after their leader themselves */
     uint64_t connections;       /* opened so far */
@@ -114,6 +116,8 @@ void voter_tick(int i);
 void voter_hear(const struct message *m);
 /* Somebody says REPLICAOF NO ONE. */
 void voter_order(int i);
+/* An operator sends KVSTASH TAKEOVER. */
+void voter_force(int i);
 /* Somebody says REPLICAOF LEADER, or it has found that one itself. */
 void voter_follow(int i, int leader);
 /* SIGTERM: it hands over, and then ends in order. */

@@ -124,11 +124,15 @@ load_files(int i)
 {
     struct voter *x = &group.server[i];
     bool whole;
-    x->v = (struct votes_sh){
-        .promised = x->file.promised, .known = 1, .acked_ns = own_ns(i), .end = x->file.end};
+    x->v = (struct votes_sh){.promised = x->file.promised,
+        .known = 1,
+        .acked_ns = own_ns(i),
+        .end = x->file.end,
+        .loaded = x->position,
+        .backup = x->file.restored ? x->file.data : 0};
     x->file.end.next = 0;
     x->role = ALONE;
-    x->alone_since = x->down_at = world_own(i);
+    x->down_at = world_own(i);
     const struct votes_store disk = disk_of(i);
     uint64_t token = data_token_load(
         &x->v, &x->file, &(struct data_token_files){.next = 1, .known = true}, &whole);
@@ -157,24 +161,9 @@ void
 voter_begin(int i, unsigned wish, uint64_t promised)
 {
     struct voter *x = &group.server[i];
-    *x = (struct voter){.wish = wish, .life = x->life, .hurt = NEVER, .file.promised = promised};
+    *x = (struct voter){.wish = wish, .life = x->life, .file.promised = promised};
     load_files(i);
     start_process(i);
-}
-
-/* If all servers of a new list are empty, nothing distinguishes them from a new installation. They
- * found a second group, and a majority of the old list goes on beside it (docs/limits.md). */
-static bool
-would_found_second_group(int i)
-{
-    int leaving = __builtin_popcount(group.former & ~group.members);
-    bool founds = is_member(i) && 2 * leaving > __builtin_popcount(group.former);
-    for (int k = 0; k < group.n; k++) {
-        const struct voter *x = &group.server[k];
-        bool empty = x->file.list.version.token == 0 || (x->dead && x->comes == WITH_NOTHING);
-        founds &= k == i || !is_member(k) || empty;
-    }
-    return founds;
 }
 
 void
@@ -185,7 +174,7 @@ voter_end(int i, enum comes_back comes)
     struct voter *x = &group.server[i];
     if (x->dead)
         return;
-    if (comes == WITH_NOTHING && (group.mixed || would_found_second_group(i)))
+    if (comes == WITH_NOTHING && group.mixed)
         comes = AFTER_POWER_CUT;
     tell("%d %s", i, how[comes]);
     x->dead = true;
@@ -195,11 +184,28 @@ voter_end(int i, enum comes_back comes)
     link_close_replicas(i);
     bool synced = comes != AFTER_POWER_CUT || group.always;
     x->file.end.next = synced && x->v.complete && !x->old;
-    int64_t lost = synced ? 0 : between(0, 1000) - (world_now() - x->wrote) / MS;
-    if (lost > 0 && x->log.end > 0) {
+    int64_t unsynced_ms = odds(10) ? 60000 : 1000; /* the disk may be slow */
+    int64_t lost = synced ? 0 : between(0, unsynced_ms) - (world_now() - x->wrote) / MS;
+    x->position = (struct token_position){x->v.list.id, x->v.list.version.token ? x->v.data : 0, 0};
+    if (lost > 0 && x->log.end > 0 && x->position.token != 0) {
         x->log = history_cut(x->log, x->log.end > lost ? x->log.end - lost : 0);
-        x->hurt = x->log.end < x->hurt ? x->log.end : x->hurt;
+        x->file.copied = true;
+        if (history_token(x->log) < x->position.token)
+            x->position.token = history_token(x->log);
     }
+}
+
+/* It has led a group of its own, with more elections than this one. */
+static void
+insert_foreign_disk(int i)
+{
+    struct voter *x = &group.server[i];
+    uint64_t token = x->v.promised + (uint64_t)between(1, 50);
+    tell("the disk of %d has left another group", i);
+    x->file = (struct token_file){.promised = token, .data = token, .led = token, .end.next = 1};
+    x->log = history_lead(x->log, 0);
+    x->log.end = 1000;
+    x->foreign_disk = false;
 }
 
 void
@@ -211,11 +217,12 @@ voter_start(int i)
     if (!x->dead)
         return;
     tell("%d is back %s", i, how[x->comes]);
-    judge_starts(i);
     if (x->comes == WITH_NOTHING) {
         x->file = (struct token_file){0};
         x->log = (struct history){0};
-        x->hurt = 0;
+        x->position = (struct token_position){0};
+        if (x->foreign_disk)
+            insert_foreign_disk(i);
     }
     if (x->comes != WITH_REGION)
         load_files(i);
@@ -226,10 +233,10 @@ void
 voter_restore(int i, struct history backup)
 {
     struct voter *x = &group.server[i];
-    x->log = history_lead(backup);
+    data_token_restore(&x->file, (uint64_t)(world_now() / SECOND));
+    x->log = history_lead(backup, x->file.data);
     x->log.end++; /* no other server's stream continues it */
     x->comes = IN_ORDER;
-    data_token_restore(&x->file, (uint64_t)(world_now() / SECOND));
     voter_start(i);
     judge_restored(x->log);
 }

@@ -62,7 +62,7 @@ link_write(int i)
 {
     struct voter *x = &group.server[i];
     const struct replica_link *successor = &x->replica[x->resign.successor].link;
-    bool serves = voter_answers(i), paused = world_own(i) < x->resign.paused_until;
+    bool paused = world_own(i) < x->resign.paused_until;
     uint64_t request = x->resign.on ? MEMBERSHIP_PROBE : 0;
     if (paused && successor->acked >= (uint64_t)x->resign.end)
         request += successor->member;
@@ -70,7 +70,6 @@ link_write(int i)
     x->log.end += 1 + (paused ? 0 : (world_now() - x->wrote) / MS); /* 1: the PING */
     x->wrote = world_now();
     x->writes_at = world_now() + between(80 * MS, request ? 120 * MS : PING);
-    x->alone_since = serves ? world_own(i) : x->alone_since;
     for (int k = 0; k < NODES; k++) {
         if (x->replica[k].number != group.server[k].link.number && world_hears(k, i))
             x->replica[k].number = 0;
@@ -79,7 +78,6 @@ link_write(int i)
         struct message *m = link_send(i, k, MESSAGE_STREAM, x->replica[k].number);
         m->token = x->v.leads;
         m->handover = request;
-        m->serves = serves;
     }
 }
 
@@ -139,7 +137,7 @@ renew_lease(int i)
         judge_answers(i);
     x->served = true;
     if (confirmed != 0)
-        judge_confirms(x->log, confirmed == UINT64_MAX ? x->log.end : (int64_t)confirmed);
+        judge_confirms(i, confirmed == UINT64_MAX ? x->log.end : (int64_t)confirmed);
 }
 
 static void
@@ -199,6 +197,8 @@ accepts_offer(struct voter *x, const struct message *m)
     offer.now_s = world_now() / SECOND;
     offer.named = offer.leads && (m->members >> m->to & 1);
     offer.votes = true;
+    if (!x->old && offer.leads && m->version.token != 0 && data_token_is_outside(&disk))
+        data_token_drop_outside(&disk);
     offer.backup = data_token_backup(&disk);
     enum promise_verdict verdict = promise_judge(&x->v, &offer);
     if (verdict == PROMISE_DEPOSE)
@@ -250,20 +250,19 @@ hear_stream(struct voter *x, const struct message *m)
     x->link.sent = m->log.end;
     x->link.heard = world_own(i);
     if (x->link.state == LINK_DIALS &&
-        (x->log.end == 0 || history_shared(x->log, m->log) < x->log.end))
+        (x->log.end == 0 || x->behind || history_shared(x->log, m->log) < x->log.end))
         begin_copy(i);
     if (!x->looks && !x->ordered && !x->resign.on && !m->handover)
         world_set_timer(i, PING + 50 * MS); /* nothing is due while the stream flows */
     if (x->copies_until > world_now())
         return;
     x->link.state = LINK_STREAMS;
+    x->behind = false;
     x->copies_until = x->down_at = 0;
     x->log = m->log;
     x->wrote = world_now();
-    x->hurt = NEVER;
-    x->alone_since = m->serves ? world_own(i) : x->alone_since;
     const struct votes_store disk = disk_of(i);
-    data_token_hear(&disk, m->token, m->log.end >= x->link.whole, own_ns(i));
+    data_token_hear(&disk, m->token, m->log.end >= x->link.whole);
     if (m->handover) {
         elector_hear_handover(&x->elector, m->handover, own_ms(i));
         world_wake(i, MS);

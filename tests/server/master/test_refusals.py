@@ -63,8 +63,7 @@ def restore_without_a_region():
         limited = ["prlimit", "--fsize=100000", *server.arguments(), "--restore-from", copy]
         done = subprocess.run(limited, capture_output=True, text=True, timeout=harness.START_S)
         assert done.returncode == 1 and "region" in done.stderr, done
-        with open(os.path.join(server.dir, "kvstash.token"), encoding="ascii") as f:
-            assert "restored" not in f.read()
+        assert not os.path.exists(os.path.join(server.dir, "kvstash.token"))
         server.start()
         assert server.command("GET", "k") == b"1"
 

@@ -50,8 +50,8 @@ def a_promise_that_cannot_be_read(group):
 
 
 def a_silent_primary_and_an_empty_member(group):
-    """b alone has the data, and its link to a stays open until repl-timeout. The ten seconds for
-    which the members wait for a must not begin only then."""
+    """b alone has the data, and its link to a stays open until repl-timeout. c may have confirmed
+    writes that only a has, so both wait for the operator."""
     a, b, c = led(group)
     assert a.command("SET", "n", 7) == "OK"
     harness.wait_for("b has the write", lambda: b.command("GET", "n") == b"7")
@@ -60,8 +60,9 @@ def a_silent_primary_and_an_empty_member(group):
         c.kill()
         c.forget()
         c.start()
-        harness.wait_for("a new primary", lambda: has(b, b"7") or has(c, b"7"), 45)
         c.expect_logged("may lack the last writes")
+        assert b.command("KVSTASH", "TAKEOVER") == "OK"
+        harness.wait_for("a new primary", lambda: has(b, b"7") or has(c, b"7"), 45)
     finally:
         a.freeze(signal.SIGCONT)
     follow(*((b, a, c) if leads(b) else (c, a, b)))

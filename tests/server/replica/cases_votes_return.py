@@ -1,5 +1,5 @@
 """cases_votes_return.py - servers of quorum-members come back by themselves: a majority is enough
-after an orderly end, and after a power cut when the others have not come for a while; a restored
+after an orderly end, and after a power cut when an operator gives the others up; a restored
 backup replaces what the others had. Clients that wait in vain are told why within seconds."""
 import contextlib
 import os
@@ -27,8 +27,7 @@ def cut_power(member):
 
 
 def elect_without_loss(*members):
-    """They have just started, and choose a leader by themselves. An order to lead could overtake a
-    candidate that copies another one's data, and from then on that one counts as lacking writes."""
+    """They have just started, and choose a leader by themselves."""
     assert elected(*members).info()["quorum_may_lack_writes"] == "0", "nothing can be missing"
 
 
@@ -50,9 +49,8 @@ def after_an_orderly_end(group):
 
 
 def after_a_power_cut(group):
-    """Two come back from files that may lack the end. They wait for the third one, and then the one
-    that was told to leads without it. The other one obeys an order, too, though that leader has no
-    majority yet."""
+    """Two come back from files that may lack the end. They wait for the third one, until an operator
+    has one of them lead without it."""
     b, c, a = led(group)
     assert b.command("SET", "n", 100) == "OK"
     for m in a, b, c:
@@ -61,9 +59,10 @@ def after_a_power_cut(group):
     c.start(a)
     told = b.command("REPLICAOF", "NO", "ONE")
     assert told.text.startswith("NOQUORUM") and "may lack" in told.text, told
-    harness.wait_for("it leads", lambda: leads(b))  # on a busy machine c may lead before it
+    assert b.command("KVSTASH", "TAKEOVER") == "OK"
     b.expect_logged("may be missing")
     assert b.info()["quorum_may_lack_writes"] == "1"
+    follow(b, c)
     lead(c)
     follow(c, b)
     assert c.command("GET", "n") in (None, b"100")
@@ -338,6 +337,7 @@ def a_backup_in_a_living_group(group):
         cut_power(m)
     c.start()
     b.start()
+    assert c.command("KVSTASH", "TAKEOVER") == "OK"
     leader = elected(b, c)
     assert leader.command("GET", "state") == b"new", "the backup comes back"
     a.start(leader)
@@ -348,6 +348,6 @@ CASES = (
     after_an_orderly_end, nobody_waits_for_ever, with_an_old_password, followers_find_the_leader,
     the_last_leader_does_not_return, only_one_is_told, orders_are_answered,
     two_follow_each_other, a_server_without_a_vote,
-    after_a_power_cut, a_restored_backup, a_backup_in_a_living_group, a_new_disk_where_all_confirm,
+    a_restored_backup, after_a_power_cut, a_backup_in_a_living_group, a_new_disk_where_all_confirm,
 )  # fmt: skip
 ALWAYS = (with_each_write_on_the_disk,)

@@ -58,7 +58,8 @@ def stop(member):
 def begin(a, b, c):
     vote([a, b, c])
     a.start()
-    assert ready(a) == (503, "this server is not a primary and has no primary to replicate from\n")
+    status, why = ready(a)
+    assert status == 503 and why.startswith("this server is not a primary and has no primary"), why
     b.start(a)
     c.start(a)
     wait_until_ready(a, b, c)

@@ -59,6 +59,10 @@ class Group:
         """All commands of a section."""
         type_all(self.machines, commands(page, section))
 
+    def start_sentinels(self, *names):
+        said = commands("recovery.md", "Separate sentinels")
+        type_all(self.machines, [line for line in said if line[0] in names])
+
     def leader(self):
         """As a client finds it; None: not now."""
         for m in self.machines.values():
@@ -138,6 +142,7 @@ def one_server(group):
             group.set_up(group["db3"])
         harness.wait_for("the others serve", group.serves)
         group.type("recovery.md", "One server is down")
+        group.start_sentinels("db3")
         group.wait()
 
 
@@ -158,6 +163,7 @@ def most_servers(group):
     for m in away:
         harness.wait_for("it has the data", lambda m=m: "connected" in m.run("redis-cli role"))
     type_all(group.machines, said[4:])
+    group.start_sentinels("db2", "db3")
     group.wait()
 
 
@@ -166,7 +172,7 @@ def the_sentinels(group):
         m.end_programs("kvstash-sentinel", "etcd")
         m.run("rm -r /var/lib/kvstash-sentinel")
         m.write(FILES[1], file_in(SET_UP, FILES[1]))
-    group.type("recovery.md", "The sentinels are down")
+    group.type("recovery.md", "Separate sentinels")
     group.wait()
 
 
@@ -176,6 +182,7 @@ def power_everywhere(group):
     for m in group.machines.values():
         m.lose_power()
     group.type("recovery.md", "All machines lost power")
+    group.start_sentinels(*group.machines)
     group.wait()
 
 
@@ -279,7 +286,10 @@ def a_new_address(group):
     harness.wait_for("the others serve", group.serves)
     moved.place.move("10.0.0.4")
     moved.address = moved.place.address
-    group.type("recovery.md", "A machine has a new address")
+    said = commands("recovery.md", "A machine has a new address")
+    type_all(group.machines, said[:6])
+    group.start_sentinels("db3")
+    type_all(group.machines, said[6:])
     group.wait()
     leader = group.leader()
     leader.lose_power()

@@ -258,7 +258,7 @@ def voters_without_a_whole_majority():
             stale.start()
             emptied.start()
             expect_no_writes(stale, emptied)
-            stale.expect_logged("127.0.0.1:%d %s" % (leader.port, WAITS))
+            stale.expect_logged("wait for 127.0.0.1:%d" % leader.port)
         expect_everywhere(NEWEST, *group)
     finally:
         for m in group:

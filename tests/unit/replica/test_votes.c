@@ -47,7 +47,7 @@ Test(votes, an_answer_is_read_as_it_was_written)
                         b;
     char line[VOTES_ANSWER_MAX];
     memset(a.server, 'f', REPLICA_ID);
-    votes_write(&a, false, line);
+    votes_write(&a, VOTES_PLAIN, line);
     cr_assert(votes_read(line, &b));
     cr_expect(b.granted && b.complete && b.alive);
     cr_expect_eq(b.promised, a.promised);
@@ -59,7 +59,7 @@ Test(votes, an_answer_is_read_as_it_was_written)
     cr_expect_eq(b.leads, a.leads);
     cr_expect_str_eq(b.server, a.server);
     a.lasts_ms = 1000000;
-    votes_write(&a, false, line);
+    votes_write(&a, VOTES_PLAIN, line);
     cr_expect_not(votes_read(line, &b), "a candidate would wait for ever");
     cr_expect_not(votes_read("OK", &b));
     cr_expect_not(votes_read("granted=1 promised=2", &b));
@@ -72,7 +72,7 @@ Test(votes, a_list_of_members_is_read_as_it_was_written)
     char line[VOTES_ANSWER_MAX];
     a.list = (struct member_list){.version = {UINT64_MAX, UINT64_MAX}, .named = true};
     memset(a.list.text, 'x', sizeof a.list.text - 1);
-    votes_write(&a, false, line);
+    votes_write(&a, VOTES_PLAIN, line);
     cr_assert(votes_read(line, &b));
     cr_expect(b.write_quorum == 2 && b.list.named && b.list.version.step == UINT64_MAX);
     cr_expect_str_eq(b.list.text, a.list.text);
@@ -105,12 +105,12 @@ Test(votes, texts_of_released_programs_are_read)
     struct token_file f;
     cr_assert(votes_read(answer, &a)); /* 6b70a199 */
     cr_expect(a.granted && a.promised == 18 && a.data == 17 && a.offset == 4242 && a.led == 16);
-    cr_expect(a.memory == ELECTION_WHOLE && a.alone_ms == -1 && !a.forgets && a.leads == 0);
+    cr_expect(a.memory == ELECTION_WHOLE && a.unserved && !a.forgets && a.leads == 0);
     static const char leader[] = "granted=0 promised=18 data=18 offset=4242 complete=1 led=0 "
                                  "lasts-ms=0 alive=1 group=1 server=0123456789abcdef";
     struct votes_answer b;
     cr_expect(votes_read(leader, &b) && b.leads == 18, "nobody would follow it after a restart");
-    votes_write(&a, false, line);
+    votes_write(&a, VOTES_PLAIN, line);
     cr_expect_eq(strncmp(line, answer, strlen(answer)), 0, "they read the beginning of ours");
     cr_assert(mkdtemp(dir));
     snprintf(path, sizeof path, "%s/kvstash.token", dir);
@@ -195,8 +195,9 @@ Test(votes, a_promise_outlives_its_server)
     cr_expect(f.promised == UINT64_MAX && f.data == UINT64_MAX && f.from == UINT64_MAX);
     cr_expect(f.led == UINT64_MAX && f.managed);
     full.promised = 100;
-    cr_assert(token_file_write(&full, dir) && token_file_restore(dir) && token_file_read(&f, dir));
-    cr_expect(f.restored && f.promised == 100 && f.from == 0 && f.led == 0);
+    cr_assert(
+        token_file_write(&full, dir) && token_file_restore(dir, 7) && token_file_read(&f, dir));
+    cr_expect(f.restored && f.promised == 100 && f.from == 7 && f.led == 0);
     cr_expect(f.data > (uint64_t)time(NULL), "others may have taken the time of day as token");
     cr_expect_leq(time(NULL) - data_token_restored_s(f.data), 60);
     cr_expect_str_eq(f.memory.engine, full.memory.engine);
@@ -205,7 +206,7 @@ Test(votes, a_promise_outlives_its_server)
     close(fd);
     cr_expect_not(token_file_read(&f, dir), "another file is not taken for a promise");
     unlink(path);
-    cr_assert(token_file_restore(dir) && token_file_read(&f, dir));
+    cr_assert(token_file_restore(dir, 7) && token_file_read(&f, dir));
     cr_expect(f.restored && f.data != 0 && f.promised == 0, "a new disk");
     unlink(path);
     rmdir(dir);
@@ -216,11 +217,21 @@ Test(votes, only_a_candidate_that_asks_hears_of_keys)
 {
     struct votes_answer a = {.server = "id", .keys = ELECTION_OWN_KEYS, .origin = 0xabc}, b;
     char line[VOTES_ANSWER_MAX];
-    votes_write(&a, true, line);
+    votes_write(&a, VOTES_WITH_KEYS, line);
     cr_assert(votes_read(line, &b));
     cr_expect(b.keys == a.keys && b.origin == a.origin);
-    votes_write(&a, false, line);
+    votes_write(&a, VOTES_PLAIN, line);
     cr_expect_eq(strstr(line, "granted="), line);
     cr_assert(votes_read(line, &b));
     cr_expect_eq(b.keys, ELECTION_NO_KEYS);
+}
+
+Test(votes, only_a_candidate_that_asks_hears_of_an_outside_token)
+{
+    struct votes_answer a = {.server = "id", .outside = true}, b;
+    char line[VOTES_ANSWER_MAX];
+    votes_write(&a, VOTES_WITH_OUTSIDE, line);
+    cr_expect(votes_read(line, &b) && b.outside);
+    votes_write(&a, VOTES_WITH_KEYS, line);
+    cr_expect_eq(strstr(line, "keys="), line, "0.6.0 could not read it");
 }

@@ -1,7 +1,7 @@
 /* test_candidacy.c - when a member that nobody has told whom to follow follows the leader. */
 #include <criterion/criterion.h>
 
-#include "lib/topology/candidacy.h"
+#include "lib/topology/elector.h"
 
 #define TOKEN 7
 #define BEGIN_MS 1000000
@@ -68,4 +68,22 @@ Test(candidacy, a_candidate_waits_for_the_slow_vote_of_the_member_with_a_backup)
     c.election.answer[2].holds = true;
     cr_assert_eq(candidacy_turn(&c, &now), CANDIDACY_COPY);
     cr_assert_eq(c.elected.winner, 2);
+}
+
+/* Otherwise the primary's writers wait for three seconds, until it tries the next replica. */
+Test(candidacy, a_replica_that_has_yielded_an_order_accepts_a_handover)
+{
+    static const struct member_list list = {.version = {TOKEN, 1}, .text = "a:1 b:1 c:1"};
+    static struct elector e = {.order = 1, .place = 2};
+    const struct elector_facts f = {.now_ms = BEGIN_MS,
+        .list = &list,
+        .wish = list.text,
+        .role = ELECTOR_REPLICA,
+        .promised = TOKEN,
+        .order = 1};
+    elector_vote(&e, true, BEGIN_MS);
+    cr_assert_eq(elector_step(&e, &f), ELECTOR_REST);
+    elector_hear_handover(&e, MEMBERSHIP_PROBE + 2, BEGIN_MS);
+    cr_assert_eq(elector_step(&e, &f), ELECTOR_ASK);
+    cr_expect(e.vote.election.ordered, "it would not stand against the living primary");
 }

@@ -54,33 +54,7 @@ Test(election, the_last_leader_has_its_whole_stream)
     expect(&e, ELECTION_WON, 0, false);
 }
 
-Test(election, after_a_power_cut_the_others_have_ten_seconds)
-{
-    struct election e = three();
-    struct elected r;
-    for (unsigned i = 0; i < 3; i++)
-        e.answer[i].memory = ELECTION_LACKS;
-    e.answer[0].holds = e.answer[1].holds = true;
-    e.answer[0].alone_ms = 9000;
-    e.answer[1].alone_ms = 20000;
-    cr_expect_eq(election_decide(&e, &r), ELECTION_NEEDS_WHOLE);
-    cr_expect_eq(r.wait_ms, 1000);
-    e.answer[0].alone_ms = 10000;
-    expect(&e, ELECTION_WON, 0, true);
-    e.answer[0].alone_ms = 0;
-    e.answer[2].holds = true;
-    expect(&e, ELECTION_WON, 0, true);
-}
-
-Test(election, who_was_told_to_lead_goes_first)
-{
-    struct election told, looks;
-    election_by_vote(&told, 7, 2, true);
-    election_by_vote(&looks, 7, 2, false);
-    cr_expect_gt(looks.patience_ms, told.patience_ms);
-}
-
-Test(election, after_a_power_cut_earlier_versions_wait_for_all)
+Test(election, after_a_power_cut_all_must_answer)
 {
     static const char *const name[ELECTION_MEMBERS] = {"kv1", "kv2", "kv3"};
     struct election e = three();
@@ -89,24 +63,45 @@ Test(election, after_a_power_cut_earlier_versions_wait_for_all)
     for (unsigned i = 0; i < 3; i++)
         e.answer[i].memory = ELECTION_LACKS;
     e.answer[0].holds = e.answer[1].holds = true;
-    e.answer[0].alone_ms = 60000;
-    e.answer[1].alone_ms = -1;
     enum election_result result = election_decide(&e, &r);
-    cr_expect_eq(result, ELECTION_NEEDS_WHOLE);
     cr_expect_str_eq(election_explain(&e, &r, result, name, text),
-        "kv1 and kv2 may lack the last writes, and one runs an older version that waits for "
-        "all servers: "
-        "start kv3");
+        "the servers that can vote may lack the last writes: start kv3");
     e.answer[2].holds = true;
+    e.answer[2].offset++;
+    expect(&e, ELECTION_WON, 2, true);
+}
+
+Test(election, a_new_disk_completes_a_majority_only_by_force)
+{
+    struct election e = three();
+    e.forced = e.answer[0].holds = true;
+    expect(&e, ELECTION_NEEDS_MEMBERS, -1, false);
+    e.answer[1].holds = e.answer[1].new_disk = true;
     expect(&e, ELECTION_WON, 0, true);
+    e.forced = false;
+    expect(&e, ELECTION_NEEDS_WHOLE, -1, false);
+}
+
+Test(election, a_member_that_lacks_writes_counts_if_the_winner_must_have_them)
+{
+    struct election e = three();
+    e.answer[0].holds = e.answer[1].holds = true;
+    e.answer[1].memory = ELECTION_LACKS;
+    e.answer[1].followed = 4;
+    expect(&e, ELECTION_WON, 0, false);
+    e.answer[1].followed = 5;
+    expect(&e, ELECTION_NEEDS_WHOLE, -1, false);
+    e.answer[0].led = 5;
+    expect(&e, ELECTION_WON, 0, false);
+    e.answer[1].followed = 6;
+    expect(&e, ELECTION_NEEDS_WHOLE, -1, false);
 }
 
 Test(election, empty_servers_lead_only_if_all_are_empty)
 {
     struct election e = three();
     for (unsigned i = 0; i < 3; i++)
-        e.answer[i] = (struct election_answer){
-            .memory = ELECTION_EMPTY, .holds = i < 2, .alone_ms = 60000};
+        e.answer[i] = (struct election_answer){.memory = ELECTION_EMPTY, .holds = i < 2};
     expect(&e, ELECTION_NEEDS_DATA, -1, false);
     e.answer[2].holds = true;
     expect(&e, ELECTION_WON, 0, false); /* a new group */
@@ -140,9 +135,8 @@ Test(election, who_may_not_lead_does_not_keep_the_others_from_it)
     e.candidates = 2;
     e.answer[0].holds = e.answer[1].holds = true;
     e.answer[1].memory = ELECTION_LACKS;
-    e.answer[0].alone_ms = e.answer[1].alone_ms = 9000;
     expect(&e, ELECTION_NEEDS_WHOLE, -1, false);
-    e.answer[0].alone_ms = e.answer[1].alone_ms = 10000;
+    e.forced = true;
     expect(&e, ELECTION_WON, 1, true);
     e.answer[1].memory = ELECTION_EMPTY;
     expect(&e, ELECTION_NEEDS_MEMBERS, -1, false);
@@ -196,10 +190,9 @@ Test(election, tokens_rise)
 {
     cr_expect(election_may_hold(5, 6));
     cr_expect_not(election_may_hold(5, 5));
-    cr_expect_eq(election_next_token(5, false, 1700000000), 6);
-    cr_expect_eq(election_next_token(5, true, 1700000000), 1700000000);
-    cr_expect_eq(election_next_token(1700000001, true, 1700000000), 1700000002);
-    cr_expect_eq(election_next_token(UINT64_MAX, false, 1700000000), 0, "a member says anything");
+    cr_expect_eq(election_forced_token(5, 1700000000), 1700000000 + ELECTION_FORCED_STEP);
+    cr_expect_eq(election_forced_token(1800000000, 1700000000), 1800000001);
+    cr_expect_eq(election_forced_token(UINT64_MAX, 1700000000), 0, "a member says anything");
 }
 
 Test(lease_rules, what_enough_members_have)
