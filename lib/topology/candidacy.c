@@ -22,11 +22,13 @@ begin_step(struct candidacy *c, enum candidacy_step step, int64_t now_ms)
 enum candidacy_act
 candidacy_rest(struct candidacy *c, const struct candidacy_now *now, enum candidacy_why why)
 {
+    /* after a split vote, the candidate with an order goes first */
+    bool hurries = now->insists && c->step == CANDIDACY_HOLDS && why == CANDIDACY_LOSES;
     begin_step(c, CANDIDACY_RESTS, now->ms);
     c->why = why;
     /* the candidate that it has just voted for may have no majority without this follower */
     bool expects = now->looks && now->ms - now->held_ms < PATIENCE_MS;
-    c->again_ms = now->ms + (expects ? LATER_MS : AGAIN_MS + now->chance_ms);
+    c->again_ms = now->ms + (expects ? LATER_MS : (hurries ? 0 : AGAIN_MS) + now->chance_ms);
     return CANDIDACY_REST;
 }
 
