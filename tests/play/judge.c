@@ -98,8 +98,9 @@ judge_answers(int i)
     tally.leaders++;
     tell("%d answers clients under %" PRIu64, i, group.server[i].v.leads);
     if (!judge_has(log)) {
-        judge_wrong(&tally.lost, "%" PRId64 " confirmed writes are gone",
-            confirmed.end - history_shared(log, confirmed));
+        judge_wrong(&tally.lost, "%" PRId64 " confirmed writes are gone%s",
+            confirmed.end - history_shared(log, confirmed),
+            who_has_more(history_shared(log, confirmed), members) < 0 ? "" : ", which a disk has");
         confirmed = history_cut(confirmed, history_shared(log, confirmed));
     }
 }

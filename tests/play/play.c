@@ -746,6 +746,24 @@ is_unsettled(void)
     return some;
 }
 
+/* The primary hears of the successor's token from a replica, before it is asked for its vote. */
+static void
+depose_through_replica(int leader)
+{
+    int next = (leader + 1) % group.n;
+    const struct voter *old = &group.server[leader], *x = &group.server[next];
+    int64_t until = world_now() + SECOND;
+    tally.faults++;
+    world_cut(next, leader, true);
+    voter_order(next);
+    while (old->role == LEADS && world_now() < until)
+        play_run(MS);
+    play_run(150 * MS);
+    if (old->v.promised > x->elector.vote.token && x->elector.vote.token != 0)
+        judge_wrong(&tally.restless, "%d stands against its successor at once", leader);
+    world_join_all();
+}
+
 static void
 replace_pod(void)
 {
@@ -755,6 +773,8 @@ replace_pod(void)
         return;
     if (group.n == 3 && odds(50))
         faults_reuse_address(leader);
+    else if (group.n == 3 && odds(20) && !is_unsettled())
+        depose_through_replica(leader);
     else
         faults_hand_over(leader);
 }
