@@ -3,6 +3,9 @@
  * A span is claimed, filled in part, made USED, and named by the table, in this order; it is taken
  * out of the table before it is freed. So whatever a dead writer leaves is either swept with its
  * slot's claims, or a USED span of the stream's that no entry names, which the next writer finds.
+ *
+ * The spans of a bucket form a list through their metas, newest first. So a reader passes only spans
+ * that outlive the one that it looks for, and its last look at `first` covers them too.
  */
 #include "shm/log/shm_stream.h"
 
@@ -40,10 +43,68 @@ show(struct shm_stream_sh *sh, uint64_t end, uint64_t mark)
     SHM_POINT();
 }
 
+/* ---- the table ------------------------------------------------------------------------------- */
+
+/* The span holds the bytes from this number times SHM_SPAN_BYTES on. */
 static _Atomic uint64_t *
-entry(const struct shm_stream_sh *sh, uint64_t at)
+number_of(const struct shm_region *r, uint64_t span)
 {
-    return (_Atomic uint64_t *)(uintptr_t)&sh->span[at / SHM_SPAN_BYTES % SHM_STREAM_SPANS];
+    return (_Atomic uint64_t *)&r->span_metas[span].unused[0];
+}
+
+/* 1 + the next span of its bucket; 0: none. */
+static _Atomic uint64_t *
+older_than(const struct shm_region *r, uint64_t span)
+{
+    return (_Atomic uint64_t *)&r->span_metas[span].unused[1];
+}
+
+struct found {
+    _Atomic uint64_t *link; /* the word that names the span, or would */
+    uint64_t named;         /* 1 + the span; 0: there is none */
+};
+
+/* Numbers must fall on the way, which ends the walk of a reader whose spans were used again. */
+static struct found
+find(const struct shm_region *r, const struct shm_stream_sh *sh, uint64_t at)
+{
+    const uint64_t wanted = at / SHM_SPAN_BYTES;
+    _Atomic uint64_t *link = (_Atomic uint64_t *)(uintptr_t)&sh->span[wanted % SHM_STREAM_SPANS];
+    for (uint64_t named, newer = UINT64_MAX; (named = atomic_load(link)) != 0;) {
+        const uint64_t number = atomic_load(number_of(r, named - 1));
+        if (number == wanted)
+            return (struct found){link, named};
+        if (number < wanted || number >= newer)
+            break;
+        newer = number;
+        link = older_than(r, named - 1);
+    }
+    return (struct found){link, 0};
+}
+
+/* Adds a span that has its number. False: another one has that place. */
+static bool
+insert(struct shm_stream *s, uint64_t span)
+{
+    const uint64_t at = atomic_load(number_of(s->region, span)) * SHM_SPAN_BYTES;
+    const struct found f = find(s->region, s->sh, at);
+    if (f.named != 0)
+        return f.named == span + 1;
+    atomic_store(older_than(s->region, span), atomic_load(f.link));
+    SHM_POINT();
+    atomic_store(f.link, span + 1); /* pairs with the loads of find */
+    SHM_POINT();
+    return true;
+}
+
+/* Takes the span that the link names out of the table, and returns it. */
+static uint64_t
+take_out(struct shm_stream *s, _Atomic uint64_t *link)
+{
+    const uint64_t span = atomic_load(link) - 1;
+    atomic_store(link, atomic_load(older_than(s->region, span)));
+    SHM_POINT();
+    return span;
 }
 
 /* ---- spans ----------------------------------------------------------------------------------- */
@@ -70,10 +131,9 @@ free_span(struct shm_region *r, uint64_t span)
 static void
 drop(struct shm_stream *s, uint64_t at)
 {
-    uint64_t named = atomic_exchange(entry(s->sh, at), 0);
-    SHM_POINT();
-    if (named != 0)
-        free_span(s->region, named - 1);
+    const struct found f = find(s->region, s->sh, at);
+    if (f.named != 0)
+        free_span(s->region, take_out(s, f.link));
     SHM_POINT();
 }
 
@@ -97,14 +157,12 @@ claim(struct shm_stream *s, uint64_t at)
     uint64_t word, span = shm_span_is_scarce(s->region) ? UINT64_MAX : claim_soon(s, &word);
     if (span == UINT64_MAX)
         return false;
-    s->region->span_metas[span].unused[0] = at / SHM_SPAN_BYTES;
+    atomic_store(number_of(s->region, span), at / SHM_SPAN_BYTES);
     shm_span_swap(s->region, span, word,
         shm_span_word(
             shm_span_word_generation(word) + 1, SHM_STREAM_OWNER, SHM_CLASS_WHOLE, SHM_SPAN_USED));
     SHM_POINT();
-    atomic_store(entry(s->sh, at), span + 1);
-    SHM_POINT();
-    return true;
+    return insert(s, span);
 }
 
 /* The span of the oldest bytes, for the newest. False: those are in the same one. */
@@ -117,14 +175,12 @@ reuse(struct shm_stream *s, uint64_t at)
         return false;
     atomic_store(&s->sh->first, next);
     SHM_POINT();
-    uint64_t named = atomic_exchange(entry(s->sh, first), 0);
-    SHM_POINT();
-    if (named == 0)
+    const struct found f = find(s->region, s->sh, first);
+    if (f.named == 0)
         return false;
-    s->region->span_metas[named - 1].unused[0] = at / SHM_SPAN_BYTES;
-    atomic_store(entry(s->sh, at), named);
-    SHM_POINT();
-    return true;
+    const uint64_t span = take_out(s, f.link);
+    atomic_store(number_of(s->region, span), at / SHM_SPAN_BYTES);
+    return insert(s, span);
 }
 
 /* The span of the oldest bytes goes. */
@@ -138,24 +194,28 @@ drop_oldest(struct shm_stream *s)
     drop(s, first);
 }
 
-/* Does the table have an entry for the span of the next byte? Else the oldest bytes still have it. */
-static bool
-has_entry(const struct shm_stream *s)
-{
-    return s->at / SHM_SPAN_BYTES - atomic_load(&s->sh->first) / SHM_SPAN_BYTES < SHM_STREAM_SPANS;
-}
-
 /* ---- writing --------------------------------------------------------------------------------- */
 
-/* Does the span hold bytes that are kept? Its meta tells which. Then the table names it, also one
- * that has lost its entries because another program has made it (server/control_lasts.h). */
+/* Does the span hold bytes that are kept? */
 static bool
 is_kept(const struct shm_stream *s, uint64_t span, uint64_t first, uint64_t end)
 {
-    uint64_t at = s->region->span_metas[span].unused[0] * SHM_SPAN_BYTES, none = 0;
-    if (at + SHM_SPAN_BYTES <= first || at >= end)
-        return false;
-    return atomic_compare_exchange_strong(entry(s->sh, at), &none, span + 1) || none == span + 1;
+    uint64_t at = atomic_load(number_of(s->region, span)) * SHM_SPAN_BYTES;
+    return at + SHM_SPAN_BYTES > first && at < end;
+}
+
+/* Leaves only kept spans in a bucket. */
+static void
+prune(struct shm_stream *s, _Atomic uint64_t *link, uint64_t first, uint64_t end)
+{
+    for (uint64_t named; (named = atomic_load(link)) != 0;) {
+        if (!is_ours(s->region, named - 1))
+            atomic_store(link, 0);
+        else if (is_kept(s, named - 1, first, end))
+            link = older_than(s->region, named - 1);
+        else
+            take_out(s, link);
+    }
 }
 
 void
@@ -173,13 +233,11 @@ shm_stream_take(struct shm_stream *s, struct shm_region *r, struct shm_stream_sh
     *s = (struct shm_stream){.region = r, .sh = sh, .slot = slot, .at = end};
     if (first > end) /* its writer died while it began anew */
         atomic_store(&sh->first, first = end);
-    for (uint64_t i = 0; i < SHM_STREAM_SPANS; i++) {
-        uint64_t named = atomic_load(&sh->span[i]);
-        if (named != 0 && !(is_ours(r, named - 1) && is_kept(s, named - 1, first, end)))
-            atomic_store(&sh->span[i], 0);
-    }
+    for (uint64_t i = 0; i < SHM_STREAM_SPANS; i++)
+        prune(s, &sh->span[i], first, end);
+    /* After an upgrade the table is empty (server/control_lasts.h), and this fills it. */
     for (uint64_t span = 0; span < committed; span++)
-        if (is_ours(r, span) && !is_kept(s, span, first, end))
+        if (is_ours(r, span) && !(is_kept(s, span, first, end) && insert(s, span)))
             free_span(r, span);
 }
 
@@ -190,14 +248,14 @@ shm_stream_append(struct shm_stream *s, const char *bytes, size_t n)
     while (n > 0) {
         size_t in = s->at % SHM_SPAN_BYTES, k = SHM_SPAN_BYTES - in;
         k = k < n ? k : n;
-        while (!has_entry(s))
-            drop_oldest(s);
-        if (atomic_load(entry(s->sh, s->at)) == 0 && !claim(s, s->at) && !reuse(s, s->at)) {
+        const uint64_t named = find(s->region, s->sh, s->at).named;
+        if (named == 0) {
+            if (claim(s, s->at) || reuse(s, s->at))
+                continue;
             shm_stream_reset(s, behind, shm_stream_place(s->sh).mark);
             return false;
         }
-        uint64_t span = atomic_load(entry(s->sh, s->at)) - 1;
-        memcpy((char *)shm_at(s->region, shm_span_off(s->region, span)) + in, bytes, k);
+        memcpy((char *)shm_at(s->region, shm_span_off(s->region, named - 1)) + in, bytes, k);
         bytes += k;
         s->at += k;
         n -= k;
@@ -228,8 +286,8 @@ shm_stream_reset(struct shm_stream *s, uint64_t at, uint64_t mark)
     atomic_store(&s->sh->first, UINT64_MAX); /* nobody reads on */
     SHM_POINT();
     for (uint64_t i = 0; i < SHM_STREAM_SPANS; i++)
-        if (atomic_load(&s->sh->span[i]) != 0)
-            drop(s, i * SHM_SPAN_BYTES);
+        while (atomic_load(&s->sh->span[i]) != 0)
+            free_span(s->region, take_out(s, &s->sh->span[i]));
     s->at = at;
     show(s->sh, at, mark);
     atomic_store(&s->sh->first, at);
@@ -246,7 +304,7 @@ shm_stream_read(
     if (at < atomic_load(&sh->first))
         return SIZE_MAX;
     while (done < n && at + done < end) {
-        uint64_t from = at + done, named = atomic_load(entry(sh, from));
+        uint64_t from = at + done, named = find(r, sh, from).named;
         size_t in = from % SHM_SPAN_BYTES, k = SHM_SPAN_BYTES - in;
         k = k < n - done ? k : n - done;
         k = k < end - from ? k : (size_t)(end - from);

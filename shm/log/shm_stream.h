@@ -1,8 +1,9 @@
 /* shm_stream.h - the bytes of the replication stream, in spans of the region.
  *
  * One process writes at the end; any process reads what is kept, without a lock. Byte n of the
- * stream lies in the span that the table names at n / SHM_SPAN_BYTES. Because the bytes lie in the
- * region, the death of any process, or of all, costs no follower a full copy.
+ * stream lies in the span with the number n / SHM_SPAN_BYTES, which a hash table finds. Only the
+ * region limits the length. Because the bytes lie there, the death of any process, or of all, costs
+ * no follower a full copy.
  *
  * The spans are nobody's but the stream's (SHM_STREAM_OWNER): writers of data never wait for them,
  * and where memory is short the oldest bytes go.
@@ -25,7 +26,7 @@
 #include "shm/shm_region.h"
 
 #define SHM_STREAM_OWNER 0xFFFDu
-#define SHM_STREAM_SPANS (1u << 17) /* 4 GB of stream at once */
+#define SHM_STREAM_SPANS (1u << 17) /* buckets: each has one span for every 4 GB of stream */
 
 struct shm_stream_sh {
     _Atomic uint64_t first; /* S: the first byte that is kept; numbers only grow */
@@ -34,7 +35,7 @@ struct shm_stream_sh {
         _Atomic uint64_t end, mark; /* behind the last byte; the writer's own */
     } place[2];                     /* S: written in turns */
     uint64_t pad[2];
-    _Atomic uint64_t span[SHM_STREAM_SPANS]; /* S: 1 + the number of a span; 0: none */
+    _Atomic uint64_t span[SHM_STREAM_SPANS]; /* S: 1 + the bucket's newest span; 0: none */
 };
 
 struct shm_stream {

@@ -127,28 +127,41 @@ Test(stream, goes_on_anywhere_after_a_reset)
     fixture_close(&f);
 }
 
-/* As if all between the first bytes and the last had been written, which takes 4 GB. */
-Test(stream, drops_the_oldest_bytes_before_their_entry_is_used_again)
+#define LAP ((uint64_t)SHM_STREAM_SPANS * SHM_SPAN_BYTES)
+#define LAPS 4u
+
+static void
+check_laps(const struct shm_region *r, const struct shm_stream_sh *sh, uint64_t first)
+{
+    for (uint64_t lap = 0, got; lap < LAPS; lap++) {
+        size_t n = shm_stream_read(r, sh, lap * LAP, (char *)&got, sizeof got);
+        cr_assert(lap < first ? n == SIZE_MAX : n == sizeof got && got == lap, "lap %lu", lap);
+    }
+}
+
+/* As if all between these bytes had been written, which takes 12 GB. */
+Test(stream, keeps_spans_that_share_a_bucket)
 {
     struct fixture f;
     struct shm_stream s;
     struct shm_stream_sh *sh = shared();
-    uint64_t round = (uint64_t)SHM_STREAM_SPANS * SHM_SPAN_BYTES;
-    char byte;
     fixture_open(&f, 24);
     shm_stream_take(&s, &f.region, sh, 0);
-    cr_assert(append(&s, 2 * SHM_SPAN_BYTES));
-    s.at = round;
-    shm_stream_show(&s, round + 1);
-    cr_assert(append(&s, 1000));
-    cr_assert_eq(atomic_load(&sh->first), SHM_SPAN_BYTES);
-    cr_assert_eq(shm_stream_read(&f.region, sh, 0, &byte, 1), SIZE_MAX);
-    cr_assert_eq(shm_stream_read(&f.region, sh, SHM_SPAN_BYTES, &byte, 1), 1);
-    cr_assert_eq(byte, byte_at(SHM_SPAN_BYTES));
-    cr_assert_eq(shm_stream_read(&f.region, sh, round, &byte, 1), 1);
-    cr_assert_eq(byte, byte_at(round));
-    shm_stream_trim(&s, round);
-    check(&f.region, sh);
+    for (uint64_t lap = 0; lap < LAPS; lap++) {
+        s.at = lap * LAP;
+        cr_assert(shm_stream_append(&s, (const char *)&lap, sizeof lap));
+        shm_stream_show(&s, 0);
+    }
+    check_laps(&f.region, sh, 0);
+    memset(sh->span, 0, sizeof sh->span); /* as an upgrade does */
+    shm_stream_take(&s, &f.region, sh, 0);
+    check_laps(&f.region, sh, 0);
+    shm_stream_trim(&s, LAP);
+    check_laps(&f.region, sh, 1);
+    atomic_store(&sh->first, 2 * LAP); /* a writer has died while it trimmed */
+    shm_stream_take(&s, &f.region, sh, 0);
+    check_laps(&f.region, sh, 2);
+    shm_stream_reset(&s, LAPS * LAP, 0);
     check_spans(&f.region, sh);
     fixture_close(&f);
 }
