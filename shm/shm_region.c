@@ -32,6 +32,7 @@
 #include "shm/alloc/shm_back.h"
 #include "shm/shm_crash.h"
 #include "shm/alloc/shm_hollow.h"
+#include "shm/alloc/shm_span.h"
 #include "shm/shm_page.h"
 #include "shm/shm_upgrade.h"
 
@@ -564,6 +565,7 @@ commit_extent(struct shm_region *r, uint64_t extent)
     }
     SHM_POINT();
     atomic_store(&h->committed_extents, extent + 1);
+    shm_span_add_extent(r, extent);
     SHM_POINT();
     return true;
 }

@@ -2,6 +2,8 @@
  *
  * Truth is the array of span words alone. The per-extent hints say about how many of an extent's spans are free, so
  * that a search skips full extents; a death between a swap and its hint leaves a hint wrong by one, the audit repairs.
+ * Above them, at most GROUPS sums say the same for groups of neighbouring extents. So a count reads a few cache lines, and a
+ * search the hints of one group.
  *
  * Process: all that change the region. Locks: none. Crash: a claim is swept; a half-kept hint is repaired.
  */
@@ -14,12 +16,51 @@
 #include "lib/base/clock.h"
 #include "shm/alloc/shm_class.h"
 #include "shm/shm_crash.h"
+#include "shm/shm_home.h"
 #include "shm/alloc/shm_hollow.h"
 
 #define RESERVE_SPANS 32u /* beside one for each shard, which a snapshot begins with */
 #define WAKE_SPANS 16u    /* one claim in so many wakes the housekeeper */
 #define WAKE_NS 1000000   /* but no more often: each SET of 1 MiB claims 32 spans */
 #define RESERVE_PART 8u   /* no more than this part of a small region */
+
+/* The sums lie in the header's page. Older programs ignore them, so each start counts them again. */
+#define GROUPS 112u
+#define GROUP_EXTENTS_MIN 64u
+#define GROUPS_OFF (SHM_HOLLOW_OFF - GROUPS * sizeof(int32_t))
+_Static_assert(SHM_HOME_AT + sizeof(struct shm_home_sh) <= GROUPS_OFF, "the sums have room");
+
+static uint64_t
+group_extents(const struct shm_region *r)
+{
+    uint64_t extents = r->header->extents / GROUPS + 1;
+    return extents > GROUP_EXTENTS_MIN ? extents : GROUP_EXTENTS_MIN;
+}
+
+static _Atomic int32_t *
+group_sums(const struct shm_region *r)
+{
+    return (_Atomic int32_t *)(void *)(r->base + GROUPS_OFF);
+}
+
+static uint64_t
+free_in_group(const struct shm_region *r, uint64_t group)
+{
+    int32_t sum = atomic_load_explicit(&group_sums(r)[group], memory_order_relaxed);
+    return sum > 0 ? (uint64_t)sum : 0;
+}
+
+static void
+add_to_group(struct shm_region *r, uint64_t extent, int32_t spans)
+{
+    atomic_fetch_add_explicit(&group_sums(r)[extent / group_extents(r)], spans, memory_order_relaxed);
+}
+
+void
+shm_span_add_extent(struct shm_region *r, uint64_t extent)
+{
+    add_to_group(r, extent, SHM_SPANS_PER_EXTENT);
+}
 
 /* Keeps the hints after a span word went from one state to another. */
 static void
@@ -29,6 +70,7 @@ keep_hints(struct shm_region *r, uint64_t span, bool was_free, bool is_free)
     if (was_free == is_free)
         return;
     atomic_fetch_add_explicit(&r->extent_hints[extent], is_free ? 1 : (uint32_t)-1, memory_order_relaxed);
+    add_to_group(r, extent, is_free ? 1 : -1);
 }
 
 bool
@@ -58,6 +100,30 @@ claim_in_extent(struct shm_region *r, unsigned slot, unsigned class, uint64_t ex
     return UINT64_MAX;
 }
 
+/* Claims the first free span in the extents from .. to - 1. */
+static uint64_t
+claim_among(struct shm_region *r, unsigned slot, unsigned class, uint64_t from, uint64_t to, uint64_t *word)
+{
+    uint64_t span = UINT64_MAX;
+    for (uint64_t extent = from; extent < to && span == UINT64_MAX; extent++)
+        if (atomic_load_explicit(&r->extent_hints[extent], memory_order_relaxed) != 0)
+            span = claim_in_extent(r, slot, class, extent, word);
+    return span;
+}
+
+/* Where the last search ended, then from the front: so the last extents are those that fall empty and can be given back. */
+static uint64_t
+claim_first(struct shm_region *r, unsigned slot, unsigned class, uint64_t rover, uint64_t *word)
+{
+    uint64_t extents = atomic_load(&r->header->committed_extents), each = group_extents(r), span = UINT64_MAX;
+    if (rover < extents && !shm_span_is_to_vacate(r, rover * SHM_SPANS_PER_EXTENT))
+        span = claim_among(r, slot, class, rover, rover + 1, word);
+    for (uint64_t group = 0, from = 0; from < extents && span == UINT64_MAX; group++, from += each)
+        if (free_in_group(r, group) > 0)
+            span = claim_among(r, slot, class, from, from + each < extents ? from + each : extents, word);
+    return span;
+}
+
 /* The housekeeper sleeps for long where nothing happens, and keeps little ahead there: now and then a claim has it look. */
 static void
 tell_growth(struct shm_region *r, uint64_t span)
@@ -72,22 +138,13 @@ tell_growth(struct shm_region *r, uint64_t span)
 uint64_t
 shm_span_claim(struct shm_region *r, unsigned slot, unsigned class, uint64_t *rover, uint64_t *word)
 {
-    uint64_t extents = atomic_load(&r->header->committed_extents);
-    /* where the last search ended, then from the front: so the last extents are those that fall empty and can be given back */
-    for (uint64_t i = SHM_FAILS() ? extents + 1 : 0; i <= extents; i++) {
-        uint64_t extent = i > 0 ? i - 1 : *rover;
-        if (i == 0 && shm_span_is_to_vacate(r, extent * SHM_SPANS_PER_EXTENT))
-            continue;
-        if (extent >= extents || atomic_load_explicit(&r->extent_hints[extent], memory_order_relaxed) == 0)
-            continue;
-        uint64_t s = claim_in_extent(r, slot, class, extent, word);
-        if (s != UINT64_MAX) {
-            *rover = extent;
-            if (shm_span_is_to_vacate(r, s)) /* all others are in use: these are needed */
-                atomic_store(&r->header->vacate_from, 0);
-            tell_growth(r, s);
-            return s;
-        }
+    uint64_t s = SHM_FAILS() ? UINT64_MAX : claim_first(r, slot, class, *rover, word);
+    if (s != UINT64_MAX) {
+        *rover = s / SHM_SPANS_PER_EXTENT;
+        if (shm_span_is_to_vacate(r, s)) /* all others are in use: these are needed */
+            atomic_store(&r->header->vacate_from, 0);
+        tell_growth(r, s);
+        return s;
     }
     atomic_fetch_add(&r->header->commit_wanted, 1);
     syscall(SYS_futex, &r->header->commit_wanted, FUTEX_WAKE, 1, NULL, NULL, 0); /* the housekeeper; rare */
@@ -160,6 +217,34 @@ hint_of(const struct shm_region *r, uint64_t extent)
     return hint < SHM_SPANS_PER_EXTENT ? hint : SHM_SPANS_PER_EXTENT;
 }
 
+/* Leaves a sum alone that changes meanwhile: the next round of the audit looks again. */
+static void
+recount_group(struct shm_region *r, uint64_t group)
+{
+    uint64_t extents = atomic_load(&r->header->committed_extents), each = group_extents(r);
+    int32_t before = atomic_load(&group_sums(r)[group]), sum = 0;
+    for (uint64_t i = group * each; i < (group + 1) * each && i < extents; i++)
+        sum += (int32_t)hint_of(r, i);
+    if (sum != before)
+        atomic_compare_exchange_strong(&group_sums(r)[group], &before, sum);
+}
+
+void
+shm_span_recount(struct shm_region *r)
+{
+    for (uint64_t group = 0; group < GROUPS; group++)
+        recount_group(r, group);
+}
+
+static uint64_t
+free_in_extents(const struct shm_region *r, uint64_t extents)
+{
+    uint64_t sum = 0, each = group_extents(r);
+    for (uint64_t group = 0; group * each < extents; group++)
+        sum += free_in_group(r, group);
+    return sum;
+}
+
 uint64_t
 shm_span_reserve(const struct shm_region *r)
 {
@@ -174,9 +259,7 @@ count_available(const struct shm_region *r, uint64_t enough)
     uint64_t have = atomic_load(&r->header->committed_extents), limit = atomic_load(&r->header->committed_limit);
     uint64_t sum = limit > have ? (limit - have) * SHM_SPANS_PER_EXTENT : 0;
     sum += shm_hollow_room(r->header);
-    for (uint64_t i = 0; i < have && sum <= enough; i++)
-        sum += hint_of(r, i);
-    return sum;
+    return sum > enough ? sum : sum + free_in_extents(r, have);
 }
 
 uint64_t
@@ -200,9 +283,7 @@ shm_span_is_scarce(const struct shm_region *r)
 uint64_t
 shm_span_count_free(struct shm_region *r)
 {
-    uint64_t extents = atomic_load(&r->header->committed_extents), sum = 0;
-    for (uint64_t i = 0; i < extents; i++)
-        sum += hint_of(r, i);
+    uint64_t sum = free_in_extents(r, atomic_load(&r->header->committed_extents));
     atomic_store_explicit(&r->header->free_spans, sum, memory_order_relaxed);
     return sum;
 }
@@ -227,8 +308,9 @@ shm_span_audit(struct shm_region *r, uint64_t *cursor, uint64_t n, uint64_t pass
             count += shm_span_word_state(atomic_load(&r->span_words[s])) == SHM_SPAN_FREE;
         }
         /* only if nobody changed it meanwhile: else the next round looks again */
-        if (before != count)
-            atomic_compare_exchange_strong(&r->extent_hints[extent], &before, count);
+        bool repaired = before != count && atomic_compare_exchange_strong(&r->extent_hints[extent], &before, count);
+        if (repaired || extent % group_extents(r) == 0)
+            recount_group(r, extent / group_extents(r));
         if (++*cursor < extents)
             continue;
         *cursor = 0;

@@ -38,6 +38,10 @@ bool shm_span_has_more_than(const struct shm_region *r, uint64_t spans);
 bool shm_span_is_scarce(const struct shm_region *r);
 /* Housekeeper: about how many spans are free, by the hints; kept in header->free_spans for those who show it. */
 uint64_t shm_span_count_free(struct shm_region *r);
+/* Counts the spans of an extent that has just been committed as free. */
+void shm_span_add_extent(struct shm_region *r, uint64_t extent);
+/* Sums the hints again, after a program that may not have kept the sums. O(extents). */
+void shm_span_recount(struct shm_region *r);
 /* Has this span of blocks lost its last pages (shm_trim.h)? Needs its shard's lock, or that it is in quarantine. */
 bool shm_span_is_trimmed(const struct shm_region *r, uint64_t span);
 /* Must a span with this word go into quarantine when it falls empty? A late reader may still store an access clock in

@@ -280,6 +280,7 @@ shm_recover_data(struct shm_region *r)
         quiet_slot(r, slot);
     }
     shm_span_sweep(r, SHM_SPAN_SWEEP_ALL); /* once: it looks at every span */
+    shm_span_recount(r);
     for (unsigned shard = 0; shard < r->nshards; shard++) {
         struct shm_lock_sh *l = &r->locks[shard];
         atomic_store(&l->faults, 0);
