@@ -20,7 +20,7 @@ events_look(struct engine *e)
     e->exec.events = e->exec.events_always;
     if (__builtin_expect(events & (EVENTS_BY_KEY | EVENTS_BY_EVENT), 0))
         e->exec.events |= (uint32_t)events;
-    if (atomic_load_explicit(&interest_shared(e->control)->tracking, memory_order_relaxed) != 0)
+    if (interest_any(e->control))
         e->exec.events |= EVENTS_TRACKED;
 }
 

@@ -11,7 +11,6 @@
 #include "runtime/exec/exec_keys.h"
 #include "runtime/server/part.h"
 #include "runtime/watch/interest.h"
-#include "shm/alloc/shm_back.h"
 
 struct cached_late {
     struct cached_late *next;
@@ -46,17 +45,6 @@ cached_find(const struct engine *e, const char *key, size_t len)
     return NULL;
 }
 
-/* One key more or less of its hash is known here. The bit is set first, and taken back last. */
-static void
-know(struct engine *e, const struct cached_key *k, bool more)
-{
-    unsigned h = interest_hash(e, k->key, k->len);
-    uint32_t *known = &e->cached->known[h];
-    *known += more ? 1 : UINT32_MAX;
-    if (*known == (more ? 1 : 0))
-        interest_set(e, &interest_shared(e->control)->hash[h], more);
-}
-
 static struct cached_key *
 make(struct engine *e, const char *key, size_t len)
 {
@@ -69,7 +57,7 @@ make(struct engine *e, const char *key, size_t len)
         free(k);
         return NULL;
     }
-    know(e, k, true);
+    interest_count(e, e->cached->known, k->key, k->len, true);
     return k;
 }
 
@@ -78,7 +66,7 @@ static void
 free_key(struct engine *e, struct cached_key *k)
 {
     struct cached_late *l;
-    know(e, k, false);
+    interest_count(e, e->cached->known, k->key, k->len, false);
     while ((l = k->late)) {
         k->late = l->next;
         free(l);
@@ -276,13 +264,11 @@ cached_forget_all(struct engine *e)
 bool
 cached_open(struct engine *e)
 {
-    const struct interest_sh *shared = interest_shared(e->control);
     if (e->cached)
         return true;
-    bool has_room = shm_back(e->region, shared->hash, sizeof shared->hash);
-    struct cached *t = has_room ? calloc(1, sizeof *t) : NULL;
+    struct cached *t = interest_open(e) ? calloc(1, sizeof *t) : NULL;
     if (t)
-        t->known = calloc(INTEREST_HASHES, sizeof *t->known);
+        t->known = calloc(INTEREST_ROWS, sizeof *t->known);
     if (t && t->known) {
         e->cached = t;
         return true;

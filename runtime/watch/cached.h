@@ -33,7 +33,7 @@ struct cached {
     uint64_t items;          /* ids in all */
     uint64_t changes;        /* number of the last change by a client of this worker, */
     uint64_t heard;          /* and of the last one that is no longer on its way */
-    uint32_t *known;         /* keys of each hash (interest.h) that are in one of both tables */
+    uint8_t *known;          /* keys of each row (interest.h) that are in one of both tables */
 };
 
 /* Makes e->cached, if it is not there. False: no private memory. */

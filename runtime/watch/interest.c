@@ -5,13 +5,28 @@
 #include "runtime/server/engine.h"
 #include "runtime/server/mail.h"
 #include "runtime/watch/cached.h"
+#include "shm/alloc/shm_back.h"
 #include "shm/index/shm_table.h"
+
+#define BITS 64u
+#define WORDS 2u  /* of a set of workers */
+#define PROBES 4u /* rows of one key */
+_Static_assert(SHM_SLOTS_MAX <= WORDS * BITS, "a bit for each worker");
+
+/* The matrix grows with the workers: with n of them, each one's piece of the control page holds
+ * every n-th row, of n bits. The last row may reach beyond INTEREST_ROWS bits. */
+#define PIECE_BYTES ((INTEREST_ROWS / BITS + WORDS + 1) * sizeof(uint64_t))
 
 const struct part part_interest = {.name = "interest",
     .shared = sizeof(struct interest_sh),
-    .later = {offsetof(struct interest_sh, hash), sizeof(((struct interest_sh *)0)->hash)}};
+    .each = PIECE_BYTES,
+    .each_later = {0, PIECE_BYTES}};
 
-#define BITS 64u
+/* A bit, and those that follow it. */
+struct bits {
+    _Atomic uint64_t *words;
+    unsigned at;
+};
 
 static struct interest_sh *
 interest(const struct engine *e)
@@ -19,49 +34,114 @@ interest(const struct engine *e)
     return interest_shared(e->control);
 }
 
-unsigned
-interest_hash(const struct engine *e, const char *key, size_t klen)
+/* Double hashing, from the two halves of the hash. */
+static unsigned
+row_of(uint64_t hash, unsigned probe)
 {
-    return (unsigned)(shm_table_field_position(e->region, key, klen) % INTEREST_HASHES);
+    return (unsigned)((hash + probe * (hash >> 32 | 1)) % INTEREST_ROWS);
+}
+
+static struct bits
+cell(const struct engine *e, unsigned row, unsigned slot)
+{
+    const unsigned piece = row % e->control->workers;
+    return (struct bits){part_of_worker(e->control, PART_interest, piece), row - piece + slot};
+}
+
+static uint64_t
+load_64(struct bits b)
+{
+    const _Atomic uint64_t *word = &b.words[b.at / BITS];
+    const unsigned shift = b.at % BITS;
+    return atomic_load(word) >> shift | (shift ? atomic_load(word + 1) << (BITS - shift) : 0);
+}
+
+static void
+set_bit(struct bits b, bool on)
+{
+    const uint64_t bit = 1ull << b.at % BITS;
+    if (on) /* before the key's read; pairs with interest_tell's fence */
+        atomic_fetch_or(&b.words[b.at / BITS], bit);
+    else
+        atomic_fetch_and(&b.words[b.at / BITS], ~bit);
 }
 
 void
-interest_set(struct engine *e, _Atomic uint64_t *bits, bool on)
+interest_count(struct engine *e, uint8_t *counts, const char *key, size_t klen, bool adds)
 {
-    uint64_t own = 1ull << (e->slot % BITS);
-    if (on)
-        atomic_fetch_or(bits, own); /* before the key's read; pairs with interest_tell's fence */
-    else if (e->control->workers <= BITS)
-        atomic_fetch_and(bits, ~own);
+    const uint64_t hash = shm_table_field_position(e->region, key, klen);
+    xassert(e->slot < e->control->workers);
+    for (unsigned probe = 0; probe < PROBES; probe++) {
+        const unsigned row = row_of(hash, probe);
+        if (counts[row] == UINT8_MAX)
+            continue; /* the count has overflowed, so the bit stays */
+        if (adds ? counts[row]++ == 0 : --counts[row] == 0)
+            set_bit(cell(e, row, e->slot), adds);
+    }
+}
+
+void
+interest_set(struct engine *e, struct interest_workers_sh *workers, bool on)
+{
+    set_bit((struct bits){workers->word, e->slot}, on);
 }
 
 bool
 interest_is_told(const struct engine *e)
 {
-    return atomic_load(&interest(e)->tracking) >> (e->slot % BITS) & 1;
+    return atomic_load(&interest(e)->tracking.word[e->slot / BITS]) >> (e->slot % BITS) & 1;
+}
+
+static void
+clear_column(const struct engine *e)
+{
+    const unsigned workers = e->control->workers;
+    for (unsigned piece = 0; piece < workers; piece++) {
+        struct bits b = cell(e, piece, e->slot);
+        for (unsigned row = piece; row < INTEREST_ROWS; row += workers, b.at += workers)
+            if (atomic_load(&b.words[b.at / BITS]) >> b.at % BITS & 1)
+                set_bit(b, false);
+    }
+}
+
+bool
+interest_open(const struct engine *e)
+{
+    for (unsigned piece = 0; piece < e->control->workers; piece++)
+        if (!shm_back(e->region, part_of_worker(e->control, PART_interest, piece), PIECE_BYTES))
+            return false;
+    clear_column(e);
+    return true;
 }
 
 bool
 interest_inherit(struct engine *e)
 {
-    struct interest_sh *i = interest(e);
-    bool tracked = interest_is_told(e);
-    for (unsigned h = 0; h < INTEREST_HASHES && tracked; h++)
-        if (atomic_load_explicit(&i->hash[h], memory_order_relaxed) != 0)
-            interest_set(e, &i->hash[h], false);
-    if (tracked)
-        interest_set(e, &i->broadcast, false);
-    return tracked;
+    if (!interest_is_told(e))
+        return false;
+    interest_set(e, &interest(e)->broadcast, false);
+    return true;
+}
+
+/* Which of the 64 workers of this word may track the key? */
+static uint64_t
+trackers(const struct engine *e, unsigned word, uint64_t hash)
+{
+    uint64_t bits = atomic_load(&interest(e)->tracking.word[word]);
+    for (unsigned probe = 0; probe < PROBES && bits; probe++)
+        bits &= load_64(cell(e, row_of(hash, probe), word * BITS));
+    return bits | atomic_load(&interest(e)->broadcast.word[word]);
 }
 
 static void
-send(struct engine *e, uint64_t bits, const struct mail_changed *head, const char *key, size_t klen)
+send(struct engine *e, const uint64_t bits[WORDS], const struct mail_changed *head, const char *key,
+    size_t klen)
 {
     struct shm_mail_address to[SHM_SLOTS_MAX];
     struct buf *b = &e->event_channel;
     unsigned n = 0;
     for (unsigned slot = 0; slot < e->control->workers; slot++)
-        if (bits >> (slot % BITS) & 1)
+        if (bits[slot / BITS] >> (slot % BITS) & 1)
             to[n++] = shm_mail_address(e->region, slot);
     buf_clear(b, SHM_MAIL_INLINE);
     buf_append(b, head, sizeof *head);
@@ -79,10 +159,10 @@ void
 interest_tell(struct engine *e, unsigned db, const char *key, size_t klen, uint64_t client)
 {
     struct mail_changed head = {.client = client, .db_plus_1 = db + 1, .one = 1};
-    const struct interest_sh *i = interest(e);
+    const uint64_t hash = shm_table_field_position(e->region, key, klen);
     atomic_thread_fence(memory_order_seq_cst); /* the change, then the look */
-    uint64_t bits = atomic_load(&i->hash[interest_hash(e, key, klen)]) | atomic_load(&i->broadcast);
-    if (!bits)
+    const uint64_t bits[WORDS] = {trackers(e, 0, hash), trackers(e, 1, hash)};
+    if (!(bits[0] | bits[1]))
         return;
     if (client != 0 && e->cached)
         head.one += ++e->cached->changes;
@@ -94,7 +174,8 @@ interest_tell_all(struct engine *e, uint64_t client)
 {
     const struct mail_changed head = {.client = client};
     atomic_thread_fence(memory_order_seq_cst);
-    uint64_t bits = atomic_load(&interest(e)->tracking);
-    if (bits)
+    const _Atomic uint64_t *word = interest(e)->tracking.word;
+    const uint64_t bits[WORDS] = {atomic_load(&word[0]), atomic_load(&word[1])};
+    if (bits[0] | bits[1])
         send(e, bits, &head, "", 0);
 }

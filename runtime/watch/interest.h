@@ -1,15 +1,14 @@
 /* interest.h - which workers have clients that may hold a key in a cache of their own.
  *
- * A set of bits, one for each worker, for each of 65,536 hashes of names. A worker sets its bit before
- * the key is read for a client that tracks (cached.h); who changes the key looks behind the change,
- * and writes to the workers whose bits are set, in the transaction that changes it. Another key of the
- * same hash costs a message for nothing; a change that is missed cannot be:
+ * Each worker has a Bloom filter of the names that its clients track (cached.h). The filters are
+ * the columns of one bit matrix, so a writer asks all of them with a few loads. A worker adds a key
+ * before it reads it; a writer looks after its change, and writes to the workers that may have the
+ * key, in the same transaction. A false positive costs a message; no change is missed:
  *
  *     worker    sets its bit   in one order    reads the key, from its shard's sequence (shm_read.c) or lock on
  *     writer    changes it     full fence      looks at the bits
  *
- * A worker takes its bit back when no key of the hash is left with it. Bits stand for slots modulo 64:
- * where two workers share one, it stays.
+ * A worker counts its keys for each row in private memory, and clears its bit with the last one.
  *
  * While no client tracks, a change costs one look at a private word (events.h). Who begins to track
  * waits till every process has looked at the shared one since.
@@ -27,13 +26,18 @@
 
 #include "runtime/server/part.h"
 
-#define INTEREST_HASHES 65536u
+#define INTEREST_ROWS (1u << 20)
+
+/* A bit for each worker. */
+struct interest_workers_sh {
+    _Atomic uint64_t word[2];
+};
 
 /* In the control page. C: each bit is its worker's. */
 struct interest_sh {
-    _Atomic uint64_t tracking;  /* workers that have clients which track, */
-    _Atomic uint64_t broadcast; /* and of these, some that hear of all keys with a prefix */
-    _Atomic uint64_t hash[INTEREST_HASHES];
+    struct interest_workers_sh tracking; /* workers that have clients which track, */
+    struct interest_workers_sh
+        broadcast; /* and of these, some that hear of all keys with a prefix */
 };
 static inline struct interest_sh *
 interest_shared(const struct control_sh *c)
@@ -41,16 +45,30 @@ interest_shared(const struct control_sh *c)
     return part_shared(c, PART_interest);
 }
 
+/* Does any client track? */
+static inline bool
+interest_any(const struct control_sh *c)
+{
+    const _Atomic uint64_t *word = interest_shared(c)->tracking.word;
+    return (atomic_load_explicit(&word[0], memory_order_relaxed) |
+               atomic_load_explicit(&word[1], memory_order_relaxed)) != 0;
+}
+
 struct engine;
 
 /* ---- the reading worker ---- */
 
-unsigned interest_hash(const struct engine *e, const char *key, size_t klen);
+/* Gives the matrix its memory and empties this worker's filter, once before the process tracks.
+ * False: there is no memory. */
+bool interest_open(const struct engine *e);
+/* Adds a key to this worker's filter, or removes one that was added. counts: the worker's
+ * INTEREST_ROWS bytes, zero at first. */
+void interest_count(struct engine *e, uint8_t *counts, const char *key, size_t klen, bool adds);
 /* Sets or takes back this worker's bit; a key is read behind that. */
-void interest_set(struct engine *e, _Atomic uint64_t *bits, bool on);
+void interest_set(struct engine *e, struct interest_workers_sh *workers, bool on);
 /* Does this slot's bit say that it has clients which track? */
 bool interest_is_told(const struct engine *e);
-/* Takes back all bits of this slot but the one that says it had clients which tracked. False: it had none. */
+/* Takes back this slot's broadcast bit. False: it had no clients that tracked. */
 bool interest_inherit(struct engine *e);
 
 /* ---- who changes keys, in the transaction ---- */
