@@ -480,6 +480,8 @@ shm_mail_put(struct shm_tx *tx)
     if (!route_all(tx) || (much && !bundle_much(tx)) || !each_copy(tx, prepare_copy))
         return false;
     enter_boxes(tx);
+    if (tx->want == SHM_WANT_NOTHING && tx->router && tx->router->confirm && !tx->router->confirm(tx->router->arg))
+        tx->want = SHM_WANT_LOCK;
     if (tx->want != SHM_WANT_NOTHING || !each_copy(tx, put_copy) || (much && !put_bundles(tx)))
         return false;
     plan_stores(tx);
@@ -521,6 +523,14 @@ set_reader(struct shm_region *r, unsigned slot, uint32_t generation)
     atomic_store(&box_of(r, slot)->reader, generation);
     SHM_POINT();
     shm_lock_drop(r, id);
+}
+
+bool
+shm_mail_enter_own(struct shm_tx *tx)
+{
+    xassert(tx->outbox_len == 0);
+    shm_tx_enter(tx, &(uint16_t){(uint16_t)lock_of(tx->region, tx->slot)}, 1);
+    return tx->want == SHM_WANT_NOTHING;
 }
 
 struct shm_mail_address

@@ -81,12 +81,16 @@ struct shm_mail_router {
     /* Fills in who gets the posted message, each slot once, and returns how many these are. It may enter registries of lower rank
      * than MAIL. SHM_MAIL_REFUSED: the commit refuses, tx->want says why. */
     unsigned (*route)(void *arg, struct shm_tx *tx, unsigned kind, const char *bytes, size_t len, struct shm_mail_address to[SHM_SLOTS_MAX]);
+    /* Asked under the receivers' locks: are they still the right ones? False: the commit refuses with SHM_WANT_LOCK. May be NULL. */
+    bool (*confirm)(void *arg);
     void *arg;
 };
 #define SHM_MAIL_REFUSED UINT_MAX
 
 /* ---- receiving: the slot's owner ---- */
 
+/* Takes the lock of its own box for the rest of a transaction that sends nothing: no message is on its way then. False: tx->want. */
+bool shm_mail_enter_own(struct shm_tx *tx);
 /* From now on what is sent to the slot's present owner arrives; what a dead one has left is freed. */
 void shm_mail_open(struct shm_region *r, unsigned slot);
 /* An heir, which holds the life lock, when the dead one's journal is finished: reads on where that one stopped, under his address. A message

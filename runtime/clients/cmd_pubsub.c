@@ -127,15 +127,12 @@ check_listening(const struct check_request *q)
 
 /* A message that goes to the client itself, which RESP3 allows, came before the reply until Redis 7.2, and
  * comes behind it since. */
-static bool
-send_now(struct cmd *c)
+static void
+hear_own(struct cmd *c)
 {
     struct engine *e = c->engine;
-    if (!shm_tx_commit(c->tx))
-        return false;
     if (session_listens(c->session) && e->hooks.hear && !redis_is(e, REDIS_7_2))
         e->hooks.hear(e->hooks.arg, shm_mail_end(e->region, e->slot));
-    return true;
 }
 
 /* Who else gets the message, for clients of their own? */
@@ -153,38 +150,58 @@ others(const struct engine *e)
     return shm_ring_used_for(e->region, SHM_RING_STREAM) ? OTHERS_FOLLOWERS : OTHERS_NONE;
 }
 
-/* False: tx->want. */
-static bool
+static void
 tell_others(struct cmd *c, enum channels_kind kind, enum others to)
 {
     if (to == OTHERS_NODES)
         publish_broadcast(
             c->engine, kind, cmd_arg(c, 1), cmd_arg_len(c, 1), cmd_arg(c, 2), cmd_arg_len(c, 2));
     if (to != OTHERS_FOLLOWERS)
-        return true;
-    if (!channels_enter(c->engine))
-        return false;
+        return;
+    if (c->tx->nlocked == 0) /* else its first lock has decided that */
+        c->tx->logging = true;
     shm_tx_effect(c->tx, c->db | SHM_EFFECT_NOT_FILE, c->argc,
         (const struct shm_effect_arg *)(const void *)c->argv);
-    return true;
 }
 
 /* Among other commands it is sent if and when all of them commit: what runs again must not have said
- * anything. The channel is argument number `at`. False: it was not sent, as tx->want says. */
-static bool
-publish(struct cmd *c, enum channels_kind kind, int at, enum others to, uint64_t *count)
+ * anything. The channel is argument number `at`. */
+static enum publish_result
+try_publish(
+    struct cmd *c, enum channels_kind kind, int at, enum others to, bool unlocked, uint64_t *count)
 {
     const char *channel = cmd_arg(c, at), *text = cmd_arg(c, at + 1);
     size_t clen = cmd_arg_len(c, at), len = cmd_arg_len(c, at + 1);
-    bool alone = !c->inside;
     *count = publish_count(c->engine, kind, channel, clen);
     if (*count == 0 && to == OTHERS_NONE)
-        return true;
+        return PUBLISH_SENT;
     if (!c->tx->active && !shm_tx_begin(c->tx))
-        return false;
+        return PUBLISH_FAILED;
     if (*count > 0)
         publish_post(c->engine, kind, *count, channel, clen, text, len);
-    return tell_others(c, kind, to) && (!alone || send_now(c));
+    if (to == OTHERS_FOLLOWERS && !unlocked && !channels_enter(c->engine))
+        return PUBLISH_FAILED;
+    tell_others(c, kind, to);
+    if (c->inside)
+        return PUBLISH_SENT;
+    enum publish_result result = PUBLISH_FAILED;
+    if (unlocked)
+        result = publish_commit_unlocked(c->engine);
+    else if (shm_tx_commit(c->tx))
+        result = PUBLISH_SENT;
+    if (result == PUBLISH_SENT)
+        hear_own(c);
+    return result;
+}
+
+/* False: it was not sent, as tx->want says. */
+static bool
+publish(struct cmd *c, enum channels_kind kind, int at, enum others to, uint64_t *count)
+{
+    enum publish_result result = try_publish(c, kind, at, to, !c->inside && !c->tx->active, count);
+    if (result == PUBLISH_STALE)
+        result = try_publish(c, kind, at, to, false, count);
+    return result == PUBLISH_SENT;
 }
 
 static void

@@ -281,6 +281,7 @@ settle(struct engine *e, uint64_t *end)
     bool ok = channels_enter(e);
     for (struct topic *t = e->subscriptions->changed; t && ok; t = t->next_changed)
         ok = channels_tell(e, t->kind, t->name, t->len, t->wanted);
+    ok = ok && shm_mail_enter_own(tx); /* waits for publish_commit_unlocked */
     *end = shm_mail_end(e->region, e->slot);
     if (!ok)
         shm_tx_abort(tx);

@@ -4,7 +4,8 @@
  * each worker. A worker changes only its own part, in a transaction under the lock CHANNELS, before
  * it tells its client so (subscriptions.h). Who publishes looks the receivers up under the same lock
  * and holds it until the message lies in their mailboxes (publish.h): so all that listen to a
- * channel see one order, and whoever was told that it listens misses nothing from there on.
+ * channel see one order, and whoever was told that it listens misses nothing from there on. A lone
+ * PUBLISH or SPUBLISH gets the same result from the lock's sequence (publish_commit_unlocked).
  *
  * That nobody listens is seen without a lock. Patterns are all looked at for each message, so each
  * process has a copy of them (patterns.h).

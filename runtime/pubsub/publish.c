@@ -7,6 +7,7 @@
 #include "lib/base/clock.h"
 #include "runtime/pubsub/patterns.h"
 #include "runtime/server/mail.h"
+#include "shm/tx/shm_lock.h"
 
 /* A replicator that is alive says so ten times a second. */
 #define REPLICATOR_AWAY_NS 2000000000LL
@@ -76,11 +77,11 @@ publish_broadcast(struct engine *e, enum channels_kind kind, const char *channel
         atomic_fetch_add(&publish_shared(e->control)->dropped, 1);
 }
 
-unsigned
-publish_route(void *arg, struct shm_tx *tx, unsigned kind, const char *bytes, size_t len,
+static unsigned
+find_receivers(struct engine *e, unsigned kind, const char *bytes, size_t len,
     struct shm_mail_address to[SHM_SLOTS_MAX])
 {
-    struct engine *e = arg;
+    struct shm_tx *tx = &e->tx;
     struct channels_audience a;
     struct mail_published head;
     if (kind == MAIL_BROADCAST) {
@@ -89,8 +90,6 @@ publish_route(void *arg, struct shm_tx *tx, unsigned kind, const char *bytes, si
     }
     xassert(kind == MAIL_PUBLISHED && len >= sizeof head);
     memcpy(&head, bytes, sizeof head);
-    if (!channels_enter(e))
-        return SHM_MAIL_REFUSED;
     if (!find_audience(e, head.kind, bytes + sizeof head, head.channel_len, &a)) {
         tx->want = SHM_WANT_HEAP;
         return SHM_MAIL_REFUSED;
@@ -102,4 +101,62 @@ publish_route(void *arg, struct shm_tx *tx, unsigned kind, const char *bytes, si
     }
     memcpy(to, a.worker, a.n * sizeof *to);
     return a.n;
+}
+
+unsigned
+publish_route(void *arg, struct shm_tx *tx, unsigned kind, const char *bytes, size_t len,
+    struct shm_mail_address to[SHM_SLOTS_MAX])
+{
+    (void)tx;
+    if (kind == MAIL_PUBLISHED && !channels_enter(arg))
+        return SHM_MAIL_REFUSED;
+    return find_receivers(arg, kind, bytes, len, to);
+}
+
+/* ---- without CHANNELS ------------------------------------------------------------------------ */
+
+struct unlocked {
+    struct engine *engine;
+    uint64_t seq; /* of CHANNELS, before the receivers were looked up */
+};
+
+static uint64_t
+channels_seq(const struct engine *e)
+{
+    return atomic_load(&shm_lock_at(e->region, shm_region_common(e->region))->seq);
+}
+
+static unsigned
+route_unlocked(void *arg, struct shm_tx *tx, unsigned kind, const char *bytes, size_t len,
+    struct shm_mail_address to[SHM_SLOTS_MAX])
+{
+    const struct unlocked *u = arg;
+    (void)tx;
+    return find_receivers(u->engine, kind, bytes, len, to);
+}
+
+static bool
+is_unchanged(void *arg)
+{
+    const struct unlocked *u = arg;
+    return channels_seq(u->engine) == u->seq;
+}
+
+enum publish_result
+publish_commit_unlocked(struct engine *e)
+{
+    struct unlocked u = {e, channels_seq(e)};
+    struct shm_mail_router router = {.route = route_unlocked, .confirm = is_unchanged, .arg = &u};
+    xassert(e->tx.nlocked == 0);
+    if (u.seq % 2 == 1) /* wait for the change, as patiently as the command may */
+        return shm_tx_commit(&e->tx) ? PUBLISH_SENT : PUBLISH_FAILED;
+    e->tx.router = &router;
+    const bool sent = shm_tx_commit(&e->tx);
+    e->tx.router = &e->router;
+    if (sent)
+        return PUBLISH_SENT;
+    if (e->tx.want != SHM_WANT_LOCK || is_unchanged(&u))
+        return PUBLISH_FAILED;
+    e->tx.want = SHM_WANT_NOTHING;
+    return PUBLISH_STALE;
 }

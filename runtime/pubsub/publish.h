@@ -11,7 +11,8 @@
  * the other nodes (replicator/broadcast.h), which publish it to their own clients and tell nobody
  * else: every message takes one step, and nobody gets it twice.
  *
- * Locks: CHANNELS, from the commit on. Order: that of the commits, the same for all who listen.
+ * Locks: CHANNELS, from the commit on, except in publish_commit_unlocked.
+ * Order: that of the commits, the same for all who listen.
  * Crash: as the transaction; see shm_mail.h.
  */
 #ifndef KVSTASH_SERVER_PUBLISH_H
@@ -49,6 +50,16 @@ void publish_post(struct engine *e, enum channels_kind kind, uint64_t count, con
  * While the replicator does not come to it the message is dropped, and counted: it holds up nobody. */
 void publish_broadcast(struct engine *e, enum channels_kind kind, const char *channel, size_t clen,
     const char *message, size_t len);
+
+enum publish_result {
+    PUBLISH_SENT,
+    PUBLISH_STALE,  /* undone, because subscriptions have changed: repeat it with shm_tx_commit */
+    PUBLISH_FAILED, /* undone: tx->want */
+};
+/* Commits a transaction that has only messages and holds no lock, without taking CHANNELS. Under the
+ * locks of the receivers' mailboxes, which order the messages, it checks that nobody has held
+ * CHANNELS for a change since it looked them up. */
+enum publish_result publish_commit_unlocked(struct engine *e);
 
 /* The router of every engine's transactions. */
 unsigned publish_route(void *arg, struct shm_tx *tx, unsigned kind, const char *bytes, size_t len,
