@@ -17,10 +17,13 @@
 
 #include "lib/base/apart.h"
 #include "lib/base/clock.h"
+#include "lib/base/pause.h"
 #include "shm/shm_crash.h"
 #include "shm/tx/shm_recover.h"
 
 #define WAIT_STEP_US 100000 /* how long one wait lasts before it is counted as progress */
+#define BACKOFF_NS 4000     /* from one look at a busy lock to the next, */
+#define BACKOFF_LOOKS 5u    /* so often before a process sleeps */
 
 /* Waits for a mutex on the monotonic clock (a wall clock that is set back would stretch the wait). */
 static int
@@ -36,6 +39,21 @@ shm_lock_take(struct shm_region *r, unsigned slot, unsigned id)
     return shm_lock_take_within(r, slot, id, SHM_LOCK_PATIENT);
 }
 
+/* A sleeper costs the holder of a hot key a system call, and a tight spin takes the lock's cache line from it. With rare looks the
+ * holder runs a row of commands undisturbed. Behind other sleepers a process sleeps at once, so few cores spin for one lock. */
+static int
+back_off(pthread_mutex_t *m)
+{
+    const _Atomic uint32_t *word = (_Atomic uint32_t *)(void *)&m->__data.__lock;
+    int rc = EBUSY;
+    for (unsigned i = 0; i < BACKOFF_LOOKS && rc == EBUSY && !(atomic_load_explicit(word, memory_order_relaxed) & FUTEX_WAITERS); i++) {
+        for (int64_t until_ns = clock_ns() + BACKOFF_NS; clock_ns() < until_ns;)
+            pause_briefly();
+        rc = pthread_mutex_trylock(m);
+    }
+    return rc;
+}
+
 /* The mutex did not come at once: rc tells why. Apart from the way of nearly all takings, which needs none of this. */
 static APART unsigned
 take_slowly(struct shm_region *r, unsigned slot, unsigned id, uint32_t patience_us, int rc)
@@ -43,6 +61,8 @@ take_slowly(struct shm_region *r, unsigned slot, unsigned id, uint32_t patience_
     struct shm_lock_sh *l = shm_lock_at(r, id);
     pthread_mutex_t *m = &l->mutex;
     unsigned trouble = 0;
+    if (rc == EBUSY && patience_us > 0 && (rc = back_off(m)) == 0)
+        return 1;
     if (rc == EBUSY && patience_us > 0 && patience_us != SHM_LOCK_PATIENT) {
         trouble++;
         rc = wait_for(m, patience_us);
