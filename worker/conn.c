@@ -40,6 +40,8 @@
 #define LARGE_ROOM (4 * READ_BYTES)    /* not for who has sent little */
 #define READ_AHEAD_MAX (4u << 20)      /* room made at once for a large request whose length is known */
 #define REPLIES_KEPT 16384u            /* a larger buffer without replies goes to whoever has the next long one */
+#define BUSY_FLUSHES 4u                /* between two regular looks */
+#define FEW_BYTES 256u                 /* of requests that need no long list of arguments */
 #define IDLE_TRIM_S 2.0                /* after which an empty buffer's memory is given back */
 
 static void on_event(struct ev_loop *loop, ev_io *io, int events);
@@ -99,6 +101,7 @@ make(struct worker *w, int fd, uint32_t session_flags, uint64_t id, int64_t crea
     if (c->next)
         c->next->prev = c;
     w->conns = c;
+    sweep_activate(&w->sweep, &c->swept);
     ev_io_init(&c->io, on_event, fd, 0);
     balance_reserve(w);
     return c;
@@ -160,8 +163,7 @@ discard(struct conn *c)
     offload_forget(c);
     monitors_forget(c);
     waits_forget(c);
-    if (w->sweep == c)
-        w->sweep = c->next;
+    sweep_move(&c->swept, NULL);
     if (c->prev)
         c->prev->next = c->next;
     else
@@ -270,6 +272,13 @@ is_over_limit(struct conn *c)
     return is_too_much(c, buf_pending(&c->out));
 }
 
+/* Only a busy connection keeps memory for its next request. A piece costs a page and a page table, and the table stays for good. */
+static bool
+is_busy(const struct conn *c)
+{
+    return c->flushes > BUSY_FLUSHES;
+}
+
 /* An empty buffer of replies is kept if it is small. One in private memory is not, where the next one may lie in a piece. */
 static void
 give_back(struct conn *c)
@@ -342,6 +351,8 @@ leaves_requests(const struct conn *c, int error)
 bool
 conn_flush(struct conn *c)
 {
+    sweep_activate(&c->worker->sweep, &c->swept);
+    c->flushes++;
     drop_early(c);
     if (is_lost(c)) {
         conn_close(c);
@@ -374,7 +385,7 @@ conn_flush(struct conn *c)
     bool pending = buf_pending(out) > 0;
     if (!c->out.lent) /* there the record knows where they are */
         buf_compact(&c->out);
-    if (!pending && !(c->out.lent && pieces_are_many(&c->worker->pieces)))
+    if (!pending && !(c->out.lent && is_busy(c) && pieces_are_many(&c->worker->pieces)))
         give_back(c);
     if ((c->closing && !pending) || (pending && is_over_limit(c)) || is_lost(c)) {
         conn_close(c);
@@ -624,6 +635,8 @@ conn_settle(struct conn *c)
     struct worker *w = c->worker;
     note_input(c);
     progress_consumed(c);
+    if (!is_busy(c) && c->burst <= FEW_BYTES && buf_pending(&c->in) == 0 && !c->parked)
+        resp_parser_trim(&c->parser);
     if (buf_pending(&c->in) == 0)
         rooms_give(&w->inputs, &c->in);
     else if (!c->in.lent && c->in.cap > LARGE_ROOM && buf_pending(&c->in) < c->in.cap / 8 && c->parser.wanted < READ_BYTES)
@@ -635,6 +648,7 @@ on_event(struct ev_loop *loop, ev_io *io, int events)
 {
     struct conn *c = (struct conn *)((char *)io - offsetof(struct conn, io));
     (void)loop;
+    sweep_activate(&c->worker->sweep, &c->swept);
     if ((events & EV_WRITE) && !conn_flush(c))
         return;
     if (!(events & EV_READ) || c->closing || c->parked || (c->tls && tls_waits_turn(c)))
@@ -702,6 +716,7 @@ conn_cron(struct conn *c, ev_tstamp now, ev_tstamp timeout)
         buf_clear(&c->out, 0);
         resp_parser_trim(&c->parser);
     }
+    c->flushes = 0;
     s->last_ms = s->created_ms + (int64_t)((c->active - c->opened) * 1000);
     progress_keep_up(c);
     progress_spill_step(c);

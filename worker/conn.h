@@ -27,6 +27,8 @@ struct conn {
     uint64_t heard;             /* the last letter that it was given something of (worker->giving) */
     struct worker *worker;
     struct conn *next, *prev;
+    struct sweep_entry swept;
+    unsigned flushes;           /* since the last regular look */
     ev_io io;
     int events;                 /* what io waits for now */
     bool closing;               /* nothing further is read; closed once its replies are out */

@@ -56,7 +56,6 @@ moves_take(struct worker *w, int fd)
     xassert(exec_ahead_is_empty(&w->engine.exec)); /* its saved requests could match a note */
     atomic_fetch_add(&w->engine.control->slot[w->engine.slot].clients, 1);
     w->offload_came = true;
-    w->restless = true; /* all_rest would miss an arrival and one write: they cancel in its sum */
     takeover_one(w, fd);
 }
 

@@ -16,6 +16,7 @@
 #include "worker/rates.h"
 #include "worker/rooms.h"
 #include "worker/strays.h"
+#include "worker/sweep_queue.h"
 
 struct batch;
 struct conn;
@@ -72,7 +73,7 @@ struct worker {
     bool inherits;             /* the mailbox is its predecessor's */
     size_t pushed;             /* bytes that clients got unasked and that were not sent yet */
     struct conn_list held;     /* those whose replies wait for the disk (hold.h) */
-    struct conn *sweep;        /* next connection that the cron looks at; NULL: begin again */
+    struct sweep sweep;
     ev_tstamp accept_told;     /* last message about a failed accept; 0: none */
     struct log_quota disconnects[DISCONNECT_KINDS]; /* lines about each kind in the log */
     struct rates rates;
@@ -89,8 +90,6 @@ struct worker {
     unsigned moves_again;      /* `crons` before which there is no use in trying */
     unsigned rested;           /* crons in a row with nobody to serve, for a worker beyond the number */
     unsigned crons;            /* regular looks so far */
-    uint64_t moved;            /* what had come and gone when this round began */
-    bool restless;             /* it has seen a connection that is to be looked at again, whether something comes or not */
     uint64_t input_max, output_max; /* largest buffers that the sweep has seen in this round */
     uint64_t private_bytes;    /* of all connections; memory.c's, like the next three */
     uint64_t memory_seen;      /* what all workers' connections had at the last look since the regular one; 0: there was none */

@@ -44,13 +44,13 @@
 #include "worker/offload.h"
 #include "worker/relays.h"
 #include "worker/remote_wake.h"
+#include "worker/sweep.h"
 #include "worker/takeover.h"
 #include "worker/tls.h"
 #include "worker/turn.h"
 #include "worker/waits.h"
 
 #define CRON_S 0.1
-#define CRON_CONNS 1000        /* connections looked at in one cron, at least a tenth of all */
 #define USAGE_CRONS 5          /* crons from one look at processor time and memory to the next */
 #define ROOMS_CRONS 20         /* crons from one rooms_trim to the next */
 #define DRAIN_S 3.0            /* what a drain waits for slow readers */
@@ -120,46 +120,6 @@ on_after_wait(struct ev_loop *loop, ev_check *c, int events)
 
 /* ---- regular work ------------------------------------------------------------------------------------------------ */
 
-/* Has nothing come or gone since the last round began, and did that see nothing that time changes? Then clients who only wait, for data or
- * messages, cost nothing, however many they are. */
-static bool
-all_rest(struct worker *w, const struct control_slot_sh *own)
-{
-    /* a sum that only grows: with each read, write, arrival and departure */
-    uint64_t moved = atomic_load(&own->reads) + atomic_load(&own->writes) + 2 * atomic_load(&own->connections) - atomic_load(&own->clients);
-    bool rest = moved == w->moved && !w->restless;
-    w->moved = moved;
-    w->restless = false;
-    return rest;
-}
-
-static void
-sweep_conns(struct worker *w)
-{
-    ev_tstamp now = ev_now(w->loop), timeout = (ev_tstamp)config_number(&w->engine, PARAM_TIMEOUT);
-    struct control_slot_sh *own = &w->engine.control->slot[w->engine.slot];
-    uint64_t all = atomic_load(&own->clients);
-    uint64_t left = all / 10 > CRON_CONNS ? all / 10 : CRON_CONNS;
-    if (!w->sweep) {
-        atomic_store_explicit(&own->input_max, w->input_max, memory_order_relaxed);
-        atomic_store_explicit(&own->output_max, w->output_max, memory_order_relaxed);
-        if (timeout == 0 && all_rest(w, own))
-            return;
-        w->input_max = w->output_max = 0;
-        w->sweep = w->conns;
-    }
-    while (w->sweep && left-- > 0) {
-        struct conn *c = w->sweep;
-        w->sweep = c->next;
-        if (!conn_cron(c, now, timeout))
-            continue;
-        w->restless |= !conn_rests(c, now);
-        size_t in = rooms_bytes(&c->in), out = rooms_bytes(&c->out);
-        w->input_max = in > w->input_max ? in : w->input_max;
-        w->output_max = out > w->output_max ? out : w->output_max;
-    }
-}
-
 /* Takes nobody any more; what was answered still leaves. */
 static void
 stop_serving(struct worker *w)
@@ -188,7 +148,7 @@ on_cron(struct ev_loop *loop, ev_timer *t, int events)
         rooms_trim(&w->replies);
         pieces_trim(&w->pieces);
     }
-    sweep_conns(w);
+    sweep_cron(w);
     parts_regular(&w->engine);
     shm_tx_vacate(&w->engine.tx);
     shm_ring_back_rest(&w->engine.tx, now_ns);
