@@ -228,6 +228,7 @@ fill_control(void)
     snprintf(c->program, sizeof c->program, "%s", handover_program());
     atomic_store(&c->region_file_gone, 0);
     atomic_store(&c->loading.phase, LOADING_IDLE);
+    atomic_store(&c->loading.helpers, 0);
     for (int p = 0; p < PARAM_COUNT; p++) {
         char value[PARAM_TEXT_MAX]; /* tell_warnings has said it */
         atomic_store(&c->config.told[p], config_is_idle(&settings.values, p, value));
@@ -307,6 +308,8 @@ is_filled_at_start(unsigned slot)
 {
     if (heritage_kind(&heritage, slot) == SHM_PROC_INDEXER)
         return shm_search_is_used(&region);
+    if (heritage_kind(&heritage, slot) == SHM_PROC_LOADER)
+        return false; /* see vacant_loaders */
     return slot < heritage_slots(&heritage) && (handover_has_come() || !heritage_is_offload(&heritage, slot) || shm_mail_is_left(&region, slot));
 }
 
@@ -678,7 +681,7 @@ start(struct serve *s)
     begin_work();
     if (!handover_may_return()) /* else it is for the way back that signals are watched */
         deaths_watch_master(&heritage);
-    s->load = (struct start_load){.heritage = &heritage, .children = &children, .dir = settings_text(&settings, PARAM_DIR),
+    s->load = (struct start_load){.heritage = &heritage, .dir = settings_text(&settings, PARAM_DIR),
         .nameless = data.nameless, .backup = data.backup};
     if (data.choice.what == BOOT_LOAD)
         start_load_begin(&s->load, &data.choice);

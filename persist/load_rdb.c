@@ -3,7 +3,7 @@
  * Every loader steps over all records, which costs little, and takes the keys of its own shards. These are gathered in batches,
  * and put in by shard, so that a shard's lists and the top of its index are still in the cache for its next key, and entries are
  * written side by side. A few keys' places in the index are fetched at a time, each while the others are on the way. One
- * transaction does for a batch.
+ * transaction does for a shard's keys of a batch.
  *
  * Of several things that are wrong the first of the file is told, whichever was met first: of a batch, whose order is another, by
  * looking at all that stands before what was found; of several loaders, by waiting until the others have come so far.
@@ -28,7 +28,7 @@
 #include "search/store/search_files.h"
 #include "shm/alloc/shm_account.h"
 
-/* Keys of a transaction: the more, the more of them are of one shard; but they and their records should stay in the second cache. */
+/* Keys of a batch: the more, the more of them are of one shard; but they and their records should stay in the second cache. */
 #define BATCH 1024u
 /* Keys of a batch that are fetched at once. With fewer, memory is waited for; with more, what is fetched is driven out again: the
  * headers of segments all fall into one set of the first cache, which holds a dozen. */
@@ -212,21 +212,27 @@ empty_batch(struct load *d)
     d->n = 0;
 }
 
-static void
-enter_own(struct loader *l)
+/* Ends the transaction, if there is one. `result` is that of the batch so far. */
+static enum load_result
+leave_shard(struct load *d, enum load_result result)
 {
-    shm_tx_begin(&l->engine->tx);
-    for (unsigned i = l->own; i < l->engine->region->nshards; i += l->parts)
-        shm_tx_enter(&l->engine->tx, &(uint16_t){(uint16_t)i}, 1);
+    struct shm_tx *tx = &d->l->engine->tx;
+    if (!tx->active)
+        return result;
+    if (result == LOAD_DONE)
+        return shm_tx_commit(tx) ? LOAD_DONE : took(d, &d->batch[0], LOAD_KEY_MEMORY);
+    shm_tx_abort(tx);
+    return result;
 }
 
-/* Between two keys of a batch. */
-static bool
-make_room(struct loader *l, uint64_t bytes)
+/* One shard at a time, because the accounts look at all shards of the transaction for each key. */
+static void
+enter_shard(struct shm_tx *tx, unsigned shard)
 {
-    bool ok = shm_tx_commit(&l->engine->tx) && loader_make_room(l, false, bytes);
-    enter_own(l);
-    return ok;
+    if (tx->active)
+        return;
+    shm_tx_begin(tx);
+    shm_tx_enter(tx, &(uint16_t){(uint16_t)shard}, 1);
 }
 
 /* Puts the batch in, by shard; once something is wrong, only what stands before that. */
@@ -234,6 +240,7 @@ static enum load_result
 put_batch(struct load *d)
 {
     enum load_result result = LOAD_DONE;
+    struct shm_tx *tx = &d->l->engine->tx;
     size_t unchecked = ROOM_BYTES;
     for (unsigned i = 0; i < d->n; i++) {
         const struct load_key *key = &d->batch[d->order[i]];
@@ -242,11 +249,15 @@ put_batch(struct load *d)
         if (key->from >= d->wrong_at)
             continue;
         unchecked += key->to - key->from;
-        if (unchecked >= ROOM_BYTES && result == LOAD_DONE) {
+        bool looks = unchecked >= ROOM_BYTES && result == LOAD_DONE;
+        if ((looks || !shm_tx_holds(tx, key->shard)) && leave_shard(d, result) != result)
+            return LOAD_FAILED;
+        if (looks) {
             unchecked = 0;
-            if (!make_room(d->l, key->to - key->from))
+            if (!loader_make_room(d->l, false, key->to - key->from))
                 return took(d, key, LOAD_KEY_MEMORY);
         }
+        enter_shard(tx, key->shard);
         enum load_key_result got = load_key(&d->keys, key);
         if (took(d, key, got) != LOAD_DONE)
             result = LOAD_FAILED;
@@ -259,15 +270,9 @@ put_batch(struct load *d)
 static enum load_result
 flush(struct load *d)
 {
-    struct shm_tx *tx = &d->l->engine->tx;
     loader_rest(d->l, d->n);
     sort_batch(d);
-    enter_own(d->l);
-    enum load_result result = put_batch(d);
-    if (result != LOAD_DONE)
-        shm_tx_abort(tx);
-    else if (!shm_tx_commit(tx))
-        result = took(d, &d->batch[0], LOAD_KEY_MEMORY);
+    enum load_result result = leave_shard(d, put_batch(d));
     empty_batch(d);
     return result;
 }

@@ -4,7 +4,7 @@
  * parts == own). What concerns shards of several is done by one of them while the others concerned wait for it (loader_meet): a
  * place in the files is a point in time, the same for all. Where a log has too much of that, the first does everything (load_aof.c).
  *
- * Process: loaders; the persister, as the only part. Locks: none; the region's gate is closed and the engine's transactions are
+ * Process: loaders; the persister, as the first part or the only one. Locks: none; the region's gate is closed and the engine's transactions are
  * bare (shm_tx_make_bare). Fails: an error is noted once for all parts (loading_fail), with file, place and remedy.
  */
 #ifndef KVSTASH_PERSIST_LOADER_H
@@ -52,8 +52,7 @@ void loader_init(struct loader *l, struct engine *e, unsigned own, unsigned part
 void loader_release(struct loader *l);
 
 /* Loads what sh->path and sh->source say. With l->checks it reads and checks all of it instead: what is damaged, missing or not known
- * to this version fails now. Not found so are a key that stands twice in a file and want of memory. The engine's transactions
- * are not bare then. */
+ * to this version fails now. Not found so are a key that stands twice in a file and want of memory. */
 enum load_result loader_run(struct loader *l);
 /* Once all parts are done, by one of them: cuts the torn tail off its file if the log goes on behind it, because a torn file that others follow
  * is damage to the next load. False: it cannot be cut, and the load has failed. */

@@ -1,4 +1,5 @@
-/* loader_main.c - a loader's process does a part of the load at a start, and waits for the others.
+/* loader_main.c - a loader's process does a part of the load at a start, and waits for the others. Later loaders help with a full
+ * sync (load_team.h).
  *
  * A load is made in attempts. All loaders join an attempt, one of them wipes the keyspace, all load. A loader that dies leaves a
  * half-made keyspace, in which nothing can be found again; its heir, who sees that it had joined, raises the attempt's number, and
@@ -14,6 +15,7 @@
 #include "runtime/memory/db_usage.h"
 #include "runtime/exec/keyspace_flush.h"
 #include "persist/load_cluster.h"
+#include "persist/load_team.h"
 #include "persist/loader.h"
 #include "runtime/server/process.h"
 
@@ -39,13 +41,20 @@ own_words(struct load *p)
     return &p->loader.sh->part[p->loader.own];
 }
 
+/* `quiet` is stored before a later load's phase. */
+static bool
+is_start(const struct loading_sh *sh)
+{
+    return atomic_load(&sh->phase) == LOADING_RUNS && !atomic_load(&sh->quiet);
+}
+
 /* A step of waiting; false: there is nothing more to wait for in this attempt. */
 static bool
 wait_step(struct load *p)
 {
     if (is_stopped(p))
         process_end(p->heritage, p->engine.slot);
-    if (loader_given_up(&p->loader))
+    if (loader_given_up(&p->loader) || !is_start(p->loader.sh))
         return false;
     shm_region_progress(p->engine.region);
     nanosleep(&(struct timespec){.tv_nsec = STEP_NS}, NULL);
@@ -114,24 +123,36 @@ attempt(struct load *p)
         ;
 }
 
-bool
-loader_main(const struct heritage *h, unsigned slot)
+static void
+load_at_start(const struct heritage *h, unsigned slot, unsigned parts)
 {
     static struct load p; /* the process's only one; too large for the stack */
-    if (!process_take(h, slot))
-        return false;
     p.heritage = h;
     if (!engine_open(&p.engine, h->region, slot))
         _exit(1);
     shm_tx_make_bare(&p.engine.tx);
-    loader_init(&p.loader, &p.engine, slot - heritage_first(h, SHM_PROC_LOADER), h->count[SHM_PROC_LOADER]);
+    loader_init(&p.loader, &p.engine, slot - heritage_first(h, SHM_PROC_LOADER), parts);
     p.loader.stopped = is_stopped;
     p.loader.arg = &p;
     inherit(&p);
     process_up(h, slot);
-    while (atomic_load(&p.loader.sh->phase) == LOADING_RUNS)
+    while (is_start(p.loader.sh))
         attempt(&p);
     loader_release(&p.loader);
     engine_close(&p.engine);
+}
+
+bool
+loader_main(const struct heritage *h, unsigned slot)
+{
+    const struct loading_sh *sh = &((struct control_sh *)h->region->shared)->loading;
+    if (!process_take(h, slot))
+        return false;
+    const unsigned parts = atomic_load(&sh->parts);
+    if (is_start(sh))
+        load_at_start(h, slot, parts);
+    else
+        process_up(h, slot);
+    load_team_help(h, slot);
     process_end(h, slot);
 }

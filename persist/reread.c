@@ -24,6 +24,7 @@
 #include "runtime/exec/keyspace_flush.h"
 #include "persist/snapshot.h"
 #include "persist/aof.h"
+#include "persist/load_team.h"
 #include "persist/loader.h"
 #include "persist/persister.h"
 #include "persist/replaced.h"
@@ -63,6 +64,7 @@ reread_open(struct persister *p)
     r->p = p;
     r->sh = &p->engine.control->loading;
     loader_init(&r->loader, &p->engine, 0, 1);
+    load_team_dismiss(&r->loader, p->heritage);
     return r;
 }
 
@@ -115,6 +117,7 @@ answer(struct reread *r, enum loading_reloaded result)
 {
     r->p->engine.tx.gate = SHM_TX_TURNS_BACK;
     r->step = IDLE;
+    load_team_dismiss(&r->loader, r->p->heritage);
     if (wants(r, LOADING_RELOAD_COPY))
         drop_copy(r);
     order_answer(order(r, ORDER_RELOAD), r->asked.number, result);
@@ -137,7 +140,6 @@ lose(struct reread *r)
     if (wants(r, LOADING_RELOAD_COPY)) { /* the leader still has them: this server is empty until they come again */
         log_warning("%s: %s; this server is empty until the next full sync", name(r), r->sh->error);
         keyspace_wipe(&r->p->engine);
-        shm_span_sweep(r->p->engine.region, r->p->engine.slot); /* a bare transaction that fails leaves its claims */
         atomic_store(&r->sh->phase, LOADING_IDLE);
         shm_gate_open(r->p->engine.region);
         answer(r, LOADING_RELOAD_FAILED);
@@ -191,8 +193,7 @@ go_through(struct reread *r, bool checks)
     r->loader.replace = wants(r, LOADING_RELOAD_MERGE);
     r->loader.expires_nothing = wants(r, LOADING_RELOAD_COPY);
     r->loader.attempt = atomic_load(&r->sh->attempt);
-    atomic_store(&r->sh->part[0].at, 0);
-    return loader_run(&r->loader);
+    return load_team_run(&r->loader, r->p->heritage);
 }
 
 /* To clients with caches it is as if all had been flushed. */
@@ -217,13 +218,11 @@ go_on_waiting(struct reread *r, const struct buf *waiting)
     waiting_end_all(e);
 }
 
-static void
-run(struct reread *r, const struct buf *waiting)
+static enum load_result
+replace_keys(struct reread *r)
 {
     struct shm_region *region = r->p->engine.region;
     struct shm_tx *tx = &r->p->engine.tx;
-    tell_data(r, LEADER_DATA_NONE);
-    search_await_readers(&r->p->engine);
     if (!wants(r, LOADING_RELOAD_NOFLUSH))
         keyspace_wipe(&r->p->engine);
     shm_tx_make_bare(tx);
@@ -232,14 +231,31 @@ run(struct reread *r, const struct buf *waiting)
     enum load_result result = go_through(r, false);
     shm_epoch_enter(region, r->p->engine.slot);
     tx->bare = false;
+    if (result != LOAD_DONE)
+        shm_span_sweep(region, r->p->engine.slot); /* a bare transaction that fails leaves its claims */
+    return result;
+}
+
+static void
+run(struct reread *r, const struct buf *waiting)
+{
+    struct shm_region *region = r->p->engine.region;
+    tell_data(r, LEADER_DATA_NONE);
+    search_await_readers(&r->p->engine);
+    enum load_result result = replace_keys(r);
+    if (result == LOAD_ANEW)
+        result = replace_keys(r);
     if (result != LOAD_DONE) {
         lose(r);
         return;
     }
     go_on_waiting(r, waiting);
     tell_caches(&r->p->engine);
-    if (wants(r, LOADING_RELOAD_COPY))
+    if (wants(r, LOADING_RELOAD_COPY)) {
+        log_notice("full sync: %u processes loaded %lu keys in %.3f seconds", r->loader.parts, (unsigned long)r->loader.keys,
+            loading_progress(r->sh).passed_s);
         aof_begin_anew(r->p->aof);
+    }
     tell_data(r, LEADER_DATA_COPIED);
     atomic_store(&r->sh->keys, r->loader.keys);
     atomic_store(&r->sh->expired, r->loader.expired);
@@ -249,12 +265,22 @@ run(struct reread *r, const struct buf *waiting)
     answer(r, LOADING_RELOADED);
 }
 
+static bool
+passes_check(struct reread *r)
+{
+    if (wants(r, LOADING_RELOAD_COPY))
+        load_team_gather(&r->loader, r->p->heritage);
+    enum load_result result = go_through(r, true);
+    return (result == LOAD_ANEW ? go_through(r, true) : result) == LOAD_DONE;
+}
+
 /* Can the file be loaded? False: it was answered. */
 static bool
 is_good(struct reread *r)
 {
     struct loading_sh *sh = r->sh;
     atomic_store(&sh->parts, 1);
+    atomic_store(&sh->part[0].at, 0);
     atomic_store(&sh->error_taken, 0);
     sh->stream = (struct loading_stream){0};
     atomic_store(&sh->phase, LOADING_CHECKS);
@@ -262,7 +288,7 @@ is_good(struct reread *r)
         loading_fail(sh, "%s cannot be read", sh->path);
     else if (atomic_fetch_add(&sh->attempt, 1) >= ATTEMPTS_MAX)
         loading_fail(sh, "%s: the processes that checked it died", sh->path);
-    else if (go_through(r, true) == LOAD_DONE)
+    else if (passes_check(r))
         return true;
     refuse(r, sh->error);
     return false;
@@ -303,6 +329,7 @@ begin_load(struct reread *r)
     if (!is_good(r) || !keep_snapshot(r))
         return;
     atomic_store(&sh->quiet, 1);
+    atomic_store(&sh->part[0].at, 0);
     atomic_store(&sh->attempt, 1);
     atomic_store(&sh->started_ms, clock_wall_ms());
     atomic_store(&sh->started_ns, clock_ns());

@@ -11,7 +11,7 @@
  * writes that no other server has: they are saved, and the snapshot gets a second name (replaced.h). If the disk is full
  * they are given up with a warning; after any other failure they stay.
  *
- * Process: persister, its only part of the load. Locks: see shm_gate.h. Crash: with the data whole the successor begins anew, and gives
+ * Process: persister; loaders help with a full copy (load_team.h). Locks: see shm_gate.h. Crash: with the data whole the successor begins anew, and gives
  * up what kills it in the check; in the load it wipes and loads again, a few times, and then the server ends.
  */
 #ifndef KVSTASH_PERSIST_REREAD_H

@@ -128,8 +128,9 @@ fit_workers(struct start_data *d, unsigned most, uint64_t bytes)
 static void
 fit_loaders(struct start_data *d)
 {
-    const unsigned wanted = start_load_parts(&d->choice), taken = heritage_slots(d->heritage);
-    const unsigned most = d->region->nslots > taken ? d->region->nslots - taken : 1;
+    const unsigned wanted = start_load_slots(), taken = heritage_slots(d->heritage);
+    const unsigned least = d->choice.what == BOOT_LOAD ? 1 : 0;
+    const unsigned most = d->region->nslots > taken ? d->region->nslots - taken : least;
     d->heritage->count[SHM_PROC_LOADER] = wanted < most ? wanted : most;
 }
 
@@ -404,7 +405,6 @@ make_region(struct start_data *d, const struct region_wish *w)
     /* so that files which are given up now are never taken for newer ones */
     atomic_store(&r->header->ticket, d->choice.ticket + 1);
     if (d->choice.what == BOOT_LOAD) {
-        fit_loaders(d);
         atomic_store(&r->header->state, SHM_REGION_LOADING);
         return true;
     }
@@ -538,6 +538,7 @@ start_data_take(struct start_data *d)
     /* only now: a start that finds the old region must not take it for the backup */
     if (restores && !token_file_restore(w.dir, d->choice.ticket + 1))
         return abandon(d, TOKEN_FAULT);
+    fit_loaders(d);
     fit_indexers(d);
     return true;
 }

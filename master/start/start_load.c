@@ -20,7 +20,6 @@
 #include "shm/tx/shm_gate.h"
 
 #define TELL_NS 1000000000LL
-#define SMALL_BYTES (1u << 20) /* files that are not worth a second process */
 #define MEGA 1048576.0
 
 static struct loading_sh *
@@ -31,10 +30,10 @@ words_of(const struct start_load *s)
 
 /* Each loader reads the whole file, so more of them than cores that this server may use would only cost. */
 unsigned
-start_load_parts(const struct boot_choice *c)
+start_load_slots(void)
 {
     unsigned cores = limits_cores();
-    if (c->bytes < SMALL_BYTES || cores < 2)
+    if (cores < 2)
         return 1;
     return cores < LOADING_PARTS_MAX ? cores : LOADING_PARTS_MAX;
 }
@@ -75,7 +74,7 @@ start_load_begin(struct start_load *s, const struct boot_choice *c)
     atomic_store(&l->source, c->source);
     l->restore = c->restore;
     atomic_store(&l->goes_on, goes_on(s));
-    atomic_store(&l->parts, s->heritage->count[SHM_PROC_LOADER]);
+    atomic_store(&l->parts, c->bytes < LOADING_SMALL_BYTES ? 1 : s->heritage->count[SHM_PROC_LOADER]);
     atomic_store(&l->total_bytes, c->bytes);
     atomic_store(&l->started_ms, clock_wall_ms());
     atomic_store(&l->started_ns, clock_ns());
@@ -146,7 +145,6 @@ end(struct start_load *s)
         return e.text;
     atomic_store(&l->keys, SUM(l, keys));
     atomic_store(&l->expired, SUM(l, expired));
-    s->children->wanted = heritage_slots(s->heritage) - s->heritage->count[SHM_PROC_LOADER] + 1;
     struct control_sh *control = s->heritage->region->shared;
     atomic_store(&control->persist.save.changes, control_changes(control)); /* what was loaded is saved already */
     replica_loaded(s->heritage->region, heritage_rings(s->heritage));

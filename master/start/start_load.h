@@ -10,13 +10,12 @@
 #define KVSTASH_MASTER_START_LOAD_H
 
 #include "master/start/boot.h"
-#include "master/supervise/children.h"
 #include "master/start/restored.h"
+#include "runtime/server/heritage.h"
 #include "runtime/server/loading.h"
 
 struct start_load {
     struct heritage *heritage;
-    struct children *children;
     const char *dir;
     bool nameless; /* it can hold no identity */
     struct restored backup; /* what --restore-from names; its ticket is drawn when it is loaded */
@@ -24,8 +23,8 @@ struct start_load {
     bool runs;
 };
 
-/* How many loaders this load is worth. */
-unsigned start_load_parts(const struct boot_choice *c);
+/* How many loaders a large load is worth on this machine. */
+unsigned start_load_slots(void);
 /* Describes the load; before any child is forked, with the control page in order. */
 void start_load_begin(struct start_load *s, const struct boot_choice *c);
 /* Once a round of the master's loop. NULL, or why the server cannot start; or, later on, why it cannot go on, if a DEBUG RELOAD or

@@ -46,7 +46,7 @@ struct children {
     struct watchdog watch;
 };
 
-/* How many there are of each kind by these parameters. Loaders come with a load (start_load_parts). */
+/* How many there are of each kind by these parameters. Loaders get their slots later (start_load_slots). */
 void children_count(struct heritage *h, const struct config_sh *c);
 /* False: no memory. */
 bool children_init(struct children *c, struct heritage *h);

@@ -75,12 +75,21 @@ serve_open(struct serve *s, int log_pipe)
 
 /* ---- what is looked at -------------------------------------------------------------------------------------------------- */
 
+/* Must the slot have its process before the server is ready? `workers` may have been lowered during the load. */
+static bool
+is_awaited(const struct serve *s, unsigned slot)
+{
+    const struct heritage *h = s->heritage;
+    bool retired = slot < heritage_workers(h) && atomic_load(&h->region->slots[slot].state) == SHM_PROC_VACANT;
+    return !retired && !heritage_is_offload(h, slot) && shm_proc_kind_has(heritage_kind(h, slot), SHM_PROC_SERVES);
+}
+
 static void
 become_ready(struct serve *s)
 {
     const struct shm_region *r = s->heritage->region;
     for (unsigned slot = 0; !s->ready && slot < heritage_slots(s->heritage); slot++)
-        if (!heritage_is_offload(s->heritage, slot) && shm_proc_kind_has(heritage_kind(s->heritage, slot), SHM_PROC_SERVES) && atomic_load(&r->slots[slot].state) != SHM_PROC_UP)
+        if (is_awaited(s, slot) && atomic_load(&r->slots[slot].state) != SHM_PROC_UP)
             return;
     if (s->ready || s->load.runs)
         return;
@@ -184,11 +193,11 @@ take_signals(struct serve *s)
 
 /* Until all others are up. */
 static unsigned
-offloads_vacant(const struct heritage *h)
+workers_vacant(const struct heritage *h)
 {
     unsigned n = 0;
     for (unsigned slot = 0; slot < heritage_workers(h); slot++)
-        n += heritage_is_offload(h, slot) && atomic_load(&h->region->slots[slot].state) == SHM_PROC_VACANT;
+        n += atomic_load(&h->region->slots[slot].state) == SHM_PROC_VACANT;
     return n;
 }
 
@@ -199,8 +208,8 @@ serve_run(struct serve *s)
         {.fd = s->heritage->master_wake, .events = POLLIN}, {.fd = s->log_pipe, .events = POLLIN}, {.events = POLLIN}};
     for (;;) {
         uint64_t count;
-        s->children->vacant = s->ready ? vacant_look(s->heritage, control_of(s)) : offloads_vacant(s->heritage);
-        s->children->vacant += vacant_indexers(s->heritage);
+        s->children->vacant = s->ready || s->load.runs ? vacant_look(s->heritage, control_of(s)) : workers_vacant(s->heritage);
+        s->children->vacant += vacant_indexers(s->heritage) + vacant_loaders(s->heritage, control_of(s), s->load.runs);
         children_keep(s->children);
         wait_for[OWN_FDS - 1].fd = ports_are_full() ? -1 : vacant_poll();
         poll(wait_for, OWN_FDS + ports_poll(wait_for + OWN_FDS), s->ready && s->ending.step != ENDING_HOLDS ? TICK_MS : QUICK_MS);

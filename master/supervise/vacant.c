@@ -83,20 +83,34 @@ vacant_look(const struct heritage *h, const struct control_sh *control)
     return n;
 }
 
-unsigned
-vacant_indexers(const struct heritage *h)
+/* Has the first `wanted` slots of a kind filled. Returns how many of the others are vacant. */
+static unsigned
+fill_first(const struct heritage *h, enum shm_proc_kind kind, unsigned wanted)
 {
-    const unsigned first = heritage_first(h, SHM_PROC_INDEXER);
+    const unsigned first = heritage_first(h, kind);
     unsigned n = 0;
-    for (unsigned slot = first; slot < first + h->count[SHM_PROC_INDEXER]; slot++) {
-        if (atomic_load(&h->region->slots[slot].state) != SHM_PROC_VACANT)
+    for (unsigned i = 0; i < h->count[kind]; i++) {
+        if (atomic_load(&h->region->slots[first + i].state) != SHM_PROC_VACANT)
             continue;
-        if (shm_search_is_used(h->region))
-            shm_proc_fill(h->region, slot, true);
+        if (i < wanted)
+            shm_proc_fill(h->region, first + i, true);
         else
             n++;
     }
     return n;
+}
+
+unsigned
+vacant_indexers(const struct heritage *h)
+{
+    return fill_first(h, SHM_PROC_INDEXER, shm_search_is_used(h->region) ? SHM_SLOTS_MAX : 0);
+}
+
+unsigned
+vacant_loaders(const struct heritage *h, const struct control_sh *control, bool starts)
+{
+    const struct loading_sh *l = &control->loading;
+    return fill_first(h, SHM_PROC_LOADER, atomic_load(starts ? &l->parts : &l->helpers));
 }
 
 int

@@ -17,6 +17,9 @@
 unsigned vacant_look(const struct heritage *h, const struct control_sh *control);
 /* Each turn, too. Has the indexers started if there is a search index. Returns how many of their places are to stay vacant. */
 unsigned vacant_indexers(const struct heritage *h);
+/* The same for the loaders: those of the start's load while that runs (`starts`), later those that
+ * a full sync asks for. */
+unsigned vacant_loaders(const struct heritage *h, const struct control_sh *control, bool starts);
 /* A descriptor to poll for clients who wait there; -1: there is no such place. */
 int vacant_poll(void);
 /* Hands these clients on. */

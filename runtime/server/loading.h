@@ -1,7 +1,8 @@
 /* loading.h - a load of the whole data: what is loaded, how far it is, what went wrong. Words of the control page.
  *
  * At a start the master describes the load and has loader processes started (persist/loader_main.h); DEBUG RELOAD and LOADAOF are
- * checked and loaded by the persister. While a load runs the region's gate is closed (shm/tx/shm_gate.h). Commands are answered -LOADING, as Redis
+ * checked and loaded by the persister, and a full sync by the persister and loaders (persist/load_team.h).
+ * While a load runs the region's gate is closed (shm/tx/shm_gate.h). Commands are answered -LOADING, as Redis
  * does, except by rows that carry CMD_LOADING; a load that has just begun, other than at a start, is waited for instead, because
  * it mostly ends within milliseconds. SCRIPT KILL and FUNCTION KILL never wait: the load may be
  * waiting for the script that they are to end.
@@ -16,6 +17,7 @@
 struct engine;
 
 #define LOADING_PARTS_MAX 8u
+#define LOADING_SMALL_BYTES (1u << 20) /* smaller files are not worth a second process */
 #define LOADING_PATH_MAX 4096u
 #define LOADING_ERROR_MAX 5120u
 #define LOADING_QUIET_MS 100 /* so long a load is waited for; who comes later is answered -LOADING */
@@ -58,6 +60,7 @@ struct loading_part_sh {
     _Atomic uint64_t keys, expired;       /* of RDB files: loaded; left out because their time had passed */
     _Atomic uint64_t commands;            /* of append-only files */
     _Atomic uint64_t skipped;             /* of these, failed and were left out; in what was padding */
+    _Atomic uint64_t began, ended, done;  /* of a full sync: the last pass that it began; that it left; that it completed */
 };
 
 /* What DEBUG RELOAD and LOADAOF ask of the persister (ORDER_RELOAD), and what it answers. */
@@ -86,6 +89,8 @@ struct loading_sh {
     _Atomic uint64_t ticket;      /* the newest ticket that the files tell; 0: none. Raised only */
     _Atomic uint64_t keys, expired; /* of the last load of an RDB file */
     _Atomic uint32_t error_taken; /* C: attempt + 1, once somebody writes the error of that attempt; 0: nobody does */
+    _Atomic uint32_t helpers;     /* S of the persister: loaders that it wants for a full sync */
+    _Atomic uint64_t pass;        /* S of the persister: raised only; odd while these go through the file */
     struct loading_stream stream; /* S of the first loader */
     char path[LOADING_PATH_MAX];  /* filled before RUNS */
     struct loading_restore restore; /* the master's, while a start loads; else zero */
