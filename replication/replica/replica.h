@@ -135,6 +135,7 @@ struct leader_sh {
     /* ids_now behind a promotion that is under way; 0: there is none */
     _Atomic uint64_t renames;
     _Atomic int64_t role_ms; /* when the role last began to change, or did; monotonic */
+    _Atomic uint64_t spooled, spooled_peak; /* bytes (replicator/spool.h) */
 };
 
 /* FAILOVER: writes pause until a follower has everything; then this server follows it
@@ -173,7 +174,8 @@ struct replica_sh {
     _Atomic uint64_t full, partial,
         refused;           /* S of the replicator: full copies; partial ones, given and not */
     _Atomic uint64_t acks; /* S of the replicator: how often some follower has said what it has */
-    _Atomic uint64_t crash_asked; /* C: the replicator is to die (DEBUG CRASH-POINT) */
+    _Atomic uint64_t throttled_ns; /* S of the replicator: how long it has held writers back */
+    _Atomic uint64_t crash_asked;  /* C: the replicator is to die (DEBUG CRASH-POINT) */
     /* S of each worker: who waits for that: enum replica_awaits */
     _Atomic uint32_t awaited[SHM_SLOTS_MAX];
     struct tickets_sh tickets; /* S of the persister */

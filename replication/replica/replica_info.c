@@ -24,6 +24,22 @@ put_copy(struct buf *text, const struct leader_sh *l)
         (long)((clock_ms() - atomic_load(&l->heard_ms)) / 1000));
 }
 
+/* The step of the full sync, and how far that step is. */
+static void
+put_phase(struct buf *text, const struct leader_sh *l, const struct loading_sh *loading)
+{
+    const uint32_t phase = atomic_load(&loading->phase);
+    const uint64_t all = atomic_load(&l->copy_bytes), read = atomic_load(&l->copy_read);
+    const char *name = "transfer";
+    double percent = all ? 100.0 * (double)read / (double)all : 0.0;
+    if (phase == LOADING_CHECKS || phase == LOADING_RUNS ||
+        atomic_load(&l->data) == LEADER_DATA_COPIED) {
+        name = phase == LOADING_CHECKS ? "check" : "load";
+        percent = loading_progress(loading).percent;
+    }
+    buf_printf(text, "master_sync_phase:%s\r\nmaster_sync_phase_perc:%.2f\r\n", name, percent);
+}
+
 static void
 put_leader(const struct engine *e, struct buf *text, const struct replica_sh *r,
     const struct replica_role *role)
@@ -39,8 +55,12 @@ put_leader(const struct engine *e, struct buf *text, const struct replica_sh *r,
         up ? (long)((clock_ms() - atomic_load(&l->heard_ms)) / 1000) : -1L, state == LEADER_SYNC);
     buf_printf(text, "slave_read_repl_offset:%lu\r\nslave_repl_offset:%lu\r\n",
         (unsigned long)replica_offset(r), (unsigned long)l->applied);
-    if (state == LEADER_SYNC)
+    buf_printf(text, "replica_full_sync_buffer_size:%lu\r\nreplica_full_sync_buffer_peak:%lu\r\n",
+        (unsigned long)atomic_load(&l->spooled), (unsigned long)atomic_load(&l->spooled_peak));
+    if (state == LEADER_SYNC) {
         put_copy(text, l);
+        put_phase(text, l, &e->control->loading);
+    }
     if (!up)
         buf_printf(text, "master_link_down_since_seconds:%ld\r\n",
             down_ms ? (long)((clock_ms() - down_ms) / 1000) : -1L);
@@ -152,6 +172,9 @@ put_stream(struct engine *e, struct buf *text, const struct replica_sh *r)
             (unsigned long)atomic_load(&votes_shared(e->control)->lost));
     if (managed_on(e))
         put_managed(e, text);
+    if (config_yes(e, PARAM_REPL_BACKPRESSURE))
+        buf_printf(text, "repl_backpressure_ms:%lu\r\n",
+            (unsigned long)(atomic_load(&r->throttled_ns) / 1000000));
     buf_printf(text, "repl_backlog_active:%d\r\nrepl_backlog_size:%ld\r\n", kept,
         (long)config_number(e, PARAM_REPL_BACKLOG_SIZE));
     buf_printf(text, "repl_backlog_first_byte_offset:%lu\r\nrepl_backlog_histlen:%lu\r\n",

@@ -16,6 +16,7 @@
 #include <strings.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "lib/base/clock.h"
@@ -35,12 +36,13 @@
 #define OWN_FD 3                              /* the clerk's socket */
 #define MEMORY_FD 4                           /* and heritage.copy_memory; it keeps no others */
 
-enum task { FIND_HOST, OPEN_COPY, OPEN_LOST, READ_TOKEN, WRITE_TOKEN };
+enum task { FIND_HOST, OPEN_COPY, OPEN_SPOOL, OPEN_LOST, READ_TOKEN, WRITE_TOKEN };
 
 struct message {
     enum task task;
     int error;               /* of an answer: an errno; FIND_HOST: 1, the text says why */
     struct token_file token; /* OPEN_LOST: `promised` is in the file's name */
+    uint64_t free_bytes;     /* OPEN_SPOOL: of the disk */
     char host[REPLICA_HOST_MAX];
     char text[TEXT_MAX];
 };
@@ -152,11 +154,30 @@ open_copy(const struct message *m, const char *dir)
     return is_read_only ? dup(MEMORY_FD) : fd;
 }
 
+/* Not every file system has O_TMPFILE, so the file has a name for a moment. */
+static int
+open_spool(struct message *m, const char *dir)
+{
+    char path[PATH_MAX];
+    struct statvfs disk;
+    if (statvfs(dir, &disk) != 0)
+        return -1;
+    m->free_bytes = (uint64_t)disk.f_bavail * disk.f_frsize;
+    snprintf(path, sizeof path, "%s/kvstash-stream.tmp", dir);
+    int fd = open(path, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
+    if (fd >= 0)
+        unlink(path);
+    return fd;
+}
+
 static void
 do_file(int socket, struct message *m, const char *dir)
 {
-    bool opens = m->task == OPEN_COPY || m->task == OPEN_LOST;
-    int fd = m->task == OPEN_COPY ? open_copy(m, dir) : opens ? open_file(m, dir) : -1;
+    bool opens = m->task == OPEN_COPY || m->task == OPEN_SPOOL || m->task == OPEN_LOST;
+    int fd = m->task == OPEN_COPY ? open_copy(m, dir)
+        : m->task == OPEN_SPOOL   ? open_spool(m, dir)
+        : opens                   ? open_file(m, dir)
+                                  : -1;
     bool ok = opens             ? fd >= 0
         : m->task == READ_TOKEN ? token_file_read(&m->token, dir)
                                 : token_file_write(&m->token, dir);
@@ -330,6 +351,16 @@ clerk_open_copy(struct clerk *c)
     struct message m = {.task = OPEN_COPY};
     int fd;
     return run(c, &m, &fd) ? fd : -1;
+}
+
+int
+clerk_open_spool(struct clerk *c, uint64_t *free_bytes)
+{
+    struct message m = {.task = OPEN_SPOOL};
+    int fd;
+    bool ok = run(c, &m, &fd);
+    *free_bytes = m.free_bytes;
+    return ok ? fd : -1;
 }
 
 int

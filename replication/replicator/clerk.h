@@ -36,6 +36,8 @@ enum clerk_found clerk_find(struct clerk *c, const char *host, const char **text
 int clerk_open_copy(struct clerk *c);
 /* The same for lost-TOKEN.aof (lost.h). */
 int clerk_open_lost(struct clerk *c, uint64_t token);
+/* An empty file without a name in the data directory, and the room on its disk. -1: errno. */
+int clerk_open_spool(struct clerk *c, uint64_t *free_bytes);
 /* The promise to the group. False: errno. */
 bool clerk_read_token(struct clerk *c, struct token_file *f);
 bool clerk_write_token(struct clerk *c, const struct token_file *f);

@@ -135,6 +135,7 @@ connect_wait(struct connection *c, int events)
 ssize_t
 connect_receive(struct connection *c, size_t most)
 {
+    buf_compact(&c->in); /* a replica that lags may never empty it */
     errno = ENOMEM;
     ssize_t n = buf_reserve(&c->in, most) ? recv(c->fd, c->in.data + c->in.len, most, 0) : -1;
     c->in.len += n > 0 ? (size_t)n : 0;

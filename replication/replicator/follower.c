@@ -17,11 +17,13 @@
 #include "lib/base/log/log.h"
 #include "replication/replica/managed.h"
 #include "replication/replicator/functions_copy.h"
+#include "replication/replicator/lag.h"
 #include "replication/replicator/listed.h"
 #include "lib/resp/resp_parse.h"
 #include "runtime/config/config.h"
 #include "runtime/memory/room.h"
 #include "runtime/server/process.h"
+#include "shm/alloc/shm_headroom.h"
 #include "shm/shm_proc.h"
 
 #define PIECE (64u << 10)         /* of the stream, taken from the region at once */
@@ -50,7 +52,7 @@ struct follower {
     int file;      /* -1: none */
     off_t file_at, file_end;
     int64_t signed_ns;        /* when it was last sent a sign of life */
-    int64_t soft_ns;          /* since when it is beyond the soft limit; 0: it is not */
+    struct lag lag;           /* while it is online */
     struct members_wish wish; /* as it has told them; "": it has not */
     bool declines;            /* its priority is 0 */
     unsigned reaches;         /* members, as it has reported for a handover: bits */
@@ -154,6 +156,41 @@ hard_limit(struct replicator *r)
     return limit.hard && limit.hard < backlog ? backlog : limit.hard;
 }
 
+static enum lag_verdict
+judge_lag(struct follower *f, int64_t now)
+{
+    const struct engine *e = &f->r->engine;
+    const struct config_output_limit limit = config_output_limit(
+        &e->control->config.live, REPLICA_CLASS);
+    const struct lag_limits limits = {.hard_bytes = hard_limit(f->r),
+        .soft_bytes = limit.soft,
+        .soft_ns = (int64_t)limit.soft_s * 1000000000,
+        .backpressure = config_yes(e, PARAM_REPL_BACKPRESSURE) && state_of(f) == FOLLOWER_ONLINE &&
+            !atomic_load(&f->r->sh->leader.reads),
+        .memory_bytes = shm_headroom_spans(e->region) * SHM_SPAN_BYTES / 4,
+        .timeout_ns = config_number(e, PARAM_REPL_TIMEOUT) * 1000000000};
+    return lag_judge(&f->lag, &limits, f->at, replica_offset(f->r->sh), now);
+}
+
+/* repl-backpressure. Workers get a deadline, so a replicator that hangs holds nobody up. */
+static void
+throttle_writers(struct replicator *r)
+{
+    _Atomic int64_t *until_ns = &r->engine.control->persist.throttled_until_ns;
+    const int64_t before = atomic_load(until_ns);
+    if (before == 0 && !config_yes(&r->engine, PARAM_REPL_BACKPRESSURE))
+        return;
+    const int64_t now = clock_ns();
+    bool throttles = false;
+    for (struct follower *f = r->followers; f; f = f->next)
+        throttles |= !f->gone && is_online(f) && judge_lag(f, now) == LAG_THROTTLE;
+    if (before != 0)
+        atomic_fetch_add(
+            &r->sh->throttled_ns, (uint64_t)(LAG_STALL_NS - (before > now ? before - now : 0)));
+    if (before != 0 || throttles) /* every batch of commands reads this cache line */
+        atomic_store(until_ns, throttles ? now + LAG_STALL_NS : 0);
+}
+
 /* A replica acknowledges nothing until it has loaded its copy. */
 static void
 report_full_syncs(struct replicator *r)
@@ -184,6 +221,7 @@ tell_needed(struct replicator *r)
             needed = needs(f);
     atomic_store(&r->sh->needed, needed);
     report_full_syncs(r);
+    throttle_writers(r);
 }
 
 /* ---- sending --------------------------------------------------------------------------------- */
@@ -246,6 +284,7 @@ send_file(struct follower *f)
 static void
 go_online(struct follower *f)
 {
+    lag_begin(&f->lag, f->at, f->syncs ? replica_offset(f->r->sh) - f->at : 0, clock_ns());
     f->copy = 0;
     atomic_store(&f->sh->acked_ms, clock_ms());
     atomic_store(
@@ -666,21 +705,6 @@ follower_all_have(const struct replicator *r)
     return true;
 }
 
-/* Is it so far behind that it must begin anew? */
-static bool
-is_beyond_limits(struct follower *f, int64_t now)
-{
-    const struct config_output_limit limit = config_output_limit(
-        &f->r->engine.control->config.live, REPLICA_CLASS);
-    uint64_t unsent = replica_offset(f->r->sh) - f->at, hard = hard_limit(f->r);
-    if (!limit.soft || unsent <= limit.soft)
-        f->soft_ns = 0;
-    else if (f->soft_ns == 0)
-        f->soft_ns = now;
-    return (hard && unsent > hard) ||
-        (f->soft_ns != 0 && now - f->soft_ns > (int64_t)limit.soft_s * 1000000000);
-}
-
 /* Its copy is made, or cannot be. A file that has not come by the next look went to a dead
  * replicator. */
 static void
@@ -715,7 +739,7 @@ watch(struct follower *f, int64_t now)
     if (is_online(f)) {
         if (now / 1000000 - atomic_load(&f->sh->acked_ms) > timeout_ms)
             lose(f, "no data received within repl-timeout");
-        else if (is_beyond_limits(f, now))
+        else if (judge_lag(f, now) == LAG_DISCONNECT)
             drop(f, "it reads too slowly (client-output-buffer-limit replica)");
     } else if (state == FOLLOWER_WAITS && !f->gone && now - f->signed_ns > SIGN_NS) {
         f->signed_ns = now;

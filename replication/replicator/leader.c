@@ -53,6 +53,15 @@ show_fault(struct leader *l, const char *why)
     atomic_store(&l->sh->fault_now, next);
 }
 
+static void
+show_spool(struct leader *l)
+{
+    const uint64_t bytes = spool_bytes(&l->spool);
+    atomic_store(&l->sh->spooled, bytes);
+    if (bytes > atomic_load(&l->sh->spooled_peak))
+        atomic_store(&l->sh->spooled_peak, bytes);
+}
+
 /* ---- the link's end -------------------------------------------------------------------------- */
 
 static void
@@ -63,6 +72,8 @@ hang_up(struct leader *l)
     listed_end(l->r, &l->applier.session);
     connect_end(&l->link);
     copy_file_drop(&l->file, l->r);
+    spool_close(&l->spool);
+    show_spool(l);
     l->loads = false; /* what comes of the load is nobody's any more */
     resp_parser_destroy(&l->parser);
     resp_parser_init(&l->parser);
@@ -110,7 +121,9 @@ leader_refuse(struct leader *l, const char *format, ...)
 static void
 wait_for(struct leader *l)
 {
-    bool reads = !l->loads && !ev_is_active(&l->again); /* else what comes waits in the socket */
+    bool runs = !l->loads && !ev_is_active(&l->again);
+    bool reads = l->spool.is_open ? spool_has_room(&l->spool)
+                                  : runs; /* else it waits in the socket */
     connect_wait(&l->link, (reads ? EV_READ : 0) | (buf_pending(&l->link.out) > 0 ? EV_WRITE : 0));
 }
 
@@ -121,12 +134,19 @@ leader_flush(struct leader *l)
     wait_for(l);
 }
 
+static void
+come_after(struct leader *l, double seconds)
+{
+    ev_timer_stop(l->r->loop, &l->again);
+    ev_timer_set(&l->again, seconds, 0.);
+    ev_timer_start(l->r->loop, &l->again);
+    wait_for(l);
+}
+
 void
 leader_come_again(struct leader *l)
 {
-    ev_timer_set(&l->again, SOON_S, 0.);
-    ev_timer_start(l->r->loop, &l->again);
-    wait_for(l);
+    come_after(l, SOON_S);
 }
 
 /* ---- connecting ------------------------------------------------------------------------------ */
@@ -187,6 +207,34 @@ take(struct leader *l)
     }
 }
 
+void
+leader_read_spool(struct leader *l)
+{
+    buf_compact(&l->link.in);
+    if (!spool_take(&l->spool, &l->link.in)) {
+        leader_fail(l, "cannot read the writes stored during the full sync: %s", strerror(errno));
+        return;
+    }
+    atomic_store(&l->sh->heard_ms, clock_ms()); /* a full spool does not listen */
+    show_spool(l);
+    come_after(l, 0.);
+}
+
+static void
+receive_into_spool(struct leader *l)
+{
+    const size_t n = spool_receive(&l->spool, l->link.fd);
+    replicator_count(l->r, n, 0);
+    if (n > 0)
+        atomic_store(&l->sh->heard_ms, clock_ms());
+    if (n > 0 && l->loads && !spool_has_room(&l->spool))
+        log_warning("full sync: no room to store more than %lu bytes of new writes, so the primary "
+                    "must keep the rest; free disk space or raise replica-full-sync-buffer-limit",
+            (unsigned long)spool_bytes(&l->spool));
+    show_spool(l);
+    wait_for(l);
+}
+
 static void
 receive(struct leader *l)
 {
@@ -216,7 +264,9 @@ on_event(struct ev_loop *loop, ev_io *io, int events)
     }
     if (events & EV_WRITE)
         leader_flush(l);
-    if (events & EV_READ)
+    if ((events & EV_READ) && l->spool.is_open)
+        receive_into_spool(l);
+    else if (events & EV_READ)
         receive(l);
 }
 
@@ -242,6 +292,7 @@ leader_open(struct replicator *r)
     l->r = r;
     l->sh = &r->sh->leader;
     l->file.fd = -1;
+    show_spool(l);
     l->pause_ns = LEADER_AGAIN_NS;
     connect_open(&l->link, r, on_event, l);
     resp_parser_init(&l->parser);

@@ -2,7 +2,8 @@
  *
  *     CONNECT     tried soon, then later each time
  *     HANDSHAKE   PING, AUTH, REPLCONF, PSYNC
- *     SYNC        a full copy comes into a file, and is loaded by the persister (persist/reread.h)
+ *     SYNC        a full copy comes into a file, and is loaded by the persister (persist/reread.h);
+ *                 the stream waits in another file (spool.h)
  *     CONNECTED   the stream is run (applier.h), and kept for this server's own followers
  *
  * With tls-replication its bytes go through a relay (tls_client.h), and nothing else differs.

@@ -11,6 +11,7 @@
 #include "replication/replicator/connect.h"
 #include "replication/replicator/copy_file.h"
 #include "replication/replicator/leader.h"
+#include "replication/replicator/spool.h"
 #include "replication/replicator/synced.h"
 #include "replication/replicator/terms.h"
 
@@ -38,6 +39,7 @@ struct leader {
     int64_t copy_pause_ns;                /* before the last full copy for a divergence */
     struct synced synced;                 /* what this server's disk has of the stream */
     char why[LEADER_FAULT];               /* the link broke last; "": it has worked since */
+    struct spool spool;                   /* the stream between link.in and the socket */
     struct copy_file file;
     struct leader_copy copy; /* what it has, */
     bool loads;              /* and it is being loaded */
@@ -57,6 +59,8 @@ __attribute__((format(printf, 2, 3))) void leader_refuse(struct leader *l, const
 void leader_flush(struct leader *l);
 /* Returns in a millisecond to input that has not run yet. */
 void leader_come_again(struct leader *l);
+/* Adds the next piece of the open spool to link.in, and returns to it in the next turn. */
+void leader_read_spool(struct leader *l);
 
 /* ---- leader_handshake.c ---- */
 

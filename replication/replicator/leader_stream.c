@@ -230,7 +230,10 @@ leader_stream_run(struct leader *l)
             (got = resp_parse(&l->parser, &l->link.in, &limits, &q[n])) == RESP_PARSE_REQUEST)
             n++;
         if (n == 0 && got == RESP_PARSE_MORE) {
-            yield_if_caught_up(l);
+            if (l->spool.is_open)
+                leader_read_spool(l);
+            else
+                yield_if_caught_up(l);
             return;
         }
         if (n == 0 && got == RESP_PARSE_BAD) {

@@ -7,11 +7,14 @@
 
 #include <errno.h>
 #include <string.h>
+#include <sys/mman.h>
 
 #include "lib/base/log/log.h"
 #include "replication/replica/managed.h"
+#include "replication/replicator/clerk.h"
 #include "replication/replicator/follower.h"
 #include "replication/replicator/hold.h"
+#include "runtime/config/config.h"
 #include "runtime/server/loading.h"
 #include "runtime/server/order.h"
 #include "shm/tx/shm_gate.h"
@@ -24,6 +27,21 @@ leader_sync_begin(struct leader *l, const char *length)
         l->line = LINE_COPY;
     else
         leader_refuse(l, "%s", why);
+}
+
+/* By default the spool leaves room on the disk for the append-only file's new base. Without a disk
+ * it takes no more memory than the snapshot. */
+static void
+open_spool(struct leader *l)
+{
+    const int64_t limit = config_number(&l->r->engine, PARAM_REPLICA_FULL_SYNC_BUFFER_LIMIT);
+    uint64_t free_bytes;
+    int fd = clerk_open_spool(l->r->clerk, &free_bytes);
+    const uint64_t usual = fd >= 0 ? free_bytes / 2 : atomic_load(&l->sh->copy_read);
+    if (fd < 0)
+        fd = memfd_create("kvstash-stream", MFD_CLOEXEC);
+    if (fd >= 0)
+        spool_open(&l->spool, fd, limit > 0 ? (uint64_t)limit : usual);
 }
 
 /* The persister checks the file before it gives up the old data. */
@@ -43,6 +61,7 @@ load_copy(struct leader *l)
         leader_fail(l, "cannot load the full sync while other data is loading"); /* DEBUG RELOAD */
         return;
     }
+    open_spool(l);
     log_notice("full sync from %s:%u: received %lu bytes; loading them", l->link.to.host,
         l->link.to.port, (unsigned long)atomic_load(&l->sh->copy_read));
 }

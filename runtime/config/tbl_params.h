@@ -441,6 +441,8 @@ PARAM_NUMBER(REPL_BACKLOG_SIZE, "repl-backlog-size", NULL, MEMORY_WITHIN(1, INT6
     "1mb", 0, REPLICATION, "Size of the replication backlog, kept for replicas that reconnect.")
 PARAM_NUMBER(REPL_BACKLOG_TTL, "repl-backlog-ttl", NULL, INT(0, INT64_MAX, "seconds"), "3600", 0,
     REPLICATION, "How long the backlog is kept with no replica connected; 0 is forever.")
+PARAM_NUMBER(REPL_BACKPRESSURE, "repl-backpressure", NULL, BOOL, "no", OWN, REPLICATION,
+    "Slow writers down to the pace of a replica that lags but still reads.")
 PARAM_NUMBER(REPL_TIMEOUT, "repl-timeout", NULL, INT(1, INT32_MAX, "seconds"), "60", 0, REPLICATION,
     "A replication link that was silent for this long is considered down.")
 PARAM_NUMBER(REPL_PING_REPLICA_PERIOD, "repl-ping-replica-period", "repl-ping-slave-period",
@@ -623,8 +625,9 @@ PARAM_NUMBER(KEY_MEMORY_HISTOGRAMS, "key-memory-histograms", NULL, BOOL, "no", I
 PARAM_NUMBER(LOOKAHEAD, "lookahead", NULL, INT(1, INT32_MAX, "requests"), "16", IDLE | OWN, SERVER,
     "Requests that are read ahead; in kv-stash the workers choose.")
 PARAM_NUMBER(REPLICA_FULL_SYNC_BUFFER_LIMIT, "replica-full-sync-buffer-limit", NULL,
-    MEMORY(0, INT64_MAX), "0", IDLE | OWN, REPLICATION,
-    "Writes that a replica buffers during a full sync; in kv-stash the primary keeps them.")
+    MEMORY(0, INT64_MAX), "0", OWN, REPLICATION,
+    "New writes that a replica stores while it loads a full sync; 0 is half of the free disk "
+    "space.")
 PARAM_NUMBER(SLOWLOG_ENTRY_MAX_ARGC, "slowlog-entry-max-argc", NULL, INT(2, INT32_MAX, "arguments"),
     "32", IDLE | OWN, OBSERVABILITY,
     "Arguments that an entry of the slow log keeps; in kv-stash always 32.")

@@ -78,7 +78,7 @@ struct exec_state {
     /* worker/hold.c's: which role it was, in the order of changes, if this server led when the last turn
      * ended; 0: it did not */
     uint64_t led;
-    bool writes_wait; /* for a disk that is late (everysec), or for the last save before the end */
+    bool writes_wait; /* for a late disk (everysec) or replica, or the last save before the end */
     bool follows;     /* this server follows another one (shm_mode.h), */
     bool map_follows; /* the cluster's map says so, which learns it a moment later, */
     bool map_reads;   /* and the data are not from files that may be old */

@@ -66,6 +66,7 @@ struct persist_snapshot_sh {
 
 struct persist_sh {
     _Alignas(64) _Atomic uint32_t refuse_writes; /* C: enum persist_refuse */
+    _Atomic int64_t throttled_until_ns;          /* S of the replicator: writes wait for a replica; monotonic; 0: they do not */
     struct persist_save_sh save;
     struct persist_snapshot_sh snapshot;
     /* ---- the log ---- */
