@@ -17,7 +17,7 @@ dist_docpages_DATA = \
 	docs/cache.md docs/configuration.md docs/containers.md docs/databases.md \
 	docs/group.md docs/high-availability.md docs/json.md \
 	docs/kubernetes.md docs/limits.md docs/logs.md docs/long-commands.md docs/maintenance.md \
-	docs/workers.md \
+	docs/workers.md docs/large-servers.md \
 	docs/memory.md docs/migration.md docs/monitoring.md docs/newer-commands.md \
 	docs/performance.md docs/persistence.md docs/recovery.md docs/replication.md docs/rewind.md \
 	docs/search.md docs/search-details.md docs/search-differences.md docs/search-queries.md \

@@ -10,7 +10,7 @@ import subprocess
 import harness
 
 BUILD = os.path.join(harness.TOP, "build")
-BENCHMARK = os.path.join(BUILD, "kvstash-benchmark")
+BENCHMARK = os.environ.get("KVTEST_BENCHMARK") or os.path.join(BUILD, "kvstash-benchmark")
 TWO_CORES = os.cpu_count() >= 2
 TOUCHED_A_KEY = 600  # bytes, several times what a server takes
 RUN_S = 1200  # no run of the generator takes longer
