@@ -124,7 +124,7 @@ static uint64_t
 plain_count(unsigned form, struct rdb_read r)
 {
     uint64_t count = 0, due;
-    bool plain = form == RDB_FORM_SET || form == RDB_FORM_ZSET || form == RDB_FORM_ZSET_2 || form == RDB_FORM_HASH ||
+    bool plain = form == RDB_FORM_LIST || form == RDB_FORM_SET || form == RDB_FORM_ZSET || form == RDB_FORM_ZSET_2 || form == RDB_FORM_HASH ||
                  form == RDB_FORM_HASH_METADATA_PRE_GA || form == RDB_FORM_HASH_VALKEY ||
                  (form == RDB_FORM_HASH_METADATA && rdb_read_u64(&r, &due));
     return plain && rdb_read_length(&r, &count) ? count : 0;

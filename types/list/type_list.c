@@ -74,7 +74,7 @@ type_list_walk_next(struct type_list_walk *w)
 /* ---- changing ---------------------------------------------------------------------------------------- */
 
 static bool
-edit(struct type_at *v, uint64_t index, unsigned old, const char *bytes, size_t n)
+edit(struct type_at *v, uint64_t index, unsigned old, const char *bytes, size_t n, size_t coming)
 {
     struct type_element e;
     type_element_of(&e, bytes, n);
@@ -88,19 +88,19 @@ edit(struct type_at *v, uint64_t index, unsigned old, const char *bytes, size_t 
         if (!type_list_seq_begin(v))
             return false;
     }
-    return type_list_seq_edit(v, index, old, &e);
+    return type_list_seq_edit(v, index, old, &e, coming);
 }
 
 bool
 type_list_insert(struct type_at *v, uint64_t index, const char *bytes, size_t n)
 {
-    return edit(v, index, 0, bytes, n);
+    return edit(v, index, 0, bytes, n, 0);
 }
 
 bool
 type_list_set(struct type_at *v, uint64_t index, const char *bytes, size_t n)
 {
-    return edit(v, index, 1, bytes, n);
+    return edit(v, index, 1, bytes, n, 0);
 }
 
 bool
@@ -175,8 +175,9 @@ give(const struct type_at *v, struct type_sink *to)
 static bool
 take(struct type_take *t, const struct rdb_piece *p)
 {
-    return type_list_insert(
-        &t->at, type_list_length(&t->at), rdb_string_bytes(&p->value), p->value.len);
+    const uint64_t length = type_list_length(&t->at);
+    const size_t coming = t->count > length ? t->count - length - 1 : 0;
+    return edit(&t->at, length, 0, rdb_string_bytes(&p->value), p->value.len, coming);
 }
 
 static const char *

@@ -11,10 +11,9 @@
 #define WIDE_FROM 32u
 #define WIDEST_FROM 128u
 #define SINGLE_FROM 1024u
-/* A growing leaf gets spare room for the most of these: */
+/* A leaf may leave so many bytes unused, or at an end of the list this part of the whole list. */
 #define SPARE_BYTES 256u
-#define SPARE_ELEMENTS 4u
-#define SPARE_PART 64u /* of the whole list, at its ends */
+#define SPARE_PART 64u
 /* Small leaves use few size classes, because each class takes a span. */
 #define SMALL_BYTES 1024u
 #define SMALL_STEP 256u
@@ -84,30 +83,82 @@ type_list_leaf_limit(const struct shm_region *r, size_t used, size_t count)
 {
     if (used < count * WIDE_FROM || used >= count * SINGLE_FROM || !shm_upgrade_is_final(r))
         return TYPE_LIST_LEAF_ROOM;
-    return used < count * WIDEST_FROM ? SHM_BLOCK_MAX / 2 - HEAD : TYPE_LIST_LEAF_ROOM_MAX;
+    if (used < count * WIDEST_FROM)
+        return SHM_BLOCK_MAX / 2 - HEAD;
+    /* Elements of a few sizes leave much of the largest block unused, and fill a middle one. */
+    const size_t mean = used / count, middle = shm_class_size_for(SHM_BLOCK_MAX / 2 + 1) - HEAD;
+    return TYPE_LIST_LEAF_ROOM_MAX % mean > 2 * SPARE_BYTES && middle % mean < SPARE_BYTES
+        ? middle
+        : TYPE_LIST_LEAF_ROOM_MAX;
 }
 
-/* Room for whole elements of the mean size, within the leaf's limit. */
 static size_t
-spare_bytes(const struct shm_seq *s, const struct list_leaf_plan *plan)
+allowed_spare(const struct shm_seq *s, const struct list_leaf_plan *plan)
+{
+    const size_t part = s->sh->count * (plan->used / plan->count) / SPARE_PART;
+    return plan->growth != LIST_GROWS_INSIDE && part > SPARE_BYTES ? part : SPARE_BYTES;
+}
+
+/* The room of the smallest leaf that holds `used` bytes. */
+static size_t
+least_room(size_t used)
+{
+    const size_t bytes = HEAD + used;
+    if (bytes < SMALL_BYTES)
+        return (bytes + SMALL_STEP - 1) / SMALL_STEP * SMALL_STEP - HEAD;
+    return shm_class_size_for(bytes) - HEAD;
+}
+
+/* The bytes of the leaf once the coming elements have filled it. 0: none are known, or they would
+ * leave too much of its block unused. */
+static size_t
+foreseen_bytes(const struct shm_seq *s, const struct list_leaf_plan *plan)
+{
+    const size_t limit = type_list_leaf_limit(s->region, plan->used, plan->count);
+    if (plan->coming == 0 || plan->used >= limit)
+        return 0;
+    const size_t mean = plan->used / plan->count, most = (limit - plan->used) / mean;
+    if (plan->coming > most)
+        return plan->used + most * mean;
+    const size_t bytes = plan->used + plan->coming * mean;
+    return least_room(bytes) - bytes <= 2 * SPARE_BYTES ? bytes : 0;
+}
+
+/* With room for further whole elements of the mean size, within the leaf's limit. */
+static size_t
+planned_room(const struct shm_seq *s, const struct list_leaf_plan *plan)
 {
     const size_t limit = type_list_leaf_limit(s->region, plan->used, plan->count);
     if (plan->growth == LIST_GROWS_NOT || plan->used >= limit)
-        return 0;
-    const size_t mean = plan->used / plan->count, most = (limit - plan->used) / mean;
-    size_t elements = SPARE_BYTES / mean > SPARE_ELEMENTS ? SPARE_BYTES / mean : SPARE_ELEMENTS;
-    if (plan->growth != LIST_GROWS_INSIDE && s->sh->count / SPARE_PART > elements)
-        elements = s->sh->count / SPARE_PART;
-    return (elements < most ? elements : most) * mean;
+        return least_room(plan->used);
+    const size_t foreseen = foreseen_bytes(s, plan);
+    if (foreseen)
+        return least_room(foreseen);
+    const size_t mean = plan->used / plan->count, spare = allowed_spare(s, plan);
+    const size_t more = spare < limit - plan->used ? spare : limit - plan->used;
+    return least_room(plan->used + more / mean * mean);
+}
+
+bool
+type_list_leaf_should_grow(
+    const struct shm_seq *s, const struct list_leaf_sh *f, const struct list_leaf_plan *plan)
+{
+    return f->room - type_list_leaf_used(f) > SPARE_BYTES || foreseen_bytes(s, plan) ||
+        least_room(plan->used) - plan->used <= allowed_spare(s, plan);
+}
+
+bool
+type_list_leaf_is_oversized(const struct shm_seq *s, const struct list_leaf_plan *plan, size_t room)
+{
+    const size_t gain = 2 * allowed_spare(s, plan);
+    return room > plan->used + gain && room > planned_room(s, plan) + gain;
 }
 
 struct list_leaf_sh *
 type_list_leaf_new(const struct shm_seq *s, struct list_leaf_plan plan)
 {
     xassert(plan.count > 0 && plan.used >= plan.count && plan.used <= TYPE_LIST_LEAF_ROOM_MAX);
-    size_t bytes = HEAD + plan.used + spare_bytes(s, &plan);
-    bytes = bytes < SMALL_BYTES ? (bytes + SMALL_STEP - 1) / SMALL_STEP * SMALL_STEP
-                                : shm_class_size_for(bytes);
+    const size_t bytes = HEAD + planned_room(s, &plan);
     struct list_leaf_sh *f = (void *)shm_seq_leaf_new(s, bytes, TYPE_LIST_LEAF);
     if (!f)
         return NULL;

@@ -79,9 +79,18 @@ enum list_growth { LIST_GROWS_NOT, LIST_GROWS_INSIDE, LIST_GROWS_AT_HEAD, LIST_G
 struct list_leaf_plan {
     size_t used, count; /* bytes and number of its elements; neither is 0 */
     size_t stride;
-    bool refers; /* an element may be a blob */
+    size_t coming; /* elements that a load will append next; only a hint */
+    bool refers;   /* an element may be a blob */
     enum list_growth growth;
 };
+
+/* Should f, at an end of the list, move to a larger block? Otherwise a new leaf wastes less: the sizes
+ * of wide blocks lie up to a quarter apart, which only a long list can afford. */
+bool type_list_leaf_should_grow(
+    const struct shm_seq *s, const struct list_leaf_sh *f, const struct list_leaf_plan *plan);
+/* Is such a leaf with `room` bytes worth copying to a smaller block? */
+bool type_list_leaf_is_oversized(
+    const struct shm_seq *s, const struct list_leaf_plan *plan, size_t room);
 
 /* A fresh leaf, whose run the caller writes. NULL: tx->want. */
 struct list_leaf_sh *type_list_leaf_new(const struct shm_seq *s, struct list_leaf_plan plan);

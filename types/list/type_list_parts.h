@@ -11,8 +11,10 @@ bool type_list_seq_begin(struct type_at *v);
 uint64_t type_list_seq_length(const struct type_at *v);
 void type_list_seq_walk_begin(struct type_list_walk *w, uint64_t index);
 bool type_list_seq_walk_on(struct type_list_walk *w); /* to the next run */
-/* Puts e in front of the element at `index`, or (old: 1) in its place. */
-bool type_list_seq_edit(struct type_at *v, uint64_t index, unsigned old, struct type_element *e);
+/* Puts e in front of the element at `index`, or (old: 1) in its place. coming: as in
+ * type_list_leaf.h. */
+bool type_list_seq_edit(
+    struct type_at *v, uint64_t index, unsigned old, struct type_element *e, size_t coming);
 bool type_list_seq_cut(struct type_at *v, uint64_t index, uint64_t n);
 bool type_list_seq_remove(
     struct type_at *v, const struct type_element *e, uint64_t from, uint64_t to);

@@ -11,6 +11,8 @@
  * Fails: tx->want.
  */
 #include "lib/base/apart.h"
+#include "shm/alloc/shm_alloc.h"
+#include "shm/alloc/shm_headroom.h"
 #include "shm/index/shm_blob.h"
 #include "shm/shm_crash.h"
 #include "shm/shm_upgrade.h"
@@ -221,11 +223,14 @@ add_leaf(const struct shm_seq *s, struct shm_path *p, const struct type_element 
     return shm_seq_splice(s, p, 1, order + (growth == LIST_GROWS_AT_TAIL), 2);
 }
 
-/* Puts a fresh leaf in the place of the path's. */
+/* Puts a fresh leaf in the place of the path's. One transaction may outgrow many blocks, so they are
+ * reused before its commit. */
 static bool
 replace_leaf(const struct shm_seq *s, struct shm_path *p, struct list_leaf_sh *f)
 {
-    return shm_seq_splice(s, p, 1, &(struct shm_seq_new){&f->head, NULL}, 1);
+    const size_t freed = s->tx->nfreed;
+    return shm_seq_splice(s, p, 1, &(struct shm_seq_new){&f->head, NULL}, 1) &&
+        shm_alloc_reuse_fresh(s->tx, freed);
 }
 
 /* Writes the leaf's elements as a plain run, with e in the place of `old` bytes at `at`; returns its size. */
@@ -260,15 +265,17 @@ plan_edit(const struct shm_seq *s, const struct shm_path *p, size_t at, size_t o
 /* The leaf has no room, or the wrong form: makes a change with fresh ones. */
 static APART bool
 edit_anew(const struct shm_seq *s, struct shm_path *p, size_t at, size_t old,
-    const struct type_element *e)
+    const struct type_element *e, size_t coming)
 {
     uint8_t all[RUN_MAX];
     const struct list_leaf_sh *f = leaf_of(p);
-    const struct list_leaf_plan plan = plan_edit(s, p, at, old, e);
+    struct list_leaf_plan plan = plan_edit(s, p, at, old, e);
+    plan.coming = coming;
     const size_t limit = type_list_leaf_limit(s->region, plan.used, plan.count);
     /* A queue's last leaf is not copied for each element that has left it. */
     const bool spent = f->room == limit && plan.stride == f->stride;
-    if (plan.growth != LIST_GROWS_INSIDE && (spent || plan.used > limit))
+    if (plan.growth != LIST_GROWS_INSIDE &&
+        (spent || plan.used > limit || !type_list_leaf_should_grow(s, f, &plan)))
         return add_leaf(s, p, e, plan.growth);
     xassert(plan.used + (plan.stride ? plan.count : 0) <= sizeof all);
     if (plan.used > limit)
@@ -302,18 +309,18 @@ has_room(const struct shm_seq *s, const struct list_leaf_sh *f, size_t old, size
 
 static bool
 edit(const struct shm_seq *s, struct shm_path *p, size_t at, size_t old,
-    const struct type_element *e)
+    const struct type_element *e, size_t coming)
 {
     uint8_t *to;
     struct list_leaf_sh *f = leaf_of(p);
     const size_t size = type_list_leaf_size_of(f, e);
     if (size == 0 || !has_room(s, f, old, size))
-        return edit_anew(s, p, at, old, e);
+        return edit_anew(s, p, at, old, e, coming);
     if (!shm_seq_own(s, p))
         return false;
     f = leaf_of(p);
     if (!make_gap(s, f, at, old, size, &to))
-        return s->tx->want == SHM_WANT_NOTHING && edit_anew(s, p, at, old, e);
+        return s->tx->want == SHM_WANT_NOTHING && edit_anew(s, p, at, old, e, coming);
     type_list_leaf_write(f, to, e);
     f->head.count += !old;
     f->head.refers |= type_element_is_long(e);
@@ -329,7 +336,8 @@ release(const struct shm_seq *s, const uint8_t *element)
 }
 
 bool
-type_list_seq_edit(struct type_at *v, uint64_t index, unsigned old, struct type_element *e)
+type_list_seq_edit(
+    struct type_at *v, uint64_t index, unsigned old, struct type_element *e, size_t coming)
 {
     struct shm_seq s = seq_of(v);
     struct shm_path p;
@@ -344,7 +352,7 @@ type_list_seq_edit(struct type_at *v, uint64_t index, unsigned old, struct type_
     unsigned i = shm_seq_at(&s, index - end, &p) + end;
     const struct list_leaf_sh *f = leaf_of(&p);
     size_t at = type_list_leaf_seek(f, i), gone = old ? type_list_leaf_step(f, at) : 0;
-    return (!old || release(&s, type_list_leaf_run(f) + at)) && edit(&s, &p, at, gone, e);
+    return (!old || release(&s, type_list_leaf_run(f) + at)) && edit(&s, &p, at, gone, e, coming);
 }
 
 /* ---- removing ------------------------------------------------------------------------------------------------ */
@@ -365,9 +373,30 @@ join(const struct shm_seq *s, struct shm_path *p)
         left->head.refers | right->head.refers);
 }
 
-/* Removes n elements of the path's leaf from the i-th on; it has more. */
+/* Moves a wide leaf that has lost elements to a smaller block. That takes memory until the commit,
+ * so a full region leaves it out. */
+static APART bool
+shrink_wide_leaf(const struct shm_seq *s, struct shm_path *p, bool at_end)
+{
+    const struct list_leaf_sh *f = leaf_of(p);
+    struct list_leaf_plan plan = {.used = type_list_leaf_used(f),
+        .count = f->head.count,
+        .stride = f->stride,
+        .refers = f->head.refers,
+        .growth = at_end ? LIST_GROWS_NOT : LIST_GROWS_INSIDE};
+    if (!type_list_leaf_is_oversized(s, &plan, f->room) ||
+        !shm_headroom_admits(s->region, SHM_RANK_CLIENT))
+        return at_end || join(s, p);
+    struct list_leaf_sh *g = type_list_leaf_new(s, plan);
+    if (!g)
+        return false;
+    memcpy(type_list_leaf_run(g), type_list_leaf_run(f), plan.used);
+    return replace_leaf(s, p, g);
+}
+
+/* Removes n elements of the path's leaf from the i-th on; it has more. at_end: of the list. */
 static bool
-cut_leaf(const struct shm_seq *s, struct shm_path *p, unsigned i, unsigned n)
+cut_leaf(const struct shm_seq *s, struct shm_path *p, unsigned i, unsigned n, bool at_end)
 {
     uint8_t *to;
     const struct list_leaf_sh *f = leaf_of(p);
@@ -380,7 +409,8 @@ cut_leaf(const struct shm_seq *s, struct shm_path *p, unsigned i, unsigned n)
     if (!shm_seq_own(s, p) || !make_gap(s, leaf_of(p), at, end - at, 0, &to))
         return false;
     p->leaf->count = (uint16_t)(p->leaf->count - n);
-    return shm_seq_recount(s, p) && join(s, p);
+    return shm_seq_recount(s, p) &&
+        (leaf_of(p)->room > FULL ? shrink_wide_leaf(s, p, at_end) : join(s, p));
 }
 
 bool
@@ -396,7 +426,7 @@ type_list_seq_cut(struct type_at *v, uint64_t index, uint64_t n)
                 return false;
             continue;
         }
-        if (!cut_leaf(&s, &p, i, m))
+        if (!cut_leaf(&s, &p, i, m, index == 0 || index + n == s.sh->count))
             return false;
         n -= m;
     }

@@ -219,14 +219,29 @@ to_tree(struct type_at *v, unsigned encoding)
         take_over(v, old);
 }
 
+#define RUN_FRAME_BYTES 3u /* around a member of TYPE_SET_SHORT_MAX bytes in a run */
+
+static bool
+has_mostly_long_members(const struct shm_entry_sh *e)
+{
+    size_t count = 0;
+    if (!e || shm_entry_encoding(e) != TYPE_SET_RUN)
+        return false;
+    for (size_t at = 0, size; at < type_run_used(e); at += size) {
+        size = type_elements_size(type_run_bytes(e) + at);
+        count += size > TYPE_SET_SHORT_MAX + RUN_FRAME_BYTES;
+    }
+    return 2 * count > type_run_count(e);
+}
+
 /* The encoding for a set that outgrows its entry with a member of n bytes. Long members need their
  * own blocks anyway, and take less in a TREE. */
 static unsigned
 large_encoding(const struct type_at *v, size_t n)
 {
     size_t average = ((v->entry ? shm_entry_vlen(v->entry) : 0) + n) / (type_set_length(v) + 1);
-    return average <= TYPE_SET_SHORT_MAX && shm_upgrade_is_final(v->region) ? TYPE_SET_SEQ
-                                                                            : TYPE_SET_TREE;
+    const bool is_long = average > TYPE_SET_SHORT_MAX || has_mostly_long_members(v->entry);
+    return !is_long && shm_upgrade_is_final(v->region) ? TYPE_SET_SEQ : TYPE_SET_TREE;
 }
 
 #define INT_ELEMENT_MAX (LISTPACK_HEAD_MAX + 1u)
