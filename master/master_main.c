@@ -363,6 +363,8 @@ open_region(int *lock_fd)
         else
             atomic_store(&region.slots[s].state, SHM_PROC_VACANT);
     tell_region();
+    limits_expect_pages(&region);
+    limits_warn_of_page_tables(&region, (uint64_t)settings_number(&settings, PARAM_MAXMEMORY));
     tell_room();
 }
 
@@ -471,6 +473,7 @@ read_settings(void)
         refuse(error);
     rename_commands();
     settle_workers();
+    limits_expect_processes(&settings);
 }
 
 /* Could this program take over? What a start would do first is done here, as far as it changes nothing. */
@@ -484,7 +487,7 @@ rehearse(void)
     if (!places_check(&settings, error))
         refuse(error);
     w.nameless = access(w.dir, W_OK) != 0;
-    if (!region_open_rehearse(&w, &e))
+    if (!region_open_rehearse(&w, &settings.values, &e))
         refuse(e.text);
     /* asked by hand, it would find the server's own ports taken */
     if (handover_has_come() && !listen_open(&heritage, settings_text(&settings, PARAM_BIND), &(struct listen_ports){port, tls_port, 0}, -1, &e))

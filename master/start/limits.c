@@ -18,15 +18,17 @@
 
 #include "lib/base/allowed.h"
 #include "lib/base/log/log.h"
+#include "master/start/budget.h"
 #include "master/start/hugetlb.h"
 
 #define DESCRIPTORS_FEW 48
 #define DESCRIPTORS_WORKER 10u /* beside its listeners: an eventfd, its waiting clients, two ends of its pair and of its orders', and its own */
 #define DESCRIPTORS_APART 5u   /* the same where each has a table of its own */
 #define DESCRIPTORS_MAX 65536 /* taken where they are allowed, so that maxclients can be raised */
-#define HEADROOM_MIN (128ull << 20)
-#define HEADROOM_SHARE 10 /* a tenth */
-#define HEADROOM_SHARE_MOST 4 /* of a small machine */
+#define TABLES_NOTABLE (64ull << 20) /* page tables deserve a warning from this size, */
+#define TABLES_NOTABLE_PART 32u      /* and this part of the region */
+
+static struct budget budget; /* its memory is read again whenever a region is sized */
 
 static uint64_t
 least(uint64_t a, uint64_t b)
@@ -50,16 +52,29 @@ read_numbers(const char *dir, const char *file, uint64_t *second)
     return v < 0 ? UINT64_MAX : (uint64_t)v;
 }
 
+/* Above memory.high the kernel throttles all processes, and without swap it cannot reclaim the region. */
 static uint64_t
 memory_v2(const char *dir)
 {
-    return read_numbers(dir, "memory.max", NULL);
+    return least(read_numbers(dir, "memory.max", NULL), read_numbers(dir, "memory.high", NULL));
 }
 
 static uint64_t
 memory_v1(const char *dir)
 {
     return read_numbers(dir, "memory.limit_in_bytes", NULL);
+}
+
+static uint64_t
+hugetlb_v2(const char *dir)
+{
+    return least(read_numbers(dir, "hugetlb.2MB.max", NULL), read_numbers(dir, "hugetlb.2MB.rsvd.max", NULL));
+}
+
+static uint64_t
+hugetlb_v1(const char *dir)
+{
+    return least(read_numbers(dir, "hugetlb.2MB.limit_in_bytes", NULL), read_numbers(dir, "hugetlb.2MB.rsvd.limit_in_bytes", NULL));
 }
 
 /* Time that the group may have in a period, as cores; a part of one counts as one. */
@@ -155,11 +170,39 @@ machine_limit(void)
     return least(limits_machine_bytes(), group_limit("memory", memory_v2, memory_v1));
 }
 
+void
+limits_expect_processes(const struct settings *s)
+{
+    budget.memory = machine_limit();
+    budget.workers = (unsigned)settings_number(s, PARAM_WORKERS);
+}
+
+void
+limits_expect_pages(const struct shm_region *r)
+{
+    budget.small_pages = strcmp(shm_region_pages(r), "4k") == 0;
+}
+
+void
+limits_warn_of_page_tables(const struct shm_region *r, uint64_t maxmemory)
+{
+    uint64_t bytes = least(shm_region_room(r), maxmemory ? maxmemory : UINT64_MAX), tables = budget_page_tables(&budget, bytes);
+    if (tables >= TABLES_NOTABLE && tables >= bytes / TABLES_NOTABLE_PART)
+        log_warning("the region has no huge pages, so with %u workers page tables take up to %lu MB for %lu MB of data; to save them, set hugepages "
+            "auto on Linux 6.1 or later, or reserve huge pages (vm.nr_hugepages and a mounted hugetlbfs)", budget.workers,
+            (unsigned long)(tables >> 20), (unsigned long)(bytes >> 20));
+}
+
 uint64_t
 limits_private_bytes(void)
 {
-    uint64_t limit = machine_limit(), headroom = limit / HEADROOM_SHARE;
-    return headroom > HEADROOM_MIN ? headroom : least(HEADROOM_MIN, limit / HEADROOM_SHARE_MOST);
+    return budget_reserve(&budget);
+}
+
+uint64_t
+limits_hugetlb_bytes(uint64_t has)
+{
+    return least(hugetlb_free_bytes() + has, group_limit("hugetlb", hugetlb_v2, hugetlb_v1));
 }
 
 /* has: what the region takes of the file system already. */
@@ -169,8 +212,9 @@ region_bytes(const char *dir, uint64_t has)
     struct statfs fs;
     struct statvfs v;
     if (statfs(dir, &fs) == 0 && fs.f_type == HUGETLBFS_MAGIC)
-        return hugetlb_free_bytes() + has; /* set aside already, and no group's limit counts them */
-    uint64_t limit = machine_limit() - limits_private_bytes();
+        return limits_hugetlb_bytes(has); /* set aside already, and no memory limit counts them */
+    budget.memory = machine_limit();
+    uint64_t limit = budget_region(&budget);
     if (statvfs(dir, &v) == 0 && v.f_blocks > 0) /* 0: it has no limit */
         limit = least(limit, (uint64_t)v.f_bavail * v.f_frsize + has);
     return limit;

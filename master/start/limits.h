@@ -6,17 +6,26 @@
 #include <stdint.h>
 
 #include "master/settings/settings.h"
+#include "shm/shm_region.h"
+
+/* These two give the facts of budget.h. The first precedes all questions about memory; until the second, pages count as huge. */
+void limits_expect_processes(const struct settings *s);
+void limits_expect_pages(const struct shm_region *r);
+/* Logs a warning if huge pages would save much. maxmemory: bytes, or 0. */
+void limits_warn_of_page_tables(const struct shm_region *r, uint64_t maxmemory);
 
 /* Bytes: the least of RAM, the memory limits of the control groups up the chain (v1 and v2), and what is free in the
- * file system of `dir`, less headroom for private heaps. A limit that cannot be read counts as none. A memory control
+ * file system of `dir`, less the reserve of budget.h. A limit that cannot be read counts as none. A memory control
  * group answers what goes beyond it with SIGKILL, so it must be known before. */
 uint64_t limits_region_bytes(const char *dir);
 /* The same for one that is there, and takes the memory of this open file. */
 uint64_t limits_region_bytes_with(const char *dir, int region);
 /* All memory that this machine has: a limit of today may be raised up to there. */
 uint64_t limits_machine_bytes(void);
-/* Bytes: what the private heaps of all processes may take: the headroom that the region leaves. */
+/* Bytes that the private heaps of all processes may take: the reserve. */
 uint64_t limits_private_bytes(void);
+/* Bytes of reserved huge pages that the pool and the hugetlb controller allow a region that `has` so many bytes of them. */
+uint64_t limits_hugetlb_bytes(uint64_t has);
 
 /* Cores that this process and its children may use: by their affinity, and by the time that control groups leave them. At least one. */
 unsigned limits_cores(void);

@@ -53,7 +53,7 @@ usual_place(char path[256], const struct region_wish *w, const char *dir)
     snprintf(huge, sizeof huge, "%s/kvstash-%u-%016lx", mount, (unsigned)geteuid(), hash);
     uint64_t bytes = w->bytes ? w->bytes : limits_region_bytes("/dev/shm");
     bool fits = w->hugepages != SHM_HUGEPAGES_NEVER &&
-        hugetlb_free_bytes() >= bytes + SHM_EXTENT_BYTES;
+        limits_hugetlb_bytes(0) >= bytes + SHM_EXTENT_BYTES;
     if (lstat(huge, &st) == 0 || (fits && lstat(path, &st) != 0))
         snprintf(path, 256, "%s", huge);
 }

@@ -21,6 +21,7 @@
 #include "master/handover.h"
 #include "master/start/identity.h"
 #include "master/start/limits.h"
+#include "master/supervise/resize.h"
 #include "runtime/connections/conn_table.h"
 #include "runtime/server/control.h"
 #include "runtime/server/control_lasts.h"
@@ -338,7 +339,7 @@ region_open_look(struct shm_region *r, const struct region_wish *w, struct regio
 }
 
 bool
-region_open_rehearse(const struct region_wish *w, struct shm_error *e)
+region_open_rehearse(const struct region_wish *w, const struct config_sh *c, struct shm_error *e)
 {
     struct shm_region r;
     struct region_place p;
@@ -347,7 +348,7 @@ region_open_rehearse(const struct region_wish *w, struct shm_error *e)
     bool can = region_open_holds_nothing(&r) ? fail(e, "the region %s is incomplete", p.path)
         : handover_has_come() && !handover_lock(r.fd)
         ? fail(e, "the configuration selects the region %s, but the server uses another one: changing it requires a restart", p.path)
-        : is_servable(&r, w, e);
+        : is_servable(&r, w, e) && resize_rehearse(&r, c, e);
     shm_region_close(&r, false);
     return can;
 }
@@ -429,6 +430,16 @@ make(struct shm_region *r, const struct region_wish *w, const char *path, struct
     return true;
 }
 
+/* Only the first extent has shown which pages the region gets. */
+static void
+leave_room_for_page_tables(struct shm_region *r, const char *folder)
+{
+    limits_expect_pages(r);
+    uint64_t extents = limits_region_bytes_with(folder, r->fd) / SHM_EXTENT_BYTES;
+    if (extents < atomic_load(&r->header->committed_limit))
+        shm_region_limit(r, extents);
+}
+
 /* Gives the region its name, which the region of another directory with the same path may have already. Who finds the name finds the lock
  * taken, so two servers may start at the same moment. */
 static bool
@@ -462,6 +473,7 @@ region_open_create(struct shm_region *r, const struct region_wish *w, const stru
     if (!make(r, w, path, e))
         return false;
     if (region_open_claim(r, e) && !huge_pages_missing(r, w, e)) {
+        leave_room_for_page_tables(r, folder);
         region_find_note(r->header, w);
         if (w->path || shm_region_is_unnamed(r) || give_name(r, w, place, e))
             return true;

@@ -10,6 +10,7 @@
 #define KVSTASH_MASTER_REGION_OPEN_H
 
 #include "master/start/region_find.h"
+#include "runtime/config/config.h"
 #include "shm/tx/shm_recover.h"
 
 struct region_wish {
@@ -49,7 +50,7 @@ bool region_open_look(struct shm_region *r, const struct region_wish *w, struct 
 #define REGION_OPEN_TRIES (SHM_FOLLOWS_MAX + 1)
 bool region_open_attach(struct shm_region *r, unsigned tries, struct shm_error *e);
 /* Could this program attach it while another server runs on it? Changes nothing. */
-bool region_open_rehearse(const struct region_wish *w, struct shm_error *e);
+bool region_open_rehearse(const struct region_wish *w, const struct config_sh *c, struct shm_error *e);
 /* Makes a new one, in the place of the one that r has, if any, which is removed. State CREATING. */
 bool region_open_create(struct shm_region *r, const struct region_wish *w, const struct region_place *place, struct shm_error *e);
 /* Takes the region's file for this process and all that it forks, as long as one of them lives. Waits a little for a server that is dying. */

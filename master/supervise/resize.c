@@ -7,11 +7,16 @@
 #include "lib/base/log/log.h"
 #include "master/start/limits.h"
 #include "master/start/region_open.h"
+#include "runtime/config/database_limit.h"
 #include "runtime/connections/descriptors.h"
+#include "shm/alloc/shm_headroom.h"
+#include "shm/alloc/shm_span.h"
+#include "shm/shm_upgrade.h"
 
 /* Data need room beside them: to move, and for a transaction's old content. */
 #define SPARE_PART 8u
 #define SPARE_EXTENTS 4u
+#define FRAGMENTED_PART 2u
 
 static int64_t size; /* as it was looked at last */
 
@@ -32,12 +37,19 @@ machine_bytes(const struct shm_region *r)
     return limits_region_bytes_with(slash ? dir : ".", r->fd);
 }
 
+/* For a region-size, where 0 means all that the machine allows. */
+static uint64_t
+extents_for(const struct shm_region *r, uint64_t wanted)
+{
+    uint64_t most = machine_bytes(r);
+    return shm_region_extents(r, wanted && wanted < most ? wanted : most);
+}
+
 /* Writers who wait for a larger one need not wait for the housekeeper. */
 static void
 set_limit(struct shm_region *r, struct control_sh *control)
 {
-    uint64_t most = machine_bytes(r), bytes = size && (uint64_t)size < most ? (uint64_t)size : most;
-    uint64_t extents = shm_region_extents(r, bytes);
+    uint64_t extents = extents_for(r, (uint64_t)size);
     atomic_store(&control->region_extents, extents > 0 ? extents : 1);
     if (extents > atomic_load(&r->header->allowed_extents))
         shm_region_limit(r, extents);
@@ -86,6 +98,45 @@ refuse_size(const struct shm_region *r, uint64_t bytes)
     else
         return NULL;
     return why;
+}
+
+static bool
+evicts_any_key(const struct config_sh *c)
+{
+    const char *policy = database_limit_policy_name(
+        (unsigned)config_value(c, PARAM_MAXMEMORY_POLICY));
+    return strncmp(policy, "allkeys", strlen("allkeys")) == 0;
+}
+
+/* Regions before SHM_CORE_MIXED had no headroom. If their data reach into it, this program refuses
+ * all writes, and cannot build their search indexes again. A cache makes room by itself. */
+bool
+resize_rehearse(const struct shm_region *r, const struct config_sh *c, struct shm_error *e)
+{
+    if (r->header->core_version < SHM_CORE_CONVERTED) /* its counters lie elsewhere */
+        return true;
+    if (evicts_any_key(c) && r->shards[0].search_indexes == 0)
+        return true;
+    limits_expect_pages(r);
+    const uint64_t wanted = (uint64_t)config_value(c, PARAM_REGION_SIZE);
+    const uint64_t now = atomic_load(&r->header->allowed_extents);
+    const uint64_t then = wanted ? extents_for(r, wanted) : now;
+    if (shm_upgrade_is_final(r) && then >= now)
+        return true;
+    const uint64_t all = shm_headroom_region_spans(r), unused = shm_span_available(r);
+    const uint64_t taken = all > unused ? all - unused : 0;
+    const enum shm_rank rank = shm_upgrade_is_final(r) ? SHM_RANK_SERVER : SHM_RANK_CLIENT;
+    if (taken + shm_headroom_floor(r, rank) <= then * SHM_SPANS_PER_EXTENT)
+        return true;
+    const uint64_t used = shm_region_used(r);
+    if (used + used / FRAGMENTED_PART < then * SHM_EXTENT_BYTES) /* defragmentation makes room */
+        return true;
+    const uint64_t needed = (taken + taken / SPARE_PART) / SHM_SPANS_PER_EXTENT + SPARE_EXTENTS;
+    snprintf(e->text, sizeof e->text,
+        "the data need region-size %lumb in this version, and would have %lumb (the machine allows "
+        "%lumb): raise region-size or delete keys, then upgrade again",
+        mb(shm_region_bytes(r, needed)) + 1, mb(shm_region_bytes(r, then)), mb(machine_bytes(r)));
+    return false;
 }
 
 unsigned

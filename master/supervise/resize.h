@@ -27,6 +27,9 @@ void resize_begin(
  * is at fault. */
 const char *resize_refusal(const struct heritage *h, const struct control_sh *control,
     const struct config_sh *wish, int *id);
+/* Could this program, with these parameters, serve the data of a running server? Only reads the
+ * region. False: e names the region-size that they need. */
+bool resize_rehearse(const struct shm_region *r, const struct config_sh *c, struct shm_error *e);
 /* The parameters are in force. */
 void resize_take(
     const struct heritage *h, struct control_sh *control, const struct config_sh *live);

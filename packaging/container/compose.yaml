@@ -1,6 +1,6 @@
 # docker compose -f packaging/container/compose.yaml up
 #
-# The data live in the container's memory, and may take about nine tenths of mem_limit. When the container is killed they are gone, and the next
+# The data live in the container's memory; docs/containers.md shows how much mem_limit holds. When the container is killed they are gone, and the next
 # start has what the files in /data hold: hence appendonly. compose.host.yaml keeps them.
 services:
   kvstash:

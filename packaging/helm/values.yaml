@@ -36,7 +36,7 @@ tls:
 settings:
   appendonly: "yes"
 
-# The data lie in memory, so the limit is required. They may take about nine tenths of it.
+# The data lie in memory, so the limit is required. docs/containers.md shows how much it holds.
 resources:
   requests:
     cpu: 100m

@@ -9,6 +9,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
@@ -68,20 +69,25 @@ usage_counted(const struct engine *e)
     return used > others ? used - others : 0;
 }
 
-/* Private resident pages, from the kernel's count: all resident ones without those of files and shared memory. */
+/* A field of /proc/self/status in bytes; 0 if it is missing. */
+static uint64_t
+status_bytes(const char *status, const char *name)
+{
+    const char *field = strstr(status, name);
+    return field ? strtoull(field + strlen(name), NULL, 10) << 10 : 0;
+}
+
+/* Private resident pages and page tables, from the kernel's count. */
 static uint64_t
 private_resident(void)
 {
-    char text[128];
-    unsigned long resident, shared;
+    char text[8192]; /* the list of the user's groups comes first */
     static int fd = -1; /* it stays open: a worker may open none later; no process asks that forks others */
     if (fd < 0)
-        conn_table_own(fd = open("/proc/self/statm", O_RDONLY | O_CLOEXEC));
+        conn_table_own(fd = open("/proc/self/status", O_RDONLY | O_CLOEXEC));
     ssize_t n = pread(fd, text, sizeof text - 1, 0);
     text[n > 0 ? n : 0] = '\0';
-    if (sscanf(text, "%*u %lu %lu", &resident, &shared) != 2 || resident < shared)
-        return 0;
-    return (uint64_t)(resident - shared) * (uint64_t)sysconf(_SC_PAGESIZE);
+    return status_bytes(text, "\nRssAnon:") + status_bytes(text, "\nVmPTE:");
 }
 
 static void

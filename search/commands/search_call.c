@@ -14,6 +14,7 @@
 #include "search/store/search_key.h"
 #include "search/store/search_upkeep.h"
 #include "shm/tx/shm_gate.h"
+#include "shm/alloc/shm_headroom.h"
 
 #define UNLOCKED_TRIES 2
 #define STALE_TRIES 3 /* for one batch: another process may publish keys of its shards first */
@@ -297,10 +298,12 @@ wait_for_walk(struct search_call *call, double share)
         if (call->cmd->again)
             return ft_fail_owner(&call->work);
     }
+    const bool is_full = !shm_headroom_admits(call->cmd->engine->region, SHM_RANK_BORROWER);
     return ft_fail(&call->work, "%s: the index is still being built, and has %d%% of the keys; %s",
         wait ? "Timeout limit was reached" : "Index is not ready", (int)(100 * share),
-        wait ? "try again, or give a longer TIMEOUT"
-             : "a transaction or a script cannot wait for it");
+        is_full    ? "the region is full: raise region-size, or delete keys"
+            : wait ? "try again, or give a longer TIMEOUT"
+                   : "a transaction or a script cannot wait for it");
 }
 
 bool

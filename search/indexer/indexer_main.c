@@ -115,6 +115,13 @@ find_chores(struct engine *e, const struct search_index *index, struct chores *c
     return there;
 }
 
+static bool
+retire_outdated_segments(struct engine *e, const struct search_index *index)
+{
+    search_report_promise_rebuild(e, index);
+    return search_segments_retire_all(e, index->sh);
+}
+
 /* Graphs do not depend on words, so they outlast a change of libraries. */
 static bool
 drop_outdated_graphs(struct engine *e, struct shm_search_index_sh *sh)
@@ -130,7 +137,7 @@ begin_anew(struct engine *e, const struct search_index *index)
     struct shm_tx *tx = &e->tx;
     return search_begin(e, SEARCH_HOME_ONLY, true) &&
         search_end(e,
-            search_catalog_has(e, index) && search_segments_retire_all(e, index->sh) &&
+            search_catalog_has(e, index) && retire_outdated_segments(e, index) &&
                 drop_outdated_graphs(e, index->sh) && shm_tx_set64(tx, &index->sh->failures, 0) &&
                 shm_tx_set64(tx, &index->sh->format, index->schema->format) &&
                 shm_tx_set64(tx, &index->sh->documents, 0) &&

@@ -67,6 +67,13 @@ correct_promise(struct engine *e)
 }
 
 void
+search_report_promise_rebuild(struct engine *e, const struct search_index *index)
+{
+    const uint64_t others = shm_headroom_promised(e->region) * SHM_SPAN_BYTES;
+    shm_headroom_promise(e->region, others + list_index(e->region, index).figures.bytes);
+}
+
+void
 search_report_write(struct engine *e)
 {
     struct search_report *report = &search_shared(e)->report;

@@ -37,6 +37,10 @@ struct search_report {
     struct search_listed listed[SEARCH_REPORT_INDEXES];
 };
 
+struct search_index;
+/* Under the lock, before an index is emptied to be built again: keeps clients from taking the memory
+ * that it has now. */
+void search_report_promise_rebuild(struct engine *e, const struct search_index *index);
 /* The catalog has been refreshed under the lock. Also corrects shm_headroom_promise. */
 void search_report_write(struct engine *e);
 /* All zeros on a server without indexes. */

@@ -14,6 +14,7 @@ import churn
 import cluster_search
 import clustered
 import collection_memory
+import containers
 import cores
 import documents
 import eviction
@@ -274,6 +275,7 @@ SECTIONS = [
     Section("get-set", "CPU per GET and SET", get_set),
     Section("traces", "What traces cost", observed.traces),
     Section("shares", "CPU of common commands", shares.run),
+    Section("containers", "Data within a memory limit", containers.run),
     Section("instructions", "Instructions of common commands", instructions.run),
     Section("hashes", "CPU per HGET and HSET", hashes),
     Section("types", "CPU and bytes of each data type", values.types),

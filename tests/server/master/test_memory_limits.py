@@ -1,0 +1,100 @@
+#!/usr/bin/python3
+"""The region obeys each limit of a control group, and leaves the processes what they need."""
+import os
+import re
+import subprocess
+import sys
+
+sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import contained  # noqa: E402
+import harness  # noqa: E402
+
+MB = 1 << 20
+POOL = "/sys/kernel/mm/hugepages"
+
+
+class Mocked(harness.Kvstash):
+    """Sees plain files as its control group of version 2, in a mount namespace of its own."""
+
+    def __init__(self, files, *options, prepare=(), **more):
+        steps = ["grep -q ^0:: /proc/self/cgroup", "mount -t tmpfs none /sys/fs/cgroup", *prepare]
+        steps += ["echo %s >/sys/fs/cgroup/%s" % (text, name) for name, text in files.items()]
+        self.wrapper = ["unshare", "-m", "sh", "-ec", "; ".join([*steps, 'exec "$@"']), "sh"]
+        if subprocess.run([*self.wrapper, "true"], capture_output=True).returncode:
+            raise harness.Skip("no mounts or no cgroup v2 here")
+        super().__init__(*options, region_size=None, **more)
+
+    def arguments(self):
+        return self.wrapper + super().arguments()
+
+
+def number(server, field):
+    return int(server.info("memory")[field])
+
+
+def the_lower_of_high_and_max():
+    for high, most in (256 * MB, "max"), (256 * MB, 900 * MB), (900 * MB, 256 * MB):
+        with Mocked({"memory.high": high, "memory.max": most}) as server:
+            assert 180 * MB < number(server, "region_bytes") <= 192 * MB
+
+
+def huge_pages_beyond_the_controllers_limit_are_not_chosen():
+    """The pool is a mock too, so a server that chose it would not start."""
+    class Unplaced(Mocked):
+        def arguments(self):
+            return [word for word in super().arguments() if word not in ("--region", self.region)]
+
+    pool = ["mount -t hugetlbfs none /mnt", "mount -t tmpfs none " + POOL,
+            "mkdir %s/hugepages-2048kB" % POOL,
+            "echo 1000 >%s/hugepages-2048kB/free_hugepages" % POOL]
+    with Unplaced({"memory.max": 256 * MB, "hugetlb.2MB.max": 0}, prepare=pool) as server:
+        assert server.info("server")["region_pages"] != "hugetlb"
+        assert server.command("SET", "a", 1) == "OK"
+
+
+def page_tables_are_reserved_for():
+    for workers, warns in (2, False), (64, True):
+        with Mocked({"memory.max": 2048 * MB}, "--hugepages", "never", workers=workers) as server:
+            assert number(server, "region_limit_bytes") * (1 + workers / 512) < 1950 * MB
+            assert ("page tables take" in server.read_log()) == warns
+
+
+def page_tables_are_counted():
+    def counts_most_tables():
+        sums = {"VmPTE": 0, "RssAnon": 0}
+        for pid in harness.children_of(server.process.pid):
+            with open("/proc/%d/status" % pid) as status, open("/proc/%d/cmdline" % pid) as title:
+                if "standby" not in title.read():
+                    for name, kb in re.findall(r"(VmPTE|RssAnon):\s*(\d+)", status.read()):
+                        sums[name] += int(kb) << 10
+        private = number(server, "used_memory_rss") - number(server, "region_committed_bytes")
+        return private > sums["RssAnon"] + sums["VmPTE"] / 2
+
+    with harness.Kvstash("--hugepages", "never", workers=8) as server:
+        harness.wait_for("used_memory_rss has the page tables", counts_most_tables)
+
+
+def a_full_container_survives():
+    """It holds what the manual says, beside the log or a large script; the reserve is too small for
+    both. Contained fails if the kernel kills a process."""
+    with open(harness.TOP + "/docs/containers.md", encoding="utf-8") as f:
+        promised = int(re.search(r"^\| 512 \| \d+ \| (\d+) \|", f.read(), re.M)[1])
+    script = "local t = {} for i = 1, ARGV[1] do t[i] = ('x'):rep(1000) .. i end return #t"
+    for log, script_kb in ("yes", 1), ("no", 40000):
+        with contained.Contained(512 * MB, "--appendonly", log, "--auto-aof-rewrite-percentage", 0,
+                                 "--rdbcompression", "no") as server:
+            assert server.fill(4000) > 0.97 * promised * MB
+            assert server.command("EVAL", script, 0, script_kb) == script_kb
+            assert server.command("SAVE") == "OK"
+
+
+def main():
+    for case in (the_lower_of_high_and_max, huge_pages_beyond_the_controllers_limit_are_not_chosen,
+                 page_tables_are_reserved_for, page_tables_are_counted, a_full_container_survives):
+        try:
+            harness.case(case)
+        except harness.Skip as reason:
+            print("skipped: %s: %s" % (case.__name__, reason))
+
+
+harness.run(main)
