@@ -1,4 +1,4 @@
-"""application_table.py - writes the table of docs/workers.md (scripts/bench --before PROGRAM).
+"""application_table.py - writes the table of docs/workers.md (`applications --manual PEER`).
 
 The rows share the given time; starting and warming up come on top. It writes after every row."""
 import itertools
@@ -10,18 +10,16 @@ import report
 import servers
 
 PAGE = os.path.join(report.TOP, "docs", "workers.md")
-BEGIN = "<!-- scripts/bench --before writes from here -->\n"
-COLUMNS = ("load", "AOF", "peer, us", "time before", "time now", "throughput", "p99", "runs a call")
+BEGIN = "<!-- scripts/bench applications writes from here -->\n"
+COLUMNS = ("load", "AOF", "peer, us", "time", "throughput", "p99", "runs a call")
 
 
 def cells_of(peer, *ours):
-    def shares(runs, figure):
-        return " ".join("%.2f" % (figure(run) / figure(peer)) for run in runs)
+    def shares(figure):
+        return " ".join("%.2f" % (figure(run) / figure(peer)) for run in ours)
 
-    old, new = ours[:len(ours) // 2], ours[len(ours) // 2:]
-    return ("%.0f" % peer.cpu_us, shares(old, lambda r: r.cpu_us), shares(new, lambda r: r.cpu_us),
-            shares(new, lambda r: r.per_s), shares(new, applications.p99),
-            "%.2f" % new[0].runs_a_call if new[0].runs_a_call else "")
+    return ("%.0f" % peer.cpu_us, shares(lambda r: r.cpu_us), shares(lambda r: r.per_s),
+            shares(applications.p99), "%.2f" % ours[0].runs_a_call if ours[0].runs_a_call else "")
 
 
 def save(heading, rows):
@@ -29,15 +27,13 @@ def save(heading, rows):
     manual.replace_figures(PAGE, ["", heading, "", *lines], BEGIN)
 
 
-def write(before, minutes):
-    before = os.path.abspath(before)
-    heading = "%s; commit %s.\nThe peer is %s, and \"before\" is %s. Measured for %g minutes." % (
+def write(minutes):
+    heading = "%s; commit %s.\nThe peer is %s. Measured for %g minutes." % (
         report.machine(), report.commit(),
-        report.version(servers.PEER["program"]).replace(" server v=", " "),
-        report.version(before), minutes)
+        report.version(servers.PEER["program"]).replace(" server v=", " "), minutes)
     loads, rows = list(itertools.product(applications.WARM_UP_UNITS, ("no", "yes"))), []
     for name, log in loads:
-        each = applications.contenders(applications.WORKERS, ("--appendonly", log), (before, None))
+        each = applications.contenders(applications.WORKERS, ("--appendonly", log))
         seconds = 60 * minutes / len(loads) / len(each)
         found = applications.compare(name, each, seconds, applications.LONG_TURN_S)
         rows.append((name, log, *cells_of(*found)))

@@ -83,13 +83,12 @@ def running(name, each):
         yield list(zip(loads, each))
 
 
-def contenders(workers, options, programs=(None,)):
-    """The peer, then each kvstash (None: this build) with each number of workers."""
+def contenders(workers, options):
+    """The peer, then kvstash with each number of workers."""
     cores = ",".join(map(str, os.sched_getaffinity(0)))
     each = [servers.Redis(*options, cores=cores)]
-    for program, count in itertools.product(programs, workers):
+    for count in workers:
         each.append(servers.Kvstash(*options, workers=count, cores=cores))
-        each[-1].program = program
     return each
 
 

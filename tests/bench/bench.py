@@ -37,21 +37,19 @@ def arguments():
                         help="compare with this server, which takes redis-server's options")
     parser.add_argument("--manual", metavar="PROGRAM", nargs="+",
                         help="run `summary` beside each of these servers, and write the table of docs/performance.md; "
-                             "after `cache`, the figures of docs/cache.md")
+                             "after `cache`, the figures of docs/cache.md; after `applications`, those of docs/workers.md")
     parser.add_argument("--traces", metavar="DIR", type=pathlib.Path, help="`cache` also replays the traces of this folder")
     parser.add_argument("--peer-results", metavar="FILE", type=pathlib.Path,
                         help="`cache` saves the peers' results there, and reuses them")
-    parser.add_argument("--before", metavar="PROGRAM",
-                        help="run the applications beside the peer and this earlier kvstash, and write their table in docs/workers.md")
-    parser.add_argument("--minutes", type=float, default=30, help="how long --before measures (default 30)")
+    parser.add_argument("--minutes", type=float, default=30, help="how long `applications --manual` measures (default 30)")
     parser.add_argument("section", nargs="*", help="run only these; behind `long`, words in capitals name the rows: long SORT MULTI")
     options = parser.parse_args()
     options.words = [word for word in options.section if word.isupper()]
     options.section = [word for word in options.section if not word.isupper()]
     if options.words and options.section not in (["long"], ["long-10m"], ["applications"], ["cache"]):
         parser.error("only `long`, `long-10m`, `applications` and `cache` have rows to be named")
-    if options.manual and (options.short or options.words or options.section not in ([], ["cache"])):
-        parser.error("--manual takes neither --short nor rows, and no section but `cache`")
+    if options.manual and (options.short or options.words or options.section not in ([], ["cache"], ["applications"])):
+        parser.error("--manual takes neither --short nor rows, and no section but `cache` or `applications`")
     known = {s.name for s in sections.SECTIONS}
     for name in options.section:
         if name not in known:
@@ -70,8 +68,8 @@ def main():
     options.peer = peers[0]
     cache.OPTIONS = cache.Options(peers, options.traces, options.peer_results, bool(options.manual))
     servers.PEER["program"] = options.peer
-    if options.before:
-        application_table.write(options.before, options.minutes)
+    if options.manual and options.section == ["applications"]:
+        application_table.write(options.minutes)
         return
     out = report.Report(options.short, options.peer, options.words)
     out.heading()

@@ -3,17 +3,13 @@ between the parsed bytes and the reply.
 
 They are the same on a busy machine and on a quiet one, so a change of one in a hundred is seen.
 Plain builds are counted: in a tuned one the compiler decides anew after each change which code it
-puts together. An earlier commit's figures stand beside these if its server is the peer:
-
-    scripts/build build-plain --disable-lto && make -C build-plain tests/bench/exec_cost
-    scripts/bench --peer THERE/build-plain/kvstash instructions"""
+puts together. `scripts/compare instructions` sets them beside those of a release or a commit."""
 import concurrent.futures
 import os
 import re
 import subprocess
 
 import harness
-import report
 import servers
 
 BUILD = os.path.join(harness.TOP, "build-plain")
@@ -50,18 +46,11 @@ def count(program, kind):
 def run(out, short):
     del short  # such a run would be as exact
     build()
-    there = os.path.dirname(servers.PEER["program"])
-    programs = [os.path.join(BUILD, PROGRAM), os.path.join(there, PROGRAM)]
-    if there and os.path.exists(programs[1]):
-        out.compared_with(report.commit(there))
-    else:
-        out.compared_with("")
-        programs.pop()
+    program = os.path.join(BUILD, PROGRAM)
+    out.compared_with("")
     out.note("Instructions of one request without sockets and system calls, by callgrind on "
              "tests/bench/exec_cost, built without link-time optimization; %s keys" % KEYS)
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
-        counts = [{kind: pool.submit(count, program, kind) for kind in kinds(program)}
-                  for program in programs]
-        for kind, ours in counts[0].items():
-            theirs = counts[-1].get(kind) if len(counts) > 1 else None
-            out.row(kind, "instructions", ours.result(), theirs.result() if theirs else None)
+        counts = {kind: pool.submit(count, program, kind) for kind in kinds(program)}
+        for kind, counted in counts.items():
+            out.row(kind, "instructions", counted.result())

@@ -12,7 +12,7 @@ import harness
 import instructions
 import verdicts
 
-SHORT = "GET", "SET", "SET-maxmemory", "SET-evicting-lru", "HSET", "SADD", "ZADD", "RPUSH", "EVAL"
+SHORT = "GET", "SET", "SET-maxmemory", "HSET", "ZADD", "RPUSH"
 FACTOR = 1.03
 
 Case = collections.namedtuple("Case", "name")

@@ -19,6 +19,11 @@ def text(rng, size):
     return NOISE[at:at + size]
 
 
+def field(i, element):
+    """Differs between keys, or all their indexes would be lucky or unlucky together."""
+    return b"%d:%b" % (i, element[-2:])
+
+
 def vector(i):
     return [math.sin(i * d) + 2 for d in range(1, 17)]
 
@@ -37,7 +42,8 @@ TYPES = {
     "list": Type("RPUSH", lambda i, e: [e], lambda i, e: ["LTRIM", 1, -1], weight=6),
     "list-leftward": Type("LPUSH", lambda i, e: [e], lambda i, e: ["LTRIM", 0, -2], weight=3),
     "set": Type("SADD", lambda i, e: [e], lambda i, e: ["SREM", e], weight=6),
-    "hash": Type("HSET", lambda i, e: ["f%d" % i, e], lambda i, e: ["HDEL", "f%d" % i], weight=4),
+    "hash": Type("HSET", lambda i, e: [field(i, e), e], lambda i, e: ["HDEL", field(i, e)],
+                 weight=4),
     "zset": Type("ZADD", lambda i, e: [i, e], lambda i, e: ["ZREM", e], weight=4),
     "stream": Type("XADD", lambda i, e: [i + 1, "f", e], lambda i, e: ["XDEL", i + 1],
                    several=False, weight=2),

@@ -12,7 +12,8 @@ import verdicts
 SHAPES, SHAPES_SHORT = 608, 190
 BYTES, ELEMENTS, KEYS = 400000, 1500, 40  # a shape has as many keys as all of these allow
 FACTOR = 1.03  # half of the region's headroom, so the data of a full server still load
-SLACK_BYTES = 2048  # for all keys of a shape: the seed of the hash decides where nodes split
+SLACK_BYTES = 16  # of a key: the allocator may take a block of the next size
+CLOSER = 16  # times as many keys decide a close result
 
 
 def cases(rng, short):
@@ -25,7 +26,8 @@ class Scale:
     def __init__(self, who, connection):
         self.who, self.connection = who, connection
         # An index that has other keys does not come and go with the weighed ones.
-        assert not contenders.send(connection, contenders.batch(("SET", i, i) for i in range(20000)))
+        others = contenders.batch(("SET", i, i) for i in range(20000))
+        assert not contenders.send(connection, others)
 
     def data_bytes(self):
         def has_freed():
@@ -62,15 +64,27 @@ class Scale:
         return built, self.weigh_and_delete(keys)
 
 
+def rows_of(shape, count, scales):
+    rng, keys = random.Random(shape.name), ["key:%04d" % i for i in range(count)]
+    requests = contenders.batch(c for key in keys for c in shape.commands(key, rng))
+    found = contenders.each(scales, lambda who: scales[who].built_and_loaded(keys, requests))
+    return [verdicts.Row(shape.name + state + ": bytes",
+                         {name: round(both[i]) for name, both in found.items()},
+                         FACTOR, SLACK_BYTES)
+            for i, state in enumerate(("", ", loaded"))]
+
+
+def may_be_chance(rows):
+    """Random numbers and each server's hash seed decide where nodes split."""
+    return any(row.exceeds(other) for row in rows for other in row.values
+               if other != contenders.REDIS)
+
+
 def measure(shapes, everyone):
     with contextlib.ExitStack() as stack:
-        scales = {who: Scale(who, stack.enter_context(who.server()).connect()) for who in everyone}
+        scales = {who: Scale(who, stack.enter_context(who.server("--hz", 500)).connect())
+                  for who in everyone}
         for shape in shapes:
             count = max(1, min(KEYS, BYTES // shape.bytes, ELEMENTS // shape.count))
-            rng, keys = random.Random(shape.name), ["key:%04d" % i for i in range(count)]
-            requests = contenders.batch(c for key in keys for c in shape.commands(key, rng))
-            found = contenders.each(everyone, lambda w: scales[w].built_and_loaded(keys, requests))
-            for i, state in enumerate(("", ", loaded")):
-                values = {name: round(both[i]) for name, both in found.items()}
-                slack = SLACK_BYTES / count if shape.bytes > SLACK_BYTES else 0
-                yield verdicts.Row(shape.name + state + ": bytes", values, FACTOR, slack)
+            rows = rows_of(shape, count, scales)
+            yield from rows_of(shape, CLOSER * count, scales) if may_be_chance(rows) else rows

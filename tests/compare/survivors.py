@@ -17,7 +17,7 @@ import harness
 import verdicts
 
 LIMIT_BYTES = 48 << 20  # about
-FILLS = 30, 70, 95, 100  # percent
+FILLS = 100, 95, 70, 30  # percent
 GROWTH = 0.15  # of the data, at 100 %
 EVENTS = "at rest", "during a save", "during a rewrite", "during a full sync"
 # The roles of the keys that a ranking prefers to idle ones.
@@ -40,7 +40,7 @@ def cases(rng, short):
     found = []
     types = itertools.cycle(rng.sample(cache_load.LARGE_TYPES, len(cache_load.LARGE_TYPES)))
     for turn in range(1 if short else len(FAMILIES[0])):
-        for (i, family), (j, fill) in itertools.product(enumerate(FAMILIES), enumerate(FILLS[::-1])):
+        for (i, family), (j, fill) in itertools.product(enumerate(FAMILIES), enumerate(FILLS)):
             policy, event = family[(turn + j) % len(family)], EVENTS[(turn + 2 * i + j + 1) % 4]
             large = list(itertools.islice(types, 3))
             name = "%s at %d %% %s (%s)" % (policy, fill, event, ", ".join(large))
@@ -71,8 +71,8 @@ def during(event, server, c):
                 stack.enter_context(harness.Beside(server, read_as_replica))
             else:
                 c.command("BGSAVE" if event == "during a save" else "BGREWRITEAOF")
-            harness.wait_for("%s takes a snapshot" % server.name,
-                             lambda: contenders.numbers(c, "persistence")["current_save_keys_total"])
+            harness.wait_for("%s takes a snapshot" % server.name, lambda: contenders.numbers(
+                c, "persistence")["current_save_keys_total"])
         yield
 
 
@@ -109,7 +109,8 @@ def play(case, load, who):
             refused = refusals(load.work)
             time.sleep(BACKGROUND_S)
         names = [n for n in load.keys if not (who.is_redis and n.startswith("sparse"))]
-        return [n for at in range(0, len(names), 500) for n in missing(c, names[at:at + 500])], refused
+        gone = [n for at in range(0, len(names), 500) for n in missing(c, names[at:at + 500])]
+        return gone, refused
 
 
 def rows_of(case, everyone):
@@ -124,7 +125,8 @@ def rows_of(case, everyone):
     found = contenders.each(everyone, lambda who: play(case, load, who))
     total = sum(key.bytes for key in load.keys.values())
     family, _, ranking = case.policy.partition("-")
-    data = lost("% of the data lost", lambda key: True, lambda key: 100 * key.bytes / total, slack=8)
+    data = lost("% of the data lost", lambda key: True, lambda key: 100 * key.bytes / total,
+                slack=8)
     # A server that keeps more than fits is above its limit, and no example for others.
     excess = 100 * GROWTH / (1 + GROWTH) * full
     data.values = {name: max(value, excess) for name, value in data.values.items()}

@@ -27,12 +27,12 @@ def fill(count):
             for at in range(0, count, 1000)]
 
 
-SORT = "SORT", "key", "ALPHA", "STORE", "sorted"
+SORT = "SORT", "key", "ALPHA", "LIMIT", 0, 1
 CASES = [
     Case("a script that reads", lambda n: [], lambda n: script("'get', KEYS[1]", n)),
-    Case("a script that writes", lambda n: [], lambda n: script("'zadd', KEYS[1], i, i % 999", n)),
-    Case("a transaction", lambda n: fill(5000),
-         lambda n: [("MULTI",), *[SORT] * (n // 5000), ("EXEC",)]),
+    Case("a script that writes", lambda n: [], lambda n: script("'zadd', KEYS[1], i, i", n)),
+    Case("a transaction", lambda n: fill(2000),
+         lambda n: [("MULTI",), *[SORT] * (n // 2000), ("EXEC",)]),
     Case("one command", fill, lambda n: [SORT]),
 ]
 
