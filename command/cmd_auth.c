@@ -24,6 +24,15 @@ lets_in(const struct acl_user *u, const struct resp_arg *password)
     return (fits | ((who->flags & ACL_USER_NOPASS) != 0)) && !(who->flags & ACL_USER_OFF);
 }
 
+static void
+admit_user(struct engine *e, struct session *s, struct acl_user *u, const struct acl_rule *who)
+{
+    acl_users_become(e, s, u);
+    s->flags |= SESSION_AUTHENTICATED;
+    acl_audit(e, s, "login", who, NULL);
+    clients_update(e, s);
+}
+
 bool
 cmd_auth_login(struct cmd *c, const struct resp_arg *name, const struct resp_arg *password)
 {
@@ -38,10 +47,21 @@ cmd_auth_login(struct cmd *c, const struct resp_arg *name, const struct resp_arg
         cmd_error(c, "WRONGPASS invalid username-password pair or user is disabled.");
         return false;
     }
-    acl_users_become(c->engine, c->session, u);
-    c->session->flags |= SESSION_AUTHENTICATED;
-    acl_audit(c->engine, c->session, "login", &who, NULL);
-    clients_update(c->engine, c->session);
+    admit_user(c->engine, c->session, u, &who);
+    return true;
+}
+
+bool
+cmd_auth_login_certified(struct engine *e, struct session *s, const char *name, size_t len)
+{
+    const struct acl_rule who = {name, len};
+    struct acl_user *u = memchr(name, 0, len) ? NULL : acl_users_take(e, name, len);
+    if (!u || (u->flags & ACL_USER_OFF)) {
+        acl_users_drop(e, u);
+        acl_audit(e, s, "login refused", &who, NULL);
+        return false;
+    }
+    admit_user(e, s, u, &who);
     return true;
 }
 

@@ -7,6 +7,7 @@
 #include "master/listen.h"
 
 #include <errno.h>
+#include <grp.h>
 #include <netdb.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -223,8 +224,21 @@ fail_unix(const char *path, struct shm_error *e)
     return false;
 }
 
+/* The group comes first, so that the mode never opens the socket to another one. */
+static bool
+set_unix_access(const char *path, unsigned mode, const char *group, struct shm_error *e)
+{
+    const struct group *found = group[0] ? getgrnam(group) : NULL;
+    if (group[0] && (!found || lchown(path, (uid_t)-1, found->gr_gid) != 0)) {
+        snprintf(e->text, sizeof e->text, "cannot give unix socket %s to group '%s': %s; set unixsocketgroup to a group of the server's user",
+            path, group, found ? strerror(errno) : "no such group");
+        return false;
+    }
+    return mode == 0 || chmod(path, mode) == 0 || fail_unix(path, e);
+}
+
 bool
-listen_open_unix(struct heritage *h, const char *path, unsigned mode, int backlog, struct shm_error *e)
+listen_open_unix(struct heritage *h, const char *path, unsigned mode, const char *group, int backlog, struct shm_error *e)
 {
     struct sockaddr_un a = {.sun_family = AF_UNIX};
     if (strlen(path) >= sizeof a.sun_path) {
@@ -234,15 +248,17 @@ listen_open_unix(struct heritage *h, const char *path, unsigned mode, int backlo
     strcpy(a.sun_path, path);
     h->unix_listener = handover_listener((const struct sockaddr *)&a, sizeof a);
     if (h->unix_listener >= 0)
-        return mode == 0 || chmod(path, mode) == 0 || fail_unix(path, e);
+        return set_unix_access(path, mode, group, e);
     if (!make_room(&a, e))
         return false;
     int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    if (fd >= 0 && bind(fd, (struct sockaddr *)&a, sizeof a) == 0 && (mode == 0 || chmod(path, mode) == 0) && listen(fd, backlog) == 0) {
+    bool bound = (fd >= 0 && bind(fd, (struct sockaddr *)&a, sizeof a) == 0) || fail_unix(path, e);
+    if (bound && set_unix_access(path, mode, group, e) && (listen(fd, backlog) == 0 || fail_unix(path, e))) {
         h->unix_listener = fd;
         return true;
     }
-    fail_unix(path, e);
+    if (bound)
+        unlink(path);
     if (fd >= 0)
         close(fd);
     return false;

@@ -21,7 +21,7 @@ bool listen_open(struct heritage *h, const char *bind, struct listen_ports *port
 int listen_bind(const char *address, unsigned port, bool shares);
 /* The exporter's socket. where: "address:port", as the parameter prometheus-listen has it. */
 bool listen_open_metrics(struct heritage *h, const char *where, struct shm_error *e);
-/* The unix socket; a dead one in its place is replaced. */
-bool listen_open_unix(struct heritage *h, const char *path, unsigned mode, int backlog, struct shm_error *e);
+/* The unix socket; a dead one in its place is replaced. Mode 0 and group "" change nothing. */
+bool listen_open_unix(struct heritage *h, const char *path, unsigned mode, const char *group, int backlog, struct shm_error *e);
 
 #endif

@@ -271,7 +271,8 @@ open_listeners(void)
     limits_fit_clients(&settings, limits_own_descriptors(&settings));
     int backlog = (int)settings_number(&settings, PARAM_TCP_BACKLOG);
     if (!listen_open(&heritage, settings_text(&settings, PARAM_BIND), &ports, backlog, &e) ||
-        (unix_path[0] && !listen_open_unix(&heritage, unix_path, (unsigned)settings_number(&settings, PARAM_UNIXSOCKETPERM), backlog, &e)))
+        (unix_path[0] && !listen_open_unix(&heritage, unix_path, (unsigned)settings_number(&settings, PARAM_UNIXSOCKETPERM),
+            settings_text(&settings, PARAM_UNIXSOCKETGROUP), backlog, &e)))
         leave(e.text);
     ports_begin(&settings.values, ports.extra);
     if (heritage.addresses == 0 && !unix_path[0])

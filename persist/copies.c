@@ -116,6 +116,7 @@ copies_turn(struct persister *p)
         .dir = p->memory >= 0 ? p->memory : p->dir,
         .name = p->memory >= 0 ? FILE_ASIDE_MEMORY : COPY_NAME,
         .slots = r->copy.some ? &r->copy.slots : NULL,
+        .dialect = r->copy.dialect,
         .cut = on_cut,
         .done = on_done,
         .arg = p};

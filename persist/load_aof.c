@@ -5,7 +5,7 @@
  * each loader runs what is its own of them. SELECT is each loader's own. As in Redis nothing expires while the log is run
  * again, what a command answers is thrown away, and a command that fails (exec/replay.h), is unknown or has a wrong number of
  * arguments ends nothing. It is counted, and its file gets a second name, so that no rewriting deletes the only record of it.
- * But an unknown command that a kv-stash wrote ends the load.
+ * But an unknown command that a kv-stash wrote ends the load, and so does a value of another server that would be lost (load_foreign.h).
  *
  * Meeting costs more than most commands, so a log in which many bring the loaders together is one loader's, until it has fewer of them again.
  * Nobody gives that order: each loader counts the same commands, and comes to the same answer at the same place.
@@ -28,6 +28,8 @@
 #include "runtime/exec/exec.h"
 #include "runtime/exec/exec_ahead.h"
 #include "lib/format/aof_in.h"
+#include "persist/load_foreign.h"
+#include "persist/load_key.h"
 #include "persist/load_rdb.h"
 #include "runtime/exec/replay.h"
 #include "runtime/call/cmd.h"
@@ -156,6 +158,29 @@ leave_out(struct replay *r, const char *what, const char *detail)
         keep_file(r);
 }
 
+/* The command has a value that cannot be loaded. As in a snapshot, a setting must allow the loss. What a kv-stash wrote needs none,
+ * because earlier releases started with such a file. `counts`: this loader reports the loss. */
+static enum load_result
+lose_value(struct replay *r, const struct load_foreign *f, bool counts)
+{
+    const struct resp_arg *name = &r->now->request.argv[1];
+    struct engine *e = r->l->engine;
+    char modules[PARAM_TEXT_MAX], remedy[256];
+    struct buf text = {0};
+    config_read_text(e, PARAM_RDB_SKIP_MODULES, modules);
+    bool skips = r->now->grouped || config_yes(e, PARAM_RDB_SKIP_UNKNOWN) || load_foreign_is_named(f, modules);
+    buf_printf(&text, "%s: %s (", skips ? "is left out" : "cannot be loaded", f->why);
+    load_key_print(&(struct load_key){.name = {.bytes = name->data, .len = name->len}, .db = r->l->session.db}, &text);
+    buf_printf(&text, ", type %s)%c", f->type, 0);
+    const char *what = buf_failed(&text) ? f->why : buf_head(&text);
+    snprintf(remedy, sizeof remedy, LOAD_FOREIGN_REMEDY, f->module);
+    if (skips && counts)
+        leave_out(r, what, "");
+    enum load_result result = skips ? LOAD_DONE : refuse_for(r, what, remedy);
+    buf_destroy(&text);
+    return result;
+}
+
 /* Every loader meets a command whose keys nobody knows, and the first one counts it. Without a SELECT the commands behind it would change
  * another database. A check refuses, because the data that it would replace are still there. */
 static enum load_result
@@ -173,6 +198,7 @@ static enum load_result
 look_at_reply(struct replay *r, const struct cmd *c)
 {
     char error[REPLAY_ERROR_MAX];
+    struct load_foreign foreign;
     if (!replay_failed(c->row, &r->l->replies, error))
         return LOAD_DONE;
     if (strcmp(error, "ERR DB index is out of range") == 0)
@@ -180,6 +206,8 @@ look_at_reply(struct replay *r, const struct cmd *c)
     if (strstr(error, "not allowed in cluster mode")) /* SWAPDB would spoil the counts of keys in slots */
         return refuse_for(r, "needs several databases, and a cluster has only database 0",
             "start without cluster-enabled, run BGREWRITEAOF, then enable it again");
+    if (load_foreign_command(&r->now->request, error, &foreign))
+        return lose_value(r, &foreign, true);
     leave_out(r, "failed with an error, ", error);
     return LOAD_DONE;
 }
@@ -243,6 +271,7 @@ run_command(struct replay *r)
     struct loader *l = r->l;
     const struct resp_request *q = &r->now->request;
     struct resp_out out = {.buf = &l->replies, .version = 2};
+    struct load_foreign foreign;
     struct cmd c;
     if (r->now->multi && (is_word(&q->argv[0], "multi", 5) || is_word(&q->argv[0], "exec", 4)))
         return LOAD_DONE;
@@ -251,6 +280,8 @@ run_command(struct replay *r)
         if (r->now->grouped) /* a kv-stash has run it, so a start with its settings loses nothing */
             return refuse_for(r, "is a command that this server does not have",
                 "start with the version, the modules and the rename-command lines of the server that wrote the file");
+        if (!l->checks && load_foreign_command(q, NULL, &foreign))
+            return lose_value(r, &foreign, l->own == 0);
         return pass_over(r, "is a command that this version does not have");
     case EXEC_REPLAY_ARITY:
         return pass_over(r, "has a wrong number of arguments");
@@ -262,7 +293,7 @@ run_command(struct replay *r)
     if (selects_nothing(r))
         return refuse_database(r);
     if (l->checks)
-        return LOAD_DONE;
+        return load_foreign_restore(q, &foreign) ? lose_value(r, &foreign, false) : LOAD_DONE;
     uint32_t parts = parts_of(r, &c);
     if (!(parts & 1u << l->own))
         return LOAD_DONE;

@@ -8,6 +8,8 @@
 #include "runtime/value/type_module.h"
 #include "runtime/value/type_rdb.h"
 
+static const char missing_type[] = "a value of a type that this version does not have";
+
 /* A module that is not known goes by the name of its type. */
 static void
 name_module(uint64_t id, struct load_foreign *f)
@@ -25,8 +27,8 @@ load_foreign_key(const struct rdb_in *in, struct load_foreign *f)
 {
     unsigned type, encoding = RDB_MODULE_VERSION(in->module);
     const char *why = type_rdb_type(in->type, in->module, &type)
-        ? type_rdb_exceeds(in->type, rdb_read_of(in->r.bytes, in->from, in->to))
-        : "a value of a type that this version does not have";
+        ? type_rdb_exceeds(in->type, rdb_in_value(in))
+        : missing_type;
     if (!why)
         return false;
     snprintf(f->why, sizeof f->why, "%s", why);
@@ -51,6 +53,73 @@ load_foreign_aux(const struct rdb_in *in, struct load_foreign *f)
     snprintf(f->why, sizeof f->why,
         "auxiliary module data, such as an index, which this version does not support");
     return true;
+}
+
+static bool
+describe_value(struct load_foreign *f, const char *module, const char *type, const char *why)
+{
+    snprintf(f->module, sizeof f->module, "%s", module);
+    snprintf(f->type, sizeof f->type, "%s", type);
+    snprintf(f->why, sizeof f->why, "%s", why);
+    return true;
+}
+
+static bool
+is_command(const struct resp_request *q, const char *name)
+{
+    return q->argv[0].len == strlen(name) && strncasecmp(q->argv[0].data, name, strlen(name)) == 0;
+}
+
+/* is_refused: the value's type has refused it, which a look at its form does not show. */
+static bool
+restores_foreign(const struct resp_request *q, bool is_refused, struct load_foreign *f)
+{
+    struct type_rdb d;
+    if (q->argc < 4 || !(is_command(q, "restore") || is_command(q, "restore-asking")) ||
+        !type_rdb_verify(q->argv[3].data, q->argv[3].len, true))
+        return false;
+    const enum type_rdb_result got = type_rdb_open(&d, q->argv[3].data, q->argv[3].len, true);
+    struct rdb_in in = {.r = d.r, .type = d.form, .from = d.r.at, .to = d.r.n};
+    const char *type = d.type_name ? d.type_name : "unknown";
+    type_rdb_close(&d);
+    if (got == TYPE_RDB_EMPTY || (got == TYPE_RDB_OK && !is_refused))
+        return false;
+    if (!rdb_form(in.type))
+        return describe_value(f, "unknown", type, missing_type);
+    if (in.type == RDB_FORM_MODULE_2 && !rdb_read_length(&in.r, &in.module))
+        in.module = 0;
+    return load_foreign_key(&in, f) ||
+        describe_value(f, "unknown", type, d.limit ? d.limit : "a value that cannot be read");
+}
+
+bool
+load_foreign_restore(const struct resp_request *q, struct load_foreign *f)
+{
+    return restores_foreign(q, false, f);
+}
+
+bool
+load_foreign_command(const struct resp_request *q, const char *error, struct load_foreign *f)
+{
+    /* These store values of types that are missing here, or that have lower limits. */
+    static const struct {
+        const char *command, *module, *type;
+    } writers[] = {
+        {"arset", "array", "array"},
+        {"armset", "array", "array"},
+        {"arinsert", "array", "array"},
+        {"arring", "array", "array"},
+        {"saddex", "unknown", "set with expiring members"},
+        {"phset", "unknown", "path hash"},
+        {"phmset", "unknown", "path hash"},
+        {"vadd", "vectorset", "vectorset"},
+        {"bf.loadchunk", "bf", "Bloom filter"},
+        {"cf.loadchunk", "bf", "cuckoo filter"},
+    };
+    for (size_t i = 0; q->argc > 1 && i < sizeof writers / sizeof writers[0]; i++)
+        if (is_command(q, writers[i].command))
+            return describe_value(f, writers[i].module, writers[i].type, error ? error : missing_type);
+    return error && restores_foreign(q, strcmp(error, "ERR Bad data format") == 0, f);
 }
 
 bool

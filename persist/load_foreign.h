@@ -1,5 +1,5 @@
-/* load_foreign.h - what a sound snapshot may have and kv-stash cannot hold: keys and other data of
- * missing modules, arrays, and values beyond a limit.
+/* load_foreign.h - what a sound snapshot or log may have and kv-stash cannot hold: keys and other
+ * data of missing modules, arrays, and values beyond a limit.
  *
  * Each stops the load, unless rdb-skip-unknown or rdb-skip-modules lets the loader leave it out.
  *
@@ -9,6 +9,12 @@
 #define KVSTASH_PERSIST_LOAD_FOREIGN_H
 
 #include "lib/format/rdb_in.h"
+#include "lib/resp/resp_parse.h"
+
+/* A format for the module's name. */
+#define LOAD_FOREIGN_REMEDY \
+    "load it with redis-server, or skip this module's data with rdb-skip-modules %s, or that of " \
+    "all modules with rdb-skip-unknown yes"
 
 struct load_foreign {
     char module[16]; /* its name for rdb-skip-modules */
@@ -20,6 +26,12 @@ struct load_foreign {
 bool load_foreign_key(const struct rdb_in *in, struct load_foreign *f);
 /* The same for a module's record beside the keys. An empty one is not: nothing is lost with it. */
 bool load_foreign_aux(const struct rdb_in *in, struct load_foreign *f);
+/* Is a value lost with this command of a log, which is unknown (error is NULL) or has failed? Then
+ * *f describes the value, and argv[1] is its key. A RESTORE with a wrong checksum loses none,
+ * because no server has accepted it. */
+bool load_foreign_command(const struct resp_request *q, const char *error, struct load_foreign *f);
+/* Does the command, which has not run, restore a value that cannot be read? */
+bool load_foreign_restore(const struct resp_request *q, struct load_foreign *f);
 /* Is its module among these names, in any case, with blanks or commas between them? */
 bool load_foreign_is_named(const struct load_foreign *f, const char *modules);
 

@@ -28,6 +28,12 @@ load_keys_free(struct load_keys *k)
 
 /* ---- values ---------------------------------------------------------------------------------------------------------------- */
 
+static struct rdb_read
+value_of(const struct load_keys *k, const struct load_key *key)
+{
+    return (struct rdb_read){.bytes = k->image, .n = key->to, .at = key->from, .templates = k->templates};
+}
+
 static enum load_key_result
 result_of(struct load_keys *k, enum type_rdb_result got, const struct rdb_read *r)
 {
@@ -48,7 +54,7 @@ result_of(struct load_keys *k, enum type_rdb_result got, const struct rdb_read *
 static enum load_key_result
 load_collection(struct load_keys *k, const struct load_key *key, struct key_ref *ref)
 {
-    struct rdb_read r = rdb_read_of(k->image, key->from, key->to);
+    struct rdb_read r = value_of(k, key);
     struct type_take take = {0};
     unsigned type;
     xassert(type_rdb_type(key->form, key->module, &type));
@@ -72,7 +78,7 @@ write_string(struct shm_tx *tx, uint16_t shard, struct string_plan *plan, shm_of
 static enum load_key_result
 load_string(struct load_keys *k, const struct load_key *key, struct key_ref *ref)
 {
-    struct rdb_read r = rdb_read_of(k->image, key->from, key->to);
+    struct rdb_read r = value_of(k, key);
     struct rdb_string s;
     struct string_plan plan;
     char *value;
@@ -140,7 +146,7 @@ is_there(struct load_keys *k, const struct load_key *key)
 enum load_key_result
 load_key_check(struct load_keys *k, const struct load_key *key)
 {
-    struct rdb_read r = rdb_read_of(k->image, key->from, key->to);
+    struct rdb_read r = value_of(k, key);
     if (k->absent && is_there(k, key))
         return LOAD_KEY_THERE;
     k->value.fn = pass;
@@ -148,4 +154,19 @@ load_key_check(struct load_keys *k, const struct load_key *key)
     if (!rdb_value_read(&k->value, key->form, &r))
         return result_of(k, r.wrong == rdb_no_memory ? TYPE_RDB_NO_MEMORY : TYPE_RDB_BAD, &r);
     return k->value.count == 0 && rdb_form(key->form)->family != RDB_STREAM ? LOAD_KEY_EMPTY : LOAD_KEY_DONE;
+}
+
+void
+load_key_print(const struct load_key *key, struct buf *text)
+{
+    size_t n = key->name.len < 64 ? key->name.len : 64;
+    buf_printf(text, "key \"");
+    for (size_t i = 0; i < n; i++) {
+        unsigned char c = (unsigned char)rdb_string_bytes(&key->name)[i];
+        if (c < ' ' || c > '~' || c == '"' || c == '\\')
+            buf_printf(text, "\\x%02x", c);
+        else
+            buf_append(text, &c, 1);
+    }
+    buf_printf(text, n < key->name.len ? "...\" in database %u" : "\" in database %u", key->db);
 }

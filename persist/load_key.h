@@ -32,6 +32,7 @@ struct load_keys {
     struct rdb_value value;
     const uint8_t *image;
     size_t n;
+    const struct rdb_templates *templates; /* of the image */
     bool replace;            /* a key that is there gives way */
     bool absent;             /* a check looks whether the key is there */
     const char *wrong;
@@ -44,5 +45,7 @@ void load_keys_free(struct load_keys *k);
 enum load_key_result load_key(struct load_keys *k, const struct load_key *key);
 /* What load_key would say, but that there is enough memory. Outside any transaction; of the key's `owned` nothing is used. */
 enum load_key_result load_key_check(struct load_keys *k, const struct load_key *key);
+/* Appends its name and database, for a message. */
+void load_key_print(const struct load_key *key, struct buf *text);
 
 #endif

@@ -19,6 +19,7 @@
 #include "lib/format/rdb_in.h"
 #include "lib/format/rdb_search.h"
 #include "replication/replica/votes.h"
+#include "runtime/config/database_limit.h"
 #include "runtime/lua/function_engine.h"
 #include "runtime/lua/function_store.h"
 #include "persist/load_foreign.h"
@@ -102,28 +103,13 @@ fail_reading(struct load *d)
     return fail(d, d->in.r.wrong_at, &text, LOADER_REMEDY_CHECK);
 }
 
-static void
-print_key(const struct load_key *key, struct buf *text)
-{
-    size_t n = key->name.len < 64 ? key->name.len : 64;
-    buf_printf(text, "key \"");
-    for (size_t i = 0; i < n; i++) {
-        unsigned char c = (unsigned char)rdb_string_bytes(&key->name)[i];
-        if (c < ' ' || c > '~' || c == '"' || c == '\\')
-            buf_printf(text, "\\x%02x", c);
-        else
-            buf_append(text, &c, 1);
-    }
-    buf_printf(text, n < key->name.len ? "...\" in database %u" : "\" in database %u", key->db);
-}
-
 static enum load_result
 fail_key(struct load *d, const struct load_key *key, size_t at, const char *what, const char *remedy)
 {
     struct buf text;
     buf_init(&text);
     buf_printf(&text, "byte %lu: %s (", (unsigned long)at, what);
-    print_key(key, &text);
+    load_key_print(key, &text);
     buf_printf(&text, ", type %s)", rdb_form(key->form)->name);
     return fail(d, key->from, &text, remedy);
 }
@@ -140,14 +126,14 @@ take_foreign(struct load *d, const struct load_foreign *f, const struct load_key
     buf_init(&text);
     buf_printf(&text, "byte %lu: %s (", (unsigned long)d->in.from, f->why);
     if (key)
-        print_key(key, &text);
+        load_key_print(key, &text);
     buf_printf(&text, "%stype %s)", key ? ", " : "", f->type);
     if (skips) {
         log_warning("%s: left out: %.*s", d->f->path, (int)buf_pending(&text), buf_failed(&text) ? "" : buf_head(&text));
         buf_destroy(&text);
         return LOAD_DONE;
     }
-    snprintf(remedy, sizeof remedy, "load it with redis-server, or skip this module's data with rdb-skip-modules %s, or that of all modules with rdb-skip-unknown yes", f->module);
+    snprintf(remedy, sizeof remedy, LOAD_FOREIGN_REMEDY, f->module);
     return fail(d, d->in.from, &text, remedy);
 }
 
@@ -567,6 +553,9 @@ tell(const struct load *d)
     if (d->skipped)
         log_warning("%s: %lu items that this version does not support were left out, because of %s", d->f->path, (unsigned long)d->skipped,
             d->skip_foreign ? "rdb-skip-unknown" : "rdb-skip-modules");
+    if (d->in.protected_keys && d->l->own == 0 && strcmp(database_limit_policy_name((unsigned)config_number(d->l->engine, PARAM_MAXMEMORY_POLICY)), "noeviction") != 0)
+        log_warning("%s: %lu keys were protected from eviction by BLESS, and may be evicted here: move them to a database "
+            "whose database-limit has the policy noeviction", d->f->path, (unsigned long)d->in.protected_keys);
     if (d->empty)
         log_warning("%s: %lu keys with empty values were skipped", d->f->path, (unsigned long)d->empty);
 }
@@ -579,6 +568,7 @@ load_rdb(struct loader *l, const struct load_file *f, bool in_aof, size_t *end)
         .skip_foreign = config_yes(l->engine, PARAM_RDB_SKIP_UNKNOWN)};
     config_read_text(l->engine, PARAM_RDB_SKIP_MODULES, d.skip_modules);
     load_keys_init(&d.keys, l->engine, &l->session, f->bytes, f->n);
+    d.keys.templates = &d.in.templates;
     d.keys.replace = l->replace;
     d.keys.absent = l->keeps && !l->replace;
     bool open = rdb_in_open(&d.in, f->bytes, f->n);

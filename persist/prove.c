@@ -31,7 +31,7 @@ reads_to_its_end(struct rdb_in *in)
     enum rdb_in_item item;
     bool ok = true;
     while (ok && (item = rdb_in_next(in)) != RDB_IN_END) {
-        struct rdb_read r = rdb_read_of(in->r.bytes, in->from, in->to);
+        struct rdb_read r = rdb_in_value(in);
         ok = item != RDB_IN_WRONG && (item != RDB_IN_KEY || rdb_value_read(&v, in->type, &r));
     }
     rdb_value_free(&v);

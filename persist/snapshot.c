@@ -299,7 +299,7 @@ begin_walk(struct snapshot *s)
     s->step = WALKS;
     s->work = (struct slice_work){0};
     slice_set(SLICE_LONG);
-    enum rdb_dialect dialect = (enum rdb_dialect)config_number(s->engine, PARAM_RDB_DIALECT);
+    enum rdb_dialect dialect = (enum rdb_dialect)(s->order.purpose == SNAPSHOT_COPY ? s->order.dialect : config_number(s->engine, PARAM_RDB_DIALECT));
     put_header(s, dialect);
     rdb_write_begin(&s->write, &s->out, s->engine->region, &s->cut,
         config_yes(s->engine, PARAM_RDBCOMPRESSION) ? RDB_COMPRESS_FAST : RDB_PLAIN);

@@ -44,6 +44,7 @@ struct snapshot_order {
     const char *name;  /* of the file in it; copied */
     const struct kept_file *replaces; /* as of file_aside_begin; stays until `done` */
     const struct slot_set *slots; /* keys of these alone, in a cluster; stays until `done`. NULL: all keys, and functions */
+    unsigned dialect;  /* enum rdb_dialect of a SNAPSHOT_COPY; other files follow rdb-dialect */
     /* Called at the cut (from snapshot_turn, no lock held), before anything is walked. NULL: none. */
     void (*cut)(void *arg, uint64_t ticket);
     /* Called once, from the loop: the file stands in its place, or not. A new snapshot may be begun in it. */

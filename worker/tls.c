@@ -22,6 +22,7 @@
 #include "lib/base/xassert.h"
 #include "worker/disconnect.h"
 #include "worker/tls13.h"
+#include "worker/tls_login.h"
 
 #define SEAL_BYTES (256u << 10) /* encrypted at once: as much as a socket takes */
 #define TURN_STEPS 2u           /* of handshakes in one turn: each may take a millisecond */
@@ -363,6 +364,7 @@ shake_hands(struct conn *c)
         return look_why(c, done);
     t->up = true;
     SSL_set_read_ahead(t->ssl, 1);
+    tls_login(&c->worker->engine, &c->session, t->ssl);
     tls13_take(c);
     return 1;
 }

@@ -20,7 +20,7 @@ static void
 check_value(struct check *c, const char *path, const struct rdb_in *in, struct rdb_value *v, struct counts *n)
 {
     struct buf key;
-    struct rdb_read r = rdb_read_of(in->r.bytes, in->from, in->to);
+    struct rdb_read r = rdb_in_value(in);
     if (rdb_value_read(v, in->type, &r))
         return;
     if (r.wrong == rdb_no_memory) {

@@ -10,6 +10,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "lib/format/rdb_compact.h"
 #include "lib/format/rdb_form.h"
 #include "lib/resp/resp_parse.h"
 
@@ -35,6 +36,20 @@ static inline bool
 item_word_is(const struct resp_arg *word, const char *text)
 {
     return word->len == strlen(text) && strncasecmp(word->data, text, word->len) == 0;
+}
+
+/* Turns a compact hash into a usual one, which lies in `room`; sinks know no other. r: at the key's value. False: r->wrong. */
+static inline bool
+item_expand(struct item *item, struct rdb_read *r, struct buf *room)
+{
+    if (!rdb_compact_is(item->form))
+        return true;
+    buf_clear(room, SIZE_MAX);
+    if (!rdb_compact_expand(r, item->form, room))
+        return false;
+    item->form = RDB_FORM_HASH;
+    item->value = (struct resp_arg){ .data = room->data, .len = room->len };
+    return true;
 }
 
 /* Is it a key whose value is a time series? */

@@ -198,6 +198,20 @@ put_record(struct out_file *out, const char *bytes, size_t n)
     return out_file_flush(out, false);
 }
 
+/* The primaries' templates have the same ids, so the file gets a usual hash. The key's record
+ * begins at `from`. Damage ends the reading of `in`. */
+static bool
+put_compact_hash(struct out_file *out, struct rdb_in *in, size_t from)
+{
+    struct rdb_read value = rdb_in_value(in);
+    buf_append(&out->buf, in->r.bytes + from, in->type_at - from);
+    rdb_out_byte(&out->buf, RDB_FORM_HASH);
+    rdb_out_string(&out->buf, rdb_string_bytes(&in->key), in->key.len, RDB_PLAIN);
+    if (!rdb_compact_expand(&value, in->type, &out->buf))
+        rdb_read_fail(&in->r, value.wrong);
+    return out_file_flush(out, false);
+}
+
 static bool
 put_part(struct snapshot *s, unsigned primary)
 {
@@ -209,7 +223,7 @@ put_part(struct snapshot *s, unsigned primary)
         size_t from = in.r.at;
         item = rdb_in_next(&in);
         if (is_wanted(s, primary, &in, item))
-            written = put_record(&s->out, part->bytes + from, in.r.at - from);
+            written = item == RDB_IN_KEY && rdb_compact_is(in.type) ? put_compact_hash(&s->out, &in, from) : put_record(&s->out, part->bytes + from, in.r.at - from);
     }
     bool whole = item == RDB_IN_END && rdb_in_sum_fits(&in);
     rdb_in_close(&in);

@@ -42,6 +42,7 @@ struct files {
     struct rdb_in rdb;
     bool vouched;           /* by the checksum of the RDB that is read */
     struct rdb_value value; /* reads values for which nothing vouches */
+    struct buf expanded;    /* for item_expand */
     struct buf indexes;     /* struct queued_index, each with its commands */
     size_t index_given;     /* bytes of them that the last item refers to */
     struct aof_in aof;
@@ -100,14 +101,17 @@ read_value(struct files *f, struct rdb_read *r)
 
 /* Reads the value of the current key; SOURCE_SKIPPED: it is damaged. */
 static enum source_result
-judge_value(struct files *f)
+judge_value(struct files *f, struct item *item)
 {
     const struct rdb_in *in = &f->rdb;
-    struct rdb_read r = rdb_read_of(in->r.bytes, in->from, in->to);
+    struct rdb_read r = rdb_in_value(in);
     struct buf key;
     f->value.depth = RDB_DEEP;
-    if (f->vouched || read_value(f, &r))
-        return SOURCE_ITEM;
+    if (f->vouched || read_value(f, &r)) {
+        r = rdb_in_value(in);
+        if (item_expand(item, &r, &f->expanded))
+            return SOURCE_ITEM;
+    }
     if (r.wrong == rdb_no_memory)
         return fail(f, in->from, "out of memory for a value");
     buf_init(&key);
@@ -199,7 +203,7 @@ next_of_rdb(struct files *f, struct item *item)
             return SOURCE_END;
         case RDB_IN_KEY:
             give_key(f, item);
-            return judge_value(f);
+            return judge_value(f, item);
         case RDB_IN_FUNCTION:
             give_function(f, item);
             return SOURCE_ITEM;
@@ -343,6 +347,7 @@ files_close(struct source *s)
     for (size_t i = 0; i < f->parts; i++)
         file_map_close(&f->part[i].map);
     buf_destroy(&f->indexes);
+    buf_destroy(&f->expanded);
     rdb_value_free(&f->value);
     free(f->part);
     free(f);

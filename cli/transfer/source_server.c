@@ -41,6 +41,7 @@ struct server {
     bool functions_asked;
     struct buf infos;          /* TS.INFO of the series of this step, not sent yet */
     size_t info_count;
+    struct buf expanded;       /* for item_expand */
     struct rdb_seen seen;
     uint64_t given, bytes;
 };
@@ -208,7 +209,8 @@ take_dump(struct server *s, struct item *item)
     if (item->form >= RDB_FORMS)
         return "unknown value type";
     item->value = (struct resp_arg){ .data = d->text + 1, .len = d->len - 1 - FOOTER_BYTES };
-    return NULL;
+    struct rdb_read r = rdb_read_of(item->value.data, 0, item->value.len);
+    return item_expand(item, &r, &s->expanded) ? NULL : r.wrong;
 }
 
 /* Reads the replies for the next key. *gone: there is none any more. */
@@ -396,6 +398,7 @@ server_close(struct source *source)
     resp_value_destroy(s->when);
     resp_value_destroy(s->functions);
     buf_destroy(&s->infos);
+    buf_destroy(&s->expanded);
     rdb_seen_free(&s->seen);
     free(s->db);
     free(s);

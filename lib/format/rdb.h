@@ -7,7 +7,8 @@
  *   length:  00xxxxxx | 01xxxxxx xxxxxxxx | 10000000 u32 | 10000001 u64 (big-endian) | 11xxxxxx: an encoded string
  *
  * Version 10 is Redis 7.0's, 11 is 7.2's (sets as listpacks, streams with their consumers' active time), 12 is 7.4's
- * (hashes whose fields expire, counts of slots), 13 is 8.6's and 14 is 8.8's (streams with more, arrays). Sources: Redis's descriptions of the RDB file format and its list of
+ * (hashes whose fields expire, counts of slots), 13 is 8.6's and 14 is 8.8's (streams with more, arrays), 15 is 8.10's
+ * (compact hashes: rdb_compact.h). Sources: Redis's descriptions of the RDB file format and its list of
  * types and opcodes (rdb.h of 7.0, 7.2 and 7.4), the wiki of redis-rdb-tools, and files of redis-server 7.0.15.
  *
  * Valkey's files begin with "VALKEY" and three digits from version 80 on, its 9.0; what they share with version 11 is the same, and
@@ -20,12 +21,15 @@
 #define RDB_HEAD 9u         /* bytes of magic and version */
 #define RDB_VERSION 10u     /* as written, unless fields of a hash expire */
 #define RDB_VERSION_TIMED 12u /* as written then, or Valkey's first (enum rdb_dialect) */
-#define RDB_VERSION_MAX 14u /* of Redis 8.8, whose types are all known */
+#define RDB_VERSION_MAX 15u /* of Redis 8.10, whose types are all known */
 #define RDB_MAGIC_VALKEY "VALKEY"
 #define RDB_VERSION_VALKEY 80u /* the first with this magic; the last whose types are all known */
 #define RDB_VERSION_SUM 5u  /* the first with a checksum */
 
 enum rdb_opcode {
+    RDB_OP_NO_EVICT = 0xF1, /* before a key that BLESS protects; Valkey's files lack this and the next two */
+    RDB_OP_HASH_TEMPLATE = 0xF2,
+    RDB_OP_KEY_METADATA = 0xF3, /* of a module; in Valkey's files, a slot import */
     RDB_OP_SLOT_INFO = 0xF4,
     RDB_OP_FUNCTION2 = 0xF5,
     RDB_OP_FUNCTION_PRE_GA = 0xF6, /* of 7.0's release candidates */
@@ -70,6 +74,10 @@ enum rdb_form {
     RDB_FORM_STREAM_LISTPACKS_4 = 26, /* with what producers have sent, of 8.6 */
     RDB_FORM_STREAM_LISTPACKS_5 = 27, /* with entries that were given back, of 8.8 */
     RDB_FORM_ARRAY = 28, /* of 8.8; it is stepped over and passed on, as a module's value is */
+    RDB_FORM_HASH_COMPACT_PACK = 29, /* these four: rdb_compact.h */
+    RDB_FORM_HASH_COMPACT_PACK_REF = 30,
+    RDB_FORM_HASH_COMPACT = 31,
+    RDB_FORM_HASH_COMPACT_REF = 32,
     RDB_FORMS_REDIS, /* so many have these numbers in files */
     RDB_FORM_HASH_VALKEY = RDB_FORMS_REDIS, /* 22 in Valkey's: each field with its expiry */
     RDB_FORMS,

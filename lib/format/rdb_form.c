@@ -9,6 +9,8 @@
 
 #include <string.h>
 
+#include "lib/format/rdb_compact.h"
+
 static const struct rdb_form_row rows[RDB_FORMS] = {
     [RDB_FORM_STRING] = {"string", RDB_STRING, "s", NULL},
     [RDB_FORM_LIST] = {"list", RDB_LIST, "", "s"},
@@ -38,6 +40,10 @@ static const struct rdb_form_row rows[RDB_FORMS] = {
     [RDB_FORM_STREAM_LISTPACKS_4] = {"stream-v4", RDB_STREAM, "", "ss"},
     [RDB_FORM_STREAM_LISTPACKS_5] = {"stream-v5", RDB_STREAM, "", "ss"},
     [RDB_FORM_ARRAY] = {"array", RDB_MODULE, "", NULL},
+    [RDB_FORM_HASH_COMPACT_PACK] = {"hash-compact-listpack", RDB_HASH, "", NULL},
+    [RDB_FORM_HASH_COMPACT_PACK_REF] = {"hash-template-listpack", RDB_HASH, "", NULL},
+    [RDB_FORM_HASH_COMPACT] = {"hash-compact", RDB_HASH, "", NULL},
+    [RDB_FORM_HASH_COMPACT_REF] = {"hash-template", RDB_HASH, "", NULL},
     [RDB_FORM_HASH_VALKEY] = {"hash-with-expiries", RDB_HASH, "", "ss8"},
 };
 
@@ -47,6 +53,21 @@ rdb_form_of_byte(unsigned byte, bool valkey)
     if (valkey && byte >= RDB_TYPE_HASH_VALKEY)
         return byte == RDB_TYPE_HASH_VALKEY ? RDB_FORM_HASH_VALKEY : RDB_FORMS;
     return byte < RDB_FORMS_REDIS ? byte : RDB_FORMS;
+}
+
+const char *
+rdb_form_unread_name(unsigned byte, bool valkey)
+{
+    static const struct {
+        bool valkey;
+        unsigned byte;
+        const char *name;
+    } unread[] = {{false, 33, "roaring bitmap"}, {false, 34, "set with expiring members"},
+        {false, 35, "set with expiring members"}, {false, 36, "rate limiter"}, {true, 23, "path hash"}};
+    for (size_t i = 0; i < sizeof unread / sizeof unread[0]; i++)
+        if (unread[i].byte == byte && unread[i].valkey == valkey)
+            return unread[i].name;
+    return NULL;
 }
 
 unsigned
@@ -219,6 +240,8 @@ rdb_form_skip(struct rdb_read *r, unsigned type)
         return rdb_read_fail(r, "a module value in the old format cannot be read or skipped without the module");
     if (type == RDB_FORM_ARRAY)
         return skip_array(r);
+    if (rdb_compact_is(type))
+        return rdb_compact_skip(r, type);
     if (!skip_parts(r, row->head) || (row->element && !skip_counted(r, row->element)))
         return false;
     if (row->family == RDB_MODULE)

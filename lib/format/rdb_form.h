@@ -21,6 +21,8 @@ struct rdb_form_row {
 unsigned rdb_form_of_byte(unsigned byte, bool valkey);
 /* The other way round. */
 unsigned rdb_form_byte(unsigned form);
+/* For messages: what newer servers mean by a type byte that has no form here. NULL: unknown. */
+const char *rdb_form_unread_name(unsigned byte, bool valkey);
 /* NULL: there is no such type. */
 const struct rdb_form_row *rdb_form(unsigned type);
 /* As TYPE answers: string, list, set, zset, hash, stream, module. */

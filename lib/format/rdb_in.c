@@ -42,6 +42,7 @@ bool
 rdb_in_open(struct rdb_in *in, const void *image, size_t n)
 {
     *in = (struct rdb_in){.r = rdb_read_of(image, 0, n), .fresh = true};
+    in->r.templates = &in->templates;
     if (!rdb_in_is_rdb(image, n))
         return rdb_read_fail(&in->r, "this is not an RDB file: it does not begin with REDIS or VALKEY");
     if (n < RDB_HEAD)
@@ -61,6 +62,7 @@ rdb_in_close(struct rdb_in *in)
     rdb_scratch_free(&in->scratch[0]);
     rdb_scratch_free(&in->scratch[1]);
     buf_destroy(&in->function);
+    rdb_templates_free(&in->templates);
 }
 
 /* ---- opcodes ------------------------------------------------------------------------------------------------------ */
@@ -170,13 +172,39 @@ read_end(struct rdb_in *in)
     return in->r.at == in->r.n || rdb_read_fail(&in->r, "unexpected data after the end marker (this RDB version has no checksum)");
 }
 
-#define OP_FIRST RDB_OP_SLOT_INFO
+static bool
+read_no_evict(struct rdb_in *in)
+{
+    in->protected_keys++;
+    return true;
+}
+
+static bool
+read_template(struct rdb_in *in)
+{
+    return rdb_templates_add(&in->templates, &in->r);
+}
+
+static bool
+refuse_opcode(struct rdb_in *in)
+{
+    size_t at = in->r.at - 1;
+    if (in->r.bytes[at] != RDB_OP_KEY_METADATA)
+        return rdb_read_fail_at(&in->r, at, "unknown opcode");
+    return rdb_read_fail_at(&in->r, at, in->valkey ? "a slot import cannot be read: save again when it has ended"
+                                                   : "a module's data on a key cannot be read: save again without the module");
+}
+
+#define OP_FIRST RDB_OP_NO_EVICT
 #define NO_ITEM RDB_IN_WRONG /* goes on to the next record */
 
 static const struct {
     bool (*read)(struct rdb_in *in);
     enum rdb_in_item item;
 } opcodes[] = {
+    [RDB_OP_NO_EVICT - OP_FIRST] = {read_no_evict, NO_ITEM},
+    [RDB_OP_HASH_TEMPLATE - OP_FIRST] = {read_template, RDB_IN_TEMPLATE},
+    [RDB_OP_KEY_METADATA - OP_FIRST] = {refuse_opcode, NO_ITEM},
     [RDB_OP_SLOT_INFO - OP_FIRST] = {read_slot, RDB_IN_SLOT},
     [RDB_OP_FUNCTION2 - OP_FIRST] = {read_function, RDB_IN_FUNCTION},
     [RDB_OP_FUNCTION_PRE_GA - OP_FIRST] = {read_function_old, RDB_IN_FUNCTION},
@@ -220,6 +248,7 @@ read_key(struct rdb_in *in, unsigned type)
 {
     struct rdb_read *r = &in->r;
     size_t at = r->at - 1;
+    in->type_at = at;
     in->type_byte = type;
     in->type = rdb_form_of_byte(type, in->valkey);
     if (!rdb_read_string(r, &in->key, &in->scratch[0]))
@@ -255,7 +284,7 @@ rdb_in_next(struct rdb_in *in)
         uint8_t byte = r->bytes[r->at++];
         if (byte < OP_FIRST)
             return read_key(in, byte);
-        if (!opcodes[byte - OP_FIRST].read(in))
+        if (!(in->valkey && byte < RDB_OP_SLOT_INFO ? refuse_opcode(in) : opcodes[byte - OP_FIRST].read(in)))
             break;
         if (opcodes[byte - OP_FIRST].item != NO_ITEM)
             return opcodes[byte - OP_FIRST].item;
@@ -293,6 +322,7 @@ void
 rdb_in_complain(const struct rdb_in *in, struct buf *text)
 {
     const struct rdb_form_row *row = rdb_form(in->type);
+    const char *unread = rdb_form_unread_name(in->type_byte, in->valkey);
     char module[RDB_MODULE_NAME];
     buf_printf(text, "byte %zu: %s", in->r.wrong_at, in->r.wrong ? in->r.wrong : "no error");
     if (in->version > (in->valkey ? RDB_VERSION_VALKEY : RDB_VERSION_MAX))
@@ -308,7 +338,7 @@ rdb_in_complain(const struct rdb_in *in, struct buf *text)
     if (row)
         buf_append_str(text, row->name);
     else
-        buf_printf(text, "%u", in->type_byte);
+        buf_printf(text, "%u%s%s", in->type_byte, unread ? ": " : "", unread ? unread : "");
     if (row && row->family == RDB_MODULE && in->type != RDB_FORM_ARRAY) {
         rdb_form_module_name(in->module, module);
         buf_printf(text, " of module %s", module);

@@ -22,6 +22,7 @@
 #define KVSTASH_FORMAT_RDB_IN_H
 
 #include "lib/base/buf.h"
+#include "lib/format/rdb_compact.h"
 #include "lib/format/rdb_form.h"
 
 enum rdb_in_item {
@@ -34,6 +35,7 @@ enum rdb_in_item {
     RDB_IN_FUNCTION,   /* value: the text of a library, as FUNCTION LOAD takes it */
     RDB_IN_MODULE_AUX, /* module, [from, to): data of a module besides keys */
     RDB_IN_SLOT,       /* slot, keys, expires: hints for a cluster's slot */
+    RDB_IN_TEMPLATE,   /* field names of compact hashes, which the reader keeps for rdb_in_value */
 };
 
 struct rdb_in {
@@ -50,14 +52,17 @@ struct rdb_in {
     int64_t freq;       /* -1: not told */
     unsigned type;      /* enum rdb_form; RDB_FORMS: not known */
     unsigned type_byte; /* as it stands in the file */
+    size_t type_at;     /* the place of that byte */
     size_t from, to;    /* the value, behind its type and key */
     uint64_t module;    /* id of the module whose the value is, 0: none (rdb_form_module_name) */
 
     /* END */
+    uint64_t protected_keys; /* that their server never evicted (BLESS) */
     size_t summed; /* the checksum covers this many bytes from the beginning */
     uint64_t sum;  /* as it stands in the image; 0: none */
 
     /* own */
+    struct rdb_templates templates;
     struct rdb_scratch scratch[2];
     struct buf function; /* a library's text that does not stand so in the file */
     bool has_key; /* the key is known, for a message */
@@ -68,6 +73,13 @@ struct rdb_in {
 bool rdb_in_open(struct rdb_in *in, const void *image, size_t n);
 enum rdb_in_item rdb_in_next(struct rdb_in *in);
 void rdb_in_close(struct rdb_in *in);
+
+/* RDB_IN_KEY: a cursor over the value, good until rdb_in_close. */
+static inline struct rdb_read
+rdb_in_value(const struct rdb_in *in)
+{
+    return (struct rdb_read){.bytes = in->r.bytes, .n = in->to, .at = in->from, .templates = &in->templates};
+}
 
 /* Does an image of this size begin as RDB does? */
 bool rdb_in_is_rdb(const void *image, size_t n);

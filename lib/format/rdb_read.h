@@ -27,6 +27,7 @@ struct rdb_read {
     size_t at; /* next byte; places in errors count from `bytes` */
     const char *wrong; /* NULL, or what is wrong first */
     size_t wrong_at;
+    const struct rdb_templates *templates; /* of the image's compact hashes (rdb_compact.h); NULL: none */
 };
 
 /* Memory for one string that has to be decompressed; grows, and is kept from one to the next. Zeroed is empty. */

@@ -9,6 +9,7 @@
 
 #include <math.h>
 
+#include "lib/format/rdb_compact.h"
 #include "lib/format/rdb_value_parts.h"
 
 #define FIELD_EXPIRY_MAX ((1ull << 48) - 2) /* of 7.4 */
@@ -301,6 +302,23 @@ read_node(struct rdb_value *v, struct rdb_read *r, uint64_t base)
     return rdb_read_fail_at(r, at, "unknown list node type");
 }
 
+/* ---- compact hashes ----------------------------------------------------------------------------------------------- */
+
+struct compact_reader {
+    struct rdb_value *v;
+    struct rdb_read *r;
+};
+
+static bool
+deliver_compact_field(void *arg, const struct rdb_string *name, const struct rdb_string *value)
+{
+    const struct compact_reader *c = arg;
+    c->v->piece.name = *name;
+    c->v->piece.value = *value;
+    c->v->piece.expires_ms = -1;
+    return deliver_field(c->v, c->r);
+}
+
 /* ---- all ---------------------------------------------------------------------------------------------------------- */
 
 static bool
@@ -376,6 +394,8 @@ rdb_value_read(struct rdb_value *v, unsigned form, struct rdb_read *r)
         return read_string(v, r);
     if (form == RDB_FORM_SET_INTSET)
         return read_intset(v, r);
+    if (rdb_compact_is(form))
+        return rdb_compact_each(r, form, deliver_compact_field, &(struct compact_reader){v, r});
     if (row->family == RDB_STREAM)
         return rdb_stream_read(v, form, r);
     return read_collection(v, form, row->family, r);

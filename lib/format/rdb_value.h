@@ -1,7 +1,7 @@
 /* rdb_value.h - reads and checks one value of an RDB image, in every type and form that Redis ever wrote.
  *
  *     struct rdb_value v = {.depth = RDB_DEEP, .fn = take, .arg = me};
- *     struct rdb_read r = rdb_read_of(in.r.bytes, in.from, in.to);
+ *     struct rdb_read r = rdb_in_value(&in);
  *     if (!rdb_value_read(&v, in.type, &r)) ... r.wrong and r.wrong_at, or NULL: the callback stopped it
  *     ... more values ...
  *     rdb_value_free(&v);

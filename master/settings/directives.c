@@ -127,6 +127,9 @@ directive_word(const char *name, const char *word)
         {"loglevel", "warn", "warning"},
         {"loglevel", "error", "warning"},
         {"log-format", "legacy", "text"},
+        {"rdbcompression", "lzf", "yes"},
+        {"rdbcompression", "lz4", "yes"},
+        {"rdbcompression", "zstd", "yes"},
         {"repl-diskless-load", "flush-before-load", "disabled"},
     };
     for (size_t i = 0; i < sizeof words / sizeof words[0]; i++)

@@ -272,7 +272,7 @@ read_command_line(struct settings *s, const struct options *o, char *error)
         snprintf(where, sizeof where, "--%s", params[set_to->param].name);
         if (set_to->count > 0 && !join(set_to, joined))
             return fail(error, "%s: the value is longer than %d bytes", where, PARAM_TEXT_MAX - 1);
-        if (!settings_take(s, set_to->param, set_to->count > 0 ? joined : set_to->text, SETTINGS_COMMAND_LINE, where, error))
+        if (!settings_take(s, set_to->param, directive_word(params[set_to->param].name, set_to->count > 0 ? joined : set_to->text), SETTINGS_COMMAND_LINE, where, error))
             return false;
     }
     return true;

@@ -6,19 +6,17 @@
  * usual: the value with which a line asks for nothing, so that nothing is said of it; NULL: there is none.
  * text: of SAME the parameter that it is here; of IDLE why it has no effect; of UNSUPPORTED what would go wrong, and what to do.
  * Those that tools also read and set by CONFIG are parameters instead (runtime/config/tbl_params.h).
- * A name may end with '*'. Facts: CONFIG GET of the servers named.
+ * A name may end with '*'. Facts: CONFIG GET of the servers named; for Redis 8.10 and later
+ * and for Valkey 9.2, their pull requests.
  */
 
 /* ---- other names for parameters ---------------------------------------------------------------------------------------- */
 
 /* ---- what would open the server or lose data if it were passed over ---------------------------------------------------- */
 
-FOREIGN("tls-auth-clients-user", "Valkey 8.1", UNSUPPORTED, "off",
-    "clients would be the default user regardless of their certificate: remove the setting and "
-    "have clients use AUTH")
-FOREIGN("unixsocketgroup", "Valkey 8.0", UNSUPPORTED, "",
-    "the socket gets the group that the server runs as: start the server with that group and "
-    "remove the setting")
+FOREIGN("preload-file", "Redis 8.10", UNSUPPORTED, "",
+    "the server would start without these data: remove the setting, and start once with "
+    "--restore-from")
 FOREIGN("import-mode", "Valkey 8.1", UNSUPPORTED, "no",
     "keys would expire while they are imported: remove the setting if that is acceptable")
 
@@ -44,11 +42,22 @@ FOREIGN("rdma-port", "Valkey 8.1", IDLE, "0", "clients connect over TCP, TLS or 
 FOREIGN("rdma-*", "Valkey 8.1", IDLE, NULL, "clients connect over TCP, TLS or a unix socket")
 FOREIGN("enable-debug-assert", "Valkey 8.0", IDLE, "no", "it is for the server's own tests")
 FOREIGN("debug-context", "Valkey 8.0", IDLE, "", "it is for the server's own tests")
+FOREIGN("backupdirname", "Redis 8.10", IDLE, "backupdir",
+    "there is no BACKUP command: use kvstash-cli snapshot")
+FOREIGN("backup-sealed-ttl", "Redis 8.10", IDLE, "0",
+    "there is no BACKUP command: use kvstash-cli snapshot")
+FOREIGN("hash-min-template-entries", "Redis 8.10", IDLE, "0", "hashes do not share field names")
+FOREIGN("hash-max-template-entries", "Redis 8.10", IDLE, "0", "hashes do not share field names")
+FOREIGN("hash-rdb-load-*", "Redis 8.10", IDLE, "0", "hashes do not share field names")
+FOREIGN("bgsave-default-method", "Valkey 9.2", IDLE, NULL, "snapshots never fork")
+FOREIGN("forkless-*", "Valkey 9.2", IDLE, NULL, "snapshots never fork")
 
 /* ---- replication, cluster ------------------------------------------------------------------------------------------------ */
 
 FOREIGN("repl-rdb-channel", "Redis 8.0", IDLE, "yes",
     "a full sync and the replication stream share one connection")
+FOREIGN("repl-compression", "Valkey 9.2", IDLE, "no", "the replication stream is not compressed")
+FOREIGN("repl-compression*", "Valkey 9.2", IDLE, NULL, "the replication stream is not compressed")
 FOREIGN("repl-mptcp", "Valkey 9.0", IDLE, "no", "replication uses TCP")
 FOREIGN("cluster-announce-client-*", "Valkey 8.0", IDLE, NULL,
     "all clients get the address of cluster-announce-ip")

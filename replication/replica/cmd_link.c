@@ -243,7 +243,7 @@ take_option(struct cmd *c, struct link *l, int i)
         }
         set_option(l, PASSAGE_SLOTS, true);
     } else if (cmd_arg_is(c, i, "version")) {
-        return true; /* the copy is the same for all */
+        set_option(l, PASSAGE_VALKEY, true);
     } else if (cmd_arg_is(c, i, "kvstash-server")) {
         l->is_own = cmd_arg_is(c, i + 1, c->engine->control->run_id);
     } else if (cmd_arg_is(c, i, "kvstash-group")) {

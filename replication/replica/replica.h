@@ -50,7 +50,8 @@ struct follower_sh {
 
 /* A full copy: the persister writes one file for all that wait. */
 struct replica_copy_sh {
-    _Atomic uint64_t asked; /* S of the replicator: copies that it wants; the next two before it */
+    _Atomic uint64_t asked; /* S of the replicator: copies that it wants; the next three first */
+    uint32_t dialect;       /* of the last one: enum rdb_dialect */
     uint32_t some;          /* 1: the last one has the keys of these slots alone */
     struct slot_set slots;
     _Atomic uint64_t cut;    /* S of the persister: the last whose offset is known, */

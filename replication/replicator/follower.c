@@ -15,6 +15,7 @@
 #include "lib/base/decimal.h"
 #include "lib/base/fd.h"
 #include "lib/base/log/log.h"
+#include "lib/format/rdb.h"
 #include "replication/replica/managed.h"
 #include "replication/replicator/functions_copy.h"
 #include "replication/replicator/lag.h"
@@ -349,12 +350,23 @@ serve(struct follower *f)
 
 /* ---- a full copy ----------------------------------------------------------------------------- */
 
-/* Does the copy that was asked for last have the keys that it wants? */
+/* A replica gets the format that it reads. A tool that only fetches a snapshot gets that of files. */
+static enum rdb_dialect
+dialect_of(const struct follower *f)
+{
+    if (f->asked.options & PASSAGE_VALKEY)
+        return RDB_DIALECT_VALKEY;
+    if (f->asked.options & (PASSAGE_ONCE | PASSAGE_SYNC))
+        return (enum rdb_dialect)config_number(&f->r->engine, PARAM_RDB_DIALECT);
+    return RDB_DIALECT_REDIS;
+}
+
+/* Does the copy that was asked for last have the keys and the format that it wants? */
 static bool
 wants_same(const struct follower *f, const struct replica_copy_sh *c)
 {
     bool some = f->asked.options & PASSAGE_SLOTS;
-    return c->some == some && (!some || memcmp(&c->slots, &f->asked.slots, sizeof c->slots) == 0);
+    return c->dialect == dialect_of(f) && c->some == some && (!some || memcmp(&c->slots, &f->asked.slots, sizeof c->slots) == 0);
 }
 
 /* The copy that runs, if there is one: what followed its cut is kept. If it is one of other keys, the
@@ -372,6 +384,7 @@ ask_for_copy(struct follower *f)
         return;
     if (!runs) {
         c->some = (f->asked.options & PASSAGE_SLOTS) != 0;
+        c->dialect = dialect_of(f);
         c->slots = f->asked.slots;
         atomic_store(&c->asked, ++asked);
     }

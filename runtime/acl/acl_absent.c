@@ -16,6 +16,13 @@ static const struct {
         "armget armset arnext arop arring arscan arseek arset"},
     {NULL, "timeseries.* ts.read"},
     {NULL, "hotkeys hotkeys|* trimslots cluster|syncslots"},
+    {NULL, "himport himport|* backup backup|* bless bless|*"},
+    {NULL,
+        "saddex sexpire spexpire sexpireat spexpireat sttl spttl sexpiretime spexpiretime "
+        "spersist"},
+    {NULL, "clusterscan cluster|flushslot client|import-source config|info"},
+    {NULL, "acl|digest acl|setrole acl|getrole acl|delrole acl|roles"},
+    {"pathhash", "@pathhash ph*"},
 };
 
 static bool

@@ -5,8 +5,8 @@
 
 #define ALL_CLASSES 0x3FF /* 'A': all but n, m, o and c */
 
-static const char letters[] = "g$lshzxetdnmKEoc"; /* of each bit */
-static const char shown[] = "g$lshzxetdnocKEm";   /* the order of the usual form */
+static const char letters[] = "g$lshzxetdnmKEocaSTIV"; /* of each bit */
+static const char shown[] = "g$lshzxetdanocKEmSTIV";   /* the order of the usual form */
 
 bool
 events_parse(const char *text, size_t n, int64_t *events)
@@ -26,7 +26,7 @@ events_format(int64_t events, char text[EVENTS_TEXT_MAX])
 {
     bool all = (events & ALL_CLASSES) == ALL_CLASSES;
     if (all) /* Redis shows no 'n' then either */
-        events &= ~(int64_t)(ALL_CLASSES | KEYSPACE_NEW);
+        events &= ~(int64_t)(ALL_CLASSES | KEYSPACE_ARRAY | KEYSPACE_NEW);
     char *to = text;
     if (all)
         *to++ = 'A';

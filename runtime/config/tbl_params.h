@@ -45,6 +45,8 @@ PARAM_TEXT(UNIXSOCKET, "unixsocket", NULL, STRING, "", IMMUTABLE, SERVER,
     "Path of a unix socket on which clients are served too; empty for none.")
 PARAM_NUMBER(UNIXSOCKETPERM, "unixsocketperm", NULL, OCTAL(0, 0777), "0", IMMUTABLE, SERVER,
     "Mode of the unix socket, octal; 0 leaves it to the umask.")
+PARAM_TEXT(UNIXSOCKETGROUP, "unixsocketgroup", NULL, STRING, "", IMMUTABLE | OWN, SERVER,
+    "Name of the group that gets the unix socket; empty for the server's own group.")
 PARAM_NUMBER(TCP_BACKLOG, "tcp-backlog", NULL, INT(0, INT32_MAX, "connections"), "511", IMMUTABLE,
     SERVER, "Connections that may wait to be accepted, for each worker.")
 PARAM_NUMBER(TCP_KEEPALIVE, "tcp-keepalive", NULL, INT(0, INT32_MAX, "seconds"), "300", 0, SERVER,
@@ -363,8 +365,8 @@ PARAM_NUMBER(RDB_DIALECT, "rdb-dialect", NULL, WORD("redis", "valkey"), "redis",
     "Format of hashes with expiring fields in snapshots and DUMP: for Redis 7.4 and later, or "
     "Valkey 9 and later. Both read files without such hashes.")
 PARAM_NUMBER(RDB_SKIP_UNKNOWN, "rdb-skip-unknown", NULL, BOOL, "no", OWN, PERSISTENCE,
-    "When loading a snapshot, skip and log data of missing modules and values that exceed a limit; "
-    "with no, the load fails.")
+    "When loading a snapshot or an append-only file, skip and log data of missing modules and "
+    "values that exceed a limit; with no, the load fails.")
 PARAM_TEXT(RDB_SKIP_MODULES, "rdb-skip-modules", NULL, STRING, "", OWN | MULTI, PERSISTENCE,
     "Like rdb-skip-unknown, but only for these space-separated modules: search, array, or the name "
     "in the load error. Keys that can be loaded are never skipped.")
@@ -559,7 +561,8 @@ PARAM_NUMBER(PROMETHEUS_TLS, "prometheus-tls", NULL, BOOL, "no", IMMUTABLE | OWN
     "client with a certificate signed by a CA in tls-ca-cert-file needs no password.")
 PARAM_NUMBER(NOTIFY_KEYSPACE_EVENTS, "notify-keyspace-events", NULL, EVENTS, "", 0, OBSERVABILITY,
     "Which changes of keys are published: K on a channel for each key, E on one for each event, of "
-    "the classes g$lshzxetd (A: all of them), n, m, o, c.")
+    "the classes g$lshzxetd (A: all of them), n, m, o, c. S, T, I and V also name the fields of "
+    "hashes.")
 PARAM_NUMBER(CRASH_LOG_ENABLED, "crash-log-enabled", NULL, BOOL, "yes", 0, OBSERVABILITY,
     "Log which command a crashed process ran, and its stack.")
 PARAM_NUMBER(CRASH_MEMCHECK_ENABLED, "crash-memcheck-enabled", NULL, BOOL, "yes", IDLE,
@@ -657,7 +660,8 @@ PARAM_NUMBER(PREFETCH_BATCH_MAX_SIZE, "prefetch-batch-max-size", NULL, INT(0, 12
     IDLE | OWN, SERVER, "Keys that are looked up at once; in kv-stash the workers choose.")
 PARAM_NUMBER(RDB_VERSION_CHECK, "rdb-version-check", NULL, WORD("strict", "relaxed"), "strict",
     IDLE | OWN, PERSISTENCE,
-    "Whether to try snapshots of unknown versions; in kv-stash they are refused.")
+    "Whether to try snapshots of unknown versions; kv-stash always reads them, as far as it "
+    "knows their types.")
 PARAM_NUMBER(TLS_AUTO_RELOAD_INTERVAL, "tls-auto-reload-interval", NULL,
     INT(0, INT32_MAX, "seconds"), "0", IDLE | OWN, TLS,
     "How often certificates are read again; in kv-stash at SIGHUP and CONFIG SET.")
@@ -685,6 +689,10 @@ PARAM_TEXT(TLS_DH_PARAMS_FILE, "tls-dh-params-file", NULL, STRING, "", 0, TLS,
     "Parameters for old Diffie-Hellman ciphers.")
 PARAM_NUMBER(TLS_AUTH_CLIENTS, "tls-auth-clients", NULL, WORD("no", "yes", "optional"), "yes", 0,
     TLS, "Whether clients must show a certificate.")
+PARAM_NUMBER(TLS_AUTH_CLIENTS_USER, "tls-auth-clients-user", NULL, WORD("off", "CN", "URI"), "off",
+    OWN, TLS,
+    "Log a client in as the user that its certificate names: by the common name, or by a URI among "
+    "the alternative names.")
 PARAM_TEXT(
     TLS_PROTOCOLS, "tls-protocols", NULL, STRING, "", 0, TLS, "Versions of TLS that are allowed.")
 PARAM_TEXT(TLS_CIPHERS, "tls-ciphers", NULL, STRING, "", 0, TLS, "Ciphers up to TLS 1.2.")

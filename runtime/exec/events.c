@@ -18,7 +18,7 @@ events_look(struct engine *e)
 {
     int64_t events = config_number(e, PARAM_NOTIFY_KEYSPACE_EVENTS);
     e->exec.events = e->exec.events_always;
-    if (__builtin_expect(events & (EVENTS_BY_KEY | EVENTS_BY_EVENT), 0))
+    if (__builtin_expect(events & (EVENTS_BY_KEY | EVENTS_BY_EVENT | EVENTS_FIELDS), 0))
         e->exec.events |= (uint32_t)events;
     if (interest_any(e->control))
         e->exec.events |= EVENTS_TRACKED;

@@ -6,6 +6,8 @@
 
 #include <stdlib.h>
 
+#include "runtime/exec/field_events.h"
+
 /* Names of removed fields, one behind the other, until the log has them. */
 struct gone {
     struct buf names;
@@ -53,28 +55,46 @@ log_gone(struct cmd *c, const struct key_ref *ref, const struct gone *g)
     return true;
 }
 
-/* What follows from the removal, unless that has failed. Frees the names in any case. */
-static bool
-settle(struct cmd *c, struct key_ref *ref, struct type_at *h, struct gone *g)
+static void
+publish_gone(struct cmd *c, const struct key_ref *ref, const struct gone *g)
 {
-    size_t n = count_of(g);
-    bool ok = c->tx->want == SHM_WANT_NOTHING && (n == 0 || log_gone(c, ref, g));
-    buf_destroy(&g->names);
-    buf_destroy(&g->lengths);
-    if (!ok || n == 0)
-        return ok;
+    struct buf fields = {0};
+    for (size_t i = 0, at = 0, len; i < count_of(g); i++, at += len) {
+        memcpy(&len, g->lengths.data + i * sizeof len, sizeof len);
+        field_events_add(&fields, len ? g->names.data + at : "", len);
+    }
+    field_events_publish(c, ref, "hexpired", &fields);
+}
+
+/* Deletes a hash that has become empty, and reports the change. False: tx->want. */
+static bool
+report_gone(struct cmd *c, struct key_ref *ref, struct type_at *h, const struct gone *g)
+{
     bool emptied = type_hash_length(h) == 0;
     if (emptied && !keyspace_delete(c, ref))
         return false;
     keyspace_changed(c, ref, KEYSPACE_HASH, NULL, 0);
     if (c->tx->want == SHM_WANT_NOTHING) /* an index may lack the memory to note the change */
-        c->engine->exec.expired_fields += n;
+        c->engine->exec.expired_fields += count_of(g);
     keyspace_event(c, ref, (enum keyspace_class)(KEYSPACE_HASH | KEYSPACE_EXPIRED), "hexpired");
+    if (field_events_are_on(c))
+        publish_gone(c, ref, g);
     if (emptied) {
         h->entry = NULL;
         keyspace_event(c, ref, KEYSPACE_GENERIC, "del");
     }
     return true;
+}
+
+/* What follows from the removal, unless that has failed. Frees the names in any case. */
+static bool
+settle(struct cmd *c, struct key_ref *ref, struct type_at *h, struct gone *g)
+{
+    bool ok = c->tx->want == SHM_WANT_NOTHING &&
+        (count_of(g) == 0 || (log_gone(c, ref, g) && report_gone(c, ref, h, g)));
+    buf_destroy(&g->names);
+    buf_destroy(&g->lengths);
+    return ok;
 }
 
 bool

@@ -49,9 +49,8 @@ type_rdb_verify(const char *payload, size_t n, bool sum)
     uint64_t crc;
     if (n < TYPE_RDB_FOOTER)
         return false;
-    unsigned version = version_of(payload, n);
     memcpy(&crc, payload + n - sizeof crc, sizeof crc);
-    return (version <= RDB_VERSION_MAX || version == RDB_VERSION_VALKEY) && (!sum || crc == crc64(0, payload, n - sizeof crc));
+    return !sum || crc == 0 || crc == crc64(0, payload, n - sizeof crc);
 }
 
 /* ---- building ------------------------------------------------------------------------------------------------------ */
@@ -204,6 +203,9 @@ type_rdb_open(struct type_rdb *d, const char *bytes, size_t n, bool deep)
     bool valkey = n >= TYPE_RDB_FOOTER && version_of(bytes, n) >= RDB_VERSION_VALKEY;
     *d = (struct type_rdb){.r = rdb_read_of(bytes, 1, n), .form = n > 0 ? rdb_form_of_byte((uint8_t)bytes[0], valkey) : RDB_FORMS};
     const struct rdb_form_row *row = rdb_form(d->form);
+    bool newer = valkey || (n >= TYPE_RDB_FOOTER && version_of(bytes, n) >= RDB_VERSION_MAX);
+    if (newer && (d->type_name = rdb_form_unread_name((uint8_t)bytes[0], valkey)))
+        return TYPE_RDB_UNKNOWN;
     if (!row || d->form == RDB_FORM_MODULE_1)
         return TYPE_RDB_BAD;
     d->type_name = d->form == RDB_FORM_ARRAY ? row->name : rdb_family_name(row->family);

@@ -19,7 +19,7 @@
 
 /* Puts version and checksum of everything from the buffer's first byte behind it: the lowest version that knows the type. */
 void type_rdb_save_footer(struct buf *out);
-/* Is the version one that can be read, of Redis or Valkey, and the checksum right? */
+/* Is the checksum right, or zero for none? Any version passes: as in a snapshot, the type decides whether a value can be read. */
 bool type_rdb_verify(const char *payload, size_t n, bool sum);
 
 /* The type (enum shm_type) that a value of this form, which rdb_form knows, becomes. module: the id of a module's value. False: there is

@@ -40,7 +40,7 @@ look(const struct rdb_in *in, enum rdb_depth depth, rdb_value_fn *fn, uint64_t *
 {
     uint64_t pieces = 0;
     struct rdb_value v = {.depth = depth, .fn = fn, .arg = &pieces};
-    struct rdb_read r = rdb_read_of(in->r.bytes, in->from, in->to);
+    struct rdb_read r = rdb_in_value(in);
     bool ok = rdb_value_read(&v, in->type, &r);
     xassert(ok ? r.at == in->to : r.wrong && r.wrong_at <= in->to);
     if (ok && fn && rdb_form(in->type)->family >= RDB_LIST && rdb_form(in->type)->family <= RDB_HASH)

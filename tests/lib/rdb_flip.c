@@ -38,7 +38,7 @@ reads(struct rdb_in *in, const void *image, size_t n, struct rdb_value *v)
     if (!rdb_in_open(in, image, n))
         return false;
     while ((item = rdb_in_next(in)) != RDB_IN_END && item != RDB_IN_WRONG) {
-        struct rdb_read r = rdb_read_of(in->r.bytes, in->from, in->to);
+        struct rdb_read r = rdb_in_value(in);
         if (item == RDB_IN_KEY && (!rdb_value_read(v, in->type, &r) || r.at != in->to))
             return false;
     }

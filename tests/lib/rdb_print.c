@@ -68,7 +68,7 @@ static bool
 print_value(struct rdb_in *in, bool heads)
 {
     struct rdb_value v = {.depth = heads ? RDB_HEADS : RDB_DEEP, .fn = heads ? NULL : print_piece};
-    struct rdb_read r = rdb_read_of(in->r.bytes, in->from, in->to);
+    struct rdb_read r = rdb_in_value(in);
     bool ok = rdb_value_read(&v, in->type, &r);
     if (!ok)
         rdb_read_fail_at(&in->r, r.wrong_at, r.wrong);

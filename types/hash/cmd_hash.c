@@ -7,6 +7,7 @@
 #include "lib/base/glob.h"
 #include "types/common/cmd_rows.h"
 #include "types/common/cmd_scan.h"
+#include "runtime/exec/field_events.h"
 #include "runtime/memory/expire_fields.h"
 
 #define HSCAN_COUNT 10 /* without COUNT */
@@ -37,6 +38,15 @@ static bool
 open_fields(struct cmd *c, struct hash_key *k, int step, int n)
 {
     return open_hash(c, k, true) && expire_fields_named(c, &k->ref, &k->hash, 2, step, n);
+}
+
+/* The command has written so many fields: argument 2, and every second one after it. */
+static inline void
+fields_written(struct cmd *c, const struct hash_key *k, const char *event, int count)
+{
+    keyspace_changed(c, &k->ref, KEYSPACE_HASH, event, (uint64_t)count);
+    if (field_events_are_on(c))
+        field_events_publish_args(c, &k->ref, event, 2, 2, count);
 }
 
 /* A new hash gets its size at once. Else it would take a block of each smaller size first, and hold
@@ -70,7 +80,7 @@ set_pairs(struct cmd *c, int64_t *created)
             return;
         n += done;
     }
-    keyspace_changed(c, &k.ref, KEYSPACE_HASH, "hset", (uint64_t)(c->argc - 2) / 2);
+    fields_written(c, &k, "hset", (c->argc - 2) / 2);
     *created = n;
 }
 
@@ -105,12 +115,13 @@ cmd_hsetnx(struct cmd *c)
     }
     if (type_hash_set(&k.hash, cmd_arg(c, 2), cmd_arg_len(c, 2), cmd_arg(c, 3), cmd_arg_len(c, 3)) == TYPE_HASH_FAILED)
         return;
-    keyspace_changed(c, &k.ref, KEYSPACE_HASH, "hset", 1);
+    fields_written(c, &k, "hset", 1);
     resp_out_int(c->out, 1);
 }
 
-void
-cmd_hdel(struct cmd *c)
+/* `deleted` is an empty list for field_events.h. */
+static void
+delete_fields(struct cmd *c, struct buf *deleted)
 {
     struct hash_key k;
     int64_t n = 0;
@@ -122,15 +133,28 @@ cmd_hdel(struct cmd *c)
         if (done < 0)
             return;
         n += done;
+        if (done && field_events_are_on(c))
+            field_events_add(deleted, cmd_arg(c, i), cmd_arg_len(c, i));
         emptied = type_hash_length(&k.hash) == 0;
     }
     if (emptied && !keyspace_delete(c, &k.ref))
         return;
     if (n > 0)
         keyspace_changed(c, &k.ref, KEYSPACE_HASH, "hdel", (uint64_t)n);
+    if (field_events_are_on(c))
+        field_events_publish(c, &k.ref, "hdel", deleted);
     if (emptied)
         keyspace_changed(c, &k.ref, KEYSPACE_GENERIC, "del", 0);
     resp_out_int(c->out, n);
+}
+
+void
+cmd_hdel(struct cmd *c)
+{
+    struct buf deleted = {0};
+    delete_fields(c, &deleted);
+    if (deleted.data)
+        buf_destroy(&deleted);
 }
 
 /* Gives the field in argument 2 a value; it expires when it did before. */
@@ -160,7 +184,7 @@ cmd_hincrby(struct cmd *c)
     size_t n = type_string_render_int(sum, digits);
     if (keep_and_set(c, &k, digits, n) == TYPE_HASH_FAILED)
         return;
-    keyspace_changed(c, &k.ref, KEYSPACE_HASH, "hincrby", 1);
+    fields_written(c, &k, "hincrby", 1);
     resp_out_int(c->out, sum);
 }
 
@@ -190,7 +214,7 @@ cmd_hincrbyfloat(struct cmd *c)
     size_t n = cmd_render_long_double(now + by, text);
     if (keep_and_set(c, &k, text, n) == TYPE_HASH_FAILED)
         return;
-    keyspace_changed(c, &k.ref, KEYSPACE_HASH, "hincrbyfloat", 1);
+    fields_written(c, &k, "hincrbyfloat", 1);
     cmd_effectf(c, "HSET %b %b %b", cmd_arg(c, 1), cmd_arg_len(c, 1), cmd_arg(c, 2), cmd_arg_len(c, 2), text, n);
     expire_fields_log_kept(c, &k.ref, &k.hash, &c->argv[2]);
     resp_out_bulk(c->out, text, n);

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 
 #include "types/common/cmd_rows.h"
+#include "runtime/exec/field_events.h"
 #include "runtime/exec/replay.h"
 #include "runtime/memory/expire_fields.h"
 
@@ -224,6 +225,29 @@ log_changes(struct cmd *c, struct request *q, const char *command, int64_t when_
     cmd_effect(c, n + q->words, q->effect + WORDS - n);
 }
 
+/* HSETEX writes all its fields. The other commands have noted those that changed. */
+static void
+publish_fields(struct cmd *c, const struct request *q, const char *event)
+{
+    if (!field_events_are_on(c))
+        return;
+    if (q->step == 2) {
+        field_events_publish_args(c, &q->ref, event, q->fields, q->step, q->count);
+        return;
+    }
+    struct buf fields = {0};
+    for (int i = WORDS; i < WORDS + q->changed; i++)
+        field_events_add(&fields, q->effect[i].data, q->effect[i].len);
+    field_events_publish(c, &q->ref, event, &fields);
+}
+
+static void
+fields_changed(struct cmd *c, const struct request *q, const char *event, uint64_t changes)
+{
+    keyspace_changed(c, &q->ref, KEYSPACE_HASH, event, changes);
+    publish_fields(c, q, event);
+}
+
 /* Some fields were deleted, perhaps all of the hash. False: tx->want. */
 static bool
 settle_deleted(struct cmd *c, struct request *q)
@@ -232,7 +256,7 @@ settle_deleted(struct cmd *c, struct request *q)
     if (emptied && !keyspace_delete(c, &q->ref))
         return false;
     log_changes(c, q, "HDEL", -1, false);
-    keyspace_changed(c, &q->ref, KEYSPACE_HASH, "hdel", (uint64_t)q->changed);
+    fields_changed(c, q, "hdel", (uint64_t)q->changed);
     if (emptied)
         keyspace_changed(c, &q->ref, KEYSPACE_GENERIC, "del", 0);
     return true;
@@ -295,7 +319,7 @@ expire_fields(struct cmd *c, struct request *q)
         settle_deleted(c, q);
     } else if (q->changed > 0) {
         log_changes(c, q, "HPEXPIREAT", when_ms, true);
-        keyspace_changed(c, &q->ref, KEYSPACE_HASH, "hexpire", 1);
+        fields_changed(c, q, "hexpire", 1);
     }
 }
 
@@ -378,7 +402,7 @@ static void
 settle_persisted(struct cmd *c, struct request *q)
 {
     log_changes(c, q, "HPERSIST", -1, true);
-    keyspace_changed(c, &q->ref, KEYSPACE_HASH, "hpersist", 1);
+    fields_changed(c, q, "hpersist", 1);
 }
 
 static void
@@ -444,7 +468,7 @@ get_and_expire(struct cmd *c, struct request *q)
         settle_deleted(c, q);
     } else if (q->time) {
         log_changes(c, q, "HPEXPIREAT", when_ms, true);
-        keyspace_changed(c, &q->ref, KEYSPACE_HASH, "hexpire", 1);
+        fields_changed(c, q, "hexpire", 1);
     } else {
         settle_persisted(c, q);
     }
@@ -503,7 +527,10 @@ set_ended(struct cmd *c, struct request *q)
         if (!delete_field(q, field_at(c, q, i)))
             return;
     keyspace_event(c, &q->ref, KEYSPACE_HASH, "hset");
-    if (q->changed > 0 && !settle_deleted(c, q))
+    publish_fields(c, q, "hset");
+    if (q->changed == 0)
+        publish_fields(c, q, "hdel");
+    else if (!settle_deleted(c, q))
         return;
     resp_out_int(c->out, 1);
 }
@@ -550,9 +577,9 @@ set_fields(struct cmd *c, struct request *q)
         note_change(q, f, true);
     }
     log_set(c, q, expiry_ms);
-    keyspace_changed(c, &q->ref, KEYSPACE_HASH, "hset", (uint64_t)q->count);
+    fields_changed(c, q, "hset", (uint64_t)q->count);
     if (q->time)
-        keyspace_changed(c, &q->ref, KEYSPACE_HASH, "hexpire", 0);
+        fields_changed(c, q, "hexpire", 0);
     resp_out_int(c->out, 1);
 }
 

@@ -230,8 +230,7 @@ rename-command MODULE hidden
         assert status == 0 and said.count("\n") == 2, said
         assert "later.conf:2: " + line.split()[0] in said and why in said, said
     for line, named in (
-        ("tls-auth-clients-user CN", "tls-auth-clients-user"),
-        ("unixsocketgroup redis", "unixsocketgroup"),
+        ("preload-file rdb:/backup/dump.rdb", "--restore-from"),
         ("import-mode yes", "import-mode"),
         ("loadmodule x.so", "loadmodule"),
         ("user a on nopass db=x +@all", "db=x"),
