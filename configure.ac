@@ -1,6 +1,7 @@
 AC_INIT([kv-stash],[0.7.0],[],[kvstash])
 AC_CONFIG_AUX_DIR([build-aux])
 AC_CONFIG_SRCDIR([shm/tx/shm_tx.c])
+m4_include([packaging/m4/libraries.m4])
 AM_INIT_AUTOMAKE([foreign subdir-objects 1.16 -Wall -Wno-portability no-dist-gzip dist-xz serial-tests])
 AM_SILENT_RULES([yes])
 AC_ARG_ENABLE([lto], AS_HELP_STRING([--disable-lto],[no link-time optimization (default: on, except with debug, sanitize or crash points)]))
@@ -52,37 +53,42 @@ AS_IF([test "x$enable_werror" = xyes], [KV_CFLAGS="$KV_CFLAGS -Werror"])
 
 AS_IF([test "x$enable_probes" != xno], [AC_CHECK_HEADER([sys/sdt.h], [KV_CPPFLAGS="$KV_CPPFLAGS -DKVSTASH_PROBES"])])
 
-AC_SEARCH_LIBS([ev_run], [ev], [], [AC_MSG_ERROR([libev is missing: install libev-dev])])
-AC_SEARCH_LIBS([EVP_MD_fetch], [crypto], [], [AC_MSG_ERROR([OpenSSL 3 is missing: install libssl-dev])])
-AC_SEARCH_LIBS([SSL_CTX_new], [ssl], [], [AC_MSG_ERROR([OpenSSL 3 is missing: install libssl-dev])])
-AC_SEARCH_LIBS([lzf_compress], [lzf], [], [AC_MSG_ERROR([liblzf is missing: install liblzf-dev])])
-AC_SEARCH_LIBS([config_init], [config], [], [AC_MSG_ERROR([libconfig is missing: install libconfig-dev])])
-AC_SEARCH_LIBS([yaml_parser_parse], [yaml], [], [AC_MSG_ERROR([libyaml is missing: install libyaml-dev])])
-AC_SEARCH_LIBS([pcre2_compile_8], [pcre2-8], [], [AC_MSG_ERROR([PCRE2 is missing: install libpcre2-dev])])
-AC_SEARCH_LIBS([sb_stemmer_new], [stemmer], [], [AC_MSG_ERROR([Snowball is missing: install libstemmer-dev])])
-AC_SEARCH_LIBS([utf8proc_tolower], [utf8proc], [], [AC_MSG_ERROR([utf8proc is missing: install libutf8proc-dev])])
-AC_SEARCH_LIBS([GEOSCoordSeq_copyFromBuffer_r], [geos_c], [], [AC_MSG_ERROR([GEOS 3.10 or later is missing: install libgeos-dev])])
-PKG_CHECK_MODULES([ICU], [icu-uc], [LIBS="$ICU_LIBS $LIBS"], [AC_MSG_ERROR([ICU is missing: install libicu-dev])])
-AC_SEARCH_LIBS([io_uring_queue_init_params], [uring], [], [AC_MSG_ERROR([liburing is missing: install liburing-dev])])
-# the server alone links these: see master/module.am
-AC_CHECK_LIB([microhttpd], [MHD_start_daemon], [:], [AC_MSG_ERROR([libmicrohttpd is missing: install libmicrohttpd-dev])])
-AC_CHECK_LIB([jansson], [json_pack], [:], [AC_MSG_ERROR([jansson is missing: install libjansson-dev])])
-AC_CHECK_LIB([curl], [curl_multi_poll], [:], [AC_MSG_ERROR([libcurl is missing: install libcurl4-openssl-dev])])
-AC_CHECK_HEADER([seccomp.h], [SECCOMP_LIBS=-lseccomp],
-  [AC_MSG_WARN([libseccomp is missing, so workers will not be sealed: install libseccomp-dev])])
-AC_SUBST([SECCOMP_LIBS])
-PKG_CHECK_MODULES([LUA], [lua5.1], [KV_CPPFLAGS="$KV_CPPFLAGS $LUA_CFLAGS"],
-  [AC_MSG_ERROR([Lua 5.1 is missing: install liblua5.1-0-dev, lua-cjson-dev and lua-bitop-dev])])
-PKG_CHECK_MODULES([LUA53], [lua5.3], [], [AC_MSG_ERROR([Lua 5.3 is missing: install liblua5.3-dev])])
-AC_CHECK_TOOL([NM], [nm], [AC_MSG_ERROR([nm is missing: install binutils])])
-AC_CHECK_TOOL([OBJCOPY], [objcopy], [AC_MSG_ERROR([objcopy is missing: install binutils])])
-# in the program, so that it runs where no Lua is installed; lua/script_intern.c stands in for one function. How both versions get
+PKG_PROG_PKG_CONFIG
+KV_FUNCTIONS
+# Lua comes first, because the folder of another library may have the headers of another Lua.
+KV_LUA([LUA], [1], [liblua5.1-0-dev])
+KV_CPPFLAGS="$KV_CPPFLAGS $LUA_CFLAGS"
+KV_LUA([LUA53], [3], [liblua5.3-dev])
+KV_REQUIRED([EV], [libev], [libev], [-lev], [#include <ev.h>], [ev_run], [libev-dev])
+KV_REQUIRED([OPENSSL], [OpenSSL 3], [openssl], [-lssl -lcrypto], [#include <openssl/ssl.h>], [SSL_CTX_new_ex], [libssl-dev])
+KV_REQUIRED([LZF], [liblzf], [liblzf], [-llzf], [#include \"$srcdir/lib/format/liblzf.h\"], [lzf_compress], [liblzf-dev])
+KV_REQUIRED([LIBCONFIG], [libconfig], [libconfig], [-lconfig], [#include <libconfig.h>], [config_init], [libconfig-dev])
+KV_REQUIRED([YAML], [libyaml], [yaml-0.1], [-lyaml], [#include <yaml.h>], [yaml_parser_parse], [libyaml-dev])
+KV_REQUIRED([PCRE2], [PCRE2], [libpcre2-8], [-lpcre2-8], [#define PCRE2_CODE_UNIT_WIDTH 8
+  #include <pcre2.h>], [pcre2_compile], [libpcre2-dev])
+KV_REQUIRED([STEMMER], [libstemmer], [libstemmer], [-lstemmer], [#include <libstemmer.h>], [sb_stemmer_new], [libstemmer-dev])
+KV_REQUIRED([UTF8PROC], [utf8proc], [libutf8proc], [-lutf8proc], [#include <utf8proc.h>], [utf8proc_tolower], [libutf8proc-dev])
+KV_REQUIRED([XXHASH], [xxHash 0.8], [libxxhash], [], [#define XXH_INLINE_ALL
+  #include <xxhash.h>], [sizeof(XXH128_hash_t)], [libxxhash-dev])
+# Only some programs link these, or load them when they need them (lib/base/library.h).
+KV_REQUIRED([MICROHTTPD], [libmicrohttpd], [libmicrohttpd], [-lmicrohttpd], [#include <microhttpd.h>], [MHD_start_daemon], [libmicrohttpd-dev])
+KV_REQUIRED([JANSSON], [jansson], [jansson], [-ljansson], [#include <jansson.h>], [json_object_update_new], [libjansson-dev])
+KV_REQUIRED([CURL], [libcurl], [libcurl], [-lcurl], [#include <curl/curl.h>], [curl_multi_poll], [libcurl4-openssl-dev])
+KV_OPTIONAL([SECCOMP], [libseccomp], [libseccomp], [-lseccomp], [#include <seccomp.h>], [seccomp_init], [libseccomp-dev], [sealed workers])
+KV_OPTIONAL([GEOS], [GEOS 3.10], [geos], [-lgeos_c], [#include <geos_c.h>], [GEOSCoordSeq_copyFromBuffer_r], [libgeos-dev], [GEOSHAPE fields])
+KV_OPTIONAL([ICU], [ICU], [icu-uc], [-licuuc -licudata], [#include <unicode/ubrk.h>], [ubrk_open], [libicu-dev], [search in Chinese])
+KV_OPTIONAL([LIBURING], [liburing 2.3], [liburing], [-luring], [#include <liburing.h>],
+  [(long)io_uring_queue_init + IORING_SETUP_DEFER_TASKRUN], [liburing-dev], [io_uring])
+kv_links "" "" "#include <unistd.h>" close_range || kv_note_missing "glibc 2.34"
+AC_CHECK_TOOL([NM], [nm])
+AC_CHECK_TOOL([OBJCOPY], [objcopy])
+test -n "$NM" && test -n "$OBJCOPY" || kv_note_missing "nm and objcopy (Debian: binutils)"
+KV_REPORT
+# Lua is in the program, so that it runs where no Lua is installed; lua/script_intern.c stands in for one function. How both versions get
 # there: lua/module.am
 KV_LDFLAGS="$KV_LDFLAGS -Wl,--wrap=luaS_newlstr -Wl,--wrap=lua_resume -Wl,--wrap=strbuf_new -Wl,--wrap=strbuf_free"
-LIBS="-l:liblua5.1-cjson.a -l:liblua5.1-bitop.a -l:liblua5.1.a $LIBS -lm -ldl"
-m4_foreach_w([kv_function], [luaopen_bit luaopen_cjson], [AC_CHECK_FUNC(kv_function, [],
-  [AC_MSG_ERROR([libraries for Lua 5.1 are missing: install lua-bitop-dev and lua-cjson-dev])])])
-AC_CHECK_HEADER([xxhash.h], [], [AC_MSG_ERROR([xxhash is missing: install libxxhash-dev])])
+LIBS="$UTF8PROC_LIBS $STEMMER_LIBS $PCRE2_LIBS $YAML_LIBS $LIBCONFIG_LIBS $LZF_LIBS $OPENSSL_LIBS $EV_LIBS $LIBS -lm -ldl"
+LIBS="$LUA_CJSON_ARCHIVE $LUA_BITOP_ARCHIVE $LUA_ARCHIVE $LIBURING_LIBS $ICU_LIBS $GEOS_LIBS $LIBS"
 PKG_CHECK_MODULES([CRITERION], [criterion], [have_criterion=yes], [have_criterion=no])
 AM_CONDITIONAL([HAVE_CRITERION], [test "x$have_criterion" = xyes])
 

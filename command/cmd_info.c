@@ -15,7 +15,9 @@
 
 #include "command/cmd_module.h"
 #include "lib/base/buf.h"
+#include "lib/base/built.h"
 #include "lib/base/clock.h"
+#include "lib/base/transfer.h"
 #include "lib/base/version.h"
 #include "runtime/memory/db_usage.h"
 #include "shm/index/shm_timed.h"
@@ -120,6 +122,8 @@ info_server(struct info *i)
     FIELD(i, "availability_zone:%s", zone);
     FIELD(i, "region_file:%s\r\nregion_file_gone:%u", i->engine->region->path, atomic_load(&c->region_file_gone));
     FIELD(i, "region_pages:%s", shm_region_pages(i->engine->region));
+    FIELD(i, "io_uring_active:%d", i->engine->transfers && i->engine->transfers->together);
+    FIELD(i, "built_with_geos:%d\r\nbuilt_with_icu:%d\r\nbuilt_with_liburing:%d", BUILT_WITH_GEOS, BUILT_WITH_ICU, BUILT_WITH_LIBURING);
     int64_t workers = config_number(i->engine, PARAM_WORKERS);
     FIELD(i, "workers:%ld\r\nshards:%u", workers < c->workers ? (long)workers : (long)c->workers, i->engine->region->nshards);
 }

@@ -118,7 +118,8 @@ load_foreign_command(const struct resp_request *q, const char *error, struct loa
     };
     for (size_t i = 0; q->argc > 1 && i < sizeof writers / sizeof writers[0]; i++)
         if (is_command(q, writers[i].command))
-            return describe_value(f, writers[i].module, writers[i].type, error ? error : missing_type);
+            return describe_value(
+                f, writers[i].module, writers[i].type, error ? error : missing_type);
     return error && restores_foreign(q, strcmp(error, "ERR Bad data format") == 0, f);
 }
 

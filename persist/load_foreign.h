@@ -12,8 +12,8 @@
 #include "lib/resp/resp_parse.h"
 
 /* A format for the module's name. */
-#define LOAD_FOREIGN_REMEDY \
-    "load it with redis-server, or skip this module's data with rdb-skip-modules %s, or that of " \
+#define LOAD_FOREIGN_REMEDY                                                                        \
+    "load it with redis-server, or skip this module's data with rdb-skip-modules %s, or that of "  \
     "all modules with rdb-skip-unknown yes"
 
 struct load_foreign {

@@ -284,8 +284,9 @@ static void
 open_transfers(struct worker *w)
 {
     int error = config_yes(&w->engine, PARAM_IO_URING) ? transfers_open(&w->transfers) : 0;
+    w->engine.transfers = &w->transfers;
     if (w->transfers.together)
-        conn_table_own(w->transfers.ring.ring_fd);
+        conn_table_own(w->transfers.fd);
     if (error != 0)
         log_verbose("io_uring is not available (%s); using one system call per socket read or write", strerror(error));
 }
@@ -355,7 +356,7 @@ worker_main(const struct heritage *h, unsigned slot)
     ev_run(w.loop, 0);
     drain(&w);
     if (w.transfers.together) /* others go on, and may get its number */
-        conn_table_disown(w.transfers.ring.ring_fd);
+        conn_table_disown(w.transfers.fd);
     transfers_close(&w.transfers);
     engine_close(&w.engine);
     process_end(h, slot);

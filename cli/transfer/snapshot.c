@@ -223,7 +223,9 @@ put_part(struct snapshot *s, unsigned primary)
         size_t from = in.r.at;
         item = rdb_in_next(&in);
         if (is_wanted(s, primary, &in, item))
-            written = item == RDB_IN_KEY && rdb_compact_is(in.type) ? put_compact_hash(&s->out, &in, from) : put_record(&s->out, part->bytes + from, in.r.at - from);
+            written = item == RDB_IN_KEY && rdb_compact_is(in.type)
+                ? put_compact_hash(&s->out, &in, from)
+                : put_record(&s->out, part->bytes + from, in.r.at - from);
     }
     bool whole = item == RDB_IN_END && rdb_in_sum_fits(&in);
     rdb_in_close(&in);

@@ -19,7 +19,7 @@
 
 #include "lib/base/allowed.h"
 
-#if __has_include(<seccomp.h>) && !defined(__SANITIZE_ADDRESS__) && \
+#if !defined(KVSTASH_WITHOUT_SECCOMP) && !defined(__SANITIZE_ADDRESS__) &&                         \
     (defined(__x86_64__) || defined(__aarch64__))
 
 #include <linux/filter.h>

@@ -14,8 +14,19 @@
 #include "lib/base/allowed.h"
 #include "lib/base/xassert.h"
 
-typedef void prepare_fn(struct io_uring_sqe *sqe, const struct transfer *x);
-typedef ssize_t alone_fn(const struct transfer *x);
+static void
+each_alone(struct transfer *all, unsigned n, bool sends)
+{
+    for (struct transfer *x = all; x < all + n; x++) {
+        do
+            x->done = sends ? send(x->fd, x->data, x->len, MSG_DONTWAIT | MSG_NOSIGNAL) : recv(x->fd, x->data, x->len, MSG_DONTWAIT);
+        while (x->done < 0 && errno == EINTR);
+        if (x->done < 0)
+            x->done = -errno;
+    }
+}
+
+#if BUILT_WITH_LIBURING
 
 /* The ring takes what this file does and nothing else: a filter of system calls would not see what goes through it. By hand, because
  * liburing 2.3 declares the functions for it and does not export them. Returns -errno. */
@@ -46,6 +57,7 @@ transfers_open(struct transfers *t)
     rc = restrict_ring(&t->ring);
     if (rc != 0)
         io_uring_queue_exit(&t->ring);
+    t->fd = t->ring.ring_fd;
     t->together = rc == 0;
     return -rc;
 }
@@ -58,96 +70,89 @@ transfers_close(struct transfers *t)
     t->together = false;
 }
 
-static void
-each_alone(struct transfer *all, unsigned n, alone_fn *alone)
-{
-    for (unsigned i = 0; i < n; i++) {
-        do
-            all[i].done = alone(&all[i]);
-        while (all[i].done < 0 && errno == EINTR);
-        if (all[i].done < 0)
-            all[i].done = -errno;
-    }
-}
-
-/* Takes the results of those that the kernel took. */
-static void
+/* Takes the results of those that the kernel took. False: the ring has failed. */
+static bool
 take_results(struct transfers *t, struct transfer *all, unsigned n)
 {
     while (n > 0) {
         struct io_uring_cqe *cqe;
-        if (io_uring_wait_cqe(&t->ring, &cqe) != 0)
-            continue; /* a signal */
+        int rc = io_uring_wait_cqe(&t->ring, &cqe);
+        if (rc == -EINTR)
+            continue;
+        if (rc != 0)
+            return false;
         all[cqe->user_data].done = cqe->res;
         io_uring_cqe_seen(&t->ring, cqe);
         n--;
     }
+    return true;
 }
 
 static void
-all_together(struct transfers *t, struct transfer *all, unsigned n, prepare_fn *prepare, alone_fn *alone)
+all_together(struct transfers *t, struct transfer *all, unsigned n, bool sends)
 {
     for (unsigned i = 0; i < n; i++) {
         struct io_uring_sqe *sqe = io_uring_get_sqe(&t->ring);
         xassert(sqe);
-        prepare(sqe, &all[i]);
+        if (sends)
+            io_uring_prep_send(sqe, all[i].fd, all[i].data, all[i].len, MSG_DONTWAIT | MSG_NOSIGNAL);
+        else
+            io_uring_prep_recv(sqe, all[i].fd, all[i].data, all[i].len, MSG_DONTWAIT);
         sqe->user_data = i;
+        all[i].done = -EIO; /* if its result is lost: it may have run, so it cannot be repeated */
     }
     int rc;
     do
         rc = io_uring_submit_and_wait(&t->ring, n);
     while (rc == -EINTR);
     unsigned left = io_uring_sq_ready(&t->ring);
-    take_results(t, all, n - left);
-    if (left > 0) { /* the kernel has no memory for them, say */
+    if (!take_results(t, all, n - left) || left > 0) { /* the kernel has no memory for them, say */
         transfers_close(t);
-        each_alone(all + n - left, left, alone);
+        each_alone(all + n - left, left, sends);
     }
 }
 
 static void
-transfer(struct transfers *t, struct transfer *all, unsigned n, prepare_fn *prepare, alone_fn *alone)
+transfer(struct transfers *t, struct transfer *all, unsigned n, bool sends)
 {
     if (n > 1 && t->together)
-        all_together(t, all, n, prepare, alone);
+        all_together(t, all, n, sends);
     else
-        each_alone(all, n, alone);
+        each_alone(all, n, sends);
 }
 
-/* ---- the two kinds ---------------------------------------------------------------------------------------------- */
+#else
+
+int
+transfers_open(struct transfers *t)
+{
+    t->together = false;
+    return ENOSYS;
+}
+
+void
+transfers_close(struct transfers *t)
+{
+    xassert(!t->together);
+}
 
 static void
-prepare_read(struct io_uring_sqe *sqe, const struct transfer *x)
+transfer(struct transfers *t, struct transfer *all, unsigned n, bool sends)
 {
-    io_uring_prep_recv(sqe, x->fd, x->data, x->len, MSG_DONTWAIT);
+    xassert(!t->together);
+    each_alone(all, n, sends);
 }
 
-static ssize_t
-read_alone(const struct transfer *x)
-{
-    return recv(x->fd, x->data, x->len, MSG_DONTWAIT);
-}
-
-static void
-prepare_send(struct io_uring_sqe *sqe, const struct transfer *x)
-{
-    io_uring_prep_send(sqe, x->fd, x->data, x->len, MSG_DONTWAIT | MSG_NOSIGNAL);
-}
-
-static ssize_t
-send_alone(const struct transfer *x)
-{
-    return send(x->fd, x->data, x->len, MSG_DONTWAIT | MSG_NOSIGNAL);
-}
+#endif
 
 void
 transfers_read(struct transfers *t, struct transfer *all, unsigned n)
 {
-    transfer(t, all, n, prepare_read, read_alone);
+    transfer(t, all, n, false);
 }
 
 void
 transfers_send(struct transfers *t, struct transfer *all, unsigned n)
 {
-    transfer(t, all, n, prepare_send, send_alone);
+    transfer(t, all, n, true);
 }

@@ -2,16 +2,21 @@
  *
  * Entering the kernel costs 0.1 to 1 us, by processor and by what its flaws have made necessary, and that twice for each connection that
  * is served. io_uring takes a list instead. It is used as if it were a loop of read() or send() on non-blocking sockets: all are done when
- * the call returns, and nothing goes on behind it. Where the kernel refuses io_uring (containers often forbid it), it is that loop.
+ * the call returns, and nothing goes on behind it. Where the kernel refuses io_uring (containers often forbid it), or the build has no liburing, it is that loop.
  *
  * Process: workers, load generators; a ring is one process's and one thread's. Locks: none. Crash: the kernel closes the ring. Source: io_uring(7).
  */
 #ifndef KVSTASH_BASE_TRANSFER_H
 #define KVSTASH_BASE_TRANSFER_H
 
-#include <liburing.h>
 #include <stdbool.h>
 #include <sys/types.h>
+
+#include "lib/base/built.h"
+
+#if BUILT_WITH_LIBURING
+#include <liburing.h>
+#endif
 
 #define TRANSFERS_MAX 64u /* in one call */
 
@@ -23,7 +28,10 @@ struct transfer {
 };
 
 struct transfers {
+#if BUILT_WITH_LIBURING
     struct io_uring ring;
+#endif
+    int fd;        /* of the ring */
     bool together; /* there is a ring */
 };
 

@@ -7,11 +7,11 @@
  */
 #include "lib/format/rdb_out.h"
 
-#include <liblzf/lzf.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "lib/base/decimal.h"
+#include "lib/format/liblzf.h"
 #include "lib/format/rdb_lzf.h"
 
 #define LENGTH_MAX 9u    /* bytes that a length takes */

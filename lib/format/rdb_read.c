@@ -6,9 +6,10 @@
  */
 #include "lib/format/rdb_read.h"
 
-#include <liblzf/lzf.h>
 #include <math.h>
 #include <stdlib.h>
+
+#include "lib/format/liblzf.h"
 
 #define SCORE_CHARS_MAX 330u   /* "%.17g" needs 24, "%f" of the largest double 317 */
 

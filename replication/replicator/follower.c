@@ -366,7 +366,8 @@ static bool
 wants_same(const struct follower *f, const struct replica_copy_sh *c)
 {
     bool some = f->asked.options & PASSAGE_SLOTS;
-    return c->dialect == dialect_of(f) && c->some == some && (!some || memcmp(&c->slots, &f->asked.slots, sizeof c->slots) == 0);
+    return c->dialect == dialect_of(f) && c->some == some &&
+        (!some || memcmp(&c->slots, &f->asked.slots, sizeof c->slots) == 0);
 }
 
 /* The copy that runs, if there is one: what followed its cut is kept. If it is one of other keys, the

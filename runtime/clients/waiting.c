@@ -305,7 +305,7 @@ static void
 answer(struct engine *e, struct session *s, const char *reply, size_t n)
 {
     if (n > 0 && reply[0] == '-') {
-        stats_error(e, reply + 1, n - 1);
+        stats_error(e, reply + 1, n - 1, false);
         stats_failed(e, stats_id(command_find(s->last_command, strlen(s->last_command))));
         e->exec.errors++;
     }

@@ -25,17 +25,17 @@ enum keyspace_class {
     KEYSPACE_MISS = 1 << 11,        /* m: a key that was read is not there */
     KEYSPACE_OVERWRITTEN = 1 << 14, /* o: a key got a new value in the place of its whole old one */
     KEYSPACE_TYPE_CHANGED = 1 << 15, /* c: and the new value is of another type */
-    KEYSPACE_ARRAY = 1 << 16, /* a: accepted, though there are no arrays */
+    KEYSPACE_ARRAY = 1 << 16,        /* a: accepted, though there are no arrays */
 };
 /* And where they are told. */
 #define EVENTS_BY_KEY (1 << 12)   /* K */
 #define EVENTS_BY_EVENT (1 << 13) /* E */
 /* Likewise, with the fields of a hash (runtime/exec/field_events.h). */
-#define EVENTS_FIELDS_BY_KEY (1 << 17) /* S */
+#define EVENTS_FIELDS_BY_KEY (1 << 17)   /* S */
 #define EVENTS_FIELDS_BY_EVENT (1 << 18) /* T */
 #define EVENTS_FIELDS_BY_FIELD (1 << 19) /* I */
-#define EVENTS_FIELDS_BY_BOTH (1 << 20) /* V */
-#define EVENTS_FIELDS (0xF << 17) /* any of these */
+#define EVENTS_FIELDS_BY_BOTH (1 << 20)  /* V */
+#define EVENTS_FIELDS (0xF << 17)        /* any of these */
 /* In exec_state.events alone, so that one test covers everything that may follow a change. */
 #define EVENTS_TRACKED (1 << 21)  /* some client tracks keys (runtime/watch/interest.h) */
 #define EVENTS_FOLLOWED (1 << 22) /* a part that is no index has key_changed (part.h) */

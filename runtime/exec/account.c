@@ -154,7 +154,7 @@ account_failed(
     struct engine *e, const struct command_row *row, const struct resp_out *out, size_t mark)
 {
     const struct buf *b = out->buf;
-    stats_error(e, b->data + mark + 1, b->len - mark - 1);
+    stats_error(e, b->data + mark + 1, b->len - mark - 1, row && (row->acl & ACL_SCRIPTING));
     e->exec.errors++;
     e->exec.alone = true; /* its time is asked for */
     e->exec.request.now.notes |= REQUEST_FAILED;

@@ -89,7 +89,7 @@ static void
 count(struct engine *e, const struct note *note)
 {
     if (note->error[0]) {
-        stats_error(e, note->error, strlen(note->error));
+        stats_error(e, note->error, strlen(note->error), false);
         e->exec.errors++;
     }
     if (!note->row)

@@ -22,6 +22,7 @@ struct session;
 struct shm_entry_sh;
 struct string_view;
 struct tls_vault;
+struct transfers;
 
 /* What the process around the commands does for them; members may be NULL where a process cannot. */
 struct engine_hooks {
@@ -71,7 +72,8 @@ struct engine {
     struct engine_hooks hooks;
     const int *hangups; /* hangup.c's: by worker; NULL: nobody is asked who has left */
     int passage; /* where the replicator is given connections (replica/passage.h); -1: it cannot be */
-    const struct tls_vault *tls; /* certificates for MIGRATE; NULL: there are none */
+    const struct tls_vault *tls;       /* certificates for MIGRATE; NULL: there are none */
+    const struct transfers *transfers; /* of a worker's sockets, for INFO; else NULL */
     const char *_Atomic *
         doing; /* the name of the command under way, where it outlives the process; NULL: there is none */
     const char *_Atomic doing_own; /* that place, unless the process gives another one */

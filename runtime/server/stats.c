@@ -206,22 +206,28 @@ stats_failed(struct engine *e, unsigned id)
     add(&own(e)->row[id].failed, 1);
 }
 
+static const char other_codes[STATS_CODE_MAX] = "OTHER";
+
 void
-stats_error(struct engine *e, const char *text, size_t n)
+stats_error(struct engine *e, const char *text, size_t n, bool of_script)
 {
     struct stats_sh *s = own(e);
     const char *blank = memchr(text, ' ', n < STATS_CODE_MAX - 1 ? n : STATS_CODE_MAX - 1);
     size_t len = blank ? (size_t)(blank - text) : 0;
-    if (text_first_wrong(text, len) < len || len == 0) { /* a script may answer anything */
+    static const char capitals[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZ_-";
+    if (len == 0 || (of_script ? text_first_wrong(text, len) : strspn(text, capitals)) < len) {
         text = "ERR";
         len = strlen(text);
     }
     for (unsigned i = 0; i < STATS_ERRORS; i++) {
         struct stats_error_sh *error = &s->error[i];
+        if (i + 1 == STATS_ERRORS) {
+            text = other_codes;
+            len = strlen(text);
+        }
         if (atomic_load_explicit(&error->count, memory_order_relaxed) == 0)
             memcpy(error->code, text, len); /* the rest is zero */
-        else if (i + 1 < STATS_ERRORS &&
-            (strlen(error->code) != len || memcmp(error->code, text, len) != 0))
+        else if (strlen(error->code) != len || memcmp(error->code, text, len) != 0)
             continue;
         atomic_store_explicit(&error->count,
             atomic_load_explicit(&error->count, memory_order_relaxed) + 1, memory_order_release);
@@ -300,15 +306,15 @@ stats_percentile_ns(const uint64_t bucket[STATS_BUCKETS], uint64_t calls, double
 }
 
 static unsigned
-add_error(struct stats_errors *out, unsigned n, const struct stats_error_sh *error, uint64_t count)
+add_error(struct stats_errors *out, unsigned n, const char code[STATS_CODE_MAX], uint64_t count)
 {
     unsigned at = 0;
-    while (at < n && strncmp(out[at].code, error->code, STATS_CODE_MAX) != 0)
+    while (at < n && strncmp(out[at].code, code, STATS_CODE_MAX) != 0)
         at++;
-    if (at == STATS_ERRORS)
-        return n;
+    if (at == n && n + 1 >= STATS_ERRORS && code != other_codes)
+        return add_error(out, n, other_codes, count);
     if (at == n) {
-        memcpy(out[at].code, error->code, STATS_CODE_MAX);
+        memcpy(out[at].code, code, STATS_CODE_MAX);
         out[at].code[STATS_CODE_MAX - 1] = '\0';
         out[at].count = 0;
         n++;
@@ -328,7 +334,7 @@ stats_errors(const struct engine *e, struct stats_errors out[STATS_ERRORS])
                 &s->error[i].count, memory_order_acquire); /* the code stands before it */
             if (count == 0)
                 break;
-            n = add_error(out, n, &s->error[i], count);
+            n = add_error(out, n, s->error[i].code, count);
         }
     }
     return n;

@@ -22,7 +22,7 @@
 
 #define STATS_ROWS 640u
 #define STATS_BUCKETS 128u /* four for each power of two of nanoseconds, from 64 ns on */
-#define STATS_ERRORS 64u   /* different codes of a slot; further ones count as the last */
+#define STATS_ERRORS 128u  /* different codes; the last one is OTHER, and counts all further ones */
 #define STATS_CODE_MAX 32u
 
 struct stats_row_sh {
@@ -61,8 +61,9 @@ void stats_calls(struct engine *e, unsigned id, uint64_t n, uint64_t ns, bool hi
 void stats_waited(struct engine *e, unsigned id, uint64_t ns, uint64_t all_ns, bool histogram);
 void stats_rejected(struct engine *e, unsigned id);
 void stats_failed(struct engine *e, unsigned id);
-/* An error reply of n bytes, from behind its '-'. */
-void stats_error(struct engine *e, const char *text, size_t n);
+/* An error reply of n bytes, from behind its '-'. It counts as ERR unless its first word is a code
+ * in capitals. A script's reply may have any word as its code, as in Redis. */
+void stats_error(struct engine *e, const char *text, size_t n, bool of_script);
 
 /* ---- reading: anybody ------------------------------------------------------------------------------------------------------ */
 

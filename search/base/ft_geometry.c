@@ -6,10 +6,10 @@
 #include <stdio.h>
 
 #include "lib/base/xassert.h"
+#include "search/base/ft_edges.h"
 
 #define STEPS_A_CALL 256u
 #define STEPS_A_POINT 32u
-#define STEPS_A_PAIR 16u            /* of edges whose boxes overlap */
 #define CHECK_STEPS_MAX (16u << 20) /* for the pairs of one shape; its key is locked meanwhile */
 #define RELATE_STEPS_MAX (4 * (uint64_t)CHECK_STEPS_MAX)
 #define UNCOUNTED_PAIRS_MAX (1u << 16)
@@ -28,12 +28,6 @@ static char geos_error[128];
 /* ---- boxes ---- */
 
 static bool
-boxes_overlap(struct ft_box a, struct ft_box b)
-{
-    return a.low.y <= b.high.y && b.low.y <= a.high.y && a.low.x <= b.high.x && b.low.x <= a.high.x;
-}
-
-static bool
 box_covers(struct ft_box a, struct ft_box b)
 {
     return a.low.y <= b.low.y && b.high.y <= a.high.y && a.low.x <= b.low.x && b.high.x <= a.high.x;
@@ -46,7 +40,7 @@ box_relates(const struct ft_geometry *query, enum ft_relation relation, struct f
     box.low.x += turn * FT_FULL_TURN;
     box.high.x += turn * FT_FULL_TURN;
     if (relation == FT_INTERSECTS)
-        return boxes_overlap(box, own);
+        return ft_boxes_overlap(box, own);
     return relation == FT_CONTAINS ? box_covers(box, own) : box_covers(own, box);
 }
 
@@ -63,44 +57,6 @@ ft_geometry_may_relate(
 
 /* ---- the cost of a call ---- */
 
-/* Writes the boxes of the edges, with `near` only of those that overlap it. Returns how many. */
-static uint32_t
-list_edges(struct ft_shape shape, const struct ft_shape *near, struct ft_box *edges)
-{
-    uint32_t count = 0;
-    for (struct ft_ring ring = {0}; ft_shape_next_ring(shape, &ring);) {
-        for (const struct ft_point *p = ring.points + 1; p < ring.points + ring.count; p++) {
-            edges[count] = ft_box_extend((struct ft_box){*p, *p}, p[-1]);
-            count += !near || boxes_overlap(edges[count], ft_shape_box(*near));
-        }
-    }
-    return count;
-}
-
-static int
-compare_left_ends(const void *p, const void *q, void *arg)
-{
-    const struct ft_box *a = p, *b = q;
-    (void)arg;
-    return (a->low.x > b->low.x) - (a->low.x < b->low.x);
-}
-
-static bool
-sweep_edges(struct ft_box *edges, uint32_t count, uint64_t steps_left, struct ft_work *w)
-{
-    bool done = ft_sort(w, edges, count, sizeof *edges, compare_left_ends, NULL);
-    for (uint32_t i = 0; done && i < count; i++) {
-        uint64_t steps = 0;
-        for (uint32_t k = i + 1; k < count && edges[k].low.x <= edges[i].high.x; k++)
-            steps += boxes_overlap(edges[i], edges[k]) ? STEPS_A_PAIR : 1;
-        if (steps > steps_left)
-            return ft_fail(w, "Too many edges of polygons lie side by side; simplify the shape");
-        steps_left -= steps;
-        done = ft_step(w, steps);
-    }
-    return done;
-}
-
 /* Counts the steps for checking a shape, or for comparing it with a query's. */
 static bool
 count_cost(struct ft_shape shape, const struct ft_shape *query, struct ft_work *w)
@@ -112,15 +68,7 @@ count_cost(struct ft_shape shape, const struct ft_shape *query, struct ft_work *
         return false;
     if (pairs_max <= UNCOUNTED_PAIRS_MAX)
         return ft_step(w, pairs_max);
-    const struct ft_arena mark = w->scratch;
-    struct ft_box *edges = ft_scratch(w, points, sizeof *edges);
-    if (!edges)
-        return false;
-    uint32_t count = list_edges(shape, query, edges);
-    count += query ? list_edges(*query, &shape, edges + count) : 0;
-    const bool done = sweep_edges(edges, count, query ? RELATE_STEPS_MAX : CHECK_STEPS_MAX, w);
-    ft_scratch_release(w, mark);
-    return done;
+    return ft_edges_count_pairs(shape, query, query ? RELATE_STEPS_MAX : CHECK_STEPS_MAX, w);
 }
 
 /* ---- GEOS ---- */
@@ -227,6 +175,28 @@ ft_geometry_create(struct ft_text wkt, bool spherical, struct ft_work *w)
     return ft_defer(w, geometry_close, g) && geometry_open(g, w) ? g : NULL;
 }
 
+/* Counts the edges that a ray from the point crosses. GEOS would first index all edges. */
+static bool
+polygon_has_point(struct ft_shape shape, struct ft_point p, bool with_border, struct ft_work *w)
+{
+    bool is_inside = false;
+    for (struct ft_ring ring = {0}; ft_shape_next_ring(shape, &ring);) {
+        for (uint32_t i = 1; i < ring.count; i++) {
+            const struct ft_point a = ring.points[i - 1], b = ring.points[i];
+            const struct ft_box edge = ft_box_extend((struct ft_box){a, a}, b);
+            if (p.y < edge.low.y || p.y > edge.high.y)
+                continue;
+            const int side = GEOSOrientationIndex_r(geos, a.x, a.y, b.x, b.y, p.x, p.y);
+            if (side == GEOS_FAILED)
+                return fail_as_geos(w);
+            if (side == 0 && edge.low.x <= p.x && p.x <= edge.high.x)
+                return with_border;
+            is_inside ^= (a.y > p.y) != (b.y > p.y) && (side > 0) == (b.y > a.y);
+        }
+    }
+    return is_inside;
+}
+
 /* GEOSPreparedWithin would store every crossing of two edges; GEOSPreparedContains stores none. */
 static bool
 relates_in_plane(const struct ft_geometry *query, enum ft_relation relation, struct ft_shape shape,
@@ -238,6 +208,9 @@ relates_in_plane(const struct ft_geometry *query, enum ft_relation relation, str
     char result = 0;
     if (relation != FT_INTERSECTS && is_point(outer->shape))
         return false;
+    if (is_point(query->shape) && !is_point(shape))
+        return ft_step(w, 2 * (uint64_t)shape.count) &&
+            polygon_has_point(shape, *query->shape.pairs, relation == FT_INTERSECTS, w);
     if (count_cost(shape, &query->shape, w) && geometry_open(&own, w))
         result = (relation == FT_INTERSECTS ? GEOSPreparedIntersects_r : GEOSPreparedContains_r)(
             geos, outer->prepared, inner->plain);

@@ -1,7 +1,9 @@
 /* ft_geometry.h - whether a shape is valid, and how two shapes lie to each other, by GEOS.
  *
- * A call of GEOS cannot be stopped, and its time grows with the pairs of edges whose boxes overlap.
- * So these pairs are counted first, as steps of the work, and too many are an error.
+ * The time of a call of GEOS grows with the pairs of edges whose boxes overlap. So ft_edges.h counts
+ * these first, and too many are an error. GEOS's interrupt callback is not enough: GEOS does not
+ * promise how often it calls it, and a limit by the clock would let a primary index a shape that
+ * its replica leaves out.
  *
  * Source: the predicates of OGC Simple Feature Access. Process: each has one context of GEOS.
  */

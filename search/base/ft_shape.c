@@ -68,9 +68,9 @@ append_pair(struct shape_reader *r, struct ft_point pair)
 static bool
 draw_point(struct shape_reader *r, struct ft_point p)
 {
-    if (++r->points > FT_SHAPE_POINTS_MAX)
-        return ft_fail(r->work, "Invalid shape: it needs more than %u points; simplify it",
-            FT_SHAPE_POINTS_MAX);
+    const unsigned most = r->spherical ? FT_SHAPE_ARC_POINTS_MAX : FT_SHAPE_POINTS_MAX;
+    if (++r->points > most)
+        return ft_fail(r->work, "Invalid shape: it needs more than %u points; simplify it", most);
     return append_pair(r, p) && ft_step(r->work, 64);
 }
 

@@ -18,7 +18,8 @@
 
 #include "search/base/ft_work.h"
 
-#define FT_SHAPE_POINTS_MAX 65536u /* with the added ones */
+#define FT_SHAPE_POINTS_MAX 65536u
+#define FT_SHAPE_ARC_POINTS_MAX (4 * FT_SHAPE_POINTS_MAX) /* on a sphere, with the added ones */
 #define FT_SHAPE_RINGS_MAX 256u
 #define FT_SHAPE_HEAD 2u /* pairs before the first ring */
 #define FT_FULL_TURN 360.0
@@ -53,6 +54,12 @@ static inline struct ft_box
 ft_shape_box(struct ft_shape shape)
 {
     return (struct ft_box){shape.pairs[0], shape.pairs[1]};
+}
+
+static inline bool
+ft_boxes_overlap(struct ft_box a, struct ft_box b)
+{
+    return a.low.y <= b.high.y && b.low.y <= a.high.y && a.low.x <= b.high.x && b.low.x <= a.high.x;
 }
 
 /* The smallest box around a box and a point. */

@@ -89,6 +89,23 @@ is_unicode_separator(int32_t c)
         c == ZERO_WIDTH_SPACE || c == BYTE_ORDER_MARK;
 }
 
+/* Chinese text has full-width forms of ASCII's characters. */
+static int32_t
+narrow_character(int32_t c)
+{
+    enum { WIDE_FIRST = 0xff01, WIDE_LAST = 0xff5e };
+    return c >= WIDE_FIRST && c <= WIDE_LAST ? c - WIDE_FIRST + '!' : c;
+}
+
+/* A currency sign, or a full-width sign: no blank sets these apart from a number. */
+static bool
+is_chinese_separator(int32_t c)
+{
+    const int32_t narrow = narrow_character(c);
+    return c >= 0x80 &&
+        (narrow < 0x80 ? !isalnum(narrow) : utf8proc_category(c) == UTF8PROC_CATEGORY_SC);
+}
+
 enum character_class { LETTER, SEPARATOR, HAN };
 
 /* Takes a character off *rest, with the backslash that may stand before it. */
@@ -98,7 +115,7 @@ take_class(struct ft_text *rest, unsigned rules)
     const int32_t c = ft_character_next(rest);
     if (c == '\\' && rest->len)
         ft_character_next(rest);
-    if (is_unicode_separator(c))
+    if (is_unicode_separator(c) || (rules & FT_CHINESE_WORDS && is_chinese_separator(c)))
         return SEPARATOR;
     return rules & FT_CHINESE_WORDS && ft_chinese_is_han(c) ? HAN : LETTER;
 }
@@ -236,6 +253,8 @@ fold_text(struct ft_text text, unsigned rules, bool is_full, char to[FT_WORD_MAX
     size_t n = 0;
     while (text.len && n < FT_WORD_MAX) {
         int32_t c = ft_character_next(&text), folded[FOLDED_MAX];
+        if (rules & FT_CHINESE_WORDS && !is_chinese_separator(c))
+            c = narrow_character(c);
         if (c == 'I' && rules & FT_DOTLESS_I)
             c = SMALL_DOTLESS_I;
         if (c >= 0 && c < 0x80) {

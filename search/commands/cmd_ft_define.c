@@ -11,6 +11,7 @@
  */
 #include <stdlib.h>
 
+#include "lib/base/built.h"
 #include "runtime/exec/cmd_enter.h"
 #include "runtime/exec/replay.h"
 #include "search/commands/cmd_ft.h"
@@ -73,6 +74,22 @@ begin_walk(struct cmd *c, struct ft_text name, bool skips)
     return true;
 }
 
+/* Refuses a client's new fields, from number `first` on, if they need a library that this build
+ * lacks. A definition from a file, a primary or the cluster is kept. */
+static bool
+has_libraries(const struct cmd *c, const struct ft_schema *s, uint32_t first, struct ft_work *w)
+{
+    if (replay_is(c) || (c->engine->cluster && !search_cluster_decides(c)))
+        return true;
+    for (uint32_t i = first; i < s->field_count; i++) {
+        if (!BUILT_WITH_GEOS && s->fields[i].type == FT_TYPE_SHAPE)
+            return ft_fail(w, BUILT_WITHOUT_GEOS);
+        if (!BUILT_WITH_ICU && s->fields[i].type == FT_TYPE_TEXT && s->language == FT_CHINESE)
+            return ft_fail(w, BUILT_WITHOUT_ICU);
+    }
+    return true;
+}
+
 /* ---- FT.CREATE ---- */
 
 static bool
@@ -98,6 +115,8 @@ create_index(struct cmd *c, const struct ft_schema *schema, bool if_new, struct 
         return ft_fail(w, "Index already exists: the name is an alias; remove it with FT.ALIASDEL");
     if (e->search->count >= SEARCH_INDEXES_MAX)
         return ft_fail(w, "ERR a server can have at most %u indexes: drop one", SEARCH_INDEXES_MAX);
+    if (!has_libraries(c, schema, 0, w))
+        return false;
     if (search_cluster_decides(c))
         return search_cluster_propose(c, "FT.CREATE", c->argv[1], c->argv + 2, (size_t)c->argc - 2);
     return search_catalog_create(e, c->db, schema, c->argv + 1, (size_t)c->argc - 1) &&
@@ -140,7 +159,8 @@ try_alter(struct search_call *call)
     struct search_index *copy = search_catalog_parse(call->cmd->engine, call->index->sh);
     if (!copy)
         return ft_fail_memory(&call->work);
-    const bool ok = ft_schema_alter(copy->schema, call->words, call->word_count, &call->work);
+    const bool ok = ft_schema_alter(copy->schema, call->words, call->word_count, &call->work) &&
+        has_libraries(call->cmd, copy->schema, call->index->schema->field_count, &call->work);
     search_index_release(copy);
     return ok;
 }

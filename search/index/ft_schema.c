@@ -8,12 +8,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/base/built.h"
 #include "search/base/ft_expression.h"
 #include "search/base/ft_words.h"
 #include "search/index/ft_field.h"
 #include "search/index/ft_segment.h"
 
 #define STOPWORDS_MAX 1024u
+#define CHINESE_RULES_VERSION 1u /* rises when FT_CHINESE_WORDS gives other words */
 #define SYNONYMS_MAX 65536u
 /* Words grow when they are folded, and the schema's memory must hold all that were accepted. */
 #define SYNONYM_BYTES_MAX (FT_MEMORY_MAX / 4)
@@ -202,7 +204,8 @@ set_format(struct ft_schema *s)
     if (!ft_words_fingerprint(s->language, &fingerprint, &s->memory))
         return false;
     if (s->language == FT_CHINESE || s->language_field.identifier.bytes)
-        fingerprint ^= ft_chinese_version();
+        fingerprint ^= ft_chinese_version() ^ CHINESE_RULES_VERSION << 24;
+    fingerprint ^= !BUILT_WITH_GEOS; /* such a build indexes shapes without checking them */
     s->format = (uint64_t)fingerprint << 32 | FT_SEGMENT_FORMAT;
     return true;
 }

@@ -210,6 +210,7 @@ ft_lookup_all(const struct ft_query *q, const struct ft_view *v, struct ft_work 
     for (uint32_t i = 0; lookups && i < q->node_count; i++) {
         f.node = q->nodes[i];
         f.lookup = &lookups[i];
+        f.since = f.node->kind == FT_NODE_WORD ? f.node->since : 0;
         if (ft_node_has_terms(f.node) && !find_terms(&f))
             return NULL;
     }

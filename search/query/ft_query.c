@@ -17,6 +17,7 @@
 
 #include "lib/base/clock.h"
 #include "search/base/ft_expression.h"
+#include "search/query/ft_atoms.h"
 #include "search/query/ft_parser.h"
 
 static bool parse_item(struct ft_parser *p, struct ft_node **node);
@@ -30,99 +31,6 @@ parse_query(struct ft_parser *p, struct ft_node **node)
 }
 
 /* ---- words ---- */
-
-struct text_options {
-    bool index_empty, phonetic;
-};
-
-/* Notes the TEXT fields that words are sought in now. Returns the options that any of them has. */
-static struct text_options
-use_text_fields(struct ft_parser *p)
-{
-    const struct ft_schema *s = p->query->schema;
-    struct text_options any = {0};
-    for (uint32_t i = 0; i < s->field_count; i++) {
-        if (s->fields[i].type == FT_TYPE_TEXT && p->fields >> s->fields[i].text_number & 1) {
-            ft_query_uses(p->query, &s->fields[i]);
-            any.index_empty |= s->fields[i].index_empty;
-            any.phonetic |= s->fields[i].phonetic;
-        }
-    }
-    ft_step(p->work, s->field_count);
-    return any;
-}
-
-static bool
-make_word(struct ft_parser *p, const struct ft_atom *atom, struct ft_node **node)
-{
-    const struct ft_query *q = p->query;
-    char bytes[FT_WORD_MAX];
-    bool as_it_is = atom->is_parameter || atom->form == FT_WILDCARD;
-    struct ft_text word = {
-        bytes, (as_it_is ? ft_word_fold : ft_word_normalize)(atom->text, q->word_rules, bytes)};
-    *node = NULL;
-    if (atom->form == FT_EXACT && !as_it_is && !q->options.no_stopwords &&
-        ft_schema_is_stopword(q->schema, word))
-        return true;
-    const struct text_options any = use_text_fields(p);
-    if (!any.index_empty && !atom->text.len && atom->form == FT_EXACT && p->dialect > 1)
-        return ft_parser_fail_empty(p);
-    if (!ft_keep(p->work, &word) || !(*node = ft_parser_node(p, FT_NODE_WORD)))
-        return false;
-    (*node)->text = word;
-    (*node)->form = atom->form;
-    (*node)->verbatim = atom->quoted || q->options.verbatim;
-    (*node)->phonetic = any.phonetic;
-    (*node)->fields = p->fields;
-    return true;
-}
-
-static bool
-make_phrase(struct ft_parser *p, struct ft_text rest, struct ft_node **node)
-{
-    struct ft_operands words = {0};
-    struct ft_atom word = {.quoted = true};
-    struct ft_words text = {.rest = rest, .rules = p->query->word_rules, .work = p->work};
-    while (ft_words_next(&text, &word.text)) {
-        if (!make_word(p, &word, node) || !ft_parser_add(p, &words, *node))
-            return false;
-        /* As in RediSearch; redis-om explains this error to its users. */
-        if (!*node && p->dialect == 1 && words.count < 2)
-            return ft_parser_fail_at(p, "Syntax error", (size_t)(word.text.bytes - p->text.bytes));
-    }
-    if (!ft_parser_join(p, FT_NODE_AND, words, node))
-        return false;
-    if (words.count > 1) {
-        (*node)->slop = 0;
-        (*node)->in_order = true;
-    }
-    return true;
-}
-
-/* Adds the words into which the query's rules split an atom. Its stars stay at its ends. */
-static bool
-add_words_of_atom(struct ft_parser *p, struct ft_atom atom, struct ft_operands *words)
-{
-    struct ft_words pieces = {.run = atom.text, .rules = p->query->word_rules, .work = p->work};
-    const bool star_behind = atom.form == FT_PREFIX || atom.form == FT_INFIX;
-    bool star_before = atom.form == FT_SUFFIX || atom.form == FT_INFIX;
-    struct ft_text next;
-    struct ft_node *node;
-    if (atom.form != FT_EXACT) /* the dictionary does not know parts of words */
-        pieces.rules &= ~(unsigned)FT_CHINESE_WORDS;
-    bool has_next = atom.form != FT_WILDCARD && ft_words_next(&pieces, &next);
-    /* Plain punctuation is left out. A parameter is not: the query would find more without it. */
-    if (!has_next && (atom.form != FT_EXACT || atom.is_parameter || !atom.text.len))
-        return make_word(p, &atom, &node) && ft_parser_add(p, words, node);
-    for (; has_next; star_before = false) {
-        atom.text = next;
-        has_next = ft_words_next(&pieces, &next);
-        atom.form = ft_form_of_stars(star_before, star_behind && !has_next);
-        if (!make_word(p, &atom, &node) || !ft_parser_add(p, words, node))
-            return false;
-    }
-    return !p->work->stop;
-}
 
 /* Is the next thing a word without stars or quotes? */
 static bool
@@ -145,8 +53,8 @@ parse_words(struct ft_parser *p, struct ft_node **node)
         if (!ft_parser_atom(p, &atom))
             return false;
         if (atom.quoted && atom.form == FT_EXACT && atom.text.len)
-            return make_phrase(p, atom.text, node);
-        if (!add_words_of_atom(p, atom, &words))
+            return ft_atoms_phrase(p, atom.text, node);
+        if (!ft_atoms_add(p, atom, &words))
             return false;
     } while (is_run && at_plain_word(p));
     return ft_parser_join(p, FT_NODE_AND, words, node);
@@ -166,11 +74,7 @@ parse_fuzzy(struct ft_parser *p, struct ft_node **node)
     for (unsigned i = 0; i < edits; i++)
         if (!ft_parser_expect(p, "%"))
             return false;
-    atom.form = FT_FUZZY;
-    if (!make_word(p, &atom, node))
-        return false;
-    (*node)->edits = edits;
-    return true;
+    return ft_atoms_fuzzy(p, atom, edits, node);
 }
 
 /* ---- fields ---- */

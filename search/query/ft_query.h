@@ -58,6 +58,7 @@ struct ft_node {
             bool
                 phonetic; /* WORD: it is sought in a PHONETIC field, and not with $phonetic: false */
             ft_mask fields; /* WORD */
+            uint64_t since; /* WORD that is a piece of a synonym: as in struct ft_synonym */
         };
         struct {          /* AND */
             int32_t slop; /* other words that may lie between those of the children */

@@ -86,9 +86,10 @@ tell_indexes(const struct engine *e)
         const struct search_listed *one = &report.listed[i];
         size_t len = one->name_len < sizeof one->name ? one->name_len : sizeof one->name;
         json_array_append_new(all,
-            json_pack("{s:o, s:I, s:I, s:I, s:f}", "name", shown(one->name, len, one->name_len),
-                "db", (json_int_t)one->db, "documents", (json_int_t)one->figures.documents, "bytes",
-                (json_int_t)one->figures.bytes, "built", one->progress));
+            json_pack("{s:o, s:I, s:I, s:I, s:f, s:I}", "name",
+                shown(one->name, len, one->name_len), "db", (json_int_t)one->db, "documents",
+                (json_int_t)one->figures.documents, "bytes", (json_int_t)one->figures.bytes,
+                "built", one->progress, "failures", (json_int_t)one->figures.failures));
     }
     return json_pack("{s:I, s:o}", "count", (json_int_t)shm_search_count(e->region), "listed", all);
 }
@@ -99,12 +100,18 @@ tell_processes(const struct engine *e)
     json_t *all = json_array();
     for (unsigned s = 0; s < e->region->nslots; s++) {
         const struct shm_slot_sh *slot = &e->region->slots[s];
-        if (shm_proc_is_lasting(slot))
-            json_array_append_new(all,
-                json_pack("{s:s, s:I, s:b, s:I}", "process",
-                    shm_proc_kind_name(atomic_load(&slot->kind)), "slot", (json_int_t)s, "up",
-                    atomic_load(&slot->state) == SHM_PROC_UP, "restarts",
-                    (json_int_t)atomic_load(&slot->restarts)));
+        const struct control_slot_sh *numbers = &e->control->slot[s];
+        if (!shm_proc_is_lasting(slot))
+            continue;
+        json_t *one = json_pack("{s:s, s:I, s:b, s:I}", "process",
+            shm_proc_kind_name(atomic_load(&slot->kind)), "slot", (json_int_t)s, "up",
+            atomic_load(&slot->state) == SHM_PROC_UP, "restarts",
+            (json_int_t)atomic_load(&slot->restarts));
+        if (atomic_load(&slot->kind) == SHM_PROC_WORKER)
+            json_object_update_new(one,
+                json_pack("{s:I, s:f}", "clients", (json_int_t)atomic_load(&numbers->clients),
+                    "load", fmin((double)atomic_load(&numbers->turn_ns_a_second) / 1e9, 1)));
+        json_array_append_new(all, one);
     }
     return all;
 }

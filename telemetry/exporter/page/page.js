@@ -199,8 +199,8 @@ function drawTables(answer) {
         d.limit ? bytes(d.limit) : 'none', count(d.evicted), count(d.refused)]), '');
     const more = answer.indexes.count - answer.indexes.listed.length;
     fill('indexes', answer.indexes.listed.map((x) => [{texts: [x.name]}, x.db,
-        count(x.documents), bytes(x.bytes), Math.floor(100 * x.built) + ' %'])
-        .concat(more ? [[{word: count(more) + ' more'}, '', '', '', '']] : []), 'no indexes');
+        count(x.documents), count(x.failures), bytes(x.bytes), Math.floor(100 * x.built) + ' %'])
+        .concat(more ? [[{word: count(more) + ' more'}, '', '', '', '', '']] : []), 'no indexes');
 }
 
 function drawProcesses(processes) {
@@ -211,6 +211,10 @@ function drawProcesses(processes) {
         name.textContent = p.process === 'worker' ? 'worker ' + p.slot : p.process;
         tile.className = !p.up ? 'down' : p.restarts ? 'restarted' : '';
         tile.append(name, (p.up ? 'up' : 'starting') + (p.restarts ? ', ' + restarts : ''));
+        if (p.up && 'load' in p)
+            tile.append(document.createElement('br'), 'load ' + Math.round(100 * p.load) + ' %',
+                document.createElement('br'),
+                p.clients === 1 ? '1 client' : count(p.clients) + ' clients');
         return tile;
     }));
 }

@@ -48,7 +48,7 @@ def told(server):
     harness.wait_for("the load's sample", lambda: ask_status(server)["history"]["next"] >= least)
     harness.wait_for("a whole walk over the keys", lambda: ask_status(server)["big"]["complete"])
     harness.wait_for("the indexer's report", lambda: ask_status(server)["indexes"]["listed"] == [
-        {"name": "<img src=x>", "db": 0, "documents": 0, "bytes": 0, "built": 1}])
+        {"name": "<img src=x>", "db": 0, "documents": 0, "bytes": 0, "built": 1, "failures": 0}])
     now = ask_status(server)
     history = now["history"]
     assert history["begun"] == begun["history"]["begun"]
@@ -186,7 +186,7 @@ def draws(server):
         c.command("LPUSH", SCRIPT, "to a string")
         c.pipeline([("GET", SCRIPT)] * 5000)
         page = browse(server)
-    assert '<li class="restarted"><b>worker 0</b>up, 1 restart</li>' in page
+    assert '<li class="restarted"><b>worker 0</b>up, 1 restart<br>load ' in page
     assert page.index('id="processes"') < page.index('id="charts"') and ">WRONGTYPE<" in page
     assert re.search('id="state" role="status" class="good">serving<', page), page[:1000]
     lines = re.findall('<polyline class="line0" points="([^"]*)"', page)

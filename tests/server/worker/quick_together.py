@@ -78,6 +78,7 @@ def main():
             if refused:
                 print("skipped: the kernel refuses io_uring: only tested without")
             assert has_ring(server) == (wanted == "yes" and not refused)
+            assert server.info("server")["io_uring_active"] == str(int(has_ring(server)))
             at_once(server)
             in_order(server)
 

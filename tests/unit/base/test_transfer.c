@@ -115,13 +115,14 @@ Test(transfer, a_ring_that_fails_is_given_up)
     struct rig r;
     if (!rig_open(&r, true))
         return;
-    cr_assert(dup2(r.ours[0], r.t.ring.ring_fd) >= 0);
+    cr_assert(dup2(r.ours[0], r.t.fd) >= 0);
     there_and_back(&r);
     cr_assert(!r.t.together);
     there_and_back(&r);
     rig_close(&r);
 }
 
+#if BUILT_WITH_LIBURING
 /* Files are none of its business. */
 Test(transfer, the_ring_takes_nothing_else)
 {
@@ -136,3 +137,4 @@ Test(transfer, the_ring_takes_nothing_else)
     cr_assert(write(r.ours[0], "a", 1) == 1);
     rig_close(&r);
 }
+#endif

@@ -1,9 +1,9 @@
 /* test_rdb_out.c - pieces of RDB files: their bytes, and what redis-check-rdb says of a file made of them. */
+#include "lib/format/liblzf.h"
 #include "lib/format/rdb_out.h"
 
 #include <criterion/criterion.h>
 #include <fcntl.h>
-#include <liblzf/lzf.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
