@@ -17,7 +17,7 @@ dist_docpages_DATA = \
 	docs/cache.md docs/configuration.md docs/containers.md docs/databases.md \
 	docs/group.md docs/high-availability.md docs/json.md \
 	docs/kubernetes.md docs/limits.md docs/logs.md docs/long-commands.md docs/maintenance.md \
-	docs/workers.md docs/large-servers.md \
+	docs/building.md docs/workers.md docs/large-servers.md \
 	docs/memory.md docs/migration.md docs/monitoring.md docs/newer-commands.md \
 	docs/performance.md docs/persistence.md docs/recovery.md docs/replication.md docs/rewind.md \
 	docs/search.md docs/search-details.md docs/search-differences.md docs/search-queries.md \
@@ -25,7 +25,7 @@ dist_docpages_DATA = \
 	docs/time-series.md docs/troubleshooting.md docs/upgrades.md docs/vectors.md
 docpicturesdir = $(docpagesdir)/pictures
 dist_docpictures_DATA = docs/pictures/cache-misses.svg docs/pictures/group.svg docs/pictures/processes.svg docs/pictures/status-page.png
-EXTRA_DIST = GNUmakefile compose.yaml docker-compose.cluster.yml packaging/dashboards .clang-format .clang-tidy .eslintrc.json .dockerignore debian packaging/container packaging/helm shm/README.md runtime/clients/README.md runtime/exec/README.md master/README.md persist/README.md scripts .ci tests/README.md tests/optimized.txt tests/releases.txt tests/short.txt tests/soak.txt tests/timed.txt tests/bench tests/clients tests/compare tests/lib tests/package tests/proofs tests/server tests/unit/scripts
+EXTRA_DIST = GNUmakefile compose.yaml docker-compose.cluster.yml packaging/dashboards .clang-format .clang-tidy .eslintrc.json .dockerignore debian packaging/container packaging/helm packaging/m4 shm/README.md runtime/clients/README.md runtime/exec/README.md master/README.md persist/README.md scripts .ci tests/README.md tests/optimized.txt tests/releases.txt tests/short.txt tests/soak.txt tests/timed.txt tests/bench tests/clients tests/compare tests/lib tests/package tests/proofs tests/server tests/unit/scripts
 
 completionsdir = $(datadir)/bash-completion/completions
 dist_completions_DATA = packaging/completion/kvstash

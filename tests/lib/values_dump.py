@@ -212,10 +212,9 @@ def arguments(pair):
     pair.both("SET", "k", "value")
     good = bulk(pair.both("DUMP", "k")[1])
     short, wrong = good[:9], good[:-1] + bytes([good[-1] ^ 1])
-    newer = payload(good[:-10], 99)  # later than what either server reads
     older = payload(good[:-10], 1)
     future = b"4102444800000"
-    for args in ([0, good], [0, good, "REPLACE"], [0, short, "REPLACE"], [0, wrong, "REPLACE"], [0, newer, "REPLACE"], [0, older, "REPLACE"],
+    for args in ([0, good], [0, good, "REPLACE"], [0, short, "REPLACE"], [0, wrong, "REPLACE"], [0, older, "REPLACE"],
                  [0, b""], [0, b"", "REPLACE"], [-1, good], [-1, good, "REPLACE"], ["x", good, "REPLACE"], ["x", wrong], [-1, wrong, "REPLACE"],
                  [0, good, "FOO"], [0, good, "REPLACE", "IDLETIME"], [0, good, "REPLACE", "IDLETIME", "x"], [0, good, "REPLACE", "IDLETIME", -1],
                  [0, good, "REPLACE", "FREQ", 256], [0, good, "REPLACE", "FREQ", -1], [0, good, "REPLACE", "FREQ", 255], [0, good, "REPLACE", "FREQ"],

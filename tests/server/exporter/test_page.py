@@ -262,9 +262,19 @@ def links(server):
         replica.command("REPLICAOF", "NO", "ONE")
 
 
+def loads_of_workers(server):
+    def total(name):
+        return sum(p[name] for p in ask_status(server)["processes"] if p["process"] == "worker")
+
+    with server.connect() as c, server.connect():
+        harness.wait_for("two clients", lambda: total("clients") == 2)
+        harness.wait_for("a load", lambda: c.command("DEBUG", "SLEEP", 0.1) and total("load") > 0.2)
+
+
 def main():
     with exporting.Exporting() as server:
         told(server)
+        loads_of_workers(server)
         names(server)
         rights(server)
         slowest(server)

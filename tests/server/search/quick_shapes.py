@@ -96,6 +96,32 @@ def sphere(c):
     assert find(c, "WITHIN", polygon(box(-45, 0, 45, 70))) == {"north", "south"}
 
 
+def many_points(c):
+    """Straight sides cost little in any direction. On a sphere, the wave needs added points."""
+    play(c, "FT.CREATE i SCHEMA g GEOSHAPE FLAT s GEOSHAPE")
+    side = [(i, -3000) for i in range(-3000, 3000)]
+    half = side + [(-y, x) for x, y in side]
+    square = half + [(-x, -y) for x, y in half]
+    store(c, square=polygon(square), turned=polygon([(x + y, x - y) for x, y in square]))
+    wave = [(i / 300, 60 + i % 20 / 20) for i in range(0, 30000, 3)]
+    c.command("HSET", "wave", "s", polygon(wave + [(100, 10), (0, 10)]))
+    assert count(c, "i") == 3, info(c, "i")
+    assert find(c, "CONTAINS", polygon(box(0, 0, 1, 1))) == {"square", "turned"}
+
+
+def points_in_polygons(c):
+    """Our own test of a query's point agrees with that of GEOS for a document's point."""
+    play(c, "FT.CREATE i SCHEMA g GEOSHAPE FLAT")
+    ring = [(0, 0), (3, 1), (8, 0), (8, 4), (6, 4), (8, 8), (4, 6), (2, 8), (0, 8), (1, 4)]
+    points = {"POINT(%d %d)" % (x, y) for x in range(9) for y in range(9)}
+    for outer in ring, ring[::-1]:
+        shape = polygon(outer, box(3, 2, 5, 4))
+        store(c, shape=shape, **{point: point for point in points})
+        for relation, inverse in ("CONTAINS", "WITHIN"), ("INTERSECTS", "INTERSECTS"):
+            found = {point for point in points if "shape" in find(c, relation, point)}
+            assert found and found == find(c, inverse, shape) - {"shape"}
+
+
 def bad_shapes(c):
     """Each is an error in a query, and keeps its key out of the index."""
     zigzag = [(i % 2 + i / 1e4, i % 2) for i in range(3001)] + [(0.1, -1)]
@@ -124,7 +150,8 @@ def bad_shapes(c):
 
 def main():
     with harness.Kvstash() as server, server.connect() as c:
-        for case in random_boxes, points_and_holes, sphere, bad_shapes:
+        for case in (random_boxes, points_and_holes, sphere, many_points, points_in_polygons,
+                     bad_shapes):
             harness.case(case, c)
             play(c, "FLUSHALL")
 

@@ -48,6 +48,24 @@ def chinese(c):
     assert "在<b>北京</b>学" in play(c, "FT.SEARCH i 北京 HIGHLIGHT RETURN 1 t")[2][1].decode()
 
 
+def chinese_pieces(c):
+    """The dictionary splits 数据库, 服务器 and 北京大学."""
+    play(c, "FT.CREATE i LANGUAGE chinese SCHEMA t TEXT",
+         "HSET k t 北京大学的学生在Linux服务器上使用数据库，维生素c￥5999，５Ｇ")
+    for word in "数据库", "服务器", "北京大学", "linux服务器", "维生素c":
+        finds(c, "i", word, word + "*", "*" + word, "*%s*" % word, "%" + word + "%")
+    finds(c, "i", "北京大*", "5999", "￥5999", "5g", "５ｇ", "５Ｇ*")
+    assert count(c, "i", "数据表*") == 0
+    play(c, "FT.SYNUPDATE i one 数据库 db 资料库", "HSET apart t 库的数据")
+    finds(c, "i", "db", "资料库", "使用资料库", "(使用 db)=>{$slop:0}")
+    assert play(c, "FT.SEARCH i db VERBATIM") == [0]
+    assert "<b>数据" in play(c, "FT.SEARCH i db HIGHLIGHT")[2][1].decode()
+    play(c, "HSET short t 内存db", "FT.SYNUPDATE i two SKIPINITIALSCAN 服务器 host")
+    assert count(c, "i", "host") == 0
+    play(c, "HSET later t 服务器")
+    finds(c, "i", "内存数据库", "host")
+
+
 def sounds(c):
     play(c, "FT.CREATE i SCHEMA t TEXT PHONETIC dm:fr u TEXT",
          "HSET k t 'Jon Smyth Émile François 2015' u Philip")
@@ -109,7 +127,8 @@ def spelling(c):
 
 def main():
     with harness.Kvstash() as server:
-        for case in (case_is_folded, unicode_words, chinese, sounds, any_bytes, rarity, spelling):
+        for case in (case_is_folded, unicode_words, chinese, chinese_pieces, sounds, any_bytes,
+                     rarity, spelling):
             with server.connect() as c:
                 harness.case(case, c)
                 play(c, "FLUSHALL")

@@ -1,0 +1,74 @@
+#!/usr/bin/python3
+"""The settings and the users' rules of the newest Redis and Valkey are accepted."""
+import grp
+import os
+import re
+import subprocess
+import sys
+import tempfile
+
+sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import harness  # noqa: E402
+
+LINES = """backupdirname "backupdir"
+backup-sealed-ttl 0
+hash-min-template-entries 4
+hash-max-template-entries 0
+hash-rdb-load-min-template-entries 0
+repl-compression no
+repl-compression-level 1
+bgsave-default-method fork
+forkless-options-supported no
+preload-file ""
+rdbcompression lzf
+rdbcompression zstd
+"""
+
+
+def run(*words):
+    return subprocess.run(words, text=True, check=False, stdout=subprocess.PIPE,
+                          stderr=subprocess.STDOUT, timeout=harness.START_S)
+
+
+def lines(folder):
+    with open(folder + "/redis.conf", "w", encoding="ascii") as f:
+        f.write(LINES)
+    done = run(harness.KVSTASH, "-t", f.name, "--rdbcompression", "lz4")
+    assert done.returncode == 0 and "backup" not in done.stdout, done.stdout
+    assert "hash-min-template-entries" in done.stdout, done.stdout
+
+
+def socket_group(folder):
+    groups = [g for g in grp.getgrall() if g.gr_gid != os.getegid()
+              and (os.geteuid() == 0 or g.gr_gid in os.getgroups())]
+    group = groups[0] if groups else grp.getgrgid(os.getegid())
+    path = folder + "/socket"
+    options = ["--unixsocket", path, "--unixsocketperm", "770", "--unixsocketgroup"]
+    with harness.Kvstash(*options, group.gr_name):
+        assert (os.stat(path).st_gid, os.stat(path).st_mode & 0o777) == (group.gr_gid, 0o770)
+    server = harness.Kvstash()
+    done = run(*server.arguments(), *options, "kvstash-none")
+    server.discard()
+    assert done.returncode == 1 and "'kvstash-none': no such group" in done.stdout, done.stdout
+    assert not os.path.exists(path)
+
+
+def rules_name_missing_commands():
+    with open(harness.TOP + "/docs/limits.md", encoding="utf-8") as f:
+        section = f.read().split("## Missing features")[1].split("\n## ")[0]
+    names = set(re.findall(r"`([A-Z][A-Z. -]+)`", section)) - {"TEMPORARY"}  # an option
+    assert len(names) > 35, names
+    with harness.Kvstash() as server, server.connect() as c:
+        for name in names:
+            rule = name.lower().replace(" ", "|")
+            assert c.command("ACL", "SETUSER", "u", "+" + rule, "-" + rule) == "OK", rule
+
+
+def main():
+    with tempfile.TemporaryDirectory() as folder:
+        lines(folder)
+        socket_group(folder)
+    rules_name_missing_commands()
+
+
+harness.run(main)
