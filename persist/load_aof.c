@@ -158,19 +158,38 @@ leave_out(struct replay *r, const char *what, const char *detail)
         keep_file(r);
 }
 
+static void
+print_command_key(const struct replay *r, struct buf *text)
+{
+    const struct resp_arg *name = &r->now->request.argv[r->now->request.argc > 1];
+    load_key_print(&(struct load_key){.name = {.bytes = name->data, .len = name->len}, .db = r->l->session.db}, text);
+}
+
+/* A part of the value is stored, and a loader undoes nothing. So no setting lets it go on. */
+static enum load_result
+refuse_damaged(struct replay *r)
+{
+    struct buf text = {0};
+    buf_append_str(&text, "holds a damaged value (");
+    print_command_key(r, &text);
+    buf_printf(&text, ")%c", 0);
+    refuse(r, buf_failed(&text) ? "holds a damaged value" : buf_head(&text));
+    buf_destroy(&text);
+    return LOAD_FAILED;
+}
+
 /* The command has a value that cannot be loaded. As in a snapshot, a setting must allow the loss. What a kv-stash wrote needs none,
  * because earlier releases started with such a file. `counts`: this loader reports the loss. */
 static enum load_result
 lose_value(struct replay *r, const struct load_foreign *f, bool counts)
 {
-    const struct resp_arg *name = &r->now->request.argv[1];
     struct engine *e = r->l->engine;
     char modules[PARAM_TEXT_MAX], remedy[256];
     struct buf text = {0};
     config_read_text(e, PARAM_RDB_SKIP_MODULES, modules);
     bool skips = r->now->grouped || config_yes(e, PARAM_RDB_SKIP_UNKNOWN) || load_foreign_is_named(f, modules);
     buf_printf(&text, "%s: %s (", skips ? "is left out" : "cannot be loaded", f->why);
-    load_key_print(&(struct load_key){.name = {.bytes = name->data, .len = name->len}, .db = r->l->session.db}, &text);
+    print_command_key(r, &text);
     buf_printf(&text, ", type %s)%c", f->type, 0);
     const char *what = buf_failed(&text) ? f->why : buf_head(&text);
     snprintf(remedy, sizeof remedy, LOAD_FOREIGN_REMEDY, f->module);
@@ -240,7 +259,7 @@ run_now(struct replay *r, struct cmd *c)
         return LOAD_FAILED;
     }
     if (tx->broken)
-        return refuse(r, "holds a damaged value");
+        return refuse_damaged(r);
     if (result != EXEC_DONE)
         return refuse(r, "cannot be run while loading an append-only file");
     enum load_result looked = look_at_reply(r, c);

@@ -70,9 +70,8 @@ is_command(const struct resp_request *q, const char *name)
     return q->argv[0].len == strlen(name) && strncasecmp(q->argv[0].data, name, strlen(name)) == 0;
 }
 
-/* is_refused: the value's type has refused it, which a look at its form does not show. */
-static bool
-restores_foreign(const struct resp_request *q, bool is_refused, struct load_foreign *f)
+bool
+load_foreign_restore(const struct resp_request *q, struct load_foreign *f)
 {
     struct type_rdb d;
     if (q->argc < 4 || !(is_command(q, "restore") || is_command(q, "restore-asking")) ||
@@ -82,7 +81,7 @@ restores_foreign(const struct resp_request *q, bool is_refused, struct load_fore
     struct rdb_in in = {.r = d.r, .type = d.form, .from = d.r.at, .to = d.r.n};
     const char *type = d.type_name ? d.type_name : "unknown";
     type_rdb_close(&d);
-    if (got == TYPE_RDB_EMPTY || (got == TYPE_RDB_OK && !is_refused))
+    if (got == TYPE_RDB_EMPTY || got == TYPE_RDB_OK)
         return false;
     if (!rdb_form(in.type))
         return describe_value(f, "unknown", type, missing_type);
@@ -90,12 +89,6 @@ restores_foreign(const struct resp_request *q, bool is_refused, struct load_fore
         in.module = 0;
     return load_foreign_key(&in, f) ||
         describe_value(f, "unknown", type, d.limit ? d.limit : "a value that cannot be read");
-}
-
-bool
-load_foreign_restore(const struct resp_request *q, struct load_foreign *f)
-{
-    return restores_foreign(q, false, f);
 }
 
 bool
@@ -120,7 +113,7 @@ load_foreign_command(const struct resp_request *q, const char *error, struct loa
         if (is_command(q, writers[i].command))
             return describe_value(
                 f, writers[i].module, writers[i].type, error ? error : missing_type);
-    return error && restores_foreign(q, strcmp(error, "ERR Bad data format") == 0, f);
+    return error && load_foreign_restore(q, f);
 }
 
 bool

@@ -171,7 +171,7 @@ take_param(struct parse *p, int id, const char *inline_value)
         add_setting(p, (struct option_setting){.param = id, .text = ""});
         return true;
     }
-    if (row->kind == PARAM_BOOL && !(has_next && is_answer(p->argv[p->at]))) {
+    if (row->kind == PARAM_BOOL && !(has_next && is_answer(directive_word(row->name, p->argv[p->at])))) {
         add_setting(p, (struct option_setting){.param = id, .text = "yes"});
         return true;
     }

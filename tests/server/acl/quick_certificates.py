@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""tls-auth-clients-user: a verified certificate logs its client in, as exactly the user it names."""
+"""tls-auth-clients-user: a certificate logs its client in, as exactly the user it names."""
 import os
 import ssl
 import sys

@@ -47,6 +47,7 @@ def socket_group(folder):
     with harness.Kvstash(*options, group.gr_name):
         assert (os.stat(path).st_gid, os.stat(path).st_mode & 0o777) == (group.gr_gid, 0o770)
     server = harness.Kvstash()
+    server.port = harness.free_port()
     done = run(*server.arguments(), *options, "kvstash-none")
     server.discard()
     assert done.returncode == 1 and "'kvstash-none': no such group" in done.stdout, done.stdout

@@ -56,6 +56,7 @@ def with_file(name, content, *options):
 
 def refusal(name, content, *options):
     server = with_file(name, content, *options)
+    server.port = harness.free_port()
     done = subprocess.run(server.arguments() + list(server.options), text=True, check=False,
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=harness.START_S)
     server.discard()
@@ -109,7 +110,8 @@ def compact_hashes():
         with tempfile.TemporaryDirectory() as folder:
             for form in "json", "resp", "rdb":
                 path = "%s/out.%s" % (folder, form)
-                cli("export", "--from", server.dir + "/dump.rdb", "--format", form, "--output", path)
+                cli("export", "--from", server.dir + "/dump.rdb", "--format", form,
+                    "--output", path)
                 server.command("FLUSHALL")
                 cli("import", "-p", str(server.port), "--input", path)
                 check(server)
@@ -130,12 +132,14 @@ def unreadable_values_in_logs():
     lost = [("array", harness.encode("RESTORE", "lost", 0, payload(ARRAY, 14))),
             ("array", harness.encode("ARSET", "lost", 0, "x")),
             ("unknown", harness.encode("RESTORE-ASKING", "lost", 0, payload(b"\x21\x00", 17))),
-            ("unknown", harness.encode("RESTORE", "lost", 0, payload(b"\x02\x02\x01a\x01a"))),
+            ("unknown", harness.encode("RESTORE", "lost", 0, payload(b"\x10\x03bad"))),
             ("vectorset", harness.encode("VADD", "lost", "FP32", b"1" * 20000, "e", "NOQUANT"))]
     for module, command in lost:
         said = refusal("appendonly.aof", harness.encode("SELECT", 3) + command,
                        "--rdb-skip-modules", "search")
         assert 'key "lost" in database 3' in said and "rdb-skip-modules " + module in said, said
+    twice = harness.encode("RESTORE", "lost", 0, payload(b"\x02\x02\x01a\x01a"))
+    assert 'damaged value (key "lost"' in refusal("appendonly.aof", twice)
     log = b"".join(command for _, command in lost)
     log += harness.encode("RESTORE", "kept", 0, DUMPS[0] + b"\x0f\x00" + bytes(8))
     for options in ("--rdb-skip-unknown", "yes"), ("--rdb-skip-modules", *dict(lost)):
