@@ -301,6 +301,7 @@ struct settings {
     char *engine_prefix; /* of its keys */
     int64_t engine_port;
     int64_t leader_port;      /* forwarded to the leader of the first group; 0: none */
+    int64_t io_threads;       /* that forward it */
     bool is_member;           /* a server with `group` has started it, and writes its file */
     bool is_removed;          /* that server is not in its group's list of members */
     int64_t engine_member_ms; /* who is away for so long gives its place in the engine to another */

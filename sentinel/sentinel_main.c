@@ -41,7 +41,7 @@
 #include "sentinel/node/node_process.h"
 #include "sentinel/groups/outlook.h"
 #include "sentinel/groups/owner.h"
-#include "sentinel/front/leader_port.h"
+#include "sentinel/forward/leader_port.h"
 #include "sentinel/front/pages.h"
 #include "sentinel/front/ready.h"
 #include "sentinel/front/read.h"
@@ -58,6 +58,7 @@
 #define MEMBER_LINGER_MS 4000 /* and than a server with `group` does */
 #define WHY READ_WHY
 #define OWN_FILES 200   /* files, the engine, other sentinels */
+#define THREAD_FILES 2  /* of each further thread of the forwarder */
 #define SERVER_FILES 20 /* of a group: two for each server */
 
 static const char usage[] =
@@ -86,6 +87,7 @@ set_defaults(struct sentinel *s)
     s->settings.port = 26379;
     s->settings.backlog = 511;
     s->settings.max_clients = 10000;
+    s->settings.io_threads = 1;
     s->settings.log_level = LOG_LEVEL_NOTICE;
     s->settings.supervised = 3; /* no */
     s->settings.engine_member_ms = 600000;
@@ -159,13 +161,41 @@ open_log(const struct settings *x)
     refuse(why);
 }
 
+/* Without a descriptor for a connection to a server that server would look dead. */
+static void
+make_room(struct sentinel *s)
+{
+    struct rlimit l;
+    rlim_t own = OWN_FILES + SERVER_FILES * group_count(s) +
+        THREAD_FILES * (rlim_t)(s->settings.io_threads - 1);
+    rlim_t each = s->settings.leader_port ? 2 : 1; /* the forwarder gets the same limit */
+    rlim_t wanted = each * (rlim_t)s->settings.max_clients + own;
+    if (getrlimit(RLIMIT_NOFILE, &l) != 0 || l.rlim_cur >= wanted)
+        return;
+    struct rlimit more = {
+        .rlim_cur = wanted, .rlim_max = wanted > l.rlim_max ? wanted : l.rlim_max};
+    if (setrlimit(RLIMIT_NOFILE, &more) == 0) /* beyond the hard limit only root may */
+        return;
+    l.rlim_cur = l.rlim_max;
+    setrlimit(RLIMIT_NOFILE, &l);
+    if (l.rlim_max >= wanted)
+        return;
+    rlim_t left = l.rlim_max > 2 * own ? l.rlim_max - own : l.rlim_max / 2;
+    s->settings.max_clients = (int64_t)(left / each);
+    log_warning("maxclients is %d: this process is limited to %lu file descriptors (ulimit -Hn)",
+        (int)s->settings.max_clients, (unsigned long)l.rlim_max);
+}
+
 /* ---- the loop -------------------------------------------------------------------------------- */
 
 static void
 turn(struct sentinel *s)
 {
+    int64_t max_clients = s->settings.max_clients, io_threads = s->settings.io_threads;
     s->hurries = false;
     read_changes(s);
+    if (s->settings.max_clients != max_clients || s->settings.io_threads != io_threads)
+        make_room(s);
     atomic_store(&log_level, s->settings.log_level);
     watch_turn(s);
     agree_turn(s);
@@ -268,30 +298,6 @@ run(struct sentinel *s)
     linger(s);
 }
 
-/* Without a descriptor for a connection to a server that server would look dead. */
-static void
-make_room(struct sentinel *s)
-{
-    struct rlimit l;
-    rlim_t own = OWN_FILES + SERVER_FILES * group_count(s);
-    rlim_t each = s->settings.leader_port ? 3 : 1; /* a forwarded connection needs two more */
-    rlim_t wanted = each * (rlim_t)s->settings.max_clients + own;
-    if (getrlimit(RLIMIT_NOFILE, &l) != 0 || l.rlim_cur >= wanted)
-        return;
-    struct rlimit more = {
-        .rlim_cur = wanted, .rlim_max = wanted > l.rlim_max ? wanted : l.rlim_max};
-    if (setrlimit(RLIMIT_NOFILE, &more) == 0) /* beyond the hard limit only root may */
-        return;
-    l.rlim_cur = l.rlim_max;
-    setrlimit(RLIMIT_NOFILE, &l);
-    if (l.rlim_max >= wanted)
-        return;
-    rlim_t left = l.rlim_max > 2 * own ? l.rlim_max - own : l.rlim_max / 2;
-    s->settings.max_clients = (int64_t)(left / each);
-    log_warning("maxclients is %d: this process is limited to %lu file descriptors (ulimit -Hn)",
-        (int)s->settings.max_clients, (unsigned long)l.rlim_max);
-}
-
 static void
 announce(struct sentinel *s)
 {
@@ -330,8 +336,8 @@ serve(struct sentinel *s)
     signal(SIGPIPE, SIG_IGN);
     signal(SIGHUP, SIG_IGN);                                   /* until all is there */
     s->loop = ev_default_loop(EVBACKEND_EPOLL | EVFLAG_NOENV); /* the one that knows of children */
-    if (!s->loop || !clients_open(s, why, sizeof why) || !pages_open(s, why, sizeof why) ||
-        !leader_port_open(s, why, sizeof why))
+    if (!s->loop || !leader_port_open(s, why, sizeof why) || !clients_open(s, why, sizeof why) ||
+        !pages_open(s, why, sizeof why))
         refuse(s->loop ? why : "cannot create an epoll instance");
     const char *pidfile = s->settings.pidfile ? s->settings.pidfile
         : s->settings.daemonize               ? "/var/run/redis-sentinel.pid"

@@ -181,8 +181,13 @@ open_wire(struct wire *w, struct ev_loop *loop, int fd)
     buf_init(&w->out);
     ev_io_init(&w->io, turn, fd, EV_READ);
     w->io.data = w;
-    if (fd < 0)
-        return;
+    if (fd >= 0)
+        wire_socket_prepare(fd);
+}
+
+void
+wire_socket_prepare(int fd)
+{
     setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
     setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &(int){1}, sizeof(int));
 }
@@ -219,21 +224,33 @@ address_of(const char *ip, int port, struct sockaddr_storage *a)
     return sizeof *six;
 }
 
+int
+wire_socket_connect(const struct endpoint *to, const char *source)
+{
+    struct sockaddr_storage a, from;
+    socklen_t len = address_of(to->ip, to->port, &a), from_len = address_of(source, 0, &from);
+    errno = EDESTADDRREQ;
+    int fd = len ? socket(a.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0) : -1;
+    if (fd < 0)
+        return -1;
+    if ((!from_len || bind(fd, (struct sockaddr *)&from, from_len) == 0) &&
+        (connect(fd, (struct sockaddr *)&a, len) == 0 || errno == EINPROGRESS))
+        return fd;
+    int error = errno;
+    close(fd);
+    errno = error;
+    return -1;
+}
+
 void
 wire_connect(struct wire *w, struct ev_loop *loop, const struct endpoint *to, const char *source,
     SSL_CTX *tls)
 {
-    struct sockaddr_storage a, from;
-    socklen_t len = address_of(to->ip, to->port, &a), from_len = address_of(source, 0, &from);
-    int fd = len ? socket(a.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0) : -1;
+    int fd = wire_socket_connect(to, source), error = errno;
     open_wire(w, loop, fd);
     w->state = WIRE_CONNECTS;
     if (fd < 0)
-        fail(w, len ? strerror(errno) : "cannot resolve the host name");
-    else if (from_len && bind(fd, (struct sockaddr *)&from, from_len) != 0)
-        fail(w, strerror(errno));
-    else if (connect(fd, (struct sockaddr *)&a, len) != 0 && errno != EINPROGRESS)
-        fail(w, strerror(errno));
+        fail(w, error == EDESTADDRREQ ? "cannot resolve the host name" : strerror(error));
     else if (tls)
         begin_tls(w, tls, true);
     watch(w);

@@ -52,4 +52,11 @@ void wire_hold(struct wire *w, bool held);
 void wire_move(struct wire *to, struct wire *from, struct ev_loop *loop);
 void wire_close(struct wire *w);
 
+/* ---- sockets without a wire ---- */
+
+/* The caller's socket, which does not block and may still be connecting. -1: errno. */
+int wire_socket_connect(const struct endpoint *to, const char *source);
+/* Sets the TCP options that all connections have. */
+void wire_socket_prepare(int fd);
+
 #endif

@@ -166,6 +166,7 @@ agent_main(const struct heritage *h, unsigned slot)
     buf_init(&a.next);
     program_init(&a.program);
     a.program.wake = h->wake[slot];
+    a.program.master = h->master;
     if (!engine_open(&a.engine, h->region, slot)) {
         log_warning("the agent process is out of memory; retrying");
         _exit(1);

@@ -19,8 +19,9 @@
 
 #define NODE_FILE "kvstash-node.conf"
 #define MEMBER_FILE "kvstash-sentinel.conf"
-#define SENTINEL_BEHIND 20000 /* 6379 and 26379, unless sentinel-port names one */
-#define BUS_BEHIND 10000      /* the agent's port, unless cluster-port names one */
+#define SENTINEL_CLIENTS 10000 /* its default: a small server does not lower it */
+#define SENTINEL_BEHIND 20000  /* 6379 and 26379, unless sentinel-port names one */
+#define BUS_BEHIND 10000       /* the agent's port, unless cluster-port names one */
 #define PORT_MAX 65535
 
 struct facts {
@@ -286,6 +287,19 @@ node_file_is_removed(struct engine *e)
         (atomic_load(&votes_shared(e->control)->unlisted) || !may_announce_alias(e));
 }
 
+/* leader-port grows with the server. Older sentinels know `maxclients`, and skip `io-threads`. */
+static void
+put_capacity(struct facts *f)
+{
+    long clients = (long)config_number(f->e, PARAM_MAXCLIENTS);
+    if (config_number(f->e, PARAM_LEADER_PORT) == 0)
+        return;
+    buf_printf(f->to, "io-threads %ld\nmaxclients %ld\n", (long)config_number(f->e, PARAM_WORKERS),
+        clients < SENTINEL_CLIENTS ? SENTINEL_CLIENTS
+            : clients < INT_MAX    ? clients
+                                   : INT_MAX);
+}
+
 /* A restart for one of these would disconnect the clients of leader-port. */
 static void
 put_group(struct facts *f)
@@ -300,6 +314,7 @@ put_group(struct facts *f)
     put_option(f, "announce-ip", "", own);
     put_members(f, group);
     put_passwords(f, group);
+    put_capacity(f);
     buf_printf(f->to, "protected-mode %s\nfact removed %s\n",
         config_yes(f->e, PARAM_PROTECTED_MODE) ? "yes" : "no",
         node_file_is_removed(f->e) ? "yes" : "no");

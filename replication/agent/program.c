@@ -87,6 +87,8 @@ become(const struct program *p, int said, pid_t parent)
     else
         fcntl(WAKE, F_SETFD, 0);
     setenv(PROGRAM_WAKE, number, 1);
+    snprintf(number, sizeof number, "%d", p->master);
+    setenv(PROGRAM_MASTER, number, 1);
     close_range(WAKE + 1, ~0U, 0); /* the region, and clients' sockets */
     for (int n = 1; n < NSIG; n++)
         signal(n, n == SIGHUP ? SIG_IGN : SIG_DFL); /* until the program listens to that */

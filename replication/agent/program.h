@@ -15,8 +15,9 @@
 
 #include "lib/base/log/log.h"
 
-#define PROGRAM_WAKE "KVSTASH_WAKE" /* also in sentinel/node/tasks/tasks.c */
-#define PROGRAM_READY "READY=1"     /* a line of its output; also in sentinel/front/ready.c */
+#define PROGRAM_WAKE "KVSTASH_WAKE"     /* also in sentinel/node/tasks/tasks.c */
+#define PROGRAM_MASTER "KVSTASH_MASTER" /* also in sentinel/forward/leader_port.c */
+#define PROGRAM_READY "READY=1"         /* a line of its output; also in sentinel/front/ready.c */
 
 struct program {
     char path[PATH_MAX];
@@ -24,6 +25,7 @@ struct program {
     const char *label;   /* stands before its lines in the server's log */
     bool was_ready;      /* it has said PROGRAM_READY once */
     int pid;             /* 0: it does not run */
+    int master;          /* the process id of the server, which it finds in its environment */
     int wake;            /* the eventfd */
     int said;            /* the end of a pipe where its log comes; -1: none */
     int64_t began_ms, pause_ms;

@@ -429,7 +429,7 @@ clients_bind(struct sentinel *s, const struct clients_port *p, char *why, size_t
 {
     char copy[1024], *rest = copy, *word;
     int n = 0;
-    snprintf(copy, sizeof copy, "%s", s->settings.bind ? s->settings.bind : "* -::*");
+    snprintf(copy, sizeof copy, "%s", s->settings.bind ? s->settings.bind : CLIENTS_BIND_DEFAULT);
     while (p->number && (word = strsep(&rest, " ")) && n < BIND_MAX) {
         if (word[0] && !bind_one(s, word, p, why, size))
             return false;

@@ -72,6 +72,7 @@ void client_close(struct client *c);
 /* Logs it out if the user may do what it is for no more: the user is gone, or has changed. */
 void clients_leave(struct sentinel *s, const struct user *user);
 
+#define CLIENTS_BIND_DEFAULT "* -::*"
 struct clients_port {
     const char *name;                         /* of its setting, for errors */
     int64_t number;                           /* 0: nothing listens */

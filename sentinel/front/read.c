@@ -21,7 +21,6 @@
 #include "sentinel/node/facts.h"
 #include "sentinel/groups/groups.h"
 #include "sentinel/front/client.h"
-#include "sentinel/front/leader_port.h"
 #include "sentinel/front/option.h"
 #include "sentinel/names.h"
 #include "sentinel/need.h"
@@ -284,6 +283,7 @@ NUMBER(announce_port, announce_port, 0, 65535)
 NUMBER(port, port, 0, 65535)
 NUMBER(tls_port, tls_port, 0, 65535)
 NUMBER(leader_port, leader_port, 0, 65535)
+NUMBER(io_threads, io_threads, 1, 256)
 NUMBER(engine_port, engine_port, 1001, 64535)
 NUMBER(engine_member_timeout, engine_member_ms, 5000, INT32_MAX)
 NUMBER(backlog, backlog, 1, INT32_MAX)
@@ -454,6 +454,7 @@ take_renamed(struct reading *r)
 static const struct directive of_all[] = {
     {"port", 1, 1, FIRST, take_port, "PORT"},
     {"tls-port", 1, 1, FIRST, take_tls_port, "PORT"},
+    {"io-threads", 1, 1, FIRST, take_io_threads, "THREADS"},
     {"leader-port", 1, 1, FIRST, take_leader_port, "PORT"},
     {"bind", 1, 16, FIRST, take_bind, "ADDRESS ..."},
     {"unixsocket", 1, 1, FIRST, take_unix_path, "PATH"},
@@ -840,7 +841,7 @@ reload_member(struct group *g, const struct line *l)
 }
 
 /* What has to be set up again for the lines that have changed. */
-enum { RENEW_TLS = 1, RENEW_PORT = 2, RENEW_LEADER_PORT = 4 };
+enum { RENEW_TLS = 1, RENEW_PORT = 2 };
 
 static unsigned
 renewals_for(const struct sentinel *s, const struct directive *d)
@@ -851,9 +852,7 @@ renewals_for(const struct sentinel *s, const struct directive *d)
         return 0;
     if (d->take == take_port || d->take == take_tls_port || d->take == take_tls_links)
         return RENEW_TLS | RENEW_PORT;
-    if (d->take == take_bind)
-        return RENEW_PORT | RENEW_LEADER_PORT;
-    return d->take == take_source ? RENEW_LEADER_PORT : 0;
+    return d->take == take_bind ? RENEW_PORT : 0;
 }
 
 static void
@@ -867,8 +866,6 @@ renew_network(struct sentinel *s, unsigned renewals)
     bool good = !s->settings.tls_port || tls_server(s) || tls_open(s, why, sizeof why);
     if (good && (renewals & RENEW_PORT))
         good = clients_listen_again(s, why, sizeof why);
-    if (good && (renewals & RENEW_LEADER_PORT))
-        good = leader_port_listen_again(s, why, sizeof why);
     if (good)
         return;
     log_warning("cannot apply the local server's new settings: %s", why);
@@ -879,8 +876,8 @@ renew_network(struct sentinel *s, unsigned renewals)
 static bool
 reload_line(struct sentinel *s, const struct line *l, unsigned *renewals, char why[WHY_MAX])
 {
-    static const char *const plain[] = {"fact ", "loglevel ", "protected-mode ", "requirepass ",
-        "sentinel announce-", "sentinel auth-"};
+    static const char *const plain[] = {"bind-source-addr ", "fact ", "io-threads ", "loglevel ",
+        "maxclients ", "protected-mode ", "requirepass ", "sentinel announce-", "sentinel auth-"};
     const struct directive *d = FIND(of_all, l->argv[0]);
     unsigned needs = d ? renewals_for(s, d) : 0;
     bool takes = needs != 0;

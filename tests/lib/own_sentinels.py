@@ -3,10 +3,12 @@ import contextlib
 import http.client
 import os
 import shutil
+import signal
 
 import harness
 import sentinels
 from replica_group import Member, facts_of, vote
+from successor import TOOK_OVER
 
 NAME = "mine"
 PASSWORD = "a b'c"
@@ -63,6 +65,11 @@ class Pod(Member):
         self.process.terminate()
         assert self.process.wait(harness.STOP_S) == 0
 
+    def upgrade(self):
+        before = self.server.read_log().count(TOOK_OVER)
+        self.process.send_signal(signal.SIGUSR2)
+        harness.wait_for("the upgrade", lambda: self.server.read_log().count(TOOK_OVER) > before)
+
     def lose_disk(self):
         for name in set(os.listdir(self.dir)) - {"server.conf", "log"}:
             path = os.path.join(self.dir, name)
@@ -81,6 +88,28 @@ def pods(*more):
     finally:
         for p in group:
             p.end()
+
+
+@contextlib.contextmanager
+def single(*more):
+    """A group of one member, without etcd, that has not started yet."""
+    no_etcd = "sentinel-engine http://127.0.0.1:%d" % harness.silent_port()
+    pod = Pod(no_etcd, "sentinel-down-after-milliseconds 600000", *more)
+    vote([pod])
+    try:
+        yield pod
+    finally:
+        pod.end()
+
+
+def forwarders_of(port):
+    """The processes that serve this leader-port. They are no descendants of their server."""
+    found = []
+    for pid in filter(str.isdigit, os.listdir("/proc")):
+        with contextlib.suppress(OSError), open("/proc/%s/cmdline" % pid, "rb") as f:
+            if f.read().rstrip(b"\0 ") == b"kvstash-forwarder :%d" % port:
+                found.append(int(pid))
+    return found
 
 
 def wait_until_ready(*group):

@@ -39,10 +39,6 @@ LEFT_OUT = {
     "test_clients.py": dict.fromkeys(
         ["clients_of_all_workers", "monitor_order", "death_of_a_worker"], COUNTS_CLIENTS
     ),
-    "test_life.py": {
-        "kill_and_upgrade": "an upgrade in place restarts the sentinel",
-        "replica_and_files": "it needs the keys of kill_and_upgrade",
-    },
     "test_trouble.py": {
         "changes_in_full_region": "the replicas' copy of its 1.8 MB DEL may exceed the headroom"
     },

@@ -10,6 +10,7 @@ import sys
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
+import successor  # noqa: E402
 import tls_parts  # noqa: E402
 from cluster_nodes import process_of  # noqa: E402
 from own_sentinels import NAME, Pod, leader_of, pods, wait_until_ready, write  # noqa: E402
@@ -82,6 +83,19 @@ def new_settings_disconnect_nobody(pod):
             harness.wait_for("the new password", lambda p=password: sentinel_takes(p))
         assert not sentinel_takes("another")
         assert c.command("PING") == "PONG"
+
+
+def upgrades_disconnect_nobody(group):
+    """Of the primary and of the replicas, while clients write through each member."""
+    writers = [successor.Counter(p, p.port) for p in group]
+    for w, p in zip(writers, group):
+        w.connect = lambda p=p: p.log_in(p.leader_port)
+        w.start()
+    for p in group:
+        successor.wait_for_progress(writers)
+        p.upgrade()
+        wait_until_ready(p)
+    successor.check(writers, leader_of(group))
 
 
 def new_addresses_disconnect_nobody():
@@ -190,6 +204,7 @@ def main():
         harness.case(checks_leave_no_connection, follower, leader)
         harness.case(existing_keys_are_indexed, leader, follower)
         harness.case(new_settings_disconnect_nobody, follower)
+        harness.case(upgrades_disconnect_nobody, group)
         harness.case(the_port_follows_the_leader, group)
         harness.case(a_removed_server_leaves_etcd, group)
         for p in group:
