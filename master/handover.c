@@ -69,6 +69,7 @@ static struct {
     void (*stop_children)(void);
     volatile pid_t other; /* that is in no table of children; 0: none */
     volatile int signal;  /* that asked for the server's end; 0: none did */
+    char too_late[64];    /* the reason that the alarm gives */
 } back = {.program = -1};
 
 /* What an older program needs of a region that gets another format. */
@@ -101,6 +102,22 @@ handover_clear(void)
         close(here.settings);
     here.settings = -1;
     here.lefts = 0;
+}
+
+static uint64_t
+bytes_in(int fd)
+{
+    struct stat st;
+    return fd >= 0 && fstat(fd, &st) == 0 ? (uint64_t)st.st_blocks * S_BLKSIZE : 0;
+}
+
+unsigned
+handover_extra_s(void)
+{
+    uint64_t bytes = bytes_in(here.connections);
+    for (unsigned i = 0; i < here.lefts; i++)
+        bytes += bytes_in(here.left[i].fd);
+    return (unsigned)(bytes >> 30);
 }
 
 /* Returns its length. */
@@ -207,7 +224,7 @@ handover_go(const char *program, int64_t since_ns, const struct handover_work *w
         fcntl(work->map, F_SETFD, 0);
     let_clients_through(0);
     go_home();
-    alarm(PATIENCE_S); /* until the new program sets its own */
+    alarm(PATIENCE_S + handover_extra_s()); /* until the new program sets its own */
     execv(program, here.argv);
     int error = errno;
     alarm(0);
@@ -287,7 +304,7 @@ on_signal(int number)
 {
     if (number != SIGALRM)
         test_record_signal(number, NULL);
-    return_now(number == SIGALRM ? "it was not ready within 10 seconds"
+    return_now(number == SIGALRM ? back.too_late
             : number == SIGSEGV  ? "it crashed (SIGSEGV)"
             : number == SIGABRT  ? "it crashed (SIGABRT)"
             : number == SIGBUS   ? "it crashed (SIGBUS)"
@@ -312,7 +329,9 @@ watch_signals(void)
         sigaddset(&set, fatal[i]);
     }
     sigprocmask(SIG_UNBLOCK, &set, NULL);
-    alarm(PATIENCE_S);
+    unsigned limit_s = PATIENCE_S + handover_extra_s();
+    snprintf(back.too_late, sizeof back.too_late, "it was not ready within %u seconds", limit_s);
+    alarm(limit_s);
 }
 
 static void
@@ -592,6 +611,15 @@ void
 handover_watch(pid_t pid)
 {
     back.other = pid;
+}
+
+void
+handover_hold_alarm(bool holds)
+{
+    sigset_t set;
+    sigemptyset(&set);
+    sigaddset(&set, SIGALRM);
+    sigprocmask(holds ? SIG_BLOCK : SIG_UNBLOCK, &set, NULL);
 }
 
 void

@@ -54,6 +54,10 @@ struct handover_work {
 void handover_leave(int fd);
 /* What CONFIG SET has changed (carried.h). */
 void handover_leave_settings(int fd);
+/* Seconds to add to each time limit of an upgrade: one for each GB in the files that are handed over.
+ * A process needs time to exit in proportion to the pages that it has mapped, and holds its file locks
+ * until then. For both programs, also in a signal's handler. */
+unsigned handover_extra_s(void);
 /* Forgets all that was named. */
 void handover_clear(void);
 /* In a child: becomes the program, to say whether it could take over. Returns if it cannot be
@@ -101,6 +105,9 @@ void handover_has_places(unsigned places);
 void handover_before(void (*stop_children)(void));
 /* The same for one that is in no table; 0: it has ended. */
 void handover_watch(pid_t pid);
+/* Delays the alarm from before a fork until the child is listed: else the way back would leave it
+ * running. Keeps errno. */
+void handover_hold_alarm(bool holds);
 /* The region is about to get another format; then: children start. */
 void handover_keep(const struct shm_region *r);
 void handover_keep_end(void);

@@ -36,6 +36,7 @@
 #include "master/supervise/children.h"
 #include "master/start/data_dir.h"
 #include "master/settings/features.h"
+#include "master/barrier.h"
 #include "master/handover.h"
 #include "master/start/identity.h"
 #include "master/start/limits.h"
@@ -626,6 +627,7 @@ tell_who_is_let_in(void)
 static void
 stop_children(void)
 {
+    barrier_finish(&children);
     children_stop(&children);
 }
 
@@ -638,6 +640,7 @@ begin_work(void)
         order_give(region.shared, ORDER_BGSAVE, 0);
     if (work.rewrite)
         order_give(region.shared, ORDER_REWRITE, 0);
+    barrier_hold_start(&children);
     handover_before(stop_children);
     handover_keep_end();
 }

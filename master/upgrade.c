@@ -18,6 +18,7 @@
 #include "replication/cluster/cluster.h"
 #include "runtime/exec/departure.h"
 #include "master/settings/carried.h"
+#include "master/barrier.h"
 #include "master/handover.h"
 #include "master/supervise/oom.h"
 #include "master/ports.h"
@@ -25,13 +26,11 @@
 #include "master/supervise/resize.h"
 #include "master/tls_keeper.h"
 #include "replication/replica/failover.h"
-#include "runtime/connections/conn_table.h"
 #include "runtime/server/control.h"
 #include "runtime/server/order.h"
 #include "shm/shm_proc.h"
 
-#define REHEARSAL_NS 10000000000LL
-#define PATIENCE_NS 300000000LL
+#define REHEARSAL_S 10u
 #define MIGRATE_NS 30000000000LL /* a large key takes seconds */
 #define AWAY_MS 35000            /* other nodes of the cluster may have their turn first */
 
@@ -188,7 +187,8 @@ begin(struct upgrade *u)
     u->rehearsal = pid;
     u->from = ends[0];
     u->said = 0;
-    u->until_ns = clock_ns() + REHEARSAL_NS;
+    u->rehearsal_s = REHEARSAL_S + handover_extra_s();
+    u->until_ns = clock_ns() + u->rehearsal_s * 1000000000LL;
     u->step = UPGRADE_REHEARSES;
 }
 
@@ -226,7 +226,8 @@ listen_to(struct upgrade *u)
     const char *line = last_line(u);
     if (silent) {
         kill(-u->rehearsal, SIGKILL);
-        refuse(u, "it did not answer within 10 seconds");
+        snprintf(u->text, sizeof u->text, "it did not answer within %u seconds", u->rehearsal_s);
+        refuse(u, u->text);
     } else if (strcmp(line, UPGRADE_GOOD) == 0) {
         u->step = UPGRADE_WAITS;
         u->until_ns = clock_ns() + MIGRATE_NS;
@@ -250,20 +251,12 @@ is_whole(const struct upgrade *u)
 }
 
 /* The next program knows nothing of keys that MIGRATE is sending: one that clients delete meanwhile would
- * come back. */
+ * come back. A client in SAVE would be disconnected. */
 static bool
-migrates(const struct upgrade *u)
+awaits_command(const struct upgrade *u)
 {
-    return departure_any(control_of(u)) && clock_ns() < u->until_ns;
-}
-
-/* The client whose command has more steps than one, as CONFIG SET has, would be disconnected: it gets its
- * answer first, but is not waited for long. Nor is MIGRATE, which may have begun again since. */
-static bool
-has_answered(const struct upgrade *u)
-{
-    bool busy = conn_table_is_busy() || departure_any(control_of(u));
-    return !busy || clock_ns() - u->rehearsed_ns > PATIENCE_NS;
+    const struct control_sh *c = control_of(u);
+    return (departure_any(c) || order_is_open(order_of(c, ORDER_SAVE))) && clock_ns() < u->until_ns;
 }
 
 static void
@@ -273,10 +266,11 @@ go(struct upgrade *u)
     struct handover_work work = work_of(u);
     if (!leave_descriptors(u)) {
         refuse(u, strerror(errno));
+        barrier_cancel(u->children);
         return;
     }
     log_notice("%s takes over", program);
-    int64_t since_ns = clock_ns();
+    barrier_finish(u->children);
     deaths_tell(&u->children->dead, true);
     for (unsigned slot = 0; slot < heritage_slots(u->heritage); slot++)
         shm_proc_ends(
@@ -286,10 +280,21 @@ go(struct upgrade *u)
     work.map = map_file(control_of(u));
     oom_leave();
     tls_keeper_leave(u->heritage);
-    handover_go(program, since_ns, &work);
+    handover_go(program, u->paused_ns, &work);
     log_warning("neither %s nor this program can be executed: the server stops; %s", program,
         shm_region_fate(u->heritage->region));
     exit(1);
+}
+
+static void
+stop_workers(struct upgrade *u)
+{
+    if (u->children->step < QUIESCE_NO_READS || u->paused_ns == 0)
+        u->paused_ns = clock_ns();
+    if (!is_whole(u))
+        barrier_cancel(u->children);
+    else if (barrier_advance(u->children) && is_whole(u)) /* a last request may have changed that */
+        go(u);
 }
 
 /* More workers than there are places for. If they cannot be had, the number is put back, once. */
@@ -319,11 +324,16 @@ upgrade_look(struct upgrade *u)
         begin(u);
     if (u->step == UPGRADE_REHEARSES)
         listen_to(u);
-    if (u->step == UPGRADE_WAITS && !migrates(u) &&
-        away_may(&u->away, control_of(u), CONTROL_AWAY_UPGRADE, AWAY_MS)) {
+    if (u->step == UPGRADE_WAITS && !awaits_command(u) &&
+        away_may(&u->away, control_of(u), CONTROL_AWAY_UPGRADE, AWAY_MS))
         u->step = UPGRADE_REHEARSED;
-        u->rehearsed_ns = clock_ns();
-    }
-    if (u->step == UPGRADE_REHEARSED && is_whole(u) && has_answered(u))
-        go(u);
+    if (u->step == UPGRADE_REHEARSED)
+        stop_workers(u);
+}
+
+void
+upgrade_suspend(struct upgrade *u)
+{
+    if (u->step == UPGRADE_REHEARSED)
+        barrier_cancel(u->children);
 }

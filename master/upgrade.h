@@ -2,8 +2,8 @@
  *
  * First it runs beside the server, with --rehearse: it looks at the configuration, at the region's
  * format and at the addresses to listen on, and says whether it could serve. A refusal, a crash or
- * a hang is logged, and the server goes on. Then the children end, as in an accident but with their
- * replies sent, and the master becomes the new program (handover.h).
+ * a hang is logged, and the server goes on. Then the workers stop (barrier.h), and the master
+ * kills its children and becomes the new program (handover.h).
  *
  * If the path still has the same program, that reads its configuration anew: so parameters change
  * that count only from a start on. In the same way CONFIG SET gets places for more workers (resize.h).
@@ -30,7 +30,7 @@ enum upgrade_step {
     UPGRADE_NOT,
     UPGRADE_ASKED,
     UPGRADE_REHEARSES,
-    UPGRADE_WAITS, /* for MIGRATE, and for the cluster (away.h) */
+    UPGRADE_WAITS, /* for MIGRATE and SAVE, and for the cluster (away.h) */
     UPGRADE_REHEARSED
 };
 
@@ -46,7 +46,8 @@ struct upgrade {
     unsigned places;  /* for which it is asked; 0: by SIGUSR2 */
     unsigned refused; /* as many there cannot be; 0: nothing was refused */
     struct away away;
-    int64_t rehearsed_ns; /* when that had gone well */
+    unsigned rehearsal_s; /* its time limit */
+    int64_t paused_ns;    /* since when the workers read no requests */
     pid_t rehearsal;
     int from; /* what it says comes here */
     int64_t until_ns;
@@ -58,5 +59,7 @@ struct upgrade {
 void upgrade_ask(struct upgrade *u);
 /* Once a round of the master's loop, while the server is ready and does not end. */
 void upgrade_look(struct upgrade *u);
+/* In all other rounds: workers that have begun to stop serve again. */
+void upgrade_suspend(struct upgrade *u);
 
 #endif

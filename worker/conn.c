@@ -19,6 +19,7 @@
 #include "runtime/exec/exec_refuse.h"
 #include "runtime/exec/write_hold.h"
 #include "runtime/server/part.h"
+#include "runtime/server/report.h"
 #include "worker/accept.h"
 #include "worker/beside.h"
 #include "worker/disconnect.h"
@@ -643,6 +644,15 @@ conn_settle(struct conn *c)
         move_out(c);
 }
 
+/* The worker stops for an upgrade (quiesce.h). Does it leave this socket's bytes unread? */
+static bool
+is_left_to_successor(const struct conn *c)
+{
+    if (c->tls && !tls_is_up(c))
+        return !tls_is_in_handshake(c);
+    return c->worker->quiesce >= QUIESCE_NO_READS;
+}
+
 static void
 on_event(struct ev_loop *loop, ev_io *io, int events)
 {
@@ -653,7 +663,9 @@ on_event(struct ev_loop *loop, ev_io *io, int events)
         return;
     if (!(events & EV_READ) || c->closing || c->parked || (c->tls && tls_waits_turn(c)))
         return;
-    if (c->session.flags & SESSION_WAITS)
+    if (__builtin_expect(c->worker->quiesce, 0) && is_left_to_successor(c))
+        wait_for(c, c->events & ~EV_READ);
+    else if (c->session.flags & SESSION_WAITS)
         waits_heard(c);
     else if (!moves_before_read(c))
         turn_readable(c);

@@ -3,8 +3,8 @@
  *
  * A piece is address space for 2 MB, of which only what was touched is memory. The one that was given
  * back last is lent first, so a worker works in memory that the processor still has at hand. What
- * outgrows its piece moves to private memory (base/buf.h). Requests then end with the worker; replies
- * get a copy (progress.h).
+ * outgrows its piece moves to private memory (base/buf.h). Requests then end with a worker that dies;
+ * replies get a copy (progress.h).
  *
  * Which pieces are free is private: a successor finds out from the records of the connections.
  *

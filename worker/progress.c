@@ -15,6 +15,7 @@
 #include "shm/shm_crash.h"
 #include "worker/early.h"
 #include "worker/tls13.h"
+#include "worker/transit.h"
 
 #define NAME_MORE 16u  /* of a channel in a request: its length, and ends of lines */
 #define GROWS_BY 4096u /* words: more than that, and twice, before they are written anew */
@@ -45,7 +46,8 @@ static uint32_t
 marks_of(const struct session *s)
 {
     return (s->multi ? CONN_IN_MULTI : 0) | (s->multi && s->multi->aborted ? CONN_ABORTED : 0) |
-        (s->watch ? CONN_WATCHES : 0) | (s->flags & SESSION_WAITS ? CONN_WAITS : 0);
+        (s->watch ? CONN_WATCHES : 0) |
+        (s->flags & SESSION_WAITS ? CONN_WAITS | CONN_HAS_START : 0);
 }
 
 static void
@@ -89,14 +91,17 @@ put_words(struct buf *to, const struct conn *c, const struct resp_request *waits
 static bool
 place_words(struct conn *c, struct conn_session_sh *to, const struct buf *words)
 {
+    size_t room = to->marks & CONN_HAS_START ? sizeof to->short_text : sizeof to->text;
     to->bytes = (uint32_t)words->len;
     to->piece = 0;
-    if (words->len <= CONN_TEXT_MAX && !c->session.multi) {
+    if (words->len <= room && !c->session.multi) {
         memcpy(to->text, words->data, words->len);
         return !buf_failed(words);
     }
-    if (!pieces_lend(&c->worker->pieces, &c->words) || words->len > c->words.cap)
+    if (!pieces_lend(&c->worker->pieces, &c->words) || words->len > c->words.cap) {
+        buf_destroy(&c->words); /* else write_more would add to words that are not there */
         return false;
+    }
     buf_append(&c->words, words->data, words->len);
     to->piece = (uint32_t)(pieces_word(&c->worker->pieces, &c->words, 0) >> 32);
     return true;
@@ -117,6 +122,8 @@ write_facts(const struct conn *c, struct conn_session_sh *to)
     to->quorum = s->quorum;
     to->marks = marks_of(s);
     to->wait = c->wait;
+    if (to->marks & CONN_HAS_START)
+        to->start_ns = waiting_start_ns(s);
 }
 
 static bool
@@ -216,6 +223,8 @@ progress_session(struct conn *c, const struct resp_request *request)
     unsigned now = atomic_load_explicit(&r->session, memory_order_relaxed);
     if (more)
         write_more(c, request);
+    else if (multi && c->queued >= 0 && !c->words.lent)
+        progress_ends(c); /* the transaction has no piece; only progress_save writes it again */
     else if (multi || renamed || !is_as_written(c, conn_table_session(c->session.fd, now)))
         write_anew(c, NULL);
     c->queued = multi ? multi->count : -1;
@@ -500,4 +509,52 @@ void
 progress_spill_discard(int fd)
 {
     give_back(fd, 0, CONN_SPILL_BYTES);
+}
+
+/* ---- before an upgrade ---- */
+
+static void
+save_input(struct conn *c)
+{
+    uint32_t n = c->came - c->done;
+    if (n == 0 || c->in.lent || n > c->in.len) /* the last: it has sent more behind QUIT */
+        return;
+    if (transit_put_large(c->session.fd, CONN_TRANSIT_INPUT, c->in.data + c->in.len - n, n))
+        atomic_store_explicit(&c->record->in, transit_word(c->done), memory_order_release);
+}
+
+/* Writes a session for whose words there was no piece. */
+static void
+save_session(struct conn *c)
+{
+    const struct session *s = &c->session;
+    unsigned now = atomic_load_explicit(&c->record->session, memory_order_relaxed);
+    struct conn_session_sh *to = conn_table_session(s->fd, now ^ 1);
+    struct buf *words = &c->worker->words;
+    if (!conn_table_session(s->fd, now)->ends || !goes_on(s) || c->closing ||
+        (s->flags & (SESSION_WAITS | SESSION_CLOSE_NOW)))
+        return;
+    buf_clear(words, SIZE_MAX);
+    put_words(words, c, NULL);
+    if (buf_failed(words) || !transit_put_large(s->fd, CONN_TRANSIT_WORDS, words->data, words->len))
+        return;
+    write_facts(c, to);
+    to->piece = TRANSIT;
+    to->bytes = (uint32_t)words->len;
+    turn_over(c, now ^ 1);
+}
+
+void
+progress_save(struct conn *c)
+{
+    if (!c->record)
+        return;
+    save_input(c);
+    save_session(c);
+    if (c->tls && !c->tls->came.lent)
+        tls13_pack(c);
+    if (!needs_copy(c))
+        return;
+    copy(c, missing(c));
+    copy(c, missing(c)); /* the rest, if the first call came to the ring's end */
 }

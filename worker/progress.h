@@ -42,6 +42,9 @@ void progress_move_up(struct conn *c);
 /* Regular work: positions wrap, so the session's place must not fall behind by half of what they can
  * tell. It does while a client only listens, or says nothing that changes its session. */
 void progress_keep_up(struct conn *c);
+/* Copies all that the connection has in private memory into the table's file: input, session and
+ * replies. The worker must not serve it afterwards. Without memory for a copy, the successor closes it. */
+void progress_save(struct conn *c);
 
 /* ---- replies that have outgrown their piece ----
  *
@@ -52,7 +55,7 @@ void progress_keep_up(struct conn *c);
  * complete. A successor goes on with the connection if that covers all replies that were made.
  *
  * The worker copies in its regular work, ten times a second, and at most 32 MB each time, so that
- * its other clients do not wait long. An upgrade waits a moment for that (conn_table_is_busy).
+ * its other clients do not wait long.
  *
  * Without memory for the copy, the connection ends with its worker. */
 

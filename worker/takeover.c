@@ -64,6 +64,8 @@ struct takeover {
     bool crashed; /* by a fault of the program, */
     int running;  /* when this connection's requests ran; -1: none did */
     unsigned on, busy, closed;
+    int *queue; /* the descriptors that go on; NULL: there is no memory to sort them */
+    unsigned queued;
     bool taken[CONN_PIECES];
 };
 
@@ -530,6 +532,7 @@ give_up(struct takeover *t, int fd)
 {
     session_of(fd)->ends = true; /* for the next successor, which would miss the copy */
     progress_spill_discard(fd);
+    transit_end(fd);
     conn_table_close(fd);
     count_out(t->worker);
     t->closed++;
@@ -548,8 +551,6 @@ go_on(struct takeover *t, int fd)
     accept_await_room(w);
     struct conn *c = conn_resume(w, fd, flags, s->id, s->created_ms);
     if (!c) {
-        if (travels)
-            drop_transit(fd);
         give_up(t, fd);
         return;
     }
@@ -696,11 +697,44 @@ judge(struct takeover *t, int fd, uint32_t owner)
         give_up(t, fd);
 }
 
+/* When its client began to wait. Other clients come after all that wait. */
+static int64_t
+start_of(int fd)
+{
+    const struct conn_session_sh *s = session_of(fd);
+    return !waits(fd) ? INT64_MAX : s->marks & CONN_HAS_START ? s->start_ns : 0;
+}
+
+static int
+by_start(const void *a, const void *b)
+{
+    int one = *(const int *)a, other = *(const int *)b;
+    int64_t x = start_of(one), y = start_of(other);
+    return x != y ? (x > y) - (x < y) : one - other;
+}
+
 static void
-resume(struct takeover *t, int fd, uint32_t owner)
+enqueue(struct takeover *t, int fd, uint32_t owner)
 {
     (void)owner;
-    go_on(t, fd);
+    if (t->queue)
+        t->queue[t->queued++] = fd;
+    else
+        go_on(t, fd);
+}
+
+/* Requests run in this order, so data that came meanwhile go to the client that has waited longest. */
+static void
+resume_in_order(struct takeover *t)
+{
+    t->queue = calloc((size_t)conn_table_highest() + 1, sizeof *t->queue);
+    each(t, CONN_OPEN, enqueue);
+    if (!t->queue)
+        return;
+    qsort(t->queue, t->queued, sizeof *t->queue, by_start);
+    for (unsigned i = 0; i < t->queued; i++)
+        go_on(t, t->queue[i]);
+    free(t->queue);
 }
 
 /* It was accepted, and nothing was read. */
@@ -782,7 +816,7 @@ takeover_finish(struct worker *w)
     each(&t, CONN_OPEN, judge);
     pieces_begin(&w->pieces, memory, t.taken);
     w->inputs.pieces = w->replies.pieces = &w->pieces;
-    each(&t, CONN_OPEN, resume);
+    resume_in_order(&t);
     subscriptions_end_resume(&w->engine);
     SHM_POINT();
     inbox_put_back(w);

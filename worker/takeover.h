@@ -17,8 +17,9 @@
  * tests/server/worker/test_disconnections.py a test for each. As a guard, a subscriber is also closed
  * if the region no longer knows its channels: messages may have passed it by.
  *
- * A client that waits for data waits anew, as long as it said; in XREAD behind the id that $ meant. What
- * had been taken for it, and did not reach it, is put back first (clients/waiting.h).
+ * A client that waits for data keeps its deadline and its place in the queue, and in XREAD the id that
+ * $ meant. What had been taken for it, and did not reach it, is put back first
+ * (clients/waiting.h).
  * A client that listens to channels gets each message once, and in the order of the others (inbox.h).
  * One that tracks keys (CLIENT TRACKING), or hears for others, is told to forget everything, and goes on.
  * A client in MULTI goes on there. If it watches keys, its next EXEC answers null, as if one had changed.

@@ -293,6 +293,12 @@ tls_end(struct conn *c)
 /* ---- in -------------------------------------------------------------------------------------- */
 
 bool
+tls_is_in_handshake(const struct conn *c)
+{
+    return c->tls->heard && !c->tls->up;
+}
+
+bool
 tls_is_up(const struct conn *c)
 {
     return c->tls->up;

@@ -47,6 +47,8 @@ char *tls_input(struct conn *c, size_t *room);
 ssize_t tls_read(struct conn *c, ssize_t n);
 /* Is the handshake done? */
 bool tls_is_up(const struct conn *c);
+/* Has it begun, and is not done? */
+bool tls_is_in_handshake(const struct conn *c);
 /* Bytes that were read and not opened. */
 size_t tls_unopened(const struct conn *c);
 /* Opens them into the connection's input, which has room for as many and TLS_RECORD_ROOM more. Returns

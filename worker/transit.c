@@ -4,11 +4,28 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#define MOST_BYTES                                                                                 \
+    0x7FFFF000u /* of one read(2); positions further apart cannot be compared either */
+
+/* Where a copy of n bytes lies in the file. */
+static off_t
+offset_of(int fd, enum conn_transit part, size_t n)
+{
+    return n <= CONN_PIECE_BYTES ? conn_table_transit(fd, part)
+                                 : conn_table_large_transit(fd, part);
+}
+
+bool
+transit_put_large(int fd, enum conn_transit part, const char *bytes, size_t n)
+{
+    return n <= MOST_BYTES &&
+        pwrite(conn_table_file(), bytes, n, offset_of(fd, part, n)) == (ssize_t)n;
+}
+
 bool
 transit_put(int fd, enum conn_transit part, const char *bytes, size_t n)
 {
-    return n <= CONN_PIECE_BYTES &&
-        pwrite(conn_table_file(), bytes, n, conn_table_transit(fd, part)) == (ssize_t)n;
+    return n <= CONN_PIECE_BYTES && transit_put_large(fd, part, bytes, n);
 }
 
 bool
@@ -20,8 +37,8 @@ transit_find(struct pieces *p, int fd, enum conn_transit part, uint64_t word, ui
         return pieces_find(p, word, from, to, b);
     buf_init(b);
     pieces_lend(p, b);
-    if (n > CONN_PIECE_BYTES || at > CONN_PIECE_BYTES - n || !buf_reserve(b, n) ||
-        pread(conn_table_file(), b->data, n, conn_table_transit(fd, part) + at) != (ssize_t)n) {
+    if (n > MOST_BYTES || at > MOST_BYTES - n || !buf_reserve(b, n) ||
+        pread(conn_table_file(), b->data, n, offset_of(fd, part, at + n) + at) != (ssize_t)n) {
         buf_destroy(b);
         return false;
     }
@@ -32,7 +49,10 @@ transit_find(struct pieces *p, int fd, enum conn_transit part, uint64_t word, ui
 void
 transit_end(int fd)
 {
+    const int mode = FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE;
     /* what cannot be given back is used again */
-    (void)!fallocate(conn_table_file(), FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
-        conn_table_transit(fd, 0), (off_t)CONN_TRANSITS * CONN_PIECE_BYTES);
+    (void)!fallocate(conn_table_file(), mode, conn_table_transit(fd, 0),
+        (off_t)CONN_TRANSITS * CONN_PIECE_BYTES);
+    (void)!fallocate(conn_table_file(), mode, conn_table_large_transit(fd, 0),
+        (off_t)(CONN_TRANSITS * CONN_SPILL_BYTES));
 }

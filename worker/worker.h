@@ -102,6 +102,8 @@ struct worker {
     unsigned offload_vain;     /* and those in which it was taken and had nothing to run */
     unsigned offload_waits;    /* connections that wait to be given away */
     bool draining;
+    unsigned quiesce;          /* enum quiesce_step: how far it is to stop for an upgrade (quiesce.h), */
+    int64_t quiesce_ms;        /* and since when */
     ev_io listener[HERITAGE_LISTENERS_MAX], unix_listener, handed, orders, wake;
     ev_timer cron, retry, accept_again;
     ev_idle more;              /* runs while input is left over: the loop must not sleep */

@@ -42,6 +42,7 @@
 #include "worker/monitors.h"
 #include "worker/moves.h"
 #include "worker/offload.h"
+#include "worker/quiesce.h"
 #include "worker/relays.h"
 #include "worker/remote_wake.h"
 #include "worker/sweep.h"
@@ -83,6 +84,7 @@ on_before_wait(struct ev_loop *loop, ev_prepare *p, int events)
     engine_publish(&w->engine);
     atomic_store_explicit(&w->heritage->report->clients, atomic_load(&w->engine.control->slot[w->engine.slot].clients), memory_order_relaxed);
     hold_before_wait(w);
+    quiesce_turn(w);
     search_upkeep(&w->engine);
     if (inbox_waits(w))
         ev_idle_start(w->loop, &w->more);

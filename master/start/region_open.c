@@ -80,6 +80,7 @@ static int
 recover(struct shm_region *r)
 {
     int status;
+    handover_hold_alarm(true);
     pid_t pid = fork();
     if (pid == 0) {
         if (clients_stay())
@@ -89,6 +90,7 @@ recover(struct shm_region *r)
         _exit(0);
     }
     handover_watch(pid);
+    handover_hold_alarm(false);
     bool ended = pid > 0 && waitpid(pid, &status, 0) == pid;
     handover_watch(0);
     return ended ? status : -1;

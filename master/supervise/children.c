@@ -133,6 +133,7 @@ spawn(struct children *c, unsigned place)
         return false;
     fcntl(channel[0], F_SETFL, O_NONBLOCK);
     memset(&c->report[place], 0, sizeof c->report[place]);
+    atomic_store(&c->report[place].step_asked, c->step);
     c->forks++;
     bool shared = descriptors_are_shared();
     pid_t pid = descriptors_fork();
@@ -167,7 +168,10 @@ children_keep(struct children *c)
     for (unsigned i = 0; i < CHILDREN_MAX && have < wanted; i++) {
         if (c->child[i].pid)
             continue;
-        if (!spawn(c, i)) {
+        handover_hold_alarm(true);
+        bool started = spawn(c, i);
+        handover_hold_alarm(false);
+        if (!started) {
             log_warning("cannot start a process: %s; trying again", strerror(errno));
             c->not_before_ns = clock_ns() + BACKOFF_MAX_NS;
             return;
@@ -366,7 +370,7 @@ void
 children_stop(struct children *c)
 {
     children_kill(c);
-    await_end(c, KILLED_MS);
+    await_end(c, KILLED_MS + 1000 * handover_extra_s());
 }
 
 void

@@ -43,6 +43,9 @@ struct children {
     int64_t orphan_ms;     /* patience with standbys that take no slot: on a machine that is busy with others they may just have had no turn */
     unsigned filtered;     /* deaths in a row by a filter of system calls */
     unsigned unserved;     /* deaths of those that never served, and were not killed by this one */
+    unsigned step;         /* enum quiesce_step: what the workers are asked for (master/barrier.h), */
+    int64_t step_ms;       /* and since when */
+    bool holds_start;      /* they are new, and wait for each other */
     struct watchdog watch;
 };
 

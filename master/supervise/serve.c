@@ -20,6 +20,7 @@
 #include "lib/base/log/log.h"
 #include "lib/base/supervise.h"
 #include "master/supervise/errands.h"
+#include "master/barrier.h"
 #include "master/handover.h"
 #include "master/supervise/oom.h"
 #include "master/ports.h"
@@ -123,7 +124,7 @@ hopeless_start(const struct serve *s)
 {
     const struct persist_sh *p = &control_of(s)->persist;
     int64_t since = atomic_load(&p->trouble_since_ns);
-    return !s->ready && since != 0 && clock_ns() - since > PATIENCE_NS ? p->trouble : NULL;
+    return !s->ready && since != 0 && clock_ns() - since > PATIENCE_NS + handover_extra_s() * 1000000000LL ? p->trouble : NULL;
 }
 
 /* Somebody may delete the file's name (at an ordinary user's logout the system does); the memory lives on, but nobody could
@@ -234,9 +235,12 @@ serve_run(struct serve *s)
         if (s->children->unserved > 0 && handover_may_return())
             handover_back("one of its processes died before it was ready");
         tell_supervisor(s);
+        barrier_release_start(s->children);
         become_ready(s);
         if (s->ready && s->ending.step == ENDING_NOT)
             upgrade_look(&s->upgrade);
+        else
+            upgrade_suspend(&s->upgrade);
         look_at_file(s);
         if (s->reload_waits && reload(s->asked, s->options, control_of(s))) {
             s->reload_waits = false;

@@ -9,6 +9,7 @@
 #include <stdarg.h>
 #include <stdlib.h>
 
+#include "lib/base/clock.h"
 #include "runtime/acl/acl_permit.h"
 #include "runtime/call/command_table.h"
 #include "runtime/clients/clients.h"
@@ -24,6 +25,7 @@
 #include "runtime/watch/serve.h"
 #include "runtime/watch/wait.h"
 #include "shm/alloc/shm_back.h"
+#include "shm/index/shm_blob.h"
 #include "shm/shm_crash.h"
 
 /* A client's own part: session->waiting. */
@@ -31,7 +33,8 @@ struct waiting {
     struct observing *keys; /* NULL: it waits for time alone */
     uint64_t number;        /* that of its observers */
     uint32_t cell;
-    int64_t timeout_ms;
+    bool is_resumed; /* it began to wait with an earlier worker */
+    int64_t start_ns, timeout_ms;
     int64_t look_ms,
         every_ms; /* until the next look at its keys, and from one to the next; 0: none */
     struct waited *request;
@@ -85,6 +88,25 @@ announce(const struct cmd *c)
     SHM_POINT();
 }
 
+/* If this is the request with which the client waited when its last worker ended, that wait goes on. */
+static void
+set_start(const struct cmd *c, struct waiting *w)
+{
+    const struct conn_mark *m = &conn_mark;
+    w->start_ns = clock_ns();
+    if (m->out != c->out->buf)
+        return;
+    const struct conn_session_sh *saved = conn_table_session(
+        (int)m->fd, atomic_load(&m->conn->session));
+    w->is_resumed = (saved->marks & CONN_HAS_START) && (uint32_t)saved->place == m->done;
+    if (!w->is_resumed)
+        return;
+    int64_t waited_ms = (w->start_ns - saved->start_ns) / 1000000;
+    w->start_ns = saved->start_ns;
+    if (w->timeout_ms > 0)
+        w->timeout_ms = w->timeout_ms > waited_ms ? w->timeout_ms - waited_ms : 1;
+}
+
 bool
 waiting_begin(struct cmd *c, int64_t timeout_ms)
 {
@@ -115,6 +137,7 @@ waiting_begin(struct cmd *c, int64_t timeout_ms)
     x->waiters[cell] = s;
     s->waiting = w;
     s->flags |= SESSION_WAITS;
+    set_start(c, w);
     announce(c);
     return true;
 }
@@ -138,6 +161,15 @@ put_words(struct buf *b, const struct cmd_words *words, int resp)
     }
 }
 
+static int64_t
+start_of_observer(const struct shm_region *r, const struct shm_observer_sh *o)
+{
+    int64_t start_ns;
+    xassert(o->what.len >= sizeof start_ns);
+    shm_blob_read(r, &o->what, o->what.len - sizeof start_ns, (char *)&start_ns, sizeof start_ns);
+    return start_ns;
+}
+
 void
 waiting_for(struct cmd *c, unsigned k, enum shm_type type, const char *format, ...)
 {
@@ -158,6 +190,7 @@ waiting_for(struct cmd *c, unsigned k, enum shm_type type, const char *format, .
     va_end(ap);
     buf_init(&what);
     put_words(&what, &words, c->session->resp);
+    buf_append(&what, &w->start_ns, sizeof w->start_ns);
     const struct observed_key key = {.position = c->keys[k].position, .db = c->db};
     bool for_group = type == SHM_TYPE_STREAM && (c->row->flags & CMD_WRITE); /* XREADGROUP */
     uint32_t named = w->keys->count < WAIT_NAMED_MAX ? w->keys->count : WAIT_NAMED_MAX;
@@ -167,8 +200,9 @@ waiting_for(struct cmd *c, unsigned k, enum shm_type type, const char *format, .
     w->keys->key[w->keys->count++] = key;
     if (buf_failed(&what))
         c->tx->want = SHM_WANT_HEAP;
-    else
-        observing_add(e, w->keys, &key, state, buf_head(&what), buf_pending(&what));
+    else if (observing_add(e, w->keys, &key, state, buf_head(&what), buf_pending(&what)) &&
+        w->is_resumed)
+        shm_observe_sort_last(c->tx, c->keys[k].shard, key.position, start_of_observer);
     buf_destroy(&what);
 }
 
@@ -402,6 +436,12 @@ waiting_kill(struct engine *e, unsigned worker, uint64_t wait)
     if (wait != 0)
         __atomic_compare_exchange_n(wait_cell(e, worker, wait % WAIT_MOST), &waits, gone, false,
             __ATOMIC_SEQ_CST, __ATOMIC_SEQ_CST);
+}
+
+int64_t
+waiting_start_ns(const struct session *s)
+{
+    return s->waiting->start_ns;
 }
 
 int64_t

@@ -70,7 +70,9 @@ void waiting_kill(struct engine *e, unsigned worker, uint64_t wait);
 /* Writes the request with which the client waits, with its pinned arguments (waiting_pin). */
 void waiting_write_request(
     const struct session *s, int argc, const struct resp_arg *argv, struct resp_out *out);
-/* How long it may wait; 0: for ever. */
+/* When it began to wait (clock_ns), perhaps with an earlier worker. */
+int64_t waiting_start_ns(const struct session *s);
+/* How long it may wait with this worker; 0: for ever. */
 int64_t waiting_timeout_ms(const struct session *s);
 /* In how many ms its command runs again (waiting_looks_again); 0: only when somebody changes its keys. */
 int64_t waiting_next_look_ms(const struct session *s);

@@ -71,9 +71,15 @@ spills_at(size_t conns)
 }
 
 static size_t
-end_at(size_t conns)
+large_transits_at(size_t conns)
 {
     return spills_at(conns) + conns * CONN_SPILL_BYTES;
+}
+
+static size_t
+end_at(size_t conns)
+{
+    return large_transits_at(conns) + conns * CONN_TRANSITS * CONN_SPILL_BYTES;
 }
 
 static bool
@@ -123,8 +129,8 @@ conn_table_fits(int file)
     return read_head(file, &head);
 }
 
-/* An older program's table ends behind the pieces, the note or the transits: then it holds nothing of
- * the parts that follow. */
+/* An older program's table ends behind the pieces, the note, the transits or the spills: then it
+ * holds nothing of the parts that follow. */
 bool
 conn_table_attach(int file)
 {
@@ -133,19 +139,16 @@ conn_table_attach(int file)
         map(file, head.conns);
 }
 
-bool
-conn_table_is_busy(void)
+unsigned
+conn_table_blocked(void)
 {
+    unsigned n = 0;
     for (int fd = 0; fd <= conn_table_highest() && table.head; fd++) {
         const struct conn_sh *c = conn_table_of(fd);
-        uint64_t place = atomic_load(&c->place), out = atomic_load(&c->out);
-        uint32_t once = atomic_load(&c->once), done = (uint32_t)place;
-        bool runs_once = once && (int32_t)(once - done) > 0;
-        bool is_copying = out >> 32 == CONN_SPILLED && (uint32_t)out != place >> 32;
-        if (conn_owner_state(atomic_load(&c->owner)) == CONN_OPEN && (runs_once || is_copying))
-            return true;
+        n += conn_owner_state(atomic_load(&c->owner)) == CONN_OPEN &&
+            (conn_table_session(fd, atomic_load(&c->session))->marks & CONN_WAITS);
     }
-    return false;
+    return n;
 }
 
 int
@@ -280,6 +283,13 @@ conn_table_spill(int fd)
     return (off_t)(spills_at(table.head->conns) + (size_t)fd * CONN_SPILL_BYTES);
 }
 
+off_t
+conn_table_large_transit(int fd, enum conn_transit part)
+{
+    size_t number = (size_t)fd * CONN_TRANSITS + part;
+    return (off_t)(large_transits_at(table.head->conns) + number * CONN_SPILL_BYTES);
+}
+
 int
 conn_table_highest(void)
 {
@@ -350,6 +360,12 @@ conn_table_open(int fd)
     struct conn_sh *c = conn_table_at(fd);
     if (c)
         set_owner(fd, CONN_OPEN, atomic_load_explicit(&c->owner, memory_order_relaxed) & CONN_TLS);
+}
+
+void
+conn_table_reset_tls(int fd)
+{
+    set_owner(fd, CONN_NEW, CONN_TLS);
 }
 
 void

@@ -114,6 +114,7 @@ enum conn_session_mark {
     CONN_WATCHES = 1 << 2,   /* keys */
     CONN_WAITS = 1 << 3,     /* for data: the text ends with the command, which has no reply yet */
     CONN_WILL_WAIT = 1 << 4, /* the client began `wait`; the worker has not saved its request */
+    CONN_HAS_START = 1 << 5, /* with CONN_WAITS: `start_ns` is set; 0.6.0 and older do not set it */
 };
 /* While a connection moves, the bits of its marks from this one on have the number of its last
  * command (stats_id) + 1. They are 0 otherwise; older programs pass over them. */
@@ -130,7 +131,13 @@ struct conn_session_sh {
     uint32_t piece; /* + 1: the text lies there; 0: here */
     uint32_t marks; /* enum conn_session_mark */
     uint64_t wait;  /* what the client waits for, or has waited for last (waiting_name) */
-    char text[CONN_TEXT_MAX];
+    union {
+        char text[CONN_TEXT_MAX];
+        struct {
+            char short_text[CONN_TEXT_MAX - sizeof(int64_t)];
+            int64_t start_ns; /* when the client began to wait (clock_ns) */
+        };
+    };
 };
 _Static_assert(sizeof(struct conn_session_sh) == 512, "eight to a page");
 
@@ -229,8 +236,8 @@ int conn_table_file(void);
 /* The table that such a file holds is this program's from now on. False: it has another form, or there
  * is no memory. */
 bool conn_table_attach(int file);
-/* Does a request run that no successor could finish (once), or do replies still lack their copy? */
-bool conn_table_is_busy(void);
+/* How many clients are blocked, by their saved sessions. */
+unsigned conn_table_blocked(void);
 /* Does it have the form that this program knows? */
 bool conn_table_fits(int file);
 
@@ -264,12 +271,16 @@ char *conn_table_pieces(unsigned slot);
 off_t conn_table_transit(int fd, enum conn_transit part);
 /* The same for the copy of its replies: CONN_SPILL_BYTES. */
 off_t conn_table_spill(int fd);
+/* The same for a transit of more than CONN_PIECE_BYTES: CONN_SPILL_BYTES. */
+off_t conn_table_large_transit(int fd, enum conn_transit part);
 int conn_table_highest(void);
 
 /* accept4(2), non-blocking and close-on-exec: the connection has a record from the beginning. */
 int conn_table_accept(int listener, struct sockaddr_storage *peer, socklen_t *len, bool tls);
 /* The worker has begun to serve it. */
 void conn_table_open(int fd);
+/* The worker has read nothing of this TLS connection: a successor takes it as a new one. */
+void conn_table_reset_tls(int fd);
 /* A descriptor that the worker has made for itself; -1: nothing. */
 void conn_table_own(int fd);
 /* It was closed already. */

@@ -5,7 +5,7 @@
  * it when it has reaped the child, and tells it in the log (master/supervise/deaths.h). It trusts nothing
  * there further than it must: a process that dies may have written anything.
  *
- * Process: written by one child, read by the master after its end. Locks: none.
+ * Process: written by one child, read by the master. Locks: none.
  */
 #ifndef KVSTASH_SERVER_REPORT_H
 #define KVSTASH_SERVER_REPORT_H
@@ -16,10 +16,21 @@
 #define REPORT_FRAMES 32u
 #define REPORT_WORDS 512u
 
+/* The steps in which workers stop for an upgrade (master/barrier.h). Each includes those before it. */
+enum quiesce_step {
+    QUIESCE_NONE,
+    QUIESCE_PREPARE,  /* begin no TLS handshake, and finish what a successor could not */
+    QUIESCE_NO_READS, /* read no request */
+    QUIESCE_STOP,     /* run nothing */
+    QUIESCE_SAVE,     /* copy the clients' state out of private memory; this step is final */
+};
+
 struct report {
-    _Atomic uint32_t served;  /* it has been UP */
-    _Atomic uint32_t slot;    /* 1 + the slot that it took; 0: none, a standby */
-    _Atomic uint64_t clients; /* connected to it at the end of its last turn */
+    _Atomic uint32_t step_asked; /* enum quiesce_step; the only field that the master writes */
+    _Atomic uint32_t step_done;  /* the last one that this worker has completed */
+    _Atomic uint32_t served;     /* it has been UP */
+    _Atomic uint32_t slot;       /* 1 + the slot that it took; 0: none, a standby */
+    _Atomic uint64_t clients;    /* connected to it at the end of its last turn */
     const char *_Atomic
         doing; /* what it does: a constant of the program, the same for all; NULL: nothing */
     /* of a crash; all zero: it did not crash */

@@ -7,8 +7,8 @@
  *
  * Observers in the keys' shards (shm_observe.h) have the same number and name the cell. If the cell
  * has another number, the observer is left from an earlier wait. Each observer carries a command:
- * struct wait_what, then each word's length and bytes. The reply goes to the client's worker behind
- * a struct wait_letter.
+ * struct wait_what, then each word's length and bytes, then the start of the wait (clock_ns).
+ * The reply goes to the client's worker behind a struct wait_letter.
  *
  * Process: workers, housekeeper. Locks: CHANNELS for the cells, but where a single store says all.
  * Crash: cells change in transactions; the heir of a worker clears them.

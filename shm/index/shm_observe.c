@@ -146,6 +146,32 @@ shm_observe_add(struct shm_tx *tx, unsigned shard, const struct shm_observer_sh 
     return o;
 }
 
+bool
+shm_observe_sort_last(
+    struct shm_tx *tx, unsigned shard, uint64_t position, shm_observe_rank_fn *rank)
+{
+    const struct shm_region *r = tx->region;
+    struct chain_sh *chain = &observers_of(r, shard)->chain[chain_of(position)];
+    shm_off off = chain->last;
+    struct shm_observer_sh *o = shm_at(r, off), *last = observer_at(r, o->prev), *next = NULL;
+    int64_t own = rank(r, o);
+    for (struct shm_observer_sh *p = last; p; p = observer_at(r, p->prev)) {
+        if (p->position != position || p->db != o->db || p->kind != o->kind ||
+            !shm_observe_lives(r, p))
+            continue;
+        if (rank(r, p) <= own)
+            break;
+        next = p;
+    }
+    if (!next)
+        return true;
+    struct shm_observer_sh *prev = observer_at(r, next->prev);
+    return shm_tx_set64(tx, &chain->last, o->prev) && shm_tx_set64(tx, &last->next, 0) &&
+        shm_tx_set64(tx, &o->prev, next->prev) && shm_tx_set64(tx, &o->next, shm_off_of(r, next)) &&
+        shm_tx_set64(tx, prev ? &prev->next : &chain->first, off) &&
+        shm_tx_set64(tx, &next->prev, off);
+}
+
 static bool
 remove_observer(struct shm_tx *tx, unsigned shard, struct shm_observer_sh *o)
 {

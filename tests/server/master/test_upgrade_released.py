@@ -12,6 +12,7 @@ import sys
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import crashes  # noqa: E402
 import harness  # noqa: E402
+import own_sentinels  # noqa: E402
 import released  # noqa: E402
 import successor  # noqa: E402
 import workers  # noqa: E402
@@ -168,7 +169,36 @@ def failed_upgrade_goes_back(program):
         assert server.command("LRANGE", "a:ids", 0, -1) == [b"%d" % i for i in range(10000, 14000)]
 
 
+def a_member_goes_back_and_forth(old):
+    """The old server gets back clients that the new one has saved, and starts the new sentinel."""
+
+    def install(server, beside):
+        for name, source in ("kvstash", server), ("kvstash-sentinel", beside + "-sentinel"):
+            os.symlink(os.path.abspath(source), os.path.join(pod.dir, "link"))
+            os.rename(os.path.join(pod.dir, "link"), os.path.join(pod.dir, name))
+
+    with own_sentinels.single() as pod:
+        pod.program, hanging = (os.path.join(pod.dir, name) for name in ("kvstash", "hanging"))
+        successor.make(hanging, CHECK, handover_end="hang")
+        install(old, old)
+        pod.start()
+        own_sentinels.write(pod, "k", 1)
+        with pod.log_in(pod.port) as blocked:
+            blocked.send("BLPOP", "jobs", 0)
+            install(hanging, CHECK)
+            pod.process.send_signal(signal.SIGUSR2)
+            harness.wait_for("a forwarder", lambda: own_sentinels.forwarders_of(pod.leader_port))
+            pod.process.send_signal(signal.SIGALRM)
+            pod.expect_logged("did not take over")
+            own_sentinels.write(pod, "k", 2)
+            install(CHECK, CHECK)
+            pod.upgrade()
+            own_sentinels.write(pod, "k", 3)
+            assert pod.command("RPUSH", "jobs", "a") == 1 and blocked.read() == [b"jobs", b"a"]
+
+
 def main():
+    harness.case(a_member_goes_back_and_forth, released.program("005182ab"))
     harness.case(failed_upgrade_goes_back, released.program("e5f2332d"))
     for commit in RELEASED:
         harness.case(upgrade_from, released.program(commit))

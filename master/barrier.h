@@ -1,0 +1,34 @@
+/* barrier.h - the master stops its workers for an upgrade, all of them step by step.
+ *
+ * A worker that is killed in the middle of a turn loses some clients (worker/takeover.h); one that has
+ * stopped keeps them (worker/quiesce.h). The steps are enum quiesce_step. No worker begins a step
+ * before all have completed the last one, because they need each other: ACL SETUSER waits for all
+ * workers, and a push serves the blocked clients of any.
+ *
+ * A worker that misses a step's time limit, in a long command for example, is not waited for again
+ * until it has caught up. Its clients fare as after its death. During the first step the other
+ * workers still serve, so such a command does not lengthen their clients' pause.
+ *
+ * Process: master. Locks: none. It uses nothing of the region. Fails: never.
+ */
+#ifndef KVSTASH_MASTER_BARRIER_H
+#define KVSTASH_MASTER_BARRIER_H
+
+#include "master/supervise/children.h"
+
+/* Once a round of the master's loop, which has to go on for commands such as CONFIG SET. True: the
+ * workers run nothing any more. */
+bool barrier_advance(struct children *c);
+/* The workers serve again. */
+void barrier_cancel(struct children *c);
+/* Goes through all steps that are left, and waits for them. The caller must then kill the workers.
+ * Also in a signal's handler. */
+void barrier_finish(struct children *c);
+
+/* Before the first child of the next program. If several clients are blocked, no worker reads a
+ * request until all of these wait again: else a push could serve them out of order. */
+void barrier_hold_start(struct children *c);
+/* Once a round of the master's loop: ends that wait when it is due. */
+void barrier_release_start(struct children *c);
+
+#endif
