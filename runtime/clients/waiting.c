@@ -28,6 +28,8 @@
 #include "shm/index/shm_blob.h"
 #include "shm/shm_crash.h"
 
+#define HINTS 1021u /* keys for which restore_place remembers an observer */
+
 /* A client's own part: session->waiting. */
 struct waiting {
     struct observing *keys; /* NULL: it waits for time alone */
@@ -170,6 +172,33 @@ start_of_observer(const struct shm_region *r, const struct shm_observer_sh *o)
     return start_ns;
 }
 
+/* How often a load has wiped the shards, with their observers. */
+static _Atomic uint64_t *
+wipes_of(const struct engine *e)
+{
+    return part_shared(e->control, PART_waiting);
+}
+
+/* Moves the new observer of a resumed wait to its old place in the key's queue. A worker resumes its
+ * clients in order, so the search starts at the one before: else the time would grow with the square
+ * of their number. That observer stays where it is as long as its wait lasts and nothing is wiped. */
+static void
+restore_place(struct engine *e, const struct waiting *w, const struct observed_key *key)
+{
+    static struct hint {
+        struct shm_observer_sh *observer;
+        uint64_t position, wait, wipes;
+    } hints[HINTS];
+    struct hint *h = &hints[key->position % HINTS];
+    uint64_t wipes = atomic_load(wipes_of(e));
+    bool holds = h->position == key->position && h->wipes == wipes &&
+        waiting_in_cell(e, e->slot, h->wait % WAIT_MOST) == h->wait;
+    struct shm_observer_sh *o = shm_observe_sort_last(&e->tx,
+        shm_region_shard(e->region, key->position), key->position, start_of_observer,
+        holds ? h->observer : NULL);
+    *h = (struct hint){o, key->position, wait_name(w->number, w->cell), wipes};
+}
+
 void
 waiting_for(struct cmd *c, unsigned k, enum shm_type type, const char *format, ...)
 {
@@ -202,7 +231,7 @@ waiting_for(struct cmd *c, unsigned k, enum shm_type type, const char *format, .
         c->tx->want = SHM_WANT_HEAP;
     else if (observing_add(e, w->keys, &key, state, buf_head(&what), buf_pending(&what)) &&
         w->is_resumed)
-        shm_observe_sort_last(c->tx, c->keys[k].shard, key.position, start_of_observer);
+        restore_place(e, w, &key);
     buf_destroy(&what);
 }
 
@@ -549,7 +578,9 @@ waiting_inherit(struct engine *e)
 static bool
 db_flushed(struct engine *e, unsigned shard, unsigned db)
 {
-    if (shard != PART_ALL && shm_observe_any(e->region, shard)) /* a wipe leaves no observers */
+    if (shard == PART_ALL) /* a wipe leaves no observers */
+        atomic_fetch_add(wipes_of(e), 1);
+    else if (shm_observe_any(e->region, shard))
         serve_note_all(e, shard, db);
     return true;
 }
@@ -561,6 +592,7 @@ dbs_swapped(struct cmd *c, unsigned shard, unsigned a, unsigned b)
 }
 
 const struct part part_waiting = {.name = "waiting",
+    .shared = sizeof(uint64_t),
     .each = WAIT_MOST * sizeof(uint64_t),
     .each_later = {0, WAIT_MOST * sizeof(uint64_t)},
     .inherit = waiting_inherit,

@@ -7,6 +7,7 @@
  */
 #include "shm/index/shm_observe.h"
 
+#include "lib/base/xassert.h"
 #include "shm/alloc/shm_account.h"
 #include "shm/index/shm_blob.h"
 
@@ -146,30 +147,51 @@ shm_observe_add(struct shm_tx *tx, unsigned shard, const struct shm_observer_sh 
     return o;
 }
 
-bool
-shm_observe_sort_last(
-    struct shm_tx *tx, unsigned shard, uint64_t position, shm_observe_rank_fn *rank)
+static bool
+is_in_queue_of(
+    const struct shm_region *r, const struct shm_observer_sh *p, const struct shm_observer_sh *o)
+{
+    return p->position == o->position && p->db == o->db && p->kind == o->kind &&
+        shm_observe_lives(r, p);
+}
+
+/* The first record in the queue of `o` with a higher rank; `o`, the chain's last, if there is none. */
+static struct shm_observer_sh *
+first_higher(const struct shm_region *r, struct shm_observer_sh *o, shm_observe_rank_fn *rank,
+    struct shm_observer_sh *near)
+{
+    int64_t own = rank(r, o);
+    struct shm_observer_sh *higher = near ? near : o;
+    while (higher != o && !(is_in_queue_of(r, higher, o) && rank(r, higher) > own)) {
+        higher = observer_at(r, higher->next);
+        xassert(higher);
+    }
+    for (struct shm_observer_sh *p = higher; (p = observer_at(r, p->prev));) {
+        if (!is_in_queue_of(r, p, o))
+            continue;
+        if (rank(r, p) <= own)
+            break;
+        higher = p;
+    }
+    return higher;
+}
+
+struct shm_observer_sh *
+shm_observe_sort_last(struct shm_tx *tx, unsigned shard, uint64_t position,
+    shm_observe_rank_fn *rank, struct shm_observer_sh *near)
 {
     const struct shm_region *r = tx->region;
     struct chain_sh *chain = &observers_of(r, shard)->chain[chain_of(position)];
     shm_off off = chain->last;
-    struct shm_observer_sh *o = shm_at(r, off), *last = observer_at(r, o->prev), *next = NULL;
-    int64_t own = rank(r, o);
-    for (struct shm_observer_sh *p = last; p; p = observer_at(r, p->prev)) {
-        if (p->position != position || p->db != o->db || p->kind != o->kind ||
-            !shm_observe_lives(r, p))
-            continue;
-        if (rank(r, p) <= own)
-            break;
-        next = p;
-    }
-    if (!next)
-        return true;
-    struct shm_observer_sh *prev = observer_at(r, next->prev);
-    return shm_tx_set64(tx, &chain->last, o->prev) && shm_tx_set64(tx, &last->next, 0) &&
+    struct shm_observer_sh *o = shm_at(r, off), *next = first_higher(r, o, rank, near);
+    if (next == o)
+        return o;
+    struct shm_observer_sh *last = shm_at(r, o->prev), *prev = observer_at(r, next->prev);
+    bool moved = shm_tx_set64(tx, &chain->last, o->prev) && shm_tx_set64(tx, &last->next, 0) &&
         shm_tx_set64(tx, &o->prev, next->prev) && shm_tx_set64(tx, &o->next, shm_off_of(r, next)) &&
         shm_tx_set64(tx, prev ? &prev->next : &chain->first, off) &&
         shm_tx_set64(tx, &next->prev, off);
+    return moved ? o : NULL;
 }
 
 static bool

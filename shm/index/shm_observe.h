@@ -38,10 +38,11 @@ struct shm_observer_sh *shm_observe_add(struct shm_tx *tx, unsigned shard,
     const struct shm_observer_sh *like, const char *what, size_t len);
 bool shm_observe_remove(struct shm_tx *tx, unsigned shard, struct shm_observer_sh *o);
 /* Moves the record that was just added for this position ahead of those of its key and kind that have
- * a higher rank. It takes a step for each one that it passes. False: tx->want. */
+ * a higher rank, and returns it; NULL: tx->want. The search takes a step for each record from `near`
+ * on, which is another record of the key, or NULL for the last one. */
 typedef int64_t shm_observe_rank_fn(const struct shm_region *r, const struct shm_observer_sh *o);
-bool shm_observe_sort_last(
-    struct shm_tx *tx, unsigned shard, uint64_t position, shm_observe_rank_fn *rank);
+struct shm_observer_sh *shm_observe_sort_last(struct shm_tx *tx, unsigned shard, uint64_t position,
+    shm_observe_rank_fn *rank, struct shm_observer_sh *near);
 
 /* The next of a key's observers behind `o`, NULL: the first. */
 struct shm_observer_sh *shm_observe_next(const struct shm_region *r, unsigned shard, unsigned db,

@@ -3,6 +3,7 @@
 its deadline and its place, also after a worker's death, and large states stay whole."""
 import contextlib
 import os
+import resource
 import signal
 import sys
 import time
@@ -14,6 +15,7 @@ import workers  # noqa: E402
 
 MB = 1 << 20
 TIMEOUT_S = 3
+QUEUED = 3000
 
 
 def upgrade(server):
@@ -109,13 +111,33 @@ def large_states_stay(server):
         assert subscriber.read()[2] == b"news"
 
 
+def a_long_queue_costs_as_much_as_short_ones(server):
+    def cost_s(keys_of):
+        with contextlib.ExitStack() as stack:
+            for n in range(QUEUED):
+                stack.enter_context(server.connect()).send("BLPOP", *keys_of(n), 0)
+            wait_until_blocked(server, QUEUED)
+            upgrade(server)
+            wait_until_blocked(server, QUEUED)
+            took_s = harness.busy_s(workers.all_of(server))
+        wait_until_blocked(server, 0)
+        return took_s
+
+    short_s = cost_s(lambda n: ["%d %d" % (n, k) for k in range(3)])
+    long_s = cost_s(lambda _: "abc")
+    assert long_s < 2 * short_s + 0.2, (short_s, long_s)
+
+
 def main():
+    most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+    resource.setrlimit(resource.RLIMIT_NOFILE, (min(most, 2 * QUEUED), most))
     with successor.Upgradable("--worker-balance", "even") as server:  # for queues across workers
         for event in upgrade, kill_first_worker:
             harness.case(the_order_stays, server, event)
             harness.case(the_deadline_stays, server, event)
         harness.case(a_push_during_the_upgrade_keeps_the_order, server)
         harness.case(large_states_stay, server)
+        harness.case(a_long_queue_costs_as_much_as_short_ones, server)
 
 
 harness.run(main)

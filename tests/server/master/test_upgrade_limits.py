@@ -2,6 +2,7 @@
 """test_upgrade_limits.py - an upgrade's time limit grows with the region, and the way back leaves
 no process of the new program behind, and keeps a client with a large request."""
 import contextlib
+import fcntl
 import os
 import shutil
 import signal
@@ -103,12 +104,30 @@ def a_shutdown_ends_the_wait_for_a_worker():
         assert server.wait_end() == 0
 
 
+def a_slow_start_outlasts_a_spare_worker():
+    """The test holds the persister's lock, as the old persister of a large region does."""
+    with successor.Upgradable() as server:
+        assert server.command("CONFIG", "SET", "workers", 1) == "OK"
+        with open(os.path.join(server.dir, "persister.lock"), "rb") as lock:
+            program = os.path.join(server.dir, "next")
+            successor.make(program, children_init="hang")
+            server.replace(program)
+            server.process.send_signal(signal.SIGUSR2)
+            server.says("found and recovered")
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            server.process.send_signal(signal.SIGALRM)
+            server.says("waiting for the previous persister")
+            harness.wait_for("its exit", lambda: not workers.pid_by_name(server, 1))
+        server.says(harness.READY, 2)
+
+
 def main():
     with tempfile.TemporaryDirectory() as folder:
         with server_with_early_alarm(folder, region_size=2 * GB) as server:
             harness.case(no_child_survives, server, folder)
             harness.case(the_limit_grows, server)
         harness.case(a_large_request_comes_back, folder)
+    harness.case(a_slow_start_outlasts_a_spare_worker)
     harness.case(a_shutdown_ends_the_wait_for_a_worker)
 
 
