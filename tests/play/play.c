@@ -397,7 +397,8 @@ change_places(void)
         if (i != next && voter_runs(i))
             voter_follow(i, next);
     play_run(until - world_now());
-    if (play_leader() < 0 && !play_copies())
+    /* a server that has returned meanwhile may bring a higher token */
+    if (play_leader() < 0 && !play_copies() && back_at < until - PLANNED)
         judge_wrong(
             &tally.nobody, "nobody leads %d ms after a planned change", (int)(PLANNED / MS));
 }
@@ -409,7 +410,8 @@ is_healthy(int leader)
     for (int i = 0; i < group.n; i++) {
         const struct voter *x = &group.server[i];
         if (is_member(i) &&
-            (!voter_runs(i) || (i != leader && (x->role != FOLLOWS || x->leader != leader))))
+            (!voter_runs(i) || x->link.state == LINK_SYNCS ||
+                (i != leader && (x->role != FOLLOWS || x->leader != leader))))
             return false;
     }
     return leader >= 0 && voter_members(leader) == group.members && !play_copies();

@@ -49,8 +49,8 @@ def after_an_orderly_end(group):
 
 
 def after_a_power_cut(group):
-    """Two come back from files that may lack the end. They wait for the third one, until an operator
-    has one of them lead without it."""
+    """Two come back from files that may lack the end. They wait for the third one, until an
+    operator has one of them lead without it."""
     b, c, a = led(group)
     assert b.command("SET", "n", 100) == "OK"
     for m in a, b, c:
