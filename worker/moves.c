@@ -5,6 +5,7 @@
 #include "runtime/clients/watch.h"
 #include "runtime/connections/handed.h"
 #include "runtime/exec/exec_ahead.h"
+#include "runtime/exec/multi.h"
 #include "worker/balance.h"
 #include "worker/beside.h"
 #include "worker/conn.h"
@@ -18,6 +19,8 @@
 #define AT_ONCE 64u    /* moved in one look: some milliseconds */
 #define REST_CRONS 10  /* without a client, before a worker beyond the number ends */
 #define AGAIN_CRONS 20 /* from a look that found none at rest to the next */
+/* Input and queued commands that a client takes to an offload worker: a move copies them twice. */
+#define OFFLOAD_BYTES_MAX (128u << 20)
 
 /* Flags of sessions that another worker could not make anew, or that are about to end. */
 #define STAYS                                                                                      \
@@ -66,7 +69,9 @@ moves_may(const struct conn *c)
     if (c->worker->offloads && watch_began_here(&c->worker->engine, &c->session))
         return false;
     return c->record && !c->closing && !c->unheard && !c->resumed && !has_more(&c->session) &&
-        !session_of(c)->ends && (!c->tls || (c->tls->shared && !c->tls->ended));
+        (!session_of(c)->ends || progress_can_save_session(c)) &&
+        c->came - c->done + multi_bytes(&c->session) <= OFFLOAD_BYTES_MAX &&
+        (!c->tls || (c->tls->shared && !c->tls->ended));
 }
 
 bool
@@ -78,17 +83,22 @@ moves_can_offload(const struct conn *c)
 bool
 moves_can(const struct conn *c)
 {
-    return !c->session.watch && moves_can_offload(c);
+    return moves_can_offload(c) && !c->session.watch && !session_of(c)->ends &&
+        c->came - c->done <= CONN_PIECE_BYTES;
 }
 
-/* Adds the watched keys to the saved session. False: they do not fit. */
+/* Copies what the saved session has outside its record: queued commands and watched keys. */
 static bool
-pack_watch(struct conn *c)
+pack_session(struct conn *c)
 {
-    if (!c->session.watch)
-        return true;
-    watch_keep_saved(&c->session);
-    progress_session(c, NULL);
+    if (c->session.watch) {
+        watch_keep_saved(&c->session);
+        progress_session(c, NULL);
+    }
+    const struct conn_session_sh *s = session_of(c);
+    if (!s->ends)
+        return !s->piece || transit_put(c->session.fd, CONN_TRANSIT_WORDS, c->words.data, s->bytes);
+    progress_save_session(c);
     return !session_of(c)->ends;
 }
 
@@ -96,15 +106,15 @@ pack_watch(struct conn *c)
 static bool
 pack(struct conn *c)
 {
-    struct conn_session_sh *s = session_of(c);
     int fd = c->session.fd;
     uint32_t n = c->came - c->done;
     if (c->tls && !tls13_pack(c))
         return false;
-    if (n > 0 && !transit_put(fd, CONN_TRANSIT_INPUT, c->in.data + c->in.len - n, n))
+    if (n > 0 && !transit_put_large(fd, CONN_TRANSIT_INPUT, c->in.data + c->in.len - n, n))
         return false;
-    if (s->piece && !transit_put(fd, CONN_TRANSIT_WORDS, c->words.data, s->bytes))
+    if (!pack_session(c))
         return false;
+    struct conn_session_sh *s = session_of(c);
     SHM_POINT();
     if (n > 0)
         atomic_store_explicit(&c->record->in, transit_word(c->done), memory_order_release);
@@ -131,8 +141,6 @@ move(struct conn *c, unsigned slot)
 bool
 moves_give(struct conn *c, unsigned slot)
 {
-    if (!pack_watch(c))
-        return false;
     if (!pack(c)) {
         if (c->tls)
             tls13_input(c);

@@ -30,7 +30,8 @@ bool moves_are_over(struct worker *w);
 bool moves_may(const struct conn *c);
 /* The same, and they have left. */
 bool moves_can_offload(const struct conn *c);
-/* The same for a move that only balances load: a client that watches keys stays. */
+/* The same for a move that only balances load. A client stays if it watches keys, or has more input
+ * or queued commands than a piece holds. */
 bool moves_can(const struct conn *c);
 /* Such a one goes to another slot with all that it has sent. False: it stays, for want of memory. */
 bool moves_give(struct conn *c, unsigned slot);

@@ -511,7 +511,7 @@ progress_spill_discard(int fd)
     give_back(fd, 0, CONN_SPILL_BYTES);
 }
 
-/* ---- before an upgrade ---- */
+/* ---- before an upgrade or a move ---- */
 
 static void
 save_input(struct conn *c)
@@ -523,25 +523,32 @@ save_input(struct conn *c)
         atomic_store_explicit(&c->record->in, transit_word(c->done), memory_order_release);
 }
 
-/* Writes a session for whose words there was no piece. */
-static void
-save_session(struct conn *c)
+bool
+progress_can_save_session(const struct conn *c)
+{
+    return goes_on(&c->session) && !c->closing &&
+        !(c->session.flags & (SESSION_WAITS | SESSION_CLOSE_NOW));
+}
+
+void
+progress_save_session(struct conn *c)
 {
     const struct session *s = &c->session;
     unsigned now = atomic_load_explicit(&c->record->session, memory_order_relaxed);
     struct conn_session_sh *to = conn_table_session(s->fd, now ^ 1);
     struct buf *words = &c->worker->words;
-    if (!conn_table_session(s->fd, now)->ends || !goes_on(s) || c->closing ||
-        (s->flags & (SESSION_WAITS | SESSION_CLOSE_NOW)))
+    if (!conn_table_session(s->fd, now)->ends || !progress_can_save_session(c))
         return;
     buf_clear(words, SIZE_MAX);
     put_words(words, c, NULL);
-    if (buf_failed(words) || !transit_put_large(s->fd, CONN_TRANSIT_WORDS, words->data, words->len))
-        return;
-    write_facts(c, to);
-    to->piece = TRANSIT;
-    to->bytes = (uint32_t)words->len;
-    turn_over(c, now ^ 1);
+    if (!buf_failed(words) &&
+        transit_put_large(s->fd, CONN_TRANSIT_WORDS, words->data, words->len)) {
+        write_facts(c, to);
+        to->piece = TRANSIT;
+        to->bytes = (uint32_t)words->len;
+        turn_over(c, now ^ 1);
+    }
+    buf_clear(words, 0);
 }
 
 void
@@ -550,7 +557,7 @@ progress_save(struct conn *c)
     if (!c->record)
         return;
     save_input(c);
-    save_session(c);
+    progress_save_session(c);
     if (c->tls && !c->tls->came.lent)
         tls13_pack(c);
     if (!needs_copy(c))

@@ -45,6 +45,10 @@ void progress_keep_up(struct conn *c);
 /* Copies all that the connection has in private memory into the table's file: input, session and
  * replies. The worker must not serve it afterwards. Without memory for a copy, the successor closes it. */
 void progress_save(struct conn *c);
+/* The same for the session alone, if its words had no piece. On success its `ends` becomes 0. */
+void progress_save_session(struct conn *c);
+/* Would that succeed, given the memory? */
+bool progress_can_save_session(const struct conn *c);
 
 /* ---- replies that have outgrown their piece ----
  *

@@ -32,7 +32,7 @@ transit_has(uint64_t word)
 
 /* Copies n bytes there. False: there are too many, or there is no memory. */
 bool transit_put(int fd, enum conn_transit part, const char *bytes, size_t n);
-/* The same for up to 2 GB, before an upgrade: a worker that serves has no time for such a copy. */
+/* The same for up to 2 GB, before an upgrade or a long command: such a copy takes time. */
 bool transit_put_large(int fd, enum conn_transit part, const char *bytes, size_t n);
 /* As pieces_find, also for such a word: then the bytes come into memory that is lent, or private. */
 bool transit_find(struct pieces *p, int fd, enum conn_transit part, uint64_t word, uint32_t from,

@@ -96,7 +96,8 @@ read_words(int fd, const struct conn_session_sh *s, char *words, size_t n)
         memcpy(words, s->text, n);
         return true;
     }
-    off_t at = conn_table_transit(fd, CONN_TRANSIT_WORDS);
+    off_t at = s->bytes <= CONN_PIECE_BYTES ? conn_table_transit(fd, CONN_TRANSIT_WORDS)
+                                            : conn_table_large_transit(fd, CONN_TRANSIT_WORDS);
     return s->piece > CONN_PIECES && pread(conn_table_file(), words, n, at) == (ssize_t)n;
 }
 

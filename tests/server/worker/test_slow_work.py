@@ -14,6 +14,7 @@ SORT = ("SORT", "names", "ALPHA", "LIMIT", 0, 1)  # too short to move by itself
 LONG = ("LPOS", "list", "none")
 COUNT = ("INCR", "count")
 ENDLESS = "while true do end"
+LARGE = b"x" * (3 << 20)  # more than a piece (worker/pieces.h)
 CRASH_POINTS = range(1, 120, 4)
 
 
@@ -35,6 +36,9 @@ SLOW = {
     "short scripts": transaction(*[("EVAL", "for i = 1, 1e5 do end", 0)] * 300),
     "WATCH and a transaction": [("WATCH", "count", "none"), *SORTS],
     "WATCH and a long command": [("WATCH", "count"), *transaction(LONG)],
+    "a large request": [(*script("for i = 1, 2e7 do end")[0], LARGE)],
+    "a large transaction": transaction(("SET", "large", LARGE), LONG),
+    "WATCH and a large transaction": [("WATCH", "count"), *transaction(("ECHO", LARGE), LONG)],
 }
 
 
@@ -47,7 +51,7 @@ def fill(server):
 def moving(server, client, requests):
     """Inside, the last request has left the only worker, and the offload worker stands still."""
     def has_left():
-        assert not workers.has_answer(client), "it ran in the worker: %r" % (requests[:3],)
+        assert not workers.has_answer(client), "it ran in the worker: %.200r" % (requests[:3],)
         return b" events= " in other.command("CLIENT", "LIST", "ID", number)
 
     number = client.command("CLIENT", "ID")
