@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "lib/base/log/log.h"
 #include "master/start/limits.h"
@@ -17,6 +18,8 @@
 #define SPARE_PART 8u
 #define SPARE_EXTENTS 4u
 #define FRAGMENTED_PART 2u
+#define REHEARSAL_LOOKS 100u /* 4 of the 10 seconds that a rehearsal has */
+#define REHEARSAL_PAUSE_US 40000
 
 static int64_t size; /* as it was looked at last */
 
@@ -108,6 +111,20 @@ evicts_any_key(const struct config_sh *c)
     return strncmp(policy, "allkeys", strlen("allkeys")) == 0;
 }
 
+/* 0 if the data and the headroom fit into `extents` at this moment. */
+static uint64_t
+needed_extents(const struct shm_region *r, uint64_t extents)
+{
+    const uint64_t all = shm_headroom_region_spans(r), unused = shm_span_available(r);
+    const uint64_t taken = all > unused ? all - unused : 0, used = shm_region_used(r);
+    const enum shm_rank rank = shm_upgrade_is_final(r) ? SHM_RANK_SERVER : SHM_RANK_CLIENT;
+    if (taken + shm_headroom_floor(r, rank) <= extents * SHM_SPANS_PER_EXTENT)
+        return 0;
+    if (used + used / FRAGMENTED_PART < extents * SHM_EXTENT_BYTES) /* defragmentation makes room */
+        return 0;
+    return (taken + taken / SPARE_PART) / SHM_SPANS_PER_EXTENT + SPARE_EXTENTS;
+}
+
 /* Regions before SHM_CORE_MIXED had no headroom. If their data reach into it, this program refuses
  * all writes, and cannot build their search indexes again. A cache makes room by itself. */
 bool
@@ -123,15 +140,14 @@ resize_rehearse(const struct shm_region *r, const struct config_sh *c, struct sh
     const uint64_t then = wanted ? extents_for(r, wanted) : now;
     if (shm_upgrade_is_final(r) && then >= now)
         return true;
-    const uint64_t all = shm_headroom_region_spans(r), unused = shm_span_available(r);
-    const uint64_t taken = all > unused ? all - unused : 0;
-    const enum shm_rank rank = shm_upgrade_is_final(r) ? SHM_RANK_SERVER : SHM_RANK_CLIENT;
-    if (taken + shm_headroom_floor(r, rank) <= then * SHM_SPANS_PER_EXTENT)
+    /* A merge of an index or a snapshot may fill the region for a moment. */
+    uint64_t needed = needed_extents(r, then);
+    for (unsigned i = 0; needed > 0 && i < REHEARSAL_LOOKS; i++) {
+        usleep(REHEARSAL_PAUSE_US);
+        needed = needed_extents(r, then);
+    }
+    if (needed == 0)
         return true;
-    const uint64_t used = shm_region_used(r);
-    if (used + used / FRAGMENTED_PART < then * SHM_EXTENT_BYTES) /* defragmentation makes room */
-        return true;
-    const uint64_t needed = (taken + taken / SPARE_PART) / SHM_SPANS_PER_EXTENT + SPARE_EXTENTS;
     snprintf(e->text, sizeof e->text,
         "the data need region-size %lumb in this version, and would have %lumb (the machine allows "
         "%lumb): raise region-size or delete keys, then upgrade again",
