@@ -103,7 +103,10 @@ def processes_die(primary, replica):
         print("skipped: a loader's death needs two cores")
         return
     with loading(primary, replica):
-        os.kill(loaders(replica)[0], signal.SIGKILL)
+        pid = loaders(replica)[0]
+        maps = pathlib.Path("/proc/%d/maps" % pid)
+        harness.wait_for("the loader has begun", lambda: ".rdb" in maps.read_text())
+        os.kill(pid, signal.SIGKILL)
     replica.expect_logged("starting again with one process")
 
 

@@ -22,7 +22,9 @@ full_region(void)
         .extent_hints = zeros(EXTENTS * sizeof(uint32_t)),
         .span_words = zeros(SPANS * sizeof(uint64_t))};
     r.base = (char *)r.header;
-    r.header->extents = r.header->committed_extents = r.header->committed_limit = EXTENTS;
+    r.header->extents = EXTENTS;
+    r.header->committed_extents = EXTENTS;
+    r.header->committed_limit = EXTENTS;
     r.header->spans = SPANS;
     return r;
 }
