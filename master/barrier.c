@@ -33,13 +33,22 @@ worker_slot(const struct children *c, unsigned i)
     return slot <= heritage_workers(c->heritage) ? (int)slot - 1 : -1;
 }
 
+/* Not if it has completed the step, or has missed an earlier one. A later step is from before
+ * barrier_cancel, which the worker has yet to notice. */
+static bool
+is_awaited(const struct children *c, unsigned i)
+{
+    unsigned done = atomic_load(&c->report[i].step_done);
+    return done + 1 == c->step || done > c->step;
+}
+
 static bool
 step_is_over(const struct children *c)
 {
     int64_t waited_ms = clock_ms() - c->step_ms;
     for (unsigned i = 0; i < CHILDREN_MAX; i++) {
         int slot = worker_slot(c, i);
-        if (slot < 0 || atomic_load(&c->report[i].step_done) + 1 != c->step)
+        if (slot < 0 || !is_awaited(c, i))
             continue;
         bool runs_long = heritage_is_offload(c->heritage, (unsigned)slot) && c->step < QUIESCE_SAVE;
         if (waited_ms < (runs_long ? OFFLOAD_MS : STEP_MS))

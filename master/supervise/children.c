@@ -81,6 +81,9 @@ child_main(const struct heritage *h)
     for (;;) {
         process_title(h, "standby", -1);
         int slot = shm_proc_wait_death(h->region, heritage_slots(h), STANDBY_SLEEP_MS);
+        /* The master is killing everybody. A successor would take the saved clients into private memory, and die with them. */
+        if (atomic_load(&h->report->step_asked) == QUIESCE_SAVE)
+            _exit(0);
         if (slot >= 0)
             fill_slot(h, (unsigned)slot);
         if (process_orders(h) != PROCESS_GO_ON)

@@ -45,13 +45,22 @@ long syscall(long n, long a, long b, long c, long d, long e, long f) {
     return pid;
 }
 """
+SLOW_KILLS = r"""
+#include <sys/syscall.h>
+#include <unistd.h>
+int kill(int pid, int number) {
+    if (number == 9)
+        usleep(100000);
+    return syscall(SYS_kill, pid, number);
+}
+"""
 
 
 @contextlib.contextmanager
-def server_with_early_alarm(folder, **more):
+def server_with(source, folder, **more):
     shim = os.path.join(folder, "shim.so")
     command = ["cc", "-shared", "-fPIC", "-o", shim, "-xc", "-", "-ldl"]
-    subprocess.run(command, input=ALARM_IN_FORK, text=True, check=True)
+    subprocess.run(command, input=source, text=True, check=True)
     with mock.patch.dict(os.environ, LD_PRELOAD=shim, FORKED=os.path.join(folder, "forked")):
         with successor.Upgradable(**more) as server:
             yield server
@@ -90,6 +99,19 @@ def a_large_request_comes_back(folder):
         assert c.read() == value
 
 
+def the_old_standby_takes_no_client(folder):
+    """It has time for that if the master is slow between two kills."""
+    request = harness.encode("EXISTS", bytes(20 << 20))
+    with server_with(SLOW_KILLS, folder, workers=1) as server, server.connect() as c:
+        c.send_raw(request[:-9])
+        time.sleep(0.6)  # a standby that was faster than the worker watches it after half a second
+        server.upgrade(harness.KVSTASH)
+        c.send_raw(request[-9:])
+        assert c.read() == 0
+        before_exec = server.read_log().rpartition(" starts, PID")[0]
+        assert "connections from its predecessor" not in before_exec
+
+
 def a_shutdown_ends_the_wait_for_a_worker():
     with successor.Upgradable(check=False) as server:
         pid = workers.pid_by_name(server, 1)
@@ -123,10 +145,11 @@ def a_slow_start_outlasts_a_spare_worker():
 
 def main():
     with tempfile.TemporaryDirectory() as folder:
-        with server_with_early_alarm(folder, region_size=2 * GB) as server:
+        with server_with(ALARM_IN_FORK, folder, region_size=2 * GB) as server:
             harness.case(no_child_survives, server, folder)
             harness.case(the_limit_grows, server)
         harness.case(a_large_request_comes_back, folder)
+        harness.case(the_old_standby_takes_no_client, folder)
     harness.case(a_slow_start_outlasts_a_spare_worker)
     harness.case(a_shutdown_ends_the_wait_for_a_worker)
 
