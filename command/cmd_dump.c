@@ -9,10 +9,12 @@
 #include "lib/base/keyslot.h"
 #include "replication/cluster/cluster.h"
 #include "types/common/cmd_rows.h"
+#include "runtime/clients/cmd_self.h"
 #include "runtime/exec/cmd_enter.h"
 #include "runtime/exec/departure.h"
 #include "runtime/memory/evict.h"
 #include "runtime/exec/keyspace.h"
+#include "runtime/exec/replay.h"
 #include "runtime/server/control.h"
 #include "runtime/server/refusals.h"
 #include "lib/topology/key_rules.h"
@@ -238,6 +240,8 @@ cmd_restore(struct cmd *c)
     struct type_rdb d;
     if (!restore_options(&r))
         return;
+    if ((c->row->flags & CMD_ASKING) && c->engine->cluster && !replay_is(c))
+        cmd_self_await_replicas(c);
     if (is_answered(&r))
         return;
     if (!r.replace && keyspace_write(c, 0, &r.ref)) {

@@ -6,6 +6,7 @@
 #include "replication/cluster/cluster.h"
 #include "replication/cluster/cluster_change.h"
 #include "replication/cluster/cluster_route.h"
+#include "runtime/clients/cmd_self.h"
 #include "runtime/exec/departure.h"
 #include "replication/replica/replica.h"
 #include "runtime/server/check.h"
@@ -269,6 +270,7 @@ cmd_kvstash_fill(struct cmd *c)
             return;
         }
         c->session->flags |= SESSION_FILLS;
+        cmd_self_await_replicas(c);
         c->engine->exec.fills = c->session->id; /* this worker is in the middle of a turn */
         cluster_change_await(c);
     }

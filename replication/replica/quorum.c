@@ -2,13 +2,30 @@
 #include "replication/replica/quorum.h"
 
 #include "replication/replica/managed.h"
+#include "runtime/clients/cmd_self.h"
 #include "runtime/server/persist.h"
+
+/* A replica counts during its full sync too. A tool that only reads the stream names no port. */
+static unsigned
+count_connected(const struct replica_sh *r)
+{
+    unsigned n = 0;
+    for (unsigned i = 0; i < REPLICA_FOLLOWERS; i++) {
+        uint32_t state = atomic_load(&r->follower[i].state);
+        n += state != FOLLOWER_NONE && state != FOLLOWER_TAKES && r->follower[i].port != 0;
+    }
+    return n;
+}
 
 bool
 quorum_has(const struct engine *e, uint64_t ticket, unsigned own)
 {
     const struct replica_sh *r = replica_shared(e->control);
     unsigned all = votes_on(e) ? votes_others(e) + 1 : persist_quorum(e);
+    if (own == QUORUM_CONNECTED) {
+        unsigned connected = 1 + count_connected(r);
+        own = connected > all ? connected : all;
+    }
     unsigned others = (own > all || (own && !votes_on(e)) ? own : all) - 1;
     bool managed = managed_on(e);
     if (others == 0 && !managed)

@@ -50,6 +50,12 @@ choose_quorum(struct engine *e, struct session *s, unsigned servers)
     s->quorum = servers;
 }
 
+void
+cmd_self_await_replicas(struct cmd *c)
+{
+    choose_quorum(c->engine, c->session, QUORUM_CONNECTED);
+}
+
 static void
 save_one(struct resp_out *out, const char *what, const char *value)
 {
@@ -81,7 +87,10 @@ cmd_self_save(const struct session *s, struct resp_out *out)
     resp_out_array(out, 3);
     resp_out_bulk_str(out, "CLIENT");
     resp_out_bulk_str(out, "WRITE-QUORUM");
-    resp_out_bulk_int(out, s->quorum);
+    if (s->quorum == QUORUM_CONNECTED)
+        resp_out_bulk_str(out, "CONNECTED");
+    else
+        resp_out_bulk_int(out, s->quorum);
 }
 
 static bool
@@ -216,10 +225,11 @@ cmd_client_no_touch(struct cmd *c)
 void
 cmd_client_write_quorum(struct cmd *c)
 {
-    int64_t servers;
-    if (!cmd_arg_int_range(c, 2, 0, SERVERS_MAX, &servers,
+    int64_t servers = QUORUM_CONNECTED;
+    if (!cmd_arg_is(c, 2, "connected") &&
+        !cmd_arg_int_range(c, 2, 0, SERVERS_MAX, &servers,
             "ERR CLIENT WRITE-QUORUM takes the number of servers that must have a write before it "
-            "is acknowledged, 1 to 65, or 0 to use the write-quorum setting"))
+            "is acknowledged, 1 to 65, CONNECTED, or 0 to use the write-quorum setting"))
         return;
     choose_quorum(c->engine, c->session, (unsigned)servers);
     resp_out_ok(c->out);

@@ -7,6 +7,12 @@
 
 command_fn cmd_client_capa, cmd_client_no_touch, cmd_client_setinfo, cmd_client_write_quorum;
 
+/* A value of session.quorum, above all numbers: this server and all its connected replicas. */
+#define QUORUM_CONNECTED 255u
+/* As CLIENT WRITE-QUORUM CONNECTED, for a connection that brings keys from another shard: that shard
+ * deletes its copies when it gets the replies. */
+void cmd_self_await_replicas(struct cmd *c);
+
 /* Is a replica to send the client to its master (CLIENT CAPA redirect)? */
 bool cmd_self_is_redirected(const struct session *s);
 
