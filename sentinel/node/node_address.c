@@ -49,6 +49,16 @@ node_address_look(struct sentinel *s, const struct roster *r)
             return;
         }
     }
+    const char *former = s->node->self.ip;
+    char ip[INET6_ADDRSTRLEN];
+    if (s->node->state == NODE_ALONE || s->node->announces_ip || !former[0])
+        return;
+    if (route_source(former, ip))
+        node_relearn(s, former);
+    else
+        log_warning("this node has lost its address %s, and cannot find out its new one: set "
+                    "cluster-announce-ip",
+            former);
 }
 
 /* The machine may have got another address. */
