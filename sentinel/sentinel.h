@@ -10,6 +10,7 @@
 #define KVSTASH_SENTINEL_SENTINEL_H
 
 #include <ev.h>
+#include <jansson.h>
 #include <limits.h>
 #include <openssl/ssl.h>
 #include <stdbool.h>
@@ -258,6 +259,16 @@ struct group {
     char voters[MEMBER_LIST_TEXT]; /* their list in force; "": not known */
 };
 
+/* What the agent of a cluster's node said in its last heartbeat (node/health/report.h). */
+struct report {
+    int64_t time_ms;       /* by its own clock; 0: its version reports nothing */
+    int64_t read_ms;       /* when this sentinel read it, */
+    int64_t written_ms;    /* and about when it was written */
+    int64_t served_ms;     /* written_ms of the last one in which its server had a lease; 0: none */
+    uint64_t data, offset; /* as in struct orders; 0: its server cannot lead */
+    json_t *missed;        /* owned; NULL: none */
+};
+
 /* Another sentinel, as the engine or the file tells. */
 struct other {
     struct other *next;
@@ -274,6 +285,7 @@ struct other {
     unsigned merit;    /* for a free place in the engine (grow_rate) */
     char **watches;    /* names of groups, ended by NULL */
     char **holds;      /* those whose leader it holds for down */
+    struct report report;
 };
 
 /* SENTINEL DEBUG shows and sets them. */
@@ -299,6 +311,7 @@ struct settings {
     bool open;           /* protected-mode no: they are shown to all machines without a password */
     char *engine;        /* URLs of one that exists */
     char *engine_prefix; /* of its keys */
+    char *engine_user, *engine_password; /* NULL: it has no users */
     int64_t engine_port;
     int64_t leader_port;      /* forwarded to the leader of the first group; 0: none */
     int64_t io_threads;       /* that forward it */
@@ -324,6 +337,11 @@ struct node_hooks {
     /* An item was read or written in the engine; the engine has lost its data, or is another one. */
     void (*take)(struct sentinel *s, const struct store_item *item);
     void (*restart)(struct sentinel *s);
+    /* The node's part of its heartbeat, as a new object; and that of another node, or NULL. */
+    json_t *(*write_report)(struct sentinel *s);
+    void (*read_report)(const struct sentinel *s, struct report *to, const json_t *value);
+    /* Is the group's leader down by the cluster's verdict? */
+    bool (*is_down)(const struct group *g);
     /* Is the server at this address a member of the group? */
     bool (*admits)(const struct group *g, const char *host, int port);
     /* Does the leader wait to be told to lead? Then nobody need wait for its death. */

@@ -35,6 +35,7 @@
 #include "sentinel/groups/lease.h"
 #include "sentinel/engine/grow.h"
 #include "sentinel/engine/members.h"
+#include "sentinel/engine/space.h"
 #include "sentinel/groups/memory.h"
 #include "sentinel/names.h"
 #include "sentinel/need.h"
@@ -209,6 +210,7 @@ turn(struct sentinel *s)
     outlook_turn(s);
     clients_turn(s);
     members_turn(s);
+    space_turn(s);
     scripts_turn(s);
     tls_turn(s);
     ready_turn(s);

@@ -56,6 +56,7 @@ RULE_ROW(OLD_FILES, SENTINELS, "a replica that ended in order waits for a master
 RULE_ROW(MASTER_FILES, SENTINELS, "a restarted replica yields to a master that may have more")
 RULE_ROW(STAYS, SENTINELS, "a master that has handed over stays until the others have read that")
 RULE_ROW(LAST_LINKS, SENTINELS, "a master that ends in order records that no replica follows it")
+RULE_ROW(VERDICT, SENTINELS, "a shard fails over by what all nodes report in etcd, not by one view")
 RULE_ROW(LAST_KEYS, CLUSTERS, "a slot leaves its owner with all its keys")
 RULE_ROW(KEPT_MARKS, CLUSTERS, "a slot stays open while the other master has some of its keys")
 RULE_ROW(

@@ -465,7 +465,8 @@ check_cluster(const struct settings *s, char *error)
 static bool
 check_group(const struct settings *s, char *error)
 {
-    static const enum param_id needs[] = {PARAM_LEADER_PORT, PARAM_SENTINEL_PORT, PARAM_SENTINEL_ENGINE, PARAM_SENTINEL_PROMETHEUS_LISTEN};
+    static const enum param_id needs[] = {PARAM_LEADER_PORT, PARAM_SENTINEL_PORT, PARAM_SENTINEL_ENGINE, PARAM_SENTINEL_ENGINE_USER,
+        PARAM_SENTINEL_ENGINE_PASSWORD, PARAM_SENTINEL_PROMETHEUS_LISTEN};
     static const enum param_id ports[] = {PARAM_PORT, PARAM_TLS_PORT, PARAM_SENTINEL_PORT, PARAM_LEADER_PORT};
     if (!settings_text(s, PARAM_GROUP)[0]) {
         for (size_t i = 0; i < sizeof needs / sizeof needs[0]; i++)

@@ -20,7 +20,8 @@ auth:
 group:
   members: 3
   name: mymaster # clients ask the sentinels for this name
-  engine: "" # URLs of an etcd that you run, with commas, instead of the embedded one
+  engine: "" # URLs of an etcd that you run, with commas, instead of the embedded one; it needs compaction
+  engineSecret: "" # a Secret with the keys username and password, if that etcd has users
 
 cluster:
   masters: 3

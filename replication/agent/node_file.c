@@ -258,6 +258,10 @@ put_member(struct facts *f)
 {
     buf_printf(f->to, "leader-port %ld\n", (long)config_number(f->e, PARAM_LEADER_PORT));
     put_text(f, "engine", PARAM_SENTINEL_ENGINE);
+    if (config_number(f->e, PARAM_SENTINEL_ENGINE_USER)) { /* older sentinels refuse these lines */
+        put_text(f, "engine-user", PARAM_SENTINEL_ENGINE_USER);
+        put_text(f, "engine-password", PARAM_SENTINEL_ENGINE_PASSWORD);
+    }
     put_text(f, "prometheus-listen", PARAM_SENTINEL_PROMETHEUS_LISTEN);
 }
 

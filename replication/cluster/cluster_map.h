@@ -48,8 +48,9 @@ struct cluster_node_sh {
     uint16_t replicas, replica;        /* how many it has; the first */
     uint16_t next_replica;             /* of the same master */
     bool connected;
-    bool copies; /* it is a replica that has no data yet */
-    bool heir;   /* it has failed, and a replica of it is about to lead */
+    bool copies;        /* it is a replica that has no data yet */
+    bool heir;          /* it has failed, and a replica of it is about to lead */
+    bool lacks_catalog; /* it is this node, and may lack search indexes of the cluster */
     int64_t ping_ms, pong_ms;
     int64_t met_ms; /* wall clock: since when this node has had it for connected; 0: it has not */
     uint64_t epoch;

@@ -184,6 +184,7 @@ read_fact(const struct reader *r, struct cluster_node_sh *n, struct piece value)
         return copy_port(r, &n->tls_port, value);
     n->copies |= is(name, "copies") && is(value, "yes");
     n->heir |= is(name, "heir") && is(value, "yes");
+    n->lacks_catalog |= is(name, "catalog") && is(value, "no");
     return !is(name, "shard-id") || copy_id(r, n->shard, value);
 }
 
@@ -456,6 +457,8 @@ cluster_text_write(const struct cluster_map_sh *m, struct buf *text)
             buf_append_str(text, ",copies=yes");
         if (n->heir)
             buf_append_str(text, ",heir=yes");
+        if (n->lacks_catalog)
+            buf_append_str(text, ",catalog=no");
         put_rest(m, i, text);
         buf_append_str(text, "\n");
     }

@@ -8,7 +8,8 @@
  *     vars currentEpoch N lastVoteEpoch 0
  *
  * Facts are tls-port=N, shard-id=ID, copies=yes for a replica that has no data yet, and heir=yes for a
- * failed master in whose place a replica is about to lead.
+ * failed master in whose place a replica is about to lead. The node itself has catalog=no until it
+ * has got the cluster's search indexes.
  * FLAGS are names with commas between them, MASTER is an id or -, LINK connected or disconnected.
  * SLOTS are N or N-M; the node itself also has [N->-ID] for a slot that goes to another node, and
  * [N-<-ID] for one that comes from there.

@@ -515,6 +515,12 @@ has_slots(const struct engine *e)
     return e->map && cluster_map_myself(e->map)->slots > 0;
 }
 
+static bool
+has_catalog(const struct engine *e)
+{
+    return e->map && !cluster_map_myself(e->map)->lacks_catalog;
+}
+
 const struct fanout cluster_fanout = {.gather = fanout_query_gather,
     .end = fanout_query_end,
     .own_prefix = own_prefix,
@@ -522,5 +528,6 @@ const struct fanout cluster_fanout = {.gather = fanout_query_gather,
     .covers = fanout_part_covers,
     .has_other_keys = fanout_part_has_other_keys,
     .list_leaving = fanout_part_list_leaving,
+    .has_catalog = has_catalog,
     .change = cluster_tasks_change_catalog,
     .await_change = cluster_tasks_await_catalog};

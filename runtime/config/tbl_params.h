@@ -493,6 +493,10 @@ PARAM_NUMBER(SENTINEL_DOWN_AFTER, "sentinel-down-after-milliseconds", NULL,
 PARAM_TEXT(SENTINEL_ENGINE, "sentinel-engine", NULL,
     CHECKED(param_check_line, "comma-separated URLs"), "", IMMUTABLE | OWN, REPLICATION,
     "With group: an etcd that you run; if it is empty, the sentinels start their own.")
+PARAM_TEXT(SENTINEL_ENGINE_USER, "sentinel-engine-user", NULL, STRING, "", IMMUTABLE | OWN,
+    REPLICATION, "With sentinel-engine: the user name, if that etcd has authentication enabled.")
+PARAM_TEXT(SENTINEL_ENGINE_PASSWORD, "sentinel-engine-password", NULL, STRING, "",
+    IMMUTABLE | OWN | SECRET, REPLICATION, "The password of sentinel-engine-user.")
 PARAM_TEXT(SENTINEL_PROMETHEUS_LISTEN, "sentinel-prometheus-listen", NULL,
     CHECKED(param_check_listen, "a port, or an address, ':' and a port"), "", IMMUTABLE | OWN,
     REPLICATION, "With group: where the sentinel serves its page and its metrics.")

@@ -84,6 +84,8 @@ struct fanout {
     void (*list_leaving)(struct cmd *c, struct fanout_part *part);
 
     /* ---- the catalog of indexes (sentinel/node/catalog.h); no lock is held ---- */
+    /* False: the node is joining, and may lack indexes. Any lock may be held for this one. */
+    bool (*has_catalog)(const struct engine *e);
     /* Asks the agent to apply a command to the catalog with this digest; NULL reports a flush.
      * The command runs again and calls await_change, unless an error was replied. */
     void (*change)(struct cmd *c, uint64_t digest, const struct buf *command);

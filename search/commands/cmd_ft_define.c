@@ -314,7 +314,9 @@ delete_alias(struct cmd *c, bool if_there)
         !search_catalog_refresh(c->engine, SHM_SEARCH_HOME))
         return;
     const struct search_index *owner = owner_of_alias(c);
-    if (!owner && if_there)
+    if (!owner && search_cluster_is_joining(c))
+        cmd_error(c, SEARCH_JOINING);
+    else if (!owner && if_there)
         resp_out_ok(c->out);
     else if (!owner)
         cmd_error(c, "Alias does not exist");

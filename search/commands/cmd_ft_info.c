@@ -9,6 +9,7 @@
 
 #include "runtime/exec/cmd_enter.h"
 #include "search/commands/cmd_ft.h"
+#include "search/commands/search_cluster.h"
 #include "search/commands/search_call.h"
 #include "search/commands/search_totals.h"
 #include "search/store/search_changes.h"
@@ -300,6 +301,10 @@ cmd_ft_list(struct cmd *c)
     cmd_leave_read(c);
     if (!ok)
         return;
+    if (e->search->count == 0 && search_cluster_is_joining(c)) {
+        cmd_error(c, SEARCH_JOINING);
+        return;
+    }
     const struct resp_deferred set = resp_out_deferred_begin(c->out);
     for (size_t i = 0; i < e->search->count; i++) {
         const struct search_index *index = e->search->indexes[i];

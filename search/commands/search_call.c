@@ -379,6 +379,8 @@ static bool
 answer_missing(struct search_call *call, const struct search_target *target)
 {
     const struct ft_text name = search_text(&call->cmd->argv[target->arg]);
+    if (search_cluster_is_joining(call->cmd))
+        return ft_fail(&call->work, SEARCH_JOINING);
     switch (target->missing) {
     case SEARCH_NO_SUCH_INDEX:
         return ft_fail(&call->work, "%.*s: no such index", FT_SHOW(name));

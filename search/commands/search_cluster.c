@@ -33,6 +33,12 @@ search_cluster_decides(const struct cmd *c)
 }
 
 bool
+search_cluster_is_joining(const struct cmd *c)
+{
+    return search_cluster_decides(c) && !fanout_of(c)->has_catalog(c->engine);
+}
+
+bool
 search_cluster_propose(struct cmd *c, const char *command, struct resp_arg subject,
     const struct resp_arg *words, size_t n)
 {

@@ -17,6 +17,10 @@
 
 #include "runtime/call/cmd.h"
 
+#define SEARCH_JOINING "TRYAGAIN This node has not received the cluster's search indexes yet"
+
+/* May the cluster have indexes that this node has not got yet? */
+bool search_cluster_is_joining(const struct cmd *c);
 /* Must the command propose its change? */
 bool search_cluster_decides(const struct cmd *c);
 /* Ends the command's transaction, which has changed nothing, and proposes `command subject words`.

@@ -627,6 +627,8 @@ engine_open(struct sentinel *s)
         need_replace(&e->urls, s->settings.engine);
     if (e->given || recall(s))
         open_store(s);
+    if (e->given && s->settings.engine_user)
+        store_set_login(e->store, s->settings.engine_user, s->settings.engine_password ?: "");
     for (const struct other *o = s->others; o; o = o->next)
         others_meet(s, o->id, o->at.host, o->at.port);
 }

@@ -78,6 +78,10 @@ struct engine {
     bool has_twin;          /* this one is to take a new ID (part.c) */
     char before[320];       /* etcd.client until this machine moved; "": it has not */
 
+    /* ---- space.c ---- */
+    bool frees_space; /* one of its requests is under way */
+    int64_t space_checked_ms;
+
     /* ---- owner.c ---- */
     char identity[IDENTITY_MAX + 1]; /* "": not read yet */
     char lost[IDENTITY_MAX + 1]; /* it had this one until it lost its data, or this process began */

@@ -30,7 +30,7 @@ struct http {
     struct ev_loop *loop;
     CURLM *many;
     ev_timer timer;
-    struct curl_slist *headers;
+    char *authorization; /* the whole header; NULL: none */
     struct question *questions;
     struct route *routes;
 };
@@ -38,6 +38,7 @@ struct http {
 struct question {
     struct question *next;
     CURL *one;
+    struct curl_slist *headers;
     char *text;
     struct buf answer;
     bool local;   /* it goes over a socket */
@@ -58,6 +59,7 @@ free_question(struct http *h, struct question *q)
     *place = q->next;
     curl_multi_remove_handle(h->many, q->one);
     curl_easy_cleanup(q->one);
+    curl_slist_free_all(q->headers);
     free(q->text);
     buf_destroy(&q->answer);
     free(q);
@@ -241,7 +243,6 @@ http_open(struct ev_loop *loop)
     curl_global_init(CURL_GLOBAL_DEFAULT);
     h->loop = loop;
     h->many = needed(curl_multi_init());
-    h->headers = needed(curl_slist_append(NULL, "Content-Type: application/json"));
     ev_timer_init(&h->timer, waited, 0, 0);
     h->timer.data = h;
     curl_multi_setopt(h->many, CURLMOPT_SOCKETFUNCTION, set_socket);
@@ -249,6 +250,18 @@ http_open(struct ev_loop *loop)
     curl_multi_setopt(h->many, CURLMOPT_TIMERFUNCTION, set_timer);
     curl_multi_setopt(h->many, CURLMOPT_TIMERDATA, h);
     return h;
+}
+
+void
+http_authorize(struct http *h, const char *token)
+{
+    free(h->authorization);
+    h->authorization = NULL;
+    if (!token)
+        return;
+    size_t len = strcspn(token, "\r\n"), size = sizeof "Authorization: " + len;
+    h->authorization = need(size);
+    snprintf(h->authorization, size, "Authorization: %.*s", (int)len, token);
 }
 
 void
@@ -269,7 +282,7 @@ http_close(struct http *h)
     while (h->routes)
         free_route(&h->routes);
     curl_multi_cleanup(h->many);
-    curl_slist_free_all(h->headers);
+    free(h->authorization);
     ev_timer_stop(h->loop, &h->timer);
     free(h);
 }
@@ -297,10 +310,13 @@ http_post(struct http *h, const char *url, json_t *question, const struct http_k
     q->next = h->questions;
     h->questions = q;
     buf_init(&q->answer);
+    q->headers = needed(curl_slist_append(NULL, "Content-Type: application/json"));
+    if (h->authorization)
+        q->headers = needed(curl_slist_append(q->headers, h->authorization));
     q->local = aim(h, q->one, url);
     curl_easy_setopt(q->one, CURLOPT_PRIVATE, q);
     curl_easy_setopt(q->one, CURLOPT_POSTFIELDS, q->text);
-    curl_easy_setopt(q->one, CURLOPT_HTTPHEADER, h->headers);
+    curl_easy_setopt(q->one, CURLOPT_HTTPHEADER, q->headers);
     curl_easy_setopt(q->one, CURLOPT_WRITEFUNCTION, keep);
     curl_easy_setopt(q->one, CURLOPT_WRITEDATA, q);
     curl_easy_setopt(q->one, CURLOPT_ERRORBUFFER, q->error);

@@ -29,6 +29,8 @@ void http_close(struct http *h);
 /* Questions to this URL go over this unix socket in the clear; if there is none, to the URL `port`,
  * unless that is "". url: "": none goes there any more. */
 void http_route(struct http *h, const char *url, const char *socket, const char *port);
+/* Later questions carry this token in the header Authorization. It is copied; NULL: none. */
+void http_authorize(struct http *h, const char *token);
 /* Takes the question over. keys: NULL: none; valid until it is done. */
 void http_post(struct http *h, const char *url, json_t *question, const struct http_keys *keys,
     long timeout_ms, http_done *done, void *arg);

@@ -22,6 +22,7 @@ struct store {
     unsigned at; /* the one that is asked */
     char *prefix;
     const struct http_keys *keys;
+    json_t *login; /* the request with user and password; NULL: none */
 };
 
 struct store_txn {
@@ -64,8 +65,16 @@ store_close(struct store *s)
     if (!s)
         return;
     names_clear(&s->urls);
+    json_decref(s->login);
     free(s->prefix);
     free(s);
+}
+
+void
+store_set_login(struct store *s, const char *user, const char *password)
+{
+    json_decref(s->login);
+    s->login = needed(json_pack("{s:s, s:s}", "name", user, "password", password));
 }
 
 void
@@ -149,6 +158,14 @@ store_drop(struct store_txn *t, const char *key)
     json_array_append_new(t->success,
         needed(
             json_pack("{s:{s:o}}", "request_delete_range", "key", key_of(t->store, key, false))));
+}
+
+void
+store_drop_all(struct store_txn *t, const char *begin)
+{
+    json_array_append_new(t->success,
+        needed(json_pack("{s:{s:o, s:o}}", "request_delete_range", "key",
+            key_of(t->store, begin, false), "range_end", key_of(t->store, begin, true))));
 }
 
 void
@@ -240,44 +257,103 @@ answered(void *arg, long status, const json_t *answer, const char *why)
 struct call {
     struct store *store;
     unsigned at; /* who was asked */
+    char *path;
+    json_t *question;
+    long timeout_ms;
     http_done *done;
     void *arg;
 };
 
-/* etcd's words, or for its users what an administrator can do: its JSON gateway logs nobody in by
- * the name in a certificate (etcd's documentation, "Role-based access control"). */
+/* etcd's words, or what an administrator can do about them. */
 static const char *
 explain(const char *why)
 {
-    static const char *const of_users[] = {
-        "CommonName of client", "user name is empty", "invalid auth token"};
-    for (unsigned i = 0; i < sizeof of_users / sizeof *of_users; i++)
-        if (strstr(why, of_users[i]))
-            return "etcd has authentication enabled, and its JSON gateway cannot identify users by "
-                   "certificate: run `etcdctl auth disable`, or use an etcd without users";
+    static const char *const advice[][2] = {
+        {"CommonName of client",
+            "etcd has authentication enabled, and its JSON gateway refuses a certificate with a "
+            "common name: use one without, and set engine-user and engine-password"},
+        {"user name is empty",
+            "etcd has authentication enabled: set engine-user and engine-password, or on a server "
+            "sentinel-engine-user and sentinel-engine-password"},
+        {"authentication failed", "etcd refuses the login: check engine-user and engine-password"},
+        {"etcdserver: permission denied",
+            "etcd denies access: give the user a role with readwrite on the keys of engine-prefix"},
+        {"database space exceeded",
+            "etcd is out of space. The built-in one recovers by itself; for your own, run etcdctl "
+            "compact, defrag and alarm disarm, and set --auto-compaction-retention"}};
+    for (unsigned i = 0; i < sizeof advice / sizeof *advice; i++)
+        if (strstr(why, advice[i][0]))
+            return advice[i][1];
     return why;
 }
 
-static void
-called(void *arg, long status, const json_t *answer, const char *why)
+/* A token ends when it expires, when etcd restarts, and when users or roles change. */
+static bool
+asks_for_login(const char *why)
 {
-    struct call c = *(struct call *)arg;
-    free(arg);
-    if (status != 200 && c.store->at == c.at)
-        c.store->at++; /* perhaps another member knows more */
-    c.done(c.arg, status, answer, explain(why));
+    return strstr(why, "user name is empty") || strstr(why, "invalid auth token") ||
+        strstr(why, "revision of auth store is old") || strstr(why, "revision in header is old");
+}
+
+static void
+post_call(struct call *c, const char *path, json_t *question, http_done *done)
+{
+    const struct store *s = c->store;
+    char url[URL_MAX];
+    unsigned n = names_count(s->urls);
+    snprintf(url, sizeof url, "%s%s", n ? s->urls[c->at % n] : "http://", path);
+    http_post(s->http, url, json_incref(question), s->keys, c->timeout_ms, done, c);
+}
+
+static void
+end_call(void *call, long status, const json_t *answer, const char *why)
+{
+    struct call *c = call;
+    if (status != 200 && c->store->at == c->at)
+        c->store->at++; /* perhaps another member knows more */
+    c->done(c->arg, status, answer, explain(why));
+    json_decref(c->question);
+    free(c->path);
+    free(c);
+}
+
+static void
+store_logged_in(void *call, long status, const json_t *answer, const char *why)
+{
+    struct call *c = call;
+    if (status != 200) {
+        end_call(c, status, answer, why);
+        return;
+    }
+    http_authorize(c->store->http, json_string_value(json_object_get(answer, "token")));
+    post_call(c, c->path, c->question, end_call);
+}
+
+static void
+called(void *call, long status, const json_t *answer, const char *why)
+{
+    struct call *c = call;
+    if (!c->store->login || !asks_for_login(why)) {
+        end_call(c, status, answer, why);
+        return;
+    }
+    http_authorize(c->store->http, NULL); /* etcd refuses a login with an invalid token too */
+    post_call(c, "/v3/auth/authenticate", c->store->login, store_logged_in);
 }
 
 void
 store_call(struct store *s, const char *path, json_t *question, long timeout_ms, http_done *done,
     void *arg)
 {
-    char url[URL_MAX];
-    unsigned n = names_count(s->urls);
     struct call *c = need(sizeof *c);
-    *c = (struct call){.store = s, .at = s->at, .done = done, .arg = arg};
-    snprintf(url, sizeof url, "%s%s", n ? s->urls[s->at % n] : "http://", path);
-    http_post(s->http, url, question, s->keys, timeout_ms, called, c);
+    *c = (struct call){.store = s,
+        .at = s->at,
+        .path = need_copy(path),
+        .question = question,
+        .timeout_ms = timeout_ms,
+        .done = done,
+        .arg = arg};
+    post_call(c, path, question, called);
 }
 
 /* etcd answers a transaction without an operation from the member's own copy, also while that

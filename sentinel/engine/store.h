@@ -44,6 +44,9 @@ typedef void store_done(void *arg, const struct store_answer *answer);
 struct store *store_open(
     struct http *http, const char *urls, const char *prefix, const struct http_keys *keys);
 void store_close(struct store *s);
+/* From now on it logs in whenever etcd asks for that, and repeats the refused call. Both texts are
+ * UTF-8, and are copied. */
+void store_set_login(struct store *s, const char *user, const char *password);
 /* Other members now. */
 void store_aim(struct store *s, const char *urls);
 
@@ -56,6 +59,8 @@ void store_if(struct store_txn *t, const char *key, int64_t revision);
 /* Takes the value over. */
 void store_put(struct store_txn *t, const char *key, json_t *value);
 void store_drop(struct store_txn *t, const char *key);
+/* All keys that begin so. The transaction must not put one of them. */
+void store_drop_all(struct store_txn *t, const char *begin);
 /* All keys that begin so, as far as they changed from that revision on. */
 void store_read(struct store_txn *t, const char *begin, int64_t from);
 /* The transaction is the store's then. done: NULL: nobody waits. */

@@ -268,9 +268,23 @@ take_engine(struct reading *r)
 {
     if (strchr(r->argv[1], '@'))
         return bad(r,
-            "a user and password in the URL would show in logs; use a client certificate "
-            "(tls-cert-file and tls-key-file)");
+            "a user and password in the URL would show in logs; use engine-user and "
+            "engine-password");
     need_replace(&r->s->settings.engine, r->argv[1]);
+    return true;
+}
+
+/* etcd gets them in JSON. */
+static bool
+take_engine_login(struct reading *r)
+{
+    struct settings *x = &r->s->settings;
+    json_t *text = json_string(r->argv[1]);
+    if (!text)
+        return bad(r, "the user and the password for etcd must be valid UTF-8");
+    json_decref(text);
+    bool is_user = strcasecmp(r->argv[0], "engine-user") == 0;
+    need_replace(is_user ? &x->engine_user : &x->engine_password, r->argv[1]);
     return true;
 }
 
@@ -497,6 +511,8 @@ static const struct directive of_all[] = {
     {"prometheus-tls", 1, 1, FIRST, take_page_tls, "yes|no"},
     {"protected-mode", 1, 1, FIRST, take_protected, "yes|no"},
     {"engine", 1, 1, FIRST, take_engine, "http://HOST:2379,..."},
+    {"engine-user", 1, 1, FIRST, take_engine_login, "NAME"},
+    {"engine-password", 1, 1, FIRST, take_engine_login, "PASSWORD"},
     {"engine-prefix", 1, 1, FIRST, take_engine_prefix, "/NAME/"},
     {"engine-port", 1, 1, FIRST, take_engine_port, "PORT"},
     {"engine-member-timeout", 1, 1, FIRST, take_engine_member_timeout, "MILLISECONDS"},

@@ -41,6 +41,7 @@ struct agree {
     int64_t first_ms; /* since when this sentinel sees what others write */
     int64_t back_ms;  /* since when the engine answers, after a silence */
     int64_t asked_ms, answered_ms;
+    int64_t read_ms;   /* asked_ms of the last regular transaction that was answered */
     int64_t hoped_ms;  /* since when this sentinel uses the engine, and could have heard it */
     int64_t turned_ms; /* the last turn */
     int64_t period_ms; /* while there is no trouble */
@@ -139,6 +140,18 @@ agree_silent_ms(const struct sentinel *s)
     return clock_ms() - (x->answered_ms > x->hoped_ms ? x->answered_ms : x->hoped_ms);
 }
 
+int64_t
+agree_read_ms(const struct sentinel *s)
+{
+    return s->agree->read_ms;
+}
+
+int64_t
+agree_listened_ms(const struct sentinel *s)
+{
+    return s->agree->read_ms - s->agree->back_ms;
+}
+
 bool
 agree_lives(const struct sentinel *s, const struct other *o)
 {
@@ -159,6 +172,8 @@ unsigned
 agree_count_down(const struct group *g)
 {
     unsigned n = g->leader->down;
+    if (g->sentinel->hooks && RULE(VERDICT))
+        return n && g->sentinel->hooks->is_down(g);
     for (const struct other *o = g->sentinel->others; o; o = o->next)
         n += agree_lives(g->sentinel, o) && other_holds(o, g->name);
     return n;
@@ -288,6 +303,8 @@ take_sentinel(struct sentinel *s, const char *id, const json_t *value)
     /* what was there before this sentinel began tells nothing about now */
     o->seen_ms = s->agree->revision ? clock_ms() : 0;
     part_hear(o, value);
+    if (s->hooks)
+        s->hooks->read_report(s, &o->report, json_object_get(value, "node"));
     if (o->seen_ms)
         take_servers(s, value);
     names_read(&o->watches, json_object_get(value, "watches"));
@@ -509,6 +526,7 @@ renewed(void *arg, const struct store_answer *a)
     if (!x->revision)
         x->first_ms = clock_ms();
     x->revision = a->revision;
+    x->read_ms = x->asked_ms;
     for (struct group *g = s->groups; g; g = g->next)
         if (!g->record.revision)
             name_leader(g, g->epoch);
@@ -528,6 +546,13 @@ agree_forget(struct sentinel *s, const char *id)
     store_send(t, TIMEOUT_MS, NULL, NULL); /* if it fails, SENTINEL RESET can be said again */
 }
 
+/* A cluster's nodes up to version 0.6.0 take any node's word for it, so a node tells the verdict. */
+static bool
+tells_down(const struct group *g)
+{
+    return g->leader->down && g->change.state < CHANGE_RECORDS && agree_count_down(g) > 0;
+}
+
 /* Of groups that this sentinel watches; down: whose leader it holds for down. As soon as another one leads
  * that is over: the others may read this long before the next time. */
 static json_t *
@@ -535,8 +560,7 @@ names_of(const struct sentinel *s, bool down)
 {
     json_t *list = needed(json_array());
     for (const struct group *g = s->groups; g; g = g->next)
-        if (!g->record.is_foreign &&
-            (!down || (g->leader->down && g->change.state < CHANGE_RECORDS)))
+        if (!g->record.is_foreign && (!down || tells_down(g)))
             json_array_append_new(list, needed(json_string(g->name)));
     return list;
 }
@@ -564,16 +588,16 @@ servers_of(const struct sentinel *s)
 
 /* What this sentinel says of itself. */
 static void
-put_own(const struct sentinel *s, struct store_txn *t)
+put_own(struct sentinel *s, struct store_txn *t)
 {
     char key[sizeof SENTINEL_KEY + SENTINEL_ID], ip[ENDPOINT_HOST] = "";
     int port;
     hello_own_address(s, ip, &port);
     snprintf(key, sizeof key, SENTINEL_KEY "%s", s->id);
     store_put(t, key,
-        needed(json_pack("{s:s, s:i, s:o, s:o, s:o, s:o}", "ip", ip, "port", port, "watches",
+        needed(json_pack("{s:s, s:i, s:o, s:o, s:o, s:o, s:o*}", "ip", ip, "port", port, "watches",
             names_of(s, false), "holds", names_of(s, true), "servers", servers_of(s), "engine",
-            part_tell(s))));
+            part_tell(s), "node", s->hooks ? s->hooks->write_report(s) : NULL)));
 }
 
 static void

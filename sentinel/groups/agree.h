@@ -34,6 +34,10 @@ void agree_restart(struct sentinel *s);
 int64_t agree_period_ms(const struct sentinel *s);
 /* For how long the engine has given no answer, as far as this sentinel has waited for one. */
 int64_t agree_silent_ms(const struct sentinel *s);
+/* This sentinel knows all that others wrote before this time. */
+int64_t agree_read_ms(const struct sentinel *s);
+/* For how long the engine had answered without a break by then. */
+int64_t agree_listened_ms(const struct sentinel *s);
 /* It could not answer before: its silence counts from now on. */
 void agree_hope(struct sentinel *s);
 /* The engine's own number; of two engines no revisions can be compared. 0: not known yet. */
@@ -46,7 +50,8 @@ bool agree_lives(const struct sentinel *s, const struct other *o);
 bool agree_lives_at(const struct sentinel *s, const struct endpoint *at);
 /* For how long no sign of the sentinel has come, as far as this one can tell. */
 int64_t agree_away_ms(const struct sentinel *s, const char *id);
-/* How many sentinels hold the group's leader for down, this one too. */
+/* How many sentinels hold the group's leader for down, this one too. In a cluster: 1 if this one
+ * does and the cluster's verdict agrees, else 0. */
 unsigned agree_count_down(const struct group *g);
 /* Of the living sentinels of a group one looks after what is not urgent. */
 bool agree_is_keeper(const struct group *g);

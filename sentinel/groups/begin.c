@@ -101,8 +101,10 @@ static bool
 is_in_good_hands(const struct group *g)
 {
     const struct other *by = other_find(g->sentinel, g->record.by);
+    /* in a cluster, that agent may not reach the server that has to lead */
+    int64_t patience_ms = g->sentinel->node ? g->down_after_ms + FIND_MS : g->failover_timeout_ms;
     return g->record.changing && by && agree_lives(g->sentinel, by) && other_watches(by, g->name) &&
-        clock_ms() - g->record.seen_ms < (by->relays ? g->failover_timeout_ms : FIND_MS);
+        clock_ms() - g->record.seen_ms < (by->relays ? patience_ms : FIND_MS);
 }
 
 /* A sentinel that knows no follower yet leaves it to the others for a while. */

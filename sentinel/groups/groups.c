@@ -496,6 +496,7 @@ other_remove(struct sentinel *s, struct other *o)
     *place = o->next;
     names_clear(&o->watches);
     names_clear(&o->holds);
+    json_decref(o->report.missed);
     free(o);
 }
 

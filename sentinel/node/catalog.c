@@ -5,19 +5,19 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <time.h>
 
-#include "lib/base/base64.h"
 #include "lib/base/clock.h"
 #include "lib/base/log/log.h"
 #include "lib/resp/definitions.h"
 #include "sentinel/engine/engine.h"
+#include "sentinel/groups/agree.h"
+#include "sentinel/groups/groups.h"
 #include "sentinel/need.h"
 #include "sentinel/node/home.h"
+#include "sentinel/node/membership/listed.h"
 #include "sentinel/node/mesh.h"
 #include "sentinel/node/node_leaders.h"
 
-#define KEY "catalog"
 #define RESTORED_FILE "kvstash.restored" /* master/start/restored.h */
 #define TIMEOUT_MS 3000
 #define AGAIN_MS 100
@@ -29,22 +29,8 @@ void
 catalog_take(struct sentinel *s, const struct store_item *item)
 {
     struct catalog *c = s->node->catalog;
-    if (!c || strcmp(item->key, KEY) != 0 || item->revision <= c->revision)
+    if (!c || !catalog_log_take(&c->log, item))
         return;
-    const char *encoded = json_string_value(json_object_get(item->value, "text"));
-    const char *task = json_string_value(json_object_get(item->value, "task"));
-    struct buf text = {0};
-    if (!encoded || (encoded[0] && !base64_decode(encoded, strlen(encoded), &text))) {
-        log_warning("the key '" KEY "' in etcd is damaged: delete it, and the nodes will write it");
-        buf_destroy(&text);
-        return;
-    }
-    buf_destroy(&c->text);
-    c->text = text;
-    c->digest = definitions_digest(text.data, text.len);
-    c->revision = item->revision;
-    c->time_s = store_number(item->value, "time");
-    snprintf(c->task, sizeof c->task, "%s", task ?: "");
     c->due_ms = 0;
     s->hurries = true;
 }
@@ -55,10 +41,8 @@ catalog_restart(struct sentinel *s)
     struct catalog *c = s->node->catalog;
     if (!c)
         return;
-    buf_destroy(&c->text);
-    c->digest = 0;
-    c->revision = c->due_ms = 0;
-    c->task[0] = '\0';
+    catalog_log_clear(&c->log);
+    c->due_ms = 0;
 }
 
 static void
@@ -73,10 +57,14 @@ catalog_answered(void *arg, const struct store_answer *a)
         c->failed_ms = clock_ms();
         return;
     }
-    if (a->count == 0 && c->revision > 0 && a->revision >= c->revision)
-        catalog_restart(s); /* somebody has deleted the key */
+    if (catalog_log_is_deleted(&c->log, a))
+        catalog_restart(s);
     for (unsigned i = 0; i < a->count; i++)
         catalog_take(s, &a->items[i]);
+    if (c->log.revision != c->log.newest) { /* a part of the catalog would drop indexes */
+        c->failed_ms = clock_ms() + COMPARE_MS;
+        return;
+    }
     c->answered = c->sent;
     s->hurries = true;
 }
@@ -112,31 +100,42 @@ catalog_is_read(struct sentinel *s, uint64_t number)
         return true;
     struct store_txn *t = begin_transaction(s);
     if (t) {
-        store_read(t, KEY, 0);
+        catalog_log_read(&s->node->catalog->log, t);
         store_send(t, TIMEOUT_MS, catalog_answered, s);
     }
     return false;
 }
 
+/* Did any node last run a version that reads only the inline form? */
+static bool
+has_older_node(const struct sentinel *s)
+{
+    for (const struct other *o = s->others; o; o = o->next)
+        if (o->report.read_ms && !o->report.time_ms && roster_find(&s->node->roster, o->id))
+            return true;
+    return false;
+}
+
 bool
-catalog_write(struct sentinel *s, const struct buf *text, const char *task)
+catalog_write(struct sentinel *s, const struct catalog_edit *edit)
 {
     const struct catalog *c = s->node->catalog;
-    struct buf encoded = {0};
-    if (text->len > 0)
-        base64_encode(&encoded, text->data, text->len);
-    buf_append(&encoded, "", 1);
-    struct store_txn *t = buf_failed(text) || buf_failed(&encoded) ? NULL : begin_transaction(s);
-    if (t) {
-        store_if(t, KEY, c->revision);
-        store_put(t, KEY,
-            needed(json_pack("{s:s, s:s, s:I}", "text", encoded.data, "task", task, "time",
-                (json_int_t)time(NULL))));
-        store_read(t, KEY, 0);
-        store_send(t, TIMEOUT_MS, catalog_written, s);
-    }
-    buf_destroy(&encoded);
-    return t != NULL;
+    struct store_txn *t = buf_failed(edit->text) ? NULL : begin_transaction(s);
+    if (!t)
+        return false;
+    catalog_log_write(&c->log, t, edit, has_older_node(s));
+    catalog_log_read(&c->log, t);
+    store_send(t, TIMEOUT_MS, catalog_written, s);
+    return true;
+}
+
+/* Such a node has joined, or a node has gone back to that version. */
+static void
+convert_for_older_node(struct sentinel *s)
+{
+    const struct catalog_log *log = &s->node->catalog->log;
+    if (s->node->state == NODE_MEMBER && log->revision && !log->is_inline && has_older_node(s))
+        catalog_write(s, &(struct catalog_edit){.text = &log->text, .task = log->task});
 }
 
 /* ---- the own server ---- */
@@ -221,10 +220,10 @@ may_offer(const struct sentinel *s)
 {
     const struct catalog *c = s->node->catalog;
     struct stat restored;
-    return c->revision == 0 ||
+    return c->log.revision == 0 ||
         (!c->has_offered &&
             (s->node->is_new ||
-                (stat(RESTORED_FILE, &restored) == 0 && restored.st_mtime >= c->time_s)));
+                (stat(RESTORED_FILE, &restored) == 0 && restored.st_mtime >= c->log.time_s)));
 }
 
 /* True: the catalog is to get some of the server's names first. */
@@ -233,15 +232,15 @@ offer_names(struct sentinel *s, const struct buf *own)
 {
     struct catalog *c = s->node->catalog;
     struct buf both = {0};
-    if (c->text.len > 0)
-        buf_append(&both, c->text.data, c->text.len);
-    definitions_lacking(&c->text, own, &both);
-    const bool offers = both.len > c->text.len || buf_failed(&both);
+    if (c->log.text.len > 0)
+        buf_append(&both, c->log.text.data, c->log.text.len);
+    definitions_lacking(&c->log.text, own, &both);
+    const bool offers = both.len > c->log.text.len || buf_failed(&both);
     if (both.len > CATALOG_BYTES_MAX && !c->refusal[0]) {
         snprintf(c->refusal, sizeof c->refusal, "a cluster's definitions are limited to 1 MiB");
         log_warning("cannot add this node's search indexes to the cluster: %s", c->refusal);
     } else if (offers && both.len <= CATALOG_BYTES_MAX) {
-        catalog_write(s, &both, s->id);
+        catalog_write(s, &(struct catalog_edit){.text = &both, .task = s->id});
     }
     buf_destroy(&both);
     return offers;
@@ -254,11 +253,11 @@ take_definitions(void *arg, const struct resp_value *v)
     struct catalog *c = s->node->catalog;
     const struct buf own = {.data = v->text, .len = v->len};
     c->step = CATALOG_IDLE;
-    if (v->type != RESP_BULK || s->node->state != NODE_MEMBER ||
+    if (v->type != RESP_BULK || s->node->state != NODE_MEMBER || !node_leads(s) ||
         (may_offer(s) && offer_names(s, &own)))
         return;
     c->has_offered = true;
-    if (catalog_send_changes(s, c->server, &own, &c->text, take_defined) > 0)
+    if (catalog_send_changes(s, c->server, &own, &c->log.text, take_defined) > 0)
         c->step = CATALOG_ASKS_SERVER;
 }
 
@@ -270,7 +269,11 @@ take_digest(void *arg, const struct resp_value *v)
     c->step = CATALOG_IDLE;
     if (v->type != RESP_ARRAY || v->count < 2) /* it is loading, or an older version */
         return;
-    if ((uint64_t)v->child[0].integer != c->digest) {
+    const bool matches = (uint64_t)v->child[0].integer == c->log.digest;
+    c->has_matched |= matches;
+    if (!node_leads(s))
+        return;
+    if (!matches) {
         c->step = CATALOG_ASKS_ETCD;
         c->awaited = c->sent + 1;
         s->hurries = true;
@@ -278,20 +281,42 @@ take_digest(void *arg, const struct resp_value *v)
     }
     c->has_offered = true;
     c->refusal[0] = '\0';
-    if (c->text.len == 0) { /* a cluster without indexes pays nothing */
+    if (c->log.text.len == 0) { /* a cluster without indexes pays nothing */
         c->due_ms = INT64_MAX;
         disconnect_server(s, NULL);
     }
+}
+
+static bool
+server_lacks_catalog(const struct sentinel *s)
+{
+    const struct node *n = s->node;
+    if (n->state == NODE_ALONE) /* is it about to join? */
+        return n->listed->list.count > 1 && !roster_has_slots(&n->roster);
+    return !n->catalog->has_matched;
+}
+
+static void
+tell_lack(struct sentinel *s)
+{
+    struct node *n = s->node;
+    n->catalog->has_matched |= agree_is_fresh(s) && n->catalog->log.text.len == 0;
+    if (n->lacks_catalog == server_lacks_catalog(s))
+        return;
+    n->lacks_catalog = !n->lacks_catalog;
+    home_touch(s);
 }
 
 void
 catalog_turn(struct sentinel *s)
 {
     struct catalog *c = s->node->catalog;
-    if (s->node->state != NODE_MEMBER || !node_leads(s)) {
-        /* A replica's definitions are its primary's, and may be behind when it takes over. */
-        c->has_offered |= s->node->state == NODE_MEMBER && s->node->is_new &&
-            strcmp(node_own_group(s), s->id) != 0;
+    const bool is_member = s->node->state == NODE_MEMBER, follows = is_member && !node_leads(s);
+    tell_lack(s);
+    convert_for_older_node(s);
+    /* A replica's definitions are its primary's, and may be behind when it takes over. */
+    c->has_offered |= follows && s->node->is_new && strcmp(node_own_group(s), s->id) != 0;
+    if (!is_member || (follows && c->has_matched)) {
         c->due_ms = 0;
         disconnect_server(s, NULL);
     } else if (c->step == CATALOG_ASKS_ETCD && catalog_is_read(s, c->awaited)) {
@@ -302,7 +327,7 @@ catalog_turn(struct sentinel *s)
             c->server = home_connect(s, &s->node->server, s->settings.tls_server,
                 &(struct peer_callbacks){.lost = disconnect_server, .arg = s});
         c->step = CATALOG_ASKS_SERVER;
-        c->due_ms = clock_ms() + COMPARE_MS;
+        c->due_ms = clock_ms() + (c->has_matched || c->refusal[0] ? COMPARE_MS : AGAIN_MS);
         peer_ask(c->server, take_digest, s, "KVSTASH", "CATALOG", NULL);
     }
 }
@@ -317,7 +342,7 @@ void
 catalog_close(struct sentinel *s)
 {
     disconnect_server(s, NULL);
-    buf_destroy(&s->node->catalog->text);
+    catalog_log_clear(&s->node->catalog->log);
     free(s->node->catalog);
     s->node->catalog = NULL;
 }

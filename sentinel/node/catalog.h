@@ -1,7 +1,6 @@
 /* catalog.h - the search indexes of a cluster: their definitions in etcd, and on this node's server.
  *
- * The key "catalog" has {"text": lib/resp/definitions.h in base64, "task": who wrote it, "time":
- * when, in Unix seconds}. tasks_catalog.c changes it for clients. Each primary's agent compares its
+ * catalog_log.h stores it; tasks_catalog.c changes it for clients. Each primary's agent compares its
  * server with it, and sends the commands that are missing (search/commands/search_cluster.h). These
  * reach replicas and files as usual. It reads etcd first, so an old copy never drops an index.
  *
@@ -9,24 +8,19 @@
  * the names that the catalog lacks if it has just joined or restored a backup, or if etcd has no
  * catalog. A node that knows no other has only its server's definitions.
  *
+ * Until a server has had the catalog once, its map says so, and it answers TRYAGAIN for an index
+ * that it does not know.
+ *
  * Process: sentinel, as a cluster's node. Fails: logged; it tries again each second.
  */
 #ifndef KVSTASH_SENTINEL_CATALOG_H
 #define KVSTASH_SENTINEL_CATALOG_H
 
-#include "sentinel/engine/store.h"
+#include "sentinel/node/catalog_log.h"
 #include "sentinel/node/node.h"
 
-#define CATALOG_BYTES_MAX (1u << 20) /* in base64 it fits etcd's default limit of 1.5 MiB */
-#define CATALOG_TASK_BYTES 128u
-
 struct catalog {
-    /* as etcd had it last */
-    struct buf text;
-    uint64_t digest;
-    int64_t revision; /* 0: there is none */
-    int64_t time_s;
-    char task[CATALOG_TASK_BYTES];
+    struct catalog_log log; /* as etcd had it last */
 
     uint64_t sent, answered; /* numbers of transactions, of which one runs at a time */
     uint64_t written;        /* the last one that has changed the catalog */
@@ -40,6 +34,7 @@ struct catalog {
     uint64_t awaited;  /* CATALOG_ASKS_ETCD: the transaction */
     int64_t due_ms;    /* of the next comparison */
     bool has_offered;  /* its names, if the catalog was to get them */
+    bool has_matched;  /* the catalog, since this node joined */
     char refusal[256]; /* its last error, until it equals the catalog */
 };
 
@@ -56,7 +51,7 @@ void catalog_restart(struct sentinel *s);
 bool catalog_is_read(struct sentinel *s, uint64_t number);
 /* Replaces the catalog unless somebody has changed it. False: not now. Else it is transaction
  * number `sent`; once that is read, `written` or `task` tells whether it happened. */
-bool catalog_write(struct sentinel *s, const struct buf *text, const char *task);
+bool catalog_write(struct sentinel *s, const struct catalog_edit *edit);
 /* Sends a server the commands that turn one catalog into another, and returns how many. `answer`
  * gets `s`. */
 unsigned catalog_send_changes(struct sentinel *s, struct peer *server, const struct buf *from,

@@ -29,6 +29,7 @@ struct listed;
 struct task;
 struct meeting;
 struct moves;
+struct server_probe;
 struct release;
 
 enum node_state { NODE_ALONE, NODE_JOINS, NODE_MEMBER };
@@ -79,6 +80,15 @@ struct node {
     int64_t told_revision, heard_ms; /* of the roster, as others say; the last look for it */
     int64_t asked_ms;                /* when all nodes were last asked whether they live (mesh.h) */
     bool looks;                      /* one is under way */
+
+    /* ---- health/ ---- */
+    struct server_probe *probes;
+    int64_t probed_ms; /* when their servers were chosen */
+    json_t *missed;    /* their results in the last heartbeat */
+
+    int64_t
+        takeover_ms;    /* node_group.c: since when this replica should take over; 0: it need not */
+    bool lacks_catalog; /* catalog.c: the server may lack search indexes of the cluster */
 
     /* ---- orphans.c ---- */
     bool migrates;                /* cluster-allow-replica-migration */

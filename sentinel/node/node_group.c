@@ -7,16 +7,22 @@
 #include "lib/base/clock.h"
 #include "lib/base/log/log.h"
 #include "sentinel/groups/agree.h"
+#include "sentinel/groups/change.h"
 #include "sentinel/groups/groups.h"
 #include "sentinel/groups/elect.h"
 #include "sentinel/groups/lease.h"
 #include "sentinel/groups/orders.h"
 #include "sentinel/lines.h"
 #include "sentinel/need.h"
+#include "sentinel/node/health/down.h"
+#include "sentinel/node/health/report.h"
 #include "sentinel/node/node_leaders.h"
 #include "lib/topology/replica_rules.h"
+#include "lib/topology/rule.h"
 
-#define IDLE_MS 1500 /* if another sentinel had made another one lead, this one would know */
+#define IDLE_MS 1500     /* if another sentinel had made another one lead, this one would know */
+#define STATE_MS 2500    /* a server that this agent reaches has told its state since */
+#define TAKEOVER_MS 3000 /* a verdict outlasts a fault by less */
 
 /* ---- what sentinels want to know of a member -------------------------------------------------- */
 
@@ -51,18 +57,6 @@ is_behind(const struct member *m)
         .master_offset = master->offset});
 }
 
-static bool
-is_old(const struct member *m)
-{
-    const struct member *leader = m->group->leader;
-    const struct node *n = m->group->sentinel->node;
-    return replica_is_old(&(struct replica_sight){.cut_off_ms = m->link_down_ms,
-        .down_ms = leader->down ? clock_ms() - leader->down_ms + 1 : 0,
-        .timeout_ms = n->timeout_ms,
-        .validity = n->validity,
-        .is_behind = is_behind(m)});
-}
-
 /* NULL: no node is said to be there. */
 static const struct roster_node *
 node_at(const struct sentinel *s, const struct endpoint *at)
@@ -74,14 +68,124 @@ node_at(const struct sentinel *s, const struct endpoint *at)
     return NULL;
 }
 
+/* NULL: no other node is there, or its agent is not known. */
+static const struct other *
+agent_of(const struct member *m)
+{
+    const struct roster_node *n = node_at(m->group->sentinel, &m->at);
+    return n ? other_find(m->group->sentinel, n->id) : NULL;
+}
+
+static bool
+is_reached(const struct member *m)
+{
+    return m->commands && m->orders.at_ms && clock_ms() - m->orders.at_ms < STATE_MS;
+}
+
+/* Does this node miss the primary, while a replica that could lead reaches it? That one can take
+ * over without a loss. */
+static bool
+leaves_failover_to_other(const struct group *g, const struct roster_node *primary)
+{
+    if (!json_object_get(g->sentinel->node->missed, primary->id))
+        return false;
+    for (const struct member *m = g->followers; m; m = m->next) {
+        const struct other *agent = agent_of(m);
+        if (agent && agree_lives(g->sentinel, agent) && agent->report.data &&
+            !json_object_get(agent->report.missed, primary->id))
+            return true;
+    }
+    return false;
+}
+
+/* A primary whose node has left its address or its shard is down. Without etcd an agent knows only
+ * about its own server. */
+static bool
+is_primary_down(const struct group *g)
+{
+    const struct sentinel *s = g->sentinel;
+    const struct roster_node *n = node_at(s, &g->leader->at);
+    if (!n || strcmp(n->group, g->name) != 0)
+        return true;
+    return (agree_is_fresh(s) || strcmp(n->id, s->id) == 0) && down_verdict(s, n) != VERDICT_UP &&
+        !leaves_failover_to_other(g, n);
+}
+
+/* The primary may have served for long after this agent lost it. */
+static int64_t
+primary_absent_ms(const struct member *primary)
+{
+    const struct other *agent = agent_of(primary);
+    int64_t since_ms = primary->down_ms;
+    if (agent && agent->report.served_ms > since_ms && RULE(VERDICT))
+        since_ms = agent->report.served_ms;
+    return primary->down ? clock_ms() - since_ms + 1 : 0;
+}
+
+static bool
+is_old(const struct member *m)
+{
+    const struct node *n = m->group->sentinel->node;
+    return replica_is_old(&(struct replica_sight){.cut_off_ms = m->link_down_ms,
+        .down_ms = primary_absent_ms(m->group->leader),
+        .timeout_ms = n->timeout_ms,
+        .validity = n->validity,
+        .is_behind = is_behind(m)});
+}
+
+static bool
+is_unfit(const struct member *m)
+{
+    const struct sentinel *s = m->group->sentinel;
+    const struct roster_node *n = node_at(s, &m->at);
+    return is_old(m) || (n && (n->no_failover || down_is_missed(s, n)));
+}
+
+/* An election compares only the servers that this agent reaches. Does etcd know another one with
+ * newer data? Then the agent of that one has to run the failover. */
+static bool
+has_newer_rival(const struct member *m)
+{
+    const struct group *g = m->group;
+    const struct sentinel *s = g->sentinel;
+    for (const struct member *x = NULL; (x = member_next(g, x));) {
+        const struct other *agent = x == m ? NULL : agent_of(x);
+        bool is_compared = g->change.state == CHANGE_HOLDS ? x->orders.held == g->change.epoch
+                                                           : is_reached(x);
+        if (!agent || is_compared || !agree_lives(s, agent) ||
+            down_is_missed(s, node_at(s, &x->at)))
+            continue;
+        const struct report *r = &agent->report;
+        if (r->data != m->orders.data ? r->data > m->orders.data : r->offset > m->orders.offset)
+            return true;
+    }
+    return false;
+}
+
 static bool
 declines(const struct member *m)
 {
-    const struct sentinel *s = m->group->sentinel;
-    if (is_old(m))
-        return true;
-    const struct roster_node *n = node_at(s, &m->at);
-    return n && n->no_failover;
+    return is_unfit(m) || (has_newer_rival(m) && RULE(VERDICT));
+}
+
+/* This node's server, if it could lead without an order; else NULL. */
+static struct member *
+own_candidate(const struct sentinel *s)
+{
+    const struct group *g = s->groups;
+    struct member *m = g ? g->leader : NULL;
+    while (m && !node_is_at(s, &s->node->self, &m->at))
+        m = member_next(g, m);
+    if (!m || !is_reached(m) || !m->orders.complete || orders_say_loading(&m->orders) ||
+        m->orders.priority == 0)
+        return NULL;
+    return m == g->leader || (member_is_in(g->record.members, m) && !is_unfit(m)) ? m : NULL;
+}
+
+static json_t *
+write_report(struct sentinel *s)
+{
+    return report_write(s, own_candidate(s));
 }
 
 static bool
@@ -140,6 +244,9 @@ find_agent(const struct sentinel *s, const char *id, struct endpoint *at)
 void
 node_group_answer(struct node_hooks *hooks)
 {
+    hooks->write_report = write_report;
+    hooks->read_report = report_read;
+    hooks->is_down = is_primary_down;
     hooks->admits = admits;
     hooks->is_idle = is_idle;
     hooks->declines = declines;
@@ -213,6 +320,29 @@ keep_members(struct sentinel *s, struct group *g)
     }
 }
 
+/* The cluster has lost the primary, but this replica still follows it. So it takes over as for
+ * CLUSTER FAILOVER, which loses no write. */
+static void
+take_over(struct sentinel *s, struct group *g)
+{
+    struct node *n = s->node;
+    struct member *own = own_candidate(s);
+    if (!own || own == g->leader || !own->link_up || g->leader->down || !is_reached(g->leader) ||
+        g->change.state != CHANGE_NONE || g->record.changing || !is_primary_down(g)) {
+        n->takeover_ms = 0;
+    } else if (!n->takeover_ms) {
+        n->takeover_ms = clock_ms();
+    } else if (clock_ms() - n->takeover_ms > TAKEOVER_MS && RULE(VERDICT)) {
+        n->takeover_ms = 0;
+        log_warning("the primary %s is cut off from the rest of the cluster: this replica requests "
+                    "a failover",
+            g->leader->name);
+        const char *refusal = change_order(g, own);
+        if (refusal)
+            log_warning("cannot fail over yet: %s", refusal);
+    }
+}
+
 void
 node_group_turn(struct sentinel *s)
 {
@@ -230,4 +360,5 @@ node_group_turn(struct sentinel *s)
     need_replace(&g->auth_user, s->node->user);
     need_replace(&g->auth_pass, s->node->password);
     keep_members(s, g);
+    take_over(s, g);
 }

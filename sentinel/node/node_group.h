@@ -1,8 +1,8 @@
 /* node_group.h - the group to which the node's server belongs, watched as sentinels do it.
  *
  * Its members are those of the roster. Here stands, too, what the cluster adds to the rules of
- * sentinel/groups: which replica has data that are too old, and which server is a stranger at a
- * node's address.
+ * sentinel/groups: when the primary is down, which replica may replace it, and which server is a
+ * stranger at a node's address.
  *
  * Process: sentinel, as a cluster's node.
  */

@@ -10,12 +10,9 @@
 #include "sentinel/groups/agree.h"
 #include "sentinel/groups/groups.h"
 #include "sentinel/need.h"
-#include "sentinel/node/membership/heir.h"
+#include "sentinel/node/health/down.h"
 #include "sentinel/node/home.h"
 #include "sentinel/node/mesh.h"
-
-#define SILENT_MS 5000 /* an agent is not down before; elections of the engine take up to 3 s, */
-#define SILENT 3       /* and it writes several times in so many looks at all */
 
 struct leading *
 node_leading(const struct node *n, const char *group)
@@ -157,17 +154,9 @@ node_leaders_restart(struct sentinel *s)
 bool
 node_is_down(const struct sentinel *s, const struct roster_node *n, bool agent)
 {
-    const struct node *x = s->node;
-    int64_t away = agree_away_ms(s, n->id), member = clock_ms() - x->member_ms;
-    int64_t silent = mesh_silent_ms(s, n->id);
-    int64_t least = SILENT * agree_period_ms(s) > SILENT_MS ? SILENT * agree_period_ms(s)
-                                                            : SILENT_MS;
-    if (x->state != NODE_MEMBER || strcmp(n->id, s->id) == 0)
-        return false;
-    away = silent < away ? silent : away;
-    if ((away < member ? away : member) > (x->timeout_ms > least ? x->timeout_ms : least))
-        return true;
-    return !agent && heir_of(s, n) == HEIR_LACKS;
+    enum verdict verdict = strcmp(n->id, s->id) == 0 ? VERDICT_UP : down_verdict(s, n);
+    return verdict == VERDICT_SILENT ||
+        (!agent && verdict != VERDICT_UP && !down_has_successor(s, n));
 }
 
 uint64_t
@@ -180,8 +169,8 @@ node_signs(const struct sentinel *s)
     sum = leader ? crc64(sum, leader->id, sizeof leader->id) : sum;
     for (unsigned i = 0; i < r->count; i++) {
         const struct roster_node *n = &r->nodes[i];
-        bool down[] = {
-            node_is_down(s, n, false), node_is_down(s, n, true), heir_of(s, n) == HEIR_COMES};
+        enum verdict verdict = down_verdict(s, n);
+        unsigned down[] = {verdict, verdict != VERDICT_UP && down_has_successor(s, n)};
         sum = crc64(sum, down, sizeof down);
     }
     return sum;

@@ -16,6 +16,7 @@
 #include "sentinel/node/facts.h"
 #include "sentinel/node/membership/founding.h"
 #include "sentinel/groups/groups.h"
+#include "sentinel/node/health/probes.h"
 #include "sentinel/node/home.h"
 #include "sentinel/node/slots/imports.h"
 #include "sentinel/node/membership/listed.h"
@@ -159,6 +160,7 @@ node_turn(struct sentinel *s)
     if (!n)
         return;
     if (n->leaves_ms) {
+        probes_close(s);
         node_leave(s);
         return;
     }
@@ -172,11 +174,12 @@ node_turn(struct sentinel *s)
         node_group_turn(s);
     nodes_conf_turn(s);
     node_address_turn(s);
+    probes_turn(s);
+    catalog_turn(s); /* the first map must say whether the catalog is missing */
     home_turn(s);
     closing_turn(s);
     release_turn(s);
     libraries_turn(s);
-    catalog_turn(s);
     strays_turn(s);
     restore_turn(s->node->restore);
     moves_turn(s);
@@ -232,6 +235,8 @@ node_close(struct sentinel *s)
     tasks_close(s);
     away_close(s);
     mesh_close(s);
+    probes_close(s);
+    json_decref(s->node->missed);
     imports_close(s);
     libraries_close(s);
     catalog_close(s);

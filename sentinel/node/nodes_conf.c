@@ -12,7 +12,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/conf/conf.h"
 #include "sentinel/front/save.h"
-#include "sentinel/node/membership/heir.h"
+#include "sentinel/node/health/down.h"
 #include "sentinel/node/node_leaders.h"
 #include "sentinel/need.h"
 
@@ -38,10 +38,12 @@ write_node(
 {
     const struct roster_node *leader = node_leader(s, n->group);
     bool own = strcmp(n->id, s->id) == 0, leads = !leader || strcmp(leader->id, n->id) == 0;
-    bool heir = heir_of(s, n) == HEIR_COMES;
+    bool heir = down_has_successor(s, n);
     buf_printf(to, "%s %s:%d@%d,%s", n->id, n->ip, n->port, n->bus, n->host);
     if (n->tls_port)
         buf_printf(to, ",tls-port=%d", n->tls_port);
+    if (own && s->node->lacks_catalog)
+        buf_append_str(to, ",catalog=no");
     buf_printf(to, ",shard-id=%s%s%s %s%s%s%s%s %s 0 0 %" PRIu64 " %s", n->group,
         n->copies ? ",copies=yes" : "", heir ? ",heir=yes" : "", own ? "myself," : "",
         leads ? "master" : "slave", heir || node_is_down(s, n, false) ? ",fail" : "",

@@ -40,8 +40,14 @@
 extern bool old_addresses_are_silent; /* else a connection to one is refused */
 void network_begin(void);
 bool play_reaches(int from, int to);
-void play_cut(int a, int b, bool cut);           /* both directions */
-void play_isolate(int node, bool cut);           /* from all others */
+void play_cut(int a, int b, bool cut); /* both directions */
+void play_isolate(int node, bool cut); /* from all others */
+enum link_fault {
+    LINK_DROPS,    /* all packets in this direction, so also replies to the other side */
+    LINK_FIREWALL, /* only the connections that `from` makes */
+};
+void play_break(int from, int to, enum link_fault fault);
+void play_heal(void);                            /* all links */
 void play_publish(int server, const char *text); /* to the sentinels that listen there */
 
 /* ---- data servers (groups_server.c) ---- */
@@ -145,6 +151,7 @@ void names_renew(void);
  * a member of the engine. 0: there is no cluster. Set before a play begins. */
 extern int shard_nodes;
 void agent_open(struct sentinel *s, bool new);
+void agent_close(struct sentinel *s);
 void agent_turn(struct sentinel *s);
 /* Asks the agent whether its server may end now, as a server does after SIGTERM. */
 bool agent_lets_end(int i);

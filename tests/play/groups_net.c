@@ -42,19 +42,32 @@ struct message {
 
 bool old_addresses_are_silent;
 static struct peer *peers[PEERS_MAX];
-static bool is_cut[NODES][NODES];
+static bool is_cut[NODES][NODES], is_blocked[NODES][NODES];
 
 void
 network_begin(void)
 {
     memset(peers, 0, sizeof peers);
+    play_heal();
+}
+
+void
+play_heal(void)
+{
     memset(is_cut, 0, sizeof is_cut);
+    memset(is_blocked, 0, sizeof is_blocked);
+}
+
+void
+play_break(int from, int to, enum link_fault fault)
+{
+    (fault == LINK_DROPS ? is_cut : is_blocked)[from][to] = true;
 }
 
 bool
 play_reaches(int from, int to)
 {
-    return !is_cut[from][to];
+    return !is_cut[from][to] && !is_cut[to][from] && !is_blocked[from][to];
 }
 
 void
@@ -116,7 +129,7 @@ answer(void *arg)
 {
     struct message *m = arg;
     struct peer *p = m->peer;
-    if (!p->closed && !play_reaches(p->to, p->from)) {
+    if (!p->closed && is_cut[p->to][p->from]) {
         play_at(play_now + RETRY, answer, m);
         return;
     }
@@ -196,7 +209,7 @@ arrive(void *arg)
     int i = p->to - SENTINELS;
     if (p->closed) {
         drop(m);
-    } else if (!play_reaches(p->from, p->to) || servers[i].stopped ||
+    } else if (is_cut[p->from][p->to] || is_blocked[p->from][p->to] || servers[i].stopped ||
         (p->process == GONE && old_addresses_are_silent)) {
         play_at(play_now + RETRY, arrive, m);
     } else if (servers[i].dead || servers[i].process != p->process) {

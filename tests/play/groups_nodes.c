@@ -16,6 +16,7 @@
 #include "sentinel/groups/groups.h"
 #include "sentinel/need.h"
 #include "sentinel/node/membership/away.h"
+#include "sentinel/node/health/probes.h"
 #include "sentinel/node/home.h"
 #include "sentinel/node/slots/imports.h"
 #include "sentinel/node/mesh.h"
@@ -82,6 +83,8 @@ agent_open(struct sentinel *s, bool new)
             roster_put(&n->roster, &other);
     }
     memcpy(s->id, n->self.id, sizeof s->id);
+    if (i >= shard_nodes) /* it has no server from which to learn its address */
+        need_replace(&s->settings.announce_ip, n->self.ip);
     node_group_answer(&hooks);
     s->hooks = &hooks;
     away_open(s);
@@ -96,7 +99,15 @@ agent_turn(struct sentinel *s)
     if (s->node->state == NODE_MEMBER && i < shard_nodes)
         node_group_turn(s);
     node_address_turn(s);
+    probes_turn(s);
     memcpy(saved_ip[i], s->node->self.ip, sizeof saved_ip[i]);
+}
+
+void
+agent_close(struct sentinel *s)
+{
+    probes_close(s);
+    json_decref(s->node->missed);
 }
 
 bool
@@ -126,6 +137,13 @@ tasks_leader_knows(const struct member *m)
 }
 
 #pragma GCC diagnostic ignored "-Wunused-parameter"
+
+struct peer *
+home_connect(
+    struct sentinel *s, const struct endpoint *to, bool tls, const struct peer_callbacks *callbacks)
+{
+    return peer_open(s->loop, to, "", NULL, callbacks);
+}
 
 uint64_t
 home_touch(struct sentinel *s)

@@ -108,7 +108,9 @@ sentinel_end(int i)
 {
     struct sentinel *s = &sentinels[i];
     play_actor = i;
-    if (!shard_nodes)
+    if (shard_nodes)
+        agent_close(s);
+    else
         write_file(i);
     process[i]++;
     sentinel_runs[i] = false;

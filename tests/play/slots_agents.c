@@ -11,6 +11,7 @@
 #include "sentinel/need.h"
 #include "sentinel/node/slots/closing.h"
 #include "sentinel/node/slots/drain.h"
+#include "sentinel/node/health/down.h"
 #include "sentinel/node/home.h"
 #include "sentinel/node/slots/imports.h"
 #include "sentinel/node/mesh.h"
@@ -317,6 +318,18 @@ agree_away_ms(const struct sentinel *s, const char *id)
     const struct agent *other = &agents[node_of(id)];
     (void)s;
     return other->runs && !play_hangs(other->number) ? 0 : (play_now - other->gone) / MS;
+}
+
+enum verdict
+down_verdict(const struct sentinel *s, const struct roster_node *n)
+{
+    int64_t away_ms = agree_away_ms(s, n->id), member_ms = clock_ms() - s->node->member_ms;
+    if (s->node->state != NODE_MEMBER)
+        return VERDICT_UP;
+    return verdict_decide(&(struct verdict_facts){.timeout_ms = s->node->timeout_ms,
+        .period_ms = LOOK_MS,
+        .silent_ms = away_ms < member_ms ? away_ms : member_ms,
+        .listened_ms = member_ms});
 }
 
 int64_t

@@ -14,7 +14,7 @@
 #include "sentinel/node/membership/listed.h"
 #include "sentinel/node/slots/emptied.h"
 #include "sentinel/node/slots/libraries.h"
-#include "sentinel/node/membership/heir.h"
+#include "sentinel/node/health/down.h"
 #include "sentinel/node/slots/moves.h"
 #include "sentinel/node/node_address.h"
 #include "sentinel/node/membership/node_join.h"
@@ -32,7 +32,7 @@
 
 ANSWERS(SSL_CTX *, tls_any, NULL, const struct sentinel *s)
 ANSWERS(const char *, grow_trouble, NULL, const struct sentinel *s)
-ANSWERS(enum heir, heir_of, HEIR_NEEDLESS, const struct sentinel *s, const struct roster_node *n)
+ANSWERS(bool, down_has_successor, false, const struct sentinel *s, const struct roster_node *n)
 ANSWERS(
     const char *, libraries_copy_from, "", struct sentinel *s, const char *group, int64_t since_ms)
 ANSWERS(bool, moves_has, false, const struct sentinel *s, unsigned slot)

@@ -376,15 +376,39 @@ begin_nothing(struct sentinel *s)
     (void)s;
 }
 
+static json_t *
+report_nothing(struct sentinel *s)
+{
+    (void)s;
+    return NULL;
+}
+
+static void
+read_nothing(const struct sentinel *s, struct report *to, const json_t *value)
+{
+    (void)s;
+    (void)to;
+    (void)value;
+}
+
+/* groups_shards.c plays the real verdict. */
+static bool
+confirm_down(const struct group *g)
+{
+    (void)g;
+    return true;
+}
+
 static void
 make_agents(void)
 {
-    static const struct node_hooks hooks = {
-        take_nothing, begin_nothing, admit, never, never, never, never, NULL};
+    static const struct node_hooks hooks = {take_nothing, begin_nothing, report_nothing,
+        read_nothing, confirm_down, admit, never, never, never, never, NULL};
     static int node; /* sentinel/groups only asks whether there is one */
     for (int i = 0; i < USUAL; i++) {
         sentinels[i].hooks = &hooks;
         sentinels[i].node = (struct node *)&node;
+        sentinels[i].groups->quorum = 1;
     }
     play_run_ms(5000);
 }

@@ -105,6 +105,13 @@ spec:
               valueFrom:
                 secretKeyRef: {{- include "kvstash.password" $ | nindent 18 }}
             {{- end }}
+            {{- if and (eq .Values.shape "group") .Values.group.engineSecret }}
+            {{- range $variable, $key := dict "USER" "username" "PASSWORD" "password" }}
+            - name: KVSTASH_SENTINEL_ENGINE_{{ $variable }}
+              valueFrom:
+                secretKeyRef: {name: {{ quote $.Values.group.engineSecret }}, key: {{ $key }}}
+            {{- end }}
+            {{- end }}
           ports:
             - {name: redis, containerPort: 6379}
             - {name: metrics, containerPort: 9121}

@@ -205,18 +205,20 @@ write_change(struct sentinel *s, struct catalog_change *change)
     struct buf next = {0};
     if (!catalog_is_read(s, change->awaited))
         return;
-    const bool is_done = strcmp(c->task, change->name) == 0 ||
+    const bool is_done = strcmp(c->log.task, change->name) == 0 ||
         (change->has_sent && c->written == change->awaited);
-    change->is_outdated = !is_done && change->command.len > 0 && c->digest != change->base;
+    change->is_outdated = !is_done && change->command.len > 0 && c->log.digest != change->base;
     if (is_done || change->is_outdated) {
         change->step = CHANGE_SPREADS;
         c->due_ms = 0;
         return;
     }
     if (change->command.len > 0)
-        definitions_apply(&c->text, &change->command, &next);
-    if ((next.len <= c->text.len || may_grow(s, change, next.len)) &&
-        catalog_write(s, &next, change->name)) {
+        definitions_apply(&c->log.text, &change->command, &next);
+    const struct catalog_edit edit = {.text = &next,
+        .change = change->command.len > 0 ? &change->command : NULL,
+        .task = change->name};
+    if ((next.len <= c->log.text.len || may_grow(s, change, next.len)) && catalog_write(s, &edit)) {
         change->has_sent = true;
         change->awaited = c->sent;
     }
@@ -230,7 +232,7 @@ await_servers(struct sentinel *s, struct catalog_change *change)
     bool own_lags = false, others_lag = false;
     catalog_turn(s);
     for (struct probe *p = change->probes; p < change->probes + change->count; p++) {
-        if (p->has_answered && p->digest == c->digest)
+        if (p->has_answered && p->digest == c->log.digest)
             continue;
         own_lags |= p->is_own;
         others_lag |= p->peer && !change->is_outdated;

@@ -11,6 +11,7 @@ import harness  # noqa: E402
 import released  # noqa: E402
 
 RELEASES = "005182ab", "e5f2332d", "5a9b743c"
+HAS_SEARCH = "005182ab"  # in a cluster
 KEEPS_MEMBERS = "5a9b743c"  # it cannot move the members of etcd
 
 
@@ -28,9 +29,9 @@ def is_settled(c):
     return c.agrees() and all(map(has_link, c.nodes)) and sum(n.leads() for n in c.nodes) == 3
 
 
-def create_index(c):
+def create_index(c, name="i"):
     primary = next(n for n in c.nodes if n.leads())
-    return primary.ask("FT._CREATEIFNX", "i", "SCHEMA", "t", "TEXT")
+    return primary.ask("FT._CREATEIFNX", name, "SCHEMA", "t", "TEXT")
 
 
 def upgrade_from(release):
@@ -45,7 +46,9 @@ def upgrade_from(release):
             for key in ("%s-%d" % (node.bus, i) for i in range(20)):
                 harness.wait_for("a write", lambda k=key: client.ask("SET", k, k) == "OK")
                 keys.append(key)
-            if node is c.nodes[-1]:
+            if release == HAS_SEARCH:
+                assert create_index(c, node.bus) == "OK"
+            elif node is c.nodes[-1]:
                 assert node.at in create_index(c).text
             node.stop()
             node.program = harness.KVSTASH
@@ -58,11 +61,13 @@ def upgrade_from(release):
         )
         assert [client.ask("GET", key) for key in keys] == [key.encode() for key in keys]
         assert create_index(c) == "OK"
+        names = {"i"} | {n.bus for n in c.nodes if release == HAS_SEARCH}
+        harness.wait_for("indexes", lambda: all(set(n.ask("FT._LIST")) == names for n in c.nodes))
         client.close()
 
 
 def main():
-    for release in RELEASES:
+    for release in sys.argv[1:] or RELEASES:
         harness.case(upgrade_from, release)
 
 

@@ -1,0 +1,49 @@
+/* report.c - see report.h. */
+#include "sentinel/node/health/report.h"
+
+#include "lib/base/clock.h"
+#include "sentinel/groups/agree.h"
+#include "sentinel/groups/lease_time.h"
+#include "sentinel/need.h"
+#include "sentinel/node/health/probes.h"
+
+json_t *
+report_write(struct sentinel *s, const struct member *own)
+{
+    static const struct orders none;
+    const struct orders *o = own ? &own->orders : &none;
+    json_decref(s->node->missed);
+    s->node->missed = probes_missed(s);
+    return needed(json_pack("{s:I, s:O, s:b, s:I, s:I}", "time", (json_int_t)clock_wall_ms(),
+        "missed", s->node->missed, "serves", o->is_leader && lease_time_left(o) > 0, "data",
+        (json_int_t)o->data, "offset", (json_int_t)o->offset));
+}
+
+/* The heartbeat was written since the previous read. If that was long ago, the writer's clock tells
+ * how much later than the previous heartbeat. */
+static int64_t
+estimate_written_ms(const struct sentinel *s, const struct report *previous, int64_t time_ms)
+{
+    const int64_t now = clock_ms(), earliest = agree_read_ms(s);
+    if (previous->time_ms <= 0 || time_ms < previous->time_ms ||
+        time_ms - previous->time_ms > now - previous->read_ms)
+        return now;
+    const int64_t estimate = previous->read_ms + (time_ms - previous->time_ms);
+    return estimate > earliest ? estimate : earliest;
+}
+
+void
+report_read(const struct sentinel *s, struct report *to, const json_t *value)
+{
+    const int64_t time_ms = json_integer_value(json_object_get(value, "time"));
+    const bool is_first = to->read_ms == 0; /* it may be of any age */
+    to->written_ms = estimate_written_ms(s, to, time_ms);
+    to->read_ms = clock_ms();
+    to->time_ms = time_ms;
+    if (!is_first && json_is_true(json_object_get(value, "serves")))
+        to->served_ms = to->written_ms;
+    to->data = (uint64_t)json_integer_value(json_object_get(value, "data"));
+    to->offset = (uint64_t)json_integer_value(json_object_get(value, "offset"));
+    json_decref(to->missed);
+    to->missed = json_incref(json_object_get(value, "missed"));
+}
