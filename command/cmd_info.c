@@ -298,10 +298,8 @@ info_persistence(struct info *i)
 static void
 stats_swept(struct info *i)
 {
-    const struct control_sh *c = i->engine->control;
-    const struct control_slot_sh *s = &c->slot[c->first_slot[SHM_PROC_HOUSEKEEPER]];
-    FIELD(i, "expired_keys_active:%lu", (unsigned long)atomic_load(&s->expired));
-    FIELD(i, "expired_subkeys_active:%lu", (unsigned long)atomic_load(&s->expired_fields));
+    FIELD(i, "expired_keys_active:%lu", SUM(i, swept));
+    FIELD(i, "expired_subkeys_active:%lu", SUM(i, swept_fields));
 }
 
 static void
@@ -347,6 +345,7 @@ info_stats(struct info *i)
     fields(i, "expired_time_cap_reached_count");
     FIELD(i, "expire_cycle_cpu_milliseconds:%lu", SUM(i, expire_ns) / 1000000);
     fields(i, "evicted_keys evicted_clients evicted_scripts");
+    fields(i, "evicted_for_maxmemory evicted_for_fragmentation evicted_for_db_limit evicted_for_region");
     buf_append_str(i->text, "total_eviction_exceeded_time:0\r\ncurrent_eviction_exceeded_time:0\r\n");
     fields(i, "keyspace_hits keyspace_misses pubsub_channels pubsub_patterns pubsubshard_channels latest_fork_usec");
     buf_append_str(i->text, "total_forks:0\r\n");

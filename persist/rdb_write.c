@@ -39,8 +39,14 @@ choose_db(struct rdb_write *w, unsigned db)
     if (w->now.db == db)
         return;
     w->now.db = db;
-    if (!is_functions(w, db))
+    if (is_functions(w, db))
+        return;
+    if (w->sized[db]) { /* a second hint would make a loader reserve twice */
+        rdb_out_byte(w->out, RDB_OP_SELECTDB);
+        rdb_out_length(w->out, db);
+    } else {
         rdb_out_database(w->out, db, w->cut->db[db].keys, w->cut->db[db].expires);
+    }
 }
 
 /* A string that is written at once. */
@@ -466,6 +472,8 @@ rdb_write_settle(struct rdb_write *w)
         tell_pieces(w);
     else if (w->now.string)
         pack_pieces(w);
+    if (w->now.db != RDB_WRITE_NO_DB)
+        w->sized[w->now.db] = true;
     w->now.pieces = w->pieces.len;
     w->now.len = w->out->len;
     w->settled = w->now;

@@ -467,8 +467,9 @@ static void
 walk_turn(struct snapshot *s)
 {
     int64_t until = clock_ns() + TURN_NS, delay_us = config_number(s->engine, PARAM_RDB_KEY_SAVE_DELAY);
-    /* writers may wait, or evict, for the memory that it holds */
-    bool hurries = room_wanted(s->engine->control) > 0 || room_snapshot_is_urgent(s->engine);
+    const enum room_snapshot pressure = room_snapshot_pressure(s->engine);
+    bool hurries = pressure >= ROOM_SNAPSHOT_HURRIES;
+    s->walk.old_first = pressure >= ROOM_SNAPSHOT_OLD_FIRST;
     evict_look(s->engine, (uint32_t)(clock_wall_ms() / 1000)); /* clocks are told as they are now */
     if (s->walked)
         complete(s);

@@ -15,6 +15,8 @@
 #include "shm/shm_cut_abort.h"
 #include "shm/index/shm_seq.h"
 
+#define TREE_SAMPLE_BYTES (64u << 10) /* of a flushed database that are counted in each shard */
+
 static struct shm_keep_sh *
 keep_at(const struct shm_region *r, shm_off off)
 {
@@ -49,14 +51,31 @@ change_kept(struct shm_tx *tx, unsigned shard, uint64_t more, uint64_t less)
     return shm_tx_set64(tx, kept, sum - (sum < less ? sum : less)) && (more == 0 || shm_account_leave(tx, shard, more));
 }
 
-/* What a list holds becomes more or less by one old entry, or part. Counted so that nobody takes it for the data's memory; about right
- * is enough, and when all that the shard's keeps had is freed the count begins anew. */
-static bool
-count_kept(struct shm_tx *tx, unsigned shard, const struct shm_keep_sh *k, uint64_t word, bool more)
+uint64_t
+shm_keep_bytes(const struct shm_region *r)
 {
-    const void *block = shm_at(tx->region, word & ~7ull);
-    uint64_t bytes = k->kind == SHM_KEEP_SEQ || !entry_memory ? shm_block_size(tx->region, word & ~7ull) : entry_memory(tx->region, block);
-    return change_kept(tx, shard, more ? bytes : 0, more ? 0 : bytes);
+    uint64_t sum = 0;
+    for (unsigned i = 0; i < r->nshards; i++) {
+        const volatile struct shm_shard_sh *s = &r->shards[i];
+        const uint64_t kept = s->kept_bytes, used = s->used_bytes;
+        sum += kept < used ? kept : used; /* an estimate may be too high */
+    }
+    return sum;
+}
+
+/* The bytes of an entry or part on a keep's list. They do not change while it is listed. */
+static uint64_t
+old_bytes(const struct shm_region *r, const struct shm_keep_sh *k, uint64_t word)
+{
+    const shm_off off = word & ~7ull;
+    if (k->kind != SHM_KEEP_SEQ && entry_memory)
+        return entry_memory(r, shm_at(r, off));
+    if ((word & 7) == SHM_PART_BLOCK)
+        return shm_block_size(r, off);
+    if ((word & 7) == SHM_PART_LEAF)
+        return shm_seq_memory(r, off, 0, 1);
+    const struct shm_seq_node_sh *node = shm_at(r, off);
+    return node->magic == SHM_SEQ_MAGIC ? shm_seq_memory(r, off, node->level, SHM_KEEP_SAMPLES) : shm_blob_index_memory(r, off);
 }
 
 bool
@@ -69,14 +88,14 @@ static bool
 list_old(struct shm_tx *tx, unsigned shard, struct shm_keep_sh *k, shm_off entry)
 {
     struct shm_limbo_sh *l = k->limbo ? shm_at(tx->region, k->limbo) : NULL;
-    if (!count_kept(tx, shard, k, entry, true))
+    if (!change_kept(tx, shard, old_bytes(tx->region, k, entry), 0))
         return false;
     if (l && l->count < SHM_LIMBO_ENTRIES) {
         l->entry[l->count] = entry; /* of no value until it is counted */
         return shm_tx_set64(tx, &l->count, l->count + 1);
     }
     shm_off off = shm_tx_alloc_keep(tx, shard, sizeof *l);
-    if (!off || !shm_account_leave(tx, shard, sizeof *l))
+    if (!off || !change_kept(tx, shard, sizeof *l, 0))
         return false;
     l = shm_at(tx->region, off);
     l->next = k->limbo;
@@ -97,30 +116,39 @@ shm_keep_release(struct shm_tx *tx, const struct shm_tree *t, uint64_t position,
     return shm_keep_needs(t, position, e) ? shm_keep_old(tx, t, e) : shm_entry_free(tx, t->shard, e);
 }
 
-/* Takes the last one off a list that is not empty. 0: tx->want. */
 static uint64_t
-take_last(struct shm_tx *tx, unsigned shard, struct shm_keep_sh *k)
+last_listed(const struct shm_region *r, const struct shm_keep_sh *k)
+{
+    const struct shm_limbo_sh *l = shm_at(r, k->limbo);
+    xassert(l->count >= 1 && l->count <= SHM_LIMBO_ENTRIES);
+    return l->entry[l->count - 1];
+}
+
+/* Takes the last one off a list that is not empty, and `bytes` off kept_bytes. */
+static bool
+take_last(struct shm_tx *tx, unsigned shard, struct shm_keep_sh *k, uint64_t bytes)
 {
     shm_off block = k->limbo;
     struct shm_limbo_sh *l = shm_at(tx->region, block);
-    xassert(l->count >= 1 && l->count <= SHM_LIMBO_ENTRIES);
-    uint64_t last = l->entry[l->count - 1];
-    if (!count_kept(tx, shard, k, last, false))
-        return 0;
     if (l->count > 1)
-        return shm_tx_set64(tx, &l->count, l->count - 1) ? last : 0;
-    if (!shm_tx_set64(tx, &k->limbo, l->next))
-        return 0;
+        return change_kept(tx, shard, 0, bytes) && shm_tx_set64(tx, &l->count, l->count - 1);
+    if (!change_kept(tx, shard, 0, bytes + sizeof *l) || !shm_tx_set64(tx, &k->limbo, l->next))
+        return false;
     shm_tx_free(tx, block);
-    return last;
+    return true;
 }
 
 struct shm_entry_sh *
-shm_keep_take_old(struct shm_tx *tx, unsigned shard, struct shm_keep_sh *k)
+shm_keep_last_old(const struct shm_region *r, const struct shm_keep_sh *k)
 {
     xassert(k->kind != SHM_KEEP_SEQ);
-    shm_off entry = take_last(tx, shard, k);
-    return entry ? shm_at(tx->region, entry) : NULL;
+    return shm_at(r, last_listed(r, k));
+}
+
+bool
+shm_keep_take_old(struct shm_tx *tx, unsigned shard, struct shm_keep_sh *k, bool stays_kept)
+{
+    return take_last(tx, shard, k, stays_kept ? 0 : old_bytes(tx->region, k, last_listed(tx->region, k)));
 }
 
 /* ---- sequences -------------------------------------------------------------------------------------------------- */
@@ -145,12 +173,12 @@ bool
 shm_keep_drop_part(struct shm_tx *tx, unsigned shard, struct shm_keep_sh *k)
 {
     xassert(k->kind == SHM_KEEP_SEQ);
-    uint64_t part = take_last(tx, shard, k);
+    const uint64_t part = last_listed(tx->region, k), bytes = old_bytes(tx->region, k, part);
     shm_off off = part & ~7ull;
-    if (!part)
-        return false;
     if ((part & 7) == SHM_PART_TREE)
-        return shm_reclaim_push(tx, shard, off);
+        return shm_reclaim_push(tx, shard, off) && shm_reclaim_expect(tx, shard, bytes) && take_last(tx, shard, k, bytes);
+    if (!take_last(tx, shard, k, bytes))
+        return false;
     if ((part & 7) == SHM_PART_LEAF)
         return shm_seq_leaf_free(tx, shard, shm_at(tx->region, off));
     shm_tx_free(tx, off);
@@ -173,15 +201,40 @@ shm_keep_add(struct shm_tx *tx, unsigned shard, struct shm_keep_sh *parent, enum
     return shm_tx_set64(tx, head ? &head->next : &parent->large, off) ? k : NULL;
 }
 
-/* About what a tree has of the shard's memory: by its share of the keys. */
+struct tree_sample {
+    const struct shm_region *region;
+    uint64_t keys, bytes;
+};
+
+static void
+sample_entry(void *arg, uint64_t position, struct shm_place *p)
+{
+    struct tree_sample *t = arg;
+    (void)position;
+    t->keys++;
+    t->bytes += entry_memory(t->region, p->entry) + 2 * sizeof(struct shm_bucket_sh) / SHM_BUCKET_SLOTS; /* in a half-full index */
+}
+
+/* The bytes of a database in a shard: all data, unless other databases have keys there. Then it samples its keys. */
 static uint64_t
-tree_bytes(const struct shm_region *r, unsigned shard, const struct shm_tree_sh *tree)
+tree_bytes(struct shm_region *r, unsigned shard, const struct shm_dbroot_sh *root)
 {
     const struct shm_shard_sh *s = &r->shards[shard];
     uint64_t others = s->kept_bytes + s->unlinked_bytes, data = s->used_bytes > others ? s->used_bytes - others : 0, keys = 0;
     for (unsigned db = 0; db < r->trees; db++)
         keys += shm_region_dbroot(r, shard, db)->tree.count;
-    return keys ? (uint64_t)((double)data * (double)tree->count / (double)keys) : 0;
+    if (root->tree.count == 0)
+        return 0;
+    if (root->tree.count == keys || !entry_memory)
+        return data;
+    const struct shm_tree tree = shm_tree_of_db(r, shard, (unsigned)(root - shm_region_dbroot(r, shard, 0)));
+    struct tree_sample t = {.region = r};
+    uint64_t cursor = (uint64_t)shard << 1 << (63 - r->shard_bits);
+    while (shm_table_scan(&tree, &cursor, sample_entry, &t) && t.bytes < TREE_SAMPLE_BYTES)
+        ;
+    xassert(t.keys > 0);
+    const double bytes = (double)t.bytes * (double)root->tree.count / (double)t.keys;
+    return bytes < (double)data ? (uint64_t)bytes : data;
 }
 
 bool
@@ -189,7 +242,7 @@ shm_keep_flush(struct shm_tx *tx, unsigned shard, struct shm_dbroot_sh *root, bo
 {
     struct shm_keep_sh *k = shm_keep_of(tx->region, &root->tree);
     *taken = k != NULL;
-    return !k || (shm_keep_has_alone(tx, shard, k, tree_bytes(tx->region, shard, &root->tree)) &&
+    return !k || (shm_keep_has_alone(tx, shard, k, tree_bytes(tx->region, shard, root)) &&
         shm_tx_write(tx, &k->own, &root->tree, sizeof k->own) && shm_tx_set64(tx, &k->home, shm_off_of(tx->region, &k->own)) &&
         shm_tx_set64(tx, &root->tree.root, 0) && shm_tx_set64(tx, &root->tree.count, 0) && shm_tx_set64(tx, &root->tree.keep, 0));
 }
@@ -201,15 +254,39 @@ shm_keep_moved(struct shm_tx *tx, struct shm_dbroot_sh *to)
     return !k || shm_tx_set64(tx, &k->home, shm_off_of(tx->region, &to->tree));
 }
 
-struct shm_keep_work
-shm_keep_work(const struct shm_region *r, unsigned shard)
+static struct shm_keep_work
+deepest_head(const struct shm_region *r, struct shm_keep_sh *of_db)
 {
-    struct shm_keep_work w = {.keep = keep_at(r, r->shards[shard].keeps)};
+    struct shm_keep_work w = {.keep = of_db};
     while (w.keep && w.keep->large) {
         w.parent = w.keep;
         w.keep = keep_at(r, w.keep->large);
     }
     return w;
+}
+
+struct shm_keep_work
+shm_keep_work(const struct shm_region *r, unsigned shard)
+{
+    return deepest_head(r, keep_at(r, r->shards[shard].keeps));
+}
+
+struct shm_keep_work
+shm_keep_work_in(const struct shm_region *r, unsigned shard, unsigned db)
+{
+    struct shm_keep_sh *k = keep_at(r, r->shards[shard].keeps);
+    while (k && k->db < db)
+        k = keep_at(r, k->next);
+    return deepest_head(r, k && k->db == db ? k : NULL);
+}
+
+const struct shm_keep_sh *
+shm_keep_with_old(const struct shm_region *r, unsigned shard)
+{
+    const struct shm_keep_sh *k = keep_at(r, r->shards[shard].keeps);
+    while (k && !k->limbo && !k->large)
+        k = keep_at(r, k->next);
+    return k && k->db < r->databases ? k : NULL;
 }
 
 /* ---- the end of a keep ------------------------------------------------------------------------------------------- */
@@ -264,11 +341,14 @@ shm_keep_end(struct shm_tx *tx, unsigned shard, const struct shm_keep_work *w)
     struct shm_keep_sh *k = w->keep;
     uint64_t *head = w->parent ? &w->parent->large : &tx->region->shards[shard].keeps;
     xassert(k->limbo == 0 && k->large == 0 && *head == shm_off_of(tx->region, k));
+    struct shm_shard_sh *s = &tx->region->shards[shard];
+    const uint64_t reclaim_head = s->reclaim_head, unlinked = s->unlinked_bytes;
     if (!shm_tx_set64(tx, head, k->next) || !end[k->kind](tx, shard, k))
         return false;
-    const struct shm_shard_sh *s = &tx->region->shards[shard];
-    if (s->keeps == 0 && s->reclaim_head == 0 && !change_kept(tx, shard, 0, UINT64_MAX))
-        return false; /* else that is done when all is freed: shm_reclaim_step */
+    /* The bytes that the keep had alone are freed now, or on the reclaim list. */
+    if ((s->reclaim_head != reclaim_head && !shm_tx_set64(tx, &s->unlinked_bytes, unlinked + k->alone)) ||
+        !change_kept(tx, shard, 0, s->keeps ? k->alone : UINT64_MAX))
+        return false;
     if (k->shell && !shm_entry_free_shell(tx, shard, shm_at(tx->region, k->shell)))
         return false;
     shm_tx_free(tx, shm_off_of(tx->region, k));
@@ -285,8 +365,8 @@ shm_keep_drop_step(struct shm_tx *tx, unsigned shard, unsigned blocks)
             if (!shm_keep_drop_part(tx, shard, w.keep))
                 return true;
         } else if (w.keep->limbo) {
-            struct shm_entry_sh *e = shm_keep_take_old(tx, shard, w.keep);
-            if (!e || !shm_entry_free(tx, shard, e))
+            struct shm_entry_sh *e = shm_keep_last_old(tx->region, w.keep);
+            if (!shm_keep_take_old(tx, shard, w.keep, false) || !shm_entry_free(tx, shard, e))
                 return true;
         } else {
             if (!shm_keep_end(tx, shard, &w))

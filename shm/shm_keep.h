@@ -15,7 +15,8 @@
  * The keep holds a copy of the key's entry (`shell`) and refers to the root, which the living key goes on using; a
  * living key that lets go of the root (DEL, RENAME over it) makes it an orphan, which whoever ends the keep frees.
  *
- * Only the head of each list is worked on and taken off, so new ones are put behind it.
+ * Only the head of each list is taken off, so new ones are put behind it. The walker may save the old versions and large
+ * values of any database's keep before that is the head.
  *
  * Locks: the shard's; all changes inside a transaction, class T. Fails: false with tx->want. A writer that finds no
  * memory for an old version waits for the snapshot, and gives it up in the end (runtime/memory/room_command.h).
@@ -28,6 +29,9 @@
 
 enum shm_keep_kind { SHM_KEEP_DB = 1, SHM_KEEP_HASH = 2, SHM_KEEP_BLOB = 3, SHM_KEEP_SEQ = 4 };
 #define SHM_KEEP_SEQUENCES 4u /* of one value */
+/* The bytes of an old version are counted up to so many members or leaves. Beyond that they are
+ * estimated from so many, to bound the time under the lock. */
+#define SHM_KEEP_SAMPLES 2048u
 
 /* T, a block of the shard. */
 struct shm_keep_sh {
@@ -115,8 +119,17 @@ struct shm_keep_work {
     struct shm_keep_sh *keep, *parent; /* keep NULL: nothing left */
 };
 struct shm_keep_work shm_keep_work(const struct shm_region *r, unsigned shard);
-/* Takes one old entry off the list, which is not empty; it is the caller's to free. NULL: tx->want. */
-struct shm_entry_sh *shm_keep_take_old(struct shm_tx *tx, unsigned shard, struct shm_keep_sh *k);
+/* The same within the keep of one database, by its number at the cut. */
+struct shm_keep_work shm_keep_work_in(const struct shm_region *r, unsigned shard, unsigned db);
+/* The shard's first keep of a database that has old versions or large values; NULL: none has. */
+const struct shm_keep_sh *shm_keep_with_old(const struct shm_region *r, unsigned shard);
+/* The bytes that old versions take in all shards. Needs no lock. */
+uint64_t shm_keep_bytes(const struct shm_region *r);
+/* The last entry on a list that is not empty. */
+struct shm_entry_sh *shm_keep_last_old(const struct shm_region *r, const struct shm_keep_sh *k);
+/* Takes that entry off the list; it is the caller's to free. With `stays_kept` it becomes an orphan's shell instead, and its bytes
+ * stay in kept_bytes: other processes read that without the lock, and would take them for data. False: tx->want. */
+bool shm_keep_take_old(struct shm_tx *tx, unsigned shard, struct shm_keep_sh *k, bool stays_kept);
 /* Frees one part of a SEQ keep's list, which is not empty: once the keep is `walked`, or the snapshot given up. */
 bool shm_keep_drop_part(struct shm_tx *tx, unsigned shard, struct shm_keep_sh *k);
 /* Ends a keep with no old entries and no large values left: takes it off its list and frees it, its shell, its overlay, and what

@@ -38,6 +38,7 @@ struct shm_region {
     char *journals;              /* SHM_JOURNAL_BYTES each */
     struct shm_ring_sh *rings;
     struct shm_mailbox_sh *mailboxes;
+    struct shm_due_sh *due;      /* by shard (shm_table.h); lies in `shared`; NULL in a process without an engine */
     void *shared;                /* upper layers' shared structures */
     _Atomic uint32_t *extent_hints; /* about how many spans of an extent are FREE */
     _Atomic uint64_t *span_words;

@@ -10,7 +10,9 @@
 #include <stdlib.h>
 
 #include "runtime/clients/clients.h"
+#include "runtime/exec/multi.h"
 #include "runtime/memory/evict.h"
+#include "runtime/server/part.h"
 #include "worker/disconnect.h"
 
 #define CLIENTS_LIMIT_MIN (128u << 10) /* less, and nobody could set it back; as in Redis */
@@ -120,6 +122,32 @@ add(struct worker *w, uint64_t bytes)
         &w->engine.region->header->private_bytes[w->engine.slot], w->private_bytes, memory_order_relaxed);
 }
 
+/* How many of a client's bytes hold a large request or transaction (EVICT_LARGE_REQUEST). */
+static uint64_t
+large_request_bytes(const struct conn *c, uint64_t bytes)
+{
+    const struct session *s = &c->session;
+    if (bytes + c->parser.wanted <= EVICT_LARGE_REQUEST)
+        return 0;
+    bytes = bytes - buf_pending(&c->out) - parts_session_memory(s) + (s->multi ? s->multi->bytes : 0);
+    return bytes + c->parser.wanted > EVICT_LARGE_REQUEST ? bytes : 0;
+}
+
+/* The housekeeper reads both sums at any time, and must never take a large request for other memory. */
+static void
+set_bytes(struct conn *c, uint64_t bytes, uint64_t of_request)
+{
+    struct session *s = &c->session;
+    _Atomic uint64_t *requests = &c->worker->engine.control->slot[c->worker->engine.slot].large_requests;
+    if (of_request > s->room.request_bytes)
+        atomic_fetch_add(requests, of_request - s->room.request_bytes);
+    add(c->worker, bytes - s->memory); /* a smaller one wraps, and so does the sum */
+    if (of_request < s->room.request_bytes)
+        atomic_fetch_sub(requests, s->room.request_bytes - of_request);
+    s->memory = bytes;
+    s->room.request_bytes = of_request;
+}
+
 void
 memory_note(struct conn *c)
 {
@@ -128,8 +156,7 @@ memory_note(struct conn *c)
     if (__builtin_expect(bytes == s->memory && in == s->in_bytes && out == s->out_bytes, 1))
         return;
     c->worker->memory_grew |= bytes > s->memory;
-    add(c->worker, bytes - s->memory); /* a smaller one wraps, and so does the sum */
-    s->memory = bytes;
+    set_bytes(c, bytes, large_request_bytes(c, bytes));
     s->in_bytes = in;
     s->in_free = rooms_bytes(&c->in) - c->in.len;
     s->out_bytes = out;
@@ -139,8 +166,7 @@ memory_note(struct conn *c)
 void
 memory_forget(struct conn *c)
 {
-    add(c->worker, -c->session.memory);
-    c->session.memory = 0;
+    set_bytes(c, 0, 0);
 }
 
 void
@@ -155,5 +181,5 @@ memory_turn(struct worker *w)
         look(w, sum);
     w->memory_grew = false;
     w->memory_config = generation;
-    evict_excess(&w->engine);
+    evict_for_buffers(&w->engine, w->private_bytes);
 }

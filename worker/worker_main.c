@@ -20,6 +20,7 @@
 #include "replication/cluster/cluster.h"
 #include "runtime/clients/waiting.h"
 #include "runtime/memory/evict.h"
+#include "runtime/memory/expire.h"
 #include "runtime/connections/descriptors.h"
 #include "runtime/server/order.h"
 #include "runtime/server/part.h"
@@ -80,6 +81,7 @@ on_before_wait(struct ev_loop *loop, ev_prepare *p, int events)
     }
     hold_release(w);
     turn_run(w);
+    expire_help(&w->engine);
     monitors_before_sleep(w);
     engine_publish(&w->engine);
     atomic_store_explicit(&w->heritage->report->clients, atomic_load(&w->engine.control->slot[w->engine.slot].clients), memory_order_relaxed);

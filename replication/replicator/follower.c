@@ -48,7 +48,7 @@ struct follower {
     struct resp_parser parser;
     uint64_t copy; /* number of the copy that it waits for; 0: none, or one of other keys runs */
     bool late;     /* the copy is made, and its file has not come yet */
-    bool syncs;    /* it has asked for a copy, and has not caught up since */
+    bool syncs;    /* it has asked for a copy */
     uint64_t at;   /* the next byte of the stream to send */
     int file;      /* -1: none */
     off_t file_at, file_end;
@@ -192,21 +192,6 @@ throttle_writers(struct replicator *r)
         atomic_store(until_ns, throttles ? now + LAG_STALL_NS : 0);
 }
 
-/* A replica acknowledges nothing until it has loaded its copy. */
-static void
-report_full_syncs(struct replicator *r)
-{
-    const uint64_t backlog = (uint64_t)config_number(&r->engine, PARAM_REPL_BACKLOG_SIZE);
-    bool any = false;
-    for (struct follower *f = r->followers; f; f = f->next) {
-        if (f->syncs && is_online(f) && atomic_load(&f->sh->says) &&
-            f->at + backlog >= replica_offset(r->sh))
-            f->syncs = false;
-        any |= f->syncs && !f->gone;
-    }
-    room_set_full_sync(&r->engine, any);
-}
-
 /* The stream is kept from where some follower still is. */
 static void
 tell_needed(struct replicator *r)
@@ -221,7 +206,6 @@ tell_needed(struct replicator *r)
         if (needs(f) >= first && needs(f) < needed) /* else it needs a full sync anyway */
             needed = needs(f);
     atomic_store(&r->sh->needed, needed);
-    report_full_syncs(r);
     throttle_writers(r);
 }
 

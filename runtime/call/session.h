@@ -20,6 +20,19 @@ struct multi;
 struct observing;
 struct waiting;
 
+/* A client's state in runtime/memory. */
+struct session_room {
+    bool waits;             /* its request waits for room, and runs again */
+    uint32_t slow_period;   /* while writes are slowed down: the period of its last write, */
+    uint64_t slow_stored;   /* and tx.grown before its first write in that period */
+    uint64_t owed_bytes;    /* that the waiting request has yet to free */
+    int64_t since_ms;       /* wall clock when that request first lacked room */
+    uint64_t request_bytes; /* its share of control_slot_sh.large_requests */
+    struct evict_survey {   /* see evict_survey.h; starts as zeros */
+        uint64_t tree, cursor, bytes;
+    } survey;
+};
+
 enum session_flag {
     SESSION_AUTHENTICATED = 1 << 0,
     SESSION_CLOSE_AFTER_REPLY = 1 << 1, /* QUIT, protocol errors, CLIENT KILL of oneself */
@@ -108,7 +121,7 @@ struct session {
     /* ticket of the last change that its commands have made or seen, while there are followers:
      * WAIT */
     uint64_t written;
-    int64_t owes; /* bytes of room that the command which is run again has yet to make (evict.h) */
+    struct session_room room;
     /* of a command that found the region full and runs again (memory/room_command.h) */
     int64_t short_ns;      /* since when; 0: there is none */
     uint64_t short_used;   /* bytes in use when it first asked the housekeeper, plus 1; or 0 */

@@ -30,7 +30,6 @@ exec_ahead_begin(struct engine *e)
     if (e->exec.busy)
         return; /* a batch is under way */
     exec_ahead_forget(e);
-    e->exec.sure_bytes = 0;
     persist_look(e);
     events_look(e);
     if (__builtin_expect(e->exec.config_seen !=

@@ -10,7 +10,6 @@
 #include "runtime/exec/multi.h"
 #include "runtime/memory/db_usage.h"
 #include "runtime/memory/evict.h"
-#include "runtime/memory/room.h"
 #include "runtime/server/check.h"
 #include "runtime/server/control.h"
 #include "runtime/server/refusals.h"
@@ -49,8 +48,7 @@ lacks_room(const struct check_request *q, const struct command_request *r)
     if (!fills_database(r->row) && !(r->row->acl & ACL_SCRIPTING))
         return false;
     unsigned db = command_databases_target(r);
-    enum evict_result room = evict_make_room_in(
-        q->engine, db, bytes_of(r->argc, r->argv), &s->owes);
+    enum evict_result room = evict_make_room_in(q->engine, db, bytes_of(r->argc, r->argv), s);
     q->engine->exec.database_waits = room == EVICT_LATER;
     if (room != EVICT_NOTHING || !fills_database(r->row))
         return false;
@@ -76,7 +74,7 @@ lacks_room_for_multi(const struct check_request *q)
     return false;
 }
 
-/* May leave session->owes, and then the request comes again. */
+/* May set session->room.waits, and then the request comes again. */
 bool
 check_database(const struct check_request *q)
 {
@@ -106,28 +104,26 @@ exec_refuses_database(struct engine *e, const struct command_request *r, char *t
 
 /* What MULTI queues takes some memory; before Redis 7.2 that was reason enough to refuse it, whatever
  * it is. Scripts are not refused: they are told. May
- * leave session->owes, and then the request comes again. */
+ * set session->room.waits, and then the request comes again. */
 bool
 check_memory(const struct check_request *q)
 {
     struct engine *e = q->engine;
     bool takes = (q->flags & CMD_DENYOOM) ||
         (multi_queues(q->session, q->row) && !redis_is(e, REDIS_7_2));
-    if (e->exec.database_waits) { /* session->owes is the database's for now */
+    if (e->exec.database_waits) { /* session->room is the database's for now */
         e->exec.database_waits = false;
         return false;
     }
     if (e->exec.busy || (!takes && !(q->row->acl & ACL_SCRIPTING)) ||
         config_number(e, PARAM_MAXMEMORY) == 0) {
-        q->session->owes = 0;
-        return false;
-    }
-    if (room_holds_writes(e)) {
-        q->session->owes += q->session->owes == 0;
+        q->session->room.waits = false;
         return false;
     }
     uint64_t bytes = bytes_of(q->argc, q->argv);
-    e->exec.no_room = evict_make_room(e, bytes, &q->session->owes) == EVICT_NOTHING;
+    if (q->session->multi && q->row->in_multi == IN_MULTI_EXEC)
+        bytes = q->session->multi->bytes;
+    e->exec.no_room = evict_make_room(e, bytes, q->session) == EVICT_NOTHING;
     if (!takes || !e->exec.no_room)
         return false;
     refusals_count(e->region, REFUSAL_MAXMEMORY);

@@ -166,7 +166,7 @@ queue(const struct check_request *q)
 static enum exec_result
 refused(const struct check_request *q, size_t mark)
 {
-    q->session->owes = 0;
+    q->session->room.waits = false;
     if (!buf_failed(q->out->buf) && q->out->buf->len > mark)
         exec_note_refusal(q->engine, q->session, q->row, q->out, mark);
     account_refused(q->engine, q->row, q->out, mark);

@@ -236,7 +236,7 @@ stored_built(struct engine *e)
     if (apart->want == SHM_WANT_NOTHING)
         return;
     e->tx.want = apart->want; /* the command knows at most that something failed */
-    e->tx.lacking = apart->lacking;
+    e->tx.needed_bytes = apart->needed_bytes;
 }
 
 void

@@ -1,234 +1,366 @@
-/* evict.c - decides how much to evict for maxmemory and for a full region (see evict.h). */
+/* evict.c - measures a limit, and frees what its account says (see evict.h).
+ *
+ * A group stands for a limit here: that of its database, or maxmemory for the first group.
+ */
 #include "runtime/memory/evict.h"
 
 #include "lib/base/clock.h"
 #include "runtime/exec/events.h"
 #include "runtime/exec/write_hold.h"
 #include "runtime/memory/db_usage.h"
-#include "runtime/memory/evict_database.h"
 #include "runtime/memory/evict_keys.h"
 #include "runtime/memory/evict_sample.h"
+#include "runtime/memory/evict_survey.h"
+#include "runtime/memory/expire.h"
+#include "runtime/memory/lrfu.h"
 #include "runtime/memory/room.h"
 #include "runtime/server/control.h"
 #include "runtime/server/part.h"
 #include "runtime/server/usage.h"
-#include "shm/shm_cut.h"
+#include "shm/alloc/shm_account.h"
 #include "shm/alloc/shm_reclaim.h"
+#include "shm/shm_cut.h"
 
 const struct part part_evict = {.name = "evict",
     .shared = sizeof(struct room_sh),
     .close = evict_close};
 
-#define SMALL_MAX (16u << 10) /* bytes of a command that need not wait for its room */
-#define SLACK_MAX (32u << 10) /* bytes; see slack_bytes */
-#define CHOICE_MIN 32u        /* keys of a shard; among fewer, the worst may be a good one */
-#define UNCHARGED_NS 10000000 /* between two searches in vain for keys that no snapshot needs */
+#define ROUND_BYTES (64u << 10) /* freed between two measurements */
+#define MISSES_MAX 64u          /* batches in a row that free nothing, as when shards are busy */
+#define LATE_ROUNDS 64u         /* for what a write owes, after the turn's time is over */
+#define AHEAD_NS 1000000        /* of the housekeeper's turn */
 
-/* ---- making room -------------------------------------------------------------------------- */
+/* ---- measuring ---- */
 
 static uint64_t
-snapshot_charge(struct engine *e)
+limit_of(const struct engine *e, const struct evict_group *g)
 {
-    const uint64_t bytes = room_snapshot_charge(e);
-    if (bytes == 0 || !evict_policy_is_cache(e))
-        return 0;
-    return e->evict && clock_ns() < e->evict->uncharged_ns ? 0 : bytes;
-}
-
-/* Bytes in use beyond the limit, and beyond what is to stay free of it; 0: none. What was unlinked
- * counts as free. *left: bytes below the limit if it did not; 0 if it is what exceeds the limit. */
-static uint64_t
-excess_and_left(struct engine *e, uint64_t free, uint64_t *left)
-{
-    uint64_t limit = (uint64_t)config_number(e, PARAM_MAXMEMORY), used, all;
-    *left = UINT64_MAX;
-    if (limit == 0)
-        return 0;
-    used = usage_counted(e) + room_charged_bytes(e) + snapshot_charge(e) + free;
-    all = used + shm_reclaim_expected(e->region);
-    *left = all < limit ? limit - all : 0;
-    return used > limit ? used - limit : 0;
+    return g->of ? g->of->bytes : (uint64_t)config_number(e, PARAM_MAXMEMORY);
 }
 
 static uint64_t
-excess_of(struct engine *e, uint64_t free)
+stored_in(const struct engine *e, const struct evict_group *g)
 {
-    uint64_t left;
-    return excess_and_left(e, free, &left);
+    return g->of ? e->tx.live_grown : e->tx.grown;
 }
 
-/* To add up what is in use reads a line of each shard, which other processes write all the time. So one
- * look is good for a part of what was left, until the batch ends, and as long as the limit is the same.
- * Each process counts what its own transactions take, not what they free: others may have taken that.
- * All of them together get less than EVICT_SURE_PART of what is left, so they cannot pass the limit before
- * they look again, except by slack_bytes. */
 static bool
-is_sure(const struct engine *e, uint64_t bytes)
+has_policy(struct engine *e, const struct evict_group *g)
 {
-    const struct exec_state *x = &e->exec;
-    int64_t takes = e->tx.grown + (int64_t)bytes;
-    return takes < x->sure_bytes && x->sure_limit == config_number(e, PARAM_MAXMEMORY);
+    return g->of ? g->policy->by != BY_NOTHING : evict_has_policy(e);
 }
 
-/* A full cache has next to nothing left, so every write would sum all shards and evict one key.
- * Instead a worker evicts this much more than it needs, and may fill as much of what is left
- * without another look. Workers that count on the same bytes pass the limit briefly, together by
- * less than the housekeeper keeps free. */
-static uint64_t
-slack_bytes(const struct engine *e)
+static _Atomic bool *
+refuses_flag(const struct engine *e, const struct evict_group *g)
 {
-    if (config_number(e, PARAM_MAXMEMORY_POLICY) == EVICT_NEVER)
-        return 0;
-    uint64_t limit = (uint64_t)config_number(e, PARAM_MAXMEMORY);
-    uint64_t slack = limit / EVICT_LIMIT_PART / (e->control->workers + 1u);
-    return slack < SLACK_MAX ? slack : SLACK_MAX;
+    struct room_sh *sh = part_shared(e->control, PART_evict);
+    return &sh->refuses[g - e->evict->groups];
 }
 
 static void
-note_sure(struct engine *e, uint64_t left)
+set_refuses(const struct engine *e, const struct evict_group *g, bool refuses)
 {
-    uint64_t part = left / EVICT_SURE_PART / (e->control->workers + 1u), slack = slack_bytes(e);
-    if (part < slack)
-        part = left < slack ? left : slack;
-    e->exec.sure_limit = config_number(e, PARAM_MAXMEMORY);
-    e->exec.sure_bytes = part < INT64_MAX ? (int64_t)part : INT64_MAX;
-    e->exec.grown_before += e->tx.grown;
-    e->tx.grown = 0;
+    if (atomic_load(refuses_flag(e, g)) != refuses) /* every write reads this cache line */
+        atomic_store(refuses_flag(e, g), refuses);
 }
 
-/* As evict_keys. While old versions count, it gains nothing to turn keys into more of them. */
 static bool
-evict_for_limit(struct engine *e, bool charged, uint64_t goal, uint64_t *freed)
+has_credit(const struct engine *e, const struct evict_group *g, uint64_t bytes)
 {
-    e->evict->spare = charged ? SPARE_KEYS : SPARE_NONE;
-    const bool any = evict_keys(e, goal, freed);
-    e->evict->spare = SPARE_NONE;
-    if (!any && charged)
-        e->evict->uncharged_ns = clock_ns() + UNCHARGED_NS;
-    return any;
+    return evict_account_covers(&g->account, limit_of(e, g), stored_in(e, g), bytes) &&
+        !atomic_load_explicit(refuses_flag(e, g), memory_order_relaxed);
 }
 
-/* Lets keys go until `free` bytes of the limit are. What was let go is freed before more goes, and
- * then it is looked again how much is in use. It ends when nothing goes for a while: others hold the
- * shards, or have mail to read first. */
-static enum evict_worked
-work(struct engine *e, uint64_t free, int64_t until_ns, uint64_t *freed)
+static uint64_t
+large_requests(const struct engine *e)
 {
-    uint64_t excess;
-    unsigned misses = 0;
-    while ((excess = excess_of(e, free)) > 0) {
-        excess += free == 0 ? slack_bytes(e) : 0;
-        uint64_t now = 0, most = excess < EVICT_BETWEEN_LOOKS ? excess : EVICT_BETWEEN_LOOKS;
-        const bool charged = snapshot_charge(e) > 0;
-        if (evict_reclaim(e))
-            now = most;
-        while (now < most) {
-            uint64_t before = now;
-            const bool any = evict_for_limit(e, charged, most, &now);
-            if (!any && !charged)
-                return excess_of(e, free) > 0 ? WORKED_OUT : WORKED_ENOUGH;
-            misses = now > before ? 0 : misses + 1;
-            if (!any || misses > EVICT_MISSES_MAX || evict_is_late(e, until_ns))
-                break;
+    uint64_t sum = 0;
+    for (unsigned i = 0; i < e->region->nslots; i++)
+        if (atomic_load(&e->region->header->private_bytes[i]) > 0)
+            sum += atomic_load(&e->control->slot[i].large_requests);
+    return sum;
+}
+
+/* A request may come or go while the memory is summed, so the larger count is taken. */
+static uint64_t
+used_without_large_requests(const struct engine *e)
+{
+    const uint64_t before = large_requests(e), used = usage_counted(e), after = large_requests(e);
+    const uint64_t requests = before > after ? before : after;
+    return used > requests ? used - requests : 0;
+}
+
+static struct evict_usage
+measure_limit(struct engine *e, const struct evict_group *g)
+{
+    struct evict_usage u = {.limit = limit_of(e, g), .writers = e->control->workers + 1u};
+    if (u.limit == 0) { /* another process has just removed it */
+        u.limit = INT64_MAX;
+    } else if (g->of) {
+        u.used = shm_account_live(e->region, g->of->db);
+        u.is_cache = has_policy(e, g) && !g->policy->volatile_only;
+    } else {
+        u.used = has_policy(e, g) ? used_without_large_requests(e) : usage_counted(e);
+        u.fragmentation = room_charged_bytes(e);
+        u.unlinked = shm_reclaim_expected(e->region);
+        u.is_cache = evict_policy_is_cache(e);
+    }
+    return u;
+}
+
+/* ---- freeing ---- */
+
+struct evict_job {
+    struct evict_group *group;
+    struct evict_usage usage; /* the last measurement */
+    uint64_t room;            /* bytes of the limit that are to be left */
+    uint64_t owed;            /* bytes that it frees even after until_ns */
+    int64_t until_ns;
+    uint64_t freed; /* bytes, about */
+    unsigned misses;
+    bool has_evicted;
+};
+
+/* Frees about `bytes` more: expired keys if there are any, else by the policy. False: no key may
+ * go. */
+static bool
+free_keys(struct engine *e, struct evict_job *j, uint64_t bytes)
+{
+    struct evict_group *g = j->group;
+    const uint64_t expired = expire_for_room(e, g->of ? g->of->db : EXPIRE_ANY_DB, bytes);
+    const uint64_t goal = j->freed + bytes;
+    j->freed += expired;
+    if (expired > 0 || !has_policy(e, g))
+        return expired > 0;
+    events_look(e); /* who is to know of the keys that go */
+    do {
+        const uint64_t before = j->freed;
+        e->evict->group = g;
+        if (!(g->of ? evict_keys_of_group : evict_keys)(e, goal, &j->freed))
+            return false;
+        if (g->of && g->policy->clock == SHM_CLOCK_BOTH) /* it turns over faster than the server */
+            lrfu_advance(e, j->freed - before, g->of->bytes);
+        j->has_evicted |= j->freed > before;
+        j->misses = j->freed > before ? 0 : j->misses + 1;
+    } while (j->freed < goal && j->misses < MISSES_MAX && !evict_is_late(e, j->until_ns));
+    return true;
+}
+
+/* The size of an unlinked value is an estimate, so no key goes until that value is freed. A
+ * database does not wait for that, because the value may be another database's. */
+static bool
+free_round(struct engine *e, struct evict_job *j, uint64_t bytes)
+{
+    const struct evict_usage *u = &j->usage;
+    const bool has_unlinked = evict_reclaim(e);
+    if (has_unlinked && !j->group->of) {
+        j->freed += u->is_cache ? bytes : 0;
+        return true;
+    }
+    if (j->group->of)
+        e->evict->reason = EVICT_FOR_DATABASE;
+    else if (u->used + j->room > u->limit)
+        e->evict->reason = EVICT_FOR_MAXMEMORY;
+    else
+        e->evict->reason = EVICT_FOR_FRAGMENTATION;
+    return free_keys(e, j, bytes) || (has_unlinked && !evict_is_late(e, j->until_ns));
+}
+
+/* Frees and measures in turns. EVICT_LATER: the time is over. */
+static enum evict_result
+run_job(struct engine *e, struct evict_job *j)
+{
+    struct evict_group *g = j->group;
+    bool any = true, has_time = true;
+    uint64_t goal;
+    for (unsigned late = 0; (goal = evict_account_goal(&j->usage, j->room)) > 0;) {
+        if (!any) {
+            set_refuses(e, g, j->usage.used > j->usage.limit);
+            return EVICT_NOTHING;
         }
-        *freed += now;
-        if (misses > EVICT_MISSES_MAX || evict_is_late(e, until_ns))
-            return WORKED_SOME;
+        if (!has_time || j->misses >= MISSES_MAX)
+            return EVICT_LATER;
+        any = free_round(e, j, goal < ROUND_BYTES ? goal : ROUND_BYTES);
+        has_time = !evict_is_late(e, j->until_ns) || (j->freed < j->owed && ++late < LATE_ROUNDS);
+        j->usage = measure_limit(e, g);
     }
-    return WORKED_ENOUGH;
+    evict_account_grant(&g->account, &j->usage, stored_in(e, g), j->has_evicted);
+    set_refuses(e, g, false);
+    return EVICT_ENOUGH;
 }
 
-/* Makes room within the turn's time; `own` bytes of it in any case, if a few steps free them. */
-static enum evict_worked
-work_for(struct engine *e, uint64_t own, uint64_t *freed)
+/* A worker's jobs share the time of its turn. */
+static enum evict_result
+run_job_in_turn(struct engine *e, struct evict_job *j)
 {
-    int64_t begin_ns = clock_ns(), left_ns = evict_turn_ns(e) - e->evict->spent_ns;
-    enum evict_worked worked = WORKED_SOME;
-    if (left_ns > 0)
-        worked = work(e, 0, begin_ns + left_ns, freed);
-    for (unsigned i = 0; i < EVICT_OWN_STEPS && worked == WORKED_SOME && *freed < own; i++) {
-        uint64_t before = *freed;
-        worked = work(e, 0, 0, freed);
-        if (*freed == before)
-            break;
-    }
+    const int64_t begin_ns = clock_ns();
+    j->until_ns = begin_ns + evict_turn_ns(e) - e->evict->spent_ns;
+    const enum evict_result result = run_job(e, j);
     e->evict->spent_ns += clock_ns() - begin_ns;
-    return worked;
+    return result;
 }
 
-/* A short request may take much memory, as BF.RESERVE and SETRANGE do. So above the limit a command
- * makes room for its own bytes, and for what this process's commands before it took beyond theirs.
- * What they took under another limit does not count. */
-static int64_t
-room_to_make(struct engine *e, uint64_t bytes)
+/* ---- writes ---- */
+
+static void
+begin_wait(struct session *s)
 {
-    bool same_limit = e->exec.sure_limit == config_number(e, PARAM_MAXMEMORY);
-    int64_t debt = same_limit ? e->tx.grown - e->evict->prepaid : 0;
-    note_sure(e, 0);
-    e->evict->prepaid = (int64_t)bytes;
-    return (int64_t)bytes + (debt > 0 ? debt : 0);
+    if (s->room.waits)
+        return;
+    s->room.owed_bytes = 0;
+    if (s->short_ns == 0) { /* else it waits for a full region too */
+        s->room.since_ms = clock_wall_ms();
+        s->room.survey = (struct evict_survey){0};
+    }
+}
+
+/* Eviction cannot help. No write is refused for expired keys, fragmentation or a snapshot. */
+static enum evict_result
+refuse_unless_freed(struct engine *e, const struct evict_job *j, const struct session *s)
+{
+    const bool swept = expire_before_refusal(e, s->room.since_ms);
+    const struct evict_usage u = measure_limit(e, j->group);
+    if (u.used + j->room <= u.limit)
+        return EVICT_ENOUGH;
+    if (!swept)
+        return EVICT_LATER;
+    const bool cancels_snapshot = !j->group->of && j->room == 0 && shm_cut_make_room(e->region);
+    return cancels_snapshot ? EVICT_ENOUGH : EVICT_NOTHING;
+}
+
+static enum evict_result
+pay_for_write(struct engine *e, struct evict_job *j, uint64_t bytes, struct session *s)
+{
+    struct evict_group *g = j->group;
+    uint64_t *owed = &s->room.owed_bytes;
+    if (*owed == 0)
+        *owed = evict_account_charge(&g->account, j->usage.limit, stored_in(e, g), bytes);
+    j->owed = bytes <= EVICT_DEBT_MAX ? *owed : 0;
+    enum evict_result result = run_job_in_turn(e, j);
+    *owed -= j->freed < *owed ? j->freed : *owed;
+    if (result == EVICT_NOTHING)
+        result = refuse_unless_freed(e, j, s);
+    else if (result == EVICT_LATER &&
+        (*owed == 0 || (has_policy(e, g) && evict_account_carry(&g->account, *owed))))
+        result = EVICT_ENOUGH;
+    if (result != EVICT_LATER)
+        *owed = 0;
+    return result;
+}
+
+/* For a write that the credit does not cover. */
+static enum evict_result
+admit_write(struct engine *e, struct evict_group *g, uint64_t bytes, struct session *s)
+{
+    const bool is_large = bytes > EVICT_LARGE_REQUEST && !g->of && has_policy(e, g);
+    struct evict_job j = {.group = g, .usage = measure_limit(e, g), .room = is_large ? bytes : 0};
+    const struct evict_usage *u = &j.usage;
+    if (evict_account_goal(u, j.room) == 0) {
+        if (u->used + u->unlinked > u->limit) /* it fills deleted memory, so it frees some */
+            evict_reclaim(e);
+        return run_job(e, &j);
+    }
+    begin_wait(s);
+    const enum evict_survey_result survey = is_large && u->used + bytes > u->limit
+        ? evict_survey(e, &s->room.survey, u->used + bytes - u->limit)
+        : EVICT_SURVEY_ENOUGH;
+    if (survey == EVICT_SURVEY_TOO_LITTLE || j.room > u->limit)
+        return refuse_unless_freed(e, &j, s);
+    return survey == EVICT_SURVEY_LATER ? EVICT_LATER : pay_for_write(e, &j, bytes, s);
 }
 
 enum evict_result
-evict_make_room(struct engine *e, uint64_t bytes, int64_t *owed)
+evict_make_room(struct engine *e, uint64_t bytes, struct session *s)
 {
-    int64_t owes = *owed;
-    uint64_t freed = 0, left;
-    if (*owed == 0 && is_sure(e, bytes))
-        return EVICT_ENOUGH;
-    *owed = 0;
-    if (excess_and_left(e, 0, &left) == 0 || exec_keeps_all(e)) {
-        note_sure(e, left);
-        if (left == 0 && !exec_keeps_all(e))
-            /* who fills what was deleted frees as much: it cannot grow without end */
-            evict_reclaim(e);
-        return EVICT_ENOUGH;
+    enum evict_result result = EVICT_ENOUGH;
+    if (room_holds_write(e, &s->room)) {
+        begin_wait(s);
+        result = EVICT_LATER;
+    } else if (!(e->evict && has_credit(e, e->evict->groups, bytes)) && !exec_keeps_all(e)) {
+        result = evict_state_open(e) ? admit_write(e, e->evict->groups, bytes, s) : EVICT_NOTHING;
     }
-    enum evict_worked worked = WORKED_OUT;
-    if (evict_has_policy(e) && evict_state_open(e)) {
-        owes = owes ? owes : room_to_make(e, bytes);
-        worked = work_for(e, bytes <= SMALL_MAX ? (uint64_t)owes : 0, &freed);
-    }
-    /* No write is refused for fragmentation or for a snapshot. */
-    if (worked == WORKED_OUT && usage_counted(e) <= (uint64_t)config_number(e, PARAM_MAXMEMORY))
-        return EVICT_ENOUGH;
-    if (worked == WORKED_OUT && evict_reclaim(e)) { /* more of it than was counted */
-        *owed = 1;
-        return EVICT_LATER;
-    }
-    if (worked == WORKED_OUT) /* what a snapshot keeps is not counted everywhere: it gives way */
-        return shm_cut_make_room(e->region) ? EVICT_ENOUGH : EVICT_NOTHING;
-    owes -= (int64_t)freed;
-    if (worked == WORKED_ENOUGH || owes <= 0)
-        return EVICT_ENOUGH;
-    if (bytes <= SMALL_MAX && owes <= SMALL_MAX) {
-        e->tx.grown += owes; /* the next command makes the rest */
-        e->exec.grown_before -= owes;
-        return EVICT_ENOUGH;
-    }
-    *owed = owes;
-    return EVICT_LATER;
+    s->room.waits = result == EVICT_LATER;
+    return result;
 }
 
-/* May any key go now? */
+void
+evict_for_buffers(struct engine *e, uint64_t bytes)
+{
+    /* busy: the transaction is a script's */
+    if (config_number(e, PARAM_MAXMEMORY) == 0 || e->exec.busy || !evict_state_open(e))
+        return;
+    struct evict *v = e->evict;
+    if (bytes < v->buffer_bytes)
+        v->buffer_bytes = bytes;
+    if (has_credit(e, v->groups, bytes - v->buffer_bytes) || exec_keeps_all(e))
+        return;
+    v->buffer_bytes = bytes;
+    struct evict_job j = {.group = v->groups, .usage = measure_limit(e, v->groups)};
+    run_job_in_turn(e, &j);
+}
+
+/* ---- databases ---- */
+
+/* The group of a database whose limit is in force; else NULL. */
+static struct evict_group *
+limited_group(struct engine *e, unsigned db)
+{
+    const struct database_limit *own = evict_state_open(e) ? database_limit_of(&e->exec.limits, db)
+                                                           : NULL;
+    if (!own || own->bytes == 0 || exec_keeps_all(e))
+        return NULL;
+    return &e->evict->groups[1 + (own - e->exec.limits.at)];
+}
+
+/* A limit that was just set applies to all that the database has. So its writers help to count
+ * that, within the turn's time, and wait until it is done. */
+static bool
+is_counted(struct engine *e)
+{
+    struct evict *v = e->evict;
+    if (v->counted || db_usage_uncounted(e) == 0)
+        return v->counted = true;
+    int64_t begin_ns = clock_ns();
+    if (v->spent_ns > evict_turn_ns(e))
+        return false;
+    v->counted = !db_usage_count(e, begin_ns + evict_turn_ns(e));
+    v->spent_ns += clock_ns() - begin_ns;
+    return v->counted;
+}
+
+enum evict_result
+evict_make_room_in(struct engine *e, unsigned db, uint64_t bytes, struct session *s)
+{
+    struct evict_group *g = limited_group(e, db);
+    if (!g || has_credit(e, g, bytes))
+        return EVICT_ENOUGH;
+    if (bytes > g->of->bytes && has_policy(e, g)) /* it would evict all keys, and then itself */
+        return EVICT_NOTHING;
+    begin_wait(s);
+    const enum evict_result result = is_counted(e) ? admit_write(e, g, bytes, s) : EVICT_LATER;
+    s->room.waits |= result == EVICT_LATER;
+    return result;
+}
+
+bool
+evict_is_stuck(struct engine *e, unsigned db)
+{
+    struct evict_group *g = limited_group(e, db);
+    if (!g || has_credit(e, g, 0))
+        return false;
+    const struct evict_usage u = measure_limit(e, g);
+    if (u.used <= u.limit)
+        evict_account_grant(&g->account, &u, stored_in(e, g), false);
+    return u.used > u.limit && !evict_sample_any(e, g);
+}
+
+/* ---- a full region, and the housekeeper ---- */
+
 static bool
 may_evict(struct engine *e)
 {
     return evict_has_policy(e) && !exec_keeps_all(e) && evict_state_open(e);
 }
-
-void
-evict_excess(struct engine *e)
-{
-    uint64_t freed = 0;
-    if (e->exec.busy || excess_of(e, 0) == 0 ||
-        !may_evict(e)) /* busy: the transaction is a script's */
-        return;
-    events_look(e);
-    work_for(e, 0, &freed);
-}
-
-/* ---- a full region -------------------------------------------------------------------------- */
 
 bool
 evict_may(struct engine *e)
@@ -241,45 +373,30 @@ evict_may(struct engine *e)
     return any;
 }
 
-static bool
-has_wide_choice(const struct engine *e, unsigned shard)
-{
-    uint64_t keys = 0;
-    for (unsigned i = 0; i < e->evict->ngroups && shard < e->region->nshards; i++)
-        keys += evict_sample_count(e, &e->evict->groups[i], shard);
-    return keys >= CHOICE_MIN;
-}
-
 uint64_t
-evict_of(struct engine *e, unsigned shard, uint64_t bytes, int64_t until_ns)
+evict_for_region(struct engine *e, uint64_t bytes, int64_t until_ns)
 {
-    uint64_t freed = 0;
     if (!may_evict(e))
         return 0;
-    events_look(e); /* who is to know of the keys that go */
-    bool in_shard = has_wide_choice(e, shard);
-    e->evict->spare = SPARE_TREES;
-    for (unsigned misses = 0; freed < bytes && misses < EVICT_MISSES_MAX;) {
-        uint64_t before = freed;
-        if (!(in_shard ? evict_keys_of_shard(e, (uint16_t)shard, bytes, &freed)
-                       : evict_keys(e, bytes, &freed)))
-            break;
-        misses = freed > before ? 0 : misses + 1;
-        if (evict_is_late(e, until_ns))
-            break;
-    }
-    e->evict->spare = SPARE_NONE;
-    return freed;
+    struct evict_job j = {.group = e->evict->groups, .until_ns = until_ns};
+    e->evict->reason = EVICT_FOR_REGION;
+    free_keys(e, &j, bytes);
+    return j.freed;
 }
 
 bool
 evict_ahead(struct engine *e)
 {
-    uint64_t freed = 0, free = (uint64_t)config_number(e, PARAM_MAXMEMORY) / EVICT_LIMIT_PART;
-    bool more = db_usage_count(e, clock_ns() + EVICT_AHEAD_NS);
-    more |= evict_database_ahead(e);
-    if (excess_of(e, free) == 0 || !may_evict(e))
+    bool more = db_usage_count(e, clock_ns() + AHEAD_NS);
+    if (exec_keeps_all(e) || !evict_state_open(e))
         return more;
-    events_look(e); /* who is to know of the keys that go */
-    return work(e, free, clock_ns() + EVICT_AHEAD_NS, &freed) == WORKED_SOME || more;
+    for (unsigned i = e->evict->ngroups; i-- > 0;) { /* maxmemory last: the others help it */
+        struct evict_job j = {.group = &e->evict->groups[i], .until_ns = clock_ns() + AHEAD_NS};
+        if (limit_of(e, j.group) == 0)
+            continue;
+        j.usage = measure_limit(e, j.group);
+        j.room = evict_account_reserve(&j.usage);
+        more |= run_job(e, &j) == EVICT_LATER;
+    }
+    return more;
 }

@@ -5,8 +5,8 @@
  * allkeys-lrfu (hit_density.h). Those that are looked at are
  * neighbours in the index, which is ordered by hash: one lock and few cache lines show them all.
  *
- * The housekeeper keeps a little room free, so that workers mostly find some. A worker whose command
- * finds none makes it before the command takes any lock: at least as much as the command brings, and
+ * README.md has the rules, and evict_account.h decides how much goes. A worker whose command finds
+ * no room makes it before the command takes any lock: at least as much as the command brings, and
  * more as long as the turn's time for this lasts (maxmemory-eviction-tenacity). So a limit far below
  * what is stored is reached in small steps, while everybody is served; and a command that brings
  * much waits for its room, turn by turn, while others run. If a command takes more than it brought,
@@ -25,7 +25,12 @@
 #ifndef KVSTASH_EXEC_EVICT_H
 #define KVSTASH_EXEC_EVICT_H
 
+#include "runtime/call/session.h"
 #include "runtime/server/engine.h"
+
+/* Bytes. The buffer of a larger request evicts nothing while the request arrives, because it may
+ * not fit. The request makes its room when it is complete. */
+#define EVICT_LARGE_REQUEST (512u << 10)
 
 /* In the order of maxmemory-policy's words. */
 enum evict_policy {
@@ -52,23 +57,25 @@ enum evict_result {
 void evict_look(struct engine *e, uint32_t now_s);
 /* The loop begins a turn: there is time again for making room. */
 void evict_turn(struct engine *e);
-/* Room for a command that brings so many bytes. *owed is 0 at its first try, and kept for it until
- * it has run. No lock is held. */
-enum evict_result evict_make_room(struct engine *e, uint64_t bytes, int64_t *owed);
-/* The same within the limit of a database, if it has one. It leaves *owed as it is while the database
- * is below that. */
-enum evict_result evict_make_room_in(struct engine *e, unsigned db, uint64_t bytes, int64_t *owed);
+/* Room below maxmemory for the session's request, which brings so many bytes. Sets s->room.waits
+ * exactly if the result is EVICT_LATER. No lock is held. */
+enum evict_result evict_make_room(struct engine *e, uint64_t bytes, struct session *s);
+/* The same within the limit of a database, if it has one. It never clears s->room.waits, because
+ * the request may wait for maxmemory too. */
+enum evict_result evict_make_room_in(
+    struct engine *e, unsigned db, uint64_t bytes, struct session *s);
 /* Is the database above its limit, with no key that may go? Changes nothing: locks may be held. */
 bool evict_is_stuck(struct engine *e, unsigned db);
-/* Lets keys go, within the turn's time, because what is no command's has come to count. */
-void evict_excess(struct engine *e);
+/* The buffers of this worker's clients have grown to so many bytes, or a parameter has changed.
+ * Evicts for that, within the turn's time. */
+void evict_for_buffers(struct engine *e, uint64_t bytes);
 /* Does the policy of any database let keys go? */
 bool evict_has_policy(struct engine *e);
 /* For a full region, at any time but in a transaction. May any key go, and is there one? */
 bool evict_may(struct engine *e);
-/* Evicts keys of a shard for so many bytes, or of all shards if it has few; one at least, whatever
- * the time. Keys that a snapshot has yet to save stay. Returns about how many bytes it freed. */
-uint64_t evict_of(struct engine *e, unsigned shard, uint64_t bytes, int64_t until_ns);
+/* Deletes expired keys, or else evicts, for so many bytes; one batch at least, whatever the time.
+ * Returns about how many bytes it freed. */
+uint64_t evict_for_region(struct engine *e, uint64_t bytes, int64_t until_ns);
 /* Frees some of what was unlinked. False: nothing is. */
 bool evict_reclaim(struct engine *e);
 /* The housekeeper's part. True: there is more to do. */

@@ -120,6 +120,7 @@ evict_from_shard(struct engine *e, struct batch *b, uint16_t shard)
         PROBE_1(eviction, gone[i].bytes);
     }
     e->exec.evicted += n;
+    control_gauge_add(&e->control->slot[e->slot].evicted_for[e->evict->reason], n);
     b->freed += bytes;
     if (n > 0)
         e->evict->victim_bytes = bytes / n;
@@ -186,7 +187,7 @@ evict_keys_of_group(struct engine *e, uint64_t goal, uint64_t *freed)
         visited++;
         sampled += evict_sample(e, shard, b.keys * each - sampled, b.pool);
     }
-    const bool any = e->evict->spare == SPARE_KEYS ? sampled > 0 : visited > 0;
+    const bool any = visited > 0;
     if (any)
         evict_best(e, &b, sampled / each);
     *freed += b.freed;
@@ -206,20 +207,6 @@ evict_keys(struct engine *e, uint64_t goal, uint64_t *freed)
         if (evict_sample_group(e, (from + i) % shards))
             return evict_keys_of_group(e, goal, freed);
     return false;
-}
-
-/* The group's pool is of no use here, so this samples twice as many keys. */
-bool
-evict_keys_of_shard(struct engine *e, uint16_t shard, uint64_t goal, uint64_t *freed)
-{
-    struct evict_pool pool = {0};
-    if (!evict_sample_group(e, shard))
-        return false;
-    struct batch b = plan_batch(e->evict, &pool, goal, *freed);
-    const unsigned each = 2 * evict_sample_size(e);
-    evict_best(e, &b, evict_sample(e, shard, b.keys * each, &pool) / each);
-    *freed += b.freed;
-    return true;
 }
 
 static void

@@ -15,12 +15,9 @@
 #include "runtime/memory/evict_state.h"
 
 /* Evicts up to EVICT_BATCH keys of e->evict->group, until *freed reaches `goal`, which must be
- * larger. Adds about their bytes to *freed. False: there is no key that may go; with SPARE_KEYS,
- * the sample had none. */
+ * larger. Adds about their bytes to *freed. False: there is no key that may go. */
 bool evict_keys_of_group(struct engine *e, uint64_t goal, uint64_t *freed);
 /* The same for a random group. */
 bool evict_keys(struct engine *e, uint64_t goal, uint64_t *freed);
-/* The same for a random group, within one shard. */
-bool evict_keys_of_shard(struct engine *e, uint16_t shard, uint64_t goal, uint64_t *freed);
 
 #endif

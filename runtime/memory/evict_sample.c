@@ -4,7 +4,6 @@
 #include "runtime/long/long_read.h"
 #include "runtime/memory/lrfu.h"
 #include "runtime/server/control.h"
-#include "runtime/value/type_keep.h"
 #include "runtime/value/type_value.h"
 #include "shm/index/shm_table.h"
 
@@ -22,7 +21,7 @@ choice(const struct engine *e, const struct evict_group *g, unsigned shard, unsi
 {
     const volatile struct shm_dbroot_sh *root = shm_region_dbroot(e->region, shard, db);
     uint64_t keys = g->policy->volatile_only ? root->expires : root->tree.count;
-    if (keys == 0 || (e->evict->spare == SPARE_TREES && root->tree.keep))
+    if (keys == 0)
         return 0;
     return database_limit_of(&e->exec.limits, db) == g->of ? keys : 0;
 }
@@ -123,7 +122,6 @@ struct sampling {
     struct shm_clock *clock;
     struct shm_tree tree;
     unsigned db;
-    bool spares; /* the keys that a snapshot needs */
     struct evict_pool *pool;
 };
 
@@ -158,15 +156,6 @@ rank_of(const struct sampling *g, const struct shm_entry_sh *entry, uint16_t clo
     return g->policy->by == BY_EXPIRY ? UINT64_MAX - (uint64_t)shm_entry_expiry(entry) : 0;
 }
 
-/* To avoid hashing, a segment counts as unsaved until the snapshot has passed all of it. */
-static bool
-is_unsaved(
-    const struct sampling *g, const struct shm_segment_sh *s, const struct shm_entry_sh *entry)
-{
-    const uint64_t last = s->depth < 64 ? s->prefix | UINT64_MAX >> s->depth : s->prefix;
-    return shm_keep_needs(&g->tree, last, entry) || type_keep_is_shared(g->tree.region, entry);
-}
-
 /* Lists up to `most` keys of a segment that may go, from a random slot on. Returns how many. */
 static unsigned
 list_samples(const struct sampling *g, const struct shm_segment_sh *s, unsigned most,
@@ -190,8 +179,6 @@ list_samples(const struct sampling *g, const struct shm_segment_sh *s, unsigned 
         const struct shm_entry_sh *entry = shm_at(g->tree.region, word << 16 >> 16);
         if (policy.clock == SHM_CLOCK_BOTH)
             __builtin_prefetch(entry); /* for its size */
-        if (g->spares && is_unsaved(g, s, entry))
-            continue;
         if (!policy.volatile_only || (entry->flags & SHM_ENTRY_EXPIRES))
             to[n++] = (struct sample){entry, (uint8_t)bucket, (uint8_t)slot};
     }
@@ -283,9 +270,8 @@ sample_tree(const struct sampling *g, unsigned most)
     const struct shm_tree *t = &g->tree;
     const struct shm_segment_sh *s = random_segment(g);
     for (unsigned i = 0; s && i < SEGMENTS_MAX; i++) {
-        bool has_none = lacks_candidates(g, s);
-        unsigned n = has_none ? 0 : sample_segment(g, s, most);
-        if (n > 0 || (g->spares && !has_none))
+        unsigned n = lacks_candidates(g, s) ? 0 : sample_segment(g, s, most);
+        if (n > 0)
             return n;
         uint64_t next;
         if (!shm_table_behind(t, s, s->buckets - 1u, &next))
@@ -314,8 +300,6 @@ evict_sample(struct engine *e, uint16_t shard, unsigned most, struct evict_pool 
             .clock = exec_clock(&e->exec, db),
             .tree = shm_tree_of_db(e->region, shard, db),
             .db = db,
-            .spares = e->evict->spare == SPARE_KEYS &&
-                shm_region_dbroot(e->region, shard, db)->tree.keep,
             .pool = pool};
         if (by_density) /* with a stale time, others' newest keys would look very old */
             lrfu_set_clock(e, g.clock);

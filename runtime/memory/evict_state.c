@@ -24,8 +24,7 @@ make_groups(struct engine *e)
         struct evict_group *g = &v->groups[i];
         const struct database_limit *of = i > 0 ? &all->at[i - 1] : NULL;
         if (g->policy != evict_policy_of(e, of) || all->n > 0 || v->ngroups > 1)
-            *g = (struct evict_group){
-                .policy = evict_policy_of(e, of), .of = of, .grown_seen = e->tx.live_grown};
+            *g = (struct evict_group){.policy = evict_policy_of(e, of), .of = of};
     }
     v->ngroups = 1 + all->n;
     v->limits_seen = e->exec.limits_seen;
@@ -82,6 +81,4 @@ evict_turn(struct engine *e)
         return;
     v->spent_ns = 0;
     v->counted = false;
-    for (unsigned i = 1; i < v->ngroups; i++)
-        v->groups[i].sure_until = 0;
 }

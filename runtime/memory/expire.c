@@ -1,298 +1,306 @@
-/* expire.c - the active sweep (contract in expire.h).
- *
- * A step looks at the earliest expiry of some segments of one (shard, database) under the lock, for reading, and notes
- * a few expired keys, and hashes with expired fields; then one transaction deletes what is expired still. A segment's
- * earliest expiry counts that of fields as well. Process: housekeeper.
- */
+/* expire.c - see expire.h. */
 #include "runtime/memory/expire.h"
 
 #include "lib/base/clock.h"
+#include "runtime/call/cmd.h"
 #include "runtime/exec/events.h"
-#include "runtime/exec/exec_slots.h"
-#include "runtime/memory/expire_fields.h"
-#include "runtime/exec/keyspace.h"
-#include "runtime/long/long_read.h"
-#include "runtime/exec/own_write.h"
+#include "runtime/exec/write_hold.h"
+#include "runtime/memory/expire_keys.h"
+#include "runtime/memory/room.h"
+#include "runtime/server/part.h"
+#include "shm/index/shm_timed.h"
 #include "shm/tx/shm_awaited.h"
 #include "shm/tx/shm_mode.h"
-#include "shm/index/shm_timed.h"
-#include "runtime/value/type_value.h"
 
-/* In one step, which keeps others from the shard: */
-#define SEGMENTS 64 /* whose heads are looked at */
-#define LOOKED 512  /* keys looked at; most are not in the processor's cache */
-#define KEYS 32     /* deleted */
-#define EMPTY 4096  /* databases without volatile keys that it passes over; needs no lock */
+#define STEP_SEGMENTS 64u /* whose heads a step reads */
+#define STEP_ENTRIES 512u /* that it reads; most are not in the processor's cache */
+#define ROUND_STEPS 128u  /* of a worker, before it serves its clients again */
+#define PASS_EVERY_MS 10000
+#define REST_NS 50000 /* for each segment of the server: some 300 times the cost of its head */
+#define REST_MAX_NS 2000000000
+#define EVICTION_REST_PART 50
+#define WORTH_A_SEGMENT 8u /* so many deleted keys cancel the rest for one segment */
+#define LATE_MS 100        /* workers help with a shard that has been due for so long, */
+#define HELP_CHANGES 256u  /* and check one shard after so many changes */
+#define HELP_STEPS 1024u   /* after one turn, at most */
+#define REFUSAL_WAIT_MS 1000
 
-struct found {
-    const struct engine *engine;
-    struct shm_region *r;
-    int64_t now;
-    unsigned db, n, looked;
-    bool own;       /* only those with SHM_ENTRY_OWN */
-    bool keys_only; /* none for its fields alone */
-    bool full;
-    size_t len[KEYS];
-    struct buf names; /* one behind the other */
+/* C. Processes change it under the shard's lock. They read the rest's times without it. */
+struct expire_pass_sh {
+    int64_t began_ms; /* 0: no pass is under way */
+    uint64_t db, cursor;
+    bool rereads;            /* the last step has read the segment at the cursor */
+    uint64_t segments, keys; /* visited and found */
+    _Atomic int64_t ended_ns, rest_ns;
 };
 
-static void
-note_name(struct found *f, const struct shm_entry_sh *e)
-{
-    struct string_view name;
-    type_string_view_key(&name, f->r, e);
-    if (!buf_reserve(&f->names, name.len)) {
-        f->full = true; /* what was noted goes first */
-        return;
-    }
-    type_string_copy(&name, 0, f->names.data + f->names.len, name.len);
-    f->names.len += name.len;
-    f->len[f->n++] = name.len;
-}
-
-/* Is it not for this server to say that the key's time is over, or that of a field? */
-static bool
-is_kept(const struct found *f, const struct shm_entry_sh *e)
-{
-    const struct exec_cluster *c = f->engine->exec.cluster;
-    if (long_read_any(f->engine) &&
-        long_read_has(f->engine, f->db, shm_table_key_position(f->r, e), e))
-        return true; /* until then */
-    bool itself = (e->flags & SHM_ENTRY_EXPIRES) && shm_entry_expiry(e) < f->now;
-    return (f->own && !(itself && (e->flags & SHM_ENTRY_OWN))) || (f->keys_only && !itself) ||
-        (c && c->is_elsewhere(f->engine, shm_table_key_position(f->r, e)));
-}
-
-/* Notes the expired keys of a segment. If there is none, the time before which it need not be looked through again is known: it is
- * stored without a note for undo, because it is true whatever becomes of the transactions to come. */
-static void
-note_expired(void *arg, struct shm_segment_sh *s)
-{
-    struct found *f = arg;
-    int64_t first = SHM_NEVER;
-    unsigned noted = f->n;
-    if (s->min_expiry > f->now)
-        return;
-    for (unsigned b = 0; b < s->buckets; b++) {
-        for (unsigned i = 0; i < SHM_BUCKET_SLOTS; i++) {
-            if (!s->bucket[b].slot[i])
-                continue;
-            const struct shm_entry_sh *e = shm_at(f->r, s->bucket[b].slot[i] << 16 >> 16);
-            int64_t earliest = shm_entry_earliest(e);
-            f->looked++;
-            if (earliest < 0)
-                continue;
-            if (earliest >= f->now || is_kept(f, e)) {
-                first = earliest < first ? earliest : first;
-                continue;
-            }
-            f->full |= f->n == KEYS;
-            if (f->full)
-                return;
-            note_name(f, e);
-        }
-    }
-    if (f->n == noted && !f->full)
-        *(volatile int64_t *)&s->min_expiry = first;
-}
-
-/* Was the key's expiry given by a client of this server, still? */
-static bool
-is_own(struct cmd *c, unsigned db, const char *name, size_t len)
-{
-    struct key_ref ref;
-    uint64_t position = shm_table_position(c->engine->region, name, len, c->engine->cluster);
-    return keyspace_find_at(c, db, position, name, len, &ref) &&
-        (ref.place.entry->flags & SHM_ENTRY_OWN);
-}
-
-/* What the process has counted as expired. */
-struct counts {
-    uint64_t keys, fields;
+struct expire_sh {
+    struct shm_due_sh due[SHM_SHARDS_MAX];
+    struct expire_pass_sh pass[SHM_SHARDS_MAX];
 };
 
-/* False: the transaction is undone, and the counts are as `before`. *starved tells then whether a
- * full region was the reason. */
-static bool
-commit_counted(struct cmd *c, struct counts before, bool *starved)
+static struct expire_sh *
+expire_shared(const struct engine *e)
 {
-    if (own_write_commit(c))
-        return true;
-    c->engine->exec.expired = before.keys;
-    c->engine->exec.expired_fields = before.fields;
-    *starved = c->tx->want == SHM_WANT_LIMIT;
-    return false;
+    return part_shared(e->control, PART_expire);
 }
 
-/* ---- fields of hashes ---- */
+static bool
+expire_open(struct engine *e)
+{
+    e->region->due = expire_shared(e)->due;
+    return true;
+}
 
-/* Removes a key's expired fields. A large hash is noted for steps of its own, unless there is one: then its turn comes. */
+/* Keys may move to a database that the pass has left. */
+static bool
+expire_swapped(struct cmd *c, unsigned shard, unsigned a, unsigned b)
+{
+    (void)a;
+    (void)b;
+    shm_table_lower_due(&expire_shared(c->engine)->due[shard], 0);
+    return true;
+}
+
+const struct part part_expire = {.name = "expire",
+    .shared = sizeof(struct expire_sh),
+    .open = expire_open,
+    .dbs_swapped = expire_swapped};
+
+/* ---- a shard's pass; all under its lock ---- */
+
+/* Goes to the first database from `db` on in which anything expires. */
 static void
-expire_fields(struct cmd *c, struct expire_sweep *sweep, struct key_ref *ref)
+seek_database(const struct shm_region *r, unsigned shard, struct expire_pass_sh *pass, unsigned db)
 {
-    struct type_hash_sweep at = {0};
-    bool more;
-    if (!type_value_needs_lock(ref->place.entry)) {
-        expire_fields_step(c, ref, &at, &more); /* a failure stands in tx->want */
-    } else if (!sweep->fields.any) {
-        buf_append(&sweep->fields.key, ref->name, ref->name_len);
-        sweep->fields.any = !buf_failed(&sweep->fields.key);
-        sweep->fields.db = ref->db;
-        sweep->fields.at = at;
-    }
-}
-
-/* Is it still this server's to remove them? */
-static bool
-find_large(struct cmd *c, const struct expire_sweep *sweep, uint64_t position, struct key_ref *ref)
-{
-    struct engine *e = c->engine;
-    const struct exec_cluster *cluster = e->exec.cluster;
-    return shm_mode_role(e->region) != SHM_FOLLOWS &&
-        !(cluster && cluster->is_elsewhere(e, position)) &&
-        keyspace_find(
-            c, sweep->fields.db, buf_head(&sweep->fields.key), sweep->fields.key.len, true, ref) &&
-        (ref->place.entry->flags & SHM_ENTRY_MEMBER_TTL);
-}
-
-/* The next step of the large hash. In a full region it leaves the hash to a later pass. */
-static uint64_t
-large_step(struct engine *e, struct expire_sweep *sweep, bool *starved)
-{
-    struct cmd c;
-    struct key_ref ref;
-    struct type_hash_sweep at = sweep->fields.at;
-    const struct counts before = {e->exec.expired, e->exec.expired_fields};
-    uint64_t position = shm_table_position(
-        e->region, buf_head(&sweep->fields.key), sweep->fields.key.len, e->cluster);
-    uint16_t id = (uint16_t)shm_region_shard(e->region, position);
-    bool more = false;
-    if (!own_write_begin(&c, e, &id, 1, SHM_LOCK_PATIENT))
-        return 0;
-    if (find_large(&c, sweep, position, &ref))
-        expire_fields_step(&c, &ref, &at, &more);
-    sweep->awaited |= shm_lock_is_awaited(e->region, id);
-    if (!commit_counted(&c, before, starved) && !*starved)
-        return 0;
-    sweep->fields.at = at;
-    if (!more || *starved) {
-        buf_clear(&sweep->fields.key, 0);
-        sweep->fields.any = false;
-    }
-    return e->exec.expired_fields - before.fields;
-}
-
-/* Deletes the noted keys: looking an expired key up for writing does. Of one that is found, fields have expired. */
-static uint64_t
-delete_noted(struct engine *e, struct expire_sweep *sweep, unsigned shard, unsigned db,
-    struct found *f, bool *starved)
-{
-    struct cmd c;
-    uint16_t id = (uint16_t)shard;
-    const struct counts before = {e->exec.expired, e->exec.expired_fields};
-    if (!own_write_begin(&c, e, &id, 1, SHM_LOCK_PATIENT))
-        return 0;
-    const char *name = f->names.data;
-    bool own = shm_mode_role(e->region) ==
-        SHM_FOLLOWS; /* the role may have changed since they were noted */
-    for (unsigned i = 0; i < f->n && e->tx.want == SHM_WANT_NOTHING; name += f->len[i++]) {
-        struct key_ref ref;
-        if ((!own || is_own(&c, db, name, f->len[i])) &&
-            keyspace_find(&c, db, name, f->len[i], true, &ref) && !own && !f->keys_only &&
-            shm_entry_due(ref.place.entry) < cmd_now(&c))
-            expire_fields(&c, sweep, &ref);
-    }
-    sweep->awaited |= shm_lock_is_awaited(e->region, id);
-    if (!commit_counted(&c, before, starved))
-        return 0;
-    return e->exec.expired - before.keys + e->exec.expired_fields - before.fields;
+    while (db < r->databases && shm_region_dbroot(r, shard, db)->expires == 0 &&
+        shm_timed_count(r, shard, db) == 0)
+        db++;
+    pass->cursor = (uint64_t)shard << 1 << (63 - r->shard_bits);
+    pass->db = db;
 }
 
 static void
-next_tree(struct engine *e, struct expire_sweep *sweep)
+begin_pass(const struct engine *e, unsigned shard, int64_t now_ms)
 {
-    if (++sweep->db == e->region->databases) {
-        sweep->db = 0;
-        if (++sweep->shard == e->region->nshards) {
-            sweep->shard = 0;
-            sweep->passes += !sweep->fields.any;
-        }
-    }
-    sweep->cursor = e->region->shard_bits ? (uint64_t)sweep->shard << (64 - e->region->shard_bits)
-                                          : 0;
+    struct expire_pass_sh *pass = &expire_shared(e)->pass[shard];
+    atomic_store(&expire_shared(e)->due[shard].next_ms, now_ms + PASS_EVERY_MS);
+    atomic_store(&pass->rest_ns, 0);
+    pass->segments = pass->keys = 0;
+    seek_database(e->region, shard, pass, 0);
+    atomic_signal_fence(memory_order_release); /* a death leaves no pass without a cursor */
+    pass->began_ms = now_ms;
 }
 
-/* Goes on to a database with volatile keys. False: the sweep came round, or there are many without. */
+static void
+end_pass(const struct engine *e, unsigned shard)
+{
+    struct shm_due_sh *due = &expire_shared(e)->due[shard];
+    struct expire_pass_sh *pass = &expire_shared(e)->pass[shard];
+    const int64_t in_vain = (int64_t)pass->segments - (int64_t)(pass->keys / WORTH_A_SEGMENT);
+    const int64_t rest_ns = in_vain * e->region->nshards * REST_NS /
+        config_number(e, PARAM_ACTIVE_EXPIRE_EFFORT);
+    const int64_t next_ms = atomic_load(&due->next_ms);
+    /* Keys that expired before the pass began are deleted, or have to stay for now. */
+    atomic_store(&due->first_ms, next_ms > pass->began_ms ? next_ms : pass->began_ms);
+    atomic_store(&pass->ended_ns, clock_ns());
+    atomic_store(&pass->rest_ns, rest_ns < REST_MAX_NS ? rest_ns : REST_MAX_NS);
+    pass->began_ms = 0;
+}
+
+/* Fills the batch from the cursor on. False: the next segment is the housekeeper's. */
 static bool
-find_tree(struct engine *e, struct expire_sweep *sweep)
+continue_pass(struct engine *e, const struct expire_sweep *sweep, struct expire_batch *b)
 {
-    uint64_t passes = sweep->passes;
-    for (unsigned i = 0; i < EMPTY && sweep->passes == passes; i++) {
-        const struct shm_dbroot_sh *root = shm_region_dbroot(e->region, sweep->shard, sweep->db);
-        if (*(const volatile uint64_t *)&root->expires > 0 ||
-            shm_timed_count(e->region, sweep->shard, sweep->db) > 0)
-            return true;
-        next_tree(e, sweep);
+    struct expire_pass_sh *pass = &expire_shared(e)->pass[sweep->shard];
+    int64_t first_ms = SHM_NEVER;
+    b->db = (unsigned)pass->db;
+    const struct shm_tree tree = shm_tree_of_db(e->region, sweep->shard, b->db);
+    for (unsigned i = 0; i < STEP_SEGMENTS && pass->db == b->db && b->looked < STEP_ENTRIES; i++) {
+        uint64_t next = pass->cursor;
+        const unsigned noted = b->n;
+        const bool more = shm_table_walk(&tree, &next, expire_keys_note, b);
+        if (b->full || (b->has_large_hash && !sweep->is_housekeeper))
+            break;
+        /* The segment learns its next expiry only once these keys are gone. That second read is
+         * cheap while its entries are in the processor's cache. */
+        pass->rereads = b->n > noted && !pass->rereads;
+        if (pass->rereads)
+            break;
+        first_ms = b->min_expiry < first_ms ? b->min_expiry : first_ms;
+        pass->segments++;
+        if (more)
+            pass->cursor = next;
+        else
+            seek_database(e->region, sweep->shard, pass, b->db + 1);
     }
-    return false;
+    pass->keys += b->n;
+    shm_table_lower_due(&expire_shared(e)->due[sweep->shard], first_ms);
+    return !b->has_large_hash || sweep->is_housekeeper;
 }
 
-/* Goes through some segments from the cursor on. *starved: the region was too full for that. */
-static uint64_t
-sweep_segments(struct engine *e, struct expire_sweep *sweep, bool keys_only, bool *starved)
+/* ---- a round ---- */
+
+/* False: this process cannot go on in the shard now. */
+static bool
+fill_batch(struct engine *e, struct expire_sweep *sweep, struct expire_batch *b)
 {
-    struct found f = {.engine = e,
-        .r = e->region,
-        .own = shm_mode_role(e->region) == SHM_FOLLOWS,
-        .keys_only = keys_only};
-    uint16_t id = (uint16_t)sweep->shard;
-    unsigned shard = sweep->shard, db = sweep->db;
-    f.db = db;
-    f.now = clock_wall_ms();
-    events_look(e);
-    struct shm_tree tree = shm_tree_of_db(e->region, shard, db);
-    bool more = true;
-    shm_tx_enter_read(&e->tx, &id, 1);
-    if (e->tx.want !=
-        SHM_WANT_NOTHING) { /* the gate is closed, or the shard off: another one's turn */
-        shm_tx_leave_read(&e->tx);
-        next_tree(e, sweep);
-        return 0;
+    const struct expire_pass_sh *pass = &expire_shared(e)->pass[sweep->shard];
+    const uint16_t shard = (uint16_t)sweep->shard;
+    e->tx.patience_us = expire_patience_us(sweep);
+    shm_tx_enter_read(&e->tx, &shard, 1);
+    e->tx.patience_us = SHM_LOCK_PATIENT;
+    bool goes_on = e->tx.want == SHM_WANT_NOTHING;
+    if (goes_on) {
+        if (pass->began_ms == 0 || pass->began_ms > clock_wall_ms()) /* the clock was set back */
+            begin_pass(e, shard, b->now);
+        goes_on = pass->db == e->region->databases || continue_pass(e, sweep, b);
+        if (pass->db == e->region->databases)
+            end_pass(e, shard);
+        sweep->awaited |= shm_lock_is_awaited(e->region, shard);
     }
-    for (unsigned i = 0; i < SEGMENTS && more && !f.full && f.looked < LOOKED; i++) {
-        uint64_t at = sweep->cursor;
-        more = shm_table_walk(&tree, &sweep->cursor, note_expired, &f);
-        if (f.full)
-            sweep->cursor = at; /* the rest of this segment comes next */
-    }
-    sweep->awaited |= shm_lock_is_awaited(e->region, id);
     shm_tx_leave_read(&e->tx);
-    if (!more && !f.full)
-        next_tree(e, sweep);
-    uint64_t n = f.n ? delete_noted(e, sweep, shard, db, &f, starved) : 0;
-    buf_destroy(&f.names);
-    return n;
+    return goes_on;
+}
+
+static bool
+delete_batch(struct engine *e, struct expire_sweep *sweep, struct expire_batch *b)
+{
+    bool deleted = expire_keys_delete(e, sweep, b);
+    if (!deleted && sweep->starved && !b->keys_only) { /* the keys must not wait for the fields */
+        b->keys_only = true;
+        deleted = expire_keys_delete(e, sweep, b);
+    }
+    if (!deleted) /* the cursor may have passed these keys */
+        shm_table_lower_due(&expire_shared(e)->due[sweep->shard], 0);
+    sweep->db = b->db;
+    sweep->freed_bytes = deleted ? b->bytes : 0;
+    return deleted;
+}
+
+/* False: this process cannot go on in the shard now. */
+static bool
+sweep_shard(struct engine *e, struct expire_sweep *sweep)
+{
+    struct expire_batch b = {.engine = e,
+        .r = e->region,
+        .now = clock_wall_ms(),
+        .min_expiry = SHM_NEVER,
+        .own = shm_mode_role(e->region) == SHM_FOLLOWS,
+        .keys_only = sweep->starved};
+    events_look(e);
+    bool goes_on = fill_batch(e, sweep, &b);
+    goes_on &= b.n == 0 || delete_batch(e, sweep, &b);
+    buf_destroy(&b.names);
+    return goes_on;
+}
+
+static bool
+shard_is_due(const struct engine *e, const struct expire_sweep *sweep)
+{
+    const struct expire_pass_sh *pass = &expire_shared(e)->pass[sweep->shard];
+    if (atomic_load(&expire_shared(e)->due[sweep->shard].first_ms) >= sweep->before_ms)
+        return false;
+    const int64_t part = sweep->urgency == EXPIRE_REGULAR ? 1 : EVICTION_REST_PART;
+    return sweep->urgency == EXPIRE_BEFORE_REFUSAL ||
+        clock_ns() - atomic_load(&pass->ended_ns) >= atomic_load(&pass->rest_ns) / part;
+}
+
+static void
+leave_shard(const struct engine *e, struct expire_sweep *sweep)
+{
+    sweep->shard = (sweep->shard + 1) & (e->region->nshards - 1);
+    sweep->shards_done++;
+}
+
+bool
+expire_begin(
+    struct engine *e, struct expire_sweep *sweep, enum expire_urgency urgency, int64_t before_ms)
+{
+    const struct control_sh *c = e->control;
+    leave_shard(e, sweep); /* a shard that is always due must not keep the sweep from the others */
+    sweep->urgency = urgency;
+    sweep->before_ms = before_ms;
+    sweep->shards_done = 0;
+    sweep->skipped = sweep->starved = false;
+    if (atomic_load(&c->active_expire_off) || e->exec.applies || e->exec.busy || e->exec.gated)
+        return false;
+    return atomic_load(&c->expires_own) ? !exec_rests(e) : !exec_keeps_all(e);
+}
+
+bool
+expire_step(struct engine *e, struct expire_sweep *sweep)
+{
+    sweep->awaited = false;
+    sweep->freed_bytes = 0;
+    if (sweep->fields.any)
+        expire_keys_large_step(e, sweep);
+    while (sweep->shards_done < e->region->nshards && !shard_is_due(e, sweep))
+        leave_shard(e, sweep);
+    if (sweep->shards_done == e->region->nshards)
+        return sweep->fields.any;
+    if (!sweep_shard(e, sweep)) {
+        sweep->skipped |= e->tx.want != SHM_WANT_SHARD; /* a shard that is off stays so */
+        leave_shard(e, sweep);
+    }
+    return true;
+}
+
+/* ---- writers ---- */
+
+/* At a random shard, so that writers rarely meet. */
+static bool
+begin_own_round(
+    struct engine *e, struct expire_sweep *sweep, enum expire_urgency urgency, int64_t before_ms)
+{
+    *sweep = (struct expire_sweep){
+        .shard = (unsigned)rand_below(&e->exec.random, e->region->nshards)};
+    return expire_begin(e, sweep, urgency, before_ms);
+}
+
+void
+expire_help(struct engine *e)
+{
+    static uint64_t checked; /* this slot's changes at the last check */
+    struct expire_sweep sweep;
+    const uint64_t changes = atomic_load(&e->control->slot[e->slot].changes) - checked;
+    if (changes < HELP_CHANGES)
+        return;
+    /* Enough for twice as many keys as it may have added. */
+    uint64_t steps = 2 * changes / EXPIRE_BATCH_KEYS;
+    checked += changes;
+    if (!begin_own_round(e, &sweep, EXPIRE_REGULAR, clock_wall_ms() - LATE_MS) ||
+        !shard_is_due(e, &sweep))
+        return;
+    for (steps = steps < HELP_STEPS ? steps : HELP_STEPS; steps > 0; steps--)
+        if (!expire_step(e, &sweep))
+            break;
 }
 
 uint64_t
-keyspace_expire_step(struct engine *e, struct expire_sweep *sweep)
+expire_for_room(struct engine *e, unsigned db, uint64_t goal)
 {
-    bool starved = false;
-    sweep->awaited = false;
-    uint64_t n = sweep->fields.any ? large_step(e, sweep, &starved) : 0;
-    if (!find_tree(e, sweep))
-        return n;
-    const struct expire_sweep from = *sweep;
-    if (!starved)
-        n += sweep_segments(e, sweep, false, &starved);
-    /* The removal of a field may need memory. The keys of the same segments must not wait for it. */
-    if (starved) {
-        sweep->shard = from.shard;
-        sweep->db = from.db;
-        sweep->cursor = from.cursor;
-        sweep->passes = from.passes;
-        n += sweep_segments(e, sweep, true, &starved);
-    }
-    sweep->expired += n;
-    return n;
+    struct expire_sweep sweep;
+    uint64_t freed = 0;
+    if (!begin_own_round(e, &sweep, EXPIRE_BEFORE_EVICTION, clock_wall_ms()))
+        return 0;
+    for (unsigned i = 0; i < ROUND_STEPS && freed < goal && expire_step(e, &sweep); i++)
+        freed += db == EXPIRE_ANY_DB || db == sweep.db ? sweep.freed_bytes : 0;
+    return freed;
+}
+
+bool
+expire_before_refusal(struct engine *e, int64_t since_ms)
+{
+    struct expire_sweep sweep;
+    const int64_t waited_ms = clock_wall_ms() - since_ms;
+    if (waited_ms < 0 || waited_ms > REFUSAL_WAIT_MS ||
+        !begin_own_round(e, &sweep, EXPIRE_BEFORE_REFUSAL, since_ms))
+        return true;
+    for (unsigned i = 0; i < ROUND_STEPS && expire_step(e, &sweep); i++)
+        ;
+    if (sweep.shards_done == e->region->nshards && !sweep.skipped)
+        return true;
+    room_wake(e);
+    return false;
 }

@@ -1,8 +1,16 @@
-/* expire.h - the active sweep of expired keys.
+/* expire.h - the sweep, which deletes expired keys that no client asks for.
  *
- * A server that follows another one deletes only what its own clients have given an expiry: of the rest its leader tells.
+ * Each shard knows when its next key expires (struct shm_due_sh), and so does each segment of its
+ * index. Once that time has come, a pass visits the shard's segments and reads those that are due.
+ * The pass's cursor is shared, so any process can make the next step: the housekeeper, a worker
+ * that sees it fall behind, or a write that lacks room. After a pass that found little, the shard
+ * rests in proportion to its size.
  *
- * Process: housekeeper. Locks: one shard at a time, in short transactions. Crash: each step is a transaction.
+ * A replica deletes only keys that its own clients have given an expiry.
+ *
+ * Process: workers, housekeeper. Locks: one shard at a time; the caller holds none. Crash: each
+ * step is a transaction. A pass comes every ten seconds in any case, and finds what a dead process
+ * has skipped.
  */
 #ifndef KVSTASH_EXEC_EXPIRE_H
 #define KVSTASH_EXEC_EXPIRE_H
@@ -13,14 +21,25 @@
 #include "runtime/server/engine.h"
 #include "runtime/value/type_hash_timed.h"
 
-/* Where the sweep stands; zeroed at the start. */
+#define EXPIRE_ANY_DB UINT32_MAX
+
+enum expire_urgency {
+    EXPIRE_REGULAR,         /* shards get their rest */
+    EXPIRE_BEFORE_EVICTION, /* a fiftieth of it */
+    EXPIRE_BEFORE_REFUSAL,  /* none */
+};
+
+/* One round over the shards. Private; starts as zeros. */
 struct expire_sweep {
-    unsigned shard, db;
-    uint64_t cursor;  /* position of the next segment */
-    uint64_t passes;  /* times the sweep came round, and was in no large hash */
-    uint64_t expired; /* keys deleted since the start */
-    bool
-        awaited; /* others slept in the last step, for a lock that it had: they need a moment to take it */
+    bool is_housekeeper; /* it waits for locks, and it alone sweeps large hashes */
+    enum expire_urgency urgency;
+    int64_t before_ms; /* it visits the shards that were due before this time */
+    unsigned shard, shards_done;
+    bool skipped;         /* a due shard was busy */
+    bool starved;         /* the region is too full to remove fields */
+    bool awaited;         /* others slept for the last step's lock, and need a moment to take it */
+    unsigned db;          /* in which the last step has freed */
+    uint64_t freed_bytes; /* about so much */
     /* A large hash whose fields expire: it takes many steps, and other keys have theirs between. */
     struct {
         bool any;
@@ -30,10 +49,19 @@ struct expire_sweep {
     } fields;
 };
 
-/* One bounded step: looks at a number of segments, from where the last step stood, and deletes the expired keys of
- * those whose earliest expiry has come, with effect DEL, and hashes' expired fields, with effect HDEL. Returns how many
- * keys and fields were deleted. Call it often; when sweep->passes moved without a deletion, there is nothing to do for a
- * while (100 ms). */
-uint64_t keyspace_expire_step(struct engine *e, struct expire_sweep *sweep);
+/* Begins a round at sweep->shard. False: the server may delete nothing now. */
+bool expire_begin(
+    struct engine *e, struct expire_sweep *sweep, enum expire_urgency urgency, int64_t before_ms);
+/* One bounded step; the log gets DEL and HDEL. False: the round is over. */
+bool expire_step(struct engine *e, struct expire_sweep *sweep);
+
+/* A worker, after each turn. If the sweep is late, it sweeps in proportion to its own writes. */
+void expire_help(struct engine *e);
+/* Sweeps until `goal` bytes of a database or of EXPIRE_ANY_DB are freed, in a bounded number of
+ * steps. Returns about how many it freed. */
+uint64_t expire_for_room(struct engine *e, unsigned db, uint64_t goal);
+/* Sweeps likewise for a write that has lacked room since since_ms (wall clock). False: keys that
+ * had expired by then may be left, so the write should wait. True after a second at the latest. */
+bool expire_before_refusal(struct engine *e, int64_t since_ms);
 
 #endif

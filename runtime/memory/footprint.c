@@ -8,6 +8,7 @@
 #include "runtime/memory/room.h"
 #include "runtime/server/control.h"
 #include "runtime/server/usage.h"
+#include "shm/shm_cut.h"
 
 enum mark { MARK_CHARGE = 1, MARK_COMPACT = 2, MARK_SLOW = 3 }; /* percent above maxmemory */
 
@@ -125,7 +126,10 @@ charge_for(const struct footprint *f, struct engine *e, uint64_t idle)
     for (unsigned i = 0; i < e->region->nshards; i++)
         residue += f->residue[i];
     const uint64_t charge = less_by(smaller(residue, idle), allowance(e, MARK_CHARGE));
-    return charge > 0 && evict_may(e) ? charge : 0;
+    if (charge == 0 || !evict_policy_is_cache(e) || !evict_may(e))
+        return 0;
+    /* Old versions leave holes and cannot move. That ends with the snapshot, and costs no key. */
+    return shm_cut_has_leavings(e->region) ? smaller(charge, room_charged_bytes(e)) : charge;
 }
 
 /* Slower writes save nothing unless they make old versions. After a FLUSHDB they make none. */
@@ -142,21 +146,19 @@ enum room_work
 footprint_turn(struct footprint *f, struct engine *e)
 {
     uint64_t above = 0, charge = 0;
-    bool awaits_snapshot = false, grows = false;
+    enum room_snapshot snapshot = ROOM_SNAPSHOT_AT_EASE;
     if (maxmemory_of(e) >= ROOM_SMALL_MAXMEMORY) {
         struct usage_memory m;
         usage_memory(e, &m);
         const uint64_t idle = m.lent - m.allocated;
-        const bool is_cache = evict_policy_is_cache(e);
-        const uint64_t used = usage_counted(e) + (is_cache ? room_snapshot_charge(e) : 0);
-        above = less_by(idle, less_by(maxmemory_of(e), used));
+        above = less_by(idle, less_by(maxmemory_of(e), usage_counted(e)));
         charge = charge_for(f, e, idle);
-        awaits_snapshot = is_cache && room_snapshot_is_behind(e) && !exec_keeps_all(e);
-        grows = old_versions_grow(f, m.kept);
+        if (old_versions_grow(f, m.kept) && !exec_keeps_all(e))
+            snapshot = room_snapshot_pressure(e);
     }
     const enum room_work work = compact_shards(f, e, above);
     const bool slows = above > allowance(e, MARK_SLOW) && f->hope > 0;
     f->hope -= slows;
-    room_set_pressure(e, charge, slows || (awaits_snapshot && grows));
-    return work == ROOM_WORK_NONE && awaits_snapshot ? ROOM_WORK_SOON : work;
+    room_set_pressure(e, charge, slows || snapshot == ROOM_SNAPSHOT_BEHIND);
+    return work == ROOM_WORK_NONE && snapshot >= ROOM_SNAPSHOT_HURRIES ? ROOM_WORK_SOON : work;
 }

@@ -8,8 +8,7 @@
  *                            maxmemory, so a cache evicts earlier. No write is refused for that.
  *     1.03 times             Writes are slowed down, but only while compaction frees spans.
  *
- * A cache's writes are also slowed down while a snapshot is behind (room_snapshot_is_behind) and
- * its old versions grow.
+ * Writes are also slowed down while a snapshot is behind (room.h) and its old versions grow.
  *
  * Process: housekeeper; room.h has its results. Locks: gather.h's. Crash: a successor measures
  * again, and the order to slow down expires.

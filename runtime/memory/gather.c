@@ -273,7 +273,7 @@ gather_locked(struct gather *g)
     while (g->at.db < r->databases && shm_move_may_go_on(&g->move)) {
         const struct shm_tree keys = shm_tree_of_db(r, g->move.shard, g->at.db);
         g->incomplete |= keys.sh->keep != 0;
-        if (keys.sh->root && !keys.sh->keep) {
+        if (keys.sh->root) {
             shm_account_pay(g->move.tx, shm_payer_of_db(g->at.db));
             if (!gather_keys(&s, &keys, &g->at))
                 return;

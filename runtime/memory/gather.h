@@ -5,7 +5,8 @@
  * shm_move.h decides which blocks move; this walk finds them, in the order of the index.
  *
  * These stay where they are: vector sets, names of consumers and their groups, search indexes,
- * what a snapshot has yet to save, and what a long command reads (long/long_read.h).
+ * a snapshot's old versions and the large values that it shares, and what a long command reads
+ * (long/long_read.h).
  *
  * Process: housekeeper, loaders. Locks: the shard's, for a bounded step. Crash: each step is a
  * transaction.

@@ -67,5 +67,6 @@ hit_density_rank(const struct hit_density *d, unsigned cohort, uint64_t bytes)
 {
     xassert_debug(cohort < SHM_CLOCK_COHORTS && d->cost[cohort] > 0);
     double rank = d->cost[cohort] * RANK_UNIT * (double)bytes;
-    return (uint64_t)(rank < RANK_MAX ? rank : RANK_MAX);
+    const bool is_busy = shm_clock_cohort_age(cohort) + 1 < shm_clock_cohort_uses(cohort);
+    return (uint64_t)(rank < RANK_MAX ? rank : RANK_MAX) + (is_busy ? 0 : (uint64_t)RANK_MAX);
 }

@@ -9,6 +9,9 @@
  * its density is the best that it can reach by staying until any later age. Cohorts with few
  * samples lean on an assumption: recent and frequent use predicts more use.
  *
+ * A clock counts at most one hit in a tick, so beyond some size no rate of hits would keep a key.
+ * Therefore a busy key, which has more uses than idle ticks, goes after all others.
+ *
  * The module is pure: it has no clock, no random numbers and no shared memory.
  *
  * Process: any. Locks: none.

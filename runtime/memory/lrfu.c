@@ -24,7 +24,7 @@ struct lrfu_sh {
 struct lrfu {
     uint32_t hits[SHM_CLOCK_COHORTS], samples[SHM_CLOCK_COHORTS]; /* not yet published */
     uint16_t published_tick;
-    int64_t stored_bytes; /* by this process, as far as the time includes them */
+    uint64_t stored_bytes; /* by this process, as far as the time includes them */
     bool has_learned;
     uint64_t learned_time;
     struct hit_density model;
@@ -74,19 +74,15 @@ static void
 publish_stored(struct engine *e)
 {
     struct lrfu *l = e->exec.lrfu;
-    const int64_t stored = e->exec.grown_before + e->tx.grown;
-    if (stored <= l->stored_bytes) { /* loading resets tx.grown */
-        l->stored_bytes = stored;
-        return;
-    }
-    uint64_t bytes = (uint64_t)(stored - l->stored_bytes), capacity = shm_region_room(e->region);
+    uint64_t bytes = e->tx.grown - l->stored_bytes, capacity = shm_region_room(e->region);
     uint64_t limit = (uint64_t)config_number(e, PARAM_MAXMEMORY);
     if (limit > 0 && limit < capacity)
         capacity = limit;
-    if (bytes < capacity / STEPS_PER_TURNOVER)
+    if (bytes == 0 || bytes < capacity / STEPS_PER_TURNOVER)
         return;
-    lrfu_advance(e, bytes, capacity);
-    l->stored_bytes = stored;
+    if (!e->tx.bare) /* loaded keys are all equally old */
+        lrfu_advance(e, bytes, capacity);
+    l->stored_bytes = e->tx.grown;
 }
 
 static void

@@ -22,13 +22,11 @@
 #define STREAM_STEP_NS 500000
 #define CHARGE_PART 8u
 #define SLOW_NS 200000000  /* an order to slow down expires */
-#define PERIOD_NS 50000000 /* slowed writes run once in this time, */
-#define WINDOW_NS 2000000  /* for so long */
+#define PERIOD_NS 50000000 /* in this time a slowed client may store */
+#define PERIOD_BYTES (128u << 10)
 
-#define EXTRA_PART 32u       /* of maxmemory: a snapshot may take this on top of it, */
-#define EXTRA_MIN (4u << 20) /* or so many bytes */
-#define BEHIND_PART 4u       /* of a cache is evicted for old versions before writes slow down */
-#define SYNC_PART 2u         /* of a cache is evicted for a full sync's stream, at most */
+#define EXTRA_PART 16u       /* of maxmemory: old versions may take this on top of it, */
+#define EXTRA_MIN (8u << 20) /* or so many bytes */
 
 static struct room_sh *
 room_shared(const struct control_sh *c)
@@ -66,6 +64,13 @@ room_wanted(const struct control_sh *c)
     return spans > 0 && clock_ns() - atomic_load(&sh->wanted_ns) < REQUEST_NS ? spans : 0;
 }
 
+uint64_t
+room_wanted_by_eviction(const struct control_sh *c)
+{
+    const uint64_t spans = room_wanted(c);
+    return atomic_load(&room_shared(c)->spares_keys) || spans != room_wanted(c) ? 0 : spans;
+}
+
 void
 room_set_exhausted(struct engine *e, bool exhausted)
 {
@@ -92,20 +97,33 @@ room_stream_is_too_long(const struct engine *e)
     return stream_spans > shm_headroom_region_spans(e->region) / STREAM_PART;
 }
 
-bool
-room_ask(struct engine *e, uint64_t bytes)
+static bool
+room_request(struct engine *e, uint64_t bytes, bool spares_keys)
 {
     struct room_sh *sh = room_shared(e->control);
     const uint64_t spans = shm_headroom_floor(e->region, SHM_RANK_CLIENT) + bytes / SHM_SPAN_BYTES +
         2;
     if (spans >= room_wanted(e->control)) {
-        atomic_store(&sh->wanted_ns, clock_ns());
+        atomic_store(&sh->spares_keys, spares_keys);
         atomic_store(&sh->wanted_spans, spans);
+        atomic_store(&sh->wanted_ns, clock_ns());
     }
     if (!room_is_tended(e) || room_is_exhausted(e))
         return false;
     room_wake(e);
     return true;
+}
+
+bool
+room_ask(struct engine *e, uint64_t bytes)
+{
+    return room_request(e, bytes, false);
+}
+
+bool
+room_ask_sparing_keys(struct engine *e, uint64_t bytes)
+{
+    return room_request(e, bytes, true);
 }
 
 void
@@ -120,8 +138,10 @@ void
 room_set_pressure(struct engine *e, uint64_t charged_bytes, bool slows)
 {
     struct room_sh *sh = room_shared(e->control);
-    atomic_store(&sh->charged_bytes, charged_bytes);
-    atomic_store(&sh->slow_until_ns, slows ? clock_ns() + SLOW_NS : 0);
+    if (atomic_load(&sh->charged_bytes) != charged_bytes) /* every write reads this cache line */
+        atomic_store(&sh->charged_bytes, charged_bytes);
+    if (slows || atomic_load(&sh->slow_until_ns) != 0)
+        atomic_store(&sh->slow_until_ns, slows ? clock_ns() + SLOW_NS : 0);
 }
 
 /* The reader limits it, because maxmemory may be newer than the charge. */
@@ -136,89 +156,41 @@ room_charged_bytes(const struct engine *e)
 }
 
 bool
-room_holds_writes(const struct engine *e)
+room_holds_write(const struct engine *e, struct session_room *client)
 {
     const int64_t until_ns = atomic_load(&room_shared(e->control)->slow_until_ns);
     if (until_ns == 0 || e->exec.applies)
         return false;
     const int64_t now_ns = clock_ns();
-    return now_ns < until_ns && now_ns % PERIOD_NS >= WINDOW_NS;
+    const uint32_t period = (uint32_t)(now_ns / PERIOD_NS);
+    if (client->slow_period != period) {
+        client->slow_period = period;
+        client->slow_stored = e->tx.grown;
+    }
+    return now_ns < until_ns && e->tx.grown - client->slow_stored > PERIOD_BYTES;
 }
 
-/* ---- snapshots and full syncs near maxmemory ---- */
+/* ---- snapshots near a limit ---- */
 
-static uint64_t
-extra_bytes(uint64_t limit)
+enum room_snapshot
+room_snapshot_pressure(const struct engine *e)
 {
-    return limit / EXTRA_PART > EXTRA_MIN ? limit / EXTRA_PART : EXTRA_MIN;
-}
-
-/* Those of a cancelled snapshot do not count, because the housekeeper is freeing them. */
-static uint64_t
-old_version_bytes(const struct engine *e)
-{
-    uint64_t sum = 0;
+    const struct shm_region *r = e->region;
     if (atomic_load(&e->control->persist.snapshot.keys_total) == 0)
-        return 0;
-    for (unsigned i = 0; i < e->region->nshards; i++)
-        sum += *(const volatile uint64_t *)&e->region->shards[i].kept_bytes;
-    return sum;
-}
-
-/* Limited, because each evicted key makes the stream longer. */
-static uint64_t
-full_sync_bytes(const struct engine *e, uint64_t limit)
-{
-    if (!atomic_load(&room_shared(e->control)->full_sync))
-        return 0;
-    const uint64_t stream = atomic_load(&e->control->stream_bytes);
-    const uint64_t backlog = (uint64_t)config_number(e, PARAM_REPL_BACKLOG_SIZE);
-    const uint64_t bytes = stream > backlog ? stream - backlog : 0;
-    return bytes < limit / SYNC_PART ? bytes : limit / SYNC_PART;
-}
-
-uint64_t
-room_snapshot_charge(const struct engine *e)
-{
+        return ROOM_SNAPSHOT_AT_EASE;
     const uint64_t limit = (uint64_t)config_number(e, PARAM_MAXMEMORY);
-    const uint64_t bytes = old_version_bytes(e) + full_sync_bytes(e, limit);
-    return bytes > extra_bytes(limit) ? bytes - extra_bytes(limit) : 0;
-}
-
-/* The bytes of old versions that do not fit below maxmemory. */
-static uint64_t
-old_versions_above(const struct engine *e, uint64_t limit)
-{
-    const uint64_t old = limit > 0 ? old_version_bytes(e) : 0;
-    if (old == 0)
-        return 0;
-    const uint64_t used = usage_counted(e) + room_charged_bytes(e) + full_sync_bytes(e, limit);
-    const uint64_t left = limit > used ? limit - used : 0;
-    return old > left ? old - left : 0;
-}
-
-bool
-room_snapshot_is_urgent(const struct engine *e)
-{
-    const uint64_t limit = (uint64_t)config_number(e, PARAM_MAXMEMORY);
-    return old_versions_above(e, limit) > extra_bytes(limit) / 2;
-}
-
-bool
-room_snapshot_is_behind(const struct engine *e)
-{
-    const uint64_t limit = (uint64_t)config_number(e, PARAM_MAXMEMORY);
-    const uint64_t above = old_versions_above(e, limit);
-    return above > 2 * extra_bytes(limit) ||
-        (above > 0 && old_version_bytes(e) > limit / BEHIND_PART + extra_bytes(limit));
-}
-
-void
-room_set_full_sync(struct engine *e, bool runs)
-{
-    struct room_sh *sh = room_shared(e->control);
-    if (atomic_load(&sh->full_sync) != runs) /* every write reads this cache line */
-        atomic_store(&sh->full_sync, runs);
+    const uint64_t extra = limit / EXTRA_PART > EXTRA_MIN ? limit / EXTRA_PART : EXTRA_MIN;
+    const uint64_t old = limit > 0 ? shm_keep_bytes(r) : 0;
+    const uint64_t data = old > 0 ? usage_counted(e) + room_charged_bytes(e) : 0;
+    const uint64_t all = old + (data < limit ? data : limit);
+    if (all > limit + extra)
+        return ROOM_SNAPSHOT_BEHIND;
+    if (all > limit + extra / 4 || room_wanted(e->control) > 0)
+        return ROOM_SNAPSHOT_HURRIES;
+    const uint64_t tight_spans = shm_headroom_floor(r, SHM_RANK_CLIENT) + shm_headroom_spans(r);
+    const bool is_near = (old > 0 && all + extra > limit) ||
+        !shm_span_has_more_than(r, tight_spans);
+    return is_near ? ROOM_SNAPSHOT_OLD_FIRST : ROOM_SNAPSHOT_AT_EASE;
 }
 
 /* ---- the replication stream ---- */

@@ -10,6 +10,7 @@
 #ifndef KVSTASH_MEMORY_ROOM_H
 #define KVSTASH_MEMORY_ROOM_H
 
+#include "runtime/call/session.h"
 #include "runtime/server/engine.h"
 
 /* A write waits this long for a snapshot or a slow replica; then these lose their memory. */
@@ -19,16 +20,21 @@
 struct room_sh {
     _Atomic uint64_t wanted_spans; /* that should be free; the largest request */
     _Atomic int64_t wanted_ns;
+    _Atomic bool spares_keys;         /* eviction could not meet that request */
     _Atomic int64_t exhausted_ns;     /* when the housekeeper found nothing to gain; 0: it gains */
     _Atomic uint64_t exhausted_bytes; /* that were in use then */
     _Atomic int64_t stream_cut_ns;    /* when a write stopped waiting for replicas; 0: answered */
     _Atomic uint64_t charged_bytes;   /* by the housekeeper, see footprint.h */
     _Atomic int64_t slow_until_ns;    /* likewise; 0: writes run freely */
-    _Atomic uint64_t full_sync;       /* by the replicator; 1: a replica is in a full sync */
+    /* For maxmemory, then for each database-limit: it is exceeded, and no key may go. Any process
+     * that measures writes it. A worker's credit (evict_account.h) does not count meanwhile. */
+    _Atomic bool refuses[1 + DATABASE_LIMITS_MAX];
 };
 
 /* Asks for room for `bytes` besides the headroom. False: the housekeeper can free nothing. */
 bool room_ask(struct engine *e, uint64_t bytes);
+/* The same, but the housekeeper only frees and compacts for this request. */
+bool room_ask_sparing_keys(struct engine *e, uint64_t bytes);
 /* The caller needs no more. Others that still wait repeat their requests. */
 void room_withdraw(struct engine *e);
 /* Wakes the housekeeper. */
@@ -37,6 +43,8 @@ void room_wake(const struct engine *e);
 bool room_is_tended(const struct engine *e);
 /* The free spans that some process waits for; 0: none waits. */
 uint64_t room_wanted(const struct control_sh *c);
+/* The same, but 0 also if no key should be evicted for them. */
+uint64_t room_wanted_by_eviction(const struct control_sh *c);
 /* The housekeeper's report, and whether it still holds. */
 void room_set_exhausted(struct engine *e, bool exhausted);
 bool room_is_exhausted(const struct engine *e);
@@ -50,22 +58,22 @@ uint64_t room_used_bytes(const struct shm_region *r);
 
 /* The housekeeper's results, at each of its turns. */
 void room_set_pressure(struct engine *e, uint64_t charged_bytes, bool slows);
-/* The bytes that eviction adds to the memory in use; at most an eighth of maxmemory. */
+/* The bytes that a cache adds to the memory in use; at most an eighth of maxmemory. */
 uint64_t room_charged_bytes(const struct engine *e);
-/* Should a command that needs memory come again later? Never true for more than 50 ms in a row. */
-bool room_holds_writes(const struct engine *e);
+/* Should this client's write come again later? Never true for more than 50 ms in a row. */
+bool room_holds_write(const struct engine *e, struct session_room *client);
 
-/* ---- snapshots and full syncs near maxmemory (README.md) ---- */
+/* ---- snapshots near a limit (README.md) ---- */
 
-/* The bytes that eviction adds to the memory in use: a running snapshot's old versions, and the
- * stream that waits for a full sync, beyond what these may take on top of maxmemory. */
-uint64_t room_snapshot_charge(const struct engine *e);
-/* Do old versions take the server above maxmemory, so that the snapshot should not pause? */
-bool room_snapshot_is_urgent(const struct engine *e);
-/* Should writes be slowed down, because eviction cannot make up for them or has cost much? */
-bool room_snapshot_is_behind(const struct engine *e);
-/* The replicator reports whether any replica has yet to catch up after its full sync began. */
-void room_set_full_sync(struct engine *e, bool runs);
+/* Each includes those before it. */
+enum room_snapshot {
+    ROOM_SNAPSHOT_AT_EASE,
+    ROOM_SNAPSHOT_OLD_FIRST, /* it saves old versions before other keys */
+    ROOM_SNAPSHOT_HURRIES,   /* it does not pause for clients */
+    ROOM_SNAPSHOT_BEHIND,    /* writers are slowed down */
+};
+/* How the running snapshot has to bound its old versions. Reads every shard's counts. */
+enum room_snapshot room_snapshot_pressure(const struct engine *e);
 
 /* ---- the replication stream ---- */
 

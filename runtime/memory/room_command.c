@@ -3,7 +3,10 @@
 
 #include "lib/base/clock.h"
 #include "runtime/call/session.h"
+#include "runtime/exec/multi.h"
 #include "runtime/memory/evict.h"
+#include "runtime/memory/evict_survey.h"
+#include "runtime/memory/expire.h"
 #include "runtime/memory/room.h"
 #include "shm/alloc/shm_alloc.h"
 #include "shm/shm_cut.h"
@@ -11,11 +14,13 @@
 #include "shm/alloc/shm_headroom.h"
 #include "shm/alloc/shm_reclaim.h"
 #include "shm/alloc/shm_span.h"
+#include "shm/tx/shm_tx_record.h"
 
 #define QUICK_ROUNDS 6u        /* that a command runs again without asking the housekeeper */
 #define EVICT_MIN (8u << 10)   /* bytes; the next small writes then need not be undone */
 #define ROUND_NS 200000        /* for freeing or evicting */
 #define SPARE_PATIENCE_US 200u /* for the lock of a shard with empty spans */
+#define MARGIN_PART 16u        /* of a value: what rounding to blocks and spans may add */
 #define VAIN_NS 100000000
 #define UNKNOWN_PART 3u /* of the data may be evicted for what EXEC or a script writes */
 
@@ -27,6 +32,8 @@ static uint64_t
 request_bytes(const struct cmd *c)
 {
     uint64_t sum = 0;
+    if (c->session->multi && c->row->in_multi == IN_MULTI_EXEC)
+        return c->session->multi->bytes;
     for (int i = 0; i < c->argc; i++)
         sum += c->argv[i].len;
     return sum;
@@ -43,12 +50,8 @@ fits_rank(const struct shm_region *r, enum shm_rank rank, uint64_t bytes)
 static bool
 is_displaced_by_snapshot(const struct shm_region *r)
 {
-    uint64_t kept = 0;
-    if (!shm_cut_has_leavings(r))
-        return false;
-    for (unsigned i = 0; i < r->nshards; i++)
-        kept += *(const volatile uint64_t *)&r->shards[i].kept_bytes;
-    return shm_span_available(r) + kept / SHM_SPAN_BYTES + 2ull * r->nshards >
+    return shm_cut_has_leavings(r) &&
+        shm_span_available(r) + shm_keep_bytes(r) / SHM_SPAN_BYTES + 2ull * r->nshards >
         shm_headroom_floor(r, SHM_RANK_CLIENT);
 }
 
@@ -73,7 +76,6 @@ static bool
 help_itself(struct cmd *c, uint64_t bytes, int64_t until_ns)
 {
     struct engine *e = c->engine;
-    const unsigned shard = c->nkeys == 1 ? c->keys[0].shard : e->tx.lacking;
     if (shm_alloc_give_all_spare(c->tx, SPARE_PATIENCE_US)) {
         vain_ns = 0; /* these spans are worth waiting for, if they go through the quarantine */
         return true;
@@ -82,8 +84,26 @@ help_itself(struct cmd *c, uint64_t bytes, int64_t until_ns)
         return c->session->short_rounds == 0;
     if (!fits_rank(e->region, SHM_RANK_BORROWER, bytes) || !room_command_may_borrow(e))
         return false;
-    evict_of(e, shard, bytes > EVICT_MIN ? bytes : EVICT_MIN, until_ns);
+    const uint64_t spans = shm_span_available(e->region) +
+        shm_keep_bytes(e->region) / SHM_SPAN_BYTES;
+    if (spans < shm_headroom_floor(e->region, SHM_RANK_CLIENT))
+        evict_for_region(e, bytes > EVICT_MIN ? bytes : EVICT_MIN, until_ns);
     return true;
+}
+
+/* Would the command fit if all keys that may go were evicted? Its log record and the
+ * replication stream need spans too, but may take the headroom. */
+static enum evict_survey_result
+survey_for_command(struct cmd *c, uint64_t bytes)
+{
+    const struct shm_region *r = c->engine->region;
+    const uint64_t floor = shm_headroom_floor(r, SHM_RANK_CLIENT) * SHM_SPAN_BYTES;
+    const uint64_t record = shm_tx_logging(c->tx) ? shm_tx_record_room(r, request_bytes(c)) : 0;
+    const uint64_t needed = bytes + bytes / MARGIN_PART + (record > floor ? record : floor);
+    const uint64_t unused = shm_span_available(r) * SHM_SPAN_BYTES + shm_keep_bytes(r);
+    if (needed <= unused)
+        return EVICT_SURVEY_ENOUGH;
+    return evict_survey(c->engine, &c->session->room.survey, needed - unused);
 }
 
 /* A short request may need much, as a script or SETRANGE does. All that is known is that the free
@@ -96,9 +116,14 @@ ask_housekeeper(struct cmd *c, uint64_t bytes)
     const uint64_t more = spans > least ? (spans - least) * SHM_SPAN_BYTES / 4 * 5 : 0;
     if (c->session->short_used == 0)
         c->session->short_used = room_used_bytes(r) + 1;
-    if (evict_may(c->engine)) /* the policy or the keys may be newer than the report */
-        room_set_exhausted(c->engine, false);
-    return room_ask(c->engine, bytes > more ? bytes : more);
+    const uint64_t wanted = bytes > more ? bytes : more;
+    if (!evict_may(c->engine))
+        return room_ask_sparing_keys(c->engine, wanted);
+    const enum evict_survey_result survey = survey_for_command(c, wanted);
+    if (survey != EVICT_SURVEY_ENOUGH)
+        return room_ask_sparing_keys(c->engine, wanted) || survey == EVICT_SURVEY_LATER;
+    room_set_exhausted(c->engine, false); /* the policy or the keys may be newer than the report */
+    return room_ask(c->engine, wanted);
 }
 
 /* True: the command waits for a snapshot's memory. A write that would be refused anyway leaves the
@@ -121,8 +146,9 @@ has_reason_to_wait(struct cmd *c, uint64_t bytes, int64_t now_ns)
 {
     struct engine *e = c->engine;
     const int64_t waited_ns = now_ns - c->session->short_ns;
+    bool waits = !evict_may(e) && !expire_before_refusal(e, c->session->room.since_ms);
     /* A replica's refusal ends its link, and its indexer may yet free memory. */
-    bool waits = ask_housekeeper(c, bytes) || (e->exec.applies && waited_ns < ROOM_PATIENCE_NS);
+    waits |= ask_housekeeper(c, bytes) || (e->exec.applies && waited_ns < ROOM_PATIENCE_NS);
     waits |= ask_snapshot(c, waits || e->exec.applies, waited_ns);
     waits |= room_ask_stream(e, waited_ns);
     waits |= shm_headroom_promised(e->region) > 0 && fits_rank(e->region, SHM_RANK_CLIENT, bytes);
@@ -157,18 +183,24 @@ room_command_ask(struct cmd *c)
 {
     struct session *s = c->session;
     const int64_t now_ns = clock_ns();
-    const uint64_t bytes = request_bytes(c);
+    const uint64_t sent = request_bytes(c),
+                   bytes = sent > c->tx->needed_bytes ? sent : c->tx->needed_bytes;
     const bool urgent = c->tx->urgent, is_quick = s->short_rounds < QUICK_ROUNDS;
     enum room_answer answer = ROOM_REFUSE;
     if (c->tx->bare || is_too_large(c, bytes))
         return ROOM_REFUSE;
-    if (s->short_ns == 0)
+    if (s->short_ns == 0) {
         s->short_ns = now_ns;
+        s->room.since_ms = clock_wall_ms();
+        s->room.survey = (struct evict_survey){0};
+    }
     if (now_ns - s->short_ns > ROOM_COMMAND_MAX_S * 1000000000LL)
         return ROOM_REFUSE;
     if (shm_reclaim_has_unlinked(c->engine->region))
         answer = free_unlinked(c->engine, bytes, now_ns + ROUND_NS);
     else if (is_quick && help_itself(c, bytes, now_ns + ROUND_NS))
+        answer = ROOM_NOW;
+    else if (is_quick && expire_for_room(c->engine, EXPIRE_ANY_DB, bytes + EVICT_MIN) >= bytes)
         answer = ROOM_NOW;
     else if (has_reason_to_wait(c, bytes, now_ns))
         answer = ROOM_LATER;

@@ -3,10 +3,12 @@
  * The command, a client's or the primary's, has been undone. In this order:
  *
  * 1. It frees what was deleted, and takes back the empty spans that shards keep.
- * 2. If the policy allows it, it evicts about its own size, and runs again at once. The freed blocks
- *    may have another size, so that run may borrow from the headroom (shm_headroom.h). A command
+ * 2. If the policy allows eviction, it runs again at once, and may borrow from the headroom
+ *    (shm_headroom.h). It evicts about its own size if earlier commands have borrowed. A command
  *    whose room is occupied by a snapshot's old versions may borrow, too.
- * 3. It asks (room.h), and waits for the housekeeper, for a snapshot, or for replicas.
+ * 3. It deletes expired keys.
+ * 4. It asks (room.h), and waits for the housekeeper, for a snapshot, or for replicas. The
+ *    housekeeper evicts for it only if that can make enough room (evict_survey.h).
  *
  * It is refused when none of these can help, and after ROOM_COMMAND_MAX_S at the latest.
  *

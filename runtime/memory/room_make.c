@@ -13,6 +13,7 @@
 #include "shm/alloc/shm_reclaim.h"
 #include "shm/alloc/shm_span.h"
 #include "shm/log/shm_spill.h"
+#include "shm/shm_keep.h"
 
 #define TURN_NS 1000000
 #define REST_NS 100000000
@@ -23,7 +24,7 @@
 #define GAIN_PART 16u
 #define GAIN_PART_PRESSED 128u
 /* This part of an average shard is evicted before a walk: */
-#define BATCH_PART_MIN 32u
+#define BATCH_PART_MIN 64u
 #define BATCH_PART_MAX 8u
 #define RECLAIM_BLOCKS 512u
 #define LOOKS_PER_HEADROOM 256u /* of a loader, while it stores that many bytes */
@@ -39,12 +40,25 @@ tight_spans(const struct shm_region *r)
 /* ---- the housekeeper ---- */
 
 static uint64_t
-lacking_spans(const struct engine *e)
+spans_short_of(const struct engine *e, uint64_t wanted)
 {
     const uint64_t least = shm_headroom_floor(e->region, SHM_RANK_CLIENT);
-    const uint64_t wanted = room_wanted(e->control), goal = wanted > least ? wanted : least;
+    const uint64_t goal = wanted > least ? wanted : least;
     const uint64_t spans = shm_span_available(e->region);
     return goal > spans ? goal - spans : 0;
+}
+
+static uint64_t
+lacking_spans(const struct engine *e)
+{
+    return spans_short_of(e, room_wanted(e->control));
+}
+
+static uint64_t
+spans_to_evict_for(struct engine *e)
+{
+    const uint64_t spans = spans_short_of(e, room_wanted_by_eviction(e->control));
+    return spans > 0 && evict_may(e) ? spans : 0;
 }
 
 /* Spans that become free without help. Most claimed ones are journals of running transactions, but
@@ -64,21 +78,22 @@ returning_spans(const struct shm_region *r, bool claimed, bool logged)
     return n;
 }
 
-/* The bytes to evict from one shard. */
+/* The bytes to evict at the visit of one shard. A snapshot frees its old versions by itself. */
 static uint64_t
 batch_bytes(struct engine *e)
 {
     const struct shm_region *r = e->region;
-    const bool nobody_waits = room_wanted(e->control) == 0;
-    if (lacking_spans(e) == 0 || !evict_may(e))
+    const bool nobody_waits = room_wanted_by_eviction(e->control) == 0;
+    if (spans_to_evict_for(e) == 0)
         return 0;
     shm_alloc_give_all_spare(&e->tx, SPARE_PATIENCE_US);
-    const uint64_t returning = returning_spans(r, nobody_waits, nobody_waits);
-    const uint64_t lacking = lacking_spans(e), shard = room_used_bytes(r) / r->nshards;
+    const uint64_t returning = returning_spans(r, nobody_waits, nobody_waits) +
+        shm_keep_bytes(r) / SHM_SPAN_BYTES;
+    const uint64_t lacking = spans_to_evict_for(e), shard = room_used_bytes(r) / r->nshards;
     if (lacking <= returning)
         return 0;
     const uint64_t bytes = (lacking - returning) * SHM_SPAN_BYTES / r->nshards;
-    const uint64_t least = shard / BATCH_PART_MIN + SHM_SPAN_BYTES, most = shard / BATCH_PART_MAX;
+    const uint64_t least = shard / BATCH_PART_MIN + SHM_BLOCK_MAX, most = shard / BATCH_PART_MAX;
     return bytes < least || most < least ? least : bytes < most ? bytes : most;
 }
 
@@ -112,7 +127,7 @@ note_gain(struct room_maker *m, struct engine *e)
 static enum room_work
 end_round(struct room_maker *m, struct engine *e)
 {
-    const bool later = m->blocked || evict_may(e) ||
+    const bool later = m->blocked || spans_to_evict_for(e) > 0 ||
         returning_spans(e->region, false, true) > shm_headroom_spans(e->region) / GAIN_PART;
     m->fruitless = 0;
     m->blocked = false;
@@ -124,6 +139,15 @@ end_round(struct room_maker *m, struct engine *e)
     return ROOM_WORK_NONE;
 }
 
+static void
+begin_eviction(struct room_maker *m, struct engine *e)
+{
+    m->to_evict = batch_bytes(e);
+    m->has_evicted = true;
+    if (m->to_evict > 0)
+        m->phase = ROOM_EVICTS;
+}
+
 static enum room_work
 choose_shard(struct room_maker *m, struct engine *e)
 {
@@ -133,7 +157,8 @@ choose_shard(struct room_maker *m, struct engine *e)
         return ROOM_WORK_NONE;
     const bool lacks = lacking_spans(e) > 0;
     const bool pressed = lacks && (is_wanted || !shm_headroom_admits(r, SHM_RANK_BORROWER));
-    if (clock_ns() < m->rests_ns && !(pressed && !room_is_exhausted(e)) && !(lacks && evict_may(e)))
+    if (clock_ns() < m->rests_ns && !(pressed && !room_is_exhausted(e)) &&
+        spans_to_evict_for(e) == 0)
         return ROOM_WORK_NONE;
     if (pressed != m->pressed)
         m->fruitless = 0;
@@ -141,18 +166,19 @@ choose_shard(struct room_maker *m, struct engine *e)
     if (m->fruitless++ == r->nshards)
         return end_round(m, e);
     m->shard = (m->shard + 1) % r->nshards;
-    if (begin_walk(m, e, pressed && !evict_may(e) ? GAIN_PART_PRESSED : GAIN_PART))
-        return ROOM_WORK_NOW;
-    m->to_evict = batch_bytes(e);
-    if (m->to_evict > 0)
-        m->phase = ROOM_EVICTS;
+    m->has_evicted = false;
+    if (!begin_walk(m, e, GAIN_PART))
+        begin_eviction(m, e);
+    if (m->phase == ROOM_CHOOSES && pressed)
+        begin_walk(m, e, GAIN_PART_PRESSED);
     return ROOM_WORK_NOW;
 }
 
 static void
 evict_batch(struct room_maker *m, struct engine *e, int64_t until_ns)
 {
-    const uint64_t freed = lacking_spans(e) > 0 ? evict_of(e, m->shard, m->to_evict, until_ns) : 0;
+    const uint64_t freed = spans_to_evict_for(e) > 0 ? evict_for_region(e, m->to_evict, until_ns)
+                                                     : 0;
     if (freed > 0)
         note_gain(m, e);
     m->to_evict -= freed > 0 && freed < m->to_evict ? freed : m->to_evict;
@@ -169,7 +195,8 @@ compact_shard(struct room_maker *m, struct engine *e)
     if (result != GATHER_DONE && m->failures < FAILURES_MAX)
         return result == GATHER_MORE ? ROOM_WORK_NOW : ROOM_WORK_SOON;
     atomic_fetch_add_explicit(&e->control->slot[e->slot].defrag_hits, moved, memory_order_relaxed);
-    if (result == GATHER_DONE && moved > 0 && shm_move_emptied(&m->walk.move) > 0) {
+    const bool gained = result == GATHER_DONE && moved > 0 && shm_move_emptied(&m->walk.move) > 0;
+    if (gained) {
         m->pinned[m->shard] = 0;
         note_gain(m, e);
     } else if (result == GATHER_LATER || m->walk.incomplete) {
@@ -181,6 +208,8 @@ compact_shard(struct room_maker *m, struct engine *e)
     }
     gather_close(&m->walk);
     m->phase = ROOM_CHOOSES;
+    if (!gained && m->walk.incomplete && !m->has_evicted) /* the next walk would fare no better */
+        begin_eviction(m, e);
     return ROOM_WORK_NOW;
 }
 
@@ -264,9 +293,9 @@ room_make_for_loader(struct room_loader *l, struct engine *e, uint64_t bytes)
     xassert(e->tx.bare && !e->tx.active && l->step > 0);
     if (!has_shrunk(l, r, headroom_bytes / 2) ||
         shm_span_has_more_than(r, shm_headroom_region_spans(r) / 2)) {
-        if ((uint64_t)e->tx.grown + bytes < headroom_bytes / LOOKS_PER_HEADROOM)
+        if (e->tx.grown - l->grown + bytes < headroom_bytes / LOOKS_PER_HEADROOM)
             return true;
-        e->tx.grown = 0;
+        l->grown = e->tx.grown;
         const uint64_t spans = shm_span_available(r);
         if (l->free_peak != 0 && l->free_peak <= spans)
             l->free_peak = spans + 1;

@@ -2,8 +2,8 @@
  *
  * Eviction frees blocks, but a full region lacks spans. So the housekeeper takes one shard after
  * the other: it compacts the shard if that gains enough (gather.h); otherwise, where the policy
- * allows it, it first evicts a few percent of it. It stops as soon as enough spans are free. Writers
- * spread over all shards, so they refill little of the one that is being worked on.
+ * allows it, it first evicts a small batch. The policy chooses these keys among all shards, so
+ * every shard gets sparser until a walk pays. It stops as soon as enough spans are free.
  *
  * The housekeeper cannot enter a region that is loading, and a loader cannot undo a command. So a
  * loader frees and compacts its shards itself, before it runs out. It never evicts.
@@ -23,6 +23,7 @@ struct room_maker {
     struct gather walk;
     unsigned failures;  /* of the walk's last steps */
     uint64_t to_evict;  /* bytes */
+    bool has_evicted;   /* during the visit of this shard */
     unsigned fruitless; /* shards in a row that gained nothing */
     bool pressed;       /* they were visited while a process waited, or memory was very short */
     bool blocked;       /* some of them may gain later */
@@ -45,6 +46,7 @@ struct room_loader {
     unsigned first, step;
     uint64_t free_peak; /* the most free spans since it last compacted, plus 1; 0: it never did */
     uint64_t used_peak; /* the most bytes in its shards since then */
+    uint64_t grown;     /* tx.grown when it last counted the free spans */
 };
 
 /* Between two transactions of a loader, whose next one stores about `bytes`. Cheap while there is

@@ -38,6 +38,15 @@ enum control_away {
     CONTROL_AWAY_FOLLOWED, /* and it has followers now */
 };
 
+/* The limit for which a key is evicted. */
+enum evict_reason {
+    EVICT_FOR_MAXMEMORY,
+    EVICT_FOR_FRAGMENTATION, /* maxmemory, which the data alone have not reached */
+    EVICT_FOR_DATABASE,
+    EVICT_FOR_REGION,
+    EVICT_REASONS
+};
+
 /* One process slot's numbers: relaxed stores of its owner, summed by readers. Gauges are zeroed at a takeover. */
 struct control_slot_sh {
     _Alignas(64) _Atomic uint64_t
@@ -51,6 +60,7 @@ struct control_slot_sh {
     _Atomic uint64_t private_resident;      /* bytes */
     _Atomic uint64_t tracking_clients, tracked_keys, tracked_items,
         tracked_prefixes;            /* tracking.h */
+    _Atomic uint64_t large_requests; /* bytes of buffers; see EVICT_LARGE_REQUEST */
     _Atomic uint64_t defrag_running; /* percent of a core that activedefrag takes now */
     _Atomic uint64_t listening;      /* clients that listen to channels */
     _Atomic uint64_t watching,
@@ -64,10 +74,12 @@ struct control_slot_sh {
     _Atomic uint64_t connections;                  /* total */
     _Atomic uint64_t commands;
     _Atomic uint64_t hits, misses, expired, evicted;
-    _Atomic uint64_t changes;         /* of data, as rdb_changes_since_last_save counts them */
-    _Atomic uint64_t refused;         /* connections, beyond maxclients */
-    _Atomic uint64_t evicted_clients; /* closed for their memory */
-    _Atomic uint64_t errors;          /* error replies */
+    _Atomic uint64_t evicted_for[EVICT_REASONS];
+    _Atomic uint64_t swept, swept_fields; /* expired, and found by the sweep */
+    _Atomic uint64_t changes;             /* of data, as rdb_changes_since_last_save counts them */
+    _Atomic uint64_t refused;             /* connections, beyond maxclients */
+    _Atomic uint64_t evicted_clients;     /* closed for their memory */
+    _Atomic uint64_t errors;              /* error replies */
     _Atomic uint64_t reads, writes, bytes_in, bytes_out; /* of sockets */
     _Atomic uint64_t repl_in,
         repl_out; /* those of them that came from a leader, or went to followers */

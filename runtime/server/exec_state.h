@@ -119,15 +119,11 @@ struct exec_state {
     bool no_room;
     bool
         database_waits; /* from the check `database` to `memory`: the request waits for room there */
-    /* evict.c's: bytes that this batch's transactions may take before it is looked again how much is in
-     * use; the maxmemory for which that holds */
-    int64_t sure_bytes, sure_limit;
-    int64_t grown_before; /* plus tx.grown: all bytes that this process has stored */
-    struct lrfu *lrfu;    /* private to memory/lrfu.c */
-    uint64_t command_ns;  /* time of commands, likewise */
-    uint64_t changes;     /* rdb_changes_since_last_save likewise */
-    uint64_t blocks;      /* transactions of several commands that were begun (exec_block.h) */
-    uint64_t observers;   /* ids given to what observes keys (shm_observe.h) */
+    struct lrfu *lrfu;  /* private to memory/lrfu.c */
+    uint64_t command_ns; /* time of commands, likewise */
+    uint64_t changes;    /* rdb_changes_since_last_save likewise */
+    uint64_t blocks;     /* transactions of several commands that were begun (exec_block.h) */
+    uint64_t observers;  /* ids given to what observes keys (shm_observe.h) */
     struct observing *unobserved; /* observing.c's: keys whose observers are yet to be removed */
     struct unserved *unserved;    /* unserved.c's: what is to be put back, the last taken first */
     /* waiting.c's */

@@ -26,7 +26,7 @@ CHECK_EACH(rights, !acl_users_is_unlimited(q->engine, q->session))
 CHECK_EACH(slot, q->engine->exec.own_slots != NULL && exec_slots_must_ask(q))
 CHECK(redirect, q->engine->exec.redirected && q->engine->exec.follows && !q->engine->cluster)
 CHECK_EACH(database, config_number(q->engine, PARAM_DATABASE_LIMIT) != 0)
-CHECK_EACH(memory, q->session->owes != 0 || config_number(q->engine, PARAM_MAXMEMORY) != 0)
+CHECK_EACH(memory, q->session->room.waits || config_number(q->engine, PARAM_MAXMEMORY) != 0)
 CHECK(saves,
     q->engine->exec.saves_fail && ((q->flags & CMD_WRITE) || (q->row->flags & CMD_TELLS_FAULTS)))
 CHECK(log,
@@ -48,7 +48,7 @@ CHECK(monitoring,
     (q->session->flags & SESSION_MONITOR) && (q->row->flags & (CMD_WRITE | CMD_READONLY)))
 
 HOLD(lease, q->engine->exec.quorum &&lease_holds(q))
-HOLD(room, q->session->owes > 0) /* keys are evicted for it, a few at a time */
+HOLD(room, q->session->room.waits) /* keys are evicted for it, a few at a time */
 HOLD(gate,
     q->engine->exec.gated && !(q->flags & CMD_LOADING) && !q->row->ends_script &&
         loading_answer(q->engine) != LOADING_GO_ON)

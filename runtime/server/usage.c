@@ -18,6 +18,7 @@
 #include "shm/alloc/shm_hollow.h"
 #include "shm/alloc/shm_reclaim.h"
 #include "shm/index/shm_timed.h"
+#include "shm/shm_keep.h"
 
 /* ---- memory ------------------------------------------------------------------------------------------------------------ */
 
@@ -34,10 +35,9 @@ usage_memory(const struct engine *e, struct usage_memory *m)
     const struct shm_region *r = e->region;
     uint64_t ahead = atomic_load(&r->header->free_spans) * SHM_SPAN_BYTES;
     *m = (struct usage_memory){.fixed = shm_region_fixed(r), .startup = startup(r)};
-    for (unsigned i = 0; i < r->nshards; i++) {
+    for (unsigned i = 0; i < r->nshards; i++)
         m->blocks += *(volatile uint64_t *)&r->shards[i].used_bytes;
-        m->kept += *(volatile uint64_t *)&r->shards[i].kept_bytes;
-    }
+    m->kept = shm_keep_bytes(r);
     m->unlinked = shm_reclaim_expected(r);
     for (unsigned i = 0; i < r->nslots; i++) {
         m->clients += atomic_load_explicit(&r->header->private_bytes[i], memory_order_relaxed);
@@ -61,11 +61,17 @@ uint64_t
 usage_counted(const struct engine *e)
 {
     const struct shm_region *r = e->region;
-    uint64_t used = startup(r) + shm_region_used(r), others = shm_reclaim_expected(r);
-    others += atomic_load_explicit(&e->control->search_garbage_bytes, memory_order_relaxed);
+    uint64_t used = startup(r), others = atomic_load_explicit(&e->control->search_garbage_bytes, memory_order_relaxed);
     others += atomic_load_explicit(&e->control->search_cursor_bytes, memory_order_relaxed);
-    for (unsigned i = 0; i < r->nshards; i++)
-        others += *(volatile uint64_t *)&r->shards[i].kept_bytes;
+    /* Shard by shard, so that an estimate that is too high hides no other shard's data. Deleted bytes go from data to
+     * kept to unlinked, and are read in that order. */
+    for (unsigned i = 0; i <= shm_region_common(r); i++) {
+        const volatile struct shm_shard_sh *s = &r->shards[i];
+        const uint64_t blocks = s->used_bytes, kept = s->kept_bytes, gone = kept + s->unlinked_bytes;
+        used += blocks > gone ? blocks - gone : 0;
+    }
+    for (unsigned i = 0; i < r->nslots; i++)
+        used += atomic_load_explicit(&r->header->private_bytes[i], memory_order_relaxed);
     return used > others ? used - others : 0;
 }
 

@@ -13,8 +13,6 @@
 #include "runtime/value/type_root.h"
 #include "runtime/value/type_value.h"
 
-#define SAMPLES 8u /* members that tell what a value takes */
-
 static struct shm_blob_sh
 blob_of(const struct shm_entry_sh *e)
 {
@@ -28,17 +26,6 @@ type_keep_is_large(const struct shm_entry_sh *e)
 {
     enum type_body body = type_body(e);
     return body == TYPE_BODY_ROOT || (body == TYPE_BODY_BLOB && blob_of(e).len > SHM_BLOB_LEAF);
-}
-
-bool
-type_keep_is_shared(const struct shm_region *r, const struct shm_entry_sh *e)
-{
-    if (!type_keep_is_large(e))
-        return false;
-    if (type_body(e) == TYPE_BODY_ROOT)
-        return type_root(r, e)->members.keep != 0;
-    const shm_off root = blob_of(e).root;
-    return root && ((const struct shm_index_sh *)shm_at(r, root))->keep != 0;
 }
 
 /* ---- large values ----------------------------------------------------------------------------------------------- */
@@ -93,8 +80,7 @@ type_keep_large(struct shm_tx *tx, unsigned shard, struct shm_keep_sh *parent, s
         return false;
     k->shell = shm_off_of(tx->region, shell); /* a fresh block: no notes */
     k->orphan = orphan;
-    if (orphan && !shm_keep_has_alone(tx, shard, k, type_value_memory(tx->region, shell, SAMPLES)))
-        return false;
+    k->alone = orphan ? type_value_memory(tx->region, shell, SHM_KEEP_SAMPLES) : 0; /* counted when it was listed */
     return keep[kind](tx, k, shell) && (!root || !orphan || type_root_free_order(tx, shard, shell));
 }
 

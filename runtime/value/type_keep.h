@@ -19,8 +19,6 @@ type_keep_before_change(struct shm_tx *tx, const struct shm_tree *t, uint64_t po
 }
 /* Is the value given out in pieces: a hash that is a tree, a string of many leaves? */
 bool type_keep_is_large(const struct shm_entry_sh *e);
-/* Does a snapshot share the entry's large value, so that deleting the entry would not free it? */
-bool type_keep_is_shared(const struct shm_region *r, const struct shm_entry_sh *e);
 /* Makes the keep of a large value of the parent's tree, with this shell; an orphan's root belongs to the shell's entry alone. */
 bool type_keep_large(struct shm_tx *tx, unsigned shard, struct shm_keep_sh *parent, struct shm_entry_sh *shell, bool orphan);
 

@@ -79,7 +79,7 @@ free_members(struct shm_tx *tx, unsigned shard, const struct shm_entry_sh *e)
         return false;
     if (keep)
         return shm_tx_write(tx, &keep->orphan, &orphan, sizeof orphan) &&
-            shm_keep_has_alone(tx, shard, keep, type_root_memory(tx->region, e, SAMPLES));
+            shm_keep_has_alone(tx, shard, keep, type_root_memory(tx->region, e, SHM_KEEP_SAMPLES));
     if (root->members.root && !free_tree(tx, shard, e, shm_table_off(root->members.root)))
         return false;
     shm_tx_free(tx, shm_off_of(tx->region, root));
@@ -122,6 +122,10 @@ add_member(void *arg, uint64_t position, struct shm_place *place)
     m->members++;
     m->bytes += shm_block_size(m->region, shm_off_of(m->region, e));
     m->bytes += type_string_memory(m->region, e);
+    if (e->flags & SHM_ENTRY_KEYBLOB) {
+        const struct shm_blob_sh name = shm_entry_key_blob(e);
+        m->bytes += shm_blob_memory(m->region, &name);
+    }
 }
 
 static size_t
@@ -136,31 +140,11 @@ members_memory(const struct shm_region *r, struct shm_tree_sh *sh, size_t sample
     return (m.members ? sh->count * m.bytes / m.members : 0) + sh->count * INDEX_BYTES;
 }
 
-/* A shm_leaf_blob_fn. It adds the length, because a leaf may have hundreds of large blobs, whose
- * blocks would take too long to count. */
-static void
-add_blob_length(void *sum, void *descriptor)
-{
-    struct shm_blob_sh blob;
-    memcpy(&blob, descriptor, sizeof blob);
-    *(uint64_t *)sum += blob.len;
-}
-
 static size_t
-sequence_memory(const struct shm_region *r, struct shm_seq_sh *sh, size_t samples)
+sequence_memory(const struct shm_region *r, const struct shm_seq_sh *sh, size_t samples)
 {
-    struct shm_seq s = {.region = (struct shm_region *)(uintptr_t)r, .sh = sh};
-    struct shm_path p;
-    uint64_t leaves = shm_seq_leaves(r, sh), looked = 0, bytes = 0;
-    if (leaves == 0)
-        return 0;
-    shm_seq_at(&s, 0, &p);
-    do {
-        bytes += shm_block_size(r, shm_off_of(r, p.leaf));
-        shm_seq_leaf_blobs(p.leaf, add_blob_length, &bytes);
-        looked++;
-    } while ((samples == 0 || looked < samples) && shm_seq_next(&s, &p));
-    return leaves * bytes / looked + leaves * 2 * sizeof(uint64_t);
+    const shm_off root = shm_seq_root(sh);
+    return root ? shm_seq_memory(r, root, shm_seq_levels(sh), samples ? samples : UINT64_MAX) : 0;
 }
 
 size_t

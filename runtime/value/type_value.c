@@ -15,7 +15,7 @@
 static size_t
 memory_about(const struct shm_region *r, const struct shm_entry_sh *e)
 {
-    return type_value_memory(r, e, 1);
+    return type_value_memory(r, e, SHM_KEEP_SAMPLES);
 }
 
 void
@@ -127,8 +127,8 @@ copy_pieces(struct type_take *t, const struct shm_entry_sh *from, unsigned from_
     return ok;
 }
 
-bool
-type_value_copy(struct type_take *t, const struct shm_entry_sh *from, unsigned from_shard)
+static bool
+copy_value(struct type_take *t, const struct shm_entry_sh *from, unsigned from_shard)
 {
     enum type_body body = type_body(from);
     size_t vlen = shm_entry_vlen(from);
@@ -145,6 +145,17 @@ type_value_copy(struct type_take *t, const struct shm_entry_sh *from, unsigned f
         return type_hash_chain_copy(t->at.tx, t->at.shard, from, value);
     memcpy(value, shm_entry_value(from), vlen);
     return true;
+}
+
+bool
+type_value_copy(struct type_take *t, const struct shm_entry_sh *from, unsigned from_shard)
+{
+    struct shm_tx *tx = t->at.tx;
+    if (copy_value(t, from, from_shard))
+        return true;
+    if (tx->want == SHM_WANT_LIMIT)
+        tx->needed_bytes = type_value_memory(tx->region, from, SHM_KEEP_SAMPLES);
+    return false;
 }
 
 /* ---- check ------------------------------------------------------------------------------------------------- */

@@ -33,7 +33,8 @@ struct step {
     const struct type_walk_sink *sink;
     struct shm_tx *tx;
     struct shm_region *region;
-    unsigned shard;
+    unsigned shard, db;
+    bool in_value;     /* as in struct type_walk */
     struct shm_keep_work work;
     size_t left;       /* of the budget */
     bool refused;      /* by the sink */
@@ -86,7 +87,7 @@ cost_of(const struct shm_entry_sh *e)
 static void
 count_key(struct step *s)
 {
-    s->w->fresh += s->w->db != shm_region_functions(s->region);
+    s->w->fresh += s->db != shm_region_functions(s->region);
 }
 
 /* ---- giving out ---------------------------------------------------------------------------------------------------- */
@@ -113,6 +114,7 @@ give_head(struct step *s)
     spend(s, ENTRY_COST + shm_entry_bytes(shell_of(s)));
     if (!set_bytes(s, &k->begun, 1))
         return false;
+    s->in_value = true;
     if (s->work.parent->kind == SHM_KEEP_DB)
         return told(s, s->sink->begin(s->sink->arg, k->db, shell_of(s), k->count));
     return told(s, s->sink->field_begin(s->sink->arg, shell_of(s), k->count));
@@ -124,6 +126,9 @@ give_end(struct step *s)
     if (s->work.keep->kind == SHM_KEEP_DB || s->work.parent->kind != SHM_KEEP_DB)
         return true;
     count_key(s);
+    s->in_value = false;
+    if (s->w->old_first) /* a detour can begin only between two values */
+        s->left = 0;
     return told(s, s->sink->end(s->sink->arg));
 }
 
@@ -140,8 +145,8 @@ goes_in_pieces(const struct step *s, const struct shm_entry_sh *e)
 static bool
 step_old(struct step *s)
 {
-    struct shm_entry_sh *e = shm_keep_take_old(s->tx, s->shard, s->work.keep);
-    if (!e)
+    struct shm_entry_sh *e = shm_keep_last_old(s->region, s->work.keep);
+    if (!shm_keep_take_old(s->tx, s->shard, s->work.keep, goes_in_pieces(s, e)))
         return false;
     if (goes_in_pieces(s, e)) {
         spend(s, LARGE_COST);
@@ -360,9 +365,13 @@ step_piece(struct step *s)
 static bool
 step_shard(struct step *s)
 {
+    if (s->w->detour && !s->in_value) {
+        const struct shm_keep_sh *k = shm_keep_with_old(s->region, s->shard);
+        s->db = s->w->old_db = k ? k->db : 0;
+    }
     while (s->left > 0) {
-        s->work = shm_keep_work(s->region, s->shard);
-        if (!s->work.keep || s->work.keep->db != s->w->db) {
+        s->work = shm_keep_work_in(s->region, s->shard, s->db);
+        if (!s->work.keep || (s->w->detour && !s->work.parent && !s->work.keep->limbo)) {
             s->done = true;
             return true;
         }
@@ -383,6 +392,22 @@ find_work(struct type_walk *w)
         for (; w->shard < r->nshards; w->shard++)
             if (*(volatile uint64_t *)&r->shards[w->shard].keeps)
                 return true;
+    return false;
+}
+
+/* Goes to the next shard with old versions. After a detour that ran out of them the walk gets a step, because some kept bytes,
+ * such as a flushed database, wait for it. */
+static bool
+find_detour(struct type_walk *w)
+{
+    const struct shm_region *r = w->tx->region;
+    if (!w->old_first || (w->detour && w->drained))
+        return false;
+    for (unsigned i = 0; i < r->nshards; i++) {
+        w->old_shard = (w->old_shard + 1) % r->nshards;
+        if (*(volatile uint64_t *)&r->shards[w->old_shard].kept_bytes)
+            return true;
+    }
     return false;
 }
 
@@ -416,13 +441,20 @@ type_walk_step(struct type_walk *w, const struct type_walk_sink *sink, size_t bu
         return TYPE_WALK_BROKEN;
     if (!find_work(w))
         return shm_cut_is_broken(s.region, w->epoch) ? TYPE_WALK_BROKEN : TYPE_WALK_DONE;
-    s.shard = w->shard;
+    if (!w->in_value)
+        w->detour = find_detour(w);
+    w->drained = true; /* if the step fails */
+    s.in_value = w->in_value;
+    s.shard = w->detour ? w->old_shard : w->shard;
+    s.db = w->detour ? w->old_db : w->db;
     if (!shm_tx_begin(s.tx))
         return give_way(w, false);
     if (!shm_cut_enter(s.tx, s.shard) || shm_cut_is_broken(s.region, w->epoch) || !step_shard(&s) || !shm_tx_commit(s.tx))
         return give_way(w, s.refused);
     w->keys += w->fresh;
-    w->shard += s.done;
+    w->in_value = s.in_value;
+    w->drained = s.done;
+    w->shard += s.done && !w->detour;
     w->steps++;
     return TYPE_WALK_MORE;
 }

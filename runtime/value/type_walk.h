@@ -14,6 +14,7 @@
  * A step takes one shard's lock within tx->patience_us, gives out entries of about `budget` bytes (a single small value
  * may be more), drops it. Order: by database at the cut, then by shard, then by no order that matters. Large values come in
  * pieces over several steps, nothing else between their begin and end; the last piece of a large string ends its step.
+ * With `old_first`, the old versions of all shards and databases come before that order, so that their memory is freed soon.
  *
  * The sink's functions run under the shard's lock: they copy or render into private memory and do nothing else. A sink that
  * returns false stops the walk. Views are valid during the call only.
@@ -56,6 +57,11 @@ struct type_walk {
     struct shm_tx *tx;
     uint64_t epoch;
     unsigned db, shard;  /* where it works */
+    bool old_first;      /* the caller may change it between steps */
+    bool in_value;       /* own: a large value has begun, so the next step continues it */
+    bool detour;         /* own: the last step saved old versions, */
+    bool drained;        /* and left none in its database and shard: */
+    unsigned old_db, old_shard;
     uint64_t keys;       /* given out so far, large ones when they are complete */
     uint64_t steps, busy; /* statistics */
     uint64_t fresh;      /* own: keys of the step under way */

@@ -92,7 +92,6 @@ note_in_index(struct cmd *c, struct search_index *index, const struct key_ref *k
     e->search->owes |= index->noted >= SEARCH_NOTED_DUE;
     if (waits) { /* as for a full mailbox: it runs again when the list's reader has made room */
         c->tx->want = search_is_starved(e) ? SHM_WANT_LIMIT : SHM_WANT_MAIL;
-        c->tx->lacking = SHM_SEARCH_HOME;
         return false;
     }
     const bool urgent = c->tx->urgent;

@@ -132,8 +132,6 @@ add_span(struct shm_tx *tx, unsigned shard, unsigned class)
 {
     struct shm_region *r = tx->region;
     uint64_t word, span = shm_supply_span(tx, class, &word);
-    if (span == UINT64_MAX)
-        tx->lacking = (uint16_t)shard;
     if (span == UINT64_MAX || !shm_alloc_claimed(tx, span, word, (uint16_t)shard, (uint8_t)class))
         return false;
     meta_init(r, span, shard, class);
@@ -650,7 +648,7 @@ shm_alloc_settle_blocks(struct shm_tx *tx)
         int64_t delta = tx->used_delta[shard];
         if (delta && !shm_tx_set64(tx, &s->used_bytes, s->used_bytes + (uint64_t)delta))
             return false;
-        tx->grown += delta > 0 ? delta : 0;
+        tx->grown += delta > 0 ? (uint64_t)delta : 0;
         if (__builtin_expect(s->db_bytes != 0, 0) && !shm_account_commit(tx, shard))
             return false;
     }

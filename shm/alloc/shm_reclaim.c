@@ -199,7 +199,8 @@ count_off(struct shm_tx *tx, const struct shm_shard_sh *s, uint64_t *sum, uint64
     return now == *sum || shm_tx_set64(tx, sum, now);
 }
 
-/* What an ended snapshot had for itself is not the data's until it is freed; what was unlinked is not even then. Nobody knows of which
+/* In regions of 0.6.0 and earlier, kept_bytes may outlast the keeps.
+ * What an ended snapshot had for itself is not the data's until it is freed; what was unlinked is not even then. Nobody knows of which
  * of the two a block was, so it is taken off one: both sums together fall by what was freed. What was freed may have unlinked more, which
  * the sum has already: `unlinked` is what it was before. */
 static bool

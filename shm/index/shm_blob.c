@@ -371,6 +371,8 @@ shm_blob_write(struct shm_tx *tx, unsigned shard, struct shm_blob_sh *b, size_t 
     bool written = write_leaves(tx, shard, b, at, bytes, n);
     if (n >= SHM_BLOB_LEAF) /* leaf_fill may have copied whole leaves */
         bytes_copy_cold_end();
+    if (!written)
+        tx->needed_bytes = n;
     return written;
 }
 
@@ -514,8 +516,8 @@ shm_blob_free(struct shm_tx *tx, unsigned shard, const struct shm_blob_sh *b)
 {
     static const uint8_t orphan = 1;
     struct shm_keep_sh *k = keep_of(tx->region, b);
-    if (k) /* holes are few, so its length is about its memory */
-        return shm_tx_write(tx, &k->orphan, &orphan, sizeof orphan) && shm_keep_has_alone(tx, shard, k, b->len);
+    if (k)
+        return shm_tx_write(tx, &k->orphan, &orphan, sizeof orphan) && shm_keep_has_alone(tx, shard, k, shm_blob_memory(tx->region, b));
     uint64_t before = tx->region->shards[shard].reclaim_head;
     return !b->root ||
         (thing_free(tx, shard, b->root, level_of(b->len)) &&
@@ -568,4 +570,10 @@ size_t
 shm_blob_memory(const struct shm_region *r, const struct shm_blob_sh *b)
 {
     return b->root ? thing_memory(r, b->root, level_of(b->len)) : 0;
+}
+
+size_t
+shm_blob_index_memory(const struct shm_region *r, shm_off index)
+{
+    return thing_memory(r, index, ((const struct shm_index_sh *)shm_at(r, index))->level);
 }

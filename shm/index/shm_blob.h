@@ -56,5 +56,7 @@ const char *shm_blob_at(const struct shm_region *r, const struct shm_blob_sh *b,
 void shm_blob_read(const struct shm_region *r, const struct shm_blob_sh *b, size_t at, char *out, size_t n);
 /* Bytes of region memory in use. */
 size_t shm_blob_memory(const struct shm_region *r, const struct shm_blob_sh *b);
+/* The same for an index with all below it. */
+size_t shm_blob_index_memory(const struct shm_region *r, shm_off index);
 
 #endif

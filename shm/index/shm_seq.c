@@ -638,6 +638,39 @@ shm_seq_leaf_blobs(struct shm_leaf_sh *leaf, shm_leaf_blob_fn *fn, void *arg)
         leaf_ops[leaf->kind]->blobs(leaf, fn, arg);
 }
 
+/* A shm_leaf_blob_fn. It adds the length, because a leaf may have hundreds of large blobs, whose
+ * blocks would take too long to count. */
+static void
+add_blob_length(void *sum, void *descriptor)
+{
+    struct shm_blob_sh blob;
+    memcpy(&blob, descriptor, sizeof blob);
+    *(uint64_t *)sum += blob.len;
+}
+
+/* It recurses at most SHM_SEQ_LEVELS deep. */
+uint64_t
+shm_seq_memory(const struct shm_region *r, shm_off top, unsigned levels, uint64_t samples)
+{
+    uint64_t bytes = 0, leaves = 0;
+    xassert(samples > 0);
+    if (levels == 0) {
+        shm_seq_leaf_blobs(shm_at(r, top), add_blob_length, &bytes);
+        return shm_block_size(r, top) + bytes;
+    }
+    const struct shm_seq_node_sh *node = node_at(r, top);
+    const uint64_t children = samples < node->n ? samples : node->n;
+    for (uint64_t i = 0; i < children; i++) {
+        const shm_off child = shm_seq_children(node)[(2 * i + 1) * node->n / (2 * children)];
+        bytes += shm_seq_memory(
+            r, child, levels - 1, samples >= node->leaves ? samples : samples / children);
+        leaves += levels > 1 ? node_at(r, child)->leaves : 1;
+    }
+    xassert(leaves > 0);
+    const double scale = (double)node->leaves / (double)leaves;
+    return shm_block_size(r, top) + (uint64_t)((double)bytes * scale);
+}
+
 bool
 shm_seq_leaf_free(struct shm_tx *tx, unsigned shard, struct shm_leaf_sh *leaf)
 {

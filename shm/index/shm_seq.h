@@ -110,6 +110,9 @@ shm_seq_root(const struct shm_seq_sh *sh)
 
 /* How many leaves there are. */
 uint64_t shm_seq_leaves(const struct shm_region *r, const struct shm_seq_sh *sh);
+/* The bytes of a subtree of so many levels (0: a leaf), with its blobs. It reads about `samples`
+ * leaves, spread evenly, so it counts a subtree with no more leaves, and estimates a larger one. */
+uint64_t shm_seq_memory(const struct shm_region *r, shm_off top, unsigned levels, uint64_t samples);
 /* The leaf that has the element of this index (index < count); returns which of the leaf's elements it is. */
 unsigned shm_seq_at(const struct shm_seq *s, uint64_t index, struct shm_path *p);
 /* How a leaf's first element stands to what is sought, which has the same key; > 0: behind it. */

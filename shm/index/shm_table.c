@@ -840,12 +840,37 @@ shm_table_remove(struct shm_tx *tx, const struct shm_tree *t, uint64_t position,
     return shrink(tx, t, position);
 }
 
+static void
+lower_time(_Atomic int64_t *word, int64_t when_ms)
+{
+    int64_t seen = atomic_load(word);
+    while (when_ms < seen && !atomic_compare_exchange_weak(word, &seen, when_ms))
+        ;
+}
+
+void
+shm_table_lower_due(struct shm_due_sh *due, int64_t when_ms)
+{
+    lower_time(&due->next_ms, when_ms);
+    lower_time(&due->first_ms, when_ms);
+}
+
+static bool
+lower_min_expiry(struct shm_tx *tx, struct shm_segment_sh *s, int64_t when_ms)
+{
+    const struct shm_region *r = tx->region;
+    const unsigned shard = r->span_metas[shm_span_of(r, shm_off_of(r, s))].owner;
+    if (r->due && shard < r->nshards)
+        shm_table_lower_due(&r->due[shard], when_ms);
+    return shm_tx_write(tx, &s->min_expiry, &when_ms, sizeof when_ms);
+}
+
 bool
 shm_table_note_expiry(struct shm_tx *tx, struct shm_place *p, int64_t when_ms)
 {
     if (when_ms < 0 || p->segment->min_expiry <= when_ms)
         return true;
-    return shm_tx_write(tx, &p->segment->min_expiry, &when_ms, sizeof when_ms);
+    return lower_min_expiry(tx, p->segment, when_ms);
 }
 
 /* A shard that is switched off is empty to walks; nothing in it may be followed. */

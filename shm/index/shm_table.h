@@ -46,6 +46,16 @@ struct shm_segment_sh {
 };
 _Static_assert(sizeof(struct shm_segment_sh) == 64, "one cache line");
 
+/* C: when a shard needs the sweep (memory/expire.h); wall clock. Whenever a writer lowers a
+ * segment's min_expiry, it lowers both words. Only the sweep raises them, under the shard's lock.
+ * A word that is too low only costs time, so nothing is undone. */
+struct shm_due_sh {
+    _Atomic int64_t first_ms; /* the sweep would find nothing before this time */
+    _Atomic int64_t next_ms;  /* the same for the segments that its present pass has visited */
+};
+/* Lowers both words to when_ms. Needs no lock. */
+void shm_table_lower_due(struct shm_due_sh *due, int64_t when_ms);
+
 /* In one block, or in neighbouring ones of a smaller class (shm_tx_alloc_run). Never in memory of the index's classes: a late reader
  * may store clocks there. */
 struct shm_node_sh {

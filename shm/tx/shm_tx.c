@@ -140,6 +140,7 @@ shm_tx_begin(struct shm_tx *tx)
     struct shm_journal_sh *j = tx->journal;
     xassert(!tx->active && !tx->reading);
     tx->want = SHM_WANT_NOTHING;
+    tx->needed_bytes = 0;
     if (tx->bare) {
         begin_private(tx);
         return true;

@@ -85,7 +85,6 @@ struct shm_tx {
     void *rest_arg;
     uint64_t progress_at_begin;
     uint16_t refused;      /* SHM_WANT_SHARD: the shard that is not ON */
-    uint16_t lacking;      /* SHM_WANT_LIMIT: the shard that found no memory last */
     bool logging;          /* latched when the first lock was taken */
     uint64_t mode;         /* the mode word, as at the begin */
     unsigned nlocked;
@@ -100,7 +99,8 @@ struct shm_tx {
     int64_t *used_delta;   /* change of used_bytes, by shard; applied at the commit */
     bool resized;          /* a used_delta may be other than 0 */
     uint16_t payer;        /* whose account gets what is allocated and freed (shm_account.h); it outlasts the transaction */
-    int64_t grown;         /* bytes that this process's transactions have added to shards since its owner set it to 0; freed ones do not count */
+    uint64_t grown;        /* bytes that this process's transactions have added to shards; it never falls */
+    uint64_t needed_bytes; /* SHM_WANT_LIMIT: about the size of the value that did not fit; 0: unknown */
     /* blocks freed by this transaction: their bits are cleared just before the commit */
     shm_off *freed;
     size_t nfreed, freed_cap;

@@ -75,14 +75,21 @@ shm_tx_effect(struct shm_tx *tx, unsigned db, int argc, const struct shm_effect_
 
 /* The replication stream will need as much again, and replicas would need a full sync if that were
  * not free. A record that is a large part of the region is accepted at that price. */
+uint64_t
+shm_tx_record_room(const struct shm_region *r, uint64_t record_bytes)
+{
+    const uint64_t spans = record_bytes / SHM_SPAN_BYTES;
+    if (!shm_ring_used_for(r, SHM_RING_STREAM) || spans > shm_headroom_region_spans(r) / STREAMED_PART)
+        return record_bytes;
+    return (shm_headroom_floor(r, SHM_RANK_INDEX) + 2 * spans) * SHM_SPAN_BYTES;
+}
+
 static bool
 leaves_room_for_stream(struct shm_tx *tx)
 {
-    const struct shm_region *r = tx->region;
-    uint64_t spans = tx->record_len / SHM_SPAN_BYTES;
-    if (tx->urgent || tx->final || !shm_ring_used_for(r, SHM_RING_STREAM) ||
-        spans > shm_headroom_region_spans(r) / STREAMED_PART ||
-        shm_span_has_more_than(r, shm_headroom_floor(r, SHM_RANK_INDEX) + 2 * spans))
+    const uint64_t room = shm_tx_record_room(tx->region, tx->record_len);
+    if (tx->urgent || tx->final || room == tx->record_len ||
+        shm_span_has_more_than(tx->region, room / SHM_SPAN_BYTES))
         return true;
     tx->want = SHM_WANT_LIMIT;
     return false;

@@ -9,5 +9,7 @@ bool shm_tx_record_spill(struct shm_tx *tx);
 /* Writes the record at a position of the ring that nobody reads yet; tx->spilled names the chain that holds one longer than
  * SHM_RECORD_INLINE. */
 void shm_tx_record_write(struct shm_tx *tx, struct shm_ring_sh *ring, uint64_t at, uint64_t ticket, int64_t second);
+/* The free bytes that the region needs for a client's record of this length. */
+uint64_t shm_tx_record_room(const struct shm_region *r, uint64_t record_bytes);
 
 #endif

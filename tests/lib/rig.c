@@ -14,6 +14,7 @@
 
 #include "lib/base/crc.h"
 #include "lib/base/log/log.h"
+#include "lib/base/clock.h"
 #include "runtime/clients/subscriptions.h"
 #include "runtime/clients/waiting.h"
 #include "runtime/exec/exec_ahead.h"
@@ -361,12 +362,16 @@ enter_and_leave(struct rig *k)
     shm_tx_commit(&k->engine.tx);
 }
 
+/* The rig's clock shows the same time again and again, so the sweep has to forget its earlier passes. */
 static void
 sweep_once(struct rig *k)
 {
-    struct expire_sweep sweep = {0};
-    while (sweep.passes == 0)
-        keyspace_expire_step(&k->engine, &sweep);
+    extern const struct part part_expire;
+    memset(part_shared(k->engine.control, PART_expire), 0, part_expire.shared);
+    struct expire_sweep sweep = {
+        .is_housekeeper = true, .urgency = EXPIRE_BEFORE_REFUSAL, .before_ms = clock_wall_ms()};
+    while (expire_step(&k->engine, &sweep))
+        ;
 }
 
 /* Entries move together, whatever that is worth; and out of the extents from this one on, if it is not 0. */

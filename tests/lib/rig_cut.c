@@ -70,6 +70,7 @@ rig_cut_step(struct rig_cut *s, size_t budget)
     struct type_walk_sink sink = image_sink(&s->image);
     enum type_walk_result got = TYPE_WALK_BUSY;
     s->walk.tx = &s->k->engine.tx; /* the process's own */
+    s->walk.old_first = s->walk.steps / 7 % 2; /* both orders, and changes between them */
     for (unsigned i = 0; got == TYPE_WALK_BUSY && i < TRIES; i++) {
         struct image_mark mark = image_mark(&s->image);
         got = type_walk_step(&s->walk, &sink, budget);

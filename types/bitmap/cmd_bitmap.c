@@ -318,8 +318,10 @@ make_large(struct cmd *c, struct type_at *v, enum type_bitmap_op op, const struc
     for (size_t at = 0, n; at < len; at += n) {
         n = len - at < sizeof leaf ? len - at : sizeof leaf;
         type_bitmap_combine(op, sources, c->nkeys - 1, at, leaf, n);
-        if (!shm_blob_write(v->tx, v->shard, &b, at, leaf, n))
+        if (!shm_blob_write(v->tx, v->shard, &b, at, leaf, n)) {
+            v->tx->needed_bytes = len;
             return false;
+        }
     }
     struct shm_entry_sh *e = v->grow(v, TYPE_STRING_BLOB, sizeof b);
     if (e)

@@ -16,11 +16,13 @@
 #include "types/set/cmd_set.h"
 #include "runtime/exec/keyspace.h"
 #include "runtime/long/stored.h"
+#include "runtime/value/type_value.h"
 #include "lib/format/rdb_seen.h"
 #include "types/set/type_set.h"
 
 enum operation { INTER, UNION, DIFF };
 
+#define SIZE_SAMPLES 16u
 #define STACK_SETS 16
 #define PROGRESS_EVERY 1024u
 
@@ -269,6 +271,18 @@ answer(struct cmd *c, enum operation operation)
     close_sets(&a);
 }
 
+/* The region is too full for a union, which is at least as large as each of its sets. */
+static void
+note_union_size(const struct algebra *a)
+{
+    struct shm_tx *tx = a->target->tx;
+    for (const struct type_at *set = a->sets; set < a->sets + a->n; set++) {
+        uint64_t bytes = set->entry ? type_value_memory(tx->region, set->entry, SIZE_SAMPLES) : 0;
+        if (bytes > tx->needed_bytes)
+            tx->needed_bytes = bytes;
+    }
+}
+
 static void
 store(struct cmd *c, enum operation operation, const char *event)
 {
@@ -276,10 +290,13 @@ store(struct cmd *c, enum operation operation, const char *event)
     struct stored s;
     stored_begin(&s, c, 0, SHM_TYPE_SET);
     a.target = &s.value;
-    if (c->tx->want == SHM_WANT_NOTHING && open_sets(&a, 1))
+    const bool opened = c->tx->want == SHM_WANT_NOTHING && open_sets(&a, 1);
+    if (opened)
         run(&a, operation);
     else
         a.failed = true;
+    if (opened && operation == UNION && s.value.tx->want == SHM_WANT_LIMIT)
+        note_union_size(&a);
     close_sets(&a);
     if (!a.failed && stored_end(&s, a.found, KEYSPACE_SET, event, 1))
         resp_out_int(c->out, (int64_t)a.found);

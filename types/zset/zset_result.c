@@ -15,6 +15,7 @@
 #include "runtime/long/stored.h"
 #include "types/zset/type_zset.h"
 
+#define MEMBER_BYTES 48u     /* about what a large sorted set takes for a member besides its name */
 #define PROGRESS_EVERY 1024u /* members, or comparisons */
 #define PLACES_MIN 64u
 #define NAME_ESTIMATE 16u /* bytes */
@@ -250,8 +251,10 @@ fill(struct cmd *c, struct type_at *z, const struct zset_result *r)
     for (size_t i = 0; i < r->count; i++) {
         const struct zset_member *m = zset_result_at(r, i);
         type_zset_absent(zset_result_name(r, m), m->len, m->position, &s);
-        if (!type_zset_put(z, &s, m->score))
+        if (!type_zset_put(z, &s, m->score)) {
+            z->tx->needed_bytes = r->names.len + r->count * MEMBER_BYTES;
             return false;
+        }
         if (i % PROGRESS_EVERY == 0)
             cmd_progress(c);
     }

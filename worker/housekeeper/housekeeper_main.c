@@ -185,14 +185,10 @@ observers_turn(struct housekeeper *k)
 static bool
 expire_turn(struct housekeeper *k, uint64_t wanted)
 {
-    const struct control_sh *c = k->engine.control;
-    uint64_t passes = k->sweep.passes, found = 0;
-    bool keeps = atomic_load(&c->expires_own) ? exec_rests(&k->engine) : exec_keeps_all(&k->engine);
-    if (keeps || atomic_load_explicit(&c->active_expire_off, memory_order_relaxed))
-        return false; /* as in Redis, nothing changes in a pause */
+    if (!expire_begin(&k->engine, &k->sweep, EXPIRE_REGULAR, clock_wall_ms()))
+        return false;
     for (int64_t i = 0; i < EXPIRE_STEPS * config_number(&k->engine, PARAM_ACTIVE_EXPIRE_EFFORT); i++) {
-        found += keyspace_expire_step(&k->engine, &k->sweep);
-        if (k->sweep.passes != passes && found == 0)
+        if (!expire_step(&k->engine, &k->sweep))
             return false;
         if (atomic_load(&k->engine.region->header->commit_wanted) != wanted)
             return true;
@@ -284,6 +280,7 @@ housekeeper_main(const struct heritage *h, unsigned slot)
         never_reached("out of memory for the command context of a new process");
     k.engine.tx.gate = SHM_TX_TURNS_BACK; /* who closed the gate may wait for memory */
     shm_headroom_set_rank(SHM_RANK_SERVER);
+    k.sweep.is_housekeeper = true;
     k.engine.tx.urgent = true; /* what it does makes room */
     config_settle(&k.engine);
     pool_init(&k.pool, h->region, slot);

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The advice of docs/memory.md holds: real memory follows maxmemory, whatever the values' sizes.
+"""The advice of docs/cache-sizing.md holds: real memory follows maxmemory, for values of any size.
 
 With --soak it runs one long test instead: a cache with `maxmemory 400mb`, the default region and
 the default save points serves shifting sizes within 512 MB.
@@ -102,37 +102,34 @@ def slow_snapshot(server, *command):
         harness.wait_for("the end of the snapshot", lambda: not runs())
 
 
-def write_within_limit(server, writer, megabytes, sizes):
-    for _ in range(megabytes):
-        assert writer.store_megabyte(sizes), "a write was refused"
-        used, real = info_mb(server, "used_memory"), real_mb(server)
-        assert used <= SMALL + 8 and real <= 1.1 * SMALL + 32, (used, real)
-    print("beside a snapshot: %.0f MB used, %.0f MB real" % (used, real))
-
-
-def slow_save_stays_near_maxmemory():
+def slow_save_slows_writers():
+    """Old versions take their 8 MB, and then grow by only 128 KB in 50 ms."""
     with full_cache() as (server, writer):
         digest = server.command("DEBUG", "DIGEST")
         with slow_snapshot(server, "BGSAVE"):
-            write_within_limit(server, writer, SMALL, LARGE)
+            while info_mb(server, "used_memory") < SMALL + 8:
+                assert writer.store_megabyte(LARGE), "a write was refused"
+            assert real_mb(server) <= 1.1 * SMALL + 32, real_mb(server)
+            began = time.monotonic()
+            for _ in range(8):
+                assert writer.store_megabyte(LARGE), "a write was refused"
+            assert time.monotonic() - began > 1.5, "the writer was not slowed down"
             old = info_mb(server, "mem_not_counted_for_evict")
-            assert info_mb(server, "used_memory") - old >= 0.85 * SMALL, "the cache has shrunk"
-            writer.keys = 0  # overwrites unsaved keys, until writes are slowed down
-            write_within_limit(server, writer, SMALL // 2, LARGE)
+            assert info_mb(server, "used_memory") - old >= 0.95 * SMALL, "the cache has shrunk"
         loaded = harness.Kvstash()
         shutil.copy(os.path.join(server.dir, "dump.rdb"), loaded.dir)
     with loaded:
         assert loaded.command("DEBUG", "DIGEST") == digest
 
 
-def stream_of_full_sync_displaces_keys():
+def stream_of_full_sync_displaces_no_key():
     with full_cache("--repl-backlog-size", MB) as (server, writer), server.connect() as replica:
         replica.send("PSYNC", "?", "-1")  # and reads nothing
         harness.wait_for("the transfer", lambda: "send_bulk" in str(server.info("replication")))
         for _ in range(SMALL // 2):
             assert writer.store_megabyte(LARGE)
         harness.wait_for("the stream", lambda: info_mb(server, "mem_replication_backlog") >= 16)
-        harness.wait_for("room for it", lambda: info_mb(server, "used_memory") <= SMALL + 8)
+        assert info_mb(server, "used_memory_dataset") >= 0.9 * SMALL
         assert server.info("replication")["connected_slaves"] == "1"
 
 
@@ -190,8 +187,8 @@ def main():
         soak(args.soak, args.rate)
     else:
         cache_stays_near_maxmemory()
-        slow_save_stays_near_maxmemory()
-        stream_of_full_sync_displaces_keys()
+        slow_save_slows_writers()
+        stream_of_full_sync_displaces_no_key()
         snapshot_costs_no_volatile_key()
         advised_region_holds_maxmemory()
 

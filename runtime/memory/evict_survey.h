@@ -1,0 +1,23 @@
+/* evict_survey.h - finds out whether eviction could free so many bytes, before any key goes.
+ *
+ * In a cache all data may go. Otherwise the survey adds up the keys that may, in steps, and stops
+ * as soon as they are enough. So it reads no more keys than the eviction would.
+ *
+ * Process: workers; e->evict must be open. Locks: takes one shard at a time. Crash: nothing changes.
+ */
+#ifndef KVSTASH_MEMORY_EVICT_SURVEY_H
+#define KVSTASH_MEMORY_EVICT_SURVEY_H
+
+#include "runtime/call/session.h"
+#include "runtime/server/engine.h"
+
+enum evict_survey_result {
+    EVICT_SURVEY_ENOUGH,
+    EVICT_SURVEY_TOO_LITTLE,
+    EVICT_SURVEY_LATER, /* call again with the same survey */
+};
+
+/* Works for about a millisecond at most. `bytes` may differ from call to call. */
+enum evict_survey_result evict_survey(struct engine *e, struct evict_survey *s, uint64_t bytes);
+
+#endif

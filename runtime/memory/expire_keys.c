@@ -1,0 +1,207 @@
+/* expire_keys.c - see expire_keys.h. */
+#include "runtime/memory/expire_keys.h"
+
+#include "runtime/exec/exec_slots.h"
+#include "runtime/memory/expire_fields.h"
+#include "runtime/exec/keyspace.h"
+#include "runtime/long/long_read.h"
+#include "runtime/exec/own_write.h"
+#include "shm/tx/shm_awaited.h"
+#include "shm/tx/shm_mode.h"
+#include "runtime/value/type_value.h"
+
+#define PREFETCH_BUCKETS 8u
+
+static void
+note_name(struct expire_batch *f, const struct shm_entry_sh *e)
+{
+    struct string_view name;
+    type_string_view_key(&name, f->r, e);
+    if (!buf_reserve(&f->names, name.len)) {
+        f->full = true; /* what was noted goes first */
+        return;
+    }
+    type_string_copy(&name, 0, f->names.data + f->names.len, name.len);
+    f->names.len += name.len;
+    f->len[f->n++] = name.len;
+}
+
+static bool
+has_expired(const struct expire_batch *f, const struct shm_entry_sh *e)
+{
+    return (e->flags & SHM_ENTRY_EXPIRES) && shm_entry_expiry(e) < f->now;
+}
+
+/* Is it not for this server to say that the key's time is over, or that of a field? */
+static bool
+is_kept(const struct expire_batch *f, const struct shm_entry_sh *e)
+{
+    const struct exec_cluster *c = f->engine->exec.cluster;
+    if (long_read_any(f->engine) &&
+        long_read_has(f->engine, f->db, shm_table_key_position(f->r, e), e))
+        return true; /* until then */
+    bool itself = has_expired(f, e);
+    return (f->own && !(itself && (e->flags & SHM_ENTRY_OWN))) || (f->keys_only && !itself) ||
+        (c && c->is_elsewhere(f->engine, shm_table_key_position(f->r, e)));
+}
+
+/* Notes the expired keys of a segment. If there is none, the time before which it need not be looked through again is known: it is
+ * stored without a note for undo, because it is true whatever becomes of the transactions to come. */
+static void
+note_expired(struct expire_batch *f, struct shm_segment_sh *s)
+{
+    int64_t first = SHM_NEVER;
+    unsigned noted = f->n;
+    for (unsigned b = 0; b < s->buckets; b++)
+        __builtin_prefetch(&s->bucket[b]);
+    for (unsigned b = 0; b < s->buckets; b++) {
+        for (unsigned i = 0; i < SHM_BUCKET_SLOTS; i++) {
+            if (b + PREFETCH_BUCKETS < s->buckets)
+                __builtin_prefetch(
+                    f->r->base + (s->bucket[b + PREFETCH_BUCKETS].slot[i] << 16 >> 16));
+            if (!s->bucket[b].slot[i])
+                continue;
+            const struct shm_entry_sh *e = shm_at(f->r, s->bucket[b].slot[i] << 16 >> 16);
+            int64_t earliest = shm_entry_earliest(e);
+            f->looked++;
+            if (earliest < 0)
+                continue;
+            if (earliest >= f->now || is_kept(f, e)) {
+                first = earliest < first ? earliest : first;
+                continue;
+            }
+            f->full |= f->n == EXPIRE_BATCH_KEYS;
+            if (f->full)
+                return;
+            if (has_expired(f, e))
+                f->bytes += type_value_memory(f->r, e, 1);
+            else
+                f->has_large_hash |= type_value_needs_lock(e);
+            note_name(f, e);
+        }
+    }
+    if (f->n == noted && !f->full)
+        *(volatile int64_t *)&s->min_expiry = first;
+}
+
+void
+expire_keys_note(void *batch, struct shm_segment_sh *s)
+{
+    struct expire_batch *f = batch;
+    if (s->min_expiry < f->now)
+        note_expired(f, s);
+    f->min_expiry = s->min_expiry;
+}
+
+/* Was the key's expiry given by a client of this server, still? */
+static bool
+is_own(struct cmd *c, unsigned db, const char *name, size_t len)
+{
+    struct key_ref ref;
+    uint64_t position = shm_table_position(c->engine->region, name, len, c->engine->cluster);
+    return keyspace_find_at(c, db, position, name, len, &ref) &&
+        (ref.place.entry->flags & SHM_ENTRY_OWN);
+}
+
+/* What the process has counted as expired. */
+struct counts {
+    uint64_t keys, fields;
+};
+
+/* False: the transaction is undone, and the counts are as `before`. *starved tells then whether a
+ * full region was the reason. */
+static bool
+commit_counted(struct cmd *c, struct counts before, bool *starved)
+{
+    struct engine *e = c->engine;
+    struct control_slot_sh *own = &e->control->slot[e->slot];
+    if (own_write_commit(c)) {
+        control_gauge_add(&own->swept, (int64_t)(e->exec.expired - before.keys));
+        control_gauge_add(&own->swept_fields, (int64_t)(e->exec.expired_fields - before.fields));
+        return true;
+    }
+    c->engine->exec.expired = before.keys;
+    c->engine->exec.expired_fields = before.fields;
+    *starved = c->tx->want == SHM_WANT_LIMIT;
+    return false;
+}
+
+/* ---- fields of hashes ---- */
+
+/* Removes a key's expired fields. A large hash is noted for steps of its own, unless there is one: then its turn comes. */
+static void
+expire_fields(struct cmd *c, struct expire_sweep *sweep, struct key_ref *ref)
+{
+    struct type_hash_sweep at = {0};
+    bool more;
+    if (!type_value_needs_lock(ref->place.entry)) {
+        expire_fields_step(c, ref, &at, &more); /* a failure stands in tx->want */
+    } else if (sweep->is_housekeeper && !sweep->fields.any) {
+        buf_append(&sweep->fields.key, ref->name, ref->name_len);
+        sweep->fields.any = !buf_failed(&sweep->fields.key);
+        sweep->fields.db = ref->db;
+        sweep->fields.at = at;
+    }
+}
+
+/* Is it still this server's to remove them? */
+static bool
+find_large(struct cmd *c, const struct expire_sweep *sweep, uint64_t position, struct key_ref *ref)
+{
+    struct engine *e = c->engine;
+    const struct exec_cluster *cluster = e->exec.cluster;
+    return shm_mode_role(e->region) != SHM_FOLLOWS &&
+        !(cluster && cluster->is_elsewhere(e, position)) &&
+        keyspace_find(
+            c, sweep->fields.db, buf_head(&sweep->fields.key), sweep->fields.key.len, true, ref) &&
+        (ref->place.entry->flags & SHM_ENTRY_MEMBER_TTL);
+}
+
+void
+expire_keys_large_step(struct engine *e, struct expire_sweep *sweep)
+{
+    struct cmd c;
+    struct key_ref ref;
+    struct type_hash_sweep at = sweep->fields.at;
+    const struct counts before = {e->exec.expired, e->exec.expired_fields};
+    uint64_t position = shm_table_position(
+        e->region, buf_head(&sweep->fields.key), sweep->fields.key.len, e->cluster);
+    uint16_t id = (uint16_t)shm_region_shard(e->region, position);
+    bool more = false;
+    if (!own_write_begin(&c, e, &id, 1, SHM_LOCK_PATIENT))
+        return;
+    if (find_large(&c, sweep, position, &ref))
+        expire_fields_step(&c, &ref, &at, &more);
+    sweep->awaited |= shm_lock_is_awaited(e->region, id);
+    if (!commit_counted(&c, before, &sweep->starved) && !sweep->starved)
+        return;
+    sweep->fields.at = at;
+    if (!more || sweep->starved) {
+        buf_clear(&sweep->fields.key, 0);
+        sweep->fields.any = false;
+    }
+}
+
+/* A look-up for writing deletes an expired key. Of a key that it finds, fields have expired. */
+bool
+expire_keys_delete(struct engine *e, struct expire_sweep *sweep, const struct expire_batch *f)
+{
+    struct cmd c;
+    const unsigned db = f->db;
+    uint16_t id = (uint16_t)sweep->shard;
+    const struct counts before = {e->exec.expired, e->exec.expired_fields};
+    if (!own_write_begin(&c, e, &id, 1, expire_patience_us(sweep)))
+        return false;
+    const char *name = f->names.data;
+    bool own = shm_mode_role(e->region) ==
+        SHM_FOLLOWS; /* the role may have changed since they were noted */
+    for (unsigned i = 0; i < f->n && e->tx.want == SHM_WANT_NOTHING; name += f->len[i++]) {
+        struct key_ref ref;
+        if ((!own || is_own(&c, db, name, f->len[i])) &&
+            keyspace_find(&c, db, name, f->len[i], true, &ref) && !own && !f->keys_only &&
+            shm_entry_due(ref.place.entry) < cmd_now(&c))
+            expire_fields(&c, sweep, &ref);
+    }
+    sweep->awaited |= shm_lock_is_awaited(e->region, id);
+    return commit_counted(&c, before, &sweep->starved);
+}

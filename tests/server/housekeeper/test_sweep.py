@@ -1,0 +1,64 @@
+#!/usr/bin/python3
+"""The sweep finds each expired key soon, however it got its expiry. Writers keep it going without
+the housekeeper."""
+import contextlib
+import os
+import signal
+import sys
+import time
+
+sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import harness  # noqa: E402
+
+SOON_S = 5  # less than the ten seconds after which every shard gets a pass anyway
+FILL = "for i = 1, ARGV[2] do redis.call('set', ARGV[1] .. i, 'v', 'px', ARGV[3]) end"
+LASTING = 20000
+
+
+def each_expiry_wakes_the_sweep(server, c):
+    short = "SET", "a", "v", "PX", 100
+    fields = list(range(600))
+    for commands in ([short], [("SET", "a", "v", "EX", 9999), ("PEXPIRE", "a", 100)],
+                     [short, ("RENAME", "a", "b")], [short, ("COPY", "a", "c")],
+                     [short, ("MOVE", "a", 5), ("SWAPDB", 5, 2)],
+                     [("HSET", "a", "f", "v"), ("HPEXPIRE", "a", 100, "FIELDS", 1, "f")],
+                     [("HSET", "a", *sorted(fields * 2)),
+                      ("HPEXPIRE", "a", 100, "FIELDS", len(fields), *fields)]):
+        replies = c.pipeline([["MULTI"], *commands, ["EXEC"]])[-1]
+        assert not any(isinstance(r, harness.Error) for r in replies), replies
+        harness.wait_for("the sweep after " + commands[-1][0], lambda: (
+            c.command("DBSIZE") == LASTING and len(server.info("keyspace")) == 1), SOON_S)
+
+
+@contextlib.contextmanager
+def stopped_housekeeper(server):
+    """It is stopped while it sleeps, and so holds no lock."""
+    pid = int(server.info("processes")["housekeeper"].split("pid=")[1].split(",")[0])
+    harness.wait_for("the housekeeper's sleep", lambda: harness.state_of(pid) == "S")
+    harness.suspend(pid)
+    try:
+        yield
+    finally:
+        with contextlib.suppress(ProcessLookupError):  # the master may have replaced it
+            os.kill(pid, signal.SIGCONT)
+
+
+def writers_sweep(server, c):
+    c.command("DEBUG", "SET-ACTIVE-EXPIRE", 0)
+    c.command("EVAL", FILL, 0, "short", 20000, 1)
+    time.sleep(0.2)  # the sweep is late now
+    with stopped_housekeeper(server):
+        c.command("DEBUG", "SET-ACTIVE-EXPIRE", 1)
+        for _ in range(100):
+            c.pipeline([("SETRANGE", "lasting1", 0, "w")] * 500)
+        assert c.command("DBSIZE") < LASTING + 5000, c.command("DBSIZE")
+
+
+def main():
+    with harness.Kvstash() as server, server.connect() as c:
+        c.command("EVAL", FILL, 0, "lasting", LASTING, 10**7)
+        each_expiry_wakes_the_sweep(server, c)
+        writers_sweep(server, c)
+
+
+harness.run(main)
