@@ -147,6 +147,7 @@ def connect(server, leave):
 
 def wait_on(server, worker, command, n, leave):
     """n clients of one worker that wait with the command, and can leave in this way."""
+    server.spread_clients()
     found = []
     while len(found) < n:
         c = connect(server, leave)
@@ -429,8 +430,8 @@ def death_of_who_waits(server):
     wait_for_waiting(server, len(clients))
     with server.connect() as writer:
         writer.command("RPUSH", "l", "1", "2", "3")
-        assert clients[1].read() == [b"l", b"1"] and clients[2].read() == [b"l", b"2"]
-        assert clients[0].read() == [b"l", b"3"], "it waits anew, behind the others"
+        got = [c.read() for c in clients]
+        assert got == [[b"l", b"1"], [b"l", b"2"], [b"l", b"3"]], "the first keeps its place"
     for c in clients:
         c.close()
 
@@ -480,6 +481,7 @@ def everybody_dies(server, *programs, workers=(3,)):
     for i, (command, bring, look) in enumerate(TAKING):
         with server.connect() as writer:
             writer.command("DEL", "l")
+            server.spread_clients()
             while server.worker_of(writer) == 1:
                 writer = server.connect()
             writer.command(*bring)

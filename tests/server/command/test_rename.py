@@ -241,27 +241,23 @@ def held_back(server, c):
 
 def refused(server):
     """A command that was refused leaves no copy behind: the next one makes its own."""
-    script = "local until_s = os.clock() + 0.4 repeat until os.clock() > until_s"
-    refusals = 0
     c, other = server.connect_all()[:2]
     c.command("CONFIG", "SET", "busy-reply-threshold", 50)
     fill(c, "small", MEMBERS // 5)
-    for i in range(4):
-        fill(c, "large", 4 * MEMBERS)
-        c.send("EVAL", script, 1, "x%d" % i)
-        time.sleep(0.01)
-        answer = other.command("RENAME", "large", "x%d" % i)
-        c.read()
-        if answer != "OK":
-            assert isinstance(answer, harness.Error) and "BUSY" in str(answer), answer
-            refusals += 1
-            time.sleep(0.5)  # a copy that went on would be complete
-            assert other.command("RENAME", "small", "x%d" % i) == "OK"
-            assert c.command("SCARD", "x%d" % i) == MEMBERS // 5
-            assert c.command("SCARD", "large") == 4 * MEMBERS
-            assert c.command("RENAME", "x%d" % i, "small") == "OK"
-        c.command("DEL", "large", "x%d" % i)
-    assert refusals > 0, "no command was refused"
+    fill(c, "large", 4 * MEMBERS)
+    for target in "x0", "x1", "x2", "x3":
+        c.send("EVAL", "while true do end", 1, target)
+        # Until it is busy, the script may be undone to move, and RENAME would go first.
+        harness.wait_for("BUSY", lambda: server.command("DEL", target) != 0)
+        answer = other.command("RENAME", "large", target)
+        assert isinstance(answer, harness.Error) and "BUSY" in answer.text, answer
+        assert server.command("SCRIPT", "KILL") == "OK"
+        assert "killed" in c.read().text
+        time.sleep(0.5)  # a copy that went on would be complete
+        assert other.command("RENAME", "small", target) == "OK"
+        assert c.command("SCARD", target) == MEMBERS // 5
+        assert c.command("SCARD", "large") == 4 * MEMBERS
+        assert c.command("RENAME", target, "small") == "OK"
     assert c.command("DEBUG", "CHECK-REGION") == "OK"
     c.command("FLUSHALL")
 
