@@ -25,7 +25,7 @@ dist_docpages_DATA = \
 	docs/time-series.md docs/troubleshooting.md docs/upgrades.md docs/vectors.md
 docpicturesdir = $(docpagesdir)/pictures
 dist_docpictures_DATA = docs/pictures/cache-misses.svg docs/pictures/group.svg docs/pictures/processes.svg docs/pictures/status-page.png
-EXTRA_DIST = GNUmakefile compose.yaml docker-compose.cluster.yml packaging/dashboards .clang-format .clang-tidy .eslintrc.json .dockerignore debian packaging/container packaging/helm packaging/m4 shm/README.md runtime/clients/README.md runtime/exec/README.md master/README.md persist/README.md scripts .ci tests/README.md tests/optimized.txt tests/releases.txt tests/short.txt tests/soak.txt tests/timed.txt tests/bench tests/clients tests/compare tests/lib tests/package tests/proofs tests/server tests/unit/scripts
+EXTRA_DIST = GNUmakefile compose.yaml docker-compose.cluster.yml packaging/dashboards .clang-format .clang-tidy .eslintrc.json .dockerignore debian packaging/container packaging/helm packaging/m4 shm/README.md runtime/clients/README.md runtime/exec/README.md master/README.md persist/README.md scripts .ci tests/README.md tests/libraries.txt tests/moving.txt tests/optimized.txt tests/releases.txt tests/short.txt tests/skips.txt tests/soak.txt tests/timed.txt tests/bench tests/clients tests/compare tests/lib tests/package tests/proofs tests/server tests/unit/scripts
 
 completionsdir = $(datadir)/bash-completion/completions
 dist_completions_DATA = packaging/completion/kvstash

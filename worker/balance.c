@@ -5,11 +5,11 @@
 #include "worker/balance.h"
 
 #include <linux/filter.h>
-#include <stdlib.h>
 #include <sys/param.h>
 #include <sys/socket.h>
 
 #include "lib/base/clock.h"
+#include "lib/base/test_record.h"
 #include "runtime/clients/clients.h"
 #include "runtime/connections/descriptors.h"
 #include "runtime/connections/handed.h"
@@ -83,7 +83,7 @@ balance_packs(const struct worker *w)
 void
 balance_reserve(struct worker *w)
 {
-    if (balance_packs(w) && !w->offloads)
+    if ((balance_packs(w) || test_record_moves() > 0) && !w->offloads)
         clients_reserve(&w->engine);
 }
 
@@ -182,6 +182,17 @@ balance_receiver(const struct worker *w)
     return best_candidate(w, AVOID_ABSENT);
 }
 
+unsigned
+balance_drawn_receiver(const struct worker *w)
+{
+    unsigned one_in = test_record_moves();
+    uint64_t drawn;
+    if (one_in == 0 || !test_record_draw(&drawn) || drawn % one_in != 0)
+        return w->engine.slot;
+    unsigned slot = (unsigned)(drawn / one_in % serving(w));
+    return is_ready(w, slot) && balance_has_record(w, slot) ? slot : w->engine.slot;
+}
+
 bool
 balance_is_far(const struct worker *w, unsigned receiver)
 {
@@ -217,10 +228,7 @@ steer(struct worker *w)
 void
 balance_start(struct worker *w)
 {
-    /* Most tests need clients on every worker. They cannot use the parameter, because they also
-     * start earlier releases and compare rewritten configuration files. */
-    bool even = secure_getenv("KVTEST_EVEN") != NULL;
-    w->balance = (struct balance){.may_pack = w->shared && descriptors_are_shared() && !even,
+    w->balance = (struct balance){.may_pack = w->shared && descriptors_are_shared(),
         .tick_ns = clock_ns(),
         .busy_ns = atomic_load(&w->engine.control->slot[w->engine.slot].turn_ns),
         .cpu_ns = exec_timer_cpu_ns(),

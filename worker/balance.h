@@ -27,7 +27,7 @@
 struct worker;
 
 struct balance {
-    bool may_pack; /* clients can move, and no test has asked for even spreading */
+    bool may_pack; /* clients can move */
     struct spread spread;
     unsigned active;  /* clients that have sent something since the last tick */
     int64_t tick_ns;  /* time of that tick, */
@@ -57,6 +57,9 @@ bool balance_hand_over(const struct worker *w, int fd, bool tls);
 bool balance_is_to_rest(const struct worker *w);
 /* The slot of who is to get one that is served here: who has the fewest. This one's: they are even. */
 unsigned balance_receiver(const struct worker *w);
+/* The slot that a test's seed draws for a client with input (test_record_moves). This worker's own:
+ * the client stays. */
+unsigned balance_drawn_receiver(const struct worker *w);
 /* Has this worker so many more than that one that it is worth while to move them? */
 bool balance_is_far(const struct worker *w, unsigned receiver);
 

@@ -1,6 +1,7 @@
 /* moves.c - see moves.h. */
 #include "worker/moves.h"
 
+#include "lib/base/test_record.h"
 #include "runtime/clients/moving.h"
 #include "runtime/clients/watch.h"
 #include "runtime/connections/handed.h"
@@ -150,11 +151,24 @@ moves_give(struct conn *c, unsigned slot)
     return true;
 }
 
+/* Moves for load are rare in a test, so a checking build can move a client before any read. */
+static bool
+move_by_chance(struct conn *c)
+{
+    struct worker *w = c->worker;
+    if (!w->balance.may_pack || w->offloads || w->draining || beside_runs(w) || !moves_can(c))
+        return false;
+    unsigned to = balance_drawn_receiver(w);
+    return to != w->engine.slot && moves_give(c, to);
+}
+
 bool
 moves_before_read(struct conn *c)
 {
     struct worker *w = c->worker;
     struct balance *b = &w->balance;
+    if (test_record_moves() > 0 && move_by_chance(c))
+        return true;
     if (c->counted_ns == b->tick_ns)
         return false;
     c->counted_ns = b->tick_ns;

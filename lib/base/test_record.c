@@ -24,7 +24,6 @@ struct record {
 
 static struct record *record;
 static const char *expected;
-static struct sigaction previous[NSIG];
 
 static void
 append(char line[LINE_BYTES], const char *text, size_t most)
@@ -80,6 +79,9 @@ test_record_signal(int number, const siginfo_t *info)
     test_record_crash(getpid(), program_invocation_name, cause);
 }
 
+#if defined KVSTASH_DEBUG || defined KVSTASH_CRASH_POINTS
+static struct sigaction previous[NSIG];
+
 /* Hands the signal on to the default action or to a sanitizer. A fault repeats itself. */
 static void
 record_and_die(int number, siginfo_t *info, void *context)
@@ -125,6 +127,24 @@ map_record(void)
     if (!getenv("KVSTASH_HANDOVER"))
         catch_fatal_signals();
 }
+#endif
+
+#ifdef KVSTASH_DEBUG
+static unsigned moves_one_in;
+
+__attribute__((constructor)) static void
+read_moves(void)
+{
+    const char *text = secure_getenv("KVTEST_MOVES");
+    moves_one_in = text ? (unsigned)strtoul(text, NULL, 10) : 0;
+}
+
+unsigned
+test_record_moves(void)
+{
+    return moves_one_in;
+}
+#endif
 
 /* A bijection that spreads each bit: the finalizer of SplitMix64 (Steele, Lea, Flood 2014). */
 static uint64_t

@@ -4,6 +4,7 @@
  * Logs are not enough: tests redirect them, and nobody logs the death of a helper process. So each
  * program maps the file that KVTEST_RECORD names, before main. Children inherit the mapping and
  * write to it without a system call, also when sealed. Without the variable nothing happens.
+ * Only checking builds read the variable: those with --enable-debug or --enable-crash-points.
  *
  * The file is an array of 256-byte lines, padded with zeros. The first has the test's seed as text
  * and ends with a 64-bit counter. Each further line is empty or "PID NAME: CAUSE\n", one per crash.
@@ -34,5 +35,13 @@ uint64_t test_record_seed(void);
 /* Stores the next number of a sequence that the seed decides. No two calls in one test get the
  * same number, in whichever process. False, and nothing is stored, if there is no seed. */
 bool test_record_draw(uint64_t *number);
+
+/* Workers draw a new worker for a client before one in so many reads, as KVTEST_MOVES says. 0:
+ * never, which is all that builds without --enable-debug know. */
+#ifdef KVSTASH_DEBUG
+unsigned test_record_moves(void);
+#else
+#define test_record_moves() 0u
+#endif
 
 #endif

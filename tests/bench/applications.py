@@ -17,10 +17,9 @@ import subprocess
 import time
 
 import servers
+import npm
 
 LOADS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "loads")
-CACHE = os.path.join(os.environ.get("XDG_CACHE_HOME", os.path.expanduser("~/.cache")), "kvstash",
-                     "applications")
 PACKAGES = ["bullmq@5", "bull@4", "ioredis@5", "rate-limiter-flexible@5", "redlock@4"]
 WARM_UP_UNITS = {"bullmq": 1200, "bullmq-8-queues": 1200, "bull": 1200, "list-queue": 2000,
                  "stream-group": 2000, "chat": 1000, "rate-limiter": 5000, "locks": 2000,
@@ -38,13 +37,6 @@ LONG_TURN_S = 2
 Run = collections.namedtuple("Run", "cpu_us per_s runs_a_call latencies_ms")
 
 
-def install():
-    if not os.path.exists(os.path.join(CACHE, "package-lock.json")):
-        os.makedirs(CACHE, exist_ok=True)
-        subprocess.run(["npm", "install", "--silent", "--prefix", CACHE, *PACKAGES], check=True,
-                       timeout=servers.RUN_S)
-
-
 def runs_a_call(server):
     """How often the server ran a script for each call; None without scripts."""
     info = server.info("stats", "commandstats")
@@ -54,7 +46,7 @@ def runs_a_call(server):
 
 
 def start(*program):
-    environment = dict(os.environ, NODE_PATH=os.path.join(CACHE, "node_modules"))
+    environment = dict(os.environ, NODE_PATH=npm.modules(*PACKAGES))
     return subprocess.Popen(["timeout", str(servers.RUN_S), *map(str, program)], cwd=LOADS,
                             text=True, env=environment, stdin=subprocess.PIPE,
                             stdout=subprocess.PIPE)
@@ -72,7 +64,7 @@ def timed(load, server, units):
 @contextlib.contextmanager
 def running(name, each):
     """Starts these servers. Yields a pair of a load's process and a server for each."""
-    install()
+    npm.modules(*PACKAGES)
     with contextlib.ExitStack() as stack:
         for server in each:
             stack.enter_context(server)

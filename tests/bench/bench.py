@@ -60,7 +60,6 @@ def arguments():
 def main():
     options = arguments()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # an exception, so that servers are ended
-    harness.balance_by_load()
     if options.manual and not options.section:
         manual.write_table(options.manual)
         return

@@ -309,5 +309,4 @@ def main():
         measure(count)
 
 
-harness.balance_by_load()
 harness.run(main)

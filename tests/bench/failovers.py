@@ -173,5 +173,4 @@ def main():
             row("  " + event, at)
 
 
-harness.balance_by_load()
 harness.run(main)

@@ -145,5 +145,4 @@ def main():
             assert load.dropped == 0
 
 
-harness.balance_by_load()
 harness.run(main)

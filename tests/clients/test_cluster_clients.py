@@ -11,12 +11,12 @@ import os
 import shutil
 import subprocess
 import sys
-import tempfile
 import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../lib"))
 import cluster  # noqa: E402
 import harness  # noqa: E402
+import npm  # noqa: E402
 from cluster_nodes import three_vote, wait_for_heirs  # noqa: E402
 
 HERE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "clustered")
@@ -26,21 +26,11 @@ PROGRAMS = {  # what runs it, its file, its package of npm
     "node-redis": ("node", "node_redis.mjs", "redis"),
 }
 KEYS = 50
-INSTALL_S = 300
 
 
 def has_redis_py():
     question = ["/usr/bin/python3", "-c", "import redis.cluster"]
     return subprocess.run(question, capture_output=True, check=False).returncode == 0
-
-
-def install(names, folder):
-    packages = [PROGRAMS[n][2] for n in names if PROGRAMS[n][2]]
-    if packages:
-        subprocess.run(
-            ["npm", "install", "--silent", *packages], cwd=folder, check=True, timeout=INSTALL_S)
-    for n in names:
-        shutil.copy(os.path.join(HERE, PROGRAMS[n][1]), folder)
 
 
 def least(nodes, name):
@@ -79,8 +69,9 @@ def benchmark(node):
 def main():
     names = sys.argv[1:] or (["redis-py"] if has_redis_py() else [])
     clients = []
-    with tempfile.TemporaryDirectory(prefix="kvstash-clients-") as folder:
-        install(names, folder)
+    with npm.project(*[PROGRAMS[n][2] for n in names if PROGRAMS[n][2]]) as folder:
+        for n in names:
+            shutil.copy(os.path.join(HERE, PROGRAMS[n][1]), folder)
         with cluster.Cluster(6, replicas=1) as c:
             try:
                 ports = [str(n.port) for n in c.nodes]

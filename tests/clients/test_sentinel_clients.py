@@ -13,11 +13,11 @@ import os
 import shutil
 import subprocess
 import sys
-import tempfile
 import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../lib"))
 import harness  # noqa: E402
+import npm  # noqa: E402
 from replica_group import Member, follows  # noqa: E402
 from sentinels import NAME, Sentinel, name_another  # noqa: E402
 
@@ -30,7 +30,6 @@ PROGRAMS = {  # what runs it, whether it is there, its file
     "node-redis": (["node"], ["--version"], "node_redis.mjs"),
 }
 FROM_NPM = {"ioredis": "ioredis", "node-redis": "redis"}
-INSTALL_S = 300
 
 
 def is_there(name):
@@ -38,15 +37,6 @@ def is_there(name):
     if not shutil.which(program[0]):
         return False
     return subprocess.run([*program, *question], capture_output=True, check=False).returncode == 0
-
-
-def install(names, folder):
-    packages = [FROM_NPM[n] for n in names if n in FROM_NPM]
-    if packages:
-        subprocess.run(
-            ["npm", "install", "--silent", *packages], cwd=folder, check=True, timeout=INSTALL_S)
-    for n in names:
-        shutil.copy(os.path.join(HERE, PROGRAMS[n][2]), folder)
 
 
 def written(leader, names):
@@ -128,8 +118,9 @@ def main():
         raise harness.Skip("no client library is installed")
     missing = [n for n in names if not is_there(n)]
     assert not missing, "not installed: %s" % ", ".join(missing)
-    with tempfile.TemporaryDirectory(prefix="kvstash-clients-") as folder:
-        install(names, folder)
+    with npm.project(*[FROM_NPM[n] for n in names if n in FROM_NPM]) as folder:
+        for n in names:
+            shutil.copy(os.path.join(HERE, PROGRAMS[n][2]), folder)
         follow_failovers(names, folder)
 
 

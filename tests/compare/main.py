@@ -59,7 +59,6 @@ def main():
         for section, cases in options.cases.items():
             print(*("%s: %s" % (section, case.name) for case in cases), sep="\n")
         return
-    os.environ.pop("KVTEST_EVEN", None)  # 0.6.0 would not balance as it does for users
     with open(HERE + "/accepted.txt", encoding="utf-8") as f:
         judge = verdicts.Judge(verdicts.parse_accepted(f))
     everyone = contenders.find(options.against)

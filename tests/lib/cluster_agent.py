@@ -48,7 +48,7 @@ class Apart(harness.Kvstash):
     def arguments(self):
         return [*self.machine.enter, *super().arguments(), "--unixsocket", self.dir + "/socket"]
 
-    def connect(self, **more):
+    def open_connection(self, **more):
         return harness.Connection(path=self.dir + "/socket", **more)
 
 

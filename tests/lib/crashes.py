@@ -1,7 +1,7 @@
 """crashes.py - fails a test if a process of ours crashes in it, unless the test declares the crash.
 
-Importing this module creates the file of lib/base/test_record.h. Every program started afterwards
-records its fatal signals and failed assertions there, and a master the children that it kills.
+Importing this module creates the file of lib/base/test_record.h. Checking builds started afterwards
+record their fatal signals and failed assertions there, and a master the children that it kills.
 A SIGKILL from the test, or at a crash point, is not recorded. The lines look like these:
 
     712 kvstash worker 0 127.0.0.1:6380: SIGSEGV
@@ -18,6 +18,9 @@ import seeds
 
 LINE_BYTES, LINES = 256, 16384
 LOGGED = re.compile(r"crashed by signal: \d+ \((\w+)\)(.*?); process (\d+), (.*)")
+LOGGED_KILLS = {"made no progress": re.compile(r"process (\d+) blocked other processes and made"),
+                "took no free slot": re.compile(r"process (\d+) did not replace a dead process"),
+                "held up the shutdown": re.compile(r"process (\d+) is blocking the shutdown")}
 
 _declared = []  # (pattern, pid, times)
 _logged = {}  # {pid: line}
@@ -31,7 +34,10 @@ def expect(pattern, pid=None, times=1):
 
 
 def add_from_log(text):
-    """Released versions, and servers with an emptied environment, only log their crashes."""
+    """Release builds, and servers with an emptied environment, only log their crashes."""
+    for cause, pattern in LOGGED_KILLS.items():
+        for pid in pattern.findall(text):
+            _logged[pid] = "%s a child: killed by the master, %s" % (pid, cause)
     for name, cause, pid, who in LOGGED.findall(text):
         _logged[pid] = "%s %s: %s%s" % (pid, who, name, cause)
 

@@ -53,9 +53,6 @@ STARTS = 3  # attempts: another program may take the port between finding it and
 # A region also works as a file on disk, so tests run in a container with 64 MB of /dev/shm.
 REGIONS = os.environ.get("KVTEST_REGIONS") or ("/dev/shm" if shutil.disk_usage("/dev/shm").total >= 2 << 30 else "/var/tmp")
 
-# Most tests need clients that stay on several workers, as with `worker-balance even`.
-os.environ["KVTEST_EVEN"] = "1"
-
 servers = []  # all that were started, for the logs of a failed test
 remarks = collections.deque(maxlen=3)  # the last error replies, and what else explains a failure
 running = []  # the name of the case that runs, if the program has several
@@ -79,14 +76,6 @@ class Error:
 
     def __repr__(self):
         return "Error(%r)" % self.text
-
-
-def balance_by_load(wanted=True):
-    """Servers that start from now on obey worker-balance, so by default their clients share few
-    workers and move. With False they spread their clients evenly again."""
-    os.environ.pop("KVTEST_EVEN", None)
-    if not wanted:
-        os.environ["KVTEST_EVEN"] = "1"
 
 
 def wait_for(what, condition, seconds=WAIT_S):
@@ -198,6 +187,9 @@ def encode(*args):
     return b"".join(parts)
 
 
+GREETING = (("HELLO", 2), ("CLIENT", "SETINFO", "LIB-NAME", "harness"),
+            ("CLIENT", "SETINFO", "LIB-VER", "1.0"))
+GREETING_BYTES = b"".join(encode(*words) for words in GREETING)
 NETWORK = os.readlink("/proc/self/ns/net")  # where the program began
 
 
@@ -233,6 +225,13 @@ class Connection:
 
     def close(self):
         self.sock.close()
+
+    def greet(self):
+        """Sends what current libraries send first. Like them, it ignores errors in the replies."""
+        self.send_raw(GREETING_BYTES)
+        for _ in GREETING:
+            self.read()
+        return self
 
     def end(self):
         """Closed by the server: it does not list this client any more."""
@@ -445,7 +444,7 @@ class Server:
             if self.process.poll() is not None:
                 return False
             try:
-                with self.connect(timeout=1) as c:
+                with self.connect(timeout=1, greets=False) as c:
                     if c.command("PING") is not None and self.ready in self.read_log()[self.begun:]:
                         return True
             except (OSError, EOFError):
@@ -453,12 +452,17 @@ class Server:
             time.sleep(0.02)
         raise AssertionError("%s not ready after %d s" % (self.name, START_S))
 
-    def connect(self, **more):
+    def connect(self, greets=True, **more):
+        """A client that has greeted as libraries do. greets=False: it has sent nothing yet."""
+        c = self.open_connection(**more)
+        return c.greet() if greets else c
+
+    def open_connection(self, **more):
         return Connection(self.port, **more)
 
     def command(self, *args):
-        """One command on a connection of its own."""
-        with self.connect() as c:
+        """One command on a connection of its own, as redis-cli sends it."""
+        with self.connect(greets=False) as c:
             return c.command(*args)
 
     def info(self, *sections):
@@ -536,8 +540,14 @@ class Kvstash(Server):
         line = connection.command("CLIENT", "INFO").decode()
         return int(line.rstrip().rsplit("worker=", 1)[1].split()[0])
 
+    def spread_clients(self):
+        """New clients go to the worker with the fewest, and stay there. Releases before 0.6.0
+        always do that, and refuse the setting."""
+        self.command("CONFIG", "SET", "worker-balance", "even")
+
     def connect_all(self, **more):
-        """One connection on each worker, in order of workers."""
+        """One connection on each worker, in order of workers. It calls spread_clients."""
+        self.spread_clients()
         found, spare, end = {}, [], time.monotonic() + START_S
         while len(found) < self.workers and time.monotonic() < end:
             if len(spare) > 20 * self.workers:  # one is late, or has no successor yet

@@ -52,6 +52,7 @@ def has_answer(connection):
 
 def connect_to(server, worker):
     """New clients go where the fewest are, so those of other workers stay until there is one."""
+    server.spread_clients()
     others = []
     while True:
         connection = server.connect()

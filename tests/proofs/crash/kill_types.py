@@ -119,6 +119,7 @@ def main():
     args = p.parse_args()
     kvstash = harness.Kvstash(workers=args.workers, region_size=1 << 30)
     with harness.Redis() as theirs, kvstash as ours:
+        ours.spread_clients()
         loads = [Load(n, ours, theirs, args.seed) for n in range(args.connections)]
         for load in loads:
             load.start()

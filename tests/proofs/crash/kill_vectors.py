@@ -161,6 +161,7 @@ def main():
     made = vector_sets.make_vectors(rng, VECTORS + QUERIES)
     vectors, queries = made[:VECTORS], made[VECTORS:]
     with harness.Kvstash(workers=args.workers) as server, server.connect() as c:
+        server.spread_clients()
         writers = [Writer(n, args.members, server, vectors, args.seed + n) for n in range(WRITERS)]
         before = vector_sets.recall_of(c, "v", check(c, writers, vectors), queries)
         clients = writers + [Searcher(server, vectors, args.seed - n) for n in range(SEARCHERS)]

@@ -60,6 +60,7 @@ class Client:
 def main():
     rng, deaths = random.Random(1), harness.number(30)
     with harness.Kvstash(workers=WORKERS) as server, contextlib.ExitStack() as stack:
+        server.spread_clients()
         c = stack.enter_context(server.connect())
         c.pipeline([["HSET", "k:%d" % n, "tag", "t%d" % (n % TAGS), "n", n, "text", "word%d" % n]
                     for n in range(KEYS)])

@@ -195,8 +195,9 @@ class Disturber:
         self._recover(server, start)
 
     def _recover(self, server, start):
-        for connection in server.connect_all():
-            connection.close()
+        with harness.settings({"worker-balance": "even"}, server):
+            for connection in server.connect_all():
+                connection.close()
         self.deaths.append((start, time.time() + RECOVERY_S))
 
     def stop(self):

@@ -134,7 +134,6 @@ KNOWN = [("defaults", "ample", "single", "sigterm"), ("cache-log", "limit", "sin
 class Round:
     def __init__(self, directory, seed, settings, memory, shape):
         files, policy, limit = SETTINGS[settings]
-        harness.balance_by_load(settings == "defaults")
         self.memory = memory
         self.shape = SHAPES[shape](
             directory, [*files, "--maxmemory-policy", policy, *limit * (memory == "limit")])

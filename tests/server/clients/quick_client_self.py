@@ -14,7 +14,7 @@ def line_of(c, number):
 
 
 def tells_its_library(server):
-    a, b = server.connect_all()
+    a, b = server.connect_all(greets=False)
     number = b.command("CLIENT", "ID")
     assert line_of(a, number)["lib-name"] == ""
     assert b.command("CLIENT", "SETINFO", "LIB-NAME", "redis-py") == "OK"

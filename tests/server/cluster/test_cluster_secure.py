@@ -35,7 +35,7 @@ class Node(cluster.Node):
         options[options.index("--port") + 1] = str(self.plain)
         return [program, *options, *self.ca.options(self.port)]
 
-    def connect(self, **more):
+    def open_connection(self, **more):
         return connect(self.ca, self.port, **more)
 
 

@@ -37,12 +37,13 @@ def even(counts):
 def changes(server, clients, workers, places):
     """By CONFIG SET, until all clients are where they should be."""
     before = [c.command("CLIENT", "ID") for c in clients]
+    evenly = server.command("CONFIG", "GET", "worker-balance")[1] == b"even"
     assert clients[0].command("CONFIG", "SET", "workers", workers) == "OK"
     harness.wait_for(
         "%d workers serve" % workers,
         lambda: server.info("server")["workers"] == str(workers)
         and not sum(spread(server, places)[workers:])
-        and even(spread(server, places)[:workers]),
+        and (not evenly or even(spread(server, places)[:workers])),
     )
     assert [c.command("CLIENT", "ID") for c in clients] == before
 
@@ -168,6 +169,7 @@ def small_region(folder):
     other = os.path.join(folder, "other")
     successor.make(other)
     with successor.Upgradable(workers=4, region_size=128 * MB) as server:
+        server.spread_clients()
         clients = [server.connect() for _ in range(IDLE)]
         assert clients[0].command("CONFIG", "SET", "workers", 2) == "OK"
         server.upgrade(other)
@@ -182,6 +184,8 @@ def main():
         small_region(folder)
     with successor.Upgradable(workers=2) as server:
         size_changes(server)
+        workers_change(server)
+    with successor.Upgradable("--worker-balance", "even", workers=2) as server:
         workers_change(server)
     with successor.Upgradable(workers=None, region_size=None) as server:
         server.stop()

@@ -130,7 +130,7 @@ def clients_of_new_places(hanging):
     with successor.Upgradable(workers=None) as server:
         server.stop()
         conf = os.path.join(server.dir, "conf")
-        server.options = ["--config", conf]
+        server.options = ["--config", conf, "--worker-balance", "even"]
         write(conf, "offload-workers 0\nworkers 1\n")
         server.start()
         write(conf, "offload-workers 0\nworkers 3\n")

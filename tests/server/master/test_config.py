@@ -64,7 +64,7 @@ def values_take_effect():
             assert "no effect" not in server.read_log()
             more = [server.connect() for _ in range(4)]
             assert all(m.command("PING") == "PONG" for m in more)
-            with server.connect() as sixth:
+            with server.connect(greets=False) as sixth:
                 assert sixth.read().text == "ERR max number of clients reached"
             assert c.command("CONFIG", "SET", "maxclients", "20") == "OK"
             more.append(server.connect())

@@ -29,6 +29,7 @@ def end_worker(server, worker):
 
 def connect_two(server, to_one):
     """Two connections with one worker, or with one each."""
+    server.spread_clients()
     first = server.connect()
     while True:
         other = server.connect()

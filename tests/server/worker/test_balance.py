@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""New connections go to the worker with the fewest, one by one and in a crowd, over TCP and the unix socket; the clients of a dead worker
+"""With `worker-balance even`, new connections go to the worker with the fewest, one by one and in a crowd, over TCP and the unix socket; the clients of a dead worker
 stay with its successor. A connection on its way to a worker that stops or dies is served all the same."""
 import os
 import signal
@@ -69,7 +69,7 @@ def on_the_way_to_a_stopped_one(server, then):
     pid = int(server.info("processes")["worker0"].split("pid=")[1].split(",")[0])
     harness.wait_for("worker 0 has none", lambda: per_worker(server)[0] <= 1)
     harness.suspend(pid)
-    many = [server.connect() for _ in range(16)]
+    many = [server.connect(greets=False) for _ in range(16)]
     for c in many:
         c.send("PING")
     time.sleep(0.05)
@@ -86,7 +86,7 @@ def on_the_way_to_a_stopped_one(server, then):
 def main():
     with tempfile.TemporaryDirectory() as folder:
         path = os.path.join(folder, "s")
-        with harness.Kvstash("--unixsocket", path, workers=WORKERS) as server:
+        with harness.Kvstash("--unixsocket", path, "--worker-balance", "even", workers=WORKERS) as server:
             for where in ({"port": server.port}, {"path": path}):
                 for c in one_by_one(server, **where):
                     c.close()

@@ -202,7 +202,7 @@ def as_many_as_allowed(server):
         for m in more:
             assert m.command("PING") == "PONG"
         for _ in range(4):
-            with server.connect() as refused:
+            with server.connect(greets=False) as refused:
                 assert refused.read_to_end() == b"-ERR max number of clients reached\r\n"
         assert c.command("INFO", "stats").decode().split("rejected_connections:")[1].split("\r\n")[0] == "4"
         for m in more:

@@ -187,7 +187,6 @@ def a_full_region_loses_no_client():
 
 
 def main():
-    harness.balance_by_load()
     with harness.Kvstash("--offload-workers", 0) as server:
         for case in (a_load_gets_both_workers, consumers_move_between_their_waits,
                      no_request_waits_for_placement, new_clients_avoid_a_full_worker,

@@ -285,7 +285,7 @@ def alone(ca):
     }
     words = [str(word) for name, value in options.items() for word in ("--" + name, value)]
     server = harness.Kvstash(*ca.options(port, "old"), *words, workers=1)
-    server.connect = lambda **more: harness.Connection(path=options["unixsocket"], **more)
+    server.open_connection = lambda **more: harness.Connection(path=options["unixsocket"], **more)
     with server:
         assert ca.cli(port, "ping", client=None) == "PONG" and ca.cli(port, "ping") == "PONG"
         context = ca.context()
