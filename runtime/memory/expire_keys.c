@@ -45,6 +45,28 @@ is_kept(const struct expire_batch *f, const struct shm_entry_sh *e)
         (c && c->is_elsewhere(f->engine, shm_table_key_position(f->r, e)));
 }
 
+static uint64_t
+count_fields(struct shm_region *r, const struct shm_entry_sh *hash)
+{
+    struct type_at h;
+    type_at_open(&h, r, 0, (struct shm_entry_sh *)(uintptr_t)hash); /* to be read only */
+    return type_hash_length(&h);
+}
+
+/* All that is known of this hash is that one of its fields is due. */
+static void
+note_hash(struct expire_batch *f, const struct shm_entry_sh *hash)
+{
+    const uint64_t fields = count_fields(f->r, hash);
+    xassert(fields > 0);
+    if (fields > EXPIRE_BATCH_FIELDS) {
+        f->has_large_hash = true;
+        return;
+    }
+    f->fields += fields;
+    f->bytes += type_value_memory(f->r, hash, 1) / fields;
+}
+
 /* Notes the expired keys of a segment. If there is none, the time before which it need not be looked through again is known: it is
  * stored without a note for undo, because it is true whatever becomes of the transactions to come. */
 static void
@@ -70,13 +92,13 @@ note_expired(struct expire_batch *f, struct shm_segment_sh *s)
                 first = earliest < first ? earliest : first;
                 continue;
             }
-            f->full |= f->n == EXPIRE_BATCH_KEYS;
+            f->full |= f->n == EXPIRE_BATCH_KEYS || f->fields >= EXPIRE_BATCH_FIELDS;
             if (f->full)
                 return;
             if (has_expired(f, e))
                 f->bytes += type_value_memory(f->r, e, 1);
             else
-                f->has_large_hash |= type_value_needs_lock(e);
+                note_hash(f, e);
             note_name(f, e);
         }
     }
@@ -134,8 +156,9 @@ expire_fields(struct cmd *c, struct expire_sweep *sweep, struct key_ref *ref)
 {
     struct type_hash_sweep at = {0};
     bool more;
-    if (!type_value_needs_lock(ref->place.entry)) {
-        expire_fields_step(c, ref, &at, &more); /* a failure stands in tx->want */
+    if (count_fields(c->engine->region, ref->place.entry) <= EXPIRE_BATCH_FIELDS) {
+        while (expire_fields_step(c, ref, &at, &more) && more) /* a failure stands in tx->want */
+            ;
     } else if (sweep->is_housekeeper && !sweep->fields.any) {
         buf_append(&sweep->fields.key, ref->name, ref->name_len);
         sweep->fields.any = !buf_failed(&sweep->fields.key);

@@ -8,7 +8,8 @@
 #include "runtime/memory/expire.h"
 
 #define EXPIRE_BATCH_KEYS 32u
-#define EXPIRE_PATIENCE_US 50u /* of a worker, for a shard's lock */
+#define EXPIRE_BATCH_FIELDS 512u /* end a batch; a hash with more is large, and has its own steps */
+#define EXPIRE_PATIENCE_US 50u   /* of a worker, for a shard's lock */
 
 /* Expired keys, and hashes with expired fields, of one database of a shard. */
 struct expire_batch {
@@ -17,7 +18,8 @@ struct expire_batch {
     int64_t now;        /* wall clock, ms */
     int64_t min_expiry; /* of the last segment */
     unsigned db, n, looked;
-    uint64_t bytes;      /* about what the expired keys take */
+    uint64_t bytes;      /* about what the expired keys and fields take */
+    uint64_t fields;     /* of its hashes that are not large */
     bool own;            /* only keys with SHM_ENTRY_OWN */
     bool keys_only;      /* no key for its fields alone */
     bool full;           /* the last segment has more */

@@ -54,11 +54,37 @@ def writers_sweep(server, c):
         assert c.command("DBSIZE") < LASTING + 5000, c.command("DBSIZE")
 
 
+def writers_sweep_fields_before_they_evict(fields, size):
+    pairs = [word for i in range(fields) for word in (i, "v" * size)]
+
+    def used():
+        return int(server.info("memory")["used_memory"])
+
+    def fits_after_a_write():
+        assert c.command("SETRANGE", "lasting1", 0, "w") == 1
+        return used() <= limit
+
+    with harness.Kvstash("--maxmemory-policy", "allkeys-random") as server, server.connect() as c:
+        c.command("EVAL", FILL, 0, "lasting", 2000, 10**7)
+        c.command("DEBUG", "SET-ACTIVE-EXPIRE", 0)
+        limit = used() + (1 << 20)
+        for key in range((3 << 20) // (fields * size)):
+            assert c.command("HSETEX", key, "PX", 100, "FIELDS", fields, *pairs) == 1
+        time.sleep(0.2)
+        with stopped_housekeeper(server):
+            c.command("DEBUG", "SET-ACTIVE-EXPIRE", 1)
+            c.command("CONFIG", "SET", "maxmemory", limit)
+            harness.wait_for("room", fits_after_a_write)
+        assert server.info("stats")["evicted_keys"] == "0", (fields, size)
+
+
 def main():
     with harness.Kvstash() as server, server.connect() as c:
         c.command("EVAL", FILL, 0, "lasting", LASTING, 10**7)
         each_expiry_wakes_the_sweep(server, c)
         writers_sweep(server, c)
+    for shape in (40, 60), (2, 1000), (500, 100):  # a pack; trees of one step, and of several
+        writers_sweep_fields_before_they_evict(*shape)
 
 
 harness.run(main)
