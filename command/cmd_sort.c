@@ -426,14 +426,25 @@ copy_results(struct sorting *s, struct buf *results)
     }
 }
 
+static uint64_t
+bytes_as_list(const struct text *t, size_t n)
+{
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < n; i++)
+        bytes += t[i].len + 1;
+    return bytes;
+}
+
 static bool
 fill(struct sorting *s, struct type_at *list, const struct buf *results)
 {
     const struct text *t = (const struct text *)(const void *)buf_head(results);
     size_t n = buf_pending(results) / sizeof *t;
     for (size_t i = 0; i < n; i++) {
-        if (!type_list_insert(list, i, bytes_of(s, t[i]), t[i].len))
+        if (!type_list_insert(list, i, bytes_of(s, t[i]), t[i].len)) {
+            list->tx->needed_bytes = bytes_as_list(t, n);
             return false;
+        }
         if (i % PROGRESS_EVERY == 0)
             cmd_progress(s->c);
     }

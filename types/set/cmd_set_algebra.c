@@ -16,13 +16,14 @@
 #include "types/set/cmd_set.h"
 #include "runtime/exec/keyspace.h"
 #include "runtime/long/stored.h"
-#include "runtime/value/type_value.h"
 #include "lib/format/rdb_seen.h"
 #include "types/set/type_set.h"
+#include "types/set/type_set_leaf.h"
 
 enum operation { INTER, UNION, DIFF };
 
-#define SIZE_SAMPLES 16u
+#define SHORT_EXTRA 4u /* bytes that a large set takes for a member besides its name; */
+#define LONG_EXTRA 30u /* beyond TYPE_SET_SHORT_MAX */
 #define STACK_SETS 16
 #define PROGRESS_EVERY 1024u
 
@@ -32,6 +33,7 @@ struct algebra {
     unsigned n;
     struct type_at *target;        /* NULL: members go to the reply */
     uint64_t found, limit, walked; /* limit 0: none */
+    uint64_t bytes;                /* without a target: what a set of the found members takes */
     bool count_only;
     bool failed;          /* tx->want, or no private memory */
     struct rdb_seen seen; /* of the sets before the one that is walked */
@@ -99,6 +101,7 @@ found(struct algebra *a, const struct string_view *member, const char *bytes)
         if (!a->count_only)
             cmd_out_view(a->c, member);
         a->found++;
+        a->bytes += member->len + (member->len > TYPE_SET_SHORT_MAX ? LONG_EXTRA : SHORT_EXTRA);
     }
     return !a->failed && a->found != a->limit;
 }
@@ -271,16 +274,20 @@ answer(struct cmd *c, enum operation operation)
     close_sets(&a);
 }
 
-/* The region is too full for a union, which is at least as large as each of its sets. */
+/* The result did not fit into the region. Its size decides whether keys are evicted for it, so the
+ * operation runs again and only counts. */
 static void
-note_union_size(const struct algebra *a)
+note_result_size(struct algebra *a, enum operation operation)
 {
     struct shm_tx *tx = a->target->tx;
-    for (const struct type_at *set = a->sets; set < a->sets + a->n; set++) {
-        uint64_t bytes = set->entry ? type_value_memory(tx->region, set->entry, SIZE_SAMPLES) : 0;
-        if (bytes > tx->needed_bytes)
-            tx->needed_bytes = bytes;
-    }
+    a->target = NULL;
+    a->count_only = true;
+    a->failed = false;
+    rdb_seen_free(&a->seen);
+    a->seen = (struct rdb_seen){.progress = cmd_progress_callback, .arg = a->c};
+    run(a, operation);
+    a->failed = true;
+    tx->needed_bytes = a->bytes;
 }
 
 static void
@@ -295,8 +302,8 @@ store(struct cmd *c, enum operation operation, const char *event)
         run(&a, operation);
     else
         a.failed = true;
-    if (opened && operation == UNION && s.value.tx->want == SHM_WANT_LIMIT)
-        note_union_size(&a);
+    if (opened && s.value.tx->want == SHM_WANT_LIMIT)
+        note_result_size(&a, operation);
     close_sets(&a);
     if (!a.failed && stored_end(&s, a.found, KEYSPACE_SET, event, 1))
         resp_out_int(c->out, (int64_t)a.found);

@@ -167,7 +167,10 @@ def impossible_writes_evict_nothing():
             if limit == "region":  # at maxmemory these are accepted, as in Redis
                 assert is_refused(c, "COPY", "string", "new")
                 assert is_refused(c, "COPY", "set", "new")
-                assert is_refused(c, "SUNIONSTORE", "new", "set")
+                assert is_refused(c, "SUNIONSTORE", "new", "set", "set")
+                assert is_refused(c, "SINTERSTORE", "new", "set")
+                assert is_refused(c, "SDIFFSTORE", "new", "set", "absent")
+                assert is_refused(c, "SORT", "set", "ALPHA", "STORE", "new")
                 assert is_refused(c, "BITOP", "NOT", "new", "string")
                 assert is_refused(c, "EVAL", "redis.call('set', 'new', ('x'):rep(12e6))", 0)
             assert c.command("EXISTS", *sessions) == len(sessions), limit
@@ -177,6 +180,20 @@ def impossible_writes_evict_nothing():
         with limited(limit, "allkeys-lru", 24) as (server, c):
             store(c, "page", 100, 4000)
             assert is_refused(c, "SET", "new", NOISE * 25) and c.command("DBSIZE") == 100, limit
+
+
+def computed_results_make_their_room():
+    """A union is as large as its distinct members, however often its sets have them."""
+    with limited("region", "volatile-lru", 56) as (server, c):
+        run(c, (("SADD", "set", NOISE[i:i + 4000]) for i in range(2000)))
+        fill_until(server, c, "used_memory", 24 * MB)
+        for command in (("SUNIONSTORE", "new", *["set"] * 4), ("SINTERSTORE", "new", "set"),
+                        ("SORT", "set", "ALPHA", "STORE", "new")):
+            store(c, "session", 5000, 4000, "EX", 9999)
+            before = c.command("DBSIZE")
+            assert c.command(*command) == 2000, command
+            assert c.command("DBSIZE") < before, "the region was not full"
+            c.command("DEL", "new")
 
 
 def busy_large_key_stays():
@@ -205,7 +222,7 @@ def main():
     for case in (busy_keys_outlast_a_save, growing_value_spares_its_shard,
                  old_versions_are_saved_first, rebuilt_values_cost_no_key,
                  volatile_keys_stay_below_the_limit, impossible_writes_evict_nothing,
-                 busy_large_key_stays, expired_keys_go_first):
+                 computed_results_make_their_room, busy_large_key_stays, expired_keys_go_first):
         if case.__name__ in sys.argv or len(sys.argv) == 1:
             case()
 
