@@ -17,6 +17,9 @@ const struct crash_case crash_cases_housekeeper[] = {
     ONE(HT "; PEXPIRE k 5; !clock 6000", "!expire"),
     ONE(HS "; HPEXPIRE k 5 FIELDS 2 f0 f1; !clock 6000", "!expire"),
     ONE(HS "; HPEXPIRE k 5 FIELDS 3 f0 f1 f2; !clock 6000", "!expire"),
+    /* a tree whose steps share one transaction */
+    ONE("HSET k @pairs:f:0:50 g @bytes:x:100; HPEXPIRE k 5 FIELDS 40 @names:f:0:40; !clock 6000",
+        "!expire"),
     /* in several steps, which a look at k would see */
     STEPS(HT
         "; HPEXPIRE k 5 FIELDS 100 @names:f:0:100; HPEXPIRE k 9000 FIELDS 1 f700; SET x 1 PX 5; "
