@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "lib/base/fd.h"
+#include "lib/base/host_port.h"
 
 #define READ_STEP 65536u
 #define PREPARE_ARGS_MAX 4
@@ -21,14 +22,12 @@
 bool
 link_address_read(struct link_address *a, const char *text, char host[LINK_HOST_MAX])
 {
-    const char *colon = strrchr(text, ':');
+    const struct host_port at = host_port_split(text);
     char *end;
-    if (colon == NULL || colon == text || colon - text >= (ptrdiff_t)LINK_HOST_MAX)
+    if (at.port == NULL || at.written_len == 0 || !host_port_copy_host(&at, host, LINK_HOST_MAX))
         return false;
-    bool wide = text[0] == '[' && colon[-1] == ']';
-    snprintf(host, LINK_HOST_MAX, "%.*s", (int)(colon - text) - 2 * wide, text + wide);
     a->host = host;
-    a->port = strtol(colon + 1, &end, 10);
+    a->port = strtol(at.port, &end, 10);
     return *end == '\0' && a->port >= 1 && a->port <= 65535;
 }
 

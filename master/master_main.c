@@ -14,7 +14,6 @@
 #include <sys/mman.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
-#include <sys/file.h>
 #include <sys/random.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -28,7 +27,6 @@
 #include "lib/base/log/log.h"
 #include "lib/base/seal.h"
 #include "lib/base/supervise.h"
-#include "lib/base/text.h"
 #include "lib/base/ticks.h"
 #include "lib/base/title.h"
 #include "replication/cluster/cluster.h"
@@ -45,6 +43,8 @@
 #include "master/start/places.h"
 #include "master/ports.h"
 #include "master/proc_title.h"
+#include "master/start/notices.h"
+#include "master/start/region_check.h"
 #include "master/start/region_list.h"
 #include "master/start/region_open.h"
 #include "master/supervise/resize.h"
@@ -65,14 +65,11 @@
 #include "runtime/server/errand.h"
 #include "runtime/server/order.h"
 #include "runtime/config/redis_version.h"
-#include "shm/shm_check_slots.h"
 #include "shm/index/shm_search.h"
 #include "shm/shm_mail.h"
-#include "shm/alloc/shm_hollow.h"
 #include "shm/shm_proc.h"
 #include "runtime/value/type_value.h"
 #include "lib/web/mhd.h"
-#include "lib/web/place.h"
 #include "shm/alloc/shm_mixed.h"
 #include "telemetry/tracer/libcurl.h"
 
@@ -231,7 +228,7 @@ fill_control(void)
     atomic_store(&c->loading.phase, LOADING_IDLE);
     atomic_store(&c->loading.helpers, 0);
     for (int p = 0; p < PARAM_COUNT; p++) {
-        char value[PARAM_TEXT_MAX]; /* tell_warnings has said it */
+        char value[PARAM_TEXT_MAX]; /* notices_settings has said it */
         atomic_store(&c->config.told[p], config_is_idle(&settings.values, p, value));
     }
     atomic_store(&region.header->master_pid, (uint64_t)getpid());
@@ -315,34 +312,6 @@ is_filled_at_start(unsigned slot)
     return slot < heritage_slots(&heritage) && (handover_has_come() || !heritage_is_offload(&heritage, slot) || shm_mail_is_left(&region, slot));
 }
 
-/* Who changes the image alone, in a container that was made for redis-server, has to know. */
-static void
-tell_room(void)
-{
-    uint64_t room = shm_region_room(&region);
-    bool given = settings.source[PARAM_REGION_SIZE] != SETTINGS_DEFAULT, unnamed = shm_region_is_unnamed(&region);
-    if (unnamed)
-        log_notice("/dev/shm is too small for the data, so they are kept in memory that is freed when the server stops: if all its processes are "
-            "killed, data not in a snapshot or append-only file are lost, as with redis-server; see CONTAINERS in kvstash(8)");
-    if ((uint64_t)settings_number(&settings, PARAM_MAXMEMORY) > room || (!given && region_open_is_small(room)))
-        log_warning("data are limited to %lu MB, the region's size; for more, %s", (unsigned long)(room >> 20),
-            given     ? "raise region-size"
-            : unnamed ? "raise the memory limit"
-                      : "make /dev/shm larger (docker run --shm-size, shm_size in a compose file, in Kubernetes a volume of medium Memory there), and "
-                          "raise the memory limit if it is lower");
-}
-
-static void
-tell_region(void)
-{
-    const char *pages = shm_region_pages(&region);
-    uint64_t taken = shm_region_fixed(&region) + shm_hollow_backed_bytes(region.header);
-    log_notice("region %s: %s, takes %lu MB now and up to %lu MB, pages: %s%s", region.path,
-        data.attached ? "found and recovered" : "made", (unsigned long)(taken >> 20),
-        (unsigned long)(shm_region_room(&region) >> 20), pages,
-        strcmp(pages, "thp") == 0 ? " (4k where memory is released)" : "");
-}
-
 static void
 open_region(int *lock_fd)
 {
@@ -364,10 +333,10 @@ open_region(int *lock_fd)
             shm_proc_fill(&region, s, handover_has_come() || atomic_load(&region.slots[s].state) == SHM_PROC_VACANT);
         else
             atomic_store(&region.slots[s].state, SHM_PROC_VACANT);
-    tell_region();
+    notices_region(&region, data.attached);
     limits_expect_pages(&region);
     limits_warn_of_page_tables(&region, (uint64_t)settings_number(&settings, PARAM_MAXMEMORY));
-    tell_room();
+    notices_room(&settings, &region);
 }
 
 /* What leads from process to process. */
@@ -412,37 +381,14 @@ open_sockets(void)
 
 /* ---- the program ----------------------------------------------------------------------------------------------------------- */
 
-/* A journal of a living process would be taken for a dead one's, so a region that is served is left alone. */
-static void
-take_to_check(void)
-{
-    struct shm_error e;
-    const struct region_wish w = start_data_wish(&data);
-    char path[256];
-    if (!region_open_path(&w, path, &e) || !shm_region_attach(&region, path, &e))
-        refuse(e.text);
-    bool served = flock(region.fd, LOCK_EX | LOCK_NB) != 0;
-    if (!served && !region_open_holds_nothing(&region))
-        return;
-    snprintf(e.text, sizeof e.text, served ? "a server runs on the region %s: stop it, or check it online with DEBUG CHECK-REGION"
-                                           : "the region %s is incomplete: its creation was interrupted; the next start creates it again", path);
-    refuse(e.text);
-}
-
-/* What recovery would make good is looked at before it. One death of it tells enough: further ones would switch shards off. */
 static int
 check_region_file(void)
 {
     struct shm_error e;
-    struct shm_check_result result = {0};
-    take_to_check();
-    bool ok = shm_check_slots(&region, &result);
-    if (ok && !region_open_attach(&region, 1, &e))
+    bool sound;
+    if (!region_check(&data, &sound, &e))
         refuse(e.text);
-    ok = ok && shm_check_region(&region, type_value_check, &result);
-    printf("%s: %lu keys, %lu blocks, %lu bytes, %lu faults%s%s\n", region.path, (unsigned long)result.keys, (unsigned long)result.blocks,
-        (unsigned long)result.bytes, (unsigned long)result.faults, ok ? "" : "; the first: ", ok ? "" : result.first);
-    return ok ? 0 : 1;
+    return sound ? 0 : 1;
 }
 
 /* Workers are forked with the names that commands have here. Of a command that Redis has and this server lacks nobody needs protection. */
@@ -542,88 +488,6 @@ open_channels(void)
     return channel[0];
 }
 
-/* Is there an address among them that is not this machine's own alone? */
-static bool
-is_reachable(const char *bind)
-{
-    char addresses[PARAM_TEXT_MAX], *save = NULL;
-    snprintf(addresses, sizeof addresses, "%s", bind);
-    for (const char *a = strtok_r(addresses, " ", &save); a; a = strtok_r(NULL, " ", &save)) {
-        a += a[0] == '-' && a[1];
-        if (strncmp(a, "127.", 4) != 0 && strcmp(a, "::1") != 0 && strcmp(a, "localhost") != 0)
-            return true;
-    }
-    return false;
-}
-
-/* What was said and does nothing: parameters without effect, and variables that only look like parameters. */
-static void
-tell_warnings(void)
-{
-    char text[SETTINGS_ERROR_MAX];
-    size_t at = 0;
-    int id = 0;
-    if (settings.passed_over[0])
-        log_warning("%s: ignored, as are all other settings that only the new binary supports", settings.passed_over);
-    for (const char *v = settings_stranger(&at); v; v = settings_stranger(&at))
-        log_warning("the environment variable %.*s matches no setting and is ignored", (int)strcspn(v, "="), v);
-    for (unsigned i = 0; i < settings.warnings; i++)
-        log_warning("%s", settings.warning[i]);
-    while (settings_idle(&settings, &id, text))
-        log_warning("%s", text);
-    for (id = 0; id < PARAM_COUNT; id++) {
-        const char *value = params[id].text >= 0 ? settings_text(&settings, (enum param_id)id) : "";
-        if (text_first_wrong(value, strlen(value)) < strlen(value))
-            log_warning("%s: %s has bytes that are not UTF-8 (is the file in cp1252?): clients must send exactly the same bytes",
-                settings.where[id], params[id].name);
-    }
-    if (users_doubt()[0])
-        log_warning("%s", users_doubt());
-    if (settings.source[PARAM_REQUIREPASS] != SETTINGS_DEFAULT && !settings_text(&settings, PARAM_REQUIREPASS)[0])
-        log_warning("%s: requirepass is empty: anyone can connect without a password", settings.where[PARAM_REQUIREPASS]);
-}
-
-static void
-tell_status_page(void)
-{
-    const char *where = settings_text(&settings, PARAM_PROMETHEUS_LISTEN);
-    if (where[0])
-        log_notice("status page: %s://%s/ (metrics at /metrics)", settings_number(&settings, PARAM_PROMETHEUS_TLS) ? "https" : "http", where);
-}
-
-static void
-tell_who_reads_metrics(void)
-{
-    char address[PARAM_TEXT_MAX];
-    const char *where = settings_text(&settings, PARAM_PROMETHEUS_LISTEN);
-    if (!where[0])
-        return;
-    place_split(where, address);
-    if (!users_are_open() || !is_reachable(address))
-        return;
-    if (settings_number(&settings, PARAM_PROTECTED_MODE) && settings_number(&settings, PARAM_PROMETHEUS_TLS) &&
-        settings_number(&settings, PARAM_TLS_AUTH_CLIENTS))
-        return; /* a certificate is shown instead */
-    if (settings_number(&settings, PARAM_PROTECTED_MODE))
-        log_notice("there is no password, so metrics are shown to this machine only (protected-mode): set one with requirepass");
-    else
-        log_warning("there is no password, and protected-mode is no: anyone who can reach %s can read metrics, keys and the slow log", where);
-}
-
-static void
-tell_who_is_let_in(void)
-{
-    int64_t port = settings_number(&settings, settings_number(&settings, PARAM_PORT) ? PARAM_PORT : PARAM_TLS_PORT);
-    if (!users_are_open() || port == 0 || !is_reachable(settings_text(&settings, PARAM_BIND)))
-        return;
-    if (settings_number(&settings, PARAM_PROTECTED_MODE) && options.given[OPTION_TEST_CONFIG])
-        return; /* as by default */
-    if (settings_number(&settings, PARAM_PROTECTED_MODE))
-        log_notice("there is no password, so clients on other machines are refused (protected-mode): set one with requirepass");
-    else
-        log_warning("there is no password, and protected-mode is no: anyone who can reach port %ld can run commands", (long)port);
-}
-
 static void
 stop_children(void)
 {
@@ -660,10 +524,10 @@ start(struct serve *s)
     if (handover_refusal())
         log_warning("the new program did not take over: %s; kv-stash " KVSTASH_VERSION " keeps running", handover_refusal());
     log_notice("kv-stash " KVSTASH_VERSION " starts, PID: %d", (int)getpid());
-    tell_warnings();
-    tell_status_page();
-    tell_who_reads_metrics();
-    tell_who_is_let_in();
+    notices_settings(&settings);
+    notices_status_page(&settings);
+    notices_metrics_access(&settings);
+    notices_client_access(&settings, false);
     if (allowed_missing()[0])
         log_notice("a system call filter forbids %s: the server runs without using that", allowed_missing());
     if (settings_number(&settings, PARAM_SEAL_WORKERS) && seal_missing())
@@ -829,9 +693,9 @@ main(int argc, char **argv)
     if (options.given[OPTION_TEST_CONFIG]) {
         if (!places_check(&settings, error))
             refuse(error);
-        tell_warnings();
-        tell_who_is_let_in();
-        tell_who_reads_metrics();
+        notices_settings(&settings);
+        notices_client_access(&settings, true);
+        notices_metrics_access(&settings);
         puts("the configuration is good");
         return 0;
     }

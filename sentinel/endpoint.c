@@ -8,6 +8,7 @@
 #include <strings.h>
 
 #include "lib/base/clock.h"
+#include "lib/base/host_port.h"
 
 #define KEPT 64u       /* names */
 #define KEPT_MS 5000   /* for so long an answer counts, */
@@ -163,8 +164,6 @@ endpoint_text(const struct endpoint *e, bool names, char text[ENDPOINT_TEXT])
 void
 endpoint_host_of(const char *text, char ip[INET6_ADDRSTRLEN])
 {
-    bool wide = *text == '[';
-    const char *end = wide ? strchr(text, ']') : strrchr(text, ':');
-    text += wide;
-    snprintf(ip, INET6_ADDRSTRLEN, "%.*s", (int)(end ? end - text : 0), text);
+    const struct host_port at = host_port_split(text);
+    snprintf(ip, INET6_ADDRSTRLEN, "%.*s", (int)(at.port ? at.host_len : 0), at.host);
 }

@@ -37,7 +37,7 @@ struct bench {
     unsigned servers;
     struct test_name test[TESTS_MAX];
     unsigned tests;
-    char second_host[256];
+    char second_host[LINK_HOST_MAX];
     struct bench_result result;
     bool errors; /* some reply was an error */
 };
@@ -113,16 +113,10 @@ parse_against(struct bench *b, char *error)
         a->path = text;
         return true;
     }
-    const char *colon = strrchr(text, ':');
-    char *end;
-    long port = colon != NULL ? strtol(colon + 1, &end, 10) : 0;
-    if (colon == NULL || *end != '\0' || port < 1 || port > 65535 || (size_t)(colon - text) >= sizeof b->second_host) {
+    if (!link_address_read(a, text, b->second_host)) {
         snprintf(error, FLAG_ERROR_MAX, "--against is '%.60s': must be host:port, or the path of a socket", text);
         return false;
     }
-    memcpy(b->second_host, text, (size_t)(colon - text));
-    a->host = b->second_host;
-    a->port = port;
     return true;
 }
 

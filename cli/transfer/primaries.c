@@ -124,15 +124,12 @@ static bool
 is_slotless_with_strays(const struct primaries *p, const char *line, char *what)
 {
     struct link_address address = primaries_address(p, 0);
-    char host[256], flags[128], slots[2];
-    if (sscanf(line, "%*s %255[^@]%*s %127s %*s %*s %*s %*s %*s %1[0-9]", host, flags, slots) != 2)
+    char node[256], host[LINK_HOST_MAX], flags[128], slots[2];
+    if (sscanf(line, "%*s %255[^@]%*s %127s %*s %*s %*s %*s %*s %1[0-9]", node, flags, slots) != 2)
         return false;
-    char *colon = strrchr(host, ':');
-    if (!colon || colon == host || !strstr(flags, "master") || strstr(line, " disconnected"))
+    if (!link_address_read(&address, node, host) || !strstr(flags, "master") ||
+        strstr(line, " disconnected"))
         return false;
-    *colon = '\0';
-    address.host = host;
-    address.port = strtol(colon + 1, NULL, 10);
     return has_strays(address, what);
 }
 

@@ -5,6 +5,8 @@
 #include <string.h>
 #include <strings.h>
 
+#include "lib/base/host_port.h"
+
 static void
 set_address(struct replica_role *at, const char *host, size_t n, uint32_t port)
 {
@@ -22,10 +24,10 @@ votes_split(const char *text, struct replica_role member[MEMBER_LIST_MOST])
     unsigned n = 0;
     for (const char *at = text; *at && n < MEMBER_LIST_MOST;) {
         size_t len = strcspn(at, " ");
-        const char *colon = memrchr(at, ':', len);
+        const struct host_port word = host_port_split_bytes(at, len);
         if (len > 0)
-            set_address(&member[n++], at, colon ? (size_t)(colon - at) : 0,
-                colon ? (uint32_t)strtoul(colon + 1, NULL, 10) : 0);
+            set_address(&member[n++], at, word.port ? word.written_len : 0,
+                word.port ? (uint32_t)strtoul(word.port, NULL, 10) : 0);
         at += len + (at[len] == ' ');
     }
     return n;

@@ -10,6 +10,7 @@
 
 #include "lib/base/address.h"
 #include "lib/base/decimal.h"
+#include "lib/base/host_port.h"
 
 #define HERE "127.0.0.1:"
 #define ALL "0.0.0.0"
@@ -17,10 +18,9 @@
 const char *
 place_split(const char *whole, char address[PLACE_MAX])
 {
-    const char *colon = strrchr(whole, ':');
-    bool brackets = whole[0] == '[' && colon > whole + 1 && colon[-1] == ']';
-    snprintf(address, PLACE_MAX, "%.*s", (int)(colon - whole) - 2 * brackets, whole + brackets);
-    return colon + 1;
+    const struct host_port at = host_port_split(whole);
+    snprintf(address, PLACE_MAX, "%.*s", (int)at.host_len, at.host);
+    return at.port;
 }
 
 const char *

@@ -12,6 +12,7 @@
 #include <sys/stat.h>
 
 #include "lib/base/decimal.h"
+#include "lib/base/host_port.h"
 #include "master/start/data_dir.h"
 #include "master/settings/settings.h"
 #include "master/start/start_dir.h"
@@ -99,8 +100,8 @@ is_port_used(const struct settings *s, int64_t port)
     for (size_t i = 0; i < sizeof ports / sizeof ports[0]; i++)
         used |= settings_number(s, ports[i]) == port;
     for (size_t i = 0; i < sizeof places / sizeof places[0]; i++) {
-        const char *colon = strrchr(settings_text(s, places[i]), ':');
-        used |= colon && strtol(colon + 1, NULL, 10) == port;
+        const char *taken = host_port_split(settings_text(s, places[i])).port;
+        used |= taken && strtol(taken, NULL, 10) == port;
     }
     return used;
 }

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/base/host_port.h"
 #include "runtime/config/config.h"
 #include "runtime/server/control.h"
 
@@ -24,19 +25,10 @@ const char *
 cluster_address_ip(
     const struct cluster_node_sh *n, const struct session *s, char own[CLUSTER_IP_MAX])
 {
-    const char *colon = strrchr(s->local, ':'), *from = s->local;
-    if (n->ip[0] || !(n->flags & CLUSTER_MYSELF) || (s->flags & SESSION_UNIX) || !colon)
+    const struct host_port local = host_port_split(s->local);
+    if (n->ip[0] || !(n->flags & CLUSTER_MYSELF) || (s->flags & SESSION_UNIX) || !local.port)
         return n->ip;
-    size_t len = (size_t)(colon - from);
-    if (len >= 2 && from[0] == '[') { /* [::1]:6380 */
-        from++;
-        len -= 2;
-    }
-    if (len >= CLUSTER_IP_MAX)
-        return n->ip;
-    memcpy(own, from, len);
-    own[len] = '\0';
-    return own;
+    return host_port_copy_host(&local, own, CLUSTER_IP_MAX) ? own : n->ip;
 }
 
 const char *

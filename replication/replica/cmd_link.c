@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/base/host_port.h"
 #include "lib/base/log/log.h"
 #include "runtime/clients/clients.h"
 #include "replication/replica/own_files.h"
@@ -79,8 +80,7 @@ set_option(struct link *l, uint32_t option, bool on)
 static void
 find_ip(struct passage *p, const struct session *s)
 {
-    const char *colon = strrchr(s->peer, ':');
-    size_t n = colon ? (size_t)(colon - s->peer) : strlen(s->peer);
+    size_t n = host_port_split(s->peer).written_len;
     if (!p->ip[0])
         memcpy(p->ip, s->peer, n < sizeof p->ip ? n : sizeof p->ip - 1);
 }

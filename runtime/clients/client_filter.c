@@ -12,6 +12,7 @@
 #include "runtime/acl/acl_users.h"
 #include "lib/base/clock.h"
 #include "lib/base/decimal.h"
+#include "lib/base/host_port.h"
 #include "runtime/clients/cmd_client.h"
 
 struct client_word {
@@ -55,15 +56,9 @@ fits_laddr(const struct client_condition *k, const struct client_sh *v, int64_t 
 static bool
 fits_ip(const struct client_condition *k, const struct client_sh *v, int64_t now_ms)
 {
-    const char *from = v->peer, *end = strrchr(v->peer, ':');
+    const struct host_port peer = host_port_split(v->peer);
     (void)now_ms;
-    if (!end)
-        end = from + strlen(from);
-    if (end - from > 2 && from[0] == '[' && end[-1] == ']') {
-        from++;
-        end--;
-    }
-    return is_text(k->value, from, (size_t)(end - from));
+    return is_text(k->value, peer.host, peer.host_len);
 }
 
 /* Records have `room` bytes for a name, so only the beginning of a long one. */

@@ -16,6 +16,7 @@
 
 #include "lib/base/address.h"
 #include "lib/base/decimal.h"
+#include "lib/base/host_port.h"
 #include "lib/topology/node_list.h"
 #include "lib/base/real.h"
 #include "lib/format/aof_manifest.h"
@@ -121,13 +122,12 @@ param_check_members(int argc, const struct param_arg *argv, struct param_value *
     if (argc == 1 && argv[0].len == 0)
         return NULL;
     for (int i = 0; i < argc && !error; i++) {
-        const char *colon = memrchr(argv[i].data, ':', argv[i].len),
-                   *end = argv[i].data + argv[i].len;
+        const struct host_port at = host_port_split_bytes(argv[i].data, argv[i].len);
         int64_t port;
-        if (!colon || colon == argv[i].data ||
-            !decimal_read(colon + 1, (size_t)(end - colon - 1), &port) || port < 1 || port > 65535)
+        if (!at.port || at.written_len == 0 || !decimal_read(at.port, at.port_len, &port) ||
+            port < 1 || port > 65535)
             return wrong;
-        valid += address_is_host(argv[i].data, (size_t)(colon - argv[i].data));
+        valid += address_is_host(argv[i].data, at.written_len);
         error = put(v, argv[i].data, argv[i].len);
     }
     return !error && valid < argc && 2 * valid <= argc ? wrong : error;

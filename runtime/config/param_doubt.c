@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "lib/base/address.h"
+#include "lib/base/host_port.h"
 #include "runtime/config/param.h"
 
 const char *
@@ -52,8 +53,8 @@ doubt_members(char *text)
     const char *doubt = NULL;
     char *rest;
     for (char *m = strtok_r(text, ", ", &rest); m && !doubt; m = strtok_r(NULL, ", ", &rest)) {
-        const char *colon = strrchr(m, ':');
-        doubt = doubt_host(m, colon ? (size_t)(colon - m) : 0);
+        const struct host_port at = host_port_split(m);
+        doubt = doubt_host(m, at.port ? at.written_len : 0);
     }
     return doubt;
 }

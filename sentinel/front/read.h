@@ -2,6 +2,7 @@
  *
  * Lines may stand in any order: global settings are taken first, then the groups, then what is said
  * of them. A mistake is told with its line, and with how that line is to be written.
+ * directive.h has the directives.
  *
  * Process: sentinel, at its start. Fails: returned, as one text.
  */
@@ -20,7 +21,5 @@ bool read_settings(struct sentinel *s, const char *file, char *const *argv, char
  * (facts.h); with `group` also addresses and ports. Failures are logged. If the new addresses cannot
  * be used, the process exits, and the server starts it again. */
 void read_changes(struct sentinel *s);
-/* What a directive of `sentinel` is written like; NULL: there is none of this name. */
-const char *read_usage(const char *name);
 
 #endif

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
+#include "lib/base/host_port.h"
 #include "sentinel/engine/engine.h"
 #include "sentinel/groups/agree.h"
 #include "sentinel/groups/event.h"
@@ -32,13 +33,10 @@ static bool
 read_address(const char *text, struct endpoint *at, bool names)
 {
     char host[ENDPOINT_HOST];
-    const char *colon = strrchr(text, ':');
-    int bracket = text[0] == '[';
-    size_t n = colon ? (size_t)(colon - text) : 0;
-    if (n <= 2 * (size_t)bracket || n >= sizeof host)
+    const struct host_port word = host_port_split(text);
+    if (!word.port || word.host_len == 0 || !host_port_copy_host(&word, host, sizeof host))
         return false;
-    snprintf(host, sizeof host, "%.*s", (int)n - 2 * bracket, text + bracket);
-    return endpoint_set(at, host, atoi(colon + 1), names) == ENDPOINT_RIGHT;
+    return endpoint_set(at, host, atoi(word.port), names) == ENDPOINT_RIGHT;
 }
 
 /* The next one of a text such as "10.0.0.1:7000 [::1]:7001", which begins behind it then. False: there is none. */

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "lib/base/decimal.h"
+#include "lib/base/host_port.h"
 #include "lib/base/json_text.h"
 #include "lib/base/version.h"
 #include "runtime/server/control.h"
@@ -137,17 +138,11 @@ static void
 put_peer(struct buf *out, const char *peer)
 {
     char address[TRACE_PEER_MAX];
-    const char *colon = strrchr(peer, ':');
-    size_t n = colon ? (size_t)(colon - peer) : strlen(peer);
-    if (n > 1 && peer[0] == '[') { /* IPv6, which stands alone here */
-        peer++;
-        n -= 2;
-    }
-    memcpy(address, peer, n);
-    address[n] = '\0';
-    put_text(out, ",", "client.address", address);
-    if (colon && peer[0] != '/')
-        put_number(out, "client.port", strtoull(colon + 1, NULL, 10));
+    const struct host_port at = host_port_split(peer);
+    if (host_port_copy_host(&at, address, sizeof address))
+        put_text(out, ",", "client.address", address);
+    if (at.port && peer[0] != '/')
+        put_number(out, "client.port", strtoull(at.port, NULL, 10));
 }
 
 static void

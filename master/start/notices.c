@@ -1,0 +1,137 @@
+/* notices.c - see notices.h. */
+#include "master/start/notices.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "lib/base/log/log.h"
+#include "lib/base/text.h"
+#include "lib/web/place.h"
+#include "master/settings/users.h"
+#include "master/start/region_open.h"
+#include "shm/alloc/shm_hollow.h"
+
+/* Is there an address among them that is not this machine's own alone? */
+static bool
+is_reachable(const char *bind)
+{
+    char addresses[PARAM_TEXT_MAX], *save = NULL;
+    snprintf(addresses, sizeof addresses, "%s", bind);
+    for (const char *a = strtok_r(addresses, " ", &save); a; a = strtok_r(NULL, " ", &save)) {
+        a += a[0] == '-' && a[1];
+        if (strncmp(a, "127.", 4) != 0 && strcmp(a, "::1") != 0 && strcmp(a, "localhost") != 0)
+            return true;
+    }
+    return false;
+}
+
+void
+notices_settings(const struct settings *s)
+{
+    char text[SETTINGS_ERROR_MAX];
+    size_t at = 0;
+    int id = 0;
+    if (s->passed_over[0])
+        log_warning("%s: ignored, as are all other settings that only the new binary supports",
+            s->passed_over);
+    for (const char *v = settings_stranger(&at); v; v = settings_stranger(&at))
+        log_warning("the environment variable %.*s matches no setting and is ignored",
+            (int)strcspn(v, "="), v);
+    for (unsigned i = 0; i < s->warnings; i++)
+        log_warning("%s", s->warning[i]);
+    while (settings_idle(s, &id, text))
+        log_warning("%s", text);
+    for (id = 0; id < PARAM_COUNT; id++) {
+        const char *value = params[id].text >= 0 ? settings_text(s, (enum param_id)id) : "";
+        if (text_first_wrong(value, strlen(value)) < strlen(value))
+            log_warning("%s: %s has bytes that are not UTF-8 (is the file in cp1252?): clients "
+                        "must send exactly the same bytes",
+                s->where[id], params[id].name);
+    }
+    if (users_doubt()[0])
+        log_warning("%s", users_doubt());
+    if (s->source[PARAM_REQUIREPASS] != SETTINGS_DEFAULT && !settings_text(s, PARAM_REQUIREPASS)[0])
+        log_warning("%s: requirepass is empty: anyone can connect without a password",
+            s->where[PARAM_REQUIREPASS]);
+}
+
+void
+notices_status_page(const struct settings *s)
+{
+    const char *where = settings_text(s, PARAM_PROMETHEUS_LISTEN);
+    if (where[0])
+        log_notice("status page: %s://%s/ (metrics at /metrics)",
+            settings_number(s, PARAM_PROMETHEUS_TLS) ? "https" : "http", where);
+}
+
+void
+notices_metrics_access(const struct settings *s)
+{
+    char address[PARAM_TEXT_MAX];
+    const char *where = settings_text(s, PARAM_PROMETHEUS_LISTEN);
+    if (!where[0])
+        return;
+    place_split(where, address);
+    if (!users_are_open() || !is_reachable(address))
+        return;
+    if (settings_number(s, PARAM_PROTECTED_MODE) && settings_number(s, PARAM_PROMETHEUS_TLS) &&
+        settings_number(s, PARAM_TLS_AUTH_CLIENTS))
+        return; /* a certificate is shown instead */
+    if (settings_number(s, PARAM_PROTECTED_MODE))
+        log_notice("there is no password, so metrics are shown to this machine only "
+                   "(protected-mode): set one with requirepass");
+    else
+        log_warning("there is no password, and protected-mode is no: anyone who can reach %s can "
+                    "read metrics, keys and the slow log",
+            where);
+}
+
+void
+notices_client_access(const struct settings *s, bool only_testing)
+{
+    int64_t port = settings_number(s, settings_number(s, PARAM_PORT) ? PARAM_PORT : PARAM_TLS_PORT);
+    if (!users_are_open() || port == 0 || !is_reachable(settings_text(s, PARAM_BIND)))
+        return;
+    if (settings_number(s, PARAM_PROTECTED_MODE) && only_testing)
+        return; /* as by default */
+    if (settings_number(s, PARAM_PROTECTED_MODE))
+        log_notice("there is no password, so clients on other machines are refused "
+                   "(protected-mode): set one with requirepass");
+    else
+        log_warning("there is no password, and protected-mode is no: anyone who can reach port %ld "
+                    "can run commands",
+            (long)port);
+}
+
+void
+notices_room(const struct settings *s, const struct shm_region *region)
+{
+    uint64_t room = shm_region_room(region);
+    bool given = s->source[PARAM_REGION_SIZE] != SETTINGS_DEFAULT,
+         unnamed = shm_region_is_unnamed(region);
+    if (unnamed)
+        log_notice("/dev/shm is too small for the data, so they are kept in memory that is freed "
+                   "when the server stops: if all its processes are "
+                   "killed, data not in a snapshot or append-only file are lost, as with "
+                   "redis-server; see CONTAINERS in kvstash(8)");
+    if ((uint64_t)settings_number(s, PARAM_MAXMEMORY) > room ||
+        (!given && region_open_is_small(room)))
+        log_warning("data are limited to %lu MB, the region's size; for more, %s",
+            (unsigned long)(room >> 20),
+            given         ? "raise region-size"
+                : unnamed ? "raise the memory limit"
+                          : "make /dev/shm larger (docker run --shm-size, shm_size in a compose "
+                            "file, in Kubernetes a volume of medium Memory there), and "
+                            "raise the memory limit if it is lower");
+}
+
+void
+notices_region(const struct shm_region *region, bool attached)
+{
+    const char *pages = shm_region_pages(region);
+    uint64_t taken = shm_region_fixed(region) + shm_hollow_backed_bytes(region->header);
+    log_notice("region %s: %s, takes %lu MB now and up to %lu MB, pages: %s%s", region->path,
+        attached ? "found and recovered" : "made", (unsigned long)(taken >> 20),
+        (unsigned long)(shm_region_room(region) >> 20), pages,
+        strcmp(pages, "thp") == 0 ? " (4k where memory is released)" : "");
+}

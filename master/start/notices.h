@@ -1,0 +1,27 @@
+/* notices.h - what a start logs about its settings and its region. None of it stops the start.
+ *
+ * Process: master, also for `kvstash -t`. Locks: none. Fails: never.
+ */
+#ifndef KVSTASH_MASTER_NOTICES_H
+#define KVSTASH_MASTER_NOTICES_H
+
+#include "master/settings/settings.h"
+#include "shm/shm_region.h"
+
+/* Warns of parameters without effect, of variables that only look like parameters, and of values
+ * that are probably mistakes. */
+void notices_settings(const struct settings *s);
+/* Logs the address of the status page, if there is one. */
+void notices_status_page(const struct settings *s);
+/* Without a password, logs whether other machines can read the metrics. */
+void notices_metrics_access(const struct settings *s);
+/* Without a password, logs whether other machines can run commands. With `only_testing` it is
+ * silent about the default, protected-mode. */
+void notices_client_access(const struct settings *s, bool only_testing);
+/* Logs the region's file, size and pages. `attached`: the start found it, and did not make it. */
+void notices_region(const struct shm_region *region, bool attached);
+/* Warns if the region holds less than the operator probably expects, as in a container that was
+ * made for redis-server. */
+void notices_room(const struct settings *s, const struct shm_region *region);
+
+#endif
