@@ -19,7 +19,7 @@ dist_docpages_DATA = \
 	docs/kubernetes.md docs/limits.md docs/logs.md docs/long-commands.md docs/maintenance.md \
 	docs/building.md docs/workers.md docs/large-servers.md \
 	docs/memory.md docs/migration.md docs/monitoring.md docs/newer-commands.md \
-	docs/performance.md docs/persistence.md docs/recovery.md docs/replication.md docs/rewind.md \
+	docs/performance.md docs/persistence.md docs/recovery.md docs/replication.md docs/rewind.md docs/rollback.md \
 	docs/search.md docs/search-details.md docs/search-differences.md docs/search-queries.md \
 	docs/scripting.md docs/security.md docs/sketches.md docs/start.md docs/tracing.md \
 	docs/time-series.md docs/troubleshooting.md docs/upgrades.md docs/vectors.md

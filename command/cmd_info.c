@@ -360,7 +360,7 @@ info_stats(struct info *i)
               "instantaneous_eventloop_duration_usec acl_access_denied_auth acl_access_denied_cmd acl_access_denied_key "
               "acl_access_denied_channel acl_access_denied_db");
     FIELD(i, "process_restarts:%lu", (unsigned long)restarts);
-    fields(i, "refused_system_calls command_restarts");
+    fields(i, "refused_system_calls command_restarts total_rollbacks");
 }
 
 static void

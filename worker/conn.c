@@ -16,6 +16,7 @@
 
 #include "lib/base/address.h"
 #include "runtime/clients/clients.h"
+#include "runtime/clients/cmd_self.h"
 #include "runtime/exec/exec_refuse.h"
 #include "runtime/exec/write_hold.h"
 #include "runtime/server/part.h"
@@ -112,6 +113,7 @@ bool
 conn_open(struct worker *w, int fd, uint32_t session_flags, bool tls)
 {
     uint64_t id = atomic_fetch_add(&w->engine.control->next_client, 1) + 1;
+    session_flags |= cmd_self_initial_flags(&w->engine);
     struct conn *c = make(w, fd, session_flags | (tls ? SESSION_TLS : 0), id, 0);
     if (!c)
         return false;

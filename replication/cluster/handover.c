@@ -270,6 +270,7 @@ cmd_kvstash_fill(struct cmd *c)
             return;
         }
         c->session->flags |= SESSION_FILLS;
+        c->session->flags &= ~SESSION_ROLLS_BACK; /* it repeats what has committed elsewhere */
         cmd_self_await_replicas(c);
         c->engine->exec.fills = c->session->id; /* this worker is in the middle of a turn */
         cluster_change_await(c);

@@ -82,6 +82,11 @@ enum command_flag {
 /* It may change keys that it does not name, but that its keys are linked to: the other end of a time
  * series' rule. */
 #define CMD_FOLLOWS_LINKS CMD_OWN_FLAG(14)
+/* No rollback undoes it: it changes its session, or acts on another process. Rows that run behind
+ * EXEC's commit need no flag (command_is_irreversible). */
+#define CMD_IRREVERSIBLE CMD_OWN_FLAG(15)
+/* Sentinels send it in the transactions with which they change a server's role. */
+#define CMD_FOR_FAILOVER CMD_OWN_FLAG(16)
 
 /* ACL categories, in the order in which COMMAND shows them. Those that follow from the flags (write, read, admin,
  * dangerous, pubsub, fast, slow, blocking) are not repeated in rows: command_acl() adds them. */
@@ -258,6 +263,9 @@ struct command_row {
     int (*stores)(const struct cmd *c, uint64_t elements);
     /* The rest of the command, when its transaction has committed; EXEC runs it for commands of its own one. False: the command comes again. */
     bool (*finish)(struct cmd *c);
+    /* EXEC has rolled back, before or after this command's turn: does what must remain of it, in
+     * EXEC's transaction. Nobody gets its reply. A failure stands in tx->want. */
+    command_fn *remains;
     /* It was refused, with the error that stands in out from mark on. */
     void (*refused)(struct engine *e, struct session *s, struct resp_out *out, size_t mark);
     const char *group, *since, *complexity, *summary;
@@ -350,6 +358,22 @@ static inline bool
 command_takes(const struct command_row *row, int argc)
 {
     return row->arity > 0 ? argc == row->arity : argc >= -row->arity;
+}
+
+/* Does EXEC run it only when its transaction has committed? Administration may have to wait for
+ * other processes. */
+static inline bool
+command_runs_behind(const struct command_row *row)
+{
+    bool administration = (row->flags & CMD_ADMIN) && !(row->flags & (CMD_WRITE | CMD_READONLY));
+    return administration || row->in_multi == IN_MULTI_BEHIND;
+}
+
+/* Must a transaction or script that rolls back on an error refuse it? */
+static inline bool
+command_is_irreversible(const struct command_row *row)
+{
+    return (row->flags & CMD_IRREVERSIBLE) || command_runs_behind(row);
 }
 
 #endif

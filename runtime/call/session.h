@@ -68,6 +68,8 @@ enum session_flag {
     SESSION_NOTED =
         1 << 30, /* its next request is looked at closely: there is something in `next` */
 };
+/* The last flag, which no enum can hold: an error rolls back its scripts and transactions. */
+#define SESSION_ROLLS_BACK (UINT32_C(1) << 31)
 
 /* Why SESSION_CLOSE_NOW was set, for the log. */
 enum session_end {

@@ -479,6 +479,8 @@ clients_line(const struct engine *e, struct buf *out, const struct client_view *
     if (redis_is(e, REDIS_8_2))
         buf_printf(out, " tot-net-in=%lu tot-net-out=%lu tot-cmds=%lu", (unsigned long)c->net_in,
             (unsigned long)c->net_out, (unsigned long)c->commands);
+    if (c->flags & SESSION_ROLLS_BACK) /* no letter in flags: libraries refuse unknown ones */
+        buf_append_str(out, " rollback-on-error=on");
     buf_printf(out, " worker=%u", v->worker);
 }
 

@@ -5,6 +5,9 @@
  * when the transaction has committed and no lock is held, in its order, and the client gets all
  * replies when the last has come.
  *
+ * With SESSION_ROLLS_BACK the first error undoes all commands (exec_savepoint.h). The transaction
+ * commits all the same, because it also ends the client's WATCH.
+ *
  * Process: workers. Locks: the shards of all commands. Crash: the transaction's; a worker that dies
  * behind the commit leaves administration undone that nobody was told of.
  */
@@ -15,12 +18,14 @@
 
 #include "runtime/acl/acl_permit.h"
 #include "runtime/acl/acl_users.h"
+#include "lib/base/apart.h"
 #include "lib/base/ticks.h"
 #include "runtime/clients/watch.h"
 #include "runtime/exec/account.h"
 #include "runtime/exec/cmd_enter.h"
 #include "runtime/exec/exec_block.h"
 #include "runtime/exec/exec_refuse.h"
+#include "runtime/exec/exec_savepoint.h"
 #include "runtime/exec/exec_slots.h"
 #include "runtime/exec/exec_way.h"
 #include "runtime/exec/looks.h"
@@ -65,30 +70,23 @@ cmd_discard(struct cmd *c)
 
 /* ---- inside the transaction --------------------------------------------------------------- */
 
-/* Administration may have to wait for other processes too. */
-static bool
-runs_behind(const struct command_row *row)
-{
-    bool administration = (row->flags & CMD_ADMIN) && !(row->flags & (CMD_WRITE | CMD_READONLY));
-    return administration || row->in_multi == IN_MULTI_BEHIND;
-}
-
 /* Does something remain to be done for the command when the transaction has committed? */
 static bool
 goes_on_behind(const struct command_row *row)
 {
-    return runs_behind(row) || row->finish;
+    return command_runs_behind(row) || row->finish;
 }
 
 static bool
 expect_all(struct exec_block *b, struct multi *m)
 {
     m->parted = false;
+    m->failed = 0;
     for (int i = 0; i < m->count; i++) {
         struct multi_command *q = &m->command[i];
         q->behind = goes_on_behind(q->row);
         m->parted |= q->behind;
-        if (!runs_behind(q->row) && !exec_block_expect(b, q->row, q->argc, q->argv))
+        if (!command_runs_behind(q->row) && !exec_block_expect(b, q->row, q->argc, q->argv))
             return false;
     }
     return true;
@@ -98,21 +96,23 @@ expect_all(struct exec_block *b, struct multi *m)
 static struct resp_out
 reply_of(struct cmd *c, struct multi_command *q)
 {
-    struct buf *to = c->session->multi->parted ? &q->reply : c->out->buf;
+    const struct multi *m = c->session->multi;
+    struct buf *to = m->parted || m->failed ? &q->reply : c->out->buf;
     return redis_out(c->engine, c->session->resp, to);
 }
 
-/* Stops where the whole cannot go on. */
+/* Stops where the whole cannot go on, or is to be rolled back (m->failed). */
 static void
 run_all(struct exec_block *b, struct multi *m)
 {
     struct cmd *outer = b->outer;
     struct exec_timer timer = exec_timer_start(outer->engine->control->ns_per_tick);
     uint64_t from = timer.checked_ticks;
-    for (int i = 0; i < m->count; i++) {
+    const bool rolls_back = outer->session->flags & SESSION_ROLLS_BACK;
+    for (int i = 0; i < m->count && !m->failed; i++) {
         struct multi_command *q = &m->command[i];
         struct resp_out out = reply_of(outer, q);
-        if (runs_behind(q->row))
+        if (command_runs_behind(q->row))
             continue;
         if (exec_timer_is_due(&timer, from) && exec_timer_check(&timer) && exec_offload_slow(outer))
             return;
@@ -121,10 +121,10 @@ run_all(struct exec_block *b, struct multi *m)
         q->reply_at = out.buf->len;
         c.session = outer->session;
         c.engine = outer->engine;
-        if (!acl_permit_queued(&c))
-            continue;
-        if (!exec_block_run(b, &c))
+        if (acl_permit_queued(&c) && !exec_block_run(b, &c))
             return;
+        if (rolls_back && exec_savepoint_is_error(&out, q->reply_at))
+            m->failed = i + 1;
         uint64_t now = ticks_now(timer.ns_per_tick);
         q->ns = ticks_to_ns(timer.ns_per_tick, now - from);
         from = now;
@@ -132,15 +132,72 @@ run_all(struct exec_block *b, struct multi *m)
     }
 }
 
+/* Replaces the replies from `mark` on. The failed command's stays in the queue, for the
+ * statistics. */
+static void
+reply_rolled_back(struct cmd *c, struct multi *m, size_t mark)
+{
+    struct multi_command *q = &m->command[m->failed - 1];
+    struct buf *to = c->out->buf;
+    if (!m->parted)
+        buf_append(&q->reply, to->data + q->reply_at, to->len - q->reply_at);
+    for (int i = 0; i < m->failed; i++)
+        m->command[i].reply_at = 0;
+    buf_truncate(to, mark);
+    if (buf_failed(&q->reply)) {
+        c->tx->want = SHM_WANT_HEAP;
+        return;
+    }
+    buf_printf(to, "-EXECABORT Transaction rolled back because command %d (%s) failed: ", m->failed,
+        q->row->name);
+    buf_append(to, q->reply.data + 1, q->reply.len - 1); /* without '-', with its line end */
+    c->failed = true;
+}
+
+static void
+keep_remains(struct cmd *c, const struct multi *m)
+{
+    struct buf unheard = {0};
+    struct resp_out out = redis_out(c->engine, c->session->resp, &unheard);
+    for (int i = 0; i < m->count && c->tx->want == SHM_WANT_NOTHING; i++) {
+        const struct multi_command *q = &m->command[i];
+        if (!q->row->remains)
+            continue;
+        struct cmd inner = cmd_of(c->engine, c->session, q->row, q->argc, q->argv, &out);
+        inner.inside = true;
+        q->row->remains(&inner);
+        buf_clear(&unheard, SIZE_MAX);
+        cmd_progress(c);
+    }
+    buf_destroy(&unheard);
+}
+
+/* Apart, because a savepoint is large. The reply begins at `mark`. */
+static APART void
+run_all_or_none(struct exec_block *b, struct multi *m, size_t mark)
+{
+    struct cmd *c = b->outer;
+    struct exec_savepoint before;
+    exec_savepoint_set(&before, c);
+    run_all(b, m);
+    if (!m->failed || c->tx->want != SHM_WANT_NOTHING)
+        return;
+    exec_savepoint_rollback(&before, c);
+    reply_rolled_back(c, m, mark);
+    keep_remains(c, m);
+}
+
 /* What was run counts as if it had come alone. */
 static void
 account_all(struct cmd *c, struct multi *m)
 {
-    for (int i = 0; i < m->count; i++) {
+    const int ran = m->failed ? m->failed : m->count;
+    c->engine->exec.rollbacks += m->failed != 0;
+    for (int i = 0; i < ran; i++) {
         const struct multi_command *q = &m->command[i];
         struct resp_out out = reply_of(c, &m->command[i]);
         struct buf own = *out.buf;
-        if (!m->parted && i + 1 < m->count)
+        if (out.buf == c->out->buf && i + 1 < ran)
             own.len = m->command[i + 1].reply_at;
         out.buf = &own; /* it ends with this reply */
         struct cmd inner = {.row = q->row,
@@ -150,7 +207,7 @@ account_all(struct cmd *c, struct multi *m)
             .session = c->session,
             .engine = c->engine,
             .tx = c->tx};
-        if (!runs_behind(q->row))
+        if (!command_runs_behind(q->row))
             account_inside(c->engine, &inner, q->reply_at, q->ns);
     }
 }
@@ -161,6 +218,7 @@ static void
 run_or_not(struct exec_block *b, struct multi *m)
 {
     struct cmd *c = b->outer;
+    const size_t mark = c->out->buf->len;
     if (!exec_block_enter(b))
         return;
     if ((c->session->flags & SESSION_OPEN_SLOT) && !c->engine->exec.cluster->has_keys(c)) {
@@ -174,7 +232,10 @@ run_or_not(struct exec_block *b, struct multi *m)
     }
     if (!m->parted)
         resp_out_array(c->out, (uint64_t)m->count);
-    run_all(b, m);
+    if (c->session->flags & SESSION_ROLLS_BACK)
+        run_all_or_none(b, m, mark);
+    else
+        run_all(b, m);
 }
 
 /* All that needs the data. False: it comes again, or was refused. */
@@ -226,7 +287,7 @@ finish_one(struct cmd *c, struct multi_command *q)
 {
     struct resp_out out = reply_of(c, q);
     struct cmd inner = cmd_of(c->engine, c->session, q->row, q->argc, q->argv, &out);
-    if (!runs_behind(q->row)) {
+    if (!command_runs_behind(q->row)) {
         c->again = !q->row->finish(&inner);
         return !c->again;
     }
@@ -279,10 +340,11 @@ run(struct cmd *c, struct multi *m)
             return true;
         account_all(c, m);
     }
-    if (!finish_all(c, m))
-        return false;
-    if (m->parted)
+    if (m->parted && !m->failed) {
+        if (!finish_all(c, m))
+            return false;
         reply_all(c, m);
+    }
     persist_waited(c, m->led);
     return true;
 }

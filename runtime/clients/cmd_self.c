@@ -1,7 +1,7 @@
 /* cmd_self.c - what a client says of itself: with which library it speaks (CLIENT SETINFO), that
  * what it reads does not count as used (CLIENT NO-TOUCH), that it can go to another server (CLIENT
- * CAPA), and how many servers must have what it is
- * told (CLIENT WRITE-QUORUM, replica/quorum.h).
+ * CAPA), that an error undoes its transactions and scripts (CLIENT ROLLBACK-ON-ERROR), and how many
+ * servers must have what it is told (CLIENT WRITE-QUORUM, replica/quorum.h).
  *
  * Process: workers. Locks: none. Crash: private memory.
  */
@@ -14,6 +14,7 @@
 #include "lib/resp/resp_parse.h"
 #include "runtime/call/cmd.h"
 #include "runtime/clients/watch.h"
+#include "runtime/server/control.h"
 #include "runtime/server/part.h"
 
 #define TEXT_MAX 64u   /* of a library's name, with its end */
@@ -135,10 +136,17 @@ end_session(struct engine *e, struct session *s)
     choose_quorum(e, s, 0);
 }
 
+uint32_t
+cmd_self_initial_flags(const struct engine *e)
+{
+    return config_yes(e, PARAM_ROLLBACK_ON_ERROR) ? SESSION_ROLLS_BACK : 0;
+}
+
 static void
 reset(struct engine *e, struct session *s)
 {
-    s->flags &= ~(uint32_t)SESSION_NO_TOUCH;
+    s->flags &= ~(SESSION_NO_TOUCH | SESSION_ROLLS_BACK);
+    s->flags |= cmd_self_initial_flags(e);
     choose_quorum(e, s, 0);
 }
 
@@ -208,18 +216,31 @@ cmd_client_setinfo(struct cmd *c)
     }
 }
 
-void
-cmd_client_no_touch(struct cmd *c)
+/* The argument is ON or OFF. */
+static void
+switch_flag(struct cmd *c, uint32_t flag)
 {
     bool on = cmd_arg_is(c, 2, "on");
     if (!on && !cmd_arg_is(c, 2, "off")) {
         cmd_error_syntax(c);
         return;
     }
-    c->session->flags &= ~(uint32_t)SESSION_NO_TOUCH;
-    c->session->flags |= on ? SESSION_NO_TOUCH : 0;
+    c->session->flags &= ~flag;
+    c->session->flags |= on ? flag : 0;
     clients_update(c->engine, c->session);
     resp_out_ok(c->out);
+}
+
+void
+cmd_client_no_touch(struct cmd *c)
+{
+    switch_flag(c, SESSION_NO_TOUCH);
+}
+
+void
+cmd_client_rollback_on_error(struct cmd *c)
+{
+    switch_flag(c, SESSION_ROLLS_BACK);
 }
 
 void

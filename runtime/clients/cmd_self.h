@@ -1,11 +1,15 @@
-/* cmd_self.h - CLIENT SETINFO and NO-TOUCH, as Redis 7.2 has them, CAPA of Valkey 8, and WRITE-QUORUM.
- * Contract: call/cmd.h. */
+/* cmd_self.h - CLIENT SETINFO and NO-TOUCH, as Redis 7.2 has them, CAPA of Valkey 8, and our own
+ * WRITE-QUORUM and ROLLBACK-ON-ERROR. Contract: call/cmd.h. */
 #ifndef KVSTASH_CLIENTS_CMD_SELF_H
 #define KVSTASH_CLIENTS_CMD_SELF_H
 
 #include "runtime/call/command_row.h"
 
-command_fn cmd_client_capa, cmd_client_no_touch, cmd_client_setinfo, cmd_client_write_quorum;
+command_fn cmd_client_capa, cmd_client_no_touch, cmd_client_rollback_on_error, cmd_client_setinfo,
+    cmd_client_write_quorum;
+
+/* The flags that parameters give to a new connection's session, and to one after RESET. */
+uint32_t cmd_self_initial_flags(const struct engine *e);
 
 /* A value of session.quorum, above all numbers: this server and all its connected replicas. */
 #define QUORUM_CONNECTED 255u

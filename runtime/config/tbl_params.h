@@ -200,6 +200,9 @@ PARAM_NUMBER(SEARCH_INDEXERS, "search-indexers", NULL, INT(1, 8, "processes"), "
     "one process, so more only help with several large indexes.")
 PARAM_NUMBER(SCRIPT_KILL_ROLLBACK, "script-kill-rollback", NULL, BOOL, "no", OWN, LIMITS,
     "Allow killing scripts that have written data; their changes are rolled back.")
+PARAM_NUMBER(ROLLBACK_ON_ERROR, "rollback-on-error", NULL, BOOL, "no", OWN, LIMITS,
+    "New connections start with CLIENT ROLLBACK-ON-ERROR ON: a transaction or script that fails "
+    "changes nothing.")
 PARAM_NUMBER(BUSY_SCOPE, "busy-scope", NULL, WORD("shards", "server"), "shards", OWN, LIMITS,
     "Which clients get BUSY during a slow script: those that need its shards, or all.")
 PARAM_NUMBER(TRACKING_TABLE_MAX_KEYS, "tracking-table-max-keys", NULL, INT(0, INT64_MAX, "keys"),

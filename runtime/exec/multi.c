@@ -1,4 +1,4 @@
-/* multi.c - the queue behind MULTI (see multi.h), and the check `no_multi`. */
+/* multi.c - the queue behind MULTI (see multi.h), and the checks `no_multi` and `irreversible`. */
 #include "runtime/exec/multi.h"
 
 #include <stdlib.h>
@@ -128,5 +128,24 @@ bool
 check_no_multi(const struct check_request *q)
 {
     resp_out_error(q->out, "ERR Command not allowed inside a transaction");
+    return true;
+}
+
+/* Sentinels cannot be told to switch rollbacks off, so their commands may form a transaction of
+ * their own. It has nothing to undo: all of them run behind the commit. */
+bool
+check_irreversible(const struct check_request *q)
+{
+    const struct multi *m = q->session->multi;
+    const uint64_t any = m->any | q->row->flags, all = m->all & q->row->flags;
+    if (!multi_queues(q->session, q->row) || (all & CMD_FOR_FAILOVER))
+        return false;
+    if (!command_is_irreversible(q->row) && !(any & CMD_FOR_FAILOVER))
+        return false;
+    const struct command_row *row = command_is_irreversible(q->row) ? q->row : m->command[0].row;
+    resp_out_errorf(q->out,
+        "ERR '%s' cannot be rolled back: send it outside the transaction, or send CLIENT "
+        "ROLLBACK-ON-ERROR OFF before MULTI",
+        row->name);
     return true;
 }

@@ -21,7 +21,7 @@ struct multi_command {
     size_t bytes;          /* of that memory */
     /* cmd_multi.c's */
     bool behind;      /* something remains to be done for it behind the commit */
-    struct buf reply; /* kept here if the transaction is parted; */
+    struct buf reply; /* kept here if the transaction is parted, or was rolled back; */
     size_t reply_at;  /* else it begins here in the client's replies */
     uint64_t ns;      /* what its run took */
 };
@@ -37,6 +37,7 @@ struct multi {
     bool parted;    /* some commands go on behind the commit */
     bool unchanged; /* what was watched */
     bool moved;     /* the session is another one now: SELECT, HELLO, AUTH, CLIENT REPLY */
+    int failed;     /* 1 + the place of the command whose error has rolled all back; 0: none */
     bool committed; /* the others are done; */
     int finished;   /* and so many of all */
     uint64_t led;   /* exec_state's when they were, if others must have that; 0: they need not */

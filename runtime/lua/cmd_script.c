@@ -36,11 +36,11 @@ find_script(struct cmd *c, struct script_engine *s, bool by_sha, char sha[SCRIPT
 
 /* Lets other workers know the text, in the script's own transaction. */
 static void
-share(struct cmd *c, const struct script_what *what)
+share(struct cmd *c, const char sha[SCRIPT_SHA])
 {
     if (c->tx->active || shm_tx_begin(c->tx))
-        (void)script_store_put(c->engine, what->name, cmd_arg(c, 1),
-            cmd_arg_len(c, 1)); /* a failure stands in tx->want */
+        (void)script_store_put(
+            c->engine, sha, cmd_arg(c, 1), cmd_arg_len(c, 1)); /* a failure stands in tx->want */
 }
 
 static void
@@ -69,7 +69,7 @@ eval(struct cmd *c, bool by_sha, bool read_only)
     bool shared = by_sha || script_is_shared(c, script);
     bool ran = script_run(c, s, &what);
     if (!shared && (ran || c->tx->want == SHM_WANT_NOTHING))
-        share(c, &what);
+        share(c, what.name);
 }
 
 void
@@ -94,6 +94,18 @@ void
 cmd_evalsha_ro(struct cmd *c)
 {
     eval(c, true, true);
+}
+
+/* The text stays known: a library that has sent it once goes on with EVALSHA, and inside MULTI it
+ * does not recover from NOSCRIPT. */
+void
+cmd_eval_remains(struct cmd *c)
+{
+    char sha[SCRIPT_SHA];
+    struct script_engine *s = script_engine_of(c);
+    struct script_compiled *script = s ? find_script(c, s, false, sha) : NULL;
+    if (script && !script_is_shared(c, script))
+        share(c, sha);
 }
 
 /* ---- before they run ------------------------------------------------------------------------------ */

@@ -11,6 +11,8 @@ command_fn cmd_eval, cmd_eval_ro, cmd_evalsha, cmd_evalsha_ro, cmd_fcall, cmd_fc
     cmd_script_debug, cmd_script_exists, cmd_script_flush, cmd_script_kill, cmd_script_load,
     cmd_script_show;
 
+command_fn cmd_eval_remains;
+
 bool cmd_eval_only_reads(struct engine *e, int argc, const struct resp_arg *argv);
 bool cmd_evalsha_only_reads(struct engine *e, int argc, const struct resp_arg *argv);
 bool cmd_fcall_only_reads(struct engine *e, int argc, const struct resp_arg *argv);

@@ -46,6 +46,7 @@ const struct part part_functions = {.name = "functions",
     .regular = tidy_functions,
     .close = functions_close,
     .undone = undone,
+    .rolled_back = functions_undone,
     .db_flushed = db_flushed};
 
 #define NO_MEMORY "out of process memory for functions"

@@ -31,7 +31,7 @@ static const struct command_row function_rows[] = {
     {.name = "function|help", .run = cmd_help, .arity = 2, .flags = CMD_LOADING | CMD_STALE,
         .acl = ACL_SCRIPTING, .group = "scripting", .since = "7.0.0", .complexity = "O(1)",
         .summary = "Lists the subcommands."},
-    {.name = "function|kill", .run = cmd_function_kill, .arity = 2, .flags = CMD_LOGGED | CMD_NOSCRIPT | CMD_ALLOW_BUSY,
+    {.name = "function|kill", .run = cmd_function_kill, .arity = 2, .flags = CMD_IRREVERSIBLE | CMD_LOGGED | CMD_NOSCRIPT | CMD_ALLOW_BUSY,
         .ends_script = true,
         .acl = ACL_SCRIPTING, .group = "scripting", .since = "7.0.0", .complexity = "O(1)",
         .summary = "Stops the function that runs, if it has changed nothing.",
@@ -66,7 +66,7 @@ static const struct command_row function_rows[] = {
 };
 
 static const struct command_row script_rows[] = {
-    {.name = "script|debug", .run = cmd_script_debug, .arity = 3, .flags = CMD_NOSCRIPT,
+    {.name = "script|debug", .run = cmd_script_debug, .arity = 3, .flags = CMD_IRREVERSIBLE | CMD_NOSCRIPT,
         .acl = ACL_SCRIPTING, .group = "scripting", .since = "3.2.0", .complexity = "O(1)",
         .summary = "Switches the debugger for scripts on or off.",
         ARGS(
@@ -88,7 +88,7 @@ static const struct command_row script_rows[] = {
     {.name = "script|help", .run = cmd_help, .arity = 2, .flags = CMD_LOADING | CMD_STALE,
         .acl = ACL_SCRIPTING, .group = "scripting", .since = "5.0.0", .complexity = "O(1)",
         .summary = "Lists the subcommands."},
-    {.name = "script|kill", .run = cmd_script_kill, .arity = 2, .flags = CMD_LOGGED | CMD_NOSCRIPT | CMD_ALLOW_BUSY,
+    {.name = "script|kill", .run = cmd_script_kill, .arity = 2, .flags = CMD_IRREVERSIBLE | CMD_LOGGED | CMD_NOSCRIPT | CMD_ALLOW_BUSY,
         .ends_script = true,
         .acl = ACL_SCRIPTING, .group = "scripting", .since = "2.6.0", .complexity = "O(1)",
         .summary = "Stops the script that runs, if it has changed nothing.",
@@ -111,7 +111,7 @@ static const struct command_row script_own_rows[] = {
 };
 
 const struct command_row command_rows_scripting[] = {
-    {.name = "eval", .run = cmd_eval, .arity = -3, .first_named = 3,
+    {.name = "eval", .run = cmd_eval, .arity = -3, .first_named = 3, .remains = cmd_eval_remains,
         .flags = CMD_NOSCRIPT | CMD_STALE | CMD_SKIP_MONITOR | CMD_IN_TX | CMD_NO_MANDATORY_KEYS |
             CMD_MOVABLE_KEYS | CMD_MAY_REPLICATE,
         .only_reads = cmd_eval_only_reads,
@@ -124,7 +124,7 @@ const struct command_row command_rows_scripting[] = {
             ARG("script", STRING), ARG("numkeys", INTEGER),
             ARG("key", KEY, .flags = ARG_OPTIONAL | ARG_MULTIPLE),
             ARG("arg", STRING, .flags = ARG_OPTIONAL | ARG_MULTIPLE))},
-    {.name = "eval_ro", .run = cmd_eval_ro, .arity = -3, .first_named = 3,
+    {.name = "eval_ro", .run = cmd_eval_ro, .arity = -3, .first_named = 3, .remains = cmd_eval_remains,
         .flags = CMD_READONLY | CMD_NOSCRIPT | CMD_STALE | CMD_SKIP_MONITOR | CMD_IN_TX |
             CMD_NO_MANDATORY_KEYS | CMD_MOVABLE_KEYS,
         .acl = ACL_SCRIPTING, .group = "scripting", .since = "7.0.0",

@@ -169,6 +169,13 @@ refusal(const struct script_run *run, const struct command_row *row, int argc,
     const char *denied = acl_permit_called(e, run->block.outer->session, row, argc, argv);
     if (denied)
         return denied;
+    if (run->rolls_back && command_is_irreversible(row)) {
+        snprintf(text, 512,
+            "'%s' cannot be rolled back: call it outside the script, or run the script without "
+            "rollback-on-error",
+            row->name);
+        return text;
+    }
     if (!(row->flags & CMD_STALE) && exec_refuses_stale(e, text, 512))
         return "Can not execute the command on a stale replica";
     if (!run->may_write && (row->flags & (CMD_WRITE | CMD_MAY_REPLICATE)))

@@ -20,6 +20,7 @@ struct note {
     uint32_t calls;
     uint32_t failed;
     uint32_t rejected;
+    uint32_t rollbacks;
     char error[STATS_CODE_MAX]; /* the beginning of one error reply; "": none is to be counted */
 };
 
@@ -85,9 +86,16 @@ script_calls_passed_on(struct script_calls *calls, const char *error, size_t n)
     }
 }
 
+void
+script_calls_rolled_back(struct script_calls *calls)
+{
+    add(calls, &(struct note){.rollbacks = 1});
+}
+
 static void
 count(struct engine *e, const struct note *note)
 {
+    e->exec.rollbacks += note->rollbacks;
     if (note->error[0]) {
         stats_error(e, note->error, strlen(note->error), false);
         e->exec.errors++;

@@ -31,6 +31,8 @@ void script_calls_refused(
     struct script_calls *calls, const struct command_row *row, const char *error, size_t n);
 /* The script replies with the error of a call. */
 void script_calls_passed_on(struct script_calls *calls, const char *error, size_t n);
+/* The script was rolled back for its error. */
+void script_calls_rolled_back(struct script_calls *calls);
 /* Counts all notes. */
 void script_calls_count(struct engine *e, struct script_calls *calls);
 

@@ -236,6 +236,7 @@ const struct script_flag_name script_flag_names[] = {
     {"allow-stale", SCRIPT_ALLOW_STALE},
     {"no-cluster", SCRIPT_NO_CLUSTER},
     {"allow-cross-slot-keys", SCRIPT_CROSS_SLOT},
+    {"rollback-on-error", SCRIPT_ROLLS_BACK},
     {NULL, 0},
 };
 

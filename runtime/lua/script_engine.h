@@ -28,6 +28,7 @@ enum script_flag {
     SCRIPT_CROSS_SLOT = 1 << 4,
     SCRIPT_COMPAT =
         1 << 5, /* it says nothing: everything is allowed, and judged command by command */
+    SCRIPT_ROLLS_BACK = 1 << 6,
 };
 extern const struct script_flag_name {
     const char *name;

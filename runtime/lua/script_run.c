@@ -8,6 +8,7 @@
 #include "runtime/exec/cmd_enter.h"
 #include "runtime/exec/exec_keys.h"
 #include "runtime/exec/exec_limits.h"
+#include "runtime/exec/exec_savepoint.h"
 #include "runtime/exec/exec_slots.h"
 #include "runtime/exec/exec_tx.h"
 #include "runtime/exec/looks.h"
@@ -190,24 +191,14 @@ script_take_shards(struct cmd *c, const uint64_t set[EXEC_SHARD_WORDS])
     return tx->want == SHM_WANT_NOTHING;
 }
 
-/* Where a killed script's changes begin. */
-struct begin {
-    bool in_tx;
-    struct shm_savepoint at;
-    uint64_t dirty;
-};
-
 static void
-undo(struct cmd *c, const struct begin *begin)
+roll_back(struct script_engine *s, const struct script_run *r, const struct exec_savepoint *begin)
 {
-    if (begin->in_tx)
-        shm_tx_rollback_to(c->tx, &begin->at);
-    else if (c->tx->active) {
-        shm_tx_abort(c->tx);
-        c->engine->exec.ready_count = 0; /* nobody is to be served for what was undone */
-    }
-    c->dirty = begin->dirty;
-    functions_undone(c->engine);
+    struct cmd *c = r->block.outer;
+    bool exec_counts = c->inside && (c->session->flags & SESSION_ROLLS_BACK);
+    exec_savepoint_rollback(begin, c);
+    if (r->rolls_back && !exec_counts)
+        script_calls_rolled_back(&s->calls);
 }
 
 /* In a cluster: the keys of a call may be another node's, or not the script's. */
@@ -243,9 +234,9 @@ static bool
 run_block(struct cmd *c, struct script_engine *s, const struct script_what *what)
 {
     struct script_run r = {.what = what, .resp = 2, .over_limit = c->engine->exec.no_room};
-    struct begin begin; /* its savepoint is large, and written only where it is needed */
+    struct exec_savepoint begin;
     const struct looks looks = looks_so_far(c->engine);
-    begin.dirty = c->dirty;
+    const size_t mark = c->out->buf->len;
     size_t said = s->log.len, outer_calls = s->calls.own, called = s->calls.notes.len;
     if (what->vm->random == 0) /* workers draw different numbers */
         script_random_seed(what->vm, (uint32_t)rand_next(&c->engine->exec.random));
@@ -253,6 +244,7 @@ run_block(struct cmd *c, struct script_engine *s, const struct script_what *what
     r.slot = c->nkeys > 0 ? (int)shm_table_keyslot(c->keys[0].position) : -1;
     r.may_write = !what->read_only &&
         ((what->flags & SCRIPT_COMPAT) || !(what->flags & SCRIPT_NO_WRITES));
+    r.rolls_back = (what->flags & SCRIPT_ROLLS_BACK) || (c->session->flags & SESSION_ROLLS_BACK);
     exec_block_init(&r.block, c);
     r.block.refuses = refuses;
     script_engine_mark(c->engine, s);
@@ -266,10 +258,7 @@ run_block(struct cmd *c, struct script_engine *s, const struct script_what *what
         return false;
     if (is_outdated(c, what))
         return false;
-    begin.in_tx = c->tx->active;
-    if (begin.in_tx)
-        shm_tx_savepoint(c->tx, &begin.at);
-    unsigned db = c->session->db;
+    exec_savepoint_set(&begin, c);
     struct script_run *outer =
         s->run; /* DEBUG can let scripts call EVAL: that one writes into its reply */
     struct buf inner_reply;
@@ -289,14 +278,18 @@ run_block(struct cmd *c, struct script_engine *s, const struct script_what *what
     s->run = outer;
     buf_destroy(&inner_reply);
     s->calls.own = outer_calls;
-    c->session->db = db; /* SELECT is for the script alone, and comes again if all is undone */
-    if (!r.stopped && !(c->tx->active && is_outdated(c, what)))
+    c->session->db = begin.db; /* SELECT is for the script alone */
+    if (!r.stopped && !(c->tx->active && is_outdated(c, what))) {
+        if (r.rolls_back && c->tx->want == SHM_WANT_NOTHING &&
+            exec_savepoint_is_error(c->out, mark))
+            roll_back(s, &r, &begin);
         return true;
+    }
     buf_truncate(&s->log, said);
     buf_truncate(&s->calls.notes, called);
     what->vm->random = random;
     if (r.killed)
-        undo(c, &begin);
+        roll_back(s, &r, &begin);
     else
         looks_forget(c->engine, &looks);
     return false;

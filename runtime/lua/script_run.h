@@ -9,7 +9,8 @@
  * So it is when it begins anew in an offload worker. Only what the ACL refuses it counts in each run: in
  * ACL LOG, and in INFO's acl_access_denied_*.
  *
- * A script that fails keeps what its commands have changed, as with redis-server. One that cannot go on
+ * A script that fails keeps what its commands have changed, as with redis-server, unless it or its
+ * session asks for a rollback (exec_savepoint.h). One that cannot go on
  * for other reasons (tx->want), or is killed, is stopped at its next instruction, whatever it catches.
  *
  * What becomes of the others while a script runs for long: script_busy.h.
@@ -48,6 +49,7 @@ struct script_run {
     int resp;          /* redis.setresp */
     int slot;          /* in a cluster: of the keys so far; -1: there were none */
     bool may_write;    /* it is not read-only */
+    bool rolls_back;   /* if its reply is an error, its commands are undone */
     bool wrote;        /* it has called a command that changes data */
     bool over_limit;   /* the memory in use was above the limit at its beginning */
     bool silent;       /* redis.set_repl: the log gets nothing */

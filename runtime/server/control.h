@@ -87,6 +87,7 @@ struct control_slot_sh {
     _Atomic uint64_t user_us, system_us;       /* processor time */
     _Atomic uint64_t lock_waits, lock_wait_ns; /* for locks that others had */
     _Atomic uint64_t command_restarts;         /* runs that were repeated for more shards */
+    _Atomic uint64_t rollbacks;                /* of scripts and transactions, for an error */
     _Atomic uint64_t refused_calls;            /* of the system (base/seal.h) */
     _Atomic uint64_t defrag_hits;              /* entries that activedefrag has moved */
     _Atomic uint64_t expire_ns;    /* time spent on looking for expired keys that nobody asks for */

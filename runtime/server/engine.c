@@ -88,6 +88,7 @@ engine_publish(struct engine *e)
     add(&s->command_ns, &e->exec.command_ns);
     add(&s->errors, &e->exec.errors);
     add(&s->command_restarts, &e->exec.restarts);
+    add(&s->rollbacks, &e->exec.rollbacks);
     add(&s->lock_waits, &e->tx.lock_waits);
     add(&s->lock_wait_ns, &e->tx.lock_wait_ns);
 }

@@ -160,6 +160,7 @@ struct exec_state {
     uint64_t large_request, large_reply; /* commandlog-request-larger-than and -reply-: bytes */
     uint64_t waits;                      /* tx.waits at the last stamp */
     uint64_t restarts;                   /* runs of commands that were repeated for more shards */
+    uint64_t rollbacks;                  /* of scripts and transactions, for an error */
     uint64_t errors;                     /* error replies not yet added to the statistics */
     struct request_state request;        /* request.h's */
     struct database_limits limits;       /* database-limit, as db_usage_limits has read it, */

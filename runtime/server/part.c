@@ -153,6 +153,14 @@ parts_undone(struct cmd *c)
 }
 
 void
+parts_rolled_back(struct engine *e)
+{
+    for (unsigned i = 0; i < PARTS; i++)
+        if (parts[i]->rolled_back)
+            parts[i]->rolled_back(e);
+}
+
+void
 parts_request_end(struct engine *e, struct session *s)
 {
     for (unsigned i = 0; i < PARTS; i++)

@@ -8,7 +8,7 @@
  * worker slot, zero at first. What of it outlives a change of the program is in control_lasts.h.
  *
  * Process: as each function says. Locks: none is held when a function of a row is called, except
- * for those under "keys".
+ * for rolled_back and those under "keys".
  */
 #ifndef KVSTASH_SERVER_PART_H
 #define KVSTASH_SERVER_PART_H
@@ -68,6 +68,9 @@ struct part {
     /* The transaction of a command was undone: what the command left in private memory is taken
      * back. */
     void (*undone)(struct cmd *c);
+    /* A script or an EXEC was rolled back (exec_savepoint.h). Its transaction goes on, with its
+     * locks, and may commit. */
+    void (*rolled_back)(struct engine *e);
     /* A request that set session->returns has ended, with whatever reply. */
     void (*request_end)(struct engine *e, struct session *s);
     /* ---- keys ----
@@ -157,6 +160,7 @@ void parts_turn(struct engine *e);
 void parts_regular(struct engine *e);
 void parts_close(struct engine *e);
 void parts_undone(struct cmd *c);
+void parts_rolled_back(struct engine *e);
 void parts_request_end(struct engine *e, struct session *s);
 
 /* False: a part has failed (tx->want), and those behind it were not called. */

@@ -22,6 +22,7 @@
 CHECK(protected, q->row->flags &CMD_PROTECTED)
 CHECK(login, !(q->row->flags & CMD_NO_AUTH) && !(q->session->flags & SESSION_AUTHENTICATED))
 CHECK(no_multi, (q->row->flags & CMD_NO_MULTI) && q->session->multi)
+CHECK(irreversible, q->session->multi && (q->session->flags & SESSION_ROLLS_BACK))
 CHECK_EACH(rights, !acl_users_is_unlimited(q->engine, q->session))
 CHECK_EACH(slot, q->engine->exec.own_slots != NULL && exec_slots_must_ask(q))
 CHECK(redirect, q->engine->exec.redirected && q->engine->exec.follows && !q->engine->cluster)

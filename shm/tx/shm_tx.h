@@ -172,6 +172,7 @@ bool shm_tx_commit(struct shm_tx *tx);
 void shm_tx_abort(struct shm_tx *tx);
 /* A part of a transaction that may fail alone (a command inside EXEC). */
 void shm_tx_savepoint(struct shm_tx *tx, struct shm_savepoint *sp);
+/* NULL: to the transaction's beginning. Either way it keeps its locks. */
 void shm_tx_rollback_to(struct shm_tx *tx, const struct shm_savepoint *sp);
 
 /* Likewise, but only a shard that is OFF is refused. */

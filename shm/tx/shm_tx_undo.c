@@ -334,6 +334,9 @@ shm_tx_savepoint(struct shm_tx *tx, struct shm_savepoint *sp)
 void
 shm_tx_rollback_to(struct shm_tx *tx, const struct shm_savepoint *sp)
 {
+    static const struct shm_savepoint beginning = {.undo_room = SHM_UNDO_FIXED};
+    if (!sp)
+        sp = &beginning;
     xassert(tx->active && tx->undo_end >= sp->undo_end);
     if (tx->bare) {
         tx->broken = true;

@@ -1,4 +1,6 @@
 """sending.py - the ways in which a client can send the same writes."""
+import re
+
 from harness import Error
 
 WAYS = "command", "multi", "eval", "fcall"
@@ -9,6 +11,7 @@ while at <= #ARGV and not (type(reply) == 'table' and reply.err) do
     at = at + ARGV[at] + 1
 end
 return reply"""
+ROLLED_BACK = re.compile(r"^EXECABORT Transaction rolled back .*? failed: ")
 LIBRARY = "#!lua name=sending\nredis.register_function('run', function(KEYS, ARGV) %s end)" % SCRIPT
 
 
@@ -29,5 +32,5 @@ def outcome(way, replies):
     """The first error among the replies to these requests, or the last command's own reply."""
     for reply in replies:
         if isinstance(reply, Error):
-            return reply
+            return Error(ROLLED_BACK.sub("", reply.text))
     return replies[-1][-1] if way == "multi" else replies[-1]

@@ -30,14 +30,17 @@ sys.path += [os.path.abspath(__file__ + "/../../" + folder)
 import application  # noqa: E402
 import harness  # noqa: E402
 import history  # noqa: E402
+import rollbacks  # noqa: E402
 import seeds  # noqa: E402
 import sending  # noqa: E402
 import successor  # noqa: E402
 from history import Broken  # noqa: E402
 from shapes import LIMIT_S, REGION_MB, SHAPES, wait_for, wait_until_gone  # noqa: E402
 
-# `limit` applies in the state of memory of that name.
-Settings = collections.namedtuple("Settings", "files policy limit")
+# `limit` applies in the state of memory of that name. `feature` is a class for something that is
+# off by default, as in rollbacks.py. The servers get its OPTIONS; feature(application) makes a
+# client, whose step(connection) runs under each event, and whose judge(connection) runs after it.
+Settings = collections.namedtuple("Settings", "files policy limit feature", defaults=[None])
 LOG = "--appendonly", "yes", "--save", "", "--auto-aof-rewrite-percentage", 0
 HALF = "%dmb" % (REGION_MB // 2)
 SETTINGS = {
@@ -47,6 +50,7 @@ SETTINGS = {
     "cache-log": Settings(LOG, "volatile-lru", ("--maxmemory", HALF)),
     "no-files": Settings(("--save", "", "--region-keep", "yes"), "allkeys-lfu",
                          ("--maxmemory", HALF)),
+    "rollback": Settings(LOG, "noeviction", ("--maxmemory", HALF), rollbacks.Client),
 }
 MEMORY = {"ample": 3, "limit": 20, "full": 24, "emptied": 24}  # MB written of each size
 SIZES = 1500, 3000, 6000
@@ -133,14 +137,17 @@ KNOWN = [("defaults", "ample", "single", "sigterm"), ("cache-log", "limit", "sin
 
 class Round:
     def __init__(self, directory, seed, settings, memory, shape):
-        files, policy, limit = SETTINGS[settings]
+        files, policy, limit, feature = SETTINGS[settings]
         self.memory = memory
         self.shape = SHAPES[shape](
-            directory, [*files, "--maxmemory-policy", policy, *limit * (memory == "limit")])
+            directory, [*files, "--maxmemory-policy", policy, *limit * (memory == "limit"),
+                        *(feature.OPTIONS if feature else ())])
         may_refuse = policy == "noeviction" and memory in ("limit", "full")
         self.evicts = policy != "noeviction" and memory in ("limit", "full")
         self.burst_sizes = itertools.count(2000, 300)
         self.app = application.Application(seed, policy, may_refuse)
+        self.feature = feature(self.app) if feature else None
+        self.steps = self.app.steps + ([self.feature.step] if feature else [])
         # Its judge needs keys that stay, and one server that answers or closes the connection.
         self.history = None
         if policy == "noeviction" and not self.shape.fails_over:
@@ -207,7 +214,7 @@ class Round:
             goal = {step: count + BATCHES for step, count in batches.items()}
             wait_for("answers to all clients", lambda: all_have_reached(goal))
 
-        batches, stop = dict.fromkeys(self.app.steps, 0), threading.Event()
+        batches, stop = dict.fromkeys(self.steps, 0), threading.Event()
         with concurrent.futures.ThreadPoolExecutor(len(batches) + 2) as pool:
             try:
                 clients = [pool.submit(self.run_client, step, batches, stop) for step in batches]
@@ -254,6 +261,8 @@ class Round:
 
     def judge(self):
         self.on_primary(self.app.judge)
+        if self.feature:
+            self.on_primary(self.feature.judge)
         if self.history:
             self.on_primary(self.judge_history)
         wait_until_gone(self.difference)

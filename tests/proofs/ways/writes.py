@@ -284,6 +284,21 @@ class Writes:
         assert not self.unseen, "never changed data (see tests/proofs/ways/values.py): %s" % \
             ", ".join(self.unseen)
 
+    def tries_for_unseen(self):
+        """Yields the commands that fill some keys, and a step with one write, until the caller has
+        taken each mark out of `unseen`. Fails if some stay."""
+        for seed in range(ROUNDS_FOR_UNSEEN):
+            self._begin(seed, None)
+            for mark, row in list(self.unseen.items()):
+                fills = []
+                for step in self._tries(mark, row, TRIES * (seed + 1)):
+                    if mark not in self.unseen:
+                        break
+                    if step.writes:
+                        yield fills, step
+                    fills = [] if step.writes else fills + step.commands
+        assert not self.unseen, "never changed data: %s" % ", ".join(self.unseen)
+
     def _let_wait(self, server, words):
         """Returns when the command has its reply, or waits."""
         if len(self.waiters) == WAITERS_MOST:

@@ -93,6 +93,10 @@ class Clients:
             self.admin.command(*command.split())
             assert c.read() == reply, command
         assert self.elsewhere.command("HGETALL", "h") == {b"f": b"v"}
+        fails = [("MULTI",), ("INCR", "h"), ("EXEC",)]  # it has had no way to ask for rollbacks
+        assert isinstance(self.elsewhere.pipeline(fails)[-1], list)
+        self.elsewhere.command("CLIENT", "ROLLBACK-ON-ERROR", "ON")
+        assert self.elsewhere.pipeline(fails)[-1].text.startswith("EXECABORT")
         assert self.in_multi.pipeline([("INCR", "n"), ("EXEC",)]) == ["QUEUED", [1, 2]]
         assert self.watches.pipeline([("MULTI",), ("EXEC",)]) == ["OK", None]
         assert self.tracks.read() == [b"invalidate", None]
