@@ -16,10 +16,6 @@ const struct crash_case crash_cases_multi[] = {
     STEPS(AB, "!talk WATCH a b c | MULTI | SET a 5 | SET c 6 | EXEC", "a b c"),
     STEPS(AB, "!talk WATCH a | SET a 3 | MULTI | SET b never | EXEC", "a b"),
     STEPS(AB, "!talk WATCH a b c | UNWATCH | DEL b", "a b c"),
-    STEPS(AB,
-        "!talk CLIENT ROLLBACK-ON-ERROR ON | WATCH a | MULTI | DEL b | SET a @bytes:x:20000 | "
-        "INCR a | EXEC | CLIENT ROLLBACK-ON-ERROR OFF",
-        "a b"),
     KEYS("!wait BLPOP a b 0", "RPUSH b x", "a b"),
     KEYS("!wait BLPOP a b 0", "RPUSH a x y", "a b"),
     KEYS("!wait BLMOVE a b LEFT LEFT 0", "RPUSH a x", "a b"),

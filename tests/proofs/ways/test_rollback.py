@@ -32,7 +32,8 @@ import writes  # noqa: E402
 # Small limits, so that small values have each of their encodings.
 OPTIONS = "--stream-node-max-entries", 3, "--hash-max-listpack-entries", 16
 KEY = re.compile(rb"[a-z-]+:\d+")
-BATCH = re.compile(rb"#KVG .*\n(\*2\r\n\$6\r\nSELECT\r\n\$1\r\n0\r\n)?")  # its head in the log
+# What the log has between two batches of commands.
+BATCH = re.compile(rb"#(KVG |TS:).*\n|" + re.escape(harness.encode("SELECT", 0)))
 FAILS = [b"SELECT", b"none"]
 BEFORE, AFTER = ([["SET", key, 1], ["DEL", key]] for key in ("before", "after"))
 BODY = """local at = 1
