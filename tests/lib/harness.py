@@ -52,6 +52,8 @@ BULK = ord("$")
 STARTS = 3  # attempts: another program may take the port between finding it and binding it
 # A region also works as a file on disk, so tests run in a container with 64 MB of /dev/shm.
 REGIONS = os.environ.get("KVTEST_REGIONS") or ("/dev/shm" if shutil.disk_usage("/dev/shm").total >= 2 << 30 else "/var/tmp")
+# The server moves clients at random. Cases that need a client on a certain worker run only without that.
+MOVES = os.environ.get("KVTEST_MOVES", "0") != "0"
 
 servers = []  # all that were started, for the logs of a failed test
 remarks = collections.deque(maxlen=3)  # the last error replies, and what else explains a failure

@@ -130,7 +130,8 @@ def main():
         queue_is_charged(server, clients)
         for c in clients:
             c.close()
-        death_frees_what_was_watched(server)
+        if not harness.MOVES:
+            death_frees_what_was_watched(server)
     with harness.Kvstash("--appendonly", "yes") as server:
         log_has_it_as_one(server)
 

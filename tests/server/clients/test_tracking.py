@@ -289,7 +289,8 @@ def main():
         one_hears_for_another(ours)
         one_batch_is_enough(ours)
         who_waited_has_the_value_first(ours)
-        a_dead_worker_is_told_of(ours)
+        if not harness.MOVES:
+            a_dead_worker_is_told_of(ours)
         caches_are_right(ours)
 
 

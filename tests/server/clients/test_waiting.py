@@ -518,10 +518,12 @@ def main():
         streams_are_read_by_all(server, clients)
         what_follows_waits_too(server, clients)
         who_left_gets_nothing(server, clients)
-        gone_from_a_busy_worker(server, clients)
-        who_left_is_no_fault(server, clients)
         times_end(server, clients)
         races_lose_nothing(server, clients)
+        if harness.MOVES:
+            return
+        gone_from_a_busy_worker(server, clients)
+        who_left_is_no_fault(server, clients)
         many_cost_nothing(server, clients)
         loaded_anew(server, clients)
         loader_dies(server, clients)

@@ -139,6 +139,7 @@ COMMAND GETKEYS EVAL "return 1" 0 -> []
 
 CLIENT SETNAME me
 CLIENT SETINFO LIB-NAME lib
+CLIENT SETINFO LIB-VER ""
 CLIENT LIST NAME me LIB-NAME lib LIB-VER "" DB 0 USER default -> "id=... / "txt:id=...
 CLIENT LIST NAME me TYPE normal IP 127.0.0.1 -> "id=... / "txt:id=...
 CLIENT LIST NOT-NAME me NOT-LIB-NAME lib -> "" / "txt:"
