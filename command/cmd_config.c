@@ -16,6 +16,7 @@
 #include "runtime/acl/acl_store.h"
 #include "lib/base/glob.h"
 #include "lib/base/log/log.h"
+#include "command/change_stream.h"
 #include "command/cmd_acl.h"
 #include "runtime/memory/db_usage.h"
 #include "types/common/cmd_rows.h"
@@ -25,6 +26,7 @@
 #include "replication/replica/replica.h"
 #include "replication/replica/votes.h"
 #include "runtime/call/cmd.h"
+#include "runtime/config/change_rule.h"
 #include "runtime/config/param_doubt.h"
 #include "runtime/config/config.h"
 #include "runtime/server/control.h"
@@ -206,6 +208,25 @@ fits_descriptors(const struct engine *e, int64_t clients, char error[PARAM_ERROR
     return false;
 }
 
+/* Can the server follow the new rules of change-stream, if there are any? It looks at keys, whose
+ * locks rank before CONFIG. False: it has replied, or tx->want is set. */
+static bool
+check_change_rules(struct cmd *c)
+{
+    const struct param *p = &params[PARAM_CHANGE_STREAM];
+    for (int i = 2; i < c->argc; i += 2) {
+        struct param_value v = {0};
+        char error[PARAM_ERROR_MAX];
+        if (!cmd_arg_is(c, i, p->name) ||
+            (param_parse_text(p, cmd_arg(c, i + 1), cmd_arg_len(c, i + 1), &v, error) &&
+                change_rule_fits(v.text, c->engine->region->databases, c->engine->cluster, error) &&
+                change_stream_keys_fit(c, v.text, error)))
+            continue;
+        return c->tx->want == SHM_WANT_NOTHING && set_failed(c, p->name, strlen(p->name), error);
+    }
+    return true;
+}
+
 /* Puts all values aside. Needs the lock. */
 static bool
 put_values(struct cmd *c, struct config_sh *next)
@@ -294,7 +315,7 @@ cmd_config_set(struct cmd *c)
         cmd_error_syntax(c);
         return;
     }
-    if (!check_names(c) || !cmd_others_answer(c)) {
+    if (!check_names(c) || !cmd_others_answer(c) || !check_change_rules(c)) {
         c->session->awaits = 0;
         return;
     }

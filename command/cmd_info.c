@@ -346,6 +346,7 @@ info_stats(struct info *i)
     FIELD(i, "expire_cycle_cpu_milliseconds:%lu", SUM(i, expire_ns) / 1000000);
     fields(i, "evicted_keys evicted_clients evicted_scripts");
     fields(i, "evicted_for_maxmemory evicted_for_fragmentation evicted_for_db_limit evicted_for_region");
+    fields(i, "change_stream_dropped_entries");
     buf_append_str(i->text, "total_eviction_exceeded_time:0\r\ncurrent_eviction_exceeded_time:0\r\n");
     fields(i, "keyspace_hits keyspace_misses pubsub_channels pubsub_patterns pubsubshard_channels latest_fork_usec");
     buf_append_str(i->text, "total_forks:0\r\n");

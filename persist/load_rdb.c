@@ -287,7 +287,8 @@ take_key(struct load *d)
     unsigned shard = shm_region_shard(r, position);
     if (!loader_owns(l, shard))
         return LOAD_DONE;
-    if (!d->in_aof && !d->l->expires_nothing && d->in.expires_ms != -1 && d->in.expires_ms < d->now_ms) {
+    if (!d->in_aof && !d->l->expires_nothing && d->in.expires_ms != -1 && d->in.expires_ms < d->now_ms &&
+        config_number(l->engine, PARAM_CHANGE_STREAM) == 0) { /* else the sweep deletes it, with an entry */
         l->expired++;
         return LOAD_DONE;
     }

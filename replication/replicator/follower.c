@@ -58,6 +58,9 @@ struct follower {
     bool declines;            /* its priority is 0 */
     unsigned reaches;         /* members, as it has reported for a handover: bits */
     int64_t reported_ms;      /* when it did */
+    char rules[PARAM_TEXT_MAX]; /* its change-stream */
+    uint64_t rules_seen;        /* generation of the parameters at the last comparison, plus 1 */
+    bool rules_differ;          /* the log has said so */
     bool gone;                /* it is closed behind the loop that looks at it */
 };
 
@@ -601,12 +604,44 @@ hear_wish(struct follower *f, const struct resp_request *q)
     memcpy(f->wish.text, text->data, text->len);
 }
 
+/* REPLCONF kvstash-change-stream RULES. */
+static void
+hear_rules(struct follower *f, const struct resp_request *q)
+{
+    if (q->argc != 3 || !is_word(&q->argv[0], "replconf") ||
+        !is_word(&q->argv[1], "kvstash-change-stream") || q->argv[2].len >= sizeof f->rules ||
+        !param_is_line(q->argv[2].data, q->argv[2].len))
+        return;
+    snprintf(f->rules, sizeof f->rules, "%.*s", (int)q->argv[2].len, q->argv[2].data);
+    f->rules_seen = 0;
+}
+
+/* A replica with other rules adds other entries once it is promoted, and readers see no jump. */
+static void
+compare_rules(struct follower *f)
+{
+    struct engine *e = &f->r->engine;
+    const uint64_t seen = atomic_load(&e->control->config.generation) + 1;
+    char own[PARAM_TEXT_MAX];
+    if (seen == f->rules_seen || e->tx.active || e->tx.reading)
+        return;
+    f->rules_seen = seen;
+    config_read_text(e, PARAM_CHANGE_STREAM, own);
+    const bool differ = strcmp(own, f->rules) != 0;
+    if (differ && !f->rules_differ)
+        log_warning("replica %s:%u has change-stream '%.200s', but this server has '%.200s'. Give "
+                    "all servers the same rules, or a failover changes which events get entries",
+            f->asked.ip, f->asked.port, f->rules, own);
+    f->rules_differ = differ;
+}
+
 /* REPLCONF ACK offset, and from Redis 7.2 on FACK offset: what its append-only file has synced. */
 static void
 hear(struct follower *f, const struct resp_request *q)
 {
     uint64_t offset, synced, reaches;
     hear_wish(f, q);
+    hear_rules(f, q);
     if (says_offset(q, 1, "kvstash-reaches", &reaches) && is_word(&q->argv[0], "replconf")) {
         f->reaches = (unsigned)reaches;
         f->reported_ms = clock_ms();
@@ -623,6 +658,7 @@ hear(struct follower *f, const struct resp_request *q)
             SHM_PROC_WANTED_LOG); /* it is to hear who leads (persist/feed.c) */
     if (says_offset(q, 3, "fack", &synced) && synced <= offset) /* else another stream's, still */
         atomic_store(&f->sh->synced, synced);
+    compare_rules(f);
     f->session.last_command = "replconf";
     listed_update(f->r, &f->session);
     lease_renew(f->r); /* before workers look whether replies may leave */

@@ -44,6 +44,8 @@ struct leader {
     struct leader_copy copy; /* what it has, */
     bool loads;              /* and it is being loaded */
     int64_t told_priority;   /* over this link (tell_wish); -1: none yet */
+    uint64_t rules_seen;     /* generation of the parameters at the last tell_rules, plus 1 */
+    bool told_rules;         /* the leader has heard of rules of change-stream over this link */
     bool keeps;              /* the data that it replaces are saved first (lost.h) */
     bool changed_group;      /* the data may be from another group than the leader's */
 };

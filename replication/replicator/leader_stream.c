@@ -71,6 +71,25 @@ tell_wish(struct leader *l)
             "REPLCONF", "kvstash-wish", since, "priority", number, "members", wish->text, NULL});
 }
 
+/* The leader warns if its change-stream differs. It assumes no rules until it hears of some. Redis
+ * would answer this with an error, inside the stream. */
+static void
+tell_rules(struct leader *l)
+{
+    struct engine *e = &l->r->engine;
+    const uint64_t seen = atomic_load(&e->control->config.generation) + 1;
+    char rules[PARAM_TEXT_MAX];
+    if (seen == l->rules_seen || l->copies || atomic_load(&l->sh->from_redis) || e->tx.active ||
+        e->tx.reading)
+        return;
+    l->rules_seen = seen;
+    config_read_text(e, PARAM_CHANGE_STREAM, rules);
+    l->told_rules |= rules[0] != '\0';
+    if (l->told_rules)
+        say_command(
+            &l->link.out, (const char *const[]){"REPLCONF", "kvstash-change-stream", rules, NULL});
+}
+
 /* With FACK, as from Redis 7.2 on, for WAITAOF at the leader. */
 void
 leader_stream_acknowledge(struct leader *l)
@@ -82,6 +101,7 @@ leader_stream_acknowledge(struct leader *l)
     snprintf(offset, sizeof offset, "%lu", counts ? (unsigned long)kept(l) : 0);
     snprintf(synced, sizeof synced, "%lu", (unsigned long)l->synced.offset);
     tell_wish(l);
+    tell_rules(l);
     const char *fack = counts && l->synced.offset ? "FACK" : NULL;
     say_command(&l->link.out, (const char *const[]){"REPLCONF", "ACK", offset, fack, synced, NULL});
     l->acked_ns = clock_ns();
@@ -96,6 +116,8 @@ leader_stream_begin(struct leader *l)
 {
     l->at = l->told = l->sh->applied;
     l->told_priority = -1;
+    l->rules_seen = 0;
+    l->told_rules = false;
     l->changed_group = false;
     synced_begin(&l->synced);
     applier_begin(&l->applier);

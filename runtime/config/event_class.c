@@ -3,8 +3,6 @@
 
 #include <string.h>
 
-#define ALL_CLASSES 0x3FF /* 'A': all but n, m, o and c */
-
 static const char letters[] = "g$lshzxetdnmKEocaSTIV"; /* of each bit */
 static const char shown[] = "g$lshzxetdanocKEmSTIV";   /* the order of the usual form */
 
@@ -16,7 +14,7 @@ events_parse(const char *text, size_t n, int64_t *events)
         const char *at = text[i] ? strchr(letters, text[i]) : NULL;
         if (!at && text[i] != 'A')
             return false;
-        *events |= at ? 1 << (at - letters) : ALL_CLASSES;
+        *events |= at ? 1 << (at - letters) : KEYSPACE_ALL;
     }
     return true;
 }
@@ -24,9 +22,9 @@ events_parse(const char *text, size_t n, int64_t *events)
 void
 events_format(int64_t events, char text[EVENTS_TEXT_MAX])
 {
-    bool all = (events & ALL_CLASSES) == ALL_CLASSES;
+    bool all = (events & KEYSPACE_ALL) == KEYSPACE_ALL;
     if (all) /* Redis shows no 'n' then either */
-        events &= ~(int64_t)(ALL_CLASSES | KEYSPACE_ARRAY | KEYSPACE_NEW);
+        events &= ~(int64_t)(KEYSPACE_ALL | KEYSPACE_ARRAY | KEYSPACE_NEW);
     char *to = text;
     if (all)
         *to++ = 'A';

@@ -41,6 +41,9 @@ enum keyspace_class {
 #define EVENTS_FOLLOWED (1 << 22) /* a part that is no index has key_changed (part.h) */
 
 #define EVENTS_STAMPED (1 << 23) /* maxmemory-policy goes by the time of a key's last change */
+#define EVENTS_STREAMED (1 << 24) /* change-stream has rules (runtime/exec/change_events.h) */
+
+#define KEYSPACE_ALL (KEYSPACE_NEW - 1) /* the classes of the letter A */
 
 /* The letters as bits. False: one of them means nothing. */
 bool events_parse(const char *letters, size_t n, int64_t *events);

@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "lib/base/decimal.h"
+#include "runtime/config/change_rule.h"
 #include "runtime/config/compaction_policy.h"
 #include "runtime/config/database_limit.h"
 #include "runtime/config/event_class.h"

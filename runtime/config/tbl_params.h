@@ -570,6 +570,13 @@ PARAM_NUMBER(NOTIFY_KEYSPACE_EVENTS, "notify-keyspace-events", NULL, EVENTS, "",
     "Which changes of keys are published: K on a channel for each key, E on one for each event, of "
     "the classes g$lshzxetd (A: all of them), n, m, o, c. S, T, I and V also name the fields of "
     "hashes.")
+PARAM_TEXT(CHANGE_STREAM, "change-stream", NULL,
+    CHECKED(change_rule_check, "up to 8 rules of the words STREAM DB PATTERN CLASSES MAXLEN"), "",
+    MULTI | OWN, OBSERVABILITY,
+    "Rules of the form STREAM DB PATTERN CLASSES MAXLEN. Each event of these classes on a matching "
+    "key adds an entry to the stream, in the transaction of the change. CLASSES are letters of "
+    "Ag$lshzxetd, and v for the values of expired keys. Lines of a redis.conf and options add up; "
+    "CONFIG SET replaces all rules. Not for clusters.")
 PARAM_NUMBER(CRASH_LOG_ENABLED, "crash-log-enabled", NULL, BOOL, "yes", 0, OBSERVABILITY,
     "Log which command a crashed process ran, and its stack.")
 PARAM_NUMBER(CRASH_MEMCHECK_ENABLED, "crash-memcheck-enabled", NULL, BOOL, "yes", IDLE,

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "runtime/exec/change_events.h"
 #include "runtime/pubsub/publish.h"
 #include "runtime/server/control.h"
 #include "runtime/watch/interest.h"
@@ -20,6 +21,7 @@ events_look(struct engine *e)
     e->exec.events = e->exec.events_always;
     if (__builtin_expect(events & (EVENTS_BY_KEY | EVENTS_BY_EVENT | EVENTS_FIELDS), 0))
         e->exec.events |= (uint32_t)events;
+    change_events_look(e);
     if (interest_any(e->control))
         e->exec.events |= EVENTS_TRACKED;
 }

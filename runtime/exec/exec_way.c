@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "lib/base/apart.h"
+#include "runtime/exec/change_events.h"
 #include "runtime/exec/cmd_enter.h"
 #include "runtime/memory/room_command.h"
 #include "runtime/exec/exec_copy.h"
@@ -280,6 +281,7 @@ commit(struct cmd *c, size_t mark)
     if (ok) {
         exec_tx_effect(c);
         serve_waiting(c);
+        change_events_write(c, true);
         ok = tx->want == SHM_WANT_NOTHING;
     }
     if (!tx->active) {
@@ -451,8 +453,6 @@ run_with_more(struct cmd *c)
         x->restarts++;
         result = run_anew(c);
     }
-    memset(x->more_shards, 0, sizeof x->more_shards);
-    x->needs_more = false;
     return result;
 }
 
@@ -497,10 +497,12 @@ exec_way(struct cmd *c)
         result = run_with_more(c);
     if (result == EXEC_AGAIN && c->engine->exec.has_room)
         result = run_with_room(c);
+    bool waits_for_lock = result == EXEC_AGAIN && c->tx->want == SHM_WANT_LOCK;
+    const char *busy = waits_for_lock ? script_busy_answer(c) : NULL;
+    memset(c->engine->exec.more_shards, 0, sizeof c->engine->exec.more_shards);
+    c->engine->exec.needs_more = false;
     if (result != EXEC_AGAIN)
         return result;
-    bool waits_for_lock = c->tx->want == SHM_WANT_LOCK;
-    const char *busy = waits_for_lock ? script_busy_answer(c) : NULL;
     if (!busy) {
         prepared_keep(c);
         if (waits_for_lock)

@@ -11,6 +11,7 @@
 #include "runtime/exec/keyspace.h"
 
 #include "lib/base/apart.h"
+#include "runtime/exec/change_events.h"
 #include "runtime/watch/interest.h"
 #include "runtime/exec/late.h"
 #include "runtime/long/long_read.h"
@@ -79,6 +80,8 @@ is_absent(struct cmd *c, struct key_ref *ref)
 static APART bool
 delete_expired(struct cmd *c, struct key_ref *ref)
 {
+    if (change_events_are_on(c->engine))
+        parts_key_expires(c, ref);
     if (!keyspace_delete(c, ref))
         return false;
     keyspace_log_delete(c, ref->db, ref->name, ref->name_len);
@@ -642,10 +645,34 @@ stamp(struct cmd *c, const struct key_ref *ref)
 }
 
 void
+keyspace_tell_event(
+    struct cmd *c, const struct key_ref *ref, enum keyspace_class class, const char *event)
+{
+    if (c->engine->exec.events & class)
+        events_tell(c->engine, ref->db, ref->name, ref->name_len, event);
+    /* Change streams have learnt of an expiry with the value or the fields that it removed. */
+    if (change_events_are_on(c->engine) && !(class & KEYSPACE_EXPIRED))
+        change_events_note(c, ref, class, event, NULL);
+}
+
+/* Sketches and vector sets have no events, so change streams get the command's name. A time series
+ * has events, and changes without one only as a side effect of another key's change. */
+static void
+note_nameless(struct cmd *c, const struct key_ref *ref)
+{
+    struct key_ref now;
+    if (!keyspace_find_at(c, ref->db, ref->position, ref->name, ref->name_len, &now) ||
+        keyspace_type(&now) != SHM_TYPE_SERIES)
+        change_events_note(c, ref, KEYSPACE_MODULE, c->row->name, NULL);
+}
+
+void
 keyspace_tell_change(
     struct cmd *c, const struct key_ref *ref, enum keyspace_class class, const char *event)
 {
     keyspace_event(c, ref, class, event);
+    if (change_events_are_on(c->engine) && !event && class == KEYSPACE_MODULE)
+        note_nameless(c, ref);
     if ((c->engine->exec.events & EVENTS_STAMPED) && c->tx->want == SHM_WANT_NOTHING)
         stamp(c, ref);
     if (c->engine->exec.events & EVENTS_TRACKED)

@@ -69,13 +69,17 @@ bool keyspace_put_string(
 bool keyspace_delete(struct cmd *c, struct key_ref *ref);
 /* Takes the key away, but not what its value refers to, which the caller has given to another key (RENAME). */
 bool keyspace_delete_shell(struct cmd *c, struct key_ref *ref);
-/* Tells an event of a class that notify-keyspace-events asks for, and nothing else. */
+/* keyspace_event's own. */
+APART void keyspace_tell_event(
+    struct cmd *c, const struct key_ref *ref, enum keyspace_class class, const char *event);
+/* Tells an event to subscribers and to change streams, if they ask for its class, and nothing else. */
 static inline void
 keyspace_event(
     struct cmd *c, const struct key_ref *ref, enum keyspace_class class, const char *event)
 {
-    if (__builtin_expect(c->engine->exec.events & class, 0) && event)
-        events_tell(c->engine, ref->db, ref->name, ref->name_len, event);
+    const uint32_t streamed = class & KEYSPACE_ALL ? EVENTS_STREAMED : 0;
+    if (__builtin_expect(c->engine->exec.events & (class | streamed), 0) && event)
+        keyspace_tell_event(c, ref, class, event);
 }
 /* keyspace_changed's own: tells the event, clients' caches, and the parts that follow keys. */
 APART void keyspace_tell_change(

@@ -1,6 +1,7 @@
 /* own_write.c - see own_write.h. */
 #include "runtime/exec/own_write.h"
 
+#include "runtime/exec/change_events.h"
 #include "runtime/watch/serve.h"
 
 static const struct command_row row = {.name = "own-write", .flags = CMD_WRITE};
@@ -12,6 +13,7 @@ own_write_begin(
 {
     struct shm_tx *tx = &e->tx;
     *c = (struct cmd){.row = &row, .engine = e, .tx = tx, .session = &nobody};
+    change_events_look(e);
     if (!shm_tx_begin(tx))
         return false;
     tx->urgent = true;
@@ -33,10 +35,12 @@ own_write_commit(struct cmd *c)
     struct shm_tx *tx = c->tx;
     if (tx->want == SHM_WANT_NOTHING)
         serve_waiting(c);
+    change_events_write(c, false);
     if (tx->want == SHM_WANT_NOTHING && shm_tx_commit(tx))
         return true;
     if (tx->active)
         shm_tx_abort(tx);
     c->engine->exec.ready_count = 0; /* nobody is to be served for what was undone */
+    change_events_undone(c);
     return false;
 }

@@ -206,7 +206,8 @@ const char *
 script_busy_answer(const struct cmd *c)
 {
     const struct engine *e = c->engine;
-    uint64_t set[EXEC_SHARD_WORDS] = {0};
+    uint64_t set[EXEC_SHARD_WORDS];
+    memcpy(set, e->exec.more_shards, sizeof set); /* such as that of a change stream */
     exec_add_shards(c, set);
     /* a closed gate (shm_gate.h) waits for the script, and everybody for the gate */
     bool any = c->nkeys == 0 || !shm_gate_is_open(e->region);

@@ -2,6 +2,7 @@
 #include "runtime/memory/evict_keys.h"
 
 #include "lib/base/probes.h"
+#include "runtime/exec/change_events.h"
 #include "runtime/exec/write_hold.h"
 #include "runtime/exec/keyspace.h"
 #include "runtime/exec/own_write.h"
@@ -70,6 +71,10 @@ delete_candidate(struct cmd *c, const struct evict_candidate *k)
     if (long_read_has(e, k->db, position, entry) || !copy_name(e, entry))
         return 0;
     const struct buf *name = &e->evict->name;
+    if (change_events_are_on(e) &&
+        (change_events_is_stream(e, k->db, name->data, name->len) || /* sampled before its rule */
+            change_events_must_wait(e, k->db, entry, KEYSPACE_EVICTED)))
+        return 0;
     uint64_t bytes = type_value_memory(e->region, entry, 1);
     if (!keyspace_find_at(c, k->db, position, name->data, name->len, &ref) ||
         !keyspace_delete(c, &ref))

@@ -1,6 +1,7 @@
 /* evict_sample.c - see evict_sample.h. */
 #include "runtime/memory/evict_sample.h"
 
+#include "runtime/exec/change_events.h"
 #include "runtime/long/long_read.h"
 #include "runtime/memory/lrfu.h"
 #include "runtime/server/control.h"
@@ -15,6 +16,19 @@
 #define BUCKET_KEYS 3u  /* in a bucket that is half full */
 #define SHARD_DRAWS 32u /* from one count of all shards, whose lines other processes write */
 
+/* Takes the change streams, which never go, off a count of keys. Else a write would wait for ever
+ * for the eviction of a stream that is the last key. */
+static APART uint64_t
+less_streams(
+    const struct engine *e, const struct evict_group *g, unsigned shard, unsigned db, uint64_t keys)
+{
+    const struct change_events *all = e->exec.change_events;
+    for (const struct change_target *s = all->streams; s < all->streams + all->nstreams; s++)
+        keys -= keys > 0 && s->shard == shard && s->db == db &&
+            (g->policy->volatile_only ? s->is_volatile : s->is_there);
+    return keys;
+}
+
 /* Keys of one database of a shard that may go, and are the group's. */
 static inline uint64_t
 choice(const struct engine *e, const struct evict_group *g, unsigned shard, unsigned db)
@@ -23,6 +37,8 @@ choice(const struct engine *e, const struct evict_group *g, unsigned shard, unsi
     uint64_t keys = g->policy->volatile_only ? root->expires : root->tree.count;
     if (keys == 0)
         return 0;
+    if (change_events_are_on(e))
+        keys = less_streams(e, g, shard, db, keys);
     return database_limit_of(&e->exec.limits, db) == g->of ? keys : 0;
 }
 
@@ -123,7 +139,34 @@ struct sampling {
     struct shm_tree tree;
     unsigned db;
     struct evict_pool *pool;
+    unsigned nstreams;
+    const struct shm_entry_sh **streams; /* the entries of its change streams */
 };
+
+/* Fills g->streams, and tells less_streams what is there. */
+static APART void
+find_streams(struct sampling *g)
+{
+    struct change_events *all = g->engine->exec.change_events;
+    for (struct change_target *s = all->streams; s < all->streams + all->nstreams; s++) {
+        struct shm_place place;
+        if (s->shard != g->tree.shard || s->db != g->db)
+            continue;
+        s->is_there = shm_table_find(&g->tree, s->position, s->name.data, s->name.len, &place);
+        s->is_volatile = s->is_there && (place.entry->flags & SHM_ENTRY_EXPIRES);
+        if (s->is_there)
+            g->streams[g->nstreams++] = place.entry;
+    }
+}
+
+static inline bool
+is_stream(const struct sampling *g, const struct shm_entry_sh *entry)
+{
+    for (unsigned i = 0; i < g->nstreams; i++)
+        if (g->streams[i] == entry)
+            return true;
+    return false;
+}
 
 struct sample {
     const struct shm_entry_sh *entry;
@@ -179,7 +222,7 @@ list_samples(const struct sampling *g, const struct shm_segment_sh *s, unsigned 
         const struct shm_entry_sh *entry = shm_at(g->tree.region, word << 16 >> 16);
         if (policy.clock == SHM_CLOCK_BOTH)
             __builtin_prefetch(entry); /* for its size */
-        if (!policy.volatile_only || (entry->flags & SHM_ENTRY_EXPIRES))
+        if ((!policy.volatile_only || (entry->flags & SHM_ENTRY_EXPIRES)) && !is_stream(g, entry))
             to[n++] = (struct sample){entry, (uint8_t)bucket, (uint8_t)slot};
     }
     return n;
@@ -295,12 +338,16 @@ evict_sample(struct engine *e, uint16_t shard, unsigned most, struct evict_pool 
     for (unsigned db = 0; db < e->region->databases && e->tx.want == SHM_WANT_NOTHING; db++) {
         if (choice(e, group, shard, db) == 0)
             continue;
-        const struct sampling g = {.engine = e,
+        const struct shm_entry_sh *streams[CHANGE_RULES_MAX];
+        struct sampling g = {.engine = e,
             .policy = group->policy,
             .clock = exec_clock(&e->exec, db),
             .tree = shm_tree_of_db(e->region, shard, db),
             .db = db,
-            .pool = pool};
+            .pool = pool,
+            .streams = streams};
+        if (change_events_are_on(e))
+            find_streams(&g);
         if (by_density) /* with a stale time, others' newest keys would look very old */
             lrfu_set_clock(e, g.clock);
         n += sample_tree(&g, most);

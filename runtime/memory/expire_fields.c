@@ -6,6 +6,7 @@
 
 #include <stdlib.h>
 
+#include "runtime/exec/change_events.h"
 #include "runtime/exec/field_events.h"
 
 /* Names of removed fields, one behind the other, until the log has them. */
@@ -55,15 +56,38 @@ log_gone(struct cmd *c, const struct key_ref *ref, const struct gone *g)
     return true;
 }
 
-static void
-publish_gone(struct cmd *c, const struct key_ref *ref, const struct gone *g)
+/* The names as a list of field_events.h, which the caller frees. */
+static struct buf
+list_gone(const struct gone *g)
 {
     struct buf fields = {0};
     for (size_t i = 0, at = 0, len; i < count_of(g); i++, at += len) {
         memcpy(&len, g->lengths.data + i * sizeof len, sizeof len);
         field_events_add(&fields, len ? g->names.data + at : "", len);
     }
+    return fields;
+}
+
+static void
+publish_gone(struct cmd *c, const struct key_ref *ref, const struct gone *g)
+{
+    struct buf fields = list_gone(g);
     field_events_publish(c, ref, "hexpired", &fields);
+}
+
+/* Change streams get the names in the field `fields`. */
+static void
+stream_gone(struct cmd *c, const struct key_ref *ref, const struct gone *g)
+{
+    struct buf fields = list_gone(g), detail = {.failed = buf_failed(&fields)};
+    struct string_view word;
+    type_string_view_bytes(&word, "", 0);
+    change_events_add_word(&detail, "fields", &word);
+    type_string_view_bytes(&word, fields.data, fields.len);
+    change_events_add_word(&detail, "", &word);
+    change_events_note(c, ref, KEYSPACE_HASH | KEYSPACE_EXPIRED, "hexpired", &detail);
+    buf_destroy(&detail);
+    buf_destroy(&fields);
 }
 
 /* Deletes a hash that has become empty, and reports the change. False: tx->want. */
@@ -79,6 +103,8 @@ report_gone(struct cmd *c, struct key_ref *ref, struct type_at *h, const struct 
     keyspace_event(c, ref, (enum keyspace_class)(KEYSPACE_HASH | KEYSPACE_EXPIRED), "hexpired");
     if (field_events_are_on(c))
         publish_gone(c, ref, g);
+    if (change_events_are_on(c->engine))
+        stream_gone(c, ref, g);
     if (emptied) {
         h->entry = NULL;
         keyspace_event(c, ref, KEYSPACE_GENERIC, "del");

@@ -1,6 +1,7 @@
 /* expire_keys.c - see expire_keys.h. */
 #include "runtime/memory/expire_keys.h"
 
+#include "runtime/exec/change_events.h"
 #include "runtime/exec/exec_slots.h"
 #include "runtime/memory/expire_fields.h"
 #include "runtime/exec/keyspace.h"
@@ -41,6 +42,9 @@ is_kept(const struct expire_batch *f, const struct shm_entry_sh *e)
         long_read_has(f->engine, f->db, shm_table_key_position(f->r, e), e))
         return true; /* until then */
     bool itself = has_expired(f, e);
+    const uint32_t classes = KEYSPACE_EXPIRED | (itself ? 0 : KEYSPACE_HASH | KEYSPACE_GENERIC);
+    if (change_events_are_on(f->engine) && change_events_must_wait(f->engine, f->db, e, classes))
+        return true; /* so that the other keys of the batch can go */
     return (f->own && !(itself && (e->flags & SHM_ENTRY_OWN))) || (f->keys_only && !itself) ||
         (c && c->is_elsewhere(f->engine, shm_table_key_position(f->r, e)));
 }

@@ -82,6 +82,7 @@ engine_publish(struct engine *e)
     add(&s->misses, &e->exec.misses);
     add(&s->expired, &e->exec.expired);
     add(&s->expired_fields, &e->exec.expired_fields);
+    add(&s->dropped_entries, &e->exec.dropped_entries);
     add(&s->evicted, &e->exec.evicted);
     add(&s->freed_lazily, &e->exec.freed_lazily);
     add(&s->changes, &e->exec.changes);

@@ -20,6 +20,7 @@
 #define EXEC_CLOCKS 5 /* the server's, and one for each way to keep clocks */
 
 struct shm_apart;
+struct change_events;
 struct cmd_key;
 struct command_row;
 struct exec_cluster;
@@ -168,6 +169,8 @@ struct exec_state {
     uint64_t clocks_seen;                /* limits_seen when clocks_of was filled */
     /* by database, and for function libraries: its index in `clock` */
     uint8_t clocks_of[SHM_DATABASES_MAX + 1];
+    struct change_events *change_events; /* exec/change_events.h; owned */
+    uint64_t dropped_entries; /* change_stream_dropped_entries not yet added to the statistics */
 };
 
 /* The access clock for the keys of a database. */

@@ -32,6 +32,7 @@ struct part_places part_places;
 static size_t in_session[PARTS], session_bytes;   /* where a part's bytes lie in session->parts */
 static const struct part *with_memory[PARTS + 1]; /* they are asked whenever a client is served */
 static const struct part *with_keys[PARTS + 1];   /* they have a function under "keys" */
+static const struct part *with_events[PARTS + 1]; /* or under "events of keys" */
 
 static size_t
 padded(size_t n)
@@ -44,7 +45,7 @@ static __attribute__((constructor)) void
 lay_out(void)
 {
     size_t at = padded(sizeof(struct control_sh));
-    unsigned n = 0, k = 0;
+    unsigned n = 0, k = 0, v = 0;
     for (unsigned i = 0; i < PARTS; i++) {
         part_places.shared[i] = at;
         at += padded(parts[i]->shared);
@@ -57,6 +58,8 @@ lay_out(void)
         if (parts[i]->key_changed || parts[i]->key_loaded || parts[i]->db_flushed ||
             parts[i]->dbs_swapped)
             with_keys[k++] = parts[i];
+        if (parts[i]->key_expires || parts[i]->before_commit)
+            with_events[v++] = parts[i];
     }
     part_places.workers = at;
 }
@@ -212,6 +215,22 @@ parts_dbs_swapped(struct cmd *c, unsigned shard, unsigned a, unsigned b)
         ok = !(*p)->dbs_swapped || (*p)->dbs_swapped(c, shard, a, b);
     shm_account_pay(c->tx, payer);
     return ok;
+}
+
+void
+parts_key_expires(struct cmd *c, const struct key_ref *key)
+{
+    for (const struct part *const *p = with_events; *p; p++)
+        if ((*p)->key_expires)
+            (*p)->key_expires(c, key);
+}
+
+void
+parts_before_commit(struct cmd *c)
+{
+    for (const struct part *const *p = with_events; *p; p++)
+        if ((*p)->before_commit)
+            (*p)->before_commit(c);
 }
 
 /* ---- a client -------------------------------------------------------------------------------- */

@@ -8,7 +8,7 @@
  * worker slot, zero at first. What of it outlives a change of the program is in control_lasts.h.
  *
  * Process: as each function says. Locks: none is held when a function of a row is called, except
- * for rolled_back and those under "keys".
+ * for rolled_back and those under "keys" and "events of keys".
  */
 #ifndef KVSTASH_SERVER_PART_H
 #define KVSTASH_SERVER_PART_H
@@ -104,6 +104,12 @@ struct part {
     bool (*db_flushed)(struct engine *e, unsigned shard, unsigned db);
     /* Two different databases are about to exchange their keys in this shard; locks as above. */
     bool (*dbs_swapped)(struct cmd *c, unsigned shard, unsigned a, unsigned b);
+    /* ---- events of keys, while change-stream has rules (runtime/exec/change_events.h) ----
+     * Both run in the transaction, and report a failure by tx->want. */
+    /* The key's time is over, and it is about to be deleted. Its value can still be read. */
+    void (*key_expires)(struct cmd *c, const struct key_ref *key);
+    /* The transaction has noted events, holds the shards of their streams, and will commit next. */
+    void (*before_commit)(struct cmd *c);
     /* ---- a client ---- */
     size_t session; /* bytes that a session keeps for it (part_session) */
     /* Private memory behind these bytes, and behind what else a session has of this part. */
@@ -169,6 +175,8 @@ bool parts_key_changed(
 bool parts_key_loaded(struct cmd *c, const struct key_ref *key);
 bool parts_db_flushed(struct engine *e, unsigned shard, unsigned db);
 bool parts_dbs_swapped(struct cmd *c, unsigned shard, unsigned a, unsigned b);
+void parts_key_expires(struct cmd *c, const struct key_ref *key);
+void parts_before_commit(struct cmd *c);
 
 /* What a session keeps for a part, zero at first. NULL: no private memory. */
 void *part_session(struct session *s, enum part_id id);

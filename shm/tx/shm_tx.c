@@ -123,7 +123,7 @@ begin_private(struct shm_tx *tx)
     tx->undo_end = tx->values_end = 0;
     tx->undo_room = SHM_UNDO_FIXED;
     tx->nfreed = tx->nclaims = tx->nemptied = 0;
-    tx->record_len = 0;
+    tx->record_len = tx->deferred_len = 0;
     tx->record_effects = 0;
     tx->record_flags = 0;
     tx->log_failed = tx->logging = tx->too_long = false;

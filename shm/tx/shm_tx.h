@@ -114,6 +114,7 @@ struct shm_tx {
     /* effects for the log, as the persister and followers will see them (shm_ring.h) */
     char *record;
     size_t record_len, record_cap;
+    size_t deferred_len;   /* bytes of its owner's private list of work for the commit: 0 at the begin, restored by a savepoint */
     uint32_t record_effects;
     uint16_t record_database, record_flags;
     bool log_failed;       /* no private memory for the record: the commit refuses */
@@ -138,7 +139,7 @@ struct shm_tx {
 
 struct shm_savepoint {
     uint64_t undo_end, undo_room;
-    size_t nfreed, nclaims, record_len, outbox_len;
+    size_t nfreed, nclaims, record_len, deferred_len, outbox_len;
     uint32_t record_effects;
     int64_t used_delta[SHM_SHARDS_MAX + 1]; /* by shard */
 };

@@ -322,6 +322,7 @@ shm_tx_savepoint(struct shm_tx *tx, struct shm_savepoint *sp)
     sp->nfreed = tx->nfreed;
     sp->nclaims = tx->nclaims;
     sp->record_len = tx->record_len;
+    sp->deferred_len = tx->deferred_len;
     sp->outbox_len = tx->outbox_len;
     sp->record_effects = tx->record_effects;
     memset(sp->used_delta, 0,
@@ -353,6 +354,7 @@ shm_tx_rollback_to(struct shm_tx *tx, const struct shm_savepoint *sp)
     shm_alloc_release_claims(tx, sp->nclaims);
     tx->nfreed = sp->nfreed;
     tx->record_len = sp->record_len;
+    tx->deferred_len = sp->deferred_len;
     tx->record_effects = sp->record_effects;
     shm_mail_rewind(tx, sp->outbox_len);
     tx->want = SHM_WANT_NOTHING;
