@@ -28,6 +28,7 @@ sys.dont_write_bytecode = True
 sys.path += [os.path.abspath(__file__ + "/../../" + folder)
              for folder in ("../lib", "ways", "differential")]
 import application  # noqa: E402
+import change_streams  # noqa: E402
 import harness  # noqa: E402
 import history  # noqa: E402
 import rollbacks  # noqa: E402
@@ -40,6 +41,7 @@ from shapes import LIMIT_S, REGION_MB, SHAPES, wait_for, wait_until_gone  # noqa
 # `limit` applies in the state of memory of that name. `feature` is a class for something that is
 # off by default, as in rollbacks.py. The servers get its OPTIONS; feature(application) makes a
 # client, whose step(connection) runs under each event, and whose judge(connection) runs after it.
+# The shapes in its REFUSED_BY run without it.
 Settings = collections.namedtuple("Settings", "files policy limit feature", defaults=[None])
 LOG = "--appendonly", "yes", "--save", "", "--auto-aof-rewrite-percentage", 0
 HALF = "%dmb" % (REGION_MB // 2)
@@ -51,6 +53,7 @@ SETTINGS = {
     "no-files": Settings(("--save", "", "--region-keep", "yes"), "allkeys-lfu",
                          ("--maxmemory", HALF)),
     "rollback": Settings(LOG, "noeviction", ("--maxmemory", HALF), rollbacks.Client),
+    "change-stream": Settings((), "volatile-lru", ("--maxmemory", HALF), change_streams.Client),
 }
 MEMORY = {"ample": 3, "limit": 20, "full": 24, "emptied": 24}  # MB written of each size
 SIZES = 1500, 3000, 6000
@@ -138,6 +141,8 @@ KNOWN = [("defaults", "ample", "single", "sigterm"), ("cache-log", "limit", "sin
 class Round:
     def __init__(self, directory, seed, settings, memory, shape):
         files, policy, limit, feature = SETTINGS[settings]
+        if shape in getattr(feature, "REFUSED_BY", ()):
+            feature = None
         self.memory = memory
         self.shape = SHAPES[shape](
             directory, [*files, "--maxmemory-policy", policy, *limit * (memory == "limit"),

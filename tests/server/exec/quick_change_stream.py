@@ -6,6 +6,7 @@ tests/proofs/persist/test_change_stream.py has kills, restarts, failovers and a 
 import contextlib
 import json
 import os
+import re
 import subprocess
 import sys
 import time
@@ -18,7 +19,6 @@ import replica_pair  # noqa: E402
 from changes import entries, events  # noqa: E402
 
 ALL = "log 0 * Av 100000"
-CANDIDATES = 20  # names, of which one at least is not in the stream's shard
 
 
 def set_rules(c, rules):
@@ -145,8 +145,8 @@ def waiting_clients_are_served(server, c):
     assert events(c, "log") == ["rpush from", "lpush to", "lpop from", "del from"]
 
 
-def kill_script(server):
-    harness.wait_for("SCRIPT KILL", lambda: server.command("SCRIPT", "KILL") == "OK")
+def kill_script(asked):
+    harness.wait_for("SCRIPT KILL", lambda: asked.command("SCRIPT", "KILL") == "OK")
 
 
 def undone_changes_have_no_entry(server, c):
@@ -163,6 +163,23 @@ def undone_changes_have_no_entry(server, c):
         assert "OOM" in c.command("SET", "refused", 1).text
         must(c, "DEL before")
     assert events(c, "log") == ["set before", "set after", "del before"]
+
+
+def rollbacks_leave_no_entry(_, c):
+    set_rules(c, ALL)
+    fails = ("EVAL", "#!lua flags=rollback-on-error\nredis.call('SET', KEYS[1], 1)"
+             " redis.call('FLUSHDB') error('no')", 1, "undone")
+    assert isinstance(c.command(*fails), harness.Error)
+    replies = c.pipeline([("MULTI",), ("SET", "before", 1), fails, ("SET", "after", 1), ("EXEC",)])
+    assert isinstance(replies[-1][1], harness.Error)
+    must(c, "DEBUG SET-ACTIVE-EXPIRE 0", "SET old 1 PX 1", "CLIENT ROLLBACK-ON-ERROR ON")
+    time.sleep(0.01)
+    replies = c.pipeline([("MULTI",), ("SET", "old", 2), ("LPOP", "old"), ("EXEC",)])
+    assert replies[-1].text.startswith("EXECABORT")
+    must(c, "DEBUG SET-ACTIVE-EXPIRE 1")
+    assert wait_for_event(c, "expired old")["value"] == "1"
+    assert events(c, "log") == ["set before", "set after", "set old", "expire old", "expired old"]
+    assert [e["n"] for e in entries(c, "log")] == [1, 2, 3, 4, 5]
 
 
 def numbers_continue_after_flush_and_swap(_, c):
@@ -210,24 +227,28 @@ def streams_are_not_evicted(server, c):
         assert sorted(e["key"] for e in entries(c, "log") if policy in e["key"]) == sorted(keys)
 
 
-def a_slow_script_holds_up_only_covered_keys(server, c):
-    set_rules(c, "log 0 covered* A 1000")
-    names = range(CANDIDATES)
-    must(c, "DEBUG SET-ACTIVE-EXPIRE 0", *[("SET", "%s:%d" % (kind, i), 1, "PX", 1)
-                                           for kind in ("covered", "free") for i in range(200)])
-    with harness.settings({"busy-reply-threshold": 50}, server), server.connect() as slow:
+def a_slow_script_holds_up_only_covered_keys(server, _):
+    def expired_keys():
+        """A writer sweeps too. The housekeeper may be waiting for the script's shard."""
+        c.pipeline([("INCR", "busy:%d" % i) for i in range(300)])
+        return int(re.search(rb"\nexpired_keys:(\d+)", c.command("INFO", "stats"))[1])
+
+    slow, c = server.connect_all()
+    with slow, c, harness.settings({"busy-reply-threshold": 50}, server):
+        set_rules(c, "log 0 covered* A 1000")
+        must(c, "DEBUG SET-ACTIVE-EXPIRE 0", *[("SET", "%s:%d" % (kind, i), 1, "PX", 1)
+                                               for kind in ("covered", "free") for i in range(400)])
+        before = expired_keys()
         slow.send("EVAL", "redis.call('EXISTS', KEYS[1]) while true do end", 1, "log")
         server.expect_logged("a script has been running for")
-        replies = c.pipeline([("SET", "covered-%d" % i, 1) for i in names])
-        assert all(isinstance(r, harness.Error) and r.text.startswith("BUSY") for r in replies)
-        assert "OK" in c.pipeline([("SET", "free-%d" % i, 1) for i in names])
-        before = int(server.info("stats")["expired_keys"])
+        harness.wait_for("BUSY", lambda: all("BUSY" in repr(reply) for reply in c.pipeline(
+            [("SET", "covered-%d" % i, 1) for i in range(20)])))
         must(c, "DEBUG SET-ACTIVE-EXPIRE 1")
-        harness.wait_for("the sweep", lambda: int(server.info("stats")["expired_keys"]) > before)
-        kill_script(server)
+        harness.wait_for("the sweep of most free keys", lambda: expired_keys() > before + 300)
+        kill_script(c)
         assert isinstance(slow.read(), harness.Error)
-    harness.wait_for("all expiries", lambda: len(
-        [e for e in events(c, "log") if e.startswith("expired covered")]) == 200)
+        harness.wait_for("all expiries", lambda: len(
+            [e for e in events(c, "log") if e.startswith("expired covered")]) == 400)
 
 
 def workers_share_a_stream(server, c):
@@ -242,7 +263,8 @@ def workers_share_a_stream(server, c):
 
 CASES = (wrong_rules_change_nothing, rules_select_events, entries_equal_notifications,
          expired_keys_have_values, commands_find_expired_keys, waiting_clients_are_served,
-         undone_changes_have_no_entry, numbers_continue_after_flush_and_swap, streams_are_trimmed,
+         undone_changes_have_no_entry, rollbacks_leave_no_entry,
+         numbers_continue_after_flush_and_swap, streams_are_trimmed,
          unusable_streams_are_reported, streams_are_not_evicted,
          a_slow_script_holds_up_only_covered_keys, workers_share_a_stream)
 
