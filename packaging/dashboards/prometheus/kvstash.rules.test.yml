@@ -73,6 +73,18 @@ tests:
       - expr: count(ALERTS{alertstate="firing"})
         eval_time: 15m
         exp_samples: [{labels: '{}', value: 4}]
+  - name: new indexing failures count for a while; old ones, and those of a dropped index, do not
+    interval: 1m
+    input_series:
+      - {series: 'kvstash_search_indexing_failures{instance="a"}', values: 2x5 3x30}
+      - {series: 'kvstash_search_indexing_failures{instance="b"}', values: 7x5 0x30}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertstate="firing"})
+        eval_time: 8m
+        exp_samples: [{labels: '{instance="a"}', value: 1}]
+      - expr: count(ALERTS{alertstate="firing"})
+        eval_time: 25m
+        exp_samples: []
   - name: a replica that has diverged, and a log that was not loaded whole
     interval: 1m
     input_series:

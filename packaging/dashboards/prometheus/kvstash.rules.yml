@@ -80,6 +80,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} skipped {{ $value | humanize }} commands of its append-only file"
           description: They failed during loading. The log lists them and shows where the original file is kept.
+      - alert: KvstashIndexingFailures
+        expr: delta(kvstash_search_indexing_failures[15m]) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} has left keys out of a search index"
+          description: A value does not fit its field. FT.INFO names the last such key and the reason.
       - alert: KvstashProcessesDie
         expr: sum by (instance, process) (increase(kvstash_process_restarts_total[1h])) > 2
         labels: {severity: ticket}
