@@ -10,7 +10,7 @@ bin_PROGRAMS =
 noinst_PROGRAMS =
 check_PROGRAMS =
 CLEANFILES =
-dist_doc_DATA = LICENSE kvstash.conf README.md ARCHITECTURE.md CHANGELOG.md CONTRIBUTING.md
+dist_doc_DATA = LICENSE kvstash.conf README.md ARCHITECTURE.md CHANGELOG.md CONTRIBUTING.md SECURITY.md
 docpagesdir = $(docdir)/docs
 dist_docpages_DATA = \
 	docs/backups.md docs/clients.md docs/cluster.md docs/cluster-queries.md docs/compatibility.md docs/concepts.md docs/etcd.md \
@@ -23,9 +23,14 @@ dist_docpages_DATA = \
 	docs/search.md docs/search-details.md docs/search-differences.md docs/search-queries.md \
 	docs/scripting.md docs/security.md docs/sketches.md docs/start.md docs/tracing.md \
 	docs/time-series.md docs/troubleshooting.md docs/upgrades.md docs/vectors.md
+dist_docpages_DATA += docs/README.md
+docreferencedir = $(docpagesdir)/reference
+dist_docreference_DATA = docs/reference/commands.md docs/reference/metrics.md docs/reference/parameters.md
 docpicturesdir = $(docpagesdir)/pictures
 dist_docpictures_DATA = docs/pictures/cache-misses.svg docs/pictures/group.svg docs/pictures/processes.svg docs/pictures/status-page.png
 EXTRA_DIST = GNUmakefile compose.yaml docker-compose.cluster.yml packaging/dashboards .clang-format .clang-tidy .eslintrc.json .dockerignore debian packaging/container packaging/helm packaging/m4 shm/README.md runtime/clients/README.md runtime/exec/README.md master/README.md persist/README.md scripts .ci tests/README.md tests/libraries.txt tests/moving.txt tests/optimized.txt tests/releases.txt tests/short.txt tests/skips.txt tests/soak.txt tests/timed.txt tests/bench tests/clients tests/compare tests/lib tests/package tests/proofs tests/server tests/unit/scripts
+
+EXTRA_DIST += .github
 
 completionsdir = $(datadir)/bash-completion/completions
 dist_completions_DATA = packaging/completion/kvstash
@@ -112,7 +117,7 @@ install-data-hook:
 # folders that only this program has
 uninstall-hook:
 	cd $(DESTDIR)$(completionsdir) 2>/dev/null && rm -f kvstash-cli kvstash-benchmark || true
-	rmdir $(DESTDIR)$(docpicturesdir) $(DESTDIR)$(docpagesdir) $(DESTDIR)$(docdir) 2>/dev/null || true
+	rmdir $(DESTDIR)$(docreferencedir) $(DESTDIR)$(docpicturesdir) $(DESTDIR)$(docpagesdir) $(DESTDIR)$(docdir) 2>/dev/null || true
 
 # Folders of EXTRA_DIST come with what builds and test programs have left in them, also in the folder of this build.
 dist-hook:

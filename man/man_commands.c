@@ -91,8 +91,8 @@ put_command(const struct command_row *row)
         printf("Deprecated since %s; use %s.\n", row->deprecated_since, row->replaced_by);
 }
 
-static bool
-is_served(const struct command_row *rows)
+bool
+man_group_is_served(const struct command_row *rows)
 {
     for (const struct command_row *row = rows; row->name; row++)
         if (command_exists(row))
@@ -100,22 +100,28 @@ is_served(const struct command_row *rows)
     return false;
 }
 
+void
+man_group_each(const struct command_row *rows, void (*put)(const struct command_row *))
+{
+    for (const struct command_row *row = rows; row->name; row++) {
+        if (row->run)
+            put(row);
+        for (const struct command_row *sub = row->subs; sub && sub->name; sub++)
+            if (sub->run)
+                put(sub);
+    }
+}
+
 static void
 put_group(const struct command_row *rows)
 {
-    if (!is_served(rows))
+    if (!man_group_is_served(rows))
         return;
     printf(".Sh ");
     for (const char *p = rows->group; *p; p++)
         putchar(*p >= 'a' && *p <= 'z' ? *p - 'a' + 'A' : *p == '-' ? ' ' : *p);
     printf(" COMMANDS\n.Bl -tag -width Ds\n");
-    for (const struct command_row *row = rows; row->name; row++) {
-        if (row->run)
-            put_command(row);
-        for (const struct command_row *sub = row->subs; sub && sub->name; sub++)
-            if (sub->run)
-                put_command(sub);
-    }
+    man_group_each(rows, put_command);
     printf(".El\n");
 }
 

@@ -8,6 +8,8 @@
 
 #define PAGE_DATE "December 20, 2026" /* of the last change of the table; so builds are equal */
 
+const char *const man_metric_kinds[] = {"gauge", "counter", "histogram", "summary"};
+
 static const char head[] =
     ".\\\" Made from the table of metrics by man_metrics; changes belong into "
     "command/tbl_metrics.h.\n"
@@ -47,11 +49,10 @@ put_word(const char *word)
 static void
 put_metric(const struct metric *m)
 {
-    static const char *const kinds[] = {"gauge", "counter", "histogram", "summary"};
     fputs(".It Li ", stdout);
     put_word(m->name);
     printf("\n%s\n", m->help);
-    printf("A %s", kinds[m->kind]);
+    printf("A %s", man_metric_kinds[m->kind]);
     if (m->unit)
         printf(" in %s", m->unit);
     if (m->field) {

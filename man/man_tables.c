@@ -1,5 +1,5 @@
 /* man_tables.c - writes a page of the manual to standard output: man_tables commands|metrics,
- * or man_tables pages < PAGE.in.
+ * man_tables pages < PAGE.in, or for docs/reference man_tables commands.md|parameters.md|metrics.md.
  *
  * Run by make, so the pages cannot be out of date. One program makes all, because linking the
  * tables means to link the whole server.
@@ -23,13 +23,17 @@ man_absent(void)
 int
 main(int argc, char **argv)
 {
-    if (argc == 2 && strcmp(argv[1], "commands") == 0)
-        man_commands();
-    else if (argc == 2 && strcmp(argv[1], "metrics") == 0)
-        man_metrics();
-    else if (argc == 2 && strcmp(argv[1], "pages") == 0)
-        man_pages();
-    else
-        return 2;
-    return fflush(stdout) != 0 || ferror(stdout) || ferror(stdin);
+    static const struct {
+        const char *name;
+        void (*write)(void);
+    } pages[] = {{"commands", man_commands}, {"metrics", man_metrics}, {"pages", man_pages},
+        {"commands.md", man_reference_commands}, {"parameters.md", man_reference_parameters},
+        {"metrics.md", man_reference_metrics}};
+    for (size_t i = 0; argc == 2 && i < sizeof pages / sizeof pages[0]; i++) {
+        if (strcmp(argv[1], pages[i].name) == 0) {
+            pages[i].write();
+            return fflush(stdout) != 0 || ferror(stdout) || ferror(stdin);
+        }
+    }
+    return 2;
 }

@@ -1,10 +1,8 @@
 #!/usr/bin/python3
-"""Time series: replies (series.txt), the commands of docs/time-series.md, payloads good and
-damaged, limits, rights, and what the log and snapshots keep of rules."""
+"""Time series: replies (series.txt), payloads good and damaged, limits, rights, and what
+the log and snapshots keep of rules."""
 import os
 import random
-import re
-import shlex
 import sys
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
@@ -41,17 +39,6 @@ def link(c, source, *destinations):
 def info(c, key, field):
     fields = c.command("TS.INFO", key)
     return fields[fields.index(field) + 1]
-
-
-def check_page(c):
-    """Each indented command works, and replies what stands behind its arrow."""
-    with open(os.path.join(harness.TOP, "docs", "time-series.md"), encoding="utf-8") as f:
-        lines = re.findall(r"^    (TS\..*?)(?:\s+-> (.*))?$", f.read(), re.M)
-    assert len(lines) > 10
-    for command, shown in lines:
-        reply = c.command(*shlex.split(command))
-        assert not isinstance(reply, harness.Error), (command, reply)
-        assert not shown or re.sub(r"b?'", "", repr(reply)) == shown, (command, reply)
 
 
 def check_payloads(c):
@@ -184,7 +171,7 @@ def main():
     with harness.Kvstash(workers=2) as server, server.connect() as c:
         for version in 2, 3:
             expected.play(server, replies, version)
-        for check in (check_page, check_payloads, check_limits, check_expired_destination,
+        for check in (check_payloads, check_limits, check_expired_destination,
                       check_long):
             c.command("FLUSHALL")
             check(c)

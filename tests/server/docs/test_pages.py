@@ -2,7 +2,8 @@
 """test_pages.py - README, CHANGELOG and the pages of docs/ keep their form.
 
 Links, anchors and pictures resolve, also in an installed copy. Every page can be reached from
-README and keeps its size. Sources name only pages that exist. All files name the same version.
+docs/README.md and keeps its size. Sources name only pages that exist. All files name the same
+version.
 """
 import glob
 import os
@@ -14,6 +15,7 @@ sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
 
 MAX_LINES, MAX_COLUMNS = 200, 120
+INDEX = "docs/README.md"
 
 
 def read(path):
@@ -39,7 +41,7 @@ def anchors(page):
 
 def installed_files():
     """The files that `make install` puts into the directory of the documentation."""
-    lists = re.findall(r"^dist_doc\w*_DATA =(.*)", read("Makefile.am").replace("\\\n", ""), re.M)
+    lists = re.findall(r"^dist_doc\w*_DATA \+?=(.*)", read("Makefile.am").replace("\\\n", ""), re.M)
     return set(" ".join(lists).split())
 
 
@@ -66,9 +68,9 @@ def oversized(pages):
 
 
 def unlisted(manual):
-    listed = {file for file, _ in links("README.md")}
+    listed = {INDEX, *(file for file, _ in links(INDEX))}
     for page in sorted(set(manual) - listed):
-        yield "README.md has no link to %s" % page
+        yield "%s has no link to %s" % (INDEX, page)
 
 
 def stale_references():
@@ -102,8 +104,9 @@ def other_versions():
 def main():
     manual = sorted(glob.glob("docs/*.md", root_dir=harness.TOP))
     assert manual, "docs/ has no pages"
-    pages = ["README.md", "CHANGELOG.md", *manual]
-    faults = [*broken_links(pages), *oversized(pages), *unlisted(manual)]
+    pages = ["README.md", "CHANGELOG.md", "SECURITY.md", *manual]
+    generated = glob.glob("docs/reference/*.md", root_dir=harness.TOP)
+    faults = [*broken_links(pages + generated), *oversized(pages), *unlisted(manual + generated)]
     faults += [*stale_references(), *other_versions()]
     assert not faults, "\n" + "\n".join(faults)
 
