@@ -1,4 +1,4 @@
-"""manual.py - writes the table of docs/performance.md (scripts/bench --manual PROGRAM...)."""
+"""manual.py - writes the tables of docs/performance.md and README.md (bench --manual PEER...)."""
 import os
 
 import report
@@ -7,6 +7,11 @@ import summary
 
 PAGE = os.path.join(report.TOP, "docs", "performance.md")
 BEGIN, END = "<!-- scripts/bench --manual writes from here -->\n", "<!-- to here -->\n"
+README = os.path.join(report.TOP, "README.md")
+# README has these rows, and every row that loses.
+HEADLINES = ("a job of BullMQ", "GET by redis-benchmark, no pipeline", "GET, pipelines of 16",
+             "GET by redis-benchmark, no pipeline, without io_uring",
+             "a snapshot under writes: extra memory", "memory of a key with a value of 32 bytes")
 
 
 def rows_beside(peer):
@@ -18,20 +23,34 @@ def rows_beside(peer):
     return [dict(row, peer=report.version(peer).replace(" server v=", " ")) for row in out.rows]
 
 
-def line_of(rows):
-    """Of the same row beside each peer, the one that is worst for kv-stash."""
-    row = max(rows, key=lambda r: r["ratio"] or 0)
-    ours, theirs, ratio = (report.number(row[name]) for name in ("kvstash", "redis", "ratio"))
-    if (row["ratio"] or 0) > 1:
-        ratio = "**%s**" % ratio
-    return "| %s |" % " | ".join((row["what"], row["unit"], ours, theirs, row["peer"], ratio))
+def loses(row):
+    return (row["ratio"] or 0) > 1
+
+
+def ratio_of(row):
+    return ("**%s**" if loses(row) else "%s") % report.number(row["ratio"])
+
+
+def line_of(row):
+    ours, theirs = report.number(row["kvstash"]), report.number(row["redis"])
+    cells = row["what"], row["unit"], ours, theirs, row["peer"], ratio_of(row)
+    return "| %s |" % " | ".join(cells)
+
+
+def headline_of(row):
+    what = row["what"] + (": processor time" if row["unit"] == "us CPU" else "")
+    return "| %s | %s | %s |" % (what, row["peer"], ratio_of(row))
 
 
 def write_table(peers):
-    lines = ["", "%s; commit %s." % (report.machine(), report.commit()), "",
-             "| what | unit | kv-stash | peer | the better peer | ratio |", "|---" * 6 + "|"]
-    lines += map(line_of, zip(*map(rows_beside, peers)))
-    replace_figures(PAGE, lines)
+    """Of the same row beside each peer, it writes the one that is worst for kv-stash."""
+    rows = [max(same, key=lambda r: r["ratio"] or 0) for same in zip(*map(rows_beside, peers))]
+    replace_figures(PAGE, ["", "%s; commit %s." % (report.machine(), report.commit()), "",
+                           "| what | unit | kv-stash | peer | the better peer | ratio |",
+                           "|---" * 6 + "|", *map(line_of, rows)])
+    shown = (row for row in rows if row["what"] in HEADLINES or loses(row))
+    replace_figures(README, ["", "| what | the better peer | ratio |", "|---" * 3 + "|",
+                             *map(headline_of, shown)])
 
 
 def replace_figures(page: str | os.PathLike[str], lines: list[str], begin: str = BEGIN) -> None:

@@ -25,18 +25,29 @@ def plain_get_us(server, keys):
     return (servers.spent_ns(server) - before) / requests / 1000
 
 
+def plain_get(out, both, keys, what):
+    plain = [[plain_get_us(server, keys) for server in both] for _ in range(3)]
+    out.row("GET by redis-benchmark, " + what, "us CPU", *map(statistics.median, zip(*plain)))
+
+
 def strings(out, keys):
     with servers.Kvstash() as ours, servers.Redis() as theirs:
         both = ours, theirs
         filled.fill(keys, *both)
-        plain = [[plain_get_us(server, keys) for server in both] for _ in range(3)]
-        out.row("GET by redis-benchmark, no pipeline", "us CPU",
-                *map(statistics.median, zip(*plain)))
+        plain_get(out, both, keys, "no pipeline")
         commands(out, both, "get,set", ", no pipeline", "-k", keys)
         commands(out, both, "get,set", ", pipelines of 16", "-k", keys, "-P", 16)
-        writes = ("-t", "set", "-k", keys, "--rate", 10000)
-        snapshots.report_costs(out, both, 1, *writes)
-        snapshots.report_pauses(out, both, "SET", 4, *writes)
+        snapshots.report_costs(out, both, 1, "-t", "set", "-k", keys, "--rate", 10000)
+
+
+def without_io_uring(out, keys):
+    """The default profiles of Docker and containerd forbid it."""
+    with servers.Kvstash("--io-uring", "no") as ours, servers.Redis() as theirs:
+        assert ours.info("server")["io_uring_active"] == "0"
+        what = "no pipeline, without io_uring"
+        filled.fill(keys, ours, theirs)
+        plain_get(out, (ours, theirs), keys, what)
+        commands(out, (ours, theirs), "get,set", ", " + what, "-k", keys)
 
 
 def large_values(out):
@@ -65,5 +76,6 @@ def run(out, short):
                                             1 if short else 8, applications.SHORT_TURN_S)
         out.row(what, "us CPU", ours.cpu_us, theirs.cpu_us)
     strings(out, keys)
+    without_io_uring(out, keys)
     large_values(out)
     memory(out, keys)
