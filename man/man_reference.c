@@ -115,7 +115,8 @@ man_reference_commands(void)
          "keyword in any case, `[this]` is optional, `one|other` are alternatives, and the part\n"
          "before `...` may be repeated. Versions are those of Redis, Valkey or the module that\n"
          "introduced the command. See also the [differences from Redis](../compatibility.md) and\n"
-         "the [missing commands](../limits.md#missing-features).\n");
+         "the [missing commands](../limits.md#missing-features). Like COMMAND, this page leaves\n"
+         "out [kv-stash's own subcommands](../compatibility.md#administration) of CLIENT.\n");
     for (const struct command_row *const *group = command_groups; *group; group++)
         if (man_group_is_served(*group))
             put_link(title_of((*group)->group));
