@@ -2,6 +2,7 @@
 #include "runtime/memory/evict_survey.h"
 
 #include "lib/base/clock.h"
+#include "runtime/exec/change_events.h"
 #include "runtime/memory/evict_state.h"
 #include "runtime/memory/room.h"
 #include "runtime/value/type_value.h"
@@ -10,22 +11,39 @@
 #define VALUE_SAMPLES 16u
 
 struct tally {
-    const struct shm_region *region;
+    const struct engine *engine;
+    unsigned db;
     bool volatile_only;
     uint64_t bytes;
 };
+
+/* The sum is an estimate, so a key's position may stand for its name. */
+static bool
+is_change_stream(const struct tally *t, const struct shm_entry_sh *entry)
+{
+    const struct change_events *all = t->engine->exec.change_events;
+    if (!change_events_are_on(t->engine) || !shm_entry_is(entry, SHM_TYPE_STREAM))
+        return false;
+    const uint64_t position = shm_table_key_position(t->engine->region, entry);
+    for (unsigned i = 0; i < all->nstreams; i++)
+        if (all->streams[i].db == t->db && all->streams[i].position == position)
+            return true;
+    return false;
+}
 
 static void
 tally_segment(void *arg, struct shm_segment_sh *s)
 {
     struct tally *t = arg;
+    const struct shm_region *r = t->engine->region;
     if (t->volatile_only && s->min_expiry == SHM_NEVER)
         return;
     for (unsigned i = 0; i < s->buckets * SHM_BUCKET_SLOTS; i++) {
         const uint64_t word = s->bucket[i / SHM_BUCKET_SLOTS].slot[i % SHM_BUCKET_SLOTS];
-        const struct shm_entry_sh *entry = word ? shm_at(t->region, word << 16 >> 16) : NULL;
-        if (entry && (!t->volatile_only || (entry->flags & SHM_ENTRY_EXPIRES)))
-            t->bytes += type_value_memory(t->region, entry, VALUE_SAMPLES);
+        const struct shm_entry_sh *entry = word ? shm_at(r, word << 16 >> 16) : NULL;
+        if (entry && (!t->volatile_only || (entry->flags & SHM_ENTRY_EXPIRES)) &&
+            !is_change_stream(t, entry))
+            t->bytes += type_value_memory(r, entry, VALUE_SAMPLES);
     }
 }
 
@@ -38,7 +56,7 @@ survey_step(struct engine *e, struct evict_survey *s)
     const unsigned db = (unsigned)(s->tree / r->nshards);
     const struct evict_rule *policy = evict_policy_of(e, database_limit_of(&e->exec.limits, db));
     const volatile struct shm_dbroot_sh *root = shm_region_dbroot(r, shard, db);
-    struct tally t = {.region = r, .volatile_only = policy->volatile_only};
+    struct tally t = {.engine = e, .db = db, .volatile_only = policy->volatile_only};
     uint64_t cursor = s->cursor ? s->cursor : (uint64_t)shard << 1 << (63 - r->shard_bits);
     bool more = false;
     if (policy->by != BY_NOTHING && (t.volatile_only ? root->expires : root->tree.count) > 0) {
@@ -62,7 +80,7 @@ evict_survey(struct engine *e, struct evict_survey *s, uint64_t bytes)
 {
     const uint64_t trees = (uint64_t)e->region->nshards * e->region->databases;
     const int64_t until_ns = clock_ns() + TURN_NS;
-    if (s->tree == 0 && evict_policy_is_cache(e))
+    if (s->tree == 0 && evict_policy_is_cache(e) && !change_events_are_on(e)) /* streams stay */
         *s = (struct evict_survey){.tree = trees, .bytes = room_used_bytes(e->region)};
     while (s->bytes < bytes && s->tree < trees)
         if (!survey_step(e, s) || evict_is_late(e, until_ns))

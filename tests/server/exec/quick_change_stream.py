@@ -227,6 +227,19 @@ def streams_are_not_evicted(server, c):
         assert sorted(e["key"] for e in entries(c, "log") if policy in e["key"]) == sorted(keys)
 
 
+def a_write_that_cannot_fit_evicts_nothing(server, c):
+    """The stream takes most of the memory, so the other keys cannot make enough room."""
+    set_rules(c, "log 0 none A 1000")
+    keys = ["key:%d" % i for i in range(400)]
+    must(c, *[("XADD", "log", "*", "n", "x" * 60000)] * 200, "EXPIRE log 100000")
+    for policy in "allkeys-lru", "volatile-lru":
+        must(c, "DEL large", *[("SET", key, "x" * 10000, "EX", 100000) for key in keys])
+        with harness.settings({"maxmemory-policy": policy, "maxmemory": 24 << 20}, server):
+            before = c.command("DBSIZE")
+            assert "OOM" in repr(c.command("SET", "large", "x" * (14 << 20)))
+            assert c.command("DBSIZE") == before > 1
+
+
 def a_slow_script_holds_up_only_covered_keys(server, _):
     def expired_keys():
         """A writer sweeps too. The housekeeper may be waiting for the script's shard."""
@@ -266,6 +279,7 @@ CASES = (wrong_rules_change_nothing, rules_select_events, entries_equal_notifica
          undone_changes_have_no_entry, rollbacks_leave_no_entry,
          numbers_continue_after_flush_and_swap, streams_are_trimmed,
          unusable_streams_are_reported, streams_are_not_evicted,
+         a_write_that_cannot_fit_evicts_nothing,
          a_slow_script_holds_up_only_covered_keys, workers_share_a_stream)
 
 
