@@ -94,6 +94,7 @@ static const struct command_row script_rows[] = {
         .summary = "Stops the script that runs, if it has changed nothing.",
         TIPS("request_policy:all_shards", "response_policy:one_succeeded")},
     {.name = "script|load", .run = cmd_script_load, .arity = 3, .flags = CMD_NOSCRIPT | CMD_STALE,
+        .remains = cmd_script_load, /* else only this worker would know the text */
         .acl = ACL_SCRIPTING, .group = "scripting", .since = "2.6.0",
         .complexity = "O(N) for a text of N bytes", .summary = "Loads a script without running it.",
         TIPS("request_policy:all_nodes", "response_policy:all_succeeded"),

@@ -7,6 +7,7 @@ import signal
 import sys
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
+import exporting  # noqa: E402
 import harness  # noqa: E402
 import successor  # noqa: E402
 import workers  # noqa: E402
@@ -29,6 +30,10 @@ IRREVERSIBLE = [
     "CLIENT NO-EVICT ON", "CLIENT REPLY OFF", "CLIENT SETINFO LIB-NAME a", "CLIENT SETNAME a",
     "CLIENT TRACE OFF", "CLIENT TRACKING ON", "CLIENT WRITE-QUORUM 1", "CLIENT KILL ID 999999",
     "REPLICAOF NO ONE"]
+
+
+class Server(successor.Upgradable, exporting.Exporting):
+    """Can be upgraded, and has an exporter."""
 
 
 def flagged(body, lua="#!lua"):
@@ -114,10 +119,13 @@ def transactions(server, c):
 def texts_stay_known(_, c):
     """Also that of a script whose turn never came; but not one that does not compile."""
     sha = "e0e1f9fabfc9d4800c877a703b823ac0578ff8db"
-    c.pipeline([ON, ("SCRIPT", "FLUSH")])
-    fails(execute(c, FAILS, ("EVAL", "return (", 0), ("EVAL", "return 1", 0)), "command 1")
-    assert b"number_of_cached_scripts:1\r" in c.command("INFO", "memory")
-    assert c.command("SCRIPT", "EXISTS", sha) == [1]
+    c.command(*ON)
+    for send in lambda text: ("EVAL", text, 0), lambda text: ("SCRIPT", "LOAD", text):
+        for commands in (send("return 1"), FAILS), (FAILS, send("return ("), send("return 1")):
+            c.command("SCRIPT", "FLUSH")
+            fails(execute(c, *commands), "(lset) failed")
+            assert b"number_of_cached_scripts:1\r" in c.command("INFO", "memory"), commands
+            assert c.command("SCRIPT", "EXISTS", sha) == [1]
 
 
 def refusals(server, c):
@@ -166,7 +174,7 @@ def nobody_learns(server, c):
         assert waiter.read() == [b"list", b"marker"]
 
 
-def counts(_, c):
+def counts(server, c):
     def changes():
         info = c.command("INFO").decode().split()
         return [line for line in info if line.startswith(("rdb_changes", "expired_keys", "lazyf"))]
@@ -183,6 +191,8 @@ def counts(_, c):
     execute(c, script)
     harness.wait_for("they are counted", lambda: rollbacks(c) >= 5)
     assert rollbacks(c) == 5 and changes() == before, (rollbacks(c), changes(), before)
+    harness.wait_for("the metric has them", lambda: (
+        server.metrics()[0]["kvstash_rollbacks_total", ()] == 5))
     stats = c.command("INFO", "commandstats", "errorstats")
     assert b"cmdstat_echo" not in stats and b"errorstat_EXECABORT:count=2\r" in stats, stats
     assert b"failed_calls=1" in stats.split(b"cmdstat_lset")[1].split(b"\n")[0], stats
@@ -239,7 +249,7 @@ def choice_survives(server, c):
 
 
 def main():
-    server = successor.Upgradable()
+    server = Server()
     server.announced = None
     with server:
         for case in (scripts, script_in_usual_multi, transactions, texts_stay_known, refusals,
