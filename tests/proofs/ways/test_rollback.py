@@ -118,6 +118,7 @@ class Watched:
         for listener in self.listeners:
             listener.pipeline([["PSUBSCRIBE", "__keyspace*"], ["PSUBSCRIBE", "undone"]])
         self.failures = self.heard = 0
+        self.has_only_our_library = False
 
     def look(self, case, first=()):
         """Sends the commands `first`, and returns what the case's keys and indexes are then."""
@@ -158,7 +159,10 @@ class Watched:
 
     def proves(self, case):
         """False: the write changes nothing, so its rollback shows nothing."""
-        before = self.look(case, [["FLUSHALL"], ["FUNCTION", "FLUSH"], LIBRARY, *case.fill])
+        # FUNCTION FLUSH has both servers build a new Lua, which costs more than most cases.
+        libraries = [] if self.has_only_our_library else [["FUNCTION", "FLUSH"], LIBRARY]
+        self.has_only_our_library = all(w[0] != b"FUNCTION" for w in (*case.fill, case.write))
+        before = self.look(case, [["FLUSHALL"], *libraries, *case.fill])
         ran = self.fail([case.write])
         assert self.look(case) == before, "%.300r has left something" % case.write
         return ran and self.look(case, [case.write]) != before
