@@ -168,6 +168,12 @@ peer_waits(const struct peer *p)
 }
 
 bool
+peer_was_accepted(const struct peer *p)
+{
+    return p->wire.accepted;
+}
+
+bool
 peer_own_address(const struct peer *p, char ip[INET6_ADDRSTRLEN])
 {
     struct sockaddr_storage a;

@@ -34,6 +34,8 @@ typedef void peer_login(void *arg, struct peer *p);
 void peer_keep_login(struct peer *p, peer_login *log_in, void *arg);
 /* How many answers are still to come. */
 unsigned peer_waits(const struct peer *p);
+/* Has the other side accepted the TCP connection? It may have closed it since. */
+bool peer_was_accepted(const struct peer *p);
 /* The address that this machine has on the connection; false: none yet. */
 bool peer_own_address(const struct peer *p, char ip[INET6_ADDRSTRLEN]);
 

@@ -129,6 +129,7 @@ begin(struct wire *w)
         getsockopt(w->io.fd, SOL_SOCKET, SO_ERROR, &error, &len);
         if (error)
             return fail(w, strerror(error));
+        w->accepted = true;
         w->state = w->tls ? WIRE_SHAKES : WIRE_OPEN;
     }
     if (w->state == WIRE_SHAKES) {

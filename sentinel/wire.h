@@ -26,7 +26,8 @@ struct wire {
     SSL *tls; /* owned; NULL: in the clear */
     struct buf in, out;
     enum wire_state state;
-    bool held; /* nothing is read (wire_hold) */
+    bool held;     /* nothing is read (wire_hold) */
+    bool accepted; /* the other side has accepted the TCP connection of wire_connect */
     char why[WIRE_WHY];
     void (*read)(struct wire *w); /* something came */
     void (*sent)(struct wire *w); /* some of `out` has gone by itself; NULL: it does not matter */

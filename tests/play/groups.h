@@ -60,6 +60,7 @@ void play_publish(int server, const char *text); /* to the sentinels that listen
 
 struct server {
     bool dead, stopped;
+    bool full;        /* it is at maxclients, and closes new connections */
     bool never_leads; /* replica-priority 0 */
     bool unlisted;    /* quorum-members does not name it, which it finds out when it is to lead */
     bool old;         /* 6b70a199, which keeps no members for sentinels that have lost everything */

@@ -25,6 +25,7 @@ struct peer {
     unsigned process; /* of the server */
     struct peer_callbacks callbacks;
     bool closed, listens;
+    bool accepted, admitted; /* by the server's machine; as a client */
     unsigned waits, busy;    /* answers to come; events that have it */
     int64_t asked, answered; /* when the last message of each direction arrives */
 };
@@ -197,7 +198,8 @@ refuse(void *arg)
     struct peer *p = m->peer;
     play_actor = p->from;
     if (!p->closed)
-        p->callbacks.lost(p->callbacks.arg, "Connection refused");
+        p->callbacks.lost(
+            p->callbacks.arg, p->accepted ? "Connection reset" : "Connection refused");
     drop(m);
 }
 
@@ -214,7 +216,11 @@ arrive(void *arg)
         play_at(play_now + RETRY, arrive, m);
     } else if (servers[i].dead || servers[i].process != p->process) {
         play_at(play_now + MS, refuse, m);
+    } else if (servers[i].full && !p->admitted) {
+        p->accepted = true;
+        play_at(play_now + MS, refuse, m);
     } else {
+        p->accepted = p->admitted = true;
         if (strcmp(m->argv[0], "SUBSCRIBE") == 0)
             p->listens = true;
         play_actor = p->from;
@@ -279,6 +285,12 @@ unsigned
 peer_waits(const struct peer *p)
 {
     return p ? p->waits : 0;
+}
+
+bool
+peer_was_accepted(const struct peer *p)
+{
+    return p->accepted;
 }
 
 bool

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "sentinel/node/health/probes.h"
 #include "sentinel/node/node_leaders.h"
 #include "tests/play/groups.h"
 
@@ -220,6 +221,31 @@ Test(shards, an_unreachable_replica_replaces_no_primary)
         EXPECT(is_flagged_by(1) && is_flagged_by(2), "an unreachable primary is not flagged");
         EXPECT(seen.failovers == 0, "a replica has taken over");
         heal();
+    }
+}
+
+Test(shards, a_replica_at_maxclients_takes_over)
+{
+    while (next_seed(0)) {
+        for (int i = 1; i < shard_nodes; i++)
+            servers[i].full = true;
+        server_end(0);
+        await_primary();
+    }
+}
+
+/* The other nodes make new connections after they have lost etcd for a while. */
+Test(shards, a_primary_at_maxclients_is_not_down)
+{
+    while (next_seed(0)) {
+        servers[0].full = true;
+        for (int i = 1; i < USUAL; i++) {
+            play_actor = i;
+            probes_close(&sentinels[i]);
+        }
+        run(20000);
+        EXPECT(!is_flagged_by(1) && !is_flagged_by(2), "a full primary is flagged");
+        EXPECT(seen.failovers == 0, "a full primary was deposed");
     }
 }
 

@@ -32,12 +32,22 @@ struct server_probe {
 /* ---- one server ---- */
 
 static void
-probe_disconnect(void *probe, const char *why)
+probe_disconnect(struct server_probe *p)
+{
+    peer_close(p->peer);
+    p->peer = NULL;
+}
+
+/* A server at maxclients accepts a connection and closes it, with TLS without a reply. It is
+ * reachable, and serves the clients that it has. */
+static void
+probe_lost(void *probe, const char *why)
 {
     struct server_probe *p = probe;
     (void)why;
-    peer_close(p->peer);
-    p->peer = NULL;
+    if (peer_was_accepted(p->peer))
+        p->waiting_ms = 0;
+    probe_disconnect(p);
 }
 
 /* An error counts too: the server's own agent reports whether it serves. */
@@ -56,10 +66,10 @@ probe_ping(struct sentinel *s, struct server_probe *p)
     if (now - p->pinged_ms < (p->peer && p->waiting_ms ? RECONNECT_MS : PING_MS))
         return;
     if (p->waiting_ms)
-        probe_disconnect(p, NULL);
+        probe_disconnect(p);
     if (!p->peer) {
         p->peer = home_connect(s, &p->at, s->settings.tls_links,
-            &(struct peer_callbacks){.lost = probe_disconnect, .arg = p});
+            &(struct peer_callbacks){.lost = probe_lost, .arg = p});
         peer_ask(p->peer, NULL, NULL, "CLIENT", "SETNAME", "sentinel-probe", NULL);
     }
     p->pinged_ms = now;
