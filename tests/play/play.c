@@ -569,7 +569,8 @@ strangers(int leader)
     unsigned set = 0;
     for (int i = 0; i < group.n; i++) {
         const struct voter *x = &group.server[i];
-        bool lacks_id = x->v.list.id == 0 || are_foreign(i, leader);
+        bool has_lost_disk = x->dead && x->comes == WITH_NOTHING; /* v is cleared at its start */
+        bool lacks_id = has_lost_disk || x->v.list.id == 0 || are_foreign(i, leader);
         set |= lacks_id && __builtin_popcount(x->wish & group.former) < 2 ? 1u << i : 0;
     }
     return set & group.members & ~group.former;
