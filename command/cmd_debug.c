@@ -25,6 +25,7 @@
 #include "runtime/connections/conn_table.h"
 #include "runtime/server/control.h"
 #include "runtime/server/order.h"
+#include "runtime/memory/cold.h"
 #include "shm/shm_crash.h"
 #include "shm/shm_proc.h"
 #include "runtime/value/type_value.h"
@@ -370,6 +371,8 @@ debug_crash_point(struct cmd *c)
         atomic_store(&c->engine->control->persist.crash_asked, (uint64_t)n);
     else if (c->argc == 4 && cmd_arg_is(c, 3, "replicator"))
         atomic_store(&replica_shared(c->engine->control)->crash_asked, (uint64_t)n);
+    else if (c->argc == 4 && cmd_arg_is(c, 3, "cooler"))
+        atomic_store(&cold_shared(c->engine->control)->crash_asked, (uint64_t)n);
     else if (c->argc == 4 && (cmd_arg_is(c, 3, "successor") || cmd_arg_is(c, 3, "work")))
         crash_later(c, cmd_arg_is(c, 3, "work"), (uint32_t)n);
     else
@@ -395,7 +398,7 @@ static const struct subcommand {
     {"config-rewrite-force-all", 0, 0, cmd_config_rewrite_all, "CONFIG-REWRITE-FORCE-ALL",
         "CONFIG REWRITE with a line for every parameter."},
 #ifdef KVSTASH_CRASH_POINTS
-    {"crash-point", 1, 2, debug_crash_point, "CRASH-POINT <n> [STOP|PERSISTER|REPLICATOR|SUCCESSOR|WORK]",
+    {"crash-point", 1, 2, debug_crash_point, "CRASH-POINT <n> [STOP|PERSISTER|REPLICATOR|COOLER|SUCCESSOR|WORK]",
         "This worker dies (or stops), or the named process dies, at the n-th store; WORK: each new worker dies after n ms of work."},
 #endif
     {"digest", 0, 0, cmd_debug_data_digest, "DIGEST", "A hash over all databases."},

@@ -8,6 +8,7 @@
  */
 #include "lib/base/keyslot.h"
 #include "replication/cluster/cluster.h"
+#include "runtime/value/type_cold.h"
 #include "types/common/cmd_rows.h"
 #include "runtime/clients/cmd_self.h"
 #include "runtime/exec/cmd_enter.h"
@@ -59,7 +60,9 @@ cmd_dump_reply(struct cmd *c, bool with_links)
     type_save_write_watched(&payload, raw.data, raw.len,
         config_yes(c->engine, PARAM_RDBCOMPRESSION), c->engine->region);
     type_rdb_save_footer(&payload);
-    if (buf_failed(&payload) || buf_failed(&raw)) {
+    if (type_cold_has_failed()) { /* MIGRATE in a script would send the payload at once */
+        cmd_error(c, "IOERR a compressed value cannot be read");
+    } else if (buf_failed(&payload) || buf_failed(&raw)) {
         refusals_count(c->engine->region, REFUSAL_PROCESS);
         cmd_error(c, "OOM command not allowed when used memory > 'maxmemory'.");
     } else {

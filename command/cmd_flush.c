@@ -7,6 +7,7 @@
  */
 #include <string.h>
 
+#include "runtime/value/type_dictionary.h"
 #include "search/commands/search_cluster.h"
 #include "shm/alloc/shm_account.h"
 #include "shm/index/shm_search.h"
@@ -50,6 +51,8 @@ flush(struct cmd *c, unsigned from, unsigned to)
         for (unsigned db = from; db < to; db++)
             if (!keyspace_flush(c, shard, db))
                 return false;
+    if (!type_dictionary_flush(c->tx))
+        return false;
     if (c->argc == 2 ? cmd_arg_is(c, 1, "async") : config_yes(c->engine, PARAM_LAZYFREE_LAZY_USER_FLUSH))
         c->freed_lazily += c->dirty - before;
     if (c->engine->exec.events & EVENTS_TRACKED)

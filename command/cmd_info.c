@@ -212,6 +212,8 @@ info_memory(struct info *i)
     FIELD(i, "mem_clients_normal:%lu\r\nmem_cluster_links:%lu\r\nmem_aof_buffer:%lu\r\nmem_allocator:kv-stash", (unsigned long)m.clients,
         (unsigned long)atomic_load(&publish_shared(i->engine->control)->waits), (unsigned long)atomic_load(&i->engine->control->persist.aof_buffered));
     fields(i, "active_defrag_running lazyfree_pending_objects lazyfreed_objects");
+    fields(i, "cold_values cold_plain_bytes cold_memory_bytes cold_incompressible_values cold_dictionaries cold_passes cold_warmed "
+              "cold_write_waits cold_errors");
     FIELD(i, "region_bytes:%lu\r\nregion_committed_bytes:%lu", (unsigned long)shm_region_room(i->engine->region), (unsigned long)m.committed);
     FIELD(i, "region_limit_bytes:%lu\r\nregion_free_bytes:%lu", (unsigned long)(atomic_load(&h->committed_limit) * SHM_EXTENT_BYTES),
         (unsigned long)(atomic_load(&h->free_spans) * SHM_SPAN_BYTES));

@@ -13,6 +13,7 @@
 #include "runtime/acl/acl_log.h"
 #include "lib/base/clock.h"
 #include "lib/base/xassert.h"
+#include "runtime/memory/cold.h"
 #include "runtime/memory/db_usage.h"
 #include "runtime/lua/script_store.h"
 #include "runtime/observe/slowlog.h"
@@ -25,6 +26,7 @@
 #include "runtime/server/order.h"
 #include "runtime/pubsub/publish.h"
 #include "runtime/server/stats.h"
+#include "runtime/value/type_dictionary.h"
 #include "search/store/search_shared.h"
 #include "shm/alloc/shm_headroom.h"
 #include "shm/alloc/shm_hollow.h"
@@ -61,6 +63,28 @@ static double
 of_cpu(const struct metrics *r, size_t member)
 {
     return (double)*(const uint64_t *)(const void *)((const char *)&r->cpu + member) / 1e6;
+}
+
+static double
+of_cold(const struct metrics *r, size_t member)
+{
+    const char *cold = (const char *)cold_shared(r->engine->control);
+    return (double)atomic_load((const _Atomic uint64_t *)(const void *)(cold + member));
+}
+
+/* A figure of the cooler's last pass, which is void if all keys were removed since. */
+static double
+of_cold_pass(const struct metrics *r, size_t member)
+{
+    const uint64_t flushes = __atomic_load_n(&r->engine->region->header->cold.flushes, __ATOMIC_RELAXED);
+    return atomic_load(&cold_shared(r->engine->control)->flushes) == flushes ? of_cold(r, member) : 0;
+}
+
+static double
+dictionaries(const struct metrics *r, size_t member)
+{
+    (void)member;
+    return __builtin_popcount(type_dictionary_set(r->engine->region));
 }
 
 static double
@@ -526,6 +550,8 @@ search_timeouts(const struct metrics *r, size_t member)
 #define MEMORY(word) .number = of_memory, .member = offsetof(struct usage_memory, word)
 #define SEARCH(word) .number = of_search, .member = offsetof(struct search_report, word)
 #define CPU(word) .number = of_cpu, .member = offsetof(struct usage_cpu, word)
+#define COLD(word) .number = of_cold, .member = offsetof(struct cold_sh, word)
+#define COLD_PASS(word) .number = of_cold_pass, .member = offsetof(struct cold_sh, word)
 #define WORD(word)                                                                                 \
     .number = of_control, .member = offsetof(struct control_sh, word) /* of 64 bits */
 #define CONFIG(id) .number = of_params, .member = PARAM_##id

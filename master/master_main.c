@@ -307,8 +307,8 @@ is_filled_at_start(unsigned slot)
 {
     if (heritage_kind(&heritage, slot) == SHM_PROC_INDEXER)
         return shm_search_is_used(&region);
-    if (heritage_kind(&heritage, slot) == SHM_PROC_LOADER)
-        return false; /* see vacant_loaders */
+    if (heritage_kind(&heritage, slot) == SHM_PROC_LOADER || heritage_kind(&heritage, slot) == SHM_PROC_COOLER)
+        return false; /* see vacant_loaders and vacant_cooler */
     return slot < heritage_slots(&heritage) && (handover_has_come() || !heritage_is_offload(&heritage, slot) || shm_mail_is_left(&region, slot));
 }
 

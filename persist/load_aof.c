@@ -250,12 +250,13 @@ run_now(struct replay *r, struct cmd *c)
     struct shm_tx *tx = &l->engine->tx;
     replay_set_from_redis(!r->now->grouped);
     if ((c->row->flags & CMD_WRITE) && !loader_make_room(l, r->alone, r->now->end - r->now->offset))
-        return refuse_for(r, "needs more private memory than there is", "free memory");
+        return tx->want == SHM_WANT_LIMIT ? refuse_for(r, "does not fit the region", load_cold_remedy(l))
+                                          : refuse_for(r, "needs more private memory than there is", "free memory");
     enum exec_result result = exec_replay(c);
     if (tx->want == SHM_WANT_LIMIT && l->parts > 1 && l->attempt == 1)
         return begin_anew_alone(l);
     if (tx->want == SHM_WANT_LIMIT || tx->want == SHM_WANT_HEAP || buf_failed(&l->replies)) {
-        loading_fail(l->sh, "%s: byte %lu: out of memory; " LOADER_REMEDY_MEMORY, r->f->path, (unsigned long)r->now->offset);
+        loading_fail(l->sh, "%s: byte %lu: out of memory; %s", r->f->path, (unsigned long)r->now->offset, load_cold_remedy(l));
         return LOAD_FAILED;
     }
     if (tx->broken)

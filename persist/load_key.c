@@ -7,6 +7,7 @@
 #include "runtime/exec/keyspace.h"
 #include "runtime/memory/evict.h"
 #include "runtime/server/control.h"
+#include "runtime/value/type_cold.h"
 #include "runtime/value/type_flat.h"
 #include "runtime/value/type_rdb.h"
 #include "shm/alloc/shm_account.h"
@@ -67,7 +68,7 @@ load_collection(struct load_keys *k, const struct load_key *key, struct key_ref 
 static bool
 write_string(struct shm_tx *tx, uint16_t shard, struct string_plan *plan, shm_off entry, char *value)
 {
-    if (plan->len <= SHM_BLOB_LEAF)
+    if (plan->len <= SHM_BLOB_LEAF || plan->encoding == TYPE_STRING_COLD_BLOB)
         return type_string_plan_write(tx, shard, plan, value);
     struct type_at at = {.region = tx->region, .tx = tx, .entry = shm_at(tx->region, entry), .shard = shard};
     plan->n = 0; /* its length, and no bytes yet */
@@ -88,6 +89,7 @@ load_string(struct load_keys *k, const struct load_key *key, struct key_ref *ref
         return r.wrong == rdb_no_memory ? LOAD_KEY_MEMORY : LOAD_KEY_DAMAGED;
     }
     type_string_plan_set(&plan, rdb_string_bytes(&s), s.len, type_string_key_part(ref->name_len));
+    type_cold_plan(&plan, k->cmd.tx, type_string_key_part(ref->name_len));
     shm_off entry = keyspace_build(&k->cmd, ref, SHM_TYPE_STRING, plan.encoding, plan.vlen, key->expires_ms, &value);
     bool ok = entry && write_string(k->cmd.tx, ref->shard, &plan, entry, value) && keyspace_put(&k->cmd, ref, entry);
     return ok ? LOAD_KEY_DONE : LOAD_KEY_MEMORY;

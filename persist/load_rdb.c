@@ -156,7 +156,7 @@ took(struct load *d, const struct load_key *key, enum load_key_result got)
     case LOAD_KEY_MEMORY:
         break;
     }
-    return fail_key(d, key, key->from, "out of memory", LOADER_REMEDY_MEMORY);
+    return fail_key(d, key, key->from, "out of memory", load_cold_remedy(d->l));
 }
 
 /* Lists the batch by shard; keys of one shard stay in the order of the file. */

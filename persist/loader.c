@@ -120,7 +120,7 @@ loader_make_room(struct loader *l, bool alone, uint64_t bytes)
     unsigned step = alone ? 1 : l->parts;
     if (l->room.step != step)
         l->room = (struct room_loader){.first = l->own, .step = step};
-    return (alone && l->own != 0) || room_make_for_loader(&l->room, l->engine, bytes);
+    return (alone && l->own != 0) || (load_cold_tend(l) && room_make_for_loader(&l->room, l->engine, bytes));
 }
 
 bool
@@ -277,6 +277,7 @@ loader_run(struct loader *l)
     l->keys = l->expired = l->commands = l->errors = 0;
     l->session.db = 0;
     l->room = (struct room_loader){0};
+    l->cold = (struct load_cold){.sampled_bytes = l->engine->tx.grown};
     l->engine->tx.broken = false;
     switch (atomic_load(&l->sh->source)) {
     case LOADING_RDB:

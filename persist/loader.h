@@ -11,6 +11,7 @@
 #define KVSTASH_PERSIST_LOADER_H
 
 #include "lib/base/buf.h"
+#include "persist/load_cold.h"
 #include "runtime/call/session.h"
 #include "runtime/memory/room_make.h"
 #include "runtime/server/control.h"
@@ -32,6 +33,7 @@ struct loader {
     bool replace;           /* keys of an RDB file that are there already give way (DEBUG RELOAD MERGE); else they are damage */
     bool expires_nothing;   /* keys of an RDB file whose time has passed are loaded: the leader will delete them */
     struct room_loader room;
+    struct load_cold cold;
     struct session session; /* on whose behalf commands run */
     struct buf replies;     /* thrown away, but for errors */
     uint64_t base;          /* bytes of the files before the current one */

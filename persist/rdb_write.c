@@ -5,10 +5,12 @@
  */
 #include "persist/rdb_write.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "lib/format/rdb_out.h"
 #include "runtime/memory/evict.h"
+#include "runtime/value/type_cold.h"
 #include "runtime/value/type_module.h"
 #include "runtime/value/type_save.h"
 #include "runtime/value/type_value.h"
@@ -193,6 +195,26 @@ take_key(struct rdb_write *w, const struct shm_entry_sh *e)
     type_save_value(&w->copies, &v, w->dialect);
 }
 
+/* A save fails rather than contain zeros in the place of a compressed value. */
+static bool
+was_read(struct rdb_write *w, unsigned db, const struct shm_entry_sh *key)
+{
+    const enum cold_unpacked result = type_cold_take_failure();
+    struct string_view name;
+    char shown[65] = "";
+    w->copies.failed |= result != COLD_UNPACKED;
+    if (result != COLD_DAMAGED)
+        return !rdb_write_failed(w);
+    type_string_view_key(&name, w->region, key);
+    const size_t n = name.len < sizeof shown ? name.len : sizeof shown - 1;
+    type_string_copy(&name, 0, shown, n);
+    for (size_t i = 0; i < n; i++)
+        shown[i] = shown[i] >= ' ' && shown[i] <= '~' ? shown[i] : '?';
+    snprintf(w->damage, sizeof w->damage,
+        "the compressed value of key \"%s\" in database %u is damaged in memory; delete that key", shown, db);
+    return false;
+}
+
 static void
 sink_clock(void *arg, uint16_t clock)
 {
@@ -204,7 +226,8 @@ static bool
 sink_entry(void *arg, unsigned db, const struct shm_entry_sh *e)
 {
     struct rdb_write *w = arg;
-    bool alone = !(e->flags & SHM_ENTRY_KEYBLOB) && !type_value_needs_lock(e);
+    /* without the lock, a record's dictionary might be gone */
+    bool alone = !(e->flags & SHM_ENTRY_KEYBLOB) && !type_value_needs_lock(e) && !type_cold_is(e);
     if (w->copies.len > 0 && db != w->copies_db)
         render_copies(w);
     w->copies_db = db;
@@ -217,7 +240,7 @@ sink_entry(void *arg, unsigned db, const struct shm_entry_sh *e)
         take_key(w, e);
     copy_end(w, at, alone);
     w->key_clock = -1;
-    return !rdb_write_failed(w);
+    return was_read(w, db, e);
 }
 
 /* ---- large strings ------------------------------------------------------------------------------------------------------ */
@@ -376,7 +399,7 @@ sink_member(void *arg, const struct shm_entry_sh *member)
         type_save_bytes(&w->copies, shm_entry_value(member), sizeof(double));
     }
     copy_end(w, at, false);
-    return !rdb_write_failed(w);
+    return was_read(w, w->copies_db, w->now.large);
 }
 
 static bool

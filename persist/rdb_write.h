@@ -55,6 +55,7 @@ struct rdb_write {
     struct buf copies;         /* of this step; rdb_write.c's */
     struct buf pieces, packed; /* of the large string: what came, what is compressed */
     struct buf scratch;
+    char damage[160];          /* names a value that cannot be read; "": none was met */
 };
 
 void rdb_write_begin(struct rdb_write *w, struct buf *out, const struct shm_region *r, const struct shm_cut *cut, enum rdb_compress compress);
@@ -64,7 +65,7 @@ struct type_walk_sink rdb_write_sink(struct rdb_write *w);
 void rdb_write_settle(struct rdb_write *w);
 /* It does not: the output is as it was after the last settle. */
 void rdb_write_undo(struct rdb_write *w);
-/* Was private memory short? */
+/* Was private memory short, or a value damaged? */
 static inline bool
 rdb_write_failed(const struct rdb_write *w)
 {

@@ -448,6 +448,7 @@ walk_step(struct snapshot *s, size_t budget)
         if (awaits_room(s))
             return false;
         fail(s, "%s", s->engine->tx.want == SHM_WANT_LIMIT ? "the region is full"
+                : s->write.damage[0] ? s->write.damage
                 : rdb_write_failed(&s->write) ? "out of process memory" : "a shard is switched off");
         return false;
     }

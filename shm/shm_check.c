@@ -638,6 +638,26 @@ check_labels(struct walk *w, shm_off block)
 
 /* The other shards' parts are found through the home shard's, which must be sound for that. */
 static void
+check_dictionaries(struct walk *w)
+{
+    const struct shm_cold_sh *cold = &w->r->header->cold;
+    if (cold->table == 0)
+        return;
+    if (cold->table % 8 != 0 || cold->table < w->r->header->off_extents || cold->table > w->r->bytes - SHM_BLOCK_MIN) {
+        fault(w, "the table of dictionaries lies outside the region");
+        return;
+    }
+    if (cold->table_shard == w->shard)
+        check_ref(w, SHM_REF_BLOCK, cold->table, NULL);
+    const struct shm_dictionary_sh *d = shm_at(w->r, cold->table);
+    for (unsigned number = 1; number <= SHM_DICTIONARIES; number++, d++)
+        if (((cold->live | cold->retired) >> number & 1) && d->shard == w->shard)
+            check_ref(w, SHM_REF_BLOB, d->bytes.root, &d->bytes);
+    if (w->shard == 0 && cold->current != 0 && (cold->current > SHM_DICTIONARIES || !(cold->live >> cold->current & 1)))
+        fault(w, "the current dictionary, number %u, is missing or retired", cold->current);
+}
+
+static void
 check_search(struct walk *w)
 {
     uint64_t faults = w->result->faults;
@@ -688,6 +708,7 @@ check_shard(struct walk *w, unsigned shard)
     shm_observe_check(w->r, shard,
         &(struct shm_observe_check){.reach = reach_for_others, .ref = check_ref, .arg = w, .result = w->result});
     check_search(w);
+    check_dictionaries(w);
     check_reclaim(w);
     enter_account(w, 0);
     if (w->result->faults == faults)

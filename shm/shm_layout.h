@@ -42,6 +42,7 @@ _Static_assert(SHM_MUTEX_MORE <= 1, "what lies behind a mutex can make way for o
 #define SHM_CORE_PAGES 11u              /* since then the shared page may lie in another place (shm_page.h) */
 #define SHM_CORE_CONVERTED 13u          /* a start converts to this; later formats only allow more (shm_upgrade.h) */
 #define SHM_CORE_MIXED 14u              /* since then there are mixed spans (shm_mixed.h) */
+#define SHM_CORE_COLD 15u               /* values may be compressed; only cold-compression raises a region to this */
 #define SHM_CORE_OLDEST 9u              /* of those that a start makes one of this version (shm_upgrade.h) */
 #ifdef __aarch64__
 #define SHM_BASE_ADDRESS 0x2000000000UL /* some kernels give a process 39 bits of addresses */
@@ -165,6 +166,12 @@ shm_table_word_depth(uint64_t word)
 struct shm_seq_sh {
     uint64_t root;  /* T: levels : 8 | offset : 56; with 0 levels the one leaf */
     uint64_t count; /* T: elements */
+};
+
+/* A byte string in blocks of its own (shm_blob.h). */
+struct shm_blob_sh {
+    uint64_t len;
+    uint64_t root; /* 0 for nothing but zeros; else offset of a block or of an index, by len */
 };
 
 /* Every block that can be a reclaim item begins so; the magic tells what it is. */
@@ -362,7 +369,7 @@ enum shm_proc_kind {
 #include "shm/tbl_processes.h"
     SHM_PROC_MASTER = 8,
     SHM_PROC_TOOL = 10, /* test programs and checks */
-    SHM_PROC_KINDS = SHM_PROC_INDEXER + 1
+    SHM_PROC_KINDS = SHM_PROC_COOLER + 1
 };
 enum shm_proc_state {
     SHM_PROC_VACANT = 0, /* nobody; may be given to a successor */
@@ -441,6 +448,24 @@ struct shm_refusals_sh {
     _Atomic int64_t last_ms;
 };
 
+/* The dictionaries of compressed values (runtime/value/type_dictionary.h), by numbers from 1 on. T,
+ * changed under the locks of all shards, so any one of them is enough to read it. */
+#define SHM_DICTIONARIES 16u
+struct shm_dictionary_sh {
+    struct shm_blob_sh bytes; /* they never change */
+    uint32_t checksum;        /* of these bytes */
+    uint32_t shard;           /* whose memory they are */
+};
+struct shm_cold_sh {
+    uint64_t table;       /* a block with SHM_DICTIONARIES of those; 0: none was needed yet */
+    uint32_t table_shard; /* whose memory that is */
+    uint32_t current;     /* the number for new records; 0: none */
+    uint32_t live;        /* a bit for each number that keys may use */
+    uint32_t retired;     /* likewise: only a snapshot's old versions may still use it */
+    uint64_t additions, removals; /* how often a dictionary came; how often some went */
+    uint64_t flushes;             /* how often all keys were removed */
+};
+
 struct shm_header_sh {
     uint64_t magic;
     uint32_t core_version;
@@ -491,6 +516,7 @@ struct shm_header_sh {
     _Atomic uint32_t huge_refused; /* S: the extent that was committed last got small pages, although page_kind asks for huge ones */
     _Atomic uint32_t open_classes; /* C: classes with room that a shard may have before it mixes (shm_mixed.h); 0: all */
     _Atomic uint64_t promised_spans; /* C: kept free for search indexes that are being rebuilt (shm_headroom.h) */
+    struct shm_cold_sh cold;         /* zeros before SHM_CORE_COLD */
 };
 _Static_assert(offsetof(struct shm_header_sh, made_bytes) == 1664 + 64 * SHM_MUTEX_MORE && sizeof(struct shm_header_sh) <= 4096,
     "members of core 9 stay where they are, and the first part begins at the next page");

@@ -121,5 +121,14 @@ void
 shm_upgrade_make_final(struct shm_region *r)
 {
     xassert(r->header->core_version >= SHM_CORE_CONVERTED);
-    __atomic_store_n(&r->header->core_version, SHM_CORE_VERSION, __ATOMIC_SEQ_CST);
+    if (r->header->core_version < SHM_CORE_VERSION)
+        __atomic_store_n(&r->header->core_version, SHM_CORE_VERSION, __ATOMIC_SEQ_CST);
+}
+
+void
+shm_upgrade_allow_cold(struct shm_region *r)
+{
+    xassert(shm_upgrade_is_final(r));
+    if (!shm_upgrade_allows_cold(r))
+        __atomic_store_n(&r->header->core_version, SHM_CORE_COLD, __ATOMIC_SEQ_CST);
 }

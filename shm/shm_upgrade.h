@@ -8,6 +8,8 @@
  *                  older program can get the region back: mixed spans, tiny blocks, integers in
  *                  packed hashes, uniform or wide leaves of lists, leaves of sets, and packed
  *                  sorted sets of more than 4,000 bytes.
+ *   core 14 -> 15  likewise: compressed strings and their dictionaries. Only a server with
+ *                  cold-compression takes this step.
  *
  * What has grown gets a new place behind the file's old end, so nothing that is referred to moves, and the time does not
  * depend on the data:
@@ -37,6 +39,14 @@ static inline bool
 shm_upgrade_is_final(const struct shm_region *r)
 {
     return __atomic_load_n(&r->header->core_version, __ATOMIC_SEQ_CST) >= SHM_CORE_MIXED;
+}
+/* Allows the layouts of SHM_CORE_COLD in a region that is final, by one store. */
+void shm_upgrade_allow_cold(struct shm_region *r);
+/* May they be written? Needs no lock; once true, it stays true. */
+static inline bool
+shm_upgrade_allows_cold(const struct shm_region *r)
+{
+    return __atomic_load_n(&r->header->core_version, __ATOMIC_RELAXED) >= SHM_CORE_COLD;
 }
 /* Puts a header in place that an upgrade had finished when it died. At the attach, before the header is judged. */
 void shm_upgrade_finish(int fd, struct shm_header_sh *h, uint64_t file_bytes);

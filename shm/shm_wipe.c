@@ -5,6 +5,7 @@
 
 #include "shm/shm_cut_abort.h"
 #include "shm/alloc/shm_span.h"
+#include "shm/shm_upgrade.h"
 
 static void
 free_span(struct shm_region *r, uint64_t span, uint64_t word)
@@ -53,6 +54,9 @@ shm_wipe(struct shm_region *r)
         empty_shard(r, i);
     memset(r->dbroots, 0, (size_t)r->nshards * r->trees * sizeof *r->dbroots);
     memset(r->keyslots, 0, SHM_KEYSLOTS * sizeof *r->keyslots);
+    const struct shm_cold_sh cold = r->header->cold;
+    if (shm_upgrade_allows_cold(r))
+        r->header->cold = (struct shm_cold_sh){.additions = cold.additions, .removals = cold.removals + 1, .flushes = cold.flushes + 1};
     free_spans(r, 0, r->nshards - 1);
 }
 

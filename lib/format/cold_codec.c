@@ -19,7 +19,6 @@
 #define LEVEL 3
 #define MAGIC_BYTES sizeof(uint32_t)
 #define HEAD_BYTES sizeof(struct cold_head)
-#define SAMPLE_PIECE_BYTES (16u << 10)
 #define SAMPLE_PER_DICTIONARY 8u /* a larger dictionary would learn its sample by heart */
 
 _Static_assert(HEAD_BYTES == 8 && COLD_MAX_BYTES < 1u << 24, "the head of a record");
@@ -78,7 +77,7 @@ prepare_packer(struct cold_codec *c, struct cold_dictionary *d)
         return false;
     if (d && !d->for_packing && !(d->for_packing = ZSTD_createCDict(d->bytes, d->n, LEVEL)))
         return false;
-    /* A frame that did not fit leaves the context in the middle of a session. */
+    /* A call that has failed leaves the context in the middle of a session. */
     ZSTD_CCtx_reset(c->packer, ZSTD_reset_session_only);
     ZSTD_CCtx_setParameter(c->packer, ZSTD_c_compressionLevel, LEVEL);
     ZSTD_CCtx_setParameter(c->packer, ZSTD_c_contentSizeFlag, 0); /* the head has both */
@@ -87,24 +86,31 @@ prepare_packer(struct cold_codec *c, struct cold_dictionary *d)
 }
 
 size_t
-cold_codec_pack(struct cold_codec *c, struct cold_dictionary *d, const char *bytes, size_t n,
+cold_codec_record(struct cold_codec *c, struct cold_dictionary *d, const char *bytes, size_t n,
     const char **record)
 {
     const size_t before_frame = HEAD_BYTES - MAGIC_BYTES;
-    if (!cold_codec_takes(n))
-        return 0;
+    xassert(n > 0 && n <= COLD_MAX_BYTES);
     const size_t room = ZSTD_compressBound(n);
     buf_clear(&c->record, SIZE_MAX);
     if (!buf_reserve(&c->record, before_frame + room) || !prepare_packer(c, d))
         return 0;
     const size_t frame = ZSTD_compress2(c->packer, c->record.data + before_frame, room, bytes, n);
-    if (ZSTD_isError(frame) || before_frame + frame > n - n / 8)
+    if (ZSTD_isError(frame))
         return 0;
     const struct cold_head head = {.len = n & 0xFFFFFF,
         .dictionary = (d ? d->number : COLD_NO_DICTIONARY) & 0xFF,
         .checksum = checksum_of(bytes, n)};
     *record = memcpy(c->record.data, &head, sizeof head);
     return before_frame + frame;
+}
+
+size_t
+cold_codec_pack(struct cold_codec *c, struct cold_dictionary *d, const char *bytes, size_t n,
+    const char **record)
+{
+    const size_t packed = cold_codec_takes(n) ? cold_codec_record(c, d, bytes, n, record) : 0;
+    return packed <= n - n / 8 ? packed : 0;
 }
 
 enum cold_unpacked
@@ -148,7 +154,7 @@ cold_sample_destroy(struct cold_sample *s)
 void
 cold_sample_add(struct cold_sample *s, const char *bytes, size_t n)
 {
-    const size_t taken = n < SAMPLE_PIECE_BYTES ? n : SAMPLE_PIECE_BYTES;
+    const size_t taken = n < COLD_SAMPLE_PIECE_BYTES ? n : COLD_SAMPLE_PIECE_BYTES;
     if (cold_sample_is_full(s))
         return;
     buf_append(&s->bytes, bytes, taken);

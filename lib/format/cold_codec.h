@@ -23,7 +23,8 @@
 #define COLD_DICTIONARY_MAX_BYTES (112u << 10)
 #define COLD_SAMPLE_MIN_BYTES (64u << 10) /* a smaller sample makes no dictionary */
 #define COLD_SAMPLE_MAX_BYTES (3u << 20)
-#define COLD_NO_DICTIONARY 0u /* as a dictionary's number; the others are 1 to 255 */
+#define COLD_SAMPLE_PIECE_BYTES (16u << 10) /* of a long value, in a sample */
+#define COLD_NO_DICTIONARY 0u               /* as a dictionary's number; the others are 1 to 255 */
 
 /* The first bytes of a record, which need not be aligned. */
 struct cold_head {
@@ -64,6 +65,9 @@ void cold_codec_destroy(struct cold_codec *c);
  * length is out of range, it does not lose an eighth, or there is no memory. */
 size_t cold_codec_pack(struct cold_codec *c, struct cold_dictionary *d, const char *bytes, size_t n,
     const char **record);
+/* The same for 1 to COLD_MAX_BYTES bytes, whatever they gain. 0: there is no memory. */
+size_t cold_codec_record(struct cold_codec *c, struct cold_dictionary *d, const char *bytes,
+    size_t n, const char **record);
 
 enum cold_unpacked { COLD_UNPACKED, COLD_DAMAGED, COLD_NO_MEMORY };
 
@@ -80,7 +84,7 @@ struct cold_sample {
 };
 
 void cold_sample_destroy(struct cold_sample *s);
-/* Adds a value, or the first 16 KiB of a long one. A full sample ignores it. */
+/* Adds a value, or the beginning of a long one. A full sample ignores it. */
 void cold_sample_add(struct cold_sample *s, const char *bytes, size_t n);
 bool cold_sample_is_full(const struct cold_sample *s);
 /* Trains a dictionary, which takes up to a second. Returns its length, or 0 if the sample is too

@@ -149,6 +149,14 @@ fit_indexers(struct start_data *d)
     *count = most;
 }
 
+/* The cooler comes after them. */
+static void
+fit_cooler(struct start_data *d)
+{
+    if (heritage_slots(d->heritage) > d->region->nslots)
+        d->heritage->count[SHM_PROC_COOLER] = 0;
+}
+
 /* ---- the choice ---------------------------------------------------------------------------------- */
 
 static uint64_t
@@ -540,6 +548,7 @@ start_data_take(struct start_data *d)
         return abandon(d, TOKEN_FAULT);
     fit_loaders(d);
     fit_indexers(d);
+    fit_cooler(d);
     return true;
 }
 

@@ -44,10 +44,11 @@ static process_main_fn *const entries[SHM_PROC_KINDS] = {
 #include "shm/tbl_processes.h"
 };
 
-/* If all of these run, the first indexer takes the slot of a loader (start_data.c) or of a spare worker (resize_workers_max). */
+/* If all of these run, the first indexer takes the slot of a loader (start_data.c) or of a spare worker (resize_workers_max).
+ * The cooler takes one that is left. */
 enum {
     OTHERS = 0
-#define PROCESS(KIND, name, number, most, count, duties) + (number == SHM_PROC_WORKER || number == SHM_PROC_INDEXER ? 0 : most)
+#define PROCESS(KIND, name, number, most, count, duties) + (number == SHM_PROC_WORKER || number >= SHM_PROC_INDEXER ? 0 : most)
 #include "shm/tbl_processes.h"
 };
 _Static_assert(OTHERS <= CHILDREN_OTHERS && OTHERS - LOADING_PARTS_MAX <= CHILDREN_LASTING, "there is a slot for each process");

@@ -210,6 +210,7 @@ serve_run(struct serve *s)
     for (;;) {
         uint64_t count;
         s->children->vacant = s->ready || s->load.runs ? vacant_look(s->heritage, control_of(s)) : workers_vacant(s->heritage);
+        s->children->vacant += vacant_cooler(s->heritage, control_of(s), s->ready);
         s->children->vacant += vacant_indexers(s->heritage) + vacant_loaders(s->heritage, control_of(s), s->load.runs);
         children_keep(s->children);
         wait_for[OWN_FDS - 1].fd = ports_are_full() ? -1 : vacant_poll();

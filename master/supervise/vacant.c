@@ -7,12 +7,15 @@
 #include <unistd.h>
 
 #include "lib/base/log/log.h"
+#include "master/handover.h"
 #include "master/ports.h"
 #include "master/supervise/resize.h"
 #include "runtime/connections/handed.h"
+#include "runtime/memory/cold.h"
 #include "runtime/server/offload.h"
 #include "shm/shm_proc.h"
 #include "shm/index/shm_search.h"
+#include "shm/shm_upgrade.h"
 
 #define EVENTS 64
 
@@ -104,6 +107,22 @@ unsigned
 vacant_indexers(const struct heritage *h)
 {
     return fill_first(h, SHM_PROC_INDEXER, shm_search_is_used(h->region) ? SHM_SLOTS_MAX : 0);
+}
+
+unsigned
+vacant_cooler(const struct heritage *h, const struct control_sh *control, bool serves)
+{
+    static bool has_warned;
+    const bool is_asked = cold_is_asked(control);
+    /* An older program may get the region back until this one serves. */
+    if (is_asked && (serves || !handover_has_come()) && shm_upgrade_is_final(h->region))
+        shm_upgrade_allow_cold(h->region);
+    if (is_asked && h->count[SHM_PROC_COOLER] == 0 && !has_warned) {
+        has_warned = true;
+        log_warning("cold-compression is on, but the region has no place for the process that "
+                    "compresses idle values: use fewer workers, or recreate the region");
+    }
+    return fill_first(h, SHM_PROC_COOLER, is_asked && serves);
 }
 
 unsigned

@@ -17,6 +17,9 @@
 unsigned vacant_look(const struct heritage *h, const struct control_sh *control);
 /* Each turn, too. Has the indexers started if there is a search index. Returns how many of their places are to stay vacant. */
 unsigned vacant_indexers(const struct heritage *h);
+/* Likewise for the cooler, if cold-compression is on and the server serves. Before that it lets the region hold compressed values, so
+ * it has to be called before loaders start. */
+unsigned vacant_cooler(const struct heritage *h, const struct control_sh *control, bool serves);
 /* The same for the loaders: those of the start's load while that runs (`starts`), later those that
  * a full sync asks for. */
 unsigned vacant_loaders(const struct heritage *h, const struct control_sh *control, bool starts);

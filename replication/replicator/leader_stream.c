@@ -18,6 +18,7 @@
 #include "replication/replicator/say.h"
 #include "runtime/config/config.h"
 #include "runtime/exec/write_hold.h"
+#include "runtime/memory/cold.h"
 
 #define TURN_BYTES (4u << 20) /* of the stream, before other followers have their turn */
 
@@ -195,7 +196,10 @@ run(struct leader *l, const struct resp_request *q, size_t place)
     if (got == APPLIED_NOT)
         begin_anew_for_command(l);
     if (got == APPLIED_NO_MEMORY)
-        leader_refuse(l, "a replicated command cannot be run: %s", l->applier.why);
+        leader_refuse(l, "a replicated command cannot be run: %s%s", l->applier.why,
+            cold_is_asked(l->r->engine.control)
+                ? ""
+                : " If the primary has cold-compression, set it here too.");
     if (got != APPLIED)
         return false;
     l->at = end;

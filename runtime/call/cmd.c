@@ -236,7 +236,7 @@ cmd_out_view(struct cmd *c, const struct string_view *v)
 {
     if (v->bytes)
         resp_out_bulk(c->out, v->bytes, v->len);
-    else if (!v->region)
+    else if (!v->region && !type_string_view_is_cold(v))
         resp_out_bulk(c->out, v->digits, v->len);
     else
         cmd_out_view_range(c, v, 0, v->len);
@@ -247,7 +247,7 @@ cmd_reply_view(struct cmd *c, const struct string_view *v)
 {
     const struct engine_hooks *h = &c->engine->hooks;
     const size_t mark = c->out->buf->len;
-    if (__builtin_expect(v->len < EARLY_BYTES, 1) || !h->send_early || !c->tx->reading ||
+    if (__builtin_expect(v->len < EARLY_BYTES, 1) || type_string_view_is_cold(v) || !h->send_early || !c->tx->reading ||
         c->inside || c->engine->exec.log_always || cmd_needs_others(c)) {
         cmd_out_view(c, v);
         return;

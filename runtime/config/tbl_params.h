@@ -274,6 +274,11 @@ PARAM_NUMBER(STREAM_NODE_MAX_ENTRIES, "stream-node-max-entries", NULL, INT(0, IN
     "100", 0, STORAGE, "Entries in one node of a stream; 0 is no limit.")
 PARAM_NUMBER(ACTIVEREHASHING, "activerehashing", NULL, BOOL, "yes", IDLE, STORAGE,
     "Spend idle time on growing tables; in kv-stash they grow in bounded steps as they are used.")
+PARAM_NUMBER(COLD_COMPRESSION, "cold-compression", NULL, BOOL, "no", OWN, STORAGE,
+    "Compress idle strings and values of hashes, of 96 bytes to 1 MiB; when memory is short, "
+    "others too.")
+PARAM_NUMBER(COLD_AFTER, "cold-after", NULL, INT(0, INT32_MAX, "seconds"), "60", OWN, STORAGE,
+    "Time without a use after which cold-compression compresses a value.")
 PARAM_NUMBER(ACTIVEDEFRAG, "activedefrag", NULL, BOOL, "no", 0, STORAGE,
     "Move values to undo fragmentation.")
 PARAM_NUMBER(ACTIVE_DEFRAG_IGNORE_BYTES, "active-defrag-ignore-bytes", NULL, MEMORY(1, INT64_MAX),

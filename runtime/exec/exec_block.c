@@ -7,6 +7,8 @@
 #include "runtime/long/exec_offload.h"
 #include "runtime/long/long_read.h"
 #include "runtime/long/stored.h"
+#include "runtime/memory/cold.h"
+#include "runtime/value/type_cold.h"
 #include "runtime/watch/cached.h"
 
 void
@@ -146,6 +148,11 @@ exec_block_run(struct exec_block *b, struct cmd *c)
         run_marked(b, c);
     else
         run_locked(b, c);
+    if (__builtin_expect(type_cold.news, 0)) {
+        cold_after_read(c);
+        if (type_cold_has_failed()) /* the outer command is undone, and gets the error */
+            tx->want = SHM_WANT_HEAP;
+    }
     if (tx->want != SHM_WANT_NOTHING)
         return false;
     exec_tx_effect(c);

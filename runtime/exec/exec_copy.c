@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "lib/base/apart.h"
+#include "runtime/value/type_cold.h"
 #include "shm/tx/shm_lock.h"
 #include "shm/index/shm_read.h"
 #include "runtime/value/type_value.h"
@@ -27,7 +28,8 @@ copy_entry(struct cmd *c, unsigned k, void *room, size_t bytes, const struct shm
 static inline bool
 is_usable(struct cmd *c, const struct shm_entry_sh *entry)
 {
-    if (type_value_needs_lock(entry))
+    if (type_value_needs_lock(entry) ||
+        (__builtin_expect(type_cold_is(entry), 0) && type_cold_needs_lock(c->engine->region, entry)))
         return false;
     if (!(entry->flags & (SHM_ENTRY_EXPIRES | SHM_ENTRY_MEMBER_TTL)))
         return true;

@@ -14,6 +14,7 @@
 #include "lib/base/apart.h"
 #include "runtime/exec/change_events.h"
 #include "runtime/exec/cmd_enter.h"
+#include "runtime/memory/cold.h"
 #include "runtime/memory/room_command.h"
 #include "runtime/exec/exec_copy.h"
 #include "runtime/exec/exec_keys.h"
@@ -28,6 +29,7 @@
 #include "runtime/exec/write_hold.h"
 #include "runtime/long/prepared.h"
 #include "runtime/long/script_busy.h"
+#include "runtime/value/type_cold.h"
 #include "runtime/watch/serve.h"
 #include "runtime/long/stored.h"
 #include "runtime/observe/monitor.h"
@@ -87,6 +89,17 @@ read_under_locks(struct cmd *c)
         looks_forget(c->engine, &looks);
 }
 
+/* The command has read compressed values, and has no transaction. */
+static APART void
+end_cold_read(struct cmd *c, size_t mark)
+{
+    cold_after_read(c);
+    if (!type_cold_has_failed())
+        return;
+    c->changes_after_all = false;
+    cold_refuse(c, mark);
+}
+
 static enum exec_result
 run_reading(struct cmd *c)
 {
@@ -97,6 +110,8 @@ run_reading(struct cmd *c)
     } else {
         read_under_locks(c);
     }
+    if (__builtin_expect(type_cold.news, 0))
+        end_cold_read(c, mark);
     if (c->tx->want != SHM_WANT_LOCK && c->tx->want != SHM_WANT_SHARDS &&
         c->tx->want != SHM_WANT_OFFLOAD)
         return EXEC_DONE;
@@ -168,6 +183,13 @@ uncommitted(struct cmd *c, size_t mark)
     c->engine->exec.ready_count = 0;
     monitor_drop_called(c->engine);
     parts_undone(c);
+    if (type_cold_has_failed()) {
+        tx->final = false;
+        tx->want = SHM_WANT_HEAP; /* it does not come again */
+        c->again = false;
+        cold_refuse(c, mark);
+        return EXEC_DONE;
+    }
     if (buf_failed(c->out->buf))
         return EXEC_CLOSE;
     buf_truncate(c->out->buf, mark);
@@ -277,7 +299,7 @@ static bool
 commit(struct cmd *c, size_t mark)
 {
     struct shm_tx *tx = c->tx;
-    bool ok = tx->want == SHM_WANT_NOTHING && !buf_failed(c->out->buf);
+    bool ok = tx->want == SHM_WANT_NOTHING && !buf_failed(c->out->buf) && !type_cold_has_failed();
     if (ok) {
         exec_tx_effect(c);
         serve_waiting(c);
@@ -348,7 +370,7 @@ run_storing(struct cmd *c, size_t mark)
     /* another try might be outdated again, as long as somebody renews the key */
     expired |= tx->want == SHM_WANT_LOCK && long_read_is_outdated(c->engine);
     cmd_leave_read(c);
-    bool unchanged = !tx->active && tx->want == SHM_WANT_NOTHING;
+    bool unchanged = !tx->active && tx->want == SHM_WANT_NOTHING && !type_cold_has_failed();
     bool must_wait = unchanged && c->out->buf->len == mark; /* others have taken all elements */
     if (must_wait || tx->want != SHM_WANT_NOTHING)
         looks_forget(c->engine, &looks);
@@ -402,7 +424,7 @@ run_free(struct cmd *c)
     if (exec_offload(c))
         return EXEC_AGAIN;
     c->row->run(c);
-    if (c->tx->active || c->tx->want != SHM_WANT_NOTHING)
+    if (c->tx->active || c->tx->want != SHM_WANT_NOTHING || type_cold_has_failed())
         return exec_way_end(c, mark);
     if (c->again)
         buf_truncate(c->out->buf, mark);

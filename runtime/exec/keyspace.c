@@ -494,7 +494,7 @@ rebuild_with_expiry(struct cmd *c, struct key_ref *ref, int64_t when_ms)
     struct shm_entry_sh *old = ref->place.entry;
     size_t vlen = shm_entry_vlen(old);
     char *value;
-    unsigned kept = SHM_ENTRY_KEYBLOB | SHM_ENTRY_MEMBER_TTL;
+    unsigned kept = SHM_ENTRY_KEYBLOB | SHM_ENTRY_MEMBER_TTL | SHM_ENTRY_INCOMPRESSIBLE;
     shm_off block = build_block(c, ref, shm_entry_type(old), shm_entry_encoding(old),
         (old->flags & kept) | own_expiry(c, when_ms), shm_entry_key(old), shm_entry_klen(old), vlen,
         when_ms, &value);

@@ -7,6 +7,7 @@
 #include "runtime/exec/write_hold.h"
 #include "runtime/exec/keyspace.h"
 #include "runtime/exec/own_write.h"
+#include "runtime/memory/cold.h"
 
 #define LATE_KEPT 4096u
 #define LATE_MAX                                                                                   \
@@ -73,6 +74,8 @@ late_do(struct engine *e)
         const struct note *note = (const struct note *)(const void *)(notes.data + at);
         if (note->kind == LATE_EXPIRED && expires)
             delete_expired(e, note);
+        if (note->kind == LATE_COLD)
+            cold_warm(e, note->db, (const char *)(note + 1), note->klen);
         if (note->kind == LATE_MISSED && !tell_missed(e, note) && e->tx.want == SHM_WANT_MAIL)
             break;
         at += sizeof *note + pad8(note->klen);

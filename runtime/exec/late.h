@@ -1,5 +1,6 @@
 /* late.h - what reading commands leave to be done behind them, because they hold no transaction: a
- * key that they found expired is deleted, one that they did not find is told as an event.
+ * key that they found expired is deleted, one that they did not find is told as an event, and a
+ * compressed value that they read often becomes plain.
  *
  * So a client that was told that a key is gone finds it gone in DBSIZE too, and others hear of it at
  * once, as in Redis. While a key is neither this costs nothing.
@@ -16,7 +17,7 @@
 #include "lib/base/buf.h"
 #include "runtime/server/engine.h"
 
-enum late_kind { LATE_EXPIRED, LATE_MISSED };
+enum late_kind { LATE_EXPIRED, LATE_MISSED, LATE_COLD /* its key is a note for cold_warm */ };
 
 /* Notes a key. */
 APART void late_note(

@@ -7,6 +7,7 @@
 #include "lib/base/clock.h"
 #include "runtime/exec/events.h"
 #include "runtime/exec/write_hold.h"
+#include "runtime/memory/cold.h"
 #include "runtime/memory/db_usage.h"
 #include "runtime/memory/evict_keys.h"
 #include "runtime/memory/evict_sample.h"
@@ -42,6 +43,14 @@ static uint64_t
 stored_in(const struct engine *e, const struct evict_group *g)
 {
     return g->of ? e->tx.live_grown : e->tx.grown;
+}
+
+/* The group's limit, as cold.h numbers them. */
+static unsigned
+cold_limit_of(const struct engine *e, const struct evict_group *g)
+{
+    return g->of ? COLD_LIMIT_DATABASES + (unsigned)(g->of - e->exec.limits.at)
+                 : COLD_LIMIT_MAXMEMORY;
 }
 
 static bool
@@ -189,6 +198,14 @@ run_job(struct engine *e, struct evict_job *j)
     return EVICT_ENOUGH;
 }
 
+/* For a job that no write waits for. */
+static bool
+awaits_cooler(const struct engine *e, const struct evict_job *j)
+{
+    return evict_account_goal(&j->usage, j->room) > 0 &&
+        cold_comes_first(e, cold_limit_of(e, j->group));
+}
+
 /* A worker's jobs share the time of its turn. */
 static enum evict_result
 run_job_in_turn(struct engine *e, struct evict_job *j)
@@ -261,6 +278,9 @@ admit_write(struct engine *e, struct evict_group *g, uint64_t bytes, struct sess
         return run_job(e, &j);
     }
     begin_wait(s);
+    if (j.room <= u->limit &&
+        cold_holds_write(e, cold_limit_of(e, g), clock_wall_ms() - s->room.since_ms, !s->room.waits))
+        return EVICT_LATER;
     const enum evict_survey_result survey = is_large && u->used + bytes > u->limit
         ? evict_survey(e, &s->room.survey, u->used + bytes - u->limit)
         : EVICT_SURVEY_ENOUGH;
@@ -296,7 +316,8 @@ evict_for_buffers(struct engine *e, uint64_t bytes)
         return;
     v->buffer_bytes = bytes;
     struct evict_job j = {.group = v->groups, .usage = measure_limit(e, v->groups)};
-    run_job_in_turn(e, &j);
+    if (!awaits_cooler(e, &j))
+        run_job_in_turn(e, &j);
 }
 
 /* ---- databases ---- */
@@ -376,7 +397,7 @@ evict_may(struct engine *e)
 uint64_t
 evict_for_region(struct engine *e, uint64_t bytes, int64_t until_ns)
 {
-    if (!may_evict(e))
+    if (!may_evict(e) || cold_comes_first(e, COLD_LIMIT_REGION))
         return 0;
     struct evict_job j = {.group = e->evict->groups, .until_ns = until_ns};
     e->evict->reason = EVICT_FOR_REGION;
@@ -396,7 +417,7 @@ evict_ahead(struct engine *e)
             continue;
         j.usage = measure_limit(e, j.group);
         j.room = evict_account_reserve(&j.usage);
-        more |= run_job(e, &j) == EVICT_LATER;
+        more |= awaits_cooler(e, &j) || run_job(e, &j) == EVICT_LATER;
     }
     return more;
 }

@@ -179,7 +179,7 @@ rank_by_density(const struct sampling *g, const struct shm_entry_sh *entry, uint
     struct engine *e = g->engine;
     uint64_t bytes;
     if (shm_entry_is(entry, SHM_TYPE_STRING) && shm_entry_encoding(entry) != TYPE_STRING_BLOB &&
-        !(entry->flags & SHM_ENTRY_KEYBLOB))
+        shm_entry_encoding(entry) != TYPE_STRING_COLD_BLOB && !(entry->flags & SHM_ENTRY_KEYBLOB))
         bytes = shm_entry_bytes(entry);
     else if (long_read_any(e) &&
         long_read_has(e, g->db, g->tree.position_of(e->region, entry), entry))

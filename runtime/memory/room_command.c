@@ -4,6 +4,7 @@
 #include "lib/base/clock.h"
 #include "runtime/call/session.h"
 #include "runtime/exec/multi.h"
+#include "runtime/memory/cold.h"
 #include "runtime/memory/evict.h"
 #include "runtime/memory/evict_survey.h"
 #include "runtime/memory/expire.h"
@@ -165,6 +166,19 @@ has_reason_to_wait(struct cmd *c, uint64_t bytes, int64_t now_ns)
         c->session->short_rounds++ < QUICK_ROUNDS + 2;
 }
 
+/* Meanwhile the housekeeper compacts what the cooler has freed. During a snapshot the wait would
+ * use up ROOM_PATIENCE_NS, and so cost the snapshot. */
+static bool
+awaits_cooler(struct cmd *c, uint64_t bytes, int64_t now_ns)
+{
+    const int64_t waited_ns = now_ns - c->session->short_ns;
+    if (c->tx->urgent || shm_cut_has_leavings(c->engine->region) ||
+        !cold_holds_write(c->engine, COLD_LIMIT_REGION, waited_ns / 1000000, waited_ns == 0))
+        return false;
+    room_ask_sparing_keys(c->engine, bytes);
+    return true;
+}
+
 /* One impossible write must not empty a cache. */
 static bool
 is_too_large(const struct cmd *c, uint64_t bytes)
@@ -198,6 +212,8 @@ room_command_ask(struct cmd *c)
         return ROOM_REFUSE;
     if (shm_reclaim_has_unlinked(c->engine->region))
         answer = free_unlinked(c->engine, bytes, now_ns + ROUND_NS);
+    else if (awaits_cooler(c, bytes, now_ns))
+        answer = ROOM_LATER;
     else if (is_quick && help_itself(c, bytes, now_ns + ROUND_NS))
         answer = ROOM_NOW;
     else if (is_quick && expire_for_room(c->engine, EXPIRE_ANY_DB, bytes + EVICT_MIN) >= bytes)

@@ -233,8 +233,8 @@ room_make_turn(struct room_maker *m, struct engine *e)
 
 /* ---- loaders ---- */
 
-static bool
-tidy_shard(struct engine *e, uint16_t shard)
+bool
+room_make_tidy(struct engine *e, uint16_t shard)
 {
     struct shm_tx *tx = &e->tx;
     struct gather walk;
@@ -305,7 +305,7 @@ room_make_for_loader(struct room_loader *l, struct engine *e, uint64_t bytes)
             return true;
     }
     for (unsigned shard = l->first; shard < r->nshards; shard += l->step)
-        if (!tidy_shard(e, (uint16_t)shard))
+        if (!room_make_tidy(e, (uint16_t)shard))
             return false;
     await_quarantine(e, shm_span_reserve(r) + needed);
     l->free_peak = shm_span_available(r) + 1;

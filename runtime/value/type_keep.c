@@ -8,6 +8,7 @@
 #include "runtime/value/type_keep.h"
 
 #include "lib/base/apart.h"
+#include "runtime/value/type_cold.h"
 #include "runtime/value/type_copy.h"
 #include "runtime/value/type_entry.h"
 #include "runtime/value/type_root.h"
@@ -25,7 +26,7 @@ bool
 type_keep_is_large(const struct shm_entry_sh *e)
 {
     enum type_body body = type_body(e);
-    return body == TYPE_BODY_ROOT || (body == TYPE_BODY_BLOB && blob_of(e).len > SHM_BLOB_LEAF);
+    return body == TYPE_BODY_ROOT || (body == TYPE_BODY_BLOB && blob_of(e).len > SHM_BLOB_LEAF && !type_cold_is(e));
 }
 
 /* ---- large values ----------------------------------------------------------------------------------------------- */

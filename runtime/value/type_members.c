@@ -6,6 +6,7 @@
  */
 #include "runtime/value/type_members.h"
 
+#include "runtime/value/type_cold.h"
 #include "shm/alloc/shm_alloc.h"
 #include "runtime/value/type_field.h"
 #include "runtime/value/type_keep.h"
@@ -93,6 +94,8 @@ type_members_set_until(struct type_at *v, const char *field, size_t flen, const 
     struct shm_place place;
     uint64_t position = shm_table_field_position(v->region, field, flen);
     type_string_plan_raw(&plan, value ? value : "", vlen, flen);
+    if (v->type == SHM_TYPE_HASH)
+        type_cold_plan(&plan, v->tx, flen);
     bool keeps = expiry_ms == TYPE_MEMBERS_KEEP_EXPIRY;
     if (!shm_table_find(&t, position, field, flen, &place)) {
         expiry_ms = keeps ? TYPE_MEMBERS_NO_EXPIRY : expiry_ms;
@@ -142,8 +145,8 @@ rebuild_with_expiry(
     if (!off)
         return false;
     char *value = shm_entry_build(shm_at(tx->region, off), SHM_TYPE_FIELD, shm_entry_encoding(old),
-        old->flags & SHM_ENTRY_KEYBLOB, (uint32_t)old->birth, shm_entry_key(old), klen, vlen,
-        expiry_ms);
+        old->flags & (SHM_ENTRY_KEYBLOB | SHM_ENTRY_INCOMPRESSIBLE), (uint32_t)old->birth,
+        shm_entry_key(old), klen, vlen, expiry_ms);
     memcpy(value, shm_entry_value(old), vlen);
     if (!shm_table_replace(tx, place, off))
         return false;

@@ -12,6 +12,7 @@
 #include "lib/base/bytes.h"
 #include "lib/base/bytes_copy.h"
 #include "lib/base/decimal.h"
+#include "runtime/value/type_cold.h"
 #include "runtime/value/type_entry.h"
 #include "runtime/value/type_row.h"
 
@@ -69,9 +70,28 @@ type_string_view(struct string_view *v, const struct shm_region *r, const struct
     case TYPE_STRING_BLOB:
         view_blob(v, r, value);
         break;
+    case TYPE_STRING_COLD:
+    case TYPE_STRING_COLD_BLOB:
+        type_cold_view(v, r, e);
+        break;
     default:
         type_string_view_bytes(v, value, shm_entry_vlen(e));
     }
+}
+
+static bool
+is_in_blob(unsigned encoding)
+{
+    return encoding == TYPE_STRING_BLOB || encoding == TYPE_STRING_COLD_BLOB;
+}
+
+void
+type_string_view_stored(struct string_view *v, const struct shm_region *r, const struct shm_entry_sh *e)
+{
+    if (is_in_blob(shm_entry_encoding(e)))
+        view_blob(v, r, shm_entry_value(e));
+    else
+        type_string_view_bytes(v, shm_entry_value(e), shm_entry_vlen(e));
 }
 
 void
@@ -92,6 +112,8 @@ type_string_piece(const struct string_view *v, size_t at, size_t *n)
         const char *p = shm_blob_at(v->region, &v->blob, at, n);
         return p ? p : zeros;
     }
+    if (__builtin_expect(type_string_view_is_cold(v), 0))
+        return type_cold_piece(v, at, n);
     *n = v->len - at;
     return (v->bytes ? v->bytes : v->digits) + at;
 }
@@ -206,6 +228,20 @@ type_string_plan_raw(struct string_plan *p, const char *bytes, size_t n, size_t 
     plan_place(p, klen);
 }
 
+/* The bytes of a raw plan are a record. */
+static void
+plan_as_record(struct string_plan *p)
+{
+    p->encoding = p->encoding == TYPE_STRING_BLOB ? TYPE_STRING_COLD_BLOB : TYPE_STRING_COLD;
+}
+
+void
+type_string_plan_record(struct string_plan *p, const char *record, size_t n, size_t klen)
+{
+    type_string_plan_raw(p, record, n, klen);
+    plan_as_record(p);
+}
+
 void
 type_string_plan_splice(struct string_plan *p, const struct string_view *old, size_t at, const char *bytes, size_t n, size_t klen)
 {
@@ -222,7 +258,7 @@ type_string_plan_copy(struct string_plan *p, const struct shm_region *r, const s
 {
     struct string_view v;
     unsigned encoding = shm_entry_encoding(e);
-    type_string_view(&v, r, e);
+    type_string_view_stored(&v, r, e);
     if (encoding == TYPE_STRING_INT) {
         int64_t number;
         memcpy(&number, shm_entry_value(e), sizeof number);
@@ -232,6 +268,8 @@ type_string_plan_copy(struct string_plan *p, const struct shm_region *r, const s
     type_string_plan_splice(p, &v, v.len, "", 0, klen);
     if (encoding == TYPE_STRING_EMBSTR)
         p->encoding = TYPE_STRING_EMBSTR;
+    if (encoding >= TYPE_STRING_COLD)
+        plan_as_record(p);
 }
 
 /* The base with the planned bytes over it, into contiguous room of p->len. */
@@ -246,12 +284,23 @@ plan_compose(const struct string_plan *p, char *to)
         type_string_copy(&p->base, end, to + end, p->base.len - end);
 }
 
+/* The rest of the leaf at this place of a compressed string; NULL: zeros, which were a hole. */
+static const char *
+cold_leaf(const struct string_view *v, size_t at, size_t *n)
+{
+    const char *p = type_string_piece(v, at, n);
+    const size_t rest = SHM_BLOB_LEAF - at % SHM_BLOB_LEAF;
+    *n = *n < rest ? *n : rest;
+    return p[0] == 0 && memcmp(p, p + 1, *n - 1) == 0 ? NULL : p;
+}
+
 /* Copies [from, to) of the base into a blob; its holes stay holes. */
 static bool
 blob_copy_base(struct shm_tx *tx, unsigned shard, struct shm_blob_sh *b, const struct string_view *base, size_t from, size_t to)
 {
     for (size_t at = from, n; at < to; at += n) {
-        const char *p = base->region ? shm_blob_at(base->region, &base->blob, at, &n) : type_string_piece(base, at, &n);
+        const char *p = base->region ? shm_blob_at(base->region, &base->blob, at, &n)
+            : type_string_view_is_cold(base) ? cold_leaf(base, at, &n) : type_string_piece(base, at, &n);
         n = n < to - at ? n : to - at;
         if (p && !shm_blob_write(tx, shard, b, at, p, n))
             return false;
@@ -288,7 +337,7 @@ plan_write_inline(const struct string_plan *p, char *value)
 bool
 type_string_plan_write(struct shm_tx *tx, unsigned shard, const struct string_plan *p, char *value)
 {
-    if (p->encoding == TYPE_STRING_BLOB)
+    if (is_in_blob(p->encoding))
         return plan_write_blob(tx, shard, p, value);
     plan_write_inline(p, value);
     return true;
@@ -314,7 +363,8 @@ enum type_change
 type_string_set(struct shm_tx *tx, unsigned shard, struct shm_entry_sh *e, const struct string_plan *p)
 {
     (void)shard;
-    if (!is_string(e) || shm_entry_encoding(e) == TYPE_STRING_BLOB || p->encoding == TYPE_STRING_BLOB || shm_tx_is_long(tx) ||
+    if (!is_string(e) || shm_entry_encoding(e) >= TYPE_STRING_BLOB || p->encoding >= TYPE_STRING_BLOB || shm_tx_is_long(tx) ||
+        (e->flags & SHM_ENTRY_INCOMPRESSIBLE) ||
         (shm_entry_vlen(e) != p->vlen && !fits_as_if_new(tx->region, e, p->vlen)))
         return TYPE_REPLACE;
     char *value = shm_entry_value(e);
@@ -340,8 +390,13 @@ type_string_write(struct shm_tx *tx, unsigned shard, struct shm_entry_sh *e, siz
 {
     unsigned encoding = shm_entry_encoding(e);
     xassert(is_string(e) && n >= 1);
-    if (encoding == TYPE_STRING_INT)
+    if (encoding == TYPE_STRING_INT || encoding >= TYPE_STRING_COLD)
         return TYPE_REPLACE;
+    if (__builtin_expect(e->flags & SHM_ENTRY_INCOMPRESSIBLE, 0)) {
+        if (!shm_tx_note_value(tx, e, sizeof *e))
+            return TYPE_FAILED;
+        e->flags &= (uint8_t)~SHM_ENTRY_INCOMPRESSIBLE;
+    }
     if (encoding == TYPE_STRING_BLOB)
         return write_blob(tx, shard, e, at, bytes, n);
     size_t old = shm_entry_vlen(e), vlen = at + n > old ? at + n : old;
@@ -363,7 +418,7 @@ bool
 type_string_free(struct shm_tx *tx, unsigned shard, const struct shm_entry_sh *e)
 {
     struct shm_blob_sh b;
-    if (shm_entry_encoding(e) != TYPE_STRING_BLOB)
+    if (!is_in_blob(shm_entry_encoding(e)))
         return true;
     b = blob_at(shm_entry_value(e));
     return shm_blob_free(tx, shard, &b);
@@ -373,7 +428,7 @@ size_t
 type_string_memory(const struct shm_region *r, const struct shm_entry_sh *e)
 {
     struct shm_blob_sh b;
-    if (shm_entry_encoding(e) != TYPE_STRING_BLOB)
+    if (!is_in_blob(shm_entry_encoding(e)))
         return 0;
     b = blob_at(shm_entry_value(e));
     return shm_blob_memory(r, &b);
@@ -402,6 +457,7 @@ take(struct type_take *t, const struct rdb_piece *p)
 {
     struct string_plan plan;
     type_string_plan_set(&plan, rdb_string_bytes(&p->value), p->value.len, t->at.klen);
+    type_cold_plan(&plan, t->at.tx, t->at.klen);
     return t->at.grow(&t->at, plan.encoding, plan.vlen) &&
            type_string_plan_write(t->at.tx, t->at.shard, &plan, shm_entry_value(t->at.entry));
 }
@@ -415,7 +471,8 @@ check(const struct shm_entry_sh *e)
 const struct type_ops type_string_ops = {
     .name = "string",
     .encoding = {[TYPE_STRING_INT] = {"int", TYPE_BODY_INLINE}, [TYPE_STRING_EMBSTR] = {"embstr", TYPE_BODY_INLINE},
-        [TYPE_STRING_RAW] = {"raw", TYPE_BODY_INLINE}, [TYPE_STRING_BLOB] = {"raw", TYPE_BODY_BLOB}},
+        [TYPE_STRING_RAW] = {"raw", TYPE_BODY_INLINE}, [TYPE_STRING_BLOB] = {"raw", TYPE_BODY_BLOB},
+        [TYPE_STRING_COLD] = {"raw", TYPE_BODY_INLINE}, [TYPE_STRING_COLD_BLOB] = {"raw", TYPE_BODY_BLOB}},
     .length = length,
     .give = give,
     .take = take,

@@ -5,6 +5,8 @@
  *   EMBSTR    the bytes, at most 44            embstr
  *   RAW       the bytes                        raw
  *   BLOB      struct shm_blob_sh               raw
+ *   COLD      a record (type_cold.h)           raw
+ *   COLD_BLOB struct shm_blob_sh of a record   raw
  *
  * A value is inline while the whole entry, with an expiry, fits a block (SHM_BLOCK_MAX), else a blob. Which encoding a value gets follows
  * Redis 7.0: SET makes int, embstr or raw by its content; what changes bytes (APPEND, SETRANGE, SETBIT) makes raw, and
@@ -34,7 +36,8 @@
 #include "shm/index/shm_entry.h"
 #include "shm/tx/shm_tx.h"
 
-enum type_string_encoding { TYPE_STRING_INT = 1, TYPE_STRING_EMBSTR = 2, TYPE_STRING_RAW = 3, TYPE_STRING_BLOB = 4 };
+enum type_string_encoding { TYPE_STRING_INT = 1, TYPE_STRING_EMBSTR = 2, TYPE_STRING_RAW = 3, TYPE_STRING_BLOB = 4,
+    TYPE_STRING_COLD = 5, TYPE_STRING_COLD_BLOB = 6 };
 
 #define TYPE_STRING_EMBSTR_MAX 44u
 #define TYPE_STRING_INT_CHARS 20u /* longest string that is tried as an integer */
@@ -56,15 +59,32 @@ struct string_view {
     const char *bytes;               /* contiguous bytes, or NULL: see number and blob */
     const struct shm_region *region; /* not NULL: the bytes are in `blob` */
     struct shm_blob_sh blob;
-    char digits[TYPE_STRING_DIGITS]; /* if neither of both: an integer, rendered */
+    union {                          /* if neither of both: */
+        char digits[TYPE_STRING_DIGITS]; /* an integer, rendered */
+        struct {                         /* a compressed string; blob.root tells this view from others */
+            char no_digit;               /* 0 */
+            const struct shm_region *region;
+            const struct shm_entry_sh *entry;
+        } cold;
+    };
 };
+
+/* Are the bytes compressed? Then reading any of them unpacks all (type_cold.h). */
+static inline bool
+type_string_view_is_cold(const struct string_view *v)
+{
+    return !v->bytes && !v->region && v->len > 0 && v->cold.no_digit == 0;
+}
 
 /* The value of a string or field entry. */
 void type_string_view(struct string_view *v, const struct shm_region *r, const struct shm_entry_sh *e);
+/* The same as it is stored: of a compressed value, its record. Not for an INT. */
+void type_string_view_stored(struct string_view *v, const struct shm_region *r, const struct shm_entry_sh *e);
 /* The key of any entry (name of a key or field). */
 void type_string_view_key(struct string_view *v, const struct shm_region *r, const struct shm_entry_sh *e);
 void type_string_view_bytes(struct string_view *v, const char *bytes, size_t n);
-/* The contiguous bytes at position at < len: pointer and how many. Never NULL (holes of a blob are zeros). */
+/* The contiguous bytes at position at < len: pointer and how many. Never NULL (holes of a blob are zeros).
+ * Those of a compressed value stay valid until two other such values have been read. */
 const char *type_string_piece(const struct string_view *v, size_t at, size_t *n);
 /* Copies [at, at + n) out; at + n <= len. */
 void type_string_copy(const struct string_view *v, size_t at, char *out, size_t n);
@@ -96,6 +116,8 @@ struct string_plan {
 void type_string_plan_set(struct string_plan *p, const char *bytes, size_t n, size_t klen);
 /* As raw whatever it looks like (results of BITOP, SETRANGE on a missing key: splice does that, fields). */
 void type_string_plan_raw(struct string_plan *p, const char *bytes, size_t n, size_t klen);
+/* A record of n bytes, as a compressed value. */
+void type_string_plan_record(struct string_plan *p, const char *record, size_t n, size_t klen);
 /* A number as INCR and DECR store it. */
 void type_string_plan_int(struct string_plan *p, int64_t number);
 /* The bytes of `old` (may be empty) with n bytes put at `at`; a gap is zeros. Raw. APPEND: at = old->len. */
@@ -114,7 +136,7 @@ bool type_string_plan_write(struct shm_tx *tx, unsigned shard, const struct stri
 /* ---- changing a present entry; key and expiry stay ---- */
 
 /* Puts the planned value in the place of the entry's. REPLACE: does not fit the block, or the entry's or the plan's
- * value is a blob. The plan must not have the entry itself as its base. */
+ * value is a blob or compressed. The plan must not have the entry itself as its base. */
 enum type_change type_string_set(struct shm_tx *tx, unsigned shard, struct shm_entry_sh *e, const struct string_plan *p);
 /* Overwrites and extends: n >= 1 bytes at `at`, a gap becomes zeros; touches only what changes. REPLACE: plan_splice with
  * the same arguments. Makes raw. */

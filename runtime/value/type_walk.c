@@ -11,6 +11,7 @@
  */
 #include "runtime/value/type_walk.h"
 
+#include "runtime/value/type_cold.h"
 #include "shm/alloc/shm_account.h"
 #include "shm/shm_cut_abort.h"
 #include "runtime/value/type_entry.h"
@@ -69,9 +70,11 @@ shell_of(const struct step *s)
 
 /* Bytes that giving the entry out takes, about. */
 static size_t
-cost_of(const struct shm_entry_sh *e)
+cost_of(const struct step *s, const struct shm_entry_sh *e)
 {
     size_t n = ENTRY_COST + shm_entry_bytes(e);
+    if (type_cold_is(e))
+        return n + type_cold_head(s->region, e).len;
     if (type_keep_is_large(e))
         return n + LARGE_COST;
     enum type_body body = type_body(e);
@@ -96,7 +99,7 @@ count_key(struct step *s)
 static bool
 give_entry(struct step *s, const struct shm_entry_sh *e)
 {
-    spend(s, cost_of(e));
+    spend(s, cost_of(s, e));
     if (s->work.keep->kind == SHM_KEEP_DB) {
         count_key(s);
         return told(s, s->sink->entry(s->sink->arg, s->work.keep->db, e));
@@ -223,7 +226,7 @@ window_look(const struct step *s, const struct shm_tree *t, uint64_t from, struc
             w->found[w->n].entry = e;
             w->found[w->n].clock = atomic_load_explicit(&b->clock[i], memory_order_relaxed);
             w->found[w->n++].home = home;
-            w->cost[home] += cost_of(e);
+            w->cost[home] += cost_of(s, e);
             entry_prefetch_rest(e);
         }
     }
@@ -256,7 +259,7 @@ window_give(struct step *s, const struct shm_tree *t, const struct window *w)
         if (w->found[i].home >= w->homes)
             continue;
         if (goes_in_pieces(s, e)) {
-            spend(s, cost_of(e));
+            spend(s, cost_of(s, e));
             if (!type_keep_copy(s->tx, t, e))
                 return false;
         } else {

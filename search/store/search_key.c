@@ -1,6 +1,7 @@
 /* search_key.c - see search_key.h. */
 #include "search/store/search_key.h"
 
+#include "runtime/value/type_cold.h"
 #include "runtime/value/type_hash_timed.h"
 
 static bool
@@ -9,6 +10,24 @@ make_whole(
 {
     *text = (struct ft_text){view->len ? type_string_whole(view, copy) : "", view->len};
     return text->bytes || ft_fail_memory(key->work);
+}
+
+/* A damaged value is taken for an empty one. A query then fails, but an index must go on, and so
+ * must the command that this work may be a part of. */
+static bool
+make_value(struct search_key *key, const struct string_view *view, struct ft_text *text)
+{
+    if (!type_string_view_is_cold(view))
+        return make_whole(key, view, &key->value_copy, text);
+    const unsigned failed_before = type_cold.news & TYPE_COLD_FAILED;
+    type_cold.news = 0;
+    const bool is_whole = make_whole(key, view, &key->value_copy, text);
+    const enum cold_unpacked result = type_cold_take_failure();
+    type_cold.news = result == COLD_DAMAGED && !key->is_for_index ? TYPE_COLD_FAILED
+                                                                  : failed_before;
+    if (result != COLD_UNPACKED)
+        *text = (struct ft_text){"", 0};
+    return result == COLD_NO_MEMORY ? ft_fail_memory(key->work) : is_whole;
 }
 
 static bool
@@ -21,7 +40,7 @@ read_field(void *arg, struct ft_text name, struct ft_text *value, int64_t *expir
         const int64_t until_ms = type_hash_expiry(&key->value, name.bytes, name.len);
         *expiry_ms = until_ms > 0 ? until_ms : 0;
     }
-    return make_whole(key, &key->field, &key->value_copy, value);
+    return make_value(key, &key->field, value);
 }
 
 struct visitor {
@@ -36,7 +55,7 @@ visit_field(void *arg, const struct string_view *field, const struct string_view
     const struct visitor *v = arg;
     struct ft_text name, text;
     return make_whole(v->key, field, &v->key->name_copy, &name) &&
-        make_whole(v->key, value, &v->key->value_copy, &text) && v->visit(v->arg, name, text);
+        make_value(v->key, value, &text) && v->visit(v->arg, name, text);
 }
 
 static void
@@ -75,6 +94,7 @@ search_key_open(struct search_key *key, const struct engine *e, const struct sea
         return false;
     const int64_t expiry_ms = shm_entry_expiry(entry);
     key->expiry_ms = expiry_ms == -1 ? 0 : expiry_ms > 0 ? expiry_ms : 1;
+    key->is_for_index = false;
     key->work = w;
     key->name_copy = key->value_copy = (struct buf){0};
     type_at_open(&key->value, e->region, shm_region_shard(e->region, position), entry);

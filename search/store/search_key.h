@@ -16,6 +16,7 @@ struct search_key {
     struct ft_source source;
     int64_t expiry_ms; /* 0: none. The caller judges it */
     /* search_key.c's own */
+    bool is_for_index; /* the caller's to set: a damaged value does not fail its command */
     struct ft_work *work;
     struct type_at value;
     struct type_json json;

@@ -240,6 +240,7 @@ read_values(struct search_view *v, struct search_change *change, struct budget *
         !search_key_open(
             &key, v->engine, v->index, change->key, change->position, v->ft.now_ms, v->work))
         return true;
+    key.is_for_index = true;
     search_suspects_enter(v->engine, suspect);
     DIE_IF(ft_text_equal(change->key, FT_TEXT("k:dies-in-reading")));
     struct ft_document *d = ft_batch_add(

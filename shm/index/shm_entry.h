@@ -54,6 +54,7 @@ enum {
     SHM_ENTRY_KEYBLOB = 4,
     SHM_ENTRY_FURTHER = 8 | 16 | 32, /* of a further type: its number less SHM_TYPE_FURTHER_FIRST */
     SHM_ENTRY_MEMBER_TTL = 64, /* its members may have expiries of their own: see shm_entry_due */
+    SHM_ENTRY_INCOMPRESSIBLE = 128, /* the cooler has tried its string; since SHM_CORE_COLD */
 };
 
 #define SHM_ENTRY_FURTHER_SHIFT 3
@@ -71,12 +72,6 @@ struct shm_entry_sh {
 };
 _Static_assert(sizeof(struct shm_entry_sh) == 8, "header of an entry");
 _Static_assert(SHM_KEY_INLINE_MAX < 1 << 11 && SHM_BLOCK_MAX - sizeof(struct shm_entry_sh) < 1 << 13, "lengths have room");
-
-/* A byte string in blocks of its own (shm_blob.h). */
-struct shm_blob_sh {
-    uint64_t len;
-    uint64_t root; /* 0 for nothing but zeros; else offset of a block or of an index, by len */
-};
 
 static inline unsigned
 shm_entry_type(const struct shm_entry_sh *e)

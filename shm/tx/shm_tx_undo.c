@@ -74,6 +74,9 @@ may_change(const struct shm_tx *tx, const void *p)
         return shm_tx_holds(
             tx, (unsigned)((size_t)((const char *)p - (const char *)r->shards) / sizeof *shard));
     shm_off off = shm_off_of(r, p);
+    if (off - offsetof(struct shm_header_sh, cold) < sizeof h->cold)
+        return tx->bare ||
+            (tx->nlocked >= r->nshards && tx->locked[r->nshards - 1] == r->nshards - 1);
     if (off >= h->off_dbroots &&
         off < h->off_dbroots +
                 (shm_trees(r->nshards, r->databases) + SHM_COMMON_TREES) *

@@ -307,6 +307,37 @@ open_sources(struct cmd *c, size_t *longest)
     return sources;
 }
 
+struct unpacked {
+    struct unpacked *next;
+    const struct shm_entry_sh *entry;
+    char bytes[];
+};
+
+/* Gives long compressed sources plain copies, one for each key: they would be unpacked again for
+ * each leaf of the result. False: no private memory. */
+static bool
+unpack_sources(struct cmd *c, struct string_view *sources, struct unpacked **copies)
+{
+    for (struct string_view *v = sources; v < sources + c->nkeys - 1; v++) {
+        struct unpacked *copy = *copies;
+        if (!type_string_view_is_cold(v) || v->len <= SHM_BLOB_LEAF)
+            continue;
+        while (copy && copy->entry != v->cold.entry)
+            copy = copy->next;
+        if (!copy) {
+            if (!(copy = malloc(sizeof *copy + v->len))) {
+                c->tx->want = SHM_WANT_HEAP;
+                return false;
+            }
+            *copy = (struct unpacked){.next = *copies, .entry = v->cold.entry};
+            *copies = copy;
+            type_string_copy(v, 0, copy->bytes, v->len);
+        }
+        type_string_view_bytes(v, copy->bytes, v->len);
+    }
+    return true;
+}
+
 /* A result that does not fit an entry: leaf after leaf into a blob. */
 static bool
 make_large(struct cmd *c, struct type_at *v, enum type_bitmap_op op, const struct string_view *sources, size_t len)
@@ -377,11 +408,16 @@ cmd_bitop(struct cmd *c)
     enum type_bitmap_op op;
     size_t len;
     struct string_view *sources = operation_of(c, &op) ? open_sources(c, &len) : NULL;
-    if (sources && store_result(c, op, sources, len)) {
+    struct unpacked *copies = NULL;
+    if (sources && unpack_sources(c, sources, &copies) && store_result(c, op, sources, len)) {
         bool is_old = op == TYPE_BITMAP_AND || op == TYPE_BITMAP_OR || op == TYPE_BITMAP_XOR || op == TYPE_BITMAP_NOT;
         if (!is_old && c->dirty > 0 && shm_tx_logging(c->tx))
             log_result(c);
         resp_out_int(c->out, (int64_t)len);
+    }
+    for (struct unpacked *next; copies; copies = next) {
+        next = copies->next;
+        free(copies);
     }
     free(sources);
 }

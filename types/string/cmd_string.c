@@ -5,6 +5,7 @@
  *
  * Process: workers. Locks: exec.c took those of the keys. Crash: changes are the transaction's.
  */
+#include "runtime/value/type_cold.h"
 #include "types/common/cmd_rows.h"
 #include "types/string/cmd_string.h"
 #include "types/string/string_options.h"
@@ -44,6 +45,7 @@ cmd_string_store_bytes(struct cmd *c, struct key_ref *ref, const struct resp_arg
 {
     struct string_plan plan;
     type_string_plan_set(&plan, value->data, value->len, key_part(ref));
+    type_cold_plan(&plan, c->tx, key_part(ref));
     keyspace_overwritten(c, ref, keyspace_type(ref), SHM_TYPE_STRING);
     return cmd_string_store(c, ref, &plan, expiry_ms);
 }

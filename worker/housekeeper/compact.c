@@ -2,6 +2,7 @@
 #include "worker/housekeeper/compact.h"
 
 #include "lib/base/clock.h"
+#include "runtime/memory/cold.h"
 #include "runtime/observe/latency.h"
 #include "runtime/server/control.h"
 #include "shm/alloc/shm_hollow.h"
@@ -9,6 +10,8 @@
 #define TURN_NS 500000
 #define PAUSE_MIN_NS 1000000000LL
 #define PAUSE_MAX_NS (16 * PAUSE_MIN_NS)
+#define COLD_IDLE_PART 8u /* of the data, and */
+#define COLD_IDLE_BYTES (2u << 20) /* at least: worth a walk with cold-compression */
 #define USE_PART 16u /* of what lies idle: worth moving; so much more is worth another walk */
 
 struct held {
@@ -40,6 +43,8 @@ share_for(const struct engine *e, uint64_t idle, uint64_t used)
     int64_t least = config_number(e, PARAM_ACTIVE_DEFRAG_CYCLE_MIN);
     int64_t most = config_number(e, PARAM_ACTIVE_DEFRAG_CYCLE_MAX);
     int64_t percent = (int64_t)(100 * idle / (used + 1));
+    if (cold_is_on(e) && idle > used / COLD_IDLE_PART && idle > COLD_IDLE_BYTES)
+        return most; /* or compression would free blocks, but no memory */
     if (!config_yes(e, PARAM_ACTIVEDEFRAG) || percent < lower ||
         idle < (uint64_t)config_number(e, PARAM_ACTIVE_DEFRAG_IGNORE_BYTES))
         return 0;

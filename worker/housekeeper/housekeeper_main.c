@@ -14,6 +14,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/slice.h"
+#include "runtime/memory/cold.h"
 #include "runtime/memory/evict.h"
 #include "runtime/exec/exec_refuse.h"
 #include "runtime/memory/expire.h"
@@ -265,6 +266,7 @@ turn(struct housekeeper *k)
         usage_publish(&k->engine);
         shm_ring_back_rest(&k->engine.tx, k->usage_ns);
         refusal_log_look(&k->refusals, &k->engine);
+        cold_collect(&k->engine);
     }
     if (!hungry)
         sleep_ns(r, wanted, busy ? BUSY_SLEEP_NS : idle_sleep_ns(k));

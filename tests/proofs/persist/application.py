@@ -171,6 +171,7 @@ class Application:
         self.steps = [writer.step for writer in self.writers] + [self.read_cursor]
         self.digests = {}  # of the keys with a value of each type
         self.ballast = []  # keys that only take memory
+        self.ballast_value = payload
 
     def create_indexes(self, connection):
         """It may be repeated: on a busy machine a cluster's agent gives up waiting."""
@@ -193,7 +194,8 @@ class Application:
         def write(connection, numbers):
             keys = ["cache:%d:%d%s" % (size, n, TAGS[n % len(TAGS)]) for n in numbers]
             replies = [available(reply) for reply in connection.pipeline(
-                [("SET", key, payload(n, size), "EX", TTL_S) for n, key in zip(numbers, keys)])]
+                [("SET", key, self.ballast_value(n, size), "EX", TTL_S)
+                 for n, key in zip(numbers, keys)])]
             for key, reply in zip(keys, replies):
                 if reply == "OK":
                     self.ballast.append(key)

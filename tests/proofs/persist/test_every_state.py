@@ -29,6 +29,7 @@ sys.path += [os.path.abspath(__file__ + "/../../" + folder)
              for folder in ("../lib", "ways", "differential")]
 import application  # noqa: E402
 import change_streams  # noqa: E402
+import cold_client  # noqa: E402
 import harness  # noqa: E402
 import history  # noqa: E402
 import rollbacks  # noqa: E402
@@ -54,6 +55,7 @@ SETTINGS = {
                          ("--maxmemory", HALF)),
     "rollback": Settings(LOG, "noeviction", ("--maxmemory", HALF), rollbacks.Client),
     "change-stream": Settings((), "volatile-lru", ("--maxmemory", HALF), change_streams.Client),
+    "cold": Settings(LOG, "noeviction", ("--maxmemory", HALF), cold_client.Client),
 }
 MEMORY = {"ample": 3, "limit": 20, "full": 24, "emptied": 24}  # MB written of each size
 SIZES = 1500, 3000, 6000

@@ -1,0 +1,99 @@
+/* cold.h - when values are compressed (cold-compression), and how that comes before eviction.
+ *
+ * Three kinds of limit count: maxmemory, the region, and each database-limit.
+ *
+ *     below 3/4 of each   the cooler compresses idle values; values that are read become plain
+ *     above 3/4 of one    writers compress what they store; busy values get a small allowance
+ *     above 7/8           the cooler compresses all other values too, at full speed while it gains
+ *     at the limit        writes wait while it gains, and nothing is evicted or refused meanwhile
+ *
+ * The cooler reports how full each limit was when it last found nothing to gain. That report holds
+ * until the limit has become noticeably fuller. So a full cache evicts without waiting.
+ *
+ * Process: all with an engine. Locks: none, except where a function says so. Crash: the shared words
+ * are hints, which their writers repeat.
+ */
+#ifndef KVSTASH_MEMORY_COLD_H
+#define KVSTASH_MEMORY_COLD_H
+
+#include "runtime/call/cmd.h"
+#include "runtime/config/database_limit.h"
+
+/* Limits have numbers; the last ones follow the order of struct database_limits. */
+enum { COLD_LIMIT_MAXMEMORY, COLD_LIMIT_REGION, COLD_LIMIT_DATABASES };
+#define COLD_LIMITS (COLD_LIMIT_DATABASES + DATABASE_LIMITS_MAX)
+
+/* How full a limit is. */
+enum { COLD_FULL = 1024, COLD_TIGHT = COLD_FULL / 4 * 3, COLD_PRESSED = COLD_FULL / 8 * 7 };
+
+/* Busy values may stay plain in this part of all data, however short memory is. */
+#define COLD_BUSY_PART 32u
+
+/* What the last training saw (cold_train.h). */
+struct cold_profile {
+    uint64_t flushes;      /* as in struct shm_cold_sh; with another number the rest is void */
+    uint64_t sample_bytes; /* 0: there was no training */
+    uint64_t mean_bytes;   /* of a value */
+    uint64_t with_dictionary, without_dictionary; /* bytes that 64 KiB of values take */
+    bool was_tight;                               /* it was a loader's, in short memory */
+};
+
+/* In the control page, as the piece of part_cold. C; times are monotonic. */
+struct cold_sh {
+    /* by the cooler, as of its last pass */
+    _Atomic uint64_t values, plain_bytes, memory_bytes, incompressible;
+    _Atomic uint64_t flushes; /* as in struct shm_cold_sh; with another number those four are 0 */
+    _Atomic uint64_t passes;
+    /* counted by all */
+    _Atomic uint64_t warmed, write_waits, errors;
+    _Atomic int64_t allowance_bytes; /* that may yet become plain in short memory */
+    /* Dictionaries whose records have changed their key, and so may have escaped the cooler's pass.
+     * Added to under the key's lock. */
+    _Atomic uint32_t moved;
+    _Atomic int64_t alive_ns; /* the cooler's last turn; 0: none runs, and nobody has waited yet */
+    struct {
+        _Atomic int64_t asked_ns;   /* when a process last waited for it */
+        _Atomic uint32_t exhausted; /* how full it was when the cooler gained nothing; or 0 */
+    } limit[COLD_LIMITS];
+    _Atomic bool loader_trains;   /* the other loaders wait meanwhile */
+    struct cold_profile profile;  /* by the process that trains */
+    _Atomic uint64_t tried_with;  /* id of the dictionary that all incompressible values have had */
+    _Atomic uint64_t crash_asked; /* DEBUG CRASH-POINT n COOLER */
+};
+
+struct cold_sh *cold_shared(const struct control_sh *c);
+/* Does the setting ask for compression? The master may call it. */
+bool cold_is_asked(const struct control_sh *c);
+/* Does the region's format allow it too? */
+bool cold_is_on(const struct engine *e);
+
+/* ---- limits ---- */
+
+/* How many limits there are, by the process's copy of database-limit. */
+unsigned cold_limits(const struct engine *e);
+/* How full a limit would be with so many bytes more; 0 if it is not set. Reads all shards' counts. */
+unsigned cold_fullness(const struct engine *e, unsigned limit, uint64_t more_bytes);
+/* Might the cooler gain memory for a limit that is so full? */
+bool cold_may_gain(const struct engine *e, unsigned limit, unsigned fullness);
+/* The caller is about to evict or to refuse for this limit. True: it has to wait instead, and the
+ * cooler hurries. */
+bool cold_comes_first(const struct engine *e, unsigned limit);
+/* The same for a write that has waited so long; it waits 5 seconds at most. is_new: for the first
+ * time, so it is counted. */
+bool cold_holds_write(const struct engine *e, unsigned limit, int64_t waited_ms, bool is_new);
+
+/* ---- reads ---- */
+
+/* The command has run, and type_cold.news is not 0. Notes a value that is to become plain. */
+void cold_after_read(struct cmd *c);
+/* type_cold_has_failed: replaces the command's reply, which begins at `mark`, by an error. */
+void cold_refuse(struct cmd *c, size_t mark);
+/* Does what cold_after_read has noted for late_do, if the key's shard is free and there is room. */
+void cold_warm(struct engine *e, unsigned db, const char *note, size_t n);
+
+/* ---- the housekeeper ---- */
+
+/* Frees the dictionaries that had to wait for a snapshot's end. Takes all shards then. */
+void cold_collect(struct engine *e);
+
+#endif

@@ -1,0 +1,181 @@
+#!/usr/bin/python3
+"""Compression saves real memory, comes before eviction and -OOM, and follows the data. What a
+server has held, it loads again, and its replica holds. Arguments name cases."""
+import os
+import random
+import sys
+
+sys.dont_write_bytecode = True
+sys.path.append(os.path.abspath(__file__ + "/../../../lib"))
+import harness  # noqa: E402
+import replica_pair  # noqa: E402
+from cold_values import ON, document, figure, send, store, verify  # noqa: E402
+from cold_values import wait_passes, wait_ratio  # noqa: E402
+
+MB = 1 << 20
+PER_MB = MB // len(document("a", 10000))
+LATE = "--cold-compression", "yes", "--cold-after", 9000  # so only short memory compresses
+
+
+def the_saving_is_real_memory():
+    numbers = range(24 * PER_MB)
+    with harness.Kvstash() as server:
+        store(server, "a", numbers)
+        before = figure(server, "allocator_active")
+        send(server, [("CONFIG", "SET", "cold-compression", "yes", "cold-after", 0)])
+        wait_ratio(server, 0.2, len(numbers))
+        harness.wait_for("memory goes back to the system",
+                         lambda: figure(server, "allocator_resident") < before * 0.6)
+        verify(server, "a", numbers)
+
+
+def a_burst_loses_no_key():
+    """At each kind of limit, twice as much as it takes of plain values."""
+    for options, region_mb, data_mb in (
+            (("--maxmemory", "8mb"), 128, 16),
+            (("--maxmemory", "8mb", "--maxmemory-policy", "allkeys-lfu"), 128, 16),
+            (("--database-limit", "0 8mb allkeys-lrfu"), 128, 16),
+            (("--maxmemory-policy", "allkeys-lru"), 32, 40)):
+        with harness.Kvstash(*LATE, *options, region_size=region_mb * MB) as server:
+            store(server, "a", range(data_mb * PER_MB))
+            assert figure(server, "evicted_keys") == 0, options
+            verify(server, "a", range(data_mb * PER_MB))
+
+
+def a_full_cache_evicts_and_keeps_busy_values_plain():
+    cache = "--maxmemory", "4mb", "--maxmemory-policy", "allkeys-lru"
+    with harness.Kvstash(*LATE, *cache) as server:
+        send(server, (("SET", n, random.randbytes(2000)) for n in range(4000)))
+        assert figure(server, "evicted_keys") > 1000
+        waits = figure(server, "cold_write_waits")
+        send(server, (("SET", n, random.randbytes(2000)) for n in range(4000, 8000)))
+        assert figure(server, "cold_write_waits") - waits < 100, "writes wait for nothing"
+        text = b"a line that repeats\n" * 50
+        send(server, [("SET", "busy", text)])
+        assert server.command("MEMORY", "USAGE", "busy") < len(text) / 2
+
+        def is_plain():
+            return send(server, [("GET", "busy")] * 50 + [("MEMORY", "USAGE", "busy")])[-1] > 1000
+
+        harness.wait_for("the busy value is plain", is_plain)
+
+
+def start_from_files(server):
+    server.kill_everything()
+    os.unlink(server.region)
+    server.start()
+
+
+def fill(server):
+    """Two kinds, in hashes and strings that no single command has written, until it is full."""
+    def commands(n):
+        text = document("a" if n < 25000 else "b", n)
+        if n % 10 == 0:
+            return [("SET", n, text[:50]), ("APPEND", n, text[50:])]
+        return [("HSET", "h%d" % (n // 100), n, text) if n % 10 == 1 else ("SET", n, text)]
+
+    with server.connect() as c:
+        for first in range(0, 10 ** 6, 200):
+            replies = c.pipeline([x for n in range(first, first + 200) for x in commands(n)])
+            if errors := [reply for reply in replies if isinstance(reply, harness.Error)]:
+                assert errors[0].text.startswith("OOM"), errors[0]
+                return first
+    raise AssertionError("it never became full")
+
+
+def what_it_held_is_loaded_and_replicated():
+    size = 32 * MB
+    log = "--appendonly", "yes", "--auto-aof-rewrite-percentage", 0
+    with harness.Kvstash(*LATE, *log, region_size=size) as server:
+        with harness.Kvstash(*LATE, region_size=size) as replica:
+            replica_pair.follow(replica, server)
+            assert fill(server) > 1.5 * size / MB * PER_MB
+            digest = server.command("DEBUG", "DIGEST")
+            harness.wait_for("the replica has all", lambda: (
+                replica.info("replication")["master_repl_offset"] ==
+                server.info("replication")["master_repl_offset"]))
+            assert replica.command("DEBUG", "DIGEST") == digest
+            assert replica_pair.full_copies(server) == 1
+        start_from_files(server)
+        assert server.command("DEBUG", "DIGEST") == digest, "from the log"
+        for options in LATE, ():
+            with harness.Kvstash(*options, region_size=size) as replica:
+                send(replica, [("REPLICAOF", "127.0.0.1", server.port)])
+                if not options:
+                    replica.expect_logged("cold-compression")
+                    continue
+                harness.wait_for("the full sync", lambda: (
+                    replica.info("replication")["master_link_status"] == "up"))
+                assert replica.command("DEBUG", "DIGEST") == digest, "from a full sync"
+        send(server, [("CONFIG", "SET", "appendonly", "no"), ("SAVE",)])
+        with harness.Kvstash(*LATE, region_size=size) as loaded:
+            loaded.stop()
+            os.link(os.path.join(server.dir, "dump.rdb"), os.path.join(loaded.dir, "dump.rdb"))
+            loaded.options, options = [], loaded.options
+            try:
+                loaded.start()
+            except AssertionError:
+                assert "cold-compression" in loaded.read_log()[loaded.begun:]
+            assert not loaded.is_running(), "it fits without compression"
+            loaded.options = options
+            loaded.start()
+            assert loaded.command("DEBUG", "DIGEST") == digest, "from the snapshot"
+
+
+def dictionaries_follow_the_data():
+    numbers = range(4 * PER_MB)
+    with harness.Kvstash(*ON) as fresh:
+        store(fresh, "b", numbers)
+        wait_ratio(fresh, 0.2, len(numbers))
+        wait_passes(fresh)
+        due = figure(fresh, "used_memory_dataset")
+    with harness.Kvstash(*ON) as server:
+        store(server, "a", numbers)
+        wait_ratio(server, 0.2, len(numbers))
+        send(server, [("DEL", *("a:%d" % n for n in numbers[1:]))])
+        store(server, "b", numbers)
+        harness.wait_for("a fresh server's memory, with one dictionary", lambda: (
+            figure(server, "used_memory_dataset") < 1.25 * due and
+            figure(server, "cold_dictionaries") == 1))
+        print("%d bytes; a fresh server has %d" % (figure(server, "used_memory_dataset"), due))
+        server.kill_everything()
+        server.start()
+        assert figure(server, "cold_dictionaries") == 1
+        verify(server, "a", range(1))
+        verify(server, "b", numbers)
+
+
+def flushall_leaves_dictionaries_only_to_a_snapshot():
+    numbers = range(PER_MB)
+    with harness.Kvstash(*ON) as server, harness.Kvstash() as replica:
+        store(server, "a", numbers)
+        wait_ratio(server, 0.2, len(numbers))
+        send(server, [("CONFIG", "SET", "rdb-key-save-delay", 10000, "cold-compression", "no"),
+                      ("BGSAVE",)])
+        harness.wait_for("the snapshot", lambda: figure(server, "current_save_keys_processed") > 0)
+        send(server, [("FLUSHDB",), ("CONFIG", "SET", "rdb-key-save-delay", 0)])
+        assert figure(server, "cold_dictionaries") == figure(server, "cold_values") == 0
+        harness.wait_for("its end", lambda: figure(server, "rdb_bgsave_in_progress") == 0)
+        harness.wait_for("the dictionary is freed",
+                         lambda: figure(server, "used_memory_dataset") < 2000)
+        replica.stop()
+        os.link(os.path.join(server.dir, "dump.rdb"), os.path.join(replica.dir, "dump.rdb"))
+        replica.start()
+        verify(replica, "a", numbers)
+        send(server, [("CONFIG", "SET", "cold-compression", "yes")])
+        store(server, "a", numbers)
+        wait_ratio(server, 0.2, len(numbers))
+        send(server, [("FLUSHALL",)])
+        assert figure(server, "cold_dictionaries") == 0
+
+
+def main():
+    for case in (the_saving_is_real_memory, a_burst_loses_no_key,
+                 a_full_cache_evicts_and_keeps_busy_values_plain,
+                 what_it_held_is_loaded_and_replicated, dictionaries_follow_the_data,
+                 flushall_leaves_dictionaries_only_to_a_snapshot):
+        if case.__name__ in sys.argv[1:] or not sys.argv[1:]:
+            harness.case(case)
+
+
+harness.run(main)
