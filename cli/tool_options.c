@@ -44,6 +44,17 @@ static const struct flag check_rows[] = {
     COMMON_ROWS,
 };
 
+static const struct flag estimate_rows[] = {
+    { "server", 0, FLAG_TEXT, FIELD(server), "host:port", NULL, 0, 0,
+      "Read a sample of this running server's keys, instead of a file; changes nothing" },
+    { "sample", 0, FLAG_NUMBER, FIELD(sample), "keys", "20000", 1, 1000000000000,
+      "With --server: the most keys to read from each database" },
+    { "json", 0, FLAG_ON, FIELD(at.json), NULL, NULL, 0, 0, "Show the result as one line of JSON, in bytes" },
+    LOGIN_ROWS,
+    LINK_TLS_ROWS(at.tls),
+    COMMON_ROWS,
+};
+
 static const struct flag export_rows[] = {
     { "format", 'f', FLAG_TEXT, FIELD(format), "format", NULL, 0, 0,
       "Output format: rdb, aof, json or resp; by default taken from the suffix of --output, else json" },
@@ -101,6 +112,15 @@ const struct flag_table check_flags = {
     .summary = "check RDB files, append-only files, manifests and JSON lines, and repair them where possible",
     .row = check_rows,
     .rows = sizeof check_rows / sizeof check_rows[0],
+};
+
+const struct flag_table estimate_flags = {
+    .program = "kvstash-cli estimate",
+    .anywhere = true,
+    .operands = "file",
+    .summary = "estimate the memory that cold-compression would save, from a snapshot or a running server",
+    .row = estimate_rows,
+    .rows = sizeof estimate_rows / sizeof estimate_rows[0],
 };
 
 const struct flag_table export_flags = {

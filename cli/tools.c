@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "cli/check/check.h"
+#include "cli/estimate/estimate.h"
 #include "cli/transfer/export.h"
 #include "cli/transfer/import.h"
 #include "cli/transfer/snapshot.h"
@@ -24,6 +25,7 @@ static const struct tool {
     int (*run)(const struct tool_options *o, int count, char **operands); /* returns the exit status */
 } tools[] = {
     { "check", &check_flags, 1000, check_main },
+    { "estimate", &estimate_flags, 1, estimate_main },
     { "export", &export_flags, 1, export_main },
     { "import", &import_flags, 1, import_main },
     { "snapshot", &snapshot_flags, 1, snapshot_main },
@@ -40,7 +42,7 @@ run(const struct tool *t, const struct cli_options *at, int count, char **words)
     int first = flag_parse(t->flags, &o, count, words, error);
     int files = count - first + (o.file != NULL);
     if (first >= 0 && o.server && (files > 0 || o.fix)) {
-        snprintf(error, sizeof error, "--server cannot be used with a file or with --fix; see --help");
+        snprintf(error, sizeof error, "--server cannot be used with %s; see --help", o.fix ? "--fix" : "a file");
         first = -1;
     }
     if (first >= 0 && !o.at.help && ((files == 0 && !o.server) || files > t->operands_max)) {
