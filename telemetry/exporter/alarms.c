@@ -28,6 +28,8 @@ static const struct alarm {
     {"kvstash_aof_load_skipped_commands", NULL, 1,
         "%.0f commands of the append-only file failed to load and were skipped: see the server log",
         0},
+    {"kvstash_cold_errors_total", NULL, 1,
+        "%.0f reads found a damaged compressed value: write or delete those keys", 0},
     {"redis_memory_used_bytes", "redis_memory_max_bytes", NEARLY,
         "%.0f %% of maxmemory is in use: at the limit, write commands are refused", REFUSED_MEMORY},
     {"kvstash_region_taken_bytes", "kvstash_region_limit_bytes", NEARLY,

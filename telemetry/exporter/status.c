@@ -116,13 +116,30 @@ tell_processes(const struct engine *e)
     return all;
 }
 
-/* What would be lost with the machine, by names of the table of metrics. */
+/* A member of an object, and the row of the table of metrics that gives its value. */
+struct named_metric {
+    const char *name, *metric;
+};
+
+static json_t *
+tell_metrics(struct engine *e, const struct named_metric *numbers, size_t count)
+{
+    struct metrics r = {.engine = e};
+    json_t *all = json_object();
+    metrics_look(&r);
+    for (size_t i = 0; i < count; i++) {
+        double value = metrics_number(&r, numbers[i].metric);
+        json_object_set_new(all, numbers[i].name,
+            value == floor(value) ? json_integer((json_int_t)value) : json_real(value));
+    }
+    return all;
+}
+
+/* What would be lost with the machine. */
 static json_t *
 tell_disk(struct engine *e)
 {
-    static const struct {
-        const char *name, *metric;
-    } numbers[] = {
+    static const struct named_metric numbers[] = {
         {"saves", "redis_rdb_saves_total"},
         {"saved_s", "redis_rdb_last_save_timestamp_seconds"},
         {"save_well", "redis_rdb_last_bgsave_status"},
@@ -133,14 +150,24 @@ tell_disk(struct engine *e)
         {"log_waiting", "kvstash_log_waiting_records"},
         {"log_late_s", "kvstash_log_unsynced_seconds"},
     };
-    struct metrics r = {.engine = e};
-    json_t *all = json_object();
-    metrics_look(&r);
-    for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++) {
-        double value = metrics_number(&r, numbers[i].metric);
-        json_object_set_new(all, numbers[i].name,
-            value == floor(value) ? json_integer((json_int_t)value) : json_real(value));
-    }
+    return tell_metrics(e, numbers, sizeof numbers / sizeof numbers[0]);
+}
+
+static json_t *
+tell_compression(struct engine *e)
+{
+    static const struct named_metric numbers[] = {
+        {"values", "kvstash_cold_values"},
+        {"plain_bytes", "kvstash_cold_plain_bytes"},
+        {"memory_bytes", "kvstash_cold_memory_bytes"},
+        {"incompressible", "kvstash_cold_incompressible_values"},
+        {"dictionaries", "kvstash_cold_dictionaries"},
+        {"warmed", "kvstash_cold_warmed_total"},
+        {"write_waits", "kvstash_cold_write_waits_total"},
+    };
+    json_t *all = tell_metrics(e, numbers, sizeof numbers / sizeof numbers[0]);
+    json_object_set_new(all, "on", json_boolean(config_yes(e, PARAM_COLD_COMPRESSION)));
+    json_object_set_new(all, "after_s", json_integer(config_number(e, PARAM_COLD_AFTER)));
     return all;
 }
 
@@ -267,5 +294,6 @@ status_write(struct buf *out, struct engine *e, struct noted *n, uint64_t from, 
         tell_disk(e), "links", tell_links(e), "clients",
         clients ? large_tell(&n->large) : json_array());
     json_object_set_new(all, "indexes", tell_indexes(e));
+    json_object_set_new(all, "compression", tell_compression(e));
     json_put(out, all, JSON_COMPACT | JSON_REAL_PRECISION(DIGITS));
 }

@@ -166,6 +166,22 @@ function diskRows(disk) {
     return [[{word: 'snapshot'}, {note: snapshot}], [{word: 'append-only file'}, {note: log}]];
 }
 
+/* Compressed values stay so when the setting is switched off. */
+function drawCompression(c) {
+    const saved = Math.max(c.plain_bytes - c.memory_bytes, 0);
+    const sizes = ' (' + bytes(c.plain_bytes) + ' stored in ' + bytes(c.memory_bytes) + ')';
+    const when = c.after_s ? 'for values idle for ' + duration(c.after_s) : 'for all values';
+    document.getElementById('compressing').hidden = !c.on && !c.values;
+    fill('compression', [
+        ['setting', c.on ? 'on, ' + when : 'off'],
+        ['memory saved', c.values ? bytes(saved) + sizes : 'none yet'],
+        ['values', count(c.values) + ' compressed, ' + count(c.incompressible) + ' did not shrink'],
+        ['dictionaries', count(c.dictionaries)],
+        ['since the start', count(c.warmed) + ' values made plain by reads, ' +
+            count(c.write_waits) + ' writes waited'],
+    ].map(([word, note]) => [{word}, {note}]), '');
+}
+
 /* An argument with blanks in it is told from two. */
 const quoted = (arg) => /^[^\s"]+$/.test(arg) ? arg : '"' + arg.replace(/"/g, '\\"') + '"';
 
@@ -255,6 +271,7 @@ function draw(answer) {
     drawProcesses(answer.processes);
     charts.forEach(drawChart);
     drawTables(answer);
+    drawCompression(answer.compression);
 }
 
 charts.forEach(makeChart);

@@ -5,6 +5,7 @@ import base64
 import html
 import json
 import os
+import random
 import re
 import shutil
 import sys
@@ -196,6 +197,7 @@ def draws(server):
                   "prefixes", "indexes"):
         rows = re.search('<table id="%s">.*?<tbody>(.*?)</tbody>' % table, body, re.DOTALL).group(1)
         assert rows.count("<td") > 1, (table, rows)
+    assert '<section id="compressing" hidden="">' in body
     assert html.escape(SCRIPT, quote=False) in body
     assert "<img" not in body and "<script" not in body
     assert "<title>(!) kv-stash 127.0.0.1:%d</title>" % server.port in page
@@ -209,6 +211,23 @@ def draws_for_a_name_in_the_address(server):
         page = browse(server, "default:word@")
         c.command("CONFIG", "SET", "requirepass", "")
         assert ">serving<" in page, page[:1000]
+
+
+def draws_compression():
+    """The section has the figures of INFO, and stays while compressed values are left."""
+    with exporting.Exporting("--cold-compression", "yes", "--cold-after", 0) as server:
+        with server.connect() as c:
+            c.pipeline([("SET", i, "value %d " % (i % 10) * 128) for i in range(1024)])
+            c.command("SET", "noise", random.randbytes(1000))
+        harness.wait_for("a pass over all values", lambda: {
+            ("values", 1024), ("incompressible", 1)} <= ask_status(server)["compression"].items())
+        assert ask_status(server)["compression"]["on"]
+        server.command("CONFIG", "SET", "cold-compression", "no")
+        page, shown = browse(server), ask_status(server)["compression"]
+        assert shown["memory_bytes"] == int(server.info("memory")["cold_memory_bytes"]) < 200000
+    assert '<section id="compressing">' in page and ">off<" in page
+    assert re.search(r">\d+ KB \(1 MB stored in [\d.]+ KB\)<", page), page
+    assert ">1.02 k compressed, 1 did not shrink<" in page
 
 
 def names(server):
@@ -287,6 +306,7 @@ def main():
         draws(server)
         draws_for_a_name_in_the_address(server)
         links(server)
+    draws_compression()
 
 
 harness.run(main)
