@@ -187,6 +187,13 @@ debug_set_active_expire(struct cmd *c)
 }
 
 static void
+debug_cold_training(struct cmd *c)
+{
+    atomic_store(&cold_shared(c->engine->control)->training_off, flag_of(c, 2) == 0);
+    resp_out_ok(c->out);
+}
+
+static void
 debug_packed_threshold(struct cmd *c)
 {
     static const struct {
@@ -395,6 +402,7 @@ static const struct subcommand {
     {"change-repl-id", 0, 0, just_ok, "CHANGE-REPL-ID", "Accepted for compatibility."},
     {"check-region", 0, 0, cmd_debug_data_check_region, "CHECK-REGION", "Walk the whole region and check every reference and count."},
     {"client-eviction", 0, 0, debug_client_eviction, "CLIENT-EVICTION", "Classes of clients by memory, with maxmemory-clients."},
+    {"cold-training", 1, 1, debug_cold_training, "COLD-TRAINING <0|1>", "Whether the cooler trains new dictionaries."},
     {"config-rewrite-force-all", 0, 0, cmd_config_rewrite_all, "CONFIG-REWRITE-FORCE-ALL",
         "CONFIG REWRITE with a line for every parameter."},
 #ifdef KVSTASH_CRASH_POINTS

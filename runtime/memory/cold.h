@@ -58,6 +58,7 @@ struct cold_sh {
     _Atomic bool loader_trains;   /* the other loaders wait meanwhile */
     struct cold_profile profile;  /* by the process that trains */
     _Atomic uint64_t tried_with;  /* id of the dictionary that all incompressible values have had */
+    _Atomic bool training_off;    /* DEBUG COLD-TRAINING 0 */
     _Atomic uint64_t crash_asked; /* DEBUG CRASH-POINT n COOLER */
 };
 

@@ -27,6 +27,8 @@ static bool
 is_sample_due(const struct cooler_pass *p)
 {
     const struct cold_tally *then = &p->sampled, *now = &p->last;
+    if (atomic_load(&cold_shared(p->walk.engine->control)->training_off))
+        return false;
     if (__builtin_popcount(type_dictionary_set(p->walk.engine->region)) >= DICTIONARIES_MAX)
         return false;
     return !p->has_sampled ||
