@@ -14,7 +14,7 @@ dist_doc_DATA = LICENSE kvstash.conf README.md ARCHITECTURE.md CHANGELOG.md CONT
 docpagesdir = $(docdir)/docs
 dist_docpages_DATA = \
 	docs/backups.md docs/clients.md docs/cluster.md docs/cluster-queries.md docs/compatibility.md docs/concepts.md docs/etcd.md \
-	docs/cache-sizing.md docs/cache.md docs/change-stream.md docs/configuration.md docs/containers.md docs/databases.md \
+	docs/cache-sizing.md docs/cache.md docs/compression.md docs/change-stream.md docs/configuration.md docs/containers.md docs/databases.md \
 	docs/group.md docs/high-availability.md docs/json.md \
 	docs/kubernetes.md docs/limits.md docs/logs.md docs/long-commands.md docs/maintenance.md \
 	docs/building.md docs/workers.md docs/large-servers.md \

@@ -19,6 +19,7 @@ sys.dont_write_bytecode = True
 sys.path.insert(0, os.path.abspath(__file__ + "/../../lib"))
 import application_table  # noqa: E402
 import cache  # noqa: E402
+import compression  # noqa: E402
 import harness  # noqa: E402
 import manual  # noqa: E402
 import report  # noqa: E402
@@ -33,11 +34,14 @@ def arguments():
                                      epilog="sections:\n" + names)
     parser.add_argument("--short", action="store_true", help="fewer and shorter rounds: a look, not a measurement")
     parser.add_argument("--json", metavar="FILE", help="write the rows there as well")
-    parser.add_argument("--peer", metavar="PROGRAM", default="redis-server",
-                        help="compare with this server, which takes redis-server's options")
+    parser.add_argument("--peer", metavar="PROGRAM", action="append",
+                        help="compare with this server, which takes redis-server's options; `cache` and `compression` take several")
     parser.add_argument("--manual", metavar="PROGRAM", nargs="+",
                         help="run `summary` beside each of these servers, and write the table of docs/performance.md; "
-                             "after `cache`, the figures of docs/cache.md; after `applications`, those of docs/workers.md")
+                             "after `cache`, the figures of docs/cache.md; after `applications`, those of docs/workers.md; "
+                             "after `compression`, those of docs/compression.md")
+    parser.add_argument("--values", metavar="DIR", type=pathlib.Path,
+                        help="`compression` uses the SET or HSET commands of this folder's files KIND.resp or KIND.resp.xz")
     parser.add_argument("--traces", metavar="DIR", type=pathlib.Path, help="`cache` also replays the traces of this folder")
     parser.add_argument("--peer-results", metavar="FILE", type=pathlib.Path,
                         help="`cache` saves the peers' results there, and reuses them")
@@ -46,10 +50,13 @@ def arguments():
     options = parser.parse_args()
     options.words = [word for word in options.section if word.isupper()]
     options.section = [word for word in options.section if not word.isupper()]
-    if options.words and options.section not in (["long"], ["long-10m"], ["applications"], ["cache"]):
-        parser.error("only `long`, `long-10m`, `applications` and `cache` have rows to be named")
-    if options.manual and (options.short or options.words or options.section not in ([], ["cache"], ["applications"])):
-        parser.error("--manual takes neither --short nor rows, and no section but `cache` or `applications`")
+    if options.words and options.section not in (["long"], ["long-10m"], ["applications"], ["cache"], ["compression"]):
+        parser.error("only `long`, `long-10m`, `applications`, `cache` and `compression` have rows to be named")
+    if options.manual and options.section == ["compression"]:
+        if options.words or not options.values:
+            parser.error("`compression --manual` needs --values, and takes no rows")
+    elif options.manual and (options.short or options.words or options.section not in ([], ["cache"], ["applications"])):
+        parser.error("--manual takes no section but `compression`, or `cache` or `applications` without --short and rows")
     known = {s.name for s in sections.SECTIONS}
     for name in options.section:
         if name not in known:
@@ -63,9 +70,10 @@ def main():
     if options.manual and not options.section:
         manual.write_table(options.manual)
         return
-    peers = options.manual or [options.peer]
+    peers = options.manual or options.peer or ["redis-server"]
     options.peer = peers[0]
     cache.OPTIONS = cache.Options(peers, options.traces, options.peer_results, bool(options.manual))
+    compression.OPTIONS = compression.Options(peers, options.values, bool(options.manual))
     servers.PEER["program"] = options.peer
     if options.manual and options.section == ["applications"]:
         application_table.write(options.minutes)

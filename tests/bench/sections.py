@@ -14,6 +14,7 @@ import churn
 import cluster_search
 import clustered
 import collection_memory
+import compression
 import containers
 import cores
 import documents
@@ -308,6 +309,7 @@ SECTIONS = [
     Section("replication", "A follower's lag, cost and full copy", replication.run),
     Section("eviction", "Hits and waits of a cache that is full", eviction.eviction),
     Section("cache", "Misses of a cache at equal real memory", cache.run),
+    Section("compression", "Gains and costs of cold-compression", compression.run),
     Section("churn", "Memory after values have come and gone", churn.churn),
     Section("lock-death", "A lock's owner dies", lock_death),
     Section("users", "What users and their rights cost", rights.run),
