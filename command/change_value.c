@@ -3,6 +3,7 @@
 
 #include "lib/json/json_print.h"
 #include "runtime/exec/change_events.h"
+#include "runtime/value/type_cold.h"
 #include "runtime/value/type_hash.h"
 #include "types/json/type_json.h"
 
@@ -61,8 +62,8 @@ copy_hash(struct type_at *at, struct buf *detail)
         buf_truncate(detail, 0);
 }
 
-void
-change_value_copy(struct shm_region *r, const struct key_ref *key, struct buf *detail)
+static void
+copy_value(struct shm_region *r, const struct key_ref *key, struct buf *detail)
 {
     struct shm_entry_sh *entry = key->place.entry;
     struct string_view string;
@@ -77,4 +78,19 @@ change_value_copy(struct shm_region *r, const struct key_ref *key, struct buf *d
     } else if (shm_entry_is(entry, SHM_TYPE_JSON)) {
         copy_document(&at, detail);
     }
+}
+
+/* A damaged compressed value must not keep its key from expiring, nor fail the command that has
+ * met the key. So the failure ends here, and the entry gets no value. */
+void
+change_value_copy(struct shm_region *r, const struct key_ref *key, struct buf *detail)
+{
+    const unsigned failed_before = type_cold.news & TYPE_COLD_FAILED;
+    type_cold.news = 0;
+    copy_value(r, key, detail);
+    const enum cold_unpacked result = type_cold_take_failure();
+    type_cold.news = failed_before;
+    if (result != COLD_UNPACKED)
+        buf_truncate(detail, 0);
+    detail->failed |= result == COLD_NO_MEMORY;
 }

@@ -5,6 +5,7 @@
  *     hash             field:NAME VALUE, for each field
  *
  * Other types, and values above CHANGE_VALUE_MAX, give no fields: the copy is made under a lock.
+ * Nor does a compressed value that is damaged.
  *
  * Process: workers, housekeeper. Locks: needs the key's shard. Fails: the buffer's flag.
  */

@@ -180,11 +180,31 @@ def damage_gives_an_error(cold, plain):
     assert cold.command("DEL", "damaged-key") == 1 and cold.command("SAVE") == "OK"
 
 
+def a_damaged_value_expires_without_a_trace(cold, _):
+    """A change stream leaves it out, and other commands get no error for it."""
+    value = document("damaged", 2) * 2
+    send(cold, [("FLUSHALL",), ("SET", "gone-key", value), ("SET", "sound", value),
+                ("HSET", "gone-hash", "gone-field", value)])
+    harness.wait_for("all are compressed", lambda: figure(cold, "cold_values") == 3)
+    flip(cold, b"gone-field", 300)
+    flip(cold, b"gone-key", 300)
+    with harness.settings({"change-stream": "log 0 gone-* xv 100"}, cold):
+        send(cold, [("DEBUG", "SET-ACTIVE-EXPIRE", 0), ("PEXPIRE", "gone-key", 1),
+                    ("PEXPIRE", "gone-hash", 1)])
+        harness.wait_for("their end", lambda: cold.command("EXISTS", "gone-key", "gone-hash") == 0)
+        assert cold.command("GET", "sound") == value
+        send(cold, [("DEBUG", "SET-ACTIVE-EXPIRE", 1)])
+        harness.wait_for("both entries", lambda: cold.command("XLEN", "log") == 2)
+        for _, fields in cold.command("XRANGE", "log", "-", "+"):
+            assert fields[::2] == [b"n", b"event", b"key"], fields
+
+
 def main():
     with harness.Kvstash(*ON, region_size=128 << 20) as cold, harness.Kvstash() as plain:
         for case in (every_command, off_means_no_process_and_the_old_format,
                      read_values_become_plain, only_idle_values_are_compressed,
-                     incompressible_values_take_no_more, damage_gives_an_error):
+                     incompressible_values_take_no_more, damage_gives_an_error,
+                     a_damaged_value_expires_without_a_trace):
             harness.case(case, cold, plain)
 
 
