@@ -15,14 +15,12 @@ ANSWER_S = 15
 
 def is_held(server, *command):
     """True: there is no answer for a while, or the leader says that it may give none."""
-    c = server.connect(timeout=SHORT_S)
     try:
-        got = c.command(*command)
+        with server.connect(timeout=SHORT_S) as c:
+            got = c.command(*command)
         return isinstance(got, harness.Error) and got.text.startswith("MASTERDOWN")
     except TimeoutError:
         return True
-    finally:
-        c.close()
 
 
 def freeze(server, signal_):

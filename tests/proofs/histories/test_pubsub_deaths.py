@@ -130,6 +130,7 @@ def nobody_listens(server):
 def main():
     seconds = float(sys.argv[1]) if len(sys.argv) > 1 else 5
     with harness.Kvstash(workers=4) as server:
+        server.spread_clients()  # so that each death hits some
         end = time.monotonic() + seconds
         publishers = [Publisher(server, i, end) for i in range(4)]
         listeners = [Listener(server, 10 + i, end + 60) for i in range(9)]

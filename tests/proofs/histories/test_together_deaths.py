@@ -161,6 +161,7 @@ def judge_followers(server, followers):
 def main():
     seconds = float(sys.argv[1]) if len(sys.argv) > 1 else 8
     with harness.Kvstash(workers=4) as server:
+        server.spread_clients()  # so that each death hits some
         server.command("MSET", *[w for i in range(ACCOUNTS) for w in ("account%d" % i, START)])
         server.command("XGROUP", "CREATE", "stream", "g", "0", "MKSTREAM")
         end = time.monotonic() + seconds

@@ -183,7 +183,7 @@ def nobody_waits_for_a_worker_that_stands_still(server):
     pid = int(server.info("processes")["worker0"].split("pid=")[1].split(",")[0])
     harness.suspend(pid)
     harness.wait_for("it stands still", lambda: harness.state_of(pid) == "T")
-    others = [server.connect() for _ in range(40)]
+    others = [server.connect(greets=False) for _ in range(40)]
     for c in others:
         c.send_raw(harness.encode("PING"))
     assert [c.read() for c in others] == ["PONG"] * 40

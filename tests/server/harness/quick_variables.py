@@ -10,14 +10,13 @@ sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
 
 VARIABLE = re.compile(rb"KVTEST_[A-Z]+|KVSTASH_TEST_[A-Z]+|KVSTASH_RACES")
-READS = 200
+MOVES = 20
 
 
 def clients_move(server):
     with server.connect() as c:
-        places = [server.worker_of(c) for _ in range(READS)]
-        moves = sum(a != b for a, b in zip(places, places[1:]))
-        assert moves > READS // 20, places
+        for move in range(MOVES):
+            harness.wait_for("a move", lambda: server.worker_of(c) == move % 2)
         assert b" lib-name=harness " in c.command("CLIENT", "INFO")
 
 

@@ -20,7 +20,7 @@ def who_waits(s):
     a, b = s.begin_anew().ours, s.second
     follow(b, a)
     with harness.settings(QUORUM, a):
-        with a.connect(timeout=SHORT_S) as taker, a.connect() as giver:
+        with a.connect(greets=False, timeout=SHORT_S) as taker, a.connect() as giver:
             taker.send("BLPOP", "queue", 0)
             harness.wait_for("it waits", lambda: a.info("clients")["blocked_clients"] == "1")
             freeze(b, signal.SIGSTOP)
@@ -58,7 +58,7 @@ def one_chooses(s):
         assert chooses.read() == b"seen"
         freeze(b, signal.SIGSTOP)
         for ends in ("CLIENT", "WRITE-QUORUM", 0), ("RESET",):
-            with a.connect(timeout=SHORT_S) as once:
+            with a.connect(greets=False, timeout=SHORT_S) as once:
                 try:
                     once.pipeline([("CLIENT", "WRITE-QUORUM", 2), ("SET", "a", "seen"), ends])
                     raise AssertionError("it was told at once, before %r" % (ends,))

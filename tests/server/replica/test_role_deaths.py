@@ -124,7 +124,8 @@ def at_each_store(change, leader, follower, last=NEVER):
 
 def waits_for_a_script(leader, follower):
     """REPLICAOF waits for a shard when the replicator dies."""
-    with leader.connect() as script, leader.connect() as c:
+    script, c = leader.connect_all()
+    with script, c:
         script.send("EVAL", SCRIPT, 1, "k")
         c.send("REPLICAOF", "127.0.0.1", follower.port)
         harness.wait_for("the role", lambda: "READONLY" in str(leader.command("SET", "other", 1)))

@@ -2,6 +2,7 @@
 """What many clients send at the same moment is read together, and answered together: each has its own replies, whatever its neighbours
 do, and they are served in the order in which they spoke. With io_uring and without."""
 import contextlib
+import ctypes
 import os
 import sys
 
@@ -71,11 +72,20 @@ def in_order(server):
         c.close()
 
 
+def kernel_gives_a_ring():
+    """io_uring_setup(2) has the same number on all architectures."""
+    fd = ctypes.CDLL(None).syscall(425, 1, ctypes.create_string_buffer(120))
+    if fd >= 0:
+        os.close(fd)
+    return fd >= 0
+
+
 def main():
     for wanted in ("yes", "no"):
         with harness.Kvstash("--io-uring", wanted, "--loglevel", "verbose", workers=1) as server:
             refused = "io_uring is not available" in server.read_log()
             if refused:
+                assert not kernel_gives_a_ring(), "only the server gets none"
                 print("skipped: the kernel refuses io_uring: only tested without")
             assert has_ring(server) == (wanted == "yes" and not refused)
             assert server.info("server")["io_uring_active"] == str(int(has_ring(server)))
