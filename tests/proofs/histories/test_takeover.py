@@ -442,6 +442,7 @@ def main():
                 raise harness.Skip("%s has no DEBUG CRASH-POINT" % harness.KVSTASH)
             if "does not let processes share" in server.read_log():
                 raise harness.Skip("here connections end with their worker: the log says why")
+            server.spread_clients()  # it checks that each client keeps its worker
             server.command("ACL", "SETUSER", "alice", "on", ">pw", "allkeys", "+@all")
             context = ca.context()
 
