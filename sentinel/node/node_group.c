@@ -68,12 +68,14 @@ node_at(const struct sentinel *s, const struct endpoint *at)
     return NULL;
 }
 
-/* NULL: no other node is there, or its agent is not known. */
+/* NULL: no other node of this shard is there, or its agent is not known. A node of another shard
+ * may have got the address, and its report says nothing about this shard's data. */
 static const struct other *
 agent_of(const struct member *m)
 {
-    const struct roster_node *n = node_at(m->group->sentinel, &m->at);
-    return n ? other_find(m->group->sentinel, n->id) : NULL;
+    const struct group *g = m->group;
+    const struct roster_node *n = node_at(g->sentinel, &m->at);
+    return n && strcmp(n->group, g->name) == 0 ? other_find(g->sentinel, n->id) : NULL;
 }
 
 static bool
