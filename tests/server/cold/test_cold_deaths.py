@@ -124,7 +124,7 @@ def a_record_that_moves_keeps_its_dictionary():
                 send(server, [("DEL", *("%s:%d" % (gone, n) for n in range(600)))])
                 store(server, kind, range(600))
                 wait_passes(server)
-                wait_ratio(server, 0.25, 602)
+                wait_ratio(server, 0.25, 600)  # a pass may never meet the two that jump
                 wait_passes(server, 4)
         assert server.command("GET", "s0") == document("a", 1)
         assert server.command("HGET", "h0", "f") == document("a", 2)

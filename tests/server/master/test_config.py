@@ -209,6 +209,7 @@ def rewritten(directory, redis):
         for each in connections:
             each.send("CONFIG", "REWRITE")
         assert [each.read() for each in connections] == ["OK"] * 2
+        before[b"worker-balance"] = b"even"  # connect_all has set it
     assert not [n for n in os.listdir(directory) if ".new-" in n]
     with harness.Kvstash(option, path, workers=2) as server:
         with server.connect() as c:
