@@ -243,7 +243,7 @@ def out_of_descriptors(server):
     for pid in pids:
         used = len(os.listdir("/proc/%d/fd" % pid))
         resource.prlimit(pid, resource.RLIMIT_NOFILE, (used + 2, old[1]))
-    waiting = [server.connect() for _ in range(20)]
+    waiting = [server.connect(greets=False) for _ in range(20)]
     for c in waiting:
         c.send("PING")
     time.sleep(0.2)
