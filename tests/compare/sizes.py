@@ -13,7 +13,7 @@ SHAPES, SHAPES_SHORT = 608, 190
 BYTES, ELEMENTS, KEYS = 400000, 1500, 40  # a shape has as many keys as all of these allow
 FACTOR = 1.03  # half of the region's headroom, so the data of a full server still load
 SLACK_BYTES = 16  # of a key: the allocator may take a block of the next size
-CLOSER = 16  # times as many keys decide a close result
+CLOSER = 16  # times as many keys, in new servers, decide a close result
 
 
 def cases(rng, short):
@@ -75,16 +75,25 @@ def rows_of(shape, count, scales):
 
 
 def may_be_chance(rows):
-    """Random numbers and each server's hash seed decide where nodes split."""
+    """Random numbers and each server's hash seed decide where nodes split. And the allocator may
+    take larger blocks from spans that earlier shapes have left."""
     return any(row.exceeds(other) for row in rows for other in row.values
                if other != contenders.REDIS)
 
 
-def measure(shapes, everyone):
+@contextlib.contextmanager
+def new_scales(everyone):
     with contextlib.ExitStack() as stack:
-        scales = {who: Scale(who, stack.enter_context(who.server("--hz", 500)).connect())
-                  for who in everyone}
+        yield {who: Scale(who, stack.enter_context(who.server("--hz", 500)).connect())
+               for who in everyone}
+
+
+def measure(shapes, everyone):
+    with new_scales(everyone) as scales:
         for shape in shapes:
             count = max(1, min(KEYS, BYTES // shape.bytes, ELEMENTS // shape.count))
             rows = rows_of(shape, count, scales)
-            yield from rows_of(shape, CLOSER * count, scales) if may_be_chance(rows) else rows
+            if may_be_chance(rows):
+                with new_scales(everyone) as unused:
+                    rows = rows_of(shape, CLOSER * count, unused)
+            yield from rows
