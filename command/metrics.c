@@ -76,8 +76,10 @@ of_cold(const struct metrics *r, size_t member)
 static double
 of_cold_pass(const struct metrics *r, size_t member)
 {
-    const uint64_t flushes = __atomic_load_n(&r->engine->region->header->cold.flushes, __ATOMIC_RELAXED);
-    return atomic_load(&cold_shared(r->engine->control)->flushes) == flushes ? of_cold(r, member) : 0;
+    const uint64_t flushes = __atomic_load_n(
+        &r->engine->region->header->cold.flushes, __ATOMIC_RELAXED);
+    return atomic_load(&cold_shared(r->engine->control)->flushes) == flushes ? of_cold(r, member)
+                                                                             : 0;
 }
 
 static double

@@ -21,5 +21,5 @@ PROCESS(EXPORTER, exporter, 6, 1, IF(PROMETHEUS_LISTEN), 0)
 PROCESS(TRACER, tracer, 7, 1, IF(OTEL_TRACES_EXPORTER), 0)
 PROCESS(LOADER, loader, 9, LOADING_PARTS_MAX, LOADING, PASSES)
 PROCESS(INDEXER, indexer, 11, 8, NUMBER(SEARCH_INDEXERS), 0) /* vacant without a search index */
-PROCESS(COOLER, cooler, 12, 1, ONE, 0) /* vacant without cold-compression */
+PROCESS(COOLER, cooler, 12, 1, ONE, 0)                       /* vacant without cold-compression */
 #undef PROCESS

@@ -52,16 +52,16 @@ struct follower {
     uint64_t at;   /* the next byte of the stream to send */
     int file;      /* -1: none */
     off_t file_at, file_end;
-    int64_t signed_ns;        /* when it was last sent a sign of life */
-    struct lag lag;           /* while it is online */
-    struct members_wish wish; /* as it has told them; "": it has not */
-    bool declines;            /* its priority is 0 */
-    unsigned reaches;         /* members, as it has reported for a handover: bits */
-    int64_t reported_ms;      /* when it did */
+    int64_t signed_ns;          /* when it was last sent a sign of life */
+    struct lag lag;             /* while it is online */
+    struct members_wish wish;   /* as it has told them; "": it has not */
+    bool declines;              /* its priority is 0 */
+    unsigned reaches;           /* members, as it has reported for a handover: bits */
+    int64_t reported_ms;        /* when it did */
     char rules[PARAM_TEXT_MAX]; /* its change-stream */
     uint64_t rules_seen;        /* generation of the parameters at the last comparison, plus 1 */
     bool rules_differ;          /* the log has said so */
-    bool gone;                /* it is closed behind the loop that looks at it */
+    bool gone;                  /* it is closed behind the loop that looks at it */
 };
 
 static void on_event(struct ev_loop *loop, ev_io *io, int events);

@@ -40,7 +40,7 @@ enum keyspace_class {
 #define EVENTS_TRACKED (1 << 21)  /* some client tracks keys (runtime/watch/interest.h) */
 #define EVENTS_FOLLOWED (1 << 22) /* a part that is no index has key_changed (part.h) */
 
-#define EVENTS_STAMPED (1 << 23) /* maxmemory-policy goes by the time of a key's last change */
+#define EVENTS_STAMPED (1 << 23)  /* maxmemory-policy goes by the time of a key's last change */
 #define EVENTS_STREAMED (1 << 24) /* change-stream has rules (runtime/exec/change_events.h) */
 
 #define KEYSPACE_ALL (KEYSPACE_NEW - 1) /* the classes of the letter A */

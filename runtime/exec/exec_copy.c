@@ -29,7 +29,8 @@ static inline bool
 is_usable(struct cmd *c, const struct shm_entry_sh *entry)
 {
     if (type_value_needs_lock(entry) ||
-        (__builtin_expect(type_cold_is(entry), 0) && type_cold_needs_lock(c->engine->region, entry)))
+        (__builtin_expect(type_cold_is(entry), 0) &&
+            type_cold_needs_lock(c->engine->region, entry)))
         return false;
     if (!(entry->flags & (SHM_ENTRY_EXPIRES | SHM_ENTRY_MEMBER_TTL)))
         return true;

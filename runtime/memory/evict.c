@@ -279,7 +279,8 @@ admit_write(struct engine *e, struct evict_group *g, uint64_t bytes, struct sess
     }
     begin_wait(s);
     if (j.room <= u->limit &&
-        cold_holds_write(e, cold_limit_of(e, g), clock_wall_ms() - s->room.since_ms, !s->room.waits))
+        cold_holds_write(
+            e, cold_limit_of(e, g), clock_wall_ms() - s->room.since_ms, !s->room.waits))
         return EVICT_LATER;
     const enum evict_survey_result survey = is_large && u->used + bytes > u->limit
         ? evict_survey(e, &s->room.survey, u->used + bytes - u->limit)

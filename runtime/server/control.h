@@ -95,7 +95,7 @@ struct control_slot_sh {
     _Atomic uint64_t expired_fields; /* of hashes */
     _Atomic uint64_t turns,
         turn_ns; /* of the worker's loop: how often it had something to do, and for how long */
-    _Atomic uint64_t command_ns; /* of that in commands */
+    _Atomic uint64_t command_ns;      /* of that in commands */
     _Atomic uint64_t dropped_entries; /* that change-stream could not add */
 };
 

@@ -10,7 +10,7 @@
 #define TURN_NS 500000
 #define PAUSE_MIN_NS 1000000000LL
 #define PAUSE_MAX_NS (16 * PAUSE_MIN_NS)
-#define COLD_IDLE_PART 8u /* of the data, and */
+#define COLD_IDLE_PART 8u          /* of the data, and */
 #define COLD_IDLE_BYTES (2u << 20) /* at least: worth a walk with cold-compression */
 #define USE_PART 16u /* of what lies idle: worth moving; so much more is worth another walk */
 

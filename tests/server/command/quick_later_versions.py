@@ -312,7 +312,7 @@ def overwritten_and_type_changed(server, c):
 def announcing_8_8():
     server = harness.Kvstash()
     server.announced = "8.8.0"
-    with server, server.connect() as c:
+    with server, server.connect(greets=False) as c:
         assert say(c, "PING") == "PONG"
         line = client_line(c)
         sent = len(harness.encode("PING") + harness.encode("CLIENT", "INFO"))
