@@ -39,6 +39,9 @@ def add_from_log(text):
         for pid in pattern.findall(text):
             _logged[pid] = "%s a child: killed by the master, %s" % (pid, cause)
     for name, cause, pid, who in LOGGED.findall(text):
+        sender = re.search(r"sent by process (\d+)", cause)
+        if "ASSERTION FAILED" not in cause:  # the same words as in the record
+            cause = " from outside" if sender and sender[1] != pid else ""
         _logged[pid] = "%s %s: %s%s" % (pid, who, name, cause)
 
 
