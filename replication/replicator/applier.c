@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "lib/base/ticks.h"
+#include "lib/base/clock.h"
 #include "runtime/call/cmd.h"
 #include "runtime/config/config.h"
 #include "runtime/exec/events.h"
@@ -13,6 +14,7 @@
 #include "runtime/exec/exec_ahead.h"
 #include "runtime/exec/multi.h"
 #include "runtime/long/long_queue.h"
+#include "runtime/memory/cold.h"
 #include "runtime/memory/evict.h"
 #include "runtime/memory/room_command.h"
 #include "runtime/observe/monitor.h"
@@ -136,6 +138,22 @@ show(struct applier *a, const struct cmd *c)
 
 /* ---- running ----------------------------------------------------------------------------------- */
 
+/* A replica may write into the headroom, but the cooler needs that memory for its own work. So the
+ * stream waits where a client would wait, while the cooler gains. */
+static bool
+awaits_cooler(struct applier *a)
+{
+    const struct engine *e = &a->r->engine;
+    const bool is_new = a->cooler_wait_ms == 0;
+    if (cold_is_asked(e->control) && cold_fullness(e, COLD_LIMIT_REGION, 0) >= COLD_FULL) {
+        a->cooler_wait_ms = is_new ? clock_ms() : a->cooler_wait_ms;
+        if (cold_holds_write(e, COLD_LIMIT_REGION, clock_ms() - a->cooler_wait_ms, is_new))
+            return true;
+    }
+    a->cooler_wait_ms = 0;
+    return false;
+}
+
 /* The next commit stores how far the stream has run; what changes nothing is noted at once. */
 static enum applied
 run(struct applier *a, struct cmd *c, const struct resp_request *q, uint64_t end)
@@ -143,6 +161,8 @@ run(struct applier *a, struct cmd *c, const struct resp_request *q, uint64_t end
     struct engine *e = &a->r->engine;
     struct leader_sh *l = &a->r->sh->leader;
     struct commit_note note = {.words = &l->applied, .value = {end}, .may = has_no_error, .arg = a};
+    if (awaits_cooler(a))
+        return APPLIED_LATER;
     a->error[0] = '\0';
     begin_call(a, c->row);
     e->exec.note = &note;

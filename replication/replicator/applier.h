@@ -37,6 +37,7 @@ struct applier {
     struct buf replies;           /* thrown away, but for errors */
     char error[REPLAY_ERROR_MAX]; /* that the command has failed with; "": none */
     char why[320];
+    int64_t cooler_wait_ms; /* since when the next command waits for compression; 0: it does not */
 };
 
 void applier_open(struct applier *a, struct replicator *r);
