@@ -36,8 +36,8 @@
 #define IDLE_SLEEP_MS 25
 #define RETRY_SLEEP_MS 1
 /* A stretch ends after so much work, or after so many passes: one that notices other values, one
- * that samples them, and one that packs them. */
-#define STRETCH_NS (200 * MS)
+ * that samples them, and one that packs them. With 200 ms, 40,000 keys were too many for that. */
+#define STRETCH_NS (1500 * MS)
 #define STRETCH_PASSES 3u
 #define GAIN_BYTES (256u << 10) /* that a stretch has to save, */
 #define GAIN_PART 256u          /* or this part of all data */
