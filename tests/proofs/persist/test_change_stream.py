@@ -121,12 +121,48 @@ def failover(shape, node):
     node.start(LIMIT_S)
 
 
+def kill_by_title(node, word):
+    """For processes that INFO does not list, or cannot while the server loads."""
+    def kill_one():
+        for pid in node.descendants():
+            with contextlib.suppress(FileNotFoundError, ProcessLookupError), \
+                    open("/proc/%d/cmdline" % pid, "rb") as f:
+                if f.read().startswith(b"kvstash " + word):
+                    os.kill(pid, signal.SIGKILL)
+                    return True
+        return False
+
+    harness.wait_for("a process %s" % word, kill_one)
+
+
+def kill_standby(_, node):
+    kill_by_title(node, b"standby")
+
+
+def kill_loader(shape, node):
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        killed = pool.submit(kill_by_title, node, b"loader")
+        restart(shape, node)
+        killed.result()
+
+
+def kill_indexer(shape, node):
+    assert node.command(*"FT.CREATE none PREFIX 1 none: SCHEMA t TEXT".split()) == "OK"
+    kill("indexer")(shape, node)
+
+
+OPTIONAL = ("--prometheus-listen", "127.0.0.1:%d" % harness.free_port(),
+            "--otel-traces-exporter", "otlp", "--cold-compression", "yes",
+            "--otel-exporter-otlp-endpoint", "http://127.0.0.1:%d" % harness.silent_port())
 KILLS = [kill("worker", "worker[01]"), kill("offload_worker", r"worker(?![01]$)\d+"),
          kill("housekeeper"), kill("persister"), kill("replicator")]
 RUNS = (
     ("replica", ("--appendonly", "yes", "--region-size", "256mb"),  # room for offload workers
      [*KILLS, kill_master, kill_all, restart, upgrade]),
     ("single", ("--save", "3600 1"), [restart]),
+    ("single", ("--save", "3600 1", "--key-load-delay", 100000), [kill_loader]),
+    ("single", OPTIONAL,
+     [kill_standby, kill_indexer, kill("exporter"), kill("tracer"), kill("cooler")]),
     ("group", (), [kill("agent"), upgrade, failover]),
 )
 
