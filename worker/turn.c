@@ -351,7 +351,8 @@ run(struct conn *c, const struct resp_request *request, int first, int end)
             drop_reply(c, mark);
             conn_mark.changed = true;
         }
-        if (__builtin_expect(conn_mark.changed, 0))
+        /* In MULTI a successor takes any request after the saved session for EXEC (takeover.c). */
+        if (__builtin_expect(conn_mark.changed || s->multi, 0))
             note_session(c, &request[i]);
         if (s->flags & SESSION_MONITOR) {
             monitors_add(c);

@@ -63,12 +63,12 @@ watch_key(struct cmd *c, const struct cmd_key *k)
 void
 cmd_watch(struct cmd *c)
 {
+    c->session_only = true; /* also if it fails: in MULTI only EXEC's commit may note its request */
     if (c->session->multi) {
         cmd_error(c, "ERR WATCH inside MULTI is not allowed");
         return;
     }
     conn_mark.changed = true;
-    c->session_only = true;
     unsigned i = 0, before = watched(c->session);
     while (i < c->nkeys && watch_key(c, &c->keys[i]))
         i++;

@@ -115,7 +115,7 @@ run_request(struct engine *e, struct session *s, int argc, const struct resp_arg
     enum exec_result result;
     if (!exec_is_as_passed(x, row, s, argc, ahead) &&
         !exec_may_run(e, s, &row, argc, argv, out, &result)) {
-        conn_mark.changed = true; /* MULTI keeps it */
+        conn_mark.changed = true; /* it may have ended MULTI, or have run beside a script */
         return result;
     }
     struct cmd c = cmd_of(e, s, row, argc, argv, out);

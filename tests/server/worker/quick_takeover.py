@@ -3,6 +3,7 @@
 be closed, run for ever what kills workers, forget what a request did to the session, or send a
 reply that nobody has confirmed."""
 import contextlib
+import itertools
 import os
 import select
 import signal
@@ -101,6 +102,27 @@ def waiting_client_asks_for_no_other_data(server):
     assert admin.command("LRANGE", "to", 0, -1) == [b"first"]
 
 
+def transactions_stay_open(server):
+    """After any request in MULTI, a client whose worker dies is in the same state as its twin."""
+    def begin(request):
+        c = server.connect()
+        c.pipeline([["MULTI"], request])
+        return c
+
+    def state(c):
+        with c:
+            return str(c.pipeline([["PING"], ["DISCARD"]]))
+
+    names = sorted({name.split(b"|")[0] for name in server.command("COMMAND", "LIST")} - {b"quit"})
+    for arguments in [], ["key"]:
+        expected = [state(begin([name, *arguments])) for name in names]
+        connections = [begin([name, *arguments]) for name in names]
+        for worker in range(server.workers):
+            end_worker(server, worker)
+        for name, c, twin in zip(names, connections, expected):
+            assert state(c) == twin, (name, arguments)
+
+
 BATCH = [
     ["MULTI"], ["SELECT", 1], ["INCR", "n"], ["EXEC"], ["INCR", "n"], ["SELECT", 0],
     ["CLIENT", "REPLY", "SKIP"], ["INCR", "skipped"], ["PING"],
@@ -131,6 +153,20 @@ def sessions_are_what_requests_made_them(server):
         deaths += 1
     print("%d deaths at stores, %d connections closed" % (deaths, closed))
     assert closed <= deaths // 2
+
+
+def refused_watch_is_no_exec(server):
+    """It is the only other command that commits in MULTI. The worker dies at each store."""
+    for point in itertools.count(1):
+        with server.connect() as c:
+            worker = server.worker_of(c)
+            before = workers.of(c, worker)
+            assert c.command("DEBUG", "CRASH-POINT", point) == "OK"
+            answers = c.pipeline([["MULTI"], ["WATCH", "key"], ["PING"], ["DISCARD"]])
+            assert answers[2:] == ["QUEUED", "OK"], (point, answers)
+            with contextlib.suppress(EOFError, ConnectionError):  # it may die at this command
+                if c.command("DEBUG", "CRASH-POINT", 0) == "OK" and workers.of(c, worker) == before:
+                    return
 
 
 def clients_wait_for_memory(server):
@@ -176,9 +212,11 @@ def main():
         unconfirmed_reply_is_not_sent(server)
         waiting_client_asks_for_no_other_data(server)
         clients_wait_for_memory(server)
+        transactions_stay_open(server)
         questions_of_administrators_are_asked_again(server)
         if server.command("DEBUG", "CRASH-POINT", 0) == "OK":
             sessions_are_what_requests_made_them(server)
+            refused_watch_is_no_exec(server)
 
 
 harness.run(main)
