@@ -5,8 +5,8 @@
  *
  * With `load`, the same holds among the workers that the load needs, and active clients move as it
  * changes (spread.h, moves.h). While one worker is enough, the kernel gives it all new TCP
- * connections. New clients avoid a worker that is full or stuck. TLS clients are spread evenly when
- * they connect, because those before 1.3 cannot move later.
+ * connections. New clients avoid a worker that is full or stuck. TLS handshakes are spread evenly,
+ * because clients before TLS 1.3 cannot move later. The others are placed when their handshake ends.
  *
  * A request that has been read never waits for placement: later requests of other clients would
  * overtake it. So a client that subscribes or tracks keys stays with the worker that it has then.

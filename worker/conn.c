@@ -547,7 +547,7 @@ open_input(struct conn *c)
     return make_room(c, tls_unopened(c) + READ_BYTES) > 0 && was_read(c, tls_open(c));
 }
 
-/* The same over TLS. What that has to answer by itself leaves at once. */
+/* The same over TLS. What that has to answer by itself leaves at once. Also false if the client has moved. */
 static bool
 was_read_sealed(struct conn *c, ssize_t n)
 {
@@ -562,7 +562,8 @@ was_read_sealed(struct conn *c, ssize_t n)
     } else if (!was_up && tls_is_up(c)) {
         progress_open(c); /* a successor can go on with it from here */
     }
-    return (n > 0 ? open_input(c) : was_read(c, n)) && ((tls_unsent(c) == 0 && !denial) || conn_flush(c));
+    bool open = (n > 0 ? open_input(c) : was_read(c, n)) && ((tls_unsent(c) == 0 && !denial) || conn_flush(c));
+    return open && (was_up || !tls_is_up(c) || !moves_after_handshake(c));
 }
 
 bool

@@ -85,7 +85,7 @@ int conn_leave(struct conn *c);
 bool conn_flush(struct conn *c);
 /* The same for at most TRANSFERS_MAX connections together. Some may be closed. */
 void conn_flush_all(struct worker *w, struct conn **all, unsigned n);
-/* Reads each of at most TRANSFERS_MAX connections once. Returns how many are open still: the list's first ones. */
+/* Reads each of at most TRANSFERS_MAX connections once. Returns how many are still open in this worker: the list's first ones. */
 unsigned conn_read_all(struct worker *w, struct conn **all, unsigned n);
 /* Is the rest of its input, an unfinished request, larger than a client may have it? */
 bool conn_is_too_long(const struct conn *c);

@@ -181,6 +181,16 @@ moves_before_read(struct conn *c)
     return to >= 0 && balance_has_record(w, (unsigned)to) && moves_give(c, (unsigned)to);
 }
 
+bool
+moves_after_handshake(struct conn *c)
+{
+    struct worker *w = c->worker;
+    if (!balance_packs(w) || w->draining || beside_runs(w) || !moves_can(c))
+        return false;
+    unsigned to = balance_receiver(w);
+    return to != w->engine.slot && balance_has_record(w, to) && moves_give(c, to);
+}
+
 void
 moves_look(struct worker *w)
 {

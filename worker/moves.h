@@ -24,6 +24,9 @@ void moves_look(struct worker *w);
 /* The connection has input, so it counts as active. True: it has moved for the load's sake, and is
  * freed. */
 bool moves_before_read(struct conn *c);
+/* Its TLS handshake has just ended, and no request has run. True: it has moved to the worker that
+ * a new client without TLS would get, and is freed. */
+bool moves_after_handshake(struct conn *c);
 /* Is this worker beyond the number, and has had no client for a while? Regular work. */
 bool moves_are_over(struct worker *w);
 /* Could another worker go on with the connection, once its replies have left? */

@@ -142,7 +142,7 @@ def upgrade(ca, folder):
     port, program = harness.free_port(), os.path.join(folder, "next")
     successor.make(program)
     options = ca.options(port) + ["--tls-auth-clients", "no"]
-    with successor.Upgradable(*options) as server:
+    with successor.Upgradable(*options, "--worker-balance", "even") as server:  # for all_move
         idle = tls_parts.Connection(port, ca.context())
         assert idle.command("CLIENT", "SETNAME", "idle") == "OK"
         counters = [successor.Counter(server, i) for i in range(4)]

@@ -4,11 +4,14 @@ workers, and new clients avoid a full or stuck worker. No request is lost or ove
 import contextlib
 import os
 import signal
+import ssl
 import sys
+import tempfile
 import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
+import tls_parts  # noqa: E402
 import workers  # noqa: E402
 
 CLIENTS_MAX = 256  # worker/spread.h
@@ -186,6 +189,28 @@ def a_full_region_loses_no_client():
         keep_busy(many, lambda used: rounds.append(used) or rounds.count({0, 1}) == 3)
 
 
+def tls_clients_join_the_others():
+    """Before their first request, since a subscriber stays. Those of TLS 1.2 cannot move, so they
+    are spread."""
+    def places(version):
+        context, found = ca.context(version=version), set()
+        with contextlib.ExitStack() as stack:
+            for _ in range(8):
+                c = stack.enter_context(tls_parts.Connection(port, context))
+                found.add(worker_in(c.pipeline([("CLIENT", "INFO"), ("SUBSCRIBE", "news")])[0]))
+                time.sleep(0.02)  # handshakes must not be a load
+        return found
+
+    port = harness.free_port()
+    with tempfile.TemporaryDirectory() as folder:
+        ca = tls_parts.Authority(folder)
+        ca.issue("server")
+        with harness.Kvstash(*ca.options(port), "--tls-auth-clients", "no"):
+            # On a busy machine a worker may count as stuck for a moment.
+            harness.wait_for("eight together", lambda: places(ssl.TLSVersion.TLSv1_3) == {0})
+            harness.wait_for("a spread", lambda: places(ssl.TLSVersion.TLSv1_2) == {0, 1})
+
+
 def main():
     with harness.Kvstash("--offload-workers", 0) as server:
         for case in (a_load_gets_both_workers, consumers_move_between_their_waits,
@@ -195,6 +220,7 @@ def main():
                      moved_clients_outlive_their_workers, even_on_request):
             harness.case(case, server)
     harness.case(a_full_region_loses_no_client)
+    harness.case(tls_clients_join_the_others)
 
 
 harness.run(main)

@@ -375,7 +375,8 @@ def main():
             bytes_in_pieces(port, ca)
             blocked_and_pushed(server, port, ca)
             lists(server, port, ca)
-            resumed(port, ca)
+            with harness.settings({"worker-balance": "even"}, server):  # they stay where they begin
+                resumed(port, ca)
             strangers(server, port, ca)
             nonsense(server, port, ca)
             silent_are_closed(server, port, silent)
