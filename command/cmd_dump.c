@@ -139,12 +139,41 @@ restore_ttl(struct restore *r)
 
 /* ---- RESTORE: building -------------------------------------------------------------------------------------------------- */
 
+/* Numbers, and values that may be compressed, can take less than their length. */
+static bool
+add_needed_bytes(void *arg, const struct rdb_piece *p)
+{
+    struct shm_tx *tx = arg;
+    const bool is_field = p->kind == RDB_PIECE_FIELD;
+    const bool is_plain = is_field
+        ? !shm_upgrade_allows_cold(tx->region)
+        : p->kind == RDB_PIECE_ELEMENT || p->kind == RDB_PIECE_SCORED || p->kind == RDB_PIECE_NODE;
+    if (is_field && p->name.bytes)
+        tx->needed_bytes += p->name.len;
+    if (is_plain && p->value.bytes)
+        tx->needed_bytes += p->value.len;
+    return true;
+}
+
+/* The region is full. A payload is compressed, so its length does not tell whether eviction helps. */
+static void
+note_needed_bytes(struct shm_tx *tx, unsigned form, struct rdb_read payload)
+{
+    struct rdb_value value = {.fn = add_needed_bytes, .arg = tx, .nodes = true};
+    const uint64_t last_piece = tx->needed_bytes;
+    tx->needed_bytes = 0;
+    if (!rdb_value_read(&value, form, &payload) || tx->needed_bytes < last_piece)
+        tx->needed_bytes = last_piece;
+    rdb_value_free(&value);
+}
+
 /* 1 done, 0 the value is wrong, -1 tx->want. */
 static int
 build_value(struct restore *r, struct type_rdb *d)
 {
     struct cmd *c = r->c;
     struct type_take take = {0};
+    const struct rdb_read payload = d->r;
     keyspace_new_value(c, &r->ref, d->type, &take.at);
     r->ref.expiry_ms = r->when_ms;
     switch (type_rdb_build(&take, &d->value, d->form, &d->r)) {
@@ -153,6 +182,8 @@ build_value(struct restore *r, struct type_rdb *d)
     case TYPE_RDB_NO_MEMORY:
         if (c->tx->want == SHM_WANT_NOTHING)
             c->tx->want = SHM_WANT_HEAP;
+        if (c->tx->want == SHM_WANT_LIMIT)
+            note_needed_bytes(c->tx, d->form, payload);
         return -1;
     default:
         return 0;

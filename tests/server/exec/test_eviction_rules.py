@@ -157,6 +157,11 @@ def impossible_writes_evict_nothing():
     def is_refused(c, *command):
         return c.command(*command).text.startswith("OOM")
 
+    with harness.Kvstash() as other, other.connect() as c:
+        for name in (b"%4000d" % i for i in range(3000)):  # so the payloads are short
+            run(c, [("RPUSH", 0, name), ("SADD", 1, name), ("ZADD", 2, 0, name),
+                    ("HSET", 3, name.strip(), name), ("XADD", 4, "*", "f", name)])
+        payloads = [c.command("DUMP", key) for key in range(5)]
     for limit, full in ("maxmemory", 30 * MB), ("region", 34 * MB):
         with limited(limit, "volatile-lru", 56 if limit == "region" else 32) as (server, c):
             sessions = store(c, "session", 1000, 4000, "EX", 9999)
@@ -171,6 +176,7 @@ def impossible_writes_evict_nothing():
                 assert is_refused(c, "SINTERSTORE", "new", "set")
                 assert is_refused(c, "SDIFFSTORE", "new", "set", "absent")
                 assert is_refused(c, "SORT", "set", "ALPHA", "STORE", "new")
+                assert all(is_refused(c, "RESTORE", "new", 0, payload) for payload in payloads)
                 assert is_refused(c, "BITOP", "NOT", "new", "string")
                 assert is_refused(c, "EVAL", "redis.call('set', 'new', ('x'):rep(12e6))", 0)
             assert c.command("EXISTS", *sessions) == len(sessions), limit
