@@ -20,6 +20,7 @@
 #include "runtime/observe/monitor.h"
 #include "runtime/server/stats.h"
 #include "shm/alloc/shm_epoch.h"
+#include "shm/alloc/shm_headroom.h"
 
 #define REPLIES_KEPT 65536u
 /* For a busy lock. A long read gives its locks only to a process that waits for one. */
@@ -138,14 +139,15 @@ show(struct applier *a, const struct cmd *c)
 
 /* ---- running ----------------------------------------------------------------------------------- */
 
-/* A replica may write into the headroom, but the cooler needs that memory for its own work. So the
- * stream waits where a client would wait, while the cooler gains. */
+/* The wait of room_command_ask comes too late for a replica, whose commands fail only when the
+ * cooler has no memory left to work with. So the stream waits when half of the headroom is gone. An
+ * earlier wait would stop each replica that is merely as full as its primary. */
 static bool
 awaits_cooler(struct applier *a)
 {
     const struct engine *e = &a->r->engine;
     const bool is_new = a->cooler_wait_ms == 0;
-    if (cold_is_asked(e->control) && cold_fullness(e, COLD_LIMIT_REGION, 0) >= COLD_FULL) {
+    if (cold_is_asked(e->control) && !shm_headroom_admits(e->region, SHM_RANK_BORROWER)) {
         a->cooler_wait_ms = is_new ? clock_ms() : a->cooler_wait_ms;
         if (cold_holds_write(e, COLD_LIMIT_REGION, clock_ms() - a->cooler_wait_ms, is_new))
             return true;
