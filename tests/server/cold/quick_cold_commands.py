@@ -203,9 +203,12 @@ def main():
     with harness.Kvstash(*ON, region_size=128 << 20) as cold, harness.Kvstash() as plain:
         for case in (every_command, off_means_no_process_and_the_old_format,
                      read_values_become_plain, only_idle_values_are_compressed,
-                     incompressible_values_take_no_more, damage_gives_an_error,
-                     a_damaged_value_expires_without_a_trace):
+                     incompressible_values_take_no_more):
             harness.case(case, cold, plain)
+        # A new server has nothing to defragment, so no record moves while `flip` looks for it.
+        for case in damage_gives_an_error, a_damaged_value_expires_without_a_trace:
+            with harness.Kvstash(*ON, region_size=128 << 20) as fresh:
+                harness.case(case, fresh, plain)
 
 
 harness.run(main)
