@@ -16,11 +16,10 @@
 #include "shm/alloc/shm_headroom.h"
 #include "shm/alloc/shm_span.h"
 
-#define WAIT_MS 5000                 /* of a write; and for a cooler that gives no sign of life */
-#define FULLER (COLD_FULL / 32)      /* by so much, and the cooler's report is void */
-#define MEASURE_BYTES (32u << 10)    /* that a writer stores between two looks at the limits */
-#define WRITER_MAX_BYTES (64u << 10) /* a longer value would keep the shard's lock too long */
-#define MOVED_FIELDS_MAX 256u        /* of a hash whose records are looked at when it moves */
+#define WAIT_MS 5000              /* of a write; and for a cooler that gives no sign of life */
+#define FULLER (COLD_FULL / 32)   /* by so much, and the cooler's report is void */
+#define MEASURE_BYTES (32u << 10) /* that a writer stores between two looks at the limits */
+#define MOVED_FIELDS_MAX 256u     /* of a hash whose records are looked at when it moves */
 #define PATIENCE_US 200u
 
 /* What this process's writes know of the limits. */
@@ -109,8 +108,9 @@ cold_may_gain(const struct engine *e, unsigned limit, unsigned fullness)
     return fullness > atomic_load(&cold_shared(e->control)->limit[limit].exhausted) + FULLER;
 }
 
-bool
-cold_comes_first(const struct engine *e, unsigned limit)
+/* False: the cooler cannot help. */
+static bool
+ask_cooler(const struct engine *e, unsigned limit)
 {
     struct cold_sh *sh = cold_shared(e->control);
     if (!cold_is_asked(e->control) || !cold_may_gain(e, limit, cold_fullness(e, limit, 0)))
@@ -125,10 +125,31 @@ cold_comes_first(const struct engine *e, unsigned limit)
 }
 
 bool
+cold_lets_evict(const struct engine *e, unsigned limit)
+{
+    return atomic_load(&cold_shared(e->control)->limit[limit].has_evicted);
+}
+
+bool
+cold_comes_first(const struct engine *e, unsigned limit)
+{
+    return !cold_lets_evict(e, limit) && ask_cooler(e, limit);
+}
+
+/* A write also evicts when its wait is over. If the cooler still gains then, others go on waiting. */
+void
+cold_note_eviction(const struct engine *e, unsigned limit)
+{
+    if (cold_is_asked(e->control) && !cold_lets_evict(e, limit) &&
+        !cold_may_gain(e, limit, cold_fullness(e, limit, 0)))
+        atomic_store(&cold_shared(e->control)->limit[limit].has_evicted, true);
+}
+
+bool
 cold_holds_write(const struct engine *e, unsigned limit, int64_t waited_ms, bool is_new)
 {
     /* below 0: the wall clock was set back */
-    if (waited_ms < 0 || waited_ms > WAIT_MS || !cold_comes_first(e, limit))
+    if (waited_ms < 0 || waited_ms > WAIT_MS || !ask_cooler(e, limit))
         return false;
     atomic_fetch_add(&cold_shared(e->control)->write_waits, is_new);
     return true;
@@ -145,8 +166,6 @@ is_wanted(const struct shm_tx *tx, size_t n)
         return false;
     if (tx->bare || type_cold_is_forced())
         return true;
-    if (n > WRITER_MAX_BYTES)
-        return false;
     if (writer.left_bytes < n || writer.payer != tx->payer) {
         writer.payer = tx->payer;
         writer.left_bytes = MEASURE_BYTES + n;
@@ -229,6 +248,7 @@ has_room_to_warm(const struct engine *e, unsigned db, size_t bytes)
     if (fullness >= COLD_FULL || atomic_load(allowance) < (int64_t)bytes)
         return false;
     atomic_fetch_sub(allowance, (int64_t)bytes);
+    atomic_fetch_add(&cold_shared(e->control)->warmed_bytes, bytes);
     return true;
 }
 

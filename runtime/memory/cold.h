@@ -8,7 +8,12 @@
  *     at the limit        writes wait while it gains, and nothing is evicted or refused meanwhile
  *
  * The cooler reports how full each limit was when it last found nothing to gain. That report holds
- * until the limit has become noticeably fuller. So a full cache evicts without waiting.
+ * until the limit has become noticeably fuller.
+ *
+ * A full cache would void that report again and again: it refills what has expired, and the cooler
+ * gains a little now and then. So after the first eviction under such a report, keys go without a
+ * wait until the limit is below 3/4 again, or until one pass saves a quarter of the data: then
+ * writers outrun the cooler. A write that would be refused waits in any case.
  *
  * Process: all with an engine. Locks: none, except where a function says so. Crash: the shared words
  * are hints, which their writers repeat.
@@ -47,6 +52,7 @@ struct cold_sh {
     /* counted by all */
     _Atomic uint64_t warmed, write_waits, errors;
     _Atomic int64_t allowance_bytes; /* that may yet become plain in short memory */
+    _Atomic uint64_t warmed_bytes; /* that have used it since the cooler's stretch of work began */
     /* Dictionaries whose records have changed their key, and so may have escaped the cooler's pass.
      * Added to under the key's lock. */
     _Atomic uint32_t moved;
@@ -54,6 +60,7 @@ struct cold_sh {
     struct {
         _Atomic int64_t asked_ns;   /* when a process last waited for it */
         _Atomic uint32_t exhausted; /* how full it was when the cooler gained nothing; or 0 */
+        _Atomic bool has_evicted;   /* under that report; the cooler clears it */
     } limit[COLD_LIMITS];
     _Atomic bool loader_trains;   /* the other loaders wait meanwhile */
     struct cold_profile profile;  /* by the process that trains */
@@ -76,11 +83,15 @@ unsigned cold_limits(const struct engine *e);
 unsigned cold_fullness(const struct engine *e, unsigned limit, uint64_t more_bytes);
 /* Might the cooler gain memory for a limit that is so full? */
 bool cold_may_gain(const struct engine *e, unsigned limit, unsigned fullness);
-/* The caller is about to evict or to refuse for this limit. True: it has to wait instead, and the
- * cooler hurries. */
+/* The caller is about to evict for this limit. True: it has to wait instead, and the cooler
+ * hurries. */
 bool cold_comes_first(const struct engine *e, unsigned limit);
-/* The same for a write that has waited so long; it waits 5 seconds at most. is_new: for the first
- * time, so it is counted. */
+/* The caller has evicted for this limit. */
+void cold_note_eviction(const struct engine *e, unsigned limit);
+/* Do keys go without a wait? Then a write that can evict does not call cold_holds_write. */
+bool cold_lets_evict(const struct engine *e, unsigned limit);
+/* Does a write that has waited so long at this limit have to wait for the cooler? It waits 5
+ * seconds at most. is_new: for the first time, so it is counted. */
 bool cold_holds_write(const struct engine *e, unsigned limit, int64_t waited_ms, bool is_new);
 
 /* ---- reads ---- */

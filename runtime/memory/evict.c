@@ -152,6 +152,8 @@ free_keys(struct engine *e, struct evict_job *j, uint64_t bytes)
         j->has_evicted |= j->freed > before;
         j->misses = j->freed > before ? 0 : j->misses + 1;
     } while (j->freed < goal && j->misses < MISSES_MAX && !evict_is_late(e, j->until_ns));
+    cold_note_eviction(
+        e, e->evict->reason == EVICT_FOR_REGION ? COLD_LIMIT_REGION : cold_limit_of(e, g));
     return true;
 }
 
@@ -265,6 +267,16 @@ pay_for_write(struct engine *e, struct evict_job *j, uint64_t bytes, struct sess
     return result;
 }
 
+static bool
+write_awaits_cooler(struct engine *e, const struct evict_group *g, const struct session *s)
+{
+    const unsigned limit = cold_limit_of(e, g);
+    if (!cold_is_asked(e->control) ||
+        (cold_lets_evict(e, limit) && (g->of ? evict_sample_any(e, g) : evict_may(e))))
+        return false;
+    return cold_holds_write(e, limit, clock_wall_ms() - s->room.since_ms, !s->room.waits);
+}
+
 /* For a write that the credit does not cover. */
 static enum evict_result
 admit_write(struct engine *e, struct evict_group *g, uint64_t bytes, struct session *s)
@@ -278,9 +290,7 @@ admit_write(struct engine *e, struct evict_group *g, uint64_t bytes, struct sess
         return run_job(e, &j);
     }
     begin_wait(s);
-    if (j.room <= u->limit &&
-        cold_holds_write(
-            e, cold_limit_of(e, g), clock_wall_ms() - s->room.since_ms, !s->room.waits))
+    if (j.room <= u->limit && write_awaits_cooler(e, g, s))
         return EVICT_LATER;
     const enum evict_survey_result survey = is_large && u->used + bytes > u->limit
         ? evict_survey(e, &s->room.survey, u->used + bytes - u->limit)

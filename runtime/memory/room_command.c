@@ -166,16 +166,26 @@ has_reason_to_wait(struct cmd *c, uint64_t bytes, int64_t now_ns)
         c->session->short_rounds++ < QUICK_ROUNDS + 2;
 }
 
-/* Meanwhile the housekeeper compacts what the cooler has freed. During a snapshot the wait would
- * use up ROOM_PATIENCE_NS, and so cost the snapshot. */
+static bool
+may_pass_cooler(struct engine *e, uint64_t bytes)
+{
+    return (cold_lets_evict(e, COLD_LIMIT_REGION) && evict_may(e)) ||
+        (is_displaced_by_snapshot(e->region) && fits_rank(e->region, SHM_RANK_BORROWER, bytes));
+}
+
+/* Meanwhile the housekeeper compacts what the cooler has freed. */
 static bool
 awaits_cooler(struct cmd *c, uint64_t bytes, int64_t now_ns)
 {
-    const int64_t waited_ns = now_ns - c->session->short_ns;
-    if (c->tx->urgent || shm_cut_has_leavings(c->engine->region) ||
-        !cold_holds_write(c->engine, COLD_LIMIT_REGION, waited_ns / 1000000, waited_ns == 0))
+    struct engine *e = c->engine;
+    struct session *s = c->session;
+    if (!cold_is_asked(e->control) || c->tx->urgent || may_pass_cooler(e, bytes))
         return false;
-    room_ask_sparing_keys(c->engine, bytes);
+    const int64_t waited_ms = clock_wall_ms() - s->room.since_ms;
+    if (!cold_holds_write(e, COLD_LIMIT_REGION, waited_ms, s->short_ns == now_ns))
+        return false;
+    s->short_ns = now_ns; /* this wait must not use up the time that snapshots and replicas get */
+    room_ask_sparing_keys(e, bytes);
     return true;
 }
 

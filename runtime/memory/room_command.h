@@ -10,7 +10,8 @@
  * 4. It asks (room.h), and waits for the housekeeper, for a snapshot, or for replicas. The
  *    housekeeper evicts for it only if that can make enough room (evict_survey.h).
  *
- * It is refused when none of these can help, and after ROOM_COMMAND_MAX_S at the latest.
+ * It is refused when none of these can help, and after ROOM_COMMAND_MAX_S at the latest. With
+ * cold-compression it may wait for the cooler before step 2 (cold.h), and that time comes on top.
  *
  * Process: workers, replicator. Locks: none is held; takes one shard at a time. Crash: see evict.h.
  */

@@ -41,6 +41,7 @@
 #define STRETCH_PASSES 3u
 #define GAIN_BYTES (256u << 10) /* that a stretch has to save, */
 #define GAIN_PART 256u          /* or this part of all data */
+#define BEHIND_PART 4u          /* of all data: a pass that saves more has writers wait again */
 
 struct cooler {
     struct engine engine;
@@ -80,6 +81,8 @@ look_at_limits(struct cooler *c, int64_t now_ns)
         const unsigned most = c->is_pressed[i] ? c->fullness[i] : 0;
         if (atomic_load(&sh->limit[i].exhausted) > most)
             atomic_store(&sh->limit[i].exhausted, most);
+        if (c->fullness[i] <= COLD_TIGHT)
+            atomic_store(&sh->limit[i].has_evicted, false);
         hurries |= c->is_pressed[i] && cold_may_gain(e, i, c->fullness[i]);
     }
     memset(is_db_pressed, c->is_pressed[COLD_LIMIT_MAXMEMORY] || c->is_pressed[COLD_LIMIT_REGION],
@@ -90,20 +93,40 @@ look_at_limits(struct cooler *c, int64_t now_ns)
 }
 
 static void
+withdraw_reports(struct cooler *c)
+{
+    struct cold_sh *sh = cold_shared(c->engine.control);
+    for (unsigned i = 0; i < COLD_LIMITS; i++) {
+        atomic_store(&sh->limit[i].exhausted, 0);
+        atomic_store(&sh->limit[i].has_evicted, false);
+    }
+}
+
+static void
+begin_stretch(struct cooler *c)
+{
+    memset(&c->stretch, 0, sizeof c->stretch);
+    atomic_store(&cold_shared(c->engine.control)->warmed_bytes, 0);
+}
+
+static void
 end_stretch(struct cooler *c, bool gains)
 {
     struct cold_sh *sh = cold_shared(c->engine.control);
     for (unsigned i = 0; i < cold_limits(&c->engine); i++)
         atomic_store(&sh->limit[i].exhausted, gains || !c->is_pressed[i] ? 0 : c->fullness[i]);
-    memset(&c->stretch, 0, sizeof c->stretch);
+    begin_stretch(c);
 }
 
+/* Compressing what readers have made plain meanwhile is no gain, or they would keep it at full
+ * speed for ever. */
 static void
 judge_stretch(struct cooler *c)
 {
     const struct shm_region *r = c->engine.region;
     const uint64_t part = room_used_bytes(r) / GAIN_PART;
-    if (c->stretch.saved_bytes > (part < GAIN_BYTES ? part : GAIN_BYTES))
+    const uint64_t warmed = atomic_load(&cold_shared(c->engine.control)->warmed_bytes);
+    if (c->stretch.saved_bytes > warmed + (part < GAIN_BYTES ? part : GAIN_BYTES))
         end_stretch(c, true);
     else if (c->stretch.ns > STRETCH_NS || c->stretch.shards >= STRETCH_PASSES * r->nshards)
         end_stretch(c, false);
@@ -134,6 +157,8 @@ cooler_work(struct cooler *c, int64_t begin_ns)
     } while ((step == COOLER_MORE || step == COOLER_SHARD) && clock_ns() - begin_ns < TURN_NS);
     if (step >= COOLER_PASS)
         begin_rest(c, step == COOLER_PASS_REST);
+    if (step >= COOLER_PASS && *saved > room_used_bytes(c->engine.region) / BEHIND_PART)
+        withdraw_reports(c);
     if (step == COOLER_LATER && c->engine.tx.want == SHM_WANT_LIMIT)
         room_ask_sparing_keys(&c->engine, 0);
     const int64_t cpu_ns = cpu_time_ns() - c->cpu_ns; /* a training is long, and tells nothing */
@@ -179,7 +204,7 @@ cooler_turn(struct cooler *c)
     evict_look(e, (uint32_t)(clock_wall_ms() / 1000));
     const bool hurries = look_at_limits(c, now_ns);
     if (hurries && !c->hurries) /* work at ease tells nothing about what it can gain now */
-        memset(&c->stretch, 0, sizeof c->stretch);
+        begin_stretch(c);
     c->hurries = hurries;
     const bool is_due = hurries || (now_ns >= c->rests_ns && c->credit_ns > 0);
     if (!is_due || !shm_gate_is_open(e->region))
@@ -209,8 +234,7 @@ cooler_main(const struct heritage *h, unsigned slot)
     process_up(h, slot);
     while (process_orders(h) == PROCESS_GO_ON && cold_is_on(&c.engine))
         cooler_turn(&c);
-    memset(c.is_pressed, 0, sizeof c.is_pressed);
-    end_stretch(&c, false);
+    withdraw_reports(&c);
     atomic_store(&cold_shared(c.engine.control)->alive_ns, 0);
     engine_close(&c.engine);
     process_end(h, slot);

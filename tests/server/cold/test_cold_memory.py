@@ -51,6 +51,8 @@ def a_full_cache_evicts_and_keeps_busy_values_plain():
         send(server, (("SET", n, random.randbytes(2000)) for n in range(4000, 8000)))
         assert figure(server, "cold_write_waits") - waits < 100, "writes wait for nothing"
         text = b"a line that repeats\n" * 50
+        write = ("MULTI",), ("SET", "long", text * 80), ("MEMORY", "USAGE", "long"), ("EXEC",)
+        assert send(server, write)[-1][1] < len(text), "it is left to the cooler"
         send(server, [("SET", "busy", text)])
         assert server.command("MEMORY", "USAGE", "busy") < len(text) / 2
 
@@ -58,6 +60,48 @@ def a_full_cache_evicts_and_keeps_busy_values_plain():
             return send(server, [("GET", "busy")] * 50 + [("MEMORY", "USAGE", "busy")])[-1] > 1000
 
         harness.wait_for("the busy value is plain", is_plain)
+
+
+def a_cache_that_has_evicted_waits_no_more():
+    """Each refill, and each SETRANGE, gives the cooler new work."""
+    def store_noise(numbers):
+        send(server, (("SET", n, random.randbytes(2000)) for n in numbers))
+
+    for options, region_mb in ((("--maxmemory", "16mb"), 128), ((), 32),
+                               (("--database-limit", "0 16mb allkeys-lru"), 128)):
+        with harness.Kvstash(*LATE, "--maxmemory-policy", "allkeys-lru", *options,
+                             region_size=region_mb * MB) as server:
+            store_noise(range(16000))
+            assert figure(server, "evicted_keys") > 0
+            waits = figure(server, "cold_write_waits")
+            send(server, [("DEL", *range(15200, 16000)), *long_values([0])])
+            wait_passes(server, 1)
+            store_noise(range(16000, 18000))
+            assert figure(server, "cold_write_waits") == waits, options
+            send(server, [("FLUSHALL",)])
+            wait_passes(server)
+            evicted = figure(server, "evicted_keys")
+            send(server, long_values(range(400)))
+            assert figure(server, "evicted_keys") == evicted, "an emptied cache waits again"
+
+
+def long_values(numbers):
+    """Writes of 100 KB, which only the cooler compresses."""
+    text = b"".join(document("a", n) for n in range(PER_MB // 10))
+    return [("SETRANGE", "long:%d" % n, 1, text) for n in numbers]
+
+
+def a_full_region_compresses_during_a_save():
+    options = "--shards", 4, "--rdb-key-save-delay", 300000
+    with harness.Kvstash(*options, region_size=32 * MB) as server:
+        with server.connect() as c:
+            assert c.pipeline(long_values(range(320)))[-1].text.startswith("OOM")
+        send(server, [("BGSAVE",)])
+        harness.wait_for("the snapshot", lambda: figure(server, "current_save_keys_total") > 0)
+        send(server, [("CONFIG", "SET", "cold-compression", "yes"), *long_values(range(320, 520))])
+        send(server, [("CONFIG", "SET", "rdb-key-save-delay", 0)])
+        harness.wait_for("its end", lambda: figure(server, "rdb_bgsave_in_progress") == 0)
+        assert server.info()["rdb_last_bgsave_status"] == "ok"
 
 
 def start_from_files(server):
@@ -103,6 +147,10 @@ def what_it_held_is_loaded_and_replicated():
                 send(replica, [("REPLICAOF", "127.0.0.1", server.port)])
                 if not options:
                     replica.expect_logged("cold-compression")
+                    # The region's last check cannot run during this load, or during another one.
+                    harness.wait_for("the end of its tries", lambda: (
+                        replica.command("REPLICAOF", "NO", "ONE") == "OK" and
+                        replica.command("DBSIZE") == 0))
                     continue
                 harness.wait_for("the full sync", lambda: (
                     replica.info("replication")["master_link_status"] == "up"))
@@ -172,6 +220,7 @@ def flushall_leaves_dictionaries_only_to_a_snapshot():
 def main():
     for case in (the_saving_is_real_memory, a_burst_loses_no_key,
                  a_full_cache_evicts_and_keeps_busy_values_plain,
+                 a_cache_that_has_evicted_waits_no_more, a_full_region_compresses_during_a_save,
                  what_it_held_is_loaded_and_replicated, dictionaries_follow_the_data,
                  flushall_leaves_dictionaries_only_to_a_snapshot):
         if case.__name__ in sys.argv[1:] or not sys.argv[1:]:
