@@ -38,30 +38,34 @@ class Scale:
         harness.wait_for("%s has freed what was deleted" % self.who.name, has_freed)
         return info["used_memory_dataset"]
 
-    def weigh_and_delete(self, keys):
-        """Redis's used_memory moves with its buffers, so Redis is asked for each key."""
-        c = self.connection
-        if self.who.is_redis:
-            weight = sum(c.pipeline([("MEMORY", "USAGE", key, "SAMPLES", 0) for key in keys]))
-        else:
-            weight = self.data_bytes()
-        assert c.command("DEL", *keys) == len(keys)
-        if not self.who.is_redis:
-            weight -= self.data_bytes()
-        assert weight > 0
-        return weight / len(keys)
+    def weigh(self, keys, requests):
+        """Bytes for each key that the requests create. None: another server lacks this type.
 
-    def built_and_loaded(self, keys, requests):
-        """None: another server lacks this type."""
+        The growth counts, because INFO only estimates whether a deletion has ended. Redis's
+        used_memory moves with its buffers, so Redis is asked for each key."""
         c = self.connection
+        c.pipeline([*(("SET", key, 1) for key in keys), ("DEL", *keys)])  # the index grows now
+        before = None if self.who.is_redis else self.data_bytes()
         errors = contenders.send(c, requests)
         if errors and b"unknown command" in errors[0] and self.who.name != verdicts.OURS:
             return None
         assert not errors, (self.who.name, errors[0])
+        if self.who.is_redis:
+            weight = sum(c.pipeline([("MEMORY", "USAGE", key, "SAMPLES", 0) for key in keys]))
+        else:
+            weight = self.data_bytes() - before
+        return weight / len(keys)
+
+    def built_and_loaded(self, keys, requests):
+        c, copies = self.connection, [key.upper() for key in keys]
+        built = self.weigh(keys, requests)
+        if built is None:
+            return None
         dumps = c.pipeline([("DUMP", key) for key in keys])
-        built = self.weigh_and_delete(keys)
-        assert set(c.pipeline([("RESTORE", k, 0, dump) for k, dump in zip(keys, dumps)])) == {"OK"}
-        return built, self.weigh_and_delete(keys)
+        loaded = self.weigh(copies, contenders.batch(
+            ("RESTORE", copy, 0, dump) for copy, dump in zip(copies, dumps)))
+        assert c.command("DEL", *keys, *copies) == 2 * len(keys)
+        return built, loaded
 
 
 def rows_of(shape, count, scales):
@@ -75,9 +79,9 @@ def rows_of(shape, count, scales):
 
 
 def may_be_chance(rows):
-    """Random numbers and each server's hash seed decide where nodes split. And the allocator may
-    take larger blocks from spans that earlier shapes have left."""
-    return any(row.exceeds(other) for row in rows for other in row.values
+    """Random numbers and each server's hash seed decide where nodes split. The allocator may take
+    larger blocks from spans that earlier shapes have left, and may still be freeing those."""
+    return any(row.exceeds(other) or row.values[other] <= 0 for row in rows for other in row.values
                if other != contenders.REDIS)
 
 
@@ -96,4 +100,5 @@ def measure(shapes, everyone):
             if may_be_chance(rows):
                 with new_scales(everyone) as unused:
                     rows = rows_of(shape, CLOSER * count, unused)
+            assert all(weight > 0 for row in rows for weight in row.values.values()), shape
             yield from rows
