@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #include "sentinel/node/health/probes.h"
+#include "sentinel/node/health/report.h"
 #include "sentinel/node/node_leaders.h"
 #include "tests/play/groups.h"
 
@@ -146,6 +147,28 @@ close_client_port(int i)
     for (int from = 0; from < NODES; from++)
         if (from != i && from != SERVER(i))
             play_break(from, SERVER(i), LINK_FIREWALL);
+}
+
+static json_t *
+report_highest_token(struct sentinel *s)
+{
+    return report_write(s, &(struct member){.orders.data = INT64_MAX});
+}
+
+/* The node of the other shard enters the map with the first primary's address. It has no server in
+ * this play, so its report is made up. */
+static void
+give_address_to_other_shard(void)
+{
+    static struct node_hooks hooks;
+    struct sentinel *s = &sentinels[2];
+    hooks = *s->hooks;
+    hooks.write_report = report_highest_token;
+    s->hooks = &hooks;
+    snprintf(s->node->self.ip, sizeof s->node->self.ip, "%s", server_ip(0));
+    s->node->self.port = server_port(0);
+    s->node->announces_ip = true;
+    s->node->state = NODE_JOINS;
 }
 
 /* ---- the plays ---- */
@@ -286,6 +309,16 @@ Test(shards, the_newest_replica_wins_although_the_other_one_does_not_reach_it)
         sentinel_end(0);
         await_primary();
         EXPECT(world_leader() == newest, "a write that a running replica had is lost");
+    }
+}
+
+Test(shards, another_shards_node_at_the_primarys_address_is_no_rival)
+{
+    while (next_seed(2)) {
+        server_end(0);
+        sentinel_end(0);
+        give_address_to_other_shard();
+        await_primary();
     }
 }
 
