@@ -2,7 +2,7 @@
 writes are refused.
 
 Each server gets the limit that the stored data fill to the case's share, so the size of its
-encodings plays no part. Below 100 % the data never reach the limit, and every lost key counts."""
+encodings plays no part. Below 100 % the data grow only by rounding, and every lost key counts."""
 import collections
 import concurrent.futures
 import contextlib
