@@ -103,7 +103,8 @@ static bool
 is_needed_as_replica(const struct candidacy *c)
 {
     bool empty = c->election.answer[c->self].memory == ELECTION_EMPTY;
-    bool lacks = could_win(c) ? lacks_keys(c) : empty || c->result == ELECTION_NEEDS_WHOLE;
+    bool waits = c->result == ELECTION_NEEDS_WHOLE || c->result == ELECTION_NEEDS_ANCESTRY;
+    bool lacks = could_win(c) ? lacks_keys(c) : empty || waits;
     return lacks && c->leads != 0 && c->unserved && RULE(NEEDED);
 }
 

@@ -2,15 +2,19 @@
 #include "lib/topology/data_token.h"
 
 #include "lib/base/xassert.h"
+#include "lib/topology/ancestry.h"
 #include "lib/topology/rule.h"
 
 static void
 record_token(const struct votes_store *s, uint64_t token, bool own)
 {
-    if (!atomic_load(&s->sh->known) || (s->file->data == token && (!own || s->file->led == token)))
+    uint64_t ancestry = atomic_load(&s->sh->next_ancestry);
+    bool same = s->file->data == token && s->file->ancestry == ancestry;
+    if (!atomic_load(&s->sh->known) || (same && (!own || s->file->led == token)))
         return;
     struct token_file f = *s->file;
     f.data = token;
+    f.ancestry = ancestry;
     f.restored = false;
     f.from = s->offset;
     f.led = own ? token : f.led;
@@ -22,6 +26,7 @@ record_token(const struct votes_store *s, uint64_t token, bool own)
 static void
 publish_token(struct votes_sh *v, uint64_t token, bool complete)
 {
+    atomic_store(&v->ancestry, atomic_load(&v->next_ancestry));
     if (!complete) {
         atomic_store(&v->complete, 0);
         v->end.next = 0;
@@ -108,8 +113,10 @@ data_token_load(struct votes_sh *v, const struct token_file *f,
 /* ---- backups --------------------------------------------------------------------------------- */
 
 void
-data_token_restore(struct token_file *f, uint64_t now_s)
+data_token_restore(struct token_file *f, uint64_t now_s, uint64_t random)
 {
+    if (!f->restored) /* repeated attempts must not push the group's tags out */
+        f->ancestry = ancestry_fork(f->ancestry, random);
     f->data = election_forced_token(f->promised, now_s);
     f->led = f->from = 0;
     f->list = (struct member_list){0}; /* the backup may go to other machines */

@@ -192,6 +192,8 @@ decide(const struct election *e, struct elected *r)
     r->needed = e->holds_needed;
     if (count(r->here) < r->needed)
         return ELECTION_NEEDS_MEMBERS;
+    if (e->diverged)
+        return ELECTION_NEEDS_ANCESTRY;
     bool has_all = has_all_writes(e, r->here, whole);
     if (!has_all && !e->forced && r->here != e->members)
         return filled ? ELECTION_NEEDS_WHOLE : ELECTION_NEEDS_DATA;
@@ -304,8 +306,16 @@ election_explain(const struct election *e, const struct elected *r, enum electio
         break;
     case ELECTION_NEEDS_LIST:
         add(&w,
-            "too many servers have new disks, and the group may go on with other members: start "
-            "all servers of quorum-members, or name the group's primary with REPLICAOF");
+            "too many servers have new disks, and the group may go on with other members, or a "
+            "joining server has newer data: start all servers of quorum-members, or name the "
+            "group's primary with REPLICAOF");
+        break;
+    case ELECTION_NEEDS_ANCESTRY:
+        add(&w, "the members' data have diverged after a restore or takeover: ");
+        add_help(&w, away, busy, name, " and ");
+        add(&w, "%srun KVSTASH TAKEOVER on the one whose data the group should have, ",
+            away | busy ? ", or " : "");
+        add_names(&w, e->diverged, name, " or ");
         break;
     case ELECTION_NEEDS_TIME:
         add(&w,

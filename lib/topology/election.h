@@ -64,17 +64,19 @@ struct election {
     bool ordered;          /* somebody told the preferred one to lead */
     bool forced;           /* the writes that only absent members have may be given up */
     bool list_in_doubt;    /* the group may go on with other members than these */
+    unsigned diverged;     /* members whose data only an operator can order (ancestry.h) */
     int64_t now_ms;
 };
 
 enum election_result {
     ELECTION_WON,
-    ELECTION_NEEDS_MEMBERS, /* too few members hold */
-    ELECTION_NEEDS_DATA,    /* those that hold are empty, and others may have the data */
-    ELECTION_NEEDS_CHOICE,  /* members of a new group have keys of different origins */
-    ELECTION_NEEDS_WHOLE,   /* those that hold may lack writes that the others have */
-    ELECTION_NEEDS_LIST,    /* all hold, but list_in_doubt */
-    ELECTION_NEEDS_TIME,    /* the last leader may answer clients for wait_ms yet */
+    ELECTION_NEEDS_MEMBERS,  /* too few members hold */
+    ELECTION_NEEDS_DATA,     /* those that hold are empty, and others may have the data */
+    ELECTION_NEEDS_CHOICE,   /* members of a new group have keys of different origins */
+    ELECTION_NEEDS_WHOLE,    /* those that hold may lack writes that the others have */
+    ELECTION_NEEDS_LIST,     /* all hold, but list_in_doubt */
+    ELECTION_NEEDS_ANCESTRY, /* some have diverged */
+    ELECTION_NEEDS_TIME,     /* the last leader may answer clients for wait_ms yet */
 };
 
 struct elected {

@@ -6,6 +6,7 @@
 #include "lib/base/crc.h"
 #include "lib/base/xassert.h"
 #include "lib/topology/group_id.h"
+#include "lib/topology/ancestry.h"
 #include "lib/topology/rule.h"
 
 #define SILENT_MS 1000  /* a link that is down for longer will not be back at once */
@@ -81,12 +82,8 @@ elector_hear(
         .related = related && answer->write_quorum == f->write_quorum,
         .in_force = list->version.token != 0});
     p->related = related || p->vote != MEMBERSHIP_NO_VOTE || answer->wish == wish;
-    if (p->vote == MEMBERSHIP_NO_VOTE)
-        return;
-    e->id = e->id ? e->id : list->id;
-    if (membership_is_newer(list->version, e->next.version) &&
-        elector_is_token(f->promised, list->version.token) && RULE(NEWEST_LIST))
-        e->next = *list;
+    if (p->vote != MEMBERSHIP_NO_VOTE && e->id == 0)
+        e->id = list->id;
 }
 
 /* Data without a list in force, such as a restored backup, may exist nowhere else. */
@@ -169,6 +166,15 @@ members_have_moved(const struct elector *e)
     return membership_has_moved(member_list_count(e->list.text), moved);
 }
 
+static void
+ignore_data(struct election_answer *ballot)
+{
+    ballot->memory = ELECTION_EMPTY;
+    ballot->new_disk = true;
+    ballot->data = ballot->offset = ballot->led = 0;
+    ballot->bound_to = UINT64_MAX;
+}
+
 /* Tokens from outside order the servers that become a group together. They say nothing beside a
  * voter that has the group's own data. */
 static void
@@ -179,13 +185,148 @@ ignore_outside_tokens(struct elector *e)
     for (unsigned i = 0; i < e->members; i++)
         has_data |= ballot[i].holds && e->peer[i].answer.list.id != 0 &&
             (ballot[i].data != 0 || ballot[i].keys != ELECTION_NO_KEYS);
-    for (unsigned i = 0; i < e->members && has_data && RULE(OWN_TOKEN); i++) {
-        if (!e->peer[i].answer.outside)
-            continue;
-        ballot[i].memory = ELECTION_EMPTY;
-        ballot[i].data = ballot[i].offset = ballot[i].led = 0;
-        ballot[i].bound_to = UINT64_MAX;
+    for (unsigned i = 0; i < e->members && has_data && RULE(OWN_TOKEN); i++)
+        if (e->peer[i].answer.outside)
+            ignore_data(&ballot[i]);
+}
+
+/* ---- data that have diverged (ancestry.h) ----------------------------------------------------- */
+
+/* Those of `some` whose data have diverged from those of one of `others`. */
+static unsigned
+diverged_from(const struct elector *e, unsigned some, unsigned others)
+{
+    unsigned found = 0;
+    for (unsigned i = 0; some >> i; i++) {
+        for (unsigned k = 0; (some >> i & 1) && others >> k; k++) {
+            const struct votes_answer *a = &e->peer[i].answer, *b = &e->peer[k].answer;
+            if ((others >> k & 1) && a->ancestry != b->ancestry &&
+                ((a->data >= b->data && ancestry_misses(a->ancestry, b->ancestry)) ||
+                    (b->data >= a->data && ancestry_misses(b->ancestry, a->ancestry))))
+                found |= 1u << i;
+        }
     }
+    return found;
+}
+
+/* Those of `voters` that have the same last tag as member i. */
+static unsigned
+side_of(const struct elector *e, unsigned voters, unsigned i)
+{
+    unsigned side = 0;
+    for (unsigned k = 0; voters >> k; k++)
+        if (ancestry_last(e->peer[k].answer.ancestry) == ancestry_last(e->peer[i].answer.ancestry))
+            side |= 1u << k;
+    return side & voters;
+}
+
+/* Is this side a majority of its own newest list, with whole data on at least one member? */
+static bool
+is_majority(const struct elector *e, unsigned side)
+{
+    const struct member_list *newest = NULL;
+    bool whole = false;
+    for (unsigned i = 0; side >> i; i++) {
+        const struct member_list *list = &e->peer[i].answer.list;
+        if ((side >> i & 1) && (!newest || membership_is_newer(list->version, newest->version)))
+            newest = list;
+        whole |= (side >> i & 1) && e->peer[i].answer.memory == ELECTION_WHOLE;
+    }
+    return newest && whole && 2 * (unsigned)__builtin_popcount(side) > e->members &&
+        strcmp(newest->text, e->list.text) == 0;
+}
+
+/* A confirmed write leaves its tag on a majority, so the side that has one was the last to confirm
+ * any. Without such a side the operator chooses. 0: nobody has. */
+static unsigned
+choose_side(const struct elector *e, unsigned voters, unsigned diverged)
+{
+    for (unsigned i = 0; voters >> i; i++)
+        if (is_majority(e, side_of(e, voters, i)))
+            return side_of(e, voters, i);
+    int self = e->vote.self;
+    return e->forced && self >= 0 && (diverged >> self & 1) ? side_of(e, voters, (unsigned)self)
+                                                            : 0;
+}
+
+/* A backup that no group has adopted has no confirmed writes, so it always yields. */
+static void
+settle_divergence(struct elector *e)
+{
+    struct election *election = &e->vote.election;
+    unsigned listed = 0, backups = 0, emptied = 0;
+    for (unsigned i = 0; i < e->members; i++) {
+        const struct votes_answer *said = &e->peer[i].answer;
+        if (!election->answer[i].holds || said->ancestry == 0)
+            continue;
+        if (said->data == 0)
+            emptied |= 1u << i;
+        else if (said->list.version.token == 0)
+            backups |= 1u << i;
+        else
+            listed |= 1u << i;
+    }
+    unsigned diverged = diverged_from(e, listed, listed);
+    unsigned side = diverged ? choose_side(e, listed, diverged) : 0;
+    election->diverged = side ? 0 : diverged;
+    e->overruled = side ? diverged & ~side : 0;
+    e->overruled |= diverged_from(e, backups, listed & ~e->overruled);
+    /* a member that has lost its data must not vouch for those of another ancestry */
+    unsigned ignored = e->overruled | diverged_from(e, emptied, listed & ~e->overruled);
+    for (unsigned i = 0; ignored >> i; i++)
+        if (ignored >> i & 1)
+            ignore_data(&election->answer[i]);
+}
+
+/* Have the servers of another list gone on without asking this member? They have the group's ID,
+ * but are another group. self: its place as a bit; 0: not known. */
+static bool
+is_split_off(const struct elector *e, const struct elector_facts *f,
+    const struct votes_answer *said, unsigned self)
+{
+    return f->list->named && said->list.version.token != 0 &&
+        ancestry_misses(f->ancestry, said->ancestry) && strcmp(said->list.text, e->asked) != 0 &&
+        !(member_list_common(e->asked, said->list.text) & self);
+}
+
+/* ---- the count ------------------------------------------------------------------------------- */
+
+static void
+note_list(struct elector *e, const struct elector_facts *f, const struct votes_answer *said)
+{
+    bool diverged = f->list->version.token != 0 && said->data >= f->data &&
+        ancestry_misses(said->ancestry, f->ancestry);
+    if (membership_is_newer(said->list.version, e->next.version) && !diverged &&
+        elector_is_token(f->promised, said->list.version.token) && RULE(NEWEST_LIST))
+        e->next = said->list;
+}
+
+static unsigned
+count_admitted(const struct elector *e)
+{
+    unsigned admitted = 0;
+    for (unsigned i = 0; i < e->members; i++)
+        admitted += e->vote.election.answer[i].holds && is_admitted(&e->peer[i]);
+    return admitted;
+}
+
+static bool
+has_more(const struct election_answer *a, const struct election_answer *b)
+{
+    return a->data != b->data ? a->data > b->data : a->data != 0 && a->offset > b->offset;
+}
+
+/* Of the admitted voters in this set; all zeros if none has data. */
+static struct election_answer
+newest_ballot(const struct elector *e, unsigned set)
+{
+    struct election_answer newest = {0};
+    for (unsigned i = 0; i < e->members; i++) {
+        const struct election_answer *ballot = &e->vote.election.answer[i];
+        if ((set >> i & 1) && ballot->holds && !ballot->new_disk && has_more(ballot, &newest))
+            newest = *ballot;
+    }
+    return newest;
 }
 
 /* A majority stores each list before the next one is made. If half the disks are new, they may have
@@ -193,35 +334,40 @@ ignore_outside_tokens(struct elector *e)
 static bool
 is_list_in_doubt(const struct elector *e, const struct elector_facts *f)
 {
-    unsigned admitted = 0;
+    unsigned admitted = count_admitted(e);
     bool changing = false;
     for (unsigned i = 0; i < e->members; i++) {
         const struct elector_peer *p = &e->peer[i];
         if (!e->vote.election.answer[i].holds)
             continue;
-        admitted += is_admitted(p);
         changing |= p->answer.wish != 0 && p->answer.wish != e->list_sum;
     }
-    if (admitted == 0 && f->joins)
+    if (2 * admitted < e->members && f->joins)
         return true;
-    return 2 * admitted <= e->members && changing && !e->wish_answered;
+    const struct election_answer newest = newest_ballot(e, ~0u);
+    return 2 * admitted <= e->members && changing &&
+        (!e->wish_answered || has_more(&e->joiner, &newest));
 }
 
 static void
 count_answers(struct elector *e, const struct elector_facts *f)
 {
     struct candidacy *v = &e->vote;
-    unsigned replied = 0, answered = 0;
+    unsigned replied = 0, answered = 0, self = 0;
+    for (unsigned i = 0; i < e->members; i++)
+        self |= (unsigned)votes_as(&e->peer[i], f->run_id) << i;
     v->open = v->alive = v->election.running = 0;
     v->self = -1;
     v->leads = 0;
     for (unsigned i = 0; i < e->members; i++) {
-        const struct elector_peer *p = &e->peer[i];
+        struct elector_peer *p = &e->peer[i];
+        if (p->answered_ms != 0)
+            p->foreign = is_split_off(e, f, &p->answer, self);
         v->open |= (unsigned)p->open << i;
-        v->election.running |= (unsigned)p->runs << i;
+        v->election.running |= (unsigned)(p->runs && !p->foreign) << i;
         v->election.answer[i].holds = false; /* an earlier address may have answered since */
         replied += p->answered_ms != 0 || p->foreign;
-        if (p->answered_ms == 0 || elector_is_twice(e, i))
+        if (p->answered_ms == 0 || p->foreign || elector_is_twice(e, i))
             continue;
         if (votes_as(p, f->run_id)) {
             v->self = (int)i;
@@ -231,17 +377,21 @@ count_answers(struct elector *e, const struct elector_facts *f)
         }
         if (p->vote == MEMBERSHIP_NO_VOTE)
             continue;
+        note_list(e, f, &p->answer);
         v->election.answer[i] = ballot_of(e, f, p);
         if (p->answer.promised > e->newest && elector_is_token(f->promised, p->answer.promised))
             e->newest = p->answer.promised;
         answered++;
     }
-    if (e->by_wish)
+    if (e->by_wish) {
         e->wish_answered = replied == e->members;
+        e->joiner = newest_ballot(e, ~member_list_common(e->asked, e->list.text));
+    }
     ignore_outside_tokens(e);
     if (v->step == CANDIDACY_ASKS) /* the token depends on it, so it lasts for the attempt */
         e->forced = f->forced;
     v->election.forced = e->forced;
+    settle_divergence(e);
     v->election.list_in_doubt = is_list_in_doubt(e, f) && RULE(ONE_GROUP);
     e->seen = e->newest > e->seen ? e->newest : e->seen;
     bool moved = e->by_wish && members_have_moved(e);
@@ -356,6 +506,20 @@ end_attempt(struct elector *e, const struct elector_facts *f)
     return ELECTOR_END;
 }
 
+/* New disks alone need no tag, because they get a new ID. */
+static uint64_t
+next_ancestry(const struct elector *e, const struct elector_facts *f)
+{
+    uint64_t ancestry = e->peer[e->vote.elected.winner].answer.ancestry;
+    ancestry = ancestry ? ancestry : ANCESTRY_ROOT;
+    if (e->forced || (e->next.version.token != 0 && 2 * count_admitted(e) < e->members))
+        ancestry = ancestry_fork(ancestry, f->random);
+    for (unsigned i = 0; i < e->members; i++)
+        if (e->vote.elected.here >> i & 1)
+            ancestry = ancestry_merge(ancestry, e->peer[i].answer.ancestry);
+    return ancestry;
+}
+
 static enum elector_action
 win_election(struct elector *e, const struct elector_facts *f)
 {
@@ -363,6 +527,7 @@ win_election(struct elector *e, const struct elector_facts *f)
     /* keys without a token, in a group that has had a primary, may be only a part of its data */
     e->vote.elected.may_lack |= e->list.version.token != 0 &&
         e->peer[e->vote.elected.winner].answer.keys != ELECTION_NO_KEYS;
+    e->ancestry = next_ancestry(e, f);
     e->id = group_id_choose(e->id, e->vote.elected.here == e->vote.election.members, f->random);
     e->won = (struct member_list){.version = {e->vote.token, 1}, .id = e->id, .named = true};
     copy_addresses(e->won.text, e->asked);

@@ -29,6 +29,7 @@ struct elector_facts {
     unsigned write_quorum;          /* the parameter */
     enum elector_role role;
     uint64_t promised, data, leads; /* tokens, as in struct votes_answer */
+    uint64_t ancestry;              /* of its data (ancestry.h) */
     uint64_t heard;                 /* the highest token that a replica has stated */
     uint64_t order;                 /* the number of an open order to lead; 0: none */
     bool forced;              /* an operator gives up the writes that only absent members have */
@@ -68,6 +69,8 @@ struct elector {
     bool counted, unlisted; /* answers were counted; all came, and none from this server */
     uint64_t next_token;    /* ELECTOR_STAND */
     struct member_list won; /* ELECTOR_LEAD */
+    uint64_t ancestry;      /* ELECTOR_LEAD: of the new term */
+    unsigned overruled;     /* ELECTOR_LEAD: voters whose diverged data did not count */
     bool explains, reports; /* ELECTOR_END: log vote.why; tell the primary vote.elected.here */
     /* ---- private ---- */
     struct member_list list, next; /* the newest when the attempt began, and since */
@@ -79,6 +82,7 @@ struct elector {
     bool deferred;                 /* it has let a rival go first, and not stood since */
     uint64_t list_sum, wish_sum;   /* elector_checksum, when the attempt began */
     bool wish_answered;            /* all of quorum-members did, when it last asked there */
+    struct election_answer joiner; /* then: the newest of those that the list does not have */
     bool by_wish;                  /* it asks at quorum-members: the members may have moved */
     bool yielded;                  /* since its order it has voted for another ordered candidate */
     int64_t held_ms;               /* its last vote for another candidate */

@@ -5,6 +5,7 @@
 #include "lib/topology/elector.h"
 #include "lib/topology/lease_rules.h"
 #include "lib/topology/lease_state.h"
+#include "lib/topology/ancestry.h"
 
 #define NS_PER_MS 1000000
 
@@ -95,6 +96,8 @@ promise_describe(const struct votes_sh *v, const struct promise_facts *f, struct
     a->alive = a->leads != 0 || hears_primary(f);
     a->unserved = a->leads == 0 || !lease_state_lasts(v, f->now_ns);
     a->outside = a->list.version.token == 0 && a->data != 0 && a->data != v->backup;
+    bool admitted = a->list.version.token != 0 || (a->data != 0 && !a->outside);
+    a->ancestry = admitted ? atomic_load(&v->ancestry) : 0;
     a->keys = keys_of(f);
     /* a server with a list in force has been a member before, so its keys are the group's */
     a->origin = a->keys == ELECTION_OWN_KEYS && a->list.version.token == 0 ? f->origin : 0;
@@ -142,12 +145,18 @@ promise_token(const struct votes_sh *v)
     return leads ? leads : atomic_load(&v->data);
 }
 
+uint64_t
+promise_ancestry(const struct votes_sh *v)
+{
+    return atomic_load(atomic_load(&v->leads) ? &v->next_ancestry : &v->ancestry);
+}
+
 /* ---- a replica ------------------------------------------------------------------------------- */
 
 static enum promise_verdict
-judge_backup(const struct promise_offer *o)
+judge_backup(const struct promise_offer *o, uint64_t ancestry)
 {
-    if (!o->votes || o->up_s < 0)
+    if (!o->votes || o->up_s < 0 || ancestry_misses(ancestry, o->ancestry))
         return PROMISE_DROP_BACKUP;
     enum lease_backup backup = lease_rules_backup(
         data_token_restored_s(o->backup), o->up_s, o->asked_s, o->now_s);
@@ -159,10 +168,13 @@ judge_backup(const struct promise_offer *o)
 enum promise_verdict
 promise_judge(const struct votes_sh *v, const struct promise_offer *o)
 {
-    uint64_t promised = atomic_load(&v->promised);
-    /* two members that followed each other would never notice that nobody leads */
-    if (!o->leads && o->votes && !atomic_load(&v->unlisted))
+    uint64_t promised = atomic_load(&v->promised), ancestry = atomic_load(&v->ancestry);
+    /* Two members that followed each other would never notice that nobody leads. Others may follow a
+     * replica, but the token of one without a list is not the group's. */
+    if (!o->leads && o->votes && !(atomic_load(&v->unlisted) && o->has_list))
         return PROMISE_NO_PRIMARY;
+    if (v->list.named && !o->named && !o->same_list && ancestry_misses(ancestry, o->ancestry))
+        return PROMISE_SPLIT_OFF;
     if (!lease_rules_follows(promised, o->token) || !is_plausible(v, o->token))
         return PROMISE_BAD_TOKEN;
     if (o->votes && !lease_rules_counts(promised == 0, o->serves))
@@ -172,7 +184,17 @@ promise_judge(const struct votes_sh *v, const struct promise_offer *o)
     bool is_new = atomic_load(&v->data) == 0 && v->list.version.token == 0;
     if (o->votes && o->named && !lease_rules_counts(is_new && promised != o->token, o->serves))
         return PROMISE_DEPOSE;
-    return o->backup ? judge_backup(o) : PROMISE_FOLLOW;
+    if (o->backup)
+        return judge_backup(o, ancestry);
+    /* A takeover may have chosen the very token of the data that it gave up. */
+    if (ancestry_misses(ancestry, o->ancestry) &&
+        (atomic_load(&v->data) == o->token || atomic_load(&v->led) == o->token))
+        return PROMISE_DEPOSE;
+    /* Only a lease shows that a primary with diverged data has the group behind it. */
+    bool diverged = v->list.version.token != 0 && ancestry_misses(o->ancestry, ancestry);
+    if (diverged && !o->serves)
+        return o->named ? PROMISE_DEPOSE : PROMISE_SPLIT_OFF;
+    return PROMISE_FOLLOW;
 }
 
 bool

@@ -51,14 +51,18 @@ void promise_hear_replica(struct votes_sh *v, uint64_t token, bool listed, int64
 bool promise_is_deposed(const struct votes_sh *v);
 /* The token that a server states to those that want its data. */
 uint64_t promise_token(const struct votes_sh *v);
+/* The ancestry that goes with that token. */
+uint64_t promise_ancestry(const struct votes_sh *v);
 
 /* ---- a replica ---- */
 
 /* The other server's first reply on a link, and this server's circumstances. */
 struct promise_offer {
-    uint64_t token;
+    uint64_t token, ancestry;
     bool leads, serves;     /* it is a primary, or is being asked to become one; it has a lease */
     bool named;             /* its list names this server */
+    bool has_list;          /* it has a list in force */
+    bool same_list;         /* its list has the same text as this server's */
     int64_t up_s;           /* for how long it has run; -1: not stated */
     int64_t asked_s, now_s; /* wall clock */
     bool votes;             /* this server has quorum-members */
@@ -69,6 +73,7 @@ enum promise_verdict {
     PROMISE_DROP_BACKUP, /* likewise, after data_token_drop_backup */
     PROMISE_NO_PRIMARY,  /* this one and the rest refuse the link */
     PROMISE_BAD_TOKEN,
+    PROMISE_SPLIT_OFF,   /* servers of another list have gone on without asking this member */
     PROMISE_FORGOTTEN,   /* it needs this server, which has lost its promises */
     PROMISE_DEPOSE,      /* likewise, but it cannot know: promise the token after its own */
     PROMISE_ASK_AGAIN,   /* the reply took too long to decide about the backup */

@@ -28,7 +28,8 @@ struct votes_answer {
     /* programs up to 0.5.0 do not say these, which count as 0: */
     enum election_keys keys;
     uint64_t origin;
-    /* programs up to 0.6.0 do not say this: */
+    /* programs up to 0.6.0 do not say these: */
+    uint64_t ancestry; /* of its data, also if it has lost them; 0: not known */
     bool outside; /* `data` and `led` are tokens of sentinels, or of a group that it has left */
 };
 

@@ -55,6 +55,7 @@ struct token_file {
     bool managed;
     char group[TOKEN_FILE_GROUP]; /* "": it has no name */
     uint64_t data, from, led;     /* 0: not known; it never led */
+    uint64_t ancestry;            /* of the data (ancestry.h) */
     bool restored;
     bool copied; /* a full sync has replaced the data of all files that state no position */
     struct token_end end;
@@ -105,6 +106,9 @@ struct votes_sh {
     uint64_t backup;              /* the token of a restored backup, as in the file at the start */
     struct token_position loaded; /* the first loader writes this, and the master reads it */
     int64_t wish_ms; /* since_ms of the last wish that it followed as a primary; replicator only */
+    _Atomic uint64_t ancestry; /* of the data (ancestry.h) */
+    /* The data get this one with their next token: it is their source's, or this primary's own. */
+    _Atomic uint64_t next_ancestry;
 };
 
 /* Region and disk, for a transition that changes both. Borrowed for one call. */

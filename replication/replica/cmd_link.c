@@ -28,6 +28,7 @@ struct link {
     uint64_t token;  /* that it holds for (votes.h) */
     bool is_own;     /* the follower is this server itself */
     bool is_foreign; /* it belongs to another group, whose leader had this address before */
+    bool reads_ancestry;
 };
 
 static void
@@ -126,7 +127,7 @@ swap_tokens(struct cmd *c, struct link *l, bool copies)
     const struct replica_sh *r = replica_shared(e->control);
     struct replica_ids ids;
     struct member_list list;
-    char text[192 + MEMBER_LIST_LINE], members[MEMBER_LIST_LINE];
+    char text[224 + MEMBER_LIST_LINE], members[MEMBER_LIST_LINE], ancestry[32] = "";
     int64_t token;
     if (l->is_foreign) { /* it would lose its data, and its token could end this server's lead */
         cmd_error(c, MANAGED_OTHER_GROUP " '%s'", managed_shared(e->control)->group);
@@ -149,11 +150,14 @@ swap_tokens(struct cmd *c, struct link *l, bool copies)
     /* if the ID has changed since swap_groups, the replicator closes the link, and it begins again */
     if (!(l->passage.options & PASSAGE_MEMBER))
         l->passage.list = list.version;
-    snprintf(text, sizeof text, "OK %lu %lu %s %lu %lu %d %ld %s",
+    if (l->reads_ancestry && votes_on(e))
+        snprintf(ancestry, sizeof ancestry, "ancestry=%lx ",
+            (unsigned long)promise_ancestry(votes_shared(e->control)));
+    snprintf(text, sizeof text, "OK %lu %lu %s %lu %lu %d %ld %s%s",
         (unsigned long)promise_token(votes_shared(e->control)),
         leads || copies ? (unsigned long)end : ULONG_MAX, ids.id2, (unsigned long)ids.second,
         (unsigned long)r->leader.applied_db, votes_has_lease(e),
-        (long)((clock_wall_ms() - e->control->started_ms) / 1000),
+        (long)((clock_wall_ms() - e->control->started_ms) / 1000), ancestry,
         member_list_write(&list, members));
     resp_out_simple(c->out, text);
 }
@@ -224,6 +228,7 @@ take_option(struct cmd *c, struct link *l, int i)
     } else if (cmd_arg_is(c, i, "capa")) {
         if (cmd_arg_is(c, i + 1, "psync2"))
             set_option(l, PASSAGE_PSYNC2, true);
+        l->reads_ancestry |= cmd_arg_is(c, i + 1, "kvstash-ancestry");
     } else if (cmd_arg_is(c, i, "rdb-only")) {
         if (!cmd_arg_int_range(
                 c, i + 1, 0, 1, &n, "ERR value is out of range, must be between 0 and 1"))

@@ -11,6 +11,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"
+#include "lib/base/rand.h"
 #include "lib/topology/data_token.h"
 
 #define NAME "kvstash.token"
@@ -78,6 +79,9 @@ parse(struct token_file *f, const char *text)
     more = strstr(text, "\nid ");
     if (more && f->list.version.token)
         sscanf(more, "\nid %16" SCNx64, &f->list.id);
+    more = strstr(text, "\nancestry ");
+    if (more)
+        sscanf(more, "\nancestry %16" SCNx64, &f->ancestry);
     more = strstr(text, "\nleases ");
     if (more)
         sscanf(more, "\nleases %9" SCNu32, &f->memory.leases_ms);
@@ -148,6 +152,8 @@ write_named(const struct token_file *f, const char *dir, const char *name)
             text + n, sizeof text - (size_t)n, "list", member_list_write(&f->list, list));
     if (f->list.id)
         n += snprintf(text + n, sizeof text - (size_t)n, "id %016" PRIx64 "\n", f->list.id);
+    if (f->ancestry)
+        n += snprintf(text + n, sizeof text - (size_t)n, "ancestry %" PRIx64 "\n", f->ancestry);
     int fd = open(aside, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
     bool ok = fd >= 0 && fd_write_all(fd, text, (size_t)n) && fsync(fd) == 0;
     if (fd >= 0)
@@ -201,7 +207,7 @@ token_file_restore(const char *dir, uint64_t first)
     struct token_file f;
     if (!token_file_read(&f, dir))
         return false;
-    data_token_restore(&f, (uint64_t)(clock_wall_ms() / 1000));
+    data_token_restore(&f, (uint64_t)(clock_wall_ms() / 1000), rand_next(&(struct rand){0}));
     f.from = first;
     return token_file_write(&f, dir);
 }

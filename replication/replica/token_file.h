@@ -8,6 +8,7 @@
  *                          cut the files may be older, so a position that they state counts first.
  *                          With `restored`, the second number is the backup's first log sequence
  *                          number: older files are not the backup's
+ *     ancestry HEX          the restores and takeovers that these data descend from (topology/ancestry.h)
  *     copied               files that state no position are from before a full sync
  *     led TOKEN            the last one under which it led: its files have what it told clients
  *     whole NUMBER OFFSET ID REGION  if the files have all records before this log sequence number, they have

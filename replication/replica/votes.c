@@ -259,6 +259,8 @@ start(struct control_sh *c)
     /* of a new region alone; the replicator takes it out of the file while the data are loaded */
     v->end = read && !atomic_load(&v->known) ? f.end : (struct token_end){0};
     v->backup = read && f.restored ? f.data : 0;
+    atomic_store(&v->ancestry, read ? f.ancestry : 0);
+    atomic_store(&v->next_ancestry, read ? f.ancestry : 0);
     atomic_store(&v->sentinel_waits, votes_runs_sentinel(c));
 }
 
@@ -355,6 +357,7 @@ votes_describe(struct engine *e, struct votes_answer *a)
 #define FORM_MORE " memory=%d alone-ms=%ld forgets=%d leads=%lu wish=%lx write-quorum=%u list=%"
 #define FORM_KEYS "keys=%d origin=%lx id=%lx " /* in front, because the list ends the line */
 #define FORM_OUTSIDE "outside "
+#define FORM_ANCESTRY "ancestry=%lx "
 
 /* alone-ms is only 0 or 1. Candidates up to 0.6.0 would give absent members up at 10000. */
 void
@@ -366,6 +369,9 @@ votes_write(const struct votes_answer *a, enum votes_form form, char line[VOTES_
         at = snprintf(line, VOTES_ANSWER_MAX, "%s" FORM_KEYS,
             form == VOTES_WITH_OUTSIDE && a->outside ? FORM_OUTSIDE : "", (int)a->keys,
             (unsigned long)a->origin, (unsigned long)a->list.id);
+    if (form == VOTES_WITH_OUTSIDE)
+        at += snprintf(
+            line + at, VOTES_ANSWER_MAX - (size_t)at, FORM_ANCESTRY, (unsigned long)a->ancestry);
     snprintf(line + at, VOTES_ANSWER_MAX - (size_t)at, FORM "s" FORM_MORE "s", a->granted,
         (unsigned long)a->promised, (unsigned long)a->data, (unsigned long)a->offset, a->complete,
         (unsigned long)a->led, a->lasts_ms, a->alive, (unsigned long)a->group, a->server,
@@ -377,7 +383,7 @@ votes_write(const struct votes_answer *a, enum votes_form form, char line[VOTES_
 static const char *
 read_keys(const char *line, struct votes_answer *a)
 {
-    unsigned long origin, id;
+    unsigned long origin, id, ancestry;
     int keys, end = 0;
     if (sscanf(line, FORM_KEYS "%n", &keys, &origin, &id, &end) != 3 || keys < ELECTION_NO_KEYS ||
         keys > ELECTION_OWN_KEYS)
@@ -385,6 +391,10 @@ read_keys(const char *line, struct votes_answer *a)
     a->keys = (enum election_keys)keys;
     a->origin = origin;
     a->list.id = id;
+    line += end;
+    if (sscanf(line, FORM_ANCESTRY "%n", &ancestry, &end) != 1)
+        return line;
+    a->ancestry = ancestry;
     return line + end;
 }
 

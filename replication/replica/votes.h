@@ -141,7 +141,7 @@ bool votes_has_outside_data(const struct engine *e);
 enum votes_form {
     VOTES_PLAIN,
     VOTES_WITH_KEYS,    /* `keys`, `origin` and the ID */
-    VOTES_WITH_OUTSIDE, /* these, and `outside` */
+    VOTES_WITH_OUTSIDE, /* these, `outside` and `ancestry` */
 };
 /* As a line without its end, and back. False: it is no answer. */
 void votes_write(const struct votes_answer *a, enum votes_form form, char line[VOTES_ANSWER_MAX]);

@@ -73,6 +73,7 @@ gather_facts(struct candidate *c)
         .promised = atomic_load(&v->promised),
         .data = atomic_load(&v->data),
         .leads = atomic_load(&v->leads),
+        .ancestry = atomic_load(&v->ancestry),
         .heard = atomic_load(&v->heard),
         .forced = clock_boot_ns() < atomic_load(&v->forced_ns),
         .joins = !config_yes(&r->engine, PARAM_QUORUM_BOOTSTRAP),
@@ -216,7 +217,8 @@ explain(const struct candidate *c, char why[CANDIDATE_WHY])
     const char *name[ELECTION_MEMBERS] = {0};
     complain(c, said);
     const struct candidacy *v = &c->elector.vote;
-    switch (v->why == CANDIDACY_LEADERLESS && needs_takeover(v) ? CANDIDACY_LOSES : v->why) {
+    bool needs_operator = needs_takeover(v) || v->result == ELECTION_NEEDS_ANCESTRY;
+    switch (v->why == CANDIDACY_LEADERLESS && needs_operator ? CANDIDACY_LOSES : v->why) {
     case CANDIDACY_NO_REASON:
         why[0] = '\0';
         break;
@@ -367,6 +369,13 @@ win(struct candidate *c, const struct elector_facts *f)
         elector_fail(&c->elector, f);
         return CANDIDATE_RESTS; /* the log tells why it cannot be stored */
     }
+    atomic_store(&s.sh->next_ancestry, c->elector.ancestry);
+    for (unsigned i = 0; i < c->elector.members; i++)
+        if (c->elector.overruled >> i & 1)
+            log_warning("the data of %s:%u will be replaced: they have diverged from the group's "
+                        "after a restore or takeover. If they are a backup that the group should "
+                        "have, repeat the restore when that server has caught up",
+                c->ask[i].link.to.host, c->ask[i].link.to.port);
     if (c->elector.vote.elected.may_lack)
         log_warning(
             "too many members have lost their memory or their disks, so the last writes may be "

@@ -55,8 +55,10 @@ leader_handshake_begin(struct leader *l)
         conf(l, "kvstash-server", e->control->run_id);
     if (managed_on(e) && managed_shared(e->control)->group[0])
         conf(l, "kvstash-group", managed_shared(e->control)->group);
-    if (votes_on(e))
+    if (votes_on(e)) {
+        conf(l, "capa", "kvstash-ancestry");
         conf(l, "kvstash-member", votes_write_group(e, group));
+    }
     if (votes_needs_lease(e)) { /* the last one: take_token reads its answer */
         snprintf(token, sizeof token, "%lu",
             (unsigned long)atomic_load(&votes_shared(e->control)->promised));
@@ -208,6 +210,8 @@ take_token(struct leader *l, const char *line)
     } else if (!hold_promise(l->r, t->token) || !take_list(l)) {
         leader_refuse(l, "cannot save its election token or member list in kvstash.token");
     }
+    if (l->link.fd >= 0)
+        atomic_store(&votes_shared(l->r->engine.control)->next_ancestry, t->ancestry);
     return l->link.fd >= 0;
 }
 

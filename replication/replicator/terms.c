@@ -32,18 +32,21 @@ terms_is_foreign(const struct terms *t, struct replicator *r)
 bool
 terms_read(struct terms *t, const struct replicator *r, const char *line)
 {
-    unsigned long token = 0, end = 0, second = 0, db = 0;
+    unsigned long token = 0, end = 0, second = 0, db = 0, ancestry = 0;
     char id[REPLICA_ID + 1] = "";
     struct replica_ids ids;
     t->answers = 1;
     t->up_s = -1;
     t->list = (struct member_list){0};
-    int list_at = 0;
+    int list_at = 0, skip = 0;
     if (sscanf(line, "+OK %lu %lu %40s %lu %lu %d %ld %n", &token, &end, id, &second, &db,
             &t->answers, &t->up_s, &list_at) < 2)
         return false;
-    if (list_at)
-        member_list_read(&t->list, line + list_at);
+    if (list_at) {
+        sscanf(line + list_at, "ancestry=%lx %n", &ancestry, &skip);
+        member_list_read(&t->list, line + list_at + skip);
+    }
+    t->ancestry = ancestry;
     t->list.id = t->group_id;
     t->token = token;
     t->whole = end;
@@ -58,9 +61,12 @@ terms_refusal(struct terms *t, struct replicator *r)
 {
     const struct votes_sh *v = votes_shared(r->engine.control);
     const struct promise_offer offer = {.token = t->token,
+        .ancestry = t->ancestry,
         .leads = t->whole != UINT64_MAX || failover_state(r->sh) == FAILOVER_FOLLOWS,
         .serves = t->answers != 0,
         .named = t->list.named && t->whole != UINT64_MAX,
+        .has_list = t->list.version.token != 0,
+        .same_list = strcmp(t->list.text, r->members.list.text) == 0,
         .up_s = t->up_s,
         .asked_s = t->asked_ms / 1000,
         .now_s = clock_wall_ms() / 1000,
@@ -79,12 +85,15 @@ terms_refusal(struct terms *t, struct replicator *r)
             "its election token is %lu, but this server has accepted token %lu",
             (unsigned long)t->token, (unsigned long)atomic_load(&v->promised));
         return t->why;
+    case PROMISE_SPLIT_OFF:
+        return "it has other members, and its data have diverged from this server's. Start the "
+               "servers whose data you give up with an empty directory";
     case PROMISE_FORGOTTEN:
         return "it has no majority without this server, which lost its voting record and cannot be "
                "counted";
     case PROMISE_DEPOSE:
         hold_promise(r, t->token + 1);
-        return "it has no majority without this new server, which did not vote for it: the group "
+        return "it was elected without this server, whose disk is new or has other data: the group "
                "elects again";
     case PROMISE_ASK_AGAIN:
         return "its reply came too late to decide whether the group should use the restored backup";

@@ -21,6 +21,7 @@ struct terms {
     struct member_list list; /* the members in force; version 0: up to 5a9b743c it does not say */
     bool admitted;     /* it has stated its group, which is this server's; 0.5.0 states none */
     uint64_t group_id; /* then: its ID, or 0 */
+    uint64_t ancestry; /* that goes with `token`; up to 0.6.0 it does not say, which counts as 0 */
     char why[120];
 };
 

@@ -225,12 +225,30 @@ faults_play(void)
     faults[between(0, sizeof faults / sizeof faults[0])](i, how);
 }
 
+/* docs/backups.md: after a restore or takeover, a member that has not caught up may be refused. */
+static bool
+may_restore_at(int i)
+{
+    uint64_t ancestry = ancestry_fork(group.server[i].file.ancestry, 0);
+    uint64_t timed = (uint64_t)(world_now() / SECOND) + ELECTION_FORCED_STEP;
+    for (int k = 0; k < group.n; k++) {
+        const struct token_file *other = &group.server[k].file;
+        if (ancestry_misses(ancestry, other->ancestry) ||
+            (other->data >= timed && other->data > group.server[i].file.promised))
+            return false;
+    }
+    return true;
+}
+
 void
 faults_restore_backup(void)
 {
     int i = (int)between(0, group.n);
     while (!is_member(i))
         i = (i + 1) % group.n;
+    voter_start(i);
+    if (!may_restore_at(i))
+        return;
     tell("everything ends, and %d begins again with a backup", i);
     tally.faults++;
     world_join_all();

@@ -9,6 +9,7 @@ static struct {
     int parent;
     uint64_t token;
     int64_t base; /* it begins behind so many writes */
+    int64_t told; /* its primary has confirmed its own writes up to here */
 } terms[TERMS];
 static int count = 1;
 
@@ -16,6 +17,7 @@ void
 history_begin(void)
 {
     count = 1;
+    terms[0].told = 0;
 }
 
 struct history
@@ -24,8 +26,23 @@ history_lead(struct history h, uint64_t token)
     xassert(count < TERMS);
     terms[count].parent = h.term;
     terms[count].token = token;
-    terms[count].base = h.end;
+    terms[count].base = terms[count].told = h.end;
     return (struct history){.term = count++, .end = h.end};
+}
+
+void
+history_confirm(struct history h)
+{
+    if (h.end > terms[h.term].told)
+        terms[h.term].told = h.end;
+}
+
+int64_t
+history_confirmed(struct history h)
+{
+    while (h.term && terms[h.term].told == terms[h.term].base)
+        h = history_cut(h, terms[h.term].base);
+    return h.end < terms[h.term].told ? h.end : terms[h.term].told;
 }
 
 uint64_t

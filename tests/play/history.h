@@ -22,5 +22,9 @@ uint64_t history_token(struct history h);
 /* So many writes from the front are the same. */
 int64_t history_shared(struct history a, struct history b);
 struct history history_cut(struct history h, int64_t end);
+/* The primary of this term has confirmed its writes up to h.end. */
+void history_confirm(struct history h);
+/* The end of the last write that got a reply. A later primary may have kept writes without one. */
+int64_t history_confirmed(struct history h);
 
 #endif

@@ -34,6 +34,7 @@ judge_wrong(uint64_t *count, const char *format, ...)
     if (!judge_is_bad)
         memcpy(judge_verdict, text, sizeof text);
     judge_is_bad = true;
+    voter_tell_all();
     tell("WRONG: %s", text);
 }
 
@@ -42,14 +43,22 @@ judge_confirms(int i, int64_t end)
 {
     struct history log = group.server[i].log;
     members = voter_members(i);
+    history_confirm((struct history){.term = log.term, .end = end});
     if (end > confirmed.end || log.term != confirmed.term)
         confirmed = history_cut(log, end);
+}
+
+void
+judge_lists(unsigned list)
+{
+    members &= list | group.members;
 }
 
 void
 judge_restored(struct history log)
 {
     confirmed = log;
+    history_confirm(log);
 }
 
 bool
@@ -65,10 +74,28 @@ who_has_more(int64_t than, unsigned among)
     for (int k = 0; k < group.n; k++) {
         const struct voter *x = &group.server[k];
         if ((among >> k & 1) && !(x->dead && x->comes == WITH_NOTHING) &&
-            history_shared(x->log, confirmed) > than)
+            history_confirmed(history_cut(confirmed, history_shared(x->log, confirmed))) > than)
             return k;
     }
     return -1;
+}
+
+int
+judge_best(unsigned among)
+{
+    int best = __builtin_ctz(among), other;
+    while ((other = who_has_more(history_shared(group.server[best].log, confirmed), among)) >= 0)
+        best = other;
+    return best;
+}
+
+static bool
+is_overtaken(const struct voter *x, unsigned voters)
+{
+    for (int k = 0; k < group.n; k++)
+        if ((voters >> k & 1) && group.server[k].file.promised > x->file.promised)
+            return true;
+    return false;
 }
 
 void
@@ -80,10 +107,11 @@ judge_elected(int i, bool may_lack)
     if (lacks == 0 || (!may_lack && x->v.data != 0))
         return;
     unsigned voters = voter_nodes(x->asked, x->elector.vote.elected.here);
-    /* docs/maintenance.md: an election does not wait for a server that the operator has removed */
-    int other = who_has_more(has, x->asked | (members & group.members));
+    /* docs/maintenance.md: an election does not wait for a server that a primary has removed */
+    int other = who_has_more(has, x->asked | members);
     if (other >= 0 && (!x->elector.forced || who_has_more(has, voters) >= 0)) {
-        judge_wrong(&tally.lost, "%d leads without confirmed writes that %d has", i, other);
+        if (!is_overtaken(x, voters)) /* else judge_answers tells */
+            judge_wrong(&tally.lost, "%d leads without confirmed writes that %d has", i, other);
         return;
     }
     ++*(other < 0 ? &tally.on_no_disk : &tally.forced);

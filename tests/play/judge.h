@@ -21,6 +21,8 @@ extern char judge_verdict[200]; /* the first such thing */
 void judge_begin(void);
 /* It has told clients of so many of its writes. */
 void judge_confirms(int i, int64_t end);
+/* A primary has put this list in force. */
+void judge_lists(unsigned list);
 /* It was elected, and its log says whether confirmed writes may be missing. */
 void judge_elected(int i, bool may_lack);
 /* It answers its first client. */
@@ -29,6 +31,8 @@ void judge_answers(int i);
 void judge_renews(int i);
 /* Somebody put back a backup, which counts from now on. */
 void judge_restored(struct history log);
+/* The one of these servers that has most confirmed writes. */
+int judge_best(unsigned among);
 /* Are these data in what clients were told? */
 bool judge_has(struct history log);
 __attribute__((format(printf, 2, 3))) void judge_wrong(uint64_t *count, const char *format, ...);

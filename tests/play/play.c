@@ -8,6 +8,7 @@
 
 #include <inttypes.h>
 #include <limits.h>
+#include <string.h>
 
 #include "tests/play/faults.h"
 #include "tests/play/judge.h"
@@ -70,6 +71,15 @@ are_foreign(int a, int b)
     return id != other && id != 0 && other != 0;
 }
 
+/* It was removed without hearing of that, and has missed a restore or a takeover since. */
+static bool
+is_left_behind(int i, int leader)
+{
+    const struct votes_sh *v = &group.server[i].v;
+    return v->list.named && !(voter_members(leader) >> i & 1) &&
+        ancestry_misses(v->ancestry, group.server[leader].v.ancestry);
+}
+
 /* Do most members hear it, and it them? */
 static bool
 is_seen(int i)
@@ -82,11 +92,12 @@ is_seen(int i)
     return voter_runs(i) && is_here(i) && others >= __builtin_popcount(members) / 2;
 }
 
-/* Its log says that the group may have other members, so the operator does what sentinels would. */
+/* Its log says that it cannot know the members or the data, so the operator does what sentinels would. */
 static bool
 asks_for_operator(int i)
 {
-    return group.server[i].elector.vote.result == ELECTION_NEEDS_LIST;
+    enum election_result result = group.server[i].elector.vote.result;
+    return result == ELECTION_NEEDS_LIST || result == ELECTION_NEEDS_ANCESTRY;
 }
 
 /* Sentinels give their order once, and wait for what comes of it, as long as that server lives, and does not say
@@ -171,6 +182,23 @@ guide_followers(void)
     }
 }
 
+/* All members run, and no side has a majority: the operator chooses the newest data. */
+static void
+choose_ancestry(void)
+{
+    for (int i = 0; i < group.n; i++) {
+        const struct voter *x = &group.server[i];
+        const struct candidacy *v = &x->elector.vote;
+        if (!v->election.diverged || v->elected.here != v->election.members || !voter_runs(i) ||
+            world_own(i) - v->since_ms * MS > SECOND / 2)
+            continue;
+        int best = judge_best(voter_nodes(x->asked, v->election.diverged));
+        if (voter_runs(best) && newest_leader() < 0 &&
+            group.server[best].v.forced_ns / 1000 < world_own(best))
+            voter_force(best);
+    }
+}
+
 static void
 tick(int i)
 {
@@ -179,6 +207,7 @@ tick(int i)
             look_for_leader();
             guide_followers();
         }
+        choose_ancestry();
         bool idle = led_at == world_now() && guided_at == world_now();
         led_at += idle ? GUIDED - 100 * MS : 0; /* the skipped looks must not hasten an order */
         world_set_timer(i, idle ? GUIDED : between(80 * MS, 120 * MS));
@@ -304,6 +333,20 @@ mend(void)
     tell("the faults are over; %d of %d run", count_alive(), count_members());
 }
 
+/* Has a running member a token that does not order its data and another one's? */
+static bool
+have_diverged(void)
+{
+    for (int i = 0; i < group.n; i++)
+        for (int k = 0; k < group.n; k++) {
+            const struct voter *a = &group.server[i], *b = &group.server[k];
+            if (is_member(i) && is_member(k) && !a->dead && !b->dead && b->v.data != 0 &&
+                a->v.data >= b->v.data && ancestry_misses(a->v.ancestry, b->v.ancestry))
+                return true;
+        }
+    return false;
+}
+
 /* How long may it take until somebody leads? Longer if those that run may lack writes, or have lost their
  * promises, so that an old leader gets no lease and has to be elected anew; or if they find it themselves. */
 static int64_t
@@ -320,6 +363,7 @@ limit(void)
     }
     int most = count_members(), needed = most - (int)list_quorum() + 1;
     needed = needed > most / 2 + 1 ? needed : most / 2 + 1;
+    whole = have_diverged() ? 0 : whole;
     if (all < most && whole < needed)
         return NEVER; /* the others are needed */
     int64_t again = whole < needed || forget ? ELECTS_AGAIN : 0;
@@ -335,14 +379,26 @@ play_copies(void)
     return false;
 }
 
+static unsigned
+running_members(void)
+{
+    unsigned running = 0;
+    for (int i = 0; i < group.n; i++)
+        running |= (unsigned)voter_runs(i) << i;
+    return running & group.members;
+}
+
 /* The operator gives the absent members up, and repeats the command if it fails. */
 static void
 take_over(void)
 {
+    group.late_s = odds(50) ? between(0, 3600) : 0;
     for (int tries = 0; play_leader() < 0 && !group.mixed; tries += !play_copies()) {
         int i = (int)between(0, group.n);
         while (!is_member(i) || !voter_runs(i))
             i = (i + 1) % group.n;
+        if (have_diverged())
+            i = judge_best(running_members());
         if (tries == TAKEOVERS) {
             judge_wrong(&tally.nobody, "nobody leads after KVSTASH TAKEOVER");
             return;
@@ -445,7 +501,8 @@ empty_former_members(int64_t waited)
         uint64_t id = group.server[i].v.list.id;
         bool kept = leader >= 0 && (voter_members(leader) >> i & 1) &&
             group.server[leader].v.list.id != returning_id;
-        if (id == 0 || (!blocked && (!are_foreign(i, leader) || kept)))
+        bool foreign = id != 0 && (blocked || (are_foreign(i, leader) && !kept));
+        if (!foreign && !(leader >= 0 && is_member(i) && is_left_behind(i, leader)))
             continue;
         voter_end(i, WITH_NOTHING);
         start(i);
@@ -470,6 +527,25 @@ has_survivor(void)
     return (admitted & voter_members(newest)) != 0;
 }
 
+/* The operator confirms that a list with mostly new disks is current. */
+static void
+take_over_at_survivor(void)
+{
+    for (int i = 0; i < group.n; i++) {
+        const struct voter *x = &group.server[i];
+        bool current = ((group.former | group.members) >> i & 1) && x->v.list.version.token != 0 &&
+            x->elector.vote.result == ELECTION_NEEDS_LIST && x->elector.vote.self >= 0 &&
+            strcmp(x->elector.asked, x->elector.list.text) == 0;
+        for (int k = 0; k < group.n && current; k++)
+            current = group.server[k].role != LEADS &&
+                group.server[k].v.forced_ns / 1000 < world_own(k) &&
+                (are_foreign(i, k) ||
+                    !membership_is_newer(group.server[k].v.list.version, x->elector.list.version));
+        if (current)
+            voter_force(i);
+    }
+}
+
 /* A member without a disk votes only for its own quorum-members, unless all members run. So the
  * change is complete only when all servers are back. The operator has written the new line on these
  * of them. */
@@ -488,6 +564,8 @@ expect_list(unsigned written)
     for (; !is_settled() && world_now() - since < SETTLES; play_run(100 * MS)) {
         since = play_copies() ? world_now() : since;
         group.joins &= has_survivor();
+        if (group.joins || world_now() - since > SETTLES / 3)
+            take_over_at_survivor();
         empty_former_members(world_now() - since);
     }
     if (!is_settled())
@@ -671,6 +749,25 @@ split_during_copy(void)
     expect_leader();
 }
 
+/* The primary is given up twice, and each time the third member has a new disk. So the second
+ * takeover knows nothing of the first one, whose primary returns. */
+static void
+take_over_twice(void)
+{
+    int first = play_leader(), second = (first + 1) % group.n, third = (first + 2) % group.n;
+    if (group.mixed || group.quorum || group.n != 3 || count_members() != 3 || !is_healthy(first))
+        return;
+    for (int k = 0; k < 2; k++) {
+        tally.faults += 2;
+        voter_end(k ? second : first, odds(50) ? IN_ORDER : WITH_REGION);
+        voter_end(third, WITH_NOTHING);
+        start(k ? first : second);
+        start(third);
+        take_over();
+    }
+    start(second);
+}
+
 static void
 restart_with_list(int i, enum comes_back comes)
 {
@@ -799,6 +896,8 @@ rest(void)
         lose_sentinels();
     else if (odds(20) && back_at < since && !unsettled)
         replace_pod();
+    else if (odds(2) && back_at < since && !unsettled)
+        take_over_twice();
     world_calm(false);
     if (odds(5))
         split_during_copy();

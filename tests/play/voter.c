@@ -92,12 +92,13 @@ begin_to_lead(int i)
     struct voter *x = &group.server[i];
     const struct votes_store disk = disk_of(i);
     x->v.lacks = x->elector.vote.elected.may_lack && !x->old;
-    tell("%d leads under %" PRIu64 "%s", i, x->file.promised,
-        x->v.lacks ? ", and may lack writes" : "");
+    tell("%d leads under %" PRIu64 " with ancestry %" PRIx64 "%s", i, x->file.promised,
+        x->elector.ancestry, x->v.lacks ? ", and may lack writes" : "");
     if (i < group.n)
         judge_elected(i, x->elector.vote.elected.may_lack);
     x->v.own = *address_of(i);
     disk_adopt(i, &x->elector.won);
+    x->v.next_ancestry = x->old ? 0 : x->elector.ancestry;
     lease_state_begin(&disk);
     x->log = history_lead(x->log, x->v.leads);
     x->wrote = world_now();
@@ -185,7 +186,7 @@ answer(int i, const struct message *m)
         a->wish = 0;
     }
     if (x->old || group.server[m->from].old)
-        a->leads = 0;
+        a->leads = a->ancestry = 0;
 }
 
 /* A candidate copies, unless this server holds for another one or has lost something since. */
@@ -193,8 +194,11 @@ static void
 give(int i, const struct message *m)
 {
     const struct voter *x = &group.server[i];
-    if (x->v.promised == m->token && x->log.end >= m->log.end)
-        link_send(i, m->from, MESSAGE_GIVE, m->link)->token = promise_token(&x->v);
+    if (x->v.promised != m->token || x->log.end < m->log.end)
+        return;
+    struct message *reply = link_send(i, m->from, MESSAGE_GIVE, m->link);
+    reply->token = promise_token(&x->v);
+    reply->offer.ancestry = x->old || group.server[m->from].old ? 0 : promise_ancestry(&x->v);
 }
 
 /* ---- a candidate ----------------------------------------------------------------------------- */
@@ -204,7 +208,7 @@ facts_of(int i)
 {
     struct voter *x = &group.server[i];
     return (struct elector_facts){.now_ms = own_ms(i),
-        .wall_s = (uint64_t)(world_now() / SECOND),
+        .wall_s = (uint64_t)(world_now() / SECOND - group.late_s),
         .random = (uint64_t)between(0, 1LL << 40),
         .run_id = text_of(1u << i),
         .list = &x->v.list,
@@ -216,6 +220,7 @@ facts_of(int i)
         .promised = x->v.promised,
         .data = x->v.data,
         .leads = x->v.leads,
+        .ancestry = x->v.ancestry,
         .heard = x->v.heard,
         .order = x->ordered ? (uint64_t)x->ordered_at : 0,
         .forced = own_ns(i) < x->v.forced_ns,
@@ -260,6 +265,18 @@ ask_all(int i)
         ask(i, p, MESSAGE_ASK);
 }
 
+void
+voter_tell_all(void)
+{
+    for (int i = 0; i < group.n && world_tells; i++) {
+        const struct voter *x = &group.server[i];
+        tell("    %d has data %" PRIu64 " up to %" PRId64 ", ancestry %" PRIx64
+             ", list %x of %" PRIu64 "%s, wish %x, ID %" PRIx64,
+            i, x->v.data, x->log.end, x->v.ancestry, x->members, x->v.list.version.token,
+            x->v.list.named ? "" : " without it", x->wish, x->v.list.id);
+    }
+}
+
 static void
 carry_out(int i, const struct elector_facts *f, enum elector_action action)
 {
@@ -273,6 +290,7 @@ carry_out(int i, const struct elector_facts *f, enum elector_action action)
         link_drop(i);
         disk_promise(i, promise_claim(&x->v, e->next_token - 1));
         tell("%d stands under %" PRIu64, i, x->file.promised);
+        voter_tell_all();
         elector_stand(e, f, x->v.promised);
         ask_all(i);
         break;
@@ -341,6 +359,7 @@ hear_member(int i, const struct message *m)
         const struct votes_store disk = disk_of(i);
         x->log = m->log;
         x->wrote = world_now();
+        x->v.next_ancestry = m->offer.ancestry;
         data_token_set(&disk, m->token, data_token_stays_whole(&x->v));
         x->copied = true;
         run_elector(i);
@@ -379,6 +398,8 @@ run_list_change(int i)
     if (list_change_step(&x->v, &f, &change) != LIST_CHANGE_ADOPT)
         return;
     tell("%d puts the list %x in force", i, nodes_of(change.list.text));
+    if (i < group.n)
+        judge_lists(nodes_of(change.list.text));
     x->v.own = change.own;
     disk_adopt(i, &change.list);
 }

@@ -11,6 +11,7 @@
 #include "tests/play/world.h"
 #include "lib/topology/data_token.h"
 #include "lib/topology/lease_state.h"
+#include "lib/topology/ancestry.h"
 #include "lib/topology/list_change.h"
 #include "lib/topology/resignation.h"
 
@@ -93,6 +94,7 @@ struct group {
     bool joins;       /* quorum-bootstrap is no */
     bool unguided;    /* sentinels do not tell servers that follow nobody whom to follow */
     bool unwatched;   /* the sentinels have failed: members look after their leader themselves */
+    int64_t late_s;   /* the clock of a server that gets KVSTASH TAKEOVER is so far behind */
     uint64_t connections;       /* opened so far */
     int address[NODES];         /* the node to which each name leads, or NOWHERE */
     struct voter server[NODES]; /* those from n on may be a second group */
@@ -109,6 +111,8 @@ void voter_begin(int i, unsigned wish, uint64_t promised);
 /* Does a client get answers from it now? */
 bool voter_answers(int i);
 bool voter_runs(int i);
+/* Adds the state of each server to `play show`. */
+void voter_tell_all(void);
 /* It was told to lead, and does so even if another one leads. */
 bool voter_insists(int i);
 /* Its timer has fired. Sets it again. */

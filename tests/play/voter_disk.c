@@ -129,6 +129,8 @@ load_files(int i)
         .acked_ns = own_ns(i),
         .end = x->file.end,
         .loaded = x->position,
+        .ancestry = x->file.ancestry,
+        .next_ancestry = x->file.ancestry,
         .backup = x->file.restored ? x->file.data : 0};
     x->file.end.next = 0;
     x->role = ALONE;
@@ -233,7 +235,7 @@ void
 voter_restore(int i, struct history backup)
 {
     struct voter *x = &group.server[i];
-    data_token_restore(&x->file, (uint64_t)(world_now() / SECOND));
+    data_token_restore(&x->file, (uint64_t)(world_now() / SECOND), (uint64_t)world_now());
     x->log = history_lead(backup, x->file.data);
     x->log.end++; /* no other server's stream continues it */
     x->comes = IN_ORDER;

@@ -90,6 +90,7 @@ hear_hello(struct voter *x, const struct message *m)
     struct message *reply = link_send(m->to, m->from, MESSAGE_OFFER, m->link);
     reply->version = x->v.list.version;
     reply->offer = (struct promise_offer){.token = promise_token(&x->v),
+        .ancestry = x->old || group.server[m->from].old ? 0 : promise_ancestry(&x->v),
         .leads = x->role == LEADS,
         .serves = x->old || voter_answers(m->to),
         .up_s = x->old ? -1 : (world_now() - x->started) / SECOND};
@@ -196,6 +197,8 @@ accepts_offer(struct voter *x, const struct message *m)
     offer.asked_s = x->link.dialed / SECOND;
     offer.now_s = world_now() / SECOND;
     offer.named = offer.leads && (m->members >> m->to & 1);
+    offer.has_list = m->version.token != 0;
+    offer.same_list = m->members == x->members;
     offer.votes = true;
     if (!x->old && offer.leads && m->version.token != 0 && data_token_is_outside(&disk))
         data_token_drop_outside(&disk);
@@ -220,6 +223,7 @@ hear_offer(struct voter *x, const struct message *m)
     struct member_list list = {m->version, m->id, m->members >> m->to & 1, ""};
     memcpy(list.text, text_of(m->members), strlen(text_of(m->members)) + 1);
     disk_promise(m->to, m->offer.token);
+    x->v.next_ancestry = m->offer.ancestry;
     if (elector_take_list(&list, m->offer.token, &x->v.list, text_of(x->wish)))
         disk_adopt(m->to, &list);
     x->link.whole = x->link.sent = m->log.end;

@@ -6,6 +6,7 @@
 import contextlib
 import http.client
 import os
+import re
 import shutil
 import sys
 
@@ -13,7 +14,7 @@ sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
 import slow_loads  # noqa: E402
 from cases_votes_return import cut_power, end  # noqa: E402
-from replica_group import elected, facts_of, follow, leads, make_group  # noqa: E402
+from replica_group import elected, facts_of, follow, has_list, leads, make_group  # noqa: E402
 
 
 @contextlib.contextmanager
@@ -179,6 +180,135 @@ def a_short_list_founds_no_second_group():
         expect_value(b"old", a, b, c)
 
 
+def advance_tokens(member):
+    """As if the clock had been a day ahead at its last restore or takeover."""
+    with open(os.path.join(member.dir, "kvstash.token"), "r+", encoding="ascii") as f:
+        text = re.sub(
+            r"(?m)^(promised|data|led|list) (\d{10})",
+            lambda m: "%s %d" % (m[1], int(m[2]) + 86400),
+            f.read(),
+        )
+        f.seek(0)
+        f.write(text)
+
+
+def take_over(member):
+    """The command gives up after some seconds, which a busy machine may need for the election."""
+    harness.wait_for(
+        "the takeover", lambda: leads(member) or member.command("KVSTASH", "TAKEOVER") == "OK"
+    )
+
+
+def take_over_twice(a, b, c):
+    """b has the first takeover's data and the highest token, a and c the second one's data."""
+    for member in c, b, a:
+        end(member)
+    for member, value in (b, "first"), (a, "second"):
+        wipe(c)
+        member.start()
+        c.start()
+        take_over(member)
+        follow(member, c)
+        write(member, value, 1)
+        end(c)
+        end(member)
+    advance_tokens(b)
+
+
+def the_majority_orders_two_takeovers():
+    with group_of_three() as (a, b, c):
+        take_over_twice(a, b, c)
+        a.start()
+        b.start()
+        expect_wait(b, "diverged after a restore or takeover: start 127.0.0.1:%d" % c.port)
+        c.start()
+        expect_value(b"second", a, b, c)
+
+
+def an_operator_orders_two_takeovers():
+    with group_of_three() as (a, b, c):
+        take_over_twice(a, b, c)
+        wipe(c)
+        for member in a, b, c:
+            member.start()
+        expect_wait(a, "diverged after a restore or takeover: run")
+        take_over(a)
+        expect_value(b"second", a, b, c)
+
+
+def an_abandoned_restore_does_not_replace_a_later_one():
+    with group_of_three() as (a, b, c):
+        assert c.command("SAVE") == "OK"
+        backup = shutil.copy(os.path.join(c.dir, "dump.rdb"), os.path.join(c.dir, "backup"))
+        for member in c, b, a:
+            end(member)
+        a.start(None, "--restore-from", backup)
+        end(a)
+        advance_tokens(a)
+        b.start(None, "--restore-from", backup)
+        c.start()
+        write(elected(b, c), "new", 1)
+        end(c)
+        end(b)
+        a.start()
+        b.start()
+        expect_wait(b, "may lack the last writes: start 127.0.0.1:%d" % c.port)
+        c.start()
+        expect_value(b"new", a, b, c)
+
+
+def servers_of_an_outdated_list_stay_apart(emptied):
+    """The group grows from a, b and c by d and e, without c. Then a and b get new disks and the
+    first line. c has kept the group's ID, unless it is emptied too."""
+    group = a, b, c, d, e = make_group(5, "appendonly yes")
+
+    def change_list(*members):
+        line = " ".join("127.0.0.1:%d" % m.port for m in members)
+        for m in members:
+            assert m.command("CONFIG", "SET", "quorum-members", line) == "OK"
+            m.append("quorum-members " + line)
+        harness.wait_for("the list", lambda: all(has_list(m, line) for m in members))
+        return "--quorum-members", line
+
+    try:
+        outdated = change_list(a, b, c)
+        write(a, "old", 4)
+        end(c)
+        change_list(a, b, d, e)
+        write(a, "new", 3)
+        for member in e, d, b, a:
+            end(member)
+        for member in (a, b, c)[:emptied]:
+            wipe(member)
+        for member in a, b, c:
+            member.start(None, *outdated, "--quorum-bootstrap", "no")
+        expect_wait(c, "may go on with other members")
+        assert a.command("CONFIG", "SET", "quorum-bootstrap", "yes") == "OK"
+        write(elected(a, b, c), "apart", 2)
+        d.start()
+        assert d.command("REPLICAOF", *elected(a, b, c).at) == "OK"
+        d.expect_logged("with an empty directory")
+        e.start()
+        e.expect_logged("it belongs to another group")
+        for member in c, b, a:
+            end(member)
+        for member in a, b:
+            wipe(member)
+            member.start()
+        expect_value(b"new", a, b, d, e)
+    finally:
+        for member in group:
+            member.end()
+
+
+def a_removed_server_and_new_disks_take_no_members():
+    servers_of_an_outdated_list_stay_apart(emptied=2)
+
+
+def new_disks_take_no_members():
+    servers_of_an_outdated_list_stay_apart(emptied=3)
+
+
 def main():
     for case in (
         a_stale_member_and_a_new_disk_wait,
@@ -188,6 +318,11 @@ def main():
         a_token_from_outside_does_not_win,
         a_killed_restore_leaves_the_former_token,
         a_short_list_founds_no_second_group,
+        the_majority_orders_two_takeovers,
+        an_operator_orders_two_takeovers,
+        an_abandoned_restore_does_not_replace_a_later_one,
+        a_removed_server_and_new_disks_take_no_members,
+        new_disks_take_no_members,
     ):
         if case.__name__ in sys.argv[1:] or not sys.argv[1:]:
             harness.case(case)

@@ -228,10 +228,11 @@ Test(votes, only_a_candidate_that_asks_hears_of_keys)
 
 Test(votes, only_a_candidate_that_asks_hears_of_an_outside_token)
 {
-    struct votes_answer a = {.server = "id", .outside = true}, b;
+    struct votes_answer a = {.server = "id", .outside = true, .ancestry = UINT64_MAX}, b;
     char line[VOTES_ANSWER_MAX];
     votes_write(&a, VOTES_WITH_OUTSIDE, line);
-    cr_expect(votes_read(line, &b) && b.outside);
+    cr_expect(votes_read(line, &b) && b.outside && b.ancestry == a.ancestry);
     votes_write(&a, VOTES_WITH_KEYS, line);
     cr_expect_eq(strstr(line, "keys="), line, "0.6.0 could not read it");
+    cr_expect_null(strstr(line, "ancestry"));
 }
