@@ -189,7 +189,8 @@ choose_ancestry(void)
     for (int i = 0; i < group.n; i++) {
         const struct voter *x = &group.server[i];
         const struct candidacy *v = &x->elector.vote;
-        if (!v->election.diverged || v->elected.here != v->election.members || !voter_runs(i) ||
+        if (!v->election.diverged || !v->election.candidates ||
+            v->elected.here != v->election.members || !voter_runs(i) ||
             world_own(i) - v->since_ms * MS > SECOND / 2)
             continue;
         int best = judge_best(voter_nodes(x->asked, v->election.diverged));
