@@ -1,7 +1,7 @@
 /* ancestry.h - which restores and forced elections a server's data descend from.
  *
  * Tokens order data as long as each election hears of the one before it. Three events do not: a
- * restore, KVSTASH TAKEOVER, and an election in which most disks are new. Each of them draws a
+ * restore, KVSTASH TAKEOVER, and an election in which half the disks are new. Each draws a
  * random tag, which stays with the data. A higher token is newer only if its data have the other
  * data's last tag. Otherwise the two have diverged, and neither tokens nor clocks can order them.
  *

@@ -512,7 +512,7 @@ next_ancestry(const struct elector *e, const struct elector_facts *f)
 {
     uint64_t ancestry = e->peer[e->vote.elected.winner].answer.ancestry;
     ancestry = ancestry ? ancestry : ANCESTRY_ROOT;
-    if (e->forced || (e->next.version.token != 0 && 2 * count_admitted(e) < e->members))
+    if (e->forced || (e->next.version.token != 0 && 2 * count_admitted(e) <= e->members))
         ancestry = ancestry_fork(ancestry, f->random);
     for (unsigned i = 0; i < e->members; i++)
         if (e->vote.elected.here >> i & 1)

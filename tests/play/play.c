@@ -649,7 +649,8 @@ strangers(int leader)
     for (int i = 0; i < group.n; i++) {
         const struct voter *x = &group.server[i];
         bool has_lost_disk = x->dead && x->comes == WITH_NOTHING; /* v is cleared at its start */
-        bool lacks_id = has_lost_disk || x->v.list.id == 0 || are_foreign(i, leader);
+        bool lacks_id = has_lost_disk || x->v.list.id == 0 || are_foreign(i, leader) ||
+            is_left_behind(i, leader);
         set |= lacks_id && __builtin_popcount(x->wish & group.former) < 2 ? 1u << i : 0;
     }
     return set & group.members & ~group.former;
