@@ -516,11 +516,16 @@ static bool
 has_survivor(void)
 {
     unsigned admitted = 0;
-    int newest = 0;
+    int newest = __builtin_ctz(group.former);
     for (int i = 0; i < group.n; i++) {
         const struct voter *x = &group.server[i];
         if (x->role == LEADS)
             return true;
+        bool of_earlier_group = false;
+        for (int k = 0; k < group.n && !(group.former >> i & 1); k++)
+            of_earlier_group |= (group.former >> k & 1) && are_foreign(i, k);
+        if (of_earlier_group)
+            continue;
         admitted |= x->v.list.version.token != 0 ? 1u << i : 0;
         if (membership_is_newer(x->v.list.version, group.server[newest].v.list.version))
             newest = i;
