@@ -27,7 +27,7 @@ enum passage_option {
     PASSAGE_VOTES = 1 << 4,     /* it has told its token (votes.h) */
     PASSAGE_SLOTS = 1 << 5,     /* a copy of some slots' keys: they move to another node */
     PASSAGE_MEMBER = 1 << 6,    /* it has stated its group, so it is newer than 0.5.0 */
-    PASSAGE_VALKEY = 1 << 7,    /* it has sent REPLCONF version, which only Valkey does */
+    PASSAGE_VALKEY = 1 << 7,    /* it has sent REPLCONF version, as Valkey and kv-stash do */
 };
 
 struct passage {

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <sys/param.h>
 #include <sys/sendfile.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -52,7 +53,7 @@ struct follower {
     uint64_t at;   /* the next byte of the stream to send */
     int file;      /* -1: none */
     off_t file_at, file_end;
-    int64_t signed_ns;          /* when it was last sent a sign of life */
+    int64_t signed_ns;          /* when it was last sent a sign of life, or a part of its copy */
     struct lag lag;             /* while it is online */
     struct members_wish wish;   /* as it has told them; "": it has not */
     bool declines;              /* its priority is 0 */
@@ -143,7 +144,8 @@ static uint64_t
 needs(const struct follower *f)
 {
     const struct replica_copy_sh *c = &f->r->sh->copy;
-    if (f->gone || (state_of(f) == FOLLOWER_WAITS && f->copy == 0))
+    if (f->gone || (f->asked.options & PASSAGE_ONCE) ||
+        (state_of(f) == FOLLOWER_WAITS && f->copy == 0))
         return UINT64_MAX;
     if (state_of(f) != FOLLOWER_WAITS)
         return f->at;
@@ -264,6 +266,7 @@ send_file(struct follower *f)
         if (n < 0)
             return false;
         sent += (size_t)n;
+        f->signed_ns = clock_ns();
         replicator_count(f->r, 0, (size_t)n);
     }
     return f->file_at == f->file_end;
@@ -775,6 +778,10 @@ watch(struct follower *f, int64_t now)
             lose(f, "no data received within repl-timeout");
         else if (judge_lag(f, now) == LAG_DISCONNECT)
             drop(f, "it reads too slowly (client-output-buffer-limit replica)");
+    } else if (state == FOLLOWER_COPIES && needs(f) != UINT64_MAX) {
+        /* No output limit applies yet, so the stream would grow until the region is full. */
+        if (now / 1000000 - MAX(f->signed_ns / 1000000, atomic_load(&f->sh->acked_ms)) > timeout_ms)
+            drop(f, "it has read nothing of its full sync within repl-timeout");
     } else if (state == FOLLOWER_WAITS && !f->gone && now - f->signed_ns > SIGN_NS) {
         f->signed_ns = now;
         buf_append_str(&f->out, "\n"); /* no part of the stream: that begins behind the copy */

@@ -1,6 +1,8 @@
 /* write_hold.c - see write_hold.h. */
 #include "runtime/exec/write_hold.h"
 
+#include <string.h>
+
 #include "lib/base/clock.h"
 #include "runtime/exec/multi.h"
 #include "runtime/server/check.h"
@@ -37,16 +39,38 @@ write_hold_may_write(const struct check_request *q)
     return command_may_write(q->engine, q->row, q->argc, q->argv);
 }
 
-bool
-write_hold_pauses(const struct check_request *q)
+static bool
+request_publishes(const struct check_request *q)
 {
     const struct multi *m = transaction_of(q);
-    if (atomic_load(&q->engine->control->pause_all) || write_hold_may_write(q))
-        return true;
     for (int i = 0; m && i < m->count; i++)
         if (command_publishes(m->command[i].row))
             return true;
     return command_publishes(q->row);
+}
+
+bool
+write_hold_pauses(const struct check_request *q)
+{
+    return atomic_load(&q->engine->control->pause_all) || write_hold_may_write(q) ||
+        request_publishes(q);
+}
+
+/* A sentinel sends PING on the same connection, and would take a delay for a failure. */
+static bool
+is_sentinel_hello(const struct check_request *q)
+{
+    static const char channel[] = "__sentinel__:hello";
+    return q->argc > 1 && q->argv[1].len == strlen(channel) &&
+        memcmp(q->argv[1].data, channel, strlen(channel)) == 0;
+}
+
+bool
+write_hold_throttles_message(const struct check_request *q)
+{
+    /* A cluster's messages are not in the stream. */
+    return !q->engine->broadcasts && request_publishes(q) && !is_sentinel_hello(q) &&
+        persist_is_throttled(q->engine);
 }
 
 bool

@@ -26,6 +26,9 @@ bool write_hold_is_paused(const struct engine *e);
 /* Does the current pause hold the request? As in Redis, a pause of writes also holds PUBLISH,
  * because it would move the replication offset. */
 bool write_hold_pauses(const struct check_request *q);
+/* Does repl-backpressure hold the request because it publishes? Messages fill the stream as writes
+ * do, so otherwise publishers could keep the lag high and all writers waiting. */
+bool write_hold_throttles_message(const struct check_request *q);
 /* Is a pause or a shutdown holding writes? For writes that no new request starts: the later steps
  * of MIGRATE, a blocked client's timer, a primary's stream, expiry and eviction. */
 bool write_hold_is_on(const struct engine *e);

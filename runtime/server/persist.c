@@ -61,9 +61,8 @@ is_late(const struct engine *e)
         now - (int64_t)atomic_load_explicit(&slot->heartbeat_ns, memory_order_relaxed) > LATE_NS;
 }
 
-/* repl-backpressure. */
-static bool
-is_throttled(const struct engine *e)
+bool
+persist_is_throttled(const struct engine *e)
 {
     int64_t until_ns = atomic_load_explicit(
         &e->control->persist.throttled_until_ns, memory_order_relaxed);
@@ -106,7 +105,7 @@ persist_look(struct engine *e)
         atomic_load_explicit(&e->control->persist.aof_state, memory_order_relaxed) ==
             PERSIST_AOF_ON;
     x->notes_tickets |= x->log_always || shm_ring_used_for(e->region, SHM_RING_STREAM);
-    x->writes_wait |= (policy == FSYNC_EVERYSEC && is_late(e)) || is_throttled(e);
+    x->writes_wait |= (policy == FSYNC_EVERYSEC && is_late(e)) || persist_is_throttled(e);
     x->log_errno = atomic_load_explicit(&e->control->persist.aof_errno, memory_order_relaxed);
 }
 

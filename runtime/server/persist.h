@@ -121,6 +121,8 @@ struct shm_region;
 bool persist_start_log(struct shm_region *r, unsigned slots, enum persist_start kind, struct shm_error *e);
 /* So many servers must have a write before anybody may see the reply: write-quorum, or the majority of a group that votes. */
 unsigned persist_quorum(const struct engine *e);
+/* Does repl-backpressure hold writes back now? */
+bool persist_is_throttled(const struct engine *e);
 /* What commands have to mind, looked up once a batch: e->exec.log_always, writes_wait, log_errno, gated, saves_fail. Who comes to
  * a gate that was closed after this look waits there, or is turned back, by the transaction. */
 void persist_look(struct engine *e);

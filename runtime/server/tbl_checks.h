@@ -54,6 +54,7 @@ HOLD(gate,
     q->engine->exec.gated && !(q->flags & CMD_LOADING) && !q->row->ends_script &&
         loading_answer(q->engine) != LOADING_GO_ON)
 HOLD(disk, (q->engine->exec.writes_wait && write_hold_may_write(q))) /* and the last save */
+HOLD(backpressure, (q->engine->exec.writes_wait && write_hold_throttles_message(q)))
 HOLD(role,
     q->engine->map &&
         (q->engine->exec.follows != q->engine->exec.map_follows || q->engine->exec.stale ||

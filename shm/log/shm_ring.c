@@ -63,7 +63,8 @@ shm_ring_switch(struct shm_region *r, unsigned slot, enum shm_ring_use use, bool
         shm_lock_take(r, slot, id);
         shm_lock_drop(r, id);
     }
-    shm_lock_take(r, slot, r->nshards + SHM_REG_CHANNELS); /* PUBLISH holds no other one */
+    /* For messages. A lone PUBLISH holds no lock, so its record may still come after the log is off; the next reader drops it. */
+    shm_lock_take(r, slot, r->nshards + SHM_REG_CHANNELS);
     shm_lock_drop(r, r->nshards + SHM_REG_CHANNELS);
     return true;
 }

@@ -5,6 +5,7 @@ import contextlib
 import os
 import pathlib
 import re
+import select
 import signal
 import socket
 import sys
@@ -154,6 +155,42 @@ def writes_during_the_transfer_do_not_count(primary, _):
     primary.command("DEL", "ballast")
 
 
+def stalled_transfers_keep_no_stream(primary, _):
+    """A replica is dropped. A tool that wants only the snapshot may take its time."""
+    primary.command("SET", "ballast", bytes(16 * MB))
+    with harness.settings(LIMIT, primary), primary.connect() as tool, primary.connect() as link:
+        assert tool.command("REPLCONF", "rdb-only", 1) == "OK"
+        for c in tool, link:
+            c.send("SYNC")
+        harness.wait_for("the transfers", lambda: str(primary.info()).count("send_bulk") == 2)
+        write(primary, 8)
+        with harness.settings({"repl-timeout": 1}, primary):
+            primary.expect_logged("has read nothing of its full sync")
+            harness.wait_for("a short stream",
+                             lambda: number(primary, "repl_backlog_histlen") < 6 * MB)
+        read_stream(tool, 16 * MB)
+    primary.command("DEL", "ballast")
+
+
+def backpressure_holds_publishers(primary, _):
+    """Otherwise the lag would grow without a limit, and writers would wait all that time."""
+    message = "PUBLISH", "channel", bytes(MB // 4)
+    with harness.settings({**LIMIT, "repl-backpressure": "yes"}, primary):
+        for requests in [message], [("MULTI",), message, ("EXEC",)]:
+            with primary.connect() as link:
+                link.send("PSYNC", "?", -1)
+                read_stream(link, 2 * MB)
+                until_ms = number(primary, "repl_backpressure_ms") + 300
+                with harness.Beside(primary, lambda c, _, r=requests: c.pipeline(r)):
+                    while number(primary, "repl_backpressure_ms") < until_ms:
+                        read_stream(link, MB // 4, 0.01)
+                    with primary.connect() as writer:
+                        writer.send("INCR", "counter")
+                        while not select.select([writer.sock], [], [], 0)[0]:
+                            read_stream(link, MB // 4, 0.01)
+                    assert number(primary, "connected_slaves") == 1
+
+
 def backpressure(primary, _):
     with harness.settings({**LIMIT, "repl-backpressure": "yes"}, primary):
         with primary.connect() as link:
@@ -184,7 +221,8 @@ def main():
         primary.start()
         for case in (stores_more_than_the_primary_may_keep, primary_keeps_what_exceeds_the_buffer,
                      link_breaks_during_the_load, processes_die, bad_snapshots_leave_the_old_data,
-                     writes_during_the_transfer_do_not_count, backpressure):
+                     writes_during_the_transfer_do_not_count, stalled_transfers_keep_no_stream,
+                     backpressure, backpressure_holds_publishers):
             harness.case(case, primary, replica)
 
 
