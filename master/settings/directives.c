@@ -131,6 +131,13 @@ directive_word(const char *name, const char *word)
         {"rdbcompression", "lz4", "yes"},
         {"rdbcompression", "zstd", "yes"},
         {"repl-diskless-load", "flush-before-load", "disabled"},
+        {"repl-diskless-load", "flushdb", "disabled"},
+        {"cluster-slot-stats-enabled", "cpu", "yes"},
+        {"cluster-slot-stats-enabled", "net", "yes"},
+        {"cluster-slot-stats-enabled", "mem", "yes"},
+        /* a cluster's primary always hands over before it ends */
+        {"shutdown-on-sigint", "failover", "default"},
+        {"shutdown-on-sigterm", "failover", "default"},
     };
     for (size_t i = 0; i < sizeof words / sizeof words[0]; i++)
         if (strcmp(words[i].name, name) == 0 && strcasecmp(words[i].foreign, word) == 0)

@@ -17,6 +17,9 @@
 FOREIGN("preload-file", "Redis 8.10", UNSUPPORTED, "",
     "the server would start without these data: remove the setting, and start once with "
     "--restore-from")
+FOREIGN("tls-expected-peer-name", "Redis 8.10", UNSUPPORTED, "",
+    "the names in other servers' certificates are not checked: remove the setting, and trust only "
+    "an authority of your own")
 FOREIGN("import-mode", "Valkey 8.1", UNSUPPORTED, "no",
     "keys would expire while they are imported: remove the setting if that is acceptable")
 
@@ -61,6 +64,8 @@ FOREIGN("repl-compression*", "Valkey 9.2", IDLE, NULL, "the replication stream i
 FOREIGN("repl-mptcp", "Valkey 9.0", IDLE, "no", "replication uses TCP")
 FOREIGN("cluster-announce-client-*", "Valkey 8.0", IDLE, NULL,
     "all clients get the address of cluster-announce-ip")
+FOREIGN("cluster-bus-port-protected-mode", "Redis 8.10", IDLE, "no",
+    "nodes do not use the cluster bus of Redis")
 FOREIGN("cluster-config-save-behavior", "Valkey 9.1", IDLE, "sync",
     "the cluster's records are not kept in a file of this node")
 FOREIGN("cluster-message-gossip-perc", "Valkey 9.0", IDLE, "10", "nodes do not gossip")

@@ -142,7 +142,7 @@ read_lines(struct acl_file *f, const char *text, size_t n, const char *name, boo
         l.len = end ? (size_t)(end - l.text) : len - at;
         struct line trimmed = l;
         trim(&trimmed);
-        if (trimmed.len > 0)
+        if (trimmed.len > 0 && trimmed.text[0] != '#')
             take_line(f, &trimmed, channels);
     }
     f->errors.failed |= !plain;

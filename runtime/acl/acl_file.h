@@ -2,9 +2,9 @@
  *
  *     user alice on #5e88... ~cache:* resetchannels -@all +@read
  *
- * Lines may end as on Windows, be empty, and the text may begin with a byte-order mark; there are
- * no remarks, since ACL SAVE would lose them. Every mistake in the text is told, with its line, in
- * Redis's words.
+ * Lines may end as on Windows, be empty, and the text may begin with a byte-order mark. As in
+ * Redis 8.8, a line that begins with # is a comment, which ACL SAVE does not keep. Every mistake in
+ * the text is told, with its line, in Redis's words.
  *
  * Process: the master at the start, workers (ACL LOAD). Locks: none. Fails: nothing is taken from a
  * text with a mistake.

@@ -13,7 +13,7 @@ import harness  # noqa: E402
 
 BY_HAND = (
     b"\xef\xbb\xbfuser default on nopass ~* &* +@all\r\n\r\n  user alice on >pw ~a* +get\r\n"
-    b"user bob on nopass +@all (~x +set)\r\n"
+    b"user bob on nopass +@all (~x +set)\r\n# Bob's old line:\r\n  #user bob off\r\n"
 )
 ALICE = (
     b"user alice on #30c952fab122c3f9759f02a6d95c3758b246b4fee239957b2d4fee46e26170c4 "
@@ -94,8 +94,8 @@ def aclfile(server, path):
     assert server.command("ACL", "LIST") == saved
     write(path, BY_HAND + b"user eve on +nothing\nuser bob on\n")
     error = server.command("ACL", "LOAD").text
-    assert ":5: Error in applying operation '+nothing'" in error, error
-    assert "Duplicate user 'bob' found on line 6" in error, error
+    assert ":7: Error in applying operation '+nothing'" in error, error
+    assert "Duplicate user 'bob' found on line 8" in error, error
     assert server.command("ACL", "LIST") == saved
     write(path, BY_HAND)
     with server.connect() as bob, server.connect() as everybody:

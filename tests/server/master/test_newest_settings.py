@@ -22,6 +22,11 @@ forkless-options-supported no
 preload-file ""
 rdbcompression lzf
 rdbcompression zstd
+repl-diskless-load flushdb
+cluster-slot-stats-enabled cpu
+cluster-bus-port-protected-mode no
+shutdown-on-sigterm failover
+tls-expected-peer-name ""
 """
 
 

@@ -133,6 +133,8 @@ def unreadable_values_in_logs():
             ("array", harness.encode("ARSET", "lost", 0, "x")),
             ("unknown", harness.encode("RESTORE-ASKING", "lost", 0, payload(b"\x21\x00", 17))),
             ("unknown", harness.encode("RESTORE", "lost", 0, payload(b"\x10\x03bad"))),
+            ("unknown", harness.encode("RESTORE", "lost", 0, b"\x00\x01v\x0e\x00" + b"1" * 8)),
+            ("graphdata", harness.encode("GRAPH.QUERY", "lost", "CREATE ()")),
             ("vectorset", harness.encode("VADD", "lost", "FP32", b"1" * 20000, "e", "NOQUANT"))]
     for module, command in lost:
         said = refusal("appendonly.aof", harness.encode("SELECT", 3) + command,
