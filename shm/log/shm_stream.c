@@ -16,7 +16,8 @@
 #include "shm/shm_crash.h"
 #include "shm/alloc/shm_span.h"
 
-#define POOL_TRIES 500u /* for a span that is being committed */
+#define POOL_TRIES 50000u    /* for a span that is being committed: at least 5 s, */
+#define POOL_TRIES_LATE 500u /* or 50 ms after a wait in vain */
 #define POOL_TRY_NS 100000
 
 struct shm_stream_place
@@ -137,15 +138,19 @@ drop(struct shm_stream *s, uint64_t at)
     SHM_POINT();
 }
 
-/* Waits for a moment for memory that the housekeeper is committing: the oldest bytes need not go
- * for that. */
+/* Waits for memory that the housekeeper is committing, which can take seconds on a busy machine.
+ * Giving up the oldest bytes instead would cost a replica that lags a full sync. */
 static uint64_t
 claim_soon(struct shm_stream *s, uint64_t *word)
 {
+    static bool is_late; /* a process writes at most one stream */
+    const unsigned most = is_late ? POOL_TRIES_LATE : POOL_TRIES;
     for (unsigned tries = 0;; tries++) {
         uint64_t span = shm_span_claim(s->region, s->slot, SHM_CLASS_WHOLE, &s->rover, word);
-        if (span != UINT64_MAX || tries == POOL_TRIES || shm_alloc_want(s->region) != SHM_WANT_POOL)
+        is_late = span == UINT64_MAX && tries == most;
+        if (span != UINT64_MAX || is_late || shm_alloc_want(s->region) != SHM_WANT_POOL)
             return span;
+        shm_region_progress(s->region);
         nanosleep(&(struct timespec){.tv_nsec = POOL_TRY_NS}, NULL);
     }
 }

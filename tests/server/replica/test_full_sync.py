@@ -9,6 +9,7 @@ import select
 import signal
 import socket
 import sys
+import threading
 import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
@@ -207,7 +208,24 @@ def backpressure(primary, _):
             assert number(primary, "repl_backpressure_ms") - waited_ms < 3000
 
 
+def late_housekeeper_costs_no_stream():
+    with harness.Kvstash("--repl-backlog-size", "100mb") as primary, primary.connect() as link:
+        link.send("PSYNC", "?", -1)
+        harness.wait_for("the stream", lambda: "online" in primary.info().get("slave0", ""))
+        first = number(primary, "repl_backlog_first_byte_offset")
+        housekeeper = pair.pids(primary)["housekeeper"]
+        with primary.connect() as c:
+            harness.suspend(housekeeper)
+            resume = threading.Timer(1, os.kill, (housekeeper, signal.SIGCONT))
+            resume.start()
+            for _ in range(200):  # more than the memory that is committed ahead
+                c.pipeline([("PUBLISH", "channel", bytes(400))] * 200)
+            resume.join()
+        assert number(primary, "repl_backlog_first_byte_offset") == first
+
+
 def main():
+    harness.case(late_housekeeper_costs_no_stream)
     with harness.Kvstash("--rdbcompression", "no") as primary, \
             harness.Kvstash("--shards", 512) as replica:
         with primary.connect() as c:
