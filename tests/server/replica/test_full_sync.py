@@ -5,9 +5,11 @@ import contextlib
 import os
 import pathlib
 import re
+import select
 import signal
 import socket
 import sys
+import threading
 import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
@@ -154,6 +156,42 @@ def writes_during_the_transfer_do_not_count(primary, _):
     primary.command("DEL", "ballast")
 
 
+def stalled_transfers_keep_no_stream(primary, _):
+    """A replica is dropped. A tool that wants only the snapshot may take its time."""
+    primary.command("SET", "ballast", bytes(16 * MB))
+    with harness.settings(LIMIT, primary), primary.connect() as tool, primary.connect() as link:
+        assert tool.command("REPLCONF", "rdb-only", 1) == "OK"
+        for c in tool, link:
+            c.send("SYNC")
+        harness.wait_for("the transfers", lambda: str(primary.info()).count("send_bulk") == 2)
+        write(primary, 8)
+        with harness.settings({"repl-timeout": 1}, primary):
+            primary.expect_logged("has read nothing of its full sync")
+            harness.wait_for("a short stream",
+                             lambda: number(primary, "repl_backlog_histlen") < 6 * MB)
+        read_stream(tool, 16 * MB)
+    primary.command("DEL", "ballast")
+
+
+def backpressure_holds_publishers(primary, _):
+    """Otherwise the lag would grow without a limit, and writers would wait all that time."""
+    message = "PUBLISH", "channel", bytes(MB // 4)
+    with harness.settings({**LIMIT, "repl-backpressure": "yes"}, primary):
+        for requests in [message], [("MULTI",), message, ("EXEC",)]:
+            with primary.connect() as link:
+                link.send("PSYNC", "?", -1)
+                read_stream(link, 2 * MB)
+                until_ms = number(primary, "repl_backpressure_ms") + 300
+                with harness.Beside(primary, lambda c, _, r=requests: c.pipeline(r)):
+                    while number(primary, "repl_backpressure_ms") < until_ms:
+                        read_stream(link, MB // 4, 0.01)
+                    with primary.connect() as writer:
+                        writer.send("INCR", "counter")
+                        while not select.select([writer.sock], [], [], 0)[0]:
+                            read_stream(link, MB // 4, 0.01)
+                    assert number(primary, "connected_slaves") == 1
+
+
 def backpressure(primary, _):
     with harness.settings({**LIMIT, "repl-backpressure": "yes"}, primary):
         with primary.connect() as link:
@@ -170,7 +208,24 @@ def backpressure(primary, _):
             assert number(primary, "repl_backpressure_ms") - waited_ms < 3000
 
 
+def late_housekeeper_costs_no_stream():
+    with harness.Kvstash("--repl-backlog-size", "100mb") as primary, primary.connect() as link:
+        link.send("PSYNC", "?", -1)
+        harness.wait_for("the stream", lambda: "online" in primary.info().get("slave0", ""))
+        first = number(primary, "repl_backlog_first_byte_offset")
+        housekeeper = pair.pids(primary)["housekeeper"]
+        with primary.connect() as c:
+            harness.suspend(housekeeper)
+            resume = threading.Timer(1, os.kill, (housekeeper, signal.SIGCONT))
+            resume.start()
+            for _ in range(200):  # more than the memory that is committed ahead
+                c.pipeline([("PUBLISH", "channel", bytes(400))] * 200)
+            resume.join()
+        assert number(primary, "repl_backlog_first_byte_offset") == first
+
+
 def main():
+    harness.case(late_housekeeper_costs_no_stream)
     with harness.Kvstash("--rdbcompression", "no") as primary, \
             harness.Kvstash("--shards", 512) as replica:
         with primary.connect() as c:
@@ -184,7 +239,8 @@ def main():
         primary.start()
         for case in (stores_more_than_the_primary_may_keep, primary_keeps_what_exceeds_the_buffer,
                      link_breaks_during_the_load, processes_die, bad_snapshots_leave_the_old_data,
-                     writes_during_the_transfer_do_not_count, backpressure):
+                     writes_during_the_transfer_do_not_count, stalled_transfers_keep_no_stream,
+                     backpressure, backpressure_holds_publishers):
             harness.case(case, primary, replica)
 
 
