@@ -63,9 +63,8 @@ static const char tail[] =
     ".Xr kvstash.conf 5 ,\n"
     ".Xr kvstash 8\n";
 
-/* The tag: a quoted argument, so that no word of it is taken for a macro. */
-static void
-put_tag(const struct command_row *row)
+void
+man_put_syntax(const char *before, const struct command_row *row, const char *after)
 {
     struct buf syntax;
     buf_init(&syntax);
@@ -73,22 +72,44 @@ put_tag(const struct command_row *row)
     buf_append(&syntax, "", 1);
     if (buf_failed(&syntax))
         exit(1);
-    printf(".It Ic \"%s\"\n", buf_head(&syntax));
+    printf("%s%s%s", before, buf_head(&syntax), after);
     buf_destroy(&syntax);
+}
+
+void
+man_put_description(const struct command_row *row, void (*put_text)(const char *))
+{
+    put_text(row->summary);
+    if (row->complexity) {
+        fputs("\nCost: ", stdout);
+        put_text(row->complexity);
+        putchar('.');
+    }
+    printf("\nSince %s.\n", row->since);
+    for (const struct command_history *h = row->history; h && h->since; h++) {
+        printf("New in %s: ", h->since);
+        put_text(h->change);
+        puts(".");
+    }
+    if (row->deprecated_since) {
+        printf("Deprecated since %s; use ", row->deprecated_since);
+        put_text(row->replaced_by);
+        puts(".");
+    }
+}
+
+static void
+put_plain(const char *text)
+{
+    fputs(text, stdout);
 }
 
 static void
 put_command(const struct command_row *row)
 {
-    put_tag(row);
-    printf("%s\n", row->summary);
-    if (row->complexity)
-        printf("Cost: %s.\n", row->complexity);
-    printf("Since %s.\n", row->since);
-    for (const struct command_history *h = row->history; h && h->since; h++)
-        printf("New in %s: %s.\n", h->since, h->change);
-    if (row->deprecated_since)
-        printf("Deprecated since %s; use %s.\n", row->deprecated_since, row->replaced_by);
+    /* The syntax is one quoted argument, so that no word of it is taken for a macro. */
+    man_put_syntax(".It Ic \"", row, "\"\n");
+    man_put_description(row, put_plain);
 }
 
 bool

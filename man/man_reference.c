@@ -6,13 +6,11 @@
 
 #include <ctype.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "command/metrics.h"
 #include "master/settings/directives.h"
 #include "runtime/call/command_table.h"
-#include "runtime/call/help.h"
 #include "runtime/config/param.h"
 
 static void
@@ -77,34 +75,11 @@ title_of(const char *group)
 static void
 put_command(const struct command_row *row)
 {
-    struct buf syntax;
-    buf_init(&syntax);
-    help_syntax(&syntax, row);
-    buf_append(&syntax, "", 1);
-    if (buf_failed(&syntax))
-        exit(1);
     fputs("\n### ", stdout);
     for (const char *at = row->name; *at; at++)
         putchar(*at == '|' ? ' ' : toupper((unsigned char)*at));
-    printf("\n\n    %s\n\n", buf_head(&syntax));
-    buf_destroy(&syntax);
-    put_text(row->summary);
-    if (row->complexity) {
-        fputs("\nCost: ", stdout);
-        put_text(row->complexity);
-        putchar('.');
-    }
-    printf("\nSince %s.\n", row->since);
-    for (const struct command_history *h = row->history; h && h->since; h++) {
-        printf("New in %s: ", h->since);
-        put_text(h->change);
-        puts(".");
-    }
-    if (row->deprecated_since) {
-        printf("Deprecated since %s; use ", row->deprecated_since);
-        put_text(row->replaced_by);
-        puts(".");
-    }
+    man_put_syntax("\n\n    ", row, "\n\n");
+    man_put_description(row, put_text);
 }
 
 void

@@ -23,6 +23,10 @@ struct command_row;
 bool man_group_is_served(const struct command_row *rows);
 /* Calls `put` for each command and subcommand that has a function. */
 void man_group_each(const struct command_row *rows, void (*put)(const struct command_row *));
+/* Writes a command's syntax between two pieces of markup. */
+void man_put_syntax(const char *before, const struct command_row *row, const char *after);
+/* Writes its summary, cost and history, each on a line. `put_text` writes the row's own texts. */
+void man_put_description(const struct command_row *row, void (*put_text)(const char *));
 /* Names, by the `kind` of struct metric. */
 extern const char *const man_metric_kinds[];
 
