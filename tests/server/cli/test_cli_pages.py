@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 """The manual pages of kvstash-cli and kvstash-benchmark: each flag of --help is in the page with the same words, and no other;
-mandoc finds nothing to complain about."""
+mandoc finds nothing to complain about. The shell completes each tool and its flags."""
 import os
 import re
 import shutil
@@ -32,7 +32,23 @@ def of_page(path, section):
     return {item[:3]: item[3:] for item in items}
 
 
+def completions(*words):
+    script = '. "$0"; COMP_WORDS=("$@") COMP_CWORD=$(($# - 1)); _kvstash; echo "${COMPREPLY[@]}"'
+    command = ["bash", "-c", script, os.path.join(harness.TOP, "packaging/completion/kvstash"),
+               os.path.join(BIN, "kvstash-cli"), *words]
+    return subprocess.check_output(command, text=True, timeout=harness.START_S).split()
+
+
+def check_completion():
+    assert completions("") == TOOLS["kvstash-cli"], completions("")
+    for tool in TOOLS["kvstash-cli"]:
+        flags = {"--" + name for _, name, _ in of_help("kvstash-cli", tool)}
+        missing = flags - set(completions(tool, "--"))
+        assert not missing, (tool, missing)
+
+
 def main():
+    check_completion()
     for program in TOOLS:
         page = os.path.join(BIN, "man", program + ".1")
         for tool in [""] + TOOLS[program]:
