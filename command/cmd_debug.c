@@ -344,7 +344,7 @@ try_fork(void)
     return pid;
 }
 
-/* What a worker may not do (worker/sealed.h). Answers the error. */
+/* What a worker may not do (runtime/server/sealed.h). Answers the error. */
 static void
 debug_system_call(struct cmd *c)
 {

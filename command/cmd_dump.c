@@ -1,4 +1,4 @@
-/* cmd_dump.c - DUMP and RESTORE: a key's value as bytes, and back (types/type_rdb.h).
+/* cmd_dump.c - DUMP and RESTORE: a key's value as bytes, and back (runtime/value/type_rdb.h).
  *
  * DUMP holds the lock while it takes the value, and compresses strings after it let go. RESTORE checks the
  * payload before it changes anything, as deeply as sanitize-dump-payload wants; the value is built in a transaction, and what

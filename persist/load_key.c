@@ -1,6 +1,6 @@
 /* load_key.c - values out of their RDB forms (see load_key.h).
  *
- * A string is stored as SET would store it, other values piece by piece (types/type_rdb.h).
+ * A string is stored as SET would store it, other values piece by piece (runtime/value/type_rdb.h).
  */
 #include "persist/load_key.h"
 

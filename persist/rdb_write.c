@@ -15,7 +15,7 @@
 #include "runtime/value/type_save.h"
 #include "runtime/value/type_value.h"
 
-/* In front of each copy: an entry as it lies in the region, or parts (types/type_save.h). */
+/* In front of each copy: an entry as it lies in the region, or parts (type_save.h). */
 struct copy {
     uint32_t bytes; /* behind this, without what fills up to the next multiple of 8 */
     bool is_entry, has_clock;

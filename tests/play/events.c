@@ -141,7 +141,7 @@ play_waits(int node, play_event *event, void *arg)
     return play_hangs(node);
 }
 
-/* ---- in the place of base/clock.c and base/log.c ---------------------------------------------- */
+/* ---- in the place of base/clock.c and lib/base/log/log.c ---------------------------------------------- */
 
 int64_t
 clock_ns(void)

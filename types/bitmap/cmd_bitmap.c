@@ -1,6 +1,6 @@
 /* cmd_bitmap.c - the bitmap commands: SETBIT, GETBIT, BITCOUNT, BITPOS, BITOP, BITFIELD, BITFIELD_RO.
  *
- * The bit work is types/type_bitmap.h's; here arguments are read in Redis 7.0.15's order and results stored. A change
+ * The bit work is type_bitmap.h's; here arguments are read in Redis 7.0.15's order and results stored. A change
  * touches the bytes it changes only, whatever the string's size; BITOP goes through its sources piece by piece.
  *
  * Process: workers. Locks: exec.c took those of the keys. Crash: changes are the transaction's.

@@ -1,6 +1,6 @@
 /* cmd_geo.c - GEOADD, GEODIST, GEOHASH, GEOPOS: places of members (searching: cmd_geo_search.c).
  *
- * A place is a member's score: the number of its cell (base/geo.h). So any sorted set has places, and GEOADD is
+ * A place is a member's score: the number of its cell (geo.h). So any sorted set has places, and GEOADD is
  * a ZADD with computed scores, also in the log.
  *
  * Process: workers. Locks: exec took the key's shard. Crash: changes are the transaction's.

@@ -1,4 +1,4 @@
-/* cmd_hash.c - the hash commands on types/type_hash.h.
+/* cmd_hash.c - the hash commands on runtime/value/type_hash.h.
  *
  * Process: workers. Locks: exec.c took the key's shard. Crash: changes are the transaction's.
  */

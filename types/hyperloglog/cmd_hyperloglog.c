@@ -1,4 +1,4 @@
-/* cmd_hyperloglog.c - PFADD, PFCOUNT, PFMERGE and what looks into HyperLogLogs (types/type_hyperloglog.h).
+/* cmd_hyperloglog.c - PFADD, PFCOUNT, PFMERGE and what looks into HyperLogLogs (type_hyperloglog.h).
  *
  * They are strings. A dense one is changed where it lies, three bytes an element; a sparse one is at most some
  * kilobytes long, is changed in private memory and stored as a whole. So a damaged one is found before anything

@@ -1,4 +1,4 @@
-/* cmd_list.c - the list commands that look at elements or change them where they are, on types/type_list.h. Those that move
+/* cmd_list.c - the list commands that look at elements or change them where they are, on type_list.h. Those that move
  * elements from list to list, or wait for them, are in cmd_list_pop.c.
  *
  * Process: workers. Locks: exec.c took the key's shard. Crash: changes are the transaction's.

@@ -1,5 +1,5 @@
 /* cmd_list_pop.c - the list commands that take elements away and those that hand them on, with their waiting forms (on
- * command/lists.h and clients/waiting.h).
+ * lists.h and clients/waiting.h).
  *
  * Process: workers. Locks: exec.c took the keys' shards. Crash: changes are the transaction's.
  */

@@ -1,4 +1,4 @@
-/* cmd_bloom.c - commands on Bloom filters (types/type_bloom.h).
+/* cmd_bloom.c - commands on Bloom filters (type_bloom.h).
  *
  * Replies are RedisBloom's, as Redis 8 has it. A filter that an item makes gets its measures from
  * the parameters bf-*, which others may have set otherwise: so the log has a BF.RESERVE in front of

@@ -1,4 +1,4 @@
-/* cmd_count_min.c - commands on count-min sketches (types/type_count_min.h).
+/* cmd_count_min.c - commands on count-min sketches (type_count_min.h).
  *
  * Replies are RedisBloom's, as Redis 8 has it. A number that is none is found before any item is
  * counted.

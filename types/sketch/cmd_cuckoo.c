@@ -1,4 +1,4 @@
-/* cmd_cuckoo.c - commands on cuckoo filters (types/type_cuckoo.h).
+/* cmd_cuckoo.c - commands on cuckoo filters (type_cuckoo.h).
  *
  * Replies are RedisBloom's, as Redis 8 has it. A filter that an item makes gets its measures from
  * the parameters cf-*, which others may have set otherwise: so the log has a CF.RESERVE in front of

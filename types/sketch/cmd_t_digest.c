@@ -1,4 +1,4 @@
-/* cmd_t_digest.c - commands on t-digests (types/type_t_digest.h).
+/* cmd_t_digest.c - commands on t-digests (type_t_digest.h).
  *
  * Replies are RedisBloom's, as Redis 8 has it. A question works on a private copy, whose fresh
  * centroids are merged. The worker keeps the last copy: most questions come several at a time, and

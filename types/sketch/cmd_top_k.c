@@ -1,4 +1,4 @@
-/* cmd_top_k.c - commands on the most frequent items (types/type_top_k.h).
+/* cmd_top_k.c - commands on the most frequent items (type_top_k.h).
  *
  * Replies are RedisBloom's, as Redis 8 has it. TOPK.INCRBY counts the items in front of a bad
  * increment, and ends its reply with the error.

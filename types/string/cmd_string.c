@@ -1,6 +1,6 @@
 /* cmd_string.c - the string commands: SET and its relatives, several keys, ranges (counters: cmd_incr.c; LCS: cmd_lcs.c).
  *
- * Each function is one row of the table (command_table.c); what a value looks like in the region is types/type_string.h's
+ * Each function is one row of the table (command_table.c); what a value looks like in the region is runtime/value/type_string.h's
  * business. Options are parsed, and errors answered, in Redis 7.0.15's order.
  *
  * Process: workers. Locks: exec.c took those of the keys. Crash: changes are the transaction's.

@@ -1,7 +1,7 @@
 /* cmd_vector_sim.c - VSIM: who is near to a vector, or to a member.
  *
  * The lock is held to find the set, and again to tell names; between them the search runs on the living graph
- * (types/type_vectors.h). If the key has another set by then it begins anew (cmd_compute_unlocked).
+ * (type_vectors.h). If the key has another set by then it begins anew (cmd_compute_unlocked).
  * Members that have gone meanwhile are passed over; order and scores are those of now.
  *
  * Process: workers. Locks: exec took the key's, for reading.

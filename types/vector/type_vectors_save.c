@@ -251,7 +251,7 @@ take_links(struct type_take *t, uint32_t number, uint64_t level, const uint64_t 
 }
 
 /* Redis takes infinite vectors. Here such a member is like one of zeros: near to nobody. No server stores
- * -128 for a number, and products are not made for it (types/type_vectors_dot.c): it becomes -127. */
+ * -128 for a number, and products are not made for it (type_vectors_dot.c): it becomes -127. */
 static void
 tame(const struct type_vectors *s, struct type_vectors_node_sh *node, char *code)
 {
