@@ -335,7 +335,7 @@ static bool
 is_list_in_doubt(const struct elector *e, const struct elector_facts *f)
 {
     unsigned admitted = count_admitted(e);
-    bool changing = false;
+    bool changing = e->next.version.step & MEMBERSHIP_GROWS;
     for (unsigned i = 0; i < e->members; i++) {
         const struct elector_peer *p = &e->peer[i];
         if (!e->vote.election.answer[i].holds)

@@ -7,6 +7,7 @@
 #include "lib/base/crc.h"
 #include "lib/base/xassert.h"
 #include "lib/topology/group_id.h"
+#include "lib/topology/rule.h"
 
 /* ---- any server ------------------------------------------------------------------------------ */
 
@@ -117,12 +118,30 @@ write_servers(const struct servers *all, unsigned set, char text[MEMBER_LIST_TEX
     return n < MEMBER_LIST_TEXT;
 }
 
+static bool
+announces_growth(const struct member_list *list)
+{
+    return list->version.step & MEMBERSHIP_GROWS;
+}
+
+static void
+announce_growth(struct member_list *list, bool grows)
+{
+    if (announces_growth(list) != grows)
+        list->version.step += MEMBERSHIP_GROWS;
+}
+
 static enum list_change_action
 step_towards_wish(const struct list_change_facts *f, struct list_change *c)
 {
     struct servers all;
     collect_servers(f, c, &all);
     unsigned next = membership_next(all.in_force, all.wish, all.caught_up, MEMBER_LIST_MOST);
+    if ((next & ~all.in_force) && !announces_growth(f->list) && RULE(ONE_GROUP)) {
+        announce_growth(&c->list, true);
+        return LIST_CHANGE_ADOPT;
+    }
+    announce_growth(&c->list, all.wish & ~next);
     if (next == all.wish && (next & ~all.caught_up) == 0) { /* perhaps it only has other names */
         snprintf(c->list.text, sizeof c->list.text, "%s", c->wish);
         c->own = all.own;
@@ -192,10 +211,14 @@ list_change_step(struct votes_sh *v, const struct list_change_facts *f, struct l
         return LIST_CHANGE_ADOPT;
     }
     c->wish = newest_wish(v, f);
-    if (strcmp(c->wish, f->list->text) == 0)
+    bool is_wish = strcmp(c->wish, f->list->text) == 0;
+    if (is_wish && !announces_growth(f->list))
         return LIST_CHANGE_DONE;
     if (!f->has_lease)
         return LIST_CHANGE_REST;
     draft_next(v, f, c);
-    return step_towards_wish(f, c);
+    if (!is_wish)
+        return step_towards_wish(f, c);
+    announce_growth(&c->list, false); /* the operator has called the change off */
+    return LIST_CHANGE_ADOPT;
 }

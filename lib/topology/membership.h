@@ -16,8 +16,14 @@
 
 struct membership_version {
     uint64_t token; /* of the leader that made the list; 0: no leader has, and the wish counts */
-    uint64_t step;  /* that leader counts its lists from 1 on */
+    uint64_t step;  /* that leader counts its lists from 1 on; see also MEMBERSHIP_GROWS */
 };
+
+/* A bit of `step`: the next list may have a new member. All members that stay store this first. So
+ * one that misses the next list knows that its own may be outdated, even if the others then lose
+ * their disks. The leader sets and clears the bit by adding it, so versions keep their order, also
+ * for servers up to 0.6.0. */
+#define MEMBERSHIP_GROWS (UINT64_C(1) << 32)
 
 bool membership_is_newer(struct membership_version a, struct membership_version b);
 

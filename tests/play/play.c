@@ -609,6 +609,27 @@ change_at_leader(int leader)
     expect_list(group.members | group.former);
 }
 
+/* One member ends at about the moment at which the list grows. Later it returns, and meets only the
+ * other old members, which have new disks and the old line. */
+static void
+grow_past_a_member(int leader)
+{
+    int stale = __builtin_ctz(group.former & ~(1u << leader));
+    voter_wish(leader, group.members);
+    play_run(between(0, 400 * MS));
+    voter_end(stale, IN_ORDER);
+    play_run(2 * SECOND);
+    for (int i = 0; i < group.n; i++)
+        if (i != stale)
+            voter_end(i, group.former >> i & 1 ? WITH_NOTHING : IN_ORDER);
+    voter_wish(leader, group.former);
+    for (int i = 0; i < group.n; i++)
+        if (group.former >> i & 1)
+            start(i);
+    play_run(5 * SECOND);
+    expect_list(group.members);
+}
+
 /* Servers are removed while they are down. They return with their old list, and reach only a member
  * that has lost its disk. */
 static void
@@ -688,7 +709,9 @@ change_list(void)
         return;
     }
     if ((next & group.former) >> leader & 1 && odds(60)) {
-        if (next & ~group.former)
+        if (!group.joins && odds(20))
+            grow_past_a_member(leader);
+        else if (next & ~group.former)
             change_at_leader(leader);
         else
             remove_dead_servers(leader);
