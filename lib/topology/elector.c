@@ -342,11 +342,9 @@ is_list_in_doubt(const struct elector *e, const struct elector_facts *f)
             continue;
         changing |= p->answer.wish != 0 && p->answer.wish != e->list_sum;
     }
-    if (2 * admitted < e->members && f->joins)
-        return true;
     const struct election_answer newest = newest_ballot(e, ~0u);
-    return 2 * admitted <= e->members && changing &&
-        (!e->wish_answered || has_more(&e->joiner, &newest));
+    return 2 * admitted <= e->members &&
+        (f->joins || (changing && (!e->wish_answered || has_more(&e->joiner, &newest))));
 }
 
 static void
@@ -474,7 +472,9 @@ begin_round(struct elector *e, const struct elector_facts *f)
 static enum elector_action
 begin_attempt(struct elector *e, const struct elector_facts *f)
 {
-    if (!membership_is_newer(e->next.version, f->list->version))
+    /* before it joined this group, it may have heard the list of an earlier one */
+    bool is_foreign = e->next.id != 0 && f->list->id != 0 && e->next.id != f->list->id;
+    if (is_foreign || !membership_is_newer(e->next.version, f->list->version))
         member_list_copy(&e->next, f->list);
     member_list_copy(&e->list, &e->next);
     e->id = f->list->id;

@@ -100,6 +100,12 @@ asks_for_operator(int i)
     return result == ELECTION_NEEDS_LIST || result == ELECTION_NEEDS_ANCESTRY;
 }
 
+static bool
+may_get_order(int i)
+{
+    return voter_runs(i) && is_here(i) && ((group.members | group.former) >> i & 1);
+}
+
 /* Sentinels give their order once, and wait for what comes of it, as long as that server lives, and does not say
  * that it has no vote. */
 static bool
@@ -108,7 +114,7 @@ is_awaited(void)
     if (chosen < 0 || world_now() - ordered_at > FAILOVER_TIMEOUT)
         return false;
     const struct voter *x = &group.server[chosen];
-    return voter_runs(chosen) && is_here(chosen) && x->ordered && x->life == chosen_life &&
+    return may_get_order(chosen) && x->ordered && x->life == chosen_life &&
         !asks_for_operator(chosen) &&
         (x->asked >> chosen & 1 || x->elector.vote.since_ms * MS < x->ordered_at);
 }
@@ -142,9 +148,11 @@ look_for_leader(void)
             led_at = now;
     if (chosen >= 0 && group.server[chosen].role == LEADS)
         chosen = -1; /* this change has ended, whatever others tell that server later */
-    if (now - led_at < DOWN_AFTER || now - ordered_at < DOWN_AFTER || !voter_runs(i) ||
-        !((group.members | group.former) >> i & 1) || !is_here(i) || is_awaited() ||
-        (no_orders && can_choose()))
+    /* a series of unlucky draws must not use up the time that the servers have */
+    for (int k = 0; k < group.n && now - led_at > DOWN_AFTER + SECOND / 2 && !may_get_order(i); k++)
+        i = (i + 1) % group.n;
+    if (now - led_at < DOWN_AFTER || now - ordered_at < DOWN_AFTER || !may_get_order(i) ||
+        is_awaited() || (no_orders && can_choose()))
         return;
     ordered_at = now;
     chosen = i;
@@ -200,9 +208,25 @@ choose_ancestry(void)
     }
 }
 
+/* The ID of a removed primary that still ran when all members had lost their disks; else 0. */
+static uint64_t outlived_id;
+
+static void
+note_removed_primary(int i)
+{
+    for (int k = 0; k < group.n; k++) {
+        const struct voter *x = &group.server[k];
+        if (is_member(k) && x->v.list.id != 0 && !(x->dead && x->comes == WITH_NOTHING))
+            return;
+    }
+    outlived_id = group.server[i].v.list.id;
+}
+
 static void
 tick(int i)
 {
+    if (i < group.n && group.server[i].role == LEADS && !is_member(i))
+        note_removed_primary(i);
     if (i == SENTINELS) {
         if (!group.unwatched) {
             look_for_leader();
@@ -348,6 +372,22 @@ have_diverged(void)
     return false;
 }
 
+/* Has a running server, which is no member, a higher token from another group? It can follow only
+ * after one more election. */
+static bool
+has_outside_token(void)
+{
+    uint64_t members = 0, outside = 0;
+    for (int i = 0; i < group.n; i++) {
+        const struct votes_sh *v = &group.server[i].v;
+        if (is_member(i) && v->promised > members)
+            members = v->promised;
+        if (!is_member(i) && voter_runs(i) && v->list.version.token == 0 && v->promised > outside)
+            outside = v->promised;
+    }
+    return outside > members;
+}
+
 /* How long may it take until somebody leads? Longer if those that run may lack writes, or have lost their
  * promises, so that an old leader gets no lease and has to be elected anew; or if they find it themselves. */
 static int64_t
@@ -367,7 +407,7 @@ limit(void)
     whole = have_diverged() ? 0 : whole;
     if (all < most && whole < needed)
         return NEVER; /* the others are needed */
-    int64_t again = whole < needed || forget ? ELECTS_AGAIN : 0;
+    int64_t again = whole < needed || forget || has_outside_token() ? ELECTS_AGAIN : 0;
     return LIMIT + again + (group.unguided ? FOUND : 0);
 }
 
@@ -510,6 +550,25 @@ empty_former_members(int64_t waited)
     }
 }
 
+/* docs/maintenance.md: some members have founded a new group, and others have followed a removed
+ * primary. The operator empties the side that does not serve, or else the old one. */
+static void
+empty_split_members(void)
+{
+    int leader = play_leader();
+    bool is_split = false;
+    for (int i = 0; i < group.n; i++)
+        for (int k = 0; k < group.n && is_member(i); k++)
+            is_split |= is_member(k) && are_foreign(i, k) &&
+                group.server[i].v.list.id == outlived_id;
+    for (int i = 0; i < group.n && is_split; i++) {
+        if (leader >= 0 ? !are_foreign(i, leader) : group.server[i].v.list.id != outlived_id)
+            continue;
+        voter_end(i, WITH_NOTHING);
+        start(i);
+    }
+}
+
 /* Does a primary run, or does the newest list name a server that still has its disk? Otherwise the
  * operator lets the members found a new group. */
 static bool
@@ -545,7 +604,7 @@ take_over_at_survivor(void)
         for (int k = 0; k < group.n && current; k++)
             current = group.server[k].role != LEADS &&
                 group.server[k].v.forced_ns / 1000 < world_own(k) &&
-                (are_foreign(i, k) ||
+                (are_foreign(i, k) || voter_members(k) == x->asked ||
                     !membership_is_newer(group.server[k].v.list.version, x->elector.list.version));
         if (current)
             voter_force(i);
@@ -573,6 +632,8 @@ expect_list(unsigned written)
         if (group.joins || world_now() - since > SETTLES / 3)
             take_over_at_survivor();
         empty_former_members(world_now() - since);
+        if (world_now() - since > SETTLES / 2)
+            empty_split_members();
     }
     if (!is_settled())
         judge_wrong(&tally.nobody, "the list in force does not become %x", group.members);
@@ -913,6 +974,7 @@ replace_pod(void)
 static void
 rest(void)
 {
+    empty_split_members();
     play_run(3 * SECOND + (group.unguided ? FOUND : 0));
     int leader = play_leader();
     int64_t since = world_now();
@@ -942,7 +1004,7 @@ play_group(uint64_t seed, uint64_t faults)
 {
     side = ALL;
     chosen = -1;
-    returning_id = 0;
+    returning_id = outlived_id = 0;
     begin_group(seed);
     play_run(5 * SECOND);
     world_calm(false);

@@ -87,3 +87,45 @@ Test(candidacy, a_replica_that_has_yielded_an_order_accepts_a_handover)
     cr_assert_eq(elector_step(&e, &f), ELECTOR_ASK);
     cr_expect(e.vote.election.ordered, "it would not stand against the living primary");
 }
+
+Test(candidacy, a_server_that_has_joined_a_group_forgets_the_list_of_an_earlier_one)
+{
+    static const struct member_list list = {.version = {1, 1}, .id = 1, .text = "a:1 b:1 c:1"};
+    static struct elector e = {.next = {.version = {TOKEN, 1}, .id = 2, .text = "b:1 c:1"}};
+    const struct elector_facts f = {.now_ms = BEGIN_MS, .list = &list, .wish = list.text};
+    cr_assert_eq(elector_step(&e, &f), ELECTOR_ASK);
+    cr_expect_str_eq(e.asked, list.text);
+}
+
+/* The result of an election between a member with this step of the list, and a new disk. */
+static enum election_result
+beside_a_new_disk(uint64_t step, bool joins)
+{
+    const struct member_list list = {{TOKEN, step}, .id = 1, .named = true, .text = "a:1 b:1"};
+    const struct elector_facts f = {.now_ms = BEGIN_MS,
+        .run_id = "a",
+        .list = &list,
+        .wish = list.text,
+        .promised = TOKEN,
+        .data = TOKEN,
+        .joins = joins};
+    const uint64_t sum = elector_checksum(0, list.text);
+    const struct votes_answer answers[] = {
+        {.server = "a", .group = sum, .wish = sum, .promised = TOKEN, .data = TOKEN, .list = list},
+        {.server = "b", .group = sum, .wish = sum, .memory = ELECTION_EMPTY},
+    };
+    struct elector e = {0};
+    cr_assert_eq(elector_step(&e, &f), ELECTOR_ASK);
+    for (unsigned i = 0; i < 2; i++)
+        elector_hear(&e, &f, i, &answers[i]);
+    elector_step(&e, &f);
+    return e.vote.result;
+}
+
+/* The lost disk may have confirmed writes together with a server that this list does not have. */
+Test(candidacy, half_the_disks_elect_nobody_while_the_members_change)
+{
+    cr_expect_eq(beside_a_new_disk(1, false), ELECTION_WON);
+    cr_expect_eq(beside_a_new_disk(1, true), ELECTION_NEEDS_LIST);
+    cr_expect_eq(beside_a_new_disk(1 + MEMBERSHIP_GROWS, false), ELECTION_NEEDS_LIST);
+}
