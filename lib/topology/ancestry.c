@@ -3,23 +3,28 @@
 
 #include "lib/topology/rule.h"
 
-#define TAG_BITS 16
+#define TAGS 3
+
+static uint64_t
+push_tag(uint64_t ancestry, uint32_t tag)
+{
+    return (ancestry << ANCESTRY_TAG_BITS | tag) % (UINT64_C(1) << TAGS * ANCESTRY_TAG_BITS);
+}
 
 static bool
-has_tag(uint64_t ancestry, uint16_t tag)
+has_tag(uint64_t ancestry, uint32_t tag)
 {
     while (ancestry != 0 && ancestry_last(ancestry) != tag)
-        ancestry >>= TAG_BITS;
+        ancestry >>= ANCESTRY_TAG_BITS;
     return ancestry != 0 || tag <= ANCESTRY_ROOT;
 }
 
 uint64_t
 ancestry_fork(uint64_t ancestry, uint64_t random)
 {
-    uint16_t tag = (uint16_t)random;
-    while (has_tag(ancestry, tag))
-        tag++;
-    return ancestry << TAG_BITS | tag;
+    while (has_tag(ancestry, ancestry_last(random)))
+        random++;
+    return push_tag(ancestry, ancestry_last(random));
 }
 
 uint64_t
@@ -28,7 +33,7 @@ ancestry_merge(uint64_t ancestry, uint64_t other)
     if (!ancestry_misses(ancestry, other))
         return ancestry;
     uint64_t earlier = ancestry - ancestry_last(ancestry) + ancestry_last(other);
-    return earlier << TAG_BITS | ancestry_last(ancestry);
+    return push_tag(earlier, ancestry_last(ancestry));
 }
 
 bool

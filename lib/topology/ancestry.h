@@ -5,8 +5,9 @@
  * random tag, which stays with the data. A higher token is newer only if its data have the other
  * data's last tag. Otherwise the two have diverged, and neither tokens nor clocks can order them.
  *
- * An ancestry has up to four tags of 16 bits, the last one in the lowest bits. Data that have missed
- * more events count as diverged. 0: not known, as with versions up to 0.6.0; tokens then decide.
+ * An ancestry has up to three tags, the last one in the lowest bits. Data that have missed more
+ * events count as diverged. 0: not known, as with versions up to 0.6.0; tokens then decide. They
+ * also do if two events draw the same tag, which one pair in two million does.
  *
  * Process: any. Locks, clocks, sockets and files: none.
  */
@@ -17,11 +18,12 @@
 #include <stdint.h>
 
 #define ANCESTRY_ROOT 1u /* no such event has happened */
+#define ANCESTRY_TAG_BITS 21
 
-static inline uint16_t
+static inline uint32_t
 ancestry_last(uint64_t ancestry)
 {
-    return (uint16_t)ancestry;
+    return (uint32_t)(ancestry % (1u << ANCESTRY_TAG_BITS));
 }
 
 /* The ancestry after one more event. */
