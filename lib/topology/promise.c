@@ -98,6 +98,8 @@ promise_describe(const struct votes_sh *v, const struct promise_facts *f, struct
     a->outside = a->list.version.token == 0 && a->data != 0 && a->data != v->backup;
     bool admitted = a->list.version.token != 0 || (a->data != 0 && !a->outside);
     a->ancestry = admitted ? atomic_load(&v->ancestry) : 0;
+    if (admitted && a->data == 0 && a->ancestry == 0) /* its first copy is still under way */
+        a->ancestry = atomic_load(&v->next_ancestry);
     a->keys = keys_of(f);
     /* a server with a list in force has been a member before, so its keys are the group's */
     a->origin = a->keys == ELECTION_OWN_KEYS && a->list.version.token == 0 ? f->origin : 0;

@@ -114,6 +114,9 @@ is_awaited(void)
     if (chosen < 0 || world_now() - ordered_at > FAILOVER_TIMEOUT)
         return false;
     const struct voter *x = &group.server[chosen];
+    for (int k = 0; k < group.n; k++) /* it has no vote there */
+        if ((group.former >> k & 1) && is_left_behind(chosen, k))
+            return false;
     return may_get_order(chosen) && x->ordered && x->life == chosen_life &&
         !asks_for_operator(chosen) &&
         (x->asked >> chosen & 1 || x->elector.vote.since_ms * MS < x->ordered_at);
@@ -149,7 +152,7 @@ look_for_leader(void)
     if (chosen >= 0 && group.server[chosen].role == LEADS)
         chosen = -1; /* this change has ended, whatever others tell that server later */
     /* a series of unlucky draws must not use up the time that the servers have */
-    for (int k = 0; k < group.n && now - led_at > DOWN_AFTER + SECOND / 2 && !may_get_order(i); k++)
+    for (int k = 0; k < group.n && now - led_at > DOWN_AFTER + SECOND / 5 && !may_get_order(i); k++)
         i = (i + 1) % group.n;
     if (now - led_at < DOWN_AFTER || now - ordered_at < DOWN_AFTER || !may_get_order(i) ||
         is_awaited() || (no_orders && can_choose()))
@@ -592,9 +595,10 @@ has_survivor(void)
     return (admitted & voter_members(newest)) != 0;
 }
 
-/* The operator confirms that a list with mostly new disks is current. */
+/* The operator confirms that a list with mostly new disks is current, unless one of these servers
+ * has a newer one. */
 static void
-take_over_at_survivor(void)
+take_over_at_survivor(unsigned compared)
 {
     for (int i = 0; i < group.n; i++) {
         const struct voter *x = &group.server[i];
@@ -604,7 +608,7 @@ take_over_at_survivor(void)
         for (int k = 0; k < group.n && current; k++)
             current = group.server[k].role != LEADS &&
                 group.server[k].v.forced_ns / 1000 < world_own(k) &&
-                (are_foreign(i, k) || voter_members(k) == x->asked ||
+                (!(compared >> k & 1) || are_foreign(i, k) || voter_members(k) == x->asked ||
                     !membership_is_newer(group.server[k].v.list.version, x->elector.list.version));
         if (current)
             voter_force(i);
@@ -628,9 +632,12 @@ expect_list(unsigned written)
     }
     for (; !is_settled() && world_now() - since < SETTLES; play_run(100 * MS)) {
         since = play_copies() ? world_now() : since;
-        group.joins &= has_survivor();
+        if (group.joins && !has_survivor()) {
+            group.joins = false;
+            judge_lists(group.members); /* with that, the operator gives the other servers up */
+        }
         if (group.joins || world_now() - since > SETTLES / 3)
-            take_over_at_survivor();
+            take_over_at_survivor(world_now() - since > SETTLES / 2 ? group.members : ALL);
         empty_former_members(world_now() - since);
         if (world_now() - since > SETTLES / 2)
             empty_split_members();

@@ -2,6 +2,7 @@
 #include <criterion/criterion.h>
 
 #include "lib/topology/elector.h"
+#include "lib/topology/promise.h"
 
 #define TOKEN 7
 #define BEGIN_MS 1000000
@@ -128,4 +129,13 @@ Test(candidacy, half_the_disks_elect_nobody_while_the_members_change)
     cr_expect_eq(beside_a_new_disk(1, false), ELECTION_WON);
     cr_expect_eq(beside_a_new_disk(1, true), ELECTION_NEEDS_LIST);
     cr_expect_eq(beside_a_new_disk(1 + MEMBERSHIP_GROWS, false), ELECTION_NEEDS_LIST);
+}
+
+/* Otherwise it would vouch for the data that its primary's takeover has given up. */
+Test(candidacy, a_member_in_its_first_copy_states_the_ancestry_of_its_primary)
+{
+    static const struct votes_sh v = {.promised = TOKEN, .next_ancestry = 5};
+    struct votes_answer a = {.list.version = {TOKEN, 1}};
+    promise_describe(&v, &(struct promise_facts){.follows = true, .syncs = true}, &a);
+    cr_expect_eq(a.ancestry, 5);
 }
