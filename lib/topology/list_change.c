@@ -179,7 +179,8 @@ newest_wish(struct votes_sh *v, const struct list_change_facts *f)
             newest = l->wish;
     /* A primary that was removed keeps its old line. That must not add it again when the members
      * with the new one are away, or have lost its time with their disks. */
-    if (newest == f->wish && atomic_load(&v->unlisted) && newest->since_ms < v->wish_ms)
+    if (newest == f->wish && atomic_load(&v->unlisted) && newest->since_ms < v->wish_ms &&
+        votes_names(newest->text, &v->own))
         return f->list->text;
     v->wish_ms = newest->since_ms;
     return newest->text;
