@@ -117,7 +117,7 @@ tell_one(struct engine *e, const struct mail_changed *head, const char *key, siz
         tracking_forget_all(e);
         return;
     }
-    bool numbered = head->one > 1 && clients_find(e, head->client);
+    bool numbered = head->one > 1 && head->slot == e->slot;
     struct cached_key *k = cached_find(e, key, klen);
     if (numbered)
         e->cached->heard = head->one - 1;

@@ -158,7 +158,7 @@ send(struct engine *e, const uint64_t bits[WORDS], const struct mail_changed *he
 void
 interest_tell(struct engine *e, unsigned db, const char *key, size_t klen, uint64_t client)
 {
-    struct mail_changed head = {.client = client, .db_plus_1 = db + 1, .one = 1};
+    struct mail_changed head = {.client = client, .db_plus_1 = db + 1, .one = 1, .slot = e->slot};
     const uint64_t hash = shm_table_field_position(e->region, key, klen);
     atomic_thread_fence(memory_order_seq_cst); /* the change, then the look */
     const uint64_t bits[WORDS] = {trackers(e, 0, hash), trackers(e, 1, hash)};

@@ -6,12 +6,14 @@ workers die meanwhile."""
 import contextlib
 import os
 import random
+import select
 import signal
 import sys
 import threading
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
+import workers  # noqa: E402
 
 # Said by one client; replies are compared byte for byte.
 TALKS = [
@@ -133,6 +135,29 @@ def own_changes_are_told_as_by_redis(ours, redis):
                 for history in HISTORIES:
                     a, b = (told(s, mode, history, noloop, redirect) for s in (ours, redis))
                     assert a == b, "%r:\n%r\nredis: %r" % ((mode, noloop, redirect, history), a, b)
+
+
+def a_writer_arrives_before_its_change():
+    """Each worker numbers its own changes. The writer moves to the reader's worker, which is
+    stopped, and must not take the writer's change for an old one of its own."""
+    with harness.Kvstash() as server:
+        readers = {}
+        while len(readers) < server.workers:
+            c = server.connect()
+            c.pipeline([("HELLO", 3), ("CLIENT", "TRACKING", "on", "NOLOOP")])
+            readers[server.worker_of(c)] = c
+        reader, pid = readers[0], workers.of(readers[0], 0)[0]
+        for _ in range(20):
+            reader.pipeline([("MULTI",), *[("SET", "a", 1), ("GET", "a")] * 5, ("EXEC",)])
+            with server.connect() as writer:
+                harness.stop_at_rest(pid)
+                for request in [("SET", "a", 2)] + [("PING",)] * 20:
+                    writer.send(*request)
+                    if not select.select([writer.sock], [], [], 0.02)[0]:
+                        break
+                    writer.read()
+                os.kill(pid, signal.SIGCONT)
+                assert reader.read() == [b"invalidate", [b"a"]]
 
 
 def one_hears_for_another(server):
@@ -292,6 +317,8 @@ def main():
         if not harness.MOVES:
             a_dead_worker_is_told_of(ours)
         caches_are_right(ours)
+    if harness.MOVES:
+        a_writer_arrives_before_its_change()
 
 
 harness.run(main)
