@@ -6,7 +6,6 @@ workers die meanwhile."""
 import contextlib
 import os
 import random
-import select
 import signal
 import sys
 import threading
@@ -138,26 +137,24 @@ def own_changes_are_told_as_by_redis(ours, redis):
 
 
 def a_writer_arrives_before_its_change():
-    """Each worker numbers its own changes. The writer moves to the reader's worker, which is
-    stopped, and must not take the writer's change for an old one of its own."""
+    """Each worker numbers its own changes. The writer moves to the reader's worker, which must
+    not take the writer's change for an old one of its own."""
     with harness.Kvstash() as server:
         readers = {}
         while len(readers) < server.workers:
             c = server.connect()
             c.pipeline([("HELLO", 3), ("CLIENT", "TRACKING", "on", "NOLOOP")])
             readers[server.worker_of(c)] = c
-        reader, pid = readers[0], workers.of(readers[0], 0)[0]
-        for _ in range(20):
+        reader, writer = readers[0], server.connect()
+        pids, core = [workers.of(reader, n)[0] for n in (0, 1)], min(os.sched_getaffinity(0))
+        for pid in 0, *pids:  # so the reader's worker often runs after the other two
+            os.sched_setaffinity(pid, {core})
+        os.sched_setscheduler(pids[0], os.SCHED_BATCH, os.sched_param(0))
+        for _ in range(1500):
             reader.pipeline([("MULTI",), *[("SET", "a", 1), ("GET", "a")] * 5, ("EXEC",)])
-            with server.connect() as writer:
-                harness.stop_at_rest(pid)
-                for request in [("SET", "a", 2)] + [("PING",)] * 20:
-                    writer.send(*request)
-                    if not select.select([writer.sock], [], [], 0.02)[0]:
-                        break
-                    writer.read()
-                os.kill(pid, signal.SIGCONT)
-                assert reader.read() == [b"invalidate", [b"a"]]
+            for request in [("SET", "a", 2)] + [("PING",)] * 3:
+                writer.command(*request)
+            assert reader.read() == [b"invalidate", [b"a"]]
 
 
 def one_hears_for_another(server):
