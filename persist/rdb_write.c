@@ -69,9 +69,9 @@ put_view(struct rdb_write *w, const struct string_view *v)
 
 /* When the key was used last, or how often, as far as it is known: -1 is not. */
 static void
-put_access(const struct rdb_write *w, struct buf *out, int clock)
+put_access(const struct rdb_write *w, struct buf *out, unsigned db, int clock)
 {
-    const struct shm_clock *now = w->engine && clock >= 0 ? evict_saved_clock(w->engine, w->now.db) : NULL;
+    const struct shm_clock *now = w->engine && clock >= 0 ? evict_saved_clock(w->engine, db) : NULL;
     if (!now)
         return;
     if (now->kind == SHM_CLOCK_HOW_OFTEN) {
@@ -93,7 +93,7 @@ put_head(struct rdb_write *w, const struct shm_entry_sh *e, bool in_parts, int c
     }
     if (shm_entry_expiry(e) >= 0)
         rdb_out_expiry(w->out, shm_entry_expiry(e));
-    put_access(w, w->out, clock);
+    put_access(w, w->out, w->now.db, clock);
     rdb_out_byte(w->out, rdb_form_byte(type_save_form(e, in_parts, w->dialect)));
     type_string_view_key(&key, w->region, e);
     put_view(w, &key);
@@ -185,7 +185,7 @@ take_key(struct rdb_write *w, const struct shm_entry_sh *e)
     buf_init(&head);
     if (shm_entry_expiry(e) >= 0)
         rdb_out_expiry(&head, shm_entry_expiry(e));
-    put_access(w, &head, w->key_clock);
+    put_access(w, &head, w->copies_db, w->key_clock); /* the file selects that database only later */
     rdb_out_byte(&head, rdb_form_byte(type_save_form(e, false, w->dialect)));
     type_save_bytes(&w->copies, buf_head(&head), buf_pending(&head));
     w->copies.failed |= buf_failed(&head);

@@ -127,6 +127,7 @@ is_saved(const struct evict_rule *p)
 const struct shm_clock *
 evict_saved_clock(const struct engine *e, unsigned db)
 {
+    xassert(db < e->region->databases);
     return is_saved(policy_in(e, db)) ? &e->exec.clock[e->exec.clocks_of[db]] : NULL;
 }
 
