@@ -212,14 +212,11 @@ list_change_step(struct votes_sh *v, const struct list_change_facts *f, struct l
         return LIST_CHANGE_ADOPT;
     }
     c->wish = newest_wish(v, f);
-    bool is_wish = strcmp(c->wish, f->list->text) == 0;
-    if (is_wish && !announces_growth(f->list))
+    /* An announcement stays: each new list closes the links, which hides the replicas' wishes. */
+    if (strcmp(c->wish, f->list->text) == 0)
         return LIST_CHANGE_DONE;
     if (!f->has_lease)
         return LIST_CHANGE_REST;
     draft_next(v, f, c);
-    if (!is_wish)
-        return step_towards_wish(f, c);
-    announce_growth(&c->list, false); /* the operator has called the change off */
-    return LIST_CHANGE_ADOPT;
+    return step_towards_wish(f, c);
 }
