@@ -281,7 +281,7 @@ struct other {
     bool is_unfit;     /* no member of the engine can run there */
     char machine[40];  /* its kernel's boot id; "": an earlier version does not tell it */
     char domain[256];  /* its failure-domain; "": none */
-    bool moves_member; /* its version moves members of the engine (node/seats.h) */
+    bool moves_member; /* its version moves members of the engine (node/membership/seats.h) */
     unsigned merit;    /* for a free place in the engine (grow_rate) */
     char **watches;    /* names of groups, ended by NULL */
     char **holds;      /* those whose leader it holds for down */

@@ -13,7 +13,7 @@
  * etcd admits a member only when its voters have been connected for five seconds. If sentinels are
  * replaced faster, the next one delays its exit (grow_may_exit).
  *
- * In a cluster a member also moves to a better node (node/seats.h): a fourth one joins, then one
+ * In a cluster a member also moves to a better node (node/membership/seats.h): a fourth one joins, then one
  * of the four leaves.
  *
  * Members reach each other over relays (way.h). An engine of an earlier version has ports; its

@@ -1,6 +1,6 @@
 /* events.h - time, clocks and chance of a play, which follow from its seed; and what happens next.
  *
- * It also stands in for base/clock.c and base/log.c: clocks of nodes differ by up to 15 %.
+ * It also stands in for base/clock.c and base/log/log.c: clocks of nodes differ by up to 15 %.
  */
 #ifndef KVSTASH_TESTS_PLAY_EVENTS_H
 #define KVSTASH_TESTS_PLAY_EVENTS_H

@@ -59,7 +59,7 @@ static int
 compare_name(const struct shm_region *r, const uint64_t *record, const void *sought)
 {
     const struct type_stream_word *word = sought;
-    struct string_view v;
+    struct string_view v = {0}; /* gcc cannot see that a name is never compressed */
     view_name(r, record[NAME], &v);
     return type_string_compare(&v, word->bytes, word->len);
 }
