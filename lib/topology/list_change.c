@@ -212,8 +212,9 @@ list_change_step(struct votes_sh *v, const struct list_change_facts *f, struct l
         return LIST_CHANGE_ADOPT;
     }
     c->wish = newest_wish(v, f);
-    /* An announcement stays: each new list closes the links, which hides the replicas' wishes. */
-    if (strcmp(c->wish, f->list->text) == 0)
+    /* The end of an announcement is a step like any other, and waits for all members: each new list
+     * closes their links, which hides their wishes. */
+    if (strcmp(c->wish, f->list->text) == 0 && !announces_growth(f->list))
         return LIST_CHANGE_DONE;
     if (!f->has_lease)
         return LIST_CHANGE_REST;
