@@ -28,6 +28,14 @@ ancestry_fork(uint64_t ancestry, uint64_t random)
 }
 
 uint64_t
+ancestry_restore(uint64_t ancestry, uint64_t checksum)
+{
+    if (ancestry & ANCESTRY_PENDING) /* repeated attempts must not push the group's tags out */
+        ancestry = (ancestry & ~ANCESTRY_PENDING) >> ANCESTRY_TAG_BITS;
+    return ancestry_fork(ancestry, checksum) | ANCESTRY_PENDING;
+}
+
+uint64_t
 ancestry_merge(uint64_t ancestry, uint64_t other)
 {
     if (!ancestry_misses(ancestry, other))
@@ -39,5 +47,13 @@ ancestry_merge(uint64_t ancestry, uint64_t other)
 bool
 ancestry_misses(uint64_t ancestry, uint64_t other)
 {
-    return ancestry != 0 && !has_tag(ancestry, ancestry_last(other)) && RULE(ANCESTRY);
+    return ancestry_is_settled(ancestry) && ancestry_is_settled(other) &&
+        !has_tag(ancestry, ancestry_last(other)) && RULE(ANCESTRY);
+}
+
+bool
+ancestry_repeats(uint64_t ancestry, uint64_t other)
+{
+    return (ancestry & ANCESTRY_PENDING) && ancestry_is_settled(other) &&
+        has_tag(other, ancestry_last(ancestry)) && RULE(ANCESTRY);
 }

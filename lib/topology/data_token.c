@@ -113,10 +113,9 @@ data_token_load(struct votes_sh *v, const struct token_file *f,
 /* ---- backups --------------------------------------------------------------------------------- */
 
 void
-data_token_restore(struct token_file *f, uint64_t now_s, uint64_t random)
+data_token_restore(struct token_file *f, uint64_t now_s, uint64_t checksum)
 {
-    if (!f->restored) /* repeated attempts must not push the group's tags out */
-        f->ancestry = ancestry_fork(f->ancestry, random);
+    f->ancestry = ancestry_restore(f->ancestry, checksum);
     f->data = election_forced_token(f->promised, now_s);
     f->led = f->from = 0;
     f->list = (struct member_list){0}; /* the backup may go to other machines */

@@ -35,8 +35,8 @@ uint64_t data_token_load(struct votes_sh *v, const struct token_file *f,
 
 /* ---- backups; times are seconds since 1970 ---- */
 
-/* Prepares the file for a start with a backup. */
-void data_token_restore(struct token_file *f, uint64_t now_s, uint64_t random);
+/* Prepares the file for a start with the backup that has this checksum. */
+void data_token_restore(struct token_file *f, uint64_t now_s, uint64_t checksum);
 /* When the backup with this token was restored. */
 int64_t data_token_restored_s(uint64_t backup);
 bool data_token_is_restored(const struct token_file *f, uint64_t token);

@@ -166,6 +166,25 @@ members_have_moved(const struct elector *e)
     return membership_has_moved(member_list_count(e->list.text), moved);
 }
 
+static bool
+has_more(const struct election_answer *a, const struct election_answer *b)
+{
+    return a->data != b->data ? a->data > b->data : a->data != 0 && a->offset > b->offset;
+}
+
+/* Of the admitted voters in this set; all zeros if none has data. */
+static struct election_answer
+newest_ballot(const struct elector *e, unsigned set)
+{
+    struct election_answer newest = {0};
+    for (unsigned i = 0; i < e->members; i++) {
+        const struct election_answer *ballot = &e->vote.election.answer[i];
+        if ((set >> i & 1) && ballot->holds && !ballot->new_disk && has_more(ballot, &newest))
+            newest = *ballot;
+    }
+    return newest;
+}
+
 static void
 ignore_data(struct election_answer *ballot)
 {
@@ -176,15 +195,18 @@ ignore_data(struct election_answer *ballot)
 }
 
 /* Tokens from outside order the servers that become a group together. They say nothing beside a
- * voter that has the group's own data. */
+ * voter that has the group's own data. After a takeover or a restore the group may have no ID yet,
+ * and then its tag shows these data. */
 static void
 ignore_outside_tokens(struct elector *e)
 {
     struct election_answer *ballot = e->vote.election.answer;
     bool has_data = false;
-    for (unsigned i = 0; i < e->members; i++)
-        has_data |= ballot[i].holds && e->peer[i].answer.list.id != 0 &&
+    for (unsigned i = 0; i < e->members; i++) {
+        const struct votes_answer *said = &e->peer[i].answer;
+        has_data |= ballot[i].holds && (said->list.id != 0 || said->ancestry > ANCESTRY_ROOT) &&
             (ballot[i].data != 0 || ballot[i].keys != ELECTION_NO_KEYS);
+    }
     for (unsigned i = 0; i < e->members && has_data && RULE(OWN_TOKEN); i++)
         if (e->peer[i].answer.outside)
             ignore_data(&ballot[i]);
@@ -249,7 +271,20 @@ choose_side(const struct elector *e, unsigned voters, unsigned diverged)
                                                             : 0;
 }
 
-/* A backup that no group has adopted has no confirmed writes, so it always yields. */
+/* Members that have restored a backup from which the data of one of `others` descend: they have
+ * started late, or have a new disk and the old arguments. */
+static unsigned
+repeated_backups(const struct elector *e, unsigned backups, unsigned others)
+{
+    unsigned found = 0;
+    for (unsigned i = 0; backups >> i; i++)
+        for (unsigned k = 0; (backups >> i & 1) && others >> k; k++)
+            if ((others >> k & 1) &&
+                ancestry_repeats(e->peer[i].answer.ancestry, e->peer[k].answer.ancestry))
+                found |= 1u << i;
+    return found;
+}
+
 static void
 settle_divergence(struct elector *e)
 {
@@ -261,16 +296,18 @@ settle_divergence(struct elector *e)
             continue;
         if (said->data == 0)
             emptied |= 1u << i;
-        else if (said->list.version.token == 0)
+        else if (said->ancestry & ANCESTRY_PENDING)
             backups |= 1u << i;
         else
             listed |= 1u << i;
     }
     unsigned diverged = diverged_from(e, listed, listed);
     unsigned side = diverged ? choose_side(e, listed, diverged) : 0;
-    election->diverged = side ? 0 : diverged;
     e->overruled = side ? diverged & ~side : 0;
-    e->overruled |= diverged_from(e, backups, listed & ~e->overruled);
+    e->overruled |= repeated_backups(e, backups, listed & ~e->overruled);
+    const struct election_answer backup = newest_ballot(e, backups & ~e->overruled);
+    bool replaced = backup.memory == ELECTION_WHOLE && backup.data > newest_ballot(e, listed).data;
+    election->diverged = side || replaced ? 0 : diverged;
     /* a member that has lost its data must not vouch for those of another ancestry */
     unsigned ignored = e->overruled | diverged_from(e, emptied, listed & ~e->overruled);
     for (unsigned i = 0; ignored >> i; i++)
@@ -308,25 +345,6 @@ count_admitted(const struct elector *e)
     for (unsigned i = 0; i < e->members; i++)
         admitted += e->vote.election.answer[i].holds && is_admitted(&e->peer[i]);
     return admitted;
-}
-
-static bool
-has_more(const struct election_answer *a, const struct election_answer *b)
-{
-    return a->data != b->data ? a->data > b->data : a->data != 0 && a->offset > b->offset;
-}
-
-/* Of the admitted voters in this set; all zeros if none has data. */
-static struct election_answer
-newest_ballot(const struct elector *e, unsigned set)
-{
-    struct election_answer newest = {0};
-    for (unsigned i = 0; i < e->members; i++) {
-        const struct election_answer *ballot = &e->vote.election.answer[i];
-        if ((set >> i & 1) && ballot->holds && !ballot->new_disk && has_more(ballot, &newest))
-            newest = *ballot;
-    }
-    return newest;
 }
 
 /* A majority stores each list before the next one is made. If half the disks are new, they may have
@@ -511,7 +529,7 @@ static uint64_t
 next_ancestry(const struct elector *e, const struct elector_facts *f)
 {
     uint64_t ancestry = e->peer[e->vote.elected.winner].answer.ancestry;
-    ancestry = ancestry ? ancestry : ANCESTRY_ROOT;
+    ancestry = ancestry ? ancestry & ~ANCESTRY_PENDING : ANCESTRY_ROOT;
     if (e->forced || (e->next.version.token != 0 && 2 * count_admitted(e) <= e->members))
         ancestry = ancestry_fork(ancestry, f->random);
     for (unsigned i = 0; i < e->members; i++)

@@ -98,7 +98,7 @@ promise_describe(const struct votes_sh *v, const struct promise_facts *f, struct
     a->outside = a->list.version.token == 0 && a->data != 0 && a->data != v->backup;
     bool admitted = a->list.version.token != 0 || (a->data != 0 && !a->outside);
     a->ancestry = admitted ? atomic_load(&v->ancestry) : 0;
-    if (admitted && a->data == 0 && a->ancestry == 0) /* its first copy is still under way */
+    if (admitted && a->data == 0 && !ancestry_is_settled(a->ancestry)) /* in its first copy */
         a->ancestry = atomic_load(&v->next_ancestry);
     a->keys = keys_of(f);
     /* a server with a list in force has been a member before, so its keys are the group's */
@@ -158,7 +158,7 @@ promise_ancestry(const struct votes_sh *v)
 static enum promise_verdict
 judge_backup(const struct promise_offer *o, uint64_t ancestry)
 {
-    if (!o->votes || o->up_s < 0 || ancestry_misses(ancestry, o->ancestry))
+    if (!o->votes || o->up_s < 0 || ancestry_repeats(ancestry, o->ancestry))
         return PROMISE_DROP_BACKUP;
     enum lease_backup backup = lease_rules_backup(
         data_token_restored_s(o->backup), o->up_s, o->asked_s, o->now_s);

@@ -544,7 +544,7 @@ start_data_take(struct start_data *d)
     if (!(d->choice.what == BOOT_ATTACH ? take_region(d, &w) : make_region(d, &w)))
         return false;
     /* only now: a start that finds the old region must not take it for the backup */
-    if (restores && !token_file_restore(w.dir, d->choice.ticket + 1))
+    if (restores && !token_file_restore(w.dir, d->choice.ticket + 1, d->backup.checksum))
         return abandon(d, TOKEN_FAULT);
     fit_loaders(d);
     fit_indexers(d);

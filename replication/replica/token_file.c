@@ -11,7 +11,6 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"
-#include "lib/base/rand.h"
 #include "lib/topology/data_token.h"
 
 #define NAME "kvstash.token"
@@ -202,12 +201,12 @@ token_file_keep(const char *dir)
 
 /* The server's promise stays, so it can follow a primary that lives. */
 bool
-token_file_restore(const char *dir, uint64_t first)
+token_file_restore(const char *dir, uint64_t first, uint64_t checksum)
 {
     struct token_file f;
     if (!token_file_read(&f, dir))
         return false;
-    data_token_restore(&f, (uint64_t)(clock_wall_ms() / 1000), rand_next(&(struct rand){0}));
+    data_token_restore(&f, (uint64_t)(clock_wall_ms() / 1000), checksum);
     f.from = first;
     return token_file_write(&f, dir);
 }

@@ -55,8 +55,9 @@ bool token_file_check_end(const char *dir, uint64_t region);
 bool token_file_keep(const char *dir);
 /* Call it before a backup is loaded into a region whose log sequence numbers begin at `first`: if
  * the whole group was ended, this server leads next, with these data. On a new disk the server does
- * not know yet whether it belongs to a group. False, with errno: the file is as it was. */
-bool token_file_restore(const char *dir, uint64_t first);
+ * not know yet whether it belongs to a group. checksum: the same for this backup on every member.
+ * False, with errno: the file is as it was. */
+bool token_file_restore(const char *dir, uint64_t first, uint64_t checksum);
 /* The server has only files that end at the log sequence number `last`. If a restore began after
  * that, they get their former token back. False, with errno: the file is as it was. */
 bool token_file_undo_restore(const char *dir, uint64_t last);

@@ -373,8 +373,9 @@ win(struct candidate *c, const struct elector_facts *f)
     for (unsigned i = 0; i < c->elector.members; i++)
         if (c->elector.overruled >> i & 1)
             log_warning("the data of %s:%u will be replaced: they have diverged from the group's "
-                        "after a restore or takeover. If they are a backup that the group should "
-                        "have, repeat the restore when that server has caught up",
+                        "after a restore or takeover, or are a backup that the group has had "
+                        "already. To go back to that backup, repeat the restore when that server "
+                        "has caught up",
                 c->ask[i].link.to.host, c->ask[i].link.to.port);
     if (c->elector.vote.elected.may_lack)
         log_warning(

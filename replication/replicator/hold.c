@@ -319,8 +319,9 @@ hold_leave_backup(struct replicator *r)
         return;
     }
     log_warning("the backup restored here will be replaced by the data of the group's primary, "
-                "which was not stopped for the restore. To restore the backup, stop all servers of "
-                "the group, then start this one first, with --restore-from");
+                "which was not stopped for the restore, or has had this backup already. To restore "
+                "it, let this server catch up, stop all servers of the group, delete "
+                "kvstash.restored here, then start this one first, with --restore-from");
 }
 
 /* Its clients are told no more, and another one of the group may lead. False: not yet. */

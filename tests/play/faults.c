@@ -225,45 +225,22 @@ faults_play(void)
     faults[between(0, sizeof faults / sizeof faults[0])](i, how);
 }
 
-/* docs/backups.md: after a restore or takeover, a member that has not caught up may be refused. */
+/* ---- backups --------------------------------------------------------------------------------- */
+
+/* docs/backups.md: a member that has missed the last restore or takeover needs a later clock. */
 static bool
-may_restore_at(int i)
+outranks_all(uint64_t promised)
 {
-    uint64_t ancestry = ancestry_fork(group.server[i].file.ancestry, 0);
     uint64_t timed = (uint64_t)(world_now() / SECOND) + ELECTION_FORCED_STEP;
-    for (int k = 0; k < group.n; k++) {
-        const struct token_file *other = &group.server[k].file;
-        if (ancestry_misses(ancestry, other->ancestry) ||
-            (other->data >= timed && other->data > group.server[i].file.promised))
+    for (int k = 0; k < group.n; k++)
+        if (group.server[k].file.data >= timed && group.server[k].file.data > promised)
             return false;
-    }
     return true;
 }
 
-void
-faults_restore_backup(void)
+static void
+expect_backup(struct history backup)
 {
-    int i = (int)between(0, group.n);
-    while (!is_member(i))
-        i = (i + 1) % group.n;
-    voter_start(i);
-    if (!may_restore_at(i))
-        return;
-    tell("everything ends, and %d begins again with a backup", i);
-    tally.faults++;
-    world_join_all();
-    for (int k = 0; k < group.n; k++) {
-        voter_start(k);
-        voter_end(k, IN_ORDER);
-    }
-    struct history log = group.server[i].log;
-    world_calm(true);
-    voter_restore(i, history_cut(log, log.end * 9 / 10));
-    struct history backup = group.server[i].log;
-    for (int k = 0; k < group.n; k++) {
-        play_run(between(0, SECOND));
-        voter_start(k);
-    }
     play_run(4 * SECOND + (group.unguided ? FOUND : 0));
     while (play_leader() < 0 && play_copies())
         play_run(SECOND);
@@ -275,5 +252,66 @@ faults_restore_backup(void)
         judge_wrong(&tally.nobody, "nobody leads with the backup");
     else if (history_shared(group.server[leader].log, backup) < backup.end)
         judge_wrong(&tally.lost, "what the backup was to replace is back");
+}
+
+/* The operator has left --restore-from in the arguments. A member gets a new disk, and restores the
+ * backup again while the primary restarts. */
+static void
+repeat_restore(int i, struct history backup, uint64_t checksum)
+{
+    int leader = play_leader();
+    /* docs/backups.md: the other voters must remember the first restore */
+    if (leader < 0 || ancestry_last(group.server[leader].v.ancestry) != ancestry_last(checksum))
+        return;
+    for (int k = 0; k < group.n; k++)
+        if (is_member(k) && group.server[k].v.data != group.server[leader].v.leads)
+            return;
+    tally.faults++;
+    voter_end(i, WITH_NOTHING);
+    voter_end(leader, IN_ORDER);
+    voter_restore(i, backup, checksum);
+    voter_start(i);
+    play_run(between(0, 5 * SECOND));
+    voter_start(leader);
+    expect_backup(backup);
+    while (play_copies())
+        play_run(SECOND);
+}
+
+void
+faults_restore_backup(void)
+{
+    int i = (int)between(0, group.n);
+    while (!is_member(i))
+        i = (i + 1) % group.n;
+    bool new_disk = !group.mixed && odds(30), everywhere = !group.mixed && odds(30);
+    voter_start(i);
+    if (!outranks_all(new_disk || everywhere ? 0 : group.server[i].file.promised))
+        return;
+    tell("everything ends, and %d begins again with a backup", i);
+    tally.faults++;
+    world_join_all();
+    for (int k = 0; k < group.n; k++) {
+        voter_start(k);
+        voter_end(k, k == i && new_disk ? WITH_NOTHING : IN_ORDER);
+    }
+    struct history log = group.server[i].log;
+    struct history backup = history_lead(history_cut(log, log.end * 9 / 10),
+        election_forced_token(group.server[i].file.promised, (uint64_t)(world_now() / SECOND)));
+    backup.end++; /* no server's stream continues it */
+    uint64_t checksum = (uint64_t)between(0, 1LL << 40);
+    world_calm(true);
+    voter_restore(i, backup, checksum);
+    voter_start(i);
+    judge_restored(backup);
+    for (int k = 0; k < group.n; k++) {
+        play_run(between(0, SECOND));
+        if (everywhere && is_member(k) && group.server[k].dead)
+            voter_restore(k, backup, checksum);
+        voter_start(k);
+    }
+    expect_backup(backup);
+    if (!group.mixed && odds(20))
+        repeat_restore(i, backup, checksum);
     world_calm(false);
 }

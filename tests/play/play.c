@@ -375,6 +375,17 @@ have_diverged(void)
     return false;
 }
 
+/* docs/backups.md: it still has its own copy of a backup from which the group has gone on. */
+static bool
+repeats_backup(int i)
+{
+    for (int k = 0; k < group.n; k++)
+        if (is_member(k) && is_here(k) && !group.server[k].dead && group.server[k].v.data != 0 &&
+            ancestry_repeats(group.server[i].v.ancestry, group.server[k].v.ancestry))
+            return true;
+    return false;
+}
+
 /* Has a running server, which is no member, a higher token from another group? It can follow only
  * after one more election. */
 static bool
@@ -402,7 +413,7 @@ limit(void)
         if (!is_member(i) || !is_here(i))
             continue;
         whole += !x->dead && data_token_memory(&x->v) == ELECTION_WHOLE &&
-            (x->old || x->v.list.version.token != 0);
+            (x->old || x->v.list.version.token != 0) && !repeats_backup(i);
         forget += !x->dead && x->v.promised == 0;
     }
     int most = count_members(), needed = most - (int)list_quorum() + 1;
@@ -517,13 +528,14 @@ is_healthy(int leader)
     return leader >= 0 && voter_members(leader) == group.members && !play_copies();
 }
 
-/* Have all members stored the newest wish as their list in force? */
+/* Have all members stored the newest wish as their list in force, which is not to grow? */
 static bool
 is_settled(void)
 {
     for (int i = 0; i < group.n; i++)
         if (is_member(i) &&
-            (group.server[i].v.list.version.token == 0 || voter_members(i) != group.members))
+            (group.server[i].v.list.version.token == 0 || voter_members(i) != group.members ||
+                (group.server[i].v.list.version.step & MEMBERSHIP_GROWS)))
             return false;
     return play_leader() >= 0 && is_healthy(play_leader());
 }

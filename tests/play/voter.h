@@ -136,7 +136,7 @@ void voter_wish(int i, unsigned members);
 unsigned voter_members(int i);
 /* So many servers of its list have what a client is told. */
 unsigned voter_quorum(int i);
-/* It starts with data from a backup, which are to replace those of all others. */
-void voter_restore(int i, struct history backup);
+/* It has ended, and its next start loads this backup. */
+void voter_restore(int i, struct history backup, uint64_t checksum);
 
 #endif

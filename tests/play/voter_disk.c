@@ -232,13 +232,14 @@ voter_start(int i)
 }
 
 void
-voter_restore(int i, struct history backup)
+voter_restore(int i, struct history backup, uint64_t checksum)
 {
     struct voter *x = &group.server[i];
-    data_token_restore(&x->file, (uint64_t)(world_now() / SECOND), (uint64_t)world_now());
-    x->log = history_lead(backup, x->file.data);
-    x->log.end++; /* no other server's stream continues it */
+    tell("%d restores a backup", i);
+    if (x->comes == WITH_NOTHING)
+        x->file = (struct token_file){0};
+    data_token_restore(&x->file, (uint64_t)(world_now() / SECOND), checksum);
+    x->log = backup;
+    x->position = (struct token_position){0};
     x->comes = IN_ORDER;
-    voter_start(i);
-    judge_restored(x->log);
 }

@@ -6,68 +6,22 @@
 import contextlib
 import http.client
 import os
-import re
-import shutil
 import sys
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
-import slow_loads  # noqa: E402
 from cases_votes_return import cut_power, end  # noqa: E402
+from lost_disks import (  # noqa: E402
+    expect_value,
+    expect_wait,
+    group_of_three,
+    stop_with_one_stale,
+    take_over,
+    take_over_twice,
+    wipe,
+    write,
+)
 from replica_group import elected, facts_of, follow, has_list, leads, make_group  # noqa: E402
-
-
-@contextlib.contextmanager
-def group_of_three(appendonly="yes"):
-    group = make_group(3, "appendonly " + appendonly)
-    try:
-        write(group[0], "old", 2)
-        yield group
-    finally:
-        for member in group:
-            member.end()
-
-
-def write(primary, value, replicas):
-    with primary.connect() as c:
-        harness.wait_for("a write", lambda: c.command("SET", "k", value) == "OK")
-        assert c.command("WAIT", replicas, 0) >= replicas
-        if primary.info("persistence")["aof_enabled"] == "1":
-            assert c.command("WAITAOF", 1, replicas, 0)[0] == 1
-
-
-def wipe(member):
-    for name in set(os.listdir(member.dir)) - {"server.conf", "log"}:
-        path = os.path.join(member.dir, name)
-        (shutil.rmtree if os.path.isdir(path) else os.unlink)(path)
-
-
-def expect_value(value, *members):
-    got = []
-
-    def is_served():
-        with contextlib.suppress(EOFError, ConnectionError):
-            got.append(elected(*members).command("GET", "k"))
-        return got and not isinstance(got[-1], harness.Error)
-
-    harness.wait_for("a reply", is_served)
-    assert got[-1] == value, got
-
-
-def expect_wait(member, words):
-    def explains():
-        fault = facts_of(member).get("quorum_fault", "")
-        return words in fault and "KVSTASH TAKEOVER" in fault
-
-    harness.wait_for("the reason", explains)
-    member.expect_logged(words)
-
-
-def stop_with_one_stale(a, b, stale):
-    end(stale)
-    write(a, "new", 1)
-    end(b)
-    end(a)
 
 
 def a_stale_member_and_a_new_disk_wait():
@@ -136,33 +90,23 @@ def a_snapshot_from_before_the_last_election_counts():
         expect_value(b"new", a, b, c)
 
 
+def insert_foreign_disk(member, token):
+    wipe(member)
+    member.start(None, "--quorum-members", "")
+    assert member.command("SET", "k", "foreign") == "OK"
+    assert b"data:%d" % token in member.command("KVSTASH", "ROLE", token, "ADOPT")
+    end(member)
+
+
 def a_token_from_outside_does_not_win():
     with group_of_three() as (a, b, c):
         stop_with_one_stale(a, b, c)
-        wipe(c)
-        c.start(None, "--quorum-members", "")
-        assert c.command("SET", "k", "foreign") == "OK"
-        assert b"data:5000" in c.command("KVSTASH", "ROLE", 5000, "ADOPT")
-        end(c)
+        insert_foreign_disk(c, 5000)
         c.start()
         b.start()
         expect_wait(b, "start 127.0.0.1:%d" % a.port)
         a.start()
         expect_value(b"new", a, b, c)
-
-
-def a_killed_restore_leaves_the_former_token():
-    with group_of_three() as (a, b, c):
-        slow_loads.fill(a)
-        assert a.command("SAVE") == "OK"
-        stop_with_one_stale(a, b, c)
-        backup = "--restore-from", os.path.join(a.dir, "dump.rdb")
-        c.spawn(*backup, *slow_loads.OPTIONS)
-        harness.wait_for("the load", lambda: slow_loads.is_loading(c))
-        cut_power(c)
-        c.start()
-        b.start()
-        expect_value(b"new", b, c)
 
 
 def a_short_list_founds_no_second_group():
@@ -180,39 +124,24 @@ def a_short_list_founds_no_second_group():
         expect_value(b"old", a, b, c)
 
 
-def advance_tokens(member):
-    """As if the clock had been a day ahead at its last restore or takeover."""
-    with open(os.path.join(member.dir, "kvstash.token"), "r+", encoding="ascii") as f:
-        text = re.sub(
-            r"(?m)^(promised|data|led|list) (\d{10})",
-            lambda m: "%s %d" % (m[1], int(m[2]) + 86400),
-            f.read(),
-        )
-        f.seek(0)
-        f.write(text)
-
-
-def take_over(member):
-    """The command gives up after some seconds, which a busy machine may need for the election."""
-    harness.wait_for(
-        "the takeover", lambda: leads(member) or member.command("KVSTASH", "TAKEOVER") == "OK"
-    )
-
-
-def take_over_twice(a, b, c):
-    """b has the first takeover's data and the highest token, a and c the second one's data."""
-    for member in c, b, a:
-        end(member)
-    for member, value in (b, "first"), (a, "second"):
-        wipe(c)
-        member.start()
+def a_token_from_outside_does_not_win_before_the_group_has_an_id():
+    with group_of_three() as (a, b, c):
+        for member in c, b, a:
+            end(member)
+            wipe(member)
+        a.start()
+        b.start()
+        take_over(a)
+        follow(a, b)
+        write(a, "new", 1)
+        end(b)
+        end(a)
+        insert_foreign_disk(c, 2**32 - 1)
         c.start()
-        take_over(member)
-        follow(member, c)
-        write(member, value, 1)
-        end(c)
-        end(member)
-    advance_tokens(b)
+        b.start()
+        expect_wait(b, "start 127.0.0.1:%d" % a.port)
+        a.start()
+        expect_value(b"new", a, b, c)
 
 
 def the_majority_orders_two_takeovers():
@@ -234,27 +163,6 @@ def an_operator_orders_two_takeovers():
         expect_wait(a, "diverged after a restore or takeover: run")
         take_over(a)
         expect_value(b"second", a, b, c)
-
-
-def an_abandoned_restore_does_not_replace_a_later_one():
-    with group_of_three() as (a, b, c):
-        assert c.command("SAVE") == "OK"
-        backup = shutil.copy(os.path.join(c.dir, "dump.rdb"), os.path.join(c.dir, "backup"))
-        for member in c, b, a:
-            end(member)
-        a.start(None, "--restore-from", backup)
-        end(a)
-        advance_tokens(a)
-        b.start(None, "--restore-from", backup)
-        c.start()
-        write(elected(b, c), "new", 1)
-        end(c)
-        end(b)
-        a.start()
-        b.start()
-        expect_wait(b, "may lack the last writes: start 127.0.0.1:%d" % c.port)
-        c.start()
-        expect_value(b"new", a, b, c)
 
 
 def servers_of_an_outdated_list_stay_apart(emptied):
@@ -316,11 +224,10 @@ def main():
         logs_after_a_power_cut_beat_complete_older_files,
         a_snapshot_from_before_the_last_election_counts,
         a_token_from_outside_does_not_win,
-        a_killed_restore_leaves_the_former_token,
         a_short_list_founds_no_second_group,
         the_majority_orders_two_takeovers,
         an_operator_orders_two_takeovers,
-        an_abandoned_restore_does_not_replace_a_later_one,
+        a_token_from_outside_does_not_win_before_the_group_has_an_id,
         a_removed_server_and_new_disks_take_no_members,
         new_disks_take_no_members,
     ):
