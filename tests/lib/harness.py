@@ -479,9 +479,11 @@ class Server:
         return done.stdout.decode("utf-8", "backslashreplace")
 
     def read_log(self):
+        """Its whole lines: a reader may see a part of a write that crosses a page boundary."""
         try:
             with open(self.log_path, encoding="utf-8", errors="backslashreplace") as f:
-                return f.read()
+                text = f.read()
+            return text[:text.rfind("\n") + 1]
         except FileNotFoundError:
             return self.log
 

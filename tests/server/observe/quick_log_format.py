@@ -30,7 +30,8 @@ def words_of(text):
 def lines_of(server):
     """Those of requests, in the log's form JSON; every line must be one."""
     with open(server.log_path, "rb") as f:
-        records = [json.loads(line.decode("utf-8", "strict")) for line in f]
+        *lines, _ = f.read().split(b"\n")  # a reader may see a part of a write
+    records = [json.loads(line.decode("utf-8", "strict")) for line in lines]
     return [r for r in records if r["msg"].startswith("command: ")]
 
 
@@ -96,9 +97,8 @@ def forms_change(server, c):
     harness.wait_for("its line", lambda: 'ECHO \\"a b' in server.read_log())  # the master forms it
     c.command("CONFIG", "SET", "log-format", "text")
     c.command("ECHO", "c d")
+    harness.wait_for("the text", lambda: 'ECHO "c d"' in server.read_log())
     with open(server.log_path, encoding="utf-8") as f:
-        harness.wait_for("the text", lambda: f.seek(0) == 0 and "c d" in f.read())
-        f.seek(0)
         *_, logfmt, text = (line for line in f if "command: ECHO" in line)
     assert re.fullmatch(
         r'time=\S+Z level=notice pid=\d+ process=child msg="command: ECHO \\"a b\\"" client=\d+ '

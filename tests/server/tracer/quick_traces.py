@@ -64,8 +64,8 @@ def found_again(collector, server, c):
     assert [e[3][:2] for e in slow] == [[b"SET", b"greeting"]], slow
     assert slow[0][6].decode() == root["spanId"], slow
     server.expect_logged("%032x" % 0xabc1)
-    with open(server.log_path, encoding="utf-8") as f:
-        logged = [r for r in map(json.loads, f) if r.get("trace") == "%032x" % 0xabc1]
+    records = map(json.loads, server.read_log().splitlines())
+    logged = [r for r in records if r.get("trace") == "%032x" % 0xabc1]
     assert [r["msg"] for r in logged] == ["command: SET greeting hello"], logged
     assert logged[0]["request"] == root["spanId"]
     assert logged[0]["client"] == int(told["kvstash.client"])
