@@ -38,6 +38,13 @@ ancestry_is_settled(uint64_t ancestry)
     return ancestry != 0 && !(ancestry & ANCESTRY_PENDING);
 }
 
+/* Is it a pending restore on a disk that knows nothing of the group's earlier data? */
+static inline bool
+ancestry_is_unrelated(uint64_t ancestry)
+{
+    return ancestry == (ANCESTRY_PENDING | ancestry_last(ancestry));
+}
+
 /* The ancestry after one more election of these kinds. */
 uint64_t ancestry_fork(uint64_t ancestry, uint64_t random);
 /* The pending ancestry after a restore. If the data descend from that backup already, the operator

@@ -14,6 +14,7 @@ record_token(const struct votes_store *s, uint64_t token, bool own)
         return;
     struct token_file f = *s->file;
     f.data = token;
+    f.ancestry_since = f.ancestry == ancestry ? f.ancestry_since : token;
     f.ancestry = ancestry;
     f.restored = false;
     f.from = s->offset;
@@ -26,7 +27,9 @@ record_token(const struct votes_store *s, uint64_t token, bool own)
 static void
 publish_token(struct votes_sh *v, uint64_t token, bool complete)
 {
-    atomic_store(&v->ancestry, atomic_load(&v->next_ancestry));
+    uint64_t ancestry = atomic_load(&v->next_ancestry);
+    if (atomic_exchange(&v->ancestry, ancestry) != ancestry)
+        atomic_store(&v->ancestry_since, token);
     if (!complete) {
         atomic_store(&v->complete, 0);
         v->end.next = 0;
@@ -117,7 +120,7 @@ data_token_restore(struct token_file *f, uint64_t now_s, uint64_t checksum)
 {
     f->ancestry = ancestry_restore(f->ancestry, checksum);
     f->data = election_forced_token(f->promised, now_s);
-    f->led = f->from = 0;
+    f->led = f->from = f->ancestry_since = 0;
     f->list = (struct member_list){0}; /* the backup may go to other machines */
     f->restored = true;
     f->copied = false;
@@ -134,6 +137,25 @@ bool
 data_token_is_restored(const struct token_file *f, uint64_t token)
 {
     return f->restored && f->data == token;
+}
+
+bool
+data_token_is_pending(const struct token_file *f)
+{
+    return f->restored && (f->ancestry & ANCESTRY_PENDING);
+}
+
+void
+data_token_settle_restore(const struct votes_store *s)
+{
+    if (!(atomic_load(&s->sh->ancestry) & ANCESTRY_PENDING))
+        return;
+    struct token_file f = *s->file;
+    f.ancestry &= ~ANCESTRY_PENDING;
+    s->write(s->arg, &f);
+    s->sh->backup = 0;
+    atomic_store(&s->sh->next_ancestry, f.ancestry);
+    atomic_store(&s->sh->ancestry, f.ancestry);
 }
 
 /* The tokens alone do not tell: a replica also hears a higher one than it has promised when
@@ -170,8 +192,8 @@ bool
 data_token_is_outside(const struct votes_store *s)
 {
     const struct token_file *f = s->file;
-    return f->list.version.token == 0 && !f->restored && atomic_load(&s->sh->data) != 0 &&
-        (f->data != 0 || atomic_load(&s->sh->complete));
+    return f->list.version.token == 0 && !data_token_is_pending(f) &&
+        atomic_load(&s->sh->data) != 0 && (f->data != 0 || atomic_load(&s->sh->complete));
 }
 
 void

@@ -40,6 +40,10 @@ void data_token_restore(struct token_file *f, uint64_t now_s, uint64_t checksum)
 /* When the backup with this token was restored. */
 int64_t data_token_restored_s(uint64_t backup);
 bool data_token_is_restored(const struct token_file *f, uint64_t token);
+/* Is the backup meant to replace a voting group's data? */
+bool data_token_is_pending(const struct token_file *f);
+/* The server does not vote, so its backup is not meant for a voting group that it joins later. */
+void data_token_settle_restore(const struct votes_store *s);
 /* A backup's token, until the group adopts it or this server follows a primary; 0: none. */
 uint64_t data_token_backup(const struct votes_store *s);
 /* The group has gone on without the backup, which does not count any more. */
@@ -47,7 +51,8 @@ void data_token_drop_backup(const struct votes_store *s);
 
 /* ---- tokens from outside the group ---- */
 
-/* Does a voting server have its token from sentinels, or from a group that it has left? */
+/* Does a voting server have its token from sentinels, from a restore before it voted, or from a
+ * group that it has left? */
 bool data_token_is_outside(const struct votes_store *s);
 /* The group has a primary without these data, so they count as keys from before the group. */
 void data_token_drop_outside(const struct votes_store *s);

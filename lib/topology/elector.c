@@ -110,13 +110,13 @@ elector_is_twice(const struct elector *e, unsigned i)
     return false;
 }
 
-/* A primary admits a disk by giving it the list, and an operator by restoring a backup on it.
- * Versions without lists have only their data to show. */
+/* A primary admits a disk by giving it the list. A restore takes the list away, but not the
+ * ancestry. Versions without lists have only their data to show. */
 static bool
 is_admitted(const struct elector_peer *p)
 {
     const struct votes_answer *said = &p->answer;
-    return p->vote == MEMBERSHIP_VOTE &&
+    return p->vote == MEMBERSHIP_VOTE && !ancestry_is_unrelated(said->ancestry) &&
         (said->list.version.token != 0 || (said->data != 0 && !said->outside));
 }
 
@@ -204,7 +204,8 @@ ignore_outside_tokens(struct elector *e)
     bool has_data = false;
     for (unsigned i = 0; i < e->members; i++) {
         const struct votes_answer *said = &e->peer[i].answer;
-        has_data |= ballot[i].holds && (said->list.id != 0 || said->ancestry > ANCESTRY_ROOT) &&
+        bool tagged = ancestry_is_settled(said->ancestry) && said->ancestry != ANCESTRY_ROOT;
+        has_data |= ballot[i].holds && (said->list.id != 0 || tagged) &&
             (ballot[i].data != 0 || ballot[i].keys != ELECTION_NO_KEYS);
     }
     for (unsigned i = 0; i < e->members && has_data && RULE(OWN_TOKEN); i++)
@@ -213,6 +214,19 @@ ignore_outside_tokens(struct elector *e)
 }
 
 /* ---- data that have diverged (ancestry.h) ----------------------------------------------------- */
+
+/* The token that goes with a voter's ancestry; 0: it has no data. */
+static uint64_t
+ancestry_token(const struct votes_answer *a)
+{
+    return a->data != 0 && a->data < a->ancestry_since ? a->ancestry_since : a->data;
+}
+
+static bool
+passes_over(const struct votes_answer *a, const struct votes_answer *b)
+{
+    return ancestry_token(a) >= ancestry_token(b) && ancestry_misses(a->ancestry, b->ancestry);
+}
 
 /* Those of `some` whose data have diverged from those of one of `others`. */
 static unsigned
@@ -223,8 +237,7 @@ diverged_from(const struct elector *e, unsigned some, unsigned others)
         for (unsigned k = 0; (some >> i & 1) && others >> k; k++) {
             const struct votes_answer *a = &e->peer[i].answer, *b = &e->peer[k].answer;
             if ((others >> k & 1) && a->ancestry != b->ancestry &&
-                ((a->data >= b->data && ancestry_misses(a->ancestry, b->ancestry)) ||
-                    (b->data >= a->data && ancestry_misses(b->ancestry, a->ancestry))))
+                (passes_over(a, b) || passes_over(b, a)))
                 found |= 1u << i;
         }
     }
@@ -271,18 +284,38 @@ choose_side(const struct elector *e, unsigned voters, unsigned diverged)
                                                             : 0;
 }
 
-/* Members that have restored a backup from which the data of one of `others` descend: they have
- * started late, or have a new disk and the old arguments. */
-static unsigned
-repeated_backups(const struct elector *e, unsigned backups, unsigned others)
+/* A member repeats a restore if it has started late, or has a new disk and the old arguments. A
+ * voter whose data descend from that backup overrules it. One that has lost these data does not
+ * vouch for it, because an absent member may still have them. */
+static void
+overrule_repeated_backups(struct elector *e, unsigned backups, unsigned others)
 {
-    unsigned found = 0;
-    for (unsigned i = 0; backups >> i; i++)
-        for (unsigned k = 0; (backups >> i & 1) && others >> k; k++)
-            if ((others >> k & 1) &&
-                ancestry_repeats(e->peer[i].answer.ancestry, e->peer[k].answer.ancestry))
-                found |= 1u << i;
-    return found;
+    for (unsigned i = 0; backups >> i; i++) {
+        for (unsigned k = 0; (backups >> i & 1) && others >> k; k++) {
+            const struct votes_answer *said = &e->peer[k].answer;
+            if (!(others >> k & 1) || !ancestry_repeats(e->peer[i].answer.ancestry, said->ancestry))
+                continue;
+            if (said->data != 0 && said->data >= said->ancestry_since)
+                e->overruled |= 1u << i;
+            else
+                e->vote.election.answer[k].new_disk = true;
+        }
+    }
+}
+
+/* Is one of `backups` whole, and the newest of all voters' data? */
+static bool
+backup_wins(const struct elector *e, unsigned backups, unsigned others)
+{
+    uint64_t backup = 0, other = 0;
+    for (unsigned i = 0; i < e->members; i++) {
+        const struct votes_answer *said = &e->peer[i].answer;
+        if ((backups >> i & 1) && said->memory == ELECTION_WHOLE && said->data > backup)
+            backup = said->data;
+        if ((others >> i & 1) && said->data > other)
+            other = said->data;
+    }
+    return backup > other;
 }
 
 static void
@@ -304,10 +337,8 @@ settle_divergence(struct elector *e)
     unsigned diverged = diverged_from(e, listed, listed);
     unsigned side = diverged ? choose_side(e, listed, diverged) : 0;
     e->overruled = side ? diverged & ~side : 0;
-    e->overruled |= repeated_backups(e, backups, listed & ~e->overruled);
-    const struct election_answer backup = newest_ballot(e, backups & ~e->overruled);
-    bool replaced = backup.memory == ELECTION_WHOLE && backup.data > newest_ballot(e, listed).data;
-    election->diverged = side || replaced ? 0 : diverged;
+    overrule_repeated_backups(e, backups, (listed | emptied) & ~e->overruled);
+    election->diverged = side || backup_wins(e, backups & ~e->overruled, listed) ? 0 : diverged;
     /* a member that has lost its data must not vouch for those of another ancestry */
     unsigned ignored = e->overruled | diverged_from(e, emptied, listed & ~e->overruled);
     for (unsigned i = 0; ignored >> i; i++)

@@ -100,6 +100,7 @@ promise_describe(const struct votes_sh *v, const struct promise_facts *f, struct
     a->ancestry = admitted ? atomic_load(&v->ancestry) : 0;
     if (admitted && a->data == 0 && !ancestry_is_settled(a->ancestry)) /* in its first copy */
         a->ancestry = atomic_load(&v->next_ancestry);
+    a->ancestry_since = atomic_load(&v->ancestry_since);
     a->keys = keys_of(f);
     /* a server with a list in force has been a member before, so its keys are the group's */
     a->origin = a->keys == ELECTION_OWN_KEYS && a->list.version.token == 0 ? f->origin : 0;
@@ -192,9 +193,11 @@ promise_judge(const struct votes_sh *v, const struct promise_offer *o)
     if (ancestry_misses(ancestry, o->ancestry) &&
         (atomic_load(&v->data) == o->token || atomic_load(&v->led) == o->token))
         return PROMISE_DEPOSE;
-    /* Only a lease shows that a primary with diverged data has the group behind it. */
+    /* Only a lease, or this member's own vote, shows that a primary with diverged data is the later
+     * one. Its ancestry has no room for the tags of all voters. */
     bool diverged = v->list.version.token != 0 && ancestry_misses(o->ancestry, ancestry);
-    if (diverged && !o->serves)
+    bool elected = promised == o->token && atomic_load(&v->data) < o->token;
+    if (diverged && !o->serves && !elected)
         return o->named ? PROMISE_DEPOSE : PROMISE_SPLIT_OFF;
     return PROMISE_FOLLOW;
 }

@@ -56,6 +56,7 @@ struct token_file {
     char group[TOKEN_FILE_GROUP]; /* "": it has no name */
     uint64_t data, from, led;     /* 0: not known; it never led */
     uint64_t ancestry;            /* of the data (ancestry.h) */
+    uint64_t ancestry_since;      /* the first token under which the data had it here */
     bool restored;
     bool copied; /* a full sync has replaced the data of all files that state no position */
     struct token_end end;
@@ -106,7 +107,7 @@ struct votes_sh {
     uint64_t backup;              /* the token of a restored backup, as in the file at the start */
     struct token_position loaded; /* the first loader writes this, and the master reads it */
     int64_t wish_ms; /* since_ms of the last wish that it followed as a primary; replicator only */
-    _Atomic uint64_t ancestry; /* of the data (ancestry.h) */
+    _Atomic uint64_t ancestry, ancestry_since; /* as in struct token_file */
     /* The data get this one with their next token: it is their source's, or this primary's own. */
     _Atomic uint64_t next_ancestry;
 };

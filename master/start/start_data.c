@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "lib/base/clock.h"
+#include "lib/base/crc.h"
 #include "lib/base/log/log.h"
 #include "lib/base/supervise.h"
 #include "master/handover.h"
@@ -522,6 +523,15 @@ check_end(const char *dir)
             dir, strerror(errno));
 }
 
+/* With last-flush the same options name another backup after each flush. */
+static bool
+store_backup_token(const struct start_data *d, const char *dir)
+{
+    uint64_t checksum = crc64(d->backup.checksum, &d->until.found_s, sizeof d->until.found_s);
+    bool lost = restored_read(dir).checksum == d->backup.checksum;
+    return token_file_restore(dir, d->choice.ticket + 1, checksum, lost);
+}
+
 bool
 start_data_take(struct start_data *d)
 {
@@ -544,7 +554,7 @@ start_data_take(struct start_data *d)
     if (!(d->choice.what == BOOT_ATTACH ? take_region(d, &w) : make_region(d, &w)))
         return false;
     /* only now: a start that finds the old region must not take it for the backup */
-    if (restores && !token_file_restore(w.dir, d->choice.ticket + 1, d->backup.checksum))
+    if (restores && !store_backup_token(d, w.dir))
         return abandon(d, TOKEN_FAULT);
     fit_loaders(d);
     fit_indexers(d);

@@ -80,7 +80,7 @@ parse(struct token_file *f, const char *text)
         sscanf(more, "\nid %16" SCNx64, &f->list.id);
     more = strstr(text, "\nancestry ");
     if (more)
-        sscanf(more, "\nancestry %16" SCNx64, &f->ancestry);
+        sscanf(more, "\nancestry %16" SCNx64 " %" SCNu64, &f->ancestry, &f->ancestry_since);
     more = strstr(text, "\nleases ");
     if (more)
         sscanf(more, "\nleases %9" SCNu32, &f->memory.leases_ms);
@@ -152,7 +152,8 @@ write_named(const struct token_file *f, const char *dir, const char *name)
     if (f->list.id)
         n += snprintf(text + n, sizeof text - (size_t)n, "id %016" PRIx64 "\n", f->list.id);
     if (f->ancestry)
-        n += snprintf(text + n, sizeof text - (size_t)n, "ancestry %" PRIx64 "\n", f->ancestry);
+        n += snprintf(text + n, sizeof text - (size_t)n, "ancestry %" PRIx64 " %" PRIu64 "\n",
+            f->ancestry, f->ancestry_since);
     int fd = open(aside, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
     bool ok = fd >= 0 && fd_write_all(fd, text, (size_t)n) && fsync(fd) == 0;
     if (fd >= 0)
@@ -201,11 +202,13 @@ token_file_keep(const char *dir)
 
 /* The server's promise stays, so it can follow a primary that lives. */
 bool
-token_file_restore(const char *dir, uint64_t first, uint64_t checksum)
+token_file_restore(const char *dir, uint64_t first, uint64_t checksum, bool lost)
 {
     struct token_file f;
     if (!token_file_read(&f, dir))
         return false;
+    if (lost)
+        f.ancestry = 0;
     data_token_restore(&f, (uint64_t)(clock_wall_ms() / 1000), checksum);
     f.from = first;
     return token_file_write(&f, dir);

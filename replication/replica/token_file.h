@@ -8,7 +8,8 @@
  *                          cut the files may be older, so a position that they state counts first.
  *                          With `restored`, the second number is the backup's first log sequence
  *                          number: older files are not the backup's
- *     ancestry HEX          the restores and takeovers that these data descend from (topology/ancestry.h)
+ *     ancestry HEX TOKEN   the restores and takeovers that the data descend from since that token
+ *                          (topology/ancestry.h)
  *     copied               files that state no position are from before a full sync
  *     led TOKEN            the last one under which it led: its files have what it told clients
  *     whole NUMBER OFFSET ID REGION  if the files have all records before this log sequence number, they have
@@ -56,8 +57,9 @@ bool token_file_keep(const char *dir);
 /* Call it before a backup is loaded into a region whose log sequence numbers begin at `first`: if
  * the whole group was ended, this server leads next, with these data. On a new disk the server does
  * not know yet whether it belongs to a group. checksum: the same for this backup on every member.
+ * lost: the server had restored it before, and has lost the data, so it counts as a new disk.
  * False, with errno: the file is as it was. */
-bool token_file_restore(const char *dir, uint64_t first, uint64_t checksum);
+bool token_file_restore(const char *dir, uint64_t first, uint64_t checksum, bool lost);
 /* The server has only files that end at the log sequence number `last`. If a restore began after
  * that, they get their former token back. False, with errno: the file is as it was. */
 bool token_file_undo_restore(const char *dir, uint64_t last);

@@ -94,6 +94,8 @@ votes_loaded(const struct control_sh *c, struct loading_stream *s, bool known, b
         atomic_store(&v->complete, f.restored);
         return 0;
     }
+    if (atomic_load(&c->members) != 0 && f.restored && !data_token_is_pending(&f))
+        return 0; /* they are keys from before the group */
     const struct data_token_files files = {
         .next = atomic_load(&c->loading.ticket) + 1, .offset = s->offset, .known = known};
     uint64_t token = data_token_load(v, &f, &files, whole);
@@ -258,8 +260,9 @@ start(struct control_sh *c)
     atomic_store(&c->members, votes_split(v->list.version.token ? v->list.text : text, member));
     /* of a new region alone; the replicator takes it out of the file while the data are loaded */
     v->end = read && !atomic_load(&v->known) ? f.end : (struct token_end){0};
-    v->backup = read && f.restored ? f.data : 0;
+    v->backup = read && data_token_is_pending(&f) ? f.data : 0;
     atomic_store(&v->ancestry, read ? f.ancestry : 0);
+    atomic_store(&v->ancestry_since, read ? f.ancestry_since : 0);
     atomic_store(&v->next_ancestry, read ? f.ancestry : 0);
     atomic_store(&v->sentinel_waits, votes_runs_sentinel(c));
 }
@@ -357,7 +360,7 @@ votes_describe(struct engine *e, struct votes_answer *a)
 #define FORM_MORE " memory=%d alone-ms=%ld forgets=%d leads=%lu wish=%lx write-quorum=%u list=%"
 #define FORM_KEYS "keys=%d origin=%lx id=%lx " /* in front, because the list ends the line */
 #define FORM_OUTSIDE "outside "
-#define FORM_ANCESTRY "ancestry=%lx "
+#define FORM_ANCESTRY "ancestry=%lx since=%lu "
 
 /* alone-ms is only 0 or 1. Candidates up to 0.6.0 would give absent members up at 10000. */
 void
@@ -370,8 +373,8 @@ votes_write(const struct votes_answer *a, enum votes_form form, char line[VOTES_
             form == VOTES_WITH_OUTSIDE && a->outside ? FORM_OUTSIDE : "", (int)a->keys,
             (unsigned long)a->origin, (unsigned long)a->list.id);
     if (form == VOTES_WITH_OUTSIDE)
-        at += snprintf(
-            line + at, VOTES_ANSWER_MAX - (size_t)at, FORM_ANCESTRY, (unsigned long)a->ancestry);
+        at += snprintf(line + at, VOTES_ANSWER_MAX - (size_t)at, FORM_ANCESTRY,
+            (unsigned long)a->ancestry, (unsigned long)a->ancestry_since);
     snprintf(line + at, VOTES_ANSWER_MAX - (size_t)at, FORM "s" FORM_MORE "s", a->granted,
         (unsigned long)a->promised, (unsigned long)a->data, (unsigned long)a->offset, a->complete,
         (unsigned long)a->led, a->lasts_ms, a->alive, (unsigned long)a->group, a->server,
@@ -383,7 +386,7 @@ votes_write(const struct votes_answer *a, enum votes_form form, char line[VOTES_
 static const char *
 read_keys(const char *line, struct votes_answer *a)
 {
-    unsigned long origin, id, ancestry;
+    unsigned long origin, id, ancestry, since;
     int keys, end = 0;
     if (sscanf(line, FORM_KEYS "%n", &keys, &origin, &id, &end) != 3 || keys < ELECTION_NO_KEYS ||
         keys > ELECTION_OWN_KEYS)
@@ -392,9 +395,10 @@ read_keys(const char *line, struct votes_answer *a)
     a->origin = origin;
     a->list.id = id;
     line += end;
-    if (sscanf(line, FORM_ANCESTRY "%n", &ancestry, &end) != 1)
+    if (sscanf(line, FORM_ANCESTRY "%n", &ancestry, &since, &end) != 2)
         return line;
     a->ancestry = ancestry;
+    a->ancestry_since = since;
     return line + end;
 }
 

@@ -202,8 +202,8 @@ hold_watch(struct replicator *r)
     write_file(r, &f);
 }
 
-/* A server of no group gets other data, and nothing that tells whose. That they come from a backup counts when it
- * becomes one of a group. */
+/* A server of no group gets other data, and nothing that tells whose. That they come from a
+ * backup counts when sentinels begin to manage it. */
 static void
 forget_data(struct replicator *r)
 {
@@ -420,6 +420,10 @@ hold_turn(struct replicator *r)
     struct order_sh *o = order_of(r->engine.control, ORDER_HOLD);
     uint64_t leads = atomic_load(&v->leads);
     keep_memory(r);
+    if (r->has_token && !votes_on(&r->engine)) {
+        const struct votes_store s = hold_store(r);
+        data_token_settle_restore(&s);
+    }
     bool ordered = order_is_open(o);
     if (ordered && !votes_on(&r->engine))
         return !obey_sentinel(r, o);

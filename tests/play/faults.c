@@ -254,10 +254,10 @@ expect_backup(struct history backup)
         judge_wrong(&tally.lost, "what the backup was to replace is back");
 }
 
-/* The operator has left --restore-from in the arguments. A member gets a new disk, and restores the
- * backup again while the primary restarts. */
+/* The operator has left --restore-from in the arguments. Any members but one get new disks, and
+ * restore the backup again while the primary restarts. */
 static void
-repeat_restore(int i, struct history backup, uint64_t checksum)
+repeat_restore(struct history backup, uint64_t checksum)
 {
     int leader = play_leader();
     /* docs/backups.md: the other voters must remember the first restore */
@@ -267,10 +267,17 @@ repeat_restore(int i, struct history backup, uint64_t checksum)
         if (is_member(k) && group.server[k].v.data != group.server[leader].v.leads)
             return;
     tally.faults++;
-    voter_end(i, WITH_NOTHING);
+    unsigned wiped = (unsigned)between(0, 1 << group.n) & group.members;
+    if (wiped == group.members)
+        wiped &= ~(1u << leader);
+    for (int k = 0; k < group.n; k++) {
+        if (wiped >> k & 1) {
+            voter_end(k, WITH_NOTHING);
+            voter_restore(k, backup, checksum);
+            voter_start(k);
+        }
+    }
     voter_end(leader, IN_ORDER);
-    voter_restore(i, backup, checksum);
-    voter_start(i);
     play_run(between(0, 5 * SECOND));
     voter_start(leader);
     expect_backup(backup);
@@ -312,6 +319,6 @@ faults_restore_backup(void)
     }
     expect_backup(backup);
     if (!group.mixed && odds(20))
-        repeat_restore(i, backup, checksum);
+        repeat_restore(backup, checksum);
     world_calm(false);
 }

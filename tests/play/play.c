@@ -375,12 +375,15 @@ have_diverged(void)
     return false;
 }
 
-/* docs/backups.md: it still has its own copy of a backup from which the group has gone on. */
+/* docs/backups.md: it has restored a backup on a new disk, or one from which the group has gone on,
+ * and has not copied a primary since. */
 static bool
-repeats_backup(int i)
+counts_as_new_disk(int i)
 {
+    if (ancestry_is_unrelated(group.server[i].v.ancestry))
+        return true;
     for (int k = 0; k < group.n; k++)
-        if (is_member(k) && is_here(k) && !group.server[k].dead && group.server[k].v.data != 0 &&
+        if (is_member(k) && is_here(k) && !group.server[k].dead &&
             ancestry_repeats(group.server[i].v.ancestry, group.server[k].v.ancestry))
             return true;
     return false;
@@ -413,7 +416,7 @@ limit(void)
         if (!is_member(i) || !is_here(i))
             continue;
         whole += !x->dead && data_token_memory(&x->v) == ELECTION_WHOLE &&
-            (x->old || x->v.list.version.token != 0) && !repeats_backup(i);
+            (x->old || x->v.list.version.token != 0) && !counts_as_new_disk(i);
         forget += !x->dead && x->v.promised == 0;
     }
     int most = count_members(), needed = most - (int)list_quorum() + 1;
@@ -458,7 +461,8 @@ take_over(void)
             judge_wrong(&tally.nobody, "nobody leads after KVSTASH TAKEOVER");
             return;
         }
-        if (newest_leader() < 0 && group.server[i].role != LEADS)
+        int leader = newest_leader(); /* candidates do not find one that was removed */
+        if ((leader < 0 || (!is_member(leader) && tries > 0)) && group.server[i].role != LEADS)
             voter_force(i);
         play_run(FOUND);
     }

@@ -130,6 +130,7 @@ load_files(int i)
         .end = x->file.end,
         .loaded = x->position,
         .ancestry = x->file.ancestry,
+        .ancestry_since = x->file.ancestry_since,
         .next_ancestry = x->file.ancestry,
         .backup = x->file.restored ? x->file.data : 0};
     x->file.end.next = 0;

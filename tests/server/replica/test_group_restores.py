@@ -7,6 +7,7 @@ import os
 import re
 import shutil
 import sys
+import tempfile
 import time
 
 sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
@@ -38,6 +39,22 @@ def token_of(member, line):
         return max(map(int, re.findall(r"(?m)^%s (\d+)" % line, f.read())), default=0)
 
 
+def wait_for_later_token(*members):
+    restored_s = max(token_of(member, "promised") for member in members) - FORCED_STEP
+    harness.wait_for("a later second", lambda: time.time() > restored_s + 1)
+
+
+def restore_and_write(first, *others, backup):
+    for member in *others, first:
+        end(member)
+    first.start(None, "--restore-from", backup)
+    for member in others:
+        member.start()
+    primary = elected(first, *others)
+    write(primary, "new", len(others))
+    wait_for_later_token(primary)
+
+
 def a_killed_restore_leaves_the_former_token():
     with group_of_three() as (a, b, c):
         slow_loads.fill(a)
@@ -58,8 +75,7 @@ def a_new_disk_restores_each_backup_once():
         for member in group:
             end(member)
         prepare(a)
-        restored_s = max(token_of(member, "promised") for member in (b, c)) - FORCED_STEP
-        harness.wait_for("a later second", lambda: time.time() > restored_s + 1)
+        wait_for_later_token(b, c)
         a.start(None, "--restore-from", backup)
         b.start()
         c.start()
@@ -128,6 +144,96 @@ def a_backup_replaces_data_that_have_diverged():
         expect_value(b"old", a, b, c)
 
 
+def backups_on_new_disks_wait_for_all_members():
+    with group_of_three() as (a, b, c):
+        backup = back_up(c)
+        restore_and_write(a, b, c, backup=backup)
+        for member in a, b, c:
+            end(member)
+        for member in a, b:
+            wipe(member)
+            member.start(None, "--restore-from", backup)
+        expect_wait(b, "may lack the last writes: start 127.0.0.1:%d" % c.port)
+        c.start()
+        expect_value(b"new", a, b, c)
+
+
+def a_power_cut_before_the_first_snapshot_repeats_no_restore():
+    with group_of_three(appendonly="no") as (a, b, c):
+        backup = back_up(c)
+        restore_and_write(a, b, c, backup=backup)
+        assert b.command("SAVE") == "OK"
+        cut_power(a)
+        end(b)
+        end(c)
+        a.start(None, "--restore-from", backup)
+        b.start()
+        c.start()
+        expect_value(b"new", a, b, c)
+
+
+def a_restore_that_all_have_lost_is_repeated():
+    with group_of_three(appendonly="no") as (a, b, c):
+        backup = back_up(c)
+        write(a, "mistake", 2)
+        assert b.command("SAVE") == "OK"
+        restore_and_write(a, b, c, backup=backup)
+        for member in a, b, c:
+            cut_power(member)
+        a.start(None, "--restore-from", backup)
+        b.start()
+        c.start()
+        expect_value(b"old", a, b, c)
+
+
+def files_from_before_a_restore_have_not_diverged():
+    with group_of_three(appendonly="no") as (a, b, c):
+        backup = back_up(c)
+        assert b.command("CONFIG", "SET", "save", "3600 1") == "OK"  # so it ends with whole files
+        end(c)
+        restore_and_write(a, b, backup=backup)
+        assert a.command("SAVE") == "OK"
+        cut_power(a)
+        cut_power(b)
+        for member in a, b, c:
+            member.start()
+        expect_value(b"new", a, b, c)
+
+
+def a_restore_on_a_single_server_does_not_replace_a_group():
+    with group_of_three() as (a, b, c):
+        backup = back_up(a)
+        stop_with_one_stale(a, b, c)
+        wipe(c)
+        c.start(None, "--quorum-members", "", "--restore-from", backup)
+        write(c, "drill", 0)
+        end(c)
+        for member in c, a, b:
+            member.start()
+        expect_value(b"new", a, b, c)
+
+
+def each_last_flush_is_another_backup():
+    with group_of_three() as group, tempfile.TemporaryDirectory() as folder:
+        a, b, c = group
+        copy = os.path.join(folder, "copy")
+        for value in b"first", b"second":
+            primary = elected(*group)
+            write(primary, value, 2)
+            wait_for_later_token(*group)
+            assert primary.command("FLUSHALL") == "OK"
+            for member in group:
+                end(member)
+            shutil.rmtree(copy, ignore_errors=True)
+            shutil.copytree(os.path.join(primary.dir, "appendonlydir"), copy)
+            wait_for_later_token(*group)
+            wipe(a)
+            a.start(None, "--restore-from", copy, "--restore-until", "last-flush")
+            b.start()
+            c.start()
+            expect_value(value, *group)
+
+
 def main():
     for case in (
         a_killed_restore_leaves_the_former_token,
@@ -135,6 +241,12 @@ def main():
         members_with_the_same_backup_have_not_diverged,
         an_abandoned_restore_does_not_replace_a_later_one,
         a_backup_replaces_data_that_have_diverged,
+        backups_on_new_disks_wait_for_all_members,
+        a_power_cut_before_the_first_snapshot_repeats_no_restore,
+        a_restore_that_all_have_lost_is_repeated,
+        files_from_before_a_restore_have_not_diverged,
+        a_restore_on_a_single_server_does_not_replace_a_group,
+        each_last_flush_is_another_backup,
     ):
         if case.__name__ in sys.argv[1:] or not sys.argv[1:]:
             harness.case(case)
