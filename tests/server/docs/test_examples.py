@@ -18,9 +18,10 @@ import examples  # noqa: E402
 import harness  # noqa: E402
 import tls_parts  # noqa: E402
 
-PAGES = """cache cache-sizing clients configuration databases json memory monitoring
+PAGES = """cache cache-sizing clients compression configuration databases json memory monitoring
     newer-commands persistence scripting search search-queries security sketches start time-series
     tracing vectors""".split()
+PROGRAMS = "kvstash", "kvstash-cli", "redis-cli"
 # Examples that need a build, containers or Prometheus.
 NOT_RUN = "./scripts/", "scripts/", "KVSTASH_PASSWORD=... docker", "rule_files:"
 
@@ -64,6 +65,10 @@ class Reader:
             examples.check(self.connection, line)
         elif line.startswith("redis-cli "):
             self.redis_cli(line)
+        elif line.startswith("kvstash-cli "):
+            assert self.server.command("SET", "example", "a value " * 100) == "OK"
+            assert self.server.command("SAVE") == "OK"
+            self.run("bash", "-c", re.sub(r"[\d.]+:\d+", "127.0.0.1:%d" % self.server.port, line))
         elif line.startswith("kvstash "):
             self.run("bash", "-c", line.replace("kvstash", "kvstash -t", 1))
         else:
@@ -75,7 +80,7 @@ class Reader:
             self.python(text)
         elif first.endswith(":"):
             self.check_file("example.yaml", text)
-        elif re.fullmatch(r"[a-z-]+", first) and first not in ("kvstash", "redis-cli"):
+        elif re.fullmatch(r"[a-z-]+", first) and first not in PROGRAMS:
             packaged = examples.read("../debian/kvstash.conf")
             self.check_file("example.conf", packaged + text.replace("10.0.0.1", "127.0.0.2"))
         else:
