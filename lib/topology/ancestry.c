@@ -45,6 +45,14 @@ ancestry_merge(uint64_t ancestry, uint64_t other)
 }
 
 bool
+ancestry_extends(uint64_t ancestry, uint64_t former)
+{
+    uint32_t earlier = ancestry_last(ancestry >> ANCESTRY_TAG_BITS);
+    return (former & ANCESTRY_PENDING) || earlier <= ANCESTRY_ROOT ||
+        earlier == ancestry_last(former);
+}
+
+bool
 ancestry_misses(uint64_t ancestry, uint64_t other)
 {
     return ancestry_is_settled(ancestry) && ancestry_is_settled(other) &&

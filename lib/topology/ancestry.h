@@ -52,6 +52,8 @@ uint64_t ancestry_fork(uint64_t ancestry, uint64_t random);
 uint64_t ancestry_restore(uint64_t ancestry, uint64_t checksum);
 /* Adds the last tag of data that an election has compared with these. The last tag stays. */
 uint64_t ancestry_merge(uint64_t ancestry, uint64_t other);
+/* Is it `former` with one more event, and without the tag of another side? */
+bool ancestry_extends(uint64_t ancestry, uint64_t former);
 /* Does it lack the last tag of `other`? False unless both are settled. */
 bool ancestry_misses(uint64_t ancestry, uint64_t other);
 /* Is it a pending restore from which `other` descends already? */

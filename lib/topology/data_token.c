@@ -14,7 +14,8 @@ record_token(const struct votes_store *s, uint64_t token, bool own)
         return;
     struct token_file f = *s->file;
     f.data = token;
-    f.ancestry_since = f.ancestry == ancestry ? f.ancestry_since : token;
+    if (f.ancestry != ancestry)
+        f.ancestry_since = ancestry_extends(ancestry, f.ancestry) ? token : 0;
     f.ancestry = ancestry;
     f.restored = false;
     f.from = s->offset;
@@ -28,8 +29,9 @@ static void
 publish_token(struct votes_sh *v, uint64_t token, bool complete)
 {
     uint64_t ancestry = atomic_load(&v->next_ancestry);
-    if (atomic_exchange(&v->ancestry, ancestry) != ancestry)
-        atomic_store(&v->ancestry_since, token);
+    uint64_t former = atomic_exchange(&v->ancestry, ancestry);
+    if (former != ancestry)
+        atomic_store(&v->ancestry_since, ancestry_extends(ancestry, former) ? token : 0);
     if (!complete) {
         atomic_store(&v->complete, 0);
         v->end.next = 0;
@@ -118,6 +120,8 @@ data_token_load(struct votes_sh *v, const struct token_file *f,
 void
 data_token_restore(struct token_file *f, uint64_t now_s, uint64_t checksum)
 {
+    if (f->ancestry == 0 && f->list.version.token != 0) /* an older version has admitted the disk */
+        f->ancestry = ANCESTRY_ROOT;
     f->ancestry = ancestry_restore(f->ancestry, checksum);
     f->data = election_forced_token(f->promised, now_s);
     f->led = f->from = f->ancestry_since = 0;
@@ -192,8 +196,8 @@ bool
 data_token_is_outside(const struct votes_store *s)
 {
     const struct token_file *f = s->file;
-    return f->list.version.token == 0 && !data_token_is_pending(f) &&
-        atomic_load(&s->sh->data) != 0 && (f->data != 0 || atomic_load(&s->sh->complete));
+    return f->list.version.token == 0 && !f->restored && atomic_load(&s->sh->data) != 0 &&
+        (f->data != 0 || atomic_load(&s->sh->complete));
 }
 
 void

@@ -51,8 +51,7 @@ void data_token_drop_backup(const struct votes_store *s);
 
 /* ---- tokens from outside the group ---- */
 
-/* Does a voting server have its token from sentinels, from a restore before it voted, or from a
- * group that it has left? */
+/* Does a voting server have its token from sentinels, or from a group that it has left? */
 bool data_token_is_outside(const struct votes_store *s);
 /* The group has a primary without these data, so they count as keys from before the group. */
 void data_token_drop_outside(const struct votes_store *s);

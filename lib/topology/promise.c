@@ -168,6 +168,14 @@ judge_backup(const struct promise_offer *o, uint64_t ancestry)
     return backup == LEASE_BACKUP_COUNTS ? PROMISE_KEEP_BACKUP : PROMISE_DROP_BACKUP;
 }
 
+/* Two takeovers may choose the same token, and this member may have followed the other one. */
+static bool
+has_elected(const struct votes_sh *v, const struct promise_offer *o)
+{
+    return atomic_load(&v->promised) == o->token &&
+        (v->list.version.token < o->token || atomic_load(&v->next_ancestry) == o->ancestry);
+}
+
 enum promise_verdict
 promise_judge(const struct votes_sh *v, const struct promise_offer *o)
 {
@@ -196,8 +204,7 @@ promise_judge(const struct votes_sh *v, const struct promise_offer *o)
     /* Only a lease, or this member's own vote, shows that a primary with diverged data is the later
      * one. Its ancestry has no room for the tags of all voters. */
     bool diverged = v->list.version.token != 0 && ancestry_misses(o->ancestry, ancestry);
-    bool elected = promised == o->token && atomic_load(&v->data) < o->token;
-    if (diverged && !o->serves && !elected)
+    if (diverged && !o->serves && !has_elected(v, o))
         return o->named ? PROMISE_DEPOSE : PROMISE_SPLIT_OFF;
     return PROMISE_FOLLOW;
 }

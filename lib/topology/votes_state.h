@@ -56,7 +56,9 @@ struct token_file {
     char group[TOKEN_FILE_GROUP]; /* "": it has no name */
     uint64_t data, from, led;     /* 0: not known; it never led */
     uint64_t ancestry;            /* of the data (ancestry.h) */
-    uint64_t ancestry_since;      /* the first token under which the data had it here */
+    /* Files with a lower token lack its last event. 0 if it joins diverged sides: older files must
+     * then count as diverged again. */
+    uint64_t ancestry_since;
     bool restored;
     bool copied; /* a full sync has replaced the data of all files that state no position */
     struct token_end end;

@@ -208,7 +208,7 @@ token_file_restore(const char *dir, uint64_t first, uint64_t checksum, bool lost
     if (!token_file_read(&f, dir))
         return false;
     if (lost)
-        f.ancestry = 0;
+        f.ancestry = f.list.version.token = 0;
     data_token_restore(&f, (uint64_t)(clock_wall_ms() / 1000), checksum);
     f.from = first;
     return token_file_write(&f, dir);

@@ -413,6 +413,24 @@ obey_sentinel(struct replicator *r, struct order_sh *o)
     return true;
 }
 
+/* Only a backup that a voting member has restored counts in an election. */
+static void
+check_restore(struct replicator *r)
+{
+    if (!r->has_token || !r->token.restored)
+        return;
+    const struct votes_store s = hold_store(r);
+    if (!votes_on(&r->engine)) {
+        data_token_settle_restore(&s);
+    } else if (!data_token_is_pending(s.file) && atomic_load(&s.sh->leads) == 0) {
+        data_token_drop_backup(&s);
+        if (!r->token.restored) /* else the next turn tries again */
+            log_warning("this server has restored a backup without quorum-members, or with an "
+                        "older version: its keys can found a group, but do not replace a group's "
+                        "data. For that, delete kvstash.restored here, and repeat the restore");
+    }
+}
+
 bool
 hold_turn(struct replicator *r)
 {
@@ -420,10 +438,7 @@ hold_turn(struct replicator *r)
     struct order_sh *o = order_of(r->engine.control, ORDER_HOLD);
     uint64_t leads = atomic_load(&v->leads);
     keep_memory(r);
-    if (r->has_token && !votes_on(&r->engine)) {
-        const struct votes_store s = hold_store(r);
-        data_token_settle_restore(&s);
-    }
+    check_restore(r);
     bool ordered = order_is_open(o);
     if (ordered && !votes_on(&r->engine))
         return !obey_sentinel(r, o);

@@ -211,6 +211,22 @@ def a_restore_on_a_single_server_does_not_replace_a_group():
         for member in c, a, b:
             member.start()
         expect_value(b"new", a, b, c)
+        c.expect_logged("do not replace a group's data")
+
+
+def a_restored_server_founds_a_group_while_it_runs():
+    with group_of_three() as (a, b, c), tempfile.TemporaryDirectory() as folder:
+        backup = shutil.copy(back_up(a), folder)
+        members = a.command("CONFIG", "GET", "quorum-members")[1]
+        for member in c, b, a:
+            end(member)
+            wipe(member)
+        a.start(None, "--quorum-members", "", "--restore-from", backup)
+        assert a.command("SET", "k", "new") == "OK"
+        assert a.command("CONFIG", "SET", "quorum-members", members) == "OK"
+        b.start()
+        c.start()
+        expect_value(b"new", a, b, c)
 
 
 def each_last_flush_is_another_backup():
@@ -246,6 +262,7 @@ def main():
         a_restore_that_all_have_lost_is_repeated,
         files_from_before_a_restore_have_not_diverged,
         a_restore_on_a_single_server_does_not_replace_a_group,
+        a_restored_server_founds_a_group_while_it_runs,
         each_last_flush_is_another_backup,
     ):
         if case.__name__ in sys.argv[1:] or not sys.argv[1:]:
