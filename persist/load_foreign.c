@@ -74,10 +74,9 @@ bool
 load_foreign_restore(const struct resp_request *q, struct load_foreign *f)
 {
     struct type_rdb d;
-    if (q->argc < 4 || !(is_command(q, "restore") || is_command(q, "restore-asking")))
+    if (q->argc < 4 || !(is_command(q, "restore") || is_command(q, "restore-asking")) ||
+        !type_rdb_verify(q->argv[3].data, q->argv[3].len, true))
         return false;
-    if (!type_rdb_verify(q->argv[3].data, q->argv[3].len, true))
-        return describe_value(f, "unknown", "unknown", "the checksum of its value does not match");
     const enum type_rdb_result got = type_rdb_open(&d, q->argv[3].data, q->argv[3].len, true);
     struct rdb_in in = {.r = d.r, .type = d.form, .from = d.r.at, .to = d.r.n};
     const char *type = d.type_name ? d.type_name : "unknown";

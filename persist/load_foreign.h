@@ -27,8 +27,8 @@ bool load_foreign_key(const struct rdb_in *in, struct load_foreign *f);
 /* The same for a module's record beside the keys. An empty one is not: nothing is lost with it. */
 bool load_foreign_aux(const struct rdb_in *in, struct load_foreign *f);
 /* Is a value lost with this command of a log, which is unknown (error is NULL) or has failed? Then
- * *f describes the value, and argv[1] is its key. Servers log only what they have accepted, so a
- * RESTORE with a wrong checksum was damaged later, and counts too. */
+ * *f describes the value, and argv[1] is its key. A RESTORE with a wrong checksum does not count:
+ * no server can read its value, and Redis starts with such a log. */
 bool load_foreign_command(const struct resp_request *q, const char *error, struct load_foreign *f);
 /* Does the command, which has not run, restore a value that cannot be read? */
 bool load_foreign_restore(const struct resp_request *q, struct load_foreign *f);

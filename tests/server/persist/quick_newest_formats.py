@@ -133,7 +133,6 @@ def unreadable_values_in_logs():
             ("array", harness.encode("ARSET", "lost", 0, "x")),
             ("unknown", harness.encode("RESTORE-ASKING", "lost", 0, payload(b"\x21\x00", 17))),
             ("unknown", harness.encode("RESTORE", "lost", 0, payload(b"\x10\x03bad"))),
-            ("unknown", harness.encode("RESTORE", "lost", 0, b"\x00\x01v\x0e\x00" + b"1" * 8)),
             ("graphdata", harness.encode("GRAPH.QUERY", "lost", "CREATE ()")),
             ("vectorset", harness.encode("VADD", "lost", "FP32", b"1" * 20000, "e", "NOQUANT"))]
     for module, command in lost:
@@ -149,6 +148,17 @@ def unreadable_values_in_logs():
             assert server.command("KEYS", "*") == [b"kept"] and hash_of(server, "kept") == FIELDS
             assert server.info("persistence")["aof_load_skipped_commands"] == str(len(lost))
             server.expect_logged('key "lost"')
+
+
+def wrong_checksums_in_logs():
+    """Redis starts with such a log too."""
+    log = b"".join(harness.encode("RESTORE", key, 0, b"\x00\x01v\x0e\x00" + checksum)
+                   for key, checksum in (("damaged", b"1" * 8), ("kept", bytes(8))))
+    with with_file("appendonly.aof", log) as server:
+        assert server.command("KEYS", "*") == [b"kept"]
+        assert server.info("persistence")["aof_load_skipped_commands"] == "1"
+        server.expect_logged("checksum")
+        assert any(".kept-" in name for _, _, names in os.walk(server.dir) for name in names)
 
 
 def each_replica_gets_its_format():
@@ -170,7 +180,7 @@ def each_replica_gets_its_format():
 
 def main():
     for case in (payloads, compact_hashes, unreadable_snapshots, unreadable_values_in_logs,
-                 each_replica_gets_its_format):
+                 wrong_checksums_in_logs, each_replica_gets_its_format):
         harness.case(case)
 
 
