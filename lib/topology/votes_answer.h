@@ -30,7 +30,7 @@ struct votes_answer {
     uint64_t origin;
     /* programs up to 0.6.0 do not say these: */
     uint64_t ancestry;       /* of its data, also if it has lost them; 0: not known */
-    uint64_t ancestry_since; /* above `data`: a power cut has left only files from before that */
+    uint64_t ancestry_since; /* as in struct token_file */
     bool outside; /* `data` and `led` are tokens of sentinels, or of a group that it has left */
 };
 

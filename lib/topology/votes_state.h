@@ -56,8 +56,8 @@ struct token_file {
     char group[TOKEN_FILE_GROUP]; /* "": it has no name */
     uint64_t data, from, led;     /* 0: not known; it never led */
     uint64_t ancestry;            /* of the data (ancestry.h) */
-    /* Files with a lower token lack its last event. 0 if it joins diverged sides: older files must
-     * then count as diverged again. */
+    /* The token under which the data got this ancestry. After a power cut the files may have a
+     * lower one. 0 if the election chose between diverged data, which older files still are. */
     uint64_t ancestry_since;
     bool restored;
     bool copied; /* a full sync has replaced the data of all files that state no position */

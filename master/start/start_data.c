@@ -523,7 +523,8 @@ check_end(const char *dir)
             dir, strerror(errno));
 }
 
-/* With last-flush the same options name another backup after each flush. */
+/* The checksum includes the time of the flush, because last-flush means other data after each one.
+ * If kvstash.restored names this backup, choose_backup has found that its data were lost. */
 static bool
 store_backup_token(const struct start_data *d, const char *dir)
 {
