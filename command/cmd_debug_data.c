@@ -318,7 +318,7 @@ cmd_debug_data_check_region(struct cmd *c)
         return;
     }
     shm_tx_enter_read(c->tx, &(uint16_t){(uint16_t)shm_region_common(c->engine->region)}, 1);
-    bool ok = shm_check_region(c->engine->region, type_value_check, &result);
+    bool ok = shm_check_region_online(c->engine->region, type_value_check, &result);
     shm_tx_leave_read(c->tx);
     if (ok)
         resp_out_ok(c->out);

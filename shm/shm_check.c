@@ -798,8 +798,8 @@ shm_check_db_bytes(struct shm_region *r, unsigned shard, unsigned db, shm_check_
     return w.bytes;
 }
 
-bool
-shm_check_region(struct shm_region *r, shm_check_entry_fn *entry, struct shm_check_result *result)
+static bool
+check_region(struct shm_region *r, shm_check_entry_fn *entry, bool online, struct shm_check_result *result)
 {
     memset(result, 0, sizeof *result);
     struct walk w = {.r = r, .entry = entry, .result = result};
@@ -820,6 +820,18 @@ shm_check_region(struct shm_region *r, shm_check_entry_fn *entry, struct shm_che
     check_spans(&w);
     munmap(w.seen, seen_bytes);
     shm_check_slots(r, result);
-    shm_check_slots_spans(r, result);
+    shm_check_slots_spans(r, online, result);
     return result->faults == 0;
+}
+
+bool
+shm_check_region(struct shm_region *r, shm_check_entry_fn *entry, struct shm_check_result *result)
+{
+    return check_region(r, entry, false, result);
+}
+
+bool
+shm_check_region_online(struct shm_region *r, shm_check_entry_fn *entry, struct shm_check_result *result)
+{
+    return check_region(r, entry, true, result);
 }

@@ -34,6 +34,8 @@ __attribute__((format(printf, 2, 3))) void shm_check_fault(struct shm_check_resu
 
 /* True if nothing is wrong. False too if private memory is short (said in `first`). */
 bool shm_check_region(struct shm_region *r, shm_check_entry_fn *entry, struct shm_check_result *result);
+/* The same in a running server: spans that a dead process's successor has yet to recover are no fault. */
+bool shm_check_region_online(struct shm_region *r, shm_check_entry_fn *entry, struct shm_check_result *result);
 
 /* The bytes of a database's tree in a shard, with all that its keys refer to. It needs only that shard's lock, and no private
  * memory. Cost: O(blocks of the tree). */

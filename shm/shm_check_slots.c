@@ -8,23 +8,43 @@
 
 #include "shm/alloc/shm_hollow.h"
 #include "shm/shm_mail.h"
+#include "shm/shm_proc.h"
 #include "shm/log/shm_ring.h"
 #include "shm/log/shm_spill.h"
 
 #define OWN_SPANS_MAX 65536
-#define SETTLE_STEPS 20 /* of a millisecond: a claim is made before it is linked, and unlinked before it is given back */
+#define SETTLE_STEPS 2000 /* of a millisecond */
+
+/* An owner claims a span before it links it, and a busy machine can preempt it in between. Sleeps
+ * for one step; false if the owner has had enough time. Clients wait meanwhile, so the check no
+ * longer sleeps once it has found a fault. */
+static bool
+wait_for_owner(const struct shm_region *r, const struct shm_check_result *result, unsigned *steps)
+{
+    if (result->faults > 0 || ++*steps > SETTLE_STEPS)
+        return false;
+    nanosleep(&(struct timespec){.tv_nsec = 1000000}, NULL);
+    shm_region_progress(r);
+    return true;
+}
+
+/* A dead owner's successor frees its spans. After repeated deaths the master delays it for seconds. */
+static bool
+awaits_recovery(const struct shm_region *r, unsigned slot)
+{
+    return slot < r->nslots &&
+        (shm_proc_is_dead(r, slot) || atomic_load(&r->slots[slot].state) == SHM_PROC_DEAD);
+}
 
 /* ---- journals, rings, mailboxes ------------------------------------------------------------------------------------- */
 
 /* Senders and readers are at the boxes beside the shards' locks: what is wrong is a fault only if it stays. */
 static const char *
-mail_fault(const struct shm_region *r, unsigned slot)
+mail_fault(const struct shm_region *r, unsigned slot, const struct shm_check_result *result)
 {
     const char *wrong = shm_mail_check(r, slot);
-    for (int i = 0; wrong && i < SETTLE_STEPS; i++) {
-        nanosleep(&(struct timespec){.tv_nsec = 1000000}, NULL);
+    for (unsigned steps = 0; wrong && wait_for_owner(r, result, &steps);)
         wrong = shm_mail_check(r, slot);
-    }
     return wrong;
 }
 
@@ -45,7 +65,7 @@ shm_check_slots(const struct shm_region *r, struct shm_check_result *result)
         shm_check_fault(result, "the write log is enabled, but has no ring buffers");
     for (unsigned slot = 0; slot < r->nslots; slot++) {
         uint32_t state = atomic_load(&shm_region_journal(r, slot)->state);
-        const char *wrong = mail_fault(r, slot);
+        const char *wrong = mail_fault(r, slot, result);
         if (state > SHM_JOURNAL_COMMITTED)
             shm_check_fault(result, "journal of slot %u: its state is %u, which is invalid", slot, state);
         if (is_ring_broken(r, slot))
@@ -110,30 +130,31 @@ is_chained(const struct shm_region *r, uint64_t span, unsigned slot)
 
 /* Claims come and go beside the locks: a claim nobody uses is a fault only if it stays. */
 static bool
-is_leaked(const struct shm_region *r, uint64_t span, uint64_t word)
+is_leaked(const struct shm_region *r, uint64_t span, uint64_t word, bool online, const struct shm_check_result *result)
 {
-    for (int i = 0; i < SETTLE_STEPS; i++) {
-        unsigned slot = shm_span_word_owner(word);
+    unsigned slot = shm_span_word_owner(word), steps = 0;
+    do {
+        if (online && awaits_recovery(r, slot))
+            return false;
         if (is_chained(r, span, slot) || is_own(r, span, slot) || atomic_load(&r->span_words[span]) != word ||
             atomic_load(&shm_hollow_of(r->header)->taker) == slot + 1)
             return false;
         /* Its extent is being given back. That waits for an epoch, which the checking process may hold up. */
         if (span / SHM_SPANS_PER_EXTENT >= atomic_load(&r->header->committed_extents))
             return false;
-        nanosleep(&(struct timespec){.tv_nsec = 1000000}, NULL);
-    }
+    } while (wait_for_owner(r, result, &steps));
     return true;
 }
 
 static void
-check_claims(const struct shm_region *r, uint64_t spans, struct shm_check_result *result)
+check_claims(const struct shm_region *r, uint64_t spans, bool online, struct shm_check_result *result)
 {
     for (uint64_t s = 0; s < spans; s++) {
         uint64_t word = atomic_load(&r->span_words[s]);
         unsigned state = shm_span_word_state(word), slot = shm_span_word_owner(word);
         if (s / SHM_SPANS_PER_EXTENT >= atomic_load(&r->header->committed_extents))
             return; /* given back meanwhile */
-        if (state == SHM_SPAN_CLAIMED && is_leaked(r, s, word))
+        if (state == SHM_SPAN_CLAIMED && is_leaked(r, s, word, online, result))
             shm_check_fault(result, "span %lu is claimed by slot %u, which does not use it", (unsigned long)s, slot);
         if (state > SHM_SPAN_QUARANTINE) /* one that is UNCOMMITTED has given its memory back (shm_hollow.h) */
             shm_check_fault(result, "span %lu has an invalid state word %lx", (unsigned long)s, (unsigned long)word);
@@ -142,33 +163,45 @@ check_claims(const struct shm_region *r, uint64_t spans, struct shm_check_result
 
 /* ---- spans with mail ------------------------------------------------------------------------------------------------ */
 
+/* A span does not name its sender, which may have died in the middle of its commit. */
 static bool
-is_lost_mail(const struct shm_region *r, uint64_t span, uint64_t word)
+any_awaits_recovery(const struct shm_region *r)
 {
-    unsigned slot = shm_span_word_owner(word) - SHM_MAIL_OWNER;
-    for (int i = 0; i < SETTLE_STEPS; i++) {
+    for (unsigned slot = 0; slot < r->nslots; slot++)
+        if (awaits_recovery(r, slot))
+            return true;
+    return false;
+}
+
+static bool
+is_lost_mail(const struct shm_region *r, uint64_t span, uint64_t word, bool online, const struct shm_check_result *result)
+{
+    unsigned slot = shm_span_word_owner(word) - SHM_MAIL_OWNER, steps = 0;
+    do {
+        if (online && any_awaits_recovery(r))
+            return false;
         if ((slot < r->nslots && shm_mail_holds(r, slot, span)) || atomic_load(&r->span_words[span]) != word)
             return false;
-        nanosleep(&(struct timespec){.tv_nsec = 1000000}, NULL);
-    }
+    } while (wait_for_owner(r, result, &steps));
     return true;
 }
 
 static void
-check_mail(const struct shm_region *r, uint64_t spans, struct shm_check_result *result)
+check_mail(const struct shm_region *r, uint64_t spans, bool online, struct shm_check_result *result)
 {
     for (uint64_t s = 0; s < spans; s++) {
         uint64_t word = atomic_load(&r->span_words[s]);
-        if (shm_span_word_state(word) == SHM_SPAN_USED && shm_spill_is_mail(shm_span_word_owner(word)) && is_lost_mail(r, s, word))
+        if (shm_span_word_state(word) == SHM_SPAN_USED && shm_spill_is_mail(shm_span_word_owner(word)) &&
+            is_lost_mail(r, s, word, online, result))
             shm_check_fault(result, "span %lu holds mail of slot %u, which has no such message", (unsigned long)s,
                 shm_span_word_owner(word) - SHM_MAIL_OWNER);
     }
 }
 
 void
-shm_check_slots_spans(const struct shm_region *r, struct shm_check_result *result)
+shm_check_slots_spans(const struct shm_region *r, bool online, struct shm_check_result *result)
 {
     uint64_t spans = atomic_load(&r->header->committed_extents) * SHM_SPANS_PER_EXTENT;
-    check_claims(r, spans, result);
-    check_mail(r, spans, result);
+    check_claims(r, spans, online, result);
+    check_mail(r, spans, online, result);
 }
