@@ -121,6 +121,11 @@ check_room(struct search_call *call, size_t bytes)
         return false;
     const bool ok = check_budget(call, bytes);
     const bool fits = search_cursors_fit_region(call->cmd->engine, bytes);
+    if (!call->view.pinned) { /* the upload needs a pin, and a cluster's coordinator has no view */
+        search_view_open(
+            &call->view, call->cmd->engine, call->index, cmd_now(call->cmd), &call->work);
+        search_view_pin(&call->view);
+    }
     search_call_unlock(call, taken);
     if (ok && !fits)
         return ft_fail(&call->work,

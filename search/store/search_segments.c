@@ -39,6 +39,7 @@ search_upload_open(struct search_upload *u, struct engine *e, const struct buf *
     *u = (struct search_upload){.bytes = bytes};
     if (bytes->len < UPLOAD_APART_BYTES || e->tx.nlocked > 0)
         return true;
+    xassert(atomic_load(&search_shared(e)->slot[e->slot].pin) != 0); /* a load waits for it */
     u->apart = malloc(sizeof *u->apart);
     if (!u->apart ||
         !shm_apart_open(

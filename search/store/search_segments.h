@@ -27,7 +27,8 @@ struct search_upload {
     struct shm_apart *apart; /* NULL: they are copied under the lock */
     struct shm_blob_sh blob;
 };
-/* Call it before the transaction, and search_upload_close afterwards, also after a failure. */
+/* Call it before the transaction, and search_upload_close afterwards, also after a failure.
+ * The caller has a pin, or holds the home shard. */
 bool search_upload_open(struct search_upload *u, struct engine *e, const struct buf *bytes);
 /* In the transaction: u->blob is the home shard's from now on. */
 bool search_upload_join(struct search_upload *u, struct engine *e);

@@ -33,6 +33,13 @@ search_view_open(struct search_view *v, struct engine *e, struct search_index *i
 }
 
 void
+search_view_pin(struct search_view *v)
+{
+    search_pin(v->engine);
+    v->pinned = true;
+}
+
+void
 search_view_close(struct search_view *v)
 {
     if (v->pinned)
@@ -185,8 +192,7 @@ copy_manifest(struct search_view *v)
     v->ft.generation = v->manifest.generation;
     v->ft.documents = v->manifest.documents;
     v->ft.length_sum = v->manifest.length_sum;
-    search_pin(v->engine);
-    v->pinned = true;
+    search_view_pin(v);
     return true;
 }
 

@@ -72,6 +72,8 @@ struct search_view {
 /* The caller keeps the index retained, and the work open, until it has closed the view. */
 void search_view_open(struct search_view *v, struct engine *e, struct search_index *index,
     int64_t now_ms, struct ft_work *w);
+/* Takes a pin until the view is closed, as search_view_take does. Needs the home shard. */
+void search_view_pin(struct search_view *v);
 void search_view_close(struct search_view *v);
 
 /* False while the work goes on: it would have to lock shards for more than `backlog_max` changes,

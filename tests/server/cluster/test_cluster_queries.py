@@ -96,6 +96,16 @@ def cursors(servers):
     refused(servers[2], ("FT.CURSOR", "READ", "docs", cursor), "Cursor not found")
 
 
+def large_cursor(server):
+    """The coordinator copies these rows into the region before it takes a lock."""
+    padding = "'%s'" % ("x" * ((512 << 10) // DOCUMENTS))
+    query = "FT.AGGREGATE", "docs", "*", "LOAD", 1, "__key", "APPLY", padding, "AS", "padding"
+    (_, first), cursor = must(server, *query, "WITHCURSOR", "COUNT", 1)
+    server.check_region()  # would wait for a pin that stays
+    (_, *rest), _ = must(server, "FT.CURSOR", "READ", "docs", cursor, "COUNT", DOCUMENTS)
+    assert [first, *rest] == must(server, *query)[1:]
+
+
 def settings_and_rights(servers):
     first = servers[0]
     must(first, "FT.CONFIG", "SET", "MINPREFIX", 1)
@@ -253,6 +263,7 @@ def main():
         expected.check(servers[3], version=3)
         moving_slot(cluster, expected)
         cursors(servers)
+        large_cursor(servers[0])
         settings_and_rights(servers)
         long_queries(cluster, servers)
         other_drops(cluster, servers)
