@@ -56,12 +56,21 @@ lacks_best(const struct candidacy *c)
         (!c->best_excused || c->elected.may_lack);
 }
 
+/* Is the answer of a member missing that had a restored backup in an earlier attempt? This
+ * candidate's token would be above the backup's, which could then never win. Only if could_win. */
+static bool
+misses_backup(const struct candidacy *c)
+{
+    return c->step == CANDIDACY_ASKS && c->election.answer[c->elected.winner].data < c->backup;
+}
+
 /* Have all answered that will, or whose answer would change anything? */
 static bool
 is_settled(struct candidacy *c, const struct candidacy_now *now)
 {
     int64_t later = c->step == CANDIDACY_ASKS && now->insists ? 0 : LATER_MS;
-    bool enough = c->self >= 0 && could_win(c) && !lacks_best(c) && !now->surveys;
+    bool enough = c->self >= 0 && could_win(c) && !lacks_best(c) && !misses_backup(c) &&
+        !now->surveys;
     if (enough && c->enough_ms == 0)
         c->enough_ms = now->ms;
     return c->open == 0 || now->ms - c->since_ms > ASK_MS ||

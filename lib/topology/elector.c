@@ -428,6 +428,8 @@ count_answers(struct elector *e, const struct elector_facts *f)
         v->election.answer[i] = ballot_of(e, f, p);
         if (p->answer.promised > e->newest && elector_is_token(f->promised, p->answer.promised))
             e->newest = p->answer.promised;
+        if ((p->answer.ancestry & ANCESTRY_PENDING) && p->answer.data > v->backup)
+            v->backup = p->answer.data;
         answered++;
     }
     if (e->by_wish) {
@@ -717,7 +719,7 @@ elector_reset(struct elector *e)
 {
     e->vote.step = CANDIDACY_RESTS;
     e->vote.again_ms = e->probed_ms = e->invited_ms = 0;
-    e->vote.found = e->order = e->newest = 0;
+    e->vote.found = e->vote.backup = e->order = e->newest = 0;
     e->place = 0;
     e->next.version = (struct membership_version){0};
     e->by_wish = e->wish_answered = e->deferred = false;
