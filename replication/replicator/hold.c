@@ -319,9 +319,10 @@ hold_leave_backup(struct replicator *r)
         return;
     }
     log_warning("the backup restored here will be replaced by the data of the group's primary, "
-                "which was not stopped for the restore, or has had this backup already. To restore "
-                "it, let this server catch up, stop all servers of the group, delete "
-                "kvstash.restored here, then start this one first, with --restore-from");
+                "which was running at the time of the restore, or has had this backup already. To "
+                "restore it, let this server catch up, stop all servers of the group, delete "
+                "kvstash.restored here, then start this one with --restore-from, and the others "
+                "two seconds later");
 }
 
 /* Its clients are told no more, and another one of the group may lead. False: not yet. */
@@ -425,9 +426,10 @@ check_restore(struct replicator *r)
     } else if (!data_token_is_pending(s.file) && atomic_load(&s.sh->leads) == 0) {
         data_token_drop_backup(&s);
         if (!r->token.restored) /* else the next turn tries again */
-            log_warning("this server has restored a backup without quorum-members, or with an "
-                        "older version: its keys can found a group, but do not replace a group's "
-                        "data. For that, delete kvstash.restored here, and repeat the restore");
+            log_warning("since it restored a backup, this server has run without quorum-members, "
+                        "or with an older version: its keys can found a group, but do not replace "
+                        "a group's data. For that, delete kvstash.restored here, and repeat the "
+                        "restore");
     }
 }
 

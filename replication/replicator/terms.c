@@ -5,9 +5,11 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
+#include "lib/base/log/log.h"
 #include "replication/replica/failover.h"
 #include "replication/replica/managed.h"
 #include "replication/replicator/hold.h"
+#include "lib/topology/ancestry.h"
 #include "lib/topology/elector.h"
 #include "lib/base/xassert.h"
 
@@ -56,6 +58,19 @@ terms_read(struct terms *t, const struct replicator *r, const char *line)
     return true;
 }
 
+/* The others have passed its token, for example while this server stalled in its election. */
+static void
+log_outvoted_backup(const struct votes_sh *v, const struct promise_offer *offer)
+{
+    const uint64_t own = atomic_load(&v->ancestry);
+    if (offer->leads && (own & ANCESTRY_PENDING) &&
+        ancestry_misses(offer->ancestry, own & ~ANCESTRY_PENDING))
+        log_warning("the backup restored here will be replaced by the data of the group's primary, "
+                    "which was elected without this backup. To restore it, let this server catch "
+                    "up, stop all servers of the group, delete kvstash.restored here, and repeat "
+                    "the restore");
+}
+
 const char *
 terms_refusal(struct terms *t, struct replicator *r)
 {
@@ -74,6 +89,7 @@ terms_refusal(struct terms *t, struct replicator *r)
         .backup = hold_backup(r)};
     switch (promise_judge(v, &offer)) {
     case PROMISE_FOLLOW:
+        log_outvoted_backup(v, &offer);
         return NULL;
     case PROMISE_DROP_BACKUP:
         hold_leave_backup(r);

@@ -9,6 +9,7 @@ import signal
 import time
 
 import harness
+from group_restore import start_from_backup
 from replica_group import Member, follow, follows, is_told, lead, leads, led, make_group
 from replica_group import elected, wait_for_lease
 
@@ -309,9 +310,7 @@ def a_restored_backup(group):
         end(m)
     for name in "kvstash.token", "kvstash.id":
         os.unlink(os.path.join(b.dir, name))
-    b.start(None, "--restore-from", backup)
-    for m in others:
-        m.start()
+    start_from_backup(b, others, backup)
     harness.wait_for("a leader", lambda: any(leads(m) for m in (b, *others)))
     leader = next(m for m in (b, *others) if leads(m))
     for m in (b, *others):

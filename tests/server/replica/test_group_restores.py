@@ -14,6 +14,7 @@ sys.path.insert(0, os.path.abspath(__file__ + "/../../../lib"))
 import harness  # noqa: E402
 import slow_loads  # noqa: E402
 from cases_votes_return import cut_power, end  # noqa: E402
+from group_restore import FORCED_STEP, read_tokens, start_from_backup, token_of  # noqa: E402
 from lost_disks import (  # noqa: E402
     advance_tokens,
     expect_value,
@@ -26,17 +27,12 @@ from lost_disks import (  # noqa: E402
 )
 from replica_group import elected  # noqa: E402
 
-FORCED_STEP = 1 << 20  # ELECTION_FORCED_STEP
+OUTVOTED = "was elected without this backup"
 
 
 def back_up(member, name="backup"):
     assert member.command("SAVE") == "OK"
     return shutil.copy(os.path.join(member.dir, "dump.rdb"), os.path.join(member.dir, name))
-
-
-def token_of(member, line):
-    with open(os.path.join(member.dir, "kvstash.token"), encoding="ascii") as f:
-        return max(map(int, re.findall(r"(?m)^%s (\d+)" % line, f.read())), default=0)
 
 
 def wait_for_later_token(*members):
@@ -47,9 +43,7 @@ def wait_for_later_token(*members):
 def restore_and_write(first, *others, backup):
     for member in *others, first:
         end(member)
-    first.start(None, "--restore-from", backup)
-    for member in others:
-        member.start()
+    start_from_backup(first, others, backup)
     primary = elected(first, *others)
     write(primary, "new", len(others))
     wait_for_later_token(primary)
@@ -76,9 +70,7 @@ def a_new_disk_restores_each_backup_once():
             end(member)
         prepare(a)
         wait_for_later_token(b, c)
-        a.start(None, "--restore-from", backup)
-        b.start()
-        c.start()
+        start_from_backup(a, (b, c), backup)
         expect_value(value, *group)
 
     with group_of_three() as group:
@@ -90,6 +82,26 @@ def a_new_disk_restores_each_backup_once():
         restore(second, wipe, b"second")
         restore(second, wipe, b"new")  # the operator has left the argument in place
         restore(second, lambda m: os.unlink(os.path.join(m.dir, "kvstash.restored")), b"second")
+        assert OUTVOTED not in a.log()
+
+
+def an_outvoted_backup_is_logged():
+    """The restored member stalls in its election, when it has b's vote."""
+    with group_of_three() as (a, b, c):
+        backup = back_up(c)
+        stop_with_one_stale(a, b, c)
+        a.start(None, "--restore-from", backup)
+        end(a)
+        vote = "promised %d" % (token_of(a, "data") + 1)
+        for member in a, b:
+            text = re.sub(r"(?m)^promised \d+", vote, read_tokens(member))
+            with open(os.path.join(member.dir, "kvstash.token"), "w", encoding="ascii") as f:
+                f.write(text)
+        b.start()
+        c.start()
+        a.start(elected(b, c))
+        a.expect_logged(OUTVOTED)
+        expect_value(b"new", a, b, c)
 
 
 def members_with_the_same_backup_have_not_diverged():
@@ -244,9 +256,7 @@ def each_last_flush_is_another_backup():
             shutil.copytree(os.path.join(primary.dir, "appendonlydir"), copy)
             wait_for_later_token(*group)
             wipe(a)
-            a.start(None, "--restore-from", copy, "--restore-until", "last-flush")
-            b.start()
-            c.start()
+            start_from_backup(a, (b, c), copy, "--restore-until", "last-flush")
             expect_value(value, *group)
 
 
@@ -254,6 +264,7 @@ def main():
     for case in (
         a_killed_restore_leaves_the_former_token,
         a_new_disk_restores_each_backup_once,
+        an_outvoted_backup_is_logged,
         members_with_the_same_backup_have_not_diverged,
         an_abandoned_restore_does_not_replace_a_later_one,
         a_backup_replaces_data_that_have_diverged,
