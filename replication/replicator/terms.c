@@ -62,13 +62,16 @@ terms_read(struct terms *t, const struct replicator *r, const char *line)
 static void
 log_outvoted_backup(const struct votes_sh *v, const struct promise_offer *offer)
 {
+    static uint64_t logged_token; /* a full sync that fails repeats the handshake each second */
     const uint64_t own = atomic_load(&v->ancestry);
-    if (offer->leads && (own & ANCESTRY_PENDING) &&
-        ancestry_misses(offer->ancestry, own & ~ANCESTRY_PENDING))
-        log_warning("the backup restored here will be replaced by the data of the group's primary, "
-                    "which was elected without this backup. To restore it, let this server catch "
-                    "up, stop all servers of the group, delete kvstash.restored here, and repeat "
-                    "the restore");
+    if (!offer->leads || offer->token == logged_token || !(own & ANCESTRY_PENDING) ||
+        !ancestry_misses(offer->ancestry, own & ~ANCESTRY_PENDING))
+        return;
+    logged_token = offer->token;
+    log_warning("the backup restored here will be replaced by the data of the group's primary, "
+                "which was elected without this backup. To restore it, let this server catch up, "
+                "stop all servers of the group, delete kvstash.restored here, and repeat the "
+                "restore");
 }
 
 const char *

@@ -85,6 +85,10 @@ def a_new_disk_restores_each_backup_once():
         assert OUTVOTED not in a.log()
 
 
+def count_refusals(member):
+    return int(member.info("stats")["acl_access_denied_cmd"])
+
+
 def an_outvoted_backup_is_logged():
     """The restored member stalls in its election, when it has b's vote."""
     with group_of_three() as (a, b, c):
@@ -99,9 +103,13 @@ def an_outvoted_backup_is_logged():
                 f.write(text)
         b.start()
         c.start()
-        a.start(elected(b, c))
+        primary = elected(b, c)
+        assert primary.command("ACL", "SETUSER", "default", "-psync") == "OK"
+        a.start(primary)
         a.expect_logged(OUTVOTED)
-        expect_value(b"new", a, b, c)
+        refusals = count_refusals(primary)
+        harness.wait_for("further handshakes", lambda: count_refusals(primary) > refusals + 2)
+        assert a.log().count(OUTVOTED) == 1
 
 
 def members_with_the_same_backup_have_not_diverged():
